@@ -42,6 +42,303 @@ paths:
         "204": {description: "it was taken, and has no answer"}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, no-answer, not-initialised, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
+  /auth:
+    get:
+      summary: Whether users are needed, and who asks
+      x-roles: [learner, client]
+      parameters:
+        - {$ref: '#/components/parameters/consistency'}
+        - {$ref: '#/components/parameters/max_age'}
+        - {$ref: '#/components/parameters/session_token'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Auth'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
+  /auth/disable:
+    post:
+      summary: Let everybody do everything again
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/UsersChanged'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, old-version, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+  /auth/enable:
+    post:
+      summary: Demand a user who may do it for every read and write
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/UsersChanged'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, old-version, permission-denied, root-needed, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+  /auth/login:
+    post:
+      summary: Log in, for a token
+      x-roles: [learner, client]
+      parameters:
+        - {$ref: '#/components/parameters/ttl'}
+        - {$ref: '#/components/parameters/timeout'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Login'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-answer, no-learner, stopping, stuck, too-many-logins, unauthenticated]
+  /auth/roles:
+    get:
+      summary: List roles
+      x-roles: [learner, client]
+      parameters:
+        - {$ref: '#/components/parameters/consistency'}
+        - {$ref: '#/components/parameters/max_age'}
+        - {$ref: '#/components/parameters/session_token'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Roles'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
+  /auth/roles/{name}:
+    parameters:
+      - {$ref: '#/components/parameters/PathUser'}
+    get:
+      summary: What a role may do
+      x-roles: [learner, client]
+      parameters:
+        - {$ref: '#/components/parameters/consistency'}
+        - {$ref: '#/components/parameters/max_age'}
+        - {$ref: '#/components/parameters/session_token'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Role'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, no-role, not-applied-yet, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
+    put:
+      summary: Add a role, which may do nothing yet
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/UsersChanged'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, old-version, permission-denied, role-exists, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, too-many-users, unauthenticated, unknown]
+    delete:
+      summary: Delete a role, also from all users
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/UsersChanged'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-role, not-applied, old-version, permission-denied, root-needed, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+  /auth/roles/{name}/permissions:
+    parameters:
+      - {$ref: '#/components/parameters/PathUser'}
+    put:
+      summary: Let a role access a key, a range or a prefix, in place of what it was allowed there
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      requestBody: {$ref: '#/components/requestBodies/Permission'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/UsersChanged'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-role, not-applied, old-version, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, too-many-users, unauthenticated, unknown]
+    delete:
+      summary: Take back what a role was allowed on exactly this key, range or prefix
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/key'}
+        - {$ref: '#/components/parameters/end'}
+        - {$ref: '#/components/parameters/prefix'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/UsersChanged'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-role, not-applied, not-granted, old-version, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+  /auth/users:
+    get:
+      summary: List users
+      x-roles: [learner, client]
+      parameters:
+        - {$ref: '#/components/parameters/consistency'}
+        - {$ref: '#/components/parameters/max_age'}
+        - {$ref: '#/components/parameters/session_token'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Users'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
+  /auth/users/{name}:
+    parameters:
+      - {$ref: '#/components/parameters/PathUser'}
+    get:
+      summary: The roles of a user
+      x-roles: [learner, client]
+      parameters:
+        - {$ref: '#/components/parameters/consistency'}
+        - {$ref: '#/components/parameters/max_age'}
+        - {$ref: '#/components/parameters/session_token'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/User'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, no-user, not-applied-yet, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
+    put:
+      summary: Add a user
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      requestBody: {$ref: '#/components/requestBodies/Password'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/UsersChanged'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, old-version, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, too-many-users, unauthenticated, unknown, user-exists]
+    delete:
+      summary: Delete a user
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/UsersChanged'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-user, not-applied, old-version, permission-denied, root-needed, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+  /auth/users/{name}/password:
+    parameters:
+      - {$ref: '#/components/parameters/PathUser'}
+    put:
+      summary: Change a password, and end the logins of the user
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      requestBody: {$ref: '#/components/requestBodies/Password'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/UsersChanged'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-user, not-applied, old-version, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+  /auth/users/{name}/roles/{role}:
+    parameters:
+      - {$ref: '#/components/parameters/PathUser'}
+      - {$ref: '#/components/parameters/PathRole'}
+    put:
+      summary: Give a user a role
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/UsersChanged'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-role, no-user, not-applied, old-version, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, too-many-users, unauthenticated, unknown]
+    delete:
+      summary: Take a role from a user
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/UsersChanged'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-user, not-applied, not-granted, old-version, permission-denied, root-needed, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
   /begin:
     post:
       summary: The message of this name, by hand; or, with Upgrade, a stream of messages
@@ -79,12 +376,15 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/from'}
         - {$ref: '#/components/parameters/limit'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/PaxosChosen'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, stuck, truncated]
+      x-problems: [bad-request, permission-denied, stuck, too-many-logins, truncated, unauthenticated]
     post:
       summary: The message of this name, by hand; or, with Upgrade, a stream of messages
       x-roles: [learner]
@@ -103,12 +403,15 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody: {$ref: '#/components/requestBodies/Compact'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Compacted'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, compacted, confirmed, disk-full, future-revision, key-reused, late, not-applied, session_expired, stopping, stuck, too-large, too-many-keys, unknown]
+      x-problems: [bad-request, burnt, compacted, confirmed, disk-full, future-revision, key-reused, late, not-applied, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
   /election/{name}:
     parameters:
       - {$ref: '#/components/parameters/PathName'}
@@ -122,12 +425,15 @@ paths:
         - {$ref: '#/components/parameters/session_token'}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Queue'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, overloaded, stopping, stuck]
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
     post:
       summary: Take a place in the queue of the election and wait until it holds
       x-roles: [client]
@@ -136,6 +442,7 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody: {$ref: '#/components/requestBodies/Acquire'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
@@ -143,8 +450,10 @@ paths:
         "202":
           description: "it was taken, and is not done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Placed'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, bad-ttl, burnt, confirmed, disk-full, key-reused, late, no-lease, not-a-queue, not-applied, not-held, session_expired, stopping, stuck, too-large, too-many-keys, unknown]
+      x-problems: [bad-request, bad-ttl, burnt, confirmed, disk-full, key-reused, late, no-lease, not-a-queue, not-applied, not-held, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
     delete:
       summary: Leave the queue
       x-roles: [client]
@@ -152,12 +461,15 @@ paths:
         - {$ref: '#/components/parameters/token'}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/IdempotencyKey'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Placed'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, not-held, session_expired, stopping, stuck, too-large, too-many-keys, unknown]
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, not-held, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
     put:
       summary: Change the value of who leads; the body is the new one
       x-roles: [client]
@@ -166,12 +478,15 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody: {$ref: '#/components/requestBodies/text'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Placed'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, not-held, session_expired, stopping, stuck, too-large, too-many-keys, unknown]
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, not-held, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
   /enroll:
     post:
       summary: The message of this name, by hand; or, with Upgrade, a stream of messages
@@ -226,12 +541,15 @@ paths:
       x-roles: [client]
       parameters:
         - {$ref: '#/components/parameters/limit'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Responses'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, stuck]
+      x-problems: [bad-request, permission-denied, stuck, too-many-logins, unauthenticated]
   /get-values:
     get:
       summary: The values in log order
@@ -242,12 +560,15 @@ paths:
         - {$ref: '#/components/parameters/limit'}
         - {$ref: '#/components/parameters/slot'}
         - {$ref: '#/components/parameters/timeout'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Page'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, not-applied-yet, stuck]
+      x-problems: [bad-request, not-applied-yet, permission-denied, stuck, too-many-logins, unauthenticated]
   /gossip:
     post:
       summary: Introduce nodes to each other
@@ -418,11 +739,14 @@ paths:
         - {$ref: '#/components/parameters/Accept'}
         - {$ref: '#/components/parameters/IfNoneMatch'}
         - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200": {$ref: '#/components/responses/value'}
         "304": {description: "the reader has it"}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, compacted, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, stopping, stuck, too-large]
+      x-problems: [bad-request, compacted, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
     head:
       summary: As GET, without the body
       x-roles: [learner, client]
@@ -441,11 +765,14 @@ paths:
         - {$ref: '#/components/parameters/Accept'}
         - {$ref: '#/components/parameters/IfNoneMatch'}
         - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200": {description: "it was done"}
         "304": {description: "the reader has it"}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, compacted, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, stopping, stuck, too-large]
+      x-problems: [bad-request, compacted, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
     post:
       summary: Many commands in one request, as a list or line by line, each with its own outcome
       x-roles: [client]
@@ -453,10 +780,13 @@ paths:
         - {$ref: '#/components/parameters/import'}
         - {$ref: '#/components/parameters/timeout'}
       requestBody: {$ref: '#/components/requestBodies/Many'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200": {$ref: '#/components/responses/many'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, stopping, stuck, too-large, unknown]
+      x-problems: [bad-request, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated, unknown]
   /kv/{key}:
     parameters:
       - {$ref: '#/components/parameters/PathKey'}
@@ -479,11 +809,14 @@ paths:
         - {$ref: '#/components/parameters/IfMatch'}
         - {$ref: '#/components/parameters/IfNoneMatch'}
         - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200": {$ref: '#/components/responses/value'}
         "304": {description: "the reader has it"}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, compacted, condition-failed, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, overloaded, stopping, stuck, too-large]
+      x-problems: [bad-request, compacted, condition-failed, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
     head:
       summary: As GET, without the body
       x-roles: [learner, client]
@@ -503,11 +836,14 @@ paths:
         - {$ref: '#/components/parameters/IfMatch'}
         - {$ref: '#/components/parameters/IfNoneMatch'}
         - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200": {description: "it was done"}
         "304": {description: "the reader has it"}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, compacted, condition-failed, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, overloaded, stopping, stuck, too-large]
+      x-problems: [bad-request, compacted, condition-failed, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
     put:
       summary: Set a key; the body is the value, any bytes
       x-roles: [client]
@@ -521,12 +857,15 @@ paths:
         - {$ref: '#/components/parameters/IfNoneMatch'}
         - {$ref: '#/components/parameters/IfFence'}
       requestBody: {$ref: '#/components/requestBodies/bytes'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Written'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, condition-failed, confirmed, disk-full, fenced, key-reused, late, no-key, no-lease, not-applied, result-too-large, session_expired, stopping, stuck, too-large, too-many-keys, too-much-work, unknown]
+      x-problems: [bad-request, burnt, condition-failed, confirmed, disk-full, fenced, key-reused, late, no-key, no-lease, not-applied, permission-denied, result-too-large, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, too-much-work, unauthenticated, unknown]
     delete:
       summary: Delete a key, or a range of keys
       x-roles: [client]
@@ -540,12 +879,15 @@ paths:
         - {$ref: '#/components/parameters/IfMatch'}
         - {$ref: '#/components/parameters/IfNoneMatch'}
         - {$ref: '#/components/parameters/IfFence'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Written'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, condition-failed, confirmed, disk-full, fenced, key-reused, late, not-applied, result-too-large, session_expired, stopping, stuck, too-large, too-many-keys, too-much-work, unknown]
+      x-problems: [bad-request, burnt, condition-failed, confirmed, disk-full, fenced, key-reused, late, not-applied, permission-denied, result-too-large, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, too-much-work, unauthenticated, unknown]
     post:
       summary: Increment a number, append to a list, or swap a value
       x-roles: [client]
@@ -556,12 +898,15 @@ paths:
         - {$ref: '#/components/parameters/IfNoneMatch'}
         - {$ref: '#/components/parameters/IfFence'}
       requestBody: {$ref: '#/components/requestBodies/Modify'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Written'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, condition-failed, confirmed, disk-full, fenced, key-reused, late, not-a-list, not-a-number, not-applied, overflow, result-too-large, session_expired, stopping, stuck, too-large, too-many-keys, too-much-work, unknown, value-too-large]
+      x-problems: [bad-request, burnt, condition-failed, confirmed, disk-full, fenced, key-reused, late, not-a-list, not-a-number, not-applied, overflow, permission-denied, result-too-large, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, too-much-work, unauthenticated, unknown, value-too-large]
   /leader:
     get:
       summary: Who leads, as this proposer sees it
@@ -593,12 +938,15 @@ paths:
         - {$ref: '#/components/parameters/session_token'}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Leases'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, stopping, stuck]
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
     post:
       summary: Grant a lease
       x-roles: [client]
@@ -606,12 +954,15 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody: {$ref: '#/components/requestBodies/Grant'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Leased'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, bad-ttl, burnt, confirmed, disk-full, key-reused, late, lease-exists, no-lease, not-applied, session_expired, stopping, stuck, too-large, too-many-keys, unknown]
+      x-problems: [bad-request, bad-ttl, burnt, confirmed, disk-full, key-reused, late, lease-exists, no-lease, not-applied, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
   /lease/{id}:
     parameters:
       - {$ref: '#/components/parameters/PathLease'}
@@ -624,24 +975,30 @@ paths:
         - {$ref: '#/components/parameters/session_token'}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Lease'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, no-answer, no-learner, no-lease, no-quorum, not-applied-yet, stopping, stuck]
+      x-problems: [bad-request, no-answer, no-learner, no-lease, no-quorum, not-applied-yet, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
     delete:
       summary: Revoke a lease and delete its keys
       x-roles: [client]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/IdempotencyKey'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Leased'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-lease, not-applied, session_expired, stopping, stuck, too-large, too-many-keys, unknown]
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-lease, not-applied, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
   /lease/{id}/keepalive:
     parameters:
       - {$ref: '#/components/parameters/PathLease'}
@@ -651,12 +1008,15 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/IdempotencyKey'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Leased'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-lease, not-applied, session_expired, stopping, stuck, too-large, too-many-keys, unknown]
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-lease, not-applied, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
   /livez:
     get:
       summary: The loop and the disk move
@@ -685,12 +1045,15 @@ paths:
         - {$ref: '#/components/parameters/session_token'}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Queue'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, overloaded, stopping, stuck]
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
     post:
       summary: Take a place in the queue of the lock and wait until it holds
       x-roles: [client]
@@ -699,6 +1062,7 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody: {$ref: '#/components/requestBodies/Acquire'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
@@ -706,8 +1070,10 @@ paths:
         "202":
           description: "it was taken, and is not done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Placed'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, bad-ttl, burnt, confirmed, disk-full, key-reused, late, no-lease, not-a-queue, not-applied, not-held, session_expired, stopping, stuck, too-large, too-many-keys, unknown]
+      x-problems: [bad-request, bad-ttl, burnt, confirmed, disk-full, key-reused, late, no-lease, not-a-queue, not-applied, not-held, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
     delete:
       summary: Leave the queue
       x-roles: [client]
@@ -715,12 +1081,15 @@ paths:
         - {$ref: '#/components/parameters/token'}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/IdempotencyKey'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Placed'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, not-held, session_expired, stopping, stuck, too-large, too-many-keys, unknown]
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, not-held, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
   /metrics:
     get:
       summary: Counters, in the text form of Prometheus
@@ -771,12 +1140,15 @@ paths:
         - {$ref: '#/components/parameters/session_token'}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, no-answer, no-quorum, not-applied-yet, stopping, stuck]
+      x-problems: [bad-request, no-answer, no-quorum, not-applied-yet, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
   /outcome/{key}:
     parameters:
       - {$ref: '#/components/parameters/PathOutcome'}
@@ -789,23 +1161,29 @@ paths:
         - {$ref: '#/components/parameters/session_token'}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, stopping, stuck]
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
     delete:
       summary: "Burn a command: it never takes effect, unless it did"
       x-roles: [client]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, session_expired, stopping, stuck, too-large, too-many-keys, unknown]
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
   /outcome/{key}/{sequence}:
     parameters:
       - {$ref: '#/components/parameters/PathOutcome'}
@@ -819,23 +1197,29 @@ paths:
         - {$ref: '#/components/parameters/session_token'}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, stopping, stuck]
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
     delete:
       summary: "Burn a command: it never takes effect, unless it did"
       x-roles: [client]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Outcome'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, session_expired, stopping, stuck, too-large, too-many-keys, unknown]
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
   /prepare:
     post:
       summary: The message of this name, by hand; or, with Upgrade, a stream of messages
@@ -904,11 +1288,14 @@ paths:
         - {$ref: '#/components/parameters/revision'}
         - {$ref: '#/components/parameters/SessionToken'}
         - {$ref: '#/components/parameters/IfNoneMatch'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200": {$ref: '#/components/responses/PageOrGot'}
         "304": {description: "the reader has it"}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, compacted, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, stopping, stuck, too-large]
+      x-problems: [bad-request, compacted, future-revision, no-answer, no-learner, no-quorum, no-such-key, not-applied-yet, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
   /readyz:
     get:
       summary: The node can take its part
@@ -944,6 +1331,7 @@ paths:
         - {$ref: '#/components/parameters/wait'}
         - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody: {$ref: '#/components/requestBodies/Send'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done; of many commands, each answer says whether"
@@ -953,26 +1341,34 @@ paths:
         "202":
           description: "it was taken, and is not done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Sent'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, session_expired, stopping, stuck, too-large, too-many-keys, unknown, wrong-protocol]
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown, wrong-protocol]
   /snapshot:
     get:
       summary: The whole state, in the binary form of the state machine
       x-roles: [learner]
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200": {$ref: '#/components/responses/snapshot'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, stuck]
+      x-problems: [bad-request, permission-denied, stuck, too-many-logins, unauthenticated]
     put:
       summary: Give a learner without a state the one with which its cluster begins; the body is a learner's snapshot file
       x-roles: [learner]
       requestBody: {$ref: '#/components/requestBodies/bytes'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "the state is on the learner's disk"
           content: {application/json: {schema: {$ref: '#/components/schemas/Installed'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, not-blank, stopping, stuck]
+      x-problems: [bad-request, not-blank, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
   /snapshot-ask:
     post:
       summary: The message of this name, by hand; or, with Upgrade, a stream of messages
@@ -1041,12 +1437,15 @@ paths:
         - {$ref: '#/components/parameters/IdempotencyKey'}
         - {$ref: '#/components/parameters/IfFence'}
       requestBody: {$ref: '#/components/requestBodies/Txn'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/Written'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, compacted, confirmed, disk-full, duplicate-key, fenced, future-revision, key-reused, late, no-key, no-lease, not-a-list, not-a-number, not-applied, not-done, overflow, result-too-large, session_expired, stopping, stuck, too-large, too-many-keys, too-much-work, unknown, value-too-large]
+      x-problems: [bad-request, burnt, compacted, confirmed, disk-full, duplicate-key, fenced, future-revision, key-reused, late, no-key, no-lease, not-a-list, not-a-number, not-applied, not-done, overflow, permission-denied, result-too-large, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, too-much-work, unauthenticated, unknown, value-too-large]
   /view-logs:
     get:
       summary: The inner state and the events of the protocol
@@ -1078,12 +1477,15 @@ paths:
       x-roles: [learner]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "it was done"
           content: {application/json: {schema: {$ref: '#/components/schemas/ClusterVersion'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, not-initialised, stopping, stuck, unknown, wrong-release]
+      x-problems: [bad-request, not-initialised, permission-denied, stopping, stuck, too-many-logins, unauthenticated, unknown, wrong-release]
   /watch:
     get:
       summary: Changes as they happen, as server-sent events
@@ -1102,12 +1504,19 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/LastEventID'}
         - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200": {$ref: '#/components/responses/events'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, compacted, no-answer, no-learner, no-quorum, not-applied-yet, overloaded, stopping, stuck, too-large]
+      x-problems: [bad-request, compacted, no-answer, no-learner, no-quorum, not-applied-yet, overloaded, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
 components:
+  securitySchemes:
+    basic: {type: http, scheme: basic, description: "a user's name and password"}
+    bearer: {type: http, scheme: bearer, description: "a token of POST /auth/login"}
   parameters:
+    ttl: {name: ttl, in: query, schema: {type: string}, description: "how long the token is good, such as 12h; by default 1h, at most 720h"}
     timeout: {name: timeout, in: query, schema: {type: string}, description: "how long to wait, from 1ms to 1m, such as 500ms; by default --request-timeout"}
     consistency: {name: consistency, in: query, schema: {type: string}, description: "linearizable (default), session, bounded or stale"}
     max_age: {name: max_age, in: query, schema: {type: string}, description: "with consistency=bounded: how old the state may be, such as 500ms"}
@@ -1152,7 +1561,11 @@ components:
     PathSequence: {name: sequence, in: path, required: true, schema: {type: integer}, description: "the sequence of the command in its session"}
     PathLease: {name: id, in: path, required: true, schema: {type: string, pattern: "^[0-9a-f]{16}$"}, description: "the id of the lease"}
     PathName: {name: name, in: path, required: true, schema: {type: string}, description: "the name, percent-encoded, without a slash"}
+    PathUser: {name: name, in: path, required: true, schema: {type: string}, description: "the name of the user or role, percent-encoded, without a slash and a colon"}
+    PathRole: {name: role, in: path, required: true, schema: {type: string}, description: "the name of a role, percent-encoded"}
   requestBodies:
+    Password: {required: true, content: {application/json: {schema: {type: object, description: exactly one of these, properties: {password: {type: string, maxLength: 72}, no_password: {type: boolean, description: "for who logs in with a certificate"}}}}}}
+    Permission: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/Permission'}}}}
     bytes: {required: true, content: {application/octet-stream: {schema: {type: string, format: binary}}}}
     text: {required: true, content: {text/plain: {schema: {type: string}}}}
     Txn: {content: {application/json: {schema: {$ref: '#/components/schemas/Txn'}}}}
@@ -1244,10 +1657,56 @@ components:
       content:
         application/json: {schema: {$ref: '#/components/schemas/Answers'}}
         application/x-ndjson: {schema: {$ref: '#/components/schemas/Answer'}}
+    Unauthenticated:
+      description: nobody is logged in, or not any more; nothing was changed
+      headers: {WWW-Authenticate: {schema: {type: string}}}
+      content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}
+    Denied: {description: the user does not have the right; nothing was changed, content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
     Problem: {description: why it was refused, content: {application/problem+json: {schema: {$ref: '#/components/schemas/Problem'}}}}
   schemas:
     Number: {type: [string, integer], pattern: "^-?[0-9]+$", description: "a 64-bit number, which is a string in every answer"}
     LeaseID: {type: string, pattern: "^[0-9a-f]{16}$"}
+    Login:
+      type: object
+      required: [enabled]
+      properties:
+        enabled: {type: boolean, description: "false: the store needs no users, and the rest is not there"}
+        user: {type: string}
+        generation: {$ref: '#/components/schemas/Number'}
+        root: {type: boolean, description: they may do everything}
+        token: {type: string, description: "for a header Authorization: Bearer TOKEN"}
+        expires: {type: string, format: date-time}
+    Auth:
+      type: object
+      required: [enabled, revision]
+      properties:
+        enabled: {type: boolean}
+        revision: {$ref: '#/components/schemas/Number'}
+        user: {type: string, description: who asks}
+        roles: {type: array, items: {type: string}}
+    Users: {type: object, required: [users], properties: {users: {type: array, items: {type: string}}}}
+    User: {type: object, required: [name, roles], properties: {name: {type: string}, roles: {type: array, items: {type: string}}}}
+    Roles: {type: object, required: [roles], properties: {roles: {type: array, items: {type: string}}}}
+    Role: {type: object, required: [name, permissions], properties: {name: {type: string}, permissions: {type: array, items: {$ref: '#/components/schemas/Permission'}}}}
+    Permission:
+      type: object
+      required: [access]
+      properties:
+        key: {type: string}
+        end: {type: string, description: the first key that is not meant any more}
+        prefix: {type: boolean, description: "all keys that begin with key; without one, all keys"}
+        access: {type: string, enum: [read, write, readwrite]}
+    UsersChanged:
+      type: object
+      properties:
+        slot: {$ref: '#/components/schemas/Number'}
+        position: {type: integer}
+        session: {type: string}
+        sequence: {$ref: '#/components/schemas/Number'}
+        idempotency_key: {type: string}
+        outcome: {type: string}
+        client: {type: string}
+        session_token: {type: string}
     Modify:
       type: object
       description: exactly one of these

@@ -24,6 +24,7 @@ type operation struct {
 	query    []string // parameters
 	headers  []string
 	problems []string
+	secured  bool // it says what comes without a login
 }
 
 type object = map[string]any
@@ -46,6 +47,11 @@ func described(t *testing.T) (all object, operations map[string]operation) {
 			}
 			said := what.(object)
 			o := operation{roles: texts(said["x-roles"]), problems: texts(said["x-problems"])}
+			_, demands := said["security"]
+			_, refuses := said["responses"].(object)["401"]
+			if o.secured = demands && refuses; demands != refuses {
+				t.Errorf("%s %s: a login, or 401, is missing", method, path)
+			}
 			own, _ := said["parameters"].([]any)
 			for _, p := range slices.Concat(shared, own) {
 				p := resolve(t, all, p)
@@ -118,6 +124,10 @@ func TestTheDescriptionIsTheRoutes(t *testing.T) {
 				t.Errorf("%s of a %s is not described", name, roleOf(id))
 			}
 			answered[name] = append(answered[name], string(roleOf(id)))
+			of := n.server.table.classes[route.Method+" "+route.Path]
+			if needs := of == user || of == admin || route.Path == "/auth/login"; ok && needs != o.secured {
+				t.Errorf("%s of a %s: a login counts is %v, the description says %v", name, roleOf(id), needs, o.secured)
+			}
 			takes := slices.Clone(n.server.table.parameters[route.Method+" "+route.Path])
 			slices.Sort(takes)
 			if !slices.Equal(takes, o.query) {
@@ -150,6 +160,12 @@ func TestTheDescriptionRefersToWhatIsThere(t *testing.T) {
 			if ref, ok := at["$ref"].(string); ok {
 				used[ref] = true
 				resolve(t, all, at)
+			}
+			schemes, _ := at["security"].([]any)
+			for _, one := range schemes {
+				for name := range one.(object) {
+					used["#/components/securitySchemes/"+name] = true
+				}
 			}
 			for _, v := range at {
 				walk(v)

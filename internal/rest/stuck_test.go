@@ -33,21 +33,25 @@ func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
 			if route.Method == http.MethodHead {
 				continue // like GET
 			}
-			if roleOf(id) == paxos.ClientRole && route.Method == http.MethodGet &&
-				(route.Path == "/read" || strings.HasPrefix(route.Path, "/outcome")) {
+			if roleOf(id) == paxos.ClientRole && (route.Path == "/auth/login" || route.Method == http.MethodGet &&
+				(route.Path == "/read" || strings.HasPrefix(route.Path, "/outcome"))) {
 				continue // a learner answers these
 			}
 			path := concrete(route.Path)
 			body := map[string]string{"/propose": `{"value":"x"}`, "/send": `{"value":"x"}`,
 				"/accept": `{"proposals":[{"slot":"1"}]}`, "/kv/k": `{"increment":"1"}`,
 				"/kv":    `{"commands":[{"value":"x"}]}`,
-				"/lease": `{"ttl":"10s"}`, "/compact": `{"revision":"1"}`}[path]
+				"/lease": `{"ttl":"10s"}`, "/compact": `{"revision":"1"}`, "/auth/users/x": `{"no_password":true}`,
+				"/auth/users/x/password": `{"no_password":true}`, "/auth/roles/x/permissions": `{"key":"k","access":"read"}`}[path]
 			if body == "" && route.Method == http.MethodPost {
 				body = "{}"
 			}
-			path += map[string]string{"/watch": "?prefix", "/kv": "?prefix", "DELETE /lock/x": "?token=1",
+			path += map[string]string{"DELETE /auth/roles/x/permissions": "?prefix", "/watch": "?prefix", "/kv": "?prefix", "DELETE /lock/x": "?token=1",
 				"DELETE /election/x": "?token=1",
 				"PUT /election/x":    "?token=1"}[strings.TrimPrefix(route.Method+" "+path, "GET ")]
+			if roleOf(id) == paxos.ClientRole {
+				n.hub.Raise(paxos.FirstVersion + 1) // else it refuses to change users, and asks nobody
+			}
 			began := time.Now()
 			r, b := n.call(t, route.Method, path, []byte(body))
 			status := http.StatusServiceUnavailable // of a client service's read, since it knows no learner
@@ -76,7 +80,7 @@ func isMessage(path string) bool {
 
 // concrete gives a route's path with something in the place of its parameters.
 func concrete(path string) string {
-	return strings.NewReplacer(":key", "0000000000000001", ":sequence", "1", ":id", "0000000000000001", ":name", "x",
+	return strings.NewReplacer(":key", "0000000000000001", ":sequence", "1", ":id", "0000000000000001", ":name", "x", ":role", "r",
 		"*key", "k").Replace(path)
 }
 

@@ -5,6 +5,7 @@ import (
 	"crypto/hmac"
 	"crypto/rand"
 	"crypto/sha256"
+	"maps"
 	"sync"
 	"time"
 
@@ -131,6 +132,15 @@ func (l *Logins) Forget(c Credentials) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.known, digest)
+	l.disabled = time.Time{}
+}
+
+// ForgetUser makes all calls of a user ask again, or everybody's if the name is "": the same credentials may stand for
+// another login now.
+func (l *Logins) ForgetUser(name string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	maps.DeleteFunc(l.known, func(_ [sha256.Size]byte, login Login) bool { return name == "" || login.User == name })
 	l.disabled = time.Time{}
 }
 

@@ -40,7 +40,7 @@ func TestACommandForWhichTheLoopHasNoRoomIsRefusedAndCountsNoMore(t *testing.T) 
 				return err
 			}
 			p, over := &store.Pending{Request: request}, make(chan struct{})
-			s.Start(ctx, p, call.Timeout, func() { close(over) })
+			s.Start(ctx, p, call, func() { close(over) })
 			<-over
 			_, err = p.SendResult()
 			return err

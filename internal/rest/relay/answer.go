@@ -49,7 +49,8 @@ func (a *answer) learner() paxos.NodeID {
 // isForReader reports whether a header of a learner's answer is for its reader.
 func isForReader(name string) bool {
 	switch name {
-	case "Content-Type", contentLength, "Etag", "Cache-Control", "Vary", "Retry-After", "Www-Authenticate", "X-Content-Type-Options":
+	case "Content-Type", contentLength, "Etag", "Cache-Control", "Vary", "Retry-After", "Www-Authenticate",
+		"X-Content-Type-Options":
 		return true
 	}
 	return strings.HasPrefix(name, "Paxos-")

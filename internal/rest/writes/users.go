@@ -28,6 +28,14 @@ func (s *Server) changeUsers(c *router.Context, command any) error {
 	if err != nil {
 		return err
 	}
+	switch command := command.(type) {
+	case kv.EnableUsers:
+		s.Logins.ForgetUser("")
+	case kv.AddUser:
+		s.Logins.ForgetUser(command.Name)
+	case kv.ChangePassword:
+		s.Logins.ForgetUser(command.Name)
+	}
 	return httpio.Reply(c, http.StatusOK, client.UsersChanged{Command: s.command(done.Command)})
 }
 
@@ -35,7 +43,6 @@ func (s *Server) changeUsers(c *router.Context, command any) error {
 func (s *Server) EnableUsers(c *router.Context) error {
 	key := make([]byte, kv.TokenKeyBytes)
 	_, _ = rand.Read(key)
-	defer s.Logins.Forget(store.Credentials{}) // that no users were needed
 	return s.changeUsers(c, kv.EnableUsers{TokenKey: string(key)})
 }
 
