@@ -31,6 +31,7 @@ type Gossip struct {
 	book    *book
 	ears    *ears
 	notes   *notes
+	keys    *keyring // nil without encryption
 	list    *memberlist.Memberlist
 	tell    chan struct{} // asks for an update of our metadata; capacity 1
 
@@ -65,14 +66,15 @@ func start(o Options) (*Gossip, error) {
 		return nil, err
 	}
 	config := o.tuned()
-	key, err := o.key()
-	if err != nil {
-		return nil, err
-	}
-	config.SecretKey = key
 	g := &Gossip{
 		options: o, notes: newNotes(o.Log), tell: make(chan struct{}, 1),
 		written: make(chan struct{}), stopped: make(chan struct{}),
+	}
+	if o.KeyFile != "" {
+		var err error
+		if g.keys, err = openKeyring(o.KeyFile, config, g.notes); err != nil {
+			return nil, err
+		}
 	}
 	g.ctx, g.cancel = context.WithCancel(context.Background())
 	if err := g.open(config); err != nil {
@@ -168,7 +170,7 @@ func (g *Gossip) publish() {
 	}
 }
 
-// watch keeps the states exact and forgets what is long gone.
+// watch keeps the states exact and the keys current, and forgets what is long gone.
 func (g *Gossip) watch() {
 	tick := time.NewTicker(lookInterval)
 	defer tick.Stop()
@@ -178,6 +180,9 @@ func (g *Gossip) watch() {
 			return
 		case <-g.ears.look:
 		case <-tick.C:
+			if g.keys != nil {
+				g.keys.reload()
+			}
 		}
 		g.look()
 		g.book.forget(time.Now())

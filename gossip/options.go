@@ -2,14 +2,11 @@ package gossip
 
 import (
 	"context"
-	"encoding/base64"
 	"fmt"
 	"net"
 	"net/netip"
-	"os"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/memberlist"
@@ -46,8 +43,10 @@ type Options struct {
 	// and joined every RejoinInterval. Without a port, the one of Bind is
 	// meant. This node itself may be among them.
 	Seeds []string
-	// KeyFile is a file with an AES key in base64, of 16, 24 or 32 bytes; ""
-	// means no encryption. Nodes without the same key do not hear each other.
+	// KeyFile has an AES key in base64 on each line, of 16, 24 or 32 bytes. The
+	// first encrypts, and all decrypt. It is read again every second. The line
+	// "plain" stands for no encryption, and is read at the start only. Without a
+	// file nothing is encrypted.
 	KeyFile string
 	// RejoinInterval is 10 s when zero. While nobody else is known, seeds are
 	// tried every second, or every RejoinInterval if that is shorter.
@@ -79,25 +78,6 @@ func (o Options) check() error {
 		return fmt.Errorf("rejoin interval %v is negative", o.RejoinInterval)
 	}
 	return nil
-}
-
-func (o Options) key() ([]byte, error) {
-	if o.KeyFile == "" {
-		return nil, nil
-	}
-	text, err := os.ReadFile(o.KeyFile)
-	if err != nil {
-		return nil, fmt.Errorf("the key cannot be read: %w", err)
-	}
-	key, err := base64.StdEncoding.DecodeString(strings.TrimSpace(string(text)))
-	if err != nil {
-		// The error of base64 is left out: no part of a key belongs in a log.
-		return nil, fmt.Errorf("key file %s: base64 of 16, 24 or 32 bytes is needed, this is not base64", o.KeyFile)
-	}
-	if err := memberlist.ValidateKey(key); err != nil {
-		return nil, fmt.Errorf("key file %s: 16, 24 or 32 bytes are needed, this is base64 of %d", o.KeyFile, len(key))
-	}
-	return key, nil
 }
 
 // tuned gives memberlist's settings for one network or for one machine.

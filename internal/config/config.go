@@ -88,7 +88,9 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	set.StringVar(&s.GossipAdvertise, "gossip-advertise", "", "host:port told to other nodes for gossip (default: --gossip-listen)")
 	set.StringSliceVar(&s.Join, "join", nil, "host:port or DNS names of gossip to join, comma separated; looked up again every 10 s")
 	set.StringVar(&s.Name, "cluster-name", "paxos", "gossip of another name is ignored")
-	set.StringVar(&s.GossipKeyFile, "gossip-key-file", "", "file with the base64 AES key that encrypts gossip (16, 24 or 32 bytes)")
+	set.StringVar(&s.GossipKeyFile, "gossip-key-file", "",
+		"file with a base64 AES key (16, 24 or 32 bytes) on each line: the first encrypts gossip, all decrypt; "+
+			"read again when it changes")
 	s.TLS.flags(set)
 	set.BoolVar(&s.Local, "local", false, "all nodes run on this machine: notice failures sooner")
 	set.StringSliceVar(&s.Acceptors, "acceptors", []string{"acceptor1", "acceptor2", "acceptor3"}, "ids of all acceptors: who votes")

@@ -12,7 +12,7 @@
 //
 //	data/ID      what an acceptor remembers, or a learner's snapshots
 //	log/ID.log   what a node wrote to its standard error, over all its starts
-//	certs/       certificates of the nodes, and of an operator, if they speak TLS
+//	certs/       certificates of the nodes and of an operator, and gossip.keys, if they speak TLS
 //	run/ID.pid   the process that runs the node, and when it started
 //	bin/         the program that the processes run
 //	local.json   the ports and numbers of nodes, for the next command

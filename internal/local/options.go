@@ -29,7 +29,7 @@ type Options struct {
 	// too, as far as they have such flags.
 	Args         []string `json:"args,omitempty"`
 	AcceptorArgs []string `json:"acceptor_args,omitempty"`
-	// TLS makes all nodes speak TLS, with certificates that are made in Dir/certs.
+	// TLS makes all nodes speak TLS and encrypt gossip, with certificates and a key that are made in Dir/certs.
 	TLS bool `json:"tls,omitempty"`
 	// How many nodes of each role there are; 0 means 3, 3, 2 and 2.
 	Proposers int `json:"proposers"`

@@ -87,8 +87,10 @@ func (c *Cluster) Start(ids ...paxos.NodeID) error {
 	if err := c.checkVoters(); err != nil {
 		return err
 	}
-	if err := c.makeCerts(); err != nil {
-		return err
+	if c.opts.TLS {
+		if err := c.Secrets().Make(c.nodes); err != nil {
+			return err
+		}
 	}
 	if err := closeInherited(); err != nil {
 		return err
@@ -153,11 +155,11 @@ func (c *Cluster) launch(n Node) error {
 
 // arguments are a node's role and flags.
 func (c *Cluster) arguments(n Node) []string {
-	args := append(Arguments(n, c.nodes), knownTo(n.Role, c.opts.Args)...)
+	args := Arguments(n, c.nodes)
 	if c.opts.TLS {
-		d := c.certs()
-		args = append(args, "--tls-ca", d.AuthorityFile(), "--tls-cert", d.Certificate(string(n.ID)), "--tls-key", d.Key(string(n.ID)))
+		args = append(args, c.Secrets().Arguments(n.ID)...)
 	}
+	args = append(args, knownTo(n.Role, c.opts.Args)...) // a user's own --gossip-key-file counts more
 	switch n.Role {
 	case paxos.AcceptorRole:
 		args = append(append(args, "--data", c.DataDir(n.ID)), c.opts.AcceptorArgs...)

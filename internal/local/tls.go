@@ -2,12 +2,17 @@ package local
 
 import (
 	"crypto/x509"
+	"errors"
+	"io/fs"
 	"net/http"
+	"os"
 	"path/filepath"
 	"time"
 
 	"paxos/client"
+	"paxos/gossip"
 	"paxos/internal/certs"
+	"paxos/paxos"
 )
 
 // operator is the name of the operator whose certificate the commands on this machine use.
@@ -19,8 +24,29 @@ const (
 	authorityValid = 2 * certsValid
 )
 
-func (c *Cluster) certs() certs.Directory {
-	return certs.Directory(filepath.Join(c.opts.Dir, "certs"))
+// Secrets is a directory with what the nodes of a cluster on one machine need for encryption: an authority, their
+// certificates and an operator's, and the gossip key.
+type Secrets struct{ certs.Directory }
+
+// SecretsIn gives the secrets of the cluster in a directory.
+func SecretsIn(dir string) Secrets { return Secrets{certs.Directory(filepath.Join(dir, "certs"))} }
+
+// Secrets gives those of this cluster. They are made at its first start with TLS.
+func (c *Cluster) Secrets() Secrets { return SecretsIn(c.opts.Dir) }
+
+// GossipKeyFile is the path of the gossip keys.
+func (d Secrets) GossipKeyFile() string { return filepath.Join(string(d.Directory), "gossip.keys") }
+
+// Arguments are the flags with which a node uses the secrets.
+func (d Secrets) Arguments(id paxos.NodeID) []string {
+	return []string{"--tls-ca", d.AuthorityFile(), "--tls-cert", d.Certificate(string(id)),
+		"--tls-key", d.Key(string(id)), "--gossip-key-file", d.GossipKeyFile()}
+}
+
+// Operator gives the files of the operator.
+func (d Secrets) Operator() client.TLSFiles {
+	name := operatorFile()
+	return client.TLSFiles{Authorities: d.AuthorityFile(), Certificate: d.Certificate(name), Key: d.Key(name)}
 }
 
 func operatorFile() string { return "operator." + operator }
@@ -31,8 +57,7 @@ func (c *Cluster) TLS() (client.TLSFiles, bool) {
 	if !c.opts.TLS {
 		return client.TLSFiles{}, false
 	}
-	d := c.certs()
-	return client.TLSFiles{Authorities: d.AuthorityFile(), Certificate: d.Certificate(operatorFile()), Key: d.Key(operatorFile())}, true
+	return c.Secrets().Operator(), true
 }
 
 // base is how requests to a node begin.
@@ -64,14 +89,15 @@ func (c *Cluster) URL(n Node) string {
 	return n.Address
 }
 
-// makeCerts makes the certificates that are missing.
-func (c *Cluster) makeCerts() error {
-	if !c.opts.TLS {
-		return nil
-	}
-	d := c.certs()
+// Make makes the files that are missing.
+func (d Secrets) Make(nodes []Node) error {
 	if d.CheckMissing("ca") == nil {
 		if _, err := d.Init(certs.DefaultCluster, authorityValid); err != nil {
+			return err
+		}
+	}
+	if _, err := os.Lstat(d.GossipKeyFile()); errors.Is(err, fs.ErrNotExist) {
+		if err := replace(d.GossipKeyFile(), []byte(gossip.NewKey()), 0o600); err != nil {
 			return err
 		}
 	}
@@ -81,7 +107,7 @@ func (c *Cluster) makeCerts() error {
 		}
 		return err
 	}
-	for _, n := range c.nodes {
+	for _, n := range nodes {
 		node := []certs.Node{{Role: n.Role, ID: n.ID}}
 		template, err := certs.ForNodes(certs.DefaultCluster, node, certs.LocalHosts)
 		if err := missing(string(n.ID), template, err); err != nil {

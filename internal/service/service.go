@@ -161,6 +161,9 @@ func (r *running) secure(hub *transport.Hub) (err error) {
 // join starts gossip; from then on others may find this node.
 func (r *running) join() error {
 	s := r.settings
+	if s.TLS.On() && s.GossipKeyFile == "" {
+		r.log.Warn("TLS does not cover gossip: without --gossip-key-file anybody who reaches its port may join")
+	}
 	g, err := gossip.Start(gossip.Options{Node: s.ID, Role: s.Role, Bind: s.GossipListen, Advertise: s.GossipAdvertise,
 		REST: s.Advertise, Label: s.Name, Seeds: s.Join, KeyFile: s.GossipKeyFile, Log: r.log, Fast: s.Local})
 	if err != nil {

@@ -1,0 +1,101 @@
+package gossip
+
+import (
+	"encoding/base64"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/memberlist"
+
+	"paxos/paxos"
+	"paxos/test/testutil"
+)
+
+func keyLines(keys [][]byte) (text string) {
+	for _, key := range keys {
+		text += base64.StdEncoding.EncodeToString(key) + "\n"
+	}
+	return text
+}
+
+func TestAKeyFileIsReadAsEditorsWriteIt(t *testing.T) {
+	a, b := NewKey(), NewKey()
+	unpadded := a[:32] + "\n" + b[:32] + "\n"
+	for name, c := range map[string]struct{ text, keys, refusal string }{
+		"no line end":     {text: strings.TrimSpace(a), keys: a},
+		"wrapped":         {text: a[:32] + "\r\n" + a[32:], keys: a},
+		"two of 24 bytes": {text: unpadded, keys: unpadded},
+		"Windows":         {text: strings.ReplaceAll("\ufeff"+a+"\n \t"+b+"\n", "\n", "\r\n"), keys: a + b},
+		"empty":           {text: "\n", refusal: "no key"},
+		"only plain":      {text: "plain\n", refusal: "no key"},
+		"cut off":         {text: a + "\n" + b[:20], refusal: "line 3: 16, 24 or 32 bytes"},
+	} {
+		set, err := readKeys(write(t, c.text))
+		if keyLines(set.keys) != c.keys || err != nil && !strings.Contains(err.Error(), c.refusal) {
+			t.Errorf("%s: %v, %v", name, set, err)
+		}
+	}
+}
+
+func TestTheKeysFollowTheirFile(t *testing.T) {
+	a, b, c := NewKey(), NewKey(), NewKey()
+	path, n := write(t, a), newNotes(&record{})
+	k, err := openKeyring(path, &memberlist.Config{}, n)
+	testutil.Must(t, err)
+	<-n.lines
+	for i, step := range []struct{ text, keys, logged string }{
+		{a + b, a + b, "the keys are"},
+		{b + a, b + a, "the keys are"},
+		{c + a[:21], b + a, "stay as they were"},
+		{"", b + a, "stay as they were"},
+		{b + a + c + c, b + a + c, "the keys are"},
+		{"", b + a + c, "stay as they were"},
+		{b + c, b + c, "the keys are"},
+		{a, a, "the keys are"},
+		{a + "plain", a, "needs a restart"},
+	} {
+		testutil.Must(t, os.WriteFile(path, []byte(step.text), 0o600))
+		k.reload()
+		k.reload()
+		if got := keyLines(k.ring.GetKeys()); got != step.keys || len(n.lines) != 1 {
+			t.Fatalf("step %d: %d lines are logged, and the keys are\n%swant\n%s", i, len(n.lines), got, step.keys)
+		}
+		if line := (<-n.lines).text; !strings.Contains(line, step.logged) || strings.Contains(line, a[:12]) {
+			t.Errorf("step %d logs %q", i, line)
+		}
+	}
+}
+
+func runWithKeys(t *testing.T, id paxos.NodeID, text string) *Gossip {
+	t.Helper()
+	o := options(id, paxos.ClientRole, "127.0.0.1:6001")
+	if text != "" {
+		o.KeyFile = write(t, text)
+	}
+	return run(t, o)
+}
+
+func TestARunningNodeTakesANewKeyAndRefusesTheOldOne(t *testing.T) {
+	t.Parallel()
+	old, next := NewKey(), NewKey()
+	g := runWithKeys(t, "client1", old)
+	testutil.Must(t, os.WriteFile(g.options.KeyFile, []byte(next), 0o600))
+	testutil.Until(t, "the new key", func() bool { return keyLines(g.keys.ring.GetKeys()) == next })
+	strangers(t, g, runWithKeys(t, "client2", old))
+	_, err := runWithKeys(t, "client3", next).Join([]string{g.Address()})
+	testutil.Must(t, err)
+}
+
+func TestNodesOneStepApartHearEachOther(t *testing.T) {
+	a, b := NewKey(), NewKey()
+	steps := []string{"", "plain\n" + a, a + "plain\n", a, a + b, b + a, b}
+	for i := range len(steps) - 1 {
+		behind, ahead := runWithKeys(t, "client1", steps[i]), runWithKeys(t, "client2", steps[i+1])
+		if _, err := ahead.Join([]string{behind.Address()}); err != nil {
+			t.Errorf("steps %d and %d: %v", i, i+1, err)
+		}
+		kill(behind)
+		kill(ahead)
+	}
+}
