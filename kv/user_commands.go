@@ -98,13 +98,15 @@ func readPermission(r *codec.Reader) Permission {
 }
 
 // withoutHash gives what of a command's body must be the same when it is sent again: a password is hashed anew then, and
-// the hash is another.
+// a token key drawn anew.
 func withoutHash(command any, body []byte) []byte {
 	switch c := command.(type) {
 	case AddUser:
 		return Encode(AddUser{Name: c.Name})
 	case ChangePassword:
 		return Encode(ChangePassword{Name: c.Name})
+	case EnableUsers:
+		return Encode(EnableUsers{})
 	}
 	return body
 }

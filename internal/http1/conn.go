@@ -31,6 +31,7 @@ type conn struct {
 	listener *Listener
 	nc       net.Conn
 	loopback bool
+	remote   string  // the address, from the first request on
 	socket   *socket // of nc; nil if it can only be read as any other
 	state    atomic.Int32
 	known    bool // Options.Secure was asked, if there is one
@@ -224,7 +225,10 @@ func (c *conn) answerFirst() (complete bool, step nextStep) {
 
 // route returns the handler of the parsed request, or nil to leave it to net/http.
 func (c *conn) route() Handler {
-	c.request.Peer = c.peer
+	if c.remote == "" {
+		c.remote = c.nc.RemoteAddr().String()
+	}
+	c.request.Peer, c.request.RemoteAddr = c.peer, c.remote
 	if c.request.bodyBytes > c.listener.opts.MaxBodyBytes || c.loopback && !c.listener.opts.AllowHost(c.request.host) {
 		return nil
 	}

@@ -69,7 +69,8 @@ type Request struct {
 	Method      string
 	Path, Query []byte // as they were sent, percent-encoded
 	Body        []byte
-	Peer        any // what Options.Secure said of the other end
+	RemoteAddr  string // host:port
+	Peer        any    // what Options.Secure said of the other end
 
 	host      []byte
 	values    [headers][]byte
@@ -103,7 +104,7 @@ var (
 
 // parse reads the head of a request, and returns its size in bytes.
 func (r *Request) parse(b []byte) (int, headState) {
-	*r = Request{Peer: r.Peer, bodyBytes: noLength}
+	*r = Request{bodyBytes: noLength}
 	end := bytes.Index(b, headEnd)
 	head := b
 	if end >= 0 {

@@ -12,8 +12,8 @@ import (
 
 	"paxos/client"
 	"paxos/client/wire"
+	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/streams"
-	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/testutil"
@@ -257,7 +257,7 @@ func TestAFullStreamEndsWithItsProgram(t *testing.T) {
 	w := newTestCluster(t)
 	near, far := net.Pipe()
 	ended := make(chan error, 1)
-	go func() { ended <- w.client.server.streams.Serve(streams.NewConn(near, nil), store.Credentials{}) }()
+	go func() { ended <- w.client.server.streams.Serve(streams.NewConn(near, nil), &httpio.StreamCaller{}) }()
 	body := kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: "v"}},
 		{Range: &kv.Range{Span: kv.Span{Key: "k"}}}}})
 	_, err := far.Write(wire.AppendWrite(nil, 1, time.Second, "", body))
@@ -315,7 +315,7 @@ func TestAProgramThatBeatsOnAfterAFaultIsLeft(t *testing.T) {
 	w := newTestCluster(t)
 	near, far := pair(t)
 	ended := make(chan error, 1)
-	go func() { ended <- w.client.server.streams.Serve(streams.NewConn(near, nil), store.Credentials{}) }()
+	go func() { ended <- w.client.server.streams.Serve(streams.NewConn(near, nil), &httpio.StreamCaller{}) }()
 	go func() { _, _ = io.Copy(io.Discard, far) }()
 	<-time.After(wire.BeatEvery - lastTimeout/2) // the next sign of life would be given time anew
 	_, err := far.Write([]byte{0, 0, 0, 1, 99})

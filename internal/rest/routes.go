@@ -149,7 +149,8 @@ func userRoutes(r table, w *writes.Server) {
 	r.on(http.MethodPut, "/auth/roles/:name", user, w.PutRole, "timeout")
 	r.on(http.MethodDelete, "/auth/roles/:name", user, w.DeleteRole, "timeout")
 	r.on(http.MethodPut, "/auth/roles/:name/permissions", user, w.GrantPermission, "timeout")
-	r.on(http.MethodDelete, "/auth/roles/:name/permissions", user, w.RevokePermission, "key", "end", "prefix", "timeout")
+	r.on(http.MethodDelete, "/auth/roles/:name/permissions", user, w.RevokePermission, "key", "end", "prefix",
+		"timeout")
 }
 
 func (s *Server) noRoute(r *router.Mux, elsewhere func(*http.Request) string) router.HandlerFunc {

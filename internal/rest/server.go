@@ -24,6 +24,7 @@ import (
 	"paxos/internal/rest/streams"
 	"paxos/internal/rest/writes"
 	"paxos/internal/store"
+	"paxos/internal/store/logins"
 	"paxos/internal/tlsnet"
 	"paxos/internal/transport"
 	"paxos/internal/tuning"
@@ -113,14 +114,14 @@ func New(p Parts) *Server {
 		s.role = p.Learner
 		s.reader = store.NewReader(s.Node, p.Learner, p.Machine)
 		s.reader.Asked = p.Measures.Asked
-		s.Logins = store.NewLogins(s.reader)
+		s.Logins = logins.New(s.Node, s.reader)
 		s.reads = reads.New(s.Endpoint, s.reader)
 		s.reads.DiskCluster = p.DiskCluster
 		s.streams = s.reads.Streams()
 	default:
 		s.role = p.Session
 		s.relay = relay.New(s.Endpoint, p.Hub, p.Hub.Dialer)
-		s.Logins = store.NewLogins(s.relay)
+		s.Logins = logins.New(s.Node, s.relay)
 		s.writes = writes.New(s.Endpoint, store.New(s.Node, s.relay))
 		s.streams = s.writes.Streams()
 	}

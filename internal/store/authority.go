@@ -9,7 +9,42 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/sync/semaphore"
 
+	"paxos/internal/tokens"
 	"paxos/kv"
+)
+
+// Credentials are what a caller proves to be somebody with: a token, a certificate, or a name and a password.
+// The zero value proves nothing.
+type Credentials struct {
+	Token       string
+	Certificate string // the user that a verified certificate names
+	Name        string
+	Password    string
+}
+
+// HasPassword reports whether the credentials need a password's hash to be checked, which is slow.
+func (c Credentials) HasPassword() bool {
+	return c.Token == "" && c.Certificate == "" && c != Credentials{}
+}
+
+// Login is who a caller is. It is the zero value if the store needs no users.
+type Login struct {
+	kv.Identity
+	Root  bool // they may do everything
+	Token string
+	Until time.Time // when the token ends
+}
+
+// Authority tells who somebody is. A learner's Reader is one; a client service asks that of learners.
+type Authority interface {
+	// Login checks credentials. A new token is good for the ttl; 0 stands for DefaultTTL.
+	Login(ctx context.Context, c Credentials, ttl time.Duration) (Login, error)
+}
+
+// How long a token is good.
+const (
+	DefaultTTL = time.Hour
+	MostTTL    = 30 * 24 * time.Hour
 )
 
 // MostPasswordBytes is the most that bcrypt takes.
@@ -21,10 +56,11 @@ var hashing = semaphore.NewWeighted(1)
 // HashPassword gives what is kept of a password.
 func HashPassword(ctx context.Context, password string) (string, error) {
 	if password == "" || len(password) > MostPasswordBytes {
-		return "", Invalid(fmt.Errorf("a password has 1 to %d bytes, and this one has %d", MostPasswordBytes, len(password)), "")
+		return "", Invalid(fmt.Errorf("a password has 1 to %d bytes, and this one has %d", MostPasswordBytes,
+			len(password)), "")
 	}
 	if err := hashing.Acquire(ctx, 1); err != nil {
-		return "", tooManyLogins()
+		return "", TooManyPasswords()
 	}
 	defer hashing.Release(1)
 	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.DefaultCost)
@@ -35,11 +71,11 @@ func HashPassword(ctx context.Context, password string) (string, error) {
 const nobodysHash = "$2a$10$azCYfb.6o5USf4Q09k9sXOS59k6YYRewdgoelFeWnKp7ybkVMblCy"
 
 func passwordFits(ctx context.Context, hash, password string) (bool, error) {
-	if hash == "" {
+	if hash == "" || len(password) > MostPasswordBytes { // bcrypt would ignore the rest
 		hash = nobodysHash
 	}
 	if err := hashing.Acquire(ctx, 1); err != nil {
-		return false, tooManyLogins()
+		return false, TooManyPasswords()
 	}
 	defer hashing.Release(1)
 	return bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) == nil && hash != nobodysHash, nil
@@ -57,24 +93,48 @@ func (r *Reader) Users(ctx context.Context) (*kv.Users, error) {
 	return <-users, nil
 }
 
-// Login implements Authority.
+// catchUpLimit is how long a login waits for the newest users. It is short, because stale reads work without a quorum.
+const catchUpLimit = 250 * time.Millisecond
+
+// Login implements Authority. An old state is enough to let somebody in, because each command and read is checked
+// again. It is not enough to refuse somebody, or to say that no users are needed.
 func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (Login, error) {
 	users, err := r.Users(ctx)
-	switch {
-	case err != nil || !users.Enabled():
+	if err != nil {
 		return Login{}, err
-	case c == Credentials{}: // not a Login of nobody, which says that users are not enabled
-		return Login{}, unauthenticated("a login needs a name and a password, a token or a certificate")
+	}
+	login, refusal := LoginAmong(ctx, users, c, ttl)
+	if login.User != "" {
+		return login, nil
+	}
+	view, _, err := r.state(ctx, Read{Timeout: catchUpLimit})
+	if e, ok := errors.AsType[*Error](err); ok && refusal != nil && (e.Code == NotAppliedYet || e.Code == Behind) {
+		return Login{}, err
+	}
+	if err != nil || view.Users() == users {
+		return login, refusal
+	}
+	return LoginAmong(ctx, view.Users(), c, ttl)
+}
+
+// LoginAmong checks credentials against the users of one state.
+func LoginAmong(ctx context.Context, users *kv.Users, c Credentials, ttl time.Duration) (_ Login, err error) {
+	switch {
+	case !users.Enabled():
+		return Login{}, nil
+	case c == Credentials{}:
+		return Login{}, unauthenticated("a user is needed")
 	}
 	if ttl == 0 {
 		ttl = DefaultTTL
 	}
 	login := Login{Token: c.Token, Until: time.Now().Add(ttl)}
 	if c.Token != "" {
-		if login.Identity, login.Until, err = readToken(users, c.Token); err != nil || time.Now().After(login.Until) {
+		login.Identity, login.Until, err = tokens.Read(users, c.Token)
+		if err != nil || time.Now().After(login.Until) {
 			return Login{}, unauthenticated("the token is of another cluster, or has ended")
 		}
-	} else if login.Identity, err = r.prove(ctx, users, c); err != nil {
+	} else if login.Identity, err = prove(ctx, users, c); err != nil {
 		return Login{}, err
 	}
 	if fail := users.Check(login.Identity); fail != nil {
@@ -82,17 +142,18 @@ func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (L
 	}
 	login.Root = users.IsRoot(login.Identity)
 	if c.Token == "" {
-		login.Token = newToken(users, login.Identity, login.Until)
+		login.Token = tokens.New(users, login.Identity, login.Until)
 	}
 	return login, nil
 }
 
 // prove checks a certificate's name, or a password.
-func (r *Reader) prove(ctx context.Context, users *kv.Users, c Credentials) (kv.Identity, error) {
+func prove(ctx context.Context, users *kv.Users, c Credentials) (kv.Identity, error) {
 	if c.Certificate != "" {
 		who, _, found := users.Login(c.Certificate)
 		if !found {
-			return who, unauthenticated(fmt.Sprintf("there is no user %.100q, whom the certificate names", c.Certificate))
+			return who, unauthenticated(fmt.Sprintf("there is no user %.100q, whom the certificate names",
+				c.Certificate))
 		}
 		return who, nil
 	}
@@ -112,4 +173,15 @@ func IsUnauthenticated(err error) bool {
 
 func unauthenticated(detail string) *Error {
 	return failed(kv.FailUnauthenticated, detail, hints[kv.FailUnauthenticated])
+}
+
+// LoginEnded is the error of a call whose login was remembered and is not good any more. The next one logs in anew.
+func LoginEnded() *Error {
+	return failed(NotApplied, "the login ended in this moment", "nothing was changed; send it again")
+}
+
+// TooManyPasswords is the error of a password that was not checked.
+func TooManyPasswords() *Error {
+	return failed(TooManyLogins, "too many passwords were wrong lately, or wait to be checked",
+		"try again in a few seconds; tokens and certificates are still taken")
 }

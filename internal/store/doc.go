@@ -5,6 +5,6 @@
 //
 // Front ends (internal/rest is one) read a request, call this package, and write
 // the answer. A check, a limit or a retry that two of them need belongs here.
-// Underneath is the loop of internal/node, with the role of the node in it; Open
+// Underneath is the loop of internal/node, with the role of the node in it; storetest
 // puts a state machine there instead, for tests.
 package store

@@ -66,7 +66,8 @@ func (s *Store) Acquire(ctx context.Context, call Call, ask Acquire) (PlaceResul
 		if call.Key != "" {
 			seen = 0 // it may be an old outcome
 		}
-		out.Place, err = s.Reads.Place(ctx, Read{Caller: call.Caller, Freshness: after(seen), Timeout: time.Until(end)}, ask.Queue,
+		out.Place, err = s.Reads.Place(ctx, Read{Caller: call.Caller, Freshness: after(seen), Timeout: time.Until(end)},
+			ask.Queue,
 			out.Place)
 	}
 	switch {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"paxos/internal/config"
@@ -21,6 +22,9 @@ type Node struct {
 	Loop     *node.Loop
 	Started  time.Time
 	Life     context.Context // ends when the node begins to stop
+	// UsersSeen is set while the store seems to need users. Callers without a login are then checked at a learner
+	// first, so that they cannot fill the log with commands that are refused.
+	UsersSeen atomic.Bool
 }
 
 // Clock is this process's monotonic clock in nanoseconds, never 0: the one of

@@ -12,8 +12,15 @@ import (
 // Caller is who makes a call, as far as the front end knows.
 type Caller struct {
 	Address     string // from which the request came
+	Operator    string // whose certificate the connection has, "" if no operator's
 	kv.Identity        // nobody, if the store needs no users
 	Token       string // which proves to learners who it is
+}
+
+// As gives the caller after a login.
+func (c Caller) As(l Login) Caller {
+	c.Identity, c.Token = l.Identity, l.Token
+	return c
 }
 
 // Call is what every write has besides its own arguments.
@@ -151,6 +158,9 @@ func (s *Store) commandResult(settled *paxos.Settled, err error, key string) (Co
 	result, err := kv.DecodeResult(settled.Outcome.Result)
 	if err != nil {
 		return CommandResult{}, failed(Internal, err.Error(), "")
+	}
+	if result.Failure != nil && result.Failure.Code == kv.FailUnauthenticated {
+		s.UsersSeen.Store(true)
 	}
 	return CommandResult{result, commandOf(settled, key)}, nil
 }

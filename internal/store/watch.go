@@ -170,7 +170,7 @@ func (w *Watcher) tellChanges(ctx context.Context, to WatchSink) error {
 	}
 	for ctx.Err() == nil {
 		change := w.group.change(w.Span)
-		if later := w.group.view.Load(); w.view == nil || later != nil && later.Revision() > w.view.Revision() {
+		if later := w.group.view.Load(); w.view == nil || later != nil && later.Applied() > w.view.Applied() {
 			w.view = later
 		}
 		if w.view != nil {

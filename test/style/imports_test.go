@@ -14,7 +14,7 @@ var tiers = [][]string{
 	{"internal/codec", "internal/newfile"},
 	{"paxos"},
 	{"proposer", "acceptor", "learner", "kv", "client/session", "client/wire"},
-	{"internal/calls", "internal/certs"},
+	{"internal/calls", "internal/certs", "internal/tokens"},
 	{"internal/tlsnet"},
 	{"gossip", "client", "internal/wal", "internal/failpoint", "internal/logging", "internal/metrics", "internal/http1", "internal/router", "internal/quantile", "internal/raced", "internal/tuning", "internal/jsonlines"},
 	// Both stand on wal.FS: the keeper of snapshots, and a disk for tests.
@@ -24,6 +24,7 @@ var tiers = [][]string{
 	{"audit", "internal/figures"},
 	{"internal/node", "internal/config", "internal/transport", "internal/backups"},
 	{"internal/store", "internal/keyfile"},
+	{"internal/store/logins"},
 	{"internal/store/storetest", "internal/rest/httpio"},
 	{"internal/rest/streams"},
 	{"internal/rest/reads", "internal/rest/relay", "internal/rest/writes"},

@@ -14,6 +14,7 @@ import (
 	"paxos/internal/http1"
 	"paxos/internal/router"
 	"paxos/internal/store"
+	"paxos/internal/store/logins"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -46,7 +47,8 @@ func credentials(authorization string, peer certs.Names) store.Credentials {
 // CredentialsOf are those of a request over net/http.
 func CredentialsOf(r *http.Request) store.Credentials {
 	peer := Peer(r.Context())
-	if name, err := url.PathUnescape(r.Header.Get(HeaderCertificate)); err == nil && name != "" && peer.HasRole(paxos.ClientRole) {
+	name, err := url.PathUnescape(r.Header.Get(HeaderCertificate))
+	if err == nil && name != "" && peer.HasRole(paxos.ClientRole) {
 		return store.Credentials{Certificate: name}
 	}
 	said := r.Header.Values(client.HeaderAuthorization)
@@ -61,23 +63,27 @@ type callerKey struct{}
 // caller is who makes a request, as Identify found out.
 type caller struct {
 	store.Caller
-	logins     *store.Logins
-	proof      store.Credentials
-	remembered bool // the proof was not checked for this request
+	logins    *logins.Cache
+	proof     store.Credentials
+	unchecked bool // the proof was not checked for this request
 }
 
 // Identify finds out who makes a request, for the handlers after it.
 func (e *Endpoint) Identify(c *router.Context) {
 	one := caller{logins: e.Logins, proof: CredentialsOf(c.Request)}
 	login, remembered := e.Logins.Known(one.proof)
-	if one.remembered = remembered; !remembered {
+	if !remembered {
 		var err error
-		if login, err = e.Logins.Login(c.Request.Context(), one.proof, 0); err != nil {
+		if login, err = e.Logins.Login(c.Request.Context(), one.proof, c.Request.RemoteAddr); err != nil {
 			Fail(c, err)
 			return
 		}
 	}
-	one.Caller = store.Caller{Address: c.Request.RemoteAddr, Identity: login.Identity, Token: login.Token}
+	one.Caller, one.unchecked = origin(c.Request).As(login), remembered || login.User == ""
+	setCaller(c, one)
+}
+
+func setCaller(c *router.Context, one caller) {
 	c.Request = c.Request.WithContext(context.WithValue(c.Request.Context(), callerKey{}, one))
 }
 
@@ -85,18 +91,23 @@ func (e *Endpoint) Identify(c *router.Context) {
 // It is nil if nothing better can come of the same request.
 func EndedLogin(c *router.Context) error {
 	one, found := c.Request.Context().Value(callerKey{}).(caller)
-	if !found || !one.remembered || one.proof == (store.Credentials{}) {
+	if !found || !one.unchecked || one.proof == (store.Credentials{}) {
 		return nil
 	}
 	one.logins.Forget(one.proof)
 	return store.LoginEnded()
 }
 
+// origin is what the connection of a request tells of its caller.
+func origin(r *http.Request) store.Caller {
+	return store.Caller{Address: r.RemoteAddr, Operator: Peer(r.Context()).Operator}
+}
+
 // CallerOf is who makes a request.
 func CallerOf(c *router.Context) store.Caller {
 	one, found := c.Request.Context().Value(callerKey{}).(caller)
 	if !found {
-		return store.Caller{Address: c.Request.RemoteAddr}
+		return origin(c.Request)
 	}
 	return one.Caller
 }
@@ -110,36 +121,32 @@ func (e *Endpoint) ForgetFastCaller(r *http1.Request) {
 // FastCaller is who makes a request of internal/http1. It reports false if that is not known yet.
 func (e *Endpoint) FastCaller(r *http1.Request) (store.Caller, bool) {
 	peer, _ := r.Peer.(certs.Names)
-	authorization := r.Header(http1.Authorization)
-	if authorization == nil && peer.User == "" && peer.Operator == "" {
-		return store.Caller{}, true
-	}
-	login, known := e.Logins.Known(credentials(string(authorization), peer))
-	return store.Caller{Identity: login.Identity, Token: login.Token}, known
+	login, known := e.Logins.Known(credentials(string(r.Header(http1.Authorization)), peer))
+	return store.Caller{Address: r.RemoteAddr, Operator: peer.Operator}.As(login), known
 }
 
 // StreamCaller is who opened a stream. It logs in again when the login ends, or is refused. One goroutine may call it,
 // and any may refuse.
 type StreamCaller struct {
-	Address     string
+	Origin      store.Caller
 	Credentials store.Credentials
 	login       store.Login
 	refused     atomic.Bool
 }
 
 // Caller gives who asks on the stream at about this time.
-func (s *StreamCaller) Caller(ctx context.Context, logins *store.Logins, now time.Time) (store.Caller, error) {
+func (s *StreamCaller) Caller(ctx context.Context, cache *logins.Cache, now time.Time) (store.Caller, error) {
 	if s.refused.CompareAndSwap(true, false) {
-		logins.Forget(s.Credentials)
+		cache.Forget(s.Credentials)
 		s.login = store.Login{}
 	}
-	if s.Credentials != (store.Credentials{}) && !now.Before(s.login.Until) {
+	if !now.Before(s.login.Until) {
 		var err error
-		if s.login, err = logins.Login(ctx, s.Credentials, 0); err != nil {
-			return store.Caller{}, err
+		if s.login, err = cache.Login(ctx, s.Credentials, s.Origin.Address); err != nil {
+			return s.Origin.As(store.Login{}), err
 		}
 	}
-	return store.Caller{Address: s.Address, Identity: s.login.Identity, Token: s.login.Token}, nil
+	return s.Origin.As(s.login), nil
 }
 
 // Refuse says that a login was refused, though it had not ended.

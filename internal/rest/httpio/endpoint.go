@@ -7,6 +7,7 @@ import (
 
 	"paxos/internal/router"
 	"paxos/internal/store"
+	"paxos/internal/store/logins"
 	"paxos/paxos"
 )
 
@@ -14,7 +15,7 @@ import (
 type Endpoint struct {
 	*store.Node
 	Log    *logrus.Entry
-	Logins *store.Logins // nil where nobody asks for keys
+	Logins *logins.Cache // nil where nobody asks for keys
 	// Version gives the cluster's, as far as this node was told.
 	Version     func() paxos.Number
 	Measures    Measures

@@ -2,26 +2,29 @@ package httpio
 
 import (
 	"fmt"
+	"net/http"
 	"time"
 
 	"paxos/client"
 	"paxos/internal/router"
 	"paxos/internal/store"
+	"paxos/internal/store/logins"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
-// ShownLogin is a login as JSON.
-func ShownLogin(l store.Login) client.Login {
+// shownLogin is a login as JSON.
+func shownLogin(l store.Login) client.Login {
 	if l.User == "" {
 		return client.Login{}
 	}
-	return client.Login{Enabled: true, User: l.User, Generation: paxos.Number(l.Generation), Root: l.Root, Token: l.Token,
+	return client.Login{Enabled: true, User: l.User, Generation: paxos.Number(l.Generation), Root: l.Root,
+		Token:   l.Token,
 		Expires: l.Until.UTC()}
 }
 
-// TTL reads for how long a login is to be good; 0 stands for the usual time.
-func TTL(c *router.Context) (time.Duration, error) {
+// parseTTL reads for how long a login is to be good; 0 stands for the usual time.
+func parseTTL(c *router.Context) (time.Duration, error) {
 	text := c.DefaultQuery("ttl", "0s")
 	ttl, err := time.ParseDuration(text)
 	if err != nil || ttl < 0 || ttl > store.MostTTL {
@@ -80,4 +83,26 @@ func ReadPermission(p client.Permission) (kv.Permission, error) {
 		}
 	}
 	return kv.Permission{}, fmt.Errorf("access %.40q is none of read, write and readwrite", p.Access)
+}
+
+// PostLogin answers POST /auth/login: who somebody is, and a token that says so.
+func (e *Endpoint) PostLogin(c *router.Context) error {
+	ttl, err := parseTTL(c)
+	if err != nil {
+		return err
+	}
+	from := c.Request.RemoteAddr
+	// A client service asks for many users, and limits each of them itself. Without certificates, a learner cannot
+	// tell it from others.
+	if e.Settings.Role == paxos.LearnerRole &&
+		(!e.Settings.TLS.ForNodes() || Peer(c.Request.Context()).HasRole(paxos.ClientRole)) {
+		from = logins.Unlimited
+	}
+	login, err := e.Logins.NewToken(c.Request.Context(), CredentialsOf(c.Request), from, ttl)
+	if err != nil {
+		return err
+	}
+	setCaller(c, caller{Caller: origin(c.Request).As(login)})
+	c.Header("Cache-Control", "no-store")
+	return Reply(c, http.StatusOK, shownLogin(login))
 }

@@ -122,7 +122,8 @@ func (s *readStream) Take(kind wire.Kind, content []byte) error {
 	key := string(r.Key)
 	g := s.group(by, r)
 	g.reads = append(g.reads, streamedRead{r.ID, r.JSON})
-	g.Keys = append(g.Keys, store.KeyRead{Key: key, Seen: r.Seen, Denied: denied, Skipped: key == "" || !utf8.ValidString(key) ||
+	g.Keys = append(g.Keys, store.KeyRead{Key: key, Seen: r.Seen, Denied: denied, Skipped: key == "" ||
+		!utf8.ValidString(key) ||
 		s.server.CheckKey(key) != nil})
 	s.stream.Begin(0)
 	if len(g.reads) >= mostTogether {
@@ -134,12 +135,15 @@ func (s *readStream) Take(kind wire.Kind, content []byte) error {
 // mostTokens is how many are remembered on one stream.
 const mostTokens = 1000
 
-// callerOf gives whose token it is. To check a token takes no time worth mentioning.
+// callerOf gives whose token it is. It waits for nobody: after a refusal, the client service logs in anew.
 func (s *readStream) callerOf(token []byte) (store.Caller, error) {
 	login, known := s.logins[string(token)]
 	if !known || !s.stream.Now.Before(login.Until) {
-		var err error
-		if login, err = s.server.reader.Login(s.stream.Context, store.Credentials{Token: string(token)}, 0); err != nil {
+		users, err := s.server.reader.Users(s.stream.Context)
+		if err == nil {
+			login, err = store.LoginAmong(s.stream.Context, users, store.Credentials{Token: string(token)}, 0)
+		}
+		if err != nil {
 			return store.Caller{}, err
 		}
 		if s.logins == nil || len(s.logins) >= mostTokens {

@@ -40,7 +40,7 @@ func newLearner(t testing.TB) *learner {
 	life, l.stop = context.WithCancel(context.Background())
 	var reader *store.Reader
 	l.store, reader = storetest.New(t)
-	n := *l.store.Node
+	n := store.Node{Settings: l.store.Settings, Loop: l.store.Loop, Started: l.store.Started}
 	n.Life = life // it ends before the loop does
 	l.Server = New(&httpio.Endpoint{Node: &n, Log: log, PartTimeout: httpio.PartTimeout}, reader)
 	mux := router.New()
@@ -259,7 +259,7 @@ func TestALearnerThatStopsEndsItsStreamsAtOnce(t *testing.T) {
 	}
 	near, far := net.Pipe()
 	defer func() { _, _ = near.Close(), far.Close() }()
-	err := l.Streams().Serve(streams.NewConn(near, nil), store.Credentials{})
+	err := l.Streams().Serve(streams.NewConn(near, nil), &httpio.StreamCaller{})
 	if err == nil || !strings.Contains(err.Error(), "is stopping") {
 		t.Errorf("another stream gave %v", err)
 	}
@@ -277,7 +277,7 @@ func FuzzStream(f *testing.F) {
 			_, _ = there.Write(b)
 			_ = there.Close()
 		}()
-		_ = l.Streams().Serve(streams.NewConn(here, nil), store.Credentials{}) // whatever it says of these bytes
+		_ = l.Streams().Serve(streams.NewConn(here, nil), &httpio.StreamCaller{}) // whatever it says of these bytes
 		if open, reads := l.Streams().Count(); open != 0 || reads != 0 {
 			t.Errorf("%d streams with %d reads are open", open, reads)
 		}

@@ -12,19 +12,6 @@ import (
 	"paxos/paxos"
 )
 
-// PostLogin answers POST /auth/login: who somebody is, and a token that says so.
-func (s *Server) PostLogin(c *router.Context) error {
-	ttl, err := httpio.TTL(c)
-	if err != nil {
-		return err
-	}
-	login, err := s.reader.Login(c.Request.Context(), httpio.CredentialsOf(c.Request), ttl)
-	if err != nil {
-		return err
-	}
-	return httpio.Reply(c, http.StatusOK, httpio.ShownLogin(login))
-}
-
 // users gives the users, and who asks.
 func (s *Server) users(c *router.Context) (*kv.Users, kv.UserView, error) {
 	view, _, err := s.state(c)

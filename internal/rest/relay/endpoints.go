@@ -121,7 +121,8 @@ func (r *Relay) passTo(c *router.Context, path string, query url.Values) error {
 	if err != nil {
 		return err
 	}
-	q := question{method: http.MethodGet, header: learnerHeader(c.Request), token: httpio.CallerOf(c).Token, timeout: timeout,
+	q := question{method: http.MethodGet, header: learnerHeader(c.Request), token: httpio.CallerOf(c).Token,
+		timeout: timeout,
 		path: func(share time.Duration) string {
 			query.Set("timeout", share.String())
 			return path + "?" + query.Encode()

@@ -78,7 +78,8 @@ func (w *watch) readPage(ctx context.Context, limit int) (out kv.RangeResult, er
 		out.KVs = append(out.KVs, keyValue(k))
 	}
 	// What follows is of a revision that is there already: any learner that has it can answer.
-	w.pages = presentPages{keys.Page, store.Read{Caller: w.read.Caller, Freshness: store.Freshness{Consistency: store.Session,
-		Seen: keys.Applied - 1}}}
+	w.pages = presentPages{keys.Page,
+		store.Read{Caller: w.read.Caller, Freshness: store.Freshness{Consistency: store.Session,
+			Seen: keys.Applied - 1}}}
 	return out, nil
 }

@@ -150,7 +150,8 @@ func (r *Relay) Place(ctx context.Context, read store.Read, q kv.Queue, place st
 	defer context.AfterFunc(r.Life, cancel)()
 	err := r.persist(ctx, read.Timeout, func(share time.Duration) (done bool, err error) {
 		var queue client.Queue
-		err = r.getLate(ctx, read.Caller, http.Header{"Prefer": {httpio.Minimal}}, store.QueuePath(q, place.Name), query, share,
+		err = r.getLate(ctx, read.Caller, http.Header{"Prefer": {httpio.Minimal}}, store.QueuePath(q, place.Name),
+			query, share,
 			&queue)
 		if err == nil {
 			place = place.In(placesOf(queue))
@@ -237,7 +238,8 @@ func (r *Relay) persist(ctx context.Context, timeout time.Duration,
 }
 
 // getLate asks one learner for something in JSON that it may answer late.
-func (r *Relay) getLate(ctx context.Context, by store.Caller, header http.Header, path string, query url.Values, share time.Duration,
+func (r *Relay) getLate(ctx context.Context, by store.Caller, header http.Header, path string, query url.Values,
+	share time.Duration,
 	into any) error {
 	query.Set("timeout", min(max(share, time.Millisecond), store.MaxTimeout).String())
 	got, err := r.askLate(ctx, by, header, path+"?"+query.Encode(), share)
@@ -259,7 +261,8 @@ func (r *Relay) askLate(ctx context.Context, by store.Caller, header http.Header
 	at := r.waitsAt.Load()
 	address := addresses[int(at)%len(addresses)]
 	begun := time.Now()
-	q := question{method: http.MethodGet, header: header, token: by.Token, path: func(time.Duration) string { return path }}
+	q := question{method: http.MethodGet, header: header, token: by.Token,
+		path: func(time.Duration) string { return path }}
 	got, err := r.request(ctx, q, address, share)
 	if ctx.Err() == nil && (err != nil || got.status >= http.StatusInternalServerError) {
 		r.waitsAt.CompareAndSwap(at, at+1)
@@ -284,7 +287,8 @@ func (r *Relay) waitForPlace(c *router.Context) error {
 	for range max(1, len(r.learners())) {
 		left := max(time.Until(end), time.Millisecond)
 		query.Set("timeout", left.String())
-		got, err = r.askLate(c.Request.Context(), read.Caller, header, c.Request.URL.EscapedPath()+"?"+query.Encode(), left)
+		got, err = r.askLate(c.Request.Context(), read.Caller, header, c.Request.URL.EscapedPath()+"?"+query.Encode(),
+			left)
 		if err == nil && got.status < http.StatusInternalServerError || time.Now().After(end) {
 			break
 		}

@@ -1,11 +1,8 @@
 package relay
 
 import (
-	"net/http"
-
 	"paxos/internal/rest/httpio"
 	"paxos/internal/router"
-	"paxos/internal/store"
 )
 
 // GetAuth passes on GET /auth.
@@ -28,20 +25,4 @@ func (r *Relay) passNamed(c *router.Context) error {
 		return err
 	}
 	return r.passRead(c)
-}
-
-// PostLogin answers POST /auth/login.
-func (r *Relay) PostLogin(c *router.Context) error {
-	ttl, err := httpio.TTL(c)
-	if err != nil {
-		return err
-	}
-	if ttl == 0 {
-		ttl = store.DefaultTTL
-	}
-	login, err := r.Logins.Login(c.Request.Context(), httpio.CredentialsOf(c.Request), ttl)
-	if err != nil {
-		return err
-	}
-	return httpio.Reply(c, http.StatusOK, httpio.ShownLogin(login))
 }

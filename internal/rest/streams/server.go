@@ -75,7 +75,8 @@ func (s *Server) Open(c *router.Context) error {
 	early, _ := buffered.Reader.Peek(buffered.Reader.Buffered())
 	from := NewConn(conn, io.MultiReader(bytes.NewReader(bytes.Clone(early)), conn))
 	if _, err = from.Write([]byte(answer)); err == nil {
-		err = s.Serve(from, httpio.CredentialsOf(c.Request))
+		by := httpio.StreamCaller{Origin: httpio.CallerOf(c), Credentials: httpio.CredentialsOf(c.Request)}
+		err = s.Serve(from, &by)
 	}
 	_ = conn.Close()
 	s.endpoint.Log.WithField("peer", conn.RemoteAddr().String()).Debugf("a stream of %s ended: %v", s.Protocol, err)
@@ -83,7 +84,7 @@ func (s *Server) Open(c *router.Context) error {
 }
 
 // Serve serves a stream until it ends, and says why it did.
-func (s *Server) Serve(conn *Conn, by store.Credentials) error {
+func (s *Server) Serve(conn *Conn, by *httpio.StreamCaller) error {
 	stream := newStream(s, conn, by)
 	if !s.enter(stream) {
 		return Stopping(s.endpoint)

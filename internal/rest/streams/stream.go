@@ -9,7 +9,6 @@ import (
 
 	"paxos/client/wire"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/store"
 )
 
 // Handler answers the questions of one stream. Take and Flush are called by the goroutine
@@ -51,7 +50,7 @@ func (o *Output) write() {
 type Stream struct {
 	Now     time.Time // when the last questions came; for Take
 	Context context.Context
-	Caller  httpio.StreamCaller
+	Caller  *httpio.StreamCaller
 	server  *Server
 	handler Handler
 	conn    *Conn
@@ -66,9 +65,8 @@ type Stream struct {
 	ending bool
 }
 
-func newStream(s *Server, conn *Conn, by store.Credentials) *Stream {
-	st := &Stream{Caller: httpio.StreamCaller{Address: conn.RemoteAddr().String(), Credentials: by},
-		server: s, conn: conn, in: wire.NewFrames(conn), ready: make(chan struct{}, 1),
+func newStream(s *Server, conn *Conn, by *httpio.StreamCaller) *Stream {
+	st := &Stream{Caller: by, server: s, conn: conn, in: wire.NewFrames(conn), ready: make(chan struct{}, 1),
 		room: make(chan struct{}, 1)}
 	if s.Keep {
 		st.in = wire.NewKeptFrames(conn)

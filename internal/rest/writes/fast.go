@@ -44,7 +44,8 @@ func (s *Server) FastPost(r *http1.Request, a *http1.Answer) bool {
 	return s.answerWrite(r, a, &w, done, err)
 }
 
-func (s *Server) answerWrite(r *http1.Request, a *http1.Answer, w *store.Write, done store.WriteResult, err error) bool {
+func (s *Server) answerWrite(r *http1.Request, a *http1.Answer, w *store.Write, done store.WriteResult,
+	err error) bool {
 	out := httpio.FastResponse{Answer: a}
 	if store.IsUnauthenticated(err) { // nothing was changed; perhaps another login helps
 		s.ForgetFastCaller(r)

@@ -197,7 +197,8 @@ func (r *ndjsonRequest) take(text []byte) {
 		}
 		one := pendingLine{c, c.Charge(), make(chan struct{})}
 		r.waiting.Add(one.charge)
-		r.server.store.Start(r.gone, &c.Pending, store.Call{Caller: r.by, Timeout: r.timeout}, func() { close(one.over) })
+		r.server.store.Start(r.gone, &c.Pending, store.Call{Caller: r.by, Timeout: r.timeout},
+			func() { close(one.over) })
 		r.push(one)
 	}
 }

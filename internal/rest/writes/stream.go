@@ -192,7 +192,8 @@ func (c *streamedCommand) append(out *streams.Output, now time.Time) {
 			Name: c.settled.Name, Result: o.Result})
 		return
 	}
-	if by := &c.stream.stream.Caller; c.refusal == nil && store.IsUnauthenticated(err) && by.Credentials != (store.Credentials{}) {
+	by := c.stream.stream.Caller
+	if c.refusal == nil && store.IsUnauthenticated(err) && by.Credentials != (store.Credentials{}) {
 		by.Refuse()
 		err = store.LoginEnded()
 	}

@@ -1,0 +1,171 @@
+package logins
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"maps"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/semaphore"
+
+	"paxos/internal/codec"
+	"paxos/internal/store"
+)
+
+const (
+	// disabledFor is how long the answer is kept that the store needs no users.
+	disabledFor = time.Second
+	// renewBefore is how long before its token ends a login is made anew, so that no request outlives the token.
+	renewBefore = 2 * store.MaxTimeout
+	// queueLimit is how long a password waits for those before it.
+	queueLimit = 10 * time.Second
+	mostLogins = 10_000
+)
+
+// Unlimited is the address of a caller whose wrong passwords are limited elsewhere.
+const Unlimited = ""
+
+type digest [sha256.Size]byte
+
+// Cache remembers logins. Its methods may be called concurrently.
+type Cache struct {
+	node      *store.Node
+	authority store.Authority
+	salt      string
+	limiter   *limiter
+	// checking lets one password be checked at a time. So each wrong one is counted before the next is tried, and
+	// callers who bring the same right one find it remembered.
+	checking *semaphore.Weighted
+
+	mu       sync.RWMutex
+	known    map[digest]store.Login // also those that have ended: their passwords were right
+	disabled time.Time              // until then the store is taken to need no users
+}
+
+// New makes an empty cache.
+func New(n *store.Node, a store.Authority) *Cache {
+	return &Cache{
+		node:      n,
+		authority: a,
+		salt:      rand.Text(),
+		limiter:   newLimiter(),
+		checking:  semaphore.NewWeighted(1),
+		known:     map[digest]store.Login{},
+	}
+}
+
+func (c *Cache) digestOf(proof store.Credentials) digest {
+	b := make([]byte, 0, 256)
+	for _, part := range [...]string{c.salt, proof.Token, proof.Certificate, proof.Name, proof.Password} {
+		b = codec.PutBytes(b, part)
+	}
+	return sha256.Sum256(b)
+}
+
+// Known gives a login without asking anybody. If known is false and the login has a user, it has ended.
+func (c *Cache) Known(proof store.Credentials) (login store.Login, known bool) {
+	if proof == (store.Credentials{}) {
+		return store.Login{}, !c.node.UsersSeen.Load()
+	}
+	key, now := c.digestOf(proof), time.Now()
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	if login, found := c.known[key]; found {
+		return login, now.Before(login.Until)
+	}
+	return store.Login{}, now.Before(c.disabled)
+}
+
+// Login says who a caller is who asks from an address (host:port).
+func (c *Cache) Login(ctx context.Context, proof store.Credentials, from string) (store.Login, error) {
+	if login, known := c.Known(proof); known {
+		return login, nil
+	}
+	return c.limit(ctx, proof, from, func() (store.Login, error) {
+		if login, known := c.Known(proof); known {
+			return login, nil
+		}
+		login, err := c.authority.Login(ctx, proof, 0)
+		if err == nil {
+			c.remember(proof, login)
+		}
+		return login, err
+	})
+}
+
+// NewToken checks credentials anew, and gives a login whose token is good for the ttl.
+func (c *Cache) NewToken(ctx context.Context, proof store.Credentials, from string,
+	ttl time.Duration) (store.Login, error) {
+	return c.limit(ctx, proof, from, func() (store.Login, error) { return c.authority.Login(ctx, proof, ttl) })
+}
+
+// limit calls check, unless too many passwords were wrong. A password that was right before is always checked, so
+// that guessing locks out no program that runs.
+func (c *Cache) limit(ctx context.Context, proof store.Credentials, from string,
+	check func() (store.Login, error)) (store.Login, error) {
+	if !proof.HasPassword() || from == Unlimited {
+		return check()
+	}
+	allowed := func() bool {
+		before, _ := c.Known(proof)
+		return before.User != "" || c.limiter.allows(from, proof.Name)
+	}
+	waiting, cancel := context.WithTimeout(ctx, queueLimit)
+	defer cancel()
+	if !allowed() || c.checking.Acquire(waiting, 1) != nil {
+		return store.Login{}, store.TooManyPasswords()
+	}
+	defer c.checking.Release(1)
+	if !allowed() {
+		return store.Login{}, store.TooManyPasswords()
+	}
+	login, err := check()
+	if store.IsUnauthenticated(err) {
+		c.Forget(proof)
+	}
+	if store.IsUnauthenticated(err) || err != nil && ctx.Err() != nil { // who hangs up has cost a hash too
+		c.limiter.countWrong(from, proof.Name)
+	}
+	return login, err
+}
+
+func (c *Cache) remember(proof store.Credentials, login store.Login) {
+	c.node.UsersSeen.Store(login.User != "")
+	key := c.digestOf(proof)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if login.User == "" {
+		delete(c.known, key)
+		c.disabled = time.Now().Add(disabledFor)
+		return
+	}
+	for other := range c.known { // a random one makes room
+		if len(c.known) < mostLogins {
+			break
+		}
+		delete(c.known, other)
+	}
+	if proof.Token == "" {
+		login.Until = login.Until.Add(-renewBefore)
+	}
+	c.known[key] = login
+}
+
+// Forget makes the next call with these credentials ask again. Call it when the store has refused their login.
+func (c *Cache) Forget(proof store.Credentials) {
+	key := c.digestOf(proof)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.known, key)
+	c.disabled = time.Time{}
+}
+
+// ForgetUser makes all calls of a user ask again, or everybody's if the name is "".
+func (c *Cache) ForgetUser(name string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.known, func(_ digest, login store.Login) bool { return name == "" || login.User == name })
+	c.disabled = time.Time{}
+}
