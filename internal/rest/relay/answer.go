@@ -69,9 +69,10 @@ func learnerHeader(r *http.Request) http.Header {
 	return header
 }
 
-// setToken says who asks.
+// setToken says who asks, unless the header does. The empty token stands for nobody: without it, the learner would go
+// by the client service's own certificate, which may be an operator's too.
 func setToken(header http.Header, token string) {
-	if token != "" {
+	if header.Get("Authorization") == "" {
 		header.Set("Authorization", "Bearer "+token)
 	}
 }

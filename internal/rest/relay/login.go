@@ -13,21 +13,25 @@ import (
 	"paxos/paxos"
 )
 
+// passwordTimeouts is how many times longer than a read a password may take: its hash needs a processor.
+const passwordTimeouts = 3
+
 // Login implements store.Authority: a learner checks the credentials.
 func (r *Relay) Login(ctx context.Context, c store.Credentials, ttl time.Duration) (store.Login, error) {
 	if r.Version() == paxos.FirstVersion {
 		return store.Login{}, nil // there can be no users
 	}
-	request := http.Request{Header: http.Header{}}
+	request, timeout := http.Request{Header: http.Header{}}, r.Timeout(0)
 	switch {
 	case c.Token != "":
 		request.Header.Set("Authorization", "Bearer "+c.Token)
 	case c.Certificate != "":
 		request.Header.Set(httpio.HeaderCertificate, url.PathEscape(c.Certificate))
-	default:
+	case c.HasPassword():
 		request.SetBasicAuth(c.Name, c.Password)
+		timeout = min(passwordTimeouts*timeout, store.MaxTimeout)
 	}
-	got, err := r.ask(ctx, question{method: http.MethodPost, header: request.Header, timeout: r.Timeout(0),
+	got, err := r.ask(ctx, question{method: http.MethodPost, header: request.Header, timeout: timeout,
 		path: func(share time.Duration) string {
 			return "/auth/login?" + url.Values{"ttl": {ttl.String()}, "timeout": {share.String()}}.Encode()
 		}})
