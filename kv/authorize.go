@@ -134,7 +134,7 @@ func (m *Machine) refuses(o *operation) *Failure {
 func (c caller) refuses(v *View, command any) *Failure {
 	switch o := command.(type) {
 	case appendValue:
-		return c.may(MayWrite, Prefix(valuePrefix))
+		return c.may(MayWrite, ValueSpan())
 	case Txn:
 		return c.refusesTxn(&o)
 	case Revoke:
@@ -146,11 +146,11 @@ func (c caller) refuses(v *View, command any) *Failure {
 	case Compact:
 		return c.may(MayWrite, everything)
 	case Acquire:
-		return c.may(MayReadWrite, Prefix(o.Queue.prefix(o.Name)))
+		return c.may(MayReadWrite, o.Queue.Span(o.Name))
 	case Release:
-		return c.may(MayReadWrite, Prefix(o.Queue.prefix(o.Name)))
+		return c.may(MayReadWrite, o.Queue.Span(o.Name))
 	case Proclaim:
-		return c.may(MayReadWrite, Prefix(o.Queue.prefix(o.Name)))
+		return c.may(MayReadWrite, o.Queue.Span(o.Name))
 	case burn, userCommand: // a command's name tells nothing of whose it would be
 		return failure(FailDenied, "user %q does not have the role %q", c.name, Root)
 	}
@@ -160,7 +160,7 @@ func (c caller) refuses(v *View, command any) *Failure {
 // refusesTxn looks at both branches: which one is taken would tell something.
 func (c caller) refusesTxn(t *Txn) *Failure {
 	for _, f := range t.Fences {
-		if fail := c.may(MayRead, Prefix(Locks.prefix(f.Lock))); fail != nil {
+		if fail := c.may(MayRead, Locks.Span(f.Lock)); fail != nil {
 			return fail
 		}
 	}
@@ -195,7 +195,7 @@ func (c caller) refusesOp(ops []Op, i int) *Failure {
 		return c.may(access, o.Delete.Span)
 	case o.Range != nil:
 		fail := c.may(MayRead, o.Range.Span)
-		if fail != nil && i > 0 && ops[i-1].Put != nil && readsBack(ops[i-1].Put.Key, o.Range) {
+		if fail != nil && readsBack(ops, i) {
 			o.Range = &Range{Span: o.Range.Span, CountOnly: true} // it is there: that is all they are told
 			return nil
 		}
@@ -208,7 +208,7 @@ func (c caller) refusesOp(ops []Op, i int) *Failure {
 	return c.refusesTxn(ops[i].Txn)
 }
 
-// readsBack reports whether a read gives only how a key is that was just put, without its value.
-func readsBack(key string, r *Range) bool {
-	return *r == Range{Span: Span{Key: key}, KeysOnly: true}
+// readsBack reports whether the read ops[i] gives only how a key is that was just put, without its value.
+func readsBack(ops []Op, i int) bool {
+	return i > 0 && ops[i-1].Put != nil && *ops[i].Range == Range{Span: Span{Key: ops[i-1].Put.Key}, KeysOnly: true}
 }

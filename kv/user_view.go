@@ -76,7 +76,7 @@ func (u UserView) Events(from Revision, s Span, limit, bytes int, prev bool) ([]
 
 // Values is that of the View, with the number of all values.
 func (u UserView) Values(slot paxos.Slot, position uint32, limit int) (page []Value, more bool, count int, fail *Failure) {
-	if fail := u.caller.may(MayRead, Prefix(valuePrefix)); fail != nil {
+	if fail := u.caller.may(MayRead, ValueSpan()); fail != nil {
 		return nil, false, 0, fail
 	}
 	page, more = u.view.Values(slot, position, limit)
@@ -100,7 +100,7 @@ func (u UserView) Leases() []LeaseID { return u.view.Leases() }
 
 // Queue is that of the View.
 func (u UserView) Queue(q Queue, name string) ([]Place, *Failure) {
-	if fail := u.caller.may(MayRead, Prefix(q.prefix(name))); fail != nil {
+	if fail := u.caller.may(MayRead, q.Span(name)); fail != nil {
 		return nil, fail
 	}
 	return u.view.Queue(q, name), nil
@@ -108,7 +108,7 @@ func (u UserView) Queue(q Queue, name string) ([]Place, *Failure) {
 
 // Place is that of the View.
 func (u UserView) Place(q Queue, name string, token Revision) ([]Place, *Failure) {
-	if fail := u.caller.may(MayRead, Prefix(q.prefix(name))); fail != nil {
+	if fail := u.caller.may(MayRead, q.Span(name)); fail != nil {
 		return nil, fail
 	}
 	return u.view.Place(q, name, token), nil

@@ -70,6 +70,7 @@ type Settings struct {
 
 	LogLevel  string
 	LogFormat string
+	AuditLog  string
 	Pprof     bool
 }
 
@@ -109,6 +110,7 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	set.StringSliceVar(&s.Tuning, "tuning", []string{"all"}, "what adapts a node to its load: all, none, or some of "+strings.Join(tuning.Names, ", ")+"; monitor is looked up in PAXOS_TUNING alone, before flags are read")
 	set.StringVar(&s.LogLevel, "log-level", "info", "debug, info, warn or error")
 	set.StringVar(&s.LogFormat, "log-format", "auto", "text, json, or auto: text on a terminal")
+	set.StringVar(&s.AuditLog, "audit-log", "", "file to which who did what is appended as JSON lines; -: standard output")
 	set.BoolVar(&s.Pprof, "pprof", false, "answer GET /debug/pprof/ too: profiles of this process, which cost it time, for anybody who reaches its port")
 	set.SortFlags = false
 	return s

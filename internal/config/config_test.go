@@ -227,7 +227,7 @@ func TestEveryWrongValueIsOneClearSentence(t *testing.T) {
 }
 
 func TestEveryFlagIsChecked(t *testing.T) {
-	free := []string{"gossip-key-file", "join", "cluster-name", "allow-unsafe-filesystem"} // what gossip or the disk say of them
+	free := []string{"audit-log", "gossip-key-file", "join", "cluster-name", "allow-unsafe-filesystem"} // what gossip or the disk say of them
 	all := func(role paxos.RoleName) (names []string) {
 		set := pflag.NewFlagSet("", pflag.ContinueOnError)
 		config.Flags(set, role)

@@ -9,6 +9,7 @@ import (
 	"paxos/internal/certs"
 	"paxos/internal/metrics"
 	"paxos/internal/rest/httpio"
+	"paxos/internal/rest/reads"
 	"paxos/internal/router"
 	"paxos/internal/transport"
 	"paxos/paxos"
@@ -19,6 +20,7 @@ type class int
 
 const (
 	open  class = iota // everybody: it tells of no key, value or secret
+	login              // everybody, to prove who they are
 	user               // whoever has the right to the keys, if the store needs users
 	admin              // root, if the store needs users
 	peers              // nodes and operators, if nodes need certificates
@@ -29,11 +31,11 @@ type table struct {
 	*router.Mux
 	parameters map[string][]string // by method, blank, path
 	classes    map[string]class    // the same
-	guards     map[class][]router.HandlerFunc
+	guards     func(of class, path string) []router.HandlerFunc
 	requests   *metrics.Requests
 }
 
-func newTable(requests *metrics.Requests, guards map[class][]router.HandlerFunc) table {
+func newTable(requests *metrics.Requests, guards func(class, string) []router.HandlerFunc) table {
 	return table{router.New(), map[string][]string{}, map[string]class{}, guards, requests}
 }
 
@@ -41,19 +43,25 @@ func newTable(requests *metrics.Requests, guards map[class][]router.HandlerFunc)
 func (t table) handle(method, path string, of class, handlers ...router.HandlerFunc) {
 	t.classes[method+" "+path] = of
 	timed := []router.HandlerFunc{httpio.Timed(t.requests.Route(method, path))}
-	t.Handle(method, path, slices.Concat(timed, t.guards[of], handlers)...)
+	t.Handle(method, path, slices.Concat(timed, t.guards(of, path), handlers)...)
 }
 
-// guards are called before the endpoints of each class.
-func (s *Server) guards() map[class][]router.HandlerFunc {
-	guards := map[class][]router.HandlerFunc{peers: {s.peersOnly}}
-	if s.Logins != nil {
-		guards[user] = []router.HandlerFunc{s.Identify}
+// guards are called before the endpoint of a route.
+func (s *Server) guards(of class, path string) (list []router.HandlerFunc) {
+	if s.Audit != nil && of != open {
+		list = append(list, s.audit(of, path))
 	}
-	if s.reads != nil {
-		guards[admin] = []router.HandlerFunc{s.Identify, s.reads.Root}
+	switch {
+	case of == peers:
+		return append(list, s.peersOnly)
+	case of == admin:
+		return append(list, s.Identify, s.reads.Root)
+	case of == user && s.reads != nil:
+		return append(list, s.learnerGuard)
+	case of == user:
+		return append(list, s.Identify)
 	}
-	return guards
+	return list
 }
 
 // peersOnly refuses who is neither a node nor an operator, if nodes need certificates.
@@ -61,6 +69,16 @@ func (s *Server) peersOnly(c *router.Context) {
 	peer := httpio.Peer(c.Request.Context())
 	if s.Settings.TLS.ForNodes() && peer.Operator == "" && len(peer.Nodes) == 0 {
 		httpio.Fail(c, needsCertificate("only nodes and operators are answered here"))
+	}
+}
+
+// learnerGuard identifies who asks a learner. A stream of reads has no one caller, because each read brings its own
+// token. It is for client services, which record the reads.
+func (s *Server) learnerGuard(c *router.Context) {
+	if reads.AsksStream(c) {
+		s.peersOnly(c)
+	} else {
+		s.Identify(c)
 	}
 }
 

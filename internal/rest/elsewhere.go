@@ -22,7 +22,7 @@ func (s *Server) clientServiceHint() func(*http.Request) string {
 	if s.Settings.Role == paxos.ClientRole {
 		return func(*http.Request) string { return "" }
 	}
-	theirs := newTable(nil, nil) // never served
+	theirs := newTable(nil, func(class, string) []router.HandlerFunc { return nil }) // never served
 	clientRoutes(theirs, &writes.Server{}, &relay.Relay{}, nil)
 	return func(r *http.Request) string {
 		if !slices.ContainsFunc(theirs.Routes(), func(route router.Route) bool {

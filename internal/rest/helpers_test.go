@@ -23,6 +23,7 @@ import (
 	"paxos/client"
 	"paxos/client/session"
 	"paxos/gossip"
+	"paxos/internal/auditlog"
 	"paxos/internal/config"
 	"paxos/internal/metrics"
 	"paxos/internal/node"
@@ -170,6 +171,12 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 		}}
 	if s.TLS.On() {
 		n.secure(t, s, &p)
+	}
+	if s.AuditLog != "" {
+		out, err := auditlog.Open(s.AuditLog)
+		testutil.Must(t, err)
+		p.Audit = auditlog.New(out, id, func(err error) { t.Error(err) })
+		t.Cleanup(func() { testutil.Must(t, p.Audit.Close()) })
 	}
 	p.Gossip, err = gossip.Start(gossip.Options{Node: id, Role: s.Role, Bind: "127.0.0.1:0", REST: address,
 		Label: "test", Fast: true})

@@ -1360,15 +1360,12 @@ paths:
       summary: Give a learner without a state the one with which its cluster begins; the body is a learner's snapshot file
       x-roles: [learner]
       requestBody: {$ref: '#/components/requestBodies/bytes'}
-      security: [{}, {basic: []}, {bearer: []}]
       responses:
         "200":
           description: "the state is on the learner's disk"
           content: {application/json: {schema: {$ref: '#/components/schemas/Installed'}}}
-        "401": {$ref: '#/components/responses/Unauthenticated'}
-        "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, not-blank, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
+      x-problems: [bad-request, not-blank, stopping, stuck]
   /snapshot-ask:
     post:
       summary: The message of this name, by hand; or, with Upgrade, a stream of messages
@@ -1837,6 +1834,7 @@ components:
         started: {type: string}
         uptime_seconds: {type: number}
         disk_starts: {$ref: '#/components/schemas/Number'}
+        certificate_ends: {type: string, format: date-time}
         cluster_version: {$ref: '#/components/schemas/ClusterVersion'}
         state: {}
     IncrementOp:

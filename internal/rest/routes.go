@@ -17,6 +17,8 @@ import (
 
 var getAndHead = []string{http.MethodGet, http.MethodHead}
 
+var queueRoutes = map[string]kv.Queue{"/lock/:name": kv.Locks, "/election/:name": kv.Elections}
+
 // on adds an endpoint for those of a class, which refuses other parameters than these. What answers GET answers HEAD
 // (RFC 9110, section 9.1), and net/http leaves out the body.
 func (t table) on(method, path string, of class, handle httpio.Handler, parameters ...string) {
@@ -31,7 +33,7 @@ func (t table) on(method, path string, of class, handle httpio.Handler, paramete
 }
 
 func (s *Server) routes() http.Handler {
-	r := newTable(s.Measures.Requests, s.guards())
+	r := newTable(s.Measures.Requests, s.guards)
 	s.table = r
 	r.Use(s.InParts, s.guard(r.requests.Route(httpio.NoRoute, httpio.NoRoute)))
 	r.on(http.MethodGet, "/health", open, s.getHealth)
@@ -96,7 +98,7 @@ func (t table) reads(h stateReader) {
 	t.on(http.MethodGet, "/auth/users/:name", user, h.GetUser, httpio.ReadParameters...)
 	t.on(http.MethodGet, "/auth/roles", user, h.GetRoles, httpio.ReadParameters...)
 	t.on(http.MethodGet, "/auth/roles/:name", user, h.GetRole, httpio.ReadParameters...)
-	t.on(http.MethodPost, "/auth/login", open, h.PostLogin, "ttl", "timeout")
+	t.on(http.MethodPost, "/auth/login", login, h.PostLogin, "ttl", "timeout")
 }
 
 // learnerRoutes are what people, client services and other learners read.
@@ -105,7 +107,7 @@ func (s *Server) learnerRoutes(r table) {
 	r.on(http.MethodGet, "/chosen", admin, s.reads.GetChosen, "from", "limit")
 	r.on(http.MethodGet, "/snapshot", admin, s.reads.GetSnapshot)
 	r.on(http.MethodPost, "/version", admin, s.postVersion, "timeout")
-	r.on(http.MethodPut, "/snapshot", admin, s.reads.PutSnapshot)
+	r.on(http.MethodPut, "/snapshot", peers, s.reads.PutSnapshot)
 	r.on(http.MethodGet, "/outcome", user, s.reads.GetOutcome,
 		append([]string{"key", "session", "sequence"}, httpio.ReadParameters...)...)
 	r.reads(s.reads)
@@ -129,7 +131,7 @@ func clientRoutes(r table, w *writes.Server, reads *relay.Relay, getResponses ht
 	r.on(http.MethodPost, "/lease", user, w.PostLease, "timeout")
 	r.on(http.MethodPost, "/lease/:id/keepalive", user, w.PostKeepAlive, "timeout")
 	r.on(http.MethodDelete, "/lease/:id", user, w.DeleteLease, "timeout")
-	for path, queue := range map[string]kv.Queue{"/lock/:name": kv.Locks, "/election/:name": kv.Elections} {
+	for path, queue := range queueRoutes {
 		r.on(http.MethodPost, path, user, w.PostQueue(queue), "queue", "timeout")
 		r.on(http.MethodDelete, path, user, w.DeleteQueue(queue), "token", "timeout")
 	}

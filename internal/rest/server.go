@@ -15,6 +15,7 @@ import (
 	"paxos/client"
 	"paxos/client/session"
 	"paxos/gossip"
+	"paxos/internal/auditlog"
 	"paxos/internal/config"
 	"paxos/internal/http1"
 	"paxos/internal/node"
@@ -41,6 +42,7 @@ type Parts struct {
 	Loop     *node.Loop
 	Hub      *transport.Hub
 	Identity *tlsnet.Identity // nil for no TLS
+	Audit    *auditlog.Log    // nil for none
 	Gossip   *gossip.Gossip
 	Log      *logrus.Entry
 	Version  string
@@ -103,7 +105,7 @@ func New(p Parts) *Server {
 		clusterTimeout: clusterTimeout,
 		faults:         &faults{log: p.Log, panics: p.Measures.Panics, accepts: p.Measures.AcceptFailures},
 		Endpoint: &httpio.Endpoint{Node: &store.Node{Settings: p.Settings, Loop: p.Loop, Started: time.Now(),
-			Life: life},
+			Life: life, Audit: p.Audit},
 			Log: p.Log, Measures: p.Measures, PartTimeout: httpio.PartTimeout, Version: p.Hub.Version}}
 	switch {
 	case p.Acceptor != nil:
@@ -152,9 +154,9 @@ func (s *Server) newFastListener() *http1.Listener {
 	}
 	switch {
 	case s.reads != nil:
-		on(http.MethodGet, "/kv/*key", s.reads.FastGet)
+		on(http.MethodGet, "/kv/*key", s.auditFastGet(s.reads.FastGet))
 	case s.writes != nil:
-		on(http.MethodGet, "/kv/*key", s.relay.FastGet)
+		on(http.MethodGet, "/kv/*key", s.auditFastGet(s.relay.FastGet))
 		on(http.MethodPut, "/kv/*key", s.writes.FastPut)
 		on(http.MethodPost, "/kv/*key", s.writes.FastPost)
 		on(http.MethodPost, "/send", s.writes.FastSend)

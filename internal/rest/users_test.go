@@ -14,13 +14,12 @@ import (
 	"paxos/test/testutil"
 )
 
-// withUsers makes a cluster of the version that has users.
-func withUsers(t *testing.T) *testCluster {
+// raise gives a cluster the version that has users.
+func (w *testCluster) raise(t *testing.T) {
 	t.Helper()
-	w := newTestCluster(t)
 	raise := paxos.Command{Sequence: 1, Body: kv.Encode(kv.Raise{Version: paxos.FirstVersion + 1})}
-	p := dial(t, w.proposer, "learner1")
-	p.hub.Send([]paxos.Envelope{p.h.Envelope("proposer1", paxos.Propose{Commands: []paxos.Command{raise}})})
+	learner := paxos.Header{Node: "learner1", Cluster: paxos.ClusterID{7}, Config: members.Stamp()}
+	testutil.Must(t, w.proposer.server.Take(learner.Envelope("proposer1", paxos.Propose{Commands: []paxos.Command{raise}})))
 	testutil.Until(t, "the state has the version", func() bool {
 		version := make(chan paxos.Number, 1)
 		testutil.Must(t, w.learner.loop.Inspect(context.Background(),
@@ -30,7 +29,6 @@ func withUsers(t *testing.T) *testCluster {
 	for _, n := range w.all() {
 		n.hub.Raise(paxos.FirstVersion + 1)
 	}
-	return w
 }
 
 // step is a request of one user, and its answer; lacks is what that must not say.
@@ -54,12 +52,6 @@ func (s step) text() string {
 	return requestText(s.line, s.body, append(headers, "Connection: close")...)
 }
 
-func basic(name, password string) string {
-	r := http.Request{Header: http.Header{}}
-	r.SetBasicAuth(name, password)
-	return r.Header.Get("Authorization")
-}
-
 // take makes the requests at one address, in their order.
 func take(t *testing.T, address string, steps ...step) {
 	t.Helper()
@@ -73,9 +65,10 @@ func take(t *testing.T, address string, steps ...step) {
 
 // TestTheLifeOfUsers: over the fast listener, and over net/http alone.
 func TestTheLifeOfUsers(t *testing.T) {
-	w := withUsers(t)
+	w := newTestCluster(t)
+	w.raise(t)
 	way := inBothWays(t, w.client)
-	root, reader, writer := basic("root", "secret"), basic("reader", "read"), basic("writer", "write")
+	root, reader, writer := client.Basic("root", "secret"), client.Basic("reader", "read"), client.Basic("writer", "write")
 	for key, address := range map[string]string{"fast": w.client.address, "plain": way.plain.Listener.Addr().String()} {
 		take(t, address,
 			step{"", "POST /auth/enable", "", 409, "root-needed", ""},
@@ -90,7 +83,7 @@ func TestTheLifeOfUsers(t *testing.T) {
 			step{"", "PUT /kv/a/1", "y", 401, "unauthenticated", ""},
 			step{"", "POST /auth/login", "", 401, "unauthenticated", ""},
 			step{root, "GET /kv/a/1", "", 200, "x", ""},
-			step{basic("root", "wrong"), "GET /kv/a/1", "", 401, "wrong", ""},
+			step{client.Basic("root", "wrong"), "GET /kv/a/1", "", 401, "wrong", ""},
 			step{reader, "GET /kv/a/1", "", 403, "permission-denied", ""},
 			step{reader, "GET /auth/users", "", 403, "permission-denied", ""},
 			step{reader, "GET /auth/users/reader", "", 200, `{"name":"reader","roles":[]}`, ""},
@@ -118,7 +111,7 @@ func TestTheLifeOfUsers(t *testing.T) {
 			step{root, "DELETE /auth/users/root", "", 409, "root-needed", ""},
 			step{root, "PUT /auth/users/reader/password", `{"password":"other"}`, 200, "", ""},
 			step{reader, "GET /auth", "", 401, "unauthenticated", ""},
-			step{basic("reader", "other"), "GET /auth", "", 200, `"user":"reader"`, ""},
+			step{client.Basic("reader", "other"), "GET /auth", "", 200, `"user":"reader"`, ""},
 			step{reader, "POST /auth/disable", "", 401, "unauthenticated", ""},
 			step{root, "POST /auth/disable", "", 200, "", ""},
 			step{"", "GET /kv/a/1", "", 200, "y", ""},

@@ -20,6 +20,7 @@ import (
 
 	"paxos/audit"
 	"paxos/gossip"
+	"paxos/internal/auditlog"
 	"paxos/internal/config"
 	"paxos/internal/logging"
 	"paxos/internal/node"
@@ -116,6 +117,9 @@ func (r *running) build(ctx context.Context) error {
 	if err := r.beginTrace(); err != nil {
 		return err
 	}
+	if err := r.openAuditLog(); err != nil {
+		return err
+	}
 	if err := r.makeRole(ctx); err != nil {
 		return err
 	}
@@ -156,6 +160,20 @@ func (r *running) secure(hub *transport.Hub) (err error) {
 	})
 	hub.Dialer = tlsnet.Dialer{Identity: r.parts.Identity, Require: s.TLS.Require}
 	return err
+}
+
+func (r *running) openAuditLog() error {
+	if r.settings.AuditLog == "" {
+		return nil
+	}
+	out, err := auditlog.Open(r.settings.AuditLog)
+	if err != nil {
+		return fmt.Errorf("%w: --audit-log: %w", ErrUsage, err)
+	}
+	r.parts.Audit = auditlog.New(out, r.settings.ID, func(err error) {
+		r.log.WithError(err).Error("the audit log loses lines")
+	})
+	return nil
 }
 
 // join starts gossip; from then on others may find this node.
@@ -317,6 +335,9 @@ func (r *running) close() {
 		if err := r.learner.disk.Close(); err != nil {
 			r.log.WithError(err).Warn("closing the snapshots")
 		}
+	}
+	if err := r.parts.Audit.Close(); err != nil {
+		r.log.WithError(err).Warn("closing the audit log")
 	}
 	if err := r.trace.Close(); err != nil {
 		r.log.WithError(err).Warn("closing the trace")

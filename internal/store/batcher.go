@@ -54,6 +54,12 @@ func newBatcher(n *Node) *batcher {
 // submit hands submissions to the loop. While the loop has no room it waits, at most
 // for timeout. Submissions that it does not take are settled as not applied.
 func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Submission) {
+	if log := b.node.Audit; log != nil {
+		for i := range list {
+			s := &list[i]
+			s.Receiver = &auditReceiver{s.Receiver, log, commandEntry(s.by, s.Body)}
+		}
+	}
 	b.mu.Lock()
 	if len(b.next) > 0 || b.node.Loop.AskLater(b.take) == nil {
 		b.next = append(b.next, list...)
@@ -101,9 +107,9 @@ func (b *batcher) questions(to []node.Question, list []Submission) []node.Questi
 
 // sortByUser brings submissions of one user together, because a bundle has one.
 func sortByUser(list []Submission) {
-	if slices.ContainsFunc(list, func(s Submission) bool { return s.who != list[0].who }) {
+	if slices.ContainsFunc(list, func(s Submission) bool { return s.by.Identity != list[0].by.Identity }) {
 		slices.SortStableFunc(list, func(a, b Submission) int {
-			return cmp.Or(strings.Compare(a.who.User, b.who.User), cmp.Compare(a.who.Generation, b.who.Generation))
+			return cmp.Or(strings.Compare(a.by.User, b.by.User), cmp.Compare(a.by.Generation, b.by.Generation))
 		})
 	}
 }
@@ -116,7 +122,7 @@ func bundleLength(list []Submission, most int) int {
 		s := &list[i]
 		size += s.size()
 		if i == kv.MaxParts || size > most || !s.bundles || s.NoWait || s.Ticks != list[0].Ticks ||
-			s.who != list[0].who {
+			s.by.Identity != list[0].by.Identity {
 			return max(i, 1)
 		}
 	}
@@ -140,7 +146,7 @@ func newQuestion(list []Submission) (paxos.Submit, func(paxos.Envelope, error)) 
 	if len(list) == 1 {
 		s := &list[0]
 		q.receivers = append(q.receivers, s.Receiver)
-		return paxos.Submit{Key: s.Key, Body: withUser(s.who, s.Body), Ticks: s.Ticks, NoWait: s.NoWait}, q.told
+		return paxos.Submit{Key: s.Key, Body: withUser(s.by.Identity, s.Body), Ticks: s.Ticks, NoWait: s.NoWait}, q.told
 	}
 	size := 8
 	for i := range list {
@@ -151,7 +157,7 @@ func newQuestion(list []Submission) (paxos.Submit, func(paxos.Envelope, error)) 
 	body := kv.AppendBundle(make([]byte, 0, size), q.bundle)
 	clear(q.bundle)
 	q.bundle = q.bundle[:0]
-	return paxos.Submit{Body: withUser(list[0].who, body), Ticks: list[0].Ticks}, q.told
+	return paxos.Submit{Body: withUser(list[0].by.Identity, body), Ticks: list[0].Ticks}, q.told
 }
 
 func withUser(who kv.Identity, body []byte) []byte {

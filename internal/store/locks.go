@@ -120,7 +120,7 @@ func unsure(q kv.Queue, name string) *Error {
 func (s *Store) leave(ctx context.Context, by Caller, ask kv.Acquire, place Place) error {
 	hint := "the queue was left; wait longer with ?timeout=, or stay in it with ?queue"
 	release := kv.Release{Queue: ask.Queue, Name: ask.Name, Token: place.Token}
-	settled, err := s.submit(ctx, Request{Body: kv.Encode(release), who: by.Identity}, s.Settings.RequestTimeout, false)
+	settled, err := s.submit(ctx, Request{Body: kv.Encode(release), by: by}, s.Settings.RequestTimeout, false)
 	if err != nil || fateError(&settled, "") != nil {
 		hint = "whether the queue was left is not certain; the place ends with its lease"
 	}
@@ -129,7 +129,7 @@ func (s *Store) leave(ctx context.Context, by Caller, ask kv.Acquire, place Plac
 
 // abandon does the same for a user who is gone.
 func (s *Store) abandon(by Caller, release kv.Release) error {
-	request := Request{Body: kv.Encode(release), who: by.Identity}
+	request := Request{Body: kv.Encode(release), by: by}
 	settled, err := s.submit(context.Background(), request, s.Settings.RequestTimeout, true)
 	if err == nil && settled.Fate == paxos.FateNotApplied {
 		err = fateError(&settled, "")

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paxos/internal/auditlog"
 	"paxos/internal/config"
 	"paxos/internal/node"
 	"paxos/kv"
@@ -22,6 +23,7 @@ type Node struct {
 	Loop     *node.Loop
 	Started  time.Time
 	Life     context.Context // ends when the node begins to stop
+	Audit    *auditlog.Log   // nil for none
 	// UsersSeen is set while the store seems to need users. Callers without a login are then checked at a learner
 	// first, so that they cannot fill the log with commands that are refused.
 	UsersSeen atomic.Bool

@@ -20,7 +20,7 @@ type Pending struct {
 // Start submits a command. It calls over once, when the command is settled or refused; over must
 // not wait.
 func (s *Store) Start(ctx context.Context, p *Pending, call Call, over func()) {
-	p.store, p.over, p.who = s, over, call.Caller.Identity
+	p.store, p.over, p.by = s, over, call.Caller
 	if !s.limiter.admit(p.Charge()) {
 		p.settled = overloaded
 		over()

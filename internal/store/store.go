@@ -50,7 +50,7 @@ type Request struct {
 	Key     string
 	Body    []byte // as kv.Encode gives it
 	bundles bool   // it may be part of a bundle
-	who     kv.Identity
+	by      Caller
 }
 
 // CheckCommand says what is wrong with a command: it makes no sense, or is too
@@ -74,7 +74,7 @@ func check(call Call, body []byte, limits kv.Limits) (Request, error) {
 	if err != nil {
 		return Request{}, Invalid(err, "")
 	}
-	return Request{call.Key, body, bundles, call.Caller.Identity}, nil
+	return Request{call.Key, body, bundles, call.Caller}, nil
 }
 
 // overloaded is the fate of a command for which there was no room.

@@ -66,5 +66,8 @@ data:
   PAXOS_LOG_LEVEL: info
   PAXOS_LOG_FORMAT: json
 
+  # Who did what: "-" writes it to standard output.
+  PAXOS_AUDIT_LOG: ""
+
   # Profiles at /debug/pprof/, for anybody who reaches a pod's port.
   PAXOS_PPROF: "false"

@@ -14,7 +14,7 @@ var tiers = [][]string{
 	{"internal/codec", "internal/newfile"},
 	{"paxos"},
 	{"proposer", "acceptor", "learner", "kv", "client/session", "client/wire"},
-	{"internal/calls", "internal/certs", "internal/tokens"},
+	{"internal/calls", "internal/certs", "internal/tokens", "internal/auditlog"},
 	{"internal/tlsnet"},
 	{"gossip", "client", "internal/wal", "internal/failpoint", "internal/logging", "internal/metrics", "internal/http1", "internal/router", "internal/quantile", "internal/raced", "internal/tuning", "internal/jsonlines"},
 	// Both stand on wal.FS: the keeper of snapshots, and a disk for tests.
@@ -166,8 +166,9 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 	// of long runs, seeds that failed.
 	proof := []string{"audit", "internal/figures", "cmd/sim", "cmd/figures"}
 	// Backups are no node's data either, and may lie on any file system. Nor are certificates:
-	// paxosctl makes them, and nodes only read them.
-	allowed := append(proof, "internal/wal", "internal/local", "internal/ctl", "internal/backups", "internal/newfile", "internal/certs")
+	// paxosctl makes them, and nodes only read them. The audit log is never read.
+	allowed := append(proof, "internal/wal", "internal/local", "internal/ctl", "internal/backups", "internal/newfile", "internal/certs",
+		"internal/auditlog")
 	for _, s := range sources(t) {
 		if s.test || slices.Contains(allowed, s.pkg) || strings.HasPrefix(s.pkg, "test/") || strings.HasPrefix(s.pkg, "bench/") {
 			continue

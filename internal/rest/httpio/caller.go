@@ -103,6 +103,9 @@ func origin(r *http.Request) store.Caller {
 	return store.Caller{Address: r.RemoteAddr, Operator: Peer(r.Context()).Operator}
 }
 
+// IsIdentified reports whether Identify has let a request pass.
+func IsIdentified(c *router.Context) bool { return c.Request.Context().Value(callerKey{}) != nil }
+
 // CallerOf is who makes a request.
 func CallerOf(c *router.Context) store.Caller {
 	one, found := c.Request.Context().Value(callerKey{}).(caller)

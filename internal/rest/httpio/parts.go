@@ -28,6 +28,7 @@ type partWriter struct {
 	request  *http.Request
 	body     countedBody
 	answered context.CancelFunc // of a HEAD: the header is the whole answer; else nil
+	before   func()             // see BeforeAnswer
 }
 
 // InParts lets the following handlers answer in parts. The last deadline is for what net/http
@@ -51,7 +52,20 @@ func (e *Endpoint) InParts(c *router.Context) {
 
 // begin sets the deadline of the next part. An error is that of a closed connection, to which
 // the next write fails.
-func (w *partWriter) begin() { _ = w.control.SetWriteDeadline(time.Now().Add(w.timeout)) }
+func (w *partWriter) begin() {
+	if before := w.before; before != nil {
+		w.before = nil
+		before()
+	}
+	_ = w.control.SetWriteDeadline(time.Now().Add(w.timeout))
+}
+
+// BeforeAnswer has call called once, when the status and the header of the answer are final.
+func BeforeAnswer(c *router.Context, call func()) {
+	if w, ok := c.Writer.(*partWriter); ok {
+		w.before = call
+	}
+}
 
 // Write implements io.Writer.
 func (w *partWriter) Write(b []byte) (written int, err error) {

@@ -15,9 +15,14 @@ import (
 	"paxos/paxos"
 )
 
+// AsksStream reports whether a request asks for a stream of reads.
+func AsksStream(c *router.Context) bool {
+	return c.Request.Pattern == "/kv" && c.Request.Method == http.MethodGet && httpio.AsksStream(c)
+}
+
 // GetKV answers GET /kv: one key raw, or a range as JSON. It opens a stream of reads too.
 func (s *Server) GetKV(c *router.Context) error {
-	if c.Request.Pattern == "/kv" && c.Request.Method == http.MethodGet && httpio.AsksStream(c) {
+	if AsksStream(c) {
 		return s.streams.Open(c)
 	}
 	span, err := s.PathSpan(c)

@@ -185,13 +185,17 @@ func (s *Server) GetChosen(c *router.Context) error {
 	}
 	var got paxos.Envelope
 	var floor paxos.Slot
+	var users *kv.Users
 	if err := s.Look(c, func() {
 		l := s.reader.Learner
-		floor = l.Floor()
+		floor, users = l.Floor(), s.reader.Machine.Users()
 		entries := l.Chosen(paxos.Slot(from), httpio.MessageBytes/2)
 		got = l.Header().Envelope("", paxos.Chosen{First: paxos.Slot(from), Watermark: l.Applied(), Floor: floor,
 			Entries: entries[:min(len(entries), limit)]})
 	}); err != nil {
+		return err
+	}
+	if err := checkRoot(c, users); err != nil {
 		return err
 	}
 	if paxos.Slot(from) < floor && from != 0 {
@@ -220,6 +224,9 @@ func (s *Server) GetSnapshot(c *router.Context) error {
 		view, cluster = s.reader.Machine.View(),
 			s.reader.Learner.Header().Cluster
 	}); err != nil {
+		return err
+	}
+	if err := checkRoot(c, view.Users()); err != nil {
 		return err
 	}
 	if cluster.IsZero() && s.DiskCluster != nil {

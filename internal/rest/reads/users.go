@@ -101,10 +101,19 @@ func (s *Server) GetRole(c *router.Context) error {
 // Root refuses, for the handlers after it, who is not root while the store needs users.
 func (s *Server) Root(c *router.Context) {
 	users, err := s.reader.Users(c.Request.Context())
-	if err == nil && !users.IsRoot(httpio.CallerOf(c).Identity) {
-		err = store.FailureError(users.RootNeeded(httpio.CallerOf(c).Identity))
+	if err == nil {
+		err = checkRoot(c, users)
 	}
 	if err != nil {
 		httpio.Fail(c, err)
 	}
+}
+
+// checkRoot refuses who is not root among these users. Who gives a state away checks its users again: a learner that
+// was blank a moment ago may have all keys now.
+func checkRoot(c *router.Context, users *kv.Users) error {
+	if who := httpio.CallerOf(c).Identity; !users.IsRoot(who) {
+		return store.FailureError(users.RootNeeded(who))
+	}
+	return nil
 }

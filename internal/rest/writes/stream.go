@@ -92,6 +92,7 @@ func (s *commandStream) Take(kind wire.Kind, content []byte) error {
 	}
 	by, err := s.stream.Caller.Caller(s.stream.Context, s.server.Logins, s.stream.Now)
 	if err != nil {
+		s.server.store.AuditRefusal(by, w.Body, err)
 		c.settle(nil, nil, err)
 		return nil
 	}

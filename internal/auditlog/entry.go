@@ -1,0 +1,62 @@
+// Package auditlog writes who did what, as lines of JSON (--audit-log). internal/store records commands, and
+// internal/rest all other requests.
+//
+// It is no journal: lines are written behind the requests and are not synced. Nor is it package audit, which judges
+// the protocol.
+package auditlog
+
+import (
+	"time"
+
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// Verdict is what became of a request.
+type Verdict string
+
+// The verdicts.
+const (
+	OK              Verdict = "ok"
+	Unauthenticated Verdict = "unauthenticated"
+	Denied          Verdict = "denied"
+	Failed          Verdict = "failed"  // for another cause than who asked; nothing was changed
+	Unknown         Verdict = "unknown" // the command may take effect
+)
+
+// Entry is one line. It has no field for a value, a password or a token, nor for the text of an error, which may quote
+// them.
+type Entry struct {
+	Time     time.Time    `json:"time"`
+	Node     paxos.NodeID `json:"node"`
+	Caller   string       `json:"caller"` // the user, "" for nobody
+	Operator string       `json:"operator,omitempty"`
+	Address  string       `json:"address"`
+	Verb     string       `json:"verb"`
+	Subject  string       `json:"subject,omitempty"`
+	Keys     []Key        `json:"keys,omitempty"`
+	Verdict  Verdict      `json:"verdict"`
+	Reason   string       `json:"reason,omitempty"` // the code of a command's error
+	Status   int          `json:"status,omitempty"` // of a request that is no command
+	Revision paxos.Number `json:"revision,omitempty"`
+	Outcome  string       `json:"outcome,omitempty"` // where to ask what became of an Unknown command
+}
+
+// Key is a key, a range or a prefix.
+type Key struct {
+	Verb   string `json:"verb,omitempty"`
+	Key    string `json:"key"`
+	End    string `json:"end,omitempty"`
+	Prefix bool   `json:"prefix,omitempty"`
+}
+
+// KeyOf gives a span as a line has it.
+func KeyOf(s kv.Span) Key {
+	switch s {
+	case kv.Prefix(""):
+		return Key{Prefix: true}
+	case kv.Prefix(s.Key):
+		return Key{Key: s.Key, Prefix: true}
+	}
+	return Key{Key: s.Key, End: s.End}
+}

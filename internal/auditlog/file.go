@@ -1,0 +1,50 @@
+package auditlog
+
+import (
+	"io"
+	"os"
+)
+
+// Open opens a file for appending, or standard output if the path is "-". When the file is moved or deleted, as
+// logrotate does, the next write makes a new one.
+func Open(path string) (io.WriteCloser, error) {
+	if path == "-" {
+		return standardOutput{os.Stdout}, nil
+	}
+	f := &file{path: path}
+	return f, f.open()
+}
+
+type standardOutput struct{ io.Writer }
+
+// Close implements io.Closer.
+func (standardOutput) Close() error { return nil }
+
+type file struct {
+	*os.File
+	path string
+	info os.FileInfo
+}
+
+func (f *file) open() error {
+	next, err := os.OpenFile(f.path, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+	if err != nil {
+		return err
+	}
+	if f.File != nil {
+		_ = f.File.Close() // each write has reported its own error
+	}
+	f.File = next
+	f.info, err = next.Stat()
+	return err
+}
+
+// Write implements io.Writer.
+func (f *file) Write(b []byte) (int, error) {
+	if now, err := os.Stat(f.path); err != nil || !os.SameFile(now, f.info) {
+		if err := f.open(); err != nil {
+			return 0, err
+		}
+	}
+	return f.File.Write(b)
+}

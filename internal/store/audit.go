@@ -1,0 +1,87 @@
+package store
+
+import (
+	"errors"
+
+	"paxos/internal/auditlog"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// AuditEntry begins a line of the audit log about this caller.
+func (c Caller) AuditEntry(verb string) auditlog.Entry {
+	return auditlog.Entry{Caller: c.User, Operator: c.Operator, Address: c.Address, Verb: verb}
+}
+
+func commandEntry(by Caller, body []byte) auditlog.Entry {
+	d := kv.Describe(body)
+	e := by.AuditEntry(d.Verb)
+	e.Subject = d.Subject
+	for _, use := range d.Keys {
+		key := auditlog.KeyOf(use.Span)
+		key.Verb = use.Verb
+		e.Keys = append(e.Keys, key)
+	}
+	return e
+}
+
+// auditReceiver records what became of a command, also when its caller has stopped waiting.
+type auditReceiver struct {
+	Receiver
+	log   *auditlog.Log
+	entry auditlog.Entry
+}
+
+// Settle implements Receiver.
+func (r *auditReceiver) Settle(settled *paxos.Settled, err error) {
+	e := r.entry
+	switch refusal := fateError(settled, ""); {
+	case err != nil:
+		e.Verdict = auditlog.Unknown
+	case settled.Fate == paxos.FatePending, settled.Fate == paxos.FateUnknown:
+		e.Verdict, e.Outcome = auditlog.Unknown, Command{CommandName: settled.Name}.OutcomePath()
+	case refusal != nil:
+		setFailure(&e, refusal.Code)
+	default:
+		setResult(&e, settled.Outcome.Result)
+	}
+	r.log.Record(e)
+	r.Receiver.Settle(settled, err)
+}
+
+func setResult(e *auditlog.Entry, encoded []byte) {
+	e.Verdict = auditlog.OK
+	result, err := kv.DecodeResult(encoded)
+	if err != nil {
+		return // a burn gives an outcome, and no result
+	}
+	e.Revision = paxos.Number(result.Revision)
+	switch {
+	case result.Failure != nil:
+		setFailure(e, Code(result.Failure.Code))
+	case result.Lease != nil:
+		e.Subject = result.Lease.ID.String()
+	case !result.Succeeded:
+		e.Reason = string(ConditionFailed) // the other branch had its effect
+	}
+}
+
+func setFailure(e *auditlog.Entry, code Code) {
+	switch code {
+	case kv.FailUnauthenticated, TooManyLogins:
+		e.Verdict = auditlog.Unauthenticated
+	case kv.FailDenied:
+		e.Verdict = auditlog.Denied
+	default:
+		e.Verdict, e.Reason = auditlog.Failed, string(code)
+	}
+}
+
+// AuditRefusal records a command that is not submitted, because its caller could not log in.
+func (s *Store) AuditRefusal(by Caller, body []byte, err error) {
+	if refusal, ok := errors.AsType[*Error](err); ok && s.Audit != nil {
+		e := commandEntry(by, body)
+		setFailure(&e, refusal.Code)
+		s.Audit.Record(e)
+	}
+}

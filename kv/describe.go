@@ -1,0 +1,114 @@
+package kv
+
+import (
+	"fmt"
+	"strconv"
+)
+
+// Description says what a command asks for. It has no value, hash or token key, so it may be logged.
+type Description struct {
+	Verb    string
+	Subject string // the lease, user, role or revision that the command names
+	Keys    []KeyUse
+}
+
+// KeyUse is what a command may do with a span.
+type KeyUse struct {
+	Span
+	Verb string // "" if it is that of the command
+}
+
+// Span is where the places of a queue are. Rights to the queue are rights to these keys.
+func (q Queue) Span(name string) Span { return Prefix(q.prefix(name)) }
+
+// ValueSpan is where the log of values is.
+func ValueSpan() Span { return Prefix(valuePrefix) }
+
+// Describe describes the body of a command that a user may give. Of any other body the verb is "other".
+func Describe(body []byte) Description {
+	command, _ := decode(body)
+	switch c := command.(type) {
+	case Txn:
+		keys := appendKeyUses(nil, &c)
+		if len(keys) == 1 {
+			return Description{Verb: keys[0].Verb, Keys: []KeyUse{{Span: keys[0].Span}}}
+		}
+		return Description{Verb: "txn", Keys: keys}
+	case appendValue:
+		return Description{Verb: "send", Keys: []KeyUse{{Span: ValueSpan()}}}
+	case burn, burnKey:
+		return Description{Verb: "burn"}
+	case Grant:
+		return Description{Verb: "lease-grant"}
+	case KeepAlive:
+		return Description{Verb: "lease-keepalive", Subject: c.ID.String()}
+	case Revoke:
+		return Description{Verb: "lease-revoke", Subject: c.ID.String()}
+	case Compact:
+		return Description{Verb: "compact", Subject: strconv.FormatUint(uint64(c.Revision), 10)}
+	case Acquire:
+		return Description{Verb: "acquire", Keys: []KeyUse{{Span: c.Queue.Span(c.Name)}}}
+	case Release:
+		return Description{Verb: "release", Keys: []KeyUse{{Span: c.Queue.Span(c.Name)}}}
+	case Proclaim:
+		return Description{Verb: "proclaim", Keys: []KeyUse{{Span: c.Queue.Span(c.Name)}}}
+	}
+	return describeUserCommand(command)
+}
+
+func describeUserCommand(command any) Description {
+	switch c := command.(type) {
+	case EnableUsers:
+		return Description{Verb: "auth-enable"}
+	case DisableUsers:
+		return Description{Verb: "auth-disable"}
+	case AddUser:
+		return Description{Verb: "user-add", Subject: c.Name}
+	case DeleteUser:
+		return Description{Verb: "user-delete", Subject: c.Name}
+	case ChangePassword:
+		return Description{Verb: "user-passwd", Subject: c.Name}
+	case GrantRole:
+		return Description{Verb: "user-grant-role", Subject: fmt.Sprintf("%s/%s", c.User, c.Role)}
+	case RevokeRole:
+		return Description{Verb: "user-revoke-role", Subject: fmt.Sprintf("%s/%s", c.User, c.Role)}
+	case AddRole:
+		return Description{Verb: "role-add", Subject: c.Name}
+	case DeleteRole:
+		return Description{Verb: "role-delete", Subject: c.Name}
+	case GrantPermission:
+		return Description{"role-grant-permission", c.Role, []KeyUse{{c.Span, c.Access.String()}}}
+	case RevokePermission:
+		return Description{"role-revoke-permission", c.Role, []KeyUse{{Span: c.Span}}}
+	}
+	return Description{Verb: "other"}
+}
+
+// appendKeyUses appends the conditions of a transaction, and the operations of both branches.
+func appendKeyUses(list []KeyUse, t *Txn) []KeyUse {
+	for _, f := range t.Fences {
+		list = append(list, KeyUse{Locks.Span(f.Lock), "compare"})
+	}
+	for i := range t.If {
+		list = append(list, KeyUse{t.If[i].Span, "compare"})
+	}
+	for _, ops := range [][]Op{t.Then, t.Else} {
+		for i, o := range ops {
+			switch {
+			case o.Put != nil:
+				list = append(list, KeyUse{Span{Key: o.Put.Key}, "put"})
+			case o.Delete != nil:
+				list = append(list, KeyUse{o.Delete.Span, "delete"})
+			case o.Increment != nil:
+				list = append(list, KeyUse{Span{Key: o.Increment.Key}, "increment"})
+			case o.Append != nil:
+				list = append(list, KeyUse{Span{Key: o.Append.Key}, "append"})
+			case o.Txn != nil:
+				list = appendKeyUses(list, o.Txn)
+			case !readsBack(ops, i):
+				list = append(list, KeyUse{o.Range.Span, "get"})
+			}
+		}
+	}
+	return list
+}
