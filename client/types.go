@@ -2,6 +2,7 @@ package client
 
 import (
 	"encoding/json"
+	"time"
 
 	"paxos/paxos"
 )
@@ -143,6 +144,8 @@ type Health struct {
 	Starts  paxos.Number `json:"disk_starts,omitempty"`
 	Disk    *Disk        `json:"disk,omitempty"`
 	State   any          `json:"state"`
+	// CertificateEnds is when the node's certificate, or its authority, ends. It is zero without TLS.
+	CertificateEnds time.Time `json:"certificate_ends,omitzero"`
 	// ClusterVersion is told by learners.
 	ClusterVersion *ClusterVersion `json:"cluster_version,omitempty"`
 }

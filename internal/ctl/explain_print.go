@@ -17,6 +17,7 @@ func (a *app) printExplanation(e explanation) error {
 		row("quorum: " + e.Quorum.words())
 		row("leader: " + cmp.Or(string(e.Leader), "nobody"))
 		e.versionRows(row)
+		e.certificateRows(row, time.Now())
 		e.listRows(row)
 		e.matrixRows(row)
 		row()

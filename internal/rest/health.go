@@ -69,6 +69,9 @@ func (s *Server) getHealth(c *router.Context) error {
 	if s.parts.Disk != nil {
 		h.Disk = s.parts.Disk()
 	}
+	if s.parts.Identity != nil {
+		h.CertificateEnds = s.parts.Identity.Ends()
+	}
 	if s.parts.ClusterVersion != nil {
 		h.ClusterVersion = s.parts.ClusterVersion()
 	}

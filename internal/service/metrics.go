@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"math"
 	"strings"
 	"time"
 
@@ -32,6 +33,7 @@ func (r *running) showMetrics() {
 	set.Info("paxos_build_info", "Which program runs: its version and commit. Always 1.", map[string]string{"version": version, "commit": commit})
 	r.loopMetrics(set)
 	r.networkMetrics(set)
+	r.securityMetrics(set)
 	g := set.Group(func(read func()) error {
 		ctx, cancel := context.WithTimeout(context.Background(), lookLimit)
 		defer cancel()
@@ -103,6 +105,18 @@ func (r *running) networkMetrics(set *metrics.Set) {
 	if r.parts.Proposer == nil && r.parts.Session == nil {
 		set.Gauge("paxos_leader_known", leaderKnown, func() float64 { return yes(r.leaderHint() != "") })
 	}
+}
+
+func (r *running) securityMetrics(set *metrics.Set) {
+	set.Gauge("paxos_certificate_left_seconds",
+		"Time until this node's certificate, or its authority, ends. +Inf without TLS.", func() float64 {
+			if r.parts.Identity == nil {
+				return math.Inf(1)
+			}
+			return time.Until(r.parts.Identity.Ends()).Seconds()
+		})
+	set.Counter("paxos_audit_lines_lost_total", "Lines of the audit log that could not be written.",
+		func() float64 { return float64(r.parts.Audit.Lost()) })
 }
 
 const leaderKnown = "1 if this node knows who leads: a proposer from the acceptors, others from gossip or from who answered last."

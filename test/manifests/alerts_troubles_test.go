@@ -91,6 +91,10 @@ var troubles = map[string]trouble{
 	"refused":             {func(w watched) { w.put("paxos_sends_total", "client1", risen(400), `outcome="not_applied"`) }, map[string]float64{"PaxosSendsRefused": .25}},
 	"messages":            {at("paxos_messages_lost_total", risen(1200), "acceptor1"), map[string]float64{"PaxosMessagesLost": 20}},
 	"a member is suspect": {func(w watched) { w.put("paxos_gossip_members", "client2", steady(1), `state="suspect"`) }, map[string]float64{"PaxosMembersDoubted": 1}},
+	"a certificate": {at("paxos_certificate_left_seconds", steady(29*86400), "learner1"),
+		map[string]float64{"PaxosCertificateEnds": 29}},
+	"the audit log": {at("paxos_audit_lines_lost_total", risen(120), "client1"),
+		map[string]float64{"PaxosAuditLinesLost": 2}},
 	"two versions": {func(w watched) {
 		w.lose("client2")
 		w.put("paxos_build_info", "client2", steady(1), `version="v2",commit="def"`)
