@@ -123,7 +123,7 @@ func (c *Client) turn(b budget, a *ask, answer any) error {
 		}
 	}
 	// A later refusal does not take back that an earlier copy may be applied.
-	if doubt != nil && errors.Is(last, ErrUnavailable) {
+	if doubt != nil && (errors.Is(last, ErrUnavailable) || errors.Is(last, ErrDenied)) {
 		return doubt
 	}
 	if len(silent) > 1 && errors.Is(last, ErrUnavailable) && errors.Is(last, silent[len(silent)-1]) {

@@ -63,13 +63,14 @@ func (a *ask) mayChange(err error) bool {
 
 // settled is the error of a call whose last attempt ended with last. Doubt is
 // that an earlier one may still be applied: only what the log says of the
-// command ends it, because that is the same for every copy.
+// command ends it, because that is the same for every copy. A denial is not:
+// the right may have been taken away between two copies.
 func settled(doubt, last error) error {
 	if doubt == nil || errors.Is(last, ErrUnknown) {
 		return last
 	}
 	var p *Problem
-	if errors.As(last, &p) && !errors.Is(last, ErrUnavailable) {
+	if errors.As(last, &p) && !errors.Is(last, ErrUnavailable) && !errors.Is(last, ErrDenied) {
 		switch p.Kind() {
 		case "", "bad-request", "too-large", "not-found", "wrong-method", "session_expired", "late", "too-many-keys":
 		default:
