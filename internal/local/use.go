@@ -67,7 +67,8 @@ func (c *Cluster) use(ctx context.Context, n Node, method, path string) error {
 	}
 	var answer any
 	_, err = c.do(request, &answer)
-	if p := (*client.Problem)(nil); errors.As(err, &p) && p.Kind() == "no-such-key" {
+	// Without TLS nothing proves here who asks. That the store needs users is an answer of its state too.
+	if p := (*client.Problem)(nil); errors.As(err, &p) && (p.Kind() == "no-such-key" || p.Kind() == "unauthenticated") {
 		return nil
 	}
 	return err
