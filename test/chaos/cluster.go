@@ -32,6 +32,9 @@ type cluster struct {
 	nodes  []*node
 	place  place
 	http   *http.Client
+
+	operator      *http.Client // is http, unless the run is secure
+	authorization string       // of the user in a secure run
 }
 
 var numbers = []struct {
@@ -56,7 +59,7 @@ func newCluster(o Options, dir string, r *report) (*cluster, error) {
 			id := paxos.NodeID(string(n.role) + strconv.Itoa(i+1))
 			ids = append(ids, string(id))
 			log := filepath.Join(dir, "log", string(id)+".log")
-			c.nodes = append(c.nodes, &node{Node: local.Node{ID: id, Role: n.role}, log: log})
+			c.nodes = append(c.nodes, &node{Node: local.Node{ID: id, Role: n.role}, log: log, secure: o.Secure})
 		}
 	}
 	for _, sub := range []string{"log", "data", "trace"} {
@@ -88,8 +91,12 @@ func newCluster(o Options, dir string, r *report) (*cluster, error) {
 		defer cancel()
 		return c.place.Dial(ctx, network, address)
 	}
-	c.http = &http.Client{Timeout: 2 * time.Second,
-		Transport: &http.Transport{MaxIdleConnsPerHost: 128, DisableCompression: true, DialContext: dial}}
+	transport := &http.Transport{MaxIdleConnsPerHost: 128, DisableCompression: true, DialContext: dial}
+	c.http = &http.Client{Timeout: 2 * time.Second, Transport: transport}
+	c.operator = c.http
+	if o.Secure {
+		return c, c.secure(transport)
+	}
 	return c, nil
 }
 
@@ -119,11 +126,10 @@ func (c *cluster) close() error {
 
 // equip gives a node its command line, which is the same at each start.
 func (c *cluster) equip(n *node, program string) {
-	var all []local.Node
-	for _, other := range c.nodes {
-		all = append(all, other.Node)
+	args := append([]string{"node"}, local.Arguments(n.Node, c.members())...)
+	if n.secure {
+		args = append(args, local.SecretsIn(c.dir).Arguments(n.ID)...)
 	}
-	args := append([]string{"node"}, local.Arguments(n.Node, all)...)
 	args = append(args, settings[n.Role]...)
 	if n.data != "" {
 		args = append(args, "--data", n.data)
@@ -136,7 +142,19 @@ func (c *cluster) equip(n *node, program string) {
 	}
 }
 
-func (n *node) url(path string) string { return "http://" + n.Address + path }
+func (c *cluster) members() (all []local.Node) {
+	for _, n := range c.nodes {
+		all = append(all, n.Node)
+	}
+	return all
+}
+
+func (n *node) url(path string) string {
+	if n.secure {
+		return "https://" + n.Address + path
+	}
+	return "http://" + n.Address + path
+}
 
 // of lists the nodes of a role.
 func (c *cluster) of(role paxos.RoleName) (list []*node) {
@@ -200,7 +218,7 @@ func until(ctx context.Context, limit time.Duration, what string, ok func() bool
 func (c *cluster) form(ctx context.Context) error {
 	first := c.of(paxos.AcceptorRole)[0]
 	err := until(ctx, time.Minute, "the acceptors to form the cluster", func() bool {
-		response, err := c.http.Post(first.url("/init"), "application/json", nil)
+		response, err := c.operator.Post(first.url("/init"), "application/json", nil)
 		if err != nil {
 			return false
 		}

@@ -53,6 +53,7 @@ type command struct {
 	out        string
 	sums       string
 	phase      time.Duration
+	secure     bool
 
 	stderr io.Writer
 	began  time.Time
@@ -72,6 +73,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	flags.StringVar(&c.faults, "faults", strings.Join(Faults, ","), "the kinds of faults, with commas between")
 	flags.StringVar(&c.out, "out", "", "directory for what a failure leaves: histories as HTML, logs, traces (default: a new one in /var/tmp)")
 	flags.DurationVar(&c.phase, "phase", 8*time.Second, "length of one phase of faults, 2s to 1m")
+	flags.BoolVar(&c.secure, "secure", false, "with TLS and a gossip key, and as a user who is not root")
 	flags.StringVar(&c.sums, "sums", "", "add the counts to this file of sums")
 	if code, ok := figures.ParseFlags(flags, usage, args, stdout); !ok {
 		return code
@@ -173,7 +175,7 @@ func (c *command) run(ctx context.Context, stdout io.Writer) int {
 	if err != nil {
 		return c.end(ctx, err, nil, sums, stdout)
 	}
-	o := Options{Program: program, Dir: c.out, Phase: c.phase, Faults: c.kinds, Tell: c.tell}
+	o := Options{Program: program, Dir: c.out, Phase: c.phase, Faults: c.kinds, Secure: c.secure, Tell: c.tell}
 	if c.length > 0 {
 		o.Until = c.began.Add(c.length)
 	}

@@ -25,6 +25,8 @@ type node struct {
 	disk *lossfs.Disk // on which data lies; nil for one of the machine's
 	log  string
 
+	secure bool // it speaks TLS
+
 	command func() *exec.Cmd
 
 	mu       sync.Mutex

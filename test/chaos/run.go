@@ -32,6 +32,7 @@ type Options struct {
 	Phase      time.Duration // the length of one phase of faults
 	Faults     []string      // the kinds, of Faults
 	Until      time.Time     // after which no more operations are waited for; zero: no limit
+	Secure     bool          // with TLS and a gossip key, as a user who is not root
 	Tell       func(format string, args ...any)
 }
 
@@ -123,6 +124,11 @@ func (r *run) through(ctx context.Context) error {
 	}
 	if err := r.c.form(ctx); err != nil {
 		return err
+	}
+	if r.o.Secure {
+		if err := r.c.enableUsers(ctx); err != nil {
+			return err
+		}
 	}
 	all, err := r.c.workloads(ctx)
 	if err != nil {

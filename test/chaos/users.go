@@ -46,7 +46,8 @@ func (c *cluster) client(dice *rand.Rand) (*client.Client, error) {
 		addresses = append(addresses, n.url(""))
 	}
 	dice.Shuffle(len(addresses), func(i, j int) { addresses[i], addresses[j] = addresses[j], addresses[i] })
-	return client.New(addresses, client.WithHTTPClient(&http.Client{Transport: c.http.Transport}))
+	return client.New(addresses, client.WithHTTPClient(&http.Client{Transport: c.http.Transport}),
+		client.WithAuthorization(c.authorization))
 }
 
 // answer is what a request came to.
@@ -64,6 +65,9 @@ func (c *cluster) ask(n *node, method, path, body string, header http.Header) an
 		return answer{fate: refused}
 	}
 	maps.Copy(request.Header, header)
+	if c.authorization != "" {
+		request.Header.Set("Authorization", c.authorization)
+	}
 	response, err := c.http.Do(request)
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return answer{fate: refused} // it never left

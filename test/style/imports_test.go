@@ -36,7 +36,7 @@ var tiers = [][]string{
 	{"internal/ctl"},
 	{"cmd/proposer", "cmd/acceptor", "cmd/learner", "cmd/client", "cmd/node", "cmd/paxosctl"},
 	{"test/testutil"},
-	{"test/ports", "test/authority"},
+	{"test/ports", "test/authority", "test/users"},
 	{"test/seaweed", "test/style", "test/history", "test/late", "test/markdown", "test/released", "test/scenes", "test/netns", "test/crash", "test/mutants", "test/chaos/lossfs"},
 	{"test/chaos", "test/partial"},
 	{"test/integration", "test/scripts", "test/stubs", "test/docs", "test/e2e", "test/release"},

@@ -1,0 +1,55 @@
+//go:build linux
+
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"paxos/client"
+	"paxos/internal/local"
+	"paxos/paxos"
+	"paxos/test/users"
+)
+
+// secure makes certificates and a gossip key. From then on the run speaks TLS: as an operator to form the cluster,
+// and else without a certificate.
+func (c *cluster) secure(transport *http.Transport) error {
+	secrets := local.SecretsIn(c.dir)
+	if err := secrets.Make(c.members()); err != nil {
+		return err
+	}
+	config, err := secrets.Operator().Config()
+	if err != nil {
+		return err
+	}
+	config.ServerName = "localhost" // all certificates name it, and none an address in a namespace
+	transport.TLSClientConfig = config
+	c.operator = &http.Client{Timeout: c.http.Timeout, Transport: transport.Clone()}
+	config.Certificates = nil
+	c.authorization = client.Basic(users.Name, users.Password)
+	return nil
+}
+
+// enableUsers makes the store need users. The one who works may access the keys of the workloads only.
+func (c *cluster) enableUsers(ctx context.Context) error {
+	address := []string{c.of(paxos.ClientRole)[0].url("")}
+	root, err := client.New(address, client.WithHTTPClient(c.operator))
+	if err != nil {
+		return err
+	}
+	defer root.Close()
+	if err := users.Enable(ctx, root, "registers", "lists", "counters", "locks/", records); err != nil {
+		return err
+	}
+	user, err := client.New(address, client.WithHTTPClient(c.http), client.WithAuthorization(c.authorization))
+	if err != nil {
+		return err
+	}
+	if _, err := user.Put(ctx, "elsewhere", ""); !errors.Is(err, client.ErrDenied) {
+		return fmt.Errorf("a write without the right to it is not denied: %v", err)
+	}
+	return nil
+}
