@@ -1,5 +1,5 @@
 # An index of verbs; each is one line that you could type yourself.
-.PHONY: help up down test race etcd manifests e2e check fuzz long scenes bin
+.PHONY: help up down test race etcd manifests e2e check fuzz long secure scenes bin
 
 help: ## this list
 	@grep -E '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
@@ -27,6 +27,9 @@ e2e: ## every drill on a kind cluster of its own, with Docker and kubectl
 
 long: ## the long forms of the tests with real processes
 	PAXOS_LONG=1 go test -v -count=1 ./test/integration ./test/release
+
+secure: ## the tests with real processes and a chaos run, with TLS and users
+	PAXOS_SECURE=1 go test -count=1 -timeout 20m ./test/integration && go run ./cmd/chaos -secure
 
 scenes: ## write the golden conversations anew; read the diff
 	go test ./test/scenes -rewrite

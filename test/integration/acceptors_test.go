@@ -151,7 +151,7 @@ func (c *cluster) resolved(p *client.Problem) {
 	first := o.Status
 	request, err := http.NewRequest(http.MethodDelete, c.url("client1", p.Outcome), nil)
 	c.must(err)
-	response, err := web.Do(request)
+	response, err := c.web.Do(request)
 	c.must(err)
 	defer func() { _ = response.Body.Close() }()
 	b, err := io.ReadAll(response.Body)
@@ -215,7 +215,7 @@ func TestALostDiskNeverVotes(t *testing.T) {
 		t.Fatal("acceptor2 has no /health")
 	}
 	for _, id := range c.ids(paxos.AcceptorRole) {
-		response, err := web.Post(c.url(id, "/init"), "application/json", nil)
+		response, err := c.web.Post(c.url(id, "/init"), "application/json", nil)
 		c.must(err)
 		b, err := io.ReadAll(response.Body)
 		c.must(err)
@@ -237,7 +237,7 @@ func TestALostDiskNeverVotes(t *testing.T) {
 	if f, _, p := c.send("client1", "with a lost disk"); f == acknowledged {
 		t.Errorf("a lost disk voted: %+v", p)
 	}
-	response, err := web.Post(c.url("acceptor1", "/init"), "application/json", nil)
+	response, err := c.web.Post(c.url("acceptor1", "/init"), "application/json", nil)
 	c.must(err)
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusConflict {

@@ -71,7 +71,10 @@ func TestMain(m *testing.M) {
 // cluster is a running cluster and what a test needs to break and judge it.
 type cluster struct {
 	*local.Cluster
-	t *testing.T
+	t             *testing.T
+	options       local.Options
+	web           *http.Client
+	authorization string // of the user, "" while the store needs none
 }
 
 // long reports whether the long forms are asked for.
@@ -91,20 +94,11 @@ func offset(t *testing.T) int {
 // start brings up a fresh cluster of ten and waits for a leader.
 func start(t *testing.T, args ...string) *cluster {
 	t.Helper()
-	c := boot(t, args...)
-	c.initialise()
-	c.leader()
-	return c
+	return bootAs(t, local.Options{Args: args})
 }
 
-// boot starts the ten processes and does not initialise them.
-func boot(t *testing.T, args ...string) *cluster {
-	t.Helper()
-	return bootWith(t, local.Options{Args: args})
-}
-
-// bootWith is boot for a cluster with other options than usual; what is not said
-// is as usual.
+// bootWith starts the ten processes and does not initialise them. What the
+// options do not say is as usual.
 func bootWith(t *testing.T, o local.Options) *cluster {
 	t.Helper()
 	o.Dir, o.PortOffset = t.TempDir(), offset(t)
@@ -116,7 +110,7 @@ func bootWith(t *testing.T, o local.Options) *cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &cluster{lc, t}
+	c := &cluster{Cluster: lc, t: t, options: o}
 	t.Cleanup(func() {
 		if err := c.Kill(c.ids("")...); err != nil {
 			t.Error(err)
@@ -128,6 +122,7 @@ func bootWith(t *testing.T, o local.Options) *cluster {
 	if err := c.Start(c.ids("")...); err != nil {
 		t.Fatal(err)
 	}
+	c.connect()
 	return c
 }
 
@@ -179,14 +174,15 @@ func (c *cluster) url(id paxos.NodeID, path string) string {
 	if !ok {
 		c.t.Fatalf("there is no node %s", id)
 	}
+	if c.options.TLS {
+		return c.URL(n) + path
+	}
 	return "http://" + n.Address + path
 }
 
-var web = &http.Client{Timeout: 20 * time.Second, Transport: &http.Transport{MaxIdleConnsPerHost: 64}}
-
 // get reads a JSON answer; it reports whether the node answered with 200.
 func (c *cluster) get(id paxos.NodeID, path string, to any) bool {
-	response, err := web.Get(c.url(id, path))
+	response, err := c.web.Get(c.url(id, path))
 	if err != nil {
 		return false
 	}
@@ -215,7 +211,7 @@ func (c *cluster) sendFor(id paxos.NodeID, value, timeout string) (fate, client.
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	response, err := web.Post(c.url(id, "/send?timeout="+timeout), "application/json", bytes.NewReader(body))
+	response, err := c.web.Post(c.url(id, "/send?timeout="+timeout), "application/json", bytes.NewReader(body))
 	if errors.Is(err, syscall.ECONNREFUSED) {
 		return refused, client.Sent{}, nil // it never left
 	}

@@ -33,11 +33,11 @@ func alone(t *testing.T) bool {
 		return true
 	}
 	if os.Getuid() != 0 {
-		t.Skip("!!! only root can cut networks: a leader that is cut off is NOT tested")
+		t.Skip("!!! only root can make networks: this is NOT tested")
 	}
 	for _, tool := range []string{"ip", "setpriv"} {
 		if _, err := exec.LookPath(tool); err != nil {
-			t.Skipf("!!! there is no %s (iproute2, util-linux): a leader that is cut off is NOT tested", tool)
+			t.Skipf("!!! there is no %s (iproute2, util-linux): this is NOT tested", tool)
 		}
 	}
 	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.count=1", "-test.timeout=5m")

@@ -9,6 +9,9 @@
 // killed; disks, memory and delays are measured over many writes; and all nodes
 // are killed at each step that internal/failpoint has a name for.
 //
+// Rights are taken away, and certificates and keys exchanged, under load. With
+// PAXOS_SECURE=1 the other tests have TLS too, and work as a user who is not root.
+//
 // Longer forms run with PAXOS_LONG=1; PAXOS_SEED, which every such run prints,
 // draws the same faults again. It has no code of its own; processes are
 // handled by internal/local, all faults at once and a checker of histories are

@@ -69,7 +69,7 @@ func (c *cluster) shownFull() {
 func (c *cluster) call(method string, id paxos.NodeID, path, body string) int {
 	request, err := http.NewRequest(method, c.url(id, path), strings.NewReader(body))
 	c.must(err)
-	response, err := web.Do(request)
+	response, err := c.web.Do(request)
 	if err != nil {
 		return 0
 	}

@@ -117,7 +117,7 @@ func (c *cluster) propose(id paxos.NodeID, value string) (fate, client.Sent) {
 	if err != nil {
 		c.t.Error(err)
 	}
-	response, err := web.Post(c.url(id, "/propose"), "application/json", bytes.NewReader(body))
+	response, err := c.web.Post(c.url(id, "/propose"), "application/json", bytes.NewReader(body))
 	if err != nil {
 		return unknown, client.Sent{}
 	}
@@ -209,7 +209,7 @@ func TestTheLargestValues(t *testing.T) {
 	wg.Wait()
 	body, err := json.Marshal(map[string]string{"value": large("") + "x"})
 	c.must(err)
-	response, err := web.Post(c.url("client1", "/send"), "application/json", bytes.NewReader(body))
+	response, err := c.web.Post(c.url("client1", "/send"), "application/json", bytes.NewReader(body))
 	c.must(err)
 	c.must(response.Body.Close())
 	if response.StatusCode != http.StatusRequestEntityTooLarge {

@@ -169,7 +169,7 @@ func (c *cluster) readAlways(key string, perLearner int) (count *atomic.Int64, s
 		for range perLearner {
 			wg.Go(func() {
 				for ended := false; !ended; {
-					response, err := web.Get(url)
+					response, err := c.web.Get(url)
 					if err != nil {
 						c.t.Error(err)
 						return

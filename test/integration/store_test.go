@@ -20,6 +20,12 @@ import (
 // named.
 func (c *cluster) store(ids ...paxos.NodeID) *client.Client {
 	c.t.Helper()
+	return c.client(ids, c.userOptions()...)
+}
+
+// client is store with other options than those of the user.
+func (c *cluster) client(ids []paxos.NodeID, options ...client.Option) *client.Client {
+	c.t.Helper()
 	if len(ids) == 0 {
 		ids = c.ids(paxos.ClientRole)
 	}
@@ -29,9 +35,9 @@ func (c *cluster) store(ids ...paxos.NodeID) *client.Client {
 		if !ok {
 			c.t.Fatalf("there is no node %s", id)
 		}
-		addresses = append(addresses, n.Address)
+		addresses = append(addresses, c.URL(n))
 	}
-	s, err := client.New(addresses)
+	s, err := client.New(addresses, options...)
 	c.must(err)
 	c.t.Cleanup(s.Close)
 	return s
@@ -48,7 +54,7 @@ func soon(t *testing.T) context.Context {
 
 // readOnce reads a key once, at one node; the text is "" unless the status is 200.
 func (c *cluster) readOnce(id paxos.NodeID, key, query string) (text string, status int, err error) {
-	response, err := web.Get(c.url(id, "/kv/"+key+query))
+	response, err := c.web.Get(c.url(id, "/kv/"+key+query))
 	if err != nil {
 		return "", 0, err
 	}
@@ -189,6 +195,17 @@ func (r *ladders) during(length time.Duration, what string) tally {
 // waits for a leader.
 func bootAs(t *testing.T, o local.Options) *cluster {
 	t.Helper()
+	o.TLS = allSecure()
+	c := bootExactly(t, o)
+	if o.TLS {
+		c.enableUsers("")
+	}
+	return c
+}
+
+// bootExactly is bootAs whatever PAXOS_SECURE says.
+func bootExactly(t *testing.T, o local.Options) *cluster {
+	t.Helper()
 	c := bootWith(t, o)
 	c.initialise()
 	c.leader()
@@ -207,7 +224,7 @@ func (c *cluster) crowd(n int) []*client.Client {
 
 // snapshotOf is a learner's whole state, and the slot up to which it goes.
 func (c *cluster) snapshotOf(id paxos.NodeID) (state, slot string, ok bool) {
-	response, err := web.Get(c.url(id, "/snapshot"))
+	response, err := c.web.Get(c.url(id, "/snapshot"))
 	if err != nil {
 		return "", "", false
 	}

@@ -108,7 +108,7 @@ func (w *witness) follow(ctx context.Context, c *cluster, id paxos.NodeID, total
 		c.t.Error(err)
 		return
 	}
-	response, err := (&http.Client{}).Do(request)
+	response, err := (&http.Client{Transport: c.web.Transport}).Do(request)
 	if err != nil || response.StatusCode != http.StatusOK {
 		c.t.Errorf("%s: %v %v", w.name, response, err)
 		return

@@ -1,0 +1,198 @@
+package integration
+
+import (
+	"crypto/rand"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"paxos/client"
+	"paxos/internal/local"
+	"paxos/paxos"
+	"paxos/test/testutil"
+	"paxos/test/users"
+)
+
+// capture is a packet socket in the test's network namespace. The kernel keeps the packets until they are read.
+type capture int
+
+func startCapture(t *testing.T) capture {
+	t.Helper()
+	ip := binary.NativeEndian.Uint16(binary.BigEndian.AppendUint16(nil, unix.ETH_P_IP))
+	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_DGRAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, int(ip))
+	testutil.Must(t, err)
+	t.Cleanup(func() { _ = unix.Close(fd) })
+	testutil.Must(t, unix.SetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_RCVBUFFORCE, 256<<20))
+	return capture(fd)
+}
+
+// flow is one direction between two ports.
+type flow struct{ protocol, from, to int }
+
+// flows gives the payload of each flow so far, joined, so that a text is found across packets.
+func (fd capture) flows(t *testing.T) map[flow][]byte {
+	t.Helper()
+	flows, packet, size := map[flow][]byte{}, make([]byte, 1<<18), 0
+	for {
+		n, err := unix.Read(int(fd), packet)
+		if errors.Is(err, unix.EAGAIN) {
+			break
+		}
+		testutil.Must(t, err)
+		segment, header := packet[4*int(packet[0]&15):n], 8 // of UDP and ICMP
+		f := flow{int(packet[9]), int(binary.BigEndian.Uint16(segment)), int(binary.BigEndian.Uint16(segment[2:]))}
+		if f.protocol == unix.IPPROTO_TCP {
+			header = 4 * int(segment[12]>>4)
+		}
+		flows[f], size = append(flows[f], segment[header:]...), size+n
+	}
+	stats, err := unix.GetsockoptTpacketStats(int(fd), unix.SOL_PACKET, unix.PACKET_STATISTICS)
+	if err != nil || stats.Drops > 0 {
+		t.Fatalf("the capture is not whole: %+v, %v", stats, err)
+	}
+	t.Logf("captured: %d packets, %d bytes, %d flows", stats.Packets, size, len(flows))
+	return flows
+}
+
+// reveals reports whether a text has a secret: as it is, in hex, or at any offset within base64.
+func reveals(text, secret string) bool {
+	digits := hex.EncodeToString([]byte(secret))
+	forms := []string{secret, digits, strings.ToUpper(digits)}
+	for skip := range 3 {
+		groups := []byte(secret[skip : skip+(len(secret)-skip)/3*3])
+		forms = append(forms, base64.StdEncoding.EncodeToString(groups), base64.URLEncoding.EncodeToString(groups))
+	}
+	return slices.ContainsFunc(forms, func(form string) bool { return strings.Contains(text, form) })
+}
+
+// withAuditLogs is a program that gives each node an audit log of its own, in the cluster's directory.
+const withAuditLogs = `#!/bin/sh
+PAXOS_AUDIT_LOG="$4.audit" exec "$PAXOS_TEST_PROGRAM" "$@"
+`
+
+func TestNoSecretIsInTrafficOrLogs(t *testing.T) {
+	if !alone(t) {
+		return
+	}
+	system(t, "ip link set lo up")
+	script := filepath.Join(t.TempDir(), "node")
+	testutil.Must(t, os.WriteFile(script, []byte(withAuditLogs), 0o755))
+	// The run without TLS is the control: it must show all that the other must hide.
+	for _, secure := range []bool{false, true} {
+		t.Run(fmt.Sprint("TLS=", secure), func(t *testing.T) {
+			socket := startCapture(t)
+			c := bootExactly(t, local.Options{TLS: secure, Program: []string{script, "node"},
+				Args: []string{"--log-level", "debug"}})
+			c.enableUsers("known/", "values/")
+			secrets := c.useSecrets()
+			c.searchLogs(secrets)
+			c.must(c.Kill())
+			secrets["name in gossip"] = "acceptor1/"
+			c.searchTraffic(socket.flows(t), secrets)
+		})
+	}
+}
+
+// useSecrets writes and reads a value in many ways, some of which are refused. It gives the secrets by name.
+func (c *cluster) useSecrets() map[string]string {
+	ctx, value, wrong := soon(c.t), rand.Text(), rand.Text()
+	login, err := c.store().Login(ctx, time.Hour)
+	c.must(err)
+	as := func(who client.Option) *client.Client { return c.client(nil, append(c.userOptions(), who)...) }
+	expect := func(want error) func(any, error) {
+		return func(_ any, err error) {
+			if c.t.Helper(); !errors.Is(err, want) {
+				c.t.Fatalf("want %v, got %v", want, err)
+			}
+		}
+	}
+	c.must(c.Kill("learner2")) // it gets the value by catch-up
+	for _, to := range []*client.Client{c.client(nil, client.WithHTTPClient(c.web)), as(client.WithToken(login.Token))} {
+		expect(nil)(to.Put(ctx, "known/key", value))
+		expect(nil)(to.Swap(ctx, "known/key", value, value))
+		expect(nil)(to.Append(ctx, "known/list", value))
+		expect(nil)(to.Txn(ctx, client.Txn{Then: []client.Operation{client.ThenPut("known/txn", value)}}))
+		expect(client.ErrConflict)(to.Increment(ctx, "known/key", 1))
+		expect(client.ErrDenied)(to.Put(ctx, "elsewhere", value))
+	}
+	expect(client.ErrDenied)(as(client.WithUser(users.Name, wrong)).Put(ctx, "known/key", value))
+	c.within(5*time.Second, "the value is sent", func() bool {
+		f, _, _ := c.send("client2", value)
+		return f == acknowledged
+	})
+	c.must(c.Start("learner2"))
+	for _, id := range append(c.ids(paxos.LearnerRole), c.ids(paxos.ClientRole)...) {
+		if got, err := c.store(id).Get(ctx, "known/key"); err != nil || got.Text() != value {
+			c.t.Fatalf("%s gives %+v, %v", id, got, err)
+		}
+	}
+	for changes, err := range c.store().Watch(ctx, client.Prefix("known/"), client.WatchFrom(uint64(1))) {
+		if c.must(err); len(changes.Events) > 0 {
+			break
+		}
+	}
+	return map[string]string{"value": value, "password": users.Password, "wrong password": wrong, "token": login.Token}
+}
+
+func (c *cluster) searchLogs(secrets map[string]string) {
+	texts := map[string]string{}
+	for _, id := range c.ids("") {
+		for _, path := range []string{"/view-logs?limit=10000", "/view-logs?format=text", "/metrics", "/health"} {
+			texts[string(id)+path] = c.page(id, path)
+		}
+		texts[string(id)+".log"] = c.log(id)
+	}
+	for _, id := range append(c.ids(paxos.LearnerRole), c.ids(paxos.ClientRole)...) {
+		name := string(id) + ".audit"
+		c.within(2*time.Second, name+" names the key", func() bool {
+			text, err := os.ReadFile(filepath.Join(c.Dir(), name))
+			c.must(err)
+			texts[name] = string(text)
+			return strings.Contains(texts[name], "known/key")
+		})
+	}
+	for where, text := range texts {
+		for name, secret := range secrets {
+			if reveals(text, secret) {
+				c.t.Errorf("the %s is in %s", name, where)
+			}
+		}
+	}
+	c.t.Logf("%d logs and pages were searched", len(texts))
+}
+
+func (c *cluster) searchTraffic(flows map[flow][]byte, secrets map[string]string) {
+	atAcceptors := false // which only nodes tell a value
+	for name, secret := range secrets {
+		found := 0
+		for f, payload := range flows {
+			if reveals(string(payload), secret) {
+				found++
+				atAcceptors = atAcceptors || name == "value" && c.isAtAcceptor(f)
+			}
+		}
+		c.t.Logf("the %s is in %d flows", name, found)
+		if hidden := found == 0; hidden != c.options.TLS {
+			c.t.Errorf("the %s must be hidden with TLS, and seen without", name)
+		}
+	}
+	if !c.options.TLS && !atAcceptors {
+		c.t.Error("the control does not see the value between nodes")
+	}
+}
+
+func (c *cluster) isAtAcceptor(f flow) bool {
+	return slices.ContainsFunc(c.ids(paxos.AcceptorRole), func(id paxos.NodeID) bool {
+		return f.to == c.port(id) || f.from == c.port(id)
+	})
+}

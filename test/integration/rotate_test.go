@@ -1,0 +1,329 @@
+package integration
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/gossip"
+	"paxos/internal/certs"
+	"paxos/internal/local"
+	"paxos/paxos"
+)
+
+// load is writers that increment a key each with the Go client. Every error fails the test, and so does an increment
+// that is lost or doubled.
+type load struct {
+	c       *cluster
+	stop    context.CancelFunc
+	writers sync.WaitGroup
+
+	mu      sync.Mutex
+	writes  int
+	longest time.Duration
+}
+
+func (c *cluster) startLoad(prefix string) *load {
+	ctx, stop := context.WithCancel(c.t.Context())
+	l := &load{c: c, stop: stop}
+	c.t.Cleanup(l.writers.Wait)
+	for i, to := range c.crowd(8) {
+		l.writers.Go(func() {
+			for n := 1; ctx.Err() == nil; n++ {
+				if err := l.increment(to, fmt.Sprint(prefix, i), n); err != nil {
+					c.t.Errorf("a write failed: %v", err)
+					return
+				}
+				if i == 0 {
+					to.Close() // so that there are handshakes all the time
+				}
+			}
+		})
+	}
+	l.progress()
+	return l
+}
+
+func (l *load) increment(to *client.Client, key string, want int) error {
+	began := time.Now()
+	written, err := to.Increment(context.Background(), key, 1) // with the client's default of 10 s
+	if err != nil {
+		return err
+	}
+	if got := written.Key.Text(); got != fmt.Sprint(want) {
+		return fmt.Errorf("%s is %s after %d increments", key, got, want)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.writes, l.longest = l.writes+1, max(l.longest, time.Since(began))
+	return nil
+}
+
+// progress waits for more writes than can be under way.
+func (l *load) progress() {
+	count := func() int {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return l.writes
+	}
+	for before := count(); count() < before+20; time.Sleep(5 * time.Millisecond) {
+		if l.c.t.Failed() {
+			l.c.t.FailNow()
+		}
+	}
+}
+
+func (l *load) end(what string) {
+	l.c.t.Helper()
+	l.progress()
+	l.stop()
+	l.writers.Wait()
+	if !l.c.t.Failed() {
+		l.c.t.Logf("%s: %d writes, 0 failed, the longest took %v", what, l.writes, l.longest.Round(time.Millisecond))
+	}
+}
+
+// everywhere waits until something holds for each node.
+func (c *cluster) everywhere(what string, holds func(local.Node) bool) {
+	c.t.Helper()
+	left := c.Nodes()
+	c.within(5*time.Second, what, func() bool {
+		left = slices.DeleteFunc(left, holds)
+		return len(left) == 0
+	})
+}
+
+// restart stops and starts nodes one after the other, each when the one before is ready.
+func (c *cluster) restart(l *load, ids ...paxos.NodeID) {
+	c.t.Helper()
+	for _, id := range ids {
+		c.stop(id)
+		c.must(c.Start(id))
+		ctx := soon(c.t)
+		c.must(c.WaitJoined(ctx, nil, id))
+		for ; c.status(id, "/readyz") != http.StatusOK; time.Sleep(10 * time.Millisecond) {
+			c.must(ctx.Err())
+		}
+		l.progress()
+	}
+}
+
+// status is that of the answer to a GET, 0 if there is none.
+func (c *cluster) status(id paxos.NodeID, path string) int {
+	response, err := c.web.Get(c.url(id, path))
+	if err != nil {
+		return 0
+	}
+	_ = response.Body.Close()
+	return response.StatusCode
+}
+
+// dialTLS connects to a node. It shows its certificate even if the node does not ask for one of that authority.
+func dialTLS(n local.Node, config *tls.Config) (*tls.Conn, error) {
+	config = config.Clone()
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		return &config.Certificates[0], nil
+	}
+	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: outlive}, "tcp", n.Address, config)
+	if err != nil {
+		return nil, err
+	}
+	if err := askOver(conn); err != nil { // with TLS 1.3 a refusal comes after the handshake
+		_ = conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// askOver sends a request over this very connection, and reads the answer.
+func askOver(conn net.Conn) error {
+	_, err := fmt.Fprintf(conn, "GET /health HTTP/1.1\r\nHost: %s\r\n\r\n", conn.RemoteAddr())
+	if err = errors.Join(err, conn.SetDeadline(time.Now().Add(outlive))); err != nil {
+		return err
+	}
+	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+	if err == nil {
+		_, err = io.Copy(io.Discard, response.Body)
+	}
+	return err
+}
+
+// renew runs paxosctl certs renew, and waits until each node serves the certificate that is in its file, and takes
+// the operator's.
+func (c *cluster) renew(args string) {
+	c.t.Helper()
+	if code, out := c.ctl("certs renew --dir certs " + args); code != 0 {
+		c.t.Fatalf("certs renew %s: %s", args, out)
+	}
+	config := c.operatorTLS()
+	c.everywhere("in use: certs renew "+args, func(n local.Node) bool {
+		want, err := certs.Read(c.Secrets().Certificate(string(n.ID)))
+		c.must(err)
+		conn, err := dialTLS(n, config)
+		return err == nil && conn.Close() == nil && conn.ConnectionState().PeerCertificates[0].Equal(want[0])
+	})
+}
+
+// oneOfEach are restarted to show that new connections between all roles can be made.
+var oneOfEach = []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"}
+
+func TestCertificatesAndTheirAuthorityAreExchangedUnderLoad(t *testing.T) {
+	c := startSecure(t, "load/")
+	l := c.startLoad("load/renewal/")
+	old := c.operatorTLS()
+	var open []*tls.Conn
+	for _, n := range c.Nodes() {
+		conn, err := dialTLS(n, old)
+		c.must(err)
+		defer func() { _ = conn.Close() }()
+		open = append(open, conn)
+	}
+	streams := c.streamsOpened()
+	c.renew("--new-key")
+	for i, n := range c.Nodes() {
+		now, err := certs.Read(c.Secrets().Certificate(string(n.ID)))
+		c.must(errors.Join(err, askOver(open[i])))
+		if open[i].ConnectionState().PeerCertificates[0].Equal(now[0]) {
+			t.Errorf("%s has its old certificate", n.ID)
+		}
+	}
+	// An election opens streams too, so on a busy machine this need not be 0.
+	t.Logf("%d open connections still answer; nodes opened %d streams meanwhile", len(open), c.streamsOpened()-streams)
+	l.end("certificates renewed")
+
+	l = c.startLoad("load/authority/")
+	c.renew("--authority")
+	c.renew("certs/operator.local.crt") // a node that takes this one has read the new ca.crt
+	c.renew("")
+	c.renew("--forget")
+	old.RootCAs = c.operatorTLS().RootCAs
+	c.everywhere("the old authority is refused", func(n local.Node) bool {
+		conn, err := dialTLS(n, old)
+		if err == nil {
+			_ = conn.Close()
+		}
+		return err != nil && strings.Contains(err.Error(), "unknown certificate authority")
+	})
+	c.connect()
+	c.restart(l, oneOfEach...)
+	l.end("authority exchanged")
+}
+
+func (c *cluster) streamsOpened() (sum int) {
+	for _, id := range c.ids("") {
+		_, rest, _ := strings.Cut(c.page(id, "/metrics"), "\npaxos_streams_opened_total")
+		_, number, _ := strings.Cut(rest, " ")
+		var n int
+		_, err := fmt.Sscan(number, &n)
+		c.must(err)
+		sum += n
+	}
+	return sum
+}
+
+// page is the body of an answer, which must have status 200.
+func (c *cluster) page(id paxos.NodeID, path string) string {
+	c.t.Helper()
+	response, err := c.web.Get(c.url(id, path))
+	c.must(err)
+	defer func() { _ = response.Body.Close() }()
+	text, err := io.ReadAll(response.Body)
+	if err != nil || response.StatusCode != http.StatusOK {
+		c.t.Fatalf("%s at %s: %v: %s", path, id, err, text)
+	}
+	return string(text)
+}
+
+func (c *cluster) writeGossipKeys(text string) {
+	file := c.Secrets().GossipKeyFile()
+	c.must(errors.Join(os.WriteFile(file+".new", []byte(text), 0o600), os.Rename(file+".new", file)))
+}
+
+// joinable is how many nodes let somebody join their gossip who has these keys, or none.
+func (c *cluster) joinable(keys string) int {
+	o := gossip.Options{Node: "client9", Role: paxos.ClientRole, Bind: "127.0.0.1:0", REST: c.Nodes()[0].Address,
+		Label: certs.DefaultCluster, Fast: true}
+	if keys != "" {
+		o.KeyFile = c.t.TempDir() + "/keys"
+		c.must(os.WriteFile(o.KeyFile, []byte(keys), 0o600))
+	}
+	g, err := gossip.Start(o)
+	c.must(err)
+	defer func() { _ = g.Stop(soon(c.t)) }()
+	var addresses []string
+	for _, n := range c.Nodes() {
+		addresses = append(addresses, n.Gossip)
+	}
+	n, _ := g.Join(addresses) // the error says that it is 0
+	return n
+}
+
+func TestTheGossipKeyIsExchangedUnderLoad(t *testing.T) {
+	c := startSecure(t, "load/")
+	text, err := os.ReadFile(c.Secrets().GossipKeyFile())
+	c.must(err)
+	old, next := string(text), gossip.NewKey()
+	l := c.startLoad("load/")
+	for step, keys := range []string{old + next, next + old, next} {
+		c.writeGossipKeys(keys)
+		c.everywhere("the keys are read", func(n local.Node) bool {
+			return strings.Count(c.log(n.ID), "gossip: the keys are") == step+2
+		})
+	}
+	c.restart(l, "client1") // it finds the others by gossip alone
+	l.end("gossip key exchanged")
+	if withOld, withNext := c.joinable(old), c.joinable(next); withOld != 0 || withNext == 0 {
+		t.Errorf("%d nodes can be joined with the old key, and %d with the new one", withOld, withNext)
+	}
+	if strings.Contains(c.log("client1"), noGossipKey) {
+		t.Error("a node with a gossip key warns that it has none")
+	}
+}
+
+// requiring is the same cluster, whose nodes have TLS with this --tls-require when they are started next.
+func (c *cluster) requiring(who string) *cluster {
+	next := &cluster{t: c.t, options: c.options}
+	next.options.TLS, next.options.Args = true, []string{"--tls-require", who}
+	var err error
+	next.Cluster, err = local.New(next.options)
+	c.must(err)
+	next.connect()
+	return next
+}
+
+func TestAPlainClusterGetsTLSAndAGossipKeyUnderLoad(t *testing.T) {
+	plain := bootExactly(t, local.Options{})
+	plain.must(plain.Secrets().Make(plain.Nodes()))
+	key := gossip.NewKey()
+	round := func(l *load, require, keys string) *cluster {
+		c := plain.requiring(require)
+		c.writeGossipKeys(keys)
+		c.restart(l, c.ids("")...)
+		l.end("all restarted with --tls-require " + require)
+		return c
+	}
+	round(plain.startLoad("none/"), "none", "plain\n"+key)
+	c := round(plain.startLoad("nodes/"), "nodes", key+"plain\n")
+	c = round(c.startLoad("all/"), "all", key)
+	for _, id := range append(c.ids(paxos.ClientRole), c.ids(paxos.LearnerRole)...) {
+		if got := plain.status(id, "/kv/all/0"); got/100 != 4 {
+			t.Errorf("%s answers a read without TLS with status %d", id, got)
+		}
+	}
+	if n := c.joinable(""); n != 0 {
+		t.Errorf("%d nodes can be joined without a gossip key", n)
+	}
+	c.equalStores()
+}

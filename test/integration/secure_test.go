@@ -1,0 +1,180 @@
+package integration
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/ctl"
+	"paxos/internal/local"
+	"paxos/paxos"
+	"paxos/test/users"
+)
+
+// allSecure reports whether the tests that do not choose are to run with TLS and users.
+func allSecure() bool { return os.Getenv("PAXOS_SECURE") != "" }
+
+// startSecure brings up a cluster with TLS, a gossip key, and a user who may access the keys with these prefixes.
+func startSecure(t *testing.T, prefixes ...string) *cluster {
+	t.Helper()
+	c := bootExactly(t, local.Options{TLS: true})
+	c.enableUsers(prefixes...)
+	return c
+}
+
+func (c *cluster) enableUsers(prefixes ...string) {
+	c.t.Helper()
+	c.WaitVersion(soon(c.t))
+	c.must(users.Enable(soon(c.t), c.operator(), prefixes...))
+	c.authorization = client.Basic(users.Name, users.Password)
+	// A node may refuse the first request after the change, and the Go client sends it again.
+	for _, id := range append(c.ids(paxos.LearnerRole), c.ids(paxos.ClientRole)...) {
+		if who, err := c.store(id).Auth(soon(c.t)); err != nil || who.User != users.Name {
+			c.t.Fatalf("%s takes the user for %+v: %v", id, who, err)
+		}
+	}
+}
+
+// operator is a client with the operator's certificate, if the cluster has TLS.
+func (c *cluster) operator() *client.Client {
+	if files, secure := c.TLS(); secure {
+		return c.client(nil, client.WithTLSFiles(files))
+	}
+	return c.client(nil)
+}
+
+// userOptions make a client that of the user, who has no certificate.
+func (c *cluster) userOptions() []client.Option {
+	options := []client.Option{client.WithAuthorization(c.authorization)}
+	if files, secure := c.TLS(); secure {
+		options = append(options, client.WithTLSFiles(client.TLSFiles{Authorities: files.Authorities}))
+	}
+	return options
+}
+
+// operatorTLS has the operator's files as they are now.
+func (c *cluster) operatorTLS() *tls.Config {
+	config, err := c.Secrets().Operator().Config()
+	c.must(err)
+	return config
+}
+
+// connect makes c.web, with the certificates as they are now.
+func (c *cluster) connect() {
+	transport := &http.Transport{MaxIdleConnsPerHost: 512}
+	if c.options.TLS {
+		transport.TLSClientConfig = c.operatorTLS()
+	}
+	c.t.Cleanup(transport.CloseIdleConnections)
+	c.web = &http.Client{Timeout: 20 * time.Second, Transport: userTransport{transport, c}}
+}
+
+// userTransport asks for keys and values as the user, if there is one, and for all else as the operator.
+type userTransport struct {
+	next http.RoundTripper
+	c    *cluster
+}
+
+func (u userTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	first, _, _ := strings.Cut(r.URL.Path[1:], "/")
+	if u.c.authorization != "" && slices.Contains([]string{"kv", "txn", "watch", "send", "get-values"}, first) {
+		r = r.Clone(r.Context())
+		r.Header.Set("Authorization", u.c.authorization)
+	}
+	return u.next.RoundTrip(r)
+}
+
+// ctl runs paxosctl in the cluster's directory, and gives its exit code and its output.
+func (c *cluster) ctl(line string) (int, string) {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(c.t.Context(), outlive)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, program, strings.Fields(line)...)
+	cmd.Dir = c.Dir()
+	out, err := cmd.CombinedOutput()
+	if !errors.As(err, new(*exec.ExitError)) {
+		c.must(err)
+	}
+	return cmd.ProcessState.ExitCode(), string(out)
+}
+
+// drill is a command line of paxosctl, and what it must come to.
+type drill struct {
+	line string
+	code int
+	says string
+}
+
+// play repeats each command line until it ends as it must: the cluster needs a moment to notice a fault.
+func (c *cluster) play(drills []drill) {
+	c.t.Helper()
+	for _, d := range drills {
+		for began := time.Now(); ; time.Sleep(50 * time.Millisecond) {
+			code, out := c.ctl(d.line + " --data " + c.Dir())
+			if code == d.code && strings.Contains(out, d.says) {
+				break
+			}
+			if time.Since(began) > 20*time.Second {
+				c.t.Fatalf("paxosctl %s: want exit code %d and %q, got %d:\n%s", d.line, d.code, d.says, code, out)
+			}
+		}
+	}
+}
+
+func TestTheDrillsWithTLSAndUsers(t *testing.T) {
+	c := startSecure(t, "ann/", "values/")
+	c.must(os.WriteFile(filepath.Join(c.Dir(), "password"), []byte(users.Password), 0o600))
+	const asUser = " --password-file password --user " + users.Name
+	c.play([]drill{
+		{"put ann/color green" + asUser, ctl.ExitOK, ""},
+		{"put color green" + asUser, ctl.ExitDenied, "may not write"},
+		{"local kill leader", ctl.ExitOK, "proposer"},
+		{"send first --key 1" + asUser, ctl.ExitOK, ""},
+		{"local kill acceptor1 acceptor2", ctl.ExitOK, ""},
+		{"explain", ctl.ExitUnavailable, "1 of 3 acceptors answers"},
+		{"send second --key 2" + asUser, ctl.ExitUnavailable, ""},
+		{"local start", ctl.ExitOK, "acceptor2"},
+		{"local pause leader learner1", ctl.ExitOK, ""},
+		{"send second --key 2" + asUser, ctl.ExitOK, ""},
+		{"local resume", ctl.ExitOK, "learner1"},
+		{"local down", ctl.ExitOK, ""},
+		{"local up --detach", ctl.ExitOK, "leads"},
+		{"get ann/color" + asUser, ctl.ExitOK, "green"},
+		{"read" + asUser, ctl.ExitOK, "second"},
+		{"backup a.backup" + asUser, ctl.ExitDenied, ""},
+		{"backup a.backup", ctl.ExitOK, ""},
+		{"status", ctl.ExitOK, "leads with ballot"},
+		{"explain", ctl.ExitOK, "writes: yes"},
+		{"audit", ctl.ExitOK, "objections: none"},
+	})
+}
+
+// Without TLS the command has no certificate, so its own write and read are denied.
+func TestALocalClusterWithUsersAndNoTLSComesUpAgain(t *testing.T) {
+	c := bootExactly(t, local.Options{})
+	c.enableUsers()
+	c.must(c.Kill())
+	c.play([]drill{{"local up --detach", ctl.ExitOK, "leads"}})
+}
+
+func TestANodeWithTLSAndNoGossipKeyWarns(t *testing.T) {
+	c := bootWith(t, local.Options{TLS: true, Args: []string{"--gossip-key-file="}})
+	c.within(5*time.Second, "it warns", func() bool { return strings.Contains(c.log("client1"), noGossipKey) })
+}
+
+const noGossipKey = "TLS does not cover gossip"
+
+func (c *cluster) log(id paxos.NodeID) string {
+	text, err := os.ReadFile(c.LogFile(id))
+	c.must(err)
+	return string(text)
+}
