@@ -53,6 +53,8 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 		do := (*bench).loaded
 		if special, ok := specials[load.Op(c.Op)]; ok {
 			do = special
+		} else if c.System == wrongPasswords {
+			do = (*bench).amidWrongPasswords
 		}
 		err = do(b, ctx, sys, &r)
 	}

@@ -103,6 +103,10 @@ func (k *kit) ours(ctx context.Context, variant string) (system.System, error) {
 		o.Args = nil
 	case "no-snapshots":
 		o.Args = append(o.Args, fmt.Sprintf("--snapshot-bytes=%d", int64(never)), fmt.Sprintf("--snapshot-slots=%d", int64(never)))
+	case "tls":
+		o.TLS = true
+	case "users", "wrong-passwords":
+		o.TLS, o.Users = true, true
 	case "1-learner":
 		o.Learners, o.Share = 1, learnerShare
 	case "3-learners":

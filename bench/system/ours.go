@@ -27,9 +27,13 @@ type Ours struct {
 	Share float64
 	// Args are flags for all nodes: for profiles, not for speed.
 	Args []string
+	// TLS is for all connections, and encrypts gossip too. With Users besides, all work as a user who is not root.
+	TLS, Users bool
 
-	cluster *local.Cluster
-	release []func() error
+	cluster  *local.Cluster
+	release  []func() error
+	access   access
+	operator *http.Client // nil without TLS
 }
 
 // Name implements System.
@@ -54,7 +58,8 @@ func (o *Ours) Start(ctx context.Context, dir string) error {
 		return err
 	}
 	// Attached: whatever becomes of the bench, nothing of this stays behind.
-	o.cluster, err = local.New(local.Options{Dir: dir, Program: []string{o.Program}, Attached: true, PortOffset: offset, Learners: o.Learners, Args: o.Args})
+	o.cluster, err = local.New(local.Options{Dir: dir, Program: []string{o.Program}, Attached: true,
+		PortOffset: offset, Learners: o.Learners, Args: o.Args, TLS: o.TLS})
 	if err != nil {
 		return err
 	}
@@ -68,6 +73,9 @@ func (o *Ours) Start(ctx context.Context, dir string) error {
 		return err
 	}
 	if _, err := o.cluster.WaitReady(ctx, nil); err != nil {
+		return err
+	}
+	if err := o.secure(ctx); err != nil {
 		return err
 	}
 	way, err := o.Way("http")
@@ -162,11 +170,11 @@ func (o *Ours) Way(protocol string) (Way, error) {
 	case "learner":
 		reads = o.addresses(paxos.LearnerRole)
 	case "stream":
-		return newClientWay(writes)
+		return newClientWay(writes, o.access.options()...)
 	default:
 		return nil, fmt.Errorf("paxos over %q: %w", protocol, ErrNot)
 	}
-	return &restWay{writes: writes, reads: reads}, nil
+	return &restWay{writes: writes, reads: reads, access: o.access}, nil
 }
 
 func (o *Ours) addresses(role paxos.RoleName) []string {
@@ -183,7 +191,7 @@ const syncCounter = "paxos_journal_sync_seconds_count"
 // Counters implements Counting.
 func (o *Ours) Counters(ctx context.Context) (c Counters, err error) {
 	for _, address := range slices.Concat(o.addresses(paxos.AcceptorRole), o.addresses(paxos.LearnerRole)) {
-		text, err := Fetch(ctx, "http://"+address+"/metrics")
+		text, err := o.fetch(ctx, address, "/metrics")
 		if err != nil {
 			return c, err
 		}
@@ -223,12 +231,15 @@ func Metric(page, name string) (sum float64, err error) {
 
 var plain = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, Proxy: nil}}
 
-func Fetch(ctx context.Context, url string) (string, error) {
+// Fetch gets a page, which must have status 200.
+func Fetch(ctx context.Context, url string) (string, error) { return fetch(ctx, plain, url) }
+
+func fetch(ctx context.Context, with *http.Client, url string) (string, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return "", err
 	}
-	response, err := plain.Do(request)
+	response, err := with.Do(request)
 	if err != nil {
 		return "", err
 	}

@@ -14,6 +14,7 @@ import (
 // restWay is users with a connection each.
 type restWay struct {
 	writes, reads []string
+	access        access
 
 	mu    sync.Mutex
 	users []*restUser
@@ -21,10 +22,10 @@ type restWay struct {
 
 // User implements Way.
 func (w *restWay) User(n int) (User, error) {
-	u := &restUser{writes: wire.New(w.writes[n%len(w.writes)])}
+	u := &restUser{writes: w.access.connect(w.writes[n%len(w.writes)])}
 	u.reads = u.writes
 	if at := w.reads[n%len(w.reads)]; at != w.writes[n%len(w.writes)] {
-		u.reads = wire.New(at)
+		u.reads = w.access.connect(at)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -118,8 +119,8 @@ func (u *restUser) PutAll(ctx context.Context, keys []string, values [][]byte) e
 // clientWay is all users behind one Go client, as a program would have it.
 type clientWay struct{ client *client.Client }
 
-func newClientWay(addresses []string) (Way, error) {
-	c, err := client.New(addresses)
+func newClientWay(addresses []string, options ...client.Option) (Way, error) {
+	c, err := client.New(addresses, options...)
 	if err != nil {
 		return nil, err
 	}

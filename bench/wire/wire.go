@@ -11,6 +11,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -24,6 +25,10 @@ import (
 type Conn struct {
 	// Limit is the most that a request may take.
 	Limit time.Duration
+	// TLS is nil for none.
+	TLS *tls.Config
+	// Header goes with every request: "" or lines that end with CRLF.
+	Header string
 
 	address string
 	conn    *exchange
@@ -109,7 +114,7 @@ func (c *Conn) do(ctx context.Context, method, target, header string, body []byt
 	out := append(c.out[:0], method...)
 	out = append(append(append(out, ' '), target...), " HTTP/1.1\r\nHost: "...)
 	out = append(append(out, c.address...), "\r\n"...)
-	out = append(out, header...)
+	out = append(append(out, c.Header...), header...)
 	if body != nil || method != "GET" {
 		out = append(strconv.AppendInt(append(out, "Content-Length: "...), int64(len(body)), 10), "\r\n"...)
 	}
@@ -140,6 +145,9 @@ func (c *Conn) ready(ctx context.Context) error {
 			return err
 		}
 		conn, err := newExchange(dialled)
+		if err == nil && c.TLS != nil {
+			conn, err = conn.secure(c.TLS, until)
+		}
 		if err != nil {
 			return errors.Join(err, dialled.Close())
 		}
