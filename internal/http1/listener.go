@@ -138,7 +138,20 @@ func (l *Listener) start(c *conn) {
 func (l *Listener) secured(c *conn, nc net.Conn) {
 	l.mu.Lock() // Abort uses them
 	defer l.mu.Unlock()
-	c.nc, c.socket = nc, nil
+	c.nc = nc
+	if layer, ok := nc.(Layer); ok && c.socket != nil {
+		c.socket.setLayer(layer)
+	} else {
+		c.socket = nil
+	}
+}
+
+// Layer is a connection from Options.Secure whose socket can be read and written as that of a plain one is.
+type Layer interface {
+	net.Conn
+	// SetSocketIO makes Read take its bytes from read, whose temporary error it must pass on and survive. Write offers
+	// its bytes to write first, which gives the number that it took. Close uses neither. Nil undoes it.
+	SetSocketIO(read func([]byte) (int, error), write func([]byte) int)
 }
 
 // remove forgets a connection that is closed or handed over. It may be called twice.

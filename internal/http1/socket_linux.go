@@ -29,6 +29,9 @@ type socket struct {
 	iovec   unix.Iovec
 	message unix.Msghdr
 	fd      int // noFD outside of readEach
+
+	layer   Layer // between the socket and HTTP; nil for none
+	drained bool  // the layer has read all that the kernel had
 }
 
 // maxDirectBytes are written without telling the scheduler: a longer call might keep
@@ -63,6 +66,9 @@ func newSocket(nc net.Conn) *socket {
 // waits for a call of handle.
 func (s *socket) readEach(buf func() []byte, handle func(n int, err error) bool) error {
 	defer func() { s.fd = noFD }()
+	if s.layer != nil {
+		return s.readEachOfLayer(buf, handle)
+	}
 	return s.raw.Read(func(fd uintptr) bool {
 		for more := true; more; {
 			var n int
@@ -77,6 +83,36 @@ func (s *socket) readEach(buf func() []byte, handle func(n int, err error) bool)
 		}
 		return false
 	})
+}
+
+func (s *socket) setLayer(l Layer) { s.layer = l }
+
+// readEachOfLayer waits only when the layer asks for bytes in vain: it may hold
+// some that the kernel no longer has.
+func (s *socket) readEachOfLayer(buf func() []byte, handle func(n int, err error) bool) error {
+	s.layer.SetSocketIO(s.readForLayer, s.writeNow)
+	defer s.layer.SetSocketIO(nil, nil)
+	return s.raw.Read(func(fd uintptr) bool {
+		s.fd, s.drained = int(fd), false
+		for {
+			n, err := s.layer.Read(buf())
+			if n == 0 && err == unix.EAGAIN {
+				return false
+			}
+			if !handle(n, err) {
+				return true
+			}
+		}
+	})
+}
+
+func (s *socket) readForLayer(buf []byte) (int, error) {
+	if s.drained {
+		return 0, unix.EAGAIN
+	}
+	n, more, err := s.read(buf)
+	s.drained = !more
+	return n, err
 }
 
 // read reads once. It reports more unless the kernel says that neither bytes nor the
@@ -107,6 +143,13 @@ func (s *socket) read(buf []byte) (n int, more bool, err error) {
 // write writes what the kernel takes at once, during readEach. An ordinary write of
 // the rest reports what goes wrong.
 func (s *socket) write(b []byte) int {
+	if s.layer != nil {
+		return 0 // all must go through it
+	}
+	return s.writeNow(b)
+}
+
+func (s *socket) writeNow(b []byte) int {
 	if s.fd == noFD || len(b) == 0 || len(b) > maxDirectBytes {
 		return 0
 	}

@@ -14,3 +14,5 @@ func (*socket) readEach(func() []byte, func(int, error) bool) error { panic("no 
 func (*socket) write([]byte) int { panic("no socket") }
 
 func (*socket) shutdown() { panic("no socket") }
+
+func (*socket) setLayer(Layer) { panic("no socket") }

@@ -1,0 +1,49 @@
+package integration
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+
+	"paxos/internal/local"
+	"paxos/paxos"
+)
+
+// Records of TLS hold several requests, or a part of one, and the connection changes between internal/http1 and
+// net/http.
+func TestPipelinedRequestsOverTLS(t *testing.T) {
+	c := bootExactly(t, local.Options{TLS: true, Args: []string{"--request-timeout", "30s"}})
+	c.must(c.WaitUse(soon(t), nil))
+	service := c.Of(paxos.ClientRole)[0]
+	conn, err := dialTLS(service, c.operatorTLS())
+	c.must(err)
+	defer func() { _ = conn.Close() }()
+	var requests []byte
+	var wanted []string
+	ask := func(line, body, want string) {
+		requests = fmt.Appendf(requests, "%s HTTP/1.1\r\nHost: %s\r\nContent-Length: %d\r\n\r\n%s", line,
+			service.Address, len(body), body)
+		wanted = append(wanted, want)
+	}
+	for i, size := range []int{1, 1, 1, 4000, 1, 16 << 10, 50_000, 1, 1 << 20, 1, 1} {
+		value := strings.Repeat(string(rune('A'+i)), size)
+		ask("PUT /kv/key", value, `"revision"`)
+		ask("GET /kv/key", "", value)
+		if i == 6 {
+			ask("GET /health", "", `"client1"`)
+		}
+	}
+	go func() { _, _ = conn.Write(requests) }() // if it fails, answers are missing
+	answers := bufio.NewReader(conn)
+	for i, want := range wanted {
+		response, err := http.ReadResponse(answers, nil)
+		c.must(err)
+		body, err := io.ReadAll(response.Body)
+		if err != nil || response.StatusCode != http.StatusOK || !strings.Contains(string(body), want) {
+			t.Fatalf("answer %d: %s, %v: %.200s", i, response.Status, err, body)
+		}
+	}
+}
