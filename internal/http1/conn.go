@@ -159,8 +159,9 @@ func (c *conn) handleRead(n int, err error) nextStep {
 // secure lets Options.Secure decide about a new connection.
 func (c *conn) secure() nextStep {
 	c.known = true
+	c.state.Store(connIdle) // a handshake is no request: Shutdown does not wait for it
 	nc, peer, err := c.listener.opts.Secure(c.nc, c.buf[:c.end])
-	if err != nil {
+	if err != nil || !c.state.CompareAndSwap(connIdle, connBusy) {
 		return closeConn
 	}
 	c.peer = peer

@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"testing"
+	"time"
 )
 
 // greeted is a connection whose first line said who comes. Below it is no socket
@@ -87,4 +88,21 @@ func TestWhoIsNotSecuredIsNotAnswered(t *testing.T) {
 	if b, err := io.ReadAll(u.in); len(b) > 0 {
 		t.Errorf("%q, %v", b, err)
 	}
+}
+
+func TestShutdownWaitsForNoHandshake(t *testing.T) {
+	begun := make(chan struct{})
+	s := serveWith(t, newSockets(t), func(o *Options, _ *http.Server) {
+		o.Secure = func(nc net.Conn, _ []byte) (net.Conn, any, error) {
+			_ = nc.SetDeadline(time.Time{})
+			close(begun)
+			_, err := io.ReadAll(nc)
+			return nil, nil, err
+		}
+	})
+	s.user(t).send("hello")
+	<-begun
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	must(t, s.listener.Shutdown(ctx))
 }
