@@ -178,3 +178,18 @@ func (c *cluster) log(id paxos.NodeID) string {
 	c.must(err)
 	return string(text)
 }
+
+// A client service remembers for a second that no users are needed, and asks for nobody meanwhile.
+func TestAUserIsNotRefusedWhenUsersAreEnabledElsewhere(t *testing.T) {
+	c := bootExactly(t, local.Options{})
+	c.authorization = client.Basic(users.Name, users.Password)
+	ctx, root, enabled := soon(t), c.client([]paxos.NodeID{"client1"}), make(chan error, 1)
+	go func() { enabled <- users.Enable(ctx, root, "") }()
+	for after := 0; after < 3; after += len(enabled) {
+		// This leaves the body unread, so each request has a new connection, and meets the fast listener.
+		if c.status("client2", "/kv/key") == http.StatusUnauthorized {
+			t.Fatal("the right password is refused")
+		}
+	}
+	c.must(<-enabled)
+}

@@ -167,10 +167,10 @@ func (r *Relay) FastGet(request *http1.Request, a *http1.Answer) bool {
 		httpio.WriteProblem(httpio.FastResponse{Answer: a}, httpio.Problem(err))
 		return true
 	}
-	if got.status == http.StatusUnauthorized && q.token != "" {
+	if got.status == http.StatusUnauthorized {
 		got.close()
 		r.ForgetFastCaller(request)
-		return false // the login is not good any more: it is made anew
+		return false // the login is not good any more, or none seemed needed: it is made anew
 	}
 	return got.writeFast(a)
 }
