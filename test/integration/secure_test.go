@@ -179,7 +179,7 @@ func (c *cluster) log(id paxos.NodeID) string {
 	return string(text)
 }
 
-// A client service remembers for a second that no users are needed, and asks for nobody meanwhile.
+// A node remembers for a second that no users are needed, and asks for nobody meanwhile.
 func TestAUserIsNotRefusedWhenUsersAreEnabledElsewhere(t *testing.T) {
 	c := bootExactly(t, local.Options{})
 	c.authorization = client.Basic(users.Name, users.Password)
@@ -187,8 +187,10 @@ func TestAUserIsNotRefusedWhenUsersAreEnabledElsewhere(t *testing.T) {
 	go func() { enabled <- users.Enable(ctx, root, "") }()
 	for after := 0; after < 3; after += len(enabled) {
 		// This leaves the body unread, so each request has a new connection, and meets the fast listener.
-		if c.status("client2", "/kv/key") == http.StatusUnauthorized {
-			t.Fatal("the right password is refused")
+		for _, id := range []paxos.NodeID{"learner1", "learner2", "client2"} {
+			if c.status(id, "/kv/key") == http.StatusUnauthorized {
+				t.Fatalf("%s refuses the right password", id)
+			}
 		}
 	}
 	c.must(<-enabled)

@@ -128,6 +128,10 @@ func (s *Server) FastGet(r *http1.Request, a *http1.Answer) bool {
 	}
 	w := httpio.FastResponse{Answer: a}
 	got, source, err := s.reader.Key(context.Background(), read, key)
+	if store.IsUnauthenticated(err) { // perhaps another login helps
+		s.ForgetFastCaller(r)
+		return false
+	}
 	if err != nil {
 		httpio.WriteProblem(w, httpio.Problem(err))
 		return true
