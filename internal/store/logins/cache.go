@@ -98,7 +98,13 @@ func (c *Cache) Login(ctx context.Context, proof store.Credentials, from string)
 // NewToken checks credentials anew, and gives a login whose token is good for the ttl.
 func (c *Cache) NewToken(ctx context.Context, proof store.Credentials, from string,
 	ttl time.Duration) (store.Login, error) {
-	return c.limit(ctx, proof, from, func() (store.Login, error) { return c.authority.Login(ctx, proof, ttl) })
+	login, err := c.limit(ctx, proof, from, func() (store.Login, error) { return c.authority.Login(ctx, proof, ttl) })
+	if login.User != "" { // or the new token would be taken for nobody's
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.disabled = time.Time{}
+	}
+	return login, err
 }
 
 // limit calls check, unless too many passwords were wrong. A password that was right before is always checked, so

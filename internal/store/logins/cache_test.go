@@ -123,3 +123,15 @@ func TestNobodyIsCheckedOnlyWhileUsersAreSeen(t *testing.T) {
 		}
 	})
 }
+
+func TestANewTokenShowsThatUsersAreNeeded(t *testing.T) {
+	withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
+		a.disabled = true
+		testutil.Must(t, try(c, "ann", right, here))
+		a.disabled = false
+		_, err := c.NewToken(t.Context(), store.Credentials{Name: "ann", Password: right}, here, 0)
+		if _, known := c.Known(store.Credentials{Token: "new"}); known || err != nil {
+			t.Errorf("a token is taken for nobody's: %v", err)
+		}
+	})
+}
