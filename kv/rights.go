@@ -77,7 +77,8 @@ func (c caller) holds(access Access, s Span) bool {
 
 // may says why somebody may not access a span, nil if they may.
 func (c caller) may(access Access, s Span) *Failure {
-	if c.roles == nil || (access&MayRead == 0 || c.holds(MayRead, s)) && (access&MayWrite == 0 || c.holds(MayWrite, s)) {
+	if c.roles == nil || (access&MayRead == 0 || c.holds(MayRead, s)) &&
+		(access&MayWrite == 0 || c.holds(MayWrite, s)) {
 		return nil
 	}
 	what := "the key"

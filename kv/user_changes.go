@@ -10,7 +10,8 @@ import (
 // changeUsers applies a command to a copy of the users, which takes their place if it did what it says.
 func (v *View) changeUsers(c userCommand) *Failure {
 	if v.version == paxos.FirstVersion { // whose states have none
-		return failure(FailVersion, "users need a cluster of version %d, and this one has version %d", paxos.FirstVersion+1,
+		return failure(FailVersion, "users need a cluster of version %d, and this one has version %d",
+			paxos.FirstVersion+1,
 			v.version)
 	}
 	next := *v.users
@@ -28,7 +29,8 @@ func (c EnableUsers) change(u *Users) *Failure {
 		return nil
 	}
 	if one, found := u.users.Get(Root); !found || !one.isRoot() {
-		return failure(FailRootNeeded, "there is no user %q with the role %q, and nobody else could change users", Root, Root)
+		return failure(FailRootNeeded, "there is no user %q with the role %q, and nobody else could change users", Root,
+			Root)
 	}
 	u.enabled, u.tokenKey = true, c.TokenKey
 	return nil

@@ -97,8 +97,8 @@ func readPermission(r *codec.Reader) Permission {
 	return p
 }
 
-// withoutHash gives what of a command's body must be the same when it is sent again: a password is hashed anew then, and
-// a token key drawn anew.
+// withoutHash gives what of a command's body must be the same when it is sent again: a password is hashed anew then,
+// and a token key drawn anew.
 func withoutHash(command any, body []byte) []byte {
 	switch c := command.(type) {
 	case AddUser:

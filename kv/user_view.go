@@ -21,7 +21,8 @@ func (v *View) As(who Identity) (UserView, *Failure) {
 // Whole gives the state to those who may read everything.
 func (u UserView) Whole() (*View, *Failure) {
 	if u.caller.roles != nil {
-		return nil, failure(FailDenied, "user %q does not have the role %q, which may read everything", u.caller.name, Root)
+		return nil, failure(FailDenied, "user %q does not have the role %q, which may read everything", u.caller.name,
+			Root)
 	}
 	return u.view, nil
 }
@@ -75,7 +76,8 @@ func (u UserView) Events(from Revision, s Span, limit, bytes int, prev bool) ([]
 }
 
 // Values is that of the View, with the number of all values.
-func (u UserView) Values(slot paxos.Slot, position uint32, limit int) (page []Value, more bool, count int, fail *Failure) {
+func (u UserView) Values(slot paxos.Slot, position uint32, limit int) (page []Value, more bool, count int,
+	fail *Failure) {
 	if fail := u.caller.may(MayRead, ValueSpan()); fail != nil {
 		return nil, false, 0, fail
 	}

@@ -89,10 +89,12 @@ const (
 
 // CheckUserName says what is wrong with the name of a user or a role.
 func CheckUserName(name string) error {
-	if name == "" || len(name) > MaxUserBytes || !utf8.ValidString(name) || strings.ContainsFunc(name, func(r rune) bool {
-		return r < ' ' || r == 0x7f || r == ':' || r == '/'
-	}) {
-		return fmt.Errorf("a user's or a role's name is UTF-8 of 1 to %d bytes without \":\", \"/\" and control characters",
+	if name == "" || len(name) > MaxUserBytes || !utf8.ValidString(name) ||
+		strings.ContainsFunc(name, func(r rune) bool {
+			return r < ' ' || r == 0x7f || r == ':' || r == '/'
+		}) {
+		return fmt.Errorf("a user's or a role's name is UTF-8 of 1 to %d bytes without \":\", \"/\" and control "+
+			"characters",
 			MaxUserBytes)
 	}
 	return nil
@@ -166,7 +168,8 @@ func (u *Users) identify(who Identity) (caller, *Failure) {
 	}
 	one, found := u.users.Get(who.User)
 	if !found || who.Generation != 0 && who.Generation != one.generation {
-		return caller{}, failure(FailUnauthenticated, "user %q has to log in again: the password was changed, or the user deleted",
+		return caller{}, failure(FailUnauthenticated,
+			"user %q has to log in again: the password was changed, or the user deleted",
 			who.User)
 	}
 	if one.isRoot() {

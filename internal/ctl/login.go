@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -14,71 +13,10 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
-	"golang.org/x/term"
 
 	"paxos/client"
 	"paxos/internal/newfile"
 )
-
-// credentials say who gives a command.
-type credentials struct{ user, passwordFile string }
-
-// userFlags adds the flags for a cluster that needs users.
-func (a *app) userFlags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&a.as.user, "user", "", "name of a user of the store; the password is asked for ($PAXOS_USER)")
-	cmd.Flags().StringVar(&a.as.passwordFile, "password-file", "", "file with the user's password ($PAXOS_PASSWORD_FILE)")
-	_ = cmd.MarkFlagFilename("password-file")
-}
-
-// asUser gives what requests say of who makes them: as --user says, or with the token of paxosctl login. Without both a
-// certificate says who it is, or nobody does.
-func (a *app) asUser(p *place) (authorization string, err error) {
-	name := cmp.Or(a.as.user, os.Getenv("PAXOS_USER"))
-	file := cmp.Or(a.as.passwordFile, os.Getenv("PAXOS_PASSWORD_FILE"))
-	switch {
-	case strings.Contains(name, ":"):
-		return "", failed(ExitUsage, "everybody on this machine can read a command line: --password-file FILE, or the prompt",
-			"--user %q: a user's name has no colon, and no password follows it", name)
-	case name == "" && file != "":
-		return "", usage("--password-file needs --user")
-	case name == "":
-		return tokenFor(p)
-	}
-	password, err := a.password(file, "password of "+name)
-	if err != nil {
-		return "", err
-	}
-	return client.Basic(name, password), nil
-}
-
-// password reads a password from a file, or asks the person at the terminal.
-func (a *app) password(file, what string) (string, error) {
-	if file != "" {
-		var text []byte
-		var err error
-		if file == "-" {
-			text, err = io.ReadAll(io.LimitReader(a.In, 1<<10))
-		} else {
-			text, err = os.ReadFile(file)
-		}
-		if err != nil {
-			return "", usage("the %s cannot be read: %w", what, err)
-		}
-		line, _, _ := strings.Cut(string(text), "\n")
-		return strings.TrimSuffix(line, "\r"), nil
-	}
-	in, ok := a.In.(*os.File)
-	if !ok || !term.IsTerminal(int(in.Fd())) {
-		return "", failed(ExitUsage, "--password-file FILE has it, and - stands for standard input there", "there is nobody to ask for the %s", what)
-	}
-	fmt.Fprintf(a.Err, "%s: ", what)
-	text, err := term.ReadPassword(int(in.Fd()))
-	fmt.Fprintln(a.Err)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return "", err
-	}
-	return string(text), nil
-}
 
 // tokens are what paxosctl login keeps, by the addresses of the cluster for which each is: no other one gets it.
 type tokens map[string]client.Login
@@ -111,7 +49,8 @@ func readTokens() (tokens, error) {
 		err = json.Unmarshal(text, &list)
 	}
 	if err != nil {
-		return nil, failed(ExitUsage, "paxosctl logout removes it", "the file of tokens %s cannot be read: %w", path, err)
+		return nil, failed(ExitUsage, "paxosctl logout removes it", "the file of tokens %s cannot be read: %w", path,
+			err)
 	}
 	return list, nil
 }
@@ -149,9 +88,13 @@ func (a *app) login() *cobra.Command {
 			if len(args) > 1 {
 				return usage("%s: %q is not expected", cmd.CommandPath(), args[1])
 			}
+			if len(args) == 1 {
+				a.as.user = args[0]
+			}
 			return nil
 		},
-		Long: "Asks for the password of USER, and keeps the token that the cluster gives for it in tokens.json below the user's\n" +
+		Long: "Asks for the password of USER, and keeps the token that the cluster gives for it in tokens.json " +
+			"below the user's\n" +
 			"configuration directory. Later commands for the same addresses use it until it ends, or paxosctl logout.\n" +
 			"A token ends also when the password is changed.",
 		Example: "  paxosctl login alice\n  paxosctl login alice --ttl 12h --password-file secret",
@@ -161,9 +104,6 @@ func (a *app) login() *cobra.Command {
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if ttl < time.Second || ttl > mostLoginTTL {
 			return usage("--ttl %v is not between 1s and %v", ttl, mostLoginTTL)
-		}
-		if len(args) == 1 {
-			a.as.user = args[0]
 		}
 		if cmp.Or(a.as.user, os.Getenv("PAXOS_USER")) == "" {
 			return usage("%s: USER is missing", cmd.CommandPath())
@@ -207,7 +147,8 @@ func (a *app) login() *cobra.Command {
 func (a *app) logout() *cobra.Command {
 	return &cobra.Command{
 		Use: "logout", Short: "Forgets all logins of paxosctl login.", Args: exactly(),
-		Long: "Removes the file in which paxosctl login keeps tokens. The tokens stay good until they end, for whoever copied them;\n" +
+		Long: "Removes the file in which paxosctl login keeps tokens. The tokens stay good until they end, for " +
+			"whoever copied them;\n" +
 			"a new password ends them at once.",
 		Example: "  paxosctl logout",
 		RunE: func(*cobra.Command, []string) error {

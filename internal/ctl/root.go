@@ -162,7 +162,12 @@ func (a *app) root() *cobra.Command {
 			"Other nodes are found through these. On Kubernetes the context is that of --context, else $PAXOS_CONTEXT, else the\ncurrent one of the kubeconfig; nodes are found by their Deployments. Under the name kubectl-paxos in $PATH this is\na plugin, kubectl paxos, and --kube is the default.",
 		Example: "  paxosctl local up --detach\n  paxosctl send teste123\n  paxosctl read\n  paxosctl put color green\n  paxosctl get color\n  paxosctl status -o json",
 		Version: service.Version(), SilenceErrors: true, SilenceUsage: true,
-		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return a.begin(cmd) },
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			if err := a.begin(cmd); err != nil || cmd.Flags().Lookup("password-file") == nil {
+				return err
+			}
+			return a.readCredentials(cmd.Context())
+		},
 	}
 	if a.on.plugin {
 		cmd.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: "kubectl paxos"}

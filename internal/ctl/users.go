@@ -11,7 +11,8 @@ import (
 )
 
 // changing makes a command that changes users or roles.
-func (a *app) changing(cmd *cobra.Command, done string, change func(ctx context.Context, p *place, args []string) (client.UsersChanged, error)) *cobra.Command {
+func (a *app) changing(cmd *cobra.Command, done string,
+	change func(ctx context.Context, p *place, args []string) (client.UsersChanged, error)) *cobra.Command {
 	a.storeFlags(cmd, keepTrying)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, p, leave, err := a.reach(cmd)
@@ -38,7 +39,8 @@ func (a *app) changing(cmd *cobra.Command, done string, change func(ctx context.
 }
 
 // showing makes a command that shows users or roles.
-func (a *app) showing(cmd *cobra.Command, show func(ctx context.Context, p *place, args []string) (any, func(row func(...any)), error)) *cobra.Command {
+func (a *app) showing(cmd *cobra.Command,
+	show func(ctx context.Context, p *place, args []string) (any, func(row func(...any)), error)) *cobra.Command {
 	a.storeFlags(cmd, keepTrying)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ctx, p, leave, err := a.reach(cmd)
@@ -58,22 +60,28 @@ func (a *app) showing(cmd *cobra.Command, show func(ctx context.Context, p *plac
 func (a *app) auth() *cobra.Command {
 	return group(&cobra.Command{
 		Use: "auth", Short: "Says whether the store needs users, and changes that.",
-		Long: "While users are enabled, every command and read needs a user who may do it. Before that, the user root needs the\n" +
+		Long: "While users are enabled, every command and read needs a user who may do it. Before that, the user " +
+			"root needs the\n" +
 			"role root. Whoever has an operator's certificate may do everything, and so can mend a lost password.",
-		Example: "  paxosctl user add root\n  paxosctl user grant-role root root\n  paxosctl auth enable\n  paxosctl auth status",
+		Example: "  paxosctl user add root\n  paxosctl user grant-role root root\n  paxosctl auth enable\n  " +
+			"paxosctl auth status",
 	}, a.changing(&cobra.Command{Use: "enable", Short: "Makes the store need users.", Args: exactly(),
-		Long: "Makes the store need users: from then on nobody reads or writes without the right.", Example: "  paxosctl auth enable"},
+		Long:    "Makes the store need users: from then on nobody reads or writes without the right.",
+		Example: "  paxosctl auth enable"},
 		"users are enabled", func(ctx context.Context, p *place, _ []string) (client.UsersChanged, error) {
 			changed, err := p.EnableAuth(ctx)
 			if err == nil && !p.secure && p.kube == nil {
-				a.tell("the nodes speak without TLS: whoever reaches their ports reads passwords, and can pass for a node")
+				a.tell("the nodes speak without TLS: whoever reaches their ports reads passwords, and can pass for " +
+					"a node")
 			}
 			return changed, err
 		}), a.changing(&cobra.Command{Use: "disable", Short: "Lets everybody do everything.", Args: exactly(),
 		Long: "Lets everybody do everything. Users and roles stay as they are.", Example: "  paxosctl auth disable"},
-		"users are disabled: everybody may do everything", func(ctx context.Context, p *place, _ []string) (client.UsersChanged, error) {
+		"users are disabled: everybody may do everything",
+		func(ctx context.Context, p *place, _ []string) (client.UsersChanged, error) {
 			return p.DisableAuth(ctx)
-		}), a.showing(&cobra.Command{Use: "status", Short: "Says whether the store needs users, and who you are.", Args: exactly(),
+		}), a.showing(&cobra.Command{Use: "status", Short: "Says whether the store needs users, and who you are.",
+		Args: exactly(),
 		Long: "Says whether the store needs users, and who you are to it.", Example: "  paxosctl auth status"},
 		func(ctx context.Context, p *place, _ []string) (any, func(func(...any)), error) {
 			s, err := p.Auth(ctx)
@@ -90,21 +98,30 @@ func (a *app) user() *cobra.Command {
 		Long: "Adds, changes, shows and deletes users. What a user may do, their roles say (paxosctl role).\n" +
 			"A user without a password logs in with a certificate of that name (paxosctl certs user).",
 		Example: "  paxosctl user add alice\n  paxosctl user grant-role alice reports\n  paxosctl user get alice",
-	}, a.userAdd(), a.userPassword(), a.changing(&cobra.Command{Use: "delete NAME", Short: "Deletes a user.", Args: exactly("NAME"),
-		Long: "Deletes a user. What they logged in for ends at once.", Example: "  paxosctl user delete alice"},
-		"user %s is deleted", func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
-			return p.DeleteUser(ctx, args[0])
-		}), a.changing(&cobra.Command{Use: "grant-role NAME ROLE", Short: "Gives a user a role.", Args: exactly("NAME", "ROLE"),
-		Long: "Gives a user a role. The role root lets them do everything.", Example: "  paxosctl user grant-role alice reports"},
-		"user %s has the role %s", func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
-			return p.GrantRole(ctx, args[0], args[1])
-		}), a.changing(&cobra.Command{Use: "revoke-role NAME ROLE", Short: "Takes a role away from a user.", Args: exactly("NAME", "ROLE"),
-		Long: "Takes a role away from a user. Commands that come later find the right gone, and open watches end.", Example: "  paxosctl user revoke-role alice reports"},
-		"user %s does not have the role %s any more", func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
-			return p.RevokeRole(ctx, args[0], args[1])
-		}), a.showing(&cobra.Command{Use: "get NAME", Short: "Shows a user's roles, and what these may do.", Args: exactly("NAME"),
-		Long: "Shows a user's roles, and what these may do. Everybody may ask about themselves.", Example: "  paxosctl user get alice"}, a.userShown),
-		a.showing(&cobra.Command{Use: "list", Short: "Lists all users.", Args: exactly(), Long: "Lists all users.", Example: "  paxosctl user list"},
+	}, a.userAdd(), a.userPassword(),
+		a.changing(&cobra.Command{Use: "delete NAME", Short: "Deletes a user.", Args: exactly("NAME"),
+			Long: "Deletes a user. What they logged in for ends at once.", Example: "  paxosctl user delete alice"},
+			"user %s is deleted", func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
+				return p.DeleteUser(ctx, args[0])
+			}), a.changing(&cobra.Command{Use: "grant-role NAME ROLE", Short: "Gives a user a role.",
+			Args:    exactly("NAME", "ROLE"),
+			Long:    "Gives a user a role. The role root lets them do everything.",
+			Example: "  paxosctl user grant-role alice reports"},
+			"user %s has the role %s", func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
+				return p.GrantRole(ctx, args[0], args[1])
+			}), a.changing(&cobra.Command{Use: "revoke-role NAME ROLE", Short: "Takes a role away from a user.",
+			Args:    exactly("NAME", "ROLE"),
+			Long:    "Takes a role away from a user. Commands that come later find the right gone, and open watches end.",
+			Example: "  paxosctl user revoke-role alice reports"},
+			"user %s does not have the role %s any more",
+			func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
+				return p.RevokeRole(ctx, args[0], args[1])
+			}), a.showing(&cobra.Command{Use: "get NAME", Short: "Shows a user's roles, and what these may do.",
+			Args:    exactly("NAME"),
+			Long:    "Shows a user's roles, and what these may do. Everybody may ask about themselves.",
+			Example: "  paxosctl user get alice"}, a.userShown),
+		a.showing(&cobra.Command{Use: "list", Short: "Lists all users.", Args: exactly(), Long: "Lists all users.",
+			Example: "  paxosctl user list"},
 			func(ctx context.Context, p *place, _ []string) (any, func(func(...any)), error) {
 				list, err := p.Users(ctx)
 				return list, func(row func(...any)) { names(row, "USER", list.Users) }, err
@@ -118,68 +135,27 @@ func names(row func(...any), head string, list []string) {
 	}
 }
 
-// secretFlags are those of commands that set a password.
-type secretFlags struct {
-	file string
-	none bool
-}
-
-func (s *secretFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&s.file, "new-password-file", "", "file with the password, in place of the prompt")
-	cmd.Flags().BoolVar(&s.none, "no-password", false, "only a certificate with this name logs in")
-	_ = cmd.MarkFlagFilename("new-password-file")
-	exclusive(cmd, "new-password-file", "no-password")
-}
-
-// read gives the new password, "" for none.
-func (s *secretFlags) read(a *app, name string) (string, error) {
-	if s.none {
-		return "", nil
-	}
-	password, err := a.password(s.file, "new password of "+name)
-	switch {
-	case err != nil:
-		return "", err
-	case password == "":
-		return "", usage("the password is empty; --no-password is for who has a certificate")
-	case s.file != "":
-		return password, nil
-	}
-	again, err := a.password("", "the same again")
-	if err == nil && again != password {
-		err = usage("these are two passwords")
-	}
-	return password, err
-}
-
 func (a *app) userAdd() *cobra.Command {
-	var secret secretFlags
 	cmd := &cobra.Command{Use: "add NAME", Short: "Adds a user.", Args: exactly("NAME"),
-		Long:    "Adds a user, who may do nothing yet, and asks for a password. Exit code 4: there is one of that name.",
-		Example: "  paxosctl user add alice\n  paxosctl user add alice --new-password-file secret\n  paxosctl user add alice --no-password"}
-	secret.add(cmd)
-	return a.changing(cmd, "user %s is there", func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
-		password, err := secret.read(a, args[0])
-		if err != nil {
-			return client.UsersChanged{}, err
-		}
-		return p.AddUser(ctx, args[0], password)
-	})
+		Long: "Adds a user, who may do nothing yet, and asks for a password. Exit code 4: there is one of that name.",
+		Example: "  paxosctl user add alice\n  paxosctl user add alice --new-password-file secret\n  paxosctl user " +
+			"add alice --no-password"}
+	password := a.newPasswordFlags(cmd)
+	return a.changing(cmd, "user %s is there",
+		func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
+			return p.AddUser(ctx, args[0], *password)
+		})
 }
 
 func (a *app) userPassword() *cobra.Command {
-	var secret secretFlags
 	cmd := &cobra.Command{Use: "passwd NAME", Short: "Gives a user another password.", Args: exactly("NAME"),
 		Long:    "Gives a user another password. What they logged in for with the old one ends at once.",
 		Example: "  paxosctl user passwd alice"}
-	secret.add(cmd)
-	return a.changing(cmd, "user %s has another password", func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
-		password, err := secret.read(a, args[0])
-		if err != nil {
-			return client.UsersChanged{}, err
-		}
-		return p.SetPassword(ctx, args[0], password)
-	})
+	password := a.newPasswordFlags(cmd)
+	return a.changing(cmd, "user %s has another password",
+		func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
+			return p.SetPassword(ctx, args[0], *password)
+		})
 }
 
 // userWithRights is what paxosctl user get prints.
@@ -235,27 +211,33 @@ func keysOf(p client.Permission) string {
 func (a *app) role() *cobra.Command {
 	return group(&cobra.Command{
 		Use: "role", Short: "Adds, changes, shows and deletes roles.",
-		Long: "Adds, changes, shows and deletes roles. A role has permissions: read, write or readwrite on a key, a range or a prefix.\n" +
+		Long: "Adds, changes, shows and deletes roles. A role has permissions: read, write or readwrite on a key, a " +
+			"range or a prefix.\n" +
 			"Locks are keys below locks/NAME/, elections below elections/NAME/, and the log of values is below values/.",
-		Example: "  paxosctl role add reports\n  paxosctl role grant reports read reports/ --prefix\n  paxosctl role get reports",
+		Example: "  paxosctl role add reports\n  paxosctl role grant reports read reports/ --prefix\n  paxosctl " +
+			"role get reports",
 	}, a.changing(&cobra.Command{Use: "add ROLE", Short: "Adds a role.", Args: exactly("ROLE"),
-		Long: "Adds a role that may do nothing yet. Exit code 4: there is one of that name.", Example: "  paxosctl role add reports"},
+		Long:    "Adds a role that may do nothing yet. Exit code 4: there is one of that name.",
+		Example: "  paxosctl role add reports"},
 		"role %s is there", func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
 			return p.AddRole(ctx, args[0])
 		}),
-		a.changing(&cobra.Command{Use: "delete ROLE", Short: "Deletes a role, also from its users.", Args: exactly("ROLE"),
+		a.changing(&cobra.Command{Use: "delete ROLE", Short: "Deletes a role, also from its users.",
+			Args: exactly("ROLE"),
 			Long: "Deletes a role, also from its users.", Example: "  paxosctl role delete reports"},
 			"role %s is deleted", func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
 				return p.DeleteRole(ctx, args[0])
 			}),
 		a.roleGrant(), a.roleRevoke(),
 		a.showing(&cobra.Command{Use: "get ROLE", Short: "Shows what a role may do.", Args: exactly("ROLE"),
-			Long: "Shows what a role may do. Everybody may ask about roles of their own.", Example: "  paxosctl role get reports"},
+			Long:    "Shows what a role may do. Everybody may ask about roles of their own.",
+			Example: "  paxosctl role get reports"},
 			func(ctx context.Context, p *place, args []string) (any, func(func(...any)), error) {
 				r, err := p.Role(ctx, args[0])
 				return r, func(row func(...any)) { rights(row, []client.Role{r}) }, err
 			}),
-		a.showing(&cobra.Command{Use: "list", Short: "Lists all roles.", Args: exactly(), Long: "Lists all roles.", Example: "  paxosctl role list"},
+		a.showing(&cobra.Command{Use: "list", Short: "Lists all roles.", Args: exactly(), Long: "Lists all roles.",
+			Example: "  paxosctl role list"},
 			func(ctx context.Context, p *place, _ []string) (any, func(func(...any)), error) {
 				list, err := p.Roles(ctx)
 				return list, func(row func(...any)) { names(row, "ROLE", list.Roles) }, err
@@ -271,16 +253,18 @@ func (s *spanFlags) permission(key, access string) client.Permission {
 func (a *app) roleGrant() *cobra.Command {
 	var span spanFlags
 	cmd := &cobra.Command{Use: "grant ROLE read|write|readwrite KEY", Short: "Lets a role read or write keys.",
-		Long:    "Lets a role read, write, or both, in place of what it might do with exactly these keys.",
-		Example: "  paxosctl role grant reports read reports/ --prefix\n  paxosctl role grant reports readwrite locks/printer/ --prefix"}
+		Long: "Lets a role read, write, or both, in place of what it might do with exactly these keys.",
+		Example: "  paxosctl role grant reports read reports/ --prefix\n  paxosctl role grant reports readwrite " +
+			"locks/printer/ --prefix"}
 	span.flags(cmd)
 	cmd.Args = exactly("ROLE", "ACCESS", "KEY")
-	return a.changing(cmd, "role %s may %s %s", func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
-		if !slices.Contains([]string{"read", "write", "readwrite"}, args[1]) {
-			return client.UsersChanged{}, usage("%q is none of read, write and readwrite", args[1])
-		}
-		return p.GrantPermission(ctx, args[0], span.permission(args[2], args[1]))
-	})
+	return a.changing(cmd, "role %s may %s %s",
+		func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
+			if !slices.Contains([]string{"read", "write", "readwrite"}, args[1]) {
+				return client.UsersChanged{}, usage("%q is none of read, write and readwrite", args[1])
+			}
+			return p.GrantPermission(ctx, args[0], span.permission(args[2], args[1]))
+		})
 }
 
 func (a *app) roleRevoke() *cobra.Command {
@@ -290,7 +274,8 @@ func (a *app) roleRevoke() *cobra.Command {
 		Example: "  paxosctl role revoke reports reports/ --prefix"}
 	span.flags(cmd)
 	cmd.Args = exactly("ROLE", "KEY")
-	return a.changing(cmd, "role %s has no permission for %s any more", func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
-		return p.RevokePermission(ctx, args[0], span.permission(args[1], ""))
-	})
+	return a.changing(cmd, "role %s has no permission for %s any more",
+		func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
+			return p.RevokePermission(ctx, args[0], span.permission(args[1], ""))
+		})
 }
