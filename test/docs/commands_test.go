@@ -96,6 +96,7 @@ func (c *cluster) provide() {
 	c.t.Helper()
 	for name, text := range map[string]string{
 		"backup.sh": "#!/bin/sh\n", "scheduler": "#!/bin/sh\n", "logo.png": "\x89PNG\r\n",
+		"secret":        "open sesame\n",
 		"transfer.json": `{"then":[{"put":{"key":"transferred","value":"1"}}]}`,
 	} {
 		if err := os.WriteFile(filepath.Join(c.dir, name), []byte(text), 0o755); err != nil {
@@ -168,6 +169,11 @@ func newCluster(t *testing.T) *cluster {
 func (c *cluster) environment(bin string) []string {
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PAXOS_") })
 	env = append(env, "PATH="+bin+":"+os.Getenv("PATH"), "CURL_HOME="+c.dir, "LC_ALL=C.UTF-8")
+	// paxosctl keeps its tokens in the test's directory, and go still finds its own settings.
+	if dir, err := os.UserConfigDir(); err == nil && os.Getenv("GOENV") == "" {
+		env = append(env, "GOENV="+filepath.Join(dir, "go", "env"))
+	}
+	env = append(env, "XDG_CONFIG_HOME="+filepath.Join(c.dir, "config"))
 	for i, role := range []string{"PROPOSER", "ACCEPTOR", "LEARNER", "CLIENT"} {
 		var list []string
 		for n := 1; n <= 3-i/2; n++ {
@@ -217,6 +223,9 @@ func (c *cluster) play(p page, number int, line string, examples []markdown.Exam
 	if e.elsewhere != "" {
 		c.t.Logf("%s:%d: %s: not run here: %s", p.path, number, line, e.elsewhere)
 		return index
+	}
+	if e.before != "" {
+		c.must(e.before)
 	}
 	began := time.Now()
 	err := c.try(e, examples)

@@ -19,6 +19,7 @@ import (
 //   - ports are moved by the offset, and addresses that stand for another
 //     machine's acceptors become this one's;
 //   - "local up" gets the ports and the directory of this test;
+//   - a password that is asked for comes from a file;
 //   - a send waits longer, since machines that run tests are slow;
 //   - the tools that test (cmd/sim and its like) are run where they are.
 func (c *cluster) change(line string) string {
@@ -26,12 +27,15 @@ func (c *cluster) change(line string) string {
 		return fmt.Sprintf("cd %q && %s", c.module, line)
 	}
 	line = strings.ReplaceAll(line, "go run ./cmd/paxosctl", "paxosctl")
+	line = asksNewPassword.ReplaceAllString(line, "$0 --new-password-file secret")
+	line = asksPassword.ReplaceAllString(line, "$0 --password-file secret")
 	line = otherMachine.ReplaceAllString(line, "127.0.0.1:400$1")
 	line = localPort.ReplaceAllStringFunc(line, func(address string) string {
 		port, _ := strconv.Atoi(strings.TrimPrefix(address, "127.0.0.1:"))
 		return fmt.Sprintf("127.0.0.1:%d", port+c.offset)
 	})
 	line = strings.ReplaceAll(line, "/var/tmp/paxos", c.dir+"/other")
+	line = strings.ReplaceAll(line, "/etc/paxos", c.dir+"/etc")
 	line = strings.ReplaceAll(line, "--port-offset 100", fmt.Sprintf("--port-offset %d%s", c.other, c.unsafe))
 	if !strings.Contains(line, "--port-offset") {
 		line = strings.ReplaceAll(line, "local up", fmt.Sprintf("local up --port-offset %d%s", c.offset, c.unsafe))
@@ -40,8 +44,10 @@ func (c *cluster) change(line string) string {
 }
 
 var (
-	localPort    = regexp.MustCompile(`127\.0\.0\.1:[0-9]+`)
-	otherMachine = regexp.MustCompile(`10\.0\.0\.1([1-3]):4001`)
+	localPort       = regexp.MustCompile(`127\.0\.0\.1:[0-9]+`)
+	asksNewPassword = regexp.MustCompile(`^paxosctl user (add|passwd) \w+$`)
+	asksPassword    = regexp.MustCompile(`^paxosctl login \w+$`)
+	otherMachine    = regexp.MustCompile(`10\.0\.0\.1([1-3]):4001`)
 )
 
 // firstCommand is the README's: it is run as it stands, but for the directory
@@ -54,6 +60,9 @@ const firstCommand = "go run ./cmd/paxosctl local up"
 var tour = []string{"README.md", "docs/tour.md", "docs/protocol.md", "docs/store.md", "docs/api.md", "docs/*.md"}
 
 const manual = "docs/cli.md"
+
+// securityPage begins in an empty directory, and starts a cluster of its own.
+const securityPage = "docs/security.md"
 
 // onKubernetes are pages whose every command line is for a cluster that is
 // deployed there: test/e2e plays them.
@@ -76,6 +85,7 @@ type expectation struct {
 	contains   []string // of what it prints, once each
 	endless    bool     // it never ends: it gets SIGTERM after its first output
 	elsewhere  string   // why it is not run here
+	before     string   // run first
 	after      string   // run when it is done
 }
 
@@ -139,6 +149,21 @@ var plan = []expectation{
 	{page: ladderPage, line: "go run ./cmd/chaos", elsewhere: "it takes minutes; test/chaos runs the same"},
 	{page: ladderPage, line: "E2E=1 go test -v -timeout 45m ./test/e2e", elsewhere: needsKubernetes},
 
+	{page: securityPage, line: "paxosctl local up --tls --detach", before: "paxosctl local down && rm -r paxos-data certs"},
+	{page: securityPage, line: "paxosctl put salary 100", exit: 7},
+	{page: securityPage, line: "curl -s --cacert paxos-data/certs/ca.crt https://127.0.0.1:6001/kv/config/color", status: "401"},
+
+	// The manual's examples are in the order of their commands' names, and each stands alone.
+	{page: manual, line: "paxosctl user add root", before: "paxosctl user delete root"},
+	{page: manual, line: "paxosctl auth enable", after: "paxosctl auth disable --user root --password-file secret"},
+	{page: manual, line: "paxosctl certs init", before: "rm -rf certs"},
+	{page: manual, line: "paxosctl certs renew --forget", before: "paxosctl certs renew"},
+	{page: manual, line: "paxosctl role add reports", before: "paxosctl role delete reports || true"},
+	{page: manual, line: "paxosctl role delete reports", after: "paxosctl role add reports"},
+	{page: manual, line: "paxosctl user add alice", before: "paxosctl user delete alice || true"},
+	{page: manual, line: "paxosctl user add alice --new-password-file secret", before: "paxosctl user delete alice"},
+	{page: manual, line: "paxosctl user add alice --no-password", before: "paxosctl user delete alice"},
+	{page: manual, line: "paxosctl user delete alice", after: "paxosctl user add alice"},
 	{page: manual, line: "paxosctl backup --to s3://company-backups/paxos --every 1h --keep 24", elsewhere: needsABucket},
 	{page: manual, line: "paxosctl backup list s3://company-backups/paxos -o json | jq -r '.[-1].file'", elsewhere: needsABucket},
 	{page: manual, line: "paxosctl restore s3://company-backups/paxos/NAME", elsewhere: needsABucket},
