@@ -60,11 +60,11 @@ type Writer struct {
 
 // Create begins the trace of a process in dir, as the file NODE-PROCESS.trace.
 func Create(dir string, s Start) (*Writer, error) {
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, err
 	}
 	name := filepath.Join(dir, fmt.Sprintf("%s-%016x%s", s.Node, s.Process, traceSuffix))
-	file, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o644)
+	file, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
 	if err != nil {
 		return nil, err
 	}

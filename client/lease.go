@@ -74,6 +74,7 @@ var errLost = errors.New("the lease could not be renewed in time")
 // renewAfter is when a lease is renewed again: after a third of its TTL at the latest,
 // and up to half of that sooner, or a thousand leases that were granted together would
 // be renewed together.
+// #nosec G404 -- jitter needs no secret
 func renewAfter(ttl time.Duration) time.Duration { return ttl/3 - rand.N(ttl/6+1) }
 
 // keep renews a lease that was renewed at since or later. It returns nil when

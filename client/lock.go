@@ -298,7 +298,7 @@ func (h *holding) await(ctx context.Context, path string) error {
 	a := h.c.readAsk(path, []ReadOption{h.fresh()})
 	a.query.Set("token", number(h.Token()))
 	a.header.Set("Prefer", "return=minimal")
-	a.attempt = pollLimit/2 + mathrand.N(pollLimit/2)
+	a.attempt = pollLimit/2 + mathrand.N(pollLimit/2) // #nosec G404 -- jitter needs no secret
 	// So much for each service: one that lives answers the whole of it.
 	one, done := context.WithTimeout(ctx, time.Duration(len(h.c.addresses))*a.attempt)
 	defer done()

@@ -83,7 +83,7 @@ func settled(doubt, last error) error {
 // idle waits; it reports whether ctx has not ended.
 func idle(ctx context.Context, pause time.Duration) bool {
 	// Many that wait for the same thing should not ask at the same time.
-	timer := time.NewTimer(pause/2 + rand.N(pause/2+1))
+	timer := time.NewTimer(pause/2 + rand.N(pause/2+1)) // #nosec G404 -- jitter needs no secret
 	defer timer.Stop()
 	select {
 	case <-timer.C:

@@ -352,7 +352,7 @@ const (
 	HeaderConsistency = "Paxos-Consistency"
 	HeaderAge         = "Paxos-Age-Ms"
 	HeaderLearner     = "Paxos-Learner"
-	HeaderToken       = "Paxos-Session-Token"
+	HeaderToken       = "Paxos-Session-Token" // #nosec G101 -- the name of a header
 	HeaderFence       = "If-Fence"
 	// HeaderCompacted stands beside a 410: the first revision that is kept.
 	HeaderCompacted = "Paxos-Compacted"

@@ -125,7 +125,7 @@ func forHost(config *tls.Config, host string) *tls.Config {
 	if config.InsecureSkipVerify {
 		return own
 	}
-	own.InsecureSkipVerify = true // VerifyConnection does it, for names of nodes too
+	own.InsecureSkipVerify = true // #nosec G402 -- VerifyConnection checks the chain and the name
 	own.VerifyPeerCertificate = nil
 	own.VerifyConnection = func(s tls.ConnectionState) error {
 		chains, err := verify(s.PeerCertificates, config, own.ServerName)

@@ -60,7 +60,7 @@ func (d Directory) Init(cluster string, valid time.Duration) (*Authority, error)
 	if err := CheckName("cluster", cluster); err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(string(d), 0o755); err != nil {
+	if err := os.MkdirAll(string(d), 0o750); err != nil {
 		return nil, err
 	}
 	key, err := keyIn(d.Key(authorityName))

@@ -28,6 +28,7 @@ type benchWorker struct {
 }
 
 func newBenchWorker(b *bench, id int) *benchWorker {
+	// #nosec G404 -- a load must be repeatable, not secret
 	return &benchWorker{bench: b, id: id, to: b.lines[id%len(b.lines)], dice: rand.New(rand.NewPCG(uint64(id), 1)),
 		acked: map[int]uint64{}, doubt: map[int][]uint64{}}
 }
@@ -208,7 +209,7 @@ const (
 )
 
 func newBenchValues(size int) benchValues {
-	dice := rand.New(rand.NewPCG(1, 2))
+	dice := rand.New(rand.NewPCG(1, 2)) // #nosec G404 -- a load must be repeatable, not secret
 	pool := make([]byte, benchPool+size)
 	for i := range pool {
 		pool[i] = benchLetters[dice.Uint32()>>26]

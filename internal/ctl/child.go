@@ -63,6 +63,7 @@ func noProgram(name string, err error) error {
 // runProgram runs a program until it ends; when ctx does, it is told to end, and
 // made to after the grace. The error is its exit status if that is not 0.
 func (a *app) runProgram(ctx context.Context, program []string, input io.Reader, environment ...string) error {
+	// #nosec G204 -- the user names the program, and no shell reads it
 	child := exec.CommandContext(ctx, program[0], program[1:]...)
 	child.Stdin, child.Stdout, child.Stderr = input, a.Out, a.Err
 	child.Env = append(os.Environ(), environment...)

@@ -79,7 +79,7 @@ func (a *app) password(ctx context.Context, flag, file, what string) (string, er
 	case "-":
 		in = interruptible(ctx, a.In)
 	default:
-		f, err := os.Open(file)
+		f, err := os.Open(file) // #nosec G703 -- the user names the file
 		if err != nil {
 			return "", usage("%s: %w", flag, err)
 		}

@@ -123,6 +123,7 @@ func (s *socket) read(buf []byte) (n int, more bool, err error) {
 	s.iovec.SetLen(len(buf))
 	for {
 		s.message.SetControllen(len(s.control))
+		// #nosec G103 -- the kernel uses the memory during the call only
 		got, _, errno := unix.RawSyscall(unix.SYS_RECVMSG, uintptr(s.fd), uintptr(unsafe.Pointer(&s.message)), 0)
 		if errno == unix.EINTR {
 			continue
@@ -153,6 +154,7 @@ func (s *socket) writeNow(b []byte) int {
 	if s.fd == noFD || len(b) == 0 || len(b) > maxDirectBytes {
 		return 0
 	}
+	// #nosec G103 -- the kernel uses the memory during the call only
 	n, _, errno := unix.RawSyscall(unix.SYS_WRITE, uintptr(s.fd), uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)))
 	if errno != 0 {
 		return 0

@@ -60,7 +60,7 @@ func (c *Cluster) Start(ids ...paxos.NodeID) error {
 		return errors.New("there is no program to start nodes with")
 	}
 	for _, sub := range []string{"log", "run", "data"} {
-		if err := os.MkdirAll(filepath.Join(c.opts.Dir, sub), 0o755); err != nil {
+		if err := os.MkdirAll(filepath.Join(c.opts.Dir, sub), 0o750); err != nil {
 			return err
 		}
 	}
@@ -129,13 +129,13 @@ func inner(err error) error {
 
 // launch starts one node's process and writes its pid file.
 func (c *Cluster) launch(n Node) error {
-	log, err := os.OpenFile(c.LogFile(n.ID), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	log, err := os.OpenFile(c.LogFile(n.ID), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = log.Close() }()
 	argv := append(slices.Clone(c.opts.Program), c.arguments(n)...)
-	cmd := exec.Command(argv[0], argv[1:]...)
+	cmd := exec.Command(argv[0], argv[1:]...) // #nosec G204 -- a copy of this program, and no shell reads it
 	cmd.Stdout, cmd.Stderr, cmd.Dir, cmd.Env = log, log, c.opts.Dir, environment()
 	start := Spawn
 	if !c.opts.Attached {
@@ -221,7 +221,7 @@ const lockPatience = 10 * time.Second
 
 // lock takes the directory, for as long as processes are being started.
 func lock(dir string) (unlock func(), err error) {
-	f, err := os.OpenFile(filepath.Join(dir, "LOCK"), os.O_RDWR|os.O_CREATE, 0o644)
+	f, err := os.OpenFile(filepath.Join(dir, "LOCK"), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ func (c *credentials) clientConfig(cluster string, whom certs.Node) *tls.Config 
 		Certificates:       []tls.Certificate{c.certificate},
 		MinVersion:         tls.VersionTLS13,
 		NextProtos:         []string{"http/1.1"},
-		InsecureSkipVerify: true, // of the address; VerifyConnection checks the certificate
+		InsecureSkipVerify: true, // #nosec G402 -- VerifyConnection checks the chain and the name
 		VerifyConnection: func(s tls.ConnectionState) error {
 			_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: c.authorities,
 				Intermediates: poolOf(s.PeerCertificates[1:]), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})

@@ -79,7 +79,7 @@ func (l *link) run(ctx context.Context) {
 		case <-ctx.Done():
 		case <-changed:
 			pause = minBackoff
-		case <-time.After(pause/2 + rand.N(pause)):
+		case <-time.After(pause/2 + rand.N(pause)): // #nosec G404 -- jitter needs no secret
 			pause = min(2*pause, maxBackoff)
 		}
 	}

@@ -31,6 +31,7 @@ func Restart() {
 		return
 	}
 	if self, err := os.Executable(); err == nil {
+		// #nosec G204 -- this program again
 		_ = syscall.Exec(self, commandLine, env) // without it, a node only works more
 	}
 }
