@@ -45,11 +45,15 @@ func (b *bench) amidWrongPasswords(ctx context.Context, sys system.System, r *re
 	if !ok {
 		return fmt.Errorf("wrong passwords: %w", system.ErrNot)
 	}
+	conns := make([]*wire.Conn, wrongConnections)
+	for n := range conns {
+		conns[n] = ours.Anonymous(n)
+	}
 	sending, stop := context.WithCancel(ctx)
 	logins := &wrongLogins{began: time.Now()}
 	var senders sync.WaitGroup
-	for n := range wrongConnections {
-		senders.Go(func() { logins.send(sending, ours.Anonymous(n)) })
+	for _, conn := range conns {
+		senders.Go(func() { logins.send(sending, conn) })
 	}
 	err := b.loaded(ctx, sys, r)
 	stop()

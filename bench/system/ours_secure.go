@@ -73,6 +73,10 @@ func (a access) connect(address string) *wire.Conn {
 	if a.authorization != "" {
 		c.Header = "Authorization: " + a.authorization + "\r\n"
 	}
+	if a.tls != nil {
+		// Hundreds of handshakes under load would outlast the warm-up. If this fails, the first request connects.
+		_, _ = c.Do(context.Background(), "GET", "/kv/bench/first", "", nil)
+	}
 	return c
 }
 
