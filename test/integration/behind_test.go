@@ -44,7 +44,7 @@ func TestWithoutAnySnapshotNobodyAnswersFromAnEmptyState(t *testing.T) {
 			return c.get(id, "/health", &h) && h.Status == "waiting" && strings.Contains(h.Why, "snapshot")
 		})
 		for _, path := range []string{"/readyz", "/kv/precious?consistency=stale", "/get-values", "/outcome?key=k", "/kv/precious?timeout=100ms"} {
-			response, err := http.Get(c.url(id, path))
+			response, err := c.web.Get(c.url(id, path))
 			c.must(err)
 			_ = response.Body.Close()
 			if response.StatusCode != http.StatusServiceUnavailable {

@@ -117,7 +117,8 @@ func (c *cluster) useSecrets() map[string]string {
 		}
 	}
 	c.must(c.Kill("learner2")) // it gets the value by catch-up
-	for _, to := range []*client.Client{c.client(nil, client.WithHTTPClient(c.web)), as(client.WithToken(login.Token))} {
+	withoutStream := c.client(nil, client.WithHTTPClient(c.web))
+	for _, to := range []*client.Client{withoutStream, as(client.WithToken(login.Token))} {
 		expect(nil)(to.Put(ctx, "known/key", value))
 		expect(nil)(to.Swap(ctx, "known/key", value, value))
 		expect(nil)(to.Append(ctx, "known/list", value))

@@ -201,6 +201,10 @@ func TestTheLargestValues(t *testing.T) {
 		wg.Go(func() {
 			v := large(fmt.Sprintf("value-%02d", i))
 			f, sent, p := c.sendFor("client1", v, "20s")
+			// Handshakes spread the values, so a busy service may lower its limit before the last one comes.
+			for ctx := soon(t); allSecure() && f == refused && ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+				f, sent, p = c.sendFor("client1", v, "20s")
+			}
 			if h.Note(v, f, sent); f != acknowledged {
 				t.Errorf("value %d: %+v", i, p)
 			}
