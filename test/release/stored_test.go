@@ -7,7 +7,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"io/fs"
 	"maps"
 	"net/http"
 	"os"
@@ -22,13 +21,12 @@ import (
 	"paxos/internal/node"
 	"paxos/internal/wal"
 	"paxos/paxos"
-	"paxos/test/released"
 	"paxos/test/testutil"
 )
 
-var store = flag.Bool("store", false, "keep what the programs of the last release store, in testdata/stored")
+var store = flag.Bool("store", false, "keep what today's programs store, in testdata/stored")
 
-// stored has for each release, by its commit, the directories of an acceptor and of a
+// stored has for each version of the formats the directories of an acceptor and of a
 // learner, and what its own learner answered. Later releases must open them when its
 // programs can no longer be built.
 const stored = "testdata/stored"
@@ -42,14 +40,17 @@ var one = local.Options{Proposers: 1, Acceptors: 1, Learners: 1, Clients: 1,
 func TestWhatAReleaseStoredIsReadWhole(t *testing.T) {
 	old, now := both(t)
 	if *store {
-		m := start(t, old, now, one, "proposer1", "acceptor1", "learner1", "client1")
+		m := start(t, old, now, one)
+		m.await("learner1", "the cluster has today's version", func(paxos.NodeID) string {
+			return lacks(m.answer("learner1 /health"), fmt.Sprintf(`{"cluster_version":{"version":"%d"}}`, paxos.Reads))
+		})
 		m.fill()
-		m.keep(filepath.Join(stored, released.Commit))
+		m.keep(filepath.Join(stored, fmt.Sprint("version", paxos.Reads)))
 	}
 	releases, err := os.ReadDir(stored)
 	testutil.Must(t, err)
-	if !slices.ContainsFunc(releases, func(r fs.DirEntry) bool { return r.Name() == released.Commit }) {
-		t.Errorf("nothing is there of the last release: go test ./test/release -run TestWhatAReleaseStored -store")
+	if len(releases) != int(paxos.Reads) {
+		t.Errorf("a version has no directory: go test ./test/release -run TestWhatAReleaseStored -store")
 	}
 	for _, r := range releases {
 		t.Run(r.Name(), func(t *testing.T) { stopped(t, old, now, one).open(filepath.Join(stored, r.Name())) })
@@ -151,7 +152,7 @@ var volatilePattern = regexp.MustCompile(`"(age_ms|remaining_ms)":([0-9]+)`)
 func (m *mixed) answer(question string) string {
 	id, path, _ := strings.Cut(question, " ")
 	n, _ := m.Node(paxos.NodeID(id))
-	r, err := http.Get("http://" + n.Address + path)
+	r, err := http.Get("http://root:secret@" + n.Address + path)
 	if err != nil {
 		return err.Error()
 	}
@@ -183,6 +184,8 @@ var written = []string{
 	`POST /lock/free - {"lease":"00000000000000a1"}`, `DELETE /lock/free?token=TOKEN - `,
 	`POST /election/chair - {"lease":"00000000000000a3","value":"10.0.0.7"}`, `PUT /election/chair?token=TOKEN - 10.0.0.8`,
 	`POST /send order-1 {"value":"two apples"}`, `POST /send order-1 {"value":"two apples"}`, `POST /send - {"value":"without a key"}`, `DELETE /outcome/order-2 - `,
+	`PUT /auth/users/root - {"password":"secret"}`, `PUT /auth/users/root/roles/root - `, `PUT /auth/roles/dir - `,
+	`PUT /auth/roles/dir/permissions - {"key":"dir/","prefix":true,"access":"read"}`, `POST /auth/enable - `,
 }
 
 // fill writes all of it, through several snapshots, and most of it again after all nodes
@@ -200,7 +203,8 @@ func (m *mixed) fill() {
 	testutil.Must(m.t, m.Stop(ctx))
 	m.begin()
 	m.write([]string{`POST /compact - {"revision":"165"}`, `DELETE /kv/many/0 - `, `PUT /kv/colour last-1 blue`,
-		`POST /send order-3 {"value":"three pears"}`})
+		`POST /send order-3 {"value":"three pears"}`,
+		`PUT /auth/users/ann - {"no_password":true}`, `PUT /auth/users/ann/roles/dir - `})
 }
 
 var tokenPattern = regexp.MustCompile(`"token":"([0-9]+)"`)
@@ -210,7 +214,7 @@ func (m *mixed) write(requests []string) {
 	token := ""
 	for _, line := range requests {
 		part := strings.SplitN(line, " ", 4)
-		url := "http://" + m.Of(paxos.ClientRole)[0].Address + strings.ReplaceAll(part[1], "TOKEN", token)
+		url := "http://root:secret@" + m.Of(paxos.ClientRole)[0].Address + strings.ReplaceAll(part[1], "TOKEN", token)
 		r, err := http.NewRequestWithContext(m.t.Context(), part[0], url, strings.NewReader(part[3]))
 		testutil.Must(m.t, err)
 		if part[2] != "-" {
@@ -255,7 +259,8 @@ func (m *mixed) keep(to string) {
 func (m *mixed) questions() (list []string) {
 	stale := "consistency=stale"
 	list = []string{"/kv/?prefix&" + stale, "/get-values", "/lease?" + stale, "/lock/printer?" + stale,
-		"/lock/free?" + stale, "/election/chair?" + stale}
+		"/lock/free?" + stale, "/election/chair?" + stale, "/auth?" + stale, "/auth/users/ann?" + stale,
+		"/auth/roles/dir?" + stale}
 	for _, id := range []string{"a1", "a2", "a3"} {
 		list = append(list, "/lease/00000000000000"+id+"?"+stale)
 	}
