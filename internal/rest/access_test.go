@@ -265,5 +265,9 @@ func TestALearnerLimitsWrongPasswords(t *testing.T) {
 		r, _ := guesser.call(t, http.MethodPost, "/auth/login", nil, "Authorization", client.Basic("root", "wrong"))
 		return r.StatusCode == http.StatusTooManyRequests
 	})
+	testutil.Until(t, "nor one over internal/http1", func() bool {
+		r, _ := guesser.call(t, http.MethodGet, "/kv/k", nil, "Authorization", client.Basic("root", "wrong"))
+		return r.StatusCode == http.StatusTooManyRequests && r.Header.Get("Retry-After") != ""
+	})
 	g.must(t, "GET /auth", "", "Authorization", client.Basic("root", password)) // through the client service
 }

@@ -145,7 +145,7 @@ func (s *Server) newFastListener() *http1.Listener {
 		route := s.Measures.Requests.Route(method, path)
 		handlers[method+" "+path] = func(r *http1.Request, a *http1.Answer) bool {
 			begun := time.Now()
-			if !h(r, a) {
+			if !h(r, a) && !s.RefuseFastGuess(r, a) {
 				return false
 			}
 			route.Answered(a.Status, time.Since(begun), false)

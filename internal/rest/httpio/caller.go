@@ -116,16 +116,28 @@ func CallerOf(c *router.Context) store.Caller {
 }
 
 // ForgetFastCaller has the next request with the same credentials log in anew.
-func (e *Endpoint) ForgetFastCaller(r *http1.Request) {
+func (e *Endpoint) ForgetFastCaller(r *http1.Request) { e.Logins.Forget(fastCredentials(r)) }
+
+func fastCredentials(r *http1.Request) store.Credentials {
 	peer, _ := r.Peer.(certs.Names)
-	e.Logins.Forget(credentials(string(r.Header(http1.Authorization)), peer))
+	return credentials(string(r.Header(http1.Authorization)), peer)
 }
 
 // FastCaller is who makes a request of internal/http1. It reports false if that is not known yet.
 func (e *Endpoint) FastCaller(r *http1.Request) (store.Caller, bool) {
 	peer, _ := r.Peer.(certs.Names)
-	login, known := e.Logins.Known(credentials(string(r.Header(http1.Authorization)), peer))
+	login, known := e.Logins.Known(fastCredentials(r))
 	return store.Caller{Address: r.RemoteAddr, Operator: peer.Operator}.As(login), known
+}
+
+// RefuseFastGuess answers 429 if a request's password is not checked now, and reports whether it did. A storm of
+// guesses costs several times as much over net/http, which gets it only if there is an audit log.
+func (e *Endpoint) RefuseFastGuess(r *http1.Request, a *http1.Answer) bool {
+	if e.Audit != nil || !e.Logins.Refuses(fastCredentials(r), r.RemoteAddr) {
+		return false
+	}
+	WriteProblem(FastResponse{Answer: a}, Problem(store.TooManyPasswords()))
+	return true
 }
 
 // StreamCaller is who opened a stream. It logs in again when the login ends, or is refused. One goroutine may call it,

@@ -107,24 +107,29 @@ func (c *Cache) NewToken(ctx context.Context, proof store.Credentials, from stri
 	return login, err
 }
 
-// limit calls check, unless too many passwords were wrong. A password that was right before is always checked, so
-// that guessing locks out no program that runs.
+// Refuses reports whether a password is not checked now, because too many were wrong. One that was right before is
+// always checked, so that guessing locks out no program that runs.
+func (c *Cache) Refuses(proof store.Credentials, from string) bool {
+	if !proof.HasPassword() || c.limiter.allows(from, proof.Name) {
+		return false
+	}
+	before, known := c.Known(proof)
+	return !known && before.User == ""
+}
+
+// limit calls check, unless the cache Refuses.
 func (c *Cache) limit(ctx context.Context, proof store.Credentials, from string,
 	check func() (store.Login, error)) (store.Login, error) {
 	if !proof.HasPassword() || from == Unlimited {
 		return check()
 	}
-	allowed := func() bool {
-		before, _ := c.Known(proof)
-		return before.User != "" || c.limiter.allows(from, proof.Name)
-	}
 	waiting, cancel := context.WithTimeout(ctx, queueLimit)
 	defer cancel()
-	if !allowed() || c.checking.Acquire(waiting, 1) != nil {
+	if c.Refuses(proof, from) || c.checking.Acquire(waiting, 1) != nil {
 		return store.Login{}, store.TooManyPasswords()
 	}
 	defer c.checking.Release(1)
-	if !allowed() {
+	if c.Refuses(proof, from) {
 		return store.Login{}, store.TooManyPasswords()
 	}
 	login, err := check()
