@@ -152,7 +152,7 @@ func (c caller) refuses(v *View, command any) *Failure {
 	case Proclaim:
 		return c.may(MayReadWrite, o.Queue.Span(o.Name))
 	case burn, userCommand: // a command's name tells nothing of whose it would be
-		return failure(FailDenied, "user %q does not have the role %q", c.name, Root)
+		return NotRoot(c.name)
 	}
 	return nil
 }

@@ -166,7 +166,8 @@ func (m *Machine) once(at paxos.Outcome, key string, body []byte, o *operation) 
 	}
 	if key != "" {
 		if first, known := m.first(key, body, at); known {
-			if fail := m.caller.mayKnow(first); fail != nil {
+			noted, _ := m.state.Outcome(key) // first has no owner if the bodies differ, and that is a secret too
+			if fail := m.caller.mayKnow(noted); fail != nil {
 				first = at
 				first.Result = m.failed(fail)
 			}

@@ -33,6 +33,10 @@ func (c EnableUsers) change(u *Users) *Failure {
 			Root)
 	}
 	u.enabled, u.tokenKey = true, c.TokenKey
+	for _, name := range u.Names() { // nodes remember logins, and must not take those of the old key any more
+		one, _ := u.users.Get(name)
+		u.users.Set(name, &user{hash: one.hash, generation: u.revision, roles: one.roles})
+	}
 	return nil
 }
 

@@ -44,8 +44,8 @@ type Permission struct {
 // Identity is who gives a command or reads. The zero value is nobody.
 type Identity struct {
 	User string
-	// Generation is that of the user when they logged in: it changes with the password, and is another one for a later
-	// user of that name. 0 stands for any.
+	// Generation is that of the user when they logged in: it changes with the password and the token key, and is
+	// another one for a later user of that name. 0 stands for any.
 	Generation uint64
 }
 
@@ -201,5 +201,10 @@ func (u *Users) RootNeeded(who Identity) *Failure {
 	if _, fail := u.identify(who); fail != nil {
 		return fail
 	}
-	return failure(FailDenied, "user %q does not have the role %q", who.User, Root)
+	return NotRoot(who.User)
+}
+
+// NotRoot is the failure of a user who asks for what only Root may do.
+func NotRoot(user string) *Failure {
+	return failure(FailDenied, "user %q does not have the role %q", user, Root)
 }

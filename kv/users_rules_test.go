@@ -80,6 +80,11 @@ func TestAnIdempotencyKeyIsItsUsers(t *testing.T) {
 	if r := put("bob", "k"); codeOf(r.Failure) != kv.FailDenied || len(r.Responses) != 0 {
 		t.Errorf("bob is told %+v", r)
 	}
+	guess := s.command(kv.EncodePut("a", []byte("guess")))
+	guess.Key = "k"
+	if r := b.result("bob", guess); codeOf(r.Failure) != kv.FailDenied {
+		t.Errorf("bob learns that ann wrote something else: %+v", r)
+	}
 	if r := b.result("bob", s.command(kv.BurnKey("k"))); codeOf(r.Failure) != kv.FailDenied {
 		t.Errorf("bob burns ann's key: %+v", r)
 	}
@@ -111,5 +116,15 @@ func TestARefusedRevokeNamesNoKey(t *testing.T) {
 	b.result(kv.Root, s.command(kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "hidden", Lease: 1}}}})))
 	if r := b.result("ann", s.command(kv.Encode(kv.Revoke{ID: 1}))); codeOf(r.Failure) != kv.FailDenied || strings.Contains(r.Failure.Detail, "hidden") {
 		t.Errorf("%+v", r.Failure)
+	}
+}
+
+func TestALoginEndsWithTheTokenKey(t *testing.T) {
+	b, s := someUsers(t)
+	was, _, _ := b.m.Users().Login("ann")
+	b.result(kv.Root, s.command(kv.Encode(kv.DisableUsers{})))
+	b.result("", s.command(kv.Encode(kv.EnableUsers{TokenKey: strings.Repeat("n", kv.TokenKeyBytes)})))
+	if fail := b.m.Users().Check(was); codeOf(fail) != kv.FailUnauthenticated {
+		t.Errorf("a login from before: %v", fail)
 	}
 }

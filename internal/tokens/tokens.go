@@ -50,5 +50,8 @@ func Read(users *kv.Users, token string) (who kv.Identity, until time.Time, err 
 	r := codec.NewReader(b)
 	who = kv.Identity{User: r.String("user"), Generation: r.Uint("generation")}
 	until = time.UnixMilli(int64(r.Uint("end")))
+	if who.Generation == 0 { // it would outlive every password
+		r.Fail("generation")
+	}
 	return who, until, r.End(errToken)
 }
