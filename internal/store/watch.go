@@ -91,6 +91,12 @@ func (w *Watcher) begin(ctx context.Context, read Read) (err error) {
 	if w.view, w.Source, err = w.reader.state(ctx, read); err != nil {
 		return err
 	}
+	if w.From != 0 && w.authorize(w.view) != nil {
+		read.Consistency = Linearizable // the right may be newer than this state
+		if w.view, w.Source, err = w.reader.state(ctx, read); err != nil {
+			return err
+		}
+	}
 	if err := w.authorize(w.view); err != nil {
 		return err
 	}
