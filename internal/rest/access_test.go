@@ -24,7 +24,9 @@ import (
 	"paxos/client/wire"
 	"paxos/internal/certs"
 	"paxos/internal/router"
+	"paxos/internal/store"
 	"paxos/internal/transport"
+	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/authority"
 	"paxos/test/testutil"
@@ -270,4 +272,19 @@ func TestALearnerLimitsWrongPasswords(t *testing.T) {
 		return r.StatusCode == http.StatusTooManyRequests && r.Header.Get("Retry-After") != ""
 	})
 	g.must(t, "GET /auth", "", "Authorization", client.Basic("root", password)) // through the client service
+}
+
+func TestAListDropsALoginThatHasEnded(t *testing.T) {
+	g := newGuardedCluster(t)
+	const list = `{"commands":[{"value":"x"}]}`
+	g.must(t, "POST /kv", list)
+	elsewhere := store.New(g.client.server.Node, g.client.server.relay) // as another client service: nothing is forgotten
+	root := store.Call{Caller: store.Caller{Identity: kv.Identity{User: kv.Root}}}
+	_, err := elsewhere.Do(t.Context(), root, kv.ChangePassword{Name: kv.Root})
+	testutil.Must(t, err)
+	for _, want := range []string{"unauthenticated", `"sent"`} {
+		if got := g.must(t, "POST /kv", list); !strings.Contains(string(got), want) {
+			t.Errorf("want %s, got %s", want, got)
+		}
+	}
 }

@@ -65,7 +65,7 @@ func take(t *testing.T, address string, steps ...step) {
 
 // TestTheLifeOfUsers: over the fast listener, and over net/http alone.
 func TestTheLifeOfUsers(t *testing.T) {
-	w := newTestCluster(t)
+	w := newTestCluster(t, "--request-timeout=10s")
 	w.raise(t)
 	way := inBothWays(t, w.client)
 	root, reader, writer := client.Basic("root", "secret"), client.Basic("reader", "read"), client.Basic("writer", "write")
@@ -88,6 +88,7 @@ func TestTheLifeOfUsers(t *testing.T) {
 			step{reader, "GET /auth/users", "", 403, "permission-denied", ""},
 			step{reader, "GET /auth/users/reader", "", 200, `{"name":"reader","roles":[]}`, ""},
 			step{reader, "PUT /auth/users/reader/roles/root", "", 403, "permission-denied", ""},
+			step{reader, "PUT /auth/users/eve", `{"password":"x"}`, 403, "permission-denied", `"outcome"`}, // not hashed
 			step{root, "PUT /auth/roles/r", "", 200, "", ""},
 			step{root, "PUT /auth/roles/w", "", 200, "", ""},
 			step{root, "PUT /auth/roles/r/permissions", `{"key":"a/","prefix":true,"access":"read"}`, 200, "", ""},

@@ -77,7 +77,7 @@ func setFailure(e *auditlog.Entry, code Code) {
 	}
 }
 
-// AuditRefusal records a command that is not submitted, because its caller could not log in.
+// AuditRefusal records a command that is not submitted, because of who its caller is.
 func (s *Store) AuditRefusal(by Caller, body []byte, err error) {
 	if refusal, ok := errors.AsType[*Error](err); ok && s.Audit != nil {
 		e := commandEntry(by, body)

@@ -20,6 +20,8 @@ type Credentials struct {
 	Certificate string // the user that a verified certificate names
 	Name        string
 	Password    string
+	// Host is where a password came from. It is "" if wrong passwords are limited elsewhere.
+	Host string
 }
 
 // HasPassword reports whether the credentials need a password's hash to be checked, which is slow.
@@ -125,7 +127,7 @@ func LoginAmong(ctx context.Context, users *kv.Users, c Credentials, ttl time.Du
 	case c == Credentials{}:
 		return Login{}, unauthenticated("a user is needed")
 	}
-	if ttl == 0 {
+	if ttl == 0 || c.Certificate != "" && ttl > DefaultTTL { // a token must not outlive a certificate by much
 		ttl = DefaultTTL
 	}
 	login := Login{Token: c.Token, Until: time.Now().Add(ttl)}

@@ -59,7 +59,11 @@ func TestLogins(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	forged := login.Token[:len(login.Token)-2] + "AA"
+	long, err := r.Login(t.Context(), store.Credentials{Certificate: "reader"}, store.MostTTL)
+	if err != nil || time.Until(long.Until) > store.DefaultTTL {
+		t.Errorf("a certificate gives a token until %v: %v", long.Until, err)
+	}
+	forged := login.Token[:len(login.Token)-8] + "AAAAAAAA"
 	for name, c := range map[string]store.Credentials{
 		"a wrong password":      {Name: "reader", Password: "wrong"},
 		"no password":           {Name: "reader"},

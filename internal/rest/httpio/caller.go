@@ -3,6 +3,7 @@ package httpio
 import (
 	"context"
 	"encoding/base64"
+	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -24,7 +25,7 @@ const HeaderCertificate = "Paxos-Certificate"
 
 // credentials are what a request proves who makes it with. A header Authorization counts more than a certificate, as
 // with etcd. What it says in another way than ours proves nothing, and does no harm while the store needs no users.
-func credentials(authorization string, peer certs.Names) store.Credentials {
+func credentials(authorization, address string, peer certs.Names) store.Credentials {
 	scheme, text, _ := strings.Cut(authorization, " ")
 	text = strings.TrimSpace(text)
 	switch {
@@ -35,7 +36,8 @@ func credentials(authorization string, peer certs.Names) store.Credentials {
 	case strings.EqualFold(scheme, "Basic"):
 		if b, err := base64.StdEncoding.DecodeString(text); err == nil {
 			if name, password, ok := strings.Cut(string(b), ":"); ok {
-				return store.Credentials{Name: name, Password: password}
+				host, _, _ := net.SplitHostPort(address)
+				return store.Credentials{Name: name, Password: password, Host: host}
 			}
 		}
 	case strings.EqualFold(scheme, "Bearer"):
@@ -55,7 +57,7 @@ func CredentialsOf(r *http.Request) store.Credentials {
 	if len(said) == 0 {
 		said = r.Header.Values("Authorization")
 	}
-	return credentials(strings.Join(said, ", "), peer)
+	return credentials(strings.Join(said, ", "), r.RemoteAddr, peer)
 }
 
 type callerKey struct{}
@@ -74,7 +76,7 @@ func (e *Endpoint) Identify(c *router.Context) {
 	login, remembered := e.Logins.Known(one.proof)
 	if !remembered {
 		var err error
-		if login, err = e.Logins.Login(c.Request.Context(), one.proof, c.Request.RemoteAddr); err != nil {
+		if login, err = e.Logins.Login(c.Request.Context(), one.proof); err != nil {
 			Fail(c, err)
 			return
 		}
@@ -120,7 +122,7 @@ func (e *Endpoint) ForgetFastCaller(r *http1.Request) { e.Logins.Forget(fastCred
 
 func fastCredentials(r *http1.Request) store.Credentials {
 	peer, _ := r.Peer.(certs.Names)
-	return credentials(string(r.Header(http1.Authorization)), peer)
+	return credentials(string(r.Header(http1.Authorization)), r.RemoteAddr, peer)
 }
 
 // FastCaller is who makes a request of internal/http1. It reports false if that is not known yet.
@@ -133,7 +135,7 @@ func (e *Endpoint) FastCaller(r *http1.Request) (store.Caller, bool) {
 // RefuseFastGuess answers 429 if a request's password is not checked now, and reports whether it did. A storm of
 // guesses costs several times as much over net/http, which gets it only if there is an audit log.
 func (e *Endpoint) RefuseFastGuess(r *http1.Request, a *http1.Answer) bool {
-	if e.Audit != nil || !e.Logins.Refuses(fastCredentials(r), r.RemoteAddr) {
+	if e.Audit != nil || !e.Logins.Refuses(fastCredentials(r)) {
 		return false
 	}
 	WriteProblem(FastResponse{Answer: a}, Problem(store.TooManyPasswords()))
@@ -157,7 +159,7 @@ func (s *StreamCaller) Caller(ctx context.Context, cache *logins.Cache, now time
 	}
 	if !now.Before(s.login.Until) {
 		var err error
-		if s.login, err = cache.Login(ctx, s.Credentials, s.Origin.Address); err != nil {
+		if s.login, err = cache.Login(ctx, s.Credentials); err != nil {
 			return s.Origin.As(store.Login{}), err
 		}
 	}

@@ -8,7 +8,6 @@ import (
 	"paxos/client"
 	"paxos/internal/router"
 	"paxos/internal/store"
-	"paxos/internal/store/logins"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -91,14 +90,14 @@ func (e *Endpoint) PostLogin(c *router.Context) error {
 	if err != nil {
 		return err
 	}
-	from := c.Request.RemoteAddr
+	proof := CredentialsOf(c.Request)
 	// A client service asks for many users, and limits each of them itself. Without certificates, a learner cannot
 	// tell it from others.
 	if e.Settings.Role == paxos.LearnerRole &&
 		(!e.Settings.TLS.ForNodes() || Peer(c.Request.Context()).HasRole(paxos.ClientRole)) {
-		from = logins.Unlimited
+		proof.Host = ""
 	}
-	login, err := e.Logins.NewToken(c.Request.Context(), CredentialsOf(c.Request), from, ttl)
+	login, err := e.Logins.NewToken(c.Request.Context(), proof, ttl)
 	if err != nil {
 		return err
 	}

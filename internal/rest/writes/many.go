@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -85,8 +86,8 @@ func (s *Server) readCommand(b []byte) (*pendingCommand, error) {
 }
 
 // appendAnswer appends what became of a command that is settled: one of "sent", "written" and
-// "problem".
-func (c *pendingCommand) appendAnswer(s *Server, b []byte) []byte {
+// "problem". It calls forget if the login was refused.
+func (c *pendingCommand) appendAnswer(s *Server, b []byte, forget func()) []byte {
 	o := httpio.JSONObject{B: b}
 	err := c.err
 	switch {
@@ -109,12 +110,20 @@ func (c *pendingCommand) appendAnswer(s *Server, b []byte) []byte {
 		}
 	}
 	if err != nil {
+		if store.IsUnauthenticated(err) {
+			forget()
+		}
 		o.Field("problem")
 		o.JSON(c.problem(err))
 	} else {
 		o.TextIf("hint", c.hint)
 	}
 	return o.End()
+}
+
+// forgetOnce gives a function after which the caller's next request logs in anew.
+func (s *Server) forgetOnce(by store.Caller) func() {
+	return sync.OnceFunc(func() { s.Logins.ForgetCaller(by) })
 }
 
 // postList takes a list of commands, submits all of it at once, and answers when all of it is settled.
@@ -138,9 +147,10 @@ func (s *Server) answerList(ctx context.Context, w httpio.ResponseWriter, comman
 		httpio.WriteProblem(w, httpio.Problem(s.LoopError(context.DeadlineExceeded, paxos.KindPropose)))
 		return
 	}
+	forget := s.forgetOnce(call.Caller)
 	out, sep := append(w.Buffer(), `{"answers":`...), byte('[')
 	for _, c := range commands {
-		out, sep = c.appendAnswer(s, append(out, sep)), ','
+		out, sep = c.appendAnswer(s, append(out, sep), forget), ','
 	}
 	w.Write(http.StatusOK, "application/json", append(out, "]}\n"...))
 }

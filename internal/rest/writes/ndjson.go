@@ -63,6 +63,7 @@ type pendingLine struct {
 type ndjsonRequest struct {
 	server   *Server
 	by       store.Caller
+	forget   func()        // see forgetOnce
 	timeout  time.Duration // of each command
 	control  *http.ResponseController
 	in       jsonlines.Reader
@@ -92,6 +93,7 @@ func (s *Server) postLines(c *router.Context, timeout time.Duration) error {
 	gone, stop := context.WithCancel(context.WithoutCancel(c.Request.Context()))
 	defer stop()
 	r := &ndjsonRequest{server: s, by: httpio.CallerOf(c), timeout: timeout, control: control, imported: imported,
+		forget:  s.forgetOnce(httpio.CallerOf(c)),
 		explain: c.Request.Pattern == "/kv",
 		in: jsonlines.Reader{In: bufio.NewReaderSize(c.Request.Body, 16<<10), Most: int(s.JSONBytes()),
 			Noun: "command", Sized: c.Request.ContentLength >= 0},
@@ -272,7 +274,7 @@ func (r *ndjsonRequest) write(w router.ResponseWriter) bool {
 				return false
 			}
 		}
-		out.b = append(one.appendAnswer(r.server, out.b), '\n')
+		out.b = append(one.appendAnswer(r.server, out.b, r.forget), '\n')
 		r.waiting.Add(-one.charge)
 		select {
 		case r.answered <- struct{}{}:

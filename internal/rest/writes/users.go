@@ -69,30 +69,36 @@ func passwordHash(c *router.Context) (string, error) {
 	return store.HashPassword(c.Request.Context(), ask.Password)
 }
 
-// PutUser answers PUT /auth/users/NAME.
-func (s *Server) PutUser(c *router.Context) error {
+// setPassword answers a request that brings a user's password.
+func (s *Server) setPassword(c *router.Context, command func(name, hash string) any) error {
 	name, err := httpio.UserName(c, "name")
 	if err != nil {
 		return err
+	}
+	// The state machine would refuse who is not root, but only after the password has cost a hash.
+	if by := httpio.CallerOf(c); by.Token != "" {
+		login, _ := s.Logins.NewToken(c.Request.Context(), store.Credentials{Token: by.Token}, 0)
+		if login.User != "" && !login.Root {
+			denied := store.FailureError(kv.NotRoot(login.User))
+			s.store.AuditRefusal(by, kv.Encode(command(name, "")), denied)
+			return denied
+		}
 	}
 	hash, err := passwordHash(c)
 	if err != nil {
 		return err
 	}
-	return s.changeUsers(c, kv.AddUser{Name: name, Hash: hash})
+	return s.changeUsers(c, command(name, hash))
+}
+
+// PutUser answers PUT /auth/users/NAME.
+func (s *Server) PutUser(c *router.Context) error {
+	return s.setPassword(c, func(name, hash string) any { return kv.AddUser{Name: name, Hash: hash} })
 }
 
 // PutPassword answers PUT /auth/users/NAME/password.
 func (s *Server) PutPassword(c *router.Context) error {
-	name, err := httpio.UserName(c, "name")
-	if err != nil {
-		return err
-	}
-	hash, err := passwordHash(c)
-	if err != nil {
-		return err
-	}
-	return s.changeUsers(c, kv.ChangePassword{Name: name, Hash: hash})
+	return s.setPassword(c, func(name, hash string) any { return kv.ChangePassword{Name: name, Hash: hash} })
 }
 
 // named makes the handler of a change that needs a name alone.

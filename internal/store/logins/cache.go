@@ -24,9 +24,6 @@ const (
 	mostLogins = 10_000
 )
 
-// Unlimited is the address of a caller whose wrong passwords are limited elsewhere.
-const Unlimited = ""
-
 type digest [sha256.Size]byte
 
 // Cache remembers logins. Its methods may be called concurrently.
@@ -58,7 +55,7 @@ func New(n *store.Node, a store.Authority) *Cache {
 
 func (c *Cache) digestOf(proof store.Credentials) digest {
 	b := make([]byte, 0, 256)
-	for _, part := range [...]string{c.salt, proof.Token, proof.Certificate, proof.Name, proof.Password} {
+	for _, part := range [...]string{c.salt, proof.Token, proof.Certificate, proof.Name, proof.Password, proof.Host} {
 		b = codec.PutBytes(b, part)
 	}
 	return sha256.Sum256(b)
@@ -78,12 +75,12 @@ func (c *Cache) Known(proof store.Credentials) (login store.Login, known bool) {
 	return store.Login{}, now.Before(c.disabled)
 }
 
-// Login says who a caller is who asks from an address (host:port).
-func (c *Cache) Login(ctx context.Context, proof store.Credentials, from string) (store.Login, error) {
+// Login says who a caller is.
+func (c *Cache) Login(ctx context.Context, proof store.Credentials) (store.Login, error) {
 	if login, known := c.Known(proof); known {
 		return login, nil
 	}
-	return c.limit(ctx, proof, from, func() (store.Login, error) {
+	return c.limit(ctx, proof, func() (store.Login, error) {
 		if login, known := c.Known(proof); known {
 			return login, nil
 		}
@@ -96,9 +93,8 @@ func (c *Cache) Login(ctx context.Context, proof store.Credentials, from string)
 }
 
 // NewToken checks credentials anew, and gives a login whose token is good for the ttl.
-func (c *Cache) NewToken(ctx context.Context, proof store.Credentials, from string,
-	ttl time.Duration) (store.Login, error) {
-	login, err := c.limit(ctx, proof, from, func() (store.Login, error) { return c.authority.Login(ctx, proof, ttl) })
+func (c *Cache) NewToken(ctx context.Context, proof store.Credentials, ttl time.Duration) (store.Login, error) {
+	login, err := c.limit(ctx, proof, func() (store.Login, error) { return c.authority.Login(ctx, proof, ttl) })
 	if login.User != "" { // or the new token would be taken for nobody's
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -107,10 +103,11 @@ func (c *Cache) NewToken(ctx context.Context, proof store.Credentials, from stri
 	return login, err
 }
 
-// Refuses reports whether a password is not checked now, because too many were wrong. One that was right before is
-// always checked, so that guessing locks out no program that runs.
-func (c *Cache) Refuses(proof store.Credentials, from string) bool {
-	if !proof.HasPassword() || c.limiter.allows(from, proof.Name) {
+// Refuses reports whether a password is not checked now, because too many were wrong. One that was right before, from
+// the same host, is always checked, so that guessing locks out no program that runs. From another host it is refused
+// like a wrong one, or guesses could be tried against the cache without a limit.
+func (c *Cache) Refuses(proof store.Credentials) bool {
+	if !proof.HasPassword() || c.limiter.allows(proof, c.digestOf(proof)) {
 		return false
 	}
 	before, known := c.Known(proof)
@@ -118,18 +115,18 @@ func (c *Cache) Refuses(proof store.Credentials, from string) bool {
 }
 
 // limit calls check, unless the cache Refuses.
-func (c *Cache) limit(ctx context.Context, proof store.Credentials, from string,
-	check func() (store.Login, error)) (store.Login, error) {
-	if !proof.HasPassword() || from == Unlimited {
+func (c *Cache) limit(ctx context.Context, proof store.Credentials, check func() (store.Login, error)) (store.Login,
+	error) {
+	if !proof.HasPassword() || proof.Host == "" {
 		return check()
 	}
 	waiting, cancel := context.WithTimeout(ctx, queueLimit)
 	defer cancel()
-	if c.Refuses(proof, from) || c.checking.Acquire(waiting, 1) != nil {
+	if c.Refuses(proof) || c.checking.Acquire(waiting, 1) != nil {
 		return store.Login{}, store.TooManyPasswords()
 	}
 	defer c.checking.Release(1)
-	if c.Refuses(proof, from) {
+	if c.Refuses(proof) {
 		return store.Login{}, store.TooManyPasswords()
 	}
 	login, err := check()
@@ -137,7 +134,7 @@ func (c *Cache) limit(ctx context.Context, proof store.Credentials, from string,
 		c.Forget(proof)
 	}
 	if store.IsUnauthenticated(err) || err != nil && ctx.Err() != nil { // who hangs up has cost a hash too
-		c.limiter.countWrong(from, proof.Name)
+		c.limiter.countWrong(proof, c.digestOf(proof))
 	}
 	return login, err
 }
@@ -175,8 +172,17 @@ func (c *Cache) Forget(proof store.Credentials) {
 
 // ForgetUser makes all calls of a user ask again, or everybody's if the name is "".
 func (c *Cache) ForgetUser(name string) {
+	c.forgetAll(func(login store.Login) bool { return name == "" || login.User == name })
+}
+
+// ForgetCaller is Forget for who has only the caller at hand. It looks at all logins.
+func (c *Cache) ForgetCaller(by store.Caller) {
+	c.forgetAll(func(login store.Login) bool { return login.Identity == by.Identity })
+}
+
+func (c *Cache) forgetAll(matches func(store.Login) bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.DeleteFunc(c.known, func(_ digest, login store.Login) bool { return name == "" || login.User == name })
+	maps.DeleteFunc(c.known, func(_ digest, login store.Login) bool { return matches(login) })
 	c.disabled = time.Time{}
 }

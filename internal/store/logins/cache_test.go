@@ -14,7 +14,7 @@ import (
 	"paxos/test/testutil"
 )
 
-const right, here, there = "right", "192.0.2.1:1", "192.0.2.2:1"
+const right, here, there = "right", "here", "there"
 
 // fakeAuthority takes one password for every name, and counts how often it is asked.
 type fakeAuthority struct {
@@ -42,7 +42,7 @@ func withCache(t *testing.T, test func(*testing.T, *Cache, *fakeAuthority)) {
 }
 
 func try(c *Cache, name, password, from string) error {
-	_, err := c.Login(context.Background(), store.Credentials{Name: name, Password: password}, from)
+	_, err := c.Login(context.Background(), store.Credentials{Name: name, Password: password, Host: from})
 	return err
 }
 
@@ -60,7 +60,7 @@ func TestConcurrentPasswordsCostFewHashes(t *testing.T) {
 		want int
 	}{
 		"the right one": {func(c *Cache, _ int) error { return try(c, "ann", right, here) }, 1},
-		"empty ones":    {func(c *Cache, _ int) error { return try(c, "ann", "", here) }, nameBudget.burst},
+		"empty ones":    {func(c *Cache, _ int) error { return try(c, "ann", "", here) }, nameBudget.burst / 2},
 		"one name":      {func(c *Cache, i int) error { return try(c, "ann", fmt.Sprint(i), here) }, nameBudget.burst},
 		"one host":      {func(c *Cache, i int) error { return try(c, fmt.Sprint(i), "x", here) }, hostBudget.burst},
 		"many hosts":    {func(c *Cache, i int) error { return try(c, "ann", "x", fmt.Sprint(i)) }, nodeBudget.burst},
@@ -76,6 +76,7 @@ func TestConcurrentPasswordsCostFewHashes(t *testing.T) {
 
 func TestGuessesLockOutOnlyTheirNameAndHost(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, _ *fakeAuthority) {
+		testutil.Must(t, try(c, "ann", right, "elsewhere")) // that it is remembered must not help the guesser
 		thousand(func(i int) { _ = try(c, "ann", fmt.Sprint(i), here) })
 		if err := try(c, "ann", right, here); err == nil || store.IsUnauthenticated(err) {
 			t.Errorf("a guess beyond the budget was checked: %v", err)
@@ -99,9 +100,9 @@ func TestALoginIsRenewedWhileOthersGuess(t *testing.T) {
 
 func TestWhoHangsUpIsCountedAsWrong(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
-		for range 100 {
+		for i := range 100 {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Microsecond)
-			_, _ = c.Login(ctx, store.Credentials{Name: "ann", Password: "x"}, here)
+			_, _ = c.Login(ctx, store.Credentials{Name: "ann", Password: fmt.Sprint(i), Host: here})
 			cancel()
 		}
 		if got := int(a.asked.Load()); got != nameBudget.burst {
@@ -112,12 +113,12 @@ func TestWhoHangsUpIsCountedAsWrong(t *testing.T) {
 
 func TestNobodyIsCheckedOnlyWhileUsersAreSeen(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
-		testutil.Must(t, try(c, "", "", here), try(c, "ann", right, here))
-		if err := try(c, "", "", here); !store.IsUnauthenticated(err) {
+		testutil.Must(t, try(c, "", "", ""), try(c, "ann", right, here))
+		if err := try(c, "", "", ""); !store.IsUnauthenticated(err) {
 			t.Errorf("nobody, after a user has logged in: %v", err)
 		}
 		a.disabled = true
-		testutil.Must(t, try(c, "", "", here), try(c, "", "", here))
+		testutil.Must(t, try(c, "", "", ""), try(c, "", "", ""))
 		if got := a.asked.Load(); got != 3 {
 			t.Errorf("the authority was asked %d times, want 3", got)
 		}
@@ -129,9 +130,16 @@ func TestANewTokenShowsThatUsersAreNeeded(t *testing.T) {
 		a.disabled = true
 		testutil.Must(t, try(c, "ann", right, here))
 		a.disabled = false
-		_, err := c.NewToken(t.Context(), store.Credentials{Name: "ann", Password: right}, here, 0)
+		_, err := c.NewToken(t.Context(), store.Credentials{Name: "ann", Password: right, Host: here}, 0)
 		if _, known := c.Known(store.Credentials{Token: "new"}); known || err != nil {
 			t.Errorf("a token is taken for nobody's: %v", err)
 		}
+	})
+}
+
+func TestAnOldPasswordDoesNotLockOutTheNewOne(t *testing.T) {
+	withCache(t, func(t *testing.T, c *Cache, _ *fakeAuthority) {
+		thousand(func(int) { _ = try(c, "ann", "old", here) })
+		testutil.Must(t, try(c, "ann", right, here))
 	})
 }

@@ -2,11 +2,11 @@ package logins
 
 import (
 	"maps"
-	"net"
 	"sync"
 
 	"golang.org/x/time/rate"
 
+	"paxos/internal/store"
 	"paxos/kv"
 )
 
@@ -30,42 +30,46 @@ type scope struct {
 	host, name string
 }
 
-func scopesOf(address, name string) [3]scope {
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		host = address
-	}
-	name = name[:min(len(name), kv.MaxUserBytes)]
-	return [3]scope{{nameBudget, host, name}, {hostBudget, host, ""}, {nodeBudget, "", ""}}
+func scopesOf(proof store.Credentials) [3]scope {
+	name := proof.Name[:min(len(proof.Name), kv.MaxUserBytes)]
+	return [3]scope{{nameBudget, proof.Host, name}, {hostBudget, proof.Host, ""}, {nodeBudget, "", ""}}
+}
+
+type bucket struct {
+	*rate.Limiter
+	last digest // of the last wrong password
 }
 
 // limiter counts wrong passwords. It keeps only buckets that are not full, so nodeBudget bounds its size.
 type limiter struct {
 	mu      sync.Mutex
-	buckets map[scope]*rate.Limiter
+	buckets map[scope]*bucket
 }
 
-func newLimiter() *limiter { return &limiter{buckets: map[scope]*rate.Limiter{}} }
+func newLimiter() *limiter { return &limiter{buckets: map[scope]*bucket{}} }
 
-func (l *limiter) allows(address, name string) bool {
+// allows gives the same wrong password only half of a budget: a program that keeps trying an old password must not
+// lock out the new one.
+func (l *limiter) allows(proof store.Credentials, d digest) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	for _, s := range scopesOf(address, name) {
-		if b := l.buckets[s]; b != nil && b.Tokens() < 1 {
+	for _, s := range scopesOf(proof) {
+		if b := l.buckets[s]; b != nil && (b.Tokens() < 1 || b.last == d && b.Tokens() < float64(s.burst/2+1)) {
 			return false
 		}
 	}
 	return true
 }
 
-func (l *limiter) countWrong(address, name string) {
+func (l *limiter) countWrong(proof store.Credentials, d digest) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	maps.DeleteFunc(l.buckets, func(s scope, b *rate.Limiter) bool { return b.Tokens() >= float64(s.burst) })
-	for _, s := range scopesOf(address, name) {
+	maps.DeleteFunc(l.buckets, func(s scope, b *bucket) bool { return b.Tokens() >= float64(s.burst) })
+	for _, s := range scopesOf(proof) {
 		if l.buckets[s] == nil {
-			l.buckets[s] = rate.NewLimiter(s.perSecond, s.burst)
+			l.buckets[s] = &bucket{Limiter: rate.NewLimiter(s.perSecond, s.burst)}
 		}
 		l.buckets[s].Allow()
+		l.buckets[s].last = d
 	}
 }
