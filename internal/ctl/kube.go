@@ -78,7 +78,9 @@ func (a *app) findOnKube(ctx context.Context) (*place, error) {
 	if err == nil {
 		looking, cancel := context.WithTimeout(ctx, lookLimit)
 		defer cancel()
-		err = c.Look(looking)
+		if err = c.Look(looking); err == nil {
+			err = c.Secure(looking)
+		}
 	}
 	if err != nil {
 		return nil, kubeFailure(err)

@@ -27,6 +27,7 @@ type apiServer struct {
 	nodes    map[string]string // where "client1:http" or "pod:4000" is; "" for nowhere
 	forbids  string            // the end of paths that are forbidden
 	says     func(w http.ResponseWriter, r *http.Request) bool
+	more     map[string]http.HandlerFunc // by the path below the namespace
 	server   *httptest.Server
 }
 
@@ -48,6 +49,10 @@ func (s *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if s.says != nil && strings.Contains(r.URL.Path, "/proxy") && s.says(w, r) {
+		return
+	}
+	if handle := s.more[strings.TrimPrefix(r.URL.Path, "/api/v1/namespaces/paxos/")]; handle != nil {
+		handle(w, r)
 		return
 	}
 	switch r.URL.Path {

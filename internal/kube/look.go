@@ -147,7 +147,8 @@ func (c *Cluster) forbidden(code int, message string) *Error {
 		return &Error{Kind: Forbidden, Detail: detail, Hint: "it does not know the user of the context (any more): kubectl config view shows who that is"}
 	}
 	return &Error{Kind: Forbidden, Detail: detail,
-		Hint: "it takes the verbs list of pods and deployments, and get, create, update and delete of pods/proxy and services/proxy, in the namespace " + c.Namespace}
+		Hint: "it takes the verbs list of pods and deployments, and get, create, update and delete of pods/proxy and " +
+			"services/proxy, in the namespace " + c.Namespace + "; with TLS also create of pods/portforward"}
 }
 
 // Nodes gives the nodes as they were when they were last looked at.

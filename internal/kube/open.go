@@ -33,7 +33,12 @@ type Cluster struct {
 	Server    string // where the API server is
 
 	base      *url.URL
+	config    *rest.Config
 	transport http.RoundTripper
+
+	// Secure sets these.
+	proxyScheme string          // "https:" if the proxy is to speak TLS with the nodes
+	tunnels     *http.Transport // nil without an operator's certificate
 
 	looking chan struct{} // full while the API server is asked who is there
 	mu      sync.Mutex
@@ -73,7 +78,8 @@ func Open(o Options) (*Cluster, error) {
 		return nil, &Error{Kind: BadConfig, Detail: fmt.Sprintf("the rights of context %q: %v", name, err), Hint: "kubectl config view shows it", Err: err}
 	}
 	base.Path, base.RawPath = strings.TrimRight(base.Path, "/"), ""
-	return &Cluster{Context: name, Namespace: cmp.Or(o.Namespace, DefaultNamespace), Server: base.Redacted(), base: base, transport: transport, looking: make(chan struct{}, 1)}, nil
+	return &Cluster{Context: name, Namespace: cmp.Or(o.Namespace, DefaultNamespace), Server: base.Redacted(),
+		base: base, config: config, transport: transport, looking: make(chan struct{}, 1)}, nil
 }
 
 func noContext(name string, there []string) error {
@@ -121,6 +127,9 @@ func (c *Cluster) where() string {
 
 // CloseIdleConnections is what http.Client.CloseIdleConnections calls.
 func (c *Cluster) CloseIdleConnections() {
+	if c.tunnels != nil {
+		c.tunnels.CloseIdleConnections()
+	}
 	if t, ok := c.transport.(interface{ CloseIdleConnections() }); ok {
 		t.CloseIdleConnections()
 	}

@@ -61,7 +61,12 @@ func (c *Cluster) judge(response *http.Response, to target) *Error {
 	if to.ip != "" {
 		c.doubt(to.ip, response.StatusCode == http.StatusNotFound)
 	}
-	return &Error{Kind: NodeDown, Detail: s.Message + c.stateOf(to), Hint: c.downHint(to)}
+	return c.down(to, s.Message)
+}
+
+// down is the error of a node that was not reached.
+func (c *Cluster) down(to target, why string) *Error {
+	return &Error{Kind: NodeDown, Detail: why + c.stateOf(to), Hint: c.downHint(to)}
 }
 
 // neverSent reports whether the API server says with a 503 that it had nobody to

@@ -26,6 +26,9 @@ import (
 // reached the API server. A node that is down so gives the same error as a
 // connection that is refused.
 func (c *Cluster) RoundTrip(request *http.Request) (*http.Response, error) {
+	if c.tunnels != nil {
+		return c.asOperator(request)
+	}
 	to, err := c.target(request)
 	if err != nil {
 		return c.denied(request, err)
@@ -77,7 +80,7 @@ func (c *Cluster) target(request *http.Request) (target, error) {
 	namespace := "/api/v1/namespaces/" + url.PathEscape(c.Namespace)
 	if net.ParseIP(host) == nil {
 		to.node = serviceName(host, c.Namespace)
-		to.path = namespace + "/services/" + url.PathEscape(to.node) + ":" + portName(port) + "/proxy"
+		to.path = namespace + "/services/" + c.proxyScheme + url.PathEscape(to.node) + ":" + portName(port) + "/proxy"
 		return to, nil
 	}
 	name, err := c.podAt(untraced{request.Context()}, host)
@@ -88,7 +91,7 @@ func (c *Cluster) target(request *http.Request) (target, error) {
 		return to, &Error{Kind: NodeDown, Detail: fmt.Sprintf("no pod in the namespace %s has this address (any more)", c.Namespace), Hint: c.Kubectl("get pods -o wide") + " shows those that there are"}
 	}
 	to.ip, to.node = host, c.nodeOf(name)
-	to.path = namespace + "/pods/" + url.PathEscape(name) + ":" + cmp.Or(port, "80") + "/proxy"
+	to.path = namespace + "/pods/" + c.proxyScheme + url.PathEscape(name) + ":" + cmp.Or(port, "80") + "/proxy"
 	return to, nil
 }
 

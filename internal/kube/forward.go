@@ -1,0 +1,117 @@
+package kube
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"time"
+
+	"k8s.io/client-go/transport/spdy"
+	"k8s.io/streaming/pkg/httpstream"
+)
+
+const (
+	forwardProtocol = "portforward.k8s.io"
+	forwardTimeout  = 10 * time.Second // for opening a port-forward, and again for the handshake in it
+)
+
+// forward connects to a node's Service or a pod's address as kubectl port-forward does, but opens no local port.
+func (c *Cluster) forward(ctx context.Context, _, address string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(untraced{ctx}, forwardTimeout)
+	defer cancel()
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, err
+	}
+	pod, to, err := c.runningPod(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	transport, upgrader, err := spdy.RoundTripperFor(c.config)
+	if err != nil {
+		return nil, c.unreachable(err)
+	}
+	path := "/api/v1/namespaces/" + url.PathEscape(c.Namespace) + "/pods/" + url.PathEscape(pod) + "/portforward"
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.base.String()+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	request.Header.Set(httpstream.HeaderProtocolVersion, forwardProtocol)
+	response, err := transport.RoundTrip(request)
+	if err != nil {
+		return nil, c.unreachable(err)
+	}
+	defer func() { _ = response.Body.Close() }()
+	session, err := upgrader.NewConnection(response)
+	switch code := response.StatusCode; {
+	case err == nil:
+	case code == http.StatusUnauthorized, code == http.StatusForbidden:
+		return nil, c.forbidden(code, err.Error())
+	default:
+		return nil, c.down(to, err.Error())
+	}
+	// The kubelet connects when it has both streams.
+	header := func(kind string) http.Header {
+		return http.Header{"Streamtype": {kind}, "Port": {port}, "Requestid": {"0"}}
+	}
+	var data io.ReadWriter
+	failure, err := session.CreateStream(header("error"))
+	if err == nil {
+		data, err = session.CreateStream(header("data"))
+	}
+	if err != nil {
+		_ = session.Close()
+		return nil, c.down(to, err.Error())
+	}
+	return bridge(session, data, failure), nil
+}
+
+// bridge makes a connection of the streams of a port-forward, which have no deadlines of their own. When either side
+// ends, the session is closed, and the connection's user gets the error of a closed connection.
+func bridge(session io.Closer, data io.ReadWriter, failure io.Reader) net.Conn {
+	near, far := net.Pipe()
+	go func() { _, _ = io.Copy(io.Discard, failure) }() // an unread stream would stop the other one
+	go func() {
+		_, _ = io.Copy(far, data)
+		_ = far.Close()
+		_, _ = io.Copy(io.Discard, data)
+	}()
+	go func() {
+		_, _ = io.Copy(data, far)
+		_ = session.Close()
+		_, _ = io.Copy(io.Discard, far)
+	}()
+	return near
+}
+
+// runningPod gives the newest running pod that has an address, or that belongs to the Service of a node.
+func (c *Cluster) runningPod(ctx context.Context, host string) (string, target, error) {
+	to := target{node: serviceName(host, c.Namespace)}
+	if err := c.refresh(ctx); err != nil {
+		return "", to, err
+	}
+	for _, n := range c.Nodes() {
+		for _, p := range slices.Backward(n.Pods) {
+			if p.Phase == "Running" && (p.IP == host || n.ID == to.node) {
+				return p.Name, target{node: n.ID}, nil
+			}
+		}
+	}
+	return "", to, c.down(to, fmt.Sprintf("no pod runs at %s", host))
+}
+
+// refresh looks at the pods, unless that was done within lookEvery.
+func (c *Cluster) refresh(ctx context.Context) error {
+	if err := c.turn(ctx); err != nil {
+		return err
+	}
+	defer c.done()
+	if _, looked := c.known(""); time.Since(looked) < lookEvery {
+		return nil
+	}
+	return c.look(ctx)
+}
