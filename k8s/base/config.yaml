@@ -23,7 +23,8 @@ data:
   # Public names that a sidecar of the pod passes on over loopback, if there is one.
   PAXOS_HOSTS: ""
 
-  # TLS: files that are mounted into every pod, and who must use it.
+  # TLS: files that are mounted into every pod, and who must use it. Where an overlay
+  # leaves these empty, the deploy script fills them in (its option --tls).
   PAXOS_TLS_CERT: ""
   PAXOS_TLS_KEY: ""
   PAXOS_TLS_CA: ""

@@ -58,8 +58,8 @@ func checkBackup(r *rendered) []string {
 // checkBackupsPlace: a directory on the claim, or what the Secret says, with room aside.
 func checkBackupsPlace(r *rendered, pod corev1.PodSpec, c corev1.Container) []string {
 	var f findings
-	if len(pod.Volumes) != 1 || len(c.VolumeMounts) != 1 || pod.Volumes[0].Name != c.VolumeMounts[0].Name {
-		return []string{"there is not one volume that is mounted"}
+	if len(pod.Volumes) != 2 || len(c.VolumeMounts) != 2 || pod.Volumes[0].Name != c.VolumeMounts[0].Name {
+		return []string{"there is not one volume that is mounted, beside the certificate"}
 	}
 	volume, at := pod.Volumes[0], c.VolumeMounts[0].MountPath
 	if r.name == combined+"backup" {

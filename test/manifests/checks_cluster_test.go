@@ -86,8 +86,8 @@ func checkAdmission(r *rendered) []string {
 	return f
 }
 
-// checkReferences: what a pod or an Ingress names is there; only the gossip key
-// is made by the deploy script.
+// checkReferences: what a pod or an Ingress names is there; only Secrets
+// are made by the deploy script.
 func checkReferences(r *rendered) []string {
 	var f findings
 	for _, d := range nodes(r) {
@@ -95,6 +95,7 @@ func checkReferences(r *rendered) []string {
 		key := false
 		for _, v := range spec.Volumes {
 			switch {
+			case v.Name == tlsVolume: // checkTLS
 			case v.Secret != nil:
 				f.expect(d.Name+": Secret of volume "+v.Name, v.Secret.SecretName, "paxos-gossip-key")
 				f.expect(d.Name+": it is optional", v.Secret.Optional != nil && *v.Secret.Optional, false)
@@ -145,6 +146,7 @@ func checkVolumes(r *rendered) []string {
 			f.expect(d.Name+": volume "+v.Name+" is read-only", m.ReadOnly, v.PersistentVolumeClaim == nil)
 			delete(mounts, v.Name)
 			switch {
+			case v.Name == tlsVolume: // checkTLS
 			case v.Secret != nil:
 				f.expect(d.Name+": the gossip key's file", path.Join(m.MountPath, "key"), env(c, "PAXOS_GOSSIP_KEY_FILE"))
 			case v.PersistentVolumeClaim != nil && !strings.HasPrefix(env(c, "PAXOS_DATA"), m.MountPath+"/"):

@@ -85,6 +85,9 @@ func checkTunables(r *rendered) []string {
 			f.say("%s=%q: %v", key, value, err)
 		}
 		reason := differs[""][name] + differs[r.name][name]
+		if strings.HasPrefix(name, "tls-") && required[r.name] != "" {
+			reason = "it has TLS (checkTLS)"
+		}
 		if same := flag.Value.String() == flag.DefValue; !same && reason == "" {
 			f.say("%s=%q is not the default %s, and there is no reason", key, value, flag.DefValue)
 		} else if same && reason != "" {
@@ -140,6 +143,7 @@ func checkSettings(r *rendered) []string {
 				f.say("%s: %s is none of a %s's settings", d.Name, key, role(d.Name))
 			}
 		}
+		s.TLS = config.TLS{} // Check would read files that only a pod has; checkTLS looks at these settings
 		if err := s.Check(); err != nil {
 			f.say("%s would not start: %v", d.Name, err)
 		}

@@ -21,6 +21,7 @@ var shapes = map[string]shape{
 	"base": {3, false}, "kind": {3, true}, "minikube": {3, true}, "five-acceptors": {5, true}, "production": {3, false},
 	combined + "nodeports": {3, true}, combined + "ingress": {3, false}, combined + "monitoring": {3, false}, combined + "operators": {3, false},
 	combined + "prometheus-operator": {3, false}, combined + "backup": {3, false}, combined + "backup-to-bucket": {3, false},
+	combined + "tls": {3, false}, combined + "tls-only": {3, false}, combined + "users": {3, false},
 }
 
 // checks are what every rendering must pass; each gives what it finds wrong.
@@ -30,7 +31,7 @@ var checks = map[string]func(*rendered) []string{
 	"images": checkImages, "disruption": checkDisruption, "admission": checkAdmission, "namespaces": checkNamespaces,
 	"tunables": checkTunables, "configuration": checkConfiguration, "settings": checkSettings, "room": checkRoom,
 	"references": checkReferences, "volumes": checkVolumes, "node ports": checkNodePorts, "restricted": checkRestricted, "who speaks": checkWhom,
-	"backup": checkBackup,
+	"backup": checkBackup, "tls": checkTLS,
 }
 
 func TestEveryRenderingIsSound(t *testing.T) {

@@ -87,6 +87,9 @@ func pointer[T any](v T) *T { return &v }
 // planted are defects by what is wrong.
 func planted() map[string]plant {
 	all := map[string]plant{
+		"another node's key": {"tls", "client2", inPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) {
+			p.Volumes[1].Secret.SecretName = "paxos-tls-client2"
+		})},
 		"two replicas":                     {"nodes", "acceptor1", inNode("acceptor1", func(d *appsv1.Deployment) { d.Spec.Replicas = pointer[int32](2) })},
 		"a rolling update":                 {"nodes", "acceptor1", inNode("acceptor1", func(d *appsv1.Deployment) { d.Spec.Strategy.Type = appsv1.RollingUpdateDeploymentStrategyType })},
 		"a node is missing":                {"nodes", "list of nodes", without[*appsv1.Deployment]("learner2")},
@@ -175,7 +178,7 @@ func plantedAround() map[string]plant {
 			c.EnvFrom[0].ConfigMapRef.Name = "others"
 		})},
 		"another Secret": {"references", "others", inPod("client1", func(p *corev1.PodSpec, _ *corev1.Container) {
-			p.Volumes[len(p.Volumes)-1].Secret.SecretName = "others"
+			p.Volumes[0].Secret.SecretName = "others"
 		})},
 		"a volume that is not mounted":   {"volumes", "nowhere", inPod("acceptor1", func(_ *corev1.PodSpec, c *corev1.Container) { c.VolumeMounts = c.VolumeMounts[1:] })},
 		"data beside the disk":           {"volumes", "PAXOS_DATA", inPod("acceptor1", func(_ *corev1.PodSpec, c *corev1.Container) { set(c, "PAXOS_DATA", "/paxos") })},

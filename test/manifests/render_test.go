@@ -75,9 +75,9 @@ func add(all map[string]*rendered, name, dir string) {
 	r.name, all[name] = name, r
 }
 
-// addCombined renders base with one component, as an operator's own overlay
+// addCombined renders base with components, as an operator's own overlay
 // would. Kustomize takes relative paths only.
-func addCombined(all map[string]*rendered, component string) (err error) {
+func addCombined(all map[string]*rendered, components ...string) (err error) {
 	dir, err := os.MkdirTemp("", "paxos-manifests-")
 	if err != nil {
 		return err
@@ -93,11 +93,14 @@ func addCombined(all map[string]*rendered, component string) (err error) {
 	if k8s, err = filepath.Rel(dir, k8s); err != nil {
 		return err
 	}
-	text := fmt.Sprintf("apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources: [%s/base]\ncomponents: [%s/components/%s]\n", k8s, k8s, component)
+	text := fmt.Sprintf("apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources: [%s/base]\ncomponents:\n", k8s)
+	for _, component := range components {
+		text += fmt.Sprintf("- %s/components/%s\n", k8s, component)
+	}
 	if err := os.WriteFile(filepath.Join(dir, "kustomization.yaml"), []byte(text), 0o600); err != nil {
 		return err
 	}
-	add(all, combined+component, dir)
+	add(all, combined+strings.Join(components, " + "), dir)
 	return nil
 }
 
@@ -141,6 +144,8 @@ var strict = sync.OnceValue(func() *json.Serializer {
 	if err := monitoringv1.AddToScheme(scheme.Scheme); err != nil {
 		panic(err)
 	}
+	scheme.Scheme.AddKnownTypeWithName(certManager.WithKind("Certificate"), &certificate{})
+	scheme.Scheme.AddKnownTypeWithName(certManager.WithKind("Issuer"), &issuer{})
 	return json.NewSerializerWithOptions(json.DefaultMetaFactory, scheme.Scheme, scheme.Scheme, json.SerializerOptions{Yaml: true, Strict: true})
 })
 

@@ -70,6 +70,7 @@ var openings = map[string]opening{
 	"base": {}, "kind": {nodeports: true}, "minikube": {nodeports: true}, "five-acceptors": {nodeports: true}, "production": {prometheus: true, server: true},
 	combined + "nodeports": {nodeports: true}, combined + "monitoring": {prometheus: true}, combined + "ingress": {}, combined + "operators": {server: true},
 	combined + "prometheus-operator": {}, combined + "backup": {}, combined + "backup-to-bucket": {bucket: true},
+	combined + "tls": {}, combined + "tls-only": {}, combined + "users": {},
 }
 
 // expected says what the table says of a connection. The role of who is no node

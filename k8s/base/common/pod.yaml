@@ -134,3 +134,10 @@
     secret:
       secretName: paxos-gossip-key
       defaultMode: 0440
+# The volume is each node's own: nodes/ has it.
+- op: add
+  path: /spec/template/spec/containers/0/volumeMounts/-
+  value:
+    name: tls
+    mountPath: /etc/paxos/tls
+    readOnly: true

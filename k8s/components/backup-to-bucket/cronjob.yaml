@@ -11,13 +11,13 @@
         name: paxos-backup
 # A backup is written here before it is sent. It is no larger than a learner's memory.
 - op: replace
-  path: /spec/jobTemplate/spec/template/spec/containers/0/volumeMounts
+  path: /spec/jobTemplate/spec/template/spec/containers/0/volumeMounts/0
   value:
-    - name: aside
-      mountPath: /tmp
+    name: aside
+    mountPath: /tmp
 - op: replace
-  path: /spec/jobTemplate/spec/template/spec/volumes
+  path: /spec/jobTemplate/spec/template/spec/volumes/0
   value:
-    - name: aside
-      emptyDir:
-        sizeLimit: 4Gi
+    name: aside
+    emptyDir:
+      sizeLimit: 4Gi

@@ -57,6 +57,16 @@ spec:
                   value: /backups/paxos
                 - name: GOMEMLIMIT
                   value: 220MiB
+                # Empty without TLS. Its files are where the nodes have theirs.
+                - name: PAXOS_TLS_CERT
+                  valueFrom:
+                    configMapKeyRef: {name: paxos-config, key: PAXOS_TLS_CERT}
+                - name: PAXOS_TLS_KEY
+                  valueFrom:
+                    configMapKeyRef: {name: paxos-config, key: PAXOS_TLS_KEY}
+                - name: PAXOS_TLS_CA
+                  valueFrom:
+                    configMapKeyRef: {name: paxos-config, key: PAXOS_TLS_CA}
               resources:
                 requests:
                   cpu: 50m
@@ -71,7 +81,16 @@ spec:
               volumeMounts:
                 - name: backups
                   mountPath: /backups
+                - name: tls
+                  mountPath: /etc/paxos/tls
+                  readOnly: true
           volumes:
             - name: backups
               persistentVolumeClaim:
                 claimName: backups
+            # An operator's certificate: only root may read everything.
+            - name: tls
+              secret:
+                secretName: paxos-tls-backup
+                optional: true
+                defaultMode: 0440

@@ -13,6 +13,10 @@ scrape_configs:
     # The nodes say themselves which node and role they are; what is said of the
     # process (go_…, process_…) gets the same labels from the pod.
     honor_labels: true
+    # For components/tls-only. No certificate names a pod's address, and a scrape carries no
+    # secret. To verify the nodes, give ca_file and server_name: localhost instead.
+    tls_config:
+      insecure_skip_verify: true
     kubernetes_sd_configs:
       - role: pod
         namespaces:
@@ -35,3 +39,6 @@ scrape_configs:
         target_label: namespace
       - source_labels: [__meta_kubernetes_pod_name]
         target_label: pod
+      - source_labels: [__meta_kubernetes_pod_annotation_prometheus_io_scheme]
+        regex: (https)
+        target_label: __scheme__

@@ -18,6 +18,11 @@ spec:
       interval: 5s
       scrapeTimeout: 4s
       honorLabels: true
+      tlsConfig:
+        insecureSkipVerify: true
       relabelings:
         - sourceLabels: [__meta_kubernetes_pod_label_app]
           targetLabel: node
+        - sourceLabels: [__meta_kubernetes_pod_annotation_prometheus_io_scheme]
+          regex: (https)
+          targetLabel: __scheme__

@@ -7,7 +7,10 @@
 #     or by its digest;
 #   - below, the patch of the NetworkPolicy operators: the API server's addresses
 #     (components/operators/network-policy.yaml says which);
-#   - the Secret paxos-gossip-key (docs/kubernetes.md).
+#   - the Secrets with the gossip key and the certificates, which the deploy script
+#     makes (docs/kubernetes.md).
+#
+# Everybody needs TLS. scripts/run.sh initialises the network and enables users.
 #
 # It needs Kubernetes 1.31, and a new network: volumes keep the class and the
 # access mode that they were claimed with.
@@ -18,6 +21,8 @@ resources:
 components:
   - ../../components/monitoring
   - ../../components/operators
+  - ../../components/tls-only
+  - ../../components/users
 images:
   - name: paxos
     newName: registry.example/paxos

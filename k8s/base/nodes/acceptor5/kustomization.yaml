@@ -14,3 +14,10 @@ labels:
       app.kubernetes.io/part-of: paxos
       app.kubernetes.io/instance: acceptor5
     includeTemplates: true
+patches:
+  # Its own key, and no other node's. A cluster without TLS has no such Secret.
+  - target: {kind: Deployment}
+    patch: |-
+      - op: add
+        path: /spec/template/spec/volumes/-
+        value: {name: tls, secret: {secretName: paxos-tls-acceptor5, optional: true, defaultMode: 0440}}

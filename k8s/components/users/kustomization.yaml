@@ -1,0 +1,14 @@
+# The store needs users. That is kept in the log, where no manifest can put it:
+# scripts/run.sh reads this annotation, adds the user root, and enables users. It needs
+# TLS, because root has no password: an operator's certificate stands for it.
+apiVersion: kustomize.config.k8s.io/v1alpha1
+kind: Component
+patches:
+  - patch: |-
+      apiVersion: v1
+      kind: ConfigMap
+      metadata:
+        name: paxos-config
+        namespace: paxos
+        annotations:
+          paxos/users: required
