@@ -19,6 +19,8 @@ source "$LIB/options.sh"
 source "$LIB/cluster.sh"
 # shellcheck source=lib/pending.sh
 source "$LIB/pending.sh"
+# shellcheck source=lib/operator.sh
+source "$LIB/operator.sh"
 # shellcheck source=lib/kubenodes.sh
 source "$LIB/kubenodes.sh"
 # shellcheck source=lib/ask.sh
@@ -29,6 +31,8 @@ source "$LIB/turns.sh"
 source "$LIB/voters.sh"
 # shellcheck source=lib/apply.sh
 source "$LIB/apply.sh"
+# shellcheck source=lib/certificates.sh
+source "$LIB/certificates.sh"
 
 WORK=''
 
@@ -78,7 +82,7 @@ image_ready() {
 }
 
 main() {
-  begin deploy '--kind --minikube --force' '--cluster --context --overlay --image --timeout' "$@"
+  begin deploy '--kind --minikube --force --renew' '--cluster --context --overlay --image --timeout --tls' "$@"
   trap 'progress_end; complain deploy.interrupted; exit 130' INT
   PATIENCE=${OPT[--timeout]:-300} IMAGE=${OPT[--image]-}
   settle
@@ -102,6 +106,7 @@ main() {
   else
     render
   fi
+  tls_check
   engine_there
   kube_config
   engine_up
@@ -111,12 +116,21 @@ main() {
   image_ready
   render
   namespace_ready
+  tls_plan
   voters_check
   key_make
+  certificates_make
   say deploy.apply "$OVERLAY" "$CONTEXT"
-  apply_all
-  awaited
-  await_ready $((SECONDS + PATIENCE)) "${AWAITED[@]}"
+  for STEP in "${STEPS[@]}"; do
+    ((${#STEPS[@]} == 1)) || say "tls.step.$STEP"
+    [[ $STEP == off && ${#STEPS[@]} == 1 ]] || render
+    TLS=$STEP
+    apply_all
+    awaited
+    await_ready $((SECONDS + PATIENCE)) "${AWAITED[@]}"
+    MISLED=()
+  done
+  certificates_drop
   if [[ -n $STARTED ]]; then await_alive $((SECONDS + PATIENCE)); fi
   if ((CHANGED == 0)); then say deploy.same "${#AWAITED[@]}"; else say deploy.done "$CHANGED" "${#AWAITED[@]}"; fi
   ((${#MUTE[@]} == 0)) || complain deploy.mute "${MUTE[*]}" "$CONTEXT"

@@ -18,6 +18,8 @@ source "$LIB/text.sh"
 source "$LIB/nodes.sh"
 # shellcheck source=lib/kube.sh
 source "$LIB/kube.sh"
+# shellcheck source=lib/operator.sh
+source "$LIB/operator.sh"
 # shellcheck source=lib/kubenodes.sh
 source "$LIB/kubenodes.sh"
 # shellcheck source=lib/send.sh
@@ -200,6 +202,7 @@ ready_to_break() {
   KUBE=yes
   nodes_find || exit "$EXIT_NOT_BEGUN"
   # A forwarded port ends with the pod that it leads to.
+  [[ ${#_FORWARDS[@]} == 0 || $SCHEME == http ]] || { complain fault.certificate; exit "$EXIT_NOT_BEGUN"; }
   ((${#_FORWARDS[@]} == 0)) || { complain fault.forward; exit "$EXIT_NOT_BEGUN"; }
   cluster_healthy || exit "$EXIT_NOT_BEGUN"
   allowed

@@ -20,6 +20,8 @@ source "$LIB/text.sh"
 source "$LIB/nodes.sh"
 # shellcheck source=lib/kube.sh
 source "$LIB/kube.sh"
+# shellcheck source=lib/operator.sh
+source "$LIB/operator.sh"
 # shellcheck source=lib/kubenodes.sh
 source "$LIB/kubenodes.sh"
 # shellcheck source=lib/podlogs.sh

@@ -16,6 +16,8 @@ source "$LIB/options.sh"
 source "$LIB/cluster.sh"
 # shellcheck source=lib/pending.sh
 source "$LIB/pending.sh"
+# shellcheck source=lib/operator.sh
+source "$LIB/operator.sh"
 # shellcheck source=lib/kubenodes.sh
 source "$LIB/kubenodes.sh"
 # shellcheck source=lib/ask.sh
@@ -41,6 +43,12 @@ there() {
   look || fail kube.silent "$CONTEXT"
   ((${#DEPLOYED[@]} > 0)) || fail run.nothing "$NAMESPACE" "$CONTEXT"
   ((${#IDLE[@]} < ${#DEPLOYED[@]})) || fail run.zero "$CONTEXT" "$NAMESPACE"
+  tls_find || fail kube.silent "$CONTEXT"
+  if tls_required; then
+    command -v curl >/dev/null || fail curl.missing
+  elif [[ $USERS == required ]]; then
+    fail run.users.plain
+  fi
 }
 
 main() {
@@ -55,9 +63,11 @@ main() {
   await_ready "$deadline"
   say run.ready $((${#DEPLOYED[@]} - ${#IDLE[@]}))
   ((${#IDLE[@]} == 0)) || say run.idles "${IDLE[*]}"
+  ! tls_required || operator_fetch
   initialise "$deadline"
   await_leader "$deadline"
   say run.leader "$LEADER"
+  [[ $USERS != required ]] || users_enable "$deadline"
   if ! await_health "$deadline"; then
     show_nodes
     for name in "${UNWELL[@]}"; do complain run.unwell "$name"; done
@@ -66,7 +76,9 @@ main() {
   addresses
   show_nodes
   [[ $CONTEXT == kind-paxos ]] || printf -v option ' --context %q' "$CONTEXT"
-  if [[ $WAY != nodeport ]]; then
+  if [[ $TLS == all ]]; then
+    say run.tls "$CONTEXT"
+  elif [[ $WAY != nodeport ]]; then
     # The API server's proxy is offered only if it was of use.
     if ((${#BASE[@]} == 0)); then say run.proxy "$CONTEXT" "$NAMESPACE" "$CONTEXT" "$NAMESPACE"; else say run.forward "$CONTEXT" "$NAMESPACE"; fi
   fi

@@ -2,7 +2,8 @@
 # shellcheck disable=SC2034,SC2153 # names in capitals are shared with the files that source this one
 # Questions to single nodes, through the API server's proxy. Where network
 # policies keep the API server out, through a port-forward of ours: it reaches a
-# pod from the machine that the pod is on, and no policy is asked.
+# pod from the machine that the pod is on, and no policy is asked. With TLS, all but
+# GET needs the operator's certificate, and so a port-forward.
 
 declare -gA BASE=() # of the nodes that are asked at a port of ours: its URL
 ANSWER=''           # what a node answered
@@ -10,7 +11,9 @@ SAID=''             # why there is no answer
 
 # raw_path NODE PATH sets REPLY to where the API server passes a node's answers on.
 raw_path() {
-  REPLY=/api/v1/namespaces/$NAMESPACE/services/$1:http/proxy$2
+  local scheme=''
+  ! tls_required || scheme=https:
+  REPLY=/api/v1/namespaces/$NAMESPACE/services/$scheme$1:http/proxy$2
 }
 
 # kube_raw SECONDS ARGUMENT… is kubectl for a question to a node. kubectl's own
@@ -26,6 +29,10 @@ kube_raw() {
 node_ask() {
   local code=0 seconds=$4 body=${5-}
   ANSWER='' SAID=''
+  if [[ $1 != GET ]] && tls_required; then
+    operator_ask "$@"
+    return
+  fi
   if [[ -z ${BASE[$2]-} ]]; then
     # Where one could not be reached, the next is not given as long.
     ((${#BASE[@]} == 0 || seconds < 2)) || seconds=2
@@ -40,7 +47,34 @@ node_ask() {
     # 124 is timeout's own: no answer at all.
     if [[ $code != 124 && $SAID != *'error trying to reach service: dial tcp '* ]] || ! _forwarded "$2"; then return 1; fi
   fi
-  ANSWER=$(curl --silent --show-error --fail --noproxy '*' --max-time "$4" --request "$1" ${body:+--data "$body"} --url "${BASE[$2]}$3" 2>"$WORK/why" </dev/null) || { _said; return 1; }
+  _curl_ask "$@"
+}
+
+# operator_ask METHOD NODE PATH SECONDS [BODY] is node_ask with the operator's certificate.
+# Its port-forward is for this question only, since it would end with the pod.
+operator_ask() {
+  local -A BASE=()
+  local code=0
+  ANSWER='' SAID=''
+  if _kube_forward "$2"; then
+    _curl_ask "$@" || code=1
+  else
+    text kubenodes.noforward "$2" "$CONTEXT"
+    SAID=$REPLY code=1
+  fi
+  kill "${_FORWARDS[-1]}" 2>/dev/null || true
+  unset '_FORWARDS[-1]'
+  return "$code"
+}
+
+_curl_ask() {
+  local url=${BASE[$2]}$3
+  if tls_required; then
+    operator_fetch 2>"$WORK/why" || { _said; return 1; }
+    url=https:${url#*:}
+  fi
+  ANSWER=$(curl --silent --show-error --fail --noproxy '*' --max-time "$4" --request "$1" ${5:+--data "$5"} \
+    "${AS_OPERATOR[@]}" --url "$url" 2>"$WORK/why" </dev/null) || { _said; return 1; }
 }
 
 _said() {

@@ -45,6 +45,26 @@ TEXT[apply.norender]='the overlay %s cannot be rendered'
 TEXT[apply.strange]='the overlay has something that this script does not apply: %s'
 TEXT[apply.noimage]='no container of the overlay has an image called paxos, so that %s has no place'
 TEXT[apply.needimage]='the overlay has the image paxos:local, which the cluster of "%s" cannot pull, and nothing is built for a cluster that is not of this machine: give --image REF, pushed to where it can be pulled'
+TEXT[tls.bad]='--tls takes nodes or off, not "%s"; TLS for all is components/tls-only'
+TEXT[tls.overlay]='--tls %s does not go with this overlay, which says: %s'
+TEXT[tls.managed]='--renew: cert-manager renews the certificates of this overlay'
+TEXT[tls.nothing]='--renew: a cluster without TLS has no certificates'
+TEXT[tls.stays.off]='The nodes speak without TLS, as before; --tls nodes moves them over.'
+TEXT[tls.stays.none]='A move to TLS or from it is unfinished; --tls nodes or --tls off finishes it.'
+TEXT[tls.step.none]='TLS: each node takes connections with and without it …'
+TEXT[tls.step.nodes]='TLS: each node requires it of nodes …'
+TEXT[tls.step.all]='TLS: each node requires it of everybody …'
+TEXT[tls.step.off]='TLS: each node goes without it …'
+TEXT[tls.authority]='Made the authority that signs certificates (Secret paxos-authority).'
+TEXT[tls.made]='Certificates made, good for a year: %s (Secrets paxos-tls-…).'
+TEXT[tls.failed]='the Secret %s could not be made'
+TEXT[tls.notool]='certificates need paxosctl in the PATH, or Go to build it; --tls off needs neither'
+TEXT[tls.noauthority]='nothing can be signed: put back the Secret paxos-authority, with ca.crt and ca.key'
+TEXT[run.users]='Users are enabled. Whoever may read the Secret paxos-tls-operator is root.'
+TEXT[run.users.failed]='users could not be enabled, so everybody may read and write; run this again: %s'
+TEXT[run.users.plain]='the overlay wants users, and they need TLS: deploy with --tls nodes first'
+TEXT[run.tls]='The nodes answer over TLS only:
+  paxosctl status --context %s'
 TEXT[apply.key.made]='Made the key that encrypts gossip (Secret paxos-gossip-key).'
 TEXT[apply.key.kept]='The key that encrypts gossip is there; it stays.'
 TEXT[apply.key.none]='the Secret paxos-gossip-key could not be made'
@@ -98,6 +118,9 @@ ready. What is down already comes first.
                         machine does not have it, the cluster must be able to pull it
   --timeout SECONDS     how long to wait for pods, in an upgrade for each node
                         (default: 300)
+  --tls nodes|off       TLS between nodes; a running cluster moves over node by node
+                        (default: nodes for a new cluster, else as it is)
+  --renew               make all certificates anew; that restarts no node
   --force               replace nodes although others are missing: this may take
                         the quorum away
   --lang en|pt          language; by default that of the locale, if it is there

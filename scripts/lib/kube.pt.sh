@@ -45,6 +45,26 @@ TEXT[apply.norender]='o overlay %s não pode ser montado'
 TEXT[apply.strange]='o overlay tem algo que este script não aplica: %s'
 TEXT[apply.noimage]='nenhum contêiner do overlay tem uma imagem chamada paxos, então %s não tem lugar'
 TEXT[apply.needimage]='o overlay tem a imagem paxos:local, que o cluster de "%s" não consegue baixar, e nada é construído para um cluster que não é desta máquina: dê --image REF, publicada de onde ele possa baixar'
+TEXT[tls.bad]='--tls aceita nodes ou off, não "%s"; TLS para todos é components/tls-only'
+TEXT[tls.overlay]='--tls %s não combina com este overlay, que diz: %s'
+TEXT[tls.managed]='--renew: o cert-manager renova os certificados deste overlay'
+TEXT[tls.nothing]='--renew: um cluster sem TLS não tem certificados'
+TEXT[tls.stays.off]='Os nós falam sem TLS, como antes; --tls nodes faz a mudança.'
+TEXT[tls.stays.none]='Uma mudança de TLS ficou pela metade; --tls nodes ou --tls off a termina.'
+TEXT[tls.step.none]='TLS: cada nó aceita conexões com e sem ele …'
+TEXT[tls.step.nodes]='TLS: cada nó o exige dos nós …'
+TEXT[tls.step.all]='TLS: cada nó o exige de todos …'
+TEXT[tls.step.off]='TLS: cada nó deixa de usá-lo …'
+TEXT[tls.authority]='Criada a autoridade que assina certificados (Secret paxos-authority).'
+TEXT[tls.made]='Certificados criados, válidos por um ano: %s (Secrets paxos-tls-…).'
+TEXT[tls.failed]='o Secret %s não pôde ser criado'
+TEXT[tls.notool]='certificados exigem o paxosctl no PATH, ou Go para compilá-lo; --tls off dispensa ambos'
+TEXT[tls.noauthority]='nada pode ser assinado: reponha o Secret paxos-authority, com ca.crt e ca.key'
+TEXT[run.users]='Os usuários estão ativados. Quem pode ler o Secret paxos-tls-operator é root.'
+TEXT[run.users.failed]='os usuários não foram ativados, e todos podem ler e escrever; execute de novo: %s'
+TEXT[run.users.plain]='o overlay pede usuários, e eles exigem TLS: implante antes com --tls nodes'
+TEXT[run.tls]='Os nós só respondem por TLS:
+  paxosctl status --context %s'
 TEXT[apply.key.made]='Criada a chave que cifra o gossip (Secret paxos-gossip-key).'
 TEXT[apply.key.kept]='A chave que cifra o gossip já existe; ela fica.'
 TEXT[apply.key.none]='o Secret paxos-gossip-key não pôde ser criado'
@@ -98,6 +118,9 @@ outro está pronto. O que já está parado vem primeiro.
                         máquina não a tiver, o cluster precisa conseguir baixá-la
   --timeout SECONDS     quanto esperar pelos pods, numa atualização por cada nó
                         (padrão: 300)
+  --tls nodes|off       TLS entre os nós; um cluster em execução muda nó por nó
+                        (padrão: nodes para um cluster novo, senão como está)
+  --renew               refaz todos os certificados; isso não reinicia nenhum nó
   --force               troca nós embora outros faltem: isso pode tirar o quórum
   --lang en|pt          idioma; por padrão o da localidade, se existir
 

@@ -142,11 +142,22 @@ why_not() {
 # _kube_reach gives every node an address, and says in a line which cluster
 # this is and which ways are used.
 _kube_reach() {
+  tls_find 2>/dev/null || TLS='' # who may not read the settings tries without TLS
+  [[ $TLS != all ]] || operator_become || return 1
+  _kube_ways || return 1
+  if [[ $TLS == nodes ]] && operator_needed; then
+    kubenodes_end
+    operator_become && _kube_ways || return 1
+  fi
+  printf '%s\n' "$WHENCE" >&2
+}
+
+_kube_ways() {
   local name
   local -A via=()
   local -a ways=()
   BASE=()
-  if [[ $VIA != forward ]] && ! _kube_proxy; then
+  if [[ $VIA != forward && $SCHEME == http ]] && ! _kube_proxy; then
     [[ $VIA != proxy ]] || { complain kubenodes.noproxy "$CONTEXT"; return 1; }
   fi
   _kube_truth
@@ -156,7 +167,7 @@ _kube_reach() {
     ((${#BASE[@]} > 0)) || { complain kubenodes.noport "$CONTEXT"; return 1; }
     # Those that were not found stay where they would be.
     for name in "${NODES[@]}"; do
-      BASE[$name]=${BASE[$name]:-http://127.0.0.1:${NODEPORT[$name]}}
+      BASE[$name]=${BASE[$name]:-$SCHEME://127.0.0.1:${NODEPORT[$name]}}
       via[$name]=nodeport
     done
   fi
@@ -180,7 +191,6 @@ _kube_reach() {
   local IFS=+
   text kubenodes.used "$CONTEXT" "$NAMESPACE" "${ways[*]}"
   WHENCE=$REPLY
-  printf '%s\n' "$WHENCE" >&2
 }
 
 # _kube_proxy starts the one proxy, which serves the nodes' Services and no
@@ -249,7 +259,7 @@ _kube_walled() {
 _kube_nodeports() {
   local host ips
   _kube_at 127.0.0.1
-  ((${#BASE[@]} == 0)) || return 0
+  [[ ${#BASE[@]} == 0 && $SCHEME == http ]] || return 0 # no certificate names a machine
   ips=$(_kube_ask get nodes -o go-template='{{range .items}}{{range .status.addresses}}{{if eq .type "InternalIP"}}{{.address}}{{"\n"}}{{end}}{{end}}{{end}}' 2>/dev/null) || return 0
   while IFS= read -r host; do
     [[ $host =~ ^[0-9.]{7,15}$ || $host =~ ^[0-9a-f:]{2,39}$ ]] || continue
@@ -267,7 +277,7 @@ _kube_at() {
   for name in "${NODES[@]}"; do
     [[ ${NODEPORT[$name]} == 0 ]] && continue
     asked+=("$name")
-    BASE[$name]=http://$1:${NODEPORT[$name]}
+    BASE[$name]=$SCHEME://$1:${NODEPORT[$name]}
   done
   ((${#asked[@]} > 0)) || return 0
   fetch /health "${asked[@]}"
@@ -280,10 +290,10 @@ _kube_at() {
   done
   BASE=() TRIED=() HEARD=''
   ((${#good[@]} > 0)) || return 0
-  for name in "${good[@]}"; do BASE[$name]=http://$1:${NODEPORT[$name]}; done
+  for name in "${good[@]}"; do BASE[$name]=$SCHEME://$1:${NODEPORT[$name]}; done
   for name in ${silent[@]+"${silent[@]}"}; do
     # One that the API server reaches, and we do not, is not reached this way.
-    [[ -n ${_TRUE_START[$name]-} ]] || BASE[$name]=http://$1:${NODEPORT[$name]}
+    [[ -n ${_TRUE_START[$name]-} ]] || BASE[$name]=$SCHEME://$1:${NODEPORT[$name]}
   done
 }
 
@@ -292,6 +302,7 @@ _kube_true() {
   [[ ${STATUSES[$1]} == 200 ]] || return 1
   json_parse "${ANSWERS[$1]}" || return 1
   [[ ${JSON[.node]-} == "$1" ]] || return 1
+  [[ $SCHEME == http ]] || return 0 # its certificate is of this cluster's authority
   if [[ -n ${_TRUE_START[$1]-} && ${JSON[.start]-} == "${_TRUE_START[$1]}" ]]; then return 0; fi
   if [[ -n $_TRUE_CLUSTER ]]; then
     [[ ${JSON[.cluster]-} == "$_TRUE_CLUSTER" ]]
@@ -311,6 +322,7 @@ _kube_forward() {
   fi
   [[ -n $_FORWARD_DIR ]] || _FORWARD_DIR=$(mktemp -d) || return 1
   file=$_FORWARD_DIR/$name
+  rm -f -- "$file"
   _forward_loop "$name" "$file" </dev/null >/dev/null 2>&1 &
   pid=$!
   _FORWARDS+=("$pid")
@@ -320,7 +332,7 @@ _kube_forward() {
     pause 0.1
   done
   [[ -n $port ]] || return 1
-  BASE[$name]=http://127.0.0.1:$port
+  BASE[$name]=$SCHEME://127.0.0.1:$port
 }
 
 _forward_loop() {
@@ -345,6 +357,7 @@ _forward_loop() {
 # kubenodes_end ends what was started here; it belongs into the trap for EXIT.
 kubenodes_end() {
   local pid
+  operator_end
   _kube_noproxy
   for pid in ${_FORWARDS[@]+"${_FORWARDS[@]}"}; do kill "$pid" 2>/dev/null || true; done
   _FORWARDS=()

@@ -25,6 +25,8 @@ TEXT[kubenodes.noport]='no node of the context %s answers at its NodePort; try -
 TEXT[kubenodes.noforward]='kubectl port-forward to %s in the context %s does not start; is its pod there?'
 TEXT[kubenodes.zero]='scaled to zero'
 TEXT[kubenodes.said]='the API server says: %s'
+TEXT[operator.none]='this cluster asks for a certificate, and the Secret paxos-tls-operator cannot be read'
+TEXT[operator.proxy]='this cluster asks for a certificate, which --via proxy cannot present'
 TEXT[kubenodes.key]='The API server would make another key of this one on its way (//, /./ or /../). With --via forward it arrives as it is.'
 TEXT[nodes.unknown]='there is no %s "%s"; there are: %s'
 

@@ -26,6 +26,8 @@ TEXT[kubenodes.noport]='nenhum nó do contexto %s responde em seu NodePort; tent
 TEXT[kubenodes.noforward]='o kubectl port-forward para %s no contexto %s não inicia; o pod dele está lá?'
 TEXT[kubenodes.zero]='escalado para zero'
 TEXT[kubenodes.said]='o servidor da API diz: %s'
+TEXT[operator.none]='este cluster pede um certificado, e o Secret paxos-tls-operator não pode ser lido'
+TEXT[operator.proxy]='este cluster pede um certificado, que --via proxy não consegue apresentar'
 TEXT[kubenodes.key]='O servidor da API mudaria esta chave no caminho (//, /./ ou /../). Com --via forward ela chega como é.'
 TEXT[nodes.unknown]='não há %s "%s"; existem: %s'
 

@@ -107,6 +107,35 @@ await_leader() {
   return 1
 }
 
+# users_enable DEADLINE makes the store need users. A new network refuses that until its
+# version is raised, which takes a moment.
+users_enable() {
+  local name
+  local -a FOUND
+  of_role client
+  while :; do
+    for name in "${FOUND[@]}"; do
+      _users_enable "$name" || continue
+      say run.users
+      return 0
+    done
+    ((SECONDS < $1)) || break
+    sleep 1
+  done
+  json_show "$SAID"
+  complain run.users.failed "$REPLY"
+  return 1
+}
+
+_users_enable() {
+  operator_ask GET "$1" /auth 10 && json_parse "$ANSWER" || return 1
+  [[ ${JSON[.enabled]-} != true ]] || return 0
+  # Until now anybody could add root, with a password of their own.
+  operator_ask PUT "$1" /auth/users/root 10 '{"no_password":true}' ||
+    operator_ask PUT "$1" /auth/users/root/password 10 '{"no_password":true}' || return 1
+  operator_ask PUT "$1" /auth/users/root/roles/root 10 && operator_ask POST "$1" /auth/enable 10
+}
+
 # health asks every node how it is; it fails unless all are well. A node that
 # was scaled to zero is shown, and is nobody's fault.
 health() {
@@ -177,7 +206,7 @@ addresses() {
   while IFS='|' read -r name port; do
     [[ -n $name && -n ${START[$name]-} && $port =~ ^[0-9]{1,5}$ ]] || continue
     for host in "${hosts[@]}"; do
-      _same "$name" "http://$host:$port" || continue
+      _same "$name" "$host:$port" || continue
       ADDRESS[$name]=$host:$port
       # What one node is reached by, all are.
       hosts=("$host")
@@ -191,6 +220,8 @@ addresses() {
 
 _same() {
   local answer
-  answer=$(curl --silent --noproxy '*' --max-time 2 "$2/health" 2>/dev/null) || return 1
+  local -a where=("http://$2/health")
+  [[ $TLS != all ]] || where=("${AS_OPERATOR[@]}" --connect-to "::$2" https://localhost/health)
+  answer=$(curl --silent --noproxy '*' --max-time 2 "${where[@]}" 2>/dev/null) || return 1
   json_parse "$answer" && [[ ${JSON[.node]-} == "$1" && ${JSON[.start]-} == "${START[$1]}" ]]
 }

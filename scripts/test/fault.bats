@@ -81,6 +81,7 @@ setup() {
 @test "local are kind's contexts and minikube's, whatever they are called" {
   local CONTEXT there
   # shellcheck source=/dev/null # checked on its own
+  source "$SCRIPTS/lib/operator.sh"
   source "$SCRIPTS/lib/kubenodes.sh"
   kubectl() {
     [[ $1 == config && $2 == view ]] && printf '%s\n' 'prod|' 'paxos|minikube.sigs.k8s.io' 'other|somebody'

@@ -80,6 +80,7 @@ kubectl_apply() {
         [[ ! -e $WORLD/slow ]] || echo "${DOCS[i]#*/}" >"$WORLD/slow"
       fi
       [[ ${DOCS[i]} != Namespace/* ]] || echo 'paxos|paxos|Active' >"$WORLD/namespace"
+      [[ ! ${BODY[i]} =~ TLS_REQUIRE:\ ([a-z\"]+) ]] || echo "requires ${BASH_REMATCH[1]}" >>"$LOG"
       printf 'changed %s %s\n' "${DOCS[i]}" "$what" >>"$LOG"
       printf '%s %s\n' "${DOCS[i]}" "$what"
     done
@@ -149,12 +150,46 @@ kubectl_raw() {
         echo 'Error from server (ServiceUnavailable): error trying to reach service: dial tcp 10.244.0.7:4000: i/o timeout' >&2
         exit 1
       fi
-      path=${path#*services/}
+      path=${path#*services/} path=${path#https:}
       path=$WORLD/${path%%:*}.${path##*/}
       [[ -e $path ]] || { echo 'Error from server (ServiceUnavailable): no endpoints' >&2; exit 1; }
       cat "$path"
       ;;
   esac
+}
+
+kubectl_store() {
+  local text name
+  IFS= read -r text
+  name=${text#*'"name":"'} name=${name%%\"*}
+  [[ $name != paxos-gossip-key ]] || { echo "$text" >"$WORLD/secret"; return; }
+  mkdir -p "$WORLD/secrets"
+  echo "$text" >"$WORLD/secrets/$name"
+  echo "stored $name" >>"$LOG"
+}
+
+# kubectl_secret NAME prints its files, each with a bar after it.
+kubectl_secret() {
+  sed -e 's/.*"data":{//' -e 's/"[a-z.]*":"\([^"]*\)"[,}]*/\1|/g' "$WORLD/secrets/$1"
+}
+
+kubectl_tls() {
+  local settings='TLS_CERT: ([a-z/.]+).*TLS_REQUIRE: ([a-z]+)'
+  content "$WORLD/objects/ConfigMap-paxos-config" || return 0
+  [[ $REPLY =~ $settings ]]
+  printf 'paxos-config|%s|%s|' "${BASH_REMATCH[1]-}" "${BASH_REMATCH[2]-}"
+  answer users
+}
+
+stub_paxosctl() {
+  local name=$3
+  case "$2 $3" in
+    'init --help') echo 'ca.crt and ca.key'; return ;;
+    'init '*) name=ca ;;
+    'operator '*) name=operator.$3 ;;
+  esac
+  echo "certificate of $name" >"${*: -1}/$name.crt"
+  echo "key of $name" >"${*: -1}/$name.key"
 }
 
 stub_kubectl() {
@@ -179,7 +214,10 @@ stub_kubectl() {
       broken init
       answer init
       ;;
-    'create -f -') cat >"$WORLD/secret" ;;
+    'create -f -' | 'apply --server-side '*) kubectl_store ;;
+    'get secrets '*) for first in "$WORLD"/secrets/paxos-*; do printf '%s ' "${first##*/}"; done ;;
+    'get secret '*.data.*) kubectl_secret "$3" ;;
+    'get configmap '*TLS*) kubectl_tls ;;
     'get namespace paxos '*) answer namespace ;;
     'get namespaces '*) answer namespaces ;;
     'get configmap paxos-config '*) answer voters ;;
@@ -269,7 +307,7 @@ case $me in
   kubectl)
     if [[ "$*" == 'version --client' ]]; then echo "Client Version: v${KUBECTL_STUB:-1.34.1}"; else stub_kubectl "$@"; fi
     ;;
-  docker | kind | minikube) "stub_$me" "$@" ;;
+  docker | kind | minikube | paxosctl) "stub_$me" "$@" ;;
   go)
     case "$*" in
       version) echo "go version go${GO_STUB:-1.26.0} linux/amd64" ;;
@@ -284,7 +322,7 @@ case $me in
       *--output*) answer download >"${@: -2:1}" ;;
       *--fail*)
         url=${*: -1}
-        node=${url#http://127.0.0.1:}
+        node=${url#*://127.0.0.1:}
         node=$(sed -n "s| ${node%%/*}\$||p" "$WORLD/forward")
         if [[ $url == */init ]]; then answer init; else kubectl_raw "services/$node:http/proxy/${url##*/}"; fi
         ;;

@@ -158,6 +158,7 @@ func (k *kubernetes) kubectl(w http.ResponseWriter, r *http.Request) {
 	}{
 		{"/readyz", func(http.ResponseWriter, []string) {}}, {"get services,deployments", k.list}, {"get deployments", k.deployments},
 		{"get pods", k.pods}, {"get nodes", func(w http.ResponseWriter, _ []string) { _, _ = io.WriteString(w, "127.0.0.2\n") }},
+		{"get configmap", func(w http.ResponseWriter, _ []string) { _, _ = io.WriteString(w, "paxos-config|||") }},
 		{" scale ", k.scale}, {"delete pod", k.delete}, {"logs ", k.logs}, {"port-forward", k.forward},
 		{" proxy ", func(w http.ResponseWriter, _ []string) {
 			_, _ = io.WriteString(w, "Starting to serve on "+k.Listener.Addr().String())
