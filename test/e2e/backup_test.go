@@ -20,7 +20,8 @@ import (
 // the whole network after all disks are lost.
 func backup(w *world) {
 	defer w.kubectl("delete", "cronjob,job,pvc,networkpolicy", "-l", "app.kubernetes.io/name=paxos-backup")
-	w.scheduledBackup()
+	w.deploy("--overlay", w.overlay("backup"))
+	w.backupNow()
 
 	const prefix = "e2e/backup/"
 	l := w.write(2)
@@ -53,11 +54,9 @@ func backup(w *world) {
 	w.judge()
 }
 
-// scheduledBackup adds components/backup by an overlay of its own, and does not wait for the
-// hour.
-func (w *world) scheduledBackup() {
+// backupNow runs the job of components/backup, and does not wait for the hour.
+func (w *world) backupNow() {
 	w.t.Helper()
-	w.do(scriptLimit, "scripts/deploy-paxos-k8s.sh", "--cluster", name, "--lang", "en", "--overlay", w.overlay("backup"))
 	w.kubectl("create", "job", "backup-now", "--from=cronjob/backup")
 	w.within(podLimit, "the job of the CronJob is complete", func() bool {
 		ctx, cancel := w.ctx()
@@ -75,8 +74,8 @@ func (w *world) scheduledBackup() {
 	w.succeeds(w.kubectl("get", "cronjob", "backup", "-o", "jsonpath={.status.lastSuccessfulTime}"), "T")
 }
 
-// overlay writes the overlay kind with a component more.
-func (w *world) overlay(component string) (dir string) {
+// overlay writes the overlay kind with more components.
+func (w *world) overlay(components ...string) (dir string) {
 	w.t.Helper()
 	dir, err := filepath.EvalSymlinks(w.t.TempDir())
 	w.must(err)
@@ -86,7 +85,10 @@ func (w *world) overlay(component string) (dir string) {
 	w.must(err)
 	k8s, err = filepath.Rel(dir, k8s) // kustomize takes no absolute ones
 	w.must(err)
-	text := fmt.Sprintf("resources: [%s/overlays/kind]\ncomponents: [%s/components/%s]\n", k8s, k8s, component)
+	text := fmt.Sprintf("resources: [%s/overlays/kind]\ncomponents:\n", k8s)
+	for _, component := range components {
+		text += fmt.Sprintf("- %s/components/%s\n", k8s, component)
+	}
 	w.must(os.WriteFile(filepath.Join(dir, "kustomization.yaml"), []byte(text), 0o600))
 	return dir
 }

@@ -31,6 +31,9 @@ func fromNothing(w *world) {
 	if leader := w.leader(); !strings.Contains(run.stdout, string(leader.Node)) {
 		w.t.Errorf("%s leads, and run.sh does not say so: %v", leader.Node, run)
 	}
+	if guarded := w.guarded(); len(guarded) != len(ids) {
+		w.t.Errorf("a new cluster has TLS between nodes, and only %v ask for a certificate", guarded)
+	}
 
 	before := w.objects()
 	again, rerun := w.deploy(), w.start()

@@ -38,7 +38,9 @@ var drills = []struct {
 	{"verdict", verdict, false, 3 * time.Minute},
 	{"backup", backup, false, 3 * time.Minute},
 	{"cleanup", cleanup, false, 3 * time.Minute},
+	{"users", users, true, 4 * time.Minute},
 	{"last release", lastRelease, true, 7 * time.Minute},
+	{"to TLS", toTLS, true, 4 * time.Minute},
 	{"handbook", handbook, true, 5 * time.Minute},
 	{"overlays", overlays, true, time.Minute},
 	{"deleted", deleted, true, 10 * time.Second},
@@ -136,9 +138,10 @@ func (w *world) healthy() bool {
 // Limits of the scripts: a build of the image on a slow machine is the longest.
 const scriptLimit = 10 * time.Minute
 
-func (w *world) deploy() process {
+func (w *world) deploy(options ...string) process {
 	w.t.Helper()
-	return w.do(scriptLimit, "scripts/deploy-paxos-k8s.sh", "--cluster", name, "--lang", "en")
+	line := []string{"scripts/deploy-paxos-k8s.sh", "--cluster", name, "--lang", "en"}
+	return w.do(scriptLimit, append(line, options...)...)
 }
 
 func (w *world) start() process {

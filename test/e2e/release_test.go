@@ -42,6 +42,9 @@ func lastRelease(w *world) {
 	l.End()
 	w.back(ids...)
 	w.judge()
+	if guarded := w.guarded(); len(guarded) > 0 {
+		w.t.Errorf("nobody asked for TLS, and %v require it", guarded)
+	}
 }
 
 // releasedImage builds the image of the last release from its files, and loads it. It

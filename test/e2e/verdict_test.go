@@ -11,11 +11,7 @@ import (
 // acknowledged write is missing in what it compares.
 func verdict(w *world) {
 	dir := filepath.Join(w.t.TempDir(), "kept")
-	p := w.run(8*time.Minute, "", "scripts/fault-test.sh", "--context", kubectx, "--lang", "en", "--seconds", "2", "--keep", dir)
-	w.t.Logf("fault-test.sh, %v:\n%s", p.took.Round(100*time.Millisecond), p.stdout)
-	if p.exit != 0 || !strings.Contains(p.stdout, "VERDICT: PASS") {
-		w.t.Fatalf("it must pass: %v", p)
-	}
+	w.faultTest("--keep", dir, "acceptor", "leader") // the drill "users" plays all
 	check := func() process { return w.run(time.Minute, "", "scripts/fault-test.sh", "--lang", "en", "--check", dir) }
 	if p := check(); p.exit != 0 || !strings.Contains(p.stdout, "VERDICT: PASS") {
 		w.t.Errorf("the same history, asked again: %v", p)
@@ -25,6 +21,17 @@ func verdict(w *world) {
 		w.t.Errorf("%s was acknowledged and is missing: %v", value, p)
 	} else {
 		w.t.Logf("with %s removed by hand:\n%s", value, lastLines(strings.TrimSpace(p.stdout), 5))
+	}
+}
+
+// faultTest plays drills of fault-test.sh, which must pass.
+func (w *world) faultTest(args ...string) {
+	w.t.Helper()
+	line := []string{"scripts/fault-test.sh", "--context", kubectx, "--lang", "en", "--seconds", "2"}
+	p := w.run(8*time.Minute, "", append(line, args...)...)
+	w.t.Logf("fault-test.sh, %v:\n%s", p.took.Round(100*time.Millisecond), p.stdout)
+	if p.exit != 0 || !strings.Contains(p.stdout, "VERDICT: PASS") {
+		w.t.Fatalf("it must pass: %v", p)
 	}
 }
 

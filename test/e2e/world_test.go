@@ -124,5 +124,5 @@ func (w *world) kubectl(args ...string) process {
 // outside.
 func (w *world) paxosctl(args ...string) process {
 	w.t.Helper()
-	return w.run(kubectlLimit, "", append([]string{tool(w.t), args[0], "--kube", "--context", kubectx}, args[1:]...)...)
+	return w.run(kubectlLimit, "", append([]string{tool(w.t), "--kube", "--context", kubectx}, args...)...)
 }
