@@ -40,7 +40,8 @@ tls_plan() {
   tls_find || return 1
   _SECRETS=" $(kube get secrets -o 'jsonpath={.items[*].metadata.name}') " || return 1
   if [[ -z $WANTED ]]; then
-    WANTED=${TLS/all/nodes} # all needs the probes of components/tls-only
+    [[ $TLS != all ]] || usage tls.lowered # all needs the probes of components/tls-only
+    WANTED=$TLS
     if [[ -z $TLS ]]; then
       # After a cleanup that kept the data, the Secrets tell what the cluster had.
       claims=$(kube get persistentvolumeclaims -l role -o name) || return 1
@@ -51,7 +52,8 @@ tls_plan() {
   [[ -z ${OPT[--renew]-} || $WANTED != off ]] || usage tls.nothing
   case $TLS/$WANTED in
     all/off) STEPS=(nodes none off) ;;
-    off/nodes | off/all | none/nodes | none/all | none/off | nodes/off) STEPS=(none "$WANTED") ;;
+    off/all | none/all) usage tls.sudden ;;
+    off/nodes | none/nodes | none/off | nodes/off) STEPS=(none "$WANTED") ;;
     *) STEPS=("$WANTED") ;;
   esac
 }

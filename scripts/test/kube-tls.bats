@@ -70,6 +70,20 @@ requires() {
     'changed Deployment/proposer1 configured' '*delete secret paxos-tls-acceptor1 *'
 }
 
+@test "TLS only comes after TLS between nodes, and goes only when asked" {
+  "$DEPLOY" --tls off
+  sed -i.base 's/PAXOS_TLS_CERT: ""/PAXOS_TLS_CERT: file/' "$WORLD/render.yaml"
+  run -2 "$DEPLOY"
+  said 'shut out all users'
+  rm "$WORLD/objects/ConfigMap-paxos-config"
+  run -0 "$DEPLOY"
+  mv "$WORLD/render.yaml.base" "$WORLD/render.yaml"
+  run -2 "$DEPLOY"
+  requires all
+  run -0 "$DEPLOY" --tls nodes
+  requires nodes
+}
+
 @test "data that a plain cluster left is no new cluster" {
   echo persistentvolumeclaim/acceptor1 >"$WORLD/claims"
   run -0 "$DEPLOY"
