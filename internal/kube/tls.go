@@ -12,7 +12,7 @@ import (
 )
 
 // OperatorSecret has the certificate of an operator, its key, and the authorities.
-const OperatorSecret = "paxos-tls-operator"
+const OperatorSecret = "paxos-tls-operator" // #nosec G101 -- the name of a Secret
 
 // forwardedHost is the name that each node's certificate has for those who come by a port-forward.
 const forwardedHost = "localhost"
