@@ -43,6 +43,9 @@ func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOptio
 	defer cancel()
 	// A linearizable read makes the learner catch up.
 	latest, err := n.Count(soon, One("a"), opts...)
+	if p, ok := errors.AsType[*Problem](err); ok && p.Status == http.StatusForbidden {
+		p.Detail = "a backup needs the role root"
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -81,6 +81,9 @@ func (c caller) may(access Access, s Span) *Failure {
 		(access&MayWrite == 0 || c.holds(MayWrite, s)) {
 		return nil
 	}
+	if s == everything {
+		return failure(FailDenied, "user %q may not %s all keys", c.name, access.verb())
+	}
 	what := "the key"
 	if s.End != "" && s.End != s.Key+"\x00" {
 		what = "all keys from"

@@ -241,7 +241,8 @@ func (a *app) certsNode() *cobra.Command {
 		if err := c.issue(names, templates); err != nil {
 			return err
 		}
-		c.note("\nNext: start each node with --tls-ca %s --tls-cert %s --tls-key %s", quoted(c.in().AuthorityFile()),
+		c.note("\nNext: start each node with a --gossip-key-file and its own files: --tls-ca %s --tls-cert %s --tls-key %s",
+			quoted(c.in().AuthorityFile()),
 			quoted(c.in().Certificate(names[0])), quoted(c.in().Key(names[0])))
 		return nil
 	}

@@ -20,6 +20,6 @@ func (e *explanation) certificateRows(row func(...any), now time.Time) {
 	}
 	for _, day := range slices.Sorted(maps.Keys(byDay)) {
 		row("certificates: " + day + " is the last day for " + joined(byDay[day]) +
-			"; renew them (paxosctl certs renew)")
+			"; see paxosctl certs renew --help")
 	}
 }

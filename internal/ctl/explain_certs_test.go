@@ -24,7 +24,7 @@ func TestExplainNamesCertificatesThatEndSoon(t *testing.T) {
 	}
 	var got []string
 	e.certificateRows(func(cells ...any) { got = append(got, fmt.Sprint(cells...)) }, now)
-	want := []string{"certificates: 2030-01-31 is the last day for acceptor1; renew them (paxosctl certs renew)"}
+	want := []string{"certificates: 2030-01-31 is the last day for acceptor1; see paxosctl certs renew --help"}
 	if !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -137,6 +138,11 @@ func (f *exporting) run(ctx context.Context, p *place, path string, format keyfi
 		took := time.Since(begun)
 		f.note("%s as of revision %d in %.1fs, %.0f/s%s", counted(result.Keys, "key"), result.Revision, took.Seconds(), perSecond(result.Keys, took), f.aboutLeases(result))
 		return nil
+	}
+	if old, err := os.Stat(path); err == nil && old.Mode().IsRegular() && old.Size() > 0 {
+		if _, err := headerOf(path); err == nil {
+			return failed(ExitConflict, "nothing was written; name another file", "%s is a backup", cell(path))
+		}
 	}
 	file, err := newfile.Create(path, 0o666)
 	if errors.Is(err, fs.ErrNotExist) {

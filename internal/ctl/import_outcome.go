@@ -50,7 +50,11 @@ func (w *importWriter) stopped(ctx context.Context, err error) error {
 	if done > 0 {
 		sentence = fmt.Sprintf("%d of %d keys are written, then: %s", done, w.plan.keys, sentence)
 	}
-	return (&failure{code: code, hint: w.again() + "; paxosctl explain tells what is missing", err: errors.New(sentence)}).because(err)
+	hint := w.again() + "; paxosctl explain tells what is missing"
+	if code == ExitDenied {
+		hint = "when you may write all its keys, " + w.again()
+	}
+	return (&failure{code: code, hint: hint, err: errors.New(sentence)}).because(err)
 }
 
 // comparison counts what an import would do.

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/keyfile"
+	"paxos/kv"
 )
 
 // importAtOnce is how many blocks are on their way. Each is a large command: more of them would only wait
@@ -77,23 +79,29 @@ var errFileChanged = failed(ExitError, "import it again when nobody writes to it
 // tryLimits asks the cluster whether it takes the longest key and the longest value, with conditions that
 // nothing depends on. Only the cluster knows its limits.
 func (w *importWriter) tryLimits(ctx context.Context) error {
+	key := cmp.Or(w.plan.longestKey.Key, "a")
 	for _, e := range []keyfile.Entry{w.plan.longestKey, w.plan.longestValue} {
-		key := e.Key
-		if key == "" {
-			key = "a"
-		}
-		answer, err := asked(w.app, ctx, func(ctx context.Context) (client.Written, error) {
+		_, err := asked(w.app, ctx, func(ctx context.Context) (client.Written, error) {
 			return w.to.Txn(ctx, client.Txn{If: []client.Condition{client.ValueIs(key, e.Value)}})
 		})
 		if errors.Is(err, client.ErrBadRequest) && e.Line > 0 {
 			return tooMuchOf(e, err)
 		}
-		if err != nil {
+		if err != nil && !lacksRight(err) { // sizes are checked before rights, and to write is enough
 			return err
 		}
-		w.now = uint64(answer.Revision)
 	}
-	return nil
+	answer, err := asked(w.app, ctx, func(ctx context.Context) (client.Written, error) {
+		return w.to.Txn(ctx, client.Txn{})
+	})
+	w.now = uint64(answer.Revision)
+	return err
+}
+
+// lacksRight reports whether a user was refused who is logged in.
+func lacksRight(err error) bool {
+	p, ok := errors.AsType[*client.Problem](err)
+	return ok && p.Type == "urn:paxos:"+kv.FailDenied
 }
 
 // Runs of the same keys have names by the hour in which they began. Keys are remembered for a day: those
@@ -143,6 +151,9 @@ func (w *importWriter) marked(ctx context.Context, hour int64, number int, what 
 	o, err := asked(w.app, ctx, func(ctx context.Context) (client.Outcome, error) {
 		return w.to.Outcome(ctx, w.runName(hour, number)+"-"+what)
 	})
+	if lacksRight(err) {
+		return true, nil // the run is another user's, and cannot be continued
+	}
 	return o.Status == "applied", err
 }
 

@@ -70,9 +70,10 @@ func (t tokens) save() error {
 	return file.Finish(json.NewEncoder(file).Encode(t))
 }
 
+// tokenFor gives a token that has ended too. The store refuses it, where a certificate would make its owner root.
 func tokenFor(p *place) (authorization string, err error) {
 	list, err := readTokens()
-	if l := list[p.name()]; err == nil && time.Now().Before(l.Expires) {
+	if l, found := list[p.name()]; found {
 		return client.Bearer(l.Token), nil
 	}
 	return "", err
@@ -124,11 +125,6 @@ func (a *app) login() *cobra.Command {
 		list, err := readTokens()
 		if err != nil {
 			return err
-		}
-		for name, old := range list {
-			if time.Now().After(old.Expires) {
-				delete(list, name)
-			}
 		}
 		list[p.name()] = l
 		if err := list.save(); err != nil {

@@ -42,7 +42,7 @@ func (a *app) readCredentials(ctx context.Context) error {
 			"prompt",
 			"--user: a user's name has no colon, and no password follows it")
 	case name == "" && file != "":
-		return usage("--password-file needs --user")
+		return usage("--password-file is your own password, and needs --user; --new-password-file sets one")
 	case name == "":
 		return nil
 	}

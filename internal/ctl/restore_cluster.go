@@ -66,6 +66,11 @@ func (r *restoring) make(cmd *cobra.Command, b *loaded) error {
 	out.Already = made.Progress == "already"
 	r.changes("the cluster %s is made of %s", plan.cluster, b.name)
 	latest, err := r.answering(ctx, p)
+	if errors.Is(err, client.ErrDenied) {
+		r.tell("the cluster has the users of the backup, and needs a login; a root without a password needs TLS")
+		all, _ := next.Range(kv.Range{Span: kv.Prefix(""), CountOnly: true}) // the present cannot be compacted
+		latest.Count, latest.Revision, err = paxos.Number(all.Count), paxos.Number(next.Revision()), nil
+	}
 	if err != nil {
 		return err
 	}
@@ -219,8 +224,8 @@ func (r *restoring) answering(ctx context.Context, p *place) (client.Keys, error
 		soon, stop := context.WithTimeout(ctx, answerLimit)
 		latest, err := p.Count(soon, client.Prefix(""))
 		stop()
-		if err == nil {
-			return latest, nil
+		if err == nil || errors.Is(err, client.ErrDenied) {
+			return latest, err
 		}
 		if ctx.Err() != nil {
 			return latest, failed(ExitUnknown, "paxosctl explain says why", "the cluster is made, and does not answer yet: %w", err)

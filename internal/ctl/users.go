@@ -263,7 +263,11 @@ func (a *app) roleGrant() *cobra.Command {
 			if !slices.Contains([]string{"read", "write", "readwrite"}, args[1]) {
 				return client.UsersChanged{}, usage("%q is none of read, write and readwrite", args[1])
 			}
-			return p.GrantPermission(ctx, args[0], span.permission(args[2], args[1]))
+			right := span.permission(args[2], args[1])
+			if !right.Prefix && right.End == "" && strings.TrimRight(right.Key, "/*") != right.Key {
+				a.tell("%s is one key; for all keys that begin with a text, say --prefix", cell(right.Key))
+			}
+			return p.GrantPermission(ctx, args[0], right)
 		})
 }
 

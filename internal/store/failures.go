@@ -105,7 +105,7 @@ var hints = map[string]string{
 	kv.FailFuture: "", kv.FailNotHeld: "",
 	kv.FailUnauthenticated: "nothing was changed; log in: curl -u NAME, paxosctl login, or a certificate with the " +
 		"user's name",
-	kv.FailDenied:     "nothing was changed; see paxosctl user get, and ask who has the role root for the right",
+	kv.FailDenied:     "nothing was changed; see paxosctl user get NAME, and ask who has the role root for the right",
 	kv.FailRootNeeded: "nothing was changed; paxosctl user add root, and paxosctl user grant-role root root",
 	kv.FailVersion:    "nothing was changed; paxosctl version says what is missing",
 	kv.FailUserExists: nothingChanged, kv.FailNoUser: nothingChanged, kv.FailRoleExists: nothingChanged,
