@@ -288,3 +288,23 @@ spec:
             summary: 'Nodes run different versions'
             description: '{{ $value | humanize }} versions have run side by side for an hour: an update stopped half-way.'
             runbook: docs/metrics.md#paxosversionsdiffer
+        - alert: PaxosCertificateEnds
+          expr: >-
+            min by (namespace, cluster, node) (paxos_certificate_left_seconds) / 86400 < 30
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: 'The certificate of {{ $labels.node }} ends soon'
+            description: 'In {{ $value | humanize }} days nobody can connect to {{ $labels.node }} any more.'
+            runbook: docs/metrics.md#paxoscertificateends
+        - alert: PaxosAuditLinesLost
+          expr: >-
+            sum by (namespace, cluster, node) (rate(paxos_audit_lines_lost_total[5m])) > 0
+          for: 1m
+          labels:
+            severity: warning
+          annotations:
+            summary: 'The audit log of {{ $labels.node }} has gaps'
+            description: '{{ $labels.node }} loses {{ $value | humanize }} lines per second: the disk of its audit log is full or slow.'
+            runbook: docs/metrics.md#paxosauditlineslost
