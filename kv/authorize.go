@@ -2,6 +2,8 @@ package kv
 
 import (
 	"bytes"
+	"cmp"
+	"slices"
 
 	"paxos/internal/codec"
 	"paxos/paxos"
@@ -76,6 +78,35 @@ func (c caller) mayKnow(o paxos.Outcome) *Failure {
 	return failure(FailDenied, "user %q may not ask about a command of somebody else", c.name)
 }
 
+// readable gives the outcome of the caller's own command without the keys that they may no longer read. Results of
+// bundles and burns stay as they are: nobody is shown their keys.
+func (c caller) readable(o paxos.Outcome) paxos.Outcome {
+	owner, encoded := SplitOwner(o.Result)
+	if c.roles == nil || owner == "" {
+		return o
+	}
+	result, err := DecodeResult(encoded)
+	if err != nil {
+		return o
+	}
+	c.removeUnreadable(result.Responses)
+	if result.Place != nil && !c.holds(MayRead, Span{Key: result.Place.Key}) {
+		result.Place = nil
+	}
+	o.Result = appendResult(appendOwner(nil, owner), result)
+	return o
+}
+
+func (c caller) removeUnreadable(responses []Response) {
+	for i := range responses {
+		r := &responses[i]
+		r.KVs = slices.DeleteFunc(r.KVs, func(one KeyValue) bool { return !c.holds(MayRead, Span{Key: one.Key}) })
+		if r.Txn != nil {
+			c.removeUnreadable(r.Txn.Responses)
+		}
+	}
+}
+
 // owned gives a result as the command's user has it. It is good until the next one.
 func (m *Machine) owned(result []byte) []byte {
 	if m.caller.name == "" {
@@ -136,17 +167,15 @@ func (c caller) refuses(v *View, command any) *Failure {
 	case appendValue:
 		return c.may(MayWrite, ValueSpan())
 	case Txn:
-		return c.refusesTxn(&o)
+		return c.refusesTxn(v, &o)
+	case KeepAlive:
+		return c.mayUseLease(v, o.ID)
 	case Revoke:
-		for _, key := range v.attachedTo(o.ID) {
-			if c.may(MayWrite, Span{Key: key}) != nil { // which key that is, they are not told
-				return failure(FailDenied, "user %q may not write all keys of lease %016x", c.name, uint64(o.ID))
-			}
-		}
+		return c.mayUseLease(v, o.ID)
 	case Compact:
 		return c.may(MayWrite, everything)
 	case Acquire:
-		return c.may(MayReadWrite, o.Queue.Span(o.Name))
+		return cmp.Or(c.may(MayReadWrite, o.Queue.Span(o.Name)), c.mayUseLease(v, o.Lease))
 	case Release:
 		return c.may(MayReadWrite, o.Queue.Span(o.Name))
 	case Proclaim:
@@ -158,7 +187,7 @@ func (c caller) refuses(v *View, command any) *Failure {
 }
 
 // refusesTxn looks at both branches: which one is taken would tell something.
-func (c caller) refusesTxn(t *Txn) *Failure {
+func (c caller) refusesTxn(v *View, t *Txn) *Failure {
 	for _, f := range t.Fences {
 		if fail := c.may(MayRead, Locks.Span(f.Lock)); fail != nil {
 			return fail
@@ -171,7 +200,7 @@ func (c caller) refusesTxn(t *Txn) *Failure {
 	}
 	for _, ops := range [][]Op{t.Then, t.Else} {
 		for i := range ops {
-			if fail := c.refusesOp(ops, i); fail != nil {
+			if fail := c.refusesOp(v, ops, i); fail != nil {
 				return fail
 			}
 		}
@@ -179,14 +208,14 @@ func (c caller) refusesTxn(t *Txn) *Failure {
 	return nil
 }
 
-func (c caller) refusesOp(ops []Op, i int) *Failure {
+func (c caller) refusesOp(v *View, ops []Op, i int) *Failure {
 	switch o := &ops[i]; {
 	case o.Put != nil:
 		access := MayWrite
 		if o.Put.Prev || o.Put.KeepValue || o.Put.KeepLease {
 			access = MayReadWrite
 		}
-		return c.may(access, Span{Key: o.Put.Key})
+		return cmp.Or(c.may(access, Span{Key: o.Put.Key}), c.mayUseLease(v, o.Put.Lease))
 	case o.Delete != nil:
 		access := MayWrite
 		if o.Delete.Prev {
@@ -205,7 +234,7 @@ func (c caller) refusesOp(ops []Op, i int) *Failure {
 	case o.Append != nil:
 		return c.may(MayReadWrite, Span{Key: o.Append.Key})
 	}
-	return c.refusesTxn(ops[i].Txn)
+	return c.refusesTxn(v, ops[i].Txn)
 }
 
 // readsBack reports whether the read ops[i] gives only how a key is that was just put, without its value.

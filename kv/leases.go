@@ -76,6 +76,15 @@ func (t *leaseTable) attachedTo(id LeaseID) (keys []string) {
 	return keys
 }
 
+// firstAttached gives the first key of a lease that is not below from.
+func (t *leaseTable) firstAttached(id LeaseID, from string) (key string, found bool) {
+	t.attached.Ascend(attachment{id, from}, func(a attachment) bool {
+		key, found = a.key, a.lease == id
+		return false
+	})
+	return key, found
+}
+
 // info leaves the keys out, of which there may be any number.
 func (l *lease) info() *LeaseInfo {
 	return &LeaseInfo{ID: l.id, TTL: l.ttl, Due: l.due, Renewal: l.renewal}

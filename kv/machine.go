@@ -225,7 +225,7 @@ func (m *Machine) execute(at paxos.Outcome, o any) []byte {
 			return EncodeResult(Result{Revision: m.revision, Failure: fail})
 		}
 		m.burnt = burnt
-		return paxos.AppendOutcome(nil, stands)
+		return paxos.AppendOutcome(nil, m.caller.readable(stands))
 	case burn:
 		name := paxos.CommandName(o)
 		if name.Session == at.Session && name.Sequence == at.Sequence {

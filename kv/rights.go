@@ -55,24 +55,45 @@ func over(list []Span, key string) (s Span, found bool) {
 	return list[at], true
 }
 
+// furthestEnd gives the furthest end of the spans in which a role allows an access to a key.
+func (c caller) furthestEnd(access Access, key string) (end string, found bool) {
+	for _, r := range c.roles {
+		list := r.read
+		if access == MayWrite {
+			list = r.write
+		}
+		if one, has := over(list, key); has && (!found || !reaches(end, one.End)) {
+			end, found = one.End, true
+		}
+	}
+	return end, found
+}
+
 // holds reports whether the roles together allow an access to all keys of a span.
 func (c caller) holds(access Access, s Span) bool {
 	for at := s.Key; ; {
-		furthest, found := "", false
-		for _, r := range c.roles {
-			list := r.read
-			if access == MayWrite {
-				list = r.write
-			}
-			if one, has := over(list, at); has && (!found || !reaches(furthest, one.End)) {
-				furthest, found = one.End, true
-			}
-		}
-		if !found || s.End == "" || reaches(furthest, s.End) {
+		end, found := c.furthestEnd(access, at)
+		if !found || s.End == "" || reaches(end, s.End) {
 			return found
 		}
-		at = furthest
+		at = end
 	}
+}
+
+// mayUseLease says why somebody may not renew or revoke a lease, or attach a key to it; nil if they may write all its
+// keys. It looks at one key in each span of their rights, so a lease with many keys does not slow down its puts.
+func (c caller) mayUseLease(v *View, id LeaseID) *Failure {
+	for at := ""; id != 0 && at != "\x00"; {
+		key, attached := v.firstAttached(id, at)
+		if !attached {
+			break
+		}
+		var allowed bool
+		if at, allowed = c.furthestEnd(MayWrite, key); !allowed { // which key that is, they are not told
+			return failure(FailDenied, "user %q may not write all keys of lease %016x", c.name, uint64(id))
+		}
+	}
+	return nil
 }
 
 // may says why somebody may not access a span, nil if they may.

@@ -132,7 +132,7 @@ func (u UserView) own(o paxos.Outcome, known bool) (paxos.Outcome, bool, *Failur
 	if fail := u.caller.mayKnow(o); fail != nil {
 		return paxos.Outcome{}, false, fail
 	}
-	_, o.Result = SplitOwner(o.Result)
+	_, o.Result = SplitOwner(u.caller.readable(o).Result)
 	return o, known, nil
 }
 

@@ -12,6 +12,7 @@ type naiveUsers struct {
 	enabled bool
 	users   map[string][]string // their roles
 	roles   map[string][]kv.Permission
+	leased  []string // the keys of lease 1, before the next command
 }
 
 func newNaiveUsers() *naiveUsers {
@@ -75,6 +76,10 @@ func (n *naiveUsers) allowedOp(user string, ops []kv.Op, i int) (kv.Op, bool) {
 	case o.Put != nil:
 		if !o.Put.Prev && !o.Put.KeepLease && !o.Put.KeepValue {
 			access = kv.MayWrite
+		}
+		foreign := func(key string) bool { return !n.may(user, kv.MayWrite, kv.Span{Key: key}) }
+		if o.Put.Lease == 1 && slices.ContainsFunc(n.leased, foreign) {
+			return o, false
 		}
 		return o, n.may(user, access, kv.Span{Key: o.Put.Key})
 	case o.Delete != nil:

@@ -128,3 +128,69 @@ func TestALoginEndsWithTheTokenKey(t *testing.T) {
 		t.Errorf("a login from before: %v", fail)
 	}
 }
+
+// Who has lost the right to a lock cannot keep it, and nobody can make a lease useless by attaching a key to it.
+func TestALeaseIsUsedByWhoMayWriteAllItsKeys(t *testing.T) {
+	b, s := someUsers(t,
+		kv.Permission{Span: kv.Locks.Span("mine"), Access: kv.MayReadWrite},
+		kv.Permission{Span: kv.Prefix("a/"), Access: kv.MayWrite},
+		kv.Permission{Span: kv.Prefix("z"), Access: kv.MayWrite})
+	put := func(key string) kv.Txn { return kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Lease: 1}}}} }
+	uses := []any{
+		put("a/1"), put("a/2"), put("z"),
+		kv.Txn{Else: []kv.Op{{Txn: new(put("a/3"))}}},
+		kv.Acquire{Queue: kv.Locks, Name: "mine", Lease: 1, TTL: kv.MinTTL},
+		kv.KeepAlive{ID: 1},
+	}
+	play := func(user, want string, commands ...any) {
+		t.Helper()
+		for _, c := range commands {
+			if r := b.result(user, s.command(kv.Encode(c))); codeOf(r.Failure) != want {
+				t.Errorf("%s gives %+v: %v, want %q", user, c, r.Failure, want)
+			}
+		}
+	}
+	play("ann", "", kv.Grant{ID: 1, TTL: kv.MinTTL})
+	play(kv.Root, "", kv.Grant{ID: 2, TTL: kv.MinTTL}, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "other", Lease: 2}}}})
+	play("ann", "", uses...)
+	play(kv.Root, "", kv.RevokeRole{User: "ann", Role: "r1"})
+	play("ann", kv.FailDenied, append(uses, kv.Revoke{ID: 1})...)
+	play("bob", "", uses...)
+	play(kv.Root, "", put("m")) // between two spans of bob's rights
+	play("bob", kv.FailDenied, uses...)
+}
+
+func TestAnOutcomeShowsOnlyKeysThatMayStillBeRead(t *testing.T) {
+	b, s := someUsers(t,
+		kv.Permission{Span: kv.Span{Key: "secret"}, Access: kv.MayRead},
+		kv.Permission{Span: kv.Locks.Span("lock"), Access: kv.MayReadWrite},
+		kv.Permission{Span: kv.Span{Key: "open"}, Access: kv.MayRead})
+	read := func(key string) kv.Op { return kv.Op{Range: &kv.Range{Span: kv.Span{Key: key}}} }
+	b.result(kv.Root, s.command(kv.EncodePut("secret", []byte("hidden"))))
+	b.result(kv.Root, s.command(kv.EncodePut("open", []byte("public"))))
+	for key, command := range map[string]any{
+		"txn":  kv.Txn{Then: []kv.Op{read("open"), {Txn: &kv.Txn{Then: []kv.Op{read("secret")}}}}},
+		"lock": kv.Acquire{Queue: kv.Locks, Name: "lock", TTL: kv.MinTTL, Value: "hidden"},
+	} {
+		c := s.command(kv.Encode(command))
+		c.Key = key
+		b.result("ann", c)
+	}
+	shows := func(key, value string, want bool) {
+		t.Helper()
+		view, _ := b.m.View().As(kv.Identity{User: "ann"})
+		asked, _, _ := view.Outcome(key)
+		for how, o := range map[string]paxos.Outcome{"asked": asked, "burnt": b.give("ann", s.command(kv.BurnKey(key)))} {
+			if strings.Contains(string(o.Result), value) != want {
+				t.Errorf("%s, %s: %q", key, how, o.Result)
+			}
+		}
+	}
+	shows("txn", "hidden", true)
+	shows("lock", "hidden", true)
+	b.result(kv.Root, s.command(kv.Encode(kv.RevokeRole{User: "ann", Role: "r1"})))
+	b.result(kv.Root, s.command(kv.Encode(kv.RevokeRole{User: "ann", Role: "r2"})))
+	shows("txn", "hidden", false)
+	shows("lock", "hidden", false)
+	shows("txn", "public", true)
+}

@@ -82,6 +82,8 @@ func (p *usersPlayer) txn() {
 		t.Fences = nil
 	}
 	_, known := p.n.users[user]
+	lease, _ := p.free.m.Lease(1)
+	p.n.leased = lease.Keys
 	theirs, fine := p.n.allowed(user, t)
 	past, c := p.b.m.Past(), p.command(kv.Encode(t))
 	got := p.b.result(user, c)
@@ -93,10 +95,13 @@ func (p *usersPlayer) txn() {
 		if got.Failure == nil || got.Failure.Code != code || !bytes.Equal(past, p.b.m.Past()) {
 			p.Fatalf("%q may not do %s: %+v", user, show(t), got)
 		}
+		p.seen[code]++
+		if strings.HasSuffix(got.Failure.Detail, "all keys of lease 0000000000000001") {
+			return // that a lease has keys of others is told
+		}
 		if diff := cmp.Diff(p.blank.result(user, c).Failure, got.Failure); diff != "" {
 			p.Fatalf("%q learns from a refusal what is there: %s", user, diff)
 		}
-		p.seen[code]++
 		return
 	}
 	p.seen["allowed"]++
