@@ -2,26 +2,31 @@ package kv
 
 import "math"
 
-// Ahead is by how much the slots, revisions and chosen lease ids of a new cluster are
-// above those of the state that it begins from: by more than the old cluster can have
-// gone on after that state was taken, which is four months at 100,000 writes a second.
-// Four million restores, each of the last one's cluster, stay below the highest slot with
-// which acceptors let a log begin.
+// Ahead is by how much the numbers of a new cluster exceed those of its state if the clock is of no use. It is four
+// months at 100,000 writes a second.
 const Ahead = 1 << 40
 
-// Successor gives the state with which a new cluster goes on from this one
-// (docs/protocol.md, Initialisation). All that is there stays as it is, with its
-// revisions. What the old cluster gave out after this state was taken means nothing in
-// the new one, and never comes again: its revisions are compacted, so that who watches
-// or reads from one of them is told so; tokens of locks still only grow; and a lease
-// is not taken for somebody else's.
-func (v *View) Successor() *View {
+// Successor gives the state with which a new cluster goes on from this one (docs/protocol.md, Initialisation). All keys
+// stay as they are, with their revisions.
+//
+// Slots, revisions and chosen lease ids go on at now, the Unix time in microseconds. No cluster uses a million of them
+// in a second, so they exceed all that a lost cluster gave out, also one that was made of the same state. Its revisions
+// are compacted, so its watchers are told; tokens of locks still only grow; and no lease id comes again.
+func (v *View) Successor(now uint64) *View {
 	next := v.thaw()
-	next.next += Ahead
-	next.revision += Ahead
+	next.next = skipTo(next.next, now)
+	next.revision = skipTo(next.revision, now)
 	next.compacted = next.revision
-	next.lastLease += Ahead
+	next.lastLease = skipTo(next.lastLease, now)
 	next.freshBytes = 0
 	next.sweep(math.MaxInt)
 	return next.freeze()
+}
+
+// skipTo gives now, unless the clock is behind the number or was never set.
+func skipTo[N ~uint64](n N, now uint64) N {
+	if now > max(uint64(n), Ahead) {
+		return N(now)
+	}
+	return n + Ahead
 }

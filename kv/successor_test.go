@@ -62,7 +62,7 @@ func TestANewClusterBeginsWithAllThatIsInAState(t *testing.T) {
 		}
 		old, before := b.m.View(), b.state()
 		var file bytes.Buffer
-		if _, err := old.Successor().WriteTo(&file); err != nil {
+		if _, err := old.Successor(0).WriteTo(&file); err != nil {
 			t.Fatal(err)
 		}
 		next, err := kv.Read(bytes.NewReader(file.Bytes())) // which is strict
@@ -98,18 +98,36 @@ func TestANewClusterBeginsWithAllThatIsInAState(t *testing.T) {
 	})
 }
 
+// restoredAt is a Unix time in microseconds.
+const restoredAt = 1_800_000_000_000_000
+
+// A restored cluster may be lost too, and be followed by one of the same backup, or of an older one.
+func TestALaterRestoreGoesOnAboveAnEarlierOne(t *testing.T) {
+	const second, written = 1_000_000, 500_000
+	older := kv.New().View()
+	first := older.Successor(restoredAt)
+	chained := first.Successor(restoredAt + second)
+	again := older.Successor(restoredAt + 2*second)
+	for _, c := range []struct{ lost, next *kv.View }{{first, chained}, {chained, again}} {
+		_, _, fail := c.next.Events(c.lost.Revision()+written, kv.Prefix(""), 0, 0, false)
+		if codeOf(fail) != kv.FailCompacted || c.next.Applied() <= c.lost.Applied()+written {
+			t.Errorf("slot %d follows %d, and a watch of the lost cluster gets %v", c.next.Applied(), c.lost.Applied(), fail)
+		}
+	}
+}
+
 // A backup may be months old when its cluster is lost, and that of a restored cluster is
 // restored as well.
 func TestALostClusterHasNotReachedTheNumbersOfTheNewOne(t *testing.T) {
 	b := newBook(t)
 	b.one(1, paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(putOne("k", "v"))})
-	next := b.m.View().Successor()
+	next := b.m.View().Successor(restoredAt)
 	lost := b.m.View().Revision() + 100_000*60*60*24*100 // writes in a hundred days
 	if _, _, fail := next.Events(lost, kv.Prefix(""), 0, 0, false); fail == nil || fail.Code != kv.FailCompacted {
 		t.Errorf("a watch from revision %d gets %v", lost, fail)
 	}
 	for range 1000 {
-		next = next.Successor()
+		next = next.Successor(restoredAt) // a clock that stands still
 	}
 	const highest = 1 << 62 // with which acceptors let a log begin
 	if next.Applied() >= highest || next.Revision() >= highest {
@@ -130,7 +148,7 @@ func TestANewClusterGivesOutNoLeaseOfTheLostOne(t *testing.T) {
 	first := grant(old, 1)
 	state := old.m.View()
 	lost := grant(old, 2)
-	if err := next.m.Restore(state.Successor()); err != nil {
+	if err := next.m.Restore(state.Successor(restoredAt)); err != nil {
 		t.Fatal(err)
 	}
 	if id := grant(next, 3); id == lost || id <= first {

@@ -34,7 +34,7 @@ func newPast(seed uint64) *past {
 			panic(err) // these commands are known
 		}
 	}
-	p := &past{state: m.View().Successor()}
+	p := &past{state: m.View().Successor(0)}
 	for i := range p.cluster {
 		p.cluster[i] = byte(seed>>(i%8*8)) | 1
 	}

@@ -3,7 +3,6 @@ package ctl
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"io"
 	"net/http"
@@ -47,7 +46,7 @@ func (r *restoring) make(cmd *cobra.Command, b *loaded) error {
 	if err != nil {
 		return err
 	}
-	next := b.state.Successor()
+	next := b.state.Successor(restoredAt(plan.cluster))
 	out := restored{Cluster: plan.cluster, Slot: next.Applied() - 1}
 	if !plan.begun {
 		if err := r.refuseOlder(ctx, p, plan); err != nil {
@@ -231,11 +230,4 @@ func (r *restoring) answering(ctx context.Context, p *place) (client.Keys, error
 			return latest, failed(ExitUnknown, "paxosctl explain says why", "the cluster is made, and does not answer yet: %w", err)
 		}
 	}
-}
-
-// drawCluster draws the id of a cluster that is made of a backup.
-func drawCluster(backup paxos.Digest) paxos.ClusterID {
-	var random [8]byte
-	_, _ = rand.Read(random[:]) // never fails (crypto/rand)
-	return clusterMadeOf(random, backup)
 }

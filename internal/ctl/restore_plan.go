@@ -2,7 +2,9 @@ package ctl
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"slices"
+	"time"
 
 	"paxos/paxos"
 )
@@ -25,18 +27,21 @@ const heldBy = 2
 const wayOut = "nothing was changed; for a new cluster empty the directories of all acceptors and learners, and start all nodes again; " +
 	"restore --prefix writes keys into the one that is there"
 
-// clusterMadeOf gives the id of a cluster that is made of a backup. Half of it is random,
-// and the other half says of which backup: so a restore that ended early is known again,
-// whatever of it was done, and one that is repeated after it was done.
-func clusterMadeOf(random [8]byte, backup paxos.Digest) (id paxos.ClusterID) {
-	sum := sha256.Sum256(append(random[:], backup[:]...))
-	copy(id[:], random[:])
-	copy(id[len(random):], sum[:])
+// clusterMadeOf gives the id of a cluster that is made of a backup at a Unix time in microseconds. Its first half is
+// that time, and the other half says of which backup. So a restore that is repeated is known again, and gives the
+// learners the same state.
+func clusterMadeOf(at uint64, backup paxos.Digest) (id paxos.ClusterID) {
+	binary.LittleEndian.PutUint64(id[:8], at) // ids that people compare differ in their first digits
+	sum := sha256.Sum256(slices.Concat(id[:8], backup[:]))
+	copy(id[8:], sum[:])
 	return id
 }
 
+// restoredAt gives the time in an id of clusterMadeOf.
+func restoredAt(id paxos.ClusterID) uint64 { return binary.LittleEndian.Uint64(id[:8]) }
+
 func isMadeOf(id paxos.ClusterID, backup paxos.Digest) bool {
-	return clusterMadeOf([8]byte(id[:8]), backup) == id
+	return clusterMadeOf(restoredAt(id), backup) == id
 }
 
 // belongsTo is the cluster of a node or of its disk, zero if it is blank.
@@ -102,7 +107,7 @@ func planRestore(nodes []nodeStatus, backup paxos.Digest) (plan restorePlan, err
 			answer, known, max(1, plan.needed), joined(silent))
 	}
 	if plan.cluster.IsZero() {
-		plan.cluster = drawCluster(backup)
+		plan.cluster = clusterMadeOf(uint64(time.Now().UnixMicro()), backup)
 	}
 	return plan, nil
 }

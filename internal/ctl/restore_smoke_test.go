@@ -162,7 +162,7 @@ func TestABackupBecomesANewCluster(t *testing.T) {
 	m.must(ExitOK, "local", "start")
 	m.until(ExitOK, "get", "color")
 	m.healsEmptiedLearners(backup)
-	if ids := m.clusters(); len(ids) != 1 || ids[0] != made.Cluster.String() || uint64(made.Revision) < kv.Ahead {
+	if ids := m.clusters(); len(ids) != 1 || ids[0] != made.Cluster.String() || uint64(made.Revision) != restoredAt(made.Cluster) {
 		t.Errorf("there are the clusters %v, and %+v was made", ids, made)
 	}
 

@@ -29,8 +29,8 @@ func blankNodes() (list []nodeStatus) {
 }
 
 func TestWhetherNodesCanBecomeARestoredCluster(t *testing.T) {
-	other, ours := paxos.ClusterID{7}, clusterMadeOf([8]byte{5}, backupDigest)
-	twice := clusterMadeOf([8]byte{6}, backupDigest)
+	other, ours := paxos.ClusterID{7}, clusterMadeOf(5, backupDigest)
+	twice := clusterMadeOf(6, backupDigest)
 	belong := func(id paxos.ClusterID) func(*nodeStatus) { return func(n *nodeStatus) { n.Health.Cluster = id } }
 	disk := func(id paxos.ClusterID) func(*nodeStatus) { return func(n *nodeStatus) { n.Health.Disk.Cluster = &id } }
 	silent := func(n *nodeStatus) { n.Health = nil }
@@ -61,7 +61,7 @@ func TestWhetherNodesCanBecomeARestoredCluster(t *testing.T) {
 		"all learners were":                {changes: changes{"learner1": belong(ours), "acceptor1": belong(ours), "learner2": belong(ours)}, begun: true, given: 3},
 		"all were, and two are silent":     {changes{"learner1": belong(ours), "acceptor1": belong(ours), "learner2": silent, "learner3": silent}, ExitUnavailable, "1 of 3 learners answer, and 2 must", true, 0},
 		"two restores were begun":          {changes{"learner1": disk(ours), "learner2": disk(twice)}, ExitConflict, "two restores of this backup", false, 0},
-		"one of another backup, half done": {changes{"learner1": disk(clusterMadeOf([8]byte{5}, paxos.Digest{9}))}, ExitConflict, "is there: learner1", false, 0},
+		"one of another backup, half done": {changes{"learner1": disk(clusterMadeOf(5, paxos.Digest{9}))}, ExitConflict, "is there: learner1", false, 0},
 	} {
 		nodes := blankNodes()
 		kept := false
@@ -85,7 +85,7 @@ func TestWhetherNodesCanBecomeARestoredCluster(t *testing.T) {
 }
 
 func TestTheIDOfARestoredClusterSaysOfWhichBackupItIs(t *testing.T) {
-	one, another := drawCluster(backupDigest), drawCluster(backupDigest)
+	one, another := clusterMadeOf(1, backupDigest), clusterMadeOf(2, backupDigest)
 	if one == another || !isMadeOf(one, backupDigest) || isMadeOf(one, paxos.Digest{2}) || isMadeOf(paxos.ClusterID{}, backupDigest) {
 		t.Errorf("%v and %v", one, another)
 	}
@@ -114,7 +114,7 @@ func TestNodesThatCannotRestoreAreNamed(t *testing.T) {
 	if exitCode(err) != ExitConflict || !strings.Contains(err.Error(), "acceptor1 runs a release that cannot restore") {
 		t.Errorf("an acceptor: %v", err)
 	}
-	_, err = r.give(t.Context(), &place{Client: c}, plan, &loaded{}, kv.New().View().Successor())
+	_, err = r.give(t.Context(), &place{Client: c}, plan, &loaded{}, kv.New().View().Successor(0))
 	if exitCode(err) != ExitConflict || !strings.Contains(err.Error(), "learner1 runs a release that cannot restore") {
 		t.Errorf("a learner: %v", err)
 	}
