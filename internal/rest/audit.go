@@ -17,7 +17,8 @@ import (
 )
 
 // audit records the requests of a route in the audit log when their answers begin, so a watch is there while it is
-// open. It leaves out commands, which internal/store records, and streams that were opened.
+// open. It leaves out commands, which internal/store records, and streams of messages or commands. Of a stream of reads
+// it records the opening.
 func (s *Server) audit(of class, path string) router.HandlerFunc {
 	route := strings.TrimSuffix(path, "/*key")
 	return func(c *router.Context) {
@@ -26,7 +27,8 @@ func (s *Server) audit(of class, path string) router.HandlerFunc {
 		}
 		httpio.BeforeAnswer(c, func() {
 			reads := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead
-			if c.Writer.Status() == http.StatusSwitchingProtocols || of == user && !reads && httpio.IsIdentified(c) {
+			opened := c.Writer.Status() == http.StatusSwitchingProtocols
+			if !reads && (opened || of == user && httpio.IsIdentified(c)) {
 				return
 			}
 			e := httpio.CallerOf(c).AuditEntry(c.Request.Method + " " + route)

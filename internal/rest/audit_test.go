@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"paxos/client"
+	"paxos/client/wire"
 	"paxos/internal/auditlog"
 	"paxos/test/testutil"
 )
@@ -99,6 +100,10 @@ func TestTheAuditLogSaysWhoDidWhat(t *testing.T) {
 	wantAudit(t, file, g.client, append(want, "writer put k2 ok 7", "root test GET /watch k* ok 0")...)
 
 	g.learner.as(g.authority.Client()).call(t, http.MethodGet, "/snapshot", nil, "Authorization", reader)
-	wantAudit(t, file, g.learner, "reader GET /snapshot denied 0")
+	stream, err := http.NewRequest(http.MethodGet, g.learner.url+"/kv", nil)
+	testutil.Must(t, err)
+	stream.Header = http.Header{"Connection": {"Upgrade"}, "Upgrade": {wire.ReadsProtocol}}
+	cellOf(t, g.authority.Client(g.authority.Operator(t, "test")), stream)
+	wantAudit(t, file, g.learner, "reader GET /snapshot denied 0", "test GET /kv ok 0")
 	wantAudit(t, file, g.acceptor, "test POST /init ok 0")
 }

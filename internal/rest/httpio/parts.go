@@ -1,9 +1,11 @@
 package httpio
 
 import (
+	"bufio"
 	"context"
 	"errors"
 	"io"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -83,6 +85,12 @@ func (w *partWriter) Write(b []byte) (written int, err error) {
 
 // Unwrap lets http.ResponseController reach the connection.
 func (w *partWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// Hijack implements http.Hijacker. It removes the deadline.
+func (w *partWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	w.begin()
+	return w.control.Hijack()
+}
 
 // Flush implements http.Flusher.
 func (w *partWriter) Flush() {
