@@ -107,7 +107,8 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	set.IntVar(&s.MaxOperations, "max-operations", 1024, "operations in one transaction (1 to 16384); the same on all nodes")
 	set.DurationVar(&s.RequestTimeout, "request-timeout", 1500*time.Millisecond, "how long a request waits unless it says so itself (?timeout=)")
 	set.IntVar(&s.MaxConnections, "max-connections", 20000, "open HTTP connections; further ones wait to be accepted")
-	set.StringSliceVar(&s.Tuning, "tuning", []string{"all"}, "what adapts a node to its load: all, none, or some of "+strings.Join(tuning.Names, ", ")+"; monitor is looked up in PAXOS_TUNING alone, before flags are read")
+	set.StringSliceVar(&s.Tuning, "tuning", []string{"all"},
+		"what adapts a node to its load: all, none, or some of "+strings.Join(tuning.Names, ", "))
 	set.StringVar(&s.LogLevel, "log-level", "info", "debug, info, warn or error")
 	set.StringVar(&s.LogFormat, "log-format", "auto", "text, json, or auto: text on a terminal")
 	set.StringVar(&s.AuditLog, "audit-log", "", "file to which who did what is appended as JSON lines; -: standard output")

@@ -136,7 +136,7 @@ func (c *Cluster) launch(n Node) error {
 	defer func() { _ = log.Close() }()
 	argv := append(slices.Clone(c.opts.Program), c.arguments(n)...)
 	cmd := exec.Command(argv[0], argv[1:]...) // #nosec G204 -- a copy of this program, and no shell reads it
-	cmd.Stdout, cmd.Stderr, cmd.Dir, cmd.Env = log, log, c.opts.Dir, environment()
+	cmd.Stdout, cmd.Stderr, cmd.Dir, cmd.Env = log, log, c.opts.Dir, environment(argv)
 	start := Spawn
 	if !c.opts.Attached {
 		start, cmd.SysProcAttr = (*exec.Cmd).Start, apart(false)
@@ -188,8 +188,9 @@ func Arguments(n Node, all []Node) []string {
 
 // environment is this process's, without what would send a local node
 // elsewhere, and with what keeps its runtime tuning.
-func environment() []string {
-	return tuning.Environment(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PAXOS_PEERS=") }))
+func environment(argv []string) []string {
+	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PAXOS_PEERS=") })
+	return tuning.Environment(env, argv)
 }
 
 // Spawn starts a process that the kernel kills when this one ends. It does so when

@@ -52,6 +52,9 @@ func TestAllThreadsTakeThePolicy(t *testing.T) {
 	if HasDefaultPolicy(os.Getpid()) {
 		t.Error("it has the default policy")
 	}
+	if len(tuners([]string{Scheduling}, nil)) != 0 {
+		t.Error("a policy that the process was started with would be changed")
+	}
 	for range 4 {
 		defer thread()() // begun later
 	}

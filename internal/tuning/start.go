@@ -9,9 +9,20 @@ const lookInterval = time.Second
 
 // Start adapts this process to its load for as long as it lives. It is for a process
 // with one node. Names are the value of --tuning, and batches those of the node's
-// loop and of its reads. What the operator set otherwise stays.
+// loop and of its reads.
 func Start(names []string, batches *BatchMeter) {
-	var looks []func()
+	looks := tuners(names, batches)
+	go func() {
+		for range time.Tick(lookInterval) {
+			for _, look := range looks {
+				look()
+			}
+		}
+	}()
+}
+
+// tuners gives a function for each of the names, but for what the operator has set otherwise.
+func tuners(names []string, batches *BatchMeter) (looks []func()) {
 	if Has(names, Collector) && os.Getenv("GOGC") == "" {
 		looks = append(looks, new(heapTuner).look)
 	}
@@ -21,11 +32,5 @@ func Start(names []string, batches *BatchMeter) {
 	if Has(names, Scheduling) && HasDefaultPolicy(os.Getpid()) {
 		looks = append(looks, (&policyTuner{batches: batches}).look)
 	}
-	go func() {
-		for range time.Tick(lookInterval) {
-			for _, look := range looks {
-				look()
-			}
-		}
-	}()
+	return looks
 }

@@ -36,3 +36,12 @@ func TestOnlyWhatIsNamedIsAdapted(t *testing.T) {
 		}
 	}
 }
+
+func TestTheOperatorsGOGCIsKept(t *testing.T) {
+	for value, want := range map[string]int{"": 1, "50": 0} {
+		t.Setenv("GOGC", value)
+		if got := len(tuners([]string{Collector}, nil)); got != want {
+			t.Errorf("GOGC=%s: %d tuners", value, got)
+		}
+	}
+}

@@ -6,4 +6,4 @@ package tuning
 func Restart() {}
 
 // Environment returns env.
-func Environment(env []string) []string { return env }
+func Environment(env, _ []string) []string { return env }

@@ -25,13 +25,29 @@ func TestTheEnvironmentSetsSchedtraceUnlessToldOtherwise(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := slices.Clone(c.env)
-			if got := Environment(c.env); !slices.Equal(got, c.want) {
+			if got := Environment(c.env, nil); !slices.Equal(got, c.want) {
 				t.Errorf("%q; want %q", got, c.want)
 			}
 			if !slices.Equal(before, c.env) {
 				t.Errorf("the given one became %q", c.env)
 			}
 		})
+	}
+}
+
+func TestTheFlagCountsMoreThanTheVariable(t *testing.T) {
+	for _, c := range []struct {
+		variable, args string
+		awake          bool
+	}{
+		{"all", "node --tuning=none", false},
+		{"all", "node --tuning collector --id monitor", false},
+		{"none", "node --tuning collector --tuning=scheduling,monitor", true},
+	} {
+		_, awake := lookUp(Environment([]string{"PAXOS_TUNING=" + c.variable}, strings.Fields(c.args)), "GODEBUG")
+		if awake != c.awake {
+			t.Errorf("PAXOS_TUNING=%s %s: %v", c.variable, c.args, awake)
+		}
 	}
 }
 

@@ -21,12 +21,11 @@ const schedtrace = "schedtrace="
 var commandLine = slices.Clone(os.Args)
 
 // Restart starts this program again as the same process with Environment, unless it
-// has that already. The runtime reads GODEBUG only at its start, so of the settings
-// PAXOS_TUNING alone counts here. Call it before signals are caught, or one could be
-// lost. PR_SET_PDEATHSIG may be lost too: a parent that uses it must start its child
-// with Environment.
+// has that already: the runtime reads GODEBUG only at its start. Call it before
+// signals are caught, or one could be lost. PR_SET_PDEATHSIG may be lost too: a parent
+// that uses it must start its child with Environment.
 func Restart() {
-	env := Environment(os.Environ())
+	env := Environment(os.Environ(), commandLine)
 	if slices.Equal(env, os.Environ()) {
 		return
 	}
@@ -37,16 +36,33 @@ func Restart() {
 }
 
 // Environment returns env with a GODEBUG that keeps the monitor thread from deep
-// sleep, unless PAXOS_TUNING or GODEBUG say otherwise.
-func Environment(env []string) []string {
-	tuning, found := lookUp(env, "PAXOS_TUNING")
+// sleep, unless the program's arguments, PAXOS_TUNING or GODEBUG say otherwise.
+func Environment(env, args []string) []string {
 	godebug, _ := lookUp(env, "GODEBUG")
-	if found && !Has(strings.Split(tuning, ","), Monitor) || strings.Contains(godebug, schedtrace) {
+	if !Has(setting(env, args), Monitor) || strings.Contains(godebug, schedtrace) {
 		return env
 	}
 	godebug = strings.TrimPrefix(godebug+","+schedtrace+"2147483647", ",")
 	others := slices.DeleteFunc(slices.Clone(env), func(v string) bool { return strings.HasPrefix(v, "GODEBUG=") })
 	return append(others, "GODEBUG="+godebug)
+}
+
+// setting gives the value of --tuning before flags are read.
+func setting(env, args []string) (names []string) {
+	for i, arg := range args {
+		if value, found := strings.CutPrefix(arg, "--tuning="); found {
+			names = append(names, strings.Split(value, ",")...)
+		} else if i > 0 && args[i-1] == "--tuning" {
+			names = append(names, strings.Split(arg, ",")...)
+		}
+	}
+	if names != nil {
+		return names
+	}
+	if value, found := lookUp(env, "PAXOS_TUNING"); found {
+		return strings.Split(value, ",")
+	}
+	return []string{all}
 }
 
 func lookUp(env []string, name string) (value string, found bool) {
