@@ -39,8 +39,9 @@ tls_plan() {
   local claims
   tls_find || return 1
   _SECRETS=" $(kube get secrets -o 'jsonpath={.items[*].metadata.name}') " || return 1
+  # An overlay that is silent cannot keep all, which needs the probes of components/tls-only.
+  [[ $TLS != all || $WANTED == all || -n ${OPT[--tls]-} ]] || usage tls.lowered
   if [[ -z $WANTED ]]; then
-    [[ $TLS != all ]] || usage tls.lowered # all needs the probes of components/tls-only
     WANTED=$TLS
     if [[ -z $TLS ]]; then
       # After a cleanup that kept the data, the Secrets tell what the cluster had.
@@ -50,12 +51,28 @@ tls_plan() {
     [[ $WANTED == nodes ]] || say "tls.stays.$WANTED"
   fi
   [[ -z ${OPT[--renew]-} || $WANTED != off ]] || usage tls.nothing
+  if [[ $WANTED == off ]] && tls_required; then
+    grep -q '^  PAXOS_TLS_CERT:' "$WORK/rest.yaml" || usage tls.older
+    ! _users_enabled || usage tls.users
+  fi
   case $TLS/$WANTED in
     all/off) STEPS=(nodes none off) ;;
     off/all | none/all) usage tls.sudden ;;
     off/nodes | none/nodes | none/off | nodes/off) STEPS=(none "$WANTED") ;;
     *) STEPS=("$WANTED") ;;
   esac
+}
+
+# _users_enabled succeeds if the store needs users. Without an answer it goes by the overlay.
+_users_enabled() {
+  local name
+  for name in "${NAMES[@]}"; do
+    if [[ $name == client* ]] && operator_ask GET "$name" '/auth?consistency=stale' 6; then
+      [[ $ANSWER == *'"enabled":true'* ]]
+      return
+    fi
+  done
+  [[ $USERS == required ]]
 }
 
 # tls_render writes STEP into the rendered settings.

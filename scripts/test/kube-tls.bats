@@ -79,9 +79,31 @@ requires() {
   run -0 "$DEPLOY"
   mv "$WORLD/render.yaml.base" "$WORLD/render.yaml"
   run -2 "$DEPLOY"
+  sed -i 's/PAXOS_TLS_CERT: ""/PAXOS_TLS_CERT: file/; s/REQUIRE: ""/REQUIRE: nodes/' "$WORLD/render.yaml"
+  run -2 "$DEPLOY"
+  said 'takes TLS only'
   requires all
   run -0 "$DEPLOY" --tls nodes
   requires nodes
+}
+
+@test "TLS is not left while users are enabled, nor by manifests that know none" {
+  deployed
+  echo 'client1 6001' >"$WORLD/forward"
+  echo '{"enabled":true}' >"$WORLD/client1.auth"
+  run -2 "$DEPLOY" --tls off --timeout 1
+  said 'paxosctl auth disable'
+  rm "$WORLD/client1.auth"
+  echo required >"$WORLD/users"
+  run -2 "$DEPLOY" --tls off --timeout 1
+  echo '{"enabled":false}' >"$WORLD/client1.auth"
+  sed -i.base '/PAXOS_TLS/d' "$WORLD/render.yaml"
+  run -2 "$DEPLOY"
+  said 'know no TLS'
+  requires nodes
+  mv "$WORLD/render.yaml.base" "$WORLD/render.yaml"
+  run -0 "$DEPLOY" --tls off
+  requires '""'
 }
 
 @test "data that a plain cluster left is no new cluster" {
@@ -102,7 +124,7 @@ requires() {
   run -2 "$DEPLOY" --tls all
   run -2 "$DEPLOY" --tls ''
   sed -i 's/PAXOS_TLS_CERT: ""/PAXOS_TLS_CERT: file/' "$WORLD/render.yaml"
-  run -2 "$DEPLOY" --tls off
+  run -2 "$DEPLOY" --tls off --timeout 1
   said 'which says: all'
   never 'kind create*'
   without paxosctl

@@ -321,7 +321,7 @@ case $me in
       *.sum*) answer sum >"${@: -2:1}" ;;
       *--output*) answer download >"${@: -2:1}" ;;
       *--fail*)
-        url=${*: -1}
+        url=${*: -1} url=${url%%\?*}
         node=${url#*://127.0.0.1:}
         node=$(sed -n "s| ${node%%/*}\$||p" "$WORLD/forward")
         if [[ $url == */init ]]; then answer init; else kubectl_raw "services/$node:http/proxy/${url##*/}"; fi
