@@ -4,21 +4,23 @@ import (
 	"bytes"
 	"net"
 	"testing"
+
+	"paxos/test/testutil"
 )
 
 // BenchmarkAHotRequest is a put of 256 bytes, from its bytes to its answer's, over
 // a real socket; its handler says little. What it allocates is the listener's.
 func BenchmarkAHotRequest(b *testing.B) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(b, err)
+	testutil.Must(b, err)
 	e := New(testOptions(func(_ *Request, a *Answer) bool {
 		a.Status, a.Body = 200, append(a.Body, `{"revision":"1"}`...)
 		return true
 	}))
 	go e.Serve(l)
-	defer func() { must(b, e.Close()) }()
+	defer func() { testutil.Must(b, e.Close()) }()
 	conn, err := net.Dial("tcp", l.Addr().String())
-	must(b, err)
+	testutil.Must(b, err)
 	defer conn.Close()
 	head := "PUT /hot/bench/1/1 HTTP/1.1\r\nHost: 127.0.0.1:7400\r\nContent-Length: 256\r\n\r\n"
 	request := append([]byte(head), make([]byte, 256)...)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"paxos/test/testutil"
 )
 
 // asking are requests, and what is said to each here and by net/http.
@@ -48,16 +50,16 @@ func FuzzAHandedConnection(f *testing.F) {
 func talk(t *testing.T, s *served, b []byte) {
 	u := s.user(t)
 	defer func() { _ = u.Close() }()
-	must(t, u.SetDeadline(time.Now().Add(patience)))
+	testutil.Must(t, u.SetDeadline(time.Now().Add(patience)))
 	wrote := make(chan error, 1)
 	heard := make(chan struct{}, len(b))
 	go func() { wrote <- converse(u, b, heard) }()
 	for i := 0; i+1 < len(b); i += 2 {
 		want := asking[b[i]&7]
 		r, err := http.ReadResponse(u.in, nil)
-		must(t, err)
+		testutil.Must(t, err)
 		body, err := io.ReadAll(r.Body)
-		must(t, err)
+		testutil.Must(t, err)
 		heard <- struct{}{}
 		said := want.web
 		if r.Header.Get("X-Server") == "http1" {
@@ -67,7 +69,7 @@ func talk(t *testing.T, s *served, b []byte) {
 			t.Fatalf("request %d of %x, %.60q, is answered by %s: %.60q", i/2, b, want.text, r.Header.Get("X-Server"), body)
 		}
 	}
-	must(t, <-wrote)
+	testutil.Must(t, <-wrote)
 }
 
 // converse sends the requests that b says: of two bytes, one names the request,

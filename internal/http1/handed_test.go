@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"paxos/test/testutil"
 )
 
 const (
@@ -70,7 +72,7 @@ func TestAHotRequestMayComeInPieces(t *testing.T) {
 	for i := 1; i < len(plainPut); i++ {
 		s.asks(t, u, cold, "net/http", "DELETE /hot/a | ")
 		_, err := io.WriteString(u, plainPut[:i])
-		must(t, err)
+		testutil.Must(t, err)
 		u.send(plainPut[i:])
 		u.want("http1", "PUT /hot/a%2Fb ? timeout=1s | abc")
 	}
@@ -92,7 +94,7 @@ func TestWhatNetHTTPHasOfTheNextRequestIsItsToAnswer(t *testing.T) {
 	u.send("GET /wait HTTP/1.1\r\nHost: x\r\n\r\n")
 	<-s.echo.entered
 	_, err := io.WriteString(u, plainPut[:1])
-	must(t, err)
+	testutil.Must(t, err)
 	u.send(plainPut[1:])
 	close(s.echo.gate)
 	u.want("net/http", "GET /wait | ")
@@ -144,7 +146,7 @@ func TestAHandedConnectionEndsWithNetHTTP(t *testing.T) {
 	u, silent := s.user(t), s.user(t)
 	s.asks(t, u, cold, "net/http", "DELETE /hot/a | ")
 	s.asks(t, silent, cold, "net/http", "DELETE /hot/a | ")
-	must(t, s.web.Shutdown(context.Background()))
+	testutil.Must(t, s.web.Shutdown(context.Background()))
 	for _, c := range []*user{u, silent} {
 		if _, err := c.in.ReadByte(); err == nil {
 			t.Error("the connection is open")
@@ -157,7 +159,7 @@ func TestOneThatComesBackAtTheEndIsClosed(t *testing.T) {
 	s := serve(t)
 	u := s.user(t)
 	s.asks(t, u, cold, "net/http", "DELETE /hot/a | ")
-	must(t, s.listener.Shutdown(context.Background()))
+	testutil.Must(t, s.listener.Shutdown(context.Background()))
 	u.send(plainPut)
 	if _, err := u.in.ReadByte(); err == nil {
 		t.Error("it is answered")
@@ -195,7 +197,7 @@ func TestWithBytesInFrontAConnectionIsNotBetweenTwoRequests(t *testing.T) {
 				break
 			}
 			n, err := h.Read(make([]byte, size))
-			must(t, err)
+			testutil.Must(t, err)
 			if n != size {
 				t.Fatalf("%d bytes are read, not %d", n, size)
 			}
@@ -208,7 +210,7 @@ func TestWithBytesInFrontAConnectionIsNotBetweenTwoRequests(t *testing.T) {
 	h := &handedConn{conn: &conn{listener: listener}}
 	h.prepend([]byte(cold), 0)
 	_, err := h.Read(make([]byte, len(cold)))
-	must(t, err)
+	testutil.Must(t, err)
 	listener.ConnState(h, http.StateIdle)
 	if h.state.Load() != handedIdle {
 		t.Error("with nothing in front it does not")

@@ -14,18 +14,13 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"paxos/test/testutil"
 )
 
 const patience = 10 * time.Second
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // pipes is a listener of connections in memory.
 type pipes struct {
@@ -59,13 +54,13 @@ type sockets struct{ net.Listener }
 
 func newSockets(t testing.TB) sockets {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	testutil.Must(t, err)
 	return sockets{l}
 }
 
 func (s sockets) dial(t testing.TB) net.Conn {
 	c, err := net.Dial("tcp", s.Addr().String())
-	must(t, err)
+	testutil.Must(t, err)
 	return c
 }
 
@@ -202,9 +197,9 @@ func (u *user) send(text string) {
 func (u *user) hear() (*http.Response, string) {
 	u.t.Helper()
 	r, err := http.ReadResponse(u.in, nil)
-	must(u.t, err)
+	testutil.Must(u.t, err)
 	b, err := io.ReadAll(r.Body)
-	must(u.t, err)
+	testutil.Must(u.t, err)
 	return r, string(b)
 }
 

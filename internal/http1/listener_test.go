@@ -13,6 +13,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"paxos/test/testutil"
 )
 
 func TestAHotRequestIsAnsweredHere(t *testing.T) {
@@ -61,10 +63,10 @@ func TestTheEndComesWithTheRequest(t *testing.T) {
 	s := serve(t)
 	for range 50 {
 		u := s.user(t)
-		must(t, u.SetDeadline(time.Now().Add(patience)))
+		testutil.Must(t, u.SetDeadline(time.Now().Add(patience)))
 		_, err := io.WriteString(u, "GET /hot/a HTTP/1.1\r\nHost: x\r\n\r\n")
-		must(t, err)
-		must(t, u.Conn.(*net.TCPConn).CloseWrite())
+		testutil.Must(t, err)
+		testutil.Must(t, u.Conn.(*net.TCPConn).CloseWrite())
 		u.want("http1", "GET /hot/a ?  | ")
 		if _, err := u.in.ReadByte(); !errors.Is(err, io.EOF) {
 			t.Fatalf("the connection goes on: %v", err)
@@ -75,10 +77,10 @@ func TestTheEndComesWithTheRequest(t *testing.T) {
 // TestHalfARequestAndTheEnd: net/http is left to say what is wrong with it.
 func TestHalfARequestAndTheEnd(t *testing.T) {
 	u := serve(t).user(t)
-	must(t, u.SetDeadline(time.Now().Add(patience)))
+	testutil.Must(t, u.SetDeadline(time.Now().Add(patience)))
 	_, err := io.WriteString(u, "PUT /hot/a HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\nab")
-	must(t, err)
-	must(t, u.Conn.(*net.TCPConn).CloseWrite())
+	testutil.Must(t, err)
+	testutil.Must(t, u.Conn.(*net.TCPConn).CloseWrite())
 	u.want("net/http", "PUT /hot/a | ab")
 }
 
@@ -110,12 +112,12 @@ func TestWhatIsNotHotArrivesAtNetHTTPByteForByte(t *testing.T) {
 		u := &user{c, nil, t}
 		first := make([]byte, 1024)
 		n, err := c.Read(first)
-		must(t, err)
+		testutil.Must(t, err)
 		if !bytes.Contains(first[:n], []byte("X-Server: http1")) {
 			t.Fatalf("%q", first[:n])
 		}
 		got, err := listener.Accept()
-		must(t, err)
+		testutil.Must(t, err)
 		whole := make([]byte, len(text+plainPut))
 		if _, err := io.ReadFull(got, whole); err != nil || string(whole) != text+plainPut {
 			t.Errorf("of %q arrives %q, %v", text, whole, err)
@@ -130,8 +132,8 @@ func TestWhatIsNotHotArrivesAtNetHTTPByteForByte(t *testing.T) {
 				t.Fatal("the connection is still served here")
 			}
 		}
-		must(t, got.Close())
-		must(t, listener.Close())
+		testutil.Must(t, got.Close())
+		testutil.Must(t, listener.Close())
 		running.Wait()
 	}
 }
@@ -149,7 +151,7 @@ func TestAnAnswerMayComeInParts(t *testing.T) {
 	}
 	u.send("GET /hot/cut HTTP/1.1\r\nHost: x\r\n\r\n")
 	r, err := http.ReadResponse(u.in, nil)
-	must(t, err)
+	testutil.Must(t, err)
 	if b, err := io.ReadAll(r.Body); !errors.Is(err, io.ErrUnexpectedEOF) {
 		t.Errorf("what breaks off is taken for a whole: %q, %v", b, err)
 	}
@@ -191,7 +193,7 @@ func TestWhoeverIsAnsweredIsWaitedForAtTheEnd(t *testing.T) {
 	if r := asking.want("http1", "GET /hot/wait ?  | "); !r.Close {
 		t.Error("the last answer does not say that it is the last")
 	}
-	must(t, <-over)
+	testutil.Must(t, <-over)
 	if _, err := s.listener.Accept(); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("after the end it gives %v", err)
 	}
@@ -216,7 +218,7 @@ func TestTheEndDoesNotWaitForEver(t *testing.T) {
 
 func TestAListenerThatIsClosedBeforeItServesTakesNothing(t *testing.T) {
 	e, in := New(testOptions(echo{}.handle)), newPipes()
-	must(t, e.Close())
+	testutil.Must(t, e.Close())
 	e.Serve(in)
 	if _, err := e.Accept(); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("it accepts: %v", err)
@@ -282,7 +284,7 @@ func TestWhoeverStopsReadingIsHungUpOn(t *testing.T) {
 		u.send("GET /hot/large HTTP/1.1\r\nHost: x\r\n\r\n")
 		some := make([]byte, 100<<10)
 		_, err := io.ReadFull(u.in, some)
-		must(t, err)
+		testutil.Must(t, err)
 		synctest.Wait()
 		for ; s.listener.OpenConnections() > 0; time.Sleep(time.Second) {
 		}

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+
+	"paxos/test/testutil"
 )
 
 const plainPut = "PUT /hot/a%2Fb?timeout=1s HTTP/1.1\r\nHost: x:1\r\nContent-Length: 3\r\nIdempotency-Key: k\r\n\r\nabc"
@@ -136,9 +138,9 @@ func sameAsNetHTTP(t *testing.T, b []byte) bool {
 		t.Fatalf("%q: net/http reads no request: %v", b, err)
 	}
 	body, err := io.ReadAll(theirs.Body)
-	must(t, err)
+	testutil.Must(t, err)
 	rest, err := io.ReadAll(in)
-	must(t, err)
+	testutil.Must(t, err)
 	end := size + r.bodyBytes
 	sameBody := string(body) == string(b[size:end]) && theirs.ContentLength == int64(r.bodyBytes)
 	if string(rest) != string(b[end:]) || !sameBody {

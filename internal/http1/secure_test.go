@@ -10,6 +10,8 @@ import (
 	"net/http"
 	"testing"
 	"time"
+
+	"paxos/test/testutil"
 )
 
 // greeted is a connection whose first line said who comes. Below it is no socket
@@ -65,7 +67,7 @@ func TestBothSidesKnowWhoIsAtTheOtherEnd(t *testing.T) {
 			u := s.user(t)
 			if pause && test.hello != "" {
 				_, err := io.WriteString(u, test.hello)
-				must(t, err)
+				testutil.Must(t, err)
 			} else {
 				u.send(test.hello + "GET /hot/peer HTTP/1.1\r\nHost: x\r\n\r\n")
 				u.want("http1", test.peer)
@@ -104,5 +106,5 @@ func TestShutdownWaitsForNoHandshake(t *testing.T) {
 	<-begun
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	must(t, s.listener.Shutdown(ctx))
+	testutil.Must(t, s.listener.Shutdown(ctx))
 }

@@ -12,6 +12,7 @@ import (
 	"paxos/internal/wal"
 	"paxos/paxos"
 	"paxos/test/ports"
+	"paxos/test/testutil"
 )
 
 func TestANodeWaitsForItsDirectory(t *testing.T) {
@@ -23,22 +24,22 @@ func TestANodeWaitsForItsDirectory(t *testing.T) {
 				flags = learnerFlags(dir)
 			}
 			lock, err := wal.Lock(dir, "its predecessor")
-			must(t, err)
+			testutil.Must(t, err)
 			log, ended := &output{}, make(chan error, 1)
 			s := settingsOf(t, role, plain(ports.Free(t), append(flags, "--lock-wait", "1m")...)...)
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
 			go func() { ended <- service.Run(ctx, s, log) }()
-			until(t, "it says for whom it waits", func() bool {
+			testutil.Until(t, "it says for whom it waits", func() bool {
 				return strings.Contains(log.String(), "waits for at most 1m") && strings.Contains(log.String(), "its predecessor")
 			})
 			if code, _, err := get(s.Listen, "/livez"); err == nil {
 				t.Errorf("it answers %d with another's directory", code)
 			}
-			must(t, lock.Unlock())
-			until(t, "it answers", func() bool { code, _, err := get(s.Listen, "/livez"); return err == nil && code == http.StatusOK })
+			testutil.Must(t, lock.Unlock())
+			testutil.Until(t, "it answers", func() bool { code, _, err := get(s.Listen, "/livez"); return err == nil && code == http.StatusOK })
 			stop()
-			must(t, <-ended)
+			testutil.Must(t, <-ended)
 		})
 	}
 }
@@ -46,8 +47,8 @@ func TestANodeWaitsForItsDirectory(t *testing.T) {
 func TestANodeThatWaitsForItsDirectoryCanBeStopped(t *testing.T) {
 	dir := t.TempDir()
 	lock, err := wal.Lock(dir, "its predecessor")
-	must(t, err)
-	defer func() { must(t, lock.Unlock()) }()
+	testutil.Must(t, err)
+	defer func() { testutil.Must(t, lock.Unlock()) }()
 	for name, wait := range map[string]string{"stopped": "10m", "patience is over": "200ms", "no patience": "0"} {
 		t.Run(name, func(t *testing.T) {
 			log, ended := &output{}, make(chan error, 1)
@@ -56,7 +57,7 @@ func TestANodeThatWaitsForItsDirectoryCanBeStopped(t *testing.T) {
 			defer stop()
 			go func() { ended <- service.Run(ctx, s, log) }()
 			if wait == "10m" {
-				until(t, "it waits", func() bool { return strings.Contains(log.String(), "waits for at most") })
+				testutil.Until(t, "it waits", func() bool { return strings.Contains(log.String(), "waits for at most") })
 				stop()
 			}
 			select {
@@ -81,13 +82,13 @@ func TestANodeIsReadyWhenItHasCaughtUp(t *testing.T) {
 	learner := runInside(t, paxos.LearnerRole, append(learnerFlags(t.TempDir()), "--join", gossip)...)
 	client := runInside(t, paxos.ClientRole, "--join", gossip)
 	for _, n := range []*inside{learner, client} {
-		until(t, "it is ready", func() bool { code, _, err := get(n.address, "/readyz"); return err == nil && code == http.StatusOK })
+		testutil.Until(t, "it is ready", func() bool { code, _, err := get(n.address, "/readyz"); return err == nil && code == http.StatusOK })
 	}
 	if h := healthOf(t, learner.address); h.Cluster.IsZero() {
 		t.Error("the learner is ready and knows no cluster")
 	}
 	// What is ready says nothing about others.
-	must(t, acceptor.end())
+	testutil.Must(t, acceptor.end())
 	for _, n := range []*inside{learner, client} {
 		if code, b, err := get(n.address, "/readyz"); err != nil || code != http.StatusOK {
 			t.Errorf("without acceptors, /readyz says %d %s %v", code, b, err)
@@ -95,7 +96,7 @@ func TestANodeIsReadyWhenItHasCaughtUp(t *testing.T) {
 	}
 	lonely := runInside(t, paxos.LearnerRole, learnerFlags(t.TempDir())...)
 	code, b, err := get(lonely.address, "/readyz")
-	must(t, err)
+	testutil.Must(t, err)
 	began := code == http.StatusServiceUnavailable && strings.Contains(string(b), "urn:paxos:starting")
 	if up := healthOf(t, lonely.address).Uptime; !began && up < 5 {
 		t.Errorf("a learner that has heard of nobody is ready %v s after its start: %d %s", up, code, b)

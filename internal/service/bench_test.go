@@ -16,6 +16,7 @@ import (
 	"paxos/client"
 	"paxos/paxos"
 	"paxos/test/ports"
+	"paxos/test/testutil"
 )
 
 // gathering is a cluster of ten nodes in this process, at the default settings,
@@ -28,8 +29,8 @@ func gather(b *testing.B) gathering {
 	b.Helper()
 	// A real disk: what is measured is mostly what is synced.
 	dir, err := os.MkdirTemp(".", "bench-data-")
-	must(b, err)
-	b.Cleanup(func() { must(b, os.RemoveAll(dir)) })
+	testutil.Must(b, err)
+	b.Cleanup(func() { testutil.Must(b, os.RemoveAll(dir)) })
 	seed := ports.Free(b)
 	var g gathering
 	start := func(role paxos.RoleName, n int, disk bool, to *[]string) {
@@ -50,11 +51,11 @@ func gather(b *testing.B) gathering {
 	start(paxos.ProposerRole, 3, false, &g.proposers)
 	start(paxos.LearnerRole, 2, true, &g.learners)
 	start(paxos.ClientRole, 2, false, &g.clients)
-	until(b, "a cluster is made", func() bool {
+	testutil.Until(b, "a cluster is made", func() bool {
 		code, _, err := post(g.acceptors[0], "/init", "")
 		return err == nil && code == http.StatusOK
 	})
-	until(b, "a write is applied", func() bool {
+	testutil.Until(b, "a write is applied", func() bool {
 		code, _, err := post(g.clients[0], "/send", `{"value":"first"}`)
 		return err == nil && code == http.StatusOK
 	})
@@ -70,7 +71,7 @@ type keepAlive struct {
 
 func dial(b *testing.B, address string) *keepAlive {
 	conn, err := net.Dial("tcp", address)
-	must(b, err)
+	testutil.Must(b, err)
 	b.Cleanup(func() { _ = conn.Close() })
 	return &keepAlive{conn, bufio.NewReader(conn)}
 }
@@ -149,11 +150,11 @@ func BenchmarkWholeCluster(b *testing.B) {
 // benchStream is a program with so many callers of one client.Client.
 func benchStream(b *testing.B, addresses []string, callers int) {
 	c, err := client.New(addresses)
-	must(b, err)
+	testutil.Must(b, err)
 	defer c.Close()
 	for range 2 { // the second one opens the stream
 		_, err := c.Put(b.Context(), "bench/first", "")
-		must(b, err)
+		testutil.Must(b, err)
 	}
 	value := strings.Repeat("v", 256)
 	var left atomic.Int64

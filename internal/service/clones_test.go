@@ -8,6 +8,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
+	"paxos/test/testutil"
 )
 
 // restartAcceptor starts the acceptor from its directory, after it has ended.
@@ -15,8 +16,8 @@ func (c *town) restartAcceptor(t *testing.T) {
 	t.Helper()
 	var nodes struct{ Members []struct{ ID, Gossip string } }
 	_, b, err := get(c.learner.address, "/gossip/nodes")
-	must(t, err)
-	must(t, json.Unmarshal(b, &nodes))
+	testutil.Must(t, err)
+	testutil.Must(t, json.Unmarshal(b, &nodes))
 	flags := dataFlags(c.acceptorDir)
 	for _, m := range nodes.Members {
 		if m.ID == "learner1" {
@@ -44,12 +45,12 @@ func TestAnImageOfADiskThatIsPutBackIsRefused(t *testing.T) {
 	t.Parallel()
 	c := newTown(t)
 	c.send(t, "before")
-	must(t, c.acceptor.end())
+	testutil.Must(t, c.acceptor.end())
 	c.restartAcceptor(t)
 	c.send(t, "after a restart")
-	must(t, c.acceptor.end())
+	testutil.Must(t, c.acceptor.end())
 	image := t.TempDir() + "/image"
-	must(t, os.CopyFS(image, os.DirFS(c.acceptorDir)))
+	testutil.Must(t, os.CopyFS(image, os.DirFS(c.acceptorDir)))
 	c.restartAcceptor(t)
 	c.send(t, "after the image was taken")
 	if byProposer, byLearner := c.refused(t); byProposer != "" || byLearner {
@@ -58,22 +59,22 @@ func TestAnImageOfADiskThatIsPutBackIsRefused(t *testing.T) {
 	life := func() (l paxos.Life) {
 		var h client.Health
 		_, b, err := get(c.acceptor.address, "/health")
-		must(t, err)
+		testutil.Must(t, err)
 		h.State = &struct{ Life *paxos.Life }{&l}
-		must(t, json.Unmarshal(b, &h))
+		testutil.Must(t, json.Unmarshal(b, &h))
 		return l
 	}
 	own := life()
-	must(t, c.acceptor.end())
-	must(t, os.RemoveAll(c.acceptorDir))
-	must(t, os.Rename(image, c.acceptorDir))
+	testutil.Must(t, c.acceptor.end())
+	testutil.Must(t, os.RemoveAll(c.acceptorDir))
+	testutil.Must(t, os.Rename(image, c.acceptorDir))
 	c.restartAcceptor(t)
 	if other := life(); own.Starts != 3 || other.Starts != 3 || own.Run == other.Run || own.Began == 0 || own.Position <= other.Began {
 		t.Fatalf("the disk's last life was %+v, its image's is %+v", own, other)
 	}
-	until(t, "the image is refused", func() bool {
+	testutil.Until(t, "the image is refused", func() bool {
 		byProposer, byLearner := c.refused(t)
 		return byLearner && strings.Contains(byProposer, "two processes began with one state of it: start 3")
 	})
-	until(t, "nobody leads with it", func() bool { return !leaderAt(t, c.proposer.address).Leading })
+	testutil.Until(t, "nobody leads with it", func() bool { return !leaderAt(t, c.proposer.address).Leading })
 }

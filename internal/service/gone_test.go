@@ -8,6 +8,7 @@ import (
 	"paxos/client"
 	"paxos/paxos"
 	"paxos/test/ports"
+	"paxos/test/testutil"
 )
 
 // The election timeout is so long that only what a closed port says can be the
@@ -32,12 +33,12 @@ func TestALeaderThatIsKilledIsReplacedBeforeAnElectionTimeoutIsOver(t *testing.T
 		}
 		return ""
 	}
-	until(t, "somebody leads", func() bool { return leader() != "" })
+	testutil.Until(t, "somebody leads", func() bool { return leader() != "" })
 	killed := leader()
-	must(t, proposers[killed].cmd.Process.Kill())
+	testutil.Must(t, proposers[killed].cmd.Process.Kill())
 	began := time.Now()
 	delete(proposers, killed)
-	until(t, "the other one leads", func() bool { return leader() != "" })
+	testutil.Until(t, "the other one leads", func() bool { return leader() != "" })
 	if took := time.Since(began); took >= timeout-time.Second {
 		t.Errorf("the other one leads after %v, and the acceptor could find the port closed at once; the election timeout is %v", took, timeout)
 	}

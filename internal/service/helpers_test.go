@@ -24,6 +24,7 @@ import (
 	"paxos/internal/service"
 	"paxos/paxos"
 	"paxos/test/ports"
+	"paxos/test/testutil"
 )
 
 const patience = 20 * time.Second
@@ -41,22 +42,6 @@ func TestMain(m *testing.M) {
 		http.DefaultClient.CloseIdleConnections()
 		os.Exit(code)
 	}))
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func until(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not after %v", what, patience)
-		}
-	}
 }
 
 // plain are flags of a node that finds nobody unless it is told.
@@ -98,7 +83,7 @@ func launch(t testing.TB, role paxos.RoleName, address string, before []string, 
 	p.cmd.Stderr, p.cmd.Stdout = &p.said, &p.said
 	// A group of its own, so that the end of the test ends the whole of it.
 	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	must(t, p.cmd.Start())
+	testutil.Must(t, p.cmd.Start())
 	t.Cleanup(func() { _ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL); _ = p.cmd.Wait() })
 	return p
 }
@@ -117,7 +102,7 @@ func (p *process) exitCode(t testing.TB) int {
 
 func (p *process) stop(t testing.TB) {
 	t.Helper()
-	must(t, p.cmd.Process.Signal(syscall.SIGTERM))
+	testutil.Must(t, p.cmd.Process.Signal(syscall.SIGTERM))
 	if code := p.exitCode(t); code != 0 {
 		t.Fatalf("after SIGTERM it exits with %d and says:\n%s", code, p.said.String())
 	}
@@ -142,17 +127,17 @@ func answerOf(r *http.Response, err error) (int, []byte, error) {
 
 func alive(t testing.TB, address string) {
 	t.Helper()
-	until(t, address+" answers", func() bool { code, _, err := get(address, "/livez"); return err == nil && code == http.StatusOK })
+	testutil.Until(t, address+" answers", func() bool { code, _, err := get(address, "/livez"); return err == nil && code == http.StatusOK })
 }
 
 func healthOf(t testing.TB, address string) (h client.Health) {
 	t.Helper()
 	code, b, err := get(address, "/health")
-	must(t, err)
+	testutil.Must(t, err)
 	if code != http.StatusOK {
 		t.Fatalf("/health says %d: %s", code, b)
 	}
-	must(t, json.Unmarshal(b, &h))
+	testutil.Must(t, json.Unmarshal(b, &h))
 	return h
 }
 
@@ -161,7 +146,7 @@ func initialise(t testing.TB, address string) {
 	t.Helper()
 	alive(t, address)
 	code, b, err := post(address, "/init", "")
-	must(t, err)
+	testutil.Must(t, err)
 	if code != http.StatusOK {
 		t.Fatalf("/init says %d: %s", code, b)
 	}
@@ -179,8 +164,8 @@ func settingsOf(t testing.TB, role paxos.RoleName, flags ...string) *config.Sett
 	t.Helper()
 	set := pflag.NewFlagSet(string(role), pflag.ContinueOnError)
 	s := config.Flags(set, role)
-	must(t, set.Parse(flags))
-	must(t, s.Check())
+	testutil.Must(t, set.Parse(flags))
+	testutil.Must(t, s.Check())
 	return s
 }
 

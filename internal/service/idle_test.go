@@ -19,6 +19,7 @@ import (
 
 	"paxos/internal/raced"
 	"paxos/test/ports"
+	"paxos/test/testutil"
 )
 
 // figures are what a node's /metrics says of its process.
@@ -27,7 +28,7 @@ type figures struct{ goroutines, files, memory float64 }
 func figuresOf(t testing.TB, address string) (f figures) {
 	t.Helper()
 	code, b, err := get(address, "/metrics")
-	must(t, err)
+	testutil.Must(t, err)
 	if code != http.StatusOK {
 		t.Fatalf("/metrics says %d: %s", code, b)
 	}
@@ -36,7 +37,7 @@ func figuresOf(t testing.TB, address string) (f figures) {
 		name, value, _ := strings.Cut(lines.Text(), " ")
 		if to := find[name]; to != nil {
 			*to, err = strconv.ParseFloat(value, 64)
-			must(t, err)
+			testutil.Must(t, err)
 			delete(find, name)
 		}
 	}
@@ -64,7 +65,7 @@ func crowd(t testing.TB, address string, n int) []net.Conn {
 	}
 	err := group.Wait()
 	t.Cleanup(func() { disperse(conns) })
-	must(t, err)
+	testutil.Must(t, err)
 	return conns
 }
 
@@ -83,12 +84,12 @@ const idlers = 10_000
 func filesFor(t testing.TB, n uint64) {
 	t.Helper()
 	var limit syscall.Rlimit
-	must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
+	testutil.Must(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit))
 	if limit.Max < n {
 		t.Skipf("!!! only %d files may be open here, and %d are needed: idle connections are NOT tested", limit.Max, n)
 	}
 	limit.Cur = max(limit.Cur, n)
-	must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit))
+	testutil.Must(t, syscall.Setrlimit(syscall.RLIMIT_NOFILE, &limit))
 }
 
 func TestTenThousandIdleConnectionsHarmNobody(t *testing.T) {
@@ -121,7 +122,7 @@ func TestTenThousandIdleConnectionsHarmNobody(t *testing.T) {
 			t.Errorf("the connections are not open: %v", during)
 		}
 		wantHungUp(t, conns[len(conns)-1])
-		until(t, "the silent are gone", func() bool {
+		testutil.Until(t, "the silent are gone", func() bool {
 			f := figuresOf(t, p.address)
 			return f.files < before.files+100 && f.goroutines < before.goroutines+100
 		})
@@ -134,7 +135,7 @@ func TestTenThousandIdleConnectionsHarmNobody(t *testing.T) {
 			// What the collector has not looked at yet is given back when the node rests.
 			looks := time.NewTicker(time.Second) // who is asked all the time does not rest
 			defer looks.Stop()
-			until(t, "the second crowd left no more than the first", func() bool {
+			testutil.Until(t, "the second crowd left no more than the first", func() bool {
 				<-looks.C
 				return figuresOf(t, p.address).memory <= 1.3*first.memory
 			})
@@ -149,7 +150,7 @@ func TestTenThousandIdleConnectionsHarmNobody(t *testing.T) {
 // wantHungUp demands that the node closes a connection that says nothing.
 func wantHungUp(t testing.TB, c net.Conn) {
 	t.Helper()
-	must(t, c.SetReadDeadline(time.Now().Add(patience)))
+	testutil.Must(t, c.SetReadDeadline(time.Now().Add(patience)))
 	b, err := io.ReadAll(c)
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("a connection that says nothing is still open after %v", patience)

@@ -16,6 +16,7 @@ import (
 	"paxos/internal/node"
 	"paxos/internal/wal"
 	"paxos/paxos"
+	"paxos/test/testutil"
 )
 
 // recorder puts what is done to files and what is sent into one order.
@@ -102,7 +103,7 @@ func watchedLoop(t *testing.T, r *recorder) (*node.Loop, paxos.Header) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	must(t, wal.OS().Mkdir(dir))
+	testutil.Must(t, wal.OS().Mkdir(dir))
 	a := acceptor.New(acceptor.Config{Node: "acceptor1", Configuration: alone, FreshCluster: paxos.ClusterID{1}, FreshStore: 1, PageBytes: 1 << 20}, found.Identity)
 	l := node.New(node.Options{Role: a, Store: disk, Network: r, Tick: time.Millisecond, Now: time.Now})
 	ctx, stop := context.WithCancel(context.Background())
@@ -115,7 +116,7 @@ func watchedLoop(t *testing.T, r *recorder) (*node.Loop, paxos.Header) {
 		}
 	})
 	_, err = l.Do(context.Background(), paxos.Envelope{To: "acceptor1", Config: alone.Stamp(), Message: paxos.Init{}})
-	must(t, err)
+	testutil.Must(t, err)
 	return l, paxos.Header{Node: "proposer1", Cluster: paxos.ClusterID{1}, Config: alone.Stamp()}
 }
 
@@ -136,12 +137,12 @@ func TestNoAnswerIsSentBeforeItsSyncWithinOneProcess(t *testing.T) {
 			return l.Submit(context.Background(), h.Envelope("acceptor1", e.Message))
 		})
 	}
-	must(t, group.Wait())
-	until(t, "all answers", func() bool { return l.Counts().Sent.Load() >= asked })
+	testutil.Must(t, group.Wait())
+	testutil.Until(t, "all answers", func() bool { return l.Counts().Sent.Load() >= asked })
 	var deeds []deed
-	must(t, l.Inspect(context.Background(), func() { deeds = slices.Clone(r.deeds) }))
+	testutil.Must(t, l.Inspect(context.Background(), func() { deeds = slices.Clone(r.deeds) }))
 	spoken, err := checkOrder(deeds)
-	must(t, err)
+	testutil.Must(t, err)
 	if spoken < asked {
 		t.Fatalf("%d questions, %d ballots spoken for", asked, spoken)
 	}

@@ -18,6 +18,7 @@ import (
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/ports"
+	"paxos/test/testutil"
 )
 
 func learnerFlags(dir string) []string {
@@ -28,7 +29,7 @@ func learnerFlags(dir string) []string {
 func metric(t testing.TB, address, name string) float64 {
 	t.Helper()
 	code, b, err := get(address, "/metrics")
-	must(t, err)
+	testutil.Must(t, err)
 	if code != http.StatusOK {
 		t.Fatalf("/metrics says %d: %s", code, b)
 	}
@@ -36,7 +37,7 @@ func metric(t testing.TB, address, name string) float64 {
 		if rest, ok := strings.CutPrefix(line, name+"{"); ok {
 			_, value, _ := strings.Cut(rest, "} ")
 			n, err := strconv.ParseFloat(strings.TrimSpace(value), 64)
-			must(t, err)
+			testutil.Must(t, err)
 			return n
 		}
 	}
@@ -57,8 +58,8 @@ func newTown(t testing.TB) *town {
 	initialise(t, c.acceptor.address)
 	var nodes struct{ Members []struct{ Gossip string } }
 	_, b, err := get(c.acceptor.address, "/gossip/nodes")
-	must(t, err)
-	must(t, json.Unmarshal(b, &nodes))
+	testutil.Must(t, err)
+	testutil.Must(t, json.Unmarshal(b, &nodes))
 	c.join = []string{"--join", nodes.Members[0].Gossip}
 	c.proposer = runInside(t, paxos.ProposerRole, c.join...)
 	c.startLearner(t)
@@ -73,7 +74,7 @@ func (c *town) startLearner(t testing.TB) {
 
 func (c *town) send(t testing.TB, value string) {
 	t.Helper()
-	until(t, value+" is taken", func() bool {
+	testutil.Until(t, value+" is taken", func() bool {
 		code, _, err := post(c.client.address, "/send", fmt.Sprintf(`{"value":%q,"key":%q}`, value, value))
 		return err == nil && code == http.StatusOK
 	})
@@ -100,8 +101,8 @@ func TestALearnerGoesOnFromItsSnapshotAndTheLogBelowIsTruncated(t *testing.T) {
 	sent := c.sendUntil(t, "truncated", func() bool {
 		var h struct{ Floor paxos.Slot }
 		_, b, err := post(c.acceptor.address, "/survey", "{}")
-		must(t, err)
-		must(t, json.Unmarshal(b, &h))
+		testutil.Must(t, err)
+		testutil.Must(t, json.Unmarshal(b, &h))
 		return h.Floor > 10
 	})
 	sent += c.sendUntil(t, "rolled", func() bool {
@@ -115,26 +116,26 @@ func TestALearnerGoesOnFromItsSnapshotAndTheLogBelowIsTruncated(t *testing.T) {
 	if metric(t, c.acceptor.address, "paxos_disk_full") != 0 {
 		t.Fatal("the acceptor's disk is full, says /metrics")
 	}
-	must(t, c.learner.end())
+	testutil.Must(t, c.learner.end())
 	// The newest is damaged: the one before it is taken, and the log from there.
 	whole, err := filepath.Glob(filepath.Join(c.learnerDir, "*.snapshot"))
-	must(t, err)
+	testutil.Must(t, err)
 	if len(whole) != 2 {
 		t.Fatalf("the snapshots are %q", whole)
 	}
 	content, err := os.ReadFile(whole[1])
-	must(t, err)
+	testutil.Must(t, err)
 	content[len(content)/2] ^= 1
-	must(t, os.WriteFile(whole[1], content, 0o600))
+	testutil.Must(t, os.WriteFile(whole[1], content, 0o600))
 	c.startLearner(t)
 	if !strings.Contains(c.learner.log.String(), "was refused and set aside") || !strings.Contains(c.learner.log.String(), "goes on from the snapshot of slot") {
 		t.Errorf("the log says\n%s", c.learner.log.String())
 	}
-	until(t, "everything is there again", func() bool {
+	testutil.Until(t, "everything is there again", func() bool {
 		var page struct{ Count string }
 		_, b, err := get(c.learner.address, "/get-values?limit=1")
-		must(t, err)
-		must(t, json.Unmarshal(b, &page))
+		testutil.Must(t, err)
+		testutil.Must(t, json.Unmarshal(b, &page))
 		return page.Count == fmt.Sprint(sent)
 	})
 	c.send(t, "and on")
@@ -145,15 +146,15 @@ func TestALearnerRefusesADiskThatIsNotItsOwn(t *testing.T) {
 	c := newTown(t)
 	c.send(t, "one")
 	var cluster paxos.ClusterID
-	until(t, "the disk knows its cluster", func() bool {
+	testutil.Until(t, "the disk knows its cluster", func() bool {
 		stored, _, err := wal.ReadIdentity(wal.OS(), c.learnerDir)
-		must(t, err)
+		testutil.Must(t, err)
 		cluster = stored.Cluster
 		return !cluster.IsZero() && stored.Standing == paxos.Member && stored.Node == "learner1"
 	})
-	must(t, c.learner.end())
+	testutil.Must(t, c.learner.end())
 	stored, _, err := wal.ReadIdentity(wal.OS(), c.learnerDir)
-	must(t, err)
+	testutil.Must(t, err)
 	for want, change := range map[string]func(*wal.Stored){
 		"belongs to learner2, this is learner1":              func(s *wal.Stored) { s.Node = "learner2" },
 		"was made for the acceptors [acceptor7]":             func(s *wal.Stored) { s.Config.Acceptors = []paxos.NodeID{"acceptor7"} },
@@ -162,13 +163,13 @@ func TestALearnerRefusesADiskThatIsNotItsOwn(t *testing.T) {
 		other := stored
 		other.Config.Acceptors = append([]paxos.NodeID(nil), stored.Config.Acceptors...)
 		change(&other)
-		must(t, wal.WriteIdentity(wal.OS(), c.learnerDir, other))
+		testutil.Must(t, wal.WriteIdentity(wal.OS(), c.learnerDir, other))
 		n := launch(t, paxos.LearnerRole, ports.Free(t), nil, append(learnerFlags(c.learnerDir), c.join...)...)
 		if code := n.exitCode(t); code != 1 || !strings.Contains(n.said.String(), want) {
 			t.Errorf("it exits with %d and does not say %q:\n%s", code, want, n.said.String())
 		}
 	}
-	must(t, wal.WriteIdentity(wal.OS(), c.learnerDir, stored))
+	testutil.Must(t, wal.WriteIdentity(wal.OS(), c.learnerDir, stored))
 	c.startLearner(t)
 	s := settingsOf(t, paxos.LearnerRole, plain(ports.Free(t), learnerFlags(c.learnerDir)...)...)
 	if err := service.Run(context.Background(), s, &output{}); err == nil || !strings.Contains(err.Error(), "is held by learner1") {
@@ -181,21 +182,21 @@ func TestAStateNamesItsClusterWithoutAQuorum(t *testing.T) {
 	t.Parallel()
 	c := newTown(t)
 	var cluster paxos.ClusterID
-	until(t, "the disk knows its cluster", func() bool {
+	testutil.Until(t, "the disk knows its cluster", func() bool {
 		stored, _, err := wal.ReadIdentity(wal.OS(), c.learnerDir)
-		must(t, err)
+		testutil.Must(t, err)
 		cluster = stored.Cluster
 		return !cluster.IsZero()
 	})
-	must(t, c.acceptor.end())
-	must(t, c.learner.end())
+	testutil.Must(t, c.acceptor.end())
+	testutil.Must(t, c.learner.end())
 	c.startLearner(t)
 	if h := healthOf(t, c.learner.address); !h.Cluster.IsZero() || h.Disk == nil || h.Disk.Cluster == nil || *h.Disk.Cluster != cluster {
 		t.Errorf("/health shows the cluster %s, and the disk as %+v", h.Cluster, h.Disk)
 	}
 	r, err := http.Get("http://" + c.learner.address + "/snapshot")
-	must(t, err)
-	must(t, r.Body.Close())
+	testutil.Must(t, err)
+	testutil.Must(t, r.Body.Close())
 	if got := r.Header.Get(client.HeaderCluster); got != cluster.String() {
 		t.Errorf("the state is of cluster %s, says the learner, and its disk of %s", got, cluster)
 	}
@@ -206,8 +207,8 @@ func TestAFullDiskIsSaidAndShown(t *testing.T) {
 	dir := t.TempDir()
 	a := runInside(t, paxos.AcceptorRole, append(dataFlags(dir), "--disk-limit-bytes", strconv.Itoa(4*65536))...)
 	initialise(t, a.address)
-	until(t, "there is a reserve for the next start", func() bool { _, err := os.Stat(filepath.Join(dir, "spare.tmp")); return err == nil })
-	until(t, "the disk is looked at", func() bool { return metric(t, a.address, "paxos_disk_full") == 0 })
+	testutil.Until(t, "there is a reserve for the next start", func() bool { _, err := os.Stat(filepath.Join(dir, "spare.tmp")); return err == nil })
+	testutil.Until(t, "the disk is looked at", func() bool { return metric(t, a.address, "paxos_disk_full") == 0 })
 	// Two segments of four are used from the beginning; nothing truncates here.
 	proposal := func(slot int) string {
 		return fmt.Sprintf(`{"ballot":{"number":"1","proposer":"proposer1","start":"0000000000000001"},"chosen":"1","proposals":[{"slot":"%d","value":{"time":"1",`+
@@ -215,20 +216,20 @@ func TestAFullDiskIsSaidAndShown(t *testing.T) {
 	}
 	for slot := 1; slot < 20 && metric(t, a.address, "paxos_disk_bytes") < 0.9*4*65536; slot++ {
 		code, b, err := post(a.address, "/accept", proposal(slot))
-		must(t, err)
+		testutil.Must(t, err)
 		if code != http.StatusOK {
 			t.Fatalf("/accept says %d: %s", code, b)
 		}
 	}
-	until(t, "the disk is full", func() bool { return metric(t, a.address, "paxos_disk_full") == 1 })
-	until(t, "the log says so", func() bool { return strings.Contains(a.log.String(), "the disk is full: the journal in ") })
+	testutil.Until(t, "the disk is full", func() bool { return metric(t, a.address, "paxos_disk_full") == 1 })
+	testutil.Until(t, "the log says so", func() bool { return strings.Contains(a.log.String(), "the disk is full: the journal in ") })
 	if d := healthOf(t, a.address).Disk; d == nil || !d.Full || d.Size != 4*65536 || d.Used < d.Size*9/10 || d.Free != max(0, d.Size-d.Used) || !strings.Contains(d.Why, d.Path) {
 		t.Errorf("/health shows the disk as %+v", d)
 	}
 	code, b, err := post(a.address, "/heartbeat", `{"ballot":{"number":"1","proposer":"proposer1","start":"0000000000000001"},"count":"1","chosen":"1"}`)
-	must(t, err)
+	testutil.Must(t, err)
 	var heard struct{ Full bool }
-	must(t, json.Unmarshal(b, &heard))
+	testutil.Must(t, json.Unmarshal(b, &heard))
 	if code != http.StatusOK || !heard.Full {
 		t.Errorf("/heartbeat says %d: %s", code, b)
 	}

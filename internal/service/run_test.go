@@ -17,6 +17,7 @@ import (
 	"paxos/internal/wal"
 	"paxos/paxos"
 	"paxos/test/ports"
+	"paxos/test/testutil"
 )
 
 func dataFlags(dir string) []string {
@@ -39,14 +40,14 @@ func TestANodeOfEachRoleStartsAndStopsWhenItsContextEnds(t *testing.T) {
 			if h.Role != role || h.Status != "waiting" || h.Why == "" {
 				t.Errorf("/health says %+v", h)
 			}
-			until(t, "a node that waits to be initialised is ready", func() bool {
+			testutil.Until(t, "a node that waits to be initialised is ready", func() bool {
 				code, _, err := get(n.address, "/readyz")
 				return err == nil && code == http.StatusOK
 			})
 			if code, b, err := get(n.address, "/metrics"); err != nil || code != http.StatusOK || !strings.Contains(string(b), `node="`+string(role)+`1"`) {
 				t.Errorf("/metrics says %d %.200s %v", code, b, err)
 			}
-			must(t, n.end())
+			testutil.Must(t, n.end())
 			if lines := strings.Split(strings.TrimSpace(n.log.String()), "\n"); !strings.Contains(lines[len(lines)-1], local.ToldToStop) {
 				t.Errorf("the last words are %s", lines[len(lines)-1])
 			}
@@ -62,7 +63,7 @@ func TestANodeOfEachRoleStartsAndStopsWhenItsContextEnds(t *testing.T) {
 func leaderAt(t testing.TB, address string) (l client.Leader) {
 	t.Helper()
 	if code, b, err := get(address, "/leader"); err == nil && code == http.StatusOK {
-		must(t, json.Unmarshal(b, &l))
+		testutil.Must(t, json.Unmarshal(b, &l))
 	}
 	return l
 }
@@ -76,27 +77,27 @@ func TestALeaderThatStopsHandsOver(t *testing.T) {
 		return []string{"--id", id, "--peers", "acceptor1=" + a.address, "--election-timeout", "3s", "--heartbeat", "50ms"}
 	}
 	first := runInside(t, paxos.ProposerRole, flags("proposer1")...)
-	until(t, "proposer1 leads", func() bool { return leaderAt(t, first.address).Leading })
+	testutil.Until(t, "proposer1 leads", func() bool { return leaderAt(t, first.address).Leading })
 	var nodes struct {
 		Members []struct{ Gossip string }
 	}
 	code, b, err := get(first.address, "/gossip/nodes")
-	must(t, err)
-	if must(t, json.Unmarshal(b, &nodes)); code != http.StatusOK || len(nodes.Members) == 0 {
+	testutil.Must(t, err)
+	if testutil.Must(t, json.Unmarshal(b, &nodes)); code != http.StatusOK || len(nodes.Members) == 0 {
 		t.Fatalf("/gossip/nodes says %d %s", code, b)
 	}
 	second := runInside(t, paxos.ProposerRole, append(flags("proposer2"), "--join", nodes.Members[0].Gossip)...)
-	until(t, "proposer1 knows proposer2", func() bool {
+	testutil.Until(t, "proposer1 knows proposer2", func() bool {
 		_, b, err := get(first.address, "/gossip/nodes")
 		return err == nil && strings.Contains(string(b), "proposer2")
 	})
-	until(t, "proposer2 knows its cluster", func() bool { return healthOf(t, second.address).Status == "ok" })
+	testutil.Until(t, "proposer2 knows its cluster", func() bool { return healthOf(t, second.address).Status == "ok" })
 	if leaderAt(t, second.address).Leading {
 		t.Fatal("two proposers lead")
 	}
 	began := time.Now()
-	must(t, first.end())
-	until(t, "proposer2 leads", func() bool { return leaderAt(t, second.address).Leading })
+	testutil.Must(t, first.end())
+	testutil.Until(t, "proposer2 leads", func() bool { return leaderAt(t, second.address).Leading })
 	took := time.Since(began)
 	t.Logf("handed over in %v", took)
 	if took > 2500*time.Millisecond {
@@ -147,7 +148,7 @@ func TestADataDirectoryInMemoryIsRefusedUnlessAllowed(t *testing.T) {
 		t.Skipf("%s is no file system in memory here", memory)
 	}
 	dir, err := os.MkdirTemp(memory, "paxos-test-")
-	must(t, err)
+	testutil.Must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	s := settingsOf(t, paxos.AcceptorRole, plain(ports.Free(t), "--data", dir)...)
 	err = service.Run(context.Background(), s, &output{})
@@ -166,12 +167,12 @@ func TestADamagedDiskIsAliveAndDoesNotVote(t *testing.T) {
 	dir := t.TempDir()
 	n := runInside(t, paxos.AcceptorRole, dataFlags(dir)...)
 	initialise(t, n.address)
-	must(t, n.end())
+	testutil.Must(t, n.end())
 	segment := filepath.Join(dir, "0000000000000001.wal")
 	b, err := os.ReadFile(segment)
-	must(t, err)
+	testutil.Must(t, err)
 	b[20] ^= 0xff
-	must(t, os.WriteFile(segment, b, 0o600))
+	testutil.Must(t, os.WriteFile(segment, b, 0o600))
 	n = runInside(t, paxos.AcceptorRole, dataFlags(dir)...)
 	h := healthOf(t, n.address)
 	if h.Status != "mute" || !strings.Contains(h.Why, segment+" is damaged at byte 0") || h.Starts != 2 {
@@ -227,7 +228,7 @@ func TestCommandsThatNoLearnerCouldReadAreNotAdmitted(t *testing.T) {
 	a := runInside(t, paxos.AcceptorRole, dataFlags(t.TempDir())...)
 	initialise(t, a.address)
 	p := runInside(t, paxos.ProposerRole, "--peers", "acceptor1="+a.address)
-	until(t, "it leads", func() bool { return leaderAt(t, p.address).Leading })
+	testutil.Until(t, "it leads", func() bool { return leaderAt(t, p.address).Leading })
 	code, b, err := post(p.address, "/propose", `{"commands":[{"session":"0000000000000001","sequence":"1","body":"CQE="}]}`)
 	if err != nil || code != http.StatusBadRequest || !strings.Contains(string(b), "unknown command") {
 		t.Errorf("an unknown command: %d %s %v", code, b, err)

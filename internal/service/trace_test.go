@@ -18,6 +18,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"paxos/test/ports"
+	"paxos/test/testutil"
 )
 
 // strace's lines: process, time, and either a call or the rest of one that was
@@ -152,14 +153,14 @@ func interview(t *testing.T, address string, alone, together int) {
 		return err
 	}
 	for i := range alone {
-		must(t, ask(i+1))
+		testutil.Must(t, ask(i+1))
 	}
 	var group errgroup.Group
 	group.SetLimit(8)
 	for i := range together {
 		group.Go(func() error { return ask(alone + i + 1) })
 	}
-	must(t, group.Wait())
+	testutil.Must(t, group.Wait())
 }
 
 func TestNoAnswerLeavesARealAcceptorBeforeItsSync(t *testing.T) {
@@ -172,7 +173,7 @@ func TestNoAnswerLeavesARealAcceptorBeforeItsSync(t *testing.T) {
 	// The first to call something is the acceptor's own process; threads that end
 	// before are of the program before it began anew.
 	text, err := os.ReadFile(file)
-	must(t, err)
+	testutil.Must(t, err)
 	first := ""
 	for line := range strings.Lines(string(text)) {
 		if !strings.Contains(line, "+++") && !strings.Contains(line, "<... ") {
@@ -181,17 +182,17 @@ func TestNoAnswerLeavesARealAcceptorBeforeItsSync(t *testing.T) {
 		}
 	}
 	pid, err := strconv.Atoi(first)
-	must(t, err)
-	must(t, syscall.Kill(pid, syscall.SIGTERM))
+	testutil.Must(t, err)
+	testutil.Must(t, syscall.Kill(pid, syscall.SIGTERM))
 	if code := p.exitCode(t); code != 0 {
 		t.Fatalf("it exits with %d and says:\n%s", code, p.said.String())
 	}
 	text, err = os.ReadFile(file)
-	must(t, err)
+	testutil.Must(t, err)
 	deeds, err := parseTrace(text)
-	must(t, err)
+	testutil.Must(t, err)
 	spoken, err := checkOrder(deeds)
-	must(t, err)
+	testutil.Must(t, err)
 	if spoken < alone+together {
 		t.Fatalf("%d questions were answered; the trace shows %d answers", alone+together, spoken)
 	}
@@ -204,7 +205,7 @@ func doctorTrace(t *testing.T, text []byte, deeds []deed) {
 	t.Helper()
 	lines := slices.DeleteFunc(bytes.SplitAfter(text, []byte("\n")), func(line []byte) bool { return bytes.Contains(line, []byte("fdatasync")) })
 	unsynced, err := parseTrace(bytes.Join(lines, nil))
-	must(t, err)
+	testutil.Must(t, err)
 	if _, err := checkOrder(unsynced); err == nil {
 		t.Error("the trace without its syncs passes")
 	}
@@ -244,7 +245,7 @@ func TestTracesAreReadInTheOrderOfTheirCalls(t *testing.T) {
 		"the sync of the directory's file": {[]string{write, strings.ReplaceAll(begin, ".wal", ".tmp"), end, answer}, false},
 	} {
 		deeds, err := parseTrace([]byte(strings.Join(c.lines, "\n") + "\n"))
-		must(t, err)
+		testutil.Must(t, err)
 		spoken, err := checkOrder(deeds)
 		if spoken != 1 || (err == nil) != c.good {
 			t.Errorf("%s: %d answers, %v", name, spoken, err)

@@ -11,6 +11,7 @@ import (
 	"paxos/internal/service"
 	"paxos/paxos"
 	"paxos/test/ports"
+	"paxos/test/testutil"
 )
 
 // TestWhatRealNodesDoIsTracedAndMeetsNoObjection: writes, snapshots, a
@@ -20,14 +21,14 @@ func TestWhatRealNodesDoIsTracedAndMeetsNoObjection(t *testing.T) {
 	t.Setenv(audit.TraceVariable, dir)
 	c := newTown(t)
 	sent := c.sendUntil(t, "truncated", func() bool { return metric(t, c.learner.address, "paxos_snapshot_previous_slot") > 0 })
-	must(t, c.learner.end())
+	testutil.Must(t, c.learner.end())
 	c.startLearner(t)
 	c.send(t, "and on")
 	for _, n := range []*inside{c.client, c.learner, c.proposer, c.acceptor} {
-		must(t, n.end())
+		testutil.Must(t, n.end())
 	}
 	got, err := audit.ReadDir(dir)
-	must(t, err)
+	testutil.Must(t, err)
 	for _, o := range got.Objections() {
 		t.Error(o)
 	}
@@ -40,7 +41,7 @@ func TestWhatRealNodesDoIsTracedAndMeetsNoObjection(t *testing.T) {
 
 func TestATraceThatCannotBeBegunEndsTheNode(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "file")
-	must(t, os.WriteFile(path, nil, 0o600))
+	testutil.Must(t, os.WriteFile(path, nil, 0o600))
 	t.Setenv(audit.TraceVariable, filepath.Join(path, "x"))
 	err := service.Run(context.Background(), settingsOf(t, paxos.ProposerRole, plain(ports.Free(t), "--id", "proposer1")...), &output{})
 	if err == nil || !strings.Contains(err.Error(), audit.TraceVariable) {

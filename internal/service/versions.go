@@ -33,6 +33,7 @@ type versions struct {
 }
 
 // keepVersion tells the disk and the other nodes which version the cluster has. A learner raises it as well.
+// It fails if this release does not read that version.
 func (r *running) keepVersion(ctx context.Context) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -56,6 +57,9 @@ func (r *running) keepVersion(ctx context.Context) error {
 
 // lookAtVersion reports whether the version is to be raised at once.
 func (r *running) lookAtVersion(ctx context.Context) (first bool, err error) {
+	if err := r.parts.Hub.Newer(); err != nil {
+		return false, err
+	}
 	version := r.parts.Hub.Version()
 	if r.learner != nil {
 		empty := false

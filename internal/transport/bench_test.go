@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"paxos/paxos"
+	"paxos/test/testutil"
 )
 
 // batched is an Accept with so many commands of 300 bytes, for three acceptors.
@@ -79,9 +80,9 @@ func BenchmarkReceive(b *testing.B) {
 			for b.Loop() {
 				in.Reset(frame)
 				message, err := readFrame(in)
-				must(b, err)
+				testutil.Must(b, err)
 				_, err = paxos.DecodeEnvelope(message)
-				must(b, err)
+				testutil.Must(b, err)
 			}
 		})
 	}

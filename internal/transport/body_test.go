@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"paxos/paxos"
+	"paxos/test/testutil"
 )
 
 // TestABodyThatPeersShareIsUsedAgainOnlyAfterTheLast: its memory is for the next
@@ -16,9 +17,9 @@ func TestABodyThatPeersShareIsUsedAgainOnlyAfterTheLast(t *testing.T) {
 	sent := func() paxos.Digest { return list[0].Message.(paxos.Accept).Proposals[0].Value.Digest() }
 	read := func(all []byte) paxos.Digest {
 		b, err := readFrame(bytes.NewReader(all))
-		must(t, err)
+		testutil.Must(t, err)
 		e, err := paxos.DecodeEnvelope(b)
-		must(t, err)
+		testutil.Must(t, err)
 		return e.Message.(paxos.Accept).Proposals[0].Value.Digest()
 	}
 	h.Send(list)
@@ -40,7 +41,7 @@ func TestABodyThatPeersShareIsUsedAgainOnlyAfterTheLast(t *testing.T) {
 		all = append(all, b...)
 		return nil
 	})
-	must(t, err)
+	testutil.Must(t, err)
 	if read(all) != first {
 		t.Error("the last peer gets what is another message's")
 	}

@@ -6,18 +6,20 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"paxos/test/testutil"
 )
 
 // fullListener gives an address whose backlog has no room left.
 func fullListener(t *testing.T) string {
 	t.Helper()
 	fd, err := syscall.Socket(syscall.AF_INET, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
-	must(t, err)
+	testutil.Must(t, err)
 	t.Cleanup(func() { _ = syscall.Close(fd) })
-	must(t, syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}))
-	must(t, syscall.Listen(fd, 0))
+	testutil.Must(t, syscall.Bind(fd, &syscall.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}}))
+	testutil.Must(t, syscall.Listen(fd, 0))
 	bound, err := syscall.Getsockname(fd)
-	must(t, err)
+	testutil.Must(t, err)
 	address := fmt.Sprint("127.0.0.1:", bound.(*syscall.SockaddrInet4).Port)
 	for range 10 {
 		conn, err := net.DialTimeout("tcp", address, 200*time.Millisecond)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxos/paxos"
+	"paxos/test/testutil"
 )
 
 // downNodes collects the proposers that a hub called down.
@@ -35,15 +36,15 @@ func watchedHub(t *testing.T, resolver *table, p *peer) (*Hub, *downNodes, *test
 	h.OnProposerDown(m.note)
 	h.Send([]paxos.Envelope{heard(p.id, 1)})
 	s := p.stream(t)
-	until(t, "the stream", func() bool { return h.connected(p.id) })
+	testutil.Until(t, "the stream", func() bool { return h.connected(p.id) })
 	return h, m, s
 }
 
 // awaitProbes waits until the stream with a peer has ended, and the probes after it.
 func awaitProbes(t *testing.T, h *Hub, id paxos.NodeID) {
 	t.Helper()
-	until(t, "the end of the stream", func() bool { return !h.connected(id) })
-	until(t, "the end of the probes", func() bool {
+	testutil.Until(t, "the end of the stream", func() bool { return !h.connected(id) })
+	testutil.Until(t, "the end of the probes", func() bool {
 		h.disconnects.mu.Lock()
 		defer h.disconnects.mu.Unlock()
 		return h.disconnects.ended[id] == 0
@@ -56,20 +57,20 @@ func TestAProposerWhosePortIsClosedIsGone(t *testing.T) {
 	p := newPeer(t, "proposer1", "1", "127.0.0.1:0")
 	resolver.set("proposer1", p.address())
 	_, m, s := watchedHub(t, resolver, p)
-	must(t, p.listener.Close())
-	must(t, s.Close())
-	until(t, "it is found", func() bool { return slices.Equal(m.all(), []paxos.NodeID{"proposer1"}) })
+	testutil.Must(t, p.listener.Close())
+	testutil.Must(t, s.Close())
+	testutil.Until(t, "it is found", func() bool { return slices.Equal(m.all(), []paxos.NodeID{"proposer1"}) })
 }
 
 func TestTheEndOfAnIncomingStreamIsLookedAfterToo(t *testing.T) {
 	n, m := newNode(t), &downNodes{}
 	n.hub.OnProposerDown(m.note)
 	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	must(t, closed.Close())
+	testutil.Must(t, err)
+	testutil.Must(t, closed.Close())
 	n.resolver.set("proposer9", closed.Addr().String())
-	must(t, dial(t, n, "proposer9", "").Close())
-	until(t, "it is found", func() bool { return slices.Equal(m.all(), []paxos.NodeID{"proposer9"}) })
+	testutil.Must(t, dial(t, n, "proposer9", "").Close())
+	testutil.Until(t, "it is found", func() bool { return slices.Equal(m.all(), []paxos.NodeID{"proposer9"}) })
 }
 
 // What has too much to do closes streams, and is there.
@@ -81,8 +82,8 @@ func TestAProposerThatAcceptsAndHangsUpIsNotGone(t *testing.T) {
 	h, m, s := watchedHub(t, resolver, p)
 	p.refuses.Store(true)
 	before := p.dials.Load()
-	must(t, s.Close())
-	until(t, "probes and tries", func() bool { return p.dials.Load() >= before+maxProbes })
+	testutil.Must(t, s.Close())
+	testutil.Until(t, "probes and tries", func() bool { return p.dials.Load() >= before+maxProbes })
 	awaitProbes(t, h, "proposer1")
 	if got := m.all(); len(got) > 0 {
 		t.Errorf("%v listens and hangs up, and is called down", got)
@@ -104,9 +105,9 @@ func TestAProposerWithOneOpenAddressIsNotGone(t *testing.T) {
 	other.refuses.Store(true)
 	resolver.set("proposer1", p.address(), other.address())
 	h, m, s := watchedHub(t, resolver, p)
-	must(t, p.listener.Close())
-	must(t, s.Close())
-	until(t, "probes of the other address", func() bool { return other.dials.Load() >= maxProbes })
+	testutil.Must(t, p.listener.Close())
+	testutil.Must(t, s.Close())
+	testutil.Until(t, "probes of the other address", func() bool { return other.dials.Load() >= maxProbes })
 	awaitProbes(t, h, "proposer1")
 	if got := m.all(); len(got) > 0 {
 		t.Errorf("%v listens at its second address, and is called down", got)
@@ -119,17 +120,17 @@ func TestAProposerWithAnotherStreamIsNotGoneUntilThatEnds(t *testing.T) {
 	p := newPeer(t, "proposer9", "1", "127.0.0.1:0")
 	n.resolver.set("proposer9", p.address())
 	first, second := dial(t, n, "proposer9", "1"), dial(t, n, "proposer9", "1")
-	until(t, "both streams", func() bool { return n.incoming("proposer9") == 2 })
-	must(t, p.listener.Close())
-	must(t, first.Close())
-	until(t, "one stream", func() bool { return n.incoming("proposer9") == 1 })
+	testutil.Until(t, "both streams", func() bool { return n.incoming("proposer9") == 2 })
+	testutil.Must(t, p.listener.Close())
+	testutil.Must(t, first.Close())
+	testutil.Until(t, "one stream", func() bool { return n.incoming("proposer9") == 1 })
 	end := time.Now().Add(300 * time.Millisecond)
-	until(t, "a while", func() bool { return time.Now().After(end) })
+	testutil.Until(t, "a while", func() bool { return time.Now().After(end) })
 	if got := m.all(); len(got) > 0 {
 		t.Errorf("%v has a stream, and is called down", got)
 	}
-	must(t, second.Close())
-	until(t, "it is found", func() bool { return len(m.all()) == 1 })
+	testutil.Must(t, second.Close())
+	testutil.Until(t, "it is found", func() bool { return len(m.all()) == 1 })
 }
 
 func TestNobodyLooksAfterOthersThanProposers(t *testing.T) {
@@ -139,11 +140,11 @@ func TestNobodyLooksAfterOthersThanProposers(t *testing.T) {
 	resolver.set("learner1", p.address())
 	h, m, s := watchedHub(t, resolver, p)
 	p.refuses.Store(true)
-	must(t, s.Close())
-	must(t, p.listener.Close())
-	until(t, "the end of the stream", func() bool { return !h.connected("learner1") })
+	testutil.Must(t, s.Close())
+	testutil.Must(t, p.listener.Close())
+	testutil.Until(t, "the end of the stream", func() bool { return !h.connected("learner1") })
 	end := time.Now().Add(300 * time.Millisecond)
-	until(t, "a while", func() bool { return time.Now().After(end) })
+	testutil.Until(t, "a while", func() bool { return time.Now().After(end) })
 	if got := m.all(); len(got) > 0 {
 		t.Errorf("%v are called down, and nobody needs to know", got)
 	}

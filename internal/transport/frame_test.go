@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paxos/paxos"
+	"paxos/test/testutil"
 )
 
 // flawed are bytes on a stream of proposer9 that end it.
@@ -53,7 +54,7 @@ func TestAFlawedStreamEndsAndNoOtherDoes(t *testing.T) {
 	for name, b := range flawed() {
 		s := dial(t, n, "proposer9", "")
 		_, err := s.Write(b)
-		must(t, err)
+		testutil.Must(t, err)
 		if strings.HasPrefix(name, "half") {
 			continue // it is silent from here on, and ends as the silent do
 		}

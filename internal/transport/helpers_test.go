@@ -17,28 +17,13 @@ import (
 	"go.uber.org/goleak"
 
 	"paxos/paxos"
+	"paxos/test/testutil"
 )
 
 const patience = 20 * time.Second
 
 func TestMain(m *testing.M) {
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) { os.Exit(code) }))
-}
-
-func must(t testing.TB, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func until(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for end := time.Now().Add(patience); !ok(); time.Sleep(2 * time.Millisecond) {
-		if time.Now().After(end) {
-			t.Fatalf("%s: not after %v", what, patience)
-		}
-	}
 }
 
 // table is a Resolver of fixed entries.
@@ -113,7 +98,7 @@ func newNode(t testing.TB) *node {
 		return nil
 	})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
+	testutil.Must(t, err)
 	n.address = l.Addr().String()
 	handler := func(w http.ResponseWriter, r *http.Request) {
 		conn, buffered, err := http.NewResponseController(w).Hijack()
@@ -149,20 +134,20 @@ type testStream struct {
 func dial(t testing.TB, n *node, from paxos.NodeID, start string) *testStream {
 	t.Helper()
 	conn, err := net.Dial("tcp", n.address)
-	must(t, err)
+	testutil.Must(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	r, err := http.NewRequest(http.MethodPost, "http://"+n.address, nil)
-	must(t, err)
+	testutil.Must(t, err)
 	r.Header.Set("Connection", "Upgrade")
 	r.Header.Set("Upgrade", Protocol)
 	r.Header.Set(HeaderFrom, string(from))
 	r.Header.Set(HeaderStart, start)
-	must(t, conn.SetDeadline(time.Now().Add(patience)))
-	must(t, r.Write(conn))
+	testutil.Must(t, conn.SetDeadline(time.Now().Add(patience)))
+	testutil.Must(t, r.Write(conn))
 	in := bufio.NewReader(conn)
 	response, err := http.ReadResponse(in, r)
-	must(t, err)
-	must(t, response.Body.Close())
+	testutil.Must(t, err)
+	testutil.Must(t, response.Body.Close())
 	got := response.Header
 	right := got.Get(HeaderFrom) == "acceptor1" && got.Get(HeaderStart) == n.hub.Start()
 	if response.StatusCode != http.StatusSwitchingProtocols || !right {
@@ -187,7 +172,7 @@ func (s *testStream) next() (paxos.Envelope, error) {
 func (s *testStream) send(t testing.TB, m paxos.Message) {
 	t.Helper()
 	_, err := s.Write(framed(nil, paxos.Envelope{From: s.from, To: "acceptor1", Message: m}))
-	must(t, err)
+	testutil.Must(t, err)
 }
 
 // survey wants the answer to a question.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"paxos/paxos"
+	"paxos/test/testutil"
 )
 
 // peer is the other side of a hub's streams, played by the test.
@@ -27,7 +28,7 @@ type peer struct {
 func newPeer(t testing.TB, id paxos.NodeID, start, address string) *peer {
 	t.Helper()
 	l, err := net.Listen("tcp", address)
-	must(t, err)
+	testutil.Must(t, err)
 	p := &peer{id: id, start: start, listener: l, streams: make(chan *testStream, 100)}
 	done := make(chan struct{})
 	go func() {
@@ -66,7 +67,7 @@ func (p *peer) stream(t testing.TB) *testStream {
 	t.Helper()
 	select {
 	case s := <-p.streams:
-		must(t, s.SetDeadline(time.Now().Add(patience)))
+		testutil.Must(t, s.SetDeadline(time.Now().Add(patience)))
 		return s
 	case <-time.After(patience):
 		t.Fatalf("nobody opens a stream to %s", p.id)
@@ -118,7 +119,7 @@ func TestAStuckPeerDelaysNobodyAndKeepsLittle(t *testing.T) {
 		t.Errorf("%d bytes waited for the stuck peer, %d messages were lost", most, h.Lost.Load())
 	}
 	// Its stream is given up, and another one is tried.
-	until(t, "another try", func() bool { return stuck.dials.Load() > 1 })
+	testutil.Until(t, "another try", func() bool { return stuck.dials.Load() > 1 })
 }
 
 func TestAStreamIsOpenedAgainWithBackOff(t *testing.T) {
@@ -131,10 +132,10 @@ func TestAStreamIsOpenedAgainWithBackOff(t *testing.T) {
 	first := p.stream(t)
 	wantHeard(t, first, 1)
 	p.refuses.Store(true)
-	must(t, first.Close())
+	testutil.Must(t, first.Close())
 	began := p.dials.Load()
 	end := time.Now().Add(1500 * time.Millisecond)
-	until(t, "a while", func() bool { return time.Now().After(end) })
+	testutil.Until(t, "a while", func() bool { return time.Now().After(end) })
 	if n := p.dials.Load() - began; n < 3 || n > 15 {
 		t.Errorf("%d tries in 1.5 s, with pauses from 20 ms to 1 s that double", n)
 	}
@@ -143,9 +144,9 @@ func TestAStreamIsOpenedAgainWithBackOff(t *testing.T) {
 	h.Send([]paxos.Envelope{heard("learner1", 2)})
 	wantHeard(t, again, 2)
 	// The peer starts again at another address; a new address ends the pause.
-	must(t, p.listener.Close())
+	testutil.Must(t, p.listener.Close())
 	moved := newPeer(t, "learner1", "2", "127.0.0.1:0")
-	must(t, again.Close())
+	testutil.Must(t, again.Close())
 	resolver.set("learner1", moved.address())
 	third := moved.stream(t)
 	h.Send([]paxos.Envelope{heard("learner1", 3)})
@@ -159,7 +160,7 @@ func TestAnAddressWhereAnotherNodeAnswersIsNotTheNode(t *testing.T) {
 	h := newHub(t, resolver)
 	h.Send([]paxos.Envelope{heard("learner1", 1)})
 	s := right.stream(t)
-	until(t, "the stream", func() bool { return len(h.Streams()) == 1 })
+	testutil.Until(t, "the stream", func() bool { return len(h.Streams()) == 1 })
 	h.Send([]paxos.Envelope{heard("learner1", 2)})
 	e, err := s.next()
 	if err != nil || e.To != "learner1" {
@@ -178,10 +179,10 @@ func TestStrangersWhoAskAndGoLeaveNothingBehind(t *testing.T) {
 			for range 20 {
 				s.send(t, paxos.Survey{})
 			}
-			must(t, s.Close())
+			testutil.Must(t, s.Close())
 		}
 	}
-	until(t, "nothing of the strangers is left", func() bool {
+	testutil.Until(t, "nothing of the strangers is left", func() bool {
 		n.hub.mu.RLock()
 		defer n.hub.mu.RUnlock()
 		return len(n.hub.links)+len(n.hub.inbound) == 0
@@ -201,16 +202,16 @@ func TestASilentStreamEnds(t *testing.T) {
 	if took := time.Since(began); took < readTimeout/2 || took > 5*readTimeout {
 		t.Errorf("a silent stream ended after %v (%v)", took, err)
 	}
-	until(t, "it is no longer listed", func() bool { return len(n.hub.Streams()) == 0 })
+	testutil.Until(t, "it is no longer listed", func() bool { return len(n.hub.Streams()) == 0 })
 }
 
 func TestTwoStreamsUnderOneIDBothGetTheAnswers(t *testing.T) {
 	n := newNode(t)
 	one, two := dial(t, n, "proposer9", ""), dial(t, n, "proposer9", "")
-	until(t, "both are there", func() bool { return n.incoming("proposer9") == 2 })
+	testutil.Until(t, "both are there", func() bool { return n.incoming("proposer9") == 2 })
 	one.survey(t, 1)
 	wantSurveyed(t, two, 1)
-	must(t, one.Close())
+	testutil.Must(t, one.Close())
 	two.survey(t, 2)
 }
 
@@ -222,13 +223,13 @@ func TestTwoProcessesUnderOneIDAreBothAnsweredThoughOneWasDialled(t *testing.T) 
 	dialled := first.stream(t)
 	wantHeard(t, dialled, 1)
 	second, same := dial(t, n, "proposer9", "second"), dial(t, n, "proposer9", "first")
-	until(t, "both streams", func() bool { return n.incoming("proposer9") == 2 })
+	testutil.Until(t, "both streams", func() bool { return n.incoming("proposer9") == 2 })
 	n.hub.Send([]paxos.Envelope{heard("proposer9", 2)})
 	wantHeard(t, dialled, 2)
 	wantHeard(t, second, 2)
 	first.refuses.Store(true)
-	must(t, dialled.Close())
-	until(t, "the dialled stream's end", func() bool {
+	testutil.Must(t, dialled.Close())
+	testutil.Until(t, "the dialled stream's end", func() bool {
 		n.hub.mu.RLock()
 		defer n.hub.mu.RUnlock()
 		return n.hub.links["proposer9"].open.Load() == nil
@@ -249,7 +250,7 @@ func TestARequestReachesOneOfTwoProcessesUnderOneID(t *testing.T) {
 	dialled := first.stream(t)
 	wantHeard(t, dialled, 1)
 	second := dial(t, n, "proposer9", "second")
-	until(t, "both streams", func() bool { return n.incoming("proposer9") == 1 })
+	testutil.Until(t, "both streams", func() bool { return n.incoming("proposer9") == 1 })
 	propose := paxos.Envelope{From: "acceptor1", To: "proposer9", Message: paxos.Propose{Attempt: 7}}
 	n.hub.Send([]paxos.Envelope{propose, heard("proposer9", 2)})
 	if e, err := dialled.next(); err != nil || e.Message.Kind() != paxos.KindPropose {
@@ -273,15 +274,15 @@ func TestTheStreamGoesToTheOtherProcessThatLeads(t *testing.T) {
 	refused := paxos.Refused{Reason: paxos.NotLeading, Leader: "proposer9"}
 	refuse := framed(nil, paxos.Envelope{From: "proposer9", To: "acceptor1", Message: refused})
 	_, err := s.Write(refuse)
-	must(t, err)
+	testutil.Must(t, err)
 	// With one address there is nobody else to ask, and the stream stays.
 	h.Send([]paxos.Envelope{heard("proposer9", 2)})
 	wantHeard(t, s, 2)
 	resolver.set("proposer9", idle.address(), leads.address())
 	_, err = s.Write(refuse)
-	must(t, err)
+	testutil.Must(t, err)
 	// It ends because of what was said, well before it would for silence.
-	must(t, s.SetReadDeadline(time.Now().Add(readTimeout/2)))
+	testutil.Must(t, s.SetReadDeadline(time.Now().Add(readTimeout/2)))
 	// Bytes that the other side had not read make a reset of the end.
 	if e, err := s.next(); !errors.Is(err, io.EOF) && !errors.Is(err, syscall.ECONNRESET) {
 		t.Fatalf("the stream goes on: %+v, %v", e, err)

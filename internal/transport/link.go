@@ -165,7 +165,7 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusSwitchingProtocols {
 		if response.Header.Get(HeaderReads) != "" {
-			if err := l.hub.CheckVersions(l.to, response.Header); err != nil {
+			if err := l.hub.checkAnswer(l.to, response.Header); err != nil {
 				return err
 			}
 		}
@@ -175,7 +175,7 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 	if from := response.Header.Get(HeaderFrom); from != string(l.to) {
 		return fmt.Errorf("%s answers, %s was asked", from, l.to)
 	}
-	if err := l.hub.CheckVersions(l.to, response.Header); err != nil {
+	if err := l.hub.checkAnswer(l.to, response.Header); err != nil {
 		return err
 	}
 	s.Start = response.Header.Get(HeaderStart)

@@ -2,12 +2,16 @@
 
 package transport
 
-import "testing"
+import (
+	"testing"
+
+	"paxos/test/testutil"
+)
 
 func TestAStreamThatWasAcceptedIsWrittenAtOnceToo(t *testing.T) {
 	n := newNode(t)
 	dial(t, n, "proposer9", "")
-	until(t, "the stream", func() bool {
+	testutil.Until(t, "the stream", func() bool {
 		n.hub.mu.RLock()
 		in := n.hub.inbound["proposer9"]
 		n.hub.mu.RUnlock()

@@ -12,18 +12,19 @@ import (
 
 	"paxos/internal/tlsnet"
 	"paxos/paxos"
+	"paxos/test/testutil"
 )
 
 // pair is a connection and its other end.
 func pair(t testing.TB) (near, far net.Conn) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	defer func() { must(t, l.Close()) }()
+	testutil.Must(t, err)
+	defer func() { testutil.Must(t, l.Close()) }()
 	near, err = net.Dial("tcp", l.Addr().String())
-	must(t, err)
+	testutil.Must(t, err)
 	far, err = l.Accept()
-	must(t, err)
+	testutil.Must(t, err)
 	t.Cleanup(func() { _, _ = near.Close(), far.Close() })
 	return near, far
 }
@@ -54,7 +55,7 @@ func TestMuchIsWrittenInPartsThatFitTheBuffer(t *testing.T) {
 		all, parts = append(all, b...), append(parts, len(b))
 		return nil
 	})
-	must(t, err)
+	testutil.Must(t, err)
 	in, n := bytes.NewReader(all), 0
 	for ; ; n++ {
 		if _, err := readFrame(in); err == io.EOF {
@@ -84,9 +85,9 @@ func TestLittleIsWrittenAtOnceAndNobodyIsWoken(t *testing.T) {
 	if len(o.wake) > 0 || !o.empty() {
 		t.Error("it waits for the stream's goroutine")
 	}
-	must(t, far.SetReadDeadline(time.Now().Add(patience)))
+	testutil.Must(t, far.SetReadDeadline(time.Now().Add(patience)))
 	message, err := readFrame(far)
-	must(t, err)
+	testutil.Must(t, err)
 	if got, err := paxos.DecodeEnvelope(message); err != nil || got.Message != e.Message {
 		t.Errorf("%+v, %v", got, err)
 	}
@@ -96,7 +97,7 @@ func TestLittleIsWrittenAtOnceAndNobodyIsWoken(t *testing.T) {
 // once, and the rest by the stream's goroutine, while more comes.
 func TestWhatAConnectionTakesInPartsArrivesWholeAndInOrder(t *testing.T) {
 	near, far := pair(t)
-	must(t, near.(*net.TCPConn).SetWriteBuffer(16<<10))
+	testutil.Must(t, near.(*net.TCPConn).SetWriteBuffer(16<<10))
 	var lost atomic.Uint64
 	o := newSendQueue(&lost)
 	p := &stream{Connection: Connection{Conn: near}, queue: o}
@@ -114,14 +115,14 @@ func TestWhatAConnectionTakesInPartsArrivesWholeAndInOrder(t *testing.T) {
 			o.flush()
 		}
 	}()
-	must(t, far.SetReadDeadline(time.Now().Add(patience)))
+	testutil.Must(t, far.SetReadDeadline(time.Now().Add(patience)))
 	for n := range count {
 		message, err := readFrame(far)
 		if err != nil {
 			t.Fatalf("message %d: %v; the writing: %v", n+1, err, len(wrote) > 0)
 		}
 		e, err := paxos.DecodeEnvelope(message)
-		must(t, err)
+		testutil.Must(t, err)
 		if got := e.Message.(paxos.Learn).Votes[0].Slot; got != paxos.Slot(n+1) {
 			t.Fatalf("message %d comes where %d should", got, n+1)
 		}
@@ -129,7 +130,7 @@ func TestWhatAConnectionTakesInPartsArrivesWholeAndInOrder(t *testing.T) {
 	if lost.Load() > 0 {
 		t.Errorf("%d messages were lost", lost.Load())
 	}
-	until(t, "all is written", o.empty)
+	testutil.Until(t, "all is written", o.empty)
 }
 
 // TestNothingOvertakesWhatWasWrittenInPart, though the connection would take it.
@@ -149,13 +150,13 @@ func TestNothingOvertakesWhatWasWrittenInPart(t *testing.T) {
 	for len(o.partial) == 0 {
 		send()
 	}
-	must(t, far.SetReadDeadline(time.Now().Add(patience)))
+	testutil.Must(t, far.SetReadDeadline(time.Now().Add(patience)))
 	read := 0
 	next := func() {
 		message, err := readFrame(far)
-		must(t, err)
+		testutil.Must(t, err)
 		e, err := paxos.DecodeEnvelope(message)
-		must(t, err)
+		testutil.Must(t, err)
 		if read++; e.Message.(paxos.SnapshotPart).Slot != paxos.Slot(read) {
 			t.Fatalf("message %d comes where %d should", e.Message.(paxos.SnapshotPart).Slot, read)
 		}
@@ -174,7 +175,7 @@ func TestNothingOvertakesWhatWasWrittenInPart(t *testing.T) {
 			t.Error("a message overtakes what was taken and is not written yet")
 		}
 		_, err := near.Write(b)
-		must(t, err)
+		testutil.Must(t, err)
 	}
 	o.take(nil)
 	for read < count-1 {
@@ -258,7 +259,7 @@ func TestWhatSeveralPeersGetIsWhatOneWould(t *testing.T) {
 	h.Send(sent)
 	for _, e := range sent {
 		got, err := peers[e.To].next()
-		must(t, err)
+		testutil.Must(t, err)
 		if a, b := framed(nil, got), framed(nil, e); !bytes.Equal(a, b) {
 			t.Errorf("%s got %+v\nnot %+v", e.To, got, e)
 		}

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -22,6 +23,7 @@ type versions struct {
 	mu      sync.Mutex
 	cluster paxos.Number
 	reads   map[paxos.NodeID]paxos.Number // as each said when its newest stream was opened
+	newer   error                         // of the first peer that was asked, and has a version above paxos.Reads
 	risen   func(paxos.Number) error      // nil if nobody wants to know
 }
 
@@ -34,6 +36,25 @@ func (h *Hub) Version() paxos.Number {
 	h.versions.mu.Lock()
 	defer h.versions.mu.Unlock()
 	return max(h.versions.cluster, paxos.FirstVersion)
+}
+
+// Newer gives a *paxos.NewerError once a peer that this node dialled has answered with a version that it does not read.
+// What callers say does not count: anybody can call.
+func (h *Hub) Newer() error {
+	h.versions.mu.Lock()
+	defer h.versions.mu.Unlock()
+	return h.versions.newer
+}
+
+// checkAnswer is CheckVersions for the answer of a peer that was dialled.
+func (h *Hub) checkAnswer(peer paxos.NodeID, header http.Header) error {
+	err := h.CheckVersions(peer, header)
+	if errors.As(err, new(*paxos.NewerError)) {
+		h.versions.mu.Lock()
+		defer h.versions.mu.Unlock()
+		h.versions.newer = cmp.Or(h.versions.newer, err)
+	}
+	return err
 }
 
 // Reads gives the newest cluster version that each node reads which has a stream with this one. Of a node that is down,

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"paxos/paxos"
+	"paxos/test/testutil"
 )
 
 func says(reads, cluster string) http.Header {
@@ -35,6 +36,9 @@ func TestStreamsAreRefusedToWhoDoesNotReadTheClustersVersion(t *testing.T) {
 	if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), "take release 9 or a later one") || h.Version() != 2 {
 		t.Errorf("a node of another age: %v, version %d", err, h.Version())
 	}
+	if err := h.Newer(); err != nil {
+		t.Errorf("a caller ends the node: %v", err)
+	}
 	if got := h.Reads(); len(got) != 0 {
 		t.Errorf("without streams, they read %v", got)
 	}
@@ -48,12 +52,12 @@ func TestAPeerIsToldOfTheVersionByANewStream(t *testing.T) {
 	h := newHub(t, resolver)
 	h.Greet("learner1")
 	old.stream(t)
-	until(t, "what it reads", func() bool { return h.Reads()["learner1"] == 1 && len(h.Streams()) == 1 })
+	testutil.Until(t, "what it reads", func() bool { return h.Reads()["learner1"] == 1 && len(h.Streams()) == 1 })
 	h.Raise(1)
 	if old.dials.Load() != 1 || len(h.Streams()) != 1 {
 		t.Error("its stream ended, and it knew the version")
 	}
 	h.Raise(2)
 	old.stream(t)
-	until(t, "the end of the streams to one that does not read it", func() bool { return len(h.Streams()) == 0 })
+	testutil.Until(t, "the end of the streams to one that does not read it", func() bool { return len(h.Streams()) == 0 })
 }

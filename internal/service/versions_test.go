@@ -1,0 +1,27 @@
+package service_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"paxos/internal/transport"
+	"paxos/paxos"
+	"paxos/test/ports"
+)
+
+// A proposer has no disk that could tell it the cluster's version: it hears it from the acceptor that it asks.
+func TestANodeEndsBesideAClusterOfANewerVersion(t *testing.T) {
+	newer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set(transport.HeaderReads, "9")
+		w.Header().Set(transport.HeaderVersion, "9")
+		w.WriteHeader(http.StatusConflict)
+	}))
+	defer newer.Close()
+	p := launch(t, paxos.ProposerRole, ports.Free(t), nil,
+		"--id", "proposer1", "--peers", "acceptor1="+newer.Listener.Addr().String())
+	if code := p.exitCode(t); code == 0 || !strings.Contains(p.said.String(), "take release 9 or a later one") {
+		t.Errorf("it exits with %d, and says:\n%s", code, p.said.String())
+	}
+}
