@@ -206,16 +206,16 @@ func (f *exporting) write(ctx context.Context, p *place, r *exported, out io.Wri
 			opts[0] = client.SessionAfter(k.SessionToken)
 		}
 		// Of the store's own keys there may be millions: their values are not asked for.
-		own := len(k.Keys) > 0 && f.leavesOut(k.Keys[len(k.Keys)-1].Key)
-		if named && !own {
-			named = false // the same page again, with the values of the keys that follow those
+		if named && slices.ContainsFunc(k.Keys, func(k client.KV) bool { return !f.leavesOut(k.Key) }) {
+			named = false // the same page again, with values
 			continue
 		}
 		if err := f.add(w, r, k.Keys); err != nil {
 			return err
 		}
 		shown.add(len(k.Keys))
-		if page, named = k.Page, own; page == "" {
+		named = len(k.Keys) > 0 && f.leavesOut(k.Keys[len(k.Keys)-1].Key)
+		if page = k.Page; page == "" {
 			return w.Flush()
 		}
 	}
