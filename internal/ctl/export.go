@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,7 +15,6 @@ import (
 
 	"paxos/client"
 	"paxos/internal/keyfile"
-	"paxos/internal/newfile"
 	"paxos/paxos"
 )
 
@@ -28,10 +25,11 @@ var ownPrefixes = []string{"elections/", "locks/", "values/"}
 type exporting struct {
 	*app
 	freshness
-	prefix   string
-	format   string
-	revision uint64
-	noLeased bool
+	prefix    string
+	format    string
+	revision  uint64
+	noLeased  bool
+	overwrite bool
 }
 
 // exported is the result.
@@ -50,7 +48,10 @@ func (a *app) export() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "export [FILE|-]", SuggestFor: []string{"dump", "backup"}, Short: "Writes keys to a file.",
 		Long: "Writes all keys, or those that begin with --prefix, to a file that paxosctl import reads, or to standard output.\n" +
-			"They are as of one revision, however long it takes and whoever writes meanwhile. The file takes its name when it is whole.\n\n" +
+			"They are as of one revision. If so much is written meanwhile that this revision is compacted, the\n" +
+			"export fails with exit code 3.\n\n" +
+			"The file takes its name when it is whole, and only you may read it. It replaces an earlier export or\n" +
+			"an empty file; anything else only with --overwrite, and is exit code 4 without.\n\n" +
 			"JSON Lines has a line for each key: {\"key\":\"a\",\"value\":\"1\"}, or value_base64 if the value is no text. CSV has the columns\n" +
 			"key, value and encoding. With the encoding json, cells in quotation marks are JSON strings: so is written what a spreadsheet\n" +
 			"would change, such as 007, a date, or a formula. With base64 the value is no text. Excel cuts cells at 32,767 characters.\n\n" +
@@ -62,12 +63,16 @@ func (a *app) export() *cobra.Command {
 			if len(args) > 1 {
 				return usage("%s: %q is not expected", cmd.CommandPath(), args[1])
 			}
+			if len(args) == 1 && args[0] == "" {
+				return usage("FILE is empty: is a variable not set? Standard output is -")
+			}
 			return nil
 		},
 	}
 	cmd.Flags().StringVar(&f.prefix, "prefix", "", "only keys that begin with this")
 	cmd.Flags().Uint64Var(&f.revision, "revision", 0, "as the store was at this revision (default: now)")
 	cmd.Flags().BoolVar(&f.noLeased, "no-leased", false, "leave out keys that are attached to a lease")
+	cmd.Flags().BoolVar(&f.overwrite, "overwrite", false, "replace FILE whatever it is")
 	f.freshness.flags(cmd)
 	formatFlag(cmd, &f.format, "jsonl or csv (default: csv if FILE ends with .csv, else jsonl)")
 	a.storeFlags(cmd, "how long to keep trying to read each part, such as 500ms or 1m (default 10s)")
@@ -139,17 +144,9 @@ func (f *exporting) run(ctx context.Context, p *place, path string, format keyfi
 		f.note("%s as of revision %d in %.1fs, %.0f/s%s", counted(result.Keys, "key"), result.Revision, took.Seconds(), perSecond(result.Keys, took), f.aboutLeases(result))
 		return nil
 	}
-	if old, err := os.Stat(path); err == nil && old.Mode().IsRegular() && old.Size() > 0 {
-		if _, err := headerOf(path); err == nil {
-			return failed(ExitConflict, "nothing was written; name another file", "%s is a backup", cell(path))
-		}
-	}
-	file, err := newfile.Create(path, 0o666)
-	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("there is no directory %s", cell(filepath.Dir(path)))
-	}
+	file, err := createExport(path, f.overwrite)
 	if err != nil {
-		return failed(ExitUsage, "nothing was written", "%w", err)
+		return err
 	}
 	if err := file.Finish(f.write(ctx, p, result, file, fresh)); err != nil {
 		return err

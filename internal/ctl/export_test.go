@@ -3,10 +3,12 @@ package ctl
 import (
 	"encoding/json"
 	"net/http"
+	"os"
 	"strconv"
 	"testing"
 
 	"paxos/client"
+	"paxos/test/testutil"
 )
 
 // Pages without values may be longer than pages with them, because a page is bounded in bytes too.
@@ -37,5 +39,33 @@ func TestAnExportHasEveryValueWhereverPagesEnd(t *testing.T) {
 				t.Errorf("pages of %d keys, %d without values: %v", withValues, keysOnly, got)
 			}
 		}
+	}
+}
+
+func TestAnExportIsPrivateAndReplacesOnlyAnExport(t *testing.T) {
+	t.Chdir(t.TempDir())
+	at, _ := pages(t, client.KV{Key: "a", Value: text("1")})
+	export := func(args ...string) result {
+		return run(t.Context(), nil, append([]string{"export", "--endpoints", at}, args...)...)
+	}
+	if got := export(""); got.code != ExitUsage || left(t) != "" {
+		t.Errorf("an empty name: %v; there are %q", got, left(t))
+	}
+	testutil.Must(t, os.WriteFile("empty", nil, 0o644))
+	for _, name := range []string{"a.jsonl", "a.jsonl", "a.csv", "a.csv", "empty"} {
+		got := export(name)
+		if info, err := os.Stat(name); got.code != ExitOK || err != nil || info.Mode() != 0o600 {
+			t.Errorf("%s: %v, %v, %v", name, info, err, got)
+		}
+	}
+	for _, old := range []string{"notes\n", `{"key":"secret","door":"front"}`, "key,value\na,1\n"} {
+		testutil.Must(t, os.WriteFile("notes", []byte(old), 0o644))
+		got := export("notes")
+		if now, err := os.ReadFile("notes"); got.code != ExitConflict || err != nil || string(now) != old {
+			t.Errorf("%q became %q, %v: %v", old, now, err, got)
+		}
+	}
+	if got := export("notes", "--overwrite"); got.code != ExitOK {
+		t.Error(got)
 	}
 }

@@ -114,10 +114,13 @@ func TestAFileIsReplacedWhenTheExportIsWhole(t *testing.T) {
 		w.WriteHeader(http.StatusGone)
 		_ = json.NewEncoder(w).Encode(client.Problem{Type: "urn:paxos:compacted"})
 	})
-	if got := run(t.Context(), nil, "export", link, "--endpoints", forgets); got.code != ExitNotFound || !strings.Contains(got.err, "revision 7 is forgotten, and the export is not whole\nexport again") || read() != "old" {
+	if got := run(t.Context(), nil, "export", link, "--overwrite", "--endpoints", forgets); got.code != ExitNotFound ||
+		!strings.Contains(got.err, "revision 7 is forgotten, and the export is not whole\nexport again") ||
+		read() != "old" {
 		t.Errorf("%q, %v", read(), got)
 	}
-	if got := run(t.Context(), nil, "export", "--prefix", "a", link, "--endpoints", at, "--format", "csv"); got.code != ExitOK || !strings.Contains(got.out, "KEYS") || !strings.HasSuffix(read(), "a,1,\n") {
+	got := run(t.Context(), nil, "export", "--prefix", "a", link, "--overwrite", "--endpoints", at, "--format", "csv")
+	if got.code != ExitOK || !strings.Contains(got.out, "KEYS") || !strings.HasSuffix(read(), "a,1,\n") {
 		t.Errorf("%q, %v", read(), got)
 	}
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 || !slices.Equal(names(), []string{"link", "old.csv"}) {

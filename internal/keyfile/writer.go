@@ -112,3 +112,18 @@ func keeps(text string) bool {
 	}
 	return !strings.ContainsAny(text, "0123456789") || !numberLike.MatchString(text) && !timeLike.MatchString(text)
 }
+
+// BeginsAsWritten reports whether a file begins as those of a Writer do. It reads no further than the first key.
+func BeginsAsWritten(in io.Reader) bool {
+	body := bufio.NewReader(in)
+	header := "\ufeff" + strings.Join(columns, ",") + "\n"
+	head, _ := body.Peek(len(header))
+	if string(head) == header {
+		return true
+	}
+	if !strings.HasPrefix(string(head), `{"key":"`) {
+		return false
+	}
+	_, err := newJSONReader(body).next()
+	return err == nil
+}
