@@ -3,6 +3,7 @@ package keyfile
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/csv"
 	"errors"
 	"io"
@@ -41,6 +42,8 @@ type csvReader struct {
 type bounded struct {
 	in   io.Reader
 	left int
+	read int64 // bytes in all
+	last byte  // of those
 }
 
 // Read implements io.Reader.
@@ -50,6 +53,9 @@ func (b *bounded) Read(p []byte) (int, error) {
 	}
 	n, err := b.in.Read(p[:min(len(p), b.left)])
 	b.left -= n
+	if n > 0 {
+		b.read, b.last = b.read+int64(n), p[n-1]
+	}
 	return n, err
 }
 
@@ -152,8 +158,21 @@ func (r *csvReader) next() (Entry, error) {
 			continue
 		}
 		line, _ := r.rows.FieldPos(0)
+		if column := r.cutBefore(row); column != "" {
+			return Entry{}, fault(r.before+line, "is the file whole? If it is, end its last line",
+				"the row ends before its %s, and the file ends there without a line end", column)
+		}
 		return r.entry(row, r.before+line)
 	}
+}
+
+// cutBefore names the first column that the row just read lacks, if the row also lacks a line end; else it gives "".
+// Such a row is the end of a file that was cut off: a part of its value, or its encoding, may be lost.
+func (r *csvReader) cutBefore(row []string) string {
+	if r.rows.InputOffset() < r.source.read || r.source.last == '\n' || r.source.last == '\r' {
+		return ""
+	}
+	return cmp.Or(r.header[min(len(row), len(r.header)):]...)
 }
 
 func (r *csvReader) cannotRead(err error) error {
