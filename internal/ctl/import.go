@@ -61,7 +61,7 @@ func (a *app) importKeys() *cobra.Command {
 			"is left as it is now, whoever changed or deleted it since. Once it has ended, importing the file again writes all its keys\n" +
 			"anew; so does --anew at once, and a file with other keys, values or order.",
 		Example: "  paxosctl import backup.jsonl\n  paxosctl import --dry-run config.csv\n  gunzip -c backup.jsonl.gz | paxosctl import -\n" +
-			"  paxosctl import --prefix config/ --to-prefix test/config/ backup.jsonl\n  consul kv export | paxosctl import -",
+			"  paxosctl import --prefix config/ --to-prefix test/config/ backup.jsonl",
 	}
 	formatFlag(cmd, &f.format, "jsonl or csv (default: as the file looks)")
 	cmd.Flags().StringVar(&f.prefix, "prefix", "", "only keys that begin with this")

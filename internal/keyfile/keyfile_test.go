@@ -148,6 +148,7 @@ var faults = []struct {
 	{"another column", "", "key,value,Remarks\na,1,ok\n", `line 1: the column "Remarks" is none of`},
 	{"two columns of a name", "", "\nkey,value,KEY\na,1,ok\n", `line 2: there are two columns "KEY"`},
 	{"half a value", "", "key,value,encoding\na,1,\nlogo,iVBORw0K", "line 3: the row ends before its encoding"},
+	{"no bytes", "", "", "the file is empty"},
 	{"an open separator", "", "key,value\na,1\nb,1,5\n", `line 3: cell 3, "5", stands in no column`},
 	{"half a row", "", "key,value\na,1\nconf", "line 3: the row ends before its value"},
 	{"an open quotation mark", "", "key,value\na,\"1\nb,2\n", "line 2: a cell that begins with a quotation mark does not end"},
@@ -177,6 +178,16 @@ func TestWhatHasNoOneMeaningIsRefusedWithItsLine(t *testing.T) {
 		list, err := read(strings.NewReader(x.text), x.format)
 		if own := (*Error)(nil); !errors.As(err, &own) || !strings.Contains(err.Error(), x.says) || own.Hint == "" {
 			t.Errorf("%s: %v and %v, want %q", x.name, err, list, x.says)
+		}
+	}
+}
+
+func TestAFileOfNoKeysIsNotEmpty(t *testing.T) {
+	for _, format := range formats {
+		file := written(t, format, nil)
+		list, err := read(bytes.NewReader(file), "")
+		if len(file) == 0 || len(list) > 0 || err != nil || !BeginsAsWritten(bytes.NewReader(file)) {
+			t.Errorf("%q: %v, %v", file, list, err)
 		}
 	}
 }

@@ -30,6 +30,10 @@ func text(in io.Reader) (r *bufio.Reader, wide bool, err error) {
 	if err != nil && len(head) == 0 && err != io.EOF {
 		return nil, false, err
 	}
+	if len(head) == 0 {
+		return nil, false, fault(0, "did the program that wrote it fail? An export of no keys has one line",
+			"the file is empty")
+	}
 	for _, n := range notText {
 		if bytes.HasPrefix(head, []byte(n.begin)) {
 			return nil, false, fault(0, n.hint, "%s", n.detail)

@@ -14,9 +14,10 @@ import (
 
 // Writer writes a file of keys.
 type Writer struct {
-	out  *bufio.Writer
-	json *json.Encoder
-	rows *csv.Writer // nil of JSON Lines
+	out     *bufio.Writer
+	json    *json.Encoder
+	rows    *csv.Writer // nil of JSON Lines
+	hasLine bool        // of JSON Lines
 }
 
 // NewWriter begins a file. Flush must be called in the end.
@@ -50,11 +51,19 @@ func (w *Writer) Write(e Entry) error {
 	} else {
 		line.ValueBase64 = []byte(e.Value)
 	}
+	w.hasLine = true
 	return w.json.Encode(line)
 }
 
-// Flush writes what is not written yet.
+// Flush writes what is not written yet. JSON Lines of no keys are one empty line: a file of no bytes is what a
+// program leaves that has failed, and a Reader refuses it.
 func (w *Writer) Flush() error {
+	if w.rows == nil && !w.hasLine {
+		w.hasLine = true
+		if err := w.out.WriteByte('\n'); err != nil {
+			return err
+		}
+	}
 	if w.rows != nil {
 		w.rows.Flush()
 		if err := w.rows.Error(); err != nil {
@@ -118,7 +127,7 @@ func BeginsAsWritten(in io.Reader) bool {
 	body := bufio.NewReader(in)
 	header := "\ufeff" + strings.Join(columns, ",") + "\n"
 	head, _ := body.Peek(len(header))
-	if string(head) == header {
+	if string(head) == header || string(head) == "\n" {
 		return true
 	}
 	if !strings.HasPrefix(string(head), `{"key":"`) {
