@@ -85,7 +85,9 @@ func newCSVReader(body *bufio.Reader, guessed bool) (*csvReader, error) {
 		return nil, fault(0, namesHint, "the file is empty")
 	}
 	if guessed {
-		return nil, fault(1, namesHint+"; a line of JSON Lines begins with {", "this is neither JSON nor a row that names the columns key and value")
+		line, _, _ := bytes.Cut(bytes.TrimSpace(head), []byte("\n"))
+		return nil, fault(1, namesHint+"; a line of JSON Lines begins with {",
+			"%.40q is neither JSON nor a row that names the columns key and value", bytes.TrimSpace(line))
 	}
 	return nil, fault(1, namesHint, "no row names the columns key and value")
 }
@@ -220,7 +222,8 @@ func (r *csvReader) entry(row []string, line int) (Entry, error) {
 		return e, nil
 	case asJSON, asBase64:
 	default:
-		return Entry{}, fault(line, "a text as it is has none", "the encoding %.40q is neither json nor base64", cells[2])
+		return Entry{}, fault(line, "leave the encoding empty if the cells are the texts themselves",
+			"the encoding %.40q is neither json nor base64", cells[2])
 	}
 	var err error
 	if e.Key, err = decoded(e.Key); err == nil {

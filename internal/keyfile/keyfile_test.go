@@ -143,12 +143,13 @@ var faults = []struct {
 	text   string
 	says   string
 }{
-	{"no header", "", "a,1\nb,2\n", "line 1: this is neither JSON nor a row that names the columns"},
+	{"no header", "", "a,1\nb,2\n", `line 1: "a,1" is neither JSON nor a row that names the columns`},
 	{"no column key", CSV, "value,encoding\n1,\n", "line 1: no row names the columns key and value"},
 	{"another column", "", "key,value,Remarks\na,1,ok\n", `line 1: the column "Remarks" is none of`},
 	{"two columns of a name", "", "\nkey,value,KEY\na,1,ok\n", `line 2: there are two columns "KEY"`},
 	{"half a value", "", "key,value,encoding\na,1,\nlogo,iVBORw0K", "line 3: the row ends before its encoding"},
 	{"no bytes", "", "", "the file is empty"},
+	{"a backup", "", "paxossnp\x01\x00\x00\x00", "it is a backup"},
 	{"an open separator", "", "key,value\na,1\nb,1,5\n", `line 3: cell 3, "5", stands in no column`},
 	{"half a row", "", "key,value\na,1\nconf", "line 3: the row ends before its value"},
 	{"an open quotation mark", "", "key,value\na,\"1\nb,2\n", "line 2: a cell that begins with a quotation mark does not end"},

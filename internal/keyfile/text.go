@@ -18,6 +18,7 @@ var notText = []struct{ begin, detail, hint string }{
 	{"PK\x03\x04", "it is a ZIP archive, as spreadsheets save them",
 		"save the sheet as CSV (UTF-8), or unpack the archive"},
 	{"\xd0\xcf\x11\xe0", "it is a file of an old Excel", "save the sheet as CSV (UTF-8)"},
+	{"paxossnp", "it is a backup", "paxosctl restore FILE --prefix TEXT writes its keys that begin with TEXT"},
 	{"\x1f\x8b", "it is compressed with gzip", "gunzip -c FILE | paxosctl import -"},
 	{"(\xb5/\xfd", "it is compressed with zstd", "zstd -dc FILE | paxosctl import -"},
 }
