@@ -71,7 +71,14 @@ func (w *importWriter) run(ctx context.Context) error {
 	if place < len(w.plan.sums) {
 		return errFileChanged
 	}
-	return w.mark(ctx, "end")
+	if err := w.mark(ctx, "end"); err != nil {
+		// The import is done. If the mark was applied, to repeat the import would write every key again.
+		shown.end()
+		sentence, _ := explain(err)
+		w.tell("all keys are written, and there is nothing to repeat. The cluster may not have noted the end (%s): "+
+			"to write the same keys again within %d hours, say --anew", sentence, hoursRemembered)
+	}
+	return nil
 }
 
 var errFileChanged = failed(ExitError, "import it again when nobody writes to it", "the file was changed while it was imported")

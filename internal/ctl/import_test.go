@@ -1,0 +1,48 @@
+package ctl
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+
+	"paxos/client"
+)
+
+// importTarget is a made-up service that takes an import. Refusal gives the answer to the transaction of an
+// idempotency key, or nil to apply it.
+func importTarget(t *testing.T, refusal func(key string) *client.Problem) string {
+	return made(t, func(w http.ResponseWriter, r *http.Request) {
+		key := r.Header.Get("Idempotency-Key")
+		switch problem := refusal(key); {
+		case r.Header.Get("Upgrade") != "":
+			w.WriteHeader(http.StatusBadRequest)
+		case r.Method == http.MethodGet:
+			_ = json.NewEncoder(w).Encode(client.Outcome{Status: "not-seen"})
+		case problem != nil:
+			w.Header().Set("Content-Type", "application/problem+json")
+			w.WriteHeader(problem.Status)
+			_ = json.NewEncoder(w).Encode(problem)
+		case strings.HasPrefix(key, "import-"):
+			_ = json.NewEncoder(w).Encode(client.Written{Revision: 2})
+		default:
+			_ = json.NewEncoder(w).Encode(client.Written{Revision: 1})
+		}
+	})
+}
+
+var answerLost = &client.Problem{Status: http.StatusGatewayTimeout, Type: "urn:paxos:unknown", Detail: "nobody knows"}
+
+func TestAnImportIsDoneWhenOnlyItsEndIsUnknown(t *testing.T) {
+	at := importTarget(t, func(key string) *client.Problem {
+		if strings.HasSuffix(key, "-end") {
+			return answerLost
+		}
+		return nil
+	})
+	got := run(t.Context(), strings.NewReader("key,value\na,1\n"), "import", "-", "--endpoints", at, "--timeout", "1s")
+	if got.code != ExitOK || !strings.Contains(got.err, "all keys are written") ||
+		strings.Contains(got.err, "file again") {
+		t.Error(got)
+	}
+}
