@@ -56,7 +56,9 @@ func (a *app) importKeys() *cobra.Command {
 			"editors and spreadsheets save them. It also takes what consul kv export and etcdctl get --prefix '' -w json write. Other keys\n" +
 			"stay, and a key that is there gets the value of the file, without a lease.\n\n" +
 			"The whole file is checked first. A line that cannot be imported is named, and nothing is written then (exit code 2). Then up\n" +
-			"to " + fmt.Sprint(blockKeys) + " keys at a time are written at one revision; others see the import grow.\n\n" +
+			"to " + fmt.Sprint(blockKeys) + " keys at a time are written at one revision; others see the import " +
+			"grow.\n" +
+			"An import that fails after it has written keys has exit code 1, or 6 if the cluster did not answer.\n\n" +
 			"An import that did not end is continued by importing the same file again, from anywhere, within 23 hours: what it had written\n" +
 			"is left as it is now, whoever changed or deleted it since. Once it has ended, importing the file again writes all its keys\n" +
 			"anew; so does --anew at once, and a file with other keys, values or order.",

@@ -40,10 +40,10 @@ func (w *importWriter) stopped(ctx context.Context, err error) error {
 		return errInterrupted
 	}
 	code := exitCode(err)
-	switch { // these two say that nothing was applied
-	case code == ExitUnavailable && done > 0:
+	switch { // ExitUnavailable, ExitUsage and ExitDenied say that nothing was applied
+	case w.inDoubt, code == ExitUnavailable && done > 0:
 		code = ExitUnknown
-	case code == ExitUsage && done > 0:
+	case (code == ExitUsage || code == ExitDenied) && done > 0:
 		code = ExitError
 	}
 	sentence, _ := explain(err)
@@ -51,7 +51,7 @@ func (w *importWriter) stopped(ctx context.Context, err error) error {
 		sentence = fmt.Sprintf("%d of %d keys are written, then: %s", done, w.plan.keys, sentence)
 	}
 	hint := w.again() + "; paxosctl explain tells what is missing"
-	if code == ExitDenied {
+	if errors.Is(err, client.ErrDenied) {
 		hint = "when you may write all its keys, " + w.again()
 	}
 	return (&failure{code: code, hint: hint, err: errors.New(sentence)}).because(err)

@@ -2,8 +2,10 @@ package ctl
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 
 	"paxos/client"
@@ -44,5 +46,33 @@ func TestAnImportIsDoneWhenOnlyItsEndIsUnknown(t *testing.T) {
 	if got.code != ExitOK || !strings.Contains(got.err, "all keys are written") ||
 		strings.Contains(got.err, "file again") {
 		t.Error(got)
+	}
+}
+
+func TestADeniedImportSaysThatNothingWasChangedOnlyIfThatIsSo(t *testing.T) {
+	denied := &client.Problem{Status: http.StatusForbidden, Type: "urn:paxos:permission-denied", Detail: "no right"}
+	var file strings.Builder
+	for i := range blockKeys + 1 {
+		fmt.Fprintf(&file, `{"key":"%04d","value":"1"}`+"\n", i)
+	}
+	for want, first := range map[int]*client.Problem{ExitError: nil, ExitUnknown: answerLost, ExitDenied: denied} {
+		arrived := make(chan struct{})
+		arrive := sync.OnceFunc(func() { close(arrived) })
+		at := importTarget(t, func(key string) *client.Problem {
+			switch {
+			case !strings.HasPrefix(key, "import-"):
+			case strings.HasSuffix(key, "-0"):
+				arrive()
+				return first
+			case strings.HasSuffix(key, "-1"):
+				<-arrived
+				return denied
+			}
+			return nil
+		})
+		got := run(t.Context(), strings.NewReader(file.String()), "import", "-", "--endpoints", at, "--timeout", "1s")
+		if got.code != want || !strings.Contains(got.err, "when you may write") {
+			t.Errorf("want exit code %d: %v", want, got)
+		}
 	}
 }

@@ -37,6 +37,7 @@ type importWriter struct {
 	mu              sync.Mutex
 	written, before int
 	revision        uint64 // of the last block
+	inDoubt         bool   // the outcome of a block is unknown
 }
 
 func (w *importWriter) run(ctx context.Context) error {
@@ -49,15 +50,19 @@ func (w *importWriter) run(ctx context.Context) error {
 	g.SetLimit(importAtOnce)
 	place := 0
 	for b, err := range w.blocks(&importPlan{format: w.plan.format}) {
-		if err == nil && (place >= len(w.plan.sums) || b.sum != w.plan.sums[place]) {
-			err = errFileChanged
+		if exitCode(err) == ExitUsage || err == nil && (place >= len(w.plan.sums) || b.sum != w.plan.sums[place]) {
+			err = errFileChanged // the plan has read the same file without a fault
 		}
 		if err != nil || soon.Err() != nil {
-			return errors.Join(g.Wait(), err)
+			return cmp.Or(errors.Join(g.Wait(), err), ctx.Err())
 		}
 		name := fmt.Sprintf("%s-%d", w.name, place)
 		g.Go(func() error {
-			if err := w.put(soon, name, b.entries); err != nil {
+			if soon.Err() != nil {
+				return soon.Err()
+			}
+			// A block that is on its way is waited for when another one fails: the exit code depends on its outcome.
+			if err := w.put(ctx, name, b.entries); err != nil {
 				return err
 			}
 			shown.add(len(b.entries))
@@ -184,11 +189,12 @@ func (w *importWriter) put(ctx context.Context, name string, entries []keyfile.E
 	if half := len(entries) / 2; errors.Is(err, client.ErrBadRequest) && half > 0 {
 		return errors.Join(w.put(ctx, name+"a", entries[:half]), w.put(ctx, name+"b", entries[half:]))
 	}
-	if err != nil {
-		return err
-	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if err != nil {
+		w.inDoubt = w.inDoubt || errors.Is(err, client.ErrUnknown)
+		return err
+	}
 	w.revision = max(w.revision, uint64(answer.Revision))
 	if uint64(answer.Revision) > w.now {
 		w.written += len(entries)
