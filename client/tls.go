@@ -39,17 +39,17 @@ type TLSFiles struct {
 }
 
 // WithTLSFiles does what WithTLS does, with what is in files. New gives an error if they
-// cannot be used.
+// cannot be used. A server that does not trust the certificate's authority refuses the connection.
 func WithTLSFiles(files TLSFiles) Option {
 	return func(c *Client) {
-		last, err := files.Config()
+		last, err := files.insistingConfig()
 		if err != nil {
 			c.invalid = err
 			return
 		}
 		var mu sync.Mutex
 		c.secure = func() *tls.Config {
-			now, err := files.Config()
+			now, err := files.insistingConfig()
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
@@ -58,6 +58,17 @@ func WithTLSFiles(files TLSFiles) Option {
 			return last
 		}
 	}
+}
+
+// insistingConfig is Config, but sends the certificate to every server that asks for one. By itself crypto/tls leaves
+// out a certificate whose authority the server does not list, and its owner passes for nobody without being told why.
+func (f TLSFiles) insistingConfig() (*tls.Config, error) {
+	config, err := f.Config()
+	if err == nil && len(config.Certificates) > 0 {
+		own := &config.Certificates[0]
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil }
+	}
+	return config, err
 }
 
 // Config is what the files have by now. The error says why they cannot be used.
@@ -192,6 +203,9 @@ func (u *untrusted) Unwrap() error { return u.err }
 // one (RFC 8446, section 6.2), before it reads a request.
 var certificateAlerts = []tls.AlertError{42, 43, 44, 45, 46, 48, 49, 116}
 
+// unknownAuthority is the alert unknown_ca.
+const unknownAuthority tls.AlertError = 48
+
 // refusesUs reports whether a server has refused the client's certificate.
 func refusesUs(err error) bool {
 	var alert *net.OpError
@@ -217,6 +231,8 @@ func whyNoTLS(err error) string {
 		return "is not trusted: " + strings.TrimPrefix(bad.Error(), "x509: ")
 	case errors.As(err, &standard): // of a Client without WithTLS
 		return "is not trusted: " + strings.TrimPrefix(standard.Err.Error(), "x509: ")
+	case refusesUs(err) && strings.Contains(err.Error(), unknownAuthority.Error()):
+		return "refuses the certificate of this client: it does not trust the certificate's authority"
 	case refusesUs(err):
 		return "refuses the certificate of this client, or misses one: " + err.Error()
 	}

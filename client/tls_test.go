@@ -72,7 +72,9 @@ func (a authority) serve(name string, auth tls.ClientAuthType, handler http.Hand
 	trusted, err := certs.Read(a.AuthorityFile())
 	testutil.Must(a.t, err)
 	pool := x509.NewCertPool()
-	pool.AddCert(trusted[0])
+	for _, one := range trusted {
+		pool.AddCert(one)
+	}
 	server := httptest.NewUnstartedServer(handler)
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.Listener = tls.NewListener(server.Listener, &tls.Config{ClientAuth: auth, ClientCAs: pool, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
@@ -278,4 +280,31 @@ func TestFilesThatCannotBeUsed(t *testing.T) {
 	if _, err := client.New([]string{"a:1"}, client.WithTLS(&tls.Config{}), client.WithHTTPClient(http.DefaultClient)); err == nil {
 		t.Error("WithTLS and WithHTTPClient go together")
 	}
+}
+
+func TestACertificateOfAnotherAuthorityIsRefusedAloud(t *testing.T) {
+	a, other := newAuthority(t, "paxos"), newAuthority(t, "other")
+	files := client.WithTLSFiles(client.TLSFiles{
+		Authorities: a.AuthorityFile(),
+		Certificate: other.Certificate(other.user("alice")),
+		Key:         other.Key("alice"),
+	})
+	at := a.serve(a.node("client1", "paxos"), tls.VerifyClientCertIfGiven, http.HandlerFunc(fine))
+	err := health(t, at, files)
+	if !errors.Is(err, client.ErrUnavailable) ||
+		!strings.Contains(err.Error(), "not trust the certificate's authority") {
+		t.Errorf("an authority that is not trusted: %v", err)
+	}
+	both := append(mustRead(t, a.AuthorityFile()), mustRead(t, other.AuthorityFile())...)
+	testutil.Must(t, os.WriteFile(a.AuthorityFile(), both, 0o644))
+	if err := health(t, a.serve("client1", tls.RequireAndVerifyClientCert, http.HandlerFunc(fine)), files); err != nil {
+		t.Errorf("while both are trusted: %v", err)
+	}
+}
+
+func mustRead(t *testing.T, path string) []byte {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	testutil.Must(t, err)
+	return content
 }

@@ -66,6 +66,9 @@ func (a *app) aboutTLS(err error) string {
 		return "nothing was changed; there is no TLS at that port: http:// in place of https://, and no $PAXOS_TLS_CA"
 	case strings.Contains(text, " is not trusted: "):
 		return "nothing was changed; --tls-ca FILE says whom to trust, such as certs/ca.crt"
+	case strings.Contains(text, " does not trust the certificate's authority"):
+		return "nothing was changed; --tls-cert FILE must be of an authority that the nodes trust; " +
+			"a new authority signs only after all nodes have it"
 	case strings.Contains(text, " refuses the certificate of this client"):
 		return "nothing was changed; --tls-cert FILE and --tls-key FILE are yours; paxosctl certs show says when one ends"
 	}
