@@ -186,7 +186,9 @@ func (a *app) backUp(ctx context.Context, p *place, w io.Writer) (backupSummary,
 		if err == nil {
 			return s, nil
 		}
-		last = err
+		if !lacksQuorum(last) || !errors.As(err, new(*client.Silence)) { // a silence says less than "no quorum"
+			last = err
+		}
 		if ctx.Err() != nil || !errors.Is(err, client.ErrUnavailable) || i == len(learners)-1 {
 			break
 		}
@@ -235,8 +237,19 @@ func (a *app) furthestFirst(ctx context.Context, p *place, learners []string) []
 	return sorted
 }
 
-// whyNotBackedUp adds what to do about a state that was begun and did not become whole.
+// lacksQuorum reports whether a node has refused because too few acceptors answer.
+func lacksQuorum(err error) bool {
+	p, ok := errors.AsType[*client.Problem](err)
+	return ok && (p.Kind() == "no-quorum" || p.Needed != nil)
+}
+
+// whyNotBackedUp adds what to do without a quorum, or about a state that was begun and did not become whole.
 func whyNotBackedUp(err error) error {
+	if lacksQuorum(err) {
+		sentence, _ := explain(err)
+		hint := "start acceptors, or take what the furthest learner has with --stale: the last writes may be missing"
+		return (&failure{code: ExitUnavailable, hint: hint, err: errors.New(sentence)}).because(err)
+	}
 	if !errors.Is(err, client.ErrUnavailable) || errors.As(err, new(*client.Silence)) ||
 		errors.As(err, new(*client.Problem)) || errors.As(err, new(*failure)) {
 		return err
