@@ -36,3 +36,26 @@ func TestAnEmptyKeyDeletesManyOnlyWithAll(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEmptyVariableWidensNoCommand(t *testing.T) {
+	at := answers(t, http.StatusOK, struct{}{})
+	for _, x := range []struct {
+		args []string
+		code int
+		says string
+	}{
+		{[]string{"restore", "missing", "--prefix", ""}, ExitUsage, "Say --all"},
+		{[]string{"restore", "missing", "--all"}, ExitUsage, "--all goes with --prefix"},
+		{[]string{"restore", "missing", "--prefix", "", "--all"}, ExitNotFound, "there is no file"},
+		{[]string{"role", "grant", "t", "read", "", "--prefix"}, ExitUsage, "Say --all"},
+		{[]string{"role", "grant", "t", "read", "", "--from-key"}, ExitUsage, "Say --all"},
+		{[]string{"role", "grant", "t", "read", "", "--prefix", "--all"}, ExitOK, "role t may read all keys\n"},
+		{[]string{"role", "grant", "t", "read", "", "--end", "m", "--all"}, ExitOK, "may read all keys before m"},
+		{[]string{"put", "k", "v", "--user", ""}, ExitUsage, "--user is empty"},
+	} {
+		got := run(t.Context(), nil, append(x.args, "--endpoints", at)...)
+		if got.code != x.code || !strings.Contains(got.err, x.says) {
+			t.Errorf("%q: %v", x.args, got)
+		}
+	}
+}

@@ -32,6 +32,15 @@ func (a *app) userFlags(cmd *cobra.Command) {
 	_ = cmd.MarkFlagFilename("password-file")
 }
 
+// settleUser refuses an empty --user, with which a certificate would say who asks, perhaps the operator's. Then it
+// reads the credentials.
+func (a *app) settleUser(cmd *cobra.Command) error {
+	if cmd.Flags().Changed("user") && a.as.user == "" {
+		return usage("--user is empty: is a variable not set?")
+	}
+	return a.readCredentials(cmd.Context())
+}
+
 // readCredentials reads the password of --user. It runs before --timeout begins, because people take their time.
 func (a *app) readCredentials(ctx context.Context) error {
 	name := cmp.Or(a.as.user, os.Getenv("PAXOS_USER"))

@@ -18,6 +18,7 @@ type restoring struct {
 	prefix string
 	from   string
 	anew   bool
+	all    bool
 }
 
 func (a *app) restoreBackup() *cobra.Command {
@@ -39,17 +40,21 @@ func (a *app) restoreBackup() *cobra.Command {
 		Example: "  paxosctl restore paxos.backup\n  paxosctl restore s3://company-backups/paxos/NAME\n  gunzip <paxos.backup.gz | paxosctl restore -\n" +
 			"  paxosctl restore paxos.backup --prefix config/\n  paxosctl restore paxos.backup --prefix config/ --from config/m",
 	}
-	cmd.Flags().StringVar(&r.prefix, "prefix", "", "write the keys that begin with this into the cluster that is there; '' means all")
+	cmd.Flags().StringVar(&r.prefix, "prefix", "", "write the keys that begin with this into the cluster that is there")
+	cmd.Flags().BoolVar(&r.all, "all", false, "with --prefix '': yes, all keys of the backup")
 	cmd.Flags().StringVar(&r.from, "from", "", "with --prefix: leave out the keys before this one")
 	cmd.Flags().BoolVar(&r.anew, "anew", false, "with --prefix: write all keys, also what a run that did not end has written")
 	a.s3Flag(cmd)
 	a.storeFlags(cmd, "end after this time, such as 10m (default: when nothing goes on for 30s)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		written := cmd.Flags().Changed("prefix")
-		for _, name := range []string{"from", "anew"} {
+		for _, name := range []string{"from", "anew", "all"} {
 			if cmd.Flags().Changed(name) && !written {
 				return usage("--%s goes with --prefix", name)
 			}
+		}
+		if written && r.prefix == "" && !r.all {
+			return usage("all keys begin with an empty --prefix: is a variable not set? Say --all too, to write them")
 		}
 		b, err := r.loadBackup(cmd.Context(), args[0])
 		if err != nil {

@@ -246,7 +246,7 @@ func (m *machine) restoresKeys(c *client.Client, backup string) {
 	if value("color") != "red" || value("once") != "since" || value("new") != "since" {
 		m.t.Errorf("color is %s, once %s, new %s", value("color"), value("once"), value("new"))
 	}
-	got := m.must(ExitOK, "restore", backup, "--prefix", "", "--from", "lasts", "-o", "json")
+	got := m.must(ExitOK, "restore", backup, "--prefix", "", "--all", "--from", "lasts", "-o", "json")
 	var written rewritten
 	testutil.Must(m.t, json.Unmarshal([]byte(got.out), &written))
 	if written.Keys != 2 || written.Left != 4 || written.Leased != 1 || value("once") != "1" || value("new") != "since" {

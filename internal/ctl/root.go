@@ -166,7 +166,7 @@ func (a *app) root() *cobra.Command {
 			if err := a.begin(cmd); err != nil || cmd.Flags().Lookup("password-file") == nil {
 				return err
 			}
-			return a.readCredentials(cmd.Context())
+			return a.settleUser(cmd)
 		},
 	}
 	if a.on.plugin {

@@ -257,6 +257,7 @@ func (a *app) roleGrant() *cobra.Command {
 		Example: "  paxosctl role grant reports read reports/ --prefix\n  paxosctl role grant reports readwrite " +
 			"locks/printer/ --prefix"}
 	span.flags(cmd)
+	all := cmd.Flags().Bool("all", false, "with KEY '' and --prefix, --end or --from-key: yes, all keys there")
 	cmd.Args = exactly("ROLE", "ACCESS", "KEY")
 	return a.changing(cmd, "role %s may %s %s",
 		func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
@@ -264,6 +265,16 @@ func (a *app) roleGrant() *cobra.Command {
 				return client.UsersChanged{}, usage("%q is none of read, write and readwrite", args[1])
 			}
 			right := span.permission(args[2], args[1])
+			if span.many() && right.Key == "" {
+				if !*all {
+					return client.UsersChanged{}, usage("an empty KEY is where all keys begin: is a variable not " +
+						"set? Say --all too, to grant all of them")
+				}
+				args[2] = "all keys" // for the sentence that says what was done
+				if span.end != "" {
+					args[2] += " before " + span.end
+				}
+			}
 			if !right.Prefix && right.End == "" && strings.TrimRight(right.Key, "/*") != right.Key {
 				a.tell("%s is one key; for all keys that begin with a text, say --prefix", cell(right.Key))
 			}
