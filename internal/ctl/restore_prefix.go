@@ -66,9 +66,15 @@ func (r *restoring) write(cmd *cobra.Command, b *loaded) error {
 func (r *restoring) nothing(b *loaded) error {
 	from := r.from
 	r.from = ""
-	if behind := len(r.wanted(b.state, &rewritten{})); behind > 0 {
+	var found rewritten
+	if behind := len(r.wanted(b.state, &found)); behind > 0 {
 		return failed(ExitNotFound, "nothing was changed; leave --from out to write them all",
 			"--from %s leaves out %s: none comes after it", quoted(from), counted(behind, "key"))
+	}
+	if found.Left > 0 {
+		return failed(ExitNotFound, "nothing was changed; they come back only with a restore of the whole cluster",
+			"%s left out on purpose: the store alone writes below values/, locks/ and elections/",
+			counted(found.Left, "key"))
 	}
 	return failed(ExitNotFound, "nothing was changed; paxosctl backup show "+quoted(b.name)+" tells how much is in it",
 		"%s has no key to write that begins with %s", cell(b.name), cell(r.prefix))
