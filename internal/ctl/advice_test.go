@@ -23,3 +23,10 @@ func TestRestoreSaysThatTheStoresOwnKeysAreLeftOut(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestVerifySaysThatABackupIsWhole(t *testing.T) {
+	inDirectoryWithBackup(t)
+	if got := run(t.Context(), nil, "backup", "verify", "b"); got.code != ExitOK || got.err != "the backup is whole\n" {
+		t.Error(got)
+	}
+}

@@ -28,7 +28,13 @@ func (a *app) verifyBackup() *cobra.Command {
 	a.outputFlag(cmd)
 	a.s3Flag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return a.readBackup(cmd.Context(), args[0], func(r io.Reader, _ *kv.Counter) (paxos.State, error) { return kv.Read(r) })
+		err := a.readBackup(cmd.Context(), args[0], func(r io.Reader, _ *kv.Counter) (paxos.State, error) {
+			return kv.Read(r)
+		})
+		if err == nil && a.output != "json" {
+			a.note("the backup is whole")
+		}
+		return err
 	}
 	return cmd
 }
