@@ -16,6 +16,7 @@ func (a *app) listBackups() *cobra.Command {
 	k := &keeping{app: a}
 	cmd := &cobra.Command{
 		Use: "list PLACE", Short: "Lists the backups in a directory or a bucket.", Args: exactly("PLACE"),
+		SuggestFor: []string{"ls"},
 		Long: "Lists the backups that backup --to has kept in a directory, or in s3://BUCKET/PREFIX, the oldest first, of\n" +
 			"all clusters. Of each only the beginning and the end are read, which shows one that is cut off; verify\n" +
 			"reads all of a file. Exit code 3: the place is not there.",

@@ -56,6 +56,7 @@ func TestHabitsFromEtcdAndConsulAreTakenOrAnswered(t *testing.T) {
 		{"kv put k v", ExitUsage, "\npaxosctl put\n"},
 		{"kv get -recurse k", ExitUsage, "\npaxosctl get\n"},
 		{"backup verfy x", ExitUsage, "paxosctl backup verify? A file of this name is ./verfy"},
+		{"backup ls", ExitUsage, "paxosctl backup list? A file of this name is ./ls"},
 		{"backup verfy", ExitUsage, "paxosctl backup verify?"},
 		{"nonsense", ExitUsage, "\nsee --help\n"},
 	} {

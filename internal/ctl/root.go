@@ -386,7 +386,8 @@ func fileOrVerb(cmd *cobra.Command) *cobra.Command {
 			return args(cmd, words)
 		}
 		for _, verb := range cmd.SuggestionsFor(words[0]) {
-			if len(verb) <= len(words[0])+1 { // SuggestionsFor also gives those that begin with it
+			// SuggestionsFor also gives those that begin with it.
+			if len(verb) <= len(words[0])+1 || !strings.HasPrefix(verb, strings.ToLower(words[0])) {
 				return failed(ExitUsage, "did you mean "+cmd.CommandPath()+" "+verb+"? A file of this name is ./"+words[0],
 					"%s has no command %q", cmd.CommandPath(), words[0])
 			}
