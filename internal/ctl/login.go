@@ -70,10 +70,26 @@ func (t tokens) save() error {
 	return file.Finish(json.NewEncoder(file).Encode(t))
 }
 
+// find gives the login of a place. If it has none, that is the one that ends last of those for all of its addresses
+// and more.
+func (t tokens) find(p *place) (login client.Login, found bool) {
+	if login, found = t[p.name()]; found || p.kube != nil {
+		return login, found
+	}
+	for name, l := range t {
+		addresses := strings.Split(name, ",")
+		covers := !slices.ContainsFunc(p.endpoints, func(e string) bool { return !slices.Contains(addresses, e) })
+		if covers && (!found || l.Expires.After(login.Expires)) {
+			login, found = l, true
+		}
+	}
+	return login, found
+}
+
 // tokenFor gives a token that has ended too. The store refuses it, where a certificate would make its owner root.
 func tokenFor(p *place) (authorization string, err error) {
 	list, err := readTokens()
-	if l, found := list[p.name()]; found {
+	if l, found := list.find(p); found {
 		return client.Bearer(l.Token), nil
 	}
 	return "", err
@@ -96,8 +112,8 @@ func (a *app) login() *cobra.Command {
 		},
 		Long: "Asks for the password of USER, and keeps the token that the cluster gives for it in tokens.json " +
 			"below the user's\n" +
-			"configuration directory. Later commands for the same addresses use it until it ends, or paxosctl logout.\n" +
-			"A token ends also when the password is changed.",
+			"configuration directory. Later commands for the same addresses, or some of them, use it until it ends,\n" +
+			"or paxosctl logout. A token ends also when the password is changed.",
 		Example: "  paxosctl login alice\n  paxosctl login alice --ttl 12h --password-file secret",
 	}
 	cmd.Flags().DurationVar(&ttl, "ttl", time.Hour, "how long the login is good, at most 720h")
