@@ -30,3 +30,19 @@ func TestVerifySaysThatABackupIsWhole(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestHintsAboutUsersFitTheCommand(t *testing.T) {
+	for _, x := range []struct {
+		status           int
+		kind, line, says string
+	}{
+		{401, "unauthenticated", "login ann --password-file -", "check the name and the password"},
+		{409, "root-needed", "user delete root", "only after paxosctl auth disable"},
+		{403, "permission-denied", "user passwd ann --new-password-file -", "needs the role root"},
+	} {
+		args := append(strings.Fields(x.line), "--endpoints", refuses(t, x.status, x.kind, "no"))
+		if got := run(t.Context(), strings.NewReader("sesame"), args...); !strings.Contains(got.err, x.says) {
+			t.Errorf("%s: %v", x.line, got)
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -37,7 +38,7 @@ func (a *app) complain(cmd *cobra.Command, args []string, err error) {
 	if hint == nobodyThere {
 		hint = a.whomToStart(err, hint)
 	}
-	hint = a.here(followable(cmd, hint))
+	hint = a.here(followable(cmd, cmp.Or(a.aboutUsers(cmd, err), hint)))
 	if !a.wantsJSON(args) {
 		fmt.Fprintf(a.Err, "%s\n", sentence)
 		if hint != "" {

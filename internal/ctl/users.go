@@ -149,7 +149,8 @@ func (a *app) userAdd() *cobra.Command {
 
 func (a *app) userPassword() *cobra.Command {
 	cmd := &cobra.Command{Use: "passwd NAME", Short: "Gives a user another password.", Args: exactly("NAME"),
-		Long:    "Gives a user another password. What they logged in for with the old one ends at once.",
+		Long: "Gives a user another password. What they logged in for with the old one ends at once.\n" +
+			"It needs the role root, also for your own password.",
 		Example: "  paxosctl user passwd alice"}
 	password := a.newPasswordFlags(cmd)
 	return a.changing(cmd, "user %s has another password",
