@@ -1,10 +1,12 @@
 package ctl
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"paxos/test/ports"
+	"paxos/test/testutil"
 )
 
 // inDirectoryWithBackup makes the test work in a new directory with the backup b.
@@ -45,4 +47,25 @@ func TestHintsAboutUsersFitTheCommand(t *testing.T) {
 			t.Errorf("%s: %v", x.line, got)
 		}
 	}
+}
+
+func TestABlankClusterIsCalledBlank(t *testing.T) {
+	inDirectoryWithBackup(t)
+	backup, err := filepath.Abs("b")
+	testutil.Must(t, err)
+	m := newMachine(t)
+	m.blank()
+	says := func(got result) {
+		t.Helper()
+		if !strings.Contains(got.err, "the cluster is blank") || !strings.Contains(got.err, "paxosctl init") {
+			t.Error(got)
+		}
+	}
+	says(m.must(ExitUnavailable, "get", "a", "--timeout", "2s"))
+	says(m.must(ExitUnavailable, "restore", backup, "--prefix", "k", "--timeout", "2s"))
+	m.must(ExitOK, "local", "kill", "learner1")
+	if got := m.must(ExitUnavailable, "get", "a", "--timeout", "2s"); strings.Contains(got.err, "blank") {
+		t.Errorf("a silent learner may hold a state: %v", got)
+	}
+	says(m.must(ExitOK, "local", "start"))
 }

@@ -38,6 +38,9 @@ func (a *app) complain(cmd *cobra.Command, args []string, err error) {
 	if hint == nobodyThere {
 		hint = a.whomToStart(err, hint)
 	}
+	if a.failedAsBlank(cmd.Context(), err) {
+		sentence, hint = sentence+"; "+blankSentence, "nothing was changed; "+blankHint
+	}
 	hint = a.here(followable(cmd, cmp.Or(a.aboutUsers(cmd, err), hint)))
 	if !a.wantsJSON(args) {
 		fmt.Fprintf(a.Err, "%s\n", sentence)

@@ -130,6 +130,10 @@ const (
 // that were not to be started: then it says which, and that is no failure.
 func (a *app) waitUse(ctx context.Context, c *local.Cluster) error {
 	if why := c.Unable(ctx); why != "" && ctx.Err() == nil {
+		if isBlank(ctx, c) {
+			a.note("nothing can be written yet, %s: %s", blankSentence, blankHint)
+			return nil
+		}
 		a.note("nothing can be written yet, %s: %s", why, a.localHint("start", nil))
 		return nil
 	}
