@@ -41,7 +41,8 @@ func (a *Acceptor) whyNoBegin(m paxos.Begin) string {
 	case m.NewCluster.IsZero():
 		return "a cluster that begins from a state needs an id"
 	case m.NewConfig.Stamp() != a.cfg.Configuration.Stamp():
-		return fmt.Sprintf("the cluster would have the acceptors %v, the configuration says %v", m.NewConfig.Acceptors, a.cfg.Configuration.Acceptors)
+		return fmt.Sprintf("the cluster would have the acceptors %v, the configuration says %v",
+			m.NewConfig.Acceptors, a.cfg.Configuration.Acceptors)
 	case m.First < 2 || m.First > maxBegin || m.Time > maxBegin:
 		return fmt.Sprintf("no log begins at slot %d and log time %d", m.First, m.Time)
 	case a.identity.Standing == paxos.Forming && m.NewCluster != a.identity.Cluster:
@@ -54,7 +55,8 @@ func (a *Acceptor) whyNoBegin(m paxos.Begin) string {
 // crash came between the two.
 func (a *Acceptor) formFrom(m paxos.Begin) {
 	if a.identity.Standing == paxos.Blank {
-		a.become(paxos.Identity{Standing: paxos.Forming, Cluster: m.NewCluster, Node: a.cfg.Node, Store: a.cfg.FreshStore,
+		a.become(paxos.Identity{Standing: paxos.Forming, Cluster: m.NewCluster, Node: a.cfg.Node,
+			Store:  a.cfg.FreshStore,
 			Config: a.cfg.Configuration, Stores: []paxos.StoreOf{{Acceptor: a.cfg.Node, Store: a.cfg.FreshStore}}})
 	}
 	if a.lacksFloor() {

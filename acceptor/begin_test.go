@@ -54,7 +54,8 @@ func TestAClusterBeginsAboveAState(t *testing.T) {
 			w.start(asked)
 			out := step(w.nodes[asked], "p1", paxos.Prepare{Ballot: ballot(1, "p1"), First: 1})
 			m := answer(t, out).(paxos.Promise)
-			if want := w.beginning(); m.Floor != want.First || m.Next != want.First || m.Time != want.Time || len(m.Entries) > 0 {
+			if want := w.beginning(); m.Floor != want.First || m.Next != want.First || m.Time != want.Time ||
+				len(m.Entries) > 0 {
 				t.Errorf("%s promises with %+v", asked, m)
 			}
 		}
@@ -169,7 +170,8 @@ func TestABeginningThatCannotBeIsRefused(t *testing.T) {
 		for _, id := range []paxos.NodeID{"a1", "a2"} {
 			a := acceptor.New(configOf(id), paxos.Identity{})
 			out := step(a, "person", m)
-			if got := answer(t, out).(paxos.Initialised); got.Progress != paxos.InitRefused || !strings.Contains(got.Why, want) {
+			if got := answer(t, out).(paxos.Initialised); got.Progress != paxos.InitRefused ||
+				!strings.Contains(got.Why, want) {
 				t.Errorf("%s: %+v", want, got)
 			}
 		}
@@ -178,9 +180,11 @@ func TestABeginningThatCannotBeIsRefused(t *testing.T) {
 			t.Errorf("%s: from the first acceptor it is taken", want)
 		}
 	}
-	a := acceptor.New(configOf("a1"), paxos.Identity{Standing: paxos.Forming, Cluster: paxos.ClusterID{5}, Node: "a1", Store: 11, Config: config})
+	a := acceptor.New(configOf("a1"),
+		paxos.Identity{Standing: paxos.Forming, Cluster: paxos.ClusterID{5}, Node: "a1", Store: 11, Config: config})
 	out := step(a, "person", good)
-	if got := answer(t, out).(paxos.Initialised); got.Progress != paxos.InitRefused || !strings.Contains(got.Why, "is being formed already") {
+	if got := answer(t, out).(paxos.Initialised); got.Progress != paxos.InitRefused ||
+		!strings.Contains(got.Why, "is being formed already") {
 		t.Errorf("beside another cluster: %+v", got)
 	}
 }

@@ -314,7 +314,8 @@ func (a *Acceptor) Why() string {
 	case a.identity.Standing == paxos.Blank:
 		return "the disk is blank: waiting for the cluster to be initialised (paxosctl init)"
 	case a.lacksFloor():
-		return "the cluster is being restored, and a crash came before this disk knew where its log begins: paxosctl restore goes on with it"
+		return "the cluster is being restored, and a crash came before this disk knew where its log begins: paxosctl " +
+			"restore goes on with it"
 	case a.identity.Standing == paxos.Forming:
 		return "the cluster is being formed: waiting for all acceptors of the configuration"
 	}

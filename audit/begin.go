@@ -29,7 +29,8 @@ func (j *Judge) wroteBeginning(p *process, a *acceptor, r paxos.FloorRecord) {
 	a.floor = max(a.floor, r.Floor)
 	if b := &j.begin; b.floor != 0 {
 		if b.floor != r.Floor || b.time != r.Time {
-			j.object(BelowFloor, p, 0, "begins its log at slot %d and log time %d, and another one at slot %d and log time %d",
+			j.object(BelowFloor, p, 0,
+				"begins its log at slot %d and log time %d, and another one at slot %d and log time %d",
 				r.Floor, r.Time, b.floor, b.time)
 		}
 		return
@@ -37,8 +38,10 @@ func (j *Judge) wroteBeginning(p *process, a *acceptor, r paxos.FloorRecord) {
 	if j.below > 1 {
 		j.object(BelowFloor, p, 0, "begins its log at slot %d, and slot 1 is chosen", r.Floor)
 	}
-	if holders, needed := len(j.begin.given[r.Floor]), min(j.options.Snapshots, len(j.config.Learners)); j.options.Live && holders < needed {
-		j.object(BelowFloor, p, 0, "begins its log at slot %d, and %d of %d learners have the state before it", r.Floor, holders, needed)
+	if holders, needed := len(j.begin.given[r.Floor]),
+		min(j.options.Snapshots, len(j.config.Learners)); j.options.Live && holders < needed {
+		j.object(BelowFloor, p, 0, "begins its log at slot %d, and %d of %d learners have the state before it",
+			r.Floor, holders, needed)
 	}
 	j.begin.floor, j.begin.time = r.Floor, r.Time
 	j.base, j.below = max(j.base, r.Floor), max(j.below, r.Floor)

@@ -28,8 +28,10 @@ func TestALogThatBeginsAboveAState(t *testing.T) {
 			s.enroll()
 			s.says("learner1", paxos.Kept{Store: 1, Last: 499})
 		}, nil},
-		"before enough learners hold the state": {1, func(s *stage) { s.wrote("acceptor1", formingOf("acceptor1"), at(500, 7)) }, []string{BelowFloor}},
-		"above the state":                       {2, func(s *stage) { s.wrote("acceptor1", formingOf("acceptor1"), at(501, 7)) }, []string{BelowFloor}},
+		"before enough learners hold the state": {1,
+			func(s *stage) { s.wrote("acceptor1", formingOf("acceptor1"), at(500, 7)) }, []string{BelowFloor}},
+		"above the state": {2,
+			func(s *stage) { s.wrote("acceptor1", formingOf("acceptor1"), at(501, 7)) }, []string{BelowFloor}},
 		"in two places": {2, func(s *stage) {
 			s.wrote("acceptor1", formingOf("acceptor1"), at(500, 7))
 			s.wrote("acceptor2", formingOf("acceptor2"), at(499, 7))
@@ -39,7 +41,9 @@ func TestALogThatBeginsAboveAState(t *testing.T) {
 			s.wrote("acceptor2", formingOf("acceptor2"), at(500, 8))
 		}, []string{BelowFloor}},
 		"of a blank disk": {2, func(s *stage) { s.wrote("acceptor1", at(500, 7)) }, []string{NoVote}},
-		"a promise of who only forms": {2, func(s *stage) { s.wrote("acceptor1", formingOf("acceptor1"), paxos.PromisedRecord{Ballot: b(1, 1)}) },
+		"a promise of who only forms": {2, func(s *stage) {
+			s.wrote("acceptor1", formingOf("acceptor1"), paxos.PromisedRecord{Ballot: b(1, 1)})
+		},
 			[]string{NoVote}},
 		"not at all, beside learners with a state": {2, func(s *stage) {
 			s.enroll()

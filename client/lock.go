@@ -239,7 +239,8 @@ func (h *holding) wait(ctx context.Context, path, value string) error {
 			return context.Cause(h.ctx)
 		case ctx.Err() != nil && h.place.Token != 0:
 			return &callError{ErrConflict, &tooLong{h.place, ctx.Err()}}
-		case err != nil && (ctx.Err() != nil || storeIsFull(err) || h.c.hopeless(err) || !errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrUnknown)):
+		case err != nil && (ctx.Err() != nil || storeIsFull(err) || h.c.hopeless(err) ||
+			!errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrUnknown)):
 			return err
 		}
 		// A service that does not wait must not be asked all the time.

@@ -155,7 +155,8 @@ func (c *Client) initialise(ctx context.Context, address, path string, body []by
 	if err != nil {
 		return i, err
 	}
-	a := ask{method: http.MethodPost, path: path, body: body, write: true, repeat: true, timed: true, refusal: http.StatusConflict}
+	a := ask{method: http.MethodPost, path: path, body: body, write: true, repeat: true, timed: true,
+		refusal: http.StatusConflict}
 	if err = n.call(ctx, a, &i); err == nil && i.Progress == "refused" {
 		err = &callError{ErrConflict, &Problem{Title: http.StatusText(a.refusal), Status: a.refusal, Detail: i.Why}}
 	}
@@ -284,8 +285,8 @@ func (c *Client) ClusterVersion(ctx context.Context, address string) (v ClusterV
 	return v, err
 }
 
-// RaiseVersion asks the learner at an address to raise the cluster's version without waiting. ErrConflict: some nodes do
-// not read the next one; the error names them.
+// RaiseVersion asks the learner at an address to raise the cluster's version without waiting. ErrConflict: some nodes
+// do not read the next one; the error names them.
 func (c *Client) RaiseVersion(ctx context.Context, address string) (v ClusterVersion, err error) {
 	n, err := c.node(address)
 	if err != nil {

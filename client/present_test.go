@@ -25,14 +25,16 @@ func paged(t *testing.T, before func(w http.ResponseWriter, r *http.Request) boo
 			if q.Get("from") != "10" {
 				t.Errorf("the watch begins at %q", q.Get("from"))
 			}
-			fmt.Fprint(w, "event: change\nid: 10\ndata: {\"revision\":\"10\",\"events\":[{\"type\":\"delete\",\"key\":\"k0\"}]}\n\n")
+			fmt.Fprint(w, "event: change\nid: 10\ndata: "+
+				"{\"revision\":\"10\",\"events\":[{\"type\":\"delete\",\"key\":\"k0\"}]}\n\n")
 		default:
 			n, next := len(q.Get("page")), ""
 			if n < 4 {
 				next = strings.Repeat("p", n+1)
 			}
 			// The revision is that of the store, and of the keys only in the first page.
-			fmt.Fprintf(w, `{"keys":[{"key":"k%d","value":"v"}],"revision":"%d","page":%q,"session_token":"t"}`, n, 9+n, next)
+			fmt.Fprintf(w, `{"keys":[{"key":"k%d","value":"v"}],"revision":"%d","page":%q,"session_token":"t"}`, n, 9+n,
+				next)
 		}
 	})
 }

@@ -245,7 +245,8 @@ const askByTLS = "ask it by https://, with the authority that it is of"
 // that needs it: Go's servers and proxies say so in text.
 func plainAtTLS(status int, text []byte) bool {
 	lower := strings.ToLower(string(text[:min(len(text), 1000)]))
-	return status == http.StatusBadRequest && strings.Contains(lower, "http request") && strings.Contains(lower, "https")
+	return status == http.StatusBadRequest && strings.Contains(lower, "http request") &&
+		strings.Contains(lower, "https")
 }
 
 // hopeless reports whether a new Client and all its addresses do not come together about

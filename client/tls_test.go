@@ -77,10 +77,11 @@ func (a authority) serve(name string, auth tls.ClientAuthType, handler http.Hand
 	}
 	server := httptest.NewUnstartedServer(handler)
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
-	server.Listener = tls.NewListener(server.Listener, &tls.Config{ClientAuth: auth, ClientCAs: pool, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-		own, err := tls.LoadX509KeyPair(a.Certificate(name), a.Key(name))
-		return &own, err
-	}})
+	server.Listener = tls.NewListener(server.Listener, &tls.Config{ClientAuth: auth, ClientCAs: pool,
+		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+			own, err := tls.LoadX509KeyPair(a.Certificate(name), a.Key(name))
+			return &own, err
+		}})
 	server.Start()
 	a.t.Cleanup(server.Close)
 	return server.Listener.Addr().String()
@@ -108,9 +109,11 @@ func TestAServerIsTakenByItsHostOrAsANodeOfTheCluster(t *testing.T) {
 	}{
 		{"a node of another address", a, a.node("moved", "blue", "10.0.0.1"), ""},
 		{"another cluster's node at its address", a, a.node("host", "red", "127.0.0.1"), ""},
-		{"another cluster's node elsewhere", a, a.node("red", "red", "10.0.0.1"), "is not trusted: certificate is valid for 10.0.0.1, not 127.0.0.1"},
+		{"another cluster's node elsewhere", a, a.node("red", "red", "10.0.0.1"),
+			"is not trusted: certificate is valid for 10.0.0.1, not 127.0.0.1"},
 		{"a user", a, a.user("alice"), "is not trusted: certificate specifies an incompatible key usage"},
-		{"a node of an unknown authority", stranger, stranger.node("client1", "blue", "127.0.0.1"), "is not trusted: certificate signed by unknown authority"},
+		{"a node of an unknown authority", stranger, stranger.node("client1", "blue", "127.0.0.1"),
+			"is not trusted: certificate signed by unknown authority"},
 	} {
 		err := health(t, x.from.serve(x.name, tls.NoClientCert, http.HandlerFunc(fine)), a.files(""))
 		if (err == nil) != (x.says == "") || err != nil && !strings.Contains(err.Error(), x.says) {
@@ -157,13 +160,14 @@ func TestAReadyConfigurationIsKeptTo(t *testing.T) {
 func TestAStreamOfCommandsGoesOverTLS(t *testing.T) {
 	a := newAuthority(t, "paxos")
 	var requests, streamed atomic.Int32
-	at := a.serve(a.node("client1", "paxos"), tls.RequireAndVerifyClientCert, talkHandler(t, func(w http.ResponseWriter, _ *http.Request) {
-		requests.Add(1)
-		_, _ = io.WriteString(w, `{"revision":"1"}`)
-	}, func(s *talk, w wire.Write) {
-		streamed.Add(1)
-		s.applied(w)
-	}))
+	at := a.serve(a.node("client1", "paxos"), tls.RequireAndVerifyClientCert,
+		talkHandler(t, func(w http.ResponseWriter, _ *http.Request) {
+			requests.Add(1)
+			_, _ = io.WriteString(w, `{"revision":"1"}`)
+		}, func(s *talk, w wire.Write) {
+			streamed.Add(1)
+			s.applied(w)
+		}))
 	c, err := client.New([]string{at}, a.files(a.user("alice")))
 	testutil.Must(t, err)
 	defer c.Close()
@@ -206,11 +210,15 @@ func TestWhoSpeaksNoTLSIsToldAtOnce(t *testing.T) {
 		meaning         error
 		opts            []client.Option
 	}{
-		{"TLS to a port without it", strings.TrimPrefix(plain, "http://"), "speaks no TLS: ask it by http://", client.ErrUnavailable, []client.Option{a.files("")}},
-		{"TLS to who ends that", closing(t), "closed the connection when TLS began", client.ErrUnavailable, []client.Option{a.files("")}},
+		{"TLS to a port without it", strings.TrimPrefix(plain, "http://"), "speaks no TLS: ask it by http://",
+			client.ErrUnavailable, []client.Option{a.files("")}},
+		{"TLS to who ends that", closing(t), "closed the connection when TLS began", client.ErrUnavailable,
+			[]client.Option{a.files("")}},
 		{"no TLS to a port that needs it", secure, "speaks TLS only", client.ErrBadRequest, nil},
-		{"an authority that is not known", "https://" + secure, "is not trusted: certificate signed by unknown authority", client.ErrUnavailable, nil},
-		{"no certificate where one is needed", strict, "refuses the certificate of this client, or misses one", client.ErrUnavailable, []client.Option{a.files("")}},
+		{"an authority that is not known", "https://" + secure,
+			"is not trusted: certificate signed by unknown authority", client.ErrUnavailable, nil},
+		{"no certificate where one is needed", strict, "refuses the certificate of this client, or misses one",
+			client.ErrUnavailable, []client.Option{a.files("")}},
 	} {
 		c, err := client.New([]string{x.at}, x.opts...)
 		testutil.Must(t, err)
@@ -273,11 +281,13 @@ func TestFilesThatCannotBeUsed(t *testing.T) {
 		"are no certificate and its key":   {Authorities: ca, Certificate: a.Certificate("alice"), Key: a.Key("bob")},
 		"open nix: no such file or direct": {Authorities: ca, Certificate: a.Certificate("alice"), Key: "nix"},
 	} {
-		if _, err := client.New([]string{"a:1"}, client.WithTLSFiles(files)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := client.New([]string{"a:1"}, client.WithTLSFiles(files)); err == nil ||
+			!strings.Contains(err.Error(), want) {
 			t.Errorf("want %q: %v", want, err)
 		}
 	}
-	if _, err := client.New([]string{"a:1"}, client.WithTLS(&tls.Config{}), client.WithHTTPClient(http.DefaultClient)); err == nil {
+	if _, err := client.New([]string{"a:1"}, client.WithTLS(&tls.Config{}),
+		client.WithHTTPClient(http.DefaultClient)); err == nil {
 		t.Error("WithTLS and WithHTTPClient go together")
 	}
 }

@@ -14,7 +14,8 @@ func (c *Client) Login(ctx context.Context, ttl time.Duration) (l Login, err err
 	if ttl != 0 {
 		query.Set("ttl", ttl.String())
 	}
-	return l, c.persist(ctx, ask{method: http.MethodPost, path: "/auth/login", query: query, repeat: true, timed: true}, &l)
+	return l, c.persist(ctx, ask{method: http.MethodPost, path: "/auth/login", query: query, repeat: true, timed: true},
+		&l)
 }
 
 // Auth tells whether the store needs users, and who the caller is.
@@ -51,7 +52,8 @@ func (c *Client) AddUser(ctx context.Context, name, secret string, opts ...Write
 }
 
 // SetPassword gives a user another password, and ends their logins.
-func (c *Client) SetPassword(ctx context.Context, name, secret string, opts ...WriteOption) (r UsersChanged, err error) {
+func (c *Client) SetPassword(ctx context.Context, name, secret string, opts ...WriteOption) (r UsersChanged,
+	err error) {
 	return r, c.sendJSON(ctx, http.MethodPut, userPath(name)+"/password", password(secret), opts, &r)
 }
 

@@ -124,7 +124,8 @@ func (c *Client) Watch(ctx context.Context, span KeySpan, opts ...WatchOption) i
 func (w *watching) words() error {
 	switch {
 	case w.present != nil && w.next != 0:
-		return &callError{ErrBadRequest, errors.New("a watch begins with the present keys or from a revision, not both")}
+		return &callError{ErrBadRequest,
+			errors.New("a watch begins with the present keys or from a revision, not both")}
 	case w.present != nil && w.query.Get("filter") == "delete":
 		return &callError{ErrBadRequest, errors.New("present keys come as puts, and only deletes are wanted")}
 	case w.span.Prefix && w.span.End != "":

@@ -142,7 +142,8 @@ func TestNotes(t *testing.T) {
 func TestTheCardsFormIsTheOneOnRecord(t *testing.T) {
 	ballot := paxos.Ballot{Number: 300, Proposer: "p1", Start: 1 << 56}
 	c := card{ID: "c1", Role: paxos.ClientRole, REST: "h:1", Started: 200, Hint: Hint{"p2", ballot}}
-	if got, want := fmt.Sprintf("%x", c.encode()), "0102633106636c69656e7403683a31c801027032ac020270310100000000000000"; got != want {
+	if got, want := fmt.Sprintf("%x", c.encode()),
+		"0102633106636c69656e7403683a31c801027032ac020270310100000000000000"; got != want {
 		t.Errorf("%s, and %s is on record", got, want)
 	}
 }

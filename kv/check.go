@@ -242,7 +242,8 @@ func (l Limits) op(o *Op, left *int) error {
 			return errors.New(fault)
 		}
 		if most := l.ListBytes; most > 0 && (o.Append.Limit <= 0 || o.Append.Limit > most) {
-			return Oversize("an append that allows its list %d bytes, at most %d are allowed, and 0 is not", o.Append.Limit, most)
+			return Oversize("an append that allows its list %d bytes, at most %d are allowed, and 0 is not",
+				o.Append.Limit, most)
 		}
 		return errors.Join(l.writable(o.Append.Key), l.value(o.Append.Item))
 	}

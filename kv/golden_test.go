@@ -19,7 +19,8 @@ func TestTheBinaryFormsAreThoseOnRecord(t *testing.T) {
 	}
 	b := newBook(t)
 	for i, body := range bodies() {
-		b.one(paxos.LogTime(i), paxos.Command{Session: 1, Sequence: paxos.Sequence(i + 10), Key: fmt.Sprint("k", i%7), Admitted: b.m.Applied(), Body: body})
+		b.one(paxos.LogTime(i), paxos.Command{Session: 1, Sequence: paxos.Sequence(i + 10), Key: fmt.Sprint("k", i%7),
+			Admitted: b.m.Applied(), Body: body})
 	}
 	for _, c := range []struct {
 		what, digest string

@@ -267,9 +267,10 @@ const (
 	FailNoRole          = "no-role"
 	FailRoleExists      = "role-exists"
 	FailNotGranted      = "not-granted"
-	FailRootNeeded      = "root-needed"    // users are enabled, or to be, and nobody would be left who may do everything
-	FailVersion         = "old-version"    // of the cluster
-	FailUsers           = "too-many-users" // or roles, or permissions of a role
+	// users are enabled, or to be, and nobody would be left who may do everything
+	FailRootNeeded = "root-needed"
+	FailVersion    = "old-version"    // of the cluster
+	FailUsers      = "too-many-users" // or roles, or permissions of a role
 )
 
 // Result is the state machine's answer to a command, in paxos.Outcome.Result.

@@ -72,7 +72,8 @@ func TestANewClusterBeginsWithAllThatIsInAState(t *testing.T) {
 		if diff := cmp.Diff(all(t, old), all(t, next)); diff != "" {
 			t.Fatal(diff)
 		}
-		if next.Applied() != old.Applied()+kv.Ahead || next.Revision() != old.Revision()+kv.Ahead || next.Compacted() != next.Revision() {
+		if next.Applied() != old.Applied()+kv.Ahead || next.Revision() != old.Revision()+kv.Ahead ||
+			next.Compacted() != next.Revision() {
 			t.Fatalf("applied %d, revision %d, compacted %d", next.Applied(), next.Revision(), next.Compacted())
 		}
 		if next.History() != next.Sizes().Keys {
@@ -83,7 +84,8 @@ func TestANewClusterBeginsWithAllThatIsInAState(t *testing.T) {
 		}
 		// The old cluster may have gone on: whoever comes from there is told.
 		for _, lost := range []kv.Revision{1, old.Revision(), old.Revision() + 1, old.Revision() + kv.Ahead - 1} {
-			if _, _, fail := next.Events(lost, kv.Prefix(""), 0, 0, false); fail == nil || fail.Code != kv.FailCompacted {
+			if _, _, fail := next.Events(lost, kv.Prefix(""), 0, 0, false); fail == nil ||
+				fail.Code != kv.FailCompacted {
 				t.Fatalf("a watch from revision %d gets %v", lost, fail)
 			}
 		}
@@ -111,7 +113,8 @@ func TestALaterRestoreGoesOnAboveAnEarlierOne(t *testing.T) {
 	for _, c := range []struct{ lost, next *kv.View }{{first, chained}, {chained, again}} {
 		_, _, fail := c.next.Events(c.lost.Revision()+written, kv.Prefix(""), 0, 0, false)
 		if codeOf(fail) != kv.FailCompacted || c.next.Applied() <= c.lost.Applied()+written {
-			t.Errorf("slot %d follows %d, and a watch of the lost cluster gets %v", c.next.Applied(), c.lost.Applied(), fail)
+			t.Errorf("slot %d follows %d, and a watch of the lost cluster gets %v",
+				c.next.Applied(), c.lost.Applied(), fail)
 		}
 	}
 }
@@ -137,7 +140,8 @@ func TestALostClusterHasNotReachedTheNumbersOfTheNewOne(t *testing.T) {
 
 func TestANewClusterGivesOutNoLeaseOfTheLostOne(t *testing.T) {
 	grant := func(b *book, sequence paxos.Sequence) kv.LeaseID {
-		o := b.one(1, paxos.Command{Session: 1, Sequence: sequence, Admitted: b.m.Applied(), Body: kv.Encode(kv.Grant{TTL: hour})})
+		o := b.one(1, paxos.Command{Session: 1, Sequence: sequence, Admitted: b.m.Applied(),
+			Body: kv.Encode(kv.Grant{TTL: hour})})
 		result, err := kv.DecodeResult(o.Result)
 		if err != nil || result.Lease == nil {
 			t.Fatalf("%+v, %v", o, err)

@@ -88,7 +88,8 @@ func (n *naiveUsers) allowedOp(user string, ops []kv.Op, i int) (kv.Op, bool) {
 		}
 		return o, n.may(user, access, o.Delete.Span)
 	case o.Range != nil:
-		back := i > 0 && ops[i-1].Put != nil && *o.Range == kv.Range{Span: kv.Span{Key: ops[i-1].Put.Key}, KeysOnly: true}
+		back := i > 0 && ops[i-1].Put != nil &&
+			*o.Range == kv.Range{Span: kv.Span{Key: ops[i-1].Put.Key}, KeysOnly: true}
 		if fine := n.may(user, kv.MayRead, o.Range.Span); fine || !back {
 			return o, fine
 		}
@@ -195,7 +196,8 @@ func (d *dealer) userChange() any {
 		if span.End != "" && span.End != "\x00" && span.End <= span.Key {
 			span.End = ""
 		}
-		return kv.GrantPermission{Role: d.one("r1", "r2"), Permission: kv.Permission{Span: span, Access: kv.Access(1 + d.luck.Below(3))}}
+		return kv.GrantPermission{Role: d.one("r1", "r2"),
+			Permission: kv.Permission{Span: span, Access: kv.Access(1 + d.luck.Below(3))}}
 	case 11:
 		return kv.RevokePermission{Role: d.one("r1", "r2"), Span: d.span()}
 	case 12:

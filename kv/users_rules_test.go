@@ -16,8 +16,10 @@ func codeOf(f *kv.Failure) string {
 }
 
 func TestRightsEndWhereTheirRangesDo(t *testing.T) {
-	b, _ := someUsers(t, kv.Permission{Span: kv.Span{Key: "b", End: "d"}, Access: kv.MayRead}, kv.Permission{Span: kv.Span{Key: "d", End: "f"}, Access: kv.MayRead},
-		kv.Permission{Span: kv.Span{Key: "k"}, Access: kv.MayRead}, kv.Permission{Span: kv.Prefix("\xff"), Access: kv.MayRead})
+	b, _ := someUsers(t, kv.Permission{Span: kv.Span{Key: "b", End: "d"}, Access: kv.MayRead},
+		kv.Permission{Span: kv.Span{Key: "d", End: "f"}, Access: kv.MayRead},
+		kv.Permission{Span: kv.Span{Key: "k"}, Access: kv.MayRead},
+		kv.Permission{Span: kv.Prefix("\xff"), Access: kv.MayRead})
 	view, fail := b.m.View().As(kv.Identity{User: "ann"})
 	if fail != nil {
 		t.Fatal(fail)
@@ -25,8 +27,10 @@ func TestRightsEndWhereTheirRangesDo(t *testing.T) {
 	for _, c := range []struct {
 		key, end string
 		may      bool
-	}{{"b", "", true}, {"a\xff", "", false}, {"c\xff", "", true}, {"d", "", true}, {"f", "", false}, {"e\xff\xff", "", true},
-		{"b", "f", true}, {"c", "e", true}, {"b", "f\x00", false}, {"a", "c", false}, {"b", "\x00", false}, // two roles that touch
+	}{{"b", "", true}, {"a\xff", "", false}, {"c\xff", "", true}, {"d", "", true}, {"f", "", false},
+		{"e\xff\xff", "", true},
+		// two roles that touch
+		{"b", "f", true}, {"c", "e", true}, {"b", "f\x00", false}, {"a", "c", false}, {"b", "\x00", false},
 		{"k", "", true}, {"k", "k\x00", true}, {"k", "k\x01", false}, {"k\x00", "", false},
 		{"\xff", "\x00", true}, {"\xffa", "\x00", true}, {"\xfe", "\x00", false}, {"\x00", "\x00", false}} {
 		if got := view.May(kv.MayRead, kv.Span{Key: c.key, End: c.end}) == nil; got != c.may {
@@ -40,14 +44,16 @@ func TestRightsEndWhereTheirRangesDo(t *testing.T) {
 
 func TestRootIsNotLost(t *testing.T) {
 	b, s := someUsers(t)
-	for _, c := range []any{kv.DeleteUser{Name: kv.Root}, kv.RevokeRole{User: kv.Root, Role: kv.Root}, kv.DeleteRole{Name: kv.Root}} {
+	for _, c := range []any{kv.DeleteUser{Name: kv.Root}, kv.RevokeRole{User: kv.Root, Role: kv.Root},
+		kv.DeleteRole{Name: kv.Root}} {
 		if r := b.result(kv.Root, s.command(kv.Encode(c))); codeOf(r.Failure) != kv.FailRootNeeded {
 			t.Errorf("%+v: %+v", c, r)
 		}
 	}
 	b.result(kv.Root, s.command(kv.Encode(kv.DisableUsers{})))
 	b.result("", s.command(kv.Encode(kv.RevokeRole{User: kv.Root, Role: kv.Root})))
-	if r := b.result("", s.command(kv.Encode(kv.EnableUsers{TokenKey: strings.Repeat("k", kv.TokenKeyBytes)}))); codeOf(r.Failure) != kv.FailRootNeeded {
+	if r := b.result("", s.command(kv.Encode(kv.EnableUsers{TokenKey: strings.Repeat("k",
+		kv.TokenKeyBytes)}))); codeOf(r.Failure) != kv.FailRootNeeded {
 		t.Errorf("users are enabled without root: %+v", r)
 	}
 }
@@ -55,7 +61,8 @@ func TestRootIsNotLost(t *testing.T) {
 func TestALoginEndsWithThePassword(t *testing.T) {
 	b, s := someUsers(t)
 	was, _, _ := b.m.Users().Login("ann")
-	for _, c := range []any{kv.ChangePassword{Name: "ann", Hash: "h"}, kv.DeleteUser{Name: "ann"}, kv.AddUser{Name: "ann"}} {
+	for _, c := range []any{kv.ChangePassword{Name: "ann", Hash: "h"}, kv.DeleteUser{Name: "ann"},
+		kv.AddUser{Name: "ann"}} {
 		b.result(kv.Root, s.command(kv.Encode(c)))
 		o := b.one(1, s.command(kv.AppendAs(nil, was, kv.Encode(kv.Grant{TTL: kv.MinTTL}))))
 		_, result := kv.SplitOwner(o.Result)
@@ -99,11 +106,13 @@ func TestAnIdempotencyKeyIsItsUsers(t *testing.T) {
 // A bundle is of one user, who may ask what became of it by its name.
 func TestABundleIsItsUsers(t *testing.T) {
 	b, s := someUsers(t, kv.Permission{Span: kv.Span{Key: "a"}, Access: kv.MayWrite})
-	c := s.command(kv.AppendAs(nil, kv.Identity{User: "ann"}, kv.Encode(kv.Bundle{{Body: kv.EncodePut("a", nil)}, {Body: kv.EncodePut("b", nil)}})))
+	c := s.command(kv.AppendAs(nil, kv.Identity{User: "ann"},
+		kv.Encode(kv.Bundle{{Body: kv.EncodePut("a", nil)}, {Body: kv.EncodePut("b", nil)}})))
 	b.one(1, c)
 	for user, fine := range map[string]bool{"ann": true, "bob": false, kv.Root: true} {
 		view, _ := b.m.View().As(kv.Identity{User: user})
-		if _, known, fail := view.OutcomeOf(paxos.CommandName{Session: c.Session, Sequence: c.Sequence}); known != fine || (fail == nil) != fine {
+		if _, known, fail := view.OutcomeOf(paxos.CommandName{Session: c.Session,
+			Sequence: c.Sequence}); known != fine || (fail == nil) != fine {
 			t.Errorf("%s asks: %v %v", user, known, fail)
 		}
 	}
@@ -114,7 +123,8 @@ func TestARefusedRevokeNamesNoKey(t *testing.T) {
 	b, s := someUsers(t)
 	b.result(kv.Root, s.command(kv.Encode(kv.Grant{ID: 1, TTL: kv.MinTTL})))
 	b.result(kv.Root, s.command(kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "hidden", Lease: 1}}}})))
-	if r := b.result("ann", s.command(kv.Encode(kv.Revoke{ID: 1}))); codeOf(r.Failure) != kv.FailDenied || strings.Contains(r.Failure.Detail, "hidden") {
+	if r := b.result("ann", s.command(kv.Encode(kv.Revoke{ID: 1}))); codeOf(r.Failure) != kv.FailDenied ||
+		strings.Contains(r.Failure.Detail, "hidden") {
 		t.Errorf("%+v", r.Failure)
 	}
 }
@@ -180,7 +190,8 @@ func TestAnOutcomeShowsOnlyKeysThatMayStillBeRead(t *testing.T) {
 		t.Helper()
 		view, _ := b.m.View().As(kv.Identity{User: "ann"})
 		asked, _, _ := view.Outcome(key)
-		for how, o := range map[string]paxos.Outcome{"asked": asked, "burnt": b.give("ann", s.command(kv.BurnKey(key)))} {
+		for how, o := range map[string]paxos.Outcome{"asked": asked,
+			"burnt": b.give("ann", s.command(kv.BurnKey(key)))} {
 			if strings.Contains(string(o.Result), value) != want {
 				t.Errorf("%s, %s: %q", key, how, o.Result)
 			}

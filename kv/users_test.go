@@ -132,7 +132,8 @@ func (p *usersPlayer) look() {
 			p.Fatalf("%q watches %q: %v", user, span, fail)
 		}
 		key := p.key()
-		if one, found, fail := view.Get(key); (fail == nil) != p.n.may(user, kv.MayRead, kv.Span{Key: key}) || fail != nil && (found || one != kv.KeyValue{}) {
+		if one, found, fail := view.Get(key); (fail == nil) != p.n.may(user, kv.MayRead, kv.Span{Key: key}) ||
+			fail != nil && (found || one != kv.KeyValue{}) {
 			p.Fatalf("%q gets %q: %+v %v", user, key, one, fail)
 		}
 		lease, _ := view.Lease(1)
@@ -147,9 +148,11 @@ func (p *usersPlayer) look() {
 func TestUsersMayDoWhatTheirPermissionsSay(t *testing.T) {
 	seen := map[string]int{}
 	rapid.Check(t, func(t *rapid.T) {
-		p := &usersPlayer{T: t, dealer: dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}, b: newUsersBook(t), free: newUsersBook(t),
+		p := &usersPlayer{T: t, dealer: dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}, b: newUsersBook(t),
+			free:  newUsersBook(t),
 			blank: newUsersBook(t), n: newNaiveUsers(), seen: seen}
-		for _, c := range []any{kv.Grant{ID: 1, TTL: kv.MinTTL}, kv.AddUser{Name: kv.Root}, kv.GrantRole{User: kv.Root, Role: kv.Root},
+		for _, c := range []any{kv.Grant{ID: 1, TTL: kv.MinTTL}, kv.AddUser{Name: kv.Root},
+			kv.GrantRole{User: kv.Root, Role: kv.Root},
 			kv.AddUser{Name: "ann"}, kv.AddRole{Name: "r1"}, kv.GrantRole{User: "ann", Role: "r1"}} {
 			for _, b := range []*book{p.b, p.free, p.blank} {
 				b.result("", p.command(kv.Encode(c)))
@@ -184,10 +187,12 @@ func TestUsersMayDoWhatTheirPermissionsSay(t *testing.T) {
 // someUsers are root; ann, with a role of her own; and bob, with the same role.
 func someUsers(t rapid.TB, permissions ...kv.Permission) (*book, *sequences) {
 	b, s := newUsersBook(t), &sequences{}
-	commands := []any{kv.AddUser{Name: kv.Root}, kv.GrantRole{User: kv.Root, Role: kv.Root}, kv.AddUser{Name: "ann"}, kv.AddUser{Name: "bob"}}
+	commands := []any{kv.AddUser{Name: kv.Root}, kv.GrantRole{User: kv.Root, Role: kv.Root}, kv.AddUser{Name: "ann"},
+		kv.AddUser{Name: "bob"}}
 	for i, p := range permissions { // each in a role of its own
 		role := "r" + string(rune('1'+i))
-		commands = append(commands, kv.AddRole{Name: role}, kv.GrantPermission{Role: role, Permission: p}, kv.GrantRole{User: "ann", Role: role},
+		commands = append(commands, kv.AddRole{Name: role}, kv.GrantPermission{Role: role, Permission: p},
+			kv.GrantRole{User: "ann", Role: role},
 			kv.GrantRole{User: "bob", Role: role})
 	}
 	for _, c := range append(commands, kv.EnableUsers{TokenKey: strings.Repeat("k", kv.TokenKeyBytes)}) {
@@ -203,7 +208,8 @@ func TestUsersOfPlainPutsAndBundles(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		d := dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}
 		permissions := []kv.Permission{{Span: kv.Span{Key: "x"}, Access: kv.MayRead}, // which the other way reads
-			{Span: kv.Span{Key: d.one("a", "b"), End: d.one("", "c")}, Access: kv.Access(1 + d.luck.Below(3))}, {Span: kv.Span{Key: "c"}, Access: kv.MayWrite}}
+			{Span: kv.Span{Key: d.one("a", "b"), End: d.one("", "c")}, Access: kv.Access(1 + d.luck.Below(3))},
+			{Span: kv.Span{Key: "c"}, Access: kv.MayWrite}}
 		one, s := someUsers(t, permissions...)
 		other, _ := someUsers(t, permissions...)
 		together, _ := someUsers(t, permissions...)
@@ -219,13 +225,15 @@ func TestUsersOfPlainPutsAndBundles(t *testing.T) {
 				c := s.command(part.Body)
 				c.Key = part.Key
 				a := one.give(user, c)
-				if _, in := kv.SplitOwner(bundled[i].Result); !bytes.Equal(a.Result, in) || a.Verdict != bundled[i].Verdict {
+				if _, in := kv.SplitOwner(bundled[i].Result); !bytes.Equal(a.Result, in) ||
+					a.Verdict != bundled[i].Verdict {
 					t.Fatalf("%q alone gives %q, and %q in a bundle", part.Body, a.Result, in)
 				}
 				puts, read, _ := kv.Plain(part.Body)
 				general := kv.Txn{Then: []kv.Op{{Put: &puts[0]}}}
 				if read {
-					general.Then = append(general.Then, kv.Op{Range: &kv.Range{Span: kv.Span{Key: puts[0].Key}, KeysOnly: true}})
+					general.Then = append(general.Then,
+						kv.Op{Range: &kv.Range{Span: kv.Span{Key: puts[0].Key}, KeysOnly: true}})
 				}
 				for _, put := range puts[1:] {
 					general.Then = append(general.Then, kv.Op{Put: &put})

@@ -86,7 +86,8 @@ func TestWhatANewerReleaseWroteIsNotCalledDamage(t *testing.T) {
 		t.Errorf("a version that has an older form: %v", err)
 	}
 	before := b.state()
-	_, err := b.m.Apply(paxos.Entry{Slot: b.m.Applied(), Value: paxos.Value{Commands: []paxos.Command{put(1, 1000, "x"), raise(3)}}})
+	_, err := b.m.Apply(paxos.Entry{Slot: b.m.Applied(),
+		Value: paxos.Value{Commands: []paxos.Command{put(1, 1000, "x"), raise(3)}}})
 	if !errors.As(err, new(*paxos.NewerError)) || !bytes.Equal(b.state(), before) {
 		t.Errorf("a raise to a version that is unknown here: %v", err)
 	}

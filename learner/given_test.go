@@ -33,7 +33,8 @@ func TestABlankLearnerGoesOnFromAStateThatItIsGiven(t *testing.T) {
 	give := paxos.InstallState{Cluster: cluster, State: frozen{501}}
 	d.from("local-1", give)
 	saves := sentOf[paxos.SaveSnapshot](d)[paxos.Keeper]
-	if len(saves) != 1 || saves[0].Cluster != cluster || saves[0].Config != config.Stamp() || saves[0].State != give.State {
+	if len(saves) != 1 || saves[0].Cluster != cluster || saves[0].Config != config.Stamp() ||
+		saves[0].State != give.State {
 		t.Fatalf("%+v", saves)
 	}
 	if m := d.installed("local-1"); m != (paxos.StateInstalled{}) || d.l.Applied() != 1 {

@@ -25,7 +25,9 @@ func TestTheBinaryFormsAreThoseOnRecord(t *testing.T) {
 		add(like.Kind().String(), func(l luck) []byte { return paxos.AppendEnvelope(nil, filledEnvelope(l, like)) })
 	}
 	for _, like := range everyRecord {
-		add(fmt.Sprint("record-", like.RecordKind()), func(l luck) []byte { return paxos.AppendRecord(nil, filled(l, like)) })
+		add(fmt.Sprint("record-", like.RecordKind()), func(l luck) []byte {
+			return paxos.AppendRecord(nil, filled(l, like))
+		})
 	}
 	add("outcome", func(l luck) []byte { return paxos.AppendOutcome(nil, filled(l, paxos.Outcome{})) })
 	want, err := os.ReadFile("testdata/forms.txt")

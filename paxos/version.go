@@ -2,9 +2,9 @@ package paxos
 
 import "fmt"
 
-// A cluster has a version: that of the forms and rules which all of its nodes can read. It is in the log, where Raise of
-// package kv changes it, and only rises. Nothing of a newer form is written or sent before it is raised, so until then
-// a node can go back to the release before.
+// A cluster has a version: that of the forms and rules which all of its nodes can read. It is in the log, where Raise
+// of package kv changes it, and only rises. Nothing of a newer form is written or sent before it is raised, so until
+// then a node can go back to the release before.
 const (
 	// FirstVersion is the version of a cluster until it is raised, and what a node reads that does not say.
 	FirstVersion Number = 1
@@ -21,9 +21,11 @@ type NewerError struct {
 // Error names the release to take.
 func (e *NewerError) Error() string {
 	if e.Version == 0 {
-		return fmt.Sprintf("%s is of a newer release than this one, which is release %d: take the one that wrote it, or a later one",
+		return fmt.Sprintf("%s is of a newer release than this one, which is release %d: take the one that wrote it, "+
+			"or a later one",
 			e.What, Reads)
 	}
-	return fmt.Sprintf("%s is of cluster version %d, and this release reads up to version %d: take release %d or a later one",
+	return fmt.Sprintf("%s is of cluster version %d, and this release reads up to version %d: take release %d or a "+
+		"later one",
 		e.What, e.Version, Reads, e.Version)
 }

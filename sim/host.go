@@ -175,7 +175,8 @@ func (w *World) beginAcceptor(p *process) error {
 
 func (w *World) beginLearner(p *process) error {
 	h := p.host
-	disk, found, err := node.OpenLearnerDisk(h.disk, dir, node.LearnerOptions{Node: h.id, Configuration: w.config, FreshStore: paxos.StoreID(w.draw()), Decode: kv.ReadState,
+	disk, found, err := node.OpenLearnerDisk(h.disk, dir, node.LearnerOptions{Node: h.id, Configuration: w.config,
+		FreshStore: paxos.StoreID(w.draw()), Decode: kv.ReadState,
 		Sizes: snapshot.Sizes{Chunk: w.scenario.ChunkBytes, Sync: 4 * w.scenario.ChunkBytes}})
 	if err != nil {
 		return err

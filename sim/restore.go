@@ -26,10 +26,12 @@ func newPast(seed uint64) *past {
 	m := kv.New()
 	commands := []any{kv.Grant{ID: 7, TTL: 3_600_000}}
 	for i := range 20 {
-		commands = append(commands, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: fmt.Sprint("before/", i%12), Value: fmt.Sprint(i), Lease: 7}}}})
+		commands = append(commands,
+			kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: fmt.Sprint("before/", i%12), Value: fmt.Sprint(i), Lease: 7}}}})
 	}
 	for i, c := range commands {
-		value := paxos.Value{Time: paxos.LogTime(1000 * i), Commands: []paxos.Command{{Session: 1, Sequence: paxos.Sequence(i), Key: fmt.Sprint("past-", i), Body: kv.Encode(c)}}}
+		value := paxos.Value{Time: paxos.LogTime(1000 * i), Commands: []paxos.Command{{Session: 1,
+			Sequence: paxos.Sequence(i), Key: fmt.Sprint("past-", i), Body: kv.Encode(c)}}}
 		if _, err := m.Apply(paxos.Entry{Slot: m.Applied(), Value: value}); err != nil {
 			panic(err) // these commands are known
 		}

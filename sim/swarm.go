@@ -50,7 +50,8 @@ func (c *Counts) Add(o Counts) {
 		{&c.Events, o.Events}, {&c.Messages, o.Messages}, {&c.Lost, o.Lost}, {&c.Twice, o.Twice}, {&c.Late, o.Late}, {&c.Gone, o.Gone}, {&c.Ticks, o.Ticks},
 		{&c.DiskOps, o.DiskOps}, {&c.Starts, o.Starts}, {&c.Ends, o.Ends}, {&c.Tripped, o.Tripped}, {&c.Kept, o.Kept}, {&c.Applied, o.Applied},
 		{&c.Installed, o.Installed}, {&c.Calls, o.Calls}, {&c.Writes, o.Writes}, {&c.Reads, o.Reads}, {&c.Bounded, o.Bounded}, {&c.Judged, o.Judged}, {&c.Slots, o.Slots},
-		{&c.Leaders, o.Leaders}, {&c.PutBack, o.PutBack}, {&c.Micros, o.Micros}, {&c.Full, o.Full}, {&c.Room, o.Room}, {&c.Restored, o.Restored},
+		{&c.Leaders, o.Leaders}, {&c.PutBack, o.PutBack}, {&c.Micros, o.Micros}, {&c.Full, o.Full}, {&c.Room, o.Room},
+		{&c.Restored, o.Restored},
 	} {
 		*f.to += f.from
 	}
@@ -183,7 +184,9 @@ func (s *Sums) Named() map[string]int64 {
 	named := map[string]int64{
 		"seeds": s.Seeds, "events": s.Events, "messages": s.Messages, "messages lost": s.Lost, "messages doubled": s.Twice, "messages late": s.Late, "ports found closed": s.Gone,
 		"ticks": s.Ticks, "disk operations": s.DiskOps, "starts": s.Starts, "slots chosen": s.Slots, "slots applied": s.Applied,
-		"snapshots installed": s.Installed, "disks put back": s.PutBack, "disks full": s.Full, "disks with room again": s.Room, "clusters restored": s.Restored, "leaders": s.Leaders, "writes acknowledged": s.Writes, "reads answered": s.Reads, "bounded reads answered": s.Bounded,
+		"snapshots installed": s.Installed, "disks put back": s.PutBack, "disks full": s.Full,
+		"disks with room again": s.Room, "clusters restored": s.Restored, "leaders": s.Leaders,
+		"writes acknowledged": s.Writes, "reads answered": s.Reads, "bounded reads answered": s.Bounded,
 		"calls judged": s.Judged, "simulated seconds": s.Micros / second, "faults": s.AllFaults(), "violations": int64(len(s.Failures)),
 	}
 	for _, kind := range slices.Sorted(maps.Keys(s.Faults)) {

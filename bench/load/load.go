@@ -238,7 +238,8 @@ func (c *Crowd) Run(ctx context.Context, at Moments) (Outcome, error) {
 // count waits for the end of the counted time, which begins at begin.
 func (c *Crowd) count(ctx context.Context, begin time.Time) error {
 	for n := c.spec.Intervals; ; n++ {
-		if err := Wait(ctx, time.Until(begin.Add(time.Duration(n)*c.spec.Interval))); err != nil || c.tally.enough(n, c.spec) {
+		if err := Wait(ctx, time.Until(begin.Add(time.Duration(n)*c.spec.Interval))); err != nil ||
+			c.tally.enough(n, c.spec) {
 			return err
 		}
 	}

@@ -102,22 +102,27 @@ func TestRowsOfAFileAreReplacedByName(t *testing.T) {
 }
 
 func TestAPagesBlocksAreMadeAnew(t *testing.T) {
-	source := Source{Command: "go run ./cmd/bench", Commit: "abc1234", Date: "2026-01-02 03:04:05", Machine: Machine{Cores: 2, Memory: "8 GiB", Disk: "ext4", Kernel: "linux", Go: "go1"}}
+	source := Source{Command: "go run ./cmd/bench", Commit: "abc1234", Date: "2026-01-02 03:04:05",
+		Machine: Machine{Cores: 2, Memory: "8 GiB", Disk: "ext4", Kernel: "linux", Go: "go1"}}
 	etcd := []Result{result("etcd", 10000, 1)}
 	list := []Comparison{
-		{Row: Row{Name: "puts", What: "puts of all", Ours: result("paxos", 0, 0).Cell, Figure: Rate, AtLeast: 3}, Source: source,
-			Pairs: []Pair{{Ours: result("paxos", 31000, 1), Peers: etcd}, {Ours: result("paxos", 29000, 1), Peers: etcd}}},
+		{Row: Row{Name: "puts", What: "puts of all", Ours: result("paxos", 0, 0).Cell, Figure: Rate, AtLeast: 3},
+			Source: source,
+			Pairs: []Pair{{Ours: result("paxos", 31000, 1), Peers: etcd},
+				{Ours: result("paxos", 29000, 1), Peers: etcd}}},
 		{Row: Row{Name: "before", What: "against before", Figure: Rate, Peers: []Cell{{System: "paxos/before"}}},
 			Pairs: []Pair{{Ours: result("paxos/now", 500, 1), Peers: []Result{result("paxos/before", 100, 1)}}}},
 	}
-	const page = "# A\n<!-- bench: rows -->\nstale table\n<!-- end -->\nbetween\n<!-- bench: sources -->\n<!-- end -->\nbehind\n"
+	const page = "# A\n<!-- bench: rows -->\nstale table\n<!-- end -->\nbetween\n<!-- bench: sources -->\n<!-- end " +
+		"-->\nbehind\n"
 	text, err := Page(page, list)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"# A\n", "between\n", "behind\n",
 		"| puts of all | ops/s | 100 | 30,000 | 10,000 (etcd http) | **3.00 ×** (2.90–3.10) | 2 | ≥ 3 × | – | holds |",
-		"\n- `go run ./cmd/bench`, 2026-01-02 03:04:05 UTC, commit `abc1234`, on 2 cores, 8 GiB of memory, ext4, linux, go1\n"} {
+		"\n- `go run ./cmd/bench`, 2026-01-02 03:04:05 UTC, commit `abc1234`, on 2 cores, 8 GiB of memory, ext4, " +
+			"linux, go1\n"} {
 		if !strings.Contains(text, want) {
 			t.Errorf("%q is not in\n%s", want, text)
 		}
@@ -133,13 +138,15 @@ func TestAPagesBlocksAreMadeAnew(t *testing.T) {
 	}
 	second := list[0]
 	second.Name, second.Commit = "gets", "def5678"
-	if text, err := Page(page, append(list, second)); err != nil || !strings.Contains(text, "- `puts`: `go run") || !strings.Contains(text, "- `gets`: `go run") {
+	if text, err := Page(page, append(list, second)); err != nil || !strings.Contains(text, "- `puts`: `go run") ||
+		!strings.Contains(text, "- `gets`: `go run") {
 		t.Errorf("of two runs it does not say which row is of which: %v\n%s", err, text)
 	}
 	if text, err := Page(page, list[1:]); err != nil || strings.Count(text, "Not measured yet.") != 2 {
 		t.Errorf("without a demanded row: %v\n%s", err, text)
 	}
-	for _, broken := range []string{"no block", "<!-- bench: rows -->\n", "<!-- bench: nothing -->\n<!-- end -->", "<!-- bench: rows -->\n<!-- bench: sources -->\n<!-- end -->"} {
+	for _, broken := range []string{"no block", "<!-- bench: rows -->\n", "<!-- bench: nothing -->\n<!-- end -->",
+		"<!-- bench: rows -->\n<!-- bench: sources -->\n<!-- end -->"} {
 		if _, err := Page(broken, list); err == nil {
 			t.Errorf("%q is taken", broken)
 		}

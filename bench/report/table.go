@@ -189,7 +189,8 @@ func (s Summary) cells() []string {
 	return []string{s.System, s.Protocol, s.Op, strconv.Itoa(s.Users), strconv.Itoa(s.Size), of(func(r Result) float64 { return r.Rate }),
 		of(func(r Result) float64 { return r.P50 }), of(func(r Result) float64 { return r.P99 }), of(func(r Result) float64 { return r.P999 }),
 		of(func(r Result) float64 { return r.CPU }), of(func(r Result) float64 { return r.Loader }), syncs, of(func(r Result) float64 { return r.Written }),
-		of(func(r Result) float64 { return float64(r.Memory) / mib }), of(func(r Result) float64 { return float64(r.Peak) / mib }), figures.Grouped(errors), turns}
+		of(func(r Result) float64 { return float64(r.Memory) / mib }),
+		of(func(r Result) float64 { return float64(r.Peak) / mib }), figures.Grouped(errors), turns}
 }
 
 // figure is a number for people: three digits of it, all before the point.

@@ -22,7 +22,8 @@ func (b *bench) profiling(ctx context.Context, sys system.System, c report.Cell)
 	if b.profile == "" || !ok {
 		return func() error { return nil }
 	}
-	dir := filepath.Join(b.profile, strings.ReplaceAll(fmt.Sprintf("%s-%s-%s-%d-%d", c.System, c.Protocol, c.Op, c.Users, c.Size), "/", "-"))
+	dir := filepath.Join(b.profile,
+		strings.ReplaceAll(fmt.Sprintf("%s-%s-%s-%d-%d", c.System, c.Protocol, c.Op, c.Users, c.Size), "/", "-"))
 	seconds := max(int((b.interval * time.Duration(b.intervals)).Seconds()), 1)
 	done := make(chan error, 1)
 	timer := time.AfterFunc(b.warmup, func() {

@@ -28,7 +28,8 @@ func (o *Ours) Restart(id string) error { return o.cluster.Start(paxos.NodeID(id
 
 // Backup implements BackedUp; the program is paxosctl.
 func (o *Ours) Backup(ctx context.Context, program, file string) error {
-	cmd := exec.CommandContext(ctx, program, "backup", file, "--endpoints", strings.Join(o.addresses(paxos.ClientRole), ","))
+	cmd := exec.CommandContext(ctx, program, "backup", file, "--endpoints",
+		strings.Join(o.addresses(paxos.ClientRole), ","))
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // it removes what it has begun
 	if said, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%s: %w\n%s", strings.Join(cmd.Args, " "), err, said)

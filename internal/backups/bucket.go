@@ -98,7 +98,8 @@ func secrets() (credentials.Value, error) {
 		return found, wrong("there are no credentials: %s, and %w", unset, where)
 	case err != nil || found.AccessKeyID == "" || found.SecretAccessKey == "":
 		// What the library says of a line that it does not understand is that line.
-		return found, wrong("the profile %q in %s has no aws_access_key_id with an aws_secret_access_key", profile, file)
+		return found, wrong("the profile %q in %s has no aws_access_key_id with an aws_secret_access_key",
+			profile, file)
 	}
 	return found, nil
 }

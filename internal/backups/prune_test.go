@@ -57,7 +57,8 @@ func keepsTheLastGoodOne(t *testing.T, w world) {
 	found, err := backups.Backups(t.Context(), w, paxos.ClusterID{})
 	testutil.Must(t, err)
 	for i, b := range found {
-		if (b.Damage != nil) != (i == 3 || i == 4) || b.Slot != paxos.Slot(i+1) || !b.Time.Equal(noon.Add(time.Duration(i+1)*time.Hour)) {
+		if (b.Damage != nil) != (i == 3 || i == 4) || b.Slot != paxos.Slot(i+1) ||
+			!b.Time.Equal(noon.Add(time.Duration(i+1)*time.Hour)) {
 			t.Errorf("%+v", b)
 		}
 	}

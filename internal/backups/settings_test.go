@@ -17,7 +17,8 @@ import (
 // nobody takes everything out of the environment that tells who the user is.
 func nobody(t *testing.T) (home string) {
 	t.Helper()
-	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_PROFILE", "AWS_SHARED_CREDENTIALS_FILE",
+	for _, name := range []string{"AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY", "AWS_SESSION_TOKEN", "AWS_PROFILE",
+		"AWS_SHARED_CREDENTIALS_FILE",
 		"AWS_ENDPOINT_URL", "AWS_ENDPOINT_URL_S3", "AWS_REGION", "AWS_DEFAULT_REGION"} {
 		t.Setenv(name, "")
 	}
@@ -42,7 +43,8 @@ func TestWhatIsWrongWithAnAddressIsSaidAtOnce(t *testing.T) {
 		{"s3://bucket", "http://127.0.0.1:9000/bucket", "https://HOST"},
 	} {
 		_, err := backups.At(x.address, backups.S3{Endpoint: x.endpoint})
-		if !errors.Is(err, backups.ErrUsage) || !strings.Contains(err.Error(), x.says) || strings.Contains(err.Error(), "topsecret") {
+		if !errors.Is(err, backups.ErrUsage) || !strings.Contains(err.Error(), x.says) ||
+			strings.Contains(err.Error(), "topsecret") {
 			t.Errorf("%q at %q: %v", x.address, x.endpoint, err)
 		}
 	}
@@ -65,7 +67,8 @@ func TestCredentialsComeFromTheEnvironmentOrTheFile(t *testing.T) {
 	wants := func(what, says string) {
 		t.Helper()
 		err := at()
-		if says == "" && err != nil || says != "" && (!errors.Is(err, backups.ErrUsage) || !strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "topsecret")) {
+		if says == "" && err != nil || says != "" && (!errors.Is(err, backups.ErrUsage) ||
+			!strings.Contains(err.Error(), says) || strings.Contains(err.Error(), "topsecret")) {
 			t.Errorf("%s: %v", what, err)
 		}
 	}
@@ -75,7 +78,8 @@ func TestCredentialsComeFromTheEnvironmentOrTheFile(t *testing.T) {
 		testutil.Must(t, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600))
 	}
 	file := filepath.Join(home, ".aws", "credentials")
-	write(file, "[default]\naws_access_key_id = id\naws_secret_access_key = topsecret\n[half]\naws_secret_access_key = topsecret\n")
+	write(file, "[default]\naws_access_key_id = id\naws_secret_access_key = topsecret\n[half]\naws_secret_access_key "+
+		"= topsecret\n")
 	wants("the file", "")
 	t.Setenv("AWS_PROFILE", "half")
 	wants("half a profile", `the profile "half"`)

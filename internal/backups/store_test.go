@@ -31,7 +31,8 @@ func storesAndReads(t *testing.T, w world) {
 	e, err := d.Store(cluster, noon.Add(1500*time.Millisecond))
 	testutil.Must(t, err)
 	d.Discard()
-	want := backups.Entry{Name: "paxos-01020300000000000000000000000000-20261223T120001.500Z.backup", Size: int64(len(content))}
+	want := backups.Entry{Name: "paxos-01020300000000000000000000000000-20261223T120001.500Z.backup",
+		Size: int64(len(content))}
 	if e != want || !bytes.Equal(w.read(t, e.Name), content) {
 		t.Errorf("%+v is stored, not %+v, or another content", e, want)
 	}
@@ -131,7 +132,8 @@ func tellsWhy(t *testing.T, s *seaweed.Server) {
 		t.Errorf("a bucket that is not there: %v", err)
 	}
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "another-secret")
-	if err := list("s3://backups"); !errors.Is(err, backups.ErrRefused) || strings.Contains(err.Error(), "another-secret") {
+	if err := list("s3://backups"); !errors.Is(err, backups.ErrRefused) ||
+		strings.Contains(err.Error(), "another-secret") {
 		t.Errorf("another secret: %v", err)
 	}
 	s.Environment(t)

@@ -78,7 +78,8 @@ func clusterURI(cluster string) *url.URL {
 
 // Sign makes a certificate from a template of this package for a public key. It ends
 // with its authority at the latest.
-func (a *Authority) Sign(template *x509.Certificate, public crypto.PublicKey, valid time.Duration) (*x509.Certificate, error) {
+func (a *Authority) Sign(template *x509.Certificate, public crypto.PublicKey, valid time.Duration) (*x509.Certificate,
+	error) {
 	now := time.Now()
 	whole := *template
 	whole.SerialNumber = nil // a random one
@@ -87,7 +88,8 @@ func (a *Authority) Sign(template *x509.Certificate, public crypto.PublicKey, va
 		whole.NotAfter = end
 	}
 	if now.After(whole.NotAfter) {
-		return nil, fmt.Errorf("the authority %q has ended: %v", a.Certificate.Subject.CommonName, a.Certificate.NotAfter)
+		return nil, fmt.Errorf("the authority %q has ended: %v",
+			a.Certificate.Subject.CommonName, a.Certificate.NotAfter)
 	}
 	raw, err := x509.CreateCertificate(rand.Reader, &whole, a.Certificate, public, a.key)
 	if err != nil {
@@ -189,7 +191,8 @@ func CheckName(what, name string) error {
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }):
 		return fmt.Errorf("the name of the %s, %q, has characters that cannot be printed", what, name)
 	case utf8.RuneCountInString(name) > mostNameCharacters:
-		return fmt.Errorf("the name of the %s has %d characters: a certificate has room for %d", what, utf8.RuneCountInString(name), mostNameCharacters)
+		return fmt.Errorf("the name of the %s has %d characters: a certificate has room for %d",
+			what, utf8.RuneCountInString(name), mostNameCharacters)
 	}
 	return nil
 }

@@ -114,7 +114,8 @@ func (d Directory) Authorities() (signs *Authority, trusted []*x509.Certificate,
 			return &Authority{one, key}, trusted, nil
 		}
 	}
-	return nil, trusted, fmt.Errorf("%q is the key of none of the authorities in %q", d.Key(authorityName), d.AuthorityFile())
+	return nil, trusted, fmt.Errorf("%q is the key of none of the authorities in %q",
+		d.Key(authorityName), d.AuthorityFile())
 }
 
 func isKeyOf(key crypto.Signer, certificate *x509.Certificate) bool {

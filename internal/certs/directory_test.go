@@ -25,7 +25,8 @@ func must[T any](v T, err error) T {
 }
 
 // made is a directory with the authority of a cluster, and a way to make certificates there.
-func made(t *testing.T, cluster string) (Directory, func(name string, template *x509.Certificate, err error) *x509.Certificate) {
+func made(t *testing.T, cluster string) (Directory,
+	func(name string, template *x509.Certificate, err error) *x509.Certificate) {
 	t.Helper()
 	d := Directory(filepath.Join(t.TempDir(), "certs"))
 	must(d.Init(cluster, 10*day))
@@ -59,7 +60,8 @@ func TestACertificateSpeaksForThoseItWasMadeFor(t *testing.T) {
 	template, err = ForOperator("a/b c", "bob/x")
 	operator := issue("bob", template, err)
 
-	for c, want := range map[*x509.Certificate]Names{node: {Nodes: nodes}, user: {User: "Zoë"}, operator: {Operator: "bob/x"}} {
+	for c, want := range map[*x509.Certificate]Names{node: {Nodes: nodes}, user: {User: "Zoë"},
+		operator: {Operator: "bob/x"}} {
 		if diff := cmp.Diff(want, NamesIn(c, "a/b c")); diff != "" {
 			t.Error(diff)
 		}
@@ -70,7 +72,8 @@ func TestACertificateSpeaksForThoseItWasMadeFor(t *testing.T) {
 			t.Errorf("%v is taken from a server: %v", want, serves)
 		}
 	}
-	for host, want := range map[string]bool{"localhost": true, "127.0.0.1": true, "::1": true, "a.example.org": true, "example.com": false, "10.0.0.1": false} {
+	for host, want := range map[string]bool{"localhost": true, "127.0.0.1": true, "::1": true, "a.example.org": true,
+		"example.com": false, "10.0.0.1": false} {
 		if trusts(t, d.AuthorityFile(), node, host, x509.ExtKeyUsageServerAuth) != want {
 			t.Errorf("it names the host %s: %v", host, !want)
 		}
@@ -150,7 +153,8 @@ func TestRenewingKeepsNamesAndKey(t *testing.T) {
 		t.Fatal(err)
 	}
 	before := must(Read(path))[0]
-	if now := must(d.Renew(path, day, false)); !before.PublicKey.(interface{ Equal(crypto.PublicKey) bool }).Equal(now.PublicKey) {
+	if now := must(d.Renew(path, day,
+		false)); !before.PublicKey.(interface{ Equal(crypto.PublicKey) bool }).Equal(now.PublicKey) {
 		t.Error("it is for another key than the one that is kept elsewhere")
 	}
 	foreign, _ := made(t, "paxos")
@@ -191,7 +195,8 @@ func TestAnAuthorityReplacesAnother(t *testing.T) {
 	if gone, err := d.Forget(); err != nil || len(gone) != 1 {
 		t.Errorf("%d are forgotten: %v", len(gone), err)
 	}
-	if trusts(t, d.AuthorityFile(), old, "", x509.ExtKeyUsageClientAuth) || !trusts(t, d.AuthorityFile(), now, "", x509.ExtKeyUsageClientAuth) {
+	if trusts(t, d.AuthorityFile(), old, "", x509.ExtKeyUsageClientAuth) ||
+		!trusts(t, d.AuthorityFile(), now, "", x509.ExtKeyUsageClientAuth) {
 		t.Error("not just the new one is trusted in the end")
 	}
 	if gone, err := d.Forget(); err != nil || len(gone) != 0 {
@@ -205,7 +210,8 @@ func TestNamesThatNoCertificateCanHave(t *testing.T) {
 	user := func(name string) error { _, err := ForUser(name); return err }
 	for what, err := range map[string]error{
 		"no name": user(""), "a line break": user("a\nb"), "65 characters": user(strings.Repeat("é", 65)),
-		"a port": hosts("a:1"), "a URL": hosts("http://a"), "a part of an address": hosts("10.0.1"), "a zone": hosts("fe80::1%eth0"), "an empty label": hosts("a..b"),
+		"a port": hosts("a:1"), "a URL": hosts("http://a"), "a part of an address": hosts("10.0.1"),
+		"a zone": hosts("fe80::1%eth0"), "an empty label": hosts("a..b"),
 	} {
 		if err == nil {
 			t.Errorf("%s is taken", what)

@@ -20,10 +20,11 @@ func TestNamesInACertificate(t *testing.T) {
 		uris []*url.URL
 		want Names
 	}{
-		"a user":                    {nil, Names{User: "alice"}},
-		"a user with another URI":   {[]*url.URL{other}, Names{User: "alice"}},
-		"a node":                    {[]*url.URL{acceptor.URI("a/b c")}, Names{Nodes: []Node{acceptor}}},
-		"two nodes":                 {[]*url.URL{acceptor.URI("a/b c"), learner.URI("a/b c")}, Names{Nodes: []Node{acceptor, learner}}},
+		"a user":                  {nil, Names{User: "alice"}},
+		"a user with another URI": {[]*url.URL{other}, Names{User: "alice"}},
+		"a node":                  {[]*url.URL{acceptor.URI("a/b c")}, Names{Nodes: []Node{acceptor}}},
+		"two nodes": {[]*url.URL{acceptor.URI("a/b c"), learner.URI("a/b c")},
+			Names{Nodes: []Node{acceptor, learner}}},
 		"a node of another cluster": {[]*url.URL{acceptor.URI("other")}, Names{}},
 		"an operator":               {[]*url.URL{OperatorURI("a/b c", "bob/x")}, Names{Operator: "bob/x"}},
 		"a malformed URI":           {[]*url.URL{malformed}, Names{}},

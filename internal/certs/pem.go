@@ -57,7 +57,8 @@ func readKey(path string) (crypto.Signer, error) {
 	}
 	block, _ := pem.Decode(text)
 	if block == nil || block.Type != keyType {
-		return nil, fmt.Errorf("%q %w as a key: it does not begin with BEGIN %s, as PKCS #8 in PEM does", path, ErrNotPEM, keyType)
+		return nil, fmt.Errorf("%q %w as a key: it does not begin with BEGIN %s, as PKCS #8 in PEM does",
+			path, ErrNotPEM, keyType)
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {

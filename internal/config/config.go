@@ -111,7 +111,8 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 		"what adapts a node to its load: all, none, or some of "+strings.Join(tuning.Names, ", "))
 	set.StringVar(&s.LogLevel, "log-level", "info", "debug, info, warn or error")
 	set.StringVar(&s.LogFormat, "log-format", "auto", "text, json, or auto: text on a terminal")
-	set.StringVar(&s.AuditLog, "audit-log", "", "file to which who did what is appended as JSON lines; -: standard output")
+	set.StringVar(&s.AuditLog, "audit-log", "",
+		"file to which who did what is appended as JSON lines; -: standard output")
 	set.BoolVar(&s.Pprof, "pprof", false, "answer GET /debug/pprof/ too: profiles of this process, which cost it time, for anybody who reaches its port")
 	set.SortFlags = false
 	return s
@@ -134,7 +135,8 @@ func (s *Settings) diskFlags(set *pflag.FlagSet) {
 	set.IntVar(&s.SnapshotBytes, "snapshot-bytes", 256<<20, "bytes of log between two snapshots, or a fourth of the state if that is more, up to twice this; the same on all learners")
 	set.Uint64Var(&s.SnapshotSlots, "snapshot-slots", 100000, "slots between two snapshots at most; the same on all learners")
 	set.Uint64Var(&s.HistoryRevisions, "history-revisions", 200000, "revisions of the past that stay readable, until older ones are compacted; 0: all")
-	set.DurationVar(&s.RaiseAfter, "raise-after", 10*time.Minute, "how long all nodes must have run a newer release before the cluster uses its forms, which ends the way back; 0: only paxosctl version --raise")
+	set.DurationVar(&s.RaiseAfter, "raise-after", 10*time.Minute, "how long all nodes must have run a newer release "+
+		"before the cluster uses its forms, which ends the way back; 0: only paxosctl version --raise")
 	set.IntVar(&s.HistoryBytes, "history-bytes", 256<<20, "bytes of the past that stay readable, until older ones are compacted; 0: all")
 }
 

@@ -161,14 +161,15 @@ var wrong = map[string]string{
 	"--tuning=none,monitor":           `--tuning: "none,monitor" is neither`,
 	"--log-level=loud":                `--log-level: "loud" is none of debug, info, warn, error`,
 	"--log-format=xml":                `--log-format: "xml" is none of auto, text, json`,
-	"--tls-cert=c":                    "--tls-cert, --tls-key and --tls-ca: all three are needed, or none, and 1 of them",
-	"--tls-key=k":                     "all three are needed",
-	"--tls-ca=a":                      "all three are needed",
-	"--tls-require=all":               `--tls-require: "all" needs --tls-cert, --tls-key and --tls-ca`,
-	"--local=perhaps":                 "--local",
-	"--pprof=perhaps":                 "--pprof",
-	"--data=x":                        "unknown flag: --data",
-	"--nonsense":                      "unknown flag: --nonsense",
+	"--tls-cert=c": "--tls-cert, --tls-key and --tls-ca: all three are needed, or none, and 1 of " +
+		"them",
+	"--tls-key=k":       "all three are needed",
+	"--tls-ca=a":        "all three are needed",
+	"--tls-require=all": `--tls-require: "all" needs --tls-cert, --tls-key and --tls-ca`,
+	"--local=perhaps":   "--local",
+	"--pprof=perhaps":   "--pprof",
+	"--data=x":          "unknown flag: --data",
+	"--nonsense":        "unknown flag: --nonsense",
 }
 
 // wrongForAcceptors concern the disk.
@@ -227,7 +228,8 @@ func TestEveryWrongValueIsOneClearSentence(t *testing.T) {
 }
 
 func TestEveryFlagIsChecked(t *testing.T) {
-	free := []string{"audit-log", "gossip-key-file", "join", "cluster-name", "allow-unsafe-filesystem"} // what gossip or the disk say of them
+	// what gossip or the disk say of them
+	free := []string{"audit-log", "gossip-key-file", "join", "cluster-name", "allow-unsafe-filesystem"}
 	all := func(role paxos.RoleName) (names []string) {
 		set := pflag.NewFlagSet("", pflag.ContinueOnError)
 		config.Flags(set, role)

@@ -39,12 +39,16 @@ func (a *app) backup() *cobra.Command {
 		Use:   "backup FILE",
 		Short: "Writes the whole state of the cluster to a file.",
 		Args:  exactly("FILE"),
-		Long: "Writes everything that the store holds to a file, or to standard output with -: keys and their history,\n" +
-			"leases, locks, the values of send, and what is remembered of commands, all as of one moment. Every write that\n" +
-			"was acknowledged before the command began is in it. The cluster works on meanwhile.\n\n" +
-			"The file gets its name when it is whole and on the disk. An older backup of the same cluster is then replaced;\n" +
-			"what else has that name is so only with --overwrite, and is exit code 4 without. Only you may read the file.\n\n" +
-			"It is read by this release and all later ones. A learner's own .snapshot file has the same form.",
+		Long: `Writes everything that the store holds to a file, or to standard output with -: keys and their
+history, leases, locks, the values of send, and what is remembered of commands, all as of one
+moment. Every write that was acknowledged before the command began is in it. The cluster works on
+meanwhile.
+
+The file gets its name when it is whole and on the disk. An older backup of the same cluster is then
+replaced; what else has that name is so only with --overwrite, and is exit code 4 without. Only you
+may read the file.
+
+It is read by this release and all later ones. A learner's own .snapshot file has the same form.`,
 		Example: "  paxosctl backup paxos.backup\n  paxosctl backup - | gzip >paxos.backup.gz\n" +
 			"  paxosctl backup \"paxos-$(date +%F).backup\" -o json | jq -r .digest",
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {

@@ -17,9 +17,9 @@ func (a *app) listBackups() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list PLACE", Short: "Lists the backups in a directory or a bucket.", Args: exactly("PLACE"),
 		SuggestFor: []string{"ls"},
-		Long: "Lists the backups that backup --to has kept in a directory, or in s3://BUCKET/PREFIX, the oldest first, of\n" +
-			"all clusters. Of each only the beginning and the end are read, which shows one that is cut off; verify\n" +
-			"reads all of a file. Exit code 3: the place is not there.",
+		Long: `Lists the backups that backup --to has kept in a directory, or in s3://BUCKET/PREFIX, the oldest
+first, of all clusters. Of each only the beginning and the end are read, which shows one that is cut
+off; verify reads all of a file. Exit code 3: the place is not there.`,
 		Example: "  paxosctl backup list backups\n" +
 			"  paxosctl backup list s3://company-backups/paxos -o json | jq -r '.[-1].file'",
 	}
@@ -47,7 +47,8 @@ func (a *app) listBackups() *cobra.Command {
 		return a.print(list, func(row func(...any)) {
 			row("BACKUP", "CLUSTER", "TIME", "SLOT", "SIZE", "DAMAGE")
 			for _, b := range list {
-				row(cell(b.File), b.Cluster, b.Time.Format(time.DateTime+" UTC"), dash(b.Slot), amount(b.Bytes), dash(b.Damage))
+				row(cell(b.File), b.Cluster, b.Time.Format(time.DateTime+" UTC"), dash(b.Slot), amount(b.Bytes),
+					dash(b.Damage))
 			}
 		})
 	}

@@ -29,16 +29,20 @@ func (a *app) kept(cmd *cobra.Command) *cobra.Command {
 	k := &keeping{app: a}
 	toFile, args := cmd.RunE, cmd.Args
 	cmd.Use += "|--to PLACE"
-	cmd.Long += "\n\nWith --to the backup is kept in a PLACE beside older ones, under a name with the cluster and the time. PLACE\n" +
-		"is a directory, or s3://BUCKET/PREFIX in any S3-compatible store. What is stored is read back. Only then\n" +
-		"--keep removes older backups of the same cluster, and nothing else: the last good one stays, whatever happens.\n" +
-		"With --stale it removes none: older backups may have more.\n\n" +
-		"With --every it goes on until it is interrupted: the first backup is made when the last one in PLACE is that\n" +
-		"old. After a failure it says so on standard error, and tries again, after longer and longer pauses. --timeout\n" +
-		"bounds one try.\n\n" +
-		"The credentials of S3 come from $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and $AWS_SESSION_TOKEN, else from\n" +
-		"the profile $AWS_PROFILE of the shared credentials file; nothing else is asked for them. $AWS_REGION is the\n" +
-		"region."
+	cmd.Long += `
+
+With --to the backup is kept in a PLACE beside older ones, under a name with the cluster and the
+time. PLACE is a directory, or s3://BUCKET/PREFIX in any S3-compatible store. What is stored is read
+back. Only then --keep removes older backups of the same cluster, and nothing else: the last good
+one stays, whatever happens. With --stale it removes none: older backups may have more.
+
+With --every it goes on until it is interrupted: the first backup is made when the last one in PLACE
+is that old. After a failure it says so on standard error, and tries again, after longer and longer
+pauses. --timeout bounds one try.
+
+The credentials of S3 come from $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and $AWS_SESSION_TOKEN,
+else from the profile $AWS_PROFILE of the shared credentials file; nothing else is asked for them.
+$AWS_REGION is the region.`
 	cmd.Example += "\n  paxosctl backup --to backups --keep 24" +
 		"\n  paxosctl backup --to s3://company-backups/paxos --every 1h --keep 24"
 	cmd.Flags().StringVar(&k.to, "to", "", "keep the backup in this directory, or s3://BUCKET/PREFIX")

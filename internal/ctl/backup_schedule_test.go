@@ -47,7 +47,8 @@ func TestWhatIsWrongWithBackupTo(t *testing.T) {
 	} {
 		line = strings.ReplaceAll(line, "AWAY", "http://"+away)
 		got := run(t.Context(), strings.NewReader(""), append(strings.Fields(line), "--endpoints", away)...)
-		if got.code != want.code || !strings.Contains(got.err, want.says) || strings.Contains(got.err, "topsecret") || got.out != "" {
+		if got.code != want.code || !strings.Contains(got.err, want.says) || strings.Contains(got.err, "topsecret") ||
+			got.out != "" {
 			t.Errorf("%s: want exit code %d and %q\n%v", line, want.code, want.says, got)
 		}
 	}
@@ -62,10 +63,12 @@ func TestWhatIsWrongWithBackupTo(t *testing.T) {
 	if code := Run(ctx, line, Streams{Out: out, Err: out}); code != ExitUnavailable {
 		t.Errorf("interrupted without any backup, it ends with exit code %d", code)
 	}
-	if got := run(t.Context(), nil, "backup", "list", "nothing"); got.code != ExitNotFound || got.err != "there is no directory nothing\n" {
+	if got := run(t.Context(), nil, "backup", "list", "nothing"); got.code != ExitNotFound ||
+		got.err != "there is no directory nothing\n" {
 		t.Errorf("a list of a directory that is not there: %v", got)
 	}
-	if got := run(t.Context(), nil, "backup", "list", "text.txt"); got.code != ExitUsage || !strings.Contains(got.err, "is no directory") {
+	if got := run(t.Context(), nil, "backup", "list", "text.txt"); got.code != ExitUsage ||
+		!strings.Contains(got.err, "is no directory") {
 		t.Errorf("a list of a file: %v", got)
 	}
 }
@@ -92,15 +95,18 @@ func TestAStaleBackupRemovesNone(t *testing.T) {
 		}
 	}
 	got := kept(nobodys, "--keep", "1", "--stale")
-	if got.code != ExitUnavailable || !strings.Contains(got.err, "does not know of which cluster its state is\na .snapshot file") {
+	if got.code != ExitUnavailable ||
+		!strings.Contains(got.err, "does not know of which cluster its state is\na .snapshot file") {
 		t.Errorf("a state of no cluster: %v", got)
 	}
 	there(3)
-	if got := kept(ours, "--keep", "1", "--stale"); got.code != ExitOK || !strings.Contains(got.err, "--keep removes nothing") {
+	if got := kept(ours, "--keep", "1", "--stale"); got.code != ExitOK ||
+		!strings.Contains(got.err, "--keep removes nothing") {
 		t.Error(got)
 	}
 	there(4)
-	if got := kept(ours, "--keep", "1", "--stale", "-o", "json"); got.code != ExitOK || got.err != "" || !strings.Contains(got.out, `"removed": []`) {
+	if got := kept(ours, "--keep", "1", "--stale", "-o", "json"); got.code != ExitOK || got.err != "" ||
+		!strings.Contains(got.out, `"removed": []`) {
 		t.Error(got)
 	}
 	there(5)
@@ -116,14 +122,17 @@ func TestPausesGrowWithinThePeriodAndBackupsDoNotPileUp(t *testing.T) {
 		last := time.Duration(0)
 		for range 100 {
 			pause := times.afterFailure()
-			if longest := min(every/4, longestPause); pause <= last && pause != longest || pause > longest || last == 0 && pause > firstPause {
+			if longest := min(every/4, longestPause); pause <= last && pause != longest || pause > longest ||
+				last == 0 && pause > firstPause {
 				t.Fatalf("--every %v: a pause of %v after one of %v", every, pause, last)
 			}
 			last = pause
 		}
-		for took, want := range map[time.Duration]time.Duration{0: every, every / 4: 3 * every / 4, every: every, 5 * every / 2: every / 2} {
+		for took, want := range map[time.Duration]time.Duration{0: every, every / 4: 3 * every / 4, every: every,
+			5 * every / 2: every / 2} {
 			if got := times.afterBackup(took); got != want {
-				t.Errorf("--every %v: after a backup that took %v the next one is in %v, not %v", every, took, got, want)
+				t.Errorf("--every %v: after a backup that took %v the next one is in %v, not %v",
+					every, took, got, want)
 			}
 		}
 		if pause := times.afterFailure(); pause > firstPause {

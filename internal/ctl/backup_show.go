@@ -20,9 +20,10 @@ func (a *app) verifyBackup() *cobra.Command {
 		Use:   "verify FILE|-",
 		Short: "Reads a backup to its end, as a learner would.",
 		Args:  exactly("FILE|-"),
-		Long: "Reads a backup (a file, s3://BUCKET/KEY, or standard input with -) to its end: all checksums, and the state that is in it, as a\n" +
-			"learner would. That takes as much memory as a learner needs for the same keys. Exit code 0: it is whole.\n" +
-			"Exit code 1: it is damaged, cut off, or of a newer release. Exit code 2: it is something else than a backup.",
+		Long: `Reads a backup (a file, s3://BUCKET/KEY, or standard input with -) to its end: all checksums, and
+the state that is in it, as a learner would. That takes as much memory as a learner needs for the
+same keys. Exit code 0: it is whole. Exit code 1: it is damaged, cut off, or of a newer release.
+Exit code 2: it is something else than a backup.`,
 		Example: "  paxosctl backup verify paxos.backup\n  gunzip <paxos.backup.gz | paxosctl backup verify -",
 	}
 	a.outputFlag(cmd)
@@ -80,7 +81,8 @@ type backupShown struct {
 }
 
 // readBackup reads a backup, and prints what it is. The counter has counted what decode read.
-func (a *app) readBackup(ctx context.Context, path string, decode func(io.Reader, *kv.Counter) (paxos.State, error)) error {
+func (a *app) readBackup(ctx context.Context, path string,
+	decode func(io.Reader, *kv.Counter) (paxos.State, error)) error {
 	from, err := a.openSource(ctx, path)
 	if err != nil {
 		return err
@@ -140,7 +142,8 @@ func whyNoBackup(path string, size int64, err error) error {
 	case size == 0:
 		return failed(ExitUsage, "paxosctl backup writes one", "%s is empty", name)
 	case damage.Cut:
-		return failed(ExitError, "take another backup", "%s is cut off: %s, before the backup does", name, damage.Reason)
+		return failed(ExitError, "take another backup", "%s is cut off: %s, before the backup does",
+			name, damage.Reason)
 	}
 	return failed(ExitError, "take another backup", "%s is damaged at byte %d: %s", name, damage.Offset, damage.Reason)
 }

@@ -199,7 +199,8 @@ func TestABackupReplacesOnlyOlderOnes(t *testing.T) {
 	}{
 		{one, "b", ExitOK, ""}, {one, "b", ExitOK, ""}, {one, "link", ExitOK, ""}, {one, "empty", ExitOK, ""},
 		{one, "/dev/null", ExitOK, ""},
-		{other, "b", ExitConflict, "is a backup of the cluster 07000000000000000000000000000000, and this is the cluster 08"},
+		{other, "b", ExitConflict,
+			"is a backup of the cluster 07000000000000000000000000000000, and this is the cluster 08"},
 		{one, "notes", ExitConflict, "no backup that a newer one replaces\nname another file, or say --overwrite"},
 		{one, "dir", ExitUsage, "dir is a directory\nname the file in it: dir/paxos.backup"},
 		{one, "nowhere/b", ExitUsage, "no such file or directory"},
@@ -254,7 +255,8 @@ func TestAStaleBackupIsOfTheFurthestLearnerAndReplacesNoneOfALaterSlot(t *testin
 	}
 	of(9)
 	const later = "b is a backup of slot 9, and this one is only of slot 5\nname another file, or say --overwrite"
-	if got := backedUp(t, clusterWith(t, middle), "b", "--stale"); got.code != ExitConflict || !strings.Contains(got.err, later) {
+	if got := backedUp(t, clusterWith(t, middle), "b", "--stale"); got.code != ExitConflict ||
+		!strings.Contains(got.err, later) {
 		t.Errorf("one of a later slot is there: %v", got)
 	}
 	// The furthest one breaks off, and the next one has less than the file.
@@ -271,7 +273,8 @@ func TestAStaleBackupIsOfTheFurthestLearnerAndReplacesNoneOfALaterSlot(t *testin
 	there := client.Member{ID: "learner2", Role: paxos.LearnerRole, REST: made(t, middle.ServeHTTP)}
 	known := answers(t, http.StatusOK, client.Members{Members: []client.Member{gone, there}})
 	got := backedUp(t, known, "b", "--stale")
-	if got.code != ExitOK || !strings.Contains(got.err, "the learner at "+gone.REST+" does not answer, and may have more") {
+	if got.code != ExitOK || !strings.Contains(got.err,
+		"the learner at "+gone.REST+" does not answer, and may have more") {
 		t.Errorf("a learner is silent: %v", got)
 	}
 }

@@ -51,16 +51,21 @@ func (a *app) bench() *cobra.Command {
 	f := &benching{app: a}
 	cmd := &cobra.Command{
 		Use: "bench [put|get|mixed]", Short: "Measures how fast this cluster is, and checks that nothing is lost.",
-		Long: "Lets clients write (put, the default), read (get) or do both (mixed: one put to 19 gets) as fast as they are\n" +
-			"answered, each one operation after the other, and prints how many there were and how long they took. A second\n" +
-			"before it is not counted. Writes go over the Go client's streams; with --kube everything goes through the API\n" +
-			"server's proxy, which is then much of what is measured. mixed and get write all their keys first.\n\n" +
-			"Nobody else writes its keys, so what it reads linearizably is compared with what was acknowledged. Afterwards put\n" +
-			"and mixed read all keys that they wrote, or 1000 of them, linearizably: a value that was acknowledged and is not\n" +
-			"there is exit code 1, and nothing is deleted then. The keys stand below a random name below --prefix, and are\n" +
-			"deleted at the end; their history stays until it is compacted. Ctrl-C ends it early, and is exit code 130.\n\n" +
-			"It takes what the cluster can give: other users will notice. refused is what was certainly not applied, unknown what\n" +
-			"may be; each was tried again until --timeout before. A read that gave no answer is refused. MB are 10^6 bytes of values.",
+		Long: `Lets clients write (put, the default), read (get) or do both (mixed: one put to 19 gets) as fast as
+they are answered, each one operation after the other, and prints how many there were and how long
+they took. A second before it is not counted. Writes go over the Go client's streams; with --kube
+everything goes through the API server's proxy, which is then much of what is measured. mixed and
+get write all their keys first.
+
+Nobody else writes its keys, so what it reads linearizably is compared with what was acknowledged.
+Afterwards put and mixed read all keys that they wrote, or 1000 of them, linearizably: a value that
+was acknowledged and is not there is exit code 1, and nothing is deleted then. The keys stand below
+a random name below --prefix, and are deleted at the end; their history stays until it is compacted.
+Ctrl-C ends it early, and is exit code 130.
+
+It takes what the cluster can give: other users will notice. refused is what was certainly not
+applied, unknown what may be; each was tried again until --timeout before. A read that gave no
+answer is refused. MB are 10^6 bytes of values.`,
 		Example: "  paxosctl bench\n  paxosctl bench get --clients 256 --consistency stale\n  paxosctl bench mixed --for 1m --size 4096 --keys 100\n" +
 			"  paxosctl bench put --for 5s -o json | jq '.operations[] | {per_second, p99_ms}'",
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {

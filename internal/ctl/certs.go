@@ -35,11 +35,16 @@ type certifying struct {
 func (a *app) certs() *cobra.Command {
 	return group(&cobra.Command{
 		Use: "certs", Short: "Makes the certificates of nodes, users and operators.",
-		Long: "Makes the certificates with which nodes, users and operators speak TLS, and keeps them in a directory:\n" +
-			"ca.crt is the authority, for everybody; ca.key signs, and stays here; each NAME.crt and NAME.key are for their owner.\n\n" +
-			"A certificate is good until it ends. To shut one out before, replace the authority, see renew --authority,\nand renew all certificates but that one.",
-		Example: "  paxosctl certs init\n  paxosctl certs node proposer1 acceptor1 learner1 client1 --host paxos.example.org\n" +
-			"  paxosctl certs operator alice\n  paxosctl certs show",
+		Long: `Makes the certificates with which nodes, users and operators speak TLS, and keeps them in a
+directory: ca.crt is the authority, for everybody; ca.key signs, and stays here; each NAME.crt and
+NAME.key are for their owner.
+
+A certificate is good until it ends. To shut one out before, replace the authority, see renew
+--authority, and renew all certificates but that one.`,
+		Example: `  paxosctl certs init
+  paxosctl certs node proposer1 acceptor1 learner1 client1 --host paxos.example.org
+  paxosctl certs operator alice
+  paxosctl certs show`,
 	}, a.certsInit(), a.certsNode(), a.certsUser(), a.certsOperator(), a.certsRenew(), a.certsShow())
 }
 
@@ -84,13 +89,16 @@ func (c *certifying) explained(err error) error {
 	case errors.Is(err, fs.ErrNotExist) && errors.As(err, &missing):
 		switch missing.Path {
 		case c.in().AuthorityFile():
-			return failed(ExitNotFound, c.line("init")+" makes one; --dir says where", "there is no authority in %s", cell(c.dir))
+			return failed(ExitNotFound, c.line("init")+" makes one; --dir says where", "there is no authority in %s",
+				cell(c.dir))
 		case c.in().Key("ca"):
-			return failed(ExitNotFound, "do this where the key is kept", "%s is not here, without which nothing can be signed", cell(missing.Path))
+			return failed(ExitNotFound, "do this where the key is kept",
+				"%s is not here, without which nothing can be signed", cell(missing.Path))
 		}
 		return failed(ExitNotFound, "", "there is no file %s", cell(missing.Path))
 	case errors.Is(err, certs.ErrExists) && strings.Contains(err.Error(), strconv.Quote(c.in().AuthorityFile())):
-		return failed(ExitConflict, "nothing was changed; "+c.line("renew", "--authority")+" replaces an authority", "%w", err)
+		return failed(ExitConflict, "nothing was changed; "+c.line("renew", "--authority")+" replaces an authority",
+			"%w", err)
 	case errors.Is(err, certs.ErrExists):
 		return failed(ExitConflict, "nothing was changed; "+c.line("renew")+" makes certificates anew", "%w", err)
 	case errors.Is(err, certs.ErrNoLeaf):
@@ -107,7 +115,8 @@ func (a *app) certsInit() *cobra.Command {
 	c := &certifying{app: a}
 	cmd := &cobra.Command{
 		Use: "init", Short: "Makes the authority that signs all certificates of a cluster.", Args: exactly(),
-		Long:    "Makes the authority that signs all certificates of a cluster: ca.crt and ca.key. One that is there is not overwritten.",
+		Long: `Makes the authority that signs all certificates of a cluster: ca.crt and ca.key. One that is there
+is not overwritten.`,
 		Example: "  paxosctl certs init\n  paxosctl certs init --dir /etc/paxos/certs --cluster blue",
 	}
 	c.flags(cmd, authorityDays)
@@ -130,7 +139,8 @@ func (a *app) certsInit() *cobra.Command {
 		if err := c.printFiles([]string{c.in().AuthorityFile()}); err != nil {
 			return err
 		}
-		c.note("\n%s signs for the cluster: whoever has it can be anybody there, so keep it safe\nNext: %s", cell(c.in().Key("ca")),
+		c.note("\n%s signs for the cluster: whoever has it can be anybody there, so keep it safe\nNext: %s",
+			cell(c.in().Key("ca")),
 			c.line("node", "proposer1", "acceptor1", "…"))
 		return nil
 	}
@@ -145,7 +155,8 @@ func (c *certifying) clusterOf() (string, error) {
 	}
 	own := certs.Cluster(authority.Certificate)
 	if own != "" && c.cluster != "" && c.cluster != own {
-		return "", failed(ExitUsage, "another cluster has its own authority, in another --dir", "the authority in %s is for the cluster %s, not %s",
+		return "", failed(ExitUsage, "another cluster has its own authority, in another --dir",
+			"the authority in %s is for the cluster %s, not %s",
 			cell(c.dir), cell(own), cell(c.cluster))
 	}
 	return cmp.Or(own, c.cluster, certs.DefaultCluster), nil
@@ -179,9 +190,12 @@ func nodesOf(words []string) ([]certs.Node, error) {
 		role, id, said := strings.Cut(word, "/")
 		if !said {
 			id = word
-			i := slices.IndexFunc(certs.Roles, func(r paxos.RoleName) bool { return strings.HasPrefix(word, string(r)) })
+			i := slices.IndexFunc(certs.Roles, func(r paxos.RoleName) bool {
+				return strings.HasPrefix(word, string(r))
+			})
 			if i < 0 {
-				return nil, failed(ExitUsage, "say which, as in client/"+quoted(word)+"; the roles are proposer, acceptor, learner and client", "%q does not begin with its role", word)
+				return nil, failed(ExitUsage, "say which, as in client/"+quoted(word)+
+					"; the roles are proposer, acceptor, learner and client", "%q does not begin with its role", word)
 			}
 			role = string(certs.Roles[i])
 		}
@@ -200,15 +214,20 @@ func (a *app) certsNode() *cobra.Command {
 	var shared string
 	cmd := &cobra.Command{
 		Use: "node ROLE/ID...", Short: "Makes certificates of nodes.",
-		Long: "Makes a certificate for each node, with a key of its own. ROLE/ is not needed where the id begins with the role,\nas acceptor1 does.\n\n" +
-			"Nodes know each other by role and id, at whatever address. Users know a node by its host name or address:\n" +
-			"localhost, 127.0.0.1 and ::1, and those of --host. The Go client and paxosctl take its role and id too.",
-		Example: "  paxosctl certs node acceptor1 acceptor2 acceptor3\n  paxosctl certs node client/gate --host paxos.example.org,10.0.0.7\n" +
-			"  paxosctl certs node acceptor1 learner1 --shared machine1",
+		Long: `Makes a certificate for each node, with a key of its own. ROLE/ is not needed where the id begins
+with the role, as acceptor1 does.
+
+Nodes know each other by role and id, at whatever address. Users know a node by its host name or
+address: localhost, 127.0.0.1 and ::1, and those of --host. The Go client and paxosctl take its role
+and id too.`,
+		Example: `  paxosctl certs node acceptor1 acceptor2 acceptor3
+  paxosctl certs node client/gate --host paxos.example.org,10.0.0.7
+  paxosctl certs node acceptor1 learner1 --shared machine1`,
 	}
 	c.flags(cmd, certificateDays)
 	c.clusterFlag(cmd, "the cluster's name (default: the authority's)")
-	cmd.Flags().StringSliceVar(&hosts, "host", nil, "DNS names and addresses at which users reach the nodes, comma separated")
+	cmd.Flags().StringSliceVar(&hosts, "host", nil,
+		"DNS names and addresses at which users reach the nodes, comma separated")
 	cmd.Flags().StringVar(&shared, "shared", "", "make one certificate for all these nodes, under this name")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
@@ -241,7 +260,8 @@ func (a *app) certsNode() *cobra.Command {
 		if err := c.issue(names, templates); err != nil {
 			return err
 		}
-		c.note("\nNext: start each node with a --gossip-key-file and its own files: --tls-ca %s --tls-cert %s --tls-key %s",
+		c.note("\nNext: start each node with a --gossip-key-file and its own files: --tls-ca %s --tls-cert %s "+
+			"--tls-key %s",
 			quoted(c.in().AuthorityFile()),
 			quoted(c.in().Certificate(names[0])), quoted(c.in().Key(names[0])))
 		return nil

@@ -18,8 +18,8 @@ type person struct {
 func (a *app) certsUser() *cobra.Command {
 	return a.certsPerson(person{
 		kind: "user", short: "Makes the certificate of a user of the store.",
-		long: "Makes the certificate of a user of the store, user.NAME.crt: where users are enabled, whoever has it is that user,\n" +
-			"without a password.",
+		long: `Makes the certificate of a user of the store, user.NAME.crt: where users are enabled, whoever has it
+is that user, without a password.`,
 		example:  "  paxosctl certs user alice\n  paxosctl certs user backup-job --days 30",
 		template: func(_, name string) (*x509.Certificate, error) { return certs.ForUser(name) },
 	})
@@ -28,8 +28,8 @@ func (a *app) certsUser() *cobra.Command {
 func (a *app) certsOperator() *cobra.Command {
 	return a.certsPerson(person{
 		kind: "operator", short: "Makes the certificate of an operator.",
-		long: "Makes the certificate of an operator, operator.NAME.crt: whoever has it may do everything that nodes and the\n" +
-			"user root may do, such as initialising the cluster, backups and changing users.",
+		long: `Makes the certificate of an operator, operator.NAME.crt: whoever has it may do everything that nodes
+and the user root may do, such as initialising the cluster, backups and changing users.`,
 		example:  "  paxosctl certs operator alice\n  paxosctl certs operator alice --days 7 --dir /etc/paxos/certs",
 		template: certs.ForOperator,
 	})
@@ -37,7 +37,8 @@ func (a *app) certsOperator() *cobra.Command {
 
 func (a *app) certsPerson(p person) *cobra.Command {
 	c := &certifying{app: a}
-	cmd := &cobra.Command{Use: p.kind + " NAME", Short: p.short, Long: p.long, Example: p.example, Args: exactly("NAME")}
+	cmd := &cobra.Command{Use: p.kind + " NAME", Short: p.short, Long: p.long, Example: p.example,
+		Args: exactly("NAME")}
 	c.flags(cmd, certificateDays)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if err := certs.CheckName(p.kind, args[0]); err != nil {
@@ -55,7 +56,8 @@ func (a *app) certsPerson(p person) *cobra.Command {
 		if err := c.issue([]string{name}, []*x509.Certificate{template}); err != nil {
 			return err
 		}
-		c.note("\nNext: paxosctl status --endpoints HOST:PORT --tls-ca %s --tls-cert %s --tls-key %s", quoted(c.in().AuthorityFile()),
+		c.note("\nNext: paxosctl status --endpoints HOST:PORT --tls-ca %s --tls-cert %s --tls-key %s",
+			quoted(c.in().AuthorityFile()),
 			quoted(c.in().Certificate(name)), quoted(c.in().Key(name)))
 		return nil
 	}

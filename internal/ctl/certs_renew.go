@@ -19,11 +19,16 @@ func (a *app) certsRenew() *cobra.Command {
 	r := &renewing{certifying: certifying{app: a}}
 	cmd := &cobra.Command{
 		Use: "renew [FILE...]", Short: "Makes certificates anew, or replaces the authority.",
-		Long: "Makes certificates anew, for the same names and the same keys: those in the files, or else all in --dir. Nodes read\n" +
-			"their files again when they change.\n\n" +
-			"To replace the authority without a pause: renew --authority makes a new one, which signs from then on; ca.crt has both.\n" +
-			"When everybody has that ca.crt, renew makes all certificates anew. When everybody has those, renew --forget takes the\nold authority out of ca.crt.",
-		Example: "  paxosctl certs renew\n  paxosctl certs renew certs/acceptor1.crt --new-key\n  paxosctl certs renew --authority\n  paxosctl certs renew --forget",
+		Long: `Makes certificates anew, for the same names and the same keys: those in the files, or else all in
+--dir. Nodes read their files again when they change.
+
+To replace the authority without a pause: renew --authority makes a new one, which signs from then
+on; ca.crt has both. When everybody has that ca.crt, renew makes all certificates anew. When
+everybody has those, renew --forget takes the old authority out of ca.crt.`,
+		Example: `  paxosctl certs renew
+  paxosctl certs renew certs/acceptor1.crt --new-key
+  paxosctl certs renew --authority
+  paxosctl certs renew --forget`,
 	}
 	r.flags(cmd, 0)
 	cmd.Flags().IntVar(&r.days, "days", 0, "how long they are good (default: as long as before, and an authority 3650)")
@@ -77,7 +82,8 @@ func (r *renewing) forgetOld() error {
 		r.note("\nno other authority was there; nothing was changed")
 		return nil
 	}
-	r.note("\nNext: give %s to every node and client; until then they trust the old authority too", cell(r.in().AuthorityFile()))
+	r.note("\nNext: give %s to every node and client; until then they trust the old authority too",
+		cell(r.in().AuthorityFile()))
 	return nil
 }
 

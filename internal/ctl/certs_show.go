@@ -32,7 +32,8 @@ type shownCertificate struct {
 }
 
 func describeCertificate(file string, c *x509.Certificate, now time.Time) shownCertificate {
-	s := shownCertificate{File: file, Kind: "user", Cluster: certs.Cluster(c), Hosts: c.DNSNames, Authority: c.Issuer.CommonName, Ends: c.NotAfter}
+	s := shownCertificate{File: file, Kind: "user", Cluster: certs.Cluster(c), Hosts: c.DNSNames,
+		Authority: c.Issuer.CommonName, Ends: c.NotAfter}
 	names := certs.NamesIn(c, s.Cluster)
 	switch {
 	case c.IsCA:
@@ -83,7 +84,8 @@ func (c *certifying) printFiles(files []string) error {
 			if r.Kind == "authority" {
 				who = "authority of " + cell(cmp.Or(r.Cluster, "?"))
 			}
-			row(cell(r.File), who, dash(cellUnlessEmpty(strings.Join(r.Hosts, ", "))), cell(r.Authority), r.Ends.UTC().Format(time.DateOnly), dash(r.State))
+			row(cell(r.File), who, dash(cellUnlessEmpty(strings.Join(r.Hosts, ", "))), cell(r.Authority),
+				r.Ends.UTC().Format(time.DateOnly), dash(r.State))
 		}
 	})
 }
@@ -99,8 +101,8 @@ func (a *app) certsShow() *cobra.Command {
 	c := &certifying{app: a}
 	cmd := &cobra.Command{
 		Use: "show [FILE...]", Short: "Shows for whom certificates are, by which authority, and when they end.",
-		Long: "Shows for whom certificates are, by which authority, and when they end: those in the files, or else all in --dir.\n" +
-			"What has ended, or ends within 30 days, is marked.",
+		Long: `Shows for whom certificates are, by which authority, and when they end: those in the files, or else
+all in --dir. What has ended, or ends within 30 days, is marked.`,
 		Example: "  paxosctl certs show\n  paxosctl certs show -o json | jq -r '.[] | select(.state) | .file'",
 	}
 	c.flags(cmd, 0)

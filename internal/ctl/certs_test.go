@@ -24,19 +24,26 @@ func TestCertificatesAreMadeAndReplaced(t *testing.T) {
 		{"node acceptor1", ExitNotFound, nil, "there is no authority in certs\npaxosctl certs init makes one"},
 		{"init --cluster blue", ExitOK, []string{"authority of blue"}, "Next: paxosctl certs node"},
 		{"init", ExitConflict, nil, "certs renew --authority replaces an authority"},
-		{"node acceptor1 client/gate --host paxos.example.org,10.0.0.7", ExitOK, []string{"node acceptor/acceptor1", "node client/gate", "10.0.0.7"}, "--tls-ca certs/ca.crt --tls-cert certs/acceptor1.crt --tls-key certs/acceptor1.key"},
+		{"node acceptor1 client/gate --host paxos.example.org,10.0.0.7", ExitOK, []string{"node acceptor/acceptor1",
+			"node client/gate", "10.0.0.7"},
+			"--tls-ca certs/ca.crt --tls-cert certs/acceptor1.crt --tls-key certs/acceptor1.key"},
 		{"node learner1 acceptor1", ExitConflict, nil, `"certs/acceptor1.crt" is there already`},
 		{"show certs/learner1.crt", ExitNotFound, nil, "there is no file certs/learner1.crt"}, // all or none
-		{"node proposer1 learner1 --shared machine1 --cluster blue", ExitOK, []string{"node proposer/proposer1, learner/learner1"}, "certs/machine1.key"},
+		{"node proposer1 learner1 --shared machine1 --cluster blue", ExitOK,
+			[]string{"node proposer/proposer1, learner/learner1"}, "certs/machine1.key"},
 		{"node learner2 --cluster red", ExitUsage, nil, "is for the cluster blue, not red"},
-		{"user alice --days 5", ExitOK, []string{"certs/user.alice.crt", "ends soon"}, "--tls-cert certs/user.alice.crt"},
+		{"user alice --days 5", ExitOK, []string{"certs/user.alice.crt", "ends soon"},
+			"--tls-cert certs/user.alice.crt"},
 		{"operator a/b", ExitOK, []string{"operator a/b"}, "--tls-key certs/operator.a%2Fb.key"},
 		{"renew certs/ca.crt", ExitUsage, nil, "paxosctl certs renew --authority replaces it"},
 		{"renew --forget", ExitOK, nil, "nothing was changed"},
-		{"renew --authority", ExitOK, nil, "Next: give certs/ca.crt to every node and client, and then paxosctl certs renew"},
+		{"renew --authority", ExitOK, nil,
+			"Next: give certs/ca.crt to every node and client, and then paxosctl certs renew"},
 		{"renew --forget", ExitConflict, nil, "nothing was changed; first paxosctl certs renew"},
-		{"renew certs/user.alice.crt", ExitOK, []string{"user alice", "ends soon"}, "and then paxosctl certs renew --forget"},
-		{"renew --new-key --days 400", ExitOK, []string{"acceptor1.crt", "machine1.crt", "user.alice.crt", "operator.a%2Fb.crt"}, "certs renew --forget"},
+		{"renew certs/user.alice.crt", ExitOK, []string{"user alice", "ends soon"},
+			"and then paxosctl certs renew --forget"},
+		{"renew --new-key --days 400", ExitOK,
+			[]string{"acceptor1.crt", "machine1.crt", "user.alice.crt", "operator.a%2Fb.crt"}, "certs renew --forget"},
 		{"renew --forget", ExitOK, []string{"authority of blue"}, "Next: give certs/ca.crt to every node and client"},
 	} {
 		got := run(t.Context(), nil, append([]string{"certs"}, strings.Fields(step.line)...)...)
@@ -54,7 +61,8 @@ func TestCertificatesAreMadeAndReplaced(t *testing.T) {
 		t.Fatalf("%d authorities are trusted: %v", len(trusted), err)
 	}
 	node, err := certs.Read("certs/acceptor1.crt")
-	if err != nil || node[0].VerifyHostname("paxos.example.org") != nil || node[0].CheckSignatureFrom(trusted[0]) != nil {
+	if err != nil || node[0].VerifyHostname("paxos.example.org") != nil ||
+		node[0].CheckSignatureFrom(trusted[0]) != nil {
 		t.Errorf("the renewed certificate is another: %v", err)
 	}
 }
@@ -100,7 +108,8 @@ func TestWhatNoCertificateCanBeMadeOf(t *testing.T) {
 
 func TestWhatEndsSoonIsMarked(t *testing.T) {
 	now := time.Now()
-	for left, want := range map[time.Duration]string{-time.Second: "ended", 30 * day: "ends soon", 30*day + time.Second: ""} {
+	for left, want := range map[time.Duration]string{-time.Second: "ended", 30 * day: "ends soon", 30*day +
+		time.Second: ""} {
 		c := &x509.Certificate{NotAfter: now.Add(left)}
 		if got := describeCertificate("a.crt", c, now).State; got != want {
 			t.Errorf("%v before the end it is %q, not %q", left, got, want)
@@ -117,7 +126,8 @@ func TestCertificatesAsJSON(t *testing.T) {
 		t.Fatalf("%v: %v", err, got)
 	}
 	rows[0].Authority, rows[0].Ends = "", time.Time{}
-	want := shownCertificate{File: "certs/acceptor1.crt", Kind: "node", Names: []string{"acceptor/acceptor1"}, Cluster: "paxos", Hosts: []string{"localhost", "127.0.0.1", "::1"}}
+	want := shownCertificate{File: "certs/acceptor1.crt", Kind: "node", Names: []string{"acceptor/acceptor1"},
+		Cluster: "paxos", Hosts: []string{"localhost", "127.0.0.1", "::1"}}
 	if diff := cmp.Diff(want, rows[0]); diff != "" {
 		t.Error(diff)
 	}

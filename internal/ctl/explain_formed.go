@@ -46,7 +46,8 @@ func (e *explanation) form() {
 		if !e.Quorum.Guessed {
 			all = fmt.Sprint(len(e.Quorum.Configured))
 		}
-		e.formed = formation{sentence: "the cluster is being formed, and waits for all " + all + " acceptors", init: true}
+		e.formed = formation{sentence: "the cluster is being formed, and waits for all " + all + " acceptors",
+			init: true}
 	case len(silent) > 0:
 		e.formed.sentence = fmt.Sprintf("%s%s %s not answer", doubt, joined(silent), one(len(silent), "does", "do"))
 	case e.Quorum.Guessed:

@@ -108,7 +108,8 @@ func TestOldCommandsAreNoPresentTrouble(t *testing.T) {
 		h := newHamlet(t)
 		h.upgrade(3)
 		h.learned = test.learned
-		h.latest = map[paxos.NodeID]string{"proposer2": "2026-11-22T12:00:00Z", "client1": test.sent, "client2": test.sent}
+		h.latest = map[paxos.NodeID]string{"proposer2": "2026-11-22T12:00:00Z", "client1": test.sent,
+			"client2": test.sent}
 		_, entry := h.start(func(_ int, address string) string { return address })
 		if got := run(t.Context(), nil, "explain", "--endpoints", entry); got.code != test.code {
 			t.Errorf("%s: want exit code %d: %v", name, test.code, got)

@@ -47,18 +47,25 @@ func (a *app) export() *cobra.Command {
 	f := &exporting{app: a}
 	cmd := &cobra.Command{
 		Use: "export [FILE|-]", SuggestFor: []string{"dump", "backup"}, Short: "Writes keys to a file.",
-		Long: "Writes all keys, or those that begin with --prefix, to a file that paxosctl import reads, or to standard output.\n" +
-			"They are as of one revision. If so much is written meanwhile that this revision is compacted, the\n" +
-			"export fails with exit code 3.\n\n" +
-			"The file takes its name when it is whole, and only you may read it. It replaces an earlier export or\n" +
-			"an empty file; anything else only with --overwrite, and is exit code 4 without.\n\n" +
-			"JSON Lines has a line for each key: {\"key\":\"a\",\"value\":\"1\"}, or value_base64 if the value is no text. CSV has the columns\n" +
-			"key, value and encoding. With the encoding json, cells in quotation marks are JSON strings: so is written what a spreadsheet\n" +
-			"would change, such as 007, a date, or a formula. With base64 the value is no text. Excel cuts cells at 32,767 characters.\n\n" +
-			"Keys attached to a lease are written too, and the lease is not: where they are imported, they stay until somebody deletes\n" +
-			"them. What the store alone writes (below values/, locks/ and elections/) is left out unless --prefix names it.",
-		Example: "  paxosctl export backup.jsonl\n  paxosctl export --prefix config/ config.csv\n  paxosctl export | gzip >backup.jsonl.gz\n" +
-			"  paxosctl export --consistency stale rescued.jsonl",
+		Long: `Writes all keys, or those that begin with --prefix, to a file that paxosctl import reads, or to
+standard output. They are as of one revision. If so much is written meanwhile that this revision is
+compacted, the export fails with exit code 3.
+
+The file takes its name when it is whole, and only you may read it. It replaces an earlier export or
+an empty file; anything else only with --overwrite, and is exit code 4 without.
+
+JSON Lines has a line for each key: {"key":"a","value":"1"}, or value_base64 if the value is no
+text. CSV has the columns key, value and encoding. With the encoding json, cells in quotation marks
+are JSON strings: so is written what a spreadsheet would change, such as 007, a date, or a formula.
+With base64 the value is no text. Excel cuts cells at 32,767 characters.
+
+Keys attached to a lease are written too, and the lease is not: where they are imported, they stay
+until somebody deletes them. What the store alone writes (below values/, locks/ and elections/) is
+left out unless --prefix names it.`,
+		Example: `  paxosctl export backup.jsonl
+  paxosctl export --prefix config/ config.csv
+  paxosctl export | gzip >backup.jsonl.gz
+  paxosctl export --consistency stale rescued.jsonl`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if len(args) > 1 {
 				return usage("%s: %q is not expected", cmd.CommandPath(), args[1])
@@ -102,7 +109,8 @@ func (a *app) export() *cobra.Command {
 func formatFlag(cmd *cobra.Command, format *string, about string) {
 	cmd.Flags().StringVar(format, "format", "", about)
 	_ = cmd.RegisterFlagCompletionFunc("format",
-		cobra.FixedCompletions([]string{string(keyfile.JSONLines), string(keyfile.CSV)}, cobra.ShellCompDirectiveNoFileComp))
+		cobra.FixedCompletions([]string{string(keyfile.JSONLines), string(keyfile.CSV)},
+			cobra.ShellCompDirectiveNoFileComp))
 }
 
 // parseFormat reads --format; "" is left to be found out.
@@ -130,7 +138,8 @@ func (f *exporting) settled(path string) (keyfile.Format, error) {
 }
 
 // run writes the file, and says what is in it.
-func (f *exporting) run(ctx context.Context, p *place, path string, format keyfile.Format, fresh client.ReadOption) error {
+func (f *exporting) run(ctx context.Context, p *place, path string, format keyfile.Format,
+	fresh client.ReadOption) error {
 	begun := time.Now()
 	result := &exported{File: path, Format: format}
 	if path == "-" {
@@ -141,7 +150,8 @@ func (f *exporting) run(ctx context.Context, p *place, path string, format keyfi
 			return nil // standard output is the keys
 		}
 		took := time.Since(begun)
-		f.note("%s as of revision %d in %.1fs, %.0f/s%s", counted(result.Keys, "key"), result.Revision, took.Seconds(), perSecond(result.Keys, took), f.aboutLeases(result))
+		f.note("%s as of revision %d in %.1fs, %.0f/s%s", counted(result.Keys, "key"), result.Revision, took.Seconds(),
+			perSecond(result.Keys, took), f.aboutLeases(result))
 		return nil
 	}
 	file, err := createExport(path, f.overwrite)
@@ -158,7 +168,8 @@ func (f *exporting) run(ctx context.Context, p *place, path string, format keyfi
 	}
 	return f.print(result, func(row func(...any)) {
 		row("KEYS", "REVISION", "FORMAT", "SECONDS", "KEYS/S")
-		row(result.Keys, result.Revision, result.Format, fmt.Sprintf("%.1f", result.Seconds), fmt.Sprintf("%.0f", result.Rate))
+		row(result.Keys, result.Revision, result.Format, fmt.Sprintf("%.1f", result.Seconds),
+			fmt.Sprintf("%.0f", result.Rate))
 	})
 }
 
@@ -170,7 +181,8 @@ func (f *exporting) aboutLeases(r *exported) string {
 	case f.noLeased:
 		return fmt.Sprintf("; %s with a lease left out", counted(r.Leased, "key"))
 	}
-	return fmt.Sprintf("; %s with a lease among them, which will have none where they are imported: --no-leased leaves them out", counted(r.Leased, "key"))
+	return fmt.Sprintf("; %s with a lease among them, which will have none where they are imported: --no-leased "+
+		"leaves them out", counted(r.Leased, "key"))
 }
 
 // exportPage is how many keys are asked for at once: the most that there may be.
@@ -188,7 +200,8 @@ func (f *exporting) write(ctx context.Context, p *place, r *exported, out io.Wri
 	for page, named := "", false; ; {
 		k, err := asked(f.app, ctx, func(ctx context.Context) (client.Keys, error) {
 			if named {
-				return p.Page(ctx, client.Prefix(f.prefix), page, append(opts[:len(opts):len(opts)], client.KeysOnly())...)
+				return p.Page(ctx, client.Prefix(f.prefix), page,
+					append(opts[:len(opts):len(opts)], client.KeysOnly())...)
 			}
 			return p.Page(ctx, client.Prefix(f.prefix), page, opts...)
 		})
@@ -224,7 +237,8 @@ func (f *exporting) notWhole(r *exported, err error) error {
 		return err
 	}
 	return (&failure{code: ExitNotFound, hint: "export again when less is written, or let learners keep more history",
-		err: fmt.Errorf("so much was written meanwhile that revision %d is forgotten, and the export is not whole", r.Revision)}).because(err)
+		err: fmt.Errorf("so much was written meanwhile that revision %d is forgotten, and the export is not whole",
+			r.Revision)}).because(err)
 }
 
 // leavesOut reports whether the store alone writes a key, and --prefix does not name it.

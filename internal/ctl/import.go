@@ -51,19 +51,26 @@ const importPatience = time.Minute
 func (a *app) importKeys() *cobra.Command {
 	f := &importing{app: a, repeat: "import the same file again"}
 	cmd := &cobra.Command{
-		Use: "import FILE|-", SuggestFor: []string{"restore", "load"}, Short: "Writes the keys of a file into the store.", Args: exactly("FILE"),
-		Long: "Writes the keys of a file, or of standard input, into the store: JSON Lines and CSV as paxosctl export writes them, and as\n" +
-			"editors and spreadsheets save them. It also takes what consul kv export and etcdctl get --prefix '' -w json write. Other keys\n" +
-			"stay, and a key that is there gets the value of the file, without a lease.\n\n" +
-			"The whole file is checked first. A line that cannot be imported is named, and nothing is written then (exit code 2). Then up\n" +
-			"to " + fmt.Sprint(blockKeys) + " keys at a time are written at one revision; others see the import " +
-			"grow.\n" +
-			"An import that fails after it has written keys has exit code 1, or 6 if the cluster did not answer.\n\n" +
-			"An import that did not end is continued by importing the same file again, from anywhere, within 23 hours: what it had written\n" +
-			"is left as it is now, whoever changed or deleted it since. Once it has ended, importing the file again writes all its keys\n" +
-			"anew; so does --anew at once, and a file with other keys, values or order.",
-		Example: "  paxosctl import backup.jsonl\n  paxosctl import --dry-run config.csv\n  gunzip -c backup.jsonl.gz | paxosctl import -\n" +
-			"  paxosctl import --prefix config/ --to-prefix test/config/ backup.jsonl",
+		Use: "import FILE|-", SuggestFor: []string{"restore", "load"},
+		Short: "Writes the keys of a file into the store.", Args: exactly("FILE"),
+		Long: `Writes the keys of a file, or of standard input, into the store: JSON Lines and CSV as paxosctl
+export writes them, and as editors and spreadsheets save them. It also takes what consul kv export
+and etcdctl get --prefix '' -w json write. Other keys stay, and a key that is there gets the value
+of the file, without a lease.
+
+The whole file is checked first. A line that cannot be imported is named, and nothing is written
+then (exit code 2). Then up to ` + fmt.Sprint(blockKeys) + ` keys at a time are written at one revision; others see the
+import grow. An import that fails after it has written keys has exit code 1, or 6 if the cluster did
+not answer.
+
+An import that did not end is continued by importing the same file again, from anywhere, within 23
+hours: what it had written is left as it is now, whoever changed or deleted it since. Once it has
+ended, importing the file again writes all its keys anew; so does --anew at once, and a file with
+other keys, values or order.`,
+		Example: `  paxosctl import backup.jsonl
+  paxosctl import --dry-run config.csv
+  gunzip -c backup.jsonl.gz | paxosctl import -
+  paxosctl import --prefix config/ --to-prefix test/config/ backup.jsonl`,
 	}
 	formatFlag(cmd, &f.format, "jsonl or csv (default: as the file looks)")
 	cmd.Flags().StringVar(&f.prefix, "prefix", "", "only keys that begin with this")
@@ -89,7 +96,8 @@ func (a *app) importKeys() *cobra.Command {
 			return err
 		}
 		if plan.keys == 0 && plan.left > 0 {
-			return failed(ExitNotFound, "nothing was changed; "+counted(plan.left, "other key")+" can be imported without --prefix",
+			return failed(ExitNotFound,
+				"nothing was changed; "+counted(plan.left, "other key")+" can be imported without --prefix",
 				"%s has no key that begins with %s", cell(args[0]), quoted(f.prefix))
 		}
 		p, err := a.find(cmd.Context())
@@ -136,6 +144,7 @@ func (f *importing) run(ctx context.Context, p *place, plan *importPlan) error {
 
 func (f *importing) tellBefore(r imported) {
 	if r.Before > 0 {
-		f.tell("%s had been written by a run that did not end, and left as they are now; --anew writes all", counted(r.Before, "key"))
+		f.tell("%s had been written by a run that did not end, and left as they are now; --anew writes all",
+			counted(r.Before, "key"))
 	}
 }

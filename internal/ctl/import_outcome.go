@@ -17,8 +17,9 @@ import (
 // result is what the whole import did.
 func (w *importWriter) result() imported {
 	took := time.Since(w.begun)
-	return imported{Format: w.plan.format, Keys: w.plan.keys, Written: w.written, Before: w.before, Revision: paxos.Number(w.revision),
-		Seconds: took.Seconds(), Rate: perSecond(w.written, took)}
+	return imported{Format: w.plan.format, Keys: w.plan.keys, Written: w.written, Before: w.before,
+		Revision: paxos.Number(w.revision),
+		Seconds:  took.Seconds(), Rate: perSecond(w.written, took)}
 }
 
 // again is what to do after a run that did not end.
@@ -90,7 +91,9 @@ func (w *importWriter) compare(ctx context.Context) error {
 // compareBlock reads keys in one transaction, or in halves if their values are too much for one.
 func (w *importWriter) compareBlock(ctx context.Context, entries []keyfile.Entry, all *comparison) error {
 	if len(entries) == 1 {
-		got, err := asked(w.app, ctx, func(ctx context.Context) (client.Got, error) { return w.to.Get(ctx, entries[0].Key) })
+		got, err := asked(w.app, ctx, func(ctx context.Context) (client.Got, error) {
+			return w.to.Get(ctx, entries[0].Key)
+		})
 		if err != nil && !errors.Is(err, client.ErrNotFound) {
 			return err
 		}

@@ -203,7 +203,8 @@ func (f *importing) planWith(format keyfile.Format, seen map[uint64]int) (*impor
 			if seen != nil {
 				number := maphash.String(seed, e.Key)
 				if line, twice := seen[number]; twice {
-					return nil, failed(ExitUsage, "delete one of the lines: nobody can tell which value is meant", "line %d: the key %.100q stands in line %d too; nothing was imported", e.Line, e.Key, line)
+					return nil, failed(ExitUsage, "delete one of the lines: nobody can tell which value is meant",
+						"line %d: the key %.100q stands in line %d too; nothing was imported", e.Line, e.Key, line)
 				}
 				seen[number] = e.Line
 			}
@@ -226,7 +227,8 @@ func (f *importing) planWith(format keyfile.Format, seen map[uint64]int) (*impor
 // importable refuses a key that no cluster takes.
 func importable(e keyfile.Entry) error {
 	most := kv.Limits{KeyBytes: 1 << 16, ValueBytes: kv.MaxValue}
-	if err := most.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.EncodePut(e.Key, []byte(e.Value))}); err != nil {
+	if err := most.Check(paxos.Command{Session: 1, Sequence: 1,
+		Body: kv.EncodePut(e.Key, []byte(e.Value))}); err != nil {
 		return tooMuchOf(e, err)
 	}
 	return nil
@@ -235,6 +237,7 @@ func importable(e keyfile.Entry) error {
 // tooMuchOf says why a line of the file is refused.
 func tooMuchOf(e keyfile.Entry, err error) error {
 	sentence, _ := explain(err)
-	return (&failure{code: ExitUsage, hint: "delete the line; --prefix imports some of the keys, --to-prefix imports them under other names",
-		err: fmt.Errorf("line %d: %s; nothing was imported", e.Line, sentence)}).because(err)
+	return (&failure{code: ExitUsage,
+		hint: "delete the line; --prefix imports some of the keys, --to-prefix imports them under other names",
+		err:  fmt.Errorf("line %d: %s; nothing was imported", e.Line, sentence)}).because(err)
 }

@@ -86,7 +86,8 @@ func (w *importWriter) run(ctx context.Context) error {
 	return nil
 }
 
-var errFileChanged = failed(ExitError, "import it again when nobody writes to it", "the file was changed while it was imported")
+var errFileChanged = failed(ExitError, "import it again when nobody writes to it",
+	"the file was changed while it was imported")
 
 // tryLimits asks the cluster whether it takes the longest key and the longest value, with conditions that
 // nothing depends on. Only the cluster knows its limits.

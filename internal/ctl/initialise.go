@@ -57,7 +57,8 @@ const formPatience = 30 * time.Second
 
 // form asks the acceptors in turn until the cluster is made; later says what to do when
 // that takes longer.
-func (a *app) form(ctx context.Context, acceptors []string, later string, ask func(context.Context, string) (client.Initialised, error)) (client.Initialised, error) {
+func (a *app) form(ctx context.Context, acceptors []string, later string,
+	ask func(context.Context, string) (client.Initialised, error)) (client.Initialised, error) {
 	if len(acceptors) == 0 {
 		return client.Initialised{}, failed(ExitUnavailable, "name some with --acceptors", "no acceptor is known")
 	}

@@ -46,7 +46,8 @@ func (a *app) leaseGrant() *cobra.Command {
 	var key string
 	cmd := &cobra.Command{
 		Use: "grant TTL", Short: "Makes a lease.", Args: exactly("TTL"),
-		Long:    "Makes a lease that ends when it was not renewed for TTL, such as 30s or 10m, at least 1s. A number alone\nmeans seconds.",
+		Long: `Makes a lease that ends when it was not renewed for TTL, such as 30s or 10m, at least 1s. A number
+alone means seconds.`,
 		Example: "  paxosctl lease grant 30s\n  lease=$(paxosctl lease grant 30s -o value) && paxosctl put --lease \"$lease\" workers/7 ready",
 	}
 	cmd.Flags().StringVar(&key, "key", "", "idempotency key: the same key makes one lease (default: a random one)")

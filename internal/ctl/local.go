@@ -88,7 +88,8 @@ func (a *app) printProcesses(c *local.Cluster, ids []paxos.NodeID) error {
 func row(c *local.Cluster, id paxos.NodeID) localNode {
 	n, _ := c.Node(id)
 	st := c.State(id)
-	return localNode{Node: id, Role: n.Role, Address: c.URL(n), Process: st.Status, PID: st.PID, Why: st.Hint, Log: c.LogFile(id)}
+	return localNode{Node: id, Role: n.Role, Address: c.URL(n), Process: st.Status, PID: st.PID, Why: st.Hint,
+		Log: c.LogFile(id)}
 }
 
 // rows asks those of the nodes that run how they are, all at once.

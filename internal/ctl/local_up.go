@@ -52,9 +52,11 @@ func (a *app) localUp() *cobra.Command {
 		return nil
 	}
 	cmd.Flags().BoolVarP(&u.detach, "detach", "d", false, "end when the cluster is up, and leave it running")
-	cmd.Flags().BoolVar(&u.blank, "blank", false, "start the nodes of a new cluster, and do not initialise it: for paxosctl restore")
+	cmd.Flags().BoolVar(&u.blank, "blank", false,
+		"start the nodes of a new cluster, and do not initialise it: for paxosctl restore")
 	cmd.Flags().IntVar(&u.offset, "port-offset", 0, "added to every port (default: as last time, at first 0)")
-	cmd.Flags().BoolVar(&u.tls, "tls", false, "let all nodes speak TLS, with certificates that are made in DIR/certs (default: as last time)")
+	cmd.Flags().BoolVar(&u.tls, "tls", false,
+		"let all nodes speak TLS, with certificates that are made in DIR/certs (default: as last time)")
 	cmd.Flags().BoolVar(&u.unsafe, "allow-unsafe-filesystem", false, "accept data on tmpfs or overlayfs, which forget")
 	cmd.Flags().DurationVar(&u.patient, "timeout", time.Minute, "how long the cluster may take to come up")
 	a.dataFlag(cmd)
@@ -182,7 +184,8 @@ func (u *up) rise(ctx context.Context) error {
 		return err
 	}
 	if u.blank && !fresh {
-		return failed(ExitConflict, "choose an empty directory with --data; "+u.localHint("start", nil)+" starts these nodes as they are", "%s has data of a cluster", u.cluster.Dir())
+		return failed(ExitConflict, "choose an empty directory with --data; "+u.localHint("start", nil)+
+			" starts these nodes as they are", "%s has data of a cluster", u.cluster.Dir())
 	}
 	if err := u.start(); err != nil {
 		return err
@@ -330,7 +333,8 @@ func (u *up) curlFlags() string {
 	if !secure {
 		return ""
 	}
-	return " --cacert " + quoted(files.Authorities) + " --cert " + quoted(files.Certificate) + " --key " + quoted(files.Key)
+	return " --cacert " + quoted(files.Authorities) + " --cert " + quoted(files.Certificate) + " --key " +
+		quoted(files.Key)
 }
 
 // stay tells of nodes that come and go until ctx ends, then stops them all.

@@ -26,12 +26,18 @@ func (a *app) lock() *cobra.Command {
 	var try, show bool
 	cmd := &cobra.Command{
 		Use: "lock NAME [-- COMMAND...]", Short: "Holds a lock, while a command runs.",
-		Long: "Waits for a lock, and runs COMMAND while it is held; the exit code is COMMAND's. Its environment has\n" +
-			"PAXOS_LOCK (the name), PAXOS_TOKEN, PAXOS_FENCE (for --fence and the header If-Fence) and PAXOS_LEASE.\n" +
-			"If the lock is lost, COMMAND is ended, by SIGTERM and 5 s later by SIGKILL, and the exit code is 4.\n\n" +
-			"Without COMMAND it shows the token and holds the lock until it is interrupted. With --show it only shows\nwho holds it, and who waits.\n\n" +
-			aboutKilled + "\n\n" +
-			"A command that was stopped for a while may believe that it still holds the lock: what it writes should be\nwritten with --fence.",
+		Long: `Waits for a lock, and runs COMMAND while it is held; the exit code is COMMAND's. Its environment has
+PAXOS_LOCK (the name), PAXOS_TOKEN, PAXOS_FENCE (for --fence and the header If-Fence) and
+PAXOS_LEASE. If the lock is lost, COMMAND is ended, by SIGTERM and 5 s later by SIGKILL, and the
+exit code is 4.
+
+Without COMMAND it shows the token and holds the lock until it is interrupted. With --show it only
+shows who holds it, and who waits.
+
+` + aboutKilled + `
+
+A command that was stopped for a while may believe that it still holds the lock: what it writes
+should be written with --fence.`,
 		Example: "  paxosctl lock backup -- ./backup.sh\n  paxosctl lock backup -- sh -c 'paxosctl put --fence \"$PAXOS_FENCE\" backup/last \"$(date)\"'\n" +
 			"  paxosctl lock --try backup -- ./backup.sh\n  paxosctl lock --show backup",
 		ValidArgsFunction: a.completeQueue("locks/"),
@@ -139,9 +145,12 @@ func (a *app) elect() *cobra.Command {
 	var observe, leader bool
 	cmd := &cobra.Command{
 		Use: "elect NAME [VALUE] [-- COMMAND...]", Short: "Takes part in an election, or watches it.",
-		Long: "Waits until it leads, shows VALUE to the others, and runs COMMAND while it leads, as paxosctl lock does; its\n" +
-			"environment has PAXOS_ELECTION (the name), PAXOS_TOKEN and PAXOS_LEASE. Without COMMAND it leads until it is\ninterrupted. " + aboutKilled + "\n\n" +
-			"With --leader it only shows who leads (exit code 3: nobody), with --observe it goes on to show that whenever\nit changes, until it is interrupted.",
+		Long: `Waits until it leads, shows VALUE to the others, and runs COMMAND while it leads, as paxosctl lock
+does; its environment has PAXOS_ELECTION (the name), PAXOS_TOKEN and PAXOS_LEASE. Without COMMAND it
+leads until it is interrupted. ` + aboutKilled + `
+
+With --leader it only shows who leads (exit code 3: nobody), with --observe it goes on to show that
+whenever it changes, until it is interrupted.`,
 		Example:           "  paxosctl elect scheduler 10.0.0.7:80 -- ./scheduler\n  paxosctl elect scheduler --leader -o value\n  paxosctl elect scheduler --observe",
 		ValidArgsFunction: a.completeQueue("elections/"),
 	}

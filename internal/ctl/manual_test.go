@@ -19,8 +19,11 @@ func manual() string {
 	}
 	b.WriteString("\n`make bin` builds bin/paxosctl; `go run` turns every exit code into 1.\n")
 	b.WriteString("\n## Environment\n\n| variable | stands in for |\n| --- | --- |\n" +
-		"| `PAXOS_CONTEXT` | `--context`, where `--kube` is given |\n| `PAXOS_ENDPOINTS` | `--endpoints` |\n| `PAXOS_DATA` | `--data` |\n| `PAXOS_PROPOSER_ENDPOINTS` | `--proposers` |\n| `PAXOS_ACCEPTOR_ENDPOINTS` | `--acceptors` |\n" +
-		"| `PAXOS_TLS_CA`, `PAXOS_TLS_CERT`, `PAXOS_TLS_KEY` | `--tls-ca`, `--tls-cert`, `--tls-key`, but not for a local cluster that paxosctl started |\n")
+		"| `PAXOS_CONTEXT` | `--context`, where `--kube` is given |\n| `PAXOS_ENDPOINTS` | `--endpoints` |\n| " +
+		"`PAXOS_DATA` | `--data` |\n| `PAXOS_PROPOSER_ENDPOINTS` | `--proposers` |\n| `PAXOS_ACCEPTOR_ENDPOINTS` " +
+		"| `--acceptors` |\n" +
+		"| `PAXOS_TLS_CA`, `PAXOS_TLS_CERT`, `PAXOS_TLS_KEY` | `--tls-ca`, `--tls-cert`, `--tls-key`, but not for a " +
+		"local cluster that paxosctl started |\n")
 	b.WriteString(aboutKubernetes)
 	b.WriteString("\n## Completion\n\n`source <(paxosctl completion bash)`; zsh, fish and powershell likewise. Names of nodes are completed too, and keys that are there.\n")
 	describe(&b, root)

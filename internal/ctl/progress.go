@@ -58,7 +58,8 @@ func (p *progress) line(passed time.Duration) string {
 	}
 	filled := int(part * progressBar)
 	rate := float64(done) / passed.Seconds()
-	text := fmt.Sprintf("[%s%s] %3.0f%%  %d of %d keys  %.0f/s", strings.Repeat("=", filled), strings.Repeat(" ", progressBar-filled),
+	text := fmt.Sprintf("[%s%s] %3.0f%%  %d of %d keys  %.0f/s",
+		strings.Repeat("=", filled), strings.Repeat(" ", progressBar-filled),
 		100*part, done, p.total, rate)
 	if done > 0 && done < p.total {
 		left := time.Duration(float64(p.total-done) / rate * float64(time.Second))

@@ -17,9 +17,11 @@ func (a *app) put() *cobra.Command {
 	var keep, prev bool
 	cmd := &cobra.Command{
 		Use: "put KEY VALUE|-", Short: "Sets a key to a value.", Args: exactly("KEY", "VALUE"),
-		Long: "Sets a key to a value, any bytes; with - the value is all of standard input. It is done when the command\n" +
-			"ends: applied, and on the disks of a quorum of acceptors.\n\n" +
-			"A write is repeated until --timeout, and takes effect once. A condition that does not hold is exit code 4,\nand nothing is done.",
+		Long: `Sets a key to a value, any bytes; with - the value is all of standard input. It is done when the
+command ends: applied, and on the disks of a quorum of acceptors.
+
+A write is repeated until --timeout, and takes effect once. A condition that does not hold is exit
+code 4, and nothing is done.`,
 		Example: "  paxosctl put config/color green\n  paxosctl put config/logo - <logo.png\n  paxosctl put --if-missing owner \"$HOSTNAME\"\n" +
 			"  paxosctl put --lease 00000000000000ab workers/7 ready\n  paxosctl put --if-match 12 config/color blue",
 		ValidArgsFunction: a.completeKeys(1),

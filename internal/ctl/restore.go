@@ -24,26 +24,36 @@ type restoring struct {
 func (a *app) restoreBackup() *cobra.Command {
 	r := &restoring{app: a}
 	cmd := &cobra.Command{
-		Use: "restore FILE|-", Short: "Makes a new cluster of a backup, or writes some of its keys.", Args: exactly("FILE|-"),
-		Long: "Makes a new cluster of a backup, or of standard input with -. All nodes must run and be blank: started with empty\n" +
-			"directories, and not initialised (paxosctl local up --blank does so here). The new cluster has everything that is in\n" +
-			"the backup: keys with their revisions, leases, locks, the values of send, and what is remembered of commands. Its own\n" +
-			"revisions begin far above those in the backup, and the older history is compacted, so that watchers of the lost\n" +
-			"cluster notice.\n\n" +
-			"The whole file is read before any node is asked for anything. The cluster exists with the last step; what ends\n" +
-			"before that is begun again, or goes on, with the same command. Said again after it was done, it only gives\n" +
-			"the state to learners that have none, such as emptied ones.\n\n" +
-			"With --prefix the cluster must be there: the keys of the backup that begin with it are written as puts, with their\n" +
-			"present values and without leases. What else is in the store stays. Values of send, locks and elections are left out.\n" +
-			"The keys are written as paxosctl import does it: up to " + fmt.Sprint(blockKeys) + " keys at one revision. If that ends early, the same command goes\n" +
-			"on within " + fmt.Sprint(hoursRemembered) + " hours, and leaves what it had written as it is now; with --anew it writes everything once more.",
-		Example: "  paxosctl restore paxos.backup\n  paxosctl restore s3://company-backups/paxos/NAME\n  gunzip <paxos.backup.gz | paxosctl restore -\n" +
-			"  paxosctl restore paxos.backup --prefix config/\n  paxosctl restore paxos.backup --prefix config/ --from config/m",
+		Use: "restore FILE|-", Short: "Makes a new cluster of a backup, or writes some of its keys.",
+		Args: exactly("FILE|-"),
+		Long: `Makes a new cluster of a backup, or of standard input with -. All nodes must run and be blank:
+started with empty directories, and not initialised (paxosctl local up --blank does so here). The
+new cluster has everything that is in the backup: keys with their revisions, leases, locks, the
+values of send, and what is remembered of commands. Its own revisions begin far above those in the
+backup, and the older history is compacted, so that watchers of the lost cluster notice.
+
+The whole file is read before any node is asked for anything. The cluster exists with the last step;
+what ends before that is begun again, or goes on, with the same command. Said again after it was
+done, it only gives the state to learners that have none, such as emptied ones.
+
+With --prefix the cluster must be there: the keys of the backup that begin with it are written as
+puts, with their present values and without leases. What else is in the store stays. Values of send,
+locks and elections are left out.
+
+The keys are written as paxosctl import does it: up to ` + fmt.Sprint(blockKeys) + ` keys at one revision. If that ends
+early, the same command goes on within ` + fmt.Sprint(hoursRemembered) + ` hours, and leaves what it had written
+as it is now; with --anew it writes everything once more.`,
+		Example: `  paxosctl restore paxos.backup
+  paxosctl restore s3://company-backups/paxos/NAME
+  gunzip <paxos.backup.gz | paxosctl restore -
+  paxosctl restore paxos.backup --prefix config/
+  paxosctl restore paxos.backup --prefix config/ --from config/m`,
 	}
 	cmd.Flags().StringVar(&r.prefix, "prefix", "", "write the keys that begin with this into the cluster that is there")
 	cmd.Flags().BoolVar(&r.all, "all", false, "with --prefix '': yes, all keys of the backup")
 	cmd.Flags().StringVar(&r.from, "from", "", "with --prefix: leave out the keys before this one")
-	cmd.Flags().BoolVar(&r.anew, "anew", false, "with --prefix: write all keys, also what a run that did not end has written")
+	cmd.Flags().BoolVar(&r.anew, "anew", false,
+		"with --prefix: write all keys, also what a run that did not end has written")
 	a.s3Flag(cmd)
 	a.storeFlags(cmd, "end after this time, such as 10m (default: when nothing goes on for 30s)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -102,16 +102,19 @@ func (r *restoring) refuseOlder(ctx context.Context, p *place, plan restorePlan)
 // lacksEndpoint reports whether a node does not know what it was asked for.
 func lacksEndpoint(err error) bool {
 	var refused *client.Problem
-	return errors.As(err, &refused) && (refused.Status == http.StatusNotFound || refused.Status == http.StatusMethodNotAllowed)
+	return errors.As(err, &refused) &&
+		(refused.Status == http.StatusNotFound || refused.Status == http.StatusMethodNotAllowed)
 }
 
 func tooOld(id paxos.NodeID) error {
-	return failed(ExitConflict, "no cluster was made; start all nodes with this release, and say it again", "%s runs a release that cannot restore", id)
+	return failed(ExitConflict, "no cluster was made; start all nodes with this release, and say it again",
+		"%s runs a release that cannot restore", id)
 }
 
 // give gives the state at once to all learners that the plan names. Those that do not take
 // it fetch it from the others, if enough have it.
-func (r *restoring) give(ctx context.Context, p *place, plan restorePlan, b *loaded, next *kv.View) ([]paxos.NodeID, error) {
+func (r *restoring) give(ctx context.Context, p *place, plan restorePlan, b *loaded, next *kv.View) ([]paxos.NodeID,
+	error) {
 	header := snapshot.Header{Cluster: plan.cluster, Config: plan.config.Stamp(), Slot: next.Applied() - 1}
 	type answer struct {
 		id  paxos.NodeID
@@ -187,7 +190,8 @@ func (r *restoring) tellGiven(written *atomic.Int64, about int64) (over func()) 
 			case <-ended:
 				return
 			case <-ticker.C:
-				r.note("the learners were given %s of about %s", amount(paxos.Number(written.Load())), amount(paxos.Number(about)))
+				r.note("the learners were given %s of about %s",
+					amount(paxos.Number(written.Load())), amount(paxos.Number(about)))
 			}
 		}
 	}()
@@ -206,11 +210,13 @@ func (r *restoring) begin(ctx context.Context, p *place, plan restorePlan, next 
 		addresses = append(addresses, n.Address)
 	}
 	ask := paxos.Begin{NewCluster: plan.cluster, NewConfig: plan.config, First: next.Applied(), Time: next.Time()}
-	made, err := r.form(ctx, addresses, "start all acceptors; the same command goes on", func(ctx context.Context, address string) (client.Initialised, error) {
-		return p.Begin(ctx, address, ask)
-	})
+	made, err := r.form(ctx, addresses, "start all acceptors; the same command goes on",
+		func(ctx context.Context, address string) (client.Initialised, error) {
+			return p.Begin(ctx, address, ask)
+		})
 	if err == nil && made.Cluster != plan.cluster {
-		return made, failed(ExitConflict, "somebody else made it meanwhile; "+wayOut, "the acceptors belong to cluster %s", made.Cluster)
+		return made, failed(ExitConflict, "somebody else made it meanwhile; "+wayOut,
+			"the acceptors belong to cluster %s", made.Cluster)
 	}
 	return made, err
 }
@@ -227,7 +233,8 @@ func (r *restoring) answering(ctx context.Context, p *place) (client.Keys, error
 			return latest, err
 		}
 		if ctx.Err() != nil {
-			return latest, failed(ExitUnknown, "paxosctl explain says why", "the cluster is made, and does not answer yet: %w", err)
+			return latest, failed(ExitUnknown, "paxosctl explain says why",
+				"the cluster is made, and does not answer yet: %w", err)
 		}
 	}
 }

@@ -24,8 +24,8 @@ type restorePlan struct {
 // acceptor's log, and one disk may be lost.
 const heldBy = 2
 
-const wayOut = "nothing was changed; for a new cluster empty the directories of all acceptors and learners, and start all nodes again; " +
-	"restore --prefix writes keys into the one that is there"
+const wayOut = "nothing was changed; for a new cluster empty the directories of all acceptors and learners, and " +
+	"start all nodes again; restore --prefix writes keys into the one that is there"
 
 // clusterMadeOf gives the id of a cluster that is made of a backup at a Unix time in microseconds. Its first half is
 // that time, and the other half says of which backup. So a restore that is repeated is known again, and gives the
@@ -81,15 +81,18 @@ func planRestore(nodes []nodeStatus, backup paxos.Digest) (plan restorePlan, err
 	}
 	plan.needed = min(heldBy, known)
 	if len(plan.config.Acceptors) == 0 {
-		return plan, failed(ExitUnavailable, "nothing was changed; start all nodes, with empty directories", "no acceptor answers")
+		return plan, failed(ExitUnavailable, "nothing was changed; start all nodes, with empty directories",
+			"no acceptor answers")
 	}
 	for _, id := range plan.config.Acceptors {
 		i := slices.IndexFunc(nodes, func(n nodeStatus) bool { return n.ID == id && n.Health != nil })
 		if i < 0 {
-			return plan, failed(ExitUnavailable, "nothing was changed; start it, with an empty directory", "%s does not answer, and no cluster is made without it", id)
+			return plan, failed(ExitUnavailable, "nothing was changed; start it, with an empty directory",
+				"%s does not answer, and no cluster is made without it", id)
 		}
 		if h := nodes[i].Health; h.Status == "mute" {
-			return plan, failed(ExitConflict, wayOut, "%s may not vote, and no cluster is made without it: %s", id, h.Why)
+			return plan, failed(ExitConflict, wayOut, "%s may not vote, and no cluster is made without it: %s",
+				id, h.Why)
 		}
 		plan.acceptors = append(plan.acceptors, nodes[i])
 	}
@@ -98,12 +101,14 @@ func planRestore(nodes []nodeStatus, backup paxos.Digest) (plan restorePlan, err
 		plan.learners = slices.DeleteFunc(plan.learners, nodeStatus.hasSnapshot)
 		plan.held = answer - len(plan.learners)
 	}
-	if answer := len(plan.learners) + plan.held; answer < max(1, plan.needed) && (!plan.begun || len(plan.learners) > 0) {
+	if answer := len(plan.learners) + plan.held; answer < max(1, plan.needed) &&
+		(!plan.begun || len(plan.learners) > 0) {
 		hint := "nothing was changed; start all nodes, with empty directories"
 		if plan.begun {
 			hint = "nothing was changed; start the silent nodes, as they are"
 		}
-		return plan, failed(ExitUnavailable, hint, "%d of %d learners answer, and %d must hold the state; silent are: %s",
+		return plan, failed(ExitUnavailable, hint,
+			"%d of %d learners answer, and %d must hold the state; silent are: %s",
 			answer, known, max(1, plan.needed), joined(silent))
 	}
 	if plan.cluster.IsZero() {
@@ -138,10 +143,12 @@ func (p *restorePlan) find(nodes []nodeStatus, backup paxos.Digest) error {
 		switch {
 		case id == p.cluster:
 		case isMadeOf(id, backup):
-			return failed(ExitConflict, wayOut, "two restores of this backup were begun: %s belong to cluster %s, and %s to cluster %s",
+			return failed(ExitConflict, wayOut,
+				"two restores of this backup were begun: %s belong to cluster %s, and %s to cluster %s",
 				joined(of[id]), id, joined(of[p.cluster]), p.cluster)
 		case stateless:
-			return failed(ExitConflict, "nothing was changed; start these nodes again, which have no disk that remembers it",
+			return failed(ExitConflict,
+				"nothing was changed; start these nodes again, which have no disk that remembers it",
 				"%s still belong to cluster %s", joined(of[id]), id)
 		default:
 			return failed(ExitConflict, wayOut, "cluster %s is there: %s", id, joined(of[id]))

@@ -162,7 +162,8 @@ func TestABackupBecomesANewCluster(t *testing.T) {
 	m.must(ExitOK, "local", "start")
 	m.until(ExitOK, "get", "color")
 	m.healsEmptiedLearners(backup)
-	if ids := m.clusters(); len(ids) != 1 || ids[0] != made.Cluster.String() || uint64(made.Revision) != restoredAt(made.Cluster) {
+	if ids := m.clusters(); len(ids) != 1 || ids[0] != made.Cluster.String() ||
+		uint64(made.Revision) != restoredAt(made.Cluster) {
 		t.Errorf("there are the clusters %v, and %+v was made", ids, made)
 	}
 
@@ -214,7 +215,8 @@ func (m *machine) refusesWhatIsDamaged(backup string) {
 		text []byte
 		code int
 	}{
-		"is damaged at byte": {flipped, ExitError}, "is cut off": {good[:len(good)-9], ExitError}, "is no backup": {[]byte("hello, world"), ExitUsage},
+		"is damaged at byte": {flipped, ExitError}, "is cut off": {good[:len(good)-9], ExitError},
+		"is no backup": {[]byte("hello, world"), ExitUsage},
 	} {
 		testutil.Must(m.t, os.WriteFile(bad, c.text, 0o600))
 		if got := m.must(c.code, "restore", bad); !strings.Contains(got.err, want) {
@@ -249,7 +251,8 @@ func (m *machine) restoresKeys(c *client.Client, backup string) {
 	got := m.must(ExitOK, "restore", backup, "--prefix", "", "--all", "--from", "lasts", "-o", "json")
 	var written rewritten
 	testutil.Must(m.t, json.Unmarshal([]byte(got.out), &written))
-	if written.Keys != 2 || written.Left != 4 || written.Leased != 1 || value("once") != "1" || value("new") != "since" {
+	if written.Keys != 2 || written.Left != 4 || written.Leased != 1 || value("once") != "1" ||
+		value("new") != "since" {
 		m.t.Errorf("%+v; once is %s, new %s", written, value("once"), value("new"))
 	}
 	for _, key := range []string{"lasts", "once"} {
@@ -257,10 +260,12 @@ func (m *machine) restoresKeys(c *client.Client, backup string) {
 			m.t.Errorf("%s: %+v, %v; want both keys at revision %d", key, g, err, written.Last)
 		}
 	}
-	if got := m.must(ExitNotFound, "restore", backup, "--prefix", "nothing/"); !strings.Contains(got.err, "paxosctl backup show "+backup) {
+	if got := m.must(ExitNotFound, "restore", backup, "--prefix", "nothing/"); !strings.Contains(got.err,
+		"paxosctl backup show "+backup) {
 		m.t.Error(got)
 	}
-	if got := m.must(ExitNotFound, "restore", backup, "--prefix", "c", "--from", "zzz"); !strings.Contains(got.err, "--from zzz leaves out 1 key") {
+	if got := m.must(ExitNotFound, "restore", backup, "--prefix", "c", "--from", "zzz"); !strings.Contains(got.err,
+		"--from zzz leaves out 1 key") {
 		m.t.Error(got)
 	}
 	m.must(ExitUsage, "restore", backup, "--from", "x")

@@ -19,10 +19,12 @@ var backupDigest = paxos.Digest{1, 2, 3}
 func blankNodes() (list []nodeStatus) {
 	acceptors := []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"}
 	for role, ids := range map[paxos.RoleName][]paxos.NodeID{paxos.AcceptorRole: acceptors,
-		paxos.LearnerRole: {"learner1", "learner2", "learner3"}, paxos.ClientRole: {"client1"}, paxos.ProposerRole: {"proposer1"}} {
+		paxos.LearnerRole: {"learner1", "learner2", "learner3"}, paxos.ClientRole: {"client1"},
+		paxos.ProposerRole: {"proposer1"}} {
 		for _, id := range ids {
 			list = append(list, nodeStatus{target: target{ID: id, Role: role},
-				Health: &client.Health{Node: id, Role: role, Acceptors: acceptors, Status: "waiting", Disk: &client.Disk{}}})
+				Health: &client.Health{Node: id, Role: role, Acceptors: acceptors, Status: "waiting",
+					Disk: &client.Disk{}}})
 		}
 	}
 	return list
@@ -34,6 +36,7 @@ func TestWhetherNodesCanBecomeARestoredCluster(t *testing.T) {
 	belong := func(id paxos.ClusterID) func(*nodeStatus) { return func(n *nodeStatus) { n.Health.Cluster = id } }
 	disk := func(id paxos.ClusterID) func(*nodeStatus) { return func(n *nodeStatus) { n.Health.Disk.Cluster = &id } }
 	silent := func(n *nodeStatus) { n.Health = nil }
+	mute := func(n *nodeStatus) { n.Health.Status, n.Health.Why = "mute", "flipped" }
 	holder := func(n *nodeStatus) { // as /health is read
 		disk(ours)(n)
 		n.Health.State = map[string]any{"applied_watermark": "501", "snapshot": "500"}
@@ -46,22 +49,34 @@ func TestWhetherNodesCanBecomeARestoredCluster(t *testing.T) {
 		begun bool
 		given int // learners, 0 for none
 	}{
-		"all are blank":                    {given: 3},
-		"a learner is silent":              {changes: changes{"learner3": silent}, given: 2},
-		"two learners are":                 {changes{"learner1": silent, "learner3": silent}, ExitUnavailable, "1 of 3 learners answer, and 2 must", false, 0},
-		"an acceptor is silent":            {changes{"acceptor2": silent}, ExitUnavailable, "acceptor2 does not answer", false, 0},
-		"no acceptor answers":              {changes{"acceptor1": silent, "acceptor2": silent, "acceptor3": silent}, ExitUnavailable, "no acceptor answers", false, 0},
-		"a damaged disk":                   {changes{"acceptor1": func(n *nodeStatus) { n.Health.Status, n.Health.Why = "mute", "flipped" }}, ExitConflict, "flipped", false, 0},
-		"a cluster is there":               {changes{"acceptor1": belong(other), "client1": belong(other)}, ExitConflict, other.String() + " is there: ", false, 0},
-		"a learner's disk is of one":       {changes{"learner1": disk(other)}, ExitConflict, "is there: learner1", false, 0},
-		"a client service remembers one":   {changes{"client1": belong(other)}, ExitConflict, "client1 still belong to cluster", false, 0},
-		"a learner has the state":          {changes: changes{"learner1": holder}, given: 3},
-		"acceptors were asked":             {changes: changes{"learner1": holder, "acceptor1": belong(ours), "learner2": silent, "learner3": silent}, begun: true},
-		"a learner was emptied since":      {changes: changes{"learner1": holder, "acceptor1": belong(ours), "learner2": belong(ours), "learner3": silent}, begun: true, given: 1},
-		"all learners were":                {changes: changes{"learner1": belong(ours), "acceptor1": belong(ours), "learner2": belong(ours)}, begun: true, given: 3},
-		"all were, and two are silent":     {changes{"learner1": belong(ours), "acceptor1": belong(ours), "learner2": silent, "learner3": silent}, ExitUnavailable, "1 of 3 learners answer, and 2 must", true, 0},
-		"two restores were begun":          {changes{"learner1": disk(ours), "learner2": disk(twice)}, ExitConflict, "two restores of this backup", false, 0},
-		"one of another backup, half done": {changes{"learner1": disk(clusterMadeOf(5, paxos.Digest{9}))}, ExitConflict, "is there: learner1", false, 0},
+		"all are blank":       {given: 3},
+		"a learner is silent": {changes: changes{"learner3": silent}, given: 2},
+		"two learners are": {changes{"learner1": silent, "learner3": silent}, ExitUnavailable,
+			"1 of 3 learners answer, and 2 must", false, 0},
+		"an acceptor is silent": {changes{"acceptor2": silent}, ExitUnavailable, "acceptor2 does not answer",
+			false, 0},
+		"no acceptor answers": {changes{"acceptor1": silent, "acceptor2": silent, "acceptor3": silent},
+			ExitUnavailable, "no acceptor answers", false, 0},
+		"a damaged disk": {changes{"acceptor1": mute}, ExitConflict, "flipped", false, 0},
+		"a cluster is there": {changes{"acceptor1": belong(other), "client1": belong(other)},
+			ExitConflict, other.String() + " is there: ", false, 0},
+		"a learner's disk is of one": {changes{"learner1": disk(other)}, ExitConflict, "is there: learner1",
+			false, 0},
+		"a client service remembers one": {changes{"client1": belong(other)}, ExitConflict,
+			"client1 still belong to cluster", false, 0},
+		"a learner has the state": {changes: changes{"learner1": holder}, given: 3},
+		"acceptors were asked": {changes: changes{"learner1": holder, "acceptor1": belong(ours),
+			"learner2": silent, "learner3": silent}, begun: true},
+		"a learner was emptied since": {changes: changes{"learner1": holder, "acceptor1": belong(ours),
+			"learner2": belong(ours), "learner3": silent}, begun: true, given: 1},
+		"all learners were": {changes: changes{"learner1": belong(ours), "acceptor1": belong(ours),
+			"learner2": belong(ours)}, begun: true, given: 3},
+		"all were, and two are silent": {changes{"learner1": belong(ours), "acceptor1": belong(ours),
+			"learner2": silent, "learner3": silent}, ExitUnavailable, "1 of 3 learners answer, and 2 must", true, 0},
+		"two restores were begun": {changes{"learner1": disk(ours), "learner2": disk(twice)}, ExitConflict,
+			"two restores of this backup", false, 0},
+		"one of another backup, half done": {changes{"learner1": disk(clusterMadeOf(5, paxos.Digest{9}))}, ExitConflict,
+			"is there: learner1", false, 0},
 	} {
 		nodes := blankNodes()
 		kept := false
@@ -78,7 +93,8 @@ func TestWhetherNodesCanBecomeARestoredCluster(t *testing.T) {
 		if err != nil {
 			continue
 		}
-		if len(plan.learners) != c.given || len(plan.acceptors) != 3 || plan.begun != c.begun || !isMadeOf(plan.cluster, backupDigest) || kept != (plan.cluster == ours) {
+		if len(plan.learners) != c.given || len(plan.acceptors) != 3 || plan.begun != c.begun ||
+			!isMadeOf(plan.cluster, backupDigest) || kept != (plan.cluster == ours) {
 			t.Errorf("%s: %+v", name, plan)
 		}
 	}
@@ -86,7 +102,8 @@ func TestWhetherNodesCanBecomeARestoredCluster(t *testing.T) {
 
 func TestTheIDOfARestoredClusterSaysOfWhichBackupItIs(t *testing.T) {
 	one, another := clusterMadeOf(1, backupDigest), clusterMadeOf(2, backupDigest)
-	if one == another || !isMadeOf(one, backupDigest) || isMadeOf(one, paxos.Digest{2}) || isMadeOf(paxos.ClusterID{}, backupDigest) {
+	if one == another || !isMadeOf(one, backupDigest) || isMadeOf(one, paxos.Digest{2}) ||
+		isMadeOf(paxos.ClusterID{}, backupDigest) {
 		t.Errorf("%v and %v", one, another)
 	}
 }
@@ -109,7 +126,8 @@ func TestNodesThatCannotRestoreAreNamed(t *testing.T) {
 	defer c.Close()
 	r := &restoring{app: &app{Streams: Streams{Out: io.Discard, Err: io.Discard}}}
 	at := func(id paxos.NodeID) []nodeStatus { return []nodeStatus{{target: target{ID: id, Address: old.URL}}} }
-	plan := restorePlan{cluster: drawCluster(backupDigest), acceptors: at("acceptor1"), learners: at("learner1"), needed: 1}
+	plan := restorePlan{cluster: clusterMadeOf(1, backupDigest), acceptors: at("acceptor1"), learners: at("learner1"),
+		needed: 1}
 	err = r.refuseOlder(t.Context(), &place{Client: c}, plan)
 	if exitCode(err) != ExitConflict || !strings.Contains(err.Error(), "acceptor1 runs a release that cannot restore") {
 		t.Errorf("an acceptor: %v", err)

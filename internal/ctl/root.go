@@ -156,10 +156,17 @@ func (a *app) root() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "paxosctl",
 		Short: "Runs a local Paxos cluster, and speaks to any cluster.",
-		Long: "Runs a local Paxos cluster, and speaks to any cluster.\n\n" +
-			"Results go to standard output, everything else to standard error; with -o json\nstandard output is JSON and nothing else, and a failure is one line of JSON on standard error.\n\n" +
-			"Where the cluster is: on Kubernetes with --kube or --context, else --endpoints, else the local cluster of --data, else\n$PAXOS_ENDPOINTS, else the local cluster in $PAXOS_DATA or ./paxos-data, else 127.0.0.1:6001,127.0.0.1:6002.\n" +
-			"Other nodes are found through these. On Kubernetes the context is that of --context, else $PAXOS_CONTEXT, else the\ncurrent one of the kubeconfig; nodes are found by their Deployments. Under the name kubectl-paxos in $PATH this is\na plugin, kubectl paxos, and --kube is the default.",
+		Long: `Runs a local Paxos cluster, and speaks to any cluster.
+
+Results go to standard output, everything else to standard error; with -o json standard output is
+JSON and nothing else, and a failure is one line of JSON on standard error.
+
+Where the cluster is: on Kubernetes with --kube or --context, else --endpoints, else the local
+cluster of --data, else $PAXOS_ENDPOINTS, else the local cluster in $PAXOS_DATA or ./paxos-data,
+else 127.0.0.1:6001,127.0.0.1:6002. Other nodes are found through these. On Kubernetes the context
+is that of --context, else $PAXOS_CONTEXT, else the current one of the kubeconfig; nodes are found
+by their Deployments. Under the name kubectl-paxos in $PATH this is a plugin, kubectl paxos, and
+--kube is the default.`,
 		Example: "  paxosctl local up --detach\n  paxosctl send teste123\n  paxosctl read\n  paxosctl put color green\n  paxosctl get color\n  paxosctl status -o json",
 		Version: service.Version(), SilenceErrors: true, SilenceUsage: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
@@ -181,11 +188,13 @@ func (a *app) root() *cobra.Command {
 		&cobra.Group{ID: "keys", Title: "Keys:"}, &cobra.Group{ID: "leases", Title: "Leases, locks, elections:"},
 		&cobra.Group{ID: "nodes", Title: "Nodes:"}, &cobra.Group{ID: "security", Title: "Who may do what:"})
 	for group, verbs := range map[string][]*cobra.Command{
-		"local":    {a.local()},
-		"values":   {a.send(), a.read(), a.outcome(), a.burn()},
-		"keys":     {a.put(), a.get(), a.del(), a.cas(), a.incr(), a.append(), a.txn(), a.watch(), a.compact(), a.export(), a.importKeys()},
-		"leases":   {a.lease(), a.lock(), a.elect()},
-		"nodes":    {a.initialise(), a.restoreBackup(), a.status(), a.explain(), a.leader(), a.members(), a.logs(), a.audit(), a.bench(), fileOrVerb(a.kept(a.backup()))},
+		"local":  {a.local()},
+		"values": {a.send(), a.read(), a.outcome(), a.burn()},
+		"keys": {a.put(), a.get(), a.del(), a.cas(), a.incr(), a.append(), a.txn(), a.watch(), a.compact(),
+			a.export(), a.importKeys()},
+		"leases": {a.lease(), a.lock(), a.elect()},
+		"nodes": {a.initialise(), a.restoreBackup(), a.status(), a.explain(), a.leader(), a.members(), a.logs(),
+			a.audit(), a.bench(), fileOrVerb(a.kept(a.backup()))},
 		"security": {a.login(), a.logout(), a.auth(), a.user(), a.role(), a.certs()},
 	} {
 		for _, v := range verbs {
@@ -335,64 +344,4 @@ func fromEnvironment(name string) []string {
 		}
 	}
 	return list
-}
-
-// exactly wants that many arguments, named for the error.
-func exactly(names ...string) cobra.PositionalArgs {
-	return func(cmd *cobra.Command, args []string) error {
-		switch {
-		case len(args) < len(names):
-			missing := names[len(args)]
-			if strings.HasPrefix(cmd.Use[strings.LastIndex(cmd.Use, " ")+1:], missing) && strings.HasSuffix(cmd.Use, "|-") {
-				words := append([]string{cmd.CommandPath()}, quotedAll(args)...)
-				return failed(ExitUsage, "standard input is read where it is -, as in "+strings.Join(words, " ")+" - <FILE; see --help", "%s: %s is missing", cmd.CommandPath(), missing)
-			}
-			return usage("%s: %s is missing", cmd.CommandPath(), missing)
-		case len(args) > len(names):
-			return usage("%s: %q is not expected", cmd.CommandPath(), args[len(names)])
-		}
-		return nil
-	}
-}
-
-// group is a command that only has commands.
-func group(cmd *cobra.Command, verbs ...*cobra.Command) *cobra.Command {
-	cmd.AddCommand(verbs...)
-	cmd.Args = cobra.ArbitraryArgs
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) == 0 {
-			return cmd.Help()
-		}
-		var names []string
-		for _, v := range cmd.Commands() {
-			names = append(names, v.Name())
-		}
-		slices.Sort(names)
-		if hint := ourVerb(append([]string{cmd.Name()}, args...)); hint != "" {
-			return failed(ExitUsage, hint, "%s has no command %q", cmd.CommandPath(), args[0])
-		}
-		return usage("%s has no command %q; it has %s", cmd.CommandPath(), args[0], strings.Join(names, ", "))
-	}
-	return cmd
-}
-
-// fileOrVerb refuses a FILE that looks like one of the command's own commands with a letter
-// wrong: it would be written, or taken for a word too many.
-func fileOrVerb(cmd *cobra.Command) *cobra.Command {
-	args := cmd.Args
-	cmd.SuggestionsMinimumDistance = 1
-	cmd.Args = func(cmd *cobra.Command, words []string) error {
-		if len(words) == 0 || strings.ContainsAny(words[0], "./") {
-			return args(cmd, words)
-		}
-		for _, verb := range cmd.SuggestionsFor(words[0]) {
-			// SuggestionsFor also gives those that begin with it.
-			if len(verb) <= len(words[0])+1 || !strings.HasPrefix(verb, strings.ToLower(words[0])) {
-				return failed(ExitUsage, "did you mean "+cmd.CommandPath()+" "+verb+"? A file of this name is ./"+words[0],
-					"%s has no command %q", cmd.CommandPath(), words[0])
-			}
-		}
-		return args(cmd, words)
-	}
-	return cmd
 }

@@ -34,8 +34,10 @@ type clusterStatus struct {
 func (a *app) status() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "status", Short: "Shows every node: its health, its role's state, and who leads.", Args: exactly(),
-		Long: "Shows every node: its health, its role's state, and who leads; those that do not answer too. Every slot\n" +
-			"below a node's watermark is chosen, at learners and clients applied too. The exit code is 5 when no\nproposer leads or a disk is full, which means that nothing can be written, and when no learner or no client\nservice is ready, which means that nothing is answered.",
+		Long: `Shows every node: its health, its role's state, and who leads; those that do not answer too. Every
+slot below a node's watermark is chosen, at learners and clients applied too. The exit code is 5
+when no proposer leads or a disk is full, which means that nothing can be written, and when no
+learner or no client service is ready, which means that nothing is answered.`,
 		Example: "  paxosctl status\n  paxosctl status -o json | jq -r .leader",
 	}
 	a.proposersFlag(cmd)

@@ -257,15 +257,18 @@ func present(t *testing.T, forgets int32) string {
 			fmt.Fprint(w, "event: resync\ndata: {\"revision\":\"10\",\"compacted\":\"40\"}\n\n")
 			return
 		}
-		fmt.Fprint(w, "event: change\nid: 10\ndata: {\"revision\":\"10\",\"events\":[{\"type\":\"put\",\"key\":\"a/b\",\"value\":\"w\"}]}\n\n")
+		fmt.Fprint(w, "event: change\nid: 10\ndata: "+
+			"{\"revision\":\"10\",\"events\":[{\"type\":\"put\",\"key\":\"a/b\",\"value\":\"w\"}]}\n\n")
 		_ = http.NewResponseController(w).Flush()
 		<-r.Context().Done()
 	})
 }
 
 func TestPresentKeysAreToldFromChanges(t *testing.T) {
-	const line, program = "watch a/ --initial --limit 1", `echo "$PAXOS_WATCH_REVISION $PAXOS_WATCH_TYPE $PAXOS_WATCH_KEY $(cat) $PAXOS_WATCH_PRESENT"`
-	key, change := `{"type":"put","key":"a/b","value":"v","create_revision":"0","mod_revision":"3","version":"0"}`, `{"revision":"10","events":[{"type":"put","key":"a/b","value":"w"`
+	const line, program = "watch a/ --initial --limit 1",
+		`echo "$PAXOS_WATCH_REVISION $PAXOS_WATCH_TYPE $PAXOS_WATCH_KEY $(cat) $PAXOS_WATCH_PRESENT"`
+	key, change := `{"type":"put","key":"a/b","value":"v","create_revision":"0","mod_revision":"3","version":"0"}`,
+		`{"revision":"10","events":[{"type":"put","key":"a/b","value":"w"`
 	for _, c := range []struct {
 		forgets int32
 		more    []string
@@ -273,15 +276,19 @@ func TestPresentKeysAreToldFromChanges(t *testing.T) {
 		out     string
 		err     string
 	}{
-		{0, nil, ExitOK, "3         present  a/b  v\n10        put      a/b  w\n", "these were all keys, as of revision 9; watching, from revision 10 on\n"},
+		{0, nil, ExitOK, "3         present  a/b  v\n10        put      a/b  w\n",
+			"these were all keys, as of revision 9; watching, from revision 10 on\n"},
 		{0, []string{"-o", "value"}, ExitOK, "v\nw\n", ""},
-		{0, []string{"-o", "json"}, ExitOK, `{"revision":"9","present":"begin","events":[]}` + "\n" + `{"revision":"9","present":"keys","events":[` + key + "]}\n" +
+		{0, []string{"-o", "json"}, ExitOK, `{"revision":"9","present":"begin","events":[]}` + "\n" +
+			`{"revision":"9","present":"keys","events":[` + key + "]}\n" +
 			`{"revision":"9","present":"end","events":[]}` + "\n" + change, ""},
 		{0, []string{"--", "sh", "-c", program}, ExitOK, "3 put a/b v 1\n10 put a/b w \n", ""},
-		{1, nil, ExitOK, "3         present  a/b  v\n3         present  a/b  v\n10        put      a/b  w\n", "all keys come anew"},
+		{1, nil, ExitOK, "3         present  a/b  v\n3         present  a/b  v\n10        put      a/b  w\n",
+			"all keys come anew"},
 		{1, []string{"--", "sh", "-c", program}, ExitNotFound, "3 put a/b v 1\n", "forget the keys"},
 	} {
-		got := run(t.Context(), nil, append(append(strings.Fields(line), "--endpoints", present(t, c.forgets)), c.more...)...)
+		got := run(t.Context(), nil,
+			append(append(strings.Fields(line), "--endpoints", present(t, c.forgets)), c.more...)...)
 		if got.code != c.code || !strings.HasPrefix(got.out, c.out) || !strings.Contains(got.err, c.err) {
 			t.Errorf("%q, %d forgotten: %v", c.more, c.forgets, got)
 		}

@@ -14,8 +14,10 @@ import (
 
 // tlsFlags adds the flags for a cluster that speaks TLS.
 func (a *app) tlsFlags(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&a.tls.Authorities, "tls-ca", "", "speak TLS, and trust the authorities in this PEM file ($PAXOS_TLS_CA)")
-	cmd.Flags().StringVar(&a.tls.Certificate, "tls-cert", "", "PEM file of your certificate, if the cluster asks for one ($PAXOS_TLS_CERT)")
+	cmd.Flags().StringVar(&a.tls.Authorities, "tls-ca", "",
+		"speak TLS, and trust the authorities in this PEM file ($PAXOS_TLS_CA)")
+	cmd.Flags().StringVar(&a.tls.Certificate, "tls-cert", "",
+		"PEM file of your certificate, if the cluster asks for one ($PAXOS_TLS_CERT)")
 	cmd.Flags().StringVar(&a.tls.Key, "tls-key", "", "PEM file of its key ($PAXOS_TLS_KEY)")
 	for _, name := range []string{"tls-ca", "tls-cert", "tls-key"} {
 		_ = cmd.MarkFlagFilename(name)
@@ -38,13 +40,15 @@ func (a *app) tlsFor(p *place, known bool, given endpoints) (files client.TLSFil
 	plain := len(given.list) > 0 && scheme("http") == len(given.list)
 	switch {
 	case plain && a.tls != none:
-		return none, false, usage("%s say http://, which is without TLS: that does not go with --tls-ca, --tls-cert and --tls-key", given.source)
+		return none, false, usage("%s say http://, which is without TLS: that does not go with --tls-ca, --tls-cert "+
+			"and --tls-key", given.source)
 	case plain:
 		return none, false, nil
 	case known: // the variables are for another cluster
 		rest, _ = p.local.TLS()
 	default:
-		rest = client.TLSFiles{Authorities: os.Getenv("PAXOS_TLS_CA"), Certificate: os.Getenv("PAXOS_TLS_CERT"), Key: os.Getenv("PAXOS_TLS_KEY")}
+		rest = client.TLSFiles{Authorities: os.Getenv("PAXOS_TLS_CA"), Certificate: os.Getenv("PAXOS_TLS_CERT"),
+			Key: os.Getenv("PAXOS_TLS_KEY")}
 	}
 	files = client.TLSFiles{Authorities: cmp.Or(a.tls.Authorities, rest.Authorities),
 		Certificate: cmp.Or(a.tls.Certificate, rest.Certificate), Key: cmp.Or(a.tls.Key, rest.Key)}
@@ -52,7 +56,8 @@ func (a *app) tlsFor(p *place, known bool, given endpoints) (files client.TLSFil
 		return none, false, nil
 	}
 	if _, err := files.Config(); err != nil {
-		return none, false, failed(ExitUsage, "see --tls-ca, --tls-cert and --tls-key, and $PAXOS_TLS_CA, $PAXOS_TLS_CERT and $PAXOS_TLS_KEY", "%w", err)
+		return none, false, failed(ExitUsage,
+			"see --tls-ca, --tls-cert and --tls-key, and $PAXOS_TLS_CA, $PAXOS_TLS_CERT and $PAXOS_TLS_KEY", "%w", err)
 	}
 	return files, true, nil
 }
@@ -70,7 +75,8 @@ func (a *app) aboutTLS(err error) string {
 		return "nothing was changed; --tls-cert FILE must be of an authority that the nodes trust; " +
 			"a new authority signs only after all nodes have it"
 	case strings.Contains(text, " refuses the certificate of this client"):
-		return "nothing was changed; --tls-cert FILE and --tls-key FILE are yours; paxosctl certs show says when one ends"
+		return "nothing was changed; --tls-cert FILE and --tls-key FILE are yours; paxosctl certs show says when one " +
+			"ends"
 	}
 	return ""
 }

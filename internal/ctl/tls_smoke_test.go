@@ -12,7 +12,8 @@ import (
 func TestALocalClusterSpeaksTLS(t *testing.T) {
 	m := newMachine(t)
 	up := []string{"local", "up", "--detach", "--port-offset", m.offset, "--allow-unsafe-filesystem"}
-	if got := m.must(ExitOK, append(up, "--tls")...); !strings.Contains(got.out, "https://127.0.0.1:") || !strings.Contains(got.err, "curl -s --cacert ") {
+	if got := m.must(ExitOK, append(up, "--tls")...); !strings.Contains(got.out, "https://127.0.0.1:") ||
+		!strings.Contains(got.err, "curl -s --cacert ") {
 		t.Errorf("it is not told that the nodes speak TLS: %v", got)
 	}
 	m.must(ExitConflict, append(up, "--tls=false")...)
@@ -27,11 +28,13 @@ func TestALocalClusterSpeaksTLS(t *testing.T) {
 		t.Fatal(err)
 	}
 	at := c.Of("client")[0].Address
-	if got := run(t.Context(), nil, "get", "color", "--endpoints", at); got.code != ExitUsage || !strings.Contains(got.err, "--tls-ca FILE") {
+	if got := run(t.Context(), nil, "get", "color", "--endpoints", at); got.code != ExitUsage ||
+		!strings.Contains(got.err, "--tls-ca FILE") {
 		t.Errorf("without TLS: %v", got)
 	}
 	directory := certs.Directory(filepath.Join(m.dir, "data", "certs"))
-	if got := run(t.Context(), nil, "get", "color", "--endpoints", at, "--tls-ca", directory.AuthorityFile()); got.out != "green" {
+	if got := run(t.Context(), nil, "get", "color", "--endpoints", at, "--tls-ca",
+		directory.AuthorityFile()); got.out != "green" {
 		t.Errorf("as a user: %v", got)
 	}
 	renewed, err := directory.Renew(directory.Certificate("client1"), 0, false)

@@ -32,7 +32,8 @@ func secured(t *testing.T) string {
 		var answer any
 		switch r.URL.Path {
 		case "/gossip/nodes":
-			answer = client.Members{Node: "client1", Members: []client.Member{{ID: "client1", Role: paxos.ClientRole, REST: address, State: "alive"}}}
+			answer = client.Members{Node: "client1",
+				Members: []client.Member{{ID: "client1", Role: paxos.ClientRole, REST: address, State: "alive"}}}
 		case "/health":
 			answer = client.Health{Node: "client1", Role: paxos.ClientRole, Status: "ok"}
 		default:
@@ -42,7 +43,8 @@ func secured(t *testing.T) string {
 	}))
 	address = server.Listener.Addr().String()
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
-	server.Listener = tls.NewListener(server.Listener, &tls.Config{Certificates: []tls.Certificate{own}, ClientCAs: pool, ClientAuth: tls.RequireAndVerifyClientCert})
+	server.Listener = tls.NewListener(server.Listener,
+		&tls.Config{Certificates: []tls.Certificate{own}, ClientCAs: pool, ClientAuth: tls.RequireAndVerifyClientCert})
 	server.Start()
 	t.Cleanup(server.Close)
 	return address
@@ -57,7 +59,8 @@ func TestCommandsSpeakTLSWhereTheClusterDoes(t *testing.T) {
 	}
 	plain, secure := answers(t, http.StatusOK, client.Written{Revision: 7}), secured(t)
 	const ca, own = "--tls-ca certs/ca.crt", "--tls-cert certs/user.alice.crt --tls-key certs/user.alice.key"
-	variables := map[string]string{"PAXOS_TLS_CA": "certs/ca.crt", "PAXOS_TLS_CERT": "certs/user.alice.crt", "PAXOS_TLS_KEY": "certs/user.alice.key"}
+	variables := map[string]string{"PAXOS_TLS_CA": "certs/ca.crt", "PAXOS_TLS_CERT": "certs/user.alice.crt",
+		"PAXOS_TLS_KEY": "certs/user.alice.key"}
 	for _, x := range []struct {
 		line      string
 		variables map[string]string
@@ -68,16 +71,22 @@ func TestCommandsSpeakTLSWhereTheClusterDoes(t *testing.T) {
 		{"put k v --endpoints https://" + secure + " " + ca + " " + own, nil, ExitOK, "REVISION"},
 		{"put k v --endpoints " + secure, variables, ExitOK, "REVISION"},
 		{"put k v --endpoints http://" + plain, variables, ExitOK, "REVISION"},
-		{"status --endpoints " + secure, variables, ExitUnavailable, secure + "  alive   ok"}, // gossip tells no https://
+		// gossip tells no https://
+		{"status --endpoints " + secure, variables, ExitUnavailable, secure + "  alive   ok"},
 		{"put k v --endpoints " + secure, nil, ExitUsage, "speaks TLS only\n--tls-ca FILE"},
-		{"put k v --endpoints " + secure + " " + ca, nil, ExitUnavailable, "--tls-cert FILE and --tls-key FILE are yours"},
-		{"put k v --endpoints " + secure + " --tls-ca other/ca.crt", nil, ExitUnavailable, "--tls-ca FILE says whom to trust"},
+		{"put k v --endpoints " + secure + " " + ca, nil, ExitUnavailable,
+			"--tls-cert FILE and --tls-key FILE are yours"},
+		{"put k v --endpoints " + secure + " --tls-ca other/ca.crt", nil, ExitUnavailable,
+			"--tls-ca FILE says whom to trust"},
 		{"put k v --endpoints https://" + secure, nil, ExitUnavailable, "--tls-ca FILE says whom to trust"},
-		{"put k v --endpoints " + plain + " " + ca, nil, ExitUnavailable, "there is no TLS at that port: leave out --tls-ca"},
+		{"put k v --endpoints " + plain + " " + ca, nil, ExitUnavailable,
+			"there is no TLS at that port: leave out --tls-ca"},
 		{"put k v --endpoints " + plain, variables, ExitUnavailable, "there is no TLS at that port: http:// in place"},
-		{"put k v --endpoints http://" + plain + " " + ca, nil, ExitUsage, "--endpoints say http://, which is without TLS"},
+		{"put k v --endpoints http://" + plain + " " + ca, nil, ExitUsage,
+			"--endpoints say http://, which is without TLS"},
 		{"put k v --endpoints " + secure + " --tls-ca nix", nil, ExitUsage, "open nix: no such file"},
-		{"put k v --endpoints " + secure + " --tls-cert certs/user.alice.crt", nil, ExitUsage, "a certificate and its key go together"},
+		{"put k v --endpoints " + secure + " --tls-cert certs/user.alice.crt", nil, ExitUsage,
+			"a certificate and its key go together"},
 		{"put k v --kube " + ca, nil, ExitUsage, "--kube and --tls-ca do not go together"},
 	} {
 		for name := range variables {
@@ -85,7 +94,8 @@ func TestCommandsSpeakTLSWhereTheClusterDoes(t *testing.T) {
 		}
 		got := run(t.Context(), nil, strings.Fields(x.line)...)
 		if got.code != x.code || !strings.Contains(got.out+got.err, x.says) {
-			t.Errorf("%s, with %d variables: want exit code %d and %q\n%v", x.line, len(x.variables), x.code, x.says, got)
+			t.Errorf("%s, with %d variables: want exit code %d and %q\n%v",
+				x.line, len(x.variables), x.code, x.says, got)
 		}
 	}
 }

@@ -41,7 +41,8 @@ func (m *machine) filesWork() {
 			m.t.Errorf("%v", got)
 		}
 		m.must(ExitOK, "import", file)
-		if got := m.must(ExitOK, "export", "--prefix", "odd/"); got.out != m.read("first.jsonl") || strings.Count(got.out, "\n") != 21 {
+		if got := m.must(ExitOK, "export", "--prefix", "odd/"); got.out != m.read("first.jsonl") ||
+			strings.Count(got.out, "\n") != 21 {
 			m.t.Errorf("by %s: %v", file, got)
 		}
 	}
@@ -50,7 +51,8 @@ func (m *machine) filesWork() {
 	if got := m.must(ExitOK, "import", "--dry-run", "first.csv"); !strings.Contains(got.out, "21    1    1        19") {
 		m.t.Errorf("%v", got)
 	}
-	if got := m.must(ExitOK, "export"); strings.Contains(got.out, `"values/`) || !strings.Contains(m.must(ExitOK, "export", "--prefix", "values/").out, "teste123") {
+	if got := m.must(ExitOK, "export"); strings.Contains(got.out, `"values/`) ||
+		!strings.Contains(m.must(ExitOK, "export", "--prefix", "values/").out, "teste123") {
 		m.t.Errorf("what the store alone writes: %v", got)
 	}
 	m.retriesImportOnce()
@@ -89,7 +91,8 @@ func (m *machine) retriesImportOnce() {
 	way := m.losing(service, answered, lost)
 	got := m.must(ExitUnknown, "import", "many.jsonl", "--endpoints", way.Listener.Addr().String(), "--timeout", "3s")
 	way.Close() // which waits for what is under way
-	if !strings.Contains(got.err, fmt.Sprintf("of %d keys are written", blocks*blockKeys)) || !strings.Contains(got.err, "import the same file again") {
+	if !strings.Contains(got.err, fmt.Sprintf("of %d keys are written", blocks*blockKeys)) ||
+		!strings.Contains(got.err, "import the same file again") {
 		m.t.Errorf("%v", got)
 	}
 	there := strings.Fields(m.must(ExitOK, "get", "--prefix", "many/", "--keys-only", "-o", "value").out)

@@ -27,9 +27,11 @@ func pages(t *testing.T, keys ...client.KV) (at string, requests func() []string
 		query := r.URL.Query()
 		lock.Lock()
 		defer lock.Unlock()
-		asked = append(asked, strings.TrimSpace(query.Get("page")+" "+query.Get("consistency")+" "+r.Header.Get(client.HeaderToken)))
+		asked = append(asked, strings.TrimSpace(query.Get("page")+" "+query.Get("consistency")+" "+
+			r.Header.Get(client.HeaderToken)))
 		i := len(query.Get("page"))
-		answer := client.Keys{Keys: []client.KV{keys[i]}, Count: 2, Freshness: client.Freshness{Revision: paxos.Number(7 + i), SessionToken: "07"}}
+		answer := client.Keys{Keys: []client.KV{keys[i]}, Count: 2,
+			Freshness: client.Freshness{Revision: paxos.Number(7 + i), SessionToken: "07"}}
 		if query.Has("keys_only") {
 			answer.Keys[0].Value = nil
 			asked[len(asked)-1] += " names"
@@ -44,10 +46,12 @@ func pages(t *testing.T, keys ...client.KV) (at string, requests func() []string
 
 func TestAnExportIsOfOneRevision(t *testing.T) {
 	lease := kv.LeaseID(0xab)
-	at, requests := pages(t, client.KV{Key: "a", Value: text("1")}, client.KV{Key: "b", ValueBase64: []byte{0xff}, Lease: &lease})
+	at, requests := pages(t, client.KV{Key: "a", Value: text("1")},
+		client.KV{Key: "b", ValueBase64: []byte{0xff}, Lease: &lease})
 	got := run(t.Context(), nil, "export", "--prefix", "a", "--endpoints", at)
 	if got.code != ExitOK || got.out != `{"key":"a","value":"1"}`+"\n"+`{"key":"b","value_base64":"/w=="}`+"\n" ||
-		!strings.Contains(got.err, "2 keys as of revision 7 in ") || !strings.Contains(got.err, "1 key with a lease among them") {
+		!strings.Contains(got.err, "2 keys as of revision 7 in ") ||
+		!strings.Contains(got.err, "1 key with a lease among them") {
 		t.Error(got)
 	}
 	if diff := cmp.Diff([]string{"", "p session 07"}, requests()); diff != "" {
@@ -66,14 +70,17 @@ func TestWhatTheStoreAloneWritesIsLeftOutUnlessItIsNamed(t *testing.T) {
 		keys = append(keys, client.KV{Key: key, Value: text("1")})
 	}
 	at, requests := pages(t, keys...)
-	if got := run(t.Context(), nil, "export", "--endpoints", at); got.out != `{"key":"a","value":"1"}`+"\n"+`{"key":"m","value":"1"}`+"\n" {
+	if got := run(t.Context(), nil, "export", "--endpoints", at); got.out != `{"key":"a","value":"1"}`+"\n"+
+		`{"key":"m","value":"1"}`+"\n" {
 		t.Error(got)
 	}
-	if diff := cmp.Diff([]string{"", "p session 07", "pp session 07 names", "ppp session 07 names", "pppp session 07 names", "pppp session 07", "ppppp session 07"}, requests()); diff != "" {
+	if diff := cmp.Diff([]string{"", "p session 07", "pp session 07 names", "ppp session 07 names",
+		"pppp session 07 names", "pppp session 07", "ppppp session 07"}, requests()); diff != "" {
 		t.Error(diff)
 	}
 	at, _ = pages(t, keys[1:4]...)
-	if got := run(t.Context(), nil, "export", "--endpoints", at, "--prefix", "locks/"); strings.Count(got.out, `"locks/`) != 3 {
+	if got := run(t.Context(), nil, "export", "--endpoints", at, "--prefix", "locks/"); strings.Count(got.out,
+		`"locks/`) != 3 {
 		t.Error(got)
 	}
 }
@@ -123,13 +130,16 @@ func TestAFileIsReplacedWhenTheExportIsWhole(t *testing.T) {
 	if got.code != ExitOK || !strings.Contains(got.out, "KEYS") || !strings.HasSuffix(read(), "a,1,\n") {
 		t.Errorf("%q, %v", read(), got)
 	}
-	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 || !slices.Equal(names(), []string{"link", "old.csv"}) {
+	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 ||
+		!slices.Equal(names(), []string{"link", "old.csv"}) {
 		t.Errorf("%v, %v, %v", info, err, names())
 	}
-	if got := run(t.Context(), nil, "export", filepath.Join(dir, "nodir", "x.csv"), "--endpoints", at); got.code != ExitUsage || !strings.Contains(got.err, "nodir\n") {
+	if got := run(t.Context(), nil, "export", filepath.Join(dir, "nodir", "x.csv"), "--endpoints",
+		at); got.code != ExitUsage || !strings.Contains(got.err, "nodir\n") {
 		t.Error(got)
 	}
-	if got := run(t.Context(), nil, "export", dir, "--endpoints", at); got.code != ExitUsage || !strings.Contains(got.err, "is a directory") {
+	if got := run(t.Context(), nil, "export", dir, "--endpoints", at); got.code != ExitUsage ||
+		!strings.Contains(got.err, "is a directory") {
 		t.Error(got)
 	}
 }
@@ -139,26 +149,35 @@ func TestNothingIsAskedOfAnybodyForAFileThatIsWrong(t *testing.T) {
 	a, b := `{"key":"a","value":"1"}`, `{"key":"b","value":"2"}`
 	for _, x := range []struct{ about, text, flags, says string }{
 		{"a key that comes twice", lines(b, a, "", b), "", `line 4: the key "b" stands in line 1 too`},
-		{"a key of the store's own", lines(a, `{"key":"values/1","value":"1"}`), "", `line 2: keys that begin with "values/"`},
-		{"a long key", lines(a, `{"key":"`+strings.Repeat("a", 70000)+`","value":"1"}`), "", "line 2: a key of 70000 bytes, at most 65536"},
-		{"a large value", lines(a, `{"key":"b","value":"`+strings.Repeat("a", kv.MaxValue+1)+`"}`), "", "line 2: a value of 4194305 bytes, at most 4194304"},
-		{"a key that is nothing but the prefix", lines(a), "--prefix a --to-prefix=", "line 1: a key is UTF-8 of at least one byte"},
+		{"a key of the store's own", lines(a, `{"key":"values/1","value":"1"}`), "",
+			`line 2: keys that begin with "values/"`},
+		{"a long key", lines(a, `{"key":"`+strings.Repeat("a", 70000)+`","value":"1"}`), "",
+			"line 2: a key of 70000 bytes, at most 65536"},
+		{"a large value", lines(a, `{"key":"b","value":"`+strings.Repeat("a", kv.MaxValue+1)+`"}`), "",
+			"line 2: a value of 4194305 bytes, at most 4194304"},
+		{"a key that is nothing but the prefix", lines(a), "--prefix a --to-prefix=",
+			"line 1: a key is UTF-8 of at least one byte"},
 		{"half a line", a + "\n" + b[:9], "", "line 2: the JSON ends too early"},
 		{"another format", lines(a), "--format csv", "line 1: no row names the columns"},
 		{"an unknown format", lines(a), "--format xml", `--format "xml" is neither jsonl nor csv`},
 	} {
-		got := run(t.Context(), strings.NewReader(x.text), append([]string{"import", "-", "--endpoints", ports.Closed(t)}, strings.Fields(x.flags)...)...)
-		if got.code != ExitUsage || !strings.Contains(got.err, x.says) || got.out != "" || strings.Count(got.err, "\n") != 2 {
+		got := run(t.Context(), strings.NewReader(x.text),
+			append([]string{"import", "-", "--endpoints", ports.Closed(t)}, strings.Fields(x.flags)...)...)
+		if got.code != ExitUsage || !strings.Contains(got.err, x.says) || got.out != "" ||
+			strings.Count(got.err, "\n") != 2 {
 			t.Errorf("%s: want %q: %v", x.about, x.says, got)
 		}
 	}
-	if got := run(t.Context(), nil, "import", filepath.Join(t.TempDir(), "nothing.csv")); got.code != ExitNotFound || !strings.Contains(got.err, "there is no file") {
+	if got := run(t.Context(), nil, "import", filepath.Join(t.TempDir(), "nothing.csv")); got.code != ExitNotFound ||
+		!strings.Contains(got.err, "there is no file") {
 		t.Error(got)
 	}
-	if got := run(t.Context(), nil, "import", t.TempDir()); got.code != ExitUsage || !strings.Contains(got.err, "is a directory\nname a file in it") {
+	if got := run(t.Context(), nil, "import", t.TempDir()); got.code != ExitUsage ||
+		!strings.Contains(got.err, "is a directory\nname a file in it") {
 		t.Error(got)
 	}
-	if got := run(t.Context(), strings.NewReader(a), "import", "-", "--prefix", "typo/"); got.code != ExitNotFound || !strings.Contains(got.err, "begins with typo/") {
+	if got := run(t.Context(), strings.NewReader(a), "import", "-", "--prefix", "typo/"); got.code != ExitNotFound ||
+		!strings.Contains(got.err, "begins with typo/") {
 		t.Error(got)
 	}
 }
@@ -182,14 +201,16 @@ func TestTheClustersLimitsAreKnownBeforeTheFirstKeyIsWritten(t *testing.T) {
 		if value := txn.If[0].Value; value != nil && len(*value) > 5 {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(http.StatusRequestEntityTooLarge)
-			_ = json.NewEncoder(w).Encode(client.Problem{Type: "urn:paxos:too-large", Detail: "the value has 6 bytes, at most 5 are allowed"})
+			_ = json.NewEncoder(w).Encode(client.Problem{Type: "urn:paxos:too-large",
+				Detail: "the value has 6 bytes, at most 5 are allowed"})
 			return
 		}
 		_ = json.NewEncoder(w).Encode(client.Written{})
 	})
 	file := "key,value\na,1\nb,123456\nc,2\n"
 	got := run(t.Context(), strings.NewReader(file), "import", "-", "--endpoints", at)
-	if got.code != ExitUsage || !strings.Contains(got.err, "line 3: the value has 6 bytes, at most 5 are allowed; nothing was imported") || len(keys) != 2 {
+	if got.code != ExitUsage || !strings.Contains(got.err,
+		"line 3: the value has 6 bytes, at most 5 are allowed; nothing was imported") || len(keys) != 2 {
 		t.Errorf("%q: %v", keys, got)
 	}
 }

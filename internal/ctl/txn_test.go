@@ -37,7 +37,8 @@ func TestALostLockSaysNothingOfACommand(t *testing.T) {
 		case r.URL.Path == "/lease":
 			_ = json.NewEncoder(w).Encode(client.Leased{Lease: client.Lease{ID: 0xab, TTL: 1000}})
 		default:
-			_ = json.NewEncoder(w).Encode(client.Placed{Place: client.Place{Name: "l", Key: "locks/l/x", Held: true, Token: 7, Lease: 0xab}})
+			_ = json.NewEncoder(w).Encode(client.Placed{Place: client.Place{Name: "l", Key: "locks/l/x", Held: true,
+				Token: 7, Lease: 0xab}})
 		}
 	})
 	got := run(t.Context(), nil, "lock", "--ttl", "1s", "--endpoints", at, "l", "--", "sleep", "30")

@@ -111,7 +111,7 @@ func (a *app) user() *cobra.Command {
 				return p.GrantRole(ctx, args[0], args[1])
 			}), a.changing(&cobra.Command{Use: "revoke-role NAME ROLE", Short: "Takes a role away from a user.",
 			Args:    exactly("NAME", "ROLE"),
-			Long:    "Takes a role away from a user. Commands that come later find the right gone, and open watches end.",
+			Long:    "Takes a role away from a user. Later commands find the right gone, and open watches end.",
 			Example: "  paxosctl user revoke-role alice reports"},
 			"user %s does not have the role %s any more",
 			func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
@@ -212,9 +212,9 @@ func keysOf(p client.Permission) string {
 func (a *app) role() *cobra.Command {
 	return group(&cobra.Command{
 		Use: "role", Short: "Adds, changes, shows and deletes roles.",
-		Long: "Adds, changes, shows and deletes roles. A role has permissions: read, write or readwrite on a key, a " +
-			"range or a prefix.\n" +
-			"Locks are keys below locks/NAME/, elections below elections/NAME/, and the log of values is below values/.",
+		Long: `Adds, changes, shows and deletes roles. A role has permissions: read, write or readwrite on a key, a
+range or a prefix. Locks are keys below locks/NAME/, elections below elections/NAME/, and the log of
+values is below values/.`,
 		Example: "  paxosctl role add reports\n  paxosctl role grant reports read reports/ --prefix\n  paxosctl " +
 			"role get reports",
 	}, a.changing(&cobra.Command{Use: "add ROLE", Short: "Adds a role.", Args: exactly("ROLE"),

@@ -30,15 +30,19 @@ func (a *app) version() *cobra.Command {
 	raise := false
 	cmd := &cobra.Command{
 		Use: "version", Short: "Shows the version of this program and of the cluster.", Args: exactly(),
-		Long: "Shows which version this program is, as paxosctl --version does, and which version the cluster has, if there is\n" +
-			"one: its nodes use no form that a release with a lower number cannot read. While it is 1, nodes can go back to\n" +
-			"release 1 one by one. The versions of the nodes' programs are in paxosctl status -o json.\n\n" +
-			"When all nodes have run a newer release for --raise-after (10m, a setting of learners), the cluster's version\n" +
-			"rises. With --raise it rises at once. After that an older program refuses the data, and leaves it as it is.",
+		Long: `Shows which version this program is, as paxosctl --version does, and which version the cluster has,
+if there is one: its nodes use no form that a release with a lower number cannot read. While it is
+1, nodes can go back to release 1 one by one. The versions of the nodes' programs are in paxosctl
+status -o json.
+
+When all nodes have run a newer release for --raise-after (10m, a setting of learners), the
+cluster's version rises. With --raise it rises at once. After that an older program refuses the
+data, and leaves it as it is.`,
 		Example: "  paxosctl version\n  paxosctl version --raise\n  paxosctl version -o json",
 	}
 	a.remoteFlags(cmd)
-	cmd.Flags().BoolVar(&raise, "raise", false, "raise the cluster's version now: there is no way back to the release before")
+	cmd.Flags().BoolVar(&raise, "raise", false,
+		"raise the cluster's version now: there is no way back to the release before")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		shown := versionShown{Version: service.Version()}
 		named := raise || a.on.kube || a.dataGiven || cmd.Flags().Changed("endpoints")

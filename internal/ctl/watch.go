@@ -44,18 +44,23 @@ func (a *app) watch() *cobra.Command {
 	w := &watcher{app: a}
 	cmd := &cobra.Command{
 		Use: "watch PREFIX [-- COMMAND...]", Short: "Shows changes of keys as they happen.",
-		Long: "Shows the changes of all keys that begin with PREFIX as they happen, each once and none left out, whichever\n" +
-			"nodes come and go, until it is interrupted. It begins now, or at the revision of --from. With -o json there\n" +
-			"is one JSON object a line, with all changes of one revision.\n\n" +
-			"With --initial it shows the keys as they are now first, as type \"present\", and then every change after them.\n" +
-			"With -o json their objects have the field \"present\": \"begin\" (forget what you have), \"keys\" any number of\n" +
-			"times, and \"end\". If the history is compacted before a change could be shown, all keys come anew.\n\n" +
-			"COMMAND is run for each change, one after another, with PAXOS_WATCH_REVISION, PAXOS_WATCH_KEY and\n" +
-			"PAXOS_WATCH_TYPE (put or delete) in its environment, and the new value as its standard input. The first that\n" +
-			"fails ends the watch, with its exit code. For each key that --initial shows it is run as for a put, with\n" +
-			"PAXOS_WATCH_PRESENT=1. Where all keys would come anew, the watch ends with exit code 3 instead.\n\n" +
-			"Exit code 3: the history from there on is no longer kept; read the keys, and watch from there. Exit code 5:\n" +
-			"nobody answered before --timeout.",
+		Long: `Shows the changes of all keys that begin with PREFIX as they happen, each once and none left out,
+whichever nodes come and go, until it is interrupted. It begins now, or at the revision of --from.
+With -o json there is one JSON object a line, with all changes of one revision.
+
+With --initial it shows the keys as they are now first, as type "present", and then every change
+after them. With -o json their objects have the field "present": "begin" (forget what you have),
+"keys" any number of times, and "end". If the history is compacted before a change could be shown,
+all keys come anew.
+
+COMMAND is run for each change, one after another, with PAXOS_WATCH_REVISION, PAXOS_WATCH_KEY and
+PAXOS_WATCH_TYPE (put or delete) in its environment, and the new value as its standard input. The
+first that fails ends the watch, with its exit code. For each key that --initial shows it is run as
+for a put, with PAXOS_WATCH_PRESENT=1. Where all keys would come anew, the watch ends with exit code
+3 instead.
+
+Exit code 3: the history from there on is no longer kept; read the keys, and watch from there. Exit
+code 5: nobody answered before --timeout.`,
 		Example: "  paxosctl watch config/\n  paxosctl watch --key config/color -o value\n  paxosctl watch config/ --from 120 -o json\n" +
 			"  paxosctl watch config/ --initial\n" +
 			"  paxosctl watch config/ -- sh -c 'echo \"$PAXOS_WATCH_KEY is now $(cat)\"'",
@@ -238,7 +243,8 @@ func (w *watcher) change(ctx context.Context, all client.Changes, e client.KeyEv
 	}
 	switch {
 	case len(program) > 0:
-		environment := []string{"PAXOS_WATCH_REVISION=" + strconv.FormatUint(uint64(revision), 10), "PAXOS_WATCH_KEY=" + e.Key,
+		environment := []string{"PAXOS_WATCH_REVISION=" + strconv.FormatUint(uint64(revision), 10), "PAXOS_WATCH_KEY=" +
+			e.Key,
 			"PAXOS_WATCH_TYPE=" + e.Type}
 		if all.Present != "" {
 			environment = append(environment, "PAXOS_WATCH_PRESENT=1")

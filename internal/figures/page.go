@@ -52,7 +52,8 @@ func allShown(dir string, shown map[string]bool) error {
 	}
 	for _, f := range files {
 		if test, ok := strings.CutSuffix(f.Name(), ".json"); ok && !shown[test] {
-			return fmt.Errorf("%s is shown nowhere: the page needs a figure of it, such as <!-- run: %s --><!-- -->", f.Name(), test)
+			return fmt.Errorf("%s is shown nowhere: the page needs a figure of it, such as <!-- run: %s --><!-- -->",
+				f.Name(), test)
 		}
 	}
 	return nil

@@ -28,7 +28,8 @@ func TestThePageShowsTheFiguresOfTheFiles(t *testing.T) {
 	}
 }
 
-const blank = "# Testing\n\n| <!-- sum: simulation/events -->0<!-- --> events | <!-- run: simulation -->never<!-- --> |\n"
+const blank = "# Testing\n\n| <!-- sum: simulation/events -->0<!-- --> events | <!-- run: simulation -->never<!-- " +
+	"--> |\n"
 
 func TestFiguresAreWrittenFromTheirFiles(t *testing.T) {
 	dir := t.TempDir()
@@ -36,7 +37,8 @@ func TestFiguresAreWrittenFromTheirFiles(t *testing.T) {
 	second.Date = "2026-01-05"
 	put(t, dir, "simulation", aLeg(5), second)
 	got, err := Page(blank+"<!-- sum: simulation/simulated seconds --><!-- -->", dir)
-	want := "# Testing\n\n| <!-- sum: simulation/events -->1,000,000<!-- --> events | <!-- run: simulation -->2026-01-02 to 2026-01-05, 3 s<!-- --> |\n" +
+	want := "# Testing\n\n| <!-- sum: simulation/events -->1,000,000<!-- --> events | <!-- run: simulation " +
+		"-->2026-01-02 to 2026-01-05, 3 s<!-- --> |\n" +
 		"<!-- sum: simulation/simulated seconds -->80,000,000 (2.5 years)<!-- -->"
 	if err != nil || got != want {
 		t.Errorf("%v: got\n%s\nwant\n%s", err, got, want)

@@ -66,7 +66,8 @@ func talk(t *testing.T, s *served, b []byte) {
 			said = want.http1
 		}
 		if string(body) != said || said == "" {
-			t.Fatalf("request %d of %x, %.60q, is answered by %s: %.60q", i/2, b, want.text, r.Header.Get("X-Server"), body)
+			t.Fatalf("request %d of %x, %.60q, is answered by %s: %.60q",
+				i/2, b, want.text, r.Header.Get("X-Server"), body)
 		}
 	}
 	testutil.Must(t, <-wrote)

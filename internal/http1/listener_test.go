@@ -86,7 +86,8 @@ func TestHalfARequestAndTheEnd(t *testing.T) {
 
 func TestALargeBodyIsReadAndALargerOneIsHandedOver(t *testing.T) {
 	s := serve(t)
-	for size, server := range map[int]string{5000: "http1", 60 << 10: "http1", 64 << 10: "http1", 64<<10 + 1: "net/http"} {
+	for size, server := range map[int]string{5000: "http1", 60 << 10: "http1", 64 << 10: "http1", 64<<10 +
+		1: "net/http"} {
 		u := s.user(t)
 		body := strings.Repeat("v", size)
 		for range 2 {

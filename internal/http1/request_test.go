@@ -158,7 +158,8 @@ func sameAsNetHTTP(t *testing.T, b []byte) bool {
 		t.Fatalf("%q: the path is %q there, %q here", b, p, r.Path)
 	}
 	for h, name := range map[Header]string{
-		Accept: "Accept", ContentType: "Content-Type", IdempotencyKey: "Idempotency-Key", SessionToken: "Paxos-Session-Token",
+		Accept: "Accept", ContentType: "Content-Type", IdempotencyKey: "Idempotency-Key",
+		SessionToken: "Paxos-Session-Token",
 	} {
 		list := theirs.Header.Values(name)
 		if len(list) > 1 || len(list) == 1 != (r.Header(h) != nil) || len(list) == 1 && list[0] != string(r.Header(h)) {
@@ -182,7 +183,8 @@ func FuzzRequests(f *testing.F) {
 		for n := range b {
 			var part Request
 			switch s, w := part.parse(b[:n]); {
-			case v == headComplete && n < size && w == headComplete, v == headComplete && n < size && w == headUnsupported:
+			case v == headComplete && n < size && w == headComplete, v == headComplete && n < size &&
+				w == headUnsupported:
 				t.Fatalf("%q: its first %d bytes are %d", b, n, w)
 			case v == headComplete && n >= size && (w != headComplete || s != size):
 				t.Fatalf("%q: with %d bytes of the body it is %d", b, n, w)

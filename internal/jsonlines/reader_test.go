@@ -24,7 +24,8 @@ func TestObjectsAreFoundHoweverTheyAreWritten(t *testing.T) {
 		"an array without end":   {Reader{Inside: true}, `{"a":1},`, []int{1}, "the list of keys has no end"},
 		"an object without end":  {Reader{}, `[{"a":1},{"a"`, []int{1}, "the last key has no end"},
 		"something else between": {Reader{}, `[{"a":1},7]`, []int{1}, "'7' stands where a key begins"},
-		"too long":               {Reader{Most: 10}, `{"a":1}` + "\n" + `{"a":"1234567"}` + "\n", []int{1}, "more than 10 bytes"},
+		"too long": {Reader{Most: 10}, `{"a":1}` + "\n" + `{"a":"1234567"}` + "\n", []int{1},
+			"more than 10 bytes"},
 	} {
 		r := x.r
 		r.In, r.Noun = bufio.NewReader(strings.NewReader(x.text)), "key"
@@ -41,7 +42,8 @@ func TestObjectsAreFoundHoweverTheyAreWritten(t *testing.T) {
 		}
 		whole := errors.Is(err, io.EOF) && len(text) == 0
 		if !slices.Equal(lines, x.lines) || whole != (x.fails == "") || !strings.Contains(err.Error(), x.fails) {
-			t.Errorf("%s: objects in the lines %v, then %q and %v; want %v, %q", name, lines, text, err, x.lines, x.fails)
+			t.Errorf("%s: objects in the lines %v, then %q and %v; want %v, %q",
+				name, lines, text, err, x.lines, x.fails)
 		}
 	}
 }

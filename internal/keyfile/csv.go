@@ -140,7 +140,8 @@ func (r *csvReader) place(names []string, line int) error {
 			r.others = append(r.others, name)
 			continue
 		case column < 0:
-			return fault(line, "delete the column, or its name and its cells", "the column %q is none of key, value and encoding", name)
+			return fault(line, "delete the column, or its name and its cells",
+				"the column %q is none of key, value and encoding", name)
 		case r.at[column] >= 0:
 			return fault(line, "delete one of them", "there are two columns %q", name)
 		}
@@ -187,7 +188,8 @@ func (r *csvReader) cannotRead(err error) error {
 	case errors.Is(err, csv.ErrQuote) && errors.As(err, &syntax):
 		return fault(r.before+syntax.StartLine, hint, "a cell that begins with a quotation mark does not end with one")
 	case errors.As(err, &syntax):
-		return fault(r.before+syntax.StartLine, hint, "a quotation mark stands within a cell that does not begin with one")
+		return fault(r.before+syntax.StartLine, hint,
+			"a quotation mark stands within a cell that does not begin with one")
 	}
 	return err
 }
@@ -208,7 +210,8 @@ func (r *csvReader) entry(row []string, line int) (Entry, error) {
 		case at >= 0 && at < len(row):
 			cells[column] = row[at]
 		case columns[column] != encodingColumn:
-			return Entry{}, fault(line, "is the file whole? An empty value has its separator too", "the row ends before its %s", columns[column])
+			return Entry{}, fault(line, "is the file whole? An empty value has its separator too",
+				"the row ends before its %s", columns[column])
 		}
 	}
 	e := Entry{Key: cells[0], Value: cells[1], Line: line}
@@ -216,7 +219,8 @@ func (r *csvReader) entry(row []string, line int) (Entry, error) {
 	switch encoding {
 	case "":
 		if e.Key != strings.TrimSpace(e.Key) {
-			return Entry{}, fault(line, `delete the blank; if it is meant, write the key as a JSON string, and json under encoding`,
+			return Entry{}, fault(line,
+				`delete the blank; if it is meant, write the key as a JSON string, and json under encoding`,
 				"the key %.60q begins or ends with a blank", e.Key)
 		}
 		return e, nil
@@ -233,7 +237,8 @@ func (r *csvReader) entry(row []string, line int) (Entry, error) {
 		e.Value, err = fromBase64(e.Value)
 	}
 	if err != nil {
-		return Entry{}, fault(line, "empty the encoding if the cells are the texts themselves", "the encoding is %s: %v", encoding, err)
+		return Entry{}, fault(line, "empty the encoding if the cells are the texts themselves",
+			"the encoding is %s: %v", encoding, err)
 	}
 	return e, nil
 }

@@ -13,11 +13,14 @@ import (
 )
 
 // table is a file of keys as a spreadsheet has it.
-var table = [][]string{{"key", "value", "encoding"}, {"config/color", "green", ""}, {"config/greeting", `hello, "world"; hi`, ""}, {"config/code", `"007"`, "json"},
+var table = [][]string{{"key", "value", "encoding"}, {"config/color", "green", ""},
+	{"config/greeting", `hello, "world"; hi`, ""}, {"config/code", `"007"`, "json"},
 	{"config/blob", "/wD+", "base64"}, {"a", "b\nc", ""}, {"empty", "", ""}, {"n", "42", ""}, {"ação", "maçã", ""}}
 
-var wanted = []Entry{{Key: "config/color", Value: "green"}, {Key: "config/greeting", Value: `hello, "world"; hi`}, {Key: "config/code", Value: "007"},
-	{Key: "config/blob", Value: "\xff\x00\xfe"}, {Key: "a", Value: "b\nc"}, {Key: "empty"}, {Key: "n", Value: "42"}, {Key: "ação", Value: "maçã"}}
+var wanted = []Entry{{Key: "config/color", Value: "green"}, {Key: "config/greeting", Value: `hello, "world"; hi`},
+	{Key: "config/code", Value: "007"},
+	{Key: "config/blob", Value: "\xff\x00\xfe"}, {Key: "a", Value: "b\nc"}, {Key: "empty"}, {Key: "n", Value: "42"},
+	{Key: "ação", Value: "maçã"}}
 
 func sheet(comma rune, rows [][]string) string {
 	var b strings.Builder
@@ -58,8 +61,7 @@ func utf16(order unicode.Endianness, mark unicode.BOMPolicy, text string) string
 
 func TestAFileIsReadAsPeopleAndSpreadsheetsSaveIt(t *testing.T) {
 	plain := sheet(',', table)
-	lines := string(written(t, JSONLines, wanted))
-	forms := map[string]string{
+	readAlike(t, map[string]string{
 		"as it is":              plain,
 		"semicolons":            sheet(';', table),
 		"tabs":                  sheet('\t', table),
@@ -72,11 +74,12 @@ func TestAFileIsReadAsPeopleAndSpreadsheetsSaveIt(t *testing.T) {
 		"UTF-16, little endian": utf16(unicode.LittleEndian, unicode.UseBOM, plain),
 		"UTF-16, big endian":    utf16(unicode.BigEndian, unicode.UseBOM, plain),
 		"UTF-16 without a mark": utf16(unicode.LittleEndian, unicode.IgnoreBOM, plain),
-		"Excel's Unicode text":  utf16(unicode.LittleEndian, unicode.UseBOM, strings.ReplaceAll(sheet('\t', table), "\n", "\r\n")),
-		"empty rows":            strings.Replace(plain, "green,\n", "green,\n\n   \n,,\n", 1) + "\n,,\n\n",
-		"a title":               "Keys of the cluster,,\n,,\n" + plain,
-		"details above":         "# Exported: 2019-04-02\n# Source: a\n" + plain,
-		"sep=":                  "sep=,\n" + plain,
+		"Excel's Unicode text": utf16(unicode.LittleEndian, unicode.UseBOM,
+			strings.ReplaceAll(sheet('\t', table), "\n", "\r\n")),
+		"empty rows":    strings.Replace(plain, "green,\n", "green,\n\n   \n,,\n", 1) + "\n,,\n\n",
+		"a title":       "Keys of the cluster,,\n,,\n" + plain,
+		"details above": "# Exported: 2019-04-02\n# Source: a\n" + plain,
+		"sep=":          "sep=,\n" + plain,
 		"capitals": sheet(',', changed(func(i int, row []string) []string {
 			if i == 0 {
 				return []string{"KEY ", "Value ", " ENCODING"}
@@ -84,9 +87,14 @@ func TestAFileIsReadAsPeopleAndSpreadsheetsSaveIt(t *testing.T) {
 			row[2] = strings.ToUpper(row[2])
 			return row
 		})),
-		"another order":       sheet(',', changed(func(_ int, row []string) []string { slices.Reverse(row); return row })),
+		"another order": sheet(',', changed(func(_ int, row []string) []string {
+			slices.Reverse(row)
+			return row
+		})),
 		"trailing separators": sheet(',', changed(func(_ int, row []string) []string { return append(row, "", "") })),
-		"remarks":             sheet(',', changed(func(i int, row []string) []string { return append(row, []string{"Remarks", "checked"}[min(i, 1)]) })),
+		"remarks": sheet(',', changed(func(i int, row []string) []string {
+			return append(row, []string{"Remarks", "checked"}[min(i, 1)])
+		})),
 		"encoding left out where it is empty": sheet(',', changed(func(i int, row []string) []string {
 			if row[2] == "" {
 				return row[:2]
@@ -94,20 +102,31 @@ func TestAFileIsReadAsPeopleAndSpreadsheetsSaveIt(t *testing.T) {
 			return row
 		})),
 		"blanks behind separators": strings.ReplaceAll(strings.ReplaceAll(plain, ",", ", "), "hello,  ", "hello, "),
+	})
+}
 
+func TestJSONIsReadAsEditorsAndOtherProgramsWriteIt(t *testing.T) {
+	lines := string(written(t, JSONLines, wanted))
+	list := strings.TrimSuffix(strings.ReplaceAll(lines, "}\n", "},\n"), ",\n")
+	readAlike(t, map[string]string{
 		"JSON Lines":               lines,
 		"JSON Lines, CR LF":        strings.ReplaceAll(lines, "\n", "\r\n"),
 		"JSON Lines, CR":           strings.ReplaceAll(lines, "\n", "\r"),
 		"JSON Lines in UTF-16":     utf16(unicode.LittleEndian, unicode.UseBOM, lines),
 		"JSON Lines, empty lines":  "\n" + strings.ReplaceAll(lines, "\n", "\n  \n"),
 		"commas behind the lines":  strings.ReplaceAll(lines, "\n", ",\n"),
-		"an array":                 "[" + strings.TrimSuffix(strings.ReplaceAll(lines, "}\n", "},\n"), ",\n") + "]\n",
+		"an array":                 "[" + list + "]\n",
 		"as jq writes it":          strings.NewReplacer(`{"`, "{\n  \"", `","`, "\",\n  \"", "}\n", "\n}\n").Replace(lines),
 		"paxosctl get -o ndjson":   strings.ReplaceAll(lines, "}\n", `,"create_revision":"5","mod_revision":"7","version":"2","lease":"00000000000000ab"}`+"\n"),
-		"paxosctl get -o json":     "{\n  \"keys\": [\n" + strings.TrimSuffix(strings.ReplaceAll(lines, "}\n", "},\n"), ",\n") + "],\n\"count\": \"8\"}\n",
+		"paxosctl get -o json":     "{\n  \"keys\": [\n" + list + "],\n\"count\": \"8\"}\n",
 		"consul kv export":         consulExport,
 		"etcdctl get --prefix '' ": etcdGet,
-	}
+	})
+}
+
+// readAlike demands the wanted keys of each form.
+func readAlike(t *testing.T, forms map[string]string) {
+	t.Helper()
 	for name, text := range forms {
 		for _, in := range []string{"", "bytes"} {
 			source := bytes.NewReader([]byte(text))
@@ -131,9 +150,12 @@ const (
 		"flags": 0,
 		"value": "Z3JlZW4="
 	},
-	{"key": "config/greeting", "flags": 42, "value": "aGVsbG8sICJ3b3JsZCI7IGhp"}, {"key": "config/code", "flags": 0, "value": "MDA3"},
-	{"key": "config/blob", "flags": 0, "value": "/wD+"}, {"key": "a", "flags": 0, "value": "Ygpj"}, {"key": "empty", "flags": 0, "value": ""},
-	{"key": "n", "flags": 0, "value": "NDI="}, {"key": "ação", "flags": 0, "value": "bWHDp8Oj", "namespace": "default", "partition": "default"}
+	{"key": "config/greeting", "flags": 42, "value": "aGVsbG8sICJ3b3JsZCI7IGhp"},
+		{"key": "config/code", "flags": 0, "value": "MDA3"},
+	{"key": "config/blob", "flags": 0, "value": "/wD+"}, {"key": "a", "flags": 0, "value": "Ygpj"},
+		{"key": "empty", "flags": 0, "value": ""},
+	{"key": "n", "flags": 0, "value": "NDI="},
+		{"key": "ação", "flags": 0, "value": "bWHDp8Oj", "namespace": "default", "partition": "default"}
 ]`
 	etcdGet = `{"header":{"cluster_id":14841639068965178418,"member_id":10276657743932975437,"revision":9,"raft_term":2},"kvs":[` +
 		`{"key":"Y29uZmlnL2NvbG9y","create_revision":2,"mod_revision":2,"version":1,"value":"Z3JlZW4="},` +

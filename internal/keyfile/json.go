@@ -106,7 +106,8 @@ func plainEntry(b []byte) (e Entry, ok bool) {
 		rest, ends := bytes.CutSuffix(rest, form[2])
 		key, value, parted := bytes.Cut(rest, form[1])
 		if begins && ends && parted {
-			return Entry{Key: string(key), Value: string(value)}, !bytes.ContainsFunc(key, special) && !bytes.ContainsFunc(value, special)
+			return Entry{Key: string(key), Value: string(value)}, !bytes.ContainsFunc(key, special) &&
+				!bytes.ContainsFunc(value, special)
 		}
 	}
 	return Entry{}, false

@@ -18,14 +18,19 @@ import (
 var formats = []Format{JSONLines, CSV}
 
 // odd are texts that a file, a decoder or a spreadsheet may change.
-var odd = []string{"", "0", "007", "-5", "-0", "1.0", "1e5", "12E4", "1234567890123456", "=1+1", "+49 30", "-x", "@a", "TRUE", "false",
-	"2024-01-02", "1/2", "10:30", "5 pm", "MARCH1", "2-Sep", "Jan 5, 2024", "€ 5", "50%", " a", "a ", "a\n", "\n", "a\nb", "a\r\nb", "\r", "a\tb", "\t",
-	`"`, `""`, `"a"`, `say "hi"`, "a,b", "a;b", `\.`, "'x", "a\x00b", "\x1b[31m", "\ufeffa", "\ufffd", "\u2028", "null", "{}", "[1]", "json",
+var odd = []string{"", "0", "007", "-5", "-0", "1.0", "1e5", "12E4", "1234567890123456", "=1+1", "+49 30", "-x", "@a",
+	"TRUE", "false",
+	"2024-01-02", "1/2", "10:30", "5 pm", "MARCH1", "2-Sep", "Jan 5, 2024", "€ 5", "50%",
+	" a", "a ", "a\n", "\n", "a\nb", "a\r\nb", "\r", "a\tb", "\t",
+	`"`, `""`, `"a"`, `say "hi"`, "a,b", "a;b", `\.`, "'x", "a\x00b", "\x1b[31m", "\ufeffa", "\ufffd", "\u2028", "null",
+	"{}", "[1]", "json",
 	"base64", "key", "value", "encoding", "# a", "sep=,", "ação", "日本", "👨‍🔬", "<b>&amp;"}
 
 func entries() *rapid.Generator[[]Entry] {
 	text := rapid.OneOf(rapid.SampledFrom(odd), rapid.String())
-	value := rapid.OneOf(text, rapid.Custom(func(t *rapid.T) string { return string(rapid.SliceOf(rapid.Byte()).Draw(t, "bytes")) }))
+	value := rapid.OneOf(text, rapid.Custom(func(t *rapid.T) string {
+		return string(rapid.SliceOf(rapid.Byte()).Draw(t, "bytes"))
+	}))
 	return rapid.SliceOf(rapid.Custom(func(t *rapid.T) Entry {
 		key := text.Filter(func(s string) bool { return s != "" && utf8.ValidString(s) }).Draw(t, "key")
 		return Entry{Key: key, Value: value.Draw(t, "value")}
@@ -79,10 +84,14 @@ func TestWhatIsWrittenIsReadAgain(t *testing.T) {
 // letter, or with a quotation mark, is one.
 func TestASpreadsheetChangesNothing(t *testing.T) {
 	for text, want := range map[string]string{
-		"green": "green", "42": "42", "-5": "-5", "0": "0", "a/1": "a/1", "config/color": "config/color", "10 apples": "10 apples", "may": "may",
-		"007": `"007"`, "1.50": `"1.50"`, "1e5": `"1e5"`, "12E4": `"12E4"`, "1234567890123456": `"1234567890123456"`, "true": `"true"`, "1,000": `"1,000"`,
-		"2024-01-02": `"2024-01-02"`, "10:30": `"10:30"`, "SEPT2": `"SEPT2"`, "2-Jan": `"2-Jan"`, "5 pm": `"5 pm"`, "€ 5": `"€ 5"`,
-		"=1+1": `"=1+1"`, "+1": `"+1"`, "-x": `"-x"`, "@SUM(1)": `"@SUM(1)"`, " a": `" a"`, "a\r\nb": `"a\r\nb"`, "a\x00": `"a\u0000"`,
+		"green": "green", "42": "42", "-5": "-5", "0": "0", "a/1": "a/1", "config/color": "config/color",
+		"10 apples": "10 apples", "may": "may",
+		"007": `"007"`, "1.50": `"1.50"`, "1e5": `"1e5"`, "12E4": `"12E4"`, "1234567890123456": `"1234567890123456"`,
+		"true": `"true"`, "1,000": `"1,000"`,
+		"2024-01-02": `"2024-01-02"`, "10:30": `"10:30"`, "SEPT2": `"SEPT2"`, "2-Jan": `"2-Jan"`, "5 pm": `"5 pm"`,
+		"€ 5":  `"€ 5"`,
+		"=1+1": `"=1+1"`, "+1": `"+1"`, "-x": `"-x"`, "@SUM(1)": `"@SUM(1)"`, " a": `" a"`, "a\r\nb": `"a\r\nb"`,
+		"a\x00": `"a\u0000"`,
 	} {
 		if got := row(Entry{Key: "k", Value: text}); got[1] != want {
 			t.Errorf("%q is written as %q, want %q", text, got[1], want)
@@ -95,10 +104,13 @@ func TestASpreadsheetChangesNothing(t *testing.T) {
 }
 
 func TestFilesAreReadableByOthers(t *testing.T) {
-	list := []Entry{{Key: "config/color", Value: "green"}, {Key: "config/code", Value: "007"}, {Key: "config/logo", Value: "\x89PNG"}, {Key: "<a>", Value: ""}}
+	list := []Entry{{Key: "config/color", Value: "green"}, {Key: "config/code", Value: "007"},
+		{Key: "config/logo", Value: "\x89PNG"}, {Key: "<a>", Value: ""}}
 	for format, want := range map[Format]string{
-		JSONLines: `{"key":"config/color","value":"green"}` + "\n" + `{"key":"config/code","value":"007"}` + "\n" + `{"key":"config/logo","value_base64":"iVBORw=="}` + "\n" + `{"key":"<a>","value":""}` + "\n",
-		CSV:       "\ufeffkey,value,encoding\nconfig/color,green,\nconfig/code,\"\"\"007\"\"\",json\nconfig/logo,iVBORw==,base64\n<a>,,\n",
+		JSONLines: `{"key":"config/color","value":"green"}` + "\n" + `{"key":"config/code","value":"007"}` + "\n" +
+			`{"key":"config/logo","value_base64":"iVBORw=="}` + "\n" + `{"key":"<a>","value":""}` + "\n",
+		CSV: "\ufeffkey,value,encoding\nconfig/color,green,\n" +
+			"config/code,\"\"\"007\"\"\",json\nconfig/logo,iVBORw==,base64\n<a>,,\n",
 	} {
 		if got := string(written(t, format, list)); got != want {
 			t.Errorf("%s:\n%s\nwant\n%s", format, got, want)
@@ -152,11 +164,13 @@ var faults = []struct {
 	{"a backup", "", "paxossnp\x01\x00\x00\x00", "it is a backup"},
 	{"an open separator", "", "key,value\na,1\nb,1,5\n", `line 3: cell 3, "5", stands in no column`},
 	{"half a row", "", "key,value\na,1\nconf", "line 3: the row ends before its value"},
-	{"an open quotation mark", "", "key,value\na,\"1\nb,2\n", "line 2: a cell that begins with a quotation mark does not end"},
+	{"an open quotation mark", "", "key,value\na,\"1\nb,2\n",
+		"line 2: a cell that begins with a quotation mark does not end"},
 	{"a lone quotation mark", "", "key,value\na,1\nb,6\" nail\n", "line 3: a quotation mark stands within a cell"},
 	{"a blank around a key", "", "key,value\na ,1\n", `line 2: the key "a " begins or ends with a blank`},
 	{"no key", "", "key,value\n,1\n", "line 2: the key is empty"},
-	{"an unknown encoding", "", "key,value,encoding\na,1,hex\n", `line 2: the encoding "hex" is neither json nor base64`},
+	{"an unknown encoding", "", "key,value,encoding\na,1,hex\n",
+		`line 2: the encoding "hex" is neither json nor base64`},
 	{"no base64", "", "key,value,encoding\na,1,base64\n", "line 2: the encoding is base64: that is no base64"},
 	{"Latin-1", "", "key,value\na,ma\xe7\xe3\n", "line 2: cell 2 is no UTF-8 text"},
 	{"a code fence", "", "```csv\nkey,value\na,1\n```\n", "line 4: the row ends before its value"},
@@ -164,14 +178,20 @@ var faults = []struct {
 	{"a spreadsheet", "", "PK\x03\x04\x14\x00", "it is a ZIP archive"},
 	{"gzip", "", "\x1f\x8b\x08", "it is compressed with gzip"},
 	{"a comment above JSON", JSONLines, "// exported\n{\"key\":\"a\",\"value\":\"1\"}\n", "line 1: malformed JSON"},
-	{"a comma too many", "", "{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\",\"value\":\"1\",}\n", "line 2: malformed JSON"},
+	{"a comma too many", "", "{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\",\"value\":\"1\",}\n",
+		"line 2: malformed JSON"},
 	{"a number", "", `{"key":"a","value":1}`, `line 1: field "value" is a JSON number; a string is needed`},
 	{"no value", "", `{"key":"a"}`, "line 1: there is no value"},
 	{"no key in JSON", "", `{"value":"a"}`, `line 1: there is no field "key"`},
-	{"half a line of JSON", "", "{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\",\"va", "line 2: the JSON ends too early"},
+	{"half a line of JSON", "", "{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\",\"va",
+		"line 2: the JSON ends too early"},
 	{"half an array", "", "[{\"key\":\"a\",\"value\":\"1\"},\n{\"key\":\"b\"", "line 2: the last key has no end"},
-	{"etcd's keys without values", "", `{"header":{"revision":5},"kvs":[{"key":"YQ==","create_revision":2}],"count":1}`, "line 1: no key has a value"},
-	{"half a character of UTF-16", "", "{\x00\"\x00k\x00e\x00y\x00\"\x00:\x00\"\x00\x00\xd8\"\x00,\x00\"\x00v\x00a\x00l\x00u\x00e\x00\"\x00:\x00\"\x00\"\x00}\x00", "line 1: a character of the UTF-16 text is broken"},
+	{"etcd's keys without values", "", `{"header":{"revision":5},"kvs":[{"key":"YQ==","create_revision":2}],"count":1}`,
+		"line 1: no key has a value"},
+	{"half a character of UTF-16", "",
+		"{\x00\"\x00k\x00e\x00y\x00\"\x00:\x00\"\x00\x00\xd8\"\x00,\x00" +
+			"\"\x00v\x00a\x00l\x00u\x00e\x00\"\x00:\x00\"\x00\"\x00}\x00",
+		"line 1: a character of the UTF-16 text is broken"},
 }
 
 func TestWhatHasNoOneMeaningIsRefusedWithItsLine(t *testing.T) {

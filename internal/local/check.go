@@ -14,7 +14,8 @@ import (
 
 // ours are the flags that say which node it is and where its cluster is: not
 // for users to give to all nodes alike.
-var ours = []string{"id", "listen", "advertise", "gossip-listen", "gossip-advertise", "data", "join", "peers", "acceptors", "learners", "local", "cluster-name",
+var ours = []string{"id", "listen", "advertise", "gossip-listen", "gossip-advertise", "data", "join", "peers",
+	"acceptors", "learners", "local", "cluster-name",
 	"tls-cert", "tls-key", "tls-ca"}
 
 // Check says what is wrong with the further flags of the nodes, as the nodes

@@ -78,7 +78,8 @@ func (c *Cluster) asker() (*http.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &http.Client{Timeout: c.http.Timeout, Transport: &http.Transport{DisableKeepAlives: true, Proxy: nil, TLSClientConfig: config}}, nil
+	return &http.Client{Timeout: c.http.Timeout,
+		Transport: &http.Transport{DisableKeepAlives: true, Proxy: nil, TLSClientConfig: config}}, nil
 }
 
 // URL is where a node answers: a URL with TLS, else host:port.

@@ -47,7 +47,8 @@ func OpenLearnerDisk(fsys wal.FS, dir string, opts LearnerOptions) (*LearnerDisk
 		return nil, snapshot.Found{}, err
 	}
 	keeper, found, err := snapshot.Open(snapshot.Options{
-		FS: fsys, Dir: dir, Cluster: d.stored.Cluster, Bind: d.Adopt, Raise: d.Raise, Config: opts.Configuration.Stamp(), Decode: opts.Decode, Room: opts.Room, Sizes: opts.Sizes,
+		FS: fsys, Dir: dir, Cluster: d.stored.Cluster, Bind: d.Adopt, Raise: d.Raise,
+		Config: opts.Configuration.Stamp(), Decode: opts.Decode, Room: opts.Room, Sizes: opts.Sizes,
 	})
 	if err != nil {
 		return nil, found, err

@@ -12,7 +12,8 @@ import (
 // the power fails, there is no member that does not know where its log begins.
 func TestRecordsAreDurableInTheirOrder(t *testing.T) {
 	floor := paxos.FloorRecord{Floor: 500, Time: 7, Position: 1}
-	turn := []paxos.Record{paxos.IdentityRecord{Identity: formingOne}, floor, paxos.IdentityRecord{Identity: memberIdentity}}
+	turn := []paxos.Record{paxos.IdentityRecord{Identity: formingOne}, floor,
+		paxos.IdentityRecord{Identity: memberIdentity}}
 	members := 0
 	for name, pick := range pickers() {
 		for n := 1; ; n++ {
@@ -30,7 +31,8 @@ func TestRecordsAreDurableInTheirOrder(t *testing.T) {
 			}
 			if found.Identity.Standing == paxos.Member {
 				if members++; len(found.Records) != 1 || found.Records[0] != paxos.Record(floor) {
-					t.Fatalf("crash before operation %d, %s survives: a member with the records %+v", n, name, found.Records)
+					t.Fatalf("crash before operation %d, %s survives: a member with the records %+v",
+						n, name, found.Records)
 				}
 			}
 			if err == nil {

@@ -151,7 +151,8 @@ func accessRequest(t *testing.T, n *testNode, route router.Route, outcome string
 		if r.Method = http.MethodPost; route.Path == "/kv" {
 			r.Method = http.MethodGet
 		}
-		protocols := map[string]string{"/kv": wire.ReadsProtocol, "/send": wire.Protocol, "/:message": transport.Protocol}
+		protocols := map[string]string{"/kv": wire.ReadsProtocol, "/send": wire.Protocol,
+			"/:message": transport.Protocol}
 		r.Header.Set("Connection", "Upgrade")
 		r.Header.Set("Upgrade", protocols[route.Path])
 		r.Header.Set(transport.HeaderFrom, "proposer1")
@@ -208,7 +209,8 @@ func TestWhoGetsWhat(t *testing.T) {
 				if cells++; got != rows[name][i] {
 					t.Errorf("%v at %s for %s: want %s, got %.200s", route, n.id, caller, rows[name][i], answer)
 				}
-				if strings.Contains(answer, hidden) && !slices.Contains([]string{"reader", "root", "operator"}, caller) {
+				if strings.Contains(answer, hidden) &&
+					!slices.Contains([]string{"reader", "root", "operator"}, caller) {
 					t.Errorf("%v at %s tells %s what they may not read: %.200s", route, n.id, caller, answer)
 				}
 			}
@@ -278,7 +280,8 @@ func TestAListDropsALoginThatHasEnded(t *testing.T) {
 	g := newGuardedCluster(t)
 	const list = `{"commands":[{"value":"x"}]}`
 	g.must(t, "POST /kv", list)
-	elsewhere := store.New(g.client.server.Node, g.client.server.relay) // as another client service: nothing is forgotten
+	// as another client service: nothing is forgotten
+	elsewhere := store.New(g.client.server.Node, g.client.server.relay)
 	root := store.Call{Caller: store.Caller{Identity: kv.Identity{User: kv.Root}}}
 	_, err := elsewhere.Do(t.Context(), root, kv.ChangePassword{Name: kv.Root})
 	testutil.Must(t, err)

@@ -41,27 +41,30 @@ func TestBadReadsAreRefused(t *testing.T) {
 	_, b := w.client.get(t, "/kv/?prefix&limit=1")
 	long := strings.Repeat("k", 4097)
 	w.refuses(t, w.both(), map[string]badRequest{
-		"no key":               {"GET", "/kv", "", nil, 400, "a key is needed"},
-		"an empty key":         {"GET", "/kv/", "", nil, 400, "a key is needed"},
-		"a key of no UTF-8":    {"GET", "/kv/%ff", "", nil, 400, "UTF-8"},
-		"a long key":           {"GET", "/kv/" + long, "", nil, 413, "4097 bytes, at most 4096"},
-		"a long end":           {"GET", "/kv/a?end=" + long, "", nil, 413, "at most 4096"},
-		"a bad flag":           {"GET", "/kv/a?prefix=maybe", "", nil, 400, "neither true nor false"},
-		"prefix and end":       {"GET", "/kv/a?prefix&end=b", "", nil, 400, "exclude each other"},
-		"an empty end":         {"GET", "/kv/a?end=", "", nil, 400, "cannot be empty"},
-		"prefix, empty end":    {"GET", "/kv/a?prefix&end=", "", nil, 400, "exclude each other"},
-		"an end of no UTF-8":   {"GET", "/kv/a?end=%ff", "", nil, 400, "the end of the range is not UTF-8"},
-		"a limit of one key":   {"GET", "/kv/a?limit=1", "", nil, 400, "is about a range"},
-		"no keys":              {"GET", "/kv/a?prefix&limit=0", "", nil, 400, "not between 1 and 10000"},
-		"too many keys":        {"GET", "/kv/a?prefix&limit=10001", "", nil, 400, "not between 1 and 10000"},
-		"a negative limit":     {"GET", "/kv/a?prefix&limit=-1", "", nil, 400, "is negative"},
-		"a large revision":     {"GET", "/kv/a?revision=" + tooLarge64, "", nil, 400, "is too large"},
-		"the future":           {"GET", "/kv/a?revision=18446744073709551615", "", nil, 400, "future-revision"},
-		"no page":              {"GET", "/kv/?prefix&page=", "", nil, 400, "no page"},
-		"another page":         {"GET", "/kv/?prefix&page=AQIDYQ%3D%3D", "", nil, 400, "no page"},
-		"a page of a count":    {"GET", "/kv/?prefix&count_only&page=" + httpio.Page{Revision: 2, Count: 2, Last: "k"}.String(), "", nil, 400, "a count has no pages"},
-		"a page of elsewhere":  {"GET", "/kv/z?prefix&page=" + httpio.Page{Revision: 2, Count: 2, Last: "k"}.String(), "", nil, 400, "another range"},
-		"a page of another":    {"GET", "/kv/?prefix&revision=1&page=" + httpio.Page{Revision: 2, Count: 2, Last: "k"}.String(), "", nil, 400, "of revision 2, not 1"},
+		"no key":             {"GET", "/kv", "", nil, 400, "a key is needed"},
+		"an empty key":       {"GET", "/kv/", "", nil, 400, "a key is needed"},
+		"a key of no UTF-8":  {"GET", "/kv/%ff", "", nil, 400, "UTF-8"},
+		"a long key":         {"GET", "/kv/" + long, "", nil, 413, "4097 bytes, at most 4096"},
+		"a long end":         {"GET", "/kv/a?end=" + long, "", nil, 413, "at most 4096"},
+		"a bad flag":         {"GET", "/kv/a?prefix=maybe", "", nil, 400, "neither true nor false"},
+		"prefix and end":     {"GET", "/kv/a?prefix&end=b", "", nil, 400, "exclude each other"},
+		"an empty end":       {"GET", "/kv/a?end=", "", nil, 400, "cannot be empty"},
+		"prefix, empty end":  {"GET", "/kv/a?prefix&end=", "", nil, 400, "exclude each other"},
+		"an end of no UTF-8": {"GET", "/kv/a?end=%ff", "", nil, 400, "the end of the range is not UTF-8"},
+		"a limit of one key": {"GET", "/kv/a?limit=1", "", nil, 400, "is about a range"},
+		"no keys":            {"GET", "/kv/a?prefix&limit=0", "", nil, 400, "not between 1 and 10000"},
+		"too many keys":      {"GET", "/kv/a?prefix&limit=10001", "", nil, 400, "not between 1 and 10000"},
+		"a negative limit":   {"GET", "/kv/a?prefix&limit=-1", "", nil, 400, "is negative"},
+		"a large revision":   {"GET", "/kv/a?revision=" + tooLarge64, "", nil, 400, "is too large"},
+		"the future":         {"GET", "/kv/a?revision=18446744073709551615", "", nil, 400, "future-revision"},
+		"no page":            {"GET", "/kv/?prefix&page=", "", nil, 400, "no page"},
+		"another page":       {"GET", "/kv/?prefix&page=AQIDYQ%3D%3D", "", nil, 400, "no page"},
+		"a page of a count": {"GET", "/kv/?prefix&count_only&page=" +
+			httpio.Page{Revision: 2, Count: 2, Last: "k"}.String(), "", nil, 400, "a count has no pages"},
+		"a page of elsewhere": {"GET", "/kv/z?prefix&page=" + httpio.Page{Revision: 2, Count: 2, Last: "k"}.String(),
+			"", nil, 400, "another range"},
+		"a page of another": {"GET", "/kv/?prefix&revision=1&page=" +
+			httpio.Page{Revision: 2, Count: 2, Last: "k"}.String(), "", nil, 400, "of revision 2, not 1"},
 		"no consistency":       {"GET", "/kv/k?consistency=", "", nil, 400, "none of linearizable"},
 		"another consistency":  {"GET", "/kv/k?consistency=quorum", "", nil, 400, "none of linearizable"},
 		"bounded by nothing":   {"GET", "/kv/k?consistency=bounded", "", nil, 400, "belong together"},
@@ -86,24 +89,35 @@ func TestBadReadsAreRefused(t *testing.T) {
 		"a lock of no UTF-8":   {"GET", "/lock/%ff", "", nil, 400, "UTF-8"},
 		"token 0":              {"GET", "/lock/a?token=0", "", nil, 400, "tokens begin at 1"},
 		"a negative token":     {"GET", "/election/a?token=-1", "", nil, 400, "is negative"},
-		"a watch of nothing":   {"GET", "/watch", "", nil, 400, "prefix or key is needed"},
-		"a watch of both":      {"GET", "/watch?prefix=a&key=b", "", nil, 400, "prefix or key is needed"},
-		"a watch of no key":    {"GET", "/watch?key=", "", nil, 400, "a key is needed"},
-		"a watch of no UTF-8":  {"GET", "/watch?prefix=%ff", "", nil, 400, "UTF-8"},
-		"a watch of a long":    {"GET", "/watch?prefix=" + long, "", nil, 413, "at most 4096"},
-		"a watch from 0":       {"GET", "/watch?prefix=&from=0", "", nil, 400, "is no revision"},
-		"a watch from beyond":  {"GET", "/watch?prefix=&from=18446744073709551615", "", nil, 400, "is no revision"},
-		"a watch for what":     {"GET", "/watch?prefix=&filter=all", "", nil, 400, "neither put nor delete"},
-		"present keys since":   {"GET", "/watch?prefix=&initial&from=2", "", nil, 400, "initial and from exclude each other"},
-		"present deletes":      {"GET", "/watch?prefix=&initial&filter=delete", "", nil, 400, "initial and filter=delete exclude"},
-		"present keys, maybe":  {"GET", "/watch?prefix=&initial=maybe", "", nil, 400, "neither true nor false"},
-		"a bad last event":     {"GET", "/watch?prefix=", "", []string{"Last-Event-ID", "x"}, 400, "Last-Event-ID"},
-		"a large last event":   {"GET", "/watch?prefix=", "", []string{"Last-Event-ID", "18446744073709551615"}, 400, "is no revision"},
-		"a watch, not so":      {"GET", "/watch?prefix=&consistency=never", "", nil, 400, "none of linearizable"},
 	})
 	if strings.Contains(string(b), `"page"`) {
 		t.Errorf("one key has a page: %s", b)
 	}
+}
+
+func TestBadWatchesAreRefused(t *testing.T) {
+	w := newTestCluster(t)
+	w.put(t, "k", "x")
+	long := strings.Repeat("k", 4097)
+	w.refuses(t, w.both(), map[string]badRequest{
+		"a watch of nothing":  {"GET", "/watch", "", nil, 400, "prefix or key is needed"},
+		"a watch of both":     {"GET", "/watch?prefix=a&key=b", "", nil, 400, "prefix or key is needed"},
+		"a watch of no key":   {"GET", "/watch?key=", "", nil, 400, "a key is needed"},
+		"a watch of no UTF-8": {"GET", "/watch?prefix=%ff", "", nil, 400, "UTF-8"},
+		"a watch of a long":   {"GET", "/watch?prefix=" + long, "", nil, 413, "at most 4096"},
+		"a watch from 0":      {"GET", "/watch?prefix=&from=0", "", nil, 400, "is no revision"},
+		"a watch from beyond": {"GET", "/watch?prefix=&from=18446744073709551615", "", nil, 400, "is no revision"},
+		"a watch for what":    {"GET", "/watch?prefix=&filter=all", "", nil, 400, "neither put nor delete"},
+		"present keys since": {"GET", "/watch?prefix=&initial&from=2", "", nil, 400,
+			"initial and from exclude each other"},
+		"present deletes": {"GET", "/watch?prefix=&initial&filter=delete", "", nil, 400,
+			"initial and filter=delete exclude"},
+		"present keys, maybe": {"GET", "/watch?prefix=&initial=maybe", "", nil, 400, "neither true nor false"},
+		"a bad last event":    {"GET", "/watch?prefix=", "", []string{"Last-Event-ID", "x"}, 400, "Last-Event-ID"},
+		"a large last event": {"GET", "/watch?prefix=", "", []string{"Last-Event-ID", "18446744073709551615"}, 400,
+			"is no revision"},
+		"a watch, not so": {"GET", "/watch?prefix=&consistency=never", "", nil, 400, "none of linearizable"},
+	})
 }
 
 func TestBadWritesAreRefused(t *testing.T) {
@@ -251,7 +265,8 @@ func TestOnlyLearnersMaintainTheState(t *testing.T) {
 
 func TestWhatIsTooMuchIsRefusedForCertain(t *testing.T) {
 	for code, status := range map[string]int{kv.FailKeys: http.StatusInsufficientStorage, kv.FailWork: http.StatusRequestEntityTooLarge} {
-		if p := httpio.Problem(store.FailureError(&kv.Failure{Code: code, Detail: "so much"})); p.Status != status || p.Kind() != code || p.Hint == "" || p.Detail != "so much" {
+		if p := httpio.Problem(store.FailureError(&kv.Failure{Code: code, Detail: "so much"})); p.Status != status ||
+			p.Kind() != code || p.Hint == "" || p.Detail != "so much" {
 			t.Errorf("%s: %+v", code, p)
 		}
 	}

@@ -126,7 +126,8 @@ func TestTheDescriptionIsTheRoutes(t *testing.T) {
 			answered[name] = append(answered[name], string(roleOf(id)))
 			of := n.server.table.classes[route.Method+" "+route.Path]
 			if needs := of == user || of == admin || of == login; ok && needs != o.secured {
-				t.Errorf("%s of a %s: a login counts is %v, the description says %v", name, roleOf(id), needs, o.secured)
+				t.Errorf("%s of a %s: a login counts is %v, the description says %v",
+					name, roleOf(id), needs, o.secured)
 			}
 			takes := slices.Clone(n.server.table.parameters[route.Method+" "+route.Path])
 			slices.Sort(takes)

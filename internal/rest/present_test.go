@@ -70,7 +70,8 @@ func changesTo(to store.WatchSink, c client.Changes) error {
 		}
 	}
 	if c.Present != "" {
-		return to.Present(store.Present{Part: store.PresentPart(c.Present), Revision: kv.Revision(c.Revision), Keys: keys})
+		return to.Present(store.Present{Part: store.PresentPart(c.Present), Revision: kv.Revision(c.Revision),
+			Keys: keys})
 	}
 	return to.Changes(events)
 }
@@ -225,7 +226,8 @@ func TestThePresentKeysOutliveALearner(t *testing.T) {
 	}}
 	err = s.Reads.Watch(ctx, store.Read{}, store.Watch{Span: kv.Prefix(storetest.Mirrored), Initial: true}, m)
 	if !errors.Is(err, storetest.ErrMirrored) || m.Begun != 1 || refused.Load() < 4 {
-		t.Errorf("the present keys came %d times, after %d refusals, and the watch ended with %v", m.Begun, refused.Load(),
+		t.Errorf("the present keys came %d times, after %d refusals, and the watch ended with %v",
+			m.Begun, refused.Load(),
 			err)
 	}
 }
@@ -242,7 +244,8 @@ func TestLearnersOfTheLastReleaseServePresentKeys(t *testing.T) {
 		return 0, ""
 	}))
 	watch := w.client.watch(t, "prefix=&initial")
-	watch.want(fmt.Sprintf("begin %d:", now), fmt.Sprintf("keys %d:put a=x of %d;", now, now), fmt.Sprintf("end %d:", now))
+	watch.want(fmt.Sprintf("begin %d:", now), fmt.Sprintf("keys %d:put a=x of %d;", now, now),
+		fmt.Sprintf("end %d:", now))
 	w.put(t, "a", "y")
 	watch.want(fmt.Sprintf("%d:put a=y;", now+1))
 	watch.stop()

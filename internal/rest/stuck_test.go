@@ -42,11 +42,13 @@ func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
 				"/accept": `{"proposals":[{"slot":"1"}]}`, "/kv/k": `{"increment":"1"}`,
 				"/kv":    `{"commands":[{"value":"x"}]}`,
 				"/lease": `{"ttl":"10s"}`, "/compact": `{"revision":"1"}`, "/auth/users/x": `{"no_password":true}`,
-				"/auth/users/x/password": `{"no_password":true}`, "/auth/roles/x/permissions": `{"key":"k","access":"read"}`}[path]
+				"/auth/users/x/password":    `{"no_password":true}`,
+				"/auth/roles/x/permissions": `{"key":"k","access":"read"}`}[path]
 			if body == "" && route.Method == http.MethodPost {
 				body = "{}"
 			}
-			path += map[string]string{"DELETE /auth/roles/x/permissions": "?prefix", "/watch": "?prefix", "/kv": "?prefix", "DELETE /lock/x": "?token=1",
+			path += map[string]string{"DELETE /auth/roles/x/permissions": "?prefix", "/watch": "?prefix",
+				"/kv": "?prefix", "DELETE /lock/x": "?token=1",
 				"DELETE /election/x": "?token=1",
 				"PUT /election/x":    "?token=1"}[strings.TrimPrefix(route.Method+" "+path, "GET ")]
 			if roleOf(id) == paxos.ClientRole {
@@ -80,7 +82,8 @@ func isMessage(path string) bool {
 
 // concrete gives a route's path with something in the place of its parameters.
 func concrete(path string) string {
-	return strings.NewReplacer(":key", "0000000000000001", ":sequence", "1", ":id", "0000000000000001", ":name", "x", ":role", "r",
+	return strings.NewReplacer(":key", "0000000000000001", ":sequence", "1", ":id", "0000000000000001", ":name", "x",
+		":role", "r",
 		"*key", "k").Replace(path)
 }
 

@@ -24,7 +24,8 @@ func (n *testNode) secure(t testing.TB, s *config.Settings, p *Parts) {
 	p.Identity, n.hub.Dialer = identity, tlsnet.Dialer{Identity: identity, Require: s.TLS.Require}
 	own, err := tls.LoadX509KeyPair(s.TLS.Certificate, s.TLS.Key)
 	testutil.Must(t, err)
-	n.url, n.web = "https://"+n.address, asker(&tls.Config{Certificates: []tls.Certificate{own}, InsecureSkipVerify: true})
+	n.url, n.web = "https://"+n.address,
+		asker(&tls.Config{Certificates: []tls.Certificate{own}, InsecureSkipVerify: true})
 }
 
 func asker(c *tls.Config) *http.Client {
@@ -87,13 +88,15 @@ func TestWithoutTLSTheWayOutIsSaid(t *testing.T) {
 func TestRoutesAnswerWhomTheirClassNames(t *testing.T) {
 	w, a := newSecureCluster(t, "--tls-require=nodes", "--pprof")
 	learner := a.Node(t, certs.Node{Role: paxos.LearnerRole, ID: "learner1"})
-	for who, c := range map[string]*tls.Config{"nobody": nil, "TLS alone": a.Client(), "a user": a.Client(a.User(t, "alice")),
+	for who, c := range map[string]*tls.Config{"nobody": nil, "TLS alone": a.Client(),
+		"a user":      a.Client(a.User(t, "alice")),
 		"an operator": a.Client(a.Operator(t, "bob")), "a node": a.Client(learner)} {
 		known := who == "an operator" || who == "a node"
 		for _, n := range w.all() {
 			asked := n.as(c)
 			for _, route := range n.routes {
-				if route.Method == http.MethodHead || strings.Contains(route.Path, "/profile") || strings.Contains(route.Path, "/trace") {
+				if route.Method == http.MethodHead || strings.Contains(route.Path, "/profile") ||
+					strings.Contains(route.Path, "/trace") {
 					continue
 				}
 				of, found := n.server.table.classes[route.Method+" "+route.Path]
@@ -106,7 +109,8 @@ func TestRoutesAnswerWhomTheirClassNames(t *testing.T) {
 				r, b := asked.call(t, route.Method, concrete(route.Path)+"?nonsense", nil)
 				refused := strings.Contains(string(b), "urn:paxos:needs-certificate")
 				if refused != (of == peers && !known) || refused && r.StatusCode != http.StatusForbidden {
-					t.Errorf("%s asks %s for %s %s (class %d): %d %s", who, n.id, route.Method, route.Path, of, r.StatusCode, b)
+					t.Errorf("%s asks %s for %s %s (class %d): %d %s",
+						who, n.id, route.Method, route.Path, of, r.StatusCode, b)
 				}
 			}
 		}
@@ -130,7 +134,8 @@ func TestNodesSpeakForThemselvesOnly(t *testing.T) {
 		}
 	}
 	r, b := knock(t, learner, "proposer1")
-	wantProblem(t, "a stream of another node", r, b, http.StatusForbidden, "needs-certificate", "does not name proposer1")
+	wantProblem(t, "a stream of another node", r, b, http.StatusForbidden, "needs-certificate",
+		"does not name proposer1")
 }
 
 // TestAStreamCarriesWhatTheRoleSends: a learner asks, and may not lead. It is one that the
@@ -140,7 +145,9 @@ func TestAStreamCarriesWhatTheRoleSends(t *testing.T) {
 	dir, self := t.TempDir(), certs.Node{Role: paxos.LearnerRole, ID: "learner2"}
 	a.Write(t, dir, a.Node(t, self))
 	files := tlsnet.Files{Certificate: dir + "/cert.pem", Key: dir + "/key.pem", Authorities: dir + "/ca.pem"}
-	identity, err := tlsnet.Open(files, tlsnet.Owner{Node: self, Cluster: authority.Cluster}, func(err error) { t.Error(err) })
+	identity, err := tlsnet.Open(files, tlsnet.Owner{Node: self, Cluster: authority.Cluster}, func(err error) {
+		t.Error(err)
+	})
 	testutil.Must(t, err)
 	s := dial(t, w.acceptor, "learner2")
 	s.hub.Dialer = tlsnet.Dialer{Identity: identity, Require: tlsnet.RequireAll}

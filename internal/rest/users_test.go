@@ -19,7 +19,8 @@ func (w *testCluster) raise(t *testing.T) {
 	t.Helper()
 	raise := paxos.Command{Sequence: 1, Body: kv.Encode(kv.Raise{Version: paxos.FirstVersion + 1})}
 	learner := paxos.Header{Node: "learner1", Cluster: paxos.ClusterID{7}, Config: members.Stamp()}
-	testutil.Must(t, w.proposer.server.Take(learner.Envelope("proposer1", paxos.Propose{Commands: []paxos.Command{raise}})))
+	testutil.Must(t, w.proposer.server.Take(learner.Envelope("proposer1",
+		paxos.Propose{Commands: []paxos.Command{raise}})))
 	testutil.Until(t, "the state has the version", func() bool {
 		version := make(chan paxos.Number, 1)
 		testutil.Must(t, w.learner.loop.Inspect(context.Background(),
@@ -57,8 +58,10 @@ func take(t *testing.T, address string, steps ...step) {
 	t.Helper()
 	for _, s := range steps {
 		r := ask(t, address, s.text())
-		if r.status != s.status || !strings.Contains(r.body, s.says) || s.lacks != "" && strings.Contains(r.body+r.head, s.lacks) {
-			t.Errorf("%s as %q: %d\n%s\n%s\nwant %d, with %q and without %q", s.line, s.login, r.status, r.head, r.body, s.status, s.says, s.lacks)
+		if r.status != s.status || !strings.Contains(r.body, s.says) ||
+			s.lacks != "" && strings.Contains(r.body+r.head, s.lacks) {
+			t.Errorf("%s as %q: %d\n%s\n%s\nwant %d, with %q and without %q",
+				s.line, s.login, r.status, r.head, r.body, s.status, s.says, s.lacks)
 		}
 	}
 }
@@ -68,7 +71,8 @@ func TestTheLifeOfUsers(t *testing.T) {
 	w := newTestCluster(t, "--request-timeout=10s")
 	w.raise(t)
 	way := inBothWays(t, w.client)
-	root, reader, writer := client.Basic("root", "secret"), client.Basic("reader", "read"), client.Basic("writer", "write")
+	root, reader, writer := client.Basic("root", "secret"), client.Basic("reader", "read"),
+		client.Basic("writer", "write")
 	for key, address := range map[string]string{"fast": w.client.address, "plain": way.plain.Listener.Addr().String()} {
 		take(t, address,
 			step{"", "POST /auth/enable", "", 409, "root-needed", ""},
@@ -88,7 +92,8 @@ func TestTheLifeOfUsers(t *testing.T) {
 			step{reader, "GET /auth/users", "", 403, "permission-denied", ""},
 			step{reader, "GET /auth/users/reader", "", 200, `{"name":"reader","roles":[]}`, ""},
 			step{reader, "PUT /auth/users/reader/roles/root", "", 403, "permission-denied", ""},
-			step{reader, "PUT /auth/users/eve", `{"password":"x"}`, 403, "permission-denied", `"outcome"`}, // not hashed
+			// not hashed
+			step{reader, "PUT /auth/users/eve", `{"password":"x"}`, 403, "permission-denied", `"outcome"`},
 			step{root, "PUT /auth/roles/r", "", 200, "", ""},
 			step{root, "PUT /auth/roles/w", "", 200, "", ""},
 			step{root, "PUT /auth/roles/r/permissions", `{"key":"a/","prefix":true,"access":"read"}`, 200, "", ""},
@@ -118,7 +123,8 @@ func TestTheLifeOfUsers(t *testing.T) {
 			step{"", "GET /kv/a/1", "", 200, "y", ""},
 			// The next address begins anew.
 			step{"", "DELETE /auth/roles/r", "", 200, "", ""}, step{"", "DELETE /auth/roles/w", "", 200, "", ""},
-			step{"", "DELETE /auth/users/reader", "", 200, "", ""}, step{"", "DELETE /auth/users/writer", "", 200, "", ""},
+			step{"", "DELETE /auth/users/reader", "", 200, "", ""},
+			step{"", "DELETE /auth/users/writer", "", 200, "", ""},
 			step{"", "DELETE /auth/users/root", "", 200, "", ""},
 		)
 	}

@@ -37,7 +37,10 @@ func TestANodeWaitsForItsDirectory(t *testing.T) {
 				t.Errorf("it answers %d with another's directory", code)
 			}
 			testutil.Must(t, lock.Unlock())
-			testutil.Until(t, "it answers", func() bool { code, _, err := get(s.Listen, "/livez"); return err == nil && code == http.StatusOK })
+			testutil.Until(t, "it answers", func() bool {
+				code, _, err := get(s.Listen, "/livez")
+				return err == nil && code == http.StatusOK
+			})
 			stop()
 			testutil.Must(t, <-ended)
 		})
@@ -57,7 +60,9 @@ func TestANodeThatWaitsForItsDirectoryCanBeStopped(t *testing.T) {
 			defer stop()
 			go func() { ended <- service.Run(ctx, s, log) }()
 			if wait == "10m" {
-				testutil.Until(t, "it waits", func() bool { return strings.Contains(log.String(), "waits for at most") })
+				testutil.Until(t, "it waits", func() bool {
+					return strings.Contains(log.String(), "waits for at most")
+				})
 				stop()
 			}
 			select {
@@ -82,7 +87,10 @@ func TestANodeIsReadyWhenItHasCaughtUp(t *testing.T) {
 	learner := runInside(t, paxos.LearnerRole, append(learnerFlags(t.TempDir()), "--join", gossip)...)
 	client := runInside(t, paxos.ClientRole, "--join", gossip)
 	for _, n := range []*inside{learner, client} {
-		testutil.Until(t, "it is ready", func() bool { code, _, err := get(n.address, "/readyz"); return err == nil && code == http.StatusOK })
+		testutil.Until(t, "it is ready", func() bool {
+			code, _, err := get(n.address, "/readyz")
+			return err == nil && code == http.StatusOK
+		})
 	}
 	if h := healthOf(t, learner.address); h.Cluster.IsZero() {
 		t.Error("the learner is ready and knows no cluster")

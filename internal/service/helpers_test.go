@@ -127,7 +127,10 @@ func answerOf(r *http.Response, err error) (int, []byte, error) {
 
 func alive(t testing.TB, address string) {
 	t.Helper()
-	testutil.Until(t, address+" answers", func() bool { code, _, err := get(address, "/livez"); return err == nil && code == http.StatusOK })
+	testutil.Until(t, address+" answers", func() bool {
+		code, _, err := get(address, "/livez")
+		return err == nil && code == http.StatusOK
+	})
 }
 
 func healthOf(t testing.TB, address string) (h client.Health) {

@@ -191,7 +191,8 @@ func TestAStateNamesItsClusterWithoutAQuorum(t *testing.T) {
 	testutil.Must(t, c.acceptor.end())
 	testutil.Must(t, c.learner.end())
 	c.startLearner(t)
-	if h := healthOf(t, c.learner.address); !h.Cluster.IsZero() || h.Disk == nil || h.Disk.Cluster == nil || *h.Disk.Cluster != cluster {
+	if h := healthOf(t, c.learner.address); !h.Cluster.IsZero() || h.Disk == nil || h.Disk.Cluster == nil ||
+		*h.Disk.Cluster != cluster {
 		t.Errorf("/health shows the cluster %s, and the disk as %+v", h.Cluster, h.Disk)
 	}
 	r, err := http.Get("http://" + c.learner.address + "/snapshot")
@@ -207,7 +208,10 @@ func TestAFullDiskIsSaidAndShown(t *testing.T) {
 	dir := t.TempDir()
 	a := runInside(t, paxos.AcceptorRole, append(dataFlags(dir), "--disk-limit-bytes", strconv.Itoa(4*65536))...)
 	initialise(t, a.address)
-	testutil.Until(t, "there is a reserve for the next start", func() bool { _, err := os.Stat(filepath.Join(dir, "spare.tmp")); return err == nil })
+	testutil.Until(t, "there is a reserve for the next start", func() bool {
+		_, err := os.Stat(filepath.Join(dir, "spare.tmp"))
+		return err == nil
+	})
 	testutil.Until(t, "the disk is looked at", func() bool { return metric(t, a.address, "paxos_disk_full") == 0 })
 	// Two segments of four are used from the beginning; nothing truncates here.
 	proposal := func(slot int) string {
@@ -222,7 +226,9 @@ func TestAFullDiskIsSaidAndShown(t *testing.T) {
 		}
 	}
 	testutil.Until(t, "the disk is full", func() bool { return metric(t, a.address, "paxos_disk_full") == 1 })
-	testutil.Until(t, "the log says so", func() bool { return strings.Contains(a.log.String(), "the disk is full: the journal in ") })
+	testutil.Until(t, "the log says so", func() bool {
+		return strings.Contains(a.log.String(), "the disk is full: the journal in ")
+	})
 	if d := healthOf(t, a.address).Disk; d == nil || !d.Full || d.Size != 4*65536 || d.Used < d.Size*9/10 || d.Free != max(0, d.Size-d.Used) || !strings.Contains(d.Why, d.Path) {
 		t.Errorf("/health shows the disk as %+v", d)
 	}

@@ -19,22 +19,23 @@ import (
 
 // Sizes and times that follow from the settings, or are nobody's to tune.
 const (
-	pageBytes        = 1 << 20
-	largeBytes       = 32 << 10 // above it a second telling costs more than to wait for the first
-	batchBytes       = 1 << 20
-	batchCommands    = 4096
-	waitingCommands  = 2 * pendingCommands // all that one client service may have pending is half of it
-	waitingBytes     = 2 * transport.QueueBytes
-	resendAfter      = 200 * time.Millisecond
-	pullAfter        = 100 * time.Millisecond
-	finishAfter      = 500 * time.Millisecond
-	reportEvery      = 200 * time.Millisecond
-	sendAgainAfter   = 300 * time.Millisecond
-	retryAfter       = 30 * time.Millisecond
-	abandonAfter     = 10 * time.Minute
-	pendingCommands  = 1 << 16
-	pendingBytes     = transport.QueueBytes - 8<<20 // with what commands take beside their bodies it may all wait for one proposer
-	touchAfter       = time.Hour                    // a session that nobody uses for a day of log time ends
+	pageBytes       = 1 << 20
+	largeBytes      = 32 << 10 // above it a second telling costs more than to wait for the first
+	batchBytes      = 1 << 20
+	batchCommands   = 4096
+	waitingCommands = 2 * pendingCommands // all that one client service may have pending is half of it
+	waitingBytes    = 2 * transport.QueueBytes
+	resendAfter     = 200 * time.Millisecond
+	pullAfter       = 100 * time.Millisecond
+	finishAfter     = 500 * time.Millisecond
+	reportEvery     = 200 * time.Millisecond
+	sendAgainAfter  = 300 * time.Millisecond
+	retryAfter      = 30 * time.Millisecond
+	abandonAfter    = 10 * time.Minute
+	pendingCommands = 1 << 16
+	// with what commands take beside their bodies it may all wait for one proposer
+	pendingBytes     = transport.QueueBytes - 8<<20
+	touchAfter       = time.Hour // a session that nobody uses for a day of log time ends
 	keptOutcomes     = 4096
 	keptBytes        = 4 << 20
 	freshAfter       = 5 * time.Second // a million keys later, the first of them may be forgotten

@@ -132,7 +132,8 @@ func (r *running) build(ctx context.Context) error {
 	if err := r.secure(hub); err != nil {
 		return err
 	}
-	opts := node.Options{Role: r.role, Network: hub, Tick: r.settings.Tick, Admit: store.Admit(r.settings), Now: time.Now, Meter: r.measured}
+	opts := node.Options{Role: r.role, Network: hub, Tick: r.settings.Tick, Admit: store.Admit(r.settings),
+		Now: time.Now, Meter: r.measured}
 	if r.disk != nil {
 		opts.Store, opts.Admit = r.disk, r.withRoom(opts.Admit)
 	}

@@ -91,8 +91,8 @@ func (r *running) raiseDisk(ctx context.Context, version paxos.Number) (err erro
 	return err
 }
 
-// raise has the next version proposed while all nodes have read it for --raise-after. A store that is empty is raised at
-// once, because nobody needs a way back.
+// raise has the next version proposed while all nodes have read it for --raise-after. A store that is empty is raised
+// at once, because nobody needs a way back.
 func (r *running) raise(version paxos.Number, empty bool, now time.Time) {
 	v := &r.learner.versions
 	v.mu.Lock()

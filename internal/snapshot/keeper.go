@@ -181,7 +181,8 @@ func (k *Keeper) look(name string, slot paxos.Slot, decode bool) (w which, state
 		return w, nil, err
 	}
 	if h.Slot != slot {
-		return w, nil, &DamageError{File: path, Reason: fmt.Sprintf("it is the snapshot of slot %d under the name of another", h.Slot)}
+		return w, nil, &DamageError{File: path,
+			Reason: fmt.Sprintf("it is the snapshot of slot %d under the name of another", h.Slot)}
 	}
 	if k.opts.Cluster.IsZero() {
 		return w, nil, &ForeignError{path, "cluster", h.Cluster.String(), "none yet"}

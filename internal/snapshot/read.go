@@ -81,7 +81,8 @@ func (s *source) take(n int) ([]byte, error) {
 		return nil, err
 	}
 	ends := s.at + int64(len(s.buf))
-	return nil, &DamageError{File: s.name, Offset: s.at, Reason: fmt.Sprintf("the file ends at byte %d", ends), Cut: true}
+	return nil, &DamageError{File: s.name, Offset: s.at, Reason: fmt.Sprintf("the file ends at byte %d", ends),
+		Cut: true}
 }
 
 // pass goes on behind what was taken.

@@ -82,7 +82,8 @@ func TestLogins(t *testing.T) {
 	if _, err := s.Do(t.Context(), root, kv.ChangePassword{Name: "reader", Hash: ""}); err != nil {
 		t.Fatal(err)
 	}
-	for _, c := range []store.Credentials{{Token: login.Token}, {Name: "reader", Password: "secret"}, {Name: "reader"}} {
+	for _, c := range []store.Credentials{{Token: login.Token}, {Name: "reader", Password: "secret"},
+		{Name: "reader"}} {
 		if _, err := r.Login(t.Context(), c, 0); code(err) != kv.FailUnauthenticated {
 			t.Errorf("after the password was changed: %v", err)
 		}

@@ -40,7 +40,8 @@ func (c *credentials) clientConfig(cluster string, whom certs.Node) *tls.Config 
 		InsecureSkipVerify: true, // #nosec G402 -- VerifyConnection checks the chain and the name
 		VerifyConnection: func(s tls.ConnectionState) error {
 			_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: c.authorities,
-				Intermediates: poolOf(s.PeerCertificates[1:]), KeyUsages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})
+				Intermediates: poolOf(s.PeerCertificates[1:]),
+				KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})
 			if err != nil {
 				return err
 			}

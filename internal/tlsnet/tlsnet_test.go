@@ -125,7 +125,8 @@ func TestNodesKnowEachOtherByTheirCertificates(t *testing.T) {
 			t.Errorf("%+v came", got)
 		}
 	}
-	for _, whom := range []certs.Node{{Role: paxos.AcceptorRole, ID: "acceptor2"}, {Role: paxos.LearnerRole, ID: "acceptor1"},
+	for _, whom := range []certs.Node{{Role: paxos.AcceptorRole, ID: "acceptor2"},
+		{Role: paxos.LearnerRole, ID: "acceptor1"},
 		{Role: paxos.LearnerRole}} {
 		if _, err := dialled(d, s.Addr().String(), whom); err == nil || !strings.Contains(err.Error(), "and not for") {
 			t.Errorf("%v was asked for: %v", whom, err)
@@ -145,12 +146,14 @@ func TestForeignAndEndedCertificatesAreRefused(t *testing.T) {
 			_, err = conn.Read(make([]byte, 1)) // the refusal comes after the handshake
 			_ = conn.Close()
 		}
-		if got := <-s.came; got.err == nil || !strings.Contains(got.err.Error(), what) || err == nil || !strings.Contains(err.Error(), "remote error: tls") {
+		if got := <-s.came; got.err == nil || !strings.Contains(got.err.Error(), what) || err == nil ||
+			!strings.Contains(err.Error(), "remote error: tls") {
 			t.Errorf("%s: the node says %v, the other side hears %v", what, got.err, err)
 		}
 	}
 	// The same the other way round.
-	for what, i := range map[string]*Identity{"expired": open(t, a, learner1, ended), "unknown": open(t, other, learner1, other.Node(t, learner1))} {
+	for what, i := range map[string]*Identity{"expired": open(t, a, learner1, ended),
+		"unknown": open(t, other, learner1, other.Node(t, learner1))} {
 		port := serve(t, i)
 		d := Dialer{Identity: open(t, a, acceptor1, a.Node(t, acceptor1)), Require: RequireNone}
 		if _, err := dialled(d, port.Addr().String(), learner1); err == nil || !strings.Contains(err.Error(), what) {
@@ -247,7 +250,9 @@ func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
 		first, second := until(10*time.Minute), until(20*time.Minute)
 		a.Write(t, dir, first)
 		var told []string
-		i, err := Open(filesIn(dir), Owner{acceptor1, authority.Cluster}, func(err error) { told = append(told, err.Error()) })
+		i, err := Open(filesIn(dir), Owner{acceptor1, authority.Cluster}, func(err error) {
+			told = append(told, err.Error())
+		})
 		testutil.Must(t, err)
 		want := func(what string, c tls.Certificate, words ...string) {
 			t.Helper()
@@ -309,7 +314,8 @@ func TestWhatIsWrongWithFilesIsSaid(t *testing.T) {
 		testutil.Must(t, f.Check(owner), os.Link(f.Certificate, filepath.Join(dir, "own.pem")),
 			os.Link(f.Key, filepath.Join(dir, "own.key")))
 		spoil(dir, &f)
-		if err := f.Check(owner); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "\n") {
+		if err := f.Check(owner); err == nil || !strings.Contains(err.Error(), want) ||
+			strings.Contains(err.Error(), "\n") {
 			t.Errorf("%q: %v", want, err)
 		}
 	}

@@ -69,7 +69,8 @@ func TestAFlawedStreamEndsAndNoOtherDoes(t *testing.T) {
 }
 
 func TestTheLargestFrameIsRead(t *testing.T) {
-	if b, err := readFrame(bytes.NewReader(frameOf(make([]byte, MaxFrameBytes)))); err != nil || len(b) != MaxFrameBytes {
+	if b, err := readFrame(bytes.NewReader(frameOf(make([]byte, MaxFrameBytes)))); err != nil ||
+		len(b) != MaxFrameBytes {
 		t.Errorf("%d bytes, %v", len(b), err)
 	}
 }

@@ -57,7 +57,8 @@ func (p *peer) welcome(t testing.TB, conn net.Conn) {
 		return
 	}
 	t.Cleanup(func() { _ = conn.Close() })
-	_, _ = conn.Write([]byte("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + Protocol + "\r\n" +
+	_, _ = conn.Write([]byte("HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + Protocol +
+		"\r\n" +
 		HeaderFrom + ": " + string(p.id) + "\r\n" + HeaderStart + ": " + p.start + "\r\n\r\n"))
 	p.streams <- &testStream{Conn: conn, in: in}
 }

@@ -29,11 +29,13 @@ func TestStreamsAreRefusedToWhoDoesNotReadTheClustersVersion(t *testing.T) {
 		t.Errorf("a learner that says version 2: %v, version %d", err, h.Version())
 	}
 	err := h.CheckVersions("old1", says("", ""))
-	if !errors.As(err, new(*OlderError)) || !strings.Contains(err.Error(), "old1 reads up to version 1: it needs release 2") {
+	if !errors.As(err, new(*OlderError)) ||
+		!strings.Contains(err.Error(), "old1 reads up to version 1: it needs release 2") {
 		t.Errorf("an old node: %v", err)
 	}
 	err = h.CheckVersions("new1", says("9", "9"))
-	if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), "take release 9 or a later one") || h.Version() != 2 {
+	if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), "take release 9 or a later one") ||
+		h.Version() != 2 {
 		t.Errorf("a node of another age: %v, version %d", err, h.Version())
 	}
 	if err := h.Newer(); err != nil {
@@ -59,5 +61,7 @@ func TestAPeerIsToldOfTheVersionByANewStream(t *testing.T) {
 	}
 	h.Raise(2)
 	old.stream(t)
-	testutil.Until(t, "the end of the streams to one that does not read it", func() bool { return len(h.Streams()) == 0 })
+	testutil.Until(t, "the end of the streams to one that does not read it", func() bool {
+		return len(h.Streams()) == 0
+	})
 }

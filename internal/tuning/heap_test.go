@@ -33,7 +33,8 @@ func TestThePercentageIsNotSetForASmallDifference(t *testing.T) {
 
 func TestANodeReturnsMemoryOnceAfterEachLoad(t *testing.T) {
 	// Between two looks a node works (w) or rests (r), and then returns memory (!) or not.
-	for _, looks := range []string{"w w w w w w", "r r r r! r r r r r r", "r r r w r r r r! r", "r r r r! w r r r r! r"} {
+	for _, looks := range []string{"w w w w w w", "r r r r! r r r r r r", "r r r w r r r r! r",
+		"r r r r! w r r r r! r"} {
 		var h heapTuner
 		for i, look := range strings.Fields(looks) {
 			allocated := h.allocated + restBytes

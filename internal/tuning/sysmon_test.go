@@ -14,14 +14,15 @@ import (
 func TestTheEnvironmentSetsSchedtraceUnlessToldOtherwise(t *testing.T) {
 	const set = "GODEBUG=schedtrace=2147483647"
 	for name, c := range map[string]struct{ env, want []string }{
-		"nothing":        {[]string{"A=1"}, []string{"A=1", set}},
-		"empty":          {[]string{"GODEBUG=", "B=2"}, []string{"B=2", set}},
-		"something else": {[]string{"GODEBUG=gctrace=1", "B=2"}, []string{"B=2", "GODEBUG=gctrace=1,schedtrace=2147483647"}},
-		"set already":    {[]string{set}, []string{set}},
-		"another value":  {[]string{"GODEBUG=schedtrace=0,gctrace=1"}, []string{"GODEBUG=schedtrace=0,gctrace=1"}},
-		"named":          {[]string{"PAXOS_TUNING=collector,monitor"}, []string{"PAXOS_TUNING=collector,monitor", set}},
-		"not named":      {[]string{"PAXOS_TUNING=collector"}, []string{"PAXOS_TUNING=collector"}},
-		"none":           {[]string{"PAXOS_TUNING=none"}, []string{"PAXOS_TUNING=none"}},
+		"nothing": {[]string{"A=1"}, []string{"A=1", set}},
+		"empty":   {[]string{"GODEBUG=", "B=2"}, []string{"B=2", set}},
+		"something else": {[]string{"GODEBUG=gctrace=1", "B=2"},
+			[]string{"B=2", "GODEBUG=gctrace=1,schedtrace=2147483647"}},
+		"set already":   {[]string{set}, []string{set}},
+		"another value": {[]string{"GODEBUG=schedtrace=0,gctrace=1"}, []string{"GODEBUG=schedtrace=0,gctrace=1"}},
+		"named":         {[]string{"PAXOS_TUNING=collector,monitor"}, []string{"PAXOS_TUNING=collector,monitor", set}},
+		"not named":     {[]string{"PAXOS_TUNING=collector"}, []string{"PAXOS_TUNING=collector"}},
+		"none":          {[]string{"PAXOS_TUNING=none"}, []string{"PAXOS_TUNING=none"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := slices.Clone(c.env)

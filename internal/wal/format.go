@@ -79,7 +79,8 @@ func (h segmentHeader) encode() []byte {
 	return b
 }
 
-// decodeSegmentHeader gives the header, or what is wrong with it; newer is true when it is whole, and a newer release's.
+// decodeSegmentHeader gives the header, or what is wrong with it; newer is true when it is whole, and a newer
+// release's.
 func decodeSegmentHeader(b []byte) (h segmentHeader, reason string, newer bool) {
 	switch {
 	case !bytes.Equal(b[:8], magic):

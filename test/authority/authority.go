@@ -96,10 +96,11 @@ func (a *Authority) User(t testing.TB, name string) tls.Certificate {
 // Client makes the settings of a client that trusts this authority, whatever the server's address, and has this
 // certificate, or none.
 func (a *Authority) Client(own ...tls.Certificate) *tls.Config {
-	return &tls.Config{Certificates: own, InsecureSkipVerify: true, VerifyConnection: func(s tls.ConnectionState) error {
-		_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: a.pool()})
-		return err
-	}}
+	return &tls.Config{Certificates: own, InsecureSkipVerify: true,
+		VerifyConnection: func(s tls.ConnectionState) error {
+			_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: a.pool()})
+			return err
+		}}
 }
 
 func (a *Authority) pool() *x509.CertPool {
@@ -125,6 +126,7 @@ func (a *Authority) Write(t testing.TB, dir string, c tls.Certificate) {
 
 // Flags are the flags of a node that uses what Write wrote.
 func Flags(dir string) []string {
-	return []string{"--tls-cert", filepath.Join(dir, "cert.pem"), "--tls-key", filepath.Join(dir, "key.pem"), "--tls-ca",
+	return []string{"--tls-cert", filepath.Join(dir, "cert.pem"), "--tls-key", filepath.Join(dir, "key.pem"),
+		"--tls-ca",
 		filepath.Join(dir, "ca.pem")}
 }

@@ -42,7 +42,8 @@ func judgeSums(_ context.Context, r *recorder) error {
 		last, _ := before(part, math.MaxInt64, "read")
 		// A counter whose increments never came is not there.
 		if got := last.Output.(told).value; got != strconv.Itoa(acks) && (got != "" || acks != 0) {
-			r.report.Errorf("%s is %s in the end, and %d increments were acknowledged", part[0].Input.(asked).key, got, acks)
+			r.report.Errorf("%s is %s in the end, and %d increments were acknowledged",
+				part[0].Input.(asked).key, got, acks)
 		}
 		sum += acks
 	}
@@ -96,7 +97,8 @@ func (u *user) increment(key, name string) {
 }
 
 func (u *user) incrementOnce(node *node, key, name, timeout string) (client.Written, fate) {
-	a := u.ask(node, http.MethodPost, u.r.path(key, timeout), `{"increment":"1"}`, http.Header{"Idempotency-Key": {name}})
+	a := u.ask(node, http.MethodPost, u.r.path(key, timeout), `{"increment":"1"}`,
+		http.Header{"Idempotency-Key": {name}})
 	var w client.Written
 	if a.fate == declined {
 		u.report.Errorf("%s of %s: %+v", name, key, a.problem)
@@ -117,6 +119,7 @@ func (u *user) again(node *node, key, name string, first client.Written) {
 	}
 	u.r.count("repeated")
 	if w.Revision != first.Revision || w.Key.Text() != first.Key.Text() || w.Key.Mod != first.Key.Mod || w.Key.Version != first.Key.Version {
-		u.report.Errorf("%s of %s was answered with %+v %+v first, and then with %+v %+v", name, key, first, *first.Key, w, *w.Key)
+		u.report.Errorf("%s of %s was answered with %+v %+v first, and then with %+v %+v",
+			name, key, first, *first.Key, w, *w.Key)
 	}
 }

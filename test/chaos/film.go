@@ -79,7 +79,9 @@ func (f *film) judge(ctx context.Context, r *recorder) error {
 	defer cancel()
 	_, err := f.client.Put(waiting, records+"the end", "")
 	if err == nil {
-		err = until(ctx, 30*time.Second, "the watch to show the last change", func() bool { return f.seen(records + "the end") })
+		err = until(ctx, 30*time.Second, "the watch to show the last change", func() bool {
+			return f.seen(records + "the end")
+		})
 	}
 	f.stop()
 	<-f.done
@@ -110,7 +112,8 @@ func (f *film) judge(ctx context.Context, r *recorder) error {
 	for _, w := range wrong {
 		r.report.Errorf("the watch: %s", w)
 	}
-	r.report.Logf("locks: the watch shows %d changes, every acknowledged one once, the tokens of each lock in order", len(f.changes))
+	r.report.Logf("locks: the watch shows %d changes, every acknowledged one once, the tokens of each lock in order",
+		len(f.changes))
 	return nil
 }
 
@@ -132,7 +135,8 @@ func falling(changes []client.Changes) (wrong []string, shown map[string]int) {
 			}
 			shown[text]++
 			var token uint64
-			if _, err := fmt.Sscanf(text, "%d ", &token); err != nil || e.Type != "put" || !strings.HasPrefix(e.Key, records) {
+			if _, err := fmt.Sscanf(text, "%d ", &token); err != nil || e.Type != "put" ||
+				!strings.HasPrefix(e.Key, records) {
 				wrong = append(wrong, fmt.Sprintf("%+v is no record", e))
 			}
 			if token < last[e.Key] {

@@ -185,7 +185,8 @@ func TestAProcessThatEndsByItselfIsNoticed(t *testing.T) {
 		"it was killed":     {func(n *node) { _ = n.end(syscall.SIGKILL) }, false},
 	} {
 		told := make(chan *node, 1)
-		n := &node{log: filepath.Join(t.TempDir(), "log"), command: func() *exec.Cmd { return exec.Command("sleep", "0.3") }}
+		n := &node{log: filepath.Join(t.TempDir(), "log"),
+			command: func() *exec.Cmd { return exec.Command("sleep", "0.3") }}
 		if err := n.start(func(n *node) { told <- n }); err != nil {
 			t.Fatal(err)
 		}

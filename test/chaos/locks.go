@@ -157,7 +157,8 @@ func (d *door) holdAndSleep(ctx context.Context, u *user) {
 func (u *user) oversleep(lock string, mine client.Placed, write func() fate) {
 	for began := time.Now(); ; rest(context.Background(), 50*time.Millisecond) {
 		if time.Since(began) > 30*time.Second {
-			u.report.Errorf("the lock %q is held with token %d for 30 s, and its lease was granted for %v", lock, mine.Token, shortest)
+			u.report.Errorf("the lock %q is held with token %d for 30 s, and its lease was granted for %v",
+				lock, mine.Token, shortest)
 			return
 		}
 		var q client.Queue
@@ -166,7 +167,8 @@ func (u *user) oversleep(lock string, mine client.Placed, write func() fate) {
 			continue
 		}
 		if f := write(); f == acknowledged {
-			u.report.Errorf("a write with token %d of %q took effect when the lock was seen to be another's", mine.Token, lock)
+			u.report.Errorf("a write with token %d of %q took effect when the lock was seen to be another's",
+				mine.Token, lock)
 		} else if f == declined {
 			u.r.count("write of a former holder")
 		}

@@ -106,13 +106,17 @@ var plan = []expectation{
 	{page: "docs/tour.md", line: "curl -s 127.0.0.1:5002/get-values", contains: []string{`"value":"hello"`}},
 	{page: "docs/tour.md", line: "curl -s 127.0.0.1:6002/kv/greeting", contains: []string{"olá"}},
 	{page: "docs/tour.md", line: "go run ./cmd/paxosctl incr visits", contains: []string{"1"}},
-	{page: "docs/tour.md", line: `go run ./cmd/paxosctl lock deploy -- echo "nobody else deploys now"`, contains: []string{"nobody else deploys now\n"}},
+	{page: "docs/tour.md", line: `go run ./cmd/paxosctl lock deploy -- echo "nobody else deploys now"`,
+		contains: []string{"nobody else deploys now\n"}},
 	{page: "docs/tour.md", line: "go run ./cmd/paxosctl watch visits --from 2", endless: true},
 	{page: "docs/tour.md", line: "go run ./cmd/paxosctl status", contains: []string{"leads with ballot"}},
 	{page: "docs/tour.md", line: "scripts/monitor.sh", exit: 143, endless: true},
-	{page: "docs/tour.md", line: `curl -s -X POST 127.0.0.1:6001/send -d '{"value":"with one acceptor"}'`, status: "503|504"},
-	{page: "docs/tour.md", line: "curl -s 127.0.0.1:6001/read", contains: []string{`"value":"hello"`, `"value":"with two acceptors"`}},
-	{page: "docs/tour.md", line: "go run ./cmd/paxosctl read", contains: []string{"teste123\n", "hello\n", "after the leader\n", "with two acceptors\n", "healed\n"}},
+	{page: "docs/tour.md", line: `curl -s -X POST 127.0.0.1:6001/send -d '{"value":"with one acceptor"}'`,
+		status: "503|504"},
+	{page: "docs/tour.md", line: "curl -s 127.0.0.1:6001/read",
+		contains: []string{`"value":"hello"`, `"value":"with two acceptors"`}},
+	{page: "docs/tour.md", line: "go run ./cmd/paxosctl read",
+		contains: []string{"teste123\n", "hello\n", "after the leader\n", "with two acceptors\n", "healed\n"}},
 
 	{page: "docs/store.md", line: "curl -s '127.0.0.1:6002/kv/config/?prefix'", contains: []string{`"config/colour"`, `"config/size"`}},
 	{page: "docs/store.md", line: "go run ./cmd/paxosctl get config/ --prefix -o table", contains: []string{"config/colour ", "config/size "}},
@@ -126,7 +130,8 @@ var plan = []expectation{
 
 	{page: "docs/api.md", line: "curl -s -N '127.0.0.1:5001/view-logs?format=text&follow=1'", exit: 143, endless: true},
 	{page: "docs/api.md", line: "curl -s -N '127.0.0.1:6001/watch?prefix=config/&from=2'", exit: 143, endless: true},
-	{page: "docs/api.md", line: "curl -s -N '127.0.0.1:6001/watch?key=config/color&initial'", exit: 143, endless: true, contains: []string{`"present":"begin"`}},
+	{page: "docs/api.md", line: "curl -s -N '127.0.0.1:6001/watch?key=config/color&initial'", exit: 143, endless: true,
+		contains: []string{`"present":"begin"`}},
 	{page: "docs/api.md", line: "curl -s 127.0.0.1:6001/kv/config/color", contains: []string{"blue"}},
 	{page: "docs/api.md", line: "curl -s 127.0.0.1:3001/openapi.yaml", contains: []string{"openapi: 3.1.0\n"}},
 	{page: "docs/api.md", line: "curl -s 127.0.0.1:4001/livez", contains: []string{"ok\n"}},
@@ -145,13 +150,16 @@ var plan = []expectation{
 	{page: ladderPage, line: "go run ./cmd/sim -scenario sim/testdata/learner-that-is-passed-over.json -v", contains: []string{" 0  violations\n"}},
 	{page: ladderPage, line: "go run ./cmd/mutants -list", contains: []string{"promise-not-durable\n", "gap-never-filled\n"}},
 	{page: ladderPage, line: "go run ./cmd/mutants -only wish-dropped -shrink", contains: []string{"\"faults\": "}},
-	{page: ladderPage, line: "go test -count=1 ./test/partial", elsewhere: "it is a part of go test ./..., beside this test"},
+	{page: ladderPage, line: "go test -count=1 ./test/partial",
+		elsewhere: "it is a part of go test ./..., beside this test"},
 	{page: ladderPage, line: "go run ./cmd/chaos", elsewhere: "it takes minutes; test/chaos runs the same"},
 	{page: ladderPage, line: "E2E=1 go test -v -timeout 45m ./test/e2e", elsewhere: needsKubernetes},
 
-	{page: securityPage, line: "paxosctl local up --tls --detach", before: "paxosctl local down && rm -r paxos-data certs"},
+	{page: securityPage, line: "paxosctl local up --tls --detach",
+		before: "paxosctl local down && rm -r paxos-data certs"},
 	{page: securityPage, line: "paxosctl put salary 100", exit: 7},
-	{page: securityPage, line: "curl -s --cacert paxos-data/certs/ca.crt https://127.0.0.1:6001/kv/config/color", status: "401"},
+	{page: securityPage, line: "curl -s --cacert paxos-data/certs/ca.crt https://127.0.0.1:6001/kv/config/color",
+		status: "401"},
 
 	// The manual's examples are in the order of their commands' names, and each stands alone.
 	{page: manual, line: "paxosctl user add root", before: "paxosctl user delete root"},
@@ -164,8 +172,10 @@ var plan = []expectation{
 	{page: manual, line: "paxosctl user add alice --new-password-file secret", before: "paxosctl user delete alice"},
 	{page: manual, line: "paxosctl user add alice --no-password", before: "paxosctl user delete alice"},
 	{page: manual, line: "paxosctl user delete alice", after: "paxosctl user add alice"},
-	{page: manual, line: "paxosctl backup --to s3://company-backups/paxos --every 1h --keep 24", elsewhere: needsABucket},
-	{page: manual, line: "paxosctl backup list s3://company-backups/paxos -o json | jq -r '.[-1].file'", elsewhere: needsABucket},
+	{page: manual, line: "paxosctl backup --to s3://company-backups/paxos --every 1h --keep 24",
+		elsewhere: needsABucket},
+	{page: manual, line: "paxosctl backup list s3://company-backups/paxos -o json | jq -r '.[-1].file'",
+		elsewhere: needsABucket},
 	{page: manual, line: "paxosctl restore s3://company-backups/paxos/NAME", elsewhere: needsABucket},
 	{page: manual, line: "paxosctl bench", elsewhere: fillsTheHistory},
 	{page: manual, line: "paxosctl bench get --clients 256 --consistency stale", elsewhere: fillsTheHistory},
@@ -183,7 +193,8 @@ var plan = []expectation{
 	{page: manual, line: "paxosctl elect scheduler --leader -o value", exit: 3}, // nobody leads any more
 	{page: manual, line: "paxosctl get config/color", exit: 3},                  // it was deleted
 	{page: manual, line: "paxosctl get config/color -o json --consistency bounded --max-age 500ms", exit: 3},
-	{page: manual, line: "paxosctl import --prefix config/ --to-prefix test/config/ backup.jsonl", exit: 3}, // all were deleted
+	// all were deleted
+	{page: manual, line: "paxosctl import --prefix config/ --to-prefix test/config/ backup.jsonl", exit: 3},
 	{page: manual, line: "paxosctl lease keep-alive 00000000000000ab", endless: true},
 	{page: manual, line: "paxosctl put --lease 00000000000000ab workers/7 ready", exit: 3}, // it was revoked
 	{page: manual, line: "paxosctl put --if-match 12 config/color blue", exit: 4},          // it is at another revision

@@ -76,7 +76,8 @@ func (h *History) Note(value string, f Fate, sent client.Sent) {
 	defer h.mu.Unlock()
 	h.fates[value] = f
 	if f == Acknowledged {
-		h.calls[value] = call{client.Value{Value: value, Slot: sent.Slot, Position: sent.Position}, h.drawn[value], time.Now()}
+		h.calls[value] = call{client.Value{Value: value, Slot: sent.Slot, Position: sent.Position}, h.drawn[value],
+			time.Now()}
 	}
 }
 
@@ -121,9 +122,11 @@ func (h *History) Judge(values []client.Value) []string {
 	for value, c := range h.calls {
 		got, there := at[value]
 		if !there {
-			wrong = append(wrong, fmt.Sprintf("%q was acknowledged at %d.%d and is lost", value, c.at.Slot, c.at.Position))
+			wrong = append(wrong, fmt.Sprintf("%q was acknowledged at %d.%d and is lost",
+				value, c.at.Slot, c.at.Position))
 		} else if got != c.at {
-			wrong = append(wrong, fmt.Sprintf("%q was acknowledged at %d.%d and stands at %d.%d", value, c.at.Slot, c.at.Position, got.Slot, got.Position))
+			wrong = append(wrong, fmt.Sprintf("%q was acknowledged at %d.%d and stands at %d.%d",
+				value, c.at.Slot, c.at.Position, got.Slot, got.Position))
 		}
 	}
 	return append(wrong, h.realTime()...)
@@ -143,8 +146,12 @@ func (h *History) realTime() []string {
 		}
 	}
 	ended = slices.Clone(begun)
-	slices.SortFunc(begun, func(a, b call) int { return cmp.Or(a.begun.Compare(b.begun), cmp.Compare(a.at.Value, b.at.Value)) })
-	slices.SortFunc(ended, func(a, b call) int { return cmp.Or(a.end.Compare(b.end), cmp.Compare(a.at.Value, b.at.Value)) })
+	slices.SortFunc(begun, func(a, b call) int {
+		return cmp.Or(a.begun.Compare(b.begun), cmp.Compare(a.at.Value, b.at.Value))
+	})
+	slices.SortFunc(ended, func(a, b call) int {
+		return cmp.Or(a.end.Compare(b.end), cmp.Compare(a.at.Value, b.at.Value))
+	})
 	var wrong []string
 	var highest call // of all that ended before the one at hand began
 	next := 0

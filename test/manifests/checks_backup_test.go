@@ -29,12 +29,14 @@ func checkBackup(r *rendered) []string {
 	if minute, rest, _ := strings.Cut(spec.Schedule, " "); rest != "* * * *" || minute == "*" {
 		f.say("schedule %q is not once an hour", spec.Schedule)
 	}
-	for what, limit := range map[string]*int64{"startingDeadlineSeconds": spec.StartingDeadlineSeconds, "activeDeadlineSeconds": job.ActiveDeadlineSeconds} {
+	for what, limit := range map[string]*int64{"startingDeadlineSeconds": spec.StartingDeadlineSeconds,
+		"activeDeadlineSeconds": job.ActiveDeadlineSeconds} {
 		if limit == nil || time.Duration(*limit)*time.Second >= time.Hour {
 			f.say("%s is not below the hour after which the next backup is due", what)
 		}
 	}
-	if spec.SuccessfulJobsHistoryLimit == nil || spec.FailedJobsHistoryLimit == nil || *spec.FailedJobsHistoryLimit < 1 {
+	if spec.SuccessfulJobsHistoryLimit == nil || spec.FailedJobsHistoryLimit == nil ||
+		*spec.FailedJobsHistoryLimit < 1 {
 		f.say("it is not said how many jobs are kept, or no failed one is")
 	}
 	pod := job.Template
@@ -47,7 +49,8 @@ func checkBackup(r *rendered) []string {
 	f = append(f, unbound("backup", c)...)
 	f.expect("image", c.Image, container(nodes(r)[0]).Image)
 	f.expect("imagePullPolicy", c.ImagePullPolicy, corev1.PullIfNotPresent)
-	f.expect("command line", slices.Concat(c.Command, c.Args), []string{"paxosctl", "backup", "--to", "$(BACKUP_TO)", "--keep", "24"})
+	f.expect("command line", slices.Concat(c.Command, c.Args),
+		[]string{"paxosctl", "backup", "--to", "$(BACKUP_TO)", "--keep", "24"})
 	host, port, _ := strings.Cut(env(c, "PAXOS_ENDPOINTS"), ":")
 	if s := service(r, host); s == nil || itoa(s.Spec.Ports[0].Port) != port {
 		f.say("no Service is at PAXOS_ENDPOINTS %s:%s", host, port)
@@ -67,7 +70,8 @@ func checkBackupsPlace(r *rendered, pod corev1.PodSpec, c corev1.Container) []st
 		f.expect("the directory above BACKUP_TO", path.Dir(env(c, "BACKUP_TO")), at)
 		claims := of[*corev1.PersistentVolumeClaim](r)
 		found := slices.ContainsFunc(claims, func(p *corev1.PersistentVolumeClaim) bool {
-			return volume.PersistentVolumeClaim != nil && volume.PersistentVolumeClaim.ClaimName == p.Name && numbers[role(p.Name)] == 0
+			return volume.PersistentVolumeClaim != nil && volume.PersistentVolumeClaim.ClaimName == p.Name &&
+				numbers[role(p.Name)] == 0
 		})
 		if !found {
 			f.say("the volume is no claim of its own")
@@ -93,20 +97,34 @@ func plantedInBackup() map[string]plant {
 		}
 	}
 	return map[string]plant{
-		"two backups at once": {"backup", "concurrencyPolicy", job(func(s *batchv1.CronJobSpec, _ *corev1.PodTemplateSpec) { s.ConcurrencyPolicy = batchv1.AllowConcurrent })},
-		"a backup that hangs for days": {"backup", "activeDeadline", job(func(s *batchv1.CronJobSpec, _ *corev1.PodTemplateSpec) {
-			s.JobTemplate.Spec.ActiveDeadlineSeconds = nil
+		"two backups at once": {"backup", "concurrencyPolicy", job(func(s *batchv1.CronJobSpec,
+			_ *corev1.PodTemplateSpec) {
+			s.ConcurrencyPolicy = batchv1.AllowConcurrent
 		})},
-		"a backup every minute":       {"backup", "once an hour", job(func(s *batchv1.CronJobSpec, _ *corev1.PodTemplateSpec) { s.Schedule = "* * * * *" })},
-		"a backup that gossip finds":  {"backup", "taken for a node", job(func(_ *batchv1.CronJobSpec, p *corev1.PodTemplateSpec) { p.Labels["app.kubernetes.io/name"] = "paxos" })},
-		"a backup with a token":       {"backup", "automount", job(func(_ *batchv1.CronJobSpec, p *corev1.PodTemplateSpec) { p.Spec.AutomountServiceAccountToken = nil })},
-		"a backup of another version": {"backup", "image", job(func(_ *batchv1.CronJobSpec, p *corev1.PodTemplateSpec) { p.Spec.Containers[0].Image = "paxos:older" })},
-		"a backup on a learner's disk": {"backup", "claim of its own", job(func(_ *batchv1.CronJobSpec, p *corev1.PodTemplateSpec) {
-			p.Spec.Volumes[0].PersistentVolumeClaim.ClaimName = "learner1"
+		"a backup that hangs for days": {"backup", "activeDeadline",
+			job(func(s *batchv1.CronJobSpec, _ *corev1.PodTemplateSpec) {
+				s.JobTemplate.Spec.ActiveDeadlineSeconds = nil
+			})},
+		"a backup every minute": {"backup", "once an hour",
+			job(func(s *batchv1.CronJobSpec, _ *corev1.PodTemplateSpec) { s.Schedule = "* * * * *" })},
+		"a backup that gossip finds": {"backup", "taken for a node", job(func(_ *batchv1.CronJobSpec,
+			p *corev1.PodTemplateSpec) {
+			p.Labels["app.kubernetes.io/name"] = "paxos"
 		})},
-		"a backup that asks nobody": {"backup", "PAXOS_ENDPOINTS", job(func(_ *batchv1.CronJobSpec, p *corev1.PodTemplateSpec) {
-			set(&p.Spec.Containers[0], "PAXOS_ENDPOINTS", "clients:6000")
+		"a backup with a token": {"backup", "automount",
+			job(func(_ *batchv1.CronJobSpec, p *corev1.PodTemplateSpec) { p.Spec.AutomountServiceAccountToken = nil })},
+		"a backup of another version": {"backup", "image", job(func(_ *batchv1.CronJobSpec,
+			p *corev1.PodTemplateSpec) {
+			p.Spec.Containers[0].Image = "paxos:older"
 		})},
+		"a backup on a learner's disk": {"backup", "claim of its own",
+			job(func(_ *batchv1.CronJobSpec, p *corev1.PodTemplateSpec) {
+				p.Spec.Volumes[0].PersistentVolumeClaim.ClaimName = "learner1"
+			})},
+		"a backup that asks nobody": {"backup", "PAXOS_ENDPOINTS",
+			job(func(_ *batchv1.CronJobSpec, p *corev1.PodTemplateSpec) {
+				set(&p.Spec.Containers[0], "PAXOS_ENDPOINTS", "clients:6000")
+			})},
 	}
 }
 
@@ -114,9 +132,13 @@ func plantedInBackup() map[string]plant {
 func TestTheBucketsPolicyMeansTheBucketAlone(t *testing.T) {
 	name := combined + "backup-to-bucket"
 	for says, damage := range map[string]func(*networkingv1.NetworkPolicySpec){
-		"from backup to user TCP 80":        func(s *networkingv1.NetworkPolicySpec) { s.Egress[0] = networkingv1.NetworkPolicyEgressRule{} },
+		"from backup to user TCP 80": func(s *networkingv1.NetworkPolicySpec) {
+			s.Egress[0] = networkingv1.NetworkPolicyEgressRule{}
+		},
 		"from backup to api server TCP 443": func(s *networkingv1.NetworkPolicySpec) { s.Egress = nil },
-		"from backup to machine TCP 443":    func(s *networkingv1.NetworkPolicySpec) { s.Egress[0].To[0].IPBlock.CIDR = "192.0.0.0/16" },
+		"from backup to machine TCP 443": func(s *networkingv1.NetworkPolicySpec) {
+			s.Egress[0].To[0].IPBlock.CIDR = "192.0.0.0/16"
+		},
 	} {
 		broken := rendering(t, name).clone()
 		inPolicy("backup-to-bucket", damage)(broken)

@@ -246,7 +246,8 @@ func checkDockerfile(text string) []string {
 	if len(users) != 1 || users[0] != "65532:65532" && users[0] != "65532" {
 		f.say("the user is %q, not 65532", users)
 	}
-	for _, want := range []string{"CGO_ENABLED=0", "-trimpath", "stampedVersion", "stampedCommit", "ca-certificates.crt /etc/ssl/certs/"} {
+	for _, want := range []string{"CGO_ENABLED=0", "-trimpath", "stampedVersion", "stampedCommit",
+		"ca-certificates.crt /etc/ssl/certs/"} {
 		if !strings.Contains(whole, want) {
 			f.say("it does not say %s", want)
 		}

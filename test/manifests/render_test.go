@@ -93,7 +93,8 @@ func addCombined(all map[string]*rendered, components ...string) (err error) {
 	if k8s, err = filepath.Rel(dir, k8s); err != nil {
 		return err
 	}
-	text := fmt.Sprintf("apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources: [%s/base]\ncomponents:\n", k8s)
+	text := fmt.Sprintf("apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\nresources: "+
+		"[%s/base]\ncomponents:\n", k8s)
 	for _, component := range components {
 		text += fmt.Sprintf("- %s/components/%s\n", k8s, component)
 	}

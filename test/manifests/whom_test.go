@@ -84,7 +84,8 @@ func expected(o opening, from, to end, port int32, protocol corev1.Protocol) boo
 	case from.name == "backup" && receiver != "":
 		return protocol == tcp && port == numbers[receiver] && mayOpen("backup", receiver)
 	case from.name == "backup":
-		return o.bucket && to.name == "api server" && protocol == tcp && port == 443 // at nobody's address, as the bucket
+		// at nobody's address, as the bucket
+		return o.bucket && to.name == "api server" && protocol == tcp && port == 443
 	case own(from) || own(to):
 		return false // a pod of the namespace that is none of the nodes
 	case sender != "" && receiver != "" && port == 7946:
@@ -149,7 +150,8 @@ func townOf(r *rendered) (judge, []end) {
 		ends = append(ends, e)
 	}
 	for _, c := range of[*batchv1.CronJob](r) {
-		ends = append(ends, end{name: c.Name, namespace: c.Namespace, labels: c.Spec.JobTemplate.Spec.Template.Labels, address: netip.MustParseAddr("10.2.1.1")})
+		ends = append(ends, end{name: c.Name, namespace: c.Namespace, labels: c.Spec.JobTemplate.Spec.Template.Labels,
+			address: netip.MustParseAddr("10.2.1.1")})
 	}
 	return j, ends
 }

@@ -278,7 +278,8 @@ func TestWrongNamesAreRefused(t *testing.T) {
 	}
 	w := world(t, "one", "two")
 	for name, err := range map[string]error{
-		"cut": w.Cut(link("one", "three")), "heal": w.Heal(link("three", "one")), "itself": w.Cut(link("one", "one")), "command": w.Command(t.Context(), "three", "true").Run(),
+		"cut": w.Cut(link("one", "three")), "heal": w.Heal(link("three", "one")), "itself": w.Cut(link("one", "one")),
+		"command": w.Command(t.Context(), "three", "true").Run(),
 	} {
 		if err == nil {
 			t.Errorf("%s of a host that is not there works", name)

@@ -163,7 +163,8 @@ func TestNodesOfTheLastReleaseWorkBesideTodays(t *testing.T) {
 	}
 	for _, p := range []released.Programs{old, now} {
 		for _, c := range clients {
-			if got := released.Run(t, "", p.Ctl, "get", "--prefix", "", "--count", "--endpoints", c.Address); strings.TrimSpace(got) == "0" {
+			if got := released.Run(t, "", p.Ctl, "get", "--prefix", "", "--count", "--endpoints",
+				c.Address); strings.TrimSpace(got) == "0" {
 				t.Errorf("%s finds nothing at %s", p.Ctl, c.ID)
 			}
 			released.Run(t, "", p.Ctl, "put", "last", "1", "--endpoints", c.Address)

@@ -78,7 +78,8 @@ func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
 		before := files(t, dir)
 		n, _ := m.Node(id)
 		said := startOld(t, old, n, dir)
-		if !strings.Contains(said, "needs release 2 or a later one") || strings.Contains(said, "damaged") || strings.Contains(said, "emptied") {
+		if !strings.Contains(said, "needs release 2 or a later one") || strings.Contains(said, "damaged") ||
+			strings.Contains(said, "emptied") {
 			t.Errorf("the last release's %s says %s", id, said)
 		}
 		if !maps.Equal(before, files(t, dir)) {

@@ -55,7 +55,8 @@ func TestAnUpgradeAndTheWayBackFailNoWrite(t *testing.T) {
 			testutil.Must(t, m.Start(id))
 			m.await(id, string(id)+" is ready", m.ready)
 		}
-		t.Logf("%v: all nodes are of the %s", time.Since(began).Round(100*time.Millisecond), []string{"tree", "release"}[way%2])
+		t.Logf("%v: all nodes are of the %s",
+			time.Since(began).Round(100*time.Millisecond), []string{"tree", "release"}[way%2])
 	}
 	load.End()
 	// Whoever held the lock wrote what nobody else had read meanwhile.

@@ -48,10 +48,14 @@ func Start(t testing.TB) *Server {
 	}
 	s := &Server{program: program, dir: t.TempDir()}
 	known := fmt.Sprintf(`{"identities":[{"name":"test","credentials":[{"accessKey":%q,"secretKey":%q}],"actions":["Admin"]}]}`, Key, Secret)
-	testutil.Must(t, os.WriteFile(filepath.Join(s.dir, "s3.json"), []byte(known), 0o600), os.Mkdir(filepath.Join(s.dir, "data"), 0o700))
-	s.flags = []string{"server", "-dir=data", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3", "-s3.config=s3.json", "-s3.port.iceberg=0",
-		"-filer.localSocket=filer.sock", "-s3.localSocket=s3.sock", "-master.volumeSizeLimitMB=64", "-master.telemetry=false", "-master.peers=none"}
-	for _, name := range []string{"master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port", "filer.port.grpc", "s3.port.grpc", "s3.port"} {
+	testutil.Must(t, os.WriteFile(filepath.Join(s.dir, "s3.json"), []byte(known), 0o600),
+		os.Mkdir(filepath.Join(s.dir, "data"), 0o700))
+	s.flags = []string{"server", "-dir=data", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3",
+		"-s3.config=s3.json", "-s3.port.iceberg=0",
+		"-filer.localSocket=filer.sock", "-s3.localSocket=s3.sock", "-master.volumeSizeLimitMB=64",
+		"-master.telemetry=false", "-master.peers=none"}
+	for _, name := range []string{"master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port",
+		"filer.port.grpc", "s3.port.grpc", "s3.port"} {
 		address := ports.Free(t)
 		_, port, err := net.SplitHostPort(address)
 		testutil.Must(t, err)
@@ -84,7 +88,8 @@ func (s *Server) Stop() {
 func (s *Server) Again(t testing.TB) {
 	t.Helper()
 	// The shell ends it when its standard input ends, however this process does.
-	s.process = exec.Command("sh", append([]string{"-c", `"$@" </dev/null & read -r _; kill -9 $!`, "sh", s.program}, s.flags...)...)
+	s.process = exec.Command("sh",
+		append([]string{"-c", `"$@" </dev/null & read -r _; kill -9 $!`, "sh", s.program}, s.flags...)...)
 	s.process.Dir, s.process.Env = s.dir, []string{"HOME=" + s.dir, "PATH=" + os.Getenv("PATH")}
 	said := &bytes.Buffer{}
 	s.process.Stdout, s.process.Stderr = said, said
@@ -132,7 +137,8 @@ func (s *Server) Bucket(t testing.TB, name string) {
 // Write puts an object into a bucket, or replaces it.
 func (s *Server) Write(t testing.TB, bucket, key string, content []byte) {
 	t.Helper()
-	_, err := s.Client(t).PutObject(t.Context(), bucket, key, bytes.NewReader(content), int64(len(content)), minio.PutObjectOptions{})
+	_, err := s.Client(t).PutObject(t.Context(), bucket, key, bytes.NewReader(content), int64(len(content)),
+		minio.PutObjectOptions{})
 	testutil.Must(t, err)
 }
 
@@ -140,7 +146,8 @@ func (s *Server) Write(t testing.TB, bucket, key string, content []byte) {
 // and nothing else that tells who the user is.
 func (s *Server) Environment(t *testing.T) {
 	t.Helper()
-	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_SESSION_TOKEN", "AWS_PROFILE", "AWS_SHARED_CREDENTIALS_FILE"} {
+	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_SESSION_TOKEN",
+		"AWS_PROFILE", "AWS_SHARED_CREDENTIALS_FILE"} {
 		t.Setenv(name, "")
 	}
 	t.Setenv("HOME", t.TempDir())

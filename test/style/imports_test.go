@@ -16,7 +16,8 @@ var tiers = [][]string{
 	{"proposer", "acceptor", "learner", "kv", "client/session", "client/wire"},
 	{"internal/calls", "internal/certs", "internal/tokens", "internal/auditlog"},
 	{"internal/tlsnet"},
-	{"gossip", "client", "internal/wal", "internal/failpoint", "internal/logging", "internal/metrics", "internal/http1", "internal/router", "internal/quantile", "internal/raced", "internal/tuning", "internal/jsonlines"},
+	{"gossip", "client", "internal/wal", "internal/failpoint", "internal/logging", "internal/metrics", "internal/http1",
+		"internal/router", "internal/quantile", "internal/raced", "internal/tuning", "internal/jsonlines"},
 	// Both stand on wal.FS: the keeper of snapshots, and a disk for tests.
 	{"internal/snapshot", "internal/wal/memfs"},
 	// The judge of what nodes wrote and said: it shares the words of package
@@ -37,7 +38,8 @@ var tiers = [][]string{
 	{"cmd/proposer", "cmd/acceptor", "cmd/learner", "cmd/client", "cmd/node", "cmd/paxosctl"},
 	{"test/testutil"},
 	{"test/ports", "test/authority", "test/users"},
-	{"test/seaweed", "test/style", "test/history", "test/late", "test/markdown", "test/released", "test/scenes", "test/netns", "test/crash", "test/mutants", "test/chaos/lossfs"},
+	{"test/seaweed", "test/style", "test/history", "test/late", "test/markdown", "test/released", "test/scenes",
+		"test/netns", "test/crash", "test/mutants", "test/chaos/lossfs"},
 	{"test/chaos", "test/partial"},
 	{"test/integration", "test/scripts", "test/stubs", "test/docs", "test/e2e", "test/release"},
 	// What proves, run by hand: a main each over one of the packages above.
@@ -76,16 +78,18 @@ var pureLibraries = map[string]string{"github.com/tidwall/btree": "kv"}
 var owners = map[string][]string{
 	"github.com/hashicorp/memberlist": {"gossip"},
 	"github.com/go-chi/chi/":          {"internal/router"},
-	"github.com/sirupsen/logrus":      {"internal/logging", "internal/transport", "internal/rest", "internal/rest/httpio", "internal/rest/reads", "internal/rest/writes", "internal/service"},
-	"github.com/prometheus/":          {"internal/metrics", "test/manifests"},
-	"github.com/spf13/cobra":          {"internal/service", "internal/ctl", "cmd/paxosctl"},
-	"github.com/tidwall/btree":        {"kv"},
-	"github.com/hanwen/go-fuse/":      {"test/chaos/lossfs"},
-	"github.com/minio/":               {"internal/backups", "test/seaweed"},
-	"go.etcd.io/":                     {"test/etcd", "bench/peers/etcd"},
-	"sigs.k8s.io/kind/":               {"test/e2e", "test/manifests"},
-	"k8s.io/":                         {"internal/kube", "test/e2e", "test/manifests"},
-	"paxos/internal/newfile":          {"internal/certs", "internal/ctl"}, // it would let a node write what no journal knows of
+	"github.com/sirupsen/logrus": {"internal/logging", "internal/transport", "internal/rest",
+		"internal/rest/httpio", "internal/rest/reads", "internal/rest/writes", "internal/service"},
+	"github.com/prometheus/":     {"internal/metrics", "test/manifests"},
+	"github.com/spf13/cobra":     {"internal/service", "internal/ctl", "cmd/paxosctl"},
+	"github.com/tidwall/btree":   {"kv"},
+	"github.com/hanwen/go-fuse/": {"test/chaos/lossfs"},
+	"github.com/minio/":          {"internal/backups", "test/seaweed"},
+	"go.etcd.io/":                {"test/etcd", "bench/peers/etcd"},
+	"sigs.k8s.io/kind/":          {"test/e2e", "test/manifests"},
+	"k8s.io/":                    {"internal/kube", "test/e2e", "test/manifests"},
+	// it would let a node write what no journal knows of
+	"paxos/internal/newfile": {"internal/certs", "internal/ctl"},
 }
 
 func tier(pkg string) int {
@@ -117,7 +121,8 @@ func TestPureRoomsImportOnlyPureThings(t *testing.T) {
 			continue
 		}
 		for _, path := range imports(s) {
-			if !slices.Contains(pureShared, path) && !slices.Contains(pureImports, path) && pureLibraries[path] != s.pkg {
+			if !slices.Contains(pureShared, path) && !slices.Contains(pureImports, path) &&
+				pureLibraries[path] != s.pkg {
 				t.Errorf("%s is in a pure room and imports %s", s.path, path)
 			}
 		}
@@ -167,7 +172,8 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 	proof := []string{"audit", "internal/figures", "cmd/sim", "cmd/figures"}
 	// Backups are no node's data either, and may lie on any file system. Nor are certificates:
 	// paxosctl makes them, and nodes only read them. The audit log is never read.
-	allowed := append(proof, "internal/wal", "internal/local", "internal/ctl", "internal/backups", "internal/newfile", "internal/certs",
+	allowed := append(proof, "internal/wal", "internal/local", "internal/ctl", "internal/backups", "internal/newfile",
+		"internal/certs",
 		"internal/auditlog")
 	for _, s := range sources(t) {
 		if s.test || slices.Contains(allowed, s.pkg) || strings.HasPrefix(s.pkg, "test/") || strings.HasPrefix(s.pkg, "bench/") {

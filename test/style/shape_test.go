@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 	"unicode"
-	"unicode/utf8"
 )
 
 const (
@@ -19,7 +18,6 @@ const (
 
 	packageFiles = 25   // of a package below internal/rest and internal/store, without tests
 	packageLines = 4000 // of it
-	columns      = 120  // of a line there; a tab is 4
 )
 
 // TestTheEdgeStaysInOrder: internal/rest was one package of 77 files once.
@@ -35,21 +33,18 @@ func TestTheEdgeStaysInOrder(t *testing.T) {
 		}
 		files[s.pkg]++
 		lines[s.pkg] += bytes.Count(text, []byte("\n"))
-		for i, line := range strings.Split(string(text), "\n") {
-			if n := utf8.RuneCountInString(strings.ReplaceAll(line, "\t", "    ")); n > columns {
-				t.Errorf("%s:%d has %d columns, at most %d are allowed", s.path, i+1, n, columns)
-			}
-		}
 	}
 	for pkg := range files {
 		if files[pkg] > packageFiles || lines[pkg] > packageLines {
-			t.Errorf("%s has %d files and %d lines; split it before it has more than %d or %d", pkg, files[pkg], lines[pkg], packageFiles, packageLines)
+			t.Errorf("%s has %d files and %d lines; split it before it has more than %d or %d",
+				pkg, files[pkg], lines[pkg], packageFiles, packageLines)
 		}
 	}
 }
 
-// orderly are the packages for which that holds.
-var orderly = []string{"internal/rest/", "internal/store/", "internal/transport/", "internal/http1/", "internal/tuning/"}
+// orderly are the packages whose size is limited.
+var orderly = []string{"internal/rest/", "internal/store/", "internal/transport/", "internal/http1/",
+	"internal/tuning/"}
 
 func TestAFunctionFitsAScreenAndAFileAnAfternoon(t *testing.T) {
 	for _, s := range sources(t) {

@@ -53,7 +53,10 @@ func TestUntilNamesWhatItWaitedFor(t *testing.T) {
 		}); got != "" || time.Since(begun) > 2*time.Second {
 			t.Errorf("it ended after %v with %q", time.Since(begun), got)
 		}
-		if got := why(func(t testing.TB) { testutil.Until(t, "never", func() bool { return false }) }); got != "never: not after 20s" {
+		if got := why(func(t testing.TB) {
+			testutil.Until(t, "never",
+				func() bool { return false })
+		}); got != "never: not after 20s" {
 			t.Errorf("it ended with %q", got)
 		}
 	})

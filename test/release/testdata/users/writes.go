@@ -274,7 +274,8 @@ var web = &http.Client{Timeout: 3 * time.Second}
 
 // post increments a key, and gives its value.
 func post(service, key, idempotency string) (int, error) {
-	r, err := http.NewRequest(http.MethodPost, "http://"+service+"/kv/"+key, bytes.NewReader([]byte(`{"increment":"1"}`)))
+	r, err := http.NewRequest(http.MethodPost, "http://"+service+"/kv/"+key,
+		bytes.NewReader([]byte(`{"increment":"1"}`)))
 	if err != nil {
 		return 0, err
 	}
