@@ -27,7 +27,7 @@ e2e: ## every drill on a kind cluster of its own, with Docker and kubectl
 
 long: ## the long forms of the tests with real processes
 	PAXOS_LONG=1 go test -v -count=1 ./test/integration ./test/release
-	PAXOS_LONG=1 go test -v -count=1 -run ManyKeysComeBack ./internal/ctl
+	PAXOS_LONG=1 go test -v -count=1 -run 'ManyKeysComeBack|LastRelease' ./internal/ctl ./test/chaos
 
 secure: ## the tests with real processes and a chaos run, with TLS and users
 	PAXOS_SECURE=1 go test -count=1 -timeout 20m ./test/integration && go run ./cmd/chaos -secure

@@ -6,10 +6,12 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"slices"
 	"testing"
 	"time"
 
 	"paxos/internal/raced"
+	"paxos/test/released"
 	"paxos/test/testutil"
 )
 
@@ -27,18 +29,34 @@ func program(t *testing.T) string {
 }
 
 func TestTheStoreIsLinearizableThroughEveryFault(t *testing.T) {
-	dir, err := os.MkdirTemp(os.Getenv("PAXOS_TEST_DIR"), "paxos-chaos-")
-	if err != nil {
-		t.Fatal(err)
-	}
-	o := Options{Program: program(t), Dir: dir, Seed: testutil.Seed(t),
-		Operations: 60_000, Phase: 6 * time.Second, Tell: t.Logf}
+	o := Options{Operations: 60_000, Phase: 6 * time.Second, Faults: Faults}
 	if raced.On {
 		o.Operations = 8_000
 	}
-	o.Faults, err = Possible(dir)
-	if err != nil {
-		defer t.Skipf("!!! of %q only %q were done; the others are NOT tested: %v", Faults, o.Faults, err)
+	play(t, o)
+}
+
+// One node of each role is of the last release. With PAXOS_LONG they meet every fault.
+func TestNodesOfTheLastReleaseGoThroughFaultsBesideTodays(t *testing.T) {
+	o := Options{Operations: 5_000, Phase: 6 * time.Second, Faults: []string{"kill", "pause"}}
+	if os.Getenv("PAXOS_LONG") != "" {
+		o.Operations, o.Faults = 60_000, Faults
+	}
+	o.Release = released.Build(t, released.Tree(t), t.TempDir()).Ctl
+	play(t, o)
+}
+
+// play runs a cluster through those of the faults that are possible here.
+func play(t *testing.T, o Options) {
+	t.Helper()
+	dir, err := os.MkdirTemp(os.Getenv("PAXOS_TEST_DIR"), "paxos-chaos-")
+	testutil.Must(t, err)
+	o.Program, o.Dir, o.Seed, o.Tell = program(t), dir, testutil.Seed(t), t.Logf
+	possible, why := Possible(dir)
+	wanted := o.Faults
+	o.Faults = slices.DeleteFunc(possible, func(fault string) bool { return !slices.Contains(wanted, fault) })
+	if len(o.Faults) < len(wanted) {
+		defer t.Skipf("!!! of %q only %q were done; the others are NOT tested: %v", wanted, o.Faults, why)
 	}
 	result, err := Run(context.Background(), o)
 	if err != nil {

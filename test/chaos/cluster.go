@@ -84,7 +84,11 @@ func newCluster(o Options, dir string, r *report) (*cluster, error) {
 		}
 	}
 	for _, n := range c.nodes {
-		c.equip(n, o.Program)
+		if o.Release != "" && n == c.of(n.Role)[0] {
+			c.equip(n, o.Release)
+		} else {
+			c.equip(n, o.Program)
+		}
 	}
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)

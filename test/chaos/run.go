@@ -26,6 +26,7 @@ import (
 // Options say what is to happen.
 type Options struct {
 	Program    string        // that runs nodes: paxosctl
+	Release    string        // paxosctl of the last release, for the first node of each role; "" for none
 	Dir        string        // for what a run needs while it runs, and a failure leaves behind
 	Seed       uint64        // from which users and faults are drawn
 	Operations int           // to be checked, at least
