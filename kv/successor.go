@@ -23,9 +23,9 @@ func (v *View) Successor(now uint64) *View {
 	return next.freeze()
 }
 
-// skipTo gives now, unless the clock is behind the number or was never set.
+// skipTo gives now, unless the clock is behind the number.
 func skipTo[N ~uint64](n N, now uint64) N {
-	if now > max(uint64(n), Ahead) {
+	if now > uint64(n) {
 		return N(now)
 	}
 	return n + Ahead

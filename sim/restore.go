@@ -15,6 +15,10 @@ func (s *Scenario) drawRestored() {
 	s.Restored = rand.New(rand.NewPCG(s.Seed, 0xbac)).IntN(5) == 0
 }
 
+// firstSlot is where the log of a restored cluster begins. It is further from slot 1 than any node looks ahead. It is
+// so near that a mutant which fills all slots below it is caught before it has used up the memory.
+const firstSlot = 1 << 21
+
 // past is the state from which a cluster begins, and the cluster's id.
 type past struct {
 	state   *kv.View
@@ -36,7 +40,7 @@ func newPast(seed uint64) *past {
 			panic(err) // these commands are known
 		}
 	}
-	p := &past{state: m.View().Successor(0)}
+	p := &past{state: m.View().Successor(firstSlot)}
 	for i := range p.cluster {
 		p.cluster[i] = byte(seed>>(i%8*8)) | 1
 	}
