@@ -51,7 +51,9 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	flags.StringVar(&o.only, "only", "", "the names of some mutants, with commas between them; default: all")
 	flags.BoolVar(&o.list, "list", false, "print what each mutant is, and end")
 	flags.BoolVar(&o.shrunk, "shrink", false, "look for a seed that shows the one mutant of -only, and print the smallest scenario that still does")
-	flags.DurationVar(&o.swarm.For, "for", time.Minute, "how long a program is judged, by this machine's clock; at most 1h")
+	// On two cores that is some 7,000 seeds, and the rarest mutant needs over 4,000.
+	flags.DurationVar(&o.swarm.For, "for", 3*time.Minute,
+		"how long a program is judged, by this machine's clock; at most 1h")
 	flags.Uint64Var(&o.swarm.First, "seed", 1, "the first seed of the swarm")
 	flags.Int64Var(&o.swarm.Seeds, "seeds", 0, "how many seeds; 0: as many as the program without a bug passes in -for")
 	flags.IntVar(&o.swarm.Workers, "workers", runtime.NumCPU(), "worlds at once")
