@@ -20,8 +20,7 @@ const (
 	WrittenBeforeSaid = "written-before-said"
 	// VoteLost objects to a report without a vote that was written there, or with an older one.
 	VoteLost = "vote-lost"
-	// SafeProposal objects to a proposal that no quorum's promises and votes allow (Paxos Made Simple, section 2.2,
-	// P2c).
+	// SafeProposal objects to a proposal that no quorum's promises and votes allow (Paxos Made Simple, 2.2, P2c).
 	SafeProposal = "safe-proposal"
 	// BelowFloor objects to a floor that falls, or is above what enough learners keep; to logs that begin in two
 	// places; to a vote below a floor.

@@ -235,7 +235,7 @@ func TestEveryCheckerIsExplained(t *testing.T) {
 	explained := map[string][]string{}
 	for file, pattern := range map[string]*regexp.Regexp{
 		"sim/doc.go":          regexp.MustCompile(`(?m)^//   - ([a-z-]+): .`),
-		"audit/objections.go": regexp.MustCompile(`(?m)^\t// \w+ objects to .*\n\t\w+ += "([a-z-]+)"`),
+		"audit/objections.go": regexp.MustCompile(`(?m)^\t// \w+ objects to .*\n(?:\t//.*\n)*\t\w+ += "([a-z-]+)"`),
 	} {
 		for _, m := range pattern.FindAllStringSubmatch(strings.Join(pages(t, file)[0].lines, "\n"), -1) {
 			explained[file] = append(explained[file], m[1])
