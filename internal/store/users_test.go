@@ -9,6 +9,7 @@ import (
 	"paxos/internal/store"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
+	"paxos/test/testutil"
 )
 
 // enabled makes a store that needs users: root; reader and writer, who may do that below "a/"; and nobody, who may do
@@ -84,9 +85,17 @@ func TestLogins(t *testing.T) {
 	}
 	for _, c := range []store.Credentials{{Token: login.Token}, {Name: "reader", Password: "secret"},
 		{Name: "reader"}} {
-		if _, err := r.Login(t.Context(), c, 0); code(err) != kv.FailUnauthenticated {
-			t.Errorf("after the password was changed: %v", err)
-		}
+		// A login may go by the users of a moment ago. What it gives is then of no use.
+		testutil.Until(t, "a login is refused after the password was changed", func() bool {
+			late, err := r.Login(t.Context(), c, 0)
+			if err == nil {
+				read := store.Read{Caller: store.Caller{Identity: late.Identity, Token: late.Token}}
+				if _, _, err := r.Key(t.Context(), read, "a/1"); code(err) != kv.FailUnauthenticated {
+					t.Fatalf("a login of before reads: %v", err)
+				}
+			}
+			return code(err) == kv.FailUnauthenticated
+		})
 	}
 }
 
