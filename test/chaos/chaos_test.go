@@ -38,7 +38,7 @@ func TestTheStoreIsLinearizableThroughEveryFault(t *testing.T) {
 
 // One node of each role is of the last release. With PAXOS_LONG they meet every fault.
 func TestNodesOfTheLastReleaseGoThroughFaultsBesideTodays(t *testing.T) {
-	o := Options{Operations: 5_000, Phase: 6 * time.Second, Faults: []string{"kill", "pause", "cut", "power"}}
+	o := Options{Operations: 5_000, Phase: 6 * time.Second, Faults: []string{"kill", "pause", "cut"}}
 	if os.Getenv("PAXOS_LONG") != "" {
 		o.Operations, o.Faults = 60_000, Faults
 	}
