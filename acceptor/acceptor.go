@@ -11,7 +11,6 @@
 package acceptor
 
 import (
-	"fmt"
 	"slices"
 
 	"paxos/paxos"
@@ -28,8 +27,8 @@ const (
 
 // Config is what an acceptor is told at its start.
 type Config struct {
-	Node          paxos.NodeID
-	Configuration paxos.Configuration
+	Node  paxos.NodeID
+	Seeds paxos.Seeds
 	// FreshCluster and FreshStore are random bits drawn for this start. They
 	// are used only if this start makes a cluster, or joins one.
 	FreshCluster paxos.ClusterID
@@ -52,17 +51,26 @@ type Config struct {
 	// only the newest values in memory, KeepBytes of them.
 	Shelf     Shelf
 	KeepBytes int
-	// Mute, if not empty, says why the disk must not vote.
-	Mute string
+	// Mute, if not empty, says why the disk must not vote. Damaged says that the reason is damage.
+	Mute    string
+	Damaged bool
+	// TellTicks is the time between two Configured to a node that knows an older configuration.
+	TellTicks int
+	// HealTicks is how long others must answer before a damaged disk may be given up; 0: never.
+	HealTicks int
 }
 
 // Acceptor remembers promises and accepted values. Its fields change only
 // together with a record in Effects.Persist, or are of no matter for safety.
 type Acceptor struct {
 	cfg      Config
-	stamp    paxos.Stamp // of the configuration
+	stamp    paxos.Stamp // of the seeds
 	identity paxos.Identity
-	mute     string
+	// known has the configuration of the identity, if the disk is whole and belongs to a cluster.
+	known  paxos.Adoption
+	search search
+	tick   int
+	mute   string
 
 	promise  paxos.Ballot
 	accepted map[paxos.Slot]held
@@ -84,8 +92,9 @@ type Acceptor struct {
 	asked  []ask                       // who surveyed last, so that they are told
 	kept   map[paxos.NodeID]paxos.Kept // what learners reported last
 	space  paxos.DiskSpace
-	// replaced are the disks that a learner had before the one it has now.
-	replaced map[paxos.StoreID]bool
+	// learnerDisks are the disks of which learners reported last, replaced those that they had before.
+	learnerDisks map[paxos.NodeID]paxos.StoreID
+	replaced     map[paxos.StoreID]bool
 
 	votes []paxos.Vote // of this turn, told to the learners in Flush
 	init  initialisation
@@ -97,37 +106,33 @@ type Acceptor struct {
 func New(cfg Config, identity paxos.Identity) *Acceptor {
 	cfg.Starts = max(cfg.Starts, 1)
 	a := &Acceptor{
-		cfg: cfg, stamp: cfg.Configuration.Stamp(), identity: identity, mute: cfg.Mute, floor: 1,
-		accepted: map[paxos.Slot]held{}, shelving: shelving{shelf: cfg.Shelf}, kept: map[paxos.NodeID]paxos.Kept{}, replaced: map[paxos.StoreID]bool{},
+		cfg: cfg, stamp: cfg.Seeds.Stamp(), identity: identity, mute: cfg.Mute, floor: 1,
+		accepted: map[paxos.Slot]held{}, shelving: shelving{shelf: cfg.Shelf}, kept: map[paxos.NodeID]paxos.Kept{},
+		learnerDisks: map[paxos.NodeID]paxos.StoreID{}, replaced: map[paxos.StoreID]bool{},
 	}
 	if a.mute == "" && identity.Standing != paxos.Blank {
 		a.mute = whyForeign(cfg, identity)
 	}
+	a.knowIdentity()
 	return a
-}
-
-// whyForeign says why a disk with this identity is not this node's, "" if it is.
-func whyForeign(cfg Config, id paxos.Identity) string {
-	want, have := cfg.Configuration.Stamp(), id.Config.Stamp()
-	switch {
-	case id.Node != cfg.Node:
-		return fmt.Sprintf("the disk belongs to %s, this is %s", id.Node, cfg.Node)
-	case have != want:
-		return fmt.Sprintf("the disk was made for the acceptors %v, the configuration says %v", id.Config.Acceptors, cfg.Configuration.Acceptors)
-	case id.Standing == paxos.Member && paxos.StoreIn(id.Stores, id.Node) != id.Store:
-		return "the identity on the disk contradicts itself: its store is not among the members' stores"
-	}
-	return ""
 }
 
 // Header implements paxos.Role.
 func (a *Acceptor) Header() paxos.Header {
-	return paxos.Header{Node: a.cfg.Node, Cluster: a.identity.Cluster, Config: a.stamp}
+	return paxos.Header{Node: a.cfg.Node, Cluster: a.identity.Cluster, Config: a.stamp, At: a.known.At()}
 }
 
 // Step implements paxos.Role.
 func (a *Acceptor) Step(e paxos.Envelope) paxos.Effects {
 	switch m := e.Message.(type) {
+	case paxos.Configured:
+		a.configured(e.Cluster, m.Configuration)
+	case paxos.Surveyed:
+		a.surveyed(e.From, e.Cluster, m)
+	case paxos.Directory:
+		a.search.found = m.Acceptors
+	case paxos.Leave:
+		a.leave()
 	case paxos.Survey:
 		a.survey(e.From, m)
 	case paxos.Prepare:
@@ -141,7 +146,7 @@ func (a *Acceptor) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.CatchUp:
 		a.catchUp(e.From, m)
 	case paxos.Kept:
-		a.snapshotKept(e.From, m)
+		a.snapshotKept(e.From, e.At, m)
 	case paxos.Gone:
 		a.nobodyListens(m.Node)
 	case paxos.DiskSpace:
@@ -155,9 +160,12 @@ func (a *Acceptor) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.Form:
 		a.form(e.From, m)
 	case paxos.Formed:
-		a.formed(e.From, m)
+		a.formed(e.From, e.At, m)
 	case paxos.Enroll:
 		a.enroll(e.From, m)
+	}
+	if m, due := a.known.Tell(&e, a.tick, a.cfg.TellTicks); due {
+		a.send(e.From, m)
 	}
 	return a.effects()
 }
@@ -171,7 +179,7 @@ func (a *Acceptor) Flush() paxos.Effects {
 			size += told(&a.votes[n])
 			n++
 		}
-		for _, learner := range a.cfg.Configuration.Learners {
+		for _, learner := range a.known.Configuration.ListedLearners() {
 			a.send(learner, paxos.Learn{Store: a.identity.Store, Life: a.life(), Votes: a.votes[:n:n]})
 		}
 		a.event(paxos.Event{Kind: paxos.EventLearn, Slot: a.votes[0].Slot, Count: n, Ballot: a.votes[0].Ballot})
@@ -195,7 +203,9 @@ func (a *Acceptor) Tick() paxos.Effects {
 	if a.silent < 1<<31 {
 		a.silent++
 	}
+	a.tick++
 	a.tickInitialisation()
+	a.tickSearch()
 	return a.effects()
 }
 
@@ -227,13 +237,25 @@ func (a *Acceptor) refuses(from paxos.NodeID, ballot paxos.Ballot) bool {
 	switch {
 	case !a.votesHere():
 		a.nack(from, ballot, 0, paxos.NotMember)
+	case ballot.Config > a.known.Configuration.Number:
+		a.nack(from, ballot, 0, paxos.UnknownConfiguration)
 	case ballot.Less(a.promise) || ballot.IsZero():
 		a.nack(from, ballot, 0, paxos.Preempted)
-	case ballot.Number-a.promise.Number > maxLeap:
+	case ballot.Number > a.promise.Number && ballot.Number-a.promise.Number > maxLeap:
 		a.nack(from, ballot, 0, paxos.TooFar)
 	default:
 		return false
 	}
+	return true
+}
+
+// refusesVote nacks a ballot under whose configuration this disk does not vote, and says so. A disk that is new has
+// nothing to say of the configuration before.
+func (a *Acceptor) refusesVote(from paxos.NodeID, ballot paxos.Ballot) bool {
+	if c := a.known.Configuration.Of(ballot.Config); c != nil && c.Has(a.identity.Disk()) {
+		return false
+	}
+	a.nack(from, ballot, 0, paxos.NotMember)
 	return true
 }
 
@@ -242,7 +264,8 @@ func (a *Acceptor) refuses(from paxos.NodeID, ballot paxos.Ballot) bool {
 // the answer was lost.
 func (a *Acceptor) prepare(from paxos.NodeID, m paxos.Prepare) {
 	a.event(paxos.Event{Kind: paxos.EventPrepare, Peer: from, Ballot: m.Ballot, Slot: m.First})
-	if a.refuses(from, m.Ballot) {
+	// A ballot of the newest configuration asks the disks of the one before as well.
+	if a.refuses(from, m.Ballot) || m.Ballot.Config < a.known.Configuration.Number && a.refusesVote(from, m.Ballot) {
 		return
 	}
 	if a.promise.Less(m.Ballot) {
@@ -287,10 +310,11 @@ func (a *Acceptor) accept(from paxos.NodeID, m paxos.Accept) {
 		first = m.Proposals[0].Slot
 	}
 	a.event(paxos.Event{Kind: paxos.EventAccept, Peer: from, Ballot: m.Ballot, Slot: first, Count: len(m.Proposals)})
-	if a.refuses(from, m.Ballot) {
+	if a.refuses(from, m.Ballot) || a.refusesVote(from, m.Ballot) {
 		return
 	}
 	a.hear(m.Ballot)
+	voters := a.known.Configuration.Of(m.Ballot.Config)
 	var fresh []paxos.Proposal
 	var done []paxos.Slot
 	for i, p := range m.Proposals {
@@ -314,7 +338,7 @@ func (a *Acceptor) accept(from paxos.NodeID, m paxos.Accept) {
 		}
 		done = append(done, p.Slot)
 		vote := paxos.Vote{Slot: p.Slot, Ballot: m.Ballot, Digest: digest}
-		if a.cfg.Configuration.Tells(a.cfg.Node, p.Slot, a.cfg.LargeBytes > 0 && p.Value.Size() > a.cfg.LargeBytes) {
+		if voters.Tells(a.cfg.Node, p.Slot, a.cfg.LargeBytes > 0 && p.Value.Size() > a.cfg.LargeBytes) {
 			vote.Value = &m.Proposals[i].Value
 		}
 		a.votes = append(a.votes, vote)
@@ -359,29 +383,4 @@ func (a *Acceptor) heartbeat(from paxos.NodeID, m paxos.Heartbeat) {
 	a.hear(m.Ballot)
 	a.believe(m.Chosen)
 	a.send(from, paxos.Heard{Ballot: m.Ballot, Store: a.identity.Store, Life: a.life(), Count: m.Count, Full: a.space.Full})
-}
-
-// highestSlot answers a quorum read's question (Paxos Quorum Reads, section
-// 3): a slot that was truncated counts, also after a restart.
-func (a *Acceptor) highestSlot(from paxos.NodeID, m paxos.Highest) {
-	if !a.votesHere() {
-		a.nack(from, paxos.Ballot{}, 0, paxos.NotMember)
-		return
-	}
-	a.send(from, paxos.HighestIs{Question: m.Question, Store: a.identity.Store, Life: a.life(), Slot: max(a.highest, a.floor-1)})
-}
-
-// catchUp tells a learner what this acceptor voted; an acceptor that may not
-// vote tells nothing.
-func (a *Acceptor) catchUp(from paxos.NodeID, m paxos.CatchUp) {
-	if !a.votesHere() {
-		a.nack(from, paxos.Ballot{}, 0, paxos.NotMember)
-		return
-	}
-	entries, next, more := a.page(m.First)
-	votes := make([]paxos.Vote, len(entries))
-	for i, e := range entries {
-		votes[i] = paxos.Vote{Slot: e.Slot, Ballot: e.Ballot, Digest: a.accepted[e.Slot].digest, Value: &entries[i].Value}
-	}
-	a.send(from, paxos.Voted{Store: a.identity.Store, Life: a.life(), First: m.First, Next: next, More: more, Floor: a.floor, Votes: votes})
 }

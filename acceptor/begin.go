@@ -24,7 +24,7 @@ func (a *Acceptor) begin(from paxos.NodeID, m paxos.Begin) {
 	why := a.whyNoBegin(m)
 	switch {
 	case from == a.first() && a.cfg.Node != a.first():
-		if why == "" && a.mute == "" && a.init.lost == "" {
+		if why == "" && !a.Silenced() && !a.besideCluster() {
 			a.formFrom(m)
 		}
 		a.sendStand(from)
@@ -40,9 +40,9 @@ func (a *Acceptor) whyNoBegin(m paxos.Begin) string {
 	switch {
 	case m.NewCluster.IsZero():
 		return "a cluster that begins from a state needs an id"
-	case m.NewConfig.Stamp() != a.cfg.Configuration.Stamp():
+	case m.NewConfig.Stamp() != a.cfg.Seeds.Stamp():
 		return fmt.Sprintf("the cluster would have the acceptors %v, the configuration says %v",
-			m.NewConfig.Acceptors, a.cfg.Configuration.Acceptors)
+			m.NewConfig.Acceptors, a.cfg.Seeds.Acceptors)
 	case m.First < 2 || m.First > maxBegin || m.Time > maxBegin:
 		return fmt.Sprintf("no log begins at slot %d and log time %d", m.First, m.Time)
 	case a.identity.Standing == paxos.Forming && m.NewCluster != a.identity.Cluster:
@@ -57,7 +57,7 @@ func (a *Acceptor) formFrom(m paxos.Begin) {
 	if a.identity.Standing == paxos.Blank {
 		a.become(paxos.Identity{Standing: paxos.Forming, Cluster: m.NewCluster, Node: a.cfg.Node,
 			Store:  a.cfg.FreshStore,
-			Config: a.cfg.Configuration, Stores: []paxos.StoreOf{{Acceptor: a.cfg.Node, Store: a.cfg.FreshStore}}})
+			Config: a.cfg.Seeds, Stores: []paxos.StoreOf{{Acceptor: a.cfg.Node, Store: a.cfg.FreshStore}}})
 	}
 	if a.lacksFloor() {
 		a.truncate(m.First, m.Time)

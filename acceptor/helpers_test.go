@@ -13,7 +13,7 @@ import (
 
 var (
 	cluster = paxos.ClusterID{1}
-	config  = paxos.Configuration{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
+	config  = paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
 	stores  = []paxos.StoreOf{{Acceptor: "a1", Store: 11}, {Acceptor: "a2", Store: 12}, {Acceptor: "a3", Store: 13}}
 )
 
@@ -22,7 +22,8 @@ func identity(id paxos.NodeID) paxos.Identity {
 }
 
 func configOf(id paxos.NodeID) acceptor.Config {
-	return acceptor.Config{Node: id, Configuration: config, FreshCluster: paxos.ClusterID{9}, FreshStore: 99, Starts: 4, Run: 7, PageBytes: 1 << 20}
+	return acceptor.Config{Node: id, Seeds: config, FreshCluster: paxos.ClusterID{9}, FreshStore: 99, Starts: 4, Run: 7,
+		PageBytes: 1 << 20}
 }
 
 // life is that of an acceptor of configOf that began with so many records in

@@ -11,7 +11,7 @@ import (
 // draws the cluster id. It asks where all others stand; if all are blank it
 // writes "forming"; when all have formed it becomes a member and enrolls the
 // others. Each step is durable before it is told, so that a crash half-way
-// resumes. A blank disk beside a member is a lost disk, and stays blank.
+// resumes. A blank disk beside a member is a lost disk: see members.go.
 
 // Ticks between two askings, how long an Init may wait for its answer, and after how long
 // without a Begin the last one is forgotten: who still wants it asks after each answer.
@@ -41,10 +41,10 @@ type waiter struct {
 
 // first is the acceptor that draws the cluster id: the first in the order of
 // ids, so that two configurations that list the same acceptors agree on it.
-func (a *Acceptor) first() paxos.NodeID { return slices.Min(a.cfg.Configuration.Acceptors) }
+func (a *Acceptor) first() paxos.NodeID { return slices.Min(a.cfg.Seeds.Acceptors) }
 
 func (a *Acceptor) others() []paxos.NodeID {
-	return slices.DeleteFunc(slices.Clone(a.cfg.Configuration.Acceptors),
+	return slices.DeleteFunc(slices.Clone(a.cfg.Seeds.Acceptors),
 		func(id paxos.NodeID) bool { return id == a.cfg.Node })
 }
 
@@ -52,9 +52,9 @@ func (a *Acceptor) others() []paxos.NodeID {
 // asked. If both are asked for, the cluster begins from the state.
 func (a *Acceptor) initialise(from paxos.NodeID, m paxos.Message) {
 	switch {
-	case a.identity.Standing == paxos.Member:
+	case a.identity.Standing != paxos.Blank && a.identity.Standing != paxos.Forming:
 		a.send(from, paxos.Initialised{Progress: paxos.InitAlready, Cluster: a.identity.Cluster})
-	case a.mute != "" || a.init.lost != "":
+	case a.Silenced() || a.besideCluster():
 		a.send(from, paxos.Initialised{Progress: paxos.InitRefused, Cluster: a.identity.Cluster, Why: a.Why()})
 	case a.cfg.Node != a.first():
 		a.init.waiting = append(a.init.waiting, waiter{from, a.init.ticks})
@@ -87,6 +87,12 @@ func (a *Acceptor) answerInit(m paxos.Initialised) {
 // ask asks the others where they stand or, once the cluster id is drawn, asks
 // them to form or enrolls them.
 func (a *Acceptor) ask() {
+	if a.known.At() > 0 {
+		return // the log has taken over
+	}
+	for _, id := range a.bystanders() {
+		a.whereDoYouStand(id)
+	}
 	for _, id := range a.others() {
 		stand, known := a.init.stands[id]
 		leads := a.cfg.Node == a.first()
@@ -105,7 +111,7 @@ func (a *Acceptor) ask() {
 }
 
 func (a *Acceptor) whereDoYouStand(id paxos.NodeID) {
-	a.send(id, paxos.Form{NewConfig: a.cfg.Configuration})
+	a.send(id, paxos.Form{NewConfig: a.cfg.Seeds})
 }
 
 func (a *Acceptor) tickInitialisation() {
@@ -120,7 +126,7 @@ func (a *Acceptor) tickInitialisation() {
 	}
 	if a.identity.Standing == paxos.Member && a.init.ticks%askAsMember == firstAskMember {
 		// A member asks now and then too: its disk may be another cluster's.
-		for _, id := range a.others() {
+		for _, id := range a.fellows() {
 			a.whereDoYouStand(id)
 		}
 	}
@@ -138,7 +144,7 @@ func (a *Acceptor) missing() []paxos.NodeID {
 	if a.lacksFloor() {
 		return []paxos.NodeID{a.cfg.Node}
 	}
-	return slices.DeleteFunc(a.others(), func(id paxos.NodeID) bool {
+	return slices.DeleteFunc(append(a.others(), a.bystanders()...), func(id paxos.NodeID) bool {
 		stand, ok := a.init.stands[id]
 		if a.identity.Standing == paxos.Forming {
 			return ok && stand.Standing == paxos.Forming && stand.Current == a.identity.Cluster
@@ -150,13 +156,16 @@ func (a *Acceptor) missing() []paxos.NodeID {
 // form answers where this acceptor stands; a blank one that the first acceptor
 // asks for a new cluster becomes forming.
 func (a *Acceptor) form(from paxos.NodeID, m paxos.Form) {
-	fresh := a.identity.Standing == paxos.Blank && a.mute == "" && a.init.lost == ""
-	if !m.NewCluster.IsZero() && from == a.first() && from != a.cfg.Node && fresh && m.NewConfig.Stamp() == a.cfg.Configuration.Stamp() {
+	fresh := a.identity.Standing == paxos.Blank && !a.Silenced() && !a.besideCluster() &&
+		a.cfg.Seeds.IsAcceptor(a.cfg.Node)
+	if !m.NewCluster.IsZero() && from == a.first() && from != a.cfg.Node && fresh &&
+		m.NewConfig.Stamp() == a.cfg.Seeds.Stamp() {
 		a.become(paxos.Identity{Standing: paxos.Forming, Cluster: m.NewCluster, Node: a.cfg.Node,
-			Store: a.cfg.FreshStore, Config: a.cfg.Configuration})
+			Store: a.cfg.FreshStore, Config: a.cfg.Seeds})
 	}
 	a.sendStand(from)
-	if a.cfg.Node == a.first() && a.identity.Standing == paxos.Member && m.NewCluster.IsZero() {
+	if a.cfg.Node == a.first() && a.identity.Standing == paxos.Member && m.NewCluster.IsZero() && a.known.At() == 0 &&
+		a.cfg.Seeds.IsAcceptor(from) {
 		// It asks because it is not a member: its Enroll was lost, or its disk.
 		a.send(from, paxos.Enroll{NewCluster: a.identity.Cluster, Stores: a.identity.Stores})
 	}
@@ -172,8 +181,12 @@ func (a *Acceptor) sendStand(to paxos.NodeID) {
 }
 
 // formed takes what another acceptor says of itself.
-func (a *Acceptor) formed(from paxos.NodeID, m paxos.Formed) {
-	if !a.cfg.Configuration.IsAcceptor(from) || from == a.cfg.Node {
+func (a *Acceptor) formed(from paxos.NodeID, at paxos.Slot, m paxos.Formed) {
+	if a.identity.Standing == paxos.Blank && (at > 0 || m.Standing == paxos.Member && !a.cfg.Seeds.IsAcceptor(from)) {
+		a.hearOfCluster(m.Current)
+		return
+	}
+	if !slices.Contains(a.fellows(), from) && !slices.Contains(a.bystanders(), from) {
 		return
 	}
 	if a.init.stands == nil {
@@ -186,7 +199,7 @@ func (a *Acceptor) formed(from paxos.NodeID, m paxos.Formed) {
 // advance takes the next step of the initialisation, if all it needs is known.
 func (a *Acceptor) advance() {
 	a.checkLost()
-	if a.cfg.Node != a.first() || a.mute != "" || a.init.lost != "" {
+	if a.cfg.Node != a.first() || a.Silenced() || a.besideCluster() {
 		return
 	}
 	if a.identity.Standing == paxos.Blank && a.init.asked && len(a.missing()) == 0 {
@@ -194,7 +207,7 @@ func (a *Acceptor) advance() {
 			a.formFrom(*a.init.from)
 		} else {
 			a.become(paxos.Identity{Standing: paxos.Forming, Cluster: a.cfg.FreshCluster, Node: a.cfg.Node,
-				Store: a.cfg.FreshStore, Config: a.cfg.Configuration})
+				Store: a.cfg.FreshStore, Config: a.cfg.Seeds})
 		}
 		a.ask()
 	}
@@ -210,7 +223,7 @@ func (a *Acceptor) advance() {
 // stores lists the disks that have formed, this one's included.
 func (a *Acceptor) stores() []paxos.StoreOf {
 	var stores []paxos.StoreOf
-	for _, id := range a.cfg.Configuration.Acceptors {
+	for _, id := range a.cfg.Seeds.Acceptors {
 		store := a.init.stands[id].Store
 		if id == a.cfg.Node {
 			store = a.identity.Store
@@ -227,6 +240,8 @@ func (a *Acceptor) stores() []paxos.StoreOf {
 func (a *Acceptor) checkLost() {
 	if a.identity.Standing == paxos.Member {
 		a.checkStranger()
+	}
+	if a.identity.Standing != paxos.Blank && a.identity.Standing != paxos.Forming {
 		return
 	}
 	for _, id := range a.others() {
@@ -250,13 +265,16 @@ func (a *Acceptor) checkLost() {
 // checkStranger finds out that this disk is a member of another cluster than a
 // quorum of the acceptors beside it. One alone may be the stranger itself.
 func (a *Acceptor) checkStranger() {
+	if !a.known.Done() {
+		return
+	}
 	elsewhere := map[paxos.ClusterID]int{}
-	for _, id := range a.others() {
+	for _, id := range a.fellows() {
 		m, known := a.init.stands[id]
 		if !known || m.Standing != paxos.Member || m.Current == a.identity.Cluster {
 			continue
 		}
-		if elsewhere[m.Current]++; elsewhere[m.Current] >= a.cfg.Configuration.Quorum() {
+		if elsewhere[m.Current]++; elsewhere[m.Current] > len(a.known.Configuration.Disks)/2 {
 			a.loses(fmt.Sprintf("this disk is a member of cluster %s, and a quorum of the acceptors are members of cluster %s", a.identity.Cluster, m.Current))
 		}
 	}
@@ -281,73 +299,8 @@ func (a *Acceptor) enroll(from paxos.NodeID, m paxos.Enroll) {
 		next.Standing, next.Stores = paxos.Member, m.Stores
 		a.become(next)
 		a.answerInit(paxos.Initialised{Progress: paxos.InitDone, Cluster: next.Cluster})
-	case a.identity.Standing != paxos.Member && a.mute == "" && from == a.first():
+	case a.identity.Standing <= paxos.Forming && a.mute == "" && from == a.first():
 		a.loses(fmt.Sprintf("%s has made cluster %s with another disk of this acceptor: a lost disk never votes", from, m.NewCluster))
 	}
 	a.sendStand(from)
-}
-
-// become changes the identity; the record is durable before anything that
-// this turn says.
-func (a *Acceptor) become(id paxos.Identity) {
-	a.identity = id
-	a.init.lost = ""
-	a.persist(paxos.IdentityRecord{Identity: id})
-	a.event(paxos.Event{Kind: paxos.EventStanding})
-}
-
-// standing is what this acceptor tells others of its disk.
-func (a *Acceptor) standing() paxos.Standing {
-	if a.mute != "" || a.init.lost != "" && a.identity.Standing == paxos.Member {
-		return paxos.Mute
-	}
-	return a.identity.Standing
-}
-
-// Why says in a sentence why this acceptor does not vote, "" if it does.
-func (a *Acceptor) Why() string {
-	switch {
-	case a.mute != "":
-		return a.mute
-	case a.init.lost != "":
-		return a.init.lost
-	case a.identity.Standing == paxos.Blank:
-		return "the disk is blank: waiting for the cluster to be initialised (paxosctl init)"
-	case a.lacksFloor():
-		return "the cluster is being restored, and a crash came before this disk knew where its log begins: paxosctl " +
-			"restore goes on with it"
-	case a.identity.Standing == paxos.Forming:
-		return "the cluster is being formed: waiting for all acceptors of the configuration"
-	}
-	return ""
-}
-
-// Silenced reports whether this acceptor may not vote until a human has looked
-// at it: its disk is damaged, foreign or lost. One that waits for
-// initialisation is not silenced.
-func (a *Acceptor) Silenced() bool { return a.mute != "" || a.init.lost != "" }
-
-// Status is an acceptor's inner state, for /view-logs and /health.
-type Status struct {
-	Standing paxos.Standing  `json:"standing"`
-	Why      string          `json:"why"`
-	Cluster  paxos.ClusterID `json:"cluster"`
-	Store    paxos.StoreID   `json:"store"`
-	Life     paxos.Life      `json:"life"`
-	Promise  paxos.Ballot    `json:"promise"`
-	Accepted int             `json:"accepted"`
-	Highest  paxos.Slot      `json:"highest"`
-	Chosen   paxos.Slot      `json:"chosen_watermark"`
-	Floor    paxos.Slot      `json:"floor"`
-	Led      paxos.Ballot    `json:"led"`
-	Silent   uint32          `json:"silent_ticks"`
-}
-
-// Status gives the inner state.
-func (a *Acceptor) Status() Status {
-	return Status{
-		Standing: a.standing(), Why: a.Why(), Cluster: a.identity.Cluster, Store: a.identity.Store, Life: a.life(),
-		Promise: a.promise, Accepted: len(a.accepted), Highest: a.highest, Chosen: a.chosen, Floor: a.floor,
-		Led: a.led, Silent: a.silent,
-	}
 }

@@ -27,15 +27,18 @@ func (r *Recovery) Take(rec paxos.Record) {
 }
 
 // Acceptor gives the acceptor. One whose disk must not vote, for which mute is the
-// reason, or whose records contradict each other, remembers none of them.
-func (r *Recovery) Acceptor(mute string) *Acceptor {
+// reason, or whose records contradict each other, remembers none of them. Damaged says that the reason is
+// damage.
+func (r *Recovery) Acceptor(mute string, damaged bool) *Acceptor {
+	cfg := r.acceptor.cfg
+	cfg.Damaged = damaged
 	if mute == "" && r.wrong != nil {
+		cfg.Damaged = true
 		mute = fmt.Sprintf("the journal contradicts itself: %v", r.wrong)
 	}
 	if mute == "" {
 		return r.acceptor
 	}
-	cfg := r.acceptor.cfg
 	cfg.Mute = mute
 	return New(cfg, r.acceptor.identity)
 }
@@ -46,5 +49,5 @@ func Recover(cfg Config, identity paxos.Identity, records []paxos.Record) *Accep
 	for _, rec := range records {
 		r.Take(rec)
 	}
-	return r.Acceptor(cfg.Mute)
+	return r.Acceptor(cfg.Mute, cfg.Damaged)
 }

@@ -122,15 +122,15 @@ func TestARecoveryShelvesAsItGoes(t *testing.T) {
 	r := acceptor.NewRecovery(cfg, shelf.identity)
 	for _, rec := range shelf.journal {
 		r.Take(rec)
-		if n := r.Acceptor("").InMemory(); n > cfg.KeepBytes {
+		if n := r.Acceptor("", false).InMemory(); n > cfg.KeepBytes {
 			t.Fatalf("%d bytes are in memory", n)
 		}
 	}
-	page, ok := answer(t, step(r.Acceptor(""), "l1", paxos.CatchUp{First: 1})).(paxos.Voted)
+	page, ok := answer(t, step(r.Acceptor("", false), "l1", paxos.CatchUp{First: 1})).(paxos.Voted)
 	if !ok || len(page.Votes) != 100 {
 		t.Fatalf("it remembers %+v", page)
 	}
-	if a := r.Acceptor("the disk is damaged"); a.Status().Accepted != 0 || a.Why() != "the disk is damaged" {
+	if a := r.Acceptor("the disk is damaged", false); a.Status().Accepted != 0 || a.Why() != "the disk is damaged" {
 		t.Errorf("an acceptor that must not vote remembers %+v", a.Status())
 	}
 }

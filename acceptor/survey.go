@@ -2,7 +2,6 @@ package acceptor
 
 import (
 	"slices"
-	"strings"
 
 	"paxos/paxos"
 )
@@ -21,7 +20,7 @@ func (a *Acceptor) hear(ballot paxos.Ballot) { a.led, a.silent, a.gone = ballot,
 
 func (a *Acceptor) survey(from paxos.NodeID, m paxos.Survey) {
 	a.tell(from, m)
-	if strings.HasPrefix(string(from), paxos.LocalPrefix) {
+	if from.IsLocal() {
 		return // who asked over HTTP has gone when there is more to say
 	}
 	a.asked = slices.DeleteFunc(a.asked, func(o ask) bool { return o.from == from })
@@ -39,6 +38,7 @@ func (a *Acceptor) tell(from paxos.NodeID, m paxos.Survey) {
 	a.send(from, paxos.Surveyed{
 		Question: m.Question, Standing: a.standing(), Why: a.Why(), Store: a.identity.Store, Life: a.life(), Stores: a.identity.Stores,
 		Promise: a.promise, Led: a.led, Silent: silent, Chosen: a.chosen, Floor: a.floor,
+		Configuration: a.identity.Configuration,
 	})
 }
 

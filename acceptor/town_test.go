@@ -11,7 +11,7 @@ import (
 // town is a set of acceptors, their disks and the mail between them. What an
 // acceptor says leaves only when what it wrote is on its disk.
 type town struct {
-	config paxos.Configuration
+	config paxos.Seeds
 	nodes  map[paxos.NodeID]*acceptor.Acceptor
 	disks  map[paxos.NodeID]*disk
 	mute   map[paxos.NodeID]string
@@ -32,8 +32,9 @@ type town struct {
 
 func newTown(ids ...paxos.NodeID) *town {
 	w := &town{
-		config: paxos.Configuration{Acceptors: ids}, nodes: map[paxos.NodeID]*acceptor.Acceptor{}, disks: map[paxos.NodeID]*disk{},
-		mute: map[paxos.NodeID]string{}, voters: map[paxos.NodeID]paxos.StoreID{}, crashAt: -1,
+		config: paxos.Seeds{Acceptors: ids}, nodes: map[paxos.NodeID]*acceptor.Acceptor{},
+		disks: map[paxos.NodeID]*disk{},
+		mute:  map[paxos.NodeID]string{}, voters: map[paxos.NodeID]paxos.StoreID{}, crashAt: -1,
 	}
 	for _, id := range ids {
 		w.disks[id] = &disk{}
@@ -45,7 +46,7 @@ func newTown(ids ...paxos.NodeID) *town {
 // start starts an acceptor, or starts it again, with what its disk holds.
 func (w *town) start(id paxos.NodeID) {
 	w.starts++
-	cfg := acceptor.Config{Node: id, Configuration: w.config, FreshCluster: paxos.ClusterID{byte(w.starts), 7},
+	cfg := acceptor.Config{Node: id, Seeds: w.config, FreshCluster: paxos.ClusterID{byte(w.starts), 7},
 		FreshStore: paxos.StoreID(w.starts), PageBytes: 1000, Mute: w.mute[id]}
 	a, err := w.disks[id].start(cfg)
 	if err != nil {

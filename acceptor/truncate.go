@@ -9,18 +9,19 @@ import (
 
 // snapshotKept notes which snapshots a learner of the configuration has. A
 // learner with a new disk says so by what it reports: it takes back what the
-// lost disk had, and a late report of the lost one counts no more.
-func (a *Acceptor) snapshotKept(from paxos.NodeID, m paxos.Kept) {
-	if !a.votesHere() || m.Store == 0 || !slices.Contains(a.cfg.Configuration.Learners, from) {
+// lost disk had, and a late report of the lost one counts no more. Nor does
+// one of a learner that knows another configuration: it may be leaving.
+func (a *Acceptor) snapshotKept(from paxos.NodeID, at paxos.Slot, m paxos.Kept) {
+	if !a.votesHere() || m.Store == 0 || at != a.known.At() || !slices.Contains(a.known.Configuration.Learners, from) {
 		return
 	}
 	if a.replaced[m.Store] {
 		return
 	}
-	if old, had := a.kept[from]; had && old.Store != m.Store {
-		a.replaced[old.Store] = true
+	if old, had := a.learnerDisks[from]; had && old != m.Store {
+		a.replaced[old] = true
 	}
-	a.kept[from] = m
+	a.kept[from], a.learnerDisks[from] = m, m.Store
 	a.raiseFloor()
 	a.askForSnapshots(from)
 }
@@ -58,7 +59,7 @@ func (a *Acceptor) raiseFloor() {
 // truncatable is the last slot that enough learners have in the snapshot that
 // counts; false if too few have reported any.
 func (a *Acceptor) truncatable() (paxos.Slot, bool) {
-	need := min(a.cfg.Snapshots, len(a.cfg.Configuration.Learners))
+	need := min(a.cfg.Snapshots, len(a.known.Configuration.Learners))
 	if need < 1 || len(a.kept) < need {
 		return 0, false
 	}

@@ -2,13 +2,13 @@ package audit
 
 import "paxos/paxos"
 
-// acceptor is what one acceptor ever made durable. A turn writes first and
+// acceptor is what an acceptor ever made durable on one disk. A turn writes first and
 // speaks then, and what it says was true at some moment between its first step
 // and its last: so the judge keeps what was durable at the turn's beginning,
 // and all that the turn wrote.
 type acceptor struct {
 	id  paxos.NodeID
-	bit uint64
+	bit uint64 // 0 until a configuration lists it
 
 	identity   paxos.Identity   // the last that was written
 	identities []paxos.Identity // of this turn, the one at its beginning first
@@ -33,8 +33,8 @@ type acceptor struct {
 	untold map[paxos.Slot]bool
 }
 
-func newAcceptor(id paxos.NodeID, index int) *acceptor {
-	a := &acceptor{id: id, bit: 1 << index, floor: 1, untold: map[paxos.Slot]bool{}}
+func newAcceptor(id paxos.NodeID) *acceptor {
+	a := &acceptor{id: id, floor: 1, untold: map[paxos.Slot]bool{}}
 	a.endTurn()
 	return a
 }
@@ -64,7 +64,7 @@ func (a *acceptor) wrotePromise(b paxos.Ballot) {
 // its log begins (no-vote).
 func (j *Judge) wrote(p *process, a *acceptor, r paxos.Record) {
 	if i, ok := r.(paxos.IdentityRecord); ok {
-		j.wroteIdentity(p, a, i.Identity)
+		j.wroteIdentity(p, i.Identity)
 		return
 	}
 	if a.standing != paxos.Member && !(a.standing == paxos.Forming && begins(r)) {
@@ -76,11 +76,13 @@ func (j *Judge) wrote(p *process, a *acceptor, r paxos.Record) {
 		if !a.promise.Less(r.Ballot) {
 			j.object(PromiseRegress, p, 0, "writes the promise %v after the promise %v", r.Ballot, a.promise)
 		}
+		j.knowsBallot(p, a, r.Ballot)
 		a.wrotePromise(r.Ballot)
 	case paxos.AcceptedRecord:
 		if r.Ballot.Less(a.promise) {
 			j.object(PromiseRegress, p, 0, "accepts under ballot %v after the promise %v", r.Ballot, a.promise)
 		}
+		j.mayVote(p, a, r.Ballot)
 		a.wrotePromise(r.Ballot)
 		j.claim(p, leaderClaim, r.Chosen)
 		for i := range r.Proposals {
@@ -119,31 +121,27 @@ func (j *Judge) wroteVote(p *process, a *acceptor, ballot paxos.Ballot, v *paxos
 // hold what was told by Wrote.
 func (j *Judge) Found(node paxos.NodeID, process uint64, id paxos.Identity, records []paxos.Record, mute string) {
 	p := j.process(node, process)
-	a := p.node.acceptor
-	if a == nil {
-		return
-	}
 	j.counts.Found++
-	defer a.endTurn()
-	was := a.identity.Standing == paxos.Member
-	foreign := id.Node != node || was && id.Store != a.identity.Store
+	defer func() { p.disk.endTurn() }()
+	was := p.disk != nil && p.disk.identity.Standing == paxos.Member
 	switch {
 	case id.Standing == paxos.Blank && mute == "":
-		if a.standing = paxos.Blank; was {
+		if p.disk = newAcceptor(node); was {
 			j.counts.Lost++
 		}
 		return
-	case mute != "" || foreign:
-		if a.standing = paxos.Mute; was || id.Standing == paxos.Member {
+	case mute != "" || id.Node != node || was && j.disks[id.Disk()] == nil && id.Configuration == nil:
+		p.disk = newAcceptor(node)
+		if p.disk.standing = paxos.Mute; was || id.Standing == paxos.Member {
 			j.counts.Lost++
 		}
 		return
 	}
-	if !sameIdentity(&a.identity, &id) {
-		j.wroteIdentity(p, a, id)
+	if j.useDisk(p, id.Disk()); !sameIdentity(&p.disk.identity, &id) {
+		j.wroteIdentity(p, id)
 	}
-	a.standing = id.Standing
-	j.foundRecords(p, a, records)
+	p.disk.standing = id.Standing
+	j.foundRecords(p, p.disk, records)
 }
 
 // foundRecords compares a journal with what its acceptor ever wrote.

@@ -56,7 +56,7 @@ func (j *Judge) appliedChosen(p *process, s *slot, e *paxos.Entry) {
 		return
 	}
 	for o := s.offers; o != nil; o = o.next {
-		if o.ballot == e.Ballot && o.first == s.chosen.first && o.count() >= j.quorum {
+		if o.ballot == e.Ballot && o.first == s.chosen.first && j.chooses(o.ballot, o.voters) {
 			return
 		}
 	}

@@ -18,9 +18,13 @@ func (j *Judge) wroteFloor(p *process, a *acceptor, floor paxos.Slot) {
 	if !j.options.Live || j.options.Snapshots == 0 {
 		return
 	}
-	holders, needed := 0, min(j.options.Snapshots, len(j.config.Learners))
+	learners := j.config.Learners
+	if c := a.identity.Configuration; c != nil {
+		learners = c.Learners
+	}
+	holders, needed := 0, min(j.options.Snapshots, len(learners))
 	for id, k := range j.kept {
-		if slices.Contains(j.config.Learners, id) && min(k.Last, k.Previous)+1 >= floor {
+		if slices.Contains(learners, id) && min(k.Last, k.Previous)+1 >= floor {
 			holders++
 		}
 	}
@@ -52,6 +56,10 @@ func (j *Judge) aboveFloor(p *process, a *acceptor, at paxos.Slot) {
 // saidHighest judges the answer to a read's question: it is not below any slot
 // that the acceptor ever voted in (highest).
 func (j *Judge) saidHighest(p *process, a *acceptor, m paxos.HighestIs) {
+	if m.Bound < a.promises[0].Config {
+		j.object(Highest, p, m.Slot, "says that it is bound by configuration %d, and it promised %v",
+			m.Bound, a.promises[0])
+	}
 	if m.Slot < a.highestBefore {
 		j.object(Highest, p, m.Slot, "says that its highest slot is %d, and it voted in slot %d", m.Slot, a.highestBefore)
 	}

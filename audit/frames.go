@@ -79,8 +79,8 @@ func (f *frames) start(payload []byte) (Start, error) {
 		return Start{}, f.wrong("%v", err)
 	}
 	id := r.(paxos.IdentityRecord).Identity
-	s.Node, s.Configuration = id.Node, id.Config
-	if err := s.Configuration.Check(); err != nil {
+	s.Node, s.Seeds = id.Node, id.Config
+	if err := s.Seeds.Check(); err != nil {
 		return Start{}, f.wrong("%v", err)
 	}
 	return s, nil

@@ -33,7 +33,7 @@ func resealed(content []byte) []byte {
 // and to the same thing each time. What is read of one never goes past its end.
 func FuzzTraces(f *testing.F) {
 	dir := f.TempDir()
-	start := Start{Node: "acceptor1", Process: 7, Configuration: configuration(), Started: time.Unix(5, 6)}
+	start := Start{Node: "acceptor1", Process: 7, Seeds: configuration(), Started: time.Unix(5, 6)}
 	w, err := Create(dir, start)
 	value := named(1, 1)
 	m := w.Machine(&machine{applied: 1})

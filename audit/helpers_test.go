@@ -18,8 +18,9 @@ type stage struct {
 
 var cluster = paxos.ClusterID{7}
 
-func configuration() paxos.Configuration {
-	return paxos.Configuration{Acceptors: []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"}, Learners: []paxos.NodeID{"learner1", "learner2"}}
+func configuration() paxos.Seeds {
+	return paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"},
+		Learners: []paxos.NodeID{"learner1", "learner2"}}
 }
 
 func storeOf(id paxos.NodeID) paxos.StoreID { return paxos.StoreID(100 + id[len(id)-1]) }

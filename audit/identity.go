@@ -7,37 +7,76 @@ import (
 )
 
 func sameIdentity(a, b *paxos.Identity) bool {
-	return a.Standing == b.Standing && a.Cluster == b.Cluster && a.Node == b.Node && a.Store == b.Store && slices.Equal(a.Stores, b.Stores)
+	return a.Standing == b.Standing && a.Cluster == b.Cluster && a.Node == b.Node && a.Store == b.Store &&
+		slices.Equal(a.Stores, b.Stores) && atOf(a.Configuration) == atOf(b.Configuration)
 }
 
-// wroteIdentity judges an identity that is written: a cluster has one id and
-// one list of disks, an acceptor one disk as a member (identity).
-func (j *Judge) wroteIdentity(p *process, a *acceptor, id paxos.Identity) {
+// useDisk makes a disk that of a process. A disk of which nothing was seen yet is the blank one that the process has.
+func (j *Judge) useDisk(p *process, disk paxos.StoreOf) {
+	switch {
+	case j.disks[disk] != nil:
+	case p.disk != nil && p.disk.identity.Store == 0:
+		j.disks[disk] = p.disk
+	default:
+		j.disks[disk] = newAcceptor(p.node.id)
+	}
+	p.disk, p.node.acceptor = j.disks[disk], j.disks[disk]
+}
+
+// wroteIdentity judges an identity that is written (identity). A cluster has one id. A disk keeps its store id, and
+// waits, is a member while it is listed, and leaves; it never goes back.
+func (j *Judge) wroteIdentity(p *process, id paxos.Identity) {
+	if old := p.disk.identity; old.Standing == paxos.Member && old.Store != id.Store {
+		j.object(Identity, p, 0, "was a member with the disk %v and writes another identity, %v with the disk %v", old.Store, id.Standing, id.Store)
+	}
+	j.useDisk(p, paxos.StoreOf{Acceptor: p.node.id, Store: id.Store})
+	a := p.disk
 	old := a.identity
 	a.identity, a.standing = id, id.Standing
 	a.identities = append(a.identities, id)
 	if id.Node != a.id {
 		j.object(Identity, p, 0, "writes the identity of %s", id.Node)
 	}
-	if id.Config.Stamp() != j.stamp {
+	if id.Configuration == nil && id.Standing <= paxos.Member && id.Config.Stamp() != j.config.Stamp() {
 		j.object(Identity, p, 0, "writes an identity for the acceptors %v", id.Config.Acceptors)
 	}
-	if old.Standing == paxos.Member {
-		j.object(Identity, p, 0, "was a member with the disk %v and writes another identity, %v with the disk %v", old.Store, id.Standing, id.Store)
+	if standingOrder[id.Standing] < standingOrder[old.Standing] || atOf(id.Configuration) < atOf(old.Configuration) ||
+		old.Standing == paxos.Member && id.Standing == paxos.Member && id.Configuration == nil {
+		j.object(Identity, p, 0, "was %v with the configuration of slot %d, and writes another identity, %v with "+
+			"that of slot %d",
+			old.Standing, atOf(old.Configuration), id.Standing, atOf(id.Configuration))
 	}
-	if id.Standing != paxos.Member {
-		return
+	if id.Configuration != nil {
+		j.stated(p, id.Configuration)
 	}
-	if id.Store == 0 || paxos.StoreIn(id.Stores, a.id) != id.Store {
+	if id.Standing == paxos.Member {
+		j.wroteMember(p, &id)
+	}
+}
+
+// standingOrder orders the standings of a disk.
+var standingOrder = map[paxos.Standing]int{paxos.Forming: 1, paxos.Waiting: 1, paxos.Member: 2, paxos.Left: 3}
+
+func (j *Judge) wroteMember(p *process, id *paxos.Identity) {
+	c := id.Configuration
+	if c == nil {
+		c = paxos.First(id.Stores, j.config.Learners)
+	}
+	if id.Store == 0 || !c.Lists(paxos.StoreOf{Acceptor: p.node.id, Store: id.Store}) {
 		j.object(Identity, p, 0, "becomes a member with the disk %v, which is not among the members' disks", id.Store)
 	}
-	switch m := j.member; {
-	case m == nil:
-		j.member = &id
-	case m.Cluster != id.Cluster:
-		j.object(Identity, p, 0, "becomes a member of cluster %v, and %s is one of cluster %v", id.Cluster, m.Node, m.Cluster)
-	case !slices.Equal(m.Stores, id.Stores):
-		j.object(Identity, p, 0, "becomes a member beside other disks than %s", m.Node)
+	if j.member == nil {
+		j.member = id
+	}
+	switch first := j.byNumber[0]; {
+	case j.member.Cluster != id.Cluster:
+		j.object(Identity, p, 0, "becomes a member of cluster %v, and %s is one of cluster %v",
+			id.Cluster, j.member.Node, j.member.Cluster)
+	case id.Configuration != nil:
+	case first == nil:
+		j.list(p, c)
+	case !first.SameVoters(&c.Set):
+		j.object(Identity, p, 0, "becomes a member beside other disks than %s", j.member.Node)
 	}
 }
 
@@ -45,7 +84,7 @@ func (j *Judge) wroteIdentity(p *process, a *acceptor, id paxos.Identity) {
 // of the turn (identity). Who says that it may not vote claims nothing, and is
 // held to it from the next turn on.
 func (j *Judge) claimed(p *process, standing paxos.Standing, is func(*paxos.Identity) bool) bool {
-	a := p.node.acceptor
+	a := p.disk
 	switch {
 	case a == nil:
 		j.object(Identity, p, 0, "is no acceptor and says that it is %v", standing)
@@ -56,7 +95,7 @@ func (j *Judge) claimed(p *process, standing paxos.Standing, is func(*paxos.Iden
 	}
 	for i := range a.identities {
 		if id := &a.identities[i]; id.Standing == standing && is(id) {
-			return a.standing == paxos.Member
+			return a.votes()
 		}
 	}
 	j.object(Identity, p, 0, "says that it is %v, of a cluster or with disks that are not in its identity (%v of cluster %v with the disk %v)", standing, a.identity.Standing, a.identity.Cluster, a.identity.Store)
@@ -65,10 +104,11 @@ func (j *Judge) claimed(p *process, standing paxos.Standing, is func(*paxos.Iden
 
 func (j *Judge) saidSurveyed(p *process, cluster paxos.ClusterID, m paxos.Surveyed) {
 	member := j.claimed(p, m.Standing, func(id *paxos.Identity) bool {
-		return id.Cluster == cluster && id.Store == m.Store && slices.Equal(id.Stores, m.Stores)
+		return id.Cluster == cluster && id.Store == m.Store && slices.Equal(id.Stores, m.Stores) &&
+			atOf(id.Configuration) == atOf(m.Configuration)
 	})
 	if member && m.Standing == paxos.Member {
-		a := p.node.acceptor
+		a := p.disk
 		j.promised(p, a, m.Promise)
 		j.saidFloor(p, a, m.Floor)
 		j.claim(p, hintClaim, m.Chosen)
@@ -82,12 +122,12 @@ func (j *Judge) saidFormed(p *process, m paxos.Formed) {
 // speaks judges that who speaks as a voter may: a member does, with the disk
 // with which it became one (no-vote).
 func (j *Judge) speaks(p *process, store paxos.StoreID, does string) bool {
-	a := p.node.acceptor
+	a := p.disk
 	switch {
 	case a == nil:
 		j.object(NoVote, p, 0, "%s and is no acceptor", does)
 		return false
-	case a.standing != paxos.Member:
+	case !a.votes():
 		j.object(NoVote, p, 0, "%s as an acceptor that is %v", does, a.standing)
 		return false
 	case a.identity.Store != store:
@@ -95,4 +135,10 @@ func (j *Judge) speaks(p *process, store paxos.StoreID, does string) bool {
 		return false
 	}
 	return true
+}
+
+// votes reports whether the disk was a member at some moment of the turn.
+func (a *acceptor) votes() bool {
+	return a.standing == paxos.Member || a.standing == paxos.Left && a.identities[0].Standing != paxos.Left &&
+		slices.ContainsFunc(a.identities, func(id paxos.Identity) bool { return id.Standing == paxos.Member })
 }

@@ -2,7 +2,6 @@ package audit
 
 import (
 	"fmt"
-	"slices"
 
 	"paxos/paxos"
 )
@@ -27,15 +26,15 @@ type Options struct {
 // happen. A call is judged when it comes; nothing is forgotten. Not safe for
 // concurrent use.
 type Judge struct {
-	config  paxos.Configuration
+	config  paxos.Seeds
 	options Options
-	stamp   paxos.Stamp
-	quorum  int
 
 	nodes     map[paxos.NodeID]*node
 	latest    *node
-	acceptors []*acceptor
-	member    *paxos.Identity // the first that was written
+	acceptors []*acceptor // those that a configuration lists, by their bits
+	disks     map[paxos.StoreOf]*acceptor
+	configurations
+	member *paxos.Identity // the first that was written
 
 	slots slots
 	// base is the first slot of which the judge saw what was voted; below it
@@ -59,7 +58,7 @@ type Judge struct {
 // node is whoever bears an id, with all the processes that ran under it.
 type node struct {
 	id        paxos.NodeID
-	acceptor  *acceptor // nil if it is not one of the configuration
+	acceptor  *acceptor // the disk that a process of it had last, nil if it has had none
 	processes map[uint64]*process
 	latest    *process
 }
@@ -68,29 +67,29 @@ type node struct {
 type process struct {
 	node *node
 	id   uint64
+	disk *acceptor  // nil unless it is an acceptor's
 	lead *lead      // the last ballot it used
 	next paxos.Slot // it applied, or was given, every slot below
 }
 
-// MaxAcceptors is the largest configuration that is judged.
+// MaxAcceptors is how many disks are judged, of all configurations together.
 const MaxAcceptors = 64
 
 // NewWith makes a judge. It panics if the configuration has more than
 // MaxAcceptors.
-func NewWith(c paxos.Configuration, o Options) *Judge {
+func NewWith(c paxos.Seeds, o Options) *Judge {
 	if len(c.Acceptors) > MaxAcceptors {
 		panic(fmt.Sprintf("audit: %d acceptors, at most %d are judged", len(c.Acceptors), MaxAcceptors))
 	}
 	j := &Judge{
-		config: c, options: o, stamp: c.Stamp(), quorum: c.Quorum(), base: 1, below: 1,
-		nodes: map[paxos.NodeID]*node{}, ballots: map[paxos.Ballot]*lead{}, effects: map[paxos.CommandName]place{},
-		states: map[paxos.Slot]state{}, kept: map[paxos.NodeID]paxos.Kept{}, claims: map[claimKind]claim{},
+		config: c, options: o, base: 1, below: 1, disks: map[paxos.StoreOf]*acceptor{},
+		configurations: configurations{map[paxos.Number]*voters{}, map[paxos.Slot]*paxos.Configuration{}},
+		nodes:          map[paxos.NodeID]*node{}, ballots: map[paxos.Ballot]*lead{},
+		effects: map[paxos.CommandName]place{},
+		states:  map[paxos.Slot]state{}, kept: map[paxos.NodeID]paxos.Kept{}, claims: map[claimKind]claim{},
 	}
-	for i, id := range c.Acceptors {
-		a := newAcceptor(id, i)
-		a.absent = slices.Contains(o.Absent, id)
-		j.acceptors = append(j.acceptors, a)
-		j.nodes[id] = &node{id: id, acceptor: a, processes: map[uint64]*process{}}
+	for _, id := range c.Acceptors {
+		j.nodes[id] = &node{id: id, acceptor: newAcceptor(id), processes: map[uint64]*process{}}
 	}
 	return j
 }
@@ -107,7 +106,7 @@ func (j *Judge) process(id paxos.NodeID, number uint64) *process {
 	if n.latest == nil || n.latest.id != number {
 		if n.latest = n.processes[number]; n.latest == nil {
 			j.counts.Processes++
-			n.latest = &process{node: n, id: number, next: 1}
+			n.latest = &process{node: n, id: number, disk: n.acceptor, next: 1}
 			n.processes[number] = n.latest
 		}
 	}
@@ -119,7 +118,7 @@ func (j *Judge) process(id paxos.NodeID, number uint64) *process {
 // process left it, unless Found says more.
 func (j *Judge) Began(node paxos.NodeID, process uint64) {
 	p := j.process(node, process)
-	if a := p.node.acceptor; a != nil {
+	if a := p.disk; a != nil {
 		a.standing = a.identity.Standing
 		a.endTurn()
 	}
@@ -128,8 +127,7 @@ func (j *Judge) Began(node paxos.NodeID, process uint64) {
 // Wrote tells that records are durable now: all those of one turn at once.
 func (j *Judge) Wrote(node paxos.NodeID, process uint64, records []paxos.Record) {
 	p := j.process(node, process)
-	a := p.node.acceptor
-	if a == nil {
+	if p.disk == nil {
 		if len(records) > 0 {
 			j.object(Identity, p, 0, "is no acceptor and writes %d records", len(records))
 		}
@@ -137,7 +135,7 @@ func (j *Judge) Wrote(node paxos.NodeID, process uint64, records []paxos.Record)
 	}
 	for _, r := range records {
 		j.counts.Records++
-		j.wrote(p, a, r)
+		j.wrote(p, p.disk, r)
 	}
 }
 
@@ -155,7 +153,7 @@ func (j *Judge) Said(node paxos.NodeID, process uint64, sent []paxos.Envelope) {
 			j.said(p, &sent[i])
 		}
 	}
-	if a := p.node.acceptor; a != nil {
+	if a := p.disk; a != nil {
 		a.endTurn()
 	}
 }

@@ -41,11 +41,16 @@ const (
 	Identity = "identity"
 	// NoVote objects to a vote of a node that is no member, or that has another disk than its own.
 	NoVote = "no-vote"
+	// Configuration objects to two contents of one configuration, to one that is stated before it is chosen or complete
+	// before learners have saved it, and to a value chosen under an older one after it has begun.
+	Configuration = "configuration"
 )
 
 // Checkers are the names of all checkers.
 var Checkers = []string{OneValuePerSlot, OneValuePerBallot, OneStartPerBallot, PromiseRegress, WrittenBeforeSaid, VoteLost,
-	SafeProposal, BelowFloor, AppliedChosen, SameOutcome, Acknowledged, StateDigests, Watermark, Highest, Identity, NoVote}
+	SafeProposal, BelowFloor, AppliedChosen, SameOutcome, Acknowledged, StateDigests, Watermark, Highest, Identity,
+	NoVote,
+	Configuration}
 
 // Objection says what must never happen and did.
 type Objection struct {
@@ -113,10 +118,11 @@ type Counts struct {
 	Applied    int64 `json:"applied"` // entries, at all learners
 	Installed  int64 `json:"installed"`
 	Outcomes   int64 `json:"outcomes"`
-	Placements int64 `json:"placements"` // acknowledged, and compared
-	States     int64 `json:"states"`     // digests of states, compared
-	Found      int64 `json:"found"`      // disks read back, and compared
-	Lost       int64 `json:"lost"`       // of these, members' that were blank, mute or another's
+	Placements int64 `json:"placements"`        // acknowledged, and compared
+	States     int64 `json:"states"`            // digests of states, compared
+	Found      int64 `json:"found"`             // disks read back, and compared
+	Lost       int64 `json:"lost"`              // of these, members' that were blank, mute or another's
+	Changes    int64 `json:"changes,omitempty"` // configurations after the first
 	Objections int64 `json:"objections"`
 }
 

@@ -46,18 +46,25 @@ type shownRun struct {
 
 // mark is a ballot without its start.
 type mark struct {
+	config   uint64
 	number   uint64
 	proposer string
 }
 
 func (m mark) compare(n mark) int {
-	return cmp.Or(cmp.Compare(m.number, n.number), strings.Compare(m.proposer, n.proposer))
+	return cmp.Or(cmp.Compare(m.config, n.config), cmp.Compare(m.number, n.number),
+		strings.Compare(m.proposer, n.proposer))
 }
 
 func markOf(text string) (m mark, ok bool) {
-	number, proposer, ok := strings.Cut(text, ".")
+	config, rest, found := strings.Cut(text, ":")
+	if !found {
+		config, rest = "0", text
+	}
+	number, proposer, ok := strings.Cut(rest, ".")
+	c, wrong := paxos.ParseUint(config)
 	n, err := paxos.ParseUint(number)
-	return mark{n, proposer}, ok && err == nil
+	return mark{c, n, proposer}, ok && wrong == nil && err == nil
 }
 
 type shownValue struct {

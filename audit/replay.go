@@ -30,11 +30,12 @@ type TraceFile struct {
 	Bytes int64
 	// Torn says that the process ended while it wrote its last frame, of which
 	// nobody has heard anything then.
-	Torn bool
+	Torn     bool
+	acceptor bool // it tells what it found on its disk
 }
 
 // ReadDir judges all traces of a directory. They may be of any time, but must
-// be of one configuration. What rests on traces that are not there is not judged:
+// be of one cluster. What rests on traces that are not there is not judged:
 // Missing, Unseen and NotJudged say what that is.
 func ReadDir(dir string) (*Replay, error) {
 	paths, err := filepath.Glob(filepath.Join(dir, "*"+traceSuffix))
@@ -46,7 +47,7 @@ func ReadDir(dir string) (*Replay, error) {
 	}
 	r := &Replay{promised: map[paxos.Ballot]bool{}}
 	for _, path := range paths {
-		start, err := readStart(path)
+		start, acceptor, err := readStart(path)
 		if errors.Is(err, io.EOF) || errors.Is(err, errTorn) {
 			r.Empty = append(r.Empty, path)
 			continue
@@ -54,24 +55,22 @@ func ReadDir(dir string) (*Replay, error) {
 		if err != nil {
 			return nil, err
 		}
-		r.Files = append(r.Files, TraceFile{Path: path, Start: start})
+		r.Files = append(r.Files, TraceFile{Path: path, Start: start, acceptor: acceptor})
 	}
 	if len(r.Files) == 0 {
 		return nil, fmt.Errorf("%s has %d traces, and none has a whole frame", dir, len(paths))
 	}
-	c := r.Files[0].Start.Configuration
-	for _, f := range r.Files {
-		if f.Start.Configuration.Stamp() != c.Stamp() {
-			return nil, fmt.Errorf("%s is of the acceptors %v, %s of %v: one cluster is judged at a time", r.Files[0].Path, c.Acceptors, f.Path, f.Start.Configuration.Acceptors)
-		}
-	}
+	// The first seeds made the cluster. A node that comes later may have others.
+	c := slices.MinFunc(r.Files,
+		func(a, b TraceFile) int { return a.Start.Started.Compare(b.Start.Started) }).Start.Seeds
 	if len(c.Acceptors) > MaxAcceptors {
 		return nil, fmt.Errorf("%s has a configuration of %d acceptors, at most %d are judged", r.Files[0].Path, len(c.Acceptors), MaxAcceptors)
 	}
 	// Votes first: then most of what rests on them can be judged at once, and
 	// need not be kept for later.
 	slices.SortFunc(r.Files, func(a, b TraceFile) int {
-		return cmp.Or(cmp.Compare(rank(c, a), rank(c, b)), cmp.Compare(a.Start.Node, b.Start.Node), a.Start.Started.Compare(b.Start.Started), cmp.Compare(a.Path, b.Path))
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Start.Node, b.Start.Node),
+			a.Start.Started.Compare(b.Start.Started), cmp.Compare(a.Path, b.Path))
 	})
 	r.Judge = NewWith(c, Options{Absent: r.missing(c)})
 	for i := range r.Files {
@@ -79,33 +78,47 @@ func ReadDir(dir string) (*Replay, error) {
 			return nil, err
 		}
 	}
+	for _, f := range r.Files {
+		if f.Start.Seeds.Stamp() != c.Stamp() && len(r.byAt) == 0 {
+			return nil, fmt.Errorf("%s is of the acceptors %v, others are of %v: one cluster is judged at a time",
+				f.Path,
+				f.Start.Seeds.Acceptors, c.Acceptors)
+		}
+	}
+	for _, a := range r.acceptors {
+		a.absent = !r.traced(a.id)
+	}
 	return r, nil
 }
 
-func rank(c paxos.Configuration, f TraceFile) int {
-	if c.IsAcceptor(f.Start.Node) {
+func rank(f TraceFile) int {
+	if f.acceptor || f.Start.Seeds.IsAcceptor(f.Start.Node) {
 		return 0
 	}
 	return 1
 }
 
-// readStart reads how a trace begins. One that has no whole frame is of a
+// readStart reads how a trace begins, and whether it is an acceptor's. One that has no whole frame is of a
 // process that did nothing.
-func readStart(path string) (Start, error) {
+func readStart(path string) (s Start, acceptor bool, err error) {
 	file, err := os.Open(path)
 	if err != nil {
-		return Start{}, err
+		return s, false, err
 	}
 	defer file.Close()
 	f := newFrames(file, path)
 	kind, payload, err := f.read()
 	if err != nil {
-		return Start{}, err
+		return s, false, err
 	}
 	if kind != frameStart {
-		return Start{}, f.wrong("the first frame is of kind %d, and not a start", kind)
+		return s, false, f.wrong("the first frame is of kind %d, and not a start", kind)
 	}
-	return f.start(payload)
+	if s, err = f.start(payload); err != nil {
+		return s, false, err
+	}
+	kind, _, _ = f.read() // what is wrong with it is found when it is judged
+	return s, kind == frameFound, nil
 }
 
 // feed judges one trace.

@@ -1,7 +1,6 @@
 package audit
 
 import (
-	"math/bits"
 	"slices"
 
 	"paxos/paxos"
@@ -36,7 +35,7 @@ func (j *Judge) unseen(at paxos.Slot) (set uint64) {
 // with acceptors that were not seen; e, if not nil, is the entry that it must be.
 func (j *Judge) maybeChosen(at paxos.Slot, e *paxos.Entry) bool {
 	unseen := j.unseen(at)
-	if bits.OnesCount64(unseen) >= j.quorum {
+	if j.anyChooses(unseen) {
 		return true
 	}
 	s := j.slots.look(at)
@@ -44,7 +43,8 @@ func (j *Judge) maybeChosen(at paxos.Slot, e *paxos.Entry) bool {
 		return false
 	}
 	for o := s.offers; o != nil; o = o.next {
-		if bits.OnesCount64(o.voters|unseen) >= j.quorum && (e == nil || o.ballot == e.Ballot && equalValues(&o.value, &e.Value)) {
+		if j.chooses(o.ballot, o.voters|unseen) &&
+			(e == nil || o.ballot == e.Ballot && equalValues(&o.value, &e.Value)) {
 			return true
 		}
 	}
@@ -54,13 +54,13 @@ func (j *Judge) maybeChosen(at paxos.Slot, e *paxos.Entry) bool {
 // firstNotChosen is the first slot below a bound that cannot be chosen, whoever
 // voted without being seen; the bound if there is none.
 func (j *Judge) firstNotChosen(below paxos.Slot) paxos.Slot {
-	everywhere := 0
+	var everywhere uint64
 	for _, a := range j.acceptors {
 		if a.absent {
-			everywhere++
+			everywhere |= a.bit
 		}
 	}
-	if everywhere >= j.quorum {
+	if j.anyChooses(everywhere) {
 		return below
 	}
 	for at := j.below; at < below; at++ {
@@ -80,9 +80,11 @@ func (r *Replay) Missing() []paxos.NodeID { return r.missing(r.config) }
 
 // QuorumSeen reports whether a quorum has traces: without one, nothing is known
 // to be chosen.
-func (r *Replay) QuorumSeen() bool { return len(r.config.Acceptors)-len(r.Missing()) >= r.quorum }
+func (r *Replay) QuorumSeen() bool {
+	return len(r.config.Acceptors)-len(r.Missing()) >= r.config.Quorum()
+}
 
-func (r *Replay) missing(c paxos.Configuration) (ids []paxos.NodeID) {
+func (r *Replay) missing(c paxos.Seeds) (ids []paxos.NodeID) {
 	for _, id := range c.Acceptors {
 		if !r.traced(id) {
 			ids = append(ids, id)

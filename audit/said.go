@@ -48,6 +48,8 @@ func (j *Judge) said(p *process, e *paxos.Envelope) {
 		j.saidChosen(p, m)
 	case paxos.Notify:
 		j.saidNotify(p, m)
+	case paxos.Configured:
+		j.stated(p, m.Configuration)
 	case paxos.Kept:
 		j.saidKept(p, m)
 	case paxos.StateIs:
@@ -60,7 +62,10 @@ func (j *Judge) said(p *process, e *paxos.Envelope) {
 }
 
 func (j *Judge) saidAcceptor(p *process, e *paxos.Envelope) {
-	a := p.node.acceptor
+	a := p.disk
+	if a != nil && e.At > atOf(a.identity.Configuration) {
+		j.object(WrittenBeforeSaid, p, 0, "speaks with the configuration of slot %d, which is not on its disk", e.At)
+	}
 	switch m := e.Message.(type) {
 	case paxos.Surveyed:
 		j.saidSurveyed(p, e.Cluster, m)
@@ -84,7 +89,9 @@ func (j *Judge) saidAcceptor(p *process, e *paxos.Envelope) {
 			j.saidLearn(p, a, m)
 		}
 	case paxos.Voted:
-		if j.speaks(p, m.Store, "tells a learner its votes") {
+		// A disk that has left tells its votes to who recovers the cluster.
+		if a != nil && a.standing == paxos.Left && (e.To == "" || e.To.IsLocal()) ||
+			j.speaks(p, m.Store, "tells a learner its votes") {
 			j.saidVoted(p, a, m)
 		}
 	case paxos.HighestIs:

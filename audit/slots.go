@@ -2,7 +2,6 @@ package audit
 
 import (
 	"bytes"
-	"math/bits"
 
 	"paxos/paxos"
 )
@@ -37,8 +36,6 @@ func (o *offer) hash() paxos.Digest {
 	}
 	return o.digest
 }
-
-func (o *offer) count() int { return bits.OnesCount64(o.voters) }
 
 const chunkSize = 64
 
@@ -96,7 +93,7 @@ func (s *slot) vote(bit uint64, ballot paxos.Ballot) *offer {
 }
 
 func equalValues(a, b *paxos.Value) bool {
-	if a.Time != b.Time || len(a.Commands) != len(b.Commands) {
+	if a.Time != b.Time || a.Began != b.Began || len(a.Commands) != len(b.Commands) {
 		return false
 	}
 	for i := range a.Commands {

@@ -42,10 +42,10 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // Start says whose trace a file is.
 type Start struct {
-	Node          paxos.NodeID
-	Process       uint64 // random bits: no other process has them
-	Configuration paxos.Configuration
-	Started       time.Time // orders the processes of one node
+	Node    paxos.NodeID
+	Process uint64 // random bits: no other process has them
+	Seeds   paxos.Seeds
+	Started time.Time // orders the processes of one node
 }
 
 // Writer writes the trace of one process. It is the Tap of its loop, and must
@@ -73,7 +73,7 @@ func Create(dir string, s Start) (*Writer, error) {
 	w.buf = append(w.buf, TraceVersion)
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, s.Process)
 	w.buf = binary.LittleEndian.AppendUint64(w.buf, uint64(s.Started.UnixNano()))
-	w.buf = paxos.AppendRecord(w.buf, paxos.IdentityRecord{Identity: paxos.Identity{Node: s.Node, Config: s.Configuration}})
+	w.buf = paxos.AppendRecord(w.buf, paxos.IdentityRecord{Identity: paxos.Identity{Node: s.Node, Config: s.Seeds}})
 	w.end(at)
 	return w, w.flush()
 }

@@ -60,7 +60,7 @@ func (r *recorder) check(err error) {
 func (r *recorder) begin(id paxos.NodeID, process uint64) {
 	r.t.Helper()
 	r.clock = r.clock.Add(time.Second)
-	w, err := Create(r.dir, Start{Node: id, Process: process, Configuration: configuration(), Started: r.clock})
+	w, err := Create(r.dir, Start{Node: id, Process: process, Seeds: configuration(), Started: r.clock})
 	r.check(err)
 	r.t.Cleanup(func() { r.check(w.Close()) })
 	r.writers[id] = w
@@ -277,7 +277,7 @@ func TestOneClusterIsJudgedAtATime(t *testing.T) {
 	r := records(t)
 	c := configuration()
 	c.Acceptors = append(c.Acceptors, "acceptor4")
-	w, err := Create(r.dir, Start{Node: "acceptor4", Process: 1, Configuration: c})
+	w, err := Create(r.dir, Start{Node: "acceptor4", Process: 1, Seeds: c})
 	r.check(err)
 	r.check(w.Close())
 	if _, err := ReadDir(r.dir); err == nil || !strings.Contains(err.Error(), "one cluster is judged at a time") {

@@ -42,7 +42,7 @@ func (j *Judge) unsafe(p *process, at paxos.Slot, o, chosen *offer) {
 // vote notes that an acceptor has an offer on disk. A quorum of such votes
 // makes it chosen.
 func (j *Judge) vote(p *process, a *acceptor, at paxos.Slot, o *offer) {
-	if o.voters&a.bit != 0 {
+	if a.bit == 0 || o.voters&a.bit != 0 {
 		return
 	}
 	o.voters |= a.bit
@@ -50,8 +50,9 @@ func (j *Judge) vote(p *process, a *acceptor, at paxos.Slot, o *offer) {
 	a.fresh = append(a.fresh, o)
 	a.highest = max(a.highest, at)
 	j.counts.Votes++
-	if o.count() == j.quorum {
+	if v := j.byNumber[o.ballot.Config]; v != nil && a.bit&v.bits != 0 && v.count(o.voters) == int(v.Write) {
 		j.choose(p, at, o)
+		j.chosenUnder(p, at, o.ballot)
 	}
 }
 

@@ -141,20 +141,25 @@ func TestAProposalAgainstTheValueRule(t *testing.T) {
 // 1 twice and blue under ballot 2 once (docs/protocol.md, The value rule).
 func TestTheHighestBallotsValueIsTheSafeOne(t *testing.T) {
 	for color, safe := range map[int]bool{1: false, 2: true} {
-		c := paxos.Configuration{Acceptors: []paxos.NodeID{"a1", "a2", "a3", "a4", "a5"}}
+		c := paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3", "a4", "a5"}}
 		j := NewWith(c, Options{Live: true})
+		var disks []paxos.StoreOf
+		for _, id := range c.Acceptors {
+			disks = append(disks, paxos.StoreOf{Acceptor: id, Store: 1})
+		}
+		for _, id := range c.Acceptors {
+			member := paxos.Identity{Standing: paxos.Member, Node: id, Store: 1, Config: c, Stores: disks}
+			j.Turned(id, 1, []paxos.Record{paxos.IdentityRecord{Identity: member}}, nil)
+		}
 		vote := func(n int, ballot paxos.Ballot, v paxos.Value) {
-			a := j.acceptors[n-1]
-			a.standing = paxos.Member
-			j.Turned(a.id, 1, []paxos.Record{paxos.AcceptedRecord(accept(ballot, 1, 1, v))}, nil)
+			j.Turned(c.Acceptors[n-1], 1, []paxos.Record{paxos.AcceptedRecord(accept(ballot, 1, 1, v))}, nil)
 		}
 		say := func(ballot paxos.Ballot, v paxos.Value) {
 			j.Said(ballot.Proposer, 1, []paxos.Envelope{{From: ballot.Proposer, Message: accept(ballot, 1, 1, v)}})
 		}
 		promise := func(ballot paxos.Ballot, ns ...int) {
 			for _, n := range ns {
-				j.acceptors[n-1].standing = paxos.Member
-				j.Wrote(j.acceptors[n-1].id, 1, []paxos.Record{paxos.PromisedRecord{Ballot: ballot}})
+				j.Wrote(c.Acceptors[n-1], 1, []paxos.Record{paxos.PromisedRecord{Ballot: ballot}})
 			}
 		}
 		promise(b(1, 1), 1, 2, 3)

@@ -6,17 +6,21 @@ import "paxos/paxos"
 type claimKind int
 
 const (
-	leaderClaim  claimKind = iota // Accept, Heartbeat, and what an acceptor keeps of them
-	hintClaim                     // an acceptor's hint to later leaders
-	learnerClaim                  // Notify, Chosen, Kept: applied, so chosen
-	floorClaim                    // an acceptor's floor
-	installClaim                  // a state that a learner's machine was given
+	leaderClaim        claimKind = iota // Accept, Heartbeat, and what an acceptor keeps of them
+	hintClaim                           // an acceptor's hint to later leaders
+	learnerClaim                        // Notify, Chosen, Kept: applied, so chosen
+	floorClaim                          // an acceptor's floor
+	installClaim                        // a state that a learner's machine was given
+	configurationClaim                  // a configuration's At
 )
 
-var claimCheckers = [...]string{leaderClaim: Watermark, hintClaim: Watermark, learnerClaim: Watermark, floorClaim: BelowFloor, installClaim: AppliedChosen}
+var claimCheckers = [...]string{leaderClaim: Watermark, hintClaim: Watermark, learnerClaim: Watermark,
+	floorClaim: BelowFloor, installClaim: AppliedChosen,
+	configurationClaim: Configuration}
 
 var claimWords = [...]string{leaderClaim: "says as a leader, or keeps what a leader said,", hintClaim: "hints", learnerClaim: "says as a learner",
-	floorClaim: "says by its floor", installClaim: "goes on from a state that says"}
+	floorClaim: "says by its floor", installClaim: "goes on from a state that says",
+	configurationClaim: "says by a configuration"}
 
 // claim is the highest of its kind.
 type claim struct {

@@ -58,7 +58,7 @@ func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOptio
 	if err := n.call(soon, a, &header); err != nil {
 		return nil, err
 	}
-	s, err := n.openSnapshot(ctx, n.addresses[0])
+	s, err := n.openSnapshot(ctx, "/snapshot")
 	if err != nil {
 		return nil, err
 	}
@@ -70,11 +70,12 @@ func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOptio
 	return s, nil
 }
 
-func (c *Client) openSnapshot(ctx context.Context, base string) (*Snapshot, error) {
+func (c *Client) openSnapshot(ctx context.Context, path string) (*Snapshot, error) {
+	base := c.addresses[0]
 	ctx, cancel := context.WithCancel(ctx)
 	begun := time.Now()
 	late := time.AfterFunc(silenceLimit, cancel)
-	a := &ask{method: http.MethodGet, path: "/snapshot"}
+	a := &ask{method: http.MethodGet, path: path}
 	response, err := c.send(ctx, base, a, 0)
 	late.Stop()
 	if err != nil {

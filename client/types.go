@@ -129,11 +129,13 @@ type Health struct {
 	Node    paxos.NodeID    `json:"node"`
 	Role    paxos.RoleName  `json:"role"`
 	Cluster paxos.ClusterID `json:"cluster"`
-	// Acceptors are those that the node was started with (--acceptors): nodes with
-	// different lists refuse each other. Nodes of older versions do not tell.
+	// Acceptors are those of the configuration. Until that is in the log, they are those that the node was started with
+	// (--acceptors), and nodes with different lists refuse each other. Nodes of older versions do not tell.
 	Acceptors []paxos.NodeID `json:"acceptors,omitempty"`
-	// Status is "ok", "waiting" (for initialisation, or to learn which
-	// cluster this is) or "mute" (this acceptor does not vote; Why says why).
+	// Configuration is the newest that the node knows, nil if it knows none.
+	Configuration *paxos.Configuration `json:"configuration,omitempty"`
+	// Status is "ok", "waiting" (for initialisation, to learn which cluster this is, or to become a member), "left" (it
+	// is a member no more) or "mute" (this acceptor does not vote). Why says why.
 	Status  string `json:"status"`
 	Why     string `json:"why,omitempty"`
 	Version string `json:"version"`

@@ -54,6 +54,12 @@ func (l Limits) checkOther(c paxos.Command) error {
 	if c.Session == 0 && !maintains(o) {
 		return errors.New("a command without a session; only what learners propose to maintain the state has none")
 	}
+	switch o.(type) {
+	case paxos.Configure, paxos.Hold:
+		if c.Session != 0 {
+			return errors.New("only learners change the members; ask one at POST /members")
+		}
+	}
 	return l.orDefaults().check(o)
 }
 

@@ -31,7 +31,9 @@ const (
 	opProclaim      = 14
 	opTouch         = 15
 	opBundle        = 16
-	opRaise         = 19 // 17 and 18 are kept for changes of members
+	opConfigure     = 17
+	opHold          = 18
+	opRaise         = 19
 
 	opAs               = 20 // before the command that a user gives
 	opEnableUsers      = 21
@@ -101,8 +103,9 @@ func Burn(name paxos.CommandName) []byte {
 }
 
 // Encode is the body of a command: Open, Touch, ExpireSession, Txn, Bundle, Grant,
-// KeepAlive, Revoke, Expire, Compact, Acquire, Release, Proclaim, Raise, or one that
-// changes users. It panics on any other type. Whether the command makes sense, Check tells.
+// KeepAlive, Revoke, Expire, Compact, Acquire, Release, Proclaim, Raise, paxos.Configure,
+// paxos.Hold, or one that changes users.
+// It panics on any other type. Whether the command makes sense, Check tells.
 func Encode(command any) []byte {
 	b := []byte{bodyVersion, 0}
 	switch c := command.(type) {
@@ -146,6 +149,12 @@ func Encode(command any) []byte {
 	case Raise:
 		b[1] = opRaise
 		b = codec.PutBool(codec.PutUint(b, c.Version), c.IfEmpty)
+	case paxos.Configure:
+		b[1] = opConfigure
+		b = c.Append(b)
+	case paxos.Hold:
+		b[1] = opHold
+		b = c.Append(b)
 	case userCommand:
 		b[1] = c.op()
 		b = c.put(b)
@@ -229,6 +238,10 @@ func readOperands(op byte, r *codec.Reader) any {
 	case opProclaim:
 		return Proclaim{Queue(r.Enum(int(Elections), "queue")), r.String("name"), Revision(r.Uint("token")),
 			r.String("value")}
+	case opConfigure:
+		return paxos.ReadConfigure(r)
+	case opHold:
+		return paxos.ReadHold(r)
 	case opRaise:
 		return Raise{paxos.Number(r.Uint("version")), r.Bool("if empty")}
 	}

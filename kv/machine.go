@@ -89,6 +89,10 @@ func (m *Machine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	m.time = max(m.time, entry.Value.Time)
 	m.sweep(sweepAtOnce + 2*len(m.parts))
 	m.drop(m.time, dropAtOnce+2*(len(commands)+len(m.parts)), m.most.keys[drawn])
+	m.due = false
+	if entry.Value.Began != 0 {
+		m.setMembers(m.members.Begin(entry.Value.Began, m.position()))
+	}
 	outcomes := make([]paxos.Outcome, len(commands))
 	for i := range commands {
 		outcomes[i] = m.applyOnce(paxos.Outcome{Session: commands[i].Session, Sequence: commands[i].Sequence,
@@ -119,7 +123,7 @@ func (m *Machine) snapshotAfter() uint64 {
 // or other rules: only states of equal slots can be compared.
 func (m *Machine) mark(entry paxos.Entry) {
 	m.freshBytes += uint64(entry.Value.Size())
-	m.due = m.freshBytes >= m.snapshotAfter() || uint64(entry.Slot)%m.options.SnapshotSlots == 0
+	m.due = m.due || m.freshBytes >= m.snapshotAfter() || uint64(entry.Slot)%m.options.SnapshotSlots == 0
 	if m.due {
 		m.freshBytes = 0
 	}
@@ -203,7 +207,7 @@ func (m *Machine) failed(fail *Failure) []byte {
 // session: applied twice it does what it does once.
 func maintains(o any) bool {
 	switch c := o.(type) {
-	case Expire, ExpireSession, Raise:
+	case Expire, ExpireSession, Raise, paxos.Configure, paxos.Hold:
 		return true
 	case Compact:
 		return c.Kept
@@ -270,6 +274,8 @@ func (m *Machine) perform(at paxos.Outcome, o any) Result {
 		if o.Version == m.version+1 && (!o.IfEmpty || m.Empty()) {
 			m.version = o.Version
 		}
+	case paxos.Configure, paxos.Hold:
+		m.changeMembers(at, o)
 	case Acquire:
 		return m.acquire(o)
 	case Release:

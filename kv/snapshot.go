@@ -12,7 +12,7 @@ import (
 // Whatever can be computed from them is not written. The mark ends with the
 // number of the form. While the cluster has its first version, form 3 is
 // written; then form 4, whose header begins with the cluster's version and what is
-// said of users, and which has the records of roles and users at its end.
+// said of users and ends with the members, and which has the records of roles and users at its end.
 const (
 	snapshotMark = "kv"
 	markBytes    = len(snapshotMark) + 1
@@ -116,6 +116,7 @@ func (v *View) writeHeader(s *sink) {
 	for _, n := range []int{v.leases.Len(), v.keys.Len() + v.old, v.sessions.Len(), v.notes, v.keyed[chosen].count + v.keyed[drawn].count} {
 		s.rec = codec.PutUint(s.rec, n)
 	}
+	s.rec = v.members.Append(s.rec)
 	s.record()
 }
 

@@ -1,13 +1,17 @@
 package kv
 
-import "math"
+import (
+	"math"
+
+	"paxos/paxos"
+)
 
 // Ahead is by how much the numbers of a new cluster exceed those of its state if the clock is of no use. It is four
 // months at 100,000 writes a second.
 const Ahead = 1 << 40
 
 // Successor gives the state with which a new cluster goes on from this one (docs/protocol.md, Initialisation). All keys
-// stay as they are, with their revisions.
+// stay as they are, with their revisions. The members do not: the new cluster has its own.
 //
 // Slots, revisions and chosen lease ids go on at now, the Unix time in microseconds. No cluster uses a million of them
 // in a second, so they exceed all that a lost cluster gave out, also one that was made of the same state. Its revisions
@@ -18,7 +22,7 @@ func (v *View) Successor(now uint64) *View {
 	next.revision = skipTo(next.revision, now)
 	next.compacted = next.revision
 	next.lastLease = skipTo(next.lastLease, now)
-	next.freshBytes = 0
+	next.freshBytes, next.members = 0, paxos.Members{}
 	next.sweep(math.MaxInt)
 	return next.freeze()
 }

@@ -13,6 +13,7 @@ type View struct {
 	next    paxos.Slot // every slot below it is applied
 	time    paxos.LogTime
 	version paxos.Number // of the cluster
+	members paxos.Members
 	store
 	table
 	users *Users

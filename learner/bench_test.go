@@ -25,7 +25,8 @@ func (n *nothing) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 // state machine: three votes of which two tell the value, and the outcomes.
 func BenchmarkASlot(b *testing.B) {
 	m := &nothing{next: 1, outcomes: make([]paxos.Outcome, 64)}
-	cfg := learner.Config{Node: "l1", Configuration: config, PullTicks: pullTicks, FinishTicks: finishTicks, BeatTicks: beatTicks, PageBytes: 1 << 20, LogBytes: 1 << 20}
+	cfg := learner.Config{Node: "l1", Seeds: config, PullTicks: pullTicks, FinishTicks: finishTicks,
+		BeatTicks: beatTicks, PageBytes: 1 << 20, LogBytes: 1 << 20}
 	l := learner.New(cfg, m)
 	step := func(from paxos.NodeID, m paxos.Message) {
 		l.Step(paxos.Envelope{From: from, To: "l1", Cluster: cluster, Config: config.Stamp(), Message: m})
@@ -44,7 +45,7 @@ func BenchmarkASlot(b *testing.B) {
 		slot := m.next
 		for _, s := range stores {
 			vote := paxos.Vote{Slot: slot, Ballot: ballot(1), Digest: digest}
-			if config.Tells(s.Acceptor, slot, false) {
+			if config.Unformed().Tells(s.Acceptor, slot, false) {
 				vote.Value = &v
 			}
 			step(s.Acceptor, paxos.Learn{Store: s.Store, Life: life, Votes: []paxos.Vote{vote}})

@@ -1,10 +1,6 @@
 package learner
 
-import (
-	"slices"
-
-	"paxos/paxos"
-)
+import "paxos/paxos"
 
 // Learn is the fast path; what guarantees that a learner gets everything is
 // that it asks: other learners first, which know what is chosen, and then the
@@ -25,12 +21,19 @@ func (l *Learner) pullNow() bool {
 // the acceptors, so that neither a dead learner nor a lost vote stops it.
 func (l *Learner) pull() {
 	l.askings++
-	if peers := others(l.cfg.Configuration.Learners, l.cfg.Node); len(peers) > 0 && l.askings%2 == 1 {
+	if peers := l.otherLearners(); len(peers) > 0 && l.askings%2 == 1 {
 		l.peer++
 		l.ask(peers[l.peer%len(peers)], l.next)
 		return
 	}
-	for _, id := range l.cfg.Configuration.Acceptors {
+	c := l.adopt.Configuration
+	if l.next < c.Lowest() {
+		// The disks that chose what is missing have left: as below a floor, only a snapshot helps.
+		l.truncated = max(l.truncated, c.Lowest())
+		l.fetchSnapshot()
+		return
+	}
+	for _, id := range c.ListedAcceptors() {
 		l.ask(id, l.next)
 	}
 }
@@ -51,8 +54,12 @@ func (l *Learner) lack(patient bool) {
 	if _, have := t.values[t.chosen.digest]; have {
 		return
 	}
-	for _, id := range l.cfg.Configuration.Acceptors {
-		if l.cfg.Configuration.Tells(id, l.next, true) {
+	voters := l.adopt.Configuration.Of(t.chosen.ballot.Config)
+	if voters == nil {
+		return // pull gets it from a learner
+	}
+	for _, disk := range voters.Disks {
+		if id := disk.Acceptor; voters.Tells(id, l.next, true) {
 			if patient && l.tardy[id] == 0 {
 				return
 			}
@@ -61,10 +68,10 @@ func (l *Learner) lack(patient bool) {
 			}
 		}
 	}
-	for _, id := range l.cfg.Configuration.Acceptors {
-		if t.votes[*t.chosen][id] {
+	for _, disk := range voters.Disks {
+		if t.votes[*t.chosen][disk] {
 			l.lacked = l.next
-			l.ask(id, l.next)
+			l.ask(disk.Acceptor, l.next)
 			return
 		}
 	}
@@ -90,10 +97,19 @@ func (l *Learner) expected(from paxos.NodeID, first paxos.Slot) bool {
 // voted counts a page of one acceptor's votes. They are votes and no more: one
 // acceptor's word is not a chosen value.
 func (l *Learner) voted(from paxos.NodeID, m paxos.Voted) {
-	if !l.counts(from, m.Store, m.Life) || !l.expected(from, m.First) {
+	if !l.counts(from, m.Store, m.Life) {
 		return
 	}
-	l.countAll(from, m.Votes)
+	// Where both disks of an acceptor are listed, both answer one question.
+	c, disk := l.adopt.Configuration, paxos.StoreOf{Acceptor: from, Store: m.Store}
+	twins := len(c.ListedDisks()) > len(c.ListedAcceptors())
+	expected := l.expected(from, m.First)
+	if expected || twins {
+		l.countAll(disk, m.Votes)
+	}
+	if !expected {
+		return
+	}
 	if m.Floor > l.next {
 		l.truncated = max(l.truncated, m.Floor)
 		l.fetchSnapshot()
@@ -107,7 +123,7 @@ func (l *Learner) voted(from paxos.NodeID, m paxos.Voted) {
 // chosenElsewhere takes chosen entries from another learner of the
 // configuration.
 func (l *Learner) chosenElsewhere(from paxos.NodeID, m paxos.Chosen) {
-	if !slices.Contains(l.cfg.Configuration.Learners, from) || !l.expected(from, m.First) {
+	if !l.isLearner(from) || !l.expected(from, m.First) {
 		return
 	}
 	if m.Watermark > 0 {

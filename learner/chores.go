@@ -37,14 +37,14 @@ func (l *Learner) tickChores() {
 	if l.cfg.Chores == nil || l.tick%max(1, l.cfg.ChoreTicks) != 0 || !l.adopt.Done() {
 		return
 	}
-	turn := choreTurn * max(0, slices.Index(l.cfg.Configuration.Learners, l.cfg.Node))
+	turn := choreTurn * max(0, slices.Index(l.adopt.Configuration.Learners, l.cfg.Node))
 	now := l.logTime(l.tick - c.since - turn)
 	for sequence, at := range c.latest {
 		if l.tick-at >= choreAgain {
 			delete(c.latest, sequence)
 		}
 	}
-	l.propose(l.cfg.Chores(now))
+	l.propose(append(l.cfg.Chores(now), l.firstConfiguration()...))
 }
 
 // propose brings commands without a session to the leader, unless it did so a

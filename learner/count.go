@@ -4,7 +4,7 @@ import "paxos/paxos"
 
 // tally holds the votes for one slot.
 type tally struct {
-	votes  map[choice]map[paxos.NodeID]bool
+	votes  map[choice]map[paxos.StoreOf]bool
 	values map[paxos.Digest]paxos.Value
 	chosen *choice
 }
@@ -19,11 +19,11 @@ type choice struct {
 // learn takes votes as they are made.
 func (l *Learner) learn(from paxos.NodeID, m paxos.Learn) {
 	if l.counts(from, m.Store, m.Life) {
-		l.countAll(from, m.Votes)
+		l.countAll(paxos.StoreOf{Acceptor: from, Store: m.Store}, m.Votes)
 	}
 }
 
-func (l *Learner) countAll(from paxos.NodeID, votes []paxos.Vote) {
+func (l *Learner) countAll(from paxos.StoreOf, votes []paxos.Vote) {
 	for i := range votes {
 		l.count(from, &votes[i])
 	}
@@ -31,7 +31,7 @@ func (l *Learner) countAll(from paxos.NodeID, votes []paxos.Vote) {
 }
 
 // counts reports whether the word of an acceptor counts. Only the disks that
-// became members vote, and only those with one past.
+// are listed vote, and only those with one past.
 func (l *Learner) counts(from paxos.NodeID, store paxos.StoreID, life paxos.Life) bool {
 	switch {
 	case !l.adopt.IsVoter(from, store):
@@ -44,17 +44,19 @@ func (l *Learner) counts(from paxos.NodeID, store paxos.StoreID, life paxos.Life
 	return false
 }
 
-func (l *Learner) count(from paxos.NodeID, v *paxos.Vote) {
+// count counts a vote by the configuration of its ballot. If that is not listed here, the slot is only heard of.
+func (l *Learner) count(from paxos.StoreOf, v *paxos.Vote) {
 	l.horizon = max(l.horizon, v.Slot)
-	if l.tardy[from] > 0 {
-		l.tardy[from]--
+	if l.tardy[from.Acceptor] > 0 {
+		l.tardy[from.Acceptor]--
 	}
-	if v.Slot < 1 || v.Slot > l.next+maxAhead {
+	voters := l.adopt.Configuration.Of(v.Ballot.Config)
+	if v.Slot < 1 || v.Slot > l.next+maxAhead || voters == nil || !voters.Has(from) {
 		return
 	}
 	if v.Slot < l.next {
 		if digest, kept := l.log.digest(v.Slot); kept && digest != v.Digest {
-			l.countLate(from, v, digest)
+			l.countLate(from, v, digest, voters.Write)
 		}
 		return
 	}
@@ -65,29 +67,29 @@ func (l *Learner) count(from paxos.NodeID, v *paxos.Vote) {
 	}
 	if _, have := t.values[v.Digest]; !have && v.Value != nil {
 		if v.Value.Digest() != v.Digest {
-			l.event(paxos.Event{Kind: paxos.EventRejected, Peer: from, Slot: v.Slot, Reason: paxos.TwoValues})
+			l.event(paxos.Event{Kind: paxos.EventRejected, Peer: from.Acceptor, Slot: v.Slot, Reason: paxos.TwoValues})
 			return
 		}
 		t.values[v.Digest] = *v.Value
 	}
-	if c, ok := t.add(from, v, l.cfg.Configuration.Quorum()); ok {
+	if c, ok := t.add(from, v, voters.Write); ok {
 		l.choose(v.Slot, t, c)
 	}
 }
 
 func newTally() *tally {
-	return &tally{votes: map[choice]map[paxos.NodeID]bool{}, values: map[paxos.Digest]paxos.Value{}}
+	return &tally{votes: map[choice]map[paxos.StoreOf]bool{}, values: map[paxos.Digest]paxos.Value{}}
 }
 
-// add counts a vote as a member of a set of acceptor ids, for one slot, ballot
+// add counts a vote as a member of a set of disks, for one slot, ballot
 // and digest (docs/protocol.md, Learning); it reports whether the set is a quorum.
-func (t *tally) add(from paxos.NodeID, v *paxos.Vote, quorum int) (choice, bool) {
+func (t *tally) add(from paxos.StoreOf, v *paxos.Vote, quorum uint32) (choice, bool) {
 	c := choice{v.Ballot, v.Digest}
 	if t.votes[c] == nil {
-		t.votes[c] = map[paxos.NodeID]bool{}
+		t.votes[c] = map[paxos.StoreOf]bool{}
 	}
 	t.votes[c][from] = true
-	return c, len(t.votes[c]) >= quorum
+	return c, len(t.votes[c]) >= int(quorum)
 }
 
 // keepLate keeps the votes for the next slot that disagree with what is applied
@@ -106,13 +108,13 @@ func (l *Learner) keepLate(t *tally, digest paxos.Digest) {
 
 // countLate counts votes that disagree with what was applied. One is the trace
 // of a ballot that lost; a quorum of them is the end.
-func (l *Learner) countLate(from paxos.NodeID, v *paxos.Vote, applied paxos.Digest) {
+func (l *Learner) countLate(from paxos.StoreOf, v *paxos.Vote, applied paxos.Digest, quorum uint32) {
 	t := l.late[v.Slot]
 	if t == nil {
 		t = newTally()
 		l.late[v.Slot] = t
 	}
-	if c, ok := t.add(from, v, l.cfg.Configuration.Quorum()); ok {
+	if c, ok := t.add(from, v, quorum); ok {
 		l.twoValues(v.Slot, c.digest, applied)
 	}
 }

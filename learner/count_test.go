@@ -48,7 +48,7 @@ func TestAQuorumSharesSlotBallotAndDigest(t *testing.T) {
 
 func TestNobodyVotesBeforeTheClusterIsKnown(t *testing.T) {
 	m := &machine{}
-	l := learner.New(learner.Config{Node: "l1", Configuration: config, PullTicks: 3, FinishTicks: 7, BeatTicks: 5}, m)
+	l := learner.New(learner.Config{Node: "l1", Seeds: config, PullTicks: 3, FinishTicks: 7, BeatTicks: 5}, m)
 	for _, id := range config.Acceptors {
 		l.Step(paxos.Envelope{From: id, To: "l1", Message: paxos.Learn{Store: paxos.StoreIn(stores, id), Votes: []paxos.Vote{vote(1, ballot(1), "x")}}})
 		l.Step(paxos.Envelope{From: id, To: "l1", Message: paxos.Learn{Votes: []paxos.Vote{vote(1, ballot(1), "x")}}})

@@ -13,7 +13,7 @@ import (
 
 var (
 	cluster = paxos.ClusterID{1}
-	config  = paxos.Configuration{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
+	config  = paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
 	stores  = []paxos.StoreOf{{Acceptor: "a1", Store: 11}, {Acceptor: "a2", Store: 12}, {Acceptor: "a3", Store: 13}}
 )
 
@@ -99,7 +99,7 @@ func newDesk(t tester) *desk { return newDeskWith(t, &machine{}, func(*learner.C
 // newDeskWith makes a learner with other settings.
 func newDeskWith(t tester, m *machine, change func(*learner.Config)) *desk {
 	d := &desk{t: t, m: m}
-	cfg := learner.Config{Node: "l1", Configuration: config, PullTicks: pullTicks, FinishTicks: finishTicks,
+	cfg := learner.Config{Node: "l1", Seeds: config, PullTicks: pullTicks, FinishTicks: finishTicks,
 		BeatTicks: beatTicks, PageBytes: 300}
 	change(&cfg)
 	d.l = learner.New(cfg, d.m)

@@ -1,6 +1,7 @@
 package learner
 
 import (
+	"cmp"
 	"fmt"
 
 	"paxos/paxos"
@@ -42,7 +43,7 @@ func (l *Learner) installGiven(from paxos.NodeID, m paxos.InstallState) {
 		return
 	}
 	s.given = &given{from, m.State}
-	l.send(paxos.Keeper, paxos.SaveSnapshot{Cluster: m.Cluster, Config: l.cfg.Configuration.Stamp(), State: m.State})
+	l.send(paxos.Keeper, paxos.SaveSnapshot{Cluster: m.Cluster, Config: cmp.Or(m.Config, l.stamp), State: m.State})
 }
 
 // givenSaved goes on from the given state, if it is what was saved.

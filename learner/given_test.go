@@ -11,7 +11,7 @@ import (
 // newBlank makes a learner with a disk that knows no cluster.
 func newBlank(t tester, m *machine, change func(*learner.Config)) *desk {
 	d := &desk{t: t, m: m}
-	cfg := learner.Config{Node: "l1", Configuration: config, PageBytes: 300}
+	cfg := learner.Config{Node: "l1", Seeds: config, PageBytes: 300}
 	withDisk(&cfg)
 	change(&cfg)
 	d.l = learner.New(cfg, d.m)

@@ -13,7 +13,7 @@ import (
 func toldBy(id paxos.NodeID, slot paxos.Slot) paxos.Vote {
 	v := value(fmt.Sprint("s", slot))
 	vote := paxos.Vote{Slot: slot, Ballot: ballot(1), Digest: v.Digest()}
-	if config.Tells(id, slot, true) {
+	if config.Unformed().Tells(id, slot, true) {
 		vote.Value = &v
 	}
 	return vote
@@ -22,7 +22,7 @@ func toldBy(id paxos.NodeID, slot paxos.Slot) paxos.Vote {
 // teller is the one acceptor that tells large values of a slot.
 func teller(slot paxos.Slot) paxos.NodeID {
 	for _, id := range config.Acceptors {
-		if config.Tells(id, slot, true) {
+		if config.Unformed().Tells(id, slot, true) {
 			return id
 		}
 	}

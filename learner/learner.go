@@ -38,18 +38,18 @@ type Machine interface {
 
 // Config is what a learner is told at its start. Times are in ticks.
 type Config struct {
-	Node          paxos.NodeID
-	Configuration paxos.Configuration
-	PullTicks     int // without progress, after which it asks others
-	FinishTicks   int // without progress, after which it asks for a slot to be finished
-	BeatTicks     int // between two reports of the watermark to client services
-	PageBytes     int // of values in one Chosen message
+	Node        paxos.NodeID
+	Seeds       paxos.Seeds
+	PullTicks   int // without progress, after which it asks others
+	FinishTicks int // without progress, after which it asks for a slot to be finished
+	BeatTicks   int // between two reports of the watermark to client services
+	PageBytes   int // of values in one Chosen message
 
 	// Store is this learner's disk, and Kept what is on it; without a Store it
 	// keeps no snapshots.
 	Store paxos.StoreID
 	Kept  paxos.SnapshotSaved
-	// ReportTicks is between two reports of its snapshots, ChoreTicks between
+	// ReportTicks is between two reports of its snapshots and of the configuration, ChoreTicks between
 	// two looks for chores; TickMillis is how much log time passes in a tick.
 	ReportTicks int
 	ChoreTicks  int
@@ -64,6 +64,18 @@ type Config struct {
 	// in it; nil: it never does.
 	Sweeping func() bool
 	Counting paxos.Counting
+	// Members gives those of the machine's state, and Encode the body of a paxos.Configure or a paxos.Hold. Both are
+	// nil if the members never change.
+	Members func() paxos.Members
+	Encode  func(command any) []byte
+	// WantsMembers reports whether the first configuration is to be brought into the log.
+	WantsMembers func() bool
+	// HealTicks is how long a disk must be silent, and another one of its acceptor wait, before that one takes its
+	// place; 0: never.
+	HealTicks int
+	// Cluster is that of the disk, zero if it has none yet. Left says that the learner has left it.
+	Cluster paxos.ClusterID
+	Left    bool
 	// LogBytes bounds the entries kept for others, in bytes of memory, about; 0
 	// is no bound.
 	LogBytes int
@@ -83,7 +95,7 @@ const (
 // Learner counts votes and applies what is chosen.
 type Learner struct {
 	cfg     Config
-	stamp   paxos.Stamp // of the configuration
+	stamp   paxos.Stamp // of the seeds
 	machine Machine
 	adopt   paxos.Adoption
 	lives   paxos.Lives
@@ -111,6 +123,7 @@ type Learner struct {
 	snapshots snapshots
 	reads     reads
 	chores    chores
+	members   members
 	out       paxos.Effects
 }
 
@@ -118,22 +131,31 @@ type Learner struct {
 func New(cfg Config, machine Machine) *Learner {
 	next := machine.Applied()
 	return &Learner{
-		cfg: cfg, stamp: cfg.Configuration.Stamp(), machine: machine, next: next, horizon: next - 1, open: map[paxos.Slot]*tally{}, late: map[paxos.Slot]*tally{},
+		cfg: cfg, stamp: cfg.Seeds.Stamp(), machine: machine, next: next, horizon: next - 1,
+		open: map[paxos.Slot]*tally{}, late: map[paxos.Slot]*tally{},
 		log: log{floor: next}, tardy: map[paxos.NodeID]int{}, pulls: map[paxos.NodeID]paxos.Slot{}, outcomes: map[paxos.NodeID][]paxos.Outcome{},
 		snapshots: newSnapshots(cfg), reads: reads{number: cfg.Question},
+		members: members{left: cfg.Left, disks: map[paxos.StoreOf]*surveyed{}},
 	}
 }
 
 // Header implements paxos.Role.
 func (l *Learner) Header() paxos.Header {
-	return paxos.Header{Node: l.cfg.Node, Cluster: l.adopt.Cluster, Config: l.stamp}
+	return paxos.Header{Node: l.cfg.Node, Cluster: l.adopt.Cluster, Config: l.stamp, At: l.adopt.At()}
 }
 
 // Step implements paxos.Role.
 func (l *Learner) Step(e paxos.Envelope) paxos.Effects {
+	if l.members.left && e.Message.Kind() != paxos.KindLocal {
+		return l.effects()
+	}
 	switch m := e.Message.(type) {
 	case paxos.Surveyed:
-		l.adopt.Hear(l.cfg.Configuration, e.From, e.Cluster, m)
+		l.surveyed(&e, m)
+	case paxos.Configured:
+		l.configured(e.Cluster, m.Configuration)
+	case paxos.Leave:
+		l.leave()
 	case paxos.Learn:
 		l.learn(e.From, m)
 	case paxos.Voted:
@@ -143,7 +165,7 @@ func (l *Learner) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.CatchUp:
 		l.catchUp(e.From, m)
 	case paxos.Directory:
-		l.peers = m
+		l.peers, l.members.untold = m, true
 	case paxos.AskRead:
 		l.askRead(e.From, m)
 	case paxos.Clock:
@@ -153,12 +175,18 @@ func (l *Learner) Step(e paxos.Envelope) paxos.Effects {
 	default:
 		l.stepSnapshots(e.From, m)
 	}
+	if m, due := l.adopt.Tell(&e, l.tick, l.cfg.ReportTicks); due {
+		l.send(e.From, m)
+	}
 	return l.effects()
 }
 
 // Flush implements paxos.Role: each client service is told at once all that was
 // applied in this turn, and one question to the acceptors serves all reads.
 func (l *Learner) Flush() paxos.Effects {
+	if l.members.untold {
+		l.tellConfiguration()
+	}
 	for _, client := range slices.Sorted(maps.Keys(l.outcomes)) {
 		l.notify(client, l.outcomes[client])
 		delete(l.outcomes, client)
@@ -170,10 +198,8 @@ func (l *Learner) Flush() paxos.Effects {
 // Tick implements paxos.Role.
 func (l *Learner) Tick() paxos.Effects {
 	l.tick++
-	if !l.adopt.Done() {
-		if l.tick%l.cfg.PullTicks == 1%l.cfg.PullTicks {
-			l.sendAcceptors(paxos.Survey{})
-		}
+	l.tickMembers()
+	if !l.listed() {
 		l.tickReads()
 		return l.effects()
 	}
@@ -215,7 +241,7 @@ func (l *Learner) send(to paxos.NodeID, m paxos.Message) {
 }
 
 func (l *Learner) sendAcceptors(m paxos.Message) {
-	for _, id := range l.cfg.Configuration.Acceptors {
+	for _, id := range l.adopt.Configuration.ListedAcceptors() {
 		l.send(id, m)
 	}
 }
@@ -272,6 +298,7 @@ func (l *Learner) apply(entry paxos.Entry, digest paxos.Digest) {
 	delete(l.open, l.next)
 	l.next++
 	l.stalled, l.askings, l.answered = 0, 0, false
+	l.takeOwnConfiguration()
 	l.shrink()
 	if l.machine.SnapshotDue() || l.snapshots.wanted {
 		l.saveSnapshot()
@@ -298,45 +325,6 @@ func (l *Learner) gather(commands []paxos.Command, outcomes []paxos.Outcome) {
 		from = to
 	}
 }
-
-// Status is a learner's inner state, for /view-logs.
-type Status struct {
-	Cluster paxos.ClusterID `json:"cluster"`
-	Applied paxos.Slot      `json:"applied_watermark"`
-	Horizon paxos.Slot      `json:"highest_slot_heard"`
-	Open    int             `json:"slots_open"`
-	Stalled int             `json:"ticks_without_progress"`
-	// Floor is the first slot whose entry is kept for others.
-	Floor paxos.Slot `json:"log_floor"`
-	// Snapshot and Previous are the slots of the snapshots on disk, 0 for none.
-	Snapshot paxos.Slot `json:"snapshot"`
-	Previous paxos.Slot `json:"previous_snapshot"`
-	Reading  int        `json:"reads_waiting"`
-	// Behind is the slot below which the log is truncated, if what this learner
-	// lacks is below it: only another learner's snapshot can help. Else 0.
-	Behind paxos.Slot `json:"behind_truncated_log"`
-	// Clones are the acceptors whose votes are refused for good.
-	Clones []paxos.Clone `json:"clones"`
-}
-
-// Status gives the inner state.
-func (l *Learner) Status() Status {
-	return Status{l.adopt.Cluster, l.next, l.horizon, len(l.open), l.stalled, l.log.floor,
-		l.snapshots.kept.Slot, l.snapshots.kept.Previous, l.reads.waitingNow(), l.Behind(), l.lives.Clones(l.adopt.Stores)}
-}
-
-// Behind is the slot below which the acceptors have truncated the log, if this
-// learner lacks something below it, and else 0. Its state is then so old that it
-// is no answer to anybody; only another learner's snapshot can help.
-func (l *Learner) Behind() paxos.Slot {
-	if l.truncated > l.next {
-		return l.truncated
-	}
-	return 0
-}
-
-// Applied is the applied watermark: every slot below it is applied.
-func (l *Learner) Applied() paxos.Slot { return l.next }
 
 func others(ids []paxos.NodeID, self paxos.NodeID) []paxos.NodeID {
 	list := slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool { return id == self })

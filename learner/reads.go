@@ -42,7 +42,7 @@ type reads struct {
 	// calm is the quorum that answered last, if nothing was written for a while. No
 	// disk keeps acceptors then, and these will answer the next question too: asking
 	// the others would only cost them.
-	calm    []paxos.NodeID
+	calm    []paxos.StoreOf
 	highest paxos.Slot // what the last answered question gave
 	rose    int        // tick at which that was another one
 	// answering is how many acceptors answered the question before asked, if
@@ -62,10 +62,10 @@ type reader struct {
 // question is one question to the acceptors, and who waits for its answer.
 type question struct {
 	number  paxos.Number
-	since   int64 // of the clock, at or before its sending
-	sent    int   // tick of the last sending
-	again   int   // ticks after that until the next one
-	heard   map[paxos.NodeID]bool
+	since   int64                          // of the clock, at or before its sending
+	sent    int                            // tick of the last sending
+	again   int                            // ticks after that until the next one
+	heard   map[paxos.StoreOf]paxos.Number // with the configuration of its promise
 	highest paxos.Slot
 	readers []reader
 	pressed int // tick at which the slot was last asked to be finished
@@ -108,11 +108,11 @@ func (l *Learner) askRead(from paxos.NodeID, m paxos.AskRead) {
 // before it; while one is under way, the next ones gather.
 func (l *Learner) question() {
 	r := &l.reads
-	if !l.adopt.Done() || r.asked != nil || len(r.gathered) == 0 && (r.idle < questionIdle || r.clock == 0) {
+	if r.asked != nil || len(r.gathered) == 0 && (r.idle < questionIdle || r.clock == 0) || !l.listed() {
 		return
 	}
 	r.number++
-	r.asked = &question{number: r.number, since: r.clock, readers: r.gathered, heard: map[paxos.NodeID]bool{}}
+	r.asked = &question{number: r.number, since: r.clock, readers: r.gathered, heard: map[paxos.StoreOf]paxos.Number{}}
 	if len(r.gathered) > 0 {
 		l.event(paxos.Event{Kind: paxos.EventRead, Count: len(r.gathered)})
 	}
@@ -124,24 +124,46 @@ func (l *Learner) sendQuestion() {
 	q, to := l.reads.asked, l.reads.calm
 	q.sent, q.again = l.tick, questionWider
 	if n := q.reads(); len(to) == 0 || n > 0 && n < crowdOfReads {
-		to, q.again = l.cfg.Configuration.Acceptors, questionAgain
+		to, q.again = l.adopt.Configuration.ListedDisks(), questionAgain
 	}
-	for _, id := range to {
-		if !q.heard[id] {
-			l.send(id, paxos.Highest{Question: q.number})
+	for _, disk := range to {
+		if !q.answeredBy(disk) {
+			l.send(disk.Acceptor, paxos.Highest{Question: q.number})
 		}
 	}
 }
 
-// highestIs counts the answers, as a set of acceptors.
+func (q *question) answeredBy(disk paxos.StoreOf) bool {
+	_, heard := q.heard[disk]
+	return heard
+}
+
+// enough reports whether the answers leave no slot out that was chosen before the question. They do not if a Read
+// quorum of a configuration has promised in no later one: no later one has chosen anything then. Until a configuration
+// has begun, the one before may have chosen something too (docs/membership.md, Learners).
+func (q *question) enough(c *paxos.Configuration) bool {
+	unbound := func(m *paxos.Configuration) bool {
+		return m.Count(func(disk paxos.StoreOf) bool {
+			bound, heard := q.heard[disk]
+			return heard && bound <= m.Number
+		}) >= int(m.Read)
+	}
+	if c.Since != 0 {
+		return unbound(c)
+	}
+	return unbound(c.Before) || unbound(c) && c.Before.Count(q.answeredBy) >= int(c.Before.Read)
+}
+
+// highestIs counts the answers, as a set of disks.
 func (l *Learner) highestIs(from paxos.NodeID, m paxos.HighestIs) {
 	q := l.reads.asked
 	if !l.counts(from, m.Store, m.Life) || q == nil || m.Question != q.number {
 		return
 	}
-	q.heard[from] = true
-	q.highest = max(q.highest, m.Slot)
-	if len(q.heard) < l.cfg.Configuration.Quorum() {
+	c := l.adopt.Configuration
+	q.heard[paxos.StoreOf{Acceptor: from, Store: m.Store}] = m.Bound
+	q.highest = max(q.highest, m.Slot, c.At)
+	if !q.enough(c) {
 		return
 	}
 	r := &l.reads
@@ -150,9 +172,9 @@ func (l *Learner) highestIs(from paxos.NodeID, m paxos.HighestIs) {
 		r.highest, r.rose = q.highest, l.tick
 	}
 	if l.tick-r.rose >= calmAfter {
-		for _, id := range l.cfg.Configuration.Acceptors {
-			if q.heard[id] {
-				r.calm = append(r.calm, id)
+		for _, disk := range c.ListedDisks() {
+			if q.answeredBy(disk) {
+				r.calm = append(r.calm, disk)
 			}
 		}
 	}
@@ -223,7 +245,9 @@ func (l *Learner) tickReads() {
 }
 
 func (l *Learner) refuseLate(readers []reader, why paxos.ReadIs) []reader {
-	why.Needed = l.cfg.Configuration.Quorum()
+	if why.Needed = l.cfg.Seeds.Quorum(); l.adopt.Done() {
+		why.Needed = int(l.adopt.Configuration.Read)
+	}
 	return slices.DeleteFunc(readers, func(r reader) bool {
 		late := l.tick >= r.deadline
 		if late {

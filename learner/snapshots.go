@@ -38,12 +38,12 @@ type snapshots struct {
 
 // fetch is a snapshot on its way here.
 type fetch struct {
-	from    paxos.NodeID
-	slot    paxos.Slot // 0: whatever the other one has last
-	next    paxos.Number
-	asked   int  // tick
-	writing bool // a part is with the keeper
-	refused int  // how many were thrown away since a part was taken
+	from       paxos.NodeID
+	slot       paxos.Slot // 0: whatever the other one has last
+	next, size paxos.Number
+	asked      int  // tick
+	writing    bool // a part is with the keeper
+	refused    int  // how many were thrown away since a part was taken
 }
 
 // states are the digests of one slot's state, by learner.
@@ -78,7 +78,7 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 	case paxos.InstallState:
 		l.installGiven(from, m)
 	case paxos.SnapshotAsk:
-		if l.cfg.Store != 0 && slices.Contains(l.cfg.Configuration.Learners, from) {
+		if l.cfg.Store != 0 && l.isLearner(from) {
 			l.send(paxos.Keeper, paxos.ReadPart{To: from, Ask: m})
 		}
 	case paxos.SnapshotPart:
@@ -86,7 +86,7 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 	case paxos.StateIs:
 		l.stateIs(from, m)
 	case paxos.Nack:
-		if m.Reason == paxos.DiskFull && slices.Contains(l.cfg.Configuration.Acceptors, from) {
+		if m.Reason == paxos.DiskFull && l.adopt.Done() && l.adopt.Configuration.ListsAcceptor(from) {
 			l.makeRoom()
 		}
 	}
@@ -100,8 +100,15 @@ func (l *Learner) saveSnapshot() {
 	if l.cfg.Store == 0 || !l.adopt.Done() {
 		return
 	}
+	// All learners must write the same header, so it is made of the state's own configuration.
+	c := l.own().Configuration
+	if c == nil {
+		if c = l.adopt.Configuration; c.Number > 0 {
+			return // a newcomer does not know the first one; snapshots of later slots are to come
+		}
+	}
 	l.snapshots.wanted = false
-	l.snapshots.next = &paxos.SaveSnapshot{Cluster: l.adopt.Cluster, Config: l.cfg.Configuration.Stamp(), State: l.machine.Freeze()}
+	l.snapshots.next = &paxos.SaveSnapshot{Cluster: l.adopt.Cluster, Config: c.Stamp(), State: l.machine.Freeze()}
 	l.saveNext()
 }
 
@@ -142,7 +149,7 @@ func (l *Learner) saved(m paxos.SnapshotSaved) {
 // report tells acceptors what they need not keep for this learner, and the
 // other learners what its state is.
 func (l *Learner) report() {
-	if !l.adopt.Done() {
+	if !l.listed() {
 		return
 	}
 	kept := l.snapshots.kept
@@ -150,9 +157,10 @@ func (l *Learner) report() {
 	if kept.Slot == 0 {
 		return
 	}
-	for _, id := range others(l.cfg.Configuration.Learners, l.cfg.Node) {
+	for _, id := range l.otherLearners() {
 		l.send(id, paxos.StateIs{Slot: kept.Slot, Digest: kept.Digest})
 	}
+	l.hold()
 }
 
 func (l *Learner) tickSnapshots() {
@@ -176,7 +184,7 @@ func (l *Learner) tickSnapshots() {
 // fetchSnapshot begins to fetch one, unless that is under way: what comes next
 // was truncated.
 func (l *Learner) fetchSnapshot() {
-	if l.snapshots.fetch == nil && l.cfg.Store != 0 && len(l.cfg.Configuration.Learners) > 1 {
+	if l.snapshots.fetch == nil && l.cfg.Store != 0 && len(l.otherLearners()) > 0 {
 		l.snapshots.fetch = &fetch{}
 		l.askElsewhere()
 	}
@@ -186,7 +194,11 @@ func (l *Learner) fetchSnapshot() {
 // snapshot is the same everywhere, so it goes on where it was; one that has
 // only another gives that.
 func (l *Learner) askElsewhere() {
-	peers := others(l.cfg.Configuration.Learners, l.cfg.Node)
+	peers := l.otherLearners()
+	if len(peers) == 0 {
+		l.snapshots.fetch = nil
+		return
+	}
 	l.snapshots.peer++
 	l.snapshots.fetch.from = peers[l.snapshots.peer%len(peers)]
 	l.askPart()
@@ -210,7 +222,7 @@ func (l *Learner) part(from paxos.NodeID, m paxos.SnapshotPart) {
 		l.snapshots.fetch = nil
 		return
 	}
-	f.writing = true
+	f.writing, f.size = true, m.Size
 	l.send(paxos.Keeper, paxos.WritePart{From: from, Part: m})
 }
 
@@ -224,7 +236,7 @@ func (l *Learner) partWritten(m paxos.PartWritten) {
 		l.event(paxos.Event{Kind: paxos.EventRejected, Peer: m.From, Slot: m.Slot})
 		f.slot, f.next, f.writing, f.asked = 0, 0, false, l.tick
 		// When nobody's is any good, they are asked again after a while.
-		if f.refused++; f.refused < len(l.cfg.Configuration.Learners)-1 {
+		if f.refused++; f.refused < len(l.otherLearners()) {
 			l.askElsewhere()
 		}
 	case m.State == nil:
@@ -255,6 +267,7 @@ func (l *Learner) install(from paxos.NodeID, state paxos.State) {
 		}
 	}
 	clear(l.late)
+	l.takeOwnConfiguration()
 	l.stalled, l.askings, l.answered = 0, 0, false
 	l.event(paxos.Event{Kind: paxos.EventCatchUp, Peer: from, Slot: l.next - 1})
 	l.advance()
@@ -263,7 +276,7 @@ func (l *Learner) install(from paxos.NodeID, state paxos.State) {
 
 // stateIs takes another learner's word on its state.
 func (l *Learner) stateIs(from paxos.NodeID, m paxos.StateIs) {
-	if slices.Contains(l.cfg.Configuration.Learners, from) && from != l.cfg.Node && m.Slot > 0 {
+	if l.isLearner(from) && from != l.cfg.Node && m.Slot > 0 {
 		l.noteState(from, m)
 	}
 }
@@ -290,7 +303,7 @@ func (l *Learner) noteState(id paxos.NodeID, m paxos.StateIs) {
 // configuration; if no state is, nobody knows who is right, and all stop. As long as some have not spoken, it waits for them, for a while.
 func (l *Learner) judge(slot paxos.Slot, now bool) {
 	s := l.snapshots.states[slot]
-	if s == nil {
+	if s == nil || !l.adopt.Done() {
 		return
 	}
 	own, ok := s.digests[l.cfg.Node]
@@ -301,7 +314,7 @@ func (l *Learner) judge(slot paxos.Slot, now bool) {
 	for _, d := range s.digests {
 		count[d]++
 	}
-	n := len(l.cfg.Configuration.Learners)
+	n := max(len(l.adopt.Configuration.ListedLearners()), len(s.digests))
 	if len(count) == 1 || count[own] > n/2 {
 		return
 	}

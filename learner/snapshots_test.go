@@ -210,7 +210,7 @@ func TestALearnerKnowsThatItIsBehindTheTruncatedLog(t *testing.T) {
 func TestAnotherLearnerGoesOnWithTheTransfer(t *testing.T) {
 	three := config
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
-	d := newDeskWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Configuration = three })
+	d := newDeskWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
 	d.truncated(50)
 	first := ""
 	for id := range sentOf[paxos.SnapshotAsk](d) {
@@ -227,7 +227,7 @@ func TestAnotherLearnerGoesOnWithTheTransfer(t *testing.T) {
 func TestADamagedTransferBeginsAnewElsewhere(t *testing.T) {
 	three := config
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
-	d := newDeskWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Configuration = three })
+	d := newDeskWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
 	d.truncated(50)
 	var asked []paxos.NodeID
 	for range 2 {

@@ -30,7 +30,7 @@ func TestStatesAreCompared(t *testing.T) {
 		for _, first := range []bool{true, false} {
 			cfg := config
 			cfg.Learners = c.learners
-			d := newDeskWith(t, &machine{}, func(l *learner.Config) { withDisk(l); l.Configuration = cfg })
+			d := newDeskWith(t, &machine{}, func(l *learner.Config) { withDisk(l); l.Seeds = cfg })
 			if first {
 				d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 2, Digest: own})
 			}

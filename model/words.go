@@ -26,7 +26,7 @@ var names = [...]paxos.NodeID{"p1", "p2", "a1", "a2", "a3", "l1", client}
 
 var (
 	cluster       = paxos.ClusterID{1}
-	configuration = paxos.Configuration{Acceptors: names[firstAcceptor:learnerPlace], Learners: names[learnerPlace:clientPlace]}
+	configuration = paxos.Seeds{Acceptors: names[firstAcceptor:learnerPlace], Learners: names[learnerPlace:clientPlace]}
 	stamp         = configuration.Stamp()
 	stores        = []paxos.StoreOf{{Acceptor: "a1", Store: 11}, {Acceptor: "a2", Store: 12}, {Acceptor: "a3", Store: 13}}
 )
@@ -83,7 +83,7 @@ func (w *world) newRoom(place uint8, starts uint32) paxos.Role {
 	switch {
 	case place < firstAcceptor:
 		p := proposer.New(proposer.Config{
-			Node: names[place], Configuration: configuration, Start: paxos.StartID(starts), Seed: 1,
+			Node: names[place], Seeds: configuration, Start: paxos.StartID(starts), Seed: 1,
 			ElectionTicks: electionTicks, HeartbeatTicks: 1, SurveyTicks: surveyTicks, ResendTicks: never,
 			Window: w.opts.Window, MaxBatch: 1, MaxBatchBytes: 1 << 10, MaxWaiting: 8, MaxWaitingBytes: 1 << 20,
 		})
@@ -97,7 +97,8 @@ func (w *world) newRoom(place uint8, starts uint32) paxos.Role {
 			page = 1
 		}
 		id := names[place]
-		a := acceptor.New(acceptor.Config{Node: id, Configuration: configuration, Starts: paxos.Number(starts), Run: paxos.StartID(starts), PageBytes: page},
+		a := acceptor.New(acceptor.Config{Node: id, Seeds: configuration, Starts: paxos.Number(starts),
+			Run: paxos.StartID(starts), PageBytes: page},
 			paxos.Identity{Standing: paxos.Member, Cluster: cluster, Node: id, Store: paxos.StoreIn(stores, id), Config: configuration, Stores: stores})
 		if w.opts.plant.acceptor != nil {
 			return w.opts.plant.acceptor(a)
@@ -105,7 +106,7 @@ func (w *world) newRoom(place uint8, starts uint32) paxos.Role {
 		return a
 	default:
 		machine := &applied{}
-		l := &learnerRoom{learner.New(learner.Config{Node: names[place], Configuration: configuration,
+		l := &learnerRoom{learner.New(learner.Config{Node: names[place], Seeds: configuration,
 			PullTicks: never, FinishTicks: never, BeatTicks: never, PageBytes: 1 << 20}, machine), machine}
 		for _, id := range configuration.Acceptors {
 			l.Step(paxos.Envelope{From: id, To: names[place], Cluster: cluster, Config: stamp,

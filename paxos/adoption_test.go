@@ -24,7 +24,8 @@ func TestAClusterIsAdoptedOnceAQuorumStatesIt(t *testing.T) {
 	if a.IsVoter("a1", 11) {
 		t.Error("somebody votes before a cluster is adopted")
 	}
-	if !a.Hear(three, "a3", x, member(members)) || !a.Done() || a.Cluster != x || !slices.Equal(a.Stores, members) {
+	if !a.Hear(three, "a3", x, member(members)) || !a.Done() || a.Cluster != x ||
+		!slices.Equal(a.Configuration.Disks, members) {
 		t.Fatalf("a quorum stated it, and what is adopted is %+v", a)
 	}
 	if a.Hear(three, "a1", x, member(members)) {
@@ -103,7 +104,7 @@ func TestWhoChangesItsMindIsCountedForTheLast(t *testing.T) {
 }
 
 func TestOneAcceptorIsAQuorumOfOne(t *testing.T) {
-	one := paxos.Configuration{Acceptors: []paxos.NodeID{"a1"}}
+	one := paxos.Seeds{Acceptors: []paxos.NodeID{"a1"}}
 	var a paxos.Adoption
 	if !a.Hear(one, "a1", paxos.ClusterID{1}, member(members[:1])) {
 		t.Error("not adopted")

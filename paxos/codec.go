@@ -10,6 +10,9 @@ import (
 // The binary form is the fields in order, each as package codec has it.
 // Decoding is strict: what it accepts, encoding gives back byte for byte, so a
 // digest of a decoded value is the digest of what was sent.
+//
+// What cluster version 2 added is optional, and is 0 until the configuration is in the log. Until then the bytes are
+// those of version 1.
 
 // FormatVersion is the version of the binary form, the first byte of every
 // envelope. Another version is refused, never skipped. In version 1 acceptors
@@ -49,13 +52,14 @@ func (r *reader) node(what string) NodeID {
 }
 
 func (b Ballot) append(to []byte) []byte {
-	to = codec.PutUint(to, b.Number)
+	to = codec.PutUint(codec.PutOptional(to, b.Config), b.Number)
 	to = codec.PutBytes(to, b.Proposer)
 	return codec.PutID(to, b.Start)
 }
 
 func readBallot(r *reader) Ballot {
-	return Ballot{Number(r.Uint("ballot number")), r.node("ballot proposer"), StartID(r.ID("ballot start"))}
+	return Ballot{Number(r.Optional("ballot configuration")), Number(r.Uint("ballot number")),
+		r.node("ballot proposer"), StartID(r.ID("ballot start"))}
 }
 
 func (c *Command) append(to []byte) []byte { return append(c.appendHead(to), c.Body...) }
@@ -98,11 +102,12 @@ func readCommand(r *reader) Command {
 const commandSize = 14 // the shortest binary form of a command
 
 func (v Value) append(to []byte) []byte {
-	return appendCommands(codec.PutUint(to, v.Time), v.Commands)
+	return appendCommands(codec.PutUint(codec.PutOptional(to, v.Began), v.Time), v.Commands)
 }
 
 func readValue(r *reader) Value {
-	return Value{LogTime(r.Uint("log time")), codec.ReadList(r, commandSize, "commands", readCommand)}
+	began := Number(r.Optional("configuration that began"))
+	return Value{LogTime(r.Uint("log time")), codec.ReadList(r, commandSize, "commands", readCommand), began}
 }
 
 func (p Proposal) append(to []byte) []byte { return p.Value.append(codec.PutUint(to, p.Slot)) }
@@ -198,13 +203,13 @@ func readPlaced(r *reader) Placed {
 	return Placed{n.Session, n.Sequence, readSlot(r), r.Uint32("position")}
 }
 
-func (c Configuration) append(to []byte) []byte {
+func (c Seeds) append(to []byte) []byte {
 	to = codec.PutUint(to, c.Number)
 	return codec.PutList(codec.PutList(to, c.Acceptors, putNode), c.Learners, putNode)
 }
 
-func readConfiguration(r *reader) Configuration {
-	return Configuration{Number(r.Uint("configuration number")), codec.ReadList(r, 1, "acceptors", readNode),
+func readSeeds(r *reader) Seeds {
+	return Seeds{Number(r.Uint("configuration number")), codec.ReadList(r, 1, "acceptors", readNode),
 		codec.ReadList(r, 1, "learners", readNode)}
 }
 

@@ -44,8 +44,7 @@ const (
 	KindStateIs
 	KindSnapshotAsk
 	KindSnapshotPart
-	// KindReserved is kept for another message: none has it, and decoding refuses it.
-	KindReserved
+	KindConfigured
 	KindBegin
 	kindEnd
 )
@@ -56,7 +55,7 @@ const KindCount = int(kindEnd)
 var kinds = []string{"local", "survey", "surveyed", "prepare", "promise", "accept", "accepted", "nack", "heartbeat",
 	"heard", "highest", "highest-is", "learn", "catch-up", "chosen", "voted", "finish", "propose", "proposed",
 	"refused", "notify", "handover", "init", "initialised", "form", "formed", "enroll",
-	"kept", "state-is", "snapshot-ask", "snapshot-part", "reserved", "begin"}
+	"kept", "state-is", "snapshot-ask", "snapshot-part", "configured", "begin"}
 
 // String gives the message's word.
 func (k Kind) String() string { return word(kinds, int(k)) }
@@ -73,7 +72,7 @@ func AppendHead(b []byte, e Envelope) []byte {
 	b = codec.PutBytes(b, e.From)
 	b = codec.PutBytes(b, e.To)
 	b = append(b, e.Cluster[:]...)
-	b = codec.PutUint(b, e.Config.Number)
+	b = codec.PutUint(codec.PutOptional(b, e.At), e.Config.Number)
 	return codec.PutID(b, e.Config.Acceptors)
 }
 
@@ -90,6 +89,7 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 	r := newReader(b[2:])
 	e := Envelope{From: r.node("sender"), To: r.node("receiver")}
 	r.Fixed(e.Cluster[:], "cluster id")
+	e.At = Slot(r.Optional("slot of the configuration"))
 	e.Config = Stamp{Number(r.Uint("configuration number")), StoreID(r.ID("configuration hash"))}
 	read, ok := decoders[kind]
 	if !ok {
@@ -105,11 +105,12 @@ func DecodeEnvelope(b []byte) (Envelope, error) {
 var decoders = map[Kind]func(*reader) Message{
 	KindSurvey: func(r *reader) Message { return Survey{Number(r.Uint("question"))} },
 	KindSurveyed: func(r *reader) Message {
-		return Surveyed{Number(r.Uint("question")), Standing(r.Enum(int(Mute), "standing")), r.Text("why"),
+		return Surveyed{Number(r.Uint("question")), Standing(r.Enum(len(standings)-1, "standing")), r.Text("why"),
 			StoreID(r.ID("store")), readLife(r), codec.ReadList(r, 9, "stores", readStore),
-			readBallot(r), readBallot(r), r.Uint32("silence"), readSlot(r), readSlot(r)}
+			readBallot(r), readBallot(r), r.Uint32("silence"), readSlot(r), readSlot(r), readOptionalConfiguration(r)}
 	},
-	KindPrepare: func(r *reader) Message { return Prepare{readBallot(r), readSlot(r)} },
+	KindConfigured: func(r *reader) Message { return Configured{readConfiguration(r)} },
+	KindPrepare:    func(r *reader) Message { return Prepare{readBallot(r), readSlot(r)} },
 	KindPromise: func(r *reader) Message {
 		return Promise{readBallot(r), StoreID(r.ID("store")), readLife(r), readSlot(r), readSlot(r), r.Bool("more"),
 			readSlot(r), readSlot(r), LogTime(r.Uint("log time")), codec.ReadList(r, 13, "entries", readEntry)}
@@ -131,7 +132,8 @@ var decoders = map[Kind]func(*reader) Message{
 	},
 	KindHighest: func(r *reader) Message { return Highest{Number(r.Uint("question"))} },
 	KindHighestIs: func(r *reader) Message {
-		return HighestIs{Number(r.Uint("question")), StoreID(r.ID("store")), readLife(r), readSlot(r)}
+		return HighestIs{Number(r.Uint("question")), StoreID(r.ID("store")), readLife(r), readSlot(r),
+			Number(r.Optional("configuration of the promise"))}
 	},
 	KindLearn: func(r *reader) Message {
 		return Learn{StoreID(r.ID("store")), readLife(r), codec.ReadList(r, voteSize, "votes", readVote)}
@@ -175,11 +177,11 @@ var decoders = map[Kind]func(*reader) Message{
 	KindForm: func(r *reader) Message {
 		var m Form
 		r.Fixed(m.NewCluster[:], "cluster id")
-		m.NewConfig = readConfiguration(r)
+		m.NewConfig = readSeeds(r)
 		return m
 	},
 	KindFormed: func(r *reader) Message {
-		m := Formed{Standing: Standing(r.Enum(int(Mute), "standing"))}
+		m := Formed{Standing: Standing(r.Enum(len(standings)-1, "standing"))}
 		r.Fixed(m.Current[:], "cluster id")
 		m.Store = StoreID(r.ID("store"))
 		return m
@@ -193,7 +195,7 @@ var decoders = map[Kind]func(*reader) Message{
 	KindBegin: func(r *reader) Message {
 		var m Begin
 		r.Fixed(m.NewCluster[:], "cluster id")
-		m.NewConfig, m.First, m.Time = readConfiguration(r), readSlot(r), LogTime(r.Uint("log time"))
+		m.NewConfig, m.First, m.Time = readSeeds(r), readSlot(r), LogTime(r.Uint("log time"))
 		return m
 	},
 }
@@ -231,6 +233,7 @@ func (StateIs) Kind() Kind      { return KindStateIs }
 func (SnapshotAsk) Kind() Kind  { return KindSnapshotAsk }
 func (SnapshotPart) Kind() Kind { return KindSnapshotPart }
 func (Begin) Kind() Kind        { return KindBegin }
+func (Configured) Kind() Kind   { return KindConfigured }
 
 func (m Survey) append(b []byte) []byte { return codec.PutUint(b, m.Question) }
 
@@ -239,8 +242,10 @@ func (m Surveyed) append(b []byte) []byte {
 	b = m.Life.append(codec.PutID(codec.PutBytes(b, m.Why), m.Store))
 	b = codec.PutList(b, m.Stores, putStore)
 	b = m.Led.append(m.Promise.append(b))
-	return putSlot(putSlot(codec.PutUint(b, m.Silent), m.Chosen), m.Floor)
+	return m.Configuration.appendOptional(putSlot(putSlot(codec.PutUint(b, m.Silent), m.Chosen), m.Floor))
 }
+
+func (m Configured) append(b []byte) []byte { return m.Configuration.append(b) }
 
 func (m Prepare) append(b []byte) []byte { return putSlot(m.Ballot.append(b), m.First) }
 
@@ -276,7 +281,8 @@ func (m Heard) append(b []byte) []byte {
 func (m Highest) append(b []byte) []byte { return codec.PutUint(b, m.Question) }
 
 func (m HighestIs) append(b []byte) []byte {
-	return putSlot(m.Life.append(codec.PutID(codec.PutUint(b, m.Question), m.Store)), m.Slot)
+	b = m.Life.append(codec.PutID(codec.PutUint(b, m.Question), m.Store))
+	return codec.PutOptional(putSlot(b, m.Slot), m.Bound)
 }
 
 func putVote(b []byte, v Vote) []byte { return v.append(b) }

@@ -52,15 +52,16 @@ func (i IdentityRecord) append(b []byte) []byte {
 	id := i.Identity
 	b = append(append(b, byte(id.Standing)), id.Cluster[:]...)
 	b = codec.PutID(codec.PutBytes(b, id.Node), id.Store)
-	return codec.PutList(id.Config.append(b), id.Stores, putStore)
+	return id.Configuration.appendOptional(codec.PutList(id.Config.append(b), id.Stores, putStore))
 }
 
 func readIdentity(r *reader) Identity {
-	id := Identity{Standing: Standing(r.Enum(int(Mute), "standing"))}
+	id := Identity{Standing: Standing(r.Enum(len(standings)-1, "standing"))}
 	r.Fixed(id.Cluster[:], "cluster id")
 	id.Node = r.node("node id")
 	id.Store = StoreID(r.ID("store id"))
-	id.Config = readConfiguration(r)
+	id.Config = readSeeds(r)
 	id.Stores = codec.ReadList(r, 9, "stores", readStore)
+	id.Configuration = readOptionalConfiguration(r)
 	return id
 }

@@ -69,11 +69,15 @@ func TestAppendingLeavesWhatWasThereBefore(t *testing.T) {
 	}
 }
 
+// lacksOptional reports whether what was cut off is an optional field. What is left is a whole form of version 1.
+func lacksOptional(cut []byte) bool { return bytes.HasPrefix(cut, []byte{0x80, 0}) }
+
 func TestAMessageThatEndsEarlyOrLateIsRefused(t *testing.T) {
 	for _, like := range every {
 		whole := paxos.AppendEnvelope(nil, filledEnvelope(newDice(7), like))
 		for n := range len(whole) {
-			if _, err := paxos.DecodeEnvelope(whole[:n]); !errors.Is(err, paxos.ErrFormat) {
+			if _, err := paxos.DecodeEnvelope(whole[:n]); !errors.Is(err, paxos.ErrFormat) &&
+				!lacksOptional(whole[n:]) {
 				t.Fatalf("%v cut to %d of %d bytes: %v", like.Kind(), n, len(whole), err)
 			}
 		}
@@ -87,7 +91,8 @@ func TestARecordThatEndsEarlyOrLateIsRefused(t *testing.T) {
 	for _, like := range everyRecord {
 		whole := paxos.AppendRecord(nil, filled(newDice(7), like))
 		for n := range len(whole) {
-			if _, err := paxos.DecodeRecord(like.RecordKind(), whole[:n]); !errors.Is(err, paxos.ErrFormat) {
+			if _, err := paxos.DecodeRecord(like.RecordKind(), whole[:n]); !errors.Is(err, paxos.ErrFormat) &&
+				!lacksOptional(whole[n:]) {
 				t.Fatalf("kind %d cut to %d of %d bytes: %v", like.RecordKind(), n, len(whole), err)
 			}
 		}
@@ -107,7 +112,6 @@ func TestUnknownVersionsAndKindsAreRefusedAndNamed(t *testing.T) {
 		{0, 1, "version 1, this node speaks 2"},
 		{0, 3, "version 3, this node speaks 2"},
 		{1, byte(paxos.KindLocal), "unknown kind of message 0"},
-		{1, byte(paxos.KindReserved), "unknown kind of message 31"},
 		{1, byte(paxos.KindBegin) + 1, "unknown kind of message 33"},
 		{1, 255, "unknown kind of message 255"},
 	} {

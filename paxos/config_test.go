@@ -9,21 +9,22 @@ import (
 	"paxos/paxos"
 )
 
-var three = paxos.Configuration{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
+var three = paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
 
 func TestAConfigurationNamesEveryNodeOnce(t *testing.T) {
 	for _, c := range []struct {
-		config paxos.Configuration
+		config paxos.Seeds
 		want   string
 	}{
 		{three, ""},
-		{paxos.Configuration{Acceptors: []paxos.NodeID{"a1"}}, ""},
-		{paxos.Configuration{}, "at least one acceptor"},
-		{paxos.Configuration{Learners: []paxos.NodeID{"l1"}}, "at least one acceptor"},
-		{paxos.Configuration{Acceptors: []paxos.NodeID{"a1", "a2", "a1"}}, `node "a1" is named twice`},
-		{paxos.Configuration{Acceptors: []paxos.NodeID{"a1"}, Learners: []paxos.NodeID{"a1"}}, `node "a1" is named twice`},
-		{paxos.Configuration{Acceptors: []paxos.NodeID{"a1", ""}}, "1 to 63 characters"},
-		{paxos.Configuration{Acceptors: []paxos.NodeID{"a1"}, Learners: []paxos.NodeID{"l 1"}}, "only letters, digits and hyphens"},
+		{paxos.Seeds{Acceptors: []paxos.NodeID{"a1"}}, ""},
+		{paxos.Seeds{}, "at least one acceptor"},
+		{paxos.Seeds{Learners: []paxos.NodeID{"l1"}}, "at least one acceptor"},
+		{paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a1"}}, `node "a1" is named twice`},
+		{paxos.Seeds{Acceptors: []paxos.NodeID{"a1"}, Learners: []paxos.NodeID{"a1"}}, `node "a1" is named twice`},
+		{paxos.Seeds{Acceptors: []paxos.NodeID{"a1", ""}}, "1 to 63 characters"},
+		{paxos.Seeds{Acceptors: []paxos.NodeID{"a1"}, Learners: []paxos.NodeID{"l 1"}},
+			"only letters, digits and hyphens"},
 	} {
 		err := c.config.Check()
 		if c.want == "" && err != nil || c.want != "" && (err == nil || !strings.Contains(err.Error(), c.want)) {
@@ -34,7 +35,7 @@ func TestAConfigurationNamesEveryNodeOnce(t *testing.T) {
 
 func TestAnyTwoQuorumsShareAnAcceptor(t *testing.T) {
 	for n := 1; n <= 9; n++ {
-		c := paxos.Configuration{Acceptors: make([]paxos.NodeID, n)}
+		c := paxos.Seeds{Acceptors: make([]paxos.NodeID, n)}
 		if q := c.Quorum(); 2*q <= n || 2*(q-1) > n {
 			t.Errorf("of %d acceptors %d are called a quorum", n, q)
 		}
@@ -43,13 +44,14 @@ func TestAnyTwoQuorumsShareAnAcceptor(t *testing.T) {
 
 func TestAStampKnowsTheSetOfAcceptorsAndTheNumber(t *testing.T) {
 	stamp := func(number paxos.Number, ids ...paxos.NodeID) paxos.Stamp {
-		return paxos.Configuration{Number: number, Acceptors: ids}.Stamp()
+		return paxos.Seeds{Number: number, Acceptors: ids}.Stamp()
 	}
 	base := stamp(0, "a1", "a2", "a3", "a4", "a5")
 	if base != stamp(0, "a5", "a3", "a1", "a2", "a4") {
 		t.Error("the order in which acceptors are listed matters")
 	}
-	if base != (paxos.Configuration{Acceptors: []paxos.NodeID{"a1", "a2", "a3", "a4", "a5"}, Learners: []paxos.NodeID{"l1"}}).Stamp() {
+	if base != (paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3", "a4", "a5"},
+		Learners: []paxos.NodeID{"l1"}}).Stamp() {
 		t.Error("learners do not vote, and yet they matter")
 	}
 	for name, other := range map[string]paxos.Stamp{
@@ -73,7 +75,7 @@ func TestAStampKnowsTheSetOfAcceptorsAndTheNumber(t *testing.T) {
 
 func TestAHeaderRefusesWhatIsMeantForOthers(t *testing.T) {
 	x, y, none := paxos.ClusterID{1}, paxos.ClusterID{2}, paxos.ClusterID{}
-	stamp, other := three.Stamp(), paxos.Configuration{Acceptors: []paxos.NodeID{"a1"}}.Stamp()
+	stamp, other := three.Stamp(), paxos.Seeds{Acceptors: []paxos.NodeID{"a1"}}.Stamp()
 	ordinary := []paxos.Message{
 		paxos.Prepare{}, paxos.Promise{}, paxos.Accept{}, paxos.Accepted{}, paxos.Nack{}, paxos.Heartbeat{}, paxos.Heard{},
 		paxos.Highest{}, paxos.HighestIs{}, paxos.Learn{}, paxos.CatchUp{}, paxos.Chosen{}, paxos.Voted{}, paxos.Finish{},
@@ -132,7 +134,7 @@ func TestAHeaderErrorNamesBothClusters(t *testing.T) {
 
 func TestEveryQuorumHasOneWhoTellsTheValueAndNoMoreDoThanMust(t *testing.T) {
 	for n := 1; n <= 7; n++ {
-		c := paxos.Configuration{}
+		c := paxos.Seeds{}
 		for i := range n {
 			c.Acceptors = append(c.Acceptors, paxos.NodeID(fmt.Sprint("a", (i*3)%n, "x", i))) // in no order
 		}
@@ -140,11 +142,11 @@ func TestEveryQuorumHasOneWhoTellsTheValueAndNoMoreDoThanMust(t *testing.T) {
 		for slot := paxos.Slot(1); slot <= paxos.Slot(7*n); slot++ {
 			tell, alone := 0, 0
 			for _, id := range c.Acceptors {
-				if c.Tells(id, slot, false) {
+				if c.Unformed().Tells(id, slot, false) {
 					tell++
 					told[id]++
 				}
-				if c.Tells(id, slot, true) {
+				if c.Unformed().Tells(id, slot, true) {
 					alone++
 				}
 			}

@@ -7,6 +7,8 @@ type Envelope struct {
 	To      NodeID
 	Cluster ClusterID
 	Config  Stamp
+	// At is that of the newest Configuration that the sender knows, 0 if it knows of none in the log.
+	At      Slot
 	Message Message
 }
 
@@ -124,11 +126,12 @@ const (
 	EventSnapshot
 	EventTruncated
 	EventRead
+	EventConfigured
 )
 
 var eventKinds = []string{"prepare", "promise", "accept", "accepted", "nack", "learn", "chosen", "applied",
 	"notify", "elected", "stepped-down", "campaign", "catch-up", "propose", "refused", "standing", "finish",
-	"handover", "rejected", "snapshot", "truncated", "read"}
+	"handover", "rejected", "snapshot", "truncated", "read", "configured"}
 
 // String gives the kind's word.
 func (k EventKind) String() string { return word(eventKinds, int(k)) }

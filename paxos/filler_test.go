@@ -1,8 +1,10 @@
 package paxos_test
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,7 +19,7 @@ var every = []paxos.Message{
 	paxos.Heartbeat{}, paxos.Heard{}, paxos.Highest{}, paxos.HighestIs{}, paxos.Learn{}, paxos.CatchUp{}, paxos.Chosen{},
 	paxos.Voted{}, paxos.Finish{}, paxos.Propose{}, paxos.Proposed{}, paxos.Refused{}, paxos.Notify{}, paxos.Handover{},
 	paxos.Init{}, paxos.Initialised{}, paxos.Form{}, paxos.Formed{}, paxos.Enroll{}, paxos.Kept{},
-	paxos.StateIs{}, paxos.SnapshotAsk{}, paxos.SnapshotPart{}, paxos.Begin{},
+	paxos.StateIs{}, paxos.SnapshotAsk{}, paxos.SnapshotPart{}, paxos.Begin{}, paxos.Configured{},
 }
 
 // everyRecord is one record of each kind.
@@ -31,6 +33,15 @@ type drawn struct{ t *rapid.T }
 
 func (d drawn) Below(n int) int { return rapid.IntRange(0, n-1).Draw(d.t, "n") }
 
+// firstVersion is luck that leaves out the fields and words that cluster version 2 added.
+type firstVersion struct{ luck }
+
+var (
+	secondVersion = []string{"Ballot.Config", "Value.Began", "Surveyed.Configuration", "HighestIs.Bound",
+		"Identity.Configuration"}
+	firstWords = map[reflect.Type]int{reflect.TypeFor[paxos.Standing](): 4, reflect.TypeFor[paxos.Reason](): 15}
+)
+
 func newDice(seed int) *paxos.Dice {
 	d := paxos.Dice(seed)
 	return &d
@@ -38,7 +49,7 @@ func newDice(seed int) *paxos.Dice {
 
 // words is how many words each enumeration has.
 var words = map[reflect.Type]int{
-	reflect.TypeFor[paxos.Standing](): 4, reflect.TypeFor[paxos.Reason](): 15,
+	reflect.TypeFor[paxos.Standing](): 6, reflect.TypeFor[paxos.Reason](): 16,
 	reflect.TypeFor[paxos.Verdict](): 6, reflect.TypeFor[paxos.Progress](): 4,
 }
 
@@ -52,7 +63,14 @@ var (
 // are nil when they are empty, ids and texts are well formed.
 func fill(l luck, v reflect.Value) {
 	if n, ok := words[v.Type()]; ok {
+		if _, old := l.(firstVersion); old {
+			n = cmp.Or(firstWords[v.Type()], n)
+		}
 		v.SetUint(uint64(l.Below(n)))
+		return
+	}
+	if c, ok := v.Addr().Interface().(**paxos.Configuration); ok {
+		*c = drawConfiguration(l)
 		return
 	}
 	switch v.Kind() {
@@ -88,11 +106,31 @@ func fill(l luck, v reflect.Value) {
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
+			if _, old := l.(firstVersion); old &&
+				slices.Contains(secondVersion, v.Type().Name()+"."+v.Type().Field(i).Name) {
+				continue
+			}
 			fill(l, v.Field(i))
 		}
 	default:
 		panic(fmt.Sprintf("nothing to fill a %v with", v.Type()))
 	}
+}
+
+// drawConfiguration gives one that can be in a log: no other one is read.
+func drawConfiguration(l luck) *paxos.Configuration {
+	one := func(number paxos.Number, at paxos.Slot) *paxos.Configuration {
+		c := &paxos.Configuration{Number: number, At: at, Since: at,
+			Set: paxos.NewSet(members[l.Below(3):], three.Learners)}
+		fill(l, reflect.ValueOf(&c.Time).Elem())
+		fill(l, reflect.ValueOf(&c.Instead).Elem())
+		return c
+	}
+	c := one(7, 1<<40)
+	if l.Below(2) == 1 {
+		c.Before, c.Since = one(6, 300), c.Since*paxos.Slot(l.Below(2))
+	}
+	return c
 }
 
 func filled[T any](l luck, like T) T {
@@ -107,6 +145,9 @@ func filledEnvelope(l luck, like paxos.Message) paxos.Envelope {
 	fill(l, reflect.ValueOf(&e.To).Elem())
 	fill(l, reflect.ValueOf(&e.Cluster).Elem())
 	fill(l, reflect.ValueOf(&e.Config).Elem())
+	if _, old := l.(firstVersion); !old {
+		fill(l, reflect.ValueOf(&e.At).Elem())
+	}
 	return e
 }
 
@@ -116,10 +157,7 @@ func TestTheListOfMessagesIsComplete(t *testing.T) {
 		seen[m.Kind()] = true
 	}
 	known := 0
-	for k := paxos.KindLocal + 1; !strings.HasPrefix(k.String(), "unknown"); k++ {
-		if k == paxos.KindReserved {
-			continue
-		}
+	for k := paxos.KindLocal + 1; !strings.HasPrefix(k.String(), "unknown("); k++ {
 		known++
 		if !seen[k] {
 			t.Errorf("no message of kind %v is tested", k)
@@ -135,7 +173,7 @@ func TestTheEnumerationsHaveAsManyWordsAsTheTestsSay(t *testing.T) {
 		for i := range n + 1 {
 			v := reflect.New(typ).Elem()
 			v.SetUint(uint64(i))
-			unknown := strings.HasPrefix(v.Interface().(fmt.Stringer).String(), "unknown")
+			unknown := strings.HasPrefix(v.Interface().(fmt.Stringer).String(), "unknown(")
 			if unknown != (i == n) {
 				t.Errorf("%v(%d): unknown=%v", typ, i, unknown)
 			}

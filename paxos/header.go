@@ -7,12 +7,13 @@ import "fmt"
 type Header struct {
 	Node    NodeID
 	Cluster ClusterID
-	Config  Stamp
+	Config  Stamp // of its seeds
+	At      Slot  // of the newest configuration that it knows
 }
 
 // Envelope addresses a message.
 func (h Header) Envelope(to NodeID, m Message) Envelope {
-	return Envelope{From: h.Node, To: to, Cluster: h.Cluster, Config: h.Config, Message: m}
+	return Envelope{From: h.Node, To: to, Cluster: h.Cluster, Config: h.Config, At: h.At, Message: m}
 }
 
 // HeaderError says that an envelope was not meant for this node.
@@ -40,9 +41,9 @@ func named(cluster string) string {
 	return cluster
 }
 
-// Check refuses an envelope that was meant for another node, cluster or
-// configuration. Before a node knows its cluster, only the messages pass that
-// help to find or make one.
+// Check refuses an envelope that was meant for another node or cluster. Other seeds are refused until one of the two
+// nodes knows a configuration from the log. Before a node knows its cluster, only the messages pass that help to find
+// or make one.
 func (h Header) Check(e Envelope) error {
 	if e.To != h.Node {
 		return &HeaderError{"to", string(e.To), string(h.Node)}
@@ -50,7 +51,7 @@ func (h Header) Check(e Envelope) error {
 	if e.Message.Kind() == KindLocal {
 		return nil
 	}
-	if e.Config != h.Config {
+	if e.Config != h.Config && e.At == 0 && h.At == 0 {
 		return &HeaderError{"config", e.Config.String(), h.Config.String()}
 	}
 	if e.Cluster == h.Cluster && !h.Cluster.IsZero() {
@@ -64,6 +65,11 @@ func (h Header) Check(e Envelope) error {
 		}
 	case KindInit, KindInitialised, KindForm, KindFormed, KindEnroll, KindBegin:
 		return nil
+	case KindConfigured:
+		c := e.Message.(Configured).Configuration
+		if !e.Cluster.IsZero() && (h.Cluster.IsZero() || c.Replaces(h.Cluster)) {
+			return nil
+		}
 	}
 	return &HeaderError{"cluster", e.Cluster.String(), h.Cluster.String()}
 }

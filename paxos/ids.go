@@ -193,9 +193,12 @@ func clip(text string) string {
 }
 
 // Ballot names one attempt to lead, by one run of one proposer. Ballots are
-// ordered by Number, then Proposer, then Start; the zero Ballot is below all
+// ordered by Config, Number, Proposer and Start; the zero Ballot is below all
 // others and is never used to propose (Paxos Made Simple, section 2.2).
 type Ballot struct {
+	// Config is the number of the Configuration whose disks vote under this ballot.
+	Config Number `json:"config,omitempty"`
+	// Number goes on rising from one configuration to the next.
 	Number   Number  `json:"number"`
 	Proposer NodeID  `json:"proposer"`
 	Start    StartID `json:"start"`
@@ -203,6 +206,9 @@ type Ballot struct {
 
 // Compare gives -1, 0 or +1 as b is below, equal to or above c.
 func (b Ballot) Compare(c Ballot) int {
+	if b.Config != c.Config {
+		return cmp.Compare(b.Config, c.Config)
+	}
 	return cmp.Or(cmp.Compare(b.Number, c.Number), cmp.Compare(b.Proposer, c.Proposer), cmp.Compare(b.Start, c.Start))
 }
 
@@ -212,11 +218,15 @@ func (b Ballot) Less(c Ballot) bool { return b.Compare(c) < 0 }
 // IsZero reports whether b is the ballot below all others.
 func (b Ballot) IsZero() bool { return b == Ballot{} }
 
-// String gives "number.proposer", or "none" for the zero Ballot; the start id
-// is left out, being noise to a reader.
+// String gives "number.proposer", after "config:" unless that is 0, or "none" for
+// the zero Ballot. The start id is left out, being noise to a reader.
 func (b Ballot) String() string {
 	if b.IsZero() {
 		return "none"
 	}
-	return strconv.FormatUint(uint64(b.Number), 10) + "." + string(b.Proposer)
+	text := strconv.FormatUint(uint64(b.Number), 10) + "." + string(b.Proposer)
+	if b.Config > 0 {
+		return strconv.FormatUint(uint64(b.Config), 10) + ":" + text
+	}
+	return text
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // The JSON form, for people: the fields of the message, and beside them the
-// header's "from", "to", "cluster" and "config", all of which may be left out.
+// header's "from", "to", "cluster", "config" and "at", all of which may be left out.
 
 // jsonHeader is the part of an envelope that is not the message.
 type jsonHeader struct {
@@ -22,6 +22,7 @@ type jsonHeader struct {
 	To      NodeID     `json:"to,omitempty"`
 	Cluster *ClusterID `json:"cluster,omitempty"`
 	Config  *Stamp     `json:"config,omitempty"`
+	At      Slot       `json:"at,omitempty"`
 }
 
 var messageTypes = map[Kind]reflect.Type{}
@@ -30,14 +31,14 @@ func init() {
 	for _, m := range []Message{Survey{}, Surveyed{}, Prepare{}, Promise{}, Accept{}, Accepted{}, Nack{}, Heartbeat{},
 		Heard{}, Highest{}, HighestIs{}, Learn{}, CatchUp{}, Chosen{}, Voted{}, Finish{}, Propose{}, Proposed{},
 		Refused{}, Notify{}, Handover{}, Init{}, Initialised{}, Form{}, Formed{}, Enroll{},
-		Kept{}, StateIs{}, SnapshotAsk{}, SnapshotPart{}, Begin{}} {
+		Kept{}, StateIs{}, SnapshotAsk{}, SnapshotPart{}, Begin{}, Configured{}} {
 		messageTypes[m.Kind()] = reflect.TypeOf(m)
 	}
 }
 
 // EncodeJSON gives the JSON form of an envelope: one flat object.
 func EncodeJSON(e Envelope) ([]byte, error) {
-	h := jsonHeader{Message: e.Message.Kind().String(), From: e.From, To: e.To}
+	h := jsonHeader{Message: e.Message.Kind().String(), From: e.From, To: e.To, At: e.At}
 	if !e.Cluster.IsZero() {
 		h.Cluster = &e.Cluster
 	}
@@ -74,7 +75,7 @@ func DecodeJSON(kind Kind, b []byte) (Envelope, error) {
 		return Envelope{}, errors.New("a JSON object is needed, not null")
 	}
 	head := map[string]json.RawMessage{}
-	for _, name := range []string{"message", "from", "to", "cluster", "config"} {
+	for _, name := range []string{"message", "from", "to", "cluster", "config", "at"} {
 		if f, ok := fields[name]; ok {
 			head[name] = f
 			delete(fields, name)
@@ -87,7 +88,7 @@ func DecodeJSON(kind Kind, b []byte) (Envelope, error) {
 	if h.Message != "" && h.Message != kind.String() {
 		return Envelope{}, fmt.Errorf("this endpoint takes %q, not %q", kind.String(), h.Message)
 	}
-	e := Envelope{From: h.From, To: h.To}
+	e := Envelope{From: h.From, To: h.To, At: h.At}
 	if h.Cluster != nil {
 		e.Cluster = *h.Cluster
 	}

@@ -1,6 +1,9 @@
 package paxos
 
-import "io"
+import (
+	"io"
+	"strings"
+)
 
 // Local messages pass between the parts of one node, never over a wire: they
 // have no binary form, and no endpoint takes them.
@@ -9,11 +12,16 @@ import "io"
 // who came over HTTP. No node bears such an id.
 const LocalPrefix = "local-"
 
+// IsLocal reports whether the id is that of somebody who asks this node itself.
+func (id NodeID) IsLocal() bool { return strings.HasPrefix(string(id), LocalPrefix) }
+
 // Directory tells a role which nodes discovery has found, and who is said to
 // lead. It is an address book and a hint: it says whom one may ask, never who
 // votes.
 type Directory struct {
 	Proposers []NodeID
+	Acceptors []NodeID
+	Learners  []NodeID
 	Clients   []NodeID
 	Leader    NodeID
 }
@@ -123,6 +131,7 @@ type PartWritten struct {
 // begins. The learner has no cluster yet, or that one.
 type InstallState struct {
 	Cluster ClusterID
+	Config  Stamp // for the snapshot's header; zero for that of the seeds
 	State   State
 }
 
@@ -173,6 +182,15 @@ type DiskSpace struct {
 // ended, and every address that is known of it refuses connections. It is a hint
 // about liveness, and may be late or wrong.
 type Gone struct{ Node NodeID }
+
+// Leave tells an acceptor or a learner to take no part in its cluster any more, for good, because a recovery is about
+// to take its state.
+type Leave struct{}
+
+// Kind implements Message.
+func (Leave) Kind() Kind { return KindLocal }
+
+func (Leave) append([]byte) []byte { panic("paxos: a Leave stays in its node") }
 
 // Kind implements Message.
 func (Directory) Kind() Kind { return KindLocal }

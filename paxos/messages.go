@@ -33,6 +33,13 @@ type Surveyed struct {
 	// are chosen. Floor: all slots below it were truncated.
 	Chosen Slot `json:"chosen"`
 	Floor  Slot `json:"floor"`
+	// Configuration is the newest on the disk, nil while none is in the log. It takes the place of Stores.
+	Configuration *Configuration `json:"configuration,omitempty"`
+}
+
+// Configured tells a node a configuration that is in the log.
+type Configured struct {
+	Configuration *Configuration `json:"configuration"`
 }
 
 // NobodyListens, as Surveyed.Silent, says more than silence: the port of the
@@ -122,6 +129,8 @@ type HighestIs struct {
 	Store    StoreID `json:"store"`
 	Life     Life    `json:"life"`
 	Slot     Slot    `json:"slot"`
+	// Bound is the configuration of the disk's promise.
+	Bound Number `json:"bound,omitempty"`
 }
 
 // Learn carries an acceptor's votes to a learner as they are made.
@@ -233,8 +242,8 @@ type Initialised struct {
 // Form asks a blank acceptor to take part in a new cluster; asked with a zero
 // cluster id it only asks where the acceptor stands.
 type Form struct {
-	NewCluster ClusterID     `json:"new_cluster"`
-	NewConfig  Configuration `json:"new_config"`
+	NewCluster ClusterID `json:"new_cluster"`
+	NewConfig  Seeds     `json:"new_config"`
 }
 
 // Formed answers Form and Enroll: where the acceptor stands now, on disk.
@@ -256,10 +265,10 @@ type Enroll struct {
 // asks any acceptor, which passes it on to the first one, and that one asks the
 // others.
 type Begin struct {
-	NewCluster ClusterID     `json:"new_cluster"`
-	NewConfig  Configuration `json:"new_config"`
-	First      Slot          `json:"first"`
-	Time       LogTime       `json:"time"`
+	NewCluster ClusterID `json:"new_cluster"`
+	NewConfig  Seeds     `json:"new_config"`
+	First      Slot      `json:"first"`
+	Time       LogTime   `json:"time"`
 }
 
 // Kept tells an acceptor which snapshots a learner has on its disk, read back
@@ -333,10 +342,14 @@ const (
 	NoCluster
 	// Cloned: the acceptor's disk was rolled back or copied.
 	Cloned
+	// UnknownConfiguration: the acceptor has not been told the ballot's configuration yet.
+	UnknownConfiguration
 )
 
 var reasons = []string{"none", "preempted", "below-floor", "too-far", "not-member", "two-values",
-	"not-leading", "no-quorum", "overloaded", "stopping", "stepped-down", "no-learner", "disk-full", "no-cluster", "cloned"}
+	"not-leading", "no-quorum", "overloaded", "stopping", "stepped-down", "no-learner", "disk-full", "no-cluster",
+	"cloned",
+	"unknown-configuration"}
 
 // String gives the reason's word.
 func (r Reason) String() string { return word(reasons, int(r)) }

@@ -53,6 +53,9 @@ func (c Command) Name() CommandName { return CommandName{c.Session, c.Sequence} 
 type Value struct {
 	Time     LogTime   `json:"time"`
 	Commands []Command `json:"commands"`
+	// Began, unless it is 0, says that from this slot on nothing is chosen under a configuration with a lower number.
+	// Only a leader sets it.
+	Began Number `json:"began,omitempty"`
 }
 
 // Counting tells how many commands of users the body of one is, since a state
@@ -111,7 +114,7 @@ const digestPiece = 1 << 10
 // form: it is as large as a batch.
 func (v Value) Digest() (d Digest) {
 	h := sha256.New()
-	b := codec.PutUint(make([]byte, 0, digestPiece), v.Time)
+	b := codec.PutUint(codec.PutOptional(make([]byte, 0, digestPiece), v.Began), v.Time)
 	b = codec.PutUint(b, len(v.Commands))
 	for i := range v.Commands {
 		c := &v.Commands[i]

@@ -8,6 +8,8 @@ import "fmt"
 const (
 	// FirstVersion is the version of a cluster until it is raised, and what a node reads that does not say.
 	FirstVersion Number = 1
+	// MembersVersion is the version from which on the configuration is in the log, and can change.
+	MembersVersion Number = 2
 	// Reads is the newest version that this program reads. Releases are numbered by it.
 	Reads Number = 2
 )

@@ -51,6 +51,9 @@ func (p *Proposer) grant() {
 	}
 	m := p.wishes[0]
 	p.wishes = slices.Delete(p.wishes, 0, 1)
+	if m.First = max(m.First, p.adopt.Configuration.Lowest()); m.First >= min(m.Next, p.chosen) {
+		return // no disk that is listed knows of these slots: learners' snapshots have them
+	}
 	// A learner that hears too few acceptors asks for ever; what others propose
 	// must not wait for its sake.
 	p.finishAgain = p.tick + p.cfg.ElectionTicks/2

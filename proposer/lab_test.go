@@ -12,7 +12,7 @@ import (
 
 var (
 	cluster = paxos.ClusterID{1}
-	config  = paxos.Configuration{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1"}}
+	config  = paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1"}}
 	stores  = []paxos.StoreOf{{Acceptor: "a1", Store: 11}, {Acceptor: "a2", Store: 12}, {Acceptor: "a3", Store: 13}}
 )
 
@@ -27,7 +27,7 @@ const (
 
 func configOf(id paxos.NodeID, start paxos.StartID) proposer.Config {
 	return proposer.Config{
-		Node: id, Configuration: config, Start: start, Seed: uint64(start), TickMillis: 100,
+		Node: id, Seeds: config, Start: start, Seed: uint64(start), TickMillis: 100,
 		ElectionTicks: electionTicks, HeartbeatTicks: 2, SurveyTicks: surveyTicks, ResendTicks: resendTicks,
 		Window: window, MaxBatch: batch, MaxBatchBytes: 1000, MaxWaiting: maxWaiting, MaxWaitingBytes: 1 << 20,
 	}

@@ -2,7 +2,6 @@ package proposer
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 
 	"paxos/paxos"
@@ -19,7 +18,7 @@ const (
 type flying struct {
 	value   paxos.Value
 	size    int
-	votes   map[paxos.NodeID]bool
+	votes   map[paxos.StoreOf]bool
 	begun   int      // the tick at which it was first sent
 	sent    int      // the tick at which it was last sent
 	copies  int      // how often
@@ -36,13 +35,6 @@ func compareWaiters(a, b waiter) int {
 	return cmp.Or(cmp.Compare(a.asker, b.asker), cmp.Compare(a.attempt, b.attempt))
 }
 
-// stopping counts down while a leader drains before it ends.
-type stopping struct {
-	ticks     int
-	successor paxos.NodeID
-	done      bool
-}
-
 // propose takes a message's commands, if this proposer leads, and else says who
 // does. A refusal here is certain, no Accept left for any of them, unless one
 // of them is under way from before. Without room on the disks, only what frees
@@ -52,12 +44,12 @@ func (p *Proposer) propose(from paxos.NodeID, m paxos.Propose) {
 		return // a copy of a message that was answered: its answer stands
 	}
 	var why paxos.Reason
-	switch {
+	switch leads := p.phase == Leading || p.moving != nil; {
 	case p.stopping != nil:
 		why = paxos.Stopping
-	case p.phase != Leading && p.answering() < p.cfg.Configuration.Quorum() && (!p.fresh() || p.since > 0):
+	case !leads && p.answering() < p.needed() && (!p.fresh() || p.since > 0):
 		why = paxos.NoQuorum
-	case p.phase != Leading:
+	case !leads:
 		why = paxos.NotLeading
 	case !p.queue.room(from, m.Commands, p.cfg):
 		// All or none: one message gets one kind of answer.
@@ -84,8 +76,8 @@ func (p *Proposer) diskFull() bool {
 	if p.cfg.Frees == nil {
 		return false
 	}
-	for id, full := range p.full {
-		if full && p.tick-p.heard[id] < p.cfg.ElectionTicks {
+	for disk, full := range p.full {
+		if full && p.tick-p.heard[disk] < p.cfg.ElectionTicks && p.voters.Has(disk) {
 			return true
 		}
 	}
@@ -116,7 +108,7 @@ func (p *Proposer) withRoom(commands []paxos.Command, w waiter) []paxos.Command 
 
 func (p *Proposer) refuse(to waiter, names []paxos.CommandName, why paxos.Reason, uncertain bool) {
 	p.send(to.asker, paxos.Refused{Attempt: to.attempt, Commands: names, Reason: why, Uncertain: uncertain, Leader: p.leader(),
-		Answering: uint32(p.answering()), Needed: uint32(p.cfg.Configuration.Quorum())})
+		Answering: uint32(p.answering()), Needed: uint32(p.needed())})
 	p.event(paxos.Event{Kind: paxos.EventRefused, Peer: to.asker, Count: len(names), Reason: why})
 }
 
@@ -130,7 +122,7 @@ func (p *Proposer) pump() {
 	size := 0
 	send := func() {
 		if len(batch) > 0 {
-			p.sendAcceptors(paxos.Accept{Ballot: p.ballot, Chosen: p.chosen, Proposals: batch})
+			p.sendVoters(paxos.Accept{Ballot: p.ballot, Chosen: p.chosen, Proposals: batch})
 			p.event(paxos.Event{Kind: paxos.EventAccept, Ballot: p.ballot, Slot: batch[0].Slot, Count: len(batch)})
 			batch, size = nil, 0
 		}
@@ -143,7 +135,8 @@ func (p *Proposer) pump() {
 		if p.flight[proposal.Slot] != nil {
 			continue // in the air already: the same value, in the same ballot
 		}
-		f := &flying{value: proposal.Value, size: proposal.Value.Size(), votes: map[paxos.NodeID]bool{}, begun: p.tick, sent: p.tick, copies: 1, waiters: waiters}
+		f := &flying{value: proposal.Value, size: proposal.Value.Size(), votes: map[paxos.StoreOf]bool{},
+			begun: p.tick, sent: p.tick, copies: 1, waiters: waiters}
 		p.flight[proposal.Slot] = f
 		p.bytes += f.size
 		p.airborne += len(f.waiters)
@@ -158,7 +151,7 @@ func (p *Proposer) pump() {
 }
 
 func (p *Proposer) nextProposal() (paxos.Proposal, []waiter, bool) {
-	if len(p.flight) > 0 && p.bytes >= maxFlightBytes {
+	if len(p.flight) > 0 && p.bytes >= maxFlightBytes || p.moving != nil {
 		return paxos.Proposal{}, nil, false
 	}
 	if len(p.again) > 0 {
@@ -200,10 +193,11 @@ func (p *Proposer) now() paxos.LogTime {
 	return p.lastTime
 }
 
-// accepted counts phase 2b as a set of acceptors per slot, all in the own
+// accepted counts phase 2b as a set of disks per slot, all in the own
 // ballot; a quorum makes the value chosen.
 func (p *Proposer) accepted(from paxos.NodeID, m paxos.Accepted) {
-	if !p.hearing(from, m.Store, m.Life, m.Ballot) {
+	disk := paxos.StoreOf{Acceptor: from, Store: m.Store}
+	if !p.hearing(disk, m.Life, m.Ballot) || !p.voters.Has(disk) {
 		return
 	}
 	for _, slot := range m.Slots {
@@ -211,8 +205,8 @@ func (p *Proposer) accepted(from paxos.NodeID, m paxos.Accepted) {
 		if f == nil {
 			continue
 		}
-		f.votes[from] = true
-		if len(f.votes) < p.cfg.Configuration.Quorum() {
+		f.votes[disk] = true
+		if len(f.votes) < int(p.voters.Write) {
 			continue
 		}
 		p.event(paxos.Event{Kind: paxos.EventChosen, Ballot: p.ballot, Slot: slot, Count: p.cfg.Counting.Of(f.value.Commands...)})
@@ -260,24 +254,25 @@ func (p *Proposer) raiseChosen() {
 }
 
 // hearing notes that an acceptor answers this leader, in this ballot.
-func (p *Proposer) hearing(from paxos.NodeID, store paxos.StoreID, life paxos.Life, ballot paxos.Ballot) bool {
-	if !p.counts(from, store, life) || p.phase != Leading || ballot != p.ballot {
+func (p *Proposer) hearing(disk paxos.StoreOf, life paxos.Life, ballot paxos.Ballot) bool {
+	if !p.counts(disk, life) || p.phase != Leading || ballot != p.ballot {
 		return false
 	}
-	p.heard[from] = p.tick
-	p.heardOf(from)
+	p.heard[disk] = p.tick
+	p.heardOf(disk.Acceptor)
 	return true
 }
 
 // nack takes a refusal. Who hears of a higher ballot steps down at once.
 func (p *Proposer) nack(from paxos.NodeID, m paxos.Nack) {
-	if !p.cfg.Configuration.IsAcceptor(from) || m.Ballot != p.ballot || p.phase == Following {
+	if m.Ballot != p.ballot || p.phase == Following || !p.adopt.Configuration.ListsAcceptor(from) {
 		return
 	}
 	switch m.Reason {
 	case paxos.Preempted:
 		p.seen = max(p.seen, m.Promise.Number)
-		if p.ballot.Less(m.Promise) {
+		// One disk that has promised in the next configuration unseats nobody: its newcomers may be dead by now.
+		if p.ballot.Less(m.Promise) && m.Promise.Config == p.ballot.Config {
 			p.stepDown(paxos.Preempted)
 		}
 	case paxos.BelowFloor:
@@ -296,14 +291,18 @@ func (p *Proposer) nack(from paxos.NodeID, m paxos.Nack) {
 }
 
 func (p *Proposer) tickLeading() {
-	if p.answering() < p.cfg.Configuration.Quorum() {
+	if p.answering() < p.needed() {
 		p.stepDown(paxos.NoQuorum)
 		return
 	}
 	if p.tick%p.cfg.HeartbeatTicks == 0 {
 		p.beat()
 	}
-	if p.asking != nil && p.tick-p.asking.sent >= p.cfg.ResendTicks {
+	switch c := p.asking; {
+	case c == nil:
+	case p.tick-c.since >= p.cfg.ElectionTicks:
+		p.asking = nil // old disks that are gone must not hold up other slots; learners ask again
+	case p.tick-c.sent >= p.cfg.ResendTicks:
 		p.prepare()
 	}
 	p.grant()
@@ -314,80 +313,4 @@ func (p *Proposer) tickLeading() {
 func (p *Proposer) beat() {
 	p.beats++
 	p.sendAcceptors(paxos.Heartbeat{Ballot: p.ballot, Count: p.beats, Chosen: p.chosen})
-}
-
-// stepDown ends an attempt or a lead. What waits is refused for certain; what
-// is in the air may still be chosen by whoever leads next.
-func (p *Proposer) stepDown(why paxos.Reason) {
-	led := p.phase == Leading
-	if led {
-		p.lastAnswering, p.since = p.answering(), p.tick
-	}
-	p.phase, p.asking, p.wait, p.asked = Following, nil, -1, 0
-	if !led {
-		p.failures++
-	}
-	p.event(paxos.Event{Kind: paxos.EventSteppedDown, Ballot: p.ballot, Reason: why})
-	if !led {
-		return
-	}
-	p.surveys = map[paxos.NodeID]surveyed{}
-	uncertain, certain := map[waiter][]paxos.CommandName{}, map[waiter][]paxos.CommandName{}
-	tell := func(told map[waiter][]paxos.CommandName, first waiter, name paxos.CommandName) {
-		for _, w := range append([]waiter{first}, p.queue.resent(name)...) {
-			told[w] = append(told[w], name)
-		}
-	}
-	for _, slot := range sortedKeys(p.flight) {
-		f := p.flight[slot]
-		for i, w := range f.waiters {
-			tell(uncertain, w, f.value.Commands[i].Name())
-		}
-		p.land(slot, f)
-	}
-	commands, waiters := p.queue.take(p.queue.len(), 1<<62)
-	for i := range commands {
-		tell(certain, waiters[i], commands[i].Name())
-		p.queue.forget(commands[i].Name())
-	}
-	for _, w := range slices.SortedFunc(maps.Keys(uncertain), compareWaiters) {
-		p.refuse(w, uncertain[w], paxos.SteppedDown, true)
-	}
-	if why != paxos.NoQuorum {
-		why = paxos.NotLeading
-	}
-	for _, w := range slices.SortedFunc(maps.Keys(certain), compareWaiters) {
-		p.refuse(w, certain[w], why, false)
-	}
-	p.again, p.wishes = nil, nil
-}
-
-// Stop begins to hand over: no more commands are admitted, what is under way
-// is finished for at most the given ticks, then the successor ("" for none) is
-// asked to stand without waiting.
-func (p *Proposer) Stop(successor paxos.NodeID, ticks int) paxos.Effects {
-	if p.stopping == nil {
-		p.stopping = &stopping{ticks: ticks, successor: successor}
-	}
-	return p.effects()
-}
-
-// Stopped reports whether nothing is left to do after Stop.
-func (p *Proposer) Stopped() bool {
-	return p.stopping != nil && (p.stopping.done || p.phase != Leading)
-}
-
-func (p *Proposer) tickStopping() {
-	if p.stopping == nil || p.stopping.done {
-		return
-	}
-	p.stopping.ticks--
-	if p.stopping.ticks > 0 && (p.queue.len() > 0 || len(p.flight) > 0) {
-		return
-	}
-	p.stopping.done = true
-	if p.stopping.successor != "" {
-		p.send(p.stopping.successor, paxos.Handover{Ballot: p.ballot})
-	}
-	p.stepDown(paxos.Stopping)
 }

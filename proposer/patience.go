@@ -6,13 +6,12 @@ import "paxos/paxos"
 // other; a closed port by all at once, and so the wait, however short, is what
 // keeps them apart.
 func (p *Proposer) patience() int {
-	gone := 0
-	for _, id := range p.cfg.Configuration.Acceptors {
-		if s, ok := p.current(id); ok && s.Silent == paxos.NobodyListens {
-			gone++
-		}
-	}
-	if gone >= p.cfg.Configuration.Quorum() {
+	c := p.inForce()
+	gone := c.Count(func(disk paxos.StoreOf) bool {
+		s, ok := p.current(disk)
+		return ok && s.Silent == paxos.NobodyListens
+	})
+	if gone >= c.Lead() {
 		return max(2, p.cfg.ElectionTicks/8)
 	}
 	return max(1, p.cfg.ElectionTicks/2)

@@ -18,15 +18,16 @@ import (
 
 // Config is what a proposer is told at its start. Times are in ticks.
 type Config struct {
-	Node          paxos.NodeID
-	Configuration paxos.Configuration
-	Start         paxos.StartID // 64 random bits, drawn for this start
-	Seed          uint64        // of the dice that back-off throws
-	TickMillis    uint64        // how much log time passes in a tick
+	Node       paxos.NodeID
+	Seeds      paxos.Seeds
+	Start      paxos.StartID // 64 random bits, drawn for this start
+	Seed       uint64        // of the dice that back-off throws
+	TickMillis uint64        // how much log time passes in a tick
 
 	ElectionTicks  int // silence after which a leader is given up
 	HeartbeatTicks int // between two heartbeats of a leader
 	SurveyTicks    int // between two surveys of who does not lead
+	TellTicks      int // between two Configured to a node that knows an older configuration
 	ResendTicks    int // after which an unanswered message is sent again, when nothing is slow
 
 	Window          int // how many slots may be unchosen at once
@@ -60,21 +61,25 @@ func (p Phase) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 // Proposer leads, or waits until it may.
 type Proposer struct {
 	cfg   Config
-	stamp paxos.Stamp // of the configuration
+	stamp paxos.Stamp // of the seeds
 	dice  paxos.Dice
 	tick  int
 	adopt paxos.Adoption
 	lives paxos.Lives
+	found []paxos.NodeID // the acceptors that discovery shows
 
 	phase  Phase
-	ballot paxos.Ballot // the ballot of the last own attempt
-	seen   paxos.Number // the highest ballot number heard of
-	chosen paxos.Slot   // chosen watermark: every slot below it is chosen
+	ballot paxos.Ballot         // the ballot of the last own attempt
+	voters *paxos.Configuration // that of the ballot
+	seen   paxos.Number         // the highest ballot number heard of
+	chosen paxos.Slot           // chosen watermark: every slot below it is chosen
 
 	// Following.
 	question paxos.Number
-	surveys  map[paxos.NodeID]surveyed
+	surveys  map[paxos.StoreOf]surveyed
 	words    map[paxos.NodeID]*word
+	// knows is kept until the newest configuration has begun.
+	knows    map[paxos.StoreOf]knowledge
 	since    int // the tick at which it last stopped leading
 	failures int
 	calm     int          // ticks since anybody was missed
@@ -92,8 +97,8 @@ type Proposer struct {
 	finishAgain int
 	wishes      []wish     // of learners, the one that waited longest first
 	next        paxos.Slot // the first slot nothing was proposed for
-	heard       map[paxos.NodeID]int
-	full        map[paxos.NodeID]bool
+	heard       map[paxos.StoreOf]int
+	full        map[paxos.StoreOf]bool
 	beats       paxos.Number
 	lastTime    paxos.LogTime
 	timeBase    paxos.LogTime
@@ -106,6 +111,8 @@ type Proposer struct {
 	queue       queue
 	attempts    attempts
 	stopping    *stopping
+	moving      *move // nil unless the lead is on its way to the next configuration
+	moved       int   // ticks that the last move took, rounded up
 
 	placed map[paxos.NodeID][]paxos.Placed // answers gathered in this turn
 	out    paxos.Effects
@@ -119,29 +126,37 @@ type surveyed struct {
 // New makes a proposer.
 func New(cfg Config) *Proposer {
 	return &Proposer{
-		cfg: cfg, stamp: cfg.Configuration.Stamp(), dice: paxos.Dice(cfg.Seed), chosen: 1, wait: -1, delays: paxos.NewDelays(cfg.ResendTicks),
-		surveys: map[paxos.NodeID]surveyed{}, words: map[paxos.NodeID]*word{}, placed: map[paxos.NodeID][]paxos.Placed{},
+		cfg: cfg, stamp: cfg.Seeds.Stamp(), dice: paxos.Dice(cfg.Seed), chosen: 1, wait: -1,
+		delays:  paxos.NewDelays(cfg.ResendTicks),
+		surveys: map[paxos.StoreOf]surveyed{}, knows: map[paxos.StoreOf]knowledge{},
+		words: map[paxos.NodeID]*word{}, placed: map[paxos.NodeID][]paxos.Placed{},
 	}
 }
 
 // Header implements paxos.Role.
 func (p *Proposer) Header() paxos.Header {
-	return paxos.Header{Node: p.cfg.Node, Cluster: p.adopt.Cluster, Config: p.stamp}
+	return paxos.Header{Node: p.cfg.Node, Cluster: p.adopt.Cluster, Config: p.stamp, At: p.adopt.At()}
 }
 
 // Step implements paxos.Role.
 func (p *Proposer) Step(e paxos.Envelope) paxos.Effects {
 	switch m := e.Message.(type) {
 	case paxos.Surveyed:
-		p.surveyed(e.From, e.Cluster, m)
+		p.surveyed(&e, m)
+	case paxos.Configured:
+		if p.adopt.Take(e.Cluster, m.Configuration) {
+			p.reconfigured()
+		}
+	case paxos.Directory:
+		p.found = m.Acceptors
 	case paxos.Promise:
 		p.promise(e.From, m)
 	case paxos.Accepted:
 		p.accepted(e.From, m)
 	case paxos.Heard:
-		if p.hearing(e.From, m.Store, m.Life, m.Ballot) {
-			p.full[e.From] = m.Full
-			p.heardOf(e.From)
+		if disk := (paxos.StoreOf{Acceptor: e.From, Store: m.Store}); p.hearing(disk, m.Life, m.Ballot) {
+			p.full[disk] = m.Full
+			p.noteKnows(disk, e.At)
 		}
 	case paxos.Nack:
 		p.nack(e.From, m)
@@ -152,12 +167,18 @@ func (p *Proposer) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.Handover:
 		p.handover(m)
 	}
+	if m, due := p.adopt.Tell(&e, p.tick, p.cfg.TellTicks); due {
+		p.send(e.From, m)
+	}
 	return p.effects()
 }
 
 // Flush implements paxos.Role: what waits goes into slots as far as the window
 // allows, and the answers of the turn leave together.
 func (p *Proposer) Flush() paxos.Effects {
+	if p.phase == Leading {
+		p.move()
+	}
 	if p.phase == Leading {
 		p.pump()
 	}
@@ -195,9 +216,17 @@ func (p *Proposer) send(to paxos.NodeID, m paxos.Message) {
 	p.out.Send = append(p.out.Send, p.Header().Envelope(to, m))
 }
 
+// sendAcceptors sends to every acceptor with a disk that is listed.
 func (p *Proposer) sendAcceptors(m paxos.Message) {
-	for _, id := range p.cfg.Configuration.Acceptors {
+	for _, id := range p.adopt.Configuration.ListedAcceptors() {
 		p.send(id, m)
+	}
+}
+
+// sendVoters sends to the acceptors that vote under the own ballot.
+func (p *Proposer) sendVoters(m paxos.Message) {
+	for _, disk := range p.voters.Disks {
+		p.send(disk.Acceptor, m)
 	}
 }
 
@@ -226,6 +255,10 @@ type Status struct {
 	Fresh bool `json:"fresh"`
 	// Acceptors are all of the configuration, as this proposer sees them.
 	Acceptors []Seen `json:"acceptors"`
+	// Configuration is the newest that it knows, nil until it has adopted a cluster.
+	Configuration *paxos.Configuration `json:"configuration,omitempty"`
+	// MovedMillis is for how long it proposed nothing when it last moved to another configuration, at most.
+	MovedMillis paxos.Number `json:"moved_ms,omitempty"`
 }
 
 // Status gives the inner state.
@@ -233,7 +266,11 @@ func (p *Proposer) Status() Status {
 	return Status{
 		Phase: p.phase, Leading: p.phase == Leading, Cluster: p.adopt.Cluster, Ballot: p.ballot, Leader: p.leader(),
 		Chosen: p.chosen, Next: p.next, InFlight: len(p.flight), Waiting: p.queue.len(),
-		Answering: p.answering(), Needed: p.cfg.Configuration.Quorum(), Fresh: p.phase != Leading && p.fresh(),
-		Acceptors: p.acceptors(),
+		Answering: p.answering(), Needed: p.needed(), Fresh: p.phase != Leading && p.fresh(),
+		Acceptors: p.acceptors(), Configuration: p.adopt.Configuration,
+		MovedMillis: paxos.Number(p.moved) * paxos.Number(p.cfg.TickMillis),
 	}
 }
+
+// Known is what the proposer knows of its cluster.
+func (p *Proposer) Known() *paxos.Adoption { return &p.adopt }

@@ -11,9 +11,10 @@ func (p *Proposer) resend() {
 		}
 		f.sent = p.tick
 		f.copies++
-		for _, id := range p.cfg.Configuration.Acceptors {
-			if !f.votes[id] {
-				p.send(id, paxos.Accept{Ballot: p.ballot, Chosen: p.chosen, Proposals: []paxos.Proposal{{Slot: slot, Value: f.value}}})
+		for _, disk := range p.voters.Disks {
+			if !f.votes[disk] {
+				p.send(disk.Acceptor, paxos.Accept{Ballot: p.ballot, Chosen: p.chosen,
+					Proposals: []paxos.Proposal{{Slot: slot, Value: f.value}}})
 			}
 		}
 	}

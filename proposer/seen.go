@@ -17,7 +17,7 @@ type Seen struct {
 	Standing string       `json:"standing"`
 	Why      string       `json:"why"`
 	Promise  paxos.Ballot `json:"promise"`
-	// Stranger says that its disk is not the one with which it became a member.
+	// Stranger says that its disk is not the one that is listed.
 	Stranger bool `json:"stranger"`
 	// Cloned says why its words are refused for good: its disk was rolled back
 	// or copied; "" if they are not.
@@ -45,15 +45,14 @@ func (p *Proposer) heardOf(id paxos.NodeID) *word {
 	return w
 }
 
-// counts reports whether the word of an acceptor counts: it speaks with the
-// disk with which it became a member, and that disk has one past.
-func (p *Proposer) counts(from paxos.NodeID, store paxos.StoreID, life paxos.Life) bool {
-	if !p.adopt.IsVoter(from, store) {
+// counts reports whether the word of a disk counts: it is listed, and has one past.
+func (p *Proposer) counts(disk paxos.StoreOf, life paxos.Life) bool {
+	if !p.adopt.IsVoter(disk.Acceptor, disk.Store) {
 		return false
 	}
-	ok := p.lives.Hear(from, store, life)
-	if !ok && p.lives.Why(from, store) != "" {
-		p.event(paxos.Event{Kind: paxos.EventRejected, Peer: from, Reason: paxos.Cloned})
+	ok := p.lives.Hear(disk.Acceptor, disk.Store, life)
+	if !ok && p.lives.Why(disk.Acceptor, disk.Store) != "" {
+		p.event(paxos.Event{Kind: paxos.EventRejected, Peer: disk.Acceptor, Reason: paxos.Cloned})
 	}
 	return ok
 }
@@ -64,14 +63,28 @@ func (p *Proposer) told(from paxos.NodeID, m paxos.Surveyed) {
 	w.asked, w.surveyed = true, m
 }
 
-// acceptors gives all of the configuration, in its order.
+// acceptorIDs are those that are listed, or the seeds until a cluster is adopted.
+func (p *Proposer) acceptorIDs() []paxos.NodeID {
+	if !p.adopt.Done() {
+		return p.cfg.Seeds.Acceptors
+	}
+	return p.adopt.Configuration.ListedAcceptors()
+}
+
+// acceptors gives all of the configuration that is in force, or the seeds until a cluster is adopted.
 func (p *Proposer) acceptors() []Seen {
-	list := make([]Seen, len(p.cfg.Configuration.Acceptors))
-	for i, id := range p.cfg.Configuration.Acceptors {
-		s := &list[i]
-		s.Node, s.Answering = id, p.answers(id)
-		s.Full = p.phase == Leading && p.full[id]
-		s.Cloned = p.lives.Why(id, paxos.StoreIn(p.adopt.Stores, id))
+	var disks []paxos.StoreOf
+	if p.adopt.Done() {
+		disks = p.inForce().Disks
+	} else {
+		disks = p.cfg.Seeds.Unformed().Disks
+	}
+	list := make([]Seen, len(disks))
+	for i, disk := range disks {
+		s, id := &list[i], disk.Acceptor
+		s.Node, s.Answering = id, p.answers(disk)
+		s.Full = p.phase == Leading && p.full[disk]
+		s.Cloned = p.lives.Why(id, disk.Store)
 		w := p.words[id]
 		if w == nil {
 			continue

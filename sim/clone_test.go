@@ -20,7 +20,7 @@ func TestAnOldDiskPutBackIsDetectedByAllWhoKnewTheNewer(t *testing.T) {
 			}
 		}
 		more(20)
-		h := w.byID["acceptor1"]
+		h := w.byID["acceptor1"][0]
 		old := h.disk.Clone()
 		old.Kill()
 		more(30)

@@ -34,6 +34,10 @@
 //   - convergence: a learner that, at the very end, does not get what is chosen
 //   - counted: a leader without a quorum's promises of its own ballot; a value
 //     called chosen without a quorum's votes
+//   - form: a message or command of cluster version 2 while nodes may run that read
+//     only version 1
+//   - healing: a disk that is given up although it is whole, or replaced although it
+//     speaks
 //   - idempotency: a user's own key that is said to be used by something else
 //   - lease: a lease that ends before its time
 //   - linearizable: answers that no single store can have given, or that could not

@@ -21,15 +21,20 @@ type deed struct {
 	second *process
 	full   *host
 	lies   bool
+	longer int64 // than the fault says, it lasts
 }
 
 // fault does the i-th fault of the scenario.
 func (w *World) fault(i int) {
 	f := &w.scenario.Faults[i]
 	h := w.hosts[f.Host%len(w.hosts)]
+	if w.scenario.Members != nil && (f.Kind == EmptyDisk || f.Kind == BitFlip) && h.disk == nil {
+		h = w.hosts[f.Other%w.scenario.Acceptors] // or few disks would ever be healed
+	}
 	done := &deed{}
 	w.begun[i] = done
-	ok := w.faultProcess(f, h, done) || w.faultDisk(f, h, done) || w.faultNetwork(f, h, done) || w.faultForGood(f, h)
+	ok := w.faultProcess(f, h, done) || w.faultDisk(f, h, done) || w.faultNetwork(f, h, done) || w.faultForGood(f, h) ||
+		w.faultMembers(f, h, done)
 	if !ok {
 		return // there was nothing to do it to
 	}
@@ -37,7 +42,7 @@ func (w *World) fault(i int) {
 		w.counts.Faults[f.Kind]++ // the others are when they strike
 	}
 	w.tellFault(f, h, done)
-	w.agenda.plan(w.now+f.For, faultEnds, int32(i))
+	w.agenda.plan(w.now+f.For+done.longer, faultEnds, int32(i))
 }
 
 // mend ends what lasts of a fault.
@@ -338,63 +343,4 @@ func talk(a, b paxos.RoleName) bool {
 		{paxos.AcceptorRole, paxos.ProposerRole}, {paxos.AcceptorRole, paxos.LearnerRole}, {paxos.LearnerRole, paxos.LearnerRole},
 		{paxos.ClientRole, paxos.LearnerRole}, {paxos.LearnerRole, paxos.ProposerRole}, {paxos.ClientRole, paxos.ProposerRole},
 	}, pair)
-}
-
-// faultForGood does what an acceptor's disk does not come back from: only
-// doomed ones suffer it, and only when the cluster is formed.
-func (w *World) faultForGood(f *Fault, h *host) bool {
-	if !slices.Contains([]FaultKind{BitFlip, EmptyDisk, OtherDisk}, f.Kind) || !h.doomed || h.lost || !w.formed {
-		return false
-	}
-	switch f.Kind {
-	case BitFlip:
-		if !w.flip(h, f.Dice) {
-			return false
-		}
-	case EmptyDisk:
-		w.kill(h)
-		h.disk = newDisk()
-	case OtherDisk:
-		likes := slices.DeleteFunc(slices.Clone(w.hosts), func(o *host) bool { return o.role != h.role })
-		other := likes[f.Other%len(likes)]
-		if other == h || other.lost {
-			return false // a copy of a copy may be its own, of an earlier time
-		}
-		w.kill(h)
-		h.disk = other.disk.Clone()
-		h.disk.Kill()
-	}
-	h.lost = true
-	w.startLater(h, f.For)
-	return true
-}
-
-// flip changes one bit of a file.
-func (w *World) flip(h *host, dice uint64) bool {
-	files := h.disk.Files()
-	if len(files) == 0 {
-		return false
-	}
-	name := files[dice%uint64(len(files))]
-	content, err := h.disk.Content(name)
-	if err != nil || len(content) == 0 {
-		return false
-	}
-	bit := (dice >> 8) % uint64(8*len(content))
-	if dice>>62&1 == 1 {
-		// In the last sector that holds anything: the end of a journal is where
-		// damage could be taken for a write that the power cut.
-		for end := len(content); end > 0; end-- {
-			if content[end-1] != 0 {
-				bit = 8*uint64((end-1)/wal.SectorBytes*wal.SectorBytes) + bit%(8*wal.SectorBytes)
-				break
-			}
-		}
-	}
-	if bit/8 >= uint64(len(content)) {
-		return false
-	}
-	content[bit/8] ^= 1 << (bit % 8)
-	w.kill(h)
-	return h.disk.Put(name, content) == nil
 }

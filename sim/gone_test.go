@@ -15,7 +15,7 @@ func ledWorld(t *testing.T, seed uint64) (*World, *host) {
 	if !w.pass(60*second, func() bool { return w.counts.Writes >= 5 }) || len(w.leaders()) != 1 {
 		t.Fatalf("seed %d: nobody leads: %v %v", seed, w.leaders(), w.objects)
 	}
-	return w, w.byID[w.leaders()[0]]
+	return w, w.byID[w.leaders()[0]][0]
 }
 
 // outage kills the leader and gives the time until another one leads.

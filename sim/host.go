@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"paxos/acceptor"
 	"paxos/client/session"
 	"paxos/internal/node"
 	"paxos/internal/snapshot"
@@ -22,12 +23,16 @@ type host struct {
 	role      paxos.RoleName
 	disk      *memfs.Disk
 	processes []*process
-	doomed    bool // its disk may be lost for good
-	lost      bool // and was
-	core      bool // it heals first
-	member    bool // its disk said so once
-	off       int  // faults by which it must not run now
-	waits     bool // it starts again at a time that is planned
+	seeds     paxos.Seeds
+	identity  paxos.Identity // as it was written last
+	dormant   bool           // it does not run yet, or never again
+	served    bool           // a learner that was listed since its disk was new
+	doomed    bool           // its disk may be lost for good
+	lost      bool           // and was
+	core      bool           // it heals first
+	member    bool           // its disk said so once
+	off       int            // faults by which it must not run now
+	waits     bool           // it starts again at a time that is planned
 }
 
 // process is one life of a node.
@@ -46,6 +51,8 @@ type process struct {
 	bound    bool
 	machine  *observed
 	proposer *proposer.Proposer
+	acceptor *acceptor.Acceptor
+	learner  *learner.Learner
 	tasks    []paxos.Message // for the keeper of snapshots
 
 	busy    int64 // until its disk has synced, or it is resumed
@@ -55,6 +62,8 @@ type process struct {
 	spoke   bool
 	lead    lead // of a proposer
 	wishes  []wished
+	ticked  int                   // how often
+	members map[paxos.StoreOf]int // of a learner: ticked, when each last answered it as a member
 	latency int64
 	rate    int64  // by how many percent its clock is fast
 	jumps   []jump // by which its clock was set ahead
@@ -96,7 +105,7 @@ func newDisk() *memfs.Disk {
 // start begins a process of the host. A disk that makes it impossible ends it at once.
 func (w *World) start(h *host) {
 	h.waits = false
-	if h.off > 0 || len(h.processes) > 0 {
+	if h.off > 0 || h.dormant || len(h.processes) > 0 {
 		return
 	}
 	w.begin(h)
@@ -162,11 +171,14 @@ func (w *World) beginAcceptor(p *process) error {
 	}
 	p.disk = disk
 	w.judge.Found(h.id, p.number, found.Identity, found.Records, found.Mute)
-	role := w.recover(h.id, disk, found)
+	role := w.recover(h, disk, found)
+	if p.acceptor = role; found.Mute == "" {
+		h.wrote(found.Identity)
+	}
 	if why := role.Why(); why != "" && !h.lost && (found.Mute != "" || found.Identity.Standing == paxos.Member) {
 		w.object("mute", h.id, 0, "nothing was done to its disk, and it does not vote: %s", why)
 	}
-	if found.Identity.Standing != paxos.Member && h.member && !h.lost {
+	if s := found.Identity.Standing; s != paxos.Member && s != paxos.Left && h.member && !h.lost {
 		w.object("mute", h.id, 0, "nothing was done to its disk, which was a member's, and now it is %v", found.Identity.Standing)
 	}
 	p.role = role
@@ -175,7 +187,7 @@ func (w *World) beginAcceptor(p *process) error {
 
 func (w *World) beginLearner(p *process) error {
 	h := p.host
-	disk, found, err := node.OpenLearnerDisk(h.disk, dir, node.LearnerOptions{Node: h.id, Configuration: w.config,
+	disk, found, err := node.OpenLearnerDisk(h.disk, dir, node.LearnerOptions{Node: h.id, Seeds: h.seeds,
 		FreshStore: paxos.StoreID(w.draw()), Decode: kv.ReadState,
 		Sizes: snapshot.Sizes{Chunk: w.scenario.ChunkBytes, Sync: 4 * w.scenario.ChunkBytes}})
 	if err != nil {
@@ -194,12 +206,14 @@ func (w *World) beginLearner(p *process) error {
 			return err
 		}
 	}
-	p.role = learner.New(w.learnerConfig(p, found), p.machine)
+	p.learner = learner.New(w.withMembers(p, w.learnerConfig(p, found)), p.machine)
+	p.role = p.learner
 	return nil
 }
 
 func (w *World) learnerConfig(p *process, found snapshot.Found) learner.Config {
-	return learner.Config{Node: p.host.id, Counting: kv.Commands, Configuration: w.config, PullTicks: 2, FinishTicks: 5, BeatTicks: 3, PageBytes: w.scenario.PageBytes,
+	return learner.Config{Node: p.host.id, Counting: kv.Commands, Seeds: p.host.seeds,
+		PullTicks: 2, FinishTicks: 5, BeatTicks: 3, PageBytes: w.scenario.PageBytes,
 		Store: p.learning.Store(), Kept: found.Kept, ReportTicks: 10, ChoreTicks: 3, TickMillis: tickMillis, LogBytes: w.scenario.LogBytes,
 		Question: paxos.Number(w.draw() >> 1), Nothing: kv.Encode(kv.Compact{Kept: true}), Sweeping: p.machine.Sweeping, Chores: func(now paxos.LogTime) [][]byte { return p.machine.Chores(now, keptHistory) }}
 }
@@ -209,14 +223,16 @@ var keptHistory = kv.History{Revisions: 200, Bytes: 1 << 16}
 
 func (w *World) proposerConfig(id paxos.NodeID) proposer.Config {
 	s := w.scenario
-	return proposer.Config{Node: id, Counting: kv.Commands, Configuration: w.config, Start: paxos.StartID(w.draw()), Seed: w.draw(), TickMillis: tickMillis,
+	return proposer.Config{Node: id, Counting: kv.Commands, Seeds: w.config, TellTicks: tellTicks,
+		Start: paxos.StartID(w.draw()), Seed: w.draw(), TickMillis: tickMillis,
 		ElectionTicks: s.ElectionTicks, HeartbeatTicks: s.HeartbeatTicks, SurveyTicks: max(1, s.ElectionTicks/4), ResendTicks: 2,
 		Window: s.Window, MaxBatch: s.Batch, MaxBatchBytes: 1 << 16, MaxWaiting: 64, MaxWaitingBytes: 1 << 16,
 		Frees: func(c paxos.Command) bool { return kv.Frees(c.Body) }}
 }
 
 func (w *World) sessionConfig(id paxos.NodeID) session.Config {
-	return session.Config{Node: id, Counting: kv.Commands, Configuration: w.config, Session: paxos.SessionID(w.draw()), Seed: w.draw(), SurveyTicks: 2, ResendTicks: 3,
+	return session.Config{Node: id, Counting: kv.Commands, Seeds: w.config, Session: paxos.SessionID(w.draw()),
+		Seed: w.draw(), SurveyTicks: 2, ResendTicks: 3,
 		RetryTicks: 2, AbandonTicks: 300, KeptOutcomes: 8, MaxPending: 64, MaxBytes: 1 << 12, Open: kv.Encode(kv.Open{}), Touch: kv.Encode(kv.Touch{}),
 		TouchTicks: 200, PendingBytes: 1 << 16}
 }
@@ -288,8 +304,9 @@ func (p *process) Keep(records []paxos.Record) error {
 	}
 	p.world.judge.Wrote(p.host.id, p.number, records)
 	for _, r := range records {
-		if id, ok := r.(paxos.IdentityRecord); ok && id.Identity.Standing == paxos.Member {
-			p.host.member = true
+		if id, ok := r.(paxos.IdentityRecord); ok {
+			p.host.wrote(id.Identity)
+			p.world.tidySoon()
 		}
 	}
 	return nil
@@ -297,3 +314,11 @@ func (p *process) Keep(records []paxos.Record) error {
 
 // Take implements node.Keeper.
 func (p *process) Take(task paxos.Message) { p.tasks = append(p.tasks, task) }
+
+// wrote notes the identity on a host's disk. A disk that waits is a new one: what was done to the old one is over.
+func (h *host) wrote(id paxos.Identity) {
+	if id.Standing == paxos.Waiting && id.Store != h.identity.Store {
+		h.lost, h.member = false, false
+	}
+	h.identity, h.member = id, h.member || id.Standing == paxos.Member
+}

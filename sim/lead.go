@@ -1,13 +1,9 @@
 package sim
 
-import (
-	"math/bits"
-
-	"paxos/paxos"
-)
+import "paxos/paxos"
 
 // lead is what a proposer was told by acceptors, as far as it must rest on it.
-// Acceptors are bits, by the number of their host.
+// Disks are bits: see World.bit.
 type lead struct {
 	// lost is the ballot of which it was told, in an earlier turn, that a higher
 	// one is promised, losing the same in this one or the next.
@@ -25,23 +21,24 @@ type lead struct {
 }
 
 // hears notes what an acceptor says to the proposer.
-func (l *lead) hears(from int, m paxos.Message) {
+func (l *lead) hears(w *World, from paxos.NodeID, m paxos.Message) {
 	switch m := m.(type) {
 	case paxos.Nack:
-		if m.Reason == paxos.Preempted && m.Ballot.Less(m.Promise) && l.losing.Less(m.Ballot) {
+		if m.Reason == paxos.Preempted && m.Ballot.Less(m.Promise) && m.Ballot.Config == m.Promise.Config &&
+			l.losing.Less(m.Ballot) {
 			l.losing = m.Ballot
 		}
 	case paxos.Promise:
 		if l.promised == nil {
 			l.promised = map[paxos.Ballot]uint64{}
 		}
-		l.promised[m.Ballot] |= 1 << from
+		l.promised[m.Ballot] |= w.bit(paxos.StoreOf{Acceptor: from, Store: m.Store})
 	case paxos.Accepted:
 		if m.Ballot != l.under {
 			return
 		}
 		for _, slot := range m.Slots {
-			l.accepted[slot] |= 1 << from
+			l.accepted[slot] |= w.bit(paxos.StoreOf{Acceptor: from, Store: m.Store})
 		}
 	}
 }
@@ -66,7 +63,7 @@ func (w *World) checkLead(p *process, m paxos.Message) {
 }
 
 func (w *World) checkCounted(p *process, slot paxos.Slot) {
-	if n := bits.OnesCount64(p.lead.accepted[slot]); n < w.config.Quorum() {
+	if n, voters := w.count(p.lead.under, p.lead.accepted[slot]); n < int(voters.Write) {
 		w.object("counted", p.host.id, slot, "it is told to be chosen, and %d acceptors said that they accepted it under %v", n, p.lead.under)
 	}
 }
@@ -83,7 +80,7 @@ func (w *World) checkBallot(p *process, ballot paxos.Ballot, chosen paxos.Slot) 
 		return
 	}
 	l.under, l.reach, l.accepted, l.sure = ballot, p.proposer.Status().Next, map[paxos.Slot]uint64{}, chosen
-	if n := bits.OnesCount64(l.promised[ballot]); n < w.config.Quorum() {
+	if n, voters := w.count(ballot, l.promised[ballot]); n < int(voters.Read) {
 		w.object("counted", p.host.id, 0, "it leads under ballot %v, and %d acceptors promised it", ballot, n)
 	}
 }
@@ -108,4 +105,21 @@ func (w *World) checkProposals(p *process, m paxos.Accept) {
 			w.object("log-time", p.host.id, slot, "it is stamped with the time %d, and %d is applied", at, w.leases.latest)
 		}
 	}
+}
+
+// bit stands for a disk in sets of disks.
+func (w *World) bit(disk paxos.StoreOf) uint64 {
+	if w.bits[disk] == 0 {
+		w.bits[disk] = 1 << (len(w.bits) % 64)
+	}
+	return w.bits[disk]
+}
+
+// count counts those of a set of disks that vote under a ballot.
+func (w *World) count(ballot paxos.Ballot, set uint64) (int, *paxos.Set) {
+	voters := w.judge.Voters(ballot.Config)
+	if voters == nil {
+		return 0, &paxos.Set{Read: 1, Write: 1}
+	}
+	return voters.Count(func(disk paxos.StoreOf) bool { return set&w.bits[disk] != 0 }), voters
 }

@@ -27,6 +27,7 @@ const (
 	faultEnds
 	gossipSpreads
 	rumourArrives
+	leaversGo
 	kinds
 )
 
@@ -108,10 +109,14 @@ func (w *World) post(p *process, leaves int64, e paxos.Envelope) {
 		user.answer(p, leaves, e)
 		return
 	}
-	to := w.byID[e.To]
-	if to == nil {
-		return
+	for _, to := range w.byID[e.To] { // each process under an id has a stream of its own
+		if !to.dormant {
+			w.postTo(p, leaves, e, to)
+		}
 	}
+}
+
+func (w *World) postTo(p *process, leaves int64, e paxos.Envelope, to *host) {
 	n := &w.scenario.Network
 	if w.over || p.host.core && to.core {
 		n = &calmNetwork
@@ -198,7 +203,7 @@ func (w *World) arrive(i int32) {
 	w.counts.Messages++
 	w.tell(p.host.id, "←", l.From, l.Message)
 	if p.proposer != nil && l.from.host.role == paxos.AcceptorRole {
-		p.lead.hears(l.from.host.number, l.Message)
+		p.lead.hears(w, l.From, l.Message)
 	}
 	w.give(p, l.Envelope)
 }

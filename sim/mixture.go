@@ -1,10 +1,15 @@
 package sim
 
-import "math/rand/v2"
+import (
+	"math/rand/v2"
+	"slices"
+
+	"paxos/paxos"
+)
 
 // Fault is something that is done to the world at a time. Host and Other number
 // the hosts that it is done to, in the order acceptors, proposers, learners,
-// clients; numbers beyond the last begin again.
+// clients, spares; numbers beyond the last begin again.
 type Fault struct {
 	At    int64     `json:"at"`
 	Kind  FaultKind `json:"kind"`
@@ -46,22 +51,45 @@ const (
 	OtherDisk  FaultKind = "other-disk"  // a doomed disk is replaced by a copy of another node's
 )
 
+// The kinds of fault in worlds whose members change. There every disk is doomed that the cluster can do without.
+const (
+	AddMember     FaultKind = "add"            // one or two waiting disks become members
+	RemoveMember  FaultKind = "remove"         // one or two members leave
+	ReplaceMember FaultKind = "replace"        // a waiting disk takes the place of a member
+	AnyMembers    FaultKind = "any-members"    // any disks and learners follow the present ones, in one step
+	Resize        FaultKind = "resize"         // quorums get other sizes
+	OtherLearners FaultKind = "other-learners" // a learner comes, or leaves, or both
+	NewcomerDies  FaultKind = "newcomer-dies"  // a disk that is new in the newest configuration is lost
+	LearnerDies   FaultKind = "learner-dies"   // a learner never runs again
+	Wipe          FaultKind = "wipe"           // the disks of those who have left are deleted
+	// an acceptor, a proposer and a learner hear only each other, for many changes
+	LongAgo FaultKind = "long-ago"
+)
+
 // mixture is how often each kind comes, beside the others, if a seed has it.
-var mixture = []struct {
-	kind   FaultKind
-	weight int
-}{
+var mixture = []share{
 	{Kill, 12}, {Power, 12}, {Blackout, 3}, {MidWrite, 8}, {AfterSync, 8}, {Pause, 8}, {CutOneWay, 8}, {CutBoth, 8}, {Isolate, 6}, {Split, 4}, {Bridge, 3},
 	{SlowLink, 4}, {SlowHost, 6}, {ClockJump, 4}, {DiskError, 3}, {SyncError, 3}, {NoSpace, 2}, {AlmostFull, 2}, {Stall, 4}, {Twin, 3}, {HandOver, 4}, {Lies, 3},
 	{BitFlip, 1}, {EmptyDisk, 1}, {OtherDisk, 1},
 }
 
+type share struct {
+	kind   FaultKind
+	weight int
+}
+
+// memberMixture is the same for the faults that are added where the members change.
+var memberMixture = []share{
+	{AddMember, 6}, {RemoveMember, 5}, {ReplaceMember, 8}, {AnyMembers, 8}, {Resize, 4}, {OtherLearners, 6},
+	{NewcomerDies, 1}, {LearnerDies, 1}, {Wipe, 3}, {LongAgo, 1}, {EmptyDisk, 4}, {BitFlip, 2},
+}
+
 // FaultKinds are all kinds, in the order of the list above.
 func FaultKinds() (list []FaultKind) {
-	for _, m := range mixture {
+	for _, m := range slices.Concat(mixture, memberMixture) {
 		list = append(list, m.kind)
 	}
-	return list
+	return paxos.Union(list)
 }
 
 // drawFaults plans faults over the first phase: of some kinds only, with random

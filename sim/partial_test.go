@@ -68,7 +68,7 @@ func playTopology(top topology.Topology, seed uint64) (led int64, err error) {
 			return 0, fmt.Errorf("no progress before a step: %v", w.objects)
 		}
 		for _, l := range step {
-			w.links[w.byID[l.From].number][w.byID[l.To].number].cuts++
+			w.links[w.byID[l.From][0].number][w.byID[l.To][0].number].cuts++
 		}
 	}
 	cut, connected, writes := w.now, top.QuorumConnected(), w.counts.Writes

@@ -21,7 +21,7 @@ type alien struct{ paxos.Survey }
 func (alien) Kind() paxos.Kind { return 250 }
 
 // one gives the process of a node.
-func (w *World) one(id paxos.NodeID) *process { return w.byID[id].processes[0] }
+func (w *World) one(id paxos.NodeID) *process { return w.byID[id][0].processes[0] }
 
 // leader gives a process that leads.
 func (w *World) leader() *process { return w.one(w.leaders()[0]) }
@@ -41,7 +41,7 @@ func known(o paxos.Outcome) paxos.Settled {
 
 // spoilt ends a node, does something to its disk, and begins it again.
 func (w *World) spoilt(id paxos.NodeID, how func(h *host)) {
-	h := w.byID[id]
+	h := w.byID[id][0]
 	w.kill(h)
 	how(h)
 	w.begin(h)
@@ -172,7 +172,7 @@ var plants = map[string]func(w *World){
 	"convergence": func(w *World) {
 		w.plant = func(e paxos.Envelope) bool {
 			to := w.byID[e.To]
-			return w.calm && to != nil && to.role == paxos.LearnerRole && !to.core
+			return w.calm && to != nil && to[0].role == paxos.LearnerRole && !to[0].core
 		}
 	},
 	// Where a slot's value is another one for a learner than was chosen.
@@ -193,7 +193,7 @@ var plants = map[string]func(w *World){
 	},
 	// Nobody hears the old disk, so nobody can refuse it.
 	"clone": func(w *World) {
-		h := w.byID["acceptor1"]
+		h := w.byID["acceptor1"][0]
 		w.image = &image{h, h.disk.Clone()}
 		w.pass(w.now+10*second, nil)
 		w.plant = func(e paxos.Envelope) bool { return h.lost && e.From == h.id }

@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 
 	"paxos/kv"
 	"paxos/learner"
@@ -56,9 +57,9 @@ func (w *World) restore() {
 		for _, p := range h.processes {
 			l, is := p.role.(*learner.Learner)
 			switch {
-			case h.role == paxos.AcceptorRole:
+			case h.role == paxos.AcceptorRole && w.config.IsAcceptor(h.id):
 				acceptors = append(acceptors, p)
-			case !is:
+			case !is || !slices.Contains(w.config.Learners, h.id):
 			case l.Status().Snapshot == w.past.state.Applied()-1:
 				holders++
 			case w.dice.IntN(2) == 0: // not all at once: who never gets it fetches it

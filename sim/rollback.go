@@ -24,7 +24,7 @@ type image struct {
 // keepImage keeps, in some worlds, a disk of the core as it is now.
 func (w *World) keepImage() {
 	for _, h := range w.hosts[:w.scenario.Acceptors] {
-		if h.core && w.formed && len(h.processes) > 0 && !h.lost && w.dice.IntN(16) == 0 {
+		if w.scenario.Members == nil && h.core && w.formed && len(h.processes) > 0 && !h.lost && w.dice.IntN(16) == 0 {
 			w.image = &image{h, h.disk.Clone()}
 			return
 		}

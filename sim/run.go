@@ -42,6 +42,11 @@ type Counts struct {
 	Full      int64 // times that a small disk was full, and
 	Room      int64 // that it had room again
 	Restored  int64 // clusters that were formed from a state
+	Fixed     int64 // worlds whose members never change
+	Changes   int64 // configurations after the first
+	Completed int64 // of them
+	Healed    int64 // disks that were replaced without an operator
+	PutAside  int64 // damaged disks that began blank
 	Faults    map[FaultKind]int64
 }
 
@@ -67,10 +72,10 @@ func (w *World) run() (r Result) {
 	}()
 	s := w.scenario
 	w.pass(s.Safety, nil)
-	if s.Healing > 0 && len(w.objects) == 0 {
+	if s.Healing > 0 && len(w.objects) == 0 && !w.changes.hopeless {
 		w.heal()
 	}
-	if s.Healing > 0 && len(w.objects) == 0 {
+	if s.Healing > 0 && len(w.objects) == 0 && !w.changes.hopeless {
 		w.converge()
 	}
 	if len(w.objects) == 0 {
@@ -91,6 +96,9 @@ func (w *World) result() Result {
 	}
 	seen := w.judge.Counts()
 	c.Slots, c.Leaders, c.Micros = int64(seen.Chosen), int64(seen.Elections), w.now
+	if c.Changes = seen.Changes; w.scenario.Members == nil {
+		c.Fixed = 1
+	}
 	return Result{Counts: *c, Objections: w.objects, At: c.Events}
 }
 
@@ -115,7 +123,8 @@ func (w *World) heal() {
 		}
 	}
 	bound := w.now + int64(w.scenario.Healing)*w.scenario.electionTimeout() + w.paging()
-	if !w.pass(bound, func() bool { return w.served == [2]bool{true, true} }) && len(w.objects) == 0 {
+	if !w.pass(bound, func() bool { return w.served == [2]bool{true, true} }) && len(w.objects) == 0 &&
+		!w.changes.hopeless {
 		w.object("liveness", "", 0, "%d election timeouts after a core healed, was a write acknowledged? %v. Was a read answered? %v.",
 			w.scenario.Healing, w.served[0], w.served[1])
 	}
@@ -135,6 +144,10 @@ func (w *World) paging() int64 {
 // client service, and as many learners as it takes for one of them to hold what
 // is truncated. To form a cluster takes all acceptors.
 func (w *World) chooseCore() {
+	if w.formed && w.scenario.Members != nil {
+		w.chooseChangingCore()
+		return
+	}
 	need := map[paxos.RoleName]int{paxos.AcceptorRole: w.config.Quorum(), paxos.ProposerRole: 1, paxos.LearnerRole: w.scenario.Learners - w.snapshots() + 1, paxos.ClientRole: 1}
 	for _, i := range w.dice.Perm(len(w.hosts)) {
 		h := w.hosts[i]
@@ -149,6 +162,13 @@ func (w *World) chooseCore() {
 // the core does not hear it, or is not heard. Who is heard by a quorum may lead,
 // and then all depends on whether the core's clients reach it too.
 func (w *World) disarm(h *host) {
+	if w.scenario.Members != nil {
+		// With a small Write quorum it could lead on outside the core, and keep the core's proposer patient.
+		for _, a := range w.hosts {
+			w.links[h.number][a.number].cuts++
+		}
+		return
+	}
 	for _, a := range w.hosts[:w.scenario.Acceptors] {
 		if way := w.dice.IntN(3); a.core {
 			if way != 0 {
@@ -204,10 +224,10 @@ func (w *World) converge() {
 		u.idle = true
 	}
 	bound := w.now + (2*int64(w.scenario.Healing))*w.scenario.electionTimeout()
-	if !w.pass(bound, w.converged) && len(w.objects) == 0 {
+	if !w.pass(bound, w.converged) && len(w.objects) == 0 && !w.changes.hopeless {
 		w.object("convergence", "", w.judge.ChosenBelow(), "all healed, and learners did not get what is chosen below slot %d", w.judge.ChosenBelow())
 	}
-	if len(w.objects) == 0 {
+	if len(w.objects) == 0 && !w.changes.hopeless {
 		w.checkStates()
 		w.checkTime()
 	}
@@ -216,7 +236,7 @@ func (w *World) converge() {
 func (w *World) converged() bool {
 	learners := 0
 	for _, h := range w.hosts {
-		if h.role != paxos.LearnerRole {
+		if h.role != paxos.LearnerRole || !w.serves(h) {
 			continue
 		}
 		for _, p := range h.processes {
@@ -258,7 +278,7 @@ func (w *World) checkStates() {
 	want := w.stateOf(reference)
 	for _, h := range w.hosts {
 		for _, p := range h.processes {
-			if p.machine != nil && w.stateOf(p.machine.Machine) != want {
+			if p.machine != nil && w.serves(h) && w.stateOf(p.machine.Machine) != want {
 				w.object("state", h.id, p.machine.Applied()-1, "its state is not what the log makes of an empty one")
 			}
 		}

@@ -52,6 +52,8 @@ type Scenario struct {
 	MaxAge int64 `json:"max_age,omitempty"`
 	// Restored: the cluster begins from the state of another one.
 	Restored bool `json:"restored,omitempty"`
+	// Members, unless nil, makes the members change.
+	Members *Members `json:"members,omitempty"`
 	// Safety is how long the first phase is; Healing is the bound of the
 	// second, in election timeouts; 0 leaves both later phases out.
 	Safety  int64 `json:"safety"`
@@ -88,8 +90,24 @@ const (
 // Draw gives the scenario of a seed. Each draws its own cluster, its own
 // network and its own mixture of faults, and leaves most kinds of fault out:
 // what many kinds together hide, few show (Groce et al., Swarm Testing, ISSTA
-// 2012, section 2).
+// 2012, section 2). In every second world the members change.
 func Draw(seed uint64) Scenario {
+	s := DrawFixed(seed)
+	if rand.New(rand.NewPCG(seed, 0x3e3)).IntN(2) == 0 {
+		s.drawMembers()
+	}
+	return s
+}
+
+// DrawChanging is Draw for a world whose members change.
+func DrawChanging(seed uint64) Scenario {
+	s := DrawFixed(seed)
+	s.drawMembers()
+	return s
+}
+
+// DrawFixed is Draw for a world of cluster version 1, whose members never change.
+func DrawFixed(seed uint64) Scenario {
 	d := rand.New(rand.NewPCG(seed, 0x5ca1ab1e))
 	s := Scenario{
 		Seed: seed, Acceptors: oneOf(d, 3, 3, 3, 3, 5, 5, 1), Proposers: 1 + d.IntN(4), Learners: oneOf(d, 2, 2, 3, 3, 1), Clients: 1 + d.IntN(2), Users: 1 + d.IntN(6),
@@ -141,9 +159,9 @@ const healing = 60
 
 func oneOf(d *rand.Rand, list ...int) int { return list[d.IntN(len(list))] }
 
-// Configuration is the cluster's.
-func (s *Scenario) Configuration() paxos.Configuration {
-	return paxos.Configuration{Acceptors: ids(paxos.AcceptorRole, s.Acceptors), Learners: ids(paxos.LearnerRole, s.Learners)}
+// Seeds is the cluster's.
+func (s *Scenario) Seeds() paxos.Seeds {
+	return paxos.Seeds{Acceptors: ids(paxos.AcceptorRole, s.Acceptors), Learners: ids(paxos.LearnerRole, s.Learners)}
 }
 
 // electionTimeout is by a true clock.

@@ -24,8 +24,8 @@ func TestSendersAreThoseThatStreamsExpect(t *testing.T) {
 		w := newWorld(&s, nil)
 		w.plant = func(e paxos.Envelope) bool {
 			if from := w.byID[e.From]; from != nil && w.byID[e.To] != nil {
-				if kind := e.Message.Kind(); transport.Sends(from.role, kind) {
-					delete(missing, fmt.Sprintf("%s sends %s", from.role, kind))
+				if kind := e.Message.Kind(); transport.Sends(from[0].role, kind) {
+					delete(missing, fmt.Sprintf("%s sends %s", from[0].role, kind))
 				} else {
 					t.Errorf("seed %d: %s sends %s to %s", seed, e.From, kind, e.To)
 				}

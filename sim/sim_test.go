@@ -124,7 +124,7 @@ func TestABrokenInvariantIsNotExcusedByAnArmedDisk(t *testing.T) {
 	s := calmScenario(1)
 	w := newWorld(&s, nil)
 	w.pass(5*second, nil)
-	h := w.byID["learner1"]
+	h := w.byID["learner1"][0]
 	w.fails(h, DiskError, 1000, func(memfs.Op) *memfs.Fault { return &memfs.Fault{Err: errDisk} })
 	w.failed(h.processes[0], errors.New("broken invariant"))
 	if len(w.objects) != 1 || w.objects[0].Checker != "broken" {

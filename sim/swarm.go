@@ -19,6 +19,8 @@ type Swarm struct {
 	Seeds   int64  // how many; 0: until Until
 	Until   time.Time
 	Workers int
+	// Draw gives the scenario of a seed; nil is the function Draw.
+	Draw func(seed uint64) Scenario
 	// FailFast ends the run at the first seed that fails.
 	FailFast bool
 	// Progress, unless nil, is told the sums so far, every few seconds and at
@@ -51,7 +53,8 @@ func (c *Counts) Add(o Counts) {
 		{&c.DiskOps, o.DiskOps}, {&c.Starts, o.Starts}, {&c.Ends, o.Ends}, {&c.Tripped, o.Tripped}, {&c.Kept, o.Kept}, {&c.Applied, o.Applied},
 		{&c.Installed, o.Installed}, {&c.Calls, o.Calls}, {&c.Writes, o.Writes}, {&c.Reads, o.Reads}, {&c.Bounded, o.Bounded}, {&c.Judged, o.Judged}, {&c.Slots, o.Slots},
 		{&c.Leaders, o.Leaders}, {&c.PutBack, o.PutBack}, {&c.Micros, o.Micros}, {&c.Full, o.Full}, {&c.Room, o.Room},
-		{&c.Restored, o.Restored},
+		{&c.Restored, o.Restored}, {&c.Changes, o.Changes}, {&c.Completed, o.Completed}, {&c.Healed, o.Healed},
+		{&c.PutAside, o.PutAside}, {&c.Fixed, o.Fixed},
 	} {
 		*f.to += f.from
 	}
@@ -76,6 +79,9 @@ func (c *Counts) AllFaults() (n int64) {
 func (s Swarm) Run(ctx context.Context) Sums {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	if s.Draw == nil {
+		s.Draw = Draw
+	}
 	begun := time.Now()
 	sums := Sums{Counts: Counts{Faults: map[FaultKind]int64{}}}
 	var mu sync.Mutex
@@ -112,7 +118,7 @@ func (s Swarm) Run(ctx context.Context) Sums {
 	for range max(1, s.Workers) {
 		workers.Go(func() {
 			for seed, ok := take(); ok; seed, ok = take() {
-				scenario := Draw(seed)
+				scenario := s.Draw(seed)
 				done(seed, Run(&scenario, nil))
 			}
 		})
@@ -141,7 +147,8 @@ var enough = []struct {
 	{"findings that a port is closed", 5, func(s *Sums) int64 { return s.Gone }},
 	{"messages lost", 50, func(s *Sums) int64 { return s.Lost }},
 	{"processes killed between sync and speech", 0.1, func(s *Sums) int64 { return s.Tripped }},
-	{"disks put back", 0.01, func(s *Sums) int64 { return s.PutBack }},
+	{"changes of members that were completed", 0.5, func(s *Sums) int64 { return s.Completed }},
+	{"disks healed", 0.01, func(s *Sums) int64 { return s.Healed }},
 	{"snapshots that a learner went on from", 0.1, func(s *Sums) int64 { return s.Installed }},
 	{"full disks that had room again", 0.05, func(s *Sums) int64 { return s.Room }},
 	{"clusters formed from a state", 0.05, func(s *Sums) int64 { return s.Restored }},
@@ -166,6 +173,9 @@ func (s *Sums) Enough() error {
 			lacks = append(lacks, fmt.Errorf("too little happened: %d %s in %d seeds, at least %g each are demanded", n, e.what, s.Seeds, e.least))
 		}
 	}
+	if s.Fixed >= 1000 && s.PutBack < s.Fixed/100 {
+		lacks = append(lacks, fmt.Errorf("too little happened: %d disks put back in %d seeds", s.PutBack, s.Fixed))
+	}
 	if s.Seeds >= 1000 {
 		for _, kind := range FaultKinds() {
 			if s.Faults[kind] == 0 {
@@ -187,6 +197,8 @@ func (s *Sums) Named() map[string]int64 {
 		"snapshots installed": s.Installed, "disks put back": s.PutBack, "disks full": s.Full,
 		"disks with room again": s.Room, "clusters restored": s.Restored, "leaders": s.Leaders,
 		"writes acknowledged": s.Writes, "reads answered": s.Reads, "bounded reads answered": s.Bounded,
+		"changes of members": s.Changes, "changes completed": s.Completed, "disks healed": s.Healed,
+		"disks put aside": s.PutAside, "seeds with fixed members": s.Fixed,
 		"calls judged": s.Judged, "simulated seconds": s.Micros / second, "faults": s.AllFaults(), "violations": int64(len(s.Failures)),
 	}
 	for _, kind := range slices.Sorted(maps.Keys(s.Faults)) {

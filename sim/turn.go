@@ -31,6 +31,7 @@ func (n *network) Send(envelopes []paxos.Envelope) {
 	for i := range envelopes {
 		w.tell(p.host.id, "→", envelopes[i].To, envelopes[i].Message)
 		w.checkLead(p, envelopes[i].Message)
+		w.checkForm(p, &envelopes[i])
 		w.post(p, leaves, envelopes[i])
 	}
 }
@@ -43,6 +44,10 @@ func (w *World) turn(p *process, ticks int) {
 	p.wrote, p.spoke = false, false
 	p.latency = w.scenario.SyncLeast + w.dice.Int64N(w.scenario.SyncMost-w.scenario.SyncLeast+1) + p.stall
 	p.hearsWishes()
+	if p.members != nil {
+		p.hearsMembers()
+	}
+	p.ticked += ticks
 	inbox := p.inbox
 	p.inbox = p.spare[:0]
 	err := p.loop.Turn(inbox, ticks)
@@ -128,6 +133,9 @@ func (w *World) ticks(p *process) {
 	}
 	w.turn(p, 1)
 	w.wakeLater(p)
+	if p.acceptor != nil && !p.ended && p.acceptor.MayBeginBlank() {
+		w.beginBlank(p.host)
+	}
 	if p.proposer != nil && p.stopping && p.proposer.Stopped() {
 		w.kill(p.host)
 		w.startLater(p.host, w.dice.Int64N(2*second))
@@ -202,9 +210,12 @@ const largeBytes = 128
 const keepBytes = 500
 
 // recover gives the acceptor that a disk remembers, as a pod would.
-func (w *World) recover(id paxos.NodeID, disk *node.Disk, found node.Found) *acceptor.Acceptor {
-	config := acceptor.Config{Node: id, Configuration: w.config, FreshStore: paxos.StoreID(w.draw()), PageBytes: w.scenario.PageBytes, LargeBytes: largeBytes,
-		Starts: paxos.Number(disk.Starts()), Run: paxos.StartID(w.draw()), Snapshots: w.snapshots(), TruncateSlots: 1, Shelf: disk, KeepBytes: keepBytes, Mute: found.Mute}
+func (w *World) recover(h *host, disk *node.Disk, found node.Found) *acceptor.Acceptor {
+	config := acceptor.Config{Node: h.id, Seeds: h.seeds, Damaged: found.Damaged, TellTicks: tellTicks,
+		HealTicks:  w.healTicks(),
+		FreshStore: paxos.StoreID(w.draw()), PageBytes: w.scenario.PageBytes, LargeBytes: largeBytes,
+		Starts: paxos.Number(disk.Starts()), Run: paxos.StartID(w.draw()), Snapshots: heldBy, TruncateSlots: 1,
+		Shelf: disk, KeepBytes: keepBytes, Mute: found.Mute}
 	for i := range config.FreshCluster {
 		config.FreshCluster[i] = byte(w.draw() >> 8)
 	}

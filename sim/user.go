@@ -185,7 +185,7 @@ func (u *user) try() {
 	}
 	var there []*process
 	for _, h := range w.hosts {
-		if h.role == role && (!w.calm || w.over || h.core) {
+		if h.role == role && (!w.calm || w.over || h.core && w.serves(h)) {
 			there = append(there, h.processes...)
 		}
 	}

@@ -46,7 +46,9 @@ func (p *process) Turned(_ time.Time, _ int, events []paxos.Event) {
 		if e.Kind != paxos.EventFinish || p.proposer == nil {
 			continue
 		}
-		p.wishes = slices.DeleteFunc(p.wishes, func(old wished) bool { return old.under != e.Ballot || old.first == e.Slot })
+		p.wishes = slices.DeleteFunc(p.wishes, func(old wished) bool {
+			return old.under != e.Ballot || old.first == e.Slot || old.first < p.proposer.Known().Configuration.Lowest()
+		})
 		for i := range p.wishes {
 			left := &p.wishes[i]
 			if left.passed++; left.passed == 2*w.scenario.Learners+1 {

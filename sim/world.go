@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strings"
 
 	"paxos/acceptor"
@@ -14,7 +15,7 @@ import (
 // World is one run of a Scenario.
 type World struct {
 	scenario *Scenario
-	config   paxos.Configuration
+	config   paxos.Seeds
 	dice     *rand.Rand
 	agenda   agenda
 	now      int64
@@ -29,7 +30,9 @@ type World struct {
 	free    []int32 // places in letters
 
 	hosts     []*host
-	byID      map[paxos.NodeID]*host
+	bits      map[paxos.StoreOf]uint64
+	changes   changes
+	byID      map[paxos.NodeID][]*host
 	processes []*process
 	links     [][]link // by numbers of hosts
 	born      uint64
@@ -71,31 +74,31 @@ type link struct {
 // newWorld makes the hosts, all with empty disks, and plans the faults.
 func newWorld(s *Scenario, trace io.Writer) *World {
 	w := &World{
-		scenario: s, config: s.Configuration(), dice: rand.New(rand.NewPCG(s.Seed, 0xd1ce)), byID: map[paxos.NodeID]*host{},
+		scenario: s, config: s.Seeds(), dice: rand.New(rand.NewPCG(s.Seed, 0xd1ce)),
+		byID: map[paxos.NodeID][]*host{}, bits: map[paxos.StoreOf]uint64{},
 		calls: map[string]*call{}, bundles: map[string][]*call{}, leases: newLeases(), trace: trace,
 	}
 	w.counts.Faults = map[FaultKind]int64{}
 	if s.Restored {
 		w.past = newPast(s.Seed)
 	}
-	w.judge = audit.NewWith(w.config, audit.Options{Live: true, Snapshots: w.snapshots()})
+	w.judge = audit.NewWith(w.config, audit.Options{Live: true, Snapshots: heldBy})
 	for _, role := range []struct {
 		name paxos.RoleName
 		n    int
 	}{{paxos.AcceptorRole, s.Acceptors}, {paxos.ProposerRole, s.Proposers}, {paxos.LearnerRole, s.Learners}, {paxos.ClientRole, s.Clients}} {
 		for i, id := range ids(role.name, role.n) {
-			h := &host{id: id, number: len(w.hosts), role: role.name}
+			h := w.addHost(id, role.name)
 			switch role.name {
 			case paxos.AcceptorRole:
-				h.disk, h.doomed = newDisk(), i < s.Doomed
+				h.doomed = i < s.Doomed
 			case paxos.LearnerRole:
 				// Of what was truncated, learners have the only copies.
-				h.disk, h.doomed = newDisk(), i == 0 && s.Learners > 1
+				h.doomed = i == 0 && s.Learners > 1
 			}
-			w.hosts = append(w.hosts, h)
-			w.byID[id] = h
 		}
 	}
+	w.addSpares()
 	w.links = make([][]link, len(w.hosts))
 	for i := range w.links {
 		w.links[i] = make([]link, len(w.hosts))
@@ -115,8 +118,20 @@ func newWorld(s *Scenario, trace io.Writer) *World {
 	return w
 }
 
-// snapshots is how many learners must hold what acceptors truncate.
-func (w *World) snapshots() int { return min(2, w.scenario.Learners) }
+func (w *World) addHost(id paxos.NodeID, role paxos.RoleName) *host {
+	h := &host{id: id, number: len(w.hosts), role: role, seeds: w.config}
+	if role == paxos.AcceptorRole || role == paxos.LearnerRole {
+		h.disk = newDisk()
+	}
+	w.hosts, w.byID[id] = append(w.hosts, h), append(w.byID[id], h)
+	return h
+}
+
+// heldBy is how many learners must hold what acceptors truncate, or all if they are fewer.
+const heldBy = 2
+
+// snapshots is that for the first learners.
+func (w *World) snapshots() int { return min(heldBy, w.scenario.Learners) }
 
 func ids(role paxos.RoleName, n int) (list []paxos.NodeID) {
 	for i := range n {
@@ -180,6 +195,8 @@ func (w *World) happen(h happening) {
 		w.slander()
 	case rumourArrives:
 		w.hearRumour(w.rumours[h.what])
+	case leaversGo:
+		w.wipeLeavers()
 	}
 }
 
@@ -192,6 +209,7 @@ func (w *World) object(checker string, id paxos.NodeID, slot paxos.Slot, format 
 
 // spread lets discovery tell who is there, and a cluster be initialised that is not yet.
 func (w *World) spread() {
+	w.wakeSpares()
 	for _, h := range w.hosts {
 		for _, p := range h.processes {
 			w.gossip(p)
@@ -216,7 +234,7 @@ func (w *World) spread() {
 func (w *World) allMembers() bool {
 	for _, h := range w.hosts[:w.scenario.Acceptors] {
 		if len(h.processes) == 0 || h.processes[0].role.(*acceptor.Acceptor).Status().Standing != paxos.Member {
-			return false
+			return w.members().Configuration != nil
 		}
 	}
 	return true
@@ -224,7 +242,8 @@ func (w *World) allMembers() bool {
 
 // gossip tells a process whom discovery has found, and who is said to lead.
 func (w *World) gossip(p *process) {
-	if p.host.role != paxos.LearnerRole && p.host.role != paxos.ClientRole {
+	changing := w.scenario.Members != nil
+	if p.host.role != paxos.LearnerRole && p.host.role != paxos.ClientRole && !changing {
 		return
 	}
 	var m paxos.Directory
@@ -233,6 +252,14 @@ func (w *World) gossip(p *process) {
 			continue
 		}
 		switch h.role {
+		case paxos.AcceptorRole:
+			if changing && !h.dormant && !slices.Contains(m.Acceptors, h.id) {
+				m.Acceptors = append(m.Acceptors, h.id)
+			}
+		case paxos.LearnerRole:
+			if changing && !h.dormant {
+				m.Learners = append(m.Learners, h.id)
+			}
 		case paxos.ProposerRole:
 			m.Proposers = append(m.Proposers, h.id)
 			for _, other := range h.processes {

@@ -19,7 +19,8 @@ type traffic struct {
 
 func newTraffic(t tester, users int) *traffic {
 	d := newDesk(t)
-	d.s = session.New(session.Config{Node: "c1", Configuration: config, Session: mine, Seed: 3, SurveyTicks: 10, ResendTicks: 30, RetryTicks: 3,
+	d.s = session.New(session.Config{Node: "c1", Seeds: config, Session: mine, Seed: 3, SurveyTicks: 10,
+		ResendTicks: 30, RetryTicks: 3,
 		AbandonTicks: 1000, KeptOutcomes: 4096, MaxPending: 1 << 16, MaxBytes: 1 << 20})
 	d.meet()
 	d.from("l1", paxos.Notify{Applied: 5})

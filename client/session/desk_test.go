@@ -9,7 +9,7 @@ import (
 
 var (
 	cluster = paxos.ClusterID{1}
-	config  = paxos.Configuration{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
+	config  = paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
 	stores  = []paxos.StoreOf{{Acceptor: "a1", Store: 11}, {Acceptor: "a2", Store: 12}, {Acceptor: "a3", Store: 13}}
 )
 
@@ -39,7 +39,7 @@ type desk struct {
 
 // newStranger makes a session that knows nobody yet.
 func newStranger(t tester) *desk {
-	return &desk{t: t, s: session.New(session.Config{Node: "c1", Configuration: config, Session: mine, Seed: 3, SurveyTicks: 2,
+	return &desk{t: t, s: session.New(session.Config{Node: "c1", Seeds: config, Session: mine, Seed: 3, SurveyTicks: 2,
 		ResendTicks: resendTicks, RetryTicks: retryTicks, AbandonTicks: abandonTicks, FreshTicks: freshTicks, MaxPending: maxPending, MaxBytes: maxBytes})}
 }
 

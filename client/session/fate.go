@@ -86,7 +86,7 @@ func (s *Session) giveUp(sequence paxos.Sequence, p *pending) {
 		}
 	}
 	answer := paxos.Settled{Fate: paxos.FateNotApplied, Reason: refusal.Reason,
-		Answering: int(refusal.Answering), Needed: s.cfg.Configuration.Quorum()}
+		Answering: int(refusal.Answering), Needed: s.needed(refusal)}
 	switch {
 	case !s.adopt.Done():
 		answer.Reason, answer.Answering = paxos.NoCluster, s.answering()
@@ -108,4 +108,15 @@ func (s *Session) answering() int {
 		}
 	}
 	return n
+}
+
+// needed is how many acceptors a write needs, as the last refusal or the configuration says.
+func (s *Session) needed(refusal paxos.Refused) int {
+	switch {
+	case refusal.Needed > 0:
+		return int(refusal.Needed)
+	case s.adopt.Done():
+		return int(s.adopt.Configuration.Write)
+	}
+	return s.cfg.Seeds.Quorum()
 }

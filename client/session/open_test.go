@@ -11,7 +11,8 @@ const touchTicks = 50
 
 // newOpener is a desk whose session must be opened.
 func newOpener(t tester) *desk {
-	d := &desk{t: t, s: session.New(session.Config{Node: "c1", Configuration: config, Session: mine, Seed: 3, Open: []byte("open"), Touch: []byte("touch"),
+	d := &desk{t: t, s: session.New(session.Config{Node: "c1", Seeds: config, Session: mine, Seed: 3,
+		Open: []byte("open"), Touch: []byte("touch"),
 		TouchTicks: touchTicks, SurveyTicks: 2, ResendTicks: resendTicks, RetryTicks: retryTicks, AbandonTicks: abandonTicks,
 		MaxPending: maxPending, MaxBytes: maxBytes})}
 	d.meet()

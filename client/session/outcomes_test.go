@@ -40,7 +40,7 @@ func TestWhoDidNotWaitCanAskLater(t *testing.T) {
 // results.
 func keeping(t *testing.T, bytes int) *desk {
 	d := newDesk(t)
-	d.s = session.New(session.Config{Node: "c1", Configuration: config, Session: mine, SurveyTicks: 2, ResendTicks: resendTicks,
+	d.s = session.New(session.Config{Node: "c1", Seeds: config, Session: mine, SurveyTicks: 2, ResendTicks: resendTicks,
 		RetryTicks: retryTicks, AbandonTicks: abandonTicks, KeptOutcomes: 10, KeptBytes: bytes, MaxPending: maxPending, MaxBytes: maxBytes})
 	d.meet()
 	d.from("l1", paxos.Notify{Applied: 5})
@@ -156,7 +156,7 @@ func TestWithoutALearnerTheRefusalSaysSo(t *testing.T) {
 
 func TestPendingBodiesAreBounded(t *testing.T) {
 	d := newDesk(t)
-	d.s = session.New(session.Config{Node: "c1", Configuration: config, Session: mine, SurveyTicks: 2, ResendTicks: resendTicks,
+	d.s = session.New(session.Config{Node: "c1", Seeds: config, Session: mine, SurveyTicks: 2, ResendTicks: resendTicks,
 		RetryTicks: retryTicks, AbandonTicks: abandonTicks, MaxPending: maxPending, MaxBytes: maxBytes, PendingBytes: 10})
 	d.meet()
 	d.from("l1", paxos.Notify{Applied: 5})

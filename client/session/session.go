@@ -17,10 +17,10 @@ import (
 
 // Config is what a session is told at its start. Times are in ticks.
 type Config struct {
-	Node          paxos.NodeID
-	Configuration paxos.Configuration
-	Session       paxos.SessionID // 64 random bits, drawn for this start
-	Seed          uint64          // of the dice that choose a proposer
+	Node    paxos.NodeID
+	Seeds   paxos.Seeds
+	Session paxos.SessionID // 64 random bits, drawn for this start
+	Seed    uint64          // of the dice that choose a proposer
 
 	Counting paxos.Counting
 	// Open and Touch are the bodies of the commands that open the session and
@@ -44,7 +44,7 @@ type Config struct {
 // Session pursues commands. It is a paxos.Role.
 type Session struct {
 	cfg   Config
-	stamp paxos.Stamp // of the configuration
+	stamp paxos.Stamp // of the seeds
 	dice  paxos.Dice
 	adopt paxos.Adoption
 	tick  int
@@ -102,14 +102,16 @@ type pending struct {
 // New makes a session.
 func New(cfg Config) *Session {
 	return &Session{
-		cfg: cfg, stamp: cfg.Configuration.Stamp(), dice: paxos.Dice(cfg.Seed), session: cfg.Session, confirmed: 1, delays: paxos.NewDelays(cfg.ResendTicks), pending: map[paxos.Sequence]*pending{}, due: due{at: map[int][]paxos.Sequence{}},
+		cfg: cfg, stamp: cfg.Seeds.Stamp(), dice: paxos.Dice(cfg.Seed), session: cfg.Session, confirmed: 1,
+		delays: paxos.NewDelays(cfg.ResendTicks), pending: map[paxos.Sequence]*pending{},
+		due:       due{at: map[int][]paxos.Sequence{}},
 		abandoned: map[paxos.Sequence]int{}, large: map[paxos.Sequence]int{}, heard: map[paxos.NodeID]int{}, learners: map[paxos.NodeID]told{},
 	}
 }
 
 // Header implements paxos.Role.
 func (s *Session) Header() paxos.Header {
-	return paxos.Header{Node: s.cfg.Node, Cluster: s.adopt.Cluster, Config: s.stamp}
+	return paxos.Header{Node: s.cfg.Node, Cluster: s.adopt.Cluster, Config: s.stamp, At: s.adopt.At()}
 }
 
 // Step implements paxos.Role.
@@ -124,10 +126,12 @@ func (s *Session) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.Notify:
 		s.notify(e.From, m)
 	case paxos.Surveyed:
-		s.adopt.Hear(s.cfg.Configuration, e.From, e.Cluster, m)
-		if s.cfg.Configuration.IsAcceptor(e.From) && m.Standing == paxos.Member {
+		s.adopt.Hear(s.cfg.Seeds, e.From, e.Cluster, m)
+		if m.Standing == paxos.Member {
 			s.heard[e.From] = s.tick
 		}
+	case paxos.Configured:
+		s.adopt.Take(e.Cluster, m.Configuration)
 	case paxos.Directory:
 		s.directory = m
 	case paxos.Gone:
@@ -155,7 +159,7 @@ func (s *Session) Flush() paxos.Effects {
 func (s *Session) Tick() paxos.Effects {
 	s.tick++
 	if !s.adopt.Done() && s.tick%s.cfg.SurveyTicks == 1%s.cfg.SurveyTicks {
-		for _, id := range s.cfg.Configuration.Acceptors {
+		for _, id := range s.adopt.Candidates(s.cfg.Seeds, s.directory.Acceptors) {
 			s.send(id, paxos.Survey{})
 		}
 	}
@@ -358,7 +362,7 @@ func (s *Session) proposed(from paxos.NodeID, m paxos.Proposed) {
 
 // notify takes a learner's word: chosen, applied, and on a quorum of disks.
 func (s *Session) notify(from paxos.NodeID, m paxos.Notify) {
-	if !slices.Contains(s.cfg.Configuration.Learners, from) {
+	if !s.adopt.Done() || !s.adopt.Configuration.ListsLearner(from) {
 		return
 	}
 	s.applied = max(s.applied, m.Applied)

@@ -79,11 +79,17 @@ type LearnerHeard struct {
 
 // Learners gives those that have reported, in the order of the configuration.
 func (s *Session) Learners() []LearnerHeard {
+	if !s.adopt.Done() {
+		return nil
+	}
 	var list []LearnerHeard
-	for _, id := range s.cfg.Configuration.Learners {
+	for _, id := range s.adopt.Configuration.ListedLearners() {
 		if t, heard := s.learners[id]; heard {
 			list = append(list, LearnerHeard{id, t.applied, s.tick - t.tick})
 		}
 	}
 	return list
 }
+
+// Known is what the session knows of its cluster.
+func (s *Session) Known() *paxos.Adoption { return &s.adopt }

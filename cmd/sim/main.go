@@ -33,7 +33,7 @@ progress. The same seed always gives the same world.
   go run ./cmd/sim -seed 17 -v           seed 17, with its conversation
   go run ./cmd/sim -seed 17 -shrink      the smallest scenario that fails as seed 17 does, as JSON
   go run ./cmd/sim -scenario FILE -v     a scenario that was kept
-  go run ./cmd/sim -for 50m -sums docs/figures/simulation.json
+  go run ./cmd/sim -members -for 50m -sums docs/figures/simulation.json
                                          a leg of a long run; it begins where the last one ended
   go run ./cmd/sim -seeds 5000 -within 5m -last docs/figures/simulation-short.json
                                          the short form, and the file that keeps the last run of it
@@ -50,6 +50,7 @@ type options struct {
 	within   time.Duration
 	workers  int
 	failFast bool
+	members  bool
 	verbose  bool
 	shrink   bool
 	scenario string
@@ -73,6 +74,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.DurationVar(&o.within, "within", 0, "exit with 1 if the run took longer than this, by this machine's clock; 0: it may")
 	flags.IntVar(&o.workers, "workers", runtime.NumCPU(), "worlds at once")
 	flags.BoolVar(&o.failFast, "fail-fast", false, "end at the first seed that fails")
+	flags.BoolVar(&o.members, "members", false, "the members change in every world, not in every second one")
 	flags.BoolVar(&o.verbose, "v", false, "print the conversation of one seed or scenario")
 	flags.BoolVar(&o.shrink, "shrink", false, "look for the smallest scenario that fails as this seed or scenario does, and print it")
 	flags.StringVar(&o.scenario, "scenario", "", "run the scenario in this file (JSON, as -shrink prints it)")
@@ -125,9 +127,16 @@ func (o *options) check(rest int) error {
 	return nil
 }
 
+func (o *options) draw(seed uint64) sim.Scenario {
+	if o.members {
+		return sim.DrawChanging(seed)
+	}
+	return sim.Draw(seed)
+}
+
 // one runs a single world.
 func (o *options) one(stdout, stderr io.Writer) int {
-	scenario := sim.Draw(o.seed)
+	scenario := o.draw(o.seed)
 	if o.scenario != "" {
 		text, err := os.ReadFile(o.scenario)
 		if err == nil {
@@ -188,14 +197,15 @@ func (o *options) many(stdout, stderr io.Writer) int {
 
 func (o *options) swarm(ctx context.Context, stdout, stderr io.Writer) int {
 	told := 0
-	swarm := sim.Swarm{First: max(1, o.seed), Seeds: o.seeds, Workers: o.workers, FailFast: o.failFast, Progress: func(s sim.Sums) {
+	swarm := sim.Swarm{First: max(1, o.seed), Seeds: o.seeds, Workers: o.workers, Draw: o.draw, FailFast: o.failFast}
+	swarm.Progress = func(s sim.Sums) {
 		fmt.Fprintf(stderr, "%6.0f s: %d seeds, %.1f million events, %d faults, %d slots, %d failures\n",
 			s.Elapsed.Seconds(), s.Seeds, float64(s.Events)/1e6, s.AllFaults(), s.Slots, len(s.Failures))
 		for _, f := range s.Failures[told:] {
 			fmt.Fprintf(stderr, "seed %d, after %d events: %v\n", f.Seed, f.At, f.Objection)
 		}
 		told = len(s.Failures)
-	}}
+	}
 	begun := time.Now()
 	if o.length > 0 {
 		swarm.Until = begun.Add(o.length)

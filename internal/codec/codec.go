@@ -6,6 +6,7 @@
 //	bytes    their count as a number, then the bytes
 //	bool     one byte, 0 or 1
 //	list     its length as a number, then its items
+//	optional nothing if it is 0, else the bytes 80 00 and a number; no number begins with these two
 //
 // Reading is strict: what a Reader accepts, the Put functions give back byte for
 // byte. The package knows no form: which fields follow each other, and the
@@ -91,6 +92,19 @@ func (r *Reader) Uint(what string) uint64 {
 		return 0
 	}
 	r.b = r.b[size:]
+	return n
+}
+
+// Optional reads a number that is left out if it is 0. It must stand before a number, or at the end.
+func (r *Reader) Optional(what string) uint64 {
+	if len(r.b) < 2 || r.b[0] != 0x80 || r.b[1] != 0 {
+		return 0
+	}
+	r.b = r.b[2:]
+	n := r.Uint(what)
+	if n == 0 {
+		r.Fail(what)
+	}
 	return n
 }
 
@@ -209,6 +223,14 @@ func ReadList[R interface{ base() *Reader }, T any](from R, size int, what strin
 // PutUint appends a number, which must not be negative.
 func PutUint[T ~uint64 | ~uint32 | ~int](b []byte, n T) []byte {
 	return binary.AppendUvarint(b, uint64(n))
+}
+
+// PutOptional appends a number unless it is 0. So a form can get a field, and stay as it was where that is not used.
+func PutOptional[T ~uint64](b []byte, n T) []byte {
+	if n == 0 {
+		return b
+	}
+	return PutUint(append(b, 0x80, 0), n)
 }
 
 // PutID appends an id.

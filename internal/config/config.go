@@ -43,6 +43,7 @@ type Settings struct {
 	Data        string
 	LockWait    time.Duration
 	AllowUnsafe bool
+	HealAfter   time.Duration
 
 	// Of acceptors.
 	SegmentBytes     int64
@@ -94,8 +95,11 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 			"read again when it changes")
 	s.TLS.flags(set)
 	set.BoolVar(&s.Local, "local", false, "all nodes run on this machine: notice failures sooner")
-	set.StringSliceVar(&s.Acceptors, "acceptors", []string{"acceptor1", "acceptor2", "acceptor3"}, "ids of all acceptors: who votes")
-	set.StringSliceVar(&s.Learners, "learners", []string{"learner1", "learner2"}, "ids of all learners")
+	set.StringSliceVar(&s.Acceptors, "acceptors", []string{"acceptor1", "acceptor2", "acceptor3"},
+		"ids of the acceptors that init makes a cluster of, and that are asked first; later paxosctl member changes "+
+			"them")
+	set.StringSliceVar(&s.Learners, "learners", []string{"learner1", "learner2"},
+		"ids of the learners that a cluster begins with")
 	set.StringSliceVar(&s.Peers, "peers", nil, "fixed HTTP addresses, id=host:port; discovery finds the others")
 	s.diskFlags(set)
 	set.DurationVar(&s.Tick, "tick", 20*time.Millisecond, "the unit in which all waiting is counted; the same on all nodes")
@@ -126,6 +130,8 @@ func (s *Settings) diskFlags(set *pflag.FlagSet) {
 	set.StringVar(&s.Data, "data", "", fmt.Sprintf("data directory of this %s, on a real disk (required)", s.Role))
 	set.DurationVar(&s.LockWait, "lock-wait", 0, "how long to wait, up to 10m, for another process to let go of the data directory; 0: end at once")
 	set.BoolVar(&s.AllowUnsafe, "allow-unsafe-filesystem", false, "accept a data directory on tmpfs or overlayfs, which forget")
+	set.DurationVar(&s.HealAfter, "heal-after", time.Minute, "how long an acceptor's disk must be lost or damaged "+
+		"before a new one takes its place; 0: only by paxosctl member replace")
 	if s.Role == paxos.AcceptorRole {
 		set.Int64Var(&s.SegmentBytes, "segment-bytes", 16<<20, "size of a journal segment in bytes, a multiple of 512")
 		set.IntVar(&s.TruncateLearners, "truncate-learners", 2, "learners that must have a snapshot before the log below it is truncated, or all if they are fewer; 0: never")
@@ -174,7 +180,7 @@ func (s *Settings) Check() error {
 	if err := s.addresses(); err != nil {
 		return err
 	}
-	c := s.Configuration()
+	c := s.Seeds()
 	if err := c.Check(); err != nil {
 		return fmt.Errorf("--acceptors and --learners: %w", err)
 	}
@@ -196,17 +202,13 @@ func (s *Settings) Check() error {
 	return s.checkTLS()
 }
 
-// place checks that the id stands where the role says, and nowhere else: ids
-// alone tell voters and learners from other nodes.
-func (s *Settings) place(c paxos.Configuration) error {
+// place checks that the id stands in no list of another role: ids alone tell voters and learners from other nodes. One
+// that stands in none waits to be added.
+func (s *Settings) place(c paxos.Seeds) error {
 	votes, learns := c.IsAcceptor(s.ID), slices.Contains(c.Learners, s.ID)
 	switch {
 	case strings.HasPrefix(string(s.ID), paxos.LocalPrefix):
 		return fmt.Errorf("--id: %s begins with %s, which is kept for those who ask over HTTP", s.ID, paxos.LocalPrefix)
-	case s.Role == paxos.AcceptorRole && !votes:
-		return fmt.Errorf("--id: %s is not among --acceptors %s", s.ID, strings.Join(s.Acceptors, ","))
-	case s.Role == paxos.LearnerRole && !learns:
-		return fmt.Errorf("--id: %s is not among --learners %s", s.ID, strings.Join(s.Learners, ","))
 	case s.Role != paxos.AcceptorRole && votes:
 		return fmt.Errorf("--id: %s is among --acceptors, and this is a %s", s.ID, s.Role)
 	case s.Role != paxos.LearnerRole && learns:
@@ -270,15 +272,17 @@ func (s *Settings) diskRanges() error {
 		return fmt.Errorf("--lock-wait: %v is not between 0 and 10m", s.LockWait)
 	case learner && (s.RaiseAfter < 0 || s.RaiseAfter > maxRaiseAfter):
 		return fmt.Errorf("--raise-after: %v is not between 0 and %v", s.RaiseAfter, maxRaiseAfter)
+	case s.HealAfter != 0 && (s.HealAfter < time.Second || s.HealAfter > 24*time.Hour):
+		return fmt.Errorf("--heal-after: %v is neither 0 nor between 1s and 24h", s.HealAfter)
 	case learner && s.HistoryBytes < 0:
 		return fmt.Errorf("--history-bytes: %d is negative; 0 means that nothing is compacted for its size", s.HistoryBytes)
 	}
 	return nil
 }
 
-// Configuration is who votes and who learns, as the operator says.
-func (s *Settings) Configuration() paxos.Configuration {
-	return paxos.Configuration{Acceptors: ids(s.Acceptors), Learners: ids(s.Learners)}
+// Seeds are the acceptors and learners that the operator names.
+func (s *Settings) Seeds() paxos.Seeds {
+	return paxos.Seeds{Acceptors: ids(s.Acceptors), Learners: ids(s.Learners)}
 }
 
 func ids(names []string) []paxos.NodeID {

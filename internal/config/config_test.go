@@ -86,8 +86,8 @@ func TestTheDefaultsAreGoodForEveryRole(t *testing.T) {
 		if s.ID != paxos.NodeID(role+"1") || s.Advertise != s.Listen || s.Ticks(s.Election) != 20 || s.Ticks(time.Nanosecond) != 1 {
 			t.Errorf("%s: %+v", role, s)
 		}
-		if !strings.HasPrefix(s.GossipListen, "127.0.0.1:1") || s.Configuration().Quorum() != 2 {
-			t.Errorf("%s: gossip at %s, quorum %d", role, s.GossipListen, s.Configuration().Quorum())
+		if !strings.HasPrefix(s.GossipListen, "127.0.0.1:1") || s.Seeds().Quorum() != 2 {
+			t.Errorf("%s: gossip at %s, quorum %d", role, s.GossipListen, s.Seeds().Quorum())
 		}
 	}
 }
@@ -175,8 +175,7 @@ var wrong = map[string]string{
 // wrongForAcceptors concern the disk.
 var wrongForAcceptors = map[string]string{
 	"--data=":                    "--data is required",
-	"--id=acceptor9":             "--id: acceptor9 is not among --acceptors acceptor1,acceptor2,acceptor3",
-	"--id=learner1":              "--id: learner1 is not among --acceptors",
+	"--id=learner1":              "--id: learner1 is among --learners",
 	"--segment-bytes=1000":       "--segment-bytes: 1000 is not a multiple of 512 from 2048 to 1073741824",
 	"--segment-bytes=1073742336": "is not a multiple of 512 from 2048 to 1073741824",
 	"--segment-bytes=1024":       "--segment-bytes: 1024 is not",
@@ -184,6 +183,7 @@ var wrongForAcceptors = map[string]string{
 	"--segment-bytes=16MB":       "--segment-bytes",
 	"--lock-wait=-1s":            "--lock-wait: -1s is not between 0 and 10m",
 	"--lock-wait=11m":            "--lock-wait: 11m0s is not between 0 and 10m",
+	"--heal-after=10ms":          "--heal-after: 10ms is neither 0 nor between 1s and 24h",
 	"--truncate-learners=-1":     "--truncate-learners: -1 is negative; 0 means that nothing is truncated",
 	"--truncate-learners=all":    "--truncate-learners",
 	"--disk-limit-bytes=1000000": "--disk-limit-bytes: 1000000 is neither 0 nor at least four segments of 16777216 bytes",
@@ -194,8 +194,7 @@ var wrongForAcceptors = map[string]string{
 // wrongForLearners concern their snapshots.
 var wrongForLearners = map[string]string{
 	"--data=":                        "--data is required: the directory where this learner remembers",
-	"--id=learner9":                  "--id: learner9 is not among --learners learner1,learner2",
-	"--id=acceptor1":                 "--id: acceptor1 is not among --learners",
+	"--id=acceptor1":                 "--id: acceptor1 is among --acceptors",
 	"--snapshot-bytes=1023":          "--snapshot-bytes: 1023 is not between 1024 and 1099511627776",
 	"--snapshot-bytes=1099511627777": "--snapshot-bytes: 1099511627777 is not between",
 	"--snapshot-slots=0":             "--snapshot-slots: 0 is not between 1 and 1099511627776",
@@ -203,6 +202,7 @@ var wrongForLearners = map[string]string{
 	"--snapshot-slots=-1":            "--snapshot-slots",
 	"--history-revisions=-1":         "--history-revisions",
 	"--lock-wait=11m":                "--lock-wait: 11m0s is not between 0 and 10m",
+	"--heal-after=10ms":              "--heal-after: 10ms is neither 0 nor between 1s and 24h",
 	"--history-bytes=-1":             "--history-bytes: -1 is negative; 0 means that nothing is compacted",
 	"--raise-after=-1s":              "--raise-after: -1s is not between 0 and",
 	"--segment-bytes=1024":           "unknown flag: --segment-bytes",
@@ -279,7 +279,8 @@ func TestEveryFlagHasAVariable(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s.ID != "proposer7" || s.Listen != "127.0.0.1:3333" || s.GossipListen != "127.0.0.1:13333" || !slices.Equal(s.Join, []string{"a:1", "b:2"}) ||
-		s.Configuration().Quorum() != 2 || !s.Configuration().IsAcceptor("y") || addresses["x"] != "h:1" || s.Tick != 20*time.Millisecond ||
+		s.Seeds().Quorum() != 2 || !s.Seeds().IsAcceptor("y") || addresses["x"] != "h:1" ||
+		s.Tick != 20*time.Millisecond ||
 		s.RequestTimeout != 3*time.Second || !s.Local || s.GossipKeyFile != "k" || s.LogFormat != "json" {
 		t.Errorf("%+v", s)
 	}
@@ -308,7 +309,7 @@ func TestAVariableThatOnlySoundsLikeAFlagIsLeftAlone(t *testing.T) {
 
 func TestBlanksBetweenIDsDoNotMatter(t *testing.T) {
 	s := mustParse(t, paxos.AcceptorRole, "--data", "d", "--acceptors", "acceptor1, acceptor2 ,acceptor3")
-	if want := mustParse(t, paxos.AcceptorRole, "--data", "d").Configuration().Stamp(); s.Configuration().Stamp() != want {
+	if want := mustParse(t, paxos.AcceptorRole, "--data", "d").Seeds().Stamp(); s.Seeds().Stamp() != want {
 		t.Error("they make another configuration")
 	}
 }

@@ -210,9 +210,11 @@ func TestAuditSeesBetweenTwoLooksWhatFalls(t *testing.T) {
 
 func TestAuditOfTraces(t *testing.T) {
 	dir := t.TempDir()
-	configuration := paxos.Configuration{Acceptors: []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"}, Learners: []paxos.NodeID{"learner1"}}
+	configuration := paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"},
+		Learners: []paxos.NodeID{"learner1"}}
 	write := func(id paxos.NodeID, messages ...paxos.Message) {
-		w, err := audit.Create(dir, audit.Start{Node: id, Process: uint64(time.Now().UnixNano()), Configuration: configuration, Started: time.Now()})
+		w, err := audit.Create(dir,
+			audit.Start{Node: id, Process: uint64(time.Now().UnixNano()), Seeds: configuration, Started: time.Now()})
 		if err != nil {
 			t.Fatal(err)
 		}

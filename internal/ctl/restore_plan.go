@@ -12,7 +12,7 @@ import (
 // restorePlan is who takes part in a restore.
 type restorePlan struct {
 	cluster   paxos.ClusterID
-	config    paxos.Configuration
+	config    paxos.Seeds
 	acceptors []nodeStatus // all of the configuration
 	learners  []nodeStatus // that are to be given the state
 	held      int          // learners that have it, besides those

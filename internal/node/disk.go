@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"sync/atomic"
 
 	"paxos/internal/failpoint"
@@ -36,6 +37,8 @@ type Found struct {
 	Records  []paxos.Record
 	// Mute says why the disk must not vote, "" if it may.
 	Mute string
+	// Damaged says that the reason is damage. A disk that is whole and somebody else's is not damaged.
+	Damaged bool
 }
 
 // OpenDisk reads the data directory of an acceptor. Damage, or a directory
@@ -90,7 +93,8 @@ func (d *Disk) blank() (*Disk, Found, error) {
 		return d.mute(Found{}, err)
 	}
 	if exists {
-		return d, Found{Mute: fmt.Sprintf("%s holds a journal but no identity: the disk is damaged", d.dir)}, nil
+		return d, Found{Mute: fmt.Sprintf("%s holds a journal but no identity: the disk is damaged", d.dir),
+			Damaged: true}, nil
 	}
 	return d, Found{}, nil
 }
@@ -104,17 +108,17 @@ func (d *Disk) mute(state Found, err error) (*Disk, Found, error) {
 	var foreign *wal.ForeignError
 	var replay *wal.ReplayError
 	if errors.As(err, &damage) || errors.As(err, &foreign) || errors.As(err, &replay) {
-		state.Mute = err.Error()
+		state.Mute, state.Damaged = err.Error(), foreign == nil
 		return d, state, nil
 	}
 	return nil, Found{}, err
 }
 
 // openJournal opens the journal of a disk that has an identity. Only a forming
-// disk may lack one: a crash came between the two.
+// or waiting disk may lack one: a crash came between the two.
 func (d *Disk) openJournal(id paxos.Identity, take func(paxos.Record)) error {
 	opts := d.opts
-	opts.Create = id.Standing == paxos.Forming
+	opts.Create = id.Standing == paxos.Forming || id.Standing == paxos.Waiting
 	var at wal.Position
 	opts.AtBatch = func(p wal.Position) { at = p }
 	j, err := wal.Open(d.fs, d.dir, wal.Binding{Cluster: id.Cluster, Store: id.Store}, opts, func(kind byte, payload []byte) error {
@@ -145,34 +149,39 @@ func (d *Disk) Keep(records []paxos.Record) error {
 
 func (d *Disk) keep(records []paxos.Record) error {
 	d.opened = opened{}
-	appended := false
+	for len(records) > 0 {
+		// What was written before an identity may be what makes it true: a member whose log
+		// begins above slot 1 has that floor.
+		n := slices.IndexFunc(records, func(rec paxos.Record) bool { return rec.RecordKind() == paxos.IdentityKind })
+		if n < 0 {
+			return d.keepBatch(records)
+		}
+		if err := d.keepBatch(records[:n]); err != nil {
+			return err
+		}
+		if err := d.keepIdentity(records[n].(paxos.IdentityRecord).Identity); err != nil {
+			return err
+		}
+		records = records[n+1:]
+	}
+	return nil
+}
+
+// keepBatch writes records to the journal, with one sync.
+func (d *Disk) keepBatch(records []paxos.Record) error {
+	switch {
+	case len(records) == 0:
+		return nil
+	case d.journal == nil:
+		return fmt.Errorf("a record for %s, which has no journal", d.dir)
+	}
 	var floor paxos.Slot
 	for _, rec := range records {
-		if id, ok := rec.(paxos.IdentityRecord); ok {
-			// What was written before may be what makes it true: a member whose log
-			// begins above slot 1 has that floor.
-			if appended {
-				if err := d.journal.Sync(); err != nil {
-					return err
-				}
-			}
-			if err := d.keepIdentity(id.Identity); err != nil {
-				return err
-			}
-			continue
-		}
-		if d.journal == nil {
-			return fmt.Errorf("a record for %s, which has no journal", d.dir)
-		}
 		d.buf = paxos.AppendRecord(d.buf[:0], rec)
 		d.journal.Append(byte(rec.RecordKind()), d.buf)
-		appended = true
 		if f, ok := rec.(paxos.FloorRecord); ok {
 			floor = max(floor, f.Floor)
 		}
-	}
-	if !appended {
-		return nil
 	}
 	if floor > 0 {
 		failpoint.Hit("truncate-before-sync")
@@ -191,7 +200,11 @@ func (d *Disk) keep(records []paxos.Record) error {
 
 func (d *Disk) keepIdentity(id paxos.Identity) error {
 	d.starts = max(d.starts, 1)
-	if err := d.write(wal.Stored{Starts: d.starts, Version: d.whose.Version, Identity: id}); err != nil {
+	whose := wal.Stored{Starts: d.starts, Version: d.whose.Version, Identity: id}
+	if id.Configuration != nil {
+		whose.Version = max(whose.Version, paxos.MembersVersion)
+	}
+	if err := d.write(whose); err != nil {
 		return err
 	}
 	if d.journal != nil {

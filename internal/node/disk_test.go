@@ -22,8 +22,9 @@ const dir = "/data"
 var small = wal.Options{SegmentBytes: 4096, Inline: true}
 
 var (
-	config         = paxos.Configuration{Acceptors: []paxos.NodeID{"a1"}, Learners: []paxos.NodeID{"l1"}}
-	memberConfig   = acceptor.Config{Node: "a1", Configuration: config, FreshCluster: paxos.ClusterID{1}, FreshStore: 11, PageBytes: 1 << 20}
+	config       = paxos.Seeds{Acceptors: []paxos.NodeID{"a1"}, Learners: []paxos.NodeID{"l1"}}
+	memberConfig = acceptor.Config{Node: "a1", Seeds: config, FreshCluster: paxos.ClusterID{1}, FreshStore: 11,
+		PageBytes: 1 << 20}
 	stores         = []paxos.StoreOf{{Acceptor: "a1", Store: 11}}
 	formingOne     = paxos.Identity{Standing: paxos.Forming, Cluster: paxos.ClusterID{1}, Node: "a1", Store: 11, Config: config}
 	memberIdentity = paxos.Identity{Standing: paxos.Member, Cluster: paxos.ClusterID{1}, Node: "a1", Store: 11, Config: config, Stores: stores}

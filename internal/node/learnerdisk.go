@@ -24,8 +24,8 @@ type LearnerDisk struct {
 
 // LearnerOptions say whose disk it should be, and how its snapshots are read.
 type LearnerOptions struct {
-	Node          paxos.NodeID
-	Configuration paxos.Configuration
+	Node  paxos.NodeID
+	Seeds paxos.Seeds
 	// FreshStore is random bits drawn for this start, used if the directory
 	// has no store yet.
 	FreshStore paxos.StoreID
@@ -48,7 +48,7 @@ func OpenLearnerDisk(fsys wal.FS, dir string, opts LearnerOptions) (*LearnerDisk
 	}
 	keeper, found, err := snapshot.Open(snapshot.Options{
 		FS: fsys, Dir: dir, Cluster: d.stored.Cluster, Bind: d.Adopt, Raise: d.Raise,
-		Config: opts.Configuration.Stamp(), Decode: opts.Decode, Room: opts.Room, Sizes: opts.Sizes,
+		Decode: opts.Decode, Room: opts.Room, Sizes: opts.Sizes,
 	})
 	if err != nil {
 		return nil, found, err
@@ -68,14 +68,15 @@ func (d *LearnerDisk) identify(opts LearnerOptions) error {
 		return err
 	case found && stored.Node != opts.Node:
 		return fmt.Errorf("the disk in %s belongs to %s, this is %s", d.dir, stored.Node, opts.Node)
-	case found && stored.Config.Stamp() != opts.Configuration.Stamp():
-		return fmt.Errorf("the disk in %s was made for the acceptors %v, the configuration says %v", d.dir, stored.Config.Acceptors, opts.Configuration.Acceptors)
+	case found && stored.Version < paxos.MembersVersion && stored.Config.Stamp() != opts.Seeds.Stamp():
+		return fmt.Errorf("the disk in %s was made for the acceptors %v, the configuration says %v",
+			d.dir, stored.Config.Acceptors, opts.Seeds.Acceptors)
 	}
 	if !found {
 		if err := d.checkBlank(); err != nil {
 			return err
 		}
-		stored.Identity = paxos.Identity{Node: opts.Node, Store: opts.FreshStore, Config: opts.Configuration}
+		stored.Identity = paxos.Identity{Node: opts.Node, Store: opts.FreshStore, Config: opts.Seeds}
 	}
 	stored.Starts++
 	d.stored = stored
@@ -136,6 +137,24 @@ func (d *LearnerDisk) Raise(version paxos.Number) error {
 		d.stored.Version = before
 	}
 	return err
+}
+
+// Leave notes, durably, that the learner has left its cluster for a recovery. Any goroutine may call it.
+func (d *LearnerDisk) Leave() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.stored.Standing == paxos.Left || d.stored.Cluster.IsZero() {
+		return nil
+	}
+	d.stored.Standing = paxos.Left
+	return d.write(wal.WriteIdentity)
+}
+
+// Left reports whether the learner has left its cluster.
+func (d *LearnerDisk) Left() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.stored.Standing == paxos.Left
 }
 
 // Cluster is whose disk it is, zero if that is not known yet.

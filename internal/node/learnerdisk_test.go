@@ -32,7 +32,7 @@ func readMark(r io.Reader) (paxos.State, error) {
 	return mark(binary.LittleEndian.Uint64(b[:])), err
 }
 
-var learnerOptions = node.LearnerOptions{Node: "l1", Configuration: config, FreshStore: 21, Decode: readMark}
+var learnerOptions = node.LearnerOptions{Node: "l1", Seeds: config, FreshStore: 21, Decode: readMark}
 
 func openLearner(t testing.TB, disk *memfs.Disk, store paxos.StoreID) *node.LearnerDisk {
 	t.Helper()
@@ -93,10 +93,15 @@ func TestALearnersDiskThatIsNotItsOwnIsRefused(t *testing.T) {
 		harm func(*memfs.Disk) error
 		opts func(*node.LearnerOptions)
 	}{
-		"belongs to l1, this is l2":                      {opts: func(o *node.LearnerOptions) { o.Node = "l2" }},
-		"made for the acceptors [a1], the configuration": {opts: func(o *node.LearnerOptions) { o.Configuration.Acceptors = []paxos.NodeID{"a1", "a2"} }},
-		"identity is damaged at byte 0":                  {harm: func(d *memfs.Disk) error { return d.Put(dir+"/identity", []byte("{}")) }},
-		"holds snapshots but no identity":                {harm: func(d *memfs.Disk) error { return d.Remove(dir + "/identity") }},
+		"belongs to l1, this is l2": {opts: func(o *node.LearnerOptions) { o.Node = "l2" }},
+		"made for the acceptors [a1], the configuration": {opts: func(o *node.LearnerOptions) {
+			o.Seeds.Acceptors = []paxos.NodeID{"a1", "a2"}
+		}},
+		"identity is damaged at byte 0": {harm: func(d *memfs.Disk) error {
+			return d.Put(dir+"/identity",
+				[]byte("{}"))
+		}},
+		"holds snapshots but no identity": {harm: func(d *memfs.Disk) error { return d.Remove(dir + "/identity") }},
 		"holds an acceptor's journal, and this is a learner": {harm: func(d *memfs.Disk) error {
 			return d.Put(dir+"/0000000000000001.wal", nil)
 		}},

@@ -85,18 +85,20 @@ type Item struct {
 
 // Loop owns a role: all that happens to the role happens in its goroutine.
 type Loop struct {
-	opts    Options
-	inbox   inbox
-	done    chan struct{}
-	asking  map[paxos.NodeID]*asked
-	answers []told // of the turn that is being delivered
-	sum     paxos.Effects
-	awaited []*awaited
-	after   func() // nil, or what AfterTurns was given
-	events  ring
-	local   atomic.Uint64
-	turned  atomic.Int64 // when the last turn ended, in Unix nanoseconds
-	counts  Counts
+	opts          Options
+	inbox         inbox
+	done          chan struct{}
+	asking        map[paxos.NodeID]*asked
+	answers       []told // of the turn that is being delivered
+	sum           paxos.Effects
+	awaited       []*awaited
+	after         func() // nil, or what AfterTurns was given
+	events        ring
+	local         atomic.Uint64
+	turned        atomic.Int64 // when the last turn ended, in Unix nanoseconds
+	counts        Counts
+	known         *paxos.Adoption // the role's, nil if it has none
+	configuration atomic.Pointer[paxos.Configuration]
 }
 
 // Counts are what a loop has done since it began.
@@ -111,8 +113,16 @@ func New(opts Options) *Loop {
 	room := cmp.Or(opts.Room, usualRoom)
 	l := &Loop{opts: opts, events: newRing(room), inbox: newInbox(room), done: make(chan struct{}), asking: map[paxos.NodeID]*asked{}}
 	l.turned.Store(opts.Now().UnixNano())
+	if role, ok := opts.Role.(interface{ Known() *paxos.Adoption }); ok {
+		l.known = role.Known()
+		l.configuration.Store(l.known.Configuration)
+	}
 	return l
 }
+
+// Configuration is the newest that the role knew at the end of its last turn, nil if it knew none. Any goroutine may
+// ask.
+func (l *Loop) Configuration() *paxos.Configuration { return l.configuration.Load() }
 
 // AfterTurns makes the loop call look after every turn, with a state that is on
 // disk. It must be called before Run.
@@ -212,6 +222,9 @@ func (l *Loop) Turn(batch []Item, ticks int) error {
 	}
 	if err := l.tap(sum); err != nil {
 		return fmt.Errorf("what was done could not be told: %w", err)
+	}
+	if l.known != nil && l.known.Configuration != l.configuration.Load() {
+		l.configuration.Store(l.known.Configuration)
 	}
 	l.deliver(sum.Send)
 	for i := range batch {

@@ -19,11 +19,13 @@ import (
 type class int
 
 const (
-	open  class = iota // everybody: it tells of no key, value or secret
-	login              // everybody, to prove who they are
-	user               // whoever has the right to the keys, if the store needs users
-	admin              // root, if the store needs users
-	peers              // nodes and operators, if nodes need certificates
+	open          class = iota // everybody: it tells of no key, value or secret
+	login                      // everybody, to prove who they are
+	user                       // whoever has the right to the keys, if the store needs users
+	admin                      // root, if the store needs users
+	peers                      // nodes and operators, if nodes need certificates
+	operators                  // operators, if nodes need certificates
+	rootOperators              // those of operators that are admin too
 )
 
 // table has the routes, and beside them for whom each endpoint is, and which parameters it takes.
@@ -54,6 +56,10 @@ func (s *Server) guards(of class, path string) (list []router.HandlerFunc) {
 	switch {
 	case of == peers:
 		return append(list, s.peersOnly)
+	case of == operators:
+		return append(list, s.operatorsOnly)
+	case of == rootOperators:
+		return append(list, s.operatorsOnly, s.Identify, s.reads.Root)
 	case of == admin:
 		return append(list, s.Identify, s.reads.Root)
 	case of == user && s.reads != nil:
@@ -69,6 +75,13 @@ func (s *Server) peersOnly(c *router.Context) {
 	peer := httpio.Peer(c.Request.Context())
 	if s.Settings.TLS.ForNodes() && peer.Operator == "" && len(peer.Nodes) == 0 {
 		httpio.Fail(c, needsCertificate("only nodes and operators are answered here"))
+	}
+}
+
+// operatorsOnly refuses nodes as well: a client service must not be able to change the members.
+func (s *Server) operatorsOnly(c *router.Context) {
+	if s.Settings.TLS.ForNodes() && httpio.Peer(c.Request.Context()).Operator == "" {
+		httpio.Fail(c, needsCertificate("only operators are answered here"))
 	}
 }
 

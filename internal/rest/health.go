@@ -42,9 +42,12 @@ func (s *Server) getHealth(c *router.Context) error {
 	h := client.Health{Node: s.Settings.ID, Role: s.Settings.Role, Status: "ok", Version: s.parts.Version,
 		Start:   s.parts.Hub.Start(),
 		Started: s.Started.UTC().Format(time.RFC3339), Uptime: time.Since(s.Started).Seconds(),
-		Acceptors: s.Settings.Configuration().Acceptors}
+		Acceptors: s.Settings.Seeds().Acceptors}
 	err := s.Look(c, func() {
 		h.State, h.Cluster = s.state(), s.role.Header().Cluster
+		if h.Configuration = s.Loop.Configuration(); h.Configuration != nil && h.Configuration.At > 0 {
+			h.Acceptors = h.Configuration.Acceptors()
+		}
 		if s.parts.Starts != nil {
 			h.Starts = paxos.Number(s.parts.Starts())
 		}
@@ -53,9 +56,13 @@ func (s *Server) getHealth(c *router.Context) error {
 			switch {
 			case a.Silenced():
 				h.Status = "mute"
+			case a.Status().Standing == paxos.Left:
+				h.Status = "left"
 			case h.Why != "":
 				h.Status = "waiting"
 			}
+		} else if l := s.parts.Learner; l != nil && l.Left() {
+			h.Status, h.Why = "left", "it has left its cluster for a recovery: paxosctl recover goes on with that"
 		} else if h.Cluster.IsZero() {
 			h.Status = "waiting"
 			h.Why = "no quorum of acceptors has said yet which cluster this is"
@@ -127,10 +134,14 @@ const (
 
 // getReadyz says that the node can take its part, or waits to be initialised: an acceptor that votes or will, a learner
 // that has caught up once with what was chosen when it asked, a client service to which a learner has reported.
+// A node that is no member is ready: nobody misses it.
 func (s *Server) getReadyz(c *router.Context) error {
 	mute, behind, begins := "", "", ""
 	if err := s.Look(c, func() {
-		if a := s.parts.Acceptor; a != nil && a.Silenced() {
+		if l := s.parts.Learner; l != nil && l.Outside() {
+			return
+		}
+		if a := s.parts.Acceptor; a != nil && a.Missed() {
 			mute = a.Why()
 		}
 		behind, begins = s.behind(), s.whyNotReady()

@@ -89,7 +89,7 @@ func (b *addressBook) Changed() <-chan struct{} {
 	return b.changed
 }
 
-var members = paxos.Configuration{Acceptors: []paxos.NodeID{"acceptor1"}, Learners: []paxos.NodeID{"learner1"}}
+var members = paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}, Learners: []paxos.NodeID{"learner1"}}
 
 func quiet() *logrus.Entry {
 	log := logrus.New()
@@ -114,7 +114,7 @@ type testNode struct {
 // makeRole gives the role and what serves it.
 func (n *testNode) makeRole(t testing.TB, s *config.Settings, p *Parts) paxos.Role {
 	t.Helper()
-	c := s.Configuration()
+	c := s.Seeds()
 	switch s.Role {
 	case paxos.AcceptorRole:
 		disk := memfs.New()
@@ -122,22 +122,22 @@ func (n *testNode) makeRole(t testing.TB, s *config.Settings, p *Parts) paxos.Ro
 		d, found, err := node.OpenDisk(disk, "/data", s.ID, wal.Options{SegmentBytes: 1 << 20})
 		testutil.Must(t, err)
 		n.disk, p.Starts = d, d.Starts
-		p.Acceptor = acceptor.New(acceptor.Config{Node: s.ID, Configuration: c, FreshCluster: paxos.ClusterID{7},
+		p.Acceptor = acceptor.New(acceptor.Config{Node: s.ID, Seeds: c, FreshCluster: paxos.ClusterID{7},
 			FreshStore: 7, PageBytes: 1 << 20}, found.Identity)
 		return p.Acceptor
 	case paxos.ProposerRole:
-		p.Proposer = proposer.New(proposer.Config{Node: s.ID, Configuration: c, Start: 1, Seed: 1, TickMillis: 10,
+		p.Proposer = proposer.New(proposer.Config{Node: s.ID, Seeds: c, Start: 1, Seed: 1, TickMillis: 10,
 			ElectionTicks: 20, HeartbeatTicks: 5,
 			SurveyTicks: 5, ResendTicks: 20, Window: 4, MaxBatch: 100, MaxBatchBytes: 1 << 20, MaxWaiting: 1000,
 			MaxWaitingBytes: 1 << 20})
 		return p.Proposer
 	case paxos.LearnerRole:
 		p.Machine = kv.New()
-		p.Learner = learner.New(learner.Config{Node: s.ID, Configuration: c, PullTicks: 10, FinishTicks: 50,
+		p.Learner = learner.New(learner.Config{Node: s.ID, Seeds: c, PullTicks: 10, FinishTicks: 50,
 			BeatTicks: 20, PageBytes: 1 << 20}, p.Machine)
 		return p.Learner
 	default:
-		p.Session = session.New(session.Config{Node: s.ID, Configuration: c,
+		p.Session = session.New(session.Config{Node: s.ID, Seeds: c,
 			Session: paxos.SessionID(s.ID[len(s.ID)-1] - '0'), Seed: 1, Open: kv.Encode(kv.Open{}), SurveyTicks: 10,
 			ResendTicks: 40, RetryTicks: 5,
 			AbandonTicks: 1000, MaxPending: 1000, MaxBytes: 1 << 20})
@@ -162,7 +162,7 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	testutil.Must(t, set.Parse(flags))
 	testutil.Must(t, s.Check())
 	n := &testNode{id: id, address: address, url: "http://" + address, web: web,
-		hub: transport.NewHub(id, s.Configuration().Stamp(), book, quiet())}
+		hub: transport.NewHub(id, s.Seeds().Stamp(), book, quiet())}
 	measured := metrics.New(string(id), string(s.Role))
 	p := Parts{Settings: s, Hub: n.hub, Log: quiet(), Version: "test", Metrics: measured.Handler(),
 		Measures: httpio.Measures{Requests: measured.Requests("requests", "Requests.", "seconds", "Their time.")},
@@ -181,7 +181,8 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	p.Gossip, err = gossip.Start(gossip.Options{Node: id, Role: s.Role, Bind: "127.0.0.1:0", REST: address,
 		Label: "test", Fast: true})
 	testutil.Must(t, err)
-	opts := node.Options{Role: n.makeRole(t, s, &p), Network: n.hub, Tick: s.Tick, Now: time.Now, Admit: store.Admit(s)}
+	opts := node.Options{Role: n.makeRole(t, s, &p), Network: n.hub, Tick: s.Tick, Now: time.Now,
+		Admit: store.Admit(s, func() *paxos.Configuration { return nil })}
 	if n.disk != nil {
 		opts.Store = n.disk
 	}

@@ -44,7 +44,7 @@ func TestAStateIsRefusedWithItsCause(t *testing.T) {
 		"text":          {[]byte("no snapshot at all"), http.StatusBadRequest, "this is no snapshot"},
 		"half of it":    {good[:len(good)/2], http.StatusBadRequest, "the file ends at byte"},
 		"a flipped bit": {flipped, http.StatusBadRequest, "is damaged at byte"},
-		"other acceptors": {snapshotOf(t, paxos.Configuration{Acceptors: []paxos.NodeID{"a"}}.Stamp()),
+		"other acceptors": {snapshotOf(t, paxos.Seeds{Acceptors: []paxos.NodeID{"a"}}.Stamp()),
 			http.StatusBadRequest,
 			"all nodes need the same --acceptors"},
 		"no disk": {good, http.StatusConflict, "keeps no snapshots"},

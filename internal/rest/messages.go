@@ -18,17 +18,18 @@ import (
 // taken are the messages that each role takes from outside; each has an endpoint of its name.
 var taken = map[paxos.RoleName][]paxos.Kind{
 	paxos.ProposerRole: {paxos.KindPropose, paxos.KindFinish, paxos.KindHandover, paxos.KindSurveyed,
-		paxos.KindPromise, paxos.KindAccepted, paxos.KindHeard, paxos.KindNack},
+		paxos.KindPromise, paxos.KindAccepted, paxos.KindHeard, paxos.KindNack, paxos.KindConfigured},
 	paxos.AcceptorRole: {paxos.KindInit, paxos.KindSurvey, paxos.KindPrepare, paxos.KindAccept, paxos.KindHeartbeat,
 		paxos.KindHighest, paxos.KindCatchUp, paxos.KindInitialised, paxos.KindForm, paxos.KindFormed, paxos.KindEnroll,
-		paxos.KindKept, paxos.KindBegin},
+		paxos.KindKept, paxos.KindBegin, paxos.KindSurveyed, paxos.KindConfigured},
 	// What learners propose to maintain the state is proposed or refused like everything; they
 	// propose it again until it is in the log.
 	paxos.LearnerRole: {paxos.KindLearn, paxos.KindCatchUp, paxos.KindVoted, paxos.KindChosen, paxos.KindSurveyed,
 		paxos.KindNack,
 		paxos.KindHighestIs, paxos.KindStateIs, paxos.KindSnapshotAsk, paxos.KindSnapshotPart, paxos.KindProposed,
-		paxos.KindRefused},
-	paxos.ClientRole: {paxos.KindNotify, paxos.KindProposed, paxos.KindRefused, paxos.KindSurveyed},
+		paxos.KindRefused, paxos.KindConfigured},
+	paxos.ClientRole: {paxos.KindNotify, paxos.KindProposed, paxos.KindRefused, paxos.KindSurveyed,
+		paxos.KindConfigured},
 }
 
 // Take is where streams end: the same check of kinds as on the endpoints, and the loop's own.
@@ -213,7 +214,7 @@ func (s *Server) openStream(c *router.Context) error {
 	case header.Get(transport.HeaderTo) != string(s.Settings.ID):
 		return &store.Error{Code: store.WrongNode, Detail: fmt.Sprintf("this is %s, not %s", s.Settings.ID,
 			header.Get(transport.HeaderTo))}
-	case header.Get(transport.HeaderConfig) != s.stamp.String():
+	case header.Get(transport.HeaderConfig) != s.stamp.String() && s.parts.Hub.SeedsMustAgree(header):
 		return &store.Error{Code: store.WrongConfiguration, Hint: "all nodes need the same --acceptors",
 			Detail: fmt.Sprintf("this node's acceptor configuration is %s, the sender's is %s", s.stamp,
 				header.Get(transport.HeaderConfig))}

@@ -87,7 +87,7 @@ func (s *Server) page(c *router.Context) error {
 			well++
 		}
 	}
-	data.Service = serviceSummary(data.Nodes, s.Settings.Configuration())
+	data.Service = serviceSummary(data.Nodes, &s.Configuration().Set)
 	data.Summary = fmt.Sprintf("%d of %d nodes are well.", well, len(data.Nodes))
 	var b bytes.Buffer
 	if err := pageTemplate.Execute(&b, data); err != nil {
@@ -105,11 +105,11 @@ func (s *Server) page(c *router.Context) error {
 // pageNodes asks all nodes at once how they are.
 func (s *Server) pageNodes(r *http.Request) []pageNode {
 	members := s.parts.Gossip.Members()
-	config := s.Settings.Configuration()
+	config := s.Configuration()
 	for _, missing := range []struct {
 		role paxos.RoleName
 		ids  []paxos.NodeID
-	}{{paxos.AcceptorRole, config.Acceptors}, {paxos.LearnerRole, config.Learners}} {
+	}{{paxos.AcceptorRole, config.Acceptors()}, {paxos.LearnerRole, config.Learners}} {
 		for _, id := range missing.ids {
 			if !slices.ContainsFunc(members, func(m gossip.Member) bool { return m.ID == id }) {
 				members = append(members, gossip.Member{ID: id, Role: missing.role})

@@ -15,8 +15,8 @@ type leadership struct {
 // serviceSummary says whether writes and reads work, and if not, why, as far as
 // the nodes' answers tell. A write needs a leader with a quorum of acceptors, and a
 // learner that reports it; a read needs a learner, and a quorum unless it may be stale.
-func serviceSummary(nodes []pageNode, c paxos.Configuration) string {
-	needed, voting := c.Quorum(), 0
+func serviceSummary(nodes []pageNode, c *paxos.Set) string {
+	needed, voting := int(c.Write), 0
 	leads, writes, learner := false, false, false
 	for _, n := range nodes {
 		switch {
@@ -30,7 +30,7 @@ func serviceSummary(nodes []pageNode, c paxos.Configuration) string {
 		}
 	}
 	quorum := writes || voting >= needed
-	few := fmt.Sprintf("%d of %d acceptors vote, %d are needed", voting, len(c.Acceptors), needed)
+	few := fmt.Sprintf("%d of %d acceptors vote, %d are needed", voting, len(c.Disks), needed)
 	switch {
 	case !quorum && learner:
 		return "Nothing can be written, and only stale reads work: " + few + "."

@@ -11,7 +11,7 @@ import (
 
 // TestThePageSaysWhetherWritesAndReadsWork, from the answers of the nodes.
 func TestThePageSaysWhetherWritesAndReadsWork(t *testing.T) {
-	config := paxos.Configuration{Acceptors: []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"},
+	config := paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"},
 		Learners: []paxos.NodeID{"learner1"}}
 	for what, c := range map[string]struct {
 		well   string // the nodes that are
@@ -46,7 +46,7 @@ func TestThePageSaysWhetherWritesAndReadsWork(t *testing.T) {
 			}
 			nodes = append(nodes, n)
 		}
-		if got := serviceSummary(nodes, config); !strings.HasPrefix(got, c.want) {
+		if got := serviceSummary(nodes, &config.Unformed().Set); !strings.HasPrefix(got, c.want) {
 			t.Errorf("%s: %q, not %q", what, got, c.want)
 		}
 	}

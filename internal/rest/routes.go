@@ -53,8 +53,10 @@ func (s *Server) routes() http.Handler {
 	switch s.Settings.Role {
 	case paxos.ProposerRole:
 		r.on(http.MethodGet, "/leader", open, s.getLeader)
+		r.on(http.MethodPost, "/retire", operators, s.postRetire)
 	case paxos.AcceptorRole:
 		r.on(http.MethodGet, "/highest", open, s.getHighest, "timeout")
+		r.on(http.MethodPost, "/recover", operators, s.postRecover)
 	case paxos.LearnerRole:
 		s.learnerRoutes(r)
 	case paxos.ClientRole:
@@ -107,6 +109,10 @@ func (s *Server) learnerRoutes(r table) {
 	r.on(http.MethodGet, "/chosen", admin, s.reads.GetChosen, "from", "limit")
 	r.on(http.MethodGet, "/snapshot", admin, s.reads.GetSnapshot)
 	r.on(http.MethodPost, "/version", admin, s.postVersion, "timeout")
+	r.on(http.MethodGet, "/members", open, s.getMembers)
+	r.on(http.MethodPost, "/members", rootOperators, s.postMembers, "timeout")
+	r.on(http.MethodGet, "/recover", operators, s.reads.GetLeftState)
+	r.on(http.MethodPost, "/recover", operators, s.postRecover)
 	r.on(http.MethodPut, "/snapshot", peers, s.reads.PutSnapshot)
 	r.on(http.MethodGet, "/outcome", user, s.reads.GetOutcome,
 		append([]string{"key", "session", "sequence"}, httpio.ReadParameters...)...)

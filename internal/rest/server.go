@@ -58,10 +58,13 @@ type Parts struct {
 	// without waiting.
 	ClusterVersion func() *client.ClusterVersion
 	RaiseVersion   func(context.Context) (client.ClusterVersion, error)
-	Proposer       *proposer.Proposer
-	Learner        *learner.Learner
-	Machine        *kv.Machine
-	Session        *session.Session
+	// Leave and Join are the steps of a recovery at a node with a disk.
+	Leave    func(context.Context) error
+	Join     func(cluster paxos.ClusterID, store paxos.StoreID)
+	Proposer *proposer.Proposer
+	Learner  *learner.Learner
+	Machine  *kv.Machine
+	Session  *session.Session
 }
 
 // Server answers a node's HTTP.
@@ -101,7 +104,7 @@ const (
 // New makes a server, before its loop runs; Serve starts it.
 func New(p Parts) *Server {
 	life, end := context.WithCancel(context.Background())
-	s := &Server{parts: p, stamp: p.Settings.Configuration().Stamp(), end: end, hosts: newHostNames(p.Settings),
+	s := &Server{parts: p, stamp: p.Settings.Seeds().Stamp(), end: end, hosts: newHostNames(p.Settings),
 		clusterTimeout: clusterTimeout,
 		faults:         &faults{log: p.Log, panics: p.Measures.Panics, accepts: p.Measures.AcceptFailures},
 		Endpoint: &httpio.Endpoint{Node: &store.Node{Settings: p.Settings, Loop: p.Loop, Started: time.Now(),

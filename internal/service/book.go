@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"slices"
 	"sync/atomic"
 
@@ -12,14 +13,15 @@ import (
 // book is where nodes are: the fixed addresses of --peers, and what gossip
 // found. It implements transport.Resolver.
 type book struct {
-	settings *config.Settings
-	fixed    map[paxos.NodeID]string
-	gossip   atomic.Pointer[gossip.Gossip]
-	never    chan struct{}
+	seeds  *paxos.Configuration
+	known  func() *paxos.Configuration
+	fixed  map[paxos.NodeID]string
+	gossip atomic.Pointer[gossip.Gossip]
+	never  chan struct{}
 }
 
-func newBook(s *config.Settings, fixed map[paxos.NodeID]string) *book {
-	return &book{settings: s, fixed: fixed, never: make(chan struct{})}
+func newBook(s *config.Settings, fixed map[paxos.NodeID]string, known func() *paxos.Configuration) *book {
+	return &book{seeds: s.Seeds().Unformed(), known: known, fixed: fixed, never: make(chan struct{})}
 }
 
 func (b *book) use(g *gossip.Gossip) { b.gossip.Store(g) }
@@ -40,21 +42,21 @@ func (b *book) Addresses(id paxos.NodeID) []string {
 	return list
 }
 
-// RoleOf knows acceptors and learners from the configuration, which alone
-// says who they are, and the others from gossip.
+// RoleOf asks the configuration, or the seeds until one is known, and then gossip.
 func (b *book) RoleOf(id paxos.NodeID) paxos.RoleName {
-	c := b.settings.Configuration()
-	switch g := b.gossip.Load(); {
-	case c.IsAcceptor(id):
+	c := cmp.Or(b.known(), b.seeds)
+	switch {
+	case slices.Contains(c.ListedAcceptors(), id):
 		return paxos.AcceptorRole
-	case slices.Contains(c.Learners, id):
+	case c.ListsLearner(id):
 		return paxos.LearnerRole
-	case g == nil:
-		return ""
-	case slices.Contains(g.Of(paxos.ProposerRole), id):
-		return paxos.ProposerRole
-	case slices.Contains(g.Of(paxos.ClientRole), id):
-		return paxos.ClientRole
+	}
+	if g := b.gossip.Load(); g != nil {
+		for _, role := range rolesInOrder {
+			if slices.Contains(g.Of(role), id) {
+				return role
+			}
+		}
 	}
 	return ""
 }

@@ -92,7 +92,7 @@ func (f watchedFile) SyncData() error {
 	return f.r.during(deed{kind: syncs, file: f.name}, f.File.SyncData)
 }
 
-var alone = paxos.Configuration{Acceptors: []paxos.NodeID{"acceptor1"}, Learners: []paxos.NodeID{"learner1"}}
+var alone = paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}, Learners: []paxos.NodeID{"learner1"}}
 
 // watchedLoop is an acceptor that is a member, on a disk and a network that are
 // watched.
@@ -104,7 +104,8 @@ func watchedLoop(t *testing.T, r *recorder) (*node.Loop, paxos.Header) {
 		t.Fatal(err)
 	}
 	testutil.Must(t, wal.OS().Mkdir(dir))
-	a := acceptor.New(acceptor.Config{Node: "acceptor1", Configuration: alone, FreshCluster: paxos.ClusterID{1}, FreshStore: 1, PageBytes: 1 << 20}, found.Identity)
+	a := acceptor.New(acceptor.Config{Node: "acceptor1", Seeds: alone, FreshCluster: paxos.ClusterID{1}, FreshStore: 1,
+		PageBytes: 1 << 20}, found.Identity)
 	l := node.New(node.Options{Role: a, Store: disk, Network: r, Tick: time.Millisecond, Now: time.Now})
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)

@@ -17,7 +17,7 @@ import (
 // learning is what only a learner's node has.
 type learning struct {
 	disk   *node.LearnerDisk
-	config paxos.Configuration
+	config paxos.Seeds
 	heard  paxos.Adoption // what acceptors of another cluster state; of the loop
 	others chan error     // room for one: a quorum of them does
 
@@ -31,13 +31,13 @@ func (r *running) makeLearner(ctx context.Context) error {
 		return err
 	}
 	disk, found, err := node.OpenLearnerDisk(wal.OS(), dir, node.LearnerOptions{
-		Node: s.ID, Configuration: s.Configuration(), FreshStore: paxos.StoreID(random64()), Decode: kv.ReadState,
+		Node: s.ID, Seeds: s.Seeds(), FreshStore: paxos.StoreID(random64()), Decode: kv.ReadState,
 		Room: func() (int64, error) { return roomIn(dir) },
 	})
 	if err != nil {
 		return err
 	}
-	r.learner = &learning{disk: disk, config: s.Configuration(), others: make(chan error, 1)}
+	r.learner = &learning{disk: disk, config: s.Seeds(), others: make(chan error, 1)}
 	r.learner.versions.seen = map[paxos.NodeID]time.Time{}
 	for _, what := range found.Damaged {
 		r.log.Warnf("a snapshot was refused and set aside: %s", what)
@@ -50,11 +50,14 @@ func (r *running) makeLearner(ctx context.Context) error {
 		r.log.Infof("goes on from the snapshot of slot %d", found.Kept.Slot)
 	}
 	history := kv.History{Revisions: s.HistoryRevisions, Bytes: s.HistoryBytes}
-	l := learner.New(learner.Config{Node: s.ID, Counting: kv.Commands, Configuration: s.Configuration(), PullTicks: s.Ticks(pullAfter),
+	l := learner.New(learner.Config{Node: s.ID, Counting: kv.Commands, Seeds: s.Seeds(), PullTicks: s.Ticks(pullAfter),
 		FinishTicks: s.Ticks(finishAfter), BeatTicks: s.Ticks(reportEvery), PageBytes: pageBytes,
 		Store: disk.Store(), Kept: found.Kept, ReportTicks: s.Ticks(reportSnapshots), ChoreTicks: s.Ticks(choresEvery),
 		TickMillis: uint64(s.Tick.Milliseconds()), LogBytes: logBytes, Question: paxos.Number(random64() >> 1),
 		Nothing: kv.Encode(kv.Compact{Kept: true}), Sweeping: machine.Sweeping,
+		Members: machine.Members, WantsMembers: r.learner.wantsMembers(machine), Encode: kv.Encode,
+		HealTicks: healTicks(s),
+		Cluster:   disk.Cluster(), Left: disk.Left(),
 		Chores: r.learner.chores(machine, history)}, r.trace.Machine(withSteps(machine)))
 	r.role, r.parts.Learner, r.parts.Machine, r.parts.Starts, r.parts.Disk = l, l, machine, disk.Starts, r.showDisk
 	r.parts.DiskCluster = disk.Cluster
@@ -85,7 +88,13 @@ func (l *learning) own(admit func(paxos.Envelope) error) func(paxos.Envelope) er
 		if cluster.IsZero() || e.Cluster.IsZero() || e.Cluster == cluster || e.Message.Kind() == paxos.KindLocal {
 			return admit(e)
 		}
-		if m, ok := e.Message.(paxos.Surveyed); ok && l.heard.Hear(l.config, e.From, e.Cluster, m) {
+		if m, ok := e.Message.(paxos.Configured); ok && m.Configuration.Replaces(cluster) {
+			return admit(e)
+		}
+		// After a recovery, nodes of both clusters run side by side for a while. That is nobody's mistake.
+		m, ok := e.Message.(paxos.Surveyed)
+		if ok && !l.heard.Done() && l.heard.Hear(l.config, e.From, e.Cluster, m) &&
+			!l.heard.Configuration.Replaces(cluster) {
 			l.others <- l.disk.Adopt(e.Cluster)
 		}
 		return &paxos.HeaderError{Field: "cluster", Got: e.Cluster.String(), Want: cluster.String()}

@@ -148,13 +148,15 @@ func TestALearnerThatMissesSlotsLags(t *testing.T) {
 	m := measuredRole(t, paxos.LearnerRole)
 	s := m.settings
 	stores := []paxos.StoreOf{{Acceptor: "acceptor1", Store: 11}, {Acceptor: "acceptor2", Store: 12}, {Acceptor: "acceptor3", Store: 13}}
-	l := learner.New(learner.Config{Node: s.ID, Configuration: s.Configuration(), PullTicks: 10, FinishTicks: 50, BeatTicks: 20, PageBytes: 1 << 20}, kv.New())
+	l := learner.New(learner.Config{Node: s.ID, Seeds: s.Seeds(), PullTicks: 10, FinishTicks: 50, BeatTicks: 20,
+		PageBytes: 1 << 20}, kv.New())
 	r := &running{settings: s, measured: m.measured}
 	r.parts.Learner = l
 	r.learnerMetrics(m.set.Group(nil))
 	handler := m.set.Handler()
 	from := func(id paxos.NodeID, message paxos.Message) {
-		l.Step(paxos.Envelope{From: id, To: s.ID, Cluster: paxos.ClusterID{1}, Config: s.Configuration().Stamp(), Message: message})
+		l.Step(paxos.Envelope{From: id, To: s.ID, Cluster: paxos.ClusterID{1}, Config: s.Seeds().Stamp(),
+			Message: message})
 	}
 	for _, store := range stores {
 		from(store.Acceptor, paxos.Surveyed{Standing: paxos.Member, Store: store.Store, Stores: stores})

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"strings"
@@ -34,6 +35,7 @@ func (r *running) showMetrics() {
 	r.loopMetrics(set)
 	r.networkMetrics(set)
 	r.securityMetrics(set)
+	r.configurationMetrics(set)
 	g := set.Group(func(read func()) error {
 		ctx, cancel := context.WithTimeout(context.Background(), lookLimit)
 		defer cancel()
@@ -70,14 +72,12 @@ func (r *running) loopMetrics(set *metrics.Set) {
 	set.Gauge("paxos_inbox_messages", "Messages and looks that wait for the loop; there is room for 4096. Commands of requests that come together are one.", func() float64 { return float64(loop.Waiting()) })
 	set.Counters("paxos_messages_stepped_total", "Messages that the role took, by kind.", "kind", func(emit metrics.Emit) {
 		for kind := range counts.StepsOf {
-			if paxos.Kind(kind) != paxos.KindReserved {
-				emit(paxos.Kind(kind).String(), float64(counts.StepsOf[kind].Load()))
-			}
+			emit(paxos.Kind(kind).String(), float64(counts.StepsOf[kind].Load()))
 		}
 	})
 	set.Counters("paxos_messages_sent_total", "Messages that the role sent to other nodes, by kind.", "kind", func(emit metrics.Emit) {
 		for kind := range counts.SentOf {
-			if k := paxos.Kind(kind); k != paxos.KindLocal && k != paxos.KindReserved {
+			if paxos.Kind(kind) != paxos.KindLocal {
 				emit(paxos.Kind(kind).String(), float64(counts.SentOf[kind].Load()))
 			}
 		}
@@ -108,6 +108,20 @@ func (r *running) networkMetrics(set *metrics.Set) {
 	if r.parts.Proposer == nil && r.parts.Session == nil {
 		set.Gauge("paxos_leader_known", leaderKnown, func() float64 { return yes(r.leaderHint() != "") })
 	}
+}
+
+// configurationMetrics tell of the newest configuration that the node knows.
+func (r *running) configurationMetrics(set *metrics.Set) {
+	gauge := func(name, help string, of func(*paxos.Configuration) float64) {
+		set.Gauge(name, help, func() float64 {
+			return of(cmp.Or(r.parts.Loop.Configuration(), r.settings.Seeds().Unformed()))
+		})
+	}
+	gauge("paxos_configuration_number",
+		"Number of the newest configuration that this node knows: so often the members changed.",
+		func(c *paxos.Configuration) float64 { return float64(c.Number) })
+	gauge("paxos_configuration_complete", "0 while a change of members is under way: those who leave are still needed.",
+		func(c *paxos.Configuration) float64 { return yes(c.Complete()) })
 }
 
 func (r *running) securityMetrics(set *metrics.Set) {

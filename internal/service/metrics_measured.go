@@ -82,21 +82,14 @@ func measure(s *config.Settings) *measured {
 		m.server.ReadAnswered, m.server.ReadRefused = outcomes[0], outcomes[1]
 	case paxos.ClientRole:
 		m.watch, m.each = measureSending(set), true
-		learners := s.Configuration().Learners
-		words := make([]string, len(learners))
-		for i, id := range learners {
-			words[i] = string(id)
-		}
-		m.server.Served = map[paxos.NodeID]*metrics.Count{}
-		for i, c := range set.Counts("paxos_reads_served_total", "Reads that were passed on, by the learner that answered.", "learner", words...) {
-			m.server.Served[learners[i]] = c
-		}
+		m.server.Served = set.OpenCounts("paxos_reads_served_total",
+			"Reads that were passed on, by the learner that answered.", "learner", s.Learners...)
 	}
 	return m
 }
 
 // byReason are counters by reason; those that are not asked for are nil.
-type byReason [paxos.DiskFull + 1]*metrics.Count
+type byReason [paxos.UnknownConfiguration + 1]*metrics.Count
 
 func countReasons(set *metrics.Set, name, help string, reasons ...paxos.Reason) (list byReason) {
 	words := make([]string, len(reasons))
@@ -180,7 +173,8 @@ type voting struct {
 func measureVoting(set *metrics.Set) *voting {
 	return &voting{
 		nacks: countReasons(set, "paxos_nacks_total", "Refusals, by reason: preempted are duels and old leaders, not-member is an acceptor that does not vote, two-values a broken invariant.",
-			paxos.Preempted, paxos.BelowFloor, paxos.TooFar, paxos.NotMember, paxos.TwoValues),
+			paxos.Preempted, paxos.BelowFloor, paxos.TooFar, paxos.NotMember, paxos.TwoValues,
+			paxos.UnknownConfiguration),
 		truncations: set.Count("paxos_truncations_total", "How often the log was truncated."),
 	}
 }

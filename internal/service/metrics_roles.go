@@ -34,8 +34,8 @@ func (r *running) proposerMetrics(g *metrics.Group) {
 	g.Gauge("paxos_next_slot", "The first slot for which it proposed nothing when it last led.", func() float64 { return float64(st.Next) })
 	g.Gauge("paxos_acceptors_answering", "Acceptors that answer this proposer and may vote.", func() float64 { return float64(st.Answering) })
 	g.Gauge("paxos_acceptors_needed", "Acceptors that a quorum needs.", func() float64 { return float64(st.Needed) })
-	acceptors := float64(len(r.settings.Acceptors))
-	g.Gauge("paxos_acceptors_configured", "Acceptors of the cluster: who may vote at all.", func() float64 { return acceptors })
+	g.Gauge("paxos_acceptors_configured", "Acceptors of the cluster: who may vote at all.",
+		func() float64 { return float64(len(st.Acceptors)) })
 	g.Gauge("paxos_failures_tolerated", "How many more acceptors may fail now: answering less needed. Below 0, so many are missing for a write.",
 		func() float64 { return float64(st.Answering - st.Needed) })
 	g.Gauge("paxos_acceptors_cloned", cloned, func() float64 {
@@ -49,6 +49,8 @@ func (r *running) proposerMetrics(g *metrics.Group) {
 	})
 }
 
+const outside = "1 if this node is no member, and no member is missing for that: it waits to be added, or has left."
+
 const cloned = "Acceptors whose words this node refuses for good: their disks were rolled back or copied."
 
 // acceptorMetrics tell whether it votes, and what it holds.
@@ -57,6 +59,7 @@ func (r *running) acceptorMetrics(g *metrics.Group) {
 	var st acceptor.Status
 	g.First(func() { st = a.Status() })
 	g.Gauge("paxos_voting", "1 if this acceptor votes; if not, /health says why.", func() float64 { return yes(st.Standing == paxos.Member && !a.Silenced()) })
+	g.Gauge("paxos_outside", outside, func() float64 { return yes(a.Outside()) })
 	g.Gauge("paxos_promise_ballot_number", "Number of the highest ballot that it promised.", func() float64 { return float64(st.Promise.Number) })
 	g.Gauge("paxos_accepted_slots", "Slots whose accepted value it holds: the log that is not truncated yet.", func() float64 { return float64(st.Accepted) })
 	g.Gauge("paxos_accepted_highest_slot", "The highest slot that it accepted a value in.", func() float64 { return float64(st.Highest) })
@@ -86,6 +89,7 @@ func (r *running) learnerMetrics(g *metrics.Group) {
 		}
 		return r.seconds(st.Stalled)
 	})
+	g.Gauge("paxos_outside", outside, func() float64 { return yes(l.Outside()) })
 	g.Gauge("paxos_open_slots", "Slots whose votes it counts.", func() float64 { return float64(st.Open) })
 	g.Gauge("paxos_behind_truncated_log", "1 while what it lacks is truncated: only another learner's snapshot helps.", func() float64 { return yes(st.Behind != 0) })
 	g.Gauge("paxos_acceptors_cloned", cloned, func() float64 { return float64(len(st.Clones)) })

@@ -83,8 +83,12 @@ func (r *running) makeAcceptor(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	config := acceptor.Config{Node: s.ID, Configuration: s.Configuration(), FreshStore: paxos.StoreID(random64()), Run: paxos.StartID(random64()),
-		PageBytes: pageBytes, LargeBytes: largeBytes, Snapshots: s.TruncateLearners, TruncateSlots: truncateSlots, KeepBytes: valueBytes}
+	config := acceptor.Config{
+		Node: s.ID, Seeds: s.Seeds(), FreshStore: paxos.StoreID(random64()), Run: paxos.StartID(random64()),
+		PageBytes: pageBytes, LargeBytes: largeBytes, KeepBytes: valueBytes,
+		Snapshots: s.TruncateLearners, TruncateSlots: truncateSlots,
+		TellTicks: s.Ticks(reportSnapshots), HealTicks: healTicks(s),
+	}
 	random(config.FreshCluster[:])
 	var recovery *acceptor.Recovery
 	var traced []paxos.Record
@@ -113,7 +117,7 @@ func (r *running) makeAcceptor(ctx context.Context) error {
 	if err := r.trace.Found(found.Identity, traced, found.Mute); err != nil {
 		return err
 	}
-	a := recovery.Acceptor(found.Mute)
+	a := recovery.Acceptor(found.Mute, found.Damaged)
 	if why := a.Why(); why != "" {
 		r.log.Warnf("this acceptor does not vote: %s", why)
 	}
@@ -124,10 +128,11 @@ func (r *running) makeAcceptor(ctx context.Context) error {
 func (r *running) makeProposer() {
 	s := r.settings
 	p := proposer.New(proposer.Config{
-		Node: s.ID, Configuration: s.Configuration(), Start: paxos.StartID(random64()), Seed: random64(),
+		Node: s.ID, Seeds: s.Seeds(), Start: paxos.StartID(random64()), Seed: random64(),
 		TickMillis: uint64(s.Tick.Milliseconds()), ElectionTicks: s.Ticks(s.Election), HeartbeatTicks: s.Ticks(s.Heartbeat),
 		SurveyTicks: s.Ticks(s.Election / surveysPerPeriod), ResendTicks: s.Ticks(resendAfter),
-		Window: s.Window, MaxBatch: batchCommands, MaxBatchBytes: max(batchBytes, s.MaxValueBytes),
+		TellTicks: s.Ticks(reportSnapshots), Window: s.Window,
+		MaxBatch: batchCommands, MaxBatchBytes: max(batchBytes, s.MaxValueBytes),
 		MaxWaiting: waitingCommands, MaxWaitingBytes: waitingBytes,
 		Counting: kv.Commands, Frees: func(c paxos.Command) bool { return kv.Frees(c.Body) },
 	})
@@ -136,7 +141,8 @@ func (r *running) makeProposer() {
 
 func (r *running) makeSession() {
 	s := r.settings
-	c := session.New(session.Config{Node: s.ID, Counting: kv.Commands, Configuration: s.Configuration(), Session: paxos.SessionID(random64()), Seed: random64(),
+	c := session.New(session.Config{Node: s.ID, Counting: kv.Commands, Seeds: s.Seeds(),
+		Session: paxos.SessionID(random64()), Seed: random64(),
 		SurveyTicks: s.Ticks(pullAfter), ResendTicks: s.Ticks(sendAgainAfter), RetryTicks: s.Ticks(retryAfter),
 		AbandonTicks: s.Ticks(abandonAfter), KeptOutcomes: keptOutcomes, KeptBytes: keptBytes, FreshTicks: s.Ticks(freshAfter), MaxPending: pendingCommands, MaxBytes: batchBytes,
 		Open: kv.Encode(kv.Open{}), Touch: kv.Encode(kv.Touch{}), TouchTicks: s.Ticks(touchAfter), PendingBytes: pendingBytes})

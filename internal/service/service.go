@@ -6,6 +6,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,7 +31,6 @@ import (
 	"paxos/internal/transport"
 	"paxos/internal/wal"
 	"paxos/paxos"
-	"paxos/proposer"
 )
 
 // How long a stopping node takes at most for each part.
@@ -56,21 +56,38 @@ type running struct {
 	book     *book
 	listener net.Listener
 	trace    *audit.Writer // nil unless a test asks for it
+	restarts chan *restart // room for one
 }
 
 // Run runs a node until ctx ends (nil) or until it must not go on.
-func Run(ctx context.Context, s *config.Settings, log io.Writer) (err error) {
+func Run(ctx context.Context, s *config.Settings, log io.Writer) error {
 	entry, err := logging.New(log, s.LogLevel, s.LogFormat, s.ID)
 	if err != nil {
 		return err
 	}
-	r := &running{settings: s, log: entry}
-	defer func() {
-		if err == nil {
+	for {
+		r := &running{settings: s, log: entry, restarts: make(chan *restart, 1)}
+		err := r.run(ctx)
+		if _, again := errors.AsType[*restart](err); again && ctx.Err() == nil {
+			continue
+		} else if again || err == nil {
 			entry.Info("stopped") // after all else: local.ToldToStop
+			return nil
+		}
+		return err
+	}
+}
+
+// run runs one life of the node. A *restart asks for another one.
+func (r *running) run(ctx context.Context) (err error) {
+	s := r.settings
+	defer r.unlock()
+	defer func() {
+		r.close()
+		if again, ok := errors.AsType[*restart](err); ok {
+			err = cmp.Or(r.prepareRestart(again), err)
 		}
 	}()
-	defer r.close()
 	// The disk first: a second process on it says who holds it, and not that
 	// its address is taken.
 	if err := r.build(ctx); err != nil {
@@ -127,13 +144,14 @@ func (r *running) build(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.book = newBook(r.settings, fixed)
-	hub := transport.NewHub(r.settings.ID, r.settings.Configuration().Stamp(), r.book, r.log)
+	r.book = newBook(r.settings, fixed, r.configuration)
+	hub := transport.NewHub(r.settings.ID, r.settings.Seeds().Stamp(), r.book, r.log)
 	if err := r.secure(hub); err != nil {
 		return err
 	}
-	opts := node.Options{Role: r.role, Network: hub, Tick: r.settings.Tick, Admit: store.Admit(r.settings),
-		Now: time.Now, Meter: r.measured}
+	opts := node.Options{Role: r.role, Network: hub, Tick: r.settings.Tick,
+		Admit: store.Admit(r.settings, r.configuration),
+		Now:   time.Now, Meter: r.measured}
 	if r.disk != nil {
 		opts.Store, opts.Admit = r.disk, r.withRoom(opts.Admit)
 	}
@@ -145,6 +163,7 @@ func (r *running) build(ctx context.Context) error {
 	}
 	r.parts.Loop = node.New(opts)
 	r.parts.Hub, r.parts.Settings, r.parts.Log, r.parts.Version = hub, r.settings, r.log, Version()
+	r.parts.Leave, r.parts.Join = r.leave, r.joinRecovered
 	r.showMetrics()
 	r.parts.Metrics, r.parts.Measures = r.measured.set.Handler(), r.measured.server
 	return nil
@@ -208,6 +227,8 @@ func (r *running) serve(ctx context.Context) error {
 	group.Go(func() error { return server.Serve(r.listener) })
 	group.Go(func() error { r.watch(groupCtx); return nil })
 	group.Go(func() error { return r.keepVersion(groupCtx) })
+	group.Go(func() error { return r.followMembers(groupCtx) })
+	group.Go(func() error { return r.awaitRestart(groupCtx) })
 	if r.disk != nil {
 		group.Go(func() error { return r.watchSpace(groupCtx) })
 	}
@@ -228,6 +249,9 @@ func (r *running) serve(ctx context.Context) error {
 		return nil
 	})
 	err := group.Wait()
+	if _, again := errors.AsType[*restart](err); again {
+		return err
+	}
 	if err != nil && !errors.Is(err, context.Canceled) {
 		r.log.WithError(err).Error("the node ends")
 		return err
@@ -273,51 +297,6 @@ func (r *running) hearOfTheGone() {
 	})
 }
 
-// watch tells the role whom discovery has found, and others who leads.
-func (r *running) watch(ctx context.Context) {
-	var look <-chan time.Time
-	if r.parts.Proposer != nil {
-		ticker := time.NewTicker(100 * time.Millisecond)
-		defer ticker.Stop()
-		look = ticker.C
-	}
-	var last string
-	for ctx.Err() == nil {
-		changed := r.gossip.Changed()
-		d := paxos.Directory{Proposers: r.gossip.Of(paxos.ProposerRole), Clients: r.gossip.Of(paxos.ClientRole), Leader: r.gossip.Leader().Leader}
-		if now := fmt.Sprint(d); now != last {
-			last = now
-			_ = r.parts.Loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: d})
-		}
-		for same := true; same; {
-			r.tellLeader(ctx)
-			select {
-			case <-changed:
-				same = false
-			case <-look:
-			case <-ctx.Done():
-				return
-			}
-		}
-	}
-}
-
-func (r *running) tellLeader(ctx context.Context) {
-	p := r.parts.Proposer
-	if p == nil {
-		return
-	}
-	var st proposer.Status
-	if r.parts.Loop.Inspect(ctx, func() { st = p.Status() }) != nil {
-		return
-	}
-	hint := gossip.Hint{}
-	if st.Leading {
-		hint = gossip.Hint{Leader: r.settings.ID, Ballot: st.Ballot}
-	}
-	r.gossip.SetLeader(hint)
-}
-
 func (r *running) close() {
 	if r.gossip != nil {
 		ctx, cancel := context.WithTimeout(context.Background(), leaveLimit)
@@ -343,6 +322,9 @@ func (r *running) close() {
 	if err := r.trace.Close(); err != nil {
 		r.log.WithError(err).Warn("closing the trace")
 	}
+}
+
+func (r *running) unlock() {
 	if r.lock != nil {
 		_ = r.lock.Unlock()
 	}

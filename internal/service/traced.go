@@ -16,7 +16,8 @@ func (r *running) beginTrace() error {
 	if dir == "" {
 		return nil
 	}
-	w, err := audit.Create(dir, audit.Start{Node: r.settings.ID, Process: random64(), Configuration: r.settings.Configuration(), Started: time.Now()})
+	w, err := audit.Create(dir,
+		audit.Start{Node: r.settings.ID, Process: random64(), Seeds: r.settings.Seeds(), Started: time.Now()})
 	if err != nil {
 		return fmt.Errorf("%s: %w", audit.TraceVariable, err)
 	}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -59,6 +60,9 @@ func (r *running) keepVersion(ctx context.Context) error {
 func (r *running) lookAtVersion(ctx context.Context) (first bool, err error) {
 	if err := r.parts.Hub.Newer(); err != nil {
 		return false, err
+	}
+	if c := r.configuration(); c != nil && c.At > 0 {
+		r.parts.Hub.Raise(paxos.MembersVersion)
 	}
 	version := r.parts.Hub.Version()
 	if r.learner != nil {
@@ -169,8 +173,8 @@ func (r *running) missing(version paxos.Number, now time.Time) []paxos.NodeID {
 			v.seen[id] = now
 		}
 	}
-	c := r.settings.Configuration()
-	nodes := slices.Concat(c.Acceptors, c.Learners)
+	c := cmp.Or(r.configuration(), r.settings.Seeds().Unformed())
+	nodes := slices.Concat(c.ListedAcceptors(), c.ListedLearners())
 	for id, at := range v.seen {
 		if now.Sub(at) > heardWithin {
 			delete(v.seen, id)
@@ -200,5 +204,14 @@ func (l *learning) chores(machine *kv.Machine, keep kv.History) func(paxos.LogTi
 			bodies = append(bodies, kv.Encode(*raise))
 		}
 		return proposing(bodies)
+	}
+}
+
+// wantsMembers tells when the first configuration is to be proposed: from the version on that has it, and together with
+// the Raise to that version, so that one slot does both.
+func (l *learning) wantsMembers(machine *kv.Machine) func() bool {
+	return func() bool {
+		raise := l.versions.proposed.Load()
+		return machine.WantsMembers() || raise != nil && raise.Version == paxos.MembersVersion
 	}
 }

@@ -34,27 +34,22 @@ func (e *UnknownError) Error() string {
 	return fmt.Sprintf("%s is whole and cannot be read: %s: written by a newer version?", e.File, e.Reason)
 }
 
-// ForeignError says that a file is whole and belongs to another cluster, or was
-// made under another configuration.
+// ForeignError says that a file is whole and belongs to another cluster.
 type ForeignError struct {
 	File       string
-	What       string // "cluster" or "configuration"
 	Have, Want string
 }
 
 // Error implements error.
 func (e *ForeignError) Error() string {
-	return fmt.Sprintf("%s belongs to %s %s, this learner to %s", e.File, e.What, e.Have, e.Want)
+	return fmt.Sprintf("%s belongs to cluster %s, this learner to %s", e.File, e.Have, e.Want)
 }
 
-// checkHeader compares what a file is of with what it should be of; a cluster
-// that is not known yet may be any.
-func checkHeader(file string, h Header, cluster paxos.ClusterID, config paxos.Stamp) error {
-	switch {
-	case !cluster.IsZero() && h.Cluster != cluster:
-		return &ForeignError{file, "cluster", h.Cluster.String(), cluster.String()}
-	case h.Config != config:
-		return &ForeignError{file, "configuration", h.Config.String(), config.String()}
+// checkHeader compares the cluster of a file with the one it should be of; one that is not known yet may be any. The
+// configuration may be any that the cluster has had.
+func checkHeader(file string, h Header, cluster paxos.ClusterID) error {
+	if !cluster.IsZero() && h.Cluster != cluster {
+		return &ForeignError{file, h.Cluster.String(), cluster.String()}
 	}
 	return nil
 }

@@ -96,7 +96,7 @@ func same(a paxos.State, b toy) bool {
 }
 
 func options(disk *memfs.Disk) snapshot.Options {
-	return snapshot.Options{FS: disk, Dir: dir, Cluster: cluster, Config: stamp, Decode: readToy}
+	return snapshot.Options{FS: disk, Dir: dir, Cluster: cluster, Decode: readToy}
 }
 
 func open(t testing.TB, disk *memfs.Disk) (*snapshot.Keeper, snapshot.Found) {

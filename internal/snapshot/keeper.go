@@ -24,7 +24,6 @@ type Options struct {
 	// first one is kept.
 	Cluster paxos.ClusterID
 	Bind    func(paxos.ClusterID) error
-	Config  paxos.Stamp // under which snapshots must have been made
 	// Raise, unless nil, makes durable which version the cluster has, before a
 	// snapshot of that version is kept. It is called if states have a Version.
 	Raise func(paxos.Number) error
@@ -185,9 +184,9 @@ func (k *Keeper) look(name string, slot paxos.Slot, decode bool) (w which, state
 			Reason: fmt.Sprintf("it is the snapshot of slot %d under the name of another", h.Slot)}
 	}
 	if k.opts.Cluster.IsZero() {
-		return w, nil, &ForeignError{path, "cluster", h.Cluster.String(), "none yet"}
+		return w, nil, &ForeignError{path, h.Cluster.String(), "none yet"}
 	}
-	if err := checkHeader(path, h, k.opts.Cluster, k.opts.Config); err != nil {
+	if err := checkHeader(path, h, k.opts.Cluster); err != nil {
 		return w, nil, err
 	}
 	if !decode {
@@ -317,3 +316,6 @@ func Exists(fsys wal.FS, dir string) (bool, error) {
 	names, err := fsys.ReadDir(dir)
 	return slices.ContainsFunc(names, func(name string) bool { return wholeSlot(name) != 0 }), err
 }
+
+// Endings are those of the names of all files that a Keeper takes up.
+func Endings() []string { return []string{wholeSuffix, incomingSuffix} }

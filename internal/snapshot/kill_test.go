@@ -20,7 +20,7 @@ import (
 const child = "PAXOS_TEST_SNAPSHOT_CHILD"
 
 func realOptions(dir string) snapshot.Options {
-	return snapshot.Options{FS: wal.OS(), Dir: dir, Cluster: cluster, Config: stamp, Decode: readToy}
+	return snapshot.Options{FS: wal.OS(), Dir: dir, Cluster: cluster, Decode: readToy}
 }
 
 // live takes the snapshot of slot 30 from elsewhere and saves that of slot 40.

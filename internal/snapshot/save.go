@@ -22,7 +22,7 @@ func (k *Keeper) save(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 		return nil, fmt.Errorf("a snapshot of slot %d of cluster %q was asked for", h.Slot, m.Cluster.String())
 	}
 	name := wholeName(h.Slot)
-	if err := checkHeader(name, h, k.opts.Cluster, k.opts.Config); err != nil {
+	if err := checkHeader(name, h, k.opts.Cluster); err != nil {
 		return nil, err
 	}
 	if last, _ := k.slots(); h.Slot <= last {

@@ -93,7 +93,6 @@ func TestAForeignSnapshotEndsTheNode(t *testing.T) {
 	var foreign *snapshot.ForeignError
 	for name, change := range map[string]func(*snapshot.Options){
 		"cluster": func(o *snapshot.Options) { o.Cluster = paxos.ClusterID{9} }, "none yet": func(o *snapshot.Options) { o.Cluster = paxos.ClusterID{} },
-		"configuration": func(o *snapshot.Options) { o.Config.Acceptors++ },
 	} {
 		o := options(disk)
 		change(&o)
@@ -102,10 +101,9 @@ func TestAForeignSnapshotEndsTheNode(t *testing.T) {
 		}
 	}
 	for name, m := range map[string]paxos.SaveSnapshot{
-		"cluster":       {Cluster: paxos.ClusterID{9}, Config: stamp, State: stateAt(30, 1)},
-		"no cluster":    {Config: stamp, State: stateAt(30, 1)},
-		"configuration": {Cluster: cluster, State: stateAt(30, 1)},
-		"nothing":       {Cluster: cluster, Config: stamp, State: toy{applied: 1}},
+		"cluster":    {Cluster: paxos.ClusterID{9}, Config: stamp, State: stateAt(30, 1)},
+		"no cluster": {Config: stamp, State: stateAt(30, 1)},
+		"nothing":    {Cluster: cluster, Config: stamp, State: toy{applied: 1}},
 	} {
 		k, _ := open(t, disk)
 		if _, err := k.Do(m); err == nil {

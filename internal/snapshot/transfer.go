@@ -250,7 +250,7 @@ func (k *Keeper) examine(i *incoming) (Header, paxos.State, error) {
 	if w.slot != i.slot || w.size != i.size || !bytes.Equal(w.digest[:], i.digest[:]) {
 		return h, nil, &DamageError{File: name, Reason: "it is another snapshot than its parts said"}
 	}
-	if err := checkHeader(name, h, k.opts.Cluster, k.opts.Config); err != nil {
+	if err := checkHeader(name, h, k.opts.Cluster); err != nil {
 		return h, nil, err
 	}
 	state, err := load(i.file, name, k.opts.Decode)

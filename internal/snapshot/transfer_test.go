@@ -242,27 +242,19 @@ func TestWhatCannotBeASnapshotIsRefusedAtOnce(t *testing.T) {
 	}
 }
 
-func TestAForeignSnapshotIsThrownAway(t *testing.T) {
-	for _, what := range []string{"cluster", "configuration"} {
+func TestASnapshotOfAnotherClusterIsThrownAwayAndOneOfAnotherConfigurationIsNot(t *testing.T) {
+	for _, of := range []paxos.ClusterID{{9}, cluster} {
 		o := options(memfs.NewWith(dir))
-		m := paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(20, 100)}
-		switch what {
-		case "cluster":
-			m.Cluster = paxos.ClusterID{9}
-			o.Cluster = m.Cluster
-		case "configuration":
-			m.Config.Number++
-			o.Config = m.Config
-		}
+		o.Cluster = of
 		from, _, err := snapshot.Open(o)
 		testutil.Must(t, err)
-		_, err = from.Do(m)
+		_, err = from.Do(paxos.SaveSnapshot{Cluster: of, Config: paxos.Stamp{Number: 7}, State: stateAt(20, 100)})
 		testutil.Must(t, err)
 		disk := memfs.NewWith(dir)
 		to, _ := open(t, disk)
 		w, _ := mustWrite(t, to, part(t, from, 0, 0))
-		if w.Damaged == "" || w.State != nil || len(disk.Files()) != 0 {
-			t.Errorf("another %s: %q, files %q", what, w.Damaged, disk.Files())
+		if thrown := w.Damaged != "" && w.State == nil && len(disk.Files()) == 0; thrown != (of != cluster) {
+			t.Errorf("of cluster %s: %q, files %q", of, w.Damaged, disk.Files())
 		}
 	}
 }

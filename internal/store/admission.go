@@ -2,7 +2,6 @@ package store
 
 import (
 	"errors"
-	"slices"
 	"strings"
 
 	"paxos/internal/config"
@@ -35,16 +34,15 @@ const (
 
 // admission is what is let into the log.
 type admission struct {
-	limits   kv.Limits
-	learners []paxos.NodeID
+	limits kv.Limits
 }
 
 // Admit keeps out of the log what the state machine cannot read, and what is
 // too large. The loop asks it about what comes from outside, over a stream or
 // by POST. Commands without a session are for learners alone, who propose them
-// over their streams.
-func Admit(s *config.Settings) func(paxos.Envelope) error {
-	a := admission{LimitsOf(s), s.Configuration().Learners}
+// over their streams; known gives the configuration that lists them.
+func Admit(s *config.Settings, known func() *paxos.Configuration) func(paxos.Envelope) error {
+	a := admission{LimitsOf(s)}
 	return func(e paxos.Envelope) error {
 		byHand := strings.HasPrefix(string(e.From), paxos.LocalPrefix)
 		switch m := e.Message.(type) {
@@ -57,7 +55,8 @@ func Admit(s *config.Settings) func(paxos.Envelope) error {
 			if n := (paxos.Value{Commands: m.Commands}).Size(); byHand && n > most {
 				return kv.Oversize("the commands have %d bytes in all, at most %d are allowed in one request", n, most)
 			}
-			return a.commands(m.Commands, slices.Contains(a.learners, e.From))
+			c := known()
+			return a.commands(m.Commands, c != nil && c.ListsLearner(e.From))
 		case paxos.Accept:
 			return a.accept(m, byHand)
 		}

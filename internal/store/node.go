@@ -33,6 +33,14 @@ type Node struct {
 // paxos.AskRead and paxos.Clock.
 func (n *Node) Clock() int64 { return int64(time.Since(n.Started)) + 1 }
 
+// Configuration is the newest that the node knows. Until it knows one, it is made of the seeds, without store ids.
+func (n *Node) Configuration() *paxos.Configuration {
+	if c := n.Loop.Configuration(); c != nil {
+		return c
+	}
+	return n.Settings.Seeds().Unformed()
+}
+
 // Limits are what the store takes, as the settings say.
 func (n *Node) Limits() kv.Limits { return LimitsOf(n.Settings) }
 

@@ -42,7 +42,13 @@ func NewReader(n *Node, l *learner.Learner, m *kv.Machine) *Reader {
 // Behind says why this learner's state is of no use, "" if it is of use. It must be
 // called in the loop.
 func (r *Reader) Behind() string {
-	if r.Learner == nil || r.Learner.Behind() == 0 {
+	switch {
+	case r.Learner == nil:
+		return ""
+	case r.Learner.Outside():
+		return fmt.Sprintf("%s is no member of the cluster, and is told nothing: paxosctl member list says why",
+			r.Settings.ID)
+	case r.Learner.Behind() == 0:
 		return ""
 	}
 	return fmt.Sprintf("%s has applied the slots below %d, the acceptors have truncated those below %d: it waits "+

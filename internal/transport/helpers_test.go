@@ -65,7 +65,7 @@ func (b *table) Changed() <-chan struct{} {
 	return b.changed
 }
 
-var config = paxos.Configuration{Acceptors: []paxos.NodeID{"acceptor1"}}.Stamp()
+var config = paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}}.Stamp()
 
 func newHub(t testing.TB, resolver Resolver) *Hub {
 	t.Helper()

@@ -94,6 +94,12 @@ func (h *Hub) Raise(version paxos.Number) {
 	}
 }
 
+// SeedsMustAgree reports whether a peer that asks for a stream with this header needs this node's seeds. From the
+// version on in which the members can change, seeds may be out of date.
+func (h *Hub) SeedsMustAgree(header http.Header) bool {
+	return max(h.Version(), versionIn(header, HeaderVersion)) < paxos.MembersVersion
+}
+
 // wrongRelease says why there is no stream, if that is a matter of releases, and "" if not.
 func wrongRelease(err error) string {
 	var newer *paxos.NewerError

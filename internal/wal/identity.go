@@ -16,8 +16,9 @@ import (
 
 const (
 	identityName = "identity"
-	// IdentityFormat is the version of the identity file that is written here.
-	IdentityFormat = 1
+	// IdentityFormat is the newest version of the identity file. Format 2 has a configuration, or a standing that
+	// comes with one. What format 1 can say is written as that.
+	IdentityFormat = 2
 	// maxIdentityBytes is far above what any configuration needs.
 	maxIdentityBytes = 1 << 20
 )
@@ -86,7 +87,7 @@ func ReadIdentity(fsys FS, dir string) (s Stored, found bool, err error) {
 // crash leaves either the old one or the new one. After an error, either may be
 // there and the caller must end.
 func WriteIdentity(fsys FS, dir string, s Stored) error {
-	s.Format = IdentityFormat
+	s.Format = formatOf(&s.Identity)
 	text, err := encodeIdentity(s)
 	if err != nil {
 		return fmt.Errorf("identity: %w", err)
@@ -138,7 +139,7 @@ func decodeIdentity(text []byte) (s Stored, reason string) {
 	switch {
 	case version.Format > IdentityFormat:
 		return Stored{Format: version.Format}, ""
-	case version.Format < IdentityFormat:
+	case version.Format == 0:
 		return s, "no identity has format 0"
 	}
 	if err := json.Unmarshal(text[:cut], &s); err != nil {
@@ -147,10 +148,20 @@ func decodeIdentity(text []byte) (s Stored, reason string) {
 	if s = s.unsigned(); s.Version > paxos.Reads {
 		return s, ""
 	}
-	if again, err := encodeIdentity(s); err != nil || !bytes.Equal(again, text) {
+	if again, err := encodeIdentity(s); err != nil || !bytes.Equal(again, text) || s.Format != formatOf(&s.Identity) {
 		return s, "it says more, or other, than an identity does"
 	}
+	if c := s.Configuration; c != nil && c.Check() != nil {
+		return s, c.Check().Error()
+	}
 	return s, ""
+}
+
+func formatOf(id *paxos.Identity) uint32 {
+	if id.Configuration == nil && id.Standing <= paxos.Mute {
+		return 1
+	}
+	return 2
 }
 
 func readAll(fsys FS, name string) ([]byte, error) {

@@ -16,9 +16,10 @@ import (
 	"paxos/test/testutil"
 )
 
-var someone = wal.Stored{Format: wal.IdentityFormat, Starts: 1<<64 - 1, Identity: paxos.Identity{
+var someone = wal.Stored{Format: 1, Starts: 1<<64 - 1, Identity: paxos.Identity{
 	Standing: paxos.Forming, Cluster: bind.Cluster, Node: "acceptor2", Store: bind.Store,
-	Config: paxos.Configuration{Number: 3, Acceptors: []paxos.NodeID{"acceptor1", "acceptor2"}, Learners: []paxos.NodeID{"learner1"}},
+	Config: paxos.Seeds{Number: 3, Acceptors: []paxos.NodeID{"acceptor1", "acceptor2"},
+		Learners: []paxos.NodeID{"learner1"}},
 }}
 
 func TestIdentityIsReadAsItWasWritten(t *testing.T) {
@@ -26,7 +27,7 @@ func TestIdentityIsReadAsItWasWritten(t *testing.T) {
 	if _, found, err := wal.ReadIdentity(disk, dir); found || err != nil {
 		t.Fatalf("an empty directory: found %v, %v", found, err)
 	}
-	for _, want := range []wal.Stored{someone, {Format: wal.IdentityFormat}} {
+	for _, want := range []wal.Stored{someone, {Format: 1}} {
 		testutil.Must(t, wal.WriteIdentity(disk, dir, want))
 		disk.Crash(memfs.Lose)
 		got, found, err := wal.ReadIdentity(disk, dir)
@@ -189,7 +190,7 @@ func TestAnIdentityOfANewerReleaseIsNoDamage(t *testing.T) {
 	good := string(imageOf(t, disk)["identity"])
 	json := good[:strings.LastIndex(good, "crc32c ")]
 	for text, says := range map[string]string{
-		strings.Replace(json, `"format": 1`, `"format": 2, "colour": "blue"`,
+		strings.Replace(json, `"format": 1`, `"format": 3, "colour": "blue"`,
 			1): "take the one that wrote it",
 		strings.Replace(json, `"acceptor2",`, `"acceptor2 in a cluster of version 7, etc.",`,
 			1): "take release 7 or a later one",

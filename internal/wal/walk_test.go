@@ -38,9 +38,9 @@ const identity = "identity"
 func newWalk(t *testing.T) walk {
 	t.Helper()
 	disk := memfs.NewWith(dir)
-	w := walk{stored: wal.Stored{Format: wal.IdentityFormat, Starts: 1 << 60, Identity: paxos.Identity{
+	w := walk{stored: wal.Stored{Format: 1, Starts: 1 << 60, Identity: paxos.Identity{
 		Standing: paxos.Member, Cluster: bind.Cluster, Node: "acceptor1", Store: bind.Store,
-		Config: paxos.Configuration{Acceptors: []paxos.NodeID{"acceptor1"}},
+		Config: paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}},
 		Stores: []paxos.StoreOf{{Acceptor: "acceptor1", Store: bind.Store}},
 	}}}
 	testutil.Must(t, wal.WriteIdentity(disk, dir, w.stored))

@@ -59,6 +59,8 @@ data:
   PAXOS_HISTORY_BYTES: "268435456"
   # How long all nodes must have run a newer release before there is no way back.
   PAXOS_RAISE_AFTER: 10m0s
+  # How long an acceptor's disk must be lost or damaged before a new one takes its place.
+  PAXOS_HEAL_AFTER: 1m0s
 
   # What adapts a node to its load: all, none, or a list (proposer --help).
   PAXOS_TUNING: all

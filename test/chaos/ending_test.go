@@ -62,7 +62,7 @@ func TestAnInterruptedRunIsNeitherAFailureNorASuccess(t *testing.T) {
 }
 
 func TestWhoIsMissingInTheAuditIsAFailure(t *testing.T) {
-	configuration := paxos.Configuration{Acceptors: []paxos.NodeID{"acceptor1"}, Learners: []paxos.NodeID{"learner1"}}
+	configuration := paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}, Learners: []paxos.NodeID{"learner1"}}
 	member := paxos.Identity{Standing: paxos.Member, Cluster: paxos.ClusterID{1}, Node: "acceptor1", Store: 5, Config: configuration, Stores: []paxos.StoreOf{{Acceptor: "acceptor1", Store: 5}}}
 	for words, c := range map[string]struct {
 		learner paxos.NodeID
@@ -74,7 +74,7 @@ func TestWhoIsMissingInTheAuditIsAFailure(t *testing.T) {
 	} {
 		dir := t.TempDir()
 		for _, id := range []paxos.NodeID{"acceptor1", c.learner} {
-			w, err := audit.Create(dir, audit.Start{Node: id, Process: 1, Configuration: configuration, Started: time.Now()})
+			w, err := audit.Create(dir, audit.Start{Node: id, Process: 1, Seeds: configuration, Started: time.Now()})
 			if err == nil && id == "acceptor1" {
 				err = w.Found(member, nil, c.mute)
 			}

@@ -196,7 +196,8 @@ func sameValue(a, b paxos.Value) bool {
 
 // recovered asks the acceptor itself what it remembers.
 func (a *acceptorOwner) recovered(found node.Found) error {
-	config := acceptor.Config{Node: "a1", Configuration: configuration, Starts: paxos.Number(a.starting.told), Run: 3, PageBytes: 1 << 20}
+	config := acceptor.Config{Node: "a1", Seeds: configuration, Starts: paxos.Number(a.starting.told), Run: 3,
+		PageBytes: 1 << 20}
 	role := acceptor.Recover(config, found.Identity, found.Records)
 	want, have := a.after(len(a.atoms)), role.Status()
 	if role.Silenced() {

@@ -108,7 +108,7 @@ func (l *learnerOwner) close() error {
 }
 
 func (l *learnerOwner) options(store paxos.StoreID) node.LearnerOptions {
-	return node.LearnerOptions{Node: "l1", Configuration: configuration, FreshStore: store, Decode: readToy, Sizes: l.sizes}
+	return node.LearnerOptions{Node: "l1", Seeds: configuration, FreshStore: store, Decode: readToy, Sizes: l.sizes}
 }
 
 func (l *learnerOwner) open(fs wal.FS, mem *memfs.Disk) error {
@@ -246,7 +246,8 @@ func (l *learnerOwner) fetch(s step) error {
 	slot := l.newest() + 3
 	state := toy{slot, filler(uint64(slot), size)}
 	disk := memfs.NewWith(dir)
-	k, _, err := snapshot.Open(snapshot.Options{FS: disk, Dir: dir, Cluster: l.cluster, Config: configuration.Stamp(), Decode: readToy, Sizes: l.sizes})
+	k, _, err := snapshot.Open(snapshot.Options{FS: disk, Dir: dir, Cluster: l.cluster, Decode: readToy,
+		Sizes: l.sizes})
 	if err != nil {
 		return err
 	}

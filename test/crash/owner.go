@@ -74,7 +74,7 @@ func named(d *memfs.Disk, suffix string) (list []string) {
 
 func objection(format string, args ...any) error { return fmt.Errorf(format, args...) }
 
-var configuration = paxos.Configuration{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
+var configuration = paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3"}, Learners: []paxos.NodeID{"l1", "l2"}}
 
 // clusterOf makes the disks of two lives differ in every file.
 func clusterOf(seed uint64) (c paxos.ClusterID) {

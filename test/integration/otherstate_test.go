@@ -47,8 +47,8 @@ func (c *cluster) flip(id paxos.NodeID, old, new string) {
 	dir := c.DataDir(id)
 	stored, _, err := wal.ReadIdentity(wal.OS(), dir)
 	c.must(err)
-	var settings = paxos.Configuration{Acceptors: c.ids(paxos.AcceptorRole), Learners: c.ids(paxos.LearnerRole)}
-	opts := snapshot.Options{FS: wal.OS(), Dir: dir, Cluster: stored.Cluster, Config: settings.Stamp(),
+	var settings = paxos.Seeds{Acceptors: c.ids(paxos.AcceptorRole), Learners: c.ids(paxos.LearnerRole)}
+	opts := snapshot.Options{FS: wal.OS(), Dir: dir, Cluster: stored.Cluster,
 		Decode: func(r io.Reader) (paxos.State, error) { return kv.Read(r) }}
 	k, found, err := snapshot.Open(opts)
 	c.must(err)
@@ -64,7 +64,7 @@ func (c *cluster) flip(id paxos.NodeID, old, new string) {
 	}
 	k, _, err = snapshot.Open(opts)
 	c.must(err)
-	_, err = k.Do(paxos.SaveSnapshot{Cluster: opts.Cluster, Config: opts.Config, State: forged{view, old, new}})
+	_, err = k.Do(paxos.SaveSnapshot{Cluster: opts.Cluster, Config: settings.Stamp(), State: forged{view, old, new}})
 	c.must(err)
 	c.must(k.Close())
 }

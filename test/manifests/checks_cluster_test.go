@@ -18,7 +18,7 @@ import (
 // somebody.
 func checkDisruption(r *rendered) []string {
 	var f findings
-	var acceptors paxos.Configuration
+	var acceptors paxos.Seeds
 	for id := range strings.SplitSeq(configMap(r, configName).Data["PAXOS_ACCEPTORS"], ",") {
 		acceptors.Acceptors = append(acceptors.Acceptors, paxos.NodeID(id))
 	}

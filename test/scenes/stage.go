@@ -20,7 +20,7 @@ const user paxos.NodeID = "user"
 // Stage is a set of nodes and the mail between them. Nothing on it happens by
 // chance or in parallel.
 type Stage struct {
-	config paxos.Configuration
+	config paxos.Seeds
 	actors []*actor
 	mail   []*letter
 	past   []paxos.Envelope // everything that was delivered
@@ -76,7 +76,7 @@ func (s *Stage) Cast(acceptors, proposers, learners, clients int) {
 	add(paxos.ProposerRole, proposers)
 	add(paxos.LearnerRole, learners)
 	add(paxos.ClientRole, clients)
-	s.config = paxos.Configuration{Acceptors: s.ids(paxos.AcceptorRole), Learners: s.ids(paxos.LearnerRole)}
+	s.config = paxos.Seeds{Acceptors: s.ids(paxos.AcceptorRole), Learners: s.ids(paxos.LearnerRole)}
 	s.umpire.config = s.config
 	for _, a := range s.actors {
 		s.start(a)
@@ -112,7 +112,8 @@ func (s *Stage) draw() uint64 {
 func (s *Stage) start(a *actor) {
 	switch a.kind {
 	case paxos.AcceptorRole:
-		cfg := acceptor.Config{Node: a.id, Configuration: s.config, PageBytes: s.sizes.page, FreshStore: paxos.StoreID(s.draw())}
+		cfg := acceptor.Config{Node: a.id, Seeds: s.config, PageBytes: s.sizes.page,
+			FreshStore: paxos.StoreID(s.draw())}
 		cfg.FreshCluster[15] = byte(s.draw())
 		a.starts++
 		s.runs++
@@ -126,15 +127,17 @@ func (s *Stage) start(a *actor) {
 		a.role = role
 	case paxos.ProposerRole:
 		n := s.draw()
-		a.role = proposer.New(proposer.Config{Node: a.id, Configuration: s.config, Start: paxos.StartID(n), Seed: n + 5, TickMillis: 100,
+		a.role = proposer.New(proposer.Config{Node: a.id, Seeds: s.config, Start: paxos.StartID(n), Seed: n + 5,
+			TickMillis:    100,
 			ElectionTicks: 10, HeartbeatTicks: 3, SurveyTicks: 3, ResendTicks: 6, Window: s.sizes.window,
 			MaxBatch: s.sizes.batch, MaxBatchBytes: 1 << 20, MaxWaiting: 1000, MaxWaitingBytes: 1 << 20})
 	case paxos.LearnerRole:
 		a.machine = opened()
-		a.role = learner.New(learner.Config{Node: a.id, Configuration: s.config, PullTicks: 5, FinishTicks: 20, BeatTicks: 5, PageBytes: s.sizes.page}, a.machine)
+		a.role = learner.New(learner.Config{Node: a.id, Seeds: s.config, PullTicks: 5, FinishTicks: 20, BeatTicks: 5,
+			PageBytes: s.sizes.page}, a.machine)
 	case paxos.ClientRole:
 		n := s.draw()
-		a.role = session.New(session.Config{Node: a.id, Configuration: s.config, Session: paxos.SessionID(n), Seed: n,
+		a.role = session.New(session.Config{Node: a.id, Seeds: s.config, Session: paxos.SessionID(n), Seed: n,
 			SurveyTicks: 3, ResendTicks: 12, RetryTicks: 4, AbandonTicks: 200, MaxPending: 100, MaxBytes: 1 << 20})
 	}
 	s.Gossip("")

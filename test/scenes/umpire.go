@@ -12,7 +12,7 @@ import (
 // umpire watches every record and every message, and objects when an
 // invariant does not hold. It sees all nodes at once, as no node can.
 type umpire struct {
-	config     paxos.Configuration
+	config     paxos.Seeds
 	objections []string
 
 	// proposed is the one value that a slot may have under one ballot.

@@ -7,7 +7,6 @@ import (
 	"paxos/internal/metrics"
 	"paxos/internal/router"
 	"paxos/internal/tuning"
-	"paxos/paxos"
 )
 
 // Measures are what a server measures; what is nil it does not.
@@ -20,7 +19,7 @@ type Measures struct {
 	Read                      *metrics.Histogram
 	ReadAnswered, ReadRefused *metrics.Count
 	// Served are, at a client service, the answers of each learner.
-	Served map[paxos.NodeID]*metrics.Count
+	Served *metrics.OpenCounts
 	// Batches counts how many reads go together, nil if nobody asks.
 	Batches *tuning.BatchMeter
 }

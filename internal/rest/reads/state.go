@@ -218,15 +218,32 @@ func (s *Server) GetChosen(c *router.Context) error {
 // GetSnapshot answers GET /snapshot: the whole state as it is, in the binary form of the
 // state machine. It is written as it is made, so its digest comes last.
 func (s *Server) GetSnapshot(c *router.Context) error {
+	return s.writeState(c, func(view *kv.View, _ bool) error { return checkRoot(c, view.Users()) })
+}
+
+// GetLeftState answers GET /recover: the same of a learner that has left its cluster. Nobody can log in to that one.
+func (s *Server) GetLeftState(c *router.Context) error {
+	return s.writeState(c, func(_ *kv.View, left bool) error {
+		if left {
+			return nil
+		}
+		return httpio.NewProblem("not-left", http.StatusConflict, "this learner has not left its cluster",
+			"paxosctl recover shows what a recovery would do; paxosctl backup saves the state")
+	})
+}
+
+func (s *Server) writeState(c *router.Context, allowed func(view *kv.View, left bool) error) error {
+	var left bool
 	var view *kv.View
 	var cluster paxos.ClusterID
 	if err := s.Look(c, func() {
 		view, cluster = s.reader.Machine.View(),
 			s.reader.Learner.Header().Cluster
+		left = s.reader.Learner.Left()
 	}); err != nil {
 		return err
 	}
-	if err := checkRoot(c, view.Users()); err != nil {
+	if err := allowed(view, left); err != nil {
 		return err
 	}
 	if cluster.IsZero() && s.DiskCluster != nil {

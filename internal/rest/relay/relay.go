@@ -65,20 +65,25 @@ func (r *Relay) Close() {
 type learners struct {
 	addresses []string
 	changed   <-chan struct{}
+	of        *paxos.Configuration
 }
 
 // learners gives the addresses of all learners, in the order of this service. Nobody may
 // change the list.
 func (r *Relay) learners() []string {
 	changed := r.book.Changed() // before the addresses: a later change is seen next time
-	if k := r.known.Load(); k != nil && k.changed == changed {
+	of := r.Loop.Configuration()
+	if k := r.known.Load(); k != nil && k.changed == changed && k.of == of {
 		return k.addresses
 	}
-	k := &learners{changed: changed}
-	list := r.Settings.Configuration().Learners
-	first := int(crc32.ChecksumIEEE([]byte(r.Settings.ID)))
-	for i := range list {
-		k.addresses = append(k.addresses, r.book.Addresses(list[(first+i)%len(list)])...)
+	k, c := &learners{changed: changed, of: of}, r.Configuration()
+	list := c.Learners
+	if !c.Complete() {
+		list = c.Before.Learners // newcomers may still be fetching the state
+	}
+	first := int(crc32.ChecksumIEEE([]byte(r.Settings.ID))) % len(list)
+	for _, id := range paxos.Union(list[first:], list[:first], c.Learners) {
+		k.addresses = append(k.addresses, r.book.Addresses(id)...)
 	}
 	r.known.Store(k)
 	return k.addresses
@@ -135,7 +140,7 @@ func (a *attempts) ask(ctx context.Context, address string, parts int) *answer {
 	case err != nil:
 		a.silent = append(a.silent, a.relay.silence(address, time.Since(begun), err))
 	case got.status < http.StatusInternalServerError:
-		a.relay.Measures.Served[got.learner()].Add(1)
+		a.relay.Measures.Served.Of(string(got.learner())).Add(1)
 		return got
 	default:
 		got.close()
@@ -179,7 +184,7 @@ func (r *Relay) silence(address string, waited time.Duration, err error) string 
 	}
 	quiet := client.NoAnswer(address, waited, err)
 	name := quiet.Address
-	for _, id := range r.Settings.Configuration().Learners {
+	for _, id := range r.Configuration().ListedLearners() {
 		if slices.Contains(r.book.Addresses(id), address) {
 			name = string(id) + " at " + quiet.Address
 		}

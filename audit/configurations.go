@@ -1,0 +1,177 @@
+package audit
+
+import (
+	"math/bits"
+	"reflect"
+	"slices"
+
+	"paxos/paxos"
+)
+
+// configurations are all that anybody stated. The judge does not read the commands that make them.
+type configurations struct {
+	byNumber map[paxos.Number]*voters
+	byAt     map[paxos.Slot]*paxos.Configuration
+}
+
+// voters are the disks of a configuration.
+type voters struct {
+	paxos.Set
+	bits  uint64
+	since paxos.Slot // 0 until it is stated to have begun
+	// last is the highest slot that was chosen under it.
+	last paxos.Slot
+}
+
+// count counts those of a set of disks that vote here.
+func (v *voters) count(set uint64) int { return bits.OnesCount64(set & v.bits) }
+
+func atOf(c *paxos.Configuration) paxos.Slot {
+	if c == nil {
+		return 0
+	}
+	return c.At
+}
+
+// Voters gives the disks and sizes of a configuration, nil if nobody has stated it.
+func (j *Judge) Voters(number paxos.Number) *paxos.Set {
+	if v := j.byNumber[number]; v != nil {
+		return &v.Set
+	}
+	return nil
+}
+
+// chooses reports whether the votes of a set of disks under a ballot choose a value.
+func (j *Judge) chooses(ballot paxos.Ballot, set uint64) bool {
+	v := j.byNumber[ballot.Config]
+	return v != nil && v.count(set) >= int(v.Write)
+}
+
+// anyChooses reports whether a set of disks can choose a value under any configuration. If none is known, the seeds
+// that are absent stand for the set.
+func (j *Judge) anyChooses(set uint64) bool {
+	for _, v := range j.byNumber {
+		if v.count(set) >= int(v.Write) {
+			return true
+		}
+	}
+	return len(j.byNumber) == 0 && len(j.options.Absent) >= j.config.Quorum()
+}
+
+// list notes the disks of a configuration whose number is new.
+func (j *Judge) list(p *process, c *paxos.Configuration) *voters {
+	v := &voters{Set: c.Set}
+	j.byNumber[c.Number] = v
+	if c.Number > 0 {
+		j.counts.Changes++
+	}
+	for _, disk := range c.Disks {
+		a := j.disks[disk]
+		if a == nil {
+			a = newAcceptor(disk.Acceptor)
+			j.disks[disk] = a
+		}
+		if a.bit == 0 && len(j.acceptors) == MaxAcceptors {
+			j.object(Configuration, p, c.At, "lists one more disk than the %d that can be judged", MaxAcceptors)
+		} else if a.bit == 0 {
+			a.bit, a.absent = 1<<len(j.acceptors), slices.Contains(j.options.Absent, a.id)
+			j.acceptors = append(j.acceptors, a)
+		}
+		v.bits |= a.bit
+	}
+	return v
+}
+
+// stated judges a configuration that is written or said: its slot is chosen, an At has one content, and a number one
+// set of disks (configuration).
+func (j *Judge) stated(p *process, c *paxos.Configuration) {
+	if old := j.byAt[c.At]; old != nil {
+		if old != c && !reflect.DeepEqual(old, c) {
+			j.object(Configuration, p, c.At, "states %+v, where %+v was stated", *c, *old)
+		}
+		return
+	}
+	j.byAt[c.At] = c
+	if c.Instead != nil && c.Since > c.At && j.base < c.Since {
+		j.base, j.below = c.Since, max(j.below, c.Since) // a recovered cluster's log begins here
+		j.raiseBelow()
+	}
+	j.claim(p, configurationClaim, c.At+1)
+	if c.Before != nil {
+		j.statedVoters(p, c.Before)
+	}
+	j.statedVoters(p, c)
+	if j.options.Live && c.Complete() && c.Number > 0 && c.Since <= c.At {
+		j.completed(p, c)
+	}
+}
+
+func (j *Judge) statedVoters(p *process, c *paxos.Configuration) {
+	v := j.byNumber[c.Number]
+	if v == nil {
+		v = j.list(p, c)
+	}
+	if !v.SameVoters(&c.Set) || v.since != 0 && c.Since != 0 && v.since != c.Since {
+		j.object(Configuration, p, c.At, "states other disks, sizes or another beginning for configuration %d",
+			c.Number)
+	}
+	if v.since != 0 || c.Since == 0 {
+		return
+	}
+	v.since = c.Since
+	if value, chosen := j.Chosen(c.Since); chosen && c.Number > 0 && c.Since <= c.At && value.Began != c.Number {
+		j.object(Configuration, p, c.Since, "says that configuration %d began here, and the value does not", c.Number)
+	}
+	if before := j.byNumber[c.Number-1]; c.Number > 0 && before != nil && before.last >= c.Since {
+		j.object(Configuration, p, before.last,
+			"says that configuration %d began in slot %d, and this one was chosen under the one before",
+			c.Number, c.Since)
+	}
+}
+
+// chosenUnder judges that no later configuration has begun at or below a slot that is chosen (configuration).
+func (j *Judge) chosenUnder(p *process, at paxos.Slot, ballot paxos.Ballot) {
+	v := j.byNumber[ballot.Config]
+	v.last = max(v.last, at)
+	if next := j.byNumber[ballot.Config+1]; next != nil && next.since != 0 && next.since <= at {
+		j.object(Configuration, p, at, "makes it chosen under ballot %v, and the next configuration began in slot %d",
+			ballot, next.since)
+	}
+}
+
+// completed judges that two learners, or a sole one twice, have reported snapshots of the record before a complete one
+// (configuration).
+func (j *Judge) completed(p *process, c *paxos.Configuration) {
+	base := c.Since
+	for at, other := range j.byAt {
+		if other.Number == c.Number && at < c.At {
+			base = max(base, at)
+		}
+	}
+	holders := 0
+	for _, id := range c.Learners {
+		if k := j.kept[id]; k.Last >= base && (len(c.Learners) > 1 || k.Previous >= base) {
+			holders++
+		}
+	}
+	if needed := min(2, len(c.Learners)); holders < needed {
+		j.object(Configuration, p, c.At,
+			"says that configuration %d is complete, and %d of %d learners have saved slot %d",
+			c.Number, holders, needed, base)
+	}
+}
+
+// knowsBallot judges that a disk takes part only in ballots of a configuration that it has (no-vote).
+func (j *Judge) knowsBallot(p *process, a *acceptor, b paxos.Ballot) {
+	if c := a.identity.Configuration; b.Config > 0 && (c == nil || c.Number < b.Config) {
+		j.object(NoVote, p, 0, "takes part in ballot %v, whose configuration is not on its disk", b)
+	}
+}
+
+// mayVote judges that a disk accepts only under a configuration that lists it (no-vote).
+func (j *Judge) mayVote(p *process, a *acceptor, b paxos.Ballot) {
+	j.knowsBallot(p, a, b)
+	if v := j.byNumber[b.Config]; v != nil && a.standing == paxos.Member && v.bits&a.bit == 0 {
+		j.object(NoVote, p, 0, "accepts under ballot %v, whose configuration does not list its disk", b)
+	}
+}

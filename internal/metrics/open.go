@@ -1,0 +1,51 @@
+package metrics
+
+import (
+	"sync"
+
+	"github.com/prometheus/client_golang/prometheus"
+)
+
+// OpenCounts are counters by a label whose values are not all known at the start. Nil counts nothing.
+type OpenCounts struct {
+	vec    *prometheus.CounterVec
+	mu     sync.RWMutex
+	counts map[string]*Count
+}
+
+// maxOpenCounts bounds the values of the label. Further ones are not counted.
+const maxOpenCounts = 1024
+
+// OpenCounts makes such counters. Those of the given values are shown from the start.
+func (s *Set) OpenCounts(name, help, label string, values ...string) *OpenCounts {
+	opts := prometheus.CounterOpts{Name: name, Help: help, ConstLabels: s.labels}
+	o := &OpenCounts{vec: prometheus.NewCounterVec(opts, []string{label}), counts: map[string]*Count{}}
+	s.registry.MustRegister(o.vec)
+	for _, value := range values {
+		o.Of(value)
+	}
+	return o
+}
+
+// Of gives the counter of a value. It allocates only the first time.
+func (o *OpenCounts) Of(value string) *Count {
+	if o == nil || value == "" {
+		return nil
+	}
+	o.mu.RLock()
+	c := o.counts[value]
+	o.mu.RUnlock()
+	if c != nil {
+		return c
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if len(o.counts) >= maxOpenCounts {
+		return nil
+	}
+	if counter, err := o.vec.GetMetricWithLabelValues(value); err == nil {
+		c = &Count{counter}
+		o.counts[value] = c
+	}
+	return c
+}

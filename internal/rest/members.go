@@ -1,0 +1,237 @@
+package rest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/rest/httpio"
+	"paxos/internal/router"
+	"paxos/internal/store"
+	"paxos/learner"
+	"paxos/paxos"
+)
+
+const (
+	surveyLimit = 500 * time.Millisecond // for all acceptors to answer
+	retireLimit = time.Second            // for a leader to finish what it began
+	membersHint = `for example {"acceptors": ["acceptor1", "acceptor2", "acceptor4"], "learners": ["learner1"]}`
+	unchanged   = "nothing was changed; "
+)
+
+// survey has the learner ask all acceptors, and waits for them for a moment. It gives the number of the question.
+func (s *Server) survey(c *router.Context) (question paxos.Number, err error) {
+	l, known := s.parts.Learner, false
+	if err := s.Look(c, func() { question, known = l.Survey(), l.Known().Done() }); err != nil {
+		return 0, err
+	}
+	if !known {
+		return 0, s.LoopError(&paxos.HeaderError{Field: "cluster"}, paxos.KindSurvey)
+	}
+	ctx, cancel := context.WithTimeout(c.Request.Context(), surveyLimit)
+	defer cancel()
+	_ = s.Loop.Await(ctx, func() bool { return l.Answered(question) }) // who is silent is left out
+	return question, nil
+}
+
+func (s *Server) getMembers(c *router.Context) error {
+	question, err := s.survey(c)
+	if err != nil {
+		return err
+	}
+	return s.replyMembers(c, question)
+}
+
+func (s *Server) replyMembers(c *router.Context, question paxos.Number) error {
+	m := client.Membership{Holders: []paxos.NodeID{}, Disks: []client.SeenDisk{}}
+	if err := s.Look(c, func() {
+		known, own := s.parts.Learner.Known(), s.parts.Machine.Members()
+		if m.Cluster, m.Configuration = known.Cluster, known.Configuration; own.Configuration != nil &&
+			own.Configuration.At == known.At() {
+			m.Holders = append(m.Holders, own.Holders...)
+		}
+		for _, d := range s.parts.Learner.Disks(question) {
+			m.Disks = append(m.Disks, client.SeenDisk(d))
+		}
+	}); err != nil {
+		return err
+	}
+	m.Warning = sizesWarning(&m.Configuration.Set)
+	return httpio.Reply(c, http.StatusOK, m)
+}
+
+// sizesWarning says what quorums of other sizes than more than half give up.
+func sizesWarning(set *paxos.Set) string {
+	n := len(set.Disks)
+	switch {
+	case set.Lead() == n/2+1:
+		return ""
+	case set.Read > set.Write:
+		return fmt.Sprintf("a leader goes on writing with %d of %d acceptors, but an election, a linearizable read, a "+
+			"change of members and healing need %d: the loss of %d disks for good can only be mended by paxosctl "+
+			"recover",
+			set.Write, n, set.Read, n-set.Lead()+1)
+	}
+	return fmt.Sprintf("writes, a change of members and healing need %d of %d acceptors: the loss of %d disks for "+
+		"good "+
+		"can only be mended by paxosctl recover", set.Write, n, n-set.Lead()+1)
+}
+
+// postMembers brings a change of members into the log. The answer comes when it is there.
+func (s *Server) postMembers(c *router.Context) error {
+	var ask client.MemberChange
+	if err := httpio.ReadJSON(c, httpio.FewBytes, &ask, membersHint); err != nil {
+		return err
+	}
+	timeout, err := s.ParseTimeout(c)
+	if err != nil {
+		return err
+	}
+	question, err := s.survey(c)
+	if err != nil {
+		return err
+	}
+	var change paxos.Configure
+	var refusal error
+	done := false
+	if err := s.Look(c, func() { change, done, refusal = s.plan(&ask, question) }); err != nil {
+		return err
+	}
+	if refusal == nil && !done {
+		refusal = s.propose(c.Request.Context(), &change, timeout)
+	}
+	if refusal != nil {
+		return membersProblem(refusal)
+	}
+	return s.replyMembers(c, question)
+}
+
+// plan must be called in the loop. A change that is done is no error, whatever its base: its answer may have been lost.
+func (s *Server) plan(ask *client.MemberChange, question paxos.Number) (change paxos.Configure, done bool, err error) {
+	if why := s.behind(); why != "" {
+		return change, false, store.BehindError(why)
+	}
+	change, err = s.parts.Learner.Plan(&learner.Wanted{Acceptors: ask.Acceptors, Learners: ask.Learners,
+		Renew: ask.Renew,
+		Read:  ask.Read, Write: ask.Write, AtOnce: ask.AtOnce}, question)
+	switch {
+	case errors.Is(err, learner.ErrUnsound) || errors.Is(err, learner.ErrNotInLog):
+		return change, false, err
+	case change.Equal(&s.parts.Machine.Members().Configuration.Set):
+		return change, true, nil
+	case ask.Base != 0 && ask.Base != change.Base:
+		return change, false, paxos.ErrOtherBase
+	}
+	return change, false, err
+}
+
+// propose proposes a change until the configuration is another one.
+func (s *Server) propose(ctx context.Context, change *paxos.Configure, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	outcome := make(chan error, 1)
+	err := s.Loop.Await(ctx, func() bool {
+		now := s.parts.Machine.Members().Configuration
+		switch {
+		case now.At == change.Base:
+			s.parts.Learner.Change(*change) // which waits between two copies
+			return false
+		case !now.Equal(&change.Set):
+			outcome <- paxos.ErrOtherBase
+		default:
+			outcome <- nil
+		}
+		return true
+	})
+	if err != nil {
+		return &store.Error{Code: store.Unknown, Detail: "the change is not in the log yet, and may still come",
+			Hint: "ask for the same change again: it takes effect once"}
+	}
+	return <-outcome
+}
+
+func membersProblem(err error) error {
+	conflict := func(kind, hint string) error {
+		return httpio.NewProblem(kind, http.StatusConflict, err.Error(), unchanged+hint)
+	}
+	switch {
+	case errors.Is(err, learner.ErrUnsound):
+		return httpio.BadRequest(err, membersHint)
+	case errors.Is(err, learner.ErrNotInLog):
+		return conflict("not-in-log", "members change from cluster version 2 on: paxosctl version")
+	case errors.Is(err, learner.ErrNoAnswer):
+		return conflict("too-few-answer", "paxosctl member list shows who is there")
+	case errors.Is(err, learner.ErrTooSudden):
+		return conflict("too-sudden", `take smaller steps, as paxosctl member does, or accept the risk with "at_once"`)
+	case errors.Is(err, paxos.ErrIncomplete):
+		return conflict("change-under-way",
+			"wait until it is; a learner that is dead for good can be replaced meanwhile")
+	case errors.Is(err, paxos.ErrOtherBase):
+		return conflict("other-base", "look at GET /members, and ask again")
+	}
+	return err
+}
+
+// postRetire lets a proposer hand over, and stand no more.
+func (s *Server) postRetire(c *router.Context) error {
+	var successor paxos.NodeID
+	for _, id := range s.parts.Gossip.Of(paxos.ProposerRole) {
+		if id != s.Settings.ID {
+			successor = cmp.Or(successor, id)
+		}
+	}
+	if successor == "" {
+		return httpio.NewProblem("last-proposer", http.StatusConflict, "no other proposer runs",
+			unchanged+"start one first")
+	}
+	p := s.parts.Proposer
+	if err := s.Look(c, func() { p.Stop(successor, s.Settings.Ticks(retireLimit)) }); err != nil {
+		return err
+	}
+	if err := s.Loop.Await(c.Request.Context(), p.Stopped); err != nil {
+		return s.Stuck(err)
+	}
+	return httpio.Reply(c, http.StatusOK, map[string]any{"node": s.Settings.ID})
+}
+
+// postRecover does a step of paxosctl recover.
+func (s *Server) postRecover(c *router.Context) error {
+	const hint = "paxosctl recover takes these steps in their order"
+	var ask client.RecoveryStep
+	if err := httpio.ReadJSON(c, httpio.FewBytes, &ask, hint); err != nil {
+		return err
+	}
+	switch {
+	case ask.Step == "leave":
+		if err := s.parts.Leave(c.Request.Context()); err != nil {
+			return s.Stuck(err)
+		}
+	case ask.Step != "join":
+		return httpio.BadRequest(fmt.Errorf(`step %q is neither "leave" nor "join"`, ask.Step), hint)
+	case ask.Cluster.IsZero() || ask.Store == 0:
+		return httpio.BadRequest(errors.New(`"join" needs "cluster" and "store"`), hint)
+	default:
+		left := false
+		if err := s.Look(c, func() { left = s.takesNoPart() }); err != nil {
+			return err
+		}
+		if !left {
+			return httpio.NewProblem("not-left", http.StatusConflict,
+				fmt.Sprintf("%s has not left its cluster", s.Settings.ID), unchanged+hint)
+		}
+		s.parts.Join(ask.Cluster, ask.Store)
+	}
+	return httpio.Reply(c, http.StatusOK, map[string]any{"node": s.Settings.ID})
+}
+
+// takesNoPart reports whether the node's disk may be put aside. It must be called in the loop.
+func (s *Server) takesNoPart() bool {
+	if l := s.parts.Learner; l != nil {
+		return l.Left()
+	}
+	return s.parts.Acceptor.Discardable()
+}

@@ -1,0 +1,71 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"paxos/gossip"
+	"paxos/paxos"
+	"paxos/proposer"
+)
+
+// watch tells the role whom discovery has found, and others who leads.
+func (r *running) watch(ctx context.Context) {
+	var look <-chan time.Time
+	if r.parts.Proposer != nil {
+		ticker := time.NewTicker(100 * time.Millisecond)
+		defer ticker.Stop()
+		look = ticker.C
+	}
+	var last string
+	for ctx.Err() == nil {
+		changed := r.gossip.Changed()
+		g := r.gossip
+		d := paxos.Directory{Proposers: g.Of(paxos.ProposerRole), Acceptors: g.Of(paxos.AcceptorRole),
+			Learners: g.Of(paxos.LearnerRole), Clients: g.Of(paxos.ClientRole), Leader: g.Leader().Leader}
+		r.greetIfTwin(d)
+		if now := fmt.Sprint(d); now != last {
+			last = now
+			_ = r.parts.Loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: d})
+		}
+		for same := true; same; {
+			r.tellLeader(ctx)
+			select {
+			case <-changed:
+				same = false
+			case <-look:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+func (r *running) tellLeader(ctx context.Context) {
+	p := r.parts.Proposer
+	if p == nil {
+		return
+	}
+	var st proposer.Status
+	if r.parts.Loop.Inspect(ctx, func() { st = p.Status() }) != nil {
+		return
+	}
+	hint := gossip.Hint{}
+	if st.Leading {
+		hint = gossip.Hint{Leader: r.settings.ID, Ballot: st.Ballot}
+	}
+	r.gossip.SetLeader(hint)
+}
+
+// greetIfTwin opens streams of this process's own to all who count votes, if two acceptors run under its id. They dial
+// only one of the two, which may be the one without the disk, and answer over every stream that is opened to them.
+func (r *running) greetIfTwin(d paxos.Directory) {
+	if r.settings.Role != paxos.AcceptorRole || len(r.gossip.Addresses(r.settings.ID)) < 2 {
+		return
+	}
+	for _, id := range slices.Concat(d.Proposers, d.Learners) {
+		r.parts.Hub.Greet(id)
+	}
+}
