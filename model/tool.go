@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"paxos/internal/figures"
+	"paxos/model/members"
 )
 
 const usage = `usage: model [flags]
@@ -25,6 +26,9 @@ for that, since what was said may always arrive once more, or never. Without
 
 With -short it visits a few small spaces, each to its end: that is what CI runs.
 
+With -members it checks abstract models of the rules by which acceptors and
+learners change; of the other flags only -short counts.
+
 Exit code 0: no violation; 1: a violation (its shortest way is printed), or a
 run of which more was demanded (-complete, -least), or which was interrupted;
 2: wrong usage.
@@ -36,6 +40,7 @@ type tool struct {
 	opts      Options
 	campaigns string
 	short     bool
+	members   bool
 	complete  bool
 	least     uint64
 	sums      string
@@ -66,6 +71,7 @@ func (t *tool) flags() *flag.FlagSet {
 	f.DurationVar(&t.opts.For, "for", 0, "end after this time, e.g. 50m; 0: no bound")
 	f.Uint64Var(&t.opts.Megabytes, "memory", 8192, "end when so many MiB are had from the system; 0: no bound")
 	f.BoolVar(&t.short, "short", false, "visit the small spaces of CI; of the other flags only -workers, -memory, -least and -sums count")
+	f.BoolVar(&t.members, "members", false, "check the rules by which acceptors and learners change")
 	f.BoolVar(&t.complete, "complete", false, "exit 1 if the run ended before there were no more states within the bounds, -depth among them")
 	f.Uint64Var(&t.least, "least", 0, "exit 1 if there were fewer distinct states, all runs together")
 	f.StringVar(&t.sums, "sums", "", "a file of sums to which the run is added, each space once, e.g. docs/figures/model.json")
@@ -80,6 +86,12 @@ func Main(args []string, out, errs io.Writer) int {
 		return code
 	}
 	runs, err := t.runs(f)
+	if err == nil && t.members {
+		if !members.Run(out, t.short) {
+			return 1
+		}
+		return 0
+	}
 	if err == nil && t.sums != "" {
 		err = t.fresh(runs)
 	}

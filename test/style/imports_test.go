@@ -29,7 +29,7 @@ var tiers = [][]string{
 	{"internal/store/storetest", "internal/rest/httpio"},
 	{"internal/rest/streams"},
 	{"internal/rest/reads", "internal/rest/relay", "internal/rest/writes"},
-	{"sim/topology"},
+	{"sim/topology", "model/members"},
 	{"internal/rest", "sim", "model"},
 	// Above rest and below the programs: what the four programs and paxosctl
 	// share, so that a local cluster runs the very code of the programs.

@@ -1,0 +1,255 @@
+package members
+
+import (
+	"cmp"
+	"fmt"
+)
+
+const (
+	maxDisks   = 8
+	maxBallots = 5
+	maxSlots   = 6
+)
+
+// ballotModel is Multi-Paxos whose ballots belong to configurations.
+//
+// It has no messages, like Lamport's specification Voting. A proposal may be accepted at any later time or never.
+// A disk that promised a ballot or a higher one can answer its Prepare, since its votes in lower ballots are
+// final. A node may know the configuration of any prefix of the chosen slots.
+type ballotModel struct {
+	configs  []config // the first is what init made
+	ballots  []int    // the configuration of each ballot, by rising Number; each has one leader, once
+	slots    int
+	applied  bool // ballot 0 has chosen Configure of configuration 1 in slot 1 at the start
+	sameID   set  // disks of one acceptor id
+	finishes bool // leaders finish slots below their first
+	// slowRead adds one read that is judged later than it was answered. All others take no time.
+	slowRead bool
+	bug      bug
+}
+
+type config struct {
+	quorums
+	number int
+	before int // index of the configuration that it may follow
+}
+
+type ballotState struct {
+	promised  [maxDisks]int8   // ballot; -1: none
+	free      [maxBallots]int8 // the first slot above all that its phase 1 filled; 0: it does not lead
+	from      [maxBallots]int8 // the first slot of its phase 1, if leaders finish slots
+	proposals [maxBallots][maxSlots + 1]value
+	votes     [maxBallots][maxSlots + 1]set
+	slowRead  answers
+}
+
+// A value is a kind plus the index of a ballot (command) or of a configuration (configure, began).
+type value uint8
+
+const (
+	none value = iota << 4
+	noop
+	command
+	configure
+	began
+)
+
+func (v value) kind() value { return v &^ 15 }
+func (v value) index() int  { return int(v & 15) }
+
+func (v value) String() string {
+	if v == noop {
+		return "no-op"
+	}
+	names := map[value]string{command: "command", configure: "Configure", began: "Began"}
+	return fmt.Sprintf("%s(%d)", names[v.kind()], v.index())
+}
+
+// A view is the configuration after a prefix of the log.
+type view struct {
+	config    int
+	at, since int
+	begun     bool
+	lowest    int // Since of the configuration before
+}
+
+func (m *ballotModel) start() ballotState {
+	var s ballotState
+	for d := range s.promised {
+		s.promised[d] = -1
+	}
+	if m.applied {
+		s.free[0] = 2
+		s.proposals[0][1], s.votes[0][1] = configure+1, m.configs[0].disks
+		for d := range m.configs[0].disks.members() {
+			s.promised[d] = 0
+		}
+	}
+	return s
+}
+
+func (m *ballotModel) configOf(b int) config { return m.configs[m.ballots[b]] }
+
+// listed returns the disks of a configuration and of the one before.
+func (m *ballotModel) listed(c config) set { return c.disks | m.configs[c.before].disks }
+
+// below compares ballots by configuration first. Ballot -1 is below all.
+func (m *ballotModel) below(a, b int) bool {
+	if a < 0 || b < 0 || m.bug == numberBeforeConfig {
+		return a < b
+	}
+	return cmp.Or(m.configOf(a).number-m.configOf(b).number, a-b) < 0
+}
+
+// counted returns the disks for which the words of these disks count.
+func (m *ballotModel) counted(disks set) set {
+	if m.bug == disksCountedByID && disks&m.sameID != 0 {
+		return disks | m.sameID
+	}
+	return disks
+}
+
+// isChosen is the rule Chosen: Write disks of the ballot's configuration accepted.
+func (m *ballotModel) isChosen(s *ballotState, b, slot int, newest view) bool {
+	votes := m.counted(s.votes[b][slot])
+	return m.configOf(b).canWrite(votes) || m.bug == votesByNewest && m.configs[newest.config].canWrite(votes)
+}
+
+// views applies the chosen slots up to the first gap. It returns the view before slot 1, and after each slot.
+func (m *ballotModel) views(s *ballotState) []view {
+	v := view{begun: true}
+	views := append(make([]view, 0, maxSlots+1), v)
+	for slot := 1; slot <= m.slots; slot++ {
+		chosenBy := -1
+		for b := range m.ballots {
+			if m.isChosen(s, b, slot, v) {
+				chosenBy = b
+			}
+		}
+		if chosenBy < 0 {
+			break
+		}
+		x := s.proposals[chosenBy][slot]
+		switch {
+		case x.kind() == configure && m.configs[x.index()].before == v.config && (v.begun || m.bug == nextBeforeBegun):
+			v = view{config: x.index(), at: slot, lowest: v.since}
+		case !v.begun && (x == began+value(v.config) || m.bug == begunByAnyValue && m.ballots[chosenBy] == v.config):
+			v.at, v.since, v.begun = slot, slot, true
+		}
+		views = append(views, v)
+	}
+	return views
+}
+
+func (m *ballotModel) steps(s ballotState, next stepFunc[ballotState]) {
+	views := m.views(&s)
+	for b := range m.ballots {
+		known := m.leaderViews(&s, b, views)
+		if len(known) == 0 {
+			continue
+		}
+		m.promise(s, b, next)
+		if m.takers(&s, b) == 0 {
+			continue
+		}
+		for _, v := range known {
+			if s.free[b] == 0 {
+				m.lead(s, leader{b, v}, len(views), next)
+			} else {
+				m.finish(s, leader{b, v}, next)
+			}
+		}
+		m.propose(s, b, views, next)
+		for slot, x := range s.proposals[b] {
+			if x != none {
+				m.accept(s, b, slot, next)
+			}
+		}
+	}
+	if m.slowRead && s.slowRead.chosen == 0 {
+		s.slowRead = m.answers(&s)
+		next(rule, s, "all disks answer a read")
+	}
+}
+
+// leaderViews returns what the leader of a ballot may know: nothing until its configuration is decided.
+func (m *ballotModel) leaderViews(s *ballotState, b int, views []view) []view {
+	var known []view
+	for slot, v := range views {
+		if v.config == m.ballots[b] && v.at == slot {
+			known = append(known, v)
+		}
+	}
+	if m.bug == usedBeforeChosen {
+		for _, x := range s.proposals[0] {
+			if x == configure+value(m.ballots[b]) {
+				known = append(known, view{config: m.ballots[b]})
+			}
+		}
+	}
+	return known
+}
+
+func (m *ballotModel) promise(s ballotState, b int, next stepFunc[ballotState]) {
+	for d := range m.listed(m.configOf(b)).members() {
+		if m.below(int(s.promised[d]), b) {
+			t := s
+			m.raise(&t, d, b)
+			next(rule, t, "disk %v promises ballot %d, of configuration %d", only(d), b, m.ballots[b])
+		}
+	}
+}
+
+// takers returns the disks that would accept a proposal of the ballot.
+func (m *ballotModel) takers(s *ballotState, b int) set {
+	var disks set
+	for d := range m.configOf(b).disks.members() {
+		if !m.below(b, int(s.promised[d])) {
+			disks |= only(d)
+		}
+	}
+	return disks
+}
+
+func (m *ballotModel) accept(s ballotState, b, slot int, next stepFunc[ballotState]) {
+	for d := range (m.takers(&s, b) &^ s.votes[b][slot]).members() {
+		t := s
+		t.votes[b][slot] |= only(d)
+		m.raise(&t, d, b)
+		next(rule, t, "disk %v accepts %v in slot %d, ballot %d", only(d), s.proposals[b][slot], slot, b)
+	}
+}
+
+// raise raises a disk's promise. Of a ballot that no disk takes any more only the votes matter: forgetting the rest
+// makes many states equal.
+func (m *ballotModel) raise(s *ballotState, d, promise int) {
+	s.promised[d] = int8(promise)
+	for b := range m.ballots {
+		if s.free[b] == 0 || m.takers(s, b) != 0 {
+			continue
+		}
+		s.free[b], s.from[b] = 0, 0
+		for slot, votes := range s.votes[b] {
+			if votes == 0 {
+				s.proposals[b][slot] = none
+			}
+		}
+	}
+}
+
+func (m *ballotModel) violation(s ballotState) string {
+	views := m.views(&s)
+	for slot := 1; slot <= m.slots; slot++ {
+		chosen := none
+		for b := range m.ballots {
+			if !m.isChosen(&s, b, slot, views[min(slot, len(views))-1]) {
+				continue
+			}
+			if x := s.proposals[b][slot]; chosen != none && x != chosen {
+				return fmt.Sprintf("%v and %v are chosen in slot %d", chosen, x, slot)
+			}
+			chosen = s.proposals[b][slot]
+		}
+	}
+	return cmp.Or(m.staleRead(m.answers(&s), views), m.staleRead(s.slowRead, views))
+}

@@ -1,0 +1,126 @@
+package members
+
+import "cmp"
+
+// A leader is a ballot, with what its proposer knows.
+type leader struct {
+	ballot int
+	view
+}
+
+// promisers returns the disks that can answer the ballot's Prepare.
+func (m *ballotModel) promisers(s *ballotState, b int) set {
+	var disks set
+	for d := range m.listed(m.configOf(b)).members() {
+		if !m.below(int(s.promised[d]), b) {
+			disks |= only(d)
+		}
+	}
+	return disks
+}
+
+// isAsked is the rule Asked: Read disks of the ballot's configuration and, unless that has begun at or below the
+// first slot, max(Read, Write) disks of the one before.
+func (m *ballotModel) isAsked(l leader, first int, disks set) bool {
+	c := m.configs[l.config]
+	old, disks := m.configs[c.before], m.counted(disks)
+	switch {
+	case !c.canRead(disks):
+		return false
+	case l.begun && (l.since <= first || m.bug == leadsBelowSince), m.bug == oldDisksNotAsked:
+		return true
+	case m.bug == boundByReadOnly:
+		return old.canRead(disks)
+	}
+	return old.canLead(disks)
+}
+
+// reported returns the value of the highest ballot below b that the disks accepted in the slot, or none.
+func (m *ballotModel) reported(s *ballotState, b, slot int, disks set) value {
+	highest, x := -1, none
+	for c := range m.ballots {
+		if s.votes[c][slot]&disks != 0 && m.below(c, b) && m.below(highest, c) {
+			highest, x = c, s.proposals[c][slot]
+		}
+	}
+	return x
+}
+
+// lead ends phase 1. That begins above At, and at the first gap at the latest.
+func (m *ballotModel) lead(s ballotState, l leader, gap int, next stepFunc[ballotState]) {
+	lowest := l.at + 1
+	if m.bug == leadsBelowSince {
+		lowest = 1
+	}
+	for first := lowest; first <= min(gap, m.slots+1); first++ {
+		for disks := range m.promisers(&s, l.ballot).subsets() {
+			if m.isAsked(l, first, disks) {
+				t := m.proposeAgain(s, l, first, disks)
+				next(rule, t, "ballot %d leads from slot %d with the promises of %v", l.ballot, first, disks)
+			}
+		}
+	}
+}
+
+// proposeAgain proposes what phase 1 told, with no-ops in the gaps. The rule Began: unless the configuration is
+// known to have begun, Began goes into the first slot above.
+func (m *ballotModel) proposeAgain(s ballotState, l leader, first int, disks set) ballotState {
+	b, free := l.ballot, first
+	for slot := first; slot <= m.slots; slot++ {
+		if x := m.reported(&s, b, slot, disks); x != none {
+			s.proposals[b][slot], free = x, slot+1
+		}
+	}
+	filler := noop
+	if m.bug == beganTooLow && !l.begun {
+		filler = began + value(l.config)
+	}
+	for slot := first; slot < free; slot++ {
+		s.proposals[b][slot] = cmp.Or(s.proposals[b][slot], filler)
+	}
+	if !l.begun && free <= m.slots {
+		s.proposals[b][free] = began + value(l.config)
+		free++
+	}
+	s.free[b] = int8(free)
+	if m.finishes {
+		s.from[b] = int8(first)
+	}
+	return s
+}
+
+// finish repeats phase 1 for a slot below the leader's first, and proposes in it.
+func (m *ballotModel) finish(s ballotState, l leader, next stepFunc[ballotState]) {
+	b := l.ballot
+	for slot := max(1, l.lowest); slot < int(s.from[b]); slot++ {
+		if s.proposals[b][slot] != none {
+			continue
+		}
+		for disks := range m.promisers(&s, b).subsets() {
+			if m.isAsked(l, slot, disks) || m.bug == finishAsksNewOnly && m.configOf(b).canRead(disks) {
+				t := s
+				t.proposals[b][slot] = cmp.Or(m.reported(&s, b, slot, disks), noop)
+				next(rule, t, "ballot %d finishes slot %d with the promises of %v", b, slot, disks)
+			}
+		}
+	}
+}
+
+// propose puts a command, or Configure for a successor of the newest configuration, into any free slot. A proposal
+// has no effect until a disk accepts it, so both are one step.
+func (m *ballotModel) propose(s ballotState, b int, views []view, next stepFunc[ballotState]) {
+	values := []value{command + value(b)}
+	for c := 1; c < len(m.configs); c++ {
+		if m.configs[c].before == views[len(views)-1].config {
+			values = append(values, configure+value(c))
+		}
+	}
+	for slot := int(s.free[b]); 0 < slot && slot <= m.slots; slot++ {
+		for _, x := range values {
+			if t := s; s.proposals[b][slot] == none {
+				t.proposals[b][slot] = x
+				m.accept(t, b, slot, next)
+			}
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package members
+
+import "testing"
+
+func TestTheRulesHaveNoViolation(t *testing.T) {
+	for _, s := range soundSpaces(200) {
+		if s.long {
+			continue
+		}
+		t.Run(s.name, func(t *testing.T) {
+			r := s.run()
+			if r.violation != "" {
+				t.Fatal(r)
+			}
+			t.Log(r.states, "states")
+		})
+	}
+}
+
+// With -v this test prints a shortest trace of each bug.
+func TestEveryPlantedBugAndLimitIsFound(t *testing.T) {
+	for _, s := range append(plantedSpaces(), limits()...) {
+		t.Run(s.name, func(t *testing.T) {
+			r := s.run()
+			if r.violation == "" {
+				t.Fatalf("no violation in %d states", r.states)
+			}
+			t.Log(r)
+		})
+	}
+}
+
+func TestRandomWalksFindABugAfterTwoChanges(t *testing.T) {
+	m := chain(6, []int{0, 1, 0, 1, 2}, majorities("abc"), majorities("def"), majorities("gh"))
+	m.bug = nextBeforeBegun
+	if r := walk(m, shortWalks); r.violation == "" {
+		t.Fatalf("no violation in %d steps", r.states)
+	}
+}
+
+// A disk that has left waits no more. So without the silence a voting disk is replaced once, and not for ever.
+func TestReplacementsEndUnlessDisksAreEmptied(t *testing.T) {
+	if r := search(&healingModel{bug: healsAVotingDisk}); r.violation != "" {
+		t.Fatal(r)
+	}
+}
+
+// Only where Read is above Write must a leader hear the old disks before it moves.
+func TestMajoritiesMayMoveWithoutOldDisks(t *testing.T) {
+	for _, next := range []string{"abd", "ade", "def", "abcde", "a"} {
+		for _, c := range []claim{whenPossible, unlessEverReady} {
+			if r := search(election(majorities("abc"), majorities(next), c, movesWithoutOldDisks)); r.violation != "" {
+				t.Errorf("to %s: %v", next, r)
+			}
+		}
+	}
+}

@@ -1,0 +1,64 @@
+package members
+
+import (
+	"iter"
+	"math/bits"
+)
+
+// A set holds up to eight disks, learners or nodes. They are named a to h.
+type set uint8
+
+// setOf returns the set of the names, such as "abc".
+func setOf(names string) set {
+	var s set
+	for _, name := range names {
+		s |= only(int(name - 'a'))
+	}
+	return s
+}
+
+func only(i int) set         { return 1 << i }
+func (s set) has(i int) bool { return s&only(i) != 0 }
+func (s set) size() int      { return bits.OnesCount8(uint8(s)) }
+
+func (s set) members() iter.Seq[int] {
+	return func(yield func(int) bool) {
+		for rest := s; rest != 0 && yield(bits.TrailingZeros8(uint8(rest))); {
+			rest &= rest - 1
+		}
+	}
+}
+
+// subsets yields every subset, s first and the empty one last.
+func (s set) subsets() iter.Seq[set] {
+	return func(yield func(set) bool) {
+		for sub := s; yield(sub) && sub != 0; {
+			sub = (sub - 1) & s
+		}
+	}
+}
+
+func (s set) String() string {
+	names := ""
+	for i := range s.members() {
+		names += string(rune('a' + i))
+	}
+	return "{" + names + "}"
+}
+
+// quorums are the disks of a configuration, with its quorum sizes.
+type quorums struct {
+	disks       set
+	read, write int
+}
+
+// majorities returns the named disks with quorums of more than half.
+func majorities(names string) quorums { return sized(names, len(names)/2+1, len(names)/2+1) }
+
+func sized(names string, read, write int) quorums { return quorums{setOf(names), read, write} }
+
+func (q quorums) canRead(s set) bool  { return (s & q.disks).size() >= q.read }
+func (q quorums) canWrite(s set) bool { return (s & q.disks).size() >= q.write }
+
+// canLead reports whether s has max(Read, Write) of the disks.
+func (q quorums) canLead(s set) bool { return q.canRead(s) && q.canWrite(s) }
