@@ -24,7 +24,7 @@ func (a *Acceptor) begin(from paxos.NodeID, m paxos.Begin) {
 	why := a.whyNoBegin(m)
 	switch {
 	case from == a.first() && a.cfg.Node != a.first():
-		if why == "" && !a.Silenced() && !a.besideCluster() {
+		if why == "" && !a.Silenced() {
 			a.formFrom(m)
 		}
 		a.sendStand(from)

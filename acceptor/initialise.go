@@ -54,7 +54,7 @@ func (a *Acceptor) initialise(from paxos.NodeID, m paxos.Message) {
 	switch {
 	case a.identity.Standing != paxos.Blank && a.identity.Standing != paxos.Forming:
 		a.send(from, paxos.Initialised{Progress: paxos.InitAlready, Cluster: a.identity.Cluster})
-	case a.Silenced() || a.besideCluster():
+	case a.Silenced():
 		a.send(from, paxos.Initialised{Progress: paxos.InitRefused, Cluster: a.identity.Cluster, Why: a.Why()})
 	case a.cfg.Node != a.first():
 		a.init.waiting = append(a.init.waiting, waiter{from, a.init.ticks})
@@ -156,7 +156,7 @@ func (a *Acceptor) missing() []paxos.NodeID {
 // form answers where this acceptor stands; a blank one that the first acceptor
 // asks for a new cluster becomes forming.
 func (a *Acceptor) form(from paxos.NodeID, m paxos.Form) {
-	fresh := a.identity.Standing == paxos.Blank && !a.Silenced() && !a.besideCluster() &&
+	fresh := a.identity.Standing == paxos.Blank && !a.Silenced() &&
 		a.cfg.Seeds.IsAcceptor(a.cfg.Node)
 	if !m.NewCluster.IsZero() && from == a.first() && from != a.cfg.Node && fresh &&
 		m.NewConfig.Stamp() == a.cfg.Seeds.Stamp() {
@@ -199,7 +199,7 @@ func (a *Acceptor) formed(from paxos.NodeID, at paxos.Slot, m paxos.Formed) {
 // advance takes the next step of the initialisation, if all it needs is known.
 func (a *Acceptor) advance() {
 	a.checkLost()
-	if a.cfg.Node != a.first() || a.Silenced() || a.besideCluster() {
+	if a.cfg.Node != a.first() || a.Silenced() {
 		return
 	}
 	if a.identity.Standing == paxos.Blank && a.init.asked && len(a.missing()) == 0 {
@@ -253,9 +253,12 @@ func (a *Acceptor) checkLost() {
 			a.answerInit(paxos.Initialised{Progress: paxos.InitRefused, Cluster: m.Current,
 				Why: fmt.Sprintf("%s may not vote (its /health says why), and no cluster is made without it", id)})
 		case blank && m.Standing == paxos.Member:
-			a.loses(fmt.Sprintf("this disk is blank, and %s is a member of cluster %s: a lost disk never votes", id, m.Current))
+			a.loses(fmt.Sprintf("this disk is blank, and %s is a member of cluster %s: it is taken in as a new one "+
+				"when that has version 2", id, m.Current))
 		case blank && a.cfg.Node == a.first():
-			a.loses(fmt.Sprintf("this disk is blank, and %s is forming cluster %s, which only this acceptor can have drawn: a lost disk never votes; if no other acceptor is a member, empty the data directories of all acceptors and initialise again", id, m.Current))
+			a.loses(fmt.Sprintf("this disk is blank, and %s is forming cluster %s, which only this acceptor can have "+
+				"drawn; if no other acceptor is a member, empty the data directories of all acceptors and initialise "+
+				"again", id, m.Current))
 		case !blank && m.Current != a.identity.Cluster:
 			a.loses(fmt.Sprintf("this disk is forming cluster %s, and %s belongs to cluster %s", a.identity.Cluster, id, m.Current))
 		}
@@ -300,7 +303,8 @@ func (a *Acceptor) enroll(from paxos.NodeID, m paxos.Enroll) {
 		a.become(next)
 		a.answerInit(paxos.Initialised{Progress: paxos.InitDone, Cluster: next.Cluster})
 	case a.identity.Standing <= paxos.Forming && a.mute == "" && from == a.first():
-		a.loses(fmt.Sprintf("%s has made cluster %s with another disk of this acceptor: a lost disk never votes", from, m.NewCluster))
+		a.loses(fmt.Sprintf("%s has made cluster %s with another disk of this acceptor, which was lost",
+			from, m.NewCluster))
 	}
 	a.sendStand(from)
 }

@@ -91,7 +91,7 @@ func (a *Acceptor) Why() string {
 
 // Silenced reports whether this acceptor may not vote with this disk, which is
 // damaged, foreign or lost. One that waits to become a member is not silenced.
-func (a *Acceptor) Silenced() bool { return a.mute != "" || a.init.lost != "" }
+func (a *Acceptor) Silenced() bool { return a.mute != "" || a.init.lost != "" || a.besideCluster() }
 
 // Status is an acceptor's inner state, for /view-logs and /health.
 type Status struct {
@@ -107,6 +107,8 @@ type Status struct {
 	Floor    paxos.Slot      `json:"floor"`
 	Led      paxos.Ballot    `json:"led"`
 	Silent   uint32          `json:"silent_ticks"`
+	// Damaged says that a mute disk is not whole, so that it may be given up.
+	Damaged bool `json:"damaged,omitempty"`
 	// Configuration is the newest that the disk was told of, nil for none.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
 }
@@ -116,7 +118,7 @@ func (a *Acceptor) Status() Status {
 	return Status{
 		Standing: a.standing(), Why: a.Why(), Cluster: a.identity.Cluster, Store: a.identity.Store, Life: a.life(),
 		Promise: a.promise, Accepted: len(a.accepted), Highest: a.highest, Chosen: a.chosen, Floor: a.floor,
-		Led: a.led, Silent: a.silent, Configuration: a.known.Configuration,
+		Led: a.led, Silent: a.silent, Configuration: a.known.Configuration, Damaged: a.cfg.Damaged,
 	}
 }
 
@@ -132,7 +134,7 @@ func (a *Acceptor) Outside() bool {
 
 // Missed reports whether a cluster lacks this acceptor's vote, as far as it can tell.
 func (a *Acceptor) Missed() bool {
-	return a.Silenced() || a.besideCluster() || a.identity.Standing > paxos.Mute && !a.Outside()
+	return a.Silenced() || a.identity.Standing > paxos.Mute && !a.Outside()
 }
 
 // Discardable reports whether a recovery may put this disk aside: it is no member of any cluster, or it is damaged.

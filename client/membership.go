@@ -17,6 +17,8 @@ type Membership struct {
 	Holders []paxos.NodeID `json:"holders"`
 	// Disks are those that answered just now, members or not.
 	Disks []SeenDisk `json:"disks"`
+	// Running are the learners that gossip shows, members or not.
+	Running []paxos.NodeID `json:"running_learners"`
 	// Warning says what is risky about the sizes of quorums, "" if nothing is.
 	Warning string `json:"warning,omitempty"`
 }

@@ -26,6 +26,8 @@ type Status struct {
 	Clones []paxos.Clone `json:"clones"`
 	// Configuration is the newest that it knows, nil if it knows none.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
+	// CaughtUp says that, since its start, it has once applied all that was chosen.
+	CaughtUp bool `json:"caught_up,omitempty"`
 	// Left says that it has left its cluster for a recovery.
 	Left bool `json:"left,omitempty"`
 	// Fetched is how much it has of a snapshot on its way here, in percent.
@@ -38,7 +40,7 @@ func (l *Learner) Status() Status {
 		Cluster: l.adopt.Cluster, Applied: l.next, Horizon: l.horizon, Open: len(l.open), Stalled: l.stalled,
 		Floor: l.log.floor, Snapshot: l.snapshots.kept.Slot, Previous: l.snapshots.kept.Previous,
 		Reading: l.reads.waitingNow(), Behind: l.Behind(), Clones: []paxos.Clone{}, Left: l.members.left,
-		Configuration: cmp.Or(l.adopt.Configuration, l.own().Configuration),
+		CaughtUp: l.reads.since > 0, Configuration: cmp.Or(l.adopt.Configuration, l.own().Configuration),
 	}
 	if l.adopt.Done() {
 		s.Clones = l.lives.Clones(l.adopt.Configuration.ListedDisks())
@@ -71,3 +73,6 @@ func (l *Learner) Outside() bool { return l.members.left || l.adopt.Done() && !l
 
 // Left reports whether the learner has left its cluster for a recovery.
 func (l *Learner) Left() bool { return l.members.left }
+
+// Running are the learners that discovery shows. Nobody may change the list.
+func (l *Learner) Running() []paxos.NodeID { return l.peers.Learners }

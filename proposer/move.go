@@ -87,7 +87,7 @@ func (p *Proposer) move() {
 
 // arrived ends a move, if this election was one.
 func (p *Proposer) arrived() {
-	if p.moving != nil {
+	if p.moved = 0; p.moving != nil {
 		p.moved, p.moving = p.tick-p.moving.since+1, nil
 	}
 }

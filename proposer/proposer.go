@@ -257,7 +257,7 @@ type Status struct {
 	Acceptors []Seen `json:"acceptors"`
 	// Configuration is the newest that it knows, nil until it has adopted a cluster.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
-	// MovedMillis is for how long it proposed nothing when it last moved to another configuration, at most.
+	// MovedMillis is for how long it proposed nothing at most, if it came to lead by a move to another configuration.
 	MovedMillis paxos.Number `json:"moved_ms,omitempty"`
 }
 

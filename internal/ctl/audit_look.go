@@ -128,10 +128,10 @@ func (l *lookout) lookAtEvents(ctx context.Context, n *looked) error {
 	}
 }
 
-func stateOf(state any, to *shownState) error {
+func stateOf[T any](state any, to *T) error {
 	text, err := json.Marshal(state)
 	if err == nil {
-		*to = shownState{}
+		*to = *new(T)
 		err = json.Unmarshal(text, to)
 	}
 	if err != nil {

@@ -24,6 +24,8 @@ type explanation struct {
 	Learners  []explained   `json:"learners"`
 	Clients   []explained   `json:"clients"`
 	Restore   []restoration `json:"restore"`
+	// Configuration is the newest that a node knows to be in the log, nil for none.
+	Configuration *paxos.Configuration `json:"configuration,omitempty"`
 	// Lists are there only if nodes were started with different ones.
 	Lists []acceptorList `json:"acceptor_lists,omitempty"`
 
@@ -71,7 +73,7 @@ type explained struct {
 	lost   bool         // an acceptor's disk is not the one that became a member
 	full   bool         // the leader heard that an acceptor's disk is full
 	misled bool         // it was started with other acceptors than the cluster has
-	extra  bool         // an acceptor that is none of the cluster's
+	extra  bool         // an acceptor or a learner that is none of the cluster's
 }
 
 // restoration is something that can be done, and what for.
@@ -183,7 +185,9 @@ func (a *app) explanationOf(ctx context.Context, p *place, st clusterStatus) exp
 			*list = append(*list, x)
 		}
 	}
-	e.compareLists()
+	if !e.findConfiguration() {
+		e.compareLists()
+	}
 	e.matrix(p)
 	e.judgeClones()
 	e.count()
@@ -283,7 +287,9 @@ func (e *explanation) judgeDisks() {
 	leader := e.leads()
 	for i := range e.Acceptors {
 		x := &e.Acceptors[i]
-		x.lost = !x.extra && x.Health != nil && x.Health.Status == "mute" && (x.role.Standing == "blank" || x.role.Standing == "forming")
+		blank := x.Health != nil && x.Health.Status == "mute" &&
+			(x.role.Standing == "blank" || x.role.Standing == "forming")
+		x.lost = !x.extra && (blank || x.role.Standing == "waiting" && slices.Contains(e.Quorum.Configured, x.ID))
 		if leader != nil {
 			seen := x.SeenBy[leader.ID]
 			x.full = seen.Full && seen.Answering
@@ -302,6 +308,11 @@ func (e *explanation) count() {
 	for _, proposer := range e.Proposers {
 		if proposer.role.Needed > 0 && e.voters == nil {
 			e.Quorum.Needed = proposer.role.Needed
+		}
+	}
+	if e.Configuration != nil {
+		if e.Quorum.Needed = e.inForce().Lead(); e.leads() != nil {
+			e.Quorum.Needed = int(e.inForce().Write)
 		}
 	}
 	for _, x := range e.Acceptors {

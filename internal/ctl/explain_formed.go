@@ -26,7 +26,7 @@ func (e *explanation) form() {
 		case x.extra:
 		case x.Health == nil:
 			silent = append(silent, x.ID)
-		case x.Health.Status != "waiting":
+		case x.Health.Status != "waiting" || x.role.Standing == "waiting":
 			return // a member, or one that knows of members
 		case x.role.Standing == "forming":
 			forming, coming = append(forming, x.ID), append(coming, x.Health.Cluster)
@@ -74,7 +74,8 @@ func (e *explanation) loseDisks(ids []paxos.NodeID, who paxos.NodeID, known paxo
 	for i, x := range e.Acceptors {
 		if slices.Contains(ids, x.ID) {
 			// Its own words send one to paxosctl init.
-			e.Acceptors[i].lost, e.Acceptors[i].Why = true, fmt.Sprintf("this disk is of no cluster, and %s knows one: a lost disk never votes", who)
+			e.Acceptors[i].lost, e.Acceptors[i].Why = true,
+				fmt.Sprintf("this disk is of no cluster, and %s knows one: it was lost", who)
 		}
 	}
 	e.formed = formation{lost: true, sentence: fmt.Sprintf("%s: %s %s no member of any cluster, and %s knows the cluster %s; %s",

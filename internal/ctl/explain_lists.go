@@ -15,7 +15,7 @@ import (
 type acceptorList struct {
 	Acceptors []paxos.NodeID `json:"acceptors"`
 	Nodes     []paxos.NodeID `json:"nodes"`
-	// Voters says that it is the list on the acceptors' disks, which never changes.
+	// Voters says that it is the list on the acceptors' disks.
 	Voters bool `json:"voters"`
 }
 
@@ -156,7 +156,7 @@ func (a *app) mendLists(p *place, e *explanation) {
 			"no data is lost, and none is to be deleted", joined(misled), list))
 	}
 	for _, x := range e.Acceptors {
-		if x.extra && x.Health != nil {
+		if x.extra && x.Health != nil && e.Configuration == nil {
 			e.add("", fmt.Sprintf("%s is no acceptor of this cluster, and is not needed", x.ID))
 		}
 	}

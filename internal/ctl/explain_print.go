@@ -16,6 +16,9 @@ func (a *app) printExplanation(e explanation) error {
 		row("reads:  " + e.Reads.Sentence)
 		row("quorum: " + e.Quorum.words())
 		row("leader: " + cmp.Or(string(e.Leader), "nobody"))
+		if c := e.Configuration; c != nil && c.Number > 0 {
+			row("members: " + aboutConfiguration(c))
+		}
 		e.versionRows(row)
 		e.certificateRows(row, time.Now())
 		e.listRows(row)
@@ -81,6 +84,8 @@ func (x explained) says() string {
 	switch {
 	case x.votes() && x.full:
 		return "votes, disk full"
+	case x.extra && x.Health.Configuration != nil && x.Health.Status != "ok":
+		return x.role.Standing
 	case x.votes():
 		return "votes"
 	case x.extra:

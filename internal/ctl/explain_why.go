@@ -59,7 +59,9 @@ func (e *explanation) reads() verdict {
 		return no("no learner is ready%s", whysOf(e.Learners))
 	case len(ready(e.Clients)) == 0:
 		return no("no client service is ready%s", whysOf(e.Clients))
-	case e.Quorum.Voting < e.Quorum.Needed:
+	case e.Quorum.Voting < e.readQuorum() && e.readQuorum() != e.Quorum.Needed:
+		return no("%d acceptors vote, and a read needs %d%s", e.Quorum.Voting, e.readQuorum(), stale)
+	case e.Quorum.Voting < e.readQuorum():
 		return no("%s%s", e.tooFew(e.Quorum.Voting), stale)
 	case e.Quorum.Guessed:
 		return verdict{false, fmt.Sprintf("not known: %d %s, and no proposer says of how many%s", e.Quorum.Voting, one(e.Quorum.Voting, "acceptor votes", "acceptors vote"), stale)}
@@ -171,12 +173,17 @@ func (a *app) restore(p *place, e *explanation) {
 		switch {
 		case x.misled, x.extra:
 		case p.kube != nil && kube.LostClaim(x.State):
-			e.add("", fmt.Sprintf("%s has no claim any more: bind the volume that it had to one of that name (docs/kubernetes.md, "+
-				"A disk is lost and found again). A new one is an empty disk, which never votes", x.ID))
+			e.add("", fmt.Sprintf("%s has no claim any more: make it anew. With a quorum of the others an empty one "+
+				"is "+
+				"taken in by itself; else bind the volume that it had (docs/kubernetes.md, A lost disk)", x.ID))
 		case x.lost:
-			e.add("", e.aboutLost(p, x))
+			e.Restore = append(e.Restore, e.aboutLost(p, x))
 		case x.Cloned != "":
 			e.add("", e.aboutClone(x))
+		case x.Health != nil && x.field("damaged") != "" && e.Configuration != nil:
+			e.add("", fmt.Sprintf("%s begins with an empty disk by itself, when a quorum of the others has answered "+
+				"for "+
+				"--heal-after: %s", x.ID, x.Why))
 		case x.Health != nil && x.Health.Status == "mute":
 			e.add("", fmt.Sprintf("%s does not vote until a human has looked at its disk: %s", x.ID, x.Why))
 		case x.full && (x.disk == nil || x.disk.Why == ""): // others say below what helps
@@ -193,6 +200,7 @@ func (a *app) restore(p *place, e *explanation) {
 			e.add("", fmt.Sprintf("%s lacks slots that the acceptors have truncated: it needs the snapshot of another learner that runs, or its own directory as it was", x.ID))
 		}
 	}
+	e.suggestRecovery()
 	if e.unanswered != nil {
 		e.add("", "bring all nodes to one version; a release that does not work with the one before it says how")
 	}
@@ -274,21 +282,12 @@ func (a *app) startLocal(state string, ids []paxos.NodeID) string {
 	return a.localHint("start", ids)
 }
 
-// aboutLost says what a lost disk means, and what can be done about it.
-func (e *explanation) aboutLost(p *place, x explained) string {
-	disk := "its own disk"
-	if p.kube != nil {
-		disk = fmt.Sprintf("the volume that its PersistentVolumeClaim %s had", x.ID)
-	}
-	text := fmt.Sprintf("%s has lost its disk, and never votes by design: it may have promised or accepted what it cannot know any more. Put back %s, the very same and no older copy of it", x.ID, disk)
-	return text + e.withoutIt()
-}
-
 // aboutClone says what a disk that was rolled back or copied means. There is no
 // way back for it: who refuses it cannot know what it has forgotten.
 func (e *explanation) aboutClone(x explained) string {
 	return fmt.Sprintf("%s's disk was rolled back or copied: %s. It may have forgotten what it promised or accepted, so its votes are refused. "+
-		"Stop it, and let neither that disk nor a copy of it come back%s", x.ID, x.Cloned, e.withoutIt())
+		"Start it with an empty directory, and let neither that disk nor a copy of it come back%s",
+		x.ID, x.Cloned, e.withoutIt())
 }
 
 // withoutIt says how the others get on without an acceptor that does not vote.

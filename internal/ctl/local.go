@@ -27,7 +27,7 @@ func (a *app) local() *cobra.Command {
 		Example: "  paxosctl local up --detach\n  paxosctl local kill acceptor1\n  paxosctl local start acceptor1\n  paxosctl local down",
 	}, a.localUp(), a.localDown(), a.localStatus(),
 		a.localVerb(verb{name: "stop", short: "Stops nodes gracefully.", leader: true, do: (*local.Cluster).Stop}),
-		a.localStart(),
+		a.localStart(), a.localAdd(), a.localRemove(),
 		a.localVerb(verb{name: "kill", short: "Ends nodes without a warning (SIGKILL).", leader: true, do: plain((*local.Cluster).Kill)}),
 		a.localVerb(verb{name: "pause", short: "Freezes nodes (SIGSTOP): they neither answer nor notice.", leader: true, runs: true, do: plain((*local.Cluster).Pause)}),
 		a.localVerb(verb{name: "resume", short: "Lets paused nodes go on (SIGCONT), all of them if none is named.", none: local.Paused, runs: true, do: plain((*local.Cluster).Resume)}))

@@ -100,7 +100,7 @@ func (a *app) localStart() *cobra.Command {
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), startPatience)
 		defer cancel()
-		if err := a.startNodes(ctx, ids); err != nil {
+		if c, err = a.startNodes(ctx, ids, nil); err != nil {
 			return err
 		}
 		joining, cancel := context.WithTimeout(ctx, joinPatience)
@@ -219,23 +219,27 @@ func (a *app) whoLeads(ctx context.Context, c *local.Cluster) (paxos.NodeID, err
 	return id, err
 }
 
-// startNodes starts nodes that outlive this command, and waits for them.
-func (a *app) startNodes(ctx context.Context, ids []paxos.NodeID) error {
+// startNodes starts nodes that outlive this command, and waits for them. It gives the cluster, which has those in added
+// too from then on.
+func (a *app) startNodes(ctx context.Context, ids, added []paxos.NodeID) (*local.Cluster, error) {
 	opts, _, err := local.Saved(a.data)
 	if err != nil {
-		return err
+		return nil, err
+	}
+	if opts, err = opts.With(added...); err != nil {
+		return nil, usage("%v", err)
 	}
 	if opts.Program, err = program(a.data); err != nil {
-		return err
+		return nil, err
 	}
 	able, err := local.New(opts)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if err := able.Start(ids...); err != nil {
-		return err
+		return nil, err
 	}
-	return able.WaitAnswering(ctx, func(pending string) { a.note("waiting for %s", pending) }, ids...)
+	return able, able.WaitAnswering(ctx, func(pending string) { a.note("waiting for %s", pending) }, ids...)
 }
 
 // completeNodes completes ids of nodes, and "leader" where that is one.

@@ -193,7 +193,8 @@ by their Deployments. Under the name kubectl-paxos in $PATH this is a plugin, ku
 		"keys": {a.put(), a.get(), a.del(), a.cas(), a.incr(), a.append(), a.txn(), a.watch(), a.compact(),
 			a.export(), a.importKeys()},
 		"leases": {a.lease(), a.lock(), a.elect()},
-		"nodes": {a.initialise(), a.restoreBackup(), a.status(), a.explain(), a.leader(), a.members(), a.logs(),
+		"nodes": {a.initialise(), a.restoreBackup(), a.status(), a.explain(), a.leader(), a.members(), a.member(),
+			a.recover(), a.logs(),
 			a.audit(), a.bench(), fileOrVerb(a.kept(a.backup()))},
 		"security": {a.login(), a.logout(), a.auth(), a.user(), a.role(), a.certs()},
 	} {

@@ -294,7 +294,12 @@ func (n nodeStatus) words() string {
 			if n.field("acceptors_needed") == "1" {
 				need = "is"
 			}
-			return fmt.Sprintf("leads with ballot %d; %s %s, %s %s needed", ballot(*n.Health), n.field("acceptors_answering"), answer, n.field("acceptors_needed"), need)
+			in := ""
+			if c := n.Health.Configuration; c != nil && c.Number > 0 {
+				in = fmt.Sprintf(" in configuration %d", c.Number)
+			}
+			return fmt.Sprintf("leads with ballot %d%s; %s %s, %s %s needed", ballot(*n.Health), in,
+				n.field("acceptors_answering"), answer, n.field("acceptors_needed"), need)
 		}
 		return "follows " + cmp.Or(n.field("leader"), "nobody")
 	case paxos.AcceptorRole:

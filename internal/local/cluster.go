@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,14 +80,27 @@ const (
 	addressesName = "addresses"
 )
 
-// checkVoters refuses another number of acceptors than last time: who votes is
-// part of what their disks say, so it never changes.
+// checkVoters refuses another number of acceptors than last time: it is that of
+// the seeds, which their disks remember.
 func (c *Cluster) checkVoters() error {
 	old, found, err := Saved(c.opts.Dir)
 	if err == nil && found && old.Acceptors != c.opts.Acceptors {
 		err = fmt.Errorf("the cluster in %s has %d acceptors, not %d: who votes is written on their disks", c.opts.Dir, old.Acceptors, c.opts.Acceptors)
 	}
 	return err
+}
+
+// Remove forgets nodes that do not run, and deletes their data directories.
+func (c *Cluster) Remove(ids ...paxos.NodeID) error {
+	for _, id := range ids {
+		if err := os.RemoveAll(c.DataDir(id)); err != nil {
+			return err
+		}
+	}
+	gone := func(id paxos.NodeID) bool { return slices.Contains(ids, id) }
+	c.opts.Added, c.opts.Removed = slices.DeleteFunc(slices.Clone(c.opts.Added), gone), paxos.Union(c.opts.Removed, ids)
+	c.nodes = c.opts.nodes()
+	return c.save()
 }
 
 // save keeps the options with which nodes run, and where they answer.

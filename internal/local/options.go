@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"paxos/paxos"
@@ -36,6 +37,9 @@ type Options struct {
 	Acceptors int `json:"acceptors"`
 	Learners  int `json:"learners"`
 	Clients   int `json:"clients"`
+	// Added are nodes that the cluster did not begin with, and Removed those of the first that do not run any more.
+	Added   []paxos.NodeID `json:"added,omitempty"`
+	Removed []paxos.NodeID `json:"removed,omitempty"`
 }
 
 // Node is one process of the cluster, running or not.
@@ -82,24 +86,52 @@ func (o Options) complete() (Options, error) {
 	return o, nil
 }
 
-// nodes lists the nodes by role, in the order in which values pass them.
-func (o Options) nodes() []Node {
-	var list []Node
-	for _, r := range []struct {
-		role paxos.RoleName
-		many int
-		base int
-	}{
-		{paxos.ProposerRole, o.Proposers, 3000}, {paxos.AcceptorRole, o.Acceptors, 4000},
-		{paxos.LearnerRole, o.Learners, 5000}, {paxos.ClientRole, o.Clients, 6000},
-	} {
-		for i := 1; i <= r.many; i++ {
-			port := r.base + i + o.PortOffset
-			list = append(list, Node{
-				ID: paxos.NodeID(string(r.role) + strconv.Itoa(i)), Role: r.role,
-				Address: net.JoinHostPort(host, strconv.Itoa(port)), Gossip: net.JoinHostPort(host, strconv.Itoa(port+gossipBeyond)),
-			})
+// roles are in the order in which values pass them. The ports of each begin 1000 above those of the one before.
+var roles = []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
+
+const firstPorts = 3000
+
+// first lists the nodes that the cluster began with.
+func (o Options) first() (list []Node) {
+	for r, many := range []int{o.Proposers, o.Acceptors, o.Learners, o.Clients} {
+		for i := 1; i <= many; i++ {
+			list = append(list, o.node(r, i))
 		}
 	}
 	return list
+}
+
+// nodes lists the nodes that the cluster has now, by role and number.
+func (o Options) nodes() (list []Node) {
+	first := o.first()
+	for r := range roles {
+		for i := 1; i <= mostNodes; i++ {
+			n := o.node(r, i)
+			if slices.Contains(o.Added, n.ID) || slices.Contains(first, n) && !slices.Contains(o.Removed, n.ID) {
+				list = append(list, n)
+			}
+		}
+	}
+	return list
+}
+
+func (o Options) node(role, number int) Node {
+	port := firstPorts + 1000*role + number + o.PortOffset
+	return Node{
+		ID: paxos.NodeID(string(roles[role]) + strconv.Itoa(number)), Role: roles[role],
+		Address: net.JoinHostPort(host, strconv.Itoa(port)), Gossip: net.JoinHostPort(host, strconv.Itoa(port+gossipBeyond)),
+	}
+}
+
+// With gives the options of the cluster with these nodes too.
+func (o Options) With(ids ...paxos.NodeID) (Options, error) {
+	o.Added = paxos.Union(o.Added, ids)
+	have := o.nodes()
+	for _, id := range ids {
+		if !slices.ContainsFunc(have, func(n Node) bool { return n.ID == id }) {
+			return o, fmt.Errorf("%q is no id of a local node: a role and a number from 1 to %d, such as acceptor4",
+				string(id), mostNodes)
+		}
+	}
+	return o, nil
 }

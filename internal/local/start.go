@@ -155,7 +155,12 @@ func (c *Cluster) launch(n Node) error {
 
 // arguments are a node's role and flags.
 func (c *Cluster) arguments(n Node) []string {
-	args := Arguments(n, c.nodes)
+	args := Arguments(n, c.opts.first()) // the seeds stay those that the cluster began with
+	for _, other := range c.nodes {
+		if slices.Contains(c.opts.Added, other.ID) {
+			args = append(args, "--join", other.Gossip)
+		}
+	}
 	if c.opts.TLS {
 		args = append(args, c.Secrets().Arguments(n.ID)...)
 	}

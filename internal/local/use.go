@@ -82,15 +82,23 @@ func (c *Cluster) Unable(ctx context.Context) string {
 			return "no " + name + " runs"
 		}
 	}
+	var mu sync.Mutex
+	newest := paxos.Seeds{Acceptors: make([]paxos.NodeID, c.opts.Acceptors)}.Unformed()
 	acceptors := c.Of(paxos.AcceptorRole)
 	without := c.ask(ctx, acceptors, func(ctx context.Context, n Node) string {
-		if h, err := c.Health(ctx, n.ID); err != nil || h.Cluster.IsZero() || h.Status == "mute" {
+		h, err := c.Health(ctx, n.ID)
+		if err != nil || h.Cluster.IsZero() || h.Status == "mute" || h.Status != "ok" && h.Configuration != nil {
 			return string(n.ID)
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		if h.Configuration != nil && h.Configuration.At > newest.At {
+			newest = h.Configuration
 		}
 		return ""
 	})
-	if vote := len(acceptors) - len(without); 2*vote <= len(acceptors) {
-		return fmt.Sprintf("%d of %d acceptors can vote and %d are needed", vote, len(acceptors), len(acceptors)/2+1)
+	if vote := len(acceptors) - len(without); vote < int(newest.Write) {
+		return fmt.Sprintf("%d of %d acceptors can vote and %d are needed", vote, len(newest.Disks), newest.Write)
 	}
 	return ""
 }

@@ -328,7 +328,7 @@ func (c *Cluster) waitJoined(ctx context.Context, tell Tell, nodes []Node) error
 	say := tell.changes()
 	return poll(ctx, askEvery, func() (bool, string, error) {
 		waiting := c.ask(ctx, nodes, func(ctx context.Context, n Node) string {
-			if h, err := c.Health(ctx, n.ID); err != nil || h.Status == "waiting" {
+			if h, err := c.Health(ctx, n.ID); err != nil || h.Status == "waiting" && !waitsToBeAdded(&h) {
 				return string(n.ID)
 			}
 			return ""
@@ -339,6 +339,12 @@ func (c *Cluster) waitJoined(ctx context.Context, tell Tell, nodes []Node) error
 		}
 		return len(waiting) == 0, pending, nil
 	})
+}
+
+// waitsToBeAdded reports whether a node has found its cluster, and is no member of it.
+func waitsToBeAdded(h *client.Health) bool {
+	c := h.Configuration
+	return c != nil && (h.Role == paxos.AcceptorRole || h.Role == paxos.LearnerRole && !c.ListsLearner(h.Node))
 }
 
 // versionLimit is how long WaitVersion waits at most.

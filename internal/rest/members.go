@@ -47,13 +47,14 @@ func (s *Server) getMembers(c *router.Context) error {
 }
 
 func (s *Server) replyMembers(c *router.Context, question paxos.Number) error {
-	m := client.Membership{Holders: []paxos.NodeID{}, Disks: []client.SeenDisk{}}
+	m := client.Membership{Holders: []paxos.NodeID{}, Running: []paxos.NodeID{}, Disks: []client.SeenDisk{}}
 	if err := s.Look(c, func() {
 		known, own := s.parts.Learner.Known(), s.parts.Machine.Members()
 		if m.Cluster, m.Configuration = known.Cluster, known.Configuration; own.Configuration != nil &&
 			own.Configuration.At == known.At() {
 			m.Holders = append(m.Holders, own.Holders...)
 		}
+		m.Running = append(m.Running, s.parts.Learner.Running()...)
 		for _, d := range s.parts.Learner.Disks(question) {
 			m.Disks = append(m.Disks, client.SeenDisk(d))
 		}
