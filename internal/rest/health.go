@@ -166,10 +166,12 @@ func (s *Server) getReadyz(c *router.Context) error {
 // whyNotReady says what a node still needs to take its part for the first time, "" if nothing. It must be called in the
 // loop.
 func (s *Server) whyNotReady() string {
+	// A blank disk may stand in for a lost one: it is not ready before it could have heard of its cluster.
+	blank := s.parts.Acceptor != nil && s.parts.Acceptor.Status().Standing == paxos.Blank
 	switch {
-	case s.reader == nil && s.writes == nil || s.ready.Load():
+	case s.reader == nil && s.writes == nil && !blank || s.ready.Load():
 		return ""
-	case s.role.Header().Cluster.IsZero():
+	case blank || s.role.Header().Cluster.IsZero():
 		if time.Since(s.Started) > s.clusterTimeout {
 			return ""
 		}

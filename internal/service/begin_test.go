@@ -110,3 +110,13 @@ func TestANodeIsReadyWhenItHasCaughtUp(t *testing.T) {
 		t.Errorf("a learner that has heard of nobody is ready %v s after its start: %d %s", up, code, b)
 	}
 }
+
+// An empty disk may be in the place of a lost one. If it were ready at once, a rollout would stop the next acceptor.
+func TestABlankAcceptorIsNotReadyAtOnce(t *testing.T) {
+	n := runInside(t, paxos.AcceptorRole, dataFlags(t.TempDir())...)
+	code, b, err := get(n.address, "/readyz")
+	testutil.Must(t, err)
+	if up := healthOf(t, n.address).Uptime; code != http.StatusServiceUnavailable && up < 5 {
+		t.Errorf("it is ready %v s after its start: %d %s", up, code, b)
+	}
+}
