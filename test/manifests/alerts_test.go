@@ -55,6 +55,10 @@ func well() watched {
 			"process_resident_memory_bytes": 300e6, "go_gc_gomemlimit_bytes": 900e6} {
 			w.put(metric, n, steady(v))
 		}
+		w.put("paxos_configuration_complete", n, steady(1))
+		if role(n) == "acceptor" || role(n) == "learner" {
+			w.put("paxos_outside", n, steady(0))
+		}
 		w.put("paxos_build_info", n, steady(1), `version="v1",commit="abc"`)
 		w.put("paxos_gossip_members", n, steady(0), `state="suspect"`)
 		w.put("paxos_gossip_members", n, steady(10), `state="alive"`)

@@ -5,6 +5,7 @@
 # A network is one namespace, of one cluster if the series say which: several may
 # be in one Prometheus, and none hides what another lacks. Who answers nothing is
 # missed for an hour, and if there is nobody else, until somebody answers.
+# A node that is no member is not missed, and stands in for nobody.
 groups:
   - name: paxos
     rules:
@@ -64,13 +65,25 @@ groups:
       - alert: PaxosAcceptorNotVoting
         expr: >-
           paxos_voting == 0 and on (namespace, cluster) max by (namespace, cluster) (paxos_cluster_known) == 1
-        for: 1m
+          unless on (namespace, cluster, node) (paxos_outside == 1)
+        for: 3m
         labels:
           severity: warning
         annotations:
           summary: '{{ $labels.node }} does not vote'
-          description: '{{ $labels.node }} runs and does not vote: its disk is blank, foreign or damaged. Its /health says why.'
+          description: '{{ $labels.node }} runs and does not vote: its disk is new, foreign or damaged, and has not healed. Its /health says why.'
           runbook: docs/metrics.md#paxosacceptornotvoting
+      - alert: PaxosChangeIncomplete
+        expr: >-
+          min by (namespace, cluster) (paxos_configuration_complete
+          unless on (namespace, cluster, node) (paxos_outside == 1)) == 0
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A change of members does not end'
+          description: 'Those who leave are still needed, and no acceptor can heal or be changed. paxosctl member list says who is waited for.'
+          runbook: docs/metrics.md#paxoschangeincomplete
       - alert: PaxosBrokenInvariant
         expr: >-
           increase(paxos_nacks_total{reason="two-values"}[10m]) > 0
@@ -112,7 +125,8 @@ groups:
       - alert: PaxosLearnersGone
         expr: >-
           group by (namespace, cluster) (present_over_time(paxos_build_info[1h]) or absent_over_time(paxos_build_info[1h]))
-          unless on (namespace, cluster) paxos_applied_watermark_slot
+          unless on (namespace, cluster) (paxos_applied_watermark_slot
+          unless on (namespace, cluster, node) (paxos_outside == 1))
         for: 30s
         labels:
           severity: critical
@@ -143,8 +157,9 @@ groups:
           runbook: docs/metrics.md#paxoslearnersilent
       - alert: PaxosLearnerLags
         expr: >-
-          paxos_lag_seconds > 5
-          or max by (namespace, cluster) (paxos_chosen_watermark_slot) - on (namespace, cluster) group_right () paxos_applied_watermark_slot > 10000
+          (paxos_lag_seconds > 5
+          or max by (namespace, cluster) (paxos_chosen_watermark_slot) - on (namespace, cluster) group_right () paxos_applied_watermark_slot > 10000)
+          unless on (namespace, cluster, node) (paxos_outside == 1)
         for: 1m
         labels:
           severity: warning
@@ -154,7 +169,7 @@ groups:
           runbook: docs/metrics.md#paxoslearnerlags
       - alert: PaxosLearnerBehindTheLog
         expr: >-
-          paxos_behind_truncated_log == 1
+          paxos_behind_truncated_log == 1 unless on (namespace, cluster, node) (paxos_outside == 1)
         for: 1m
         labels:
           severity: critical
@@ -165,6 +180,7 @@ groups:
       - alert: PaxosSnapshotOld
         expr: >-
           paxos_applied_watermark_slot - paxos_snapshot_slot > 2 * paxos_snapshot_every_slots
+          unless on (namespace, cluster, node) (paxos_outside == 1)
         for: 5m
         labels:
           severity: warning
@@ -174,7 +190,7 @@ groups:
           runbook: docs/metrics.md#paxossnapshotold
       - alert: PaxosDiskFull
         expr: >-
-          paxos_disk_full == 1
+          paxos_disk_full == 1 unless on (namespace, cluster, node) (paxos_outside == 1)
         labels:
           severity: critical
         annotations:
@@ -183,7 +199,7 @@ groups:
           runbook: docs/metrics.md#paxosdiskfull
       - alert: PaxosDiskNearlyFull
         expr: >-
-          paxos_disk_used_ratio > 0.75
+          paxos_disk_used_ratio > 0.75 unless on (namespace, cluster, node) (paxos_outside == 1)
         for: 5m
         labels:
           severity: warning

@@ -68,13 +68,25 @@ spec:
         - alert: PaxosAcceptorNotVoting
           expr: >-
             paxos_voting == 0 and on (namespace, cluster) max by (namespace, cluster) (paxos_cluster_known) == 1
-          for: 1m
+            unless on (namespace, cluster, node) (paxos_outside == 1)
+          for: 3m
           labels:
             severity: warning
           annotations:
             summary: '{{ $labels.node }} does not vote'
-            description: '{{ $labels.node }} runs and does not vote: its disk is blank, foreign or damaged. Its /health says why.'
+            description: '{{ $labels.node }} runs and does not vote: its disk is new, foreign or damaged, and has not healed. Its /health says why.'
             runbook: docs/metrics.md#paxosacceptornotvoting
+        - alert: PaxosChangeIncomplete
+          expr: >-
+            min by (namespace, cluster) (paxos_configuration_complete
+            unless on (namespace, cluster, node) (paxos_outside == 1)) == 0
+          for: 10m
+          labels:
+            severity: warning
+          annotations:
+            summary: 'A change of members does not end'
+            description: 'Those who leave are still needed, and no acceptor can heal or be changed. paxosctl member list says who is waited for.'
+            runbook: docs/metrics.md#paxoschangeincomplete
         - alert: PaxosBrokenInvariant
           expr: >-
             increase(paxos_nacks_total{reason="two-values"}[10m]) > 0
@@ -116,7 +128,8 @@ spec:
         - alert: PaxosLearnersGone
           expr: >-
             group by (namespace, cluster) (present_over_time(paxos_build_info[1h]) or absent_over_time(paxos_build_info[1h]))
-            unless on (namespace, cluster) paxos_applied_watermark_slot
+            unless on (namespace, cluster) (paxos_applied_watermark_slot
+            unless on (namespace, cluster, node) (paxos_outside == 1))
           for: 30s
           labels:
             severity: critical
@@ -147,8 +160,9 @@ spec:
             runbook: docs/metrics.md#paxoslearnersilent
         - alert: PaxosLearnerLags
           expr: >-
-            paxos_lag_seconds > 5
-            or max by (namespace, cluster) (paxos_chosen_watermark_slot) - on (namespace, cluster) group_right () paxos_applied_watermark_slot > 10000
+            (paxos_lag_seconds > 5
+            or max by (namespace, cluster) (paxos_chosen_watermark_slot) - on (namespace, cluster) group_right () paxos_applied_watermark_slot > 10000)
+            unless on (namespace, cluster, node) (paxos_outside == 1)
           for: 1m
           labels:
             severity: warning
@@ -158,7 +172,7 @@ spec:
             runbook: docs/metrics.md#paxoslearnerlags
         - alert: PaxosLearnerBehindTheLog
           expr: >-
-            paxos_behind_truncated_log == 1
+            paxos_behind_truncated_log == 1 unless on (namespace, cluster, node) (paxos_outside == 1)
           for: 1m
           labels:
             severity: critical
@@ -169,6 +183,7 @@ spec:
         - alert: PaxosSnapshotOld
           expr: >-
             paxos_applied_watermark_slot - paxos_snapshot_slot > 2 * paxos_snapshot_every_slots
+            unless on (namespace, cluster, node) (paxos_outside == 1)
           for: 5m
           labels:
             severity: warning
@@ -178,7 +193,7 @@ spec:
             runbook: docs/metrics.md#paxossnapshotold
         - alert: PaxosDiskFull
           expr: >-
-            paxos_disk_full == 1
+            paxos_disk_full == 1 unless on (namespace, cluster, node) (paxos_outside == 1)
           labels:
             severity: critical
           annotations:
@@ -187,7 +202,7 @@ spec:
             runbook: docs/metrics.md#paxosdiskfull
         - alert: PaxosDiskNearlyFull
           expr: >-
-            paxos_disk_used_ratio > 0.75
+            paxos_disk_used_ratio > 0.75 unless on (namespace, cluster, node) (paxos_outside == 1)
           for: 5m
           labels:
             severity: warning
