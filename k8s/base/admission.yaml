@@ -25,7 +25,7 @@ spec:
       reason: Invalid
       messageExpression: >-
         object.metadata.name + ' is one node of the cluster and cannot have ' + string(object.spec.replicas) +
-        ' replicas: 0 stops it, 1 starts it. More failures are tolerated with more acceptors: k8s/overlays/five-acceptors.'
+        ' replicas: 0 stops it, 1 starts it. More failures are tolerated with more acceptors: paxosctl member add.'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -10,8 +10,8 @@ metadata:
     app.kubernetes.io/name: paxos
     app.kubernetes.io/part-of: paxos
 data:
-  # Who votes, and who learns. Never change the acceptors of a cluster that is
-  # initialised: they refuse to start as members of another configuration.
+  # Seeds: the members that a network begins with. Later paxosctl member changes
+  # the members, and these lists may be out of date for ever.
   PAXOS_ACCEPTORS: acceptor1,acceptor2,acceptor3
   PAXOS_LEARNERS: learner1,learner2
 

@@ -1,6 +1,7 @@
 # What may be evicted at once (a drained machine, an upgrade of the cluster). The
 # numbers are absolute: a percentage would follow a Deployment that is scaled to
-# zero, and a quorum does not.
+# zero, and a quorum does not. The deploy script sets those of acceptors and learners
+# anew when the members have changed.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

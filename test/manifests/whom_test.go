@@ -33,14 +33,18 @@ var whom = []line{
 	{"proposer", "proposer", true, "proposer.Proposer.tickStopping"},
 	{"proposer", "client", false, "proposer.Proposer.Flush proposer.Proposer.refuse"},
 	{"proposer", "learner", false, "proposer.Proposer.Flush proposer.Proposer.refuse"},
-	{"acceptor", "acceptor", true, "acceptor.Acceptor.ask acceptor.Acceptor.whereDoYouStand acceptor.Acceptor.initialise"},
-	{"acceptor", "learner", true, "acceptor.Acceptor.Flush"},
-	{"acceptor", "proposer", false, "acceptor.Acceptor.survey acceptor.Acceptor.prepare acceptor.Acceptor.accept acceptor.Acceptor.heartbeat acceptor.Acceptor.nack"},
+	{"acceptor", "acceptor", true, "acceptor.Acceptor.ask acceptor.Acceptor.whereDoYouStand " +
+		"acceptor.Acceptor.initialise acceptor.Acceptor.surveyOthers"},
+	{"acceptor", "learner", true, "acceptor.Acceptor.Flush internal/service.running.greetIfTwin"},
+	{"acceptor", "proposer", true, "acceptor.Acceptor.survey acceptor.Acceptor.prepare acceptor.Acceptor.accept " +
+		"acceptor.Acceptor.heartbeat acceptor.Acceptor.nack internal/service.running.greetIfTwin"},
 	{"acceptor", "client", false, "acceptor.Acceptor.survey"},
-	{"learner", "acceptor", true, "learner.Learner.Tick learner.Learner.ask learner.Learner.sendQuestion learner.Learner.report"},
-	{"learner", "learner", true, "learner.Learner.ask learner.Learner.askPart learner.Learner.report"},
-	{"learner", "proposer", true, "learner.Learner.finish learner.Learner.tickChores"},
-	{"learner", "client", true, "learner.Learner.Tick learner.Learner.notify"},
+	{"learner", "acceptor", true, "learner.Learner.Tick learner.Learner.ask learner.Learner.sendQuestion " +
+		"learner.Learner.report learner.Learner.Survey learner.Learner.tellConfiguration"},
+	{"learner", "learner", true, "learner.Learner.ask learner.Learner.askPart learner.Learner.report " +
+		"learner.Learner.tellConfiguration"},
+	{"learner", "proposer", true, "learner.Learner.finish learner.Learner.tickChores learner.Learner.tellConfiguration"},
+	{"learner", "client", true, "learner.Learner.Tick learner.Learner.notify learner.Learner.tellConfiguration"},
 	{"client", "proposer", true, "client/session.Session.propose"},
 	{"client", "acceptor", true, "client/session.Session.Tick"},
 	{"client", "learner", true, "internal/rest/relay.Relay.ask internal/rest/relay.watch.from"},

@@ -1,4 +1,4 @@
-# The disk of this node, and its memory: who loses it is another node. ReadWriteOnce
+# The disk of this node, and its memory: an empty one must heal to vote. ReadWriteOnce
 # stops a second pod on another machine only; on the same one the lock of the
 # data directory does.
 apiVersion: v1

@@ -1,11 +1,12 @@
 # Acceptors.
 #   in   proposers (survey, prepare, accept, heartbeat); learners (survey,
-#        catch-up, the highest slot for reads, what they keep); client services
-#        (survey, until they know their cluster); acceptors, while a cluster is
-#        made and now and then later
-#   out  to learners (the votes), to acceptors
+#        catch-up, the highest slot for reads, what they keep, the configuration);
+#        client services (survey, until they know their cluster); acceptors (survey,
+#        while a cluster is made and while a disk is new or damaged)
+#   out  to learners (the votes), to acceptors; to proposers, when another process
+#        has the same id
 # Who answers and finds the stream broken opens one himself: so acceptors go out
-# to proposers and clients as well.
+# to clients as well.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -2,7 +2,7 @@
 #   in   acceptors (the votes); learners (catch-up, snapshots, comparing states);
 #        client services pass reads and watches on
 #   out  to acceptors, to learners, to proposers (open slots, chores), to client
-#        services (what became of their commands)
+#        services (what became of their commands); to all of them the configuration
 # Who answers and finds the stream broken opens one himself: so proposers come in
 # as well.
 apiVersion: networking.k8s.io/v1

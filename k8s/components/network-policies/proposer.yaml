@@ -1,7 +1,8 @@
 # Proposers. Whoever has something to say first opens a stream, and the answers
 # come back on it:
 #   in   client services propose; learners ask for open slots to be finished and
-#        propose chores; a proposer that stops asks another one to stand
+#        propose chores, and tell the configuration; a proposer that stops asks
+#        another one to stand
 #   out  to acceptors (survey, prepare, accept, heartbeat), to the proposer that
 #        is to stand
 # Who answers and finds the stream broken opens one himself: so acceptors come in

@@ -1,6 +1,6 @@
 # TLS between nodes, with certificates that cert-manager makes and renews. The deploy script
 # makes none then. It needs cert-manager in the cluster. A further node needs a further
-# Certificate in your overlay.
+# Certificate: in your overlay, or copied by the script's --add.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

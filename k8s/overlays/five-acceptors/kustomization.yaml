@@ -1,5 +1,5 @@
-# Five acceptors, three of which are a quorum: two may fail. For a new cluster:
-# who votes is fixed when a cluster is initialised.
+# Five acceptors, three of which are a quorum: two may fail. For a new network:
+# one that runs grows by the deploy script's --add, and paxosctl member add.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
