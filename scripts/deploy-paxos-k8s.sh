@@ -25,6 +25,10 @@ source "$LIB/operator.sh"
 source "$LIB/kubenodes.sh"
 # shellcheck source=lib/ask.sh
 source "$LIB/ask.sh"
+# shellcheck source=lib/configuration.sh
+source "$LIB/configuration.sh"
+# shellcheck source=lib/members.sh
+source "$LIB/members.sh"
 # shellcheck source=lib/turns.sh
 source "$LIB/turns.sh"
 # shellcheck source=lib/voters.sh
@@ -82,7 +86,8 @@ image_ready() {
 }
 
 main() {
-  begin deploy '--kind --minikube --force --renew' '--cluster --context --overlay --image --timeout --tls' "$@"
+  begin deploy '--kind --minikube --force --renew' '--cluster --context --overlay --image --timeout --tls --add' "$@"
+  added_check
   trap 'progress_end; complain deploy.interrupted; exit 130' INT
   PATIENCE=${OPT[--timeout]:-300} IMAGE=${OPT[--image]-}
   settle
@@ -117,6 +122,7 @@ main() {
   render
   namespace_ready
   tls_plan
+  members_plan
   voters_check
   key_make
   certificates_make
@@ -135,6 +141,7 @@ main() {
   if ((CHANGED == 0)); then say deploy.same "${#AWAITED[@]}"; else say deploy.done "$CHANGED" "${#AWAITED[@]}"; fi
   ((${#MUTE[@]} == 0)) || complain deploy.mute "${MUTE[*]}" "$CONTEXT"
   next_steps
+  members_next
 }
 
 # awaited sets AWAITED to the nodes that will be ready.

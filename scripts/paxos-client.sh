@@ -24,6 +24,8 @@ source "$LIB/operator.sh"
 source "$LIB/kubenodes.sh"
 # shellcheck source=lib/send.sh
 source "$LIB/send.sh"
+# shellcheck source=lib/configuration.sh
+source "$LIB/configuration.sh"
 # shellcheck source=lib/show.sh
 source "$LIB/show.sh"
 # shellcheck source=lib/store.sh
@@ -222,6 +224,7 @@ run() {
     1 | clients) alone && show_clients ;;
     6 | leader) alone && show_leader ;;
     8 | system) alone && show_system ;;
+    13 | members) alone && show_members ;;
     *)
       shown "$verb"
       usage usage.verb "$REPLY"

@@ -22,6 +22,8 @@ source "$LIB/operator.sh"
 source "$LIB/kubenodes.sh"
 # shellcheck source=lib/ask.sh
 source "$LIB/ask.sh"
+# shellcheck source=lib/configuration.sh
+source "$LIB/configuration.sh"
 # shellcheck source=lib/verify.sh
 source "$LIB/verify.sh"
 

@@ -33,7 +33,7 @@ render() {
     complain apply.norender "$OVERLAY"
     return 1
   fi
-  tls_render || return 1
+  tls_render && members_render || return 1
   rm -f -- "$WORK"/deployment-*.yaml "$WORK/rest.yaml" "$WORK/namespace.yaml"
   # What kustomize writes has one form: kinds begin a line, names are two
   # blanks in, and a line of three hyphens is never inside of a text.
@@ -215,6 +215,7 @@ apply_all() {
     if [[ -n ${before[Deployment/$name]-} ]]; then old+=("$name"); else new+=("$name"); fi
   done
   turns ${old[@]+"${old[@]}"} || return 1
+  [[ -n $HEALS ]] || MUTE+=(${LOST[@]+"${LOST[@]}"})
   versions_mix || return 1
   files_of ${new[@]+"${new[@]}"}
   apply_files "$WORK/namespace.yaml" "$WORK/rest.yaml" ${FILES[@]+"${FILES[@]}"} || return 1

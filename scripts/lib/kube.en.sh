@@ -76,11 +76,17 @@ TEXT[apply.failed]='kubectl could not apply this; what it said is above'
 TEXT[apply.back]='%s was scaled to zero; it comes back.'
 TEXT[apply.upgrade]='%s changes …'
 
+TEXT[members.bad]='--add takes ids of acceptors and learners, such as acceptor4,learner3, and not "%s"'
+TEXT[members.nomodel]='the overlay has no node of the role of %s that could be copied'
+TEXT[members.copied]='Not in the overlay, and deployed like its first node of that role: %s'
+TEXT[members.out]='In the overlay, no member, and left as it is: %s. --add deploys such a node.'
+TEXT[members.next]='To make them members: paxosctl member add %s --context %s
+Then run this again: it sets the disruption budgets.'
 TEXT[voters.map]='The ConfigMap says that the acceptors are %s; the disks say %s, and that is right. The ConfigMap gets the right list.'
 TEXT[voters.node]='%s was started with the wrong acceptors, %s.'
 TEXT[voters.lost]='%s does not know which cluster this is: it was started with the wrong acceptors, or is only starting.'
 TEXT[voters.again]='Started again, with the right acceptors: %s'
-TEXT[voters.fixed]='refused: the acceptors of this network are %s, as their disks say, and the overlay has %s. Who votes is fixed when a network is initialised. Take an overlay with the first list: nothing is lost. Other acceptors are a new network, in another cluster, into which the keys can be copied (docs/kubernetes.md, Backup).'
+TEXT[voters.fixed]='refused: the acceptors of this network are %s, as their disks say, and the overlay has %s. Take an overlay with the first list: nothing is lost. From cluster version 2 on, the members can change (docs/kubernetes.md, More or fewer acceptors).'
 TEXT[voters.unknown]='refused: the ConfigMap says that the acceptors are %s, the overlay says %s, and no acceptor answers that could tell which is right. Start one: its disk knows.'
 
 TEXT[turn.waiting]='%s can not be missed yet: %s'
@@ -89,7 +95,8 @@ TEXT[turn.unheard]='%s does not hear %s'
 TEXT[turn.elder]='refused: %s runs a release from before 0b28590, which does not work together with this one. Stop all nodes, and run this again; the data stays, and there is no way back:
   kubectl --context %s -n paxos scale deployment --all --replicas=0
   kubectl --context %s -n paxos wait --for=delete pod --all --timeout=120s'
-TEXT[turn.pause]='Nothing can be written until %s is back: %s will never vote again.'
+TEXT[turn.pause]='Nothing can be written until %s is back: %s does not vote, and does not heal.'
+TEXT[turn.changing]='a change of members is not complete'
 TEXT[turn.refused]='stopped before %s, which can not be missed: %s. Nodes after it run what they ran. Put the others right and run this again; --force goes on all the same, and may take the quorum away.'
 TEXT[turn.forced]='--force: %s is stopped although it can not be missed: %s'
 
@@ -108,8 +115,9 @@ TEXT[deploy.help]='Usage: %s [OPTION…]
 Deploys the ten nodes: makes the cluster if there is none, builds the image,
 loads it, applies the manifests and waits until every pod is ready. A second run
 changes nothing; with new code or settings it replaces one node after the
-other: an acceptor only while all others vote, a learner only while the other is
-ready. What is down already comes first.
+other: an acceptor only while all others vote, a learner only while the others are
+ready. What is down already comes first. Members that the overlay lacks are
+deployed too, and nodes that were removed do not come back.
 
   --kind                a kind cluster of this machine (default)
   --minikube            a minikube profile of this machine
@@ -124,6 +132,8 @@ ready. What is down already comes first.
                         (default: 300)
   --tls nodes|off       TLS between nodes; a running cluster moves over node by node
                         (default: nodes for a new cluster, else as it is)
+  --add ID[,ID…]        deploy further acceptors or learners; they wait until
+                        paxosctl member add makes them members
   --renew               make all certificates anew; that restarts no node
   --force               replace nodes although others are missing: this may take
                         the quorum away
@@ -145,7 +155,7 @@ TEXT[deploy.pulled]='Nothing is built or loaded: the nodes of "%s" pull the imag
 TEXT[deploy.apply]='Applying %s to "%s" …'
 TEXT[deploy.same]='Nothing had to be changed; all %s nodes are ready.'
 TEXT[deploy.done]='%s objects are new or changed; all %s nodes are ready.'
-TEXT[deploy.mute]='Not ready, and never again: %s does not vote, because its disk is lost or damaged. The others are the cluster now: paxosctl explain --context %s'
+TEXT[deploy.mute]='Not ready: %s does not vote, and does not heal by itself. What helps: paxosctl explain --context %s'
 TEXT[deploy.alive]='The nodes were started; not answering yet: %s'
 TEXT[deploy.interrupted]='Interrupted; run it again: it goes on where it was.'
 TEXT[deploy.next]='Next:

@@ -76,11 +76,17 @@ TEXT[apply.failed]='kubectl não conseguiu aplicar isto; o que ele disse está a
 TEXT[apply.back]='%s estava escalado a zero; ele volta.'
 TEXT[apply.upgrade]='%s muda …'
 
+TEXT[members.bad]='--add recebe ids de acceptors e learners, como acceptor4,learner3, e não "%s"'
+TEXT[members.nomodel]='o overlay não tem nenhum nó do papel de %s que pudesse ser copiado'
+TEXT[members.copied]='Fora do overlay, e implantado como o primeiro nó desse papel: %s'
+TEXT[members.out]='No overlay, sem ser membro, e deixado como está: %s. --add implanta um nó assim.'
+TEXT[members.next]='Para torná-los membros: paxosctl member add %s --context %s
+Depois execute isto de novo: isso ajusta os orçamentos de interrupção.'
 TEXT[voters.map]='O ConfigMap diz que os acceptors são %s; os discos dizem %s, e é isso que vale. O ConfigMap recebe a lista certa.'
 TEXT[voters.node]='%s foi iniciado com os acceptors errados, %s.'
 TEXT[voters.lost]='%s não sabe qual é o cluster: foi iniciado com os acceptors errados, ou ainda está começando.'
 TEXT[voters.again]='Reiniciados, com os acceptors certos: %s'
-TEXT[voters.fixed]='recusado: os acceptors desta rede são %s, como dizem os discos, e o overlay tem %s. Quem vota fica fixo quando a rede é inicializada. Use um overlay com a primeira lista: nada se perde. Outros acceptors são uma rede nova, em outro cluster, para o qual as chaves podem ser copiadas (docs/kubernetes.md, Backup).'
+TEXT[voters.fixed]='recusado: os acceptors desta rede são %s, como dizem os discos, e o overlay tem %s. Use um overlay com a primeira lista: nada se perde. A partir da versão 2 do cluster, os membros podem mudar (docs/kubernetes.md, More or fewer acceptors).'
 TEXT[voters.unknown]='recusado: o ConfigMap diz que os acceptors são %s, o overlay diz %s, e nenhum acceptor responde que pudesse dizer qual está certo. Inicie um: o disco dele sabe.'
 
 TEXT[turn.waiting]='%s ainda não pode faltar: %s'
@@ -89,7 +95,8 @@ TEXT[turn.unheard]='%s não ouve %s'
 TEXT[turn.elder]='recusado: %s roda uma versão anterior a 0b28590, que não funciona junto com esta. Pare todos os nós e rode isto de novo; os dados ficam, e não há volta:
   kubectl --context %s -n paxos scale deployment --all --replicas=0
   kubectl --context %s -n paxos wait --for=delete pod --all --timeout=120s'
-TEXT[turn.pause]='Nada pode ser escrito até %s voltar: %s nunca mais vai votar.'
+TEXT[turn.pause]='Nada pode ser escrito até %s voltar: %s não vota, e não se recupera.'
+TEXT[turn.changing]='uma mudança de membros não está completa'
 TEXT[turn.refused]='parado antes de %s, que não pode faltar: %s. Os nós depois dele continuam como estavam. Conserte os outros e execute de novo; --force segue assim mesmo, e pode tirar o quórum.'
 TEXT[turn.forced]='--force: %s é parado embora não possa faltar: %s'
 
@@ -108,8 +115,9 @@ TEXT[deploy.help]='Uso: %s [OPÇÃO…]
 Implanta os dez nós: cria o cluster se não houver, constrói a imagem, carrega-a,
 aplica os manifestos e espera até todos os pods estarem prontos. Uma segunda
 execução não muda nada; com código ou configuração nova, troca um nó depois do
-outro: um acceptor só enquanto todos os outros votam, um learner só enquanto o
-outro está pronto. O que já está parado vem primeiro.
+outro: um acceptor só enquanto todos os outros votam, um learner só enquanto os
+outros estão prontos. O que já está parado vem primeiro. Membros que faltam no
+overlay também são implantados, e nós que foram removidos não voltam.
 
   --kind                um cluster kind desta máquina (padrão)
   --minikube            um perfil minikube desta máquina
@@ -124,6 +132,8 @@ outro está pronto. O que já está parado vem primeiro.
                         (padrão: 300)
   --tls nodes|off       TLS entre os nós; um cluster em execução muda nó por nó
                         (padrão: nodes para um cluster novo, senão como está)
+  --add ID[,ID…]        implanta mais acceptors ou learners; eles esperam até que
+                        paxosctl member add os torne membros
   --renew               refaz todos os certificados; isso não reinicia nenhum nó
   --force               troca nós embora outros faltem: isso pode tirar o quórum
   --lang en|pt          idioma; por padrão o da localidade, se existir
@@ -144,7 +154,7 @@ TEXT[deploy.pulled]='Nada é construído nem carregado: os nós de "%s" baixam a
 TEXT[deploy.apply]='Aplicando %s em "%s" …'
 TEXT[deploy.same]='Nada precisou mudar; todos os %s nós estão prontos.'
 TEXT[deploy.done]='%s objetos são novos ou mudaram; todos os %s nós estão prontos.'
-TEXT[deploy.mute]='Não está pronto, e não vai mais estar: %s não vota, porque o disco dele se perdeu ou está danificado. O cluster agora são os outros: paxosctl explain --context %s'
+TEXT[deploy.mute]='Não está pronto: %s não vota, e não se recupera sozinho. O que ajuda: paxosctl explain --context %s'
 TEXT[deploy.alive]='Os nós foram iniciados; ainda não respondem: %s'
 TEXT[deploy.interrupted]='Interrompido; execute de novo: continua de onde parou.'
 TEXT[deploy.next]='A seguir:

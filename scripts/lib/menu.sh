@@ -96,6 +96,7 @@ menu() {
       10) if choose_key && choose_consistency; then get_key "$CLIENT" "$KEY_NAME" || true; fi ;;
       11) if choose_key; then delete_key "$CLIENT" "$KEY_NAME" || true; fi ;;
       12) if ask menu.prefix && KEY_NAME=$LINE && choose_consistency; then list_keys "$CLIENT" "$KEY_NAME" || true; fi ;;
+      13) show_members || true ;;
       q | Q | quit | exit) break ;;
       '') ;;
       *)

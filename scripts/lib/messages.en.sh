@@ -39,7 +39,7 @@ TEXT[usage.argument]='%s needs %s (see --help)'
 TEXT[usage.verb]='unknown choice "%s" (see --help)'
 TEXT[usage.number]='%s: "%s" is not a whole number (see --help)'
 TEXT[usage.seconds]='%s: "%s" is no number of seconds (see --help)'
-TEXT[usage.key]='--key: 1 to 128 letters, digits, dots, hyphens and underscores, the first a letter or digit'
+TEXT[usage.key]='--key: 1 to 138 letters, digits, dots, hyphens and underscores, the first a letter or digit'
 TEXT[usage.extra]='unexpected argument "%s"; a value with blanks needs quotes (see --help)'
 TEXT[usage.stray]='unexpected argument "%s" (see --help)'
 TEXT[usage.maxwait]='PAXOS_MAX_WAIT: "%s" is no whole number of seconds from 1 to 9999'
@@ -100,6 +100,13 @@ TEXT[status.line]='%-22s %s'
 TEXT[status.address]='address'
 TEXT[status.status]='status'
 TEXT[status.started]='started'
+TEXT[members.head]='Configuration %s: %s acceptors are a quorum, %s may fail.
+NODE        IS           SAYS'
+TEXT[members.member]='member'
+TEXT[members.leaves]='leaves'
+TEXT[members.outside]='no member'
+TEXT[members.changing]='The change is not complete: those who leave are still needed.'
+TEXT[members.none]='No node tells the members: none answers, or the cluster does not have version 2 yet.'
 TEXT[leader.head]='PROPOSER    LEADS  PHASE       FOLLOWS     BALLOT              ACCEPTORS     CHOSEN BELOW'
 TEXT[leader.acceptors]='%s (need %s)'
 TEXT[leader.yes]='%s leads at %s.'
@@ -124,6 +131,7 @@ Paxos · client: %s
   8  whole system status
   9  put a key            10  get a key
  11  delete a key         12  list keys
+ 13  list members
   q  quit'
 TEXT[menu.choose]='Choose: '
 TEXT[menu.bad]='"%s" is no choice: 1 to 12, or q.'
@@ -151,6 +159,7 @@ Without a choice, an interactive menu. A choice is its number or its name:
  10 get KEY             read a key
  11 delete KEY          delete a key
  12 list [PREFIX]       list the keys that begin with a text, or all
+ 13 members             who votes and who learns; paxosctl member changes them
     outcome KEY         what became of a value that was sent under this key
     burn KEY            make sure that it is never applied, unless it was
 

@@ -40,7 +40,7 @@ TEXT[usage.argument]='%s precisa de %s (veja --help)'
 TEXT[usage.verb]='escolha desconhecida "%s" (veja --help)'
 TEXT[usage.number]='%s: "%s" não é um número inteiro (veja --help)'
 TEXT[usage.seconds]='%s: "%s" não é um número de segundos (veja --help)'
-TEXT[usage.key]='--key: de 1 a 128 letras, dígitos, pontos, hifens e sublinhados, sendo o primeiro uma letra ou um dígito'
+TEXT[usage.key]='--key: de 1 a 138 letras, dígitos, pontos, hifens e sublinhados, sendo o primeiro uma letra ou um dígito'
 TEXT[usage.extra]='argumento inesperado "%s"; um valor com espaços precisa de aspas (veja --help)'
 TEXT[usage.stray]='argumento inesperado "%s" (veja --help)'
 TEXT[usage.maxwait]='PAXOS_MAX_WAIT: "%s" não é um número inteiro de segundos de 1 a 9999'
@@ -101,6 +101,13 @@ TEXT[status.line]='%-22s %s'
 TEXT[status.address]='endereço'
 TEXT[status.status]='status'
 TEXT[status.started]='iniciado'
+TEXT[members.head]='Configuração %s: %s acceptors são um quórum, %s podem falhar.
+NÓ          É            DIZ'
+TEXT[members.member]='membro'
+TEXT[members.leaves]='saindo'
+TEXT[members.outside]='não membro'
+TEXT[members.changing]='A mudança não está completa: quem está saindo ainda é necessário.'
+TEXT[members.none]='Nenhum nó informa os membros: nenhum responde, ou o cluster ainda não tem a versão 2.'
 TEXT[leader.head]='PROPOSER    LIDERA FASE        SEGUE       BALLOT              ACCEPTORS     ESCOLHIDO ABAIXO DE'
 TEXT[leader.acceptors]='%s (precisa %s)'
 TEXT[leader.yes]='%s lidera em %s.'
@@ -125,6 +132,7 @@ Paxos · cliente: %s
   8  status do sistema inteiro
   9  gravar uma chave     10  ler uma chave
  11  apagar uma chave     12  listar as chaves
+ 13  listar os membros
   q  sair'
 TEXT[menu.choose]='Escolha: '
 TEXT[menu.bad]='"%s" não é uma escolha: de 1 a 12, ou q.'
@@ -152,6 +160,7 @@ Sem uma escolha, um menu interativo. Uma escolha é seu número ou seu nome:
  10 get CHAVE           lê uma chave
  11 delete CHAVE        apaga uma chave
  12 list [PREFIXO]      lista as chaves que começam com um texto, ou todas
+ 13 members             quem vota e quem aprende; paxosctl member os muda
     outcome CHAVE       o que houve com um valor enviado com esta chave
     burn CHAVE          garante que ele nunca seja aplicado, se já não foi
 

@@ -256,6 +256,37 @@ show_system() {
   ((good == ${#NODES[@]})) || return "$EXIT_ERROR"
 }
 
+# show_members shows what the newest configuration makes of each acceptor and learner.
+show_members() {
+  local name is
+  local -a asked=()
+  local -A said=()
+  for name in "${NODES[@]}"; do ! is_member_id "$name" || asked+=("$name"); done
+  ((${#asked[@]} > 0)) || usage nodes.none acceptor ACCEPTOR
+  kube_zero
+  fetch /health "${asked[@]}"
+  configuration_forget
+  for name in "${asked[@]}"; do
+    if [[ ${STATUSES[$name]} == 200 ]] && json_parse "${ANSWERS[$name]}"; then
+      configuration_take
+      json_plain "${JSON[.status]-}${JSON[.why]:+ · ${JSON[.why]}}"
+    else
+      why_not "$name" "${STATUSES[$name]}" "${ANSWERS[$name]}"
+    fi
+    said[$name]=$REPLY
+  done
+  ((CONFIG_AT > 0)) || { note members.none; return "$EXIT_ERROR"; }
+  say members.head "$CONFIG_NUMBER" "$CONFIG_QUORUM" "$CONFIG_SPARE"
+  while IFS= read -r name; do
+    text "members.${LISTED[$name]:-outside}"
+    padded 12 "$REPLY"
+    is=$REPLY
+    text status.unreachable
+    printf '%-11s %s %s\n' "$name" "$is" "${said[$name]:-$REPLY}"
+  done < <(printf '%s\n' "${asked[@]}" "${!LISTED[@]}" | LC_ALL=C sort -uV)
+  [[ -z $CONFIG_CHANGING ]] || say members.changing
+}
+
 # describe ROLE sets REPLY to what matters of a node's health: the API's own
 # words, which are the same in every language.
 describe() {

@@ -8,7 +8,7 @@ STAY=() # the Deployments whose pods stay as they are
 DOWN=() # those that do not run, or never became ready
 BACK=() # those that were scaled to zero, and come back
 GO=()   # those that run, and must be stopped
-MUTE=() # acceptors that do not vote, and are no more ready for being waited for
+MUTE=() # acceptors that do not vote and do not heal: nobody waits for them
 OTHER=''  # whether some of DOWN and GO get another image
 LACK='' # why a node cannot be missed now
 
@@ -38,7 +38,7 @@ turns() {
   lines_of next apply "${FILES[@]}" --dry-run=server -o "go-template=$_TURN" || { complain apply.failed; return 1; }
   look || { complain pending.silent "$CONTEXT"; return 1; }
   for name in "$@"; do
-    ! _mute "$name" || MUTE+=("$name")
+    [[ " ${LOST[*]-} " == *" $name "* ]] || ! _mute "$name" || MUTE+=("$name")
     was=${live[Deployment/$name]#*|} is=${next[Deployment/$name]#*|}
     [[ ${was%%|*} != 0 || ${is%%|*} == 0 ]] || BACK+=("$name")
     ! _other_image "$was" "$is" || OTHER=yes
@@ -68,11 +68,22 @@ versions_mix() {
   done
 }
 
-# _mute NAME succeeds if it is an acceptor that will not vote again: one that was
+# _mute NAME succeeds if it is an acceptor that will not vote by itself: one that was
 # started with a wrong list will.
 _mute() {
   [[ ${ROLES[$1]-} == acceptor && " ${PENDING[*]-} " == *" $1 "* && " ${MISLED[*]-} " != *" $1 "* ]] || return 1
-  node_get "$1" /health && [[ ${JSON[.status]-} == mute ]]
+  node_get "$1" /health && _stays_mute "$1"
+}
+
+# _stays_mute NAME, with its /health in JSON, succeeds if waiting does not make it vote.
+# A disk that is whole and foreign never heals, nor does one that has left.
+_stays_mute() {
+  case ${JSON[.status]-} in
+    mute) [[ -z $HEALS || ${JSON[.state.damaged]-} != true && ${JSON[.state.standing]-} != blank ]] ;;
+    waiting) [[ -z $HEALS && -n ${LISTED[$1]-} ]] ;;
+    left) [[ -n ${LISTED[$1]-} ]] ;;
+    *) return 1 ;;
+  esac
 }
 
 # _down NAME succeeds if nothing is lost with what there is of a node.
@@ -112,12 +123,15 @@ may_go() {
 
 # _spare_acceptor NAME succeeds if every other acceptor that can vote does, and the
 # leader hears it; or if this one does not vote, as before initialisation. One that
-# is mute stays so however long one waits, so that it is no reason to wait.
+# heals is waited for; one that stays mute is no reason to wait.
 _spare_acceptor() {
   local name i=0 leader='' heard=' ' needed votes=0 mute=''
   local -a others=()
   LACK=''
-  if node_get "$1" /health && [[ ${JSON[.status]-} == waiting || ${JSON[.status]-} == mute ]]; then return 0; fi
+  if node_get "$1" /health; then
+    [[ ! ${JSON[.status]-} =~ ^(waiting|mute|left)$ ]] || return 0
+    _settled || return 1
+  fi
   for name in "${DEPLOYED[@]}"; do
     [[ ${ROLES[$name]-} == proposer && " ${IDLE[*]-} " != *" $name "* ]] || continue
     if node_get "$name" /leader && [[ ${JSON[.leading]-} == true ]]; then
@@ -132,11 +146,11 @@ _spare_acceptor() {
     i=$((i + 1))
   done
   ((i > 0)) || { text turn.noleader; LACK=$REPLY; return 1; }
-  needed=$((i / 2 + 1))
+  needed=$((CONFIG_AT > 0 ? CONFIG_QUORUM : i / 2 + 1))
   # A leader counts an acceptor for a moment longer than it hears it.
   for name in ${others[@]+"${others[@]}"}; do
     node_get "$name" /health || JSON=()
-    if [[ ${JSON[.status]-} == mute && " ${MOVING[*]-} " != *" $name "* ]]; then
+    if _stays_mute "$name" && [[ " ${MOVING[*]-} " != *" $name "* ]]; then
       mute+="${mute:+, }$name"
     elif [[ $heard != *" $name "* ]]; then
       text turn.unheard "$leader" "$name"
@@ -153,13 +167,29 @@ _spare_acceptor() {
   [[ -z $mute ]] || ((votes >= needed)) || { progress_end; complain turn.pause "$1" "$mute"; }
 }
 
-# _spare_learner NAME succeeds if all other learners are ready, or this one is not.
+# _settled, with a member's /health in JSON, fails while a change of members needs those
+# who leave as well as those who come.
+_settled() {
+  json_get .configuration.before.number || return 0
+  text turn.changing
+  LACK=$REPLY
+  return 1
+}
+
+# _spare_learner NAME succeeds if all other members among the learners are ready, or this
+# one is not, or is no member.
 _spare_learner() {
   local name
   LACK=''
   [[ " ${PENDING[*]-} ${IDLE[*]-} " != *" $1 "* ]] || return 0
+  if ((CONFIG_AT > 0)) && node_get "$1" /health; then
+    configuration_take
+    ! is_outside "$1" || return 0
+    _settled || return 1
+  fi
   for name in "${DEPLOYED[@]}"; do
     [[ $name != "$1" && ${ROLES[$name]-} == learner ]] || continue
+    ! is_outside "$name" || continue
     if [[ " ${IDLE[*]-} " == *" $name "* ]]; then
       text run.idle
       LACK+="${LACK:+, }$name: $REPLY"

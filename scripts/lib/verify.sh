@@ -23,6 +23,7 @@ initialise() {
   local -a FOUND
   of_role acceptor
   ((${#FOUND[@]} > 0)) || { complain run.noacceptor; return 1; }
+  _members_first
   while :; do
     # Any acceptor takes it, and an empty body is all that it takes.
     if node_ask POST "${FOUND[0]}" /init 10 && json_parse "$ANSWER"; then
@@ -64,6 +65,17 @@ initialise() {
   health || true
   show_nodes >&2
   return 1
+}
+
+# _members_first leaves the members in FOUND, if there are any: the others refuse /init.
+_members_first() {
+  local name
+  local -a members=()
+  for name in "${FOUND[@]}"; do
+    ! node_get "$name" /health || configuration_take
+  done
+  for name in "${FOUND[@]}"; do is_outside "$name" || members+=("$name"); done
+  ((${#members[@]} == 0)) || FOUND=("${members[@]}")
 }
 
 # _list PATH sets REPLY to the elements of a list of texts.
@@ -137,7 +149,7 @@ _users_enable() {
 }
 
 # health asks every node how it is; it fails unless all are well. A node that
-# was scaled to zero is shown, and is nobody's fault.
+# was scaled to zero, or is no member, is shown, and is nobody's fault.
 health() {
   local name status why
   ROWS=() UNWELL=() START=()
@@ -158,7 +170,7 @@ health() {
       text run.silent
       status=$REPLY
     fi
-    [[ $status == ok ]] || UNWELL+=("$name: $status${why:+ ($why)}")
+    [[ $status == ok ]] || is_outside "$name" || UNWELL+=("$name: $status${why:+ ($why)}")
     ROWS+=("$name|${ROLES[$name]}|$status|$why")
   done
   ((${#UNWELL[@]} == 0))

@@ -1,8 +1,8 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2153 # names in capitals are shared with the files that source this one
-# Who votes. The acceptors' disks know it since the network was initialised; the
-# ConfigMap only says it, and may be wrong; a node has the list that the ConfigMap
-# had when the node started.
+# Who votes in a cluster of version 1, whose log has no configuration. The acceptors'
+# disks know it since the network was initialised; the ConfigMap only says it, and may
+# be wrong; a node has the list that the ConfigMap had when the node started.
 
 VOTERS=''            # the acceptors of the network as their disks say, "" if none does
 declare -gA LISTS=() # of each node that tells: the acceptors that it was started with
@@ -81,6 +81,7 @@ _learner_tells() {
 # and says where a wrong list is: in the ConfigMap, and in which nodes.
 voters_check() {
   local there want name known=yes
+  ((CONFIG_AT == 0)) || return 0 # the lists are only seeds
   there=$(kube get configmap paxos-config --ignore-not-found -o 'jsonpath={.data.PAXOS_ACCEPTORS}') || return 1
   list_of "$there"
   there=$REPLY

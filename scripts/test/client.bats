@@ -149,3 +149,9 @@ setup() {
   run -0 "$CLIENT" <<<$'9\nbats/menu\nwritten\n10\nbats/menu\ns\n10\nbats/menu\nnonsense\n12\nbats/menu\n\n11\nbats/menu\n9\n\nq'
   [[ $output == *'"written"'* && $output == *'session read'* && $output == *'"nonsense" is no consistency'* && $output == *'Nothing was sent'* ]]
 }
+
+@test "members are listed by the newest configuration" {
+  need_nodes
+  run -0 "$CLIENT" members
+  [[ $output == *'2 acceptors are a quorum, 1 may fail'*'acceptor3   member       ok'*'learner2    member'* ]]
+}

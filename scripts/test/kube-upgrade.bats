@@ -65,7 +65,7 @@ setup() {
   echo bbbbbbbbbbbb >"$WORLD/image"
   : >"$LOG"
   run -0 "$DEPLOY" --timeout 1
-  said 'Nothing can be written until acceptor1 is back: acceptor2 will never vote again' 'all 4 nodes are ready' 'acceptor2 does not vote'
+  said 'Nothing can be written until acceptor1 is back: acceptor2 does not vote' 'all 4 nodes are ready' 'acceptor2 does not vote'
   called 'changed Deployment/acceptor2 configured' 'changed Deployment/acceptor1 configured' 'changed Deployment/learner1 configured' 'changed Deployment/proposer1 configured'
 }
 

@@ -110,7 +110,7 @@ func TestUsage(t *testing.T) {
 		args []string
 		want string
 	}{
-		{[]string{"nonsense"}, `"nonsense"`}, {[]string{"13"}, `"13"`}, {[]string{""}, `""`}, {[]string{"\x1b[31m"}, `\u001b[31m`},
+		{[]string{"nonsense"}, `"nonsense"`}, {[]string{"14"}, `"14"`}, {[]string{""}, `""`}, {[]string{"\x1b[31m"}, `\u001b[31m`},
 		{[]string{"put"}, "a key and a value"}, {[]string{"9", "k", "v", "x"}, `"x"`}, {[]string{"--stdin", "put"}, "a key"}, {[]string{"get"}, "a key"},
 		{[]string{"put", "", "v"}, "not empty"}, {[]string{"get", "\xff"}, "not valid UTF-8"}, {[]string{"--consistency", "x", "get", "k"}, "linearizable"},
 		{[]string{"--max-age", "1y", "get", "k"}, "--max-age"}, {[]string{"--session-token", "a&b", "get", "k"}, "--session-token"},
