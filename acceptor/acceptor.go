@@ -130,7 +130,7 @@ func (a *Acceptor) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.Surveyed:
 		a.surveyed(e.From, e.Cluster, m)
 	case paxos.Directory:
-		a.search.found = m.Acceptors
+		a.discovered(m)
 	case paxos.Leave:
 		a.leave()
 	case paxos.Survey:

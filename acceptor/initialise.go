@@ -144,13 +144,14 @@ func (a *Acceptor) missing() []paxos.NodeID {
 	if a.lacksFloor() {
 		return []paxos.NodeID{a.cfg.Node}
 	}
-	return slices.DeleteFunc(append(a.others(), a.bystanders()...), func(id paxos.NodeID) bool {
-		stand, ok := a.init.stands[id]
-		if a.identity.Standing == paxos.Forming {
-			return ok && stand.Standing == paxos.Forming && stand.Current == a.identity.Cluster
-		}
-		return ok && stand.Standing != paxos.Mute
-	})
+	return slices.DeleteFunc(slices.Concat(a.others(), a.bystanders(), a.unheardLearners()),
+		func(id paxos.NodeID) bool {
+			stand, ok := a.init.stands[id]
+			if a.identity.Standing == paxos.Forming {
+				return ok && stand.Standing == paxos.Forming && stand.Current == a.identity.Cluster
+			}
+			return ok && stand.Standing != paxos.Mute
+		})
 }
 
 // form answers where this acceptor stands; a blank one that the first acceptor

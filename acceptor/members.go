@@ -1,6 +1,7 @@
 package acceptor
 
 import (
+	"maps"
 	"slices"
 
 	"paxos/paxos"
@@ -15,10 +16,12 @@ const clusterMemory = 5
 
 // search is how an acceptor without a usable disk finds its cluster.
 type search struct {
-	found   []paxos.NodeID  // the acceptors that discovery shows
-	cluster paxos.ClusterID // of which it was told last
-	until   int             // the tick until which that counts
-	poll    paxos.Adoption  // the answers to the last survey
+	found []paxos.NodeID // the acceptors that discovery shows
+	// learners are those that discovery shows, each with the tick until which init waits for its word.
+	learners map[paxos.NodeID]int
+	cluster  paxos.ClusterID // of which it was told last
+	until    int             // the tick until which that counts
+	poll     paxos.Adoption  // the answers to the last survey
 	// answeredSince is the tick since which enough other disks have answered each survey, 0 if they have not.
 	answeredSince int
 }
@@ -29,6 +32,41 @@ func (a *Acceptor) fellows() []paxos.NodeID {
 		return a.others()
 	}
 	return slices.DeleteFunc(a.known.Configuration.Acceptors(), func(id paxos.NodeID) bool { return id == a.cfg.Node })
+}
+
+// learnerPatience is for how many times TellTicks init waits for the word of a learner. One that has a cluster says so
+// within that time, and one that has none surveys.
+const learnerPatience = 3
+
+func (a *Acceptor) discovered(d paxos.Directory) {
+	s, before := &a.search, a.search.learners
+	s.found, s.learners = d.Acceptors, map[paxos.NodeID]int{}
+	for _, id := range d.Learners {
+		until, known := before[id]
+		if !known {
+			until = a.tick + learnerPatience*a.cfg.TellTicks
+		}
+		s.learners[id] = until
+	}
+}
+
+// heardLearner ends the wait for a learner, if that is who surveys.
+func (a *Acceptor) heardLearner(id paxos.NodeID) {
+	if a.tick < a.search.learners[id] {
+		if a.search.learners[id] = 0; a.identity.Standing == paxos.Blank {
+			a.advance()
+		}
+	}
+}
+
+// unheardLearners are those for whose word a blank disk still waits.
+func (a *Acceptor) unheardLearners() (ids []paxos.NodeID) {
+	for _, id := range slices.Sorted(maps.Keys(a.search.learners)) {
+		if a.identity.Standing == paxos.Blank && a.tick < a.search.learners[id] {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // bystanders are the acceptors that discovery shows to a blank disk, and the seeds do not name. No cluster is made

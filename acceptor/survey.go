@@ -20,6 +20,7 @@ func (a *Acceptor) hear(ballot paxos.Ballot) { a.led, a.silent, a.gone = ballot,
 
 func (a *Acceptor) survey(from paxos.NodeID, m paxos.Survey) {
 	a.tell(from, m)
+	a.heardLearner(from)
 	if from.IsLocal() {
 		return // who asked over HTTP has gone when there is more to say
 	}

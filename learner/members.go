@@ -73,6 +73,7 @@ func (l *Learner) tickMembers() {
 		l.heal()
 	}
 	if !l.members.left && !l.adopt.Done() && l.tick%l.cfg.PullTicks == 1%l.cfg.PullTicks {
+		l.tellConfiguration() // first: a blank acceptor takes a survey for the word of a learner without a cluster
 		for _, id := range l.adopt.Candidates(l.cfg.Seeds, l.peers.Acceptors) {
 			l.send(id, paxos.Survey{})
 		}
@@ -92,8 +93,11 @@ func (l *Learner) tellConfiguration() {
 	}
 	header.At = c.At
 	d := &l.peers
-	for _, id := range paxos.Union(c.ListedAcceptors(), d.Acceptors, d.Proposers, c.ListedLearners(), d.Learners,
-		d.Clients) {
+	acceptors := paxos.Union(c.ListedAcceptors(), d.Acceptors)
+	if !l.adopt.Done() {
+		acceptors = paxos.Union(acceptors, l.cfg.Seeds.Acceptors)
+	}
+	for _, id := range paxos.Union(acceptors, d.Proposers, c.ListedLearners(), d.Learners, d.Clients) {
 		if id != l.cfg.Node {
 			l.out.Send = append(l.out.Send, header.Envelope(id, paxos.Configured{Configuration: c}))
 		}

@@ -27,6 +27,8 @@ func (e *explanation) findConfiguration() bool {
 	for i, x := range e.Learners {
 		e.Learners[i].extra = !c.ListsLearner(x.ID)
 	}
+	gone := func(x explained) bool { return x.extra && x.Health == nil }
+	e.Acceptors, e.Learners = slices.DeleteFunc(e.Acceptors, gone), slices.DeleteFunc(e.Learners, gone)
 	return true
 }
 

@@ -25,7 +25,7 @@ func (a *app) memberAdd() *cobra.Command {
 	return a.changeCommand(&cobra.Command{
 		Use: "add NODE...", Short: "Makes acceptors and learners members that run and wait.", Args: someNodes,
 		Example: "  paxosctl member add acceptor4 acceptor5\n  paxosctl member add learner3",
-	}, func(c *changing, want *client.MemberChange, args []string) error {
+	}, func(c *memberChange, want *client.MemberChange, args []string) error {
 		for _, id := range idsIn(args) {
 			if err := c.add(want, id); err != nil {
 				return err
@@ -41,7 +41,7 @@ func (a *app) memberRemove() *cobra.Command {
 		Long: `Ends the membership of acceptors and learners, running or not. A proposer is in no configuration: it
 hands over if it leads, and stands for election no more until it starts again.`,
 		Example: "  paxosctl member remove acceptor4 acceptor5\n  paxosctl member remove proposer1",
-	}, func(c *changing, want *client.MemberChange, args []string) error {
+	}, func(c *memberChange, want *client.MemberChange, args []string) error {
 		for _, id := range idsIn(args) {
 			if err := c.remove(want, id); err != nil {
 				return err
@@ -58,7 +58,7 @@ func (a *app) memberReplace() *cobra.Command {
 		Long: `Lets new nodes take the places of members. NODE alone takes in the new disk of an acceptor now, without
 waiting for --heal-after.`,
 		Example: "  paxosctl member replace acceptor1=acceptor4 learner1=learner3\n  paxosctl member replace acceptor2",
-	}, func(c *changing, want *client.MemberChange, args []string) error {
+	}, func(c *memberChange, want *client.MemberChange, args []string) error {
 		for _, arg := range args {
 			old, next, _ := strings.Cut(arg, "=")
 			if err := c.replace(want, paxos.NodeID(old), paxos.NodeID(next), strings.Contains(arg, "=")); err != nil {
@@ -79,7 +79,7 @@ exceed the number of acceptors. If one size is given, the other is the least tha
 are more than half again. A smaller quorum of one kind makes the other kind larger, and with it the number
 of acceptors that a change of members and healing need.`,
 		Example: "  paxosctl member quorum --read 4 --write 2\n  paxosctl member quorum",
-	}, func(_ *changing, want *client.MemberChange, _ []string) error {
+	}, func(_ *memberChange, want *client.MemberChange, _ []string) error {
 		want.Read, want.Write = read, write
 		switch all := uint32(len(want.Acceptors)); {
 		case read == 0 && write > 0 && write <= all:
@@ -95,7 +95,7 @@ of acceptors that a change of members and healing need.`,
 }
 
 // roleOf gives the role of a node that is a member or that anybody knows, "" for none.
-func (c *changing) roleOf(id paxos.NodeID) paxos.RoleName {
+func (c *memberChange) roleOf(id paxos.NodeID) paxos.RoleName {
 	switch now := c.now.Configuration; {
 	case now.ListsAcceptor(id):
 		return paxos.AcceptorRole
@@ -108,7 +108,7 @@ func (c *changing) roleOf(id paxos.NodeID) paxos.RoleName {
 	return ""
 }
 
-func (c *changing) unknown(id paxos.NodeID) error {
+func (c *memberChange) unknown(id paxos.NodeID) error {
 	if err := paxos.CheckNodeID(id); err != nil {
 		return usage("%w", err)
 	}
@@ -119,7 +119,7 @@ func (c *changing) unknown(id paxos.NodeID) error {
 	return failed(ExitNotFound, "nothing was changed; "+hint, "%s is no member, and no node of that name runs", id)
 }
 
-func (c *changing) add(want *client.MemberChange, id paxos.NodeID) error {
+func (c *memberChange) add(want *client.MemberChange, id paxos.NodeID) error {
 	switch role := c.roleOf(id); role {
 	case paxos.AcceptorRole:
 		want.Acceptors = paxos.Union(want.Acceptors, []paxos.NodeID{id})
@@ -133,7 +133,7 @@ func (c *changing) add(want *client.MemberChange, id paxos.NodeID) error {
 	return nil
 }
 
-func (c *changing) remove(want *client.MemberChange, id paxos.NodeID) error {
+func (c *memberChange) remove(want *client.MemberChange, id paxos.NodeID) error {
 	is := func(other paxos.NodeID) bool { return other == id }
 	switch c.roleOf(id) {
 	case paxos.ProposerRole:
@@ -149,7 +149,7 @@ func (c *changing) remove(want *client.MemberChange, id paxos.NodeID) error {
 }
 
 // replace lets next take the place of old. Without another node, the new disk of old does.
-func (c *changing) replace(want *client.MemberChange, old, next paxos.NodeID, other bool) error {
+func (c *memberChange) replace(want *client.MemberChange, old, next paxos.NodeID, other bool) error {
 	role := c.roleOf(old)
 	if !other || old == next {
 		if !slices.Contains(want.Acceptors, old) {

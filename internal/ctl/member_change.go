@@ -20,8 +20,8 @@ const (
 	changeLookEvery  = 20 * time.Millisecond
 )
 
-// changing is a change of members on its way.
-type changing struct {
+// memberChange is a change of members on its way.
+type memberChange struct {
 	*app
 	place  *place
 	known  []target          // all nodes
@@ -43,7 +43,7 @@ type memberStep struct {
 
 // changeCommand completes a command that edits the present members into those that are wanted.
 func (a *app) changeCommand(cmd *cobra.Command,
-	edit func(*changing, *client.MemberChange, []string) error) *cobra.Command {
+	edit func(*memberChange, *client.MemberChange, []string) error) *cobra.Command {
 	atOnce := false
 	cmd.Long = cmp.Or(cmd.Long, cmd.Short)
 	a.remoteFlags(cmd)
@@ -57,7 +57,7 @@ func (a *app) changeCommand(cmd *cobra.Command,
 			return err
 		}
 		defer leave()
-		c := &changing{app: a, place: p, steps: []memberStep{}}
+		c := &memberChange{app: a, place: p, steps: []memberStep{}}
 		if err := c.look(ctx); err != nil {
 			return err
 		}
@@ -76,7 +76,7 @@ func (a *app) changeCommand(cmd *cobra.Command,
 }
 
 // look finds the nodes, and the learner that is a member and knows most.
-func (c *changing) look(ctx context.Context) (err error) {
+func (c *memberChange) look(ctx context.Context) (err error) {
 	finding, cancel := context.WithTimeout(ctx, 2*answerLimit)
 	defer cancel()
 	if c.known, err = c.nodes(finding, c.place); err != nil {
@@ -103,7 +103,7 @@ func (c *changing) look(ctx context.Context) (err error) {
 	return c.refresh(ctx)
 }
 
-func (c *changing) refresh(ctx context.Context) error {
+func (c *memberChange) refresh(ctx context.Context) error {
 	soon, cancel := context.WithTimeout(ctx, answerLimit)
 	defer cancel()
 	now, err := c.place.Membership(soon, c.asked)
@@ -114,7 +114,7 @@ func (c *changing) refresh(ctx context.Context) error {
 }
 
 // await looks until done holds. It turns to another learner when the one that it asks is silent, or leaves.
-func (c *changing) await(ctx context.Context, what string, done func() bool) error {
+func (c *memberChange) await(ctx context.Context, what string, done func() bool) error {
 	ticker := time.NewTicker(changeLookEvery)
 	defer ticker.Stop()
 	for looked := time.Now(); !done(); {
@@ -133,7 +133,7 @@ func (c *changing) await(ctx context.Context, what string, done func() bool) err
 }
 
 // run takes steps until the members are those that are wanted.
-func (c *changing) run(ctx context.Context, want client.MemberChange) error {
+func (c *memberChange) run(ctx context.Context, want client.MemberChange) error {
 	for _, t := range c.retire {
 		if err := c.place.Retire(ctx, t.Address); err != nil {
 			return err
@@ -168,14 +168,14 @@ func (c *changing) run(ctx context.Context, want client.MemberChange) error {
 	return nil
 }
 
-func (c *changing) say(format string, args ...any) {
+func (c *memberChange) say(format string, args ...any) {
 	if c.output != "json" {
 		fmt.Fprintf(c.Out, format+"\n", args...)
 	}
 }
 
 // take brings the next step into the log, and waits until it is complete.
-func (c *changing) take(ctx context.Context, want *client.MemberChange, first *paxos.Configuration) error {
+func (c *memberChange) take(ctx context.Context, want *client.MemberChange, first *paxos.Configuration) error {
 	begun, before := time.Now(), c.now.Configuration
 	step := c.nextStep(want, first)
 	var refusal error
@@ -204,7 +204,7 @@ func (c *changing) take(ctx context.Context, want *client.MemberChange, first *p
 }
 
 // finish waits until the present change has begun, and until a Write quorum of disks knows that it is complete.
-func (c *changing) finish(ctx context.Context, begun time.Time) error {
+func (c *memberChange) finish(ctx context.Context, begun time.Time) error {
 	made := c.now.Configuration
 	step := memberStep{Deletable: []paxos.NodeID{}, Warning: c.now.Warning}
 	past := func() bool { return c.now.Configuration.Number > made.Number }
@@ -239,7 +239,7 @@ func (c *changing) finish(ctx context.Context, begun time.Time) error {
 	return nil
 }
 
-func (c *changing) isKnownComplete() bool {
+func (c *memberChange) isKnownComplete() bool {
 	now := c.now.Configuration
 	return now.Complete() && now.Count(func(disk paxos.StoreOf) bool {
 		return slices.ContainsFunc(c.now.Disks, func(d client.SeenDisk) bool {
@@ -256,7 +256,7 @@ func leavers(before, now *paxos.Configuration) []paxos.NodeID {
 }
 
 // paused asks the proposers how long the move to a configuration took.
-func (c *changing) paused(ctx context.Context, number paxos.Number) paxos.Number {
+func (c *memberChange) paused(ctx context.Context, number paxos.Number) paxos.Number {
 	proposers := slices.DeleteFunc(slices.Clone(c.known), func(t target) bool { return t.Role != paxos.ProposerRole })
 	for _, n := range examine(ctx, c.place, proposers).Nodes {
 		var state struct {

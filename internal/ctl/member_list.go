@@ -35,7 +35,7 @@ acceptor has a row for each of its disks. paxosctl members shows what gossip thi
 			return err
 		}
 		defer leave()
-		c := &changing{app: a, place: p}
+		c := &memberChange{app: a, place: p}
 		if err := c.look(ctx); err != nil {
 			return err
 		}

@@ -9,28 +9,28 @@ import (
 )
 
 // answers reports whether a disk answered the learner as a member, or as one that is about to be.
-func (c *changing) answers(disk paxos.StoreOf) bool {
+func (c *memberChange) answers(disk paxos.StoreOf) bool {
 	return slices.ContainsFunc(c.now.Disks, func(d client.SeenDisk) bool {
 		return d.StoreOf == disk && (d.Standing == paxos.Member || d.Standing == paxos.Waiting)
 	})
 }
 
 // waits reports whether an acceptor has a disk that waits.
-func (c *changing) waits(id paxos.NodeID) bool {
+func (c *memberChange) waits(id paxos.NodeID) bool {
 	return slices.ContainsFunc(c.now.Disks, func(d client.SeenDisk) bool {
 		return d.Acceptor == id && d.Standing == paxos.Waiting
 	})
 }
 
 // toRenew are the acceptors that are to be renewed, and still have the disks that they had at first.
-func (c *changing) toRenew(want *client.MemberChange, first *paxos.Configuration) []paxos.NodeID {
+func (c *memberChange) toRenew(want *client.MemberChange, first *paxos.Configuration) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(want.Renew), func(id paxos.NodeID) bool {
 		return paxos.StoreIn(c.now.Configuration.Disks, id) != paxos.StoreIn(first.Disks, id)
 	})
 }
 
 // setOf gives the set that a change would make. A disk that is new has the store id 0.
-func (c *changing) setOf(change *client.MemberChange) paxos.Set {
+func (c *memberChange) setOf(change *client.MemberChange) paxos.Set {
 	var disks []paxos.StoreOf
 	for _, id := range change.Acceptors {
 		disk := paxos.StoreOf{Acceptor: id}
@@ -45,29 +45,29 @@ func (c *changing) setOf(change *client.MemberChange) paxos.Set {
 }
 
 // rest is what is left to do of what is wanted.
-func (c *changing) rest(want *client.MemberChange, first *paxos.Configuration) client.MemberChange {
+func (c *memberChange) rest(want *client.MemberChange, first *paxos.Configuration) client.MemberChange {
 	rest := *want
 	rest.Renew = c.toRenew(want, first)
 	return rest
 }
 
-func (c *changing) sameVoters(want *client.MemberChange, first *paxos.Configuration) bool {
+func (c *memberChange) sameVoters(want *client.MemberChange, first *paxos.Configuration) bool {
 	rest := c.rest(want, first)
 	set := c.setOf(&rest)
 	return set.SameVoters(&c.now.Configuration.Set)
 }
 
 // has reports whether the members are those that are wanted.
-func (c *changing) has(want *client.MemberChange, first *paxos.Configuration) bool {
+func (c *memberChange) has(want *client.MemberChange, first *paxos.Configuration) bool {
 	return c.sameVoters(want, first) && slices.Equal(sorted(want.Learners), c.now.Configuration.Learners)
 }
 
-func (c *changing) newcomers(change *client.MemberChange) []paxos.NodeID {
+func (c *memberChange) newcomers(change *client.MemberChange) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(change.Acceptors), c.now.Configuration.ListsAcceptor)
 }
 
 // expects reports whether a newcomer does not wait yet, as far as the learner can tell.
-func (c *changing) expects(want *client.MemberChange, first *paxos.Configuration) bool {
+func (c *memberChange) expects(want *client.MemberChange, first *paxos.Configuration) bool {
 	absent := func(id paxos.NodeID) bool { return !c.waits(id) }
 	return slices.ContainsFunc(slices.Concat(c.newcomers(want), c.toRenew(want, first)), absent) ||
 		slices.ContainsFunc(want.Learners, func(id paxos.NodeID) bool {
@@ -78,7 +78,7 @@ func (c *changing) expects(want *client.MemberChange, first *paxos.Configuration
 // nextStep gives the largest step towards what is wanted that can do without its newcomers. The steps before the last
 // have quorums of more than half, and never fewer acceptors than there are now and in the end. If there is no such
 // step, it gives all that is left, and the learner says what is wrong with it.
-func (c *changing) nextStep(want *client.MemberChange, first *paxos.Configuration) client.MemberChange {
+func (c *memberChange) nextStep(want *client.MemberChange, first *paxos.Configuration) client.MemberChange {
 	now, rest := c.now.Configuration, c.rest(want, first)
 	outlasts := func(change *client.MemberChange) bool {
 		set := c.setOf(change)

@@ -190,6 +190,11 @@ func (a *app) nodes(ctx context.Context, p *place) ([]target, error) {
 	}
 	var list []target
 	for _, m := range found.Members {
+		if p.local != nil && m.State == "left" {
+			if _, has := p.local.Node(m.ID); !has {
+				continue // it was removed
+			}
+		}
 		list = append(list, target{m.ID, m.Role, p.addressOf(m), m.State})
 	}
 	if p.local != nil {
