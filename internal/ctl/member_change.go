@@ -77,7 +77,7 @@ func (a *app) changeCommand(cmd *cobra.Command,
 
 // look finds the nodes, and the learner that is a member and knows most.
 func (c *memberChange) look(ctx context.Context) (err error) {
-	finding, cancel := context.WithTimeout(ctx, 2*answerLimit)
+	finding, cancel := context.WithTimeout(ctx, 2*c.place.answerLimit())
 	defer cancel()
 	if c.known, err = c.nodes(finding, c.place); err != nil {
 		return err
@@ -104,7 +104,7 @@ func (c *memberChange) look(ctx context.Context) (err error) {
 }
 
 func (c *memberChange) refresh(ctx context.Context) error {
-	soon, cancel := context.WithTimeout(ctx, answerLimit)
+	soon, cancel := context.WithTimeout(ctx, c.place.answerLimit())
 	defer cancel()
 	now, err := c.place.Membership(soon, c.asked)
 	if err == nil {

@@ -93,7 +93,7 @@ while enough disks answer to elect a leader. If it ends early, say it again.`,
 }
 
 func (r *recovering) makePlan(ctx context.Context, onto, without []paxos.NodeID) error {
-	soon, cancel := context.WithTimeout(ctx, 3*answerLimit)
+	soon, cancel := context.WithTimeout(ctx, 3*r.place.answerLimit())
 	defer cancel()
 	list, err := r.nodes(soon, r.place)
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -186,7 +187,7 @@ func (n nodeStatus) about() (state aboutDisks) {
 
 // examine asks every node for its health, all at once.
 func examine(ctx context.Context, p *place, list []target) clusterStatus {
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, p.answerLimit())
 	defer cancel()
 	st := clusterStatus{Nodes: make([]nodeStatus, len(list))}
 	done := make(chan struct{})
@@ -201,6 +202,14 @@ func examine(ctx context.Context, p *place, list []target) clusterStatus {
 	}
 	st.findLeader()
 	return st
+}
+
+// answerLimit is how long a node may take to say how it is. On Kubernetes a port-forward may have to be opened first.
+func (p *place) answerLimit() time.Duration {
+	if p.kube != nil {
+		return 3 * answerLimit
+	}
+	return answerLimit
 }
 
 // findLeader finds out who leads by what the nodes say.
