@@ -43,7 +43,8 @@ var whom = []line{
 		"learner.Learner.report learner.Learner.Survey learner.Learner.tellConfiguration"},
 	{"learner", "learner", true, "learner.Learner.ask learner.Learner.askPart learner.Learner.report " +
 		"learner.Learner.tellConfiguration"},
-	{"learner", "proposer", true, "learner.Learner.finish learner.Learner.tickChores learner.Learner.tellConfiguration"},
+	{"learner", "proposer", true, "learner.Learner.finish learner.Learner.tickChores " +
+		"learner.Learner.tellConfiguration"},
 	{"learner", "client", true, "learner.Learner.Tick learner.Learner.notify learner.Learner.tellConfiguration"},
 	{"client", "proposer", true, "client/session.Session.propose"},
 	{"client", "acceptor", true, "client/session.Session.Tick"},
