@@ -131,19 +131,20 @@ func (w *world) withoutPolicy() (restore func()) {
 	}
 }
 
-// lostDisk: an acceptor's claim is deleted and made anew, empty: it never
-// votes, explain says why, and the others go on. Its disk is put back at the end.
+// lostDisk: an acceptor's claim is deleted and made anew, empty: it does not
+// vote, explain says why, and the others go on. Its disk is put back before it heals.
 func lostDisk(w *world) {
 	const id = paxos.NodeID("acceptor3")
 	l := w.write(4)
 	l.goesOn(50)
 	old, volume := w.loseDisk(id)
-	l.goesOn(500)
+	l.goesOn(100)
 	l.end()
 	l.allAcknowledged()
 	w.neverVoted(id)
 	p := w.paxosctl("explain")
-	if !strings.Contains(p.stdout, "acceptor3 has lost its disk, and never votes") || !strings.Contains(p.stdout, "a lost disk never votes") {
+	if !strings.Contains(p.stdout, "acceptor3 has lost its disk") ||
+		!strings.Contains(p.stdout, "member replace acceptor3") {
 		w.t.Errorf("explain does not say that acceptor3 has lost its disk: %v", p)
 	} else {
 		w.t.Logf("explain, after %v:\n%s", p.took.Round(time.Millisecond), p.stdout)
@@ -161,15 +162,16 @@ func (w *world) loseDisk(id paxos.NodeID) (old *core.PersistentVolumeClaim, volu
 	old, volume = w.takeDisk(string(id))
 	w.putDisk(old, "")
 	w.scale(1, id)
-	w.isMute(id)
+	w.says(id, "waiting", "waiting")
 	return old, volume
 }
 
-func (w *world) isMute(id paxos.NodeID) {
+// says waits until an acceptor has a status, and its disk a standing.
+func (w *world) says(id paxos.NodeID, status, standing string) {
 	w.t.Helper()
 	var now acceptorState
-	w.within(podLimit, string(id)+" answers, mute", func() bool {
-		return get(id, "/health", &now) == http.StatusOK && now.Status == "mute"
+	w.within(podLimit, string(id)+" answers, "+status, func() bool {
+		return get(id, "/health", &now) == http.StatusOK && now.Status == status && now.State.Standing == standing
 	})
 	w.t.Logf("%s says: %s", id, now.Why)
 }
@@ -201,8 +203,8 @@ func (w *world) neverVoted(id paxos.NodeID) {
 		w.t.Errorf("%s promised or accepted something on an empty disk: status %d, %v", id, status, log.Events)
 	}
 	var state acceptorState
-	if get(id, "/health", &state) != http.StatusOK || state.Status != "mute" || state.State.Highest != 0 {
-		w.t.Errorf("%s does not stay mute: %+v", id, state)
+	if get(id, "/health", &state) != http.StatusOK || state.Status != "waiting" || state.State.Highest != 0 {
+		w.t.Errorf("%s does not wait: %+v", id, state)
 	}
 	if status := get(id, "/highest", &json.RawMessage{}); status == http.StatusOK {
 		w.t.Errorf("%s answers a quorum read", id)

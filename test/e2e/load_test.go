@@ -2,8 +2,10 @@ package e2e
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -157,12 +159,13 @@ func (l *load) allAcknowledged() {
 }
 
 // values reads everything that a learner has applied.
-func values(learner paxos.NodeID) ([]client.Value, bool) {
+func (w *world) values(learner paxos.NodeID) ([]client.Value, bool) {
 	var all []client.Value
 	next := client.Cursor{Slot: 1}
 	for {
 		var page client.Page
-		if get(learner, fmt.Sprintf("/get-values?from=%d&position=%d&limit=10000", next.Slot, next.Position), &page) != 200 || page.Learner != learner {
+		path := fmt.Sprintf("/get-values?from=%d&position=%d&limit=10000", next.Slot, next.Position)
+		if !w.read(learner, path, &page) || page.Learner != learner {
 			return nil, false
 		}
 		all = append(all, page.Values...)
@@ -173,15 +176,30 @@ func values(learner paxos.NodeID) ([]client.Value, bool) {
 	}
 }
 
+// read is get for any node. kind has no port for one that was added, so the API server asks it.
+func (w *world) read(id paxos.NodeID, path string, to any) bool {
+	if slices.Contains(ids, id) {
+		return get(id, path, to) == http.StatusOK
+	}
+	p := w.tryKubectl("get", "--raw", fmt.Sprintf("/api/v1/namespaces/paxos/services/%s:http/proxy%s", id, path))
+	return p.exit == 0 && json.Unmarshal([]byte(p.stdout), to) == nil
+}
+
 // judge waits until both learners have the same log, everything acknowledged in
 // it, and judges it.
 func (w *world) judge() {
 	w.t.Helper()
+	w.judgeAt(of(paxos.LearnerRole)...)
+}
+
+// judgeAt is judge for any two learners.
+func (w *world) judgeAt(learners ...paxos.NodeID) {
+	w.t.Helper()
 	var logs [][]client.Value
 	w.within(10*time.Second, "both learners have the same log, everything acknowledged in it", func() bool {
 		logs = nil
-		for _, id := range of(paxos.LearnerRole) {
-			all, ok := values(id)
+		for _, id := range learners {
+			all, ok := w.values(id)
 			if !ok {
 				return false
 			}

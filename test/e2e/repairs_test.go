@@ -9,32 +9,24 @@ import (
 
 // What the deploy script repairs, or goes on in spite of.
 
-// wrongList: somebody adds an acceptor to the ConfigMap, and restarts nodes until
-// nothing can be written. The script puts it right, and no data is lost.
-func wrongList(w *world) {
-	misled := append(of(paxos.ProposerRole), "acceptor1", "client1")
+// oldSeeds: the ConfigMap names acceptors that are not there, and nodes start with that. They ask the cluster who
+// votes, so no write fails. The script puts the overlay's list back.
+func oldSeeds(w *world) {
 	l := w.write(2)
 	l.goesOn(50)
-	w.kubectl("patch", "configmap", "paxos-config", "--type=merge", "-p", `{"data":{"PAXOS_ACCEPTORS":"acceptor1,acceptor2,acceptor3,acceptor4"}}`)
-	for _, id := range misled {
-		w.kubectl("rollout", "restart", "deployment", string(id))
+	w.kubectl("patch", "configmap", "paxos-config", "--type=merge", "-p",
+		`{"data":{"PAXOS_ACCEPTORS":"acceptor7,acceptor8,acceptor9","PAXOS_LEARNERS":"learner7"}}`)
+	for _, id := range []paxos.NodeID{"acceptor1", "learner1", "client1", w.leader().Node} {
+		w.kubectl("delete", "pod", "-l", "app="+string(id))
+		w.back(id)
+		l.goesOn(50)
 	}
-	w.isMute("acceptor1")
+	w.takesPart("acceptor1")
+	if p := w.deploy(); strings.Contains(p.stderr, "wrong acceptors") {
+		w.t.Errorf("seeds cannot be wrong: %v", p)
+	}
 	l.end()
-	w.within(podLimit, "nobody leads", func() bool { _, leads := w.leading(); return !leads })
-
-	p := w.deploy()
-	w.t.Logf("deploy-paxos-k8s.sh, after %v:\n%s", p.took.Round(100*time.Millisecond), p.stderr)
-	for _, id := range misled {
-		if !strings.Contains(p.stderr, string(id)+" was started with the wrong acceptors") && !strings.Contains(p.stderr, string(id)+" does not know which cluster") {
-			w.t.Errorf("the script does not say that %s has the wrong list", id)
-		}
-	}
-	if strings.Contains(p.stderr, "acceptor2 was") || strings.Contains(p.stderr, "cleanup") {
-		w.t.Errorf("it names a node that is right, or advises a cleanup: %v", p)
-	}
-	w.recovers(time.Now())
-	w.back(ids...)
+	l.allAcknowledged()
 	w.judge()
 }
 
@@ -57,28 +49,29 @@ func lostLearner(w *world) {
 	w.judge()
 }
 
-// muteForGood: one acceptor of three has lost its disk, and another version is
-// deployed. It comes to its end by itself; writes wait while one of the two others
-// is replaced, and none is lost.
-func muteForGood(w *world) {
+// upgradeWithLostDisk: one acceptor of three has lost its claim, and another version is deployed. The script makes
+// the claim anew, and stops no other acceptor until that one has healed: no write fails.
+func upgradeWithLostDisk(w *world) {
 	const id = paxos.NodeID("acceptor3")
-	old, volume := w.loseDisk(id)
-	image := w.relabel("mute")
+	image := w.relabel("healing")
 	defer w.do(kubectlLimit, "docker", "image", "rm", image)
-	l := w.write(4)
+	l := w.write(2)
 	l.goesOn(50)
-	p := w.do(scriptLimit, "scripts/deploy-paxos-k8s.sh", "--cluster", name, "--lang", "en", "--image", image, "--timeout", "120")
+	w.scale(0, id)
+	w.gone(id)
+	w.kubectl("delete", "persistentvolumeclaim", string(id))
+	p := w.deploy("--image", image)
 	w.t.Logf("deployed another image in %v:\n%s", p.took.Round(100*time.Millisecond), p.stderr)
 	l.goesOn(50)
 	l.end()
+	l.allAcknowledged()
 	for _, id := range ids {
 		if now := w.image(id); now != image {
 			w.t.Errorf("%s runs %s still", id, now)
 		}
 	}
-	if !strings.Contains(p.stderr, "acceptor3 will never vote again") {
-		w.t.Errorf("the script does not say why writes wait: %v", p)
+	if !strings.Contains(p.stderr, "acceptor1 can not be missed yet") {
+		w.t.Errorf("the script does not say why it waits: %v", p)
 	}
-	w.findDisk(id, old, volume)
 	w.judge()
 }
