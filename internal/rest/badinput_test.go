@@ -26,7 +26,9 @@ var every = []paxos.Message{paxos.Survey{}, paxos.Surveyed{}, paxos.Prepare{}, p
 	paxos.Chosen{},
 	paxos.Voted{}, paxos.Finish{}, paxos.Propose{}, paxos.Proposed{}, paxos.Refused{}, paxos.Notify{}, paxos.Handover{},
 	paxos.Init{}, paxos.Initialised{}, paxos.Form{}, paxos.Formed{}, paxos.Enroll{},
-	paxos.Kept{}, paxos.StateIs{}, paxos.SnapshotAsk{}, paxos.SnapshotPart{}, paxos.Begin{}}
+	paxos.Kept{}, paxos.StateIs{}, paxos.SnapshotAsk{}, paxos.SnapshotPart{}, paxos.Begin{},
+	paxos.Configured{Configuration: &paxos.Configuration{Set: paxos.Set{Read: 1, Write: 1,
+		Disks: []paxos.StoreOf{{Acceptor: "acceptor1", Store: 1}}, Learners: []paxos.NodeID{"learner1"}}}}}
 
 func messageOf(kind paxos.Kind) paxos.Message {
 	for _, m := range every {
@@ -137,6 +139,8 @@ func TestMessagesForOthersAreRefused(t *testing.T) {
 				switch {
 				case kind == paxos.KindPropose: // needs a command before anything else
 					c.header += `,"commands":[{"session":"0000000000000001","sequence":"1","body":"AQE="}]`
+				case kind == paxos.KindConfigured:
+					c.header += `,"configuration":` + forgedConfiguration
 				case kind == paxos.KindAccept:
 					c.header += `,"ballot":{"number":"0"},"proposals":[{"slot":"1"}]`
 				}

@@ -65,6 +65,11 @@ var examples = map[string]example{
 	"POST /kv":                       {path: "/kv", body: `{"commands":[{"value":"x"}]}`, status: 200},
 	"POST /txn":                      {path: "/txn", body: `{"then":[{"range":{"key":"k"}}]}`, status: 200},
 	"POST /version":                  {path: "/version", status: 409, ignores: true},
+	"GET /members":                   {path: "/members", status: 200},
+	"POST /members":                  {path: "/members", body: `{"acceptors":["a"],"learners":["l"]}`, status: 409},
+	"POST /retire":                   {path: "/retire", status: 409, ignores: true}, // it is the only proposer
+	"GET /recover":                   {path: "/recover", status: 409},
+	"POST /recover":                  {path: "/recover", body: `{"step":"none"}`, status: 400},
 	"POST /compact":                  {path: "/compact", body: `{"revision":"9000000"}`, status: 400},
 	"POST /lease":                    {path: "/lease", body: `{"ttl":"60s"}`, status: 200},
 	"POST /lease/:id/keepalive":      {path: "/lease/00000000000000ab/keepalive", status: 404, ignores: true},
@@ -105,6 +110,8 @@ func exampleOf(n *testNode, method, path string) (example, bool) {
 				switch kind {
 				case paxos.KindPropose:
 					body = `{"to":"other","commands":[{"session":"0000000000000001","sequence":"1","body":"AQE="}]}`
+				case paxos.KindConfigured:
+					body = `{"to":"other","configuration":` + forgedConfiguration + `}`
 				case paxos.KindAccept:
 					body = `{"to":"other","proposals":[{"slot":"1"}]}`
 				}

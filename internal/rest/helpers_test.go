@@ -182,7 +182,7 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 		Label: "test", Fast: true})
 	testutil.Must(t, err)
 	opts := node.Options{Role: n.makeRole(t, s, &p), Network: n.hub, Tick: s.Tick, Now: time.Now,
-		Admit: store.Admit(s, func() *paxos.Configuration { return nil })}
+		Admit: store.Admit(s, func() *paxos.Configuration { return n.loop.Configuration() })}
 	if n.disk != nil {
 		opts.Store = n.disk
 	}

@@ -68,18 +68,15 @@ func (s *Server) replyMembers(c *router.Context, question paxos.Number) error {
 // sizesWarning says what quorums of other sizes than more than half give up.
 func sizesWarning(set *paxos.Set) string {
 	n := len(set.Disks)
+	loss := fmt.Sprintf("the loss of %d disks for good can only be mended by paxosctl recover", n-set.Lead()+1)
 	switch {
 	case set.Lead() == n/2+1:
 		return ""
 	case set.Read > set.Write:
 		return fmt.Sprintf("a leader goes on writing with %d of %d acceptors, but an election, a linearizable read, a "+
-			"change of members and healing need %d: the loss of %d disks for good can only be mended by paxosctl "+
-			"recover",
-			set.Write, n, set.Read, n-set.Lead()+1)
+			"change of members and healing need %d: %s", set.Write, n, set.Read, loss)
 	}
-	return fmt.Sprintf("writes, a change of members and healing need %d of %d acceptors: the loss of %d disks for "+
-		"good "+
-		"can only be mended by paxosctl recover", set.Write, n, n-set.Lead()+1)
+	return fmt.Sprintf("writes, a change of members and healing need %d of %d acceptors: %s", set.Write, n, loss)
 }
 
 // postMembers brings a change of members into the log. The answer comes when it is there.
@@ -117,8 +114,7 @@ func (s *Server) plan(ask *client.MemberChange, question paxos.Number) (change p
 		return change, false, store.BehindError(why)
 	}
 	change, err = s.parts.Learner.Plan(&learner.Wanted{Acceptors: ask.Acceptors, Learners: ask.Learners,
-		Renew: ask.Renew,
-		Read:  ask.Read, Write: ask.Write, AtOnce: ask.AtOnce}, question)
+		Renew: ask.Renew, Read: ask.Read, Write: ask.Write, AtOnce: ask.AtOnce}, question)
 	switch {
 	case errors.Is(err, learner.ErrUnsound) || errors.Is(err, learner.ErrNotInLog):
 		return change, false, err
@@ -156,23 +152,24 @@ func (s *Server) propose(ctx context.Context, change *paxos.Configure, timeout t
 }
 
 func membersProblem(err error) error {
-	conflict := func(kind, hint string) error {
-		return httpio.NewProblem(kind, http.StatusConflict, err.Error(), unchanged+hint)
-	}
+	const status = http.StatusConflict
 	switch {
 	case errors.Is(err, learner.ErrUnsound):
 		return httpio.BadRequest(err, membersHint)
 	case errors.Is(err, learner.ErrNotInLog):
-		return conflict("not-in-log", "members change from cluster version 2 on: paxosctl version")
+		return httpio.NewProblem("not-in-log", status, err.Error(),
+			unchanged+"members change from cluster version 2 on: paxosctl version")
 	case errors.Is(err, learner.ErrNoAnswer):
-		return conflict("too-few-answer", "paxosctl member list shows who is there")
+		return httpio.NewProblem("too-few-answer", status, err.Error(),
+			unchanged+"paxosctl member list shows who is there")
 	case errors.Is(err, learner.ErrTooSudden):
-		return conflict("too-sudden", `take smaller steps, as paxosctl member does, or accept the risk with "at_once"`)
+		return httpio.NewProblem("too-sudden", status, err.Error(),
+			unchanged+`take smaller steps, as paxosctl member does, or accept the risk with "at_once"`)
 	case errors.Is(err, paxos.ErrIncomplete):
-		return conflict("change-under-way",
-			"wait until it is; a learner that is dead for good can be replaced meanwhile")
+		return httpio.NewProblem("change-under-way", status, err.Error(),
+			unchanged+"wait until it is; a learner that is dead for good can be replaced meanwhile")
 	case errors.Is(err, paxos.ErrOtherBase):
-		return conflict("other-base", "look at GET /members, and ask again")
+		return httpio.NewProblem("other-base", status, err.Error(), unchanged+"look at GET /members, and ask again")
 	}
 	return err
 }

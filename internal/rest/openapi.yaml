@@ -412,6 +412,16 @@ paths:
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, burnt, compacted, confirmed, disk-full, future-revision, key-reused, late, not-applied, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+  /configured:
+    post:
+      summary: With Upgrade, a stream of messages; by hand this message is refused
+      x-roles: [proposer, acceptor, learner, client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      requestBody: {$ref: '#/components/requestBodies/PaxosConfigured'}
+      responses:
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-answer, not-initialised, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
   /election/{name}:
     parameters:
       - {$ref: '#/components/parameters/PathName'}
@@ -1090,6 +1100,31 @@ paths:
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, not-held, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+  /members:
+    get:
+      summary: The configuration, and the disks and learners that answer
+      x-roles: [learner]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Membership'}}}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, not-initialised, stopping, stuck]
+    post:
+      summary: Change the acceptors, the learners or the sizes of quorums
+      x-roles: [learner]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      security: [{}, {basic: []}, {bearer: []}]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/MemberChange'}}}}
+      responses:
+        "200":
+          description: "the change is in the log; it may not be complete yet"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Membership'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, change-under-way, not-applied-yet, not-in-log, not-initialised, other-base, permission-denied, stopping, stuck, too-few-answer, too-large, too-many-logins, too-sudden, unauthenticated, unknown]
   /metrics:
     get:
       summary: Counters, in the text form of Prometheus
@@ -1311,6 +1346,22 @@ paths:
         "200": {description: "it was done"}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, mute, not-applied-yet, starting, stuck]
+  /recover:
+    get:
+      summary: The whole state of a learner that has left its cluster, for paxosctl recover
+      x-roles: [learner]
+      responses:
+        "200": {$ref: '#/components/responses/snapshot'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, not-left, stuck]
+    post:
+      summary: A step of paxosctl recover, which cannot be taken back
+      x-roles: [acceptor, learner]
+      requestBody: {required: true, content: {application/json: {schema: {$ref: '#/components/schemas/RecoveryStep'}}}}
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, not-left, stopping, stuck, too-large]
   /refused:
     post:
       summary: The message of this name, by hand; or, with Upgrade, a stream of messages
@@ -1322,6 +1373,14 @@ paths:
         "204": {description: "it was taken, and has no answer"}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, no-answer, not-initialised, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
+  /retire:
+    post:
+      summary: Hand over, and stand for election no more until the next start
+      x-roles: [proposer]
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, last-proposer, stopping, stuck]
   /send:
     post:
       summary: Append a value to the log; or many commands in one request, as to /kv; or, with Upgrade, a stream of commands
@@ -1417,7 +1476,7 @@ paths:
   /surveyed:
     post:
       summary: The message of this name, by hand; or, with Upgrade, a stream of messages
-      x-roles: [proposer, learner, client]
+      x-roles: [proposer, acceptor, learner, client]
       parameters:
         - {$ref: '#/components/parameters/timeout'}
       requestBody: {$ref: '#/components/requestBodies/PaxosSurveyed'}
@@ -1586,6 +1645,7 @@ components:
     Proposal: {content: {application/json: {schema: {oneOf: [{$ref: '#/components/schemas/PaxosPropose'}, {type: object, required: [value], properties: {value: {type: string}, key: {type: string}}}]}}, application/x-paxos: {}}}
     PaxosFinish: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosFinish'}}, application/x-paxos: {}}}
     PaxosHandover: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosHandover'}}, application/x-paxos: {}}}
+    PaxosConfigured: {content: {application/json: {schema: {type: object, required: [configuration], properties: {configuration: {$ref: '#/components/schemas/Configuration'}}}}, application/x-paxos: {}}}
     PaxosSurveyed: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosSurveyed'}}, application/x-paxos: {}}}
     PaxosPromise: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosPromise'}}, application/x-paxos: {}}}
     PaxosAccepted: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosAccepted'}}, application/x-paxos: {}}}
@@ -1836,7 +1896,50 @@ components:
         disk_starts: {$ref: '#/components/schemas/Number'}
         certificate_ends: {type: string, format: date-time}
         cluster_version: {$ref: '#/components/schemas/ClusterVersion'}
+        configuration: {$ref: '#/components/schemas/Configuration'}
         state: {}
+    Configuration:
+      type: object
+      properties:
+        number: {$ref: '#/components/schemas/Number'}
+        at: {$ref: '#/components/schemas/Number'}
+        time: {$ref: '#/components/schemas/Number'}
+        since: {$ref: '#/components/schemas/Number'}
+        disks: {type: array, items: {$ref: '#/components/schemas/PaxosStoreOf'}}
+        read: {type: integer}
+        write: {type: integer}
+        learners: {type: array, items: {type: string}}
+        before: {type: object, description: "the configuration before, until this one is complete"}
+        instead: {type: array, items: {type: string}, description: "the clusters from which this one was recovered"}
+    Membership:
+      type: object
+      properties:
+        cluster: {type: string}
+        configuration: {$ref: '#/components/schemas/Configuration'}
+        holders: {type: array, items: {type: string}}
+        disks:
+          type: array
+          items: {type: object, properties: {acceptor: {type: string}, store: {type: string}, standing: {type: string}, why: {type: string}, at: {$ref: '#/components/schemas/Number'}}}
+        running_learners: {type: array, items: {type: string}}
+        warning: {type: string}
+    MemberChange:
+      type: object
+      required: [acceptors, learners]
+      properties:
+        base: {$ref: '#/components/schemas/Number'}
+        acceptors: {type: array, items: {type: string}}
+        learners: {type: array, items: {type: string}}
+        renew: {type: array, items: {type: string}}
+        read: {type: integer}
+        write: {type: integer}
+        at_once: {type: boolean}
+    RecoveryStep:
+      type: object
+      required: [step]
+      properties:
+        step: {enum: [leave, join]}
+        cluster: {type: string}
+        store: {type: string}
     IncrementOp:
       type: object
       properties:
@@ -2012,6 +2115,7 @@ components:
     PaxosBallot:
       type: object
       properties:
+        config: {$ref: '#/components/schemas/Number'}
         number: {$ref: '#/components/schemas/Number'}
         proposer: {type: string}
         start: {type: string}
@@ -2041,7 +2145,7 @@ components:
       properties:
         session: {type: string}
         sequence: {$ref: '#/components/schemas/Number'}
-    PaxosConfiguration:
+    PaxosSeeds:
       type: object
       properties:
         number: {$ref: '#/components/schemas/Number'}
@@ -2051,7 +2155,7 @@ components:
       type: object
       properties:
         new_cluster: {type: string}
-        new_config: {$ref: '#/components/schemas/PaxosConfiguration'}
+        new_config: {$ref: '#/components/schemas/PaxosSeeds'}
         first: {$ref: '#/components/schemas/Number'}
         time: {$ref: '#/components/schemas/Number'}
     PaxosEnroll:
@@ -2074,7 +2178,7 @@ components:
       type: object
       properties:
         new_cluster: {type: string}
-        new_config: {$ref: '#/components/schemas/PaxosConfiguration'}
+        new_config: {$ref: '#/components/schemas/PaxosSeeds'}
     PaxosFormed:
       type: object
       properties:
@@ -2105,6 +2209,7 @@ components:
     PaxosHighestIs:
       type: object
       properties:
+        bound: {$ref: '#/components/schemas/Number'}
         question: {$ref: '#/components/schemas/Number'}
         store: {type: string}
         slot: {$ref: '#/components/schemas/Number'}
@@ -2228,6 +2333,7 @@ components:
     PaxosSurveyed:
       type: object
       properties:
+        configuration: {$ref: '#/components/schemas/Configuration'}
         question: {$ref: '#/components/schemas/Number'}
         standing: {type: string}
         why: {type: string}
@@ -2241,6 +2347,7 @@ components:
     PaxosValue:
       type: object
       properties:
+        began: {$ref: '#/components/schemas/Number'}
         time: {$ref: '#/components/schemas/Number'}
         commands: {type: array, items: {$ref: '#/components/schemas/PaxosCommand'}}
     PaxosVote:

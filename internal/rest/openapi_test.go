@@ -125,7 +125,7 @@ func TestTheDescriptionIsTheRoutes(t *testing.T) {
 			}
 			answered[name] = append(answered[name], string(roleOf(id)))
 			of := n.server.table.classes[route.Method+" "+route.Path]
-			if needs := of == user || of == admin || of == login; ok && needs != o.secured {
+			if needs := of == user || of == admin || of == login || of == rootOperators; ok && needs != o.secured {
 				t.Errorf("%s of a %s: a login counts is %v, the description says %v",
 					name, roleOf(id), needs, o.secured)
 			}
@@ -178,7 +178,7 @@ func TestTheDescriptionRefersToWhatIsThere(t *testing.T) {
 		}
 	}
 	walk(all)
-	spare := []string{"PaxosChosen", "PaxosVoted", "Event", "Health", "PaxosConfiguration"}
+	spare := []string{"PaxosChosen", "PaxosVoted", "Event", "Health", "PaxosSeeds"}
 	for kind, list := range all["components"].(object) {
 		for name := range list.(object) {
 			if !used["#/components/"+kind+"/"+name] && !slices.Contains(spare, name) {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"strings"
 
@@ -59,9 +60,22 @@ func Admit(s *config.Settings, known func() *paxos.Configuration) func(paxos.Env
 			return a.commands(m.Commands, c != nil && c.ListsLearner(e.From))
 		case paxos.Accept:
 			return a.accept(m, byHand)
+		case paxos.Configured:
+			return refuseIf(byHand)
+		case paxos.Surveyed:
+			return refuseIf(byHand && m.Configuration != nil)
 		}
 		return nil
 	}
+}
+
+// refuseIf refuses a configuration that was written by hand: a node takes any newer one for one of the log.
+func refuseIf(forged bool) error {
+	if forged {
+		return errors.New("only nodes tell each other of configurations; POST /members at a learner changes the " +
+			"members")
+	}
+	return nil
 }
 
 func (a admission) commands(commands []paxos.Command, fromLearner bool) error {
@@ -90,7 +104,7 @@ func (a admission) accept(m paxos.Accept, byHand bool) error {
 		if !byHand {
 			break
 		}
-		if err := a.commands(p.Value.Commands, false); err != nil {
+		if err := cmp.Or(refuseIf(p.Value.Began != 0), a.commands(p.Value.Commands, false)); err != nil {
 			return err
 		}
 	}

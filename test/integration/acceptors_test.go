@@ -207,7 +207,7 @@ func (c *cluster) recovers(h *history.History) {
 	c.settleAndJudge(h)
 }
 
-// A lost disk never votes, and says why; a second init changes nothing.
+// A new disk does not vote in the place of a lost one before the log says so; a second init changes nothing.
 func TestALostDiskNeverVotes(t *testing.T) {
 	c := start(t)
 	var before client.Health
@@ -215,32 +215,32 @@ func TestALostDiskNeverVotes(t *testing.T) {
 		t.Fatal("acceptor2 has no /health")
 	}
 	for _, id := range c.ids(paxos.AcceptorRole) {
-		response, err := c.web.Post(c.url(id, "/init"), "application/json", nil)
-		c.must(err)
-		b, err := io.ReadAll(response.Body)
-		c.must(err)
-		c.must(response.Body.Close())
-		var m struct{ Progress, Current string }
-		if err := json.Unmarshal(b, &m); err != nil || m.Progress != "already" || m.Current != before.Cluster.String() {
-			t.Errorf("a second init at %s: %d %s", id, response.StatusCode, b)
-		}
+		c.initIsRefused(id, before.Cluster)
 	}
 	c.must(c.Kill("acceptor1"))
 	c.must(os.RemoveAll(c.DataDir("acceptor1")))
 	c.must(c.Start("acceptor1"))
 	var h client.Health
 	c.within(2*time.Second, "acceptor1 knows that its disk is lost", func() bool {
-		return c.get("acceptor1", "/health", &h) && h.Status == "mute"
+		return c.get("acceptor1", "/health", &h) && h.Status == "waiting" && h.Cluster == before.Cluster
 	})
 	t.Logf("acceptor1: %s", h.Why)
 	c.must(c.Kill("acceptor3"))
 	if f, _, p := c.send("client1", "with a lost disk"); f == acknowledged {
 		t.Errorf("a lost disk voted: %+v", p)
 	}
-	response, err := c.web.Post(c.url("acceptor1", "/init"), "application/json", nil)
+	c.initIsRefused("acceptor1", before.Cluster)
+}
+
+func (c *cluster) initIsRefused(id paxos.NodeID, cluster paxos.ClusterID) {
+	c.t.Helper()
+	response, err := c.web.Post(c.url(id, "/init"), "application/json", nil)
 	c.must(err)
-	defer func() { _ = response.Body.Close() }()
-	if response.StatusCode != http.StatusConflict {
-		t.Errorf("init of a lost disk: status %d", response.StatusCode)
+	b, err := io.ReadAll(response.Body)
+	c.must(err)
+	c.must(response.Body.Close())
+	var m struct{ Progress, Current string }
+	if err := json.Unmarshal(b, &m); err != nil || m.Progress != "already" || m.Current != cluster.String() {
+		c.t.Errorf("a second init at %s: %d %s", id, response.StatusCode, b)
 	}
 }

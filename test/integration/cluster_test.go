@@ -84,7 +84,7 @@ func long() bool { return os.Getenv("PAXOS_LONG") != "" }
 // takes ports for outgoing connections.
 func offset(t *testing.T) int {
 	t.Helper()
-	off, err := ports.FreeOffset(7000, 140, 5)
+	off, err := ports.FreeOffset(7000, 140, 8)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -150,7 +150,7 @@ func (c *cluster) sameSlots() {
 func (c *cluster) chosen(learner paxos.NodeID) map[string]string {
 	c.t.Helper()
 	slots := map[string]string{}
-	for first := paxos.Slot(1); ; {
+	for first := paxos.Slot(0); ; { // 0 is the first slot that it keeps
 		var page struct {
 			Watermark paxos.Slot `json:"watermark"`
 			Entries   []struct {

@@ -99,12 +99,17 @@ func (r *ladder) note(value int64) {
 // ladders starts writers of as many keys, and readers at every learner and
 // through every client service, until end is called.
 func (c *cluster) ladders(keys, readers int) *ladders {
+	return c.laddersAt(keys, readers, append(c.ids(paxos.LearnerRole), c.ids(paxos.ClientRole)...))
+}
+
+// laddersAt is ladders with readers at some nodes only.
+func (c *cluster) laddersAt(keys, readers int, at []paxos.NodeID) *ladders {
 	r := &ladders{c: c, slots: make([]ladder, keys), stop: make(chan struct{})}
 	for i := range r.slots {
 		r.slots[i].key = "ladder/" + strconv.Itoa(i)
 		r.wg.Go(func() { r.write(&r.slots[i]) })
 	}
-	for _, id := range append(c.ids(paxos.LearnerRole), c.ids(paxos.ClientRole)...) {
+	for _, id := range at {
 		for n := range readers {
 			r.wg.Go(func() { r.readAt(id, n) })
 		}

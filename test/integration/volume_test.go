@@ -268,7 +268,7 @@ func TestDiskAndMemoryStayBounded(t *testing.T) {
 	args := []string{fmt.Sprintf("--snapshot-bytes=%d", scale), fmt.Sprintf("--segment-bytes=%d", scale/2),
 		fmt.Sprintf("--history-bytes=%d", scale), "--history-revisions=8000"}
 	if long() {
-		total, args = 1_000_000, nil
+		total, args = 1_000_000, []string{fmt.Sprint("--snapshot-bytes=", 64<<20)} // so there are several snapshots
 		diskLimit, memoryLimit = 1<<30, 2<<30
 	}
 	c := start(t, args...)
