@@ -121,8 +121,9 @@ setup() {
   cluster_up
   local name
   for name in acceptor1 acceptor2 client1 learner1 proposer1; do node "$name" x; done
-  cp "$WORLD/deployments" "$WORLD/deployments.next"
+  cp "$WORLD/deployments" "$WORLD/deployments.later"
   sed -i 's/^acceptor1.*/acceptor1|x|1|2|1|1|1|1/' "$WORLD/deployments"
+  cp "$WORLD/deployments" "$WORLD/deployments.next"
   run -0 "$DEPLOY"
   said '4 of 5 ready; waiting for acceptor1 (no pod yet)'
 }

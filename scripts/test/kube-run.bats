@@ -51,7 +51,8 @@ setup() {
   printf '%s\n' 'acceptor1 40001' 'client1 40002' 'learner1 40003' 'proposer1 40004' >"$WORLD/forward"
   run -0 "$RUN" --timeout 10
   tidy
-  called '*create --raw */services/acceptor1:http/proxy/init*' '* port-forward --address=127.0.0.1 service/acceptor1 :http' 'curl *--request POST *http://127.0.0.1:40001/init'
+  called '*--raw */services/acceptor1:http/proxy/*' '* port-forward --address=127.0.0.1 service/acceptor1 :http' \
+    'curl *--request POST *http://127.0.0.1:40001/init'
   said 'The network is initialised (cluster c1)' 'proposer1 leads' 'learner1    learner   ok' 'port-forward service/client1 6001:6000'
   [[ $output != *'get --raw'* ]]
   # Each of them once, for all that it is asked; none is left behind.

@@ -125,8 +125,9 @@ kubectl_deployments() {
   local file
   if [[ -e $WORLD/deployments ]]; then
     cat "$WORLD/deployments"
-    # What comes after the first look, if a test says so.
+    # What comes after the first look, and after the second, if a test says so.
     [[ ! -e $WORLD/deployments.next ]] || mv "$WORLD/deployments.next" "$WORLD/deployments"
+    [[ ! -e $WORLD/deployments.later ]] || mv "$WORLD/deployments.later" "$WORLD/deployments.next"
     return
   fi
   for file in "$WORLD"/objects/Deployment-*; do
