@@ -1,0 +1,282 @@
+package acceptor_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"paxos/acceptor"
+	"paxos/paxos"
+)
+
+// The stages of one change, in which a4 replaces a3, and l3 replaces l2.
+var (
+	newSet = paxos.NewSet([]paxos.StoreOf{stores[0], stores[1], {Acceptor: "a4", Store: 99}},
+		[]paxos.NodeID{"l1", "l3"})
+
+	initial  = &paxos.Configuration{At: 2, Set: paxos.NewSet(stores, config.Learners), Since: 1}
+	decided  = &paxos.Configuration{Number: 1, At: 5, Set: newSet, Before: initial}
+	complete = &paxos.Configuration{Number: 1, At: 9, Set: newSet, Since: 7}
+
+	oldBallot = ballot(8, "p1")
+	newBallot = paxos.Ballot{Config: 1, Number: 2, Proposer: "p1", Start: 1}
+)
+
+const tellTicks, healTicks = 2, 10
+
+// knowing gives an acceptor that was told these configurations. a4 begins as a disk that waits.
+func knowing(id paxos.NodeID, told ...*paxos.Configuration) *acceptor.Acceptor {
+	cfg, on := configOf(id), identity(id)
+	cfg.Snapshots, cfg.TruncateSlots, cfg.TellTicks = 2, 1, tellTicks
+	if id == "a4" {
+		on.Standing, on.Store, on.Stores, on.Configuration = paxos.Waiting, 99, nil, initial
+	}
+	a := acceptor.New(cfg, on)
+	for _, c := range told {
+		tell(a, c)
+	}
+	return a
+}
+
+func tell(a *acceptor.Acceptor, c *paxos.Configuration) paxos.Effects {
+	return stepAt(a, c.At, "l1", paxos.Configured{Configuration: c})
+}
+
+// stepAt is step for a sender of the cluster that knows the configuration of a slot.
+func stepAt(a *acceptor.Acceptor, at paxos.Slot, from paxos.NodeID, m paxos.Message) paxos.Effects {
+	return a.Step(paxos.Header{Node: from, Cluster: cluster, At: at}.Envelope(a.Header().Node, m))
+}
+
+func TestADiskWaitsIsAMemberAndLeavesForGood(t *testing.T) {
+	again := &paxos.Configuration{Number: 2, At: 12, Set: initial.Set, Before: complete}
+	for _, c := range []struct {
+		id   paxos.NodeID
+		told []*paxos.Configuration
+		want paxos.Standing
+	}{
+		{"a4", []*paxos.Configuration{{At: 3, Set: initial.Set, Since: 1}}, paxos.Waiting},
+		{"a4", []*paxos.Configuration{decided}, paxos.Member},
+		{"a1", []*paxos.Configuration{complete}, paxos.Member},
+		{"a3", []*paxos.Configuration{decided}, paxos.Member},
+		{"a3", []*paxos.Configuration{decided, complete}, paxos.Left},
+		{"a3", []*paxos.Configuration{complete, again}, paxos.Left},
+	} {
+		a, d := knowing(c.id), disk{}
+		for _, told := range c.told {
+			d.write(tell(a, told).Persist)
+		}
+		last := c.told[len(c.told)-1]
+		if d.identity.Standing != c.want || d.identity.Configuration != last || a.Header().At != last.At {
+			t.Errorf("%s after slot %d: %+v", c.id, last.At, d.identity)
+		}
+		cfg := configOf(c.id)
+		cfg.Seeds.Acceptors = []paxos.NodeID{"a8"} // out of date
+		a = acceptor.New(cfg, d.identity)
+		if out := tell(a, initial); len(out.Persist) > 0 || a.Status().Standing != c.want ||
+			answer(t, out) != (paxos.Configured{Configuration: last}) {
+			t.Errorf("%s, restarted and told an older one: %v, %+v", c.id, a.Status().Standing, out)
+		}
+	}
+}
+
+func TestADiskTakesPartOnlyInBallotsWhoseConfigurationNeedsIt(t *testing.T) {
+	const unknown, outside, fine = paxos.UnknownConfiguration, paxos.NotMember, paxos.NoReason
+	for _, c := range []struct {
+		id              paxos.NodeID
+		knows           *paxos.Configuration
+		ballot          paxos.Ballot
+		prepare, accept paxos.Reason
+	}{
+		{"a1", initial, newBallot, unknown, unknown},
+		{"a1", decided, oldBallot, fine, fine},
+		{"a1", decided, newBallot, fine, fine},
+		{"a1", complete, oldBallot, outside, outside},
+		{"a3", decided, oldBallot, fine, fine},
+		{"a3", decided, newBallot, fine, outside},
+		{"a3", complete, newBallot, outside, outside},
+		{"a4", initial, oldBallot, outside, outside},
+		{"a4", decided, oldBallot, outside, outside},
+		{"a4", decided, newBallot, fine, fine},
+	} {
+		for i, m := range []paxos.Message{paxos.Prepare{Ballot: c.ballot, First: 6}, accept(c.ballot, at(6, "x"))} {
+			out := stepAt(knowing(c.id, c.knows), 9, "p1", m)
+			nack, refused := answer(t, out).(paxos.Nack)
+			if nack.Reason != []paxos.Reason{c.prepare, c.accept}[i] || refused == (len(out.Persist) > 0) {
+				t.Errorf("%s knows slot %d; %v of %v: %+v", c.id, c.knows.At, m.Kind(), c.ballot, out)
+			}
+		}
+	}
+}
+
+func TestAPromiseInTheNextConfigurationBindsTheDisk(t *testing.T) {
+	a := knowing("a3", decided)
+	bound := func() paxos.Number { return answer(t, stepAt(a, 5, "l1", paxos.Highest{})).(paxos.HighestIs).Bound }
+	if stepAt(a, 5, "p1", paxos.Prepare{Ballot: oldBallot}); bound() != 0 {
+		t.Error("to know a configuration binds the disk")
+	}
+	// The new ballot has the lower number, which is no leap.
+	if stepAt(a, 5, "p1", paxos.Prepare{Ballot: newBallot}); bound() != 1 {
+		t.Errorf("reads are not told of the promise %v", a.Status().Promise)
+	}
+	wantNack(t, stepAt(a, 5, "p1", accept(oldBallot, at(6, "x"))),
+		paxos.Nack{Ballot: oldBallot, Reason: paxos.Preempted, Promise: newBallot, Floor: 1})
+}
+
+func TestVotesGoToAllLearnersListedAndTellByTheBallotsConfiguration(t *testing.T) {
+	alone := &paxos.Configuration{Number: 1, At: 5, Set: paxos.NewSet(stores[:1], newSet.Learners), Before: initial}
+	for b, want := range map[paxos.Ballot]bool{oldBallot: false, newBallot: true} {
+		a := knowing("a1", alone)
+		stepAt(a, 5, "p1", accept(b, at(8, "x"))) // of three disks, the other two tell slot 8
+		var to []paxos.NodeID
+		for _, e := range a.Flush().Send {
+			if to = append(to, e.To); (e.Message.(paxos.Learn).Votes[0].Value != nil) != want {
+				t.Errorf("ballot %v: %+v", b, e.Message)
+			}
+		}
+		if fmt.Sprint(to) != "[l1 l3 l2]" {
+			t.Errorf("votes go to %v", to)
+		}
+	}
+}
+
+func TestSnapshotsCountOnlyUnderTheDisksOwnConfiguration(t *testing.T) {
+	a := knowing("a1", initial)
+	stepAt(a, 2, "p1", accept(oldBallot, at(10, "x")))
+	report := func(at paxos.Slot, id paxos.NodeID, store paxos.StoreID, floor paxos.Slot, what string) {
+		t.Helper()
+		if stepAt(a, at, id, paxos.Kept{Store: store, Last: 9, Previous: 7}); a.Status().Floor != floor {
+			t.Fatalf("%s: the floor is %d", what, a.Status().Floor)
+		}
+	}
+	report(2, "l1", 30, 1, "one learner")
+	report(2, "l1", 31, 1, "its next disk")
+	report(5, "l2", 32, 1, "a learner that knows a newer configuration")
+	tell(a, decided)
+	report(5, "l3", 33, 1, "a report from before the change")
+	report(5, "l2", 32, 1, "a learner that leaves")
+	report(2, "l1", 31, 1, "a learner that knows an older configuration")
+	report(5, "l1", 30, 1, "a disk that was lost before the change")
+	report(5, "l1", 31, 8, "both learners")
+}
+
+func surveyedBy(a *acceptor.Acceptor, of paxos.ClusterID, c *paxos.Configuration, ids ...paxos.NodeID) (d disk) {
+	for _, id := range ids {
+		m := paxos.Surveyed{Standing: paxos.Member, Store: paxos.StoreIn(stores, id), Configuration: c}
+		d.write(a.Step(paxos.Header{Node: id, Cluster: of, At: c.At}.Envelope(a.Header().Node, m)).Persist)
+	}
+	return d
+}
+
+func TestABlankDiskBesideAClusterDrawsAStoreAndWaits(t *testing.T) {
+	a := acceptor.New(configOf("a3"), paxos.Identity{})
+	if out := tell(a, initial); len(out.Persist) > 0 || len(out.Send) != 2 {
+		t.Fatalf("it is to survey the other two, and no more: %+v", out)
+	}
+	if d := surveyedBy(a, cluster, initial, "a1", "a3"); d.identity.Standing != paxos.Blank {
+		t.Fatalf("one other disk was enough: %+v", d.identity)
+	}
+	id := surveyedBy(a, cluster, initial, "a2").identity
+	if id.Standing != paxos.Waiting || id.Store != 99 || id.Cluster != cluster || a.Outside() || !a.Missed() {
+		t.Fatalf("%+v", id)
+	}
+	if tell(a, decided); a.Status().Standing != paxos.Waiting {
+		t.Error("it votes in place of the disk that its id had")
+	}
+}
+
+func TestNoSecondClusterIsMadeBesideOne(t *testing.T) {
+	for name, c := range map[string]struct {
+		from paxos.NodeID
+		at   paxos.Slot
+		m    paxos.Message
+	}{
+		"a learner's word":     {"l1", 9, paxos.Configured{Configuration: complete}},
+		"a member of no seeds": {"a7", 0, paxos.Formed{Standing: paxos.Member, Current: cluster}},
+		"a seed that has left": {"a3", 9, paxos.Formed{Standing: paxos.Left, Current: cluster}},
+	} {
+		first, second := acceptor.New(configOf("a1"), paxos.Identity{}), acceptor.New(configOf("a2"), paxos.Identity{})
+		stepAt(first, c.at, c.from, c.m)
+		stepAt(second, c.at, c.from, c.m)
+		out := step(first, "user", paxos.Init{})
+		if m, _ := out.Send[0].Message.(paxos.Initialised); m.Progress != paxos.InitRefused {
+			t.Errorf("%s: init: %+v", name, out)
+		}
+		if out = step(second, "a1", paxos.Form{NewCluster: paxos.ClusterID{9}, NewConfig: config}); out.Persist != nil {
+			t.Errorf("%s: form: %+v", name, out)
+		}
+	}
+}
+
+func TestInitWaitsForEveryAcceptorThatDiscoveryShows(t *testing.T) {
+	a, blank := acceptor.New(configOf("a1"), paxos.Identity{}), paxos.Formed{}
+	step(a, "a1", paxos.Directory{Acceptors: []paxos.NodeID{"a1", "a7"}})
+	step(a, "user", paxos.Init{})
+	for _, id := range []paxos.NodeID{"a2", "a3", "a7"} {
+		if step(a, id, blank); (a.Status().Standing == paxos.Forming) != (id == "a7") {
+			t.Errorf("after %s: %v", id, a.Status().Standing)
+		}
+	}
+}
+
+func TestOnlyADamagedDiskThatTheOthersDoWithoutIsGivenUp(t *testing.T) {
+	type scene struct {
+		cfg     acceptor.Config
+		on      paxos.Identity
+		cluster paxos.ClusterID
+		c       *paxos.Configuration
+		others  []paxos.NodeID
+		pause   int // the tick from which on the others are silent for one survey
+	}
+	for name, c := range map[string]struct {
+		change func(*scene)
+		want   int // the first tick at which it may, 0 for never
+	}{
+		"a damaged journal":     {func(*scene) {}, 2*tellTicks + healTicks},
+		"a damaged identity":    {func(s *scene) { s.on = paxos.Identity{} }, 2*tellTicks + healTicks},
+		"the others pause":      {func(s *scene) { s.pause = 8 }, 8 + 2*tellTicks + healTicks},
+		"healing is off":        {func(s *scene) { s.cfg.HealTicks = 0 }, 0},
+		"too few others":        {func(s *scene) { s.others = []paxos.NodeID{"a1", "a3"} }, 0},
+		"a change is under way": {func(s *scene) { s.c = decided }, 0},
+		"a whole disk":          {func(s *scene) { s.cfg.Damaged = false }, 0},
+		"another node's":        {func(s *scene) { s.on = identity("a1") }, 0},
+		"another cluster's":     {func(s *scene) { s.cluster = paxos.ClusterID{2} }, 0},
+		"one that has left":     {func(s *scene) { s.on.Standing = paxos.Left }, 0},
+	} {
+		s := scene{configOf("a3"), identity("a3"), cluster, initial, []paxos.NodeID{"a1", "a2"}, 0}
+		s.cfg.Mute, s.cfg.Damaged, s.cfg.TellTicks, s.cfg.HealTicks = "damaged", true, tellTicks, healTicks
+		c.change(&s)
+		a, got := acceptor.New(s.cfg, s.on), 0
+		for tick := 1; tick < 5*healTicks && got == 0; tick++ {
+			asks := slices.ContainsFunc(a.Tick().Send, func(e paxos.Envelope) bool { return e.Message == paxos.Survey{} })
+			if asks && tick != s.pause && surveyedBy(a, s.cluster, s.c, s.others...).identity.Standing != paxos.Blank {
+				t.Errorf("%s: the disk is written", name)
+			}
+			if a.MayBeginBlank() {
+				got = tick
+			}
+		}
+		if got != c.want {
+			t.Errorf("%s: it may begin blank at tick %d, want %d", name, got, c.want)
+		}
+	}
+}
+
+func TestADiskThatLeftForARecoveryTellsItsVotesOnlyToThat(t *testing.T) {
+	recovered := &paxos.Configuration{At: 99, Set: newSet, Since: 100, Instead: []paxos.ClusterID{cluster}}
+	for _, m := range []paxos.Message{paxos.Leave{}, paxos.Configured{Configuration: recovered}} {
+		a, d := knowing("a1", initial), disk{}
+		stepAt(a, 2, "p1", accept(oldBallot, at(3, "x")))
+		d.write(a.Step(paxos.Envelope{To: "a1", Cluster: paxos.ClusterID{2}, Message: m}).Persist)
+		if d.identity.Standing != paxos.Left || d.identity.Cluster != cluster {
+			t.Fatalf("%T: %+v", m, d.identity)
+		}
+		for _, ask := range []paxos.Message{accept(oldBallot, at(4, "y")), paxos.Highest{}, paxos.CatchUp{First: 1}} {
+			if nack, _ := answer(t, stepAt(a, 2, "l1", ask)).(paxos.Nack); nack.Reason != paxos.NotMember {
+				t.Errorf("%T, and %v is answered", m, ask.Kind())
+			}
+		}
+		if got, _ := answer(t, step(a, paxos.LocalPrefix+"1", paxos.CatchUp{})).(paxos.Voted); len(got.Votes) != 1 {
+			t.Errorf("%T: the recovery gets %+v", m, got)
+		}
+	}
+}
