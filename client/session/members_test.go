@@ -1,0 +1,29 @@
+package session_test
+
+import (
+	"testing"
+
+	"paxos/paxos"
+)
+
+func TestASessionBelievesTheLearnersThatAreListed(t *testing.T) {
+	first := &paxos.Configuration{At: 2, Set: paxos.NewSet(stores, config.Learners), Since: 1}
+	next := paxos.NewSet(stores, []paxos.NodeID{"l1", "l3"})
+	for _, c := range []struct {
+		c        *paxos.Configuration
+		from     paxos.NodeID
+		believed bool
+	}{
+		{first, "l3", false},
+		{&paxos.Configuration{Number: 1, At: 3, Set: next, Before: first}, "l3", true},
+		{&paxos.Configuration{Number: 1, At: 3, Set: next, Before: first}, "l2", true},
+		{&paxos.Configuration{Number: 1, At: 4, Set: next, Since: 4}, "l2", false},
+	} {
+		d := newDesk(t)
+		d.from("l1", paxos.Configured{Configuration: c.c})
+		d.from(c.from, paxos.Notify{Applied: 9})
+		if believed := d.s.Status().Applied == 9; believed != c.believed || d.s.Header().At != c.c.At {
+			t.Errorf("after slot %d %s is believed: %v", d.s.Header().At, c.from, believed)
+		}
+	}
+}
