@@ -52,9 +52,11 @@ func (l *Learner) Plan(w *Wanted, question paxos.Number) (paxos.Configure, error
 			return d.StoreOf == disk && (d.Standing == paxos.Member || d.Standing == paxos.Waiting)
 		})
 	}
-	if n := set.Count(answers); n < set.Lead() {
-		return change, fmt.Errorf("%w: %d of the acceptors %v, and %d are needed",
-			ErrNoAnswer, n, set.Acceptors(), set.Lead())
+	for _, s := range []*paxos.Set{&set, &c.Set} { // the election that begins it asks both
+		if n := s.Count(answers); n < s.Lead() {
+			return change, fmt.Errorf("%w: %d of the acceptors %v, and %d are needed",
+				ErrNoAnswer, n, s.Acceptors(), s.Lead())
+		}
 	}
 	if err := l.learnersAnswer(&set, c); err != nil {
 		return change, err
