@@ -1,0 +1,123 @@
+package node_test
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"testing"
+
+	"paxos/internal/node"
+	"paxos/internal/wal/memfs"
+	"paxos/paxos"
+	"paxos/test/testutil"
+)
+
+// everyCrash takes the power away before each operation of do, and after the last. It gives check every disk that
+// can be left then, and says whether do had ended.
+func everyCrash(t *testing.T, from *memfs.Disk, do func(*memfs.Disk) error, check func(*memfs.Disk, bool)) {
+	for n, done := 1, false; !done; n++ {
+		disk := from.Clone()
+		cut(disk, n)
+		done = do(disk) == nil
+		// The choices are counted through like the digits of a number.
+		for choices, more := []int(nil), true; more; {
+			var sizes []int
+			left := disk.Clone()
+			left.Crash(func(size int) int {
+				if sizes = append(sizes, size); len(choices) < len(sizes) {
+					choices = append(choices, 0)
+				}
+				return choices[len(sizes)-1]
+			})
+			if check(left, done); t.Failed() {
+				t.Fatalf("that was a crash before operation %d, with the choices %v", n, choices)
+			}
+			for len(choices) > 0 && choices[len(choices)-1]+1 == sizes[len(choices)-1] {
+				choices = choices[:len(choices)-1]
+			}
+			if more = len(choices) > 0; more {
+				choices[len(choices)-1]++
+			}
+		}
+	}
+}
+
+func foundOn(t *testing.T, disk *memfs.Disk) node.Found {
+	t.Helper()
+	d, found := open(t, disk)
+	testutil.Must(t, d.Close())
+	return found
+}
+
+func wantSeen(t *testing.T, seen map[string]int, want ...string) {
+	t.Helper()
+	if t.Log(seen); !slices.Equal(slices.Sorted(maps.Keys(seen)), want) {
+		t.Errorf("the crashes left %v, want each of %v", seen, want)
+	}
+}
+
+var listing = &paxos.Configuration{At: 2, Set: paxos.NewSet(stores, config.Learners), Since: 1}
+
+func TestACrashInATurnWithANewerConfigurationKeepsABeginningOfTheTurn(t *testing.T) {
+	next := memberIdentity
+	next.Stores, next.Configuration = nil, &paxos.Configuration{Number: 1, At: 5, Set: listing.Set, Before: listing}
+	inNext := paxos.PromisedRecord{Ballot: paxos.Ballot{Config: 1, Number: 4, Proposer: "p1", Start: 1}}
+	votes := []paxos.Record{accepted(2, "x"), accepted(3, string(make([]byte, 900)))}
+	states := []node.Found{
+		{Identity: memberIdentity, Records: []paxos.Record{promised(1)}},
+		{Identity: memberIdentity, Records: []paxos.Record{promised(1), votes[0], votes[1]}},
+		{Identity: next, Records: []paxos.Record{promised(1), votes[0], votes[1]}},
+		{Identity: next, Records: []paxos.Record{promised(1), votes[0], votes[1], inNext}},
+	}
+	seen := map[string]int{}
+	everyCrash(t, newMember(t), func(disk *memfs.Disk) error {
+		d, _, err := node.OpenDisk(disk, dir, "a1", small)
+		if err != nil {
+			return err
+		}
+		return d.Keep([]paxos.Record{votes[0], votes[1], paxos.IdentityRecord{Identity: next}, inNext})
+	}, func(disk *memfs.Disk, done bool) {
+		found := foundOn(t, disk)
+		i := slices.IndexFunc(states, func(f node.Found) bool { return reflect.DeepEqual(f, found) })
+		if seen[fmt.Sprint(i)]++; i < 0 || done && i != len(states)-1 {
+			t.Errorf("the turn had ended: %v; the disk holds %+v", done, found)
+		}
+	})
+	wantSeen(t, seen, "0", "1", "2", "3")
+}
+
+func TestACrashWhileADiskIsPutAsideLeavesItWholeDamagedOrNew(t *testing.T) {
+	old := memfs.NewWith(dir)
+	_, err := live(old, 0) // several segments
+	testutil.Must(t, err)
+	waiting := paxos.Identity{Standing: paxos.Waiting, Cluster: paxos.ClusterID{2}, Node: "a1", Store: 12,
+		Config: config, Configuration: listing}
+	for last, id := range map[string]*paxos.Identity{"blank": nil, "new": &waiting} {
+		states := map[string]node.Found{"whole": stateAfter(len(steps)), "blank": {}, "new": {Identity: waiting}}
+		stateOf := func(disk *memfs.Disk) string {
+			found := foundOn(t, disk)
+			for name, state := range states {
+				if reflect.DeepEqual(found, state) {
+					return name
+				}
+			}
+			if !found.Damaged {
+				t.Errorf("the disk holds %+v", found)
+			}
+			return "damaged"
+		}
+		seen := map[string]int{}
+		anew := func(disk *memfs.Disk) error { return node.BeginAnew(disk, dir, id) }
+		everyCrash(t, old, anew, func(disk *memfs.Disk, done bool) {
+			state := stateOf(disk)
+			if seen[state]++; done && state != last {
+				t.Errorf("it had ended, and the disk is %s", state)
+			}
+			if testutil.Must(t, anew(disk)); stateOf(disk) != last {
+				t.Errorf("a second try does not make a disk %s that was %s", last, state)
+			}
+		})
+		wantSeen(t, seen, slices.Compact([]string{"blank", "damaged", max(last, "damaged"), "whole"})...)
+	}
+}
