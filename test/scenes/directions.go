@@ -24,6 +24,7 @@ func init() {
 		"deliver": deliver, "wait": wait, "cut": cut, "heal": heal, "hold": hold, "release": release,
 		"drop": drop, "repeat": repeat, "crash": crash, "restart": restart, "wipe": wipe,
 		"save": save, "put": putBack, "truncate": truncate, "stop": stop, "knock": knock, "show": show, "log": showLog, "expect": expect,
+		"members": membersMayChange, "bring": bring, "change": change,
 	}
 }
 
@@ -241,7 +242,8 @@ func wait(s *Stage, rest string) error {
 }
 
 // holdsTrue answers "proposer1 leads", "somebody leads", "nobody leads",
-// "proposer1 prepares", "learner1 applied slot 3", "client1 is answered".
+// "proposer1 prepares", "learner1 applied slot 3", "client1 is answered",
+// "learner1 knows configuration 1, complete".
 func (s *Stage) holdsTrue(condition string) (bool, error) {
 	who, what, _ := strings.Cut(condition, " ")
 	switch {
@@ -265,6 +267,9 @@ func (s *Stage) holdsTrue(condition string) (bool, error) {
 	if slot, ok := strings.CutPrefix(what, "applied slot "); ok && a.kind == paxos.LearnerRole {
 		n, err := number(slot)
 		return len(a.log()) >= n, err
+	}
+	if stage, ok := strings.CutPrefix(what, "knows "); ok {
+		return stageText(a.configuration()) == stage, nil
 	}
 	if what == "is answered" && a.kind == paxos.ClientRole {
 		return a.pending() == 0, nil

@@ -92,6 +92,10 @@ func (s *Stage) arrive(id paxos.NodeID, inbox []*letter) {
 			s.sayLetter("→", l.Envelope, "")
 			s.answered(l.Envelope)
 		}
+	case id == paxos.Keeper:
+		for _, l := range inbox {
+			s.saveSnapshot(l.Envelope)
+		}
 	case a == nil || a.role == nil:
 		for _, l := range inbox {
 			s.sayLetter("✕", l.Envelope, "(lost: it is down)")

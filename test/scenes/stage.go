@@ -38,6 +38,8 @@ type Stage struct {
 	lines  []string
 	// answers are what the user was told last, by value.
 	answers map[string]string
+	// changing says that the cluster has a version in which the members can change.
+	changing bool
 }
 
 // sizes are the bounds that a scene may set.
@@ -54,6 +56,7 @@ type actor struct {
 	elected  bool        // a proposer's last attempt succeeded
 	starts   uint64      // of an acceptor with this disk
 	saved    *actor      // a copy of its disk
+	snapshot paxos.Slot  // a learner's last one
 	trip     string      // "before" or "after": it crashes at its next writing
 }
 
@@ -114,6 +117,9 @@ func (s *Stage) start(a *actor) {
 	case paxos.AcceptorRole:
 		cfg := acceptor.Config{Node: a.id, Seeds: s.config, PageBytes: s.sizes.page,
 			FreshStore: paxos.StoreID(s.draw())}
+		if s.changing {
+			cfg.TellTicks = reportTicks
+		}
 		cfg.FreshCluster[15] = byte(s.draw())
 		a.starts++
 		s.runs++
@@ -133,8 +139,12 @@ func (s *Stage) start(a *actor) {
 			MaxBatch: s.sizes.batch, MaxBatchBytes: 1 << 20, MaxWaiting: 1000, MaxWaitingBytes: 1 << 20})
 	case paxos.LearnerRole:
 		a.machine = opened()
-		a.role = learner.New(learner.Config{Node: a.id, Seeds: s.config, PullTicks: 5, FinishTicks: 20, BeatTicks: 5,
-			PageBytes: s.sizes.page}, a.machine)
+		cfg := learner.Config{Node: a.id, Seeds: s.config, PullTicks: 5, FinishTicks: 20, BeatTicks: 5,
+			PageBytes: s.sizes.page}
+		if s.changing {
+			s.keepMembers(a, &cfg)
+		}
+		a.role = learner.New(cfg, a.machine)
 	case paxos.ClientRole:
 		n := s.draw()
 		a.role = session.New(session.Config{Node: a.id, Seeds: s.config, Session: paxos.SessionID(n), Seed: n,
@@ -144,12 +154,16 @@ func (s *Stage) start(a *actor) {
 }
 
 // opened is an empty store in which every session is open that a scene may
-// draw: scenes are about what comes then. It lies in slot 0, which no log has.
-func opened() *kv.Machine {
+// draw: scenes are about what comes then. It lies in slot 0, which no log has,
+// with the given commands.
+func opened(commands ...any) *kv.Machine {
 	m := kv.New()
 	e := paxos.Entry{}
 	for n := range 200 {
 		e.Value.Commands = append(e.Value.Commands, paxos.Command{Session: paxos.SessionID(n + 1), Sequence: 1 << 62, Body: kv.Encode(kv.Open{})})
+	}
+	for _, c := range commands {
+		e.Value.Commands = append(e.Value.Commands, paxos.Command{Body: kv.Encode(c)})
 	}
 	if _, err := m.Apply(e); err != nil {
 		panic(err)
@@ -162,9 +176,11 @@ func opened() *kv.Machine {
 func (s *Stage) Gossip(leader paxos.NodeID) {
 	for _, a := range s.actors {
 		if a.role != nil && (a.kind == paxos.LearnerRole || a.kind == paxos.ClientRole) {
-			h := a.role.Header()
-			a.role.Step(h.Envelope(a.id, paxos.Directory{
-				Proposers: s.ids(paxos.ProposerRole), Clients: s.ids(paxos.ClientRole), Leader: leader}))
+			d := paxos.Directory{Proposers: s.ids(paxos.ProposerRole), Clients: s.ids(paxos.ClientRole), Leader: leader}
+			if s.changing {
+				d.Acceptors, d.Learners = s.ids(paxos.AcceptorRole), s.ids(paxos.LearnerRole)
+			}
+			a.role.Step(a.role.Header().Envelope(a.id, d))
 		}
 	}
 }

@@ -17,8 +17,10 @@ type umpire struct {
 
 	// proposed is the one value that a slot may have under one ballot.
 	proposed map[vote]paxos.Digest
-	// accepts are the acceptors that wrote it.
-	accepts map[vote]map[paxos.NodeID]bool
+	// accepts are the disks that wrote it.
+	accepts map[vote]map[paxos.StoreOf]bool
+	// sets are those of the configurations that were written to a disk, by number.
+	sets map[paxos.Number]*paxos.Set
 	// chosen is the one value that a quorum of disks ever agreed on in a slot.
 	chosen map[paxos.Slot]choice
 	// floors is the highest floor in the promises that reached a ballot before
@@ -48,7 +50,8 @@ type position struct {
 
 func newUmpire() *umpire {
 	return &umpire{
-		proposed: map[vote]paxos.Digest{}, accepts: map[vote]map[paxos.NodeID]bool{}, chosen: map[paxos.Slot]choice{},
+		proposed: map[vote]paxos.Digest{}, accepts: map[vote]map[paxos.StoreOf]bool{},
+		chosen: map[paxos.Slot]choice{}, sets: map[paxos.Number]*paxos.Set{},
 		floors: map[paxos.Ballot]paxos.Slot{}, begun: map[paxos.Ballot]bool{},
 		where: map[paxos.CommandName]position{}, carried: map[paxos.CommandName]bool{}, denied: map[paxos.CommandName]bool{},
 	}
@@ -73,6 +76,10 @@ func (u *umpire) writes(a *actor, rec paxos.Record) {
 		if p := a.promised(); !p.Less(r.Ballot) {
 			u.object("%s writes promise %v after %v", a.id, r.Ballot, p)
 		}
+	case paxos.IdentityRecord:
+		if c := r.Identity.Configuration; c != nil {
+			u.sets[c.Number] = &c.Set
+		}
 	case paxos.FloorRecord:
 		if r.Position == 1 {
 			u.begin = r.Floor
@@ -85,14 +92,22 @@ func (u *umpire) writes(a *actor, rec paxos.Record) {
 			u.oneValue(p.Slot, r.Ballot, p.Value)
 			v := vote{p.Slot, r.Ballot}
 			if u.accepts[v] == nil {
-				u.accepts[v] = map[paxos.NodeID]bool{}
+				u.accepts[v] = map[paxos.StoreOf]bool{}
 			}
-			u.accepts[v][a.id] = true
-			if len(u.accepts[v]) >= u.config.Quorum() {
+			u.accepts[v][a.identity.Disk()] = true
+			if u.isQuorum(r.Ballot, u.accepts[v]) {
 				u.choose(p.Slot, choice{r.Ballot, p.Value})
 			}
 		}
 	}
+}
+
+// isQuorum reports whether the votes of these disks choose a value, by the configuration of the ballot.
+func (u *umpire) isQuorum(b paxos.Ballot, disks map[paxos.StoreOf]bool) bool {
+	if set := u.sets[b.Config]; set != nil {
+		return set.Count(func(d paxos.StoreOf) bool { return disks[d] }) >= int(set.Write)
+	}
+	return len(disks) >= u.config.Quorum()
 }
 
 func (u *umpire) oneValue(slot paxos.Slot, b paxos.Ballot, value paxos.Value) {

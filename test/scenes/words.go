@@ -58,6 +58,7 @@ func (s *Stage) sayLetter(arrow string, e paxos.Envelope, remark string) {
 var chores = map[string][]string{
 	"heartbeats": {"heartbeat", "heard"},
 	"surveys":    {"survey", "surveyed"},
+	"reports":    {paxos.KindKept.String(), paxos.KindStateIs.String()},
 	"init":       {"init", "initialised", "form", "formed", "enroll", "begin"},
 }
 
@@ -69,6 +70,8 @@ const (
 
 func (s *Stage) isQuiet(m paxos.Message) bool {
 	switch m := m.(type) {
+	case paxos.SnapshotSaved:
+		return true // it was said when it was saved
 	case paxos.CatchUp:
 		return s.quiet[idleCatchUps]
 	case paxos.Chosen:
@@ -82,7 +85,9 @@ func (s *Stage) isQuiet(m paxos.Message) bool {
 }
 
 func (s *Stage) messageText(m paxos.Message) string {
-	for _, text := range []func(paxos.Message) string{s.phaseText, s.leaderText, s.learningText, s.askingText, s.initText} {
+	for _, text := range []func(paxos.Message) string{
+		s.phaseText, s.leaderText, s.learningText, s.askingText, s.initText, s.membersText,
+	} {
 		if t := text(m); t != "" {
 			return t
 		}
@@ -207,13 +212,16 @@ func (s *Stage) askingText(m paxos.Message) string {
 	case paxos.Propose:
 		var parts []string
 		for _, c := range m.Commands {
+			if c.Session == 0 {
+				return "propose: " + ValueText(paxos.Value{Commands: m.Commands})
+			}
 			parts = append(parts, fmt.Sprintf("command %d %s", c.Sequence, bodyText(c.Body)+keyText(c.Key)))
 		}
 		return fmt.Sprintf("propose, attempt %d: %s", m.Attempt, strings.Join(parts, "; "))
 	case paxos.Proposed:
 		var parts []string
 		for _, p := range m.Placed {
-			parts = append(parts, fmt.Sprintf("command %d is chosen in slot %d", p.Sequence, p.Slot))
+			parts = append(parts, fmt.Sprintf("%s is chosen in slot %d", commandText(p.Session, p.Sequence), p.Slot))
 		}
 		return "proposed: " + strings.Join(parts, "; ")
 	case paxos.Refused:
@@ -315,11 +323,17 @@ func bodyText(body []byte) string {
 			return "burn key " + strconv.Quote(rest)
 		}
 	}
+	if text := membersBodyText(body); text != "" {
+		return text
+	}
 	return fmt.Sprintf("%x", body)
 }
 
 // ValueText words what a slot holds: its commands in order, or a no-op.
 func ValueText(v paxos.Value) string {
+	if v.Began > 0 {
+		return fmt.Sprintf("configuration %d began", v.Began)
+	}
 	if v.IsNoop() {
 		return "no-op"
 	}

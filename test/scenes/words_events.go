@@ -22,6 +22,9 @@ func (s *Stage) recordText(rec paxos.Record) string {
 	case paxos.IdentityRecord:
 		id := r.Identity
 		text := fmt.Sprintf("%v of %s, with %s", id.Standing, s.names.cluster(id.Cluster), s.names.store(id.Store))
+		if id.Configuration != nil {
+			return text + "; " + stageText(id.Configuration)
+		}
 		if id.Standing == paxos.Forming && len(id.Stores) > 0 {
 			return text + "; its log begins above a state"
 		}
