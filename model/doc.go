@@ -20,6 +20,8 @@
 // looked up from then on (world.go). Acceptors are alike: of all states that
 // differ only in which acceptor is which, one is visited (symmetry.go).
 //
+// A second, plainer search lets the acceptors change (change.go).
+//
 // It is not the simulator: it has no disk, no loop and no clock, and its bounds
 // are small; what it does within them is everything. Its neighbours: sim (many
 // random long lives), audit (the judge of real nodes); cmd/model runs it.

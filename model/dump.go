@@ -14,24 +14,19 @@ import (
 // the reason why no step of this package depends on them. Every other field, one
 // added tomorrow too, is compared.
 var projected = map[string]string{
-	"acceptor.Acceptor.cfg":      "told at the start; what differs by start is compared beside the room",
-	"acceptor.Acceptor.identity": "never changes once the disk is a member's",
-	"acceptor.Acceptor.silent":   "a campaign lets an election timeout pass before it asks",
-	"acceptor.Acceptor.led":      "a hint, said only in surveys, and used only to name a leader to clients",
-	"acceptor.Acceptor.gone":     "a hint, said only in surveys; nobody is told here that a port is closed",
-	"acceptor.Acceptor.asked":    "who surveyed, told of that hint",
-	"acceptor.Acceptor.init":     "ticks of a cluster's making, which is over",
-	"acceptor.Acceptor.tick":     "a clock",
-	"acceptor.Acceptor.known":    "never changes: the members are fixed here",
+	"acceptor.Acceptor.cfg":    "told at the start; what differs by start is compared beside the room",
+	"acceptor.Acceptor.silent": "a campaign lets an election timeout pass before it asks",
+	"acceptor.Acceptor.led":    "a hint, said only in surveys, and used only to name a leader to clients",
+	"acceptor.Acceptor.gone":   "a hint, said only in surveys; nobody is told here that a port is closed",
+	"acceptor.Acceptor.asked":  "who surveyed, told of that hint",
+	"acceptor.Acceptor.init":   "ticks of a cluster's making, which is over",
+	"acceptor.Acceptor.tick":   "a clock",
 
 	"proposer.Proposer.cfg":           "told at the start; the start itself is compared beside the room",
 	"proposer.Proposer.dice":          "throws only how long a campaign waits",
 	"proposer.Proposer.tick":          "the clock that all waiting is counted by",
 	"proposer.Proposer.question":      "numbers surveys, which are asked and answered within one step",
 	"proposer.Proposer.surveys":       "a campaign stands on answers to a new question; what older ones said is in seen and chosen",
-	"proposer.Proposer.voters":        "never changes: the members are fixed here",
-	"proposer.collection.own":         "the same",
-	"proposer.collection.disks":       "the same",
 	"proposer.Proposer.words":         "for people, no rule depends on it",
 	"proposer.Proposer.since":         "a tick",
 	"proposer.Proposer.failures":      "how long a campaign waits",
@@ -44,6 +39,10 @@ var projected = map[string]string{
 	"proposer.Proposer.beats":         "numbers heartbeats, and no rule reads the number",
 	"proposer.Proposer.finishAgain":   "a tick: who asks to finish lets that time pass first",
 	"proposer.Proposer.timeTick":      "log time stands still here (TickMillis is 0)",
+	"proposer.Proposer.moved":         "for people",
+	"proposer.move.since":             "a tick: a move is one step up to its Prepare",
+	"proposer.knowledge.tick":         "a tick: disks say what they know within the step that depends on it",
+	"paxos.Adoption.told":             "when Configured was sent, which is no message here",
 	"proposer.collection.since":       "a tick",
 	"proposer.collection.sent":        "a tick",
 	"proposer.Proposer.delays":        "ticks",
@@ -65,6 +64,15 @@ var projected = map[string]string{
 	"learner.Learner.snapshots": "it keeps none",
 }
 
+// withFixedMembers are left out unless the members change (Options.Change).
+var withFixedMembers = map[string]string{
+	"acceptor.Acceptor.identity": "never changes once the disk is a member's",
+	"acceptor.Acceptor.known":    "never changes",
+	"proposer.Proposer.voters":   "the same",
+	"proposer.collection.own":    "the same",
+	"proposer.collection.disks":  "the same",
+}
+
 // whileLeading are fields of a proposer that mean something only while it leads.
 var whileLeading = map[string]string{
 	"proposer.Proposer.led":  "drawn anew by lead, and read by leaders only",
@@ -80,8 +88,9 @@ var withoutLives = map[string]string{
 
 // dumper writes rooms down so that equal ones give equal bytes.
 type dumper struct {
-	lives bool
-	plans sync.Map // reflect.Type to []planned
+	lives  bool
+	change bool
+	plans  sync.Map // reflect.Type to []planned
 }
 
 type planned struct {
@@ -97,7 +106,7 @@ func (d *dumper) plan(t reflect.Type) []planned {
 	for i := range t.NumField() {
 		name := t.String() + "." + t.Field(i).Name
 		_, leading := whileLeading[name]
-		if _, left := withoutLives[name]; projected[name] == "" && !(left && !d.lives) {
+		if projected[name] == "" && (d.lives || withoutLives[name] == "") && (d.change || withFixedMembers[name] == "") {
 			list = append(list, planned{i, leading})
 		}
 	}

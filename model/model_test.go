@@ -163,7 +163,7 @@ func TestEveryFieldThatIsLeftOutIsThere(t *testing.T) {
 	for _, room := range []any{acceptor.Acceptor{}, proposer.Proposer{}, learner.Learner{}} {
 		walk(reflect.TypeOf(room))
 	}
-	for _, list := range []map[string]string{projected, whileLeading, withoutLives} {
+	for _, list := range []map[string]string{projected, whileLeading, withoutLives, withFixedMembers} {
 		for name, why := range list {
 			if !there[name] || why == "" {
 				t.Errorf("%q is left out (%q), and no room has it", name, why)

@@ -42,6 +42,11 @@ type Options struct {
 	// AsIs visits all states, also those that differ only in which acceptor is
 	// which.
 	AsIs bool
+	// Change, unless it is empty, lets the acceptors change (change.go). It lists the sets in their order, with a digit
+	// for each acceptor: "123,124". In "1,2+3" the second set is one of two, and "123r1w3" has these sizes of quorums.
+	// Decided begins where the first Configure is applied.
+	Change  string
+	Decided bool
 	// Depth bounds the ways: what takes more steps is not visited; 0 is no bound.
 	Depth int
 
@@ -76,7 +81,7 @@ func Default() Options {
 
 // Short are the small spaces of CI. Each is visited to its end, or to its depth.
 func Short() []Options {
-	return []Options{
+	return append([]Options{
 		{Campaigns: [2]int{1, 1}, Commands: 1, Slots: 1, Window: 1, Workers: 2},
 		{Campaigns: [2]int{1, 0}, Commands: 2, Slots: 2, Window: 2, Crashes: 1, Workers: 2},
 		{Campaigns: [2]int{1, 1}, Commands: 2, Own: true, Slots: 2, Window: 1, Crashes: 1, Depth: 19, Workers: 2},
@@ -84,7 +89,27 @@ func Short() []Options {
 		{Campaigns: [2]int{2, 0}, Commands: 1, Slots: 1, Window: 1, Restarts: 1, Workers: 2},
 		{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Window: 1, Crashes: 1, Beats: true, Learner: true, Workers: 2},
 		{Campaigns: [2]int{1, 0}, Commands: 1, Slots: 1, Window: 1, Crashes: 1, Lives: true, Learner: true, Workers: 2},
+	}, shortChanges()...)
+}
+
+// shortChanges are those of the small spaces in which the acceptors change.
+func shortChanges() []Options {
+	one, both := [2]int{2, 0}, [2]int{1, 1} // one leader that moves, or two that stand once each
+	list := []Options{
+		{Change: "1,2", Campaigns: both, Commands: 1, Slots: 3},
+		{Change: "1,2", Campaigns: one, Commands: 1, Slots: 3},
+		{Change: "1,2", Decided: true, Campaigns: both, Commands: 2, Own: true, Slots: 4},
+		{Change: "1,2", Decided: true, Campaigns: both, Commands: 1, Own: true, Slots: 3, Finish: true},
+		{Change: "1,2+3", Campaigns: [2]int{2, 1}, Slots: 2},
+		{Change: "1,2,3", Decided: true, Campaigns: one, Slots: 5},
+		{Change: "123,124", Decided: true, Campaigns: both, Commands: 1, Own: true, Slots: 3, Depth: 16},
+		{Change: "123,1", Decided: true, Campaigns: both, Commands: 1, Own: true, Slots: 3},
+		{Change: "123r1w3,124r3w1", Decided: true, Campaigns: both, Commands: 1, Own: true, Slots: 3, Depth: 16},
 	}
+	for i := range list {
+		list[i].Window, list[i].Workers = 1, 1
+	}
+	return list
 }
 
 // Bounds of what fits the tables of a state.
@@ -124,5 +149,5 @@ func (o Options) Check() error {
 	case o.For < 0:
 		return fmt.Errorf("for %v: a time cannot be negative", o.For)
 	}
-	return nil
+	return o.checkChange()
 }

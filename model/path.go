@@ -56,7 +56,7 @@ func (w *world) told(h *hands, before, after *state, place int, step uint32) []s
 	switch step & stepKinds {
 	case stepMessage, stepSilent:
 		e := w.deliver(with>>2, uint8(place), with&3)
-		line = fmt.Sprintf("%s ──▶ %s: %s", e.From, name, w.sentence(e.Message))
+		line = fmt.Sprintf("%s ──▶ %s: %s", e.From, name, sentence(e.Message))
 		if step&stepKinds == stepSilent {
 			line += "; crashes after writing, before speaking, and comes back"
 		}
@@ -101,13 +101,16 @@ func (w *world) words(name paxos.NodeID, old, now *node) (lines []string) {
 		}
 	}
 	for _, id := range order {
-		lines = append(lines, fmt.Sprintf("    %s says to %s: %s", name, strings.Join(told[id], ", "), w.sentence(w.contents.get(id).envelope.Message)))
+		lines = append(lines, fmt.Sprintf("    %s says to %s: %s", name, strings.Join(told[id], ", "), sentence(w.contents.get(id).envelope.Message)))
 	}
 	return lines
 }
 
 // shown is a value: the bodies of its commands, or "no-op".
 func shown(v paxos.Value) string {
+	if v.Began > 0 {
+		return fmt.Sprint("began ", v.Began)
+	}
 	if v.IsNoop() {
 		return "no-op"
 	}
@@ -119,7 +122,7 @@ func shown(v paxos.Value) string {
 }
 
 // sentence is a message in words.
-func (w *world) sentence(m paxos.Message) string {
+func sentence(m paxos.Message) string {
 	var list []string
 	switch m := m.(type) {
 	case paxos.Prepare:
@@ -149,6 +152,11 @@ func (w *world) sentence(m paxos.Message) string {
 			list = append(list, fmt.Sprintf("slot %d %s under %v", v.Slot, what, v.Ballot))
 		}
 		return "learn: " + strings.Join(list, ", ")
+	case paxos.Configured:
+		c := m.Configuration
+		return fmt.Sprintf("configuration %d of slot %d: %v, since slot %d", c.Number, c.At, c.Acceptors(), c.Since)
+	case paxos.Propose:
+		return "propose " + shown(paxos.Value{Commands: m.Commands})
 	case paxos.Proposed:
 		for _, p := range m.Placed {
 			list = append(list, fmt.Sprintf("command %d in slot %d", p.Sequence, p.Slot))

@@ -165,7 +165,7 @@ func (w *world) surveyOf(h *hands, id uint32) uint32 {
 	}
 	out := role.Step(paxos.Envelope{From: names[0], To: names[r.place], Cluster: cluster, Config: stamp, Message: paxos.Survey{}})
 	e := out.Send[0]
-	m, _ := w.normal(e.Message)
+	m, _ := w.opts.normal(e.Message)
 	e.To, e.Message = "", m
 	k := keyOf(paxos.AppendEnvelope(nil, e))
 	s := w.surveys.intern(k, func(to *survey) { *to = survey{e, k} })

@@ -74,6 +74,9 @@ func Run(ctx context.Context, opts Options) (Result, error) {
 	if err := opts.Check(); err != nil {
 		return Result{}, err
 	}
+	if opts.Change != "" {
+		return newChangeSearch(opts).run(ctx), nil
+	}
 	return newSearch(opts).run(ctx), nil
 }
 

@@ -26,6 +26,11 @@ for that, since what was said may always arrive once more, or never. Without
 
 With -short it visits a few small spaces, each to its end: that is what CI runs.
 
+With -change the acceptors change, still with the real rooms. A digit is an
+acceptor: 1,2,3 are two changes, in 1,2+3 the next set is one of two, and
+123r1w3 has these sizes of quorums. Slot 1 holds the first set. It uses one
+thread, and needs -crashes 0 -restarts 0 -beats=false.
+
 With -members it checks abstract models of the rules by which acceptors and
 learners change; of the other flags only -short counts.
 
@@ -65,6 +70,8 @@ func (t *tool) flags() *flag.FlagSet {
 	f.BoolVar(&t.opts.Learner, "learner", false, "the learner's state is a part of the state; else all votes of a state are shown to one in a few orders")
 	f.BoolVar(&t.opts.Lives, "lives", false, "messages carry what an acceptor says of its disk's past; needs -beats=false, and no -finish")
 	f.BoolVar(&t.opts.AsIs, "asis", false, "visit states, too, that differ only in which acceptor is which: about six times as many")
+	f.StringVar(&t.opts.Change, "change", "", "the sets of acceptors in their order, e.g. 123,124; see above")
+	f.BoolVar(&t.opts.Decided, "decided", false, "with -change: begin where the first change is in the log, in slot 2")
 	f.IntVar(&t.opts.Workers, "workers", o.Workers, "threads")
 	f.IntVar(&t.opts.Depth, "depth", 0, "visit what can be reached in so many steps, and nothing beyond; 0: no bound")
 	f.Uint64Var(&t.opts.States, "states", 0, "end after about so many distinct states; 0: no bound")
@@ -217,7 +224,8 @@ func (o Options) String() string {
 	for _, f := range []struct {
 		on   bool
 		name string
-	}{{o.Own, "own"}, {o.Pages, "pages"}, {o.Finish, "finish"}, {o.Learner, "learner"}, {o.Lives, "lives"}, {o.AsIs, "asis"}} {
+	}{{o.Own, "own"}, {o.Pages, "pages"}, {o.Finish, "finish"}, {o.Learner, "learner"}, {o.Lives, "lives"}, {o.AsIs, "asis"},
+		{o.Change != "", "change " + o.Change}, {o.Decided, "decided"}} {
 		if f.on {
 			s += " -" + f.name
 		}

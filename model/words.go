@@ -82,15 +82,7 @@ func (a *applied) Restore(paxos.State) error { return fmt.Errorf("there are no s
 func (w *world) newRoom(place uint8, starts uint32) paxos.Role {
 	switch {
 	case place < firstAcceptor:
-		p := proposer.New(proposer.Config{
-			Node: names[place], Seeds: configuration, Start: paxos.StartID(starts), Seed: 1,
-			ElectionTicks: electionTicks, HeartbeatTicks: 1, SurveyTicks: surveyTicks, ResendTicks: never,
-			Window: w.opts.Window, MaxBatch: 1, MaxBatchBytes: 1 << 10, MaxWaiting: 8, MaxWaitingBytes: 1 << 20,
-		})
-		if w.opts.plant.proposer != nil {
-			return w.opts.plant.proposer(p)
-		}
-		return p
+		return w.opts.newProposer(names[place], starts)
 	case place < learnerPlace:
 		page := 1 << 20
 		if w.opts.Pages {
@@ -116,6 +108,18 @@ func (w *world) newRoom(place uint8, starts uint32) paxos.Role {
 	}
 }
 
+func (o *Options) newProposer(id paxos.NodeID, starts uint32) proposerRoom {
+	p := proposer.New(proposer.Config{
+		Node: id, Seeds: configuration, Start: paxos.StartID(starts), Seed: 1,
+		ElectionTicks: electionTicks, HeartbeatTicks: 1, SurveyTicks: surveyTicks, ResendTicks: never,
+		Window: o.Window, MaxBatch: 1, MaxBatchBytes: 1 << 10, MaxWaiting: 8, MaxWaitingBytes: 1 << 20,
+	})
+	if o.plant.proposer != nil {
+		return o.plant.proposer(p)
+	}
+	return p
+}
+
 // command is the k-th that clients have.
 func command(k uint32) paxos.Command {
 	return paxos.Command{Session: 5, Sequence: paxos.Sequence(k + 1), Client: client, Body: []byte{'x' + byte(k)}}
@@ -127,32 +131,32 @@ var firstLife = paxos.Life{Starts: 1, Run: 1}
 
 // normal is a message without what no rule depends on; ok is false for those
 // that nobody here has a use for.
-func (w *world) normal(m paxos.Message) (normal paxos.Message, ok bool) {
+func (o *Options) normal(m paxos.Message) (normal paxos.Message, ok bool) {
 	switch m := m.(type) {
 	case paxos.Prepare, paxos.Accept, paxos.Nack, paxos.Proposed:
 		return m, true
 	case paxos.Heartbeat:
 		m.Count = 0
-		return m, w.opts.Beats
+		return m, o.Beats
 	case paxos.Surveyed:
 		m.Question, m.Led, m.Silent = 0, paxos.Ballot{}, electionTicks
-		w.normalLife(&m.Life)
+		o.normalLife(&m.Life)
 		return m, true
 	case paxos.Promise:
-		w.normalLife(&m.Life)
+		o.normalLife(&m.Life)
 		return m, true
 	case paxos.Accepted:
-		w.normalLife(&m.Life)
+		o.normalLife(&m.Life)
 		return m, true
 	case paxos.Learn:
-		w.normalLife(&m.Life)
+		o.normalLife(&m.Life)
 		return m, true
 	}
 	return nil, false
 }
 
-func (w *world) normalLife(l *paxos.Life) {
-	if !w.opts.Lives {
+func (o *Options) normalLife(l *paxos.Life) {
+	if !o.Lives {
 		*l = firstLife
 	}
 }

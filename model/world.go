@@ -212,7 +212,7 @@ func (w *world) output(place uint8, e *paxos.Effects) uint32 {
 	b = append(b, 0)
 	for _, envelope := range e.Send {
 		to := placeOf(envelope.To)
-		message, ok := w.normal(envelope.Message)
+		message, ok := w.opts.normal(envelope.Message)
 		if !ok || to < 0 || (place < learnerPlace && place >= firstAcceptor && to < learnerPlace && to >= firstAcceptor) {
 			continue
 		}
@@ -262,7 +262,11 @@ func (w *world) content(e paxos.Envelope) uint32 {
 }
 
 func (w *world) vote(slot paxos.Slot, ballot paxos.Ballot, value paxos.Value) uint32 {
+	return internVote(&w.votes, slot, ballot, value)
+}
+
+func internVote(votes *table[vote], slot paxos.Slot, ballot paxos.Ballot, value paxos.Value) uint32 {
 	digest := value.Digest()
 	k := keyOf(append([]byte(fmt.Sprint(slot, ballot, ballot.Start)), digest[:]...))
-	return w.votes.intern(k, func(to *vote) { *to = vote{slot, ballot, digest, value, k} })
+	return votes.intern(k, func(to *vote) { *to = vote{slot, ballot, digest, value, k} })
 }

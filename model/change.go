@@ -1,0 +1,261 @@
+package model
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"paxos/acceptor"
+	"paxos/paxos"
+	"paxos/proposer"
+)
+
+// The search of a change has two proposers and up to six acceptors, which are the real rooms. Its network is that of
+// the other search, but an Accept travels slot by slot, as it does when it is sent again.
+//
+// Configured is no message: any node may come to know any configuration of the chosen prefix at any time. Only that one
+// has begun is not told to acceptors, which have no rule for it. Likewise a leader may be brought any Configure or Hold
+// that learners could have proposed. Surveys and heartbeats are answered by the search, which says that nobody leads
+// and that the newcomers are ready, or that they are not. Nacks are lost: a proposer gives up its ballot when it stands
+// again. Nobody crashes, and nothing is truncated. Real learners are shown the votes of each state, and asked to read.
+
+const mostDisks = 6
+
+const theLearner paxos.NodeID = "l1"
+
+var setSyntax = regexp.MustCompile(`^([1-6]+)(?:r([1-6])w([1-6]))?$`)
+
+// diskAt gives the disk of an acceptor's place.
+func diskAt(place int) paxos.StoreOf {
+	n := place - firstAcceptor + 1
+	return paxos.StoreOf{Acceptor: paxos.NodeID(fmt.Sprint("a", n)), Store: paxos.StoreID(10 + n)}
+}
+
+// parseChange gives, for each number of a configuration, the sets that it may have.
+func parseChange(text string) (sets [][]paxos.Set, err error) {
+	for part := range strings.SplitSeq(text, ",") {
+		var choices []paxos.Set
+		for choice := range strings.SplitSeq(part, "+") {
+			m := setSyntax.FindStringSubmatch(choice)
+			if m == nil {
+				return nil, fmt.Errorf("%q is no set: digits from 1 to %d are needed, e.g. 123 or 123r1w3", choice, mostDisks)
+			}
+			var disks []paxos.StoreOf
+			for _, digit := range m[1] {
+				disks = append(disks, diskAt(firstAcceptor+int(digit-'1')))
+			}
+			set := paxos.NewSet(disks, []paxos.NodeID{theLearner})
+			if m[2] != "" {
+				set.Read, set.Write = uint32(m[2][0]-'0'), uint32(m[3][0]-'0')
+			}
+			if err := set.Check(); err != nil {
+				return nil, fmt.Errorf("the set %s: %w", choice, err)
+			}
+			choices = append(choices, set)
+		}
+		sets = append(sets, choices)
+	}
+	if len(sets) < 2 || len(sets[0]) > 1 {
+		return nil, fmt.Errorf("the change %q: one first set and a next one are needed, e.g. 1,2", text)
+	}
+	return sets, nil
+}
+
+func (o Options) checkChange() error {
+	switch {
+	case o.Change == "" && o.Decided:
+		return errors.New("decided, and no change: name one, e.g. -change 123,124")
+	case o.Change == "":
+		return nil
+	case o.Crashes+o.Restarts > 0 || o.Beats || o.Pages || o.Learner || o.Lives:
+		return errors.New("a change has no crashes, restarts, beats, pages, learner or lives; leave them out")
+	}
+	_, err := parseChange(o.Change)
+	return err
+}
+
+// newRoom makes the room of a place, which knows the configuration with which the search begins.
+func (s *changeSearch) newRoom(place int) paxos.Role {
+	c := s.start.Configuration
+	if place < firstAcceptor {
+		p := s.opts.newProposer(names[place], 1)
+		adopt(p, c)
+		return p
+	}
+	disk := diskAt(place)
+	id := paxos.Identity{Standing: paxos.Waiting, Cluster: cluster, Node: disk.Acceptor, Store: disk.Store,
+		Configuration: c}
+	if c.Lists(disk) {
+		id.Standing = paxos.Member
+	}
+	a := acceptor.New(acceptor.Config{Node: disk.Acceptor, Seeds: configuration, PageBytes: 1 << 20}, id)
+	if s.opts.plant.acceptor != nil {
+		return s.opts.plant.acceptor(a)
+	}
+	return a
+}
+
+// hear is a turn in which a room takes a message of somebody who knows the configuration of a slot.
+func hear(role paxos.Role, from paxos.NodeID, at paxos.Slot, m paxos.Message) paxos.Effects {
+	return turn(role, paxos.Header{Node: from, Cluster: cluster, Config: stamp, At: at}.Envelope(role.Header().Node, m))
+}
+
+// adopt lets a new proposer or learner find its cluster.
+func adopt(role paxos.Role, c *paxos.Configuration) {
+	for _, d := range c.ListedDisks() {
+		hear(role, d.Acceptor, 0, paxos.Surveyed{Standing: paxos.Member, Store: d.Store, Life: firstLife, Configuration: c})
+	}
+}
+
+// play does one step with a real room.
+func (s *changeSearch) play(role paxos.Role, step uint32) paxos.Effects {
+	switch step & stepKinds {
+	case stepCampaign:
+		return stand(role.(proposerRoom), step&stepContent == newcomersReady)
+	case stepFinish:
+		first := s.start.Configuration.At + 1 // no disk has what came before the search
+		return hear(role, theLearner, 0, paxos.Finish{First: first, Next: role.(proposerRoom).Status().Chosen})
+	}
+	e := s.words.get(step & stepContent).envelope
+	if s.opts.plant.hears != nil {
+		e = s.opts.plant.hears(0, e)
+	}
+	return hear(role, e.From, 0, e.Message)
+}
+
+// newcomersReady is the content of a stepCampaign in which all disks say that they know the newest configuration.
+const newcomersReady = 1
+
+// stand lets time pass at a proposer until it prepares another ballot. A leader for which a newer configuration is
+// ready moves there.
+func stand(p proposerRoom, ready bool) (sum paxos.Effects) {
+	before := p.Status()
+	c, at := before.Configuration, paxos.Slot(0)
+	if ready {
+		at = c.At
+	}
+	if ready && before.Leading && before.Ballot.Config < c.Number {
+		for _, d := range c.ListedDisks() {
+			sum = joined(sum, hear(p, d.Acceptor, at, paxos.Heard{Ballot: before.Ballot, Store: d.Store, Life: firstLife}))
+		}
+	}
+	for range 10000 {
+		if now := p.Status(); now.Phase == proposer.Preparing && now.Ballot != before.Ballot || sum.Broken != nil {
+			return sum
+		}
+		out := flushed(p, p.Tick())
+		sum = joined(sum, out)
+		i := slices.IndexFunc(out.Send, func(e paxos.Envelope) bool { return e.Message.Kind() == paxos.KindSurvey })
+		if i < 0 {
+			continue
+		}
+		for _, d := range c.ListedDisks() {
+			sum = joined(sum, hear(p, d.Acceptor, at, paxos.Surveyed{Question: out.Send[i].Message.(paxos.Survey).Question,
+				Standing: paxos.Member, Store: d.Store, Life: firstLife, Silent: electionTicks}))
+		}
+	}
+	sum.Broken = errors.New("nobody leads, all disks answer, and it does not stand for election")
+	return sum
+}
+
+// word is a message on its way. Its place is that of the receiver, -1 for none that takes steps.
+type word struct {
+	envelope paxos.Envelope
+	place    int
+	key      key
+}
+
+// word gives the number of a message.
+func (s *changeSearch) word(from, to paxos.NodeID, m paxos.Message) uint32 {
+	e := paxos.Envelope{From: from, To: to, Message: m}
+	k := keyOf(paxos.AppendEnvelope(nil, e))
+	return s.words.intern(k, func(w *word) { *w = word{e, slices.Index(s.names, to), k} })
+}
+
+// wordsOf gives the numbers of what a room sent, as far as anybody has a use for it.
+func (s *changeSearch) wordsOf(sent []paxos.Envelope) (ids []uint32) {
+	for _, e := range sent {
+		m, ok := s.opts.normal(e.Message)
+		switch m := m.(type) {
+		case paxos.Nack:
+		case paxos.Accept:
+			for _, p := range m.Proposals {
+				one := paxos.Accept{Ballot: m.Ballot, Chosen: m.Chosen, Proposals: []paxos.Proposal{p}}
+				ids = append(ids, s.word(e.From, e.To, one))
+			}
+		default:
+			if ok {
+				ids = append(ids, s.word(e.From, e.To, m))
+			}
+		}
+	}
+	return ids
+}
+
+// proposal gives the step that brings a Configure or a Hold to a leader. Its body only names it.
+func (s *changeSearch) proposal(command any) uint32 {
+	var name string
+	switch c := command.(type) {
+	case paxos.Configure:
+		name = fmt.Sprintf("configure(%v r%dw%d after slot %d)", c.Acceptors(), c.Read, c.Write, c.Base)
+	case paxos.Hold:
+		name = fmt.Sprintf("hold(slot %d)", c.Base)
+	}
+	s.commands[name] = command
+	chore := paxos.Command{Sequence: paxos.Sequence(keyOf([]byte(name)).lo), Body: []byte(name)}
+	return stepSubmit | s.word(theLearner, "", paxos.Propose{Commands: []paxos.Command{chore}})
+}
+
+// proposals are what a learner with this state may propose.
+func (s *changeSearch) proposals(m paxos.Members) (steps []uint32) {
+	c := m.Configuration
+	if m.Awaits(theLearner) {
+		return []uint32{s.proposal(paxos.Hold{Base: c.At, Learner: theLearner, Previous: c.At})}
+	}
+	if next := int(c.Number) + 1; c.Complete() && next < len(s.sets) {
+		for _, set := range s.sets[next] {
+			steps = append(steps, s.proposal(paxos.Configure{Base: c.At, Set: set}))
+		}
+	}
+	return steps
+}
+
+// membersMachine is a state machine that has only members, and remembers what was applied.
+type membersMachine struct {
+	applied
+	below    paxos.Slot // slots that were applied before
+	members  paxos.Members
+	commands map[string]any
+}
+
+// Applied implements learner.Machine.
+func (m *membersMachine) Applied() paxos.Slot { return m.below + m.applied.Applied() }
+
+// Apply implements learner.Machine.
+func (m *membersMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
+	at := paxos.Position{Slot: e.Slot}
+	if e.Value.Began != 0 {
+		m.members, _ = m.members.Begin(e.Value.Began, at)
+	}
+	for _, c := range e.Value.Commands {
+		switch c := m.commands[string(c.Body)].(type) {
+		case paxos.Configure:
+			m.members, _ = m.members.Configure(&c, at)
+		case paxos.Hold:
+			m.members, _ = m.members.Hold(c, at)
+		}
+	}
+	return m.applied.Apply(e)
+}
+
+// newMachine gives a machine in the state with which the search begins.
+func (s *changeSearch) newMachine() *membersMachine {
+	return &membersMachine{below: s.start.Configuration.At, members: s.start, commands: s.commands}
+}
+
+func compareVotes(a, b *vote) int {
+	return cmp.Or(cmp.Compare(a.slot, b.slot), a.ballot.Compare(b.ballot))
+}

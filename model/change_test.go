@@ -1,0 +1,130 @@
+package model
+
+import (
+	"bytes"
+	"context"
+	"slices"
+	"strings"
+	"testing"
+
+	"paxos/paxos"
+	"paxos/proposer"
+)
+
+// oldDisksNotAsked takes every promise of a ballot above configuration 0 for empty promises of a1 to a3 as well.
+type oldDisksNotAsked struct{ *proposer.Proposer }
+
+func (p oldDisksNotAsked) Step(e paxos.Envelope) (out paxos.Effects) {
+	if m, ok := e.Message.(paxos.Promise); ok && m.Ballot.Config > 0 {
+		for _, old := range stores {
+			if c := p.Status().Configuration; !c.Has(old) {
+				m.Store, m.Entries = old.Store, nil
+				out = joined(out, p.Proposer.Step(paxos.Envelope{From: old.Acceptor, Cluster: cluster, Message: m}))
+			}
+		}
+	}
+	return joined(out, p.Proposer.Step(e))
+}
+
+// beganTooLow says Began in the first gap that it fills.
+type beganTooLow struct{ *proposer.Proposer }
+
+func (p beganTooLow) Flush() paxos.Effects {
+	out := p.Proposer.Flush()
+	for i, e := range out.Send {
+		if m, ok := e.Message.(paxos.Accept); ok && m.Proposals[len(m.Proposals)-1].Value.Began > 0 {
+			m.Proposals = slices.Clone(m.Proposals)
+			last := &m.Proposals[len(m.Proposals)-1].Value
+			gap := &m.Proposals[slices.IndexFunc(m.Proposals, func(p paxos.Proposal) bool { return p.Value.IsNoop() })].Value
+			gap.Began, last.Began = last.Began, gap.Began
+			out.Send[i].Message = m
+		}
+	}
+	return out
+}
+
+// rewriting gives a plant by which rooms take one type of message for something else.
+func rewriting[M paxos.Message](rewrite func(*M)) plant {
+	return plant{hears: func(_ uint8, e paxos.Envelope) paxos.Envelope {
+		if m, ok := e.Message.(M); ok {
+			rewrite(&m)
+			e.Message = m
+		}
+		return e
+	}}
+}
+
+func TestEveryPlantedBugOfAChangeIsFound(t *testing.T) {
+	notAsked := plant{only: "one-value-per-slot",
+		proposer: func(p *proposer.Proposer) proposerRoom { return oldDisksNotAsked{p} }}
+	tooLow := plant{proposer: func(p *proposer.Proposer) proposerRoom { return beganTooLow{p} }}
+	unbound := rewriting(func(m *paxos.HighestIs) { m.Bound = 0 })
+	begunAtOnce := rewriting(func(m *paxos.Configured) {
+		if c := *m.Configuration; c.Since == 0 {
+			c.Since, m.Configuration = c.At, &c
+		}
+	})
+	begunAtOnce.only = "one-value-per-slot"
+	for name, c := range map[string]struct {
+		opts    Options
+		checker string
+	}{
+		"old-disks-not-asked": {Options{Change: "1,2", Campaigns: [2]int{1, 1}, Commands: 1, Slots: 3, plant: notAsked},
+			"one-value-per-slot"},
+		"old-disks-not-asked, one of three replaced": {Options{Change: "123,124", Decided: true,
+			Campaigns: [2]int{1, 1}, Commands: 1, Own: true, Slots: 3, plant: notAsked}, "one-value-per-slot"},
+		"began-too-low": {Options{Change: "1,2", Decided: true, Campaigns: [2]int{1, 1}, Commands: 2, Slots: 4,
+			plant: tooLow}, "configuration"},
+		"begun-when-decided": {Options{Change: "1,2", Campaigns: [2]int{1, 1}, Commands: 1, Slots: 3,
+			plant: begunAtOnce}, "one-value-per-slot"},
+		"bound-ignored-by-reads": {Options{Change: "1,2", Campaigns: [2]int{2, 0}, Slots: 2, plant: unbound}, "read"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c.opts.Window, c.opts.Workers, c.opts.States = 2, 1, 2_000_000
+			r, err := Run(context.Background(), c.opts)
+			if err != nil || r.Violation == nil || r.Violation.Checker != c.checker {
+				t.Fatalf("%s was to speak: %+v, %+v, %v", c.checker, r, r.Violation, err)
+			}
+			t.Logf("%d states; %s\n%s", r.States, r.Violation.Text, strings.Join(r.Violation.Way, "\n"))
+		})
+	}
+}
+
+// A search in which no change gets far would find nothing either.
+func TestTheSearchReachesTheEndOfAChange(t *testing.T) {
+	s := newChangeSearch(Options{Change: "1,2", Campaigns: [2]int{2, 0}, Slots: 4, Window: 1})
+	r := s.run(context.Background())
+	complete := false
+	for _, l := range s.ledgers {
+		c := l.numbered(1)
+		complete = complete || c != nil && c.Complete()
+	}
+	if !r.Complete || r.Frontier > 0 || r.Violation != nil || !complete {
+		t.Errorf("%+v; the change is complete in some state: %v", r, complete)
+	}
+}
+
+func TestTheToolVisitsAChangeAndAddsItToTheSums(t *testing.T) {
+	sums := t.TempDir() + "/model.json"
+	for _, c := range []struct {
+		args string
+		code int
+		says string
+	}{
+		{"-change 1,2 -complete -sums " + sums, 0, "there are no more states"},
+		{"-change 1,2 -sums " + sums, 2, "counted twice"},
+		{"-change 1,2+3 -decided -depth 3 -complete -sums " + sums, 0, "2 legs"},
+		{"-change 1,2 -states 5 -complete", 1, "the bound of states is reached"},
+		{"-change 1", 2, "one first set and a next one"},
+		{"-change 1,7", 2, `"7" is no set`},
+		{"-change 1,123r1w2", 2, "need not share"},
+		{"-change 1,2 -pages", 2, "leave them out"},
+		{"-decided", 2, "no change"},
+	} {
+		var out bytes.Buffer
+		args := strings.Fields("-campaigns 2,0 -commands 0 -crashes 0 -restarts 0 -beats=false " + c.args)
+		if code := Main(args, &out, &out); code != c.code || !strings.Contains(out.String(), c.says) {
+			t.Errorf("%s: exit %d, want %d\n%s", c.args, code, c.code, out.String())
+		}
+	}
+}
