@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"paxos/internal/node"
+	"paxos/internal/snapshot"
 	"paxos/internal/wal/memfs"
 	"paxos/paxos"
 	"paxos/test/testutil"
@@ -91,6 +92,8 @@ func TestACrashWhileADiskIsPutAsideLeavesItWholeDamagedOrNew(t *testing.T) {
 	old := memfs.NewWith(dir)
 	_, err := live(old, 0) // several segments
 	testutil.Must(t, err)
+	saved := dir + "/1" + snapshot.Endings()[0] // stands for a learner's data, whose loss nothing else would show
+	testutil.Must(t, old.Put(saved, nil))
 	waiting := paxos.Identity{Standing: paxos.Waiting, Cluster: paxos.ClusterID{2}, Node: "a1", Store: 12,
 		Config: config, Configuration: listing}
 	for last, id := range map[string]*paxos.Identity{"blank": nil, "new": &waiting} {
@@ -113,6 +116,9 @@ func TestACrashWhileADiskIsPutAsideLeavesItWholeDamagedOrNew(t *testing.T) {
 			state := stateOf(disk)
 			if seen[state]++; done && state != last {
 				t.Errorf("it had ended, and the disk is %s", state)
+			}
+			if state == "whole" && !slices.Contains(disk.Files(), saved) {
+				t.Error("the disk looks whole, and has lost a snapshot")
 			}
 			if testutil.Must(t, anew(disk)); stateOf(disk) != last {
 				t.Errorf("a second try does not make a disk %s that was %s", last, state)
