@@ -2,7 +2,6 @@ package acceptor_test
 
 import (
 	"fmt"
-	"slices"
 	"testing"
 
 	"paxos/acceptor"
@@ -247,7 +246,7 @@ func TestOnlyADamagedDiskThatTheOthersDoWithoutIsGivenUp(t *testing.T) {
 		c.change(&s)
 		a, got := acceptor.New(s.cfg, s.on), 0
 		for tick := 1; tick < 5*healTicks && got == 0; tick++ {
-			asks := slices.ContainsFunc(a.Tick().Send, func(e paxos.Envelope) bool { return e.Message == paxos.Survey{} })
+			asks := len(a.Tick().Send) > 0
 			if asks && tick != s.pause && surveyedBy(a, s.cluster, s.c, s.others...).identity.Standing != paxos.Blank {
 				t.Errorf("%s: the disk is written", name)
 			}

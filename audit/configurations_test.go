@@ -23,7 +23,8 @@ func newChange(t *testing.T) *change {
 	c := &change{stage: live(t)}
 	c.chooses(oldBallot, named(1, 1), named(1, 2))
 	disks, learners := memberOf("acceptor1").Stores, configuration().Learners
-	next := paxos.NewSet(append(disks[:2:2], paxos.StoreOf{Acceptor: "acceptor4", Store: storeOf("acceptor4")}), learners)
+	newcomer := paxos.StoreOf{Acceptor: "acceptor4", Store: storeOf("acceptor4")}
+	next := paxos.NewSet(append(disks[:2:2], newcomer), learners)
 	c.initial = &paxos.Configuration{At: 1, Set: paxos.NewSet(disks, learners), Since: 1}
 	c.decided = &paxos.Configuration{Number: 1, At: 2, Set: next, Before: c.initial}
 	c.begun = &paxos.Configuration{Number: 1, At: 3, Set: next, Since: 3, Before: c.initial}

@@ -124,7 +124,8 @@ func TestBelowWhatTheListedDisksKnowOnlyLearnersAreAsked(t *testing.T) {
 		m.tick(4)
 		asked, snapshot := receivers[paxos.CatchUp](m.desk), receivers[paxos.SnapshotAsk](m.desk)
 		if asked != c.asked || snapshot != c.snapshot {
-			t.Errorf("slot %d is known and %d applied: it asks %s, and %s for a snapshot", c.c.At, c.applied, asked, snapshot)
+			t.Errorf("slot %d is known and %d applied: it asks %s, and %s for a snapshot",
+				c.c.At, c.applied, asked, snapshot)
 		}
 	}
 }
@@ -205,7 +206,8 @@ func TestAReadNeedsDisksThatNoLaterConfigurationHasBound(t *testing.T) {
 		for bound, names := range c.bound {
 			for _, name := range names {
 				disk := diskOf(name)
-				m.from(disk.Acceptor, paxos.HighestIs{Question: question, Store: disk.Store, Bound: paxos.Number(bound)})
+				m.from(disk.Acceptor,
+					paxos.HighestIs{Question: question, Store: disk.Store, Bound: paxos.Number(bound)})
 			}
 		}
 		if ready := len(m.told("local-1")) > 0; ready != c.ready {

@@ -36,7 +36,8 @@ func (p *planning) plan(t *testing.T) (paxos.Configure, error) {
 
 // replacing is a sound request: a4 for a3.
 func replacing() *planning {
-	return &planning{learner.Wanted{Acceptors: ids("a4 a1 a2"), Learners: ids("l2 l1")}, initial, "123", "45c", "", "l2"}
+	return &planning{learner.Wanted{Acceptors: ids("a4 a1 a2"), Learners: ids("l2 l1")},
+		initial, "123", "45c", "", "l2"}
 }
 
 func TestAPlanNamesTheDisksThatVoteOrWait(t *testing.T) {

@@ -41,7 +41,8 @@ func parseChange(text string) (sets [][]paxos.Set, err error) {
 		for choice := range strings.SplitSeq(part, "+") {
 			m := setSyntax.FindStringSubmatch(choice)
 			if m == nil {
-				return nil, fmt.Errorf("%q is no set: digits from 1 to %d are needed, e.g. 123 or 123r1w3", choice, mostDisks)
+				return nil, fmt.Errorf("%q is no set: digits from 1 to %d are needed, e.g. 123 or 123r1w3",
+					choice, mostDisks)
 			}
 			var disks []paxos.StoreOf
 			for _, digit := range m[1] {
@@ -106,7 +107,8 @@ func hear(role paxos.Role, from paxos.NodeID, at paxos.Slot, m paxos.Message) pa
 // adopt lets a new proposer or learner find its cluster.
 func adopt(role paxos.Role, c *paxos.Configuration) {
 	for _, d := range c.ListedDisks() {
-		hear(role, d.Acceptor, 0, paxos.Surveyed{Standing: paxos.Member, Store: d.Store, Life: firstLife, Configuration: c})
+		hear(role, d.Acceptor, 0,
+			paxos.Surveyed{Standing: paxos.Member, Store: d.Store, Life: firstLife, Configuration: c})
 	}
 }
 
@@ -139,7 +141,8 @@ func stand(p proposerRoom, ready bool) (sum paxos.Effects) {
 	}
 	if ready && before.Leading && before.Ballot.Config < c.Number {
 		for _, d := range c.ListedDisks() {
-			sum = joined(sum, hear(p, d.Acceptor, at, paxos.Heard{Ballot: before.Ballot, Store: d.Store, Life: firstLife}))
+			heard := paxos.Heard{Ballot: before.Ballot, Store: d.Store, Life: firstLife}
+			sum = joined(sum, hear(p, d.Acceptor, at, heard))
 		}
 	}
 	for range 10000 {
@@ -152,8 +155,9 @@ func stand(p proposerRoom, ready bool) (sum paxos.Effects) {
 		if i < 0 {
 			continue
 		}
+		question := out.Send[i].Message.(paxos.Survey).Question
 		for _, d := range c.ListedDisks() {
-			sum = joined(sum, hear(p, d.Acceptor, at, paxos.Surveyed{Question: out.Send[i].Message.(paxos.Survey).Question,
+			sum = joined(sum, hear(p, d.Acceptor, at, paxos.Surveyed{Question: question,
 				Standing: paxos.Member, Store: d.Store, Life: firstLife, Silent: electionTicks}))
 		}
 	}

@@ -157,7 +157,8 @@ func (s *changeSearch) judgeLearner(l *ledger, told []uint32) {
 		}
 		for _, e := range m.entries {
 			if v := l.chosen[e.Slot]; v == nil || v.digest != e.Value.Digest() {
-				l.object("applied-chosen", "a learner applies %s in slot %d, which is not chosen", shown(e.Value), e.Slot)
+				l.object("applied-chosen", "a learner applies %s in slot %d, which is not chosen",
+					shown(e.Value), e.Slot)
 			}
 		}
 	}
@@ -208,7 +209,8 @@ func (s *changeSearch) judge(l *ledger, old, now *changeNode) *wrong {
 		case paxos.Accept:
 			for slot := s.start.Configuration.At + 1; slot < m.Chosen; slot++ {
 				if l.chosen[slot] == nil {
-					found.object("watermark", "every slot below %d is said to be chosen, and slot %d is not", m.Chosen, slot)
+					found.object("watermark", "every slot below %d is said to be chosen, and slot %d is not",
+						m.Chosen, slot)
 				}
 			}
 		case paxos.Proposed:

@@ -87,7 +87,8 @@ func newChangeSearch(opts Options) *changeSearch {
 		s.names = append(s.names, diskAt(place).Acceptor)
 	}
 	for place := range s.first {
-		if place < firstAcceptor || slices.ContainsFunc(all, func(set paxos.Set) bool { return set.Has(diskAt(place)) }) {
+		lists := func(set paxos.Set) bool { return set.Has(diskAt(place)) }
+		if place < firstAcceptor || slices.ContainsFunc(all, lists) {
 			s.first[place] = s.internNode(&changeNode{room: s.internRoom(s.newRoom(place), place, nil)})
 		}
 	}

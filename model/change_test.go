@@ -35,7 +35,8 @@ func (p beganTooLow) Flush() paxos.Effects {
 		if m, ok := e.Message.(paxos.Accept); ok && m.Proposals[len(m.Proposals)-1].Value.Began > 0 {
 			m.Proposals = slices.Clone(m.Proposals)
 			last := &m.Proposals[len(m.Proposals)-1].Value
-			gap := &m.Proposals[slices.IndexFunc(m.Proposals, func(p paxos.Proposal) bool { return p.Value.IsNoop() })].Value
+			first := slices.IndexFunc(m.Proposals, func(p paxos.Proposal) bool { return p.Value.IsNoop() })
+			gap := &m.Proposals[first].Value
 			gap.Began, last.Began = last.Began, gap.Began
 			out.Send[i].Message = m
 		}

@@ -106,7 +106,8 @@ func (d *dumper) plan(t reflect.Type) []planned {
 	for i := range t.NumField() {
 		name := t.String() + "." + t.Field(i).Name
 		_, leading := whileLeading[name]
-		if projected[name] == "" && (d.lives || withoutLives[name] == "") && (d.change || withFixedMembers[name] == "") {
+		if projected[name] == "" && (d.lives || withoutLives[name] == "") &&
+			(d.change || withFixedMembers[name] == "") {
 			list = append(list, planned{i, leading})
 		}
 	}

@@ -101,7 +101,8 @@ func (w *world) words(name paxos.NodeID, old, now *node) (lines []string) {
 		}
 	}
 	for _, id := range order {
-		lines = append(lines, fmt.Sprintf("    %s says to %s: %s", name, strings.Join(told[id], ", "), sentence(w.contents.get(id).envelope.Message)))
+		lines = append(lines, fmt.Sprintf("    %s says to %s: %s", name, strings.Join(told[id], ", "),
+			sentence(w.contents.get(id).envelope.Message)))
 	}
 	return lines
 }

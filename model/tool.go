@@ -224,8 +224,8 @@ func (o Options) String() string {
 	for _, f := range []struct {
 		on   bool
 		name string
-	}{{o.Own, "own"}, {o.Pages, "pages"}, {o.Finish, "finish"}, {o.Learner, "learner"}, {o.Lives, "lives"}, {o.AsIs, "asis"},
-		{o.Change != "", "change " + o.Change}, {o.Decided, "decided"}} {
+	}{{o.Own, "own"}, {o.Pages, "pages"}, {o.Finish, "finish"}, {o.Learner, "learner"}, {o.Lives, "lives"},
+		{o.AsIs, "asis"}, {o.Change != "", "change " + o.Change}, {o.Decided, "decided"}} {
 		if f.on {
 			s += " -" + f.name
 		}

@@ -119,6 +119,7 @@ func leader(t *testing.T, c *paxos.Configuration, names string) *lab {
 }
 
 func TestACandidateStandsInTheNewestConfigurationOnlyIfThatIsReady(t *testing.T) {
+	writesAll := decide(oldSet, setOf("456", 1, 3))
 	for name, c := range map[string]struct {
 		c                *paxos.Configuration
 		know, lag, bound string // who answers, knowing c or not; who has promised in it
@@ -134,7 +135,7 @@ func TestACandidateStandsInTheNewestConfigurationOnlyIfThatIsReady(t *testing.T)
 		"two are, and it is ready":     {decided, "45", "", "23", "configuration 1 asks 123456"},
 		"begun":                        {begun, "45", "", "", "configuration 1 asks 456"},
 		"begun, and only old disks":    {begun, "123", "", "", "nothing"},
-		"too few to write":             {decide(oldSet, setOf("456", 1, 3)), "1245", "", "", "configuration 0 asks 123"},
+		"too few to write":             {writesAll, "1245", "", "", "configuration 0 asks 123"},
 	} {
 		l, got := follower(t, c.c), "nothing"
 		if l.stands(func() {
@@ -264,7 +265,8 @@ func TestAMoveWaitsTwoTicksAndRefusesItsQueueOnlyIfItFails(t *testing.T) {
 func TestALeaderOfTheOldDisksEndsOnlyWhenTheNewOnesHaveBegun(t *testing.T) {
 	for _, c := range []*paxos.Configuration{begun, complete} {
 		l := leader(t, decided, "12")
-		l.say("3", 5, paxos.Nack{Ballot: l.ballot, Reason: paxos.Preempted, Promise: paxos.Ballot{Config: 1, Number: 9}})
+		next := paxos.Ballot{Config: 1, Number: 9}
+		l.say("3", 5, paxos.Nack{Ballot: l.ballot, Reason: paxos.Preempted, Promise: next})
 		l.mustLead()
 		if l.tell(c); l.p.Status().Leading {
 			t.Errorf("it leads on after slot %d", c.At)
