@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"paxos/internal/node"
-	"paxos/internal/snapshot"
 	"paxos/internal/wal/memfs"
 	"paxos/paxos"
 	"paxos/test/testutil"
@@ -92,7 +91,7 @@ func TestACrashWhileADiskIsPutAsideLeavesItWholeDamagedOrNew(t *testing.T) {
 	old := memfs.NewWith(dir)
 	_, err := live(old, 0) // several segments
 	testutil.Must(t, err)
-	saved := dir + "/1" + snapshot.Endings()[0] // stands for a learner's data, whose loss nothing else would show
+	saved := dir + "/1.snapshot" // stands for a learner's data, whose loss nothing else would show
 	testutil.Must(t, old.Put(saved, nil))
 	waiting := paxos.Identity{Standing: paxos.Waiting, Cluster: paxos.ClusterID{2}, Node: "a1", Store: 12,
 		Config: config, Configuration: listing}
