@@ -59,13 +59,16 @@ func (r *running) tellLeader(ctx context.Context) {
 	r.gossip.SetLeader(hint)
 }
 
-// greetIfTwin opens streams of this process's own to all who count votes, if two acceptors run under its id. They dial
+// greetIfTwin opens streams of this process's own to all other nodes, if two acceptors run under its id. They dial
 // only one of the two, which may be the one without the disk, and answer over every stream that is opened to them.
+// Client services and blank acceptors count no votes, but they adopt no cluster until enough disks have answered.
 func (r *running) greetIfTwin(d paxos.Directory) {
 	if r.settings.Role != paxos.AcceptorRole || len(r.gossip.Addresses(r.settings.ID)) < 2 {
 		return
 	}
-	for _, id := range slices.Concat(d.Proposers, d.Learners) {
-		r.parts.Hub.Greet(id)
+	for _, id := range slices.Concat(d.Proposers, d.Learners, d.Clients, d.Acceptors) {
+		if id != r.settings.ID {
+			r.parts.Hub.Greet(id)
+		}
 	}
 }
