@@ -266,6 +266,8 @@ func (o *options) report(s sim.Sums, stdout, stderr io.Writer) int {
 		again := fmt.Sprintf("-seed %d", f.Seed)
 		if o.scenario != "" {
 			again = "-scenario " + o.scenario
+		} else if o.members {
+			again = "-members " + again
 		}
 		if i < 10 {
 			fmt.Fprintf(stderr, "seed %d, after %d events: %v\n  go run ./cmd/sim %s -v\n", f.Seed, f.At, f.Objection, again)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"paxos/internal/figures"
+	"paxos/sim"
 )
 
 func try(args ...string) (code int, said string) {
@@ -34,6 +35,20 @@ func TestWrongUsageIsExitCode2(t *testing.T) {
 	}
 	if code, said := try("-h"); code != 0 || !strings.Contains(said, "-within") {
 		t.Errorf("-h: exit code %d, %q", code, said)
+	}
+}
+
+func TestTheHintReplaysTheSameWorld(t *testing.T) {
+	failed := sim.Sums{Seeds: 1, Failures: []sim.Failure{{Seed: 17}}}
+	for want, o := range map[string]options{
+		"go run ./cmd/sim -seed 17 -v":          {},
+		"go run ./cmd/sim -members -seed 17 -v": {members: true},
+		"go run ./cmd/sim -scenario x.json -v":  {members: true, scenario: "x.json"},
+	} {
+		var out, errs bytes.Buffer
+		if code := o.report(failed, &out, &errs); code != 1 || !strings.Contains(errs.String(), want) {
+			t.Errorf("exit code %d, %q, which should say %q", code, &errs, want)
+		}
 	}
 }
 
