@@ -76,12 +76,14 @@ func (j *Judge) wrote(p *process, a *acceptor, r paxos.Record) {
 		if !a.promise.Less(r.Ballot) {
 			j.object(PromiseRegress, p, 0, "writes the promise %v after the promise %v", r.Ballot, a.promise)
 		}
+		j.staysBound(p, a, r.Ballot)
 		j.knowsBallot(p, a, r.Ballot)
 		a.wrotePromise(r.Ballot)
 	case paxos.AcceptedRecord:
 		if r.Ballot.Less(a.promise) {
 			j.object(PromiseRegress, p, 0, "accepts under ballot %v after the promise %v", r.Ballot, a.promise)
 		}
+		j.staysBound(p, a, r.Ballot)
 		j.mayVote(p, a, r.Ballot)
 		a.wrotePromise(r.Ballot)
 		j.claim(p, leaderClaim, r.Chosen)

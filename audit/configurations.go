@@ -168,6 +168,15 @@ func (j *Judge) knowsBallot(p *process, a *acceptor, b paxos.Ballot) {
 	}
 }
 
+// staysBound judges that a disk never goes back to an earlier configuration (promise-regress). It does not leave that
+// to the order of ballots, which the rules use too.
+func (j *Judge) staysBound(p *process, a *acceptor, b paxos.Ballot) {
+	if b.Config < a.promise.Config && !b.Less(a.promise) {
+		j.object(PromiseRegress, p, 0, "takes part in ballot %v after the promise %v of a later configuration",
+			b, a.promise)
+	}
+}
+
 // mayVote judges that a disk accepts only under a configuration that lists it (no-vote).
 func (j *Judge) mayVote(p *process, a *acceptor, b paxos.Ballot) {
 	j.knowsBallot(p, a, b)
