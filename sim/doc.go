@@ -52,6 +52,8 @@
 //   - once: an idempotency key that takes effect in two places
 //   - panic: a panic of the code under test
 //   - preempted: a leader that goes on after it was told of a higher promise
+//   - ready: a candidate in a configuration that has not begun, whom too few of its
+//     disks, or of those before, have answered
 //   - renewal: a lease that is not renewed although nothing has ended it; its due
 //     time may have passed
 //   - result: a result that cannot be read

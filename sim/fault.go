@@ -15,13 +15,14 @@ import (
 
 // deed is what a fault did, so that it can be mended.
 type deed struct {
-	links  []*link
-	slow   int64
-	hosts  []*host
-	second *process
-	full   *host
-	lies   bool
-	longer int64 // than the fault says, it lasts
+	links   []*link
+	slow    int64
+	hosts   []*host
+	second  *process
+	full    *host
+	unaware *host
+	lies    bool
+	longer  int64 // than the fault says, it lasts
 }
 
 // fault does the i-th fault of the scenario.
@@ -71,6 +72,9 @@ func (w *World) mend(i int) {
 		if len(done.second.host.processes) == 0 {
 			w.startLater(done.second.host, 1)
 		}
+	}
+	if done.unaware != nil {
+		done.unaware.unaware--
 	}
 	if done.lies {
 		w.lies--

@@ -32,6 +32,7 @@ type host struct {
 	core      bool           // it heals first
 	member    bool           // its disk said so once
 	off       int            // faults by which it must not run now
+	unaware   int            // faults of the kind Unaware
 	waits     bool           // it starts again at a time that is planned
 }
 

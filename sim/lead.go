@@ -18,20 +18,30 @@ type lead struct {
 	accepted map[paxos.Slot]uint64
 	// sure is the first slot that it did not call chosen yet.
 	sure paxos.Slot
+	// stood is the ballot that it last prepared. answered is the tick at which each disk last answered a survey or a
+	// heartbeat, and ticked the one at which this turn began.
+	stood    paxos.Ballot
+	answered map[paxos.StoreOf]int
+	ticked   int
 }
 
 // hears notes what an acceptor says to the proposer.
-func (l *lead) hears(w *World, from paxos.NodeID, m paxos.Message) {
+func (p *process) hears(from paxos.NodeID, m paxos.Message) {
+	w, l := p.world, &p.lead
+	if l.answered == nil {
+		l.answered, l.promised = map[paxos.StoreOf]int{}, map[paxos.Ballot]uint64{}
+	}
 	switch m := m.(type) {
+	case paxos.Surveyed:
+		l.answered[paxos.StoreOf{Acceptor: from, Store: m.Store}] = p.ticked
+	case paxos.Heard:
+		l.answered[paxos.StoreOf{Acceptor: from, Store: m.Store}] = p.ticked
 	case paxos.Nack:
 		if m.Reason == paxos.Preempted && m.Ballot.Less(m.Promise) && m.Ballot.Config == m.Promise.Config &&
 			l.losing.Less(m.Ballot) {
 			l.losing = m.Ballot
 		}
 	case paxos.Promise:
-		if l.promised == nil {
-			l.promised = map[paxos.Ballot]uint64{}
-		}
 		l.promised[m.Ballot] |= w.bit(paxos.StoreOf{Acceptor: from, Store: m.Store})
 	case paxos.Accepted:
 		if m.Ballot != l.under {
@@ -50,6 +60,8 @@ func (l *lead) hears(w *World, from paxos.NodeID, m paxos.Message) {
 // very ballot, as it was told itself.
 func (w *World) checkLead(p *process, m paxos.Message) {
 	switch m := m.(type) {
+	case paxos.Prepare:
+		w.checkReady(p, m.Ballot)
 	case paxos.Heartbeat:
 		w.checkBallot(p, m.Ballot, m.Chosen)
 	case paxos.Accept:
@@ -58,6 +70,31 @@ func (w *World) checkLead(p *process, m paxos.Message) {
 	case paxos.Proposed:
 		for _, at := range m.Placed {
 			w.checkCounted(p, at.Slot)
+		}
+	}
+}
+
+// landingTicks is how long a leader may wait between finding a configuration ready and standing in it.
+const landingTicks = 2
+
+// checkReady demands of who stands in a configuration that has not begun that enough of its disks have answered lately,
+// and enough of those before. Phase 1 binds the old disks: one that cannot end stops a cluster that worked.
+func (w *World) checkReady(p *process, ballot paxos.Ballot) {
+	l, c := &p.lead, p.proposer.Known().Configuration
+	if l.stood == ballot {
+		return
+	}
+	if l.stood = ballot; c.Number != ballot.Config || c.Since != 0 {
+		return
+	}
+	lately := func(disk paxos.StoreOf) bool {
+		at, answered := l.answered[disk]
+		return answered && l.ticked-at < w.scenario.ElectionTicks+landingTicks
+	}
+	for _, of := range []*paxos.Configuration{c, c.Before} {
+		if n := of.Count(lately); n < int(max(of.Read, of.Write)) {
+			w.object("ready", p.host.id, 0, "it stands with ballot %v, and %d disks of configuration %d answer it",
+				ballot, n, of.Number)
 		}
 	}
 }

@@ -183,7 +183,8 @@ func (w *World) arrive(i int32) {
 	w.letters[i] = letter{}
 	w.free = append(w.free, i)
 	h := l.to
-	if l.from.ended && l.from.endedAt < l.leaves || w.links[l.from.host.number][h.number].cuts > 0 || len(h.processes) == 0 {
+	if l.from.ended && l.from.endedAt < l.leaves || w.links[l.from.host.number][h.number].cuts > 0 ||
+		len(h.processes) == 0 || h.processes[0].misses(l.Message) {
 		w.counts.Lost++
 		w.tell(l.From, "✗", h.id, l.Message)
 		return
@@ -203,7 +204,7 @@ func (w *World) arrive(i int32) {
 	w.counts.Messages++
 	w.tell(p.host.id, "←", l.From, l.Message)
 	if p.proposer != nil && l.from.host.role == paxos.AcceptorRole {
-		p.lead.hears(w, l.From, l.Message)
+		p.hears(l.From, l.Message)
 	}
 	w.give(p, l.Envelope)
 }

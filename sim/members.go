@@ -3,9 +3,12 @@ package sim
 import (
 	"bytes"
 	"cmp"
+	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 
+	"paxos/audit"
 	"paxos/internal/node"
 	"paxos/internal/wal"
 	"paxos/kv"
@@ -29,6 +32,25 @@ type Members struct {
 	Tidy bool `json:"tidy"`
 	// LearnerLoss lets one learner lose its disk, or die. There are always two learners then.
 	LearnerLoss bool `json:"learner_loss"`
+	// Recovered makes a cluster that is Restored as paxosctl recover does: its first configuration is in the state.
+	Recovered bool `json:"recovered,omitempty"`
+}
+
+// check says what is wrong with the members of a scenario.
+func (m *Members) check(s *Scenario) error {
+	switch {
+	case min(m.Acceptors, m.Learners, m.Twins, m.HealTicks) < 0 || m.Raise < 0:
+		return errors.New("no count and no time of its members may be negative")
+	case s.Acceptors+m.Acceptors+m.Twins > audit.MaxAcceptors:
+		return fmt.Errorf("at most %d disks are judged, spares and twins included", audit.MaxAcceptors)
+	case m.Twins > s.Acceptors:
+		return errors.New("it has more twins than acceptors")
+	case m.LearnerLoss && s.Learners < 2:
+		return errors.New("learner_loss needs two learners")
+	case m.Recovered && (!s.Restored || m.Raise != 0):
+		return errors.New("recovered needs restored, and a raise of 0")
+	}
+	return nil
 }
 
 // tellTicks is the time between two Configured to a node that knows an older configuration.
@@ -60,6 +82,9 @@ func (s *Scenario) drawMembers() {
 				For: 1 + d.Int64N(3*second), Dice: d.Uint64()})
 	}
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
+	if s.Restored && d.IntN(2) == 0 {
+		s.Members.Recovered, s.Members.Raise = true, 0
+	}
 }
 
 // changes is what a world knows of its members. No node knows as much.
@@ -104,6 +129,9 @@ func (w *World) addSpares() {
 	}
 	for _, id := range acceptors[:min(m.Twins, s.Acceptors)] {
 		w.addHost(id, paxos.AcceptorRole).dormant = true
+	}
+	if m.Recovered {
+		w.joinRecovered()
 	}
 	w.changes.truth = kv.New()
 	if w.past != nil {

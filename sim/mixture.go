@@ -64,6 +64,8 @@ const (
 	Wipe          FaultKind = "wipe"           // the disks of those who have left are deleted
 	// an acceptor, a proposer and a learner hear only each other, for many changes
 	LongAgo FaultKind = "long-ago"
+	// a learner that knows a configuration which has not begun hears only the answers to its reads
+	Unaware FaultKind = "unaware"
 )
 
 // mixture is how often each kind comes, beside the others, if a seed has it.
@@ -81,7 +83,7 @@ type share struct {
 // memberMixture is the same for the faults that are added where the members change.
 var memberMixture = []share{
 	{AddMember, 6}, {RemoveMember, 5}, {ReplaceMember, 8}, {AnyMembers, 8}, {Resize, 4}, {OtherLearners, 6},
-	{NewcomerDies, 1}, {LearnerDies, 1}, {Wipe, 3}, {LongAgo, 1}, {EmptyDisk, 4}, {BitFlip, 2},
+	{NewcomerDies, 1}, {LearnerDies, 1}, {Wipe, 3}, {LongAgo, 1}, {Unaware, 3}, {EmptyDisk, 4}, {BitFlip, 2},
 }
 
 // FaultKinds are all kinds, in the order of the list above.

@@ -11,7 +11,7 @@ import (
 // faultMembers does what operators do, with less care than paxosctl, and what happens to them meanwhile.
 func (w *World) faultMembers(f *Fault, h *host, done *deed) bool {
 	c := w.members().Configuration
-	if c == nil || w.calm {
+	if c == nil || w.calm || w.recovering() {
 		return false
 	}
 	d := rand.New(rand.NewPCG(f.Dice, 0x09e7))
@@ -32,8 +32,21 @@ func (w *World) faultMembers(f *Fault, h *host, done *deed) bool {
 	case LongAgo:
 		w.cutOffTogether(d, c, done)
 		return true
+	case Unaware:
+		done.unaware, done.longer = w.byID[c.Learners[d.IntN(len(c.Learners))]][0], 3*second
+		done.unaware.unaware++
+		return true
 	}
 	return false
+}
+
+// misses reports whether a message is kept from a learner by the fault Unaware.
+func (p *process) misses(m paxos.Message) bool {
+	if p.host.unaware == 0 || p.world.calm || m.Kind() == paxos.KindHighestIs {
+		return false
+	}
+	c := p.learner.Known().Configuration
+	return c != nil && c.Since == 0
 }
 
 // drawSet draws the members that follow the present ones.

@@ -163,6 +163,20 @@ var plants = map[string]func(w *World){
 			}
 		})
 	},
+	"form": func(w *World) { w.checkForm(w.leader(), &paxos.Envelope{At: 7, Message: paxos.Survey{}}) },
+	// A learner proposes, unasked, to do without a disk that answers its surveys.
+	"healing": func(w *World) {
+		c := w.members().Configuration
+		w.one("learner1").learner.Change(paxos.Configure{Base: c.At, Set: paxos.NewSet(c.Disks[1:], c.Learners)})
+	},
+	// The leader is told of a configuration whose only disk nobody has heard of, and stands in it.
+	"ready": func(w *World) {
+		p, c := w.leader(), w.members().Configuration
+		set := paxos.NewSet([]paxos.StoreOf{{Acceptor: "acceptor4", Store: 4}}, c.Learners)
+		next, _ := w.members().Configure(&paxos.Configure{Base: c.At, Set: set}, paxos.Position{Slot: w.highest})
+		p.proposer.Known().Take(p.role.Header().Cluster, next.Configuration)
+		w.checkLead(p, paxos.Prepare{Ballot: paxos.Ballot{Config: 1, Number: 9, Proposer: p.host.id}})
+	},
 	"panic": func(w *World) { w.plant = func(paxos.Envelope) bool { panic("planted") } },
 	// No read is answered any more.
 	"liveness": func(w *World) {
@@ -212,6 +226,9 @@ func TestEveryCheckerObjectsToWhatIsPlantedForIt(t *testing.T) {
 		t.Run(checker, func(t *testing.T) {
 			s := calmScenario(3)
 			s.SnapshotSlots, s.Safety = 15, 12*second
+			if checker == "healing" || checker == "ready" {
+				s.Members = &Members{HealTicks: 40}
+			}
 			w := newWorld(&s, nil)
 			if w.pass(8*second, nil); len(w.objects) > 0 || w.counts.Writes < 50 || w.counts.Reads < 20 {
 				t.Fatalf("before anything is planted: %v, %d writes, %d reads", w.objects, w.counts.Writes, w.counts.Reads)

@@ -5,8 +5,8 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"paxos/internal/node"
 	"paxos/kv"
-	"paxos/learner"
 	"paxos/paxos"
 )
 
@@ -24,6 +24,7 @@ const firstSlot = 1 << 21
 type past struct {
 	state   *kv.View
 	cluster paxos.ClusterID
+	machine *kv.Machine // of the cluster that is gone
 }
 
 // newPast makes a state of keys that no user of the world calls for.
@@ -41,33 +42,84 @@ func newPast(seed uint64) *past {
 			panic(err) // these commands are known
 		}
 	}
-	p := &past{state: m.View().Successor(firstSlot)}
+	p := &past{state: m.View().Successor(firstSlot), machine: m}
 	for i := range p.cluster {
 		p.cluster[i] = byte(seed>>(i%8*8)) | 1
 	}
 	return p
 }
 
+// joinRecovered gives the first acceptors and learners the identities with which paxosctl recover lets them start anew,
+// and makes the state name those disks.
+func (w *World) joinRecovered() {
+	var disks, lost []paxos.StoreOf
+	for _, h := range w.hosts[:w.scenario.Acceptors+w.scenario.Proposers+w.scenario.Learners] {
+		if h.disk == nil {
+			continue
+		}
+		id := paxos.Identity{Standing: paxos.Member, Cluster: w.past.cluster, Node: h.id,
+			Store: paxos.StoreID(w.draw()), Config: h.seeds}
+		if h.role == paxos.AcceptorRole {
+			id.Standing = paxos.Waiting
+			h.wrote(id)
+			disks, lost = append(disks, id.Disk()), append(lost, paxos.StoreOf{Acceptor: h.id, Store: 1})
+		}
+		if err := node.BeginAnew(h.disk, dir, &id); err != nil {
+			panic(err) // no fault has begun
+		}
+	}
+	m := w.past.machine
+	value := paxos.Value{Commands: []paxos.Command{
+		{Sequence: 1, Body: kv.Encode(kv.Raise{Version: paxos.MembersVersion})},
+		{Sequence: 2, Body: kv.Encode(paxos.Configure{Set: paxos.NewSet(lost, w.config.Learners)})},
+	}}
+	if _, err := m.Apply(paxos.Entry{Slot: m.Applied(), Value: value}); err != nil {
+		panic(err) // these commands are known
+	}
+	w.past.state = m.View().Recovered(firstSlot, paxos.NewSet(disks, w.config.Learners), []paxos.ClusterID{{2}})
+}
+
+// recovering reports whether the cluster is to be a recovered one, and too few learners have its state yet.
+func (w *World) recovering() bool {
+	m := w.scenario.Members
+	return m != nil && m.Recovered && !w.formed && w.holders() < w.snapshots()
+}
+
+// holders counts the first learners that have saved the state from which the cluster begins, or a later one.
+func (w *World) holders() (n int) {
+	for _, id := range w.config.Learners {
+		if h := w.byID[id][0]; len(h.processes) > 0 && w.holds(h.processes[0]) {
+			n++
+		}
+	}
+	return n
+}
+
+func (w *World) holds(p *process) bool {
+	return p.learner.Status().Snapshot >= w.past.state.Applied()-1
+}
+
 // restore is what paxosctl restore does, again and again: learners first, and when
-// enough of them hold the state, the acceptors.
+// enough of them hold the state, the acceptors. Those of a recovered cluster are told by the learners.
 func (w *World) restore() {
-	holders := 0
+	install := paxos.InstallState{Cluster: w.past.cluster, State: w.past.state}
+	recovered := w.past.state.Members().Configuration
+	if recovered != nil {
+		install.Config = recovered.Stamp()
+	}
 	var acceptors []*process
 	for _, h := range w.hosts {
 		for _, p := range h.processes {
-			l, is := p.role.(*learner.Learner)
 			switch {
 			case h.role == paxos.AcceptorRole && w.config.IsAcceptor(h.id):
 				acceptors = append(acceptors, p)
-			case !is || !slices.Contains(w.config.Learners, h.id):
-			case l.Status().Snapshot == w.past.state.Applied()-1:
-				holders++
+			case !slices.Contains(w.config.Learners, h.id) || w.holds(p):
 			case w.dice.IntN(2) == 0: // not all at once: who never gets it fetches it
-				w.ask(p, paxos.InstallState{Cluster: w.past.cluster, State: w.past.state})
+				w.ask(p, install)
 			}
 		}
 	}
-	if holders >= w.snapshots() && len(acceptors) > 0 {
+	if recovered == nil && w.holders() >= w.snapshots() && len(acceptors) > 0 {
 		w.ask(acceptors[w.dice.IntN(len(acceptors))], paxos.Begin{NewCluster: w.past.cluster, NewConfig: w.config,
 			First: w.past.state.Applied(), Time: w.past.state.Time()})
 	}

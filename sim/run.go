@@ -42,6 +42,7 @@ type Counts struct {
 	Full      int64 // times that a small disk was full, and
 	Room      int64 // that it had room again
 	Restored  int64 // clusters that were formed from a state
+	Recovered int64 // of them, as after the loss of a quorum
 	Fixed     int64 // worlds whose members never change
 	Changes   int64 // configurations after the first
 	Completed int64 // of them

@@ -178,5 +178,10 @@ func Parse(text []byte) (s Scenario, err error) {
 	if least < 1 || s.Network.Most < s.Network.Least || s.SyncMost < s.SyncLeast || s.Think < 1 || s.Safety < 1 {
 		return s, errors.New("this is no scenario: every kind of node, and every time and size, must be positive")
 	}
+	if s.Members != nil {
+		if err := s.Members.check(&s); err != nil {
+			return s, fmt.Errorf("this is no scenario: %w", err)
+		}
+	}
 	return s, nil
 }

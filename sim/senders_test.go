@@ -9,6 +9,7 @@ import (
 )
 
 // TestSendersAreThoseThatStreamsExpect: a node whose certificate names its role is believed only what that role sends.
+// In every second world the members change.
 func TestSendersAreThoseThatStreamsExpect(t *testing.T) {
 	roles := []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
 	missing := map[string]bool{}
@@ -20,7 +21,10 @@ func TestSendersAreThoseThatStreamsExpect(t *testing.T) {
 		}
 	}
 	for seed := uint64(1); seed <= 20 || len(missing) > 0 && seed <= 1000; seed++ {
-		s := Draw(seed)
+		s := DrawFixed(seed)
+		if seed%2 == 0 {
+			s = DrawChanging(seed)
+		}
 		w := newWorld(&s, nil)
 		w.plant = func(e paxos.Envelope) bool {
 			if from := w.byID[e.From]; from != nil && w.byID[e.To] != nil {

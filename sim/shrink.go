@@ -30,7 +30,13 @@ func Shrink(s Scenario, tries int) (Scenario, Result) {
 		again = shrinkFaults(&s, try)
 		for _, simpler := range simplifications {
 			smaller := s
-			if simpler(&smaller); !reflect.DeepEqual(smaller, s) && try(smaller) {
+			if s.Members != nil {
+				members := *s.Members
+				smaller.Members = &members
+			}
+			simpler(&smaller)
+			sound := smaller.Members == nil || smaller.Members.check(&smaller) == nil
+			if sound && !reflect.DeepEqual(smaller, s) && try(smaller) {
 				again = true
 			}
 		}
@@ -74,4 +80,23 @@ var simplifications = []func(*Scenario){
 	func(s *Scenario) { s.SegmentBytes = 16384 },
 	func(s *Scenario) { s.SyncMost = s.SyncLeast },
 	func(s *Scenario) { s.Network.Most = s.Network.Least },
+	func(s *Scenario) { s.Members = nil },
+	ofMembers(func(m *Members) { m.Acceptors = max(0, m.Acceptors-1) }),
+	ofMembers(func(m *Members) { m.Learners = max(0, m.Learners-1) }),
+	ofMembers(func(m *Members) { m.Twins = 0 }),
+	ofMembers(func(m *Members) { m.OwnSeeds = false }),
+	ofMembers(func(m *Members) { m.Raise = 0 }),
+	ofMembers(func(m *Members) { m.HealTicks = 0 }),
+	ofMembers(func(m *Members) { m.Tidy = false }),
+	ofMembers(func(m *Members) { m.LearnerLoss = false }),
+	ofMembers(func(m *Members) { m.Recovered = false }),
+}
+
+// ofMembers makes a simplification that leaves a world with fixed members as it is.
+func ofMembers(simpler func(*Members)) func(*Scenario) {
+	return func(s *Scenario) {
+		if s.Members != nil {
+			simpler(s.Members)
+		}
+	}
 }

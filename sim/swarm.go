@@ -54,7 +54,7 @@ func (c *Counts) Add(o Counts) {
 		{&c.Installed, o.Installed}, {&c.Calls, o.Calls}, {&c.Writes, o.Writes}, {&c.Reads, o.Reads}, {&c.Bounded, o.Bounded}, {&c.Judged, o.Judged}, {&c.Slots, o.Slots},
 		{&c.Leaders, o.Leaders}, {&c.PutBack, o.PutBack}, {&c.Micros, o.Micros}, {&c.Full, o.Full}, {&c.Room, o.Room},
 		{&c.Restored, o.Restored}, {&c.Changes, o.Changes}, {&c.Completed, o.Completed}, {&c.Healed, o.Healed},
-		{&c.PutAside, o.PutAside}, {&c.Fixed, o.Fixed},
+		{&c.PutAside, o.PutAside}, {&c.Fixed, o.Fixed}, {&c.Recovered, o.Recovered},
 	} {
 		*f.to += f.from
 	}
@@ -152,6 +152,7 @@ var enough = []struct {
 	{"snapshots that a learner went on from", 0.1, func(s *Sums) int64 { return s.Installed }},
 	{"full disks that had room again", 0.05, func(s *Sums) int64 { return s.Room }},
 	{"clusters formed from a state", 0.05, func(s *Sums) int64 { return s.Restored }},
+	{"clusters recovered", 0.01, func(s *Sums) int64 { return s.Recovered }},
 }
 
 // FewSeeds is below how many seeds chance decides how much happens.
@@ -198,7 +199,7 @@ func (s *Sums) Named() map[string]int64 {
 		"disks with room again": s.Room, "clusters restored": s.Restored, "leaders": s.Leaders,
 		"writes acknowledged": s.Writes, "reads answered": s.Reads, "bounded reads answered": s.Bounded,
 		"changes of members": s.Changes, "changes completed": s.Completed, "disks healed": s.Healed,
-		"disks put aside": s.PutAside, "seeds with fixed members": s.Fixed,
+		"disks put aside": s.PutAside, "seeds with fixed members": s.Fixed, "clusters recovered": s.Recovered,
 		"calls judged": s.Judged, "simulated seconds": s.Micros / second, "faults": s.AllFaults(), "violations": int64(len(s.Failures)),
 	}
 	for _, kind := range slices.Sorted(maps.Keys(s.Faults)) {

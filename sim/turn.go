@@ -47,6 +47,7 @@ func (w *World) turn(p *process, ticks int) {
 	if p.members != nil {
 		p.hearsMembers()
 	}
+	p.lead.ticked = p.ticked
 	p.ticked += ticks
 	inbox := p.inbox
 	p.inbox = p.spare[:0]

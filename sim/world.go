@@ -81,6 +81,7 @@ func newWorld(s *Scenario, trace io.Writer) *World {
 	w.counts.Faults = map[FaultKind]int64{}
 	if s.Restored {
 		w.past = newPast(s.Seed)
+		w.acked = []acknowledged{{0, w.past.state.Applied() - 1}} // no read may miss what the cluster begins with
 	}
 	w.judge = audit.NewWith(w.config, audit.Options{Live: true, Snapshots: heldBy})
 	for _, role := range []struct {
@@ -215,10 +216,13 @@ func (w *World) spread() {
 			w.gossip(p)
 		}
 	}
-	if !w.formed && w.allMembers() {
+	if !w.formed && w.allMembers() && !w.recovering() {
 		w.formed = true
 		if w.past != nil {
 			w.counts.Restored++
+		}
+		if m := w.scenario.Members; m != nil && m.Recovered {
+			w.counts.Recovered++
 		}
 	}
 	switch first := w.hosts[0]; {
