@@ -39,7 +39,7 @@ func (w *World) fault(i int) {
 	if !ok {
 		return // there was nothing to do it to
 	}
-	if !slices.Contains([]FaultKind{AfterSync, MidWrite, DiskError, SyncError, NoSpace, Stall}, f.Kind) {
+	if !slices.Contains([]FaultKind{AfterSync, MidWrite, DiskError, SyncError, NoSpace, Stall, Rival}, f.Kind) {
 		w.counts.Faults[f.Kind]++ // the others are when they strike
 	}
 	w.tellFault(f, h, done)

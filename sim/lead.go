@@ -87,6 +87,7 @@ func (w *World) checkReady(p *process, ballot paxos.Ballot) {
 	if l.stood = ballot; c.Number != ballot.Config || c.Since != 0 {
 		return
 	}
+	w.callRival(p, ballot)
 	lately := func(disk paxos.StoreOf) bool {
 		at, answered := l.answered[disk]
 		return answered && l.ticked-at < w.scenario.ElectionTicks+landingTicks

@@ -95,6 +95,7 @@ type changes struct {
 	healing     []paxos.Configure // those of them that no operator asked for
 	operator    bool              // one is asking now
 	learnerLost bool
+	rival       bool // a fault of the kind Rival has not struck yet
 	// hopeless says that a configuration has lost too many disks. Nothing may go wrong, and nothing need go on.
 	hopeless bool
 }

@@ -66,6 +66,8 @@ const (
 	LongAgo FaultKind = "long-ago"
 	// a learner that knows a configuration which has not begun hears only the answers to its reads
 	Unaware FaultKind = "unaware"
+	// when a proposer next stands in a configuration that has not begun, another one is asked to stand as well
+	Rival FaultKind = "rival"
 )
 
 // mixture is how often each kind comes, beside the others, if a seed has it.
@@ -83,7 +85,8 @@ type share struct {
 // memberMixture is the same for the faults that are added where the members change.
 var memberMixture = []share{
 	{AddMember, 6}, {RemoveMember, 5}, {ReplaceMember, 8}, {AnyMembers, 8}, {Resize, 4}, {OtherLearners, 6},
-	{NewcomerDies, 1}, {LearnerDies, 1}, {Wipe, 3}, {LongAgo, 1}, {Unaware, 3}, {EmptyDisk, 4}, {BitFlip, 2},
+	{NewcomerDies, 1}, {LearnerDies, 1}, {Wipe, 3}, {LongAgo, 1}, {Unaware, 3}, {Rival, 3},
+	{EmptyDisk, 4}, {BitFlip, 2},
 }
 
 // FaultKinds are all kinds, in the order of the list above.

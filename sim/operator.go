@@ -32,12 +32,28 @@ func (w *World) faultMembers(f *Fault, h *host, done *deed) bool {
 	case LongAgo:
 		w.cutOffTogether(d, c, done)
 		return true
+	case Rival:
+		w.changes.rival = true
+		return true
 	case Unaware:
 		done.unaware, done.longer = w.byID[c.Learners[d.IntN(len(c.Learners))]][0], 3*second
 		done.unaware.unaware++
 		return true
 	}
 	return false
+}
+
+// callRival does the fault Rival. To stand is always safe, and the other proposer may do so in the configuration
+// before, with a higher number.
+func (w *World) callRival(p *process, ballot paxos.Ballot) {
+	if !w.changes.rival || w.calm {
+		return
+	}
+	if to := w.hosts[w.scenario.Acceptors+w.dice.IntN(w.scenario.Proposers)]; to != p.host {
+		w.changes.rival = false
+		w.counts.Faults[Rival]++
+		w.post(p, w.now, p.role.Header().Envelope(to.id, paxos.Handover{Ballot: ballot}))
+	}
 }
 
 // misses reports whether a message is kept from a learner by the fault Unaware.
