@@ -35,7 +35,7 @@ func (w *World) fault(i int) {
 	done := &deed{}
 	w.begun[i] = done
 	ok := w.faultProcess(f, h, done) || w.faultDisk(f, h, done) || w.faultNetwork(f, h, done) || w.faultForGood(f, h) ||
-		w.faultMembers(f, h, done)
+		w.faultMembers(f, done)
 	if !ok {
 		return // there was nothing to do it to
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // faultMembers does what operators do, with less care than paxosctl, and what happens to them meanwhile.
-func (w *World) faultMembers(f *Fault, h *host, done *deed) bool {
+func (w *World) faultMembers(f *Fault, done *deed) bool {
 	c := w.members().Configuration
 	if c == nil || w.calm || w.recovering() {
 		return false
@@ -21,7 +21,8 @@ func (w *World) faultMembers(f *Fault, h *host, done *deed) bool {
 	case NewcomerDies:
 		return w.newcomerDies(d, c)
 	case LearnerDies:
-		if h = w.byID[c.Learners[d.IntN(len(c.Learners))]][0]; !w.isDoomed(h) {
+		h := w.byID[c.Learners[d.IntN(len(c.Learners))]][0]
+		if !w.isDoomed(h) {
 			return false
 		}
 		w.kill(h)
