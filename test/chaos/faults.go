@@ -132,21 +132,40 @@ func trouble(how string, failed *atomic.Int64) func(memfs.Op) *memfs.Fault {
 	}
 }
 
-// powerPhase takes the power of all acceptors, or of all nodes, again and
-// again.
+// extraFailures bounds the power failures that a phase adds to its length.
+const extraFailures = 10
+
+// powerPhase takes the power of all acceptors, or of all nodes, again and again. A failure may find nothing unsynced,
+// and the dice may keep all or lose all. So the phase goes on until changes were both lost and kept.
 func (n *nemesis) powerPhase(ctx context.Context, length time.Duration) error {
-	lasts := n.lasts(length)
-	for all := n.dice.IntN(2) == 0; lasts(); all = !all {
-		if err := n.power(ctx, all); err != nil {
+	lasts, all := n.lasts(length), n.dice.IntN(2) == 0
+	for ; lasts(); all = !all {
+		if err := n.power(ctx, all, n.pick()); err != nil {
+			return err
+		}
+	}
+	for i := 0; i < extraFailures && n.missingPick() != nil; i++ {
+		if err := n.power(ctx, false, n.missingPick()); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// missingPick gives the fate that no unsynced change has met yet, nil if they have met both.
+func (n *nemesis) missingPick() func(int) int {
+	switch {
+	case n.counts["unsynced changes lost"] == 0:
+		return memfs.Lose
+	case n.counts["unsynced changes kept"] == 0:
+		return memfs.Keep
+	}
+	return nil
+}
+
 // power lets syncs be slow for a while, so that much is under way, takes the
 // power of all acceptors at once (or of all nodes), and gives it back.
-func (n *nemesis) power(ctx context.Context, all bool) error {
+func (n *nemesis) power(ctx context.Context, all bool, pick func(int) int) error {
 	hit := n.c.of(paxos.AcceptorRole)
 	for _, h := range hit {
 		h.disk.Slow(n.between(time.Millisecond, 30*time.Millisecond))
@@ -177,7 +196,6 @@ func (n *nemesis) power(ctx context.Context, all bool) error {
 			return err
 		}
 	}
-	pick := n.pick()
 	for _, d := range disks {
 		loss := d.Crash(pick)
 		n.counts["unsynced changes lost"] += int64(loss.Lost)

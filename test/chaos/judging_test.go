@@ -99,6 +99,19 @@ func TestTooLittleIsAFailure(t *testing.T) {
 	}
 }
 
+func TestThePowerFailsAgainUntilChangesWereLostAndKept(t *testing.T) {
+	n := newNemesis(&cluster{report: quiet()}, nil)
+	for _, what := range []string{"unsynced changes lost", "unsynced changes kept"} {
+		if pick := n.missingPick(); pick == nil || (pick(2) == 0) != strings.HasSuffix(what, "lost") {
+			t.Fatalf("the next failure does not bring %s", what)
+		}
+		n.counts[what]++
+	}
+	if n.missingPick() != nil {
+		t.Error("the power fails again, though nothing is missing")
+	}
+}
+
 func TestAStateThatIsOlderThanItsAgeIsAFailure(t *testing.T) {
 	const now = int64(time.Minute)
 	ms := func(n int64) *int64 { return &n }
