@@ -33,7 +33,8 @@ func (r *run) audit() error {
 
 // audited takes what a replay found. Nobody may be missing in it, and no member
 // may have lost its disk: what breaks here breaks none, and an acceptor that does
-// not vote would let a lost vote go unnoticed.
+// not vote would let a lost vote go unnoticed. If the members change, disks are lost on
+// purpose, and the operator sees to it that no others are.
 func (r *run) audited(replay *audit.Replay) {
 	for _, u := range replay.Unseen() {
 		r.report.Errorf("audit: %s, or a process of it that used %d ballots, left no trace", u.Node, len(u.Ballots))
@@ -42,7 +43,12 @@ func (r *run) audited(replay *audit.Replay) {
 		r.report.Errorf("audit: %s", o)
 	}
 	counts := replay.Counts()
-	if counts.Lost > 0 {
+	if r.o.Members {
+		r.sums["audited configurations"] = counts.Changes
+		if completed := r.sums[changesCompleted]; counts.Changes < completed {
+			r.report.Errorf("audit: %d changes were completed, and the traces show %d", completed, counts.Changes)
+		}
+	} else if counts.Lost > 0 {
 		r.report.Errorf("audit: %d times an acceptor that was a member found its disk blank, mute or another's", counts.Lost)
 	}
 	for what, n := range map[string]int64{

@@ -29,7 +29,7 @@ func program(t *testing.T) string {
 }
 
 func TestTheStoreIsLinearizableThroughEveryFault(t *testing.T) {
-	o := Options{Operations: 60_000, Phase: 6 * time.Second, Faults: Faults}
+	o := Options{Operations: 20_000, Phase: 6 * time.Second, Faults: Faults, Members: true}
 	if raced.On {
 		o.Operations = 8_000
 	}

@@ -12,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"sync"
 	"syscall"
@@ -21,26 +22,35 @@ import (
 	"paxos/client"
 	"paxos/internal/local"
 	"paxos/paxos"
-	"paxos/test/chaos/lossfs"
 )
 
-// cluster is ten processes, the network between them, the disks under them, and
-// the way in.
+// cluster is the processes, ten at first, the network between them, the disks under them, and the way in.
 type cluster struct {
 	report *report
 	dir    string
-	nodes  []*node
+	hosts  []*host
+	seeds  []local.Node // the first nodes, which the flags of all nodes name
 	place  place
 	http   *http.Client
 
+	mu    sync.Mutex
+	nodes []*node // in service; a change makes a new list
+
+	tls           bool
+	changing      bool         // its members change
 	operator      *http.Client // is http, unless the run is secure
 	authorization string       // of the user in a secure run
 }
 
+// numbers says how many nodes of a role there are at first, and how many more hosts if the members change.
 var numbers = []struct {
-	role paxos.RoleName
-	many int
-}{{paxos.ProposerRole, 3}, {paxos.AcceptorRole, 3}, {paxos.LearnerRole, 2}, {paxos.ClientRole, 2}}
+	role        paxos.RoleName
+	many, spare int
+}{{paxos.ProposerRole, 3, 0}, {paxos.AcceptorRole, 3, 4}, {paxos.LearnerRole, 2, 2}, {paxos.ClientRole, 2, 0}}
+
+func nodeID(role paxos.RoleName, number int) paxos.NodeID {
+	return paxos.NodeID(string(role) + strconv.Itoa(number))
+}
 
 // settings of all nodes that have them: small segments and snapshots that come
 // often, so that journals are truncated and snapshots sent in a run of a minute.
@@ -49,46 +59,31 @@ var settings = map[paxos.RoleName][]string{
 	paxos.LearnerRole:  {"--snapshot-slots", "1000", "--snapshot-bytes", "2097152", "--allow-unsafe-filesystem"},
 }
 
+// changingSettings are added if the members change. Users may write before a new cluster has raised its version; it
+// would then have fixed members for the ten minutes of --raise-after.
+var changingSettings = map[paxos.RoleName][]string{
+	paxos.AcceptorRole: {"--heal-after", healAfter.String()},
+	paxos.LearnerRole:  {"--heal-after", healAfter.String(), "--raise-after", "1ms"},
+}
+
 // newCluster describes a cluster in a directory, and makes its network and its
 // disks. It must be closed, also after an error.
 func newCluster(o Options, dir string, r *report) (*cluster, error) {
-	c := &cluster{report: r, dir: dir}
-	var ids []string
-	for _, n := range numbers {
-		for i := range n.many {
-			id := paxos.NodeID(string(n.role) + strconv.Itoa(i+1))
-			ids = append(ids, string(id))
-			log := filepath.Join(dir, "log", string(id)+".log")
-			c.nodes = append(c.nodes, &node{Node: local.Node{ID: id, Role: n.role}, log: log, secure: o.Secure})
-		}
-	}
+	c := &cluster{report: r, dir: dir, tls: o.Secure, changing: o.Members}
 	for _, sub := range []string{"log", "data", "trace"} {
 		if err := os.MkdirAll(filepath.Join(dir, sub), 0o755); err != nil {
 			return c, err
 		}
 	}
-	var err error
-	if c.place, err = newPlace(o.has("cut"), ids); err != nil {
+	if err := c.makeHosts(o); err != nil {
 		return c, err
 	}
-	for _, n := range c.nodes {
-		n.Address, n.Gossip = c.place.addresses(string(n.ID))
-		if n.Role != paxos.AcceptorRole && n.Role != paxos.LearnerRole {
-			continue
+	for _, seed := range c.seeds {
+		program := o.Program
+		if o.Release != "" && seed.ID == nodeID(seed.Role, 1) {
+			program = o.Release
 		}
-		n.data = filepath.Join(dir, "data", string(n.ID))
-		if o.has("disk") || o.has("slow") || o.has("power") {
-			if n.disk, err = lossfs.Mount(n.data); err != nil {
-				return c, err
-			}
-		}
-	}
-	for _, n := range c.nodes {
-		if o.Release != "" && n == c.of(n.Role)[0] {
-			c.equip(n, o.Release)
-		} else {
-			c.equip(n, o.Program)
-		}
+		c.add(c.newNode(seed.ID, c.freeHosts(seed.Role)[0], program))
 	}
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -107,16 +102,16 @@ func newCluster(o Options, dir string, r *report) (*cluster, error) {
 // close ends everything, however far it came.
 func (c *cluster) close() error {
 	var failed []error
-	for _, n := range c.nodes {
+	for _, n := range c.all() {
 		if n.disk != nil {
 			n.disk.Cut() // whoever waits for it could not be killed
 			n.disk.Refuse()
 		}
 		failed = append(failed, n.end(syscall.SIGKILL))
 	}
-	for _, n := range c.nodes {
-		if n.disk != nil {
-			failed = append(failed, n.disk.Close())
+	for _, h := range c.hosts {
+		if h.disk != nil {
+			failed = append(failed, h.disk.Close())
 		}
 	}
 	if c.http != nil {
@@ -128,9 +123,12 @@ func (c *cluster) close() error {
 	return errors.Join(failed...)
 }
 
-// equip gives a node its command line, which is the same at each start.
-func (c *cluster) equip(n *node, program string) {
-	args := append([]string{"node"}, local.Arguments(n.Node, c.members())...)
+// newNode describes a node on a host. Its command line is the same at each start.
+func (c *cluster) newNode(id paxos.NodeID, h *host, program string) *node {
+	n := &node{Node: local.Node{ID: id, Role: h.role}, host: h, secure: c.tls}
+	n.Address, n.Gossip = c.place.addresses(h.name)
+	n.log = filepath.Join(c.dir, "log", string(id)+"-"+h.name+".log")
+	args := append([]string{"node"}, local.Arguments(n.Node, c.seeds)...)
 	if n.secure {
 		args = append(args, local.SecretsIn(c.dir).Arguments(n.ID)...)
 	}
@@ -138,19 +136,42 @@ func (c *cluster) equip(n *node, program string) {
 	if n.data != "" {
 		args = append(args, "--data", n.data)
 	}
+	if c.changing {
+		args = append(args, changingSettings[n.Role]...)
+	}
 	environment := append(os.Environ(), audit.TraceVariable+"="+filepath.Join(c.dir, "trace"))
 	n.command = func() *exec.Cmd {
-		cmd := c.place.Command(context.Background(), string(n.ID), program, args...)
+		cmd := c.place.Command(context.Background(), h.name, program, args...)
 		cmd.Env = environment
 		return cmd
 	}
+	return n
 }
 
-func (c *cluster) members() (all []local.Node) {
-	for _, n := range c.nodes {
-		all = append(all, n.Node)
-	}
-	return all
+// all gives the nodes in service. The list must not be changed.
+func (c *cluster) all() []*node {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.nodes
+}
+
+// add takes a node into service: users ask it, and faults hit it.
+func (c *cluster) add(n *node) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.nodes = append(slices.Clone(c.nodes), n)
+}
+
+// retire kills a node for good, as soon as no fault is on it. Its files stay.
+func (c *cluster) retire(n *node) error {
+	n.claim.Lock()
+	defer n.claim.Unlock()
+	err := n.end(syscall.SIGKILL)
+	n.retired = true
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.nodes = slices.DeleteFunc(slices.Clone(c.nodes), func(other *node) bool { return other == n })
+	return err
 }
 
 func (n *node) url(path string) string {
@@ -162,7 +183,7 @@ func (n *node) url(path string) string {
 
 // of lists the nodes of a role.
 func (c *cluster) of(role paxos.RoleName) (list []*node) {
-	for _, n := range c.nodes {
+	for _, n := range c.all() {
 		if n.Role == role {
 			list = append(list, n)
 		}
@@ -236,17 +257,17 @@ func (c *cluster) form(ctx context.Context) error {
 	return c.whole(ctx)
 }
 
-// whole waits until one leads, and all ten answer and are well.
+// whole waits until one leads, and all nodes answer and are well.
 func (c *cluster) whole(ctx context.Context) error {
 	if err := until(ctx, time.Minute, "a leader", func() bool { _, ok := c.leads(ctx); return ok }); err != nil {
 		return err
 	}
-	return until(ctx, time.Minute, "all ten nodes to be well", func() bool { return len(c.sick(ctx)) == 0 })
+	return until(ctx, time.Minute, "all nodes to be well", func() bool { return len(c.sick(ctx)) == 0 })
 }
 
 // sick says of each node that is not well what it says of itself.
 func (c *cluster) sick(ctx context.Context) (list []string) {
-	for _, n := range c.nodes {
+	for _, n := range c.all() {
 		h := client.Health{Status: "without an answer"}
 		if c.get(ctx, n, "/health", &h); h.Status != "ok" {
 			list = append(list, fmt.Sprintf("%s is %s %s", n.ID, h.Status, h.Why))

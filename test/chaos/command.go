@@ -30,6 +30,7 @@ and what nodes wrote and said (the protocol's invariants).
   go run ./cmd/chaos                                      60,000 operations, all faults
   go run ./cmd/chaos -operations 1000000 -sums docs/figures/chaos.json
                                                           a long run: a fresh cluster every 60,000
+  go run ./cmd/chaos -members                             the members change meanwhile
   go run ./cmd/chaos -faults kill,power -seed 7           some faults, drawn from 7
 
 Cuts take root, iproute2 and iptables; disks that fail, are slow and lose power
@@ -54,6 +55,7 @@ type command struct {
 	sums       string
 	phase      time.Duration
 	secure     bool
+	members    bool
 
 	stderr io.Writer
 	began  time.Time
@@ -74,6 +76,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	flags.StringVar(&c.out, "out", "", "directory for what a failure leaves: histories as HTML, logs, traces (default: a new one in /var/tmp)")
 	flags.DurationVar(&c.phase, "phase", 8*time.Second, "length of one phase of faults, 2s to 1m")
 	flags.BoolVar(&c.secure, "secure", false, "with TLS and a gossip key, and as a user who is not root")
+	flags.BoolVar(&c.members, "members", false, "acceptors and learners come and go all the time, and disks are lost")
 	flags.StringVar(&c.sums, "sums", "", "add the counts to this file of sums")
 	if code, ok := figures.ParseFlags(flags, usage, args, stdout); !ok {
 		return code
@@ -175,7 +178,8 @@ func (c *command) run(ctx context.Context, stdout io.Writer) int {
 	if err != nil {
 		return c.end(ctx, err, nil, sums, stdout)
 	}
-	o := Options{Program: program, Dir: c.out, Phase: c.phase, Faults: c.kinds, Secure: c.secure, Tell: c.tell}
+	o := Options{Program: program, Dir: c.out, Phase: c.phase, Faults: c.kinds, Secure: c.secure,
+		Members: c.members, Tell: c.tell}
 	if c.length > 0 {
 		o.Until = c.began.Add(c.length)
 	}

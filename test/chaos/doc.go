@@ -18,6 +18,11 @@
 // Every process writes down what it made durable and said (PAXOS_TRACE_DIR), and
 // package audit judges that by the simulator's invariants.
 //
+// With Options.Members an operator works beside the nemesis. It adds, removes and
+// replaces acceptors and learners, resizes quorums, empties and damages disks, lets
+// newcomers and learners die for good, runs two processes under one id, and wakes
+// disks that were replaced long ago. It deletes who left as early as is allowed.
+//
 // Too little is a failure: of operations, of faults of a kind, of successes in a
 // phase, of leader changes. cmd/chaos is the long form. Its neighbours: sim has
 // the same faults and more, by dice and without processes; test/integration

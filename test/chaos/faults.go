@@ -27,15 +27,15 @@ func (n *nemesis) pause(victim *node, b *broken) {
 // cut takes a node off the network: both ways, or one of them.
 func (n *nemesis) cut(victim *node, how string, b *broken) {
 	var links []netns.Link
-	for _, other := range n.c.nodes {
+	for _, other := range n.c.all() {
 		if other == victim {
 			continue
 		}
 		if how != "deaf" {
-			links = append(links, netns.Link{From: string(victim.ID), To: string(other.ID)})
+			links = append(links, netns.Link{From: victim.name, To: other.name})
 		}
 		if how != "mute" {
-			links = append(links, netns.Link{From: string(other.ID), To: string(victim.ID)})
+			links = append(links, netns.Link{From: other.name, To: victim.name})
 		}
 	}
 	n.must(n.c.place.Cut(links...))
@@ -166,20 +166,42 @@ func (n *nemesis) missingPick() func(int) int {
 // power lets syncs be slow for a while, so that much is under way, takes the
 // power of all acceptors at once (or of all nodes), and gives it back.
 func (n *nemesis) power(ctx context.Context, all bool, pick func(int) int) error {
-	hit := n.c.of(paxos.AcceptorRole)
-	for _, h := range hit {
+	slow := n.c.of(paxos.AcceptorRole)
+	for _, h := range slow {
 		h.disk.Slow(n.between(time.Millisecond, 30*time.Millisecond))
 	}
+	rest(ctx, n.between(300*time.Millisecond, 1500*time.Millisecond))
+	hit := n.c.of(paxos.AcceptorRole)
 	if all {
-		hit = n.c.nodes
+		hit = n.c.all()
 	}
+	if err := n.blackout(hit, pick); err != nil {
+		return err
+	}
+	for _, h := range slow {
+		h.disk.Slow(0) // that of a node that was retired meanwhile is still slow
+	}
+	n.count("power failure", map[bool]string{false: "all acceptors", true: "all nodes"}[all])
+	before := n.c.report.writes.Load()
+	return until(ctx, 30*time.Second, "a write to succeed after the power came back", func() bool {
+		return n.c.report.writes.Load() > before+5
+	})
+}
+
+// blackout takes the power of nodes and their disks at once, and starts them again.
+func (n *nemesis) blackout(nodes []*node, pick func(int) int) error {
+	var hit []*node
 	var disks []*lossfs.Disk
-	for _, h := range hit {
-		if h.disk != nil {
+	for _, h := range nodes {
+		h.claim.Lock()
+		defer h.claim.Unlock()
+		if h.retired {
+			continue
+		}
+		if hit = append(hit, h); h.disk != nil {
 			disks = append(disks, h.disk)
 		}
 	}
-	rest(ctx, n.between(300*time.Millisecond, 1500*time.Millisecond))
 	for _, d := range disks {
 		d.Cut()
 	}
@@ -201,14 +223,7 @@ func (n *nemesis) power(ctx context.Context, all bool, pick func(int) int) error
 		n.counts["unsynced changes lost"] += int64(loss.Lost)
 		n.counts["unsynced changes kept"] += int64(loss.Kept)
 	}
-	n.count("power failure", map[bool]string{false: "all acceptors", true: "all nodes"}[all])
-	if err := n.c.start(hit...); err != nil {
-		return err
-	}
-	before := n.c.report.writes.Load()
-	return until(ctx, 30*time.Second, "a write to succeed after the power came back", func() bool {
-		return n.c.report.writes.Load() > before+5
-	})
+	return n.c.start(hit...)
 }
 
 // pick says what survives of what was not synced: nothing, all, or each sector

@@ -31,8 +31,9 @@ type card struct{ how, whom string }
 
 // broken is a node that a fault has hit, and when it is mended.
 type broken struct {
-	until time.Time
-	mend  func() error
+	victim *node // which is claimed until then
+	until  time.Time
+	mend   func() error
 }
 
 // Faults are the kinds of faults, each of which has a phase of its own.
@@ -175,6 +176,7 @@ func (n *nemesis) mend(now time.Time) {
 	for role, b := range n.broken {
 		if now.After(b.until) {
 			n.must(b.mend())
+			b.victim.claim.Unlock()
 			delete(n.broken, role)
 		}
 	}
@@ -191,8 +193,7 @@ func (n *nemesis) must(err error) {
 func (n *nemesis) strike(ctx context.Context, deck []card) []card {
 	for i, k := range deck {
 		role := roleOf(k.whom)
-		if _, busy := n.broken[role]; !busy {
-			n.hit(ctx, k, role)
+		if _, busy := n.broken[role]; !busy && n.hit(ctx, k, role) {
 			return append(deck[:i:i], deck[i+1:]...)
 		}
 	}
@@ -209,8 +210,8 @@ func roleOf(whom string) paxos.RoleName {
 	return paxos.RoleName(whom)
 }
 
-// hit does what the card says.
-func (n *nemesis) hit(ctx context.Context, k card, role paxos.RoleName) {
+// hit does what the card says, unless the operator is at work on the victim.
+func (n *nemesis) hit(ctx context.Context, k card, role paxos.RoleName) bool {
 	nodes := n.c.of(role)
 	victim := nodes[n.dice.IntN(len(nodes))]
 	if k.whom == "leader" {
@@ -221,7 +222,10 @@ func (n *nemesis) hit(ctx context.Context, k card, role paxos.RoleName) {
 			k.whom = "proposer" // nobody leads at the moment; hit somebody
 		}
 	}
-	b := broken{until: time.Now().Add(n.between(200*time.Millisecond, 1200*time.Millisecond))}
+	if !victim.tryClaim() {
+		return false
+	}
+	b := broken{victim: victim, until: time.Now().Add(n.between(200*time.Millisecond, 1200*time.Millisecond))}
 	b.mend = func() error { return n.c.start(victim) }
 	switch k.how {
 	case "kill":
@@ -239,6 +243,7 @@ func (n *nemesis) hit(ctx context.Context, k card, role paxos.RoleName) {
 	}
 	n.broken[role] = b
 	n.count(k.how, k.whom)
+	return true
 }
 
 func (n *nemesis) count(how, whom string) {

@@ -15,25 +15,39 @@ import (
 	"time"
 
 	"paxos/internal/local"
-	"paxos/test/chaos/lossfs"
 )
 
 // node is one process of the cluster, running or not.
 type node struct {
 	local.Node
-	data string       // its data directory, "" if its role has none
-	disk *lossfs.Disk // on which data lies; nil for one of the machine's
-	log  string
+	*host
+	log string
 
 	secure bool // it speaks TLS
 
 	command func() *exec.Cmd
+
+	// claim is held by whoever breaks, starts or retires the node; by the nemesis for as long as a fault lasts.
+	claim   sync.Mutex
+	retired bool // under claim: its host may be another node's by now
 
 	mu       sync.Mutex
 	process  *os.Process
 	expected bool          // that it ends
 	gone     chan struct{} // closed when it has ended
 	status   *os.ProcessState
+}
+
+// tryClaim claims the node, unless somebody else has, or it is retired.
+func (n *node) tryClaim() bool {
+	if !n.claim.TryLock() {
+		return false
+	}
+	if n.retired {
+		n.claim.Unlock()
+		return false
+	}
+	return true
 }
 
 // start starts the process, unless it runs. An end that nobody expects is told

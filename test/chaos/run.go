@@ -16,6 +16,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	// The program that is built is all of the product: a test's result that is
 	// kept from an earlier run must not outlive a change of any of it.
 	_ "paxos/internal/ctl"
@@ -34,6 +36,7 @@ type Options struct {
 	Faults     []string      // the kinds, of Faults
 	Until      time.Time     // after which no more operations are waited for; zero: no limit
 	Secure     bool          // with TLS and a gossip key, as a user who is not root
+	Members    bool          // the members change all the time; not with Release
 	Tell       func(format string, args ...any)
 }
 
@@ -94,9 +97,9 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 	if len(result.Wrong) > 0 || err != nil && ctx.Err() == nil {
 		kept := filepath.Join(o.Dir, fmt.Sprintf("failed-%d", o.Seed))
 		o.Tell("logs, traces and disks are kept in %s", kept)
-		for _, n := range c.nodes {
-			if n.disk != nil {
-				err = errors.Join(err, n.disk.Save(n.data))
+		for _, h := range c.hosts {
+			if h.disk != nil {
+				err = errors.Join(err, h.disk.Save(h.data))
 			}
 		}
 		return result, errors.Join(err, os.Rename(dir, kept))
@@ -120,7 +123,7 @@ const mostPhases = 40
 func (r *run) through(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	if err := r.c.start(r.c.nodes...); err != nil {
+	if err := r.c.start(r.c.all()...); err != nil {
 		return err
 	}
 	if err := r.c.form(ctx); err != nil {
@@ -131,33 +134,57 @@ func (r *run) through(ctx context.Context) error {
 			return err
 		}
 	}
-	all, err := r.c.workloads(ctx)
+	all, err := r.c.workloads(ctx, r.o.Members)
 	if err != nil {
 		return err
 	}
-	began := time.Now()
 	working, rest := context.WithCancel(ctx)
 	defer rest()
 	wait := r.c.work(working, r.o.Seed, all)
 	watched := r.watch(working, all)
-	n := newNemesis(r.c, rand.New(rand.NewPCG(r.o.Seed, 0)))
-	err = n.run(ctx, r.o.Faults, r.o.Phase, func() bool {
-		return answered(all) >= r.o.Operations+r.o.Operations/50 || n.phases >= mostPhases || r.o.late()
-	})
+	took, err := r.disturb(ctx, all)
 	if err == nil {
 		err = r.c.whole(ctx)
 	}
-	took := time.Since(began)
 	rest()
 	wait()
 	watched()
 	if err != nil {
 		return err
 	}
+	return r.judge(ctx, all, took)
+}
+
+// disturb runs the nemesis, and the operator beside it if the members change, and judges whether they did enough.
+// It gives how long the faults lasted; the operator ends its steps after that.
+func (r *run) disturb(ctx context.Context, all []*workload) (took time.Duration, err error) {
+	began := time.Now()
+	n := newNemesis(r.c, rand.New(rand.NewPCG(r.o.Seed, 0)))
+	op := newOperator(r.c, r.o.Program, rand.New(rand.NewPCG(^r.o.Seed, 0)))
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error {
+		defer func() {
+			took = time.Since(began)
+			op.calm.Store(true)
+		}()
+		return n.run(ctx, r.o.Faults, r.o.Phase, func() bool {
+			return answered(all) >= r.o.Operations+r.o.Operations/50 || n.phases >= mostPhases || r.o.late()
+		})
+	})
+	if r.o.Members {
+		group.Go(func() error { return op.run(ctx) })
+	}
+	if err := group.Wait(); err != nil {
+		return took, err
+	}
 	maps.Copy(r.sums, n.counts)
+	maps.Copy(r.sums, op.counts)
 	r.sums["phases"] = n.phases
 	n.judge(r.o.Faults)
-	return r.judge(ctx, all, took)
+	if r.o.Members {
+		op.judge()
+	}
+	return took, nil
 }
 
 // judge has every history checked.
@@ -195,7 +222,7 @@ func (r *run) judge(ctx context.Context, all []*workload, took time.Duration) er
 	if got := r.sums["operations"]; got < int64(r.o.Operations) && !r.o.late() {
 		r.report.Errorf("too little happened: %d operations were checked, at least %d are needed", got, r.o.Operations)
 	}
-	for _, n := range r.c.nodes {
+	for _, n := range r.c.all() {
 		if !n.runs() {
 			r.report.Errorf("%s does not run in the end", n.ID)
 		}

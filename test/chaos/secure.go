@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
 	"paxos/client"
 	"paxos/internal/local"
@@ -18,7 +19,13 @@ import (
 // and else without a certificate.
 func (c *cluster) secure(transport *http.Transport) error {
 	secrets := local.SecretsIn(c.dir)
-	if err := secrets.Make(c.members()); err != nil {
+	nodes := slices.Clone(c.seeds)
+	for _, role := range []paxos.RoleName{paxos.AcceptorRole, paxos.LearnerRole} {
+		for i := range idsPerRole {
+			nodes = append(nodes, local.Node{ID: nodeID(role, i+1), Role: role})
+		}
+	}
+	if err := secrets.Make(nodes); err != nil {
 		return err
 	}
 	config, err := secrets.Operator().Config()

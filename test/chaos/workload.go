@@ -4,7 +4,9 @@ package chaos
 
 import (
 	"context"
+	"maps"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 
@@ -30,7 +32,7 @@ type workload struct {
 type worker func(ctx context.Context, u *user)
 
 // workloads are all kinds of users.
-func (c *cluster) workloads(ctx context.Context) ([]*workload, error) {
+func (c *cluster) workloads(ctx context.Context, members bool) ([]*workload, error) {
 	film, err := c.watchRecords(ctx)
 	if err != nil {
 		return nil, err
@@ -39,6 +41,9 @@ func (c *cluster) workloads(ctx context.Context) ([]*workload, error) {
 	for _, w := range all {
 		w.r = newRecorder(c.report)
 		w.r.below = w.below
+		if members { // the first learners may leave at once
+			maps.DeleteFunc(w.least, func(what string, _ int) bool { return strings.HasPrefix(what, "answered by ") })
+		}
 	}
 	return all, nil
 }

@@ -1,0 +1,121 @@
+//go:build linux
+
+package chaos
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"paxos/internal/local"
+	"paxos/paxos"
+	"paxos/test/chaos/lossfs"
+)
+
+// host is an address and a disk, for one node of a role at a time. The next node may have another id, as a pod may get
+// the address of one that is gone.
+type host struct {
+	name string
+	role paxos.RoleName
+	data string       // the data directory, "" if the role has none
+	disk *lossfs.Disk // on which data lies; nil for one of the machine's
+}
+
+// makeHosts makes the network and the disks, and names the seeds.
+func (c *cluster) makeHosts(o Options) (err error) {
+	var names []string
+	for _, n := range numbers {
+		if !o.Members {
+			n.spare = 0
+		}
+		for range n.many + n.spare {
+			h := &host{name: "host" + strconv.Itoa(len(names)+1), role: n.role}
+			c.hosts, names = append(c.hosts, h), append(names, h.name)
+		}
+	}
+	if c.place, err = newPlace(o.has("cut"), names); err != nil {
+		return err
+	}
+	for _, n := range numbers {
+		for i, h := range c.freeHosts(n.role)[:n.many] {
+			seed := local.Node{ID: nodeID(n.role, i+1), Role: n.role}
+			seed.Address, seed.Gossip = c.place.addresses(h.name)
+			c.seeds = append(c.seeds, seed)
+		}
+	}
+	for _, h := range c.hosts {
+		if h.role != paxos.AcceptorRole && h.role != paxos.LearnerRole {
+			continue
+		}
+		h.data = filepath.Join(c.dir, "data", h.name)
+		if o.has("disk") || o.has("slow") || o.has("power") {
+			h.disk, err = lossfs.Mount(h.data)
+		} else {
+			err = os.MkdirAll(h.data, 0o700)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// freeHosts are those of a role on which no node is in service.
+func (c *cluster) freeHosts(role paxos.RoleName) []*host {
+	nodes := c.of(role)
+	return slices.DeleteFunc(slices.Clone(c.hosts), func(h *host) bool {
+		return h.role != role || slices.ContainsFunc(nodes, func(n *node) bool { return n.host == h })
+	})
+}
+
+// files are the contents of a data directory, by name.
+type files map[string][]byte
+
+// fileNames lists the data directory without its lock, which is no data.
+func (h *host) fileNames() (names []string, err error) {
+	entries, err := os.ReadDir(h.data)
+	for _, e := range entries {
+		if e.Name() != "LOCK" {
+			names = append(names, e.Name())
+		}
+	}
+	return names, err
+}
+
+// readFiles reads the data directory. No node may be in service on the host.
+func (h *host) readFiles() (files, error) {
+	names, err := h.fileNames()
+	if err != nil {
+		return nil, err
+	}
+	all := files{}
+	for _, name := range names {
+		if all[name], err = os.ReadFile(filepath.Join(h.data, name)); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// setFiles makes these files all that the data directory has, durably. No node may be in service on the host.
+func (h *host) setFiles(all files) error {
+	names, err := h.fileNames()
+	for _, name := range names {
+		err = errors.Join(err, os.Remove(filepath.Join(h.data, name)))
+	}
+	for name, content := range all {
+		path := filepath.Join(h.data, name)
+		err = errors.Join(err, os.WriteFile(path, content, 0o600), syncPath(path))
+	}
+	return errors.Join(err, syncPath(h.data))
+}
+
+func syncPath(path string) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Sync(), f.Close())
+}

@@ -1,0 +1,297 @@
+//go:build linux
+
+package chaos
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"paxos/audit"
+	"paxos/client"
+	"paxos/paxos"
+)
+
+const (
+	healAfter = time.Second // the least that nodes take
+	// idsPerRole is so low that ids come again, with empty directories.
+	idsPerRole = 8
+	// mostDisks is after how many acceptors' disks only learners change. No step takes eight more.
+	mostDisks = audit.MaxAcceptors - 8
+	// stepLimit bounds each wait of the operator. Faults go on meanwhile, and a change needs a moment with a quorum.
+	stepLimit = 2 * time.Minute
+	// leastChanges must be completed while the nemesis is at work.
+	leastChanges = 3
+)
+
+// Names of sums.
+const (
+	changesCompleted   = "changes completed"
+	changesUnderFaults = "changes completed under faults"
+	disksHealed        = "disks healed"
+)
+
+// operator changes the members of a running cluster, one step after the other, while the nemesis breaks it. Between two
+// steps the configuration is complete, and the acceptors and learners in service are its members.
+type operator struct {
+	c       *cluster
+	program string
+	dice    *rand.Rand
+	client  *client.Client
+	counts  map[string]int64
+	calm    atomic.Bool // the nemesis has ended
+
+	// current is the configuration that the last change made.
+	current *paxos.Configuration
+	// members has the node of each id that is listed, or is about to be.
+	members map[paxos.NodeID]*node
+	disks   int // that acceptors have begun with
+	// oldDisks are of members that were killed, and replaced while they were dead. The oldest is the first.
+	oldDisks []oldDisk
+}
+
+type oldDisk struct {
+	id    paxos.NodeID
+	role  paxos.RoleName
+	files files
+}
+
+func newOperator(c *cluster, program string, dice *rand.Rand) *operator {
+	o := &operator{c: c, program: program, dice: dice, counts: map[string]int64{}, members: map[paxos.NodeID]*node{}}
+	for _, n := range append(c.of(paxos.AcceptorRole), c.of(paxos.LearnerRole)...) {
+		o.members[n.ID] = n
+	}
+	o.disks = len(c.of(paxos.AcceptorRole))
+	return o
+}
+
+// run takes every step once, in a drawn order, and goes on so until the nemesis has ended.
+func (o *operator) run(ctx context.Context) (err error) {
+	o.client, err = client.New([]string{o.c.of(paxos.LearnerRole)[0].url("")},
+		client.WithHTTPClient(&http.Client{Transport: o.c.operator.Transport}))
+	if err != nil {
+		return err
+	}
+	defer o.client.Close()
+	if err := o.await(ctx, "the first configuration to be in the log", func(m *client.Membership) bool {
+		o.current = m.Configuration
+		return o.current.At > 0
+	}); err != nil {
+		return err
+	}
+	for first := true; first || !o.calm.Load(); first = false {
+		for _, s := range o.deck() {
+			if !first && o.calm.Load() {
+				break
+			}
+			if o.disks >= mostDisks {
+				s = learnerStep
+			}
+			began := time.Now()
+			if err := s.take(o, ctx); err != nil {
+				return fmt.Errorf("in the step %q: %w", s.name, err)
+			}
+			o.counts["members: "+s.name]++
+			c := o.current
+			o.c.report.Logf("step %q took %v: configuration %d has %v, quorums %d and %d, and %v", s.name,
+				time.Since(began).Round(100*time.Millisecond), c.Number, c.Acceptors(), c.Read, c.Write, c.Learners)
+		}
+	}
+	return nil
+}
+
+// judge says what happened too seldom.
+func (o *operator) judge() {
+	least := map[string]int64{changesUnderFaults: leastChanges, disksHealed: 2}
+	for _, s := range steps {
+		least["members: "+s.name] = 1
+	}
+	for _, what := range slices.Sorted(maps.Keys(least)) {
+		if n := o.counts[what]; n < least[what] {
+			o.c.report.Errorf("too little happened: %d of %q, at least %d are needed", n, what, least[what])
+		}
+	}
+}
+
+// launch starts a node on a free host whose directory has these files.
+func (o *operator) launch(id paxos.NodeID, role paxos.RoleName, content files) (*node, error) {
+	free := o.c.freeHosts(role)
+	return o.launchOn(free[o.dice.IntN(len(free))], id, content)
+}
+
+func (o *operator) launchOn(h *host, id paxos.NodeID, content files) (*node, error) {
+	if err := h.setFiles(content); err != nil {
+		return nil, err
+	}
+	n := o.c.newNode(id, h, o.program)
+	if h.role == paxos.AcceptorRole {
+		o.disks++
+	}
+	if err := o.c.start(n); err != nil {
+		return nil, err
+	}
+	o.c.add(n)
+	return n, nil
+}
+
+// newcomers starts nodes with empty directories, under ids that no member has.
+func (o *operator) newcomers(role paxos.RoleName, many int) (ids []paxos.NodeID, err error) {
+	for _, i := range o.dice.Perm(idsPerRole) {
+		if id := nodeID(role, i+1); o.members[id] == nil && len(ids) < many {
+			if o.members[id], err = o.launch(id, role, nil); err != nil {
+				return nil, err
+			}
+			ids = append(ids, id)
+		}
+	}
+	return ids, nil
+}
+
+// kill ends a member for good, and gives its files.
+func (o *operator) kill(id paxos.NodeID) (files, error) {
+	if err := o.c.retire(o.members[id]); err != nil {
+		return nil, err
+	}
+	return o.members[id].readFiles()
+}
+
+// learnerURL draws whom to ask: any learner in service, whether it is a member, waits or is broken.
+func (o *operator) learnerURL() string {
+	learners := o.c.of(paxos.LearnerRole)
+	return learners[o.dice.IntN(len(learners))].url("")
+}
+
+// await asks learners until one shows what is waited for.
+func (o *operator) await(ctx context.Context, what string, ok func(*client.Membership) bool) error {
+	var last client.Membership
+	err := until(ctx, stepLimit, what, func() bool {
+		asking, cancel := context.WithTimeout(ctx, 700*time.Millisecond) // a survey takes 500ms at most
+		defer cancel()
+		m, err := o.client.Membership(asking, o.learnerURL())
+		if err != nil {
+			return false
+		}
+		last = m
+		return ok(&m)
+	})
+	if err != nil {
+		return fmt.Errorf("%w; last seen: %+v, holders %v, disks %+v", err, last.Configuration, last.Holders, last.Disks)
+	}
+	return nil
+}
+
+// unchanged is the change that names the present members, with quorums of more than half.
+func (o *operator) unchanged() client.MemberChange {
+	return client.MemberChange{Acceptors: o.current.Acceptors(), Learners: slices.Clone(o.current.Learners)}
+}
+
+// fulfils reports whether c is later than the current configuration, and is what a change asks for.
+func (o *operator) fulfils(c *paxos.Configuration, change *client.MemberChange) bool {
+	majority := uint32(len(change.Acceptors)/2 + 1)
+	return c.At > o.current.At &&
+		slices.Equal(c.Acceptors(), slices.Sorted(slices.Values(change.Acceptors))) &&
+		slices.Equal(c.Learners, slices.Sorted(slices.Values(change.Learners))) &&
+		c.Read == cmp.Or(change.Read, majority) && c.Write == cmp.Or(change.Write, majority) &&
+		!slices.ContainsFunc(change.Renew, func(id paxos.NodeID) bool {
+			return paxos.StoreIn(c.Disks, id) == paxos.StoreIn(o.current.Disks, id)
+		})
+}
+
+// propose asks for a change until it is in the log. Each request names the At that was seen last, so that one that a
+// paused learner finds later does nothing.
+func (o *operator) propose(ctx context.Context, change client.MemberChange) error {
+	var last error
+	err := o.await(ctx, fmt.Sprintf("%+v to be in the log", change), func(m *client.Membership) bool {
+		if m.Configuration.At < o.current.At || o.fulfils(m.Configuration, &change) {
+			return m.Configuration.At > o.current.At
+		}
+		asking, cancel := context.WithTimeout(ctx, 1500*time.Millisecond)
+		defer cancel()
+		change.Base = m.Configuration.At
+		var answer client.Membership
+		switch answer, last = o.client.ChangeMembers(asking, o.learnerURL(), change); {
+		case errors.Is(last, client.ErrBadRequest) || errors.Is(last, client.ErrDenied):
+			o.c.report.Errorf("%+v: %v", change, last)
+		case last == nil && !o.fulfils(answer.Configuration, &change):
+			o.c.report.Errorf("%+v is acknowledged with the configuration %+v", change, answer.Configuration)
+		default:
+			return last == nil
+		}
+		return false
+	})
+	if err != nil {
+		return errors.Join(err, last)
+	}
+	return nil
+}
+
+// complete waits until a change is complete on a Write quorum of its disks, and deletes at once who has left.
+func (o *operator) complete(ctx context.Context, change client.MemberChange) error {
+	var c *paxos.Configuration
+	if err := o.await(ctx, fmt.Sprintf("%+v to be complete", change), func(m *client.Membership) bool {
+		c = m.Configuration
+		return o.fulfils(c, &change) && mayDelete(m)
+	}); err != nil {
+		return err
+	}
+	for _, d := range c.Disks {
+		old := paxos.StoreIn(o.current.Disks, d.Acceptor)
+		if old != 0 && old != d.Store && !slices.Contains(change.Renew, d.Acceptor) {
+			o.c.report.Errorf("the disk of %s was replaced, and nobody had harmed it", d.Acceptor)
+		}
+	}
+	o.counts[changesCompleted] += int64(c.Number - o.current.Number)
+	if !o.calm.Load() {
+		o.counts[changesUnderFaults] += int64(c.Number - o.current.Number)
+	}
+	o.current = c
+	maps.DeleteFunc(o.members, func(id paxos.NodeID, _ *node) bool {
+		return !c.ListsAcceptor(id) && !c.ListsLearner(id)
+	})
+	var leavers errgroup.Group
+	for _, n := range o.c.all() {
+		if n.data != "" && o.members[n.ID] != n {
+			leavers.Go(func() error { return o.c.retire(n) })
+		}
+	}
+	return leavers.Wait()
+}
+
+// mayDelete reports whether those who left may be deleted (docs/membership.md, Change the members).
+func mayDelete(m *client.Membership) bool {
+	c := m.Configuration
+	return c.Complete() && c.Count(func(disk paxos.StoreOf) bool {
+		return slices.ContainsFunc(m.Disks, func(d client.SeenDisk) bool {
+			return d.StoreOf == disk && d.Standing == paxos.Member && d.At >= c.At
+		})
+	}) >= int(c.Write)
+}
+
+// change makes a change from its beginning to its end.
+func (o *operator) change(ctx context.Context, change client.MemberChange) error {
+	if err := o.propose(ctx, change); err != nil {
+		return err
+	}
+	return o.complete(ctx, change)
+}
+
+// awaitStatus waits until a node says that it is so.
+func (o *operator) awaitStatus(ctx context.Context, n *node, status string) error {
+	var h client.Health
+	if err := until(ctx, stepLimit, fmt.Sprintf("%s on %s to be %s", n.ID, n.name, status), func() bool {
+		h = client.Health{}
+		return o.c.get(ctx, n, "/health", &h) && h.Status == status
+	}); err != nil {
+		return fmt.Errorf("%w; it is %q: %s", err, h.Status, h.Why)
+	}
+	return nil
+}

@@ -1,0 +1,265 @@
+//go:build linux
+
+package chaos
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"paxos/client"
+	"paxos/paxos"
+)
+
+// step is one thing that the operator does, or that befalls it. Each leaves 3 to 5 acceptors, quorums that can do
+// without one of them, and 2 or 3 learners. None loses more disks than every listed configuration can do without.
+type step struct {
+	name string
+	take func(*operator, context.Context) error
+}
+
+const (
+	fewestAcceptors, mostAcceptors = 3, 5
+	fewestLearners                 = 2
+)
+
+var (
+	learnerStep = step{"a learner comes or goes", (*operator).changeLearners}
+	// The last step needs a disk that one of the others has left.
+	steps = []step{
+		{"add", (*operator).add},
+		{"remove", (*operator).remove},
+		{"replace", (*operator).replace},
+		{"resize quorums", (*operator).resize},
+		learnerStep,
+		{"a disk is emptied", (*operator).emptyDisks},
+		{"a disk is damaged", (*operator).damageDisks},
+		{"a newcomer dies", (*operator).loseNewcomer},
+		{"a learner dies", (*operator).loseLearner},
+		{"two of one id", (*operator).twin},
+		{"an old disk wakes", (*operator).wakeOldDisks},
+	}
+)
+
+// deck is every step once.
+func (o *operator) deck() []step {
+	deck := slices.Clone(steps)
+	o.dice.Shuffle(len(deck)-1, func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
+	return deck
+}
+
+// split draws some of the ids, and gives the others too.
+func (o *operator) split(ids []paxos.NodeID, many int) (drawn, others []paxos.NodeID) {
+	ids = slices.Clone(ids)
+	o.dice.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
+	return ids[:many:many], ids[many:]
+}
+
+// exchange starts newcomers, and gives the change by which they come and some acceptors go.
+func (o *operator) exchange(come, gone int) (change client.MemberChange, newcomers []paxos.NodeID, err error) {
+	change = o.unchanged()
+	_, stay := o.split(change.Acceptors, gone)
+	newcomers, err = o.newcomers(paxos.AcceptorRole, come)
+	change.Acceptors = append(stay, newcomers...)
+	return change, newcomers, err
+}
+
+// changeAcceptors lets acceptors come and go. None of them is lost meanwhile, so the change may be made at once.
+func (o *operator) changeAcceptors(ctx context.Context, come, gone int) error {
+	change, _, err := o.exchange(come, gone)
+	if err != nil {
+		return err
+	}
+	change.AtOnce = gone > 1 && come > 0 || o.dice.IntN(2) == 0
+	return o.change(ctx, change)
+}
+
+func (o *operator) add(ctx context.Context) error {
+	if len(o.current.Disks) == mostAcceptors {
+		if err := o.remove(ctx); err != nil {
+			return err
+		}
+	}
+	return o.changeAcceptors(ctx, 1+o.dice.IntN(mostAcceptors-len(o.current.Disks)), 0)
+}
+
+func (o *operator) remove(ctx context.Context) error {
+	if len(o.current.Disks) == fewestAcceptors {
+		if err := o.add(ctx); err != nil {
+			return err
+		}
+	}
+	return o.changeAcceptors(ctx, 0, 1+o.dice.IntN(len(o.current.Disks)-fewestAcceptors))
+}
+
+// replace replaces up to three acceptors: of three, all.
+func (o *operator) replace(ctx context.Context) error {
+	many := min(1+o.dice.IntN(3), len(o.c.freeHosts(paxos.AcceptorRole)))
+	return o.changeAcceptors(ctx, many, many)
+}
+
+// resize makes one quorum all acceptors but one, and the other one two. The next change sets them back; healing does
+// not.
+func (o *operator) resize(ctx context.Context) error {
+	if len(o.current.Disks) == fewestAcceptors {
+		if err := o.add(ctx); err != nil {
+			return err
+		}
+	}
+	change := o.unchanged()
+	change.Read, change.Write = 2, uint32(len(change.Acceptors)-1)
+	if o.current.Read == 2 || o.current.Write != 2 && o.dice.IntN(2) == 0 {
+		change.Read, change.Write = change.Write, change.Read
+	}
+	return o.change(ctx, change)
+}
+
+func (o *operator) changeLearners(ctx context.Context) error {
+	change := o.unchanged()
+	if len(change.Learners) > fewestLearners {
+		_, change.Learners = o.split(change.Learners, 1)
+		return o.change(ctx, change)
+	}
+	newcomers, err := o.newcomers(paxos.LearnerRole, 1)
+	if err != nil {
+		return err
+	}
+	_, stay := o.split(change.Learners, o.dice.IntN(2))
+	change.Learners = append(stay, newcomers...)
+	return o.change(ctx, change)
+}
+
+func (o *operator) emptyDisks(ctx context.Context) error {
+	return o.loseDisks(ctx, func(id paxos.NodeID, content files) files {
+		o.oldDisks = append(o.oldDisks, oldDisk{id, paxos.AcceptorRole, content})
+		return nil
+	})
+}
+
+// damageDisks flips a bit near the beginning of the identity, or of all segments.
+func (o *operator) damageDisks(ctx context.Context) error {
+	return o.loseDisks(ctx, func(_ paxos.NodeID, content files) files {
+		const offset = 20
+		suffix := []string{"identity", ".wal"}[o.dice.IntN(2)]
+		for name, bytes := range content {
+			if strings.HasSuffix(name, suffix) && len(bytes) > offset {
+				bytes[offset] ^= 1
+			}
+		}
+		return content
+	})
+}
+
+// loseDisks starts as many acceptors as the configuration can do without, or fewer, with what harm leaves of their
+// files. They must heal by themselves.
+func (o *operator) loseDisks(ctx context.Context, harm func(paxos.NodeID, files) files) error {
+	change := o.unchanged()
+	change.Read, change.Write = o.current.Read, o.current.Write
+	change.Renew, _ = o.split(change.Acceptors, 1+o.dice.IntN(len(change.Acceptors)-o.current.Lead()))
+	for _, id := range change.Renew {
+		// A disk that does not know yet that it is listed would wake as one that waits.
+		if err := o.awaitStatus(ctx, o.members[id], "ok"); err != nil {
+			return err
+		}
+	}
+	for _, id := range change.Renew {
+		content, err := o.kill(id)
+		if err != nil {
+			return err
+		}
+		if o.members[id], err = o.launchOn(o.members[id].host, id, harm(id, content)); err != nil {
+			return err
+		}
+	}
+	o.counts[disksHealed] += int64(len(change.Renew))
+	return o.complete(ctx, change)
+}
+
+// loseNewcomer kills a newcomer as soon as it is listed. The change must end without it; the next one replaces it.
+func (o *operator) loseNewcomer(ctx context.Context) error {
+	change, dead, err := o.exchange(1, 1)
+	if err != nil {
+		return err
+	}
+	if err := o.propose(ctx, change); err != nil {
+		return err
+	}
+	if _, err := o.kill(dead[0]); err != nil {
+		return err
+	}
+	if err := o.complete(ctx, change); err != nil {
+		return err
+	}
+	next, err := o.newcomers(paxos.AcceptorRole, 1)
+	if err != nil {
+		return err
+	}
+	change.Acceptors = append(slices.DeleteFunc(change.Acceptors, func(id paxos.NodeID) bool { return id == dead[0] }),
+		next...)
+	return o.change(ctx, change)
+}
+
+// loseLearner kills a learner in the middle of a change, which may need its snapshot, and replaces it at once.
+func (o *operator) loseLearner(ctx context.Context) error {
+	change, _, err := o.exchange(1, 1)
+	if err != nil {
+		return err
+	}
+	next, err := o.newcomers(paxos.LearnerRole, 1)
+	if err != nil {
+		return err
+	}
+	if err := o.propose(ctx, change); err != nil {
+		return err
+	}
+	dead, stay := o.split(change.Learners, 1)
+	content, err := o.kill(dead[0])
+	if err != nil {
+		return err
+	}
+	o.oldDisks = append(o.oldDisks, oldDisk{dead[0], paxos.LearnerRole, content})
+	change.Learners = append(stay, next...)
+	return o.change(ctx, change)
+}
+
+// twin starts a second process under a member's id, with a disk of its own. After a while that one takes over, unless
+// it has already because a fault kept the first one silent.
+func (o *operator) twin(ctx context.Context) error {
+	change := o.unchanged()
+	change.Read, change.Write = o.current.Read, o.current.Write
+	change.Renew, _ = o.split(change.Acceptors, 1)
+	change.AtOnce = true
+	id := change.Renew[0]
+	second, err := o.launch(id, paxos.AcceptorRole, nil)
+	if err != nil {
+		return err
+	}
+	rest(ctx, healAfter+time.Duration(o.dice.Int64N(int64(2*healAfter))))
+	o.members[id] = second
+	return o.change(ctx, change)
+}
+
+// wakeOldDisks starts the disks that were replaced while they were dead, one after the other. Each believes that it is
+// a member, and an acceptor's id may be a member's again.
+func (o *operator) wakeOldDisks(ctx context.Context) error {
+	for _, old := range o.oldDisks {
+		if old.role == paxos.LearnerRole && o.members[old.id] != nil {
+			continue // learners have no store id by which to tell two apart
+		}
+		n, err := o.launch(old.id, old.role, old.files)
+		if err != nil {
+			return err
+		}
+		if old.role == paxos.LearnerRole {
+			rest(ctx, time.Second)
+		} else if err := o.awaitStatus(ctx, n, "left"); err != nil {
+			return err
+		}
+		if err := o.c.retire(n); err != nil {
+			return err
+		}
+	}
+	o.oldDisks = nil
+	return nil
+}
