@@ -81,6 +81,7 @@ func (r *running) awaitRestart(ctx context.Context) error {
 // prepareRestart is called when all files are closed, and the directory is still locked.
 func (r *running) prepareRestart(again *restart) error {
 	r.log.Warn(again.Error())
+	r.stopGossip(unbindLimit)
 	if !again.anew {
 		return nil
 	}

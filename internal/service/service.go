@@ -38,6 +38,9 @@ const (
 	drainLimit    = time.Second
 	requestsLimit = 2 * time.Second
 	leaveLimit    = 500 * time.Millisecond
+	// unbindLimit is for a node that starts anew. Gossip has its port until it has said goodbye, which may take longer
+	// than leaveLimit, and the next life needs that port.
+	unbindLimit = 10 * time.Second
 )
 
 // running is a node on its way up, at work, or on its way down.
@@ -297,12 +300,16 @@ func (r *running) hearOfTheGone() {
 	})
 }
 
-func (r *running) close() {
+func (r *running) stopGossip(limit time.Duration) {
 	if r.gossip != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), leaveLimit)
+		ctx, cancel := context.WithTimeout(context.Background(), limit)
+		defer cancel()
 		_ = r.gossip.Stop(ctx)
-		cancel()
 	}
+}
+
+func (r *running) close() {
+	r.stopGossip(leaveLimit)
 	if r.listener != nil {
 		_ = r.listener.Close()
 	}
