@@ -59,13 +59,6 @@ var settings = map[paxos.RoleName][]string{
 	paxos.LearnerRole:  {"--snapshot-slots", "1000", "--snapshot-bytes", "2097152", "--allow-unsafe-filesystem"},
 }
 
-// changingSettings are added if the members change. Users may write before a new cluster has raised its version; it
-// would then have fixed members for the ten minutes of --raise-after.
-var changingSettings = map[paxos.RoleName][]string{
-	paxos.AcceptorRole: {"--heal-after", healAfter.String()},
-	paxos.LearnerRole:  {"--heal-after", healAfter.String(), "--raise-after", "1ms"},
-}
-
 // newCluster describes a cluster in a directory, and makes its network and its
 // disks. It must be closed, also after an error.
 func newCluster(o Options, dir string, r *report) (*cluster, error) {
@@ -136,8 +129,8 @@ func (c *cluster) newNode(id paxos.NodeID, h *host, program string) *node {
 	if n.data != "" {
 		args = append(args, "--data", n.data)
 	}
-	if c.changing {
-		args = append(args, changingSettings[n.Role]...)
+	if n.data != "" && c.changing {
+		args = append(args, "--heal-after", healAfter.String())
 	}
 	environment := append(os.Environ(), audit.TraceVariable+"="+filepath.Join(c.dir, "trace"))
 	n.command = func() *exec.Cmd {
@@ -253,6 +246,15 @@ func (c *cluster) form(ctx context.Context) error {
 	})
 	if err != nil {
 		return err
+	}
+	if c.changing {
+		// If users write first, the cluster stays at version 1, with fixed members, for --raise-after.
+		if err := until(ctx, time.Minute, "the first configuration to be in the log", func() bool {
+			var h client.Health
+			return c.get(ctx, first, "/health", &h) && h.Configuration != nil && h.Configuration.At > 0
+		}); err != nil {
+			return err
+		}
 	}
 	return c.whole(ctx)
 }

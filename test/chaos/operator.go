@@ -82,7 +82,7 @@ func (o *operator) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer o.client.Close()
-	if err := o.await(ctx, "the first configuration to be in the log", func(m *client.Membership) bool {
+	if err := o.await(ctx, "a learner to show the first configuration", func(m *client.Membership) bool {
 		o.current = m.Configuration
 		return o.current.At > 0
 	}); err != nil {
