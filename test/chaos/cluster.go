@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -32,6 +33,9 @@ type cluster struct {
 	seeds  []local.Node // the first nodes, which the flags of all nodes name
 	place  place
 	http   *http.Client
+
+	// fragile says that a member is lost for good, and not yet replaced: one more fault may leave no quorum.
+	fragile atomic.Bool
 
 	mu    sync.Mutex
 	nodes []*node // in service; a change makes a new list

@@ -21,7 +21,8 @@ type nemesis struct {
 	c      *cluster
 	dice   *rand.Rand
 	broken map[paxos.RoleName]broken
-	counts map[string]int64 // of faults, by what was done and to whom
+	mended map[paxos.RoleName]time.Time // when the last fault of a role ended
+	counts map[string]int64             // of faults, by what was done and to whom
 	phases int64
 	failed error // the nemesis' own trouble: it cannot go on
 }
@@ -53,7 +54,8 @@ var (
 )
 
 func newNemesis(c *cluster, dice *rand.Rand) *nemesis {
-	return &nemesis{c: c, dice: dice, broken: map[paxos.RoleName]broken{}, counts: map[string]int64{}}
+	return &nemesis{c: c, dice: dice, broken: map[paxos.RoleName]broken{}, counts: map[string]int64{},
+		mended: map[paxos.RoleName]time.Time{}}
 }
 
 // deck is every fault of these kinds once on each whom it may hit, in an order
@@ -153,8 +155,10 @@ func (n *nemesis) strikes(ctx context.Context, kinds []string, length time.Durat
 	ticker := time.NewTicker(20 * time.Millisecond)
 	defer ticker.Stop()
 	lasts, next := n.lasts(length), time.Now()
+	limit := next.Add(patience * length)
+	goesOn := func() bool { return lasts() || len(kinds) == 1 && n.unplayed(kinds) && time.Now().Before(limit) }
 	var deck []card
-	for now := next; lasts() && n.failed == nil && ctx.Err() == nil; now = <-ticker.C {
+	for now := next; goesOn() && n.failed == nil && ctx.Err() == nil; now = <-ticker.C {
 		n.mend(now)
 		if len(deck) == 0 {
 			deck = n.deck(kinds)
@@ -178,6 +182,7 @@ func (n *nemesis) mend(now time.Time) {
 			n.must(b.mend())
 			b.victim.claim.Unlock()
 			delete(n.broken, role)
+			n.mended[role] = time.Now()
 		}
 	}
 }
@@ -193,11 +198,28 @@ func (n *nemesis) must(err error) {
 func (n *nemesis) strike(ctx context.Context, deck []card) []card {
 	for i, k := range deck {
 		role := roleOf(k.whom)
-		if _, busy := n.broken[role]; !busy && n.hit(ctx, k, role) {
+		if _, busy := n.broken[role]; !busy && !n.spares(role) && n.hit(ctx, k, role) {
 			return append(deck[:i:i], deck[i+1:]...)
 		}
 	}
 	return deck
+}
+
+// respite is enough for an election and for healing.
+const respite = 3 * healAfter
+
+// spares reports whether a role is left alone for now. While a member is lost, faults that follow each other without a
+// gap would leave no quorum for a whole phase.
+func (n *nemesis) spares(role paxos.RoleName) bool {
+	return (role == paxos.AcceptorRole || role == paxos.LearnerRole) && n.c.fragile.Load() &&
+		time.Since(n.mended[role]) < respite
+}
+
+// unplayed reports whether a way of breaking of these kinds has not happened yet.
+func (n *nemesis) unplayed(kinds []string) bool {
+	return slices.ContainsFunc(kinds, func(kind string) bool {
+		return slices.ContainsFunc(ways[kind].how, func(how string) bool { return n.counts["fault: "+how] == 0 })
+	})
 }
 
 func roleOf(whom string) paxos.RoleName {

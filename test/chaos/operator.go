@@ -100,6 +100,7 @@ func (o *operator) run(ctx context.Context) (err error) {
 			if err := s.take(o, ctx); err != nil {
 				return fmt.Errorf("in the step %q: %w", s.name, err)
 			}
+			o.c.fragile.Store(false)
 			o.counts["members: "+s.name]++
 			c := o.current
 			o.c.report.Logf("step %q took %v: configuration %d has %v, quorums %d and %d, and %v", s.name,
@@ -158,6 +159,7 @@ func (o *operator) newcomers(role paxos.RoleName, many int) (ids []paxos.NodeID,
 
 // kill ends a member for good, and gives its files.
 func (o *operator) kill(id paxos.NodeID) (files, error) {
+	o.c.fragile.Store(true)
 	if err := o.c.retire(o.members[id]); err != nil {
 		return nil, err
 	}
@@ -184,7 +186,8 @@ func (o *operator) await(ctx context.Context, what string, ok func(*client.Membe
 		return ok(&m)
 	})
 	if err != nil {
-		return fmt.Errorf("%w; last seen: %+v, holders %v, disks %+v", err, last.Configuration, last.Holders, last.Disks)
+		return fmt.Errorf("%w; last seen: %+v, holders %v, disks %+v",
+			err, last.Configuration, last.Holders, last.Disks)
 	}
 	return nil
 }
