@@ -73,49 +73,32 @@ func (c *cluster) freeHosts(role paxos.RoleName) []*host {
 // files are the contents of a data directory, by name.
 type files map[string][]byte
 
-// fileNames lists the data directory without its lock, which is no data.
-func (h *host) fileNames() (names []string, err error) {
-	entries, err := os.ReadDir(h.data)
-	for _, e := range entries {
-		if e.Name() != "LOCK" {
-			names = append(names, e.Name())
-		}
-	}
-	return names, err
-}
-
 // readFiles reads the data directory. No node may be in service on the host.
 func (h *host) readFiles() (files, error) {
-	names, err := h.fileNames()
+	if h.disk != nil {
+		return h.disk.Files()
+	}
+	entries, err := os.ReadDir(h.data)
 	if err != nil {
 		return nil, err
 	}
 	all := files{}
-	for _, name := range names {
-		if all[name], err = os.ReadFile(filepath.Join(h.data, name)); err != nil {
+	for _, e := range entries {
+		if all[e.Name()], err = os.ReadFile(filepath.Join(h.data, e.Name())); err != nil {
 			return nil, err
 		}
 	}
 	return all, nil
 }
 
-// setFiles makes these files all that the data directory has, durably. No node may be in service on the host.
+// setFiles makes these files all that the data directory has. No node may be in service on the host.
 func (h *host) setFiles(all files) error {
-	names, err := h.fileNames()
-	for _, name := range names {
-		err = errors.Join(err, os.Remove(filepath.Join(h.data, name)))
+	if h.disk != nil {
+		return h.disk.SetFiles(all)
 	}
+	err := errors.Join(os.RemoveAll(h.data), os.Mkdir(h.data, 0o700))
 	for name, content := range all {
-		path := filepath.Join(h.data, name)
-		err = errors.Join(err, os.WriteFile(path, content, 0o600), syncPath(path))
+		err = errors.Join(err, os.WriteFile(filepath.Join(h.data, name), content, 0o600))
 	}
-	return errors.Join(err, syncPath(h.data))
-}
-
-func syncPath(path string) error {
-	f, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
+	return err
 }
