@@ -21,7 +21,8 @@ type nemesis struct {
 	c      *cluster
 	dice   *rand.Rand
 	broken map[paxos.RoleName]broken
-	counts map[string]int64 // of faults, by what was done and to whom
+	mended map[paxos.RoleName]time.Time // when the last fault of a role ended
+	counts map[string]int64             // of faults, by what was done and to whom
 	phases int64
 	failed error // the nemesis' own trouble: it cannot go on
 }
@@ -31,8 +32,9 @@ type card struct{ how, whom string }
 
 // broken is a node that a fault has hit, and when it is mended.
 type broken struct {
-	until time.Time
-	mend  func() error
+	victim *node // which is claimed until then
+	until  time.Time
+	mend   func() error
 }
 
 // Faults are the kinds of faults, each of which has a phase of its own.
@@ -52,7 +54,8 @@ var (
 )
 
 func newNemesis(c *cluster, dice *rand.Rand) *nemesis {
-	return &nemesis{c: c, dice: dice, broken: map[paxos.RoleName]broken{}, counts: map[string]int64{}}
+	return &nemesis{c: c, dice: dice, broken: map[paxos.RoleName]broken{}, counts: map[string]int64{},
+		mended: map[paxos.RoleName]time.Time{}}
 }
 
 // deck is every fault of these kinds once on each whom it may hit, in an order
@@ -152,8 +155,10 @@ func (n *nemesis) strikes(ctx context.Context, kinds []string, length time.Durat
 	ticker := time.NewTicker(20 * time.Millisecond)
 	defer ticker.Stop()
 	lasts, next := n.lasts(length), time.Now()
+	limit := next.Add(patience * length)
+	goesOn := func() bool { return lasts() || len(kinds) == 1 && n.unplayed(kinds) && time.Now().Before(limit) }
 	var deck []card
-	for now := next; lasts() && n.failed == nil && ctx.Err() == nil; now = <-ticker.C {
+	for now := next; goesOn() && n.failed == nil && ctx.Err() == nil; now = <-ticker.C {
 		n.mend(now)
 		if len(deck) == 0 {
 			deck = n.deck(kinds)
@@ -175,7 +180,9 @@ func (n *nemesis) mend(now time.Time) {
 	for role, b := range n.broken {
 		if now.After(b.until) {
 			n.must(b.mend())
+			b.victim.claim.Unlock()
 			delete(n.broken, role)
+			n.mended[role] = time.Now()
 		}
 	}
 }
@@ -191,12 +198,28 @@ func (n *nemesis) must(err error) {
 func (n *nemesis) strike(ctx context.Context, deck []card) []card {
 	for i, k := range deck {
 		role := roleOf(k.whom)
-		if _, busy := n.broken[role]; !busy {
-			n.hit(ctx, k, role)
+		if _, busy := n.broken[role]; !busy && !n.spares(role) && n.hit(ctx, k, role) {
 			return append(deck[:i:i], deck[i+1:]...)
 		}
 	}
 	return deck
+}
+
+// respite is enough for an election and for healing.
+const respite = 3 * healAfter
+
+// spares reports whether a role is left alone for now. While a member is lost, faults that follow each other without a
+// gap would leave no quorum for a whole phase.
+func (n *nemesis) spares(role paxos.RoleName) bool {
+	return (role == paxos.AcceptorRole || role == paxos.LearnerRole) && n.c.fragile.Load() &&
+		time.Since(n.mended[role]) < respite
+}
+
+// unplayed reports whether a way of breaking of these kinds has not happened yet.
+func (n *nemesis) unplayed(kinds []string) bool {
+	return slices.ContainsFunc(kinds, func(kind string) bool {
+		return slices.ContainsFunc(ways[kind].how, func(how string) bool { return n.counts["fault: "+how] == 0 })
+	})
 }
 
 func roleOf(whom string) paxos.RoleName {
@@ -209,8 +232,8 @@ func roleOf(whom string) paxos.RoleName {
 	return paxos.RoleName(whom)
 }
 
-// hit does what the card says.
-func (n *nemesis) hit(ctx context.Context, k card, role paxos.RoleName) {
+// hit does what the card says, unless the operator is at work on the victim.
+func (n *nemesis) hit(ctx context.Context, k card, role paxos.RoleName) bool {
 	nodes := n.c.of(role)
 	victim := nodes[n.dice.IntN(len(nodes))]
 	if k.whom == "leader" {
@@ -221,7 +244,10 @@ func (n *nemesis) hit(ctx context.Context, k card, role paxos.RoleName) {
 			k.whom = "proposer" // nobody leads at the moment; hit somebody
 		}
 	}
-	b := broken{until: time.Now().Add(n.between(200*time.Millisecond, 1200*time.Millisecond))}
+	if !victim.tryClaim() {
+		return false
+	}
+	b := broken{victim: victim, until: time.Now().Add(n.between(200*time.Millisecond, 1200*time.Millisecond))}
 	b.mend = func() error { return n.c.start(victim) }
 	switch k.how {
 	case "kill":
@@ -239,6 +265,7 @@ func (n *nemesis) hit(ctx context.Context, k card, role paxos.RoleName) {
 	}
 	n.broken[role] = b
 	n.count(k.how, k.whom)
+	return true
 }
 
 func (n *nemesis) count(how, whom string) {
