@@ -9,9 +9,9 @@ import (
 )
 
 // faultMembers does what operators do, with less care than paxosctl, and what happens to them meanwhile.
-func (w *World) faultMembers(f *Fault, h *host, done *deed) bool {
+func (w *World) faultMembers(f *Fault, done *deed) bool {
 	c := w.members().Configuration
-	if c == nil || w.calm {
+	if c == nil || w.calm || w.recovering() {
 		return false
 	}
 	d := rand.New(rand.NewPCG(f.Dice, 0x09e7))
@@ -21,7 +21,8 @@ func (w *World) faultMembers(f *Fault, h *host, done *deed) bool {
 	case NewcomerDies:
 		return w.newcomerDies(d, c)
 	case LearnerDies:
-		if h = w.byID[c.Learners[d.IntN(len(c.Learners))]][0]; !w.isDoomed(h) {
+		h := w.byID[c.Learners[d.IntN(len(c.Learners))]][0]
+		if !w.isDoomed(h) {
 			return false
 		}
 		w.kill(h)
@@ -32,8 +33,37 @@ func (w *World) faultMembers(f *Fault, h *host, done *deed) bool {
 	case LongAgo:
 		w.cutOffTogether(d, c, done)
 		return true
+	case Rival:
+		w.changes.rival = true
+		return true
+	case Unaware:
+		done.unaware, done.longer = w.byID[c.Learners[d.IntN(len(c.Learners))]][0], 3*second
+		done.unaware.unaware++
+		return true
 	}
 	return false
+}
+
+// callRival does the fault Rival. To stand is always safe, and the other proposer may do so in the configuration
+// before, with a higher number.
+func (w *World) callRival(p *process, ballot paxos.Ballot) {
+	if !w.changes.rival || w.calm {
+		return
+	}
+	if to := w.hosts[w.scenario.Acceptors+w.dice.IntN(w.scenario.Proposers)]; to != p.host {
+		w.changes.rival = false
+		w.counts.Faults[Rival]++
+		w.post(p, w.now, p.role.Header().Envelope(to.id, paxos.Handover{Ballot: ballot}))
+	}
+}
+
+// misses reports whether a message is kept from a learner by the fault Unaware.
+func (p *process) misses(m paxos.Message) bool {
+	if p.host.unaware == 0 || p.world.calm || m.Kind() == paxos.KindHighestIs {
+		return false
+	}
+	c := p.learner.Known().Configuration
+	return c != nil && c.Since == 0
 }
 
 // drawSet draws the members that follow the present ones.
