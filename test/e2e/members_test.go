@@ -137,6 +137,7 @@ func (w *world) emptyDisks(nodes ...paxos.NodeID) {
 func recovery(w *world) {
 	const prefix = "e2e/recovery/"
 	acceptors := of(paxos.AcceptorRole)
+	w.deploy() // with another image the script would restart the learners later, and their memory would be gone
 	l := w.write(2)
 	for i := range 10 {
 		w.put(fmt.Sprintf("%s%d", prefix, i), "before")
