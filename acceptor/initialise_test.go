@@ -149,7 +149,7 @@ func TestALostDiskIsNeverMadeAMemberAgain(t *testing.T) {
 			w.ask(asked)
 			w.pass(130)
 		}
-		if s := w.nodes[lost].Status(); s.Standing == paxos.Member || !strings.Contains(s.Why, "lost disk never votes") {
+		if s := w.nodes[lost].Status(); s.Standing == paxos.Member || !strings.Contains(s.Why, "taken in as a new one") {
 			t.Errorf("%s lost its disk: %+v", lost, s)
 		}
 		if len(w.failures) > 0 {
@@ -304,7 +304,7 @@ func TestAFormingAcceptorIsEnrolledOnlyWithItsOwnDiskAndCluster(t *testing.T) {
 func TestABlankAcceptorThatHearsOfAMemberFormsForNobody(t *testing.T) {
 	a := acceptor.New(configOf("a2"), paxos.Identity{})
 	step(a, "a3", paxos.Formed{Standing: paxos.Member, Current: cluster, Store: 13})
-	if why := a.Why(); !strings.Contains(why, "a lost disk never votes") {
+	if why := a.Why(); !strings.Contains(why, "taken in as a new one") {
 		t.Errorf("it says: %s", why)
 	}
 	out := step(a, "a1", paxos.Form{NewCluster: cluster, NewConfig: config})

@@ -36,9 +36,13 @@ func (a *Acceptor) tell(from paxos.NodeID, m paxos.Survey) {
 	if a.gone {
 		silent = paxos.NobodyListens
 	}
+	stores := a.identity.Stores
+	if c := a.identity.Configuration; c != nil && from.IsLocal() {
+		stores = c.Disks // for programs that know of no configurations
+	}
 	a.send(from, paxos.Surveyed{
-		Question: m.Question, Standing: a.standing(), Why: a.Why(), Store: a.identity.Store, Life: a.life(), Stores: a.identity.Stores,
-		Promise: a.promise, Led: a.led, Silent: silent, Chosen: a.chosen, Floor: a.floor,
+		Question: m.Question, Standing: a.standing(), Why: a.Why(), Store: a.identity.Store, Life: a.life(),
+		Stores: stores, Promise: a.promise, Led: a.led, Silent: silent, Chosen: a.chosen, Floor: a.floor,
 		Configuration: a.identity.Configuration,
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -44,12 +45,31 @@ func (a *app) initialise() *cobra.Command {
 			return err
 		}
 		a.changes("the cluster %s is initialised", made.Cluster)
+		if made.Progress == "done" {
+			a.awaitVersion(ctx, p)
+		}
 		return a.print(made, func(row func(...any)) {
 			row("CLUSTER", "INITIALISED")
 			row(made.Cluster, map[string]string{"done": "now", "already": "before"}[made.Progress])
 		})
 	}
 	return cmd
+}
+
+// awaitVersion waits a moment for a new cluster to take the newest version. Once something is stored, that would have
+// to wait for --raise-after, and until then no disk heals.
+func (a *app) awaitVersion(ctx context.Context, p *place) {
+	ctx, cancel := context.WithTimeout(ctx, 2*answerLimit)
+	defer cancel()
+	learners, _ := a.ofRole(ctx, p, paxos.LearnerRole) // init may know of the acceptors alone
+	ticker := time.NewTicker(changeLookEvery)
+	defer ticker.Stop()
+	for slices.ContainsFunc(learners, func(address string) bool {
+		h, err := p.Health(ctx, address)
+		return err == nil && h.ClusterVersion != nil && h.ClusterVersion.Next != 0
+	}) {
+		<-ticker.C
+	}
 }
 
 // formPatience is how long the acceptors may take to form a cluster.

@@ -18,6 +18,7 @@ const (
 	changePatience   = 5 * time.Minute // learners save the whole state for each step
 	newcomerPatience = 5 * time.Second // for a node that has just started to find its cluster
 	changeLookEvery  = 20 * time.Millisecond
+	changeQuiet      = 3 * time.Second // after which the command says what it waits for
 )
 
 // memberChange is a change of members on its way.
@@ -117,8 +118,11 @@ func (c *memberChange) refresh(ctx context.Context) error {
 func (c *memberChange) await(ctx context.Context, what string, done func() bool) error {
 	ticker := time.NewTicker(changeLookEvery)
 	defer ticker.Stop()
+	long := time.After(changeQuiet)
 	for looked := time.Now(); !done(); {
 		select {
+		case <-long:
+			c.note("waiting for %s; paxosctl member list shows who is missing", what)
 		case <-ctx.Done():
 			return failed(ExitUnknown, "the same command goes on; paxosctl member list shows who is missing",
 				"the time is up; still waiting for %s", what)

@@ -91,7 +91,7 @@ func TestACrashWhileADiskIsPutAsideLeavesItWholeDamagedOrNew(t *testing.T) {
 	old := memfs.NewWith(dir)
 	_, err := live(old, 0) // several segments
 	testutil.Must(t, err)
-	saved := dir + "/1.snapshot" // stands for a learner's data, whose loss nothing else would show
+	saved := dir + "/1.snapshot" // stands for a learner's data, with which it cannot start without an identity
 	testutil.Must(t, old.Put(saved, nil))
 	waiting := paxos.Identity{Standing: paxos.Waiting, Cluster: paxos.ClusterID{2}, Node: "a1", Store: 12,
 		Config: config, Configuration: listing}
@@ -116,13 +116,25 @@ func TestACrashWhileADiskIsPutAsideLeavesItWholeDamagedOrNew(t *testing.T) {
 			if seen[state]++; done && state != last {
 				t.Errorf("it had ended, and the disk is %s", state)
 			}
-			if state == "whole" && !slices.Contains(disk.Files(), saved) {
-				t.Error("the disk looks whole, and has lost a snapshot")
+			if state != "whole" && slices.Contains(disk.Files(), saved) {
+				t.Error("a snapshot has outlived its identity")
 			}
 			if testutil.Must(t, anew(disk)); stateOf(disk) != last {
 				t.Errorf("a second try does not make a disk %s that was %s", last, state)
 			}
 		})
 		wantSeen(t, seen, slices.Compact([]string{"blank", "damaged", max(last, "damaged"), "whole"})...)
+	}
+}
+
+func TestWhatWasPutAsideBeforeIsKept(t *testing.T) {
+	disk := memfs.NewWith(dir)
+	for range 3 {
+		testutil.Must(t, disk.Put(dir+"/1.snapshot", nil))
+		testutil.Must(t, node.BeginAnew(disk, dir, nil))
+	}
+	want := []string{dir + "/1.snapshot.2.aside", dir + "/1.snapshot.3.aside", dir + "/1.snapshot.aside"}
+	if got := slices.Sorted(slices.Values(disk.Files())); !slices.Equal(got, want) {
+		t.Errorf("the files are %v", got)
 	}
 }

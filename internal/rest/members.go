@@ -113,6 +113,12 @@ func (s *Server) plan(ask *client.MemberChange, question paxos.Number) (change p
 	if why := s.behind(); why != "" {
 		return change, false, store.BehindError(why)
 	}
+	for _, d := range s.parts.Learner.Disks(question) {
+		if d.At >= s.parts.Learner.Applied() {
+			return change, false, store.BehindError("the members have changed, and this learner has not applied that " +
+				"yet")
+		}
+	}
 	change, err = s.parts.Learner.Plan(&learner.Wanted{Acceptors: ask.Acceptors, Learners: ask.Learners,
 		Renew: ask.Renew, Read: ask.Read, Write: ask.Write, AtOnce: ask.AtOnce}, question)
 	switch {

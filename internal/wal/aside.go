@@ -1,6 +1,7 @@
 package wal
 
 import (
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -9,26 +10,27 @@ import (
 // AsideSuffix ends the names of files that a node has put aside. Nothing reads them; people may delete them.
 const AsideSuffix = ".aside"
 
-// PutAside makes a data directory blank and deletes nothing: it renames the identity, the journal, and the files with
-// the given endings. The identity goes first. So what a crash leaves is damage, and never a disk that has forgotten
-// something and looks whole.
+// PutAside makes a data directory blank and deletes nothing. It renames the files with the given endings, then the
+// identity, then the journal. So a crash leaves a learner that can start, or an acceptor that is damaged, and never one
+// that has forgotten something and looks whole.
 func PutAside(fsys FS, dir string, endings ...string) error {
 	names, err := fsys.ReadDir(dir)
 	if err != nil {
 		return err
 	}
-	isIdentity := func(name string) bool { return name == identityName }
-	isData := func(name string) bool {
-		return slices.ContainsFunc(append(endings, segmentSuffix), func(end string) bool {
-			return strings.HasSuffix(name, end)
-		})
+	suffix := AsideSuffix
+	taken := func(name string) bool { return slices.Contains(names, name+suffix) }
+	for n := 2; slices.ContainsFunc(names, taken); n++ {
+		suffix = fmt.Sprintf(".%d%s", n, AsideSuffix)
 	}
-	for _, is := range []func(string) bool{isIdentity, isData} {
+	for _, ends := range [][]string{endings, {identityName}, {segmentSuffix}} {
 		for _, name := range names {
-			if path := filepath.Join(dir, name); is(name) {
-				if err := fsys.Rename(path, path+AsideSuffix); err != nil {
-					return err
-				}
+			if !slices.ContainsFunc(ends, func(end string) bool { return strings.HasSuffix(name, end) }) {
+				continue
+			}
+			path := filepath.Join(dir, name)
+			if err := fsys.Rename(path, path+suffix); err != nil {
+				return err
 			}
 		}
 		if err := fsys.SyncDir(dir); err != nil {

@@ -77,6 +77,9 @@ const fillsTheHistory = "its writes would crowd out the history that later lines
 // needsABucket is why a line is not run that would ask somebody's bucket.
 const needsABucket = "it needs a bucket: internal/ctl runs it with one"
 
+// changesMembers is why a line is not run that would take nodes from the lines after it.
+const changesMembers = "later lines need the first members: test/integration changes them"
+
 // expectation is what a command line does that is not the rule.
 type expectation struct {
 	page, line string
@@ -143,6 +146,7 @@ var plan = []expectation{
 	{page: ladderPage, line: "go run ./cmd/crash", elsewhere: "it takes a minute; test/crash runs it with fewer states"},
 	{page: ladderPage, line: "go run ./cmd/crash -at learner:7", contains: []string{"nothing is wrong"}},
 	{page: ladderPage, line: "go run ./cmd/model -short", elsewhere: "it takes a minute; package model has a test of it"},
+	{page: ladderPage, line: "go run ./cmd/model -members -short", elsewhere: ".ci/run runs it"},
 	{page: ladderPage, line: "go run ./cmd/model -campaigns 1,1 -commands 2 -own -slots 2 -window 1 -crashes 1 -restarts 0 -beats=false -depth 25 -memory 10240 -complete", elsewhere: "it takes minutes and gigabytes; the short form has the same space with fewer steps"},
 	{page: ladderPage, line: "go run ./cmd/sim -seeds 20", contains: []string{" 20  seeds\n", " 0  violations\n"}},
 	{page: ladderPage, line: "go run ./cmd/sim -seed 17 -v", contains: []string{"THE CORE HEALS", "ALL HEALS", " 0  violations\n"}},
@@ -184,6 +188,20 @@ var plan = []expectation{
 	{page: manual, line: `curl -s -X POST $(paxosctl leader -o json | jq -r .address)/propose -d '{"value":"x"}'`, contains: []string{`"placed":`}},
 	{page: manual, line: "paxosctl local up --detach --data /var/tmp/paxos --port-offset 100", contains: []string{" leads"},
 		after: "paxosctl local down --data /var/tmp/paxos && paxosctl local down"}, // what follows -- wants nodes that do not run
+	{page: manual, line: "paxosctl member add acceptor4 acceptor5", elsewhere: changesMembers},
+	{page: manual, line: "paxosctl member add learner3", elsewhere: changesMembers},
+	{page: manual, line: "paxosctl member remove acceptor1", elsewhere: changesMembers},
+	{page: manual, line: "paxosctl member remove acceptor4 acceptor5", elsewhere: changesMembers},
+	{page: manual, line: "paxosctl member replace acceptor1=acceptor6", elsewhere: changesMembers},
+	{page: manual, line: "paxosctl member replace acceptor1=acceptor4 learner1=learner3", elsewhere: changesMembers},
+	{page: manual, line: "paxosctl member replace acceptor2", elsewhere: changesMembers},
+	{page: manual, line: "paxosctl member quorum --read 4 --write 2", exit: 2}, // there are three
+	{page: manual, line: "paxosctl local add acceptor4 acceptor5", after: "paxosctl local remove acceptor4 acceptor5"},
+	{page: manual, line: "paxosctl local remove acceptor1", exit: 4}, // it is still a member
+	{page: manual, line: "paxosctl recover", exit: 4},                // nothing is lost
+	{page: manual, line: "paxosctl recover --accept-loss", exit: 4},
+	{page: manual, line: "paxosctl recover --accept-loss --without learner2 --onto acceptor1,acceptor4,acceptor5",
+		exit: 4},
 	{page: manual, line: "paxosctl explain --context kind-paxos", elsewhere: needsKubernetes},
 	{page: manual, line: "paxosctl logs --follow --kind prepare,promise,elected", endless: true},
 	{page: manual, line: "paxosctl outcome order-4711", exit: 3},                // no such key was used

@@ -66,7 +66,8 @@ func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
 		if n.Role == paxos.AcceptorRole || n.Role == paxos.LearnerRole {
 			dirs[n.ID] = m.DataDir(n.ID)
 			m.await(n.ID, string(n.ID)+" has heard of it", func(id paxos.NodeID) string {
-				if s, _, err := wal.ReadIdentity(wal.OS(), dirs[id]); err != nil || s.Version != 2 {
+				if s, _, err := wal.ReadIdentity(wal.OS(), dirs[id]); err != nil || s.Version != 2 ||
+					n.Role == paxos.AcceptorRole && s.Configuration == nil {
 					return "its identity does not say so: " + errorText(err)
 				}
 				return ""
@@ -78,8 +79,9 @@ func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
 		before := files(t, dir)
 		n, _ := m.Node(id)
 		said := startOld(t, old, n, dir)
-		if !strings.Contains(said, "needs release 2 or a later one") || strings.Contains(said, "damaged") ||
-			strings.Contains(said, "emptied") {
+		cause := map[paxos.RoleName]string{paxos.LearnerRole: "needs release 2 or a later one",
+			paxos.AcceptorRole: "format 2 is unknown here"}[n.Role]
+		if !strings.Contains(said, cause) || strings.Contains(said, "emptied") {
 			t.Errorf("the last release's %s says %s", id, said)
 		}
 		if !maps.Equal(before, files(t, dir)) {
