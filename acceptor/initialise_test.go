@@ -149,7 +149,8 @@ func TestALostDiskIsNeverMadeAMemberAgain(t *testing.T) {
 			w.ask(asked)
 			w.pass(130)
 		}
-		if s := w.nodes[lost].Status(); s.Standing == paxos.Member || !strings.Contains(s.Why, "taken in as a new one") {
+		if s := w.nodes[lost].Status(); s.Standing == paxos.Member ||
+			!strings.Contains(s.Why, "taken in as a new one") {
 			t.Errorf("%s lost its disk: %+v", lost, s)
 		}
 		if len(w.failures) > 0 {

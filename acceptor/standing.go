@@ -75,7 +75,8 @@ func (a *Acceptor) Why() string {
 		return "this disk has left the cluster for good: it may be deleted"
 	case a.identity.Standing == paxos.Waiting && a.known.Done() && a.known.Configuration.ListsAcceptor(a.cfg.Node):
 		return fmt.Sprintf("this disk is new, and waits to take the place of the one that %s had: that happens by "+
-			"itself after --heal-after, or now by paxosctl member replace %[1]s", a.cfg.Node)
+			"itself after --heal-after, or now by paxosctl member replace %[1]s, once the last change of members is "+
+			"complete", a.cfg.Node)
 	case a.identity.Standing == paxos.Waiting:
 		return fmt.Sprintf("this disk is new, and waits to be made a member: paxosctl member add %s", a.cfg.Node)
 	case a.identity.Standing == paxos.Blank:

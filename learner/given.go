@@ -35,6 +35,8 @@ func (l *Learner) installGiven(from paxos.NodeID, m paxos.InstallState) {
 		why = "another state is being written here"
 	case l.next > 1 || s.kept.Slot > 0:
 		why = fmt.Sprintf("this learner has a state already, of slot %d", l.next-1)
+	case l.adopt.Done() && m.NamesMembers:
+		why = "the cluster is there, and only its log may change its members"
 	case last == 0 || m.Cluster.IsZero():
 		why = "a cluster begins from a state of a slot, and has an id"
 	}

@@ -124,3 +124,14 @@ func TestAStateForWhichTheDiskHasNoRoomChangesNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestAGivenStateDoesNotChangeTheMembersOfALivingCluster(t *testing.T) {
+	d := newBlank(t, &machine{}, asIs)
+	for _, id := range []paxos.NodeID{"a1", "a2"} {
+		d.from(id, paxos.Surveyed{Standing: paxos.Member, Store: paxos.StoreIn(stores, id), Stores: stores})
+	}
+	d.from("local-1", paxos.InstallState{Cluster: cluster, State: frozen{501}, NamesMembers: true})
+	if m := d.installed("local-1"); !strings.Contains(m.Why, "only its log") {
+		t.Errorf("it answers %+v", m)
+	}
+}

@@ -133,6 +133,8 @@ type InstallState struct {
 	Cluster ClusterID
 	Config  Stamp // for the snapshot's header; zero for that of the seeds
 	State   State
+	// NamesMembers says that the state has a configuration, as one of paxosctl recover has.
+	NamesMembers bool
 }
 
 // StateInstalled answers InstallState: the snapshot of Slot with this digest is on

@@ -259,6 +259,8 @@ type Status struct {
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
 	// MovedMillis is for how long it proposed nothing at most, if it came to lead by a move to another configuration.
 	MovedMillis paxos.Number `json:"moved_ms,omitempty"`
+	// Retired says that it stands for election no more.
+	Retired bool `json:"retired,omitempty"`
 }
 
 // Status gives the inner state.
@@ -267,7 +269,7 @@ func (p *Proposer) Status() Status {
 		Phase: p.phase, Leading: p.phase == Leading, Cluster: p.adopt.Cluster, Ballot: p.ballot, Leader: p.leader(),
 		Chosen: p.chosen, Next: p.next, InFlight: len(p.flight), Waiting: p.queue.len(),
 		Answering: p.answering(), Needed: p.needed(), Fresh: p.phase != Leading && p.fresh(),
-		Acceptors: p.acceptors(), Configuration: p.adopt.Configuration,
+		Acceptors: p.acceptors(), Configuration: p.adopt.Configuration, Retired: p.stopping != nil,
 		MovedMillis: paxos.Number(p.moved) * paxos.Number(p.cfg.TickMillis),
 	}
 }

@@ -162,7 +162,8 @@ var explainScenes = map[string]explainScene{
 		h.blank("acceptor1", "acceptor2", "acceptor3")
 	}, ExitUnavailable},
 	"lost-disk": {func(h *hamlet) {
-		const why = "this disk is blank, and acceptor2 is a member of cluster 07: a lost disk never votes"
+		const why = "this disk is blank, and acceptor2 is a member of cluster 07: it is taken in as a new one when " +
+			"that has version 2"
 		h.health["acceptor1"].Status, h.health["acceptor1"].Why = "mute", why
 		h.state["acceptor1"] = map[string]any{"standing": "blank"}
 		h.everyProposerSees("acceptor1", map[string]any{"heard": true, "silent_ms": "200", "standing": "blank", "why": why})

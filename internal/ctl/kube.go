@@ -260,7 +260,7 @@ func (a *app) whomToScale(err error) string {
 
 // ownVerb is a command line of ours in a text, and whether it says already where
 // the cluster is.
-var ownVerb = regexp.MustCompile(`\bpaxosctl (?:(?:user|role|auth|lease) )?[a-z][a-z-]*( --kube| --context)?`)
+var ownVerb = regexp.MustCompile(`\bpaxosctl (?:(?:user|role|auth|lease|member) )?[a-z][a-z-]*( --kube| --context)?`)
 
 // here is a text with the command lines of ours as they are to be typed for the
 // place that was spoken to.

@@ -202,7 +202,7 @@ func TestNothingIsConcludedFromNodesThatWereNotAsked(t *testing.T) {
 	}
 }
 
-// TestALostClaimIsMadeAnewForALearnerOnly: an acceptor with an empty disk never votes.
+// TestALostClaimIsMadeAnewForALearnerOnly: an acceptor's own disk may still be found.
 func TestALostClaimIsMadeAnewForALearnerOnly(t *testing.T) {
 	t.Chdir(t.TempDir())
 	h := newHamlet(t)

@@ -30,6 +30,9 @@ type memberChange struct {
 	asked  string            // the address of that learner
 	retire []target          // proposers
 	steps  []memberStep
+	// expected are the members as this command found or made them. Any others are somebody else's work.
+	expected paxos.Set
+	last     bool // its last step is in the log
 }
 
 // memberStep is a configuration that was made.
@@ -138,15 +141,15 @@ func (c *memberChange) await(ctx context.Context, what string, done func() bool)
 
 // run takes steps until the members are those that are wanted.
 func (c *memberChange) run(ctx context.Context, want client.MemberChange) error {
-	for _, t := range c.retire {
-		if err := c.place.Retire(ctx, t.Address); err != nil {
-			return err
-		}
-		c.changes("%s stands for election no more", t.ID)
-		c.say("%s leads no more, and stands for election no more: it may be stopped", t.ID)
+	if err := c.retireAll(ctx); err != nil {
+		return err
 	}
 	first := c.now.Configuration
-	for !c.has(&want, first) {
+	for c.expected = first.Set; !c.last && !c.has(&want, first); {
+		if now := c.now.Configuration; !sameNodes(&now.Set, &c.expected) {
+			return failed(ExitConflict, "look at paxosctl member list; if it is still wanted, say the same again",
+				"somebody else has changed the members: configuration %d has %s", now.Number, aboutSet(&now.Set))
+		}
 		if now := c.now.Configuration; !now.Complete() && !(now.Since != 0 && c.sameVoters(&want, first)) {
 			c.note("waiting for the change to configuration %d", now.Number)
 			if err := c.finish(ctx, time.Now()); err != nil {
@@ -158,7 +161,7 @@ func (c *memberChange) run(ctx context.Context, want client.MemberChange) error 
 			return err
 		}
 	}
-	if !c.now.Configuration.Complete() {
+	if !c.last && !c.now.Configuration.Complete() {
 		if err := c.finish(ctx, time.Now()); err != nil {
 			return err
 		}
@@ -172,6 +175,31 @@ func (c *memberChange) run(ctx context.Context, want client.MemberChange) error 
 	return nil
 }
 
+// retireAll retires the proposers that were named, unless none would be left that stands for election.
+func (c *memberChange) retireAll(ctx context.Context) error {
+	if len(c.retire) == 0 {
+		return nil
+	}
+	others := slices.DeleteFunc(slices.Clone(c.known), func(t target) bool {
+		return t.Role != paxos.ProposerRole || slices.Contains(c.retire, t)
+	})
+	if !slices.ContainsFunc(examine(ctx, c.place, others).Nodes, func(n nodeStatus) bool {
+		var state struct{ Retired bool }
+		return n.Health != nil && stateOf(n.Health.State, &state) == nil && !state.Retired
+	}) {
+		return failed(ExitConflict, "nothing was changed; start another proposer first, or restart a retired one",
+			"no proposer would be left that stands for election")
+	}
+	for _, t := range c.retire {
+		if err := c.place.Retire(ctx, t.Address); err != nil {
+			return err
+		}
+		c.changes("%s stands for election no more", t.ID)
+		c.say("%s leads no more, and stands for election no more: it may be stopped", t.ID)
+	}
+	return nil
+}
+
 func (c *memberChange) say(format string, args ...any) {
 	if c.output != "json" {
 		fmt.Fprintf(c.Out, format+"\n", args...)
@@ -181,7 +209,7 @@ func (c *memberChange) say(format string, args ...any) {
 // take brings the next step into the log, and waits until it is complete.
 func (c *memberChange) take(ctx context.Context, want *client.MemberChange, first *paxos.Configuration) error {
 	begun, before := time.Now(), c.now.Configuration
-	step := c.nextStep(want, first)
+	step, rest := c.nextStep(want, first), c.rest(want, first)
 	var refusal error
 	if err := c.await(ctx, "the change to be in the log", func() bool {
 		if c.now.Configuration.At == before.At { // else the last attempt may be what changed it
@@ -203,6 +231,9 @@ func (c *memberChange) take(ctx context.Context, want *client.MemberChange, firs
 	}); err != nil || refusal != nil {
 		return cmp.Or(refusal, err)
 	}
+	all := c.setOf(&rest)
+	c.expected = c.setOf(&step)
+	c.last = sameNodes(&c.expected, &all) && len(step.Renew) == len(rest.Renew)
 	c.changes("configuration %d is in the log", c.now.Configuration.Number)
 	return c.finish(ctx, begun)
 }
@@ -221,7 +252,11 @@ func (c *memberChange) finish(ctx context.Context, begun time.Time) error {
 	if step.PausedMillis = c.paused(ctx, made.Number); step.PausedMillis > 0 {
 		paused = fmt.Sprintf("; writes paused for at most %v", time.Duration(step.PausedMillis)*time.Millisecond)
 	}
-	c.say("configuration %d since slot %d: %s%s", made.Number, c.now.Configuration.Since, aboutSet(&made.Set), paused)
+	since := ""
+	if !past() {
+		since = fmt.Sprint(" since slot ", c.now.Configuration.Since)
+	}
+	c.say("configuration %d%s: %s%s", made.Number, since, aboutSet(&made.Set), paused)
 	if step.Warning != "" {
 		c.note("warning: %s", step.Warning)
 	}

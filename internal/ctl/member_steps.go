@@ -62,6 +62,12 @@ func (c *memberChange) has(want *client.MemberChange, first *paxos.Configuration
 	return c.sameVoters(want, first) && slices.Equal(sorted(want.Learners), c.now.Configuration.Learners)
 }
 
+// sameNodes reports whether two sets differ in nothing but disks, as after healing.
+func sameNodes(a, b *paxos.Set) bool {
+	return slices.Equal(a.Acceptors(), b.Acceptors()) && slices.Equal(a.Learners, b.Learners) && a.Read == b.Read &&
+		a.Write == b.Write
+}
+
 func (c *memberChange) newcomers(change *client.MemberChange) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(change.Acceptors), c.now.Configuration.ListsAcceptor)
 }

@@ -32,11 +32,11 @@ type recovering struct {
 type recovered struct {
 	Plan    *recoveryPlan   `json:"plan"`
 	Cluster paxos.ClusterID `json:"cluster"`
-	// Slot, Revision and LogTime are the last of the lost cluster that the new one has.
+	// Slot, Revision and LogTime are the last that a learner had applied. Up to them nothing is missing.
 	Slot     paxos.Slot    `json:"slot"`
 	Revision paxos.Number  `json:"revision"`
 	LogTime  paxos.LogTime `json:"log_time_ms"`
-	// FromDisks are the slots that no learner had applied, and disks had accepted.
+	// FromDisks are the slots after these that disks had accepted. Other values may have been chosen in them.
 	FromDisks int    `json:"slots_from_disks"`
 	Keys      int    `json:"keys"`
 	Missing   string `json:"may_be_missing"`
@@ -84,8 +84,11 @@ while enough disks answer to elect a leader. If it ends early, say it again.`,
 		}
 		return a.print(out, func(row func(...any)) {
 			row(fmt.Sprintf("cluster %s takes the place of %s", out.Cluster, r.plan.Cluster))
-			row(fmt.Sprintf("it has %d keys, and all up to slot %d and revision %d; %d of these slots only disks had",
-				out.Keys, out.Slot, out.Revision, out.FromDisks))
+			row(fmt.Sprintf("it has %d keys, and all up to slot %d and revision %d", out.Keys, out.Slot, out.Revision))
+			if out.FromDisks > 0 {
+				row(fmt.Sprintf("%d more slots come from the remaining disks: they may hold writes that were not "+
+					"acknowledged, and lack some that were", out.FromDisks))
+			}
 			row("may be missing: " + out.Missing)
 		})
 	}
@@ -135,13 +138,13 @@ func (r *recovering) run(ctx context.Context) (*recovered, error) {
 	if err != nil {
 		return nil, again(err)
 	}
-	out := &recovered{Plan: r.plan}
+	out := &recovered{Plan: r.plan, Slot: state.Applied() - 1, Revision: paxos.Number(state.Revision()),
+		LogTime: state.Time()}
+	out.Missing = r.plan.missing(fmt.Sprintf("SLOT %d AND REVISION %d", out.Slot, out.Revision))
 	if state, out.FromDisks, err = r.addAccepted(ctx, state); err != nil {
 		return nil, again(err)
 	}
-	out.Slot, out.Revision, out.LogTime = state.Applied()-1, paxos.Number(state.Revision()), state.Time()
-	out.Keys, out.Missing = state.Sizes().Keys,
-		r.plan.missing(fmt.Sprintf("SLOT %d AND REVISION %d", out.Slot, out.Revision))
+	out.Keys = state.Sizes().Keys
 	_, _ = rand.Read(out.Cluster[:]) // never fails
 	var disks []paxos.StoreOf
 	for _, id := range r.plan.Acceptors {

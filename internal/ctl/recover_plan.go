@@ -142,8 +142,13 @@ func (p *recoveryPlan) refuseWorking(heard []client.SeenDisk) error {
 		return answers
 	}
 	if n := c.Count(votes); n >= c.Lead() && (c.Since != 0 || c.Before.Count(votes) >= c.Before.Lead()) {
-		return failed(ExitConflict,
-			notRecovered+"lost disks are replaced by themselves; paxosctl explain says what is missing",
+		hint := "lost disks are replaced by themselves; paxosctl explain says what is missing"
+		for _, id := range c.Acceptors() {
+			if s := p.nodes[id]; s != nil && c.Replaces(s.belongsTo()) { // a recovery ended before its last step
+				hint = fmt.Sprintf("%s still has a disk of the lost cluster: start it with an empty directory", id)
+			}
+		}
+		return failed(ExitConflict, notRecovered+hint,
 			"the cluster needs no recovery: %d of its %d disks answer, and %d are enough", n, len(c.Disks), c.Lead())
 	}
 	return nil

@@ -113,7 +113,7 @@ func (s *Server) learnerRoutes(r table) {
 	r.on(http.MethodPost, "/members", rootOperators, s.postMembers, "timeout")
 	r.on(http.MethodGet, "/recover", operators, s.reads.GetLeftState)
 	r.on(http.MethodPost, "/recover", operators, s.postRecover)
-	r.on(http.MethodPut, "/snapshot", peers, s.reads.PutSnapshot)
+	r.on(http.MethodPut, "/snapshot", operators, s.reads.PutSnapshot)
 	r.on(http.MethodGet, "/outcome", user, s.reads.GetOutcome,
 		append([]string{"key", "session", "sequence"}, httpio.ReadParameters...)...)
 	r.reads(s.reads)

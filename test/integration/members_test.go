@@ -2,6 +2,7 @@ package integration
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/ctl"
 	"paxos/internal/local"
 	"paxos/paxos"
 )
@@ -196,4 +198,37 @@ func TestADamagedDiskIsPutAsideAndHeals(t *testing.T) {
 	if aside, _ := filepath.Glob(filepath.Join(c.DataDir(disk.Acceptor), "*.aside")); len(aside) == 0 {
 		t.Error("the damaged files were not kept")
 	}
+}
+
+func TestAChangeDoesNotUndoThatOfAnotherOperator(t *testing.T) {
+	c := startWithMembers(t)
+	c.do("local add acceptor4 learner3")
+	c.must(c.Kill("learner2")) // so the first change waits, until the second one replaces that learner
+	ended := make(chan string, 1)
+	go func() {
+		code, out := c.ctl("member add acceptor4 --data " + c.Dir())
+		ended <- fmt.Sprint(code, " ", out)
+	}()
+	c.within(20*time.Second, "the first change has begun", func() bool {
+		now := c.configuration()
+		return now.Number == 1 && now.Since != 0
+	})
+	c.do("member replace learner2=learner3")
+	if out := <-ended; !strings.HasPrefix(out, "0 ") {
+		t.Errorf("the first command: %s", out)
+	}
+	if now := c.configuration(); !now.ListsAcceptor("acceptor4") ||
+		!slices.Equal(now.Learners, []paxos.NodeID{"learner1", "learner3"}) {
+		t.Errorf("the configuration is %+v", now)
+	}
+}
+
+func TestTheLastProposerDoesNotRetire(t *testing.T) {
+	c := start(t)
+	c.play([]drill{
+		{"member remove proposer1 proposer2 proposer3", ctl.ExitConflict, "no proposer would be left"},
+		{"member remove proposer1 proposer2", 0, "proposer2 leads no more"},
+		{"member remove proposer3", ctl.ExitConflict, "no proposer would be left"},
+		{"put a 1", 0, ""},
+	})
 }

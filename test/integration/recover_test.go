@@ -41,14 +41,14 @@ func (c *cluster) putNew(written truth, n int) {
 	}
 }
 
-// missingOf compares the store with the truth: it must have exactly the keys up to the revision that was named.
+// missingOf compares the store with the truth: it must have all keys up to the revision that was named.
 func (c *cluster) missingOf(written truth, r recovery) (missing int) {
 	c.t.Helper()
 	keys := c.keys()
 	for key, revision := range written {
 		has := strings.Contains(keys, fmt.Sprintf(`{"Key":%q,"Value":%q}`, key, key))
-		if has != (revision <= r.Revision) {
-			c.t.Errorf("%s of revision %d is there: %v; all up to %d should be", key, revision, has, r.Revision)
+		if !has && revision <= r.Revision {
+			c.t.Errorf("%s of revision %d is missing; all up to %d should be there", key, revision, r.Revision)
 		}
 		if !has {
 			missing++
@@ -100,8 +100,8 @@ func TestRecoverTakesFromARemainingDiskWhatNoLearnerHas(t *testing.T) {
 	c.lose("acceptor1", "acceptor2")
 	c.must(c.Start("learner1"))
 	c.play([]drill{{"recover --accept-loss", ctl.ExitUnavailable, "--without learner2"}})
-	if r := c.recover("--without learner2"); c.missingOf(written, r) > 0 {
-		t.Errorf("only %d slots came from the disk", r.FromDisks)
+	if r := c.recover("--without learner2"); c.missingOf(written, r) > 0 || r.Revision != 1 {
+		t.Errorf("%d slots came from the disk, and it vouches for revision %d", r.FromDisks, r.Revision)
 	}
 	c.putNew(written, 1)
 }

@@ -35,12 +35,13 @@ func (s *Server) PutSnapshot(c *router.Context) error {
 	if err != nil {
 		return httpio.BadRequest(err, installHint)
 	}
-	if h.Config != own.Config && state.(*kv.View).Members().Configuration == nil {
+	give := paxos.InstallState{Cluster: h.Cluster, Config: h.Config, State: state,
+		NamesMembers: state.(*kv.View).Members().Configuration != nil}
+	if h.Config != own.Config && !give.NamesMembers {
 		return httpio.BadRequest(fmt.Errorf("the state is for the acceptor configuration %s, and %s has %s", h.Config,
 			own.Node, own.Config), "all nodes need the same --acceptors")
 	}
-	got, err := s.Loop.Do(c.Request.Context(),
-		paxos.Envelope{To: own.Node, Message: paxos.InstallState{Cluster: h.Cluster, Config: h.Config, State: state}})
+	got, err := s.Loop.Do(c.Request.Context(), paxos.Envelope{To: own.Node, Message: give})
 	var other *paxos.HeaderError
 	if errors.As(err, &other) {
 		return notBlank(other.Error()) // its disk does, though no acceptor says so
