@@ -71,6 +71,9 @@ func (a *Acceptor) Why() string {
 			"of that one answers", a.search.cluster)
 	case a.init.lost != "":
 		return a.init.lost
+	case a.identity.Standing == paxos.Left && a.known.Done() &&
+		paxos.StoreIn(a.known.Configuration.Disks, a.cfg.Node) == a.identity.Store:
+		return "this disk has left the cluster for a recovery: keep it until paxosctl recover is done"
 	case a.identity.Standing == paxos.Left:
 		return "this disk has left the cluster for good: it may be deleted"
 	case a.identity.Standing == paxos.Waiting && a.known.Done() && a.known.Configuration.ListsAcceptor(a.cfg.Node):

@@ -50,7 +50,7 @@ type quorum struct {
 	Needed  int  `json:"needed"`
 	// Voting are those that say here that they vote; the leader may see fewer.
 	Voting int `json:"voting"`
-	// Tolerated is how many more acceptors may fail before nothing is chosen, 0
+	// Tolerated is how many more acceptors may fail before writes, reads or elections end, 0
 	// where that is not known.
 	Tolerated int `json:"tolerated"`
 }
@@ -325,7 +325,7 @@ func (e *explanation) count() {
 		hears = l.hears()
 	}
 	if !e.Quorum.Guessed {
-		e.Quorum.Tolerated = max(0, hears-e.Quorum.Needed)
+		e.Quorum.Tolerated = max(0, hears-max(e.Quorum.Needed, e.readQuorum()))
 	}
 }
 

@@ -46,8 +46,7 @@ var flagHints = map[string]string{
 // foreignVerbs are command lines of etcdctl and consul, and what they are here;
 // the longer ones come first.
 var foreignVerbs = []struct{ theirs, ours string }{
-	{"member list", "paxosctl members"},
-	{"member", "who votes is fixed when a cluster is initialised; paxosctl members shows the nodes"},
+	{"member", "it has list, add, remove, replace and quorum"},
 	{"endpoint health", "paxosctl explain, or paxosctl status"},
 	{"endpoint", "paxosctl status"},
 	{"alarm", "paxosctl explain"},

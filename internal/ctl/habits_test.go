@@ -50,7 +50,7 @@ func TestHabitsFromEtcdAndConsulAreTakenOrAnswered(t *testing.T) {
 		{"watch --initial --only delete k", ExitUsage, "leaves them out"},
 		{"lease timetolive 00000000000000ab", ExitUsage, "paxosctl lease info"},
 		{"lease keepalive 00000000000000ab", ExitUsage, "paxosctl lease keep-alive"},
-		{"member list", ExitUsage, "paxosctl members"},
+		{"member rm acceptor1", ExitUsage, "list, add, remove"},
 		{"endpoint health", ExitUsage, "paxosctl explain"},
 		{"compaction 5", ExitUsage, "paxosctl compact"},
 		{"kv put k v", ExitUsage, "\npaxosctl put\n"},

@@ -93,6 +93,9 @@ func refuseNeeded(ctx context.Context, c *local.Cluster, ids []paxos.NodeID) err
 		case newest == nil:
 			return failed(ExitUnavailable, "nothing was changed; paxosctl local start",
 				"no learner says whether %s is a member", id)
+		case (newest.ListsAcceptor(id) || newest.ListsLearner(id)) && !newest.Complete():
+			return failed(ExitConflict, "nothing was changed; paxosctl member list shows who is missing",
+				"%s is needed until the change of members is complete", id)
 		case newest.ListsAcceptor(id) || newest.ListsLearner(id):
 			return failed(ExitConflict, "nothing was changed; paxosctl member remove "+string(id), "%s is a member", id)
 		}

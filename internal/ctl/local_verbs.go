@@ -134,7 +134,11 @@ func (a *app) waitUse(ctx context.Context, c *local.Cluster) error {
 			a.note("nothing can be written yet, %s: %s", blankSentence, blankHint)
 			return nil
 		}
-		a.note("nothing can be written yet, %s: %s", why, a.localHint("start", nil))
+		hint := "paxosctl explain"
+		if slices.ContainsFunc(c.Nodes(), func(n local.Node) bool { return c.State(n.ID).Status != local.Running }) {
+			hint = a.localHint("start", nil)
+		}
+		a.note("nothing can be written yet, %s: %s", why, hint)
 		return nil
 	}
 	err := c.WaitUse(ctx, func(pending string) { a.note("waiting for %s", pending) })

@@ -128,7 +128,7 @@ func (c *memberChange) add(want *client.MemberChange, id paxos.NodeID) error {
 	case "":
 		return c.unknown(id)
 	default:
-		return usage("%s is a %s, and takes part from its start: only acceptors and learners are added", id, role)
+		return usage("%s is a %s, and takes part from each start: only acceptors and learners are added", id, role)
 	}
 	return nil
 }
@@ -166,7 +166,11 @@ func (c *memberChange) replace(want *client.MemberChange, old, next paxos.NodeID
 	case nextRole == "":
 		return c.unknown(next)
 	case !isMember(old) && isMember(next):
-		return nil // it was done before
+		c.note("%s is no member, and %s is one already", old, next) // done before, or a typing error
+		return nil
+	case isMember(next):
+		return failed(ExitConflict, "nothing was changed; if it is to leave all the same: paxosctl member remove "+
+			string(old), "%s is a member already, and cannot take the place of %s", next, old)
 	case !isMember(old):
 		return failed(ExitNotFound, "nothing was changed; paxosctl member list shows who is there", "%s is no member",
 			old)

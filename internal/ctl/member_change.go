@@ -127,8 +127,8 @@ func (c *memberChange) await(ctx context.Context, what string, done func() bool)
 		case <-long:
 			c.note("waiting for %s; paxosctl member list shows who is missing", what)
 		case <-ctx.Done():
-			return failed(ExitUnknown, "the same command goes on; paxosctl member list shows who is missing",
-				"the time is up; still waiting for %s", what)
+			return failed(ExitUnknown, "say the same again to go on; paxosctl member list shows who is missing",
+				"still waiting for %s", what)
 		case <-ticker.C:
 		}
 		if c.refresh(ctx) != nil || time.Since(looked) > time.Second {
@@ -151,7 +151,7 @@ func (c *memberChange) run(ctx context.Context, want client.MemberChange) error 
 				"somebody else has changed the members: configuration %d has %s", now.Number, aboutSet(&now.Set))
 		}
 		if now := c.now.Configuration; !now.Complete() && !(now.Since != 0 && c.sameVoters(&want, first)) {
-			c.note("waiting for the change to configuration %d", now.Number)
+			c.note("an earlier change, to configuration %d, must be complete first", now.Number)
 			if err := c.finish(ctx, time.Now()); err != nil {
 				return err
 			}
@@ -167,7 +167,8 @@ func (c *memberChange) run(ctx context.Context, want client.MemberChange) error 
 		}
 	}
 	if len(c.steps)+len(c.retire) == 0 {
-		c.say("nothing to do: configuration %d has %s", first.Number, aboutSet(&first.Set))
+		c.say("nothing to do: configuration %d is complete, and has %s; who is not in it may be deleted",
+			first.Number, aboutSet(&first.Set))
 	}
 	if c.output == "json" {
 		return c.printJSON(map[string]any{"configuration": c.now.Configuration, "steps": c.steps}, "  ")

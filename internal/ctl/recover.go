@@ -72,7 +72,7 @@ while enough disks answer to elect a leader. If it ends early, say it again.`,
 		}
 		defer leave()
 		r := &recovering{app: a, place: p}
-		if err := r.makePlan(ctx, idsIn(onto), idsIn(without)); err != nil {
+		if err := r.settlePlan(ctx, idsIn(onto), idsIn(without)); err != nil {
 			return err
 		}
 		if !accept {
@@ -93,6 +93,22 @@ while enough disks answer to elect a leader. If it ends early, say it again.`,
 		})
 	}
 	return cmd
+}
+
+// settlePlan asks again for a moment before it refuses. A node may be starting anew for the run before, and a disk that
+// was lost a moment ago still counts as answering.
+func (r *recovering) settlePlan(ctx context.Context, onto, without []paxos.NodeID) error {
+	for begun := time.Now(); ; {
+		err := r.makePlan(ctx, onto, without)
+		if err == nil || time.Since(begun) > answerLimit {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(10 * changeLookEvery):
+		}
+	}
 }
 
 func (r *recovering) makePlan(ctx context.Context, onto, without []paxos.NodeID) error {
@@ -119,10 +135,10 @@ func (r *recovering) makePlan(ctx context.Context, onto, without []paxos.NodeID)
 
 func (r *recovering) planRows(row func(...any)) {
 	p := r.plan
-	row("lost:", fmt.Sprintf("cluster %s; whole disks of it have: %s", p.Cluster, cmp.Or(joined(p.Remaining), "none")))
+	row("lost:", fmt.Sprintf("cluster %s; whole disks are left at: %s", p.Cluster, cmp.Or(joined(p.Remaining), "none")))
 	row("state:", fmt.Sprintf("that of %s, up to slot %d, and what those disks accepted after it",
 		p.Source, p.Applied-1))
-	row("acceptors:", joined(p.Acceptors))
+	row("acceptors:", fmt.Sprintf("%s; %d may fail", joined(p.Acceptors), (len(p.Acceptors)-1)/2))
 	row("learners:", joined(p.Learners))
 	row("may be missing:", p.missing(fmt.Sprintf("SLOT %d", p.Applied-1)))
 	row()

@@ -54,6 +54,15 @@ func planRecovery(nodes []nodeStatus, heard []client.SeenDisk, acceptors, withou
 			p.nodes[n.ID] = s
 		}
 	}
+	for _, id := range without {
+		known := func(n nodeStatus) bool {
+			return n.ID == id || n.Health != nil && n.Health.Configuration != nil &&
+				n.Health.Configuration.ListsLearner(id)
+		}
+		if !slices.ContainsFunc(nodes, known) {
+			return nil, usage("--without: nobody knows a node %s", id)
+		}
+	}
 	if err := p.findCluster(); err != nil {
 		return nil, err
 	}
@@ -83,7 +92,7 @@ func (p *recoveryPlan) findCluster() error {
 	learners := p.of(paxos.LearnerRole)
 	if len(learners) == 0 {
 		return failed(ExitUnavailable, notRecovered+"start one with its directory; else only paxosctl restore is left",
-			"no learner answers")
+			"no learner answers that is not given up")
 	}
 	source := slices.MaxFunc(learners, func(a, b *survivor) int {
 		return cmp.Compare(a.state.Applied, b.state.Applied)
@@ -225,8 +234,8 @@ func idsOfRole(nodes []nodeStatus, role paxos.RoleName) (ids []paxos.NodeID) {
 // missing says what a state that ends with this slot may lack.
 func (p *recoveryPlan) missing(last string) string {
 	if p.Doubt == "" {
-		return "no write that a client service acknowledged: every learner has run since before the loss. What only " +
-			"a proposer called chosen, at /propose, may be"
+		return "no write that a client service acknowledged: every learner has run since before the loss. A value " +
+			"that only a proposer confirmed, at /propose, may be missing"
 	}
 	return fmt.Sprintf("ALL THAT WAS WRITTEN AFTER %s, acknowledged or not: %s", last, p.Doubt)
 }

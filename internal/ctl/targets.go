@@ -190,7 +190,7 @@ func (a *app) nodes(ctx context.Context, p *place) ([]target, error) {
 	}
 	var list []target
 	for _, m := range found.Members {
-		if p.local != nil && m.State == "left" {
+		if p.local != nil && (m.State == "left" || m.State == "dead") {
 			if _, has := p.local.Node(m.ID); !has {
 				continue // it was removed
 			}

@@ -68,7 +68,7 @@ func (s *Server) replyMembers(c *router.Context, question paxos.Number) error {
 // sizesWarning says what quorums of other sizes than more than half give up.
 func sizesWarning(set *paxos.Set) string {
 	n := len(set.Disks)
-	loss := fmt.Sprintf("the loss of %d disks for good can only be mended by paxosctl recover", n-set.Lead()+1)
+	loss := fmt.Sprintf("if more than %d of the disks are lost for good, only paxosctl recover helps", n-set.Lead())
 	switch {
 	case set.Lead() == n/2+1:
 		return ""

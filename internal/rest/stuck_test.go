@@ -27,8 +27,8 @@ func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
 		<-held
 		for _, route := range n.routes {
 			switch route.Path {
-			case "/livez", "/metrics", "/gossip/nodes", "/gossip", "/openapi.yaml":
-				continue // they do not ask the loop
+			case "/livez", "/metrics", "/gossip/nodes", "/gossip", "/openapi.yaml", "/configured", "/retire":
+				continue // they do not ask the loop, or refuse before
 			}
 			if route.Method == http.MethodHead {
 				continue // like GET
@@ -42,6 +42,8 @@ func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
 				"/accept": `{"proposals":[{"slot":"1"}]}`, "/kv/k": `{"increment":"1"}`,
 				"/kv":    `{"commands":[{"value":"x"}]}`,
 				"/lease": `{"ttl":"10s"}`, "/compact": `{"revision":"1"}`, "/auth/users/x": `{"no_password":true}`,
+				"/recover": `{"step":"join","cluster":"` + strings.Repeat("ab", 16) +
+					`","store":"0000000000000001"}`,
 				"/auth/users/x/password":    `{"no_password":true}`,
 				"/auth/roles/x/permissions": `{"key":"k","access":"read"}`}[path]
 			if body == "" && route.Method == http.MethodPost {

@@ -103,12 +103,14 @@ func TestRoutesAnswerWhomTheirClassNames(t *testing.T) {
 				if !found {
 					t.Errorf("%s %s has no class", route.Method, route.Path)
 				}
-				if known && of != peers { // it may wait for long
+				guarded := of == peers || of == operators || of == rootOperators
+				if known && !guarded { // it may wait for long
 					continue
 				}
 				r, b := asked.call(t, route.Method, concrete(route.Path)+"?nonsense", nil)
 				refused := strings.Contains(string(b), "urn:paxos:needs-certificate")
-				if refused != (of == peers && !known) || refused && r.StatusCode != http.StatusForbidden {
+				may := !guarded || who == "an operator" || known && of == peers
+				if refused == may || refused && r.StatusCode != http.StatusForbidden {
 					t.Errorf("%s asks %s for %s %s (class %d): %d %s",
 						who, n.id, route.Method, route.Path, of, r.StatusCode, b)
 				}

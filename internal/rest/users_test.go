@@ -58,6 +58,9 @@ func take(t *testing.T, address string, steps ...step) {
 	t.Helper()
 	for _, s := range steps {
 		r := ask(t, address, s.text())
+		if s.status == http.StatusUnauthorized && strings.Contains(r.body, "the login ended in this moment") {
+			r = ask(t, address, s.text()) // the service had not heard of the change yet
+		}
 		if r.status != s.status || !strings.Contains(r.body, s.says) ||
 			s.lacks != "" && strings.Contains(r.body+r.head, s.lacks) {
 			t.Errorf("%s as %q: %d\n%s\n%s\nwant %d, with %q and without %q",

@@ -223,9 +223,10 @@ func TestAChangeDoesNotUndoThatOfAnotherOperator(t *testing.T) {
 	}
 }
 
-func TestTheLastProposerDoesNotRetire(t *testing.T) {
-	c := start(t)
+func TestChangesThatWouldHarmAreRefused(t *testing.T) {
+	c := startWithMembers(t)
 	c.play([]drill{
+		{"member replace acceptor1=acceptor2", ctl.ExitConflict, "is a member already"},
 		{"member remove proposer1 proposer2 proposer3", ctl.ExitConflict, "no proposer would be left"},
 		{"member remove proposer1 proposer2", 0, "proposer2 leads no more"},
 		{"member remove proposer3", ctl.ExitConflict, "no proposer would be left"},
