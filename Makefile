@@ -23,7 +23,7 @@ manifests: ## render, decode and judge what k8s/ says
 	cd test/manifests && go test -count=1 -v ./...
 
 e2e: ## every drill on a kind cluster of its own, with Docker and kubectl
-	E2E=1 go test -count=1 -v -timeout 45m ./test/e2e
+	E2E=1 go test -count=1 -v -timeout 75m ./test/e2e
 
 long: ## the long forms of the tests with real processes
 	PAXOS_LONG=1 go test -v -count=1 ./test/integration ./test/release

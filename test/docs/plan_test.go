@@ -157,7 +157,7 @@ var plan = []expectation{
 	{page: ladderPage, line: "go test -count=1 ./test/partial",
 		elsewhere: "it is a part of go test ./..., beside this test"},
 	{page: ladderPage, line: "go run ./cmd/chaos", elsewhere: "it takes minutes; test/chaos runs the same"},
-	{page: ladderPage, line: "E2E=1 go test -v -timeout 45m ./test/e2e", elsewhere: needsKubernetes},
+	{page: ladderPage, line: "E2E=1 go test -v -timeout 75m ./test/e2e", elsewhere: needsKubernetes},
 
 	{page: securityPage, line: "paxosctl local up --tls --detach",
 		before: "paxosctl local down && rm -r paxos-data certs"},

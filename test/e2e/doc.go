@@ -3,7 +3,7 @@
 // acknowledged. Every drill prints its time beside its bound; it fails at five
 // times the bound, so that a slow day is no failure and a hang is.
 //
-//	E2E=1 go test -v -timeout 45m ./test/e2e
+//	E2E=1 go test -v -timeout 75m ./test/e2e
 //
 // runs all drills in their order, on a kind cluster of their own, paxos-e2e,
 // with a kubeconfig of their own; "-run TestOnKubernetes/leader" runs one, which

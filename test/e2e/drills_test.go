@@ -74,7 +74,7 @@ func TestOnKubernetes(t *testing.T) {
 			w.t = t
 			// To be ended in the middle would leave the cluster, and tell nothing.
 			if end, limited := t.Deadline(); limited && time.Until(end) < d.needs {
-				t.Skipf("%v are left, and it needs %v: go test -timeout 45m",
+				t.Skipf("%v are left, and it needs %v: go test -timeout 75m",
 					time.Until(end).Round(time.Second), d.needs)
 			}
 			t.Cleanup(func() {
