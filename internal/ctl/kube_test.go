@@ -151,7 +151,9 @@ func TestALostDiskOnKubernetesIsExplained(t *testing.T) {
 	h := newHamlet(t)
 	explainScenes["lost-disk"].happen(h)
 	h.onKube()
-	if got := run(t.Context(), nil, "explain", "--kube"); got.code != ExitOK || !strings.Contains(got.out, "lost its disk, and never votes by design") || !strings.Contains(got.out, "PersistentVolumeClaim acceptor1") {
+	got := run(t.Context(), nil, "explain", "--kube")
+	if got.code != ExitOK || !strings.Contains(got.out, "acceptor1 has lost its disk") ||
+		!strings.Contains(got.out, "Its new disk is taken in by itself") {
 		t.Errorf("%v", got)
 	}
 }
@@ -213,7 +215,8 @@ func TestALostClaimIsMadeAnewForALearnerOnly(t *testing.T) {
 	}
 	h.onKube()
 	got := run(t.Context(), nil, "explain", "--kube")
-	for _, want := range []string{"\n  scripts/deploy-paxos-k8s.sh --context here  ", "# learner1: Pending: ", "\n  acceptor1 has no claim any more: bind the volume that it had"} {
+	for _, want := range []string{"\n  scripts/deploy-paxos-k8s.sh --context here  ", "# learner1: Pending: ",
+		"\n  acceptor1 has no claim any more: make it anew", "else bind the volume that it had"} {
 		if !strings.Contains(got.out, want) {
 			t.Errorf("want %q", want)
 		}

@@ -175,7 +175,11 @@ func (v *volume) bounded(name string, what func(sample) map[paxos.NodeID]int64, 
 			quarters += " " + megabytes(v.most(what, float64(q)/4, float64(q+1)/4)[id])
 		}
 		v.c.t.Logf("%s of %s, most in each quarter of the writes:%s", name, id, quarters)
-		if second[id] > first[id]+first[id]/4+slack || second[id] > limit {
+		most := first[id] + first[id]/4 + slack
+		if name == "disk" && slices.Contains(v.c.ids(paxos.LearnerRole), id) {
+			most += first[id] / 2 // the early samples may all have missed the moment with a third snapshot
+		}
+		if second[id] > most || second[id] > limit {
 			v.c.t.Errorf("%s of %s grows with the writes: %s, and %s after %.0f %% of them (limit %s)", name, id, megabytes(first[id]), megabytes(second[id]), 100*steady, megabytes(limit))
 		}
 	}
