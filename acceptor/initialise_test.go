@@ -165,16 +165,19 @@ func TestALostDiskIsNeverMadeAMemberAgain(t *testing.T) {
 }
 
 // Every disk is lost at every point of an initialisation: nobody who voted is
-// replaced, and there is one cluster at most.
+// replaced, and there is one cluster at most. One disk is spared: of three blank ones init rightly makes a new cluster.
 func TestADiskLostDuringTheInitialisationIsSafe(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := newTown("a1", "a2", "a3")
 		id := func() paxos.NodeID { return rapid.SampledFrom(w.config.Acceptors).Draw(t, "acceptor") }
 		lose, crash := rapid.Bool().Draw(t, "disks are lost"), rapid.Bool().Draw(t, "acceptors crash")
+		spared := id()
 		for range rapid.IntRange(5, 60).Draw(t, "steps") {
 			switch n := rapid.IntRange(0, 19).Draw(t, "what"); {
 			case n == 0 && lose:
-				w.loseDisk(id())
+				if who := id(); who != spared {
+					w.loseDisk(who)
+				}
 			case n == 1 && crash:
 				w.start(id())
 			case n == 2 || len(w.mail) == 0:

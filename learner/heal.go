@@ -106,7 +106,7 @@ func (l *Learner) heal() {
 	for _, other := range l.Disks(0) {
 		i := slices.IndexFunc(c.Disks, func(d paxos.StoreOf) bool { return d.Acceptor == other.Acceptor })
 		waited := l.tick - l.members.disks[other.StoreOf].since
-		if i >= 0 && other.Standing == paxos.Waiting && waited >= l.cfg.HealTicks && l.lost(c.Disks[i]) {
+		if i >= 0 && other.mayJoin(c) && waited >= l.cfg.HealTicks && l.lost(c.Disks[i]) {
 			next.Disks[i] = other.StoreOf
 		}
 	}

@@ -70,8 +70,14 @@ func newMember(t *testing.T, c *paxos.Configuration, applied paxos.Slot, more ..
 
 // are lets disks answer a survey.
 func (m *member) are(standing paxos.Standing, names string) {
+	m.areAt(m.l.Known().At(), standing, names)
+}
+
+// areAt is are, of disks that know the configuration of a slot.
+func (m *member) areAt(at paxos.Slot, standing paxos.Standing, names string) {
 	for _, name := range names {
-		m.from(diskOf(name).Acceptor, paxos.Surveyed{Standing: standing, Store: diskOf(name).Store})
+		header := paxos.Header{Node: diskOf(name).Acceptor, Cluster: cluster, Config: config.Stamp(), At: at}
+		m.take(m.l.Step(header.Envelope("l1", alive(paxos.Surveyed{Standing: standing, Store: diskOf(name).Store}))))
 	}
 }
 

@@ -75,7 +75,7 @@ func resolve(w *Wanted, c *paxos.Configuration, disks []Disk) (set paxos.Set, mi
 		disk := paxos.StoreOf{Acceptor: id, Store: paxos.StoreIn(c.Disks, id)}
 		if disk.Store == 0 || slices.Contains(w.Renew, id) {
 			var err error
-			if disk.Store, err = waitingStore(id, disks); err != nil {
+			if disk.Store, err = waitingStore(id, c, disks); err != nil {
 				disk.Store, missing = 1, cmp.Or(missing, err)
 			}
 		}
@@ -86,13 +86,21 @@ func resolve(w *Wanted, c *paxos.Configuration, disks []Disk) (set paxos.Set, mi
 	return set, missing
 }
 
-func waitingStore(id paxos.NodeID, disks []Disk) (paxos.StoreID, error) {
+// mayJoin reports whether a disk waits, and knows that c does not list it. One that knows less may have been listed and
+// dropped meanwhile: when it hears of that it leaves for good, though it is listed again.
+func (d *Disk) mayJoin(c *paxos.Configuration) bool {
+	return d.Standing == paxos.Waiting && d.At >= c.Since
+}
+
+func waitingStore(id paxos.NodeID, c *paxos.Configuration, disks []Disk) (paxos.StoreID, error) {
 	why := "it does not answer"
 	for _, d := range disks {
 		switch {
 		case d.Acceptor != id:
-		case d.Standing == paxos.Waiting:
+		case d.mayJoin(c):
 			return d.Store, nil
+		case d.Standing == paxos.Waiting:
+			why = "its disk has not heard of the last change yet"
 		case d.Standing == paxos.Member:
 			why = "its disk is a member"
 		case d.Standing == paxos.Left:

@@ -93,3 +93,13 @@ func TestAPlanThatCouldLeaveTheClusterStuckIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestADiskThatMayHaveBeenDroppedUnawaresIsNotAdded(t *testing.T) {
+	m := newMember(t, complete, 9)
+	m.are(paxos.Member, "456")
+	m.areAt(initial.At, paxos.Waiting, "c")
+	_, err := m.l.Plan(&learner.Wanted{Acceptors: ids("a3 a4 a5"), Learners: ids("l1")}, 0)
+	if !errors.Is(err, learner.ErrNoAnswer) || !strings.Contains(err.Error(), "has not heard of the last change") {
+		t.Errorf("it says %v", err)
+	}
+}

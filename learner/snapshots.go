@@ -171,7 +171,7 @@ func (l *Learner) tickSnapshots() {
 		l.report()
 		l.retry()
 	}
-	if f := l.snapshots.fetch; f != nil && !f.writing && l.tick-f.asked >= partPatience {
+	if f := l.snapshots.fetch; f != nil && !f.writing && l.tick-f.asked >= f.patience() {
 		l.askElsewhere()
 	}
 	for _, slot := range slices.Sorted(maps.Keys(l.snapshots.states)) {
@@ -179,6 +179,14 @@ func (l *Learner) tickSnapshots() {
 			l.judge(slot, true)
 		}
 	}
+}
+
+// patience is short until a first part has come: of several learners, the first ones that are asked may be dead.
+func (f *fetch) patience() int {
+	if f.size == 0 {
+		return partPatience / 4
+	}
+	return partPatience
 }
 
 // fetchSnapshot begins to fetch one, unless that is under way: what comes next

@@ -37,8 +37,9 @@ func (p *process) hears(from paxos.NodeID, m paxos.Message) {
 	case paxos.Heard:
 		l.answered[paxos.StoreOf{Acceptor: from, Store: m.Store}] = p.ticked
 	case paxos.Nack:
+		c := p.proposer.Known().Configuration
 		if m.Reason == paxos.Preempted && m.Ballot.Less(m.Promise) && m.Ballot.Config == m.Promise.Config &&
-			l.losing.Less(m.Ballot) {
+			l.losing.Less(m.Ballot) && c != nil && c.ListsAcceptor(from) {
 			l.losing = m.Ballot
 		}
 	case paxos.Promise:

@@ -115,10 +115,13 @@ func shuffled[T any](d *rand.Rand, list []T) []T {
 	return list
 }
 
-// waitingDisks are those that wait and are not listed.
+// waitingDisks are those that wait, are not listed, and know so, as Learner.Plan demands.
 func (w *World) waitingDisks() (list []paxos.StoreOf) {
+	c := w.members().Configuration
 	for _, h := range w.hosts {
-		if id := &h.identity; !h.lost && id.Standing == paxos.Waiting && !w.members().Configuration.Lists(id.Disk()) {
+		id := &h.identity
+		knows := id.Configuration != nil && id.Configuration.At >= c.Since
+		if !h.lost && id.Standing == paxos.Waiting && knows && !c.Lists(id.Disk()) {
 			list = append(list, id.Disk())
 		}
 	}

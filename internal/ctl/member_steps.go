@@ -18,7 +18,7 @@ func (c *memberChange) answers(disk paxos.StoreOf) bool {
 // waits reports whether an acceptor has a disk that waits.
 func (c *memberChange) waits(id paxos.NodeID) bool {
 	return slices.ContainsFunc(c.now.Disks, func(d client.SeenDisk) bool {
-		return d.Acceptor == id && d.Standing == paxos.Waiting
+		return d.Acceptor == id && d.Standing == paxos.Waiting && d.At >= c.now.Configuration.Since
 	})
 }
 

@@ -15,7 +15,7 @@ func membersOf(members, waiting string) *memberChange {
 	var disks []paxos.StoreOf
 	for _, letter := range members + waiting {
 		disk := paxos.StoreOf{Acceptor: paxos.NodeID(strings.ToLower(string(letter))), Store: paxos.StoreID(letter)}
-		seen := client.SeenDisk{StoreOf: disk, Standing: paxos.Waiting}
+		seen := client.SeenDisk{StoreOf: disk, Standing: paxos.Waiting, At: 1}
 		if strings.ContainsRune(members, letter) {
 			disks, seen.Standing = append(disks, disk), paxos.Member
 		}
