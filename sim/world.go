@@ -236,9 +236,11 @@ func (w *World) spread() {
 
 // allMembers reports whether every acceptor runs, and is a member.
 func (w *World) allMembers() bool {
+	changed := w.members().Configuration != nil // then the first acceptors may be down, or have left
 	for _, h := range w.hosts[:w.scenario.Acceptors] {
-		if len(h.processes) == 0 || h.processes[0].role.(*acceptor.Acceptor).Status().Standing != paxos.Member {
-			return w.members().Configuration != nil
+		member := len(h.processes) > 0 && h.processes[0].role.(*acceptor.Acceptor).Status().Standing == paxos.Member
+		if !member && (!changed || h.identity.Standing == paxos.Forming) {
+			return false
 		}
 	}
 	return true
