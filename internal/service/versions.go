@@ -83,9 +83,11 @@ func (r *running) lookAtVersion(ctx context.Context) (first bool, err error) {
 func (r *running) raiseDisk(ctx context.Context, version paxos.Number) (err error) {
 	switch {
 	case r.disk != nil:
-		if r.parts.Loop.Inspect(ctx, func() { err = r.disk.Raise(version) }) != nil {
+		var raised error // the loop may still set it after this function has returned
+		if r.parts.Loop.Inspect(ctx, func() { raised = r.disk.Raise(version) }) != nil {
 			return nil // the node is stopping
 		}
+		err = raised
 	case r.learner != nil:
 		err = r.learner.disk.Raise(version)
 	}
