@@ -207,6 +207,19 @@ func TestALearnerKnowsThatItIsBehindTheTruncatedLog(t *testing.T) {
 	}
 }
 
+func TestALearnerThatSendsNoFirstPartIsSoonPassedOver(t *testing.T) {
+	three := config
+	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
+	d := newDeskWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
+	d.truncated(50)
+	first := receivers[paxos.SnapshotAsk](d)
+	d.sent = nil
+	d.tick(60)
+	if next := receivers[paxos.SnapshotAsk](d); first == "[]" || next == "[]" || next == first {
+		t.Errorf("it asks %s, and then %s", first, next)
+	}
+}
+
 func TestAnotherLearnerGoesOnWithTheTransfer(t *testing.T) {
 	three := config
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}

@@ -115,8 +115,9 @@ func (s *Server) plan(ask *client.MemberChange, question paxos.Number) (change p
 	}
 	for _, d := range s.parts.Learner.Disks(question) {
 		if d.At >= s.parts.Learner.Applied() {
-			return change, false, store.BehindError("the members have changed, and this learner has not applied that " +
-				"yet")
+			return change, false, &store.Error{Code: store.NotApplied, Hint: unchanged +
+				"ask again, or another learner",
+				Detail: "the members have changed, and this learner has not applied that yet"}
 		}
 	}
 	change, err = s.parts.Learner.Plan(&learner.Wanted{Acceptors: ask.Acceptors, Learners: ask.Learners,

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/paxos"
 	"paxos/test/testutil"
 )
 
@@ -91,4 +92,18 @@ func TestAMemberIsNotPutAside(t *testing.T) {
 		}
 	}
 	w.put(t, "k", "y")
+}
+
+func TestALearnerThatLagsCallsNoChangeDone(t *testing.T) {
+	w := newTestCluster(t)
+	w.raise(t)
+	testutil.Until(t, "the first configuration is in the log", func() bool { return w.members(t).Configuration.At > 0 })
+	ahead := paxos.Header{Node: "acceptor2", Cluster: paxos.ClusterID{7}, Config: members.Stamp(), At: 9000}
+	const anyQuestion = 1 << 63
+	testutil.Must(t, w.learner.server.Take(ahead.Envelope("learner1",
+		paxos.Surveyed{Question: anyQuestion, Standing: paxos.Waiting, Store: 9})))
+	r, b := w.learner.call(t, http.MethodPost, "/members",
+		[]byte(`{"acceptors":["acceptor1"],"learners":["learner1"]}`))
+	wantProblem(t, "the members that it knows", r, b, http.StatusServiceUnavailable, "has not applied that yet",
+		"ask again")
 }

@@ -64,17 +64,25 @@ func (c *cluster) memory(id paxos.NodeID) int64 {
 	return 0
 }
 
-// disk is what a node's data directory takes on the disk.
+// disk is what a node's data directory takes on the disk. Of more than two snapshots the oldest is left out: it goes
+// when the newest is written, and whether a sample meets that moment is chance.
 func (c *cluster) disk(id paxos.NodeID) (sum int64) {
+	var snapshots []int64 // by name, and so by slot
 	_ = filepath.WalkDir(c.DataDir(id), func(_ string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return nil // it was removed meanwhile
 		}
 		if info, err := d.Info(); err == nil && !d.IsDir() {
-			sum += info.Sys().(*syscall.Stat_t).Blocks * 512
+			size := info.Sys().(*syscall.Stat_t).Blocks * 512
+			if sum += size; strings.Contains(d.Name(), ".snapshot") {
+				snapshots = append(snapshots, size)
+			}
 		}
 		return nil
 	})
+	if len(snapshots) > 2 {
+		sum -= snapshots[0]
+	}
 	return sum
 }
 

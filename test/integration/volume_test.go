@@ -161,8 +161,7 @@ func onDisk(s sample) map[paxos.NodeID]int64   { return s.disk }
 func inMemory(s sample) map[paxos.NodeID]int64 { return s.memory }
 
 // bounded demands that what nodes hold does not grow with the number of writes:
-// once there are two snapshots and a third is being written, with the log
-// between them, all is there that ever will be.
+// once there are two snapshots, with the log between them, all is there that ever will be.
 func (v *volume) bounded(name string, what func(sample) map[paxos.NodeID]int64, slack, limit int64) {
 	v.c.t.Helper()
 	first, second := v.most(what, 0, steady), v.most(what, steady, 1)
@@ -175,11 +174,7 @@ func (v *volume) bounded(name string, what func(sample) map[paxos.NodeID]int64, 
 			quarters += " " + megabytes(v.most(what, float64(q)/4, float64(q+1)/4)[id])
 		}
 		v.c.t.Logf("%s of %s, most in each quarter of the writes:%s", name, id, quarters)
-		most := first[id] + first[id]/4 + slack
-		if name == "disk" && slices.Contains(v.c.ids(paxos.LearnerRole), id) {
-			most += first[id] / 2 // the early samples may all have missed the moment with a third snapshot
-		}
-		if second[id] > most || second[id] > limit {
+		if second[id] > first[id]+first[id]/4+slack || second[id] > limit {
 			v.c.t.Errorf("%s of %s grows with the writes: %s, and %s after %.0f %% of them (limit %s)", name, id, megabytes(first[id]), megabytes(second[id]), 100*steady, megabytes(limit))
 		}
 	}
