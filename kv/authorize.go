@@ -168,6 +168,8 @@ func (c caller) refuses(v *View, command any) *Failure {
 		return c.may(MayWrite, ValueSpan())
 	case Txn:
 		return c.refusesTxn(v, &o)
+	case Flat:
+		return c.refusesTxn(v, &o.Txn)
 	case KeepAlive:
 		return c.mayUseLease(v, o.ID)
 	case Revoke:

@@ -108,8 +108,19 @@ func (l Limits) check(o any) error {
 			return errors.New("a command's sequence begins at 1")
 		}
 	case Txn:
+		if o.selects() {
+			return errors.New("a range with a sort or a filter; only the front ends of etcd and Consul have these")
+		}
 		left := l.Operations
 		return l.txn(&o, &left)
+	case Flat:
+		l.AnyKeys, l.ValueBytes = true, l.FlatValueBytes()
+		left := l.Operations
+		return l.txn(&o.Txn, &left)
+	case Renew:
+		if len(o.IDs) == 0 || len(o.IDs) > MaxRenewals {
+			return fmt.Errorf("one command renews 1 to %d leases, not %d", MaxRenewals, len(o.IDs))
+		}
 	case Grant:
 		return ttl(o.TTL)
 	case Acquire:
@@ -127,6 +138,18 @@ func (l Limits) check(o any) error {
 		return errors.Join(queueName(o.Name), l.value(o.Value))
 	}
 	return nil
+}
+
+// FlatValueBytes bounds a value of a Flat. It is half as much again as ValueBytes, so that the default is etcd's.
+func (l Limits) FlatValueBytes() int {
+	n := l.orDefaults().ValueBytes
+	return min(n+n/2, MaxValue)
+}
+
+// selects reports whether a transaction has a range with a Sort or a Filter.
+func (t *Txn) selects() bool {
+	has := func(o Op) bool { return o.Range != nil && o.Range.Selects() || o.Txn != nil && o.Txn.selects() }
+	return slices.ContainsFunc(t.Then, has) || slices.ContainsFunc(t.Else, has)
 }
 
 // permission checks the span of a permission.
@@ -159,7 +182,7 @@ func queueName(name string) error {
 }
 
 func (l Limits) key(key string) error {
-	if key == "" || !utf8.ValidString(key) {
+	if key == "" || !l.AnyKeys && !utf8.ValidString(key) {
 		return errors.New("a key is UTF-8 of at least one byte")
 	}
 	if len(key) > l.KeyBytes {
@@ -270,6 +293,8 @@ func Frees(body []byte) bool {
 	case appendValue, Grant, Acquire, Proclaim, AddUser, AddRole, GrantPermission:
 		return false
 	case Txn:
+		return o.frees()
+	case Flat:
 		return o.frees()
 	}
 	return true

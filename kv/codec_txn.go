@@ -15,6 +15,7 @@ const (
 	kindAppend    = 5
 	kindTxn       = 6
 	kindPage      = 7 // a Range with NoCount
+	kindSelection = 8 // a Range with a Sort or a Filter
 )
 
 // AppendTxn appends what Encode gives of a transaction.
@@ -94,12 +95,7 @@ func putOp(b []byte, o Op) []byte {
 	case o.Delete != nil:
 		return codec.PutBool(putSpan(append(b, kindDelete), o.Delete.Span), o.Delete.Prev)
 	case o.Range != nil:
-		kind := byte(kindRange)
-		if o.Range.NoCount {
-			kind = kindPage
-		}
-		b = codec.PutUint(codec.PutUint(putSpan(append(b, kind), o.Range.Span), o.Range.Limit), o.Range.Revision)
-		return codec.PutBool(codec.PutBool(b, o.Range.KeysOnly), o.Range.CountOnly)
+		return putRange(b, o.Range)
 	case o.Increment != nil:
 		return binary.AppendVarint(codec.PutBytes(append(b, kindIncrement), o.Increment.Key), o.Increment.By)
 	case o.Append != nil:
@@ -112,15 +108,14 @@ func putOp(b []byte, o Op) []byte {
 }
 
 func readOp(r *codec.Reader, depth int) Op {
-	switch kind := r.Enum(kindPage, "operation"); kind {
+	switch kind := r.Enum(kindSelection, "operation"); kind {
 	case kindPut:
 		return Op{Put: &Put{r.String("key"), r.String("value"), LeaseID(r.ID("lease")),
 			r.Bool("keep value"), r.Bool("keep lease"), r.Bool("prev")}}
 	case kindDelete:
 		return Op{Delete: &Delete{readSpan(r), r.Bool("prev")}}
-	case kindRange, kindPage:
-		return Op{Range: &Range{readSpan(r), r.Int("limit"), Revision(r.Uint("revision")),
-			r.Bool("keys only"), r.Bool("count only"), kind == kindPage}}
+	case kindRange, kindPage, kindSelection:
+		return Op{Range: readRange(r, kind)}
 	case kindIncrement:
 		key, by := r.String("key"), r.Uint("increment")
 		return Op{Increment: &Increment{key, int64(by>>1) ^ -int64(by&1)}}
@@ -132,4 +127,29 @@ func readOp(r *codec.Reader, depth int) Op {
 	}
 	r.Fail("an operation without content")
 	return Op{}
+}
+
+func putRange(b []byte, r *Range) []byte {
+	kind := byte(kindRange)
+	switch {
+	case r.Selects():
+		kind = kindSelection
+	case r.NoCount:
+		kind = kindPage
+	}
+	b = codec.PutUint(codec.PutUint(putSpan(append(b, kind), r.Span), r.Limit), r.Revision)
+	b = codec.PutBool(codec.PutBool(b, r.KeysOnly), r.CountOnly)
+	if kind == kindSelection {
+		b = putSelection(b, r)
+	}
+	return b
+}
+
+func readRange(r *codec.Reader, kind byte) *Range {
+	out := &Range{Span: readSpan(r), Limit: r.Int("limit"), Revision: Revision(r.Uint("revision")),
+		KeysOnly: r.Bool("keys only"), CountOnly: r.Bool("count only"), NoCount: kind == kindPage}
+	if kind == kindSelection {
+		readSelection(r, out)
+	}
+	return out
 }

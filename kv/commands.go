@@ -47,6 +47,9 @@ const (
 	opDeleteRole       = 29
 	opGrantPermission  = 30
 	opRevokePermission = 31
+
+	opFlat  = 32
+	opRenew = 33
 )
 
 // ErrUnknownCommand is wrapped by the error of a command that this version
@@ -102,8 +105,8 @@ func Burn(name paxos.CommandName) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(name.Sequence))
 }
 
-// Encode is the body of a command: Open, Touch, ExpireSession, Txn, Bundle, Grant,
-// KeepAlive, Revoke, Expire, Compact, Acquire, Release, Proclaim, Raise, paxos.Configure,
+// Encode is the body of a command: Open, Touch, ExpireSession, Txn, Flat, Bundle, Grant,
+// KeepAlive, Renew, Revoke, Expire, Compact, Acquire, Release, Proclaim, Raise, paxos.Configure,
 // paxos.Hold, or one that changes users.
 // It panics on any other type. Whether the command makes sense, Check tells.
 func Encode(command any) []byte {
@@ -118,6 +121,11 @@ func Encode(command any) []byte {
 		b = codec.PutUint(codec.PutID(b, c.Session), c.Used)
 	case Txn:
 		b = AppendTxn(make([]byte, 0, c.room()), c)
+	case Flat:
+		b = putTxn(append(make([]byte, 0, c.room()), bodyVersion, opFlat), c.Txn)
+	case Renew:
+		b[1] = opRenew
+		b = codec.PutList(b, c.IDs, codec.PutID[LeaseID])
 	case Bundle:
 		b = AppendBundle(nil, c)
 	case Grant:
@@ -213,6 +221,10 @@ func readOperands(op byte, r *codec.Reader) any {
 		return ExpireSession{paxos.SessionID(r.ID("session")), paxos.LogTime(r.Uint("time of use"))}
 	case opTxn:
 		return readTxn(r, 1)
+	case opFlat:
+		return Flat{readTxn(r, 1)}
+	case opRenew:
+		return Renew{codec.ReadList(r, 8, "leases", func(r *codec.Reader) LeaseID { return LeaseID(r.ID("lease")) })}
 	case opBundle:
 		var b Bundle
 		eachPart(r, nil, func(p part, puts []plainPut) []plainPut {

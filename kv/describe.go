@@ -3,6 +3,7 @@ package kv
 import (
 	"fmt"
 	"strconv"
+	"strings"
 )
 
 // Description says what a command asks for. It has no value, hash or token key, so it may be logged.
@@ -27,6 +28,9 @@ func ValueSpan() Span { return Prefix(valuePrefix) }
 // Describe describes the body of a command that a user may give. Of any other body the verb is "other".
 func Describe(body []byte) Description {
 	command, _ := decode(body)
+	if flat, is := command.(Flat); is {
+		command = flat.Txn
+	}
 	switch c := command.(type) {
 	case Txn:
 		keys := appendKeyUses(nil, &c)
@@ -42,6 +46,8 @@ func Describe(body []byte) Description {
 		return Description{Verb: "lease-grant"}
 	case KeepAlive:
 		return Description{Verb: "lease-keepalive", Subject: c.ID.String()}
+	case Renew:
+		return Description{Verb: "lease-keepalive", Subject: strings.Trim(fmt.Sprint(c.IDs), "[]")}
 	case Revoke:
 		return Description{Verb: "lease-revoke", Subject: c.ID.String()}
 	case Compact:

@@ -14,5 +14,6 @@
 // View costs nothing and may be read anywhere.
 //
 // Where to begin: operations.go has the words, machine.go applies, txn.go is
-// the engine, store.go the keys and their history, sessions.go the table.
+// the engine, store.go the keys and their history, sessions.go the table,
+// flat.go what the front ends of etcd and Consul see.
 package kv

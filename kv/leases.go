@@ -143,16 +143,33 @@ func (v *View) keepAlive(id LeaseID) (*lease, *Failure) {
 	return &renewed, nil
 }
 
+// renew renews the leases that are there, and that the command's user may use.
+func (m *Machine) renew(r Renew) Result {
+	res := Result{Responses: make([]Response, len(r.IDs))}
+	for i, id := range r.IDs {
+		if m.caller.roles != nil && m.caller.mayUseLease(&m.state, id) != nil {
+			res.Responses[i].More = true
+		} else if l, fail := m.keepAlive(id); fail == nil {
+			res.Responses[i].Count = int(l.ttl / 1000)
+		}
+	}
+	return res
+}
+
 func noLease(id LeaseID) *Failure {
 	return failure(FailNoLease, "there is no lease %016x", uint64(id))
 }
 
-// end ends a lease and deletes its keys.
+// end ends a lease and deletes its keys, but for Lasting annotations.
 func (v *View) end(l *lease) {
 	keys := v.attachedTo(l.id)
-	gone := make([]present, len(keys))
-	for i, key := range keys {
-		gone[i], _ = v.keys.Get(named(key))
+	gone := make([]present, 0, len(keys))
+	for _, key := range keys {
+		if p, _ := v.keys.Get(named(key)); v.outlives(key, l.id) {
+			v.put(again(p.change), 0)
+		} else {
+			gone = append(gone, p)
+		}
 	}
 	v.removeAll(gone)
 	v.dropLease(l)

@@ -238,7 +238,9 @@ func (m *Machine) execute(at paxos.Outcome, o any) []byte {
 		return paxos.AppendOutcome(nil, m.burn(name, at, m.time))
 	}
 	res := m.perform(at, o)
-	if _, conditional := o.(Txn); !conditional {
+	switch o.(type) {
+	case Txn, Flat:
+	default:
 		res.Succeeded = res.Failure == nil
 	}
 	m.finish()
@@ -251,7 +253,11 @@ func (m *Machine) perform(at paxos.Outcome, o any) Result {
 	case appendValue:
 		m.put(joined(valueKey(at.Slot, at.Position), string(o)), 0)
 	case Txn:
-		return m.txn(&o)
+		return m.txn(&o, newBudget(MaxResult, MaxWork, false))
+	case Flat:
+		return m.txn(&o.Txn, newBudget(MaxFlatResult, MaxWork, true))
+	case Renew:
+		return m.renew(o)
 	case Grant:
 		return leaseResult(m.grant(o.ID, o.TTL, false))
 	case KeepAlive:

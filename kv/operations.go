@@ -86,6 +86,9 @@ type Range struct {
 	KeysOnly  bool     // leave the values out
 	CountOnly bool     // only count
 	NoCount   bool     // leave Count 0: then a read costs what it gives
+	// Sort and Filter are for a View and a Flat transaction. They apply before Limit.
+	Sort   Sort
+	Filter Filter
 }
 
 // Increment adds By to a key's value, a decimal 64-bit number; a missing key
@@ -171,6 +174,10 @@ type Grant struct {
 
 // KeepAlive renews a lease for its TTL from now on.
 type KeepAlive struct{ ID LeaseID }
+
+// Renew is a KeepAlive for each of 1 to MaxRenewals leases. Its result has a Response for each: Count is the TTL in
+// seconds, 0 if the lease is not renewed; More says that the user may not renew it. It needs a cluster of version 2.
+type Renew struct{ IDs []LeaseID }
 
 // Revoke ends a lease and deletes its keys, in one revision.
 type Revoke struct{ ID LeaseID }
@@ -328,15 +335,19 @@ type Limits struct {
 	// ListBytes is the most that an append may allow its list to have, and then
 	// it must say how much; 0 leaves it to who wrote the command.
 	ListBytes int
+	// AnyKeys admits keys that are not UTF-8. They need a cluster of version 2.
+	AnyKeys bool
 }
 
 // Bounds that hold for every log, whatever the Limits at admission were.
 const (
-	MaxValue     = 4 << 20     // bytes of a value
-	MaxResult    = 1 << 20     // bytes of what one command reads
-	MaxWork      = 1 << 20     // keys that one transaction looks at
-	MaxDepth     = 8           // of nested transactions
-	MaxItemDepth = 1000        // of an item of a list
-	MinTTL       = 1000        // ms
-	MaxTTL       = 31536000000 // ms, a year
+	MaxValue      = 4 << 20     // bytes of a value
+	MaxResult     = 1 << 20     // bytes of what one command reads
+	MaxFlatResult = 4 << 20     // the same, of a Flat
+	MaxRenewals   = 4096        // of a Renew
+	MaxWork       = 1 << 20     // keys that one transaction looks at
+	MaxDepth      = 8           // of nested transactions
+	MaxItemDepth  = 1000        // of an item of a list
+	MinTTL        = 1000        // ms
+	MaxTTL        = 31536000000 // ms, a year
 )

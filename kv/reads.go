@@ -1,6 +1,6 @@
 package kv
 
-import "math"
+import "cmp"
 
 // RangeResult is the keys of a Range. Count is how many there are in all (0 with
 // NoCount), More whether Limit left some out; Revision is that of the store, not of the read.
@@ -26,7 +26,8 @@ func (v *View) Range(r Range) (RangeResult, *Failure) {
 	if r.Revision == v.revision {
 		r.Revision = 0 // the same keys, found without their history
 	}
-	return v.read(r, &budget{math.MaxInt, math.MaxInt})
+	left := newBudget(unlimited, unlimited, false)
+	return v.read(r, &left)
 }
 
 // read takes what it gives and what it looks at out of the budget.
@@ -34,28 +35,15 @@ func (s *store) read(r Range, left *budget) (RangeResult, *Failure) {
 	if fail := s.readable(r.Revision); fail != nil {
 		return RangeResult{}, fail
 	}
-	walk := func(f func(*change) bool) {
-		s.each(r.Span, func(c *change) bool {
-			left.looks--
-			return left.looks >= 0 && f(c)
-		})
-	}
-	past := r.Revision != 0
-	if past {
-		walk = func(f func(*change) bool) { s.eachAt(r.Span, r.Revision, &left.looks, f) }
+	if left.flat && r.Revision == s.revision && s.sub == 0 {
+		r.Revision = 0
 	}
 	res := RangeResult{Revision: s.revision}
-	if !past && !r.NoCount {
-		res.Count = s.count(r.Span)
-	}
 	var fail *Failure
-	walk(func(c *change) bool {
-		if past && !r.NoCount {
-			res.Count++
-		}
+	give := func(c *change) bool {
 		if r.CountOnly || r.Limit > 0 && len(res.KVs) == r.Limit {
 			res.More = !r.CountOnly
-			return past && !r.NoCount // it has to be counted to its end
+			return false
 		}
 		kv := c.keyValue()
 		if r.KeysOnly {
@@ -64,14 +52,54 @@ func (s *store) read(r Range, left *budget) (RangeResult, *Failure) {
 		res.KVs = append(res.KVs, kv)
 		fail = left.take(kv.room())
 		return fail == nil
-	})
-	if fail == nil {
-		fail = left.worked()
 	}
-	if fail != nil {
+	switch {
+	case r.Selects():
+		var list []*change
+		list, res.Count = s.selected(&r, left)
+		for i := 0; i < len(list) && give(list[i]); i++ {
+		}
+	case r.NoCount:
+		s.walk(&r, left, give)
+	case r.Revision != 0: // it has to be counted to its end
+		s.walk(&r, left, func(c *change) bool {
+			res.Count++
+			return give(c) || fail == nil
+		})
+	default:
+		for _, piece := range r.Span.pieces(left.flat, &spanPieces{}) {
+			res.Count += s.count(piece)
+		}
+		s.walk(&r, left, give)
+	}
+	if fail = cmp.Or(fail, left.worked()); fail != nil {
 		return RangeResult{}, fail
 	}
+	if r.NoCount {
+		res.Count = 0
+	}
 	return res, nil
+}
+
+// walk visits the keys of a range in their order, until visit returns false or no look is left.
+func (s *store) walk(r *Range, left *budget, visit func(*change) bool) {
+	going := true
+	for _, piece := range r.Span.pieces(left.flat, &spanPieces{}) {
+		switch {
+		case !going || left.looks < 0:
+		case r.Revision != 0:
+			s.eachAt(piece, r.Revision, &left.looks, func(c *change) bool {
+				going = visit(c)
+				return going
+			})
+		default:
+			s.each(piece, func(c *change) bool {
+				left.looks--
+				going = left.looks >= 0 && visit(c)
+				return going
+			})
+		}
+	}
 }
 
 func (s *store) readable(revision Revision) *Failure {
@@ -96,6 +124,17 @@ func (c *change) room() int { return len(c.text) + 32 }
 // seen all. With prev, events tell what was there before, unless that is below
 // the compacted revision. It fails with FailCompacted if from is below that.
 func (v *View) Events(from Revision, s Span, limit, bytes int, prev bool) (events []Event, next Revision, fail *Failure) {
+	return v.events(from, EventPage{limit, bytes, prev}, func(c *step) bool { return s.has(c.key()) })
+}
+
+// EventPage is how much of the history is read at once, in the words of Events.
+type EventPage struct {
+	Limit, Bytes int
+	Prev         bool
+}
+
+func (v *View) events(from Revision, page EventPage, wanted func(*step) bool) (events []Event, _ Revision, _ *Failure) {
+	limit, bytes := page.Limit, page.Bytes
 	if from < v.compacted {
 		return nil, 0, failure(FailCompacted, "what was before revision %d is compacted; %d is asked for", v.compacted, from)
 	}
@@ -109,10 +148,10 @@ func (v *View) Events(from Revision, s Span, limit, bytes int, prev bool) (event
 			last = c.mod
 		}
 		looked++
-		if !s.has(c.key()) {
+		if !wanted(c) {
 			continue
 		}
-		e := c.event(prev && c.mod > v.compacted)
+		e := c.event(page.Prev && c.mod > v.compacted)
 		size += e.KV.room()
 		if e.Prev != nil {
 			size += e.Prev.room()

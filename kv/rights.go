@@ -71,6 +71,11 @@ func (c caller) furthestEnd(access Access, key string) (end string, found bool) 
 
 // holds reports whether the roles together allow an access to all keys of a span.
 func (c caller) holds(access Access, s Span) bool {
+	if a, subjects, ok := subjectsOf(s); ok && a == Public {
+		return true
+	} else if ok {
+		s = subjects
+	}
 	for at := s.Key; ; {
 		end, found := c.furthestEnd(access, at)
 		if !found || s.End == "" || reaches(end, s.End) {
@@ -89,7 +94,12 @@ func (c caller) mayUseLease(v *View, id LeaseID) *Failure {
 			break
 		}
 		var allowed bool
-		if at, allowed = c.furthestEnd(MayWrite, key); !allowed { // which key that is, they are not told
+		if _, _, is := AnnotationOf(key); is {
+			at, allowed = key+"\x00", c.holds(MayWrite, Span{Key: key})
+		} else if at, allowed = c.furthestEnd(MayWrite, key); key < annotationPrefix && reaches(at, annotationPrefix) {
+			at = annotationPrefix // these have the rights of other keys
+		}
+		if !allowed { // which key that is, they are not told
 			return failure(FailDenied, "user %q may not write all keys of lease %016x", c.name, uint64(id))
 		}
 	}

@@ -2,6 +2,7 @@ package kv
 
 import (
 	"cmp"
+	"math"
 	"strings"
 )
 
@@ -15,14 +16,20 @@ type work struct {
 // budget is what is left of what a command may cost, whatever it finds: all
 // learners apply it at the same place of the log, and nothing else meanwhile.
 type budget struct {
-	room  int // bytes that it may still read
-	looks int // keys that it may still look at
+	room  int  // bytes that it may still read
+	looks int  // keys that it may still look at
+	most  int  // the room at first
+	flat  bool // the command is Flat
 }
+
+const unlimited = math.MaxInt
+
+func newBudget(room, looks int, flat bool) budget { return budget{room, looks, room, flat} }
 
 // take takes bytes out of the room.
 func (b *budget) take(room int) *Failure {
 	if b.room -= room; b.room < 0 {
-		return failure(FailResult, "what the command reads is more than %d bytes", MaxResult)
+		return failure(FailResult, "what the command reads is more than %d bytes", b.most)
 	}
 	return nil
 }
@@ -36,8 +43,8 @@ func (b *budget) worked() *Failure {
 }
 
 // txn executes a transaction: all of it or, on a failure, nothing.
-func (v *View) txn(t *Txn) Result {
-	w := &work{View: v, budget: budget{MaxResult, MaxWork}}
+func (v *View) txn(t *Txn, most budget) Result {
+	w := &work{View: v, budget: most}
 	if fail := clash(t); fail != nil {
 		return Result{Failure: fail}
 	}
@@ -99,12 +106,14 @@ func (w *work) choose(t *Txn) *Failure {
 // are none, it is asked of a key whose numbers are all 0.
 func (w *work) holds(c Compare) bool {
 	holds, any := true, false
-	w.each(c.Span, func(k *change) bool {
-		any, w.looks = true, w.looks-1
-		now := k.keyValue()
-		holds = c.holdsFor(&now)
-		return holds && w.looks >= 0
-	})
+	for _, piece := range c.Span.pieces(w.flat, &spanPieces{}) {
+		w.each(piece, func(k *change) bool {
+			any, w.looks = true, w.looks-1
+			now := k.keyValue()
+			holds = holds && c.holdsFor(&now)
+			return holds && w.looks >= 0
+		})
+	}
 	if !any {
 		return c.Target != TargetValue && c.holdsFor(&KeyValue{})
 	}
@@ -210,17 +219,19 @@ func (w *work) doDelete(d *Delete) (Response, *Failure) {
 	var res Response
 	var gone []present
 	var fail *Failure
-	w.within(d.Span, func(p present) bool {
-		w.looks--
-		if fail = w.worked(); fail == nil && d.Prev {
-			fail = w.take(p.room())
-			res.KVs = append(res.KVs, p.keyValue())
+	for _, piece := range d.Span.pieces(w.flat, &spanPieces{}) {
+		w.within(piece, func(p present) bool {
+			w.looks--
+			if fail = w.worked(); fail == nil && d.Prev {
+				fail = w.take(p.room())
+				res.KVs = append(res.KVs, p.keyValue())
+			}
+			gone = w.gather(gone, p, d.Span)
+			return fail == nil
+		})
+		if fail != nil {
+			return Response{}, fail
 		}
-		gone = w.gather(gone, p, d.Span)
-		return fail == nil
-	})
-	if fail != nil {
-		return Response{}, fail
 	}
 	w.removeAll(gone)
 	res.Count = len(gone)

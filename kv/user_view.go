@@ -50,6 +50,12 @@ func (u UserView) Revision() Revision { return u.view.Revision() }
 // Compacted is the revision below which the history is forgotten.
 func (u UserView) Compacted() Revision { return u.view.Compacted() }
 
+// Sizes are those of the View.
+func (u UserView) Sizes() Sizes { return u.view.Sizes() }
+
+// UsersRevision counts the changes of users and rights.
+func (u UserView) UsersRevision() uint64 { return u.view.users.revision }
+
 // Get is that of the View.
 func (u UserView) Get(key string) (KeyValue, bool, *Failure) {
 	if fail := u.caller.may(MayRead, Span{Key: key}); fail != nil {
@@ -88,13 +94,19 @@ func (u UserView) Values(slot paxos.Slot, position uint32, limit int) (page []Va
 // Lease is that of the View. Whoever may not read one of its keys is told of none.
 func (u UserView) Lease(id LeaseID) (info LeaseInfo, ok bool) {
 	info, ok = u.view.Lease(id)
-	for _, key := range info.Keys {
-		if u.caller.may(MayRead, Span{Key: key}) != nil {
-			info.Keys = nil
-			break
-		}
+	if u.MayReadLease(id) != nil {
+		info.Keys = nil
 	}
 	return info, ok
+}
+
+// MayReadLease says why the user may not read all keys of a lease, nil if they may.
+func (u UserView) MayReadLease(id LeaseID) *Failure {
+	denied := func(key string) bool { return !u.caller.holds(MayRead, Span{Key: key}) }
+	if u.caller.roles != nil && slices.ContainsFunc(u.view.attachedTo(id), denied) {
+		return failure(FailDenied, "user %q may not read all keys of lease %v", u.caller.name, id)
+	}
+	return nil
 }
 
 // Leases is that of the View.

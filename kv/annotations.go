@@ -1,0 +1,66 @@
+package kv
+
+import "strings"
+
+// Annotation is a kind of hidden key in which a front end keeps what the store has no field for, such as Consul's
+// flags. Its subject is another key, whose rights are the annotation's too. Numbers are on disks: never reuse one.
+type Annotation byte
+
+// The kinds of annotations.
+const (
+	// Lasting outlives its lease: when that ends, it is put again without one, if its subject is still there.
+	Lasting Annotation = 'a'
+	// Leased goes with its lease, like any key.
+	Leased Annotation = 'l'
+	// Public has any text for its subject. Every user may read and write it.
+	Public Annotation = 'p'
+)
+
+var annotationPrefix = ownAreaOf(lockPrefix).hidden.Key
+
+// Key gives the key of a subject's annotation.
+func (a Annotation) Key(subject string) string {
+	return annotationPrefix + string([]byte{byte(a)}) + subject
+}
+
+// Span gives the span of the annotations of all subjects in a span.
+func (a Annotation) Span(subjects Span) Span {
+	switch subjects.End {
+	case "":
+		return Span{Key: a.Key(subjects.Key)}
+	case "\x00":
+		return Span{a.Key(subjects.Key), (a + 1).Key("")}
+	}
+	return Span{a.Key(subjects.Key), a.Key(subjects.End)}
+}
+
+// AnnotationOf is the inverse of Annotation.Key; ok is false of any other key.
+func AnnotationOf(key string) (a Annotation, subject string, ok bool) {
+	rest, ok := strings.CutPrefix(key, annotationPrefix)
+	if !ok || rest == "" {
+		return 0, "", false
+	}
+	return Annotation(rest[0]), rest[1:], true
+}
+
+// subjectsOf is the inverse of Annotation.Span.
+func subjectsOf(s Span) (a Annotation, subjects Span, ok bool) {
+	if a, subjects.Key, ok = AnnotationOf(s.Key); !ok || s.End == "" {
+		return a, subjects, ok
+	}
+	if s.End == (a + 1).Key("") {
+		return a, Span{subjects.Key, "\x00"}, true
+	}
+	last, end, ok := AnnotationOf(s.End)
+	return a, Span{subjects.Key, end}, ok && last == a
+}
+
+// outlives reports whether a key stays when its lease ends.
+func (v *View) outlives(key string, id LeaseID) bool {
+	a, subject, ok := AnnotationOf(key)
+	if !ok || a != Lasting {
+		return false
+	}
+	c := v.get(subject)
+	return c != nil && c.lease != id
+}

@@ -1,0 +1,93 @@
+package kv
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"paxos/internal/codec"
+)
+
+// SortTarget is what keys are sorted by.
+type SortTarget uint8
+
+// The sort targets. Numbers are in logs on disks: never reuse one.
+const (
+	SortByKey SortTarget = iota
+	SortByVersion
+	SortByCreate
+	SortByMod
+	SortByValue
+)
+
+// Sort is the order of the keys that a Range gives. Keys that are equal in it stay in the order of their names.
+type Sort struct {
+	By         SortTarget
+	Descending bool
+}
+
+// Filter leaves keys out of a Range, but not out of its Count. Bounds are inclusive; 0 is none.
+type Filter struct {
+	MinMod, MaxMod       Revision
+	MinCreate, MaxCreate Revision
+}
+
+// Selects reports whether a range has a Sort or a Filter.
+func (r *Range) Selects() bool { return r.Sort != Sort{} || r.Filter != Filter{} }
+
+func (f *Filter) passes(c *change) bool {
+	return c.mod >= f.MinMod && (f.MaxMod == 0 || c.mod <= f.MaxMod) &&
+		c.create >= f.MinCreate && (f.MaxCreate == 0 || c.create <= f.MaxCreate)
+}
+
+func (s Sort) compare(a, b *change) int {
+	if s.Descending {
+		a, b = b, a
+	}
+	switch s.By {
+	case SortByVersion:
+		return cmp.Compare(a.version, b.version)
+	case SortByCreate:
+		return cmp.Compare(a.create, b.create)
+	case SortByMod:
+		return cmp.Compare(a.mod, b.mod)
+	case SortByValue:
+		return strings.Compare(a.value(), b.value())
+	}
+	return strings.Compare(a.key(), b.key())
+}
+
+// selected gives the keys of a range that pass its Filter, in the order of its Sort, and how many there are in all.
+func (s *store) selected(r *Range, left *budget) (list []*change, count int) {
+	s.walk(r, left, func(c *change) bool {
+		if count++; r.Filter.passes(c) {
+			list = append(list, c)
+		}
+		return true
+	})
+	slices.SortFunc(list, func(a, b *change) int {
+		if order := r.Sort.compare(a, b); order != 0 {
+			return order
+		}
+		return strings.Compare(a.key(), b.key())
+	})
+	return list, count
+}
+
+func putSelection(b []byte, r *Range) []byte {
+	b = codec.PutBool(append(codec.PutBool(b, r.NoCount), byte(r.Sort.By)), r.Sort.Descending)
+	for _, bound := range [...]Revision{r.Filter.MinMod, r.Filter.MaxMod, r.Filter.MinCreate, r.Filter.MaxCreate} {
+		b = codec.PutUint(b, bound)
+	}
+	return b
+}
+
+func readSelection(r *codec.Reader, into *Range) {
+	into.NoCount = r.Bool("no count")
+	into.Sort = Sort{SortTarget(r.Enum(int(SortByValue), "sort target")), r.Bool("descending")}
+	bound := func() Revision { return Revision(r.Uint("bound of a filter")) }
+	into.Filter = Filter{bound(), bound(), bound(), bound()}
+	if !into.Selects() {
+		r.Fail("a selection that selects nothing")
+	}
+}
