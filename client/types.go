@@ -150,6 +150,16 @@ type Health struct {
 	CertificateEnds time.Time `json:"certificate_ends,omitzero"`
 	// ClusterVersion is told by learners.
 	ClusterVersion *ClusterVersion `json:"cluster_version,omitempty"`
+	// Listeners are those that a client service was told to open for other APIs.
+	Listeners []Listener `json:"listeners,omitempty"`
+}
+
+// Listener is a port for programs written for another system.
+type Listener struct {
+	API     string `json:"api"` // "etcd" or "consul"
+	Address string `json:"address"`
+	// Error says why the node goes on without it, "" if it listens.
+	Error string `json:"error,omitempty"`
 }
 
 // ClusterVersion says which forms the nodes of a cluster may use, and when that changes. While all forms are those of

@@ -36,11 +36,16 @@ type Read struct {
 	Timeout   time.Duration
 	Freshness Freshness
 	JSON      bool       // the answer shall be JSON; else it is the bare value
+	Binary    bool       // the answer shall be that of a query (internal/store/query); it needs a cluster of version 2
 	Seen      paxos.Slot // of AfterSession; 0 for none
 	Key       []byte     // not percent-encoded
 }
 
-const inJSON = 0x80 // beside the freshness
+// The forms of an answer, beside the freshness.
+const (
+	inJSON   = 0x80
+	inBinary = 0x40
+)
 
 // AppendRead appends the frame of a Read.
 func AppendRead(b []byte, r Read, key string) []byte {
@@ -59,6 +64,9 @@ func appendRead(b []byte, r Read, key string) []byte {
 	how := byte(r.Freshness)
 	if r.JSON {
 		how |= inJSON
+	}
+	if r.Binary {
+		how |= inBinary
 	}
 	b = codec.PutUint(append(b, how), r.Seen)
 	return append(b, key...)
@@ -81,7 +89,7 @@ func ReadRead(b []byte) (q Read, err error) {
 	r := codec.NewReader(b)
 	q.ID, q.Timeout = r.Uint("id"), readTimeout(&r)
 	how := r.Enum(inJSON|int(Stale), "freshness")
-	q.JSON, q.Freshness = how&inJSON != 0, Freshness(how&^inJSON)
+	q.JSON, q.Binary, q.Freshness = how&inJSON != 0, how&inBinary != 0, Freshness(how&^(inJSON|inBinary))
 	if q.Freshness > Stale {
 		r.Fail("freshness")
 	}

@@ -26,7 +26,7 @@ func (s *Server) audit(of class, path string) router.HandlerFunc {
 			return
 		}
 		httpio.BeforeAnswer(c, func() {
-			reads := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead
+			reads := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead || route == "/query"
 			opened := c.Writer.Status() == http.StatusSwitchingProtocols
 			if !reads && (opened || of == user && httpio.IsIdentified(c)) {
 				return

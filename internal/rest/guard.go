@@ -2,6 +2,7 @@ package rest
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -116,7 +117,20 @@ func (s *Server) unwelcome(r *http.Request) error {
 			"use https:// and the cluster's authority; what was sent was readable on its way")
 	}
 	// No page can ask for a stream between nodes: browsers set Upgrade themselves.
-	if overLoopback(r) && !s.hosts.own([]byte(r.Host)) && httpio.StreamAsked(r) == "" {
+	if err := s.refusePage(r, httpio.StreamAsked(r) != ""); err != nil {
+		return err
+	}
+	return refuseBody(r)
+}
+
+// RefuseForeign refuses what a page of another site asks for, or a body that is not as it seems. It is for the other
+// ports of this node.
+func (s *Server) RefuseForeign(r *http.Request) error {
+	return cmp.Or(s.refusePage(r, false), refuseBody(r))
+}
+
+func (s *Server) refusePage(r *http.Request, anyHost bool) error {
+	if overLoopback(r) && !s.hosts.own([]byte(r.Host)) && !anyHost {
 		return httpio.NewProblem("foreign-host", http.StatusMisdirectedRequest,
 			fmt.Sprintf("%.100q is no name of this node", r.Host),
 			"use localhost or an address; if a proxy on this machine passes its own name on, give that name with "+
@@ -127,6 +141,10 @@ func (s *Server) unwelcome(r *http.Request) error {
 			"a page of another site asks for a change here: "+originOf(r),
 			"nothing was changed; serve the page and this node under one name, through a proxy")
 	}
+	return nil
+}
+
+func refuseBody(r *http.Request) error {
 	if r.Method == http.MethodPut && len(r.Header.Values("Content-Range")) > 0 {
 		return httpio.BadRequest(errors.New("header Content-Range: a part cannot be put; the body would replace the "+
 			"whole value"), "nothing was changed; send the whole value")

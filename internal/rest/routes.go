@@ -116,6 +116,7 @@ func (s *Server) learnerRoutes(r table) {
 	r.on(http.MethodPut, "/snapshot", operators, s.reads.PutSnapshot)
 	r.on(http.MethodGet, "/outcome", user, s.reads.GetOutcome,
 		append([]string{"key", "session", "sequence"}, httpio.ReadParameters...)...)
+	r.on(http.MethodPost, "/query", user, s.reads.PostQuery, httpio.ReadParameters...)
 	r.reads(s.reads)
 }
 

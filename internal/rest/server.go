@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"errors"
+	"log"
 	"net"
 	"net/http"
 	"sync"
@@ -25,6 +26,7 @@ import (
 	"paxos/internal/rest/streams"
 	"paxos/internal/rest/writes"
 	"paxos/internal/store"
+	"paxos/internal/store/flat"
 	"paxos/internal/store/logins"
 	"paxos/internal/tlsnet"
 	"paxos/internal/transport"
@@ -65,6 +67,8 @@ type Parts struct {
 	Learner  *learner.Learner
 	Machine  *kv.Machine
 	Session  *session.Session
+	// Listeners are a client service's for etcd and Consul.
+	Listeners []client.Listener
 }
 
 // Server answers a node's HTTP.
@@ -86,6 +90,8 @@ type Server struct {
 	reader *store.Reader
 	writes *writes.Server
 	relay  *relay.Relay
+	// Flat is what the other front ends of a client service share with this one.
+	Flat *flat.Store
 
 	table          table
 	clusterTimeout time.Duration
@@ -127,7 +133,9 @@ func New(p Parts) *Server {
 		s.role = p.Session
 		s.relay = relay.New(s.Endpoint, p.Hub, p.Hub.Dialer)
 		s.Logins = logins.New(s.Node, s.relay)
-		s.writes = writes.New(s.Endpoint, store.New(s.Node, s.relay))
+		commands := store.New(s.Node, s.relay)
+		s.writes = writes.New(s.Endpoint, commands)
+		s.Flat = flat.New(flat.Options{Writes: commands, Source: s.relay, Logins: s.Logins, Version: s.Version})
 		s.streams = s.writes.Streams()
 	}
 	s.http = &http.Server{
@@ -241,7 +249,10 @@ func (s *Server) Watching() int {
 	case s.reader != nil:
 		return s.reader.Watches.Count()
 	case s.relay != nil:
-		return s.relay.Watches.Count()
+		return s.relay.Watches.Count() + s.Flat.Watching()
 	}
 	return 0
 }
+
+// FaultLog takes what HTTP servers say of panics and of connections that fail. It is for the other ports of this node.
+func (s *Server) FaultLog() *log.Logger { return s.http.ErrorLog }

@@ -44,6 +44,7 @@ type admission struct {
 // over their streams; known gives the configuration that lists them.
 func Admit(s *config.Settings, known func() *paxos.Configuration) func(paxos.Envelope) error {
 	a := admission{LimitsOf(s)}
+	a.limits.AnyKeys = true // a client service sends such keys only when the cluster's version allows them
 	return func(e paxos.Envelope) error {
 		byHand := strings.HasPrefix(string(e.From), paxos.LocalPrefix)
 		switch m := e.Message.(type) {

@@ -13,7 +13,8 @@ func (c Caller) AuditEntry(verb string) auditlog.Entry {
 	return auditlog.Entry{Caller: c.User, Operator: c.Operator, Address: c.Address, Verb: verb}
 }
 
-func commandEntry(by Caller, body []byte) auditlog.Entry {
+// CommandEntry begins the line of the audit log about a command.
+func CommandEntry(by Caller, body []byte) auditlog.Entry {
 	d := kv.Describe(body)
 	e := by.AuditEntry(d.Verb)
 	e.Subject = d.Subject
@@ -77,10 +78,21 @@ func setFailure(e *auditlog.Entry, code Code) {
 	}
 }
 
+// AuditRead records a read that a front end made for a caller, and what became of it.
+func (s *Store) AuditRead(e auditlog.Entry, err error) {
+	e.Verdict = auditlog.OK
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		setFailure(&e, refusal.Code)
+	} else if err != nil {
+		e.Verdict = auditlog.Failed
+	}
+	s.Audit.Record(e)
+}
+
 // AuditRefusal records a command that is not submitted, because of who its caller is.
 func (s *Store) AuditRefusal(by Caller, body []byte, err error) {
 	if refusal, ok := errors.AsType[*Error](err); ok && s.Audit != nil {
-		e := commandEntry(by, body)
+		e := CommandEntry(by, body)
 		setFailure(&e, refusal.Code)
 		s.Audit.Record(e)
 	}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"time"
@@ -67,6 +68,13 @@ func HashPassword(ctx context.Context, password string) (string, error) {
 	defer hashing.Release(1)
 	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.DefaultCost)
 	return string(hash), err
+}
+
+// EnableUsers gives the command that enables users, with a new token key.
+func EnableUsers() kv.EnableUsers {
+	key := make([]byte, kv.TokenKeyBytes)
+	_, _ = rand.Read(key) // never fails (crypto/rand)
+	return kv.EnableUsers{TokenKey: string(key)}
 }
 
 // nobodysHash takes as long to compare as anybody's: so nobody learns which users there are.

@@ -57,7 +57,7 @@ func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Sub
 	if log := b.node.Audit; log != nil {
 		for i := range list {
 			s := &list[i]
-			s.Receiver = &auditReceiver{s.Receiver, log, commandEntry(s.by, s.Body)}
+			s.Receiver = &auditReceiver{s.Receiver, log, CommandEntry(s.by, s.Body)}
 		}
 	}
 	b.mu.Lock()

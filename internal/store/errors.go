@@ -54,6 +54,7 @@ type Error struct {
 	Command           *Command     // the command that it is about, if it may be in the log
 	Current           *kv.KeyValue // of ConditionFailed: the key as it is, if there is one
 	Compacted         kv.Revision  // of kv.FailCompacted: the history begins there
+	Reason            paxos.Reason // of NotApplied
 	Answering, Needed *int         // of NoQuorum and the like: acceptors
 }
 

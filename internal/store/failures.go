@@ -55,6 +55,7 @@ func verdictError(settled *paxos.Settled) *Error {
 // Refused says why a command was refused for certain.
 func Refused(reason paxos.Reason, answering, needed int) *Error {
 	e := failed(NotApplied, "", "it was not applied; send it again")
+	e.Reason = reason
 	switch reason {
 	case paxos.NoQuorum:
 		e.Detail = fmt.Sprintf("no quorum: %d acceptors answer, %d are needed", answering, needed)

@@ -220,15 +220,20 @@ func (r *Reader) LeaseFrom(ctx context.Context, read Read, id kv.LeaseID) (Lease
 	if !found {
 		return Lease{}, source, failed(NoLease, fmt.Sprintf("there is no lease %v", id), "it has ended, or never was")
 	}
-	now := view.Time()
+	lease, err := r.WithRemaining(ctx, l, view.Time())
+	return lease, source, err
+}
+
+// WithRemaining tells what is left of a lease that was read from a state of this log time.
+func (r *Reader) WithRemaining(ctx context.Context, l kv.LeaseInfo, now paxos.LogTime) (Lease, error) {
 	if r.Learner != nil {
 		if err := r.Inspect(ctx, func() { now = r.Learner.LogTime() }); err != nil {
-			return Lease{}, source, r.Stuck(err)
+			return Lease{}, r.Stuck(err)
 		}
 	}
 	left := paxos.LogTime(0)
 	if now < l.Due {
 		left = min(l.Due-now, l.TTL)
 	}
-	return Lease{l, left}, source, nil
+	return Lease{l, left}, nil
 }

@@ -130,16 +130,25 @@ type CommandResult struct {
 
 // Do has a command of kv.Encode applied, and fails if it changed nothing.
 func (s *Store) Do(ctx context.Context, call Call, command any) (CommandResult, error) {
-	a, err := s.try(ctx, call, command)
+	return s.DoBody(ctx, call, kv.Encode(command), s.Limits())
+}
+
+// DoBody is Do for an encoded command, and for a front end with limits of its own.
+func (s *Store) DoBody(ctx context.Context, call Call, body []byte, limits kv.Limits) (CommandResult, error) {
+	a, err := s.tryBody(ctx, call, body, limits)
 	if err == nil && a.Failure != nil {
 		err = a.failure()
 	}
 	return a, err
 }
 
-// try does the same, and leaves the state machine's failures to its caller.
+// try is like Do, but leaves the state machine's failures to its caller.
 func (s *Store) try(ctx context.Context, call Call, command any) (CommandResult, error) {
-	r, err := s.Check(call, kv.Encode(command))
+	return s.tryBody(ctx, call, kv.Encode(command), s.Limits())
+}
+
+func (s *Store) tryBody(ctx context.Context, call Call, body []byte, limits kv.Limits) (CommandResult, error) {
+	r, err := check(call, body, limits)
 	if err != nil {
 		return CommandResult{}, err
 	}

@@ -23,9 +23,9 @@ import (
 // HeaderCertificate is how a client service names to a learner the user whose certificate it saw.
 const HeaderCertificate = "Paxos-Certificate"
 
-// credentials are what a request proves who makes it with. A header Authorization counts more than a certificate, as
+// Credentials are what a request proves who makes it with. A header Authorization counts more than a certificate, as
 // with etcd. What it says in another way than ours proves nothing, and does no harm while the store needs no users.
-func credentials(authorization, address string, peer certs.Names) store.Credentials {
+func Credentials(authorization, address string, peer certs.Names) store.Credentials {
 	scheme, text, _ := strings.Cut(authorization, " ")
 	text = strings.TrimSpace(text)
 	switch {
@@ -57,7 +57,7 @@ func CredentialsOf(r *http.Request) store.Credentials {
 	if len(said) == 0 {
 		said = r.Header.Values("Authorization")
 	}
-	return credentials(strings.Join(said, ", "), r.RemoteAddr, peer)
+	return Credentials(strings.Join(said, ", "), r.RemoteAddr, peer)
 }
 
 type callerKey struct{}
@@ -122,7 +122,7 @@ func (e *Endpoint) ForgetFastCaller(r *http1.Request) { e.Logins.Forget(fastCred
 
 func fastCredentials(r *http1.Request) store.Credentials {
 	peer, _ := r.Peer.(certs.Names)
-	return credentials(string(r.Header(http1.Authorization)), r.RemoteAddr, peer)
+	return Credentials(string(r.Header(http1.Authorization)), r.RemoteAddr, peer)
 }
 
 // FastCaller is who makes a request of internal/http1. It reports false if that is not known yet.

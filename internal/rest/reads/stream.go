@@ -13,6 +13,7 @@ import (
 	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/streams"
 	"paxos/internal/store"
+	"paxos/internal/store/query"
 )
 
 // Of one stream of a client service, how many reads may be in flight, and how many share one
@@ -52,8 +53,9 @@ type readGroup struct {
 }
 
 type streamedRead struct {
-	id   uint64
-	json bool
+	id     uint64
+	json   bool
+	binary bool
 }
 
 var readGroups = sync.Pool{New: func() any {
@@ -121,10 +123,9 @@ func (s *readStream) Take(kind wire.Kind, content []byte) error {
 	}
 	key := string(r.Key)
 	g := s.group(by, r)
-	g.reads = append(g.reads, streamedRead{r.ID, r.JSON})
+	g.reads = append(g.reads, streamedRead{r.ID, r.JSON, r.Binary})
 	g.Keys = append(g.Keys, store.KeyRead{Key: key, Seen: r.Seen, Denied: denied, Skipped: key == "" ||
-		!utf8.ValidString(key) ||
-		s.server.CheckKey(key) != nil})
+		!r.Binary && (!utf8.ValidString(key) || s.server.CheckKey(key) != nil)})
 	s.stream.Begin(0)
 	if len(g.reads) >= mostTogether {
 		s.Flush()
@@ -205,9 +206,13 @@ func (s *readStream) answer(out *streams.Output, g *readGroup) {
 			continue
 		}
 		a.Status, a.Head, a.Body = http.StatusOK, append(a.Head[:0], s.source...), a.Body[:0]
-		if problem != nil {
+		switch {
+		case problem != nil:
 			httpio.WriteProblem(httpio.FastResponse{Answer: a}, problem)
-		} else {
+		case r.binary && k.Denied == nil:
+			found := query.AnswerOfKey(k, g.Source)
+			a.Head, a.Body = a.Head[:0], found.Append(a.Body)
+		default:
 			writeKey(httpio.FastResponse{Answer: a}, *k, nil, fresh, r.json)
 		}
 		s.server.streams.Route.Answered(a.Status, time.Since(g.Begun), false)

@@ -168,7 +168,7 @@ func (r *Relay) request(ctx context.Context, q question, address string, share t
 }
 
 func (r *Relay) begin(ctx context.Context, q question, url string) (*answer, error) {
-	request, err := http.NewRequestWithContext(ctx, q.method, url, nil)
+	request, err := http.NewRequestWithContext(ctx, q.method, url, q.body())
 	if err != nil {
 		return nil, err
 	}
@@ -184,8 +184,8 @@ func (r *Relay) begin(ctx context.Context, q question, url string) (*answer, err
 	if q.method == http.MethodHead {
 		return a, nil
 	}
-	most := int64(answerBytes)
-	if n := response.ContentLength; n > heldBytes && n <= answerBytes &&
+	most := q.mostBytes()
+	if n := response.ContentLength; n > heldBytes && n <= most &&
 		response.StatusCode < http.StatusInternalServerError {
 		most = heldBytes
 	}
@@ -196,7 +196,7 @@ func (r *Relay) begin(ctx context.Context, q question, url string) (*answer, err
 		a.rest = response.Body
 		return a, nil
 	case int64(len(a.body)) == most && hasMore(response.Body):
-		err = fmt.Errorf("an answer of more than %d bytes", answerBytes)
+		err = fmt.Errorf("an answer of more than %d bytes", most)
 	default:
 		a.header.Set(contentLength, strconv.Itoa(len(a.body)))
 		return a, nil

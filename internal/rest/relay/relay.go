@@ -12,11 +12,14 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"paxos/client"
 	"paxos/client/wire"
 	"paxos/internal/certs"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/query"
 	"paxos/internal/tlsnet"
 	"paxos/paxos"
 )
@@ -43,6 +46,9 @@ type Relay struct {
 	known   atomic.Pointer[learners]
 	reads   *learnerStreams
 	waitsAt atomic.Uint32 // which learner is asked for places and leases
+
+	queriesAt atomic.Uint32 // which learner is asked first for a query
+	querying  *semaphore.Weighted
 }
 
 // New makes a relay.
@@ -52,7 +58,7 @@ func New(e *httpio.Endpoint, book Book, dialer tlsnet.Dialer) *Relay {
 		DialContext: dial}
 	return &Relay{Endpoint: e, Watches: &store.WatchLimit{Most: store.MostWatches}, book: book, dial: dial,
 		http:  &http.Client{Transport: transport},
-		reads: newLearnerStreams(e.Measures.Batches, dial)}
+		reads: newLearnerStreams(e.Measures.Batches, dial), querying: semaphore.NewWeighted(queriesAtOnce)}
 }
 
 // Close ends all streams to learners.
@@ -98,6 +104,7 @@ type question struct {
 	path    func(share time.Duration) string // for a learner that may take so long
 	read    *wire.Read                       // the same for a stream, nil if it is for none
 	key     string                           // of read
+	query   *query.Query                     // the body of the request, nil for none
 }
 
 // ask asks learners, one after the other, until one can answer. Which one is asked first
@@ -198,16 +205,18 @@ func (r *Relay) silence(address string, waited time.Duration, err error) string 
 // askOne asks one learner: over the stream to it, if there is one and the question is for
 // streams; otherwise, or if the stream breaks, by a request.
 func (r *Relay) askOne(ctx context.Context, q question, address string, share time.Duration) (*answer, error) {
-	if q.read == nil {
-		return r.request(ctx, q, address, share)
+	if q.read != nil {
+		begun := time.Now()
+		got, asked, err := r.reads.to(address).ask(q, share, r.waitFor(share))
+		if got != nil || err != nil {
+			return got, err
+		}
+		if asked {
+			share = max(share-time.Since(begun), time.Millisecond)
+		}
 	}
-	begun := time.Now()
-	got, asked, err := r.reads.to(address).ask(q, share, r.waitFor(share))
-	if got != nil || err != nil {
-		return got, err
-	}
-	if asked {
-		share = max(share-time.Since(begun), time.Millisecond)
+	if q.query != nil {
+		return r.requestQuery(ctx, q, address, share)
 	}
 	return r.request(ctx, q, address, share)
 }

@@ -1,7 +1,6 @@
 package writes
 
 import (
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"net/http"
@@ -28,23 +27,12 @@ func (s *Server) changeUsers(c *router.Context, command any) error {
 	if err != nil {
 		return err
 	}
-	switch command := command.(type) {
-	case kv.EnableUsers:
-		s.Logins.ForgetUser("")
-	case kv.AddUser:
-		s.Logins.ForgetUser(command.Name)
-	case kv.ChangePassword:
-		s.Logins.ForgetUser(command.Name)
-	}
+	s.Logins.ForgetChanged(command)
 	return httpio.Reply(c, http.StatusOK, client.UsersChanged{Command: s.command(done.Command)})
 }
 
 // EnableUsers answers POST /auth/enable.
-func (s *Server) EnableUsers(c *router.Context) error {
-	key := make([]byte, kv.TokenKeyBytes)
-	_, _ = rand.Read(key)
-	return s.changeUsers(c, kv.EnableUsers{TokenKey: string(key)})
-}
+func (s *Server) EnableUsers(c *router.Context) error { return s.changeUsers(c, store.EnableUsers()) }
 
 // DisableUsers answers POST /auth/disable.
 func (s *Server) DisableUsers(c *router.Context) error { return s.changeUsers(c, kv.DisableUsers{}) }

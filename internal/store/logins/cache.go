@@ -12,6 +12,7 @@ import (
 
 	"paxos/internal/codec"
 	"paxos/internal/store"
+	"paxos/kv"
 )
 
 const (
@@ -173,6 +174,18 @@ func (c *Cache) Forget(proof store.Credentials) {
 // ForgetUser makes all calls of a user ask again, or everybody's if the name is "".
 func (c *Cache) ForgetUser(name string) {
 	c.forgetAll(func(login store.Login) bool { return name == "" || login.User == name })
+}
+
+// ForgetChanged makes those ask again whose logins a command of kv.Encode has changed.
+func (c *Cache) ForgetChanged(command any) {
+	switch command := command.(type) {
+	case kv.EnableUsers:
+		c.ForgetUser("")
+	case kv.AddUser:
+		c.ForgetUser(command.Name)
+	case kv.ChangePassword:
+		c.ForgetUser(command.Name)
+	}
 }
 
 // ForgetCaller is Forget for who has only the caller at hand. It looks at all logins.

@@ -1,0 +1,36 @@
+package reads
+
+import (
+	"net/http"
+	"strconv"
+
+	"paxos/client"
+	"paxos/internal/rest/httpio"
+	"paxos/internal/router"
+	"paxos/internal/store/query"
+)
+
+// PostQuery answers POST /query, by which client services read for the front ends of etcd and Consul.
+func (s *Server) PostQuery(c *router.Context) error {
+	read, err := s.ParseRead(c)
+	if err != nil {
+		return err
+	}
+	body, err := httpio.ReadBody(c, httpio.MessageBytes)
+	if err != nil {
+		return err
+	}
+	q, err := query.ReadQuery(body)
+	if err != nil {
+		return httpio.BadRequest(err, "this endpoint is for client services; programs read with GET /kv")
+	}
+	a, err := query.Learner{Reader: s.reader}.Query(c.Request.Context(), read, q)
+	if err != nil {
+		return err
+	}
+	b := a.Append(nil)
+	c.Header(client.HeaderLearner, string(s.Settings.ID))
+	c.Header("Content-Length", strconv.Itoa(len(b)))
+	c.Data(http.StatusOK, "application/octet-stream", b)
+	return nil
+}

@@ -1,0 +1,279 @@
+package flat
+
+import (
+	"context"
+	"slices"
+	"sort"
+	"sync"
+	"time"
+
+	"paxos/internal/store"
+	"paxos/internal/store/query"
+	"paxos/kv"
+)
+
+const (
+	// recentBytes is about how much of its last events a feed keeps, and eventRoom what one takes besides its text.
+	recentBytes = 4 << 20
+	eventRoom   = 128
+	// compactWait is how long a compaction waits for feeds that are behind it.
+	compactWait = time.Second
+)
+
+// feeds are those of one node. There is one for each user who watches, because a learner tells only what a user may
+// read.
+type feeds struct {
+	mu     sync.Mutex
+	byUser map[kv.Identity]*feed
+	count  int // of all watchers
+}
+
+// A feed asks a learner for all events, again and again, keeps the last ones, and queues the watchers whom they
+// concern. It waits for no watcher: one that is slow reads the history at a learner, until it is among the recent
+// events again.
+type feed struct {
+	store *Store
+	who   kv.Identity
+	stop  context.CancelFunc
+	sets  int // guarded by feeds.mu
+
+	mu       sync.Mutex // guards the rest, and the feed's watchers and sets
+	by       store.Caller
+	err      error       // why the feed has ended
+	revision kv.Revision // up to which it has all events
+	users    uint64      // the revision of the users with whose rights they were read
+	first    kv.Revision // from which on recent has all events
+	recent   []batch
+	bytes    int
+	keys     map[kv.Span]*watcherGroup // watchers of one key
+	ranges   map[kv.Span]*watcherGroup
+	waiting  map[*WatchSet]bool // for the next revision, whomever it concerns
+	advanced chan struct{}      // if not nil, it is closed at the next revision
+}
+
+// batch is the events of whole revisions. It never changes.
+type batch struct {
+	events []kv.Event
+	last   kv.Revision
+	bytes  int
+}
+
+// watcherGroup is the watchers of one span.
+type watcherGroup struct {
+	watchers []*Watcher
+	queuedAt kv.Revision // the first revision of the last batch that concerned them
+}
+
+// join gives the feed of a caller. A new one begins after the state of an answer.
+func (s *Store) join(by store.Caller, after *query.Answer) *feed {
+	s.feeds.mu.Lock()
+	defer s.feeds.mu.Unlock()
+	f := s.feeds.byUser[by.Identity]
+	if f == nil {
+		ctx, stop := context.WithCancel(s.Writes.Life)
+		f = &feed{
+			store:    s,
+			who:      by.Identity,
+			stop:     stop,
+			by:       by,
+			revision: after.Revision,
+			users:    after.Users,
+			first:    after.Revision + 1,
+			keys:     map[kv.Span]*watcherGroup{},
+			ranges:   map[kv.Span]*watcherGroup{},
+			waiting:  map[*WatchSet]bool{},
+		}
+		s.feeds.byUser[by.Identity] = f
+		go f.run(ctx)
+	}
+	f.sets++
+	return f
+}
+
+func (f *feed) leave() {
+	f.store.feeds.mu.Lock()
+	defer f.store.feeds.mu.Unlock()
+	if f.sets--; f.sets == 0 {
+		f.retire()
+	}
+}
+
+// retire ends a feed, and lets the next caller have a new one. It is called with feeds.mu.
+func (f *feed) retire() {
+	f.stop()
+	if f.store.feeds.byUser[f.who] == f {
+		delete(f.store.feeds.byUser, f.who)
+	}
+}
+
+func (f *feed) run(ctx context.Context) {
+	for {
+		f.mu.Lock()
+		by, q := f.by, &query.Query{Kind: query.Feed, Revision: f.revision + 1, Users: f.users, Prev: true}
+		f.mu.Unlock()
+		a, err := f.store.ask(ctx, by, Serializable, q)
+		switch {
+		case err == nil && ctx.Err() == nil:
+			f.take(&a)
+		case store.IsUnauthenticated(err):
+			f.fail(err)
+			return
+		case !f.store.pause(ctx):
+			f.fail(&store.Error{Code: store.Stopping, Detail: "the node is stopping"})
+			return
+		}
+	}
+}
+
+func (f *feed) fail(err error) {
+	f.store.feeds.mu.Lock()
+	f.retire()
+	f.store.feeds.mu.Unlock()
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.err = err
+	f.queueAll()
+}
+
+// take takes an answer to query.Feed.
+func (f *feed) take(a *query.Answer) {
+	keys := make([]string, len(a.Events))
+	for i := range a.Events {
+		keys[i] = a.Events[i].KV.Key
+	}
+	slices.Sort(keys)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	switch {
+	case a.Gap || a.Users != f.users: // each watcher asks for itself, with the rights that it has now
+		f.queueAll()
+		f.users, f.first, f.recent, f.bytes = a.Users, a.Next, nil, 0
+	case len(keys) > 0:
+		f.keep(batch{a.Events, a.Next - 1, query.EventsSize(a.Events) + eventRoom*len(a.Events)})
+		f.queueConcerned(keys)
+	}
+	f.revision = a.Next - 1
+	for set := range f.waiting {
+		set.wake()
+	}
+	clear(f.waiting)
+	if f.advanced != nil {
+		close(f.advanced)
+		f.advanced = nil
+	}
+}
+
+func (f *feed) keep(b batch) {
+	f.recent, f.bytes = append(f.recent, b), f.bytes+b.bytes
+	for f.bytes > recentBytes && len(f.recent) > 1 {
+		f.first, f.bytes = f.recent[0].last+1, f.bytes-f.recent[0].bytes
+		f.recent[0] = batch{}
+		f.recent = f.recent[1:]
+	}
+}
+
+// queueConcerned queues the watchers whose spans have one of the sorted keys of the next batch.
+func (f *feed) queueConcerned(keys []string) {
+	queue := func(g *watcherGroup) {
+		if g != nil && g.queuedAt != f.revision+1 {
+			g.queuedAt = f.revision + 1
+			for _, w := range g.watchers {
+				w.queue(f.revision + 1)
+			}
+		}
+	}
+	for _, key := range keys {
+		queue(f.keys[kv.Span{Key: key}])
+	}
+	for span, g := range f.ranges {
+		if at, _ := slices.BinarySearch(keys, span.Key); at < len(keys) && (span.End == "\x00" || keys[at] < span.End) {
+			queue(g)
+		}
+	}
+}
+
+func (f *feed) queueAll() {
+	for _, groups := range []map[kv.Span]*watcherGroup{f.keys, f.ranges} {
+		for _, g := range groups {
+			for _, w := range g.watchers {
+				w.queue(f.revision + 1)
+			}
+		}
+	}
+}
+
+// since appends recent batches from a revision on, up to about so many bytes, and gives the revision after them.
+func (f *feed) since(list []batch, from kv.Revision, bytes int) (_ []batch, next kv.Revision) {
+	at := sort.Search(len(f.recent), func(i int) bool { return f.recent[i].last >= from })
+	for _, b := range f.recent[at:] {
+		if len(list) > 0 && bytes < b.bytes {
+			return list, list[len(list)-1].last + 1
+		}
+		list, bytes = append(list, b), bytes-b.bytes
+	}
+	return list, max(from, f.revision+1)
+}
+
+func (f *feed) groupsOf(span kv.Span) map[kv.Span]*watcherGroup {
+	if span.End == "" {
+		return f.keys
+	}
+	return f.ranges
+}
+
+func (f *feed) add(w *Watcher) {
+	groups := f.groupsOf(w.Span)
+	g := groups[w.Span]
+	if g == nil {
+		g = &watcherGroup{}
+		groups[w.Span] = g
+	}
+	w.place, g.watchers = len(g.watchers), append(g.watchers, w)
+}
+
+func (f *feed) remove(w *Watcher) {
+	groups := f.groupsOf(w.Span)
+	g := groups[w.Span]
+	last := len(g.watchers) - 1
+	g.watchers[last].place, g.watchers[w.place] = w.place, g.watchers[last]
+	g.watchers[last] = nil
+	if g.watchers = g.watchers[:last]; last == 0 {
+		delete(groups, w.Span)
+	}
+}
+
+// Compact forgets the history below a revision. First it lets the feeds of this node get there: a watcher that keeps
+// up shall not lose its place to a compaction that follows a write at once.
+func (s *Store) Compact(ctx context.Context, by store.Caller, revision kv.Revision) (kv.Result, error) {
+	s.feeds.mu.Lock()
+	all := make([]*feed, 0, len(s.feeds.byUser))
+	for _, f := range s.feeds.byUser {
+		all = append(all, f)
+	}
+	s.feeds.mu.Unlock()
+	waiting, cancel := context.WithTimeout(ctx, compactWait)
+	defer cancel()
+	for _, f := range all {
+		f.await(waiting, min(revision, s.Revision()))
+	}
+	return s.Do(ctx, by, kv.Compact{Revision: revision})
+}
+
+// await waits until the feed has a revision, or ctx ends.
+func (f *feed) await(ctx context.Context, revision kv.Revision) {
+	for ctx.Err() == nil {
+		f.mu.Lock()
+		if f.advanced == nil {
+			f.advanced = make(chan struct{})
+		}
+		there, advanced := f.revision >= revision, f.advanced
+		f.mu.Unlock()
+		if there {
+			return
+		}
+		select {
+		case <-advanced:
+		case <-ctx.Done():
+		}
+	}
+}

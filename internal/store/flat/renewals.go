@@ -1,0 +1,78 @@
+package flat
+
+import (
+	"context"
+	"sync"
+
+	"paxos/internal/store"
+	"paxos/kv"
+)
+
+// renewals are those that wait, by user, since a command has one. A user has an entry while a command of theirs is on
+// its way; what comes meanwhile goes into the next one.
+type renewals struct {
+	mu     sync.Mutex
+	queues map[kv.Identity][]*renewal
+}
+
+type renewal struct {
+	by     store.Caller
+	ids    []kv.LeaseID
+	done   chan struct{}
+	result kv.Result
+	err    error
+}
+
+// Renew renews 1 to kv.MaxRenewals leases, in one command with those of other callers. The result is that of a
+// kv.Renew of these leases alone.
+func (s *Store) Renew(ctx context.Context, by store.Caller, ids []kv.LeaseID) (kv.Result, error) {
+	r := &renewal{by: by, ids: ids, done: make(chan struct{})}
+	s.renewals.mu.Lock()
+	queue, running := s.renewals.queues[by.Identity]
+	s.renewals.queues[by.Identity] = append(queue, r)
+	s.renewals.mu.Unlock()
+	if !running {
+		go s.renewAll(by.Identity)
+	}
+	select {
+	case <-r.done:
+		return r.result, r.err
+	case <-ctx.Done():
+		return kv.Result{}, &store.Error{Code: store.Unknown, Detail: "nobody waits for the renewal any more"}
+	}
+}
+
+// renewAll sends a user's renewals until none waits.
+func (s *Store) renewAll(who kv.Identity) {
+	for {
+		list, ids := s.renewals.take(who)
+		if len(list) == 0 {
+			return
+		}
+		result, err := s.Do(s.Writes.Life, list[0].by, kv.Renew{IDs: ids})
+		for _, r := range list {
+			if r.err = err; err == nil {
+				r.result = kv.Result{Revision: result.Revision, Responses: result.Responses[:len(r.ids)]}
+				result.Responses = result.Responses[len(r.ids):]
+			}
+			close(r.done)
+		}
+	}
+}
+
+// take gives the renewals of the next command, and their leases. If there are none, it removes the user's entry.
+func (r *renewals) take(who kv.Identity) (list []*renewal, ids []kv.LeaseID) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	queue := r.queues[who]
+	if len(queue) == 0 {
+		delete(r.queues, who)
+		return nil, nil
+	}
+	n := 0
+	for ; n < len(queue) && (n == 0 || len(ids)+len(queue[n].ids) <= kv.MaxRenewals); n++ {
+		ids = append(ids, queue[n].ids...)
+	}
+	r.queues[who] = queue[n:]
+	return queue[:n], ids
+}

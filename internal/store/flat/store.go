@@ -1,0 +1,302 @@
+// Package flat is the store as programs written for etcd and Consul expect it: a call waits while leaders change, no
+// read goes back behind what this node has told anybody, renewals of leases share commands, and watchers share one
+// feed of events.
+//
+// It knows neither API. The front ends in internal/edge turn names into keys (kv.FlatKey) and call it; it writes
+// through internal/store, and asks learners through a query.Source.
+package flat
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"paxos/internal/auditlog"
+	"paxos/internal/store"
+	"paxos/internal/store/logins"
+	"paxos/internal/store/query"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+const (
+	// Patience is how long a call without a deadline is tried. It is etcd's.
+	Patience = 7 * time.Second
+	// retryPause lies between two attempts.
+	retryPause = 25 * time.Millisecond
+	// fullFor is how long the disks count as full after a write was refused for that.
+	fullFor = time.Minute
+	// version is the first of a cluster whose learners answer queries and apply kv.Flat.
+	version = paxos.FirstVersion + 1
+)
+
+// Options are what a Store stands on.
+type Options struct {
+	Writes  *store.Store
+	Source  query.Source
+	Logins  *logins.Cache
+	Version func() paxos.Number // of the cluster
+}
+
+// Store serves the callers of one client service. Its methods may be called concurrently. Their errors are
+// *store.Error.
+type Store struct {
+	Options
+	limits kv.Limits
+
+	// The newest that this node has told anybody of.
+	seenSlot, seenRevision atomic.Uint64
+
+	// fullAt is the Unix time in ns at which a write was last refused for lack of room; 0 if one was taken since.
+	fullAt   atomic.Int64
+	renewals renewals
+	feeds    feeds
+}
+
+// New makes a store.
+func New(o Options) *Store {
+	s := &Store{Options: o, limits: o.Writes.Limits()}
+	s.limits.AnyKeys = true
+	s.renewals.queues = map[kv.Identity][]*renewal{}
+	s.feeds.byUser = map[kv.Identity]*feed{}
+	return s
+}
+
+// Revision is the newest that this node has told anybody of, at least 1.
+func (s *Store) Revision() kv.Revision { return kv.Revision(max(s.seenRevision.Load(), 1)) }
+
+func (s *Store) see(slot paxos.Slot, revision kv.Revision) {
+	raise(&s.seenSlot, uint64(slot))
+	raise(&s.seenRevision, uint64(revision))
+}
+
+func raise(n *atomic.Uint64, to uint64) {
+	for old := n.Load(); old < to && !n.CompareAndSwap(old, to); old = n.Load() {
+	}
+}
+
+// CodeOf gives the code of an error, "" if it has none.
+func CodeOf(err error) store.Code {
+	if e, ok := errors.AsType[*store.Error](err); ok {
+		return e.Code
+	}
+	return ""
+}
+
+// patience gives how long a call is tried. It is a multiple of Patience, or the most: only puts that wait equally
+// long share a command. The context ends the call earlier.
+func patience(ctx context.Context) time.Duration {
+	deadline, has := ctx.Deadline()
+	if !has {
+		return Patience
+	}
+	return min((max(time.Until(deadline), 0)/Patience+1)*Patience, store.MaxTimeout)
+}
+
+// retry calls try until it succeeds, fails for good, or the time is over. Try gets the time that is left.
+func (s *Store) retry(ctx context.Context, passing func(*store.Error) bool, try func(left time.Duration) error) error {
+	left := patience(ctx)
+	for end := time.Now().Add(left); ; left = time.Until(end) {
+		err := s.tooOld()
+		if err == nil {
+			err = try(left)
+		}
+		if err == nil {
+			return nil
+		}
+		e, ok := errors.AsType[*store.Error](err)
+		if !ok || e.Code != kv.FailVersion && !passing(e) || time.Until(end) < 2*retryPause || !s.pause(ctx) {
+			return s.orStopping(err)
+		}
+	}
+}
+
+// tooOld fails while the cluster may have nodes that would not know what is sent. A node that has just started does
+// not know better for a moment.
+func (s *Store) tooOld() error {
+	if s.Version() >= version {
+		return nil
+	}
+	return &store.Error{Code: kv.FailVersion, Detail: fmt.Sprintf("this API needs a cluster of version %d, and %s "+
+		"knows of none; see paxosctl status and paxosctl version", version, s.Writes.Settings.ID)}
+}
+
+// pause reports whether the call and the node go on after it.
+func (s *Store) pause(ctx context.Context) bool {
+	timer := time.NewTimer(retryPause)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+		return true
+	case <-ctx.Done():
+	case <-s.Writes.Life.Done():
+	}
+	return false
+}
+
+// orStopping tells a caller who could not be served that the node stops, if it does.
+func (s *Store) orStopping(err error) error {
+	if e, ok := errors.AsType[*store.Error](err); ok && s.Writes.Life.Err() != nil && (mayPass(e) || isRefusal(e)) {
+		return &store.Error{Code: store.Stopping, Detail: fmt.Sprintf("%s is stopping", s.Writes.Settings.ID)}
+	}
+	return err
+}
+
+// mayPass reports whether a read that failed may succeed in a moment.
+func mayPass(e *store.Error) bool {
+	switch e.Code {
+	case store.NoLearner, store.NoQuorum, store.NotAppliedYet, store.Behind, store.NoAnswer, store.Stuck,
+		store.NotInitialised, store.Stopping:
+		return true
+	}
+	return false
+}
+
+// isRefusal reports whether a command certainly has no effect, and may have one in a moment. Overload is no such
+// case: to try again would add to it.
+func isRefusal(e *store.Error) bool {
+	return e.Code == store.NotApplied && e.Reason != paxos.Overloaded || e.Code == store.NotInitialised
+}
+
+// Freshness says how new the state must be that a query is answered from.
+type Freshness bool
+
+// The freshnesses.
+const (
+	Linearizable Freshness = false
+	// Serializable needs no quorum. It sees all that this node has told anybody.
+	Serializable Freshness = true
+)
+
+// Ask asks a learner, and records that in the audit log.
+func (s *Store) Ask(ctx context.Context, by store.Caller, fresh Freshness, q *query.Query) (query.Answer, error) {
+	a, err := s.ask(ctx, by, fresh, q)
+	if err != nil && fresh == Serializable && CodeOf(err) == kv.FailFuture { // another node may have told of it
+		a, err = s.ask(ctx, by, Linearizable, q)
+	}
+	if s.Writes.Audit != nil {
+		s.Writes.AuditRead(entryOf(by, q, a.Revision), err)
+	}
+	return a, err
+}
+
+func entryOf(by store.Caller, q *query.Query, revision kv.Revision) auditlog.Entry {
+	e := by.AuditEntry(q.Kind.String())
+	if q.Kind == query.Read {
+		e = store.CommandEntry(by, kv.Encode(q.Txn))
+	}
+	if q.Span != (kv.Span{}) {
+		e.Verb, e.Keys = query.History.String(), []auditlog.Key{auditlog.KeyOf(q.Span)}
+	}
+	e.Subject, e.Revision = q.Name, paxos.Number(revision)
+	return e
+}
+
+func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *query.Query) (a query.Answer, _ error) {
+	// A silent learner must not take all the time, and a large answer may need more than the first attempt has.
+	timeout := s.Writes.Timeout(0)
+	err := s.retry(ctx, mayPass, func(left time.Duration) (err error) {
+		read := store.Read{Caller: by, Timeout: min(timeout, left)}
+		if fresh == Serializable {
+			read.Freshness = store.Freshness{Consistency: store.Session, Seen: paxos.Slot(s.seenSlot.Load())}
+		}
+		begun := time.Now()
+		if a, err = s.Source.Query(ctx, read, q); err != nil && time.Since(begun) > timeout/2 {
+			timeout *= 2
+		}
+		return err
+	})
+	if err == nil {
+		s.see(a.Applied-1, a.Revision)
+	} else if store.IsUnauthenticated(err) {
+		s.Writes.UsersSeen.Store(true)
+	}
+	return a, err
+}
+
+// Probe says why a linearizable read would fail now, nil if it would not. It is in no audit log.
+func (s *Store) Probe(ctx context.Context) error {
+	if _, err := s.ask(ctx, store.Caller{}, Linearizable, &query.Query{}); !store.IsUnauthenticated(err) {
+		return err
+	}
+	return nil
+}
+
+// Do has a command of kv.Encode applied once. It fails if the command changed nothing, or if that is unknown.
+func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result, error) {
+	body := kv.Encode(command)
+	var done store.CommandResult
+	err := s.retry(ctx, isRefusal, func(left time.Duration) (err error) {
+		done, err = s.Writes.DoBody(ctx, store.Call{Caller: by, Timeout: left}, body, s.limits)
+		return err
+	})
+	s.see(done.Command.Slot, done.Revision)
+	switch {
+	case err != nil && CodeOf(err) == store.DiskFull:
+		s.fullAt.Store(time.Now().UnixNano())
+	case err == nil && s.fullAt.Load() != 0 && !kv.Frees(body):
+		s.ForgetFull()
+	}
+	return done.Result, err
+}
+
+// Txn has a transaction applied, or asks a learner if it only reads. A put that needs no kv.Flat shares its command
+// with those that come together with it.
+func (s *Store) Txn(ctx context.Context, by store.Caller, fresh Freshness, t kv.Txn) (kv.Result, error) {
+	if t.ReadsOnly() {
+		a, err := s.Ask(ctx, by, fresh, &query.Query{Kind: query.Read, Txn: kv.Flat{Txn: t}})
+		return kv.Result{Revision: a.Revision, Succeeded: a.Succeeded, Responses: a.Responses}, err
+	}
+	if len(t.If)+len(t.Else) == 0 && len(t.Then) == 1 {
+		if p := t.Then[0].Put; p != nil && !p.Prev && len(p.Value) <= s.limits.ValueBytes {
+			return s.Do(ctx, by, t)
+		}
+	}
+	return s.Do(ctx, by, kv.Flat{Txn: t})
+}
+
+// IsFull reports whether this node's last write was refused for lack of room, a minute ago at most.
+func (s *Store) IsFull() bool { return time.Since(time.Unix(0, s.fullAt.Load())) < fullFor }
+
+// ForgetFull makes IsFull false until the next such refusal.
+func (s *Store) ForgetFull() { s.fullAt.Store(0) }
+
+// As calls do for whom the credentials prove the caller to be. If a remembered login is refused, it logs in anew and
+// calls do once more: the refusal has changed nothing.
+func (s *Store) As(ctx context.Context, origin store.Caller, proof store.Credentials,
+	do func(store.Caller) error) error {
+	if login, known := s.Logins.Known(proof); known {
+		if err := do(origin.As(login)); err == nil || !store.IsUnauthenticated(err) {
+			return err
+		}
+		s.Logins.Forget(proof)
+	}
+	var login store.Login
+	err := s.retry(ctx, mayPass, func(time.Duration) (err error) {
+		login, err = s.Logins.Login(ctx, proof)
+		return err
+	})
+	if err != nil {
+		s.auditLogin(origin, proof, err)
+		return err
+	}
+	return do(origin.As(login))
+}
+
+// Login checks credentials, and gives a new token. The login has no user if the store needs none.
+func (s *Store) Login(ctx context.Context, origin store.Caller, proof store.Credentials) (login store.Login, _ error) {
+	err := s.retry(ctx, mayPass, func(time.Duration) (err error) {
+		login, err = s.Logins.NewToken(ctx, proof, 0)
+		return err
+	})
+	s.auditLogin(origin.As(login), proof, err)
+	return login, err
+}
+
+func (s *Store) auditLogin(by store.Caller, proof store.Credentials, err error) {
+	if s.Writes.Audit != nil && (err != nil || proof.HasPassword()) {
+		s.Writes.AuditRead(by.AuditEntry("login"), err)
+	}
+}

@@ -1,0 +1,297 @@
+package flat
+
+import (
+	"context"
+	"fmt"
+
+	"paxos/internal/store"
+	"paxos/internal/store/query"
+	"paxos/kv"
+)
+
+const (
+	// MostWatchers is how many watchers a node has at a time.
+	MostWatchers = 200_000
+	// deliveryBytes is about the most that one delivery looks at.
+	deliveryBytes = 1 << 20
+)
+
+// Watch is a request for the events of the keys that a span Shows.
+type Watch struct {
+	ID   int64 // for the front end
+	Span kv.Span
+	From kv.Revision // the first one; 0 for what happens from now on
+	Prev bool        // events must tell what was there before; they may in any case
+}
+
+// Watcher is a watch that has begun. It has no goroutine and no buffer.
+type Watcher struct {
+	Watch
+	set *WatchSet
+
+	// The feed's mu guards the rest.
+	state     watcherState
+	place     int         // in its group
+	next      kv.Revision // events below it were delivered; while it is idle, so were all that the feed has
+	users     uint64      // the revision of the users who were last found to allow it
+	compacted kv.Revision // not 0: it begins below this, where the history begins
+}
+
+type watcherState byte
+
+const (
+	idle   watcherState = iota // nothing is to be delivered
+	queued                     // in its set's queue, or being served
+	parked                     // its rights are newer than the feed's, and it waits for the feed
+	removed
+)
+
+// queue has a watcher served, of which the feed has no events left below a revision.
+func (w *Watcher) queue(from kv.Revision) {
+	switch w.state {
+	case idle:
+		w.next = max(w.next, from)
+		w.set.behind++
+	case queued, removed:
+		return
+	}
+	w.state = queued
+	w.set.queue = append(w.set.queue, w)
+	w.set.wake()
+}
+
+// WatchSet is the watchers that one goroutine serves for one user. That goroutine waits for Ready, and calls Next
+// until there is nothing. If it passes on each delivery before it calls the set again, Progress is never ahead of the
+// events. Nobody waits for it.
+type WatchSet struct {
+	store    *Store
+	feed     *feed // nil before the first watcher
+	ready    chan struct{}
+	watchers map[*Watcher]bool
+	batches  []batch // room for Next
+
+	// The feed's mu guards the rest.
+	queue  []*Watcher
+	behind int // watchers that are queued or parked
+}
+
+// NewWatchSet makes an empty set. It must be closed.
+func (s *Store) NewWatchSet() *WatchSet {
+	return &WatchSet{store: s, ready: make(chan struct{}, 1), watchers: map[*Watcher]bool{}}
+}
+
+// Ready has a value when Next may have something, or Progress after it had nothing.
+func (s *WatchSet) Ready() <-chan struct{} { return s.ready }
+
+func (s *WatchSet) wake() {
+	select {
+	case s.ready <- struct{}{}:
+	default:
+	}
+}
+
+// Add begins a watch, and gives the store's revision. A watch without From gets all events above that revision.
+func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watcher, kv.Revision, error) {
+	q := &query.Query{Kind: query.Status, Span: watch.Span}
+	a, err := s.store.Ask(ctx, by, Serializable, q)
+	if CodeOf(err) == kv.FailDenied { // the right may be newer than that state
+		a, err = s.store.Ask(ctx, by, Linearizable, q)
+	}
+	if err != nil {
+		return nil, 0, err
+	}
+	if s.feed != nil && s.feed.who != by.Identity {
+		return nil, 0, store.LoginEnded() // users were enabled or disabled since the last one
+	}
+	if err := s.store.countWatchers(1); err != nil {
+		return nil, 0, err
+	}
+	if s.feed == nil {
+		s.feed = s.store.join(by, &a)
+	}
+	w := &Watcher{Watch: watch, set: s, next: watch.From, users: a.Users}
+	if w.From == 0 {
+		w.next = a.Revision + 1
+	} else if w.From < a.Compacted {
+		w.compacted = a.Compacted
+	}
+	s.watchers[w] = true
+	s.feed.mu.Lock()
+	defer s.feed.mu.Unlock()
+	s.feed.by = by // whose token is likely to end last
+	s.feed.add(w)
+	w.queue(0)
+	return w, a.Revision, nil
+}
+
+func (s *Store) countWatchers(n int) error {
+	s.feeds.mu.Lock()
+	defer s.feeds.mu.Unlock()
+	if s.feeds.count+n > MostWatchers {
+		return &store.Error{Code: store.Overloaded, Detail: fmt.Sprintf("%d watchers are open here", MostWatchers)}
+	}
+	s.feeds.count += n
+	return nil
+}
+
+// Watching is how many watchers are open.
+func (s *Store) Watching() int {
+	s.feeds.mu.Lock()
+	defer s.feeds.mu.Unlock()
+	return s.feeds.count
+}
+
+// Remove ends a watcher of the set.
+func (s *WatchSet) Remove(w *Watcher) {
+	delete(s.watchers, w)
+	_ = s.store.countWatchers(-1) // only more can fail
+	s.feed.mu.Lock()
+	defer s.feed.mu.Unlock()
+	if w.state != idle {
+		s.behind--
+	}
+	w.state = removed
+	s.feed.remove(w)
+}
+
+// Close ends all watchers.
+func (s *WatchSet) Close() {
+	for w := range s.watchers {
+		s.Remove(w)
+	}
+	if s.feed != nil {
+		s.feed.leave()
+	}
+}
+
+// Delivery is the next events of a watcher, or why it cannot go on.
+type Delivery struct {
+	Watcher  *Watcher
+	Events   []kv.Event  // of whole revisions; there may be none
+	Revision kv.Revision // up to which the watcher has all events with these
+	// Err has the code kv.FailCompacted or kv.FailDenied. Remove the watcher then.
+	Err error
+}
+
+// Next gives the next delivery; its Watcher is nil if there is none. An error ends the whole set.
+func (s *WatchSet) Next(ctx context.Context) (Delivery, error) {
+	if s.feed == nil {
+		return Delivery{}, nil
+	}
+	s.feed.mu.Lock()
+	w, by, err := s.pop(), s.feed.by, s.feed.err
+	switch {
+	case w == nil || err != nil:
+		s.feed.mu.Unlock()
+		return Delivery{}, err
+	case w.compacted != 0:
+		s.feed.mu.Unlock()
+		return Delivery{Watcher: w, Err: &store.Error{Code: kv.FailCompacted, Compacted: w.compacted}}, nil
+	case w.users != s.feed.users || w.next < s.feed.first:
+		s.feed.mu.Unlock()
+		return s.readHistory(ctx, by, w)
+	}
+	from := w.next
+	s.batches, w.next = s.feed.since(s.batches[:0], from, deliveryBytes)
+	d := Delivery{Watcher: w, Revision: w.next - 1}
+	if w.next > s.feed.revision {
+		w.state = idle
+		s.behind--
+	} else {
+		s.queue = append(s.queue, w)
+	}
+	s.feed.mu.Unlock()
+	for _, b := range s.batches {
+		for i := range b.events {
+			if e := &b.events[i]; e.KV.Mod >= from && w.Span.Shows(e.KV.Key) {
+				d.Events = append(d.Events, *e)
+			}
+		}
+	}
+	clear(s.batches)
+	return d, nil
+}
+
+// pop gives the first queued watcher that can be served, nil if there is none.
+func (s *WatchSet) pop() *Watcher {
+	for len(s.queue) > 0 {
+		w := s.queue[0]
+		s.queue[0], s.queue = nil, s.queue[1:]
+		switch {
+		case w.state == removed:
+		case w.users > s.feed.users:
+			w.state = parked
+		default:
+			return w
+		}
+	}
+	return nil
+}
+
+func (s *WatchSet) readHistory(ctx context.Context, by store.Caller, w *Watcher) (Delivery, error) {
+	q := &query.Query{Kind: query.History, Span: w.Span, Revision: w.next, Prev: w.Prev}
+	a, err := s.store.ask(ctx, by, Serializable, q)
+	if code := CodeOf(err); code == kv.FailCompacted || code == kv.FailDenied {
+		return Delivery{Watcher: w, Err: err}, nil
+	} else if err != nil {
+		return Delivery{}, err
+	}
+	s.feed.mu.Lock()
+	defer s.feed.mu.Unlock()
+	w.next, w.users = a.Next, a.Users
+	s.queue = append(s.queue, w)
+	return Delivery{Watcher: w, Events: a.Events, Revision: a.Next - 1}, nil
+}
+
+// Progress gives a revision up to which all watchers have all their events, if that is at least the given one.
+func (s *WatchSet) Progress(least kv.Revision) (revision kv.Revision, ok bool) {
+	if s.feed == nil {
+		return 0, false
+	}
+	s.feed.mu.Lock()
+	defer s.feed.mu.Unlock()
+	if s.feed.revision < least {
+		s.feed.waiting[s] = true
+		return 0, false
+	}
+	return s.feed.revision, s.behind == 0
+}
+
+// ProgressOf is Progress for one watcher.
+func (s *WatchSet) ProgressOf(w *Watcher) (revision kv.Revision, ok bool) {
+	s.feed.mu.Lock()
+	defer s.feed.mu.Unlock()
+	return s.feed.revision, w.state == idle
+}
+
+// Await waits until a key of one of the spans changes at or after a revision, and gives the revision of a
+// change. It gives 0 if the history does not reach back so far, and the error of ctx if that ends first.
+func (s *Store) Await(ctx context.Context, by store.Caller, from kv.Revision, spans ...kv.Span) (kv.Revision, error) {
+	set := s.NewWatchSet()
+	defer set.Close()
+	for _, span := range spans {
+		if _, _, err := set.Add(ctx, by, Watch{Span: span, From: from}); err != nil {
+			return 0, err
+		}
+	}
+	for {
+		d, err := set.Next(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return 0, ctx.Err()
+		case err != nil:
+			return 0, err
+		case len(d.Events) > 0:
+			return d.Events[0].KV.Mod, nil
+		case CodeOf(d.Err) == kv.FailCompacted:
+			return 0, nil
+		case d.Err != nil:
+			return 0, d.Err
+		case d.Watcher == nil:
+			select {
+			case <-set.Ready():
+			case <-ctx.Done():
+			}
+		}
+	}
+}

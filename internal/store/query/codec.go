@@ -1,0 +1,168 @@
+package query
+
+import (
+	"errors"
+	"slices"
+	"unsafe"
+
+	"paxos/internal/codec"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// Both forms have all fields of their structs, in their order, whatever the kind is.
+
+// ErrFormat is wrapped by the errors of reading a query or an answer.
+var ErrFormat = errors.New("malformed query or answer")
+
+// Append appends the binary form of a query.
+func (q *Query) Append(b []byte) []byte {
+	b = codec.PutBytes(append(b, byte(q.Kind)), kv.Encode(q.Txn))
+	b = codec.PutBool(codec.PutUint(putSpan(b, q.Span), q.Revision), q.Prev)
+	return codec.PutBytes(codec.PutBool(codec.PutID(codec.PutUint(b, q.Users), q.Lease), q.Keys), q.Name)
+}
+
+// ReadQuery is the inverse of Query.Append.
+func ReadQuery(b []byte) (*Query, error) {
+	r := &reader{codec.NewReader(b)}
+	q := &Query{Kind: Kind(r.Enum(int(Role), "kind"))}
+	var err error
+	if q.Txn, err = kv.DecodeFlat(r.Bytes("transaction")); err != nil {
+		r.Fail(err.Error())
+	}
+	q.Span, q.Revision, q.Prev = r.span(), r.revision(), r.Bool("prev")
+	q.Users, q.Lease, q.Keys, q.Name = r.Uint("users"), kv.LeaseID(r.ID("lease")), r.Bool("keys"), r.shared()
+	return q, r.End(ErrFormat)
+}
+
+// Append appends the binary form of an answer.
+func (a *Answer) Append(b []byte) []byte {
+	b = slices.Grow(b, 64+ResponsesSize(a.Responses)+EventsSize(a.Events))
+	b = codec.PutUint(codec.PutUint(codec.PutUint(codec.PutUint(b, a.Revision), a.Applied), a.Compacted), a.Users)
+	b = codec.PutList(codec.PutBool(codec.PutBool(b, a.UsersEnabled), a.Succeeded), a.Responses, putResponse)
+	b = codec.PutBool(codec.PutUint(codec.PutList(b, a.Events, putEvent), a.Next), a.Gap)
+	b = codec.PutList(codec.PutList(b, a.Leases, putLease), a.Names, codec.PutBytes[string])
+	return codec.PutUint(codec.PutList(b, a.Permissions, putPermission), a.Number)
+}
+
+// ReadAnswer is the inverse of Answer.Append. The answer shares the memory of b, which nobody may change afterwards.
+func ReadAnswer(b []byte) (a Answer, err error) {
+	r := &reader{codec.NewReader(b)}
+	a.Revision, a.Applied, a.Compacted = r.revision(), paxos.Slot(r.Uint("applied")), r.revision()
+	a.Users, a.UsersEnabled, a.Succeeded = r.Uint("users"), r.Bool("users enabled"), r.Bool("succeeded")
+	a.Responses = r.responses(1)
+	a.Events, a.Next, a.Gap = codec.ReadList(r, keyValueSize, "events", (*reader).event), r.revision(), r.Bool("gap")
+	a.Leases = codec.ReadList(r, 11, "leases", (*reader).lease)
+	a.Names = codec.ReadList(r, 1, "names", (*reader).shared)
+	a.Permissions, a.Number = codec.ReadList(r, 3, "permissions", (*reader).permission), r.Uint("number")
+	return a, r.End(ErrFormat)
+}
+
+// keyValueSize is the least that a key takes in an answer, and keyValueRoom about what it takes besides its text.
+const (
+	keyValueSize = 13
+	keyValueRoom = 32
+)
+
+// ResponsesSize is about how many bytes the keys of responses take in an answer.
+func ResponsesSize(list []kv.Response) (n int) {
+	for i := range list {
+		for j := range list[i].KVs {
+			n += keyValueRoom + len(list[i].KVs[j].Key) + len(list[i].KVs[j].Value)
+		}
+	}
+	return n
+}
+
+// EventsSize is about how many bytes events take in an answer.
+func EventsSize(list []kv.Event) (n int) {
+	for i := range list {
+		n += keyValueRoom + len(list[i].KV.Key) + len(list[i].KV.Value)
+		if prev := list[i].Prev; prev != nil {
+			n += keyValueRoom + len(prev.Key) + len(prev.Value)
+		}
+	}
+	return n
+}
+
+type reader struct{ codec.Reader }
+
+// shared reads a text without copying it.
+func (r *reader) shared() string {
+	b := r.Bytes("text")
+	return unsafe.String(unsafe.SliceData(b), len(b)) // #nosec G103 -- callers promise not to change b
+}
+
+func (r *reader) revision() kv.Revision { return kv.Revision(r.Uint("revision")) }
+
+func putSpan(b []byte, s kv.Span) []byte { return codec.PutBytes(codec.PutBytes(b, s.Key), s.End) }
+
+func (r *reader) span() kv.Span { return kv.Span{Key: r.shared(), End: r.shared()} }
+
+func putKeyValue(b []byte, k kv.KeyValue) []byte {
+	b = codec.PutBytes(codec.PutBytes(b, k.Key), k.Value)
+	return codec.PutID(codec.PutUint(codec.PutUint(codec.PutUint(b, k.Create), k.Mod), k.Version), k.Lease)
+}
+
+func (r *reader) keyValue() kv.KeyValue {
+	return kv.KeyValue{Key: r.shared(), Value: r.shared(), Create: r.revision(), Mod: r.revision(),
+		Version: r.Uint("version"), Lease: kv.LeaseID(r.ID("lease"))}
+}
+
+func putResponse(b []byte, r kv.Response) []byte {
+	b = codec.PutBool(codec.PutUint(codec.PutList(b, r.KVs, putKeyValue), r.Count), r.More)
+	if b = codec.PutBool(b, r.Txn != nil); r.Txn != nil {
+		b = codec.PutList(codec.PutBool(b, r.Txn.Succeeded), r.Txn.Responses, putResponse)
+	}
+	return b
+}
+
+func (r *reader) responses(depth int) []kv.Response {
+	if depth > kv.MaxDepth {
+		r.Fail("responses are nested too deep")
+		return nil
+	}
+	return codec.ReadList(r, 4, "responses", func(r *reader) kv.Response {
+		out := kv.Response{KVs: codec.ReadList(r, keyValueSize, "keys", (*reader).keyValue), Count: r.Int("count"),
+			More: r.Bool("more")}
+		if r.Bool("transaction") {
+			out.Txn = &kv.TxnResponse{Succeeded: r.Bool("succeeded"), Responses: r.responses(depth + 1)}
+		}
+		return out
+	})
+}
+
+func putEvent(b []byte, e kv.Event) []byte {
+	if b = codec.PutBool(putKeyValue(append(b, byte(e.Type)), e.KV), e.Prev != nil); e.Prev != nil {
+		b = putKeyValue(b, *e.Prev)
+	}
+	return b
+}
+
+func (r *reader) event() kv.Event {
+	e := kv.Event{Type: kv.EventType(r.Enum(int(kv.DeleteEvent), "type")), KV: r.keyValue()}
+	if r.Bool("prev") {
+		e.Prev = new(r.keyValue())
+	}
+	return e
+}
+
+func putLease(b []byte, l store.Lease) []byte {
+	b = codec.PutUint(codec.PutUint(codec.PutID(b, l.ID), l.TTL), l.Remaining)
+	return codec.PutList(b, l.Keys, codec.PutBytes[string])
+}
+
+func (r *reader) lease() (l store.Lease) {
+	l.ID, l.TTL = kv.LeaseID(r.ID("lease")), paxos.LogTime(r.Uint("time to live"))
+	l.Remaining, l.Keys = paxos.LogTime(r.Uint("remaining")), codec.ReadList(r, 1, "keys", (*reader).shared)
+	return l
+}
+
+func putPermission(b []byte, p kv.Permission) []byte {
+	return append(putSpan(b, p.Span), byte(p.Access))
+}
+
+func (r *reader) permission() kv.Permission {
+	return kv.Permission{Span: r.span(), Access: kv.Access(r.Enum(int(kv.MayReadWrite), "access"))}
+}

@@ -1,0 +1,97 @@
+// Package query has the questions that the front ends of etcd and Consul ask a learner, their answers, and the binary
+// forms of both. One answer is from one state.
+//
+// It neither repeats a question nor chooses a learner: internal/store/flat asks, and internal/rest/relay carries the
+// question to the learner, where Learner answers it.
+package query
+
+import (
+	"context"
+
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// Kind is what is asked. Numbers are on wires: never reuse one.
+type Kind byte
+
+// The kinds, with the fields of Query that they use, and those of Answer.
+const (
+	Status  Kind = iota // Span, which the caller must be allowed to read unless it is zero: Number is the state's bytes
+	Read                // Txn, which only reads: Succeeded and Responses
+	History             // Span, Revision, Prev: Events from that revision on, and Next
+	// Feed waits a moment for Revision, or for other users than those of Users. It gives the Events from that
+	// revision on that the caller may read, and Next; or Next and Gap.
+	Feed
+	Lease  // Lease, Keys: Leases has it, or is empty
+	Leases // Leases, of which only the ids are told
+	Hash   // Revision: Number is a checksum of all names then. Only root may ask.
+	Users  // Names
+	User   // Name: Names of the roles
+	Roles  // Names
+	Role   // Name: Permissions
+)
+
+var kindNames = [...]string{"status", "read", "watch", "feed", "lease-get", "lease-list", "hash", "user-list",
+	"user-get", "role-list", "role-get"}
+
+// String gives the verb of the audit log.
+func (k Kind) String() string { return kindNames[k] }
+
+// MostBytes bounds the keys and values that one Read gives.
+const MostBytes = 256 << 20
+
+// Query is a question to a learner.
+type Query struct {
+	Kind     Kind
+	Txn      kv.Flat
+	Span     kv.Span
+	Revision kv.Revision
+	Prev     bool
+	Users    uint64
+	Lease    kv.LeaseID
+	Keys     bool
+	Name     string
+}
+
+// Range is a query for one range.
+func Range(r *kv.Range) *Query {
+	return &Query{Kind: Read, Txn: kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Range: r}}}}}
+}
+
+// OnlyKey gives the key of a query that asks for one key as it is now, and for nothing else. Such a query needs no
+// frozen state, and AnswerOfKey answers it.
+func (q *Query) OnlyKey() (key string, only bool) {
+	t := &q.Txn
+	if q.Kind != Read || len(t.Fences)+len(t.If)+len(t.Else) > 0 || len(t.Then) != 1 || t.Then[0].Range == nil {
+		return "", false
+	}
+	r := *t.Then[0].Range
+	r.Limit = 0 // no limit leaves out an only key
+	return r.Key, r == kv.Range{Span: kv.Span{Key: r.Key}}
+}
+
+// Answer is what a learner says. Of the state, AnswerOfKey tells only Revision and Applied.
+type Answer struct {
+	Revision     kv.Revision
+	Applied      paxos.Slot
+	Compacted    kv.Revision
+	Users        uint64 // counts the changes of users and rights
+	UsersEnabled bool
+
+	Succeeded   bool
+	Responses   []kv.Response
+	Events      []kv.Event
+	Next        kv.Revision // the first revision that was not looked at
+	Gap         bool        // the events below Next are not told
+	Leases      []store.Lease
+	Names       []string
+	Permissions []kv.Permission
+	Number      uint64
+}
+
+// Source answers queries: a Learner in the same process, or learners elsewhere.
+type Source interface {
+	Query(context.Context, store.Read, *Query) (Answer, error)
+}
