@@ -39,6 +39,8 @@ type Member struct {
 	Leads bool `json:"leads"`
 	// Hint is who leads in the member's eyes.
 	Hint Hint `json:"hint,omitzero"`
+	// Etcd is the URL under which a client service answers etcd's API, "" if it does not.
+	Etcd string `json:"etcd,omitempty"`
 	// Others are the REST addresses of further living processes under the
 	// same id: a predecessor not yet given up, or a clone.
 	Others []string `json:"others,omitempty"`
@@ -163,15 +165,15 @@ func (b *book) own() card {
 	return b.processes[b.self].card
 }
 
-// setHint changes our own card and reports whether it is news.
-func (b *book) setHint(h Hint) bool {
+// changeOwn changes our own card, and reports whether it is another one now.
+func (b *book) changeOwn(change func(*card)) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	p := b.processes[b.self]
-	if p.card.Hint == h {
+	before := p.card
+	if change(&p.card); p.card == before {
 		return false
 	}
-	p.card.Hint = h
 	b.changeLocked()
 	return true
 }
@@ -248,5 +250,6 @@ func (p process) member() Member {
 	return Member{
 		ID: p.card.ID, Role: p.card.Role, REST: p.card.REST, Gossip: p.address, State: p.state,
 		Started: paxos.Number(p.card.Started), Leads: p.state.living() && p.leads(), Hint: p.card.Hint,
+		Etcd: p.card.Etcd,
 	}
 }

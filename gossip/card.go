@@ -42,6 +42,7 @@ type card struct {
 	REST    string
 	Started uint64 // milliseconds since 1970, by the process's own clock
 	Hint    Hint
+	Etcd    string // its URL for etcd's clients; "" is not written, so that releases of version 1 read the card
 }
 
 // cardVersion is the first byte of every card. A card of another version is
@@ -55,7 +56,11 @@ func (c card) encode() []byte {
 	b = codec.PutBytes(codec.PutBytes(codec.PutBytes(b, c.ID), c.Role), c.REST)
 	b = codec.PutBytes(codec.PutUint(b, c.Started), c.Hint.Leader)
 	ballot := c.Hint.Ballot
-	return codec.PutID(codec.PutBytes(codec.PutUint(b, ballot.Number), ballot.Proposer), ballot.Start)
+	b = codec.PutID(codec.PutBytes(codec.PutUint(b, ballot.Number), ballot.Proposer), ballot.Start)
+	if c.Etcd != "" {
+		b = codec.PutBytes(b, c.Etcd)
+	}
+	return b
 }
 
 func decodeCard(b []byte) (card, error) {
@@ -75,6 +80,11 @@ func decodeCard(b []byte) (card, error) {
 	}
 	c.Hint.Ballot = paxos.Ballot{Number: paxos.Number(r.Uint("ballot number")),
 		Proposer: paxos.NodeID(r.String("ballot proposer")), Start: paxos.StartID(r.ID("ballot start"))}
+	if r.Len() > 0 {
+		if c.Etcd = r.String("etcd"); c.Etcd == "" {
+			r.Fail("etcd")
+		}
+	}
 	if r.Failed() || r.Len() > 0 {
 		return card{}, fmt.Errorf("the metadata (%d bytes) is garbled", len(b))
 	}

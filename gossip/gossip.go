@@ -148,9 +148,23 @@ func (g *Gossip) SetLeader(h Hint) {
 		g.notes.warnf("gossip: leader hint dropped: %v", err)
 		return
 	}
-	if g.book.setHint(h) {
+	if g.book.changeOwn(func(c *card) { c.Hint = h }) {
 		poke(g.tell)
 	}
+}
+
+// SetEtcd tells the others where this node answers etcd's API. Call it only in a cluster of version 2: older releases
+// would not read its metadata any more.
+func (g *Gossip) SetEtcd(url string) error {
+	next := g.book.own()
+	next.Etcd = url
+	if err := next.checkSize(); err != nil {
+		return err
+	}
+	if g.book.changeOwn(func(c *card) { c.Etcd = url }) {
+		poke(g.tell)
+	}
+	return nil
 }
 
 // publish sends our metadata when it has changed, not too often.

@@ -36,6 +36,11 @@ type Settings struct {
 	TLS             TLS
 	Local           bool
 
+	// Of client services.
+	EtcdListen    string
+	EtcdAdvertise string
+	ConsulListen  string
+
 	Acceptors []string
 	Learners  []string
 	Peers     []string
@@ -93,6 +98,7 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	set.StringVar(&s.GossipKeyFile, "gossip-key-file", "",
 		"file with a base64 AES key (16, 24 or 32 bytes) on each line: the first encrypts gossip, all decrypt; "+
 			"read again when it changes")
+	s.edgeFlags(set)
 	s.TLS.flags(set)
 	set.BoolVar(&s.Local, "local", false, "all nodes run on this machine: notice failures sooner")
 	set.StringSliceVar(&s.Acceptors, "acceptors", []string{"acceptor1", "acceptor2", "acceptor3"},
@@ -177,7 +183,7 @@ func (s *Settings) Check() error {
 	if err := paxos.CheckNodeID(s.ID); err != nil {
 		return fmt.Errorf("--id: %w", err)
 	}
-	if err := s.addresses(); err != nil {
+	if err := cmp.Or(s.addresses(), s.checkEdges()); err != nil {
 		return err
 	}
 	c := s.Seeds()

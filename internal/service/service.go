@@ -58,6 +58,7 @@ type running struct {
 	gossip   *gossip.Gossip
 	book     *book
 	listener net.Listener
+	edges    edges
 	trace    *audit.Writer // nil unless a test asks for it
 	restarts chan *restart // room for one
 }
@@ -99,6 +100,7 @@ func (r *running) run(ctx context.Context) (err error) {
 	if r.listener, err = net.Listen("tcp", s.Listen); err != nil {
 		return fmt.Errorf("--listen: %w", err)
 	}
+	r.listenForEdges()
 	if err := r.join(); err != nil {
 		return err
 	}
@@ -220,6 +222,10 @@ func (r *running) join() error {
 func (r *running) serve(ctx context.Context) error {
 	server := rest.New(r.parts)
 	r.server = server
+	edges, err := r.makeEdges()
+	if err != nil {
+		return err
+	}
 	r.parts.Hub.Handle(server.Take)
 	r.parts.Hub.OnRaise(func(version paxos.Number) error { return r.raiseDisk(ctx, version) })
 	r.hearOfTheGone()
@@ -232,6 +238,9 @@ func (r *running) serve(ctx context.Context) error {
 	group.Go(func() error { return r.keepVersion(groupCtx) })
 	group.Go(func() error { return r.followMembers(groupCtx) })
 	group.Go(func() error { return r.awaitRestart(groupCtx) })
+	for _, run := range edges {
+		group.Go(func() error { run(groupCtx); return nil })
+	}
 	if r.disk != nil {
 		group.Go(func() error { return r.watchSpace(groupCtx) })
 	}
@@ -247,11 +256,12 @@ func (r *running) serve(ctx context.Context) error {
 		r.handOver()
 		stopping, cancel := context.WithTimeout(context.Background(), requestsLimit)
 		defer cancel()
-		server.Shutdown(stopping, stopLoop)
+		edgesStopped := r.edges.shutdown(stopping)
+		server.Shutdown(stopping, func() { edgesStopped(); stopLoop() })
 		r.parts.Hub.Close()
 		return nil
 	})
-	err := group.Wait()
+	err = group.Wait()
 	if _, again := errors.AsType[*restart](err); again {
 		return err
 	}
@@ -310,6 +320,7 @@ func (r *running) stopGossip(limit time.Duration) {
 
 func (r *running) close() {
 	r.stopGossip(leaveLimit)
+	r.edges.close()
 	if r.listener != nil {
 		_ = r.listener.Close()
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"time"
 
 	"paxos/internal/certs"
@@ -24,12 +25,18 @@ const (
 
 // Accept secures a connection that came in, of which first was read already, if the other side asks for TLS; else it
 // gives nil, and the connection is to be used as it is. It says for whom the other side's certificate speaks.
-func (i *Identity) Accept(c net.Conn, first []byte) (*Conn, certs.Names, error) {
+// More are protocols for those who do not offer HTTP/1.1.
+func (i *Identity) Accept(c net.Conn, first []byte, more ...string) (*Conn, certs.Names, error) {
 	if len(first) == 0 || first[0] != handshakeRecord {
 		return nil, certs.Names{}, nil
 	}
 	below := newSocket(c, bytes.Clone(first))
-	secure := &Conn{tls.Server(below, i.current().server), below}
+	config := i.current().server
+	if len(more) > 0 {
+		config = config.Clone()
+		config.NextProtos = slices.Concat(config.NextProtos, more)
+	}
+	secure := &Conn{tls.Server(below, config), below}
 	limited, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
 	defer cancel()
 	if err := secure.HandshakeContext(limited); err != nil {

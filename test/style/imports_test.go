@@ -25,9 +25,11 @@ var tiers = [][]string{
 	{"audit", "internal/figures"},
 	{"internal/node", "internal/config", "internal/transport", "internal/backups"},
 	{"internal/store", "internal/keyfile"},
-	{"internal/store/logins"},
+	{"internal/store/logins", "internal/store/query"},
+	{"internal/store/flat"},
 	{"internal/store/storetest", "internal/rest/httpio"},
-	{"internal/rest/streams"},
+	{"internal/rest/streams", "internal/edge"},
+	{"internal/edge/etcd", "internal/edge/consul", "internal/edge/edgetest"},
 	{"internal/rest/reads", "internal/rest/relay", "internal/rest/writes"},
 	{"sim/topology", "model/members"},
 	{"internal/rest", "sim", "model"},
@@ -85,7 +87,7 @@ var owners = map[string][]string{
 	"github.com/tidwall/btree":   {"kv"},
 	"github.com/hanwen/go-fuse/": {"test/chaos/lossfs"},
 	"github.com/minio/":          {"internal/backups", "test/seaweed"},
-	"go.etcd.io/":                {"test/etcd", "bench/peers/etcd"},
+	"go.etcd.io/":                {"internal/edge/etcd", "test/etcd", "bench/peers/etcd"},
 	"sigs.k8s.io/kind/":          {"test/e2e", "test/manifests"},
 	"k8s.io/":                    {"internal/kube", "test/e2e", "test/manifests"},
 	// it would let a node write what no journal knows of
@@ -174,7 +176,8 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 	// paxosctl makes them, and nodes only read them. The audit log is never read.
 	allowed := append(proof, "internal/wal", "internal/local", "internal/ctl", "internal/backups", "internal/newfile",
 		"internal/certs",
-		"internal/auditlog")
+		"internal/auditlog",
+		"internal/edge/etcd") // makes a snapshot for etcd in a temporary file
 	for _, s := range sources(t) {
 		if s.test || slices.Contains(allowed, s.pkg) || strings.HasPrefix(s.pkg, "test/") || strings.HasPrefix(s.pkg, "bench/") {
 			continue

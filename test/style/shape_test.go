@@ -44,7 +44,7 @@ func TestTheEdgeStaysInOrder(t *testing.T) {
 
 // orderly are the packages whose size is limited.
 var orderly = []string{"internal/rest/", "internal/store/", "internal/transport/", "internal/http1/",
-	"internal/tuning/"}
+	"internal/tuning/", "internal/edge/"}
 
 func TestAFunctionFitsAScreenAndAFileAnAfternoon(t *testing.T) {
 	for _, s := range sources(t) {

@@ -1,0 +1,94 @@
+// Package edge has what the front ends for other systems' programs share: what they are given of their node, and how
+// their connections come in, with TLS or without.
+//
+// It speaks no API itself: the packages etcd and consul below it do. They read and write through internal/store/flat.
+package edge
+
+import (
+	"context"
+	"log"
+	"net"
+	"net/http"
+	"time"
+
+	"paxos/internal/config"
+	"paxos/internal/metrics"
+	"paxos/internal/rest/httpio"
+	"paxos/internal/store/flat"
+	"paxos/internal/tlsnet"
+	"paxos/paxos"
+)
+
+// Parts are what a front end has of its client service.
+type Parts struct {
+	Settings *config.Settings
+	Store    *flat.Store
+	Status   func() *Status   // never waits; nobody may change what it gives
+	Identity *tlsnet.Identity // nil for no TLS
+	// Refuse says why an HTTP request is not answered, nil if it is: a page of another site makes it, say.
+	Refuse   func(*http.Request) error
+	Requests *metrics.Requests // nil for no measures
+	Metrics  http.Handler
+	Log      *log.Logger // for panics, and connections that fail
+}
+
+// Status is what a client service knows of its cluster by gossip.
+type Status struct {
+	Cluster paxos.ClusterID
+	// Leader is the address of the proposer that leads, "" if none does. One that no quorum answers stops to lead.
+	Leader    string
+	Ballot    paxos.Number // the number of the highest that this node has heard of
+	Proposers []string     // addresses
+	Members   []Member     // by id
+}
+
+// Member is a client service that answers etcd's API.
+type Member struct {
+	ID  paxos.NodeID
+	URL string
+}
+
+// Server is a front end.
+type Server interface {
+	// Serve answers on a listener until Shutdown.
+	Serve(net.Listener)
+	// Shutdown lets requests finish until ctx ends, and then closes all connections.
+	Shutdown(ctx context.Context)
+}
+
+const (
+	// firstTimeout is how long a connection may take for its first bytes, and a request for its header.
+	firstTimeout = 5 * time.Second
+	idleTimeout  = 12 * time.Minute // as over REST
+)
+
+// NewHTTPServer makes a server for connections of Accept. It answers refusals in plain text.
+func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
+	guarded := func(w http.ResponseWriter, r *http.Request) {
+		if !PeerOf(r).Secure && p.Settings.TLS.ForAll() {
+			http.Error(w, "this port is for TLS only: use https:// and the cluster's authority", http.StatusBadRequest)
+		} else if err := p.Refuse(r); err != nil {
+			problem := httpio.Problem(err)
+			http.Error(w, problem.Detail+"; "+problem.Hint, problem.Status)
+		} else {
+			h.ServeHTTP(w, r)
+		}
+	}
+	return &http.Server{
+		Handler:           http.HandlerFunc(guarded),
+		ReadHeaderTimeout: firstTimeout,
+		IdleTimeout:       idleTimeout,
+		MaxHeaderBytes:    httpio.FewBytes,
+		ErrorLog:          p.Log,
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
+			return context.WithValue(ctx, peerKey{}, c.RemoteAddr())
+		},
+	}
+}
+
+// ShutdownHTTP is Server.Shutdown for an HTTP server.
+func ShutdownHTTP(ctx context.Context, s *http.Server) {
+	if s.Shutdown(ctx) != nil {
+		_ = s.Close() // its error is that of listeners, which are closed already
+	}
+}

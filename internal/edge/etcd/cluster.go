@@ -1,0 +1,72 @@
+package etcd
+
+import (
+	"context"
+	"strings"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
+)
+
+type clusterService struct {
+	*Server
+	pb.UnimplementedClusterServer
+}
+
+// MemberList implements pb.ClusterServer. Unless --etcd-advertise is given, this member's URL is the one under which
+// the caller has reached it.
+func (s *clusterService) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
+	if _, err := s.ask(ctx, flat.Freshness(!r.Linearizable), &query.Query{}); err != nil {
+		return nil, err
+	}
+	out := &pb.MemberListResponse{Header: s.header(0)}
+	for _, m := range s.Status().Members {
+		if peer, host := reachedAs(ctx); m.ID == s.Settings.ID && s.Settings.EtcdAdvertise == "" && isHostPort(host) {
+			if m.URL = "http://" + host; peer.Secure {
+				m.URL = "https://" + host
+			}
+		}
+		urls := []string{m.URL}
+		out.Members = append(out.Members,
+			&pb.Member{ID: memberID(m.ID), Name: string(m.ID), ClientURLs: urls, PeerURLs: urls})
+	}
+	return out, nil
+}
+
+// isHostPort tells an address from what else clients send as their authority.
+func isHostPort(host string) bool {
+	return strings.Contains(host, ":") && !strings.ContainsAny(host, "/#;,% ")
+}
+
+// leaderID names one member for the proposer that leads, the same at all of them; it is 0 if none leads.
+func (s *Server) leaderID() uint64 {
+	if now := s.Status(); now.Leader != "" && len(now.Members) > 0 {
+		return memberID(now.Members[0].ID)
+	}
+	return 0
+}
+
+const aboutMembers = "a member is a client service with --etcd-listen, which joins by gossip when it starts and " +
+	"leaves when it stops; paxosctl member changes acceptors and learners"
+
+// MemberAdd implements pb.ClusterServer.
+func (*clusterService) MemberAdd(context.Context, *pb.MemberAddRequest) (*pb.MemberAddResponse, error) {
+	return nil, refusal("MemberAdd", aboutMembers)
+}
+
+// MemberRemove implements pb.ClusterServer.
+func (*clusterService) MemberRemove(context.Context, *pb.MemberRemoveRequest) (*pb.MemberRemoveResponse, error) {
+	return nil, refusal("MemberRemove", aboutMembers)
+}
+
+// MemberUpdate implements pb.ClusterServer.
+func (*clusterService) MemberUpdate(context.Context, *pb.MemberUpdateRequest) (*pb.MemberUpdateResponse, error) {
+	return nil, refusal("MemberUpdate", "a member's URL is the --etcd-advertise of its client service")
+}
+
+// MemberPromote implements pb.ClusterServer.
+func (*clusterService) MemberPromote(context.Context, *pb.MemberPromoteRequest) (*pb.MemberPromoteResponse, error) {
+	return nil, refusal("MemberPromote", aboutMembers)
+}

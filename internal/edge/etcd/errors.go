@@ -1,0 +1,74 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// statuses are etcd's errors for the store's. Clients know them by their texts.
+var statuses = map[store.Code]error{
+	kv.FailCompacted:       rpctypes.ErrGRPCCompacted,
+	kv.FailFuture:          rpctypes.ErrGRPCFutureRev,
+	kv.FailNoLease:         rpctypes.ErrGRPCLeaseNotFound,
+	kv.FailLeaseExists:     rpctypes.ErrGRPCLeaseExist,
+	kv.FailNoKey:           rpctypes.ErrGRPCKeyNotFound,
+	kv.FailDuplicateKey:    rpctypes.ErrGRPCDuplicateKey,
+	kv.FailTooLarge:        rpctypes.ErrGRPCRequestTooLarge,
+	kv.FailResult:          rpctypes.ErrGRPCRequestTooLarge,
+	kv.FailWork:            rpctypes.ErrGRPCRequestTooLarge,
+	kv.FailUnauthenticated: rpctypes.ErrGRPCInvalidAuthToken,
+	kv.FailDenied:          rpctypes.ErrGRPCPermissionDenied,
+	kv.FailNoUser:          rpctypes.ErrGRPCUserNotFound,
+	kv.FailUserExists:      rpctypes.ErrGRPCUserAlreadyExist,
+	kv.FailNoRole:          rpctypes.ErrGRPCRoleNotFound,
+	kv.FailRoleExists:      rpctypes.ErrGRPCRoleAlreadyExist,
+	kv.FailNotGranted:      rpctypes.ErrGRPCPermissionNotGranted,
+	kv.FailRootNeeded:      rpctypes.ErrGRPCInvalidAuthMgmt,
+	store.TooLarge:         rpctypes.ErrGRPCRequestTooLarge,
+	store.DiskFull:         rpctypes.ErrGRPCNoSpace,
+	store.Overloaded:       rpctypes.ErrGRPCRequestTooManyRequests,
+	store.TooManyLogins:    rpctypes.ErrGRPCRequestTooManyRequests,
+	store.NotApplied:       rpctypes.ErrGRPCNoLeader,
+	store.NotInitialised:   rpctypes.ErrGRPCNoLeader,
+	store.Stopping:         rpctypes.ErrGRPCStopped,
+}
+
+// statusOf gives an error as etcd would. It never has the codes Canceled and DeadlineExceeded: clientv3 would repeat
+// a write after these.
+func statusOf(err error) error {
+	e, ours := errors.AsType[*store.Error](err)
+	switch {
+	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
+		return rpctypes.ErrGRPCTimeout
+	case !ours:
+		return err
+	case e.Code == store.NotApplied && e.Reason == paxos.Overloaded:
+		return rpctypes.ErrGRPCRequestTooManyRequests
+	case statuses[e.Code] != nil:
+		return statuses[e.Code]
+	}
+	switch e.Code {
+	case store.BadRequest:
+		return status.Error(codes.InvalidArgument, e.Detail)
+	case kv.FailUsers:
+		return status.Error(codes.ResourceExhausted, e.Detail)
+	case kv.FailVersion:
+		return status.Error(codes.Unavailable, e.Detail)
+	case store.Internal:
+		return status.Error(codes.Internal, e.Detail)
+	}
+	return rpctypes.ErrGRPCTimeout
+}
+
+// refusal is the error of a method that this store does not have.
+func refusal(method, instead string) error {
+	return status.Errorf(codes.Unimplemented, "%s is not supported: %s", method, instead)
+}

@@ -1,0 +1,149 @@
+package etcd
+
+import (
+	"context"
+	"net/http"
+	"runtime/debug"
+	"time"
+	"unicode/utf8"
+
+	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"paxos/internal/store"
+)
+
+// valueOf gives the first value of a key of a call's metadata, "" if it has none.
+func valueOf(ctx context.Context, key string) string {
+	if values := metadata.ValueFromIncomingContext(ctx, key); len(values) > 0 {
+		return values[0]
+	}
+	return ""
+}
+
+// admit says why a call is refused for its metadata, and whether it requires a leader.
+func (s *Server) admit(ctx context.Context) (needsLeader bool, _ error) {
+	if !utf8.ValidString(valueOf(ctx, rpctypes.MetadataClientAPIVersionKey)) {
+		return false, rpctypes.ErrGRPCInvalidClientAPIVersion
+	}
+	needsLeader = valueOf(ctx, rpctypes.MetadataRequireLeaderKey) == rpctypes.MetadataHasLeader
+	if needsLeader && s.Status().Leader == "" {
+		return true, rpctypes.ErrGRPCNoLeader
+	}
+	return needsLeader, nil
+}
+
+// finish is deferred by each call. It counts the call, and keeps a panic from ending the node.
+func (s *Server) finish(method string, begun time.Time, stream bool, err *error) {
+	if cause := recover(); cause != nil {
+		s.Log.Printf("http: panic serving %s: %v\n%s", method, cause, debug.Stack())
+		*err = status.Error(codes.Internal, "the request met a bug, which is in this node's log")
+	}
+	code := http.StatusOK
+	if *err != nil {
+		code = runtime.HTTPStatusFromCode(status.Code(*err))
+	}
+	s.routes[method].Answered(code, time.Since(begun), stream)
+}
+
+func (s *Server) interceptUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo,
+	handle grpc.UnaryHandler) (_ any, err error) {
+	defer s.finish(info.FullMethod, time.Now(), false, &err)
+	if _, err := s.admit(ctx); err != nil {
+		return nil, err
+	}
+	c := connectionOf(ctx)
+	if r, is := request.(*pb.RangeRequest); is && len(r.RangeEnd) > 0 {
+		return c.answerRange(ctx, func() (any, error) { return handle(ctx, request) })
+	}
+	response, err := handle(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	return c.answerOther(response.(proto.Message))
+}
+
+// boundStream is a stream that ends with its server, or with the leader.
+type boundStream struct {
+	grpc.ServerStream
+	ctx context.Context
+}
+
+// Context implements grpc.ServerStream.
+func (b boundStream) Context() context.Context { return b.ctx }
+
+func (s *Server) interceptStream(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo,
+	handle grpc.StreamHandler) (err error) {
+	defer s.finish(info.FullMethod, time.Now(), true, &err)
+	needsLeader, err := s.admit(stream.Context())
+	if err != nil {
+		return err
+	}
+	bound := s.life
+	if needsLeader {
+		s.mu.Lock()
+		bound = s.led
+		s.mu.Unlock()
+	}
+	ctx, cancel := context.WithCancel(stream.Context())
+	defer cancel()
+	defer context.AfterFunc(bound, cancel)()
+	if err = handle(service, boundStream{stream, ctx}); err != nil && bound.Err() != nil {
+		return context.Cause(bound)
+	}
+	return err
+}
+
+// credentials gives where a call comes from, and what it proves its caller with.
+func credentials(ctx context.Context) (origin store.Caller, proof store.Credentials) {
+	peer := connectionOf(ctx).peer
+	if peer == nil {
+		peer, _ = reachedAs(ctx)
+	}
+	token := valueOf(ctx, rpctypes.TokenFieldNameGRPC)
+	if token == "" {
+		token = valueOf(ctx, rpctypes.TokenFieldNameSwagger)
+	}
+	return peer.Origin(), peer.Credentials(token)
+}
+
+// as calls do for the caller of a call, and gives its error as etcd would. Do may be called twice (flat.Store.As).
+func (s *Server) as(ctx context.Context, do func(by store.Caller) error) error {
+	origin, proof := credentials(ctx)
+	err := s.store.As(ctx, origin, proof, do)
+	switch {
+	case err == nil:
+		return nil
+	case store.IsUnauthenticated(err) && proof == store.Credentials{}:
+		return rpctypes.ErrGRPCUserEmpty
+	}
+	return statusOf(err)
+}
+
+// receive reads a stream's requests into a channel, which is closed after the last one. The error then says why: it
+// is io.EOF if the client has only finished sending.
+func receive[T any](ctx context.Context, read func() (*T, error), room int) (requests <-chan *T, why *error) {
+	list, why := make(chan *T, room), new(error)
+	go func() {
+		defer close(list)
+		for {
+			var request *T
+			if request, *why = read(); *why != nil {
+				return
+			}
+			select {
+			case list <- request:
+			case <-ctx.Done():
+				*why = ctx.Err()
+				return
+			}
+		}
+	}()
+	return list, why
+}

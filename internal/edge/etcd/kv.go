@@ -1,0 +1,183 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"paxos/internal/store"
+	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
+	"paxos/kv"
+)
+
+type kvService struct {
+	*Server
+	pb.UnimplementedKVServer
+}
+
+// txn executes a transaction for the caller of a call.
+func (s *Server) txn(ctx context.Context, fresh flat.Freshness, t kv.Txn) (result kv.Result, err error) {
+	err = s.as(ctx, func(by store.Caller) (err error) {
+		result, err = s.store.Txn(ctx, by, fresh, t)
+		return err
+	})
+	return result, err
+}
+
+// do has a command of kv.Encode applied for the caller of a call.
+func (s *Server) do(ctx context.Context, command any) (result kv.Result, err error) {
+	err = s.as(ctx, func(by store.Caller) (err error) {
+		result, err = s.store.Do(ctx, by, command)
+		return err
+	})
+	return result, err
+}
+
+// ask asks a learner for the caller of a call.
+func (s *Server) ask(ctx context.Context, fresh flat.Freshness, q *query.Query) (a query.Answer, err error) {
+	err = s.as(ctx, func(by store.Caller) (err error) {
+		a, err = s.store.Ask(ctx, by, fresh, q)
+		return err
+	})
+	return a, err
+}
+
+func checkSize(request proto.Message) error {
+	if proto.Size(request) > requestBytes {
+		return rpctypes.ErrGRPCRequestTooLarge
+	}
+	return nil
+}
+
+// Range implements pb.KVServer.
+func (s *kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
+	ask, err := rangeOf(r)
+	if err != nil {
+		return nil, err
+	}
+	a, err := s.ask(ctx, flat.Freshness(r.Serializable), query.Range(ask))
+	if err != nil {
+		return nil, err
+	}
+	return rangeResponse(s.header(a.Revision), ask, &a.Responses[0]), nil
+}
+
+// Put implements pb.KVServer.
+func (s *kvService) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
+	put, err := putOf(r)
+	if err = cmp.Or(err, checkSize(r)); err != nil {
+		return nil, err
+	}
+	result, err := s.txn(ctx, flat.Linearizable, kv.Txn{Then: []kv.Op{{Put: put}}})
+	if err != nil {
+		return nil, err
+	}
+	return putResponse(s.header(result.Revision), &result.Responses[0]), nil
+}
+
+// DeleteRange implements pb.KVServer.
+func (s *kvService) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
+	remove, err := deleteOf(r)
+	if err != nil {
+		return nil, err
+	}
+	result, err := s.txn(ctx, flat.Linearizable, kv.Txn{Then: []kv.Op{{Delete: remove}}})
+	if err != nil {
+		return nil, err
+	}
+	return deleteResponse(s.header(result.Revision), &result.Responses[0]), nil
+}
+
+// Txn implements pb.KVServer.
+func (s *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
+	t, err := txnOf(r, 1, txnOperations)
+	if err = cmp.Or(err, checkSize(r)); err != nil {
+		return nil, err
+	}
+	result, err := s.txn(ctx, flat.Freshness(isSerializable(r)), *t)
+	if err != nil {
+		return nil, err
+	}
+	return txnResponse(s.header(result.Revision), t, &result), nil
+}
+
+// Compact implements pb.KVServer. It answers when the command is applied, also if the request says physical.
+func (s *kvService) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
+	var result kv.Result
+	err := s.as(ctx, func(by store.Caller) (err error) {
+		result, err = s.store.Compact(ctx, by, revisionOf(r.Revision))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &pb.CompactionResponse{Header: s.header(result.Revision)}, nil
+}
+
+// RangeStream implements pb.KVServer.
+func (s *kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServer) error {
+	ask, err := rangeOf(r)
+	switch {
+	case err != nil:
+		return err
+	case ask.Sort != kv.Sort{}:
+		return status.Error(codes.Unimplemented, "RangeStream does not support custom sort orders")
+	case ask.Filter != kv.Filter{}:
+		return status.Error(codes.Unimplemented, "RangeStream does not support revision filters")
+	}
+	return s.eachPage(stream.Context(), flat.Freshness(r.Serializable), *ask, func(p *page) error {
+		chunk := rangeResponse(nil, ask, &kv.Response{KVs: p.KVs})
+		if p.last {
+			chunk.Header, chunk.More, chunk.Count = s.header(p.revision), p.More, int64(p.Count)
+		}
+		return stream.Send(&pb.RangeStreamResponse{RangeResponse: chunk})
+	})
+}
+
+// page is a part of a range. Its Count is that of the whole range.
+type page struct {
+	kv.Response
+	revision kv.Revision // of the store, when the first page was read
+	last     bool
+}
+
+// firstPage is how many keys are read before their size is known. Each later page has at most growth times as many
+// as the one before, and about requestBytes.
+const (
+	firstPage = 10
+	growth    = 4
+)
+
+// eachPage reads a range in the order of its keys, page by page at one revision.
+func (s *Server) eachPage(ctx context.Context, fresh flat.Freshness, ask kv.Range, take func(*page) error) error {
+	var p page
+	for left, keys := ask.Limit, firstPage; !p.last; fresh = flat.Serializable {
+		if ask.Limit = keys; left > 0 {
+			ask.Limit = min(keys, left)
+		}
+		a, err := s.ask(ctx, fresh, query.Range(&ask))
+		if err != nil {
+			return err
+		}
+		got := &a.Responses[0]
+		if p.revision == 0 {
+			p.revision, p.Count = a.Revision, got.Count
+			ask.Revision, ask.NoCount = cmp.Or(ask.Revision, a.Revision), true
+		}
+		p.KVs, p.More, p.last = got.KVs, got.More, !got.More || left == len(got.KVs)
+		if err := take(&p); err != nil {
+			return err
+		}
+		if !p.last {
+			ask.Key, left = query.After(got.KVs[len(got.KVs)-1].Key), max(left-len(got.KVs), 0)
+			keys = max(1, min(growth*keys, len(got.KVs)*requestBytes/query.ResponsesSize(a.Responses)))
+		}
+	}
+	return nil
+}

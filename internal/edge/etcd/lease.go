@@ -1,0 +1,132 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"io"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+
+	"paxos/internal/store"
+	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// Times to live in seconds, as etcd has them.
+const (
+	leastTTL = 2
+	mostTTL  = 9_000_000_000
+	second   = 1000 // in log time
+)
+
+// renewalsAtOnce is how many requests of one stream are read ahead, and share a command.
+const renewalsAtOnce = 512
+
+type leaseService struct {
+	*Server
+	pb.UnimplementedLeaseServer
+}
+
+// LeaseGrant implements pb.LeaseServer.
+func (s *leaseService) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
+	if r.TTL > mostTTL {
+		return nil, rpctypes.ErrGRPCLeaseTTLTooLarge
+	}
+	ttl := min(max(r.TTL, leastTTL), kv.MaxTTL/second)
+	result, err := s.do(ctx, kv.Grant{ID: kv.LeaseID(r.ID), TTL: paxos.LogTime(ttl * second)})
+	if err != nil {
+		return nil, err
+	}
+	return &pb.LeaseGrantResponse{Header: s.header(result.Revision), ID: int64(result.Lease.ID), TTL: ttl}, nil
+}
+
+// LeaseRevoke implements pb.LeaseServer.
+func (s *leaseService) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
+	result, err := s.do(ctx, kv.Revoke{ID: kv.LeaseID(r.ID)})
+	if err != nil {
+		return nil, err
+	}
+	return &pb.LeaseRevokeResponse{Header: s.header(result.Revision)}, nil
+}
+
+// LeaseKeepAlive implements pb.LeaseServer.
+func (s *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
+	ctx := stream.Context()
+	requests, ended := receive(ctx, stream.Recv, renewalsAtOnce)
+	for {
+		select {
+		case <-ctx.Done():
+			return rpctypes.ErrGRPCTimeout
+		case first, open := <-requests:
+			if !open && errors.Is(*ended, io.EOF) {
+				return nil
+			} else if !open {
+				return *ended
+			}
+			ids := []kv.LeaseID{kv.LeaseID(first.ID)}
+			for range len(requests) {
+				ids = append(ids, kv.LeaseID((<-requests).ID))
+			}
+			if err := s.renew(stream, ids); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+func (s *leaseService) renew(stream pb.Lease_LeaseKeepAliveServer, ids []kv.LeaseID) error {
+	var result kv.Result
+	if err := s.as(stream.Context(), func(by store.Caller) (err error) {
+		result, err = s.store.Renew(stream.Context(), by, ids)
+		return err
+	}); err != nil {
+		return err
+	}
+	header := s.header(result.Revision)
+	for i, r := range result.Responses {
+		if r.More {
+			return rpctypes.ErrGRPCPermissionDenied
+		}
+		renewed := &pb.LeaseKeepAliveResponse{Header: header, ID: int64(ids[i]), TTL: int64(r.Count)}
+		if err := stream.Send(renewed); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// LeaseTimeToLive implements pb.LeaseServer.
+func (s *leaseService) LeaseTimeToLive(ctx context.Context,
+	r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
+	a, err := s.ask(ctx, flat.Linearizable, &query.Query{Kind: query.Lease, Lease: kv.LeaseID(r.ID), Keys: r.Keys})
+	if err != nil {
+		return nil, err
+	}
+	out := &pb.LeaseTimeToLiveResponse{Header: s.header(a.Revision), ID: r.ID, TTL: -1}
+	for _, l := range a.Leases {
+		// Some time has passed since the renewal, though the log's time may not show it yet.
+		out.TTL, out.GrantedTTL = int64(min(l.Remaining, l.TTL-1)/second), int64(l.TTL/second)
+		for _, key := range l.Keys {
+			if kv.Prefix("").Shows(key) {
+				out.Keys = append(out.Keys, bytesOf(kv.FlatName(key)))
+			}
+		}
+	}
+	return out, nil
+}
+
+// LeaseLeases implements pb.LeaseServer.
+func (s *leaseService) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
+	a, err := s.ask(ctx, flat.Linearizable, &query.Query{Kind: query.Leases})
+	if err != nil {
+		return nil, err
+	}
+	out := &pb.LeaseLeasesResponse{Header: s.header(a.Revision)}
+	for _, l := range a.Leases {
+		out.Leases = append(out.Leases, &pb.LeaseStatus{ID: int64(l.ID)})
+	}
+	return out, nil
+}

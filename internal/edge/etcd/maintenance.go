@@ -1,0 +1,117 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"golang.org/x/sync/semaphore"
+
+	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
+)
+
+// leastSize is the least size in bytes that is told of the state: etcdctl divides by it.
+const leastSize = 4096
+
+type maintenanceService struct {
+	*Server
+	pb.UnimplementedMaintenanceServer
+	snapshotting *semaphore.Weighted // one at a time: each takes as much disk as the state has
+}
+
+// requireRoot fails unless the caller of a call may do everything. Only they may list roles.
+func (s *Server) requireRoot(ctx context.Context) error {
+	_, err := s.ask(ctx, flat.Serializable, &query.Query{Kind: query.Roles})
+	return err
+}
+
+// Status implements pb.MaintenanceServer.
+func (s *maintenanceService) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
+	a, err := s.ask(ctx, flat.Serializable, &query.Query{})
+	if err != nil {
+		return nil, err
+	}
+	header, size := s.header(a.Revision), int64(max(a.Number, leastSize))
+	out := &pb.StatusResponse{
+		Header:           header,
+		Version:          version,
+		StorageVersion:   minorVersion,
+		DbSize:           size,
+		DbSizeInUse:      size,
+		Leader:           s.leaderID(),
+		RaftTerm:         header.RaftTerm,
+		RaftIndex:        uint64(a.Applied - 1),
+		RaftAppliedIndex: uint64(a.Applied - 1),
+		DowngradeInfo:    &pb.DowngradeInfo{},
+	}
+	if out.Leader == 0 {
+		out.Errors = append(out.Errors, "etcdserver: no leader")
+	}
+	for _, alarm := range s.alarms() {
+		out.Errors = append(out.Errors, alarm.String())
+	}
+	return out, nil
+}
+
+func (s *Server) alarms() []*pb.AlarmMember {
+	if !s.store.IsFull() {
+		return nil
+	}
+	return []*pb.AlarmMember{{MemberID: s.memberID, Alarm: pb.AlarmType_NOSPACE}}
+}
+
+// Alarm implements pb.MaintenanceServer.
+func (s *maintenanceService) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
+	a, err := s.ask(ctx, flat.Serializable, &query.Query{})
+	if err != nil {
+		return nil, err
+	}
+	out := &pb.AlarmResponse{Header: s.header(a.Revision), Alarms: s.alarms()}
+	switch r.Action {
+	case pb.AlarmRequest_GET:
+	case pb.AlarmRequest_DEACTIVATE:
+		if err := s.requireRoot(ctx); err != nil {
+			return nil, err
+		}
+		s.store.ForgetFull()
+	default:
+		return nil, refusal("raising an alarm", "NOSPACE is raised while the acceptors' disks are almost full")
+	}
+	return out, nil
+}
+
+// Defragment implements pb.MaintenanceServer. There is nothing to do: compaction frees the room.
+func (s *maintenanceService) Defragment(ctx context.Context, _ *pb.DefragmentRequest) (*pb.DefragmentResponse, error) {
+	return &pb.DefragmentResponse{}, s.requireRoot(ctx)
+}
+
+// HashKV implements pb.MaintenanceServer.
+func (s *maintenanceService) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVResponse, error) {
+	a, err := s.ask(ctx, flat.Linearizable, &query.Query{Kind: query.Hash, Revision: revisionOf(r.Revision)})
+	if err != nil {
+		return nil, err
+	}
+	return &pb.HashKVResponse{
+		Header:          s.header(a.Revision),
+		Hash:            uint32(a.Number),
+		HashRevision:    int64(cmp.Or(revisionOf(r.Revision), a.Revision)),
+		CompactRevision: cmp.Or(int64(a.Compacted), -1),
+	}, nil
+}
+
+// Hash implements pb.MaintenanceServer.
+func (s *maintenanceService) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResponse, error) {
+	r, err := s.HashKV(ctx, &pb.HashKVRequest{})
+	return &pb.HashResponse{Header: r.GetHeader(), Hash: r.GetHash()}, err
+}
+
+// MoveLeader implements pb.MaintenanceServer.
+func (*maintenanceService) MoveLeader(context.Context, *pb.MoveLeaderRequest) (*pb.MoveLeaderResponse, error) {
+	return nil, refusal("MoveLeader", "a proposer leads, and no member; see paxosctl leader")
+}
+
+// Downgrade implements pb.MaintenanceServer.
+func (*maintenanceService) Downgrade(context.Context, *pb.DowngradeRequest) (*pb.DowngradeResponse, error) {
+	return nil, refusal("Downgrade", "the cluster has versions of its own; see paxosctl version")
+}

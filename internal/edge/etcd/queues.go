@@ -1,0 +1,209 @@
+package etcd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+
+	"paxos/internal/store"
+	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
+	"paxos/kv"
+)
+
+// The services Lock and Election keep the queues of clientv3/concurrency, so that programs of both kinds exclude each
+// other: a place is the name NAME/LEASE, and the oldest one holds. They are not the store's own locks.
+
+// The errors of clientv3/concurrency, which etcd passes on.
+var (
+	errExpired     = errors.New("mutex: session is expired")
+	errNotLeader   = errors.New("election: not leader")
+	errNoLeader    = errors.New("election: no leader")
+	errNoLeaderKey = errors.New(`"leader" field must be provided`)
+)
+
+// sessionTTL is that of a lease which is granted for a request without one.
+const sessionTTL = 60 * second
+
+// leaveLimit is how long it is tried to take the place of a caller who is gone out of its queue.
+const leaveLimit = 5 * time.Second
+
+func queueSpan(name []byte) kv.Span { return kv.FlatSpan(kv.Prefix(string(name) + "/")) }
+
+// createdAt holds while a key is the one that was made at a revision; at 0, while it is not there.
+func createdAt(key string, revision kv.Revision) []kv.Compare {
+	return []kv.Compare{{Span: kv.Span{Key: key}, Target: kv.TargetCreate, Number: uint64(revision)}}
+}
+
+// hold takes a place in a queue, unless the lease has one, and waits until it is the first. It gives the place, and
+// the store's revision then.
+func (s *Server) hold(ctx context.Context, name []byte, put kv.Put) (kv.KeyValue, kv.Revision, error) {
+	if put.Lease == 0 {
+		granted, err := s.do(ctx, kv.Grant{TTL: sessionTTL})
+		if err != nil {
+			return kv.KeyValue{}, 0, err
+		}
+		put.Lease = granted.Lease.ID
+	}
+	put.Key = kv.FlatKey(fmt.Sprintf("%s/%x", name, int64(put.Lease)))
+	own := kv.Span{Key: put.Key}
+	read := kv.Op{Range: &kv.Range{Span: own}}
+	same := kv.Compare{Span: own, Target: kv.TargetValue, Value: put.Value}
+	result, err := s.txn(ctx, flat.Linearizable,
+		kv.Txn{If: []kv.Compare{same}, Then: []kv.Op{read}, Else: []kv.Op{{Put: &put}, read}})
+	var place kv.KeyValue
+	if err == nil {
+		place = result.Responses[len(result.Responses)-1].KVs[0]
+		result.Revision, err = s.awaitTurn(ctx, queueSpan(name), &place)
+	}
+	if err != nil && ctx.Err() != nil {
+		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveLimit)
+		defer cancel()
+		// If that fails, the place ends with its lease.
+		_, _ = s.txn(leaving, flat.Linearizable, kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: own}}}})
+	}
+	return place, result.Revision, err
+}
+
+// awaitTurn waits for each place before its own, the youngest first, so that one who leaves wakes one.
+func (s *Server) awaitTurn(ctx context.Context, queue kv.Span, place *kv.KeyValue) (kv.Revision, error) {
+	before := &kv.Range{Span: queue, Limit: 1, KeysOnly: true, Sort: kv.Sort{By: kv.SortByCreate, Descending: true},
+		Filter: kv.Filter{MaxCreate: place.Create - 1}}
+	look := kv.Txn{If: createdAt(place.Key, place.Create), Then: []kv.Op{{Range: before}}}
+	for {
+		now, err := s.txn(ctx, flat.Linearizable, look)
+		switch {
+		case err != nil:
+			return 0, err
+		case !now.Succeeded:
+			return 0, errExpired
+		case len(now.Responses[0].KVs) == 0:
+			return now.Revision, nil
+		}
+		if err := s.as(ctx, func(by store.Caller) error {
+			_, err := s.store.Await(ctx, by, now.Revision+1, kv.Span{Key: now.Responses[0].KVs[0].Key},
+				kv.Span{Key: place.Key})
+			return err
+		}); err != nil {
+			return 0, err
+		}
+	}
+}
+
+type lockService struct {
+	*Server
+	v3lockpb.UnimplementedLockServer
+}
+
+// Lock implements v3lockpb.LockServer.
+func (s *lockService) Lock(ctx context.Context, r *v3lockpb.LockRequest) (*v3lockpb.LockResponse, error) {
+	place, revision, err := s.hold(ctx, r.Name, kv.Put{Lease: kv.LeaseID(r.Lease)})
+	return &v3lockpb.LockResponse{Header: s.header(revision), Key: []byte(kv.FlatName(place.Key))}, err
+}
+
+// Unlock implements v3lockpb.LockServer.
+func (s *lockService) Unlock(ctx context.Context, r *v3lockpb.UnlockRequest) (*v3lockpb.UnlockResponse, error) {
+	deleted, err := (&kvService{Server: s.Server}).DeleteRange(ctx, &pb.DeleteRangeRequest{Key: r.Key})
+	return &v3lockpb.UnlockResponse{Header: deleted.GetHeader()}, err
+}
+
+type electionService struct {
+	*Server
+	v3electionpb.UnimplementedElectionServer
+}
+
+// Campaign implements v3electionpb.ElectionServer.
+func (s *electionService) Campaign(ctx context.Context,
+	r *v3electionpb.CampaignRequest) (*v3electionpb.CampaignResponse, error) {
+	place, revision, err := s.hold(ctx, r.Name, kv.Put{Lease: kv.LeaseID(r.Lease), Value: textOf(r.Value)})
+	leader := &v3electionpb.LeaderKey{Name: r.Name, Key: []byte(kv.FlatName(place.Key)), Rev: int64(place.Create),
+		Lease: int64(place.Lease)}
+	return &v3electionpb.CampaignResponse{Header: s.header(revision), Leader: leader}, err
+}
+
+// asLeader executes the operation that op makes for a leader's key, if that is still there.
+func (s *electionService) asLeader(ctx context.Context, leader *v3electionpb.LeaderKey,
+	op func(key string) kv.Op) (kv.Result, error) {
+	if len(leader.GetKey()) == 0 {
+		return kv.Result{}, errNoLeaderKey
+	}
+	key := kv.FlatKey(string(leader.Key))
+	return s.txn(ctx, flat.Linearizable, kv.Txn{If: createdAt(key, upperBound(leader.Rev)), Then: []kv.Op{op(key)}})
+}
+
+// Proclaim implements v3electionpb.ElectionServer.
+func (s *electionService) Proclaim(ctx context.Context,
+	r *v3electionpb.ProclaimRequest) (*v3electionpb.ProclaimResponse, error) {
+	result, err := s.asLeader(ctx, r.Leader, func(key string) kv.Op {
+		return kv.Op{Put: &kv.Put{Key: key, Value: textOf(r.Value), KeepLease: true}}
+	})
+	if err == nil && !result.Succeeded {
+		err = errNotLeader
+	}
+	return &v3electionpb.ProclaimResponse{Header: s.header(result.Revision)}, err
+}
+
+// Resign implements v3electionpb.ElectionServer.
+func (s *electionService) Resign(ctx context.Context,
+	r *v3electionpb.ResignRequest) (*v3electionpb.ResignResponse, error) {
+	result, err := s.asLeader(ctx, r.Leader, func(key string) kv.Op {
+		return kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: key}}}
+	})
+	return &v3electionpb.ResignResponse{Header: s.header(result.Revision)}, err
+}
+
+// leaderAt gives who led at a revision, 0 for now. Its Kv is nil if nobody did.
+func (s *electionService) leaderAt(ctx context.Context, name []byte,
+	revision kv.Revision) (*v3electionpb.LeaderResponse, error) {
+	first := &kv.Range{Span: queueSpan(name), Limit: 1, Revision: revision, Sort: kv.Sort{By: kv.SortByCreate}}
+	a, err := s.ask(ctx, flat.Freshness(revision != 0), query.Range(first))
+	if err != nil {
+		return nil, err
+	}
+	out := &v3electionpb.LeaderResponse{Header: s.header(cmp.Or(revision, a.Revision))}
+	for i := range a.Responses[0].KVs {
+		out.Kv = setKeyValue(&mvccpb.KeyValue{}, &a.Responses[0].KVs[i])
+	}
+	return out, nil
+}
+
+// Leader implements v3electionpb.ElectionServer.
+func (s *electionService) Leader(ctx context.Context,
+	r *v3electionpb.LeaderRequest) (*v3electionpb.LeaderResponse, error) {
+	out, err := s.leaderAt(ctx, r.Name, 0)
+	if err == nil && out.Kv == nil {
+		return nil, errNoLeader
+	}
+	return out, err
+}
+
+// Observe implements v3electionpb.ElectionServer. It tells each leader, and each value that one proclaims.
+func (s *electionService) Observe(r *v3electionpb.LeaderRequest, stream v3electionpb.Election_ObserveServer) error {
+	ctx, told := stream.Context(), int64(0)
+	for at := kv.Revision(0); ; {
+		now, err := s.leaderAt(ctx, r.Name, at)
+		if err != nil {
+			return err
+		}
+		if now.Kv != nil && now.Kv.ModRevision != told {
+			if err := stream.Send(now); err != nil {
+				return err
+			}
+			told = now.Kv.ModRevision
+		}
+		from := kv.Revision(now.Header.Revision) + 1
+		if err := s.as(ctx, func(by store.Caller) (err error) {
+			at, err = s.store.Await(ctx, by, from, queueSpan(r.Name))
+			return err
+		}); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,179 @@
+package etcd
+
+import (
+	"cmp"
+	"math"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"paxos/kv"
+)
+
+func spanOf(key, end []byte) kv.Span { return kv.FlatSpan(kv.Span{Key: string(key), End: string(end)}) }
+
+// revisionOf gives 0, which stands for now or for no bound, of a number below 1.
+func revisionOf(n int64) kv.Revision { return kv.Revision(max(n, 0)) }
+
+// upperBound gives 1, below which no key is, of a negative bound.
+func upperBound(n int64) kv.Revision {
+	if n < 0 {
+		return 1
+	}
+	return kv.Revision(n)
+}
+
+var sortTargets = map[pb.RangeRequest_SortTarget]kv.SortTarget{
+	pb.RangeRequest_KEY:     kv.SortByKey,
+	pb.RangeRequest_VERSION: kv.SortByVersion,
+	pb.RangeRequest_CREATE:  kv.SortByCreate,
+	pb.RangeRequest_MOD:     kv.SortByMod,
+	pb.RangeRequest_VALUE:   kv.SortByValue,
+}
+
+func rangeOf(r *pb.RangeRequest) (*kv.Range, error) {
+	by, known := sortTargets[r.GetSortTarget()]
+	switch {
+	case len(r.GetKey()) == 0:
+		return nil, rpctypes.ErrGRPCEmptyKey
+	case !known || r.SortOrder < pb.RangeRequest_NONE || r.SortOrder > pb.RangeRequest_DESCEND:
+		return nil, rpctypes.ErrGRPCInvalidSortOption
+	}
+	return &kv.Range{
+		Span:      spanOf(r.Key, r.RangeEnd),
+		Limit:     int(max(r.Limit, 0)),
+		Revision:  revisionOf(r.Revision),
+		KeysOnly:  r.KeysOnly,
+		CountOnly: r.CountOnly,
+		Sort:      kv.Sort{By: by, Descending: r.SortOrder == pb.RangeRequest_DESCEND},
+		Filter: kv.Filter{
+			MinMod:    revisionOf(r.MinModRevision),
+			MaxMod:    upperBound(r.MaxModRevision),
+			MinCreate: revisionOf(r.MinCreateRevision),
+			MaxCreate: upperBound(r.MaxCreateRevision),
+		},
+	}, nil
+}
+
+func putOf(r *pb.PutRequest) (*kv.Put, error) {
+	switch {
+	case len(r.GetKey()) == 0:
+		return nil, rpctypes.ErrGRPCEmptyKey
+	case r.IgnoreValue && len(r.Value) > 0:
+		return nil, rpctypes.ErrGRPCValueProvided
+	case r.IgnoreLease && r.Lease != 0:
+		return nil, rpctypes.ErrGRPCLeaseProvided
+	}
+	return &kv.Put{
+		Key:       kv.FlatKey(string(r.Key)),
+		Value:     textOf(r.Value),
+		Lease:     kv.LeaseID(r.Lease),
+		KeepValue: r.IgnoreValue,
+		KeepLease: r.IgnoreLease,
+		Prev:      r.PrevKv,
+	}, nil
+}
+
+func deleteOf(r *pb.DeleteRangeRequest) (*kv.Delete, error) {
+	if len(r.GetKey()) == 0 {
+		return nil, rpctypes.ErrGRPCEmptyKey
+	}
+	return &kv.Delete{Span: spanOf(r.Key, r.RangeEnd), Prev: r.PrevKv}, nil
+}
+
+var relations = map[pb.Compare_CompareResult]kv.Relation{
+	pb.Compare_EQUAL:     kv.Equal,
+	pb.Compare_NOT_EQUAL: kv.NotEqual,
+	pb.Compare_GREATER:   kv.Greater,
+	pb.Compare_LESS:      kv.Less,
+}
+
+// compareOf refuses a result or a target that it does not know. To etcd such a condition holds.
+func compareOf(c *pb.Compare) (kv.Compare, error) {
+	if len(c.GetKey()) == 0 {
+		return kv.Compare{}, rpctypes.ErrGRPCEmptyKey
+	}
+	relation, known := relations[c.Result]
+	out := kv.Compare{Span: spanOf(c.Key, c.RangeEnd), Relation: relation}
+	var number int64
+	switch c.Target {
+	case pb.Compare_VERSION:
+		out.Target, number = kv.TargetVersion, c.GetVersion()
+	case pb.Compare_CREATE:
+		out.Target, number = kv.TargetCreate, c.GetCreateRevision()
+	case pb.Compare_MOD:
+		out.Target, number = kv.TargetMod, c.GetModRevision()
+	case pb.Compare_LEASE:
+		out.Target, number = kv.TargetLease, c.GetLease()
+	case pb.Compare_VALUE:
+		out.Target, out.Value = kv.TargetValue, textOf(c.GetValue())
+	default:
+		known = false
+	}
+	out.Number = uint64(number)
+	switch { // the store's numbers have no sign
+	case !known:
+		return out, status.Errorf(codes.InvalidArgument, "a comparison with result %d and target %d is not known",
+			c.Result, c.Target)
+	case number < 0 && relation == kv.Greater:
+		out.Relation, out.Number = kv.Less, math.MaxUint64
+	case number < 0 && relation == kv.Less:
+		out.Number = 0
+	}
+	return out, nil
+}
+
+// txnOf converts a transaction that stands depth deep, and may have so many operations by etcd's way to count.
+func txnOf(r *pb.TxnRequest, depth, most int) (*kv.Txn, error) {
+	own := max(len(r.GetCompare()), len(r.GetSuccess()), len(r.GetFailure()))
+	if own > most || depth > kv.MaxDepth {
+		return nil, rpctypes.ErrGRPCTooManyOps
+	}
+	t := &kv.Txn{If: make([]kv.Compare, len(r.GetCompare()))}
+	for i, c := range r.GetCompare() {
+		var err error
+		if t.If[i], err = compareOf(c); err != nil {
+			return nil, err
+		}
+	}
+	var inThen, inElse error
+	t.Then, inThen = opsOf(r.GetSuccess(), depth, most-own)
+	t.Else, inElse = opsOf(r.GetFailure(), depth, most-own)
+	return t, cmp.Or(inThen, inElse)
+}
+
+func opsOf(list []*pb.RequestOp, depth, most int) (_ []kv.Op, err error) {
+	ops := make([]kv.Op, len(list))
+	for i, op := range list {
+		switch r := op.GetRequest().(type) {
+		case *pb.RequestOp_RequestRange:
+			ops[i].Range, err = rangeOf(r.RequestRange)
+		case *pb.RequestOp_RequestPut:
+			ops[i].Put, err = putOf(r.RequestPut)
+		case *pb.RequestOp_RequestDeleteRange:
+			ops[i].Delete, err = deleteOf(r.RequestDeleteRange)
+		case *pb.RequestOp_RequestTxn:
+			ops[i].Txn, err = txnOf(r.RequestTxn, depth+1, most)
+		default:
+			err = rpctypes.ErrGRPCKeyNotFound
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return ops, nil
+}
+
+// isSerializable reports whether a transaction has nothing but serializable ranges.
+func isSerializable(r *pb.TxnRequest) bool {
+	for _, ops := range [][]*pb.RequestOp{r.Success, r.Failure} {
+		for _, op := range ops {
+			if !op.GetRequestRange().GetSerializable() {
+				return false
+			}
+		}
+	}
+	return len(r.Success)+len(r.Failure) > 0
+}

@@ -1,0 +1,125 @@
+package etcd
+
+import (
+	"encoding/binary"
+	"hash/fnv"
+	"unsafe"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// Keys and values pass between messages and the store's words without a copy. Nobody writes to a message's bytes.
+
+func bytesOf(s string) []byte { return unsafe.Slice(unsafe.StringData(s), len(s)) } // #nosec G103 -- see above
+
+func textOf(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) } // #nosec G103 -- see above
+
+// memberID is never 0.
+func memberID(id paxos.NodeID) uint64 {
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(id)) // never fails (hash.Hash)
+	return max(h.Sum64(), 1)
+}
+
+func (s *Server) header(revision kv.Revision) *pb.ResponseHeader {
+	now := s.Status()
+	return &pb.ResponseHeader{
+		ClusterId: max(binary.BigEndian.Uint64(now.Cluster[:]), 1),
+		MemberId:  s.memberID,
+		Revision:  int64(revision),
+		RaftTerm:  max(uint64(now.Ballot), 1),
+	}
+}
+
+func setKeyValue(to *mvccpb.KeyValue, from *kv.KeyValue) *mvccpb.KeyValue {
+	to.Key, to.Value = bytesOf(kv.FlatName(from.Key)), bytesOf(from.Value)
+	to.CreateRevision, to.ModRevision = int64(from.Create), int64(from.Mod)
+	to.Version, to.Lease = int64(from.Version), int64(from.Lease)
+	return to
+}
+
+func keyValues(list []kv.KeyValue) []*mvccpb.KeyValue {
+	room, out := make([]mvccpb.KeyValue, len(list)), make([]*mvccpb.KeyValue, len(list))
+	for i := range list {
+		out[i] = setKeyValue(&room[i], &list[i])
+	}
+	return out
+}
+
+func rangeResponse(header *pb.ResponseHeader, ask *kv.Range, r *kv.Response) *pb.RangeResponse {
+	out := &pb.RangeResponse{Header: header, Kvs: keyValues(r.KVs), More: r.More, Count: int64(r.Count)}
+	if ask.KeysOnly && ask.Sort.By != kv.SortByValue { // etcd reads only its index then
+		for _, one := range out.Kvs {
+			one.Lease = 0
+		}
+	}
+	return out
+}
+
+func putResponse(header *pb.ResponseHeader, r *kv.Response) *pb.PutResponse {
+	out := &pb.PutResponse{Header: header}
+	if len(r.KVs) > 0 {
+		out.PrevKv = setKeyValue(&mvccpb.KeyValue{}, &r.KVs[0])
+	}
+	return out
+}
+
+func deleteResponse(header *pb.ResponseHeader, r *kv.Response) *pb.DeleteRangeResponse {
+	return &pb.DeleteRangeResponse{Header: header, Deleted: int64(r.Count), PrevKvs: keyValues(r.KVs)}
+}
+
+// txnResponse converts the result of a transaction. The header of each operation has the revision after it.
+func txnResponse(header *pb.ResponseHeader, t *kv.Txn, r *kv.Result) *pb.TxnResponse {
+	var w txnWalk
+	out := w.response(t, &kv.TxnResponse{Succeeded: r.Succeeded, Responses: r.Responses})
+	out.Header = header
+	for i, h := range w.headers {
+		if h.Revision = header.Revision; w.wrote && i < w.unchanged {
+			h.Revision--
+		}
+	}
+	return out
+}
+
+// txnWalk collects the headers of a transaction's operations, in their order.
+type txnWalk struct {
+	headers   []*pb.ResponseHeader
+	wrote     bool
+	unchanged int // operations before the first that changed a key
+}
+
+func (w *txnWalk) header(writes bool) *pb.ResponseHeader {
+	if w.wrote = w.wrote || writes; !w.wrote {
+		w.unchanged++
+	}
+	w.headers = append(w.headers, &pb.ResponseHeader{})
+	return w.headers[len(w.headers)-1]
+}
+
+func (w *txnWalk) response(t *kv.Txn, r *kv.TxnResponse) *pb.TxnResponse {
+	ops := t.Else
+	if r.Succeeded {
+		ops = t.Then
+	}
+	out := &pb.TxnResponse{Header: &pb.ResponseHeader{}, Succeeded: r.Succeeded}
+	for i, op := range ops {
+		one, got := &pb.ResponseOp{}, &r.Responses[i]
+		switch {
+		case op.Range != nil:
+			one.Response = &pb.ResponseOp_ResponseRange{ResponseRange: rangeResponse(w.header(false), op.Range, got)}
+		case op.Put != nil:
+			one.Response = &pb.ResponseOp_ResponsePut{ResponsePut: putResponse(w.header(true), got)}
+		case op.Delete != nil:
+			deleted := deleteResponse(w.header(got.Count > 0), got)
+			one.Response = &pb.ResponseOp_ResponseDeleteRange{ResponseDeleteRange: deleted}
+		default:
+			one.Response = &pb.ResponseOp_ResponseTxn{ResponseTxn: w.response(op.Txn, got.Txn)}
+		}
+		out.Responses = append(out.Responses, one)
+	}
+	return out
+}

@@ -1,0 +1,267 @@
+package etcd
+
+import (
+	"context"
+	"errors"
+	"io"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"paxos/internal/store"
+	"paxos/internal/store/flat"
+	"paxos/kv"
+)
+
+// noWatcher is the id of a refusal, and of progress for all watchers.
+const noWatcher = -1
+
+type watchService struct {
+	*Server
+	pb.UnimplementedWatchServer
+}
+
+// watchStream is one stream with its watchers. One goroutine sends everything: so progress never overtakes an event,
+// and flow control stops nobody else.
+type watchStream struct {
+	*Server
+	stream   pb.Watch_WatchServer
+	set      *flat.WatchSet
+	watchers map[int64]*watcher
+	nextID   int64
+	told     kv.Revision // the highest that was in a header; no progress is lower
+	asked    kv.Revision // progress is asked for, of this revision at least; 0 if none is
+}
+
+type watcher struct {
+	*flat.Watcher
+	noPut, noDelete bool
+	fragment        bool
+	notify          bool
+	quiet           bool // it had no event since the last tick
+}
+
+var alwaysReady = func() <-chan struct{} {
+	c := make(chan struct{})
+	close(c)
+	return c
+}()
+
+// Watch implements pb.WatchServer.
+func (s *watchService) Watch(stream pb.Watch_WatchServer) error {
+	ctx := stream.Context()
+	w := &watchStream{Server: s.Server, stream: stream, set: s.store.NewWatchSet(), watchers: map[int64]*watcher{}}
+	defer w.set.Close()
+	requests, ended := receive(ctx, stream.Recv, 0)
+	ticker := time.NewTicker(s.ProgressEvery)
+	defer ticker.Stop()
+	for {
+		ready, err := w.sendNext(ctx)
+		if err != nil {
+			return err
+		}
+		select {
+		case <-ready:
+		case <-ticker.C:
+			err = w.notify()
+		case <-ctx.Done():
+			err = rpctypes.ErrGRPCWatchCanceled
+		case request, open := <-requests:
+			if open {
+				err = w.take(ctx, request)
+			} else if requests = nil; !errors.Is(*ended, io.EOF) {
+				err = *ended
+			}
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// sendNext sends one delivery or, if there is none, progress that was asked for. It gives what tells of more.
+func (w *watchStream) sendNext(ctx context.Context) (ready <-chan struct{}, _ error) {
+	d, err := w.set.Next(ctx)
+	switch {
+	case err != nil:
+		return nil, reopen(statusOf(err))
+	case d.Watcher != nil:
+		return alwaysReady, w.deliver(&d)
+	}
+	return w.set.Ready(), w.answerProgress()
+}
+
+// reopen gives the error after which clients open the stream anew, with a new token, and go on where they were.
+func reopen(err error) error { return status.Error(codes.Unavailable, status.Convert(err).Message()) }
+
+func (w *watchStream) send(revision kv.Revision, r *pb.WatchResponse) error {
+	r.Header, w.told = w.header(revision), max(w.told, revision)
+	return w.stream.Send(r)
+}
+
+func (w *watchStream) take(ctx context.Context, request *pb.WatchRequest) error {
+	switch r := request.RequestUnion.(type) {
+	case *pb.WatchRequest_CreateRequest:
+		return w.create(ctx, r.CreateRequest)
+	case *pb.WatchRequest_CancelRequest:
+		if one := w.watchers[r.CancelRequest.GetWatchId()]; one != nil {
+			return w.cancel(one, &pb.WatchResponse{})
+		}
+	case *pb.WatchRequest_ProgressRequest:
+		w.asked = w.store.Revision()
+	}
+	return nil
+}
+
+func (w *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) error {
+	key, end := string(r.Key), string(r.RangeEnd)
+	if key == "" {
+		key = "\x00"
+	}
+	switch {
+	case r.StartRevision < 0:
+		return w.refuse(rpctypes.ErrCompacted.Error())
+	case end != "" && end != "\x00" && key >= end:
+		return w.refuse("mvcc: watcher range is empty")
+	case r.WatchId != 0 && w.watchers[r.WatchId] != nil:
+		return w.refuse("mvcc: duplicate watch ID provided on the WatchStream")
+	}
+	watch := flat.Watch{ID: r.WatchId, Span: kv.FlatSpan(kv.Span{Key: key, End: end}),
+		From: kv.Revision(r.StartRevision), Prev: r.PrevKv}
+	if watch.ID == 0 {
+		for w.watchers[w.nextID] != nil {
+			w.nextID++
+		}
+		watch.ID = w.nextID
+	}
+	one := &watcher{fragment: r.Fragment, notify: r.ProgressNotify, quiet: true}
+	var revision kv.Revision
+	err := w.as(ctx, func(by store.Caller) (err error) {
+		one.Watcher, revision, err = w.set.Add(ctx, by, watch)
+		return err
+	})
+	if status.Code(err) == codes.Unavailable {
+		return err
+	} else if err != nil {
+		return w.refuse(err.Error())
+	}
+	for _, filter := range r.Filters {
+		one.noPut = one.noPut || filter == pb.WatchCreateRequest_NOPUT
+		one.noDelete = one.noDelete || filter == pb.WatchCreateRequest_NODELETE
+	}
+	if w.watchers[watch.ID] = one; r.WatchId == 0 {
+		w.nextID++
+	}
+	return w.send(revision, &pb.WatchResponse{WatchId: watch.ID, Created: true})
+}
+
+func (w *watchStream) refuse(reason string) error {
+	return w.send(w.store.Revision(),
+		&pb.WatchResponse{WatchId: noWatcher, Created: true, Canceled: true, CancelReason: reason})
+}
+
+// cancel ends a watcher with a response that may say why.
+func (w *watchStream) cancel(one *watcher, r *pb.WatchResponse) error {
+	w.set.Remove(one.Watcher)
+	delete(w.watchers, one.ID)
+	r.WatchId, r.Canceled = one.ID, true
+	return w.send(w.store.Revision(), r)
+}
+
+func (w *watchStream) deliver(d *flat.Delivery) error {
+	one := w.watchers[d.Watcher.ID]
+	if e, ok := errors.AsType[*store.Error](d.Err); ok && e.Code == kv.FailCompacted {
+		return w.cancel(one, &pb.WatchResponse{CompactRevision: int64(e.Compacted)})
+	} else if d.Err != nil {
+		return w.cancel(one, &pb.WatchResponse{CancelReason: statusOf(d.Err).Error()})
+	}
+	for events := one.eventsOf(d.Events); len(events) > 0; {
+		n := len(events)
+		if one.fragment {
+			n = fitting(events)
+		}
+		r := &pb.WatchResponse{WatchId: one.ID, Events: events[:n], Fragment: n < len(events)}
+		if err := w.send(d.Revision, r); err != nil {
+			return err
+		}
+		events, one.quiet = events[n:], false
+	}
+	return nil
+}
+
+// eventsOf converts the events that pass the watcher's filters.
+func (w *watcher) eventsOf(list []kv.Event) []*mvccpb.Event {
+	type room struct {
+		event mvccpb.Event
+		kv    mvccpb.KeyValue
+	}
+	all, out := make([]room, len(list)), make([]*mvccpb.Event, 0, len(list))
+	for i := range list {
+		from, to := &list[i], &all[i].event
+		if from.Type == kv.DeleteEvent {
+			to.Type = mvccpb.Event_DELETE
+		}
+		if from.Type == kv.DeleteEvent && w.noDelete || from.Type == kv.PutEvent && w.noPut {
+			continue
+		}
+		if to.Kv = setKeyValue(&all[i].kv, &from.KV); w.Prev && from.Prev != nil {
+			to.PrevKv = setKeyValue(&mvccpb.KeyValue{}, from.Prev)
+		}
+		out = append(out, to)
+	}
+	return out
+}
+
+// fitting is how many of the first events fit into a fragment, at least one.
+func fitting(events []*mvccpb.Event) int {
+	const framing = 8 // bytes around an event, at most
+	size := 0
+	for i, e := range events {
+		if size += framing + proto.Size(e); size > requestBytes && i > 0 {
+			return i
+		}
+	}
+	return len(events)
+}
+
+// answerProgress answers a request for progress as soon as all watchers have caught up. As with etcd there is no
+// answer without a watcher, or with one that begins in the future.
+func (w *watchStream) answerProgress() error {
+	if len(w.watchers) == 0 {
+		w.asked = 0
+	}
+	if w.asked == 0 {
+		return nil
+	}
+	revision, ok := w.set.Progress(max(w.asked, w.told))
+	if !ok {
+		return nil
+	}
+	w.asked = 0
+	for _, one := range w.watchers {
+		if one.From > revision {
+			return nil
+		}
+	}
+	return w.send(revision, &pb.WatchResponse{WatchId: noWatcher})
+}
+
+// notify tells the revision to the watchers that asked for it, and were quiet for an interval.
+func (w *watchStream) notify() error {
+	for _, one := range w.watchers {
+		if one.notify && one.quiet {
+			if revision, ok := w.set.ProgressOf(one.Watcher); ok && revision >= max(w.told, one.From) {
+				if err := w.send(revision, &pb.WatchResponse{WatchId: one.ID}); err != nil {
+					return err
+				}
+			}
+		}
+		one.quiet = true
+	}
+	return nil
+}

@@ -1,0 +1,147 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"paxos/client"
+	"paxos/gossip"
+	"paxos/internal/edge"
+	"paxos/internal/edge/etcd"
+	"paxos/paxos"
+)
+
+// edges are the front ends of a client service for programs written for etcd and Consul.
+type edges struct {
+	etcd, consul net.Listener // nil for none
+	etcdURL      string
+	status       atomic.Pointer[edge.Status]
+	servers      []edge.Server
+}
+
+// listenForEdges opens the ports of the front ends. The node goes on without one that cannot be had, which a real etcd
+// or Consul on this machine may have.
+func (r *running) listenForEdges() {
+	listen := func(api, address string) net.Listener {
+		if address == "" {
+			return nil
+		}
+		told := client.Listener{API: api, Address: address}
+		l, err := net.Listen("tcp", address)
+		if err != nil {
+			told.Error = err.Error()
+			r.log.Warnf("--%s-listen: this node goes on without that API: %v", api, err)
+		} else {
+			told.Address = l.Addr().String()
+			r.log.Infof("%s answers the API of %s on %s", r.settings.ID, api, told.Address)
+		}
+		r.parts.Listeners = append(r.parts.Listeners, told)
+		return l
+	}
+	r.edges.etcd, r.edges.consul = listen("etcd", r.settings.EtcdListen), listen("consul", r.settings.ConsulListen)
+	if l := r.edges.etcd; l != nil {
+		r.edges.etcdURL = r.settings.EtcdURL(l.Addr().(*net.TCPAddr))
+	}
+}
+
+// makeEdges makes a server for each listener, and gives what is to run beside the loop.
+func (r *running) makeEdges() (run []func(context.Context), _ error) {
+	if r.edges.etcd == nil && r.edges.consul == nil {
+		return nil, nil
+	}
+	r.edges.status.Store(&edge.Status{})
+	r.lookAtCluster(paxos.ClusterID{})
+	parts := &edge.Parts{
+		Settings: r.settings,
+		Store:    r.server.Flat,
+		Status:   r.edges.status.Load,
+		Identity: r.parts.Identity,
+		Refuse:   r.server.RefuseForeign,
+		Requests: r.parts.Measures.Requests,
+		Metrics:  r.parts.Metrics,
+		Log:      r.server.FaultLog(),
+	}
+	serve := func(s edge.Server, l net.Listener) {
+		r.edges.servers, run = append(r.edges.servers, s), append(run, func(context.Context) { s.Serve(l) })
+	}
+	if l := r.edges.etcd; l != nil {
+		s, err := etcd.New(parts)
+		if err != nil {
+			return nil, fmt.Errorf("--etcd-listen: %w", err)
+		}
+		serve(s, l)
+	}
+	return append(run, r.followCluster), nil
+}
+
+// followCluster keeps the status of the front ends, and tells others of them once the cluster's version allows that.
+func (r *running) followCluster(ctx context.Context) {
+	var cluster paxos.ClusterID
+	ticker := time.NewTicker(firstVersionEvery)
+	defer ticker.Stop()
+	for soon := ticker.C; ; {
+		changed := r.gossip.Changed()
+		if soon != nil {
+			found := make(chan paxos.ClusterID, 1)
+			if r.parts.Loop.Inspect(ctx, func() { found <- r.role.Header().Cluster }) != nil {
+				return
+			}
+			if cluster = <-found; !cluster.IsZero() && r.parts.Hub.Version() > paxos.FirstVersion {
+				if soon = nil; r.gossip.SetEtcd(r.edges.etcdURL) != nil {
+					r.log.Warnf("other members do not list this one: %q is too long for gossip", r.edges.etcdURL)
+				}
+			}
+		}
+		r.lookAtCluster(cluster)
+		select {
+		case <-changed:
+		case <-soon:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (r *running) lookAtCluster(cluster paxos.ClusterID) {
+	leader := r.gossip.Leader()
+	now := &edge.Status{Cluster: cluster, Ballot: max(leader.Ballot.Number, r.edges.status.Load().Ballot)}
+	if r.edges.etcd != nil {
+		now.Members = append(now.Members, edge.Member{ID: r.settings.ID, URL: r.edges.etcdURL})
+	}
+	for _, m := range r.gossip.Members() {
+		switch {
+		case m.State != gossip.Alive && m.State != gossip.Suspect:
+		case m.Role == paxos.ProposerRole:
+			if now.Proposers = append(now.Proposers, m.REST); m.ID == leader.Leader {
+				now.Leader = m.REST
+			}
+		case m.Etcd != "" && m.ID != r.settings.ID:
+			now.Members = append(now.Members, edge.Member{ID: m.ID, URL: m.Etcd})
+		}
+	}
+	slices.SortFunc(now.Members, func(a, b edge.Member) int { return strings.Compare(string(a.ID), string(b.ID)) })
+	r.edges.status.Store(now)
+}
+
+// shutdown begins to stop all front ends, and gives what waits for them.
+func (e *edges) shutdown(ctx context.Context) (wait func()) {
+	var stopping sync.WaitGroup
+	for _, s := range e.servers {
+		stopping.Go(func() { s.Shutdown(ctx) })
+	}
+	return stopping.Wait
+}
+
+func (e *edges) close() {
+	for _, l := range []net.Listener{e.etcd, e.consul} {
+		if l != nil {
+			_ = l.Close() // mostly its server has closed it
+		}
+	}
+}
