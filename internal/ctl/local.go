@@ -23,7 +23,9 @@ func (a *app) local() *cobra.Command {
 		Short: "Runs a cluster of ten processes on this machine.",
 		Long: "Runs a cluster of ten processes on this machine: proposer1 to proposer3 at ports 3001 to 3003,\n" +
 			"acceptor1 to acceptor3 at 4001 to 4003, learner1 and learner2 at 5001 and 5002, client1 and client2\n" +
-			"at 6001 and 6002, all on 127.0.0.1. Their data and logs stay in --data DIR between runs.",
+			"at 6001 and 6002, all on 127.0.0.1. Their data and logs stay in --data DIR between runs.\n\n" +
+			"client1 answers etcd's API at port 2379 and Consul's at 8500, client2 at 22379 and 18500, client3 at\n" +
+			"22380 and 18501, and so on. Where such a port is taken, the node goes on without that API.",
 		Example: "  paxosctl local up --detach\n  paxosctl local kill acceptor1\n  paxosctl local start acceptor1\n  paxosctl local down",
 	}, a.localUp(), a.localDown(), a.localStatus(),
 		a.localVerb(verb{name: "stop", short: "Stops nodes gracefully.", leader: true, do: (*local.Cluster).Stop}),
@@ -70,6 +72,8 @@ type localNode struct {
 	Full bool   `json:"full,omitempty"`
 	Why  string `json:"why,omitempty"`
 	Log  string `json:"log"`
+	// Listeners are a client service's for etcd and Consul, as it tells of them.
+	Listeners []client.Listener `json:"listeners,omitempty"`
 }
 
 func (a *app) printProcesses(c *local.Cluster, ids []paxos.NodeID) error {
@@ -111,7 +115,7 @@ func rows(ctx context.Context, c *local.Cluster, ids []paxos.NodeID) []localNode
 				} else {
 					st.Nodes[i].Health = &h
 				}
-				list[i].Leads = leads(h)
+				list[i].Leads, list[i].Listeners = leads(h), h.Listeners
 			}
 			done <- i
 		}()
@@ -140,9 +144,9 @@ func leads(h client.Health) bool {
 
 func (a *app) printRows(list []localNode) error {
 	return a.print(list, func(line func(...any)) {
-		line("NODE", "ROLE", "ADDRESS", "PROCESS", "PID", "STATE")
+		line("NODE", "ROLE", "ADDRESS", "PROCESS", "PID", "ETCD", "CONSUL", "STATE")
 		for _, r := range list {
-			line(r.Node, r.Role, r.Address, r.Process, dash(r.PID), r.state())
+			line(r.Node, r.Role, r.Address, r.Process, dash(r.PID), r.listener("etcd"), r.listener("consul"), r.state())
 		}
 	})
 }
@@ -158,7 +162,29 @@ func (r localNode) state() string {
 	if r.Why != "" {
 		words = append(words, r.Why)
 	}
-	return cmp.Or(strings.Join(words, ": "), dash(r.Health))
+	state := cmp.Or(strings.Join(words, ": "), dash(r.Health))
+	for _, l := range r.Listeners {
+		if l.Error != "" {
+			state += "; " + aboutListener(l)
+		}
+	}
+	return state
+}
+
+// listener is where the node answers an API, "none" if it could not have the port, "-" if it was not told to.
+func (r localNode) listener(api string) string {
+	for _, l := range r.Listeners {
+		switch {
+		case l.API != api:
+		case l.Error != "":
+			return "none"
+		case strings.HasPrefix(r.Address, "https://"):
+			return "https://" + l.Address
+		default:
+			return l.Address
+		}
+	}
+	return "-"
 }
 
 func (a *app) localStatus() *cobra.Command {

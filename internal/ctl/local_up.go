@@ -166,6 +166,7 @@ func (u *up) run(ctx context.Context) error {
 		return err
 	}
 	u.tellFull(list)
+	u.tellTaken(list)
 	u.next(list)
 	if u.detach || len(u.before) > 0 {
 		return nil
@@ -297,6 +298,17 @@ func (u *up) tellFull(list []localNode) {
 	}
 	if len(full) > 0 {
 		u.note("\n%s; paxosctl status says what to do", aboutFull(full))
+	}
+}
+
+// tellTaken warns of ports of front ends that another process has: a program that is sent there reaches that process.
+func (u *up) tellTaken(list []localNode) {
+	for _, n := range list {
+		if slices.ContainsFunc(n.Listeners, portTaken) {
+			ids := []paxos.NodeID{n.Node}
+			u.note("\nwho connects to a taken port reaches another process, not %s; when it is free: %s, then %s",
+				n.Node, u.localHint("stop", ids), u.localHint("start", ids))
+		}
 	}
 }
 

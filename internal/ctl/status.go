@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -314,7 +315,24 @@ func (n nodeStatus) words() string {
 	case paxos.AcceptorRole:
 		return fmt.Sprintf("%s, %s slots accepted, highest %s", n.field("standing"), n.field("accepted"), n.field("highest"))
 	case paxos.ClientRole:
-		return fmt.Sprintf("%s pending, sends to %s", n.field("pending"), cmp.Or(n.field("leader"), "whoever leads"))
+		words := fmt.Sprintf("%s pending, sends to %s", n.field("pending"), cmp.Or(n.field("leader"), "whoever leads"))
+		for _, l := range n.Health.Listeners {
+			words += "; " + aboutListener(l)
+		}
+		return words
 	}
 	return "applies"
 }
+
+// aboutListener says where a client service answers an API, or why it does not.
+func aboutListener(l client.Listener) string {
+	switch {
+	case l.Error == "":
+		return l.API + " at " + l.Address
+	case portTaken(l):
+		return fmt.Sprintf("no %s API: %s is taken", l.API, l.Address)
+	}
+	return fmt.Sprintf("no %s API: %s", l.API, l.Error)
+}
+
+func portTaken(l client.Listener) bool { return strings.HasSuffix(l.Error, syscall.EADDRINUSE.Error()) }

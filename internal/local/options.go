@@ -3,6 +3,7 @@ package local
 import (
 	"errors"
 	"fmt"
+	"math"
 	"net"
 	"path/filepath"
 	"slices"
@@ -23,7 +24,7 @@ type Options struct {
 	Attached bool `json:"-"`
 
 	// PortOffset is added to the usual REST ports, 3001, 4001, 5001 and 6001
-	// on. Gossip takes the REST port + 10000.
+	// on, and to those of the front ends. Gossip takes the REST port + 10000.
 	PortOffset int `json:"port_offset"`
 	// Args are further flags, given to every node that has such a flag;
 	// AcceptorArgs are given to acceptors, and to learners, which have a disk
@@ -50,6 +51,9 @@ type Node struct {
 	Address string
 	// Gossip is the host:port where it gossips, over TCP and UDP.
 	Gossip string
+	// Etcd and Consul are the host:port where a client service is told to answer these APIs, else "". Its health says
+	// whether it does.
+	Etcd, Consul string
 }
 
 const (
@@ -117,10 +121,33 @@ func (o Options) nodes() (list []Node) {
 
 func (o Options) node(role, number int) Node {
 	port := firstPorts + 1000*role + number + o.PortOffset
-	return Node{
+	n := Node{
 		ID: paxos.NodeID(string(roles[role]) + strconv.Itoa(number)), Role: roles[role],
 		Address: net.JoinHostPort(host, strconv.Itoa(port)), Gossip: net.JoinHostPort(host, strconv.Itoa(port+gossipBeyond)),
 	}
+	if n.Role == paxos.ClientRole {
+		n.Etcd, n.Consul = etcdPorts.address(number, o.PortOffset), consulPorts.address(number, o.PortOffset)
+	}
+	return n
+}
+
+// frontPorts are the ports of one front end at client1 and client2. Further client services count on from the second.
+type frontPorts struct{ first, second int }
+
+// These end in 9 and 0, and the other ports of up to eight nodes a role do not: at offsets that are multiples of 10,
+// they take no port without which a node of another cluster cannot start.
+var etcdPorts, consulPorts = frontPorts{2379, 22379}, frontPorts{8500, 18500}
+
+// address is that of the client service of this number, "" if the offset leaves it no port.
+func (p frontPorts) address(number, offset int) string {
+	port := p.first + offset
+	if number > 1 {
+		port = p.second + number - 2 + offset
+	}
+	if port > math.MaxUint16 {
+		return ""
+	}
+	return net.JoinHostPort(host, strconv.Itoa(port))
 }
 
 // With gives the options of the cluster with these nodes too.

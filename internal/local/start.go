@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"paxos/internal/config"
 	"paxos/internal/tuning"
 	"paxos/paxos"
 )
@@ -50,7 +51,8 @@ func (e *PortError) Unwrap() error { return e.Err }
 
 // Start starts the nodes of these ids, all when there are none, and does not
 // wait for them. Those that run already, paused ones too, are left alone. If
-// a port is taken nothing is started at all (*PortError).
+// a port is taken nothing is started at all (*PortError), unless it is that of
+// a front end: a client service goes on without it.
 func (c *Cluster) Start(ids ...paxos.NodeID) error {
 	picked, err := c.pick(ids)
 	if err != nil {
@@ -136,7 +138,7 @@ func (c *Cluster) launch(n Node) error {
 	defer func() { _ = log.Close() }()
 	argv := append(slices.Clone(c.opts.Program), c.arguments(n)...)
 	cmd := exec.Command(argv[0], argv[1:]...) // #nosec G204 -- a copy of this program, and no shell reads it
-	cmd.Stdout, cmd.Stderr, cmd.Dir, cmd.Env = log, log, c.opts.Dir, environment(argv)
+	cmd.Stdout, cmd.Stderr, cmd.Dir, cmd.Env = log, log, c.opts.Dir, environment(n, argv)
 	start := Spawn
 	if !c.opts.Attached {
 		start, cmd.SysProcAttr = (*exec.Cmd).Start, apart(false)
@@ -193,8 +195,12 @@ func Arguments(n Node, all []Node) []string {
 
 // environment is this process's, without what would send a local node
 // elsewhere, and with what keeps its runtime tuning.
-func environment(argv []string) []string {
+func environment(n Node, argv []string) []string {
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PAXOS_PEERS=") })
+	if n.Role == paxos.ClientRole {
+		// Not flags: an older program refuses those that it does not know, and ignores such variables.
+		env = append(env, config.EnvName("etcd-listen")+"="+n.Etcd, config.EnvName("consul-listen")+"="+n.Consul)
+	}
 	return tuning.Environment(env, argv)
 }
 
