@@ -7,6 +7,7 @@ package etcd
 
 import (
 	"context"
+	"io"
 	"math"
 	"net"
 	"net/http"
@@ -19,6 +20,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/grpclog"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
@@ -49,6 +51,10 @@ const (
 	// workers are goroutines that keep their grown stacks from call to call.
 	workers = 128
 )
+
+// What grpc-go and its gateway log is what callers did wrong, and they are told. It would go to stderr past the node's
+// log, and without a limit.
+func init() { grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard)) }
 
 // Server is the front end of one client service.
 type Server struct {

@@ -1,0 +1,254 @@
+package flat_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"paxos/internal/edge/edgetest"
+	"paxos/internal/store"
+	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/testutil"
+)
+
+var nobody store.Caller
+
+func do(t *testing.T, s *flat.Store, by store.Caller, commands ...any) (last kv.Result) {
+	t.Helper()
+	for _, c := range commands {
+		var err error
+		if last, err = s.Do(t.Context(), by, c); err != nil {
+			t.Fatalf("%T: %v", c, err)
+		}
+	}
+	return last
+}
+
+func put(key, value string) kv.Txn {
+	return kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}}}
+}
+
+// drain serves a set until its progress has reached a revision, and gives each watcher's revisions or error code.
+func drain(t *testing.T, set *flat.WatchSet, to kv.Revision, got map[int64][]string) {
+	t.Helper()
+	for limit := time.After(time.Minute); ; {
+		d, err := set.Next(t.Context())
+		testutil.Must(t, err)
+		for _, e := range d.Events {
+			got[d.Watcher.ID] = append(got[d.Watcher.ID], fmt.Sprint(e.KV.Mod))
+		}
+		if d.Err != nil {
+			got[d.Watcher.ID] = append(got[d.Watcher.ID], string(flat.CodeOf(d.Err)))
+			set.Remove(d.Watcher)
+		}
+		if d.Watcher != nil {
+			continue
+		}
+		if _, there := set.Progress(to); there {
+			return
+		}
+		select {
+		case <-set.Ready():
+		case <-limit:
+			t.Fatalf("no progress to %d; got %v", to, got)
+		}
+	}
+}
+
+func newSet(t *testing.T, s *flat.Store, by store.Caller, watches ...flat.Watch) *flat.WatchSet {
+	set := s.NewWatchSet()
+	t.Cleanup(set.Close)
+	for _, w := range watches {
+		_, _, err := set.Add(t.Context(), by, w)
+		testutil.Must(t, err)
+	}
+	return set
+}
+
+// TestProgressIsNeverAheadOfEvents has watchers that begin anywhere, and fall out of the recent events again and again.
+func TestProgressIsNeverAheadOfEvents(t *testing.T) {
+	s, dice := edgetest.New(t).Store, rand.New(rand.NewPCG(testutil.Seed(t), 0))
+	keys, large := []string{"a", "b", "b/1", "c"}, strings.Repeat("v", 300<<10)
+	spans := []kv.Span{{Key: "a"}, kv.Prefix("b"), kv.Prefix(""), {Key: "none"}}
+	set, got, want := newSet(t, s, nobody), map[int64][]string{}, map[int64][]string{}
+	written := []string{"", ""} // by revision
+	var watches []flat.Watch
+	for range 400 {
+		switch roll := dice.IntN(100); {
+		case roll < 8 || len(watches) == 0:
+			w := flat.Watch{ID: int64(len(watches)), Span: spans[dice.IntN(len(spans))],
+				From: kv.Revision(dice.IntN(len(written) + 5))}
+			_, now, err := set.Add(t.Context(), nobody, w)
+			testutil.Must(t, err)
+			if w.From == 0 {
+				w.From = now + 1
+			}
+			watches = append(watches, w)
+		case roll < 13:
+			drain(t, set, s.Revision(), got)
+			for _, w := range watches {
+				want[w.ID] = nil
+				for revision := int(max(w.From, 2)); revision < len(written); revision++ {
+					if w.Span.Shows(written[revision]) {
+						want[w.ID] = append(want[w.ID], fmt.Sprint(revision))
+					}
+				}
+				if !slices.Equal(got[w.ID], want[w.ID]) {
+					t.Fatalf("%+v got %v, want %v", w, got[w.ID], want[w.ID])
+				}
+			}
+		default:
+			written = append(written, keys[dice.IntN(len(keys))])
+			do(t, s, nobody, put(written[len(written)-1], large[:dice.IntN(2)*len(large)]))
+		}
+	}
+}
+
+func TestARevisionTooLargeForTheFeedReachesItsWatchers(t *testing.T) {
+	s := edgetest.New(t).Store
+	for i := range 10 {
+		do(t, s, nobody, put(fmt.Sprint("k", i), strings.Repeat("v", 1<<20)))
+	}
+	set, got := newSet(t, s, nobody, flat.Watch{Span: kv.Prefix("k")}), map[int64][]string{}
+	drain(t, set, s.Revision(), got)
+	drain(t, set, do(t, s, nobody, kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Prefix("k")}}}}).Revision, got)
+	if !slices.Equal(got[0], slices.Repeat([]string{"12"}, 10)) {
+		t.Error(got)
+	}
+}
+
+func TestACompactionEndsOnlyWatchersBehindIt(t *testing.T) {
+	s := edgetest.New(t).Store
+	set, got := newSet(t, s, nobody, flat.Watch{Span: kv.Span{Key: "k"}}), map[int64][]string{}
+	drain(t, set, 1, got)
+	_, err := s.Compact(t.Context(), nobody, do(t, s, nobody, put("k", ""), put("k", ""), put("k", "")).Revision)
+	testutil.Must(t, err)
+	for _, from := range []int64{3, 4} {
+		w := flat.Watch{ID: from, Span: kv.Span{Key: "k"}, From: kv.Revision(from)}
+		_, _, err := set.Add(t.Context(), nobody, w)
+		testutil.Must(t, err)
+	}
+	drain(t, set, 4, got)
+	if fmt.Sprint(got) != "map[0:[2 3 4] 3:[compacted] 4:[4]]" {
+		t.Error(got)
+	}
+}
+
+func TestWatchersFollowTheRightsOfTheirUser(t *testing.T) {
+	s := edgetest.New(t).Store
+	root, ann := store.Caller{Identity: kv.Identity{User: kv.Root}}, store.Caller{Identity: kv.Identity{User: "ann"}}
+	may := func(key string) kv.GrantPermission {
+		return kv.GrantPermission{Role: "r", Permission: kv.Permission{Span: kv.Span{Key: key}, Access: kv.MayRead}}
+	}
+	do(t, s, nobody, kv.AddUser{Name: kv.Root}, kv.GrantRole{User: kv.Root, Role: kv.Root}, kv.AddUser{Name: "ann"},
+		kv.AddRole{Name: "r"}, kv.GrantRole{User: "ann", Role: "r"}, may("a"), store.EnableUsers())
+	set, got := newSet(t, s, ann, flat.Watch{Span: kv.Span{Key: "a"}}), map[int64][]string{}
+	b := flat.Watch{ID: 1, Span: kv.Span{Key: "b"}, From: 2}
+	if _, _, err := set.Add(t.Context(), ann, b); flat.CodeOf(err) != kv.FailDenied {
+		t.Fatal(err)
+	}
+	drain(t, set, do(t, s, root, put("a", ""), put("b", "")).Revision, got)
+	do(t, s, root, may("b"), kv.RevokePermission{Role: "r", Span: kv.Span{Key: "a"}})
+	_, _, err := set.Add(t.Context(), ann, b) // the feed has passed over its first event
+	testutil.Must(t, err)
+	drain(t, set, do(t, s, root, put("a", ""), put("b", "")).Revision, got)
+	if fmt.Sprint(got) != "map[0:[2 permission-denied] 1:[3 5]]" {
+		t.Error(got)
+	}
+}
+
+func applied(t *testing.T, s *flat.Store) paxos.Slot {
+	a, err := s.Ask(t.Context(), nobody, flat.Linearizable, &query.Query{})
+	testutil.Must(t, err)
+	return a.Applied
+}
+
+// TestCallsThatComeTogetherShareCommands holds the loop while they come.
+func TestCallsThatComeTogetherShareCommands(t *testing.T) {
+	const callers = 200
+	s := edgetest.New(t).Store
+	for id := range kv.LeaseID(callers) {
+		do(t, s, nobody, kv.Grant{ID: id + 1, TTL: paxos.LogTime(id+100) * 1000})
+	}
+	for name, call := range map[string]func(n int) error{
+		"puts": func(n int) error {
+			_, err := s.Txn(t.Context(), nobody, flat.Linearizable, put(fmt.Sprint("\xff", n), "v"))
+			return err
+		},
+		"renewals": func(n int) error {
+			r, err := s.Renew(t.Context(), nobody, []kv.LeaseID{kv.LeaseID(n + 1)})
+			if err == nil && r.Responses[0].Count != n+100 {
+				err = fmt.Errorf("lease %d has another's answer: %+v", n+1, r)
+			}
+			return err
+		},
+	} {
+		var begun, ended sync.WaitGroup
+		before := applied(t, s)
+		begun.Add(callers)
+		testutil.Must(t, s.Writes.Loop.Inspect(t.Context(), func() {
+			for n := range callers {
+				ended.Go(func() {
+					begun.Done()
+					if err := call(n); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			begun.Wait()
+		}))
+		ended.Wait()
+		if slots := applied(t, s) - before; slots > callers/4 {
+			t.Errorf("%d %s took %d commands", callers, name, slots)
+		}
+	}
+}
+
+// flaky fails a number of queries, and remembers the last one's read.
+type flaky struct {
+	query.Source
+	failures int
+	last     store.Read
+}
+
+func (f *flaky) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+	if f.last, f.failures = read, f.failures-1; f.failures >= 0 {
+		return query.Answer{}, &store.Error{Code: store.NoLearner}
+	}
+	return f.Source.Query(ctx, read, q)
+}
+
+func TestAReadOutlastsMissingLearnersAndSeesTheNodesWrites(t *testing.T) {
+	s := edgetest.New(t).Store
+	source := &flaky{Source: s.Source, failures: 3}
+	s.Source = source
+	do(t, s, nobody, put("k", "v"))
+	a, err := s.Ask(t.Context(), nobody, flat.Serializable, query.Range(&kv.Range{Span: kv.Span{Key: "k"}}))
+	if err != nil || a.Responses[0].Count != 1 || source.last.Seen != a.Applied-1 {
+		t.Errorf("%+v, %v, by %+v", a, err, source.last)
+	}
+}
+
+func TestNothingIsSentToAClusterOfVersion1(t *testing.T) {
+	s := edgetest.New(t).Store
+	before := applied(t, s)
+	var version atomic.Uint64
+	s.Version = func() paxos.Number { return paxos.FirstVersion + paxos.Number(version.Load()) }
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	if _, err := s.Do(ctx, nobody, kv.Flat{Txn: put("k", "")}); flat.CodeOf(err) != kv.FailVersion {
+		t.Error(err)
+	}
+	if version.Store(1); applied(t, s) != before {
+		t.Error("a command was applied")
+	}
+}
