@@ -13,6 +13,7 @@ import (
 	"paxos/client"
 	"paxos/gossip"
 	"paxos/internal/edge"
+	"paxos/internal/edge/consul"
 	"paxos/internal/edge/etcd"
 	"paxos/paxos"
 )
@@ -76,6 +77,9 @@ func (r *running) makeEdges() (run []func(context.Context), _ error) {
 			return nil, fmt.Errorf("--etcd-listen: %w", err)
 		}
 		serve(s, l)
+	}
+	if l := r.edges.consul; l != nil {
+		serve(consul.New(parts), l)
 	}
 	return append(run, r.followCluster), nil
 }

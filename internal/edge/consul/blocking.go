@@ -1,0 +1,124 @@
+package consul
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"paxos/internal/store/flat"
+	"paxos/kv"
+)
+
+// How long a blocking read waits, as in Consul.
+const (
+	defaultWait = 5 * time.Minute
+	mostWait    = 10 * time.Minute
+	// waitSpread is the part of the wait that chance may add, so that callers do not come back together.
+	waitSpread = 16
+)
+
+// readOptions are the parameters that all reads have.
+type readOptions struct {
+	fresh flat.Freshness
+	after kv.Revision // the index that the caller has; 0 does not block
+	until time.Time
+}
+
+func (r *request) readOptions() (o readOptions, err error) {
+	if o.fresh, err = r.freshness(); err != nil {
+		return o, err
+	}
+	if r.query.Get("index") != "" {
+		index, err := r.number("index")
+		if o.after = kv.Revision(index); err != nil {
+			return o, err
+		}
+	}
+	var wait time.Duration
+	if text := r.query.Get("wait"); text != "" {
+		if wait, err = time.ParseDuration(text); err != nil {
+			return o, badRequest("Invalid wait time: %.40q is no duration such as 30s or 5m", text)
+		}
+	}
+	if wait = min(wait, mostWait); wait <= 0 {
+		wait = defaultWait
+	}
+	o.until = r.begun.Add(wait + rand.N(wait/waitSpread+1)) // #nosec G404 -- it only spreads load
+	return o, nil
+}
+
+// state is what one read has found.
+type state struct {
+	responses []kv.Response
+	revision  kv.Revision // of the store
+	newest    kv.Revision // the last change of a key that was found
+	// index is newest if one key was asked for and found. Else it is the store's revision, because a key that was
+	// deleted leaves no revision behind.
+	index kv.Revision
+}
+
+func (s *Server) readState(ctx context.Context, r *request, fresh flat.Freshness, ranges []kv.Op) (state, error) {
+	result, err := s.Store.Txn(ctx, r.by, fresh, kv.Txn{Then: ranges})
+	if err != nil {
+		return state{}, err
+	}
+	found := state{responses: result.Responses, revision: result.Revision, index: result.Revision}
+	for _, response := range result.Responses {
+		for i := range response.KVs {
+			found.newest = max(found.newest, response.KVs[i].Mod)
+		}
+	}
+	if ranges[0].Range.End == "" && len(result.Responses[0].KVs) > 0 {
+		found.index = found.newest
+	}
+	return found, nil
+}
+
+// read reads ranges: the keys that the caller asks for, and perhaps their annotations. If the request has an index, it
+// first waits until they have changed after it, the wait is over, or the node stops.
+func (s *Server) read(ctx context.Context, r *request, ranges ...kv.Op) (state, error) {
+	o, err := r.readOptions()
+	if err != nil {
+		return state{}, err
+	}
+	found, err := s.readState(ctx, r, o.fresh, ranges)
+	if err != nil || o.after == 0 || found.newest > o.after {
+		return found, err
+	}
+	// Only the history tells of deletions since the caller's index. An index that the store has not reached is of
+	// another store, so the next change ends the wait.
+	from := min(o.after, found.revision) + 1
+	if found.index == found.newest && ranges[0].Range.End == "" {
+		from = found.revision + 1 // the key is as the caller knows it, and its index may be compacted
+	}
+	spans := make([]kv.Span, len(ranges))
+	for i := range ranges {
+		spans[i] = ranges[i].Range.Span
+	}
+	waiting, cancel := context.WithDeadline(ctx, o.until)
+	defer cancel()
+	defer context.AfterFunc(s.life, cancel)()
+	_, err = s.Store.Await(waiting, r.by, from, spans...)
+	if err != nil && waiting.Err() == nil {
+		return state{}, err
+	}
+	quiet := err != nil
+	if found, err = s.readAgain(ctx, r, o.fresh, ranges); quiet && found.newest <= o.after {
+		found.index = min(found.index, o.after) // callers take another index for a change
+	}
+	return found, err
+}
+
+// stopPatience is how long a read is tried while the node stops.
+const stopPatience = time.Second
+
+// readAgain is readState after a wait. The first state is not kept meanwhile: it may be large, and a node that is cut
+// off must say so.
+func (s *Server) readAgain(ctx context.Context, r *request, fresh flat.Freshness, ranges []kv.Op) (state, error) {
+	if s.life.Err() != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, stopPatience)
+		defer cancel()
+	}
+	return s.readState(ctx, r, fresh, ranges)
+}

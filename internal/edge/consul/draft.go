@@ -1,0 +1,243 @@
+package consul
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"paxos/kv"
+)
+
+// A draft is the part of the store that a transaction touches, in memory. Operations are played on it in their order,
+// and each sees what those before it did. The store gets only the last state of each key.
+type draft struct {
+	operations []operation
+	names      []string // of keys, sorted
+	keys       map[string]*draftKey
+	ids        []string            // of the sessions that want a lock
+	sessions   map[string]*session // those of them that exist
+	deleted    []string            // prefixes
+	// revision is the index of what the operations write. Until the store has told it, it is above all others.
+	revision kv.Revision
+}
+
+// draftKey is one key of a draft.
+type draftKey struct {
+	key, annotation, guard kv.KeyValue // as they were read; zero if missing
+	before                 keyState
+	keyState
+	changed bool
+	// observed says that an operation depends on the value or the ModifyIndex that was read.
+	observed bool
+}
+
+type keyState struct {
+	entry
+	lease      kv.LeaseID // of the key itself
+	guardLease kv.LeaseID // 0 for no guard
+}
+
+func newDraft(operations []operation) *draft {
+	d := &draft{
+		operations: operations,
+		keys:       map[string]*draftKey{},
+		sessions:   map[string]*session{},
+		revision:   math.MaxUint64,
+	}
+	for _, o := range operations {
+		if !o.isTree() {
+			d.keys[o.Key] = &draftKey{}
+		}
+		if o.Verb == verbLock && isSessionID(o.Session) && !slices.Contains(d.ids, o.Session) {
+			d.ids = append(d.ids, o.Session)
+		}
+	}
+	d.names = slices.Sorted(maps.Keys(d.keys))
+	return d
+}
+
+// keyRanges are the reads whose responses load takes.
+func (d *draft) keyRanges() (list []kv.Op) {
+	for _, name := range d.names {
+		key := keySpan(name)
+		list = append(list, rangeOf(key), rangeOf(kv.Lasting.Span(key)), rangeOf(kv.Leased.Span(key)))
+	}
+	for _, id := range d.ids {
+		list = append(list, rangeOf(sessionSpan(id)))
+	}
+	return list
+}
+
+// treeRanges are the reads whose responses play takes.
+func (d *draft) treeRanges() (list []kv.Op) {
+	for _, o := range d.operations {
+		if o.Verb == verbGetTree {
+			list = append(list, entryRanges(treeSpan(o.Key))...)
+		}
+	}
+	return list
+}
+
+// load takes the responses to keyRanges, and gives those after them.
+func (d *draft) load(responses []kv.Response) (rest []kv.Response, err error) {
+	for _, name := range d.names {
+		k := d.keys[name]
+		k.key, k.annotation, k.guard = onlyKey(responses[0]), onlyKey(responses[1]), onlyKey(responses[2])
+		responses = responses[3:]
+		k.before = keyState{lease: k.key.Lease, guardLease: k.guard.Lease}
+		if k.before.entry, err = entryOf(name, &k.key, &k.annotation); err != nil {
+			return nil, err
+		}
+		if k.annotation.Lease != 0 && k.before.Session == "" {
+			k.before.guardLease = 0 // the holder lives, and has lost the key to a delete of another API
+		}
+	}
+	for i, id := range d.ids {
+		if d.sessions[id], err = onlySession(responses[i]); err != nil {
+			return nil, err
+		}
+	}
+	return responses[len(d.ids):], nil
+}
+
+// play plays all operations, from the state that was loaded.
+func (d *draft) play(trees []kv.Response) (done outcome, _ error) {
+	d.deleted = nil
+	for _, k := range d.keys {
+		k.keyState, k.changed = k.before, false
+	}
+	for i := range d.operations {
+		switch o := &d.operations[i]; o.Verb {
+		case verbGetTree:
+			stored, err := entriesOf(trees)
+			if err != nil {
+				return outcome{}, err
+			}
+			done.results, trees = append(done.results, d.tree(o.Key, stored)...), trees[2:]
+		case verbDeleteTree:
+			d.deleteTree(o.Key)
+		default:
+			k := d.keys[o.Key]
+			if why := d.refuses(k, o); why != "" {
+				done.failures = append(done.failures, failure{i, why, o.Verb == verbLock && d.sessions[o.Session] == nil})
+			} else if result, has := d.apply(k, o); has {
+				done.results = append(done.results, result)
+			}
+		}
+	}
+	return done, nil
+}
+
+// tree gives the entries with a prefix, of which the store has given its own.
+func (d *draft) tree(prefix string, stored []entry) []entry {
+	list := slices.DeleteFunc(stored, func(e entry) bool { return d.keys[e.Key] != nil || d.isDeleted(e.Key) })
+	for _, name := range d.names {
+		if k := d.keys[name]; strings.HasPrefix(name, prefix) {
+			if k.observed = k.observed || !k.changed; k.exists() {
+				list = append(list, k.entry)
+			}
+		}
+	}
+	slices.SortFunc(list, func(a, b entry) int { return strings.Compare(a.Key, b.Key) })
+	return list
+}
+
+func (d *draft) isDeleted(name string) bool {
+	return slices.ContainsFunc(d.deleted, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+}
+
+// deleteTree keeps d.deleted free of prefixes of each other.
+func (d *draft) deleteTree(prefix string) {
+	inTree := func(name string) bool { return strings.HasPrefix(name, prefix) }
+	if !d.isDeleted(prefix) {
+		d.deleted = append(slices.DeleteFunc(d.deleted, inTree), prefix)
+	}
+	for name, k := range d.keys {
+		if inTree(name) {
+			k.remove()
+		}
+	}
+}
+
+// refuses says why an operation on one key fails, "" if it does not. Programs look for parts of these texts.
+func (d *draft) refuses(k *draftKey, o *operation) string {
+	k.observed = k.observed || o.Verb != verbSet && o.Verb != verbDelete
+	needsKey := o.Verb == verbGet || o.Verb == verbCheckIndex || o.Verb == verbCheckSession
+	needsIndex := o.Verb == verbCAS || o.Verb == verbCheckIndex || o.Verb == verbDeleteCAS && k.exists()
+	switch {
+	case needsKey && !k.exists():
+		return fmt.Sprintf("key %q doesn't exist", o.Key)
+	case o.Verb == verbCheckNotExists && k.exists():
+		return fmt.Sprintf("key %q exists", o.Key)
+	case needsIndex && k.ModifyIndex != o.Index:
+		return fmt.Sprintf("%s of key %q failed, index is stale", o.Verb, o.Key)
+	case (o.Verb == verbUnlock || o.Verb == verbCheckSession) && k.Session != o.Session:
+		return fmt.Sprintf("%s of key %q failed, lock isn't held by session %.40q", o.Verb, o.Key, o.Session)
+	case o.Verb != verbLock:
+		return ""
+	case d.sessions[o.Session] == nil:
+		return fmt.Sprintf("invalid session %.40q: it has ended, or never was", o.Session)
+	case k.Session != "" && k.Session != o.Session:
+		return fmt.Sprintf("lock of key %q failed, lock is already held", o.Key)
+	case k.Session == "" && k.guardLease != 0:
+		return fmt.Sprintf("lock of key %q failed due to lock delay", o.Key)
+	}
+	return ""
+}
+
+// apply applies an operation on one key that is not refused, and gives its result if it has one.
+func (d *draft) apply(k *draftKey, o *operation) (result entry, has bool) {
+	switch o.Verb {
+	case verbGet, verbGetOrEmpty:
+		return k.entry, true
+	case verbCheckNotExists:
+		return entry{}, false
+	case verbDelete, verbDeleteCAS:
+		k.remove()
+		return entry{}, false
+	case verbSet, verbCAS, verbLock, verbUnlock:
+		d.set(k, o)
+	}
+	result = k.entry
+	result.Value = ""
+	return result, true
+}
+
+func (d *draft) set(k *draftKey, o *operation) {
+	next := k.keyState
+	next.Value, next.Flags = value(o.Value), o.Flags
+	switch {
+	case o.Verb == verbLock && k.Session == "":
+		holder := d.sessions[o.Session]
+		next.Session, next.LockIndex, next.guardLease = o.Session, k.LockIndex+1, holder.delayLease()
+		if holder.Behavior == behaviorDelete {
+			next.lease = leaseOf(o.Session)
+		}
+	case o.Verb == verbUnlock:
+		next.Session, next.guardLease = "", 0
+		if next.lease == leaseOf(o.Session) {
+			next.lease = 0
+		}
+	}
+	if k.exists() && next == k.keyState {
+		k.observed = true
+		return
+	}
+	// One command cannot delete a key and put it, so a key that is set again keeps its CreateIndex.
+	next.CreateIndex, next.ModifyIndex = cmp.Or(k.key.Create, d.revision), d.revision
+	k.keyState, k.changed = next, true
+}
+
+// remove deletes a key with its lock. The delay after a holder that has ended goes on.
+func (k *draftKey) remove() {
+	if !k.exists() {
+		return
+	}
+	if k.Session != "" {
+		k.guardLease = 0
+	}
+	k.keyState, k.changed = keyState{entry: entry{Key: k.Key}, guardLease: k.guardLease}, true
+}

@@ -1,0 +1,114 @@
+package consul
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+
+	"paxos/kv"
+)
+
+// One key of Consul is up to three keys of the store:
+//
+//	key                        value   lease
+//	kv.FlatKey(name)           Value   the holder's, if its Behavior is delete
+//	its kv.Lasting annotation  extras  the holder's; when that ends, the state machine puts it again without one
+//	its kv.Leased annotation   none    the holder's delay lease, which ends LockDelay after the other
+//
+// The second is there only if the key has flags or was ever locked. The third is the guard: while it is there, no
+// other session gets the lock.
+
+// entry is a key as Consul shows it. It exists if CreateIndex is not 0.
+type entry struct {
+	LockIndex   uint64
+	Key         string
+	Flags       uint64
+	Value       value
+	Session     string `json:",omitempty"`
+	CreateIndex kv.Revision
+	ModifyIndex kv.Revision
+}
+
+func (e *entry) exists() bool { return e.CreateIndex != 0 }
+
+// value is any bytes.
+type value string
+
+// MarshalJSON implements json.Marshaler: it gives base64, or null for no bytes.
+func (v value) MarshalJSON() ([]byte, error) {
+	if v == "" {
+		return []byte("null"), nil
+	}
+	return append(base64.StdEncoding.AppendEncode([]byte{'"'}, []byte(v)), '"'), nil
+}
+
+// extras are the fields of an entry that a key of the store lacks. Their JSON is on disks.
+type extras struct {
+	Flags     uint64 `json:"flags,omitempty"`
+	LockIndex uint64 `json:"lockIndex,omitempty"`
+	Session   string `json:"session,omitempty"` // counts only while the annotation has a lease
+}
+
+func (e *entry) extras() extras { return extras{e.Flags, e.LockIndex, e.Session} }
+
+func encode(v any) string {
+	b, _ := json.Marshal(v) // it is given only structs of numbers and texts
+	return string(b)
+}
+
+// isCurrent reports whether a key exists, and an annotation is of it. The other APIs delete a key and leave its
+// annotation.
+func isCurrent(key, annotation *kv.KeyValue) bool {
+	return key.Create != 0 && annotation.Mod >= key.Create
+}
+
+// entryOf joins a key and its kv.Lasting annotation. Either is zero if it is missing.
+func entryOf(name string, key, annotation *kv.KeyValue) (entry, error) {
+	e := entry{Key: name, Value: value(key.Value), CreateIndex: key.Create, ModifyIndex: key.Mod}
+	if !isCurrent(key, annotation) {
+		return e, nil
+	}
+	var x extras
+	if err := json.Unmarshal([]byte(annotation.Value), &x); err != nil {
+		return entry{}, fmt.Errorf("the flags and the lock of key %q cannot be read: %w", name, err)
+	}
+	e.Flags, e.LockIndex, e.ModifyIndex = x.Flags, x.LockIndex, max(key.Mod, annotation.Mod)
+	if annotation.Lease != 0 {
+		e.Session = x.Session
+	}
+	return e, nil
+}
+
+func keySpan(name string) kv.Span { return kv.Span{Key: kv.FlatKey(name)} }
+
+func treeSpan(prefix string) kv.Span { return kv.FlatSpan(kv.Prefix(prefix)) }
+
+func rangeOf(s kv.Span) kv.Op { return kv.Op{Range: &kv.Range{Span: s}} }
+
+// entryRanges are the reads whose responses entriesOf takes.
+func entryRanges(keys kv.Span) []kv.Op { return []kv.Op{rangeOf(keys), rangeOf(kv.Lasting.Span(keys))} }
+
+// entriesOf joins the keys of the first response with their annotations in the second.
+func entriesOf(responses []kv.Response) (list []entry, err error) {
+	keys, annotations := responses[0].KVs, map[string]kv.KeyValue{}
+	for _, a := range responses[1].KVs {
+		_, subject, _ := kv.AnnotationOf(a.Key)
+		annotations[subject] = a
+	}
+	list = make([]entry, len(keys))
+	for i := range keys {
+		a := annotations[keys[i].Key]
+		if list[i], err = entryOf(kv.FlatName(keys[i].Key), &keys[i], &a); err != nil {
+			return nil, err
+		}
+	}
+	return list, nil
+}
+
+// onlyKey gives the key of a response, zero if it has none.
+func onlyKey(r kv.Response) kv.KeyValue {
+	if len(r.KVs) == 0 {
+		return kv.KeyValue{}
+	}
+	return r.KVs[0]
+}

@@ -1,0 +1,113 @@
+package consul
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"paxos/internal/store/flat"
+	"paxos/kv"
+)
+
+// createSession makes the leases and then the annotation. If a step fails, nobody learns the ID, and the leases end
+// by themselves.
+func (s *Server) createSession(ctx context.Context, r *request) (answer, error) {
+	options, lasts, err := s.parseSession(r.body)
+	if err != nil {
+		return answer{}, err
+	}
+	made := session{ID: newSessionID(), sessionOptions: options}
+	for _, lease := range made.leases() {
+		if _, err := s.Store.Do(ctx, r.by, kv.Grant{ID: lease, TTL: logTime(lasts)}); err != nil {
+			return answer{}, err
+		}
+		lasts += time.Duration(options.LockDelay)
+	}
+	put := &kv.Put{Key: sessionSpan(made.ID).Key, Value: encode(options), Lease: leaseOf(made.ID)}
+	_, err = s.Store.Do(ctx, r.by, kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: put}}}})
+	return jsonAnswer(struct{ ID string }{made.ID}), err
+}
+
+var errMissingSession = badRequest("Missing session: its ID ends the path")
+
+// findSession gives the session that a request names, nil if there is none.
+func (s *Server) findSession(ctx context.Context, r *request) (*session, error) {
+	if r.name == "" {
+		return nil, errMissingSession
+	} else if !isSessionID(r.name) {
+		return nil, nil
+	}
+	found, err := s.readState(ctx, r, flat.Linearizable, []kv.Op{rangeOf(sessionSpan(r.name))})
+	if err != nil {
+		return nil, err
+	}
+	return onlySession(found.responses[0])
+}
+
+func (s *Server) renewSession(ctx context.Context, r *request) (answer, error) {
+	notFound := textAnswer(http.StatusNotFound, "Session id '"+r.name+"' not found")
+	found, err := s.findSession(ctx, r)
+	if found == nil {
+		return notFound, err
+	}
+	result, err := s.Store.Renew(ctx, r.by, found.leases())
+	switch {
+	case err != nil:
+		return answer{}, err
+	case result.Responses[0].More:
+		return answer{}, refuse(http.StatusForbidden, "Permission denied: user %q may not write all keys that this "+
+			"session holds", r.by.Identity.User)
+	case result.Responses[0].Count == 0:
+		return notFound, nil
+	}
+	return listAnswer([]*session{found}), nil
+}
+
+// destroySession revokes the delay lease first, so that who is woken by the end of a lock finds no guard.
+func (s *Server) destroySession(ctx context.Context, r *request) (answer, error) {
+	found, err := s.findSession(ctx, r)
+	if found == nil {
+		return jsonAnswer(true), err
+	}
+	for _, lease := range slices.Backward(found.leases()) {
+		if _, err := s.Store.Do(ctx, r.by, kv.Revoke{ID: lease}); err != nil && flat.CodeOf(err) != kv.FailNoLease {
+			return answer{}, err
+		}
+	}
+	return jsonAnswer(true), nil
+}
+
+func (s *Server) getSession(ctx context.Context, r *request) (answer, error) {
+	if r.name == "" {
+		return answer{}, errMissingSession
+	} else if !isSessionID(r.name) {
+		return answer{}, badRequest("Invalid session: %.40q is no UUID in lower case", r.name)
+	}
+	return s.readSessions(ctx, r, sessionSpan(r.name), "")
+}
+
+// listSessions answers with all sessions, or those of the node in the path.
+func (s *Server) listSessions(ctx context.Context, r *request) (answer, error) {
+	return s.readSessions(ctx, r, kv.Public.Span(kv.Prefix(sessionPrefix)), r.name)
+}
+
+func (s *Server) readSessions(ctx context.Context, r *request, span kv.Span, node string) (answer, error) {
+	found, err := s.read(ctx, r, rangeOf(span))
+	if err != nil {
+		return answer{}, err
+	}
+	var list []*session
+	for _, annotation := range found.responses[0].KVs {
+		one, err := sessionOf(&annotation)
+		if err != nil {
+			return answer{}, err
+		}
+		if node == "" || one.Node == node {
+			list = append(list, one)
+		}
+	}
+	a := listAnswer(list)
+	a.index = found.index
+	return a, nil
+}
