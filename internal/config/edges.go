@@ -42,7 +42,11 @@ func (s *Settings) checkEdges() error {
 		return fmt.Errorf("--etcd-advertise: %q is not http://host:port or https://host:port of at most %d bytes",
 			s.EtcdAdvertise, mostURLBytes)
 	}
-	return nil
+	_, port, err := hostPort("--etcd-advertise", u.Host)
+	if err == nil && port == 0 {
+		return fmt.Errorf("--etcd-advertise: %q has no port that others could use", u.Host)
+	}
+	return err
 }
 
 // EtcdURL is where etcd's clients reach this node, if it listens for them at this address.

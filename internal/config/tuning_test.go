@@ -36,6 +36,8 @@ var setByPods = map[string]string{
 	"gossip-key-file":  "each pod: `/etc/paxos/gossip/key`, from the Secret `paxos-gossip-key`",
 	"data":             "each pod with a volume: `/data/paxos`, a directory in it, not its root",
 	"local":            "never: it is for ten processes on one machine",
+	"etcd-listen":      "each client service's pod, with `components/etcd`: `0.0.0.0:2379`",
+	"consul-listen":    "each client service's pod, with `components/consul`: `0.0.0.0:8500`",
 }
 
 // whyOther says why a setting of k8s/base/config.yaml is not the default.
@@ -45,6 +47,7 @@ var whyOther = map[string]string{
 	"snapshot-bytes":   "an acceptor keeps the log of one to two snapshots, and its journal's limit is 512 MiB here",
 	"lock-wait":        "the successor of a deleted pod starts while the old one still ends",
 	"log-format":       "what collects logs wants one object a line",
+	"etcd-advertise":   "the Service, whose address stays and which certificates name",
 }
 
 // flagOf is what the roles know of one flag.
