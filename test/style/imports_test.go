@@ -43,7 +43,7 @@ var tiers = [][]string{
 	{"test/seaweed", "test/style", "test/history", "test/late", "test/markdown", "test/released", "test/scenes",
 		"test/netns", "test/crash", "test/mutants", "test/chaos/lossfs"},
 	{"test/chaos", "test/partial"},
-	{"test/integration", "test/scripts", "test/stubs", "test/docs", "test/e2e", "test/release"},
+	{"test/integration", "test/scripts", "test/stubs", "test/docs", "test/e2e", "test/release", "test/kubernetes"},
 	// What proves, run by hand: a main each over one of the packages above.
 	{"cmd/sim", "cmd/model", "cmd/crash", "cmd/chaos", "cmd/mutants", "cmd/figures", "cmd/bench"},
 	// The bench is a module of its own: nothing of ours may import it.
@@ -79,6 +79,7 @@ var pureLibraries = map[string]string{"github.com/tidwall/btree": "kv"}
 // owners are the libraries that only certain packages may know.
 var owners = map[string][]string{
 	"github.com/hashicorp/memberlist": {"gossip"},
+	"github.com/hashicorp/consul/":    {"internal/edge/consul"},
 	"github.com/go-chi/chi/":          {"internal/router"},
 	"github.com/sirupsen/logrus": {"internal/logging", "internal/transport", "internal/rest",
 		"internal/rest/httpio", "internal/rest/reads", "internal/rest/writes", "internal/service"},
@@ -89,7 +90,7 @@ var owners = map[string][]string{
 	"github.com/minio/":          {"internal/backups", "test/seaweed"},
 	"go.etcd.io/":                {"internal/edge/etcd", "test/etcd", "bench/peers/etcd"},
 	"sigs.k8s.io/kind/":          {"test/e2e", "test/manifests"},
-	"k8s.io/":                    {"internal/kube", "test/e2e", "test/manifests"},
+	"k8s.io/":                    {"internal/kube", "test/e2e", "test/manifests", "test/kubernetes"},
 	// it would let a node write what no journal knows of
 	"paxos/internal/newfile": {"internal/certs", "internal/ctl"},
 }

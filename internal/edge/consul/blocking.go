@@ -29,8 +29,8 @@ func (r *request) readOptions() (o readOptions, err error) {
 		return o, err
 	}
 	if r.query.Get("index") != "" {
-		index, err := r.number("index")
-		if o.after = kv.Revision(index); err != nil {
+		after, err := r.number("index")
+		if o.after = kv.Revision(after); err != nil {
 			return o, err
 		}
 	}

@@ -21,7 +21,7 @@ type draft struct {
 	sessions   map[string]*session // those of them that exist
 	deleted    []string            // prefixes
 	// revision is the index of what the operations write. Until the store has told it, it is above all others.
-	revision kv.Revision
+	revision index
 }
 
 // draftKey is one key of a draft.
@@ -122,7 +122,8 @@ func (d *draft) play(trees []kv.Response) (done outcome, _ error) {
 		default:
 			k := d.keys[o.Key]
 			if why := d.refuses(k, o); why != "" {
-				done.failures = append(done.failures, failure{i, why, o.Verb == verbLock && d.sessions[o.Session] == nil})
+				noSession := o.Verb == verbLock && d.sessions[o.Session] == nil
+				done.failures = append(done.failures, failure{i, why, noSession})
 			} else if result, has := d.apply(k, o); has {
 				done.results = append(done.results, result)
 			}
@@ -172,7 +173,7 @@ func (d *draft) refuses(k *draftKey, o *operation) string {
 		return fmt.Sprintf("key %q doesn't exist", o.Key)
 	case o.Verb == verbCheckNotExists && k.exists():
 		return fmt.Sprintf("key %q exists", o.Key)
-	case needsIndex && k.ModifyIndex != o.Index:
+	case needsIndex && (k.ModifyIndex != o.Index || k.changed && k.exists()): // nobody knows the new index
 		return fmt.Sprintf("%s of key %q failed, index is stale", o.Verb, o.Key)
 	case (o.Verb == verbUnlock || o.Verb == verbCheckSession) && k.Session != o.Session:
 		return fmt.Sprintf("%s of key %q failed, lock isn't held by session %.40q", o.Verb, o.Key, o.Session)
@@ -227,7 +228,7 @@ func (d *draft) set(k *draftKey, o *operation) {
 		return
 	}
 	// One command cannot delete a key and put it, so a key that is set again keeps its CreateIndex.
-	next.CreateIndex, next.ModifyIndex = cmp.Or(k.key.Create, d.revision), d.revision
+	next.CreateIndex, next.ModifyIndex = cmp.Or(k.before.CreateIndex, d.revision), d.revision
 	k.keyState, k.changed = next, true
 }
 

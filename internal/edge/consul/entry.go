@@ -25,11 +25,14 @@ type entry struct {
 	Flags       uint64
 	Value       value
 	Session     string `json:",omitempty"`
-	CreateIndex kv.Revision
-	ModifyIndex kv.Revision
+	CreateIndex index
+	ModifyIndex index
 }
 
 func (e *entry) exists() bool { return e.CreateIndex != 0 }
+
+// index is a revision that JSON has as a number, where a kv.Revision is a text.
+type index uint64
 
 // value is any bytes.
 type value string
@@ -64,7 +67,7 @@ func isCurrent(key, annotation *kv.KeyValue) bool {
 
 // entryOf joins a key and its kv.Lasting annotation. Either is zero if it is missing.
 func entryOf(name string, key, annotation *kv.KeyValue) (entry, error) {
-	e := entry{Key: name, Value: value(key.Value), CreateIndex: key.Create, ModifyIndex: key.Mod}
+	e := entry{Key: name, Value: value(key.Value), CreateIndex: index(key.Create), ModifyIndex: index(key.Mod)}
 	if !isCurrent(key, annotation) {
 		return e, nil
 	}
@@ -72,7 +75,7 @@ func entryOf(name string, key, annotation *kv.KeyValue) (entry, error) {
 	if err := json.Unmarshal([]byte(annotation.Value), &x); err != nil {
 		return entry{}, fmt.Errorf("the flags and the lock of key %q cannot be read: %w", name, err)
 	}
-	e.Flags, e.LockIndex, e.ModifyIndex = x.Flags, x.LockIndex, max(key.Mod, annotation.Mod)
+	e.Flags, e.LockIndex, e.ModifyIndex = x.Flags, x.LockIndex, index(max(key.Mod, annotation.Mod))
 	if annotation.Lease != 0 {
 		e.Session = x.Session
 	}

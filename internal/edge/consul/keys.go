@@ -104,8 +104,8 @@ var deleteVerbs = map[string]verb{"": verbDelete, "cas": verbDeleteCAS, "recurse
 
 // executeOne executes an operation with the index of the parameter cas, and answers whether it succeeded.
 func (s *Server) executeOne(ctx context.Context, r *request, o operation) (answer, error) {
-	index, err := r.number("cas")
-	o.Index = kv.Revision(index)
+	cas, err := r.number("cas")
+	o.Index = index(cas)
 	if err := cmp.Or(err, s.check(&o)); err != nil {
 		return answer{}, err
 	}

@@ -40,8 +40,8 @@ type session struct {
 	sessionOptions
 	NodeChecks    []string // there are none
 	ServiceChecks []string
-	CreateIndex   kv.Revision
-	ModifyIndex   kv.Revision
+	CreateIndex   index
+	ModifyIndex   index
 }
 
 // sessionOptions are what its maker says of a session. Their JSON is on disks.
@@ -145,8 +145,8 @@ func sessionSpan(id string) kv.Span { return kv.Span{Key: kv.Public.Key(sessionP
 func sessionOf(annotation *kv.KeyValue) (*session, error) {
 	s := &session{
 		ID:          strings.TrimPrefix(annotation.Key, sessionSpan("").Key),
-		CreateIndex: annotation.Create,
-		ModifyIndex: annotation.Mod,
+		CreateIndex: index(annotation.Create),
+		ModifyIndex: index(annotation.Mod),
 	}
 	if err := json.Unmarshal([]byte(annotation.Value), &s.sessionOptions); err != nil {
 		return nil, fmt.Errorf("session %q cannot be read: %w", s.ID, err)

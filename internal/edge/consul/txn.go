@@ -45,7 +45,7 @@ type operation struct {
 	Key     string
 	Value   []byte
 	Flags   uint64
-	Index   kv.Revision
+	Index   index
 	Session string
 }
 
@@ -175,13 +175,14 @@ func (s *Server) attempt(ctx context.Context, by store.Caller, fresh flat.Freshn
 		return done, err
 	}
 	// No condition can tell that a key has left a tree, so the command reads the trees again. They decide nothing.
-	written, err := s.Store.Txn(ctx, by, fresh, kv.Txn{If: d.conditions(), Then: slices.Concat(d.treeRanges(), writes)})
+	command := kv.Txn{If: d.conditions(), Then: slices.Concat(d.treeRanges(), writes)}
+	written, err := s.Store.Txn(ctx, by, fresh, command)
 	if err != nil {
 		return outcome{}, err
 	} else if !written.Succeeded {
 		return outcome{}, errConflict
 	}
-	d.revision = written.Revision
+	d.revision = index(written.Revision)
 	if done, err = d.play(written.Responses); err != nil {
 		return outcome{}, fmt.Errorf("the transaction was applied, but %w", err)
 	}
