@@ -1,0 +1,150 @@
+package main
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+)
+
+// version is an object at one time. Its revision is the resourceVersion; its stamp names the write of the load
+// that made it, and is empty for objects of controllers.
+type version struct {
+	revision int64
+	stamp    string
+}
+
+// state is all objects of one resource, by name.
+type state map[string]version
+
+// change is an acknowledged write, or an event of a watch. Nobody tells a writer the revision of a deletion.
+type change struct {
+	name string
+	version
+	deleted bool
+}
+
+// listing is the answer to a list, all pages together.
+type listing struct {
+	source   string
+	revision int64
+	floor    int64 // the highest revision acknowledged before a consistent list began; 0 for others
+	objects  state
+}
+
+// watchRun is what an informer saw between two of its lists: the first of them, and the events after it.
+type watchRun struct {
+	listing
+	events []change
+}
+
+// end returns the last revision of which the run knows.
+func (r watchRun) end() int64 {
+	if len(r.events) == 0 {
+		return r.revision
+	}
+	return r.events[len(r.events)-1].revision
+}
+
+// history is all that one informer saw. What happened between the end of a run and the next run is unknown to it.
+type history []watchRun
+
+// at returns the informer's state at a revision, or nil if it did not watch then.
+func (h history) at(revision int64) state {
+	for i, r := range h {
+		if revision < r.revision || revision > r.end() && i < len(h)-1 {
+			continue
+		}
+		s := maps.Clone(r.objects)
+		for _, e := range r.events {
+			if e.revision <= revision {
+				s.apply(e)
+			}
+		}
+		return s
+	}
+	return nil
+}
+
+func (s state) apply(c change) {
+	if c.deleted {
+		delete(s, c.name)
+	} else {
+		s[c.name] = c.version
+	}
+}
+
+// checkOrder returns an error if an event came twice or out of order.
+func (h history) checkOrder() error {
+	for _, r := range h {
+		last := r.revision
+		for _, e := range r.events {
+			if e.revision <= last {
+				return fmt.Errorf("the event of %s at revision %d came after revision %d", e.name, e.revision, last)
+			}
+			last = e.revision
+		}
+	}
+	return nil
+}
+
+// checkWrites returns an error if a write that was made while the informer watched is not among its events.
+// A lost deletion shows in the lists.
+func (h history) checkWrites(writes []change) error {
+	for i, r := range h {
+		seen := map[change]bool{}
+		for _, e := range r.events {
+			seen[e] = true
+		}
+		for _, w := range writes {
+			if !w.deleted && w.revision > r.revision && (w.revision <= r.end() || i == len(h)-1) && !seen[w] {
+				return fmt.Errorf("the acknowledged write of %s at revision %d has no event", w.name, w.revision)
+			}
+		}
+	}
+	return nil
+}
+
+// checkListings returns how many listings equal the informer's state at their revision, and an error for the
+// first that differs or is stale.
+func (h history) checkListings(listings []listing) (equal int, err error) {
+	for _, l := range listings {
+		if l.revision < l.floor {
+			return equal, fmt.Errorf("%s has revision %d, after %d was acknowledged", l.source, l.revision, l.floor)
+		}
+		s := h.at(l.revision)
+		if s == nil {
+			continue
+		}
+		if err := compare(s, l.objects); err != nil {
+			return equal, fmt.Errorf("against %s at revision %d: %w", l.source, l.revision, err)
+		}
+		equal++
+	}
+	return equal, nil
+}
+
+// checkKept returns an error unless the stored objects are those that the acknowledged writes leave.
+// It compares stamps alone, because a controller that writes a status raises the revision.
+func checkKept(writes []change, stored state) error {
+	want, got := state{}, state{}
+	for _, w := range writes {
+		w.revision = 0
+		want.apply(w)
+	}
+	for name, v := range stored {
+		if v.stamp != "" {
+			got[name] = version{stamp: v.stamp}
+		}
+	}
+	return compare(want, got)
+}
+
+// compare returns an error that names the first object in which two states differ.
+func compare(want, got state) error {
+	if maps.Equal(want, got) {
+		return nil
+	}
+	names := slices.AppendSeq(slices.Collect(maps.Keys(want)), maps.Keys(got))
+	name := slices.Min(slices.DeleteFunc(names, func(name string) bool { return want[name] == got[name] }))
+	return fmt.Errorf("%s is %+v, not %+v (%d objects, not %d)", name, got[name], want[name], len(got), len(want))
+}

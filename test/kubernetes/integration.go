@@ -1,0 +1,213 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log"
+	"maps"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+)
+
+const (
+	kubernetesModule  = "k8s.io/kubernetes"
+	kubernetesVersion = "v1.34.4"
+	stagingVersion    = "v0.34.4" // of the modules that Kubernetes keeps below staging/
+)
+
+// packages are those of test/integration that are run.
+var packages = []string{"apiserver", "apimachinery", "garbagecollector", "namespace"}
+
+const ownEtcd = "it starts an etcd of its own"
+
+// leftOut gives the reason for each test that is not run.
+var leftOut = map[string]string{
+	"apiserver/TestHealthHandler":                 ownEtcd,
+	"apiserver/TestWatchCacheUpdatedByEtcd":       ownEtcd,
+	"apimachinery/TestReflectorWatchListFallback": ownEtcd,
+
+	"garbagecollector/TestCascadingDeleteOnCRDConversionFailure": "it calls a webhook at a host outside the test",
+}
+
+// suite runs Kubernetes' tests on two stores. Each test has a key prefix of its own there.
+type suite struct {
+	dir        string
+	ours, etcd string // URLs
+	source     string // Kubernetes in the module cache
+}
+
+// verdicts maps a test and its subtests to PASS, FAIL or SKIP.
+type verdicts map[string]string
+
+// tally counts tests by how their verdicts compare.
+type tally struct {
+	passed, subtests int
+	neither, differ  []string
+	repeated         []string
+}
+
+func (s suite) run(ctx context.Context, only string) error {
+	pattern, err := regexp.Compile(only)
+	if err != nil {
+		return fmt.Errorf("--run: %w; %w", err, errUsage)
+	}
+	log.Printf("building the tests of Kubernetes %s: %s", kubernetesVersion, strings.Join(packages, ", "))
+	if err := s.build(ctx); err != nil {
+		return err
+	}
+	var t tally
+	for _, pkg := range packages {
+		names, err := output(s.command(ctx, pkg, s.etcd, "-test.list=^Test"))
+		if err != nil {
+			return err
+		}
+		for name := range strings.FieldsSeq(string(names)) {
+			if !pattern.MatchString(name) {
+				continue
+			}
+			if reason, left := leftOut[pkg+"/"+name]; left {
+				log.Printf("%s/%s is left out: %s", pkg, name, reason)
+			} else if err := s.compare(ctx, pkg, name, &t); err != nil {
+				return err
+			}
+		}
+	}
+	return t.verdict()
+}
+
+// build compiles the tests in a module of their own. Kubernetes' go.mod replaces its staging modules by directories
+// that the module proxy leaves out, so this module replaces them by their releases.
+func (s *suite) build(ctx context.Context) error {
+	dir := filepath.Join(s.dir, "tests")
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return err
+	}
+	goTool := func(args ...string) ([]byte, error) {
+		cmd := exec.CommandContext(ctx, "go", args...)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "CGO_ENABLED=0", "GOFLAGS=-mod=mod", "GOWORK=off")
+		return output(cmd)
+	}
+	answer, err := goTool("mod", "download", "-json", kubernetesModule+"@"+kubernetesVersion)
+	if err != nil {
+		return fmt.Errorf("%w%s", err, answer)
+	}
+	var module struct{ Dir, GoMod string }
+	if err := json.Unmarshal(answer, &module); err != nil {
+		return err
+	}
+	s.source = module.Dir
+	theirs, err := os.ReadFile(module.GoMod)
+	if err != nil {
+		return err
+	}
+	text := fmt.Sprintf("module tests\n\ngo 1.24.0\n\nrequire %s %s\n", kubernetesModule, kubernetesVersion)
+	for _, match := range regexp.MustCompile(`(\S+) => \./staging/`).FindAllSubmatch(theirs, -1) {
+		text += fmt.Sprintf("replace %s => %[1]s %s\n", match[1], stagingVersion)
+	}
+	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte(text), 0o600); err != nil {
+		return err
+	}
+	args := []string{"test", "-c", "-trimpath", "-vet=off", "-ldflags=-s -w", "-o", dir + "/"}
+	for _, pkg := range packages {
+		args = append(args, kubernetesModule+"/test/integration/"+pkg)
+	}
+	_, err = goTool(args...)
+	return err
+}
+
+func (s suite) command(ctx context.Context, pkg, url string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, filepath.Join(s.dir, "tests", pkg+".test"), args...)
+	cmd.Dir = filepath.Join(s.source, "test", "integration", pkg)
+	cmd.Env = append(os.Environ(), "KUBE_INTEGRATION_ETCD_URL="+url, "TMPDIR="+filepath.Join(s.dir, "tests"))
+	return cmd
+}
+
+// compare runs a test on both stores at the same time, and once more if the verdicts differ.
+func (s suite) compare(ctx context.Context, pkg, name string, t *tally) error {
+	test := pkg + "/" + name
+	var ours, etcd verdicts
+	for attempt := 1; attempt <= 2; attempt++ {
+		var group sync.WaitGroup
+		var errOurs, errEtcd error
+		group.Go(func() { ours, errOurs = s.runTest(ctx, pkg, name, s.ours, fmt.Sprint("ours", attempt)) })
+		group.Go(func() { etcd, errEtcd = s.runTest(ctx, pkg, name, s.etcd, fmt.Sprint("etcd", attempt)) })
+		group.Wait()
+		if err := errors.Join(ctx.Err(), errOurs, errEtcd); err != nil {
+			return err
+		}
+		log.Printf("ours %s, etcd %s: %s", ours[name], etcd[name], test)
+		if agree(name, ours, etcd) {
+			break
+		}
+		if attempt == 1 {
+			t.repeated = append(t.repeated, test)
+		}
+	}
+	t.add(test, name, ours, etcd)
+	return nil
+}
+
+// runTest runs one test in a process of its own, so that a panic ends no other, and keeps its output.
+func (s suite) runTest(ctx context.Context, pkg, name, url, label string) (verdicts, error) {
+	out, err := s.command(ctx, pkg, url, "-test.v", "-test.timeout=10m", "-test.run=^"+name+"$").CombinedOutput()
+	file := filepath.Join(s.dir, "logs", pkg+"."+name+"."+label+".log")
+	if err := os.WriteFile(file, out, 0o600); err != nil {
+		return nil, err
+	}
+	// Where nobody listens at the URL, the tests start an etcd and pass on it.
+	if !strings.Contains(string(out), "etcd already running at "+url) {
+		return nil, errors.Join(fmt.Errorf("%s did not reach %s, see %s", name, url, file), err)
+	}
+	v := parseVerdicts(string(out))
+	if err != nil || v[name] == "" {
+		v[name] = "FAIL"
+	}
+	return v, nil
+}
+
+var verdictLine = regexp.MustCompile(`(?m)^ *--- (PASS|FAIL|SKIP): (\S+) \(`)
+
+func parseVerdicts(out string) verdicts {
+	v := verdicts{}
+	for _, match := range verdictLine.FindAllStringSubmatch(out, -1) {
+		v[match[2]] = match[1]
+	}
+	return v
+}
+
+// agree reports whether a test has the same verdict on both stores. Where it fails on both, the same subtests
+// must fail. Those of a test that passes are not compared by name: some have a revision or an address in it.
+func agree(name string, ours, etcd verdicts) bool {
+	return ours[name] == "PASS" && etcd[name] == "PASS" || maps.Equal(ours, etcd)
+}
+
+func (t *tally) add(test, name string, ours, etcd verdicts) {
+	switch {
+	case !agree(name, ours, etcd):
+		t.differ = append(t.differ, test)
+	case ours[name] == "PASS":
+		t.passed++
+		t.subtests += len(ours) - 1
+	default:
+		t.neither = append(t.neither, test)
+	}
+}
+
+func (t *tally) verdict() error {
+	fmt.Printf("pass on both: %d tests with %d subtests\n", t.passed, t.subtests)
+	fmt.Printf("fail or skip alike on both: %d %v\n", len(t.neither), t.neither)
+	fmt.Printf("run twice: %d %v\n", len(t.repeated), t.repeated)
+	switch {
+	case len(t.differ) > 0:
+		return fmt.Errorf("the verdicts of %d tests differ: %v", len(t.differ), t.differ)
+	case t.passed == 0:
+		return errors.New("no test passed")
+	}
+	return nil
+}
