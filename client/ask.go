@@ -175,6 +175,7 @@ func (c *Client) request(ctx context.Context, base string, a *ask, patience time
 		err = json.Unmarshal(text, answer)
 	}
 	if err == nil {
+		RestoreKeys(answer)
 		return false, nil
 	}
 	return a.unreadable(base, err)

@@ -276,7 +276,7 @@ func (ch *change) ask(a *ask) (err error) {
 	case anIncrement:
 		a.path, text = "/kv/"+escaped(ch.key), map[string]any{"increment": strconv.FormatInt(ch.by, 10)}
 	case aTxn:
-		a.path, text = "/txn", ch.said
+		a.path, text = "/txn", ch.said.Shown()
 	}
 	a.method = http.MethodPost
 	if a.body, err = marshal(text); err != nil {

@@ -153,12 +153,17 @@ func problemOf(response *http.Response, text []byte) *Problem {
 	var p Problem
 	if isProblem(response) && json.Unmarshal(text, &p) == nil {
 		p.Status = response.StatusCode
+		RestoreKeys(&p)
 		return &p
 	}
 	if plainAtTLS(response.StatusCode, text) {
 		return &Problem{Title: http.StatusText(response.StatusCode), Status: response.StatusCode,
 			Detail: response.Request.URL.Host + " speaks TLS only", Hint: askByTLS}
 	}
-	return &Problem{Title: http.StatusText(response.StatusCode), Status: response.StatusCode,
+	p = Problem{Title: http.StatusText(response.StatusCode), Status: response.StatusCode,
 		Detail: fmt.Sprintf("%s answers %s", response.Request.URL.Host, response.Status)}
+	if response.StatusCode == http.StatusNotFound {
+		p.Hint = "is this a port for programs of etcd or Consul? Name the REST port of a client service, such as 6001"
+	}
+	return &p
 }

@@ -12,7 +12,8 @@ import (
 
 // ShownKey is a key; bare leaves its value out.
 func ShownKey(k kv.KeyValue, bare bool) KV {
-	out := KV{Key: k.Key, Create: paxos.Number(k.Create), Mod: paxos.Number(k.Mod), Version: paxos.Number(k.Version)}
+	out := KV{Key: k.Key, KeyBase64: BinaryKey(k.Key), Create: paxos.Number(k.Create), Mod: paxos.Number(k.Mod),
+		Version: paxos.Number(k.Version)}
 	if k.Lease != 0 {
 		lease := k.Lease
 		out.Lease = &lease

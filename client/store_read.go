@@ -5,9 +5,7 @@ import (
 	"errors"
 	"iter"
 	"net/url"
-	"strconv"
 	"strings"
-	"unicode/utf8"
 )
 
 // Prefix is the span of all keys that begin with a text; of all keys if it is
@@ -145,8 +143,8 @@ func keyPath(key string) (string, error) {
 }
 
 func checkKey(key string) error {
-	if key == "" || !utf8.ValidString(key) {
-		return &callError{ErrBadRequest, errors.New("a key is UTF-8 text, and not empty: " + strconv.QuoteToASCII(key))}
+	if key == "" {
+		return &callError{ErrBadRequest, ErrNoKey}
 	}
 	return nil
 }

@@ -252,10 +252,8 @@ func TestRequestsOfTheStore(t *testing.T) {
 			t.Errorf("asked %s, %v\nwant  %s", got, err, want)
 		}
 	}
-	for _, key := range []string{"", "\xff"} {
-		if _, err := c.Put(ctx, key, "v"); !errors.Is(err, client.ErrBadRequest) {
-			t.Errorf("key %q: %v", key, err)
-		}
+	if _, err := c.Put(ctx, "", "v"); !errors.Is(err, client.ErrBadRequest) {
+		t.Errorf("an empty key: %v", err)
 	}
 }
 

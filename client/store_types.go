@@ -15,7 +15,9 @@ import (
 
 // KV is a key of the store with its value and where it comes from.
 type KV struct {
-	Key string `json:"key"`
+	// Key is any bytes. If it is not UTF-8, KeyBase64 has it too, and answers in JSON have only that.
+	Key       string `json:"key"`
+	KeyBase64 Bytes  `json:"key_base64,omitempty"`
 	// Value is the value if it is UTF-8; else ValueBase64 is. Both are nil if
 	// only keys were asked for.
 	Value       *string      `json:"value,omitempty"`
@@ -140,11 +142,14 @@ type Condition struct {
 }
 
 // KeySpan is one key, or all keys with a prefix, or those from Key up to (not
-// including) End.
+// including) End. Both are any bytes. Here and in operations the fields in base64
+// are for JSON alone: a Client sets them.
 type KeySpan struct {
-	Key    string `json:"key"`
-	Prefix bool   `json:"prefix,omitempty"`
-	End    string `json:"end,omitempty"`
+	Key       string `json:"key"`
+	KeyBase64 Bytes  `json:"key_base64,omitempty"`
+	Prefix    bool   `json:"prefix,omitempty"`
+	End       string `json:"end,omitempty"`
+	EndBase64 Bytes  `json:"end_base64,omitempty"`
 }
 
 // Operation is one operation of a transaction; exactly one field is set.
@@ -160,6 +165,7 @@ type Operation struct {
 // PutOp sets a key. KeepValue and KeepLease change only the other one.
 type PutOp struct {
 	Key         string      `json:"key"`
+	KeyBase64   Bytes       `json:"key_base64,omitempty"`
 	Value       *string     `json:"value,omitempty"`
 	ValueBase64 []byte      `json:"value_base64,omitempty"`
 	Lease       *kv.LeaseID `json:"lease,omitempty"`
@@ -179,18 +185,21 @@ type DeleteOp struct {
 // all.
 func (o *DeleteOp) UnmarshalJSON(b []byte) error {
 	var words struct {
-		Key    *string `json:"key"`
-		Prefix bool    `json:"prefix"`
-		End    string  `json:"end"`
-		Prev   bool    `json:"prev"`
+		Key       *string `json:"key"`
+		KeyBase64 Bytes   `json:"key_base64"`
+		EndBase64 Bytes   `json:"end_base64"`
+		Prefix    bool    `json:"prefix"`
+		End       string  `json:"end"`
+		Prev      bool    `json:"prev"`
 	}
 	if err := paxos.StrictJSON(b, &words); err != nil {
 		return err
 	}
-	*o = DeleteOp{KeySpan{Prefix: words.Prefix, End: words.End}, words.Prev}
+	*o = DeleteOp{KeySpan{KeyBase64: words.KeyBase64, Prefix: words.Prefix, End: words.End,
+		EndBase64: words.EndBase64}, words.Prev}
 	if words.Key != nil {
 		o.Key = *words.Key
-	} else if o.Prefix || o.End != "" {
+	} else if o.KeyBase64 == "" && (o.Prefix || o.End != "" || o.EndBase64 != "") {
 		return errors.New(`delete: the field "key" is missing; "" stands for all keys`)
 	}
 	return nil
@@ -207,21 +216,23 @@ type RangeOp struct {
 
 // IncrementOp adds By to a number; a missing key counts as 0.
 type IncrementOp struct {
-	Key string `json:"key"`
-	By  int64  `json:"by,string"`
+	Key       string `json:"key"`
+	KeyBase64 Bytes  `json:"key_base64,omitempty"`
+	By        int64  `json:"by,string"`
 }
 
 // UnmarshalJSON reads By from a string and from a number.
 func (o *IncrementOp) UnmarshalJSON(b []byte) error {
 	var words struct {
-		Key string          `json:"key"`
-		By  json.RawMessage `json:"by"`
+		Key       string          `json:"key"`
+		KeyBase64 Bytes           `json:"key_base64"`
+		By        json.RawMessage `json:"by"`
 	}
 	if err := paxos.StrictJSON(b, &words); err != nil {
 		return err
 	}
 	by, err := ParseInt(words.By)
-	*o = IncrementOp{words.Key, by}
+	*o = IncrementOp{words.Key, words.KeyBase64, by}
 	return err
 }
 
@@ -241,8 +252,9 @@ func ParseInt(b []byte) (int64, error) {
 
 // AppendOp adds Item, a JSON value, to a JSON array; a missing key counts as [].
 type AppendOp struct {
-	Key  string `json:"key"`
-	Item any    `json:"item"`
+	Key       string `json:"key"`
+	KeyBase64 Bytes  `json:"key_base64,omitempty"`
+	Item      any    `json:"item"`
 }
 
 // Lease is a lease: the keys attached to it go when it ends.
@@ -253,6 +265,8 @@ type Lease struct {
 	TTL       int64    `json:"ttl_ms"`
 	Remaining int64    `json:"remaining_ms"`
 	Keys      []string `json:"keys,omitempty"`
+	// KeysBase64 are those that are not UTF-8, in JSON. A Client gives all of them in Keys.
+	KeysBase64 []Bytes `json:"keys_base64,omitempty"`
 }
 
 // Leased answers a write about a lease.

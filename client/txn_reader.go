@@ -25,7 +25,7 @@ type TxnReader struct {
 // ErrNoKey says that a key is missing.
 var ErrNoKey = errors.New("a key is needed; the empty one cannot be")
 
-var errNoText = errors.New("a key or a value is not UTF-8")
+var errNoText = errors.New("a lock's name or a value is not UTF-8")
 
 // Txn reads a transaction.
 func (r *TxnReader) Txn(words *Txn) (kv.Txn, error) { return r.txn(words, 1) }
@@ -103,32 +103,34 @@ func (r *TxnReader) operation(o *Operation, depth int) (kv.Op, error) {
 		return kv.Op{Range: &kv.Range{Span: span, Limit: o.Range.Limit, Revision: kv.Revision(o.Range.Revision),
 			KeysOnly: o.Range.KeysOnly, CountOnly: o.Range.CountOnly}}, err
 	case o.Increment != nil:
-		return kv.Op{Increment: &kv.Increment{Key: o.Increment.Key, By: o.Increment.By}}, r.key(o.Increment.Key)
+		key, err := r.key(o.Increment.Key, o.Increment.KeyBase64)
+		return kv.Op{Increment: &kv.Increment{Key: key, By: o.Increment.By}}, err
 	case o.Append != nil && r.Item == nil:
 		return kv.Op{}, errors.New("append: how large a list may be, only a service knows")
 	case o.Append != nil:
 		item, err := r.Item(o.Append.Item)
-		return kv.Op{Append: &kv.ListAppend{Key: o.Append.Key, Item: item, Limit: r.ValueBytes}},
-			errors.Join(err, r.key(o.Append.Key))
+		key, wrong := r.key(o.Append.Key, o.Append.KeyBase64)
+		return kv.Op{Append: &kv.ListAppend{Key: key, Item: item, Limit: r.ValueBytes}}, errors.Join(err, wrong)
 	}
 	t, err := r.txn(o.Txn, depth+1)
 	return kv.Op{Txn: &t}, err
 }
 
-func (r *TxnReader) key(key string) error {
-	if key == "" {
-		return ErrNoKey
+func (r *TxnReader) key(text string, binary Bytes) (string, error) {
+	key, err := ReadKey("key", text, binary)
+	switch {
+	case err != nil:
+		return "", err
+	case key == "":
+		return "", ErrNoKey
 	}
-	return r.CheckKey(key)
+	return key, r.CheckKey(key)
 }
 
-// CheckKey refuses a key that is too long, or no text.
+// CheckKey refuses a key that is too long.
 func (r *TxnReader) CheckKey(key string) error {
 	if len(key) > r.KeyBytes {
 		return kv.Oversize("the key has %d bytes, at most %d are allowed", len(key), r.KeyBytes)
-	}
-	if !utf8.ValidString(key) {
-		return errNoText
 	}
 	return nil
 }
@@ -136,22 +138,27 @@ func (r *TxnReader) CheckKey(key string) error {
 // Span reads one key, or all keys with a prefix, or those from key up to an end. After a longest key
 // an end may still be: it is that key and a zero byte.
 func (r *TxnReader) Span(words KeySpan) (kv.Span, error) {
-	if err := errors.Join(r.CheckKey(words.Key), r.CheckKey(strings.TrimSuffix(words.End, "\x00"))); err != nil {
+	key, wrongKey := ReadKey("key", words.Key, words.KeyBase64)
+	end, wrongEnd := ReadKey("end", words.End, words.EndBase64)
+	err := errors.Join(wrongKey, wrongEnd, r.CheckKey(key), r.CheckKey(strings.TrimSuffix(end, "\x00")))
+	if err != nil {
 		return kv.Span{}, err
 	}
 	switch {
-	case words.Prefix && words.End != "":
+	case words.Prefix && end != "":
 		return kv.Span{}, errors.New("prefix and end exclude each other")
 	case words.Prefix:
-		return kv.Prefix(words.Key), nil
-	case words.End != "":
-		return kv.Span{Key: cmp.Or(words.Key, "\x00"), End: words.End}, nil
+		return kv.Prefix(key), nil
+	case end != "":
+		return kv.Span{Key: cmp.Or(key, "\x00"), End: end}, nil
+	case key == "":
+		return kv.Span{}, ErrNoKey
 	}
-	return kv.Span{Key: words.Key}, r.key(words.Key)
+	return kv.Span{Key: key}, nil
 }
 
 func (r *TxnReader) put(words *PutOp) (kv.Put, error) {
-	put := kv.Put{Key: words.Key, KeepValue: words.KeepValue, KeepLease: words.KeepLease, Prev: words.Prev}
+	put := kv.Put{KeepValue: words.KeepValue, KeepLease: words.KeepLease, Prev: words.Prev}
 	if words.Lease != nil {
 		put.Lease = *words.Lease
 	}
@@ -164,7 +171,7 @@ func (r *TxnReader) put(words *PutOp) (kv.Put, error) {
 	case put.KeepLease && words.Lease != nil:
 		err = errors.New("put: lease and keep_lease exclude each other")
 	default:
-		err = r.key(words.Key)
+		put.Key, err = r.key(words.Key, words.KeyBase64)
 	}
 	return put, err
 }

@@ -87,6 +87,9 @@ func (c *Client) DeleteRole(ctx context.Context, name string, opts ...WriteOptio
 // GrantPermission lets a role access a key or a range, in place of what it was allowed there.
 func (c *Client) GrantPermission(ctx context.Context, role string, p Permission, opts ...WriteOption) (r UsersChanged,
 	err error) {
+	p.KeyBase64, p.EndBase64 = "", "" // those of an answer, whose Key or End the caller may have changed
+	moveBinary(&p.Key, &p.KeyBase64)
+	moveBinary(&p.End, &p.EndBase64)
 	return r, c.sendJSON(ctx, http.MethodPut, rolePath(role)+"/permissions", p, opts, &r)
 }
 

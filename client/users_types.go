@@ -40,11 +40,13 @@ type Users struct {
 
 // Permission lets a role access a key or, with End or Prefix, several.
 type Permission struct {
-	Key string `json:"key"`
+	Key       string `json:"key"`
+	KeyBase64 Bytes  `json:"key_base64,omitempty"` // as in KV
 	// End is the first key that is not meant any more; "\x00" is the end of all keys.
-	End    string `json:"end,omitempty"`
-	Prefix bool   `json:"prefix,omitempty"` // all keys that begin with Key
-	Access string `json:"access"`           // "read", "write" or "readwrite"
+	End       string `json:"end,omitempty"`
+	EndBase64 Bytes  `json:"end_base64,omitempty"`
+	Prefix    bool   `json:"prefix,omitempty"` // all keys that begin with Key
+	Access    string `json:"access"`           // "read", "write" or "readwrite"
 }
 
 // Role is what some users may do.

@@ -221,6 +221,7 @@ func (w *watching) take(e event, yield func(Changes, error) bool) (more bool, er
 		if err := json.Unmarshal(e.data, &changes); err != nil {
 			return true, &callError{ErrUnavailable, fmt.Errorf("a change cannot be read: %w", err)}
 		}
+		RestoreKeys(&changes)
 		if uint64(changes.Revision) < w.next {
 			return true, nil
 		}

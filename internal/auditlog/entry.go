@@ -6,7 +6,10 @@
 package auditlog
 
 import (
+	"bytes"
+	"encoding/json"
 	"time"
+	"unicode/utf8"
 
 	"paxos/kv"
 	"paxos/paxos"
@@ -42,12 +45,35 @@ type Entry struct {
 	Outcome  string       `json:"outcome,omitempty"` // where to ask what became of an Unknown command
 }
 
-// Key is a key, a range or a prefix.
+// Key is a key, a range or a prefix. Its Key and End are any bytes.
 type Key struct {
 	Verb   string `json:"verb,omitempty"`
 	Key    string `json:"key"`
 	End    string `json:"end,omitempty"`
 	Prefix bool   `json:"prefix,omitempty"`
+}
+
+// MarshalJSON implements json.Marshaler. What is not UTF-8 is written as key_base64 or end_base64.
+func (k Key) MarshalJSON() ([]byte, error) {
+	line := struct {
+		Verb      string  `json:"verb,omitempty"`
+		Key       *string `json:"key,omitempty"`
+		KeyBase64 []byte  `json:"key_base64,omitempty"`
+		End       string  `json:"end,omitempty"`
+		EndBase64 []byte  `json:"end_base64,omitempty"`
+		Prefix    bool    `json:"prefix,omitempty"`
+	}{Verb: k.Verb, Key: &k.Key, End: k.End, Prefix: k.Prefix}
+	if !utf8.ValidString(k.Key) {
+		line.Key, line.KeyBase64 = nil, []byte(k.Key)
+	}
+	if !utf8.ValidString(k.End) {
+		line.End, line.EndBase64 = "", []byte(k.End)
+	}
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false) // the encoder of the line decides
+	err := enc.Encode(line)
+	return b.Bytes(), err
 }
 
 // KeyOf gives a span as a line has it.

@@ -53,7 +53,7 @@ func (s *Server) auditFastGet(get http1.Handler) http1.Handler {
 		if peer, _ := r.Peer.(certs.Names); !s.isRelayed(peer) {
 			e := by.AuditEntry("GET /kv")
 			key, _ := s.FastKey(r)
-			e.Keys = []auditlog.Key{{Key: key}}
+			e.Keys = []auditlog.Key{auditlog.KeyOf(kv.Span{Key: key})}
 			_, revision, _ := bytes.Cut(a.Head, []byte(client.HeaderRevision+": "))
 			revision, _, _ = bytes.Cut(revision, []byte("\r"))
 			s.record(e, a.Status, string(revision))

@@ -53,6 +53,7 @@ var examples = map[string]example{
 	"GET /snapshot":                  {path: "/snapshot", status: 200},
 	"PUT /snapshot":                  {path: "/snapshot", body: "x", status: 409, ignores: true}, // a member takes none
 	"GET /outcome":                   {path: "/outcome?key=none", status: 200},
+	"POST /query":                    {path: "/query", body: readOfK, status: 200},
 	"GET /get-responses":             {path: "/get-responses?limit=1", status: 200},
 	"GET /outcome/:key":              {path: "/outcome/none", status: 200},
 	"GET /outcome/:key/:sequence":    {path: "/outcome/00000000000000ab/1", status: 200},

@@ -141,7 +141,7 @@ func TestBothEdgesGiveTheSameAnswers(t *testing.T) {
 		{users, requestText("PUT /kv/a?prev", "1"), 200, false},
 		{users, requestText("PUT /kv/a", "1", `If-Match: "1"`), 412, false},
 		{users, requestText("PUT /kv/"+long, "1"), 413, false},
-		{users, requestText("PUT /kv/%ff", "1"), 400, false},
+		{users, requestText("PUT /kv/%ff", "1"), 400, true},
 		{users, requestText("PUT /kv/", "1"), 400, false},
 		{users, requestText("PUT /kv", "1"), 405, false},
 		{users, requestText("POST /kv/n", `{"increment":"5"}`), 200, true},
@@ -183,7 +183,7 @@ func TestBothEdgesGiveTheSameAnswers(t *testing.T) {
 		{readers, requestText("GET /kv/a?consistency=bounded&max_age=1s", ""), 200, false},
 		{readers, requestText("GET /kv/a?revision=1", ""), 404, false},
 		{readers, requestText("GET /kv/a?prefix", ""), 200, false},
-		{readers, requestText("GET /kv/%ff", ""), 400, false},
+		{readers, requestText("GET /kv/%ff", ""), 404, true},
 	} {
 		if got := c.way.same(t, c.text); got.status != c.status || got.fast != c.fast {
 			t.Errorf("%.200q: %d, by the fast listener: %v; %d and %v are expected: %s", c.text, got.status, got.fast,

@@ -591,6 +591,7 @@ paths:
   /gossip/nodes:
     get:
       summary: Who is out there
+      description: A member has "etcd", a URL, if it answers etcd's API.
       x-roles: [proposer, acceptor, learner, client]
       responses:
         "200": {$ref: '#/components/responses/object'}
@@ -1306,6 +1307,28 @@ paths:
         "204": {description: "it was taken, and has no answer"}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, no-answer, not-initialised, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
+  /query:
+    post:
+      summary: A question of a client service, for programs of etcd and Consul
+      x-roles: [learner]
+      parameters:
+        - {$ref: '#/components/parameters/consistency'}
+        - {$ref: '#/components/parameters/max_age'}
+        - {$ref: '#/components/parameters/session_token'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/SessionToken'}
+      requestBody:
+        required: true
+        content: {application/octet-stream: {}}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "the answer, from one state"
+          content: {application/octet-stream: {}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, compacted, no-answer, no-quorum, not-applied-yet, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated]
   /read:
     get:
       summary: The values in log order; or, with key, a key as JSON
@@ -1750,7 +1773,9 @@ components:
       required: [access]
       properties:
         key: {type: string}
+        key_base64: {type: string, contentEncoding: base64, description: in place of key if that is not UTF-8}
         end: {type: string, description: the first key that is not meant any more}
+        end_base64: {type: string, contentEncoding: base64, description: in place of end if that is not UTF-8}
         prefix: {type: boolean, description: "all keys that begin with key; without one, all keys"}
         access: {type: string, enum: [read, write, readwrite]}
     UsersChanged:
@@ -1795,6 +1820,7 @@ components:
       type: object
       properties:
         key: {type: string}
+        key_base64: {type: string, contentEncoding: base64, description: in place of key if that is not UTF-8}
         item: {}
     Changes:
       type: object
@@ -1826,8 +1852,10 @@ components:
       type: object
       properties:
         key: {type: string}
+        key_base64: {type: string, contentEncoding: base64, description: in place of key if that is not UTF-8}
         prefix: {type: boolean}
         end: {type: string}
+        end_base64: {type: string, contentEncoding: base64, description: in place of end if that is not UTF-8}
         is: {type: string}
         value: {type: string}
         value_base64: {type: string, contentEncoding: base64}
@@ -1844,8 +1872,10 @@ components:
       type: object
       properties:
         key: {type: string}
+        key_base64: {type: string, contentEncoding: base64, description: in place of key if that is not UTF-8}
         prefix: {type: boolean}
         end: {type: string}
+        end_base64: {type: string, contentEncoding: base64, description: in place of end if that is not UTF-8}
         prev: {type: boolean}
     Event:
       type: object
@@ -1868,6 +1898,7 @@ components:
       type: object
       properties:
         key: {type: string}
+        key_base64: {type: string, contentEncoding: base64, description: in place of key if that is not UTF-8}
         value: {type: string}
         value_base64: {type: string, contentEncoding: base64}
         create_revision: {$ref: '#/components/schemas/Number'}
@@ -1897,6 +1928,15 @@ components:
         certificate_ends: {type: string, format: date-time}
         cluster_version: {$ref: '#/components/schemas/ClusterVersion'}
         configuration: {$ref: '#/components/schemas/Configuration'}
+        listeners:
+          type: array
+          description: the ports that a client service was told to open for other APIs
+          items:
+            type: object
+            properties:
+              api: {type: string, enum: [etcd, consul]}
+              address: {type: string}
+              error: {type: string, description: why the node goes on without it}
         state: {}
     Configuration:
       type: object
@@ -1944,6 +1984,7 @@ components:
       type: object
       properties:
         key: {type: string}
+        key_base64: {type: string, contentEncoding: base64, description: in place of key if that is not UTF-8}
         by: {$ref: '#/components/schemas/Number'}
     Installed:
       type: object
@@ -1956,6 +1997,7 @@ components:
       type: object
       properties:
         key: {type: string}
+        key_base64: {type: string, contentEncoding: base64, description: in place of key if that is not UTF-8}
         value: {type: string}
         value_base64: {type: string, contentEncoding: base64}
         create_revision: {$ref: '#/components/schemas/Number'}
@@ -1967,6 +2009,7 @@ components:
       properties:
         type: {type: string}
         key: {type: string}
+        key_base64: {type: string, contentEncoding: base64, description: in place of key if that is not UTF-8}
         value: {type: string}
         value_base64: {type: string, contentEncoding: base64}
         create_revision: {$ref: '#/components/schemas/Number'}
@@ -2007,6 +2050,7 @@ components:
         ttl_ms: {type: integer}
         remaining_ms: {type: integer}
         keys: {type: array, items: {type: string}}
+        keys_base64: {type: array, items: {type: string, contentEncoding: base64}, description: those that are not UTF-8}
     Leased:
       type: object
       properties:
@@ -2014,6 +2058,7 @@ components:
         ttl_ms: {type: integer}
         remaining_ms: {type: integer}
         keys: {type: array, items: {type: string}}
+        keys_base64: {type: array, items: {type: string, contentEncoding: base64}, description: those that are not UTF-8}
         revision: {$ref: '#/components/schemas/Number'}
         slot: {$ref: '#/components/schemas/Number'}
         position: {type: integer}
@@ -2421,6 +2466,7 @@ components:
       type: object
       properties:
         key: {type: string}
+        key_base64: {type: string, contentEncoding: base64, description: in place of key if that is not UTF-8}
         value: {type: string}
         value_base64: {type: string, contentEncoding: base64}
         lease: {$ref: '#/components/schemas/LeaseID'}
@@ -2443,8 +2489,10 @@ components:
       type: object
       properties:
         key: {type: string}
+        key_base64: {type: string, contentEncoding: base64, description: in place of key if that is not UTF-8}
         prefix: {type: boolean}
         end: {type: string}
+        end_base64: {type: string, contentEncoding: base64, description: in place of end if that is not UTF-8}
         limit: {type: integer}
         revision: {$ref: '#/components/schemas/Number'}
         keys_only: {type: boolean}

@@ -114,7 +114,7 @@ func New(p Parts) *Server {
 		clusterTimeout: clusterTimeout,
 		faults:         &faults{log: p.Log, panics: p.Measures.Panics, accepts: p.Measures.AcceptFailures},
 		Endpoint: &httpio.Endpoint{Node: &store.Node{Settings: p.Settings, Loop: p.Loop, Started: time.Now(),
-			Life: life, Audit: p.Audit},
+			Life: life, Audit: p.Audit, ClusterVersion: p.Hub.Version},
 			Log: p.Log, Measures: p.Measures, PartTimeout: httpio.PartTimeout, Version: p.Hub.Version}}
 	switch {
 	case p.Acceptor != nil:

@@ -24,9 +24,13 @@ type Node struct {
 	Started  time.Time
 	Life     context.Context // ends when the node begins to stop
 	Audit    *auditlog.Log   // nil for none
+	// ClusterVersion gives the cluster's version, as far as this node was told; nil stands for the first one.
+	ClusterVersion func() paxos.Number
 	// UsersSeen is set while the store seems to need users. Callers without a login are then checked at a learner
 	// first, so that they cannot fill the log with commands that are refused.
 	UsersSeen atomic.Bool
+
+	anyKeys atomic.Bool // ClusterVersion has allowed them; it never falls, and takes a lock
 }
 
 // Clock is this process's monotonic clock in nanoseconds, never 0: the one of
@@ -41,8 +45,15 @@ func (n *Node) Configuration() *paxos.Configuration {
 	return n.Settings.Seeds().Unformed()
 }
 
-// Limits are what the store takes, as the settings say.
-func (n *Node) Limits() kv.Limits { return LimitsOf(n.Settings) }
+// Limits are what the store takes, as the settings and the cluster's version say.
+func (n *Node) Limits() kv.Limits {
+	limits := LimitsOf(n.Settings)
+	if !n.anyKeys.Load() && n.ClusterVersion != nil && n.ClusterVersion() > paxos.FirstVersion {
+		n.anyKeys.Store(true)
+	}
+	limits.AnyKeys = n.anyKeys.Load()
+	return limits
+}
 
 // LimitsOf gives the limits that settings set.
 func LimitsOf(s *config.Settings) kv.Limits {

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
 
@@ -69,12 +70,21 @@ func CheckCommand(c paxos.Command, limits kv.Limits) (bundles bool, err error) {
 // Check makes a request of a command.
 func (s *Store) Check(call Call, body []byte) (Request, error) { return check(call, body, s.Limits()) }
 
+var errBinaryKey = errors.New("a key that is not UTF-8 needs a cluster of version 2, and this node knows of none")
+
 func check(call Call, body []byte, limits kv.Limits) (Request, error) {
-	bundles, err := CheckCommand(paxos.Command{Session: 1, Sequence: 1, Key: call.Key, Body: body}, limits)
-	if err != nil {
-		return Request{}, Invalid(err, "")
+	command := paxos.Command{Session: 1, Sequence: 1, Key: call.Key, Body: body}
+	bundles, err := CheckCommand(command, limits)
+	if err == nil {
+		return Request{call.Key, body, bundles, call.Caller}, nil
 	}
-	return Request{call.Key, body, bundles, call.Caller}, nil
+	if !limits.AnyKeys {
+		limits.AnyKeys = true
+		if _, other := CheckCommand(command, limits); other == nil {
+			return Request{}, Invalid(errBinaryKey, "nothing was changed; paxosctl version says what is missing")
+		}
+	}
+	return Request{}, Invalid(err, "")
 }
 
 // overloaded is the fate of a command for which there was no room.

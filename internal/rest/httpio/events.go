@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"paxos/client"
 	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
@@ -183,12 +184,12 @@ func (s *EventStream) events(list []kv.Event) error {
 	return err
 }
 
-// oneLine leaves out the line end that json.Encoder writes.
+// oneLine takes a whole value from a json.Encoder. It leaves out the line end, and what client.ShownJSON does.
 type oneLine struct{ io.Writer }
 
 // Write implements io.Writer.
 func (o oneLine) Write(b []byte) (int, error) {
-	if _, err := o.Writer.Write(bytes.TrimSuffix(b, []byte{'\n'})); err != nil {
+	if _, err := o.Writer.Write(client.ShownJSON(bytes.TrimSuffix(b, []byte{'\n'}))); err != nil {
 		return 0, err
 	}
 	return len(b), nil

@@ -30,7 +30,7 @@ func (e *Endpoint) FastKey(r *http1.Request) (string, bool) {
 	if strings.IndexByte(raw, '%') < 0 {
 		return raw, e.CheckKey(raw) == nil
 	}
-	key, err := PathText(raw, "key")
+	key, err := pathBytes(raw, "key")
 	return key, err == nil && key != "" && e.CheckKey(key) == nil
 }
 

@@ -67,14 +67,22 @@ func (o *JSONObject) bool(name string, is bool) {
 	o.B = strconv.AppendBool(o.B, is)
 }
 
+func (o *JSONObject) base64(name string, value []byte) {
+	o.Field(name)
+	o.B = append(base64.StdEncoding.AppendEncode(append(o.B, '"'), value), '"')
+}
+
 func (o *JSONObject) key(k client.KV) {
-	o.text("key", k.Key)
+	if k.KeyBase64 == "" {
+		o.text("key", k.Key)
+	} else {
+		o.base64("key_base64", []byte(k.KeyBase64))
+	}
 	if k.Value != nil {
 		o.text("value", *k.Value)
 	}
 	if len(k.ValueBase64) > 0 {
-		o.Field("value_base64")
-		o.B = append(base64.StdEncoding.AppendEncode(append(o.B, '"'), k.ValueBase64), '"')
+		o.base64("value_base64", k.ValueBase64)
 	}
 	o.number("create_revision", uint64(k.Create))
 	o.number("mod_revision", uint64(k.Mod))

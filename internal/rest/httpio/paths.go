@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"strings"
 	"unicode/utf8"
 
 	"paxos/client"
@@ -14,21 +13,27 @@ import (
 	"paxos/paxos"
 )
 
-// PathText gives what stands in a path, percent-decoded; a plus is a plus.
-func PathText(raw, what string) (string, error) {
+// pathBytes gives what stands in a path, percent-decoded; a plus is a plus.
+func pathBytes(raw, what string) (string, error) {
 	text, err := url.PathUnescape(raw)
-	if err == nil && !utf8.ValidString(text) {
-		err = errors.New("it is not UTF-8")
-	}
 	if err != nil {
 		return "", fmt.Errorf("the %s in the path cannot be read: %w", what, err)
 	}
 	return text, nil
 }
 
+// PathText gives a name in a path, which is UTF-8.
+func PathText(raw, what string) (string, error) {
+	text, err := pathBytes(raw, what)
+	if err == nil && !utf8.ValidString(text) {
+		return "", fmt.Errorf("the %s in the path cannot be read: it is not UTF-8", what)
+	}
+	return text, err
+}
+
 // PathKey is the key in /kv/…, in which slashes may stand as they are.
 func (e *Endpoint) PathKey(c *router.Context) (string, error) {
-	key, err := PathText(c.Request.PathValue("*"), "key")
+	key, err := pathBytes(c.Request.PathValue("*"), "key")
 	if err != nil {
 		return "", err
 	}
@@ -45,8 +50,6 @@ func (e *Endpoint) keys() *client.TxnReader {
 // Span is one key, or all keys with a prefix, or those from key up to an end.
 func (e *Endpoint) Span(key string, prefix bool, end string, ended bool) (kv.Span, error) {
 	switch {
-	case !utf8.ValidString(end):
-		return kv.Span{}, errors.New("the end of the range is not UTF-8")
 	case prefix && ended:
 		return kv.Span{}, errors.New("prefix and end exclude each other")
 	case ended && end == "":
@@ -130,5 +133,9 @@ func Clip(text string) string {
 	if len(text) <= 80 {
 		return text
 	}
-	return strings.ToValidUTF8(text[:80], "") + "…"
+	end := 80
+	for end > 80-utf8.UTFMax && !utf8.RuneStart(text[end]) {
+		end--
+	}
+	return text[:end] + "…"
 }

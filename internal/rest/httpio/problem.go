@@ -154,7 +154,7 @@ func CompactJSON(v any) ([]byte, error) {
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
 	err := enc.Encode(v)
-	return b.Bytes(), err
+	return client.ShownJSON(b.Bytes()), err
 }
 
 // announcedBytes bounds the room that is made for a body before it comes: some senders

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"unicode/utf8"
 
 	"paxos/client"
 	"paxos/internal/router"
@@ -122,11 +121,8 @@ func (e *Endpoint) CheckReadKey(c *router.Context, key string) error {
 		}
 	}
 	err := e.CheckKey(key)
-	switch {
-	case key == "":
+	if key == "" {
 		err = client.ErrNoKey
-	case !utf8.ValidString(key):
-		err = errors.New("parameter key: it is not UTF-8")
 	}
 	if err != nil {
 		return BadRequest(err, "")

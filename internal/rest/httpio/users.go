@@ -1,6 +1,7 @@
 package httpio
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"time"
@@ -54,6 +55,7 @@ func ShownPermission(p kv.Permission) client.Permission {
 	if p.Span == kv.Prefix("") {
 		out = client.Permission{Prefix: true, Access: out.Access}
 	}
+	out.KeyBase64, out.EndBase64 = client.BinaryKey(out.Key), client.BinaryKey(out.End)
 	return out
 }
 
@@ -72,8 +74,10 @@ func ReadSpan(key, end string, prefix bool) (kv.Span, error) {
 
 // ReadPermission reads a permission in JSON.
 func ReadPermission(p client.Permission) (kv.Permission, error) {
-	span, err := ReadSpan(p.Key, p.End, p.Prefix)
-	if err != nil {
+	key, wrongKey := client.ReadKey("key", p.Key, p.KeyBase64)
+	end, wrongEnd := client.ReadKey("end", p.End, p.EndBase64)
+	span, err := ReadSpan(key, end, p.Prefix)
+	if err = cmp.Or(wrongKey, wrongEnd, err); err != nil {
 		return kv.Permission{}, err
 	}
 	for _, access := range []kv.Access{kv.MayRead, kv.MayWrite, kv.MayReadWrite} {

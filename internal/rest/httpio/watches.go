@@ -6,7 +6,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"paxos/internal/router"
 	"paxos/internal/store"
@@ -67,11 +66,8 @@ func (e *Endpoint) watchSpan(c *router.Context) (kv.Span, error) {
 	prefix, prefixed := c.GetQuery("prefix")
 	key, keyed := c.GetQuery("key")
 	end, ended := c.GetQuery("end")
-	switch {
-	case prefixed == keyed:
+	if prefixed == keyed {
 		return kv.Span{}, errors.New("either prefix or key is needed; an empty prefix is all keys")
-	case !utf8.ValidString(prefix + key):
-		return kv.Span{}, errors.New("parameters prefix and key are UTF-8")
 	}
 	if err := e.CheckKey(prefix + key); err != nil {
 		return kv.Span{}, err

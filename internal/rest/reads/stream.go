@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"sync"
 	"time"
-	"unicode/utf8"
 
 	"paxos/client"
 	"paxos/client/wire"
@@ -125,7 +124,7 @@ func (s *readStream) Take(kind wire.Kind, content []byte) error {
 	g := s.group(by, r)
 	g.reads = append(g.reads, streamedRead{r.ID, r.JSON, r.Binary})
 	g.Keys = append(g.Keys, store.KeyRead{Key: key, Seen: r.Seen, Denied: denied, Skipped: key == "" ||
-		!r.Binary && (!utf8.ValidString(key) || s.server.CheckKey(key) != nil)})
+		!r.Binary && s.server.CheckKey(key) != nil})
 	s.stream.Begin(0)
 	if len(g.reads) >= mostTogether {
 		s.Flush()

@@ -112,7 +112,7 @@ func TestWhatAStreamCannotAnswerIsLeftToRequests(t *testing.T) {
 	c := l.open(t)
 	for name, frame := range map[string][]byte{
 		"no key": staleRead(7, ""), "too long a key": staleRead(7, strings.Repeat("k", l.Settings.MaxKeyBytes+1)),
-		"a key that is no text": staleRead(7, "\xff"), "a large value": staleRead(7, "large"),
+		"a large value": staleRead(7, "large"),
 		"what a session has seen": wire.AppendRead(nil,
 			wire.Read{ID: 7, Timeout: time.Second, Freshness: wire.AfterSession, Seen: 1 << 40}, "k"),
 	} {

@@ -54,7 +54,9 @@ func (a *answer) decode(into any) error {
 		if a.rest != nil {
 			in = io.MultiReader(in, a.rest)
 		}
-		return json.NewDecoder(in).Decode(into)
+		err := json.NewDecoder(in).Decode(into)
+		client.RestoreKeys(into)
+		return err
 	}
 	var p client.Problem
 	if err := json.Unmarshal(a.body, &p); err != nil {
@@ -79,6 +81,9 @@ func rangeParameters(read store.Read, span kv.Span) url.Values {
 // Range implements store.Reads.
 func (r *Relay) Range(ctx context.Context, read store.Read, what kv.Range) (out kv.RangeResult, source store.Source,
 	err error) {
+	if what.Selects() {
+		return out, source, store.Invalid(errors.New("a range with a sort or a filter has no form over REST"), "")
+	}
 	query := rangeParameters(read, what.Span)
 	if what.Revision != 0 {
 		query.Set("revision", strconv.FormatUint(uint64(what.Revision), 10))

@@ -180,6 +180,7 @@ func (e *Event) tell(to store.WatchSink) error {
 		if err := json.Unmarshal(data, &c); err != nil {
 			return err
 		}
+		client.RestoreKeys(&c)
 		events := make([]kv.Event, len(c.Events))
 		for i, one := range c.Events {
 			events[i] = kv.Event{KV: keyValue(one.KV)}

@@ -1,6 +1,7 @@
 package writes
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"unicode/utf8"
@@ -46,7 +47,8 @@ func (c *pendingCommand) namedKey() string {
 // keyNamedIn gives the key that namedKey would give if the line were right, "" if none can be read.
 func keyNamedIn(line []byte) string {
 	type operation struct {
-		Key string `json:"key"`
+		Key       string       `json:"key"`
+		KeyBase64 client.Bytes `json:"key_base64"`
 	}
 	var named struct {
 		operation
@@ -56,8 +58,8 @@ func keyNamedIn(line []byte) string {
 	}
 	_ = json.Unmarshal(line, &named) // a field of a wrong type leaves the others readable
 	for _, op := range []operation{named.Put, named.Delete, named.Increment, named.operation} {
-		if op.Key != "" {
-			return op.Key
+		if key := cmp.Or(op.Key, string(op.KeyBase64)); key != "" {
+			return key
 		}
 	}
 	return ""

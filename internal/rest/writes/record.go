@@ -15,6 +15,7 @@ import (
 // Posted back, it is a put of that key.
 type record struct {
 	Key         string        `json:"key"`
+	KeyBase64   client.Bytes  `json:"key_base64"`
 	Value       *string       `json:"value"`
 	ValueBase64 []byte        `json:"value_base64"`
 	Lease       *kv.LeaseID   `json:"lease"`
@@ -27,7 +28,7 @@ type record struct {
 const (
 	recordHint = `a line is a key as "paxosctl get --prefix KEY -o ndjson" writes it, ` +
 		`for example {"key":"a","value":"1"}, ` +
-		`or with value_base64; of an answer with "keys", jq -c '.keys[]' makes such lines`
+		`or with key_base64 and value_base64; of an answer with "keys", jq -c '.keys[]' makes such lines`
 	linesHint = `lines need the header "Content-Type: application/x-ndjson", and keys as a read gives them ?import; ` +
 		`curl needs --data-binary, since -d leaves the line feeds out`
 	valueHint = `a value was added to the log, under "key" as its idempotency key; ` +
@@ -61,8 +62,8 @@ func (s *Server) readLine(b []byte, imported bool) (*pendingCommand, error) {
 		return nil, httpio.BadRequest(errors.New("the line has no value; keys that were read without values cannot "+
 			"be written"), recordHint)
 	}
-	c, err := s.newCommand(commandJSON{Put: &client.PutOp{Key: r.Key, Value: r.Value, ValueBase64: r.ValueBase64,
-		Lease: r.Lease}})
+	c, err := s.newCommand(commandJSON{Put: &client.PutOp{Key: r.Key, KeyBase64: r.KeyBase64, Value: r.Value,
+		ValueBase64: r.ValueBase64, Lease: r.Lease}})
 	if err != nil {
 		hint := recordHint
 		if slices.ContainsFunc([]string{"values/", "locks/", "elections/"},
