@@ -29,6 +29,7 @@ var drills = []struct {
 	{"everything to zero", everythingToZero, false, time.Minute},
 	{"leader", leaderDeleted, false, time.Minute},
 	{"pod deleted", podDeleted, false, time.Minute},
+	{"etcd and Consul", etcdAndConsul, false, 4 * time.Minute},
 	{"one pod per node", onePodPerNode, false, time.Minute},
 	{"lost disk", lostDisk, false, time.Minute},
 	{"old seeds", oldSeeds, false, 2 * time.Minute},

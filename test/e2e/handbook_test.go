@@ -33,6 +33,7 @@ func aboutKubernetes(line string) bool { return kubernetesPattern.MatchString(li
 // on. It must end with exit code 0; everything else is said in plan.
 func handbook(w *world) {
 	w.nothing()
+	w.scratch = w.t.TempDir()
 	used, seen := map[int]bool{}, map[string]int{}
 	for _, m := range manuals {
 		page := m.page
@@ -109,9 +110,11 @@ func (w *world) play(line string, e expectation) (p process, wrong string) {
 }
 
 // change turns a line into the one that is run: on this test's cluster instead
-// of the users', and with the program that "go run" would build each time.
+// of the users', with the program that "go run" would build each time, and with
+// its backup outside of the checkout.
 func change(w *world, line string) string {
 	line = strings.ReplaceAll(line, "kind-paxos", kubectx)
+	line = strings.ReplaceAll(line, " paxos.backup", " '"+filepath.Join(w.scratch, "paxos.backup")+"'")
 	line = strings.ReplaceAll(line, "go run ./cmd/paxosctl", tool(w.t))
 	if rest, ok := strings.CutPrefix(line, "paxosctl "); ok {
 		line = tool(w.t) + " " + rest

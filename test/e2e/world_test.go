@@ -24,6 +24,8 @@ type world struct {
 	// told is what all drills were told since the data was last wiped: an old
 	// value that is lost by a later drill is lost.
 	told *history.History
+	// scratch is a directory for the files that the handbook's lines make. It ends with that drill.
+	scratch string
 }
 
 func (w *world) must(err error) {
