@@ -166,6 +166,13 @@ func TestAWriteSeesWhatChangedAfterItsRead(t *testing.T) {
 	if pair := n.get("k"); pair.Session != b || pair.Flags != 9 || pair.LockIndex != 2 {
 		t.Errorf("got %+v", pair)
 	}
+	_, made := n.call("PUT", "/v1/session/create", `{"LockDelay":0}`) // it has no guard
+	n.expect(200, "true", "PUT", "/v1/kv/k?release="+b, "")
+	meanwhile("/v1/kv/k?acquire="+strings.Split(made, `"`)[3], "")
+	n.expect(200, "true", "PUT", "/v1/kv/k?flags=2", "plain")
+	if pair := n.get("k"); pair.Session == "" || pair.LockIndex != 3 {
+		t.Errorf("got %+v", pair)
+	}
 	meanwhile("/v1/session/destroy/"+c, "")
 	n.expect(500, "invalid session", "PUT", "/v1/kv/other?acquire="+c, "")
 	meanwhile("/v1/kv/tree/new", "")
