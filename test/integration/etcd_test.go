@@ -1,0 +1,83 @@
+package integration
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/paxos"
+)
+
+// gateway makes a request of etcd's JSON gateway at the nth client service, as the cluster's user.
+func (c *cluster) gateway(n int, path string, request map[string]any) *http.Response {
+	c.t.Helper()
+	body, err := json.Marshal(request)
+	c.must(err)
+	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodPost,
+		"https://"+c.Of(paxos.ClientRole)[n].Etcd+"/v3/"+path, bytes.NewReader(body))
+	c.must(err)
+	r.Header.Set("Authorization", c.authorization)
+	if request["needs_leader"] != nil { // a field that the gateway does not know, and so ignores
+		r.Header.Set("Grpc-Metadata-Hasleader", "true")
+	}
+	patient := *c.web
+	patient.Timeout = 2 * time.Minute
+	response, err := patient.Do(r)
+	c.must(err)
+	c.t.Cleanup(func() { _ = response.Body.Close() })
+	return response
+}
+
+// gatewayHas reports whether the answer to such a request has a text.
+func (c *cluster) gatewayHas(n int, path string, request map[string]any, text string) bool {
+	c.t.Helper()
+	answer, err := io.ReadAll(c.gateway(n, path, request).Body)
+	c.must(err)
+	return strings.Contains(string(answer), text)
+}
+
+// TestEtcdsAPIOutlivesLearnersAndTellsOfALostQuorum has TLS and a user, so that queries carry tokens.
+func TestEtcdsAPIOutlivesLearnersAndTellsOfALostQuorum(t *testing.T) {
+	c, key := startSecure(t, "k"), []byte("k\xff")
+	c.within(5*time.Second, "client1 lists client2", func() bool {
+		return c.gatewayHas(0, "cluster/member/list", map[string]any{},
+			"https://"+c.Of(paxos.ClientRole)[1].Etcd)
+	})
+	if !c.gatewayHas(0, "kv/range", map[string]any{"key": []byte("other")}, "etcdserver: permission denied") {
+		t.Error("the user reads beyond their rights")
+	}
+	watch := json.NewDecoder(c.gateway(0, "watch", map[string]any{"create_request": map[string]any{"key": key}}).Body)
+	var told struct {
+		Result struct {
+			Events []struct{ KV struct{ Key, Value []byte } }
+		}
+	}
+	c.must(watch.Decode(&told))
+	for i, learner := range c.ids(paxos.LearnerRole) {
+		c.must(c.Pause(learner))
+		value := bytes.Repeat([]byte{byte(i)}, 1+i*1_400_000)
+		if !c.gatewayHas(1, "kv/put", map[string]any{"key": key, "value": value}, `"revision"`) ||
+			!c.gatewayHas(0, "kv/range", map[string]any{"key": key}, fmt.Sprintf(`"version":"%d"`, i+1)) {
+			t.Fatalf("a put is not read while %s is silent", learner)
+		}
+		c.must(watch.Decode(&told))
+		e := told.Result.Events
+		if len(e) != 1 || !bytes.Equal(e[0].KV.Key, key) || !bytes.Equal(e[0].KV.Value, value) {
+			t.Fatalf("the watch tells %d other events while %s is silent", len(e), learner)
+		}
+		c.must(c.Resume(learner))
+	}
+	c.must(c.Kill(c.ids(paxos.AcceptorRole)[:2]...))
+	c.within(5*time.Second, "nobody leads", func() bool {
+		ask := map[string]any{"key": key, "serializable": true, "needs_leader": true}
+		return c.gatewayHas(0, "kv/range", ask, "etcdserver: no leader")
+	})
+	if !c.gatewayHas(0, "kv/range", map[string]any{"key": key, "serializable": true}, `"version":"2"`) {
+		t.Error("a serializable read needs a quorum")
+	}
+}
