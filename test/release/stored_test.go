@@ -21,6 +21,7 @@ import (
 	"paxos/internal/node"
 	"paxos/internal/wal"
 	"paxos/paxos"
+	"paxos/test/released"
 	"paxos/test/testutil"
 )
 
@@ -38,7 +39,9 @@ var one = local.Options{Proposers: 1, Acceptors: 1, Learners: 1, Clients: 1,
 // TestWhatAReleaseStoredIsReadWhole: an acceptor and a learner of today start on the
 // directories that a release left, and answer every question as its own did.
 func TestWhatAReleaseStoredIsReadWhole(t *testing.T) {
-	old, now := both(t)
+	// No node is of a release, whose programs need not be built any more.
+	old, now := released.Programs{}, released.Programs{Ctl: filepath.Join(t.TempDir(), "paxosctl")}
+	released.Run(t, released.Root(t), "go", "build", "-o", now.Ctl, "./cmd/paxosctl")
 	if *store {
 		m := start(t, old, now, one)
 		m.await("learner1", "the cluster has today's version", func(paxos.NodeID) string {
@@ -63,7 +66,14 @@ func (m *mixed) open(from string) {
 	for _, id := range []paxos.NodeID{"acceptor1", "learner1"} {
 		testutil.Must(m.t, os.CopyFS(m.DataDir(id), os.DirFS(filepath.Join(from, string(id)))))
 	}
-	kinds := m.records()
+	records := m.records()
+	if filepath.Base(from) != "version1" && lacksFlat(records) {
+		m.t.Errorf("the journal lacks one of the commands %v", flatNumbers)
+	}
+	kinds := map[paxos.RecordKind]int{}
+	for _, r := range records {
+		kinds[r.RecordKind()]++
+	}
 	for _, kind := range []paxos.RecordKind{paxos.PromisedKind, paxos.AcceptedKind, paxos.FloorKind} {
 		if kinds[kind] == 0 {
 			m.t.Errorf("the journal has no record of kind %d: %v", kind, kinds)
@@ -89,20 +99,16 @@ func (m *mixed) open(from string) {
 	m.t.Logf("%d answers were compared; records by kind: %v", len(answers), kinds)
 }
 
-// records counts the records of the acceptor's journal, by kind.
-func (m *mixed) records() map[paxos.RecordKind]int {
+// records gives the records of the acceptor's journal.
+func (m *mixed) records() []paxos.Record {
 	m.t.Helper()
 	d, found, err := node.OpenDisk(wal.OS(), m.DataDir("acceptor1"), "acceptor1", wal.Options{AllowUnsafeFS: true})
 	testutil.Must(m.t, err)
 	if found.Mute != "" {
 		m.t.Fatalf("the acceptor must not vote: %s", found.Mute)
 	}
-	kinds := map[paxos.RecordKind]int{}
-	for _, r := range found.Records {
-		kinds[r.RecordKind()]++
-	}
 	testutil.Must(m.t, d.Close())
-	return kinds
+	return found.Records
 }
 
 // lacks says what of an answer in JSON another one has not, "" if it has all. More may be
@@ -200,6 +206,7 @@ var written = []string{
 func (m *mixed) fill() {
 	m.t.Helper()
 	m.write(written)
+	m.proposeFlat(1, "in a snapshot")
 	var many []string
 	for i := range 150 {
 		many = append(many, fmt.Sprintf("PUT /kv/many/%d - %d", i%3, i))
@@ -212,6 +219,7 @@ func (m *mixed) fill() {
 	m.write([]string{`POST /compact - {"revision":"165"}`, `DELETE /kv/many/0 - `, `PUT /kv/colour last-1 blue`,
 		`POST /send order-3 {"value":"three pears"}`,
 		`PUT /auth/users/ann - {"no_password":true}`, `PUT /auth/users/ann/roles/dir - `})
+	m.proposeFlat(2, "in the journal")
 }
 
 var tokenPattern = regexp.MustCompile(`"token":"([0-9]+)"`)

@@ -1,0 +1,66 @@
+package release
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"net/http"
+	"net/url"
+	"slices"
+
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/testutil"
+)
+
+// flatNumbers are those of the commands kv.Flat and kv.Renew.
+var flatNumbers = []byte{32, 33}
+
+// proposeFlat gives the commands of the front ends for etcd and Consul, in a session of their own. They write a name
+// that is escaped, its annotation and a key that is not UTF-8, and they renew two leases.
+func (m *mixed) proposeFlat(session paxos.SessionID, name string) {
+	m.t.Helper()
+	escaped := kv.FlatKey("locks/" + name)
+	flat := kv.Flat{Txn: kv.Txn{Then: []kv.Op{
+		{Put: &kv.Put{Key: escaped, Value: "escaped"}},
+		{Put: &kv.Put{Key: kv.Lasting.Key(escaped), Value: "\x2a", Lease: 0xa1}},
+		{Put: &kv.Put{Key: "\xff\x00" + name, Value: "binary"}},
+		{Range: &kv.Range{Span: kv.Prefix("nodes/"), Sort: kv.Sort{By: kv.SortByMod}, Filter: kv.Filter{MinMod: 2}}},
+	}}}
+	root := kv.Identity{User: kv.Root}
+	var commands []paxos.Command
+	for i, body := range [][]byte{kv.Encode(kv.Open{}),
+		kv.AppendAs(nil, root, kv.Encode(kv.Renew{IDs: []kv.LeaseID{0xa1, 0xa3}})),
+		kv.AppendAs(nil, root, kv.Encode(flat))} {
+		commands = append(commands, paxos.Command{Session: session, Sequence: paxos.Sequence(i + 1), Body: body})
+	}
+	body, err := json.Marshal(map[string]any{"commands": commands})
+	testutil.Must(m.t, err)
+	r, err := http.Post("http://"+m.Of(paxos.ProposerRole)[0].Address+"/propose?timeout=30s", "application/json",
+		bytes.NewReader(body))
+	testutil.Must(m.t, err)
+	defer func() { _ = r.Body.Close() }()
+	if text, err := io.ReadAll(r.Body); err != nil || r.StatusCode != http.StatusOK {
+		m.t.Fatalf("/propose: %s %s, %v", r.Status, text, err)
+	}
+	m.await("learner1", "the flat transaction is applied", func(paxos.NodeID) string {
+		return lacks(m.answer("learner1 /read?key="+url.QueryEscape(escaped)), `{"value":"escaped"}`)
+	})
+}
+
+// lacksFlat reports whether records lack one of these commands, as root gives it.
+func lacksFlat(records []paxos.Record) bool {
+	root := kv.AppendAs(nil, kv.Identity{User: kv.Root}, nil)
+	var given []byte
+	for _, r := range records {
+		accepted, _ := r.(paxos.AcceptedRecord)
+		for _, p := range accepted.Proposals {
+			for _, c := range p.Value.Commands {
+				if body, is := bytes.CutPrefix(c.Body, root); is {
+					given = append(given, body[1])
+				}
+			}
+		}
+	}
+	return slices.ContainsFunc(flatNumbers, func(n byte) bool { return !slices.Contains(given, n) })
+}
