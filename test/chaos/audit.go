@@ -28,6 +28,9 @@ func (r *run) audit() error {
 	if left != (audit.NotJudged{}) {
 		r.report.Logf("not judged: %d slots and %d answers, watermarks above slot %d: they rest on what was not seen", left.Slots, left.Answers, left.Watermark)
 	}
+	if r.hosted {
+		return r.judgeGuest(replay)
+	}
 	return nil
 }
 

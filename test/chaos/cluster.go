@@ -42,6 +42,7 @@ type cluster struct {
 
 	tls           bool
 	changing      bool         // its members change
+	etcd          bool         // its client services answer etcd's API
 	operator      *http.Client // is http, unless the run is secure
 	authorization string       // of the user in a secure run
 }
@@ -66,7 +67,7 @@ var settings = map[paxos.RoleName][]string{
 // newCluster describes a cluster in a directory, and makes its network and its
 // disks. It must be closed, also after an error.
 func newCluster(o Options, dir string, r *report) (*cluster, error) {
-	c := &cluster{report: r, dir: dir, tls: o.Secure, changing: o.Members}
+	c := &cluster{report: r, dir: dir, tls: o.Secure, changing: o.Members, etcd: o.Guest != nil}
 	for _, sub := range []string{"log", "data", "trace"} {
 		if err := os.MkdirAll(filepath.Join(dir, sub), 0o755); err != nil {
 			return c, err
@@ -135,6 +136,9 @@ func (c *cluster) newNode(id paxos.NodeID, h *host, program string) *node {
 	}
 	if n.data != "" && c.changing {
 		args = append(args, "--heal-after", healAfter.String())
+	}
+	if c.etcd && n.Role == paxos.ClientRole {
+		args = append(args, "--etcd-listen", n.etcdAddress())
 	}
 	environment := append(os.Environ(), audit.TraceVariable+"="+filepath.Join(c.dir, "trace"))
 	n.command = func() *exec.Cmd {
@@ -251,7 +255,7 @@ func (c *cluster) form(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if c.changing {
+	if c.changing || c.etcd {
 		// If users write first, the cluster stays at version 1, with fixed members, for --raise-after.
 		if err := until(ctx, time.Minute, "the first configuration to be in the log", func() bool {
 			var h client.Health

@@ -23,6 +23,8 @@
 // newcomers and learners die for good, runs two processes under one id, and wakes
 // disks that were replaced long ago. It deletes who left as early as is allowed.
 //
+// With Options.Guest a foreign program works through etcd's API in place of the users (test/foreign).
+//
 // Too little is a failure: of operations, of faults of a kind, of successes in a
 // phase, of leader changes. cmd/chaos is the long form. Its neighbours: sim has
 // the same faults and more, by dice and without processes; test/integration

@@ -37,6 +37,7 @@ type Options struct {
 	Until      time.Time     // after which no more operations are waited for; zero: no limit
 	Secure     bool          // with TLS and a gossip key, as a user who is not root
 	Members    bool          // the members change all the time; not with Release
+	Guest      Guest         // works in place of the users; not with Release, Secure or Members
 	Tell       func(format string, args ...any)
 }
 
@@ -114,6 +115,7 @@ type run struct {
 	report *report
 	sums   map[string]int64
 	led    map[paxos.Ballot]bool // the ballots of those who led
+	hosted bool                  // a guest has worked to the end
 }
 
 // mostPhases is after how many phases a cluster waits for no more operations. A
@@ -128,6 +130,9 @@ func (r *run) through(ctx context.Context) error {
 	}
 	if err := r.c.form(ctx); err != nil {
 		return err
+	}
+	if r.o.Guest != nil {
+		return r.host(ctx)
 	}
 	if r.o.Secure {
 		if err := r.c.enableUsers(ctx); err != nil {

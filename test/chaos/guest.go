@@ -1,0 +1,106 @@
+//go:build linux
+
+package chaos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"net/netip"
+	"sync"
+
+	"paxos/audit"
+	"paxos/paxos"
+)
+
+// Guest works through etcd's API in place of this package's users, and judges by itself what it was told.
+type Guest interface {
+	// Begin starts the work, before the first fault. There is an endpoint for each client service. The guest tells
+	// succeeded of its reads and writes as they happen: a phase with too few is a failure.
+	Begin(ctx context.Context, endpoints []string, succeeded func(reads, writes int64)) error
+	// End ends the work, after Begin has succeeded. Unless ctx has ended, all nodes are well again.
+	End(ctx context.Context) error
+	// Judge is given the log from its first slot, as the acceptors' traces show it.
+	Judge(log []paxos.Entry) error
+}
+
+// etcdAddress is where a client service answers a guest. Its port is among those that ports.FreeOffset has tried.
+func (n *node) etcdAddress() string {
+	rest := netip.MustParseAddrPort(n.Address)
+	return netip.AddrPortFrom(rest.Addr(), rest.Port()+1000).String()
+}
+
+// host lets the guest work through one phase of each kind of fault.
+func (r *run) host(ctx context.Context) error {
+	var forwarding sync.WaitGroup
+	defer forwarding.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	var endpoints []string
+	for _, n := range r.c.of(paxos.ClientRole) {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		if err != nil {
+			return err
+		}
+		forwarding.Go(func() { r.c.forward(ctx, l, n.etcdAddress()) })
+		endpoints = append(endpoints, l.Addr().String())
+	}
+	err := r.o.Guest.Begin(ctx, endpoints, func(reads, writes int64) {
+		r.report.reads.Add(reads)
+		r.report.writes.Add(writes)
+	})
+	if err != nil {
+		return err
+	}
+	n := newNemesis(r.c, rand.New(rand.NewPCG(r.o.Seed, 0)))
+	if err = n.run(ctx, r.o.Faults, r.o.Phase, func() bool { return true }); err == nil {
+		maps.Copy(r.sums, n.counts)
+		n.judge(r.o.Faults)
+		err = r.c.whole(ctx)
+	}
+	if err != nil {
+		cancel()
+	}
+	err = errors.Join(err, r.o.Guest.End(ctx))
+	r.hosted = err == nil
+	return err
+}
+
+// forward passes connections on to a node until ctx ends: a guest cannot dial into a network namespace.
+func (c *cluster) forward(ctx context.Context, l net.Listener, to string) {
+	var copying sync.WaitGroup
+	defer copying.Wait()
+	context.AfterFunc(ctx, func() { _ = l.Close() })
+	for guest, err := l.Accept(); err == nil; guest, err = l.Accept() {
+		served, err := c.place.Dial(ctx, "tcp", to)
+		if err != nil {
+			_ = guest.Close() // the node is down
+			continue
+		}
+		both, end := context.WithCancel(ctx)
+		context.AfterFunc(both, func() { _, _ = guest.Close(), served.Close() })
+		for _, way := range [][2]net.Conn{{guest, served}, {served, guest}} {
+			copying.Go(func() {
+				defer end()
+				_, _ = io.Copy(way[0], way[1]) // however it ends, the other side sees the connection close
+			})
+		}
+	}
+}
+
+// judgeGuest has the guest judge what it was told against the log.
+func (r *run) judgeGuest(replay *audit.Replay) error {
+	var log []paxos.Entry
+	for slot := paxos.Slot(1); slot < replay.ChosenBelow(); slot++ {
+		value, known := replay.Chosen(slot)
+		if !known {
+			return fmt.Errorf("the traces do not show what is chosen in slot %d", slot)
+		}
+		log = append(log, paxos.Entry{Slot: slot, Value: value})
+	}
+	return r.o.Guest.Judge(log)
+}
