@@ -54,8 +54,9 @@ var tiers = [][]string{
 	{"bench/peers"},
 	{"bench/run"},
 	{"bench"},
-	{"test/etcd"},      // a module of its own: nothing may import it, and it may know etcd
-	{"test/manifests"}, // the same, for what reads manifests and rules
+	{"test/etcd"},                           // a module of its own: nothing may import it, and it may know etcd
+	{"test/foreign/memory", "test/foreign"}, // the same, for the tests of others
+	{"test/manifests"},                      // the same, for what reads manifests and rules
 }
 
 // pure are the protocol's rooms: same input, same output.
@@ -88,9 +89,9 @@ var owners = map[string][]string{
 	"github.com/tidwall/btree":   {"kv"},
 	"github.com/hanwen/go-fuse/": {"test/chaos/lossfs"},
 	"github.com/minio/":          {"internal/backups", "test/seaweed"},
-	"go.etcd.io/":                {"internal/edge/etcd", "test/etcd", "bench/peers/etcd"},
+	"go.etcd.io/":                {"test/foreign", "internal/edge/etcd", "test/etcd", "bench/peers/etcd"},
 	"sigs.k8s.io/kind/":          {"test/e2e", "test/manifests"},
-	"k8s.io/":                    {"internal/kube", "test/e2e", "test/manifests", "test/kubernetes"},
+	"k8s.io/":                    {"test/foreign", "internal/kube", "test/e2e", "test/manifests", "test/kubernetes"},
 	// it would let a node write what no journal knows of
 	"paxos/internal/newfile": {"internal/certs", "internal/ctl"},
 }

@@ -1,0 +1,112 @@
+package foreign
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"paxos/test/testutil"
+)
+
+// cacheDir gives a directory that outlives the tests, so that what is built there is built once.
+func cacheDir(t *testing.T, name string) string {
+	t.Helper()
+	dir, err := os.UserCacheDir()
+	dir = filepath.Join(dir, "paxos-foreign", name)
+	testutil.Must(t, err, os.MkdirAll(dir, 0o755))
+	return dir
+}
+
+// output runs a program that must succeed.
+func output(t *testing.T, program string, args ...string) string {
+	t.Helper()
+	var complaints bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), program, args...)
+	cmd.Stderr = &complaints
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s %s: %v\n%s%s", program, strings.Join(args, " "), err, out, &complaints)
+	}
+	return string(out)
+}
+
+var mainPackages = map[string]string{
+	"etcd":     "go.etcd.io/etcd/server/v3",
+	"etcdctl":  "go.etcd.io/etcd/etcdctl/v3",
+	"etcdutl":  "go.etcd.io/etcd/etcdutl/v3",
+	"paxosctl": "paxos/cmd/paxosctl",
+}
+
+// noDebugInfo halves the time of linking, and compiles nothing anew.
+const noDebugInfo = "-ldflags=-w"
+
+// built are the programs that are known to be up to date. No tests run in parallel.
+var built = map[string]bool{}
+
+// program builds one of mainPackages, unless it is up to date. PAXOS_TEST_PROGRAM may name a paxosctl.
+func program(t *testing.T, name string) string {
+	t.Helper()
+	if given := os.Getenv("PAXOS_TEST_PROGRAM"); given != "" && name == "paxosctl" {
+		return given
+	}
+	path := filepath.Join(cacheDir(t, "bin"), name)
+	if built[name] {
+		return path
+	}
+	args := []string{"build", noDebugInfo, "-o", path}
+	if name == "paxosctl" { // with the libraries of its own go.mod
+		args = append([]string{"-C", "../.."}, args...)
+	}
+	output(t, "go", append(args, mainPackages[name])...)
+	built[name] = true
+	return path
+}
+
+// module is a foreign one with tests.
+type module struct {
+	path    string
+	name    string   // of its directory in testdata, whose files replace its own
+	removed []string // files that do not compile beside these
+}
+
+// prepare copies the module into the cache, with our files. It gives the copy, and a go.mod that uses it: the go
+// command takes no overlay for a file of the module cache.
+func (m module) prepare(t *testing.T) (dir, modFile string) {
+	t.Helper()
+	var source struct{ Dir, Version string }
+	testutil.Must(t, json.Unmarshal([]byte(output(t, "go", "mod", "download", "-json", m.path)), &source))
+	home := cacheDir(t, m.name+"-"+source.Version)
+	dir, modFile = filepath.Join(home, "module"), filepath.Join(home, "go.mod")
+	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
+		partial := dir + ".partial"
+		testutil.Must(t, os.RemoveAll(partial), os.CopyFS(partial, os.DirFS(source.Dir)), os.Rename(partial, dir))
+	}
+	for _, name := range m.removed {
+		testutil.Must(t, os.RemoveAll(filepath.Join(dir, name)))
+	}
+	ours := filepath.Join("testdata", m.name)
+	testutil.Must(t, fs.WalkDir(os.DirFS(ours), ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		return os.WriteFile(filepath.Join(dir, name), readFile(t, filepath.Join(ours, name)), 0o644)
+	}))
+	sums := append(readFile(t, "go.sum"), readFile(t, filepath.Join(dir, "go.sum"))...)
+	testutil.Must(t, os.WriteFile(modFile, readFile(t, "go.mod"), 0o644),
+		os.WriteFile(filepath.Join(home, "go.sum"), sums, 0o644))
+	output(t, "go", "mod", "edit", "-replace", m.path+"="+dir, modFile)
+	return dir, modFile
+}
+
+func readFile(t *testing.T, path string) []byte {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	testutil.Must(t, err)
+	return content
+}

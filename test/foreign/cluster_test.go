@@ -1,0 +1,111 @@
+package foreign
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+
+	"paxos/client"
+	"paxos/internal/local"
+	"paxos/paxos"
+	"paxos/test/ports"
+	"paxos/test/testutil"
+)
+
+// patience is how long a test waits for a process.
+const patience = 2 * time.Minute
+
+func patient(t *testing.T) context.Context {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+func dataDir(t *testing.T) string {
+	t.Helper()
+	dir, err := os.MkdirTemp(os.Getenv("PAXOS_TEST_DIR"), "paxos-foreign-")
+	testutil.Must(t, err)
+	t.Cleanup(func() { testutil.Must(t, os.RemoveAll(dir)) })
+	return dir
+}
+
+// startCluster starts a local cluster, which ends with the test. It fails unless the client services themselves have
+// the ports of their front ends: no test may write to a stranger who has one.
+func startCluster(t *testing.T, o local.Options) *local.Cluster {
+	t.Helper()
+	o.Dir, o.Program, o.Attached = dataDir(t), []string{program(t, "paxosctl"), "node"}, true
+	o.AcceptorArgs = []string{"--allow-unsafe-filesystem"}
+	c, err := local.New(o)
+	testutil.Must(t, err)
+	var ids []paxos.NodeID
+	for _, n := range c.Nodes() {
+		ids = append(ids, n.ID)
+	}
+	t.Cleanup(func() { testutil.Must(t, c.Kill(ids...)) })
+	ctx := patient(t)
+	testutil.Must(t, c.Start(ids...))
+	testutil.Must(t, c.WaitAnswering(ctx, nil))
+	_, err = c.Initialise(ctx, nil)
+	testutil.Must(t, err)
+	_, err = c.WaitReady(ctx, nil)
+	testutil.Must(t, err)
+	c.WaitVersion(ctx)
+	for _, n := range c.Of(paxos.ClientRole) {
+		requireListeners(t, c, n.ID, n.Etcd, n.Consul)
+	}
+	return c
+}
+
+func requireListeners(t *testing.T, c *local.Cluster, id paxos.NodeID, etcd, consul string) {
+	t.Helper()
+	health, err := c.Health(patient(t), id)
+	testutil.Must(t, err)
+	open := map[client.Listener]bool{}
+	for _, l := range health.Listeners {
+		open[l] = true
+	}
+	if !open[client.Listener{API: "etcd", Address: etcd}] || !open[client.Listener{API: "consul", Address: consul}] {
+		t.Fatalf("%s must have %s and %s, and has %+v: stop whoever has them", id, etcd, consul, health.Listeners)
+	}
+}
+
+func connect(t *testing.T, endpoints ...string) *clientv3.Client {
+	t.Helper()
+	c, err := clientv3.New(clientv3.Config{Endpoints: endpoints, Logger: zap.NewNop()})
+	testutil.Must(t, err)
+	t.Cleanup(func() { testutil.Must(t, c.Close()) })
+	return c
+}
+
+// startEtcd starts a real etcd on a data directory, and gives its address. It ends with the test.
+func startEtcd(t *testing.T, data string) string {
+	t.Helper()
+	address, peer := ports.Free(t), "http://"+ports.Free(t)
+	cmd := exec.Command(program(t, "etcd"), "--name", "client1", "--data-dir", data, "--unsafe-no-fsync",
+		"--listen-client-urls", "http://"+address, "--advertise-client-urls", "http://"+address,
+		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "client1="+peer)
+	log, err := os.Create(filepath.Join(t.TempDir(), "etcd.log"))
+	testutil.Must(t, err)
+	cmd.Env, cmd.Stderr = []string{}, log
+	testutil.Must(t, local.Spawn(cmd))
+	t.Cleanup(func() {
+		testutil.Must(t, cmd.Process.Kill(), log.Close())
+		_ = cmd.Wait() // it was killed
+	})
+	c, ctx := connect(t, address), patient(t)
+	for ; ; time.Sleep(50 * time.Millisecond) { // it tells the version of its storage a moment after it answers
+		status, err := c.Status(ctx, address)
+		if err != nil {
+			t.Fatalf("etcd does not answer: %v\n%s", err, lastLines(string(readFile(t, log.Name()))))
+		}
+		if status.Leader != 0 && status.StorageVersion != "" {
+			return address
+		}
+	}
+}

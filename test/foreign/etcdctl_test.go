@@ -1,0 +1,236 @@
+package foreign
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"paxos/internal/local"
+	"paxos/paxos"
+	"paxos/test/ports"
+	"paxos/test/testutil"
+)
+
+// side is a server as etcdctl sees it.
+type side struct {
+	etcdctl, address string
+	lease            string      // the one that was granted last
+	running          []*exec.Cmd // the newest last
+}
+
+func (s *side) command(t *testing.T, line string) *exec.Cmd {
+	line, input, _ := strings.Cut(line, " <<< ")
+	args := []string{"--endpoints", s.address, "--command-timeout", "30s", "--dial-timeout", "30s"}
+	for word := range strings.FieldsSeq(line) {
+		args = append(args, strings.NewReplacer(`""`, "", "LEASE", s.lease).Replace(word))
+	}
+	cmd := exec.CommandContext(patient(t), s.etcdctl, args...)
+	cmd.Env, cmd.Stdin = []string{}, strings.NewReader(strings.ReplaceAll(input, "|", "\n"))
+	return cmd
+}
+
+var (
+	granted    = regexp.MustCompile(`^lease (\w+) granted`)
+	background = regexp.MustCompile(`^(\d)& (.*)`)
+)
+
+// play does what a line of testdata/etcdctl.txt says. It gives the output, and the exit code.
+func (s *side) play(t *testing.T, line string) (string, int) {
+	t.Helper()
+	if line == "end" {
+		cmd := s.running[len(s.running)-1]
+		s.running = s.running[:len(s.running)-1]
+		testutil.Must(t, cmd.Process.Signal(os.Interrupt))
+		_ = cmd.Wait() // some verbs end by the signal, others take it
+		return "", 0
+	}
+	if m := background.FindStringSubmatch(line); m != nil {
+		cmd := s.command(t, m[2])
+		out, err := cmd.StdoutPipe()
+		testutil.Must(t, err)
+		testutil.Must(t, cmd.Start())
+		s.running = append(s.running, cmd)
+		return firstLines(out, int(m[1][0]-'0'))
+	}
+	cmd := s.command(t, line)
+	out, err := cmd.CombinedOutput()
+	if cmd.ProcessState == nil {
+		t.Fatal(err)
+	}
+	if m := granted.FindSubmatch(out); m != nil {
+		s.lease = string(m[1])
+	}
+	return string(out), cmd.ProcessState.ExitCode()
+}
+
+// firstLines reads n lines, and gives how many are missing.
+func firstLines(from io.Reader, n int) (text string, missing int) {
+	for lines := bufio.NewScanner(from); n > 0 && lines.Scan(); n-- {
+		text += lines.Text() + "\n"
+	}
+	return text, n
+}
+
+// masks hide what two real etcds need not agree on: addresses, ids, times, and the state of their logs and files.
+var masks = []struct {
+	verbs, what *regexp.Regexp
+	with        string
+}{
+	{re(``), re(`(?m)^\{"level".*\n`), ""}, // the client's log
+	{re(``), re(`127\.0\.0\.1:\d+`), "ADDRESS"},
+	{re(``), re(`(?i)("(cluster_?id|member_?id|raft_?term)" ?: ?)\d+`), "${1}N"},
+	{re(`^(\d& )?(lease|member|endpoint status)`), re(`\b[0-9a-f]{13,16}\b`), "ID"},
+	{re(`lock|elect`), re(`(mutex|election)/[0-9a-f]+`), "$1/ID"},
+	{re(`^(endpoint health|defrag)`), re(`took (= )?\S+`), "took TIME"},
+	{re(`^lease timetolive`), re(`remaining\((5\d\d|600)s\)`), "remaining(TIME)"},
+	{re(`^auth status`), re(`AuthRevision: \d+`), "AuthRevision: N"},
+	{re(`^endpoint hashkv`), re(`(ADDRESS, )\d+`), "${1}HASH"},
+	{re(`-w table`), re(`[-─]+| +`), ""}, // the widths of columns
+	{re(`^endpoint status`), re(`[\d.]+ ?[kMG]?B|\d+%`), "SIZE"},
+	{re(`^endpoint status`), re(`(false)([,|│] ?\d+){3}`), "$1 TERM INDEX APPLIED"},
+}
+
+func re(expression string) *regexp.Regexp { return regexp.MustCompile(expression) }
+
+func mask(line, output string) string {
+	for _, m := range masks {
+		if m.verbs.MatchString(line) {
+			output = m.what.ReplaceAllString(output, m.with)
+		}
+	}
+	return output
+}
+
+func TestEtcdctl(t *testing.T) {
+	offset, err := ports.FreeOffset(7000, 140, 3)
+	testutil.Must(t, err)
+	cluster := startCluster(t, local.Options{PortOffset: offset, Clients: 1}) // one member, as etcd has
+	etcdctl := program(t, "etcdctl")
+	ours := &side{etcdctl: etcdctl, address: cluster.Of(paxos.ClientRole)[0].Etcd}
+	theirs := &side{etcdctl: etcdctl, address: startEtcd(t, filepath.Join(dataDir(t), "etcd"))}
+	t.Run("outputs", func(t *testing.T) { compareOutputs(t, theirs, ours) })
+	t.Run("refused", func(t *testing.T) { refusedVerbs(t, ours) })
+	t.Run("make-mirror", func(t *testing.T) { makeMirror(t, theirs, ours) })
+	t.Run("snapshot", func(t *testing.T) { restoreSnapshot(t, theirs, ours) })
+	if !testing.Short() {
+		t.Run("check perf", func(t *testing.T) { checkPerf(t, ours) })
+	}
+}
+
+func compareOutputs(t *testing.T, theirs, ours *side) {
+	equal := 0
+	for line := range strings.Lines(string(readFile(t, "testdata/etcdctl.txt"))) {
+		line, fails := strings.CutPrefix(strings.TrimSpace(line), "! ")
+		if line == "" || line[0] == '#' {
+			continue
+		}
+		want, wantCode := theirs.play(t, line)
+		got, gotCode := ours.play(t, line)
+		switch diff := cmp.Diff(mask(line, want), mask(line, got)); {
+		case fails != (wantCode != 0):
+			t.Errorf("%s: the script is wrong, since etcd ends with %d:\n%s", line, wantCode, want)
+		case diff != "" || gotCode != wantCode:
+			t.Errorf("%s: etcd (-) ends with %d, ours (+) with %d:\n%s", line, wantCode, gotCode, diff)
+		case line != "end":
+			equal++
+		}
+	}
+	t.Logf("%d commands have equal outputs", equal)
+}
+
+func refusedVerbs(t *testing.T, ours *side) {
+	members, _ := ours.play(t, "member list")
+	id, _, _ := strings.Cut(members, ",")
+	peer := " --peer-urls http://" + ports.Closed(t)
+	for line, method := range map[string]string{
+		"member add new" + peer:      "MemberAdd",
+		"member remove " + id:        "MemberRemove",
+		"member update " + id + peer: "MemberUpdate",
+		"member promote " + id:       "MemberPromote",
+		"move-leader " + id:          "MoveLeader",
+		"downgrade validate 3.6":     "Downgrade",
+	} {
+		out, code := ours.play(t, line)
+		if out = mask(line, out); code == 0 || !strings.Contains(out, "Unimplemented") || !strings.Contains(out, method) {
+			t.Errorf("%s ends with %d, and must be refused as %s:\n%s", line, code, method, out)
+		}
+	}
+}
+
+// contents gives the keys with a prefix, and their values.
+func contents(t *testing.T, c *clientv3.Client, prefix string) (list []string) {
+	got, err := c.Get(patient(t), prefix, clientv3.WithPrefix())
+	testutil.Must(t, err)
+	for _, kv := range got.Kvs {
+		list = append(list, fmt.Sprintf("%q=%q", kv.Key, kv.Value))
+	}
+	return list
+}
+
+func makeMirror(t *testing.T, theirs, ours *side) {
+	const prefix = "moved/"
+	from, to := connect(t, theirs.address), connect(t, ours.address)
+	write := func(op clientv3.Op) {
+		_, err := from.Do(patient(t), op)
+		testutil.Must(t, err)
+	}
+	mirrored := func() bool { return slices.Equal(contents(t, from, prefix), contents(t, to, prefix)) }
+	for i := range 50 {
+		write(clientv3.OpPut(prefix+strconv.Itoa(i), strings.Repeat("v", i)))
+	}
+	write(clientv3.OpPut(prefix+"\x00\xff", "\xfe"))
+	theirs.play(t, "0& make-mirror --prefix "+prefix+" "+ours.address)
+	defer theirs.play(t, "end")
+	testutil.Until(t, "the keys are copied", mirrored)
+	write(clientv3.OpDelete(prefix+"1", clientv3.WithPrefix()))
+	write(clientv3.OpPut(prefix+"2", "changed"))
+	testutil.Until(t, "the changes are copied", mirrored)
+}
+
+// restoreSnapshot takes the way out: a real etcd must have our keys with their revisions, and our leases.
+func restoreSnapshot(t *testing.T, theirs, ours *side) {
+	dir := dataDir(t)
+	file, data := filepath.Join(dir, "snapshot"), filepath.Join(dir, "restored")
+	var saved []string
+	for _, s := range []*side{theirs, ours} { // ours is the file that stays
+		s.play(t, "lease grant 600")
+		s.play(t, "put leased 1 --lease LEASE")
+		out, code := s.play(t, "snapshot save "+file)
+		saved = append(saved, fmt.Sprint(code, " ", mask("snapshot", out)))
+	}
+	if saved[0] != saved[1] || saved[0][0] != '0' {
+		t.Fatalf("snapshot save at etcd: %s\nat ours: %s", saved[0], saved[1])
+	}
+	etcdutl := program(t, "etcdutl")
+	output(t, etcdutl, "snapshot", "status", file)
+	output(t, etcdutl, "snapshot", "restore", file, "--data-dir", data, "--name", "client1",
+		"--initial-cluster", "client1=http://127.0.0.1:1", "--initial-advertise-peer-urls", "http://127.0.0.1:1")
+	restored := &side{etcdctl: ours.etcdctl, address: startEtcd(t, data), lease: ours.lease}
+	for _, line := range []string{`get "" --prefix -w json`, "lease timetolive LEASE --keys", "put next 1 -w json"} {
+		want, code := ours.play(t, line)
+		got, _ := restored.play(t, line)
+		if diff := cmp.Diff(mask(line, want), mask(line, got)); diff != "" || code != 0 {
+			t.Errorf("%s ends with %d at ours (-), and differs at the restored etcd (+):\n%s", line, code, diff)
+		}
+	}
+}
+
+// checkPerf has etcdctl write binary keys for a minute, and judge the rate and the latencies.
+func checkPerf(t *testing.T, ours *side) {
+	out, code := ours.play(t, "check perf")
+	verdicts := re(`(PASS|FAIL).*`).FindAllString(out, -1)
+	if t.Logf("%q", verdicts); code != 0 || !slices.Contains(verdicts, "PASS") {
+		t.Errorf("it ends with %d:\n%s", code, out[max(0, len(out)-1000):])
+	}
+}

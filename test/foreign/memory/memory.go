@@ -1,0 +1,176 @@
+// Package memory gives foreign tests what they take for a cluster of etcd: several front ends over one store in memory.
+//
+// It is no cluster: nothing is replicated, and a member that stops loses only its connections and watchers. While no
+// majority of the members runs, they know of no leader and refuse linearizable reads, but take writes.
+package memory
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"paxos/internal/edge"
+	"paxos/internal/edge/edgetest"
+	"paxos/internal/edge/etcd"
+	"paxos/internal/metrics"
+	"paxos/internal/store"
+	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
+	"paxos/paxos"
+	"paxos/test/ports"
+	"paxos/test/testutil"
+)
+
+// Cluster is the members of one store.
+type Cluster struct {
+	Members []*Member
+
+	t             testing.TB
+	node          *edgetest.Node
+	progressEvery time.Duration
+}
+
+// Member is a front end, which keeps its address when it starts again.
+type Member struct {
+	Address string
+
+	cluster *Cluster
+	id      paxos.NodeID
+	runs    atomic.Bool
+
+	mu     sync.Mutex
+	server *etcd.Server
+	served chan struct{} // closed when server has ended
+}
+
+// New starts members over an empty store, which end with the test. If progressEvery is 0, it is the product's.
+func New(t testing.TB, size int, progressEvery time.Duration) *Cluster {
+	c := &Cluster{t: t, node: edgetest.New(t), progressEvery: progressEvery}
+	for i := range size {
+		id := paxos.NodeID(fmt.Sprint("client", i+1))
+		c.Members = append(c.Members, &Member{Address: ports.Free(t), cluster: c, id: id})
+	}
+	t.Cleanup(c.Stop)
+	for _, m := range c.Members {
+		testutil.Must(t, m.Start())
+	}
+	return c
+}
+
+// Stop stops all members.
+func (c *Cluster) Stop() {
+	for _, m := range c.Members {
+		m.Stop()
+	}
+}
+
+// Leader gives the index of the member that is named as the leader while there is one.
+func (c *Cluster) Leader() int {
+	return slices.IndexFunc(c.Members, func(m *Member) bool { return m.runs.Load() })
+}
+
+func (c *Cluster) status() *edge.Status {
+	now := *c.node.Status()
+	now.Members = nil
+	for _, m := range c.Members {
+		if m.runs.Load() {
+			now.Members = append(now.Members, edge.Member{ID: m.id, URL: m.URL()})
+		}
+	}
+	if len(now.Members) <= len(c.Members)/2 {
+		now.Leader = ""
+	}
+	return &now
+}
+
+// Query implements query.Source.
+func (c *Cluster) Query(ctx context.Context, r store.Read, q *query.Query) (query.Answer, error) {
+	if r.Consistency != store.Session && c.status().Leader == "" {
+		return query.Answer{}, &store.Error{Code: store.NoQuorum, Detail: "no majority of the members runs"}
+	}
+	return c.node.Store.Source.Query(ctx, r, q)
+}
+
+// URL is the member's endpoint.
+func (m *Member) URL() string { return "http://" + m.Address }
+
+// Start starts the member, unless it runs.
+func (m *Member) Start() error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.runs.Load() {
+		return nil
+	}
+	c := m.cluster
+	parts, settings, options := *c.node.Parts, *c.node.Settings, c.node.Store.Options
+	settings.ID, options.Source = m.id, c
+	measures := metrics.New(string(m.id), string(paxos.ClientRole))
+	parts.Settings, parts.Store, parts.Status, parts.Metrics = &settings, flat.New(options), c.status, measures.Handler()
+	parts.Requests = measures.Requests(requestsMetric, "Requests.", "seconds", "Their time.")
+	server, err := etcd.New(&parts)
+	if err != nil {
+		return err
+	}
+	server.ProgressEvery = cmp.Or(c.progressEvery, server.ProgressEvery)
+	l, err := net.Listen("tcp", m.Address)
+	if err != nil {
+		return err
+	}
+	served := make(chan struct{})
+	m.server, m.served = server, served
+	m.runs.Store(true)
+	go func() {
+		defer close(served)
+		server.Serve(l)
+	}()
+	return nil
+}
+
+// Stop stops the member, if it runs.
+func (m *Member) Stop() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.runs.Swap(false) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 100*time.Millisecond)
+	defer cancel()
+	m.server.Shutdown(ctx)
+	<-m.served
+}
+
+// Watchers is how many watchers are open at the member.
+func (m *Member) Watchers() int {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.server.Store.Watching()
+}
+
+const requestsMetric = "requests"
+
+// Calls is how many calls the member has answered since it started, of those whose line in its metrics has all words.
+func (m *Member) Calls(words ...string) (sum int) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	page := httptest.NewRecorder()
+	m.server.Metrics.ServeHTTP(page, httptest.NewRequest(http.MethodGet, "/metrics", nil))
+	for line := range strings.Lines(page.Body.String()) {
+		lacks := func(word string) bool { return !strings.Contains(line, word) }
+		if strings.HasPrefix(line, requestsMetric+"{") && !slices.ContainsFunc(words, lacks) {
+			n, err := strconv.Atoi(strings.TrimSpace(line[strings.LastIndex(line, " "):]))
+			testutil.Must(m.cluster.t, err)
+			sum += n
+		}
+	}
+	return sum
+}

@@ -1,0 +1,213 @@
+//go:build linux
+
+package foreign
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/tests/v3/robustness/client"
+	"go.etcd.io/etcd/tests/v3/robustness/identity"
+	"go.etcd.io/etcd/tests/v3/robustness/model"
+	"go.etcd.io/etcd/tests/v3/robustness/report"
+	"go.etcd.io/etcd/tests/v3/robustness/traffic"
+	"go.etcd.io/etcd/tests/v3/robustness/validate"
+	"go.uber.org/zap"
+	"go.uber.org/zap/zaptest"
+	"golang.org/x/time/rate"
+
+	"paxos/paxos"
+	"paxos/test/chaos"
+	"paxos/test/testutil"
+)
+
+func TestRobustness(t *testing.T) {
+	// etcd's 200 ms suit one fault in a run. Here they would leave so many writes of unknown fate that no checker ends.
+	traffic.RequestTimeout = 10 * time.Second
+	type scenario struct {
+		name    string
+		traffic traffic.Traffic
+		faults  []string
+	}
+	scenarios, phase := []scenario{
+		{"EtcdPutDeleteLease", traffic.EtcdPutDeleteLease, []string{"kill", "pause", "cut"}},
+		{"EtcdPut", traffic.EtcdPut, chaos.Faults},
+		{"Kubernetes", traffic.Kubernetes, chaos.Faults},
+		{"KubernetesCreateDelete", traffic.KubernetesCreateDelete, []string{"kill", "stop", "cut"}},
+	}, 6*time.Second
+	if testing.Short() {
+		scenarios, phase = []scenario{{"Kubernetes", traffic.Kubernetes, []string{"kill", "pause"}}}, 4*time.Second
+	}
+	for _, s := range scenarios {
+		t.Run(s.name, func(t *testing.T) {
+			dir, err := os.MkdirTemp(os.Getenv("PAXOS_TEST_DIR"), "paxos-chaos-")
+			testutil.Must(t, err)
+			possible, why := chaos.Possible(dir)
+			if slices.ContainsFunc(s.faults, func(f string) bool { return !slices.Contains(possible, f) }) {
+				t.Fatalf("of the faults %q only %q are possible here: %v", s.faults, possible, why)
+			}
+			result, err := chaos.Run(t.Context(), chaos.Options{
+				Program: program(t, "paxosctl"),
+				Dir:     dir,
+				Seed:    testutil.Seed(t),
+				Phase:   phase,
+				Faults:  s.faults,
+				Guest:   &guest{t: t, traffic: s.traffic, log: zaptest.NewLogger(t, zaptest.Level(zap.ErrorLevel))},
+				Tell:    t.Logf,
+			})
+			if err != nil || len(result.Wrong) > 0 {
+				t.Fatalf("%v %q", err, result.Wrong)
+			}
+			t.Logf("%d faults", result.Sums["faults"])
+			testutil.Must(t, os.RemoveAll(dir))
+		})
+	}
+}
+
+// guest is etcd's traffic and validators, as a chaos.Guest.
+type guest struct {
+	t       *testing.T
+	traffic traffic.Traffic
+	log     *zap.Logger
+
+	endpoints    []string
+	callers      *client.ClientSet
+	watchers     *client.ClientSet // one at each endpoint, of all keys, for the whole run
+	finish       chan struct{}
+	working      sync.WaitGroup
+	lastRevision chan int64 // up to which the watchers go on
+	watched      chan error
+}
+
+// Begin implements chaos.Guest.
+func (g *guest) Begin(ctx context.Context, endpoints []string, succeeded func(reads, writes int64)) error {
+	ids, now := identity.NewIDProvider(), time.Now()
+	g.endpoints, g.callers, g.watchers = endpoints, client.NewSet(ids, now), client.NewSet(ids, now)
+	g.finish, g.lastRevision, g.watched = make(chan struct{}), make(chan int64, 1), make(chan error, 1)
+	if err := traffic.CheckEmptyDatabaseAtStart(ctx, g.log, endpoints, g.callers); err != nil {
+		return err
+	}
+	go func() {
+		g.watched <- client.CollectClusterWatchEvents(ctx, client.CollectClusterWatchEventsParam{
+			Lg: g.log, Endpoints: endpoints, MaxRevisionChan: g.lastRevision, ClientSet: g.watchers})
+	}()
+	probe := connect(g.t, endpoints...)
+	g.working.Go(func() { g.follow(ctx, probe, succeeded) })
+	load := traffic.KeyValueMedium
+	calls := traffic.RunTrafficLoopParam{
+		QPSLimiter:                         rate.NewLimiter(rate.Limit(load.MaximalQPS), load.BurstableQPS),
+		IDs:                                ids,
+		LeaseIDStorage:                     identity.NewLeaseIDStorage(),
+		NonUniqueRequestConcurrencyLimiter: traffic.NewConcurrencyLimiter(load.MaxNonUniqueRequestConcurrency),
+		KeyStore:                           traffic.NewKeyStore(10, "key"),
+		Storage:                            traffic.NewKubernetesStorage(),
+		Finish:                             g.finish,
+	}
+	watches := traffic.RunWatchLoopParam{
+		Config:     traffic.WatchDefault,
+		QPSLimiter: calls.QPSLimiter,
+		KeyStore:   calls.KeyStore,
+		Storage:    calls.Storage,
+		Finish:     g.finish,
+		Logger:     g.log,
+	}
+	compactions := traffic.RunCompactLoopParam{Period: traffic.CompactionDefault.Period, Finish: g.finish}
+	return errors.Join(
+		traffic.SimulateKeyValueTraffic(ctx, &g.working, &load, endpoints, g.callers, g.traffic, calls),
+		traffic.SimulateWatchTraffic(ctx, &g.working, &watches.Config, endpoints, g.callers, g.traffic, watches),
+		traffic.SimulateCompactionTraffic(ctx, &g.working, &traffic.CompactionDefault, endpoints, g.callers, g.traffic,
+			compactions))
+}
+
+// follow tells of its own reads, and of the writes that their revisions show: etcd's traffic tells nothing meanwhile.
+func (g *guest) follow(ctx context.Context, c *clientv3.Client, succeeded func(reads, writes int64)) {
+	ticker := time.NewTicker(25 * time.Millisecond)
+	defer ticker.Stop()
+	for revision := int64(1); ; {
+		select {
+		case <-g.finish:
+			return
+		case <-ticker.C:
+		}
+		if got, err := c.Get(ctx, "none"); err == nil {
+			succeeded(1, got.Header.Revision-revision)
+			revision = got.Header.Revision
+		}
+	}
+}
+
+// End implements chaos.Guest. The validators need a last write that has succeeded.
+func (g *guest) End(ctx context.Context) error {
+	close(g.finish)
+	g.working.Wait()
+	defer close(g.lastRevision)
+	c, err := g.callers.NewClient(g.endpoints)
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	last, err := c.Put(ctx, "last", "true")
+	if err != nil {
+		return fmt.Errorf("the last write: %w", err)
+	}
+	g.lastRevision <- last.Header.Revision
+	select {
+	case err := <-g.watched:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("a watcher does not get to revision %d: %w", last.Header.Revision, ctx.Err())
+	}
+}
+
+// Judge implements chaos.Guest.
+func (g *guest) Judge(log []paxos.Entry) error {
+	persisted, err := persistedRequests(log)
+	if err != nil {
+		return err
+	}
+	reports := slices.Concat(g.callers.Reports(), g.watchers.Reports())
+	judge := func(log *zap.Logger) validate.RobustnessResult {
+		config := validate.Config{ExpectRevisionUnique: g.traffic.ExpectUniqueRevision()}
+		return validate.ValidateAndReturnVisualize(log, config, reports, persisted, 3*time.Minute)
+	}
+	calls := traffic.CalculateStats(reports, 0, time.Hour)
+	watches := traffic.CalculateWatchStats(reports, 0, time.Hour)
+	result := judge(g.log)
+	g.t.Logf("judged: %d calls that succeeded and %d that failed, %d requests in the log, %d watches with %d events "+
+		"and %d notices of progress; linearizable: %v, watches: %v, reads of old revisions: %v", calls.Successes,
+		calls.Failures, len(persisted), watches.Requests, watches.Events, watches.ProgressNotifies,
+		result.Linearization.Result, result.Watch, result.Serializable)
+	for _, r := range []validate.Result{result.Linearization.Result, result.Watch, result.Serializable} {
+		if r.Status != validate.Success {
+			return errors.Join(errors.New("not all validators have agreed"), result.Error())
+		}
+	}
+	if !loseEvents(reports) || judge(zap.NewNop()).Watch.Status != validate.Failure {
+		return errors.New("the validators do not notice events that are taken out of a watch")
+	}
+	return nil
+}
+
+// loseEvents takes a response out of the middle of a watch, and reports whether there was one.
+func loseEvents(reports []report.ClientReport) bool {
+	isEmpty := func(r model.WatchResponse) bool { return len(r.Events) == 0 }
+	for _, r := range reports {
+		for i := range r.Watch {
+			w := &r.Watch[i]
+			if full := slices.DeleteFunc(slices.Clone(w.Responses), isEmpty); len(full) >= 3 {
+				w.Responses = slices.Delete(full, 1, 2)
+				return true
+			}
+		}
+	}
+	return false
+}

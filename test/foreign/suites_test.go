@@ -1,0 +1,234 @@
+package foreign
+
+import (
+	"cmp"
+	"flag"
+	"os"
+	"os/exec"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"golang.org/x/sync/errgroup"
+)
+
+var only = flag.String("only", "", "of the foreign suites, run only the tests that this expression matches")
+
+var (
+	etcdTests = module{path: "go.etcd.io/etcd/tests/v3", name: "etcd", removed: []string{
+		"framework/integration/config.go", "framework/integration/integration.go",
+		"integration/clientv3/cluster_test.go", "integration/clientv3/maintenance_test.go",
+		"integration/clientv3/metrics_test.go", "integration/clientv3/ordering_kv_test.go",
+		"integration/clientv3/ordering_util_test.go", "integration/clientv3/watch/v3_watch_restore_test.go",
+	}}
+	apiserver = module{path: "k8s.io/apiserver", name: "apiserver"}
+)
+
+// suite is foreign packages whose tests are counted together.
+type suite struct {
+	name     string
+	module   module
+	packages []string
+	// atOnce is how many processes run at a time. Most of etcd's tests only wait.
+	atOnce int
+	// together has one process run all tests of a package, since some depend on those before. Else each has its own.
+	together bool
+	// The short form runs the tests of shortPackages that match short.
+	shortPackages []string
+	short         string
+	// leastPercent of the tests must pass, of all but those that skip themselves.
+	leastPercent int
+}
+
+const clientTests = "integration/clientv3"
+
+var suites = []suite{{
+	name:   "clientv3",
+	module: etcdTests,
+	packages: []string{clientTests, clientTests + "/watch", clientTests + "/lease", clientTests + "/concurrency",
+		clientTests + "/naming", clientTests + "/experimental/recipes"},
+	atOnce:        8,
+	shortPackages: []string{clientTests, clientTests + "/watch", clientTests + "/concurrency"},
+	leastPercent:  95,
+}, {
+	name:          "common",
+	module:        etcdTests,
+	packages:      []string{"common"},
+	atOnce:        3,
+	shortPackages: []string{"common"},
+	short:         "^Test(Lease|Role|User|Txn|Compact|Endpoint|AuthEnable|AuthDisable|AuthTxn|AuthWatch)",
+}, {
+	name:         "apiserver",
+	module:       apiserver,
+	packages:     []string{"pkg/storage/etcd3", "pkg/storage/cacher"},
+	atOnce:       2,
+	together:     true,
+	leastPercent: 100,
+}}
+
+// job is one process of a foreign test program.
+type job struct {
+	program, dir string
+	flags, tests []string
+
+	output string
+	err    error
+}
+
+func TestSuites(t *testing.T) {
+	for _, s := range suites {
+		if !testing.Short() {
+			s.short = ""
+		} else if s.packages = s.shortPackages; len(s.packages) == 0 {
+			continue
+		}
+		t.Run(s.name, s.run)
+	}
+}
+
+func (s suite) run(t *testing.T) {
+	leftOut := s.leftOut(t)
+	jobs := s.jobs(t, leftOut)
+	var running errgroup.Group
+	running.SetLimit(s.atOnce)
+	for _, j := range jobs {
+		running.Go(func() error {
+			j.run(t)
+			return nil
+		})
+	}
+	_ = running.Wait() // each job keeps its error
+	verdicts := map[string][]string{}
+	for _, j := range jobs {
+		for _, test := range j.tests {
+			verdict := j.judge(t, test)
+			verdicts[verdict] = append(verdicts[verdict], test)
+		}
+		if j.err != nil && !strings.Contains(j.output, "--- FAIL") {
+			t.Errorf("%s ends with %v:\n%s", j.tests[0], j.err, lastLines(j.output))
+		}
+	}
+	passed, failed, skipped := len(verdicts["PASS"]), len(verdicts["FAIL"]), len(verdicts["SKIP"])
+	if testing.Short() || *only != "" {
+		leftOut = nil
+	}
+	t.Logf("%s: %d of %d passed, %d failed, %d left out, %d skip themselves %v", s.name, passed,
+		passed+failed+skipped+len(leftOut), failed, len(leftOut), skipped, verdicts["SKIP"])
+	if passed == 0 || 100*passed < s.leastPercent*(passed+failed+len(leftOut)) {
+		t.Errorf("too few passed: it must be %d %%, and one at least", s.leastPercent)
+	}
+}
+
+// leftOut reads the names of the suite's tests in left-out.txt.
+func (s suite) leftOut(t *testing.T) (tests []string) {
+	for line := range strings.Lines(string(readFile(t, "left-out.txt"))) {
+		if words := strings.Fields(line); len(words) > 0 && words[0] == s.name {
+			if len(words) < 3 {
+				t.Fatalf("left-out.txt gives no reason: %s", line)
+			}
+			tests = append(tests, words[1])
+		}
+	}
+	return tests
+}
+
+// jobs builds the test programs, and divides their tests.
+func (s suite) jobs(t *testing.T, leftOut []string) (jobs []*job) {
+	dir, modFile := s.module.prepare(t)
+	bin := cacheDir(t, "bin")
+	build := []string{"test", "-c", "-vet=off", noDebugInfo, "-mod=mod", "-modfile", modFile, "-o", bin + "/"}
+	for _, p := range s.packages {
+		build = append(build, path.Join(s.module.path, p))
+	}
+	output(t, "go", build...)
+	var flags []string
+	if s.name == "common" {
+		flags = []string{"-bin-dir", filepath.Dir(program(t, "etcdctl"))}
+	}
+	wanted := regexp.MustCompile(cmp.Or(*only, s.short))
+	for _, p := range s.packages {
+		whole := job{program: filepath.Join(bin, path.Base(p)+".test"), dir: filepath.Join(dir, p), flags: flags}
+		for _, test := range whole.list(t) {
+			if wanted.MatchString(test) && !slices.Contains(leftOut, test) {
+				whole.tests = append(whole.tests, test)
+			}
+		}
+		size := 1
+		if s.together {
+			size = max(1, len(whole.tests))
+		}
+		for tests := range slices.Chunk(whole.tests, size) {
+			part := whole
+			part.tests = tests
+			jobs = append(jobs, &part)
+		}
+	}
+	return jobs
+}
+
+func (j *job) list(t *testing.T) []string {
+	cmd := exec.CommandContext(t.Context(), j.program, "-test.list", "^(Test|Example)")
+	cmd.Dir = j.dir
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("%s lists no tests: %v\n%s", j.program, err, out)
+	}
+	return strings.Fields(string(out))
+}
+
+func (j *job) run(t *testing.T) {
+	timeout := "-test.timeout=3m"
+	if len(j.tests) > 1 {
+		timeout = "-test.timeout=20m"
+	}
+	args := append([]string{"-test.v", timeout, "-test.run", "^(" + strings.Join(j.tests, "|") + ")$"}, j.flags...)
+	cmd := exec.CommandContext(t.Context(), j.program, args...)
+	// Without a variable of the user's, etcdctl and the clients ask only the addresses that the test gives them.
+	cmd.Dir, cmd.Env = j.dir, []string{"TMPDIR=" + os.TempDir()}
+	out, err := cmd.CombinedOutput()
+	j.output, j.err = string(out), err
+}
+
+// verdict gives PASS, SKIP or FAIL.
+func (j *job) verdict(test string) string {
+	for _, verdict := range []string{"PASS", "SKIP"} {
+		if strings.Contains(j.output, "--- "+verdict+": "+test+" (") {
+			return verdict
+		}
+	}
+	return "FAIL"
+}
+
+// judge gives the verdict on a test. Many allow the server only some milliseconds, which the tests beside them may
+// take: so one that fails is run again, alone, and both results are told.
+func (j *job) judge(t *testing.T, test string) string {
+	if verdict := j.verdict(test); verdict != "FAIL" {
+		return verdict
+	}
+	alone := *j
+	alone.tests = []string{test}
+	alone.run(t)
+	if alone.err != nil {
+		t.Errorf("%s fails, also alone:\n%s", test, lastLines(alone.output))
+		return "FAIL"
+	}
+	own, _, _ := strings.Cut(j.output, "--- FAIL: "+test+" (")
+	t.Logf("%s passed only at the second try. The first one said:\n%s", test, lastLines(own))
+	return alone.verdict(test)
+}
+
+var noise = regexp.MustCompile(`^\s*(=== |--- (PASS|SKIP))`)
+
+// lastLines shortens the output of a foreign test.
+func lastLines(output string) string {
+	output, _, _ = strings.Cut(output, "\ngoroutine ")
+	lines := slices.DeleteFunc(strings.Split(output, "\n"), noise.MatchString)
+	lines = lines[max(0, len(lines)-40):]
+	for i, line := range lines {
+		lines[i] = line[:min(len(line), 400)]
+	}
+	return strings.Join(lines, "\n")
+}

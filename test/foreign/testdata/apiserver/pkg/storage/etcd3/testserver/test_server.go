@@ -1,0 +1,34 @@
+// Package testserver takes the place of Kubernetes' own: its server is our front end.
+package testserver
+
+import (
+	"testing"
+	"time"
+
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/kubernetes"
+	"go.etcd.io/etcd/server/v3/embed"
+	"go.uber.org/zap"
+	storagetesting "k8s.io/apiserver/pkg/storage/testing"
+
+	"paxos/test/foreign/memory"
+)
+
+// NewTestConfig gives a configuration, of which only the interval of progress is heeded.
+func NewTestConfig(testing.TB) *embed.Config { return &embed.Config{} }
+
+// RunEtcd gives a client of an empty store. The tests count its reads by the recorders.
+func RunEtcd(t testing.TB, cfg *embed.Config) *kubernetes.Client {
+	var progressEvery time.Duration
+	if cfg != nil {
+		progressEvery = cfg.WatchProgressNotifyInterval
+	}
+	member := memory.New(t, 1, progressEvery).Members[0]
+	c, err := kubernetes.New(clientv3.Config{Endpoints: []string{member.URL()}, Logger: zap.NewNop()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	lists := storagetesting.NewKubernetesRecorder(c.Kubernetes)
+	c.KV, c.Kubernetes = storagetesting.NewKVRecorder(c.KV, lists), lists
+	return c
+}
