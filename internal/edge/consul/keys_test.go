@@ -33,7 +33,8 @@ func TestAnswersHaveConsulsForm(t *testing.T) {
 		index, body string
 	}{
 		{"config/db/host", 200, "2",
-			`[{"LockIndex":0,"Key":"config/db/host","Flags":0,"Value":"bG9jYWxob3N0","CreateIndex":2,"ModifyIndex":2}]`},
+			`[{"LockIndex":0,"Key":"config/db/host","Flags":0,"Value":"bG9jYWxob3N0",` +
+				`"CreateIndex":2,"ModifyIndex":2}]`},
 		{"config/empty?stale&dc=a&token=b&pretty", 200, "3",
 			`[{"LockIndex":0,"Key":"config/empty","Flags":0,"Value":null,"CreateIndex":3,"ModifyIndex":3}]`},
 		{"page?raw&consistent", 200, "4", "<script>"},
@@ -338,7 +339,8 @@ func TestUsersHaveTheirRights(t *testing.T) {
 		method, path, _ := strings.Cut(refused, " ")
 		n.expect(403, "Permission denied", method, "/v1/"+path, "", token...)
 	}
-	n.expect(403, "Permission denied", "PUT", "/v1/txn", `[{"KV":{"Verb":"check-not-exists","Key":"secret"}}]`, token...)
+	n.expect(403, "Permission denied", "PUT", "/v1/txn", `[{"KV":{"Verb":"check-not-exists","Key":"secret"}}]`,
+		token...)
 	app := n.clientWith(api.Config{HttpAuth: &api.HttpBasicAuth{Username: "app", Password: "password"}})
 	lock, err := app.LockKey("app/lock")
 	n.ok(err)
