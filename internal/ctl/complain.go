@@ -2,7 +2,6 @@ package ctl
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -60,9 +59,7 @@ func (a *app) complain(cmd *cobra.Command, args []string, err error) {
 		}
 	}
 	p.Detail, p.Hint = sentence, hint
-	enc := json.NewEncoder(a.Err)
-	enc.SetEscapeHTML(false)
-	_ = enc.Encode(map[string]problem{"error": p})
+	_ = writeJSON(a.Err, map[string]problem{"error": p}, "")
 }
 
 // wantsJSON reports whether JSON was asked for, also by a command line that was

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
@@ -43,7 +44,7 @@ func (a *app) completeKeys(arguments int) cobra.CompletionFunc {
 		if p == nil {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		names := below(ctx, p, typed)
+		names := slices.DeleteFunc(below(ctx, p, typed), func(name string) bool { return !utf8.ValidString(name) })
 		directive := cobra.ShellCompDirectiveNoFileComp
 		if slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, "/") }) {
 			directive |= cobra.ShellCompDirectiveNoSpace

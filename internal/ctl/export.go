@@ -15,6 +15,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/keyfile"
+	"paxos/kv"
 	"paxos/paxos"
 )
 
@@ -30,6 +31,8 @@ type exporting struct {
 	revision  uint64
 	noLeased  bool
 	overwrite bool
+
+	annotations annotations
 }
 
 // exported is the result.
@@ -54,10 +57,11 @@ compacted, the export fails with exit code 3.
 The file takes its name when it is whole, and only you may read it. It replaces an earlier export or
 an empty file; anything else only with --overwrite, and is exit code 4 without.
 
-JSON Lines has a line for each key: {"key":"a","value":"1"}, or value_base64 if the value is no
-text. CSV has the columns key, value and encoding. With the encoding json, cells in quotation marks
-are JSON strings: so is written what a spreadsheet would change, such as 007, a date, or a formula.
-With base64 the value is no text. Excel cuts cells at 32,767 characters.
+JSON Lines has a line for each key: {"key":"a","value":"1"}, with key_base64 or value_base64 for
+what is no text. CSV has the columns key, value and encoding. With the encoding json, cells in
+quotation marks are JSON strings: so is written what a spreadsheet would change, such as 007, a
+date, or a formula. With base64 the value is no text, with base64-both the key is none. Excel cuts
+cells at 32,767 characters.
 
 Keys attached to a lease are written too, and the lease is not: where they are imported, they stay
 until somebody deletes them. What the store alone writes (below values/, locks/ and elections/) is
@@ -195,7 +199,10 @@ func (f *exporting) write(ctx context.Context, p *place, r *exported, out io.Wri
 	if err != nil {
 		return err
 	}
-	opts := []client.ReadOption{fresh, client.AtRevision(f.revision), client.PageSize(exportPage)}
+	opts, err := f.readAnnotations(ctx, p, r, fresh)
+	if err != nil {
+		return err
+	}
 	var shown *progress
 	for page, named := "", false; ; {
 		k, err := asked(f.app, ctx, func(ctx context.Context) (client.Keys, error) {
@@ -210,7 +217,7 @@ func (f *exporting) write(ctx context.Context, p *place, r *exported, out io.Wri
 		}
 		if shown == nil {
 			f.answered()
-			r.Revision = cmp.Or(paxos.Number(f.revision), k.Revision)
+			r.Revision = cmp.Or(r.Revision, paxos.Number(f.revision), k.Revision)
 			shown = f.shows(int(k.Count), isTerminal(out))
 			defer shown.end()
 			opts[0] = client.SessionAfter(k.SessionToken)
@@ -248,9 +255,10 @@ func (f *exporting) leavesOut(key string) bool {
 	})
 }
 
+// add writes keys, each with its annotation.
 func (f *exporting) add(w *keyfile.Writer, r *exported, keys []client.KV) error {
 	for _, k := range keys {
-		if f.leavesOut(k.Key) {
+		if f.leavesOut(k.Key) || !goesByItself(k.Key, k.Lease != nil, f.prefix) {
 			continue
 		}
 		if k.Lease != nil {
@@ -259,12 +267,47 @@ func (f *exporting) add(w *keyfile.Writer, r *exported, keys []client.KV) error 
 				continue
 			}
 		}
-		if err := w.Write(keyfile.Entry{Key: k.Key, Value: k.Text()}); err != nil {
-			return err
+		entries := []keyfile.Entry{{Key: k.Key, Value: k.Text()}}
+		if a, has := f.annotations.of(k.Key, kv.Revision(k.Create)); has {
+			entries = append(entries, keyfile.Entry{Key: a.Key, Value: a.Value})
 		}
-		r.Keys++
+		for _, e := range entries {
+			if err := w.Write(e); err != nil {
+				return err
+			}
+			r.Keys++
+		}
 	}
 	return nil
+}
+
+// readAnnotations reads the lasting annotations of the keys. It gives the options with which the keys are of the same
+// revision.
+func (f *exporting) readAnnotations(ctx context.Context, p *place, r *exported,
+	fresh client.ReadOption) ([]client.ReadOption, error) {
+	opts := []client.ReadOption{fresh, client.AtRevision(f.revision), client.PageSize(exportPage)}
+	f.annotations = annotations{}
+	for page := ""; ; {
+		k, err := asked(f.app, ctx, func(ctx context.Context) (client.Keys, error) {
+			return p.Page(ctx, client.Prefix(lastingPrefix+f.prefix), page, opts...)
+		})
+		if page == "" && errors.Is(err, client.ErrBadRequest) {
+			return opts, nil // releases of version 1 have none, and refuse their prefix
+		}
+		if err != nil {
+			return nil, f.notWhole(r, err)
+		}
+		if page == "" {
+			r.Revision = cmp.Or(paxos.Number(f.revision), k.Revision)
+			opts[0], opts[1] = client.SessionAfter(k.SessionToken), client.AtRevision(uint64(r.Revision))
+		}
+		for _, a := range k.Keys {
+			f.annotations.add(kv.KeyValue{Key: a.Key, Value: a.Text(), Mod: kv.Revision(a.Mod)})
+		}
+		if page = k.Page; page == "" {
+			return opts, nil
+		}
+	}
 }
 
 // asked asks for as long as --timeout says, each time anew.

@@ -192,6 +192,8 @@ func (g *getting) printLines(keys []client.KV) error {
 		switch {
 		case g.output == "ndjson":
 			err = g.printJSON(k, "")
+		case g.output == "value" && g.keysOnly && isTerminal(g.Out):
+			_, err = fmt.Fprintln(g.Out, cell(k.Key))
 		case g.output == "value" && g.keysOnly:
 			_, err = fmt.Fprintln(g.Out, k.Key)
 		case g.output == "value":

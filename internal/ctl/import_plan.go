@@ -10,7 +10,7 @@ import (
 	"io"
 	"iter"
 	"os"
-	"strings"
+	"unicode/utf8"
 
 	"paxos/internal/keyfile"
 	"paxos/kv"
@@ -50,6 +50,7 @@ type importPlan struct {
 	columns                  []string // that are no part of a key
 	sums                     [][sha256.Size]byte
 	longestKey, longestValue keyfile.Entry
+	binaryKey                keyfile.Entry // the first that is not UTF-8, without its value
 }
 
 // name names the import of these keys: the same keys in the same order have the same name.
@@ -130,13 +131,13 @@ func (f *importing) readFile(file *os.File, p *importPlan, yield func(keyfile.En
 		if err != nil {
 			return err
 		}
-		key, wanted := strings.CutPrefix(e.Key, f.prefix)
+		head, rest, wanted := cutPrefix(e.Key, f.prefix)
 		if !wanted {
 			p.left++
 			continue
 		}
 		if f.toPrefixGiven {
-			e.Key = f.toPrefix + key
+			e.Key = head + f.toPrefix + rest
 		}
 		if !yield(e, nil) {
 			return nil
@@ -149,7 +150,7 @@ func (f *importing) blocks(p *importPlan) iter.Seq2[block, error] {
 	return func(yield func(block, error) bool) {
 		var entries []keyfile.Entry
 		size := 0
-		for e, err := range f.source(p) {
+		for e, err := range annotationsLast(f.source(p)) {
 			if err != nil {
 				yield(block{}, err)
 				return
@@ -217,6 +218,9 @@ func (f *importing) planWith(format keyfile.Format, seen map[uint64]int) (*impor
 			if len(e.Value) > len(p.longestValue.Value) {
 				p.longestValue = keyfile.Entry{Value: e.Value, Line: e.Line}
 			}
+			if p.binaryKey.Key == "" && !utf8.ValidString(e.Key) {
+				p.binaryKey = keyfile.Entry{Key: e.Key, Line: e.Line}
+			}
 			last, p.keys = e.Key, p.keys+1
 		}
 		p.sums = append(p.sums, b.sum)
@@ -226,7 +230,7 @@ func (f *importing) planWith(format keyfile.Format, seen map[uint64]int) (*impor
 
 // importable refuses a key that no cluster takes.
 func importable(e keyfile.Entry) error {
-	most := kv.Limits{KeyBytes: 1 << 16, ValueBytes: kv.MaxValue}
+	most := kv.Limits{KeyBytes: 1 << 16, ValueBytes: kv.MaxValue, AnyKeys: true}
 	if err := most.Check(paxos.Command{Session: 1, Sequence: 1,
 		Body: kv.EncodePut(e.Key, []byte(e.Value))}); err != nil {
 		return tooMuchOf(e, err)

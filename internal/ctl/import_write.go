@@ -48,7 +48,7 @@ func (w *importWriter) run(ctx context.Context) error {
 	defer shown.end()
 	g, soon := errgroup.WithContext(ctx)
 	g.SetLimit(importAtOnce)
-	place := 0
+	place, subjects := 0, false // subjects: keys that may have annotations are on their way
 	for b, err := range w.blocks(&importPlan{format: w.plan.format}) {
 		if exitCode(err) == ExitUsage || err == nil && (place >= len(w.plan.sums) || b.sum != w.plan.sums[place]) {
 			err = errFileChanged // the plan has read the same file without a fault
@@ -56,6 +56,14 @@ func (w *importWriter) run(ctx context.Context) error {
 		if err != nil || soon.Err() != nil {
 			return cmp.Or(errors.Join(g.Wait(), err), ctx.Err())
 		}
+		if subjects && isAnnotation(b.entries[len(b.entries)-1].Key) {
+			if err := g.Wait(); err != nil {
+				return err
+			}
+			g, soon = errgroup.WithContext(ctx)
+			g.SetLimit(importAtOnce)
+		}
+		subjects = !isAnnotation(b.entries[0].Key)
 		name := fmt.Sprintf("%s-%d", w.name, place)
 		g.Go(func() error {
 			if soon.Err() != nil {
@@ -89,11 +97,15 @@ func (w *importWriter) run(ctx context.Context) error {
 var errFileChanged = failed(ExitError, "import it again when nobody writes to it",
 	"the file was changed while it was imported")
 
-// tryLimits asks the cluster whether it takes the longest key and the longest value, with conditions that
-// nothing depends on. Only the cluster knows its limits.
+// tryLimits asks the cluster whether it takes the longest key, the longest value and a key that is not UTF-8, with
+// conditions that nothing depends on. Only the cluster knows its limits.
 func (w *importWriter) tryLimits(ctx context.Context) error {
-	key := cmp.Or(w.plan.longestKey.Key, "a")
-	for _, e := range []keyfile.Entry{w.plan.longestKey, w.plan.longestValue} {
+	tried := []keyfile.Entry{w.plan.longestKey, w.plan.longestValue}
+	if w.plan.binaryKey.Key != "" {
+		tried = append(tried, w.plan.binaryKey)
+	}
+	for _, e := range tried {
+		key := cmp.Or(e.Key, w.plan.longestKey.Key, "a")
 		_, err := asked(w.app, ctx, func(ctx context.Context) (client.Written, error) {
 			return w.to.Txn(ctx, client.Txn{If: []client.Condition{client.ValueIs(key, e.Value)}})
 		})

@@ -1,13 +1,17 @@
 package ctl
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"text/tabwriter"
 	"unicode"
 	"unicode/utf8"
+
+	"paxos/client"
 )
 
 // print writes a result to stdout: as JSON, or as the rows that table gives.
@@ -26,12 +30,22 @@ func (a *app) print(v any, table func(row func(cells ...any))) error {
 	return w.Flush()
 }
 
-// printJSON writes one JSON text; nothing is escaped for the sake of HTML.
-func (a *app) printJSON(v any, indent string) error {
-	enc := json.NewEncoder(a.Out)
+func (a *app) printJSON(v any, indent string) error { return writeJSON(a.Out, v, indent) }
+
+// writeJSON writes one JSON text, with keys as REST shows them; nothing is escaped for the sake of HTML.
+func writeJSON(to io.Writer, v any, indent string) error {
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", indent)
-	return enc.Encode(v)
+	if lease, is := v.(client.Lease); is {
+		v = lease.Shown()
+	}
+	if err := enc.Encode(v); err != nil {
+		return err
+	}
+	_, err := to.Write(client.ShownJSON(b.Bytes()))
+	return err
 }
 
 // note writes a line for the person at the terminal to stderr.
@@ -71,7 +85,23 @@ func quoted(text string) string {
 	if plain {
 		return text
 	}
+	if !utf8.ValidString(text) {
+		return escapedWord(text)
+	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// escapedWord is any bytes as a word of bash or zsh, in ASCII.
+func escapedWord(text string) string {
+	word := []byte("$'")
+	for _, c := range []byte(text) {
+		if c < ' ' || c > '~' || c == '\'' || c == '\\' {
+			word = fmt.Appendf(word, `\x%02x`, c)
+		} else {
+			word = append(word, c)
+		}
+	}
+	return string(word) + "'"
 }
 
 func quotedAll(texts []string) []string {

@@ -80,18 +80,26 @@ func (r *restoring) nothing(b *loaded) error {
 		"%s has no key to write that begins with %s", cell(b.name), cell(r.prefix))
 }
 
-// wanted gives the keys that are to be written, in their order.
+// wanted gives the keys that are to be written, with their annotations, in their order.
 func (r *restoring) wanted(state *kv.View, out *rewritten) (keys []kv.KeyValue) {
 	all, _ := state.Range(kv.Range{Span: kv.Prefix(r.prefix)}) // of the present revision, which is there
+	found, _ := state.Range(kv.Range{Span: kv.Prefix(lastingPrefix + r.prefix)})
+	lasting := annotations{}
+	for _, a := range found.KVs {
+		lasting.add(a)
+	}
 	for _, k := range all.KVs {
 		switch {
-		case k.Key < r.from:
+		case k.Key < r.from || !goesByItself(k.Key, k.Lease != 0, r.prefix):
 		case kv.Reserved(k.Key):
 			out.Left++
 		default:
 			keys = append(keys, k)
 			if k.Lease != 0 {
 				out.Leased++
+			}
+			if a, has := lasting.of(k.Key, k.Create); has {
+				keys = append(keys, a)
 			}
 		}
 	}

@@ -24,6 +24,10 @@ func pages(t *testing.T, keys ...client.KV) (at string, requests func() []string
 	var lock sync.Mutex
 	var asked []string
 	at = made(t, func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/kv/"+lastingPrefix) {
+			w.WriteHeader(http.StatusBadRequest) // as a release of version 1 does
+			return
+		}
 		query := r.URL.Query()
 		lock.Lock()
 		defer lock.Unlock()

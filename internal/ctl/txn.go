@@ -145,7 +145,7 @@ func txnOf(in io.Reader, begin func(part int)) (json.RawMessage, error) {
 	if len(txn.If)+len(txn.Then)+len(txn.Else) == 0 {
 		return nil, usage("the transaction is empty")
 	}
-	return json.Marshal(txn)
+	return json.Marshal(txn.Shown())
 }
 
 func (a *app) printTxn(w client.Written) error {

@@ -2,6 +2,7 @@ package ctl
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"strconv"
@@ -57,7 +58,7 @@ COMMAND is run for each change, one after another, with PAXOS_WATCH_REVISION, PA
 PAXOS_WATCH_TYPE (put or delete) in its environment, and the new value as its standard input. The
 first that fails ends the watch, with its exit code. For each key that --initial shows it is run as
 for a put, with PAXOS_WATCH_PRESENT=1. Where all keys would come anew, the watch ends with exit code
-3 instead.
+3 instead. PAXOS_WATCH_KEY_BASE64 has the key too; PAXOS_WATCH_KEY is empty if it has a zero byte.
 
 Exit code 3: the history from there on is no longer kept; read the keys, and watch from there. Exit
 code 5: nobody answered before --timeout.`,
@@ -231,6 +232,15 @@ func (w *watcher) present(c client.Changes, program bool) error {
 	return nil
 }
 
+// keyEnvironment tells a program a key. No variable can have a zero byte.
+func keyEnvironment(key string) []string {
+	binary := "PAXOS_WATCH_KEY_BASE64=" + base64.StdEncoding.EncodeToString([]byte(key))
+	if strings.Contains(key, "\x00") {
+		key = ""
+	}
+	return []string{"PAXOS_WATCH_KEY=" + key, binary}
+}
+
 // change shows one change or present key, or runs the program for it.
 func (w *watcher) change(ctx context.Context, all client.Changes, e client.KeyEvent, program []string) error {
 	var err error
@@ -243,9 +253,8 @@ func (w *watcher) change(ctx context.Context, all client.Changes, e client.KeyEv
 	}
 	switch {
 	case len(program) > 0:
-		environment := []string{"PAXOS_WATCH_REVISION=" + strconv.FormatUint(uint64(revision), 10), "PAXOS_WATCH_KEY=" +
-			e.Key,
-			"PAXOS_WATCH_TYPE=" + e.Type}
+		environment := append(keyEnvironment(e.Key), "PAXOS_WATCH_TYPE="+e.Type,
+			"PAXOS_WATCH_REVISION="+strconv.FormatUint(uint64(revision), 10))
 		if all.Present != "" {
 			environment = append(environment, "PAXOS_WATCH_PRESENT=1")
 		}

@@ -20,8 +20,9 @@ const (
 	valueColumn    = "value"
 	encodingColumn = "encoding"
 
-	asJSON   = "json"
-	asBase64 = "base64"
+	asJSON     = "json"
+	asBase64   = "base64"
+	bothBase64 = "base64-both"
 )
 
 var columns = []string{keyColumn, valueColumn, encodingColumn}
@@ -224,16 +225,19 @@ func (r *csvReader) entry(row []string, line int) (Entry, error) {
 				"the key %.60q begins or ends with a blank", e.Key)
 		}
 		return e, nil
-	case asJSON, asBase64:
+	case asJSON, asBase64, bothBase64:
 	default:
 		return Entry{}, fault(line, "leave the encoding empty if the cells are the texts themselves",
-			"the encoding %.40q is neither json nor base64", cells[2])
+			"the encoding %.40q is neither json nor base64 nor base64-both", cells[2])
 	}
 	var err error
 	if e.Key, err = decoded(e.Key); err == nil {
 		e.Value, err = decoded(e.Value)
 	}
-	if err == nil && encoding == asBase64 {
+	if err == nil && encoding == bothBase64 {
+		e.Key, err = fromBase64(e.Key)
+	}
+	if err == nil && encoding != asJSON {
 		e.Value, err = fromBase64(e.Value)
 	}
 	if err != nil {

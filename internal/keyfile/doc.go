@@ -1,6 +1,6 @@
 // Package keyfile reads and writes files of keys and values: JSON Lines and CSV.
 //
-// In JSON Lines each line is {"key":"a","value":"1"}, or has value_base64 if the value is no
+// In JSON Lines each line is {"key":"a","value":"1"}, or has key_base64 or value_base64 for what is no
 // text: the words of the REST answers, and of POST /kv?import.
 //
 // In CSV the columns are key, value and encoding:
@@ -13,7 +13,7 @@
 // encoding is empty where the cells are the texts themselves. With json, a cell that begins with
 // a quotation mark is a JSON string: so is written what a spreadsheet would change, such as 007,
 // a date, or what it takes for a formula. With base64 the value is base64, and the key is as with
-// json.
+// json. With base64-both the key is base64 too.
 //
 // A Reader takes what people and spreadsheets make of such files. What has two meanings is an
 // Error, which names the line and the way out. The package knows no cluster, and opens no file:

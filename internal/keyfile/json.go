@@ -79,6 +79,7 @@ func (r *jsonReader) cannotRead(line int, err error) error {
 // the key is base64 too. What says when a key was written, and its lease, is not imported.
 type jsonEntry struct {
 	Key         *string         `json:"key"`
+	KeyBase64   []byte          `json:"key_base64"`
 	Value       *string         `json:"value"`
 	ValueBase64 []byte          `json:"value_base64"`
 	Flags       json.RawMessage `json:"flags"`
@@ -122,7 +123,9 @@ func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 		return e, err
 	}
 	switch {
-	case o.Key == nil:
+	case o.Key != nil && o.KeyBase64 != nil:
+		return e, errors.New("key and key_base64 exclude each other")
+	case o.Key == nil && o.KeyBase64 == nil:
 		return e, errors.New(`there is no field "key"`)
 	case o.Value != nil && o.ValueBase64 != nil:
 		return e, errors.New("value and value_base64 exclude each other")
@@ -130,11 +133,14 @@ func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 		return e, errors.New("there is no value")
 	}
 	r.valued = r.valued || o.Value != nil
-	e = Entry{Key: *o.Key, Value: string(o.ValueBase64)}
+	e = Entry{Key: string(o.KeyBase64), Value: string(o.ValueBase64)}
+	if o.Key != nil {
+		e.Key = *o.Key
+	}
 	if o.Value != nil {
 		e.Value = *o.Value
 	}
-	if r.etcd {
+	if r.etcd && o.Key != nil {
 		if e.Key, err = fromBase64(e.Key); err != nil {
 			return e, err
 		}

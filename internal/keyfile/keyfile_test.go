@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"unicode/utf8"
 
 	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
@@ -32,7 +31,7 @@ func entries() *rapid.Generator[[]Entry] {
 		return string(rapid.SliceOf(rapid.Byte()).Draw(t, "bytes"))
 	}))
 	return rapid.SliceOf(rapid.Custom(func(t *rapid.T) Entry {
-		key := text.Filter(func(s string) bool { return s != "" && utf8.ValidString(s) }).Draw(t, "key")
+		key := value.Filter(func(s string) bool { return s != "" }).Draw(t, "key")
 		return Entry{Key: key, Value: value.Draw(t, "value")}
 	}))
 }

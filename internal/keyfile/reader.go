@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"strings"
-	"unicode/utf8"
 
 	"paxos/internal/jsonlines"
 )
@@ -57,8 +56,6 @@ func (r *Reader) Next() (Entry, error) {
 		return Entry{}, err
 	case e.Key == "":
 		return Entry{}, fault(e.Line, "delete the line, or give it a key", "the key is empty")
-	case !utf8.ValidString(e.Key):
-		return Entry{}, fault(e.Line, "values may be any bytes, keys may not", "the key is no UTF-8 text")
 	case r.wide && strings.Contains(e.Key+e.Value, "\ufffd"):
 		// The decoder puts this character where it can read nothing.
 		return Entry{}, fault(e.Line, "save the file as UTF-8", "a character of the UTF-16 text is broken")

@@ -42,10 +42,14 @@ func (w *Writer) Write(e Entry) error {
 		return w.rows.Write(row(e))
 	}
 	line := struct {
-		Key         string  `json:"key"`
+		Key         *string `json:"key,omitempty"`
+		KeyBase64   []byte  `json:"key_base64,omitempty"`
 		Value       *string `json:"value,omitempty"`
 		ValueBase64 []byte  `json:"value_base64,omitempty"`
-	}{Key: e.Key}
+	}{Key: &e.Key}
+	if !utf8.ValidString(e.Key) {
+		line.Key, line.KeyBase64 = nil, []byte(e.Key)
+	}
 	if utf8.ValidString(e.Value) {
 		line.Value = &e.Value
 	} else {
@@ -76,13 +80,17 @@ func (w *Writer) Flush() error {
 // row is a key in the columns.
 func row(e Entry) []string {
 	switch {
+	case !utf8.ValidString(e.Key):
+		return []string{inBase64(e.Key), inBase64(e.Value), bothBase64}
 	case !utf8.ValidString(e.Value):
-		return []string{encoded(e.Key), encoded(base64.StdEncoding.EncodeToString([]byte(e.Value))), asBase64}
+		return []string{encoded(e.Key), inBase64(e.Value), asBase64}
 	case keeps(e.Key) && keeps(e.Value):
 		return []string{e.Key, e.Value, ""}
 	}
 	return []string{encoded(e.Key), encoded(e.Value), asJSON}
 }
+
+func inBase64(bytes string) string { return encoded(base64.StdEncoding.EncodeToString([]byte(bytes))) }
 
 // encoded is a cell in a row that has an encoding.
 func encoded(text string) string {
@@ -130,7 +138,7 @@ func BeginsAsWritten(in io.Reader) bool {
 	if string(head) == header || string(head) == "\n" {
 		return true
 	}
-	if !strings.HasPrefix(string(head), `{"key":"`) {
+	if !strings.HasPrefix(string(head), `{"key":"`) && !strings.HasPrefix(string(head), `{"key_base64":"`) {
 		return false
 	}
 	_, err := newJSONReader(body).next()
