@@ -57,7 +57,8 @@ func TestStatusShowsFrontEnds(t *testing.T) {
 }
 
 func TestAFrontEndIsShownWithTheSchemeOfItsNode(t *testing.T) {
-	n := localNode{Address: "https://127.0.0.1:6001", Listeners: []client.Listener{{API: "etcd", Address: "127.0.0.1:2379"}}}
+	n := localNode{Address: "https://127.0.0.1:6001"}
+	n.Listeners = []client.Listener{{API: "etcd", Address: "127.0.0.1:2379"}}
 	if etcd, consul := n.listener("etcd"), n.listener("consul"); etcd != "https://127.0.0.1:2379" || consul != "-" {
 		t.Errorf("%s and %s", etcd, consul)
 	}

@@ -35,7 +35,8 @@ func TestClustersShareNoPort(t *testing.T) {
 	for _, x := range []struct{ apart, clusters, clients int }{{20, 45, 2}, {100, 4, mostNodes}} {
 		have := map[string]bool{}
 		for i := range x.clusters {
-			for _, n := range (Options{PortOffset: i * x.apart, Proposers: 8, Acceptors: 8, Clients: x.clients}).nodes() {
+			o := Options{PortOffset: i * x.apart, Proposers: 8, Acceptors: 8, Clients: x.clients}
+			for _, n := range o.nodes() {
 				for _, address := range []string{n.Address, n.Gossip, n.Etcd, n.Consul} {
 					if have[address] {
 						t.Errorf("%+v: %s at offset %d has %s, which another has", x, n.ID, i*x.apart, address)
