@@ -42,6 +42,7 @@ func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
 				"/accept": `{"proposals":[{"slot":"1"}]}`, "/kv/k": `{"increment":"1"}`,
 				"/kv":    `{"commands":[{"value":"x"}]}`,
 				"/lease": `{"ttl":"10s"}`, "/compact": `{"revision":"1"}`, "/auth/users/x": `{"no_password":true}`,
+				"/query": readOfK,
 				"/recover": `{"step":"join","cluster":"` + strings.Repeat("ab", 16) +
 					`","store":"0000000000000001"}`,
 				"/auth/users/x/password":    `{"no_password":true}`,
