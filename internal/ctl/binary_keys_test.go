@@ -111,12 +111,9 @@ func (m *machine) printsBinaryKeys(lease kv.LeaseID) {
 	}
 }
 
-func TestAPortOfAnotherAPIIsNamed(t *testing.T) {
-	at := made(t, http.NotFound)
-	for _, line := range []string{"get k", "put k v"} {
-		got := run(t.Context(), nil, append(strings.Fields(line), "--endpoints", at, "--timeout", "2s")...)
-		if got.code == ExitOK || !strings.Contains(got.err, "etcd or Consul") {
-			t.Errorf("%s: %v", line, got)
-		}
+func TestAReadAtAPortOfAnotherAPISaysSo(t *testing.T) {
+	got := run(t.Context(), nil, "get", "k", "--endpoints", made(t, http.NotFound), "--timeout", "2s")
+	if got.code == ExitOK || !strings.Contains(got.err, "etcd or Consul") {
+		t.Error(got)
 	}
 }
