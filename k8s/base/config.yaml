@@ -23,6 +23,9 @@ data:
   # Public names that a sidecar of the pod passes on over loopback, if there is one.
   PAXOS_HOSTS: ""
 
+  # What etcd's clients find in the member list, with components/etcd.
+  PAXOS_ETCD_ADVERTISE: http://etcd.paxos.svc:2379
+
   # TLS: files that are mounted into every pod, and who must use it. Where an overlay
   # leaves these empty, the deploy script fills them in (its option --tls).
   PAXOS_TLS_CERT: ""

@@ -159,7 +159,8 @@ _issue() {
       _certs operator "$1" || return 1
       ;;
     *)
-      [[ $1 != client* ]] || services+=(client)
+      # Of components too, so that adding one needs no new certificate.
+      [[ $1 != client* ]] || services+=(client etcd consul)
       for service in "${services[@]}"; do
         hosts+=,$service,$service.$NAMESPACE,$service.$NAMESPACE.svc,$service.$NAMESPACE.svc.cluster.local
       done

@@ -21,7 +21,7 @@ requires() {
   run -0 "$DEPLOY"
   tidy
   requires nodes
-  called 'paxosctl certs node client1 --host *,client.paxos,*' 'stored paxos-tls-operator' 'changed Deployment/*'
+  called 'paxosctl certs node client1 --host *,client.paxos,*,etcd.paxos.svc,*,consul.paxos.svc,*' 'stored paxos-tls-operator' 'changed Deployment/*'
   local key
   key=$(base64 <<<'key of acceptor1')
   [[ $output != *"$key"* && $(grep -rlF "$key" "$WORLD") == "$WORLD/secrets/paxos-tls-acceptor1" ]]

@@ -96,6 +96,7 @@ func checkReferences(r *rendered) []string {
 		for _, v := range spec.Volumes {
 			switch {
 			case v.Name == tlsVolume: // checkTLS
+			case v.EmptyDir != nil: // checkFronts
 			case v.Secret != nil:
 				f.expect(d.Name+": Secret of volume "+v.Name, v.Secret.SecretName, "paxos-gossip-key")
 				f.expect(d.Name+": it is optional", v.Secret.Optional != nil && *v.Secret.Optional, false)
@@ -143,7 +144,7 @@ func checkVolumes(r *rendered) []string {
 			if !mounted {
 				f.say("%s: volume %s is mounted nowhere", d.Name, v.Name)
 			}
-			f.expect(d.Name+": volume "+v.Name+" is read-only", m.ReadOnly, v.PersistentVolumeClaim == nil)
+			f.expect(d.Name+": volume "+v.Name+" is read-only", m.ReadOnly, v.Secret != nil)
 			delete(mounts, v.Name)
 			switch {
 			case v.Name == tlsVolume: // checkTLS

@@ -28,6 +28,8 @@ var perNode = map[string]string{
 	"gossip-key-file":  "where the pod's template mounts the Secret",
 	"data":             "where the pod's template mounts the claim",
 	"local":            "for nodes that all run on one machine; pods do not",
+	"etcd-listen":      "beside the container's port, by components/etcd",
+	"consul-listen":    "beside the container's port, by components/consul",
 }
 
 // differs are the values that are not the flag's default, with the reason; ""
@@ -39,6 +41,7 @@ var differs = map[string]map[string]string{
 		"log-format":       "pods' logs are read by programs",
 		"disk-limit-bytes": "below the memory limit and the size of the volume (checkRoom)",
 		"snapshot-bytes":   "acceptors hold the log of one to two snapshots, below that limit",
+		"etcd-advertise":   "a pod's address changes, and no certificate names it",
 	},
 	"five-acceptors": {"acceptors": "there are five"},
 }

@@ -112,7 +112,7 @@ func checkSelectors(r *rendered) []string {
 	for _, s := range of[*corev1.Service](r) {
 		want := []string{s.Name}
 		switch {
-		case s.Name == "client":
+		case s.Name == "client" || frontPorts[s.Name] != 0:
 			want = ofRole(r, "client")
 		case s.Name == "paxos-gossip":
 			want = all

@@ -30,7 +30,11 @@ func checkContainers(r *rendered) []string {
 			have = append(have, string(protocolOf(p))+" "+p.Name+" "+itoa(p.ContainerPort))
 			f.expect(d.Name+": hostPort", p.HostPort, 0)
 		}
-		f.expect(d.Name+": ports", have, []string{"TCP http " + number, "TCP gossip 7946", "UDP gossip-udp 7946"})
+		ports := []string{"TCP http " + number, "TCP gossip 7946", "UDP gossip-udp 7946"}
+		for _, api := range frontsOf(r, d.Name) {
+			ports = append(ports, "TCP "+api+" "+itoa(frontPorts[api]))
+		}
+		f.expect(d.Name+": ports", have, ports)
 		for name, want := range map[string]string{"PAXOS_LISTEN": "0.0.0.0:" + number, "PAXOS_ADVERTISE": "$(POD_IP):" + number,
 			"PAXOS_GOSSIP_LISTEN": "0.0.0.0:7946", "PAXOS_GOSSIP_ADVERTISE": "$(POD_IP):7946", "PAXOS_GOSSIP_KEY_FILE": "/etc/paxos/gossip/key"} {
 			f.expect(d.Name+": "+name, env(c, name), want)

@@ -23,6 +23,7 @@ var shapes = map[string]shape{
 	combined + "prometheus-operator": {3, false}, combined + "backup": {3, false}, combined +
 		"backup-to-bucket": {3, false},
 	combined + "tls": {3, false}, combined + "tls-only": {3, false}, combined + "users": {3, false},
+	combined + "etcd": {3, false}, combined + "consul": {3, false}, allFronts: {3, true},
 }
 
 // checks are what every rendering must pass; each gives what it finds wrong.
@@ -32,7 +33,7 @@ var checks = map[string]func(*rendered) []string{
 	"images": checkImages, "disruption": checkDisruption, "admission": checkAdmission, "namespaces": checkNamespaces,
 	"tunables": checkTunables, "configuration": checkConfiguration, "settings": checkSettings, "room": checkRoom,
 	"references": checkReferences, "volumes": checkVolumes, "node ports": checkNodePorts, "restricted": checkRestricted, "who speaks": checkWhom,
-	"backup": checkBackup, "tls": checkTLS,
+	"backup": checkBackup, "tls": checkTLS, "front ends": checkFronts,
 }
 
 func TestEveryRenderingIsSound(t *testing.T) {

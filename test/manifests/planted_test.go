@@ -132,6 +132,7 @@ func planted() map[string]plant {
 	}
 	maps.Copy(all, plantedAround())
 	maps.Copy(all, plantedInBackup())
+	maps.Copy(all, plantedInFronts())
 	return all
 }
 
@@ -218,6 +219,9 @@ func TestPlantedDefectsAreSeen(t *testing.T) {
 		}
 		if name == "backup" {
 			fields[name] = rendering(t, combined+"backup")
+		}
+		if name == "front ends" {
+			fields[name] = rendering(t, allFronts)
 		}
 		if found := check(fields[name]); len(found) > 0 {
 			t.Fatalf("%s finds something before anything is planted: %q", name, found)

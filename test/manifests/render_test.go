@@ -64,7 +64,7 @@ var renderings = sync.OnceValues(func() (map[string]*rendered, error) {
 			return nil, err
 		}
 	}
-	return all, nil
+	return all, addCombined(all, strings.Split(strings.TrimPrefix(allFronts, combined), " + ")...)
 })
 
 func add(all map[string]*rendered, name, dir string) {

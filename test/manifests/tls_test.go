@@ -25,7 +25,9 @@ const (
 )
 
 // required is who must use TLS in the renderings that say so.
-var required = map[string]string{"production": "all", combined + "tls-only": "all", combined + "tls": "nodes"}
+var required = map[string]string{
+	"production": "all", combined + "tls-only": "all", combined + "tls": "nodes", allFronts: "all",
+}
 
 var tlsFiles = map[string]string{"PAXOS_TLS_CERT": "tls.crt", "PAXOS_TLS_KEY": "tls.key", "PAXOS_TLS_CA": "ca.crt"}
 
@@ -135,6 +137,11 @@ func checkCertificates(r *rendered) (f findings) {
 			want = certs.Names{Nodes: []certs.Node{{Role: paxos.RoleName(role(owner)), ID: paxos.NodeID(owner)}}}
 			f.expect(owner+": that it serves a port-forward", slices.Contains(c.Spec.Usages, "server auth") &&
 				slices.Contains(c.Spec.DNSNames, "localhost") && slices.Contains(c.Spec.IPAddresses, "127.0.0.1"), true)
+		}
+		for _, door := range []string{"client", "etcd", "consul"} {
+			for _, name := range []string{door, door + ".paxos", door + ".paxos.svc"} {
+				f.expect(owner+": that it names "+name, slices.Contains(c.Spec.DNSNames, name), role(owner) == "client")
+			}
 		}
 		for _, text := range c.Spec.URIs {
 			uri, err := url.Parse(text)

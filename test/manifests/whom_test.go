@@ -65,17 +65,20 @@ func mayOpen(from, to string) bool {
 var numbers = map[string]int32{"proposer": 3000, "acceptor": 4000, "learner": 5000, "client": 6000}
 
 // asked are all ports that are tried at everybody.
-var asked = []int32{22, 53, 80, 443, 3000, 4000, 5000, 6000, 6443, 7946, 9153}
+var asked = []int32{22, 53, 80, 443, 2379, 3000, 4000, 5000, 6000, 6443, 7946, 8500, 9153}
 
 // opening is what a rendering opens besides: everybody's http to everybody
-// outside, to Prometheus, or to the API server; or the bucket to the backup.
-type opening struct{ nodeports, prometheus, server, bucket bool }
+// outside, to Prometheus, or to the API server; or the bucket to the backup; or
+// a front end to whoever may reach a client service's http.
+type opening struct{ nodeports, prometheus, server, bucket, etcd, consul bool }
 
 var openings = map[string]opening{
 	"base": {}, "kind": {nodeports: true}, "minikube": {nodeports: true}, "five-acceptors": {nodeports: true}, "production": {prometheus: true, server: true},
 	combined + "nodeports": {nodeports: true}, combined + "monitoring": {prometheus: true}, combined + "ingress": {}, combined + "operators": {server: true},
 	combined + "prometheus-operator": {}, combined + "backup": {}, combined + "backup-to-bucket": {bucket: true},
 	combined + "tls": {}, combined + "tls-only": {}, combined + "users": {},
+	combined + "etcd": {etcd: true}, combined + "consul": {consul: true},
+	allFronts: {nodeports: true, etcd: true, consul: true},
 }
 
 // expected says what the table says of a connection. The role of who is no node
@@ -101,6 +104,8 @@ func expected(o opening, from, to end, port int32, protocol corev1.Protocol) boo
 		return protocol == tcp && port == numbers[receiver] && mayOpen(sender, receiver)
 	case sender != "":
 		return false
+	case o.etcd && port == frontPorts["etcd"], o.consul && port == frontPorts["consul"]:
+		return protocol == tcp && receiver == "client"
 	case protocol != tcp || port != numbers[receiver]:
 		return false
 	}

@@ -4,6 +4,7 @@
 # a forged report of a learner acknowledges what was not written. Where not
 # everybody in the cluster is trusted with that, patch "from" into the rule below,
 # with the namespaces of the users and the ingress controller's, and the nodes.
+# components/etcd and components/consul add their ports to that rule.
 #   out  to proposers (commands), to learners (reads, watches), to acceptors
 #        (survey, until they know their cluster)
 # Client services have nothing to say to each other.

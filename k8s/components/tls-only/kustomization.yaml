@@ -16,6 +16,7 @@ patches:
         PAXOS_TLS_KEY: /etc/paxos/tls/tls.key
         PAXOS_TLS_CA: /etc/paxos/tls/ca.crt
         PAXOS_TLS_REQUIRE: all
+        PAXOS_ETCD_ADVERTISE: https://etcd.paxos.svc:2379
   - target: {kind: Deployment, labelSelector: role}
     patch: |-
       - {op: add, path: /spec/template/spec/containers/0/startupProbe/httpGet/scheme, value: HTTPS}

@@ -148,7 +148,9 @@ spec:
   commonName: client1
   uris: ["paxos:paxos/client/client1"]
   dnsNames: [localhost, client1, client1.paxos, client1.paxos.svc, client1.paxos.svc.cluster.local,
-    client, client.paxos, client.paxos.svc, client.paxos.svc.cluster.local]
+    client, client.paxos, client.paxos.svc, client.paxos.svc.cluster.local,
+    etcd, etcd.paxos, etcd.paxos.svc, etcd.paxos.svc.cluster.local,
+    consul, consul.paxos, consul.paxos.svc, consul.paxos.svc.cluster.local]
   ipAddresses: [127.0.0.1]
   usages: [digital signature, client auth, server auth]
   duration: 4320h
@@ -166,7 +168,9 @@ spec:
   commonName: client2
   uris: ["paxos:paxos/client/client2"]
   dnsNames: [localhost, client2, client2.paxos, client2.paxos.svc, client2.paxos.svc.cluster.local,
-    client, client.paxos, client.paxos.svc, client.paxos.svc.cluster.local]
+    client, client.paxos, client.paxos.svc, client.paxos.svc.cluster.local,
+    etcd, etcd.paxos, etcd.paxos.svc, etcd.paxos.svc.cluster.local,
+    consul, consul.paxos, consul.paxos.svc, consul.paxos.svc.cluster.local]
   ipAddresses: [127.0.0.1]
   usages: [digital signature, client auth, server auth]
   duration: 4320h
