@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"paxos/bench/peers"
+	"paxos/bench/peers/etcd"
 	"paxos/bench/system"
 )
 
@@ -96,6 +97,8 @@ func (k *kit) ours(ctx context.Context, variant string) (system.System, error) {
 	}
 	switch variant {
 	case "":
+	case etcdAPI:
+		return etcd.Facing(o), nil
 	case "before":
 		if o.Program, err = k.before(ctx); err != nil {
 			return nil, err

@@ -169,7 +169,7 @@ func matrix() []report.Row {
 // pick gives the rows whose names match one of the patterns, in the order of the
 // plan; "demanded" and "all" stand for many.
 func pick(patterns string) ([]report.Row, error) {
-	all := slices.Concat(demanded(), rowsOf(securePlans()), matrix())
+	all := slices.Concat(demanded(), rowsOf(securePlans()), rowsOf(etcdPlans()), matrix())
 	want := map[string]bool{}
 	for p := range strings.SplitSeq(patterns, ",") {
 		p = strings.TrimSpace(p)

@@ -25,7 +25,7 @@ const (
 var specials = map[load.Op]func(b *bench, ctx context.Context, sys system.System, r *report.Result) error{
 	failover: (*bench).failover, silence: (*bench).failover, memory: (*bench).memory, logLength: (*bench).logLength, overload: (*bench).overload,
 	watch: (*bench).watch, recoverAcceptor: (*bench).recovery, recoverLearner: (*bench).recovery,
-	endurance: (*bench).endurance, backup: (*bench).backup,
+	endurance: (*bench).endurance, backup: (*bench).backup, wholeRange: (*bench).wholeRange,
 }
 
 // Failover is measured with a write every 5 ms, whatever became of those before:

@@ -29,5 +29,6 @@ func (b *bench) watch(ctx context.Context, sys system.System, r *report.Result) 
 	}
 	fill(r, o, scale)
 	r.Checked = o.Checked
+	r.More = map[string]float64{"MiB with shared pages counted once": float64(scale.after.Owned >> 20)}
 	return nil
 }

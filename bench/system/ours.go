@@ -2,6 +2,7 @@ package system
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"paxos/client"
 	"paxos/internal/local"
 	"paxos/paxos"
 	"paxos/test/ports"
@@ -183,6 +185,28 @@ func (o *Ours) addresses(role paxos.RoleName) []string {
 		list = append(list, n.Address)
 	}
 	return list
+}
+
+// EtcdAddresses are where the client services answer etcd's API.
+func (o *Ours) EtcdAddresses(ctx context.Context) (list []string, _ error) {
+	for _, address := range o.addresses(paxos.ClientRole) {
+		text, err := o.fetch(ctx, address, "/health")
+		if err != nil {
+			return nil, err
+		}
+		var h client.Health
+		if err := json.Unmarshal([]byte(text), &h); err != nil {
+			return nil, err
+		}
+		i := slices.IndexFunc(h.Listeners, func(l client.Listener) bool { return l.API == "etcd" && l.Error == "" })
+		if i >= 0 {
+			list = append(list, h.Listeners[i].Address)
+		}
+	}
+	if len(list) == 0 {
+		return nil, errors.New("no client service answers etcd's API; /health says why")
+	}
+	return list, nil
 }
 
 // syncCounter is the metric of nodes that have a journal.

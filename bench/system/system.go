@@ -63,6 +63,12 @@ type Watcher interface {
 	Watch(ctx context.Context, key string, ready func(), told func(value []byte)) error
 }
 
+// Ranger is a user that can read many keys in one request.
+type Ranger interface {
+	// Range reads all keys with a prefix and their values, linearizably, and gives their number.
+	Range(ctx context.Context, prefix string) (keys int, err error)
+}
+
 // BackedUp is a system of which backups can be taken while it works.
 type BackedUp interface {
 	// Backup lets the program write one to a file, and waits for it.

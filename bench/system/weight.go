@@ -14,6 +14,7 @@ type Weight struct {
 	CPU     float64 // seconds, user and system, all threads
 	Written int64   // bytes that went to disks
 	Memory  int64   // bytes that are resident
+	Owned   int64   // the same, with a page that several processes share divided among them (PSS)
 	Peak    int64   // the most that were, of each process, since ResetPeak
 }
 
@@ -31,6 +32,7 @@ func Weigh(pids []int) (Weight, error) {
 		sum.CPU += w.CPU
 		sum.Written += w.Written
 		sum.Memory += w.Memory
+		sum.Owned += w.Owned
 		sum.Peak += w.Peak
 	}
 	return sum, nil
@@ -58,6 +60,9 @@ func weigh(pid int) (w Weight, err error) {
 		return w, err
 	}
 	if w.Memory, err = number(pid, "status", "VmRSS:", 1024); err != nil {
+		return w, err
+	}
+	if w.Owned, err = number(pid, "smaps_rollup", "Pss:", 1024); err != nil {
 		return w, err
 	}
 	w.Peak, err = number(pid, "status", "VmHWM:", 1024)

@@ -127,9 +127,9 @@ func dial(endpoints ...string) (*clientv3.Client, error) {
 func (c *cluster) Way(protocol string) (system.Way, error) {
 	switch protocol {
 	case "grpc":
-		return c.leaderFirst()
+		return inTurn(members.From(c.grpc, c.Leader)) // no member passes writes on
 	case "grpc-all":
-		return c.newCalls([][]string{c.grpc})
+		return newCalls([][]string{c.grpc})
 	case "http":
 		return &members.Askers{Addresses: members.From(c.http, c.Leader),
 			As: func(a *members.Asker) system.User { return &poster{asker: a} }}, nil

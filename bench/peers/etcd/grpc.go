@@ -7,7 +7,6 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"paxos/bench/peers/members"
 	"paxos/bench/system"
 )
 
@@ -17,18 +16,18 @@ type calls struct {
 	clients [][]*clientv3.Client // of each group of members, the leader's first
 }
 
-// leaderFirst is the way for throughput: no member passes writes on.
-func (c *cluster) leaderFirst() (*calls, error) {
+// inTurn is the way for throughput: all ask the first member, and the next one only after an error.
+func inTurn(members []string) (*calls, error) {
 	var groups [][]string
-	for _, member := range members.From(c.grpc, c.Leader) {
+	for _, member := range members {
 		groups = append(groups, []string{member})
 	}
-	return c.newCalls(groups)
+	return newCalls(groups)
 }
 
 // newCalls makes connections to each group of members; those of one group are
 // equal, and etcd's client leaves out the dead ones by itself.
-func (c *cluster) newCalls(groups [][]string) (*calls, error) {
+func newCalls(groups [][]string) (*calls, error) {
 	w := &calls{}
 	for _, group := range groups {
 		var shared []*clientv3.Client
@@ -119,6 +118,15 @@ func (u *caller) Get(ctx context.Context, key string, stale bool) ([]byte, error
 		return strconv.AppendInt(nil, answer.Kvs[0].Version, 10), nil
 	}
 	return answer.Kvs[0].Value, nil
+}
+
+// Range implements system.Ranger.
+func (u *caller) Range(ctx context.Context, prefix string) (keys int, _ error) {
+	answer, err := u.client().Get(ctx, prefix, clientv3.WithPrefix())
+	if err != nil {
+		return 0, u.judge(err)
+	}
+	return len(answer.Kvs), nil
 }
 
 // Increment implements system.User. etcd has no increments, but it counts how
