@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -18,8 +19,12 @@ import (
 	"paxos/kv"
 )
 
-// noWatcher is the id of a refusal, and of progress for all watchers.
-const noWatcher = -1
+const (
+	// noWatcher is the id of a refusal, and of progress for all watchers.
+	noWatcher = -1
+	// fewEvents is how far a watcher may be behind and still count as one that keeps up.
+	fewEvents = 8
+)
 
 type watchService struct {
 	*Server
@@ -40,6 +45,7 @@ type watchStream struct {
 
 type watcher struct {
 	*flat.Watcher
+	begun           kv.Revision // the store's, when it was created
 	noPut, noDelete bool
 	fragment        bool
 	notify          bool
@@ -140,9 +146,8 @@ func (w *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) erro
 		watch.ID = w.nextID
 	}
 	one := &watcher{fragment: r.Fragment, notify: r.ProgressNotify, quiet: true}
-	var revision kv.Revision
 	err := w.as(ctx, func(by store.Caller) (err error) {
-		one.Watcher, revision, err = w.set.Add(ctx, by, watch)
+		one.Watcher, one.begun, err = w.set.Add(ctx, by, watch)
 		return err
 	})
 	if status.Code(err) == codes.Unavailable {
@@ -157,7 +162,7 @@ func (w *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) erro
 	if w.watchers[watch.ID] = one; r.WatchId == 0 {
 		w.nextID++
 	}
-	return w.send(revision, &pb.WatchResponse{WatchId: watch.ID, Created: true})
+	return w.send(one.begun, &pb.WatchResponse{WatchId: watch.ID, Created: true})
 }
 
 func (w *watchStream) refuse(reason string) error {
@@ -180,13 +185,31 @@ func (w *watchStream) deliver(d *flat.Delivery) error {
 	} else if d.Err != nil {
 		return w.cancel(one, &pb.WatchResponse{CancelReason: statusOf(d.Err).Error()})
 	}
-	for events := one.eventsOf(d.Events); len(events) > 0; {
+	events := one.eventsOf(d.Events)
+	// As from etcd, a watcher that keeps up gets a response for each revision.
+	for len(events) > 0 && len(events) <= fewEvents && events[0].Kv.ModRevision > int64(one.begun) {
+		first := events[0].Kv.ModRevision
+		n := slices.IndexFunc(events, func(e *mvccpb.Event) bool { return e.Kv.ModRevision != first })
+		if n < 0 {
+			return w.sendEvents(one, kv.Revision(first), events)
+		}
+		if err := w.sendEvents(one, kv.Revision(first), events[:n]); err != nil {
+			return err
+		}
+		events = events[n:]
+	}
+	return w.sendEvents(one, d.Revision, events)
+}
+
+// sendEvents sends one response, or fragments of it.
+func (w *watchStream) sendEvents(one *watcher, revision kv.Revision, events []*mvccpb.Event) error {
+	for len(events) > 0 {
 		n := len(events)
 		if one.fragment {
 			n = fitting(events)
 		}
 		r := &pb.WatchResponse{WatchId: one.ID, Events: events[:n], Fragment: n < len(events)}
-		if err := w.send(d.Revision, r); err != nil {
+		if err := w.send(revision, r); err != nil {
 			return err
 		}
 		events, one.quiet = events[n:], false
