@@ -12,6 +12,7 @@ import (
 	"net"
 	"net/netip"
 	"sync"
+	"time"
 
 	"paxos/audit"
 	"paxos/paxos"
@@ -33,6 +34,10 @@ func (n *node) etcdAddress() string {
 	rest := netip.MustParseAddrPort(n.Address)
 	return netip.AddrPortFrom(rest.Addr(), rest.Port()+1000).String()
 }
+
+// guestGap is longer than that of this package's users: etcd's clients wait for one node where these turn to another,
+// and pause for a second before they connect again.
+const guestGap = 500 * time.Millisecond
 
 // host lets the guest work through one phase of each kind of fault.
 func (r *run) host(ctx context.Context) error {
@@ -57,6 +62,7 @@ func (r *run) host(ctx context.Context) error {
 		return err
 	}
 	n := newNemesis(r.c, rand.New(rand.NewPCG(r.o.Seed, 0)))
+	n.gap = guestGap
 	if err = n.run(ctx, r.o.Faults, r.o.Phase, func() bool { return true }); err == nil {
 		maps.Copy(r.sums, n.counts)
 		n.judge(r.o.Faults)
@@ -76,20 +82,33 @@ func (c *cluster) forward(ctx context.Context, l net.Listener, to string) {
 	defer copying.Wait()
 	context.AfterFunc(ctx, func() { _ = l.Close() })
 	for guest, err := l.Accept(); err == nil; guest, err = l.Accept() {
-		served, err := c.place.Dial(ctx, "tcp", to)
-		if err != nil {
-			_ = guest.Close() // the node is down
-			continue
-		}
-		both, end := context.WithCancel(ctx)
-		context.AfterFunc(both, func() { _, _ = guest.Close(), served.Close() })
-		for _, way := range [][2]net.Conn{{guest, served}, {served, guest}} {
-			copying.Go(func() {
-				defer end()
-				_, _ = io.Copy(way[0], way[1]) // however it ends, the other side sees the connection close
-			})
-		}
+		copying.Go(func() { c.relay(ctx, guest, to) })
 	}
+}
+
+// relay copies both ways until one side closes. It waits for a node that is down, since a client of etcd that is
+// refused pauses for longer each time.
+func (c *cluster) relay(ctx context.Context, guest net.Conn, to string) {
+	ctx, end := context.WithCancel(ctx)
+	defer end()
+	context.AfterFunc(ctx, func() { _ = guest.Close() })
+	var served net.Conn
+	if until(ctx, 10*time.Second, to, func() bool {
+		var err error
+		served, err = c.place.Dial(ctx, "tcp", to)
+		return err == nil
+	}) != nil {
+		return
+	}
+	context.AfterFunc(ctx, func() { _ = served.Close() })
+	var copying sync.WaitGroup
+	for _, way := range [][2]net.Conn{{guest, served}, {served, guest}} {
+		copying.Go(func() {
+			defer end()
+			_, _ = io.Copy(way[0], way[1]) // however it ends, the other side sees the connection close
+		})
+	}
+	copying.Wait()
 }
 
 // judgeGuest has the guest judge what it was told against the log.

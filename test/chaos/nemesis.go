@@ -23,6 +23,7 @@ type nemesis struct {
 	broken map[paxos.RoleName]broken
 	mended map[paxos.RoleName]time.Time // when the last fault of a role ended
 	counts map[string]int64             // of faults, by what was done and to whom
+	gap    time.Duration                // between two faults at least, and a quarter of the most
 	phases int64
 	failed error // the nemesis' own trouble: it cannot go on
 }
@@ -55,7 +56,7 @@ var (
 
 func newNemesis(c *cluster, dice *rand.Rand) *nemesis {
 	return &nemesis{c: c, dice: dice, broken: map[paxos.RoleName]broken{}, counts: map[string]int64{},
-		mended: map[paxos.RoleName]time.Time{}}
+		mended: map[paxos.RoleName]time.Time{}, gap: 100 * time.Millisecond}
 }
 
 // deck is every fault of these kinds once on each whom it may hit, in an order
@@ -165,7 +166,7 @@ func (n *nemesis) strikes(ctx context.Context, kinds []string, length time.Durat
 		}
 		if now.After(next) {
 			deck = n.strike(ctx, deck)
-			next = now.Add(n.between(100*time.Millisecond, 400*time.Millisecond))
+			next = now.Add(n.between(n.gap, 4*n.gap))
 		}
 	}
 	n.mend(time.Now().Add(time.Hour))

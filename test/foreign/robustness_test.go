@@ -6,9 +6,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -37,13 +39,13 @@ func TestRobustness(t *testing.T) {
 		faults  []string
 	}
 	scenarios, phase := []scenario{
-		{"EtcdPutDeleteLease", traffic.EtcdPutDeleteLease, []string{"kill", "pause", "cut"}},
-		{"EtcdPut", traffic.EtcdPut, chaos.Faults},
+		{"EtcdPutDeleteLease", compacting{traffic.EtcdPutDeleteLease}, []string{"kill", "pause", "cut"}},
+		{"EtcdPut", compacting{traffic.EtcdPut}, chaos.Faults},
 		{"Kubernetes", traffic.Kubernetes, chaos.Faults},
 		{"KubernetesCreateDelete", traffic.KubernetesCreateDelete, []string{"kill", "stop", "cut"}},
-	}, 6*time.Second
+	}, 10*time.Second
 	if testing.Short() {
-		scenarios, phase = []scenario{{"Kubernetes", traffic.Kubernetes, []string{"kill", "pause"}}}, 4*time.Second
+		scenarios, phase = []scenario{{"Kubernetes", traffic.Kubernetes, []string{"kill", "pause"}}}, 6*time.Second
 	}
 	for _, s := range scenarios {
 		t.Run(s.name, func(t *testing.T) {
@@ -84,6 +86,7 @@ type guest struct {
 	working      sync.WaitGroup
 	lastRevision chan int64 // up to which the watchers go on
 	watched      chan error
+	revision     atomic.Int64 // that a probe has seen last
 }
 
 // Begin implements chaos.Guest.
@@ -99,7 +102,9 @@ func (g *guest) Begin(ctx context.Context, endpoints []string, succeeded func(re
 			Lg: g.log, Endpoints: endpoints, MaxRevisionChan: g.lastRevision, ClientSet: g.watchers})
 	}()
 	probe := connect(g.t, endpoints...)
-	g.working.Go(func() { g.follow(ctx, probe, succeeded) })
+	for range probes {
+		g.working.Go(func() { g.follow(ctx, probe, succeeded) })
+	}
 	load := traffic.KeyValueMedium
 	calls := traffic.RunTrafficLoopParam{
 		QPSLimiter:                         rate.NewLimiter(rate.Limit(load.MaximalQPS), load.BurstableQPS),
@@ -126,21 +131,42 @@ func (g *guest) Begin(ctx context.Context, endpoints []string, succeeded func(re
 			compactions))
 }
 
+// probes is how many callers only look whether the store answers. A fault holds up some of them.
+const probes = 8
+
 // follow tells of its own reads, and of the writes that their revisions show: etcd's traffic tells nothing meanwhile.
 func (g *guest) follow(ctx context.Context, c *clientv3.Client, succeeded func(reads, writes int64)) {
-	ticker := time.NewTicker(25 * time.Millisecond)
+	every(100*time.Millisecond, g.finish, func() {
+		if got, err := c.Get(ctx, "none"); err == nil {
+			succeeded(1, got.Header.Revision-g.revision.Swap(got.Header.Revision)) // the sum is the last revision
+		}
+	})
+}
+
+func every(period time.Duration, until <-chan struct{}, do func()) {
+	ticker := time.NewTicker(period)
 	defer ticker.Stop()
-	for revision := int64(1); ; {
+	for {
 		select {
-		case <-g.finish:
+		case <-until:
 			return
 		case <-ticker.C:
-		}
-		if got, err := c.Get(ctx, "none"); err == nil {
-			succeeded(1, got.Header.Revision-revision)
-			revision = got.Header.Revision
+			do()
 		}
 	}
+}
+
+// compacting is a traffic with another loop of compactions. etcd's own takes the revision from Status, which is no
+// linearizable call, and panics if that member is behind the last compaction.
+type compacting struct{ traffic.Traffic }
+
+// RunCompactLoop implements traffic.Traffic. Some of its revisions are compacted, and some are in the future.
+func (compacting) RunCompactLoop(ctx context.Context, c *client.RecordingClient, p traffic.RunCompactLoopParam) {
+	every(p.Period, p.Finish, func() {
+		if got, err := c.Get(ctx, "none"); err == nil {
+			_, _ = c.Compact(ctx, max(1, got.Header.Revision+5-rand.Int64N(50))) // the client records the answer
+		}
+	})
 }
 
 // End implements chaos.Guest. The validators need a last write that has succeeded.
@@ -191,6 +217,7 @@ func (g *guest) Judge(log []paxos.Entry) error {
 			return errors.Join(errors.New("not all validators have agreed"), result.Error())
 		}
 	}
+	g.t.Log("now events are taken out of a watch on purpose, and the validators must print what is missing")
 	if !loseEvents(reports) || judge(zap.NewNop()).Watch.Status != validate.Failure {
 		return errors.New("the validators do not notice events that are taken out of a watch")
 	}

@@ -107,7 +107,7 @@ func (s suite) run(t *testing.T) {
 			verdict := j.judge(t, test)
 			verdicts[verdict] = append(verdicts[verdict], test)
 		}
-		if j.err != nil && !strings.Contains(j.output, "--- FAIL") {
+		if j.err != nil && !strings.Contains(j.output, "--- FAIL") && j.verdict(j.tests[0]) != "FAIL" {
 			t.Errorf("%s ends with %v:\n%s", j.tests[0], j.err, lastLines(j.output))
 		}
 	}
@@ -220,11 +220,14 @@ func (j *job) judge(t *testing.T, test string) string {
 	return alone.verdict(test)
 }
 
-var noise = regexp.MustCompile(`^\s*(=== |--- (PASS|SKIP))`)
+var (
+	noise  = regexp.MustCompile(`^\s*(=== |--- (PASS|SKIP))`)
+	stacks = regexp.MustCompile(`(?m)^\s*goroutine \d+ .*\n(.*\S.*\n.*\t.*\.(go|s):\d+.*\n)*`)
+)
 
 // lastLines shortens the output of a foreign test.
 func lastLines(output string) string {
-	output, _, _ = strings.Cut(output, "\ngoroutine ")
+	output = stacks.ReplaceAllString(output, "")
 	lines := slices.DeleteFunc(strings.Split(output, "\n"), noise.MatchString)
 	lines = lines[max(0, len(lines)-40):]
 	for i, line := range lines {

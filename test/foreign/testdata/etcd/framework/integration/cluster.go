@@ -122,7 +122,15 @@ func (c *Cluster) GetLearnerMembers() ([]*pb.Member, error) { panic("no member i
 func (m *Member) ReadyNotify() <-chan struct{}              { panic("no member is a learner") }
 func (m *Member) StopNotify() <-chan struct{}               { panic("Stop returns when the member has stopped") }
 
-func (m *Member) Dial() (net.Conn, error)   { return net.Dial("tcp", m.ours.Address) }
+// Dial gives the bridge a closed connection while the member is stopped: an error would end the bridge for good.
+func (m *Member) Dial() (net.Conn, error) {
+	if c, err := net.Dial("tcp", m.ours.Address); err == nil {
+		return c, nil
+	}
+	c, other := net.Pipe()
+	return c, other.Close()
+}
+
 func (m *Member) Bridge() Bridge            { return m.bridge }
 func (m *Member) URL() string               { return m.GRPCURL }
 func (m *Member) Stop(testutil.TB)          { m.ours.Stop() }
