@@ -180,7 +180,7 @@ func (j *job) list(t *testing.T) []string {
 }
 
 func (j *job) run(t *testing.T) {
-	timeout := "-test.timeout=3m"
+	timeout := "-test.timeout=2m"
 	if len(j.tests) > 1 {
 		timeout = "-test.timeout=20m"
 	}

@@ -149,7 +149,8 @@ func (m *Member) Metric(name string, labels ...string) (string, error) {
 	case name == "etcd_debugging_mvcc_watcher_total":
 		return strconv.Itoa(m.ours.Watchers()), nil
 	case name == "etcd_server_client_requests_total" && slices.Contains(labels, `type="stream"`):
-		return strconv.Itoa(m.ours.Calls(".Watch/")), nil
+		open := min(1, m.ours.Watchers()) // we count a call when it ends, and etcd when it begins
+		return strconv.Itoa(m.ours.Calls(".Watch/") + open), nil
 	case name == "etcd_server_client_requests_total":
 		return strconv.Itoa(m.ours.Calls(".KV/")), nil
 	case name == "grpc_server_handled_total" && slices.Contains(labels, `grpc_code="Unavailable"`):
