@@ -162,7 +162,8 @@ func refusedVerbs(t *testing.T, ours *side) {
 		"downgrade validate 3.6":     "Downgrade",
 	} {
 		out, code := ours.play(t, line)
-		if out = mask(line, out); code == 0 || !strings.Contains(out, "Unimplemented") || !strings.Contains(out, method) {
+		out = mask(line, out)
+		if code == 0 || !strings.Contains(out, "Unimplemented") || !strings.Contains(out, method) {
 			t.Errorf("%s ends with %d, and must be refused as %s:\n%s", line, code, method, out)
 		}
 	}

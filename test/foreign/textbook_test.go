@@ -103,7 +103,8 @@ func count(t *testing.T, cluster *local.Cluster, c *clientv3.Client) {
 	want := strconv.Itoa(before + processes*each)
 	made := slices.Compact(slices.Sorted(slices.Values(slices.Concat(printed...))))
 	if got := get(t, c, key); got != want || len(made) != processes*each || atKill == want {
-		t.Fatalf("the counter is %s, must be %s, and was %s at the kill; %d values were made", got, want, atKill, len(made))
+		t.Fatalf("the counter is %s, must be %s, and was %s at the kill; %d values were made",
+			got, want, atKill, len(made))
 	}
 	t.Logf("counted from %d to %s; the leader %s was killed at %s", before, want, leader, atKill)
 }

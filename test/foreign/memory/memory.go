@@ -115,7 +115,8 @@ func (m *Member) Start() error {
 	parts, settings, options := *c.node.Parts, *c.node.Settings, c.node.Store.Options
 	settings.ID, options.Source = m.id, c
 	measures := metrics.New(string(m.id), string(paxos.ClientRole))
-	parts.Settings, parts.Store, parts.Status, parts.Metrics = &settings, flat.New(options), c.status, measures.Handler()
+	parts.Settings, parts.Store = &settings, flat.New(options)
+	parts.Status, parts.Metrics = c.status, measures.Handler()
 	parts.Requests = measures.Requests(requestsMetric, "Requests.", "seconds", "Their time.")
 	server, err := etcd.New(&parts)
 	if err != nil {
