@@ -4,13 +4,13 @@ import (
 	"bufio"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -51,7 +51,7 @@ func (s *side) play(t *testing.T, line string) (string, int) {
 	if line == "end" {
 		cmd := s.running[len(s.running)-1]
 		s.running = s.running[:len(s.running)-1]
-		testutil.Must(t, cmd.Process.Signal(os.Interrupt))
+		testutil.Must(t, cmd.Process.Signal(syscall.SIGTERM)) // a shell in the background ignores SIGINT
 		_ = cmd.Wait() // some verbs end by the signal, others take it
 		return "", 0
 	}
