@@ -3,8 +3,8 @@
 # its own. This script starts and stops the servers; test/kubernetes has the load
 # and the judge.
 set -euo pipefail
-usage="usage: scripts/kubernetes-on-paxos.sh [--minutes N] [--port-offset N]
-       scripts/kubernetes-on-paxos.sh --integration [--run REGEXP] [--port-offset N]
+usage="usage: scripts/kubernetes-on-paxos.sh [--minutes N] [--port-offset N] [--keep]
+       scripts/kubernetes-on-paxos.sh --integration [--run REGEXP] [--port-offset N] [--keep]
 
 Runs two kube-apiservers (one without a watch cache), a controller manager and a
 scheduler on a new local cluster. It writes, lists and watches Deployments, custom
@@ -20,6 +20,7 @@ kube-scheduler 1.34 or newer in PATH.
                    curl, jq and etcd in PATH, and the Go module proxy
   --run REGEXP     only the integration tests whose names match
   --port-offset N  added to every port, 1 to 9999 (default: 640)
+  --keep           keep data and logs of a run that passes too
 
 Data and logs are in a new directory in \$TMPDIR, else /var/tmp. It is removed
 unless the run fails.
@@ -31,7 +32,7 @@ refuse() {
   exit 2
 }
 
-minutes='' offset=640 integration='' only=''
+minutes='' offset=640 integration='' only='' keep=0
 while (($# > 0)); do
   case $1 in
     --help | -h)
@@ -39,6 +40,7 @@ while (($# > 0)); do
       exit 0
       ;;
     --integration) integration=1 ;;
+    --keep) keep=1 ;;
     --minutes | --port-offset)
       [[ ${2-} =~ ^[1-9][0-9]{0,3}$ ]] || refuse "$1 needs a number from 1 to 9999"
       if [[ $1 == --minutes ]]; then minutes=$2; else offset=$2; fi
@@ -84,7 +86,7 @@ finish() {
     { kill -KILL "${servers[@]}" || true; wait "${servers[@]}" || true; } 2>/dev/null
   fi
   if [[ -d $dir/cluster ]]; then "$dir/paxosctl" local down --data "$dir/cluster" 2>"$dir/logs/down.log" || code=1; fi
-  if ((code == 0 || code == 2)); then rm -rf "$dir"; else echo "data and logs are kept in $dir" >&2; fi
+  if ((code == 0 && !keep || code == 2)); then rm -rf "$dir"; else echo "data and logs are kept in $dir" >&2; fi
   exit "$code"
 }
 trap finish EXIT

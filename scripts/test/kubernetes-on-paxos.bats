@@ -40,6 +40,11 @@ all_ended() {
   all_ended
 }
 
+@test "--keep keeps the logs of a run that passes" {
+  run "$script" --keep
+  [[ $status == 0 && -d $TMPDIR/$(ls "$TMPDIR")/logs ]]
+}
+
 @test "a run that fails ends its servers and keeps their logs" {
   VERDICT=1 run "$script"
   [[ $status == 1 && $output != *PASS* && $output == *"kept in $TMPDIR/$(ls "$TMPDIR")"* ]]
