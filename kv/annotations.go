@@ -12,11 +12,11 @@ const (
 	Lasting Annotation = 'a'
 	// Leased goes with its lease, like any key.
 	Leased Annotation = 'l'
-	// Public has any text for its subject. Every user may read and write it.
+	// Public has any text for its subject. Every user may read it, and write it in a Flat transaction.
 	Public Annotation = 'p'
 )
 
-var annotationPrefix = ownAreaOf(lockPrefix).hidden.Key
+const annotationPrefix = "\x00\xff\x02"
 
 // Key gives the key of a subject's annotation.
 func (a Annotation) Key(subject string) string {
@@ -55,12 +55,12 @@ func subjectsOf(s Span) (a Annotation, subjects Span, ok bool) {
 	return a, Span{subjects.Key, end}, ok && last == a
 }
 
-// outlives reports whether a key stays when its lease ends.
-func (v *View) outlives(key string, id LeaseID) bool {
-	a, subject, ok := AnnotationOf(key)
+// outlives reports whether a key stays when its lease ends. An annotation of an earlier life of its subject does not.
+func (v *View) outlives(leased *change) bool {
+	a, subject, ok := AnnotationOf(leased.key())
 	if !ok || a != Lasting {
 		return false
 	}
 	c := v.get(subject)
-	return c != nil && c.lease != id
+	return c != nil && c.lease != leased.lease && c.create <= leased.mod
 }

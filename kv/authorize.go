@@ -169,6 +169,7 @@ func (c caller) refuses(v *View, command any) *Failure {
 	case Txn:
 		return c.refusesTxn(v, &o)
 	case Flat:
+		c.flat = true
 		return c.refusesTxn(v, &o.Txn)
 	case KeepAlive:
 		return c.mayUseLease(v, o.ID)

@@ -5,18 +5,22 @@ type claims struct {
 	puts []string
 	put  map[string]bool // the same
 	dels []Span
+	flat bool // they are of a Flat transaction
 }
+
+// deletes reports whether the deletion of a span is one of a key.
+func (c *claims) deletes(s Span, key string) bool { return s.has(key) && (!c.flat || s.Shows(key)) }
 
 // clash refuses a transaction one of whose branches puts a key twice, or puts
 // a key and deletes a span that has it, in whatever order. (etcd lets nested
 // transactions delete what others next to them put; but then a key has two
 // changes in one revision.) Two deletions of a key are one.
-func clash(t *Txn) *Failure {
+func clash(t *Txn, flat bool) *Failure {
 	if len(t.Then) <= 1 && len(t.Else) <= 1 && !nests(t.Then) && !nests(t.Else) {
 		return nil
 	}
 	for _, ops := range [][]Op{t.Then, t.Else} {
-		if _, fail := claimed(ops); fail != nil {
+		if _, fail := claimed(ops, flat); fail != nil {
 			return fail
 		}
 	}
@@ -25,8 +29,8 @@ func clash(t *Txn) *Failure {
 
 func nests(ops []Op) bool { return len(ops) > 0 && ops[0].Txn != nil }
 
-func claimed(ops []Op) (claims, *Failure) {
-	all := claims{put: map[string]bool{}}
+func claimed(ops []Op, flat bool) (claims, *Failure) {
+	all := claims{put: map[string]bool{}, flat: flat}
 	for i := range ops {
 		var own claims
 		switch o := &ops[i]; {
@@ -40,7 +44,7 @@ func claimed(ops []Op) (claims, *Failure) {
 			own.dels = []Span{o.Delete.Span}
 		case o.Txn != nil:
 			var fail *Failure
-			if own, fail = nestedClaims(o.Txn); fail != nil {
+			if own, fail = nestedClaims(o.Txn, flat); fail != nil {
 				return claims{}, fail
 			}
 		}
@@ -52,12 +56,12 @@ func claimed(ops []Op) (claims, *Failure) {
 }
 
 // nestedClaims are those of either branch, only one of which is taken.
-func nestedClaims(t *Txn) (claims, *Failure) {
-	then, fail := claimed(t.Then)
+func nestedClaims(t *Txn, flat bool) (claims, *Failure) {
+	then, fail := claimed(t.Then, flat)
 	if fail != nil {
 		return claims{}, fail
 	}
-	other, fail := claimed(t.Else)
+	other, fail := claimed(t.Else, flat)
 	if fail != nil {
 		return claims{}, fail
 	}
@@ -76,14 +80,14 @@ func (all *claims) add(own claims) *Failure {
 			return putTwice(key)
 		}
 		for _, d := range all.dels {
-			if d.has(key) {
+			if all.deletes(d, key) {
 				return putAndDeleted(key)
 			}
 		}
 	}
 	for _, d := range own.dels {
 		for _, key := range all.puts {
-			if d.has(key) {
+			if all.deletes(d, key) {
 				return putAndDeleted(key)
 			}
 		}

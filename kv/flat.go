@@ -13,14 +13,15 @@ import (
 //	name             key
 //	locks.\xff REST  locks.\xff\x00 REST
 //	locks/ REST      locks.\xff\x01 REST
-//	none             locks.\xff\x02 …     annotations; only here, and not before values/ or elections/
 //	none             locks/ …             the store's own
+//	\x00\xff REST    \x00\xff\x00 REST
+//	none             \x00\xff\x02 …       annotations, where only a right to all keys reaches
 //
 // So names and keys have the same order. None of these keys is UTF-8, so version 1 has stored none of them.
 
-// An ownArea is the keys around one reserved prefix.
+// An ownArea is the keys around one reserved prefix, or around the annotations.
 type ownArea struct {
-	prefix string
+	prefix string // "" for the annotations
 	escape string
 	hidden Span // has no name
 }
@@ -31,7 +32,12 @@ func ownAreaOf(prefix string) ownArea {
 }
 
 // ownAreas are in the order of their keys.
-var ownAreas = [...]ownArea{ownAreaOf(electionPrefix), ownAreaOf(lockPrefix), ownAreaOf(valuePrefix)}
+var ownAreas = [...]ownArea{
+	{escape: "\x00\xff", hidden: Span{annotationPrefix, "\x01"}},
+	ownAreaOf(electionPrefix),
+	ownAreaOf(lockPrefix),
+	ownAreaOf(valuePrefix),
+}
 
 // FlatKey gives the key under which a name is stored.
 func FlatKey(name string) string {
@@ -40,7 +46,7 @@ func FlatKey(name string) string {
 		if rest, has := strings.CutPrefix(name, a.escape); has {
 			return a.escape + "\x00" + rest
 		}
-		if rest, has := strings.CutPrefix(name, a.prefix); has {
+		if rest, has := strings.CutPrefix(name, a.prefix); has && a.prefix != "" {
 			return a.escape + "\x01" + rest
 		}
 	}
@@ -55,7 +61,7 @@ func FlatName(key string) string {
 		case !has || rest == "":
 		case rest[0] == 0:
 			return a.escape + rest[1:]
-		case rest[0] == 1:
+		case rest[0] == 1 && a.prefix != "":
 			return a.prefix + rest[1:]
 		}
 	}

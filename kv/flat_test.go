@@ -15,7 +15,7 @@ import (
 
 // names are mostly near the store's own keys.
 var names = rapid.Custom(func(t *rapid.T) string {
-	stem := rapid.SampledFrom([]string{"a", "locks", "values", "elections", "z"}).Draw(t, "stem")
+	stem := rapid.SampledFrom([]string{"a", "locks", "values", "elections", "z", "\x00"}).Draw(t, "stem")
 	rest := rapid.SliceOfN(rapid.SampledFrom([]string{"/", ".", "0", "\xff", "\x00", "\x01", "\x02", "n"}), 0, 4)
 	return stem + strings.Join(rest.Draw(t, "rest"), "")
 })
@@ -151,9 +151,10 @@ func TestALastingAnnotationOutlivesItsLeaseWhileItsSubjectIsThere(t *testing.T) 
 		kv.Leased.Key("stays")} {
 		flatOp(b, s, kv.Op{Put: &kv.Put{Key: key, Value: "v", Lease: 7}})
 	}
+	flatOp(b, s, kv.Op{Put: &kv.Put{Key: "none"}}) // is younger than its annotation
 	ended := b.result("", s.command(kv.Encode(kv.Revoke{ID: 7}))).Revision
 	got, _ := b.m.Get(kv.Lasting.Key("stays"))
-	if got.Value != "v" || got.Lease != 0 || got.Mod != ended || b.m.Sizes().Keys != 2 {
+	if got.Value != "v" || got.Lease != 0 || got.Mod != ended || b.m.Sizes().Keys != 3 {
 		t.Errorf("at revision %d there are %d keys, and %+v", ended, b.m.Sizes().Keys, got)
 	}
 	mustComeBack(t, b.m)
@@ -173,6 +174,10 @@ func TestAnnotationsHaveTheRightsOfTheirSubjects(t *testing.T) {
 		if got := codeOf(b.result("ann", s.command(kv.Encode(remove))).Failure); got != want {
 			t.Errorf("%q: %q, want %q", span, got, want)
 		}
+	}
+	plain := kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Public.Span(kv.Prefix(""))}}}}
+	if got := codeOf(b.result("ann", s.command(kv.Encode(plain))).Failure); got != kv.FailDenied {
+		t.Errorf("public annotations are deleted without a front end: %q", got)
 	}
 }
 

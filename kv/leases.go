@@ -165,7 +165,7 @@ func (v *View) end(l *lease) {
 	keys := v.attachedTo(l.id)
 	gone := make([]present, 0, len(keys))
 	for _, key := range keys {
-		if p, _ := v.keys.Get(named(key)); v.outlives(key, l.id) {
+		if p, _ := v.keys.Get(named(key)); v.outlives(p.change) {
 			v.put(again(p.change), 0)
 		} else {
 			gone = append(gone, p)

@@ -71,10 +71,10 @@ func (c caller) furthestEnd(access Access, key string) (end string, found bool) 
 
 // holds reports whether the roles together allow an access to all keys of a span.
 func (c caller) holds(access Access, s Span) bool {
-	if a, subjects, ok := subjectsOf(s); ok && a == Public {
-		return true
-	} else if ok {
+	if a, subjects, ok := subjectsOf(s); ok && a != Public {
 		s = subjects
+	} else if ok && (access == MayRead || c.flat) {
+		return true
 	}
 	for at := s.Key; ; {
 		end, found := c.furthestEnd(access, at)
@@ -94,8 +94,8 @@ func (c caller) mayUseLease(v *View, id LeaseID) *Failure {
 			break
 		}
 		var allowed bool
-		if _, _, is := AnnotationOf(key); is {
-			at, allowed = key+"\x00", c.holds(MayWrite, Span{Key: key})
+		if a, _, is := AnnotationOf(key); is {
+			at, allowed = key+"\x00", a == Public || c.holds(MayWrite, Span{Key: key})
 		} else if at, allowed = c.furthestEnd(MayWrite, key); key < annotationPrefix && reaches(at, annotationPrefix) {
 			at = annotationPrefix // these have the rights of other keys
 		}

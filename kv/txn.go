@@ -45,7 +45,7 @@ func (b *budget) worked() *Failure {
 // txn executes a transaction: all of it or, on a failure, nothing.
 func (v *View) txn(t *Txn, most budget) Result {
 	w := &work{View: v, budget: most}
-	if fail := clash(t); fail != nil {
+	if fail := clash(t, most.flat); fail != nil {
 		return Result{Failure: fail}
 	}
 	// As in etcd, the branches of all transactions are chosen before anything

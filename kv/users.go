@@ -156,6 +156,7 @@ func (u *Users) PermissionsOf(name string) (list []Permission, found bool) {
 type caller struct {
 	name  string
 	roles []rights // nil: everything is allowed
+	flat  bool     // they may write Public annotations
 }
 
 // identify gives what somebody may do, or says why that is nothing.
@@ -175,7 +176,7 @@ func (u *Users) identify(who Identity) (caller, *Failure) {
 	if one.isRoot() {
 		return caller{name: who.User}, nil
 	}
-	c := caller{who.User, make([]rights, 0, len(one.roles))}
+	c := caller{name: who.User, roles: make([]rights, 0, len(one.roles))}
 	for _, name := range one.roles {
 		if r, found := u.roles.Get(name); found {
 			c.roles = append(c.roles, r.rights)

@@ -45,30 +45,20 @@ func (d *draft) writes() (list []kv.Op) {
 	return list
 }
 
-// afterAnnotations is the first name whose key is above those of all annotations.
-var afterAnnotations = kv.Prefix("locks/").End
-
 // piecesOf gives the spans of names by which a tree is deleted. One command must not put a key and delete a span that
-// has it. So the pieces leave out the keys that are set afterwards, and none reaches across the annotations.
+// has it, so the pieces leave out the keys that are set afterwards.
 func (d *draft) piecesOf(prefix string) (list []kv.Span) {
-	add := func(s kv.Span) {
-		if s.Key < afterAnnotations && (s.End == "\x00" || afterAnnotations < s.End) {
-			list, s.Key = append(list, kv.Span{Key: s.Key, End: afterAnnotations}), afterAnnotations
-		}
-		list = append(list, s)
-	}
 	rest := kv.Prefix(prefix)
 	for _, name := range d.names {
 		if !strings.HasPrefix(name, prefix) || !d.keys[name].exists() {
 			continue
 		}
 		if rest.Key < name {
-			add(kv.Span{Key: rest.Key, End: name})
+			list = append(list, kv.Span{Key: rest.Key, End: name})
 		}
 		rest.Key = name + "\x00"
 	}
-	add(rest)
-	return list
+	return append(list, rest)
 }
 
 func deleteOf(s kv.Span) kv.Op { return kv.Op{Delete: &kv.Delete{Span: s}} }
