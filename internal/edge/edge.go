@@ -9,6 +9,7 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
 	"paxos/internal/config"
@@ -59,6 +60,8 @@ type Server interface {
 const (
 	// firstTimeout is how long a connection may take for its first bytes, and a request for its header.
 	firstTimeout = 5 * time.Second
+	// writeTimeout is how long a caller may take to read a part of an answer.
+	writeTimeout = 30 * time.Second
 	idleTimeout  = 12 * time.Minute // as over REST
 )
 
@@ -71,7 +74,7 @@ func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 			problem := httpio.Problem(err)
 			http.Error(w, problem.Detail+"; "+problem.Hint, problem.Status)
 		} else {
-			h.ServeHTTP(w, r)
+			h.ServeHTTP(timedWriter{w}, r)
 		}
 	}
 	return &http.Server{
@@ -84,6 +87,36 @@ func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 			return context.WithValue(ctx, peerKey{}, c.RemoteAddr())
 		},
 	}
+}
+
+// timedWriter gives up on a caller who does not read. One who waits for a long time is no such caller.
+type timedWriter struct{ http.ResponseWriter }
+
+// Unwrap is for http.ResponseController.
+func (w timedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+func (w timedWriter) extend() error {
+	return http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now().Add(writeTimeout))
+}
+
+// WriteHeader implements http.ResponseWriter.
+func (w timedWriter) WriteHeader(status int) {
+	_ = w.extend() // or the connection is closed, and Write says so
+	w.ResponseWriter.WriteHeader(status)
+}
+
+// Write implements io.Writer.
+func (w timedWriter) Write(b []byte) (n int, err error) {
+	for part := range slices.Chunk(b, httpio.PartBytes) {
+		if err := w.extend(); err != nil {
+			return n, err
+		}
+		wrote, err := w.ResponseWriter.Write(part)
+		if n += wrote; err != nil {
+			return n, err
+		}
+	}
+	return n, nil
 }
 
 // ShutdownHTTP is Server.Shutdown for an HTTP server.

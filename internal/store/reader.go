@@ -22,14 +22,16 @@ type Reader struct {
 	Watches *WatchLimit
 	// Asked, if not nil, is told how long each linearizable read waited for the
 	// acceptors, and whether they answered.
-	Asked  func(took time.Duration, answered bool)
-	groups watchGroups
-	users  atomic.Pointer[kv.Users] // nil before the first turn
+	Asked func(took time.Duration, answered bool)
+	// LogTime estimates the time of the log, in the loop.
+	LogTime func() paxos.LogTime
+	groups  watchGroups
+	users   atomic.Pointer[kv.Users] // nil before the first turn
 }
 
 // NewReader makes a reader; the loop must not run yet.
 func NewReader(n *Node, l *learner.Learner, m *kv.Machine) *Reader {
-	r := &Reader{Node: n, Learner: l, Machine: m, Watches: &WatchLimit{Most: MostWatches}}
+	r := &Reader{Node: n, Learner: l, Machine: m, Watches: &WatchLimit{Most: MostWatches}, LogTime: l.LogTime}
 	n.Loop.AfterTurns(func() {
 		if users := m.Users(); users != r.users.Load() {
 			r.users.Store(users)
@@ -220,16 +222,15 @@ func (r *Reader) LeaseFrom(ctx context.Context, read Read, id kv.LeaseID) (Lease
 	if !found {
 		return Lease{}, source, failed(NoLease, fmt.Sprintf("there is no lease %v", id), "it has ended, or never was")
 	}
-	lease, err := r.WithRemaining(ctx, l, view.Time())
+	lease, err := r.WithRemaining(ctx, l)
 	return lease, source, err
 }
 
-// WithRemaining tells what is left of a lease that was read from a state of this log time.
-func (r *Reader) WithRemaining(ctx context.Context, l kv.LeaseInfo, now paxos.LogTime) (Lease, error) {
-	if r.Learner != nil {
-		if err := r.Inspect(ctx, func() { now = r.Learner.LogTime() }); err != nil {
-			return Lease{}, r.Stuck(err)
-		}
+// WithRemaining tells what is left of a lease.
+func (r *Reader) WithRemaining(ctx context.Context, l kv.LeaseInfo) (Lease, error) {
+	var now paxos.LogTime
+	if err := r.Inspect(ctx, func() { now = r.LogTime() }); err != nil {
+		return Lease{}, r.Stuck(err)
 	}
 	left := paxos.LogTime(0)
 	if now < l.Due {

@@ -7,16 +7,12 @@ import (
 	"io"
 	"net/http"
 	"strconv"
-	"time"
 
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
 )
-
-// writeTimeout is how long a caller may take to read one value of an answer.
-const writeTimeout = 30 * time.Second
 
 const (
 	jsonType = "application/json"
@@ -80,25 +76,9 @@ func (a *answer) write(w http.ResponseWriter, knownLeader bool) {
 		h["X-Consul-LastContact"] = []string{"0"}
 	}
 	w.WriteHeader(a.status)
-	out := timedWriter{w}
-	if out.extend() == nil && a.body != nil {
-		_ = a.body(out) // or the caller is gone, and the connection is closed
+	if a.body != nil {
+		_ = a.body(w) // or the caller is gone, and the connection is closed
 	}
-}
-
-// timedWriter gives up on a caller who does not read.
-type timedWriter struct{ to http.ResponseWriter }
-
-func (w timedWriter) extend() error {
-	return http.NewResponseController(w.to).SetWriteDeadline(time.Now().Add(writeTimeout))
-}
-
-// Write implements io.Writer.
-func (w timedWriter) Write(b []byte) (int, error) {
-	if err := w.extend(); err != nil {
-		return 0, err
-	}
-	return w.to.Write(b)
 }
 
 // refusal is an error with the status and the text of its answer.

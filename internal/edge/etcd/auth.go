@@ -79,8 +79,9 @@ func (s *authService) AuthDisable(ctx context.Context, _ *pb.AuthDisableRequest)
 }
 
 // hash gives what is kept of a password. It asks first whether the caller is root, because a hash costs much.
+// The empty password is none: nobody logs in with it.
 func (s *authService) hash(ctx context.Context, password string) (string, error) {
-	if err := s.requireRoot(ctx); err != nil {
+	if err := s.requireRoot(ctx); err != nil || password == "" {
 		return "", err
 	}
 	hash, err := store.HashPassword(ctx, password)

@@ -87,9 +87,16 @@ func TestUsersHaveTheirRightsAndEtcdsErrors(t *testing.T) {
 	if code, _ := m.request("POST", "/v3/kv/put", body, "Grpc-Metadata-Paxos-Peer-Bin", "cm9vdA"); code != 400 {
 		t.Errorf("the gateway answers nobody %d", code)
 	}
+	w.expect(w.create(&pb.WatchCreateRequest{Key: []byte("locks/c")}), "0@3 created")
+	testutil.Must(t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{}}))
+	w.expect(w.next(), "0@3 canceled")
 	must(auth.UserChangePassword(root, &pb.AuthUserChangePasswordRequest{Name: "ann", Password: "other"}))
 	if err := put(ann, "locks/a"); !errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) {
 		t.Errorf("an old token: %v", err)
+	}
+	_ = w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{}}) // the stream may have ended already
+	if r, err := w.Recv(); status.Code(err) != codes.Unavailable {
+		t.Errorf("a stream with an old token is not opened anew: %v, %v", r, err)
 	}
 }
 

@@ -3,6 +3,7 @@ package etcd
 import (
 	"context"
 	"net"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -18,26 +19,29 @@ import (
 	"paxos/internal/store/flat"
 )
 
-// grpc-go takes the answer of a unary call whether the client reads or not. So a connection counts the bytes of its
-// answers that have not left.
+// grpc-go takes one message of each call whether the client reads or not. So a connection counts the bytes that have
+// not left.
 const (
-	unsentBytes = 64 << 20 // of ranges, and again of all other answers
+	unsentBytes = 64 << 20 // of ranges, of streams, and of all other answers
 	// rangesAtOnce is how many ranges of one connection are read at a time, and so by how many unsentBytes may be
 	// exceeded.
 	rangesAtOnce = 8
-	roomPause    = 10 * time.Millisecond
+	// streamsAtOnce is the same for the streams that read a page of keys or events, or wait to send it.
+	streamsAtOnce = 16
+	roomPause     = 10 * time.Millisecond
 )
 
 // connection is one for gRPC. It is its own RemoteAddr, which is how a call finds it.
 type connection struct {
 	net.Conn
-	peer           *edge.Peer // nil for the gateway's
-	reading        *semaphore.Weighted
-	ranges, others unsent
+	peer                    *edge.Peer // nil for the gateway's
+	reading, streaming      *semaphore.Weighted
+	ranges, streams, others unsent
 }
 
 func newConnection(c net.Conn, from *edge.Peer) *connection {
-	return &connection{Conn: c, peer: from, reading: semaphore.NewWeighted(rangesAtOnce)}
+	return &connection{Conn: c, peer: from, reading: semaphore.NewWeighted(rangesAtOnce),
+		streaming: semaphore.NewWeighted(streamsAtOnce)}
 }
 
 func connectionOf(ctx context.Context) *connection {
@@ -62,12 +66,8 @@ func (c *connection) answerRange(ctx context.Context, read func() (any, error)) 
 		return nil, rpctypes.ErrGRPCRequestTooManyRequests
 	}
 	defer c.reading.Release(1)
-	for c.ranges.Load() > unsentBytes {
-		select {
-		case <-time.After(roomPause):
-		case <-waiting.Done():
-			return nil, rpctypes.ErrGRPCRequestTooManyRequests
-		}
+	if !c.ranges.awaitRoom(waiting) {
+		return nil, rpctypes.ErrGRPCRequestTooManyRequests
 	}
 	response, err := read()
 	if err != nil {
@@ -75,6 +75,22 @@ func (c *connection) answerRange(ctx context.Context, read func() (any, error)) 
 	}
 	m := response.(proto.Message)
 	return c.ranges.encode(m, proto.Size(m))
+}
+
+// inTurn lets a stream read and send, when the client has taken enough of what its streams have sent. The streams of
+// the gateway are those of many clients, each of which has a time to read (edge.Parts.NewHTTPServer).
+func (c *connection) inTurn(ctx context.Context, send func() error) error {
+	if c.peer == nil {
+		return send()
+	}
+	if c.streaming.Acquire(ctx, 1) != nil {
+		return rpctypes.ErrGRPCTimeout
+	}
+	defer c.streaming.Release(1)
+	if !c.streams.awaitRoom(ctx) {
+		return rpctypes.ErrGRPCTimeout
+	}
+	return send()
 }
 
 // answerOther drops a large answer that the client has no room for. To the client its outcome is unknown.
@@ -86,31 +102,43 @@ func (c *connection) answerOther(m proto.Message) (any, error) {
 	return c.others.encode(m, size)
 }
 
-// unsent counts the bytes of answers that grpc-go holds. It is the mem.BufferPool to which they are given back.
+// unsent counts the bytes of messages that grpc-go holds.
 type unsent struct{ atomic.Int64 }
 
-// Get implements mem.BufferPool.
-func (u *unsent) Get(size int) *[]byte {
-	u.Add(int64(size))
-	return new(make([]byte, size))
+// awaitRoom reports whether there is room for more before ctx ends.
+func (u *unsent) awaitRoom(ctx context.Context) bool {
+	for u.Load() > unsentBytes {
+		select {
+		case <-time.After(roomPause):
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
 }
 
-// Put implements mem.BufferPool.
-func (u *unsent) Put(b *[]byte) { u.Add(-int64(cap(*b))) }
+// charge is the bytes of one message. It is the mem.BufferPool to which grpc-go gives the message back.
+type charge struct {
+	mem.NopBufferPool
+	of    *unsent
+	bytes atomic.Int64
+}
+
+// Put implements mem.BufferPool. It may be called twice.
+func (c *charge) Put(*[]byte) { c.of.Add(-c.bytes.Swap(0)) }
 
 // encode takes a message whose size was just computed.
 func (u *unsent) encode(m proto.Message, size int) (mem.BufferSlice, error) {
-	options := proto.MarshalOptions{UseCachedSize: true}
-	if mem.IsBelowBufferPoolingThreshold(size) { // such a buffer is never given back
-		b, err := options.MarshalAppend(make([]byte, 0, size), m)
+	b, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(make([]byte, 0, size), m)
+	if err != nil || mem.IsBelowBufferPoolingThreshold(size) { // such a buffer is never given back
 		return mem.BufferSlice{mem.SliceBuffer(b)}, err
 	}
-	b := u.Get(size)
-	if _, err := options.MarshalAppend((*b)[:0], m); err != nil {
-		u.Put(b)
-		return nil, err
-	}
-	return mem.BufferSlice{mem.NewBuffer(b, u)}, nil
+	c, held := &charge{of: u}, new(b)
+	c.bytes.Store(int64(size))
+	u.Add(int64(size))
+	// grpc-go drops a message without a word if its call is cancelled at the wrong moment.
+	runtime.AddCleanup(held, func(c *charge) { c.Put(nil) }, c)
+	return mem.BufferSlice{mem.NewBuffer(held, c)}, nil
 }
 
 // codec is that of protocol buffers, and passes on answers that are encoded already.

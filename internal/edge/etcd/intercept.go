@@ -78,6 +78,16 @@ type boundStream struct {
 // Context implements grpc.ServerStream.
 func (b boundStream) Context() context.Context { return b.ctx }
 
+// SendMsg implements grpc.ServerStream. It counts the message as unsent.
+func (b boundStream) SendMsg(v any) error {
+	m := v.(proto.Message)
+	encoded, err := connectionOf(b.ctx).streams.encode(m, proto.Size(m))
+	if err != nil {
+		return err
+	}
+	return b.ServerStream.SendMsg(encoded)
+}
+
 func (s *Server) interceptStream(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo,
 	handle grpc.StreamHandler) (err error) {
 	defer s.finish(info.FullMethod, time.Now(), true, &err)

@@ -126,17 +126,27 @@ func (s *kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServ
 	switch {
 	case err != nil:
 		return err
-	case ask.Sort != kv.Sort{}:
+	case ask.Sort != kv.Sort{} && r.SortOrder != pb.RangeRequest_NONE:
 		return status.Error(codes.Unimplemented, "RangeStream does not support custom sort orders")
 	case ask.Filter != kv.Filter{}:
 		return status.Error(codes.Unimplemented, "RangeStream does not support revision filters")
 	}
-	return s.eachPage(stream.Context(), flat.Freshness(r.Serializable), *ask, func(p *page) error {
-		chunk := rangeResponse(nil, ask, &kv.Response{KVs: p.KVs})
-		if p.last {
-			chunk.Header, chunk.More, chunk.Count = s.header(p.revision), p.More, int64(p.Count)
+	ctx := stream.Context()
+	return connectionOf(ctx).inTurn(ctx, func() error {
+		if ask.Selects() { // a target without an order, which etcd takes
+			whole, err := s.Range(ctx, r)
+			if err != nil {
+				return err
+			}
+			return stream.Send(&pb.RangeStreamResponse{RangeResponse: whole})
 		}
-		return stream.Send(&pb.RangeStreamResponse{RangeResponse: chunk})
+		return s.eachPage(ctx, flat.Freshness(r.Serializable), *ask, func(p *page) error {
+			chunk := rangeResponse(nil, ask, &kv.Response{KVs: p.KVs})
+			if p.last {
+				chunk.Header, chunk.More, chunk.Count = s.header(p.revision), p.More, int64(p.Count)
+			}
+			return stream.Send(&pb.RangeStreamResponse{RangeResponse: chunk})
+		})
 	})
 }
 

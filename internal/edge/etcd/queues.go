@@ -32,7 +32,7 @@ var (
 // sessionTTL is that of a lease which is granted for a request without one.
 const sessionTTL = 60 * second
 
-// leaveLimit is how long it is tried to take the place of a caller who is gone out of its queue.
+// leaveLimit is how long it is tried to take the place of a caller who has failed out of its queue.
 const leaveLimit = 5 * time.Second
 
 func queueSpan(name []byte) kv.Span { return kv.FlatSpan(kv.Prefix(string(name) + "/")) }
@@ -63,7 +63,7 @@ func (s *Server) hold(ctx context.Context, name []byte, put kv.Put) (kv.KeyValue
 		place = result.Responses[len(result.Responses)-1].KVs[0]
 		result.Revision, err = s.awaitTurn(ctx, queueSpan(name), &place)
 	}
-	if err != nil && ctx.Err() != nil {
+	if err != nil && (place.Key != "" || ctx.Err() != nil) { // or the caller would hold it later, and not know
 		leaving, cancel := context.WithTimeout(context.WithoutCancel(ctx), leaveLimit)
 		defer cancel()
 		// If that fails, the place ends with its lease.

@@ -39,6 +39,7 @@ type watchStream struct {
 	set      *flat.WatchSet
 	watchers map[int64]*watcher
 	nextID   int64
+	admitted bool        // the stream's credentials were good once
 	told     kv.Revision // the highest that was in a header; no progress is lower
 	asked    kv.Revision // progress is asked for, of this revision at least; 0 if none is
 }
@@ -60,14 +61,18 @@ var alwaysReady = func() <-chan struct{} {
 
 // Watch implements pb.WatchServer.
 func (s *watchService) Watch(stream pb.Watch_WatchServer) error {
-	ctx := stream.Context()
+	ctx, c := stream.Context(), connectionOf(stream.Context())
 	w := &watchStream{Server: s.Server, stream: stream, set: s.store.NewWatchSet(), watchers: map[int64]*watcher{}}
 	defer w.set.Close()
 	requests, ended := receive(ctx, stream.Recv, 0)
 	ticker := time.NewTicker(s.ProgressEvery)
 	defer ticker.Stop()
 	for {
-		ready, err := w.sendNext(ctx)
+		var ready <-chan struct{}
+		err := c.inTurn(ctx, func() (err error) {
+			ready, err = w.sendNext(ctx)
+			return err
+		})
 		if err != nil {
 			return err
 		}
@@ -150,11 +155,16 @@ func (w *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) erro
 		one.Watcher, one.begun, err = w.set.Add(ctx, by, watch)
 		return err
 	})
-	if status.Code(err) == codes.Unavailable {
+	loginEnded := errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) || errors.Is(err, rpctypes.ErrGRPCUserEmpty)
+	switch {
+	case status.Code(err) == codes.Unavailable:
 		return err
-	} else if err != nil {
+	case loginEnded && w.admitted: // a client sends a new token only with a new stream
+		return reopen(err)
+	case err != nil:
 		return w.refuse(err.Error())
 	}
+	w.admitted = true
 	for _, filter := range r.Filters {
 		one.noPut = one.noPut || filter == pb.WatchCreateRequest_NOPUT
 		one.noDelete = one.noDelete || filter == pb.WatchCreateRequest_NODELETE

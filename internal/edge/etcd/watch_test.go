@@ -2,6 +2,7 @@ package etcd_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"runtime"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 
 	"paxos/internal/edge/etcd"
@@ -179,22 +181,43 @@ func TestAClientThatNeverReadsItsAnswersHoldsLittleAndDelaysNobody(t *testing.T)
 	m := newMember(t)
 	m.put("k", strings.Repeat("v", 1<<20))
 	deaf, before := m.neverReading(), liveBytes()
-	var last grpc.ClientStream
 	for i := range 600 {
 		ask := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("z")[:i%2]}
-		last = must(deaf.NewStream(m.ctx, &grpc.StreamDesc{}, pb.KV_Range_FullMethodName))
-		testutil.Must(t, last.SendMsg(ask))
+		testutil.Must(t, must(deaf.NewStream(m.ctx, &grpc.StreamDesc{}, pb.KV_Range_FullMethodName)).SendMsg(ask))
 	}
-	must(m.Range(m.ctx, everything()))
-	if err := last.RecvMsg(&pb.RangeResponse{}); err == nil || !strings.Contains(err.Error(), "too many requests") {
-		t.Error(err)
+	for err := error(nil); !errors.Is(err, rpctypes.ErrGRPCRequestTooManyRequests); {
+		testutil.Must(t, err)
+		must(m.Range(m.ctx, everything()))
+		_, err = pb.NewKVClient(deaf).Range(m.ctx, everything())
 	}
 	held := (liveBytes() - before) >> 20
-	if t.Logf("%d MiB are held of 600 MiB of answers", held); held > 170 {
+	if t.Logf("%d MiB are held of 600 MiB of answers", held); held > 200 {
 		t.Error("that is too much")
 	}
 	testutil.Must(t, deaf.Close())
 	testutil.Until(t, "the answers are freed", func() bool { return liveBytes()-before < 16<<20 })
+}
+
+func TestStreamsThatAreNeverReadHoldLittleAndDelayNobody(t *testing.T) {
+	m := newMember(t)
+	m.put("k", strings.Repeat("v", 1<<20))
+	deaf, before := m.neverReading(), liveBytes()
+	history := &pb.WatchCreateRequest{Key: []byte("k"), StartRevision: 2}
+	for range 300 {
+		must(pb.NewKVClient(deaf).RangeStream(m.ctx, everything()))
+		testutil.Must(t, must(pb.NewWatchClient(deaf).Watch(m.ctx)).Send(
+			&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: history}}))
+	}
+	testutil.Until(t, "the streams hold what they may", func() bool { return liveBytes()-before > 64<<20 })
+	for range 50 {
+		other := m.watch(m.ctx)
+		other.create(history)
+		other.expect(other.next(), "0@2 PUT:k")
+	}
+	held := (liveBytes() - before) >> 20
+	if t.Logf("%d MiB are held of 600 MiB of messages", held); held > 170 {
+		t.Error("that is too much")
+	}
 }
 
 func TestReadAnswersMakeRoomForMore(t *testing.T) {

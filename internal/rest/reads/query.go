@@ -8,6 +8,8 @@ import (
 	"paxos/internal/rest/httpio"
 	"paxos/internal/router"
 	"paxos/internal/store/query"
+	"paxos/kv"
+	"paxos/paxos"
 )
 
 // PostQuery answers POST /query, by which client services read for the front ends of etcd and Consul.
@@ -21,6 +23,10 @@ func (s *Server) PostQuery(c *router.Context) error {
 		return err
 	}
 	q, err := query.ReadQuery(body)
+	if err == nil { // what is read has no limit but the number of operations
+		limits := kv.Limits{KeyBytes: len(body), ValueBytes: kv.MaxValue, Operations: s.Settings.MaxOperations}
+		err = limits.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(q.Txn)})
+	}
 	if err != nil {
 		return httpio.BadRequest(err, "this endpoint is for client services; programs read with GET /kv")
 	}

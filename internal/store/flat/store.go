@@ -154,10 +154,9 @@ func mayPass(e *store.Error) bool {
 	return false
 }
 
-// isRefusal reports whether a command certainly has no effect, and may have one in a moment. Overload is no such
-// case: to try again would add to it.
+// isRefusal reports whether a command certainly has no effect, and may have one in a moment.
 func isRefusal(e *store.Error) bool {
-	return e.Code == store.NotApplied && e.Reason != paxos.Overloaded || e.Code == store.NotInitialised
+	return e.Code == store.NotApplied || e.Code == store.NotInitialised
 }
 
 // Freshness says how new the state must be that a query is answered from.

@@ -101,7 +101,7 @@ func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watc
 		return nil, 0, err
 	}
 	if s.feed != nil && s.feed.who != by.Identity {
-		return nil, 0, store.LoginEnded() // users were enabled or disabled since the last one
+		return nil, 0, &store.Error{Code: kv.FailUnauthenticated, Detail: "users were enabled or disabled meanwhile"}
 	}
 	if err := s.store.countWatchers(1); err != nil {
 		return nil, 0, err

@@ -10,8 +10,10 @@ import (
 
 // How much of the history one answer has, about. A revision is never split.
 const (
-	eventsAtOnce = 1000
+	eventsAtOnce = 2000
 	eventBytes   = 1 << 20
+	// historyBytes is the same for History. etcd has no such bound, and its tests expect 10 MiB in one response.
+	historyBytes = 12 << 20
 	// feedBytes bounds an answer to Feed, which a client service gets whatever its watchers want.
 	feedBytes = 8 << 20
 	// hashedAtOnce is how many keys Hash reads at a time.
@@ -79,7 +81,7 @@ func (l Learner) lease(ctx context.Context, view kv.UserView, q *Query, a *Answe
 	} else if fail := view.MayReadLease(q.Lease); fail != nil {
 		return store.FailureError(fail)
 	}
-	lease, err := l.Reader.WithRemaining(ctx, info, view.Time())
+	lease, err := l.Reader.WithRemaining(ctx, info)
 	a.Leases = []store.Lease{lease}
 	return err
 }
@@ -95,6 +97,7 @@ func (a *Answer) fill(view kv.UserView, q *Query) (fail *kv.Failure) {
 		result := view.Read(q.Txn, MostBytes)
 		a.Succeeded, a.Responses, fail = result.Succeeded, result.Responses, result.Failure
 	case History:
+		page.Bytes = historyBytes
 		a.Events, a.Next, fail = view.FlatEvents(q.Revision, q.Span, page)
 	case Feed:
 		var whole bool

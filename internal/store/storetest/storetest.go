@@ -31,6 +31,7 @@ func New(t testing.TB) (*store.Store, *store.Reader) {
 	ctx, cancel := context.WithCancel(context.Background())
 	n := &store.Node{Settings: settings, Loop: loop, Started: time.Now(), Life: ctx}
 	reader := store.NewReader(n, nil, role.machine)
+	reader.LogTime = logTime
 	ended := make(chan error, 1)
 	go func() { ended <- loop.Run(ctx) }()
 	t.Cleanup(func() {
@@ -41,6 +42,8 @@ func New(t testing.TB) (*store.Store, *store.Reader) {
 	})
 	return store.New(n, reader), reader
 }
+
+func logTime() paxos.LogTime { return paxos.LogTime(time.Now().UnixMilli()) }
 
 // role is a cluster of one that keeps nothing.
 type role struct {
@@ -59,7 +62,7 @@ func (r *role) apply(body []byte, key string) paxos.Outcome {
 	c := paxos.Command{Session: session, Sequence: r.sequence, Confirmed: r.sequence - 1, Admitted: r.slot,
 		Client: r.id, Key: key, Body: body}
 	outcomes, err := r.machine.Apply(paxos.Entry{Slot: r.slot,
-		Value: paxos.Value{Time: paxos.LogTime(time.Now().UnixMilli()), Commands: []paxos.Command{c}}})
+		Value: paxos.Value{Time: logTime(), Commands: []paxos.Command{c}}})
 	if err != nil {
 		panic(err) // the store let in a command that cannot be read
 	}
@@ -87,11 +90,11 @@ func (r *role) Flush() paxos.Effects { return paxos.Effects{} }
 
 // Tick implements paxos.Role: it ends leases that are due.
 func (r *role) Tick() paxos.Effects {
-	for _, body := range r.machine.Chores(paxos.LogTime(time.Now().UnixMilli()), kv.History{}) {
+	for _, body := range r.machine.Chores(logTime(), kv.History{}) {
 		r.slot++
 		c := paxos.Command{Sequence: paxos.Sequence(r.slot), Body: body}
 		if _, err := r.machine.Apply(paxos.Entry{Slot: r.slot,
-			Value: paxos.Value{Time: paxos.LogTime(time.Now().UnixMilli()),
+			Value: paxos.Value{Time: logTime(),
 				Commands: []paxos.Command{c}}}); err != nil {
 			panic(err)
 		}
