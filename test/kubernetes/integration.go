@@ -82,7 +82,8 @@ func (s suite) run(ctx context.Context, only string) error {
 }
 
 // build compiles the tests in a module of their own. Kubernetes' go.mod replaces its staging modules by directories
-// that the module proxy leaves out, so this module replaces them by their releases.
+// that the module proxy leaves out, so this module replaces them by their releases. It requires them too, as a tidy
+// module would: their versions are part of the keys of Go's build cache, which other builds of Kubernetes fill.
 func (s *suite) build(ctx context.Context) error {
 	dir := filepath.Join(s.dir, "tests")
 	if err := os.Mkdir(dir, 0o700); err != nil {
@@ -108,7 +109,9 @@ func (s *suite) build(ctx context.Context) error {
 	}
 	text := fmt.Sprintf("module tests\n\ngo 1.24.0\n\nrequire %s %s\n", kubernetesModule, kubernetesVersion)
 	for _, match := range regexp.MustCompile(`(\S+) => \./staging/`).FindAllSubmatch(theirs, -1) {
-		text += fmt.Sprintf("replace %s => %[1]s %s\n", match[1], stagingVersion)
+		if !strings.Contains(string(match[1]), "/sample-") { // no test needs the samples
+			text += fmt.Sprintf("require %s v0.0.0\nreplace %[1]s => %[1]s %s\n", match[1], stagingVersion)
+		}
 	}
 	if err := os.WriteFile(filepath.Join(dir, "go.mod"), []byte(text), 0o600); err != nil {
 		return err
