@@ -33,7 +33,7 @@ func (s *Server) admit(ctx context.Context) (needsLeader bool, _ error) {
 		return false, rpctypes.ErrGRPCInvalidClientAPIVersion
 	}
 	needsLeader = valueOf(ctx, rpctypes.MetadataRequireLeaderKey) == rpctypes.MetadataHasLeader
-	if needsLeader && s.Status().Leader == "" {
+	if needsLeader && !s.hasLeader() {
 		return true, rpctypes.ErrGRPCNoLeader
 	}
 	return needsLeader, nil

@@ -219,4 +219,8 @@ func TestWithoutALeader(t *testing.T) {
 	if got := must(pb.NewMaintenanceClient(m.conn).Status(m.ctx, &pb.StatusRequest{})); got.Leader != 0 {
 		t.Error(got)
 	}
+	testutil.Until(t, "a write shows that gossip is wrong", func() bool {
+		m.put("k", "")
+		return errorOf(m.Range(needs, everything())) == nil
+	})
 }

@@ -173,6 +173,11 @@ const (
 	gossipDelay = time.Second
 )
 
+// hasLeader does not go by gossip alone, which may take a busy leader for dead while it has commands chosen.
+func (s *Server) hasLeader() bool {
+	return s.Status().Leader != "" || s.store.ChosenWithin(gossipDelay)
+}
+
 // followLeader tells the health service whether somebody leads, and ends the streams that require a leader after three
 // election timeouts without one.
 func (s *Server) followLeader() {
@@ -185,7 +190,7 @@ func (s *Server) followLeader() {
 		s.mu.Unlock()
 		for last := time.Now(); s.life.Err() == nil && time.Since(last) < 3*s.Settings.Election+gossipDelay; {
 			serving := healthpb.HealthCheckResponse_NOT_SERVING
-			if s.Status().Leader != "" {
+			if s.hasLeader() {
 				serving, last = healthpb.HealthCheckResponse_SERVING, time.Now()
 			}
 			s.health.SetServingStatus("", serving)

@@ -90,6 +90,8 @@ func TestAWatchStreamToTheLetter(t *testing.T) {
 	must(m.Compact(m.ctx, &pb.CompactionRequest{Revision: 3}))
 	w.expect(w.create(&pb.WatchCreateRequest{Key: k, StartRevision: 2}), "2@5 created")
 	w.expect(w.next(), "2@5 canceled compacted 3")
+	w.expect(w.create(&pb.WatchCreateRequest{Key: k, StartRevision: 3, PrevKv: true, WatchId: 9}), "9@5 created")
+	w.expect(w.next(), "9@5 PUT:locks/k DELETE:locks/k<2") // what was before the first is compacted
 	w.expect(w.create(&pb.WatchCreateRequest{Key: []byte("f"), StartRevision: 7}), "3@5 created")
 	testutil.Must(t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{}}))
 	w.expect(w.create(&pb.WatchCreateRequest{}), "4@5 created") // and no progress before it

@@ -51,6 +51,7 @@ type Store struct {
 
 	// fullAt is the Unix time in ns at which a write was last refused for lack of room; 0 if one was taken since.
 	fullAt   atomic.Int64
+	chosenAt atomic.Int64 // by the node's clock, when a command was last seen in the log
 	renewals renewals
 	feeds    feeds
 }
@@ -231,7 +232,9 @@ func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result
 		done, err = s.Writes.DoBody(ctx, store.Call{Caller: by, Timeout: left}, body, s.limits)
 		return err
 	})
-	s.see(done.Command.Slot, done.Revision)
+	if s.see(done.Command.Slot, done.Revision); done.Command.Slot != 0 {
+		s.chosenAt.Store(s.Writes.Clock())
+	}
 	switch {
 	case err != nil && CodeOf(err) == store.DiskFull:
 		s.fullAt.Store(time.Now().UnixNano())
@@ -254,6 +257,12 @@ func (s *Store) Txn(ctx context.Context, by store.Caller, fresh Freshness, t kv.
 		}
 	}
 	return s.Do(ctx, by, kv.Flat{Txn: t})
+}
+
+// ChosenWithin reports whether a command of this store took its place in the log so short a time ago.
+func (s *Store) ChosenWithin(d time.Duration) bool {
+	at := s.chosenAt.Load()
+	return at != 0 && s.Writes.Clock()-at < int64(d)
 }
 
 // IsFull reports whether this node's last write was refused for lack of room, a minute ago at most.

@@ -34,7 +34,7 @@ type Watcher struct {
 	place     int         // in its group
 	next      kv.Revision // events below it were delivered; while it is idle, so were all that the feed has
 	users     uint64      // the revision of the users who were last found to allow it
-	compacted kv.Revision // not 0: it begins below this, where the history begins
+	compacted kv.Revision // the store's, when it began; recent events up to there tell more than the history
 }
 
 type watcherState byte
@@ -109,11 +109,9 @@ func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watc
 	if s.feed == nil {
 		s.feed = s.store.join(by, &a)
 	}
-	w := &Watcher{Watch: watch, set: s, next: watch.From, users: a.Users}
+	w := &Watcher{Watch: watch, set: s, next: watch.From, users: a.Users, compacted: a.Compacted}
 	if w.From == 0 {
 		w.next = a.Revision + 1
-	} else if w.From < a.Compacted {
-		w.compacted = a.Compacted
 	}
 	s.watchers[w] = true
 	s.feed.mu.Lock()
@@ -184,10 +182,7 @@ func (s *WatchSet) Next(ctx context.Context) (Delivery, error) {
 	case w == nil || err != nil:
 		s.feed.mu.Unlock()
 		return Delivery{}, err
-	case w.compacted != 0:
-		s.feed.mu.Unlock()
-		return Delivery{Watcher: w, Err: &store.Error{Code: kv.FailCompacted, Compacted: w.compacted}}, nil
-	case w.users != s.feed.users || w.next < s.feed.first:
+	case w.users != s.feed.users || w.next < s.feed.first || w.next <= w.compacted:
 		s.feed.mu.Unlock()
 		return s.readHistory(ctx, by, w)
 	}
