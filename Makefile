@@ -1,5 +1,5 @@
 # An index of verbs; each is one line that you could type yourself.
-.PHONY: help up down test race etcd manifests e2e check fuzz long secure scenes bin
+.PHONY: help up down test race etcd foreign manifests e2e check fuzz long secure scenes bin
 
 help: ## this list
 	@grep -E '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
@@ -18,6 +18,9 @@ race: ## every test under the race detector
 
 etcd: ## thousands of random sequences of operations against etcd itself
 	cd test/etcd && go test -count=1 -v .
+
+foreign: ## programs and tests written for etcd and Consul, and for Kubernetes' storage
+	cd test/foreign && go test -count=1 -v -timeout 90m .
 
 manifests: ## render, decode and judge what k8s/ says
 	cd test/manifests && go test -count=1 -v ./...

@@ -120,14 +120,20 @@ func (s *suite) build(ctx context.Context) error {
 	for _, pkg := range packages {
 		args = append(args, kubernetesModule+"/test/integration/"+pkg)
 	}
-	_, err = goTool(args...)
-	return err
+	if _, err := goTool(args...); err != nil {
+		return err
+	}
+	// A test server built with -trimpath looks for its certificates below TEST_SRCDIR/TEST_WORKSPACE, and may add some.
+	const fixtures = "cmd/kube-apiserver/app/testing/testdata"
+	return os.CopyFS(filepath.Join(dir, kubernetesModule+"@"+kubernetesVersion, fixtures),
+		os.DirFS(filepath.Join(s.source, fixtures)))
 }
 
 func (s suite) command(ctx context.Context, pkg, url string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, filepath.Join(s.dir, "tests", pkg+".test"), args...)
 	cmd.Dir = filepath.Join(s.source, "test", "integration", pkg)
-	cmd.Env = append(os.Environ(), "KUBE_INTEGRATION_ETCD_URL="+url, "TMPDIR="+filepath.Join(s.dir, "tests"))
+	cmd.Env = append(os.Environ(), "KUBE_INTEGRATION_ETCD_URL="+url, "TMPDIR="+filepath.Join(s.dir, "tests"),
+		"TEST_SRCDIR="+s.dir, "TEST_WORKSPACE=tests")
 	return cmd
 }
 
@@ -209,8 +215,8 @@ func (t *tally) verdict() error {
 	switch {
 	case len(t.differ) > 0:
 		return fmt.Errorf("the verdicts of %d tests differ: %v", len(t.differ), t.differ)
-	case t.passed == 0:
-		return errors.New("no test passed")
+	case t.passed <= len(t.neither):
+		return errors.New("at most half of the tests pass on etcd, so the comparison shows nothing")
 	}
 	return nil
 }

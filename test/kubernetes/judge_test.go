@@ -105,7 +105,8 @@ func TestVerdictsAreCompared(t *testing.T) {
 		t.Error("a run passes in which no test does")
 	}
 	got.add("pass", "T", pass, pass)
-	if err := got.verdict(); err != nil || got.passed != 1 || got.subtests != 2 {
+	got.add("pass too", "T", pass, pass)
+	if err := got.verdict(); err != nil || got.passed != 2 || got.subtests != 4 {
 		t.Errorf("%+v: %v", got, err)
 	}
 	got.add("ours", "T", failA, pass)
