@@ -24,6 +24,13 @@ const (
 // packages are those of test/integration that are run.
 var packages = []string{"apiserver", "apimachinery", "garbagecollector", "namespace"}
 
+// certificateDirs are where test servers that are built with -trimpath keep the certificates that they make, below
+// TEST_SRCDIR/TEST_WORKSPACE.
+var certificateDirs = []string{
+	kubernetesModule + "@" + kubernetesVersion + "/cmd/kube-apiserver/app/testing/testdata",
+	"k8s.io/apiextensions-apiserver@v0.0.0/pkg/cmd/server/testing/testdata",
+}
+
 const ownEtcd = "it starts an etcd of its own"
 
 // leftOut gives the reason for each test that is not run.
@@ -123,17 +130,23 @@ func (s *suite) build(ctx context.Context) error {
 	if _, err := goTool(args...); err != nil {
 		return err
 	}
-	// A test server built with -trimpath looks for its certificates below TEST_SRCDIR/TEST_WORKSPACE, and may add some.
-	const fixtures = "cmd/kube-apiserver/app/testing/testdata"
-	return os.CopyFS(filepath.Join(dir, kubernetesModule+"@"+kubernetesVersion, fixtures),
-		os.DirFS(filepath.Join(s.source, fixtures)))
+	for _, path := range certificateDirs {
+		if err := errors.Join(os.MkdirAll(filepath.Join(dir, workspace(s.ours), path), 0o700),
+			os.MkdirAll(filepath.Join(dir, workspace(s.etcd), path), 0o700)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
+
+// workspace returns the port of a store, so that two test servers never write the same certificate at once.
+func workspace(url string) string { return url[strings.LastIndex(url, ":")+1:] }
 
 func (s suite) command(ctx context.Context, pkg, url string, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, filepath.Join(s.dir, "tests", pkg+".test"), args...)
 	cmd.Dir = filepath.Join(s.source, "test", "integration", pkg)
 	cmd.Env = append(os.Environ(), "KUBE_INTEGRATION_ETCD_URL="+url, "TMPDIR="+filepath.Join(s.dir, "tests"),
-		"TEST_SRCDIR="+s.dir, "TEST_WORKSPACE=tests")
+		"TEST_SRCDIR="+filepath.Join(s.dir, "tests"), "TEST_WORKSPACE="+workspace(url))
 	return cmd
 }
 
