@@ -111,7 +111,7 @@ func answerOf(err error) answer {
 	status, text := http.StatusInternalServerError, e.Detail
 	switch e.Code {
 	case kv.FailUnauthenticated:
-		status, text = http.StatusForbidden, "Permission denied: "+text+"; this store needs a user: send a token of "+
+		status, text = http.StatusForbidden, "Permission denied: "+text+"; send a token of "+
 			"paxosctl login as X-Consul-Token, a name and password by basic authentication, or a certificate"
 	case kv.FailDenied:
 		status, text = http.StatusForbidden, "Permission denied: "+text

@@ -71,7 +71,7 @@ func writeJSON(w http.ResponseWriter, code int, v any) {
 
 // whyUnhealthy gives a reason in etcd's words, "" if there is none.
 func (s *Server) whyUnhealthy(r *http.Request) string {
-	if !s.hasLeader() {
+	if s.Status().Leader == "" {
 		return "RAFT NO LEADER"
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), probeLimit)

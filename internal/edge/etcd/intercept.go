@@ -33,7 +33,7 @@ func (s *Server) admit(ctx context.Context) (needsLeader bool, _ error) {
 		return false, rpctypes.ErrGRPCInvalidClientAPIVersion
 	}
 	needsLeader = valueOf(ctx, rpctypes.MetadataRequireLeaderKey) == rpctypes.MetadataHasLeader
-	if needsLeader && !s.hasLeader() {
+	if needsLeader && s.Status().Leader == "" {
 		return true, rpctypes.ErrGRPCNoLeader
 	}
 	return needsLeader, nil

@@ -17,6 +17,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
@@ -219,8 +220,13 @@ func TestWithoutALeader(t *testing.T) {
 	if got := must(pb.NewMaintenanceClient(m.conn).Status(m.ctx, &pb.StatusRequest{})); got.Leader != 0 {
 		t.Error(got)
 	}
-	testutil.Until(t, "a write shows that gossip is wrong", func() bool {
-		m.put("k", "")
-		return errorOf(m.Range(needs, everything())) == nil
-	})
+	for _, want := range []healthpb.HealthCheckResponse_ServingStatus{healthpb.HealthCheckResponse_NOT_SERVING,
+		healthpb.HealthCheckResponse_SERVING} {
+		testutil.Until(t, "writes show that gossip is wrong", func() bool {
+			if want == healthpb.HealthCheckResponse_SERVING {
+				m.put("k", "")
+			}
+			return must(healthpb.NewHealthClient(m.conn).Check(m.ctx, &healthpb.HealthCheckRequest{})).Status == want
+		})
+	}
 }

@@ -190,7 +190,8 @@ func (s *Server) followLeader() {
 		s.mu.Unlock()
 		for last := time.Now(); s.life.Err() == nil && time.Since(last) < 3*s.Settings.Election+gossipDelay; {
 			serving := healthpb.HealthCheckResponse_NOT_SERVING
-			if s.hasLeader() {
+			// Gossip may take a busy leader for dead while it has commands chosen.
+			if s.Status().Leader != "" || s.store.ChosenWithin(gossipDelay) {
 				serving, last = healthpb.HealthCheckResponse_SERVING, time.Now()
 			}
 			s.health.SetServingStatus("", serving)
