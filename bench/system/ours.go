@@ -77,6 +77,7 @@ func (o *Ours) Start(ctx context.Context, dir string) error {
 	if _, err := o.cluster.WaitReady(ctx, nil); err != nil {
 		return err
 	}
+	o.cluster.WaitVersion(ctx) // as paxosctl does, before anything is stored
 	if err := o.secure(ctx); err != nil {
 		return err
 	}

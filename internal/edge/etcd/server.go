@@ -173,11 +173,6 @@ const (
 	gossipDelay = time.Second
 )
 
-// hasLeader does not go by gossip alone, which may take a busy leader for dead while it has commands chosen.
-func (s *Server) hasLeader() bool {
-	return s.Status().Leader != "" || s.store.ChosenWithin(gossipDelay)
-}
-
 // followLeader tells the health service whether somebody leads, and ends the streams that require a leader after three
 // election timeouts without one.
 func (s *Server) followLeader() {
