@@ -49,7 +49,7 @@ const (
 	streamWindow     = 256 << 10
 	connectionWindow = 4 << 20
 	// workers are goroutines that keep their grown stacks from call to call.
-	workers = 128
+	workers = 1024
 )
 
 // What grpc-go and its gateway log is what callers did wrong, and they are told. It would go to stderr past the node's
