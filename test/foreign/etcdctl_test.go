@@ -52,7 +52,7 @@ func (s *side) play(t *testing.T, line string) (string, int) {
 		cmd := s.running[len(s.running)-1]
 		s.running = s.running[:len(s.running)-1]
 		testutil.Must(t, cmd.Process.Signal(syscall.SIGTERM)) // a shell in the background ignores SIGINT
-		_ = cmd.Wait() // some verbs end by the signal, others take it
+		_ = cmd.Wait()                                        // some verbs end by the signal, others take it
 		return "", 0
 	}
 	if m := background.FindStringSubmatch(line); m != nil {
