@@ -10,6 +10,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/dynamic"
 )
 
@@ -73,7 +74,7 @@ func (w *writer) update(ctx context.Context, name string) error {
 	}
 	return w.write(ctx, func(repeated bool) (change, error) {
 		var err error
-		answer := o
+		var answer *unstructured.Unstructured
 		if exists {
 			answer, err = w.cached.Update(ctx, o, metav1.UpdateOptions{})
 		} else {
