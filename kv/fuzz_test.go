@@ -18,9 +18,6 @@ func bodies() [][]byte {
 		kv.Release{Queue: kv.Locks, Name: "n", Token: 15}, kv.Proclaim{Queue: kv.Elections, Name: "n", Token: 16, Value: "w"}} {
 		list = append(list, kv.Encode(c))
 	}
-	sorted := &kv.Range{Span: kv.Prefix(""), Sort: kv.Sort{By: kv.SortByMod}, Filter: kv.Filter{MaxCreate: 9}}
-	list = append(list, kv.Encode(kv.Renew{IDs: []kv.LeaseID{1, 2}}),
-		kv.Encode(kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Range: sorted}, {Delete: &kv.Delete{Span: kv.Prefix("l")}}}}}))
 	for luck := range uint64(8) {
 		d := dealer{paxos.Dice(luck)}
 		t := d.txn(1, 9)
@@ -30,8 +27,15 @@ func bodies() [][]byte {
 	return list
 }
 
+// flatBodies are the commands of the front ends for etcd and Consul.
+func flatBodies() [][]byte {
+	sorted := &kv.Range{Span: kv.Prefix(""), Sort: kv.Sort{By: kv.SortByMod}, Filter: kv.Filter{MaxCreate: 9}}
+	return [][]byte{kv.Encode(kv.Renew{IDs: []kv.LeaseID{1, 2}}),
+		kv.Encode(kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Range: sorted}, {Delete: &kv.Delete{Span: kv.Prefix("l")}}}}})}
+}
+
 func FuzzCommand(f *testing.F) {
-	for _, b := range bodies() {
+	for _, b := range append(bodies(), flatBodies()...) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
