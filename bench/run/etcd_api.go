@@ -14,11 +14,11 @@ import (
 
 const (
 	// etcdAPI is the variant of ours that etcd's own client drives.
-	etcdAPI = "etcd-api"
-
-	wholeRange load.Op = "range" // one user reads rangeKeys again and again
-	rangeKeys          = 10_000
+	etcdAPI   = "etcd-api"
+	rangeKeys = 10_000
 )
+
+const wholeRange load.Op = "range" // one user reads rangeKeys again and again
 
 // etcdPlans drive ours and etcd with the same client.
 func etcdPlans() []plan {
