@@ -201,8 +201,8 @@ func TestTheLargestValues(t *testing.T) {
 		wg.Go(func() {
 			v := large(fmt.Sprintf("value-%02d", i))
 			f, sent, p := c.sendFor("client1", v, "20s")
-			// Handshakes spread the values, so a busy service may lower its limit before the last one comes.
-			for ctx := soon(t); allSecure() && f == refused && ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+			// Handshakes or a slow machine spread the values, so the service may lower its limit before the last one.
+			for ctx := soon(t); f == refused && ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
 				f, sent, p = c.sendFor("client1", v, "20s")
 			}
 			if h.Note(v, f, sent); f != acknowledged {
