@@ -44,7 +44,7 @@ func TestALocalClusterSpeaksTLS(t *testing.T) {
 	m.must(ExitOK, "local", "kill", "acceptor1")
 	m.must(ExitOK, "local", "start", "acceptor1")
 	m.must(ExitOK, "local", "down")
-	m.must(ExitOK, up...) // with TLS, as last time
+	m.must(ExitOK, up...)      // with TLS, as last time
 	const addresses = 10 + 2*2 // the nodes, and the front ends of two client services
 	if got := m.must(ExitOK, "local", "status"); strings.Count(got.out, "https://") != addresses {
 		t.Errorf("it does not speak TLS any more: %v", got)
