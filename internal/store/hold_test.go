@@ -1,0 +1,153 @@
+package store
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"paxos/internal/config"
+	"paxos/internal/node"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// slowRole answers a command when it is sent an AskRead, the oldest one first.
+type slowRole struct {
+	mu     sync.Mutex
+	sizes  []int // of the commands, in puts
+	askers []paxos.NodeID
+}
+
+func (r *slowRole) Step(e paxos.Envelope) (out paxos.Effects) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if m, is := e.Message.(paxos.Submit); is {
+		r.sizes, r.askers = append(r.sizes, kv.Commands(m.Body)), append(r.askers, e.From)
+		return out
+	}
+	out.Send = []paxos.Envelope{{To: r.askers[0], Message: paxos.Settled{Fate: paxos.FateUnknown}}}
+	r.askers = r.askers[1:]
+	return out
+}
+
+func (*slowRole) Flush() paxos.Effects { return paxos.Effects{} }
+func (*slowRole) Tick() paxos.Effects  { return paxos.Effects{} }
+func (*slowRole) Header() paxos.Header { return paxos.Header{Node: "client1"} }
+
+// slowBatcher is a batcher before a slowRole. It needs a bubble of synctest.
+type slowBatcher struct {
+	*batcher
+	t    *testing.T
+	role slowRole
+	stop context.CancelFunc
+}
+
+// newSlowBatcher begins with one bundle of so many unanswered puts.
+func newSlowBatcher(t *testing.T, unanswered int) *slowBatcher {
+	s := &slowBatcher{t: t}
+	loop := node.New(node.Options{Role: &s.role, Tick: time.Hour, Now: time.Now})
+	ctx, stop := context.WithCancel(t.Context())
+	go func() { _ = loop.Run(ctx) }()
+	settings := &config.Settings{ID: "client1", MaxValueBytes: 1 << 20, RequestTimeout: time.Second}
+	s.batcher, s.stop = newBatcher(&Node{Settings: settings, Loop: loop}), stop
+	first := make([]Submission, unanswered)
+	for i := range first {
+		first[i] = submissionOf(true, &told{})
+	}
+	s.submit(ctx, time.Second, first...)
+	s.want(unanswered)
+	return s
+}
+
+func submissionOf(bundles bool, to Receiver) Submission {
+	body := kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}})
+	return Submission{Request: Request{Body: body, bundles: bundles}, Receiver: to}
+}
+
+// put submits puts one by one, and lets the loop turn after each.
+func (s *slowBatcher) put(n int) {
+	for range n {
+		s.submit(s.t.Context(), time.Second, submissionOf(true, &told{}))
+		synctest.Wait()
+	}
+}
+
+// want demands that the loop has taken commands of these sizes since the last call.
+func (s *slowBatcher) want(sizes ...int) {
+	s.t.Helper()
+	synctest.Wait()
+	s.role.mu.Lock()
+	defer s.role.mu.Unlock()
+	if !slices.Equal(s.role.sizes, sizes) {
+		s.t.Errorf("the loop took commands of %v puts, not %v", s.role.sizes, sizes)
+	}
+	s.role.sizes = nil
+}
+
+func TestPutsWaitForEachOtherWhileMoreAreUnanswered(t *testing.T) {
+	for name, play := range map[string]func(*slowBatcher){
+		"until they are as many": func(s *slowBatcher) {
+			s.put(holdFrom - 3)
+			s.want(holdFrom)
+		},
+		"until the time is over": func(s *slowBatcher) {
+			time.Sleep(holdTimeout - 1)
+			s.put(1)
+			s.want()
+			time.Sleep(1)
+			s.want(4)
+		},
+		"until the others are answered": func(s *slowBatcher) {
+			ask := paxos.Envelope{To: "client1", Message: paxos.AskRead{}}
+			if err := s.node.Loop.TryAsk(ask, func(paxos.Envelope, error) {}); err != nil {
+				s.t.Fatal(err)
+			}
+			s.want(3)
+		},
+		"until another command comes": func(s *slowBatcher) {
+			s.submit(s.t.Context(), time.Second, submissionOf(false, &told{}))
+			s.want(3, 1)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := newSlowBatcher(t, holdFrom)
+				s.put(3)
+				s.want()
+				play(s)
+			})
+		})
+	}
+}
+
+func TestAPutDoesNotWaitBehindFewOthers(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSlowBatcher(t, holdFrom-1)
+		s.put(1)
+		s.want(1)
+	})
+}
+
+func TestManyPutsDoNotWaitBehindMore(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSlowBatcher(t, 4*holdMost)
+		s.put(holdMost)
+		s.want(holdMost)
+	})
+}
+
+func TestAPutThatWaitsWhenTheLoopStopsIsRefused(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, got := newSlowBatcher(t, holdFrom), &told{}
+		s.submit(t.Context(), time.Second, submissionOf(true, got))
+		s.stop()
+		time.Sleep(holdTimeout)
+		synctest.Wait()
+		if got.times != 1 || got.settled.Fate != paxos.FateNotApplied || got.settled.Reason != paxos.Stopping {
+			t.Errorf("it was told %+v", got)
+		}
+	})
+}
