@@ -261,7 +261,9 @@ func TestBadInputIsRefusedAndChangesNothing(t *testing.T) {
 		{400, "LockDelay", "PUT", "session/create", `{"LockDelay":"-1s"}`},
 		{400, "Request decode failed", "PUT", "session/create", `[`},
 		{400, "Missing session", "PUT", "session/renew/", ""},
-		{404, "not found", "PUT", "session/renew/x", ""},
+		{404, "not found", "PUT", "session/renew/" + newSessionID(), ""},
+		{400, "Invalid session", "PUT", "session/renew/x", ""},
+		{400, "Invalid session", "PUT", "session/destroy/x", ""},
 		{400, "Invalid session", "GET", "session/info/x", ""},
 	} {
 		n.expect(c.status, c.text, c.method, "/v1/"+c.path, c.body)

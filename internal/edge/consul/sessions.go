@@ -29,14 +29,20 @@ func (s *Server) createSession(ctx context.Context, r *request) (answer, error) 
 	return jsonAnswer(struct{ ID string }{made.ID}), err
 }
 
-var errMissingSession = badRequest("Missing session: its ID ends the path")
+// checkSessionID refuses the end of a path that cannot name a session.
+func checkSessionID(text string) error {
+	if text == "" {
+		return badRequest("Missing session: its ID ends the path")
+	} else if !isSessionID(text) {
+		return badRequest("Invalid session: %.40q is no UUID in lower case", text)
+	}
+	return nil
+}
 
 // findSession gives the session that a request names, nil if there is none.
 func (s *Server) findSession(ctx context.Context, r *request) (*session, error) {
-	if r.name == "" {
-		return nil, errMissingSession
-	} else if !isSessionID(r.name) {
-		return nil, nil
+	if err := checkSessionID(r.name); err != nil {
+		return nil, err
 	}
 	found, err := s.readState(ctx, r, flat.Linearizable, []kv.Op{rangeOf(sessionSpan(r.name))})
 	if err != nil {
@@ -79,10 +85,8 @@ func (s *Server) destroySession(ctx context.Context, r *request) (answer, error)
 }
 
 func (s *Server) getSession(ctx context.Context, r *request) (answer, error) {
-	if r.name == "" {
-		return answer{}, errMissingSession
-	} else if !isSessionID(r.name) {
-		return answer{}, badRequest("Invalid session: %.40q is no UUID in lower case", r.name)
+	if err := checkSessionID(r.name); err != nil {
+		return answer{}, err
 	}
 	return s.readSessions(ctx, r, sessionSpan(r.name), "")
 }
