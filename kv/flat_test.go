@@ -52,9 +52,10 @@ func flatOp(b *book, s *sequences, op kv.Op) kv.Result {
 
 // naiveRange is a range over a map of names.
 func naiveRange(all map[string]kv.KeyValue, span kv.Span, r kv.Range) (want kv.Response) {
+	within := func(n, least, most kv.Revision) bool { return n >= least && (most == 0 || n <= most) }
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		if k := all[name]; hasName(span, name) {
-			if want.Count++; k.Mod >= r.Filter.MinMod && (r.Filter.MaxCreate == 0 || k.Create <= r.Filter.MaxCreate) {
+		if k, f := all[name], r.Filter; hasName(span, name) {
+			if want.Count++; within(k.Mod, f.MinMod, f.MaxMod) && within(k.Create, f.MinCreate, f.MaxCreate) {
 				want.KVs = append(want.KVs, k)
 			}
 		}
@@ -112,7 +113,8 @@ func TestFlatTransactionsSeeNamesAndNothingElse(t *testing.T) {
 					Revision: rapid.SampledFrom(slices.Sorted(maps.Keys(past))).Draw(t, "revision"),
 					Sort: kv.Sort{By: kv.SortTarget(rapid.IntRange(0, 4).Draw(t, "by")),
 						Descending: rapid.Bool().Draw(t, "down")},
-					Filter: kv.Filter{MinMod: bound.Draw(t, "min"), MaxCreate: bound.Draw(t, "max")}}
+					Filter: kv.Filter{MinMod: bound.Draw(t, "min mod"), MaxMod: bound.Draw(t, "max mod"),
+						MinCreate: bound.Draw(t, "min create"), MaxCreate: bound.Draw(t, "max create")}}
 				got, want := flatOp(b, s, kv.Op{Range: &r}).Responses[0], naiveRange(past[r.Revision], span, r)
 				if !slices.Equal(got.KVs, want.KVs) || got.Count != want.Count || got.More != want.More {
 					t.Fatalf("got %+v, want %+v", got, want)
@@ -121,6 +123,20 @@ func TestFlatTransactionsSeeNamesAndNothingElse(t *testing.T) {
 		})
 		mustComeBack(t, b.m)
 	})
+}
+
+func TestTheBoundsOfAFilterAreInclusive(t *testing.T) {
+	b, s := newUsersBook(t), &sequences{}
+	var at [3]kv.Revision
+	for i, key := range []string{"a", "b", "c"} {
+		at[i] = flatOp(b, s, kv.Op{Put: &kv.Put{Key: key}}).Revision
+	}
+	for _, f := range []kv.Filter{{MinMod: at[1], MaxMod: at[1]}, {MinCreate: at[1], MaxCreate: at[1]}} {
+		got := flatOp(b, s, kv.Op{Range: &kv.Range{Span: kv.Prefix(""), Filter: f}}).Responses[0]
+		if len(got.KVs) != 1 || got.KVs[0].Key != "b" || got.Count != 3 {
+			t.Errorf("%+v gives %+v", f, got)
+		}
+	}
 }
 
 func TestOnlyAFlatTransactionSortsAndReadsMore(t *testing.T) {

@@ -113,6 +113,21 @@ func TestProgressIsNeverAheadOfEvents(t *testing.T) {
 	}
 }
 
+func TestAWatcherOfAllNamesSeesNoHiddenKey(t *testing.T) {
+	s, got := edgetest.New(t).Store, map[int64][]string{}
+	all := flat.Watch{Span: kv.FlatSpan(kv.Prefix("")), From: 1}
+	early := newSet(t, s, nobody, all)
+	drain(t, early, s.Revision(), got)
+	last := do(t, s, nobody, kv.Acquire{Name: "l", TTL: 60000}, kv.Flat{Txn: put(kv.Lasting.Key("a"), "")},
+		kv.Flat{Txn: put(kv.FlatKey("locks/l"), "")}).Revision
+	drain(t, early, last, got)
+	all.ID = 1
+	drain(t, newSet(t, s, nobody, all), last, got)
+	if want := fmt.Sprintf("map[0:[%d] 1:[%[1]d]]", last); fmt.Sprint(got) != want {
+		t.Errorf("got %v, want %s", got, want)
+	}
+}
+
 func TestARevisionTooLargeForTheFeedReachesItsWatchers(t *testing.T) {
 	s := edgetest.New(t).Store
 	for i := range 10 {
