@@ -141,8 +141,27 @@ func TestARevisionTooLargeForTheFeedReachesItsWatchers(t *testing.T) {
 	}
 }
 
+func TestThereIsNoProgressWhileAWatcherHasEventsToTake(t *testing.T) {
+	s := edgetest.New(t).Store
+	do(t, s, nobody, put("k", ""))
+	if revision, ok := newSet(t, s, nobody, flat.Watch{Span: kv.Span{Key: "k"}, From: 1}).Progress(1); ok {
+		t.Errorf("progress to %d, and the put was not delivered", revision)
+	}
+}
+
+// lateFeed is a source to which the feed's queries come late.
+type lateFeed struct{ query.Source }
+
+func (l lateFeed) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+	if q.Kind == query.Feed {
+		time.Sleep(20 * time.Millisecond)
+	}
+	return l.Source.Query(ctx, read, q)
+}
+
 func TestACompactionEndsOnlyWatchersBehindIt(t *testing.T) {
 	s := edgetest.New(t).Store
+	s.Source = lateFeed{s.Source}
 	set, got := newSet(t, s, nobody, flat.Watch{Span: kv.Span{Key: "k"}}), map[int64][]string{}
 	drain(t, set, 1, got)
 	_, err := s.Compact(t.Context(), nobody, do(t, s, nobody, put("k", ""), put("k", ""), put("k", "")).Revision)
@@ -172,8 +191,12 @@ func TestWatchersFollowTheRightsOfTheirUser(t *testing.T) {
 		t.Fatal(err)
 	}
 	drain(t, set, do(t, s, root, put("a", ""), put("b", "")).Revision, got)
+	told, err := s.Ask(t.Context(), ann, flat.Linearizable, &query.Query{Kind: query.Feed, Revision: 2})
+	if err != nil || len(told.Events) != 1 || told.Events[0].KV.Key != "a" {
+		t.Errorf("a learner tells ann of %+v, %v", told.Events, err)
+	}
 	do(t, s, root, may("b"), kv.RevokePermission{Role: "r", Span: kv.Span{Key: "a"}})
-	_, _, err := set.Add(t.Context(), ann, b) // the feed has passed over its first event
+	_, _, err = set.Add(t.Context(), ann, b) // the feed has passed over its first event
 	testutil.Must(t, err)
 	drain(t, set, do(t, s, root, put("a", ""), put("b", "")).Revision, got)
 	if fmt.Sprint(got) != "map[0:[2 permission-denied] 1:[3 5]]" {
