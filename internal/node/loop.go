@@ -154,7 +154,7 @@ func (l *Loop) Run(ctx context.Context) error {
 		// Those who can run now have something to say too, mostly: a turn for
 		// each of them would cost a message and a sync each.
 		runtime.Gosched()
-		batch = l.inbox.take(batch)
+		batch = dropSuperseded(l.inbox.take(batch))
 		if len(batch) == 0 && ticks == 0 {
 			continue // a tick took what it was woken for
 		}
