@@ -62,6 +62,9 @@ func newSlowBatcher(t *testing.T, unanswered int) *slowBatcher {
 	return s
 }
 
+// advanceClock moves the clock of the bubble, which takes no time.
+func advanceClock(d time.Duration) { <-time.After(d) }
+
 func submissionOf(bundles bool, to Receiver) Submission {
 	body := kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}})
 	return Submission{Request: Request{Body: body, bundles: bundles}, Receiver: to}
@@ -94,10 +97,10 @@ func TestPutsWaitForEachOtherWhileMoreAreUnanswered(t *testing.T) {
 			s.want(holdFrom)
 		},
 		"until the time is over": func(s *slowBatcher) {
-			time.Sleep(holdTimeout - 1)
+			advanceClock(holdTimeout - 1)
 			s.put(1)
 			s.want()
-			time.Sleep(1)
+			advanceClock(1)
 			s.want(4)
 		},
 		"until the others are answered": func(s *slowBatcher) {
@@ -144,7 +147,7 @@ func TestAPutThatWaitsWhenTheLoopStopsIsRefused(t *testing.T) {
 		s, got := newSlowBatcher(t, holdFrom), &told{}
 		s.submit(t.Context(), time.Second, submissionOf(true, got))
 		s.stop()
-		time.Sleep(holdTimeout)
+		advanceClock(holdTimeout)
 		synctest.Wait()
 		if got.times != 1 || got.settled.Fate != paxos.FateNotApplied || got.settled.Reason != paxos.Stopping {
 			t.Errorf("it was told %+v", got)

@@ -149,22 +149,28 @@ func TestThereIsNoProgressWhileAWatcherHasEventsToTake(t *testing.T) {
 	}
 }
 
-// lateFeed is a source to which the feed's queries come late.
-type lateFeed struct{ query.Source }
+// lateFeed is a source that holds the feed's queries until it is opened.
+type lateFeed struct {
+	query.Source
+	open context.Context
+}
 
 func (l lateFeed) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
 	if q.Kind == query.Feed {
-		time.Sleep(20 * time.Millisecond)
+		<-l.open.Done()
 	}
 	return l.Source.Query(ctx, read, q)
 }
 
 func TestACompactionEndsOnlyWatchersBehindIt(t *testing.T) {
 	s := edgetest.New(t).Store
-	s.Source = lateFeed{s.Source}
+	late, open := context.WithCancel(t.Context())
+	s.Source = lateFeed{s.Source, late}
 	set, got := newSet(t, s, nobody, flat.Watch{Span: kv.Span{Key: "k"}}), map[int64][]string{}
 	drain(t, set, 1, got)
-	_, err := s.Compact(t.Context(), nobody, do(t, s, nobody, put("k", ""), put("k", ""), put("k", "")).Revision)
+	last := do(t, s, nobody, put("k", ""), put("k", ""), put("k", "")).Revision
+	time.AfterFunc(20*time.Millisecond, open) // the feed is so far behind the compaction
+	_, err := s.Compact(t.Context(), nobody, last)
 	testutil.Must(t, err)
 	for _, from := range []int64{3, 4} {
 		w := flat.Watch{ID: from, Span: kv.Span{Key: "k"}, From: kv.Revision(from)}
