@@ -36,13 +36,13 @@ type pageRequest struct {
 	prepare paxos.Prepare // zero for a CatchUp
 }
 
-// pageRequestOf leaves out questions from within this process, each of which is owed an answer.
+// pageRequestOf gives the request that an item is. A question of Ask has a sender of its own, so nothing replaces it.
 func pageRequestOf(item *Item) (_ pageRequest, is bool) {
 	switch m := item.Envelope.Message.(type) {
 	case paxos.CatchUp: // a learner takes only the answer to its last one
-		return pageRequest{from: item.Envelope.From}, item.asked == nil
+		return pageRequest{from: item.Envelope.From}, true
 	case paxos.Prepare: // a proposer may ask two disks of one acceptor for different pages
-		return pageRequest{item.Envelope.From, m}, item.asked == nil
+		return pageRequest{item.Envelope.From, m}, true
 	}
 	return pageRequest{}, false
 }
