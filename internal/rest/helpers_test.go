@@ -134,8 +134,9 @@ func (n *testNode) makeRole(t testing.TB, s *config.Settings, p *Parts) paxos.Ro
 	case paxos.LearnerRole:
 		p.Machine = kv.New()
 		p.Learner = learner.New(learner.Config{Node: s.ID, Seeds: c, PullTicks: 10, FinishTicks: 50,
-			BeatTicks: 20, PageBytes: 1 << 20, Members: p.Machine.Members, WantsMembers: p.Machine.WantsMembers,
-			Encode: kv.Encode, Chores: func(paxos.LogTime) [][]byte { return nil }}, p.Machine)
+			BeatTicks: 20, ReportTicks: 100, PageBytes: 1 << 20, Members: p.Machine.Members,
+			WantsMembers: p.Machine.WantsMembers, Encode: kv.Encode,
+			Chores: func(paxos.LogTime) [][]byte { return nil }}, p.Machine)
 		return p.Learner
 	default:
 		p.Session = session.New(session.Config{Node: s.ID, Seeds: c,
