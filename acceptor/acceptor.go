@@ -25,6 +25,9 @@ const (
 	maxAhead = 1 << 20
 )
 
+// pageSlots bounds a page of small values. Each may have to be read from the shelf, and no vote is given meanwhile.
+const pageSlots = 512
+
 // Config is what an acceptor is told at its start.
 type Config struct {
 	Node  paxos.NodeID
@@ -292,7 +295,7 @@ func (a *Acceptor) page(first paxos.Slot) (entries []paxos.Entry, next paxos.Slo
 	for ; i < len(a.slots); i++ {
 		slot := a.slots[i]
 		v := a.accepted[slot]
-		if size += v.size; size > a.cfg.PageBytes && len(entries) > 0 {
+		if size += v.size; size > a.cfg.PageBytes && len(entries) > 0 || len(entries) == pageSlots {
 			return entries, next, true
 		}
 		entries = append(entries, paxos.Entry{Slot: slot, Ballot: v.ballot, Value: a.valueOf(slot, &v)})

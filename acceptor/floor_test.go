@@ -58,6 +58,22 @@ func TestEveryPageCarriesTheBallotAndTheFloor(t *testing.T) {
 	}
 }
 
+func TestAPageOfSmallValuesIsBoundedByItsSlots(t *testing.T) {
+	a := newMember("a1")
+	for slot := paxos.Slot(1); slot <= 600; slot++ {
+		step(a, "p1", accept(ballot(1, "p1"), at(slot, "x")))
+	}
+	a.Flush()
+	first := answer(t, step(a, "l1", paxos.CatchUp{First: 1})).(paxos.Voted)
+	if len(first.Votes) != 512 || !first.More || first.Next != 513 {
+		t.Errorf("the first page has %d votes, more: %v, next: %d", len(first.Votes), first.More, first.Next)
+	}
+	last := answer(t, step(a, "l1", paxos.CatchUp{First: first.Next})).(paxos.Voted)
+	if len(last.Votes) != 88 || last.More {
+		t.Errorf("the last page has %d votes, more: %v", len(last.Votes), last.More)
+	}
+}
+
 func TestAnAcceptorWithoutEntriesPromisesFromItsFloorOn(t *testing.T) {
 	a := truncated(t, configOf("a1"), 9)
 	got := answer(t, step(a, "p2", paxos.Prepare{Ballot: ballot(2, "p2"), First: 2})).(paxos.Promise)
