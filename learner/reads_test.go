@@ -120,6 +120,19 @@ func TestASlotThatStaysOpenIsFinishedForAReadSoon(t *testing.T) {
 	}
 }
 
+func TestALearnerFarBehindHasNothingFinishedForARead(t *testing.T) {
+	d := newDeskWith(t, &machine{}, noPulls)
+	d.read("r1", paxos.AskRead{At: 1})
+	d.flush()
+	q := d.asks()
+	d.highest("a1", q, 5000)
+	d.highest("a3", q, 5000)
+	d.tick(10)
+	if got := sentOf[paxos.Finish](d); len(got) > 0 {
+		t.Errorf("it asks to finish %+v, where it only lacks pages", got)
+	}
+}
+
 func TestAReadIsRefusedAtItsDeadlineAndNeverAnsweredOld(t *testing.T) {
 	for name, c := range map[string]struct {
 		answers map[paxos.NodeID]paxos.Slot
