@@ -26,7 +26,8 @@ func lastRelease(w *world) {
 	for _, id := range of(paxos.ClientRole) {
 		services = append(services, strings.TrimPrefix(url(id), "http://"))
 	}
-	l := released.Use(w.t, old, now, 100*time.Millisecond, services)
+	// The pause keeps the log short: released acceptors stop voting while a learner replays a long one.
+	l := released.Use(w.t, old, now, 400*time.Millisecond, services)
 	for _, way := range []struct {
 		what string
 		args []string
