@@ -97,7 +97,8 @@ func (b *batcher) countUnanswered(puts int) {
 }
 
 // submit hands submissions to the loop. While the loop has no room it waits, at most
-// for timeout. Submissions that it does not take are settled as not applied.
+// for timeout; a put that was held waits for RequestTimeout. Submissions that it does
+// not take are settled as not applied.
 func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Submission) {
 	if log := b.node.Audit; log != nil {
 		for i := range list {
@@ -110,7 +111,7 @@ func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Sub
 	if hold && len(b.next) == 0 {
 		b.late.Reset(holdTimeout)
 	}
-	if hold || b.schedule() || len(b.next) > 0 {
+	if hold || b.schedule() {
 		b.next = append(b.next, list...)
 		b.mu.Unlock()
 		return

@@ -154,3 +154,16 @@ func TestAPutThatWaitsWhenTheLoopStopsIsRefused(t *testing.T) {
 		}
 	})
 }
+
+func TestACommandThatTheLoopDoesNotTakeIsNotHeldWithPuts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, got := newSlowBatcher(t, holdFrom), &told{}
+		s.put(1)
+		s.stop()
+		synctest.Wait()
+		s.submit(t.Context(), time.Second, submissionOf(false, got))
+		if got.times != 1 {
+			t.Errorf("it was told %+v", got)
+		}
+	})
+}
