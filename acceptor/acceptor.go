@@ -295,7 +295,7 @@ func (a *Acceptor) page(first paxos.Slot) (entries []paxos.Entry, next paxos.Slo
 	for ; i < len(a.slots); i++ {
 		slot := a.slots[i]
 		v := a.accepted[slot]
-		if size += v.size; size > a.cfg.PageBytes && len(entries) > 0 || len(entries) == pageSlots {
+		if size += v.size; (size > a.cfg.PageBytes && len(entries) > 0) || len(entries) == pageSlots {
 			return entries, next, true
 		}
 		entries = append(entries, paxos.Entry{Slot: slot, Ballot: v.ballot, Value: a.valueOf(slot, &v)})

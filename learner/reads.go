@@ -33,10 +33,6 @@ const (
 // garbage, or has no processor, would hold them up until the question is sent again.
 const crowdOfReads = 8
 
-// farBehind is the largest window of a leader. A learner that lacks more slots than this lacks chosen ones, and gets
-// them in pages. If it had them finished for a read, the leader would propose them again before anything new.
-const farBehind = 1024
-
 type reads struct {
 	clock    int64 // the latest that was told
 	number   paxos.Number
@@ -224,8 +220,8 @@ func (l *Learner) tickReads() {
 		}
 	}
 	for i := range r.answered {
-		q := &r.answered[i]
-		if len(q.readers) > 0 && l.tick-q.pressed >= finishForReads && q.highest < l.next+farBehind {
+		// A learner that advances needs no help, and the leader would propose its slots again before anything new.
+		if q := &r.answered[i]; len(q.readers) > 0 && min(l.tick-q.pressed, l.stalled) >= finishForReads {
 			q.pressed = l.tick
 			l.finish()
 			break

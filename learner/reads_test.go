@@ -120,16 +120,23 @@ func TestASlotThatStaysOpenIsFinishedForAReadSoon(t *testing.T) {
 	}
 }
 
-func TestALearnerFarBehindHasNothingFinishedForARead(t *testing.T) {
+func TestALearnerHasNothingFinishedForAReadWhileItAdvances(t *testing.T) {
 	d := newDeskWith(t, &machine{}, noPulls)
 	d.read("r1", paxos.AskRead{At: 1})
 	d.flush()
 	q := d.asks()
 	d.highest("a1", q, 5000)
 	d.highest("a3", q, 5000)
-	d.tick(10)
+	for slot := paxos.Slot(1); slot <= 4; slot++ {
+		d.tick(5)
+		d.chosen(slot)
+	}
 	if got := sentOf[paxos.Finish](d); len(got) > 0 {
-		t.Errorf("it asks to finish %+v, where it only lacks pages", got)
+		t.Errorf("it advances, and asks to finish %+v", got)
+	}
+	d.tick(10)
+	if got := sentOf[paxos.Finish](d)["p1"]; len(got) != 1 || got[0] != (paxos.Finish{First: 5, Next: 5001}) {
+		t.Errorf("it stands still, and asks to finish %+v", got)
 	}
 }
 
