@@ -26,7 +26,7 @@ func lastRelease(w *world) {
 	for _, id := range of(paxos.ClientRole) {
 		services = append(services, strings.TrimPrefix(url(id), "http://"))
 	}
-	// The pause keeps the log short: released acceptors stop voting while a learner replays a long one.
+	// The pause keeps the log short: released acceptors vote slowly while a learner replays a long one.
 	l := released.Use(w.t, old, now, 400*time.Millisecond, services)
 	for _, way := range []struct {
 		what string
