@@ -29,12 +29,14 @@ func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
 			switch route.Path {
 			case "/livez", "/metrics", "/gossip/nodes", "/gossip", "/openapi.yaml", "/configured", "/retire":
 				continue // they do not ask the loop, or refuse before
+			case "/auth/login":
+				continue // a learner answers with the users of its last turn, if there was one
 			}
 			if route.Method == http.MethodHead {
 				continue // like GET
 			}
-			if roleOf(id) == paxos.ClientRole && (route.Path == "/auth/login" || route.Method == http.MethodGet &&
-				(route.Path == "/read" || strings.HasPrefix(route.Path, "/outcome"))) {
+			if roleOf(id) == paxos.ClientRole && route.Method == http.MethodGet &&
+				(route.Path == "/read" || strings.HasPrefix(route.Path, "/outcome")) {
 				continue // a learner answers these
 			}
 			path := concrete(route.Path)
