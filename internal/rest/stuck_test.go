@@ -29,14 +29,12 @@ func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
 			switch route.Path {
 			case "/livez", "/metrics", "/gossip/nodes", "/gossip", "/openapi.yaml", "/configured", "/retire":
 				continue // they do not ask the loop, or refuse before
-			case "/auth/login":
-				continue // a learner answers with the users of its last turn, if there was one
 			}
 			if route.Method == http.MethodHead {
 				continue // like GET
 			}
-			if roleOf(id) == paxos.ClientRole && route.Method == http.MethodGet &&
-				(route.Path == "/read" || strings.HasPrefix(route.Path, "/outcome")) {
+			if roleOf(id) == paxos.ClientRole && (route.Path == "/auth/login" || route.Method == http.MethodGet &&
+				(route.Path == "/read" || strings.HasPrefix(route.Path, "/outcome"))) {
 				continue // a learner answers these
 			}
 			path := concrete(route.Path)
@@ -68,7 +66,12 @@ func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
 			if path == "/outcome" {
 				status = http.StatusBadRequest
 			}
-			wantProblem(t, fmt.Sprintf("%s %s at %s", route.Method, path, id), r, b, status)
+			// A learner whose loop had a turn before it was held knows the users, and needs no other.
+			knowsUsers := path == "/auth/login" && r.StatusCode == http.StatusOK &&
+				strings.TrimSpace(string(b)) == `{"enabled":false}`
+			if !knowsUsers {
+				wantProblem(t, fmt.Sprintf("%s %s at %s", route.Method, path, id), r, b, status)
+			}
 			if took := time.Since(began); took > 2*time.Second {
 				t.Errorf("%s %s at %s took %v", route.Method, path, id, took)
 			}
