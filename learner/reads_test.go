@@ -103,13 +103,19 @@ func TestAReadUsesOnlyAQuestionSentAfterItCame(t *testing.T) {
 	}
 }
 
-func TestASlotThatStaysOpenIsFinishedForAReadSoon(t *testing.T) {
+// newDeskWithRead gives a learner at which the read r1 waits for a slot.
+func newDeskWithRead(t *testing.T, slot paxos.Slot) *desk {
 	d := newDeskWith(t, &machine{}, noPulls)
 	d.read("r1", paxos.AskRead{At: 1})
 	d.flush()
 	q := d.asks()
-	d.highest("a1", q, 1)
-	d.highest("a3", q, 1)
+	d.highest("a1", q, slot)
+	d.highest("a3", q, slot)
+	return d
+}
+
+func TestASlotThatStaysOpenIsFinishedForAReadSoon(t *testing.T) {
+	d := newDeskWithRead(t, 1)
 	d.tick(10)
 	if got := sentOf[paxos.Finish](d)["p1"]; len(got) != 1 || got[0] != (paxos.Finish{First: 1, Next: 2}) {
 		t.Errorf("%+v", got)
@@ -121,12 +127,7 @@ func TestASlotThatStaysOpenIsFinishedForAReadSoon(t *testing.T) {
 }
 
 func TestALearnerHasNothingFinishedForAReadWhileItAdvances(t *testing.T) {
-	d := newDeskWith(t, &machine{}, noPulls)
-	d.read("r1", paxos.AskRead{At: 1})
-	d.flush()
-	q := d.asks()
-	d.highest("a1", q, 5000)
-	d.highest("a3", q, 5000)
+	d := newDeskWithRead(t, 5000)
 	for slot := paxos.Slot(1); slot <= 4; slot++ {
 		d.tick(5)
 		d.chosen(slot)
