@@ -1,3 +1,5 @@
+//go:build full
+
 package sim
 
 import (
@@ -32,13 +34,6 @@ func TestAQuorumConnectedProposerLeadsWithinFourElectionTimeouts(t *testing.T) {
 			t.Logf("%d seeds; a write was acknowledged under the new leader after at most %.2f election timeouts", seeds, float64(longest)/float64(10*tick))
 		})
 	}
-}
-
-// calmScenario has no faults but what a test does itself.
-func calmScenario(seed uint64) Scenario {
-	return Scenario{Seed: seed, Acceptors: 3, Proposers: 3, Learners: 2, Clients: 1, Users: 4, ElectionTicks: 10, HeartbeatTicks: 2, Window: 8, Batch: 4,
-		PageBytes: 1 << 16, SnapshotSlots: 1000, SegmentBytes: 16384, ChunkBytes: 8000, LogBytes: 1 << 14, Network: Network{Least: 300, Most: 8000}, SyncLeast: 100, SyncMost: 5000, Drift: 2,
-		Think: 30_000, Safety: 1, Healing: healing}
 }
 
 // playTopology cuts a world along a topology, and tells how long after the cut
@@ -95,16 +90,4 @@ func playTopology(top topology.Topology, seed uint64) (led int64, err error) {
 			staysFor, ballots-elections, w.leaders(), now, w.counts.Writes-writes, w.objects)
 	}
 	return led, nil
-}
-
-// leaders are the proposers that lead, in their own opinion.
-func (w *World) leaders() (list []paxos.NodeID) {
-	for _, h := range w.hosts {
-		for _, p := range h.processes {
-			if p.proposer != nil && p.proposer.Status().Leading {
-				list = append(list, h.id)
-			}
-		}
-	}
-	return list
 }

@@ -80,26 +80,6 @@ func TestAScenarioIsReadStrictly(t *testing.T) {
 	}
 }
 
-func TestARunInWhichLittleHappensIsNoSuccess(t *testing.T) {
-	sums := Swarm{First: 1, Seeds: 100, Workers: 2}.Run(t.Context())
-	if len(sums.Failures) > 0 {
-		t.Fatal(sums.Failures[0])
-	}
-	if err := sums.Enough(); err != nil {
-		t.Fatal(err)
-	}
-	for what, change := range map[string]func(*Sums){
-		"events": func(s *Sums) { s.Events = 1 }, "slots": func(s *Sums) { s.Slots = 0 }, "faults": func(s *Sums) { s.Faults = nil },
-		"time": func(s *Sums) { s.Micros *= 1000 }, "writes": func(s *Sums) { s.Writes = 0 }, "a kind of fault": func(s *Sums) { s.Seeds = 1000; s.Faults[Twin] = 0 },
-	} {
-		less := sums
-		less.Faults = map[FaultKind]int64{Kill: sums.AllFaults()}
-		if change(&less); less.Enough() == nil {
-			t.Errorf("%s: too little happened, and it is called enough", what)
-		}
-	}
-}
-
 // In the second phase the core must serve reads and writes: here what it answers
 // to one of them never arrives.
 func TestTheSecondPhaseDemandsReadsAndWrites(t *testing.T) {
@@ -147,29 +127,6 @@ func TestAHistoryThatNobodyCanDecideIsWrong(t *testing.T) {
 	}
 }
 
-// The checkers are apart from what they check; here a world is changed so that
-// one objects, and the scenario shrinks to what it takes.
-func TestAFailureIsShrunk(t *testing.T) {
-	var s Scenario
-	for seed := uint64(1); ; seed++ {
-		if s = Draw(seed); len(s.Faults) > 20 && s.Acceptors == 3 {
-			break
-		}
-	}
-	s.Healing = 1 // no core makes progress in a single election timeout, always
-	for len(Run(&s, nil).Objections) == 0 {
-		s.Seed++
-	}
-	faults := len(s.Faults)
-	small, r := Shrink(s, 80)
-	if len(r.Objections) == 0 || len(small.Faults) >= faults/2 || small.Users > s.Users {
-		t.Errorf("%d of %d faults are left, %d users: %v", len(small.Faults), faults, small.Users, r.Objections)
-	}
-	if again := Run(&small, nil); len(again.Objections) == 0 || again.Objections[0] != r.Objections[0] || again.At != r.At {
-		t.Errorf("it does not fail again as it did: %v, %v", again.Objections, r.Objections)
-	}
-}
-
 func BenchmarkWorld(b *testing.B) {
 	var events int64
 	for i := range b.N {
@@ -177,4 +134,23 @@ func BenchmarkWorld(b *testing.B) {
 		events += Run(&s, nil).Events
 	}
 	b.ReportMetric(float64(events)/b.Elapsed().Seconds(), "events/s")
+}
+
+// calmScenario has no faults but what a test does itself.
+func calmScenario(seed uint64) Scenario {
+	return Scenario{Seed: seed, Acceptors: 3, Proposers: 3, Learners: 2, Clients: 1, Users: 4, ElectionTicks: 10, HeartbeatTicks: 2, Window: 8, Batch: 4,
+		PageBytes: 1 << 16, SnapshotSlots: 1000, SegmentBytes: 16384, ChunkBytes: 8000, LogBytes: 1 << 14, Network: Network{Least: 300, Most: 8000}, SyncLeast: 100, SyncMost: 5000, Drift: 2,
+		Think: 30_000, Safety: 1, Healing: healing}
+}
+
+// leaders are the proposers that lead, in their own opinion.
+func (w *World) leaders() (list []paxos.NodeID) {
+	for _, h := range w.hosts {
+		for _, p := range h.processes {
+			if p.proposer != nil && p.proposer.Status().Leading {
+				list = append(list, h.id)
+			}
+		}
+	}
+	return list
 }

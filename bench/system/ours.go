@@ -44,8 +44,6 @@ func (o *Ours) Name() string { return "paxos" }
 const (
 	startPatience = 60 * time.Second
 	stopPatience  = 20 * time.Second
-	firstOffset   = 15500 // added to the usual ports; the last one of all stays below those that connections get
-	offsets       = 60
 )
 
 // Start implements System.
@@ -55,10 +53,11 @@ func (o *Ours) Start(ctx context.Context, dir string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, startPatience)
 	defer cancel()
-	offset, err := ports.FreeOffset(firstOffset, offsets, 10)
+	offset, release, err := ports.Reserve()
 	if err != nil {
 		return err
 	}
+	o.release = append(o.release, release)
 	// Attached: whatever becomes of the bench, nothing of this stays behind.
 	o.cluster, err = local.New(local.Options{Dir: dir, Program: []string{o.Program}, Attached: true,
 		PortOffset: offset, Learners: o.Learners, Args: o.Args, TLS: o.TLS})

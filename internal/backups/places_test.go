@@ -6,16 +6,12 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 	"time"
-
-	"github.com/minio/minio-go/v7"
 
 	"paxos/internal/backups"
 	"paxos/internal/snapshot"
 	"paxos/paxos"
-	"paxos/test/seaweed"
 	"paxos/test/testutil"
 )
 
@@ -33,34 +29,24 @@ type world struct {
 	read    func(t *testing.T, name string) []byte
 }
 
-// TestPlaces has the same said of directories and buckets.
+// placeTests hold for directories and buckets alike.
+var placeTests = []struct {
+	name string
+	test func(t *testing.T, w world)
+}{
+	{"what is stored is there as it was", storesAndReads},
+	{"a draft that is given up leaves nothing", leavesNothing},
+	{"what is damaged on the way is not kept", noticesDamage},
+	{"old ones are removed", prunes},
+	{"the last good one is kept", keepsTheLastGoodOne},
+	{"what is not ours stays", leavesOthers},
+	{"several that prune leave one", prunesTogether},
+}
+
 func TestPlaces(t *testing.T) {
-	tests := []struct {
-		name string
-		test func(t *testing.T, w world)
-	}{
-		{"what is stored is there as it was", storesAndReads},
-		{"a draft that is given up leaves nothing", leavesNothing},
-		{"what is damaged on the way is not kept", noticesDamage},
-		{"old ones are removed", prunes},
-		{"the last good one is kept", keepsTheLastGoodOne},
-		{"what is not ours stays", leavesOthers},
-		{"several that prune leave one", prunesTogether},
+	for _, x := range placeTests {
+		t.Run(x.name, func(t *testing.T) { x.test(t, inDirectory(t)) })
 	}
-	t.Run("directory", func(t *testing.T) {
-		for _, x := range tests {
-			t.Run(x.name, func(t *testing.T) { x.test(t, inDirectory(t)) })
-		}
-	})
-	t.Run("bucket", func(t *testing.T) {
-		s := seaweed.Start(t)
-		s.Environment(t)
-		s.Bucket(t, "backups")
-		for _, x := range tests {
-			t.Run(x.name, func(t *testing.T) { x.test(t, inBucket(t, s, strings.ReplaceAll(x.name, " ", "/"))) })
-		}
-		t.Run("why a bucket does not serve", func(t *testing.T) { tellsWhy(t, s) })
-	})
 }
 
 func inDirectory(t *testing.T) world {
@@ -71,21 +57,6 @@ func inDirectory(t *testing.T) world {
 		testutil.Must(t, os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, name), content, 0o600))
 	}, func(t *testing.T, name string) []byte {
 		b, err := os.ReadFile(filepath.Join(dir, name))
-		testutil.Must(t, err)
-		return b
-	}}
-}
-
-func inBucket(t *testing.T, s *seaweed.Server, prefix string) world {
-	p, err := backups.At("s3://backups/"+prefix+"/", backups.S3{})
-	testutil.Must(t, err)
-	c := s.Client(t)
-	return world{p, "s3://backups/" + prefix, func(t *testing.T, name string, content []byte) {
-		s.Write(t, "backups", prefix+"/"+name, content)
-	}, func(t *testing.T, name string) []byte {
-		o, err := c.GetObject(t.Context(), "backups", prefix+"/"+name, minio.GetObjectOptions{})
-		testutil.Must(t, err)
-		b, err := io.ReadAll(o)
 		testutil.Must(t, err)
 		return b
 	}}

@@ -16,7 +16,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"paxos/internal/backups"
-	"paxos/test/seaweed"
 	"paxos/test/testutil"
 )
 
@@ -117,29 +116,6 @@ func noticesDamage(t *testing.T, w world) {
 		if got := names(t, w); len(got) > 0 {
 			t.Errorf("what is read back is %s, and it stays: %q", what, got)
 		}
-	}
-}
-
-// tellsWhy ends the server.
-func tellsWhy(t *testing.T, s *seaweed.Server) {
-	list := func(address string) error {
-		p, err := backups.At(address, backups.S3{})
-		testutil.Must(t, err)
-		_, err = p.List(t.Context(), "")
-		return err
-	}
-	if err := list("s3://not-there"); !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), "not-there") {
-		t.Errorf("a bucket that is not there: %v", err)
-	}
-	t.Setenv("AWS_SECRET_ACCESS_KEY", "another-secret")
-	if err := list("s3://backups"); !errors.Is(err, backups.ErrRefused) ||
-		strings.Contains(err.Error(), "another-secret") {
-		t.Errorf("another secret: %v", err)
-	}
-	s.Environment(t)
-	s.Stop()
-	if err := list("s3://backups"); !errors.Is(err, backups.ErrAway) {
-		t.Errorf("a server that is away: %v", err)
 	}
 }
 

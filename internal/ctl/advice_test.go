@@ -1,12 +1,11 @@
 package ctl
 
 import (
-	"path/filepath"
+	"io/fs"
 	"strings"
 	"testing"
 
 	"paxos/test/ports"
-	"paxos/test/testutil"
 )
 
 // inDirectoryWithBackup makes the test work in a new directory with the backup b.
@@ -49,23 +48,13 @@ func TestHintsAboutUsersFitTheCommand(t *testing.T) {
 	}
 }
 
-func TestABlankClusterIsCalledBlank(t *testing.T) {
-	inDirectoryWithBackup(t)
-	backup, err := filepath.Abs("b")
-	testutil.Must(t, err)
-	m := newMachine(t)
-	m.blank()
-	says := func(got result) {
-		t.Helper()
-		if !strings.Contains(got.err, "the cluster is blank") || !strings.Contains(got.err, "paxosctl init") {
-			t.Error(got)
-		}
+func TestADirectoryThatMayNotBeWrittenToHasAWayOut(t *testing.T) {
+	denied := &fs.PathError{Op: "mkdir", Path: "/data", Err: fs.ErrPermission}
+	if _, hint := explain(elsewhere(denied)); !strings.Contains(hint, "--data") {
+		t.Errorf("%q", hint)
 	}
-	says(m.must(ExitUnavailable, "get", "a", "--timeout", "2s"))
-	says(m.must(ExitUnavailable, "restore", backup, "--prefix", "k", "--timeout", "2s"))
-	m.must(ExitOK, "local", "kill", "learner1")
-	if got := m.must(ExitUnavailable, "get", "a", "--timeout", "2s"); strings.Contains(got.err, "blank") {
-		t.Errorf("a silent learner may hold a state: %v", got)
+	port := failed(ExitError, "another port", "%w", fs.ErrPermission)
+	if _, hint := explain(elsewhere(port)); hint != "another port" {
+		t.Errorf("%q", hint)
 	}
-	says(m.must(ExitOK, "local", "start"))
 }

@@ -7,7 +7,6 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"io"
 	"io/fs"
 	"net/http"
 	"os"
@@ -354,24 +353,5 @@ func TestWhatIsNoBackupIsRefusedWithItsCause(t *testing.T) {
 	}
 	if got := backedUp(t, ports.Closed(t), "b"); got.code != ExitUnavailable || left(t) != "f" {
 		t.Errorf("without a cluster: %v; there are %s", got, left(t))
-	}
-}
-
-// backsUp checks that a backup of a real cluster has what was acknowledged just before.
-func (m *machine) backsUp() {
-	m.t.Helper()
-	path := filepath.Join(m.dir, "b")
-	for i := range 5 {
-		word := fmt.Sprint("word ", i)
-		m.must(ExitOK, "put", "last", word)
-		m.must(ExitOK, "backup", path)
-		file, err := os.Open(path)
-		testutil.Must(m.t, err)
-		_, state, _, err := snapshot.Load(file, path, func(r io.Reader) (paxos.State, error) { return kv.Read(r) })
-		testutil.Must(m.t, err)
-		testutil.Must(m.t, file.Close())
-		if last, _ := state.(*kv.View).Get("last"); last.Value != word {
-			m.t.Errorf("%q was written, and %q is in the backup", word, last.Value)
-		}
 	}
 }

@@ -1,3 +1,5 @@
+//go:build full
+
 package ctl
 
 import (
@@ -5,6 +7,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,6 +20,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/local"
+	"paxos/internal/snapshot"
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/testutil"
@@ -122,6 +127,7 @@ func (m *machine) healsEmptiedLearners(backup string) {
 
 // A store is filled and backed up, and goes on; then all its disks are lost.
 func TestABackupBecomesANewCluster(t *testing.T) {
+	t.Parallel()
 	m := newMachine(t)
 	m.up()
 	ctx, old := t.Context(), m.connect()
@@ -269,4 +275,45 @@ func (m *machine) restoresKeys(c *client.Client, backup string) {
 		m.t.Error(got)
 	}
 	m.must(ExitUsage, "restore", backup, "--from", "x")
+}
+
+func TestABlankClusterIsCalledBlank(t *testing.T) {
+	t.Parallel()
+	inDirectoryWithBackup(t)
+	backup, err := filepath.Abs("b")
+	testutil.Must(t, err)
+	m := newMachine(t)
+	m.blank()
+	says := func(got result) {
+		t.Helper()
+		if !strings.Contains(got.err, "the cluster is blank") || !strings.Contains(got.err, "paxosctl init") {
+			t.Error(got)
+		}
+	}
+	says(m.must(ExitUnavailable, "get", "a", "--timeout", "2s"))
+	says(m.must(ExitUnavailable, "restore", backup, "--prefix", "k", "--timeout", "2s"))
+	m.must(ExitOK, "local", "kill", "learner1")
+	if got := m.must(ExitUnavailable, "get", "a", "--timeout", "2s"); strings.Contains(got.err, "blank") {
+		t.Errorf("a silent learner may hold a state: %v", got)
+	}
+	says(m.must(ExitOK, "local", "start"))
+}
+
+// backsUp checks that a backup of a real cluster has what was acknowledged just before.
+func (m *machine) backsUp() {
+	m.t.Helper()
+	path := filepath.Join(m.dir, "b")
+	for i := range 5 {
+		word := fmt.Sprint("word ", i)
+		m.must(ExitOK, "put", "last", word)
+		m.must(ExitOK, "backup", path)
+		file, err := os.Open(path)
+		testutil.Must(m.t, err)
+		_, state, _, err := snapshot.Load(file, path, func(r io.Reader) (paxos.State, error) { return kv.Read(r) })
+		testutil.Must(m.t, err)
+		testutil.Must(m.t, file.Close())
+		if last, _ := state.(*kv.View).Get("last"); last.Value != word {
+			m.t.Errorf("%q was written, and %q is in the backup", word, last.Value)
+		}
+	}
 }

@@ -1,3 +1,5 @@
+//go:build full
+
 package ctl
 
 import (
@@ -7,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -21,6 +22,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/local"
+	"paxos/test/ports"
 )
 
 // machine runs paxosctl as processes, in a directory and on ports of its own.
@@ -36,7 +38,7 @@ func (m *machine) command(args ...string) (*exec.Cmd, *bytes.Buffer, *bytes.Buff
 		m.t.Fatal(err)
 	}
 	cmd := exec.Command(self, args...)
-	cmd.Env = append(os.Environ(), "BE_PAXOSCTL=1", "PAXOS_ENDPOINTS=127.0.0.1:1")
+	cmd.Env = append(os.Environ(), "BE_PAXOSCTL=1", "PAXOS_ENDPOINTS=127.0.0.1:1", "XDG_CONFIG_HOME="+m.dir)
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr, cmd.Dir = &out, &errs, m.dir
 	return cmd, &out, &errs
@@ -99,24 +101,9 @@ func (m *machine) up() {
 
 func newMachine(t *testing.T) *machine {
 	t.Helper()
-	for off := 10000 + os.Getpid()%60*80; off < 16000; off += 80 {
-		free := true
-		for _, port := range []int{3001, 4001, 5001, 6001, 13001, 14001, 15001, 16001} {
-			for i := range 3 {
-				l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port+off+i))
-				if free = free && err == nil; err == nil {
-					_ = l.Close()
-				}
-			}
-		}
-		if free {
-			m := &machine{t, t.TempDir(), strconv.Itoa(off)}
-			t.Cleanup(m.sweep)
-			return m
-		}
-	}
-	t.Fatal("no free ports")
-	return nil
+	m := &machine{t, t.TempDir(), strconv.Itoa(ports.Offset(t))}
+	t.Cleanup(m.sweep)
+	return m
 }
 
 // sweep kills what a failed test left.
@@ -136,6 +123,7 @@ func (m *machine) cluster() (*local.Cluster, error) {
 }
 
 func TestALocalClusterFromUpToDown(t *testing.T) {
+	t.Parallel()
 	m := newMachine(t)
 	m.must(ExitNotFound, "local", "status")
 	m.must(ExitNotFound, "send", "too early")
@@ -299,6 +287,7 @@ func (m *machine) end(cmd *exec.Cmd, code int, said func() string) {
 }
 
 func TestInTheForegroundAClusterEndsWithItsParent(t *testing.T) {
+	t.Parallel()
 	m := newMachine(t)
 	early, said := m.foreground("waiting for")
 	_ = early.Process.Signal(syscall.SIGINT)

@@ -1,3 +1,5 @@
+//go:build full
+
 package ctl
 
 import (
@@ -10,6 +12,7 @@ import (
 )
 
 func TestALocalClusterSpeaksTLS(t *testing.T) {
+	t.Parallel()
 	m := newMachine(t)
 	up := []string{"local", "up", "--detach", "--port-offset", m.offset, "--allow-unsafe-filesystem"}
 	if got := m.must(ExitOK, append(up, "--tls")...); !strings.Contains(got.out, "https://127.0.0.1:") ||

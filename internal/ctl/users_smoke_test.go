@@ -1,3 +1,5 @@
+//go:build full
+
 package ctl
 
 import (
@@ -10,8 +12,8 @@ import (
 )
 
 func TestUsersImportBackUpAndRestore(t *testing.T) {
+	t.Parallel()
 	m := newMachine(t)
-	t.Setenv("XDG_CONFIG_HOME", m.dir)
 	for name, text := range map[string]string{"password": "sesame", "keys": `{"key":"app/k","value":"1"}`} {
 		testutil.Must(t, os.WriteFile(filepath.Join(m.dir, name), []byte(text), 0o600))
 	}

@@ -1,3 +1,5 @@
+//go:build full
+
 package ctl
 
 import (
@@ -56,6 +58,7 @@ func (m *machine) keyDigests() (digests [][sha256.Size]byte) {
 }
 
 func TestManyKeysComeBackFromABackup(t *testing.T) {
+	t.Parallel()
 	m, keys := newMachine(t), volume(1_000_000)
 	m.up()
 	m.must(ExitOK, "import", m.keysFile(keys))
@@ -75,6 +78,7 @@ func TestManyKeysComeBackFromABackup(t *testing.T) {
 }
 
 func TestManyKeysComeBackFromExports(t *testing.T) {
+	t.Parallel()
 	m, keys := newMachine(t), volume(100_000)
 	m.up()
 	first := m.keysFile(keys)

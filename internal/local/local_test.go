@@ -19,6 +19,7 @@ import (
 
 	"paxos/internal/wal"
 	"paxos/paxos"
+	"paxos/test/ports"
 	"paxos/test/testutil"
 )
 
@@ -116,22 +117,11 @@ func place(t *testing.T, dir string, args ...string) *Cluster {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for off := 100 + os.Getpid()%130*50; off < 20000; off += 50 {
-		c, err := New(Options{Dir: dir, Program: []string{self, "fake"}, PortOffset: off, Args: args, Proposers: 2, Acceptors: 1, Learners: 1, Clients: 1})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if !slices.ContainsFunc(c.nodes, func(n Node) bool { return c.checkPorts(n) != nil }) {
-			t.Cleanup(func() {
-				if err := c.Kill(); err != nil {
-					t.Error(err)
-				}
-			})
-			return c
-		}
-	}
-	t.Fatal("no free ports")
-	return nil
+	c, err := New(Options{Dir: dir, Program: []string{self, "fake"}, PortOffset: ports.Offset(t), Args: args,
+		Proposers: 2, Acceptors: 1, Learners: 1, Clients: 1})
+	testutil.Must(t, err)
+	t.Cleanup(func() { testutil.Must(t, c.Kill()) })
+	return c
 }
 
 func soon(t *testing.T) context.Context {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -184,42 +183,6 @@ func TestADamagedDiskIsAliveAndDoesNotVote(t *testing.T) {
 	path, body := question(3)
 	if code, b, err := post(n.address, path, body); err != nil || code != http.StatusConflict || !strings.Contains(string(b), `"reason":"not-member"`) {
 		t.Errorf("a Prepare is answered with %d %s %v", code, b, err)
-	}
-}
-
-// TestTheRealProgram builds one of the four, which are the same but for a word.
-func TestTheRealProgram(t *testing.T) {
-	t.Parallel()
-	program := filepath.Join(t.TempDir(), "acceptor")
-	build := exec.Command("go", "build", "-o", program, "paxos/cmd/acceptor")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	for name, c := range map[string]struct {
-		args []string
-		env  string
-		code int
-		want string
-	}{
-		"an unknown flag":       {[]string{"--nonsense"}, "", 2, "unknown flag: --nonsense"},
-		"an argument":           {[]string{"now"}, "", 2, `"now" is not expected: a node takes flags only`},
-		"no data directory":     {nil, "", 2, "--data is required"},
-		"a wrong value":         {[]string{"--data", "x", "--tick", "2s"}, "", 2, "--tick: 2s is not between 1ms and 1s"},
-		"no duration":           {[]string{"--data", "x", "--tick", "2"}, "", 2, "--tick"},
-		"a wrong environment":   {[]string{"--data", "x"}, "PAXOS_TICK=soon", 2, `PAXOS_TICK="soon"`},
-		"help":                  {[]string{"--help"}, "", 0, "(default 400ms)"},
-		"a version":             {[]string{"--version"}, "", 0, "acceptor version"},
-		"a directory in a file": {[]string{"--data", "/dev/null/x"}, "", 1, "data directory /dev/null/x"},
-	} {
-		cmd := exec.Command(program, c.args...)
-		cmd.Env = append(os.Environ(), c.env)
-		out, _ := cmd.CombinedOutput()
-		if code := cmd.ProcessState.ExitCode(); code != c.code || !strings.Contains(string(out), c.want) {
-			t.Errorf("%s: it exits with %d and says:\n%s", name, code, out)
-		}
-		if c.code == 2 && strings.Count(string(out), "\n") != 2 {
-			t.Errorf("%s: not one sentence and a hint:\n%s", name, out)
-		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package tuning
 
 import (
+	"io"
 	"os"
 	"os/exec"
 	"runtime"
@@ -74,7 +75,15 @@ func TestAllThreadsTakeThePolicy(t *testing.T) {
 
 // TestAnotherPolicyIsKept: whoever gave it to a process meant it.
 func TestAnotherPolicyIsKept(t *testing.T) {
-	sleeper := exec.Command("sleep", "60")
+	if os.Getenv("WAITING") != "" {
+		_, _ = io.Copy(io.Discard, os.Stdin)
+		return
+	}
+	sleeper := exec.Command(os.Args[0], "-test.run", t.Name()+"$")
+	sleeper.Env = append(os.Environ(), "WAITING=1")
+	if _, err := sleeper.StdinPipe(); err != nil {
+		t.Fatal(err)
+	}
 	if err := sleeper.Start(); err != nil {
 		t.Fatal(err)
 	}

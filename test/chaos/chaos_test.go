@@ -1,4 +1,4 @@
-//go:build linux
+//go:build full && linux
 
 package chaos
 
@@ -21,6 +21,7 @@ func program(t *testing.T) string {
 	if given := os.Getenv("PAXOS_TEST_PROGRAM"); given != "" {
 		return given
 	}
+	testutil.DependOn(t, released.Root(t))
 	built, err := Build(t.TempDir(), raced.On)
 	if err != nil {
 		t.Fatal(err)
@@ -42,7 +43,7 @@ func TestNodesOfTheLastReleaseGoThroughFaultsBesideTodays(t *testing.T) {
 	if os.Getenv("PAXOS_LONG") != "" {
 		o.Operations, o.Faults = 60_000, Faults
 	}
-	o.Release = released.Build(t, released.Tree(t), t.TempDir()).Ctl
+	o.Release = released.Last().Build(t, t.TempDir()).Ctl
 	play(t, o)
 }
 

@@ -29,7 +29,7 @@ type Guest interface {
 	Judge(log []paxos.Entry) error
 }
 
-// etcdAddress is where a client service answers a guest. Its port is among those that ports.FreeOffset has tried.
+// etcdAddress is where a client service answers a guest. Its port is among those that ports.Reserve has reserved.
 func (n *node) etcdAddress() string {
 	rest := netip.MustParseAddrPort(n.Address)
 	return netip.AddrPortFrom(rest.Addr(), rest.Port()+1000).String()

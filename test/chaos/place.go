@@ -36,14 +36,18 @@ func newPlace(cuts bool, ids []string) (place, error) {
 		}
 		return world{w}, nil
 	}
-	offset, err := ports.FreeOffset(7000, 140, len(ids))
-	return loopback{offset: offset, ids: ids}, err
+	offset, release, err := ports.Reserve()
+	if err != nil {
+		return nil, err
+	}
+	return loopback{offset: offset, release: release, ids: ids}, nil
 }
 
 // loopback is one address for all, where nothing can be cut.
 type loopback struct {
-	offset int
-	ids    []string
+	offset  int
+	release func() error // of the ports
+	ids     []string
 }
 
 func (l loopback) addresses(id string) (rest, gossip string) {
@@ -61,7 +65,7 @@ func (loopback) Dial(ctx context.Context, network, address string) (net.Conn, er
 
 func (loopback) Cut(...netns.Link) error  { return errors.New("one address for all cannot be cut") }
 func (loopback) Heal(...netns.Link) error { return nil }
-func (loopback) Close() error             { return nil }
+func (l loopback) Close() error           { return l.release() }
 
 // world is a network namespace for each node.
 type world struct{ *netns.World }

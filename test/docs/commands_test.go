@@ -1,3 +1,5 @@
+//go:build full
+
 package docs
 
 import (
@@ -17,6 +19,7 @@ import (
 	"paxos/internal/wal"
 	"paxos/test/markdown"
 	"paxos/test/ports"
+	"paxos/test/testutil"
 )
 
 // Bounds of a command, and of waiting for what must come.
@@ -29,6 +32,7 @@ const (
 
 // TestEveryCommandDoesWhatItSays plays the pages on one cluster.
 func TestEveryCommandDoesWhatItSays(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	c.start()
 	used := map[int]bool{}
@@ -69,6 +73,7 @@ func TestEveryCommandDoesWhatItSays(t *testing.T) {
 // TestTheCommandsOfTheLadderDoWhatTheySay plays the page about testing, which
 // needs no cluster.
 func TestTheCommandsOfTheLadderDoWhatTheySay(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t)
 	used := map[int]bool{}
 	p := pages(t, ladderPage)[0]
@@ -129,16 +134,8 @@ func newCluster(t *testing.T) *cluster {
 			t.Skipf("the documentation's commands need %s, which is not there", tool)
 		}
 	}
-	c := &cluster{t: t, dir: t.TempDir()}
-	// Below the range from which the system takes ports for outgoing
-	// connections, and none that test/integration takes.
-	var err error
-	if c.offset, err = ports.FreeOffset(13010, 60, 3); err != nil {
-		t.Fatal(err)
-	}
-	if c.other, err = ports.FreeOffset(14210, 60, 3); err != nil {
-		t.Fatal(err)
-	}
+	testutil.DependOn(t, root)
+	c := &cluster{t: t, dir: t.TempDir(), offset: ports.Offset(t), other: ports.Offset(t)}
 	if wal.CheckFileSystem(c.dir) != nil {
 		c.unsafe = " --allow-unsafe-filesystem"
 	}
@@ -148,6 +145,7 @@ func newCluster(t *testing.T) *cluster {
 			t.Fatal(err)
 		}
 	}
+	var err error
 	c.module, err = filepath.Abs(root)
 	if err != nil {
 		t.Fatal(err)

@@ -1,3 +1,5 @@
+//go:build full
+
 package docs
 
 import (
@@ -64,10 +66,6 @@ const manual = "docs/cli.md"
 // securityPage begins in an empty directory, and starts a cluster of its own.
 const securityPage = "docs/security.md"
 
-// onKubernetes are pages whose every command line is for a cluster that is
-// deployed there: test/e2e plays them.
-var onKubernetes = []string{"docs/kubernetes.md", "docs/troubleshooting.md"}
-
 // needsKubernetes is why a line of another page is not run here.
 const needsKubernetes = "it needs Kubernetes: test/e2e runs it"
 
@@ -94,7 +92,7 @@ type expectation struct {
 
 var plan = []expectation{
 	{page: "README.md", line: firstCommand, elsewhere: "it runs in the background all the time"},
-	{page: "README.md", line: "go test ./...", elsewhere: "this test is part of it; .ci/run runs it"},
+	{page: "README.md", line: "go test ./...", elsewhere: ".ci/run runs it"},
 	{page: "README.md", line: "curl -s 127.0.0.1:6002/read", contains: []string{`"value":"teste123"`}},
 
 	{page: "README.md", line: "scripts/deploy-paxos-k8s.sh", elsewhere: needsKubernetes},
@@ -141,7 +139,8 @@ var plan = []expectation{
 	{page: "docs/api.md", line: "curl -s 127.0.0.1:4001/readyz", contains: []string{"ok\n"}},
 	{page: "docs/api.md", line: "curl -s 127.0.0.1:4001/metrics", contains: []string{"\npaxos_records_kept_total{"}},
 
-	{page: ladderPage, line: "go test ./...", elsewhere: "this test is part of it; .ci/run runs it"},
+	{page: ladderPage, line: "go test ./...", elsewhere: ".ci/run runs it"},
+	{page: ladderPage, line: "make test-full", elsewhere: "this test is part of it"},
 	{page: ladderPage, line: "scripts/fuzz.sh", elsewhere: "it takes minutes; .ci/run runs it, and scripts/test plays it"},
 	{page: ladderPage, line: "go run ./cmd/crash", elsewhere: "it takes a minute; test/crash runs it with fewer states"},
 	{page: ladderPage, line: "go run ./cmd/crash -at learner:7", contains: []string{"nothing is wrong"}},
@@ -154,10 +153,9 @@ var plan = []expectation{
 	{page: ladderPage, line: "go run ./cmd/sim -scenario sim/testdata/learner-that-is-passed-over.json -v", contains: []string{" 0  violations\n"}},
 	{page: ladderPage, line: "go run ./cmd/mutants -list", contains: []string{"promise-not-durable\n", "gap-never-filled\n"}},
 	{page: ladderPage, line: "go run ./cmd/mutants -only wish-dropped -shrink", contains: []string{"\"faults\": "}},
-	{page: ladderPage, line: "go test -count=1 ./test/partial",
-		elsewhere: "it is a part of go test ./..., beside this test"},
+	{page: ladderPage, line: "go test -tags full -count=1 ./test/partial", elsewhere: "it is part of the full tier"},
 	{page: ladderPage, line: "go run ./cmd/chaos", elsewhere: "it takes minutes; test/chaos runs the same"},
-	{page: ladderPage, line: "E2E=1 go test -v -timeout 75m ./test/e2e", elsewhere: needsKubernetes},
+	{page: ladderPage, line: "make e2e", elsewhere: needsKubernetes},
 
 	{page: securityPage, line: "paxosctl local up --tls --detach",
 		before: "paxosctl local down && rm -r paxos-data certs"},

@@ -89,34 +89,33 @@ func TestTheTranslationIsTheSamePage(t *testing.T) {
 	}
 }
 
-var (
-	figuresPattern  = regexp.MustCompile(`^\| [^|]+ \| ([0-9.,]+) \| ([0-9.,]+) \|$`)
-	portugueseDigit = strings.NewReplacer(",", ".", ".", ",")
-)
+// ratiosPattern matches a row of the README's table: the ratio through etcd's client, then the ratio through REST.
+var ratiosPattern = regexp.MustCompile(`^\| [^|]+ \| (?:([0-9.,]+) ×|[^|]+) \| (?:([0-9.,]+) ×|[^|]+) \|$`)
 
-// TestTheReadmeShowsMeasuredFigures: each pair of its table is in a row of the
-// page about performance, which is made from the results of the bench.
+// TestTheReadmeShowsMeasuredFigures: each ratio of its table is in the page about performance, which is made from the
+// results of the bench, and in a row that was measured with the client that its column names.
 func TestTheReadmeShowsMeasuredFigures(t *testing.T) {
 	measured := pages(t, "docs/performance.md")[0].lines
 	for _, p := range pages(t, readme, translation) {
 		found := 0
 		for _, line := range p.prose() {
-			if p.path == translation {
-				line = portugueseDigit.Replace(line)
-			}
-			m := figuresPattern.FindStringSubmatch(line)
-			if m == nil {
-				continue
-			}
-			found++
-			if !slices.ContainsFunc(measured, func(row string) bool {
-				return strings.Contains(row, "| "+m[1]+" | "+m[2]+" (")
-			}) {
-				t.Errorf("%s: docs/performance.md has no row with %s and %s", p.path, m[1], m[2])
+			m := ratiosPattern.FindStringSubmatch(line)
+			for column := 1; column < len(m); column++ {
+				ratio := strings.ReplaceAll(m[column], ",", ".")
+				if ratio == "" {
+					continue
+				}
+				found++
+				if !slices.ContainsFunc(measured, func(row string) bool {
+					sameClient := strings.HasPrefix(row, "| etcd's client on both")
+					return sameClient == (column == 1) && strings.Contains(row, "**"+ratio+" ×**")
+				}) {
+					t.Errorf("%s: docs/performance.md has no row for the %s × of column %d", p.path, ratio, column)
+				}
 			}
 		}
-		if found < 4 {
-			t.Errorf("%s: only %d rows of figures found: the test looks for the wrong thing", p.path, found)
+		if found < 8 {
+			t.Errorf("%s: only %d ratios found: the test looks for the wrong thing", p.path, found)
 		}
 	}
 }
@@ -151,3 +150,7 @@ func TestPagesOfKubernetesArePlayedThere(t *testing.T) {
 		}
 	}
 }
+
+// onKubernetes are pages whose every command line is for a cluster that is
+// deployed there: test/e2e plays them.
+var onKubernetes = []string{"docs/kubernetes.md", "docs/troubleshooting.md"}

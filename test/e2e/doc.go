@@ -3,13 +3,14 @@
 // acknowledged. Every drill prints its time beside its bound; it fails at five
 // times the bound, so that a slow day is no failure and a hang is.
 //
-//	E2E=1 go test -v -timeout 75m ./test/e2e
+//	make e2e
 //
-// runs all drills in their order, on a kind cluster of their own, paxos-e2e,
-// with a kubeconfig of their own; "-run TestOnKubernetes/leader" runs one, which
-// makes the cluster and deploys if it finds none. Without E2E=1 nothing runs. All of
-// it takes about a quarter of an hour on two cores; under go test's own limit of ten, drills
-// that no longer fit are skipped, and say so.
+// runs all drills in their order, on a kind cluster of their own, paxos-e2e, with a kubeconfig of their own. It takes
+// about 40 minutes on two cores. Without E2E=1 nothing runs. One drill makes the cluster and deploys if it finds none:
+//
+//	E2E=1 go test -tags full -v -timeout 75m -run TestOnKubernetes/leader ./test/e2e
+//
+// A drill that no longer fits into the timeout is skipped, and says so.
 //
 //	KIND_NODE_IMAGE=…  the node image, instead of kind's default
 //	PAXOS_E2E_KEEP=1   leaves the cluster there at the end

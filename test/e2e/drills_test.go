@@ -1,3 +1,5 @@
+//go:build full
+
 package e2e
 
 import (
@@ -75,7 +77,7 @@ func TestOnKubernetes(t *testing.T) {
 			w.t = t
 			// To be ended in the middle would leave the cluster, and tell nothing.
 			if end, limited := t.Deadline(); limited && time.Until(end) < d.needs {
-				t.Skipf("%v are left, and it needs %v: go test -timeout 75m",
+				t.Skipf("%v are left, and it needs %v: make e2e allows 75m",
 					time.Until(end).Round(time.Second), d.needs)
 			}
 			t.Cleanup(func() {

@@ -1,7 +1,8 @@
+//go:build full
+
 package e2e
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -14,10 +15,9 @@ import (
 // it, and upgraded again, while users of both releases write. No write fails.
 func lastRelease(w *world) {
 	w.nothing()
-	tree := released.Tree(w.t)
+	tree := released.Last().Tree(w.t)
 	image := w.releasedImage(tree)
-	old := released.Build(w.t, tree, filepath.Join(w.t.TempDir(), "old"))
-	now := released.Build(w.t, released.Root(w.t), filepath.Join(w.t.TempDir(), "now"))
+	old, now := released.Last().Build(w.t, w.t.TempDir()), released.BuildToday(w.t, w.t.TempDir())
 
 	back := []string{"--cluster", name, "--lang", "en", "--image", image}
 	w.do(scriptLimit, append([]string{filepath.Join(tree, "scripts", "deploy-paxos-k8s.sh")}, back...)...)
@@ -26,8 +26,7 @@ func lastRelease(w *world) {
 	for _, id := range of(paxos.ClientRole) {
 		services = append(services, strings.TrimPrefix(url(id), "http://"))
 	}
-	// The pause keeps the log short: released acceptors vote slowly while a learner replays a long one.
-	l := released.Use(w.t, old, now, 400*time.Millisecond, services)
+	l := released.Use(w.t, old, now, 100*time.Millisecond, services)
 	for _, way := range []struct {
 		what string
 		args []string
@@ -53,11 +52,6 @@ func lastRelease(w *world) {
 func (w *world) releasedImage(tree string) (image string) {
 	w.t.Helper()
 	image = "paxos:e2e-release"
-	// The release's own list of what goes into an image lacks a directory that its
-	// programs import.
-	list, err := os.ReadFile(filepath.Join(root, ".dockerignore"))
-	w.must(err)
-	w.must(os.WriteFile(filepath.Join(tree, ".dockerignore"), list, 0o644))
 	p := w.do(scriptLimit, "docker", "build", "--network", "host", "--tag", image, tree)
 	w.t.Logf("the image of the last release was built in %v", p.took.Round(100*time.Millisecond))
 	w.load(image)

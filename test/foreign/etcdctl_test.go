@@ -113,9 +113,7 @@ func mask(line, output string) string {
 }
 
 func TestEtcdctl(t *testing.T) {
-	offset, err := ports.FreeOffset(7000, 140, 3)
-	testutil.Must(t, err)
-	cluster := startCluster(t, local.Options{PortOffset: offset, Clients: 1}) // one member, as etcd has
+	cluster := startCluster(t, local.Options{PortOffset: ports.Offset(t), Clients: 1}) // one member, as etcd has
 	etcdctl := program(t, "etcdctl")
 	ours := &side{etcdctl: etcdctl, address: cluster.Of(paxos.ClientRole)[0].Etcd}
 	theirs := &side{etcdctl: etcdctl, address: startEtcd(t, filepath.Join(dataDir(t), "etcd"))}

@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -13,9 +15,10 @@ import (
 	"paxos/test/history"
 )
 
-// Issue point 1: what is sent through one client is in /read of both clients
+// What is sent through one client is in /read of both clients
 // and in /get-values of both learners.
 func TestAValueIsReadEverywhere(t *testing.T) {
+	t.Parallel()
 	began := time.Now()
 	c := start(t)
 	t.Logf("ten nodes and a leader: %v (bound 60s, build included)", time.Since(began).Round(time.Millisecond))
@@ -44,9 +47,10 @@ func jsonNumber(s paxos.Slot) string {
 	return string(b[1 : len(b)-1])
 }
 
-// Issue point 2: one acceptor killed, sends go on; two killed, a clear refusal
+// One acceptor killed, sends go on; two killed, a clear refusal
 // in time; restarted, everything is there.
 func TestAcceptorsKilled(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
 	sendN := func(n int) {
@@ -166,8 +170,9 @@ func (c *cluster) resolved(p *client.Problem) {
 	}
 }
 
-// Issue point 3: all acceptors stopped and started.
+// All acceptors stopped and started.
 func TestAllAcceptorsStoppedAndStarted(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
 	stop := make(chan struct{})
@@ -181,8 +186,9 @@ func TestAllAcceptorsStoppedAndStarted(t *testing.T) {
 	c.recovers(h)
 }
 
-// Issue point 3: all ten killed at once under load.
+// All ten killed at once under load.
 func TestAllTenKilledUnderLoad(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
 	stop := make(chan struct{})
@@ -209,6 +215,7 @@ func (c *cluster) recovers(h *history.History) {
 
 // A new disk does not vote in the place of a lost one before the log says so; a second init changes nothing.
 func TestALostDiskNeverVotes(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	var before client.Health
 	if !c.get("acceptor2", "/health", &before) {

@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -16,6 +18,7 @@ import (
 // When all learners' disks are lost after a truncation, nobody can know the
 // state: everybody says so, and nothing is answered from an empty one.
 func TestWithoutAnySnapshotNobodyAnswersFromAnEmptyState(t *testing.T) {
+	t.Parallel()
 	c := bootAs(t, local.Options{Args: []string{"--snapshot-slots=20", "--snapshot-bytes=16384"}})
 	ctx, to := soon(t), c.store()
 	_, err := to.Put(ctx, "precious", "value")

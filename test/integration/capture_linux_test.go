@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -75,23 +77,20 @@ func reveals(text, secret string) bool {
 	return slices.ContainsFunc(forms, func(form string) bool { return strings.Contains(text, form) })
 }
 
-// withAuditLogs is a program that gives each node an audit log of its own, in the cluster's directory.
-const withAuditLogs = `#!/bin/sh
-PAXOS_AUDIT_LOG="$4.audit" exec "$PAXOS_TEST_PROGRAM" "$@"
-`
+// withAuditLogs is a script that gives each node an audit log of its own, in the cluster's directory.
+const withAuditLogs = `PAXOS_AUDIT_LOG="$5.audit" exec "$@"`
 
 func TestNoSecretIsInTrafficOrLogs(t *testing.T) {
+	t.Parallel()
 	if !alone(t) {
 		return
 	}
 	system(t, "ip link set lo up")
-	script := filepath.Join(t.TempDir(), "node")
-	testutil.Must(t, os.WriteFile(script, []byte(withAuditLogs), 0o755))
 	// The run without TLS is the control: it must show all that the other must hide.
 	for _, secure := range []bool{false, true} {
 		t.Run(fmt.Sprint("TLS=", secure), func(t *testing.T) {
 			socket := startCapture(t)
-			c := bootExactly(t, local.Options{TLS: secure, Program: []string{script, "node"},
+			c := bootExactly(t, local.Options{TLS: secure, Program: through(withAuditLogs),
 				Args: []string{"--log-level", "debug"}})
 			c.enableUsers("known/", "values/")
 			secrets := c.useSecrets()

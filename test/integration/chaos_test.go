@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -8,6 +10,7 @@ import (
 
 	"paxos/paxos"
 	"paxos/test/history"
+	"paxos/test/testutil"
 )
 
 func (c *cluster) stop(id paxos.NodeID) {
@@ -17,9 +20,10 @@ func (c *cluster) stop(id paxos.NodeID) {
 	c.must(c.Stop(ctx, id))
 }
 
-// Issue point 6: concurrent senders, with random kills and restarts of any
+// Concurrent senders, with random kills and restarts of any
 // minority of each role; a checker over the acknowledged values.
 func TestRandomKillsAndRestarts(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
 	length := 8 * time.Second
@@ -28,9 +32,7 @@ func TestRandomKillsAndRestarts(t *testing.T) {
 	}
 	stop := make(chan struct{})
 	wg := c.senders(h, 8, stop)
-	seed := uint64(time.Now().UnixNano())
-	t.Logf("seed %d", seed)
-	faults := c.breakThings(rand.New(rand.NewPCG(seed, 1)), length)
+	faults := c.breakThings(rand.New(rand.NewPCG(testutil.Seed(t), 1)), length)
 	close(stop)
 	wg.Wait()
 	c.must(c.Start(c.ids("")...))

@@ -9,64 +9,40 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"slices"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"paxos/client"
-	// The program that is built below is all of the product: a result that is
-	// kept from an earlier run must not outlive a change of any of it.
-	_ "paxos/internal/ctl"
+	"paxos/internal/ctl"
 	"paxos/internal/local"
-	"paxos/internal/raced"
 	"paxos/internal/wal"
 	"paxos/paxos"
 	"paxos/test/history"
 	"paxos/test/ports"
 )
 
-// programVariable is the built program, for a test that runs in a second
-// process.
-const programVariable = "PAXOS_TEST_PROGRAM"
-
-var (
-	program      string // the built paxosctl
-	acceptorArgs []string
-)
+// program is this test binary, which acts as paxosctl. So nothing is built while the tests run, the nodes have the race
+// detector if the tests have it, and a cached result never outlives a change of the product.
+var program string
 
 func TestMain(m *testing.M) {
-	os.Exit(func() int {
-		dir, err := os.MkdirTemp("", "paxos-integration-")
-		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			return 1
-		}
-		defer func() { _ = os.RemoveAll(dir) }()
-		if err := wal.CheckFileSystem(dir); err != nil {
-			// In a container's own layer nothing survives a power cut, and
-			// these tests do not cut it.
-			fmt.Fprintln(os.Stderr, "note:", err)
-			acceptorArgs = []string{"--allow-unsafe-filesystem"}
-		}
-		if program = os.Getenv(programVariable); program != "" {
-			return m.Run()
-		}
-		program = filepath.Join(dir, "paxosctl")
-		args := []string{"build", "-o", program}
-		if raced.On {
-			args = append(args, "-race")
-		}
-		build := exec.Command("go", append(args, "paxos/cmd/paxosctl")...)
-		if out, err := build.CombinedOutput(); err != nil {
-			fmt.Fprintf(os.Stderr, "%v\n%s", err, out)
-			return 1
-		}
-		return m.Run()
-	}())
+	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
+		os.Exit(ctl.Main(os.Args, ctl.Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
+	}
+	var err error
+	if program, err = os.Executable(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+	os.Exit(m.Run())
 }
+
+// through returns a local.Options.Program that starts each node through a shell script. The script gets the whole
+// command line as its arguments; "$5" is the node's id.
+func through(script string) []string { return []string{"sh", "-c", script, "sh", program, "node"} }
 
 // cluster is a running cluster and what a test needs to break and judge it.
 type cluster struct {
@@ -80,29 +56,44 @@ type cluster struct {
 // long reports whether the long forms are asked for.
 func long() bool { return os.Getenv("PAXOS_LONG") != "" }
 
-// offset finds ports that are free now, below the range from which the system
-// takes ports for outgoing connections.
-func offset(t *testing.T) int {
-	t.Helper()
-	off, err := ports.FreeOffset(7000, 140, 8)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return off
-}
-
 // start brings up a fresh cluster of ten and waits for a leader.
 func start(t *testing.T, args ...string) *cluster {
 	t.Helper()
 	return bootAs(t, local.Options{Args: args})
 }
 
+// allSecure reports whether the tests that do not choose are to run with TLS and users.
+func allSecure() bool { return os.Getenv("PAXOS_SECURE") != "" }
+
+// bootAs starts a cluster with other options than usual, initialises it, and
+// waits for a leader.
+func bootAs(t *testing.T, o local.Options) *cluster {
+	t.Helper()
+	o.TLS = allSecure()
+	c := bootExactly(t, o)
+	if o.TLS {
+		c.enableUsers("")
+	}
+	return c
+}
+
+// bootExactly is bootAs whatever PAXOS_SECURE says.
+func bootExactly(t *testing.T, o local.Options) *cluster {
+	t.Helper()
+	c := bootWith(t, o)
+	c.initialise()
+	c.leader()
+	return c
+}
+
 // bootWith starts the ten processes and does not initialise them. What the
 // options do not say is as usual.
 func bootWith(t *testing.T, o local.Options) *cluster {
 	t.Helper()
-	o.Dir, o.PortOffset = t.TempDir(), offset(t)
-	o.AcceptorArgs = append(slices.Clone(acceptorArgs), o.AcceptorArgs...)
+	o.Dir, o.PortOffset = t.TempDir(), ports.Offset(t)
+	if wal.CheckFileSystem(o.Dir) != nil { // these tests cut no power
+		o.AcceptorArgs = append([]string{"--allow-unsafe-filesystem"}, o.AcceptorArgs...)
+	}
 	if o.Program == nil {
 		o.Program = []string{program, "node"}
 	}

@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -5,7 +7,6 @@ import (
 	"net"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,7 +42,7 @@ func alone(t *testing.T) bool {
 		}
 	}
 	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.count=1", "-test.timeout=5m")
-	cmd.Env = append(os.Environ(), insideVariable+"=1", programVariable+"="+program)
+	cmd.Env = append(os.Environ(), insideVariable+"=1")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)
@@ -69,15 +70,14 @@ const (
 	anAcceptor    = 60010
 )
 
-// underUsers is a program that runs nodes under the user ids, with the rights of
+// underUsers is a script that runs nodes under the user ids, with the rights of
 // root to files: ids are there for the network alone.
-const underUsers = `#!/bin/sh
-case "$*" in
-  "node proposer --id proposer"[1-9]*) uid=$((60000 + $(echo "$4" | tr -dc 0-9)));;
-  "node acceptor "*) uid=60010;;
+const underUsers = `case $5 in
+  proposer*) uid=$((60000 + ${5#proposer}));;
+  acceptor*) uid=60010;;
   *) uid=0;;
 esac
-exec setpriv --reuid "$uid" --inh-caps +dac_override,+dac_read_search --ambient-caps +dac_override,+dac_read_search "$PAXOS_TEST_PROGRAM" "$@"
+exec setpriv --reuid "$uid" --inh-caps +dac_override,+dac_read_search --ambient-caps +dac_override,+dac_read_search "$@"
 `
 
 // network starts a cluster in the namespace.
@@ -87,11 +87,7 @@ func network(t *testing.T) *cluster {
 	// What is sent to this machine itself is asked about after our rules.
 	system(t, "ip rule add pref 1000 lookup local")
 	system(t, "ip rule del pref 0")
-	script := filepath.Join(t.TempDir(), "node")
-	if err := os.WriteFile(script, []byte(underUsers), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	return bootAs(t, local.Options{Program: []string{script, "node"}})
+	return bootAs(t, local.Options{Program: through(underUsers)})
 }
 
 // port is where a node listens.
@@ -166,6 +162,7 @@ func (c *cluster) openPorts(uid, first, last int) (list []int) {
 // A leader that is cut off from the acceptors goes on to talk with clients and
 // learners, and believes for a while that it leads.
 func TestReadsWithTheLeaderCutOff(t *testing.T) {
+	t.Parallel()
 	if !alone(t) {
 		return
 	}

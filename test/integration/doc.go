@@ -12,6 +12,9 @@
 // Rights are taken away, and certificates and keys exchanged, under load. With
 // PAXOS_SECURE=1 the other tests have TLS too, and work as a user who is not root.
 //
+// TestLeaderKilled is in the quick tier; the other tests need the build tag "full". Each test has a cluster of its own,
+// and all but those that measure run in parallel.
+//
 // Longer forms run with PAXOS_LONG=1; PAXOS_SEED, which every such run prints,
 // draws the same faults again. It has no code of its own; processes are
 // handled by internal/local, all faults at once and a checker of histories are

@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -43,6 +45,7 @@ func (c *cluster) gatewayHas(n int, path string, request map[string]any, text st
 
 // TestEtcdsAPIOutlivesLearnersAndTellsOfALostQuorum has TLS and a user, so that queries carry tokens.
 func TestEtcdsAPIOutlivesLearnersAndTellsOfALostQuorum(t *testing.T) {
+	t.Parallel()
 	c, key := startSecure(t, "k"), []byte("k\xff")
 	c.within(5*time.Second, "client1 lists client2", func() bool {
 		return c.gatewayHas(0, "cluster/member/list", map[string]any{},

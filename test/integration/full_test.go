@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -14,6 +16,7 @@ import (
 // The journals of these acceptors reach their limit long before a snapshot is due.
 // Deletes and compaction pass, and then writes are taken again.
 func TestAFullDiskTakesWritesAgainAfterDeletesAndCompaction(t *testing.T) {
+	t.Parallel()
 	const limit, size = 16 << 20, 200 << 10
 	c := start(t, "--disk-limit-bytes", strconv.Itoa(limit), "--segment-bytes", strconv.Itoa(1<<20))
 	value := strings.Repeat("v", size)

@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -5,7 +7,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -17,54 +18,10 @@ import (
 	"paxos/test/history"
 )
 
-// Issue point 4: the leader killed under load, ten times; the time to the
-// first success by a new leader.
-func TestLeaderKilled(t *testing.T) {
-	c := start(t)
-	h := history.New("value-")
-	stop := make(chan struct{})
-	wg := c.senders(h, 4, stop)
-	kills := 10
-	var times []time.Duration
-	for range kills {
-		leader := c.leader()
-		n := h.Count(acknowledged)
-		c.within(5*time.Second, "load under "+string(leader), func() bool { return h.Count(acknowledged) > n+20 })
-		c.must(c.Kill(leader))
-		killed := time.Now()
-		// Answers of the old leader are on their way; a value sent after its
-		// death is the proof.
-		for acked := false; !acked; {
-			if time.Since(killed) > 10*time.Second {
-				t.Fatal("no send succeeds within 10 s, five times the bound")
-			}
-			v := h.Value()
-			f, sent, _ := c.send("client2", v)
-			h.Note(v, f, sent)
-			acked = f == acknowledged
-		}
-		times = append(times, time.Since(killed))
-		c.must(c.Start(leader))
-	}
-	close(stop)
-	wg.Wait()
-	slices.Sort(times)
-	median := times[len(times)/2]
-	t.Logf("first success after the leader's kill -9: median of %d kills %v (bound 2s), all: %v", kills, median.Round(time.Millisecond), rounded(times))
-	c.settleAndJudge(h)
-}
-
-func rounded(times []time.Duration) []time.Duration {
-	list := slices.Clone(times)
-	for i := range list {
-		list[i] = list[i].Round(time.Millisecond)
-	}
-	return list
-}
-
-// Issue point 4: the leader paused and resumed; nothing acknowledged by both
+// The leader paused and resumed; nothing acknowledged by both
 // sides, no slot with two values.
 func TestLeaderPaused(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
 	stop := make(chan struct{})
@@ -171,8 +128,9 @@ func (c *cluster) chosen(learner paxos.NodeID) map[string]string {
 	}
 }
 
-// Issue point 5: a learner killed, 10,000 values sent, started again.
+// A learner killed, 10,000 values sent, started again.
 func TestALearnerCatchesUp(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	c.must(c.Kill("learner2"))
 	h := history.New("value-")
@@ -192,6 +150,7 @@ func TestALearnerCatchesUp(t *testing.T) {
 // The largest values go all the way: sent, learned, and caught up with, by a
 // learner from the other and from the acceptors. One byte more is a clear 4xx.
 func TestTheLargestValues(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
 	large := func(first string) string { return first + strings.Repeat("x", 1<<20-len(first)) }
@@ -228,6 +187,7 @@ func TestTheLargestValues(t *testing.T) {
 
 // A learner that is alone catches up from the acceptors' votes.
 func TestALearnerCatchesUpFromAcceptorsAlone(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
 	for range 200 {
@@ -247,6 +207,7 @@ func TestALearnerCatchesUpFromAcceptorsAlone(t *testing.T) {
 
 // A leader that is stopped hands over: no send fails, and the gap is short.
 func TestAStoppedLeaderHandsOver(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
 	stop := make(chan struct{})

@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -84,6 +86,7 @@ func (l checkedLoad) end(what string) {
 }
 
 func TestEveryMemberIsReplacedUnderLoad(t *testing.T) {
+	t.Parallel()
 	c := startWithMembers(t)
 	l := c.startCheckedLoad()
 	for _, line := range []string{
@@ -162,6 +165,7 @@ func (c *cluster) awaitHealed(id paxos.NodeID, lost paxos.StoreID) {
 }
 
 func TestOneDiskAfterTheOtherIsLostAndHeals(t *testing.T) {
+	t.Parallel()
 	c := startWithMembers(t, "--heal-after", "1s")
 	l := c.startCheckedLoad()
 	for _, disk := range c.configuration().Disks {
@@ -179,6 +183,7 @@ func TestOneDiskAfterTheOtherIsLostAndHeals(t *testing.T) {
 }
 
 func TestADamagedDiskIsPutAsideAndHeals(t *testing.T) {
+	t.Parallel()
 	c := startWithMembers(t, "--heal-after", "1s")
 	l := c.startCheckedLoad()
 	disk := c.configuration().Disks[0]
@@ -201,6 +206,7 @@ func TestADamagedDiskIsPutAsideAndHeals(t *testing.T) {
 }
 
 func TestAChangeDoesNotUndoThatOfAnotherOperator(t *testing.T) {
+	t.Parallel()
 	c := startWithMembers(t)
 	c.do("local add acceptor4 learner3")
 	c.must(c.Kill("learner2")) // so the first change waits, until the second one replaces that learner
@@ -224,6 +230,7 @@ func TestAChangeDoesNotUndoThatOfAnotherOperator(t *testing.T) {
 }
 
 func TestChangesThatWouldHarmAreRefused(t *testing.T) {
+	t.Parallel()
 	c := startWithMembers(t)
 	c.play([]drill{
 		{"member replace acceptor1=acceptor2", ctl.ExitConflict, "is a member already"},

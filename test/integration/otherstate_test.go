@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -72,6 +74,7 @@ func (c *cluster) flip(id paxos.NodeID, old, new string) {
 // A learner whose state is not that of the others stops and says so; the others
 // go on.
 func TestALearnerWithAnotherStateStops(t *testing.T) {
+	t.Parallel()
 	c := bootAs(t, local.Options{Learners: 3, Args: []string{"--snapshot-bytes=16384"}})
 	ctx, to := soon(t), c.store()
 	_, err := to.Put(ctx, "precious", "the right value of it")

@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -15,6 +17,7 @@ import (
 // Records of TLS hold several requests, or a part of one, and the connection changes between internal/http1 and
 // net/http.
 func TestPipelinedRequestsOverTLS(t *testing.T) {
+	t.Parallel()
 	c := bootExactly(t, local.Options{TLS: true, Args: []string{"--request-timeout", "30s"}})
 	c.must(c.WaitUse(soon(t), nil))
 	service := c.Of(paxos.ClientRole)[0]

@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -44,11 +46,13 @@ func (c *cluster) readsThrough(what string, fault, heal func(leader paxos.NodeID
 // Linearizable reads at learners, with the leader paused, killed, or (where
 // networks can be cut, see the next file) cut off: right or refused.
 func TestReadsWithTheLeaderPaused(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	c.readsThrough("leader paused", func(id paxos.NodeID) { c.must(c.Pause(id)) }, func(id paxos.NodeID) { c.must(c.Resume(id)) })
 }
 
 func TestReadsWithTheLeaderKilled(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	c.readsThrough("leader killed", func(id paxos.NodeID) { c.must(c.Kill(id)) }, func(id paxos.NodeID) { c.must(c.Start(id)) })
 }
@@ -56,6 +60,7 @@ func TestReadsWithTheLeaderKilled(t *testing.T) {
 // With no proposer at all nothing new can be chosen, and what was accepted and
 // not chosen cannot be finished: then reads are refused, and never stale.
 func TestReadsWithoutAnyProposer(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	r := c.ladders(4, 2)
 	r.during(time.Second, "before")
@@ -72,6 +77,7 @@ func TestReadsWithoutAnyProposer(t *testing.T) {
 
 // With a quorum of acceptors gone, a learner cannot know what was acknowledged.
 func TestReadsWithoutAQuorum(t *testing.T) {
+	t.Parallel()
 	c := start(t)
 	r := c.ladders(4, 2)
 	r.during(time.Second, "before")
@@ -128,7 +134,7 @@ func (c *cluster) usageOver(leader paxos.NodeID, length time.Duration) usage {
 	return c.usage(leader).since(before)
 }
 
-// With both learners serving, the leader's CPU does not grow with reads.
+// With both learners serving, the leader's CPU does not grow with reads. The test measures, so it is not parallel.
 func TestReadsCostTheLeaderNothing(t *testing.T) {
 	needProc(t)
 	c := start(t)

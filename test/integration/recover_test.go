@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -59,6 +61,7 @@ func (c *cluster) missingOf(written truth, r recovery) (missing int) {
 }
 
 func TestAllDisksAreLostAndNothingIsMissing(t *testing.T) {
+	t.Parallel()
 	c := startWithMembers(t)
 	written := truth{}
 	c.putNew(written, 100)
@@ -75,6 +78,7 @@ func TestAllDisksAreLostAndNothingIsMissing(t *testing.T) {
 }
 
 func TestRecoverSaysWhatRestartedLearnersHaveLost(t *testing.T) {
+	t.Parallel()
 	c := startWithMembers(t)
 	written := truth{}
 	c.putNew(written, 50)
@@ -92,6 +96,7 @@ func TestRecoverSaysWhatRestartedLearnersHaveLost(t *testing.T) {
 }
 
 func TestRecoverTakesFromARemainingDiskWhatNoLearnerHas(t *testing.T) {
+	t.Parallel()
 	c := startWithMembers(t)
 	written := truth{}
 	c.must(c.Kill("acceptor1")) // so acceptor3 has accepted all that is acknowledged

@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -64,6 +66,7 @@ func (c *cluster) watchUntilEnd(id paxos.NodeID, prefix string) <-chan watchEnd 
 }
 
 func TestARightIsTakenFromAThousandWriters(t *testing.T) {
+	t.Parallel()
 	c := startSecure(t, "taken/", "kept/")
 	var ways []*client.Client // a stream and requests, at each client service
 	for _, id := range c.ids(paxos.ClientRole) {

@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -180,6 +182,7 @@ func (c *cluster) renew(args string) {
 var oneOfEach = []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"}
 
 func TestCertificatesAndTheirAuthorityAreExchangedUnderLoad(t *testing.T) {
+	t.Parallel()
 	c := startSecure(t, "load/")
 	l := c.startLoad("load/renewal/")
 	old := c.operatorTLS()
@@ -271,6 +274,7 @@ func (c *cluster) joinable(keys string) int {
 }
 
 func TestTheGossipKeyIsExchangedUnderLoad(t *testing.T) {
+	t.Parallel()
 	c := startSecure(t, "load/")
 	text, err := os.ReadFile(c.Secrets().GossipKeyFile())
 	c.must(err)
@@ -304,6 +308,7 @@ func (c *cluster) requiring(who string) *cluster {
 }
 
 func TestAPlainClusterGetsTLSAndAGossipKeyUnderLoad(t *testing.T) {
+	t.Parallel()
 	plain := bootExactly(t, local.Options{})
 	plain.must(plain.Secrets().Make(plain.Nodes()))
 	key := gossip.NewKey()

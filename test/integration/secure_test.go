@@ -1,14 +1,14 @@
+//go:build full
+
 package integration
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -20,77 +20,12 @@ import (
 	"paxos/test/users"
 )
 
-// allSecure reports whether the tests that do not choose are to run with TLS and users.
-func allSecure() bool { return os.Getenv("PAXOS_SECURE") != "" }
-
 // startSecure brings up a cluster with TLS, a gossip key, and a user who may access the keys with these prefixes.
 func startSecure(t *testing.T, prefixes ...string) *cluster {
 	t.Helper()
 	c := bootExactly(t, local.Options{TLS: true})
 	c.enableUsers(prefixes...)
 	return c
-}
-
-func (c *cluster) enableUsers(prefixes ...string) {
-	c.t.Helper()
-	c.WaitVersion(soon(c.t))
-	c.must(users.Enable(soon(c.t), c.operator(), prefixes...))
-	c.authorization = client.Basic(users.Name, users.Password)
-	// A node may refuse the first request after the change, and the Go client sends it again.
-	for _, id := range append(c.ids(paxos.LearnerRole), c.ids(paxos.ClientRole)...) {
-		if who, err := c.store(id).Auth(soon(c.t)); err != nil || who.User != users.Name {
-			c.t.Fatalf("%s takes the user for %+v: %v", id, who, err)
-		}
-	}
-}
-
-// operator is a client with the operator's certificate, if the cluster has TLS.
-func (c *cluster) operator() *client.Client {
-	if files, secure := c.TLS(); secure {
-		return c.client(nil, client.WithTLSFiles(files))
-	}
-	return c.client(nil)
-}
-
-// userOptions make a client that of the user, who has no certificate.
-func (c *cluster) userOptions() []client.Option {
-	options := []client.Option{client.WithAuthorization(c.authorization)}
-	if files, secure := c.TLS(); secure {
-		options = append(options, client.WithTLSFiles(client.TLSFiles{Authorities: files.Authorities}))
-	}
-	return options
-}
-
-// operatorTLS has the operator's files as they are now.
-func (c *cluster) operatorTLS() *tls.Config {
-	config, err := c.Secrets().Operator().Config()
-	c.must(err)
-	return config
-}
-
-// connect makes c.web, with the certificates as they are now.
-func (c *cluster) connect() {
-	transport := &http.Transport{MaxIdleConnsPerHost: 512}
-	if c.options.TLS {
-		transport.TLSClientConfig = c.operatorTLS()
-	}
-	c.t.Cleanup(transport.CloseIdleConnections)
-	c.web = &http.Client{Timeout: 20 * time.Second, Transport: userTransport{transport, c}}
-}
-
-// userTransport asks for keys and values as the user, if there is one, and for all else as the operator.
-type userTransport struct {
-	next http.RoundTripper
-	c    *cluster
-}
-
-func (u userTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	first, _, _ := strings.Cut(r.URL.Path[1:], "/")
-	if u.c.authorization != "" && slices.Contains([]string{"kv", "txn", "watch", "send", "get-values"}, first) {
-		r = r.Clone(r.Context())
-		r.Header.Set("Authorization", u.c.authorization)
-	}
-	return u.next.RoundTrip(r)
 }
 
 // ctl runs paxosctl in the cluster's directory, and gives its exit code and its output.
@@ -131,6 +66,7 @@ func (c *cluster) play(drills []drill) {
 }
 
 func TestTheDrillsWithTLSAndUsers(t *testing.T) {
+	t.Parallel()
 	c := startSecure(t, "ann/", "values/")
 	c.must(os.WriteFile(filepath.Join(c.Dir(), "password"), []byte(users.Password), 0o600))
 	const asUser = " --password-file password --user " + users.Name
@@ -160,6 +96,7 @@ func TestTheDrillsWithTLSAndUsers(t *testing.T) {
 
 // Without TLS the command has no certificate, so its own write and read are denied.
 func TestALocalClusterWithUsersAndNoTLSComesUpAgain(t *testing.T) {
+	t.Parallel()
 	c := bootExactly(t, local.Options{})
 	c.enableUsers()
 	c.must(c.Kill())
@@ -167,6 +104,7 @@ func TestALocalClusterWithUsersAndNoTLSComesUpAgain(t *testing.T) {
 }
 
 func TestANodeWithTLSAndNoGossipKeyWarns(t *testing.T) {
+	t.Parallel()
 	c := bootWith(t, local.Options{TLS: true, Args: []string{"--gossip-key-file="}})
 	c.within(5*time.Second, "it warns", func() bool { return strings.Contains(c.log("client1"), noGossipKey) })
 }
@@ -181,6 +119,7 @@ func (c *cluster) log(id paxos.NodeID) string {
 
 // A node remembers for a second that no users are needed, and asks for nobody meanwhile.
 func TestAUserIsNotRefusedWhenUsersAreEnabledElsewhere(t *testing.T) {
+	t.Parallel()
 	c := bootExactly(t, local.Options{})
 	c.authorization = client.Basic(users.Name, users.Password)
 	ctx, root, enabled := soon(t), c.client([]paxos.NodeID{"client1"}), make(chan error, 1)

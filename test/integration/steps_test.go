@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -5,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -210,6 +213,10 @@ func victim(step string) (id paxos.NodeID, blank bool) {
 	return "learner1", false
 }
 
+// withFailpoints is a script that gives a node the failpoint that arm has written for it, for one start.
+const withFailpoints = `[ ! -e "$5.failpoint" ] || { export ` + failpoint.Variable + `="$(cat "$5.failpoint")"; rm "$5.failpoint"; }
+exec "$@"`
+
 // arm starts a node that will kill itself at the step. Chunks and parts are
 // more than one: the second is in the middle.
 func (c *cluster) arm(step string) paxos.NodeID {
@@ -223,8 +230,7 @@ func (c *cluster) arm(step string) paxos.NodeID {
 	if strings.HasSuffix(step, "-chunk") || strings.HasSuffix(step, "-write") {
 		action = "kill:2"
 	}
-	c.must(os.Setenv(failpoint.Variable, step+"="+action))
-	defer func() { c.must(os.Unsetenv(failpoint.Variable)) }()
+	c.must(os.WriteFile(filepath.Join(c.Dir(), string(id)+".failpoint"), []byte(step+"="+action), 0o600))
 	c.must(c.Start(id))
 	return id
 }
@@ -233,7 +239,9 @@ func (c *cluster) arm(step string) paxos.NodeID {
 // a lease, or the transfer of a snapshot, at each step of it; each run takes a third
 // of them, by its seed, and all with PAXOS_LONG.
 func TestAllNodesKilledAtEachStep(t *testing.T) {
-	c := bootAs(t, local.Options{Args: []string{"--snapshot-bytes=262144", "--segment-bytes=131072", "--history-revisions=60"}})
+	t.Parallel()
+	c := bootAs(t, local.Options{Program: through(withFailpoints),
+		Args: []string{"--snapshot-bytes=262144", "--segment-bytes=131072", "--history-revisions=60"}})
 	l := newCrashing(c)
 	began := time.Now()
 	steps := failpoint.Names

@@ -1,56 +1,19 @@
+//go:build full
+
 package integration
 
 import (
-	"context"
 	"io"
 	"net/http"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
-	"testing"
 	"time"
 
 	"paxos/client"
-	"paxos/internal/local"
 	"paxos/paxos"
 )
-
-// store is a client of the store through some client services, all if none is
-// named.
-func (c *cluster) store(ids ...paxos.NodeID) *client.Client {
-	c.t.Helper()
-	return c.client(ids, c.userOptions()...)
-}
-
-// client is store with other options than those of the user.
-func (c *cluster) client(ids []paxos.NodeID, options ...client.Option) *client.Client {
-	c.t.Helper()
-	if len(ids) == 0 {
-		ids = c.ids(paxos.ClientRole)
-	}
-	var addresses []string
-	for _, id := range ids {
-		n, ok := c.Node(id)
-		if !ok {
-			c.t.Fatalf("there is no node %s", id)
-		}
-		addresses = append(addresses, c.URL(n))
-	}
-	s, err := client.New(addresses, options...)
-	c.must(err)
-	c.t.Cleanup(s.Close)
-	return s
-}
-
-// long enough for a write to outlive whatever a test breaks.
-const outlive = 90 * time.Second
-
-func soon(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), outlive)
-	t.Cleanup(cancel)
-	return ctx
-}
 
 // readOnce reads a key once, at one node; the text is "" unless the status is 200.
 func (c *cluster) readOnce(id paxos.NodeID, key, query string) (text string, status int, err error) {
@@ -194,27 +157,6 @@ func (r *ladders) during(length time.Duration, what string) tally {
 	got := r.now().since(before)
 	r.c.t.Logf("%s, %v: %d writes acknowledged, %d reads right, %d refused", what, length, got.writes, got.reads, got.refusals)
 	return got
-}
-
-// bootAs starts a cluster with other options than usual, initialises it, and
-// waits for a leader.
-func bootAs(t *testing.T, o local.Options) *cluster {
-	t.Helper()
-	o.TLS = allSecure()
-	c := bootExactly(t, o)
-	if o.TLS {
-		c.enableUsers("")
-	}
-	return c
-}
-
-// bootExactly is bootAs whatever PAXOS_SECURE says.
-func bootExactly(t *testing.T, o local.Options) *cluster {
-	t.Helper()
-	c := bootWith(t, o)
-	c.initialise()
-	c.leader()
-	return c
 }
 
 // crowd are many clients of the store, so that many writes share a turn.

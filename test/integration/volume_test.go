@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -255,7 +257,7 @@ func (c *cluster) freshLearner(id paxos.NodeID) {
 }
 
 // Many writes of 256 B to 1,000 keys: what nodes hold on disk and in memory is
-// bounded, and a fresh learner serves soon.
+// bounded, and a fresh learner serves soon. The test measures, so it is not parallel.
 func TestDiskAndMemoryStayBounded(t *testing.T) {
 	needProc(t)
 	// Everything is scaled down alike: snapshots, segments, history, writes.

@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -161,6 +163,7 @@ func (w *witness) use(ctx context.Context, t *testing.T, to *client.Client, tota
 // A watcher over many writes (100,000 in the long form) with the learner it uses
 // killed twice: every event once, in order.
 func TestAWatchOutlivesItsLearners(t *testing.T) {
+	t.Parallel()
 	total := 20_000
 	switch {
 	case long():

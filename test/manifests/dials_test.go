@@ -75,10 +75,7 @@ func town(t *testing.T) *local.Cluster {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	offset, err := ports.FreeOffset(7000, 140, 5)
-	if err != nil {
-		t.Fatal(err)
-	}
+	offset := ports.Offset(t)
 	o := local.Options{Dir: filepath.Join(dir, "town"), Program: []string{program, "node"}, Attached: true, PortOffset: offset,
 		Args: []string{"--log-level", "debug", "--log-format", "json"}}
 	if wal.CheckFileSystem(dir) != nil {

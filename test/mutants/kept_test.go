@@ -1,3 +1,5 @@
+//go:build full
+
 package mutants
 
 import (
@@ -8,6 +10,8 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"paxos/test/testutil"
 )
 
 // kept says of each scenario that is kept which mutant is the bug that it showed.
@@ -22,6 +26,7 @@ var kept = map[string]string{
 // is to be found anew: go run ./cmd/mutants -only MUTANT -shrink.
 func TestAKeptScenarioShowsItsBugAndNoOther(t *testing.T) {
 	root := repository(t)
+	testutil.DependOn(t, root)
 	files, err := filepath.Glob(filepath.Join(root, "sim", "testdata", "*.json"))
 	if err != nil || len(files) != len(kept) {
 		t.Fatalf("%d scenarios are kept, and %d have a mutant here: %v", len(files), len(kept), err)

@@ -1,3 +1,5 @@
+//go:build full
+
 package partial
 
 import (
@@ -49,7 +51,7 @@ func (f *figured) keep(t *testing.T) {
 		path = filepath.Join("..", "..", path) // as typed at the top of the repository
 	}
 	leg := figures.NewLeg(f.begun)
-	leg.Command = "PAXOS_SUMS=docs/figures/partial.json go test -count=1 ./test/partial"
+	leg.Command = "PAXOS_SUMS=docs/figures/partial.json go test -tags full -count=1 ./test/partial"
 	leg.Sums, leg.Notes = f.leg.Sums, f.leg.Notes
 	if _, err := figures.Replace(path, "partial", leg); err != nil {
 		t.Error(err)

@@ -1,3 +1,5 @@
+//go:build full
+
 package partial
 
 import (
@@ -30,6 +32,7 @@ func TestAQuorumConnectedProposerLeadsAndGoesOnToLead(t *testing.T) {
 	if impossible != nil {
 		t.Skipf("!!! %v: partial connectivity is NOT tested with real processes", impossible)
 	}
+	testutil.DependOn(t, "../..")
 	sums := newFigured()
 	// Not t.Parallel, which lets no more than GOMAXPROCS run: these wait.
 	places := make(chan struct{}, atOnce)

@@ -1,3 +1,5 @@
+//go:build full
+
 package release
 
 import (
@@ -9,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -21,11 +24,11 @@ import (
 	"paxos/test/testutil"
 )
 
-// compiled are the programs of the last release and today's, made by the first test that
-// needs them.
+// compiled holds the programs that tests have asked for, by commit.
 var compiled struct {
+	sync.Mutex
 	dir      string
-	old, now released.Programs
+	programs map[string]released.Programs
 }
 
 // TestMain removes the programs.
@@ -37,17 +40,33 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// both gives the programs of the last release and today's.
-func both(t *testing.T) (old, now released.Programs) {
+// compile returns the programs of a commit. The first caller builds them.
+func compile(t *testing.T, commit string, build func(testing.TB, string) released.Programs) released.Programs {
 	t.Helper()
+	compiled.Lock()
+	defer compiled.Unlock()
 	if compiled.dir == "" {
 		dir, err := os.MkdirTemp("", "release")
 		testutil.Must(t, err)
-		compiled.dir = dir
-		compiled.old = released.Build(t, released.Tree(t), filepath.Join(dir, "old"))
-		compiled.now = released.Build(t, released.Root(t), filepath.Join(dir, "now"))
+		compiled.dir, compiled.programs = dir, map[string]released.Programs{}
 	}
-	return compiled.old, compiled.now
+	if _, ok := compiled.programs[commit]; !ok {
+		compiled.programs[commit] = build(t, filepath.Join(compiled.dir, commit))
+	}
+	return compiled.programs[commit]
+}
+
+func today(t *testing.T) released.Programs { return compile(t, "today", released.BuildToday) }
+
+// forReleases runs a test in parallel for each of the releases, with that release's programs and today's.
+func forReleases(t *testing.T, list []released.Release, test func(t *testing.T, old, now released.Programs)) {
+	t.Parallel()
+	for _, r := range list {
+		t.Run(r.Commit, func(t *testing.T) {
+			t.Parallel()
+			test(t, compile(t, r.Commit, r.Build), today(t))
+		})
+	}
 }
 
 // mixed is a cluster in which some nodes are of the release.
@@ -72,20 +91,19 @@ func stopped(t *testing.T, old, now released.Programs, o local.Options, ids ...p
 	wrapper := filepath.Join(dir, "node")
 	m := &mixed{t: t, switchTo: func(ids ...paxos.NodeID) {
 		var script strings.Builder
-		script.WriteString("#!/bin/sh\ncase \" $* \" in\n")
+		script.WriteString("case \" $* \" in\n")
 		for _, id := range ids {
 			fmt.Fprintf(&script, "*' --id %s '*|*' --id=%s '*) exec '%s' node \"$@\" ;;\n", id, id, old.Ctl)
 		}
 		fmt.Fprintf(&script, "esac\nexec '%s' node \"$@\"\n", now.Ctl)
-		testutil.Must(t, os.WriteFile(wrapper, []byte(script.String()), 0o755))
+		testutil.Must(t, os.WriteFile(wrapper, []byte(script.String()), 0o600))
 	}}
 	m.switchTo(ids...)
-	offset, err := ports.FreeOffset(7000, 140, 5)
-	testutil.Must(t, err)
-	o.Dir, o.PortOffset, o.Program = filepath.Join(dir, "cluster"), offset, []string{wrapper}
+	o.Dir, o.PortOffset, o.Program = filepath.Join(dir, "cluster"), ports.Offset(t), []string{"sh", wrapper}
 	if wal.CheckFileSystem(dir) != nil {
 		o.AcceptorArgs = []string{"--allow-unsafe-filesystem"} // no power is cut here
 	}
+	var err error
 	m.Cluster, err = local.New(o)
 	testutil.Must(t, err)
 	t.Cleanup(func() { testutil.Must(t, m.Kill(m.all()...)) })
@@ -145,9 +163,13 @@ func (m *mixed) alike() {
 
 // TestNodesOfTheLastReleaseWorkBesideTodays: of each role there are both. Users of both
 // write through both while the leader is killed; nothing is lost and nothing done twice.
-// Then each node is started again as the other program, on the same data.
+// Then each node is started again as the other program, on the same data. Earlier releases
+// are held to the same.
 func TestNodesOfTheLastReleaseWorkBesideTodays(t *testing.T) {
-	old, now := both(t)
+	forReleases(t, released.All, workSideBySide)
+}
+
+func workSideBySide(t *testing.T, old, now released.Programs) {
 	m := start(t, old, now, local.Options{}, "proposer1", "acceptor1", "learner1", "client1")
 	clients := m.Of(paxos.ClientRole)
 	for round, ids := range [][]paxos.NodeID{nil, {"proposer2", "proposer3", "acceptor2", "acceptor3", "learner2", "client2"}} {

@@ -1,3 +1,5 @@
+//go:build full
+
 package release
 
 import (
@@ -10,6 +12,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -23,11 +26,17 @@ import (
 	"paxos/test/testutil"
 )
 
-// TestTheLastReleaseLeavesARaisedClusterAlone: while one node is of the last release, the
-// version cannot be raised. Once it is, programs of that release name the one that is
-// needed, and change nothing on any disk.
+// TestTheLastReleaseLeavesARaisedClusterAlone takes the last release that does not read today's version. While one
+// node runs that release, the version cannot be raised. After the raise, its programs name the release that is needed,
+// and change nothing on any disk.
 func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
-	old, now := both(t)
+	older := slices.DeleteFunc(slices.Clone(released.All), func(r released.Release) bool {
+		return r.Version >= int(paxos.Reads)
+	})
+	forReleases(t, older[len(older)-1:], raiseVersion)
+}
+
+func raiseVersion(t *testing.T, old, now released.Programs) {
 	m := start(t, old, now, local.Options{Args: []string{"--snapshot-slots=20"}}, "client1")
 	learner, _ := m.Node("learner1")
 	service, _ := m.Node("client2")

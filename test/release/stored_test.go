@@ -1,3 +1,5 @@
+//go:build full
+
 package release
 
 import (
@@ -39,10 +41,14 @@ var one = local.Options{Proposers: 1, Acceptors: 1, Learners: 1, Clients: 1,
 // TestWhatAReleaseStoredIsReadWhole: an acceptor and a learner of today start on the
 // directories that a release left, and answer every question as its own did.
 func TestWhatAReleaseStoredIsReadWhole(t *testing.T) {
+	t.Parallel()
 	// No node is of a release, whose programs need not be built any more.
-	old, now := released.Programs{}, released.Programs{Ctl: filepath.Join(t.TempDir(), "paxosctl")}
-	released.Run(t, released.Root(t), "go", "build", "-o", now.Ctl, "./cmd/paxosctl")
+	old, now := released.Programs{}, today(t)
 	if *store {
+		if last := released.Last(); last.Version == int(paxos.Reads) {
+			t.Fatalf("version %d was released with %s, so its directories must not change; a new form needs a "+
+				"higher paxos.Reads", last.Version, last.Commit)
+		}
 		m := start(t, old, now, one)
 		m.await("learner1", "the cluster has today's version", func(paxos.NodeID) string {
 			return lacks(m.answer("learner1 /health"), fmt.Sprintf(`{"cluster_version":{"version":"%d"}}`, paxos.Reads))
@@ -53,7 +59,7 @@ func TestWhatAReleaseStoredIsReadWhole(t *testing.T) {
 	releases, err := os.ReadDir(stored)
 	testutil.Must(t, err)
 	if len(releases) != int(paxos.Reads) {
-		t.Errorf("a version has no directory: go test ./test/release -run TestWhatAReleaseStored -store")
+		t.Errorf("a version has no directory: go test -tags full ./test/release -run TestWhatAReleaseStored -store")
 	}
 	for _, r := range releases {
 		t.Run(r.Name(), func(t *testing.T) { stopped(t, old, now, one).open(filepath.Join(stored, r.Name())) })

@@ -1,3 +1,5 @@
+//go:build full
+
 package release
 
 import (
@@ -23,11 +25,14 @@ import (
 var turns = []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3", "learner1", "learner2", "client1", "client2",
 	"proposer1", "proposer2", "proposer3"}
 
-// TestAnUpgradeAndTheWayBackFailNoWrite: a cluster that the last release made is upgraded
+// TestAnUpgradeAndTheWayBackFailNoWrite: a cluster that a release made is upgraded
 // node by node while users of both releases write through both client services, then
 // taken back, and upgraded again. PAXOS_LONG=1 goes to and fro more often.
 func TestAnUpgradeAndTheWayBackFailNoWrite(t *testing.T) {
-	old, now := both(t)
+	forReleases(t, released.All, upgradeAndGoBack)
+}
+
+func upgradeAndGoBack(t *testing.T, old, now released.Programs) {
 	m := start(t, old, now, local.Options{Args: []string{"--snapshot-slots=500", "--segment-bytes=1048576"}}, turns...)
 	ways := 3
 	if os.Getenv("PAXOS_LONG") == "1" {

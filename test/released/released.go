@@ -1,6 +1,5 @@
-// Package released gives tests the last release: its files, its programs, and users who
-// write with its Go client and with today's. It has no rule of what must go on working:
-// that is test/release, and test/e2e on Kubernetes.
+// Package released provides tests with the releases: their files, their programs, and users who write with a release's
+// Go client and with today's. It does not say what must keep working: test/release does, and test/e2e on Kubernetes.
 package released
 
 import (
@@ -14,17 +13,25 @@ import (
 	"paxos/test/testutil"
 )
 
-// Commit is that of the last release.
-const Commit = "0b28590"
+// Release is a commit that counts as released.
+type Release struct {
+	Commit  string
+	Version int // the highest cluster version that it reads
+}
 
-// Programs are paxosctl, and two programs of users, compiled with the Go client of the
-// same tree.
+// All lists the releases, oldest first.
+var All = []Release{{Commit: "0b28590", Version: 1}, {Commit: "d162f92", Version: 2}}
+
+// Last returns the newest release.
+func Last() Release { return All[len(All)-1] }
+
+// Programs are paxosctl and two programs of users, which are compiled with the Go client of the same tree.
 type Programs struct{ Ctl, User, Users string }
 
-// ofUsers are directories with programs that know nothing newer than the last release.
-var ofUsers = []string{"test/release/testdata/program", "test/release/testdata/users"}
+// userPrograms are the directories of programs that use nothing newer than the first release.
+var userPrograms = []string{"test/release/testdata/program", "test/release/testdata/users"}
 
-// Run gives what a program prints; it must succeed within ten minutes.
+// Run returns what a program prints. The program must succeed within ten minutes.
 func Run(t testing.TB, dir, name string, args ...string) string {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
@@ -38,7 +45,7 @@ func Run(t testing.TB, dir, name string, args ...string) string {
 	return string(out)
 }
 
-// Root is the directory of today's tree, for a test two directories below it.
+// Root returns the directory of today's tree, for a test two directories below it.
 func Root(t testing.TB) string {
 	t.Helper()
 	root, err := filepath.Abs("../..")
@@ -46,32 +53,43 @@ func Root(t testing.TB) string {
 	return root
 }
 
-// Tree gives a directory with the release's files and the users' programs. It needs the
-// history: without it the test fails, and says so.
-func Tree(t testing.TB) string {
+// Tree returns a temporary directory with the release's files and the users' programs. It needs the git history.
+func (r Release) Tree(t testing.TB) string {
 	t.Helper()
 	root, tree := Root(t), t.TempDir()
-	if err := exec.Command("git", "-C", root, "cat-file", "-e", Commit+"^{commit}").Run(); err != nil {
-		t.Fatalf("the commit %s of the last release is not there (%v): git fetch --unshallow brings it", Commit, err)
+	if err := exec.Command("git", "-C", root, "cat-file", "-e", r.Commit+"^{commit}").Run(); err != nil {
+		t.Fatalf("the commit of release %s is missing (%v): run git fetch --unshallow", r.Commit, err)
 	}
 	archive := filepath.Join(tree, "release.tar")
-	Run(t, root, "git", "archive", "-o", archive, Commit)
+	Run(t, root, "git", "archive", "-o", archive, r.Commit)
 	Run(t, tree, "tar", "xf", archive)
 	testutil.Must(t, os.Remove(archive))
-	for _, path := range ofUsers {
+	for _, path := range userPrograms {
 		testutil.Must(t, os.CopyFS(filepath.Join(tree, path), os.DirFS(filepath.Join(root, path))))
 	}
 	return tree
 }
 
-// Build compiles the programs in a tree into a directory. The users' source is the same in
-// each.
-func Build(t testing.TB, tree, to string) Programs {
+// Build compiles the release's programs into dir. It uses the flags of the Dockerfile, so the build cache serves a tree
+// in any directory, and shares the libraries with the test of the image.
+func (r Release) Build(t testing.TB, dir string) Programs {
 	t.Helper()
-	args := []string{"build", "-trimpath", "-o", to + "/", "./cmd/paxosctl"}
-	for _, path := range ofUsers {
-		args = append(args, "./"+path)
+	return build(t, r.Tree(t), dir, "env", "CGO_ENABLED=0", "go", "build", "-trimpath")
+}
+
+// BuildToday compiles today's programs into dir. It uses the flags of go test, which has compiled the packages already.
+func BuildToday(t testing.TB, dir string) Programs {
+	t.Helper()
+	testutil.DependOn(t, Root(t))
+	return build(t, Root(t), dir, "go", "build")
+}
+
+func build(t testing.TB, tree, dir string, command ...string) Programs {
+	t.Helper()
+	command = append(command, "-ldflags=-w", "-o", dir+"/", "./cmd/paxosctl") // -w halves the time of linking
+	for _, path := range userPrograms {
+		command = append(command, "./"+path)
 	}
-	Run(t, tree, "go", args...)
-	return Programs{filepath.Join(to, "paxosctl"), filepath.Join(to, "program"), filepath.Join(to, "users")}
+	Run(t, tree, command[0], command[1:]...)
+	return Programs{filepath.Join(dir, "paxosctl"), filepath.Join(dir, "program"), filepath.Join(dir, "users")}
 }

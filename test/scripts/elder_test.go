@@ -1,3 +1,5 @@
+//go:build full
+
 package scripts
 
 import (
@@ -13,6 +15,7 @@ import (
 // TestTheNodesOfTodayAreNoElders: the deploy script refuses to mix other programs
 // with nodes whose /metrics has a certain sentence. Today's must not have it.
 func TestTheNodesOfTodayAreNoElders(t *testing.T) {
+	t.Parallel()
 	script, err := os.ReadFile(filepath.Join(folder, "lib/turns.sh"))
 	if err != nil {
 		t.Fatal(err)

@@ -1,3 +1,5 @@
+//go:build full
+
 package scripts
 
 import (
@@ -17,13 +19,13 @@ import (
 // TestFaultTestUnheard: a terminal that is closed, and a reader that ends, are no
 // reason to leave acceptors at zero.
 func TestFaultTestUnheard(t *testing.T) {
+	t.Parallel()
 	// What ignores a signal starts what ignores it: under nohup the script would
 	// not hear that its terminal is closed.
 	heard := make(chan os.Signal, 1)
 	signal.Notify(heard, syscall.SIGHUP)
 	defer signal.Stop(heard)
-	c := cluster(t)
-	leads(t, c)
+	c := ownCluster(t)
 	for _, end := range []struct {
 		name    string
 		codes   []int
@@ -92,8 +94,8 @@ func (k *kubernetes) await(t *testing.T, pattern string) {
 // TestFaultTestTriesAgain: a node that could not be scaled back is tried again to
 // the end; and what the drills found is kept, and judged again.
 func TestFaultTestTriesAgain(t *testing.T) {
-	c := cluster(t)
-	leads(t, c)
+	t.Parallel()
+	c := ownCluster(t)
 	k := onKubernetes(t, c)
 	k.expose(nil)
 	k.refuse["acceptor1"] = 3
@@ -112,8 +114,8 @@ func TestFaultTestTriesAgain(t *testing.T) {
 // TestFaultTestAsks: what may be somebody else's cluster is not broken without a
 // word to that effect.
 func TestFaultTestAsks(t *testing.T) {
-	c := cluster(t)
-	leads(t, c)
+	t.Parallel()
+	c := ownCluster(t)
 	k := onKubernetes(t, c)
 	k.expose(nil)
 	k.name = "prod"
@@ -143,5 +145,4 @@ func TestFaultTestAsks(t *testing.T) {
 	}
 	s.run(t, "--yes", "--seconds", "1", "--writers", "2", "leader").want(t, 0, "VERDICT: PASS")
 	k.ended(t)
-	leads(t, c)
 }

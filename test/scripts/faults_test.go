@@ -1,3 +1,5 @@
+//go:build full
+
 package scripts
 
 import (
@@ -16,12 +18,11 @@ import (
 // TestNoQuorum: without enough acceptors a send is refused or unknown, with a
 // reason; a menu offers to settle it once they are back.
 func TestNoQuorum(t *testing.T) {
-	c := cluster(t)
-	leads(t, c)
+	t.Parallel()
+	c := ownCluster(t)
 	if err := c.Kill("acceptor1", "acceptor2"); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { leads(t, c) })
 	s := script{name: "paxos-client.sh", env: addresses(c)}
 	s.run(t, "system").want(t, 1, "unreachable", "8 of 10 nodes answer")
 	got := s.run(t, "--key", "torn", "--timeout", "1", "send", "torn")
@@ -48,8 +49,7 @@ func TestNoQuorum(t *testing.T) {
 
 func TestMonitorRoles(t *testing.T) {
 	t.Parallel()
-	c := cluster(t)
-	leads(t, c)
+	c := ownCluster(t)
 	client := script{name: "paxos-client.sh", env: addresses(c)}
 	client.run(t, "send", "watched").want(t, 0)
 	// All that ten nodes remember of what the other tests did: many thousand events.
@@ -157,8 +157,8 @@ func (w *watch) text() string {
 // truly vote for a slot twice; that each event is shown once, whatever its node
 // does, is what TestMonitorNumbers demands.
 func TestMonitorFollows(t *testing.T) {
-	c := cluster(t)
-	leads(t, c)
+	t.Parallel()
+	c := ownCluster(t)
 	client := script{name: "paxos-client.sh", env: addresses(c)}
 	send := func(value string) string {
 		t.Helper()

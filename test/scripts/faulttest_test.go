@@ -1,3 +1,5 @@
+//go:build full
+
 package scripts
 
 import (
@@ -14,14 +16,12 @@ import (
 )
 
 // TestFaultTest runs the drills against the stand-in, and judges what they kept
-// once more with an acknowledged write taken away. It is not parallel: nothing
-// else could use the nodes meanwhile.
+// once more with an acknowledged write taken away.
 func TestFaultTest(t *testing.T) {
-	c := cluster(t)
-	leads(t, c)
+	t.Parallel()
+	c := ownCluster(t)
 	k := onKubernetes(t, c)
 	k.expose(nil)
-	t.Cleanup(func() { leads(t, c) })
 	dir := filepath.Join(t.TempDir(), "kept")
 	s := script{name: "fault-test.sh", env: k.env(), patience: 3 * time.Minute}
 	got := s.run(t, "--seconds", "1", "--keep", dir)
@@ -80,10 +80,9 @@ func lines(t *testing.T, name string) []string {
 
 // TestFaultTestByProxy: the same where there are no NodePorts.
 func TestFaultTestByProxy(t *testing.T) {
-	c := cluster(t)
-	leads(t, c)
+	t.Parallel()
+	c := ownCluster(t)
 	k := onKubernetes(t, c)
-	t.Cleanup(func() { leads(t, c) })
 	s := script{name: "fault-test.sh", env: k.env(), patience: time.Minute}
 	s.run(t, "--seconds=1", "--writers=2", "all").want(t, 0, "by the API server", "VERDICT: PASS: ")
 	k.ended(t)
@@ -91,11 +90,10 @@ func TestFaultTestByProxy(t *testing.T) {
 
 // TestFaultTestSeesFaults: what must not happen in a drill is found when it does.
 func TestFaultTestSeesFaults(t *testing.T) {
-	c := cluster(t)
-	leads(t, c)
+	t.Parallel()
+	c := ownCluster(t)
 	k := onKubernetes(t, c)
 	k.expose(nil)
-	t.Cleanup(func() { leads(t, c) })
 	s := script{name: "fault-test.sh", env: k.env(), patience: time.Minute}
 	k.also = map[paxos.NodeID]paxos.NodeID{"acceptor1": "acceptor2"}
 	got := s.run(t, "--seconds", "2", "--writers", "2", "acceptor")
@@ -110,8 +108,8 @@ func TestFaultTestSeesFaults(t *testing.T) {
 // TestFaultTestRefuses: a cluster that is not whole is not broken further, and
 // one that a drill has broken is put back, whatever ends the script.
 func TestFaultTestRefuses(t *testing.T) {
-	c := cluster(t)
-	leads(t, c)
+	t.Parallel()
+	c := ownCluster(t)
 	k := onKubernetes(t, c)
 	k.expose(nil)
 	s := script{name: "fault-test.sh", env: k.env()}
@@ -151,5 +149,4 @@ func TestFaultTestRefuses(t *testing.T) {
 		t.Errorf("acceptor1 was not put back: %s", out.String())
 	}
 	k.ended(t)
-	leads(t, c)
 }

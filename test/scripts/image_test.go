@@ -1,3 +1,5 @@
+//go:build full
+
 package scripts
 
 import (
@@ -18,6 +20,7 @@ const repository = "../.."
 // TestTheImageBuildsFromItsContext runs the Dockerfile's build with exactly the
 // files that .dockerignore sends to a Docker engine.
 func TestTheImageBuildsFromItsContext(t *testing.T) {
+	t.Parallel()
 	context, out := t.TempDir(), t.TempDir()
 	ignored := readIgnored(t)
 	copyContext(t, context, ignored)
@@ -40,6 +43,7 @@ func TestTheImageBuildsFromItsContext(t *testing.T) {
 // graph: a directory too few breaks the image, one too many builds new images for
 // changes that no program contains.
 func TestTheContextIsWhatTheProgramsImport(t *testing.T) {
+	t.Parallel()
 	list := exec.Command("go", "list", "-deps", "-f", "{{if .Module}}{{if .Module.Main}}{{.ImportPath}}{{end}}{{end}}", "./cmd/node", "./cmd/paxosctl")
 	list.Dir, list.Stderr = repository, os.Stderr
 	said, err := list.Output()

@@ -1,3 +1,5 @@
+//go:build full
+
 package scripts
 
 import (
@@ -20,6 +22,7 @@ import (
 	"paxos/internal/service"
 	"paxos/paxos"
 	"paxos/test/ports"
+	"paxos/test/testutil"
 )
 
 const folder = "../../scripts"
@@ -38,62 +41,68 @@ func TestMain(m *testing.M) {
 		signal.Notify(make(chan os.Signal, 1), os.Interrupt)
 	}
 	code := m.Run()
-	running.stop()
+	if err := stopSharedCluster(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+	}
 	os.Exit(code)
 }
 
-// shared is the cluster that all tests use; what a test breaks it repairs.
-type shared struct {
+// shared is the cluster of the tests that stop no node.
+var shared struct {
 	sync.Mutex
 	*local.Cluster
-	dir string
+	dir     string
+	release func() error // of its ports
 }
 
-var running shared
-
-// cluster gives the running cluster, which the first caller starts.
+// cluster returns the shared cluster. The first caller starts it.
 func cluster(t *testing.T) *local.Cluster {
 	t.Helper()
-	needBash(t)
-	running.Lock()
-	defer running.Unlock()
-	if running.Cluster != nil {
-		return running.Cluster
+	shared.Lock()
+	defer shared.Unlock()
+	if shared.Cluster == nil {
+		var offset int
+		var err error
+		shared.dir, err = os.MkdirTemp("", "paxos-scripts-")
+		testutil.Must(t, err)
+		offset, shared.release, err = ports.Reserve()
+		testutil.Must(t, err)
+		shared.Cluster = startCluster(t, shared.dir, offset)
 	}
-	program, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
+	return shared.Cluster
+}
+
+func stopSharedCluster() (err error) {
+	if shared.Cluster != nil {
+		err = errors.Join(shared.Kill(), shared.release())
 	}
-	if running.dir, err = os.MkdirTemp("", "paxos-scripts-"); err != nil {
-		t.Fatal(err)
-	}
-	c, err := local.New(local.Options{Dir: running.dir, Program: []string{program, "node"}, Attached: true, PortOffset: offset(t),
-		AcceptorArgs: []string{"--allow-unsafe-filesystem"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	running.Cluster = c
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
-	defer cancel()
-	if _, err := c.Initialise(ctx, nil); err != nil {
-		t.Fatal(err)
-	}
-	leads(t, c)
+	return errors.Join(err, os.RemoveAll(shared.dir))
+}
+
+// ownCluster starts a cluster for a test that stops nodes.
+func ownCluster(t *testing.T) *local.Cluster {
+	t.Helper()
+	c := startCluster(t, t.TempDir(), ports.Offset(t))
+	t.Cleanup(func() { testutil.Must(t, c.Kill()) })
 	return c
 }
 
-func (s *shared) stop() {
-	if s.Cluster != nil {
-		if err := s.Kill(); err != nil {
-			fmt.Fprintln(os.Stderr, err)
-		}
-	}
-	if s.dir != "" {
-		_ = os.RemoveAll(s.dir)
-	}
+// startCluster starts ten nodes and waits for a leader. The nodes end with this process at the latest.
+func startCluster(t *testing.T, dir string, offset int) *local.Cluster {
+	t.Helper()
+	needBash(t)
+	program, err := os.Executable()
+	testutil.Must(t, err)
+	c, err := local.New(local.Options{Dir: dir, Program: []string{program, "node"}, Attached: true, PortOffset: offset,
+		AcceptorArgs: []string{"--allow-unsafe-filesystem"}})
+	testutil.Must(t, err)
+	testutil.Must(t, c.Start())
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
+	defer cancel()
+	_, err = c.Initialise(ctx, nil)
+	testutil.Must(t, err)
+	leads(t, c)
+	return c
 }
 
 // leads waits for a leader and gives it.
@@ -106,17 +115,6 @@ func leads(t *testing.T, c *local.Cluster) paxos.NodeID {
 		t.Fatal(err)
 	}
 	return leader
-}
-
-// offset finds ports that are free, below those that the system takes for
-// outgoing connections, and away from those of test/integration.
-func offset(t *testing.T) int {
-	t.Helper()
-	off, err := ports.FreeOffset(12900, 54, 3)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return off
 }
 
 func needBash(t *testing.T) {
@@ -156,6 +154,7 @@ type script struct {
 // command makes the process; it is ended with the test at the latest.
 func (s script) command(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
+	testutil.DependOn(t, folder)
 	ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(s.patience, 30*time.Second))
 	t.Cleanup(cancel)
 	path, err := filepath.Abs(filepath.Join(folder, s.name))

@@ -1,3 +1,5 @@
+//go:build full
+
 package stubs
 
 import (
@@ -7,6 +9,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"paxos/test/testutil"
 )
 
 func TestBats(t *testing.T) {
@@ -14,6 +18,7 @@ func TestBats(t *testing.T) {
 	if err != nil {
 		t.Skip("bats is not installed")
 	}
+	testutil.DependOn(t, "../../scripts", "../../k8s")
 	files, err := filepath.Glob("../../scripts/test/*.bats")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("there are no tests (%v)", err)

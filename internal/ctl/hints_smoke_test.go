@@ -1,8 +1,9 @@
+//go:build full
+
 package ctl
 
 import (
 	"context"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -39,6 +40,7 @@ func (m *machine) paste(failed result) (did string, ok bool) {
 // TestHintsHelp breaks a cluster in one way after the other, and does what a command
 // says until it succeeds: at most once for each role and once for paused nodes.
 func TestHintsHelp(t *testing.T) {
+	t.Parallel()
 	m := newMachine(t)
 	m.dir = filepath.Join(m.dir, "it's mine")
 	if err := os.Mkdir(m.dir, 0o755); err != nil {
@@ -90,16 +92,5 @@ func (m *machine) stopsAllTheSame() {
 	got := run(ctx, nil, "local", "down", "--data", filepath.Join(m.dir, "data"))
 	if got.code != ExitOK || !strings.Contains(got.err, "stopped; the data stays") {
 		m.t.Errorf("down: %v", got)
-	}
-}
-
-func TestADirectoryThatMayNotBeWrittenToHasAWayOut(t *testing.T) {
-	denied := &fs.PathError{Op: "mkdir", Path: "/data", Err: fs.ErrPermission}
-	if _, hint := explain(elsewhere(denied)); !strings.Contains(hint, "--data") {
-		t.Errorf("%q", hint)
-	}
-	port := failed(ExitError, "another port", "%w", fs.ErrPermission)
-	if _, hint := explain(elsewhere(port)); hint != "another port" {
-		t.Errorf("%q", hint)
 	}
 }

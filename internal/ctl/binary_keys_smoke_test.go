@@ -1,0 +1,114 @@
+//go:build full
+
+package ctl
+
+import (
+	"fmt"
+	"maps"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/testutil"
+)
+
+// wantKeys demands that the store has exactly these keys and values.
+func wantKeys(t *testing.T, c *client.Client, after string, want map[string]string) {
+	t.Helper()
+	got, revisions := map[string]string{}, map[string]paxos.Number{}
+	for k, err := range c.GetPrefix(t.Context(), "") {
+		testutil.Must(t, err)
+		got[k.Key], revisions[k.Key] = k.Text(), k.Mod
+	}
+	for key, written := range revisions {
+		if annotated, has := revisions[kv.Lasting.Key(key)]; has && annotated < written {
+			t.Errorf("after %s: %q is newer than its annotation", after, key)
+		}
+	}
+	if !maps.Equal(got, want) {
+		t.Errorf("after %s:\n got %q\nwant %q", after, got, want)
+	}
+	_, err := c.DeletePrefix(t.Context(), "")
+	testutil.Must(t, err)
+}
+
+func TestBinaryKeysAndAnnotationsAreCarried(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.up()
+	c, ctx := m.connect(), t.Context()
+	testutil.Until(t, "the cluster has version 2", func() bool {
+		_, err := c.Put(ctx, "\xff", "first")
+		return err == nil
+	})
+	lease, err := c.Grant(ctx, time.Hour)
+	testutil.Must(t, err)
+	below := map[string]string{"a/\xff\x00": "1", kv.Lasting.Key("a/\xff\x00"): "flags"}
+	all := map[string]string{"\xff": "first", kv.FlatKey("locks/x"): "\xfe", "l": "", kv.Lasting.Key("\xff"): "last"}
+	maps.Copy(all, below)
+	// The first two are of keys that are gone, and count no more.
+	txn := client.Txn{Then: []client.Operation{client.ThenPut(kv.Lasting.Key("l"), "old"),
+		client.ThenPut(kv.Lasting.Key("a/gone"), "old")}}
+	_, err = c.Txn(ctx, txn)
+	testutil.Must(t, err)
+	for i := range 2 * blockKeys { // between the annotations and the last key
+		all[fmt.Sprint("m", i)] = ""
+	}
+	txn.Then = nil
+	for key, value := range all {
+		txn.Then = append(txn.Then, client.ThenPut(key, value))
+	}
+	_, err = c.Txn(ctx, txn)
+	testutil.Must(t, err)
+	_, err = c.Put(ctx, kv.Leased.Key("a/\xff\x00"), "holder", client.WithLease(lease.ID))
+	testutil.Must(t, err)
+	m.printsBinaryKeys(lease.ID)
+	backup := filepath.Join(m.dir, "x.backup")
+	m.must(ExitOK, "backup", backup)
+	for _, args := range []string{"all.jsonl", "all.csv", "a.jsonl --prefix a/", "l.jsonl --prefix l"} {
+		m.must(ExitOK, append([]string{"export"}, strings.Fields(args)...)...)
+	}
+	_, err = c.DeletePrefix(ctx, "")
+	testutil.Must(t, err)
+	for line, want := range map[string]map[string]string{
+		"import all.jsonl": all, "import all.csv": all, "import a.jsonl": below, "import all.csv --prefix a/": below,
+		"import l.jsonl": {"l": "", kv.FlatKey("locks/x"): "\xfe"},
+		"import all.jsonl --prefix a/ --to-prefix z": {"z\xff\x00": "1", kv.Lasting.Key("z\xff\x00"): "flags"},
+
+		"restore " + backup + " --prefix a/": below, "restore " + backup + " --prefix= --all": all,
+	} {
+		m.must(ExitOK, strings.Fields(line)...)
+		wantKeys(t, c, line, want)
+	}
+}
+
+func (m *machine) printsBinaryKeys(lease kv.LeaseID) {
+	m.t.Helper()
+	const shown, limit = `"key_base64":"YS//AA=="`, " --from 1 --limit 1"
+	for line, want := range map[string]string{
+		"get --prefix a/":                           `"a/\xff\x00"`,
+		"get --prefix a/ -o ndjson":                 "{" + shown + `,"value":"1"`,
+		"get \xff -o json":                          "{\n  \"key_base64\": \"/w==\",\n",
+		"put \xff first -o json":                    `"key_base64": "/w=="`,
+		"watch a/" + limit:                          `"a/\xff\x00"`,
+		"watch a/ -o json" + limit:                  `"put",` + shown,
+		"watch a/" + limit + " -- env":              "PAXOS_WATCH_KEY_BASE64=YS//AA==\n",
+		"lease info " + lease.String() + " -o json": `"keys_base64"`,
+	} {
+		if got := m.must(ExitOK, strings.Fields(line)...); !strings.Contains(got.out, want) ||
+			strings.Contains(got.out, `\ufffd`) || strings.Contains(got.out, "\xff") {
+			m.t.Errorf("%q: want %s: %v", line, want, got)
+		}
+	}
+	got := m.must(ExitConflict, "put", "\xff", "2", "--if-missing", "-o", "json")
+	if !strings.Contains(got.err, `"current":{"key_base64":"/w=="`) {
+		m.t.Error(got)
+	}
+	if got := m.must(ExitNotFound, "get", "\xfe'/x"); !strings.Contains(got.err, `--prefix $'\xfe\x27/'`) {
+		m.t.Error(got)
+	}
+}

@@ -1,0 +1,96 @@
+//go:build full
+
+package service_test
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+
+	"paxos/test/ports"
+	"paxos/test/testutil"
+)
+
+// traced starts an acceptor under strace, or skips the test where that cannot be.
+func traced(t *testing.T, file string) *process {
+	t.Helper()
+	why := "strace is not installed"
+	strace, err := exec.LookPath("strace")
+	if err == nil {
+		err = exec.Command(strace, "-f", "-o", os.DevNull, "true").Run()
+		why = "strace may not trace here"
+	}
+	if err != nil {
+		t.Skipf("!!! %s (%v): the order persist → send is NOT traced on a real process; "+
+			"TestNoAnswerIsSentBeforeItsSyncWithinOneProcess stands in for it", why, err)
+	}
+	return launch(t, "acceptor", ports.Free(t), []string{strace, "-f", "-y", "-ttt", "-s", "1048576", "-e", "signal=none",
+		"-e", "trace=fsync,fdatasync,pwrite64,write,writev,sendto,sendmsg", "-o", file},
+		"--data", filepath.Join(t.TempDir(), "data"), "--allow-unsafe-filesystem", "--segment-bytes", "65536")
+}
+
+func TestNoAnswerLeavesARealAcceptorBeforeItsSync(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "trace")
+	p := traced(t, file)
+	initialise(t, p.address)
+	const alone, together = 60, 150
+	interview(t, p.address, alone, together)
+	// The first to call something is the acceptor's own process; threads that end
+	// before are of the program before it began anew.
+	text, err := os.ReadFile(file)
+	testutil.Must(t, err)
+	first := ""
+	for line := range strings.Lines(string(text)) {
+		if !strings.Contains(line, "+++") && !strings.Contains(line, "<... ") {
+			first, _, _ = strings.Cut(line, " ")
+			break
+		}
+	}
+	pid, err := strconv.Atoi(first)
+	testutil.Must(t, err)
+	testutil.Must(t, syscall.Kill(pid, syscall.SIGTERM))
+	if code := p.exitCode(t); code != 0 {
+		t.Fatalf("it exits with %d and says:\n%s", code, p.said.String())
+	}
+	text, err = os.ReadFile(file)
+	testutil.Must(t, err)
+	deeds, err := parseTrace(text)
+	testutil.Must(t, err)
+	spoken, err := checkOrder(deeds)
+	testutil.Must(t, err)
+	if spoken < alone+together {
+		t.Fatalf("%d questions were answered; the trace shows %d answers", alone+together, spoken)
+	}
+	t.Logf("%d answers, %d deeds in the trace", spoken, len(deeds))
+	doctorTrace(t, text, deeds)
+}
+
+// doctorTrace makes sure that this very trace fails when its order is changed.
+func doctorTrace(t *testing.T, text []byte, deeds []deed) {
+	t.Helper()
+	lines := slices.DeleteFunc(bytes.SplitAfter(text, []byte("\n")), func(line []byte) bool { return bytes.Contains(line, []byte("fdatasync")) })
+	unsynced, err := parseTrace(bytes.Join(lines, nil))
+	testutil.Must(t, err)
+	if _, err := checkOrder(unsynced); err == nil {
+		t.Error("the trace without its syncs passes")
+	}
+	speaking := slices.IndexFunc(deeds, func(d deed) bool { return d.kind == answers && len(d.says) > 0 })
+	early := slices.Clone(deeds)
+	last := early[0]
+	for _, d := range deeds[:speaking] {
+		if d.kind == syncs {
+			last = d
+		}
+	}
+	early[speaking].began = last.ended - 1
+	if _, err := checkOrder(early); err == nil {
+		t.Error("the trace passes with an answer that began before the sync had ended")
+	}
+}

@@ -1,0 +1,50 @@
+//go:build full
+
+package sim
+
+import (
+	"testing"
+)
+
+func TestARunInWhichLittleHappensIsNoSuccess(t *testing.T) {
+	sums := Swarm{First: 1, Seeds: 100, Workers: 2}.Run(t.Context())
+	if len(sums.Failures) > 0 {
+		t.Fatal(sums.Failures[0])
+	}
+	if err := sums.Enough(); err != nil {
+		t.Fatal(err)
+	}
+	for what, change := range map[string]func(*Sums){
+		"events": func(s *Sums) { s.Events = 1 }, "slots": func(s *Sums) { s.Slots = 0 }, "faults": func(s *Sums) { s.Faults = nil },
+		"time": func(s *Sums) { s.Micros *= 1000 }, "writes": func(s *Sums) { s.Writes = 0 }, "a kind of fault": func(s *Sums) { s.Seeds = 1000; s.Faults[Twin] = 0 },
+	} {
+		less := sums
+		less.Faults = map[FaultKind]int64{Kill: sums.AllFaults()}
+		if change(&less); less.Enough() == nil {
+			t.Errorf("%s: too little happened, and it is called enough", what)
+		}
+	}
+}
+
+// The checkers are apart from what they check; here a world is changed so that
+// one objects, and the scenario shrinks to what it takes.
+func TestAFailureIsShrunk(t *testing.T) {
+	var s Scenario
+	for seed := uint64(1); ; seed++ {
+		if s = Draw(seed); len(s.Faults) > 20 && s.Acceptors == 3 {
+			break
+		}
+	}
+	s.Healing = 1 // no core makes progress in a single election timeout, always
+	for len(Run(&s, nil).Objections) == 0 {
+		s.Seed++
+	}
+	faults := len(s.Faults)
+	small, r := Shrink(s, 80)
+	if len(r.Objections) == 0 || len(small.Faults) >= faults/2 || small.Users > s.Users {
+		t.Errorf("%d of %d faults are left, %d users: %v", len(small.Faults), faults, small.Users, r.Objections)
+	}
+	if again := Run(&small, nil); len(again.Objections) == 0 || again.Objections[0] != r.Objections[0] || again.At != r.At {
+		t.Errorf("it does not fail again as it did: %v, %v", again.Objections, r.Objections)
+	}
+}

@@ -1,0 +1,55 @@
+package integration
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"paxos/test/history"
+)
+
+// TestLeaderKilled kills the leader ten times under load, and logs how long it takes until a write succeeds again. It
+// is the one cluster of real processes in the quick tier.
+func TestLeaderKilled(t *testing.T) {
+	t.Parallel()
+	c := start(t)
+	h := history.New("value-")
+	stop := make(chan struct{})
+	wg := c.senders(h, 4, stop)
+	kills := 10
+	var times []time.Duration
+	for range kills {
+		leader := c.leader()
+		n := h.Count(acknowledged)
+		c.within(5*time.Second, "load under "+string(leader), func() bool { return h.Count(acknowledged) > n+20 })
+		c.must(c.Kill(leader))
+		killed := time.Now()
+		// Answers of the old leader are on their way; a value sent after its
+		// death is the proof.
+		for acked := false; !acked; {
+			if time.Since(killed) > 10*time.Second {
+				t.Fatal("no send succeeds within 10 s, five times the bound")
+			}
+			v := h.Value()
+			f, sent, _ := c.send("client2", v)
+			h.Note(v, f, sent)
+			acked = f == acknowledged
+		}
+		times = append(times, time.Since(killed))
+		c.must(c.Start(leader))
+	}
+	close(stop)
+	wg.Wait()
+	slices.Sort(times)
+	median := times[len(times)/2]
+	t.Logf("first success after the leader's kill -9: median of %d kills %v (bound 2s), all: %v", kills, median.Round(time.Millisecond), rounded(times))
+	c.settleAndJudge(h)
+}
+
+func rounded(times []time.Duration) []time.Duration {
+	list := slices.Clone(times)
+	for i := range list {
+		list[i] = list[i].Round(time.Millisecond)
+	}
+	return list
+}
