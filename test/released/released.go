@@ -65,7 +65,8 @@ func (r Release) Tree(t testing.TB) string {
 	Run(t, tree, "tar", "xf", archive)
 	testutil.Must(t, os.Remove(archive))
 	for _, path := range userPrograms {
-		testutil.Must(t, os.CopyFS(filepath.Join(tree, path), os.DirFS(filepath.Join(root, path))))
+		to := filepath.Join(tree, path)
+		testutil.Must(t, os.RemoveAll(to), os.CopyFS(to, os.DirFS(filepath.Join(root, path))))
 	}
 	return tree
 }

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 
 	"paxos/test/testutil"
 )
@@ -39,7 +38,7 @@ func TestFaultTestUnheard(t *testing.T) {
 		t.Run(end.name, func(t *testing.T) {
 			k := onKubernetes(t, c)
 			k.expose(nil)
-			cmd := script{name: "fault-test.sh", env: k.env(), patience: time.Minute}.command(t, "--seconds", "25", "--writers", "2", "quorum")
+			cmd := script{name: "fault-test.sh", env: k.env()}.command(t, "--seconds", "25", "--writers", "2", "quorum")
 			r, w, err := os.Pipe()
 			if err != nil {
 				t.Fatal(err)
@@ -100,7 +99,7 @@ func TestFaultTestTriesAgain(t *testing.T) {
 	k.expose(nil)
 	k.refuse["acceptor1"] = 3
 	dir := filepath.Join(t.TempDir(), "kept")
-	s := script{name: "fault-test.sh", env: k.env(), patience: time.Minute}
+	s := script{name: "fault-test.sh", env: k.env()}
 	s.run(t, "--seconds", "1", "--writers", "2", "--keep", dir, "acceptor").want(t, 1, "acceptor1 could not be scaled back", "acceptor: FAILED in ", "VERDICT: FAIL: 0 things are wrong with the history, 2 with the drills")
 	if k.zero["acceptor1"] || k.refuse["acceptor1"] != 0 {
 		t.Error("acceptor1 was left at zero")
@@ -119,7 +118,7 @@ func TestFaultTestAsks(t *testing.T) {
 	k := onKubernetes(t, c)
 	k.expose(nil)
 	k.name = "prod"
-	s := script{name: "fault-test.sh", env: k.env("PAXOS_CONTEXT=prod"), patience: time.Minute}
+	s := script{name: "fault-test.sh", env: k.env("PAXOS_CONTEXT=prod")}
 	s.run(t, "leader").want(t, 2, "prod is not a local kind or minikube one", "--yes")
 	if _, err := exec.LookPath("script"); err == nil {
 		path, err := filepath.Abs(filepath.Join(folder, s.name))

@@ -23,7 +23,7 @@ func TestFaultTest(t *testing.T) {
 	k := onKubernetes(t, c)
 	k.expose(nil)
 	dir := filepath.Join(t.TempDir(), "kept")
-	s := script{name: "fault-test.sh", env: k.env(), patience: 3 * time.Minute}
+	s := script{name: "fault-test.sh", env: k.env()}
 	got := s.run(t, "--seconds", "1", "--keep", dir)
 	t.Log(got.out)
 	got.want(t, 0, "acceptor: ok in ", "quorum: ok in ", "acceptors: ok in ", "all: ok in ", "leader: ok in ", "longest pause without a successful write",
@@ -83,7 +83,7 @@ func TestFaultTestByProxy(t *testing.T) {
 	t.Parallel()
 	c := ownCluster(t)
 	k := onKubernetes(t, c)
-	s := script{name: "fault-test.sh", env: k.env(), patience: time.Minute}
+	s := script{name: "fault-test.sh", env: k.env()}
 	s.run(t, "--seconds=1", "--writers=2", "all").want(t, 0, "by the API server", "VERDICT: PASS: ")
 	k.ended(t)
 }
@@ -94,7 +94,7 @@ func TestFaultTestSeesFaults(t *testing.T) {
 	c := ownCluster(t)
 	k := onKubernetes(t, c)
 	k.expose(nil)
-	s := script{name: "fault-test.sh", env: k.env(), patience: time.Minute}
+	s := script{name: "fault-test.sh", env: k.env()}
 	k.also = map[paxos.NodeID]paxos.NodeID{"acceptor1": "acceptor2"}
 	got := s.run(t, "--seconds", "2", "--writers", "2", "acceptor")
 	got.want(t, 1, " writes had no success", "acceptor: FAILED in ", "VERDICT: FAIL: 0 things are wrong with the history, 1 with the drills")

@@ -4,7 +4,6 @@ package scripts
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -143,19 +142,21 @@ type ran struct {
 	out, err string
 }
 
+// scriptLimit ends a script that hangs. It is long because bash is slow while other tests use the processors.
+const scriptLimit = 3 * time.Minute
+
 // script is a call of one of the scripts.
 type script struct {
-	name     string
-	env      []string
-	stdin    string
-	patience time.Duration // how long it may take; half a minute if it is zero
+	name  string
+	env   []string
+	stdin string
 }
 
 // command makes the process; it is ended with the test at the latest.
 func (s script) command(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
 	testutil.DependOn(t, folder)
-	ctx, cancel := context.WithTimeout(context.Background(), cmp.Or(s.patience, 30*time.Second))
+	ctx, cancel := context.WithTimeout(context.Background(), scriptLimit)
 	t.Cleanup(cancel)
 	path, err := filepath.Abs(filepath.Join(folder, s.name))
 	if err != nil {
