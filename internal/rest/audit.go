@@ -6,25 +6,26 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/auditlog"
 	"paxos/internal/certs"
 	"paxos/internal/http1"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
-// audit records the requests of a route in the audit log when their answers begin, so a watch is there while it is
-// open. It leaves out commands, which internal/store records, and streams of messages or commands. Of a stream of reads
-// it records the opening.
-func (s *Server) audit(of class, path string) router.HandlerFunc {
-	route := strings.TrimSuffix(path, "/*key")
-	return func(c *router.Context) {
-		if of != peers && s.isRelayed(httpio.Peer(c.Request.Context())) {
+// audit returns middleware that records a request in the audit log when its answer begins, so that a watch is in the
+// log while it is open. It omits commands, which internal/store records, and streams of messages or commands. Of a
+// stream of reads it records the opening.
+func (s *Server) audit(of class) gin.HandlerFunc {
+	return func(c *gin.Context) {
+		if s.Audit == nil || of != peers && s.isRelayed(httpio.Peer(c.Request.Context())) {
 			return
 		}
+		route := strings.TrimSuffix(c.FullPath(), "/*key")
 		httpio.BeforeAnswer(c, func() {
 			reads := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead || route == "/query"
 			opened := c.Writer.Status() == http.StatusSwitchingProtocols
@@ -85,8 +86,8 @@ func (s *Server) record(e auditlog.Entry, status int, revision string) {
 	s.Audit.Record(e)
 }
 
-// spanOf gives the keys that a request names in its path or query.
-func (s *Server) spanOf(c *router.Context, route string) (span kv.Span, named bool) {
+// spanOf returns the keys that a request names in its path or query.
+func (s *Server) spanOf(c *gin.Context, route string) (span kv.Span, named bool) {
 	switch route {
 	case "/kv":
 		span, err := s.PathSpan(c)
@@ -99,10 +100,12 @@ func (s *Server) spanOf(c *router.Context, route string) (span kv.Span, named bo
 			return kv.Span{Key: key}, s.CheckKey(key) == nil
 		}
 		return kv.ValueSpan(), true
-	}
-	if queue, is := queueRoutes[route]; is {
+	case "/lock/:name":
 		name, err := httpio.QueueName(c)
-		return queue.Span(name), err == nil
+		return kv.Locks.Span(name), err == nil
+	case "/election/:name":
+		name, err := httpio.QueueName(c)
+		return kv.Elections.Span(name), err == nil
 	}
 	return kv.Span{}, false
 }

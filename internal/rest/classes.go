@@ -4,91 +4,48 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"slices"
+
+	"github.com/gin-gonic/gin"
 
 	"paxos/internal/certs"
-	"paxos/internal/metrics"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/reads"
-	"paxos/internal/router"
 	"paxos/internal/transport"
 	"paxos/paxos"
 )
 
-// class says who may use an endpoint.
+// class says who may use a route. Each class has a route group, whose middleware enforces it.
 type class int
 
 const (
-	open          class = iota // everybody: it tells of no key, value or secret
-	login                      // everybody, to prove who they are
-	user                       // whoever has the right to the keys, if the store needs users
+	open          class = iota // anybody: the route reveals no key, value or secret
+	login                      // anybody, to prove who they are
+	user                       // callers with the right to the keys, if the store needs users
 	admin                      // root, if the store needs users
 	peers                      // nodes and operators, if nodes need certificates
 	operators                  // operators, if nodes need certificates
-	rootOperators              // those of operators that are admin too
+	rootOperators              // callers who belong to both operators and admin
 )
 
-// table has the routes, and beside them for whom each endpoint is, and which parameters it takes.
-type table struct {
-	*router.Mux
-	parameters map[string][]string // by method, blank, path
-	classes    map[string]class    // the same
-	guards     func(of class, path string) []router.HandlerFunc
-	requests   *metrics.Requests
-}
-
-func newTable(requests *metrics.Requests, guards func(class, string) []router.HandlerFunc) table {
-	return table{router.New(), map[string][]string{}, map[string]class{}, guards, requests}
-}
-
-// handle adds a route for those of a class.
-func (t table) handle(method, path string, of class, handlers ...router.HandlerFunc) {
-	t.classes[method+" "+path] = of
-	timed := []router.HandlerFunc{httpio.Timed(t.requests.Route(method, path))}
-	t.Handle(method, path, slices.Concat(timed, t.guards(of, path), handlers)...)
-}
-
-// guards are called before the endpoint of a route.
-func (s *Server) guards(of class, path string) (list []router.HandlerFunc) {
-	if s.Audit != nil && of != open {
-		list = append(list, s.audit(of, path))
-	}
-	switch {
-	case of == peers:
-		return append(list, s.peersOnly)
-	case of == operators:
-		return append(list, s.operatorsOnly)
-	case of == rootOperators:
-		return append(list, s.operatorsOnly, s.Identify, s.reads.Root)
-	case of == admin:
-		return append(list, s.Identify, s.reads.Root)
-	case of == user && s.reads != nil:
-		return append(list, s.learnerGuard)
-	case of == user:
-		return append(list, s.Identify)
-	}
-	return list
-}
-
-// peersOnly refuses who is neither a node nor an operator, if nodes need certificates.
-func (s *Server) peersOnly(c *router.Context) {
+// peersOnly is middleware that admits only nodes and operators, if nodes need certificates.
+func (s *Server) peersOnly(c *gin.Context) {
 	peer := httpio.Peer(c.Request.Context())
 	if s.Settings.TLS.ForNodes() && peer.Operator == "" && len(peer.Nodes) == 0 {
 		httpio.Fail(c, needsCertificate("only nodes and operators are answered here"))
 	}
 }
 
-// operatorsOnly refuses nodes as well: a client service must not be able to change the members.
-func (s *Server) operatorsOnly(c *router.Context) {
+// operatorsOnly is like peersOnly, but refuses nodes too: a client service must not be able to change the members.
+func (s *Server) operatorsOnly(c *gin.Context) {
 	if s.Settings.TLS.ForNodes() && httpio.Peer(c.Request.Context()).Operator == "" {
 		httpio.Fail(c, needsCertificate("only operators are answered here"))
 	}
 }
 
-// learnerGuard identifies who asks a learner. A stream of reads has no one caller, because each read brings its own
-// token. It is for client services, which record the reads.
-func (s *Server) learnerGuard(c *router.Context) {
-	if reads.AsksStream(c) {
+// identifyUser is middleware that identifies the caller. A stream of reads at a learner has no single caller, because
+// each read carries its own token. Such a stream is for client services, which record the reads in their audit logs.
+func (s *Server) identifyUser(c *gin.Context) {
+	if s.reads != nil && reads.AsksStream(c) {
 		s.peersOnly(c)
 	} else {
 		s.Identify(c)

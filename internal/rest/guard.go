@@ -9,11 +9,13 @@ import (
 	"net/http"
 	"os"
 	"strings"
+	"time"
+
+	"github.com/gin-gonic/gin"
 
 	"paxos/internal/config"
 	"paxos/internal/metrics"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 )
 
 // Whoever reaches a node's port may write, and a web browser reaches those on its
@@ -95,19 +97,20 @@ func (h *hostNames) own(host []byte) bool {
 	return false
 }
 
-// guard refuses, on every route, what a page of another site asks for, and a body
-// that is not what the endpoint would take it for. Refused requests are counted
-// as those that have no route.
-func (s *Server) guard(refused *metrics.Route) router.HandlerFunc {
-	answer := httpio.Timed(refused)
-	return func(c *router.Context) {
-		if bad := s.unwelcome(c.Request); bad != nil {
-			if httpio.Problem(bad).Status == http.StatusUnsupportedMediaType {
-				c.Header("Accept-Encoding", "identity")
-			}
-			httpio.Fail(c, bad)
-			answer(c)
+// guard returns middleware that refuses requests from pages of other sites, requests without the TLS that the node
+// requires, and bodies that a handler would misread. It counts these requests in refused, not in their route's metric.
+func (s *Server) guard(refused *metrics.Route) gin.HandlerFunc {
+	return func(c *gin.Context) {
+		begun := time.Now()
+		err := s.unwelcome(c.Request)
+		if err == nil {
+			return
 		}
+		if httpio.Problem(err).Status == http.StatusUnsupportedMediaType {
+			c.Header("Accept-Encoding", "identity")
+		}
+		httpio.Fail(c, err)
+		refused.Answered(c.Writer.Status(), time.Since(begun), false)
 	}
 }
 

@@ -8,9 +8,10 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -38,7 +39,7 @@ func (s *Server) behind() string {
 	return s.reader.Behind()
 }
 
-func (s *Server) getHealth(c *router.Context) error {
+func (s *Server) getHealth(c *gin.Context) error {
 	h := client.Health{Node: s.Settings.ID, Role: s.Settings.Role, Status: "ok", Version: s.parts.Version,
 		Start:   s.parts.Hub.Start(),
 		Started: s.Started.UTC().Format(time.RFC3339), Uptime: time.Since(s.Started).Seconds(),
@@ -86,7 +87,7 @@ func (s *Server) getHealth(c *router.Context) error {
 }
 
 // postVersion raises the cluster's version without waiting for --raise-after. The answer comes when it is raised.
-func (s *Server) postVersion(c *router.Context) error {
+func (s *Server) postVersion(c *gin.Context) error {
 	if h, err := s.header(c.Request.Context()); err != nil || h.Cluster.IsZero() {
 		return s.LoopError(cmp.Or[error](err, &paxos.HeaderError{Field: "cluster"}), paxos.KindSurvey)
 	}
@@ -110,13 +111,13 @@ func (s *Server) postVersion(c *router.Context) error {
 	return httpio.Reply(c, http.StatusOK, v)
 }
 
-func replyOK(c *router.Context) error {
-	c.Data(http.StatusOK, "text/plain; charset=utf-8", []byte("ok\n"))
+func replyOK(c *gin.Context) error {
+	httpio.WriteBody(c, http.StatusOK, "text/plain; charset=utf-8", []byte("ok\n"))
 	return nil
 }
 
 // getLivez says that the loop and the disk move. It never depends on a quorum.
-func (s *Server) getLivez(c *router.Context) error {
+func (s *Server) getLivez(c *gin.Context) error {
 	if s.Loop.Idle() > stuckAfter {
 		stuck := s.Stuck(errors.New("stuck"))
 		stuck.Hint = "the disk may be stuck"
@@ -135,7 +136,7 @@ const (
 // getReadyz says that the node can take its part, or waits to be initialised: an acceptor that votes or will, a learner
 // that has caught up once with what was chosen when it asked, a client service to which a learner has reported.
 // A node that is no member is ready: nobody misses it.
-func (s *Server) getReadyz(c *router.Context) error {
+func (s *Server) getReadyz(c *gin.Context) error {
 	mute, behind, begins := "", "", ""
 	if err := s.Look(c, func() {
 		if l := s.parts.Learner; l != nil && l.Outside() {
@@ -211,7 +212,7 @@ func (s *Server) catchUp(ctx context.Context) {
 }
 
 // getResponses shows what learners reported to this client service, the oldest first.
-func (s *Server) getResponses(c *router.Context) error {
+func (s *Server) getResponses(c *gin.Context) error {
 	limit, err := httpio.Limit(c, httpio.ValuesDefault, httpio.ValuesMost)
 	if err != nil {
 		return err
@@ -229,7 +230,7 @@ func (s *Server) getResponses(c *router.Context) error {
 	return httpio.Reply(c, http.StatusOK, answer)
 }
 
-func (s *Server) getGossip(c *router.Context) error {
+func (s *Server) getGossip(c *gin.Context) error {
 	g := s.parts.Gossip
 	return httpio.Reply(c, http.StatusOK, map[string]any{"node": s.Settings.ID, "members": g.Members(),
 		"leader": g.Leader(), "streams": s.parts.Hub.Streams()})
@@ -238,7 +239,7 @@ func (s *Server) getGossip(c *router.Context) error {
 // joinedAtOnce is how many addresses one POST /gossip may have.
 const joinedAtOnce = 64
 
-func (s *Server) postGossip(c *router.Context) error {
+func (s *Server) postGossip(c *gin.Context) error {
 	const hint = `for example {"join": ["127.0.0.1:14001"]}`
 	var ask struct {
 		Join []string `json:"join"`

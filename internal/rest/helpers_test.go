@@ -28,7 +28,6 @@ import (
 	"paxos/internal/metrics"
 	"paxos/internal/node"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/internal/transport"
 	"paxos/internal/wal"
@@ -104,7 +103,7 @@ type testNode struct {
 	url     string
 	web     *http.Client
 	server  *Server
-	routes  []router.Route
+	routes  []routeInfo
 	loop    *node.Loop
 	hub     *transport.Hub
 	disk    *node.Disk // nil for roles without one
@@ -191,7 +190,7 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	n.loop = node.New(opts)
 	p.Loop = n.loop
 	n.server = New(p)
-	n.routes = n.server.http.Handler.(*router.Mux).Routes()
+	n.routes = n.server.router.routes
 	n.hub.Handle(n.server.Take)
 	n.serve(t, l, p)
 	book.set(id, address)

@@ -236,7 +236,7 @@ func TestRequestsAreCountedWhicheverWayTheyCame(t *testing.T) {
 	fast := n.server.newFastListener()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
-	web := &http.Server{Handler: n.server.routes()}
+	web := &http.Server{Handler: n.server.routes().engine}
 	ended := make(chan struct{}, 2)
 	go func() { fast.Serve(l); ended <- struct{}{} }()
 	go func() { _ = web.Serve(fast); ended <- struct{}{} }()

@@ -8,9 +8,10 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/learner"
 	"paxos/paxos"
@@ -24,7 +25,7 @@ const (
 )
 
 // survey has the learner ask all acceptors, and waits for them for a moment. It gives the number of the question.
-func (s *Server) survey(c *router.Context) (question paxos.Number, err error) {
+func (s *Server) survey(c *gin.Context) (question paxos.Number, err error) {
 	l, known := s.parts.Learner, false
 	if err := s.Look(c, func() { question, known = l.Survey(), l.Known().Done() }); err != nil {
 		return 0, err
@@ -38,7 +39,7 @@ func (s *Server) survey(c *router.Context) (question paxos.Number, err error) {
 	return question, nil
 }
 
-func (s *Server) getMembers(c *router.Context) error {
+func (s *Server) getMembers(c *gin.Context) error {
 	question, err := s.survey(c)
 	if err != nil {
 		return err
@@ -46,7 +47,7 @@ func (s *Server) getMembers(c *router.Context) error {
 	return s.replyMembers(c, question)
 }
 
-func (s *Server) replyMembers(c *router.Context, question paxos.Number) error {
+func (s *Server) replyMembers(c *gin.Context, question paxos.Number) error {
 	m := client.Membership{Holders: []paxos.NodeID{}, Running: []paxos.NodeID{}, Disks: []client.SeenDisk{}}
 	if err := s.Look(c, func() {
 		known, own := s.parts.Learner.Known(), s.parts.Machine.Members()
@@ -80,7 +81,7 @@ func sizesWarning(set *paxos.Set) string {
 }
 
 // postMembers brings a change of members into the log. The answer comes when it is there.
-func (s *Server) postMembers(c *router.Context) error {
+func (s *Server) postMembers(c *gin.Context) error {
 	var ask client.MemberChange
 	if err := httpio.ReadJSON(c, httpio.FewBytes, &ask, membersHint); err != nil {
 		return err
@@ -182,7 +183,7 @@ func membersProblem(err error) error {
 }
 
 // postRetire lets a proposer hand over, and stand no more.
-func (s *Server) postRetire(c *router.Context) error {
+func (s *Server) postRetire(c *gin.Context) error {
 	var successor paxos.NodeID
 	for _, id := range s.parts.Gossip.Of(paxos.ProposerRole) {
 		if id != s.Settings.ID {
@@ -204,7 +205,7 @@ func (s *Server) postRetire(c *router.Context) error {
 }
 
 // postRecover does a step of paxosctl recover.
-func (s *Server) postRecover(c *router.Context) error {
+func (s *Server) postRecover(c *gin.Context) error {
 	const hint = "paxosctl recover takes these steps in their order"
 	var ask client.RecoveryStep
 	if err := httpio.ReadJSON(c, httpio.FewBytes, &ask, hint); err != nil {

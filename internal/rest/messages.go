@@ -8,42 +8,31 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/internal/transport"
 	"paxos/paxos"
 )
 
-// taken are the messages that each role takes from outside; each has an endpoint of its name.
-var taken = map[paxos.RoleName][]paxos.Kind{
-	paxos.ProposerRole: {paxos.KindPropose, paxos.KindFinish, paxos.KindHandover, paxos.KindSurveyed,
-		paxos.KindPromise, paxos.KindAccepted, paxos.KindHeard, paxos.KindNack, paxos.KindConfigured},
-	paxos.AcceptorRole: {paxos.KindInit, paxos.KindSurvey, paxos.KindPrepare, paxos.KindAccept, paxos.KindHeartbeat,
-		paxos.KindHighest, paxos.KindCatchUp, paxos.KindInitialised, paxos.KindForm, paxos.KindFormed, paxos.KindEnroll,
-		paxos.KindKept, paxos.KindBegin, paxos.KindSurveyed, paxos.KindConfigured},
-	// What learners propose to maintain the state is proposed or refused like everything; they
-	// propose it again until it is in the log.
-	paxos.LearnerRole: {paxos.KindLearn, paxos.KindCatchUp, paxos.KindVoted, paxos.KindChosen, paxos.KindSurveyed,
-		paxos.KindNack,
-		paxos.KindHighestIs, paxos.KindStateIs, paxos.KindSnapshotAsk, paxos.KindSnapshotPart, paxos.KindProposed,
-		paxos.KindRefused, paxos.KindConfigured},
-	paxos.ClientRole: {paxos.KindNotify, paxos.KindProposed, paxos.KindRefused, paxos.KindSurveyed,
-		paxos.KindConfigured},
-}
-
-// Take is where streams end: the same check of kinds as on the endpoints, and the loop's own.
+// Take submits a message from a stream to the loop. It refuses a kind of message that has no route at this role.
 func (s *Server) Take(e paxos.Envelope) error {
-	if !slices.Contains(taken[s.Settings.Role], e.Message.Kind()) {
+	if !slices.Contains(s.router.messages, e.Message.Kind()) {
 		return fmt.Errorf("%s takes no %s", s.Settings.ID, e.Message.Kind())
 	}
 	return s.Loop.Submit(context.Background(), e)
 }
 
-// message is the handler of a message's endpoint, for all ways in: JSON from a person, the binary
-// form from a program, a stream from a node.
+// messageRoute adds the route of a kind of message, and lets streams carry that kind too. The path is the kind's name.
+func (s *Server) messageRoute(g group, path string, kind paxos.Kind) {
+	g.POST(path, s.message(kind), "timeout")
+	g.router.messages = append(g.router.messages, kind)
+}
+
+// message returns the handler of a message's route. It accepts JSON, the binary form, and the upgrade to a stream.
 func (s *Server) message(kind paxos.Kind) httpio.Handler {
-	return func(c *router.Context) error {
+	return func(c *gin.Context) error {
 		if httpio.AsksStream(c) {
 			return s.openStream(c)
 		}
@@ -75,7 +64,7 @@ type postedMessage struct {
 
 // readMessage reads either form. A person may leave the header's fields out; what is there is checked by the loop, like
 // every peer's.
-func (s *Server) readMessage(c *router.Context, m *postedMessage, b []byte) (err error) {
+func (s *Server) readMessage(c *gin.Context, m *postedMessage, b []byte) (err error) {
 	if m.binary {
 		m.Envelope, err = paxos.DecodeEnvelope(b)
 		if err == nil && m.Message.Kind() != m.kind {
@@ -100,7 +89,7 @@ func (s *Server) readMessage(c *router.Context, m *postedMessage, b []byte) (err
 	return nil
 }
 
-func (s *Server) readJSON(c *router.Context, m *postedMessage, b []byte) (err error) {
+func (s *Server) readJSON(c *gin.Context, m *postedMessage, b []byte) (err error) {
 	switch {
 	case m.kind == paxos.KindInit && len(strings.TrimSpace(string(b))) == 0:
 		m.Message = paxos.Init{}
@@ -137,7 +126,7 @@ func (s *Server) header(ctx context.Context) (paxos.Header, error) {
 }
 
 // ask gives the loop a message, and answers with what the role addresses to the sender.
-func (s *Server) ask(c *router.Context, m postedMessage) error {
+func (s *Server) ask(c *gin.Context, m postedMessage) error {
 	timeout, err := s.ParseTimeout(c)
 	if err != nil {
 		return err
@@ -163,14 +152,14 @@ func (s *Server) ask(c *router.Context, m postedMessage) error {
 		c.Header("Retry-After", "1")
 	}
 	if m.binary || httpio.Quality(c.Request.Header.Get("Accept"), httpio.BinaryForm) > 0 {
-		c.Data(status, httpio.BinaryForm, paxos.AppendEnvelope(nil, got))
+		httpio.WriteBody(c, status, httpio.BinaryForm, paxos.AppendEnvelope(nil, got))
 		return nil
 	}
 	text, err := paxos.EncodeJSON(got)
 	if err != nil {
 		return err
 	}
-	c.Data(status, "application/json", append(text, '\n'))
+	httpio.WriteBody(c, status, "application/json", append(text, '\n'))
 	return nil
 }
 
@@ -199,7 +188,7 @@ func statusOf(m paxos.Message) int {
 }
 
 // openStream opens a stream: the same messages, without a request for each.
-func (s *Server) openStream(c *router.Context) error {
+func (s *Server) openStream(c *gin.Context) error {
 	header := c.Request.Header
 	peer := paxos.NodeID(header.Get(transport.HeaderFrom))
 	switch {
@@ -228,7 +217,7 @@ func (s *Server) openStream(c *router.Context) error {
 		return httpio.NewProblem("wrong-release", http.StatusConflict, err.Error(), "docs/kubernetes.md, Upgrade")
 	}
 	c.Status(http.StatusSwitchingProtocols)
-	conn, buffered, err := http.NewResponseController(c.Writer).Hijack()
+	conn, buffered, err := c.Writer.Hijack()
 	if err != nil {
 		return err
 	}

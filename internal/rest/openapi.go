@@ -4,7 +4,9 @@ import (
 	_ "embed" // for the description
 	"net/http"
 
-	"paxos/internal/router"
+	"github.com/gin-gonic/gin"
+
+	"paxos/internal/rest/httpio"
 )
 
 // description says what every endpoint of every role takes and answers, for
@@ -13,7 +15,7 @@ import (
 //go:embed openapi.yaml
 var description []byte
 
-func getOpenAPI(c *router.Context) error {
-	c.Data(http.StatusOK, "application/yaml", description)
+func getOpenAPI(c *gin.Context) error {
+	httpio.WriteBody(c, http.StatusOK, "application/yaml", description)
 	return nil
 }

@@ -115,7 +115,7 @@ func TestTheDescriptionIsTheRoutes(t *testing.T) {
 	for _, id := range []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"} {
 		n := start(t, book, id)
 		for _, route := range n.routes {
-			name := route.Method + " " + routeParameter.ReplaceAllString(route.Path, "{$1}")
+			name := route.method + " " + routeParameter.ReplaceAllString(route.path, "{$1}")
 			o, ok := operations[name]
 			if get := strings.Replace(name, http.MethodHead, http.MethodGet, 1); !ok && get != name {
 				o, ok = operations[get] // what is said of GET holds for HEAD
@@ -124,12 +124,12 @@ func TestTheDescriptionIsTheRoutes(t *testing.T) {
 				t.Errorf("%s of a %s is not described", name, roleOf(id))
 			}
 			answered[name] = append(answered[name], string(roleOf(id)))
-			of := n.server.table.classes[route.Method+" "+route.Path]
+			of := route.class
 			if needs := of == user || of == admin || of == login || of == rootOperators; ok && needs != o.secured {
 				t.Errorf("%s of a %s: a login counts is %v, the description says %v",
 					name, roleOf(id), needs, o.secured)
 			}
-			takes := slices.Clone(n.server.table.parameters[route.Method+" "+route.Path])
+			takes := slices.Clone(route.parameters)
 			slices.Sort(takes)
 			if !slices.Equal(takes, o.query) {
 				t.Errorf("%s takes %q, the description says %q", name, takes, o.query)

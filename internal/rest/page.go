@@ -15,11 +15,12 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/gossip"
 	"paxos/internal/certs"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/paxos"
 )
 
@@ -78,7 +79,7 @@ func wantsPage(r *http.Request) bool {
 		html >= httpio.Quality(accepted, "application/json")
 }
 
-func (s *Server) page(c *router.Context) error {
+func (s *Server) page(c *gin.Context) error {
 	data := pageData{Node: s.Settings.ID, Role: s.Settings.Role, Version: s.parts.Version,
 		Nodes: s.pageNodes(c.Request), Links: s.pageLinks()}
 	well := 0
@@ -98,7 +99,7 @@ func (s *Server) page(c *router.Context) error {
 	c.Header("Content-Security-Policy", pageRules)
 	c.Header("X-Content-Type-Options", "nosniff")
 	c.Header("Referrer-Policy", "no-referrer")
-	c.Data(http.StatusOK, "text/html; charset=utf-8", b.Bytes())
+	httpio.WriteBody(c, http.StatusOK, "text/html; charset=utf-8", b.Bytes())
 	return nil
 }
 

@@ -8,17 +8,18 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/writes"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
 // getLeader says who leads, as this proposer sees it.
-func (s *Server) getLeader(c *router.Context) error {
+func (s *Server) getLeader(c *gin.Context) error {
 	var l client.Leader
 	if err := s.Look(c, func() {
 		st := s.parts.Proposer.Status()
@@ -46,7 +47,7 @@ func (s *Server) address(id paxos.NodeID) string {
 
 // readProposal reads what a person or a program posts to /propose: commands, or simply
 // {"value": "…"} with an optional "key".
-func (s *Server) readProposal(c *router.Context, m *postedMessage, b []byte) error {
+func (s *Server) readProposal(c *gin.Context, m *postedMessage, b []byte) error {
 	var fields map[string]json.RawMessage
 	if err := paxos.StrictJSON(b, &fields); err != nil {
 		return err
@@ -115,7 +116,7 @@ func (s *Server) refusal(m paxos.Refused) error {
 }
 
 // getHighest asks the quorum read's question in the way of people.
-func (s *Server) getHighest(c *router.Context) error {
+func (s *Server) getHighest(c *gin.Context) error {
 	own, err := s.header(c.Request.Context())
 	if err != nil {
 		return s.LoopError(err, paxos.KindHighest)

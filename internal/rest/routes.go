@@ -1,191 +1,221 @@
 package rest
 
 import (
-	"fmt"
-	"net/http"
+	"net/http/pprof"
 	"slices"
-	"sort"
-	"strings"
+
+	"github.com/gin-gonic/gin"
 
 	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/relay"
 	"paxos/internal/rest/writes"
-	"paxos/internal/router"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
-var getAndHead = []string{http.MethodGet, http.MethodHead}
-
-var queueRoutes = map[string]kv.Queue{"/lock/:name": kv.Locks, "/election/:name": kv.Elections}
-
-// on adds an endpoint for those of a class, which refuses other parameters than these. What answers GET answers HEAD
-// (RFC 9110, section 9.1), and net/http leaves out the body.
-func (t table) on(method, path string, of class, handle httpio.Handler, parameters ...string) {
-	methods := []string{method}
-	if method == http.MethodGet {
-		methods = getAndHead
-	}
-	for _, method := range methods {
-		t.parameters[method+" "+path] = parameters
-		t.handle(method, path, of, httpio.Known(parameters...), httpio.Handle(handle))
-	}
+// groups has one route group for each class.
+type groups struct {
+	open, login, user, admin, peer, operator, rootOperator group
 }
 
-func (s *Server) routes() http.Handler {
-	r := newTable(s.Measures.Requests, s.guards)
-	s.table = r
-	r.Use(s.InParts, s.guard(r.requests.Route(httpio.NoRoute, httpio.NoRoute)))
-	r.on(http.MethodGet, "/health", open, s.getHealth)
-	r.on(http.MethodGet, "/livez", open, s.getLivez)
-	r.on(http.MethodGet, "/readyz", open, s.getReadyz)
-	r.on(http.MethodGet, "/view-logs", open, s.viewLogs, "since", "limit", "kind", "format", "follow")
-	for _, method := range getAndHead { // whatever scrapers add to the path
-		r.handle(method, "/metrics", open, router.Wrap(s.parts.Metrics))
+// routes returns a router with the middleware and the routes of this node's role.
+func (s *Server) routes() *router {
+	r := newRouter(s.Measures.Requests)
+	r.engine.Use(s.InParts, s.guard(r.unrouted), httpio.Timed(r.metricOf))
+	r.engine.NoRoute(httpio.Handle(s.noRoute))
+	r.engine.NoMethod(httpio.Handle(s.noMethod))
+	g := groups{
+		open:         r.group(open),
+		login:        r.group(login, s.audit(login)),
+		user:         r.group(user, s.audit(user), s.identifyUser),
+		admin:        r.group(admin, s.audit(admin), s.Identify, s.reads.Root),
+		peer:         r.group(peers, s.audit(peers), s.peersOnly),
+		operator:     r.group(operators, s.audit(operators), s.operatorsOnly),
+		rootOperator: r.group(rootOperators, s.audit(rootOperators), s.operatorsOnly, s.Identify, s.reads.Root),
 	}
-	s.profiles(r)
-	r.on(http.MethodGet, "/openapi.yaml", open, getOpenAPI)
-	r.on(http.MethodGet, "/gossip/nodes", open, s.getGossip)
-	r.on(http.MethodPost, "/gossip", peers, s.postGossip)
-	for _, kind := range taken[s.Settings.Role] {
-		r.on(http.MethodPost, "/"+kind.String(), peers, s.message(kind), "timeout")
-	}
+	s.nodeRoutes(g)
 	switch s.Settings.Role {
 	case paxos.ProposerRole:
-		r.on(http.MethodGet, "/leader", open, s.getLeader)
-		r.on(http.MethodPost, "/retire", operators, s.postRetire)
+		s.proposerRoutes(g)
 	case paxos.AcceptorRole:
-		r.on(http.MethodGet, "/highest", open, s.getHighest, "timeout")
-		r.on(http.MethodPost, "/recover", operators, s.postRecover)
+		s.acceptorRoutes(g)
 	case paxos.LearnerRole:
-		s.learnerRoutes(r)
+		s.learnerRoutes(g)
 	case paxos.ClientRole:
-		clientRoutes(r, s.writes, s.relay, s.getResponses)
+		s.clientRoutes(g)
 	}
-	none := httpio.Timed(r.requests.Route(httpio.NoRoute, httpio.NoRoute))
-	elsewhere := s.clientServiceHint()
-	r.NoRoute(none, s.noRoute(r.Mux, elsewhere))
-	r.NoMethod(none, s.noMethod(elsewhere))
-	return r.Mux
+	return r
 }
 
-// stateReader are the endpoints that learners have and client services pass on.
-type stateReader interface {
-	GetKV(*router.Context) error
-	GetRead(*router.Context) error
-	GetLease(*router.Context) error
-	GetLeases(*router.Context) error
-	GetQueue(kv.Queue) httpio.Handler
-	GetWatch(*router.Context) error
-	GetAuth(*router.Context) error
-	GetUsers(*router.Context) error
-	GetUser(*router.Context) error
-	GetRoles(*router.Context) error
-	GetRole(*router.Context) error
-	PostLogin(*router.Context) error
+// nodeRoutes adds the routes that every role has.
+func (s *Server) nodeRoutes(g groups) {
+	g.open.GET("/health", s.getHealth)
+	g.open.GET("/livez", s.getLivez)
+	g.open.GET("/readyz", s.getReadyz)
+	g.open.GET("/view-logs", s.viewLogs, "since", "limit", "kind", "format", "follow")
+	g.open.mount("/metrics", gin.WrapH(s.parts.Metrics))
+	g.open.GET("/openapi.yaml", getOpenAPI)
+	g.open.GET("/gossip/nodes", s.getGossip)
+	g.peer.POST("/gossip", s.postGossip)
+	if s.Settings.Pprof {
+		g.peer.mount("/debug/pprof/", httpio.WithoutReadTimeout, gin.WrapF(pprof.Index))
+		g.peer.mount("/debug/pprof/cmdline", httpio.WithoutReadTimeout, gin.WrapF(pprof.Cmdline))
+		g.peer.mount("/debug/pprof/profile", httpio.WithoutReadTimeout, gin.WrapF(pprof.Profile))
+		g.peer.mount("/debug/pprof/symbol", httpio.WithoutReadTimeout, gin.WrapF(pprof.Symbol))
+		g.peer.mount("/debug/pprof/trace", httpio.WithoutReadTimeout, gin.WrapF(pprof.Trace))
+		g.peer.mount("/debug/pprof/:profile", httpio.WithoutReadTimeout, gin.WrapF(pprof.Index))
+	}
 }
 
-func (t table) reads(h stateReader) {
-	queueParameters := append([]string{"token"}, httpio.ReadParameters...)
-	t.on(http.MethodGet, "/kv", user, h.GetKV, httpio.RangeParameters...)
-	t.on(http.MethodGet, "/kv/*key", user, h.GetKV, httpio.RangeParameters...)
-	t.on(http.MethodGet, "/read", user, h.GetRead, slices.Concat(httpio.ValueParameters, httpio.KeyParameters)...)
-	t.on(http.MethodGet, "/lease", user, h.GetLeases, httpio.ReadParameters...)
-	t.on(http.MethodGet, "/lease/:id", user, h.GetLease, httpio.ReadParameters...)
-	t.on(http.MethodGet, "/lock/:name", user, h.GetQueue(kv.Locks), queueParameters...)
-	t.on(http.MethodGet, "/election/:name", user, h.GetQueue(kv.Elections), queueParameters...)
-	t.on(http.MethodGet, "/watch", user, h.GetWatch, httpio.WatchParameters...)
-	t.on(http.MethodGet, "/auth", user, h.GetAuth, httpio.ReadParameters...)
-	t.on(http.MethodGet, "/auth/users", user, h.GetUsers, httpio.ReadParameters...)
-	t.on(http.MethodGet, "/auth/users/:name", user, h.GetUser, httpio.ReadParameters...)
-	t.on(http.MethodGet, "/auth/roles", user, h.GetRoles, httpio.ReadParameters...)
-	t.on(http.MethodGet, "/auth/roles/:name", user, h.GetRole, httpio.ReadParameters...)
-	t.on(http.MethodPost, "/auth/login", login, h.PostLogin, "ttl", "timeout")
+func (s *Server) proposerRoutes(g groups) {
+	s.messageRoute(g.peer, "/propose", paxos.KindPropose)
+	s.messageRoute(g.peer, "/promise", paxos.KindPromise)
+	s.messageRoute(g.peer, "/accepted", paxos.KindAccepted)
+	s.messageRoute(g.peer, "/nack", paxos.KindNack)
+	s.messageRoute(g.peer, "/finish", paxos.KindFinish)
+	s.messageRoute(g.peer, "/handover", paxos.KindHandover)
+	s.messageRoute(g.peer, "/surveyed", paxos.KindSurveyed)
+	s.messageRoute(g.peer, "/heard", paxos.KindHeard)
+	s.messageRoute(g.peer, "/configured", paxos.KindConfigured)
+
+	g.open.GET("/leader", s.getLeader)
+	g.operator.POST("/retire", s.postRetire)
 }
 
-// learnerRoutes are what people, client services and other learners read.
-func (s *Server) learnerRoutes(r table) {
-	r.on(http.MethodGet, "/get-values", user, s.reads.GetValues, httpio.ValueParameters...)
-	r.on(http.MethodGet, "/chosen", admin, s.reads.GetChosen, "from", "limit")
-	r.on(http.MethodGet, "/snapshot", admin, s.reads.GetSnapshot)
-	r.on(http.MethodPost, "/version", admin, s.postVersion, "timeout")
-	r.on(http.MethodGet, "/members", open, s.getMembers)
-	r.on(http.MethodPost, "/members", rootOperators, s.postMembers, "timeout")
-	r.on(http.MethodGet, "/recover", operators, s.reads.GetLeftState)
-	r.on(http.MethodPost, "/recover", operators, s.postRecover)
-	r.on(http.MethodPut, "/snapshot", operators, s.reads.PutSnapshot)
-	r.on(http.MethodGet, "/outcome", user, s.reads.GetOutcome,
+func (s *Server) acceptorRoutes(g groups) {
+	s.messageRoute(g.peer, "/prepare", paxos.KindPrepare)
+	s.messageRoute(g.peer, "/accept", paxos.KindAccept)
+	s.messageRoute(g.peer, "/init", paxos.KindInit)
+	s.messageRoute(g.peer, "/survey", paxos.KindSurvey)
+	s.messageRoute(g.peer, "/heartbeat", paxos.KindHeartbeat)
+	s.messageRoute(g.peer, "/highest", paxos.KindHighest)
+	s.messageRoute(g.peer, "/catch-up", paxos.KindCatchUp)
+	s.messageRoute(g.peer, "/initialised", paxos.KindInitialised)
+	s.messageRoute(g.peer, "/form", paxos.KindForm)
+	s.messageRoute(g.peer, "/formed", paxos.KindFormed)
+	s.messageRoute(g.peer, "/enroll", paxos.KindEnroll)
+	s.messageRoute(g.peer, "/kept", paxos.KindKept)
+	s.messageRoute(g.peer, "/begin", paxos.KindBegin)
+	s.messageRoute(g.peer, "/surveyed", paxos.KindSurveyed)
+	s.messageRoute(g.peer, "/configured", paxos.KindConfigured)
+
+	g.open.GET("/highest", s.getHighest, "timeout")
+	g.operator.POST("/recover", s.postRecover)
+}
+
+func (s *Server) learnerRoutes(g groups) {
+	s.messageRoute(g.peer, "/learn", paxos.KindLearn)
+	s.messageRoute(g.peer, "/catch-up", paxos.KindCatchUp)
+	s.messageRoute(g.peer, "/voted", paxos.KindVoted)
+	s.messageRoute(g.peer, "/chosen", paxos.KindChosen)
+	s.messageRoute(g.peer, "/surveyed", paxos.KindSurveyed)
+	s.messageRoute(g.peer, "/nack", paxos.KindNack)
+	s.messageRoute(g.peer, "/highest-is", paxos.KindHighestIs)
+	s.messageRoute(g.peer, "/state-is", paxos.KindStateIs)
+	s.messageRoute(g.peer, "/snapshot-ask", paxos.KindSnapshotAsk)
+	s.messageRoute(g.peer, "/snapshot-part", paxos.KindSnapshotPart)
+	s.messageRoute(g.peer, "/configured", paxos.KindConfigured)
+	// A learner proposes the commands that maintain the state, so it gets a proposer's answers too.
+	s.messageRoute(g.peer, "/proposed", paxos.KindProposed)
+	s.messageRoute(g.peer, "/refused", paxos.KindRefused)
+
+	readRoutes(g, s.reads)
+	g.user.GET("/get-values", s.reads.GetValues, httpio.ValueParameters...)
+	g.user.GET("/outcome", s.reads.GetOutcome,
 		append([]string{"key", "session", "sequence"}, httpio.ReadParameters...)...)
-	r.on(http.MethodPost, "/query", user, s.reads.PostQuery, httpio.ReadParameters...)
-	r.reads(s.reads)
+	g.user.POST("/query", s.reads.PostQuery, httpio.ReadParameters...)
+	g.admin.GET("/chosen", s.reads.GetChosen, "from", "limit")
+	g.admin.GET("/snapshot", s.reads.GetSnapshot)
+	g.admin.POST("/version", s.postVersion, "timeout")
+	g.open.GET("/members", s.getMembers)
+	g.rootOperator.POST("/members", s.postMembers, "timeout")
+	g.operator.GET("/recover", s.reads.GetLeftState)
+	g.operator.POST("/recover", s.postRecover)
+	g.operator.PUT("/snapshot", s.reads.PutSnapshot)
 }
 
-// clientRoutes are what users of the cluster speak to.
-func clientRoutes(r table, w *writes.Server, reads *relay.Relay, getResponses httpio.Handler) {
-	r.on(http.MethodGet, "/get-responses", user, getResponses, "limit")
-	r.on(http.MethodPost, "/send", user, w.PostSend, "timeout", "wait")
-	r.on(http.MethodGet, "/outcome/:key", user, reads.GetOutcomeOfKey, httpio.ReadParameters...)
-	r.on(http.MethodGet, "/outcome/:key/:sequence", user, reads.GetOutcomeOfName, httpio.ReadParameters...)
-	r.on(http.MethodDelete, "/outcome/:key", user, w.DeleteOutcomeOfKey, "timeout")
-	r.on(http.MethodDelete, "/outcome/:key/:sequence", user, w.DeleteOutcomeOfName, "timeout")
-	r.reads(reads)
-	r.on(http.MethodPut, "/kv/*key", user, w.PutKV, "lease", "keep_lease", "prev", "timeout")
-	r.on(http.MethodDelete, "/kv/*key", user, w.DeleteKV, "prefix", "end", "all", "prev", "timeout")
-	r.on(http.MethodPost, "/kv/*key", user, w.PostKV, "timeout")
-	r.on(http.MethodPost, "/kv", user, w.PostMany, "import", "timeout")
-	r.on(http.MethodPost, "/txn", user, w.PostTxn, "timeout")
-	r.on(http.MethodPost, "/compact", user, w.Compact, "timeout")
-	r.on(http.MethodPost, "/lease", user, w.PostLease, "timeout")
-	r.on(http.MethodPost, "/lease/:id/keepalive", user, w.PostKeepAlive, "timeout")
-	r.on(http.MethodDelete, "/lease/:id", user, w.DeleteLease, "timeout")
-	for path, queue := range queueRoutes {
-		r.on(http.MethodPost, path, user, w.PostQueue(queue), "queue", "timeout")
-		r.on(http.MethodDelete, path, user, w.DeleteQueue(queue), "token", "timeout")
-	}
-	r.on(http.MethodPut, "/election/:name", user, w.PutElection, "token", "timeout")
-	userRoutes(r, w)
+func (s *Server) clientRoutes(g groups) {
+	s.messageRoute(g.peer, "/notify", paxos.KindNotify)
+	s.messageRoute(g.peer, "/proposed", paxos.KindProposed)
+	s.messageRoute(g.peer, "/refused", paxos.KindRefused)
+	s.messageRoute(g.peer, "/surveyed", paxos.KindSurveyed)
+	s.messageRoute(g.peer, "/configured", paxos.KindConfigured)
+
+	storeRoutes(g, s.writes, s.relay, s.getResponses)
 }
 
-// userRoutes change users and roles; the state machine lets only root do that.
-func userRoutes(r table, w *writes.Server) {
-	r.on(http.MethodPost, "/auth/enable", user, w.EnableUsers, "timeout")
-	r.on(http.MethodPost, "/auth/disable", user, w.DisableUsers, "timeout")
-	r.on(http.MethodPut, "/auth/users/:name", user, w.PutUser, "timeout")
-	r.on(http.MethodDelete, "/auth/users/:name", user, w.DeleteUser, "timeout")
-	r.on(http.MethodPut, "/auth/users/:name/password", user, w.PutPassword, "timeout")
-	r.on(http.MethodPut, "/auth/users/:name/roles/:role", user, w.GrantRole, "timeout")
-	r.on(http.MethodDelete, "/auth/users/:name/roles/:role", user, w.RevokeRole, "timeout")
-	r.on(http.MethodPut, "/auth/roles/:name", user, w.PutRole, "timeout")
-	r.on(http.MethodDelete, "/auth/roles/:name", user, w.DeleteRole, "timeout")
-	r.on(http.MethodPut, "/auth/roles/:name/permissions", user, w.GrantPermission, "timeout")
-	r.on(http.MethodDelete, "/auth/roles/:name/permissions", user, w.RevokePermission, "key", "end", "prefix",
-		"timeout")
+// storeRoutes adds the routes that a client service has for users.
+func storeRoutes(g groups, w *writes.Server, reads *relay.Relay, getResponses httpio.Handler) {
+	readRoutes(g, reads)
+	g.user.POST("/send", w.PostSend, "timeout", "wait")
+	g.user.GET("/get-responses", getResponses, "limit")
+
+	g.user.PUT("/kv/*key", w.PutKV, "lease", "keep_lease", "prev", "timeout")
+	g.user.DELETE("/kv/*key", w.DeleteKV, "prefix", "end", "all", "prev", "timeout")
+	g.user.POST("/kv/*key", w.PostKV, "timeout")
+	g.user.POST("/kv", w.PostMany, "import", "timeout")
+	g.user.POST("/txn", w.PostTxn, "timeout")
+	g.user.POST("/compact", w.Compact, "timeout")
+
+	g.user.GET("/outcome/:key", reads.GetOutcomeOfKey, httpio.ReadParameters...)
+	g.user.GET("/outcome/:key/:sequence", reads.GetOutcomeOfName, httpio.ReadParameters...)
+	g.user.DELETE("/outcome/:key", w.DeleteOutcomeOfKey, "timeout")
+	g.user.DELETE("/outcome/:key/:sequence", w.DeleteOutcomeOfName, "timeout")
+
+	g.user.POST("/lease", w.PostLease, "timeout")
+	g.user.POST("/lease/:id/keepalive", w.PostKeepAlive, "timeout")
+	g.user.DELETE("/lease/:id", w.DeleteLease, "timeout")
+	g.user.POST("/lock/:name", w.PostQueue(kv.Locks), "queue", "timeout")
+	g.user.DELETE("/lock/:name", w.DeleteQueue(kv.Locks), "token", "timeout")
+	g.user.POST("/election/:name", w.PostQueue(kv.Elections), "queue", "timeout")
+	g.user.DELETE("/election/:name", w.DeleteQueue(kv.Elections), "token", "timeout")
+	g.user.PUT("/election/:name", w.PutElection, "token", "timeout")
+
+	// The state machine lets only root change users and roles.
+	g.user.POST("/auth/enable", w.EnableUsers, "timeout")
+	g.user.POST("/auth/disable", w.DisableUsers, "timeout")
+	g.user.PUT("/auth/users/:name", w.PutUser, "timeout")
+	g.user.DELETE("/auth/users/:name", w.DeleteUser, "timeout")
+	g.user.PUT("/auth/users/:name/password", w.PutPassword, "timeout")
+	g.user.PUT("/auth/users/:name/roles/:role", w.GrantRole, "timeout")
+	g.user.DELETE("/auth/users/:name/roles/:role", w.RevokeRole, "timeout")
+	g.user.PUT("/auth/roles/:name", w.PutRole, "timeout")
+	g.user.DELETE("/auth/roles/:name", w.DeleteRole, "timeout")
+	g.user.PUT("/auth/roles/:name/permissions", w.GrantPermission, "timeout")
+	g.user.DELETE("/auth/roles/:name/permissions", w.RevokePermission, "key", "end", "prefix", "timeout")
 }
 
-func (s *Server) noRoute(r *router.Mux, elsewhere func(*http.Request) string) router.HandlerFunc {
-	paths := map[string]bool{}
-	for _, route := range r.Routes() {
-		paths[strings.ReplaceAll(route.Path, "*", ":")] = true
-	}
-	list := make([]string, 0, len(paths))
-	for p := range paths {
-		list = append(list, p)
-	}
-	sort.Strings(list)
-	return httpio.Handle(func(c *router.Context) error {
-		if c.Request.URL.Path == "/" && wantsPage(c.Request) {
-			return s.page(c)
-		}
-		return httpio.NewProblem("not-found", http.StatusNotFound,
-			fmt.Sprintf("%s has no %s", s.Settings.ID, c.Request.URL.Path),
-			elsewhere(c.Request)+"it has "+strings.Join(list, " "))
-	})
+// stateReader has the handlers that read the store. A learner answers from its state; a client service asks a learner.
+type stateReader interface {
+	GetKV(*gin.Context) error
+	GetRead(*gin.Context) error
+	GetLease(*gin.Context) error
+	GetLeases(*gin.Context) error
+	GetQueue(kv.Queue) httpio.Handler
+	GetWatch(*gin.Context) error
+	GetAuth(*gin.Context) error
+	GetUsers(*gin.Context) error
+	GetUser(*gin.Context) error
+	GetRoles(*gin.Context) error
+	GetRole(*gin.Context) error
+	PostLogin(*gin.Context) error
 }
 
-func (s *Server) noMethod(elsewhere func(*http.Request) string) router.HandlerFunc {
-	return httpio.Handle(func(c *router.Context) error {
-		return httpio.NewProblem("wrong-method", http.StatusMethodNotAllowed,
-			fmt.Sprintf("%s takes no %s", c.Request.URL.Path, c.Request.Method),
-			elsewhere(c.Request)+"it takes "+c.Writer.Header().Get("Allow"))
-	})
+// readRoutes adds the routes that learners and client services share.
+func readRoutes(g groups, h stateReader) {
+	queueParameters := append([]string{"token"}, httpio.ReadParameters...)
+	g.user.GET("/kv", h.GetKV, httpio.RangeParameters...)
+	g.user.GET("/kv/*key", h.GetKV, httpio.RangeParameters...)
+	g.user.GET("/read", h.GetRead, slices.Concat(httpio.ValueParameters, httpio.KeyParameters)...)
+	g.user.GET("/lease", h.GetLeases, httpio.ReadParameters...)
+	g.user.GET("/lease/:id", h.GetLease, httpio.ReadParameters...)
+	g.user.GET("/lock/:name", h.GetQueue(kv.Locks), queueParameters...)
+	g.user.GET("/election/:name", h.GetQueue(kv.Elections), queueParameters...)
+	g.user.GET("/watch", h.GetWatch, httpio.WatchParameters...)
+	g.user.GET("/auth", h.GetAuth, httpio.ReadParameters...)
+	g.user.GET("/auth/users", h.GetUsers, httpio.ReadParameters...)
+	g.user.GET("/auth/users/:name", h.GetUser, httpio.ReadParameters...)
+	g.user.GET("/auth/roles", h.GetRoles, httpio.ReadParameters...)
+	g.user.GET("/auth/roles/:name", h.GetRole, httpio.ReadParameters...)
+	g.login.POST("/auth/login", h.PostLogin, "ttl", "timeout")
 }

@@ -77,6 +77,7 @@ type Server struct {
 	parts   Parts
 	role    paxos.Role
 	stamp   paxos.Stamp
+	router  *router
 	http    *http.Server
 	fast    *http1.Listener // leaves to http what is not for it
 	hosts   *hostNames      // under which it is asked over loopback
@@ -93,7 +94,6 @@ type Server struct {
 	// Flat is what the other front ends of a client service share with this one.
 	Flat *flat.Store
 
-	table          table
 	clusterTimeout time.Duration
 }
 
@@ -138,8 +138,9 @@ func New(p Parts) *Server {
 		s.Flat = flat.New(flat.Options{Writes: commands, Source: s.relay, Logins: s.Logins, Version: s.Version})
 		s.streams = s.writes.Streams()
 	}
+	s.router = s.routes()
 	s.http = &http.Server{
-		Handler: s.routes(), ReadHeaderTimeout: headerTimeout - fastTimeout, ReadTimeout: bodyTimeout - fastTimeout,
+		Handler: s.router.engine, ReadHeaderTimeout: headerTimeout - fastTimeout, ReadTimeout: bodyTimeout - fastTimeout,
 		IdleTimeout:    idleTimeout,
 		MaxHeaderBytes: httpio.FewBytes, ErrorLog: s.faults.logger(),
 	}

@@ -10,8 +10,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/paxos"
 	"paxos/test/testutil"
 )
@@ -27,7 +28,7 @@ func TestWhoStopsReadingIsHungUpOn(t *testing.T) {
 	}))
 	n.server.PartTimeout = 100 * time.Millisecond
 	ended := make(chan string, 1)
-	routes := n.server.routes()
+	routes := n.server.http.Handler
 	web := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() { ended <- r.URL.Path }()
 		routes.ServeHTTP(w, r)
@@ -74,7 +75,7 @@ func TestWhoStopsReadingIsHungUpOn(t *testing.T) {
 func TestASlowReaderGetsItAll(t *testing.T) {
 	rec := &slowWriter{ResponseRecorder: httptest.NewRecorder()}
 	n := start(t, newBook(), "learner1")
-	n.server.routes().ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/health", nil))
+	n.server.http.Handler.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/health", nil))
 	if rec.Code != http.StatusOK || len(rec.deadlines) < 2 {
 		t.Errorf("status %d, %d deadlines", rec.Code, len(rec.deadlines))
 	}
@@ -82,9 +83,9 @@ func TestASlowReaderGetsItAll(t *testing.T) {
 	large := make([]byte, 10*httpio.PartBytes+1)
 	var written int
 	var err error
-	m := router.New()
+	m := httpio.NewEngine()
 	m.Use(n.server.InParts)
-	m.Handle(http.MethodGet, "/", func(c *router.Context) { written, err = c.Writer.Write(large) })
+	m.Handle(http.MethodGet, "/", func(c *gin.Context) { written, err = c.Writer.Write(large) })
 	m.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/", nil))
 	if err != nil || written != len(large) || len(rec.deadlines) < 11 {
 		t.Errorf("%d of %d bytes, %v, with %d deadlines", written, len(large), err, len(rec.deadlines))

@@ -26,18 +26,18 @@ func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
 		go func() { _ = n.loop.Inspect(context.Background(), func() { close(held); <-release }) }()
 		<-held
 		for _, route := range n.routes {
-			switch route.Path {
+			switch route.path {
 			case "/livez", "/metrics", "/gossip/nodes", "/gossip", "/openapi.yaml", "/configured", "/retire":
 				continue // they do not ask the loop, or refuse before
 			}
-			if route.Method == http.MethodHead {
+			if route.method == http.MethodHead {
 				continue // like GET
 			}
-			if roleOf(id) == paxos.ClientRole && (route.Path == "/auth/login" || route.Method == http.MethodGet &&
-				(route.Path == "/read" || strings.HasPrefix(route.Path, "/outcome"))) {
+			if roleOf(id) == paxos.ClientRole && (route.path == "/auth/login" || route.method == http.MethodGet &&
+				(route.path == "/read" || strings.HasPrefix(route.path, "/outcome"))) {
 				continue // a learner answers these
 			}
-			path := concrete(route.Path)
+			path := concrete(route.path)
 			body := map[string]string{"/propose": `{"value":"x"}`, "/send": `{"value":"x"}`,
 				"/accept": `{"proposals":[{"slot":"1"}]}`, "/kv/k": `{"increment":"1"}`,
 				"/kv":    `{"commands":[{"value":"x"}]}`,
@@ -47,20 +47,20 @@ func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
 					`","store":"0000000000000001"}`,
 				"/auth/users/x/password":    `{"no_password":true}`,
 				"/auth/roles/x/permissions": `{"key":"k","access":"read"}`}[path]
-			if body == "" && route.Method == http.MethodPost {
+			if body == "" && route.method == http.MethodPost {
 				body = "{}"
 			}
 			path += map[string]string{"DELETE /auth/roles/x/permissions": "?prefix", "/watch": "?prefix",
 				"/kv": "?prefix", "DELETE /lock/x": "?token=1",
 				"DELETE /election/x": "?token=1",
-				"PUT /election/x":    "?token=1"}[strings.TrimPrefix(route.Method+" "+path, "GET ")]
+				"PUT /election/x":    "?token=1"}[strings.TrimPrefix(route.method+" "+path, "GET ")]
 			if roleOf(id) == paxos.ClientRole {
 				n.hub.Raise(paxos.FirstVersion + 1) // else it refuses to change users, and asks nobody
 			}
 			began := time.Now()
-			r, b := n.call(t, route.Method, path, []byte(body))
+			r, b := n.call(t, route.method, path, []byte(body))
 			status := http.StatusServiceUnavailable // of a client service's read, since it knows no learner
-			if roleOf(id) == paxos.ClientRole && route.Method != http.MethodGet && !isMessage(route.Path) {
+			if roleOf(id) == paxos.ClientRole && route.method != http.MethodGet && !isMessage(route.path) {
 				status = http.StatusGatewayTimeout // the command may have been taken
 			}
 			if path == "/outcome" {
@@ -70,10 +70,10 @@ func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
 			knowsUsers := path == "/auth/login" && r.StatusCode == http.StatusOK &&
 				strings.TrimSpace(string(b)) == `{"enabled":false}`
 			if !knowsUsers {
-				wantProblem(t, fmt.Sprintf("%s %s at %s", route.Method, path, id), r, b, status)
+				wantProblem(t, fmt.Sprintf("%s %s at %s", route.method, path, id), r, b, status)
 			}
 			if took := time.Since(began); took > 2*time.Second {
-				t.Errorf("%s %s at %s took %v", route.Method, path, id, took)
+				t.Errorf("%s %s at %s took %v", route.method, path, id, took)
 			}
 		}
 		if status, b := n.get(t, "/livez"); status != http.StatusOK {

@@ -95,24 +95,21 @@ func TestRoutesAnswerWhomTheirClassNames(t *testing.T) {
 		for _, n := range w.all() {
 			asked := n.as(c)
 			for _, route := range n.routes {
-				if route.Method == http.MethodHead || strings.Contains(route.Path, "/profile") ||
-					strings.Contains(route.Path, "/trace") {
+				if route.method == http.MethodHead || strings.Contains(route.path, "/profile") ||
+					strings.Contains(route.path, "/trace") {
 					continue
 				}
-				of, found := n.server.table.classes[route.Method+" "+route.Path]
-				if !found {
-					t.Errorf("%s %s has no class", route.Method, route.Path)
-				}
+				of := route.class
 				guarded := of == peers || of == operators || of == rootOperators
 				if known && !guarded { // it may wait for long
 					continue
 				}
-				r, b := asked.call(t, route.Method, concrete(route.Path)+"?nonsense", nil)
+				r, b := asked.call(t, route.method, concrete(route.path)+"?nonsense", nil)
 				refused := strings.Contains(string(b), "urn:paxos:needs-certificate")
 				may := !guarded || who == "an operator" || known && of == peers
 				if refused == may || refused && r.StatusCode != http.StatusForbidden {
 					t.Errorf("%s asks %s for %s %s (class %d): %d %s",
-						who, n.id, route.Method, route.Path, of, r.StatusCode, b)
+						who, n.id, route.method, route.path, of, r.StatusCode, b)
 				}
 			}
 		}

@@ -8,10 +8,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/node"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/paxos"
 )
 
@@ -32,7 +33,7 @@ type view struct {
 	follow bool
 }
 
-func parseView(c *router.Context) (view, error) {
+func parseView(c *gin.Context) (view, error) {
 	v := view{format: c.DefaultQuery("format", "json")}
 	_, since := c.GetQuery("since")
 	v.latest = !since
@@ -72,7 +73,7 @@ func parseView(c *router.Context) (view, error) {
 func (v view) wants(k paxos.EventKind) bool { return v.kinds == nil || v.kinds[k] }
 
 // viewLogs shows the node's inner state and its protocol events.
-func (s *Server) viewLogs(c *router.Context) error {
+func (s *Server) viewLogs(c *gin.Context) error {
 	v, err := parseView(c)
 	if err != nil {
 		return err
@@ -95,7 +96,7 @@ func (s *Server) viewLogs(c *router.Context) error {
 			"state": state, "events": list,
 			"start": s.parts.Hub.Start(), "last": paxos.Number(last), "lost": paxos.Number(lost)})
 	default:
-		c.Data(http.StatusOK, v.contentType(), s.format(v, events))
+		httpio.WriteBody(c, http.StatusOK, v.contentType(), s.format(v, events))
 	}
 	return nil
 }
@@ -108,7 +109,7 @@ func (v view) contentType() string {
 }
 
 // followLogs writes events as they come until the reader goes away.
-func (s *Server) followLogs(c *router.Context, v view, events []node.Stamped) {
+func (s *Server) followLogs(c *gin.Context, v view, events []node.Stamped) {
 	c.Header("Content-Type", v.contentType())
 	c.Status(http.StatusOK)
 	ticker := time.NewTicker(followEvery)

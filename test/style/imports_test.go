@@ -17,7 +17,7 @@ var tiers = [][]string{
 	{"internal/calls", "internal/certs", "internal/tokens", "internal/auditlog"},
 	{"internal/tlsnet"},
 	{"gossip", "client", "internal/wal", "internal/failpoint", "internal/logging", "internal/metrics", "internal/http1",
-		"internal/router", "internal/quantile", "internal/raced", "internal/tuning", "internal/jsonlines"},
+		"internal/quantile", "internal/raced", "internal/tuning", "internal/jsonlines", "internal/rest/ginmode"},
 	// Both stand on wal.FS: the keeper of snapshots, and a disk for tests.
 	{"internal/snapshot", "internal/wal/memfs"},
 	// The judge of what nodes wrote and said: it shares the words of package
@@ -81,7 +81,8 @@ var pureLibraries = map[string]string{"github.com/tidwall/btree": "kv"}
 var owners = map[string][]string{
 	"github.com/hashicorp/memberlist": {"gossip"},
 	"github.com/hashicorp/consul/":    {"internal/edge/consul"},
-	"github.com/go-chi/chi/":          {"internal/router"},
+	"github.com/gin-gonic/": {"internal/rest", "internal/rest/httpio", "internal/rest/reads", "internal/rest/relay",
+		"internal/rest/streams", "internal/rest/writes"},
 	"github.com/sirupsen/logrus": {"internal/logging", "internal/transport", "internal/rest",
 		"internal/rest/httpio", "internal/rest/reads", "internal/rest/writes", "internal/service"},
 	"github.com/prometheus/":     {"internal/metrics", "test/manifests"},

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"paxos/internal/router"
+	"github.com/gin-gonic/gin"
 )
 
 // Quality gives the weight, from 0 to 1, that an Accept header gives to a media
@@ -35,7 +35,7 @@ func Quality(accepted, kind string) float64 {
 }
 
 // WantsJSON is NamesJSON for all Accept headers of a request.
-func WantsJSON(c *router.Context) bool {
+func WantsJSON(c *gin.Context) bool {
 	return slices.ContainsFunc(c.Request.Header.Values("Accept"), NamesJSON)
 }
 
@@ -47,7 +47,7 @@ func NamesJSON(accepted string) bool { return Quality(accepted, "application/jso
 const Minimal = "return=minimal"
 
 // Prefers reports whether the header Prefer has a preference.
-func Prefers(c *router.Context, preference string) bool {
+func Prefers(c *gin.Context, preference string) bool {
 	for _, line := range c.Request.Header.Values("Prefer") {
 		for one := range strings.SplitSeq(line, ",") {
 			if strings.EqualFold(strings.TrimSpace(one), preference) {
@@ -78,7 +78,7 @@ func StreamAsked(r *http.Request) string {
 
 // AsksStream reports whether a request is for a stream of ours, of whichever
 // version, and leaves that protocol alone in the header Upgrade.
-func AsksStream(c *router.Context) bool {
+func AsksStream(c *gin.Context) bool {
 	name := StreamAsked(c.Request)
 	if name == "" {
 		return false

@@ -10,10 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/certs"
 	"paxos/internal/http1"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
 	"paxos/kv"
@@ -70,8 +71,8 @@ type caller struct {
 	unchecked bool // the proof was not checked for this request
 }
 
-// Identify finds out who makes a request, for the handlers after it.
-func (e *Endpoint) Identify(c *router.Context) {
+// Identify is middleware that authenticates the caller. The following handlers get the result from CallerOf.
+func (e *Endpoint) Identify(c *gin.Context) {
 	one := caller{logins: e.Logins, proof: CredentialsOf(c.Request)}
 	login, remembered := e.Logins.Known(one.proof)
 	if !remembered {
@@ -85,13 +86,13 @@ func (e *Endpoint) Identify(c *router.Context) {
 	setCaller(c, one)
 }
 
-func setCaller(c *router.Context, one caller) {
+func setCaller(c *gin.Context, one caller) {
 	c.Request = c.Request.WithContext(context.WithValue(c.Request.Context(), callerKey{}, one))
 }
 
 // EndedLogin is the error of a request that was refused for its login, if that was remembered: another one may be good.
 // It is nil if nothing better can come of the same request.
-func EndedLogin(c *router.Context) error {
+func EndedLogin(c *gin.Context) error {
 	one, found := c.Request.Context().Value(callerKey{}).(caller)
 	if !found || !one.unchecked || one.proof == (store.Credentials{}) {
 		return nil
@@ -106,10 +107,10 @@ func origin(r *http.Request) store.Caller {
 }
 
 // IsIdentified reports whether Identify has let a request pass.
-func IsIdentified(c *router.Context) bool { return c.Request.Context().Value(callerKey{}) != nil }
+func IsIdentified(c *gin.Context) bool { return c.Request.Context().Value(callerKey{}) != nil }
 
 // CallerOf is who makes a request.
-func CallerOf(c *router.Context) store.Caller {
+func CallerOf(c *gin.Context) store.Caller {
 	one, found := c.Request.Context().Value(callerKey{}).(caller)
 	if !found {
 		return origin(c.Request)

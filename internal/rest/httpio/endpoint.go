@@ -3,9 +3,9 @@ package httpio
 import (
 	"time"
 
+	"github.com/gin-gonic/gin"
 	"github.com/sirupsen/logrus"
 
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
 	"paxos/paxos"
@@ -22,12 +22,12 @@ type Endpoint struct {
 	PartTimeout time.Duration // for each part of an answer; see Parts
 }
 
-// Handler answers a request, or says why not with a store.Error or a client.Problem.
-type Handler func(*router.Context) error
+// Handler answers a request, or returns a store.Error or a client.Problem that says why it does not.
+type Handler func(*gin.Context) error
 
-// Handle makes a handler of the router.
-func Handle(h Handler) router.HandlerFunc {
-	return func(c *router.Context) {
+// Handle adapts h to gin. If h returns an error, the error is the answer, and no further handler runs.
+func Handle(h Handler) gin.HandlerFunc {
+	return func(c *gin.Context) {
 		if err := h(c); err != nil {
 			Fail(c, err)
 		}
@@ -35,7 +35,7 @@ func Handle(h Handler) router.HandlerFunc {
 }
 
 // Look calls look in the node's loop.
-func (e *Endpoint) Look(c *router.Context, look func()) error {
+func (e *Endpoint) Look(c *gin.Context, look func()) error {
 	if err := e.Inspect(c.Request.Context(), look); err != nil {
 		return e.Stuck(err)
 	}

@@ -11,8 +11,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 )
@@ -20,12 +21,12 @@ import (
 // EventStream writes server-sent events.
 type EventStream struct {
 	Wrote time.Time // the last event, or the beginning
-	to    router.ResponseWriter
+	to    gin.ResponseWriter
 	out   *bufio.Writer // from the first byte of an event until send; else nil
 }
 
 // BeginEvents begins an answer of events.
-func BeginEvents(c *router.Context) *EventStream {
+func BeginEvents(c *gin.Context) *EventStream {
 	c.Header("Content-Type", "text/event-stream")
 	c.Header("Cache-Control", "no-cache")
 	c.Header("X-Accel-Buffering", "no") // what nginx would keep back
@@ -39,7 +40,7 @@ const retryMillis = 2000
 // FailWatch says why there is no watch. A browser's EventSource gives up for good at every
 // status but 200, and shows its page no body. If what is wrong may pass, it gets a stream
 // that says so, ends, and tells it to come back.
-func FailWatch(c *router.Context, err error) {
+func FailWatch(c *gin.Context, err error) {
 	p := Problem(err)
 	if p.Status >= http.StatusInternalServerError && WantsEvents(c) {
 		if b, err := CompactJSON(p); err == nil {
@@ -51,7 +52,7 @@ func FailWatch(c *router.Context, err error) {
 }
 
 // WriteUnavailable writes such a stream; the problem is in JSON.
-func WriteUnavailable(c *router.Context, problem []byte) {
+func WriteUnavailable(c *gin.Context, problem []byte) {
 	BeginEvents(c)
 	problem = bytes.ReplaceAll(bytes.TrimSpace(problem), []byte("\n"), nil)
 	_, _ = fmt.Fprintf(c.Writer, "retry: %d\nevent: unavailable\ndata: %s\n\n", retryMillis, problem)
@@ -60,7 +61,7 @@ func WriteUnavailable(c *router.Context, problem []byte) {
 
 // WantsEvents reports whether a reader takes events and no problems: a program that takes
 // application/problem+json too gets the status.
-func WantsEvents(c *router.Context) bool {
+func WantsEvents(c *gin.Context) bool {
 	accepted := strings.ToLower(strings.Join(c.Request.Header.Values("Accept"), ","))
 	return strings.Contains(accepted, "text/event-stream") && !strings.Contains(accepted, "application/problem+json")
 }

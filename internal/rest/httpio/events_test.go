@@ -6,7 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/router"
+	"github.com/gin-gonic/gin"
+
 	"paxos/internal/store"
 )
 
@@ -14,15 +15,15 @@ import (
 // problems gets the status.
 func TestABrowserIsToldToComeBackWhenThereIsNoWatch(t *testing.T) {
 	for _, code := range []store.Code{store.Overloaded, store.NoLearner, store.BadRequest} {
-		mux := router.New()
-		mux.Handle(http.MethodGet, "/watch", func(c *router.Context) {
+		engine := NewEngine()
+		engine.Handle(http.MethodGet, "/watch", func(c *gin.Context) {
 			FailWatch(c, &store.Error{Code: code, Detail: "not here", Hint: "ask another"})
 		})
 		ask := func(accept string) *httptest.ResponseRecorder {
 			r := httptest.NewRequest(http.MethodGet, "/watch", nil)
 			r.Header.Set("Accept", accept)
 			w := httptest.NewRecorder()
-			mux.ServeHTTP(w, r)
+			engine.ServeHTTP(w, r)
 			return w
 		}
 		passes := code != store.BadRequest

@@ -6,9 +6,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/codec"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/paxos"
 )
@@ -17,7 +18,7 @@ import (
 var ReadParameters = []string{"consistency", "max_age", "session_token", "timeout"}
 
 // ParseRead reads how fresh a read must be, and how long it may take.
-func (e *Endpoint) ParseRead(c *router.Context) (r store.Read, err error) {
+func (e *Endpoint) ParseRead(c *gin.Context) (r store.Read, err error) {
 	r.Caller = CallerOf(c)
 	if r.Timeout, err = e.ParseTimeout(c); err != nil {
 		return r, err
@@ -55,7 +56,7 @@ func (e *Endpoint) ParseRead(c *router.Context) (r store.Read, err error) {
 }
 
 // sessionToken reads what the reader has seen, 0 if it says nothing.
-func sessionToken(c *router.Context) (paxos.Slot, error) {
+func sessionToken(c *gin.Context) (paxos.Slot, error) {
 	text, given := c.GetQuery("session_token")
 	header := c.Request.Header.Values(client.HeaderToken)
 	switch {

@@ -4,8 +4,9 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/internal/metrics"
-	"paxos/internal/router"
 	"paxos/internal/tuning"
 )
 
@@ -24,18 +25,20 @@ type Measures struct {
 	Batches *tuning.BatchMeter
 }
 
-// NoRoute is the route of what has none: its paths are anybody's to invent.
+// NoRoute is the method and the route in the metrics of a request that reaches no route. Its own path would let
+// anybody create labels.
 const NoRoute = "none"
 
-// Timed counts the requests of a route. Those that become a stream are counted
-// when it ends.
-func Timed(route *metrics.Route) router.HandlerFunc {
-	return func(c *router.Context) {
+// Timed returns middleware that counts and times each request in the metric that metricOf returns for it. A request
+// that becomes a stream is counted when the stream ends, and is not timed.
+func Timed(metricOf func(*gin.Context) *metrics.Route) gin.HandlerFunc {
+	return func(c *gin.Context) {
 		begun := time.Now()
 		c.Next()
 		w, _ := c.Writer.(*partWriter)
 		status := c.Writer.Status()
-		route.Answered(status, time.Since(begun), status == http.StatusSwitchingProtocols || w != nil && w.flushed)
+		stream := status == http.StatusSwitchingProtocols || w != nil && w.flushed
+		metricOf(c).Answered(status, time.Since(begun), stream)
 	}
 }
 

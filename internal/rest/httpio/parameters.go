@@ -8,8 +8,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -17,8 +18,8 @@ import (
 
 // Known refuses query parameters that an endpoint does not have: a misspelt one would
 // be ignored, and the answer would be to another question.
-func Known(names ...string) router.HandlerFunc {
-	return Handle(func(c *router.Context) error {
+func Known(names ...string) gin.HandlerFunc {
+	return Handle(func(c *gin.Context) error {
 		query, err := url.ParseQuery(c.Request.URL.RawQuery)
 		if err != nil {
 			return BadRequest(fmt.Errorf("the parameters cannot be read: %w", err), "")
@@ -37,7 +38,7 @@ func Known(names ...string) router.HandlerFunc {
 }
 
 // Number reads a parameter as a whole number.
-func Number(c *router.Context, name string, usual uint64) (uint64, error) {
+func Number(c *gin.Context, name string, usual uint64) (uint64, error) {
 	text, given := c.GetQuery(name)
 	if !given {
 		return usual, nil
@@ -50,7 +51,7 @@ func Number(c *router.Context, name string, usual uint64) (uint64, error) {
 }
 
 // Flag reads a parameter that is there or not.
-func Flag(c *router.Context, name string) (bool, error) {
+func Flag(c *gin.Context, name string) (bool, error) {
 	text, given := c.GetQuery(name)
 	switch {
 	case !given:
@@ -64,7 +65,7 @@ func Flag(c *router.Context, name string) (bool, error) {
 }
 
 // Limit reads ?limit=, how many things a page has.
-func Limit(c *router.Context, usual, most uint64) (int, error) {
+func Limit(c *gin.Context, usual, most uint64) (int, error) {
 	limit, err := Number(c, "limit", usual)
 	if err == nil && (limit < 1 || limit > most) {
 		err = BadRequest(fmt.Errorf("parameter limit: %d is not between 1 and %d", limit, most), "")
@@ -73,7 +74,7 @@ func Limit(c *router.Context, usual, most uint64) (int, error) {
 }
 
 // Misplaced refuses parameters that say nothing without another one.
-func Misplaced(c *router.Context, names []string, without string) error {
+func Misplaced(c *gin.Context, names []string, without string) error {
 	for _, name := range names {
 		if _, given := c.GetQuery(name); given {
 			return BadRequest(fmt.Errorf("parameter %s says nothing without %s", name, without), "")
@@ -83,7 +84,7 @@ func Misplaced(c *router.Context, names []string, without string) error {
 }
 
 // ParseTimeout reads ?timeout=, a duration such as 500ms or 2s.
-func (e *Endpoint) ParseTimeout(c *router.Context) (time.Duration, error) {
+func (e *Endpoint) ParseTimeout(c *gin.Context) (time.Duration, error) {
 	text, given := c.GetQuery("timeout")
 	if !given {
 		return e.Timeout(0), nil
@@ -101,7 +102,7 @@ func parseTimeout(text string) (time.Duration, error) {
 }
 
 // Token reads ?token=, which names a place in a queue.
-func Token(c *router.Context, needed bool) (kv.Revision, error) {
+func Token(c *gin.Context, needed bool) (kv.Revision, error) {
 	n, err := Number(c, "token", 0)
 	_, given := c.GetQuery("token")
 	if err == nil && n == 0 && (needed || given) {
@@ -111,7 +112,7 @@ func Token(c *router.Context, needed bool) (kv.Revision, error) {
 }
 
 // Unconditional refuses headers where they have no meaning: a writer relies on them.
-func Unconditional(c *router.Context, names ...string) error {
+func Unconditional(c *gin.Context, names ...string) error {
 	for _, name := range names {
 		if len(c.Request.Header.Values(name)) > 0 {
 			return fmt.Errorf("header %s has no meaning here", name)
@@ -124,7 +125,7 @@ func Unconditional(c *router.Context, names ...string) error {
 var ConditionHeaders = []string{"If-Match", "If-None-Match", client.HeaderFence}
 
 // ParseCall reads what every write has.
-func (e *Endpoint) ParseCall(c *router.Context) (store.Call, error) {
+func (e *Endpoint) ParseCall(c *gin.Context) (store.Call, error) {
 	timeout, err := e.ParseTimeout(c)
 	if err != nil {
 		return store.Call{}, err
@@ -137,7 +138,7 @@ func (e *Endpoint) ParseCall(c *router.Context) (store.Call, error) {
 }
 
 // KeyHeader gives the header Idempotency-Key.
-func KeyHeader(c *router.Context) []string { return c.Request.Header.Values("Idempotency-Key") }
+func KeyHeader(c *gin.Context) []string { return c.Request.Header.Values("Idempotency-Key") }
 
 // IdempotencyKey is what the header says, or a field of the body. An empty key, or two
 // of them, are a mistake of a sender who relies on it.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"paxos/internal/router"
+	"github.com/gin-gonic/gin"
 )
 
 // An answer is written in parts, each within PartTimeout. A reader may be slow, and may
@@ -23,7 +23,7 @@ const (
 
 // partWriter writes an answer in such parts.
 type partWriter struct {
-	router.ResponseWriter
+	gin.ResponseWriter
 	control  *http.ResponseController
 	timeout  time.Duration
 	flushed  bool // it is a stream
@@ -33,10 +33,10 @@ type partWriter struct {
 	before   func()             // see BeforeAnswer
 }
 
-// InParts lets the following handlers answer in parts. The last deadline is for what net/http
-// has still to write; net/http removes it before the next request.
-func (e *Endpoint) InParts(c *router.Context) {
-	w := &partWriter{ResponseWriter: c.Writer, control: http.NewResponseController(c.Writer), timeout: e.PartTimeout}
+// InParts is middleware that makes the following handlers answer in parts. The last deadline covers the bytes that
+// net/http still has to write; net/http removes it before the next request.
+func (e *Endpoint) InParts(c *gin.Context) {
+	w := &partWriter{ResponseWriter: c.Writer, control: Controller(c), timeout: e.PartTimeout}
 	ctx := c.Request.Context()
 	if c.Request.Method == http.MethodHead {
 		ctx, w.answered = context.WithCancel(ctx)
@@ -63,7 +63,7 @@ func (w *partWriter) begin() {
 }
 
 // BeforeAnswer has call called once, when the status and the header of the answer are final.
-func BeforeAnswer(c *router.Context, call func()) {
+func BeforeAnswer(c *gin.Context, call func()) {
 	if w, ok := c.Writer.(*partWriter); ok {
 		w.before = call
 	}
@@ -83,13 +83,16 @@ func (w *partWriter) Write(b []byte) (written int, err error) {
 	return written, nil
 }
 
+// WriteString implements io.StringWriter. The method of gin's writer would bypass Write.
+func (w *partWriter) WriteString(s string) (int, error) { return w.Write([]byte(s)) }
+
 // Unwrap lets http.ResponseController reach the connection.
 func (w *partWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
 // Hijack implements http.Hijacker. It removes the deadline.
 func (w *partWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	w.begin()
-	return w.control.Hijack()
+	return w.ResponseWriter.Hijack()
 }
 
 // Flush implements http.Flusher.
@@ -170,8 +173,8 @@ type slowBody struct {
 }
 
 // SlowBody gives the body of a request that may be too large to come within the time of others.
-func (e *Endpoint) SlowBody(c *router.Context) io.Reader {
-	return &slowBody{e, c.Request.Body, http.NewResponseController(c.Writer)}
+func (e *Endpoint) SlowBody(c *gin.Context) io.Reader {
+	return &slowBody{e, c.Request.Body, Controller(c)}
 }
 
 // Read implements io.Reader.
@@ -183,8 +186,8 @@ func (b *slowBody) Read(p []byte) (int, error) {
 	return b.body.Read(p)
 }
 
-// WithoutReadTimeout lets a request take longer than a body may take to arrive.
-func WithoutReadTimeout(c *router.Context) {
+// WithoutReadTimeout is middleware that removes the read deadline, which would cancel a long request.
+func WithoutReadTimeout(c *gin.Context) {
 	if w, ok := c.Writer.(*partWriter); ok {
 		_ = w.control.SetReadDeadline(time.Time{})
 	}

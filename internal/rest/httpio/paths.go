@@ -6,8 +6,9 @@ import (
 	"net/url"
 	"unicode/utf8"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -32,8 +33,8 @@ func PathText(raw, what string) (string, error) {
 }
 
 // PathKey is the key in /kv/…, in which slashes may stand as they are.
-func (e *Endpoint) PathKey(c *router.Context) (string, error) {
-	key, err := pathBytes(c.Request.PathValue("*"), "key")
+func (e *Endpoint) PathKey(c *gin.Context) (string, error) {
+	key, err := pathBytes(EscapedKey(c), "key")
 	if err != nil {
 		return "", err
 	}
@@ -62,7 +63,7 @@ func (e *Endpoint) Span(key string, prefix bool, end string, ended bool) (kv.Spa
 const SpanHint = "for example /kv/config/color, or /kv/config/?prefix"
 
 // PathSpan is the span that a path and ?prefix or ?end= name.
-func (e *Endpoint) PathSpan(c *router.Context) (kv.Span, error) {
+func (e *Endpoint) PathSpan(c *gin.Context) (kv.Span, error) {
 	key, err := e.PathKey(c)
 	if err != nil {
 		return kv.Span{}, err
@@ -76,8 +77,8 @@ func (e *Endpoint) PathSpan(c *router.Context) (kv.Span, error) {
 }
 
 // QueueName is the name of a lock or an election in the path.
-func QueueName(c *router.Context) (string, error) {
-	name, err := PathText(c.Request.PathValue("name"), "name")
+func QueueName(c *gin.Context) (string, error) {
+	name, err := PathText(c.Param("name"), "name")
 	if err == nil {
 		err = kv.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(kv.Release{Name: name, Token: 1})})
 	}
@@ -91,8 +92,8 @@ func QueueName(c *router.Context) (string, error) {
 }
 
 // LeaseID is the lease in the path.
-func LeaseID(c *router.Context) (id kv.LeaseID, err error) {
-	err = id.UnmarshalText([]byte(c.Request.PathValue("id")))
+func LeaseID(c *gin.Context) (id kv.LeaseID, err error) {
+	err = id.UnmarshalText([]byte(c.Param("id")))
 	if err == nil && id == 0 {
 		err = fmt.Errorf("lease %v stands for none: 16 hexadecimal digits, not all 0, are needed", id)
 	}
@@ -103,8 +104,8 @@ func LeaseID(c *router.Context) (id kv.LeaseID, err error) {
 }
 
 // CommandKey is the idempotency key in the path.
-func CommandKey(c *router.Context) (string, error) {
-	key, err := url.PathUnescape(c.Request.PathValue("key"))
+func CommandKey(c *gin.Context) (string, error) {
+	key, err := url.PathUnescape(c.Param("key"))
 	if err == nil {
 		_, err = store.CheckCommand(paxos.Command{Session: 1, Sequence: 1, Key: key, Body: kv.BurnKey(key)},
 			kv.Limits{})

@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -105,7 +106,7 @@ func Problem(err error) *client.Problem {
 func BadRequest(err error, hint string) error { return store.Invalid(err, hint) }
 
 // Fail answers with an error, and calls no further handler.
-func Fail(c *router.Context, err error) {
+func Fail(c *gin.Context, err error) {
 	c.Abort()
 	if store.IsUnauthenticated(err) {
 		if ended := EndedLogin(c); ended != nil {
@@ -133,7 +134,7 @@ func WriteProblem(w ResponseWriter, p *client.Problem) {
 }
 
 // Reply answers in JSON. It returns nil, so that a handler can end with it.
-func Reply(c *router.Context, status int, v any) error {
+func Reply(c *gin.Context, status int, v any) error {
 	writeJSON(Response{c}, status, "application/json", v)
 	return nil
 }
@@ -162,7 +163,7 @@ func CompactJSON(v any) ([]byte, error) {
 const announcedBytes = 64 << 10
 
 // ReadBody reads the whole body, up to limit bytes.
-func ReadBody(c *router.Context, limit int64) ([]byte, error) {
+func ReadBody(c *gin.Context, limit int64) ([]byte, error) {
 	tooLarge := BadRequest(kv.Oversize("the body is larger than %d bytes", limit), "")
 	if c.Request.ContentLength > limit { // then nobody need send it
 		return nil, tooLarge
@@ -181,7 +182,7 @@ func ReadBody(c *router.Context, limit int64) ([]byte, error) {
 }
 
 // ReadJSON reads the body as JSON, strictly. The hint is for what is wrong with it.
-func ReadJSON(c *router.Context, limit int64, into any, hint string) error {
+func ReadJSON(c *gin.Context, limit int64, into any, hint string) error {
 	b, err := ReadBody(c, limit)
 	if err != nil {
 		return err

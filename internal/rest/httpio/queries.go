@@ -7,8 +7,9 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
-	"paxos/internal/router"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -71,7 +72,7 @@ type RangeQuery struct {
 }
 
 // ParseRange reads the parameters of a range.
-func ParseRange(c *router.Context, span kv.Span) (r RangeQuery, err error) {
+func ParseRange(c *gin.Context, span kv.Span) (r RangeQuery, err error) {
 	r.Span = span
 	if r.Limit, err = Limit(c, keysDefault, keysMost); err != nil {
 		return r, err
@@ -113,7 +114,7 @@ func ParseRange(c *router.Context, span kv.Span) (r RangeQuery, err error) {
 var KeyParameters = []string{"key", "consistency", "max_age", "session_token", "revision"}
 
 // CheckReadKey says what is wrong with a read of a key by ?key=.
-func (e *Endpoint) CheckReadKey(c *router.Context, key string) error {
+func (e *Endpoint) CheckReadKey(c *gin.Context, key string) error {
 	for _, name := range ValueParameters {
 		if _, given := c.GetQuery(name); given && name != "timeout" {
 			return BadRequest(fmt.Errorf("parameter %s is about the values in log order, and key about a key", name),
@@ -137,9 +138,9 @@ type KeyQuery struct {
 }
 
 // ParseKeyQuery reads the parameters and headers of a read of one key.
-func ParseKeyQuery(c *router.Context) (q KeyQuery, err error) {
+func ParseKeyQuery(c *gin.Context) (q KeyQuery, err error) {
 	for _, name := range []string{"limit", "page", "keys_only", "count_only"} {
-		if _, given := c.GetQuery(name); given && c.Request.Pattern != "/read" {
+		if _, given := c.GetQuery(name); given && c.FullPath() != "/read" {
 			return q, BadRequest(fmt.Errorf("parameter %s is about a range", name), "add ?prefix or ?end= to read one")
 		}
 	}
@@ -174,7 +175,7 @@ type ValuesQuery struct {
 }
 
 // ParseValues reads the parameters of such a request.
-func ParseValues(c *router.Context) (q ValuesQuery, err error) {
+func ParseValues(c *gin.Context) (q ValuesQuery, err error) {
 	from, err := Number(c, "from", 1)
 	if err != nil {
 		return q, err

@@ -3,8 +3,9 @@ package httpio
 import (
 	"strconv"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/internal/http1"
-	"paxos/internal/router"
 )
 
 // ResponseWriter writes an answer, over net/http or over internal/http1.
@@ -17,8 +18,8 @@ type ResponseWriter interface {
 	WriteStatus(status int) // without a body
 }
 
-// Response writes over net/http.
-type Response struct{ *router.Context }
+// Response writes through gin.
+type Response struct{ *gin.Context }
 
 // Number implements ResponseWriter.
 func (r Response) Number(name string, n uint64) { r.Header(name, numberText(n)) }
@@ -28,8 +29,8 @@ func (r Response) Buffer() []byte { return make([]byte, 0, 512) }
 
 // Write implements ResponseWriter.
 func (r Response) Write(status int, kind string, body []byte) {
-	r.Header("Content-Length", strconv.Itoa(len(body))) // so that who passes it on knows when it has all of it
-	r.Data(status, kind, body)
+	r.Header("Content-Length", strconv.Itoa(len(body))) // a relay needs it to tell a whole body from a part
+	WriteBody(r.Context, status, kind, body)
 }
 
 // WriteStatus implements ResponseWriter.

@@ -9,7 +9,8 @@ import (
 	"strconv"
 	"strings"
 
-	"paxos/internal/router"
+	"github.com/gin-gonic/gin"
+
 	"paxos/kv"
 )
 
@@ -38,7 +39,7 @@ const TagHint = `a tag is text in quotes, for example "7", as in the header ETag
 // Tags reads a header of entity tags; any is its star. Tags that no key has are left out:
 // they match nothing (RFC 9110, section 13.1). Caches and proxies that compress send such.
 // W/ is ignored, which they add to ours.
-func Tags(c *router.Context, name string) (list []Tag, any bool, err error) {
+func Tags(c *gin.Context, name string) (list []Tag, any bool, err error) {
 	known := 0
 	for _, line := range c.Request.Header.Values(name) {
 		for text := range members(line) {
@@ -89,7 +90,7 @@ type Preconditions struct {
 	matched                bool // If-Match is there
 }
 
-func parsePreconditions(c *router.Context) (p Preconditions, err error) {
+func parsePreconditions(c *gin.Context) (p Preconditions, err error) {
 	var noneErr error
 	p.matched = len(c.Request.Header.Values("If-Match")) > 0
 	p.match, p.matchAny, err = Tags(c, "If-Match")

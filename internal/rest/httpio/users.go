@@ -6,8 +6,9 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -24,7 +25,7 @@ func shownLogin(l store.Login) client.Login {
 }
 
 // parseTTL reads for how long a login is to be good; 0 stands for the usual time.
-func parseTTL(c *router.Context) (time.Duration, error) {
+func parseTTL(c *gin.Context) (time.Duration, error) {
 	text := c.DefaultQuery("ttl", "0s")
 	ttl, err := time.ParseDuration(text)
 	if err != nil || ttl < 0 || ttl > store.MostTTL {
@@ -35,8 +36,8 @@ func parseTTL(c *router.Context) (time.Duration, error) {
 }
 
 // UserName reads the name of a user or a role in the path.
-func UserName(c *router.Context, parameter string) (string, error) {
-	name, err := PathText(c.Request.PathValue(parameter), parameter)
+func UserName(c *gin.Context, parameter string) (string, error) {
+	name, err := PathText(c.Param(parameter), parameter)
 	if err == nil {
 		err = kv.CheckUserName(name)
 	}
@@ -89,7 +90,7 @@ func ReadPermission(p client.Permission) (kv.Permission, error) {
 }
 
 // PostLogin answers POST /auth/login: who somebody is, and a token that says so.
-func (e *Endpoint) PostLogin(c *router.Context) error {
+func (e *Endpoint) PostLogin(c *gin.Context) error {
 	ttl, err := parseTTL(c)
 	if err != nil {
 		return err

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/internal/router"
+	"github.com/gin-gonic/gin"
+
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -18,7 +19,7 @@ var WatchParameters = slices.Concat([]string{"prefix", "key", "end", "from", "in
 	ReadParameters)
 
 // ParseWatch reads a request to watch.
-func (e *Endpoint) ParseWatch(c *router.Context) (w store.Watch, err error) {
+func (e *Endpoint) ParseWatch(c *gin.Context) (w store.Watch, err error) {
 	w.Span, err = e.watchSpan(c)
 	if err == nil {
 		w.Prev, err = Flag(c, "prev")
@@ -62,7 +63,7 @@ func (e *Endpoint) ParseWatch(c *router.Context) (w store.Watch, err error) {
 	return w, nil
 }
 
-func (e *Endpoint) watchSpan(c *router.Context) (kv.Span, error) {
+func (e *Endpoint) watchSpan(c *gin.Context) (kv.Span, error) {
 	prefix, prefixed := c.GetQuery("prefix")
 	key, keyed := c.GetQuery("key")
 	end, ended := c.GetQuery("end")
@@ -76,7 +77,7 @@ func (e *Endpoint) watchSpan(c *router.Context) (kv.Span, error) {
 }
 
 // LastEventID is the revision up to which an earlier stream came.
-func LastEventID(c *router.Context) (revision uint64, given bool, err error) {
+func LastEventID(c *gin.Context) (revision uint64, given bool, err error) {
 	header := c.Request.Header.Values("Last-Event-Id")
 	if len(header) == 0 {
 		return 0, false, nil

@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/snapshot"
 	"paxos/kv"
 	"paxos/paxos"
@@ -18,7 +19,7 @@ const installHint = "nothing was changed; paxosctl restore makes a new cluster o
 // PutSnapshot answers PUT /snapshot: a learner that has no state yet, and no other cluster,
 // goes on from the state in the body, which has the form of a learner's snapshot file. The
 // answer comes when the state is on its disk.
-func (s *Server) PutSnapshot(c *router.Context) error {
+func (s *Server) PutSnapshot(c *gin.Context) error {
 	if !s.installing.TryLock() {
 		return notBlank("another state is being taken here")
 	}

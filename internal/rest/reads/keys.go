@@ -6,22 +6,23 @@ import (
 	"net/http"
 	"unicode/utf8"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/http1"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
 // AsksStream reports whether a request asks for a stream of reads.
-func AsksStream(c *router.Context) bool {
-	return c.Request.Pattern == "/kv" && c.Request.Method == http.MethodGet && httpio.AsksStream(c)
+func AsksStream(c *gin.Context) bool {
+	return c.FullPath() == "/kv" && c.Request.Method == http.MethodGet && httpio.AsksStream(c)
 }
 
 // GetKV answers GET /kv: one key raw, or a range as JSON. It opens a stream of reads too.
-func (s *Server) GetKV(c *router.Context) error {
+func (s *Server) GetKV(c *gin.Context) error {
 	if AsksStream(c) {
 		return s.streams.Open(c)
 	}
@@ -36,7 +37,7 @@ func (s *Server) GetKV(c *router.Context) error {
 }
 
 // GetRead answers GET /read: a key, or the values in log order.
-func (s *Server) GetRead(c *router.Context) error {
+func (s *Server) GetRead(c *gin.Context) error {
 	key, given := c.GetQuery("key")
 	if !given {
 		if err := httpio.Misplaced(c, httpio.KeyParameters, "key"); err != nil {
@@ -51,7 +52,7 @@ func (s *Server) GetRead(c *router.Context) error {
 }
 
 // key answers one key, as of ?revision= if that is given.
-func (s *Server) key(c *router.Context, key string, asJSON bool) error {
+func (s *Server) key(c *gin.Context, key string, asJSON bool) error {
 	ask, err := httpio.ParseKeyQuery(c)
 	if err != nil {
 		return err
@@ -144,7 +145,7 @@ func (s *Server) FastGet(r *http1.Request, a *http1.Answer) bool {
 const keysBytes = 8 << 20
 
 // keys answers one page of a range.
-func (s *Server) keys(c *router.Context, span kv.Span) error {
+func (s *Server) keys(c *gin.Context, span kv.Span) error {
 	ask, err := httpio.ParseRange(c, span)
 	if err != nil {
 		return err

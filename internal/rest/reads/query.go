@@ -4,16 +4,17 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store/query"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
 // PostQuery answers POST /query, by which client services read for the front ends of etcd and Consul.
-func (s *Server) PostQuery(c *router.Context) error {
+func (s *Server) PostQuery(c *gin.Context) error {
 	read, err := s.ParseRead(c)
 	if err != nil {
 		return err
@@ -37,6 +38,6 @@ func (s *Server) PostQuery(c *router.Context) error {
 	b := a.Append(nil)
 	c.Header(client.HeaderLearner, string(s.Settings.ID))
 	c.Header("Content-Length", strconv.Itoa(len(b)))
-	c.Data(http.StatusOK, "application/octet-stream", b)
+	httpio.WriteBody(c, http.StatusOK, "application/octet-stream", b)
 	return nil
 }

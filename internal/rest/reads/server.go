@@ -3,10 +3,11 @@ package reads
 import (
 	"sync"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/streams"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -35,7 +36,7 @@ func New(e *httpio.Endpoint, r *store.Reader) *Server {
 func (s *Server) Streams() *streams.Server { return s.streams }
 
 // answer begins the answer of a read: it says of which state it is, or fails.
-func answer(c *router.Context, source store.Source, err error) (freshness client.Freshness, _ error) {
+func answer(c *gin.Context, source store.Source, err error) (freshness client.Freshness, _ error) {
 	if source.Learner != "" {
 		freshness = httpio.WriteSource(httpio.Response{Context: c}, source)
 	}
@@ -43,7 +44,7 @@ func answer(c *router.Context, source store.Source, err error) (freshness client
 }
 
 // state gives a state that is as fresh as the request says.
-func (s *Server) state(c *router.Context) (kv.UserView, client.Freshness, error) {
+func (s *Server) state(c *gin.Context) (kv.UserView, client.Freshness, error) {
 	read, err := s.ParseRead(c)
 	if err != nil {
 		return kv.UserView{}, client.Freshness{}, err

@@ -9,9 +9,10 @@ import (
 	"net/http"
 	"strconv"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -22,7 +23,7 @@ const valuesBytes = 8 << 20
 
 // GetValues answers GET /get-values: what this learner has applied, in log order. With
 // ?slot=N it waits until that slot is applied, and gives its values.
-func (s *Server) GetValues(c *router.Context) error {
+func (s *Server) GetValues(c *gin.Context) error {
 	ask, err := httpio.ParseValues(c)
 	if err != nil {
 		return err
@@ -77,7 +78,7 @@ func (s *Server) values(view kv.UserView, ask httpio.ValuesQuery) (client.Page, 
 }
 
 // GetLeases answers GET /lease.
-func (s *Server) GetLeases(c *router.Context) error {
+func (s *Server) GetLeases(c *gin.Context) error {
 	view, fresh, err := s.state(c)
 	if err != nil {
 		return err
@@ -90,7 +91,7 @@ func (s *Server) GetLeases(c *router.Context) error {
 }
 
 // GetLease answers GET /lease/ID.
-func (s *Server) GetLease(c *router.Context) error {
+func (s *Server) GetLease(c *gin.Context) error {
 	id, err := httpio.LeaseID(c)
 	if err != nil {
 		return err
@@ -113,7 +114,7 @@ func (s *Server) GetLease(c *router.Context) error {
 // GetQueue answers GET /lock/NAME and /election/NAME: who holds and who waits. With ?token=
 // it waits until that place is the first or gone.
 func (s *Server) GetQueue(q kv.Queue) httpio.Handler {
-	return func(c *router.Context) error {
+	return func(c *gin.Context) error {
 		name, err := httpio.QueueName(c)
 		if err != nil {
 			return err
@@ -148,7 +149,7 @@ func (s *Server) GetQueue(q kv.Queue) httpio.Handler {
 }
 
 // GetOutcome answers GET /outcome: what became of a command, by its key or by its name.
-func (s *Server) GetOutcome(c *router.Context) error {
+func (s *Server) GetOutcome(c *gin.Context) error {
 	key, byKey := c.GetQuery("key")
 	name, err := httpio.CommandName(c.DefaultQuery("session", ""), c.DefaultQuery("sequence", ""))
 	if !byKey && err != nil {
@@ -174,7 +175,7 @@ func (s *Server) GetOutcome(c *router.Context) error {
 
 // GetChosen answers GET /chosen: entries of the log, for people. Learners ask over their
 // streams.
-func (s *Server) GetChosen(c *router.Context) error {
+func (s *Server) GetChosen(c *gin.Context) error {
 	from, err := httpio.Number(c, "from", 1)
 	if err != nil {
 		return err
@@ -204,25 +205,25 @@ func (s *Server) GetChosen(c *router.Context) error {
 			"/snapshot has the effects of what was before")
 	}
 	if c.Request.Header.Get("Accept") == httpio.BinaryForm {
-		c.Data(http.StatusOK, httpio.BinaryForm, paxos.AppendEnvelope(nil, got))
+		httpio.WriteBody(c, http.StatusOK, httpio.BinaryForm, paxos.AppendEnvelope(nil, got))
 		return nil
 	}
 	text, err := paxos.EncodeJSON(got)
 	if err != nil {
 		return err
 	}
-	c.Data(http.StatusOK, "application/json", append(text, '\n'))
+	httpio.WriteBody(c, http.StatusOK, "application/json", append(text, '\n'))
 	return nil
 }
 
 // GetSnapshot answers GET /snapshot: the whole state as it is, in the binary form of the
 // state machine. It is written as it is made, so its digest comes last.
-func (s *Server) GetSnapshot(c *router.Context) error {
+func (s *Server) GetSnapshot(c *gin.Context) error {
 	return s.writeState(c, func(view *kv.View, _ bool) error { return checkRoot(c, view.Users()) })
 }
 
 // GetLeftState answers GET /recover: the same of a learner that has left its cluster. Nobody can log in to that one.
-func (s *Server) GetLeftState(c *router.Context) error {
+func (s *Server) GetLeftState(c *gin.Context) error {
 	return s.writeState(c, func(_ *kv.View, left bool) error {
 		if left {
 			return nil
@@ -232,7 +233,7 @@ func (s *Server) GetLeftState(c *router.Context) error {
 	})
 }
 
-func (s *Server) writeState(c *router.Context, allowed func(view *kv.View, left bool) error) error {
+func (s *Server) writeState(c *gin.Context, allowed func(view *kv.View, left bool) error) error {
 	var left bool
 	var view *kv.View
 	var cluster paxos.ClusterID

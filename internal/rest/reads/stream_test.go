@@ -16,7 +16,6 @@ import (
 	"paxos/internal/logging"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/streams"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
@@ -43,9 +42,9 @@ func newLearner(t testing.TB) *learner {
 	n := store.Node{Settings: l.store.Settings, Loop: l.store.Loop, Started: l.store.Started}
 	n.Life = life // it ends before the loop does
 	l.Server = New(&httpio.Endpoint{Node: &n, Log: log, PartTimeout: httpio.PartTimeout}, reader)
-	mux := router.New()
-	mux.Handle(http.MethodGet, "/kv", httpio.Handle(l.Streams().Open))
-	l.http = httptest.NewServer(mux)
+	engine := httpio.NewEngine()
+	engine.Handle(http.MethodGet, "/kv", httpio.Handle(l.Streams().Open))
+	l.http = httptest.NewServer(engine)
 	t.Cleanup(func() {
 		l.stop()
 		l.http.Close()

@@ -4,16 +4,17 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
 // users gives the users, and who asks.
-func (s *Server) users(c *router.Context) (*kv.Users, kv.UserView, error) {
+func (s *Server) users(c *gin.Context) (*kv.Users, kv.UserView, error) {
 	view, _, err := s.state(c)
 	if err != nil {
 		return nil, view, err
@@ -26,7 +27,7 @@ func (s *Server) users(c *router.Context) (*kv.Users, kv.UserView, error) {
 }
 
 // GetAuth answers GET /auth.
-func (s *Server) GetAuth(c *router.Context) error {
+func (s *Server) GetAuth(c *gin.Context) error {
 	view, _, err := s.state(c)
 	if err != nil {
 		return err
@@ -37,7 +38,7 @@ func (s *Server) GetAuth(c *router.Context) error {
 }
 
 // GetUsers answers GET /auth/users.
-func (s *Server) GetUsers(c *router.Context) error {
+func (s *Server) GetUsers(c *gin.Context) error {
 	users, _, err := s.users(c)
 	if err != nil {
 		return err
@@ -46,7 +47,7 @@ func (s *Server) GetUsers(c *router.Context) error {
 }
 
 // GetUser answers GET /auth/users/NAME. Everybody may ask about themselves.
-func (s *Server) GetUser(c *router.Context) error {
+func (s *Server) GetUser(c *gin.Context) error {
 	name, err := httpio.UserName(c, "name")
 	if err != nil {
 		return err
@@ -66,7 +67,7 @@ func (s *Server) GetUser(c *router.Context) error {
 }
 
 // GetRoles answers GET /auth/roles.
-func (s *Server) GetRoles(c *router.Context) error {
+func (s *Server) GetRoles(c *gin.Context) error {
 	users, _, err := s.users(c)
 	if err != nil {
 		return err
@@ -75,7 +76,7 @@ func (s *Server) GetRoles(c *router.Context) error {
 }
 
 // GetRole answers GET /auth/roles/NAME. Everybody may ask about a role of their own.
-func (s *Server) GetRole(c *router.Context) error {
+func (s *Server) GetRole(c *gin.Context) error {
 	name, err := httpio.UserName(c, "name")
 	if err != nil {
 		return err
@@ -98,8 +99,8 @@ func (s *Server) GetRole(c *router.Context) error {
 	return httpio.Reply(c, http.StatusOK, role)
 }
 
-// Root refuses, for the handlers after it, who is not root while the store needs users.
-func (s *Server) Root(c *router.Context) {
+// Root is middleware that admits only root, if the store needs users. It must follow Identify.
+func (s *Server) Root(c *gin.Context) {
 	users, err := s.reader.Users(c.Request.Context())
 	if err == nil {
 		err = checkRoot(c, users)
@@ -111,7 +112,7 @@ func (s *Server) Root(c *router.Context) {
 
 // checkRoot refuses who is not root among these users. Who gives a state away checks its users again: a learner that
 // was blank a moment ago may have all keys now.
-func checkRoot(c *router.Context, users *kv.Users) error {
+func checkRoot(c *gin.Context, users *kv.Users) error {
 	if who := httpio.CallerOf(c).Identity; !users.IsRoot(who) {
 		return store.FailureError(users.RootNeeded(who))
 	}

@@ -3,9 +3,10 @@ package reads
 import (
 	"errors"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -23,7 +24,7 @@ func (w watchSink) Progress(to kv.Revision) error {
 }
 
 // GetWatch answers GET /watch: changes as they happen.
-func (s *Server) GetWatch(c *router.Context) error {
+func (s *Server) GetWatch(c *gin.Context) error {
 	ask, err := s.ParseWatch(c)
 	if err != nil {
 		return err

@@ -9,10 +9,11 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/http1"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/paxos"
 )
 
@@ -78,7 +79,7 @@ func setToken(header http.Header, token string) {
 }
 
 // write passes the answer on.
-func (a *answer) write(c *router.Context) {
+func (a *answer) write(c *gin.Context) {
 	defer a.close()
 	if a.status == http.StatusUnauthorized {
 		if ended := httpio.EndedLogin(c); ended != nil {

@@ -10,16 +10,17 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client/wire"
 	"paxos/internal/http1"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 )
 
 // GetKV passes on GET /kv.
-func (r *Relay) GetKV(c *router.Context) error {
+func (r *Relay) GetKV(c *gin.Context) error {
 	span, err := r.PathSpan(c)
 	switch {
 	case err != nil:
@@ -36,10 +37,10 @@ func (r *Relay) GetKV(c *router.Context) error {
 }
 
 // GetLeases passes on GET /lease.
-func (r *Relay) GetLeases(c *router.Context) error { return r.passRead(c) }
+func (r *Relay) GetLeases(c *gin.Context) error { return r.passRead(c) }
 
 // passRead passes on a read of which only the freshness is left to check.
-func (r *Relay) passRead(c *router.Context) error {
+func (r *Relay) passRead(c *gin.Context) error {
 	if _, err := r.ParseRead(c); err != nil {
 		return err
 	}
@@ -47,7 +48,7 @@ func (r *Relay) passRead(c *router.Context) error {
 }
 
 // GetRead passes on GET /read.
-func (r *Relay) GetRead(c *router.Context) (err error) {
+func (r *Relay) GetRead(c *gin.Context) (err error) {
 	if key, given := c.GetQuery("key"); given {
 		err = r.CheckReadKey(c, key)
 	} else if err = httpio.Misplaced(c, httpio.KeyParameters, "key"); err == nil {
@@ -60,7 +61,7 @@ func (r *Relay) GetRead(c *router.Context) (err error) {
 }
 
 // GetLease passes on GET /lease/ID.
-func (r *Relay) GetLease(c *router.Context) error {
+func (r *Relay) GetLease(c *gin.Context) error {
 	if _, err := httpio.LeaseID(c); err != nil {
 		return err
 	}
@@ -69,7 +70,7 @@ func (r *Relay) GetLease(c *router.Context) error {
 
 // GetQueue passes on GET /lock/NAME and /election/NAME.
 func (r *Relay) GetQueue(kv.Queue) httpio.Handler {
-	return func(c *router.Context) error {
+	return func(c *gin.Context) error {
 		if _, err := httpio.QueueName(c); err != nil {
 			return err
 		}
@@ -85,7 +86,7 @@ func (r *Relay) GetQueue(kv.Queue) httpio.Handler {
 }
 
 // GetOutcomeOfKey answers GET /outcome/KEY.
-func (r *Relay) GetOutcomeOfKey(c *router.Context) error {
+func (r *Relay) GetOutcomeOfKey(c *gin.Context) error {
 	key, err := httpio.CommandKey(c)
 	if err != nil {
 		return err
@@ -94,8 +95,8 @@ func (r *Relay) GetOutcomeOfKey(c *router.Context) error {
 }
 
 // GetOutcomeOfName answers GET /outcome/SESSION/SEQUENCE.
-func (r *Relay) GetOutcomeOfName(c *router.Context) error {
-	name, err := httpio.CommandName(c.Request.PathValue("key"), c.Request.PathValue("sequence"))
+func (r *Relay) GetOutcomeOfName(c *gin.Context) error {
+	name, err := httpio.CommandName(c.Param("key"), c.Param("sequence"))
 	if err != nil {
 		return err
 	}
@@ -103,7 +104,7 @@ func (r *Relay) GetOutcomeOfName(c *router.Context) error {
 		"sequence": {strconv.FormatUint(uint64(name.Sequence), 10)}})
 }
 
-func (r *Relay) outcome(c *router.Context, query url.Values) error {
+func (r *Relay) outcome(c *gin.Context, query url.Values) error {
 	if _, err := r.ParseRead(c); err != nil {
 		return err
 	}
@@ -112,11 +113,11 @@ func (r *Relay) outcome(c *router.Context, query url.Values) error {
 }
 
 // pass passes on a read as it is, but for its timeout.
-func (r *Relay) pass(c *router.Context) error {
+func (r *Relay) pass(c *gin.Context) error {
 	return r.passTo(c, c.Request.URL.EscapedPath(), c.Request.URL.Query())
 }
 
-func (r *Relay) passTo(c *router.Context, path string, query url.Values) error {
+func (r *Relay) passTo(c *gin.Context, path string, query url.Values) error {
 	timeout, err := r.ParseTimeout(c)
 	if err != nil {
 		return err
@@ -127,7 +128,7 @@ func (r *Relay) passTo(c *router.Context, path string, query url.Values) error {
 			query.Set("timeout", share.String())
 			return path + "?" + query.Encode()
 		}}
-	if strings.HasPrefix(c.Request.Pattern, "/kv") {
+	if strings.HasPrefix(c.FullPath(), "/kv") {
 		q.method = c.Request.Method // older learners take HEAD there alone
 	}
 	got, err := r.ask(c.Request.Context(), q)

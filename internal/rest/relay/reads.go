@@ -13,9 +13,10 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -279,7 +280,7 @@ func (r *Relay) askLate(ctx context.Context, by store.Caller, header http.Header
 }
 
 // waitForPlace passes on a wait for a place.
-func (r *Relay) waitForPlace(c *router.Context) error {
+func (r *Relay) waitForPlace(c *gin.Context) error {
 	read, err := r.ParseRead(c)
 	if err != nil {
 		return err

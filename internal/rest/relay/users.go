@@ -1,26 +1,27 @@
 package relay
 
 import (
+	"github.com/gin-gonic/gin"
+
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 )
 
 // GetAuth passes on GET /auth.
-func (r *Relay) GetAuth(c *router.Context) error { return r.passRead(c) }
+func (r *Relay) GetAuth(c *gin.Context) error { return r.passRead(c) }
 
 // GetUsers passes on GET /auth/users.
-func (r *Relay) GetUsers(c *router.Context) error { return r.passRead(c) }
+func (r *Relay) GetUsers(c *gin.Context) error { return r.passRead(c) }
 
 // GetRoles passes on GET /auth/roles.
-func (r *Relay) GetRoles(c *router.Context) error { return r.passRead(c) }
+func (r *Relay) GetRoles(c *gin.Context) error { return r.passRead(c) }
 
 // GetUser passes on GET /auth/users/NAME.
-func (r *Relay) GetUser(c *router.Context) error { return r.passNamed(c) }
+func (r *Relay) GetUser(c *gin.Context) error { return r.passNamed(c) }
 
 // GetRole passes on GET /auth/roles/NAME.
-func (r *Relay) GetRole(c *router.Context) error { return r.passNamed(c) }
+func (r *Relay) GetRole(c *gin.Context) error { return r.passNamed(c) }
 
-func (r *Relay) passNamed(c *router.Context) error {
+func (r *Relay) passNamed(c *gin.Context) error {
 	if _, err := httpio.UserName(c, "name"); err != nil {
 		return err
 	}

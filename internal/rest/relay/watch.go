@@ -17,9 +17,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -105,7 +106,7 @@ type watch struct {
 }
 
 // GetWatch passes on GET /watch.
-func (r *Relay) GetWatch(c *router.Context) error {
+func (r *Relay) GetWatch(c *gin.Context) error {
 	ask, err := r.ParseWatch(c)
 	if err != nil {
 		return err

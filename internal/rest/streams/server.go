@@ -9,10 +9,11 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client/wire"
 	"paxos/internal/metrics"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 )
 
@@ -55,7 +56,7 @@ func Stopping(e *httpio.Endpoint) error {
 }
 
 // Open makes a request's connection a stream, and serves it until it ends.
-func (s *Server) Open(c *router.Context) error {
+func (s *Server) Open(c *gin.Context) error {
 	if c.Request.Header.Get("Upgrade") != s.Protocol {
 		c.Header("Upgrade", s.Protocol)
 		return httpio.NewProblem("wrong-protocol", http.StatusUpgradeRequired,
@@ -65,7 +66,7 @@ func (s *Server) Open(c *router.Context) error {
 		return Stopping(s.endpoint)
 	}
 	c.Status(http.StatusSwitchingProtocols)
-	conn, buffered, err := http.NewResponseController(c.Writer).Hijack()
+	conn, buffered, err := c.Writer.Hijack()
 	if err != nil {
 		return err
 	}

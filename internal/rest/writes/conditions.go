@@ -6,15 +6,16 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 )
 
 // conditions reads the headers that say what must hold for a write of a key.
-func (s *Server) conditions(c *router.Context, key string) (o store.Conditions, err error) {
+func (s *Server) conditions(c *gin.Context, key string) (o store.Conditions, err error) {
 	if o.Fences, err = fences(c); err != nil {
 		return o, httpio.BadRequest(err, httpio.TagHint)
 	}
@@ -29,7 +30,7 @@ func (s *Server) conditions(c *router.Context, key string) (o store.Conditions, 
 }
 
 // fences reads If-Fence: a lock's name, percent-encoded, a colon, a token.
-func fences(c *router.Context) (list []kv.Fence, err error) {
+func fences(c *gin.Context) (list []kv.Fence, err error) {
 	for _, line := range c.Request.Header.Values(client.HeaderFence) {
 		for text := range strings.SplitSeq(line, ",") {
 			text = strings.TrimSpace(text)
@@ -64,7 +65,7 @@ func checkLockName(name string) error {
 
 // matching gives the conditions on a key's revision that If-Match or If-None-Match is for a write.
 // Whichever representation was read, it is the key that must be as it was.
-func (s *Server) matching(c *router.Context, key, header string) ([]kv.Compare, error) {
+func (s *Server) matching(c *gin.Context, key, header string) ([]kv.Compare, error) {
 	list, any, err := httpio.Tags(c, header)
 	if err != nil || len(c.Request.Header.Values(header)) == 0 {
 		return nil, err
@@ -101,7 +102,7 @@ func (s *Server) matching(c *router.Context, key, header string) ([]kv.Compare, 
 // likeliest gives the one of several revisions, in rising order, that the key has now; if it has
 // none of them, or that cannot be told, the last. A transaction demands all of its conditions, and
 // not one of several; but once a key has another revision, it never has this one again.
-func (s *Server) likeliest(c *router.Context, key string, revisions []kv.Revision) kv.Revision {
+func (s *Server) likeliest(c *gin.Context, key string, revisions []kv.Revision) kv.Revision {
 	last := revisions[len(revisions)-1]
 	call, err := s.ParseCall(c)
 	if err != nil {

@@ -9,16 +9,17 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
 // key is the key in the path.
-func (s *Server) key(c *router.Context) (string, error) {
+func (s *Server) key(c *gin.Context) (string, error) {
 	key, err := s.PathKey(c)
 	if err == nil && key == "" {
 		err = client.ErrNoKey
@@ -29,7 +30,7 @@ func (s *Server) key(c *router.Context) (string, error) {
 const putHint = "for example PUT /kv/config/color with the value as the body"
 
 // PutKV answers PUT /kv/KEY: it sets a key to the body, whatever bytes that has.
-func (s *Server) PutKV(c *router.Context) error {
+func (s *Server) PutKV(c *gin.Context) error {
 	key, err := s.key(c)
 	put := &kv.Put{Key: key}
 	if err == nil {
@@ -46,7 +47,7 @@ func (s *Server) PutKV(c *router.Context) error {
 }
 
 // change does a write of one key. Its conditions are read before its body.
-func (s *Server) change(c *router.Context, key string, readBody func() (store.Write, error)) error {
+func (s *Server) change(c *gin.Context, key string, readBody func() (store.Write, error)) error {
 	conditions, err := s.conditions(c, key)
 	if err != nil {
 		return err
@@ -72,7 +73,7 @@ func (s *Server) change(c *router.Context, key string, readBody func() (store.Wr
 }
 
 // value reads a body that is a value.
-func (s *Server) value(c *router.Context) ([]byte, error) {
+func (s *Server) value(c *gin.Context) ([]byte, error) {
 	most := s.Settings.MaxValueBytes
 	b, err := httpio.ReadBody(c, int64(most))
 	var e *store.Error
@@ -85,7 +86,7 @@ func (s *Server) value(c *router.Context) ([]byte, error) {
 	return b, err
 }
 
-func readPutParameters(c *router.Context, put *kv.Put) (err error) {
+func readPutParameters(c *gin.Context, put *kv.Put) (err error) {
 	if put.KeepLease, err = httpio.Flag(c, "keep_lease"); err != nil {
 		return err
 	}
@@ -105,7 +106,7 @@ func readPutParameters(c *router.Context, put *kv.Put) (err error) {
 }
 
 // DeleteKV answers DELETE /kv/KEY: it removes a key, or a range of keys.
-func (s *Server) DeleteKV(c *router.Context) error {
+func (s *Server) DeleteKV(c *gin.Context) error {
 	span, err := s.PathSpan(c)
 	var prev bool
 	if err == nil {
@@ -129,7 +130,7 @@ func (s *Server) DeleteKV(c *router.Context) error {
 // checkAll refuses to delete all keys unless the request says all. The path /kv/$P?prefix is that
 // of all keys if the variable P is not set. What libraries make of an empty parameter, ?prefix=,
 // passes: the Go client says no more.
-func checkAll(c *router.Context) error {
+func checkAll(c *gin.Context) error {
 	all, err := httpio.Flag(c, "all")
 	if err != nil {
 		return err
@@ -140,7 +141,7 @@ func checkAll(c *router.Context) error {
 		return err
 	case all && !prefix:
 		return errors.New("parameter all says nothing without prefix")
-	case all || !prefix || c.Request.PathValue("*") != "":
+	case all || !prefix || httpio.EscapedKey(c) != "":
 		return nil
 	case slices.Contains(strings.Split(c.Request.URL.RawQuery, "&"), "prefix="):
 		return nil
@@ -153,7 +154,7 @@ const modifyHint = `to set the key to the body, use PUT (curl -X PUT); POST chan
 	`for example {"increment":"5"}, {"append":"item"}, or {"swap":{"old":"a","new":"b"}}`
 
 // PostKV answers POST /kv/KEY: it changes a key by what it is.
-func (s *Server) PostKV(c *router.Context) error {
+func (s *Server) PostKV(c *gin.Context) error {
 	key, err := s.key(c)
 	if err != nil {
 		return httpio.BadRequest(err, modifyHint)
@@ -260,7 +261,7 @@ func (w *swapJSON) read(key string) (*kv.Put, kv.Compare, error) {
 }
 
 // Compact answers POST /compact: it forgets history.
-func (s *Server) Compact(c *router.Context) error {
+func (s *Server) Compact(c *gin.Context) error {
 	const hint = `for example {"revision": "42"}`
 	var ask struct {
 		Revision *paxos.Number `json:"revision"`

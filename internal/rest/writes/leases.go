@@ -9,9 +9,10 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -63,7 +64,7 @@ func (t ttlJSON) read() (paxos.LogTime, error) {
 }
 
 // PostLease answers POST /lease: it grants a lease.
-func (s *Server) PostLease(c *router.Context) error {
+func (s *Server) PostLease(c *gin.Context) error {
 	const hint = `for example {"ttl":"30s"}`
 	var ask struct {
 		ttlJSON
@@ -83,7 +84,7 @@ func (s *Server) PostLease(c *router.Context) error {
 }
 
 // PostKeepAlive answers POST /lease/ID/keepalive.
-func (s *Server) PostKeepAlive(c *router.Context) error {
+func (s *Server) PostKeepAlive(c *gin.Context) error {
 	id, err := httpio.LeaseID(c)
 	if err != nil {
 		return err
@@ -92,7 +93,7 @@ func (s *Server) PostKeepAlive(c *router.Context) error {
 }
 
 // DeleteLease answers DELETE /lease/ID.
-func (s *Server) DeleteLease(c *router.Context) error {
+func (s *Server) DeleteLease(c *gin.Context) error {
 	id, err := httpio.LeaseID(c)
 	if err != nil {
 		return err
@@ -100,7 +101,7 @@ func (s *Server) DeleteLease(c *router.Context) error {
 	return s.lease(c, kv.Revoke{ID: id}, "")
 }
 
-func (s *Server) lease(c *router.Context, command any, hint string) error {
+func (s *Server) lease(c *gin.Context, command any, hint string) error {
 	call, err := s.unconditional(c, hint)
 	if err != nil {
 		return err
@@ -117,7 +118,7 @@ func (s *Server) lease(c *router.Context, command any, hint string) error {
 // PostQueue answers POST /lock/NAME and /election/NAME: it takes a place and waits until that holds. If it
 // does not in time, it leaves the queue, unless ?queue says to stay.
 func (s *Server) PostQueue(q kv.Queue) httpio.Handler {
-	return func(c *router.Context) error {
+	return func(c *gin.Context) error {
 		name, err := httpio.QueueName(c)
 		if err != nil {
 			return err
@@ -145,12 +146,12 @@ func (s *Server) PostQueue(q kv.Queue) httpio.Handler {
 	}
 }
 
-func (s *Server) replyPlaced(c *router.Context, status int, done store.PlaceResult) error {
+func (s *Server) replyPlaced(c *gin.Context, status int, done store.PlaceResult) error {
 	return httpio.Reply(c, status, client.Placed{Place: httpio.ShownPlace(done.Place),
 		Revision: paxos.Number(done.Revision), Command: s.command(done.Command)})
 }
 
-func (s *Server) readAcquire(c *router.Context, q kv.Queue, name string) (ask store.Acquire, err error) {
+func (s *Server) readAcquire(c *gin.Context, q kv.Queue, name string) (ask store.Acquire, err error) {
 	b, err := httpio.ReadBody(c, s.JSONBytes())
 	if err != nil {
 		return ask, err
@@ -175,7 +176,7 @@ func (s *Server) readAcquire(c *router.Context, q kv.Queue, name string) (ask st
 }
 
 // place reads which place a request names, and what every write has.
-func (s *Server) place(c *router.Context) (name string, token kv.Revision, call store.Call, err error) {
+func (s *Server) place(c *gin.Context) (name string, token kv.Revision, call store.Call, err error) {
 	if name, err = httpio.QueueName(c); err != nil {
 		return name, 0, call, err
 	}
@@ -188,7 +189,7 @@ func (s *Server) place(c *router.Context) (name string, token kv.Revision, call 
 
 // DeleteQueue answers DELETE /lock/NAME and /election/NAME: it takes a place out of the queue.
 func (s *Server) DeleteQueue(q kv.Queue) httpio.Handler {
-	return func(c *router.Context) error {
+	return func(c *gin.Context) error {
 		name, token, call, err := s.place(c)
 		if err != nil {
 			return err
@@ -202,7 +203,7 @@ func (s *Server) DeleteQueue(q kv.Queue) httpio.Handler {
 }
 
 // PutElection answers PUT /election/NAME: it changes the value of the leader.
-func (s *Server) PutElection(c *router.Context) error {
+func (s *Server) PutElection(c *gin.Context) error {
 	name, token, call, err := s.place(c)
 	if err != nil {
 		return err

@@ -11,10 +11,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/jsonlines"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -128,7 +129,7 @@ func (s *Server) forgetOnce(by store.Caller) func() {
 
 // postList takes a list of commands, submits all of it at once, and answers when all of it is settled.
 // If one command is wrong in itself, so that it would be next time, nothing is submitted.
-func (s *Server) postList(c *router.Context, b []byte, call store.Call) error {
+func (s *Server) postList(c *gin.Context, b []byte, call store.Call) error {
 	commands, err := s.readList(b)
 	if err == nil {
 		err = unnamed(c)
@@ -183,7 +184,7 @@ func (s *Server) readList(b []byte) ([]*pendingCommand, error) {
 }
 
 // unnamed refuses headers that are about one command.
-func unnamed(c *router.Context) error {
+func unnamed(c *gin.Context) error {
 	return httpio.Unconditional(c, append([]string{"Idempotency-Key"}, httpio.ConditionHeaders...)...)
 }
 

@@ -12,9 +12,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/internal/jsonlines"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 )
@@ -24,14 +25,14 @@ const ndjson = "application/x-ndjson"
 // lineTimeout is how long the next line may take to come.
 const lineTimeout = 30 * time.Second
 
-func isNDJSON(c *router.Context) bool {
+func isNDJSON(c *gin.Context) bool {
 	kind, _, err := mime.ParseMediaType(c.Request.Header.Get("Content-Type"))
 	return err == nil && (kind == ndjson || kind == "application/ndjson")
 }
 
 // PostMany answers POST /kv: many commands, as a list or line by line; with ?import keys as a read gives
 // them, always line by line.
-func (s *Server) PostMany(c *router.Context) error {
+func (s *Server) PostMany(c *gin.Context) error {
 	timeout, err := s.ParseTimeout(c)
 	if err != nil {
 		return err
@@ -76,7 +77,7 @@ type ndjsonRequest struct {
 	gone     context.Context // nobody reads the answers any more
 }
 
-func (s *Server) postLines(c *router.Context, timeout time.Duration) error {
+func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
 	if err := unnamed(c); err != nil {
 		return httpio.BadRequest(err, "in lines, each command has its own: the field \"key\"")
 	}
@@ -84,7 +85,7 @@ func (s *Server) postLines(c *router.Context, timeout time.Duration) error {
 	if err != nil {
 		return httpio.BadRequest(err, "")
 	}
-	control := http.NewResponseController(c.Writer)
+	control := httpio.Controller(c)
 	if err := control.EnableFullDuplex(); err != nil {
 		return err
 	}
@@ -94,7 +95,7 @@ func (s *Server) postLines(c *router.Context, timeout time.Duration) error {
 	defer stop()
 	r := &ndjsonRequest{server: s, by: httpio.CallerOf(c), timeout: timeout, control: control, imported: imported,
 		forget:  s.forgetOnce(httpio.CallerOf(c)),
-		explain: c.Request.Pattern == "/kv",
+		explain: c.FullPath() == "/kv",
 		in: jsonlines.Reader{In: bufio.NewReaderSize(c.Request.Body, 16<<10), Most: int(s.JSONBytes()),
 			Noun: "command", Sized: c.Request.ContentLength >= 0},
 		answered: make(chan struct{}, 1), queue: make(chan pendingLine, store.MostOfOne), gone: gone}
@@ -233,7 +234,7 @@ func (r *ndjsonRequest) push(one pendingLine) {
 
 // ndjsonAnswers are answers that are written together.
 type ndjsonAnswers struct {
-	to     router.ResponseWriter
+	to     gin.ResponseWriter
 	b      []byte
 	failed bool // nobody reads them; it stays so
 }
@@ -248,7 +249,7 @@ func (a *ndjsonAnswers) flush() bool {
 }
 
 // write answers the lines in order, and reports false if nobody reads the answers.
-func (r *ndjsonRequest) write(w router.ResponseWriter) bool {
+func (r *ndjsonRequest) write(w gin.ResponseWriter) bool {
 	out := &ndjsonAnswers{to: w}
 	alarm := time.NewTimer(time.Hour)
 	defer alarm.Stop()

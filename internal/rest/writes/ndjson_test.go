@@ -7,15 +7,16 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/paxos"
 )
 
 // unreadable is a connection whose other side is gone.
-type unreadable struct{ router.ResponseWriter }
+type unreadable struct{ gin.ResponseWriter }
 
 func (unreadable) Write([]byte) (int, error) { return 0, errors.New("nobody reads") }
 func (unreadable) Flush()                    {}

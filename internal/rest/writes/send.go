@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -16,7 +17,7 @@ import (
 // PostSend answers POST /send: it takes a value and answers when that is chosen and applied; with
 // ?wait=none it answers at once, with what to ask for later. It takes many commands too, and opens
 // streams of them.
-func (s *Server) PostSend(c *router.Context) error {
+func (s *Server) PostSend(c *gin.Context) error {
 	if httpio.AsksStream(c) {
 		return s.streams.Open(c)
 	}
@@ -106,7 +107,7 @@ func ReadSend(e *httpio.Endpoint, header []string, b []byte) (ask SendJSON, err 
 
 // DeleteOutcomeOfKey answers DELETE /outcome/KEY: it makes sure that nothing is ever applied under the
 // key, unless it was.
-func (s *Server) DeleteOutcomeOfKey(c *router.Context) error {
+func (s *Server) DeleteOutcomeOfKey(c *gin.Context) error {
 	key, err := httpio.CommandKey(c)
 	if err != nil {
 		return err
@@ -115,15 +116,15 @@ func (s *Server) DeleteOutcomeOfKey(c *router.Context) error {
 }
 
 // DeleteOutcomeOfName does the same for a command's name.
-func (s *Server) DeleteOutcomeOfName(c *router.Context) error {
-	name, err := httpio.CommandName(c.Request.PathValue("key"), c.Request.PathValue("sequence"))
+func (s *Server) DeleteOutcomeOfName(c *gin.Context) error {
+	name, err := httpio.CommandName(c.Param("key"), c.Param("sequence"))
 	if err != nil {
 		return err
 	}
 	return s.burn(c, kv.Burn(name))
 }
 
-func (s *Server) burn(c *router.Context, command []byte) error {
+func (s *Server) burn(c *gin.Context, command []byte) error {
 	timeout, err := s.ParseTimeout(c)
 	if err != nil {
 		return err

@@ -3,10 +3,11 @@ package writes
 import (
 	"net/http"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/streams"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -77,7 +78,7 @@ func writeWritten(w httpio.ResponseWriter, out client.Written) {
 }
 
 // unconditional reads what a write has that is not about keys.
-func (s *Server) unconditional(c *router.Context, hint string) (store.Call, error) {
+func (s *Server) unconditional(c *gin.Context, hint string) (store.Call, error) {
 	if err := httpio.Unconditional(c, httpio.ConditionHeaders...); err != nil {
 		return store.Call{}, httpio.BadRequest(err, hint)
 	}

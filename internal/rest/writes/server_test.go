@@ -13,7 +13,6 @@ import (
 	"paxos/internal/http1"
 	"paxos/internal/logging"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
@@ -37,15 +36,15 @@ type answer struct {
 
 // ask makes a request over HTTP; headers are name, value, name, value.
 func (s *Server) ask(method, path, body string, headers ...string) answer {
-	mux := router.New()
+	engine := httpio.NewEngine()
 	for route, h := range map[string]httpio.Handler{
 		"POST /kv": s.PostMany, "POST /kv/*key": s.PostKV, "PUT /kv/*key": s.PutKV, "DELETE /kv/*key": s.DeleteKV,
 		"POST /send": s.PostSend, "POST /txn": s.PostTxn,
 	} {
 		method, path, _ := strings.Cut(route, " ")
-		mux.Handle(method, path, httpio.Handle(h))
+		engine.Handle(method, path, httpio.Handle(h))
 	}
-	server := httptest.NewServer(mux)
+	server := httptest.NewServer(engine)
 	defer server.Close()
 	r, err := http.NewRequest(method, server.URL+path, strings.NewReader(body))
 	if err != nil {

@@ -3,9 +3,10 @@ package writes
 import (
 	"net/http"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -14,7 +15,7 @@ const txnHint = `for example {"if":[{"key":"a","version":"0"}],"then":[{"put":{"
 
 // PostTxn answers POST /txn: it executes a transaction. What is wrong with one is said with the place
 // where it is wrong.
-func (s *Server) PostTxn(c *router.Context) error {
+func (s *Server) PostTxn(c *gin.Context) error {
 	b, err := httpio.ReadBody(c, s.JSONBytes())
 	if err != nil {
 		return err

@@ -5,16 +5,17 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/gin-gonic/gin"
+
 	"paxos/client"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/router"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
 // changeUsers answers a change of users and roles.
-func (s *Server) changeUsers(c *router.Context, command any) error {
+func (s *Server) changeUsers(c *gin.Context, command any) error {
 	call, err := s.unconditional(c, "")
 	if err != nil {
 		return err
@@ -32,15 +33,15 @@ func (s *Server) changeUsers(c *router.Context, command any) error {
 }
 
 // EnableUsers answers POST /auth/enable.
-func (s *Server) EnableUsers(c *router.Context) error { return s.changeUsers(c, store.EnableUsers()) }
+func (s *Server) EnableUsers(c *gin.Context) error { return s.changeUsers(c, store.EnableUsers()) }
 
 // DisableUsers answers POST /auth/disable.
-func (s *Server) DisableUsers(c *router.Context) error { return s.changeUsers(c, kv.DisableUsers{}) }
+func (s *Server) DisableUsers(c *gin.Context) error { return s.changeUsers(c, kv.DisableUsers{}) }
 
 const passwordHint = `for example {"password": "…"}, or {"no_password": true} for who has a certificate`
 
 // passwordHash reads a password, and gives what is kept of it.
-func passwordHash(c *router.Context) (string, error) {
+func passwordHash(c *gin.Context) (string, error) {
 	var ask struct {
 		Password   string `json:"password"`
 		NoPassword bool   `json:"no_password"`
@@ -58,7 +59,7 @@ func passwordHash(c *router.Context) (string, error) {
 }
 
 // setPassword answers a request that brings a user's password.
-func (s *Server) setPassword(c *router.Context, command func(name, hash string) any) error {
+func (s *Server) setPassword(c *gin.Context, command func(name, hash string) any) error {
 	name, err := httpio.UserName(c, "name")
 	if err != nil {
 		return err
@@ -80,18 +81,18 @@ func (s *Server) setPassword(c *router.Context, command func(name, hash string) 
 }
 
 // PutUser answers PUT /auth/users/NAME.
-func (s *Server) PutUser(c *router.Context) error {
+func (s *Server) PutUser(c *gin.Context) error {
 	return s.setPassword(c, func(name, hash string) any { return kv.AddUser{Name: name, Hash: hash} })
 }
 
 // PutPassword answers PUT /auth/users/NAME/password.
-func (s *Server) PutPassword(c *router.Context) error {
+func (s *Server) PutPassword(c *gin.Context) error {
 	return s.setPassword(c, func(name, hash string) any { return kv.ChangePassword{Name: name, Hash: hash} })
 }
 
 // named makes the handler of a change that needs a name alone.
 func (s *Server) named(command func(name string) any) httpio.Handler {
-	return func(c *router.Context) error {
+	return func(c *gin.Context) error {
 		name, err := httpio.UserName(c, "name")
 		if err != nil {
 			return err
@@ -101,22 +102,22 @@ func (s *Server) named(command func(name string) any) httpio.Handler {
 }
 
 // DeleteUser answers DELETE /auth/users/NAME.
-func (s *Server) DeleteUser(c *router.Context) error {
+func (s *Server) DeleteUser(c *gin.Context) error {
 	return s.named(func(name string) any { return kv.DeleteUser{Name: name} })(c)
 }
 
 // PutRole answers PUT /auth/roles/NAME.
-func (s *Server) PutRole(c *router.Context) error {
+func (s *Server) PutRole(c *gin.Context) error {
 	return s.named(func(name string) any { return kv.AddRole{Name: name} })(c)
 }
 
 // DeleteRole answers DELETE /auth/roles/NAME.
-func (s *Server) DeleteRole(c *router.Context) error {
+func (s *Server) DeleteRole(c *gin.Context) error {
 	return s.named(func(name string) any { return kv.DeleteRole{Name: name} })(c)
 }
 
 // ofUser makes the handler of a change of a user's roles.
-func (s *Server) ofUser(c *router.Context, command func(user, role string) any) error {
+func (s *Server) ofUser(c *gin.Context, command func(user, role string) any) error {
 	user, err := httpio.UserName(c, "name")
 	if err != nil {
 		return err
@@ -129,19 +130,19 @@ func (s *Server) ofUser(c *router.Context, command func(user, role string) any) 
 }
 
 // GrantRole answers PUT /auth/users/NAME/roles/ROLE.
-func (s *Server) GrantRole(c *router.Context) error {
+func (s *Server) GrantRole(c *gin.Context) error {
 	return s.ofUser(c, func(user, role string) any { return kv.GrantRole{User: user, Role: role} })
 }
 
 // RevokeRole answers DELETE /auth/users/NAME/roles/ROLE.
-func (s *Server) RevokeRole(c *router.Context) error {
+func (s *Server) RevokeRole(c *gin.Context) error {
 	return s.ofUser(c, func(user, role string) any { return kv.RevokeRole{User: user, Role: role} })
 }
 
 const permissionHint = `for example {"key": "config/", "prefix": true, "access": "read"}`
 
 // GrantPermission answers PUT /auth/roles/NAME/permissions.
-func (s *Server) GrantPermission(c *router.Context) error {
+func (s *Server) GrantPermission(c *gin.Context) error {
 	name, err := httpio.UserName(c, "name")
 	if err != nil {
 		return err
@@ -158,7 +159,7 @@ func (s *Server) GrantPermission(c *router.Context) error {
 }
 
 // RevokePermission answers DELETE /auth/roles/NAME/permissions.
-func (s *Server) RevokePermission(c *router.Context) error {
+func (s *Server) RevokePermission(c *gin.Context) error {
 	name, err := httpio.UserName(c, "name")
 	if err != nil {
 		return err
