@@ -51,15 +51,11 @@ func (r *router) metricOf(c *gin.Context) *metrics.Route {
 	return r.unrouted
 }
 
-// methods returns the methods of the routes that match an escaped path, in the order of registration.
-func (r *router) methods(path string) []string {
-	var methods []string
-	for _, route := range r.routes {
-		if matches(route.path, path) && !slices.Contains(methods, route.method) {
-			methods = append(methods, route.method)
-		}
-	}
-	return methods
+// has reports whether a route matches a method and an escaped path.
+func (r *router) has(method, path string) bool {
+	return slices.ContainsFunc(r.routes, func(route routeInfo) bool {
+		return route.method == method && matches(route.path, path)
+	})
 }
 
 // matches reports whether a path matches a pattern, in which :name stands for one segment that is not empty, and *name

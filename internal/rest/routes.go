@@ -149,6 +149,10 @@ func storeRoutes(g groups, w *writes.Server, reads *relay.Relay, getResponses ht
 	readRoutes(g, reads)
 	g.user.POST("/send", w.PostSend, "timeout", "wait")
 	g.user.GET("/get-responses", getResponses, "limit")
+	g.user.GET("/outcome/:key", reads.GetOutcomeOfKey, httpio.ReadParameters...)
+	g.user.GET("/outcome/:key/:sequence", reads.GetOutcomeOfName, httpio.ReadParameters...)
+	g.user.DELETE("/outcome/:key", w.DeleteOutcomeOfKey, "timeout")
+	g.user.DELETE("/outcome/:key/:sequence", w.DeleteOutcomeOfName, "timeout")
 
 	g.user.PUT("/kv/*key", w.PutKV, "lease", "keep_lease", "prev", "timeout")
 	g.user.DELETE("/kv/*key", w.DeleteKV, "prefix", "end", "all", "prev", "timeout")
@@ -156,11 +160,6 @@ func storeRoutes(g groups, w *writes.Server, reads *relay.Relay, getResponses ht
 	g.user.POST("/kv", w.PostMany, "import", "timeout")
 	g.user.POST("/txn", w.PostTxn, "timeout")
 	g.user.POST("/compact", w.Compact, "timeout")
-
-	g.user.GET("/outcome/:key", reads.GetOutcomeOfKey, httpio.ReadParameters...)
-	g.user.GET("/outcome/:key/:sequence", reads.GetOutcomeOfName, httpio.ReadParameters...)
-	g.user.DELETE("/outcome/:key", w.DeleteOutcomeOfKey, "timeout")
-	g.user.DELETE("/outcome/:key/:sequence", w.DeleteOutcomeOfName, "timeout")
 
 	g.user.POST("/lease", w.PostLease, "timeout")
 	g.user.POST("/lease/:id/keepalive", w.PostKeepAlive, "timeout")

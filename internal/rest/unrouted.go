@@ -35,12 +35,12 @@ func (s *Server) noRoute(c *gin.Context) error {
 		s.clientServiceHint(c.Request)+"it has "+strings.Join(slices.Compact(paths), " "))
 }
 
-// noMethod answers a request whose path has routes for other methods only.
+// noMethod answers a request whose path has routes for other methods only. Gin has listed them in Allow.
 func (s *Server) noMethod(c *gin.Context) error {
-	// Gin has set Allow, but in one order for all paths, and with methods too many where a literal segment competes
-	// with a parameter. Its value stays only for a path with an empty parameter, which gin alone matches.
-	if methods := s.router.methods(c.Request.URL.EscapedPath()); len(methods) > 0 {
-		c.Header("Allow", strings.Join(methods, ", "))
+	// Where a literal segment competes with a parameter, gin 1.12 backtracks into the routes of the previous method,
+	// and lists too many. Only the profiles have such routes.
+	if strings.HasPrefix(c.Request.URL.Path, "/debug/pprof/") {
+		c.Header("Allow", "GET, HEAD")
 	}
 	return httpio.NewProblem("wrong-method", http.StatusMethodNotAllowed,
 		fmt.Sprintf("%s takes no %s", c.Request.URL.Path, c.Request.Method),
@@ -57,7 +57,7 @@ var storeRouter = sync.OnceValue(func() *router {
 // clientServiceHint returns the beginning of a hint if client services have a route for a request that this node has
 // none for. Otherwise it returns "".
 func (s *Server) clientServiceHint(r *http.Request) string {
-	if s.Settings.Role == paxos.ClientRole || !slices.Contains(storeRouter().methods(r.URL.EscapedPath()), r.Method) {
+	if s.Settings.Role == paxos.ClientRole || !storeRouter().has(r.Method, r.URL.EscapedPath()) {
 		return ""
 	}
 	hint := fmt.Sprintf("this is a node of the role %s; client services take %s %s", s.Settings.Role, r.Method,
