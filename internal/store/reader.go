@@ -80,15 +80,15 @@ func (r *Reader) state(ctx context.Context, read Read) (*kv.View, Source, error)
 	return l.view, l.Source, err
 }
 
-// Key gives a key of such a state. Unlike a frozen state, of which later writes must
-// copy what they change, it costs them nothing.
+// Key returns one key of such a state. It does not freeze the state, so later writes need not copy what they change.
+// Like State, it returns the source also if the caller may not read the key.
 func (r *Reader) Key(ctx context.Context, read Read, key string) (KeyRead, Source, error) {
 	l, err := r.lookUp(ctx, read, []KeyRead{{Key: key}})
 	if err != nil {
 		return KeyRead{}, Source{}, err
 	}
 	if denied := l.Keys[0].Denied; denied != nil {
-		return KeyRead{}, Source{}, denied
+		return KeyRead{}, l.Source, denied
 	}
 	return l.Keys[0], l.Source, nil
 }

@@ -76,11 +76,11 @@ func (s *Server) key(c *gin.Context, key string, asJSON bool) error {
 // writeKey answers one key that was looked for.
 func writeKey(w httpio.ResponseWriter, k store.KeyRead, has *httpio.Preconditions, fresh client.Freshness,
 	asJSON bool) {
-	w.Header("Vary", "Accept")
 	if k.Denied != nil {
 		httpio.WriteProblem(w, httpio.Problem(k.Denied))
 		return
 	}
+	w.Header("Vary", "Accept")
 	if !k.Found {
 		httpio.WriteProblem(w, httpio.NewProblem("no-such-key", http.StatusNotFound,
 			fmt.Sprintf("there is no key %q", httpio.Clip(k.Key)), ""))
@@ -134,6 +134,9 @@ func (s *Server) FastGet(r *http1.Request, a *http1.Answer) bool {
 		return false
 	}
 	if err != nil {
+		if source.Learner != "" {
+			httpio.WriteSource(w, source)
+		}
 		httpio.WriteProblem(w, httpio.Problem(err))
 		return true
 	}
