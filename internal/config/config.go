@@ -72,7 +72,8 @@ type Settings struct {
 	RequestTimeout time.Duration
 	MaxConnections int
 
-	Tuning []string // what internal/tuning adapts
+	FastPath bool     // internal/http1 answers frequent requests before gin sees them
+	Tuning   []string // what internal/tuning adapts
 
 	LogLevel  string
 	LogFormat string
@@ -117,6 +118,8 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	set.IntVar(&s.MaxOperations, "max-operations", 1024, "operations in one transaction (1 to 16384); the same on all nodes")
 	set.DurationVar(&s.RequestTimeout, "request-timeout", 1500*time.Millisecond, "how long a request waits unless it says so itself (?timeout=)")
 	set.IntVar(&s.MaxConnections, "max-connections", 20000, "open HTTP connections; further ones wait to be accepted")
+	set.BoolVar(&s.FastPath, "fast-path", true,
+		"answer frequent reads and writes of keys without gin, for less CPU; false: gin answers every request")
 	set.StringSliceVar(&s.Tuning, "tuning", []string{"all"},
 		"what adapts a node to its load: all, none, or some of "+strings.Join(tuning.Names, ", "))
 	set.StringVar(&s.LogLevel, "log-level", "info", "debug, info, warn or error")

@@ -178,6 +178,9 @@ func (c *conn) secure() nextStep {
 
 // answerAll answers the complete requests in buf.
 func (c *conn) answerAll() nextStep {
+	if c.listener.opts.Route == nil {
+		return handOver
+	}
 	for c.start < c.end {
 		if complete, step := c.answerFirst(); !complete || step != readMore {
 			return step

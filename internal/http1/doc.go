@@ -4,8 +4,8 @@
 // anything else comes over to net/http, with the bytes that were read, and takes it
 // back with the next request of the subset.
 //
-// net/http and a router cost a client service more than the rest of a write. fasthttp
-// does not fit: it would replace the router, all handlers and the streams too, and it
+// net/http and gin cost a client service more than the rest of a write. fasthttp
+// does not fit: it would replace gin, all handlers and the streams too, and it
 // reads some requests more loosely.
 //
 // It never refuses a request: what is outside the subset is for net/http to judge, and

@@ -146,7 +146,7 @@ func PeerOf(c net.Conn) any {
 // ConnState must be the http.Server's ConnState: it tells when net/http waits for a
 // request.
 func (l *Listener) ConnState(c net.Conn, s http.ConnState) {
-	if s != http.StateIdle || l.opts.KeepHandedOver {
+	if s != http.StateIdle || l.opts.KeepHandedOver || l.opts.Route == nil {
 		return
 	}
 	if h, ok := c.(*handedConn); ok && h.remaining == 0 && h.pending == nil {

@@ -65,6 +65,17 @@ func TestAConnectionStaysWithNetHTTPIfToldSo(t *testing.T) {
 	s.asks(t, u, plainPut, "net/http", "PUT /hot/a%2Fb?timeout=1s | abc")
 }
 
+func TestListenerWithoutRouteLeavesEveryRequestToNetHTTP(t *testing.T) {
+	s := serveWith(t, newPipes(), func(o *Options, _ *http.Server) { o.Route = nil })
+	u := s.user(t)
+	for range 3 {
+		s.asks(t, u, plainPut, "net/http", "PUT /hot/a%2Fb?timeout=1s | abc")
+	}
+	if n := s.listener.HandedOver(); n != 1 {
+		t.Errorf("the connection was handed over %d times, want once", n)
+	}
+}
+
 // TestAHotRequestMayComeInPieces to a connection that net/http has.
 func TestAHotRequestMayComeInPieces(t *testing.T) {
 	s := serve(t)

@@ -11,8 +11,9 @@ import (
 
 // Options of a Listener.
 type Options struct {
-	// Route selects the handler of a request whose body has not come yet. Nil
-	// leaves the request to net/http.
+	// Route selects the handler of a request whose body has not come yet, or returns
+	// nil to leave the request to net/http. If Route itself is nil, no request is
+	// parsed here: each connection goes to net/http for good, after Secure.
 	Route func(*Request) Handler
 	// Secure, if not nil, gets each new connection with the first bytes that came,
 	// on the connection's own goroutine. It returns the connection to go on with,

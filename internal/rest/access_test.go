@@ -193,7 +193,9 @@ func cellOf(t *testing.T, c *tls.Config, r *http.Request) (cell, answer string) 
 }
 
 // TestWhoGetsWhat holds docs/access.md against the nodes.
-func TestWhoGetsWhat(t *testing.T) {
+func TestWhoGetsWhat(t *testing.T) { bothWaysAlone(t, testWhoGetsWhat) }
+
+func testWhoGetsWhat(t *testing.T) {
 	g := newGuardedCluster(t, "--pprof")
 	g.must(t, "POST /send", `{"value":"`+hidden+`"}`)
 	g.must(t, "PUT /kv/k-"+hidden, hidden, "Idempotency-Key", "roots")
@@ -235,6 +237,10 @@ func (g guardedCluster) try(t *testing.T, n *testNode, route routeKey, caller st
 	if authorization != "" {
 		r.Header.Set("Authorization", authorization)
 	}
+	if strings.HasPrefix(route.path, "/debug/pprof/") {
+		profiling.Lock()
+		defer profiling.Unlock()
+	}
 	cell, answer = cellOf(t, config, r)
 	if route.path == "/auth/disable" && cell == "yes" {
 		g.must(t, "POST /auth/enable", "")
@@ -244,6 +250,10 @@ func (g guardedCluster) try(t *testing.T, n *testNode, route routeKey, caller st
 }
 
 func TestWritesOfNobodyStayOutOfTheLog(t *testing.T) {
+	bothWaysAlone(t, testWritesOfNobodyStayOutOfTheLog)
+}
+
+func testWritesOfNobodyStayOutOfTheLog(t *testing.T) {
 	g := newGuardedCluster(t)
 	nobody := g.client.as(g.authority.Client())
 	for i := range 3 {
@@ -257,6 +267,10 @@ func TestWritesOfNobodyStayOutOfTheLog(t *testing.T) {
 
 // The certificate of this cluster's client service is an operator's too.
 func TestNobodyBorrowsTheCertificateOfAClientService(t *testing.T) {
+	bothWaysAlone(t, testNobodyBorrowsTheCertificateOfAClientService)
+}
+
+func testNobodyBorrowsTheCertificateOfAClientService(t *testing.T) {
 	g := newGuardedCluster(t)
 	for _, path := range []string{"/kv/k", "/kv?prefix", "/watch?prefix"} {
 		r, b := g.client.as(g.authority.Client()).call(t, http.MethodGet, path, nil)
@@ -265,6 +279,10 @@ func TestNobodyBorrowsTheCertificateOfAClientService(t *testing.T) {
 }
 
 func TestALearnerLimitsWrongPasswords(t *testing.T) {
+	bothWaysAlone(t, testALearnerLimitsWrongPasswords)
+}
+
+func testALearnerLimitsWrongPasswords(t *testing.T) {
 	g := newGuardedCluster(t)
 	guesser := g.learner.as(g.authority.Client())
 	testutil.Until(t, "a guess is not checked", func() bool {
@@ -279,6 +297,10 @@ func TestALearnerLimitsWrongPasswords(t *testing.T) {
 }
 
 func TestAListDropsALoginThatHasEnded(t *testing.T) {
+	bothWaysAlone(t, testAListDropsALoginThatHasEnded)
+}
+
+func testAListDropsALoginThatHasEnded(t *testing.T) {
 	g := newGuardedCluster(t)
 	const list = `{"commands":[{"value":"x"}]}`
 	g.must(t, "POST /kv", list)

@@ -61,7 +61,9 @@ func wantAudit(t *testing.T, file string, n *testNode, want ...string) {
 	}
 }
 
-func TestTheAuditLogSaysWhoDidWhat(t *testing.T) {
+func TestTheAuditLogSaysWhoDidWhat(t *testing.T) { bothWaysAlone(t, testTheAuditLogSaysWhoDidWhat) }
+
+func testTheAuditLogSaysWhoDidWhat(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "audit")
 	g := newGuardedCluster(t, "--audit-log", file)
 	service := g.client.as(g.authority.Client())

@@ -81,6 +81,10 @@ func badBodies(m paxos.Message) map[string]string {
 }
 
 func TestBadJSONIsRefusedAtEveryMessageEndpoint(t *testing.T) {
+	bothWaysInTurn(t, testBadJSONIsRefusedAtEveryMessageEndpoint)
+}
+
+func testBadJSONIsRefusedAtEveryMessageEndpoint(t *testing.T) {
 	w := newTestCluster(t)
 	before, tried := runtime.NumGoroutine(), 0
 	for _, n := range w.all() {
@@ -98,6 +102,10 @@ func TestBadJSONIsRefusedAtEveryMessageEndpoint(t *testing.T) {
 }
 
 func TestBadBinaryFormsAreRefusedAtEveryMessageEndpoint(t *testing.T) {
+	bothWays(t, testBadBinaryFormsAreRefusedAtEveryMessageEndpoint)
+}
+
+func testBadBinaryFormsAreRefusedAtEveryMessageEndpoint(t *testing.T) {
 	w := newTestCluster(t)
 	for _, n := range w.all() {
 		for _, kind := range taken[roleOf(n.id)] {
@@ -120,7 +128,9 @@ func TestBadBinaryFormsAreRefusedAtEveryMessageEndpoint(t *testing.T) {
 	}
 }
 
-func TestMessagesForOthersAreRefused(t *testing.T) {
+func TestMessagesForOthersAreRefused(t *testing.T) { bothWays(t, testMessagesForOthersAreRefused) }
+
+func testMessagesForOthersAreRefused(t *testing.T) {
 	w := newTestCluster(t)
 	for _, n := range w.all() {
 		for _, kind := range taken[roleOf(n.id)] {
@@ -159,6 +169,10 @@ func TestMessagesForOthersAreRefused(t *testing.T) {
 }
 
 func TestEveryEndpointRefusesWhatItDoesNotKnow(t *testing.T) {
+	bothWays(t, testEveryEndpointRefusesWhatItDoesNotKnow)
+}
+
+func testEveryEndpointRefusesWhatItDoesNotKnow(t *testing.T) {
 	w := newTestCluster(t)
 	for _, n := range w.all() {
 		paths := map[string]bool{}
@@ -195,7 +209,9 @@ func TestEveryEndpointRefusesWhatItDoesNotKnow(t *testing.T) {
 	}
 }
 
-func TestBodiesOverTheLimitAreRefused(t *testing.T) {
+func TestBodiesOverTheLimitAreRefused(t *testing.T) { bothWays(t, testBodiesOverTheLimitAreRefused) }
+
+func testBodiesOverTheLimitAreRefused(t *testing.T) {
 	w := newTestCluster(t)
 	for _, c := range []struct {
 		n     *testNode

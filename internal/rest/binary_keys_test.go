@@ -20,6 +20,10 @@ import (
 const binaryKey, shownBinary, replaced = "b\xff", `"key_base64":"Yv8="`, `\ufffd`
 
 func TestAClusterOfVersion1TakesNoBinaryKey(t *testing.T) {
+	bothWays(t, testAClusterOfVersion1TakesNoBinaryKey)
+}
+
+func testAClusterOfVersion1TakesNoBinaryKey(t *testing.T) {
 	w := newTestCluster(t, "--request-timeout=10s")
 	take(t, w.client.address,
 		step{"", "PUT /kv/b%FF", "1", 400, "needs a cluster of version 2", ""},
@@ -38,41 +42,42 @@ func goClient(t *testing.T, w *testCluster) *client.Client {
 	return c
 }
 
-func TestBinaryKeysAreShownInBase64(t *testing.T) {
+func TestBinaryKeysAreShownInBase64(t *testing.T) { bothWays(t, testBinaryKeysAreShownInBase64) }
+
+func testBinaryKeysAreShownInBase64(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "audit.log")
 	w := newTestCluster(t, "--request-timeout=10s", "--audit-log", log)
 	w.raise(t)
 	const k, lease = shownBinary, "00000000000000a1"
-	for _, address := range []string{w.client.address, inBothWays(t, w.client).plain.Listener.Addr().String()} {
-		take(t, address,
-			step{"", "POST /lease", `{"ttl":"1h","lease":"` + lease + `"}`, 200, "", ""},
-			step{"", "PUT /kv/b%FF", "1", 200, `"key":{` + k, replaced},
-			step{"", "POST /kv/b%FF Key: " + address, `{"increment":"1"}`, 200, k + `,"value":`, replaced},
-			step{"", "GET /outcome/" + address, "", 200, k, replaced},
-			step{"", "PUT /kv/b%FF?prev&lease=" + lease, "3", 200, `"prev":[{` + k, replaced},
-			step{"", "PUT /kv/b?lease=" + lease, `"key":"x",` + k, 200, `"key":{"key":"b"`, ""},
-			step{"", "GET /lease/" + lease, "", 200, `"keys":["b"],"keys_base64":["Yv8="]`, replaced},
-			step{"", `PUT /kv/b%FF If-Match: "1"`, "4", 412, `"current":{` + k, replaced},
-			step{"", "GET /kv/b%FF", "", 200, "3", ""},
-			step{"", "GET /read?key=b%FF", "", 200, "{" + k, replaced},
-			step{"", "GET /kv/b?prefix", "", 200, `{"key":"b","value":"\"key\":\"x\",`, replaced},
-			step{"", "GET /kv/b%FE?end=b%FF%00", "", 200, `"keys":[{` + k, replaced},
-			step{"", "POST /txn",
-				`{"if":[{` + k + `,"value":"3"}],"then":[{"range":{"key":"b0","end_base64":"/w=="}}]}`,
-				200, `"keys":[{` + k, replaced},
-			step{"", "POST /txn", `{"then":[{"delete":{` + k + `,"prefix":true,"prev":true}}]}`, 200, k, replaced},
-			step{"", "POST /txn", `{"then":[{"put":{"key":"a",` + k + `,"value":""}}]}`, 400, "exclude each other", ""},
-			step{"", "POST /txn", `{"then":[{"put":{"key_base64":"?","value":""}}]}`, 400, "not base64", ""},
-			step{"", "POST /txn", `{"then":[{"delete":{"key_base64":"","prefix":true}}]}`, 400, "is missing", ""},
-			step{"", "POST /kv?import", "{" + k + `,"value":"5"}` + "\n", 200, k, replaced},
-			step{"", "DELETE /kv/b%FF?prev", "", 200, `"prev":[{` + k, replaced},
-			step{"", "DELETE /lease/" + lease, "", 200, "", ""},
-			step{"", "PUT /auth/roles/r", "", 200, "", ""},
-			step{"", "PUT /auth/roles/r/permissions", "{" + k + `,"end_base64":"/w==","access":"read"}`, 200, "", ""},
-			step{"", "GET /auth/roles/r", "", 200, "[{" + k + `,"end_base64":"/w==","access"`, replaced},
-			step{"", "DELETE /auth/roles/r/permissions?key=b%FF&end=%FF", "", 200, "", ""},
-			step{"", "DELETE /auth/roles/r", "", 200, "", ""})
-	}
+	address := w.client.address
+	take(t, address,
+		step{"", "POST /lease", `{"ttl":"1h","lease":"` + lease + `"}`, 200, "", ""},
+		step{"", "PUT /kv/b%FF", "1", 200, `"key":{` + k, replaced},
+		step{"", "POST /kv/b%FF Key: " + address, `{"increment":"1"}`, 200, k + `,"value":`, replaced},
+		step{"", "GET /outcome/" + address, "", 200, k, replaced},
+		step{"", "PUT /kv/b%FF?prev&lease=" + lease, "3", 200, `"prev":[{` + k, replaced},
+		step{"", "PUT /kv/b?lease=" + lease, `"key":"x",` + k, 200, `"key":{"key":"b"`, ""},
+		step{"", "GET /lease/" + lease, "", 200, `"keys":["b"],"keys_base64":["Yv8="]`, replaced},
+		step{"", `PUT /kv/b%FF If-Match: "1"`, "4", 412, `"current":{` + k, replaced},
+		step{"", "GET /kv/b%FF", "", 200, "3", ""},
+		step{"", "GET /read?key=b%FF", "", 200, "{" + k, replaced},
+		step{"", "GET /kv/b?prefix", "", 200, `{"key":"b","value":"\"key\":\"x\",`, replaced},
+		step{"", "GET /kv/b%FE?end=b%FF%00", "", 200, `"keys":[{` + k, replaced},
+		step{"", "POST /txn",
+			`{"if":[{` + k + `,"value":"3"}],"then":[{"range":{"key":"b0","end_base64":"/w=="}}]}`,
+			200, `"keys":[{` + k, replaced},
+		step{"", "POST /txn", `{"then":[{"delete":{` + k + `,"prefix":true,"prev":true}}]}`, 200, k, replaced},
+		step{"", "POST /txn", `{"then":[{"put":{"key":"a",` + k + `,"value":""}}]}`, 400, "exclude each other", ""},
+		step{"", "POST /txn", `{"then":[{"put":{"key_base64":"?","value":""}}]}`, 400, "not base64", ""},
+		step{"", "POST /txn", `{"then":[{"delete":{"key_base64":"","prefix":true}}]}`, 400, "is missing", ""},
+		step{"", "POST /kv?import", "{" + k + `,"value":"5"}` + "\n", 200, k, replaced},
+		step{"", "DELETE /kv/b%FF?prev", "", 200, `"prev":[{` + k, replaced},
+		step{"", "DELETE /lease/" + lease, "", 200, "", ""},
+		step{"", "PUT /auth/roles/r", "", 200, "", ""},
+		step{"", "PUT /auth/roles/r/permissions", "{" + k + `,"end_base64":"/w==","access":"read"}`, 200, "", ""},
+		step{"", "GET /auth/roles/r", "", 200, "[{" + k + `,"end_base64":"/w==","access"`, replaced},
+		step{"", "DELETE /auth/roles/r/permissions?key=b%FF&end=%FF", "", 200, "", ""},
+		step{"", "DELETE /auth/roles/r", "", 200, "", ""})
 	testutil.Until(t, "the audit log has the keys", func() bool {
 		text, err := os.ReadFile(log)
 		testutil.Must(t, err)
@@ -85,6 +90,10 @@ func TestBinaryKeysAreShownInBase64(t *testing.T) {
 }
 
 func TestTheGoClientKeepsTheBytesOfKeys(t *testing.T) {
+	bothWays(t, testTheGoClientKeepsTheBytesOfKeys)
+}
+
+func testTheGoClientKeepsTheBytesOfKeys(t *testing.T) {
 	w := newTestCluster(t, "--request-timeout=10s")
 	w.raise(t)
 	c, ctx := goClient(t, w), t.Context()
@@ -134,7 +143,9 @@ func TestTheGoClientKeepsTheBytesOfKeys(t *testing.T) {
 	}
 }
 
-func TestWatchesKeepTheBytesOfKeys(t *testing.T) {
+func TestWatchesKeepTheBytesOfKeys(t *testing.T) { bothWays(t, testWatchesKeepTheBytesOfKeys) }
+
+func testWatchesKeepTheBytesOfKeys(t *testing.T) {
 	w := newTestCluster(t, "--request-timeout=10s")
 	w.raise(t)
 	c := goClient(t, w)

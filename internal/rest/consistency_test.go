@@ -19,7 +19,9 @@ import (
 
 // TestAReadIsAsFreshAsItSays: without a quorum a linearizable read is refused,
 // and whoever wants less gets it, labelled.
-func TestAReadIsAsFreshAsItSays(t *testing.T) {
+func TestAReadIsAsFreshAsItSays(t *testing.T) { bothWays(t, testAReadIsAsFreshAsItSays) }
+
+func testAReadIsAsFreshAsItSays(t *testing.T) {
 	w := newTestCluster(t)
 	written := w.put(t, "k", "x")
 	// How old a state is, a learner knows once it has asked the acceptors.
@@ -61,6 +63,10 @@ func TestAReadIsAsFreshAsItSays(t *testing.T) {
 }
 
 func TestASnapshotIsFollowedByItsDigest(t *testing.T) {
+	bothWays(t, testASnapshotIsFollowedByItsDigest)
+}
+
+func testASnapshotIsFollowedByItsDigest(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "k", strings.Repeat("x", 1<<20))
 	r, err := web.Get("http://" + w.learner.address + "/snapshot")
@@ -83,7 +89,9 @@ func TestASnapshotIsFollowedByItsDigest(t *testing.T) {
 
 // TestTheGoClientTakesASnapshot of all that was acknowledged, and notices one that is not
 // whole.
-func TestTheGoClientTakesASnapshot(t *testing.T) {
+func TestTheGoClientTakesASnapshot(t *testing.T) { bothWays(t, testTheGoClientTakesASnapshot) }
+
+func testTheGoClientTakesASnapshot(t *testing.T) {
 	w := newTestCluster(t)
 	c, err := client.New([]string{w.client.address})
 	testutil.Must(t, err)

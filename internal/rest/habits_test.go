@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -204,12 +205,11 @@ var habits = []habit{
 	{"a name of this machine", headerLines("Host: client1:6000"), asEver},
 }
 
-var counter int
+var counter atomic.Int64
 
 // text is the request as bytes.
 func (e example) text(method, address string, headers []string) string {
-	counter++
-	b := fmt.Sprintf("%s %s HTTP/1.1\r\n", method, strings.Replace(e.path, "#", fmt.Sprint(counter), 1))
+	b := fmt.Sprintf("%s %s HTTP/1.1\r\n", method, strings.Replace(e.path, "#", fmt.Sprint(counter.Add(1)), 1))
 	if !slices.ContainsFunc(headers, func(h string) bool { return strings.HasPrefix(h, "Host:") }) {
 		b += "Host: " + address + "\r\n"
 	}
@@ -275,27 +275,22 @@ func everyRoute(t *testing.T, w *testCluster, try func(n *testNode, method, path
 	}
 }
 
-// TestEveryRouteHasGoodHabits: what RFC 9110 wants of a server, at each route of
-// each role, over the fast listener and over net/http alone.
-func TestEveryRouteHasGoodHabits(t *testing.T) {
+// TestEveryRouteHasGoodHabits checks what RFC 9110 requires of a server, at each route of each role.
+func TestEveryRouteHasGoodHabits(t *testing.T) { bothWaysAlone(t, testEveryRouteHasGoodHabits) }
+
+func testEveryRouteHasGoodHabits(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
-	ways := map[*testNode]*bothWays{}
-	for _, n := range w.all() {
-		ways[n] = inBothWays(t, n)
-	}
 	everyRoute(t, w, func(n *testNode, method, path string, e example) {
 		for _, h := range habits {
 			want := h.want(method, e)
-			for _, address := range []string{n.address, ways[n].plain.Listener.Addr().String()} {
-				r, b := answerOf(t, address, method, e.text(method, address, h.headers(address)))
-				what := fmt.Sprintf("%s %s at %s with %s", method, path, n.id, h.name)
-				switch {
-				case want == 0 && r.StatusCode >= 500, want != 0 && r.StatusCode != want:
-					t.Errorf("%s: %d, want %d: %s", what, r.StatusCode, want, b)
-				case method == http.MethodHead && len(b) > 0:
-					t.Errorf("%s: a body of %d bytes", what, len(b))
-				}
+			r, b := answerOf(t, n.address, method, e.text(method, n.address, h.headers(n.address)))
+			what := fmt.Sprintf("%s %s at %s with %s", method, path, n.id, h.name)
+			switch {
+			case want == 0 && r.StatusCode >= 500, want != 0 && r.StatusCode != want:
+				t.Errorf("%s: %d, want %d: %s", what, r.StatusCode, want, b)
+			case method == http.MethodHead && len(b) > 0:
+				t.Errorf("%s: a body of %d bytes", what, len(b))
 			}
 		}
 	})
@@ -304,6 +299,10 @@ func TestEveryRouteHasGoodHabits(t *testing.T) {
 // TestEveryRouteAnswersWhoSendsTooMuch, and looks for an answer only then, as
 // Python does; who waits to be told to continue need not send it.
 func TestEveryRouteAnswersWhoSendsTooMuch(t *testing.T) {
+	bothWaysAlone(t, testEveryRouteAnswersWhoSendsTooMuch)
+}
+
+func testEveryRouteAnswersWhoSendsTooMuch(t *testing.T) {
 	w := newTestCluster(t, "--max-value-bytes", "1000")
 	w.put(t, "k", "x")
 	large := bytes.Repeat([]byte(" "), httpio.MessageBytes+1<<20)
@@ -332,6 +331,10 @@ func TestEveryRouteAnswersWhoSendsTooMuch(t *testing.T) {
 
 // TestEveryRouteTellsWhoWaitsToContinue, if it wants the body (10.1.1).
 func TestEveryRouteTellsWhoWaitsToContinue(t *testing.T) {
+	bothWays(t, testEveryRouteTellsWhoWaitsToContinue)
+}
+
+func testEveryRouteTellsWhoWaitsToContinue(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
 	everyRoute(t, w, func(n *testNode, method, path string, e example) {

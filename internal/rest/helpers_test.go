@@ -42,6 +42,7 @@ import (
 const patience = 20 * time.Second
 
 func TestMain(m *testing.M) {
+	setParallelDefault()
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) { os.Exit(code) }))
 }
 
@@ -154,9 +155,8 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	address := l.Addr().String()
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	s := config.Flags(set, roleOf(id))
-	flags = append([]string{"--id", string(id), "--listen", address, "--gossip-listen", "127.0.0.1:0", "--acceptors",
-		"acceptor1", "--learners", "learner1",
-		"--tick", "10ms"}, flags...)
+	flags = slices.Concat([]string{"--id", string(id), "--listen", address, "--gossip-listen", "127.0.0.1:0",
+		"--acceptors", "acceptor1", "--learners", "learner1", "--tick", "10ms"}, wayFlags(t), flags)
 	if s.HasDisk() {
 		flags = append(flags, "--data", "/data")
 	}

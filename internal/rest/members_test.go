@@ -24,7 +24,9 @@ func (w *testCluster) members(t *testing.T) (m client.Membership) {
 	return m
 }
 
-func TestNoConfigurationIsTakenByHand(t *testing.T) {
+func TestNoConfigurationIsTakenByHand(t *testing.T) { bothWays(t, testNoConfigurationIsTakenByHand) }
+
+func testNoConfigurationIsTakenByHand(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
 	refused := func(n *testNode, path, body string) {
@@ -46,6 +48,10 @@ func TestNoConfigurationIsTakenByHand(t *testing.T) {
 }
 
 func TestAWrongChangeOfMembersIsRefusedWithItsCause(t *testing.T) {
+	bothWays(t, testAWrongChangeOfMembersIsRefusedWithItsCause)
+}
+
+func testAWrongChangeOfMembersIsRefusedWithItsCause(t *testing.T) {
 	w := newTestCluster(t)
 	w.raise(t)
 	testutil.Until(t, "the first configuration is in the log", func() bool {
@@ -81,7 +87,9 @@ func TestAWrongChangeOfMembersIsRefusedWithItsCause(t *testing.T) {
 	}
 }
 
-func TestAMemberIsNotPutAside(t *testing.T) {
+func TestAMemberIsNotPutAside(t *testing.T) { bothWays(t, testAMemberIsNotPutAside) }
+
+func testAMemberIsNotPutAside(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
 	join := `{"step":"join","cluster":"` + strings.Repeat("ab", 16) + `","store":"0000000000000001"}`
@@ -95,6 +103,10 @@ func TestAMemberIsNotPutAside(t *testing.T) {
 }
 
 func TestALearnerThatLagsCallsNoChangeDone(t *testing.T) {
+	bothWays(t, testALearnerThatLagsCallsNoChangeDone)
+}
+
+func testALearnerThatLagsCallsNoChangeDone(t *testing.T) {
 	w := newTestCluster(t)
 	w.raise(t)
 	testutil.Until(t, "the first configuration is in the log", func() bool { return w.members(t).Configuration.At > 0 })

@@ -105,7 +105,9 @@ var routeParameter = regexp.MustCompile(`[:*]([a-z]+)`)
 
 // TestTheDescriptionIsTheRoutes: whatever a node answers is described, for its
 // role, with its parameters; and whatever is described is answered.
-func TestTheDescriptionIsTheRoutes(t *testing.T) {
+func TestTheDescriptionIsTheRoutes(t *testing.T) { bothWays(t, testTheDescriptionIsTheRoutes) }
+
+func testTheDescriptionIsTheRoutes(t *testing.T) {
 	all, operations := described(t)
 	if all["openapi"] != "3.1.0" {
 		t.Errorf("it is of version %v", all["openapi"])

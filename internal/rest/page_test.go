@@ -17,7 +17,9 @@ import (
 const browser = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
 
 // TestBrowsersGetAPage at every role, and nobody else does.
-func TestBrowsersGetAPage(t *testing.T) {
+func TestBrowsersGetAPage(t *testing.T) { bothWays(t, testBrowsersGetAPage) }
+
+func testBrowsersGetAPage(t *testing.T) {
 	w := newTestCluster(t)
 	for _, n := range w.all() {
 		r, b := n.call(t, http.MethodGet, "/", nil, "Accept", browser)
@@ -50,7 +52,9 @@ func TestBrowsersGetAPage(t *testing.T) {
 }
 
 // TestThePageEscapesWhatNodesSay.
-func TestThePageEscapesWhatNodesSay(t *testing.T) {
+func TestThePageEscapesWhatNodesSay(t *testing.T) { bothWays(t, testThePageEscapesWhatNodesSay) }
+
+func testThePageEscapesWhatNodesSay(t *testing.T) {
 	const planted = `<script>alert("x")</script>`
 	other := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		_ = json.NewEncoder(w).Encode(client.Health{Status: "waiting", Why: planted, Version: planted})

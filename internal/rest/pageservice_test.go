@@ -54,6 +54,10 @@ func TestThePageSaysWhetherWritesAndReadsWork(t *testing.T) {
 
 // TestThePageBeginsWithWhetherTheClusterWorks, at a node that has met the others.
 func TestThePageBeginsWithWhetherTheClusterWorks(t *testing.T) {
+	bothWays(t, testThePageBeginsWithWhetherTheClusterWorks)
+}
+
+func testThePageBeginsWithWhetherTheClusterWorks(t *testing.T) {
 	w := newTestCluster(t)
 	for _, n := range w.all() {
 		_, err := w.client.server.parts.Gossip.Join([]string{n.server.parts.Gossip.Address()})

@@ -25,6 +25,10 @@ func decode[T any](t testing.TB, status int, b []byte, want int) (v T) {
 }
 
 func TestAValueGoesInAtAClientAndComesOutEverywhere(t *testing.T) {
+	bothWays(t, testAValueGoesInAtAClientAndComesOutEverywhere)
+}
+
+func testAValueGoesInAtAClientAndComesOutEverywhere(t *testing.T) {
 	w := newTestCluster(t)
 	for i, value := range []string{"teste123", "", "<&> ção 中 \u2028", strings.Repeat("x", 1<<20)} {
 		body, err := json.Marshal(map[string]string{"value": value})
@@ -57,7 +61,9 @@ func TestAValueGoesInAtAClientAndComesOutEverywhere(t *testing.T) {
 	}
 }
 
-func TestAKeyTakesEffectOnce(t *testing.T) {
+func TestAKeyTakesEffectOnce(t *testing.T) { bothWays(t, testAKeyTakesEffectOnce) }
+
+func testAKeyTakesEffectOnce(t *testing.T) {
 	w := newTestCluster(t)
 	send := func(value, key string, want int) []byte {
 		r, b := w.client.call(t, http.MethodPost, "/send", []byte(`{"value":"`+value+`"}`), "Idempotency-Key", key)
@@ -101,6 +107,10 @@ func TestAKeyTakesEffectOnce(t *testing.T) {
 }
 
 func TestASendThatDoesNotWaitSaysWhereToAsk(t *testing.T) {
+	bothWays(t, testASendThatDoesNotWaitSaysWhereToAsk)
+}
+
+func testASendThatDoesNotWaitSaysWhereToAsk(t *testing.T) {
 	w := newTestCluster(t)
 	status, b := w.client.post(t, "/send?wait=none", `{"value":"x"}`)
 	sent := decode[client.Sent](t, status, b, http.StatusAccepted)
@@ -115,6 +125,10 @@ func TestASendThatDoesNotWaitSaysWhereToAsk(t *testing.T) {
 }
 
 func TestAProposerThatDoesNotLeadSaysWhoDoes(t *testing.T) {
+	bothWays(t, testAProposerThatDoesNotLeadSaysWhoDoes)
+}
+
+func testAProposerThatDoesNotLeadSaysWhoDoes(t *testing.T) {
 	w := newTestCluster(t)
 	other := start(t, w.book, "proposer2")
 	testutil.Must(t, other.loop.Submit(context.Background(),
@@ -147,6 +161,10 @@ func TestAProposerThatDoesNotLeadSaysWhoDoes(t *testing.T) {
 }
 
 func TestWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
+	bothWays(t, testWithoutAcceptorsASendFailsAndSaysSo)
+}
+
+func testWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
 	w := newTestCluster(t)
 	w.acceptor.stop()
 	testutil.Until(t, "the leader has noticed", func() bool {
@@ -185,6 +203,10 @@ func TestWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
 }
 
 func TestEventsComeInEachFormAndAreFollowed(t *testing.T) {
+	bothWays(t, testEventsComeInEachFormAndAreFollowed)
+}
+
+func testEventsComeInEachFormAndAreFollowed(t *testing.T) {
 	w := newTestCluster(t)
 	type logs struct {
 		Events     []client.Event
@@ -234,7 +256,9 @@ func TestEventsComeInEachFormAndAreFollowed(t *testing.T) {
 	}
 }
 
-func TestEveryNodeTellsWhoItIs(t *testing.T) {
+func TestEveryNodeTellsWhoItIs(t *testing.T) { bothWays(t, testEveryNodeTellsWhoItIs) }
+
+func testEveryNodeTellsWhoItIs(t *testing.T) {
 	w := newTestCluster(t)
 	for _, n := range w.all() {
 		var h client.Health

@@ -12,6 +12,10 @@ import (
 // TestALockAskedForAgainIsHeldNowOrLost: under one Idempotency-Key the first answer
 // comes again, but nobody is told that he holds what another holds by now.
 func TestALockAskedForAgainIsHeldNowOrLost(t *testing.T) {
+	bothWays(t, testALockAskedForAgainIsHeldNowOrLost)
+}
+
+func testALockAskedForAgainIsHeldNowOrLost(t *testing.T) {
 	w := newTestCluster(t)
 	for _, root := range []string{"/lock/", "/election/"} {
 		ask := func() (*http.Response, []byte) {
@@ -48,7 +52,9 @@ func TestALockAskedForAgainIsHeldNowOrLost(t *testing.T) {
 
 // TestAQueueKeepsTheOrderOfArrival: whatever the ids of the leases are, and they are
 // the keys under which the places are stored.
-func TestAQueueKeepsTheOrderOfArrival(t *testing.T) {
+func TestAQueueKeepsTheOrderOfArrival(t *testing.T) { bothWays(t, testAQueueKeepsTheOrderOfArrival) }
+
+func testAQueueKeepsTheOrderOfArrival(t *testing.T) {
 	w := newTestCluster(t)
 	leases := []string{"00000000000000ff", "0000000000000001", "0000000000000010", "000000000000000f"}
 	for _, root := range []string{"/lock/", "/election/"} {
@@ -85,6 +91,10 @@ func TestAQueueKeepsTheOrderOfArrival(t *testing.T) {
 // TestWhoPrefersItIsAnsweredAtOnceAndBriefly: a place is told as soon as it is taken,
 // and of a long queue only what concerns it.
 func TestWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
+	bothWays(t, testWhoPrefersItIsAnsweredAtOnceAndBriefly)
+}
+
+func testWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
 	w := newTestCluster(t)
 	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	w.acquired(t, "/lock/l?queue&timeout=100ms", `{"ttl":"1h"}`, http.StatusAccepted)
@@ -104,6 +114,10 @@ func TestWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
 // TestALeaseAskedForAgainIsToldAsItIsNow: granted or renewed under one Idempotency-Key,
 // it keeps its id, and neither the time that it had at first nor its life.
 func TestALeaseAskedForAgainIsToldAsItIsNow(t *testing.T) {
+	bothWays(t, testALeaseAskedForAgainIsToldAsItIsNow)
+}
+
+func testALeaseAskedForAgainIsToldAsItIsNow(t *testing.T) {
 	w := newTestCluster(t)
 	grant := func() (*http.Response, []byte) {
 		return w.client.call(t, http.MethodPost, "/lease", []byte(`{"ttl":"1h"}`), "Idempotency-Key", "granted")

@@ -10,7 +10,9 @@ import (
 )
 
 // TestEachRepresentationHasItsTag: a cache takes the same tag for the same bytes.
-func TestEachRepresentationHasItsTag(t *testing.T) {
+func TestEachRepresentationHasItsTag(t *testing.T) { bothWays(t, testEachRepresentationHasItsTag) }
+
+func testEachRepresentationHasItsTag(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "k", "x") // revision 2
 	for _, n := range w.both() {
@@ -41,7 +43,9 @@ func TestEachRepresentationHasItsTag(t *testing.T) {
 }
 
 // TestAWriteMayNameSeveralTags, of either representation, and of no key at all.
-func TestAWriteMayNameSeveralTags(t *testing.T) {
+func TestAWriteMayNameSeveralTags(t *testing.T) { bothWays(t, testAWriteMayNameSeveralTags) }
+
+func testAWriteMayNameSeveralTags(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "k", "x")
 	revision := 2

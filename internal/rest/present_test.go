@@ -23,6 +23,10 @@ import (
 )
 
 func TestAWatchBeginsWithThePresentKeys(t *testing.T) {
+	bothWays(t, testAWatchBeginsWithThePresentKeys)
+}
+
+func testAWatchBeginsWithThePresentKeys(t *testing.T) {
 	w := newTestCluster(t)
 	for _, n := range w.both() {
 		none := n.watch(t, "prefix=none/&initial")
@@ -102,6 +106,10 @@ func (w *seen) mirror(to store.WatchSink) error {
 
 // TestMirrorsEqualTheStoreAtEveryRevision, whichever way they watch, while keys are written, deleted and compacted.
 func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
+	bothWaysAlone(t, testMirrorsEqualTheStoreAtEveryRevision)
+}
+
+func testMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
 	w := newTestCluster(t)
 	seed := testutil.Seed(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
@@ -199,7 +207,9 @@ func inFront(t *testing.T, n *testNode, refuses func(*http.Request) (status int,
 }
 
 // TestThePresentKeysOutliveALearner, though no other one answers at once: none is missing, and none comes twice.
-func TestThePresentKeysOutliveALearner(t *testing.T) {
+func TestThePresentKeysOutliveALearner(t *testing.T) { bothWays(t, testThePresentKeysOutliveALearner) }
+
+func testThePresentKeysOutliveALearner(t *testing.T) {
 	flags := []string{"--learners", "learner2"}
 	w := newTestCluster(t, flags...)
 	first, second := w.learner, w.startLearner(t, "learner2", flags...)
@@ -234,6 +244,10 @@ func TestThePresentKeysOutliveALearner(t *testing.T) {
 
 // TestLearnersOfTheLastReleaseServePresentKeys, though they refuse the parameter.
 func TestLearnersOfTheLastReleaseServePresentKeys(t *testing.T) {
+	bothWays(t, testLearnersOfTheLastReleaseServePresentKeys)
+}
+
+func testLearnersOfTheLastReleaseServePresentKeys(t *testing.T) {
 	w := newTestCluster(t)
 	now := w.put(t, "a", "x").Revision
 	w.book.set("learner1", inFront(t, w.learner, func(r *http.Request) (int, string) {

@@ -3,10 +3,20 @@ package rest
 import (
 	"net/http"
 	"strings"
+	"sync"
 	"testing"
 )
 
+// profiling is held while a test asks for profiles: a process takes only one CPU profile or trace at a time.
+var profiling sync.Mutex
+
 func TestProfilesAreThereForWhoAsksForThem(t *testing.T) {
+	bothWays(t, testProfilesAreThereForWhoAsksForThem)
+}
+
+func testProfilesAreThereForWhoAsksForThem(t *testing.T) {
+	profiling.Lock()
+	defer profiling.Unlock()
 	book := newBook()
 	n := start(t, book, "client1", "--pprof")
 	for path, want := range map[string]string{"/": "goroutine", "/goroutine?debug=1": "goroutine profile:",

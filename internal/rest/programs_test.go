@@ -101,6 +101,10 @@ func put(key string) []byte {
 }
 
 func TestWhatAStreamIsNotForIsRefusedAndTheStreamGoesOn(t *testing.T) {
+	bothWays(t, testWhatAStreamIsNotForIsRefusedAndTheStreamGoesOn)
+}
+
+func testWhatAStreamIsNotForIsRefusedAndTheStreamGoesOn(t *testing.T) {
 	w := newTestCluster(t)
 	c := converse(t, w.client)
 	list := func(limit int) []byte {
@@ -145,6 +149,10 @@ func TestWhatAStreamIsNotForIsRefusedAndTheStreamGoesOn(t *testing.T) {
 }
 
 func TestAMalformedFrameEndsTheStreamWithAReason(t *testing.T) {
+	bothWays(t, testAMalformedFrameEndsTheStreamWithAReason)
+}
+
+func testAMalformedFrameEndsTheStreamWithAReason(t *testing.T) {
 	w := newTestCluster(t)
 	good := wire.AppendWrite(nil, 1, 0, "", put("k"))
 	for about, bytes := range map[string][]byte{
@@ -187,6 +195,10 @@ func TestAMalformedFrameEndsTheStreamWithAReason(t *testing.T) {
 }
 
 func TestAServiceThatStopsAnswersWhatItTookAndTakesNoMore(t *testing.T) {
+	bothWays(t, testAServiceThatStopsAnswersWhatItTookAndTakesNoMore)
+}
+
+func testAServiceThatStopsAnswersWhatItTookAndTakesNoMore(t *testing.T) {
 	w := newTestCluster(t)
 	c := converse(t, w.client)
 	c.say(t, wire.AppendWrite(nil, 1, 0, "", put("k")))
@@ -226,6 +238,10 @@ func (n *testNode) inFlight() int {
 
 // TestWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn: one stream takes nothing.
 func TestWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn(t *testing.T) {
+	bothWays(t, testWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn)
+}
+
+func testWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn(t *testing.T) {
 	w := newTestCluster(t)
 	deaf := converse(t, w.client)
 	body := kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: strings.Repeat("v", 1<<10)}},
@@ -253,7 +269,9 @@ func TestWhoDoesNotReadAnswersDelaysNobodyAndIsNotReadOn(t *testing.T) {
 
 // TestAFullStreamEndsWithItsProgram: nothing is answered any more, so nothing
 // makes room.
-func TestAFullStreamEndsWithItsProgram(t *testing.T) {
+func TestAFullStreamEndsWithItsProgram(t *testing.T) { bothWays(t, testAFullStreamEndsWithItsProgram) }
+
+func testAFullStreamEndsWithItsProgram(t *testing.T) {
 	w := newTestCluster(t)
 	near, far := net.Pipe()
 	ended := make(chan error, 1)
@@ -287,6 +305,10 @@ func beside(t *testing.T, n *testNode, streams int) *client.Client {
 }
 
 func TestAnUpgradeToAnotherVersionIsRefused(t *testing.T) {
+	bothWays(t, testAnUpgradeToAnotherVersionIsRefused)
+}
+
+func testAnUpgradeToAnotherVersionIsRefused(t *testing.T) {
 	w := newTestCluster(t)
 	r, b := w.client.call(t, http.MethodPost, "/send", nil, "Connection", "Upgrade", "Upgrade", "x-paxos-commands/9")
 	wantProblem(t, "another version", r, b, http.StatusUpgradeRequired, wire.Protocol)
@@ -312,6 +334,10 @@ func pair(t testing.TB) (near, far net.Conn) {
 // TestAProgramThatBeatsOnAfterAFaultIsLeft: it is told why, and has a moment to
 // read it, not for ever.
 func TestAProgramThatBeatsOnAfterAFaultIsLeft(t *testing.T) {
+	bothWays(t, testAProgramThatBeatsOnAfterAFaultIsLeft)
+}
+
+func testAProgramThatBeatsOnAfterAFaultIsLeft(t *testing.T) {
 	w := newTestCluster(t)
 	near, far := pair(t)
 	ended := make(chan error, 1)

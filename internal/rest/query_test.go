@@ -15,7 +15,9 @@ import (
 // readOfK is the body of a query for the key k.
 var readOfK = string(query.Range(&kv.Range{Span: kv.Span{Key: "k"}}).Append(nil))
 
-func TestBadQueriesAreRefused(t *testing.T) {
+func TestBadQueriesAreRefused(t *testing.T) { bothWays(t, testBadQueriesAreRefused) }
+
+func testBadQueriesAreRefused(t *testing.T) {
 	w := newTestCluster(t, "--request-timeout=10s")
 	put := query.Query{Kind: query.Read, Txn: kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}}}}
 	future := query.Range(&kv.Range{Span: kv.Span{Key: "k"}, Revision: 99})
@@ -46,6 +48,10 @@ func TestBadQueriesAreRefused(t *testing.T) {
 }
 
 func TestAQueryNeedsTheRightsOfWhatItAsks(t *testing.T) {
+	bothWaysAlone(t, testAQueryNeedsTheRightsOfWhatItAsks)
+}
+
+func testAQueryNeedsTheRightsOfWhatItAsks(t *testing.T) {
 	g := newGuardedCluster(t)
 	g.must(t, "PUT /kv/k", hidden)
 	learner, k := g.learner.as(g.authority.Client()), kv.Span{Key: "k"}
@@ -75,7 +81,9 @@ func TestAQueryNeedsTheRightsOfWhatItAsks(t *testing.T) {
 	}
 }
 
-func TestOnlyAQueryHasASortOrAFilter(t *testing.T) {
+func TestOnlyAQueryHasASortOrAFilter(t *testing.T) { bothWays(t, testOnlyAQueryHasASortOrAFilter) }
+
+func testOnlyAQueryHasASortOrAFilter(t *testing.T) {
 	w := newTestCluster(t, "--request-timeout=10s")
 	w.raise(t)
 	for _, r := range []kv.Range{{Sort: kv.Sort{Descending: true}}, {Filter: kv.Filter{MinMod: 2}}} {

@@ -14,6 +14,10 @@ import (
 )
 
 func TestATimeToLiveMayBeANumberOfSeconds(t *testing.T) {
+	bothWays(t, testATimeToLiveMayBeANumberOfSeconds)
+}
+
+func testATimeToLiveMayBeANumberOfSeconds(t *testing.T) {
 	w := newTestCluster(t)
 	status, b := w.client.post(t, "/lease", `{"ttl":60}`)
 	if l := decode[client.Leased](t, status, b, http.StatusOK); l.TTL != 60000 {
@@ -21,7 +25,9 @@ func TestATimeToLiveMayBeANumberOfSeconds(t *testing.T) {
 	}
 }
 
-func TestALeaseTakesItsKeysAlong(t *testing.T) {
+func TestALeaseTakesItsKeysAlong(t *testing.T) { bothWays(t, testALeaseTakesItsKeysAlong) }
+
+func testALeaseTakesItsKeysAlong(t *testing.T) {
 	w := newTestCluster(t)
 	status, b := w.client.post(t, "/lease", `{"ttl":"30s"}`)
 	l := decode[client.Leased](t, status, b, http.StatusOK)
@@ -81,7 +87,9 @@ func (w *testCluster) acquired(t testing.TB, path, body string, status int) clie
 	return decode[client.Placed](t, got, b, status)
 }
 
-func TestALockIsHeldByOneAtATime(t *testing.T) {
+func TestALockIsHeldByOneAtATime(t *testing.T) { bothWays(t, testALockIsHeldByOneAtATime) }
+
+func testALockIsHeldByOneAtATime(t *testing.T) {
 	w := newTestCluster(t)
 	for root, q := range map[string]kv.Queue{"/lock/": kv.Locks, "/election/": kv.Elections} {
 		first := w.acquired(t, root+"a%20b", `{"ttl":"20s","value":"me"}`, http.StatusOK)
@@ -142,6 +150,10 @@ func TestALockIsHeldByOneAtATime(t *testing.T) {
 }
 
 func TestALeaderProclaimsAndALockFences(t *testing.T) {
+	bothWays(t, testALeaderProclaimsAndALockFences)
+}
+
+func testALeaderProclaimsAndALockFences(t *testing.T) {
 	w := newTestCluster(t)
 	leads := w.acquired(t, "/election/e", `{"value":"a"}`, http.StatusOK)
 	r, b := w.client.call(t, http.MethodPut, fmt.Sprintf("/election/e?token=%d", leads.Token), []byte("b"))
@@ -170,7 +182,9 @@ func TestALeaderProclaimsAndALockFences(t *testing.T) {
 
 // TestWhoGoesAwayLeavesTheQueue: a place that nobody waits for would block all
 // behind it until its lease ends.
-func TestWhoGoesAwayLeavesTheQueue(t *testing.T) {
+func TestWhoGoesAwayLeavesTheQueue(t *testing.T) { bothWays(t, testWhoGoesAwayLeavesTheQueue) }
+
+func testWhoGoesAwayLeavesTheQueue(t *testing.T) {
 	w := newTestCluster(t)
 	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	length := func() (n int) {
@@ -205,6 +219,10 @@ func TestWhoGoesAwayLeavesTheQueue(t *testing.T) {
 // TestWhoComesAgainUnderAKeyFindsThePlace: a connection that breaks does not say that
 // its user gave up, and another service may have told him by then that he holds.
 func TestWhoComesAgainUnderAKeyFindsThePlace(t *testing.T) {
+	bothWays(t, testWhoComesAgainUnderAKeyFindsThePlace)
+}
+
+func testWhoComesAgainUnderAKeyFindsThePlace(t *testing.T) {
 	w := newTestCluster(t)
 	first := w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	queue := func() (places []kv.Place) {
@@ -240,7 +258,9 @@ func TestWhoComesAgainUnderAKeyFindsThePlace(t *testing.T) {
 }
 
 // TestALeaseThatEndsInTheQueue: the place is gone, and its owner is told.
-func TestALeaseThatEndsInTheQueue(t *testing.T) {
+func TestALeaseThatEndsInTheQueue(t *testing.T) { bothWays(t, testALeaseThatEndsInTheQueue) }
+
+func testALeaseThatEndsInTheQueue(t *testing.T) {
 	w := newTestCluster(t)
 	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	status, b := w.client.post(t, "/lease", `{"ttl":"1h"}`)

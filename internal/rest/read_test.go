@@ -79,7 +79,9 @@ func newFakes(t testing.TB, turns ...behave) *fakes {
 	return f
 }
 
-func TestAReaderWaitsAsLongAsItSaid(t *testing.T) {
+func TestAReaderWaitsAsLongAsItSaid(t *testing.T) { bothWays(t, testAReaderWaitsAsLongAsItSaid) }
+
+func testAReaderWaitsAsLongAsItSaid(t *testing.T) {
 	const patience = 2 * time.Second // of which a busy machine may take a part
 	for name, c := range map[string]struct {
 		turns  []behave
@@ -126,6 +128,10 @@ const (
 // TestALargeAnswerThatBreaksOffIsNotTakenForAWhole: a small one is had from
 // another learner, of a large one a part is with its reader already.
 func TestALargeAnswerThatBreaksOffIsNotTakenForAWhole(t *testing.T) {
+	bothWays(t, testALargeAnswerThatBreaksOffIsNotTakenForAWhole)
+}
+
+func testALargeAnswerThatBreaksOffIsNotTakenForAWhole(t *testing.T) {
 	breaks := func(size int) behave {
 		return func(w http.ResponseWriter, _ *http.Request, _ time.Duration) {
 			w.Header().Set("Content-Length", fmt.Sprint(size))
@@ -163,7 +169,9 @@ func applyTo(t testing.TB, m *kv.Machine, slot paxos.Slot, value string) {
 	}
 }
 
-func TestLargeValuesComeInPages(t *testing.T) {
+func TestLargeValuesComeInPages(t *testing.T) { bothWaysAlone(t, testLargeValuesComeInPages) }
+
+func testLargeValuesComeInPages(t *testing.T) {
 	const values, size = 70, 1_000_000
 	book := newBook()
 	learner, reader := start(t, book, "learner1"), start(t, book, "client1")

@@ -55,6 +55,7 @@ func (n *testNode) hold(t *testing.T) (release func()) {
 
 // The client service answers by itself over the fast listener, and with a learner's request over net/http.
 func TestAReadOverTheStreamIsAnsweredAsARequestIs(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t, "--request-timeout", "2s")
 	escape := strings.NewReplacer(" ", "%20", "é", "%C3%A9", "ö", "%C3%B6")
 	for key, value := range map[string]string{"a": "plain", "b": "\xff\x00", "empty": "", "é / ö": "ü",
@@ -66,7 +67,7 @@ func TestAReadOverTheStreamIsAnsweredAsARequestIs(t *testing.T) {
 	testutil.Must(t, json.Unmarshal(b, &lease))
 	w.put(t, "leased?lease="+lease.ID.String(), "l")
 	w.openReads(t)
-	both := inBothWays(t, w.client)
+	both := newComparison(t, w.client)
 	for _, c := range []struct {
 		path, header string
 		status       int
@@ -107,6 +108,7 @@ func TestAReadOverTheStreamIsAnsweredAsARequestIs(t *testing.T) {
 
 // Each of them has the answer to its own question.
 func TestReadsThatComeTogetherAreOneQuestionToTheAcceptors(t *testing.T) {
+	t.Parallel()
 	const reads = 300
 	w := newTestCluster(t)
 	for i := range 3 {
@@ -134,6 +136,7 @@ func TestReadsThatComeTogetherAreOneQuestionToTheAcceptors(t *testing.T) {
 }
 
 func TestAReadWhoseStreamIsCutIsAskedAgain(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "a", "1")
 	between := &cutter{to: w.learner.address}
@@ -208,6 +211,7 @@ func (c *cutter) cut() {
 
 // Its late answer goes to nobody else.
 func TestALearnerThatDoesNotAnswerInTimeIsNamed(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	w.put(t, "a", "1")
 	w.openReads(t)

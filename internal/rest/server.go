@@ -30,7 +30,6 @@ import (
 	"paxos/internal/store/logins"
 	"paxos/internal/tlsnet"
 	"paxos/internal/transport"
-	"paxos/internal/tuning"
 	"paxos/kv"
 	"paxos/learner"
 	"paxos/paxos"
@@ -79,7 +78,7 @@ type Server struct {
 	stamp   paxos.Stamp
 	router  *router
 	http    *http.Server
-	fast    *http1.Listener // leaves to http what is not for it
+	fast    *http1.Listener // accepts the connections, and hands them over to http
 	hosts   *hostNames      // under which it is asked over loopback
 	faults  *faults         // of HTTP itself
 	end     context.CancelFunc
@@ -101,7 +100,7 @@ type Server struct {
 const (
 	headerTimeout = 5 * time.Second
 	bodyTimeout   = 30 * time.Second
-	fastTimeout   = time.Second      // of these, at the fast listener
+	fastTimeout   = time.Second      // the part of these two that the fast path may use
 	idleTimeout   = 12 * time.Minute // longer than load balancers keep what they may still send into: up to 10 min
 	lastTimeout   = 200 * time.Millisecond
 	stuckAfter    = 10 * time.Second // a loop that did not turn for so long
@@ -139,65 +138,23 @@ func New(p Parts) *Server {
 		s.streams = s.writes.Streams()
 	}
 	s.router = s.routes()
+	s.fast = s.newListener()
 	s.http = &http.Server{
-		Handler: s.router.engine, ReadHeaderTimeout: headerTimeout - fastTimeout, ReadTimeout: bodyTimeout - fastTimeout,
-		IdleTimeout:    idleTimeout,
-		MaxHeaderBytes: httpio.FewBytes, ErrorLog: s.faults.logger(),
+		Handler:           s.router.engine,
+		ReadHeaderTimeout: headerTimeout,
+		ReadTimeout:       bodyTimeout,
+		IdleTimeout:       idleTimeout,
+		MaxHeaderBytes:    httpio.FewBytes,
+		ErrorLog:          s.faults.logger(),
+		ConnState:         s.fast.ConnState,
+		ConnContext:       httpio.WithPeer,
+	}
+	if p.Settings.FastPath { // it may have waited for the request before net/http begins to
+		s.http.ReadHeaderTimeout -= fastTimeout
+		s.http.ReadTimeout -= fastTimeout
 	}
 	s.http.RegisterOnShutdown(end)
-	s.fast = s.newFastListener()
-	s.http.ConnState, s.http.ConnContext = s.fast.ConnState, httpio.WithPeer
 	return s
-}
-
-// newFastListener answers the most frequent requests itself, and leaves the others to net/http.
-func (s *Server) newFastListener() *http1.Listener {
-	handlers := map[string]http1.Handler{} // by method, blank, and path without the key
-	on := func(method, path string, h http1.Handler) {
-		route := s.Measures.Requests.Route(method, path)
-		handlers[method+" "+path] = func(r *http1.Request, a *http1.Answer) bool {
-			begun := time.Now()
-			if !h(r, a) && !s.RefuseFastGuess(r, a) {
-				return false
-			}
-			route.Answered(a.Status, time.Since(begun), false)
-			return true
-		}
-	}
-	switch {
-	case s.reads != nil:
-		on(http.MethodGet, "/kv/*key", s.auditFastGet(s.reads.FastGet))
-	case s.writes != nil:
-		on(http.MethodGet, "/kv/*key", s.auditFastGet(s.relay.FastGet))
-		on(http.MethodPut, "/kv/*key", s.writes.FastPut)
-		on(http.MethodPost, "/kv/*key", s.writes.FastPost)
-		on(http.MethodPost, "/send", s.writes.FastSend)
-		on(http.MethodPost, "/kv", s.writes.FastMany)
-	}
-	ofKey := map[string]http1.Handler{}
-	for _, method := range []string{http.MethodGet, http.MethodPut, http.MethodPost} {
-		ofKey[method] = handlers[method+" /kv/*key"]
-	}
-	var secure func(net.Conn, []byte) (net.Conn, any, error)
-	if s.parts.Identity != nil {
-		secure = s.secure
-	}
-	return http1.New(http1.Options{Secure: secure, FirstTimeout: headerTimeout, IdleTimeout: idleTimeout,
-		ReadTimeout: fastTimeout, WriteTimeout: s.PartTimeout,
-		KeepHandedOver: !tuning.Has(s.Settings.Tuning, tuning.Connections), MaxBodyBytes: httpio.FastBytes,
-		AllowHost: s.hosts.own, OnPanic: s.faults.broken, OnAcceptError: s.faults.unaccepted,
-		Route: func(r *http1.Request) http1.Handler {
-			if r.Peer == nil && s.Settings.TLS.ForAll() {
-				return nil // see unwelcome
-			}
-			if httpio.IsKey(r.Path) {
-				return ofKey[r.Method]
-			}
-			if r.Method == http.MethodPost {
-				return handlers["POST "+string(r.Path)]
-			}
-			return nil
-		}})
 }
 
 // Serve answers on the listener until Shutdown.

@@ -100,6 +100,10 @@ func TestWhatIsLetInCanBeToldToEverybody(t *testing.T) {
 }
 
 func TestCommandsOverTheLimitAreNotLetIn(t *testing.T) {
+	bothWaysAlone(t, testCommandsOverTheLimitAreNotLetIn)
+}
+
+func testCommandsOverTheLimitAreNotLetIn(t *testing.T) {
 	const most = 2000
 	w := newTestCluster(t, "--max-value-bytes", fmt.Sprint(most))
 	full := largest(most)
@@ -197,6 +201,10 @@ func slotOf(t testing.TB, highest []byte) string {
 }
 
 func TestAcceptsOverTheLimitAreNotLetIn(t *testing.T) {
+	bothWaysAlone(t, testAcceptsOverTheLimitAreNotLetIn)
+}
+
+func testAcceptsOverTheLimitAreNotLetIn(t *testing.T) {
 	w := newTestCluster(t)
 	post := func(commands string) (*http.Response, []byte) {
 		return w.acceptor.call(t, http.MethodPost, "/accept",
@@ -220,6 +228,10 @@ func TestAcceptsOverTheLimitAreNotLetIn(t *testing.T) {
 
 // TestTheLargestValueIsLearnedByAll, also by a learner that starts later.
 func TestTheLargestValueIsLearnedByAll(t *testing.T) {
+	bothWaysAlone(t, testTheLargestValueIsLearnedByAll)
+}
+
+func testTheLargestValueIsLearnedByAll(t *testing.T) {
 	flags := []string{"--learners", "learner2", "--max-value-bytes", fmt.Sprint(config.MaxValueLimit)}
 	w := newTestCluster(t, flags...)
 	second := start(t, w.book, "learner2", flags...)

@@ -20,6 +20,7 @@ import (
 // TestWhoStopsReadingIsHungUpOn: a reader that goes away without a word, or
 // never reads, must not hold a goroutine and its answer for ever.
 func TestWhoStopsReadingIsHungUpOn(t *testing.T) {
+	t.Parallel()
 	n := start(t, newBook(), "learner1")
 	testutil.Must(t, n.loop.Inspect(t.Context(), func() {
 		for slot := range paxos.Slot(8) {
@@ -73,6 +74,7 @@ func TestWhoStopsReadingIsHungUpOn(t *testing.T) {
 
 // TestASlowReaderGetsItAll: slow is not silent.
 func TestASlowReaderGetsItAll(t *testing.T) {
+	t.Parallel()
 	rec := &slowWriter{ResponseRecorder: httptest.NewRecorder()}
 	n := start(t, newBook(), "learner1")
 	n.server.http.Handler.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/health", nil))
@@ -105,6 +107,7 @@ func (w *slowWriter) SetWriteDeadline(at time.Time) error {
 // TestWhoListensIsNotHungUpOn: the deadline for reading a request is none for
 // its answer.
 func TestWhoListensIsNotHungUpOn(t *testing.T) {
+	t.Parallel()
 	n := start(t, newBook(), "learner1")
 	server := httptest.NewUnstartedServer(n.server.http.Handler)
 	server.Config.ReadTimeout = 50 * time.Millisecond
@@ -135,6 +138,10 @@ func TestWhoListensIsNotHungUpOn(t *testing.T) {
 // TestIdleConnectionsOutliveThoseOfLoadBalancers: one that is closed first here gets
 // the balancer's next request, and its user a 502.
 func TestIdleConnectionsOutliveThoseOfLoadBalancers(t *testing.T) {
+	bothWays(t, testIdleConnectionsOutliveThoseOfLoadBalancers)
+}
+
+func testIdleConnectionsOutliveThoseOfLoadBalancers(t *testing.T) {
 	const kept = 10 * time.Minute
 	if got := start(t, newBook(), "client1").server.http.IdleTimeout; got <= kept || idleTimeout <= kept {
 		t.Errorf("connections may be idle for %v over net/http, and %v on the fast path, want more than %v", got,

@@ -29,7 +29,9 @@ func (w *testCluster) put(t testing.TB, key, value string, headers ...string) cl
 // both are who answers reads: a learner, and a client service for it.
 func (w *testCluster) both() []*testNode { return []*testNode{w.learner, w.client} }
 
-func TestAKeyIsWrittenReadAndDeleted(t *testing.T) {
+func TestAKeyIsWrittenReadAndDeleted(t *testing.T) { bothWays(t, testAKeyIsWrittenReadAndDeleted) }
+
+func testAKeyIsWrittenReadAndDeleted(t *testing.T) {
 	w := newTestCluster(t)
 	first := w.put(t, "config/color", "red")
 	if first.Revision != 2 || !first.Succeeded || first.Key == nil || first.Key.Create != 2 || first.Key.Version != 1 ||
@@ -97,7 +99,9 @@ func TestAKeyIsWrittenReadAndDeleted(t *testing.T) {
 	}
 }
 
-func TestValuesAreAnyBytes(t *testing.T) {
+func TestValuesAreAnyBytes(t *testing.T) { bothWays(t, testValuesAreAnyBytes) }
+
+func testValuesAreAnyBytes(t *testing.T) {
 	w := newTestCluster(t)
 	for name, value := range map[string]string{"empty": "", "bytes": "\xff\x00\xfe", "nul": "\x00",
 		"text": "ção <&> \u2028"} {
@@ -118,7 +122,9 @@ func TestValuesAreAnyBytes(t *testing.T) {
 	}
 }
 
-func TestKeysAreAnyText(t *testing.T) {
+func TestKeysAreAnyText(t *testing.T) { bothWays(t, testKeysAreAnyText) }
+
+func testKeysAreAnyText(t *testing.T) {
 	w := newTestCluster(t)
 	for path, key := range map[string]string{"a/b": "a/b", "a%2Fb%20c": "a/b c", "a+b": "a+b", "%2B": "+", "/a": "/a",
 		"a/": "a/", "%C3%A7": "ç", "100%25": "100%", "%3F%23": "?#", "..%2F..": "../.."} {
@@ -131,7 +137,9 @@ func TestKeysAreAnyText(t *testing.T) {
 	}
 }
 
-func TestOneKeyIsChangedByWhatItIs(t *testing.T) {
+func TestOneKeyIsChangedByWhatItIs(t *testing.T) { bothWays(t, testOneKeyIsChangedByWhatItIs) }
+
+func testOneKeyIsChangedByWhatItIs(t *testing.T) {
 	w := newTestCluster(t)
 	post := func(key, body string, status int) client.Written {
 		t.Helper()
@@ -175,7 +183,9 @@ func TestOneKeyIsChangedByWhatItIs(t *testing.T) {
 	wantProblem(t, "too much", r, b, http.StatusUnprocessableEntity, "urn:paxos:overflow")
 }
 
-func TestConditionsGuardAWrite(t *testing.T) {
+func TestConditionsGuardAWrite(t *testing.T) { bothWays(t, testConditionsGuardAWrite) }
+
+func testConditionsGuardAWrite(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "k", "1", "If-None-Match", "*")
 	r, b := w.client.call(t, http.MethodPut, "/kv/k", []byte("2"), "If-None-Match", "*")
@@ -204,6 +214,10 @@ func TestConditionsGuardAWrite(t *testing.T) {
 }
 
 func TestARangeComesInPagesOfOneRevision(t *testing.T) {
+	bothWays(t, testARangeComesInPagesOfOneRevision)
+}
+
+func testARangeComesInPagesOfOneRevision(t *testing.T) {
 	w := newTestCluster(t)
 	for i := range 7 {
 		w.put(t, fmt.Sprintf("p/%d", i), "old")
@@ -254,7 +268,9 @@ func TestARangeComesInPagesOfOneRevision(t *testing.T) {
 	}
 }
 
-func TestATransactionIsExecutedWhole(t *testing.T) {
+func TestATransactionIsExecutedWhole(t *testing.T) { bothWays(t, testATransactionIsExecutedWhole) }
+
+func testATransactionIsExecutedWhole(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "a", "1")
 	status, b := w.client.post(t, "/txn",
@@ -294,6 +310,10 @@ func TestATransactionIsExecutedWhole(t *testing.T) {
 }
 
 func TestAnAnswerIsTheSameForTheSameKey(t *testing.T) {
+	bothWays(t, testAnAnswerIsTheSameForTheSameKey)
+}
+
+func testAnAnswerIsTheSameForTheSameKey(t *testing.T) {
 	w := newTestCluster(t)
 	second := start(t, w.book, "client2")
 	testutil.Must(t, second.loop.Submit(t.Context(), paxos.Envelope{To: second.id,
@@ -324,7 +344,9 @@ func TestAnAnswerIsTheSameForTheSameKey(t *testing.T) {
 	}
 }
 
-func TestWhatWasCompactedIsGone(t *testing.T) {
+func TestWhatWasCompactedIsGone(t *testing.T) { bothWays(t, testWhatWasCompactedIsGone) }
+
+func testWhatWasCompactedIsGone(t *testing.T) {
 	w := newTestCluster(t)
 	for _, v := range []string{"1", "2", "3"} {
 		w.put(t, "k", v)

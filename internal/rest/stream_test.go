@@ -76,7 +76,9 @@ func (p *peer) ask(t testing.TB, to paxos.NodeID, m paxos.Message) paxos.Message
 	}
 }
 
-func TestStreamsAreRefusedWithAReason(t *testing.T) {
+func TestStreamsAreRefusedWithAReason(t *testing.T) { bothWays(t, testStreamsAreRefusedWithAReason) }
+
+func testStreamsAreRefusedWithAReason(t *testing.T) {
 	w := newTestCluster(t)
 	for name, c := range map[string]struct {
 		headers []string
@@ -104,6 +106,7 @@ func TestStreamsAreRefusedWithAReason(t *testing.T) {
 }
 
 func TestAStreamTakesWhatTheRoleTakes(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t)
 	for _, n := range w.all() {
 		for _, m := range every {
@@ -116,6 +119,10 @@ func TestAStreamTakesWhatTheRoleTakes(t *testing.T) {
 }
 
 func TestMessagesOnAStreamThatAreForOthersAreRejectedAndTheStreamGoesOn(t *testing.T) {
+	bothWays(t, testMessagesOnAStreamThatAreForOthersAreRejectedAndTheStreamGoesOn)
+}
+
+func testMessagesOnAStreamThatAreForOthersAreRejectedAndTheStreamGoesOn(t *testing.T) {
 	w := newTestCluster(t)
 	s := dial(t, w.acceptor, "proposer9")
 	before := w.acceptor.loop.Counts().Rejected.Load()
@@ -136,6 +143,10 @@ func TestMessagesOnAStreamThatAreForOthersAreRejectedAndTheStreamGoesOn(t *testi
 }
 
 func TestTheThreeWaysInGiveTheSameAnswer(t *testing.T) {
+	bothWays(t, testTheThreeWaysInGiveTheSameAnswer)
+}
+
+func testTheThreeWaysInGiveTheSameAnswer(t *testing.T) {
 	w := newTestCluster(t)
 	s := dial(t, w.acceptor, "proposer9")
 	ballot := paxos.Ballot{Number: 1000, Proposer: "proposer9", Start: 1}
@@ -180,6 +191,10 @@ func TestTheThreeWaysInGiveTheSameAnswer(t *testing.T) {
 }
 
 func TestAnswersComeInTheFormThatIsAskedFor(t *testing.T) {
+	bothWays(t, testAnswersComeInTheFormThatIsAskedFor)
+}
+
+func testAnswersComeInTheFormThatIsAskedFor(t *testing.T) {
 	w := newTestCluster(t)
 	r, b := w.acceptor.call(t, http.MethodPost, "/survey", []byte("{}"), "Accept", httpio.BinaryForm)
 	if e, err := paxos.DecodeEnvelope(b); err != nil || e.Message.Kind() != paxos.KindSurveyed ||

@@ -18,7 +18,9 @@ import (
 
 // TestAStuckLoopIsSaidToBeStuck: a node whose disk hangs, say, still answers
 // every request, in time and never with what is not so.
-func TestAStuckLoopIsSaidToBeStuck(t *testing.T) {
+func TestAStuckLoopIsSaidToBeStuck(t *testing.T) { bothWays(t, testAStuckLoopIsSaidToBeStuck) }
+
+func testAStuckLoopIsSaidToBeStuck(t *testing.T) {
 	book := newBook()
 	for _, id := range []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"} {
 		n := start(t, book, id, "--request-timeout", "50ms")
@@ -97,6 +99,10 @@ func concrete(path string) string {
 
 // TestWhoeverStopsDoesNotCallACommandNotApplied (docs/protocol.md, Once, and the truth).
 func TestWhoeverStopsDoesNotCallACommandNotApplied(t *testing.T) {
+	bothWays(t, testWhoeverStopsDoesNotCallACommandNotApplied)
+}
+
+func testWhoeverStopsDoesNotCallACommandNotApplied(t *testing.T) {
 	n := start(t, newBook(), "client1")
 	for _, err := range []error{node.ErrStopped, context.DeadlineExceeded, context.Canceled} {
 		if p := httpio.Problem(n.server.LoopError(err, paxos.KindPropose)); p.Status != http.StatusGatewayTimeout ||
@@ -131,7 +137,9 @@ func TestWhoeverStopsDoesNotCallACommandNotApplied(t *testing.T) {
 	}
 }
 
-func TestANodeThatKnowsNoClusterSaysSo(t *testing.T) {
+func TestANodeThatKnowsNoClusterSaysSo(t *testing.T) { bothWays(t, testANodeThatKnowsNoClusterSaysSo) }
+
+func testANodeThatKnowsNoClusterSaysSo(t *testing.T) {
 	n := start(t, newBook(), "proposer1")
 	r, b := n.call(t, http.MethodPost, "/propose", []byte(`{"value":"x"}`))
 	wantProblem(t, "a proposal", r, b, http.StatusServiceUnavailable, "not-initialised",

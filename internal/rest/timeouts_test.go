@@ -7,13 +7,14 @@ import (
 
 // A service whose own timeout is longer than the longest that may be asked for waits for that one.
 func TestALongRequestTimeoutIsNoRefusal(t *testing.T) {
+	t.Parallel()
 	w := newTestCluster(t, "--request-timeout", "3m")
 	w.put(t, "a", "1")
 	for _, request := range []string{
 		requestText("GET /kv/a", ""), requestText("GET /kv/a?prefix", ""), requestText("GET /lease", ""),
 		requestText("POST /kv", `{"commands":[{"put":{"key":"b","value":"1"}}]}`),
 	} {
-		if got := inBothWays(t, w.client).same(t, request); got.status != http.StatusOK {
+		if got := newComparison(t, w.client).same(t, request); got.status != http.StatusOK {
 			t.Errorf("%q: %d %s", request, got.status, got.body)
 		}
 	}

@@ -53,7 +53,9 @@ func (n *testNode) as(c *tls.Config) *testNode {
 	return &other
 }
 
-func TestAClusterWithTLSServesItsUsers(t *testing.T) {
+func TestAClusterWithTLSServesItsUsers(t *testing.T) { bothWays(t, testAClusterWithTLSServesItsUsers) }
+
+func testAClusterWithTLSServesItsUsers(t *testing.T) {
 	w, a := newSecureCluster(t)
 	user := w.client.as(a.Client())
 	for _, path := range []string{"/kv/a", "/kv/a?prev"} { // by internal/http1, and by net/http
@@ -72,7 +74,9 @@ func TestAClusterWithTLSServesItsUsers(t *testing.T) {
 	}
 }
 
-func TestWithoutTLSTheWayOutIsSaid(t *testing.T) {
+func TestWithoutTLSTheWayOutIsSaid(t *testing.T) { bothWays(t, testWithoutTLSTheWayOutIsSaid) }
+
+func testWithoutTLSTheWayOutIsSaid(t *testing.T) {
 	w, _ := newSecureCluster(t)
 	for _, n := range w.all() {
 		for _, path := range []string{"/health", "/kv/a", "/nowhere"} {
@@ -86,6 +90,10 @@ func TestWithoutTLSTheWayOutIsSaid(t *testing.T) {
 
 // TestRoutesAnswerWhomTheirClassNames, where users may come without TLS.
 func TestRoutesAnswerWhomTheirClassNames(t *testing.T) {
+	bothWaysAlone(t, testRoutesAnswerWhomTheirClassNames)
+}
+
+func testRoutesAnswerWhomTheirClassNames(t *testing.T) {
 	w, a := newSecureCluster(t, "--tls-require=nodes", "--pprof")
 	learner := a.Node(t, certs.Node{Role: paxos.LearnerRole, ID: "learner1"})
 	for who, c := range map[string]*tls.Config{"nobody": nil, "TLS alone": a.Client(),
@@ -116,7 +124,9 @@ func TestRoutesAnswerWhomTheirClassNames(t *testing.T) {
 	}
 }
 
-func TestNodesSpeakForThemselvesOnly(t *testing.T) {
+func TestNodesSpeakForThemselvesOnly(t *testing.T) { bothWays(t, testNodesSpeakForThemselvesOnly) }
+
+func testNodesSpeakForThemselvesOnly(t *testing.T) {
 	w, a := newSecureCluster(t)
 	learner := w.acceptor.as(a.Client(a.Node(t, certs.Node{Role: paxos.LearnerRole, ID: "learner1"})))
 	for what, c := range map[string]struct {
@@ -140,6 +150,10 @@ func TestNodesSpeakForThemselvesOnly(t *testing.T) {
 // TestAStreamCarriesWhatTheRoleSends: a learner asks, and may not lead. It is one that the
 // cluster lacks, to which the acceptor says nothing else.
 func TestAStreamCarriesWhatTheRoleSends(t *testing.T) {
+	bothWays(t, testAStreamCarriesWhatTheRoleSends)
+}
+
+func testAStreamCarriesWhatTheRoleSends(t *testing.T) {
 	w, a := newSecureCluster(t)
 	dir, self := t.TempDir(), certs.Node{Role: paxos.LearnerRole, ID: "learner2"}
 	a.Write(t, dir, a.Node(t, self))

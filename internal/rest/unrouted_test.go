@@ -11,6 +11,10 @@ import (
 
 // TestARequestForAClientServiceIsToldSo by nodes of other roles, before anything else.
 func TestARequestForAClientServiceIsToldSo(t *testing.T) {
+	bothWays(t, testARequestForAClientServiceIsToldSo)
+}
+
+func testARequestForAClientServiceIsToldSo(t *testing.T) {
 	w := newTestCluster(t)
 	hint := func(n *testNode, method, path string) string {
 		r, b := n.call(t, method, path, nil)

@@ -69,68 +69,66 @@ func take(t *testing.T, address string, steps ...step) {
 	}
 }
 
-// TestTheLifeOfUsers: over the fast listener, and over net/http alone.
-func TestTheLifeOfUsers(t *testing.T) {
+func TestTheLifeOfUsers(t *testing.T) { bothWaysAlone(t, testTheLifeOfUsers) }
+
+func testTheLifeOfUsers(t *testing.T) {
 	w := newTestCluster(t, "--request-timeout=10s")
 	w.raise(t)
-	way := inBothWays(t, w.client)
 	root, reader, writer := client.Basic("root", "secret"), client.Basic("reader", "read"),
 		client.Basic("writer", "write")
-	for key, address := range map[string]string{"fast": w.client.address, "plain": way.plain.Listener.Addr().String()} {
-		take(t, address,
-			step{"", "POST /auth/enable", "", 409, "root-needed", ""},
-			step{"", "PUT /auth/users/root", `{"password":"secret"}`, 200, "", ""},
-			step{"", "PUT /auth/users/root/roles/root", "", 200, "", ""},
-			step{"", "PUT /auth/users/reader", `{"password":"read"}`, 200, "", ""},
-			step{"", "PUT /auth/users/writer", `{"password":"write"}`, 200, "", ""},
-			step{"", "PUT /kv/a/1", "x", 200, "", ""},
-			step{root, "POST /auth/login", "", 200, `{"enabled":false}`, ""},
-			step{"", "POST /auth/enable", "", 200, "", ""},
-			step{"", "GET /kv/a/1", "", 401, "unauthenticated", ""},
-			step{"", "PUT /kv/a/1", "y", 401, "unauthenticated", ""},
-			step{"", "POST /auth/login", "", 401, "unauthenticated", ""},
-			step{root, "GET /kv/a/1", "", 200, "x", ""},
-			step{client.Basic("root", "wrong"), "GET /kv/a/1", "", 401, "wrong", ""},
-			step{reader, "GET /kv/a/1", "", 403, "permission-denied", ""},
-			step{reader, "GET /auth/users", "", 403, "permission-denied", ""},
-			step{reader, "GET /auth/users/reader", "", 200, `{"name":"reader","roles":[]}`, ""},
-			step{reader, "PUT /auth/users/reader/roles/root", "", 403, "permission-denied", ""},
-			// not hashed
-			step{reader, "PUT /auth/users/eve", `{"password":"x"}`, 403, "permission-denied", `"outcome"`},
-			step{root, "PUT /auth/roles/r", "", 200, "", ""},
-			step{root, "PUT /auth/roles/w", "", 200, "", ""},
-			step{root, "PUT /auth/roles/r/permissions", `{"key":"a/","prefix":true,"access":"read"}`, 200, "", ""},
-			step{root, "PUT /auth/roles/w/permissions", `{"key":"a/","prefix":true,"access":"write"}`, 200, "", ""},
-			step{root, "PUT /auth/users/reader/roles/r", "", 200, "", ""},
-			step{root, "PUT /auth/users/writer/roles/w", "", 200, "", ""},
-			step{reader, "GET /kv/a/1", "", 200, "x", ""},
-			step{reader, "PUT /kv/a/1", "y", 403, "permission-denied", ""},
-			step{writer, "PUT /kv/a/1 Key: " + key, "y", 200, `"revision"`, `"version"`},
-			step{writer, "PUT /kv/b", "y", 403, "permission-denied", ""},
-			step{writer, "GET /kv/a/1", "", 403, "permission-denied", "y\n"},
-			step{writer, "PUT /kv/a/1 If-Match: \"1\"", "z", 403, "permission-denied", `"current"`},
-			step{writer, "GET /watch?prefix=a/", "", 403, "permission-denied", ""},
-			step{writer, "GET /outcome/" + key, "", 200, "applied", ""},
-			step{reader, "GET /outcome/" + key, "", 403, "somebody else", ""},
-		)
-		take(t, address, step{bearer(t, w.client, reader), "GET /kv/a/1", "", 200, "y", ""},
-			step{"Bearer paxos_none", "GET /kv/a/1", "", 401, "unauthenticated", ""})
-		watchEnds(t, address, reader, step{root, "DELETE /auth/roles/r/permissions?key=a/&prefix", "", 200, "", ""})
-		take(t, address,
-			step{root, "DELETE /auth/users/root", "", 409, "root-needed", ""},
-			step{root, "PUT /auth/users/reader/password", `{"password":"other"}`, 200, "", ""},
-			step{reader, "GET /auth", "", 401, "unauthenticated", ""},
-			step{client.Basic("reader", "other"), "GET /auth", "", 200, `"user":"reader"`, ""},
-			step{reader, "POST /auth/disable", "", 401, "unauthenticated", ""},
-			step{root, "POST /auth/disable", "", 200, "", ""},
-			step{"", "GET /kv/a/1", "", 200, "y", ""},
-			// The next address begins anew.
-			step{"", "DELETE /auth/roles/r", "", 200, "", ""}, step{"", "DELETE /auth/roles/w", "", 200, "", ""},
-			step{"", "DELETE /auth/users/reader", "", 200, "", ""},
-			step{"", "DELETE /auth/users/writer", "", 200, "", ""},
-			step{"", "DELETE /auth/users/root", "", 200, "", ""},
-		)
-	}
+	key, address := "mine", w.client.address
+	take(t, address,
+		step{"", "POST /auth/enable", "", 409, "root-needed", ""},
+		step{"", "PUT /auth/users/root", `{"password":"secret"}`, 200, "", ""},
+		step{"", "PUT /auth/users/root/roles/root", "", 200, "", ""},
+		step{"", "PUT /auth/users/reader", `{"password":"read"}`, 200, "", ""},
+		step{"", "PUT /auth/users/writer", `{"password":"write"}`, 200, "", ""},
+		step{"", "PUT /kv/a/1", "x", 200, "", ""},
+		step{root, "POST /auth/login", "", 200, `{"enabled":false}`, ""},
+		step{"", "POST /auth/enable", "", 200, "", ""},
+		step{"", "GET /kv/a/1", "", 401, "unauthenticated", ""},
+		step{"", "PUT /kv/a/1", "y", 401, "unauthenticated", ""},
+		step{"", "POST /auth/login", "", 401, "unauthenticated", ""},
+		step{root, "GET /kv/a/1", "", 200, "x", ""},
+		step{client.Basic("root", "wrong"), "GET /kv/a/1", "", 401, "wrong", ""},
+		step{reader, "GET /kv/a/1", "", 403, "permission-denied", ""},
+		step{reader, "GET /auth/users", "", 403, "permission-denied", ""},
+		step{reader, "GET /auth/users/reader", "", 200, `{"name":"reader","roles":[]}`, ""},
+		step{reader, "PUT /auth/users/reader/roles/root", "", 403, "permission-denied", ""},
+		// not hashed
+		step{reader, "PUT /auth/users/eve", `{"password":"x"}`, 403, "permission-denied", `"outcome"`},
+		step{root, "PUT /auth/roles/r", "", 200, "", ""},
+		step{root, "PUT /auth/roles/w", "", 200, "", ""},
+		step{root, "PUT /auth/roles/r/permissions", `{"key":"a/","prefix":true,"access":"read"}`, 200, "", ""},
+		step{root, "PUT /auth/roles/w/permissions", `{"key":"a/","prefix":true,"access":"write"}`, 200, "", ""},
+		step{root, "PUT /auth/users/reader/roles/r", "", 200, "", ""},
+		step{root, "PUT /auth/users/writer/roles/w", "", 200, "", ""},
+		step{reader, "GET /kv/a/1", "", 200, "x", ""},
+		step{reader, "PUT /kv/a/1", "y", 403, "permission-denied", ""},
+		step{writer, "PUT /kv/a/1 Key: " + key, "y", 200, `"revision"`, `"version"`},
+		step{writer, "PUT /kv/b", "y", 403, "permission-denied", ""},
+		step{writer, "GET /kv/a/1", "", 403, "permission-denied", "y\n"},
+		step{writer, "PUT /kv/a/1 If-Match: \"1\"", "z", 403, "permission-denied", `"current"`},
+		step{writer, "GET /watch?prefix=a/", "", 403, "permission-denied", ""},
+		step{writer, "GET /outcome/" + key, "", 200, "applied", ""},
+		step{reader, "GET /outcome/" + key, "", 403, "somebody else", ""},
+	)
+	take(t, address, step{bearer(t, w.client, reader), "GET /kv/a/1", "", 200, "y", ""},
+		step{"Bearer paxos_none", "GET /kv/a/1", "", 401, "unauthenticated", ""})
+	watchEnds(t, address, reader, step{root, "DELETE /auth/roles/r/permissions?key=a/&prefix", "", 200, "", ""})
+	take(t, address,
+		step{root, "DELETE /auth/users/root", "", 409, "root-needed", ""},
+		step{root, "PUT /auth/users/reader/password", `{"password":"other"}`, 200, "", ""},
+		step{reader, "GET /auth", "", 401, "unauthenticated", ""},
+		step{client.Basic("reader", "other"), "GET /auth", "", 200, `"user":"reader"`, ""},
+		step{reader, "POST /auth/disable", "", 401, "unauthenticated", ""},
+		step{root, "POST /auth/disable", "", 200, "", ""},
+		step{"", "GET /kv/a/1", "", 200, "y", ""},
+		step{"", "DELETE /auth/roles/r", "", 200, "", ""}, step{"", "DELETE /auth/roles/w", "", 200, "", ""},
+		step{"", "DELETE /auth/users/reader", "", 200, "", ""},
+		step{"", "DELETE /auth/users/writer", "", 200, "", ""},
+		step{"", "DELETE /auth/users/root", "", 200, "", ""},
+	)
 }
 
 // bearer logs in, and gives the header that the token is for.

@@ -111,6 +111,10 @@ func told(t testing.TB, e relay.Event) string {
 }
 
 func TestAWatchTellsEveryChangeOnceInOrder(t *testing.T) {
+	bothWays(t, testAWatchTellsEveryChangeOnceInOrder)
+}
+
+func testAWatchTellsEveryChangeOnceInOrder(t *testing.T) {
 	w := newTestCluster(t)
 	w.put(t, "a/1", "before")
 	for _, n := range w.both() {
@@ -139,7 +143,9 @@ func TestAWatchTellsEveryChangeOnceInOrder(t *testing.T) {
 	}
 }
 
-func TestAWatchOfTheFutureWaits(t *testing.T) {
+func TestAWatchOfTheFutureWaits(t *testing.T) { bothWays(t, testAWatchOfTheFutureWaits) }
+
+func testAWatchOfTheFutureWaits(t *testing.T) {
 	w := newTestCluster(t)
 	for _, n := range w.both() {
 		_, b := n.get(t, "/kv/?prefix&count_only")
@@ -163,7 +169,9 @@ func TestAWatchOfTheFutureWaits(t *testing.T) {
 }
 
 // TestAWatchEndsWithItsNode: whoever watches is to ask elsewhere at once.
-func TestAWatchEndsWithItsNode(t *testing.T) {
+func TestAWatchEndsWithItsNode(t *testing.T) { bothWays(t, testAWatchEndsWithItsNode) }
+
+func testAWatchEndsWithItsNode(t *testing.T) {
 	w := newTestCluster(t)
 	for _, n := range []*testNode{w.client, w.learner} {
 		watch := n.watch(t, "prefix=")
@@ -185,6 +193,10 @@ func TestAWatchEndsWithItsNode(t *testing.T) {
 }
 
 func TestASlowWatcherIsToldThatItMissedSomething(t *testing.T) {
+	bothWaysAlone(t, testASlowWatcherIsToldThatItMissedSomething)
+}
+
+func testASlowWatcherIsToldThatItMissedSomething(t *testing.T) {
 	w := newTestCluster(t)
 	watch := w.learner.watch(t, "prefix=")
 	if _, err := watch.next(); err != nil {
@@ -237,7 +249,9 @@ func (w *testCluster) startLearner(t testing.TB, id paxos.NodeID, flags ...strin
 // TestAWatchOutlivesItsLearners: two die behind the service, one after the
 // other, and the second comes back; the watch has no gap and tells nothing
 // twice.
-func TestAWatchOutlivesItsLearners(t *testing.T) {
+func TestAWatchOutlivesItsLearners(t *testing.T) { bothWays(t, testAWatchOutlivesItsLearners) }
+
+func testAWatchOutlivesItsLearners(t *testing.T) {
 	flags := []string{"--learners", "learner2"}
 	w := newTestCluster(t, flags...)
 	second := w.startLearner(t, "learner2", flags...)

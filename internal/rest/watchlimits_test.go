@@ -20,7 +20,9 @@ func (n *testNode) watches() *store.WatchLimit {
 	return n.server.relay.Watches
 }
 
-func TestTooManyWatchesAreRefused(t *testing.T) {
+func TestTooManyWatchesAreRefused(t *testing.T) { bothWays(t, testTooManyWatchesAreRefused) }
+
+func testTooManyWatchesAreRefused(t *testing.T) {
 	w := newTestCluster(t)
 	for _, n := range w.both() {
 		n.watches().Most = 2
@@ -60,7 +62,9 @@ func wantBrowserToComeBack(t *testing.T, n *testNode, why string) {
 	}
 }
 
-func TestAWaitForALockEndsWithItsNode(t *testing.T) {
+func TestAWaitForALockEndsWithItsNode(t *testing.T) { bothWays(t, testAWaitForALockEndsWithItsNode) }
+
+func testAWaitForALockEndsWithItsNode(t *testing.T) {
 	w := newTestCluster(t)
 	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	next := w.acquired(t, "/lock/l?timeout=500ms&queue", `{"ttl":"1h"}`, http.StatusAccepted)
