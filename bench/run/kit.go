@@ -106,6 +106,8 @@ func (k *kit) ours(ctx context.Context, variant string) (system.System, error) {
 		o.Args = nil
 	case "no-snapshots":
 		o.Args = append(o.Args, fmt.Sprintf("--snapshot-bytes=%d", int64(never)), fmt.Sprintf("--snapshot-slots=%d", int64(never)))
+	case "no-fast-path":
+		o.Args = append(o.Args, "--fast-path=false")
 	case "tls":
 		o.TLS = true
 	case "users", "wrong-passwords":

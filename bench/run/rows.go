@@ -97,6 +97,17 @@ func demanded() []report.Row {
 	})
 }
 
+// fastPathPlans compare ours with itself under --fast-path=false.
+func fastPathPlans() []plan {
+	const ginAlone = "paxos/no-fast-path http"
+	return []plan{
+		{name: "fast-path-puts", what: "puts over REST, 512 clients, against ours with gin alone", op: load.Put,
+			users: 512, peers: ginAlone, atLeast: 1},
+		{name: "fast-path-gets", what: "linearizable gets, 512 clients, against ours with gin alone", op: load.Get,
+			users: 512, peers: ginAlone, atLeast: 1},
+	}
+}
+
 // matrix are the rest: one pair each, for information.
 func matrix() []report.Row {
 	var plans []plan
@@ -169,7 +180,7 @@ func matrix() []report.Row {
 // pick gives the rows whose names match one of the patterns, in the order of the
 // plan; "demanded" and "all" stand for many.
 func pick(patterns string) ([]report.Row, error) {
-	all := slices.Concat(demanded(), rowsOf(securePlans()), rowsOf(etcdPlans()), matrix())
+	all := slices.Concat(demanded(), rowsOf(fastPathPlans()), rowsOf(securePlans()), rowsOf(etcdPlans()), matrix())
 	want := map[string]bool{}
 	for p := range strings.SplitSeq(patterns, ",") {
 		p = strings.TrimSpace(p)
