@@ -9,7 +9,7 @@ RUN go mod download
 COPY . .
 ARG VERSION=unversioned
 ARG COMMIT=
-RUN CGO_ENABLED=0 go build -trimpath \
+RUN CGO_ENABLED=0 go build -trimpath -tags nomsgpack \
       -ldflags "-s -w -X paxos/internal/service.stampedVersion=$VERSION -X paxos/internal/service.stampedCommit=$COMMIT" \
       -o /out/usr/local/bin/ ./cmd/node ./cmd/paxosctl \
  && for role in proposer acceptor learner client; do ln -s node /out/usr/local/bin/$role; done \

@@ -5,10 +5,10 @@ help: ## this list
 	@grep -E '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
 
 up: ## a local cluster of ten nodes, until Ctrl-C
-	go run ./cmd/paxosctl local up
+	go run -tags nomsgpack ./cmd/paxosctl local up
 
 down: ## stop the local cluster
-	go run ./cmd/paxosctl local down
+	go run -tags nomsgpack ./cmd/paxosctl local down
 
 test: ## every test
 	go test ./...
@@ -45,4 +45,4 @@ check: ## what CI checks besides the tests
 	test -z "$$(gofmt -l .)" && go vet ./... && go tool staticcheck ./...
 
 bin: ## paxosctl, and the program of all nodes, in bin/
-	go build -o bin/ ./cmd/paxosctl ./cmd/node
+	go build -tags nomsgpack -o bin/ ./cmd/paxosctl ./cmd/node

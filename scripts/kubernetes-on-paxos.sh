@@ -174,7 +174,7 @@ start_etcd() {
   echo "ours is at ${endpoints%%,*}; $(etcd --version | sed -n 1p) is at $etcd_url"
 }
 
-go build -C "$(dirname "$0")/.." -o "$(cd "$dir" && pwd)/" ./cmd/paxosctl ./test/kubernetes
+go build -C "$(dirname "$0")/.." -tags nomsgpack -o "$(cd "$dir" && pwd)/" ./cmd/paxosctl ./test/kubernetes
 start_cluster
 if [[ -n $integration ]]; then
   start_etcd

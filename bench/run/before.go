@@ -29,7 +29,7 @@ func (k *kit) before(ctx context.Context) (string, error) {
 	defer func() { _ = os.RemoveAll(tree) }()
 	archive := exec.CommandContext(ctx, "git", "-C", k.root, "archive", "--format=tar", "--output", filepath.Join(tree, "tree.tar"), naive)
 	unpack := exec.CommandContext(ctx, "tar", "-xf", "tree.tar")
-	build := exec.CommandContext(ctx, "go", "build", "-o", path, "./cmd/node")
+	build := exec.CommandContext(ctx, "go", "build", "-tags", "nomsgpack", "-o", path, "./cmd/node")
 	unpack.Dir, build.Dir = tree, tree
 	for _, cmd := range []*exec.Cmd{archive, unpack, build} {
 		var said bytes.Buffer

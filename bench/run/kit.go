@@ -43,7 +43,7 @@ func (k *kit) build(ctx context.Context, program string) (string, error) {
 		return path, nil
 	}
 	k.say("building %s", program)
-	cmd := exec.CommandContext(ctx, "go", "build", "-o", path, "./cmd/"+program)
+	cmd := exec.CommandContext(ctx, "go", "build", "-tags", "nomsgpack", "-o", path, "./cmd/"+program)
 	cmd.Dir = k.root
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &said, &said

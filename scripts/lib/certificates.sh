@@ -121,7 +121,7 @@ _paxosctl_find() {
   PAXOSCTL=paxosctl
   [[ $(paxosctl certs init --help 2>/dev/null) != *ca.key* ]] || return 0
   PAXOSCTL=$WORK/paxosctl
-  if ! command -v go >/dev/null || ! go build -C "$ROOT" -o "$PAXOSCTL" ./cmd/paxosctl; then
+  if ! command -v go >/dev/null || ! go build -C "$ROOT" -tags nomsgpack -o "$PAXOSCTL" ./cmd/paxosctl; then
     complain tls.notool
     return 1
   fi
