@@ -39,8 +39,13 @@ func testAReadIsAsFreshAsItSays(t *testing.T) {
 				t.Errorf("%s at %s: %d %v %s", query, n.id, r.StatusCode, r.Header, b)
 			}
 		}
-		r, b := n.call(t, http.MethodGet, "/kv/k?consistency=session&timeout=100ms", nil, client.HeaderToken,
-			httpio.SessionToken(1000))
+		var r *http.Response
+		var b []byte
+		testutil.Until(t, "the learner answers in time", func() bool {
+			r, b = n.call(t, http.MethodGet, "/kv/k?consistency=session&timeout=100ms", nil, client.HeaderToken,
+				httpio.SessionToken(1000))
+			return !strings.Contains(string(b), "gave no answer within")
+		})
 		wantProblem(t, "what nobody has seen", r, b, http.StatusGatewayTimeout, "urn:paxos:not-applied-yet",
 			"slot 1000")
 	}

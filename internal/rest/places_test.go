@@ -52,7 +52,9 @@ func testALockAskedForAgainIsHeldNowOrLost(t *testing.T) {
 
 // TestAQueueKeepsTheOrderOfArrival: whatever the ids of the leases are, and they are
 // the keys under which the places are stored.
-func TestAQueueKeepsTheOrderOfArrival(t *testing.T) { bothWays(t, testAQueueKeepsTheOrderOfArrival) }
+func TestAQueueKeepsTheOrderOfArrival(t *testing.T) {
+	bothWaysAlone(t, testAQueueKeepsTheOrderOfArrival)
+}
 
 func testAQueueKeepsTheOrderOfArrival(t *testing.T) {
 	w := newTestCluster(t)
@@ -91,7 +93,7 @@ func testAQueueKeepsTheOrderOfArrival(t *testing.T) {
 // TestWhoPrefersItIsAnsweredAtOnceAndBriefly: a place is told as soon as it is taken,
 // and of a long queue only what concerns it.
 func TestWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
-	bothWays(t, testWhoPrefersItIsAnsweredAtOnceAndBriefly)
+	bothWaysAlone(t, testWhoPrefersItIsAnsweredAtOnceAndBriefly)
 }
 
 func testWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {

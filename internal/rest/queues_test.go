@@ -87,7 +87,7 @@ func (w *testCluster) acquired(t testing.TB, path, body string, status int) clie
 	return decode[client.Placed](t, got, b, status)
 }
 
-func TestALockIsHeldByOneAtATime(t *testing.T) { bothWays(t, testALockIsHeldByOneAtATime) }
+func TestALockIsHeldByOneAtATime(t *testing.T) { bothWaysAlone(t, testALockIsHeldByOneAtATime) }
 
 func testALockIsHeldByOneAtATime(t *testing.T) {
 	w := newTestCluster(t)

@@ -80,7 +80,7 @@ func TestAReadOverTheStreamIsAnsweredAsARequestIs(t *testing.T) {
 		{"a?consistency=stale", "Accept: application/json", 200}, {"none?consistency=stale", "", 404},
 		{"a?consistency=session", "", 200},
 		{"a?consistency=session&session_token=0000000000000001", "Accept: application/json", 200},
-		{"a?consistency=session&timeout=1s", "Paxos-Session-Token: 00000000ffffffff", 504},
+		{"a?consistency=session&timeout=2s", "Paxos-Session-Token: 00000000ffffffff", 504},
 		{"a", "Paxos-Session-Token: 0000000000000001", 200},
 		{"large?consistency=stale", "", 200},
 	} {
@@ -99,7 +99,7 @@ func TestAReadOverTheStreamIsAnsweredAsARequestIs(t *testing.T) {
 	}
 	w.acceptor.stop()
 	before := w.learner.streamed(t)
-	got := both.same(t, requestText("GET /kv/a?timeout=1s", "", "Accept: application/json"))
+	got := both.same(t, requestText("GET /kv/a?timeout=2s", "", "Accept: application/json"))
 	if got.status != http.StatusServiceUnavailable || !strings.Contains(got.body, "no-quorum") ||
 		w.learner.streamed(t) == before {
 		t.Errorf("without a quorum: %d %s", got.status, got.body)

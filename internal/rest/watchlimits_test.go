@@ -20,7 +20,7 @@ func (n *testNode) watches() *store.WatchLimit {
 	return n.server.relay.Watches
 }
 
-func TestTooManyWatchesAreRefused(t *testing.T) { bothWays(t, testTooManyWatchesAreRefused) }
+func TestTooManyWatchesAreRefused(t *testing.T) { bothWaysAlone(t, testTooManyWatchesAreRefused) }
 
 func testTooManyWatchesAreRefused(t *testing.T) {
 	w := newTestCluster(t)

@@ -25,7 +25,7 @@ func bothWays(t *testing.T, test func(*testing.T)) {
 }
 
 // bothWaysAlone is like bothWays, but no other test runs meanwhile. It is for tests that keep the processors so busy
-// that others would time out.
+// that others would time out, and for tests that need an answer within 100 ms or so.
 func bothWaysAlone(t *testing.T, test func(*testing.T)) {
 	bothWaysInTurn(t, func(t *testing.T) {
 		t.Parallel()
