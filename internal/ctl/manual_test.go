@@ -34,7 +34,7 @@ const aboutKubernetes = "\n## Kubernetes\n\n" +
 	"`--kube`, or `--context NAME`, sends every command of this page but those of `local` through the API server's proxy, with the rights of the kubeconfig: list of pods and deployments; get, create,\n" +
 	"update and delete of pods/proxy and services/proxy. Nodes are found by their Deployments; `--proposers` and `--acceptors` may name Services, such as `acceptor1:4000`,\n" +
 	"and `$PAXOS_PROPOSER_ENDPOINTS` and `$PAXOS_ACCEPTOR_ENDPOINTS` do not count. Exit code 2 is also a context that is not there and a right that is missing, 3 a namespace without nodes.\n\n" +
-	"Under the name kubectl-paxos in `$PATH` it is a plugin: `go build -o ~/.local/bin/kubectl-paxos ./cmd/paxosctl`, then `kubectl paxos status`. `--kube` is the default there.\n\n" +
+	"Under the name kubectl-paxos in `$PATH` it is a plugin: `go build -tags nomsgpack -o ~/.local/bin/kubectl-paxos ./cmd/paxosctl`, then `kubectl paxos status`. `--kube` is the default there.\n\n" +
 	"The proxy tidies up paths. Keys with an empty part or one that is `.` or `..` (`/a`, `a//b`, `a/../b`), and idempotency keys and names of locks and elections with a slash, do not pass: such a command is\n" +
 	"refused with exit code 2, and nothing is done. `kubectl -n paxos port-forward service/client1 6001:6000` with `--endpoints 127.0.0.1:6001` is the way round it.\n"
 
