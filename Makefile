@@ -1,8 +1,11 @@
 # An index of verbs; each is one line that you could type yourself.
-.PHONY: help up down test race etcd foreign manifests e2e check fuzz long secure scenes bin
+.PHONY: help up down test test-full race etcd foreign manifests e2e check fuzz long secure scenes bin
+
+# The full tier. Its clusters mostly wait, so more tests run at once than there are cores on a small machine.
+FULL = go test -tags full -parallel 3
 
 help: ## this list
-	@grep -E '^[a-z0-9]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
+	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
 
 up: ## a local cluster of ten nodes, until Ctrl-C
 	go run -tags nomsgpack ./cmd/paxosctl local up
@@ -10,11 +13,14 @@ up: ## a local cluster of ten nodes, until Ctrl-C
 down: ## stop the local cluster
 	go run -tags nomsgpack ./cmd/paxosctl local down
 
-test: ## every test
+test: ## the quick tier, which needs only Go
 	go test ./...
 
-race: ## every test under the race detector
-	go test -race ./...
+test-full: ## the quick tier and the slow tests; needs root and what .ci/run installs
+	$(FULL) -timeout 20m ./...
+
+race: ## both tiers under the race detector
+	$(FULL) -race -timeout 60m ./...
 
 etcd: ## thousands of random sequences of operations against etcd itself
 	cd test/etcd && go test -count=1 -v .
@@ -26,14 +32,14 @@ manifests: ## render, decode and judge what k8s/ says
 	cd test/manifests && go test -count=1 -v ./...
 
 e2e: ## every drill on a kind cluster of its own, with Docker and kubectl
-	E2E=1 go test -count=1 -v -timeout 75m ./test/e2e
+	E2E=1 $(FULL) -count=1 -v -timeout 75m ./test/e2e
 
 long: ## the long forms of the tests with real processes
-	PAXOS_LONG=1 go test -v -count=1 ./test/integration ./test/release
-	PAXOS_LONG=1 go test -v -count=1 -run 'ManyKeysComeBack|LastRelease' ./internal/ctl ./test/chaos
+	PAXOS_LONG=1 $(FULL) -v -count=1 -timeout 30m ./test/integration ./test/release
+	PAXOS_LONG=1 $(FULL) -v -count=1 -timeout 30m -run 'ManyKeysComeBack|LastRelease' ./internal/ctl ./test/chaos
 
 secure: ## the tests with real processes and a chaos run, with TLS and users
-	PAXOS_SECURE=1 go test -count=1 -timeout 20m ./test/integration && go run ./cmd/chaos -secure
+	PAXOS_SECURE=1 $(FULL) -count=1 -timeout 20m ./test/integration && go run ./cmd/chaos -secure
 
 scenes: ## write the golden conversations anew; read the diff
 	go test ./test/scenes -rewrite
@@ -42,7 +48,7 @@ fuzz: ## one minute of each fuzz target
 	scripts/fuzz.sh 1m
 
 check: ## what CI checks besides the tests
-	test -z "$$(gofmt -l .)" && go vet ./... && go tool staticcheck ./...
+	test -z "$$(gofmt -l .)" && go vet -tags full ./... && go tool staticcheck -tags full ./...
 
 bin: ## paxosctl, and the program of all nodes, in bin/
 	go build -tags nomsgpack -o bin/ ./cmd/paxosctl ./cmd/node

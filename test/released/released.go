@@ -75,7 +75,7 @@ func (r Release) Tree(t testing.TB) string {
 // in any directory, and shares the libraries with the test of the image.
 func (r Release) Build(t testing.TB, dir string) Programs {
 	t.Helper()
-	return build(t, r.Tree(t), dir, "env", "CGO_ENABLED=0", "go", "build", "-trimpath")
+	return build(t, r.Tree(t), dir, "env", "CGO_ENABLED=0", "go", "build", "-trimpath", "-tags", "nomsgpack")
 }
 
 // BuildToday compiles today's programs into dir. It uses the flags of go test, which has compiled the packages already.
