@@ -15,7 +15,7 @@ import (
 // When the changes that follow are no longer kept, because the watch was too slow or had no service for too long, it
 // begins anew with the present keys. ErrCompacted then says that this happened three times before all were given.
 //
-// It goes with neither WatchFrom nor WatchOnly("delete"). Services of the last release will do.
+// It goes with neither WatchFrom nor WatchOnly("delete"). Services of release 1 will do.
 func WatchInitial() WatchOption { return func(w *watching) { w.present = &present{} } }
 
 // present is how far a watch is with the present keys.

@@ -13,7 +13,7 @@ import (
 )
 
 // paged serves the keys k0 to k4 as of revision 9, each as a page, and then the change of revision 10. It knows no
-// more than services of the last release. Before answers some requests in its place.
+// more than services of release 1. Before answers some requests in its place.
 func paged(t *testing.T, before func(w http.ResponseWriter, r *http.Request) bool) string {
 	return service(t, func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()

@@ -11,7 +11,7 @@ import (
 var three, four = []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3"}, []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3", "acceptor4"}
 
 // addAcceptor4 is a mistake in the ConfigMap after which acceptor1 and the
-// proposers were restarted. Nodes of the last release do not tell their list.
+// proposers were restarted. Nodes of release 1 do not tell their list.
 func (h *hamlet) addAcceptor4(tells bool) {
 	h.nobodyLeads(0)
 	for _, id := range []paxos.NodeID{"proposer1", "proposer2", "proposer3"} {

@@ -108,7 +108,7 @@ func TestTheIDOfARestoredClusterSaysOfWhichBackupItIs(t *testing.T) {
 	}
 }
 
-// Nodes of the last release know neither endpoint, and say so in this way.
+// Nodes of release 1 know neither endpoint, and say so in this way.
 func TestNodesThatCannotRestoreAreNamed(t *testing.T) {
 	old := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/problem+json")

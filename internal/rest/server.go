@@ -149,7 +149,7 @@ func New(p Parts) *Server {
 		ConnState:         s.fast.ConnState,
 		ConnContext:       httpio.WithPeer,
 	}
-	if p.Settings.FastPath { // it may have waited for the request before net/http begins to
+	if p.Settings.FastPath { // the fast path may have used fastTimeout of each limit
 		s.http.ReadHeaderTimeout -= fastTimeout
 		s.http.ReadTimeout -= fastTimeout
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // A client service reads the present keys of a watch from learners as any range, page by page: another learner can
-// go on where one died, and those of the last release, which know no watch with present keys, serve it too.
+// go on where one died, and those of release 1, which know no watch with present keys, serve it too.
 
 // presentPages is where the next page of the present keys is.
 type presentPages struct {

@@ -120,7 +120,7 @@ func (r *Relay) GetWatch(c *gin.Context) error {
 		write:   func(e Event) error { return out().Raw(e.Raw) },
 		present: func(p store.Present) error { return out().Present(p) }}
 	query := c.Request.URL.Query()
-	query.Del("initial") // what learners of the last release do not know
+	query.Del("initial") // what learners of release 1 do not know
 	w.query = query.Encode()
 	if last, given, err := httpio.LastEventID(c); err == nil && given {
 		w.last, w.given = last, true
