@@ -8,12 +8,15 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"paxos/test/testutil"
 )
 
 // TestTheRealProgram builds one of the four, which are the same but for a word.
 func TestTheRealProgram(t *testing.T) {
 	t.Parallel()
 	program := filepath.Join(t.TempDir(), "acceptor")
+	testutil.DependOn(t, "../../cmd/acceptor")
 	build := exec.Command("go", "build", "-o", program, "paxos/cmd/acceptor")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

@@ -21,7 +21,7 @@ func program(t *testing.T) string {
 	if given := os.Getenv("PAXOS_TEST_PROGRAM"); given != "" {
 		return given
 	}
-	testutil.DependOn(t, released.Root(t))
+	testutil.DependOnProduct(t)
 	built, err := Build(t.TempDir(), raced.On)
 	if err != nil {
 		t.Fatal(err)
@@ -37,14 +37,18 @@ func TestTheStoreIsLinearizableThroughEveryFault(t *testing.T) {
 	play(t, o)
 }
 
-// One node of each role is of the last release. With PAXOS_LONG they meet every fault.
+// One node of each role is of a release, the last one or an earlier one. With PAXOS_LONG they meet every fault.
 func TestNodesOfTheLastReleaseGoThroughFaultsBesideTodays(t *testing.T) {
 	o := Options{Operations: 5_000, Phase: 6 * time.Second, Faults: []string{"kill", "pause", "cut"}}
 	if os.Getenv("PAXOS_LONG") != "" {
 		o.Operations, o.Faults = 60_000, Faults
 	}
-	o.Release = released.Last().Build(t, t.TempDir()).Ctl
-	play(t, o)
+	for _, r := range released.All {
+		t.Run(r.Commit, func(t *testing.T) {
+			o.Release = r.Build(t, t.TempDir()).Ctl
+			play(t, o)
+		})
+	}
 }
 
 // play runs a cluster through those of the faults that are possible here.

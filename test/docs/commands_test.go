@@ -134,7 +134,8 @@ func newCluster(t *testing.T) *cluster {
 			t.Skipf("the documentation's commands need %s, which is not there", tool)
 		}
 	}
-	testutil.DependOn(t, root)
+	testutil.DependOnProduct(t)
+	testutil.DependOn(t, "../../scripts", "../../sim", "../crash", "../mutants")
 	c := &cluster{t: t, dir: t.TempDir(), offset: ports.Offset(t), other: ports.Offset(t)}
 	if wal.CheckFileSystem(c.dir) != nil {
 		c.unsafe = " --allow-unsafe-filesystem"

@@ -26,7 +26,8 @@ var kept = map[string]string{
 // is to be found anew: go run ./cmd/mutants -only MUTANT -shrink.
 func TestAKeptScenarioShowsItsBugAndNoOther(t *testing.T) {
 	root := repository(t)
-	testutil.DependOn(t, root)
+	testutil.DependOnProduct(t)
+	testutil.DependOn(t, filepath.Join(root, "sim"))
 	files, err := filepath.Glob(filepath.Join(root, "sim", "testdata", "*.json"))
 	if err != nil || len(files) != len(kept) {
 		t.Fatalf("%d scenarios are kept, and %d have a mutant here: %v", len(files), len(kept), err)

@@ -32,7 +32,7 @@ func TestAQuorumConnectedProposerLeadsAndGoesOnToLead(t *testing.T) {
 	if impossible != nil {
 		t.Skipf("!!! %v: partial connectivity is NOT tested with real processes", impossible)
 	}
-	testutil.DependOn(t, "../..")
+	testutil.DependOnProduct(t)
 	sums := newFigured()
 	// Not t.Parallel, which lets no more than GOMAXPROCS run: these wait.
 	places := make(chan struct{}, atOnce)

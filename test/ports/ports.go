@@ -42,15 +42,22 @@ func Reserve() (offset int, release func() error, err error) {
 	return 0, nil, fmt.Errorf("all %d port offsets from %d on are in use", offsets, firstOffset)
 }
 
+// offsetPatience is how long Offset waits for another test to release an offset, which happens on many cores.
+const offsetPatience = 5 * time.Minute
+
 // Offset reserves an offset until the test ends. Call it before registering the cleanup that stops the cluster.
 func Offset(t testing.TB) int {
 	t.Helper()
-	offset, release, err := Reserve()
-	if err != nil {
-		t.Fatal(err)
+	for retry, deadline := time.Tick(time.Second), time.Now().Add(offsetPatience); ; <-retry {
+		offset, release, err := Reserve()
+		if err == nil {
+			t.Cleanup(func() { _ = release() })
+			return offset
+		}
+		if time.Now().After(deadline) {
+			t.Fatal(err)
+		}
 	}
-	t.Cleanup(func() { _ = release() })
-	return offset
 }
 
 // inUse reports whether a process listens on a port of the offset. It connects rather than listens: a child that a

@@ -9,7 +9,7 @@ import (
 
 func TestReserveReturnsOffsetsThatShareNoPort(t *testing.T) {
 	owners := map[int]int{}
-	for range offsets / 2 { // other packages run their clusters meanwhile
+	for range offsets / 3 { // enough to draw one twice; other packages need theirs meanwhile
 		offset := Offset(t)
 		for _, first := range rolePorts {
 			for port := first + offset; port < first+offset+portsPerRole; port++ {

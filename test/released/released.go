@@ -81,7 +81,7 @@ func (r Release) Build(t testing.TB, dir string) Programs {
 // BuildToday compiles today's programs into dir. It uses the flags of go test, which has compiled the packages already.
 func BuildToday(t testing.TB, dir string) Programs {
 	t.Helper()
-	testutil.DependOn(t, Root(t))
+	testutil.DependOnProduct(t)
 	return build(t, Root(t), dir, "go", "build")
 }
 

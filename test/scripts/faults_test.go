@@ -13,6 +13,10 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"paxos/client"
+	"paxos/paxos"
+	"paxos/test/testutil"
 )
 
 // TestNoQuorum: without enough acceptors a send is refused or unknown, with a
@@ -50,12 +54,20 @@ func TestNoQuorum(t *testing.T) {
 func TestMonitorRoles(t *testing.T) {
 	t.Parallel()
 	c := ownCluster(t)
-	client := script{name: "paxos-client.sh", env: addresses(c)}
-	client.run(t, "send", "watched").want(t, 0)
-	// All that ten nodes remember of what the other tests did: many thousand events.
+	// Each value takes a slot of its own, so that the nodes remember thousands of events.
+	users, err := client.New([]string{c.Of(paxos.ClientRole)[0].Address})
+	testutil.Must(t, err)
+	defer users.Close()
+	for range 300 {
+		_, err := users.Send(t.Context(), "watched")
+		testutil.Must(t, err)
+	}
 	s := script{name: "monitor.sh", env: addresses(c)}
 	all := s.run(t, "--no-follow", "--last", "9999")
 	all.want(t, 0, " accept ", " accepted ", " learn ", " chosen ", " applied ", "elected")
+	if n := strings.Count(all.out, "\n"); n < 2000 {
+		t.Errorf("only %d events are shown", n)
+	}
 	for _, noise := range []string{" notify ", " propose ", " campaign ", " state "} {
 		if strings.Contains(all.out, noise) {
 			t.Errorf("%q is noise\n%s", noise, all.out)

@@ -4,28 +4,30 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 )
 
-// sourceTypes are the extensions of the files that programs and scripts are made of.
-var sourceTypes = []string{".go", ".mod", ".sh", ".bash", ".bats", ".yaml"}
+// productDirs are the directories that the programs are built from.
+var productDirs = []string{
+	"acceptor", "audit", "client", "cmd", "gossip", "internal", "kv", "learner", "paxos", "proposer",
+}
 
-// DependOn makes go test drop the cached result of this package when a source file below one of the directories
-// changes. The go command notes the files that a test opens, but not those that a compiler or a shell reads for it.
+// DependOn makes go test drop the cached result of this package when a file below one of the directories changes.
+// The go command does not see what a compiler or a shell reads for a test, but it notes the size and time of every
+// entry of a directory that the test lists. Do not pass the repository's root: every git command changes it.
 func DependOn(t testing.TB, dirs ...string) {
 	t.Helper()
 	for _, dir := range dirs {
-		Must(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-			switch {
-			case err != nil:
-				return err
-			case entry.Name() == ".git" || entry.Name() == "paxos-data":
-				return filepath.SkipDir
-			case slices.Contains(sourceTypes, filepath.Ext(path)):
-				_, err = os.Stat(path)
-			}
-			return err
-		}))
+		Must(t, filepath.WalkDir(dir, func(_ string, _ fs.DirEntry, err error) error { return err }))
+	}
+}
+
+// DependOnProduct is DependOn for a test that builds one of the programs. The test is two directories below the root.
+func DependOnProduct(t testing.TB) {
+	t.Helper()
+	_, err := os.Stat("../../go.mod")
+	Must(t, err)
+	for _, dir := range productDirs {
+		DependOn(t, filepath.Join("../..", dir))
 	}
 }
