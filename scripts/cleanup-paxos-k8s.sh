@@ -8,6 +8,8 @@ LIB=$(CDPATH='' cd -- "${BASH_SOURCE[0]%/*}" 2>/dev/null && pwd)/lib
 source "$LIB/json.sh"
 # shellcheck source=lib/text.sh
 source "$LIB/text.sh"
+# shellcheck source=lib/signals.sh
+source "$LIB/signals.sh"
 # shellcheck source=lib/kube.sh
 source "$LIB/kube.sh"
 # shellcheck source=lib/options.sh

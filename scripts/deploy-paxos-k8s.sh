@@ -11,6 +11,8 @@ LIB=$(CDPATH='' cd -- "${BASH_SOURCE[0]%/*}" 2>/dev/null && pwd)/lib
 source "$LIB/json.sh"
 # shellcheck source=lib/text.sh
 source "$LIB/text.sh"
+# shellcheck source=lib/signals.sh
+source "$LIB/signals.sh"
 # shellcheck source=lib/kube.sh
 source "$LIB/kube.sh"
 # shellcheck source=lib/options.sh
@@ -88,7 +90,7 @@ image_ready() {
 main() {
   begin deploy '--kind --minikube --force --renew' '--cluster --context --overlay --image --timeout --tls --add' "$@"
   added_check
-  trap 'progress_end; complain deploy.interrupted; exit 130' INT
+  exit_on INT 130 'progress_end; complain deploy.interrupted'
   PATIENCE=${OPT[--timeout]:-300} IMAGE=${OPT[--image]-}
   settle
   command -v kubectl >/dev/null || fail kube.nokubectl

@@ -14,6 +14,8 @@ LIB=$(CDPATH='' cd -- "${BASH_SOURCE[0]%/*}" 2>/dev/null && pwd)/lib
 source "$LIB/json.sh"
 # shellcheck source=lib/text.sh
 source "$LIB/text.sh"
+# shellcheck source=lib/signals.sh
+source "$LIB/signals.sh"
 # shellcheck source=lib/nodes.sh
 source "$LIB/nodes.sh"
 # shellcheck source=lib/kube.sh
@@ -250,11 +252,11 @@ main() {
   max_wait_checked
   command -v curl >/dev/null || { complain curl.missing; exit "$EXIT_NOT_BEGUN"; }
   directory
-  trap 'exit 130' INT
-  trap 'exit 143' TERM
+  exit_on INT 130
+  exit_on TERM 143
   # The terminal may be closed, or what reads the report may end.
-  trap 'exit 129' HUP
-  trap 'exit 141' PIPE
+  exit_on HUP 129
+  exit_on PIPE 141
   trap leave EXIT
   random_key || { complain random.none; exit "$EXIT_NOT_BEGUN"; }
   REPLY=${REPLY//-/}

@@ -3,6 +3,8 @@
 # its own. This script starts and stops the servers; test/kubernetes has the load
 # and the judge.
 set -euo pipefail
+# shellcheck source=lib/signals.sh
+source "$(dirname "$0")/lib/signals.sh"
 usage="usage: scripts/kubernetes-on-paxos.sh [--minutes N] [--port-offset N] [--keep]
        scripts/kubernetes-on-paxos.sh --integration [--run REGEXP] [--port-offset N] [--keep]
 
@@ -90,8 +92,9 @@ finish() {
   exit "$code"
 }
 trap finish EXIT
-trap 'exit 130' INT
-trap 'exit 143' TERM HUP
+exit_on INT 130
+exit_on TERM 143
+exit_on HUP 143
 
 fail() {
   echo "FAIL: $1" >&2

@@ -16,6 +16,8 @@ LIB=$(CDPATH='' cd -- "${BASH_SOURCE[0]%/*}" 2>/dev/null && pwd)/lib
 source "$LIB/json.sh"
 # shellcheck source=lib/text.sh
 source "$LIB/text.sh"
+# shellcheck source=lib/signals.sh
+source "$LIB/signals.sh"
 # shellcheck source=lib/nodes.sh
 source "$LIB/nodes.sh"
 # shellcheck source=lib/kube.sh
@@ -362,8 +364,8 @@ main() {
   command -v curl >/dev/null || { complain curl.missing; exit "$EXIT_ERROR"; }
   # The exit code says what ended it. The curls end by themselves, without
   # anybody to write to.
-  trap 'exit 130' INT
-  trap 'exit 143' TERM
+  exit_on INT 130
+  exit_on TERM 143
   trap 'podlogs_end; kubenodes_end' EXIT
   nodes_find || exit
   ((${#ROLES[@]} > 0)) || ROLES=(proposer acceptor learner client)

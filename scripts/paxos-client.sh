@@ -14,6 +14,8 @@ LIB=$(CDPATH='' cd -- "${BASH_SOURCE[0]%/*}" 2>/dev/null && pwd)/lib
 source "$LIB/json.sh"
 # shellcheck source=lib/text.sh
 source "$LIB/text.sh"
+# shellcheck source=lib/signals.sh
+source "$LIB/signals.sh"
 # shellcheck source=lib/nodes.sh
 source "$LIB/nodes.sh"
 # shellcheck source=lib/kube.sh
@@ -250,8 +252,8 @@ main() {
   fi
   max_wait_checked
   command -v curl >/dev/null || { complain curl.missing; exit "$EXIT_ERROR"; }
-  trap 'printf "\n"; exit 130' INT
-  trap 'exit 143' TERM
+  exit_on INT 130 'printf "\n"'
+  exit_on TERM 143
   trap 'leave "$?"' EXIT
   nodes_find || exit
   colours_if 1

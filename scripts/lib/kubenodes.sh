@@ -337,7 +337,8 @@ _kube_forward() {
 
 _forward_loop() {
   local port='' child='' file=$2
-  trap '[[ -z $child ]] || kill "$child"; exit 0' TERM
+  # shellcheck disable=SC2016 # expanded when the signal comes
+  exit_on TERM 0 '[[ -z $child ]] || kill "$child"'
   trap - EXIT INT
   while :; do
     kubectl --context "$CONTEXT" --namespace "$NAMESPACE" port-forward --address=127.0.0.1 "service/$1" "$port:http" >"$file" &

@@ -45,8 +45,8 @@ begin() {
     exit 0
   fi
   _options_check
-  trap 'exit 130' INT
-  trap 'exit 143' TERM
+  exit_on INT 130
+  exit_on TERM 143
 }
 
 _options() {
