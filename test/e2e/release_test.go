@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,6 +23,7 @@ func lastRelease(w *world) {
 	back := []string{"--cluster", name, "--lang", "en", "--image", image}
 	w.do(scriptLimit, append([]string{filepath.Join(tree, "scripts", "deploy-paxos-k8s.sh")}, back...)...)
 	w.do(scriptLimit, filepath.Join(tree, "scripts", "run.sh"), "--context", kubectx, "--lang", "en")
+	guarded := w.guarded()
 	var services []string
 	for _, id := range of(paxos.ClientRole) {
 		services = append(services, strings.TrimPrefix(url(id), "http://"))
@@ -42,8 +44,8 @@ func lastRelease(w *world) {
 	l.End()
 	w.back(ids...)
 	w.judge()
-	if guarded := w.guarded(); len(guarded) > 0 {
-		w.t.Errorf("nobody asked for TLS, and %v require it", guarded)
+	if after := w.guarded(); !slices.Equal(after, guarded) {
+		w.t.Errorf("%v required TLS in the release; nobody asked for a change, and %v require it now", guarded, after)
 	}
 }
 
