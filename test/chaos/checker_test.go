@@ -4,6 +4,9 @@ package chaos
 
 import (
 	"math"
+	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/anishathalye/porcupine"
@@ -79,6 +82,21 @@ func TestTheCheckerKnowsRegisters(t *testing.T) {
 		{"an unknown swap of what was not there", false, []porcupine.Operation{a, lost(3, swap("c", "b")), op(4, 5, read, is("b"))}},
 		{"a swap of what an unknown put wrote", true, []porcupine.Operation{lost(1, put("a")), op(2, 3, swap("a", "b"), yes)}},
 	})
+}
+
+// Without their places, 20 appends have more orders than the checker can try.
+func TestPrunePlacesUnknownAppends(t *testing.T) {
+	var history []porcupine.Operation
+	var items []string
+	for i := range 20 {
+		item := strconv.Itoa(i)
+		history, items = append(history, lost(int64(i), asked{kind: "append", value: item})), append(items, item)
+	}
+	slices.Reverse(items)
+	history = append(history, op(30, 31, read, is(strings.Join(items, ","))))
+	if got := porcupine.CheckOperationsTimeout(lists, prune(history), checkLimit); got != porcupine.Ok {
+		t.Errorf("the checker says %s", got)
+	}
 }
 
 func TestTheCheckerKnowsLists(t *testing.T) {

@@ -54,7 +54,7 @@ var lists = model(func(state string, in asked, out told) (bool, string) {
 	if state != "" {
 		next = state + "," + in.value
 	}
-	return out.fate == unknown || out.count == len(strings.Split(next, ",")), next
+	return out.fate == unknown && out.count == 0 || out.count == len(strings.Split(next, ",")), next
 })
 
 // counters hold a number; every increment adds one, and its answer shows the

@@ -219,19 +219,33 @@ var verdicts = map[porcupine.CheckResult]string{porcupine.Illegal: "certain not"
 // write exactly if it is without: had it taken effect, then the next operation
 // that shows or compares the key would have shown it, unless it was overwritten
 // before; and then it made no difference.
-func prune(history []porcupine.Operation) []porcupine.Operation {
-	seen := map[string]bool{}
+//
+// An append of unknown fate that a read shows gets its place in that list as its
+// count. Without it the search tries every order of such appends.
+func prune(history []porcupine.Operation) (kept []porcupine.Operation) {
+	places := map[string]int{} // of the values that were seen, from 1
 	for _, op := range history {
 		in, out := op.Input.(asked), op.Output.(told)
-		seen[in.key+"="+in.old] = true
-		for value := range strings.SplitSeq(out.value, ",") {
-			seen[in.key+"="+value] = true
+		places[in.key+"="+in.old] = 1
+		for i, value := range strings.Split(out.value, ",") {
+			places[in.key+"="+value] = i + 1
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(history), func(op porcupine.Operation) bool {
-		in := op.Input.(asked)
-		return op.Output.(told).fate == unknown && in.value != "" && !seen[in.key+"="+in.value]
-	})
+	for _, op := range history {
+		in, out := op.Input.(asked), op.Output.(told)
+		if out.fate == unknown && in.value != "" {
+			place, seen := places[in.key+"="+in.value]
+			if !seen {
+				continue
+			}
+			if in.kind == "append" {
+				out.count = place
+				op.Output = out
+			}
+		}
+		kept = append(kept, op)
+	}
+	return kept
 }
 
 // byKey splits a history into those of its keys.
