@@ -39,24 +39,18 @@ func testAReadIsAsFreshAsItSays(t *testing.T) {
 				t.Errorf("%s at %s: %d %v %s", query, n.id, r.StatusCode, r.Header, b)
 			}
 		}
-		var r *http.Response
-		var b []byte
-		testutil.Until(t, "the learner answers in time", func() bool {
-			r, b = n.call(t, http.MethodGet, "/kv/k?consistency=session&timeout=100ms", nil, client.HeaderToken,
-				httpio.SessionToken(1000))
-			return !strings.Contains(string(b), "gave no answer within")
-		})
+		r, b := n.getInTime(t, "/kv/k?consistency=session&timeout=100ms", client.HeaderToken, httpio.SessionToken(1000))
 		wantProblem(t, "what nobody has seen", r, b, http.StatusGatewayTimeout, "urn:paxos:not-applied-yet",
 			"slot 1000")
 	}
 	w.acceptor.stop()
 	for _, n := range w.both() {
-		r, b := n.call(t, http.MethodGet, "/kv/k?timeout=2s", nil)
+		r, b := n.getInTime(t, "/kv/k?timeout=2s")
 		wantProblem(t, "without a quorum", r, b, http.StatusServiceUnavailable, "urn:paxos:no-quorum",
 			`"acceptors_answering":0,"acceptors_needed":1`)
-		r, b = n.call(t, http.MethodGet, "/watch?prefix=&timeout=2s", nil)
+		r, b = n.getInTime(t, "/watch?prefix=&timeout=2s")
 		wantProblem(t, "a watch from now on", r, b, http.StatusServiceUnavailable, "urn:paxos:no-quorum")
-		r, b = n.call(t, http.MethodGet, "/kv/k?consistency=bounded&max_age=1ms&timeout=2s", nil)
+		r, b = n.getInTime(t, "/kv/k?consistency=bounded&max_age=1ms&timeout=2s")
 		wantProblem(t, "what is older", r, b, http.StatusServiceUnavailable, "urn:paxos:no-quorum")
 		for _, query := range []string{"?consistency=stale", "?consistency=bounded&max_age=1h",
 			"?consistency=session&session_token=" + written.SessionToken} {
@@ -65,6 +59,17 @@ func testAReadIsAsFreshAsItSays(t *testing.T) {
 			}
 		}
 	}
+}
+
+// getInTime repeats a read that a learner refuses at its timeout, if the machine was too busy for the refusal to reach
+// the client service before that gave up.
+func (n *testNode) getInTime(t *testing.T, path string, headers ...string) (r *http.Response, body []byte) {
+	t.Helper()
+	testutil.Until(t, "the learner answers in time", func() bool {
+		r, body = n.call(t, http.MethodGet, path, nil, headers...)
+		return !strings.Contains(string(body), "gave no answer within")
+	})
+	return r, body
 }
 
 func TestASnapshotIsFollowedByItsDigest(t *testing.T) {

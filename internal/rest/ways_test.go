@@ -14,7 +14,7 @@ const (
 )
 
 // parallelTests replaces the default of -parallel, which is the number of processors: these tests mostly wait.
-const parallelTests = "8"
+const parallelTests = "4"
 
 func setParallelDefault() { _ = flag.Set("test.parallel", parallelTests) } // the command line is parsed later
 
