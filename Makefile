@@ -1,8 +1,7 @@
 # An index of verbs; each is one line that you could type yourself.
 .PHONY: help up down test test-full race etcd foreign manifests e2e check fuzz long secure scenes bin
 
-# The full tier. Its clusters mostly wait, so more tests run at once than there are cores on a small machine.
-FULL = go test -tags full -parallel 3
+FULL = go test -tags full
 
 help: ## this list
 	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'
@@ -17,7 +16,7 @@ test: ## the quick tier, which needs only Go
 	go test ./...
 
 test-full: ## the quick tier and the slow tests; needs root and what .ci/run installs
-	$(FULL) -timeout 20m ./...
+	$(FULL) -timeout 30m ./...
 
 race: ## both tiers under the race detector
 	$(FULL) -race -timeout 60m ./...

@@ -24,7 +24,7 @@ import (
 
 // Bounds of a command, and of waiting for what must come.
 const (
-	commandLimit = 60 * time.Second
+	commandLimit = 5 * time.Minute // a search for a mutant takes a minute beside other tests
 	outputLimit  = 30 * time.Second
 	staleLimit   = 5 * time.Second // a read may be behind by so much
 	bootLimit    = 5 * time.Minute // five times the bound of the first command, build included

@@ -11,8 +11,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"paxos/test/testutil"
+	"time"
 )
 
 // TestFaultTestUnheard: a terminal that is closed, and a reader that ends, are no
@@ -24,7 +23,6 @@ func TestFaultTestUnheard(t *testing.T) {
 	heard := make(chan os.Signal, 1)
 	signal.Notify(heard, syscall.SIGHUP)
 	defer signal.Stop(heard)
-	c := ownCluster(t)
 	for _, end := range []struct {
 		name    string
 		codes   []int
@@ -36,7 +34,7 @@ func TestFaultTestUnheard(t *testing.T) {
 		{"another Ctrl-C while it is put back", []int{130}, []os.Signal{syscall.SIGINT, syscall.SIGINT}},
 	} {
 		t.Run(end.name, func(t *testing.T) {
-			k := onKubernetes(t, c)
+			k := onKubernetes(t, ownCluster(t))
 			k.expose(nil)
 			cmd := script{name: "fault-test.sh", env: k.env()}.command(t, "--seconds", "25", "--writers", "2", "quorum")
 			r, w, err := os.Pipe()
@@ -78,8 +76,6 @@ func TestFaultTestUnheard(t *testing.T) {
 				}
 			}
 			k.ended(t)
-			_ = c.Start("acceptor1", "acceptor2") // the next one needs them, whatever came of this one
-			leads(t, c)
 		})
 	}
 }
@@ -87,7 +83,11 @@ func TestFaultTestUnheard(t *testing.T) {
 // await waits for a call of kubectl.
 func (k *kubernetes) await(t *testing.T, pattern string) {
 	t.Helper()
-	testutil.Until(t, "kubectl "+pattern, func() bool { return k.called(t, pattern) })
+	for deadline := time.Now().Add(scriptLimit); !k.called(t, pattern); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("kubectl %s was not called within %v", pattern, scriptLimit)
+		}
+	}
 }
 
 // TestFaultTestTriesAgain: a node that could not be scaled back is tried again to
