@@ -277,8 +277,8 @@ func (m *machine) restoresKeys(c *client.Client, backup string) {
 	m.must(ExitUsage, "restore", backup, "--from", "x")
 }
 
+// This test changes the working directory, so it is not parallel.
 func TestABlankClusterIsCalledBlank(t *testing.T) {
-	t.Parallel()
 	inDirectoryWithBackup(t)
 	backup, err := filepath.Abs("b")
 	testutil.Must(t, err)
