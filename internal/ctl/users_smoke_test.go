@@ -35,7 +35,8 @@ func TestUsersImportBackUpAndRestore(t *testing.T) {
 	must(ExitDenied, "backup DIR/other", "needs the role root")
 	must(ExitOK, "login ann --password-file DIR/password --ttl 1s", "")
 	m.until(ExitDenied, "put", "app/k", "2") // and does not become the operator
-	run(t.Context(), nil, "logout")
+	logout, _, _ := m.command("logout")
+	testutil.Must(t, logout.Run())
 	must(ExitOK, "role grant app read app/", "--prefix")
 	must(ExitConflict, "export DIR/backup", "is a backup")
 	m.blank()
