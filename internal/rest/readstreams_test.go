@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"paxos/client"
 	"paxos/internal/rest/httpio"
@@ -216,9 +217,17 @@ func TestALearnerThatDoesNotAnswerInTimeIsNamed(t *testing.T) {
 	w.put(t, "a", "1")
 	w.openReads(t)
 	release := w.learner.hold(t)
+	const rounding = 10 * time.Millisecond
+	begun := time.Now()
 	r, b := w.client.call(t, http.MethodGet, "/kv/a?timeout=100ms", nil)
 	wantProblem(t, "a learner that hangs", r, b, http.StatusServiceUnavailable, "no-learner", "learner1 at",
-		"gave no answer within 1", "a learner runs there, and loads")
+		"a learner runs there, and loads")
+	// The message tells the time that was measured, which a busy machine makes longer than the timeout.
+	_, waited, _ := strings.Cut(string(b), "gave no answer within ")
+	waited, _, _ = strings.Cut(waited, `"`)
+	if d, err := time.ParseDuration(waited); err != nil || d < 100*time.Millisecond || d > time.Since(begun)+rounding {
+		t.Errorf("the time of the wait is wrong: %s", b)
+	}
 	if r.Header.Get("Retry-After") != "1" || r.Header.Get(client.HeaderLearner) != "" {
 		t.Errorf("%v", r.Header)
 	}

@@ -82,7 +82,11 @@ func testAStuckLoopIsSaidToBeStuck(t *testing.T) {
 			t.Errorf("/livez says %d %s so soon", status, b)
 		}
 		close(release)
-		n.lives(t)
+		// On a busy machine, even a free loop can miss a timeout of 50 ms.
+		testutil.Until(t, "/health recovers", func() bool {
+			status, _ := n.get(t, "/health")
+			return status == http.StatusOK
+		})
 	}
 }
 
