@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -31,7 +32,7 @@ func look(pid int) (birth string, status Status, err error) {
 	// The second field is the program's name in brackets, with anything in it.
 	end := bytes.LastIndexByte(text, ')')
 	fields := strings.Fields(string(text[end+1:]))
-	const state, started = 0, 19 // fields 3 and 22 of proc(5)
+	const state, threads, started = 0, 17, 19 // fields 3, 20 and 22 of proc(5)
 	if end < 0 || len(fields) <= started {
 		return "", Stopped, fmt.Errorf("/proc/%d/stat cannot be understood: %q", pid, text)
 	}
@@ -42,7 +43,8 @@ func look(pid int) (birth string, status Status, err error) {
 	case "Z", "X", "x":
 		// The threads of a killed process end one after the other, and its
 		// first one may be the first to go: sockets close with the last.
-		if threads, err := os.ReadDir(fmt.Sprintf("/proc/%d/task", pid)); err == nil && len(threads) > 1 {
+		// A listing of /proc/PID/task can miss threads while others end.
+		if n, _ := strconv.Atoi(fields[threads]); n > 1 {
 			return birth, Running, nil
 		}
 		return birth, Stopped, nil

@@ -106,6 +106,9 @@ func (c *Cluster) Start(ids ...paxos.NodeID) error {
 }
 
 func (c *Cluster) checkPorts(n Node) error {
+	// A process that another goroutine forks meanwhile would hold these sockets until its exec.
+	syscall.ForkLock.RLock()
+	defer syscall.ForkLock.RUnlock()
 	for _, address := range []string{n.Address, n.Gossip} {
 		l, err := net.Listen("tcp", address)
 		if err != nil {

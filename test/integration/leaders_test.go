@@ -93,10 +93,12 @@ func (c *cluster) propose(id paxos.NodeID, value string) (fate, client.Sent) {
 // sameSlots compares the chosen entries of both learners slot by slot.
 func (c *cluster) sameSlots() {
 	c.t.Helper()
+	// A learner that has just fetched a snapshot keeps no slots, until the next one is chosen.
+	c.within(10*time.Second, "learner1 has chosen slots", func() bool {
+		c.call(http.MethodPut, "client1", "/kv/one-more-slot", "")
+		return len(c.chosen("learner1")) > 0
+	})
 	one, two := c.chosen("learner1"), c.chosen("learner2")
-	if len(one) == 0 {
-		c.t.Error("no slot is chosen")
-	}
 	for slot, entry := range one {
 		if other, ok := two[slot]; ok && other != entry {
 			c.t.Errorf("slot %s holds two values: %s and %s", slot, entry, other)
