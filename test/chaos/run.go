@@ -206,7 +206,7 @@ func (r *run) judge(ctx context.Context, all []*workload, took time.Duration) er
 		r.sums["reads at the end"] += int64(last[i])
 	}
 	for i, w := range all {
-		checked, keys, err := w.verdict(ctx, took, r.o.Dir)
+		checked, keys, err := w.verdict(ctx, stretches(took, answered(all)), r.o.Dir)
 		if err != nil {
 			return fmt.Errorf("%s: %w", w.name, err)
 		}
@@ -233,6 +233,12 @@ func (r *run) judge(ctx context.Context, all []*workload, took time.Duration) er
 		}
 	}
 	return nil
+}
+
+// stretches returns the length of a run in units of ten seconds, or of 2,500 operations if that is less. A run ends by
+// its operations, so a slow machine takes longer for it, and must not be asked for more.
+func stretches(took time.Duration, operations int) float64 {
+	return min(took.Seconds()/10, float64(operations)/2500)
 }
 
 const leastLeaders = 2

@@ -8,7 +8,6 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/anishathalye/porcupine"
 )
@@ -24,7 +23,7 @@ type workload struct {
 
 	// judge says what else is wrong, beside the search; nil if nothing can be.
 	judge func(ctx context.Context, r *recorder) error
-	// least is what must have happened in each ten seconds of a run.
+	// least is what must have happened in each stretch of a run.
 	least map[string]int
 }
 
@@ -64,12 +63,12 @@ func (c *cluster) work(ctx context.Context, seed uint64, all []*workload) (wait 
 
 // verdict judges a kind of users, and gives how many operations and keys the
 // checker has seen.
-func (w *workload) verdict(ctx context.Context, took time.Duration, into string) (operations, keys int, err error) {
+func (w *workload) verdict(ctx context.Context, stretches float64, into string) (operations, keys int, err error) {
 	checked := w.r.judge(w.name, w.model, into)
 	w.r.forge(w.model, checked, w.ways...)
 	least := map[string]int{}
 	for what, n := range w.least {
-		least[what] = int(float64(n) * took.Seconds() / 10)
+		least[what] = int(float64(n) * stretches)
 	}
 	w.r.atLeast(least)
 	if w.judge != nil {
