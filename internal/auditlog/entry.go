@@ -76,9 +76,9 @@ func (k Key) MarshalJSON() ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// KeyOf gives a span as a line has it.
+// KeyOf returns a span as a line has it. Keys of etcd's and Consul's APIs get the names that their callers used.
 func KeyOf(s kv.Span) Key {
-	switch s {
+	switch s = kv.FlatNames(s); s {
 	case kv.Prefix(""):
 		return Key{Prefix: true}
 	case kv.Prefix(s.Key):

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paxos/internal/plaintext"
 	"paxos/paxos"
 )
 
@@ -66,7 +67,7 @@ func (l *Log) Record(e Entry) {
 	line, err := json.Marshal(&e)
 	l.mu.Lock()
 	if err == nil && len(l.waiting) < mostWaiting {
-		l.waiting = append(append(l.waiting, line...), '\n')
+		l.waiting = append(append(l.waiting, plaintext.JSON(line)...), '\n')
 	} else {
 		l.lost.Add(1)
 	}

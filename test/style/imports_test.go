@@ -11,7 +11,7 @@ import (
 // tiers (model: Go's own go/build/deps_test.go). A package that is not listed
 // fails the test, so that its place is chosen and not found.
 var tiers = [][]string{
-	{"internal/codec", "internal/newfile"},
+	{"internal/codec", "internal/newfile", "internal/plaintext"},
 	{"paxos"},
 	{"proposer", "acceptor", "learner", "kv", "client/session", "client/wire"},
 	{"internal/calls", "internal/certs", "internal/tokens", "internal/auditlog"},
