@@ -11,6 +11,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"iter"
+	"slices"
 	"strings"
 
 	"paxos/kv"
@@ -125,7 +127,7 @@ func (r *Reader) line() ([]byte, error) {
 		if whole == nil && err == nil {
 			return part[:len(part)-1], nil
 		}
-		whole = append(whole, part...)
+		whole = append(withRoom(whole, len(part)), part...)
 		switch {
 		case err == nil:
 			return whole[:len(whole)-1], nil
@@ -183,24 +185,29 @@ func (r *Reader) rest() ([]byte, error) {
 			depth--
 		}
 		r.count(c)
-		whole = append(whole, c)
+		whole = append(withRoom(whole, 1), c)
 	}
 	return whole, nil
 }
 
-// Objects gives the objects of a line that holds several, or one and a comma; nil
-// if it holds anything else. Line feeds get lost (curl's -d leaves them out), and old
-// systems end lines with a carriage return.
-func Objects(line []byte) (list [][]byte) {
-	r := Reader{In: bufio.NewReader(bytes.NewReader(line)), Most: len(line)}
-	for {
-		one, err := r.object()
-		switch {
-		case errors.Is(err, io.EOF):
-			return list
-		case err != nil:
-			return nil
+// Objects returns the objects of a line that holds several, or one and a comma. It yields nil, and ends, at anything
+// else. Line feeds get lost (curl's -d leaves them out), and old systems end lines with a carriage return.
+func Objects(line []byte) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		r := Reader{In: bufio.NewReader(bytes.NewReader(line)), Most: len(line)}
+		for {
+			one, err := r.object()
+			if errors.Is(err, io.EOF) || !yield(one) || err != nil {
+				return
+			}
 		}
-		list = append(list, one)
 	}
+}
+
+// withRoom doubles a full buffer. The smaller steps of append would leave five times a long line as garbage.
+func withRoom(b []byte, n int) []byte {
+	if cap(b)-len(b) >= n {
+		return b
+	}
+	return slices.Grow(b, 2*cap(b)-len(b)+n)
 }
