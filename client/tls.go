@@ -11,7 +11,6 @@ import (
 	"io/fs"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -75,25 +74,25 @@ func (f TLSFiles) insistingConfig() (*tls.Config, error) {
 func (f TLSFiles) Config() (*tls.Config, error) {
 	config := &tls.Config{}
 	if f.Authorities != "" {
-		text, err := os.ReadFile(f.Authorities)
-		if err != nil {
+		var err error
+		if config.RootCAs, err = certs.Pool(f.Authorities); err != nil {
 			return nil, err
-		}
-		config.RootCAs = x509.NewCertPool()
-		if !config.RootCAs.AppendCertsFromPEM(text) {
-			return nil, fmt.Errorf("%q has no certificate of an authority in PEM", f.Authorities)
 		}
 	}
 	if (f.Certificate == "") != (f.Key == "") {
 		return nil, errors.New("a certificate and its key go together, and one of them is missing")
 	}
 	if f.Certificate != "" {
-		own, err := tls.LoadX509KeyPair(f.Certificate, f.Key)
+		var own tls.Certificate
+		chain, err := certs.Read(f.Certificate)
+		if err == nil {
+			own, err = certs.WithKey(chain, f.Key)
+		}
 		if errors.As(err, new(*fs.PathError)) {
 			return nil, err
 		}
 		if err != nil {
-			return nil, fmt.Errorf("%q and %q are no certificate and its key: %w", f.Certificate, f.Key, err)
+			return nil, fmt.Errorf("load key pair %q, %q: %w", f.Certificate, f.Key, err)
 		}
 		config.Certificates = []tls.Certificate{own}
 	}

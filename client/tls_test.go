@@ -277,9 +277,9 @@ func TestFilesThatCannotBeUsed(t *testing.T) {
 	ca := a.AuthorityFile()
 	for want, files := range map[string]client.TLSFiles{
 		"no such file": {Authorities: "nix"}, "no certificate of an authority": {Authorities: a.Key("ca")},
-		"one of them is missing":           {Authorities: ca, Certificate: a.Certificate("alice")},
-		"are no certificate and its key":   {Authorities: ca, Certificate: a.Certificate("alice"), Key: a.Key("bob")},
-		"open nix: no such file or direct": {Authorities: ca, Certificate: a.Certificate("alice"), Key: "nix"},
+		"one of them is missing":            {Authorities: ca, Certificate: a.Certificate("alice")},
+		"is not the key of the certificate": {Authorities: ca, Certificate: a.Certificate("alice"), Key: a.Key("bob")},
+		"open nix: no such file or direct":  {Authorities: ca, Certificate: a.Certificate("alice"), Key: "nix"},
 	} {
 		if _, err := client.New([]string{"a:1"}, client.WithTLSFiles(files)); err == nil ||
 			!strings.Contains(err.Error(), want) {

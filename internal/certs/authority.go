@@ -173,7 +173,8 @@ func leaf(name string, usage ...x509.ExtKeyUsage) *x509.Certificate {
 // same names.
 func Again(old *x509.Certificate) *x509.Certificate {
 	return &x509.Certificate{
-		Subject:               pkix.Name{CommonName: old.Subject.CommonName},
+		RawSubject:            old.RawSubject,
+		EmailAddresses:        old.EmailAddresses,
 		KeyUsage:              old.KeyUsage,
 		ExtKeyUsage:           old.ExtKeyUsage,
 		BasicConstraintsValid: true,

@@ -1,6 +1,7 @@
 package certs
 
 import (
+	"bytes"
 	"cmp"
 	"crypto"
 	"crypto/x509"
@@ -71,7 +72,7 @@ func (d Directory) Init(cluster string, valid time.Duration) (*Authority, error)
 	if err != nil {
 		return nil, err
 	}
-	return made, write(d.AuthorityFile(), made.Certificate)
+	return made, addCertificate(d.AuthorityFile(), made.Certificate)
 }
 
 // CheckMissing gives ErrExists if there is a certificate of this name.
@@ -140,7 +141,7 @@ func (d Directory) Issue(name string, template *x509.Certificate, valid time.Dur
 	if err != nil {
 		return nil, err
 	}
-	return made, write(d.Certificate(name), made)
+	return made, addCertificate(d.Certificate(name), made)
 }
 
 // Files lists the certificates that are there, but for the authorities'.
@@ -170,7 +171,7 @@ func validAgain(old, authority *x509.Certificate) time.Duration {
 
 // Renew replaces the certificate in a file by one for the same names; if valid is 0, it
 // is good for as long as the old one was. It is for a new key if that is wanted; else for
-// the key beside it, or, if that is kept elsewhere, for the key that it was for.
+// the key beside it, or, if that is kept elsewhere, for the key that it was for. All else in the file stays.
 func (d Directory) Renew(path string, valid time.Duration, newKey bool) (*x509.Certificate, error) {
 	authority, trusted, err := d.Authorities()
 	if err != nil {
@@ -190,24 +191,80 @@ func (d Directory) Renew(path string, valid time.Duration, newKey bool) (*x509.C
 	case valid == 0:
 		valid = validAgain(old, by)
 	}
-	public := old.PublicKey
-	var key crypto.Signer
-	if newKey {
-		key, err = newKeyIn(keyOf(path))
-	} else if key, err = readKey(keyOf(path)); errors.Is(err, fs.ErrNotExist) {
-		err = nil
-	}
+	f, err := openPEM(path, 0o644)
 	if err != nil {
 		return nil, err
 	}
-	if key != nil {
-		public = key.Public()
+	public, err := f.keyForRenewal(old, newKey)
+	if err != nil {
+		return nil, err
 	}
 	made, err := authority.Sign(Again(old), public, valid)
 	if err != nil {
 		return nil, err
 	}
-	return made, write(path, made)
+	f.setCertificate(old, made)
+	if err := f.save(); err != nil {
+		return nil, err
+	}
+	return made, f.updateKeyFile(old, made)
+}
+
+// updateKeyFile replaces the copies that the key file beside a renewed certificate has: of the old certificate, and of
+// the old key if the new one is in f.
+func (f *pemFile) updateKeyFile(old, made *x509.Certificate) error {
+	beside, err := openPEM(keyOf(f.path), 0o600)
+	if err != nil || beside.path == f.path {
+		return nil // renewal needed nothing of it
+	}
+	before := beside.text
+	if slices.ContainsFunc(blocksOf(before), func(b placedBlock) bool { return bytes.Equal(b.Bytes, old.Raw) }) {
+		beside.setCertificate(old, made)
+	}
+	if key, err := readKey(beside.path); err == nil && isKeyOf(key, old) && !isKeyOf(key, made) {
+		if key, err = readKey(f.path); err == nil {
+			err = beside.setKey(key)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if bytes.Equal(before, beside.text) {
+		return nil
+	}
+	return beside.save()
+}
+
+// keyForRenewal returns the public key of the certificate that replaces old in f. A new key replaces the old one where
+// that is: in f, or else in the file beside it.
+func (f *pemFile) keyForRenewal(old *x509.Certificate, newKey bool) (crypto.PublicKey, error) {
+	inside := slices.ContainsFunc(blocksOf(f.text), isKey)
+	if inside && !newKey {
+		return old.PublicKey, nil
+	}
+	keyPath := keyOf(f.path)
+	if inside {
+		keyPath = f.path
+	}
+	key, err := readKey(keyPath)
+	switch missing := errors.Is(err, fs.ErrNotExist); {
+	case missing && !newKey:
+		return old.PublicKey, nil
+	case err != nil && !missing: // an encrypted key, say, which must not be overwritten
+		return nil, err
+	case !newKey:
+		return key.Public(), nil
+	case !inside:
+		key, err = newKeyIn(keyPath)
+	default:
+		if key, err = NewKey(); err == nil {
+			err = f.setKey(key)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	return key.Public(), nil
 }
 
 // SignedBy gives the authority that has signed a certificate, nil if it is none of these.
@@ -221,7 +278,7 @@ func SignedBy(one *x509.Certificate, authorities []*x509.Certificate) *x509.Cert
 
 // Replace makes a new authority, which signs from now on. The others stay trusted.
 func (d Directory) Replace(valid time.Duration) (*Authority, error) {
-	old, trusted, err := d.Authorities()
+	old, _, err := d.Authorities()
 	if err != nil {
 		return nil, err
 	}
@@ -234,7 +291,7 @@ func (d Directory) Replace(valid time.Duration) (*Authority, error) {
 		return nil, err
 	}
 	// In this order: after a crash between them the old one still signs.
-	if err := write(d.AuthorityFile(), append([]*x509.Certificate{made.Certificate}, trusted...)...); err != nil {
+	if err := addCertificate(d.AuthorityFile(), made.Certificate); err != nil {
 		return nil, err
 	}
 	return made, writeKey(d.Key(authorityName), key)
@@ -261,5 +318,12 @@ func (d Directory) Forget() (gone []*x509.Certificate, err error) {
 			return nil, fmt.Errorf("%q %w by %q", by.Subject.CommonName, ErrNeeded, path)
 		}
 	}
-	return gone, write(d.AuthorityFile(), signs.Certificate)
+	f, err := openPEM(d.AuthorityFile(), 0o644)
+	if err != nil {
+		return nil, err
+	}
+	for _, one := range gone {
+		f.setCertificate(one, nil)
+	}
+	return gone, f.save()
 }

@@ -37,6 +37,7 @@ func Create(path string, mode fs.FileMode) (*File, error) {
 	aside := filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"."+rand.Text()[:8]+".part")
 	f, err := os.OpenFile(aside, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err == nil && old != nil {
+		keepOwner(f, old)
 		err = f.Chmod(old.Mode().Perm())
 	}
 	return &File{File: f, path: path}, err

@@ -25,18 +25,23 @@ const (
 
 // Accept secures a connection that came in, of which first was read already, if the other side asks for TLS; else it
 // gives nil, and the connection is to be used as it is. It says for whom the other side's certificate speaks.
-// More are protocols for those who do not offer HTTP/1.1.
+// More are protocols that it prefers to HTTP/1.1.
 func (i *Identity) Accept(c net.Conn, first []byte, more ...string) (*Conn, certs.Names, error) {
 	if len(first) == 0 || first[0] != handshakeRecord {
 		return nil, certs.Names{}, nil
 	}
 	below := newSocket(c, bytes.Clone(first))
 	config := i.current().server
+	secure := &Conn{below: below}
 	if len(more) > 0 {
 		config = config.Clone()
-		config.NextProtos = slices.Concat(config.NextProtos, more)
+		config.NextProtos = slices.Concat(more, config.NextProtos)
+		config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			secure.OfferedHTTP1 = slices.Contains(hello.SupportedProtos, "http/1.1")
+			return nil, nil
+		}
 	}
-	secure := &Conn{tls.Server(below, config), below}
+	secure.Conn = tls.Server(below, config)
 	limited, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
 	defer cancel()
 	if err := secure.HandshakeContext(limited); err != nil {

@@ -32,6 +32,9 @@ func DirectWriterOf(c net.Conn) DirectWriter {
 // Conn is a connection with TLS.
 type Conn struct {
 	*tls.Conn
+	// OfferedHTTP1 says that the client offered HTTP/1.1. Accept sets it if it is given more protocols.
+	OfferedHTTP1 bool
+
 	below *socket
 }
 

@@ -44,7 +44,7 @@ func (d Dialer) Dial(ctx context.Context, address string, whom certs.Node) (net.
 	config := d.Identity.current().clientConfig(d.Identity.owner.Cluster, whom)
 	config.ServerName = greeting
 	below := newSocket(c, nil)
-	secure := &Conn{tls.Client(below, config), below}
+	secure := &Conn{Conn: tls.Client(below, config), below: below}
 	limited, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
 	if err = secure.HandshakeContext(limited); err == nil {

@@ -3,10 +3,8 @@ package tlsnet
 import (
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"paxos/internal/certs"
@@ -37,27 +35,16 @@ type credentials struct {
 }
 
 func (f Files) read(o Owner) (*credentials, error) {
-	chain, err := os.ReadFile(f.Certificate)
+	chain, err := certs.Read(f.Certificate)
 	if err != nil {
 		return nil, fmt.Errorf("--tls-cert: %w", err)
 	}
-	key, err := os.ReadFile(f.Key)
-	if err != nil {
+	c := &credentials{}
+	if c.certificate, err = certs.WithKey(chain, f.Key); err != nil {
 		return nil, fmt.Errorf("--tls-key: %w", err)
 	}
-	trusted, err := os.ReadFile(f.Authorities)
-	if err != nil {
+	if c.authorities, err = certs.Pool(f.Authorities); err != nil {
 		return nil, fmt.Errorf("--tls-ca: %w", err)
-	}
-	c := &credentials{authorities: x509.NewCertPool()}
-	if !c.authorities.AppendCertsFromPEM(trusted) {
-		return nil, fmt.Errorf("--tls-ca: %s has no certificate in PEM", f.Authorities)
-	}
-	if block, _ := pem.Decode(chain); block == nil || block.Type != "CERTIFICATE" {
-		return nil, fmt.Errorf("--tls-cert: %s does not begin with a certificate in PEM", f.Certificate)
-	}
-	if c.certificate, err = tls.X509KeyPair(chain, key); err != nil {
-		return nil, fmt.Errorf("--tls-key: %s is not the key of the certificate in %s: %w", f.Key, f.Certificate, err)
 	}
 	if c.ends, err = c.verify(); err != nil {
 		return nil, fmt.Errorf("--tls-cert: %s is not good with the authorities of --tls-ca: %w", f.Certificate, err)

@@ -278,7 +278,8 @@ func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
 		testutil.Must(t, err)
 		testutil.Must(t, os.WriteFile(filepath.Join(dir, "cert.pem"), good[:100], 0o600))
 		want("half written", first, "--tls-cert")
-		testutil.Must(t, os.Remove(filepath.Join(dir, "key.pem")))
+		testutil.Must(t, os.WriteFile(filepath.Join(dir, "cert.pem"), good, 0o600),
+			os.Remove(filepath.Join(dir, "key.pem")))
 		want("without the key", first, "--tls-key")
 		a.Write(t, dir, second)
 		want("whole again", second)
@@ -295,9 +296,9 @@ func TestWhatIsWrongWithFilesIsSaid(t *testing.T) {
 		"--tls-cert: open":                    func(_ string, f *Files) { f.Certificate += "x" },
 		"--tls-key: open":                     func(_ string, f *Files) { f.Key += "x" },
 		"--tls-ca: open":                      func(_ string, f *Files) { f.Authorities += "x" },
-		"has no certificate in PEM":           func(_ string, f *Files) { f.Authorities = f.Key },
-		"does not begin with a certificate":   func(_ string, f *Files) { f.Certificate = f.Key },
-		"is not the key of":                   func(_ string, f *Files) { f.Key = f.Certificate },
+		"has no certificate of an authority":  func(_ string, f *Files) { f.Authorities = f.Key },
+		"cannot be read as a certificate":     func(_ string, f *Files) { f.Certificate = f.Key },
+		"cannot be read as a key":             func(_ string, f *Files) { f.Key = f.Certificate },
 		"needs the URI paxos:paxos/acceptor/": func(dir string, _ *Files) { a.Write(t, dir, a.Node(t, learner1)) },
 		"is not good with the authorities": func(dir string, f *Files) {
 			other.Write(t, dir, other.Node(t, acceptor1))
