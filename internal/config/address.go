@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -44,7 +45,31 @@ func (s *Settings) addresses() error {
 	if _, port, _ := hostPort("--advertise", s.Advertise); port == 0 {
 		return fmt.Errorf("--advertise: %q has no port that others could use", s.Advertise)
 	}
-	return s.seeds()
+	if err := s.seeds(); err != nil {
+		return err
+	}
+	if at := slices.IndexFunc(s.Join, isOtherMachine); at >= 0 && s.AdvertisesWildcard() {
+		return fmt.Errorf("--advertise HOST:PORT is needed: %s stands for all addresses of this machine, and the "+
+			"nodes at %s cannot connect to that", s.Advertise, s.Join[at])
+	}
+	return nil
+}
+
+// AdvertisesWildcard reports whether other nodes are told an address such as 0.0.0.0:3001.
+func (s *Settings) AdvertisesWildcard() bool {
+	host, _, _ := net.SplitHostPort(s.Advertise)
+	ip, err := netip.ParseAddr(host)
+	return host == "" || err == nil && ip.IsUnspecified()
+}
+
+// isOtherMachine reports whether a seed may be on another machine.
+func isOtherMachine(seed string) bool {
+	host, _, err := net.SplitHostPort(seed)
+	if err != nil {
+		host = strings.Trim(seed, "[]")
+	}
+	ip, err := netip.ParseAddr(host)
+	return host != "localhost" && (err != nil || !ip.IsLoopback() && !ip.IsUnspecified())
 }
 
 // seeds checks --join, whose ports may be missing: gossip looks the names up later,

@@ -71,3 +71,17 @@ func TestTheURLOfAMember(t *testing.T) {
 		}
 	}
 }
+
+func TestWildcardAddressNeedsAdvertiseToJoinAnotherMachine(t *testing.T) {
+	for line, refused := range map[string]bool{
+		"--listen 0.0.0.0:3001 --join 10.0.0.2":                           true,
+		"--listen [::]:3001 --join gossip:7946":                           true,
+		"--listen 0.0.0.0:3001 --join 10.0.0.2 --advertise 10.0.0.1:3001": false,
+		"--listen 0.0.0.0:3001 --join 127.0.0.1:14001":                    false,
+	} {
+		_, err := parse(paxos.ProposerRole, strings.Fields(line+" --id proposer1 --acceptors a1 --learners l1")...)
+		if refused != (err != nil) || refused && !strings.Contains(err.Error(), "--advertise") {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
