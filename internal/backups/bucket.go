@@ -18,6 +18,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
+	"gopkg.in/ini.v1"
 )
 
 // S3 says where S3 is. What is empty comes from the environment, as with AWS's own
@@ -66,6 +67,7 @@ func (s S3) bucket(name, prefix string) (*bucket, error) {
 	if err != nil {
 		return nil, wrong("the endpoint of S3: %w", err)
 	}
+	client.SetS3EnableDualstack(strings.Contains(u.Host, ".dualstack.")) // the library's default is on
 	return &bucket{client, name, prefix}, nil
 }
 
@@ -91,15 +93,28 @@ func secrets() (credentials.Value, error) {
 	if file == "" {
 		return given, wrong("there are no credentials: %s", unset)
 	}
-	found, err := credentials.NewFileAWSCredentials(file, profile).GetWithContext(nil)
-	var where *fs.PathError
-	switch {
-	case errors.As(err, &where):
-		return found, wrong("there are no credentials: %s, and %w", unset, where)
-	case err != nil || found.AccessKeyID == "" || found.SecretAccessKey == "":
-		// What the library says of a line that it does not understand is that line.
-		return found, wrong("the profile %q in %s has no aws_access_key_id with an aws_secret_access_key",
-			profile, file)
+	text, err := os.ReadFile(file) // #nosec G703 -- the operator names it
+	if err != nil {
+		return given, wrong("there are no credentials: %s, and %w", unset, err)
+	}
+	return secretsOfProfile(text, file, profile)
+}
+
+// secretsOfProfile reads the keys in a shared credentials file. minio-go's own reader would also run the program of
+// credential_process, and ask a portal for single sign-on.
+func secretsOfProfile(text []byte, file, profile string) (found credentials.Value, _ error) {
+	profiles, err := ini.Load(text)
+	if err != nil { // its text is the line, which may have a secret
+		return found, wrong("%s is not a credentials file: a line is neither [profile] nor name = value", file)
+	}
+	keys := profiles.Section(profile)
+	found.AccessKeyID = keys.Key("aws_access_key_id").String()
+	found.SecretAccessKey = keys.Key("aws_secret_access_key").String()
+	found.SessionToken = keys.Key("aws_session_token").String()
+	if found.AccessKeyID == "" || found.SecretAccessKey == "" {
+		return found, wrong("the profile %q in %s has no aws_access_key_id with an aws_secret_access_key; "+
+			"credential_process, single sign-on and roles are not used, and aws configure export-credentials "+
+			"--format env turns them into variables", profile, file)
 	}
 	return found, nil
 }
@@ -112,8 +127,11 @@ func (b *bucket) aside() (string, error) { return os.TempDir(), nil }
 // put implements Place: an upload has no name before it is whole.
 func (b *bucket) put(ctx context.Context, name string, d *Draft) error {
 	b.tidy(ctx)
-	_, err := b.PutObject(ctx, b.name, b.key(name), d.file, d.size,
-		minio.PutObjectOptions{ContentType: "application/octet-stream", Progress: progress(d.moves)})
+	_, err := b.PutObject(ctx, b.name, b.key(name), d.file, d.size, minio.PutObjectOptions{
+		ContentType:    "application/octet-stream",
+		Progress:       progress(d.moves),
+		SendContentMd5: true, // Object Lock needs a checksum, and every store knows this one
+	})
 	return b.meant(err)
 }
 
@@ -162,7 +180,7 @@ func (b *bucket) Open(ctx context.Context, name string) (*File, error) {
 		_ = o.Close()
 		return nil, b.meant(err)
 	}
-	return &File{meaning{b, o}, o, o, info.Size}, nil
+	return &File{meaning{b, o}, meaning{b, o}, o, info.Size}, nil
 }
 
 // Remove implements Place.
@@ -184,6 +202,9 @@ func (b *bucket) meant(err error) error {
 	}
 	about := fmt.Errorf("the bucket %s: %s (%s)", b.name, strings.TrimSuffix(answer.Message, "."), answer.Code)
 	switch status := answer.StatusCode; {
+	case answer.Code == "InvalidObjectState":
+		return mark(ErrRefused, fmt.Errorf("it is archived, and must be restored in the bucket %s first (%s)", b.name,
+			answer.Code))
 	case status == http.StatusNotFound:
 		return mark(fs.ErrNotExist, about)
 	case status == http.StatusRequestTimeout, status == http.StatusTooManyRequests, status >= 500:
@@ -195,12 +216,18 @@ func (b *bucket) meant(err error) error {
 // meaning is a reader of an object whose errors are meant.
 type meaning struct {
 	b    *bucket
-	from io.Reader
+	from *minio.Object
 }
 
 // Read implements io.Reader.
 func (m meaning) Read(p []byte) (int, error) {
-	n, err := m.from.Read(p)
+	return m.result(m.from.Read(p))
+}
+
+// ReadAt implements io.ReaderAt.
+func (m meaning) ReadAt(p []byte, at int64) (int, error) { return m.result(m.from.ReadAt(p, at)) }
+
+func (m meaning) result(n int, err error) (int, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		err = m.b.meant(err)
 	}

@@ -22,7 +22,11 @@ type Backup struct {
 	// Damage is what is wrong with it, nil if nothing is seen: what lies between the ends
 	// was read when it was stored, and is not now.
 	Damage error
+	// Unread says why the place refuses to let it be read, as it does for an archived object; nil if it was read.
+	Unread error
 }
+
+func (b *Backup) isGood() bool { return b.Damage == nil && b.Unread == nil }
 
 // Backups tells which backups are in a place, the oldest first; of one cluster, or of all
 // if it is the zero one. Files with other names are left out.
@@ -56,7 +60,7 @@ func Newest(ctx context.Context, p Place, cluster paxos.ClusterID) (Backup, erro
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return Backup{}, err
 		}
-		if err == nil && b.Damage == nil {
+		if err == nil && b.isGood() {
 			return b, nil
 		}
 	}
@@ -88,8 +92,16 @@ func named(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, err
 	return list, nil
 }
 
-// look reads the two ends. An error says that they could not be read.
+// look reads the two ends. A refusal is no error: one file must not keep the others from being listed and removed.
 func (b *Backup) look(ctx context.Context, p Place) error {
+	err := b.readEnds(ctx, p)
+	if errors.Is(err, ErrRefused) {
+		b.Unread, err = err, nil
+	}
+	return err
+}
+
+func (b *Backup) readEnds(ctx context.Context, p Place) error {
 	f, err := p.Open(ctx, b.Name)
 	if err != nil {
 		return err
@@ -114,7 +126,7 @@ func (b *Backup) look(ctx context.Context, p Place) error {
 
 // Prune removes the backups of a cluster that are older than the last keep good ones, and
 // tells which. Good is one that was stored just now and read back. Of the others those
-// count as good that are whole by their ends. Never removed are what does not begin as a
+// count as good that are whole by their ends. Never removed are what cannot be read or does not begin as a
 // backup of that cluster, whatever it is called, and what is newer than the good one: so
 // several processes that prune one place always leave a good one. The zero cluster is an
 // error: it would mean the backups of all.
@@ -138,7 +150,7 @@ func Prune(ctx context.Context, p Place, cluster paxos.ClusterID, keep int, good
 		case err != nil:
 			return removed, err
 		case newer, kept < keep:
-			if b.Damage == nil {
+			if b.isGood() {
 				kept++
 			}
 		case b.Slot != 0:

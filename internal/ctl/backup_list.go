@@ -39,16 +39,19 @@ off; verify reads all of a file. Exit code 3: the place is not there.`,
 		}
 		list := make([]listedBackup, len(found))
 		for i, b := range found {
-			list[i] = listedBackup{place.Address(b.Name), b.Cluster, b.Time, b.Slot, paxos.Number(b.Size), ""}
+			list[i] = listedBackup{place.Address(b.Name), b.Cluster, b.Time, b.Slot, paxos.Number(b.Size), "", ""}
 			if b.Damage != nil {
 				list[i].Damage = b.Damage.Error()
+			}
+			if b.Unread != nil {
+				list[i].Unread = "not read: " + b.Unread.Error()
 			}
 		}
 		return a.print(list, func(row func(...any)) {
 			row("BACKUP", "CLUSTER", "TIME", "SLOT", "SIZE", "DAMAGE")
 			for _, b := range list {
 				row(cell(b.File), b.Cluster, b.Time.Format(time.DateTime+" UTC"), dash(b.Slot), amount(b.Bytes),
-					dash(b.Damage))
+					dash(cellUnlessEmpty(b.Damage+b.Unread)))
 			}
 		})
 	}
@@ -64,4 +67,6 @@ type listedBackup struct {
 	Bytes   paxos.Number    `json:"bytes"`
 	// Damage is what is seen to be wrong with it.
 	Damage string `json:"damage,omitempty"`
+	// Unread says why it could not be looked at: it is archived, say.
+	Unread string `json:"unread,omitempty"`
 }

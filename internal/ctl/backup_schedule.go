@@ -41,8 +41,9 @@ is that old. After a failure it says so on standard error, and tries again, afte
 pauses. --timeout bounds one try.
 
 The credentials of S3 come from $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and $AWS_SESSION_TOKEN,
-else from the profile $AWS_PROFILE of the shared credentials file; nothing else is asked for them.
-$AWS_REGION is the region.`
+else from the keys of the profile $AWS_PROFILE in the shared credentials file; no program is run and
+no service is asked for them. $AWS_REGION is the region. At Amazon, requests go to the endpoint of the
+bucket's region. --keep neither counts nor removes a backup that cannot be read, such as an archived one.`
 	cmd.Example += "\n  paxosctl backup --to backups --keep 24" +
 		"\n  paxosctl backup --to s3://company-backups/paxos --every 1h --keep 24"
 	cmd.Flags().StringVar(&k.to, "to", "", "keep the backup in this directory, or s3://BUCKET/PREFIX")

@@ -23,6 +23,12 @@ spec:
     spec:
       # Four tries, with growing pauses, which end before the next hour's.
       backoffLimit: 3
+      # Exit code 1 is not tried again: the backup may be stored, with only the removal of older ones failed.
+      # Each further try would store another one, and push a good one out of --keep.
+      podFailurePolicy:
+        rules:
+          - action: FailJob
+            onExitCodes: {operator: In, values: [1]}
       activeDeadlineSeconds: 3300
       template:
         metadata:
