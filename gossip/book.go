@@ -78,6 +78,13 @@ func newBook(self string, address string, own card) *book {
 	return b
 }
 
+// change tells those who wait for a change.
+func (b *book) change() {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.changeLocked()
+}
+
 func (b *book) changeLocked() {
 	close(b.changed)
 	b.changed = make(chan struct{})

@@ -14,6 +14,7 @@ import (
 type ears struct {
 	book    *book
 	notes   *notes
+	roster  roster
 	looking atomic.Bool   // a look in the mirror is under way
 	look    chan struct{} // asks for one; capacity 1
 }
@@ -56,6 +57,9 @@ func (e *ears) read(n *memberlist.Node) (card, bool) {
 		c = card{}
 		e.notes.warnf("gossip: process %q at %s is ignored: %v", n.Name, n.Address(), err)
 	}
+	if c.Etcd != "" {
+		e.roster.note(c.ID, rosterEntry{c.Etcd, time.Now()})
+	}
 	e.book.living(n.Name, n.Address(), c, err != nil)
 	return c, err == nil
 }
@@ -86,12 +90,20 @@ var states = map[memberlist.NodeStateType]State{
 	memberlist.StateDead: Dead, memberlist.StateLeft: Left,
 }
 
-// The rest of memberlist's Delegate is not used: metadata is all that travels.
+// LocalState returns the roster, for memberlist's periodic exchange of state.
+func (e *ears) LocalState(bool) []byte { return e.roster.encode(time.Now()) }
 
-func (e *ears) NotifyMsg([]byte)                  {}
-func (e *ears) GetBroadcasts(_, _ int) [][]byte   { return nil }
-func (e *ears) LocalState(bool) []byte            { return nil }
-func (e *ears) MergeRemoteState(_ []byte, _ bool) {}
+// MergeRemoteState takes another node's roster.
+func (e *ears) MergeRemoteState(b []byte, _ bool) {
+	if e.roster.merge(b, time.Now()) {
+		e.book.change()
+	}
+}
+
+// The rest of memberlist's Delegate is not used.
+
+func (e *ears) NotifyMsg([]byte)                {}
+func (e *ears) GetBroadcasts(_, _ int) [][]byte { return nil }
 
 // poke signals without blocking; signals that nobody has taken yet are one.
 func poke(c chan struct{}) {

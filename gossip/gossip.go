@@ -200,6 +200,7 @@ func (g *Gossip) watch() {
 		}
 		g.look()
 		g.book.forget(time.Now())
+		g.updateRoster(time.Now())
 	}
 }
 
