@@ -127,15 +127,24 @@ _kind_whole() {
     done <<<"$lines"
     [[ -z $ready ]] || break
     if ((SECONDS >= $1)); then
-      # What was stopped may have data, and is only slow.
-      if [[ -n $STARTED ]]; then complain engine.unready "$CLUSTER" "$CONTEXT"; else _half_made; fi
+      # A cluster that was stopped, or has claims, may have data.
+      if [[ -n $STARTED ]] || _may_have_data; then complain engine.unready "$CLUSTER" "$CONTEXT"; else _half_made; fi
       return 1
     fi
     sleep 1
   done
   [[ $OVERLAY == "$ROOT"/k8s/overlays/kind || $OVERLAY == "$ROOT"/k8s/overlays/five-acceptors ]] || return 0
   classes=$(kube_wide get storageclasses --request-timeout=10s -o name) || { complain kube.silent "$CONTEXT"; return 1; }
-  [[ -n $classes ]] || { _half_made; return 1; }
+  [[ -z $classes ]] || return 0
+  if _may_have_data; then complain engine.noclass "$CLUSTER"; else _half_made; fi
+  return 1
+}
+
+# _may_have_data succeeds unless the cluster says that it has no PersistentVolume.
+_may_have_data() {
+  local volumes
+  volumes=$(kube_wide get persistentvolumes --request-timeout=10s -o name) || return 0
+  [[ -n $volumes ]]
 }
 
 # kind_undo deletes the cluster whose making did not come to its end. One that

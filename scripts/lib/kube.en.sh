@@ -30,6 +30,7 @@ TEXT[engine.failed]='%s failed with the cluster "%s"; what it said is above.'
 TEXT[engine.ports]='Another cluster or program of this machine holds a port from 30301 to 30602 that this cluster wants: only one such cluster can run at a time.'
 TEXT[engine.undo]='Deleting what was made of the cluster "%s" …'
 TEXT[engine.unready]='no node of the cluster "%s" became ready in 90 s after the start; run this again, or see: kubectl --context %s describe nodes'
+TEXT[engine.noclass]='the cluster "%s" has no StorageClass, and its volumes may have data: keep it, and add a default StorageClass'
 TEXT[engine.half]='the cluster "%s" is half made, and will not heal. Delete it: scripts/cleanup-paxos-k8s.sh --delete-cluster%s'
 TEXT[engine.mute]='the cluster of the context "%s" did not answer for 90 s: docker logs %s-control-plane may say why'
 

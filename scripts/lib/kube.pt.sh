@@ -30,6 +30,7 @@ TEXT[engine.failed]='%s falhou com o cluster "%s"; o que ele disse está acima.'
 TEXT[engine.ports]='Outro cluster ou programa desta máquina ocupa uma porta de 30301 a 30602 que este cluster quer: só um cluster assim pode rodar por vez.'
 TEXT[engine.undo]='Apagando o que foi criado do cluster "%s" …'
 TEXT[engine.unready]='nenhum nó do cluster "%s" ficou pronto em 90 s depois do início; execute de novo, ou veja: kubectl --context %s describe nodes'
+TEXT[engine.noclass]='o cluster "%s" não tem StorageClass, e seus volumes podem ter dados: mantenha-o, e adicione uma StorageClass padrão'
 TEXT[engine.half]='o cluster "%s" está pela metade, e não se recupera. Apague-o: scripts/cleanup-paxos-k8s.sh --delete-cluster%s'
 TEXT[engine.mute]='o cluster do contexto "%s" não respondeu por 90 s: docker logs %s-control-plane talvez diga por quê'
 
