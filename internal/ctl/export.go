@@ -110,15 +110,21 @@ left out unless --prefix names it.`,
 	return cmd
 }
 
-func formatFlag(cmd *cobra.Command, format *string, about string) {
+// formatFlag adds --format, which takes jsonl, csv and the formats in more.
+func formatFlag(cmd *cobra.Command, format *string, about string, more ...keyfile.Format) {
 	cmd.Flags().StringVar(format, "format", "", about)
-	_ = cmd.RegisterFlagCompletionFunc("format",
-		cobra.FixedCompletions([]string{string(keyfile.JSONLines), string(keyfile.CSV)},
-			cobra.ShellCompDirectiveNoFileComp))
+	var names []string
+	for _, one := range append([]keyfile.Format{keyfile.JSONLines, keyfile.CSV}, more...) {
+		names = append(names, string(one))
+	}
+	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp))
 }
 
 // parseFormat reads --format; "" is left to be found out.
-func parseFormat(text string) (keyfile.Format, error) {
+func parseFormat(text string, more ...keyfile.Format) (keyfile.Format, error) {
+	if format := keyfile.Format(strings.ToLower(text)); slices.Contains(more, format) {
+		return format, nil
+	}
 	switch strings.ToLower(text) {
 	case "":
 		return "", nil
@@ -126,6 +132,9 @@ func parseFormat(text string) (keyfile.Format, error) {
 		return keyfile.JSONLines, nil
 	case "csv":
 		return keyfile.CSV, nil
+	}
+	if len(more) > 0 {
+		return "", usage("--format %q is neither jsonl nor csv, nor one of %v", text, more)
 	}
 	return "", usage("--format %q is neither jsonl nor csv", text)
 }
@@ -240,6 +249,14 @@ func (f *exporting) write(ctx context.Context, p *place, r *exported, out io.Wri
 
 // notWhole says why an export ends early.
 func (f *exporting) notWhole(r *exported, err error) error {
+	if lacksRight(err) { // the store's own sentence may name the hidden keys that hold Consul's flags
+		what := "all keys"
+		if f.prefix != "" {
+			what += " that begin with " + quoted(f.prefix)
+		}
+		return failed(ExitDenied, "--prefix exports a part; paxosctl role get ROLE shows what you may read",
+			"you may not read %s", what)
+	}
 	if !errors.Is(err, client.ErrCompacted) || r.Revision == 0 {
 		return err
 	}

@@ -16,6 +16,7 @@ import (
 type importing struct {
 	*app
 	format           string
+	given            keyfile.Format // by --format; "" for none
 	prefix, toPrefix string
 	toPrefixGiven    bool
 	dryRun, anew     bool
@@ -55,8 +56,10 @@ func (a *app) importKeys() *cobra.Command {
 		Short: "Writes the keys of a file into the store.", Args: exactly("FILE"),
 		Long: `Writes the keys of a file, or of standard input, into the store: JSON Lines and CSV as paxosctl
 export writes them, and as editors and spreadsheets save them. It also takes what consul kv export
-and etcdctl get --prefix '' -w json write. Other keys stay, and a key that is there gets the value
-of the file, without a lease.
+and etcdctl get --prefix '' -w json write: their keys get the names that they had, and Consul's flags,
+which count as keys of their own. If it cannot tell whether keys that were cut out of such a dump are
+base64, it asks for --format. Other keys stay, and a key that is there gets the value of the file,
+without a lease.
 
 The whole file is checked first. A line that cannot be imported is named, and nothing is written
 then (exit code 2). Then up to ` + fmt.Sprint(blockKeys) + ` keys at a time are written at one revision; others see the
@@ -72,20 +75,20 @@ other keys, values or order.`,
   gunzip -c backup.jsonl.gz | paxosctl import -
   paxosctl import --prefix config/ --to-prefix test/config/ backup.jsonl`,
 	}
-	formatFlag(cmd, &f.format, "jsonl or csv (default: as the file looks)")
+	formatFlag(cmd, &f.format, "jsonl, csv, etcd or consul (default: as the file looks)", keyfile.Etcd, keyfile.Consul)
 	cmd.Flags().StringVar(&f.prefix, "prefix", "", "only keys that begin with this")
 	cmd.Flags().StringVar(&f.toPrefix, "to-prefix", "", "begin the keys with this, in place of --prefix")
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "say how many keys are new, changed and equal, and write nothing")
 	cmd.Flags().BoolVar(&f.anew, "anew", false, "write all keys, also what an import that did not end has written")
 	a.storeFlags(cmd, "how long to keep trying each part, such as 10s or 5m (default 1m)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		format, err := parseFormat(f.format)
+		format, err := parseFormat(f.format, keyfile.Etcd, keyfile.Consul)
 		if err != nil {
 			return err
 		}
-		f.toPrefixGiven = cmd.Flags().Changed("to-prefix")
+		f.given, f.toPrefixGiven = format, cmd.Flags().Changed("to-prefix")
 		f.timeout = cmp.Or(f.timeout, importPatience)
-		file, leave, err := a.openInput(cmd.Context(), args[0])
+		file, leave, err := f.openInput(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
@@ -114,6 +117,9 @@ func (f *importing) run(ctx context.Context, p *place, plan *importPlan) error {
 	defer f.sayThatItTries()()
 	if len(plan.columns) > 0 {
 		f.tell("not imported: %s %q", one(len(plan.columns), "the column", "the columns"), plan.columns)
+	}
+	if w := plan.warning; w != nil {
+		f.tell("warning: %s, so they are taken as text; %s", w.Detail, w.Hint)
 	}
 	if plan.left > 0 {
 		f.tell("%s left out: they do not begin with %s", counted(plan.left, "key"), quoted(f.prefix))

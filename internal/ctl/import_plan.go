@@ -10,8 +10,10 @@ import (
 	"io"
 	"iter"
 	"os"
+	"strings"
 	"unicode/utf8"
 
+	"paxos/internal/edge/consul"
 	"paxos/internal/keyfile"
 	"paxos/kv"
 	"paxos/paxos"
@@ -48,6 +50,7 @@ type importPlan struct {
 	format                   keyfile.Format
 	keys, left               int      // left out by --prefix
 	columns                  []string // that are no part of a key
+	warning                  *keyfile.Error
 	sums                     [][sha256.Size]byte
 	longestKey, longestValue keyfile.Entry
 	binaryKey                keyfile.Entry // the first that is not UTF-8, without its value
@@ -64,45 +67,54 @@ func (p *importPlan) name() string {
 
 // openInput gives what is imported as a file that can be read again; standard input is copied into one
 // unless it is one. Leave must be called in the end.
-func (a *app) openInput(ctx context.Context, path string) (file *os.File, leave func(), err error) {
+func (f *importing) openInput(ctx context.Context, path string) (file *os.File, leave func(), err error) {
 	if path != "-" {
-		f, info, err := openFile(path)
+		file, info, err := openFile(path)
 		if err != nil {
 			return nil, nil, err
 		}
 		if info.Mode().IsRegular() {
-			return f, func() { _ = f.Close() }, nil
+			return file, func() { _ = file.Close() }, nil
 		}
-		defer func() { _ = f.Close() }()
-		return spooled(interruptible(ctx, f))
+		defer func() { _ = file.Close() }()
+		return spooled(interruptible(ctx, file), f.given)
 	}
-	if f, ok := a.In.(*os.File); ok {
-		at, err := f.Seek(0, io.SeekCurrent)
-		if info, bad := f.Stat(); err == nil && bad == nil && info.Mode().IsRegular() && at == 0 {
-			return f, func() {}, nil
+	if file, ok := f.In.(*os.File); ok {
+		at, err := file.Seek(0, io.SeekCurrent)
+		if info, bad := file.Stat(); err == nil && bad == nil && info.Mode().IsRegular() && at == 0 {
+			return file, func() {}, nil
 		}
 	}
-	return spooled(interruptible(ctx, a.In))
+	return spooled(interruptible(ctx, f.In), f.given)
 }
 
-func spooled(in io.Reader) (*os.File, func(), error) {
+// spooled copies a stream into a file. It reads the keys on the way, so a stream without end that is no file of keys,
+// such as /dev/zero, does not fill the disk.
+func spooled(in io.Reader, format keyfile.Format) (*os.File, func(), error) {
 	f, err := os.CreateTemp("", "paxosctl-import-*")
 	if err != nil {
 		return nil, nil, err
 	}
 	_ = os.Remove(f.Name()) // where that is possible, nothing is left by a kill
 	leave := func() { _ = f.Close(); _ = os.Remove(f.Name()) }
-	if _, err := io.Copy(f, in); err != nil {
-		leave()
-		return nil, nil, failed(ExitUsage, "nothing was changed", "%w", err)
+	keys, err := keyfile.NewReader(io.TeeReader(in, f), format)
+	for err == nil {
+		_, err = keys.Next()
 	}
-	return f, leave, nil
+	if errors.Is(err, io.EOF) {
+		return f, leave, nil
+	}
+	leave()
+	if _, wrong := errors.AsType[*keyfile.Error](err); wrong {
+		return nil, nil, cannotImport(err)
+	}
+	return nil, nil, failed(ExitUsage, "nothing was changed", "%w", err)
 }
 
 // keySource gives the same keys each time that it is called. It may note in the plan what it finds out.
 type keySource func(*importPlan) iter.Seq2[keyfile.Entry, error]
 
-// ofFile reads the file from its beginning, in the plan's format. It notes there the format that it found, and
+// ofFile reads the file from its beginning, as --format says. It notes in the plan the format that it found, and
 // how many keys --prefix leaves out.
 func (f *importing) ofFile(file *os.File) keySource {
 	return func(p *importPlan) iter.Seq2[keyfile.Entry, error] {
@@ -118,7 +130,7 @@ func (f *importing) readFile(file *os.File, p *importPlan, yield func(keyfile.En
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return err
 	}
-	r, err := keyfile.NewReader(file, p.format)
+	r, err := keyfile.NewReader(file, f.given)
 	if err != nil {
 		return err
 	}
@@ -126,23 +138,42 @@ func (f *importing) readFile(file *os.File, p *importPlan, yield func(keyfile.En
 	for {
 		e, err := r.Next()
 		if errors.Is(err, io.EOF) {
+			p.warning = r.Warning()
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		head, rest, wanted := cutPrefix(e.Key, f.prefix)
-		if !wanted {
+		var wanted bool
+		if e.Key, wanted = f.storedKey(&e); !wanted {
 			p.left++
 			continue
-		}
-		if f.toPrefixGiven {
-			e.Key = head + f.toPrefix + rest
 		}
 		if !yield(e, nil) {
 			return nil
 		}
+		if e.Flags != 0 {
+			if e.Key, e.Value = consul.FlagsAnnotation(e.Key, e.Flags); !yield(e, nil) {
+				return nil
+			}
+		}
 	}
+}
+
+// storedKey applies --prefix and --to-prefix, and maps a name of etcd or Consul to its key as the front ends do.
+func (f *importing) storedKey(e *keyfile.Entry) (key string, wanted bool) {
+	head, rest, wanted := cutPrefix(e.Key, f.prefix)
+	if e.IsName {
+		head = ""
+		rest, wanted = strings.CutPrefix(e.Key, f.prefix)
+	}
+	if key = e.Key; f.toPrefixGiven {
+		key = head + f.toPrefix + rest
+	}
+	if e.IsName {
+		key = kv.FlatKey(key)
+	}
+	return key, wanted
 }
 
 // blocks cuts the keys into blocks.

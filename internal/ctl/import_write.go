@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"paxos/client"
+	"paxos/internal/edge/consul"
 	"paxos/internal/keyfile"
 	"paxos/kv"
 )
@@ -195,6 +196,10 @@ func (w *importWriter) put(ctx context.Context, name string, entries []keyfile.E
 	var txn client.Txn
 	for _, e := range entries {
 		txn.Then = append(txn.Then, client.ThenPut(e.Key, e.Value))
+		if e.HasFlags && e.Flags == 0 { // the key may have had others
+			annotation, _ := consul.FlagsAnnotation(e.Key, 0)
+			txn.Then = append(txn.Then, client.ThenDelete(client.One(annotation)))
+		}
 	}
 	answer, err := asked(w.app, ctx, func(ctx context.Context) (client.Written, error) {
 		return w.to.Txn(ctx, txn, client.Key(name))

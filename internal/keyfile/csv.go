@@ -63,7 +63,7 @@ func (b *bounded) Read(p []byte) (int, error) {
 // newCSVReader looks for the row that names the columns. Guessed: nobody said that it is CSV.
 func newCSVReader(body *bufio.Reader, guessed bool) (*csvReader, error) {
 	head, _ := body.Peek(peeked)
-	r := &csvReader{source: &bounded{in: body}}
+	r := &csvReader{}
 	for _, comma := range ",;\t|" {
 		names, end := headerOf(head, comma)
 		if names == nil {
@@ -78,6 +78,7 @@ func newCSVReader(body *bufio.Reader, guessed bool) (*csvReader, error) {
 		separators := bytes.Count(line, []byte(string(comma)))
 		spaced := comma != '\t' && bytes.Count(line, []byte(string(comma)+" ")) == separators
 		_, _ = body.Discard(end)
+		r.source = &bounded{in: &rowFilter{in: body, comma: byte(comma), line: r.before + 1}}
 		r.rows = csv.NewReader(r.source)
 		r.rows.Comma, r.rows.FieldsPerRecord, r.rows.ReuseRecord, r.rows.TrimLeadingSpace = comma, -1, true, spaced
 		return r, nil
@@ -150,6 +151,9 @@ func (r *csvReader) place(names []string, line int) error {
 	}
 	return nil
 }
+
+// hasEncoding reports whether the file has the column that says what is base64.
+func (r *csvReader) hasEncoding() bool { return r.at[slices.Index(columns, encodingColumn)] >= 0 }
 
 func (r *csvReader) next() (Entry, error) {
 	for {

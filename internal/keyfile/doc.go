@@ -15,6 +15,9 @@
 // a date, or what it takes for a formula. With base64 the value is base64, and the key is as with
 // json. With base64-both the key is base64 too.
 //
+// A Reader also takes the dumps of etcdctl and Consul, and keys cut out of them. It decides once for the whole
+// file what is base64.
+//
 // A Reader takes what people and spreadsheets make of such files. What has two meanings is an
 // Error, which names the line and the way out. The package knows no cluster, and opens no file:
 // paxosctl (internal/ctl) does.

@@ -11,12 +11,20 @@ type Format string
 const (
 	JSONLines Format = "jsonl"
 	CSV       Format = "csv"
+	// Etcd is the JSON of etcdctl get -w json, or keys cut out of it: keys and values are base64.
+	Etcd Format = "etcd"
+	// Consul is the JSON of consul kv export, or keys cut out of it: values are base64.
+	Consul Format = "consul"
 )
 
 // Entry is a key with its value.
 type Entry struct {
 	Key, Value string
-	Line       int // where it begins in the file that it was read from
+	// IsName says that Key is a name of etcd's or Consul's API, which is stored under kv.FlatKey.
+	IsName   bool
+	Flags    uint64 // Consul's
+	HasFlags bool   // the file states them, if only as 0
+	Line     int    // where it begins in the file that it was read from
 }
 
 // Error says what is wrong with a file, and what to do.

@@ -51,6 +51,13 @@ func changed(f func(i int, row []string) []string) [][]string {
 	return rows
 }
 
+var keysAndValues = cmp.Comparer(func(a, b Entry) bool { return a.Key == b.Key && a.Value == b.Value })
+
+// withCRLF ends the rows of the table with CR LF. The line feed within a cell stays, as Excel saves it.
+func withCRLF(text string) string {
+	return strings.NewReplacer("b\nc", "b\nc", "\n", "\r\n").Replace(text)
+}
+
 func utf16(order unicode.Endianness, mark unicode.BOMPolicy, text string) string {
 	b, err := unicode.UTF16(order, mark).NewEncoder().String(text)
 	if err != nil {
@@ -66,7 +73,7 @@ func TestAFileIsReadAsPeopleAndSpreadsheetsSaveIt(t *testing.T) {
 		"semicolons":            sheet(';', table),
 		"tabs":                  sheet('\t', table),
 		"all cells quoted":      quoted(table),
-		"CR LF":                 strings.ReplaceAll(plain, "\n", "\r\n"),
+		"CR LF":                 withCRLF(plain),
 		"CR":                    strings.ReplaceAll(plain, "\n", "\r"),
 		"two kinds of line end": strings.Replace(plain, "\n", "\r\n", 3),
 		"no last line end":      strings.TrimSuffix(plain, "\n"),
@@ -75,7 +82,7 @@ func TestAFileIsReadAsPeopleAndSpreadsheetsSaveIt(t *testing.T) {
 		"UTF-16, big endian":    utf16(unicode.BigEndian, unicode.UseBOM, plain),
 		"UTF-16 without a mark": utf16(unicode.LittleEndian, unicode.IgnoreBOM, plain),
 		"Excel's Unicode text": utf16(unicode.LittleEndian, unicode.UseBOM,
-			strings.ReplaceAll(sheet('\t', table), "\n", "\r\n")),
+			withCRLF(sheet('\t', table))),
 		"empty rows":    strings.Replace(plain, "green,\n", "green,\n\n   \n,,\n", 1) + "\n,,\n\n",
 		"a title":       "Keys of the cluster,,\n,,\n" + plain,
 		"details above": "# Exported: 2019-04-02\n# Source: a\n" + plain,
@@ -135,7 +142,7 @@ func readAlike(t *testing.T, forms map[string]string) {
 				source.Reset([]byte(text))
 				got, err = read(iotest.OneByteReader(source), "")
 			}
-			if diff := cmp.Diff(wanted, got); err != nil || diff != "" {
+			if diff := cmp.Diff(wanted, got, keysAndValues); err != nil || diff != "" {
 				t.Errorf("%s: %v\n%s\n%q", name, err, diff, text)
 				break
 			}

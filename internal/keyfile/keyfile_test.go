@@ -139,8 +139,8 @@ func FuzzFile(f *testing.F) {
 			t.Fatalf("%v says not what to do", err)
 		}
 		for _, format := range formats {
-			again, err := read(bytes.NewReader(written(t, format, list)), "")
-			if diff := cmp.Diff(list, again); err != nil || diff != "" && len(list) > 0 {
+			again, err := read(bytes.NewReader(written(t, format, list)), format)
+			if diff := cmp.Diff(list, again, keysAndValues); err != nil || diff != "" && len(list) > 0 {
 				t.Fatalf("%s: %v\n%s", format, err, diff)
 			}
 		}
@@ -170,7 +170,7 @@ var faults = []struct {
 	{"no key", "", "key,value\n,1\n", "line 2: the key is empty"},
 	{"an unknown encoding", "", "key,value,encoding\na,1,hex\n",
 		`line 2: the encoding "hex" is neither json nor base64`},
-	{"no base64", "", "key,value,encoding\na,1,base64\n", "line 2: the encoding is base64: that is no base64"},
+	{"no base64", "", "key,value,encoding\na,1,base64\n", "line 2: the encoding is base64: that is not base64"},
 	{"Latin-1", "", "key,value\na,ma\xe7\xe3\n", "line 2: cell 2 is no UTF-8 text"},
 	{"a code fence", "", "```csv\nkey,value\na,1\n```\n", "line 4: the row ends before its value"},
 	{"an empty file as CSV", CSV, "", "the file is empty"},

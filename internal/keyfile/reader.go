@@ -16,12 +16,15 @@ type Reader struct {
 	wide    bool
 	others  []string
 	entries interface{ next() (Entry, error) }
+	guessed bool // nobody has named the format
+	signs   base64Signs
+	warning *Error
 }
 
 // NewReader begins to read a file of that format; "" finds it out from the content. An *Error says
 // what is wrong with the file.
 func NewReader(in io.Reader, format Format) (*Reader, error) {
-	r := &Reader{format: format}
+	r := &Reader{format: format, guessed: format == ""}
 	body, wide, err := text(in)
 	if err != nil {
 		return nil, err
@@ -30,8 +33,8 @@ func NewReader(in io.Reader, format Format) (*Reader, error) {
 	if r.format == "" {
 		r.format = formatOf(body)
 	}
-	if r.format == JSONLines {
-		r.entries = newJSONReader(body)
+	if r.format != CSV {
+		r.entries = newJSONReader(body, format)
 		return r, nil
 	}
 	rows, err := newCSVReader(body, format == "")
@@ -52,6 +55,8 @@ func (r *Reader) Format() Format { return r.format }
 func (r *Reader) Next() (Entry, error) {
 	e, err := r.entries.next()
 	switch {
+	case errors.Is(err, io.EOF):
+		return Entry{}, r.end()
 	case err != nil:
 		return Entry{}, err
 	case e.Key == "":
@@ -60,8 +65,35 @@ func (r *Reader) Next() (Entry, error) {
 		// The decoder puts this character where it can read nothing.
 		return Entry{}, fault(e.Line, "save the file as UTF-8", "a character of the UTF-16 text is broken")
 	}
+	if r.guessed && !e.IsName {
+		r.signs.add(&e)
+	}
 	return e, nil
 }
+
+// end returns io.EOF, or an error if the file may not have been meant as text. Earlier releases did not mark
+// their exports, so a file in that form gets only a warning if it seems to hold tokens or hashes.
+func (r *Reader) end() error {
+	doubt, maker := r.signs.doubt()
+	lines, isJSON := r.entries.(*jsonReader)
+	rows, _ := r.entries.(*csvReader)
+	const asText = " decodes them; --format csv stores them as they stand"
+	switch {
+	case doubt == nil, isJSON && (lines.stated || lines.marked), !isJSON && rows.hasEncoding():
+		return io.EOF
+	case isJSON && lines.asWritten && !r.signs.mostlyText():
+		r.warning = doubt
+		return io.EOF
+	case !isJSON && maker == Etcd:
+		doubt.Hint = "a column encoding with base64-both" + asText
+	case !isJSON:
+		doubt.Hint = "a column encoding with base64" + asText
+	}
+	return doubt
+}
+
+// Warning returns, after the last key, why the values may not have been meant as text; else nil.
+func (r *Reader) Warning() *Error { return r.warning }
 
 // formatOf tells the format by the first character.
 func formatOf(body *bufio.Reader) Format {

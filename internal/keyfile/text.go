@@ -20,8 +20,15 @@ var notText = []struct{ begin, detail, hint string }{
 	{"\xd0\xcf\x11\xe0", "it is a file of an old Excel", "save the sheet as CSV (UTF-8)"},
 	{"paxossnp", "it is a backup", "paxosctl restore FILE --prefix TEXT writes its keys that begin with TEXT"},
 	{"\x1f\x8b", "it is compressed with gzip", "gunzip -c FILE | paxosctl import -"},
+	{"meta.json\x00", "it is a snapshot of Consul", "restore it in Consul, and import what consul kv export writes"},
 	{"(\xb5/\xfd", "it is compressed with zstd", "zstd -dc FILE | paxosctl import -"},
 }
+
+// A database of bbolt has boltMagic after the header of its first page.
+const (
+	boltMagic   = "\xed\xda\x0c\xed"
+	boltMagicAt = 16
+)
 
 // text gives a file as UTF-8 without a byte order mark, whose lines end with a line feed.
 // Wide says that it was UTF-16.
@@ -39,6 +46,10 @@ func text(in io.Reader) (r *bufio.Reader, wide bool, err error) {
 		if bytes.HasPrefix(head, []byte(n.begin)) {
 			return nil, false, fault(0, n.hint, "%s", n.detail)
 		}
+	}
+	if len(head) > boltMagicAt && bytes.HasPrefix(head[boltMagicAt:], []byte(boltMagic)) {
+		return nil, false, fault(0, "restore it with etcdutl, start etcd, and import what etcdctl get --prefix '' -w "+
+			"json writes", "it is a snapshot of etcd, or another database of bbolt")
 	}
 	if wideText := utf16Of(head); wideText != nil {
 		r, wide = bufio.NewReaderSize(transform.NewReader(r, wideText.NewDecoder()), peeked), true

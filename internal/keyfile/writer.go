@@ -2,30 +2,31 @@ package keyfile
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/base64"
 	"encoding/csv"
 	"encoding/json"
 	"io"
 	"regexp"
 	"strings"
-	"unicode"
 	"unicode/utf8"
+
+	"paxos/internal/plaintext"
 )
 
 // Writer writes a file of keys.
 type Writer struct {
 	out     *bufio.Writer
-	json    *json.Encoder
 	rows    *csv.Writer // nil of JSON Lines
 	hasLine bool        // of JSON Lines
+	signs   base64Signs
+	marked  bool // a line has textMark
 }
 
 // NewWriter begins a file. Flush must be called in the end.
 func NewWriter(out io.Writer, format Format) (*Writer, error) {
 	w := &Writer{out: bufio.NewWriterSize(out, 64<<10)}
 	if format != CSV {
-		w.json = json.NewEncoder(w.out)
-		w.json.SetEscapeHTML(false)
 		return w, nil
 	}
 	// Excel takes a file without the mark for one of its own old encodings.
@@ -56,7 +57,24 @@ func (w *Writer) Write(e Entry) error {
 		line.ValueBase64 = []byte(e.Value)
 	}
 	w.hasLine = true
-	return w.json.Encode(line)
+	text := jsonLine(line)
+	if !w.marked {
+		w.signs.add(&e)
+		if doubt, _ := w.signs.doubt(); doubt != nil && w.signs.mostlyText() {
+			text, w.marked = append(text[:len(text)-1], textMark+"\n"...), true
+		}
+	}
+	_, err := w.out.Write(text)
+	return err
+}
+
+// jsonLine returns the JSON of texts and bytes, with a line feed.
+func jsonLine(v any) []byte {
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false)
+	_ = enc.Encode(v) // these always have a form
+	return plaintext.JSON(b.Bytes())
 }
 
 // Flush writes what is not written yet. JSON Lines of no keys are one empty line: a file of no bytes is what a
@@ -97,12 +115,19 @@ func encoded(text string) string {
 	if keeps(text) && !strings.HasPrefix(text, `"`) {
 		return text
 	}
-	var b strings.Builder
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	_ = enc.Encode(text) // of a text there is no error
-	return strings.TrimSuffix(b.String(), "\n")
+	cell := strings.TrimSuffix(string(jsonLine(text)), "\n")
+	if splitFormula.MatchString(text) {
+		cell = escapeSeparators.Replace(cell)
+	}
+	return cell
 }
+
+// splitFormula finds what a spreadsheet takes for a formula if it splits cells at another separator than the comma.
+// Quotation marks do not help, because to that spreadsheet they stand within a cell. JSON escapes tabs and line feeds.
+var (
+	splitFormula     = regexp.MustCompile(`[;|\t\n][\s"]*[=+\-@]`)
+	escapeSeparators = strings.NewReplacer(";", `\u003b`, "|", `\u007c`)
+)
 
 // What spreadsheets change: a number whose digits they write in another way, a date, a time, a truth
 // value.
@@ -118,13 +143,13 @@ func keeps(text string) bool {
 		return true
 	}
 	switch {
-	case strings.ContainsRune("=+-@", rune(text[0])): // a formula
+	case strings.ContainsRune("=+-@", rune(text[0])), splitFormula.MatchString(text): // a formula
 		return false
 	case strings.EqualFold(text, "true"), strings.EqualFold(text, "false"):
 		return false
 	case strings.TrimSpace(text) != text:
 		return false
-	case strings.ContainsFunc(text, func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' }):
+	case strings.ContainsFunc(text, func(r rune) bool { return plaintext.IsControl(r) && r != '\n' && r != '\t' }):
 		return false
 	}
 	return !strings.ContainsAny(text, "0123456789") || !numberLike.MatchString(text) && !timeLike.MatchString(text)
@@ -141,6 +166,6 @@ func BeginsAsWritten(in io.Reader) bool {
 	if !strings.HasPrefix(string(head), `{"key":"`) && !strings.HasPrefix(string(head), `{"key_base64":"`) {
 		return false
 	}
-	_, err := newJSONReader(body).next()
+	_, err := newJSONReader(body, JSONLines).next()
 	return err == nil
 }

@@ -54,6 +54,12 @@ type extras struct {
 
 func (e *entry) extras() extras { return extras{e.Flags, e.LockIndex, e.Session} }
 
+// FlagsAnnotation returns the key and the value that give a stored key its flags. It must be written after that key, or
+// together with it.
+func FlagsAnnotation(key string, flags uint64) (annotation, value string) {
+	return kv.Lasting.Key(key), encode(extras{Flags: flags})
+}
+
 func encode(v any) string {
 	b, _ := json.Marshal(v) // it is given only structs of numbers and texts
 	return string(b)
