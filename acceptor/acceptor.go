@@ -137,6 +137,7 @@ func (a *Acceptor) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.Leave:
 		a.leave()
 	case paxos.Survey:
+		a.surveyedBy(&e)
 		a.survey(e.From, m)
 	case paxos.Prepare:
 		a.prepare(e.From, m)

@@ -32,6 +32,8 @@ type initialisation struct {
 	stands  map[paxos.NodeID]paxos.Formed // what the others said last
 	ticks   int
 	lost    string // why a blank disk may not be initialised
+	// ownUntil is the tick until which a member takes its own cluster to be the one that runs.
+	ownUntil int
 }
 
 type waiter struct {
@@ -258,16 +260,17 @@ func (a *Acceptor) checkLost() {
 				"when that has version 2", id, m.Current))
 		case blank && a.cfg.Node == a.first():
 			a.loses(fmt.Sprintf("this disk is blank, and %s is forming cluster %s, which only this acceptor can have "+
-				"drawn; if no other acceptor is a member, empty the data directories of all acceptors and initialise "+
-				"again", id, m.Current))
+				"drawn; if no other acceptor is a member, start all acceptors with new data directories, keep the "+
+				"present ones, and initialise again", id, m.Current))
 		case !blank && m.Current != a.identity.Cluster:
 			a.loses(fmt.Sprintf("this disk is forming cluster %s, and %s belongs to cluster %s", a.identity.Cluster, id, m.Current))
 		}
 	}
 }
 
-// checkStranger finds out that this disk is a member of another cluster than a
-// quorum of the acceptors beside it. One alone may be the stranger itself.
+// checkStranger mutes a member whose disk belongs to another cluster than a quorum of the acceptors beside it, unless a
+// node of its own cluster has surveyed it lately: then the others are the strangers. The verdict only informs the
+// operator, because no cluster counts another's votes. So it ends when its reason does.
 func (a *Acceptor) checkStranger() {
 	if !a.known.Done() {
 		return
@@ -275,11 +278,23 @@ func (a *Acceptor) checkStranger() {
 	elsewhere := map[paxos.ClusterID]int{}
 	for _, id := range a.fellows() {
 		m, known := a.init.stands[id]
-		if !known || m.Standing != paxos.Member || m.Current == a.identity.Cluster {
+		if !known || m.Standing != paxos.Member || m.Current == a.identity.Cluster || a.init.ticks < a.init.ownUntil {
 			continue
 		}
 		if elsewhere[m.Current]++; elsewhere[m.Current] > len(a.known.Configuration.Disks)/2 {
-			a.loses(fmt.Sprintf("this disk is a member of cluster %s, and a quorum of the acceptors are members of cluster %s", a.identity.Cluster, m.Current))
+			a.loses(fmt.Sprintf("this disk is a member of cluster %s, and a quorum of the acceptors are members of "+
+				"cluster %s", a.identity.Cluster, m.Current))
+			return
+		}
+	}
+	a.init.lost = ""
+}
+
+// surveyedBy notes which cluster the node belongs to that surveys this acceptor.
+func (a *Acceptor) surveyedBy(e *paxos.Envelope) {
+	if a.identity.Standing == paxos.Member && e.Cluster == a.identity.Cluster && !e.From.IsLocal() {
+		if a.init.ownUntil = a.init.ticks + 2*askAsMember; a.init.lost != "" {
+			a.checkStranger()
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"unicode/utf8"
+
+	"paxos/internal/plaintext"
 )
 
 // A key is any bytes, and a JSON string is not. So JSON has key_base64 in place of key if the key is not UTF-8, and
@@ -70,7 +72,7 @@ func ShownJSON(answer []byte) []byte {
 			answer = twin.before.ReplaceAllLiteral(answer, twin.name)
 		}
 	}
-	return answer
+	return plaintext.JSON(answer)
 }
 
 // Shown gives a lease as JSON has it: the keys that are not UTF-8 are in KeysBase64.

@@ -147,16 +147,21 @@ type Initialised struct {
 // Initialise asks the acceptor at an address to make the cluster, once and for
 // ever. ErrConflict: the acceptors' disks do not allow it; Why says why.
 func (c *Client) Initialise(ctx context.Context, address string) (i Initialised, err error) {
-	return c.initialise(ctx, address, "/init", nil)
+	return c.initialise(ctx, address, ask{path: "/init"})
 }
 
-func (c *Client) initialise(ctx context.Context, address, path string, body []byte) (i Initialised, err error) {
+// ForceInitialise is like Initialise, but does not wait for listed learners that do not answer. Such a learner may have
+// the only copy of an earlier cluster's state, and cannot join the new cluster with it.
+func (c *Client) ForceInitialise(ctx context.Context, address string) (Initialised, error) {
+	return c.initialise(ctx, address, ask{path: "/init", query: url.Values{"force": {"true"}}})
+}
+
+func (c *Client) initialise(ctx context.Context, address string, a ask) (i Initialised, err error) {
 	n, err := c.node(address)
 	if err != nil {
 		return i, err
 	}
-	a := ask{method: http.MethodPost, path: path, body: body, write: true, repeat: true, timed: true,
-		refusal: http.StatusConflict}
+	a.method, a.write, a.repeat, a.timed, a.refusal = http.MethodPost, true, true, true, http.StatusConflict
 	if err = n.call(ctx, a, &i); err == nil && i.Progress == "refused" {
 		err = &callError{ErrConflict, &Problem{Title: http.StatusText(a.refusal), Status: a.refusal, Detail: i.Why}}
 	}

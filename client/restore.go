@@ -66,5 +66,5 @@ func (c *Client) Begin(ctx context.Context, address string, b paxos.Begin) (i In
 	if err != nil {
 		return i, &callError{ErrBadRequest, err}
 	}
-	return c.initialise(ctx, address, "/begin", body)
+	return c.initialise(ctx, address, ask{path: "/begin", body: body})
 }

@@ -267,6 +267,8 @@ type Lease struct {
 	Keys      []string `json:"keys,omitempty"`
 	// KeysBase64 are those that are not UTF-8, in JSON. A Client gives all of them in Keys.
 	KeysBase64 []Bytes `json:"keys_base64,omitempty"`
+	// KeysHidden says that the lease has keys, and that the caller may not read all of them. Keys is empty then.
+	KeysHidden bool `json:"keys_hidden,omitempty"`
 }
 
 // Leased answers a write about a lease.

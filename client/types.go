@@ -132,10 +132,12 @@ type Health struct {
 	// Acceptors are those of the configuration. Until that is in the log, they are those that the node was started with
 	// (--acceptors), and nodes with different lists refuse each other. Nodes of older versions do not tell.
 	Acceptors []paxos.NodeID `json:"acceptors,omitempty"`
+	// Learners are the same for learners (--learners).
+	Learners []paxos.NodeID `json:"learners,omitempty"`
 	// Configuration is the newest that the node knows, nil if it knows none.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
 	// Status is "ok", "waiting" (for initialisation, to learn which cluster this is, or to become a member), "left" (it
-	// is a member no more) or "mute" (this acceptor does not vote). Why says why.
+	// is a member no more) or "mute" (this acceptor does not vote, or its votes do not count). Why says why.
 	Status  string `json:"status"`
 	Why     string `json:"why,omitempty"`
 	Version string `json:"version"`

@@ -14,7 +14,13 @@ const (
 	Leased Annotation = 'l'
 	// Public has any text for its subject. Every user may read it, and write it in a Flat transaction.
 	Public Annotation = 'p'
+	// Owner gives the lease that it is attached to an owner: only that user and Root may use the lease. OwnerKey
+	// returns its key. The kind has this meaning from paxos.OwnersVersion on.
+	Owner Annotation = 'o'
 )
+
+// OwnerKey returns the key that makes a user the owner of a lease. That user may put it in a Flat transaction.
+func OwnerKey(user string, lease LeaseID) string { return Owner.Key(user + "/" + lease.String()) }
 
 const annotationPrefix = "\x00\xff\x02"
 

@@ -47,7 +47,10 @@ func (l Limits) checkOther(c paxos.Command) error {
 		}
 		return l.orDefaults().checkBundle(c.Body)
 	}
-	o, err := decode(c.Body)
+	if l = l.orDefaults(); len(c.Body) > 1 && c.Body[1] == opFlat {
+		l.Operations *= FlatOperations
+	}
+	o, err := decodeWithin(c.Body, l.Operations)
 	if err != nil {
 		return err
 	}
@@ -71,6 +74,10 @@ func (e SizeError) Error() string { return string(e) }
 
 // Oversize makes a SizeError.
 func Oversize(format string, args ...any) error { return SizeError(fmt.Sprintf(format, args...)) }
+
+func tooManyOperations(most int) error {
+	return Oversize("a transaction of more than %d operations and conditions", most)
+}
 
 func (l Limits) plain(puts []plainPut) error {
 	for i := range puts {
@@ -139,6 +146,10 @@ func (l Limits) check(o any) error {
 	}
 	return nil
 }
+
+// FlatOperations is how many times Limits.Operations a Flat may have. One operation of Consul's becomes up to eleven.
+// Nodes that do not read paxos.OwnersVersion allow no more than Limits.Operations.
+const FlatOperations = 2
 
 // FlatValueBytes bounds a value of a Flat. It is half as much again as ValueBytes, so that the default is etcd's.
 func (l Limits) FlatValueBytes() int {
@@ -231,7 +242,7 @@ func (l Limits) span(s Span) error {
 // left of those that are allowed.
 func (l Limits) txn(t *Txn, left *int) error {
 	if *left -= len(t.Fences) + len(t.If) + len(t.Then) + len(t.Else); *left < 0 {
-		return Oversize("a transaction of more than %d operations and conditions", l.Operations)
+		return tooManyOperations(l.Operations)
 	}
 	for _, f := range t.Fences {
 		if err := queueName(f.Lock); err != nil {

@@ -46,18 +46,39 @@ func (t *Txn) room() int {
 	return n
 }
 
-// readTxn reads a transaction that stands depth deep.
-func readTxn(r *codec.Reader, depth int) Txn {
+// mostOperations is what a Flat may have with the highest value of the setting --max-operations.
+const mostOperations = FlatOperations << 14
+
+// txnReader reads a transaction, and stops after a number of operations, conditions and fences. Each of these takes up
+// to 50 times as much memory as its binary form.
+type txnReader struct {
+	*codec.Reader
+	left int // negative if the transaction has too many
+}
+
+// counted wraps the reader of a list's items.
+func counted[T any](t *txnReader, read func(*codec.Reader) T) func(*codec.Reader) T {
+	return func(r *codec.Reader) (item T) {
+		if t.left--; t.left < 0 {
+			r.Fail("too many operations")
+			return item
+		}
+		return read(r)
+	}
+}
+
+// txn reads a transaction that stands depth deep.
+func (t *txnReader) txn(depth int) Txn {
 	if depth > MaxDepth {
-		r.Fail("transactions are nested too deep")
+		t.Fail("transactions are nested too deep")
 		return Txn{}
 	}
-	ops := func(r *codec.Reader) Op { return readOp(r, depth) }
+	ops := counted(t, func(*codec.Reader) Op { return t.op(depth) })
 	return Txn{
-		Fences: codec.ReadList(r, 2, "fences", readFence),
-		If:     codec.ReadList(r, 5, "conditions", readCompare),
-		Then:   codec.ReadList(r, 3, "operations", ops),
-		Else:   codec.ReadList(r, 3, "operations", ops),
+		Fences: codec.ReadList(t.Reader, 2, "fences", counted(t, readFence)),
+		If:     codec.ReadList(t.Reader, 5, "conditions", counted(t, readCompare)),
+		Then:   codec.ReadList(t.Reader, 3, "operations", ops),
+		Else:   codec.ReadList(t.Reader, 3, "operations", ops),
 	}
 }
 
@@ -107,7 +128,8 @@ func putOp(b []byte, o Op) []byte {
 	return append(b, 0) // decode refuses it
 }
 
-func readOp(r *codec.Reader, depth int) Op {
+func (t *txnReader) op(depth int) Op {
+	r := t.Reader
 	switch kind := r.Enum(kindSelection, "operation"); kind {
 	case kindPut:
 		return Op{Put: &Put{r.String("key"), r.String("value"), LeaseID(r.ID("lease")),
@@ -122,8 +144,8 @@ func readOp(r *codec.Reader, depth int) Op {
 	case kindAppend:
 		return Op{Append: &ListAppend{r.String("key"), r.String("item"), r.Int("limit")}}
 	case kindTxn:
-		t := readTxn(r, depth+1)
-		return Op{Txn: &t}
+		nested := t.txn(depth + 1)
+		return Op{Txn: &nested}
 	}
 	r.Fail("an operation without content")
 	return Op{}

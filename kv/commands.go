@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 	"unicode/utf8"
 
 	"paxos/internal/codec"
@@ -50,6 +51,8 @@ const (
 
 	opFlat  = 32
 	opRenew = 33
+
+	opKeepRootLogin = 34 // before a command that changes users
 )
 
 // ErrUnknownCommand is wrapped by the error of a command that this version
@@ -174,7 +177,10 @@ func Encode(command any) []byte {
 
 // decode is the inverse of Encode, Append, Burn and BurnKey. It is strict:
 // what it takes, they give back byte for byte.
-func decode(body []byte) (any, error) {
+func decode(body []byte) (any, error) { return decodeWithin(body, math.MaxInt) }
+
+// decodeWithin is like decode, but refuses a transaction of more than most operations and conditions.
+func decodeWithin(body []byte, most int) (any, error) {
 	if len(body) < 2 || body[0] != bodyVersion {
 		return nil, fmt.Errorf("%w: a body of %d bytes that does not begin with version %d", ErrUnknownCommand, len(body), bodyVersion)
 	}
@@ -198,7 +204,11 @@ func decode(body []byte) (any, error) {
 		}, nil
 	}
 	r := codec.NewReader(rest)
-	c := readOperands(op, &r)
+	t := txnReader{&r, most}
+	c := readOperands(op, &t)
+	if t.left < 0 {
+		return nil, tooManyOperations(most)
+	}
 	if c == nil {
 		return nil, fmt.Errorf("%w: operation %d", ErrUnknownCommand, op)
 	}
@@ -211,7 +221,8 @@ func decode(body []byte) (any, error) {
 	return c, nil
 }
 
-func readOperands(op byte, r *codec.Reader) any {
+func readOperands(op byte, t *txnReader) any {
+	r := t.Reader
 	switch op {
 	case opOpen:
 		return Open{}
@@ -220,9 +231,9 @@ func readOperands(op byte, r *codec.Reader) any {
 	case opExpireSession:
 		return ExpireSession{paxos.SessionID(r.ID("session")), paxos.LogTime(r.Uint("time of use"))}
 	case opTxn:
-		return readTxn(r, 1)
+		return t.txn(1)
 	case opFlat:
-		return Flat{readTxn(r, 1)}
+		return Flat{t.txn(1)}
 	case opRenew:
 		return Renew{codec.ReadList(r, 8, "leases", func(r *codec.Reader) LeaseID { return LeaseID(r.ID("lease")) })}
 	case opBundle:

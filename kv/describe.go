@@ -27,7 +27,7 @@ func ValueSpan() Span { return Prefix(valuePrefix) }
 
 // Describe describes the body of a command that a user may give. Of any other body the verb is "other".
 func Describe(body []byte) Description {
-	command, _ := decode(body)
+	command, _ := decodeWithin(body, mostOperations)
 	if flat, is := command.(Flat); is {
 		command = flat.Txn
 	}
@@ -64,6 +64,8 @@ func Describe(body []byte) Description {
 
 func describeUserCommand(command any) Description {
 	switch c := command.(type) {
+	case keepRootLogin:
+		return describeUserCommand(c.userCommand)
 	case EnableUsers:
 		return Description{Verb: "auth-enable"}
 	case DisableUsers:

@@ -132,7 +132,7 @@ func DecodeFlat(body []byte) (Flat, error) {
 	if !r.Skip(bodyVersion) || !r.Skip(opFlat) {
 		return Flat{}, fmt.Errorf("%w: this is no flat transaction", ErrFormat)
 	}
-	t := readTxn(&r, 1)
+	t := (&txnReader{&r, mostOperations}).txn(1)
 	return Flat{t}, r.End(ErrFormat)
 }
 

@@ -273,6 +273,9 @@ func (m *Machine) perform(at paxos.Outcome, o any) Result {
 	case ExpireSession:
 		m.close(o, m.time)
 	case Compact:
+		if o.Kept && o.Revision == m.revision+1 && m.version >= paxos.OwnersVersion {
+			m.revision++ // a revision without changes: see Machine.ForgetLast
+		}
 		return Result{Failure: m.compact(o)}
 	case userCommand:
 		return Result{Failure: m.changeUsers(o)}

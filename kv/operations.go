@@ -276,8 +276,10 @@ const (
 	FailNotGranted      = "not-granted"
 	// users are enabled, or to be, and nobody would be left who may do everything
 	FailRootNeeded = "root-needed"
-	FailVersion    = "old-version"    // of the cluster
-	FailUsers      = "too-many-users" // or roles, or permissions of a role
+	// FailLockedOut: afterwards nobody could log in as Root (KeepRootLogin).
+	FailLockedOut = "locked-out"
+	FailVersion   = "old-version"    // of the cluster
+	FailUsers     = "too-many-users" // or roles, or permissions of a role
 )
 
 // Result is the state machine's answer to a command, in paxos.Outcome.Result.

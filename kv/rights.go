@@ -71,9 +71,13 @@ func (c caller) furthestEnd(access Access, key string) (end string, found bool) 
 
 // holds reports whether the roles together allow an access to all keys of a span.
 func (c caller) holds(access Access, s Span) bool {
-	if a, subjects, ok := subjectsOf(s); ok && a != Public {
+	switch a, subjects, ok := subjectsOf(s); {
+	case !ok:
+	case a == Owner && c.owners:
+		return s.End == "" && strings.HasPrefix(subjects.Key, c.name+"/") && (access == MayRead || c.flat)
+	case a != Public:
 		s = subjects
-	} else if ok && (access == MayRead || c.flat) {
+	case access == MayRead || c.flat:
 		return true
 	}
 	for at := s.Key; ; {
@@ -88,14 +92,15 @@ func (c caller) holds(access Access, s Span) bool {
 // mayUseLease says why somebody may not renew or revoke a lease, or attach a key to it; nil if they may write all its
 // keys. It looks at one key in each span of their rights, so a lease with many keys does not slow down its puts.
 func (c caller) mayUseLease(v *View, id LeaseID) *Failure {
+	c.flat = true // a lease is used through any API, though only front ends write its annotations
 	for at := ""; id != 0 && at != "\x00"; {
 		key, attached := v.firstAttached(id, at)
 		if !attached {
 			break
 		}
 		var allowed bool
-		if a, _, is := AnnotationOf(key); is {
-			at, allowed = key+"\x00", a == Public || c.holds(MayWrite, Span{Key: key})
+		if _, _, is := AnnotationOf(key); is {
+			at, allowed = key+"\x00", c.holds(MayWrite, Span{Key: key})
 		} else if at, allowed = c.furthestEnd(MayWrite, key); key < annotationPrefix && reaches(at, annotationPrefix) {
 			at = annotationPrefix // these have the rights of other keys
 		}

@@ -1,5 +1,18 @@
 package kv
 
+import "paxos/paxos"
+
 // Sweeping reports whether compaction has left something that the next slots free:
 // the state, and a snapshot of it, get smaller with each of them, whatever is in it.
 func (m *Machine) Sweeping() bool { return m.sweeping() }
+
+// ForgetLast returns a command that frees the history of the last revision, or nil unless all earlier history is
+// compacted. Compaction always keeps the last revision, with all that it deleted, and on a full disk nobody can write a
+// later one. So the command makes a revision without changes, and compacts up to it. Learners propose it while they
+// have no room for a snapshot. It needs paxos.OwnersVersion.
+func (m *Machine) ForgetLast() []byte {
+	if m.version < paxos.OwnersVersion || m.compacted < m.revision || m.old == 0 || m.sweeping() {
+		return nil
+	}
+	return Encode(Compact{Revision: m.revision + 1, Kept: true})
+}

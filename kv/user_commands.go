@@ -107,6 +107,8 @@ func withoutHash(command any, body []byte) []byte {
 		return Encode(ChangePassword{Name: c.Name})
 	case EnableUsers:
 		return Encode(EnableUsers{})
+	case keepRootLogin: // the command may be sent again through a client service with TLS
+		return withoutHash(c.userCommand, Encode(c.userCommand))
 	}
 	return body
 }
@@ -136,6 +138,8 @@ func readUserCommand(op byte, r *codec.Reader) userCommand {
 		return GrantPermission{r.String("role"), readPermission(r)}
 	case opRevokePermission:
 		return RevokePermission{r.String("role"), Span{r.String("key"), r.String("end")}}
+	case opKeepRootLogin:
+		return readKeepRootLogin(r)
 	}
 	return nil
 }

@@ -156,7 +156,9 @@ func (u *Users) PermissionsOf(name string) (list []Permission, found bool) {
 type caller struct {
 	name  string
 	roles []rights // nil: everything is allowed
-	flat  bool     // they may write Public annotations
+	flat  bool     // they may write Public annotations, and their own Owner annotations
+	// owners says that the state has paxos.OwnersVersion. Before it, Owner is a kind like any other.
+	owners bool
 }
 
 // identify gives what somebody may do, or says why that is nothing.

@@ -3,6 +3,7 @@ package kv_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -70,12 +71,13 @@ func TestWhatANewerReleaseWroteIsNotCalledDamage(t *testing.T) {
 	b := filled(t)
 	b.one(1, raise(2))
 	state := bytes.Clone(b.state())
-	state[4] = 3
+	state[4] = byte(paxos.Reads + 1)
 	form := append([]byte("kv\x05"), state[3:]...)
 	for name, c := range map[string]struct {
 		state []byte
 		says  string
-	}{"version": {state, "take release 3 or a later one"}, "form": {form, "take the one that wrote it"}} {
+	}{"version": {state, fmt.Sprintf("take release %d or a later one", paxos.Reads+1)},
+		"form": {form, "take the one that wrote it"}} {
 		_, err := kv.Read(bytes.NewReader(c.state))
 		if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %v", name, err)
@@ -87,7 +89,7 @@ func TestWhatANewerReleaseWroteIsNotCalledDamage(t *testing.T) {
 	}
 	before := b.state()
 	_, err := b.m.Apply(paxos.Entry{Slot: b.m.Applied(),
-		Value: paxos.Value{Commands: []paxos.Command{put(1, 1000, "x"), raise(3)}}})
+		Value: paxos.Value{Commands: []paxos.Command{put(1, 1000, "x"), raise(paxos.Reads + 1)}}})
 	if !errors.As(err, new(*paxos.NewerError)) || !bytes.Equal(b.state(), before) {
 		t.Errorf("a raise to a version that is unknown here: %v", err)
 	}

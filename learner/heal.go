@@ -2,6 +2,7 @@ package learner
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 
@@ -65,7 +66,11 @@ func (l *Learner) surveyed(e *paxos.Envelope, m paxos.Surveyed) {
 	disk := Disk{StoreOf: paxos.StoreOf{Acceptor: e.From, Store: m.Store}, Standing: m.Standing, Why: m.Why, At: e.At}
 	if m.Standing == paxos.Member && !l.lives.Hear(e.From, m.Store, m.Life) {
 		if disk.Standing, disk.Why = paxos.Mute, l.lives.Why(e.From, m.Store); disk.Why == "" {
-			return // a late word of a process that has ended
+			if old := l.members.disks[disk.StoreOf]; m.Question != l.members.question ||
+				old != nil && old.question >= m.Question {
+				return // a late answer of a process that has ended
+			}
+			disk.Why = fmt.Sprintf("it went back: start %d answers, and a later start was heard before", m.Life.Starts)
 		}
 	}
 	since := l.tick

@@ -81,6 +81,23 @@ func (m *member) areAt(at paxos.Slot, standing paxos.Standing, names string) {
 	}
 }
 
+func TestDiskThatAnswersWithAnOlderStartIsMute(t *testing.T) {
+	m, disk := newMember(t, initial, 9), diskOf('1')
+	answer := func(question, starts paxos.Number) paxos.Standing {
+		header := paxos.Header{Node: disk.Acceptor, Cluster: cluster, Config: config.Stamp(), At: m.l.Known().At()}
+		m.take(m.l.Step(header.Envelope("l1", paxos.Surveyed{Question: question, Standing: paxos.Member,
+			Store: disk.Store, Life: paxos.Life{Starts: starts, Run: 1, Began: 5 * starts, Position: 5 * starts}})))
+		return m.l.Disks(0)[0].Standing
+	}
+	first := m.l.Survey()
+	if answer(first, 4); answer(first, 2) != paxos.Member {
+		t.Error("a late answer of an earlier start makes the disk mute")
+	}
+	if answer(m.l.Survey(), 2) != paxos.Mute {
+		t.Error("an older copy that answers a new question is not mute")
+	}
+}
+
 func receivers[M paxos.Message](d *desk) string {
 	return fmt.Sprint(slices.Sorted(maps.Keys(sentOf[M](d))))
 }

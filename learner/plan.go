@@ -104,7 +104,7 @@ func waitingStore(id paxos.NodeID, c *paxos.Configuration, disks []Disk) (paxos.
 		case d.Standing == paxos.Member:
 			why = "its disk is a member"
 		case d.Standing == paxos.Left:
-			why = "its disk has left for good; empty its directory"
+			why = "its disk has left for good; start it with a new data directory"
 		default:
 			why = d.Why
 		}

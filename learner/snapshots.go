@@ -328,7 +328,8 @@ func (l *Learner) judge(slot paxos.Slot, now bool) {
 	}
 	for d, same := range count {
 		if same > n/2 {
-			l.broken("the state at slot %d is %v here and %v at %d of %d learners: this one is wrong, its disk must be emptied", slot, own, d, same, n)
+			l.broken("the state at slot %d is %v here and %v at %d of %d learners: this one is wrong; "+
+				"start it with a new data directory", slot, own, d, same, n)
 			return
 		}
 	}

@@ -10,8 +10,11 @@ const (
 	FirstVersion Number = 1
 	// MembersVersion is the version from which on the configuration is in the log, and can change.
 	MembersVersion Number = 2
+	// OwnersVersion is the first version in which a lease can have an owner, a change of users can be refused because
+	// it would lock root out, and compaction can free the last revision.
+	OwnersVersion Number = 3
 	// Reads is the newest version that this program reads. Releases are numbered by it.
-	Reads Number = 2
+	Reads Number = 3
 )
 
 // NewerError says that something was written by a newer release than this one. It is whole: nothing is damaged.

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -44,8 +45,11 @@ func PeerOf(r *http.Request) *Peer { return r.Context().Value(peerKey{}).(*Peer)
 // Conn is a connection whose first bytes have come.
 type Conn struct {
 	net.Conn
-	Peer  *Peer
-	HTTP2 bool   // it begins with the preface of HTTP/2 (RFC 9113, section 3.4)
+	Peer *Peer
+	// OnlyHTTP2 says that the connection begins with the preface of HTTP/2 (RFC 9113, section 3.4), and that its client
+	// did not offer HTTP/1.1. Clients of gRPC do that; browsers, curl and proxies offer both.
+	OnlyHTTP2 bool
+
 	first []byte // were read, and are to be read again
 }
 
@@ -62,11 +66,34 @@ func (c *Conn) Read(b []byte) (int, error) {
 	return n, nil
 }
 
+// Write implements io.Writer. It gives up on a caller who does not read, however large the answer is. One who waits
+// for a long time is no such caller.
+func (c *Conn) Write(b []byte) (n int, err error) {
+	for part := range slices.Chunk(b, httpio.PartBytes) {
+		if err := c.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
+			return n, err
+		}
+		wrote, err := c.Conn.Write(part)
+		if n += wrote; err != nil {
+			return n, err
+		}
+	}
+	return n, nil
+}
+
+// Untimed returns the connection without the limit of Write.
+func (c *Conn) Untimed() net.Conn { return untimedConn{c} }
+
+type untimedConn struct{ *Conn }
+
+// Write implements io.Writer.
+func (c untimedConn) Write(b []byte) (int, error) { return c.Conn.Conn.Write(b) }
+
 // acceptPause lies between a connection that could not be accepted and the next attempt.
 const acceptPause = 50 * time.Millisecond
 
-// Accept calls take for each connection, in a goroutine of its own, until the listener is closed. With TLS, those who
-// do not offer HTTP/1.1 may have one of the other protocols.
+// Accept calls take for each connection, in a goroutine of its own, until the listener is closed. With TLS, it
+// prefers the given protocols to HTTP/1.1.
 func (p *Parts) Accept(l net.Listener, take func(*Conn), protocols ...string) {
 	l = httpio.LimitConnections(l, p.Settings.MaxConnections)
 	defer l.Close()
@@ -102,19 +129,20 @@ func (p *Parts) open(raw net.Conn, protocols []string) (*Conn, error) {
 	if _, err := io.ReadFull(raw, c.first); err != nil {
 		return nil, err
 	}
+	offeredHTTP1 := false
 	if p.Identity != nil {
 		secure, names, err := p.Identity.Accept(raw, c.first, protocols...)
 		if err != nil {
 			return nil, err
 		}
 		if secure != nil {
-			c.Conn, c.Peer.Names, c.Peer.Secure = secure, names, true
+			c.Conn, c.Peer.Names, c.Peer.Secure, offeredHTTP1 = secure, names, true, secure.OfferedHTTP1
 			if _, err := io.ReadFull(secure, c.first); err != nil {
 				return nil, err
 			}
 		}
 	}
-	c.HTTP2 = string(c.first) == preface
+	c.OnlyHTTP2 = string(c.first) == preface && !offeredHTTP1
 	return c, raw.SetReadDeadline(time.Time{})
 }
 

@@ -5,6 +5,7 @@
 package edge
 
 import (
+	"cmp"
 	"context"
 	"log"
 	"net"
@@ -26,6 +27,8 @@ type Parts struct {
 	Store    *flat.Store
 	Status   func() *Status   // never waits; nobody may change what it gives
 	Identity *tlsnet.Identity // nil for no TLS
+	// RemoveMember takes a member that is away out of the list.
+	RemoveMember func(paxos.NodeID)
 	// Refuse says why an HTTP request is not answered, nil if it is: a page of another site makes it, say.
 	Refuse   func(*http.Request) error
 	Requests *metrics.Requests // nil for no measures
@@ -47,6 +50,8 @@ type Status struct {
 type Member struct {
 	ID  paxos.NodeID
 	URL string
+	// Away says that it does not run now. It stays listed, so that clients use it again when it is back.
+	Away bool
 }
 
 // Server is a front end.
@@ -73,8 +78,10 @@ func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 		} else if err := p.Refuse(r); err != nil {
 			problem := httpio.Problem(err)
 			http.Error(w, problem.Detail+"; "+problem.Hint, problem.Status)
+		} else if r.ProtoMajor == 2 {
+			h.ServeHTTP(timedStream{w}, r)
 		} else {
-			h.ServeHTTP(timedWriter{w}, r)
+			h.ServeHTTP(w, r) // each Write is one chunk, which some clients take for one message
 		}
 	}
 	return &http.Server{
@@ -89,34 +96,36 @@ func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 	}
 }
 
-// timedWriter gives up on a caller who does not read. One who waits for a long time is no such caller.
-type timedWriter struct{ http.ResponseWriter }
+// timedStream gives up on a caller who does not read one stream of HTTP/2, while the connection goes on.
+type timedStream struct{ http.ResponseWriter }
 
 // Unwrap is for http.ResponseController.
-func (w timedWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+func (w timedStream) Unwrap() http.ResponseWriter { return w.ResponseWriter }
 
-func (w timedWriter) extend() error {
-	return http.NewResponseController(w.ResponseWriter).SetWriteDeadline(time.Now().Add(writeTimeout))
-}
-
-// WriteHeader implements http.ResponseWriter.
-func (w timedWriter) WriteHeader(status int) {
-	_ = w.extend() // or the connection is closed, and Write says so
-	w.ResponseWriter.WriteHeader(status)
+// timed removes the deadline afterwards, because it would also end a stream that only waits.
+func (w timedStream) timed(write func() error) error {
+	control := http.NewResponseController(w.ResponseWriter)
+	return cmp.Or(control.SetWriteDeadline(time.Now().Add(writeTimeout)), write(),
+		control.SetWriteDeadline(time.Time{}))
 }
 
 // Write implements io.Writer.
-func (w timedWriter) Write(b []byte) (n int, err error) {
+func (w timedStream) Write(b []byte) (n int, _ error) {
 	for part := range slices.Chunk(b, httpio.PartBytes) {
-		if err := w.extend(); err != nil {
-			return n, err
-		}
-		wrote, err := w.ResponseWriter.Write(part)
-		if n += wrote; err != nil {
+		if err := w.timed(func() error {
+			wrote, err := w.ResponseWriter.Write(part)
+			n += wrote
+			return err
+		}); err != nil {
 			return n, err
 		}
 	}
 	return n, nil
+}
+
+// FlushError is for http.ResponseController.
+func (w timedStream) FlushError() error {
+	return w.timed(http.NewResponseController(w.ResponseWriter).Flush)
 }
 
 // ShutdownHTTP is Server.Shutdown for an HTTP server.

@@ -201,8 +201,8 @@ func (c *Cluster) Fresh() (bool, error) {
 			return false, err
 		}
 		for _, e := range entries {
-			// A node that never got as far as forming leaves its lock behind.
-			if e.Name() != "LOCK" {
+			// A node that never got as far as forming leaves its lock behind, and a new ext4 has the other.
+			if e.Name() != "LOCK" && e.Name() != "lost+found" {
 				return false, nil
 			}
 		}

@@ -328,7 +328,8 @@ func (c *Cluster) waitJoined(ctx context.Context, tell Tell, nodes []Node) error
 	say := tell.changes()
 	return poll(ctx, askEvery, func() (bool, string, error) {
 		waiting := c.ask(ctx, nodes, func(ctx context.Context, n Node) string {
-			if h, err := c.Health(ctx, n.ID); err != nil || h.Status == "waiting" && !waitsToBeAdded(&h) {
+			h, err := c.Health(ctx, n.ID)
+			if err != nil || h.Status == "waiting" && !waitsToBeAdded(&h) || c.asksWhetherItCounts(ctx, n, &h) {
 				return string(n.ID)
 			}
 			return ""
@@ -339,6 +340,17 @@ func (c *Cluster) waitJoined(ctx context.Context, tell Tell, nodes []Node) error
 		}
 		return len(waiting) == 0, pending, nil
 	})
+}
+
+// asksWhetherItCounts reports whether an acceptor that has just started still waits for a learner to say that its votes
+// count. Until then its status is "ok" by its own disk alone.
+func (c *Cluster) asksWhetherItCounts(ctx context.Context, n Node, h *client.Health) bool {
+	if n.Role != paxos.AcceptorRole || h.Status != "ok" || !slices.ContainsFunc(c.Of(paxos.LearnerRole),
+		func(learner Node) bool { return c.State(learner.ID).Status == Running }) {
+		return false
+	}
+	p, refused := errors.AsType[*client.Problem](c.get(ctx, n, "/readyz", nil))
+	return refused && p.Kind() == "starting"
 }
 
 // waitsToBeAdded reports whether a node has found its cluster, and is no member of it.

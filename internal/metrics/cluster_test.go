@@ -102,7 +102,7 @@ func newTown(t testing.TB) *town {
 
 func (w *town) initialise(t testing.TB) {
 	t.Helper()
-	if code, b := w.acceptor.do(http.MethodPost, "/init", ""); code != http.StatusOK {
+	if code, b := w.acceptor.do(http.MethodPost, "/init?force", ""); code != http.StatusOK {
 		t.Fatalf("/init says %d: %s", code, b)
 	}
 	testutil.Until(t, "a write goes through", func() bool {

@@ -35,8 +35,9 @@ type LearnerOptions struct {
 	Sizes  snapshot.Sizes
 }
 
-// emptied is what a person can do about a learner's disk that is of no use.
-const emptied = "a learner's directory may be emptied: it gets everything again from the other learners, or from the acceptors as far as they have it"
+// keepDamaged is the way out for a learner whose identity is damaged.
+const keepDamaged = "start the learner with a new data directory, and keep this one until it has caught up: its " +
+	"snapshots may be the only copy, and paxosctl restore takes one as a backup"
 
 // OpenLearnerDisk reads the data directory of a learner. A disk of another
 // node, of other acceptors, or damaged, is refused: the error says what is
@@ -63,7 +64,7 @@ func (d *LearnerDisk) identify(opts LearnerOptions) error {
 	var damage *wal.DamageError
 	switch {
 	case errors.As(err, &damage):
-		return fmt.Errorf("%s is damaged at byte %d: %s; %s", damage.File, damage.Offset, damage.Reason, emptied)
+		return fmt.Errorf("%s is damaged at byte %d: %s; %s", damage.File, damage.Offset, damage.Reason, keepDamaged)
 	case err != nil:
 		return err
 	case found && stored.Node != opts.Node:
@@ -95,7 +96,7 @@ func (d *LearnerDisk) checkBlank() error {
 	}
 	snapshots, err := snapshot.Exists(d.fs, d.dir)
 	if err == nil && snapshots {
-		err = fmt.Errorf("%s holds snapshots but no identity: the disk is damaged; %s", d.dir, emptied)
+		err = fmt.Errorf("%s holds snapshots but no identity: the disk is damaged; %s", d.dir, keepDamaged)
 	}
 	return err
 }
@@ -119,7 +120,10 @@ func (d *LearnerDisk) Adopt(cluster paxos.ClusterID) error {
 		d.stored.Cluster, d.stored.Standing = cluster, paxos.Member
 		return d.write(wal.WriteIdentity)
 	}
-	return fmt.Errorf("the disk in %s belongs to cluster %s, the acceptors to cluster %s; %s", d.dir, d.stored.Cluster, cluster, emptied)
+	return fmt.Errorf("the disk in %s belongs to cluster %s, the acceptors to cluster %s. Keep it: it may be the "+
+		"only copy of its cluster's state. To get that state back, start all acceptors with new data directories, "+
+		"then the learners, and run paxosctl recover. To join the acceptors' cluster, start this learner with a new "+
+		"data directory", d.dir, d.stored.Cluster, cluster)
 }
 
 // Raise notes, durably, that the cluster has this version, so that a release that does not read it leaves the disk

@@ -33,7 +33,7 @@ import (
 
 const (
 	accessPage = "../../docs/access.md"
-	hidden     = "hidden" // in keys and values that only the reader and root may learn of
+	hidden     = "classified" // in keys and values that only the reader and root may learn of
 	password   = "open-sesame"
 )
 

@@ -43,11 +43,11 @@ func (s *Server) getHealth(c *gin.Context) error {
 	h := client.Health{Node: s.Settings.ID, Role: s.Settings.Role, Status: "ok", Version: s.parts.Version,
 		Start:   s.parts.Hub.Start(),
 		Started: s.Started.UTC().Format(time.RFC3339), Uptime: time.Since(s.Started).Seconds(),
-		Acceptors: s.Settings.Seeds().Acceptors, Listeners: s.parts.Listeners}
+		Acceptors: s.Settings.Seeds().Acceptors, Learners: s.Settings.Seeds().Learners, Listeners: s.parts.Listeners}
 	err := s.Look(c, func() {
 		h.State, h.Cluster = s.state(), s.role.Header().Cluster
 		if h.Configuration = s.Loop.Configuration(); h.Configuration != nil && h.Configuration.At > 0 {
-			h.Acceptors = h.Configuration.Acceptors()
+			h.Acceptors, h.Learners = h.Configuration.Acceptors(), h.Configuration.Learners
 		}
 		if s.parts.Starts != nil {
 			h.Starts = paxos.Number(s.parts.Starts())
@@ -61,6 +61,8 @@ func (s *Server) getHealth(c *gin.Context) error {
 				h.Status = "left"
 			case h.Why != "":
 				h.Status = "waiting"
+			case s.count.Load().refusal != "":
+				h.Status, h.Why = "mute", s.count.Load().refusal
 			}
 		} else if l := s.parts.Learner; l != nil && l.Left() {
 			h.Status, h.Why = "left", "it has left its cluster for a recovery: paxosctl recover goes on with that"
@@ -133,9 +135,9 @@ const (
 	catchUpEvery   = 100 * time.Millisecond // at the most
 )
 
-// getReadyz says that the node can take its part, or waits to be initialised: an acceptor that votes or will, a learner
-// that has caught up once with what was chosen when it asked, a client service to which a learner has reported.
-// A node that is no member is ready: nobody misses it.
+// getReadyz says that the node can take its part, or waits to be initialised: an acceptor whose votes count or will,
+// a learner that has caught up once with what was chosen when it asked, a client service to which a learner has
+// reported. A node that is no member is ready: nobody misses it.
 func (s *Server) getReadyz(c *gin.Context) error {
 	mute, behind, begins := "", "", ""
 	if err := s.Look(c, func() {
@@ -144,6 +146,8 @@ func (s *Server) getReadyz(c *gin.Context) error {
 		}
 		if a := s.parts.Acceptor; a != nil && a.Missed() {
 			mute = a.Why()
+		} else if a != nil {
+			mute = s.count.Load().refusal
 		}
 		behind, begins = s.behind(), s.whyNotReady()
 	}); err != nil {
@@ -170,6 +174,8 @@ func (s *Server) whyNotReady() string {
 	// A blank disk may stand in for a lost one: it is not ready before it could have heard of its cluster.
 	blank := s.parts.Acceptor != nil && s.parts.Acceptor.Status().Standing == paxos.Blank
 	switch {
+	case !s.count.Load().confirmed && time.Since(s.Started) <= s.clusterTimeout:
+		return fmt.Sprintf("%s has just started and does not know yet whether its votes count", s.Settings.ID)
 	case s.reader == nil && s.writes == nil && !blank || s.ready.Load():
 		return ""
 	case blank || s.role.Header().Cluster.IsZero():

@@ -234,7 +234,7 @@ func newTestCluster(t testing.TB, flags ...string) *testCluster {
 	w := &testCluster{book: b, acceptor: start(t, b, "acceptor1", flags...),
 		proposer: start(t, b, "proposer1", flags...),
 		learner:  start(t, b, "learner1", flags...), client: start(t, b, "client1", flags...)}
-	status, body := w.acceptor.post(t, "/init", "")
+	status, body := w.acceptor.post(t, "/init?force", "")
 	if status != http.StatusOK {
 		t.Fatalf("/init says %d: %s", status, body)
 	}

@@ -106,7 +106,7 @@ func testAListThatIsWrongChangesNothing(t *testing.T) {
 		"none":                   {"/kv", `{"commands":[]}`, "", 400, "commands has 0 of them; 1 to 1024"},
 		"null":                   {"/kv", `{"commands":null}`, "", 400, "commands has 0"},
 		"too many": {"/kv", `{"commands":[` + strings.Repeat(one+",", 1024) + one + `]}`, "", 413,
-			"1025"},
+			"at most 1024"},
 		"no list":   {"/kv", `{"commands":{}}`, "", 400, "commands"},
 		"no object": {"/kv", `[` + one + `]`, "", 400, ""},
 		"a large key": {"/kv", `{"commands":[` + one + `,{"put":{"key":"` + strings.Repeat("k", 5000) +

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/internal/jsonlines"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/internal/transport"
@@ -54,6 +55,9 @@ func (s *Server) message(kind paxos.Kind) httpio.Handler {
 	}
 }
 
+// messageItems bounds the items in all lists of a message in JSON. Nodes use the binary form.
+const messageItems = 1 << 14
+
 // postedMessage is one that came by a request.
 type postedMessage struct {
 	paxos.Envelope
@@ -90,6 +94,9 @@ func (s *Server) readMessage(c *gin.Context, m *postedMessage, b []byte) (err er
 }
 
 func (s *Server) readJSON(c *gin.Context, m *postedMessage, b []byte) (err error) {
+	if err := jsonlines.CheckShape(b, messageItems); err != nil {
+		return err
+	}
 	switch {
 	case m.kind == paxos.KindInit && len(strings.TrimSpace(string(b))) == 0:
 		m.Message = paxos.Init{}

@@ -92,7 +92,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, old-version, permission-denied, root-needed, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, locked-out, not-applied, old-version, permission-denied, root-needed, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
   /auth/login:
     post:
       summary: Log in, for a token
@@ -285,7 +285,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-user, not-applied, old-version, permission-denied, root-needed, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, locked-out, no-user, not-applied, old-version, permission-denied, root-needed, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
   /auth/users/{name}/password:
     parameters:
       - {$ref: '#/components/parameters/PathUser'}
@@ -304,7 +304,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-user, not-applied, old-version, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, locked-out, no-user, not-applied, old-version, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
   /auth/users/{name}/roles/{role}:
     parameters:
       - {$ref: '#/components/parameters/PathUser'}
@@ -338,7 +338,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, no-user, not-applied, not-granted, old-version, permission-denied, root-needed, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+      x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, locked-out, no-user, not-applied, not-granted, old-version, permission-denied, root-needed, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
   /begin:
     post:
       summary: The message of this name, by hand; or, with Upgrade, a stream of messages
@@ -695,6 +695,7 @@ paths:
       summary: The message of this name, by hand; or, with Upgrade, a stream of messages
       x-roles: [acceptor]
       parameters:
+        - {name: force, in: query, allowEmptyValue: true, description: initialise although a listed learner does not answer, schema: {type: boolean}}
         - {$ref: '#/components/parameters/timeout'}
       requestBody: {$ref: '#/components/requestBodies/PaxosInit'}
       responses:
@@ -708,7 +709,7 @@ paths:
           description: "a refusal that is a message"
           content: {application/json: {schema: {$ref: '#/components/schemas/PaxosInitialised'}}}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, no-answer, not-initialised, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
+      x-problems: [bad-request, no-answer, no-learner, not-initialised, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
   /initialised:
     post:
       summary: The message of this name, by hand; or, with Upgrade, a stream of messages
@@ -2051,6 +2052,7 @@ components:
         remaining_ms: {type: integer}
         keys: {type: array, items: {type: string}}
         keys_base64: {type: array, items: {type: string, contentEncoding: base64}, description: those that are not UTF-8}
+        keys_hidden: {type: boolean, description: "it has keys, and the caller may not read all of them"}
     Leased:
       type: object
       properties:

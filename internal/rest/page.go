@@ -5,10 +5,8 @@ import (
 	"cmp"
 	"context"
 	_ "embed" // for the page
-	"encoding/json"
 	"fmt"
 	"html/template"
-	"io"
 	"net"
 	"net/http"
 	"slices"
@@ -153,7 +151,7 @@ func (s *Server) askHealth(ctx context.Context, n *pageNode) {
 	if n.Role == paxos.ProposerRole {
 		h.State = &state
 	}
-	err := s.healthOf(ctx, n, &h)
+	err := s.getFrom(ctx, certs.Node{Role: n.Role, ID: n.ID}, n.Address, "/health", &h)
 	switch {
 	case err != nil:
 		n.Class, n.Status, n.Why = "warn", "no answer", "it "+client.NoAnswer(n.Address, healthTimeout, err).Why
@@ -166,24 +164,6 @@ func (s *Server) askHealth(ctx context.Context, n *pageNode) {
 	if n.Role == paxos.ProposerRole && err == nil {
 		n.Leads, n.answering = state.Leading, state.Answering // newer than gossip
 	}
-}
-
-func (s *Server) healthOf(ctx context.Context, n *pageNode, h *client.Health) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.Address+"/health", nil)
-	if err != nil {
-		return err
-	}
-	asker := http.Client{Transport: &http.Transport{DisableKeepAlives: true,
-		DialContext: s.parts.Hub.Dialer.To(certs.Node{Role: n.Role, ID: n.ID})}}
-	response, err := asker.Do(request)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = response.Body.Close() }()
-	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("it answered %s", response.Status)
-	}
-	return json.NewDecoder(io.LimitReader(response.Body, healthBytes)).Decode(h)
 }
 
 // pageLinks are relative: the page may stand below a proxy's path.

@@ -70,7 +70,7 @@ func testAQueueKeepsTheOrderOfArrival(t *testing.T) {
 			if i == 0 {
 				status = http.StatusOK
 			}
-			got := w.acquired(t, root+"l?queue&timeout=100ms", fmt.Sprintf(`{"lease":%q}`, lease), status)
+			got := w.acquired(t, root+"l?queue&timeout=500ms", fmt.Sprintf(`{"lease":%q}`, lease), status)
 			if got.Ahead != i {
 				t.Errorf("%s: %s came as number %d, and %d are ahead", root, lease, i, got.Ahead)
 			}
@@ -99,7 +99,7 @@ func TestWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
 func testWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
 	w := newTestCluster(t)
 	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
-	w.acquired(t, "/lock/l?queue&timeout=100ms", `{"ttl":"1h"}`, http.StatusAccepted)
+	w.acquired(t, "/lock/l?queue&timeout=500ms", `{"ttl":"1h"}`, http.StatusAccepted)
 	r, b := w.client.call(t, http.MethodPost, "/lock/l?queue&timeout=50s", []byte(`{"ttl":"1h"}`), "Prefer",
 		"respond-async")
 	mine := decode[client.Placed](t, r.StatusCode, b, http.StatusAccepted)

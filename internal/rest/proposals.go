@@ -48,11 +48,9 @@ func (s *Server) address(id paxos.NodeID) string {
 // readProposal reads what a person or a program posts to /propose: commands, or simply
 // {"value": "…"} with an optional "key".
 func (s *Server) readProposal(c *gin.Context, m *postedMessage, b []byte) error {
-	var fields map[string]json.RawMessage
-	if err := paxos.StrictJSON(b, &fields); err != nil {
-		return err
-	}
-	if _, m.value = fields["value"]; m.value {
+	var form struct{ Value json.RawMessage }
+	_ = json.Unmarshal(b, &form) // the strict decoder of either form names what is wrong
+	if m.value = form.Value != nil; m.value {
 		ask, err := writes.ReadSend(s.Endpoint, httpio.KeyHeader(c), b)
 		if err != nil {
 			return err

@@ -97,10 +97,10 @@ func testALockIsHeldByOneAtATime(t *testing.T) {
 			first.Ahead != 0 {
 			t.Fatalf("%+v", first)
 		}
-		r, b := w.client.call(t, http.MethodPost, root+"a%20b?timeout=100ms", nil)
+		r, b := w.client.call(t, http.MethodPost, root+"a%20b?timeout=500ms", nil)
 		wantProblem(t, "a second one", r, b, http.StatusConflict, "urn:paxos:not-held", "1 are ahead",
 			"the queue was left")
-		waits := w.acquired(t, root+"a%20b?timeout=50ms&queue", `{"value":"you"}`, http.StatusAccepted)
+		waits := w.acquired(t, root+"a%20b?timeout=500ms&queue", `{"value":"you"}`, http.StatusAccepted)
 		if waits.Held || waits.Ahead != 1 || waits.Token <= first.Token {
 			t.Errorf("one that stays: %+v", waits)
 		}

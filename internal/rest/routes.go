@@ -85,7 +85,7 @@ func (s *Server) proposerRoutes(g groups) {
 func (s *Server) acceptorRoutes(g groups) {
 	s.messageRoute(g.peer, "/prepare", paxos.KindPrepare)
 	s.messageRoute(g.peer, "/accept", paxos.KindAccept)
-	s.messageRoute(g.peer, "/init", paxos.KindInit)
+	s.initRoute(g.peer, "/init")
 	s.messageRoute(g.peer, "/survey", paxos.KindSurvey)
 	s.messageRoute(g.peer, "/heartbeat", paxos.KindHeartbeat)
 	s.messageRoute(g.peer, "/highest", paxos.KindHighest)

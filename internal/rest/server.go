@@ -82,7 +82,8 @@ type Server struct {
 	hosts   *hostNames      // under which it is asked over loopback
 	faults  *faults         // of HTTP itself
 	end     context.CancelFunc
-	ready   atomic.Bool // a learner or client service could take its part once
+	ready   atomic.Bool               // a learner or client service could take its part once
+	count   atomic.Pointer[voteCount] // of an acceptor
 	streams *streams.Server
 
 	// Of a learner, and of a client service:
@@ -115,6 +116,7 @@ func New(p Parts) *Server {
 		Endpoint: &httpio.Endpoint{Node: &store.Node{Settings: p.Settings, Loop: p.Loop, Started: time.Now(),
 			Life: life, Audit: p.Audit, ClusterVersion: p.Hub.Version},
 			Log: p.Log, Measures: p.Measures, PartTimeout: httpio.PartTimeout, Version: p.Hub.Version}}
+	s.count.Store(&voteCount{confirmed: p.Acceptor == nil || p.Acceptor.Status().Standing != paxos.Member})
 	switch {
 	case p.Acceptor != nil:
 		s.role = p.Acceptor
@@ -162,6 +164,9 @@ func (s *Server) Serve(l net.Listener) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { s.catchUp(s.Life) })
+	if s.parts.Acceptor != nil {
+		running.Go(func() { s.followCount(s.Life) })
+	}
 	running.Go(func() { s.fast.Serve(httpio.LimitConnections(l, s.Settings.MaxConnections)) })
 	err := s.http.Serve(s.fast)
 	// Shutdown may close the listener a moment before net/http hears of it.

@@ -212,7 +212,7 @@ func testAcceptsOverTheLimitAreNotLetIn(t *testing.T) {
 	}
 	// Three bytes of JSON can be more in a message.
 	r, b := post(strings.Repeat("{},", (16<<20)/48) + "{}")
-	wantProblem(t, "many commands", r, b, http.StatusRequestEntityTooLarge, "too-large", "at most 16777216")
+	wantProblem(t, "many commands", r, b, http.StatusRequestEntityTooLarge, "too-large", "more than 16384 items")
 	r, b = post(`{"sequence":"1","body":"//8="}`)
 	wantProblem(t, "a command that would stop every learner", r, b, http.StatusBadRequest, "unknown command")
 	s, rejected := dial(t, w.acceptor, "proposer9"), w.acceptor.loop.Counts().Rejected.Load()

@@ -23,6 +23,7 @@ type edges struct {
 	etcd, consul net.Listener // nil for none
 	etcdURL      string
 	status       atomic.Pointer[edge.Status]
+	looking      sync.Mutex // held while the next status is made
 	servers      []edge.Server
 }
 
@@ -59,14 +60,15 @@ func (r *running) makeEdges() (run []func(context.Context), _ error) {
 	r.edges.status.Store(&edge.Status{})
 	r.lookAtCluster(paxos.ClusterID{})
 	parts := &edge.Parts{
-		Settings: r.settings,
-		Store:    r.server.Flat,
-		Status:   r.edges.status.Load,
-		Identity: r.parts.Identity,
-		Refuse:   r.server.RefuseForeign,
-		Requests: r.parts.Measures.Requests,
-		Metrics:  r.parts.Metrics,
-		Log:      r.server.FaultLog(),
+		Settings:     r.settings,
+		Store:        r.server.Flat,
+		Status:       r.edges.status.Load,
+		Identity:     r.parts.Identity,
+		RemoveMember: r.removeEtcdMember,
+		Refuse:       r.server.RefuseForeign,
+		Requests:     r.parts.Measures.Requests,
+		Metrics:      r.parts.Metrics,
+		Log:          r.server.FaultLog(),
 	}
 	serve := func(s edge.Server, l net.Listener) {
 		r.edges.servers, run = append(r.edges.servers, s), append(run, func(context.Context) { s.Serve(l) })
@@ -112,21 +114,30 @@ func (r *running) followCluster(ctx context.Context) {
 	}
 }
 
+// removeEtcdMember returns when the status of the front ends lacks the member.
+func (r *running) removeEtcdMember(id paxos.NodeID) {
+	r.gossip.RemoveEtcdMember(id)
+	r.lookAtCluster(r.edges.status.Load().Cluster)
+}
+
 func (r *running) lookAtCluster(cluster paxos.ClusterID) {
+	r.edges.looking.Lock()
+	defer r.edges.looking.Unlock()
 	leader := r.gossip.Leader()
 	now := &edge.Status{Cluster: cluster, Ballot: max(leader.Ballot.Number, r.edges.status.Load().Ballot)}
 	if r.edges.etcd != nil {
 		now.Members = append(now.Members, edge.Member{ID: r.settings.ID, URL: r.edges.etcdURL})
 	}
+	for _, m := range r.gossip.EtcdMembers() {
+		if m.ID != r.settings.ID {
+			now.Members = append(now.Members, edge.Member(m))
+		}
+	}
 	for _, m := range r.gossip.Members() {
-		switch {
-		case m.State != gossip.Alive && m.State != gossip.Suspect:
-		case m.Role == paxos.ProposerRole:
+		if m.Role == paxos.ProposerRole && (m.State == gossip.Alive || m.State == gossip.Suspect) {
 			if now.Proposers = append(now.Proposers, m.REST); m.ID == leader.Leader {
 				now.Leader = m.REST
 			}
-		case m.Etcd != "" && m.ID != r.settings.ID:
-			now.Members = append(now.Members, edge.Member{ID: m.ID, URL: m.Etcd})
 		}
 	}
 	slices.SortFunc(now.Members, func(a, b edge.Member) int { return strings.Compare(string(a.ID), string(b.ID)) })

@@ -148,7 +148,7 @@ func healthOf(t testing.TB, address string) (h client.Health) {
 func initialise(t testing.TB, address string) {
 	t.Helper()
 	alive(t, address)
-	code, b, err := post(address, "/init", "")
+	code, b, err := post(address, "/init?force", "")
 	testutil.Must(t, err)
 	if code != http.StatusOK {
 		t.Fatalf("/init says %d: %s", code, b)

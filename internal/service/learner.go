@@ -21,6 +21,7 @@ type learning struct {
 	heard  paxos.Adoption // what acceptors of another cluster state; of the loop
 	others chan error     // room for one: a quorum of them does
 
+	history  kv.History // how much of it is kept
 	versions versions
 }
 
@@ -49,7 +50,7 @@ func (r *running) makeLearner(ctx context.Context) error {
 		}
 		r.log.Infof("goes on from the snapshot of slot %d", found.Kept.Slot)
 	}
-	history := kv.History{Revisions: s.HistoryRevisions, Bytes: s.HistoryBytes}
+	r.learner.history = kv.History{Revisions: s.HistoryRevisions, Bytes: s.HistoryBytes}
 	l := learner.New(learner.Config{Node: s.ID, Counting: kv.Commands, Seeds: s.Seeds(), PullTicks: s.Ticks(pullAfter),
 		FinishTicks: s.Ticks(finishAfter), BeatTicks: s.Ticks(reportEvery), PageBytes: pageBytes,
 		Store: disk.Store(), Kept: found.Kept, ReportTicks: s.Ticks(reportSnapshots), ChoreTicks: s.Ticks(choresEvery),
@@ -58,7 +59,7 @@ func (r *running) makeLearner(ctx context.Context) error {
 		Members: machine.Members, WantsMembers: r.learner.wantsMembers(machine), Encode: kv.Encode,
 		HealTicks: healTicks(s),
 		Cluster:   disk.Cluster(), Left: disk.Left(),
-		Chores: r.learner.chores(machine, history)}, r.trace.Machine(withSteps(machine)))
+		Chores: r.learner.chores(machine)}, r.trace.Machine(withSteps(machine)))
 	r.role, r.parts.Learner, r.parts.Machine, r.parts.Starts, r.parts.Disk = l, l, machine, disk.Starts, r.showDisk
 	r.parts.DiskCluster = disk.Cluster
 	r.parts.ClusterVersion, r.parts.RaiseVersion = r.learner.clusterVersion, r.raiseNow
@@ -148,6 +149,11 @@ const clockEvery = 200 * time.Millisecond
 
 // every calls do at once and then again and again, until ctx ends or do fails.
 func every(ctx context.Context, period time.Duration, do func() error) error {
+	return everyOr(ctx, period, nil, do)
+}
+
+// everyOr is like every, and also calls do when now receives.
+func everyOr(ctx context.Context, period time.Duration, now <-chan struct{}, do func() error) error {
 	ticker := time.NewTicker(period)
 	defer ticker.Stop()
 	for {
@@ -156,6 +162,7 @@ func every(ctx context.Context, period time.Duration, do func() error) error {
 		}
 		select {
 		case <-ticker.C:
+		case <-now:
 		case <-ctx.Done():
 			return nil
 		}

@@ -158,7 +158,7 @@ func TestALearnerRefusesADiskThatIsNotItsOwn(t *testing.T) {
 	for want, change := range map[string]func(*wal.Stored){
 		"belongs to learner2, this is learner1":              func(s *wal.Stored) { s.Node = "learner2" },
 		"was made for the acceptors [acceptor7]":             func(s *wal.Stored) { s.Config.Acceptors = []paxos.NodeID{"acceptor7"} },
-		"the acceptors to cluster " + cluster.String() + ";": func(s *wal.Stored) { s.Cluster = paxos.ClusterID{9} },
+		"the acceptors to cluster " + cluster.String() + ".": func(s *wal.Stored) { s.Cluster = paxos.ClusterID{9} },
 	} {
 		other := stored
 		other.Config.Acceptors = append([]paxos.NodeID(nil), stored.Config.Acceptors...)

@@ -89,7 +89,8 @@ func (r *running) prepareRestart(again *restart) error {
 	if err := node.BeginAnew(wal.OS(), dir, again.identity); err != nil {
 		return fmt.Errorf("the files in %s cannot be put aside: %w", dir, err)
 	}
-	r.log.Warnf("the old files are %s, and may be deleted", filepath.Join(dir, "*"+wal.AsideSuffix))
+	r.log.Warnf("the old files are %s: keep them until paxosctl member list shows this node as a member again",
+		filepath.Join(dir, "*"+wal.AsideSuffix))
 	return nil
 }
 

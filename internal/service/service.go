@@ -78,7 +78,7 @@ func Run(ctx context.Context, s *config.Settings, log io.Writer) error {
 			entry.Info("stopped") // after all else: local.ToldToStop
 			return nil
 		}
-		return err
+		return withCause(err, s.Data)
 	}
 }
 
@@ -204,6 +204,10 @@ func (r *running) openAuditLog() error {
 // join starts gossip; from then on others may find this node.
 func (r *running) join() error {
 	s := r.settings
+	if s.AdvertisesWildcard() {
+		r.log.Warnf("other nodes are told the address %s, which reaches this node only from this machine: give "+
+			"--advertise HOST:PORT", s.Advertise)
+	}
 	if s.TLS.On() && s.GossipKeyFile == "" {
 		r.log.Warn("TLS does not cover gossip: without --gossip-key-file anybody who reaches its port may join")
 	}

@@ -62,6 +62,7 @@ type space struct {
 	full       atomic.Bool
 	used, size atomic.Int64 // as they were judged last
 	shown      atomic.Pointer[client.Disk]
+	short      chan struct{} // asks watchSpace to look now
 }
 
 // ratio is how much of the room was used, from 0 to 1.
@@ -90,11 +91,20 @@ func truncatable(m diskEnd, full bool, journal wal.Stats, segment int64) bool {
 	return full || m.percent() >= earlyPercent && float64(journal.DiskBytes) >= float64(m.size)*logPercent/100
 }
 
-// withRoom lets in what admit does, unless the journal has no room for it.
+// withRoom lets in what admit does, unless the journal has no room for it. A fast disk can fill its last segment
+// between two looks of watchSpace, and a slot that no acceptor has room for would block the deletes behind it. So the
+// last segment is reported at once.
 func (r *running) withRoom(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
+	r.space.short = make(chan struct{}, 1)
 	return func(e paxos.Envelope) error {
 		if err := admit(e); err != nil {
 			return err
+		}
+		if _, accept := e.Message.(paxos.Accept); accept && !r.space.full.Load() && r.disk.Stats().LastSegment {
+			select {
+			case r.space.short <- struct{}{}:
+			default:
+			}
 		}
 		return r.disk.Admit(r.parts.Loop.Counts().Turns.Load(), e)
 	}
@@ -111,7 +121,8 @@ func (r *running) lookAtSpace() (paxos.DiskSpace, error) {
 		return paxos.DiskSpace{}, err
 	}
 	m := nearest(journal.DiskBytes, r.settings.DiskLimit, files)
-	last := journal.LastSegment && files != (wal.Space{}) && files.Free < r.settings.SegmentBytes+wal.SpareBytes
+	last := journal.LastSegment && files != (wal.Space{}) &&
+		(files.NoInodes || files.Free < r.settings.SegmentBytes+wal.SpareBytes)
 	m.files = m.files || last
 	full := r.space.judge(m, last)
 	truncate := truncatable(m, full, journal, r.settings.SegmentBytes)
@@ -121,7 +132,9 @@ func (r *running) lookAtSpace() (paxos.DiskSpace, error) {
 		free := max(0, m.size-m.used)
 		shown.Used, shown.Size, shown.Free = paxos.Number(m.used), paxos.Number(m.size), paxos.Number(free)
 	}
-	if full {
+	if full && files.NoInodes {
+		shown.Why = whyNoFile(dir)
+	} else if full {
 		shown.Why = whyFull(m, shown, journal.DiskBytes, truncate)
 	}
 	r.space.shown.Store(shown)
@@ -131,6 +144,27 @@ func (r *running) lookAtSpace() (paxos.DiskSpace, error) {
 // roomOf describes a file system with so many bytes used and free.
 func roomOf(dir string, used, free int64) *client.Disk {
 	return &client.Disk{Path: dir, Used: paxos.Number(used), Size: paxos.Number(used + free), Free: paxos.Number(free)}
+}
+
+// whyNoFile names the cause and the way out where a file system has no inodes left.
+func whyNoFile(dir string) string {
+	return fmt.Sprintf("the file system at %s, on which %s lies, has no inodes left, so no file can be created (df -i "+
+		"shows them): remove other programs' files; deleting keys does not help", wal.MountOf(dir), dir)
+}
+
+// withCause adds to an error of a full disk that inodes have run out, if they have.
+func withCause(err error, dir string) error {
+	if wal.NoSpace(err) {
+		// dir may be missing, so its parents are asked too.
+		for at := filepath.Clean(dir); at != filepath.Dir(at) || at == "."; at = filepath.Dir(at) {
+			if files, unknown := wal.SpaceOf(at); files.NoInodes {
+				return fmt.Errorf("%w: %s", err, whyNoFile(at))
+			} else if unknown == nil || at == "." {
+				break
+			}
+		}
+	}
+	return err
 }
 
 // whyFull says in a sentence what is full, and the way out. Deletes free nothing
@@ -153,7 +187,7 @@ func whyFull(m diskEnd, d *client.Disk, journal int64, truncate bool) string {
 func (r *running) watchSpace(ctx context.Context) error {
 	var told paxos.DiskSpace
 	spare := false
-	err := every(ctx, spaceEvery, func() error {
+	err := everyOr(ctx, spaceEvery, r.space.short, func() error {
 		if !spare && r.disk.Stats().Segments > 0 { // until then the directory stays blank
 			r.keepSpare()
 			spare = true
@@ -192,7 +226,9 @@ func (r *running) showDisk() *client.Disk {
 	if cluster := r.learner.disk.Cluster(); !cluster.IsZero() {
 		d.Cluster = &cluster
 	}
-	if d.Full = r.learner.disk.Keeper.Stats().NoRoom; d.Full {
+	if d.Full = r.learner.disk.Keeper.Stats().NoRoom; d.Full && files.NoInodes {
+		d.Why = whyNoFile(dir)
+	} else if d.Full {
 		d.Why = fmt.Sprintf("the file system at %s, on which %s lies, has %d of %d bytes free, which is too little for a snapshot, and acceptors cannot truncate without: "+
 			"delete keys and compact, remove other files, or give the learner a larger disk", wal.MountOf(dir), dir, d.Free, d.Size)
 	}

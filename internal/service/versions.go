@@ -141,9 +141,22 @@ func (l *learning) clusterVersion() *client.ClusterVersion {
 	return &now
 }
 
-// raiseNow has the next version proposed without waiting for --raise-after, until it is the cluster's or ctx ends. If a
-// node is missing, it says so, and nothing is proposed.
+// raiseNow raises the version to the highest that all nodes read, without waiting for --raise-after. If a node does not
+// read the next version, the result names it, and nothing is proposed.
 func (r *running) raiseNow(ctx context.Context) (client.ClusterVersion, error) {
+	for {
+		now, err := r.raiseOneStep(ctx)
+		if err != nil || len(now.Missing) > 0 || now.Version == paxos.Reads {
+			return now, err
+		}
+		if r.raise(now.Version, false, time.Now()); len(r.learner.clusterVersion().Missing) > 0 {
+			return now, nil
+		}
+	}
+}
+
+// raiseOneStep has the next version proposed, until it is the cluster's or ctx ends.
+func (r *running) raiseOneStep(ctx context.Context) (client.ClusterVersion, error) {
 	v := &r.learner.versions
 	v.mu.Lock()
 	now := v.now
@@ -198,10 +211,13 @@ func (r *running) missing(version paxos.Number, now time.Time) []paxos.NodeID {
 	return missing
 }
 
-// chores are those of the state, and to raise the version.
-func (l *learning) chores(machine *kv.Machine, keep kv.History) func(paxos.LogTime) [][]byte {
+// chores returns the commands that maintain the state, make room on a full disk, and raise the version.
+func (l *learning) chores(machine *kv.Machine) func(paxos.LogTime) [][]byte {
 	return func(now paxos.LogTime) [][]byte {
-		bodies := machine.Chores(now, keep)
+		bodies := machine.Chores(now, l.history)
+		if forget := machine.ForgetLast(); forget != nil && l.disk.Keeper.Stats().NoRoom {
+			bodies = append(bodies, forget)
+		}
 		if raise := l.versions.proposed.Load(); raise != nil && raise.Version > machine.Version() {
 			bodies = append(bodies, kv.Encode(*raise))
 		}

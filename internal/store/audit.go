@@ -78,13 +78,19 @@ func setFailure(e *auditlog.Entry, code Code) {
 	}
 }
 
-// AuditRead records a read that a front end made for a caller, and what became of it.
-func (s *Store) AuditRead(e auditlog.Entry, err error) {
-	e.Verdict = auditlog.OK
-	if refusal, ok := errors.AsType[*Error](err); ok {
-		setFailure(&e, refusal.Code)
-	} else if err != nil {
+// AuditRequest records what a front end did for a caller, and what became of it.
+func (s *Store) AuditRequest(e auditlog.Entry, err error) {
+	switch refusal, ours := errors.AsType[*Error](err); {
+	case err == nil:
+		e.Verdict = auditlog.OK
+	case !ours:
 		e.Verdict = auditlog.Failed
+	case refusal.Code != Unknown:
+		setFailure(&e, refusal.Code)
+	default:
+		if e.Verdict = auditlog.Unknown; refusal.Command != nil {
+			e.Outcome = refusal.Command.OutcomePath()
+		}
 	}
 	s.Audit.Record(e)
 }

@@ -2,9 +2,12 @@ package store
 
 import (
 	"context"
+	"crypto/hmac"
 	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
@@ -12,6 +15,7 @@ import (
 
 	"paxos/internal/tokens"
 	"paxos/kv"
+	"paxos/paxos"
 )
 
 // Credentials are what a caller proves to be somebody with: a token, a certificate, or a name and a password.
@@ -77,6 +81,14 @@ func EnableUsers() kv.EnableUsers {
 	return kv.EnableUsers{TokenKey: string(key)}
 }
 
+// KeepRootLogin returns the command to submit for a change of users. Without TLS it is one that cannot lock root out.
+func (n *Node) KeepRootLogin(change any) any {
+	if n.Settings.TLS.On() || n.ClusterVersion == nil || n.ClusterVersion() < paxos.OwnersVersion {
+		return change
+	}
+	return kv.KeepRootLogin(change)
+}
+
 // nobodysHash takes as long to compare as anybody's: so nobody learns which users there are.
 const nobodysHash = "$2a$10$azCYfb.6o5USf4Q09k9sXOS59k6YYRewdgoelFeWnKp7ybkVMblCy"
 
@@ -84,11 +96,21 @@ func passwordFits(ctx context.Context, hash, password string) (bool, error) {
 	if hash == "" || len(password) > MostPasswordBytes { // bcrypt would ignore the rest
 		hash = nobodysHash
 	}
+	if verified.has(hash, password) {
+		return true, nil
+	}
 	if err := hashing.Acquire(ctx, 1); err != nil {
 		return false, TooManyPasswords()
 	}
 	defer hashing.Release(1)
-	return bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) == nil && hash != nobodysHash, nil
+	if verified.has(hash, password) { // by a login that was ahead in the queue
+		return true, nil
+	}
+	if bcrypt.CompareHashAndPassword([]byte(hash), []byte(password)) != nil || hash == nobodysHash {
+		return false, nil
+	}
+	verified.add(hash, password)
+	return true, nil
 }
 
 // Users gives the users as this learner has them.
@@ -194,4 +216,38 @@ func LoginEnded() *Error {
 func TooManyPasswords() *Error {
 	return failed(TooManyLogins, "too many passwords were wrong lately, or wait to be checked",
 		"try again in a few seconds; tokens and certificates are still taken")
+}
+
+// verified spares a right password its bcrypt from the second login on: etcd's client logs in for every stream.
+// A changed password has another hash, so it is verified anew.
+var verified = verifiedPasswords{secret: rand.Text(), sums: map[string][]byte{}}
+
+// verifiedPasswords keeps, for each bcrypt hash, an HMAC of the password that matched it.
+type verifiedPasswords struct {
+	secret string
+	mu     sync.Mutex
+	sums   map[string][]byte
+}
+
+func (v *verifiedPasswords) sum(hash, password string) []byte {
+	mac := hmac.New(sha256.New, []byte(v.secret+hash))
+	mac.Write([]byte(password))
+	return mac.Sum(nil)
+}
+
+func (v *verifiedPasswords) has(hash, password string) bool {
+	sum := v.sum(hash, password)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return hmac.Equal(v.sums[hash], sum)
+}
+
+func (v *verifiedPasswords) add(hash, password string) {
+	sum := v.sum(hash, password)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if len(v.sums) >= kv.MaxUsers { // most of them are of passwords that were changed since
+		clear(v.sums)
+	}
+	v.sums[hash] = sum
 }

@@ -102,8 +102,9 @@ func (b *batcher) countUnanswered(puts int) {
 func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Submission) {
 	if log := b.node.Audit; log != nil {
 		for i := range list {
-			s := &list[i]
-			s.Receiver = &auditReceiver{s.Receiver, log, CommandEntry(s.by, s.Body)}
+			if s := &list[i]; !s.by.Unaudited {
+				s.Receiver = &auditReceiver{s.Receiver, log, CommandEntry(s.by, s.Body)}
+			}
 		}
 	}
 	b.mu.Lock()

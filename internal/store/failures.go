@@ -108,6 +108,8 @@ var hints = map[string]string{
 		"user's name",
 	kv.FailDenied:     "nothing was changed; see paxosctl user get NAME, and ask who has the role root for the right",
 	kv.FailRootNeeded: "nothing was changed; paxosctl user add root, and paxosctl user grant-role root root",
+	kv.FailLockedOut: "nothing was changed; first give root a password with paxosctl user passwd root, or start " +
+		"the nodes with TLS",
 	kv.FailVersion:    "nothing was changed; paxosctl version says what is missing",
 	kv.FailUserExists: nothingChanged, kv.FailNoUser: nothingChanged, kv.FailRoleExists: nothingChanged,
 	kv.FailNoRole: nothingChanged, kv.FailNotGranted: nothingChanged, kv.FailUsers: nothingChanged,

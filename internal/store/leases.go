@@ -14,6 +14,8 @@ import (
 type Lease struct {
 	kv.LeaseInfo
 	Remaining paxos.LogTime
+	// KeysHidden says that the lease has keys, and that the caller may not read all of them.
+	KeysHidden bool
 }
 
 // LeaseResult is what a command about a lease gave.
@@ -33,7 +35,7 @@ func (s *Store) Lease(ctx context.Context, call Call, command any) (LeaseResult,
 	}
 	out := LeaseResult{Command: a.Command, Revision: a.Revision}
 	if a.Lease != nil {
-		out.Lease = Lease{*a.Lease, a.Lease.TTL}
+		out.Lease = Lease{LeaseInfo: *a.Lease, Remaining: a.Lease.TTL}
 	}
 	if revoked, ok := command.(kv.Revoke); ok {
 		out.ID, out.Remaining = revoked.ID, 0

@@ -29,6 +29,7 @@ type Node struct {
 	// UsersSeen is set while the store seems to need users. Callers without a login are then checked at a learner
 	// first, so that they cannot fill the log with commands that are refused.
 	UsersSeen atomic.Bool
+	Bodies    BodyBudget
 
 	anyKeys atomic.Bool // ClusterVersion has allowed them; it never falls, and takes a lock
 }

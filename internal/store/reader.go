@@ -223,6 +223,7 @@ func (r *Reader) LeaseFrom(ctx context.Context, read Read, id kv.LeaseID) (Lease
 		return Lease{}, source, failed(NoLease, fmt.Sprintf("there is no lease %v", id), "it has ended, or never was")
 	}
 	lease, err := r.WithRemaining(ctx, l)
+	lease.KeysHidden = view.MayReadLease(id) != nil
 	return lease, source, err
 }
 
@@ -236,5 +237,5 @@ func (r *Reader) WithRemaining(ctx context.Context, l kv.LeaseInfo) (Lease, erro
 	if now < l.Due {
 		left = min(l.Due-now, l.TTL)
 	}
-	return Lease{l, left}, nil
+	return Lease{LeaseInfo: l, Remaining: left}, nil
 }

@@ -16,6 +16,8 @@ type Caller struct {
 	Operator    string // whose certificate the connection has, "" if no operator's
 	kv.Identity        // nobody, if the store needs no users
 	Token       string // which proves to learners who it is
+	// Unaudited keeps the caller's reads and commands out of the audit log, because a front end records the request.
+	Unaudited bool
 }
 
 // As gives the caller after a login.

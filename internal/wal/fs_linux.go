@@ -32,7 +32,8 @@ func SpaceOf(dir string) (Space, error) {
 		return Space{}, &os.PathError{Op: "statfs", Path: dir, Err: err}
 	}
 	block := int64(stat.Bsize)
-	return Space{Used: (int64(stat.Blocks) - int64(stat.Bfree)) * block, Free: int64(stat.Bavail) * block}, nil
+	return Space{Used: (int64(stat.Blocks) - int64(stat.Bfree)) * block, Free: int64(stat.Bavail) * block,
+		NoInodes: stat.Files > 0 && stat.Ffree == 0}, nil
 }
 
 func sameFileSystem(a, b os.FileInfo) bool {

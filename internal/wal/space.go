@@ -14,6 +14,8 @@ import (
 type Space struct {
 	Used int64
 	Free int64 // as far as this process may use it
+	// NoInodes says that no file can be created, however many bytes are free.
+	NoInodes bool
 }
 
 // SpareBytes are left free by whoever could do without them: a journal that
@@ -103,7 +105,7 @@ func (j *Journal) roomy() bool {
 		return true
 	}
 	space, err := fsys.SpaceOf(j.dir)
-	return err != nil || space == Space{} || space.Free >= j.opts.SegmentBytes+SpareBytes
+	return err != nil || space == Space{} || space.Free >= j.opts.SegmentBytes+SpareBytes && !space.NoInodes
 }
 
 // prepareNext has the next segment made, if there is room for it.

@@ -7,6 +7,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -64,7 +65,7 @@ func raiseVersion(t *testing.T, old, now released.Programs) {
 	testutil.Must(t, m.Start("client1"))
 	m.await("learner1", "the version is raised", func(paxos.NodeID) string {
 		v, err := c.RaiseVersion(t.Context(), learner.Address)
-		if err != nil || v.Version != 2 {
+		if err != nil || v.Version != paxos.Reads {
 			return errorText(err)
 		}
 		return ""
@@ -75,7 +76,7 @@ func raiseVersion(t *testing.T, old, now released.Programs) {
 		if n.Role == paxos.AcceptorRole || n.Role == paxos.LearnerRole {
 			dirs[n.ID] = m.DataDir(n.ID)
 			m.await(n.ID, string(n.ID)+" has heard of it", func(id paxos.NodeID) string {
-				if s, _, err := wal.ReadIdentity(wal.OS(), dirs[id]); err != nil || s.Version != 2 ||
+				if s, _, err := wal.ReadIdentity(wal.OS(), dirs[id]); err != nil || s.Version != paxos.Reads ||
 					n.Role == paxos.AcceptorRole && s.Configuration == nil {
 					return "its identity does not say so: " + errorText(err)
 				}
@@ -88,8 +89,7 @@ func raiseVersion(t *testing.T, old, now released.Programs) {
 		before := files(t, dir)
 		n, _ := m.Node(id)
 		said := startOld(t, old, n, dir)
-		cause := map[paxos.RoleName]string{paxos.LearnerRole: "needs release 2 or a later one",
-			paxos.AcceptorRole: "format 2 is unknown here"}[n.Role]
+		cause := fmt.Sprintf("needs release %d or a later one", paxos.Reads)
 		if !strings.Contains(said, cause) || strings.Contains(said, "emptied") {
 			t.Errorf("the last release's %s says %s", id, said)
 		}
@@ -111,8 +111,7 @@ func errorText(err error) string {
 	return err.Error()
 }
 
-// startOld starts a node of the last release on a directory, and gives what it says until it
-// ends, or until it is told to.
+// startOld starts a node of the last release on a directory, and returns what it says before it ends.
 func startOld(t *testing.T, old released.Programs, n local.Node, dir string) string {
 	t.Helper()
 	c := exec.Command(old.Ctl, "node", string(n.Role), "--id", string(n.ID), "--data", dir, "--allow-unsafe-filesystem",
@@ -124,13 +123,11 @@ func startOld(t *testing.T, old released.Programs, n local.Node, dir string) str
 	go func() { ended <- c.Wait() }()
 	select {
 	case err := <-ended:
-		if err == nil || n.Role != paxos.LearnerRole {
+		if err == nil {
 			t.Errorf("%s ended: %v", n.ID, err)
 		}
-	case <-time.After(2 * time.Second):
-		if n.Role == paxos.LearnerRole {
-			t.Errorf("%s goes on", n.ID)
-		}
+	case <-time.After(testutil.Patience):
+		t.Errorf("%s goes on", n.ID)
 		testutil.Must(t, c.Process.Signal(syscall.SIGTERM))
 		<-ended
 	}

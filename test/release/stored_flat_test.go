@@ -29,12 +29,28 @@ func (m *mixed) proposeFlat(session paxos.SessionID, name string) {
 		{Put: &kv.Put{Key: "\xff\x00" + name, Value: "binary"}},
 		{Range: &kv.Range{Span: kv.Prefix("nodes/"), Sort: kv.Sort{By: kv.SortByMod}, Filter: kv.Filter{MinMod: 2}}},
 	}}}
-	root := kv.Identity{User: kv.Root}
-	var commands []paxos.Command
-	for i, body := range [][]byte{kv.Encode(kv.Open{}),
-		kv.AppendAs(nil, root, kv.Encode(kv.Renew{IDs: []kv.LeaseID{0xa1, 0xa3}})),
-		kv.AppendAs(nil, root, kv.Encode(flat))} {
-		commands = append(commands, paxos.Command{Session: session, Sequence: paxos.Sequence(i + 1), Body: body})
+	m.proposeAsRoot(session, kv.Encode(kv.Renew{IDs: []kv.LeaseID{0xa1, 0xa3}}), kv.Encode(flat))
+	m.await("learner1", "the flat transaction is applied", func(paxos.NodeID) string {
+		return lacks(m.answer("learner1 /read?key="+url.QueryEscape(escaped)), `{"value":"escaped"}`)
+	})
+}
+
+// proposeOwners gives the commands of paxos.OwnersVersion: it gives a lease an owner, and changes users under the guard
+// of root's login.
+func (m *mixed) proposeOwners(session paxos.SessionID) {
+	m.t.Helper()
+	owner := kv.Put{Key: kv.OwnerKey(kv.Root, 0xa1), Lease: 0xa1}
+	m.proposeAsRoot(session, kv.Encode(kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &owner}}}}),
+		kv.Encode(kv.AddUser{Name: "leaves"}), kv.Encode(kv.KeepRootLogin(kv.DeleteUser{Name: "leaves"})))
+}
+
+// proposeAsRoot opens a session, and proposes commands in it.
+func (m *mixed) proposeAsRoot(session paxos.SessionID, bodies ...[]byte) {
+	m.t.Helper()
+	commands := []paxos.Command{{Session: session, Sequence: 1, Body: kv.Encode(kv.Open{})}}
+	for i, body := range bodies {
+		commands = append(commands, paxos.Command{Session: session, Sequence: paxos.Sequence(i + 2),
+			Body: kv.AppendAs(nil, kv.Identity{User: kv.Root}, body)})
 	}
 	body, err := json.Marshal(map[string]any{"commands": commands})
 	testutil.Must(m.t, err)
@@ -45,9 +61,6 @@ func (m *mixed) proposeFlat(session paxos.SessionID, name string) {
 	if text, err := io.ReadAll(r.Body); err != nil || r.StatusCode != http.StatusOK {
 		m.t.Fatalf("/propose: %s %s, %v", r.Status, text, err)
 	}
-	m.await("learner1", "the flat transaction is applied", func(paxos.NodeID) string {
-		return lacks(m.answer("learner1 /read?key="+url.QueryEscape(escaped)), `{"value":"escaped"}`)
-	})
 }
 
 // lacksFlat reports whether records lack one of these commands, as root gives it.

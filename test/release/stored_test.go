@@ -212,6 +212,7 @@ var written = []string{
 func (m *mixed) fill() {
 	m.t.Helper()
 	m.write(written)
+	m.proposeOwners(3)
 	m.proposeFlat(1, "in a snapshot")
 	var many []string
 	for i := range 150 {
@@ -225,6 +226,7 @@ func (m *mixed) fill() {
 	m.write([]string{`POST /compact - {"revision":"165"}`, `DELETE /kv/many/0 - `, `PUT /kv/colour last-1 blue`,
 		`POST /send order-3 {"value":"three pears"}`,
 		`PUT /auth/users/ann - {"no_password":true}`, `PUT /auth/users/ann/roles/dir - `})
+	m.proposeOwners(4)
 	m.proposeFlat(2, "in the journal")
 }
 

@@ -17,11 +17,15 @@ const (
 	Role     = "workers"
 )
 
-// Enable adds the user, who may read and write below the prefixes, and root, whom only an operator's certificate
-// proves. It waits until a new cluster has a version with users.
+// Enable adds the user, who may read and write below the prefixes, and root. It waits until a new cluster has a
+// version with users.
 func Enable(ctx context.Context, c *client.Client, prefixes ...string) error {
-	_, err := c.AddUser(ctx, "root", "")
-	for p := new(client.Problem); errors.As(err, &p) && p.Kind() == "old-version"; _, err = c.AddUser(ctx, "root", "") {
+	addRoot := func() error {
+		_, err := c.AddUser(ctx, "root", "root's "+Password)
+		return err
+	}
+	err := addRoot()
+	for p := new(client.Problem); errors.As(err, &p) && p.Kind() == "old-version"; err = addRoot() {
 		select {
 		case <-ctx.Done():
 			return err

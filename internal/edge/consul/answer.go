@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strconv"
 
+	"paxos/internal/plaintext"
+
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
@@ -59,7 +61,7 @@ func framedListAnswer[T any](before string, list []T, after string) answer {
 func writeJSON(w io.Writer, before string, v any) error {
 	b, err := json.Marshal(v)
 	if err == nil {
-		_, err = w.Write(append([]byte(before), b...))
+		_, err = w.Write(append([]byte(before), plaintext.JSON(b)...))
 	}
 	return err
 }
@@ -119,8 +121,10 @@ func answerOf(err error) answer {
 		status = httpio.Problem(e).Status
 	case kv.FailNoLease:
 		text = "invalid session: " + text
-	case store.NoQuorum, store.NotApplied, store.NotInitialised:
-		if e.Reason != paxos.Overloaded {
+	case store.Overloaded, store.NoQuorum, store.NotApplied, store.NotInitialised:
+		if e.Code == store.Overloaded || e.Reason == paxos.Overloaded {
+			status, text = http.StatusTooManyRequests, "Overloaded: "+text
+		} else {
 			text = "No cluster leader: " + text
 		}
 		text += "; nothing was changed"

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"paxos/internal/auditlog"
 	"paxos/internal/store/flat"
 	"paxos/kv"
 )
@@ -109,7 +110,8 @@ func (s *Server) executeOne(ctx context.Context, r *request, o operation) (answe
 	if err := cmp.Or(err, s.check(&o)); err != nil {
 		return answer{}, err
 	}
-	done, err := s.execute(ctx, r.by, flat.Linearizable, []operation{o})
+	r.asked.Verb, r.asked.Keys = auditVerbs[o.Verb], []auditlog.Key{{Key: o.Key, Prefix: o.isTree()}}
+	done, err := s.execute(ctx, r, flat.Linearizable, []operation{o})
 	if err != nil {
 		return answer{}, err
 	}

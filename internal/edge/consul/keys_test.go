@@ -246,13 +246,13 @@ func TestBadInputIsRefusedAndChangesNothing(t *testing.T) {
 		{413, "524288", "PUT", "kv/k", strings.Repeat("v", valueBytes+1)},
 		{413, "4080", "PUT", "kv/" + strings.Repeat("k", 4081), ""},
 		{405, "GET, PUT, DELETE", "POST", "kv/k", "v"},
-		{404, "no agent", "GET", "agent/self", ""},
+		{404, "no catalog", "GET", "catalog/nodes", ""},
 		{400, "Failed to parse", "PUT", "txn", "{}"},
 		{400, "Failed to parse", "PUT", "txn", `[{"KV":{"Verb":"set","Key":"k","Value":"no base64"}}]`},
 		{400, "kind KV", "PUT", "txn", `[{"Node":{"Verb":"get"}}]`},
 		{400, "kind KV", "PUT", "txn", `[null]`},
 		{400, "operation 1: unknown KV verb", "PUT", "txn", `[{"KV":{"Verb":"set","Key":"k"}},{"KV":{"Verb":"x"}}]`},
-		{413, "too many operations", "PUT", "txn", "[" + strings.Repeat("{},", 64) + "{}]"},
+		{413, "too many operations", "PUT", "txn", "[" + strings.Repeat("{},", 128) + "{}]"},
 		{413, "Value too large", "PUT", "txn",
 			`[{"KV":{"Verb":"set","Key":"k","Value":"` + strings.Repeat("AAAA", valueBytes/3+1) + `"}}]`},
 		{400, "Invalid Session TTL", "PUT", "session/create", `{"TTL":"1ms"}`},
@@ -300,7 +300,6 @@ func TestFailuresOfTheClusterAre500(t *testing.T) {
 		text, not string
 	}{
 		{store.Refused(paxos.NotLeading, 0, 0), "No cluster leader", "unknown"},
-		{store.Refused(paxos.Overloaded, 0, 0), "nothing was changed", "leader"},
 		{store.Refused(paxos.DiskFull, 0, 0), "full", "leader"},
 		{&store.Error{Code: store.Unknown, Detail: "the outcome is unknown"}, "unknown", "nothing was changed"},
 	} {

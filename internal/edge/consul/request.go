@@ -2,38 +2,32 @@ package consul
 
 import (
 	"cmp"
-	"errors"
-	"io"
 	"net/http"
 	"net/url"
 	"strconv"
 	"time"
 
+	"paxos/internal/auditlog"
 	"paxos/internal/edge"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 )
 
-// bodyTimeout is how long the body of a request may take.
-const bodyTimeout = 30 * time.Second
-
-// request is an HTTP request that has come in whole.
+// request is an HTTP request.
 type request struct {
 	name  string // the rest of the path: a key, a prefix, a session or a node
 	query url.Values
-	body  []byte
+	body  []byte // is read when the caller is identified
 	begun time.Time
 	peer  *edge.Peer
 	proof store.Credentials
 	by    store.Caller // whom the proof names
+	// asked is the line of the audit log. Handlers fill in the verb and the keys, as the caller has named them.
+	asked auditlog.Entry
 }
 
-func readRequest(w http.ResponseWriter, r *http.Request, bodyBytes int64) (_ *request, err error) {
+func readRequest(r *http.Request) (_ *request, err error) {
 	q := &request{peer: edge.PeerOf(r), begun: time.Now()}
-	if q.body, err = readBody(w, r, bodyBytes); err != nil {
-		w.Header().Set("Connection", "close")
-		return nil, err
-	}
 	// URL.Query would drop what it cannot read, and a write would lose its condition.
 	if q.query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
 		return nil, badRequest("Invalid query: %v", err)
@@ -41,29 +35,6 @@ func readRequest(w http.ResponseWriter, r *http.Request, bodyBytes int64) (_ *re
 	q.proof = q.peer.Credentials(cmp.Or(q.query.Get("token"), r.Header.Get("X-Consul-Token"),
 		r.Header.Get("Authorization")))
 	return q, nil
-}
-
-func readBody(w http.ResponseWriter, r *http.Request, most int64) ([]byte, error) {
-	if r.ContentLength == 0 {
-		return nil, nil
-	}
-	conn := http.NewResponseController(w)
-	if err := conn.SetReadDeadline(time.Now().Add(bodyTimeout)); err != nil {
-		return nil, err
-	}
-	tooLarge := func() error {
-		return refuse(http.StatusRequestEntityTooLarge, "Request body too large: at most %d bytes are allowed", most)
-	}
-	if r.ContentLength > most {
-		return nil, tooLarge()
-	}
-	body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, most))
-	if _, is := errors.AsType[*http.MaxBytesError](err); is {
-		return nil, tooLarge()
-	} else if err != nil {
-		return nil, badRequest("Request body incomplete: all of it must come within %v: %v", bodyTimeout, err)
-	}
-	return body, conn.SetReadDeadline(time.Time{})
 }
 
 // number gives a parameter, 0 if it is missing.

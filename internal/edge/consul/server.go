@@ -1,5 +1,5 @@
-// Package consul answers Consul's HTTP API for keys: /v1/kv, /v1/txn, /v1/session and /v1/status. docs/consul.md says
-// what is answered, and what differs from Consul.
+// Package consul answers Consul's HTTP API for keys: /v1/kv, /v1/txn, /v1/session, /v1/status and /v1/agent/self.
+// docs/consul.md says what is answered, and what differs from Consul.
 //
 // It is no Consul agent: it has no catalog, no health checks and no DNS. It keeps nothing itself, but reads and writes
 // through internal/store/flat. A session here is always Consul's, and never one of the log.
@@ -14,9 +14,11 @@ import (
 	"sync"
 	"time"
 
+	"paxos/internal/auditlog"
 	"paxos/internal/edge"
 	"paxos/internal/metrics"
 	"paxos/internal/store"
+	"paxos/paxos"
 )
 
 // Limits. Those of values, operations and sessions are Consul's defaults.
@@ -24,10 +26,13 @@ const (
 	valueBytes    = 512 << 10
 	txnBytes      = 2 * valueBytes // the largest value fits in base64
 	otherBytes    = 16 << 10       // of any other body
-	txnOperations = 64
+	txnOperations = 128
 	leastTTL      = 10 * time.Second
 	mostTTL       = 24 * time.Hour
 )
+
+// datacenter is the name that Consul has by default. The parameter dc is ignored.
+const datacenter = "dc1"
 
 // Server is the front end of one client service.
 type Server struct {
@@ -48,6 +53,7 @@ type handler func(context.Context, *request) (answer, error)
 type route struct {
 	method    string
 	path      string // a * at its end stands for request.name
+	verb      string // of the audit log; "" for a route that is open to everybody, and not recorded
 	handle    handler
 	bodyBytes int64
 	measure   *metrics.Route
@@ -58,21 +64,23 @@ func New(p *edge.Parts) *Server {
 	s := &Server{Parts: p, LeastTTL: leastTTL, conns: edge.NewQueue()}
 	s.life, s.stop = context.WithCancel(context.Background())
 	s.http = p.NewHTTPServer(http.HandlerFunc(s.serveHTTP))
-	add := func(method, path string, handle handler, bodyBytes int64) {
-		s.routes = append(s.routes, route{method, path, handle, bodyBytes, p.Requests.Route(method, path)})
+	add := func(pattern, verb string, handle handler, bodyBytes int64) {
+		method, path, _ := strings.Cut(pattern, " ")
+		s.routes = append(s.routes, route{method, path, verb, handle, bodyBytes, p.Requests.Route(method, path)})
 	}
-	add(http.MethodGet, "/v1/kv/*", s.identify(s.getKeys), otherBytes)
-	add(http.MethodPut, "/v1/kv/*", s.identify(s.putKey), valueBytes)
-	add(http.MethodDelete, "/v1/kv/*", s.identify(s.deleteKeys), otherBytes)
-	add(http.MethodPut, "/v1/txn", s.identify(s.putTxn), txnBytes)
-	add(http.MethodPut, "/v1/session/create", s.identify(s.createSession), otherBytes)
-	add(http.MethodPut, "/v1/session/renew/*", s.identify(s.renewSession), otherBytes)
-	add(http.MethodPut, "/v1/session/destroy/*", s.identify(s.destroySession), otherBytes)
-	add(http.MethodGet, "/v1/session/info/*", s.identify(s.getSession), otherBytes)
-	add(http.MethodGet, "/v1/session/node/*", s.identify(s.listSessions), otherBytes)
-	add(http.MethodGet, "/v1/session/list", s.identify(s.listSessions), otherBytes)
-	add(http.MethodGet, "/v1/status/leader", s.getLeader, otherBytes)
-	add(http.MethodGet, "/v1/status/peers", s.getPeers, otherBytes)
+	add("GET /v1/kv/*", "get", s.getKeys, otherBytes)
+	add("PUT /v1/kv/*", "put", s.putKey, valueBytes)
+	add("DELETE /v1/kv/*", "delete", s.deleteKeys, otherBytes)
+	add("PUT /v1/txn", "txn", s.putTxn, txnBytes)
+	add("PUT /v1/session/create", "session-create", s.createSession, otherBytes)
+	add("PUT /v1/session/renew/*", "session-renew", s.renewSession, otherBytes)
+	add("PUT /v1/session/destroy/*", "session-destroy", s.destroySession, otherBytes)
+	add("GET /v1/session/info/*", "session-get", s.getSession, otherBytes)
+	add("GET /v1/session/node/*", "session-list", s.listSessions, otherBytes)
+	add("GET /v1/session/list", "session-list", s.listSessions, otherBytes)
+	add("GET /v1/status/leader", "", s.getLeader, otherBytes)
+	add("GET /v1/status/peers", "", s.getPeers, otherBytes)
+	add("GET /v1/agent/self", "", s.getAgent, otherBytes)
 	return s
 }
 
@@ -113,24 +121,27 @@ func (s *Server) find(header http.Header, r *http.Request) (_ *route, name strin
 		}
 	}
 	err := refuse(http.StatusNotFound, "this port answers Consul's /v1/kv, /v1/txn, /v1/session and /v1/status, and "+
-		"has no agent, catalog or health checks; the store's own REST API, which paxosctl speaks, is at %s",
+		"has no catalog or health checks; the store's own REST API, which paxosctl speaks, is at %s",
 		s.Settings.Advertise)
 	if len(allowed) > 0 {
 		header.Set("Allow", strings.Join(allowed, ", "))
 		err = refuse(http.StatusMethodNotAllowed, "method %.20s not allowed: use %s", r.Method, header.Get("Allow"))
 	}
 	handle := func(context.Context, *request) (answer, error) { return answer{}, err }
-	return &route{handle: handle, bodyBytes: txnBytes}, ""
+	return &route{handle: handle}, ""
 }
 
 func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	begun := time.Now()
+	_ = http.NewResponseController(w).EnableFullDuplex() // or net/http would wait for the body before it refuses
+	body := s.NewBody(w, r)
+	defer body.Close()
 	route, name := s.find(w.Header(), r)
 	var a answer
-	q, err := readRequest(w, r, route.bodyBytes)
+	q, err := readRequest(r)
 	if err == nil {
 		q.name = name
-		a, err = route.handle(r.Context(), q)
+		a, err = s.serve(r.Context(), route, q, body)
 	}
 	if err != nil {
 		a = answerOf(err)
@@ -139,16 +150,49 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	route.measure.Answered(a.status, time.Since(begun), q != nil && q.query.Has("index"))
 }
 
-// identify makes a handler that finds out who calls, and then calls the given one.
-func (s *Server) identify(handle handler) handler {
-	return func(ctx context.Context, r *request) (a answer, err error) {
-		err = s.Store.As(ctx, r.peer.Origin(), r.proof, func(by store.Caller) (err error) {
-			r.by = by
-			a, err = handle(ctx, r)
-			return err
-		})
-		return a, err
+// serve identifies the caller, then reads the body and calls the route's handler. It records the request in the audit
+// log, in place of the reads and commands that the handler makes of it.
+func (s *Server) serve(ctx context.Context, route *route, r *request, body *edge.Body) (a answer, err error) {
+	if route.verb == "" { // it is open to everybody, and needs no body
+		return route.handle(ctx, r)
 	}
+	r.by, r.asked.Verb = r.peer.Origin(), route.verb
+	r.by.Unaudited = true
+	err = s.Store.As(ctx, r.by, r.proof, func(by store.Caller) (err error) {
+		if r.by = by; r.body == nil {
+			r.body, err = body.Read(route.bodyBytes)
+		}
+		if err == nil {
+			a, err = route.handle(ctx, r)
+		}
+		return err
+	})
+	if s.Store.Writes.Audit != nil {
+		s.audit(route, r, &a, err)
+	}
+	return a, err
+}
+
+func (s *Server) audit(route *route, r *request, a *answer, err error) {
+	e := r.by.AuditEntry(r.asked.Verb)
+	e.Keys, e.Subject, e.Reason, e.Revision = r.asked.Keys, r.asked.Subject, r.asked.Reason, r.asked.Revision
+	if e.Revision == 0 {
+		e.Revision = paxos.Number(a.index)
+	}
+	switch {
+	case route.path == "/v1/kv/*" && e.Keys == nil && s.checkName(r.name, true) == nil:
+		key := auditlog.Key{Key: r.name, Prefix: r.query.Has("recurse") || r.query.Has("keys")}
+		e.Keys = []auditlog.Key{key}
+	case isSessionID(r.name):
+		e.Subject = r.name
+	}
+	s.Store.Writes.AuditRequest(e, err)
+}
+
+// getAgent answers with what consul lock and consul watch need: the name of the node, and of its datacenter.
+func (s *Server) getAgent(context.Context, *request) (answer, error) {
+	type config struct{ NodeName, Datacenter string }
+	return jsonAnswer(struct{ Config config }{config{string(s.Settings.ID), datacenter}}), nil
 }
 
 func (s *Server) getLeader(context.Context, *request) (answer, error) {

@@ -3,15 +3,16 @@ package consul
 import (
 	"bytes"
 	"cmp"
-	"crypto/rand"
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"math"
 	"regexp"
 	"strings"
 	"time"
 
+	"paxos/internal/store/flat"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -57,14 +58,18 @@ type sessionOptions struct {
 type lockDelay time.Duration
 
 // UnmarshalJSON implements json.Unmarshaler. As Consul does, it takes a text such as "15s", a number of seconds below
-// 1000, or a number of nanoseconds.
+// 1000, or a number of nanoseconds. A number may have a fraction, which is dropped.
 func (d *lockDelay) UnmarshalJSON(b []byte) (err error) {
 	var text string
 	delay := time.Duration(*d) // null leaves it
 	if bytes.HasPrefix(b, []byte(`"`)) && json.Unmarshal(b, &text) == nil {
 		delay, err = time.ParseDuration(text)
-	} else if err = json.Unmarshal(b, &delay); delay > 0 && delay < 1000 {
-		delay *= time.Second
+	} else {
+		number := float64(delay)
+		if err = json.Unmarshal(b, &number); number >= 1 && number < 1000 {
+			number = math.Trunc(number) * float64(time.Second)
+		}
+		delay = time.Duration(max(-1, min(math.Floor(number), float64(mostLockDelay))))
 	}
 	if err != nil || delay < 0 {
 		return fmt.Errorf(`LockDelay %.40s is no duration such as "15s"`, b)
@@ -99,13 +104,10 @@ var sessionIDForm = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{1
 
 func isSessionID(text string) bool { return sessionIDForm.MatchString(text) }
 
-// newSessionID gives a UUID whose halves are ids from 2^62 to 2^63: etcd shows them as positive numbers, and the store
-// never counts so far.
+// newSessionID returns a UUID whose halves are the ids of two new leases.
 func newSessionID() string {
-	var b [16]byte
-	_, _ = rand.Read(b[:]) // it never fails
-	b[0], b[8] = b[0]&0x3f|0x40, b[8]&0x3f|0x40
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
+	digits := flat.NewLeaseID().String() + flat.NewLeaseID().String()
+	return strings.Join([]string{digits[:8], digits[8:12], digits[12:16], digits[16:20], digits[20:]}, "-")
 }
 
 // leasesOf gives the halves of an ID, zero of any other text.

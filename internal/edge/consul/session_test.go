@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
+	"paxos/internal/edge/edgetest"
+	"paxos/internal/store/flat"
 	"paxos/kv"
 )
 
@@ -146,9 +148,12 @@ func TestASessionEndsAfterTwiceItsTTLAndItsLocksAfterTheDelay(t *testing.T) {
 func TestAWriteSeesWhatChangedAfterItsRead(t *testing.T) {
 	n := newNode(t)
 	a, b, c := n.session(api.SessionEntry{}), n.session(api.SessionEntry{}), n.session(api.SessionEntry{})
+	parts := *n.Parts // of another client service: at the same one, the write would wait for the read that is held
+	parts.Store = flat.New(n.Store.Options)
+	other := &node{t: t, address: edgetest.Serve(t, New(&parts))}
 	meanwhile := func(path, body string) {
 		n.afterRead.Store(new(func() error {
-			n.expect(200, "true", "PUT", path, body)
+			other.expect(200, "true", "PUT", path, body)
 			return nil
 		}))
 	}

@@ -2,16 +2,19 @@ package consul
 
 import (
 	"context"
+	"fmt"
 	"net/http"
 	"slices"
 	"time"
 
+	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/kv"
+	"paxos/paxos"
 )
 
-// createSession makes the leases and then the annotation. If a step fails, nobody learns the ID, and the leases end
-// by themselves.
+// createSession makes the leases, and then the annotations that describe the session and name its owner. If a step
+// fails, nobody learns the ID, and the leases end by themselves.
 func (s *Server) createSession(ctx context.Context, r *request) (answer, error) {
 	options, lasts, err := s.parseSession(r.body)
 	if err != nil {
@@ -25,8 +28,20 @@ func (s *Server) createSession(ctx context.Context, r *request) (answer, error) 
 		lasts += time.Duration(options.LockDelay)
 	}
 	put := &kv.Put{Key: sessionSpan(made.ID).Key, Value: encode(options), Lease: leaseOf(made.ID)}
-	_, err = s.Store.Do(ctx, r.by, kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: put}}}})
+	puts := []kv.Op{{Put: put}}
+	for _, lease := range made.leases() {
+		if r.by.User != "" && s.Store.Version() >= paxos.OwnersVersion {
+			puts = append(puts, kv.Op{Put: &kv.Put{Key: kv.OwnerKey(r.by.User, lease), Lease: lease}})
+		}
+	}
+	_, err = s.Store.Do(ctx, r.by, kv.Flat{Txn: kv.Txn{Then: puts}})
+	r.asked.Subject = made.ID
 	return jsonAnswer(struct{ ID string }{made.ID}), err
+}
+
+func notOwner(by store.Caller) error {
+	return &store.Error{Code: kv.FailDenied, Detail: fmt.Sprintf("the session is another user's, or user %q may not "+
+		"write all keys that it holds", by.User)}
 }
 
 // checkSessionID refuses the end of a path that cannot name a session.
@@ -62,8 +77,7 @@ func (s *Server) renewSession(ctx context.Context, r *request) (answer, error) {
 	case err != nil:
 		return answer{}, err
 	case result.Responses[0].More:
-		return answer{}, refuse(http.StatusForbidden, "Permission denied: user %q may not write all keys that this "+
-			"session holds", r.by.Identity.User)
+		return answer{}, notOwner(r.by)
 	case result.Responses[0].Count == 0:
 		return notFound, nil
 	}
@@ -77,7 +91,10 @@ func (s *Server) destroySession(ctx context.Context, r *request) (answer, error)
 		return jsonAnswer(true), err
 	}
 	for _, lease := range slices.Backward(found.leases()) {
-		if _, err := s.Store.Do(ctx, r.by, kv.Revoke{ID: lease}); err != nil && flat.CodeOf(err) != kv.FailNoLease {
+		switch _, err := s.Store.Do(ctx, r.by, kv.Revoke{ID: lease}); {
+		case flat.CodeOf(err) == kv.FailDenied:
+			return answer{}, notOwner(r.by)
+		case err != nil && flat.CodeOf(err) != kv.FailNoLease:
 			return answer{}, err
 		}
 	}

@@ -10,9 +10,12 @@ import (
 	"slices"
 	"time"
 
+	"paxos/internal/auditlog"
+	"paxos/internal/jsonlines"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/kv"
+	"paxos/paxos"
 )
 
 type verb string
@@ -39,6 +42,14 @@ var (
 	readVerbs  = []verb{verbGet, verbGetOrEmpty, verbGetTree, verbCheckIndex, verbCheckSession, verbCheckNotExists}
 )
 
+// auditVerbs are the words of the audit log for the verbs.
+var auditVerbs = map[verb]string{
+	verbSet: "put", verbCAS: "put", verbLock: "acquire", verbUnlock: "release",
+	verbDelete: "delete", verbDeleteCAS: "delete", verbDeleteTree: "delete",
+	verbGet: "get", verbGetOrEmpty: "get", verbGetTree: "get",
+	verbCheckIndex: "compare", verbCheckSession: "compare", verbCheckNotExists: "compare",
+}
+
 // operation is one step of a transaction.
 type operation struct {
 	Verb    verb
@@ -50,6 +61,8 @@ type operation struct {
 }
 
 func (o *operation) isTree() bool { return o.Verb == verbGetTree || o.Verb == verbDeleteTree }
+
+func (o *operation) isWrite() bool { return slices.Contains(writeVerbs, o.Verb) }
 
 func (s *Server) check(o *operation) error {
 	switch {
@@ -79,13 +92,17 @@ type outcome struct {
 }
 
 func (s *Server) parseTxn(body []byte) ([]operation, error) {
-	var list []json.RawMessage // counted first: an operation takes far more memory than its shortest text
-	if err := json.Unmarshal(body, &list); err != nil {
-		return nil, badRequest(`Failed to parse body: it is a list of {"KV":{"Verb":…,"Key":…}}: %v`, err)
+	err := jsonlines.CheckShape(body, txnOperations)
+	if _, tooMany := errors.AsType[kv.SizeError](err); tooMany {
+		return nil, refuse(http.StatusRequestEntityTooLarge, "Transaction contains too many operations (more than %d)",
+			txnOperations)
 	}
-	if len(list) > txnOperations {
-		return nil, refuse(http.StatusRequestEntityTooLarge, "Transaction contains too many operations (%d > %d)",
-			len(list), txnOperations)
+	var list []json.RawMessage
+	if err == nil {
+		err = json.Unmarshal(body, &list)
+	}
+	if err != nil {
+		return nil, badRequest(`Failed to parse body: it is a list of {"KV":{"Verb":…,"Key":…}}: %v`, err)
 	}
 	operations := make([]operation, len(list))
 	for i, text := range list {
@@ -113,10 +130,14 @@ func (s *Server) putTxn(ctx context.Context, r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
-	if slices.ContainsFunc(operations, func(o operation) bool { return slices.Contains(writeVerbs, o.Verb) }) {
-		fresh = flat.Linearizable
+	r.asked.Keys = nil
+	for _, o := range operations {
+		r.asked.Keys = append(r.asked.Keys, auditlog.Key{Verb: auditVerbs[o.Verb], Key: o.Key, Prefix: o.isTree()})
+		if o.isWrite() {
+			fresh = flat.Linearizable
+		}
 	}
-	done, err := s.execute(ctx, r.by, fresh, operations)
+	done, err := s.execute(ctx, r, fresh, operations)
 	if err != nil {
 		return answer{}, err
 	}
@@ -140,11 +161,14 @@ var errConflict = errors.New("others keep changing these keys; nothing was chang
 const mostConflictPause = 50 * time.Millisecond
 
 // execute applies all operations or none. It repeats only an attempt that certainly had no effect.
-func (s *Server) execute(ctx context.Context, by store.Caller, fresh flat.Freshness,
+func (s *Server) execute(ctx context.Context, r *request, fresh flat.Freshness,
 	operations []operation) (outcome, error) {
 	end := time.Now().Add(flat.Patience)
 	for pause := time.Millisecond; ; pause = min(pause+time.Millisecond, mostConflictPause) {
-		done, err := s.attempt(ctx, by, fresh, operations)
+		done, err := s.attempt(ctx, r.by, fresh, operations)
+		if r.asked.Revision = paxos.Number(done.revision); len(done.failures) > 0 {
+			r.asked.Reason = string(store.ConditionFailed)
+		}
 		if !errors.Is(err, errConflict) || time.Now().After(end) {
 			return done, err
 		}
@@ -171,11 +195,18 @@ func (s *Server) attempt(ctx context.Context, by store.Caller, fresh flat.Freshn
 	done, err := d.play(trees)
 	done.revision = read.Revision
 	writes := d.writes()
-	if err != nil || len(done.failures) > 0 || len(writes) == 0 {
+	if err != nil {
+		return done, err
+	}
+	if len(done.failures) > 0 || len(writes) == 0 {
+		if probe := d.rightsProbe(by, false); probe != nil {
+			_, err = s.Store.Txn(ctx, by, fresh, kv.Txn{Then: probe})
+		}
 		return done, err
 	}
 	// No condition can tell that a key has left a tree, so the command reads the trees again. They decide nothing.
-	command := kv.Txn{If: d.conditions(), Then: slices.Concat(d.treeRanges(), writes)}
+	command := kv.Txn{If: d.conditions(), Then: slices.Concat(d.treeRanges(), writes),
+		Else: d.rightsProbe(by, true)}
 	written, err := s.Store.Txn(ctx, by, fresh, command)
 	if err != nil {
 		return outcome{}, err

@@ -3,6 +3,7 @@ package consul
 import (
 	"strings"
 
+	"paxos/internal/store"
 	"paxos/kv"
 )
 
@@ -43,6 +44,35 @@ func (d *draft) writes() (list []kv.Op) {
 		}
 	}
 	return list
+}
+
+// rightsProbe returns an operation that changes nothing, and needs the rights of the draft's writes. Without it, a
+// write that would change nothing would be allowed to everybody who may read. If the changed keys are written too, it
+// leaves them out. It returns nil if there is nothing to check.
+func (d *draft) rightsProbe(by store.Caller, written bool) []kv.Op {
+	var needs []kv.Op
+	for _, o := range d.operations {
+		switch {
+		case by.User == "" || !o.isWrite():
+		case o.isTree():
+			if !written {
+				needs = append(needs, deleteOf(treeSpan(o.Key)))
+			}
+		case !written || !d.keys[o.Key].changed:
+			needs = append(needs, deleteOf(keySpan(o.Key)))
+		}
+	}
+	for _, id := range d.ids {
+		if by.User != "" && d.sessions[id] != nil { // only its owner may lock with a session
+			needs = append(needs, kv.Op{Put: &kv.Put{Key: sessionSpan(id).Key, Lease: leaseOf(id)}})
+		}
+	}
+	if needs == nil {
+		return nil
+	}
+	// The store checks the rights of both branches, and this condition never holds.
+	never := kv.Compare{Span: sessionSpan(""), Target: kv.TargetVersion, Relation: kv.Less}
+	return []kv.Op{{Txn: &kv.Txn{If: []kv.Compare{never}, Then: needs}}}
 }
 
 // piecesOf gives the spans of names by which a tree is deleted. One command must not put a key and delete a span that

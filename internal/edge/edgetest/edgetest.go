@@ -28,6 +28,7 @@ type Node struct {
 // New makes a node with an empty store, which ends with the test.
 func New(t testing.TB) *Node {
 	writes, reader := storetest.New(t)
+	writes.ClusterVersion = func() paxos.Number { return paxos.Reads }
 	n := &Node{}
 	n.Now.Store(&edge.Status{
 		Cluster:   paxos.ClusterID{1},
@@ -42,7 +43,7 @@ func New(t testing.TB) *Node {
 			Writes:  writes,
 			Source:  query.Learner{Reader: reader},
 			Logins:  logins.New(writes.Node, reader),
-			Version: func() paxos.Number { return paxos.Reads },
+			Version: writes.ClusterVersion,
 		}),
 		Status:  n.Now.Load,
 		Refuse:  func(*http.Request) error { return nil },

@@ -23,7 +23,7 @@ type authService struct {
 
 // change has a command applied that changes users, and gives the header of its answer.
 func (s *authService) change(ctx context.Context, command any) (*pb.ResponseHeader, error) {
-	result, err := s.do(ctx, command)
+	result, err := s.do(ctx, s.store.Writes.KeepRootLogin(command))
 	if err == nil {
 		s.store.Logins.ForgetChanged(command)
 	}

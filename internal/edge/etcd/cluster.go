@@ -2,10 +2,13 @@ package etcd
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
+	"paxos/internal/edge"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
 )
@@ -42,23 +45,40 @@ func isHostPort(host string) bool {
 
 // leaderID names one member for the proposer that leads, the same at all of them; it is 0 if none leads.
 func (s *Server) leaderID() uint64 {
-	if now := s.Status(); now.Leader != "" && len(now.Members) > 0 {
-		return memberID(now.Members[0].ID)
+	now := s.Status()
+	for _, m := range now.Members {
+		if now.Leader != "" && !m.Away {
+			return memberID(m.ID)
+		}
 	}
 	return 0
 }
 
 const aboutMembers = "a member is a client service with --etcd-listen, which joins by gossip when it starts and " +
-	"leaves when it stops; paxosctl member changes acceptors and learners"
+	"can be removed when it has stopped; paxosctl member changes acceptors and learners"
 
 // MemberAdd implements pb.ClusterServer.
 func (*clusterService) MemberAdd(context.Context, *pb.MemberAddRequest) (*pb.MemberAddResponse, error) {
 	return nil, refusal("MemberAdd", aboutMembers)
 }
 
-// MemberRemove implements pb.ClusterServer.
-func (*clusterService) MemberRemove(context.Context, *pb.MemberRemoveRequest) (*pb.MemberRemoveResponse, error) {
-	return nil, refusal("MemberRemove", aboutMembers)
+// MemberRemove implements pb.ClusterServer. It removes only a member that is away.
+func (s *clusterService) MemberRemove(ctx context.Context,
+	r *pb.MemberRemoveRequest) (*pb.MemberRemoveResponse, error) {
+	if err := s.requireRoot(ctx); err != nil {
+		return nil, err
+	}
+	members := s.Status().Members
+	at := slices.IndexFunc(members, func(m edge.Member) bool { return memberID(m.ID) == r.ID })
+	switch {
+	case at < 0:
+		return nil, rpctypes.ErrGRPCMemberNotFound
+	case !members[at].Away:
+		return nil, refusal("MemberRemove of a member that runs", aboutMembers)
+	}
+	s.RemoveMember(members[at].ID)
+	left, err := s.MemberList(ctx, &pb.MemberListRequest{})
+	return &pb.MemberRemoveResponse{Header: left.GetHeader(), Members: left.GetMembers()}, err
 }
 
 // MemberUpdate implements pb.ClusterServer.

@@ -9,8 +9,6 @@ import (
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"golang.org/x/sync/semaphore"
-	"google.golang.org/grpc/encoding"
-	protocodec "google.golang.org/grpc/encoding/proto"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
@@ -44,9 +42,15 @@ func newConnection(c net.Conn, from *edge.Peer) *connection {
 		streaming: semaphore.NewWeighted(streamsAtOnce)}
 }
 
+// connectionKey is the key of the connection in the context of a call that came through net/http.
+type connectionKey struct{}
+
 func connectionOf(ctx context.Context) *connection {
 	p, _ := peer.FromContext(ctx)
-	return p.Addr.(*connection)
+	if c, ok := p.Addr.(*connection); ok {
+		return c
+	}
+	return ctx.Value(connectionKey{}).(*connection)
 }
 
 // RemoteAddr implements net.Conn.
@@ -139,17 +143,4 @@ func (u *unsent) encode(m proto.Message, size int) (mem.BufferSlice, error) {
 	// grpc-go drops a message without a word if its call is cancelled at the wrong moment.
 	runtime.AddCleanup(held, func(c *charge) { c.Put(nil) }, c)
 	return mem.BufferSlice{mem.NewBuffer(held, c)}, nil
-}
-
-// codec is that of protocol buffers, and passes on answers that are encoded already.
-type codec struct{ encoding.CodecV2 }
-
-func newCodec() codec { return codec{encoding.GetCodecV2(protocodec.Name)} }
-
-// Marshal implements encoding.CodecV2.
-func (c codec) Marshal(v any) (mem.BufferSlice, error) {
-	if encoded, is := v.(mem.BufferSlice); is {
-		return encoded, nil
-	}
-	return c.CodecV2.Marshal(v)
 }

@@ -35,7 +35,6 @@ var statuses = map[store.Code]error{
 	store.TooLarge:         rpctypes.ErrGRPCRequestTooLarge,
 	store.DiskFull:         rpctypes.ErrGRPCNoSpace,
 	store.Overloaded:       rpctypes.ErrGRPCRequestTooManyRequests,
-	store.TooManyLogins:    rpctypes.ErrGRPCRequestTooManyRequests,
 	store.NotApplied:       rpctypes.ErrGRPCNoLeader,
 	store.NotInitialised:   rpctypes.ErrGRPCNoLeader,
 	store.Stopping:         rpctypes.ErrGRPCStopped,
@@ -60,7 +59,9 @@ func statusOf(err error) error {
 		return status.Error(codes.InvalidArgument, e.Detail)
 	case kv.FailUsers:
 		return status.Error(codes.ResourceExhausted, e.Detail)
-	case kv.FailVersion:
+	case kv.FailLockedOut:
+		return status.Error(codes.FailedPrecondition, e.Detail+"; "+e.Hint)
+	case kv.FailVersion, store.TooManyLogins: // clients try again only after this code
 		return status.Error(codes.Unavailable, e.Detail)
 	case store.Internal:
 		return status.Error(codes.Internal, e.Detail)

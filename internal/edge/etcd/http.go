@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
 	"go.etcd.io/etcd/api/v3/etcdserverpb/gw"
@@ -19,16 +18,9 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
-	"google.golang.org/protobuf/encoding/protojson"
 
 	"paxos/internal/certs"
 	"paxos/internal/edge"
-)
-
-const (
-	// gatewayBytes bounds the body of a request to the gateway: the largest message in base64, and as much again.
-	gatewayBytes = 3 * receivedBytes
-	probeLimit   = 2 * time.Second
 )
 
 func (s *Server) newHTTPHandler() (http.Handler, error) {
@@ -39,16 +31,12 @@ func (s *Server) newHTTPHandler() (http.Handler, error) {
 	mux := http.NewServeMux()
 	for _, root := range []string{"/v3/", "/v3beta/", "/v3alpha/"} {
 		mux.HandleFunc(root, func(w http.ResponseWriter, r *http.Request) {
-			_ = http.NewResponseController(w).EnableFullDuplex() // for streams; HTTP/1 always has it
 			r.URL.Path = "/v3/" + strings.TrimPrefix(r.URL.Path, root)
-			r.Body = http.MaxBytesReader(w, r.Body, gatewayBytes)
-			gateway.ServeHTTP(w, r)
+			s.serveGateway(gateway, w, r)
 		})
 	}
 	mux.Handle("GET /metrics", s.Metrics)
-	mux.HandleFunc("GET /health", s.getHealth)
-	mux.HandleFunc("GET /readyz", s.getReadyz)
-	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { http.Error(w, "ok", http.StatusOK) })
+	s.addHealthRoutes(mux)
 	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, http.StatusOK, struct {
 			Server  string `json:"etcdserver"`
@@ -63,46 +51,36 @@ func (s *Server) newHTTPHandler() (http.Handler, error) {
 	return mux, nil
 }
 
+// newHTTPServer returns the server of all connections but those of gRPC's own clients. A client that offered HTTP/1.1
+// too, such as a proxy, may send gRPC among other requests, so the content type decides.
+func (s *Server) newHTTPServer(h http.Handler) *http.Server {
+	server := s.NewHTTPServer(h)
+	server.Protocols = new(http.Protocols)
+	server.Protocols.SetHTTP1(true)
+	server.Protocols.SetUnencryptedHTTP2(true) // to net/http: edge.Conn has done TLS
+	server.HTTP2 = &http.HTTP2Config{MaxConcurrentStreams: mostStreams}
+	guarded, withPeer := server.Handler, server.ConnContext
+	server.ConnContext = func(ctx context.Context, c net.Conn) context.Context {
+		return context.WithValue(withPeer(ctx, c), connectionKey{}, newConnection(c, c.RemoteAddr().(*edge.Peer)))
+	}
+	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.ProtoMajor == 2 && strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc") {
+			s.grpcOverHTTP.ServeHTTP(w, r)
+		} else {
+			guarded.ServeHTTP(w, r)
+		}
+	})
+	return server
+}
+
 func writeJSON(w http.ResponseWriter, code int, v any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
 	_ = json.NewEncoder(w).Encode(v) // or the caller is gone
 }
 
-// whyUnhealthy gives a reason in etcd's words, "" if there is none.
-func (s *Server) whyUnhealthy(r *http.Request) string {
-	if s.Status().Leader == "" {
-		return "RAFT NO LEADER"
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), probeLimit)
-	defer cancel()
-	if err := s.store.Probe(ctx); err != nil {
-		return "RANGE ERROR:" + err.Error()
-	}
-	return ""
-}
-
-func (s *Server) getHealth(w http.ResponseWriter, r *http.Request) {
-	reason, code := s.whyUnhealthy(r), http.StatusOK
-	if reason == "" && s.store.IsFull() && r.URL.Query().Get("exclude") != "NOSPACE" {
-		reason = "ALARM NOSPACE"
-	}
-	if reason != "" {
-		code = http.StatusServiceUnavailable
-	}
-	writeJSON(w, code, map[string]string{"health": strconv.FormatBool(reason == ""), "reason": reason})
-}
-
-func (s *Server) getReadyz(w http.ResponseWriter, r *http.Request) {
-	if reason := s.whyUnhealthy(r); reason != "" {
-		http.Error(w, reason, http.StatusServiceUnavailable)
-		return
-	}
-	http.Error(w, "ok", http.StatusOK)
-}
-
 // newGateway makes etcd's own handlers of JSON. They call the gRPC server through a pipe.
-func (s *Server) newGateway() (_ http.Handler, err error) {
+func (s *Server) newGateway() (_ *runtime.ServeMux, err error) {
 	s.gateway, err = grpc.NewClient("passthrough:///gateway",
 		grpc.WithTransportCredentials(insecure.NewCredentials()),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(math.MaxInt32)),
@@ -115,10 +93,8 @@ func (s *Server) newGateway() (_ http.Handler, err error) {
 		return nil, err
 	}
 	mux := runtime.NewServeMux(
-		runtime.WithMarshalerOption(runtime.MIMEWildcard, &runtime.JSONPb{
-			MarshalOptions:   protojson.MarshalOptions{UseProtoNames: true},
-			UnmarshalOptions: protojson.UnmarshalOptions{DiscardUnknown: true},
-		}),
+		runtime.WithMarshalerOption(runtime.MIMEWildcard, gatewayJSON),
+		runtime.WithStreamErrorHandler(streamStatus),
 		runtime.WithIncomingHeaderMatcher(passHeader),
 		runtime.WithMetadata(describePeer))
 	for _, register := range []func(context.Context, *runtime.ServeMux, *grpc.ClientConn) error{

@@ -12,6 +12,7 @@ import (
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
@@ -32,6 +33,8 @@ func (s *Server) admit(ctx context.Context) (needsLeader bool, _ error) {
 	if !utf8.ValidString(valueOf(ctx, rpctypes.MetadataClientAPIVersionKey)) {
 		return false, rpctypes.ErrGRPCInvalidClientAPIVersion
 	}
+	// Answers are not compressed, because a connection counts their bytes until they have left.
+	_ = grpc.SetSendCompressor(ctx, encoding.Identity) // it fails only after the header is sent
 	needsLeader = valueOf(ctx, rpctypes.MetadataRequireLeaderKey) == rpctypes.MetadataHasLeader
 	if needsLeader && s.Status().Leader == "" {
 		return true, rpctypes.ErrGRPCNoLeader
@@ -126,7 +129,11 @@ func credentials(ctx context.Context) (origin store.Caller, proof store.Credenti
 // as calls do for the caller of a call, and gives its error as etcd would. Do may be called twice (flat.Store.As).
 func (s *Server) as(ctx context.Context, do func(by store.Caller) error) error {
 	origin, proof := credentials(ctx)
-	err := s.store.As(ctx, origin, proof, do)
+	return statusFor(proof, s.store.As(ctx, origin, proof, do))
+}
+
+// statusFor is like statusOf, for a caller with these credentials. The error may be nil.
+func statusFor(proof store.Credentials, err error) error {
 	switch {
 	case err == nil:
 		return nil

@@ -48,11 +48,17 @@ func (s *Server) ask(ctx context.Context, fresh flat.Freshness, q *query.Query) 
 	return a, err
 }
 
-func checkSize(request proto.Message) error {
-	if proto.Size(request) > requestBytes {
-		return rpctypes.ErrGRPCRequestTooLarge
+// write is like txn for a request that may be large. It counts in the node's store.BodyBudget while it waits.
+func (s *Server) write(ctx context.Context, request proto.Message, fresh flat.Freshness, t kv.Txn) (kv.Result, error) {
+	size, held := proto.Size(request), s.store.Writes.Bodies.Reserve()
+	if size > requestBytes {
+		return kv.Result{}, rpctypes.ErrGRPCRequestTooLarge
 	}
-	return nil
+	if err := held.Add(size); err != nil {
+		return kv.Result{}, statusOf(err)
+	}
+	defer held.Release()
+	return s.txn(ctx, fresh, t)
 }
 
 // Range implements pb.KVServer.
@@ -71,10 +77,10 @@ func (s *kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRes
 // Put implements pb.KVServer.
 func (s *kvService) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
 	put, err := putOf(r)
-	if err = cmp.Or(err, checkSize(r)); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	result, err := s.txn(ctx, flat.Linearizable, kv.Txn{Then: []kv.Op{{Put: put}}})
+	result, err := s.write(ctx, r, flat.Linearizable, kv.Txn{Then: []kv.Op{{Put: put}}})
 	if err != nil {
 		return nil, err
 	}
@@ -97,10 +103,10 @@ func (s *kvService) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (
 // Txn implements pb.KVServer.
 func (s *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
 	t, err := txnOf(r, 1, txnOperations)
-	if err = cmp.Or(err, checkSize(r)); err != nil {
+	if err != nil {
 		return nil, err
 	}
-	result, err := s.txn(ctx, flat.Freshness(isSerializable(r)), *t)
+	result, err := s.write(ctx, r, flat.Freshness(isSerializable(r)), *t)
 	if err != nil {
 		return nil, err
 	}

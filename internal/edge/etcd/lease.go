@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -36,7 +37,8 @@ func (s *leaseService) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) 
 		return nil, rpctypes.ErrGRPCLeaseTTLTooLarge
 	}
 	ttl := min(max(r.TTL, leastTTL), kv.MaxTTL/second)
-	result, err := s.do(ctx, kv.Grant{ID: kv.LeaseID(r.ID), TTL: paxos.LogTime(ttl * second)})
+	id := cmp.Or(kv.LeaseID(r.ID), flat.NewLeaseID())
+	result, err := s.do(ctx, kv.Grant{ID: id, TTL: paxos.LogTime(ttl * second)})
 	if err != nil {
 		return nil, err
 	}

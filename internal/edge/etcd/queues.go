@@ -46,7 +46,7 @@ func createdAt(key string, revision kv.Revision) []kv.Compare {
 // the store's revision then.
 func (s *Server) hold(ctx context.Context, name []byte, put kv.Put) (kv.KeyValue, kv.Revision, error) {
 	if put.Lease == 0 {
-		granted, err := s.do(ctx, kv.Grant{TTL: sessionTTL})
+		granted, err := s.do(ctx, kv.Grant{ID: flat.NewLeaseID(), TTL: sessionTTL})
 		if err != nil {
 			return kv.KeyValue{}, 0, err
 		}

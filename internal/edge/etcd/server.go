@@ -20,6 +20,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 	"golang.org/x/sync/semaphore"
 	"google.golang.org/grpc"
+	_ "google.golang.org/grpc/encoding/gzip" // clients may compress their requests
 	"google.golang.org/grpc/grpclog"
 	"google.golang.org/grpc/health"
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
@@ -37,12 +38,13 @@ const (
 	minorVersion = "3.7.0"
 )
 
-// Limits. Those of requests and pings are etcd's defaults.
+// Limits. Those of requests are etcd's defaults.
 const (
 	requestBytes  = 3 << 19 // 1.5 MiB
 	receivedBytes = requestBytes + 512<<10
 	txnOperations = 128
-	leastPingGap  = 5 * time.Second
+	// leastPingGap allows every ping, as etcd does over TLS. Zero would stand for five minutes.
+	leastPingGap = time.Nanosecond
 	// mostStreams are the calls that one connection may have open. Further ones wait at the client.
 	mostStreams = 1 << 16
 	// Windows of HTTP/2. Fixed ones spare a connection the pings by which grpc-go would measure it.
@@ -66,10 +68,12 @@ type Server struct {
 	store    *flat.Store
 	memberID uint64
 	grpc     *grpc.Server
-	health   *health.Server
-	http     *http.Server
-	gateway  *grpc.ClientConn // to grpc, within this process
-	routes   map[string]*metrics.Route
+	// grpcOverHTTP has the same services for calls that come through http. grpc-go cannot stop these gracefully.
+	grpcOverHTTP *grpc.Server
+	health       *health.Server
+	http         *http.Server
+	gateway      *grpc.ClientConn // to grpc, within this process
+	routes       map[string]*metrics.Route
 
 	grpcConns, httpConns *edge.Queue
 	life                 context.Context // ends when Shutdown begins
@@ -97,39 +101,42 @@ func New(p *edge.Parts) (*Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.http = p.NewHTTPServer(handler)
-	s.grpc = grpc.NewServer(
+	s.http = s.newHTTPServer(handler)
+	options := []grpc.ServerOption{
 		grpc.UnaryInterceptor(s.interceptUnary),
 		grpc.StreamInterceptor(s.interceptStream),
-		grpc.ForceServerCodecV2(newCodec()),
+		grpc.ForceServerCodecV2(newCodec(s.Settings.MaxOperations)),
 		grpc.MaxRecvMsgSize(receivedBytes),
 		grpc.MaxSendMsgSize(math.MaxInt32),
 		grpc.MaxConcurrentStreams(mostStreams),
-		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: leastPingGap}),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: leastPingGap, PermitWithoutStream: true}),
 		grpc.StaticStreamWindowSize(streamWindow),
 		grpc.StaticConnWindowSize(connectionWindow),
-		grpc.NumStreamWorkers(workers),
-	)
-	s.register()
-	return s, nil
-}
-
-func (s *Server) register() {
-	pb.RegisterKVServer(s.grpc, &kvService{Server: s})
-	pb.RegisterWatchServer(s.grpc, &watchService{Server: s})
-	pb.RegisterLeaseServer(s.grpc, &leaseService{Server: s})
-	pb.RegisterClusterServer(s.grpc, &clusterService{Server: s})
-	pb.RegisterMaintenanceServer(s.grpc, &maintenanceService{Server: s, snapshotting: semaphore.NewWeighted(1)})
-	pb.RegisterAuthServer(s.grpc, &authService{Server: s})
-	v3lockpb.RegisterLockServer(s.grpc, &lockService{Server: s})
-	v3electionpb.RegisterElectionServer(s.grpc, &electionService{Server: s})
-	healthpb.RegisterHealthServer(s.grpc, s.health)
+	}
+	s.grpcOverHTTP = grpc.NewServer(options...)
+	s.grpc = grpc.NewServer(append(options, grpc.NumStreamWorkers(workers))...)
+	snapshotting := semaphore.NewWeighted(1)
+	s.register(s.grpc, snapshotting)
+	s.register(s.grpcOverHTTP, snapshotting)
 	for service, info := range s.grpc.GetServiceInfo() {
 		for _, method := range info.Methods {
 			path := "/" + service + "/" + method.Name
 			s.routes[path] = s.Requests.Route("GRPC", path)
 		}
 	}
+	return s, nil
+}
+
+func (s *Server) register(server *grpc.Server, snapshotting *semaphore.Weighted) {
+	pb.RegisterKVServer(server, &kvService{Server: s})
+	pb.RegisterWatchServer(server, &watchService{Server: s})
+	pb.RegisterLeaseServer(server, &leaseService{Server: s})
+	pb.RegisterClusterServer(server, &clusterService{Server: s})
+	pb.RegisterMaintenanceServer(server, &maintenanceService{Server: s, snapshotting: snapshotting})
+	pb.RegisterAuthServer(server, &authService{Server: s})
+	v3lockpb.RegisterLockServer(server, &lockService{Server: s})
+	v3electionpb.RegisterElectionServer(server, &electionService{Server: s})
+	healthpb.RegisterHealthServer(server, s.health)
 }
 
 // Serve implements edge.Server.
@@ -143,10 +150,10 @@ func (s *Server) Serve(l net.Listener) {
 	running.Go(func() { _ = s.http.Serve(s.httpConns) })
 	s.Accept(l, func(c *edge.Conn) {
 		switch {
-		case !c.HTTP2:
+		case !c.OnlyHTTP2:
 			s.httpConns.Put(c)
 		case c.Peer.Secure || !s.Settings.TLS.ForAll():
-			s.grpcConns.Put(newConnection(c, c.Peer))
+			s.grpcConns.Put(newConnection(c.Untimed(), c.Peer))
 		default:
 			_ = c.Close()
 		}
@@ -162,6 +169,7 @@ func (s *Server) Shutdown(ctx context.Context) {
 	stopping.Go(func() { edge.ShutdownHTTP(ctx, s.http) })
 	s.grpc.GracefulStop()
 	stopping.Wait()
+	s.grpcOverHTTP.Stop()
 	_ = s.gateway.Close() // it fails only if it is closed
 	_ = s.grpcConns.Close()
 	_ = s.httpConns.Close()

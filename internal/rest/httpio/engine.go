@@ -47,11 +47,16 @@ func WriteBody(c *gin.Context, status int, contentType string, body []byte) {
 // Controller returns a controller for the deadlines of a request's connection. It refers to the writer of net/http,
 // not to that of gin, so a late call from another goroutine cannot reach the connection of another request.
 func Controller(c *gin.Context) *http.ResponseController {
+	return http.NewResponseController(innermostWriter(c))
+}
+
+// innermostWriter returns net/http's own writer.
+func innermostWriter(c *gin.Context) http.ResponseWriter {
 	var w http.ResponseWriter = c.Writer
 	for {
 		wrapper, ok := w.(interface{ Unwrap() http.ResponseWriter })
 		if !ok {
-			return http.NewResponseController(w)
+			return w
 		}
 		w = wrapper.Unwrap()
 	}

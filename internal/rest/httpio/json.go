@@ -8,10 +8,11 @@ import (
 
 	"paxos/client"
 	"paxos/internal/codec"
+	"paxos/internal/plaintext"
 )
 
 // JSONObject is a JSON object while it is appended to. It gives the same bytes as
-// encoding/json, without reflection.
+// CompactJSON, without reflection.
 type JSONObject struct {
 	B     []byte
 	begun bool
@@ -192,15 +193,14 @@ func appendText(b []byte, s string) []byte {
 			case r == utf8.RuneError && n == 1:
 				b = append(append(b, s[from:i]...), `\ufffd`...)
 				from = i + n
-			case r == '\u2028' || r == '\u2029': // line ends to JavaScript
-				b = append(append(b, s[from:i]...), `\u202`...)
-				b = append(b, "0123456789abcdef"[r&15])
+			case plaintext.IsControl(r):
+				b = plaintext.AppendEscape(append(b, s[from:i]...), r)
 				from = i + n
 			}
 			i += n
 			continue
 		}
-		if c >= ' ' && c != '"' && c != '\\' {
+		if c >= ' ' && c != '"' && c != '\\' && c != 0x7f {
 			i++
 			continue
 		}

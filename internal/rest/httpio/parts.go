@@ -11,6 +11,8 @@ import (
 	"strings"
 	"time"
 
+	"paxos/internal/store"
+
 	"github.com/gin-gonic/gin"
 )
 
@@ -31,12 +33,14 @@ type partWriter struct {
 	body     countedBody
 	answered context.CancelFunc // of a HEAD: the header is the whole answer; else nil
 	before   func()             // see BeforeAnswer
+	held     *store.Reservation // for what ReadBody reads
 }
 
 // InParts is middleware that makes the following handlers answer in parts. The last deadline covers the bytes that
 // net/http still has to write; net/http removes it before the next request.
 func (e *Endpoint) InParts(c *gin.Context) {
-	w := &partWriter{ResponseWriter: c.Writer, control: Controller(c), timeout: e.PartTimeout}
+	w := &partWriter{ResponseWriter: c.Writer, control: Controller(c), timeout: e.PartTimeout, held: e.Bodies.Reserve()}
+	defer w.held.Release()
 	ctx := c.Request.Context()
 	if c.Request.Method == http.MethodHead {
 		ctx, w.answered = context.WithCancel(ctx)
@@ -48,6 +52,7 @@ func (e *Endpoint) InParts(c *gin.Context) {
 	}
 	c.Request, c.Writer = w.request, w
 	c.Next()
+	w.held.Release()
 	w.begin()
 	e.drain(w)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
@@ -45,6 +46,7 @@ var statuses = map[store.Code]int{
 	kv.FailLeaseExists:       http.StatusConflict,
 	kv.FailUserExists:        http.StatusConflict,
 	kv.FailRoleExists:        http.StatusConflict,
+	kv.FailLockedOut:         http.StatusConflict,
 	kv.FailRootNeeded:        http.StatusConflict,
 	kv.FailVersion:           http.StatusConflict,
 	kv.FailNotADirectory:     http.StatusConflict,
@@ -162,7 +164,7 @@ func CompactJSON(v any) ([]byte, error) {
 // announce one, and send none.
 const announcedBytes = 64 << 10
 
-// ReadBody reads the whole body, up to limit bytes.
+// ReadBody reads the whole body, up to limit bytes. It counts in the node's store.BodyBudget until the request ends.
 func ReadBody(c *gin.Context, limit int64) ([]byte, error) {
 	tooLarge := BadRequest(kv.Oversize("the body is larger than %d bytes", limit), "")
 	if c.Request.ContentLength > limit { // then nobody need send it
@@ -170,11 +172,17 @@ func ReadBody(c *gin.Context, limit int64) ([]byte, error) {
 	}
 	var b bytes.Buffer
 	b.Grow(int(min(max(c.Request.ContentLength, 0), limit, announcedBytes)) + bytes.MinRead)
-	_, err := b.ReadFrom(http.MaxBytesReader(c.Writer, c.Request.Body, limit))
+	var body io.Reader = http.MaxBytesReader(c.Writer, c.Request.Body, limit)
+	if w, ok := c.Writer.(*partWriter); ok {
+		body = w.held.Reader(body)
+	}
+	_, err := b.ReadFrom(body)
 	var large *http.MaxBytesError
 	switch {
 	case errors.As(err, &large):
 		return nil, tooLarge
+	case errors.Is(err, store.ErrBodies):
+		return nil, err
 	case err != nil:
 		return nil, BadRequest(fmt.Errorf("the body could not be read: %w", err), "send it again")
 	}

@@ -30,7 +30,8 @@ func ShownPlace(p store.Place) client.Place {
 
 // ShownLease is a lease.
 func ShownLease(l store.Lease) client.Lease {
-	return client.Lease{ID: l.ID, TTL: int64(l.TTL), Remaining: int64(l.Remaining), Keys: l.Keys}.Shown()
+	return client.Lease{ID: l.ID, TTL: int64(l.TTL), Remaining: int64(l.Remaining), Keys: l.Keys,
+		KeysHidden: l.KeysHidden}.Shown()
 }
 
 // ShownCommand says where a command is in the log; node is the client service that sent it.

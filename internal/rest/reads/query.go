@@ -3,6 +3,7 @@ package reads
 import (
 	"net/http"
 	"strconv"
+	"time"
 
 	"github.com/gin-gonic/gin"
 
@@ -12,6 +13,9 @@ import (
 	"paxos/kv"
 	"paxos/paxos"
 )
+
+// leastWorkingPeriod bounds how often a learner says that it still works on a query.
+const leastWorkingPeriod = 10 * time.Millisecond
 
 // PostQuery answers POST /query, by which client services read for the front ends of etcd and Consul.
 func (s *Server) PostQuery(c *gin.Context) error {
@@ -31,11 +35,17 @@ func (s *Server) PostQuery(c *gin.Context) error {
 	if err != nil {
 		return httpio.BadRequest(err, "this endpoint is for client services; programs read with GET /kv")
 	}
-	a, err := query.Learner{Reader: s.reader}.Query(c.Request.Context(), read, q)
+	var b []byte
+	ctx, period := c.Request.Context(), max(s.Timeout(read.Timeout)*2/3, leastWorkingPeriod)
+	httpio.WhileWorking(c, period, func() { // a feed that only waits is answered before the first period ends
+		var a query.Answer
+		if a, err = (query.Learner{Reader: s.reader}).Query(ctx, read, q); err == nil {
+			b = a.Append(nil)
+		}
+	})
 	if err != nil {
 		return err
 	}
-	b := a.Append(nil)
 	c.Header(client.HeaderLearner, string(s.Settings.ID))
 	c.Header("Content-Length", strconv.Itoa(len(b)))
 	httpio.WriteBody(c, http.StatusOK, "application/octet-stream", b)

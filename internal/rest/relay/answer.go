@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/http/httptrace"
+	"net/textproto"
 	"strconv"
 	"strings"
 	"time"
@@ -147,6 +149,13 @@ func (r *Relay) request(ctx context.Context, q question, address string, share t
 	stop := func() {
 		alarm.Stop()
 		cancel()
+	}
+	if q.query != nil { // a learner that works on a large answer says so (httpio.WhileWorking)
+		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
+			Got1xxResponse: func(int, textproto.MIMEHeader) error {
+				alarm.Reset(2 * r.waitFor(share))
+				return nil
+			}})
 	}
 	a, err := r.begin(ctx, q, "http://"+address+q.path(share))
 	if err != nil {

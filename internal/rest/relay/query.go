@@ -2,6 +2,7 @@ package relay
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"io"
 	"math"
@@ -53,7 +54,7 @@ func (r *Relay) requestQuery(ctx context.Context, q question, address string, sh
 		waiting, cancel := context.WithTimeout(ctx, share)
 		defer cancel()
 		if r.querying.Acquire(waiting, 1) != nil {
-			return nil, waiting.Err()
+			return nil, cmp.Or(ctx.Err(), errFull) // the learner was not asked, so it is not silent
 		}
 		defer r.querying.Release(1)
 	}

@@ -157,6 +157,9 @@ func (s *Server) answerList(ctx context.Context, w httpio.ResponseWriter, comman
 }
 
 func (s *Server) readList(b []byte) ([]*pendingCommand, error) {
+	if err := s.checkShape(b, "commands has too many of them, at most %d are allowed"); err != nil {
+		return nil, err
+	}
 	list, plain := scanCommands(b)
 	if !plain {
 		var ask struct {
@@ -167,11 +170,8 @@ func (s *Server) readList(b []byte) ([]*pendingCommand, error) {
 		}
 		list = ask.Commands
 	}
-	switch most := s.Settings.MaxOperations; {
-	case len(list) == 0:
-		return nil, fmt.Errorf("commands has 0 of them; 1 to %d are needed", most)
-	case len(list) > most:
-		return nil, kv.Oversize("commands has %d of them, at most %d are allowed", len(list), most)
+	if len(list) == 0 {
+		return nil, fmt.Errorf("commands has 0 of them; 1 to %d are needed", s.Settings.MaxOperations)
 	}
 	commands := make([]*pendingCommand, len(list))
 	for i, o := range list {

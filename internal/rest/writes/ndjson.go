@@ -68,8 +68,9 @@ type ndjsonRequest struct {
 	timeout  time.Duration // of each command
 	control  *http.ResponseController
 	in       jsonlines.Reader
-	imported bool // keys as a read gives them, and no commands
-	explain  bool // say of the first value with a key that it went into the log
+	held     *store.Reservation // for the line that is being read
+	imported bool               // keys as a read gives them, and no commands
+	explain  bool               // say of the first value with a key that it went into the log
 
 	waiting  atomic.Int64  // the charge of lines that are not answered
 	answered chan struct{} // a line was
@@ -93,10 +94,14 @@ func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
 	// same.
 	gone, stop := context.WithCancel(context.WithoutCancel(c.Request.Context()))
 	defer stop()
-	r := &ndjsonRequest{server: s, by: httpio.CallerOf(c), timeout: timeout, control: control, imported: imported,
-		forget:  s.forgetOnce(httpio.CallerOf(c)),
-		explain: c.FullPath() == "/kv",
-		in: jsonlines.Reader{In: bufio.NewReaderSize(c.Request.Body, 16<<10), Most: int(s.JSONBytes()),
+	held := s.Bodies.Reserve()
+	defer held.Release()
+	r := &ndjsonRequest{held: held, server: s, by: httpio.CallerOf(c), timeout: timeout, control: control,
+		imported: imported,
+		forget:   s.forgetOnce(httpio.CallerOf(c)),
+		explain:  c.FullPath() == "/kv",
+		in: jsonlines.Reader{In: bufio.NewReaderSize(held.Reader(c.Request.Body), 16<<10),
+			Most: int(s.JSONBytes()),
 			Noun: "command", Sized: c.Request.ContentLength >= 0},
 		answered: make(chan struct{}, 1), queue: make(chan pendingLine, store.MostOfOne), gone: gone}
 	// A node that stops takes no more lines, and answers those that it took.
@@ -123,6 +128,7 @@ func (r *ndjsonRequest) stopReading() { _ = r.control.SetReadDeadline(time.Unix(
 // read takes lines until there are no more.
 func (r *ndjsonRequest) read() {
 	for r.makeRoom() {
+		r.held.Release()
 		text, err := r.in.Next()
 		switch {
 		case err == nil && len(bytes.TrimSpace(text)) == 0: // an empty line is no command
@@ -170,6 +176,8 @@ func (r *ndjsonRequest) endError(err error) error {
 		return &store.Error{Code: store.Stopping, Detail: fmt.Sprintf("%s is stopping; this line was not taken",
 			r.server.Settings.ID),
 			Hint: "send it, and what follows, to another node"}
+	case errors.Is(err, store.ErrBodies):
+		return err
 	case errors.Is(err, io.EOF):
 		return httpio.BadRequest(errHalf, "end each line with a line feed")
 	case errors.As(err, &size), errors.As(err, &form):
@@ -183,38 +191,46 @@ func (r *ndjsonRequest) endError(err error) error {
 // taken.
 func (r *ndjsonRequest) take(text []byte) {
 	c, err := r.server.readLine(text, r.imported)
-	commands := []*pendingCommand{c}
-	if err != nil {
-		if commands = r.several(text); commands == nil {
-			r.refuse(err, keyNamedIn(text))
-			return
+	switch {
+	case err == nil:
+		r.start(c)
+	case !r.holdsSeveral(text):
+		r.refuse(err, keyNamedIn(text))
+	default:
+		for one := range jsonlines.Objects(text) {
+			if c, err = r.server.readLine(one, r.imported); err != nil || !r.makeRoom() {
+				return
+			}
+			r.start(c)
 		}
-	}
-	for i, c := range commands {
-		c.line, c.about = r.in.Line(), c.namedKey()
-		if i > 0 && !r.makeRoom() {
-			return
-		}
-		if r.explain && c.write == nil && c.Key != "" {
-			c.hint, r.explain = valueHint, false
-		}
-		one := pendingLine{c, c.Charge(), make(chan struct{})}
-		r.waiting.Add(one.charge)
-		r.server.store.Start(r.gone, &c.Pending, store.Call{Caller: r.by, Timeout: r.timeout},
-			func() { close(one.over) })
-		r.push(one)
 	}
 }
 
-func (r *ndjsonRequest) several(text []byte) (commands []*pendingCommand) {
-	for _, one := range jsonlines.Objects(text) {
-		c, err := r.server.readLine(one, r.imported)
-		if err != nil {
-			return nil
-		}
-		commands = append(commands, c)
+// start submits the command of the present line.
+func (r *ndjsonRequest) start(c *pendingCommand) {
+	c.line, c.about = r.in.Line(), c.namedKey()
+	if r.explain && c.write == nil && c.Key != "" {
+		c.hint, r.explain = valueHint, false
 	}
-	return commands
+	one := pendingLine{c, c.Charge(), make(chan struct{})}
+	r.waiting.Add(one.charge)
+	r.server.store.Start(r.gone, &c.Pending, store.Call{Caller: r.by, Timeout: r.timeout}, func() { close(one.over) })
+	r.push(one)
+}
+
+// holdsSeveral reports whether a line is a row of commands, all of them good. It keeps none: they take far more memory
+// than their text.
+func (r *ndjsonRequest) holdsSeveral(text []byte) (holds bool) {
+	for one := range jsonlines.Objects(text) {
+		if len(one) == len(bytes.TrimSpace(text)) { // the line itself, which was refused
+			return false
+		}
+		if _, err := r.server.readLine(one, r.imported); err != nil {
+			return false
+		}
+		holds = true
+	}
+	return holds
 }
 
 // refuse answers a line that is no command; key is the one that it names, if any.

@@ -1,11 +1,13 @@
 package writes
 
 import (
+	"errors"
 	"net/http"
 
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/jsonlines"
 	"paxos/internal/rest/httpio"
 	"paxos/kv"
 	"paxos/paxos"
@@ -56,6 +58,9 @@ func (s *Server) readTxn(b []byte) (kv.Txn, error) {
 
 func (s *Server) readAnyTxn(b []byte) (kv.Txn, error) {
 	masked, found := maskItems(b)
+	if err := s.checkShape(masked, "a transaction of more than %d operations and conditions"); err != nil {
+		return kv.Txn{}, err
+	}
 	var words client.Txn
 	if err := paxos.StrictJSON(masked, &words); err != nil {
 		return kv.Txn{}, err
@@ -66,4 +71,14 @@ func (s *Server) readAnyTxn(b []byte) (kv.Txn, error) {
 // txnReader reads transactions of a body out of which items were taken.
 func (s *Server) txnReader(found items) *client.TxnReader {
 	return &client.TxnReader{KeyBytes: s.Settings.MaxKeyBytes, ValueBytes: s.Settings.MaxValueBytes, Item: found.of}
+}
+
+// checkShape refuses a body with more than --max-operations items in its lists, before it is decoded. The format of
+// the error takes that number.
+func (s *Server) checkShape(b []byte, format string) error {
+	err := jsonlines.CheckShape(b, s.Settings.MaxOperations)
+	if _, tooMany := errors.AsType[kv.SizeError](err); tooMany {
+		return kv.Oversize(format, s.Settings.MaxOperations)
+	}
+	return err
 }

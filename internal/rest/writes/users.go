@@ -24,7 +24,7 @@ func (s *Server) changeUsers(c *gin.Context, command any) error {
 		return store.FailureError(&kv.Failure{Code: kv.FailVersion,
 			Detail: fmt.Sprintf("users need a cluster of version %d, and this one has version %d", version+1, version)})
 	}
-	done, err := s.store.Do(c.Request.Context(), call, command)
+	done, err := s.store.Do(c.Request.Context(), call, s.KeepRootLogin(command))
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,8 @@ package flat
 
 import (
 	"context"
+	"crypto/rand"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -54,6 +56,7 @@ type Store struct {
 	chosenAt atomic.Int64 // by the node's clock, when a command was last seen in the log
 	renewals renewals
 	feeds    feeds
+	shared   sharedReads
 }
 
 // New makes a store.
@@ -61,6 +64,7 @@ func New(o Options) *Store {
 	s := &Store{Options: o, limits: o.Writes.Limits()}
 	s.limits.AnyKeys = true
 	s.renewals.queues = map[kv.Identity][]*renewal{}
+	s.shared.next = map[readKey]*sharedRead{}
 	s.feeds.byUser = map[kv.Identity]*feed{}
 	return s
 }
@@ -98,7 +102,11 @@ func patience(ctx context.Context) time.Duration {
 
 // retry calls try until it succeeds, fails for good, or the time is over. Try gets the time that is left.
 func (s *Store) retry(ctx context.Context, passing func(*store.Error) bool, try func(left time.Duration) error) error {
-	left := patience(ctx)
+	return s.retryFor(ctx, patience(ctx), passing, try)
+}
+
+func (s *Store) retryFor(ctx context.Context, left time.Duration, passing func(*store.Error) bool,
+	try func(left time.Duration) error) error {
 	for end := time.Now().Add(left); ; left = time.Until(end) {
 		err := s.tooOld()
 		if err == nil {
@@ -176,8 +184,8 @@ func (s *Store) Ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 	if err != nil && fresh == Serializable && CodeOf(err) == kv.FailFuture { // another node may have told of it
 		a, err = s.ask(ctx, by, Linearizable, q)
 	}
-	if s.Writes.Audit != nil {
-		s.Writes.AuditRead(entryOf(by, q, a.Revision), err)
+	if s.Writes.Audit != nil && !by.Unaudited {
+		s.Writes.AuditRequest(entryOf(by, q, a.Revision), err)
 	}
 	return a, err
 }
@@ -194,12 +202,14 @@ func entryOf(by store.Caller, q *query.Query, revision kv.Revision) auditlog.Ent
 	return e
 }
 
-func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *query.Query) (a query.Answer, _ error) {
+// askAlone asks learners until one answers, ctx ends, or the patience is over.
+func (s *Store) askAlone(ctx context.Context, how asking, q *query.Query) (a query.Answer, _ error) {
 	// A silent learner must not take all the time, and a large answer may need more than the first attempt has.
 	timeout := s.Writes.Timeout(0)
-	err := s.retry(ctx, mayPass, func(left time.Duration) (err error) {
-		read := store.Read{Caller: by, Timeout: min(timeout, left)}
-		if fresh == Serializable {
+	passing := func(e *store.Error) bool { return mayPass(e) || e.Code == store.Overloaded }
+	err := s.retryFor(ctx, how.patience, passing, func(left time.Duration) (err error) {
+		read := store.Read{Caller: how.by, Timeout: min(timeout, left)}
+		if how.fresh == Serializable {
 			read.Freshness = store.Freshness{Consistency: store.Session, Seen: paxos.Slot(s.seenSlot.Load())}
 		}
 		begun := time.Now()
@@ -216,9 +226,9 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 	return a, err
 }
 
-// Probe says why a linearizable read would fail now, nil if it would not. It is in no audit log.
-func (s *Store) Probe(ctx context.Context) error {
-	if _, err := s.ask(ctx, store.Caller{}, Linearizable, &query.Query{}); !store.IsUnauthenticated(err) {
+// Probe says why a read would fail now, nil if it would not. It is in no audit log.
+func (s *Store) Probe(ctx context.Context, fresh Freshness) error {
+	if _, err := s.ask(ctx, store.Caller{}, fresh, &query.Query{}); !store.IsUnauthenticated(err) {
 		return err
 	}
 	return nil
@@ -229,7 +239,7 @@ func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result
 	body := kv.Encode(command)
 	var done store.CommandResult
 	err := s.retry(ctx, isRefusal, func(left time.Duration) (err error) {
-		done, err = s.Writes.DoBody(ctx, store.Call{Caller: by, Timeout: left}, body, s.limits)
+		done, err = s.Writes.DoBody(ctx, store.Call{Caller: by, Timeout: left}, body, s.limitsOf(command))
 		return err
 	})
 	if s.see(done.Command.Slot, done.Revision); done.Command.Slot != 0 {
@@ -242,6 +252,15 @@ func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result
 		s.ForgetFull()
 	}
 	return done.Result, err
+}
+
+// limitsOf returns the limits that all nodes of the cluster have for a command.
+func (s *Store) limitsOf(command any) kv.Limits {
+	limits := s.limits
+	if _, flat := command.(kv.Flat); flat && s.Version() < paxos.OwnersVersion {
+		limits.Operations = max(1, limits.Operations/kv.FlatOperations)
+	}
+	return limits
 }
 
 // Txn has a transaction applied, or asks a learner if it only reads. A put that needs no kv.Flat shares its command
@@ -293,6 +312,20 @@ func (s *Store) As(ctx context.Context, origin store.Caller, proof store.Credent
 	return do(origin.As(login))
 }
 
+// Identify fails if the credentials prove nobody, and the store is known to need a user. Front ends call it before they
+// read a large body.
+func (s *Store) Identify(ctx context.Context, origin store.Caller, proof store.Credentials) error {
+	return s.As(ctx, origin, proof, func(store.Caller) error { return nil })
+}
+
+// NewLeaseID returns a random id from 2^62 to 2^63. etcd's clients see a large positive number, which they cannot take
+// for a TTL or meet in another cluster, and the store's own ids never count so far.
+func NewLeaseID() kv.LeaseID {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // it never fails
+	return kv.LeaseID(binary.BigEndian.Uint64(b[:])>>2 | 1<<62)
+}
+
 // Login checks credentials, and gives a new token. The login has no user if the store needs none.
 func (s *Store) Login(ctx context.Context, origin store.Caller, proof store.Credentials) (login store.Login, _ error) {
 	err := s.retry(ctx, mayPass, func(time.Duration) (err error) {
@@ -304,7 +337,7 @@ func (s *Store) Login(ctx context.Context, origin store.Caller, proof store.Cred
 }
 
 func (s *Store) auditLogin(by store.Caller, proof store.Credentials, err error) {
-	if s.Writes.Audit != nil && (err != nil || proof.HasPassword()) {
-		s.Writes.AuditRead(by.AuditEntry("login"), err)
+	if s.Writes.Audit != nil && !by.Unaudited && (err != nil || proof.HasPassword()) {
+		s.Writes.AuditRequest(by.AuditEntry("login"), err)
 	}
 }

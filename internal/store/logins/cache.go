@@ -96,6 +96,9 @@ func (c *Cache) Login(ctx context.Context, proof store.Credentials) (store.Login
 // NewToken checks credentials anew, and gives a login whose token is good for the ttl.
 func (c *Cache) NewToken(ctx context.Context, proof store.Credentials, ttl time.Duration) (store.Login, error) {
 	login, err := c.limit(ctx, proof, func() (store.Login, error) { return c.authority.Login(ctx, proof, ttl) })
+	if login.User != "" && proof.HasPassword() {
+		c.remember(proof, login)
+	}
 	if login.User != "" { // or the new token would be taken for nobody's
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -121,14 +124,16 @@ func (c *Cache) limit(ctx context.Context, proof store.Credentials, check func()
 	if !proof.HasPassword() || proof.Host == "" {
 		return check()
 	}
-	waiting, cancel := context.WithTimeout(ctx, queueLimit)
-	defer cancel()
-	if c.Refuses(proof) || c.checking.Acquire(waiting, 1) != nil {
-		return store.Login{}, store.TooManyPasswords()
-	}
-	defer c.checking.Release(1)
-	if c.Refuses(proof) {
-		return store.Login{}, store.TooManyPasswords()
+	if before, _ := c.Known(proof); before.User == "" { // a password that was right does not queue behind guesses
+		waiting, cancel := context.WithTimeout(ctx, queueLimit)
+		defer cancel()
+		if c.Refuses(proof) || c.checking.Acquire(waiting, 1) != nil {
+			return store.Login{}, store.TooManyPasswords()
+		}
+		defer c.checking.Release(1)
+		if c.Refuses(proof) {
+			return store.Login{}, store.TooManyPasswords()
+		}
 	}
 	login, err := check()
 	if store.IsUnauthenticated(err) {

@@ -105,9 +105,6 @@ func (a *Answer) fill(view kv.UserView, q *Query) (fail *kv.Failure) {
 		a.Gap = !whole
 	case Leases:
 		for _, id := range view.Leases() {
-			if fail := view.MayReadLease(id); fail != nil {
-				return fail
-			}
 			a.Leases = append(a.Leases, store.Lease{LeaseInfo: kv.LeaseInfo{ID: id}})
 		}
 	case Hash:

@@ -25,7 +25,7 @@ const (
 	// revision on that the caller may read, and Next; or Next and Gap.
 	Feed
 	Lease  // Lease, Keys: Leases has it, or is empty
-	Leases // Leases, of which only the ids are told. The caller must be allowed to read all their keys.
+	Leases // Leases, of which only the ids are told.
 	Hash   // Revision: Number is a checksum of all names then. Only root may ask.
 	Users  // Names
 	User   // Name: Names of the roles

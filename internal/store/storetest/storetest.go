@@ -26,7 +26,9 @@ func New(t testing.TB) (*store.Store, *store.Reader) {
 	}
 	role := &role{settings.ID, kv.New(), 0, 0}
 	role.apply(kv.Encode(kv.Open{}), "")
-	role.apply(kv.Encode(kv.Raise{Version: paxos.Reads}), "") // as in every new cluster
+	for version := paxos.FirstVersion + 1; version <= paxos.Reads; version++ { // as in every new cluster
+		role.apply(kv.Encode(kv.Raise{Version: version}), "")
+	}
 	loop := node.New(node.Options{Role: role, Network: nowhere{}, Tick: settings.Tick, Now: time.Now})
 	ctx, cancel := context.WithCancel(context.Background())
 	n := &store.Node{Settings: settings, Loop: loop, Started: time.Now(), Life: ctx}

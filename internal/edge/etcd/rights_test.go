@@ -1,0 +1,100 @@
+package etcd_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
+)
+
+// ann may read and write the names from locks/ up to locks0.
+func TestRightsEndAtTheirEdges(t *testing.T) {
+	m := newMember(t)
+	leases, auth := pb.NewLeaseClient(m.conn), pb.NewAuthClient(m.conn)
+	lease := must(leases.LeaseGrant(m.ctx, &pb.LeaseGrantRequest{TTL: 600})).ID
+	must(m.Put(m.ctx, &pb.PutRequest{Key: []byte("locks0"), Lease: lease}))
+	enableUsers(m.ctx, auth)
+	token := must(auth.Authenticate(m.ctx, &pb.AuthenticateRequest{Name: "ann", Password: "secret"})).Token
+	ann := metadata.AppendToOutgoingContext(m.ctx, "token", token)
+	for _, span := range []string{"locks/ locks0 allowed", "locks/a locks1", "locks/ locks0\x00", "locks/a \x00",
+		"locks locks/b", "a z"} {
+		words := strings.Split(span, " ")
+		key, end, allowed := []byte(words[0]), []byte(words[1]), len(words) > 2
+		read, remove := &pb.RangeRequest{Key: key, RangeEnd: end}, &pb.DeleteRangeRequest{Key: key, RangeEnd: end}
+		removeOp := &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: remove}}
+		for call, err := range map[string]error{
+			"range":   errorOf(m.Range(ann, read)),
+			"count":   errorOf(m.Range(ann, &pb.RangeRequest{Key: key, RangeEnd: end, CountOnly: true})),
+			"stream":  errorOf(must(m.RangeStream(ann, read)).Recv()),
+			"delete":  errorOf(m.DeleteRange(ann, remove)),
+			"compare": errorOf(m.Txn(ann, &pb.TxnRequest{Compare: []*pb.Compare{{Key: key, RangeEnd: end}}})),
+			"else":    errorOf(m.Txn(ann, &pb.TxnRequest{Failure: []*pb.RequestOp{removeOp}})),
+			"beside a put": errorOf(m.Txn(ann,
+				&pb.TxnRequest{Success: []*pb.RequestOp{putOp("locks/a"), rangeOp(read)}})),
+		} {
+			if allowed && err != nil || !allowed && !errors.Is(err, rpctypes.ErrGRPCPermissionDenied) {
+				t.Errorf("%s of %q: %v", call, span, err)
+			}
+		}
+		for _, from := range []int64{0, 1} {
+			got := m.watch(ann).create(&pb.WatchCreateRequest{Key: key, RangeEnd: end, StartRevision: from})
+			if strings.Contains(got, "permission denied") == allowed {
+				t.Errorf("watch of %q from %d: %s", span, from, got)
+			}
+		}
+	}
+	if list := must(leases.LeaseLeases(ann, &pb.LeaseLeasesRequest{})).Leases; len(list) != 1 {
+		t.Errorf("every user may list leases: %v", list)
+	}
+	if _, err := leases.LeaseTimeToLive(ann, &pb.LeaseTimeToLiveRequest{ID: lease, Keys: true}); err == nil {
+		t.Error("the keys of another's lease are told")
+	}
+}
+
+func TestRootCannotBeLockedOutWithoutTLS(t *testing.T) {
+	m := newMember(t)
+	auth := pb.NewAuthClient(m.conn)
+	wantRefusal := func(step string, err error) {
+		t.Helper()
+		if status.Code(err) != codes.FailedPrecondition || !strings.Contains(err.Error(), "paxosctl user passwd root") {
+			t.Fatalf("%s: %v", step, err)
+		}
+	}
+	must(auth.UserAdd(m.ctx, &pb.AuthUserAddRequest{Name: "root", Options: &authpb.UserAddOptions{NoPassword: true}}))
+	must(auth.UserGrantRole(m.ctx, &pb.AuthUserGrantRoleRequest{User: "root", Role: "root"}))
+	must(auth.UserAdd(m.ctx, &pb.AuthUserAddRequest{Name: "admin", Password: "secret"}))
+	wantRefusal("enable", errorOf(auth.AuthEnable(m.ctx, &pb.AuthEnableRequest{})))
+	must(auth.UserGrantRole(m.ctx, &pb.AuthUserGrantRoleRequest{User: "admin", Role: "root"}))
+	must(auth.AuthEnable(m.ctx, &pb.AuthEnableRequest{}))
+	token := must(auth.Authenticate(m.ctx, &pb.AuthenticateRequest{Name: "admin", Password: "secret"})).Token
+	admin := metadata.AppendToOutgoingContext(m.ctx, "token", token)
+	wantRefusal("no password",
+		errorOf(auth.UserChangePassword(admin, &pb.AuthUserChangePasswordRequest{Name: "admin"})))
+	wantRefusal("revoke",
+		errorOf(auth.UserRevokeRole(admin, &pb.AuthUserRevokeRoleRequest{Name: "admin", Role: "root"})))
+	wantRefusal("delete", errorOf(auth.UserDelete(admin, &pb.AuthUserDeleteRequest{Name: "admin"})))
+	must(auth.UserChangePassword(admin, &pb.AuthUserChangePasswordRequest{Name: "root", Password: "secret"}))
+	must(auth.UserDelete(admin, &pb.AuthUserDeleteRequest{Name: "admin"}))
+}
+
+func TestLoginThatIsNotCheckedNowIsUnavailable(t *testing.T) {
+	m := newMember(t)
+	auth := pb.NewAuthClient(m.conn)
+	enableUsers(m.ctx, auth)
+	right := &pb.AuthenticateRequest{Name: "ann", Password: "secret"}
+	must(auth.Authenticate(m.ctx, right))
+	var err error
+	for tries := 0; tries == 0 || errors.Is(err, rpctypes.ErrGRPCAuthFailed) && tries < 30; tries++ {
+		_, err = auth.Authenticate(m.ctx, &pb.AuthenticateRequest{Name: "ann", Password: "wrong"})
+	}
+	if status.Code(err) != codes.Unavailable {
+		t.Errorf("clientv3 would not try again after %v", err)
+	}
+	must(auth.Authenticate(m.ctx, right))
+}

@@ -1,0 +1,139 @@
+package flat
+
+import (
+	"context"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"paxos/internal/store"
+	"paxos/internal/store/logins"
+	"paxos/internal/store/query"
+	"paxos/internal/store/storetest"
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/testutil"
+)
+
+func storeInMemory(t *testing.T) *Store {
+	writes, reader := storetest.New(t)
+	return New(Options{Writes: writes, Source: query.Learner{Reader: reader}, Logins: logins.New(writes.Node, reader),
+		Version: func() paxos.Number { return paxos.Reads }})
+}
+
+// putAndFeed writes a key, and waits until the set's feed has the event.
+func putAndFeed(t *testing.T, set *WatchSet, value string) kv.Revision {
+	t.Helper()
+	put := kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: value}}}}
+	result, err := set.store.Txn(t.Context(), store.Caller{}, Linearizable, put)
+	testutil.Must(t, err)
+	set.feed.await(t.Context(), result.Revision)
+	return result.Revision
+}
+
+func watching(t *testing.T, s *Store, from kv.Revision) (*WatchSet, *Watcher) {
+	set := s.NewWatchSet()
+	t.Cleanup(set.Close)
+	w, _, err := set.Add(t.Context(), store.Caller{}, Watch{Span: kv.Span{Key: "k"}, From: from})
+	testutil.Must(t, err)
+	return set, w
+}
+
+// deliverAll returns the revisions of all events that the set has now.
+func deliverAll(t *testing.T, set *WatchSet) (revisions []kv.Revision) {
+	for {
+		d, err := set.Next(t.Context())
+		if testutil.Must(t, err, d.Err); d.Watcher == nil {
+			return revisions
+		}
+		for _, e := range d.Events {
+			revisions = append(revisions, e.KV.Mod)
+		}
+	}
+}
+
+func TestWatcherResumesAroundTheOldestRevisionOfTheFeed(t *testing.T) {
+	s := storeInMemory(t)
+	keeper, _ := watching(t, s, 0)
+	var last kv.Revision
+	for range 8 {
+		last = putAndFeed(t, keeper, strings.Repeat("v", recentBytes/8))
+	}
+	keeper.feed.mu.Lock()
+	oldest := keeper.feed.recent[0].events[0].KV.Mod
+	keeper.feed.mu.Unlock()
+	if oldest < 4 {
+		t.Fatalf("the feed still has revision %d", oldest)
+	}
+	for from := oldest - 2; from <= oldest+1; from++ {
+		set, _ := watching(t, s, from)
+		if got := deliverAll(t, set); len(got) != int(last-from+1) || got[0] != from {
+			t.Errorf("from %d, where the feed has %d to %d: %v", from, oldest, last, got)
+		}
+	}
+}
+
+func TestProgressWaitsForUndeliveredEvents(t *testing.T) {
+	set, w := watching(t, storeInMemory(t), 0)
+	deliverAll(t, set)
+	written := putAndFeed(t, set, "v")
+	if revision, ok := set.Progress(0); ok {
+		t.Errorf("progress on request says %d before the event of %d", revision, written)
+	}
+	if revision, ok := set.ProgressOf(w); ok {
+		t.Errorf("progress by the clock says %d before the event of %d", revision, written)
+	}
+	deliverAll(t, set)
+	all, allOK := set.Progress(written)
+	if own, ok := set.ProgressOf(w); !allOK || !ok || all != written || own != written {
+		t.Errorf("after the event of %d: %d %v, %d %v", written, all, allOK, own, ok)
+	}
+}
+
+// heldSource lets a read see its state, and then holds its answer until the test sends on release.
+type heldSource struct {
+	query.Source
+	reads   atomic.Int32
+	release chan struct{}
+}
+
+func (h *heldSource) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+	a, err := h.Source.Query(ctx, read, q)
+	h.reads.Add(1)
+	<-h.release
+	return a, err
+}
+
+func TestCallersShareOneReadThatBeginsAfterThem(t *testing.T) {
+	const callers = 100
+	s := storeInMemory(t)
+	source := &heldSource{Source: s.Source, release: make(chan struct{})}
+	s.Source = source
+	var asking sync.WaitGroup
+	ask := func(keys int) {
+		a, err := s.Ask(t.Context(), store.Caller{}, Linearizable, query.Range(&kv.Range{Span: kv.Prefix("k")}))
+		if err != nil || a.Responses[0].Count != keys {
+			t.Errorf("%+v, %v; want %d keys", a.Responses, err, keys)
+		}
+	}
+	asking.Go(func() { ask(0) })
+	testutil.Until(t, "the first read has its state", func() bool { return source.reads.Load() == 1 })
+	_, err := s.Do(t.Context(), store.Caller{}, kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}})
+	testutil.Must(t, err)
+	for range callers {
+		asking.Go(func() { ask(1) })
+	}
+	testutil.Until(t, "all wait for the next read", func() (all bool) {
+		s.shared.mu.Lock()
+		defer s.shared.mu.Unlock()
+		for _, next := range s.shared.next {
+			all = next != nil && next.callers == callers
+		}
+		return all
+	})
+	close(source.release)
+	if asking.Wait(); source.reads.Load() != 2 {
+		t.Errorf("%d reads", source.reads.Load())
+	}
+}

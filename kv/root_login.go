@@ -1,0 +1,49 @@
+package kv
+
+import "paxos/internal/codec"
+
+// KeepRootLogin wraps a command that changes users, so that it fails with FailLockedOut if afterwards no user with the
+// role Root could log in with a password. A client service without TLS sends it, because it accepts no certificates.
+// The result needs a cluster of paxos.OwnersVersion. A command that cannot lock Root out is returned as it is.
+func KeepRootLogin(command any) any {
+	switch command.(type) {
+	case EnableUsers, ChangePassword, DeleteUser, RevokeRole:
+		return keepRootLogin{command.(userCommand)}
+	}
+	return command
+}
+
+type keepRootLogin struct{ userCommand }
+
+func (c keepRootLogin) op() byte { return opKeepRootLogin }
+
+func (c keepRootLogin) put(b []byte) []byte { return c.userCommand.put(append(b, c.userCommand.op())) }
+
+func readKeepRootLogin(r *codec.Reader) userCommand {
+	if op := r.Enum(opRevokePermission, "change of users"); !r.Failed() {
+		if c, ok := KeepRootLogin(readUserCommand(op, r)).(keepRootLogin); ok {
+			return c
+		}
+	}
+	return nil
+}
+
+// change accepts a command while Root is locked out already: the command is not the cause then.
+func (c keepRootLogin) change(u *Users) *Failure {
+	before := u.rootIsLockedOut()
+	if fail := c.userCommand.change(u); fail != nil || before || !u.rootIsLockedOut() {
+		return fail
+	}
+	return failure(FailLockedOut, "nobody could log in as %q afterwards: no user with that role would have a "+
+		"password, and without TLS there are no certificates", Root)
+}
+
+// rootIsLockedOut reports whether users are enabled, and no user with the role Root has a password.
+func (u *Users) rootIsLockedOut() bool {
+	lockedOut := u.enabled
+	u.users.Scan(func(_ string, one *user) bool {
+		lockedOut = lockedOut && (one.hash == "" || !one.isRoot())
+		return lockedOut
+	})
+	return lockedOut
+}

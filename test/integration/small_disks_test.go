@@ -1,0 +1,75 @@
+//go:build full
+
+package integration
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/local"
+	"paxos/paxos"
+)
+
+// onSmallDisks moves the directory of each acceptor and learner to a file system of its own. Mounting needs root.
+func (c *cluster) onSmallDisks(options string) {
+	c.WaitVersion(soon(c.t))
+	ids := append(c.ids(paxos.AcceptorRole), c.ids(paxos.LearnerRole)...)
+	c.must(c.Kill(ids...))
+	for _, id := range ids {
+		dir, before := c.DataDir(id), filepath.Join(c.t.TempDir(), "before")
+		c.must(os.CopyFS(before, os.DirFS(dir)))
+		c.must(syscall.Mount("tmpfs", dir, "tmpfs", 0, options))
+		c.t.Cleanup(func() { c.must(syscall.Unmount(dir, syscall.MNT_DETACH)) })
+		c.must(os.CopyFS(dir, os.DirFS(before)))
+	}
+	c.must(c.Start(ids...))
+	c.leader()
+}
+
+// fillDisks puts new keys until writes have been refused for so long that learners could have made room.
+func (c *cluster) fillDisks(value string) {
+	for n, refused := 0, time.Now(); time.Since(refused) < 3*time.Second; n++ {
+		if c.call(http.MethodPut, "client1", fmt.Sprint("/kv/large/", n), value) != http.StatusInsufficientStorage {
+			refused = time.Now()
+		} else {
+			<-time.After(100 * time.Millisecond)
+		}
+	}
+}
+
+func TestEmptyStoreOnSmallDisksTakesWritesAgain(t *testing.T) {
+	t.Parallel()
+	c := bootAs(t, local.Options{Args: []string{"--allow-unsafe-filesystem"}})
+	c.onSmallDisks("size=128m")
+	c.fillDisks(strings.Repeat("v", 900_000))
+	store := c.store("client1")
+	deleted, err := store.DeletePrefix(soon(t), "large/")
+	c.must(err)
+	_, err = store.Compact(soon(t), uint64(deleted.Revision))
+	c.must(err)
+	c.within(20*time.Second, "a write is taken again", func() bool {
+		return c.call(http.MethodPut, "client1", "/kv/a", "1") == http.StatusOK
+	})
+	c.alive()
+}
+
+func TestDiskWithoutInodesSaysSo(t *testing.T) {
+	t.Parallel()
+	c := bootAs(t, local.Options{Args: []string{"--segment-bytes=1048576", "--allow-unsafe-filesystem"}})
+	c.onSmallDisks("size=400m,nr_inodes=30")
+	for n := 0; os.WriteFile(filepath.Join(c.DataDir("acceptor1"), fmt.Sprint("other", n)), nil, 0o600) == nil; n++ {
+	}
+	c.within(10*time.Second, "acceptor1 names the cause", func() bool {
+		c.call(http.MethodPut, "client1", "/kv/a", strings.Repeat("v", 200_000))
+		var h client.Health
+		return c.get("acceptor1", "/health", &h) && h.Disk != nil && strings.Contains(h.Disk.Why, "no inodes left")
+	})
+	c.alive()
+}
