@@ -73,6 +73,9 @@ func (l *lookout) look(ctx context.Context) error {
 			if ctx.Err() != nil {
 				return ctx.Err()
 			}
+			if errors.Is(err, client.ErrDenied) {
+				return err // only root may read the log
+			}
 			n.silent, _ = explain(err)
 			continue
 		}

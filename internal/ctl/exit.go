@@ -153,7 +153,8 @@ func explain(err error) (sentence, hint string) {
 
 // verbs are the commands for what hints tell the users of REST.
 var verbs = strings.NewReplacer(
-	"?timeout=", "--timeout", "?consistency=stale", "--consistency stale", "?prefix", "--prefix", "?end=…", "--end",
+	"?timeout=", "--timeout", "?consistency=stale", "--consistency stale", "?prefix", "--prefix",
+	"?force", "--force", "?end=…", "--end",
 	"see /gossip/nodes for who is there", "paxosctl members shows who is there",
 	"ask /gossip/nodes where that node is", "paxosctl members shows where that node is",
 	"use https:// and the cluster's authority", "--tls-ca FILE says by which authority it is to be known",

@@ -16,7 +16,7 @@ type formation struct {
 }
 
 // form finds that out, and marks lost disks. That a cluster is not initialised is
-// said only where every configured acceptor says that it is blank and no node
+// said only where every configured acceptor says that it is blank, every learner answers, and no node
 // knows a cluster: who is told to initialise what was one gives up what it had.
 func (e *explanation) form() {
 	var blank, forming, silent []paxos.NodeID
@@ -35,6 +35,7 @@ func (e *explanation) form() {
 		}
 	}
 	who, known := e.known()
+	silent = append(silent, e.silentLearners()...)
 	doubt := fmt.Sprintf("whether the cluster is initialised is not known: %s %s blank, and ",
 		joined(blank), one(len(blank), "is", "are"))
 	switch {
@@ -57,13 +58,28 @@ func (e *explanation) form() {
 	}
 }
 
+// silentLearners returns the learners that are known or listed, and do not answer.
+func (e *explanation) silentLearners() (ids []paxos.NodeID) {
+	for _, x := range e.Learners {
+		ids = append(ids, x.ID)
+	}
+	for _, x := range e.Acceptors {
+		if x.Health != nil {
+			ids = paxos.Union(ids, x.Health.Learners)
+		}
+	}
+	return slices.DeleteFunc(ids, func(id paxos.NodeID) bool {
+		return slices.ContainsFunc(e.Learners, func(x explained) bool { return x.ID == id && x.Health != nil })
+	})
+}
+
 // known is a cluster that a node knows which is no acceptor. Such a node has
 // heard of it from a quorum of members, so that there was one.
 func (e *explanation) known() (paxos.NodeID, paxos.ClusterID) {
 	for _, list := range [][]explained{e.Learners, e.Proposers, e.Clients} {
 		for _, x := range list {
-			if x.Health != nil && !x.Health.Cluster.IsZero() {
-				return x.ID, x.Health.Cluster
+			if x.Health != nil && !x.belongsTo().IsZero() {
+				return x.ID, x.belongsTo()
 			}
 		}
 	}

@@ -12,7 +12,8 @@ import (
 // matter.
 func (e *explanation) findConfiguration() bool {
 	for _, x := range slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients) {
-		if x.Health != nil && x.Health.Configuration != nil && x.Health.Configuration.At > 0 {
+		// A mute acceptor may know the configuration of another cluster.
+		if h := x.Health; h != nil && h.Status != "mute" && h.Configuration != nil && h.Configuration.At > 0 {
 			e.Configuration = newer(e.Configuration, x.Health.Configuration)
 		}
 	}

@@ -160,12 +160,19 @@ func (a *app) restore(p *place, e *explanation) {
 		e.add("paxosctl init", "initialises the cluster, once and for ever")
 	}
 	a.mendLists(p, e)
-	for _, list := range [][]explained{e.Acceptors, e.Proposers, e.Learners, e.Clients} {
+	lists := [][]explained{e.Acceptors, e.Proposers, e.Learners, e.Clients}
+	if e.formed.sentence != "" { // learners may have all that is left of the cluster
+		lists = [][]explained{e.Learners, e.Acceptors, e.Proposers, e.Clients}
+	}
+	for _, list := range lists {
 		a.restart(p, e, silent(list))
 	}
 	switch {
 	case e.formed.init && len(silent(e.Acceptors)) > 0:
 		e.add("paxosctl init", "then: it initialises the cluster, for which all acceptors must answer")
+	case e.formed.sentence != "" && !e.formed.init && len(e.silentLearners()) > 0:
+		e.add("", fmt.Sprintf("start %s before all else, and ask again: a learner may have the only copy of the "+
+			"cluster's state, of which paxosctl recover makes a new cluster", joined(e.silentLearners())))
 	case e.formed.sentence != "" && !e.formed.init && !e.formed.lost:
 		e.add("", "then ask again: whether the cluster is initialised shows when a proposer and all acceptors answer")
 	}
@@ -286,7 +293,8 @@ func (a *app) startLocal(state string, ids []paxos.NodeID) string {
 // way back for it: who refuses it cannot know what it has forgotten.
 func (e *explanation) aboutClone(x explained) string {
 	return fmt.Sprintf("%s's disk was rolled back or copied: %s. It may have forgotten what it promised or accepted, so its votes are refused. "+
-		"Start it with an empty directory, and let neither that disk nor a copy of it come back%s",
+		"Start it with a new data directory. Keep the present one until the others have taken the new one in, and "+
+		"never start an acceptor on it again%s",
 		x.ID, x.Cloned, e.withoutIt())
 }
 

@@ -28,8 +28,9 @@ func (a *app) get() *cobra.Command {
 	g := &getting{app: a}
 	cmd := &cobra.Command{
 		Use: "get KEY", SuggestFor: []string{"ls", "list", "range"}, Short: "Reads a key, or many.", Args: exactly("KEY"),
-		Long: "Prints the value of a key, exactly (on a terminal, with a line's end), or with --prefix or --end a table of\n" +
-			"all keys there, as of one revision. A key that is not there is exit code 3.\n\n" + aboutConsistency,
+		Long: "Prints the value of a key, exactly (on a terminal, with a line's end and with control characters\n" +
+			"escaped), or with --prefix or --end a table of all keys there,\n" +
+			"as of one revision. A key that is not there is exit code 3.\n\n" + aboutConsistency,
 		Example: "  paxosctl get config/color\n  paxosctl get --prefix config/\n  paxosctl get --prefix '' --keys-only -o value\n" +
 			"  paxosctl get config/color -o json --consistency bounded --max-age 500ms\n  paxosctl get --prefix config/ --revision 12 -o ndjson",
 		ValidArgsFunction: a.completeKeys(1),
@@ -113,7 +114,7 @@ func (g *getting) printValue(text string) error {
 	if isTerminal(g.Out) && !strings.HasSuffix(text, "\n") {
 		text += "\n"
 	}
-	_, err := fmt.Fprint(g.Out, text)
+	_, err := fmt.Fprint(g.Out, g.shown(text))
 	return err
 }
 
@@ -197,7 +198,7 @@ func (g *getting) printLines(keys []client.KV) error {
 		case g.output == "value" && g.keysOnly:
 			_, err = fmt.Fprintln(g.Out, k.Key)
 		case g.output == "value":
-			_, err = fmt.Fprintln(g.Out, k.Text())
+			_, err = fmt.Fprintln(g.Out, g.shown(k.Text()))
 		}
 		if err != nil {
 			return err

@@ -15,16 +15,21 @@ import (
 )
 
 func (a *app) initialise() *cobra.Command {
+	var force bool
 	cmd := &cobra.Command{
 		Use: "init", Short: "Initialises the cluster, once and for ever.", Args: exactly(),
-		Long: "Initialises the cluster, once and for ever: all configured acceptors must answer, and their disks be empty.\n" +
-			"On a cluster that is initialised it changes nothing and says which one it is. A local cluster needs it\n" +
-			"only when \"local up\" was stopped before it was done.",
+		Long: `Initialises the cluster, once and for ever: all configured acceptors and learners must answer, and
+their disks be empty. A learner that does not answer may have the only copy of an earlier cluster's
+state (exit code 5); paxosctl recover makes a cluster of such a state.
+
+On a cluster that is initialised it changes nothing and says which one it is. A local cluster needs
+it only when "local up" was stopped before it was done.`,
 		Example: "  paxosctl init\n  paxosctl init --acceptors 10.0.0.11:4001,10.0.0.12:4001 --timeout 1m",
 	}
 	a.acceptorsFlag(cmd)
 	a.remoteFlags(cmd)
 	cmd.Flags().Lookup("timeout").Usage = "how long to wait (default: 30s)"
+	cmd.Flags().BoolVar(&force, "force", false, "initialise although learners do not answer, because they never ran")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		p, err := a.find(cmd.Context())
 		if err != nil {
@@ -40,7 +45,11 @@ func (a *app) initialise() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		made, err := a.form(ctx, list, "it goes on by itself as acceptors answer; paxosctl init tells", p.Initialise)
+		ask := p.Initialise
+		if force {
+			ask = p.ForceInitialise
+		}
+		made, err := a.form(ctx, list, "it goes on by itself as acceptors answer; paxosctl init tells", ask)
 		if err != nil {
 			return err
 		}
@@ -72,8 +81,12 @@ func (a *app) awaitVersion(ctx context.Context, p *place) {
 	}
 }
 
-// formPatience is how long the acceptors may take to form a cluster.
-const formPatience = 30 * time.Second
+const (
+	// formPatience is how long the acceptors may take to form a cluster.
+	formPatience = 30 * time.Second
+	// learnerPatience is how long they may take to find learners that have just started.
+	learnerPatience = 10 * time.Second
+)
 
 // form asks the acceptors in turn until the cluster is made; later says what to do when
 // that takes longer.
@@ -84,15 +97,22 @@ func (a *app) form(ctx context.Context, acceptors []string, later string,
 	}
 	ticker := time.NewTicker(200 * time.Millisecond)
 	defer ticker.Stop()
-	last, heard := "", false
+	last, heard, begun := "", false, time.Now()
+	var noLearner error // the last refusal for a learner that does not answer
 	for turn := 0; ; turn++ {
 		pending := "the acceptors to form the cluster"
 		one, cancel := context.WithTimeout(ctx, 2*time.Second)
 		made, err := ask(one, acceptors[turn%len(acceptors)])
 		cancel()
+		if p, ok := errors.AsType[*client.Problem](err); ok && p.Kind() == "no-learner" {
+			sentence, hint := explain(err)
+			if noLearner = failed(ExitUnavailable, hint, "%s", sentence); time.Since(begun) > learnerPatience {
+				return made, noLearner
+			}
+		}
 		switch {
 		case errors.Is(err, client.ErrConflict), errors.Is(err, client.ErrBadRequest), errors.Is(err, client.ErrNotFound):
-			return made, err
+			return made, withRecoverHint(err)
 		case err != nil:
 			sentence, _ := explain(err)
 			pending += " (" + sentence + ")"
@@ -110,6 +130,9 @@ func (a *app) form(ctx context.Context, acceptors []string, later string,
 		}
 		select {
 		case <-ctx.Done():
+			if !heard && noLearner != nil {
+				return made, noLearner
+			}
 			if !heard {
 				return made, failed(ExitUnavailable, "are the acceptors there? See --acceptors, and paxosctl members", "no acceptor took it: waiting for %s", pending)
 			}
@@ -117,6 +140,15 @@ func (a *app) form(ctx context.Context, acceptors []string, later string,
 		case <-ticker.C:
 		}
 	}
+}
+
+// withRecoverHint adds the way out to the refusal of a blank acceptor that has heard of a cluster.
+func withRecoverHint(err error) error {
+	if sentence, hint := explain(err); hint == "" && strings.Contains(sentence, "and there is a cluster") {
+		return (&failure{code: ExitConflict, err: errors.New(sentence), hint: "nothing was changed; if a quorum of " +
+			"that cluster's disks is lost, paxosctl recover makes a new one of what its learners have"}).because(err)
+	}
+	return err
 }
 
 func joined(ids []paxos.NodeID) string {

@@ -188,7 +188,11 @@ func (a *app) printLease(answer any, l client.Lease) error {
 	}
 	return a.print(answer, func(row func(...any)) {
 		row("LEASE", "TTL", "REMAINING", "KEYS")
-		row(l.ID, milliseconds(l.TTL), milliseconds(l.Remaining), dash(len(l.Keys)))
+		keys := dash(len(l.Keys))
+		if l.KeysHidden {
+			keys = "hidden: you may not read all of them"
+		}
+		row(l.ID, milliseconds(l.TTL), milliseconds(l.Remaining), keys)
 		for _, k := range l.Keys {
 			row("", "", "", cell(k))
 		}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"syscall"
@@ -188,6 +187,9 @@ func (u *up) rise(ctx context.Context) error {
 		return failed(ExitConflict, "choose an empty directory with --data; "+u.localHint("start", nil)+
 			" starts these nodes as they are", "%s has data of a cluster", u.cluster.Dir())
 	}
+	if err := u.checkCertificates(); err != nil {
+		return err
+	}
 	if err := u.start(); err != nil {
 		return err
 	}
@@ -206,6 +208,8 @@ func (u *up) rise(ctx context.Context) error {
 			return err
 		}
 		u.note("%5.1fs  initialised cluster %s", time.Since(u.begun).Seconds(), made)
+	} else if err := u.checkDisks(ctx); err != nil {
+		return err
 	}
 	u.warn(ctx)
 	leader, err := u.cluster.WaitReady(ctx, tell)
@@ -244,28 +248,6 @@ func (u *up) start() error {
 		return failed(ExitError, "the nodes speak IPv4 with each other: give the loopback interface its address, ip addr add 127.0.0.1/8 dev lo, and see that it is up", "%w", err)
 	}
 	return failed(ExitError, "choose other ports with --port-offset", "%w", err)
-}
-
-// explained adds what to do where it is known.
-func (u *up) explained(err error) error {
-	var ended *local.EndedError
-	switch {
-	case errors.As(err, &ended) && (strings.Contains(ended.Hint, "tmpfs") || strings.Contains(ended.Hint, "overlayfs")):
-		return failed(ExitError, "choose a directory on a disk with --data, or say --allow-unsafe-filesystem", "%w", err)
-	case errors.Is(err, context.DeadlineExceeded):
-		return failed(ExitUnavailable, "the nodes' logs are in "+filepath.Join(u.cluster.Dir(), "log"), "%w", err)
-	}
-	return err
-}
-
-// warn tells of acceptors that may not vote: without them there may never be a
-// leader.
-func (u *up) warn(ctx context.Context) {
-	for _, n := range u.cluster.Of(paxos.AcceptorRole) {
-		if h, err := u.cluster.Health(ctx, n.ID); err == nil && h.Status == "mute" {
-			u.note("        %s does not vote: %s", n.ID, h.Why)
-		}
-	}
 }
 
 // fall stops what this run started, when it did not come up.

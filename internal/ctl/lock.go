@@ -201,7 +201,7 @@ func (a *app) printLeader(p client.Place, err error) error {
 	case err != nil:
 		return err
 	case a.output == "value":
-		_, err := fmt.Fprintln(a.Out, p.Value)
+		_, err := fmt.Fprintln(a.Out, a.shown(p.Value))
 		return err
 	}
 	return a.printPlace(p)
@@ -218,7 +218,7 @@ func (a *app) observe(ctx context.Context, e client.Election) error {
 		case a.output == "json":
 			err = a.printJSON(p, "")
 		case a.output == "value":
-			_, err = fmt.Fprintln(a.Out, p.Value)
+			_, err = fmt.Fprintln(a.Out, a.shown(p.Value))
 		case !p.Held:
 			_, err = fmt.Fprintln(a.Out, "-         nobody leads")
 		default:

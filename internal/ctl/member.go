@@ -112,7 +112,7 @@ func (c *memberChange) unknown(id paxos.NodeID) error {
 	if err := paxos.CheckNodeID(id); err != nil {
 		return usage("%w", err)
 	}
-	hint := "start it with an empty directory; paxosctl member list shows who is there"
+	hint := "start it with a new data directory; paxosctl member list shows who is there"
 	if c.place.local != nil {
 		hint = c.localHint("add", []paxos.NodeID{id}) + " starts it; paxosctl member list shows who is there"
 	}

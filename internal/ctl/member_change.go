@@ -167,7 +167,7 @@ func (c *memberChange) run(ctx context.Context, want client.MemberChange) error 
 		}
 	}
 	if len(c.steps)+len(c.retire) == 0 {
-		c.say("nothing to do: configuration %d is complete, and has %s; who is not in it may be deleted",
+		c.say("nothing to do: configuration %d is complete, and has %s; member list says who is not needed",
 			first.Number, aboutSet(&first.Set))
 	}
 	if c.output == "json" {

@@ -101,8 +101,10 @@ func diskRows(m *client.Membership) (rows []memberRow) {
 			r.Is, r.Why = "leaves", "it is needed until the change is complete"
 		case d.Standing == paxos.Waiting:
 			r.Is = "waits"
-		default:
+		case d.Standing == paxos.Left && c.Complete():
 			r.Is, r.Why = "left", "it may be stopped, and this disk deleted"
+		default:
+			r.Is, r.Why = "left", "it is not listed; keep its disk, which may be another cluster's or still be needed"
 		}
 		rows = append(rows, r)
 	}
@@ -122,6 +124,8 @@ func learnerRows(m *client.Membership, nodes []nodeStatus) (rows []memberRow) {
 		switch n, answers := states[id]; {
 		case !answers:
 			r.Is, r.Why = "silent", "it is listed, and does not answer"
+		case !c.ListsLearner(id) && n.watermark() != "1" && n.belongsTo() != m.Cluster:
+			r.Is, r.Why = "left", "its disk belongs to another cluster: keep it"
 		case !c.ListsLearner(id) && n.watermark() != "1":
 			r.Is, r.Why = "left", "it may be stopped, and its disk deleted"
 		case !c.ListsLearner(id):

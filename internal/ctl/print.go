@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"paxos/client"
+	"paxos/internal/plaintext"
 )
 
 // print writes a result to stdout: as JSON, or as the rows that table gives.
@@ -68,6 +69,15 @@ func cell(text string) string {
 	return text
 }
 
+// shown returns a user's value for standard output: as it is for a pipe or a file, and without escape codes for a
+// terminal.
+func (a *app) shown(value string) string {
+	if isTerminal(a.Out) {
+		return plaintext.Terminal(value)
+	}
+	return value
+}
+
 // dash stands for an empty cell.
 func dash[T comparable](v T) string {
 	var zero T
@@ -85,7 +95,7 @@ func quoted(text string) string {
 	if plain {
 		return text
 	}
-	if !utf8.ValidString(text) {
+	if !utf8.ValidString(text) || strings.ContainsFunc(text, plaintext.IsControl) {
 		return escapedWord(text)
 	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"

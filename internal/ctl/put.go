@@ -288,7 +288,7 @@ func (a *app) changed(cmd *cobra.Command, d dependence, do func(*place, []client
 		_, err = fmt.Fprintln(a.Out, w.Count)
 		return err
 	case a.output == "value" && w.Key != nil:
-		_, err = fmt.Fprintln(a.Out, w.Key.Text())
+		_, err = fmt.Fprintln(a.Out, a.shown(w.Key.Text()))
 		return err
 	}
 	return a.printWritten(w)

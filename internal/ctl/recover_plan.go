@@ -154,7 +154,7 @@ func (p *recoveryPlan) refuseWorking(heard []client.SeenDisk) error {
 		hint := "lost disks are replaced by themselves; paxosctl explain says what is missing"
 		for _, id := range c.Acceptors() {
 			if s := p.nodes[id]; s != nil && c.Replaces(s.belongsTo()) { // a recovery ended before its last step
-				hint = fmt.Sprintf("%s still has a disk of the lost cluster: start it with an empty directory", id)
+				hint = fmt.Sprintf("%s still has a disk of the lost cluster: start it with a new data directory", id)
 			}
 		}
 		return failed(ExitConflict, notRecovered+hint,
@@ -210,12 +210,12 @@ func (p *recoveryPlan) chooseAcceptors(nodes []nodeStatus, named []paxos.NodeID)
 	for _, id := range p.Acceptors {
 		switch s := p.nodes[id]; {
 		case s == nil:
-			return failed(ExitUnavailable, notRecovered+"start it, with an empty directory if need be"+others,
+			return failed(ExitUnavailable, notRecovered+"start it, with a new data directory if its own is lost"+others,
 				"%s does not answer", id)
 		case s.Role != paxos.AcceptorRole:
 			return usage("--onto: %s is a %s", id, s.Role)
 		case s.state.Standing == paxos.Mute && s.field("damaged") == "":
-			return failed(ExitConflict, notRecovered+"give it an empty directory"+others,
+			return failed(ExitConflict, notRecovered+"start it with a new data directory, and keep this one"+others,
 				"the disk of %s is whole and not its own, so it is not put aside: %s", id, s.Health.Why)
 		}
 	}

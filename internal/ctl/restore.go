@@ -27,7 +27,7 @@ func (a *app) restoreBackup() *cobra.Command {
 		Use: "restore FILE|-", Short: "Makes a new cluster of a backup, or writes some of its keys.",
 		Args: exactly("FILE|-"),
 		Long: `Makes a new cluster of a backup, or of standard input with -. All nodes must run and be blank:
-started with empty directories, and not initialised (paxosctl local up --blank does so here). The
+started with new directories, and not initialised (paxosctl local up --blank does so here). The
 new cluster has everything that is in the backup: keys with their revisions, leases, locks, the
 values of send, and what is remembered of commands. Its own revisions begin far above those in the
 backup, and the older history is compacted, so that watchers of the lost cluster notice.

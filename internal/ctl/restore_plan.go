@@ -24,8 +24,10 @@ type restorePlan struct {
 // acceptor's log, and one disk may be lost.
 const heldBy = 2
 
-const wayOut = "nothing was changed; for a new cluster empty the directories of all acceptors and learners, and " +
-	"start all nodes again; restore --prefix writes keys into the one that is there"
+// wayOut never advises to empty a directory: nothing here has shown that the backup is as new.
+const wayOut = "nothing was changed; their data may be newer than the backup. If acceptors' disks are lost, " +
+	"paxosctl recover makes a cluster of what the learners have. For a cluster of the backup, start all nodes with " +
+	"new data directories, and keep the present ones; restore --prefix writes keys into the cluster that is there"
 
 // clusterMadeOf gives the id of a cluster that is made of a backup at a Unix time in microseconds. Its first half is
 // that time, and the other half says of which backup. So a restore that is repeated is known again, and gives the
@@ -81,13 +83,13 @@ func planRestore(nodes []nodeStatus, backup paxos.Digest) (plan restorePlan, err
 	}
 	plan.needed = min(heldBy, known)
 	if len(plan.config.Acceptors) == 0 {
-		return plan, failed(ExitUnavailable, "nothing was changed; start all nodes, with empty directories",
+		return plan, failed(ExitUnavailable, "nothing was changed; start all nodes as they are",
 			"no acceptor answers")
 	}
 	for _, id := range plan.config.Acceptors {
 		i := slices.IndexFunc(nodes, func(n nodeStatus) bool { return n.ID == id && n.Health != nil })
 		if i < 0 {
-			return plan, failed(ExitUnavailable, "nothing was changed; start it, with an empty directory",
+			return plan, failed(ExitUnavailable, "nothing was changed; start it as it is",
 				"%s does not answer, and no cluster is made without it", id)
 		}
 		if h := nodes[i].Health; h.Status == "mute" {
@@ -103,7 +105,7 @@ func planRestore(nodes []nodeStatus, backup paxos.Digest) (plan restorePlan, err
 	}
 	if answer := len(plan.learners) + plan.held; answer < max(1, plan.needed) &&
 		(!plan.begun || len(plan.learners) > 0) {
-		hint := "nothing was changed; start all nodes, with empty directories"
+		hint := "nothing was changed; start all nodes as they are"
 		if plan.begun {
 			hint = "nothing was changed; start the silent nodes, as they are"
 		}

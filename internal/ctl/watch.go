@@ -261,7 +261,7 @@ func (w *watcher) change(ctx context.Context, all client.Changes, e client.KeyEv
 		return w.runProgram(ctx, program, strings.NewReader(e.Text()), environment...)
 	case w.output == "json":
 	case w.output == "value":
-		_, err = fmt.Fprintln(w.Out, e.Text())
+		_, err = fmt.Fprintln(w.Out, w.shown(e.Text()))
 	case e.Type == "put":
 		_, err = fmt.Fprintf(w.Out, "%-8d  %-*s  %s  %s\n", revision, width, kind, cell(e.Key), short(e.KV))
 	default:

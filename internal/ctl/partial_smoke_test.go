@@ -1,0 +1,158 @@
+//go:build full
+
+package ctl
+
+import (
+	"bytes"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"paxos/paxos"
+	"paxos/test/testutil"
+)
+
+// gate stands between paxosctl and all nodes of a machine, and lets one node refuse one step of a command.
+type gate struct {
+	*machine
+	endpoint string
+	step     atomic.Pointer[string] // "NODE METHOD PATH", and perhaps a word of the body
+	refused  atomic.Bool
+}
+
+func newGate(m *machine) *gate {
+	c, err := m.cluster()
+	testutil.Must(m.t, err)
+	g := &gate{machine: m}
+	g.step.Store(new(""))
+	var addresses []string // each node's, and its proxy's
+	servers := map[paxos.NodeID]*httptest.Server{}
+	for _, n := range c.Nodes() {
+		servers[n.ID] = httptest.NewUnstartedServer(nil)
+		addresses = append(addresses, `"`+n.Address+`"`, `"`+servers[n.ID].Listener.Addr().String()+`"`)
+	}
+	for _, n := range c.Nodes() {
+		servers[n.ID].Config.Handler = g.proxy(n.ID, n.Address, strings.NewReplacer(addresses...))
+		servers[n.ID].Start()
+		m.t.Cleanup(servers[n.ID].Close)
+	}
+	g.endpoint = servers["client1"].Listener.Addr().String()
+	return g
+}
+
+func (g *gate) proxy(id paxos.NodeID, address string, toProxies *strings.Replacer) http.HandlerFunc {
+	node := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
+	node.ErrorHandler = func(http.ResponseWriter, *http.Request, error) { panic(http.ErrAbortHandler) }
+	node.ModifyResponse = func(r *http.Response) error {
+		if r.Request.URL.Path != "/gossip/nodes" {
+			return nil
+		}
+		text, err := io.ReadAll(r.Body)
+		r.Body = io.NopCloser(strings.NewReader(toProxies.Replace(string(text))))
+		r.Header.Del("Content-Length")
+		return err
+	}
+	return func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		r.Body = io.NopCloser(bytes.NewReader(body))
+		word, matches := strings.CutPrefix(*g.step.Load(), string(id)+" "+r.Method+" "+r.URL.Path)
+		if !matches || !bytes.Contains(body, []byte(strings.TrimSpace(word))) {
+			node.ServeHTTP(w, r)
+			return
+		}
+		g.refused.Store(true)
+		w.Header().Set("Content-Type", "application/problem+json")
+		w.WriteHeader(http.StatusBadRequest)
+		_, _ = io.WriteString(w, `{"type":"urn:paxos:bad-request","status":400,"detail":"the test refuses"}`)
+	}
+}
+
+// run runs a command while a step is refused; "" refuses none.
+func (g *gate) run(step string, args ...string) result {
+	g.step.Store(&step)
+	g.refused.Store(false)
+	return run(g.t.Context(), nil, append(args, "--endpoints", g.endpoint)...)
+}
+
+// wantFailure demands that a command comes to a step, and then fails with its reason and without a result.
+func (g *gate) wantFailure(step string, args ...string) {
+	g.t.Helper()
+	var got result
+	testutil.Until(g.t, args[0]+" comes to "+step, func() bool { // nodes may be starting anew after the run before
+		got = g.run(step, args...)
+		return g.refused.Load() || got.code == ExitOK
+	})
+	if got.code == ExitOK || got.out != "" || !strings.Contains(got.err, "the test refuses") {
+		g.t.Fatalf("%s while %s is refused: %v", args[0], step, got)
+	}
+}
+
+func (g *gate) wantBlank() {
+	g.t.Helper()
+	c, err := g.cluster()
+	testutil.Must(g.t, err)
+	for _, n := range c.Of(paxos.AcceptorRole) {
+		if h, err := c.Health(g.t.Context(), n.ID); err != nil || !h.Cluster.IsZero() {
+			g.t.Fatalf("%s is not blank: %v, %v", n.ID, h.Cluster, err)
+		}
+	}
+}
+
+func (m *machine) upBlank() *gate {
+	m.must(ExitOK, "local", "up", "--detach", "--blank", "--port-offset", m.offset, "--allow-unsafe-filesystem")
+	g := newGate(m)
+	testutil.Until(m.t, "gossip knows all nodes", func() bool {
+		return strings.Count(g.run("", "members").out, "alive") == 10
+	})
+	return g
+}
+
+func TestCommandsFailWhenOneNodeRefusesAStep(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	g, backup := m.upBlank(), filepath.Join(m.dir, "a.backup")
+	g.wantFailure("acceptor1 POST /init", "init")
+	g.wantBlank()
+	m.must(ExitOK, "init")
+	m.until(ExitOK, "put", "kept", "value")
+	m.must(ExitOK, "backup", backup)
+
+	// Either learner can take a change of members. What the command says must be so.
+	for i, learner := range []string{"learner1", "learner2"} {
+		got := g.run(learner+" POST /members", "member", []string{"remove", "add"}[i], "acceptor3", "--timeout", "5s")
+		votes := strings.Count(m.must(ExitOK, "member", "list").out, "votes  ")
+		if got.code == ExitOK && votes != 2+i || got.code != ExitOK && i == 0 && votes != 3 {
+			t.Fatalf("%d acceptors vote after %v", votes, got)
+		}
+	}
+
+	m.must(ExitOK, "local", "down")
+	testutil.Must(t, os.RemoveAll(filepath.Join(m.dir, "data")))
+	g = m.upBlank()
+	for _, step := range []string{"acceptor2 POST /begin", "learner1 PUT /snapshot"} {
+		g.wantFailure(step, "restore", backup)
+		g.wantBlank()
+	}
+	g.wantFailure("learner2 PUT /snapshot", "restore", backup)
+	g.wantBlank()
+	m.must(ExitOK, "restore", backup)
+	m.until(ExitOK, "put", "later", "value")
+
+	m.must(ExitOK, "local", "stop", "acceptor1", "acceptor2")
+	testutil.Must(t, os.RemoveAll(m.nodeDirectory("acceptor1")), os.RemoveAll(m.nodeDirectory("acceptor2")))
+	m.run("local", "start")
+	for _, step := range []string{"acceptor3 POST /recover leave", "learner2 POST /recover leave",
+		"acceptor3 POST /catch-up", "learner1 POST /recover join", "learner2 PUT /snapshot",
+		"acceptor2 POST /recover join"} {
+		g.wantFailure(step, "recover", "--accept-loss")
+	}
+	m.until(ExitOK, "recover", "--accept-loss")
+	m.wantWords(m.must(ExitOK, "get", "--prefix", ""), "kept", "later")
+}
