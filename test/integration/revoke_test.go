@@ -65,8 +65,9 @@ func (c *cluster) watchUntilEnd(id paxos.NodeID, prefix string) <-chan watchEnd 
 	return end
 }
 
+// TestARightIsTakenFromAThousandWriters does not run in parallel: its TLS handshakes take all processors, and the
+// clients of other tests in this process would time out.
 func TestARightIsTakenFromAThousandWriters(t *testing.T) {
-	t.Parallel()
 	c := startSecure(t, "taken/", "kept/")
 	var ways []*client.Client // a stream and requests, at each client service
 	for _, id := range c.ids(paxos.ClientRole) {

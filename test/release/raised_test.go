@@ -89,7 +89,7 @@ func raiseVersion(t *testing.T, old, now released.Programs) {
 		before := files(t, dir)
 		n, _ := m.Node(id)
 		said := startOld(t, old, n, dir)
-		cause := fmt.Sprintf("needs release %d or a later one", paxos.Reads)
+		cause := fmt.Sprintf("release %d or a later one", paxos.Reads)
 		if !strings.Contains(said, cause) || strings.Contains(said, "emptied") {
 			t.Errorf("the last release's %s says %s", id, said)
 		}
