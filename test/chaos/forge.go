@@ -99,13 +99,18 @@ var tooMany = forgery{"a doubled increment", "read", func(part []porcupine.Opera
 	return out, true
 }}
 
-// letIn: a write under the token of an earlier holder is taken.
+// letIn: a write under the token of an earlier holder is taken. It lowers the token of a write in part, because a
+// short history may have no write that was declined for its token.
 var letIn = forgery{"a write of an earlier holder", "write",
 	func(part []porcupine.Operation, i int, out told) (told, bool) {
 		holder, found := before(part, part[i].Call, "acquire")
-		forged := out.fate == declined && found && holder.Output.(told).token > part[i].Input.(asked).token
-		out.fate = acknowledged
-		return out, forged
+		found = found && out.fate == acknowledged
+		if found {
+			in := part[i].Input.(asked)
+			in.token = holder.Output.(told).token - 1
+			part[i].Input = in
+		}
+		return out, found
 	}}
 
 // twice: two hold a lock under the same token.
@@ -140,16 +145,15 @@ func (r *recorder) forge(model porcupine.Model, history []porcupine.Operation, w
 // lie forges an answer of the second half of a key's history, if there is one
 // that can be forged in this way.
 func (r *recorder) lie(model porcupine.Model, part []porcupine.Operation, way forgery) bool {
-	half := middle(part)
+	half, lie := middle(part), slices.Clone(part)
 	for i := range part {
 		if part[i].Call < half || part[i].Input.(asked).kind != way.kind {
 			continue
 		}
-		out, ok := way.forge(part, i, part[i].Output.(told))
+		out, ok := way.forge(lie, i, part[i].Output.(told))
 		if !ok {
 			continue
 		}
-		lie := slices.Clone(part)
 		lie[i].Output = out
 		if result := porcupine.CheckOperationsTimeout(model, lie, checkLimit); result != porcupine.Illegal {
 			r.report.Errorf("%s goes unnoticed: %s: %+v -> %+v", way.name, result, lie[i].Input, out)
