@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"paxos/internal/raced"
 )
 
 // Allocated returns how many bytes the whole process allocates while f runs. No other test may run meanwhile.
@@ -19,7 +21,10 @@ func Allocated(f func()) int {
 // WantLittleMemory fails if decode allocates more than a small multiple of its input, garbage included.
 func WantLittleMemory(t testing.TB, what string, inputBytes int, decode func()) {
 	t.Helper()
-	const multiple, fixed = 16, 4 << 20
+	multiple, fixed := 16, 4<<20
+	if raced.On {
+		multiple *= 2 // with the detector, a buffer that grows is allocated twice
+	}
 	if got := Allocated(decode); got > multiple*inputBytes+fixed {
 		t.Errorf("%s: %d bytes took %d, %d times as many", what, inputBytes, got, got/inputBytes)
 	}
