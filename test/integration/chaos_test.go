@@ -32,13 +32,16 @@ func TestRandomKillsAndRestarts(t *testing.T) {
 	}
 	stop := make(chan struct{})
 	wg := c.senders(h, 8, stop)
-	faults := c.breakThings(rand.New(rand.NewPCG(testutil.Seed(t), 1)), length)
+	began, enough := time.Now(), func() bool { return h.Count(acknowledged) >= 200 }
+	faults := c.breakThings(rand.New(rand.NewPCG(testutil.Seed(t), 1)), func() bool {
+		return time.Since(began) > length && (enough() || time.Since(began) > 5*length) // a slow machine needs longer
+	})
 	close(stop)
 	wg.Wait()
 	c.must(c.Start(c.ids("")...))
 	c.leader()
 	t.Logf("%d faults", faults)
-	if faults < int(length/time.Second) || h.Count(acknowledged) < 200 {
+	if faults < int(length/time.Second) || !enough() {
 		t.Errorf("too little happened: %d faults, %d acknowledged", faults, h.Count(acknowledged))
 	}
 	c.settleAndJudge(h)
@@ -48,13 +51,13 @@ func TestRandomKillsAndRestarts(t *testing.T) {
 // breakThings kills a random node, lets it lie for a while, and starts it
 // again; at any time at most a minority of each role is down (for a role of
 // two that is one node, since one is enough to go on).
-func (c *cluster) breakThings(dice *rand.Rand, length time.Duration) (faults int) {
+func (c *cluster) breakThings(dice *rand.Rand, done func() bool) (faults int) {
 	c.t.Helper()
 	down := map[paxos.RoleName]paxos.NodeID{}
 	roles := []paxos.RoleName{paxos.AcceptorRole, paxos.ProposerRole, paxos.LearnerRole, paxos.ClientRole}
 	ticker := time.NewTicker(250 * time.Millisecond)
 	defer ticker.Stop()
-	for end := time.Now().Add(length); time.Now().Before(end); <-ticker.C {
+	for ; !done(); <-ticker.C {
 		role := roles[dice.IntN(len(roles))]
 		if id, ok := down[role]; ok {
 			c.must(c.Start(id))
