@@ -181,6 +181,7 @@ var faults = []struct {
 		"line 2: malformed JSON"},
 	{"a number", "", `{"key":"a","value":1}`, `line 1: field "value" is a JSON number; a string is needed`},
 	{"no value", "", `{"key":"a"}`, "line 1: there is no value"},
+	{"Consul's HTTP API", "", `[{"LockIndex":0,"Key":"a","Value":"eA=="}]`, "an answer of Consul's HTTP API"},
 	{"no key in JSON", "", `{"value":"a"}`, `line 1: there is no field "key"`},
 	{"half a line of JSON", "", "{\"key\":\"a\",\"value\":\"1\"}\n{\"key\":\"b\",\"va",
 		"line 2: the JSON ends too early"},
