@@ -89,8 +89,8 @@ func (c *certifying) explained(err error) error {
 	case errors.Is(err, fs.ErrNotExist) && errors.As(err, &missing):
 		switch missing.Path {
 		case c.in().AuthorityFile():
-			return failed(ExitNotFound, c.line("init")+" makes one; --dir says where", "there is no authority in %s",
-				cell(c.dir))
+			return failed(ExitNotFound, c.line("init")+" makes one; --dir names an existing one, such as a local "+
+				"cluster's in "+defaultData+"/certs", "there is no authority in %s", cell(c.dir))
 		case c.in().Key("ca"):
 			return failed(ExitNotFound, "do this where the key is kept",
 				"%s is not here, without which nothing can be signed", cell(missing.Path))

@@ -141,6 +141,9 @@ func (r *recovering) planRows(row func(...any)) {
 	row("acceptors:", fmt.Sprintf("%s; %d may fail", joined(p.Acceptors), (len(p.Acceptors)-1)/2))
 	row("learners:", joined(p.Learners))
 	row("may be missing:", p.missing(fmt.Sprintf("SLOT %d", p.Applied-1)))
+	if p.Applied <= 1 && len(p.Remaining) == 0 {
+		row("result:", "AN EMPTY STORE: no learner has a state. If you have a backup, restore it instead")
+	}
 	row()
 	row("Nothing was changed. With --accept-loss it is done, and there is no way back.")
 }

@@ -153,7 +153,7 @@ func (a *app) userPassword() *cobra.Command {
 			"It needs the role root, also for your own password.",
 		Example: "  paxosctl user passwd alice"}
 	password := a.newPasswordFlags(cmd)
-	return a.changing(cmd, "user %s has another password",
+	return a.changing(cmd, "the old password of user %s no longer works",
 		func(ctx context.Context, p *place, args []string) (client.UsersChanged, error) {
 			return p.SetPassword(ctx, args[0], *password)
 		})

@@ -95,6 +95,16 @@ func TestRecoverSaysWhatRestartedLearnersHaveLost(t *testing.T) {
 	c.putNew(written, 1)
 }
 
+func TestRecoverWarnsOfAnEmptyStore(t *testing.T) {
+	t.Parallel()
+	c := startWithMembers(t)
+	c.putNew(truth{}, 5)
+	c.must(c.Kill(c.ids(paxos.LearnerRole)...))
+	c.lose(c.ids(paxos.AcceptorRole)...)
+	c.must(c.Start(c.ids(paxos.LearnerRole)...))
+	c.play([]drill{{"recover", 0, "AN EMPTY STORE"}})
+}
+
 func TestRecoverTakesFromARemainingDiskWhatNoLearnerHas(t *testing.T) {
 	t.Parallel()
 	c := startWithMembers(t)
