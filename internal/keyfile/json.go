@@ -188,7 +188,7 @@ func (r *jsonReader) entry(b []byte) (e Entry, err error) {
 	case o.Value != nil && o.ValueBase64 != nil:
 		return e, errors.New("value and value_base64 exclude each other")
 	case o.Value == nil && o.ValueBase64 == nil && r.maker != Etcd: // etcd leaves out what is empty
-		return e, fault(0, "if the keys are from etcd, which omits empty values, add --format etcd", "there is no value")
+		return e, fault(0, "for keys from etcd, which omits empty values, add --format etcd", "there is no value")
 	}
 	r.valued = r.valued || o.Value != nil
 	e = Entry{Key: string(o.KeyBase64), Value: string(o.ValueBase64), IsName: foreign, HasFlags: o.Flags != nil}
