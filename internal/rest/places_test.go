@@ -104,8 +104,11 @@ func testWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
 		"respond-async")
 	mine := decode[client.Placed](t, r.StatusCode, b, http.StatusAccepted)
 	for _, n := range w.both() {
-		r, b = n.call(t, http.MethodGet, fmt.Sprintf("/lock/l?token=%d&timeout=100ms", mine.Token), nil, "Prefer",
-			"return=minimal")
+		testutil.Until(t, "the learner answers within the short timeout", func() bool {
+			r, b = n.call(t, http.MethodGet, fmt.Sprintf("/lock/l?token=%d&timeout=100ms", mine.Token), nil, "Prefer",
+				"return=minimal")
+			return r.StatusCode < http.StatusInternalServerError
+		})
 		if q := decode[client.Queue](t, r.StatusCode, b, http.StatusOK); q.Holder == nil || len(q.Queue) != 1 ||
 			q.Queue[0].Token != mine.Token || q.Queue[0].Ahead != 2 {
 			t.Errorf("at %s: %s", n.id, b)

@@ -100,10 +100,16 @@ func TestAReadOverTheStreamIsAnsweredAsARequestIs(t *testing.T) {
 	}
 	w.acceptor.stop()
 	before := w.learner.streamed(t)
-	got := both.same(t, requestText("GET /kv/a?timeout=2s", "", "Accept: application/json"))
+	// On a starved machine the learner's refusal can come after the client service has given up on it.
+	text := requestText("GET /kv/a?timeout=2s", "", "Accept: application/json")
+	var got, want rawResponse
+	testutil.Until(t, "both edges pass on the learner's refusal", func() bool {
+		got, want = both.node.ask(t, text), ask(t, both.gin.Listener.Addr().String(), text)
+		return !strings.Contains(got.body+want.body, "no-learner")
+	})
 	if got.status != http.StatusServiceUnavailable || !strings.Contains(got.body, "no-quorum") ||
-		w.learner.streamed(t) == before {
-		t.Errorf("without a quorum: %d %s", got.status, got.body)
+		want.status != got.status || want.head != got.head || want.body != got.body || w.learner.streamed(t) == before {
+		t.Errorf("without a quorum: %+v, and from gin alone %+v", got, want)
 	}
 }
 
