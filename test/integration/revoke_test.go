@@ -65,8 +65,8 @@ func (c *cluster) watchUntilEnd(id paxos.NodeID, prefix string) <-chan watchEnd 
 	return end
 }
 
-// TestARightIsTakenFromAThousandWriters does not run in parallel: its TLS handshakes take all processors, and the
-// clients of other tests in this process would time out.
+// TestARightIsTakenFromAThousandWriters does not run in parallel: its writers take all processors, and the clients of
+// other tests in this process would time out.
 func TestARightIsTakenFromAThousandWriters(t *testing.T) {
 	c := startSecure(t, "taken/", "kept/")
 	var ways []*client.Client // a stream and requests, at each client service
@@ -91,8 +91,11 @@ func TestARightIsTakenFromAThousandWriters(t *testing.T) {
 				t.Error(err)
 			}
 		})
+		// On a busy machine, hundreds of TLS handshakes at once all time out, and are all begun again.
+		if len(results)%50 == 0 {
+			c.within(10*time.Second, "all write", func() bool { return begun.Load() == int64(len(results)) })
+		}
 	}
-	c.within(10*time.Second, "all write", func() bool { return begun.Load() == int64(len(results)) })
 	asked := time.Now()
 	revoked, err := root.RevokePermission(ctx, users.Role, users.Below("taken/"))
 	c.must(err)
