@@ -190,7 +190,7 @@ func (s *Server) GetChosen(c *gin.Context) error {
 	if err := s.Look(c, func() {
 		l := s.reader.Learner
 		floor, users = l.Floor(), s.reader.Machine.Users()
-		entries := l.Chosen(paxos.Slot(from), httpio.MessageBytes/2)
+		entries := l.Chosen(max(paxos.Slot(from), floor), httpio.MessageBytes/2) // from 0 starts at the floor
 		got = l.Header().Envelope("", paxos.Chosen{First: paxos.Slot(from), Watermark: l.Applied(), Floor: floor,
 			Entries: entries[:min(len(entries), limit)]})
 	}); err != nil {
