@@ -99,8 +99,8 @@ var tooMany = forgery{"a doubled increment", "read", func(part []porcupine.Opera
 	return out, true
 }}
 
-// letIn: a write under the token of an earlier holder is taken. It lowers the token of a write in part, because a
-// short history may have no write that was declined for its token.
+// letIn: a write under the token of an earlier holder is accepted. It lowers the token of the acknowledged write
+// part[i], because a short history may have no write that was declined for its token.
 var letIn = forgery{"a write of an earlier holder", "write",
 	func(part []porcupine.Operation, i int, out told) (told, bool) {
 		holder, found := before(part, part[i].Call, "acquire")
