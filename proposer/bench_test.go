@@ -7,8 +7,8 @@ import (
 	"paxos/proposer"
 )
 
-// BenchmarkASlot is what a leader does with a slot of 64 commands, from the
-// Propose of two client services to the answer when it is chosen.
+// BenchmarkASlot measures a leader's work for a slot of 64 commands, from the Propose messages of
+// two client services to the replies.
 func BenchmarkASlot(b *testing.B) {
 	l := newLab(b)
 	cfg := configOf("p1", 7)

@@ -8,15 +8,14 @@ import (
 	"paxos/paxos"
 )
 
-// The lives of one disk, of an image of it that was put back, and of a process
-// that has ended.
+// Three lives of one disk: the current one, one after a rollback, and an earlier one.
 var (
 	lived = paxos.Life{Starts: 3, Run: 7, Began: 5, Position: 9}
 	image = paxos.Life{Starts: 4, Run: 8, Began: 6, Position: 30}
 	ended = paxos.Life{Starts: 2, Run: 6, Began: 1, Position: 5}
 )
 
-// refused gives, and forgets, whose words were refused, and as what.
+// refused returns the acceptors that were rejected as clones, and clears the events.
 func (l *lab) refused() (list []paxos.NodeID) {
 	for _, e := range l.events {
 		if e.Kind == paxos.EventRejected && e.Reason == paxos.Cloned {
@@ -60,10 +59,10 @@ func TestAClonesVoteIsNoVote(t *testing.T) {
 	l.flush()
 	l.from("a2", paxos.Accepted{Ballot: l.ballot, Store: 12, Life: lived, Slots: []paxos.Slot{9}})
 	l.from("a2", paxos.Accepted{Ballot: l.ballot, Store: 12, Life: ended, Slots: []paxos.Slot{1}})
-	l.mustRefuse() // late is no crime
+	l.mustRefuse() // a late message does not prove a clone
 	l.from("a2", paxos.Accepted{Ballot: l.ballot, Store: 12, Life: image, Slots: []paxos.Slot{1}})
 	l.from("a2", paxos.Accepted{Ballot: l.ballot, Store: 12, Life: lived, Slots: []paxos.Slot{1}})
-	l.mustRefuse("a2", "a2") // which of them is right is not known
+	l.mustRefuse("a2", "a2") // nobody can tell which copy is right
 	l.accepted("a1", 1)
 	if l.p.Status().Chosen > 1 {
 		t.Fatalf("one vote made a quorum: %+v", l.p.Status())
@@ -90,7 +89,7 @@ func TestALeaderWithAnImageBesideItDoesNotGoOnLeading(t *testing.T) {
 		l.tick(1)
 	}
 	if l.p.Status().Leading {
-		t.Errorf("who refuses one of two that answer leads: %+v", l.p.Status())
+		t.Errorf("it still leads with one acceptor and a clone: %+v", l.p.Status())
 	}
 }
 
@@ -111,7 +110,7 @@ func TestAnImageIsNotAskedWhetherALeaderIsMissed(t *testing.T) {
 			t.Fatalf("stands for election: %+v", l.p.Status())
 		}
 	}
-	// An acceptor that may not vote remembers nothing, and is not accused of it.
+	// A mute acceptor reports no records, which must not make it a clone.
 	l = newLab(t)
 	l.tick(1)
 	l.answer(0)

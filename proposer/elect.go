@@ -8,70 +8,83 @@ import (
 	"paxos/paxos"
 )
 
-// maxBackoff bounds how often the range of the random wait is doubled;
-// calmAfter is for how many election timeouts somebody must have led before it
-// is small again; stride is by how much an acceptor lets its promise be raised.
+// Elections only ensure progress; safety does not depend on them (Paxos Made Simple, section 2.4).
+// A proposer surveys the acceptors. If a quorum has heard no leader, it waits for a random backoff,
+// surveys again, and campaigns if the quorum still hears none.
+
 const (
-	maxBackoff = 5
-	calmAfter  = 4
-	stride     = 1 << 32
+	maxDoublings   = 5       // of the backoff range
+	stableTimeouts = 4       // election timeouts with a leader that reset the backoff range
+	maxBallotStep  = 1 << 32 // how far above its promise an acceptor takes a ballot number
 )
+
+type surveyReply struct {
+	paxos.Surveyed
+	tick int // when it arrived
+}
 
 func sortedKeys[K cmp.Ordered, V any](m map[K]V) []K { return slices.Sorted(maps.Keys(m)) }
 
-// tickSurvey asks the acceptors what they last heard of a leader.
 func (p *Proposer) tickSurvey() {
-	if (p.tick-p.since)%p.cfg.SurveyTicks == 1%p.cfg.SurveyTicks {
+	if (p.tick-p.followingSince)%p.cfg.SurveyTicks == 1%p.cfg.SurveyTicks {
 		p.survey()
 	}
 }
 
+// survey asks the acceptors when they last heard a leader.
 func (p *Proposer) survey() {
 	p.question++
 	if p.adopt.Done() {
 		p.sendAcceptors(paxos.Survey{Question: p.question})
 		return
 	}
-	for _, id := range p.adopt.Candidates(p.cfg.Seeds, p.found) {
+	for _, id := range p.adopt.Candidates(p.cfg.Seeds, p.discovered) {
 		p.send(id, paxos.Survey{Question: p.question})
 	}
 }
 
-func (p *Proposer) surveyed(e *paxos.Envelope, m paxos.Surveyed) {
+func (p *Proposer) handleSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
 	if p.adopt.Hear(p.cfg.Seeds, e.From, e.Cluster, m) {
-		p.reconfigured()
+		p.configChanged()
 	}
 	if !slices.Contains(p.acceptorIDs(), e.From) {
 		return
 	}
-	// An answer to an older question, or to one of a former start, may be of
-	// long ago.
+	// Ignore replies to old surveys, including surveys from before a restart.
 	if m.Question+2 < p.question || m.Question > p.question {
 		return
 	}
-	p.told(e.From, m)
+	p.recordSurvey(e.From, m)
 	disk := paxos.StoreOf{Acceptor: e.From, Store: m.Store}
 	if m.Standing != paxos.Member || !p.counts(disk, m.Life) {
 		return
 	}
-	p.seen = max(p.seen, m.Promise.Number)
-	p.surveys[disk] = surveyed{m, p.tick}
-	p.noteKnows(disk, e.At)
+	p.maxNumber = max(p.maxNumber, m.Promise.Number)
+	p.surveys[disk] = surveyReply{m, p.tick}
+	p.recordConfig(disk, e.At)
 	if p.phase == Following {
 		// Every slot below an acceptor's floor or chosen watermark is chosen.
 		p.chosen = max(p.chosen, m.Chosen, m.Floor)
 	}
-	p.stand()
+	p.maybeCampaign()
 }
 
-// current gives a disk's survey if it is fresh enough to count.
-func (p *Proposer) current(disk paxos.StoreOf) (surveyed, bool) {
+// acceptorIDs returns the listed acceptors, or the seeds until a cluster is adopted.
+func (p *Proposer) acceptorIDs() []paxos.NodeID {
+	if !p.adopt.Done() {
+		return p.cfg.Seeds.Acceptors
+	}
+	return p.adopt.Configuration.ListedAcceptors()
+}
+
+// recentSurvey returns a disk's last survey reply, and whether it is recent enough to count.
+func (p *Proposer) recentSurvey(disk paxos.StoreOf) (surveyReply, bool) {
 	s, ok := p.surveys[disk]
 	return s, ok && p.tick-s.tick <= 3*p.cfg.SurveyTicks
 }
 
-// answering counts the disks that answer this proposer and may vote. Who
-// has just stepped down has asked nobody yet, and says what it knew as leader.
+// answering returns how many voting disks answer us. Just after stepping down we have no survey
+// replies yet, so it returns our last count as leader.
 func (p *Proposer) answering() int {
 	switch {
 	case p.phase != Leading && p.fresh():
@@ -79,10 +92,10 @@ func (p *Proposer) answering() int {
 	case !p.adopt.Done():
 		return 0
 	}
-	return p.inForce().Count(p.answers)
+	return p.activeConfig().Count(p.answers)
 }
 
-// needed is how many disks must answer: for a leader to go on, and for another proposer to become one.
+// needed returns how many disks must answer for us to remain or become the leader.
 func (p *Proposer) needed() int {
 	switch {
 	case p.phase == Leading:
@@ -90,104 +103,116 @@ func (p *Proposer) needed() int {
 	case !p.adopt.Done():
 		return p.cfg.Seeds.Quorum()
 	}
-	return p.inForce().Lead()
+	return p.activeConfig().Lead()
 }
 
-// answers reports whether a disk that may vote answers this proposer.
+// answers reports whether a voting disk has answered recently.
 func (p *Proposer) answers(disk paxos.StoreOf) bool {
 	if p.phase == Leading {
-		at, heard := p.heard[disk]
+		at, heard := p.lastHeard[disk]
 		return heard && p.tick-at < p.cfg.ElectionTicks
 	}
-	_, ok := p.current(disk)
+	_, ok := p.recentSurvey(disk)
 	return ok
 }
 
-// fresh reports whether the proposer has followed for so short a time that its
-// surveys say nothing yet.
-func (p *Proposer) fresh() bool { return p.tick-p.since <= 3*p.cfg.SurveyTicks }
+// fresh reports whether we began to follow too recently to rely on surveys.
+func (p *Proposer) fresh() bool { return p.tick-p.followingSince <= 3*p.cfg.SurveyTicks }
 
-// leader is who leads as far as is known: a hint.
+// leader returns the presumed leader, or "". It is only a hint.
 func (p *Proposer) leader() paxos.NodeID {
 	if (p.phase == Leading || p.moving != nil) && p.stopping == nil {
 		return p.cfg.Node
 	}
 	best := paxos.Ballot{}
 	for disk := range p.surveys {
-		if s, ok := p.current(disk); ok && int(s.Silent) < p.cfg.ElectionTicks && best.Less(s.Led) {
+		if s, ok := p.recentSurvey(disk); ok && int(s.Silent) < p.cfg.ElectionTicks && best.Less(s.Led) {
 			best = s.Led
 		}
 	}
 	if best.Proposer == p.cfg.Node && best.Start == p.cfg.Start {
-		return "" // an attempt of this process; another one of its id may well lead
+		return "" // we do not lead, but a process with our id and another Start might
 	}
 	return best.Proposer
 }
 
-// silence reports whether a quorum of acceptors answers and has heard no
-// leader for an election timeout, in answers to this question or a later one.
-// One that is cut off from its peers, but not from the acceptors, so disturbs
-// nobody. A disk that has promised in a later configuration is of no use to the ballot.
-func (p *Proposer) silence(since paxos.Number) bool {
-	c := p.inForce()
+// leaderMissing reports whether a quorum has heard no leader for an election timeout. It ignores
+// surveys numbered below since. Because the acceptors judge this, a proposer that is cut off only from
+// the leader does not disturb it. A disk that has promised in a later configuration would refuse our
+// ballot, and does not count.
+func (p *Proposer) leaderMissing(since paxos.Number) bool {
+	c := p.activeConfig()
 	return c.Count(func(disk paxos.StoreOf) bool {
-		s, ok := p.current(disk)
+		s, ok := p.recentSurvey(disk)
 		return ok && s.Question >= since && int(s.Silent) >= p.cfg.ElectionTicks && s.Promise.Config <= c.Number
 	}) >= c.Lead()
 }
 
-// tickFollowing waits, where nobody leads, for a random time that grows with
-// every failed attempt, and then asks the acceptors once more.
+// tickFollowing counts down the backoff while the leader is missing, and then surveys again. The
+// range of the backoff doubles with each lost election.
 func (p *Proposer) tickFollowing() {
-	if p.stopping != nil || !p.adopt.Done() || !p.silence(0) {
-		p.wait, p.asked = -1, 0
-		if p.calm++; p.calm >= calmAfter*p.cfg.ElectionTicks {
-			p.failures = 0 // whoever duelled with this one has long won
+	if p.stopping != nil || !p.adopt.Done() || !p.leaderMissing(0) {
+		p.backoff, p.recheck = -1, 0
+		if p.stableTicks++; p.stableTicks >= stableTimeouts*p.cfg.ElectionTicks {
+			p.failures = 0 // any duel is long over
 		}
 		return
 	}
-	p.calm = 0
-	if p.wait < 0 {
-		p.wait = p.dice.Below(p.patience() << min(p.failures, maxBackoff))
+	p.stableTicks = 0
+	if p.backoff < 0 {
+		p.backoff = p.dice.Below(p.baseBackoff() << min(p.failures, maxDoublings))
 	}
-	if p.wait > 0 {
-		p.wait--
+	if p.backoff > 0 {
+		p.backoff--
 		return
 	}
-	if p.asked == 0 {
+	if p.recheck == 0 {
 		p.survey()
-		p.asked = p.question
+		p.recheck = p.question
 	}
 }
 
-// stand begins an election if a quorum says, after the wait, that it still
-// hears nobody: while this proposer waited another may have won.
-func (p *Proposer) stand() {
-	if p.phase == Following && p.asked != 0 && p.silence(p.asked) {
-		p.campaign(p.inForce())
+// baseBackoff returns the range of the first backoff, in ticks. It is shorter if a quorum finds the
+// leader's port closed, but stays random: all proposers learn of a closed port at once, and would duel.
+func (p *Proposer) baseBackoff() int {
+	c := p.activeConfig()
+	gone := c.Count(func(disk paxos.StoreOf) bool {
+		s, ok := p.recentSurvey(disk)
+		return ok && s.Silent == paxos.NobodyListens
+	})
+	if gone >= c.Lead() {
+		return max(2, p.cfg.ElectionTicks/8)
+	}
+	return max(1, p.cfg.ElectionTicks/2)
+}
+
+// maybeCampaign campaigns if the survey after the backoff confirms that the leader is missing.
+// Another proposer may have won in the meantime.
+func (p *Proposer) maybeCampaign() {
+	if p.phase == Following && p.recheck != 0 && p.leaderMissing(p.recheck) {
+		p.campaign(p.activeConfig())
 	}
 }
 
-// campaign begins phase 1 with a ballot above all that were heard of, once for
-// every slot from the chosen watermark on. All up to the configuration's slot is chosen.
-func (p *Proposer) campaign(in *paxos.Configuration) {
-	p.seen, p.voters = p.number(), in
-	p.ballot = paxos.Ballot{Config: in.Number, Number: p.seen, Proposer: p.cfg.Node, Start: p.cfg.Start}
-	p.chosen = max(p.chosen, p.adopt.At()+1)
-	p.phase, p.wait, p.asked = Preparing, -1, 0
-	p.asking = p.collect(p.chosen, 0)
+// campaign starts phase 1 with a new ballot of configuration c, for all slots from the chosen
+// watermark on.
+func (p *Proposer) campaign(c *paxos.Configuration) {
+	p.maxNumber, p.voters = p.nextNumber(), c
+	p.ballot = paxos.Ballot{Config: c.Number, Number: p.maxNumber, Proposer: p.cfg.Node, Start: p.cfg.Start}
+	p.chosen = max(p.chosen, p.adopt.At()+1) // all slots up to a configuration's At are chosen
+	p.phase, p.backoff, p.recheck = Preparing, -1, 0
+	p.phase1 = p.newPhase1(p.chosen, 0)
 	p.event(paxos.Event{Kind: paxos.EventCampaign, Ballot: p.ballot, Slot: p.chosen})
-	p.prepare()
+	p.sendPrepares()
 }
 
-// number is the next ballot's: above all that were heard of, but not further
-// above any acceptor's promise than it takes, and above every own ballot, for
-// a ballot is never used twice.
-func (p *Proposer) number() paxos.Number {
-	next := p.seen + 1
+// nextNumber returns a ballot number above all that we have seen, capped at maxBallotStep above the
+// lowest surveyed promise. It always exceeds our last number: a ballot must never be used twice.
+func (p *Proposer) nextNumber() paxos.Number {
+	next := p.maxNumber + 1
 	for disk := range p.surveys {
-		if s, ok := p.current(disk); ok {
-			next = min(next, s.Promise.Number+stride)
+		if s, ok := p.recentSurvey(disk); ok {
+			next = min(next, s.Promise.Number+maxBallotStep)
 		}
 	}
 	return max(next, p.ballot.Number+1)
@@ -195,20 +220,20 @@ func (p *Proposer) number() paxos.Number {
 
 func (p *Proposer) tickPreparing() {
 	switch {
-	case p.tick-p.asking.since >= p.cfg.ElectionTicks:
+	case p.tick-p.phase1.lastProgress >= p.cfg.ElectionTicks:
 		p.stepDown(paxos.NoQuorum)
-	case p.tick-p.asking.sent >= p.cfg.ResendTicks:
-		p.prepare()
+	case p.tick-p.phase1.lastSent >= p.cfg.ResendTicks:
+		p.sendPrepares()
 	}
 }
 
-// handover skips the wait: the leader is stopping, and asked this proposer. It
-// prepares like any other. Where a higher ballot than the leader's was heard
-// of, it is a late copy, and would only disturb who leads since.
-func (p *Proposer) handover(m paxos.Handover) {
+// handleHandover campaigns at once, at the request of a stopping leader. Phase 1 runs as usual. If we
+// have seen a higher ballot, the request is stale, and a campaign would only disturb the new leader.
+func (p *Proposer) handleHandover(m paxos.Handover) {
 	p.event(paxos.Event{Kind: paxos.EventHandover, Ballot: m.Ballot})
-	if p.phase == Following && p.adopt.Done() && p.stopping == nil && m.Ballot.Number >= p.seen && m.Ballot.Number-p.seen < 2 {
-		p.seen = max(p.seen, m.Ballot.Number)
-		p.campaign(p.inForce())
+	if p.phase == Following && p.adopt.Done() && p.stopping == nil &&
+		m.Ballot.Number >= p.maxNumber && m.Ballot.Number-p.maxNumber < 2 {
+		p.maxNumber = max(p.maxNumber, m.Ballot.Number)
+		p.campaign(p.activeConfig())
 	}
 }

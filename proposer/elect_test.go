@@ -71,7 +71,7 @@ func TestWhoWaitedAsksOnceMoreBeforeItStands(t *testing.T) {
 		for n := 1; n <= 100 && !asked; n++ {
 			before := l.question
 			l.tick(1)
-			asked = l.question-before > paxos.Number(n%surveyTicks) // more than is asked every other tick
+			asked = l.question-before > paxos.Number(n%surveyTicks) // a survey beyond the periodic ones
 			if !asked {
 				l.answer(electionTicks)
 			}
@@ -255,7 +255,7 @@ func TestAHandoverSkipsTheWaitAndNothingElse(t *testing.T) {
 		l := ready()
 		l.from("p2", paxos.Handover{Ballot: stale})
 		if len(sentOf[paxos.Prepare](l)) > 0 {
-			t.Errorf("a handover %s disturbed the one who leads", name)
+			t.Errorf("a handover %s disturbed the leader", name)
 		}
 	}
 	ignorant := newLab(t)

@@ -6,62 +6,76 @@ import (
 	"paxos/paxos"
 )
 
-// mostWishes is how many learners may wait for slots to be finished.
-const mostWishes = 64
+const (
+	maxFinishRequests = 64  // learners whose Finish may be queued
+	maxFinishSlots    = 256 // slots served per Finish; a learner that needs more asks again
+)
 
-// wish is what a learner would have finished.
-type wish struct {
+type finishRequest struct {
 	from paxos.NodeID
 	paxos.Finish
 }
 
-// finish sees to it that the slots a learner misses are chosen under one
-// ballot, where the votes that it can have do not show it. What the leader has in
-// the air it sends again until it is chosen; for what is chosen, by itself or
-// before it led, it asks the acceptors once more, in the same ballot, and proposes
-// again what they hold: an acceptor that has not voted there votes now, and the
-// learner may hear it where it does not hear those that did.
-// What some acceptor outside its quorum accepted above all that it proposed was
-// not chosen: a no-op goes there, so that who waits for that slot need not wait
-// for the next command.
-func (p *Proposer) finish(from paxos.NodeID, m paxos.Finish) {
+// handleFinish helps a learner that cannot tell from the votes it receives which value was chosen
+// (Paxos Made Simple, section 2.3). There are three kinds of slots:
+//
+//   - A slot in flight needs no help: it is resent until it is chosen.
+//   - An unused slot gets a no-op, so that the learner need not wait for the next command. An
+//     acceptor outside our quorum may have accepted a value there, but it was not chosen.
+//   - For a chosen slot we repeat both phases in our ballot. Acceptors that had not voted then do,
+//     and the learner may be able to reach them.
+func (p *Proposer) handleFinish(from paxos.NodeID, m paxos.Finish) {
 	if p.phase != Leading {
 		return
 	}
 	for ; p.next < m.Next && p.next < p.chosen+paxos.Slot(p.cfg.Window); p.next++ {
-		p.again = append(p.again, paxos.Proposal{Slot: p.next, Value: paxos.Value{Time: p.now()}})
+		p.reproposals = append(p.reproposals, paxos.Proposal{Slot: p.next, Value: paxos.Value{Time: p.now()}})
 	}
 	if m.First < 1 || m.First >= min(m.Next, p.chosen) {
 		return
 	}
-	if i := slices.IndexFunc(p.wishes, func(w wish) bool { return w.from == from }); i >= 0 {
-		p.wishes[i].Finish = m
-	} else if len(p.wishes) < mostWishes {
-		p.wishes = append(p.wishes, wish{from, m})
+	if i := slices.IndexFunc(p.finishRequests, func(r finishRequest) bool { return r.from == from }); i >= 0 {
+		p.finishRequests[i].Finish = m
+	} else if len(p.finishRequests) < maxFinishRequests {
+		p.finishRequests = append(p.finishRequests, finishRequest{from, m})
 	}
-	p.grant()
+	p.serveFinish()
 }
 
-// grant begins with the wish that has waited longest, when it is time. Of two
-// learners that ask in one rhythm the one that can never be helped would else be
-// the only one that is heard (sim, seed 47167).
-func (p *Proposer) grant() {
-	if len(p.wishes) == 0 || p.asking != nil || p.tick < p.finishAgain {
+// serveFinish starts phase 1 for the oldest request, if one is due. Without this order, a learner
+// that asks forever could starve another that asks at the same interval (sim, seed 47167).
+func (p *Proposer) serveFinish() {
+	if len(p.finishRequests) == 0 || p.phase1 != nil || p.tick < p.nextFinish {
 		return
 	}
-	m := p.wishes[0]
-	p.wishes = slices.Delete(p.wishes, 0, 1)
+	m := p.finishRequests[0]
+	p.finishRequests = slices.Delete(p.finishRequests, 0, 1)
 	if m.First = max(m.First, p.adopt.Configuration.Lowest()); m.First >= min(m.Next, p.chosen) {
-		return // no disk that is listed knows of these slots: learners' snapshots have them
+		return // these slots predate the listed disks; only learners' snapshots have them
 	}
-	// A learner that hears too few acceptors asks for ever; what others propose
-	// must not wait for its sake.
-	p.finishAgain = p.tick + p.cfg.ElectionTicks/2
+	// Limit the rate: a learner that reaches too few acceptors asks forever, and would delay new commands.
+	p.nextFinish = p.tick + p.cfg.ElectionTicks/2
 	p.event(paxos.Event{Kind: paxos.EventFinish, Ballot: p.ballot, Slot: m.First})
-	// Not all of a long log at once: who still misses something asks again.
-	// What is proposed twice in one ballot is the same value both times: what was
-	// accepted in the own ballot never changes, and below where the lead began the
-	// highest ballot's value was chosen before.
-	p.asking = p.collect(m.First, min(p.chosen, m.Next, m.First+extendMost))
-	p.prepare()
+	p.phase1 = p.newPhase1(m.First, min(p.chosen, m.Next, m.First+maxFinishSlots))
+	p.sendPrepares()
+}
+
+// repropose ends phase 1 of a Finish. Its slots are chosen, so every quorum has their values or has
+// truncated them. Our ballot keeps one value per slot: below firstLed the value rule yields the chosen
+// value, and from firstLed on we take only values that we proposed ourselves.
+func (p *Proposer) repropose(c *phase1, floor paxos.Slot) {
+	var lower []paxos.Proposal
+	for slot := max(c.first, floor); slot < c.limit; slot++ {
+		e, ok := c.best[slot]
+		if slot >= p.firstLed && (!ok || e.Ballot != p.ballot) {
+			// A late page, from before we proposed this slot. The learner will ask again.
+			continue
+		}
+		if !ok {
+			p.broken("slot %d is below the chosen watermark %d, but a quorum has no value for it", slot, p.chosen)
+			return
+		}
+		lower = append(lower, paxos.Proposal{Slot: slot, Value: e.Value})
+	}
+	p.reproposals = append(lower, p.reproposals...)
 }

@@ -33,7 +33,7 @@ func configOf(id paxos.NodeID, start paxos.StartID) proposer.Config {
 	}
 }
 
-// lab is one proposer whose every message is written by the test.
+// lab drives one proposer with messages that the test writes.
 type lab struct {
 	t        testing.TB
 	p        *proposer.Proposer
@@ -66,12 +66,11 @@ func (l *lab) take(out paxos.Effects) {
 }
 
 func (l *lab) from(id paxos.NodeID, m paxos.Message) {
-	l.take(l.p.Step(paxos.Envelope{From: id, To: "p1", Cluster: cluster, Config: config.Stamp(), Message: alive(m)}))
+	l.take(l.p.Step(paxos.Envelope{From: id, To: "p1", Cluster: cluster, Config: config.Stamp(), Message: withLife(m)}))
 }
 
-// alive gives a voter's word the life of an acceptor that never ended, unless
-// it has one.
-func alive(m paxos.Message) paxos.Message {
+// withLife returns m with the Life of an acceptor that never restarted, unless m already has one.
+func withLife(m paxos.Message) paxos.Message {
 	v := reflect.New(reflect.TypeOf(m)).Elem()
 	v.Set(reflect.ValueOf(m))
 	if life := v.FieldByName("Life"); life.IsValid() && life.IsZero() {
@@ -89,7 +88,7 @@ func (l *lab) tick(n int) {
 
 func (l *lab) flush() { l.take(l.p.Flush()) }
 
-// sentOf gives, and forgets, the messages of one type that have left.
+// sentOf removes and returns the sent messages of type M.
 func sentOf[M paxos.Message](l *lab) (list []M) {
 	l.sent = slices.DeleteFunc(l.sent, func(e paxos.Envelope) bool {
 		m, ok := e.Message.(M)
@@ -105,15 +104,14 @@ func (l *lab) surveyed(id paxos.NodeID, silent uint32) paxos.Surveyed {
 	return paxos.Surveyed{Question: l.question, Standing: paxos.Member, Store: paxos.StoreIn(stores, id), Stores: stores, Silent: silent, Chosen: 1, Floor: 1}
 }
 
-// answer answers the last survey: nobody was heard for so long.
+// answer makes all acceptors reply to the last survey that they heard no leader for silent ticks.
 func (l *lab) answer(silent uint32) {
 	for _, id := range config.Acceptors {
 		l.from(id, l.surveyed(id, silent))
 	}
 }
 
-// calm lets n ticks pass in which the given acceptors say for how long they
-// have heard nobody.
+// calm runs n ticks, in which the given acceptors report for how long they have heard no leader.
 func (l *lab) calm(n int, silent map[paxos.NodeID]uint32) {
 	for range n {
 		for _, id := range config.Acceptors {
@@ -174,7 +172,7 @@ func (l *lab) accepted(id paxos.NodeID, slots ...paxos.Slot) {
 	l.from(id, paxos.Accepted{Ballot: l.ballot, Store: paxos.StoreIn(stores, id), Slots: slots})
 }
 
-// alive lets time pass under a leader that two acceptors answer.
+// alive runs n ticks, in which two acceptors answer the leader's heartbeats.
 func (l *lab) alive(n int) {
 	for range n {
 		for _, id := range []paxos.NodeID{"a1", "a2"} {
@@ -207,7 +205,7 @@ func names(sequences ...int) (list []paxos.CommandName) {
 	return list
 }
 
-// proposals gives, and forgets, what was proposed to one acceptor.
+// proposals returns the proposals sent to one acceptor, and discards all sent Accepts.
 func (l *lab) proposals(id paxos.NodeID) (list []paxos.Proposal) {
 	for _, e := range l.sent {
 		if m, ok := e.Message.(paxos.Accept); ok && e.To == id {
@@ -221,7 +219,7 @@ func (l *lab) proposals(id paxos.NodeID) (list []paxos.Proposal) {
 	return list
 }
 
-// shown writes proposals for a table: "3:x" is a command, "4:-" a no-op.
+// shown formats proposals for comparison: "3:x" is a command, "4:-" a no-op.
 func shown(proposals []paxos.Proposal) (list []string) {
 	for _, p := range proposals {
 		s := fmt.Sprintf("%d:", p.Slot)

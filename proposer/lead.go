@@ -7,52 +7,55 @@ import (
 	"paxos/paxos"
 )
 
-// Bounds of what a new leader proposes again at once, and of one message.
+// This file is phase 2 (Paxos Made Simple, sections 2.2 and 3). The leader queues commands
+// (handlePropose), proposes a batch of them for each slot (sendAccepts), and counts the votes until
+// the slot is chosen (handleAccepted). Votes are counted per disk: an acceptor's id and its store id.
+
 const (
-	againWindow     = 256
-	maxFlightBytes  = 8 << 20
-	maxMessageBytes = 1 << 20
+	reproposalWindow = 256      // reproposals wait while this many slots are in flight
+	maxInflightBytes = 8 << 20  // all proposals wait while this many bytes are in flight
+	maxAcceptBytes   = 1 << 20  // an Accept with several proposals is split at this size
+	fullBatchBytes   = 64 << 10 // a batch of this size does not wait for more commands
 )
 
-// flying is a proposal that is not chosen yet.
-type flying struct {
-	value   paxos.Value
-	size    int
-	votes   map[paxos.StoreOf]bool
-	begun   int      // the tick at which it was first sent
-	sent    int      // the tick at which it was last sent
-	copies  int      // how often
-	waiters []waiter // who asked for each command; nil when proposed again
+// inflightSlot is a slot that we have proposed and not yet seen chosen.
+type inflightSlot struct {
+	value     paxos.Value
+	size      int
+	votes     map[paxos.StoreOf]bool
+	firstSent int // tick
+	lastSent  int // tick
+	sends     int
+	waiters   []waiter // one per command; nil for a reproposal
 }
 
-// waiter is who asked for a command, and in which of its attempts.
+// waiter identifies the Propose message that waits for a command.
 type waiter struct {
-	asker   paxos.NodeID
+	sender  paxos.NodeID
 	attempt paxos.Number
 }
 
 func compareWaiters(a, b waiter) int {
-	return cmp.Or(cmp.Compare(a.asker, b.asker), cmp.Compare(a.attempt, b.attempt))
+	return cmp.Or(cmp.Compare(a.sender, b.sender), cmp.Compare(a.attempt, b.attempt))
 }
 
-// propose takes a message's commands, if this proposer leads, and else says who
-// does. A refusal here is certain, no Accept left for any of them, unless one
-// of them is under way from before. Without room on the disks, only what frees
-// some is taken.
-func (p *Proposer) propose(from paxos.NodeID, m paxos.Propose) {
-	if p.attempts.late(m) {
-		return // a copy of a message that was answered: its answer stands
+// handlePropose queues the commands of m, or refuses them and names the leader. A certain refusal
+// guarantees that no Accept was sent for the commands, so the client may report "not applied".
+func (p *Proposer) handlePropose(from paxos.NodeID, m paxos.Propose) {
+	if p.attempts.stale(m) {
+		return // admitting a late duplicate could contradict an earlier refusal
 	}
 	var why paxos.Reason
 	switch leads := p.phase == Leading || p.moving != nil; {
 	case p.stopping != nil:
 		why = paxos.Stopping
-	case !leads && p.answering() < p.needed() && (!p.fresh() || p.since > 0):
+	case !leads && p.answering() < p.needed() && (!p.fresh() || p.followingSince > 0):
+		// A proposer that has just started cannot know this yet.
 		why = paxos.NoQuorum
 	case !leads:
 		why = paxos.NotLeading
-	case !p.queue.room(from, m.Commands, p.cfg):
-		// All or none: one message gets one kind of answer.
+	case !p.queue.hasRoom(from, m.Commands, p.cfg):
+		// Refuse all of the commands, so that the message gets a single answer.
 		why = paxos.Overloaded
 	}
 	if why != paxos.NoReason {
@@ -60,42 +63,27 @@ func (p *Proposer) propose(from paxos.NodeID, m paxos.Propose) {
 		for i, c := range m.Commands {
 			names[i] = c.Name()
 		}
-		// A copy of what is in the air is refused; what is in the air is not.
-		flying := slices.ContainsFunc(names, p.underway)
-		p.refuse(waiter{from, m.Attempt}, names, why, flying)
+		// A command that is pending from an earlier attempt may still be chosen.
+		uncertain := slices.ContainsFunc(names, p.isPending)
+		p.refuse(waiter{from, m.Attempt}, names, why, uncertain)
 		return
 	}
-	p.queue.push(p.withRoom(m.Commands, waiter{from, m.Attempt}), waiter{from, m.Attempt})
+	p.queue.push(p.admit(m.Commands, waiter{from, m.Attempt}), waiter{from, m.Attempt})
 	p.event(paxos.Event{Kind: paxos.EventPropose, Peer: from, Count: p.cfg.Counting.Of(m.Commands...)})
 }
 
-// diskFull reports whether commands must wait for room: where an acceptor that
-// answers has little left, only what frees some is let in, so that no disk is
-// filled to its end and there is a way back.
-func (p *Proposer) diskFull() bool {
-	if p.cfg.Frees == nil {
-		return false
-	}
-	for disk, full := range p.full {
-		if full && p.tick-p.heard[disk] < p.cfg.ElectionTicks && p.voters.Has(disk) {
-			return true
-		}
-	}
-	return false
-}
-
-// withRoom gives the commands that there is room for, and refuses the others
-// for certain, except copies of what is under way. Only here is a part of a
-// message refused: deletes that come with writes must pass.
-func (p *Proposer) withRoom(commands []paxos.Command, w waiter) []paxos.Command {
+// admit returns the commands that may be queued, and refuses the rest. While a disk is nearly full,
+// it admits only commands that free space or are already pending, so that the cluster can recover.
+// Only admit refuses part of a message: a delete must pass even if it arrives together with writes.
+func (p *Proposer) admit(commands []paxos.Command, w waiter) []paxos.Command {
 	if !p.diskFull() {
 		return commands
 	}
-	var taken []paxos.Command
+	var admitted []paxos.Command
 	var refused []paxos.CommandName
 	for _, c := range commands {
-		if p.underway(c.Name()) || p.cfg.Frees(c) {
-			taken = append(taken, c)
+		if p.isPending(c.Name()) || p.cfg.Frees(c) {
+			admitted = append(admitted, c)
 		} else {
 			refused = append(refused, c.Name())
 		}
@@ -103,21 +91,33 @@ func (p *Proposer) withRoom(commands []paxos.Command, w waiter) []paxos.Command 
 	if len(refused) > 0 {
 		p.refuse(w, refused, paxos.DiskFull, false)
 	}
-	return taken
+	return admitted
+}
+
+// diskFull reports whether a voter that still answers has a nearly full disk.
+func (p *Proposer) diskFull() bool {
+	if p.cfg.Frees == nil {
+		return false
+	}
+	for disk, full := range p.full {
+		if full && p.tick-p.lastHeard[disk] < p.cfg.ElectionTicks && p.voters.Has(disk) {
+			return true
+		}
+	}
+	return false
 }
 
 func (p *Proposer) refuse(to waiter, names []paxos.CommandName, why paxos.Reason, uncertain bool) {
-	p.send(to.asker, paxos.Refused{Attempt: to.attempt, Commands: names, Reason: why, Uncertain: uncertain, Leader: p.leader(),
-		Answering: uint32(p.answering()), Needed: uint32(p.needed())})
-	p.event(paxos.Event{Kind: paxos.EventRefused, Peer: to.asker, Count: len(names), Reason: why})
+	p.send(to.sender, paxos.Refused{Attempt: to.attempt, Commands: names, Reason: why, Uncertain: uncertain,
+		Leader: p.leader(), Answering: uint32(p.answering()), Needed: uint32(p.needed())})
+	p.event(paxos.Event{Kind: paxos.EventRefused, Peer: to.sender, Count: len(names), Reason: why})
 }
 
-func (p *Proposer) underway(name paxos.CommandName) bool { return p.queue.names[name] }
+// isPending reports whether a command is queued or in flight.
+func (p *Proposer) isPending(name paxos.CommandName) bool { return p.queue.pending[name] }
 
-// pump proposes as much as the window allows: first what must be proposed
-// again, then what waits, everything that waits into one slot, unless it is
-// little beside what is in the air.
-func (p *Proposer) pump() {
+// sendAccepts is phase 2a. It sends every proposal that is due, several slots per Accept.
+func (p *Proposer) sendAccepts() {
 	var batch []paxos.Proposal
 	size := 0
 	send := func() {
@@ -132,16 +132,16 @@ func (p *Proposer) pump() {
 		if !ok {
 			break
 		}
-		if p.flight[proposal.Slot] != nil {
-			continue // in the air already: the same value, in the same ballot
+		if p.inflight[proposal.Slot] != nil {
+			continue // already in flight, with the same value and ballot
 		}
-		f := &flying{value: proposal.Value, size: proposal.Value.Size(), votes: map[paxos.StoreOf]bool{},
-			begun: p.tick, sent: p.tick, copies: 1, waiters: waiters}
-		p.flight[proposal.Slot] = f
-		p.bytes += f.size
-		p.airborne += len(f.waiters)
-		// An event tells of slots in a row, and so must its message.
-		if n := len(batch); n > 0 && (size+f.size > maxMessageBytes || proposal.Slot != batch[n-1].Slot+1) {
+		f := &inflightSlot{value: proposal.Value, size: proposal.Value.Size(), votes: map[paxos.StoreOf]bool{},
+			firstSent: p.tick, lastSent: p.tick, sends: 1, waiters: waiters}
+		p.inflight[proposal.Slot] = f
+		p.inflightBytes += f.size
+		p.inflightCommands += len(f.waiters)
+		// An Accept holds only consecutive slots, because its event describes a range.
+		if n := len(batch); n > 0 && (size+f.size > maxAcceptBytes || proposal.Slot != batch[n-1].Slot+1) {
 			send()
 		}
 		batch = append(batch, proposal)
@@ -150,22 +150,25 @@ func (p *Proposer) pump() {
 	send()
 }
 
+// nextProposal returns the next proposal and the waiters for its commands, or false if none is due.
+// Reproposals, whose values phase 1 dictated, come first. Then queued commands fill new slots, at
+// most Window slots ahead of the chosen watermark (α in Paxos Made Simple, section 3).
 func (p *Proposer) nextProposal() (paxos.Proposal, []waiter, bool) {
-	if len(p.flight) > 0 && p.bytes >= maxFlightBytes || p.moving != nil {
+	if len(p.inflight) > 0 && p.inflightBytes >= maxInflightBytes || p.moving != nil {
 		return paxos.Proposal{}, nil, false
 	}
-	if len(p.again) > 0 {
-		if len(p.flight) >= againWindow {
+	if len(p.reproposals) > 0 {
+		if len(p.inflight) >= reproposalWindow {
 			return paxos.Proposal{}, nil, false
 		}
-		proposal := p.again[0]
-		p.again = p.again[1:]
+		proposal := p.reproposals[0]
+		p.reproposals = p.reproposals[1:]
 		return proposal, nil, true
 	}
 	if p.queue.len() == 0 || p.next >= p.chosen+paxos.Slot(p.cfg.Window) {
 		return paxos.Proposal{}, nil, false
 	}
-	if p.gathers() {
+	if p.shouldBatch() {
 		return paxos.Proposal{}, nil, false
 	}
 	commands, waiters := p.queue.take(p.cfg.MaxBatch, p.cfg.MaxBatchBytes)
@@ -174,34 +177,31 @@ func (p *Proposer) nextProposal() (paxos.Proposal, []waiter, bool) {
 	return proposal, waiters, true
 }
 
-// gatherBytes is how much is worth a slot of its own, whatever is in the air.
-const gatherBytes = 64 << 10
-
-// gathers reports whether what waits had better wait for a landing: a slot costs
-// about the same for one command as for a hundred, and much more is in the air,
-// whose answers bring more (J. Nagle's rule, RFC 896, for slots).
-func (p *Proposer) gathers() bool {
-	return len(p.flight) > 0 && p.queue.bytes < gatherBytes && p.queue.len() < min(p.airborne/2, p.cfg.MaxBatch)
+// shouldBatch reports whether queued commands should wait until a slot in flight is chosen. A slot
+// costs about the same for one command as for a hundred, and clients send more commands when they
+// get replies. So a few commands wait while many are in flight, as in Nagle's algorithm (RFC 896).
+func (p *Proposer) shouldBatch() bool {
+	return len(p.inflight) > 0 && p.queue.bytes < fullBatchBytes &&
+		p.queue.len() < min(p.inflightCommands/2, p.cfg.MaxBatch)
 }
 
-// now continues log time from the last stamp that a quorum reported, by this
-// proposer's ticks: an outage expires nothing, and the log's time never goes
-// back.
+// now returns the log time for a new value: the latest time reported in phase 1, plus the ticks
+// since. Log time thus never goes back, and stands still without a leader, so an outage expires no lease.
 func (p *Proposer) now() paxos.LogTime {
 	now := p.timeBase + paxos.LogTime(uint64(p.tick-p.timeTick)*p.cfg.TickMillis)
 	p.lastTime = max(p.lastTime, now)
 	return p.lastTime
 }
 
-// accepted counts phase 2b as a set of disks per slot, all in the own
-// ballot; a quorum makes the value chosen.
-func (p *Proposer) accepted(from paxos.NodeID, m paxos.Accepted) {
+// handleAccepted counts the votes of phase 2b. A slot is chosen once a write quorum of distinct disks
+// has accepted it in our ballot.
+func (p *Proposer) handleAccepted(from paxos.NodeID, m paxos.Accepted) {
 	disk := paxos.StoreOf{Acceptor: from, Store: m.Store}
-	if !p.hearing(disk, m.Life, m.Ballot) || !p.voters.Has(disk) {
+	if !p.recordReply(disk, m.Life, m.Ballot) || !p.voters.Has(disk) {
 		return
 	}
 	for _, slot := range m.Slots {
-		f := p.flight[slot]
+		f := p.inflight[slot]
 		if f == nil {
 			continue
 		}
@@ -210,27 +210,27 @@ func (p *Proposer) accepted(from paxos.NodeID, m paxos.Accepted) {
 			continue
 		}
 		p.event(paxos.Event{Kind: paxos.EventChosen, Ballot: p.ballot, Slot: slot, Count: p.cfg.Counting.Of(f.value.Commands...)})
-		p.delays.Note(p.tick - f.begun)
+		p.delays.Note(p.tick - f.firstSent)
+		// Tell everyone who sent a command where it was chosen.
 		for i, w := range f.waiters {
 			c := &f.value.Commands[i]
 			placed := paxos.Placed{Session: c.Session, Sequence: c.Sequence, Slot: slot, Position: uint32(i)}
-			p.placed[w.asker] = append(p.placed[w.asker], placed)
-			for _, other := range p.queue.resent(c.Name()) {
-				if other.asker != w.asker {
-					p.placed[other.asker] = append(p.placed[other.asker], placed)
+			p.placed[w.sender] = append(p.placed[w.sender], placed)
+			for _, other := range p.queue.retriesOf(c.Name()) {
+				if other.sender != w.sender {
+					p.placed[other.sender] = append(p.placed[other.sender], placed)
 				}
 			}
 		}
-		p.land(slot, f)
+		p.removeInflight(slot, f)
 	}
 	p.raiseChosen()
 }
 
-// land takes a proposal out of the air.
-func (p *Proposer) land(slot paxos.Slot, f *flying) {
-	delete(p.flight, slot)
-	p.bytes -= f.size
-	p.airborne -= len(f.waiters)
+func (p *Proposer) removeInflight(slot paxos.Slot, f *inflightSlot) {
+	delete(p.inflight, slot)
+	p.inflightBytes -= f.size
+	p.inflightCommands -= len(f.waiters)
 	if f.waiters != nil {
 		for i := range f.value.Commands {
 			p.queue.forget(f.value.Commands[i].Name())
@@ -238,50 +238,50 @@ func (p *Proposer) land(slot paxos.Slot, f *flying) {
 	}
 }
 
-// raiseChosen moves the watermark over every slot that was proposed and is no
-// longer in the air.
+// raiseChosen advances the chosen watermark to the first slot that is in flight or not yet proposed.
 func (p *Proposer) raiseChosen() {
 	end := p.next
-	if len(p.again) > 0 {
-		end = min(end, p.again[0].Slot)
+	if len(p.reproposals) > 0 {
+		end = min(end, p.reproposals[0].Slot)
 	}
 	for p.chosen < end {
-		if _, flying := p.flight[p.chosen]; flying {
+		if _, ok := p.inflight[p.chosen]; ok {
 			return
 		}
 		p.chosen++
 	}
 }
 
-// hearing notes that an acceptor answers this leader, in this ballot.
-func (p *Proposer) hearing(disk paxos.StoreOf, life paxos.Life, ballot paxos.Ballot) bool {
+// recordReply reports whether a reply counts for the ballot that we lead. If so, it records that the
+// disk is alive.
+func (p *Proposer) recordReply(disk paxos.StoreOf, life paxos.Life, ballot paxos.Ballot) bool {
 	if !p.counts(disk, life) || p.phase != Leading || ballot != p.ballot {
 		return false
 	}
-	p.heard[disk] = p.tick
-	p.heardOf(disk.Acceptor)
+	p.lastHeard[disk] = p.tick
+	p.recordContact(disk.Acceptor)
 	return true
 }
 
-// nack takes a refusal. Who hears of a higher ballot steps down at once.
-func (p *Proposer) nack(from paxos.NodeID, m paxos.Nack) {
+// handleNack handles an acceptor's refusal of our ballot. A leader or candidate that learns of a
+// higher ballot steps down at once.
+func (p *Proposer) handleNack(from paxos.NodeID, m paxos.Nack) {
 	if m.Ballot != p.ballot || p.phase == Following || !p.adopt.Configuration.ListsAcceptor(from) {
 		return
 	}
 	switch m.Reason {
 	case paxos.Preempted:
-		p.seen = max(p.seen, m.Promise.Number)
-		// One disk that has promised in the next configuration unseats nobody: its newcomers may be dead by now.
+		p.maxNumber = max(p.maxNumber, m.Promise.Number)
+		// Do not yield to a ballot of the next configuration: its new acceptors may have died.
 		if p.ballot.Less(m.Promise) && m.Promise.Config == p.ballot.Config {
 			p.stepDown(paxos.Preempted)
 		}
 	case paxos.BelowFloor:
-		// Somebody led since and truncated: this proposer's view is old.
+		// The slot is already chosen and truncated, so our view of the log is out of date.
 		p.stepDown(paxos.Preempted)
 		p.chosen = max(p.chosen, m.Floor)
 	case paxos.TooFar:
-		// Some other acceptor's promise is far above this one's; the next
-		// ballot goes up in a stride that this one takes.
+		// Our number is too far above this acceptor's promise. nextNumber will take a smaller step.
 		if p.phase == Preparing {
 			p.stepDown(paxos.TooFar)
 		}
@@ -290,27 +290,48 @@ func (p *Proposer) nack(from paxos.NodeID, m paxos.Nack) {
 	}
 }
 
+// tickLeading steps down if no quorum has answered for an election timeout, and otherwise runs the
+// leader's timers.
 func (p *Proposer) tickLeading() {
 	if p.answering() < p.needed() {
 		p.stepDown(paxos.NoQuorum)
 		return
 	}
 	if p.tick%p.cfg.HeartbeatTicks == 0 {
-		p.beat()
+		p.sendHeartbeat()
 	}
-	switch c := p.asking; {
+	// A leader is in phase 1 only to serve a learner's Finish (finish.go).
+	switch c := p.phase1; {
 	case c == nil:
-	case p.tick-c.since >= p.cfg.ElectionTicks:
-		p.asking = nil // old disks that are gone must not hold up other slots; learners ask again
-	case p.tick-c.sent >= p.cfg.ResendTicks:
-		p.prepare()
+	case p.tick-c.lastProgress >= p.cfg.ElectionTicks:
+		p.phase1 = nil // dead disks must not block other requests; the learner will ask again
+	case p.tick-c.lastSent >= p.cfg.ResendTicks:
+		p.sendPrepares()
 	}
-	p.grant()
-	p.resend()
+	p.serveFinish()
+	p.resendAccepts()
 	p.tickStopping()
 }
 
-func (p *Proposer) beat() {
-	p.beats++
-	p.sendAcceptors(paxos.Heartbeat{Ballot: p.ballot, Count: p.beats, Chosen: p.chosen})
+// resendAccepts resends each overdue slot to the acceptors that have not voted for it.
+func (p *Proposer) resendAccepts() {
+	for _, slot := range sortedKeys(p.inflight) {
+		f := p.inflight[slot]
+		if p.tick-f.lastSent < p.delays.Wait(f.sends) {
+			continue
+		}
+		f.lastSent = p.tick
+		f.sends++
+		for _, disk := range p.voters.Disks {
+			if !f.votes[disk] {
+				p.send(disk.Acceptor, paxos.Accept{Ballot: p.ballot, Chosen: p.chosen,
+					Proposals: []paxos.Proposal{{Slot: slot, Value: f.value}}})
+			}
+		}
+	}
+}
+
+func (p *Proposer) sendHeartbeat() {
+	p.heartbeats++
+	p.sendAcceptors(paxos.Heartbeat{Ballot: p.ballot, Count: p.heartbeats, Chosen: p.chosen})
 }

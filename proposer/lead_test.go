@@ -10,7 +10,7 @@ import (
 	"paxos/proposer"
 )
 
-// mostUnchosen gives how many slots are proposed and not chosen.
+// mostUnchosen returns how far the leader has run ahead of the chosen watermark.
 func mostUnchosen(s proposer.Status) int { return int(s.Next - s.Chosen) }
 
 func TestTheLeaderRunsAheadNoFurtherThanTheWindow(t *testing.T) {
@@ -73,8 +73,7 @@ func TestAQuorumIsASetOfMembersDisks(t *testing.T) {
 	}
 }
 
-// slotsOf are the sequences that were proposed to an acceptor since it was last
-// asked, slot by slot.
+// slotsOf returns, per slot, the sequences proposed to an acceptor since the last call.
 func slotsOf(l *lab, acceptor paxos.NodeID) (got [][]paxos.Sequence) {
 	for _, p := range l.proposals(acceptor) {
 		var slot []paxos.Sequence
@@ -105,7 +104,7 @@ func TestABatchKeepsItsLimitsAndItsOrder(t *testing.T) {
 	}
 }
 
-// TestLittleWaitsForALandingWhileMuchIsInTheAir: and never when nothing is.
+// A few commands wait while many are in flight, but never when none are.
 func TestLittleWaitsForALandingWhileMuchIsInTheAir(t *testing.T) {
 	l := newLab(t)
 	l.elect()
@@ -114,7 +113,7 @@ func TestLittleWaitsForALandingWhileMuchIsInTheAir(t *testing.T) {
 	l.propose(2, 4)
 	l.flush()
 	if got := slotsOf(l, "a2"); len(got) != 2 {
-		t.Fatalf("half of what is in the air waits: %v", got)
+		t.Fatalf("half as many commands as are in flight must not wait: %v", got)
 	}
 	l.propose(3, 5)
 	l.flush()
@@ -187,7 +186,7 @@ func TestWhatIsNotAnsweredIsSentAgainToThoseWhoDidNotAnswer(t *testing.T) {
 	}
 }
 
-// TestWhatIsAnsweredLateIsNotSentAgainMeanwhile: copies would make it later.
+// Resends would slow the replies down further.
 func TestWhatIsAnsweredLateIsNotSentAgainMeanwhile(t *testing.T) {
 	l := newLab(t)
 	l.elect()
@@ -258,7 +257,7 @@ func TestOnlyWhatNeverLeftIsRefusedForCertain(t *testing.T) {
 	l.propose(9, 5, 6) // these wait for the window
 	l.flush()
 	l.accepted("a1", 2)
-	l.accepted("a2", 2) // 2 is chosen: the learners will tell
+	l.accepted("a2", 2) // slot 2 is chosen, so its command is not refused
 	l.flush()
 	l.sent = nil
 	l.from("a3", paxos.Nack{Ballot: l.ballot, Reason: paxos.Preempted, Promise: paxos.Ballot{Number: 99, Proposer: "p2"}})
@@ -274,7 +273,7 @@ func TestOnlyWhatNeverLeftIsRefusedForCertain(t *testing.T) {
 	}
 	l.propose(10, 7)
 	if got := sentOf[paxos.Refused](l); len(got) != 1 || got[0].Uncertain || got[0].Reason != paxos.NotLeading {
-		t.Errorf("who no longer leads answers %+v", got)
+		t.Errorf("a former leader answers %+v", got)
 	}
 }
 
@@ -321,8 +320,7 @@ func TestAFollowerNamesTheLeader(t *testing.T) {
 	}
 }
 
-// A refusal for certain stays true: no copy of what was refused is taken later,
-// and no copy of what was taken is refused.
+// A duplicate of a refused attempt is never admitted, and a duplicate of an admitted one is never refused.
 func TestAnAttemptIsAnsweredOnce(t *testing.T) {
 	l := newLab(t)
 	l.calm(20, map[paxos.NodeID]uint32{"a1": 0, "a2": 0, "a3": 0})

@@ -2,18 +2,19 @@ package proposer
 
 import "paxos/paxos"
 
-// To change the acceptors is an election: the leader takes a ballot of the next configuration, prepares at the old
-// disks and the new, and goes on with the new (docs/membership.md, Proposers).
+// Changing the acceptors takes an election. The leader picks a ballot of the next configuration, runs
+// phase 1 on the old and new disks, and continues with the new ones (docs/membership.md, Proposers).
 
-// landingTicks is how long a leader that moves waits for what is in the air.
-const landingTicks = 2
+// drainTicks is how long a moving leader waits for its slots in flight.
+const drainTicks = 2
 
-// move is a lead on its way to the next configuration. It puts nothing into slots, and still admits commands.
+// move is a leader's transition to the next configuration. Commands are queued but not proposed.
 type move struct{ since int } // tick
 
-// inForce is the configuration in which this proposer leads, or would stand now. That is the one before until the
-// newest is ready: phase 1 binds the old disks, and newcomers that are not there would stop everything then.
-func (p *Proposer) inForce() *paxos.Configuration {
+// activeConfig returns the configuration in which we lead or would campaign. That is the previous one
+// until the newest is ready: old disks that promise in the newest refuse older ballots, so a campaign
+// without the new acceptors would halt the cluster.
+func (p *Proposer) activeConfig() *paxos.Configuration {
 	c := p.adopt.Configuration
 	switch {
 	case p.phase != Following:
@@ -24,35 +25,36 @@ func (p *Proposer) inForce() *paxos.Configuration {
 	return c.Before
 }
 
-// ready reports whether a configuration that has not begun can elect a leader: enough of its disks know it and answer,
-// and enough of the disks before. Where Read is larger than Write, a leader may work with fewer of those.
+// ready reports whether the newest configuration, which has not begun, can elect a leader: enough
+// of its disks know it and answer, and enough old disks answer. Even a leader must check the old
+// disks: if Read exceeds Write, an election needs more of them than leading does.
 func (p *Proposer) ready() bool {
 	c := p.adopt.Configuration
 	answers := func(least paxos.Slot) func(paxos.StoreOf) bool {
 		return func(disk paxos.StoreOf) bool {
-			k, spoke := p.knows[disk]
-			return spoke && p.tick-k.tick < p.cfg.ElectionTicks && k.at >= least
+			k, ok := p.knownConfigs[disk]
+			return ok && p.tick-k.tick < p.cfg.ElectionTicks && k.at >= least
 		}
 	}
 	return c.Count(answers(c.At)) >= c.Lead() && c.Before.Count(answers(0)) >= c.Before.Lead()
 }
 
-// knowledge is the At of the configuration that a member knew when it last spoke.
-type knowledge struct {
+// knownConfig records the At of the newest configuration that a disk knows, and when it last answered.
+type knownConfig struct {
 	at   paxos.Slot
 	tick int
 }
 
-func (p *Proposer) noteKnows(disk paxos.StoreOf, at paxos.Slot) {
+func (p *Proposer) recordConfig(disk paxos.StoreOf, at paxos.Slot) {
 	if p.adopt.Configuration.Since == 0 {
-		p.knows[disk] = knowledge{max(at, p.knows[disk].at), p.tick}
+		p.knownConfigs[disk] = knownConfig{max(at, p.knownConfigs[disk].at), p.tick}
 	}
 }
 
-// reconfigured follows a newer configuration. A ballot ends when a later configuration has begun.
-func (p *Proposer) reconfigured() {
+// configChanged reacts to a newer configuration. Our ballot ends once a later configuration has begun.
+func (p *Proposer) configChanged() {
 	c := p.adopt.Configuration
-	clear(p.knows)
+	clear(p.knownConfigs)
 	if c.At > 0 {
 		p.event(paxos.Event{Kind: paxos.EventConfigured, Slot: c.At, Count: int(c.Number)})
 	}
@@ -66,12 +68,12 @@ func (p *Proposer) reconfigured() {
 	}
 	p.voters = voters
 	if p.phase == Leading && voters != c {
-		p.beat() // the answers tell whether the newest is ready
+		p.sendHeartbeat() // the replies show whether c is ready
 	}
 }
 
-// move takes a leader to the newest configuration, as soon as that is ready.
-func (p *Proposer) move() {
+// maybeMove moves a leader to the newest configuration as soon as that is ready.
+func (p *Proposer) maybeMove() {
 	c := p.adopt.Configuration
 	if p.moving == nil {
 		if p.ballot.Config == c.Number || p.stopping != nil || !p.ready() {
@@ -79,15 +81,15 @@ func (p *Proposer) move() {
 		}
 		p.moving = &move{since: p.tick}
 	}
-	if len(p.flight) == 0 || p.tick-p.moving.since >= landingTicks {
-		p.abandonFlight()
+	if len(p.inflight) == 0 || p.tick-p.moving.since >= drainTicks {
+		p.abandonInflight()
 		p.campaign(c)
 	}
 }
 
-// arrived ends a move, if this election was one.
-func (p *Proposer) arrived() {
-	if p.moved = 0; p.moving != nil {
-		p.moved, p.moving = p.tick-p.moving.since+1, nil
+// endMove ends the move, if any, after a won election.
+func (p *Proposer) endMove() {
+	if p.moveTicks = 0; p.moving != nil {
+		p.moveTicks, p.moving = p.tick-p.moving.since+1, nil
 	}
 }

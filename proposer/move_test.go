@@ -10,7 +10,7 @@ import (
 	"paxos/proposer"
 )
 
-// diskOf gives the disk that a digit names: that of a<digit>. The letter c names a second disk of a3.
+// diskOf returns the disk of acceptor a<digit>. The letter c names a second disk of a3.
 func diskOf(name rune) paxos.StoreOf {
 	if name == 'c' {
 		return paxos.StoreOf{Acceptor: "a3", Store: 99}
@@ -40,8 +40,8 @@ var (
 	complete = &paxos.Configuration{Number: 1, At: 9, Set: newSet, Since: 7}
 )
 
-// say lets disks that know the configuration of a slot send a message, with their store ids and the proposer's last
-// ballot or question.
+// say sends m from each named disk, with its store id and the proposer's last ballot or question.
+// The disks know the configuration of slot at.
 func (l *lab) say(names string, at paxos.Slot, m paxos.Message) {
 	for _, name := range names {
 		disk := diskOf(name)
@@ -59,14 +59,14 @@ func (l *lab) say(names string, at paxos.Slot, m paxos.Message) {
 			own.Store, own.Ballot = disk.Store, l.ballot
 			m = own
 		}
-		l.take(l.p.Step(paxos.Header{Node: disk.Acceptor, Cluster: cluster, At: at}.Envelope("p1", alive(m))))
+		l.take(l.p.Step(paxos.Header{Node: disk.Acceptor, Cluster: cluster, At: at}.Envelope("p1", withLife(m))))
 	}
 	l.flush()
 }
 
 func (l *lab) tell(c *paxos.Configuration) { l.say("1", c.At, paxos.Configured{Configuration: c}) }
 
-// receivers gives, and forgets, the digits of the acceptors to which a type of message has left.
+// receivers removes the sent messages of type M, and returns the digits of their receivers.
 func receivers[M paxos.Message](l *lab) string {
 	var digits []string
 	for _, e := range l.sent {
@@ -79,7 +79,7 @@ func receivers[M paxos.Message](l *lab) string {
 	return strings.Join(slices.Compact(digits), "")
 }
 
-// follower gives a proposer that knows a configuration.
+// follower returns a proposer that knows configuration c.
 func follower(t *testing.T, c *paxos.Configuration) *lab {
 	l := newLab(t)
 	l.answer(0)
@@ -87,7 +87,7 @@ func follower(t *testing.T, c *paxos.Configuration) *lab {
 	return l
 }
 
-// stands lets time pass in which answer is called at each tick, and reports whether the proposer began phase 1.
+// stands calls answer at every tick, and reports whether the proposer began phase 1.
 func (l *lab) stands(answer func()) bool {
 	for range 4 * electionTicks {
 		l.tick(1)
@@ -98,7 +98,7 @@ func (l *lab) stands(answer func()) bool {
 	return false
 }
 
-// candidate gives a proposer in phase 1, whose surveys these disks answered.
+// candidate returns a proposer in phase 1, whose surveys the named disks answered.
 func candidate(t *testing.T, c *paxos.Configuration, names string) *lab {
 	t.Helper()
 	l := follower(t, c)
@@ -108,7 +108,7 @@ func candidate(t *testing.T, c *paxos.Configuration, names string) *lab {
 	return l
 }
 
-// leader gives the leader that these disks elected, with nothing sent.
+// leader returns a leader that the named disks elected, with its sent messages cleared.
 func leader(t *testing.T, c *paxos.Configuration, names string) *lab {
 	t.Helper()
 	l := candidate(t, c, names)
@@ -122,7 +122,7 @@ func TestACandidateStandsInTheNewestConfigurationOnlyIfThatIsReady(t *testing.T)
 	writesAll := decide(oldSet, setOf("456", 1, 3))
 	for name, c := range map[string]struct {
 		c                *paxos.Configuration
-		know, lag, bound string // who answers, knowing c or not; who has promised in it
+		know, lag, bound string // disks that know c, do not know it, and have promised in it
 		want             string
 	}{
 		"ready":                        {decided, "1245", "", "", "configuration 1 asks 123456"},
@@ -157,7 +157,7 @@ func TestACandidateStandsInTheNewestConfigurationOnlyIfThatIsReady(t *testing.T)
 func TestPhase1OfAChangeNeedsTheOldDisksAndTheNew(t *testing.T) {
 	for name, c := range map[string]struct {
 		c        *paxos.Configuration
-		promises string // the last one ends it
+		promises string // the last one ends phase 1
 	}{
 		"the old ones last":          {decided, "45612"},
 		"the new ones last":          {decided, "12345"},
@@ -209,7 +209,8 @@ func TestBeganIsProposedAboveAllThatPhase1Told(t *testing.T) {
 	}
 }
 
-// mover gives a leader of the old disks with command 1 in the air, in slot 6, that has just found the new ones ready.
+// mover returns a leader of the old disks that has just found the new ones ready. Command 1 is in
+// flight, in slot 6.
 func mover(t *testing.T) *lab {
 	l := leader(t, decided, "12")
 	l.propose(1, 1)
@@ -221,7 +222,7 @@ func mover(t *testing.T) *lab {
 	l.say("5", 5, paxos.Heard{})
 	l.propose(2, 2)
 	if l.flush(); l.ballot.Config != 0 || receivers[paxos.Accept](l) != "" {
-		t.Fatalf("it does not wait for what is in the air, or adds to it; the ballot is %v", l.ballot)
+		t.Fatalf("it does not wait for the slots in flight, or adds more; the ballot is %v", l.ballot)
 	}
 	return l
 }

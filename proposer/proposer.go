@@ -1,13 +1,10 @@
-// Package proposer holds the rules of leading: when to stand for election,
-// what to propose again after it, how to fill gaps, how many slots may be in
-// flight, and when to step down.
+// Package proposer implements the proposer of Multi-Paxos. It runs for election (elect.go), runs
+// phase 1 once for all slots (prepare.go), and then runs phase 2 for each slot (lead.go) until it
+// steps down (stepdown.go).
 //
-// It is not a clock, a queue of connections or a place where anything is
-// stored: a proposer keeps nothing on disk, because its ballot carries a fresh
-// start id. Its neighbours: acceptor (remembering) answers it, client/session
-// asks it, learner (learning) tells the outcome.
-//
-// The package is pure: same input, same output.
+// It is a deterministic state machine without a clock, network or disk. It need not store its
+// ballots, because each carries a start id that is new at every start. Package client/session sends
+// it commands, package acceptor votes on them, and package learner reports their outcomes.
 package proposer
 
 import (
@@ -16,156 +13,143 @@ import (
 	"paxos/paxos"
 )
 
-// Config is what a proposer is told at its start. Times are in ticks.
+// Config holds a proposer's settings.
 type Config struct {
 	Node       paxos.NodeID
 	Seeds      paxos.Seeds
-	Start      paxos.StartID // 64 random bits, drawn for this start
-	Seed       uint64        // of the dice that back-off throws
-	TickMillis uint64        // how much log time passes in a tick
+	Start      paxos.StartID // random, and new at every start
+	Seed       uint64        // seeds the random backoff
+	TickMillis uint64        // log time per tick
 
-	ElectionTicks  int // silence after which a leader is given up
-	HeartbeatTicks int // between two heartbeats of a leader
-	SurveyTicks    int // between two surveys of who does not lead
-	TellTicks      int // between two Configured to a node that knows an older configuration
-	ResendTicks    int // after which an unanswered message is sent again, when nothing is slow
+	ElectionTicks  int // how long a leader may be silent before it is replaced
+	HeartbeatTicks int // interval of a leader's heartbeats
+	SurveyTicks    int // interval of surveys while not leading
+	TellTicks      int // minimum interval of Configured messages to one node
+	ResendTicks    int // minimum wait before an unanswered message is resent
 
-	Window          int // how many slots may be unchosen at once
-	MaxBatch        int // commands in one slot
-	MaxBatchBytes   int // bytes of commands in one slot
-	MaxWaiting      int // commands that may wait, of one asker half of it; above it: Overloaded
-	MaxWaitingBytes int // bytes of commands that may wait, as above
+	Window          int // how far new slots may run ahead of the chosen watermark
+	MaxBatch        int // commands per slot
+	MaxBatchBytes   int // bytes of commands per slot
+	MaxWaiting      int // queued commands, of which one sender may have half; more are Overloaded
+	MaxWaitingBytes int // the same limit in bytes
 
 	Counting paxos.Counting
-	// Frees tells which commands are taken while an acceptor has little room on
-	// its disk; nil: all.
+	// Frees reports whether a command frees disk space. While an acceptor's disk is nearly full,
+	// only such commands are admitted. If Frees is nil, all are.
 	Frees func(paxos.Command) bool
 }
 
-// Phase is what a proposer does now.
+// Phase is the state of a proposer.
 type Phase uint8
 
-// The phases.
 const (
-	Following Phase = iota
-	Preparing
-	Leading
+	Following Phase = iota // watching for a missing leader
+	Preparing              // a candidate, in phase 1
+	Leading                // elected, in phase 2
 )
 
-// String gives the phase's word.
-func (p Phase) String() string { return [...]string{"following", "preparing", "leading"}[p] }
-
-// MarshalText implements encoding.TextMarshaler.
+func (p Phase) String() string               { return [...]string{"following", "preparing", "leading"}[p] }
 func (p Phase) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
-// Proposer leads, or waits until it may.
+// Proposer is the state of one proposer. It implements paxos.Role.
 type Proposer struct {
-	cfg   Config
-	stamp paxos.Stamp // of the seeds
-	dice  paxos.Dice
-	tick  int
-	adopt paxos.Adoption
-	lives paxos.Lives
-	found []paxos.NodeID // the acceptors that discovery shows
+	cfg        Config
+	stamp      paxos.Stamp // of cfg.Seeds
+	dice       paxos.Dice
+	tick       int
+	adopt      paxos.Adoption
+	lives      paxos.Lives
+	discovered []paxos.NodeID // acceptors found by gossip
 
-	phase  Phase
-	ballot paxos.Ballot         // the ballot of the last own attempt
-	voters *paxos.Configuration // that of the ballot
-	seen   paxos.Number         // the highest ballot number heard of
-	chosen paxos.Slot           // chosen watermark: every slot below it is chosen
+	phase     Phase
+	ballot    paxos.Ballot         // our latest ballot
+	voters    *paxos.Configuration // the configuration of ballot
+	maxNumber paxos.Number         // the highest ballot number seen
+	chosen    paxos.Slot           // the chosen watermark: every slot below it is chosen
 
-	// Following.
-	question paxos.Number
-	surveys  map[paxos.StoreOf]surveyed
-	words    map[paxos.NodeID]*word
-	// knows is kept until the newest configuration has begun.
-	knows    map[paxos.StoreOf]knowledge
-	since    int // the tick at which it last stopped leading
-	failures int
-	calm     int          // ticks since anybody was missed
-	wait     int          // ticks until the next attempt; -1: no reason for one
-	asked    paxos.Number // the survey that must still find silence; 0 for none
-	// lastAnswering is how many acceptors answered when it last led.
-	lastAnswering int
+	// Elections.
+	question       paxos.Number // of the latest survey
+	surveys        map[paxos.StoreOf]surveyReply
+	contacts       map[paxos.NodeID]*contact
+	knownConfigs   map[paxos.StoreOf]knownConfig // kept until the newest configuration has begun
+	followingSince int                           // the tick at which we last stopped leading
+	failures       int                           // elections lost in a row
+	stableTicks    int                           // ticks since a quorum last missed the leader
+	backoff        int                           // ticks until the next campaign; -1 if none is due
+	recheck        paxos.Number                  // the survey that must confirm the silence, or 0
+	lastAnswering  int                           // how many acceptors answered when we last led
 
-	// Preparing, and when a leader asks for slots below those it began with.
-	asking *collection
+	// phase1 is non-nil during an election, and while a leader serves a Finish.
+	phase1 *phase1
 
 	// Leading.
-	led paxos.Slot // the chosen watermark when the lead began: from here on all is proposed in the own ballot
-	// finishAgain is the tick from which on learners may have slots finished.
-	finishAgain int
-	wishes      []wish     // of learners, the one that waited longest first
-	next        paxos.Slot // the first slot nothing was proposed for
-	heard       map[paxos.StoreOf]int
-	full        map[paxos.StoreOf]bool
-	beats       paxos.Number
-	lastTime    paxos.LogTime
-	timeBase    paxos.LogTime
-	timeTick    int
-	again       []paxos.Proposal // to be proposed again, in slot order
-	flight      map[paxos.Slot]*flying
-	bytes       int // of the values in flight
-	airborne    int // the commands in them that somebody waits for
-	delays      paxos.Delays
-	queue       queue
-	attempts    attempts
-	stopping    *stopping
-	moving      *move // nil unless the lead is on its way to the next configuration
-	moved       int   // ticks that the last move took, rounded up
+	firstLed         paxos.Slot             // the chosen watermark at our election
+	nextFinish       int                    // the earliest tick at which to serve another Finish
+	finishRequests   []finishRequest        // oldest first
+	next             paxos.Slot             // the first unused slot
+	lastHeard        map[paxos.StoreOf]int  // the tick of each disk's last reply
+	full             map[paxos.StoreOf]bool // disks that are nearly full
+	heartbeats       paxos.Number
+	lastTime         paxos.LogTime
+	timeBase         paxos.LogTime // the log time at timeTick
+	timeTick         int
+	reproposals      []paxos.Proposal // unsent values from phase 1, and no-ops, in slot order
+	inflight         map[paxos.Slot]*inflightSlot
+	inflightBytes    int
+	inflightCommands int // not counting reproposals
+	delays           paxos.Delays
+	queue            queue
+	attempts         attempts
+	stopping         *shutdown
+	moving           *move // non-nil while moving to the next configuration
+	moveTicks        int   // duration of the last move, rounded up
 
-	placed map[paxos.NodeID][]paxos.Placed // answers gathered in this turn
+	placed map[paxos.NodeID][]paxos.Placed // replies that the next Flush sends
 	out    paxos.Effects
 }
 
-type surveyed struct {
-	paxos.Surveyed
-	tick int
-}
-
-// New makes a proposer.
+// New returns a proposer in phase Following.
 func New(cfg Config) *Proposer {
 	return &Proposer{
-		cfg: cfg, stamp: cfg.Seeds.Stamp(), dice: paxos.Dice(cfg.Seed), chosen: 1, wait: -1,
+		cfg: cfg, stamp: cfg.Seeds.Stamp(), dice: paxos.Dice(cfg.Seed), chosen: 1, backoff: -1,
 		delays:  paxos.NewDelays(cfg.ResendTicks),
-		surveys: map[paxos.StoreOf]surveyed{}, knows: map[paxos.StoreOf]knowledge{},
-		words: map[paxos.NodeID]*word{}, placed: map[paxos.NodeID][]paxos.Placed{},
+		surveys: map[paxos.StoreOf]surveyReply{}, knownConfigs: map[paxos.StoreOf]knownConfig{},
+		contacts: map[paxos.NodeID]*contact{}, placed: map[paxos.NodeID][]paxos.Placed{},
 	}
 }
 
-// Header implements paxos.Role.
 func (p *Proposer) Header() paxos.Header {
 	return paxos.Header{Node: p.cfg.Node, Cluster: p.adopt.Cluster, Config: p.stamp, At: p.adopt.At()}
 }
 
-// Step implements paxos.Role.
+// Step handles one message.
 func (p *Proposer) Step(e paxos.Envelope) paxos.Effects {
 	switch m := e.Message.(type) {
 	case paxos.Surveyed:
-		p.surveyed(&e, m)
+		p.handleSurveyed(&e, m)
 	case paxos.Configured:
 		if p.adopt.Take(e.Cluster, m.Configuration) {
-			p.reconfigured()
+			p.configChanged()
 		}
 	case paxos.Directory:
-		p.found = m.Acceptors
+		p.discovered = m.Acceptors
 	case paxos.Promise:
-		p.promise(e.From, m)
+		p.handlePromise(e.From, m)
 	case paxos.Accepted:
-		p.accepted(e.From, m)
+		p.handleAccepted(e.From, m)
 	case paxos.Heard:
-		if disk := (paxos.StoreOf{Acceptor: e.From, Store: m.Store}); p.hearing(disk, m.Life, m.Ballot) {
+		if disk := (paxos.StoreOf{Acceptor: e.From, Store: m.Store}); p.recordReply(disk, m.Life, m.Ballot) {
 			p.full[disk] = m.Full
-			p.noteKnows(disk, e.At)
+			p.recordConfig(disk, e.At)
 		}
 	case paxos.Nack:
-		p.nack(e.From, m)
+		p.handleNack(e.From, m)
 	case paxos.Propose:
-		p.propose(e.From, m)
+		p.handlePropose(e.From, m)
 	case paxos.Finish:
-		p.finish(e.From, m)
+		p.handleFinish(e.From, m)
 	case paxos.Handover:
-		p.handover(m)
+		p.handleHandover(m)
 	}
 	if m, due := p.adopt.Tell(&e, p.tick, p.cfg.TellTicks); due {
 		p.send(e.From, m)
@@ -173,23 +157,23 @@ func (p *Proposer) Step(e paxos.Envelope) paxos.Effects {
 	return p.effects()
 }
 
-// Flush implements paxos.Role: what waits goes into slots as far as the window
-// allows, and the answers of the turn leave together.
+// Flush proposes queued commands as far as the window allows, and sends each sender one Proposed
+// for its commands that were chosen since the last Flush.
 func (p *Proposer) Flush() paxos.Effects {
 	if p.phase == Leading {
-		p.move()
+		p.maybeMove()
 	}
 	if p.phase == Leading {
-		p.pump()
+		p.sendAccepts()
 	}
-	for _, asker := range sortedKeys(p.placed) {
-		p.send(asker, paxos.Proposed{Placed: p.placed[asker]})
-		delete(p.placed, asker)
+	for _, sender := range sortedKeys(p.placed) {
+		p.send(sender, paxos.Proposed{Placed: p.placed[sender]})
+		delete(p.placed, sender)
 	}
 	return p.effects()
 }
 
-// Tick implements paxos.Role.
+// Tick advances time by one tick.
 func (p *Proposer) Tick() paxos.Effects {
 	p.tick++
 	switch {
@@ -216,18 +200,31 @@ func (p *Proposer) send(to paxos.NodeID, m paxos.Message) {
 	p.out.Send = append(p.out.Send, p.Header().Envelope(to, m))
 }
 
-// sendAcceptors sends to every acceptor with a disk that is listed.
+// sendAcceptors sends m to all listed acceptors, old and new during a change of members.
 func (p *Proposer) sendAcceptors(m paxos.Message) {
 	for _, id := range p.adopt.Configuration.ListedAcceptors() {
 		p.send(id, m)
 	}
 }
 
-// sendVoters sends to the acceptors that vote under the own ballot.
+// sendVoters sends m to the acceptors that vote in our ballot.
 func (p *Proposer) sendVoters(m paxos.Message) {
 	for _, disk := range p.voters.Disks {
 		p.send(disk.Acceptor, m)
 	}
+}
+
+// counts reports whether a message from disk counts: the disk is listed and is not a clone, and the
+// message comes from its latest known start.
+func (p *Proposer) counts(disk paxos.StoreOf, life paxos.Life) bool {
+	if !p.adopt.IsVoter(disk.Acceptor, disk.Store) {
+		return false
+	}
+	ok := p.lives.Hear(disk.Acceptor, disk.Store, life)
+	if !ok && p.lives.Why(disk.Acceptor, disk.Store) != "" {
+		p.event(paxos.Event{Kind: paxos.EventRejected, Peer: disk.Acceptor, Reason: paxos.Cloned})
+	}
+	return ok
 }
 
 func (p *Proposer) event(e paxos.Event) { p.out.Events = append(p.out.Events, e) }
@@ -236,43 +233,5 @@ func (p *Proposer) broken(format string, args ...any) {
 	p.out.Broken = fmt.Errorf("broken invariant at %s: %s", p.cfg.Node, fmt.Sprintf(format, args...))
 }
 
-// Status is a proposer's inner state, for /leader and /view-logs.
-type Status struct {
-	Phase   Phase           `json:"phase"`
-	Leading bool            `json:"leading"`
-	Cluster paxos.ClusterID `json:"cluster"`
-	Ballot  paxos.Ballot    `json:"ballot"`
-	// Leader is who leads as far as this proposer knows, "" if unknown.
-	Leader    paxos.NodeID `json:"leader"`
-	Chosen    paxos.Slot   `json:"chosen_watermark"`
-	Next      paxos.Slot   `json:"next_slot"`
-	InFlight  int          `json:"slots_in_flight"`
-	Waiting   int          `json:"commands_waiting"`
-	Answering int          `json:"acceptors_answering"`
-	Needed    int          `json:"acceptors_needed"`
-	// Fresh says that it has followed for too short a time to tell who answers:
-	// Answering is what it knew when it last led, 0 if it never did.
-	Fresh bool `json:"fresh"`
-	// Acceptors are all of the configuration, as this proposer sees them.
-	Acceptors []Seen `json:"acceptors"`
-	// Configuration is the newest that it knows, nil until it has adopted a cluster.
-	Configuration *paxos.Configuration `json:"configuration,omitempty"`
-	// MovedMillis is for how long it proposed nothing at most, if it came to lead by a move to another configuration.
-	MovedMillis paxos.Number `json:"moved_ms,omitempty"`
-	// Retired says that it stands for election no more.
-	Retired bool `json:"retired,omitempty"`
-}
-
-// Status gives the inner state.
-func (p *Proposer) Status() Status {
-	return Status{
-		Phase: p.phase, Leading: p.phase == Leading, Cluster: p.adopt.Cluster, Ballot: p.ballot, Leader: p.leader(),
-		Chosen: p.chosen, Next: p.next, InFlight: len(p.flight), Waiting: p.queue.len(),
-		Answering: p.answering(), Needed: p.needed(), Fresh: p.phase != Leading && p.fresh(),
-		Acceptors: p.acceptors(), Configuration: p.adopt.Configuration, Retired: p.stopping != nil,
-		MovedMillis: paxos.Number(p.moved) * paxos.Number(p.cfg.TickMillis),
-	}
-}
-
-// Known is what the proposer knows of its cluster.
+// Known returns what the proposer knows about its cluster.
 func (p *Proposer) Known() *paxos.Adoption { return &p.adopt }

@@ -7,10 +7,15 @@ import (
 	"paxos/paxos"
 )
 
-// attempts remembers each session's latest message, so that a late copy of one
-// that was refused for certain does not make a lie of the refusal. A session
-// of a person's own making numbers nothing (attempt 0) and is not remembered.
-// It need not outlive the process: the streams that carry copies do not either.
+const (
+	maxSessions   = 4096 // sessions whose latest attempt is remembered
+	maxRetries    = 16   // extra waiters per pending command
+	batchCapacity = 256  // commands preallocated for a slot
+)
+
+// attempts remembers each session's latest Propose, so that a late duplicate cannot get a command
+// chosen after we refused it for certain. Hand-written messages have attempt 0 and are not tracked.
+// Nothing is stored on disk: duplicates travel on streams, which end with the process.
 type attempts struct {
 	latest map[paxos.SessionID]attempt
 	count  int
@@ -18,13 +23,11 @@ type attempts struct {
 
 type attempt struct {
 	number paxos.Number
-	used   int // later is higher; no two are equal
+	used   int // attempts.count at the time; the lowest is evicted first
 }
 
-// keptSessions bounds how many sessions' attempts are remembered.
-const keptSessions = 4096
-
-func (a *attempts) late(m paxos.Propose) bool {
+// stale reports whether m or a later attempt of its session was seen before. If not, it records m.
+func (a *attempts) stale(m paxos.Propose) bool {
 	if m.Attempt == 0 || len(m.Commands) == 0 {
 		return false
 	}
@@ -37,7 +40,7 @@ func (a *attempts) late(m paxos.Propose) bool {
 	}
 	a.count++
 	a.latest[session] = attempt{m.Attempt, a.count}
-	if len(a.latest) > keptSessions {
+	if len(a.latest) > maxSessions {
 		a.forgetOldest()
 	}
 	return false
@@ -54,101 +57,95 @@ func (a *attempts) forgetOldest() {
 	delete(a.latest, oldest)
 }
 
-// queue holds the commands that wait for a slot: a line for each asker, in order
-// of arrival. Who was given the fewest bytes is next, so that who sends little
-// waits little, whatever others send (P. Goyal, H. Vin and H. Cheng, Start-Time
-// Fair Queueing, 1997).
+// queue holds the commands that wait for a slot, in one FIFO flow per sender. The flow that has been
+// served the fewest bytes goes next, so a heavy sender does not delay a light one (P. Goyal, H. Vin
+// and H. Cheng, Start-Time Fair Queueing, 1997).
 type queue struct {
-	lines []*line // that are not empty
-	given int     // bytes that the line which was served last had been given before
-	count int     // of commands, in all lines
-	bytes int
-	names map[paxos.CommandName]bool // waiting or in the air
-	again map[paxos.CommandName][]waiter
+	flows   []*flow // only non-empty ones
+	served  int     // virtual time: flow.served before the last pop
+	count   int     // commands
+	bytes   int
+	pending map[paxos.CommandName]bool     // commands that are queued or in flight
+	retries map[paxos.CommandName][]waiter // later waiters for a pending command
 }
 
-// mostResent is how many are remembered who ask for one command again.
-const mostResent = 16
-
-// resent gives who asked for a command once more while it was under way: what is
-// answered to the first is answered to them.
-func (q *queue) resent(name paxos.CommandName) []waiter {
-	if len(q.again) == 0 {
-		return nil // mostly
+// retriesOf returns the waiters that sent a command again while it was pending. They get the same
+// reply as the first.
+func (q *queue) retriesOf(name paxos.CommandName) []waiter {
+	if len(q.retries) == 0 {
+		return nil // the common case
 	}
-	return q.again[name]
+	return q.retries[name]
 }
 
-// forget ends what is under way.
+// forget marks a command as no longer pending.
 func (q *queue) forget(name paxos.CommandName) {
-	delete(q.names, name)
-	delete(q.again, name)
+	delete(q.pending, name)
+	delete(q.retries, name)
 }
 
-type line struct {
-	asker    paxos.NodeID
+type flow struct {
+	sender   paxos.NodeID
 	messages []message
-	count    int // of commands
+	count    int // commands
 	bytes    int
-	given    int // bytes; who comes anew begins where the others are
+	served   int // bytes; a new flow starts at queue.served
 }
 
-// message is what is left of one: its array is shared with who sent it.
+// message holds the commands of one Propose that are still queued. The sender shares the array.
 type message struct {
 	commands []paxos.Command
 	waiter   waiter
 }
 
-// lineOf gives an asker's line. People who ask this node themselves, each under
-// an id of their own, share one.
-func (q *queue) lineOf(asker paxos.NodeID) *line {
-	if strings.HasPrefix(string(asker), paxos.LocalPrefix) {
-		asker = paxos.LocalPrefix
+// flowOf returns a sender's flow, or a new one. Direct HTTP requests each have their own local id,
+// but share one flow.
+func (q *queue) flowOf(sender paxos.NodeID) *flow {
+	if strings.HasPrefix(string(sender), paxos.LocalPrefix) {
+		sender = paxos.LocalPrefix
 	}
-	for _, l := range q.lines {
-		if l.asker == asker {
-			return l
+	for _, f := range q.flows {
+		if f.sender == sender {
+			return f
 		}
 	}
-	return &line{asker: asker, given: q.given}
+	return &flow{sender: sender, served: q.served}
 }
 
-// room reports whether so many more commands may wait: a line may grow as long as
-// what is free stays as large, and so never takes all of it (A. Choudhury and E.
-// Hahne, Dynamic Queue Length Thresholds for Shared-Memory Packet Switches, 1998).
-// One message always may when nothing else waits.
-func (q *queue) room(asker paxos.NodeID, more []paxos.Command, cfg Config) bool {
+// hasRoom reports whether sender may queue more commands. A flow may not outgrow the free space, so
+// it never fills the queue (A. Choudhury and E. Hahne, Dynamic Queue Length Thresholds for
+// Shared-Memory Packet Switches, 1998). An empty queue takes any one message.
+func (q *queue) hasRoom(sender paxos.NodeID, more []paxos.Command, cfg Config) bool {
 	if q.count == 0 {
 		return true
 	}
-	l := q.lineOf(asker)
-	bytes := l.bytes
+	f := q.flowOf(sender)
+	bytes := f.bytes
 	for i := range more {
 		bytes += more[i].Size()
 	}
-	return l.count+len(more) <= cfg.MaxWaiting-q.count && bytes <= cfg.MaxWaitingBytes-q.bytes
+	return f.count+len(more) <= cfg.MaxWaiting-q.count && bytes <= cfg.MaxWaitingBytes-q.bytes
 }
 
 func (q *queue) len() int { return q.count }
 
-// push takes a message's commands, without those that are under way: they were
-// sent before, and their answer is this one's.
+// push queues commands for w. If a command is already pending, it only adds w to the retries.
 func (q *queue) push(commands []paxos.Command, w waiter) {
-	if q.names == nil {
-		q.names, q.again = map[paxos.CommandName]bool{}, map[paxos.CommandName][]waiter{}
+	if q.pending == nil {
+		q.pending, q.retries = map[paxos.CommandName]bool{}, map[paxos.CommandName][]waiter{}
 	}
 	fresh, bytes := commands, 0
 	for i := range commands {
 		c := &commands[i]
-		known := q.names[c.Name()]
-		if again := q.again[c.Name()]; known && len(again) < mostResent && !slices.Contains(again, w) {
-			q.again[c.Name()] = append(again, w)
+		known := q.pending[c.Name()]
+		if retries := q.retries[c.Name()]; known && len(retries) < maxRetries && !slices.Contains(retries, w) {
+			q.retries[c.Name()] = append(retries, w)
 		}
 		switch {
 		case known && len(fresh) == len(commands):
 			fresh = slices.Clone(commands[:i])
 		case !known:
-			q.names[c.Name()] = true
+			q.pending[c.Name()] = true
 			bytes += c.Size()
 			if len(fresh) < len(commands) {
 				fresh = append(fresh, *c)
@@ -158,52 +155,49 @@ func (q *queue) push(commands []paxos.Command, w waiter) {
 	if len(fresh) == 0 {
 		return
 	}
-	l := q.lineOf(w.asker)
-	if l.count == 0 {
-		q.lines = append(q.lines, l)
+	f := q.flowOf(w.sender)
+	if f.count == 0 {
+		q.flows = append(q.flows, f)
 	}
-	l.messages = append(l.messages, message{fresh, w})
-	l.count += len(fresh)
-	l.bytes += bytes
+	f.messages = append(f.messages, message{fresh, w})
+	f.count += len(fresh)
+	f.bytes += bytes
 	q.count += len(fresh)
 	q.bytes += bytes
 }
 
-// slotRoom is for how many commands there is room in a slot from the beginning.
-const slotRoom = 256
-
-// take gives the commands that go into one slot: at least one, at most n.
+// take removes and returns up to n commands that fit in bytes. The first command may be larger.
 func (q *queue) take(n, bytes int) ([]paxos.Command, []waiter) {
-	room := min(n, q.count, slotRoom)
+	room := min(n, q.count, batchCapacity)
 	commands, waiters := make([]paxos.Command, 0, room), make([]waiter, 0, room)
 	for len(commands) < n && q.count > 0 {
-		l := slices.MinFunc(q.lines, func(a, b *line) int { return a.given - b.given })
-		m := &l.messages[0]
+		f := slices.MinFunc(q.flows, func(a, b *flow) int { return a.served - b.served })
+		m := &f.messages[0]
 		size := m.commands[0].Size()
 		if len(commands) > 0 && size > bytes {
 			break
 		}
 		bytes -= size
 		commands, waiters = append(commands, m.commands[0]), append(waiters, m.waiter)
-		q.pop(l, size)
+		q.pop(f, size)
 	}
 	return commands, waiters
 }
 
-// pop takes the first command, of that size, out of a line.
-func (q *queue) pop(l *line, size int) {
-	m := &l.messages[0]
+// pop removes the first command of f, which has the given size.
+func (q *queue) pop(f *flow, size int) {
+	m := &f.messages[0]
 	if m.commands = m.commands[1:]; len(m.commands) == 0 {
-		*m = message{} // the line may hold its array for long
-		l.messages = l.messages[1:]
+		*m = message{} // release the commands: the array of f.messages may live long
+		f.messages = f.messages[1:]
 	}
-	q.given = l.given
-	l.given += size
-	l.count--
-	l.bytes -= size
+	q.served = f.served
+	f.served += size
+	f.count--
+	f.bytes -= size
 	q.count--
 	q.bytes -= size
-	if l.count == 0 {
-		q.lines = slices.DeleteFunc(q.lines, func(other *line) bool { return other == l })
+	if f.count == 0 {
+		q.flows = slices.DeleteFunc(q.flows, func(other *flow) bool { return other == f })
 	}
 }

@@ -16,8 +16,8 @@ func upTo(n int) (list []int) {
 	return list
 }
 
-// A message's commands are taken all or none: one that is told "not applied"
-// must not find half of them in the log.
+// A message is admitted or refused as a whole: a client that hears "not applied" must not find some
+// of its commands in the log.
 func TestAFullQueueRefusesForCertain(t *testing.T) {
 	l := newLab(t)
 	l.elect()
@@ -35,7 +35,7 @@ func TestAFullQueueRefusesForCertain(t *testing.T) {
 	}
 }
 
-// However much one client service sends, the next finds half of what was free.
+// Each client service gets at most half of the free space, however much it sends.
 func TestNobodyTakesAllOfTheRoom(t *testing.T) {
 	l := newLab(t)
 	l.elect()
@@ -53,7 +53,7 @@ func TestNobodyTakesAllOfTheRoom(t *testing.T) {
 	}
 }
 
-// A slot holds three here.
+// A slot holds three commands here.
 func TestWhoSendsLittleWaitsForNobodysMany(t *testing.T) {
 	l := newLab(t)
 	l.elect()
@@ -65,7 +65,7 @@ func TestWhoSendsLittleWaitsForNobodysMany(t *testing.T) {
 	}
 }
 
-// Nor does who sends many small ones for somebody's few large ones.
+// Fairness is by bytes, so many small commands do not wait behind a few large ones.
 func TestTurnsGoByBytes(t *testing.T) {
 	l := newLab(t)
 	l.elect()
@@ -81,7 +81,7 @@ func TestTurnsGoByBytes(t *testing.T) {
 	}
 }
 
-// However many people ask a proposer themselves, together they have one turn.
+// All direct HTTP requests share one flow.
 func TestThoseWhoAskDirectlyShareALine(t *testing.T) {
 	l := newLab(t)
 	l.elect()
@@ -95,7 +95,7 @@ func TestThoseWhoAskDirectlyShareALine(t *testing.T) {
 	}
 }
 
-// A value has 1000 bytes at the most here, unless one command is larger.
+// A slot holds at most 1000 bytes here, unless a single command is larger.
 func TestASlotHoldsAsManyBytesAsItMay(t *testing.T) {
 	l := newLab(t)
 	l.elect()
@@ -110,8 +110,7 @@ func TestASlotHoldsAsManyBytesAsItMay(t *testing.T) {
 	}
 }
 
-// Who sends a command that is under way from somebody else waits for the same
-// thing, and is told the same: that it is chosen, or that its leader is gone.
+// A second sender of a pending command gets the same reply as the first, whether Proposed or Refused.
 func TestWhoAsksForWhatIsUnderWayIsAnsweredToo(t *testing.T) {
 	answers := func(l *lab) map[paxos.NodeID]paxos.Message {
 		told := map[paxos.NodeID]paxos.Message{}
@@ -128,9 +127,9 @@ func TestWhoAsksForWhatIsUnderWayIsAnsweredToo(t *testing.T) {
 		l.elect()
 		l.propose(1, 1)
 		l.flush()
-		l.proposeFor("local/2", 0, 1) // while it is in the air
+		l.proposeFor("local/2", 0, 1) // while it is in flight
 		l.propose(2, 2)
-		l.proposeFor("local/3", 0, 2) // while it waits
+		l.proposeFor("local/3", 0, 2) // while it is queued
 		return l
 	}
 	l := ask()

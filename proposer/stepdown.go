@@ -7,21 +7,21 @@ import (
 	"paxos/paxos"
 )
 
-// stopping counts down while a leader drains before it ends.
-type stopping struct {
-	ticks     int
+// shutdown is the state of a proposer after Stop.
+type shutdown struct {
+	ticks     int // left for draining
 	successor paxos.NodeID
 	done      bool
 }
 
-// stepDown ends an attempt or a lead. What waits is refused for certain; what
-// is in the air may still be chosen by whoever leads next.
+// stepDown returns a candidate or leader to Following. Queued commands are refused for certain.
+// Commands in flight are refused as uncertain, because the next leader may still get them chosen.
 func (p *Proposer) stepDown(why paxos.Reason) {
 	led := p.phase == Leading || p.moving != nil
 	if led {
-		p.lastAnswering, p.since = p.answering(), p.tick
+		p.lastAnswering, p.followingSince = p.answering(), p.tick
 	}
-	p.phase, p.asking, p.moving, p.wait, p.asked = Following, nil, nil, -1, 0
+	p.phase, p.phase1, p.moving, p.backoff, p.recheck = Following, nil, nil, -1, 0
 	if !led {
 		p.failures++
 	}
@@ -29,8 +29,8 @@ func (p *Proposer) stepDown(why paxos.Reason) {
 	if !led {
 		return
 	}
-	p.surveys = map[paxos.StoreOf]surveyed{}
-	p.abandonFlight()
+	p.surveys = map[paxos.StoreOf]surveyReply{}
+	p.abandonInflight()
 	if why != paxos.NoQuorum {
 		why = paxos.NotLeading
 	}
@@ -43,26 +43,26 @@ func (p *Proposer) stepDown(why paxos.Reason) {
 	p.refuseAll(certain, why, false)
 }
 
-// abandonFlight gives up all that belongs to the ballot. What is in the air is told to be uncertain.
-func (p *Proposer) abandonFlight() {
+// abandonInflight drops the work of our ballot, and refuses the commands in flight as uncertain.
+func (p *Proposer) abandonInflight() {
 	uncertain := refusals{}
-	for _, slot := range sortedKeys(p.flight) {
-		f := p.flight[slot]
+	for _, slot := range sortedKeys(p.inflight) {
+		f := p.inflight[slot]
 		for i, w := range f.waiters {
 			uncertain.add(&p.queue, w, f.value.Commands[i].Name())
 		}
-		p.land(slot, f)
+		p.removeInflight(slot, f)
 	}
 	p.refuseAll(uncertain, paxos.SteppedDown, true)
-	p.again, p.wishes = nil, nil
+	p.reproposals, p.finishRequests = nil, nil
 }
 
-// refusals are the commands that each waiter is to be refused.
+// refusals groups refused commands by waiter.
 type refusals map[waiter][]paxos.CommandName
 
-// add adds a command for its first waiter, and for those who asked for it again.
+// add adds a command for its first waiter and for its retries.
 func (r refusals) add(q *queue, first waiter, name paxos.CommandName) {
-	for _, w := range append([]waiter{first}, q.resent(name)...) {
+	for _, w := range append([]waiter{first}, q.retriesOf(name)...) {
 		r[w] = append(r[w], name)
 	}
 }
@@ -73,17 +73,16 @@ func (p *Proposer) refuseAll(r refusals, why paxos.Reason, uncertain bool) {
 	}
 }
 
-// Stop begins to hand over: no more commands are admitted, what is under way
-// is finished for at most the given ticks, then the successor ("" for none) is
-// asked to stand without waiting.
+// Stop begins a graceful shutdown. The proposer refuses new commands. A leader finishes its pending
+// commands for at most the given ticks, and then asks successor, if not "", to campaign at once.
 func (p *Proposer) Stop(successor paxos.NodeID, ticks int) paxos.Effects {
 	if p.stopping == nil {
-		p.stopping = &stopping{ticks: ticks, successor: successor}
+		p.stopping = &shutdown{ticks: ticks, successor: successor}
 	}
 	return p.effects()
 }
 
-// Stopped reports whether nothing is left to do after Stop.
+// Stopped reports whether the shutdown that Stop began is complete.
 func (p *Proposer) Stopped() bool {
 	return p.stopping != nil && (p.stopping.done || p.phase != Leading && p.moving == nil)
 }
@@ -93,7 +92,7 @@ func (p *Proposer) tickStopping() {
 		return
 	}
 	p.stopping.ticks--
-	if p.stopping.ticks > 0 && (p.queue.len() > 0 || len(p.flight) > 0) {
+	if p.stopping.ticks > 0 && (p.queue.len() > 0 || len(p.inflight) > 0) {
 		return
 	}
 	p.stopping.done = true

@@ -9,8 +9,8 @@ import (
 	"paxos/proposer"
 )
 
-// full leads, and is told by these acceptors that their disks are full. Even
-// sequences free room.
+// full returns a leader to which the given acceptors have reported full disks. Commands with even
+// sequences free space.
 func full(t *testing.T, ids ...paxos.NodeID) (*lab, paxos.Ballot) {
 	cfg := configOf("p1", 7)
 	cfg.Frees = func(c paxos.Command) bool { return c.Sequence%2 == 0 }

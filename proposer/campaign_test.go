@@ -7,7 +7,7 @@ import (
 	"paxos/proposer"
 )
 
-// losses makes the proposer stand and lose n times.
+// losses makes the proposer campaign and lose n times.
 func (l *lab) losses(n int) {
 	l.t.Helper()
 	for range n {
@@ -16,8 +16,8 @@ func (l *lab) losses(n int) {
 	}
 }
 
-// patience is how many ticks of silence pass before the proposer stands.
-func (l *lab) patience() int {
+// ticksToCampaign returns how many ticks of silence pass before the proposer campaigns.
+func (l *lab) ticksToCampaign() int {
 	l.t.Helper()
 	for n := range 2000 {
 		l.calm(1, allSilent)
@@ -37,15 +37,15 @@ func TestBackOffIsShortAgainAfterSomebodyHasLedForAWhile(t *testing.T) {
 		l := &lab{t: t, p: proposer.New(cfg)}
 		l.losses(6)
 		l.calm(10*electionTicks, map[paxos.NodeID]uint32{"a1": 0, "a2": 0, "a3": 0})
-		longest = max(longest, l.patience())
+		longest = max(longest, l.ticksToCampaign())
 	}
 	if longest > 3*electionTicks {
 		t.Errorf("after a long lead of another it waited %d ticks of silence; an election timeout is %d", longest, electionTicks)
 	}
 }
 
-// One acceptor's promise is far above what the others take in one stride: the
-// proposer goes up in strides, and leads with the others in the end.
+// One acceptor's promise is more than one step above the others'. The proposer climbs in steps
+// until all three promise.
 func TestAPromiseOutOfReachIsClimbedInStrides(t *testing.T) {
 	const stride = 1 << 32
 	promises := map[paxos.NodeID]paxos.Number{"a1": 3 * stride, "a2": 5, "a3": 6}
@@ -78,7 +78,7 @@ func TestAPromiseOutOfReachIsClimbedInStrides(t *testing.T) {
 	t.Fatalf("nobody leads after ten strides: %v", promises)
 }
 
-// standBeside answers surveys with these promises until the proposer stands.
+// standBeside answers surveys with the given promises until the proposer campaigns.
 func (l *lab) standBeside(promises map[paxos.NodeID]paxos.Number) paxos.Ballot {
 	l.t.Helper()
 	for range 4000 {
@@ -111,11 +111,11 @@ func TestACopyOfWhatIsInTheAirIsNotRefusedForCertain(t *testing.T) {
 	l.sent = nil
 	l.propose(2, 1, maxWaiting+5)
 	if got := sentOf[paxos.Refused](l); len(got) != 1 || !got[0].Uncertain {
-		t.Errorf("command 1 is in the air, and its copy is answered with %+v", got)
+		t.Errorf("command 1 is in flight, and its copy is answered with %+v", got)
 	}
 	l.propose(3, maxWaiting+6)
 	if got := sentOf[paxos.Refused](l); len(got) != 1 || got[0].Uncertain {
-		t.Errorf("nothing of this message is in the air: %+v", got)
+		t.Errorf("nothing of this message is in flight: %+v", got)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 	"paxos/proposer"
 )
 
-// voter is an acceptor as the textbook has it, with no disk to lose.
+// voter is a textbook acceptor that never loses its state.
 type voter struct {
 	promise  paxos.Ballot
 	accepted map[paxos.Slot]paxos.Entry
@@ -19,11 +19,11 @@ type voter struct {
 	silent   uint32
 }
 
-// duel is a few proposers, textbook acceptors, and a network that loses,
-// repeats and reorders. It remembers every proposal and every vote.
+// duel simulates a few proposers, textbook acceptors, and a network that loses, duplicates and
+// reorders messages. It records every proposal and vote.
 type duel struct {
 	t         *rapid.T
-	luck      paxos.Dice // rapid prefers small numbers; here all are equal
+	dice      paxos.Dice // uniform, whereas rapid prefers small numbers
 	proposers map[paxos.NodeID]*proposer.Proposer
 	voters    map[paxos.NodeID]*voter
 	mail      []paxos.Envelope
@@ -36,7 +36,8 @@ type duel struct {
 }
 
 func newDuel(t *rapid.T) *duel {
-	d := &duel{t: t, luck: paxos.Dice(rapid.Uint64().Draw(t, "luck")), proposers: map[paxos.NodeID]*proposer.Proposer{}, voters: map[paxos.NodeID]*voter{},
+	d := &duel{t: t, dice: paxos.Dice(rapid.Uint64().Draw(t, "seed")),
+		proposers: map[paxos.NodeID]*proposer.Proposer{}, voters: map[paxos.NodeID]*voter{},
 		proposed: map[paxos.Slot]map[paxos.Ballot]paxos.Digest{}, votes: map[paxos.Slot]map[paxos.Ballot]map[paxos.NodeID]bool{},
 		won: map[paxos.Slot]paxos.Digest{}}
 	for _, id := range config.Acceptors {
@@ -47,14 +48,14 @@ func newDuel(t *rapid.T) *duel {
 	return d
 }
 
-// start starts a proposer, or another of the same name in its place.
+// start starts or restarts a proposer.
 func (d *duel) start(id paxos.NodeID) {
 	d.starts++
 	d.proposers[id] = proposer.New(configOf(id, paxos.StartID(d.starts)))
 }
 
 func (d *duel) say(from, to paxos.NodeID, m paxos.Message) {
-	d.mail = append(d.mail, paxos.Envelope{From: from, To: to, Cluster: cluster, Config: config.Stamp(), Message: alive(m)})
+	d.mail = append(d.mail, paxos.Envelope{From: from, To: to, Cluster: cluster, Config: config.Stamp(), Message: withLife(m)})
 }
 
 func (d *duel) take(out paxos.Effects) {
@@ -69,8 +70,7 @@ func (d *duel) take(out paxos.Effects) {
 	d.mail = append(d.mail, out.Send...)
 }
 
-// accepts checks what a leader proposes: one value in a slot and ballot, and
-// where a value is chosen, that one.
+// accepts checks that a ballot proposes one value per slot, and that its watermark covers only chosen slots.
 func (d *duel) accepts(m paxos.Accept) {
 	for _, p := range m.Proposals {
 		digest := p.Value.Digest()
@@ -90,7 +90,7 @@ func (d *duel) accepts(m paxos.Accept) {
 	}
 }
 
-// hear is the textbook's acceptor: Paxos Made Simple, section 2.2.
+// hear implements the acceptor of Paxos Made Simple, section 2.2.
 func (d *duel) hear(e paxos.Envelope) {
 	v, store := d.voters[e.To], paxos.StoreIn(stores, e.To)
 	switch m := e.Message.(type) {
@@ -144,11 +144,11 @@ func (d *duel) vote(id paxos.NodeID, slot paxos.Slot, b paxos.Ballot, digest pax
 	}
 }
 
-// move lets one thing happen.
+// move takes one random step.
 func (d *duel) move(n int) {
-	id := []paxos.NodeID{"p1", "p2"}[d.luck.Below(2)]
+	id := []paxos.NodeID{"p1", "p2"}[d.dice.Below(2)]
 	p := d.proposers[id]
-	switch what := d.luck.Below(60); {
+	switch what := d.dice.Below(60); {
 	case what < 6:
 		for _, v := range d.voters {
 			v.silent++
@@ -163,15 +163,16 @@ func (d *duel) move(n int) {
 	case what < 15:
 		d.take(p.Flush())
 	case what == 15:
-		d.take(p.Step(paxos.Envelope{From: "l1", To: id, Message: paxos.Finish{First: paxos.Slot(d.luck.Below(5)), Next: 9}}))
+		d.take(p.Step(paxos.Envelope{From: "l1", To: id,
+			Message: paxos.Finish{First: paxos.Slot(d.dice.Below(5)), Next: 9}}))
 	case what == 16:
 		d.take(p.Step(paxos.Envelope{From: "p9", To: id, Message: paxos.Handover{Ballot: d.voters["a1"].promise}}))
-	case what == 17 && d.luck.Below(6) == 0:
+	case what == 17 && d.dice.Below(6) == 0:
 		d.start(id)
 	case len(d.mail) > 0:
-		i := d.luck.Below(min(len(d.mail), 6))
+		i := d.dice.Below(min(len(d.mail), 6))
 		e := d.mail[i]
-		if fate := d.luck.Below(25); fate > 0 { // at 0 it comes once more
+		if fate := d.dice.Below(25); fate > 0 { // 0 duplicates the message, 1 loses it
 			d.mail = slices.Delete(d.mail, i, i+1)
 			if fate == 1 {
 				return
@@ -204,6 +205,6 @@ func TestWhateverTheNetworkDoesOneValueIsChosenInASlot(t *testing.T) {
 	})
 	t.Logf("%d slots were chosen", chosen)
 	if chosen < 50 || len(leads) < 2 {
-		t.Errorf("in all that luck %d slots were chosen and %d proposers led: the test tests nothing", chosen, len(leads))
+		t.Errorf("only %d slots were chosen and %d proposers led: the test proves nothing", chosen, len(leads))
 	}
 }

@@ -38,12 +38,12 @@ func TestWhoFollowsTellsHowItSeesEachAcceptor(t *testing.T) {
 	l.from("a2", lost)
 	l.from("a3", other)
 	l.tick(4 * surveyTicks)
-	// Only a1 goes on answering; nobody says anything for three ticks more.
+	// Only a1 answers again, and then three ticks pass in silence.
 	l.from("a1", l.surveyed("a1", 0))
 	l.tick(3)
 	one, two, three := l.seen("a1"), l.seen("a2"), l.seen("a3")
 	if !one.Answering || one.SilentMillis != 300 || one.Standing != "member" || one.Stranger {
-		t.Errorf("who answers: %+v", one)
+		t.Errorf("an acceptor that answers: %+v", one)
 	}
 	if two.Answering || !two.Heard || two.SilentMillis != 1100 || two.Standing != "blank" || two.Why != "this disk is blank" {
 		t.Errorf("a lost disk: %+v", two)
@@ -60,22 +60,21 @@ func TestALeaderTellsHowItSeesEachAcceptor(t *testing.T) {
 	l.tick(2)
 	one, two, three := l.seen("a1"), l.seen("a2"), l.seen("a3")
 	if !one.Answering || one.Full || one.SilentMillis != 200 {
-		t.Errorf("who promised: %+v", one)
+		t.Errorf("an acceptor that promised: %+v", one)
 	}
 	if !two.Answering || !two.Full {
 		t.Errorf("a full disk: %+v", two)
 	}
 	if three.Answering || !three.Heard {
-		t.Errorf("who did not promise: %+v", three)
+		t.Errorf("an acceptor that did not promise: %+v", three)
 	}
 	l.accepted("a1", 1)
 	if one := l.seen("a1"); one.SilentMillis != 0 {
-		t.Errorf("who has just accepted: %+v", one)
+		t.Errorf("an acceptor that has just accepted: %+v", one)
 	}
 }
 
-// TestWhoDoesNotLeadKnowsOfNoFullDisk: what it was told when it led is old, in
-// its next lead too.
+// Reports of full disks are forgotten on stepping down, and stay forgotten after the next election.
 func TestWhoDoesNotLeadKnowsOfNoFullDisk(t *testing.T) {
 	l := newLab(t)
 	l.elect()
@@ -83,15 +82,15 @@ func TestWhoDoesNotLeadKnowsOfNoFullDisk(t *testing.T) {
 	l.from("a2", full)
 	l.from("a1", paxos.Nack{Ballot: l.ballot, Reason: paxos.Preempted, Promise: paxos.Ballot{Number: l.ballot.Number + 5, Proposer: "p9", Start: 9}})
 	if l.p.Status().Leading || l.seen("a2").Full {
-		t.Errorf("who has stepped down: %+v", l.seen("a2"))
+		t.Errorf("after stepping down: %+v", l.seen("a2"))
 	}
 	l.elect()
 	if l.seen("a2").Full {
-		t.Errorf("who leads anew: %+v", l.seen("a2"))
+		t.Errorf("after the next election: %+v", l.seen("a2"))
 	}
 }
 
-// TestWhoHasJustBegunToAskSaysSo: it cannot tell yet who answers.
+// A proposer that has just begun to survey cannot know yet which acceptors answer.
 func TestWhoHasJustBegunToAskSaysSo(t *testing.T) {
 	l := newLab(t)
 	for range 3 * surveyTicks {
@@ -107,7 +106,7 @@ func TestWhoHasJustBegunToAskSaysSo(t *testing.T) {
 	if l.from("a1", paxos.Nack{Ballot: l.ballot, Reason: paxos.Preempted, Promise: paxos.Ballot{Number: l.ballot.Number + 5, Proposer: "p9", Start: 9}}); !l.p.Status().Fresh {
 		t.Error("it has just stepped down")
 	}
-	// Who was handed the lead at once knows who answers.
+	// A proposer that leads after a handover knows at once which acceptors answer.
 	l.answer(electionTicks)
 	l.from("p2", paxos.Handover{Ballot: paxos.Ballot{Number: l.ballot.Number + 5, Proposer: "p2", Start: 2}})
 	l.promise("a1", paxos.Promise{})

@@ -9,7 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-// behind is a leader that began at slot 4: all below is chosen.
+// behind returns a leader whose chosen watermark was 4 when it was elected.
 func behind(t *testing.T) *lab {
 	l := newLab(t)
 	l.campaign()
@@ -33,7 +33,7 @@ func TestFinishProposesAgainWhatWasChosenBeforeTheLead(t *testing.T) {
 	if got := l.proposals("a1"); len(got) > 0 {
 		t.Fatalf("proposed %v before a quorum reported", shown(got))
 	}
-	l.propose(1, 1) // in the meantime others are served
+	l.propose(1, 1) // new commands are served meanwhile
 	l.promise("a1", paxos.Promise{First: 2, Next: 3, More: true, Entries: []paxos.Entry{entry(2, high, "b")}})
 	l.promise("a1", paxos.Promise{First: 3, Next: 9, Entries: []paxos.Entry{entry(4, high, "not asked for"), entry(8, high, "nor this")}})
 	l.flush()
@@ -54,8 +54,7 @@ func TestFinishProposesAgainWhatWasChosenBeforeTheLead(t *testing.T) {
 	}
 }
 
-// A slot is chosen by a1 and a2, and the learner hears only a1 and a3 (sim, seed
-// 360): only a vote of a3's helps it.
+// a1 and a2 choose a slot, but the learner hears only a1 and a3, so it needs a3's vote (sim, seed 360).
 func TestFinishProposesAgainWhatTheLeaderSawChosen(t *testing.T) {
 	l := behind(t)
 	l.propose(1, 1)
@@ -77,9 +76,8 @@ func TestFinishProposesAgainWhatTheLeaderSawChosen(t *testing.T) {
 	}
 }
 
-// A learner that can never be helped asks again and again; another one, which
-// asks in the same rhythm and a little later, has its turn all the same (sim,
-// seed 47167).
+// A learner that asks forever must not starve one that asks at the same interval, slightly later
+// (sim, seed 47167).
 func TestEveryLearnerHasItsTurnToHaveSlotsFinished(t *testing.T) {
 	l := behind(t)
 	l.from("l1", paxos.Finish{First: 3, Next: 4})
@@ -103,8 +101,7 @@ func TestEveryLearnerHasItsTurnToHaveSlotsFinished(t *testing.T) {
 	}
 }
 
-// Pages of the first asking of a ballot may come during the second (sim, seed
-// 1547): they were true before anything was proposed in it.
+// Pages from the election may arrive during a Finish. They predate the ballot's proposals (sim, seed 1547).
 func TestALatePageOfTheElectionSaysNothingOfWhatWasProposedSince(t *testing.T) {
 	l := behind(t)
 	l.propose(1, 1)
@@ -171,7 +168,7 @@ func TestOneWhoDoesNotLeadFinishesNothing(t *testing.T) {
 	}
 }
 
-// stamps gives the log times of what was proposed.
+// stamps returns the log times of the sent proposals.
 func (l *lab) stamps() (list []paxos.LogTime) {
 	for _, p := range l.proposals("a1") {
 		list = append(list, p.Value.Time)

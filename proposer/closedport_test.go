@@ -7,9 +7,9 @@ import (
 	"paxos/proposer"
 )
 
-// gonePatience is how many ticks pass before it stands, where these acceptors
-// say that nobody listens where the leader was, and the others hear it.
-func gonePatience(t *testing.T, seed uint64, failed int, gone ...paxos.NodeID) int {
+// closedPortWait returns how many ticks pass before the proposer campaigns, or -1 if it never does.
+// The acceptors in gone find the leader's port closed; the others still hear the leader.
+func closedPortWait(t *testing.T, seed uint64, failed int, gone ...paxos.NodeID) int {
 	t.Helper()
 	cfg := configOf("p1", 7)
 	cfg.Seed, cfg.ElectionTicks = seed, 80
@@ -46,7 +46,7 @@ func (l *lab) campaignAt(silent uint32) {
 func TestAClosedPortAtAQuorumEndsTheWaitSoon(t *testing.T) {
 	waits, longest := map[int]bool{}, 0
 	for seed := range uint64(60) {
-		n := gonePatience(t, seed, 0, "a1", "a3")
+		n := closedPortWait(t, seed, 0, "a1", "a3")
 		if n < 0 {
 			t.Fatal("a quorum finds the leader's port closed, and it does not stand")
 		}
@@ -61,7 +61,7 @@ func TestAClosedPortAtAQuorumEndsTheWaitSoon(t *testing.T) {
 }
 
 func TestAClosedPortAtOneAcceptorIsNoReasonToStand(t *testing.T) {
-	if n := gonePatience(t, 1, 0, "a2"); n >= 0 {
+	if n := closedPortWait(t, 1, 0, "a2"); n >= 0 {
 		t.Errorf("one acceptor says that the leader is gone, two hear it, and it stands after %d ticks", n)
 	}
 }
@@ -69,7 +69,7 @@ func TestAClosedPortAtOneAcceptorIsNoReasonToStand(t *testing.T) {
 func TestAClosedPortDoesNotEndTheBackOff(t *testing.T) {
 	longest := 0
 	for seed := range uint64(20) {
-		longest = max(longest, gonePatience(t, seed, 5, "a1", "a2", "a3"))
+		longest = max(longest, closedPortWait(t, seed, 5, "a1", "a2", "a3"))
 	}
 	if longest < 80 {
 		t.Errorf("after five lost elections it waits %d ticks at most: duels would not end", longest)

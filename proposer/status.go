@@ -1,0 +1,112 @@
+package proposer
+
+import "paxos/paxos"
+
+// Status describes a proposer for /leader and /view-logs.
+type Status struct {
+	Phase   Phase           `json:"phase"`
+	Leading bool            `json:"leading"`
+	Cluster paxos.ClusterID `json:"cluster"`
+	Ballot  paxos.Ballot    `json:"ballot"`
+	// Leader is the presumed leader, or "" if it is unknown.
+	Leader    paxos.NodeID `json:"leader"`
+	Chosen    paxos.Slot   `json:"chosen_watermark"`
+	Next      paxos.Slot   `json:"next_slot"`
+	InFlight  int          `json:"slots_in_flight"`
+	Waiting   int          `json:"commands_waiting"`
+	Answering int          `json:"acceptors_answering"`
+	Needed    int          `json:"acceptors_needed"`
+	// Fresh means that the proposer has not surveyed long enough to know which acceptors answer.
+	// Answering is then the count from when it last led, or 0 if it never did.
+	Fresh     bool   `json:"fresh"`
+	Acceptors []Seen `json:"acceptors"`
+	// Configuration is the newest known, or nil until a cluster is adopted.
+	Configuration *paxos.Configuration `json:"configuration,omitempty"`
+	// MovedMillis bounds the pause in proposals, if the last election was a move to a new configuration.
+	MovedMillis paxos.Number `json:"moved_ms,omitempty"`
+	// Retired means that Stop was called: the proposer will not campaign again.
+	Retired bool `json:"retired,omitempty"`
+}
+
+func (p *Proposer) Status() Status {
+	return Status{
+		Phase: p.phase, Leading: p.phase == Leading, Cluster: p.adopt.Cluster, Ballot: p.ballot, Leader: p.leader(),
+		Chosen: p.chosen, Next: p.next, InFlight: len(p.inflight), Waiting: p.queue.len(),
+		Answering: p.answering(), Needed: p.needed(), Fresh: p.phase != Leading && p.fresh(),
+		Acceptors: p.acceptors(), Configuration: p.adopt.Configuration, Retired: p.stopping != nil,
+		MovedMillis: paxos.Number(p.moveTicks) * paxos.Number(p.cfg.TickMillis),
+	}
+}
+
+// Seen is a proposer's view of one acceptor. It helps operators find out why there is no quorum;
+// the protocol does not use it.
+type Seen struct {
+	Node paxos.NodeID `json:"node"`
+	// Answering means that the acceptor answers and may vote.
+	Answering bool `json:"answering"`
+	// Heard means that it has ever answered. SilentMillis is the time since it last did.
+	Heard        bool         `json:"heard"`
+	SilentMillis paxos.Number `json:"silent_ms"`
+	// Standing, Why and Promise come from its last survey reply, if any. A leader does not survey.
+	Standing string       `json:"standing"`
+	Why      string       `json:"why"`
+	Promise  paxos.Ballot `json:"promise"`
+	// Stranger means that its disk is not the listed one.
+	Stranger bool `json:"stranger"`
+	// Cloned is the evidence that its disk was rolled back or copied, or "". A clone never counts again.
+	Cloned string `json:"cloned"`
+	// Full means that its last heartbeat reply reported a nearly full disk. Only a leader sets it.
+	Full bool `json:"disk_full"`
+}
+
+// contact records when an acceptor last answered, and its last survey reply.
+type contact struct {
+	tick     int
+	surveyed bool
+	reply    paxos.Surveyed
+}
+
+func (p *Proposer) recordContact(id paxos.NodeID) *contact {
+	c := p.contacts[id]
+	if c == nil {
+		c = &contact{}
+		p.contacts[id] = c
+	}
+	c.tick = p.tick
+	return c
+}
+
+// recordSurvey keeps a survey reply for Status, even if the acceptor may not vote.
+func (p *Proposer) recordSurvey(from paxos.NodeID, m paxos.Surveyed) {
+	c := p.recordContact(from)
+	c.surveyed, c.reply = true, m
+}
+
+// acceptors describes the acceptors of the active configuration, or the seeds until a cluster is adopted.
+func (p *Proposer) acceptors() []Seen {
+	var disks []paxos.StoreOf
+	if p.adopt.Done() {
+		disks = p.activeConfig().Disks
+	} else {
+		disks = p.cfg.Seeds.Unformed().Disks
+	}
+	list := make([]Seen, len(disks))
+	for i, disk := range disks {
+		s, id := &list[i], disk.Acceptor
+		s.Node, s.Answering = id, p.answers(disk)
+		s.Full = p.phase == Leading && p.full[disk]
+		s.Cloned = p.lives.Why(id, disk.Store)
+		c := p.contacts[id]
+		if c == nil {
+			continue
+		}
+		s.Heard = true
+		s.SilentMillis = paxos.Number(p.tick-c.tick) * paxos.Number(p.cfg.TickMillis)
+		if c.surveyed {
+			m := c.reply
+			s.Standing, s.Why, s.Promise = m.Standing.String(), m.Why, m.Promise
+			s.Stranger = m.Standing == paxos.Member && p.adopt.Done() && !p.adopt.IsVoter(id, m.Store)
+		}
+	}
+	return list
+}
