@@ -2,34 +2,35 @@ package paxos
 
 import "slices"
 
-// Adoption is what a node knows of its cluster and of the members (docs/membership.md, Who knows what). A node adopts
-// the cluster for which enough disks speak. From then on the cluster stays, and the configuration only gets newer.
+// Adoption tracks which cluster a node belongs to, and its members (docs/membership.md, Who knows
+// what). A node adopts a cluster once a quorum of disks claims to belong to it. After that the
+// cluster never changes, and the configuration only gets newer.
 type Adoption struct {
 	Cluster ClusterID
 	// Configuration is nil until a cluster is adopted.
 	Configuration *Configuration
-	// ReplacedBy is the cluster that took this one's place by a recovery, zero if none is known to.
+	// ReplacedBy is the cluster that replaced this one in a recovery, if any is known.
 	ReplacedBy ClusterID
 
-	stated map[NodeID]statement // the last of each acceptor, until a cluster is adopted
-	told   map[NodeID]int       // the tick at which a node was last told the configuration
+	claims map[NodeID]claim // each acceptor's latest, until a cluster is adopted
+	told   map[NodeID]int   // the tick of the last Configured to each node
 }
 
-// statement is what an acceptor says of itself.
-type statement struct {
+// claim is an acceptor's description of itself.
+type claim struct {
 	cluster       ClusterID
 	disk          StoreOf
 	member        bool
 	configuration *Configuration
 }
 
-// maxStatements bounds the acceptors whose statements are kept, and the nodes of which it is kept that they were told.
-const maxStatements = 4 * MaxMembers
+// maxTracked bounds the sizes of Adoption's maps.
+const maxTracked = 4 * MaxMembers
 
 // Done reports whether a cluster was adopted.
 func (a *Adoption) Done() bool { return a.Configuration != nil }
 
-// At is that of the configuration, 0 if there is none in the log as far as is known.
+// At returns the configuration's At, or 0 if no configuration from the log is known.
 func (a *Adoption) At() Slot {
 	if a.Configuration == nil {
 		return 0
@@ -37,39 +38,39 @@ func (a *Adoption) At() Slot {
 	return a.Configuration.At
 }
 
-// IsVoter reports whether a disk is listed: only then do its votes count.
+// IsVoter reports whether a disk is listed, so that its votes count.
 func (a *Adoption) IsVoter(from NodeID, store StoreID) bool {
 	return a.Done() && a.Configuration.Lists(StoreOf{from, store})
 }
 
-// Hear takes what an acceptor stated in the given cluster. It reports whether the configuration has changed by that.
+// Hear processes an acceptor's survey reply, and reports whether the configuration changed.
 func (a *Adoption) Hear(seeds Seeds, from NodeID, cluster ClusterID, m Surveyed) bool {
 	if a.Done() {
 		return m.Configuration != nil && a.Take(cluster, m.Configuration)
 	}
-	s := statement{cluster, StoreOf{from, m.Store}, m.Standing == Member, m.Configuration}
+	s := claim{cluster, StoreOf{from, m.Store}, m.Standing == Member, m.Configuration}
 	if s.configuration == nil && s.member && namesAll(m.Stores, seeds.Acceptors) {
 		s.configuration, s.disk.Store = First(m.Stores, seeds.Learners), StoreIn(m.Stores, from)
 	}
-	if cluster.IsZero() || s.configuration == nil || len(a.stated) >= maxStatements {
+	if cluster.IsZero() || s.configuration == nil || len(a.claims) >= maxTracked {
 		return false
 	}
-	if a.stated == nil {
-		a.stated = map[NodeID]statement{}
+	if a.claims == nil {
+		a.claims = map[NodeID]claim{}
 	}
-	if old := a.stated[from]; s.member || !old.member { // of two processes under one id, the one that votes
-		a.stated[from] = s
+	if old := a.claims[from]; s.member || !old.member { // of two processes with one id, prefer the member
+		a.claims[from] = s
 	}
 	newest := s.configuration
-	for _, other := range a.stated {
+	for _, other := range a.claims {
 		if other.cluster == cluster && other.configuration.At > newest.At {
 			newest = other.configuration
 		}
 	}
-	if !a.speakFor(cluster, newest) && (newest.Before == nil || !a.speakFor(cluster, newest.Before)) {
+	if !a.hasQuorum(cluster, newest) && (newest.Before == nil || !a.hasQuorum(cluster, newest.Before)) {
 		return false
 	}
-	a.Cluster, a.Configuration, a.stated = cluster, newest, nil
+	a.Cluster, a.Configuration, a.claims = cluster, newest, nil
 	return true
 }
 
@@ -78,15 +79,15 @@ func namesAll(stores []StoreOf, acceptors []NodeID) bool {
 		!slices.ContainsFunc(acceptors, func(id NodeID) bool { return StoreIn(stores, id) == 0 })
 }
 
-// speakFor reports whether enough disks of a configuration said that they are members of the cluster.
-func (a *Adoption) speakFor(cluster ClusterID, c *Configuration) bool {
+// hasQuorum reports whether enough disks of c claim to be members of cluster.
+func (a *Adoption) hasQuorum(cluster ClusterID, c *Configuration) bool {
 	return c.Count(func(d StoreOf) bool {
-		s := a.stated[d.Acceptor]
+		s := a.claims[d.Acceptor]
 		return s.member && s.disk == d && s.cluster == cluster && (c.At > 0 || c.SameVoters(&s.configuration.Set))
 	}) >= c.Lead()
 }
 
-// Take takes a configuration of a cluster if it is the adopted one, and reports whether the configuration is newer.
+// Take adopts c if it is a newer configuration of the adopted cluster, and reports whether it did.
 func (a *Adoption) Take(cluster ClusterID, c *Configuration) bool {
 	switch {
 	case !a.Done():
@@ -103,27 +104,27 @@ func (a *Adoption) Take(cluster ClusterID, c *Configuration) bool {
 	return true
 }
 
-// Candidates are the acceptors to ask until a cluster is adopted: the seeds, those that discovery has found, and those
-// that any of them named.
+// Candidates returns the acceptors to survey until a cluster is adopted: the seeds, those found by
+// gossip, and those that any of them named.
 func (a *Adoption) Candidates(seeds Seeds, found []NodeID) []NodeID {
 	var named []NodeID
-	for _, s := range a.stated {
+	for _, s := range a.claims {
 		named = append(named, s.configuration.ListedAcceptors()...)
 	}
 	slices.Sort(named)
 	return Union(seeds.Acceptors, found, named)
 }
 
-// Tell gives the answer to a node of this cluster that knows an older configuration. It gives one at once, and then one
-// in so many ticks.
-func (a *Adoption) Tell(e *Envelope, tick, every int) (Configured, bool) {
+// Tell returns a Configured for the sender of e, if that node is in our cluster and knows an older
+// configuration. After telling a node, it waits interval ticks before it tells that node again.
+func (a *Adoption) Tell(e *Envelope, tick, interval int) (Configured, bool) {
 	if e.At >= a.At() || e.Cluster != a.Cluster || e.From == "" || e.From.IsLocal() {
 		return Configured{}, false
 	}
-	if last, told := a.told[e.From]; told && tick-last < every {
+	if last, told := a.told[e.From]; told && tick-last < interval {
 		return Configured{}, false
 	}
-	if a.told == nil || len(a.told) >= maxStatements {
+	if a.told == nil || len(a.told) >= maxTracked {
 		a.told = map[NodeID]int{}
 	}
 	a.told[e.From] = tick

@@ -51,7 +51,7 @@ func TestWhoHasNoClusterAsksSeedsDiscoveryAndWhomTheyName(t *testing.T) {
 
 func TestAKnownConfigurationOnlyGetsNewer(t *testing.T) {
 	if new(paxos.Adoption).Take(paxos.ClusterID{}, begun) {
-		t.Error("one node's word made a cluster")
+		t.Error("one node's claim was enough to adopt a cluster")
 	}
 	a := paxos.Adoption{Cluster: ours, Configuration: decided}
 	if a.Take(ours, initial) || a.Take(ours, decided) || a.Take(theirs, begun) || !a.ReplacedBy.IsZero() {

@@ -7,16 +7,14 @@ import (
 	"paxos/internal/codec"
 )
 
-// The binary form is the fields in order, each as package codec has it.
-// Decoding is strict: what it accepts, encoding gives back byte for byte, so a
-// digest of a decoded value is the digest of what was sent.
+// The binary form is a sequence of fields, encoded by package codec. Decoding is strict: whatever
+// it accepts encodes to the same bytes again, so a decoded value has the digest of what was sent.
 //
-// What cluster version 2 added is optional, and is 0 until the configuration is in the log. Until then the bytes are
-// those of version 1.
+// The fields that cluster version 2 added are optional, and are 0 until the configuration is in the
+// log. Until then the bytes are those of version 1.
 
-// FormatVersion is the version of the binary form, the first byte of every
-// envelope. Another version is refused, never skipped. In version 1 acceptors
-// did not say which Life speaks.
+// FormatVersion is the first byte of every binary envelope. Other versions are rejected, never
+// skipped. Format 1 had no Life.
 const FormatVersion = 2
 
 // ErrFormat is wrapped by every decoding error.
@@ -24,9 +22,9 @@ var ErrFormat = errors.New("malformed binary form")
 
 type reader struct {
 	codec.Reader
-	// known are ids that were read before: a message names few, and often.
+	// known caches node ids, because a message repeats the same few.
 	known [4]NodeID
-	next  int // of known, to be replaced
+	next  int // the index in known to replace next
 }
 
 func newReader(b []byte) *reader { return &reader{Reader: codec.NewReader(b)} }
@@ -64,7 +62,7 @@ func readBallot(r *reader) Ballot {
 
 func (c *Command) append(to []byte) []byte { return append(c.appendHead(to), c.Body...) }
 
-// appendHead appends all but the body's bytes.
+// appendHead appends everything but the bytes of Body.
 func (c *Command) appendHead(to []byte) []byte {
 	to = codec.PutID(to, c.Session)
 	to = codec.PutUint(to, c.Sequence)
@@ -99,7 +97,7 @@ func readCommand(r *reader) Command {
 	return c
 }
 
-const commandSize = 14 // the shortest binary form of a command
+const minCommandSize = 14 // encoded bytes
 
 func (v Value) append(to []byte) []byte {
 	return appendCommands(codec.PutUint(codec.PutOptional(to, v.Began), v.Time), v.Commands)
@@ -107,7 +105,7 @@ func (v Value) append(to []byte) []byte {
 
 func readValue(r *reader) Value {
 	began := Number(r.Optional("configuration that began"))
-	return Value{LogTime(r.Uint("log time")), codec.ReadList(r, commandSize, "commands", readCommand), began}
+	return Value{LogTime(r.Uint("log time")), codec.ReadList(r, minCommandSize, "commands", readCommand), began}
 }
 
 func (p Proposal) append(to []byte) []byte { return p.Value.append(codec.PutUint(to, p.Slot)) }
@@ -135,7 +133,7 @@ func (v Vote) append(to []byte) []byte {
 func readVote(r *reader) Vote {
 	v := Vote{Slot: Slot(r.Uint("slot")), Ballot: readBallot(r)}
 	r.Fixed(v.Digest[:], "digest")
-	if r.Bool("value mark") {
+	if r.Bool("value flag") {
 		value := readValue(r)
 		v.Value = &value
 	}
@@ -216,7 +214,7 @@ func readSeeds(r *reader) Seeds {
 // AppendOutcome appends the binary form of o to b.
 func AppendOutcome(b []byte, o Outcome) []byte { return o.append(b) }
 
-// DecodeOutcome is the inverse of AppendOutcome; it takes all of b.
+// DecodeOutcome is the inverse of AppendOutcome. It must consume all of b.
 func DecodeOutcome(b []byte) (Outcome, error) {
 	r := newReader(b)
 	o := readOutcome(r)

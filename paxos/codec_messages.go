@@ -6,11 +6,10 @@ import (
 	"paxos/internal/codec"
 )
 
-// Kind tells messages apart in the binary form and names their endpoint.
+// Kind identifies a message's type in the binary form, and names its endpoint.
 type Kind uint8
 
-// The kinds of message. Their numbers are on wires between versions: never
-// reuse one.
+// Different releases exchange these numbers: never reuse one.
 const (
 	// KindLocal has no binary form: see local.go.
 	KindLocal Kind = iota
@@ -49,7 +48,7 @@ const (
 	kindEnd
 )
 
-// KindCount is how many kinds there are; all are below it.
+// KindCount is the number of kinds.
 const KindCount = int(kindEnd)
 
 var kinds = []string{"local", "survey", "surveyed", "prepare", "promise", "accept", "accepted", "nack", "heartbeat",
@@ -57,16 +56,15 @@ var kinds = []string{"local", "survey", "surveyed", "prepare", "promise", "accep
 	"refused", "notify", "handover", "init", "initialised", "form", "formed", "enroll",
 	"kept", "state-is", "snapshot-ask", "snapshot-part", "configured", "begin"}
 
-// String gives the message's word.
-func (k Kind) String() string { return word(kinds, int(k)) }
+func (k Kind) String() string { return enumName(kinds, int(k)) }
 
 // AppendEnvelope appends the binary form of e to b: the head, then the body.
 func AppendEnvelope(b []byte, e Envelope) []byte { return AppendBody(AppendHead(b, e), e.Message) }
 
-// AppendBody appends what is the same whoever gets the message.
+// AppendBody appends the part of an envelope that is the same for all receivers.
 func AppendBody(b []byte, m Message) []byte { return m.append(b) }
 
-// AppendHead appends what comes before the body.
+// AppendHead appends the part before the body.
 func AppendHead(b []byte, e Envelope) []byte {
 	b = append(b, FormatVersion, byte(e.Message.Kind()))
 	b = codec.PutBytes(b, e.From)
@@ -76,11 +74,11 @@ func AppendHead(b []byte, e Envelope) []byte {
 	return codec.PutID(b, e.Config.Acceptors)
 }
 
-// DecodeEnvelope is the inverse of AppendEnvelope; it takes all of b. The
-// envelope shares memory with b.
+// DecodeEnvelope is the inverse of AppendEnvelope. It must consume all of b, and the result shares
+// memory with b.
 func DecodeEnvelope(b []byte) (Envelope, error) {
 	if len(b) < 2 {
-		return Envelope{}, fmt.Errorf("%w: %d bytes are no message", ErrFormat, len(b))
+		return Envelope{}, fmt.Errorf("%w: %d bytes are too few for a message", ErrFormat, len(b))
 	}
 	if b[0] != FormatVersion {
 		return Envelope{}, fmt.Errorf("%w: version %d, this node speaks %d", ErrFormat, b[0], FormatVersion)
@@ -136,7 +134,7 @@ var decoders = map[Kind]func(*reader) Message{
 			Number(r.Optional("configuration of the promise"))}
 	},
 	KindLearn: func(r *reader) Message {
-		return Learn{StoreID(r.ID("store")), readLife(r), codec.ReadList(r, voteSize, "votes", readVote)}
+		return Learn{StoreID(r.ID("store")), readLife(r), codec.ReadList(r, minVoteSize, "votes", readVote)}
 	},
 	KindCatchUp: func(r *reader) Message { return CatchUp{readSlot(r)} },
 	KindChosen: func(r *reader) Message {
@@ -144,7 +142,7 @@ var decoders = map[Kind]func(*reader) Message{
 	},
 	KindVoted: func(r *reader) Message {
 		return Voted{StoreID(r.ID("store")), readLife(r), readSlot(r), readSlot(r), r.Bool("more"), readSlot(r),
-			codec.ReadList(r, voteSize, "votes", readVote)}
+			codec.ReadList(r, minVoteSize, "votes", readVote)}
 	},
 	KindKept:        func(r *reader) Message { return Kept{StoreID(r.ID("store")), readSlot(r), readSlot(r)} },
 	KindStateIs:     func(r *reader) Message { return StateIs{readSlot(r), readDigest(r)} },
@@ -155,7 +153,7 @@ var decoders = map[Kind]func(*reader) Message{
 	},
 	KindFinish: func(r *reader) Message { return Finish{readSlot(r), readSlot(r)} },
 	KindPropose: func(r *reader) Message {
-		return Propose{Number(r.Uint("attempt")), codec.ReadList(r, commandSize, "commands", readCommand)}
+		return Propose{Number(r.Uint("attempt")), codec.ReadList(r, minCommandSize, "commands", readCommand)}
 	},
 	KindProposed: func(r *reader) Message { return Proposed{codec.ReadList(r, 11, "placed", readPlaced)} },
 	KindRefused: func(r *reader) Message {
@@ -200,7 +198,7 @@ var decoders = map[Kind]func(*reader) Message{
 	},
 }
 
-const voteSize = 44 // the shortest binary form of a vote
+const minVoteSize = 44 // encoded bytes
 
 func (Survey) Kind() Kind       { return KindSurvey }
 func (Surveyed) Kind() Kind     { return KindSurveyed }

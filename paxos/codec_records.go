@@ -6,13 +6,11 @@ import (
 	"paxos/internal/codec"
 )
 
-// AppendRecord appends the binary form of a record's content to b; the kind is
-// kept beside it, by the journal.
+// AppendRecord appends the binary form of r to b. The journal stores the kind separately.
 func AppendRecord(b []byte, r Record) []byte { return r.append(b) }
 
-// DecodeRecord is the inverse of AppendRecord, and reads what earlier releases
-// wrote. A kind that it does not know is a *NewerError, which must stop the node:
-// what it cannot read may be a promise.
+// DecodeRecord is the inverse of AppendRecord, and also reads older formats. For an unknown kind it
+// returns a *NewerError, and the node must stop: the record may be a promise.
 func DecodeRecord(kind RecordKind, b []byte) (Record, error) {
 	r := newReader(b)
 	var rec Record
@@ -28,7 +26,7 @@ func DecodeRecord(kind RecordKind, b []byte) (Record, error) {
 	case IdentityKind:
 		rec = IdentityRecord{readIdentity(r)}
 	case 0:
-		return nil, fmt.Errorf("%w: no record is of kind 0", ErrFormat)
+		return nil, fmt.Errorf("%w: invalid record kind 0", ErrFormat)
 	default:
 		return nil, &NewerError{What: fmt.Sprintf("a record of kind %d", kind)}
 	}

@@ -69,7 +69,7 @@ func TestAppendingLeavesWhatWasThereBefore(t *testing.T) {
 	}
 }
 
-// lacksOptional reports whether what was cut off is an optional field. What is left is a whole form of version 1.
+// lacksOptional reports whether cut is an optional field. The bytes before it are then valid in version 1.
 func lacksOptional(cut []byte) bool { return bytes.HasPrefix(cut, []byte{0x80, 0}) }
 
 func TestAMessageThatEndsEarlyOrLateIsRefused(t *testing.T) {
@@ -131,7 +131,7 @@ func TestUnknownVersionsAndKindsAreRefusedAndNamed(t *testing.T) {
 	}
 }
 
-// An older version's floors do not say which record they are.
+// Floor records in the old format have no Position.
 func TestAFloorOfAnOlderVersionIsRead(t *testing.T) {
 	floor := paxos.FloorRecord{Floor: 7, Time: 9, Promise: paxos.Ballot{Number: 1, Proposer: "p1"}}
 	b := paxos.AppendRecord(nil, floor)
@@ -143,7 +143,7 @@ func TestAFloorOfAnOlderVersionIsRead(t *testing.T) {
 	}
 }
 
-// binaryOf gives a message of one kind whose content is written by hand.
+// binaryOf returns an encoded message of the given kind with a hand-written body.
 func binaryOf(kind paxos.Kind, content ...byte) []byte {
 	b := paxos.AppendEnvelope(nil, paxos.Envelope{From: "a", To: "b", Message: paxos.Init{}})
 	b[1] = byte(kind)
@@ -159,7 +159,7 @@ func TestOnlyTheOneSpellingOfAValueIsTaken(t *testing.T) {
 		{"a varint above 64 bits", binaryOf(paxos.KindHighest, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x02)},
 		{"a truth of 2", binaryOf(paxos.KindVoted, append(make([]byte, 19), 1, 1, 2, 0, 0)...)},
 		{"a progress nobody knows", binaryOf(paxos.KindInitialised, append([]byte{4}, make([]byte, 18)...)...)},
-		{"a text that is no UTF-8", binaryOf(paxos.KindInitialised, append(make([]byte, 18), 1, 0xff)...)},
+		{"a text that is not UTF-8", binaryOf(paxos.KindInitialised, append(make([]byte, 18), 1, 0xff)...)},
 		{"a node id with a blank", binaryOf(paxos.KindInitialised, append(make([]byte, 17), 1, 3, 'a', ' ', 'b', 0)...)},
 		{"more things than bytes", binaryOf(paxos.KindProposed, 1)},
 	} {
@@ -179,7 +179,7 @@ func TestAKeyAboveTheLimitIsRefused(t *testing.T) {
 	}
 }
 
-// allocated gives the bytes that f allocates, give or take the runtime's own.
+// allocated returns roughly how many bytes f allocates.
 func allocated(f func()) uint64 {
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
@@ -188,7 +188,7 @@ func allocated(f func()) uint64 {
 	return after.TotalAlloc - before.TotalAlloc
 }
 
-// Every count in every message is replaced by a huge one, with nothing behind.
+// Each list length in each message is replaced by a huge one, with no items after it.
 func TestASmallMessageAllocatesLittle(t *testing.T) {
 	huge := []byte{0xff, 0xff, 0xff, 0xff, 0x0f}
 	for _, like := range every {
@@ -205,7 +205,7 @@ func TestASmallMessageAllocatesLittle(t *testing.T) {
 func TestALongMessageAllocatesAFewTimesItsLength(t *testing.T) {
 	for _, kind := range []paxos.Kind{paxos.KindAccepted, paxos.KindAccept, paxos.KindForm, paxos.KindPropose, paxos.KindNotify} {
 		for skip := range 64 {
-			b := append(binaryOf(kind, make([]byte, skip)...), 0x80, 0x80, 0x04) // 65536 of something
+			b := append(binaryOf(kind, make([]byte, skip)...), 0x80, 0x80, 0x04) // a length of 65536
 			b = append(b, make([]byte, 1<<20)...)
 			if got := allocated(func() { paxos.DecodeEnvelope(b) }); got > 64*uint64(len(b)) {
 				t.Fatalf("%v: %d bytes made the reader allocate %d", kind, len(b), got)
@@ -281,7 +281,7 @@ func TestADigestIsThatOfTheWholeBinaryForm(t *testing.T) {
 		for i := range 7 {
 			v.Commands = append(v.Commands, paxos.Command{Session: 9, Sequence: paxos.Sequence(i), Client: "client1", Key: "k", Body: make([]byte, size*i/6)})
 		}
-		// An AcceptedRecord is a ballot, a watermark, one proposal with its slot, and the value to its end.
+		// This AcceptedRecord holds a ballot, a watermark and one proposal, so it ends with the value.
 		form := paxos.AppendRecord(nil, paxos.AcceptedRecord{Proposals: []paxos.Proposal{{Slot: 1, Value: v}}})
 		head := len(paxos.AppendRecord(nil, paxos.AcceptedRecord{})) + 1
 		if want := paxos.Digest(sha256.Sum256(form[head:])); v.Digest() != want {

@@ -1,29 +1,25 @@
 package paxos
 
-// Delays says how long to wait for an answer before the same is sent again. A
-// copy of what is merely on its way makes a crowded cluster slower, which makes
-// more copies: so one waits longer after each copy, and when others are answered
-// late. The zero Delays knows of no late answer.
+// Delays computes retransmission timeouts. Needless resends slow down a busy cluster, which causes
+// more resends. So the timeout grows with each resend, and when replies are slow.
 type Delays struct {
-	first int // ticks until the first copy when nothing is slow
-	slow  int
+	base int // the minimum timeout in ticks
+	slow int // a decaying maximum of recent reply times
 }
 
-// NewDelays makes one for what is sent again after so many ticks when nothing is
-// slow.
-func NewDelays(first int) Delays { return Delays{first: first} }
+// NewDelays returns a Delays whose minimum timeout is base ticks.
+func NewDelays(base int) Delays { return Delays{base: base} }
 
-// mostDelay bounds what copies and late answers add, each in multiples of the
-// first wait: what was lost in bad times is sent again soon after them.
-const mostDelay = 3
+// maxDelayFactor caps both parts of the timeout, in multiples of base, so that lost messages are
+// resent soon after an overload ends.
+const maxDelayFactor = 3
 
-// Note takes down that something was answered so many ticks after it was first
-// sent. The longest of these delays fades as more answers come.
+// Note records that a reply came ticks after the first send.
 func (d *Delays) Note(ticks int) {
-	d.slow = max(min(ticks, mostDelay*d.first), d.slow-(d.slow+7)/8)
+	d.slow = max(min(ticks, maxDelayFactor*d.base), d.slow-(d.slow+7)/8)
 }
 
-// Wait is how many ticks to wait for what was sent so many times.
+// Wait returns the timeout in ticks for a message that was sent the given number of times.
 func (d *Delays) Wait(times int) int {
-	return d.first*min(1<<min(max(times-1, 0), 8), mostDelay) + d.slow
+	return d.base*min(1<<min(max(times-1, 0), 8), maxDelayFactor) + d.slow
 }

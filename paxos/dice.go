@@ -1,11 +1,10 @@
 package paxos
 
-// Dice is a small deterministic generator (splitmix64, Steele et al., OOPSLA
-// 2014): the rules throw it where Paxos asks for luck, and the same seed gives
-// the same luck. It is no source of secrets.
+// Dice is a deterministic pseudo-random generator (splitmix64, Steele et al., OOPSLA 2014). It is
+// not cryptographically secure.
 type Dice uint64
 
-// Below gives a number from 0 to n-1; n must be positive.
+// Below returns a number in [0, n); n must be positive.
 func (d *Dice) Below(n int) int {
 	*d += 0x9e3779b97f4a7c15
 	z := uint64(*d)

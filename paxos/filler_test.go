@@ -13,7 +13,7 @@ import (
 	"paxos/paxos"
 )
 
-// every is one message of each kind that travels.
+// every has one message of each kind that has a binary form.
 var every = []paxos.Message{
 	paxos.Survey{}, paxos.Surveyed{}, paxos.Prepare{}, paxos.Promise{}, paxos.Accept{}, paxos.Accepted{}, paxos.Nack{},
 	paxos.Heartbeat{}, paxos.Heard{}, paxos.Highest{}, paxos.HighestIs{}, paxos.Learn{}, paxos.CatchUp{}, paxos.Chosen{},
@@ -22,24 +22,23 @@ var every = []paxos.Message{
 	paxos.StateIs{}, paxos.SnapshotAsk{}, paxos.SnapshotPart{}, paxos.Begin{}, paxos.Configured{},
 }
 
-// everyRecord is one record of each kind.
+// everyRecord has one record of each kind.
 var everyRecord = []paxos.Record{paxos.PromisedRecord{}, paxos.AcceptedRecord{}, paxos.FloorRecord{}, paxos.IdentityRecord{}}
 
-// luck is what fills values: paxos.Dice for seeds that stay the same, rapid
-// for those that shrink.
-type luck interface{ Below(n int) int }
+// source supplies random numbers: paxos.Dice for fixed seeds, or rapid for inputs that shrink.
+type source interface{ Below(n int) int }
 
 type drawn struct{ t *rapid.T }
 
 func (d drawn) Below(n int) int { return rapid.IntRange(0, n-1).Draw(d.t, "n") }
 
-// firstVersion is luck that leaves out the fields and words that cluster version 2 added.
-type firstVersion struct{ luck }
+// firstVersion is a source that omits the fields and enum values added in cluster version 2.
+type firstVersion struct{ source }
 
 var (
 	secondVersion = []string{"Ballot.Config", "Value.Began", "Surveyed.Configuration", "HighestIs.Bound",
 		"Identity.Configuration"}
-	firstWords = map[reflect.Type]int{reflect.TypeFor[paxos.Standing](): 4, reflect.TypeFor[paxos.Reason](): 15}
+	firstEnumSizes = map[reflect.Type]int{reflect.TypeFor[paxos.Standing](): 4, reflect.TypeFor[paxos.Reason](): 15}
 )
 
 func newDice(seed int) *paxos.Dice {
@@ -47,8 +46,8 @@ func newDice(seed int) *paxos.Dice {
 	return &d
 }
 
-// words is how many words each enumeration has.
-var words = map[reflect.Type]int{
+// enumSizes holds the number of values of each enumeration.
+var enumSizes = map[reflect.Type]int{
 	reflect.TypeFor[paxos.Standing](): 6, reflect.TypeFor[paxos.Reason](): 16,
 	reflect.TypeFor[paxos.Verdict](): 6, reflect.TypeFor[paxos.Progress](): 4,
 }
@@ -59,12 +58,12 @@ var (
 	ints  = []uint64{0, 1, 127, 128, 1<<32 - 1, 1 << 32, 1<<53 + 1, 1<<63 - 1, 1 << 63, 1<<64 - 1}
 )
 
-// fill puts luck into every field of v, as far as the wire can carry it: lists
-// are nil when they are empty, ids and texts are well formed.
-func fill(l luck, v reflect.Value) {
-	if n, ok := words[v.Type()]; ok {
+// fill sets every field of v to a random value that survives encoding: empty lists are nil, and ids
+// and texts are well formed.
+func fill(l source, v reflect.Value) {
+	if n, ok := enumSizes[v.Type()]; ok {
 		if _, old := l.(firstVersion); old {
-			n = cmp.Or(firstWords[v.Type()], n)
+			n = cmp.Or(firstEnumSizes[v.Type()], n)
 		}
 		v.SetUint(uint64(l.Below(n)))
 		return
@@ -117,8 +116,8 @@ func fill(l luck, v reflect.Value) {
 	}
 }
 
-// drawConfiguration gives one that can be in a log: no other one is read.
-func drawConfiguration(l luck) *paxos.Configuration {
+// drawConfiguration returns a valid configuration, because decoding rejects any other.
+func drawConfiguration(l source) *paxos.Configuration {
 	one := func(number paxos.Number, at paxos.Slot) *paxos.Configuration {
 		c := &paxos.Configuration{Number: number, At: at, Since: at,
 			Set: paxos.NewSet(members[l.Below(3):], three.Learners)}
@@ -133,13 +132,13 @@ func drawConfiguration(l luck) *paxos.Configuration {
 	return c
 }
 
-func filled[T any](l luck, like T) T {
+func filled[T any](l source, like T) T {
 	v := reflect.New(reflect.TypeOf(like))
 	fill(l, v.Elem())
 	return v.Elem().Interface().(T)
 }
 
-func filledEnvelope(l luck, like paxos.Message) paxos.Envelope {
+func filledEnvelope(l source, like paxos.Message) paxos.Envelope {
 	e := paxos.Envelope{Message: filled(l, like)}
 	fill(l, reflect.ValueOf(&e.From).Elem())
 	fill(l, reflect.ValueOf(&e.To).Elem())
@@ -164,12 +163,12 @@ func TestTheListOfMessagesIsComplete(t *testing.T) {
 		}
 	}
 	if known != len(every) {
-		t.Errorf("%d kinds have a word, %d messages are tested", known, len(every))
+		t.Errorf("%d kinds have a name, %d messages are tested", known, len(every))
 	}
 }
 
 func TestTheEnumerationsHaveAsManyWordsAsTheTestsSay(t *testing.T) {
-	for typ, n := range words {
+	for typ, n := range enumSizes {
 		for i := range n + 1 {
 			v := reflect.New(typ).Elem()
 			v.SetUint(uint64(i))

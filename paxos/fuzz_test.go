@@ -10,8 +10,7 @@ import (
 	"paxos/paxos"
 )
 
-// FuzzDecodeEnvelope: what the binary reader takes, it gives back byte for
-// byte, and the JSON form carries it too.
+// FuzzDecodeEnvelope checks that a decoded envelope encodes to the same bytes, and survives JSON.
 func FuzzDecodeEnvelope(f *testing.F) {
 	for _, like := range every {
 		for seed := range 2 {
@@ -22,7 +21,7 @@ func FuzzDecodeEnvelope(f *testing.F) {
 		e, err := paxos.DecodeEnvelope(b)
 		if err != nil {
 			if !errors.Is(err, paxos.ErrFormat) {
-				t.Fatalf("an error that is no ErrFormat: %v", err)
+				t.Fatalf("an error that is not an ErrFormat: %v", err)
 			}
 			return
 		}
@@ -43,7 +42,7 @@ func FuzzDecodeEnvelope(f *testing.F) {
 	})
 }
 
-// FuzzDecodeRecord: what is read from a disk is what would be written.
+// FuzzDecodeRecord checks that a decoded record encodes to what was read.
 func FuzzDecodeRecord(f *testing.F) {
 	for _, like := range everyRecord {
 		for seed := range 3 {
@@ -67,7 +66,7 @@ func FuzzDecodeRecord(f *testing.F) {
 	})
 }
 
-// FuzzDecodeOutcome: outcomes also lie in results, byte for byte.
+// FuzzDecodeOutcome checks the same for outcomes, which are also embedded in results.
 func FuzzDecodeOutcome(f *testing.F) {
 	for seed := range 4 {
 		f.Add(paxos.AppendOutcome(nil, filled(newDice(seed), paxos.Outcome{})))
@@ -83,8 +82,7 @@ func FuzzDecodeOutcome(f *testing.F) {
 	})
 }
 
-// FuzzDecodeJSON: what a person may send is refused with a sentence, or has
-// one meaning, which both forms carry.
+// FuzzDecodeJSON checks that JSON input either gets a readable error or means the same in both forms.
 func FuzzDecodeJSON(f *testing.F) {
 	for _, like := range every {
 		text, err := paxos.EncodeJSON(filledEnvelope(newDice(int(like.Kind())), like))
@@ -101,7 +99,7 @@ func FuzzDecodeJSON(f *testing.F) {
 		k := every[int(kind)%len(every)].Kind()
 		e, err := paxos.DecodeJSON(k, text)
 		if err != nil {
-			if speaksGo(err.Error()) {
+			if leaksGo(err.Error()) {
 				t.Fatalf("no sentence for a person: %v", err)
 			}
 			return

@@ -10,20 +10,19 @@ import (
 	"paxos/paxos"
 )
 
-// TestTheBinaryFormsAreThoseOnRecord: other versions wrote them to disks and send
-// them. testdata/forms.txt has a digest of 100 of each kind as version 1 has them,
-// forms2.txt with what version 2 added.
+// The binary forms must not change, because other releases store and send them. testdata/forms.txt
+// has a digest of 100 samples of each kind in version 1; forms2.txt adds the fields of version 2.
 func TestTheBinaryFormsAreThoseOnRecord(t *testing.T) {
-	compareForms(t, "testdata/forms.txt", every[:len(every)-1], func(seed int) luck {
+	compareForms(t, "testdata/forms.txt", every[:len(every)-1], func(seed int) source {
 		return firstVersion{newDice(seed)}
 	})
-	compareForms(t, "testdata/forms2.txt", every, func(seed int) luck { return newDice(seed) })
+	compareForms(t, "testdata/forms2.txt", every, func(seed int) source { return newDice(seed) })
 }
 
-func compareForms(t *testing.T, file string, messages []paxos.Message, dice func(seed int) luck) {
+func compareForms(t *testing.T, file string, messages []paxos.Message, dice func(seed int) source) {
 	t.Helper()
 	var got strings.Builder
-	add := func(name string, form func(luck) []byte) {
+	add := func(name string, form func(source) []byte) {
 		h := sha256.New()
 		for seed := range 100 {
 			h.Write(form(dice(seed)))
@@ -31,14 +30,14 @@ func compareForms(t *testing.T, file string, messages []paxos.Message, dice func
 		fmt.Fprintf(&got, "%s %x\n", name, h.Sum(nil)[:8])
 	}
 	for _, like := range messages {
-		add(like.Kind().String(), func(l luck) []byte { return paxos.AppendEnvelope(nil, filledEnvelope(l, like)) })
+		add(like.Kind().String(), func(l source) []byte { return paxos.AppendEnvelope(nil, filledEnvelope(l, like)) })
 	}
 	for _, like := range everyRecord {
-		add(fmt.Sprint("record-", like.RecordKind()), func(l luck) []byte {
+		add(fmt.Sprint("record-", like.RecordKind()), func(l source) []byte {
 			return paxos.AppendRecord(nil, filled(l, like))
 		})
 	}
-	add("outcome", func(l luck) []byte { return paxos.AppendOutcome(nil, filled(l, paxos.Outcome{})) })
+	add("outcome", func(l source) []byte { return paxos.AppendOutcome(nil, filled(l, paxos.Outcome{})) })
 	want, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)

@@ -2,8 +2,7 @@ package paxos
 
 import "fmt"
 
-// Header is what a node knows of itself, put on every envelope it sends and
-// compared with every envelope it gets.
+// Header identifies a node. It is copied into each outgoing envelope, and checked against each incoming one.
 type Header struct {
 	Node    NodeID
 	Cluster ClusterID
@@ -11,39 +10,38 @@ type Header struct {
 	At      Slot  // of the newest configuration that it knows
 }
 
-// Envelope addresses a message.
+// Envelope wraps m for sending.
 func (h Header) Envelope(to NodeID, m Message) Envelope {
 	return Envelope{From: h.Node, To: to, Cluster: h.Cluster, Config: h.Config, At: h.At, Message: m}
 }
 
-// HeaderError says that an envelope was not meant for this node.
+// HeaderError reports an envelope that was not meant for this node.
 type HeaderError struct {
 	Field     string // "to", "cluster" or "config"
 	Got, Want string
 }
 
-// Error implements error.
 func (e *HeaderError) Error() string {
 	switch e.Field {
 	case "to":
 		return fmt.Sprintf("this is %s, not %s", e.Want, e.Got)
 	case "cluster":
-		return fmt.Sprintf("this node belongs to cluster %s, not %s", named(e.Want), named(e.Got))
+		return fmt.Sprintf("this node belongs to cluster %s, not %s", orNone(e.Want), orNone(e.Got))
 	default:
 		return fmt.Sprintf("this node's acceptor configuration is %s, the sender's is %s", e.Want, e.Got)
 	}
 }
 
-func named(cluster string) string {
+func orNone(cluster string) string {
 	if cluster == "" {
 		return "(none yet)"
 	}
 	return cluster
 }
 
-// Check refuses an envelope that was meant for another node or cluster. Other seeds are refused until one of the two
-// nodes knows a configuration from the log. Before a node knows its cluster, only the messages pass that help to find
-// or make one.
+// Check rejects an envelope that is meant for another node or cluster. It also rejects different
+// seeds, unless either node knows a configuration from the log. A node without a cluster takes only
+// the messages that help it find or create one.
 func (h Header) Check(e Envelope) error {
 	if e.To != h.Node {
 		return &HeaderError{"to", string(e.To), string(h.Node)}
@@ -59,7 +57,7 @@ func (h Header) Check(e Envelope) error {
 	}
 	switch e.Message.Kind() {
 	case KindSurvey, KindSurveyed:
-		// Whoever knows no cluster yet asks the acceptors.
+		// A node finds its cluster by surveying the acceptors.
 		if e.Cluster.IsZero() || h.Cluster.IsZero() {
 			return nil
 		}
@@ -74,5 +72,5 @@ func (h Header) Check(e Envelope) error {
 	return &HeaderError{"cluster", e.Cluster.String(), h.Cluster.String()}
 }
 
-// String gives "number/hash".
+// String returns "number/hash".
 func (s Stamp) String() string { return fmt.Sprintf("%d/%v", s.Number, s.Acceptors) }

@@ -12,10 +12,9 @@ import (
 	"unicode/utf8"
 )
 
-// The JSON form, for people: the fields of the message, and beside them the
-// header's "from", "to", "cluster", "config" and "at", all of which may be left out.
+// The JSON form is meant for people. It is one flat object with the fields of the message and the
+// optional header fields "from", "to", "cluster", "config" and "at".
 
-// jsonHeader is the part of an envelope that is not the message.
 type jsonHeader struct {
 	Message string     `json:"message,omitempty"`
 	From    NodeID     `json:"from,omitempty"`
@@ -36,7 +35,7 @@ func init() {
 	}
 }
 
-// EncodeJSON gives the JSON form of an envelope: one flat object.
+// EncodeJSON returns the JSON form of e.
 func EncodeJSON(e Envelope) ([]byte, error) {
 	h := jsonHeader{Message: e.Message.Kind().String(), From: e.From, To: e.To, At: e.At}
 	if !e.Cluster.IsZero() {
@@ -49,7 +48,7 @@ func EncodeJSON(e Envelope) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	// Nothing is escaped for the sake of HTML: values come back as they went.
+	// Without HTML escaping, values come back as they were sent.
 	var body bytes.Buffer
 	enc := json.NewEncoder(&body)
 	enc.SetEscapeHTML(false)
@@ -63,9 +62,8 @@ func EncodeJSON(e Envelope) ([]byte, error) {
 	return append(append(head[:len(head)-1], ','), fields[1:]...), nil
 }
 
-// DecodeJSON reads the JSON form of an envelope that carries a message of the
-// given kind. Unknown fields, wrong types and anything after the object are
-// errors that say so in a sentence.
+// DecodeJSON decodes an envelope with a message of the given kind. It rejects unknown fields, wrong
+// types and trailing data.
 func DecodeJSON(kind Kind, b []byte) (Envelope, error) {
 	var fields map[string]json.RawMessage
 	if err := StrictJSON(b, &fields); err != nil {
@@ -82,7 +80,7 @@ func DecodeJSON(kind Kind, b []byte) (Envelope, error) {
 		}
 	}
 	var h jsonHeader
-	if err := again(head, &h); err != nil {
+	if err := decodeFields(head, &h); err != nil {
 		return Envelope{}, err
 	}
 	if h.Message != "" && h.Message != kind.String() {
@@ -96,17 +94,16 @@ func DecodeJSON(kind Kind, b []byte) (Envelope, error) {
 		e.Config = *h.Config
 	}
 	message := reflect.New(messageTypes[kind])
-	if err := again(fields, message.Interface()); err != nil {
+	if err := decodeFields(fields, message.Interface()); err != nil {
 		return Envelope{}, err
 	}
 	e.Message = message.Elem().Interface().(Message)
-	return checked(e)
+	return normalize(e)
 }
 
-// checked passes an envelope through the binary form, so that whatever is
-// refused there (a node id with a blank in it, a key that is too long) is
-// refused here too, and both forms give the very same message.
-func checked(e Envelope) (Envelope, error) {
+// normalize encodes and decodes e in binary, so that both forms yield the same messages and reject
+// the same input, such as an invalid node id or an overlong key.
+func normalize(e Envelope) (Envelope, error) {
 	got, err := DecodeEnvelope(AppendEnvelope(nil, e))
 	if err != nil {
 		return Envelope{}, errors.New(strings.TrimPrefix(err.Error(), e.Message.Kind().String()+": "))
@@ -114,7 +111,7 @@ func checked(e Envelope) (Envelope, error) {
 	return got, nil
 }
 
-func again(fields map[string]json.RawMessage, to any) error {
+func decodeFields(fields map[string]json.RawMessage, to any) error {
 	b, err := json.Marshal(fields)
 	if err != nil {
 		return err
@@ -122,11 +119,9 @@ func again(fields map[string]json.RawMessage, to any) error {
 	return StrictJSON(b, to)
 }
 
-// StrictJSON decodes exactly one JSON value without unknown fields. Its errors
-// are sentences for the person who wrote the JSON.
+// StrictJSON decodes exactly one JSON value without unknown fields. Its errors are meant for users.
 func StrictJSON(b []byte, to any) error {
-	// The standard decoder would put U+FFFD where the bytes are no UTF-8, and
-	// store what nobody sent.
+	// encoding/json would silently replace invalid UTF-8 with U+FFFD.
 	if !utf8.Valid(b) {
 		return errors.New("the JSON is not valid UTF-8")
 	}
@@ -153,7 +148,7 @@ func StrictJSON(b []byte, to any) error {
 	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
 		return errors.New("something follows the JSON value; exactly one is needed")
 	}
-	return unambiguous(b)
+	return checkUnambiguous(b)
 }
 
 func kindOfJSON(t reflect.Type) string {

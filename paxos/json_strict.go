@@ -9,12 +9,10 @@ import (
 	"strings"
 )
 
-// What the standard decoder lets pass although two readers could read it in two
-// ways: a field given twice, a field in other letters, half of a surrogate pair.
-
-// unambiguous refuses these in well-formed JSON.
-func unambiguous(b []byte) error {
-	if err := wholeCharacters(b); err != nil {
+// checkUnambiguous rejects well-formed JSON that encoding/json accepts but other parsers may read
+// differently: a duplicate field, a field name in another case, or half of a surrogate pair.
+func checkUnambiguous(b []byte) error {
+	if err := checkSurrogates(b); err != nil {
 		return err
 	}
 	dec := json.NewDecoder(bytes.NewReader(b))
@@ -23,7 +21,7 @@ func unambiguous(b []byte) error {
 	for {
 		token, err := dec.Token()
 		if err != nil {
-			return nil // the end; the syntax was found right before
+			return nil // end of input; the caller has checked the syntax
 		}
 		switch t := token.(type) {
 		case json.Delim:
@@ -39,7 +37,7 @@ func unambiguous(b []byte) error {
 			continue
 		case string:
 			if key {
-				if err := oneField(open[len(open)-1], t); err != nil {
+				if err := checkField(open[len(open)-1], t); err != nil {
 					return err
 				}
 				key = false
@@ -50,9 +48,9 @@ func unambiguous(b []byte) error {
 	}
 }
 
-func oneField(seen map[string]bool, name string) error {
+func checkField(seen map[string]bool, name string) error {
 	if strings.ToLower(name) != name {
-		return fmt.Errorf("unknown field %q: fields are written in small letters", name)
+		return fmt.Errorf("unknown field %q: field names are lower case", name)
 	}
 	if seen[name] {
 		return fmt.Errorf("field %q is given twice", name)
@@ -61,19 +59,19 @@ func oneField(seen map[string]bool, name string) error {
 	return nil
 }
 
-var errSurrogate = errors.New(`the JSON has one half of a surrogate pair (\ud800 to \udfff); no character is meant by it`)
+var errSurrogate = errors.New(`the JSON has half of a surrogate pair (\ud800 to \udfff), which is not a character`)
 
-// wholeCharacters refuses escapes that the decoder would turn into U+FFFD.
-func wholeCharacters(b []byte) error {
+// checkSurrogates rejects escapes that the decoder would turn into U+FFFD.
+func checkSurrogates(b []byte) error {
 	for i := bytes.IndexByte(b, '\\'); i >= 0 && i+1 < len(b); {
 		step := 2
 		if b[i+1] == 'u' {
 			step = 6
-			switch n := escaped(b[i:]); {
+			switch n := parseEscape(b[i:]); {
 			case n >= 0xdc00 && n <= 0xdfff:
 				return errSurrogate
 			case n >= 0xd800 && n <= 0xdbff:
-				if low := escaped(b[i+6:]); low < 0xdc00 || low > 0xdfff {
+				if low := parseEscape(b[i+6:]); low < 0xdc00 || low > 0xdfff {
 					return errSurrogate
 				}
 				step = 12
@@ -91,8 +89,8 @@ func wholeCharacters(b []byte) error {
 	return nil
 }
 
-// escaped reads the number of a \u escape at the beginning of b, 0 if there is none.
-func escaped(b []byte) uint64 {
+// parseEscape returns the value of the \u escape at the start of b, or 0.
+func parseEscape(b []byte) uint64 {
 	if len(b) < 6 || b[0] != '\\' || b[1] != 'u' {
 		return 0
 	}

@@ -33,7 +33,7 @@ func TestBothFormsOfEveryMessageAgree(t *testing.T) {
 	}
 }
 
-// A field of a message that is called like one of the header's would be lost.
+// A message field with the name of a header field would be lost.
 func TestNoFieldOfAMessageIsCalledLikeOneOfTheHeader(t *testing.T) {
 	for _, m := range every {
 		for i := range reflect.TypeOf(m).NumField() {
@@ -117,7 +117,7 @@ func TestWrongJSONIsAnsweredWithASentence(t *testing.T) {
 		{paxos.KindPromise, `{"more":"yes"}`, `field "more" is a JSON string; true or false is needed`},
 		{paxos.KindPromise, `{"entries":{}}`, `field "entries" is a JSON object; a list is needed`},
 		{paxos.KindSurveyed, `{"standing":"king"}`,
-			`"king" is no standing: one of ["blank" "forming" "member" "mute" "waiting" "left"] is needed`},
+			`unknown standing "king": one of ["blank" "forming" "member" "mute" "waiting" "left"] is needed`},
 		{paxos.KindSurveyed, `{"standing":1}`, `field "standing" is a JSON number; a string is needed`},
 		{paxos.KindSurveyed, `{"silent":-1}`, `field "silent" is a JSON number -1; a whole number from 0 to 4294967295 is needed`},
 		{paxos.KindSurveyed, `{"silent":4294967296}`, `field "silent" is a JSON number 4294967296; a whole number from 0 to 4294967295 is needed`},
@@ -134,8 +134,8 @@ func TestWrongJSONIsAnsweredWithASentence(t *testing.T) {
 	}
 }
 
-// speaksGo reports whether a text would only help a reader of the source.
-func speaksGo(text string) bool {
+// leaksGo reports whether an error text is empty or exposes Go internals.
+func leaksGo(text string) bool {
 	for _, w := range []string{"json:", "Go struct", "Go value", "unmarshal", "reflect", "paxos."} {
 		if strings.Contains(text, w) {
 			return true
@@ -144,8 +144,7 @@ func speaksGo(text string) bool {
 	return text == ""
 }
 
-// Whatever JSON of a wrong type stands where, the answer names the field and
-// speaks to a person.
+// A value of the wrong type in any field gets an error that a user can understand.
 func TestAWrongTypeAnywhereIsASentence(t *testing.T) {
 	wrong := []any{nil, true, -1.5, 7.0, "\x01", []any{}, []any{7.0}, map[string]any{"no": 1.0}}
 	for _, like := range every {
@@ -161,7 +160,7 @@ func TestAWrongTypeAnywhereIsASentence(t *testing.T) {
 			for _, w := range wrong {
 				fields[name] = w
 				bad, _ := json.Marshal(fields)
-				if _, err := paxos.DecodeJSON(like.Kind(), bad); err != nil && speaksGo(err.Error()) {
+				if _, err := paxos.DecodeJSON(like.Kind(), bad); err != nil && leaksGo(err.Error()) {
 					t.Errorf("%v, %s = %v: %v", like.Kind(), name, w, err)
 				}
 			}

@@ -2,39 +2,33 @@ package paxos
 
 import "fmt"
 
-// Life says which acceptor speaks, of all that ever ran with its disk, and how
-// far that disk was written when it spoke. It goes with every word of a voter.
+// Life identifies one start of an acceptor, and how much it has written to its disk. Every message
+// from a voting acceptor carries it.
 type Life struct {
-	// Starts counts the starts with this disk, this one included: never 0. Run
-	// is random bits, drawn for this start.
+	// Starts counts the starts with this disk, from 1. Run is random, and new at every start.
 	Starts Number  `json:"starts"`
 	Run    StartID `json:"run"`
-	// Position is how many records the journal was ever given, all of them
-	// durable before this word left; Began is what it was when this start began.
+	// Position counts the records ever written to the journal, all durable before the message was
+	// sent. Began is the Position at this start.
 	Began    Number `json:"began"`
 	Position Number `json:"position"`
 }
 
-// Lives notices disks that were rolled back or copied, as far as that shows in
-// what their acceptors say (docs/protocol.md, Clones). It is what one observer
-// heard since it was started, and no more.
+// Lives detects disks that were rolled back or copied (docs/protocol.md, Clones). It knows only the
+// messages that one node has received since it started.
 //
-// Of a disk that nobody tampers with, two things hold, through crashes at any
-// point. The count of starts is durable before a start says anything, and grows
-// with each: so one count has one Run. And the Position that a start says is
-// durable, so every later start Began there or above. Messages that are late,
-// doubled or reordered change nothing of this, for what is compared is what they
-// say, and never when they come. So a disk of which either does not hold was
-// tampered with, and an ordinary one is never taken for such.
+// An ordinary disk keeps two invariants through any crash. First, Starts is incremented durably
+// before any message is sent, so each Starts has one Run. Second, a reported Position is durable,
+// so every later start has a Began at least as high. Neither depends on when messages arrive, so
+// late, duplicate or reordered messages never cause a false alarm.
 type Lives struct {
-	heard map[StoreOf]*lifetime
+	disks map[StoreOf]*diskHistory
 }
 
-// lifetime is the latest start that was heard of a disk, and the highest
-// position that it or an earlier one told.
-type lifetime struct {
+// diskHistory holds a disk's latest known start, and the highest Position that it ever reported.
+type diskHistory struct {
 	Life
-	why string // it is refused for good
+	why string // if set, the disk is a clone
 }
 
 // Clone is an acceptor whose disk was rolled back or copied.
@@ -43,21 +37,20 @@ type Clone struct {
 	Why  string `json:"why"`
 }
 
-// Hear reports whether a word counts that was said by the acceptor from, with
-// this disk, in this life. It does not when it is late, said by a process that
-// has ended; nor when the disk was found to be a clone, now or before: which of
-// the two is right cannot be known, so neither is heard any more.
+// Hear records a message's Life, and reports whether the message counts. Messages from an earlier
+// start do not count. Once a disk is found to be a clone, no copy of it counts again, because
+// nobody can tell which is right.
 func (l *Lives) Hear(from NodeID, store StoreID, life Life) bool {
 	if life.Starts == 0 {
 		return false
 	}
 	of := StoreOf{from, store}
-	h := l.heard[of]
+	h := l.disks[of]
 	if h == nil {
-		if l.heard == nil {
-			l.heard = map[StoreOf]*lifetime{}
+		if l.disks == nil {
+			l.disks = map[StoreOf]*diskHistory{}
 		}
-		l.heard[of] = &lifetime{Life: life}
+		l.disks[of] = &diskHistory{Life: life}
 		return true
 	}
 	if h.why == "" {
@@ -71,30 +64,31 @@ func (l *Lives) Hear(from NodeID, store StoreID, life Life) bool {
 	return true
 }
 
-// contradiction says why a life and what was heard before are not of one disk
-// with one past, "" if they may be.
-func (h *lifetime) contradiction(life Life) string {
+// contradiction explains why life and h cannot describe the same disk, or returns "".
+func (h *diskHistory) contradiction(life Life) string {
 	switch {
 	case life.Starts == h.Starts && life.Run != h.Run:
-		return fmt.Sprintf("two processes began with one state of it: start %d is both run %v and run %v", life.Starts, h.Run, life.Run)
+		return fmt.Sprintf("two processes started from the same disk state: start %d is both run %v and run %v",
+			life.Starts, h.Run, life.Run)
 	case life.Starts > h.Starts && life.Began < h.Position:
-		return fmt.Sprintf("it went back: it had %d records before, and %d when start %d began", h.Position, life.Began, life.Starts)
+		return fmt.Sprintf("records are missing: it had %d records before, and %d when start %d began",
+			h.Position, life.Began, life.Starts)
 	case life.Starts < h.Starts && life.Position > h.Began:
-		return fmt.Sprintf("there are two of it: start %d has %d records, and start %d began with %d", life.Starts, life.Position, h.Starts, h.Began)
+		return fmt.Sprintf("two copies are in use: start %d has %d records, and start %d began with %d",
+			life.Starts, life.Position, h.Starts, h.Began)
 	}
 	return ""
 }
 
-// Why says why the words of an acceptor with this disk are refused for good, ""
-// if they are not.
+// Why returns the evidence that a disk is a clone, or "".
 func (l *Lives) Why(from NodeID, store StoreID) string {
-	if h := l.heard[StoreOf{from, store}]; h != nil {
+	if h := l.disks[StoreOf{from, store}]; h != nil {
 		return h.why
 	}
 	return ""
 }
 
-// Clones lists those of the given disks that are refused, in their order.
+// Clones returns the clones among stores, in order.
 func (l *Lives) Clones(stores []StoreOf) []Clone {
 	list := []Clone{}
 	for _, s := range stores {

@@ -10,7 +10,7 @@ import (
 	"paxos/paxos"
 )
 
-// life is one that had so many records when it began, and has so many now.
+// life returns a Life that started with began records and now has position.
 func life(starts paxos.Number, run paxos.StartID, began, position paxos.Number) paxos.Life {
 	return paxos.Life{Starts: starts, Run: run, Began: began, Position: position}
 }
@@ -32,7 +32,7 @@ func TestWhatOneDiskSaysIsHeardWhateverTheOrder(t *testing.T) {
 		var l paxos.Lives
 		for i, w := range c.words {
 			if got := l.Hear("a1", 11, w); got != c.count[i] {
-				t.Errorf("%s: word %d counts: %v", name, i+1, got)
+				t.Errorf("%s: message %d counts: %v", name, i+1, got)
 			}
 		}
 		if why := l.Why("a1", 11); why != "" {
@@ -93,33 +93,32 @@ func TestOneDisksPastIsNotAnothers(t *testing.T) {
 	}
 }
 
-// imagined is a disk as Lives must understand it: it counts starts and records,
-// and a crash keeps or loses what was not told.
-type imagined struct {
+// fakeDisk counts starts and records, as a real disk does.
+type fakeDisk struct {
 	starts, records paxos.Number
 	now             paxos.Life
 }
 
 var runs paxos.StartID
 
-func (d *imagined) start() {
+func (d *fakeDisk) start() {
 	d.starts++
 	runs++
 	d.now = life(d.starts, runs, d.records, d.records)
 }
 
-func (d *imagined) write(n int) paxos.Life {
+func (d *fakeDisk) write(n int) paxos.Life {
 	d.records += paxos.Number(n)
 	d.now.Position = d.records
 	return d.now
 }
 
-// Once a disk and its image have both written, nobody counts words of both that
-// rest on different records, in whatever order and from whichever on they come.
+// Once a disk and its copy have both written, no observer counts messages from both histories, in
+// any order and whichever message it sees first.
 func TestNoTwoPastsOfADiskAreCounted(t *testing.T) {
 	refused := 0
 	rapid.Check(t, func(t *rapid.T) {
-		var disk imagined
+		var disk fakeDisk
 		disk.start()
 		for range rapid.IntRange(0, 4).Draw(t, "before") {
 			if disk.write(rapid.IntRange(0, 2).Draw(t, "records")); rapid.Bool().Draw(t, "restart") {
@@ -132,7 +131,7 @@ func TestNoTwoPastsOfADiskAreCounted(t *testing.T) {
 			disk.start()
 		}
 		var words [2][]paxos.Life
-		for i, d := range []*imagined{&disk, &image} {
+		for i, d := range []*fakeDisk{&disk, &image} {
 			for range rapid.IntRange(1, 4).Draw(t, "words") {
 				words[i] = append(words[i], d.write(rapid.IntRange(1, 3).Draw(t, "records")))
 			}
@@ -146,7 +145,7 @@ func TestNoTwoPastsOfADiskAreCounted(t *testing.T) {
 				counted[i] = true
 			}
 			if counted[0] && counted[1] {
-				t.Fatalf("after %d words both pasts have counted: %+v", n+1, words)
+				t.Fatalf("after %d messages both histories have counted: %+v", n+1, words)
 			}
 		}
 		if l.Why("a1", 11) != "" {

@@ -5,19 +5,16 @@ import (
 	"strings"
 )
 
-// Local messages pass between the parts of one node, never over a wire: they
-// have no binary form, and no endpoint takes them.
+// Local messages pass between the parts of one node. They have no binary form and no endpoint.
 
-// LocalPrefix begins the ids under which a node asks itself on behalf of those
-// who came over HTTP. No node bears such an id.
+// LocalPrefix marks the sender ids that a node uses for its own HTTP requests. No node has such an id.
 const LocalPrefix = "local-"
 
-// IsLocal reports whether the id is that of somebody who asks this node itself.
+// IsLocal reports whether id belongs to a caller inside this node.
 func (id NodeID) IsLocal() bool { return strings.HasPrefix(string(id), LocalPrefix) }
 
-// Directory tells a role which nodes discovery has found, and who is said to
-// lead. It is an address book and a hint: it says whom one may ask, never who
-// votes.
+// Directory tells a role which nodes gossip has found, and the presumed leader. It is only a hint
+// about whom to ask, and never determines who votes.
 type Directory struct {
 	Proposers []NodeID
 	Acceptors []NodeID
@@ -32,8 +29,7 @@ type Submit struct {
 	Body []byte
 	// Ticks is how long the user waits for an answer.
 	Ticks int
-	// NoWait asks for the command's name at once; the session pursues the
-	// command all the same.
+	// NoWait returns the command's name at once; the session still submits the command.
 	NoWait bool
 }
 
@@ -42,62 +38,56 @@ type Settled struct {
 	Fate    Fate
 	Name    CommandName
 	Outcome Outcome // if Fate is FateKnown
-	// Reason, Answering and Needed explain FateNotApplied: why the last
-	// proposer refused, how many acceptors answer it, how many are needed.
+	// Reason, Answering and Needed explain FateNotApplied. They come from the last Refused.
 	Reason    Reason
 	Answering int
 	Needed    int
 }
 
-// Fate is what a session can say of a command when its user must be answered.
+// Fate is what a session knows about a command when it must answer the user.
 type Fate uint8
 
-// The fates.
 const (
 	// FateKnown: chosen and applied; Outcome says what it did.
 	FateKnown Fate = iota
-	// FateNotApplied: every copy was refused before any Accept left for it.
+	// FateNotApplied: every copy was refused before an Accept was sent for it.
 	FateNotApplied
-	// FateUnknown: a copy may still be chosen. Ask again under the same key.
+	// FateUnknown: a copy may still be chosen. Retry with the same key.
 	FateUnknown
-	// FatePending: nobody waits for it (NoWait).
+	// FatePending: the user did not wait (NoWait).
 	FatePending
 )
 
-// State is a frozen state of the state machine: it does not change while it is
-// written, whatever the machine does meanwhile.
+// State is an immutable view of the state machine.
 type State interface {
-	// Applied is the first slot that is not in the state.
+	// Applied returns the first slot that is not in the state.
 	Applied() Slot
 	// WriteTo writes the whole state; equal states give equal bytes.
 	WriteTo(w io.Writer) (int64, error)
 }
 
-// Keeper is the id of the part of a learner's node that keeps snapshots on its
-// disk. It works beside the loop and answers the learner with messages from
-// this id. What fails on its disk ends the process; it is not answered.
+// Keeper is the id of the component that stores a learner's snapshots. It runs outside the loop and
+// replies with messages from this id. On a disk error it ends the process instead of replying.
 const Keeper NodeID = LocalPrefix + "keeper"
 
-// SaveSnapshot asks the keeper to make a state durable, as the snapshot of
-// slot State.Applied() - 1 in this cluster. One is saved at a time.
+// SaveSnapshot asks the keeper to store State as the snapshot of slot State.Applied() - 1. Only one
+// is saved at a time.
 type SaveSnapshot struct {
 	Cluster ClusterID
 	Config  Stamp
 	State   State
 }
 
-// SnapshotSaved answers SaveSnapshot, and WritePart for the last part: on disk,
-// synced, and read back. Previous is the snapshot before it that is still
-// there, 0 if none.
+// SnapshotSaved answers SaveSnapshot, and the last WritePart, once the snapshot is synced and read
+// back. Previous is the slot of the older snapshot that remains, or 0.
 type SnapshotSaved struct {
 	Slot, Previous Slot
 	Digest         Digest
-	// NoRoom says that the disk had none for the snapshot that was to be saved:
-	// the others are as they were.
+	// NoRoom means that the snapshot did not fit on the disk. Older snapshots are unchanged.
 	NoRoom bool
 }
 
-// ReadPart asks the keeper for a part of a snapshot, for To: see SnapshotAsk.
+// ReadPart asks the keeper to read the part of a snapshot that learner To asked for.
 type ReadPart struct {
 	To  NodeID
 	Ask SnapshotAsk
@@ -109,16 +99,16 @@ type PartRead struct {
 	Part SnapshotPart
 }
 
-// WritePart brings the keeper a part of a snapshot from elsewhere, in order
-// from offset 0, or from where an earlier transfer of the same snapshot ended.
+// WritePart passes the keeper a part of another learner's snapshot. Parts come in order, from
+// offset 0 or from where an earlier transfer of the same snapshot stopped.
 type WritePart struct {
 	From NodeID
 	Part SnapshotPart
 }
 
-// PartWritten answers WritePart: ask for the rest from Next on. After the last
-// part Next is 0 and State the whole, which is durable (SnapshotSaved follows
-// first); or Damaged says why it was thrown away.
+// PartWritten answers WritePart. Next is the offset to ask for, or 0 after the last part. In that
+// case State is the durable snapshot, and a SnapshotSaved was sent first; or Damaged says why the
+// snapshot was discarded.
 type PartWritten struct {
 	From    NodeID
 	Slot    Slot
@@ -127,135 +117,98 @@ type PartWritten struct {
 	Damaged string
 }
 
-// InstallState gives a learner that has no state the one with which a new cluster
-// begins. The learner has no cluster yet, or that one.
+// InstallState gives an empty learner the initial state of a new cluster. The learner must not
+// belong to another cluster.
 type InstallState struct {
 	Cluster ClusterID
-	Config  Stamp // for the snapshot's header; zero for that of the seeds
+	Config  Stamp // for the snapshot's header; zero means the seeds' stamp
 	State   State
-	// NamesMembers says that the state has a configuration, as one of paxosctl recover has.
+	// NamesMembers means that State includes a configuration, as after paxosctl recover.
 	NamesMembers bool
 }
 
-// StateInstalled answers InstallState: the snapshot of Slot with this digest is on
-// the disk, and was read back; or Why says why nothing has changed.
+// StateInstalled answers InstallState once the snapshot is on disk and read back. If Why is set,
+// nothing changed.
 type StateInstalled struct {
 	Slot   Slot
 	Digest Digest
 	Why    string
 }
 
-// AskRead asks a learner for the right to read: is everything that was
-// acknowledged before this question applied? At is the asker's monotonic clock
-// in nanoseconds, never 0. MaxAge is how old, in nanoseconds, a former answer
-// may be to count (bounded); 0 asks the acceptors (linearizable).
+// AskRead asks a learner to reply once it has applied every write acknowledged so far. At is the
+// caller's monotonic clock in nanoseconds, never 0. A bounded read may reuse a quorum's answer up
+// to MaxAge nanoseconds old; with MaxAge 0 the read is linearizable.
 type AskRead struct {
 	At     int64
 	MaxAge int64
-	Ticks  int // for which the asker waits
-	Reads  int // that the answer is for, if more than one
+	Ticks  int // how long the caller waits
+	Reads  int // how many reads share the answer, if more than one
 }
 
-// ReadIs answers AskRead: Ready, or the deadline came first. The state has
-// everything that was acknowledged before the moment Since of the asker's clock.
+// ReadIs answers AskRead. If Ready, the state includes every write acknowledged before Since on the
+// caller's clock. Otherwise the deadline passed.
 type ReadIs struct {
 	Ready bool
 	Since int64
-	// Why explains a refusal: no quorum of acceptors answered, or a slot that
-	// must be applied first is not chosen yet.
+	// These explain a timeout: too few acceptors answered, or slot Missing is not chosen yet.
 	Answering, Needed int
-	Missing           Slot // 0 if it was not the log that was missing
+	Missing           Slot // or 0
 }
 
-// Clock tells a learner the monotonic time, so that a read that needs no fresh
-// answer knows how old the last one is. It is sent a few times a second.
+// Clock sends a learner the monotonic time a few times a second, so that a stale read can report its age.
 type Clock struct{ At int64 }
 
-// DiskSpace tells an acceptor how much room its disk has.
+// DiskSpace tells an acceptor the state of its disk.
 type DiskSpace struct {
-	// Full says that there is little left.
+	// Full means that the disk is nearly full.
 	Full bool
-	// Truncate says that the log takes much of what is used: learners are asked
-	// for the snapshots that let the acceptor truncate it.
+	// Truncate means that the log takes much of the space, so the acceptor should ask learners for
+	// the snapshots that let it truncate.
 	Truncate bool
 }
 
-// Gone tells a role that nobody listens any more where a node was: its streams
-// ended, and every address that is known of it refuses connections. It is a hint
-// about liveness, and may be late or wrong.
+// Gone tells a role that a node's streams have ended and all its known addresses refuse
+// connections. It is only a hint, and may be late or wrong.
 type Gone struct{ Node NodeID }
 
-// Leave tells an acceptor or a learner to take no part in its cluster any more, for good, because a recovery is about
+// Leave tells an acceptor or learner to leave its cluster permanently, because a recovery is about
 // to take its state.
 type Leave struct{}
 
-// Kind implements Message.
-func (Leave) Kind() Kind { return KindLocal }
-
-func (Leave) append([]byte) []byte { panic("paxos: a Leave stays in its node") }
-
-// Kind implements Message.
-func (Directory) Kind() Kind { return KindLocal }
-
-// Kind implements Message.
-func (Submit) Kind() Kind { return KindLocal }
-
-// Kind implements Message.
-func (Settled) Kind() Kind { return KindLocal }
-
-func (Directory) append([]byte) []byte { panic("paxos: a Directory stays in its node") }
-func (Submit) append([]byte) []byte    { panic("paxos: a Submit stays in its node") }
-func (Settled) append([]byte) []byte   { panic("paxos: a Settled stays in its node") }
-
-// Kind implements Message.
-func (SaveSnapshot) Kind() Kind { return KindLocal }
-
-// Kind implements Message.
-func (SnapshotSaved) Kind() Kind { return KindLocal }
-
-// Kind implements Message.
-func (ReadPart) Kind() Kind { return KindLocal }
-
-// Kind implements Message.
-func (PartRead) Kind() Kind { return KindLocal }
-
-// Kind implements Message.
-func (WritePart) Kind() Kind { return KindLocal }
-
-// Kind implements Message.
-func (PartWritten) Kind() Kind { return KindLocal }
-
-// Kind implements Message.
-func (InstallState) Kind() Kind { return KindLocal }
-
-// Kind implements Message.
+func (Directory) Kind() Kind      { return KindLocal }
+func (Submit) Kind() Kind         { return KindLocal }
+func (Settled) Kind() Kind        { return KindLocal }
+func (SaveSnapshot) Kind() Kind   { return KindLocal }
+func (SnapshotSaved) Kind() Kind  { return KindLocal }
+func (ReadPart) Kind() Kind       { return KindLocal }
+func (PartRead) Kind() Kind       { return KindLocal }
+func (WritePart) Kind() Kind      { return KindLocal }
+func (PartWritten) Kind() Kind    { return KindLocal }
+func (InstallState) Kind() Kind   { return KindLocal }
 func (StateInstalled) Kind() Kind { return KindLocal }
+func (AskRead) Kind() Kind        { return KindLocal }
+func (ReadIs) Kind() Kind         { return KindLocal }
+func (Clock) Kind() Kind          { return KindLocal }
+func (DiskSpace) Kind() Kind      { return KindLocal }
+func (Gone) Kind() Kind           { return KindLocal }
+func (Leave) Kind() Kind          { return KindLocal }
 
-// Kind implements Message.
-func (AskRead) Kind() Kind { return KindLocal }
+const noBinaryForm = "paxos: a local message has no binary form"
 
-// Kind implements Message.
-func (ReadIs) Kind() Kind { return KindLocal }
-
-// Kind implements Message.
-func (Clock) Kind() Kind { return KindLocal }
-
-// Kind implements Message.
-func (DiskSpace) Kind() Kind { return KindLocal }
-
-// Kind implements Message.
-func (Gone) Kind() Kind { return KindLocal }
-
-func (SaveSnapshot) append([]byte) []byte   { panic("paxos: a SaveSnapshot stays in its node") }
-func (SnapshotSaved) append([]byte) []byte  { panic("paxos: a SnapshotSaved stays in its node") }
-func (ReadPart) append([]byte) []byte       { panic("paxos: a ReadPart stays in its node") }
-func (PartRead) append([]byte) []byte       { panic("paxos: a PartRead stays in its node") }
-func (WritePart) append([]byte) []byte      { panic("paxos: a WritePart stays in its node") }
-func (PartWritten) append([]byte) []byte    { panic("paxos: a PartWritten stays in its node") }
-func (InstallState) append([]byte) []byte   { panic("paxos: a InstallState stays in its node") }
-func (StateInstalled) append([]byte) []byte { panic("paxos: a StateInstalled stays in its node") }
-func (AskRead) append([]byte) []byte        { panic("paxos: a AskRead stays in its node") }
-func (ReadIs) append([]byte) []byte         { panic("paxos: a ReadIs stays in its node") }
-func (Clock) append([]byte) []byte          { panic("paxos: a Clock stays in its node") }
-func (DiskSpace) append([]byte) []byte      { panic("paxos: a DiskSpace stays in its node") }
-func (Gone) append([]byte) []byte           { panic("paxos: a Gone stays in its node") }
+func (Directory) append([]byte) []byte      { panic(noBinaryForm) }
+func (Submit) append([]byte) []byte         { panic(noBinaryForm) }
+func (Settled) append([]byte) []byte        { panic(noBinaryForm) }
+func (SaveSnapshot) append([]byte) []byte   { panic(noBinaryForm) }
+func (SnapshotSaved) append([]byte) []byte  { panic(noBinaryForm) }
+func (ReadPart) append([]byte) []byte       { panic(noBinaryForm) }
+func (PartRead) append([]byte) []byte       { panic(noBinaryForm) }
+func (WritePart) append([]byte) []byte      { panic(noBinaryForm) }
+func (PartWritten) append([]byte) []byte    { panic(noBinaryForm) }
+func (InstallState) append([]byte) []byte   { panic(noBinaryForm) }
+func (StateInstalled) append([]byte) []byte { panic(noBinaryForm) }
+func (AskRead) append([]byte) []byte        { panic(noBinaryForm) }
+func (ReadIs) append([]byte) []byte         { panic(noBinaryForm) }
+func (Clock) append([]byte) []byte          { panic(noBinaryForm) }
+func (DiskSpace) append([]byte) []byte      { panic(noBinaryForm) }
+func (Gone) append([]byte) []byte           { panic(noBinaryForm) }
+func (Leave) append([]byte) []byte          { panic(noBinaryForm) }

@@ -12,12 +12,12 @@ import (
 	"paxos/paxos"
 )
 
-// diskOf gives the disk of acceptor a<n>.
+// diskOf returns the disk of acceptor a<n>.
 func diskOf(n int) paxos.StoreOf {
 	return paxos.StoreOf{Acceptor: paxos.NodeID(fmt.Sprint("a", n)), Store: paxos.StoreID(10 + n)}
 }
 
-// setOf gives the set with one acceptor for each digit.
+// setOf returns a set with one acceptor for each digit.
 func setOf(acceptors string, learners ...paxos.NodeID) paxos.Set {
 	var disks []paxos.StoreOf
 	for _, digit := range acceptors {
@@ -161,9 +161,9 @@ func TestAnUnsoundSetIsRefused(t *testing.T) {
 		{setOf("", "l1"), "1 to 64 acceptors"},
 		{paxos.NewSet(crowd, three.Learners), "1 to 64 acceptors"},
 		{setOf("1"), "1 to 64 learners"},
-		{sized(setOf("1234", "l1"), 2, 2), "need not share"},
-		{sized(oldSet, 0, 3), "need not share"},
-		{sized(oldSet, 4, 1), "at most all"},
+		{sized(setOf("1234", "l1"), 2, 2), "do not always overlap"},
+		{sized(oldSet, 0, 3), "do not always overlap"},
+		{sized(oldSet, 4, 1), "a quorum of 4 exceeds the 3 acceptors"},
 		{unsorted, "not sorted"},
 		{setOf("112", "l1"), "named twice"},
 		{setOf("1", "a1"), "named twice"},

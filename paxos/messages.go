@@ -1,14 +1,12 @@
 package paxos
 
-// Message is one of the structs of this file. One small struct per message:
-// a refusal is a message too, not an error.
+// Message is implemented by the structs in this file and in local.go. Refusals are messages too, not errors.
 type Message interface {
 	Kind() Kind
 	append(b []byte) []byte
 }
 
-// Survey asks an acceptor what it last heard of a leader, and who it is. It
-// changes nothing.
+// Survey asks an acceptor for its identity and when it last heard a leader. It changes no state.
 type Survey struct {
 	Question Number `json:"question"`
 }
@@ -17,46 +15,42 @@ type Survey struct {
 type Surveyed struct {
 	Question Number   `json:"question"`
 	Standing Standing `json:"standing"`
-	// Why says in a sentence why the acceptor does not vote, "" if it does.
+	// Why explains why the acceptor does not vote, or is "".
 	Why    string    `json:"why"`
 	Store  StoreID   `json:"store"`
 	Life   Life      `json:"life"`
 	Stores []StoreOf `json:"stores"`
 	// Promise is the highest ballot the acceptor promised or accepted.
 	Promise Ballot `json:"promise"`
-	// Led is the ballot of the leader last heard and Silent the number of
-	// ticks since then (since the acceptor's start if none was heard), or
-	// NobodyListens.
+	// Led is the ballot of the last leader heard. Silent is the number of ticks since then (or
+	// since the acceptor started), or NobodyListens.
 	Led    Ballot `json:"led"`
 	Silent uint32 `json:"silent"`
-	// Chosen is a watermark: the acceptor was told that all slots below it
-	// are chosen. Floor: all slots below it were truncated.
+	// All slots below Chosen are known to be chosen, and all below Floor are truncated.
 	Chosen Slot `json:"chosen"`
 	Floor  Slot `json:"floor"`
-	// Configuration is the newest on the disk, nil while none is in the log. It takes the place of Stores.
+	// Configuration is the newest on the disk, and supersedes Stores. It is nil until one is in the log.
 	Configuration *Configuration `json:"configuration,omitempty"`
 }
 
-// Configured tells a node a configuration that is in the log.
+// Configured announces a configuration from the log.
 type Configured struct {
 	Configuration *Configuration `json:"configuration"`
 }
 
-// NobodyListens, as Surveyed.Silent, says more than silence: the port of the
-// leader last heard is closed.
+// NobodyListens is the value of Surveyed.Silent when the last leader's port is closed.
 const NobodyListens uint32 = 1<<32 - 1
 
-// Prepare is phase 1a for every slot from First on: "promise to take part in
-// no lower ballot, and say what you accepted there" (Paxos Made Simple,
-// section 3). Sent again with a higher First it asks for the next page.
+// Prepare is phase 1a for all slots from First on. It asks an acceptor to refuse lower ballots and
+// to report what it has accepted (Paxos Made Simple, section 3). A repeated Prepare with a higher
+// First asks for the next page.
 type Prepare struct {
 	Ballot Ballot `json:"ballot"`
 	First  Slot   `json:"first"`
 }
 
-// Promise is phase 1b, one page of it: what was accepted in the slots from
-// First up to (not including) Next. More says that pages follow. The values
-// of slots below Floor were truncated, after they were chosen.
+// Promise is one page of phase 1b: the entries accepted in slots [First, Next). More is set if
+// pages follow. Slots below Floor were chosen and then truncated.
 type Promise struct {
 	Ballot  Ballot  `json:"ballot"`
 	Store   StoreID `json:"store"`
@@ -70,16 +64,14 @@ type Promise struct {
 	Entries []Entry `json:"entries"`
 }
 
-// Accept is phase 2a: values for many slots, all under one ballot. Chosen
-// tells the acceptor below which slot everything is chosen.
+// Accept is phase 2a for several slots under one ballot. Chosen is the leader's chosen watermark.
 type Accept struct {
 	Ballot    Ballot     `json:"ballot"`
 	Chosen    Slot       `json:"chosen"`
 	Proposals []Proposal `json:"proposals"`
 }
 
-// Accepted is phase 2b to the leader: these slots are accepted under Ballot,
-// and on disk.
+// Accepted is phase 2b, sent to the leader: the slots are durably accepted under Ballot.
 type Accepted struct {
 	Ballot Ballot  `json:"ballot"`
 	Store  StoreID `json:"store"`
@@ -89,8 +81,7 @@ type Accepted struct {
 
 // Nack refuses a Prepare, an Accept or a Heartbeat.
 type Nack struct {
-	// Ballot and Slot are those of the refused message; Slot is 0 when the
-	// refusal is not about one slot.
+	// Ballot and Slot come from the refused message. Slot is 0 if no single slot is at fault.
 	Ballot Ballot `json:"ballot"`
 	Slot   Slot   `json:"slot"`
 	Reason Reason `json:"reason"`
@@ -99,8 +90,8 @@ type Nack struct {
 	Floor   Slot   `json:"floor"`
 }
 
-// Heartbeat tells an acceptor that the leader of Ballot lives. It promises
-// nothing and raises nothing; it only keeps other proposers patient.
+// Heartbeat tells an acceptor that the leader of Ballot is alive, which keeps other proposers from
+// campaigning. It does not raise the acceptor's promise.
 type Heartbeat struct {
 	Ballot Ballot `json:"ballot"`
 	Count  Number `json:"count"`
@@ -113,12 +104,12 @@ type Heard struct {
 	Store  StoreID `json:"store"`
 	Life   Life    `json:"life"`
 	Count  Number  `json:"count"`
-	// Full says that the acceptor's disk has little room left.
+	// Full is set if the acceptor's disk is nearly full.
 	Full bool `json:"full"`
 }
 
-// Highest is the quorum read's question to an acceptor: which is the highest
-// slot that you accepted? (Paxos Quorum Reads, HotStorage'19, section 3).
+// Highest asks an acceptor for the highest slot that it has accepted, for a quorum read (Paxos
+// Quorum Reads, HotStorage'19, section 3).
 type Highest struct {
 	Question Number `json:"question"`
 }
@@ -129,26 +120,24 @@ type HighestIs struct {
 	Store    StoreID `json:"store"`
 	Life     Life    `json:"life"`
 	Slot     Slot    `json:"slot"`
-	// Bound is the configuration of the disk's promise.
+	// Bound is the configuration number of the acceptor's promise.
 	Bound Number `json:"bound,omitempty"`
 }
 
-// Learn carries an acceptor's votes to a learner as they are made.
+// Learn sends an acceptor's new votes to a learner.
 type Learn struct {
 	Store StoreID `json:"store"`
 	Life  Life    `json:"life"`
 	Votes []Vote  `json:"votes"`
 }
 
-// CatchUp asks a learner (answer: Chosen) or an acceptor (answer: Voted) for
-// what it knows from slot First on.
+// CatchUp asks for the slots from First on. A learner answers with Chosen, an acceptor with Voted.
 type CatchUp struct {
 	First Slot `json:"first"`
 }
 
-// Chosen answers CatchUp with chosen entries in slot order, without gaps, from
-// First on; Watermark is the first slot the learner has not applied, and Floor
-// the first whose entry it still has: below it there are only snapshots.
+// Chosen answers CatchUp with consecutive chosen entries from First on. Watermark is the learner's
+// first unapplied slot. Floor is its oldest entry; earlier slots exist only in snapshots.
 type Chosen struct {
 	First     Slot    `json:"first"`
 	Watermark Slot    `json:"watermark"`
@@ -156,9 +145,8 @@ type Chosen struct {
 	Entries   []Entry `json:"entries"`
 }
 
-// Voted answers CatchUp with one page of an acceptor's votes in the slots
-// from First up to (not including) Next. One acceptor's word is not a chosen
-// value: a learner counts these votes like those of Learn.
+// Voted answers CatchUp with one page of an acceptor's votes, for slots [First, Next). One vote
+// does not make a value chosen: the learner counts these votes like those in Learn.
 type Voted struct {
 	Store StoreID `json:"store"`
 	Life  Life    `json:"life"`
@@ -169,21 +157,20 @@ type Voted struct {
 	Votes []Vote  `json:"votes"`
 }
 
-// Finish asks a proposer to see to it that every slot from First up to (not
-// including) Next is chosen, where votes alone do not show it.
+// Finish asks the leader to complete slots [First, Next). A learner sends it when its votes do not
+// show which values were chosen.
 type Finish struct {
 	First Slot `json:"first"`
 	Next  Slot `json:"next"`
 }
 
-// Propose brings commands to the leader. Attempt numbers the sender's
-// messages, so that a refusal tells which copy was refused.
+// Propose sends commands to the leader. Attempt numbers the sender's messages, and a Refused echoes it.
 type Propose struct {
 	Attempt  Number    `json:"attempt"`
 	Commands []Command `json:"commands"`
 }
 
-// Proposed answers Propose when the commands are chosen: where they stand.
+// Proposed answers Propose once the commands are chosen.
 type Proposed struct {
 	Placed []Placed `json:"placed"`
 }
@@ -196,74 +183,70 @@ type Placed struct {
 	Position uint32    `json:"position"`
 }
 
-// Refused answers Propose for commands that this proposer does not pursue (any
-// more). Unless Uncertain, no Accept left for this attempt's copies.
+// Refused answers Propose for commands that the proposer rejects or abandons. Unless Uncertain is
+// set, no Accept was sent for them in this attempt.
 type Refused struct {
 	Attempt   Number        `json:"attempt"`
 	Commands  []CommandName `json:"commands"`
 	Reason    Reason        `json:"reason"`
 	Uncertain bool          `json:"uncertain"`
-	// Leader is who leads as far as this proposer knows, "" if unknown.
+	// Leader is the presumed leader, or "" if it is unknown.
 	Leader NodeID `json:"leader"`
-	// Answering and Needed: acceptors that answer this proposer now, and the
-	// size of a quorum.
+	// Answering is how many acceptors answer the proposer, and Needed is the quorum size.
 	Answering uint32 `json:"answering"`
 	Needed    uint32 `json:"needed"`
 }
 
-// Notify tells a client service what became of its commands, and that all
-// slots below Applied are applied at the learner that speaks. Every learner
-// sends it; the first one counts.
+// Notify sends a client service the outcomes of its commands. The sending learner has applied all
+// slots below Applied. Every learner sends it, and the first to arrive counts.
 type Notify struct {
 	Applied  Slot      `json:"applied"`
 	Outcomes []Outcome `json:"outcomes"`
 }
 
-// Handover asks a proposer to stand for election without waiting: the leader
-// is stopping. It prepares like any other (docs/protocol.md, Elections).
+// Handover is a stopping leader's request that another proposer campaign at once. That proposer
+// still runs phase 1 (docs/protocol.md, Elections).
 type Handover struct {
 	Ballot Ballot `json:"ballot"`
 }
 
-// Init asks for the cluster to be initialised, once.
+// Init asks to initialise the cluster. It is idempotent.
 type Init struct{}
 
 // Initialised answers Init.
 type Initialised struct {
 	Progress Progress `json:"progress"`
-	// Cluster is called "current" in JSON, where "cluster" is the header's.
+	// Cluster is "current" in JSON, because the header uses "cluster".
 	Cluster ClusterID `json:"current"`
-	// Waiting are the acceptors that have not answered yet.
+	// Waiting lists the acceptors that have not answered yet.
 	Waiting []NodeID `json:"waiting"`
-	// Why says why the cluster cannot be initialised, "" if it can.
+	// Why explains why the cluster cannot be initialised, or is "".
 	Why string `json:"why"`
 }
 
-// Form asks a blank acceptor to take part in a new cluster; asked with a zero
-// cluster id it only asks where the acceptor stands.
+// Form asks a blank acceptor to join a new cluster. With a zero NewCluster it only asks for the
+// acceptor's standing.
 type Form struct {
 	NewCluster ClusterID `json:"new_cluster"`
 	NewConfig  Seeds     `json:"new_config"`
 }
 
-// Formed answers Form and Enroll: where the acceptor stands now, on disk.
+// Formed answers Form and Enroll with the acceptor's durable standing.
 type Formed struct {
 	Standing Standing  `json:"standing"`
 	Current  ClusterID `json:"current"`
 	Store    StoreID   `json:"store"`
 }
 
-// Enroll makes a forming acceptor a member: all acceptors have formed, with
-// these disks.
+// Enroll makes a forming acceptor a member, once all acceptors have formed. Stores lists their disks.
 type Enroll struct {
 	NewCluster ClusterID `json:"new_cluster"`
 	Stores     []StoreOf `json:"stores"`
 }
 
-// Begin is Init and Form for a cluster that begins from a state: learners hold
-// what was before slot First, and the log's time goes on from Time. A person
-// asks any acceptor, which passes it on to the first one, and that one asks the
-// others.
+// Begin replaces Init and Form for a cluster that starts from an existing state. The learners hold
+// the state before slot First, and log time continues from Time. Any acceptor forwards Begin to the
+// first acceptor, which sends it to the others.
 type Begin struct {
 	NewCluster ClusterID `json:"new_cluster"`
 	NewConfig  Seeds     `json:"new_config"`
@@ -271,33 +254,29 @@ type Begin struct {
 	Time       LogTime   `json:"time"`
 }
 
-// Kept tells an acceptor which snapshots a learner has on its disk, read back
-// after the sync: the last one and the one before it, 0 for none. A snapshot of
-// slot S holds the effects of every slot up to and including S. Store is the
-// disk they are on.
+// Kept tells an acceptor the slots of a learner's last two snapshots, or 0 for none. Both were
+// synced to the learner's disk, Store, and read back. A snapshot of slot S includes S.
 type Kept struct {
 	Store    StoreID `json:"store"`
 	Last     Slot    `json:"last"`
 	Previous Slot    `json:"previous"`
 }
 
-// StateIs tells other learners the digest of a snapshot. Learners take them at
-// the same slots, and equal logs give equal states.
+// StateIs sends the digest of a snapshot to the other learners. They all take snapshots at the same
+// slots, and equal logs must produce equal digests.
 type StateIs struct {
 	Slot   Slot   `json:"slot"`
 	Digest Digest `json:"digest"`
 }
 
-// SnapshotAsk asks a learner for a part of its snapshot of a slot, from a byte
-// on; Slot 0 asks for the last one it has.
+// SnapshotAsk asks a learner for its snapshot of Slot, from byte Offset on. Slot 0 asks for the latest.
 type SnapshotAsk struct {
 	Slot   Slot   `json:"slot"`
 	Offset Number `json:"offset"`
 }
 
-// SnapshotPart answers SnapshotAsk: bytes of the snapshot from Offset on. Size
-// and Digest are those of the whole, so that the rest can be had from any
-// learner that has the same one. Slot 0 says that there is none.
+// SnapshotPart answers SnapshotAsk. Size and Digest describe the whole snapshot, so that any
+// learner that has it can send the rest. Slot 0 means that there is no snapshot.
 type SnapshotPart struct {
 	Slot   Slot   `json:"slot"`
 	Size   Number `json:"size"`
@@ -309,83 +288,72 @@ type SnapshotPart struct {
 // Reason says why something was refused.
 type Reason uint8
 
-// The reasons of Nack and Refused.
 const (
 	NoReason Reason = iota
 	// Preempted: a higher ballot was promised.
 	Preempted
-	// BelowFloor: the slot was chosen and truncated long ago.
+	// BelowFloor: the slot was chosen and truncated.
 	BelowFloor
 	// TooFar: the ballot number is more than 2^32 above the promise.
 	TooFar
 	// NotMember: this acceptor may not vote.
 	NotMember
-	// TwoValues: another value was accepted in this slot under this very
-	// ballot. A broken invariant.
+	// TwoValues: another value was accepted for this slot and ballot, which breaks an invariant.
 	TwoValues
 	// NotLeading: this proposer does not lead.
 	NotLeading
 	// NoQuorum: too few acceptors answer this proposer.
 	NoQuorum
-	// Overloaded: the leader has no room for more of this asker's.
+	// Overloaded: the leader's queue has no room for this sender.
 	Overloaded
-	// Stopping: the leader is about to stop and admits no more.
+	// Stopping: the proposer is shutting down.
 	Stopping
-	// SteppedDown: the proposer led and had begun, but leads no more.
+	// SteppedDown: the leader gave up its ballot with the command in flight.
 	SteppedDown
 	// NoLearner: no learner has reported to the client service yet.
 	NoLearner
-	// DiskFull: the acceptors' disks have little room left; only commands that
-	// free some are taken.
+	// DiskFull: an acceptor's disk is nearly full, so only commands that free space are admitted.
 	DiskFull
-	// NoCluster: no quorum of acceptors has said yet which cluster this is.
+	// NoCluster: no quorum of acceptors has named the cluster yet.
 	NoCluster
 	// Cloned: the acceptor's disk was rolled back or copied.
 	Cloned
-	// UnknownConfiguration: the acceptor has not been told the ballot's configuration yet.
+	// UnknownConfiguration: the acceptor does not know the ballot's configuration yet.
 	UnknownConfiguration
 )
 
 var reasons = []string{"none", "preempted", "below-floor", "too-far", "not-member", "two-values",
 	"not-leading", "no-quorum", "overloaded", "stopping", "stepped-down", "no-learner", "disk-full", "no-cluster",
-	"cloned",
-	"unknown-configuration"}
+	"cloned", "unknown-configuration"}
 
-// String gives the reason's word.
-func (r Reason) String() string { return word(reasons, int(r)) }
+func (r Reason) String() string { return enumName(reasons, int(r)) }
 
-// MarshalText implements encoding.TextMarshaler.
 func (r Reason) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
 
-// UnmarshalText implements encoding.TextUnmarshaler.
 func (r *Reason) UnmarshalText(text []byte) error {
-	return parseWord(reasons, text, (*uint8)(r), "reason")
+	return parseEnum(reasons, text, (*uint8)(r), "reason")
 }
 
-// Progress is how far an initialisation has come.
+// Progress is the state of an initialisation.
 type Progress uint8
 
-// The states of an initialisation.
 const (
-	// InitForming: begun, and waiting for acceptors; ask again.
+	// InitForming: still waiting for acceptors; ask again.
 	InitForming Progress = iota
-	// InitDone: this call made the cluster.
+	// InitDone: this call created the cluster.
 	InitDone
-	// InitAlready: the cluster was made before; nothing was changed.
+	// InitAlready: the cluster already exists; nothing changed.
 	InitAlready
-	// InitRefused: it cannot be made; Why says why.
+	// InitRefused: the cluster cannot be created; see Initialised.Why.
 	InitRefused
 )
 
 var progresses = []string{"forming", "done", "already", "refused"}
 
-// String gives the state's word.
-func (p Progress) String() string { return word(progresses, int(p)) }
+func (p Progress) String() string { return enumName(progresses, int(p)) }
 
-// MarshalText implements encoding.TextMarshaler.
 func (p Progress) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
-// UnmarshalText implements encoding.TextUnmarshaler.
 func (p *Progress) UnmarshalText(text []byte) error {
-	return parseWord(progresses, text, (*uint8)(p), "progress")
+	return parseEnum(progresses, text, (*uint8)(p), "progress")
 }

@@ -8,10 +8,9 @@ import (
 	"slices"
 )
 
-// RoleName is what a node does: one of the four services.
+// RoleName names one of the four services.
 type RoleName string
 
-// The four roles.
 const (
 	ProposerRole RoleName = "proposer"
 	AcceptorRole RoleName = "acceptor"
@@ -19,19 +18,19 @@ const (
 	ClientRole   RoleName = "client"
 )
 
-// Seeds are the acceptors and learners that the operator names at a node's start. Init makes the first Configuration of
-// them. Once that is in the log they may be out of date, and only say whom to ask first.
+// Seeds are the acceptors and learners that a node is started with. Init builds the first
+// Configuration from them. Once that is in the log, they only say whom to ask first, and may be out
+// of date.
 type Seeds struct {
-	// Number is 0.
+	// Number is always 0.
 	Number Number `json:"number"`
-	// Acceptors are the voters, distinct. The one with the lowest id draws the
-	// cluster id at initialisation.
+	// Acceptors must be distinct. The one with the lowest id draws the cluster id during init.
 	Acceptors []NodeID `json:"acceptors"`
-	// Learners are the learners whose snapshots count for truncation.
+	// Learners' snapshots allow truncation.
 	Learners []NodeID `json:"learners"`
 }
 
-// Check says what is wrong with the seeds.
+// Check validates the seeds.
 func (c Seeds) Check() error {
 	if len(c.Acceptors) == 0 {
 		return errors.New("a configuration needs at least one acceptor")
@@ -49,10 +48,10 @@ func (c Seeds) Check() error {
 	return nil
 }
 
-// Quorum is that of the first configuration: more than half of the acceptors.
+// Quorum returns the quorum size of the first configuration: more than half of the acceptors.
 func (c Seeds) Quorum() int { return len(c.Acceptors)/2 + 1 }
 
-// Unformed is the first configuration as far as the seeds tell it: its disks have no store ids.
+// Unformed returns the first configuration without its store ids.
 func (c Seeds) Unformed() *Configuration {
 	disks := make([]StoreOf, len(c.Acceptors))
 	for i, id := range c.Acceptors {
@@ -61,10 +60,9 @@ func (c Seeds) Unformed() *Configuration {
 	return First(disks, c.Learners)
 }
 
-// IsAcceptor reports whether id is among the acceptors.
 func (c Seeds) IsAcceptor(id NodeID) bool { return slices.Contains(c.Acceptors, id) }
 
-// Stamp condenses the seeds for message headers.
+// Stamp returns the stamp for message headers.
 func (c Seeds) Stamp() Stamp {
 	ids := slices.Clone(c.Acceptors)
 	slices.Sort(ids)
@@ -76,13 +74,13 @@ func (c Seeds) Stamp() Stamp {
 	return Stamp{Number: c.Number, Acceptors: StoreID(binary.BigEndian.Uint64(h.Sum(nil)))}
 }
 
-// Stamp stands in every peer message and snapshot: a number and a 64-bit hash of a set of acceptors. Until the
-// configuration is in the log, two nodes whose seeds have different stamps refuse each other, so that seeds that shrink
-// from five acceptors to three do not make two quorums.
+// Stamp is a configuration number and a hash of a set of acceptors. Every peer message and snapshot
+// carries one. Until a configuration is in the log, nodes with different stamps refuse each other,
+// so that seeds cut from five acceptors to three cannot create two disjoint quorums.
 type Stamp struct {
 	Number    Number  `json:"number"`
 	Acceptors StoreID `json:"acceptors"`
 }
 
-// IsZero reports whether the stamp is absent (a message written by hand).
+// IsZero reports whether the stamp is absent, as in a hand-written message.
 func (s Stamp) IsZero() bool { return s == Stamp{} }

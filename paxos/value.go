@@ -8,62 +8,54 @@ import (
 	"paxos/internal/codec"
 )
 
-// Command is one thing a client wants done, once. The replicated state machine
-// (kv) gives Body its meaning; the protocol only carries it.
+// Command is one client operation. The protocol carries Body; the state machine (kv) interprets it.
 type Command struct {
-	// Session and Sequence name the command: sent again under the same name,
-	// through whichever node, it takes effect once.
+	// Session and Sequence name the command. Copies with the same name take effect once, whichever
+	// nodes they pass through.
 	Session  SessionID `json:"session"`
 	Sequence Sequence  `json:"sequence"`
-	// Confirmed says that the client needs no answer below this sequence any
-	// more: their results may be forgotten.
+	// The client needs no more answers for sequences below Confirmed, so their results may be forgotten.
 	Confirmed Sequence `json:"confirmed"`
-	// Admitted is a slot below which every slot was chosen when the command
-	// was first admitted; all copies of the command carry the same. A copy
-	// that is older than what the session table remembers is refused.
+	// Admitted is a chosen watermark from when the command was first admitted. All copies carry the
+	// same one. A copy is refused if the session table no longer reaches back that far.
 	Admitted Slot `json:"admitted"`
 	// Client is the client service that waits for the outcome.
 	Client NodeID `json:"client"`
-	// Key is the user's idempotency key, "" for none.
+	// Key is the user's idempotency key, if any.
 	Key string `json:"key"`
-	// Body is the operation, in the binary form of the state machine.
+	// Body is the encoded operation.
 	Body []byte `json:"body"`
 }
 
 // MaxKeyBytes bounds an idempotency key.
 const MaxKeyBytes = 256
 
-// CallKeyPrefix begins the idempotency keys that a client library draws for one
-// call, which nobody asks about for long: package kv remembers them for 10
-// minutes of log time, and fewer of them, while every other key is remembered
-// for 24 hours.
+// CallKeyPrefix marks the idempotency keys that a client library generates for a single call.
+// Package kv remembers fewer of them, and for only 10 minutes of log time instead of 24 hours.
 const CallKeyPrefix = "call-"
 
-// CommandName names a command in answers that need not repeat its body.
+// CommandName identifies a command without its body.
 type CommandName struct {
 	Session  SessionID `json:"session"`
 	Sequence Sequence  `json:"sequence"`
 }
 
-// Name gives the command's name.
 func (c Command) Name() CommandName { return CommandName{c.Session, c.Sequence} }
 
-// Value is what a slot can hold: many commands, in order, stamped with the
-// log's time. A Value without commands is a no-op, which fills a gap.
+// Value is the content of a slot: a batch of commands, stamped with the log time.
 type Value struct {
 	Time     LogTime   `json:"time"`
 	Commands []Command `json:"commands"`
-	// Began, unless it is 0, says that from this slot on nothing is chosen under a configuration with a lower number.
-	// Only a leader sets it.
+	// Began, if not 0, marks the start of the configuration with that number: from this slot on, no
+	// older configuration chooses a value. Only a leader sets it.
 	Began Number `json:"began,omitempty"`
 }
 
-// Counting tells how many commands of users the body of one is, since a state
-// machine may take many as one. Nil stands for one each. Only those who watch are
-// told of it.
+// Counting returns how many user commands a body bundles. A nil Counting counts each body as one.
+// It is used only for events and metrics.
 type Counting func(body []byte) int
 
-// Of counts what these commands are.
+// Of returns the number of user commands in commands.
 func (c Counting) Of(commands ...Command) int {
 	n := len(commands)
 	if c != nil {
@@ -74,10 +66,10 @@ func (c Counting) Of(commands ...Command) int {
 	return n
 }
 
-// IsNoop reports whether the value only fills a gap.
+// IsNoop reports whether v is a no-op: a value without commands, which fills a gap.
 func (v Value) IsNoop() bool { return len(v.Commands) == 0 }
 
-// Size is about how many bytes the value takes in a message.
+// Size estimates the encoded size of v in bytes.
 func (v Value) Size() int {
 	n := 16
 	for i := range v.Commands {
@@ -86,11 +78,10 @@ func (v Value) Size() int {
 	return n
 }
 
-// Size is about how many bytes the command adds to a value's.
+// Size estimates the encoded size of c in bytes.
 func (c *Command) Size() int { return 48 + len(c.Client) + len(c.Key) + len(c.Body) }
 
-// Proposal is a value for a slot, as it travels in an Accept: its ballot is
-// the message's.
+// Proposal is a value for a slot. Its ballot is that of the enclosing Accept.
 type Proposal struct {
 	Slot  Slot  `json:"slot"`
 	Value Value `json:"value"`
@@ -107,18 +98,17 @@ type Entry struct {
 // ballot and digest.
 type Digest [sha256.Size]byte
 
-// digestPiece is how many bytes are digested at once, about.
-const digestPiece = 1 << 10
+// digestBuffer is roughly how many bytes Digest buffers before it hashes them.
+const digestBuffer = 1 << 10
 
-// Digest computes the value's digest, without writing down all of its binary
-// form: it is as large as a batch.
+// Digest hashes v in pieces, to avoid encoding a whole batch in memory.
 func (v Value) Digest() (d Digest) {
 	h := sha256.New()
-	b := codec.PutUint(codec.PutOptional(make([]byte, 0, digestPiece), v.Began), v.Time)
+	b := codec.PutUint(codec.PutOptional(make([]byte, 0, digestBuffer), v.Began), v.Time)
 	b = codec.PutUint(b, len(v.Commands))
 	for i := range v.Commands {
 		c := &v.Commands[i]
-		if b = c.appendHead(b); len(b)+len(c.Body) > digestPiece {
+		if b = c.appendHead(b); len(b)+len(c.Body) > digestBuffer {
 			h.Write(b)
 			h.Write(c.Body)
 			b = b[:0]
@@ -131,13 +121,12 @@ func (v Value) Digest() (d Digest) {
 	return d
 }
 
-// String gives the first eight hexadecimal digits, enough for a reader.
+// String returns the first 8 hexadecimal digits.
 func (d Digest) String() string { return hex.EncodeToString(d[:4]) }
 
-// MarshalText implements encoding.TextMarshaler with all 64 digits.
+// MarshalText returns all 64 digits.
 func (d Digest) MarshalText() ([]byte, error) { return []byte(hex.EncodeToString(d[:])), nil }
 
-// UnmarshalText implements encoding.TextUnmarshaler.
 func (d *Digest) UnmarshalText(text []byte) error {
 	if len(text) != 2*len(d) {
 		return fmt.Errorf("digest %q: 64 hexadecimal digits are needed", text)
@@ -148,9 +137,8 @@ func (d *Digest) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Vote is one acceptor's statement that it accepted the value with this
-// digest, for this slot, under this ballot. The value itself may travel along;
-// a learner that lacks it asks for it.
+// Vote states that an acceptor accepted the value with this digest, for a slot under a ballot.
+// Value is optional; a learner that lacks it asks for it.
 type Vote struct {
 	Slot   Slot   `json:"slot"`
 	Ballot Ballot `json:"ballot"`
@@ -158,50 +146,45 @@ type Vote struct {
 	Value  *Value `json:"value,omitempty"`
 }
 
-// Verdict is what became of a command when its slot was applied.
+// Verdict says what happened to a command when its slot was applied.
 type Verdict uint8
 
-// The verdicts. Only Applied had an effect, and it had it exactly once.
+// Only an Applied command has an effect, and exactly once.
 const (
 	// Applied: the command took effect at the outcome's slot and position.
 	Applied Verdict = iota
-	// Confirmed: a copy of a command of which its client said that it needs no
-	// answer any more. It has no effect now; whether it had one is forgotten.
+	// Confirmed: a copy of a command that its client has already confirmed. It has no effect, and
+	// the original outcome is forgotten.
 	Confirmed
 	// KeyReused: the idempotency key was used before for another body.
 	KeyReused
-	// Expired: the session of its name is not open (any more).
+	// Expired: the command's session is not open.
 	Expired
-	// Burnt: the key or name was burnt; the command never takes effect.
+	// Burnt: the key or name was cancelled through the log; the command never takes effect.
 	Burnt
-	// Late: it was admitted before things that are forgotten by now, and may be
-	// a copy of one of them. No copy under this name has had an effect.
+	// Late: entries of the session table were forgotten after the command was admitted, and it may
+	// duplicate one of them. No copy with this name has had an effect.
 	Late
 )
 
 var verdicts = []string{"applied", "confirmed", "key-reused", "expired", "burnt", "late"}
 
-// String gives the verdict's word.
-func (v Verdict) String() string { return word(verdicts, int(v)) }
+func (v Verdict) String() string { return enumName(verdicts, int(v)) }
 
-// MarshalText implements encoding.TextMarshaler.
 func (v Verdict) MarshalText() ([]byte, error) { return []byte(v.String()), nil }
 
-// UnmarshalText implements encoding.TextUnmarshaler.
 func (v *Verdict) UnmarshalText(text []byte) error {
-	return parseWord(verdicts, text, (*uint8)(v), "verdict")
+	return parseEnum(verdicts, text, (*uint8)(v), "verdict")
 }
 
-// Outcome tells a client what became of one of its commands. A copy gets the
-// first one's outcome, bit for bit.
+// Outcome is the result of a command. Every copy of the command gets the same outcome.
 type Outcome struct {
 	Session  SessionID `json:"session"`
 	Sequence Sequence  `json:"sequence"`
 	Verdict  Verdict   `json:"verdict"`
-	// Slot and Position are where the command took effect (or was first
-	// refused): the Position-th command of the slot, from 0.
+	// Slot and Position (from 0) locate where the command took effect or was first refused.
 	Slot     Slot   `json:"slot"`
 	Position uint32 `json:"position"`
-	// Result is the state machine's answer, in its own binary form.
+	// Result is the state machine's encoded answer.
 	Result []byte `json:"result"`
 }
