@@ -55,7 +55,8 @@ func (d *duel) start(id paxos.NodeID) {
 }
 
 func (d *duel) say(from, to paxos.NodeID, m paxos.Message) {
-	d.mail = append(d.mail, paxos.Envelope{From: from, To: to, Cluster: cluster, Config: config.Stamp(), Message: withLife(m)})
+	d.mail = append(d.mail, paxos.Envelope{From: from, To: to, Cluster: cluster, Config: config.Stamp(),
+		Message: withLife(m)})
 }
 
 func (d *duel) take(out paxos.Effects) {
