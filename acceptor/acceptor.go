@@ -1,13 +1,11 @@
-// Package acceptor holds the rules of remembering: what an acceptor promises,
-// what it accepts, what it refuses, and how a set of blank disks becomes a
-// cluster, once.
+// Package acceptor implements the acceptor of Multi-Paxos (Paxos Made Simple, sections 2.2 and 3). It answers a
+// proposer's Prepare and Accept, and sends its votes to the learners. It also initialises a cluster from blank disks.
 //
-// It is not the disk and not the network: it says which records must be
-// durable before which messages leave (paxos.Effects), and internal/node does
-// so. It knows who asks only by id. Its neighbours: proposer (leading) asks,
-// learner (learning) is told.
+// The package is deterministic and does no I/O. Step, Tick and Flush return records to persist and messages to send.
+// At the end of each turn of its loop, internal/node syncs the records and only then sends the messages.
 //
-// The package is pure: same input, same output.
+// A voter is a disk (a node id with a random store id), so an acceptor that loses its disk becomes another voter.
+// A disk is listed if it is in the current configuration or, during a change of members, in the previous one.
 package acceptor
 
 import (
@@ -16,107 +14,99 @@ import (
 	"paxos/paxos"
 )
 
-// Bounds that no honest leader reaches: by how much a message may raise the
-// promise's number, and how far beyond all that is known a slot may lie. They
-// keep a slip of somebody's hand from exhausting the ballots or stretching the
-// log; whoever forges a leader's messages on purpose is not kept out by them.
+// A correct leader never reaches these limits. They keep a mistaken message from using up the ballot numbers or
+// stretching the log. They do not protect against deliberate forgery.
 const (
-	maxLeap  = 1 << 32
-	maxAhead = 1 << 20
+	maxLeap  = 1 << 32 // how far a ballot's number may exceed the promised one
+	maxAhead = 1 << 20 // how far a slot may exceed the highest known slot
 )
 
-// pageSlots bounds a page of small values. Each may have to be read from the shelf, and no vote is given meanwhile.
+// pageSlots limits the entries in a page, because the acceptor cannot vote while it reads them from the journal.
 const pageSlots = 512
 
-// Config is what an acceptor is told at its start.
+// Config holds an acceptor's settings.
 type Config struct {
 	Node  paxos.NodeID
 	Seeds paxos.Seeds
-	// FreshCluster and FreshStore are random bits drawn for this start. They
-	// are used only if this start makes a cluster, or joins one.
+	// FreshCluster and FreshStore are random ids, used only if this process creates or joins a cluster.
 	FreshCluster paxos.ClusterID
 	FreshStore   paxos.StoreID
-	// Starts counts the starts of an acceptor with this disk, this one included
-	// (0, of a blank disk, means 1), and Run is 64 random bits drawn for it.
+	// Starts counts the starts with this disk, including this one; 0 means 1. Run is a random id of this start.
 	Starts paxos.Number
 	Run    paxos.StartID
-	// PageBytes bounds the values in one Promise or Voted message.
+	// PageBytes limits the size of the values in one Promise, Voted or Learn.
 	PageBytes int
-	// LargeBytes is the size up to which enough acceptors tell learners a value
-	// for every quorum to have one of them; above it, one does; 0: no value is large.
+	// LargeBytes is the size above which only one acceptor sends a value to the learners; 0 means no limit.
+	// Smaller values are sent by at least one acceptor of every quorum.
 	LargeBytes int
-	// Snapshots is how many learners must have a snapshot before what it holds
-	// is truncated; 0 truncates nothing.
+	// Snapshots is how many learners must have a slot in a snapshot before it is truncated; 0 disables truncation.
 	Snapshots int
-	// TruncateSlots is the least number of slots that a truncation is worth.
+	// TruncateSlots is the minimum number of slots to truncate at once.
 	TruncateSlots int
-	// Shelf, unless it is nil, gives back what is durable: then the acceptor holds
-	// only the newest values in memory, KeepBytes of them.
+	// If Shelf is set, only the newest KeepBytes of values stay in memory, and older ones are read from Shelf.
 	Shelf     Shelf
 	KeepBytes int
-	// Mute, if not empty, says why the disk must not vote. Damaged says that the reason is damage.
+	// Mute, if not empty, is the reason why the disk must not vote. Damaged is true if that reason is damage.
 	Mute    string
 	Damaged bool
-	// TellTicks is the time between two Configured to a node that knows an older configuration.
+	// TellTicks is the interval at which Configured is resent to a node that has an older configuration.
 	TellTicks int
-	// HealTicks is how long others must answer before a damaged disk may be given up; 0: never.
+	// HealTicks is how long the other acceptors must answer before a damaged disk may be given up; 0 means never.
 	HealTicks int
 }
 
-// Acceptor remembers promises and accepted values. Its fields change only
-// together with a record in Effects.Persist, or are of no matter for safety.
+// Acceptor holds the promise and the accepted values. It persists every change that matters for safety.
 type Acceptor struct {
 	cfg      Config
-	stamp    paxos.Stamp // of the seeds
+	stamp    paxos.Stamp // of cfg.Seeds
 	identity paxos.Identity
-	// known has the configuration of the identity, if the disk is whole and belongs to a cluster.
-	known  paxos.Adoption
-	search search
-	tick   int
-	mute   string
+	known    paxos.Adoption // the cluster and configuration in identity; zero if the disk is mute
+	mute     string         // why the disk must not vote, or ""
+	init     initState
+	search   search
+	tick     int
 
-	promise  paxos.Ballot
-	accepted map[paxos.Slot]held
+	promise  paxos.Ballot // the highest ballot promised or accepted
+	accepted map[paxos.Slot]acceptedValue
 	slots    []paxos.Slot // the keys of accepted, sorted
-	shelving shelving
-	highest  paxos.Slot
-	floor    paxos.Slot
-	time     paxos.LogTime
-	// position is how many records the journal was ever given, those included
-	// that this turn persists and those that were truncated; began is what it
-	// was when this start began.
+	cache    valueCache
+	highest  paxos.Slot    // the highest accepted slot
+	floor    paxos.Slot    // all slots below it are chosen and truncated
+	time     paxos.LogTime // the latest log time of any accepted value
+	// position counts the records ever added to the journal, including truncated ones and this turn's.
+	// began is the position at which this process started.
 	position, began paxos.Number
 
-	// Hints, not durable by themselves.
-	chosen paxos.Slot
-	led    paxos.Ballot
-	silent uint32
-	gone   bool                        // nobody listens where the leader last heard was
-	asked  []ask                       // who surveyed last, so that they are told
-	kept   map[paxos.NodeID]paxos.Kept // what learners reported last
-	space  paxos.DiskSpace
-	// learnerDisks are the disks of which learners reported last, replaced those that they had before.
-	learnerDisks map[paxos.NodeID]paxos.StoreID
-	replaced     map[paxos.StoreID]bool
+	// Hints, which a restart may lose.
+	chosen      paxos.Slot   // all slots below it are chosen
+	leader      paxos.Ballot // of the last leader or candidate heard from
+	silentTicks uint32       // since that leader was heard from
+	leaderGone  bool         // that leader's port is closed
+	surveys     []lastSurvey
+	space       paxos.DiskSpace
 
-	votes []paxos.Vote // of this turn, told to the learners in Flush
-	init  initialisation
+	snapshots    map[paxos.NodeID]paxos.Kept    // each learner's latest report
+	learnerDisks map[paxos.NodeID]paxos.StoreID // each learner's current disk
+	replaced     map[paxos.StoreID]bool         // the learners' former disks
+
+	votes []paxos.Vote // this turn's votes, which Flush sends to the learners
 	out   paxos.Effects
 }
 
-// New makes an acceptor whose disk has the given identity (the zero identity
-// for a blank disk); the disk's records follow by Restore.
+// New returns an acceptor for a disk with the given identity, which is zero for a blank disk.
+// The caller must then pass the disk's records to Restore.
 func New(cfg Config, identity paxos.Identity) *Acceptor {
 	cfg.Starts = max(cfg.Starts, 1)
 	a := &Acceptor{
 		cfg: cfg, stamp: cfg.Seeds.Stamp(), identity: identity, mute: cfg.Mute, floor: 1,
-		accepted: map[paxos.Slot]held{}, shelving: shelving{shelf: cfg.Shelf}, kept: map[paxos.NodeID]paxos.Kept{},
+		accepted: map[paxos.Slot]acceptedValue{}, snapshots: map[paxos.NodeID]paxos.Kept{},
 		learnerDisks: map[paxos.NodeID]paxos.StoreID{}, replaced: map[paxos.StoreID]bool{},
 	}
+	a.cache.shelf = cfg.Shelf
 	if a.mute == "" && identity.Standing != paxos.Blank {
 		a.mute = whyForeign(cfg, identity)
 	}
-	a.knowIdentity()
+	a.updateKnown()
 	return a
 }
 
@@ -125,170 +115,86 @@ func (a *Acceptor) Header() paxos.Header {
 	return paxos.Header{Node: a.cfg.Node, Cluster: a.identity.Cluster, Config: a.stamp, At: a.known.At()}
 }
 
-// Step implements paxos.Role.
+// Step handles one message. If the sender has an older configuration, Step also sends it the current one.
 func (a *Acceptor) Step(e paxos.Envelope) paxos.Effects {
 	switch m := e.Message.(type) {
-	case paxos.Configured:
-		a.configured(e.Cluster, m.Configuration)
-	case paxos.Surveyed:
-		a.surveyed(e.From, e.Cluster, m)
-	case paxos.Directory:
-		a.discovered(m)
-	case paxos.Leave:
-		a.leave()
-	case paxos.Survey:
-		a.surveyedBy(&e)
-		a.survey(e.From, m)
 	case paxos.Prepare:
-		a.prepare(e.From, m)
+		a.onPrepare(e.From, m)
 	case paxos.Accept:
-		a.accept(e.From, m)
+		a.onAccept(e.From, m)
 	case paxos.Heartbeat:
-		a.heartbeat(e.From, m)
-	case paxos.Highest:
-		a.highestSlot(e.From, m)
-	case paxos.CatchUp:
-		a.catchUp(e.From, m)
-	case paxos.Kept:
-		a.snapshotKept(e.From, e.At, m)
+		a.onHeartbeat(e.From, m)
+	case paxos.Survey:
+		a.noteSurveyor(&e)
+		a.onSurvey(e.From, m)
 	case paxos.Gone:
-		a.nobodyListens(m.Node)
+		a.onGone(m.Node)
+
+	case paxos.Highest:
+		a.onHighest(e.From, m)
+	case paxos.CatchUp:
+		a.onCatchUp(e.From, m)
+	case paxos.Kept:
+		a.onKept(e.From, e.At, m)
 	case paxos.DiskSpace:
 		a.space = m
+
+	case paxos.Configured:
+		a.onConfigured(e.Cluster, m.Configuration)
+	case paxos.Surveyed:
+		a.onSurveyed(e.From, e.Cluster, m)
+	case paxos.Directory:
+		a.onDirectory(m)
+	case paxos.Leave:
+		a.leave()
+
 	case paxos.Init:
 		a.initialise(e.From, m)
 	case paxos.Begin:
-		a.begin(e.From, m)
+		a.onBegin(e.From, m)
 	case paxos.Initialised:
-		a.initialised(m)
+		a.answerInit(m)
 	case paxos.Form:
-		a.form(e.From, m)
+		a.onForm(e.From, m)
 	case paxos.Formed:
-		a.formed(e.From, e.At, m)
+		a.onFormed(e.From, e.At, m)
 	case paxos.Enroll:
-		a.enroll(e.From, m)
+		a.onEnroll(e.From, m)
 	}
 	if m, due := a.known.Tell(&e, a.tick, a.cfg.TellTicks); due {
 		a.send(e.From, m)
 	}
-	return a.effects()
+	return a.drain()
 }
 
-// Flush implements paxos.Role: the votes of the whole turn leave together, in
-// one Learn for each learner or, if they are large, in a few.
-func (a *Acceptor) Flush() paxos.Effects {
-	for len(a.votes) > 0 {
-		n, size := 0, 0
-		for n < len(a.votes) && (n == 0 || size+told(&a.votes[n]) <= a.cfg.PageBytes) {
-			size += told(&a.votes[n])
-			n++
-		}
-		for _, learner := range a.known.Configuration.ListedLearners() {
-			a.send(learner, paxos.Learn{Store: a.identity.Store, Life: a.life(), Votes: a.votes[:n:n]})
-		}
-		a.event(paxos.Event{Kind: paxos.EventLearn, Slot: a.votes[0].Slot, Count: n, Ballot: a.votes[0].Ballot})
-		a.votes = a.votes[n:]
+// onPrepare is phase 1b (Paxos Made Simple, section 2.2), for all slots from m.First on (section 3). The acceptor
+// promises to reject lower ballots, and reports what it has accepted. A proposer may repeat a ballot, to get the next
+// page of that report or because the reply was lost.
+func (a *Acceptor) onPrepare(from paxos.NodeID, m paxos.Prepare) {
+	a.emit(paxos.Event{Kind: paxos.EventPrepare, Peer: from, Ballot: m.Ballot, Slot: m.First})
+	if a.rejectBallot(from, m.Ballot) {
+		return
 	}
-	a.votes = nil
-	a.shelve()
-	return a.effects()
-}
-
-// told is about how many bytes of values a vote carries.
-func told(v *paxos.Vote) int {
-	if v.Value == nil {
-		return 0
-	}
-	return v.Value.Size()
-}
-
-// Tick implements paxos.Role.
-func (a *Acceptor) Tick() paxos.Effects {
-	if a.silent < 1<<31 {
-		a.silent++
-	}
-	a.tick++
-	a.tickInitialisation()
-	a.tickSearch()
-	return a.effects()
-}
-
-func (a *Acceptor) effects() paxos.Effects {
-	out := a.out
-	a.out = paxos.Effects{}
-	return out
-}
-
-func (a *Acceptor) send(to paxos.NodeID, m paxos.Message) {
-	a.out.Send = append(a.out.Send, a.Header().Envelope(to, m))
-}
-
-func (a *Acceptor) event(e paxos.Event) { a.out.Events = append(a.out.Events, e) }
-
-// votesHere says whether this acceptor may vote: only a member may whose disk
-// is whole and its own (docs/protocol.md, Disks).
-func (a *Acceptor) votesHere() bool {
-	return a.identity.Standing == paxos.Member && !a.Silenced()
-}
-
-func (a *Acceptor) nack(to paxos.NodeID, ballot paxos.Ballot, slot paxos.Slot, why paxos.Reason) {
-	a.send(to, paxos.Nack{Ballot: ballot, Slot: slot, Reason: why, Promise: a.promise, Floor: a.floor})
-	a.event(paxos.Event{Kind: paxos.EventNack, Peer: to, Ballot: ballot, Slot: slot, Reason: why})
-}
-
-// refuses nacks a message of this ballot, where it must be, and says so.
-func (a *Acceptor) refuses(from paxos.NodeID, ballot paxos.Ballot) bool {
-	switch {
-	case !a.votesHere():
-		a.nack(from, ballot, 0, paxos.NotMember)
-	case ballot.Config > a.known.Configuration.Number:
-		a.nack(from, ballot, 0, paxos.UnknownConfiguration)
-	case ballot.Less(a.promise) || ballot.IsZero():
-		a.nack(from, ballot, 0, paxos.Preempted)
-	case ballot.Number > a.promise.Number && ballot.Number-a.promise.Number > maxLeap:
-		a.nack(from, ballot, 0, paxos.TooFar)
-	default:
-		return false
-	}
-	return true
-}
-
-// refusesVote nacks a ballot under whose configuration this disk does not vote, and says so. A disk that is new has
-// nothing to say of the configuration before.
-func (a *Acceptor) refusesVote(from paxos.NodeID, ballot paxos.Ballot) bool {
-	if c := a.known.Configuration.Of(ballot.Config); c != nil && c.Has(a.identity.Disk()) {
-		return false
-	}
-	a.nack(from, ballot, 0, paxos.NotMember)
-	return true
-}
-
-// prepare is phase 1b (Paxos Made Simple, section 2.2, and section 3 for all
-// slots at once). The same ballot may ask again: for the next page, or because
-// the answer was lost.
-func (a *Acceptor) prepare(from paxos.NodeID, m paxos.Prepare) {
-	a.event(paxos.Event{Kind: paxos.EventPrepare, Peer: from, Ballot: m.Ballot, Slot: m.First})
-	// A ballot of the newest configuration asks the disks of the one before as well.
-	if a.refuses(from, m.Ballot) || m.Ballot.Config < a.known.Configuration.Number && a.refusesVote(from, m.Ballot) {
+	// Phase 1 of the newest configuration also needs promises from the disks of the previous one.
+	if m.Ballot.Config < a.known.Configuration.Number && a.rejectUnlessVoter(from, m.Ballot) {
 		return
 	}
 	if a.promise.Less(m.Ballot) {
 		a.promise = m.Ballot
 		a.persist(paxos.PromisedRecord{Ballot: m.Ballot})
 	}
-	// A candidate counts as a leader that was heard, so that others leave it
-	// the time to finish.
-	a.hear(m.Ballot)
+	// Treat the candidate as a live leader, so that other proposers give it time to finish.
+	a.noteLeader(m.Ballot)
 	entries, next, more := a.page(m.First)
 	a.send(from, paxos.Promise{
 		Ballot: m.Ballot, Store: a.identity.Store, Life: a.life(), First: m.First, Next: next, More: more,
 		Floor: a.floor, Chosen: a.chosen, Time: a.time, Entries: entries,
 	})
-	a.event(paxos.Event{Kind: paxos.EventPromise, Peer: from, Ballot: m.Ballot, Slot: m.First, Count: len(entries)})
+	a.emit(paxos.Event{Kind: paxos.EventPromise, Peer: from, Ballot: m.Ballot, Slot: m.First, Count: len(entries)})
 }
 
-// page gives the accepted entries from first on, as many as fit into a page
-// but at least one, and the slot at which the next page begins.
+// page returns the accepted entries from slot first on, and the slot at which the next page starts.
+// The page is limited by PageBytes and pageSlots, but its first entry always fits.
 func (a *Acceptor) page(first paxos.Slot) (entries []paxos.Entry, next paxos.Slot, more bool) {
 	i, _ := slices.BinarySearch(a.slots, first)
 	next = max(first, a.floor)
@@ -299,25 +205,26 @@ func (a *Acceptor) page(first paxos.Slot) (entries []paxos.Entry, next paxos.Slo
 		if size += v.size; (size > a.cfg.PageBytes && len(entries) > 0) || len(entries) == pageSlots {
 			return entries, next, true
 		}
-		entries = append(entries, paxos.Entry{Slot: slot, Ballot: v.ballot, Value: a.valueOf(slot, &v)})
+		entries = append(entries, paxos.Entry{Slot: slot, Ballot: v.ballot, Value: a.load(slot, &v)})
 		if next = slot + 1; a.out.Broken != nil {
-			break // nobody hears of this page
+			break // the node stops without sending the page
 		}
 	}
 	return entries, next, false
 }
 
-// accept is phase 2b. Taking an Accept raises the promise to its ballot.
-func (a *Acceptor) accept(from paxos.NodeID, m paxos.Accept) {
+// onAccept is phase 2b. The acceptor accepts the proposals unless it has promised a higher ballot.
+// Accepting a ballot also promises it.
+func (a *Acceptor) onAccept(from paxos.NodeID, m paxos.Accept) {
 	first := paxos.Slot(0)
 	if len(m.Proposals) > 0 {
 		first = m.Proposals[0].Slot
 	}
-	a.event(paxos.Event{Kind: paxos.EventAccept, Peer: from, Ballot: m.Ballot, Slot: first, Count: len(m.Proposals)})
-	if a.refuses(from, m.Ballot) || a.refusesVote(from, m.Ballot) {
+	a.emit(paxos.Event{Kind: paxos.EventAccept, Peer: from, Ballot: m.Ballot, Slot: first, Count: len(m.Proposals)})
+	if a.rejectBallot(from, m.Ballot) || a.rejectUnlessVoter(from, m.Ballot) {
 		return
 	}
-	a.hear(m.Ballot)
+	a.noteLeader(m.Ballot)
 	voters := a.known.Configuration.Of(m.Ballot.Config)
 	var fresh []paxos.Proposal
 	var done []paxos.Slot
@@ -335,56 +242,142 @@ func (a *Acceptor) accept(from paxos.NodeID, m paxos.Accept) {
 			a.nack(from, m.Ballot, p.Slot, paxos.TwoValues)
 			continue
 		case had && old.ballot == m.Ballot:
-			// Sent again: it is on disk already, or in this turn's batch.
+			// A duplicate: its record is already on disk, or in this turn's batch.
 		default:
 			a.put(p, m.Ballot, digest)
 			fresh = append(fresh, p)
 		}
 		done = append(done, p.Slot)
+		// Every vote carries the digest, but only some acceptors attach the value.
 		vote := paxos.Vote{Slot: p.Slot, Ballot: m.Ballot, Digest: digest}
 		if voters.Tells(a.cfg.Node, p.Slot, a.cfg.LargeBytes > 0 && p.Value.Size() > a.cfg.LargeBytes) {
 			vote.Value = &m.Proposals[i].Value
 		}
 		a.votes = append(a.votes, vote)
 	}
-	a.believe(m.Chosen)
+	a.raiseChosen(m.Chosen)
 	if len(fresh) > 0 || a.promise.Less(m.Ballot) {
 		a.promise = m.Ballot
 		a.persist(paxos.AcceptedRecord{Ballot: m.Ballot, Chosen: m.Chosen, Proposals: fresh})
 	}
 	if len(done) > 0 {
 		a.send(from, paxos.Accepted{Ballot: m.Ballot, Store: a.identity.Store, Life: a.life(), Slots: done})
-		a.event(paxos.Event{Kind: paxos.EventAccepted, Peer: from, Ballot: m.Ballot, Slot: done[0], Count: len(done)})
+		a.emit(paxos.Event{Kind: paxos.EventAccepted, Peer: from, Ballot: m.Ballot, Slot: done[0], Count: len(done)})
 	}
 }
 
-// believe takes what a leader says of the chosen watermark, as far as this
-// acceptor has heard of slots itself. It is a hint for later leaders, which
-// take the highest of a quorum's; one wrong number must not send them astray.
-func (a *Acceptor) believe(chosen paxos.Slot) {
-	a.chosen = max(a.chosen, min(chosen, max(a.highest+1, a.floor)))
-}
-
-// put keeps an accepted value; a higher ballot's takes the place of a lower's.
+// put stores an accepted value in memory, replacing the slot's earlier value.
 func (a *Acceptor) put(p paxos.Proposal, ballot paxos.Ballot, digest paxos.Digest) {
 	old, had := a.accepted[p.Slot]
 	if !had {
 		i, _ := slices.BinarySearch(a.slots, p.Slot)
 		a.slots = slices.Insert(a.slots, i, p.Slot)
 	}
-	a.shelving.drop(&old)
-	v := held{ballot: ballot, digest: digest, size: p.Value.Size(), value: &p.Value}
+	a.cache.remove(&old)
+	v := acceptedValue{ballot: ballot, digest: digest, size: p.Value.Size(), value: &p.Value}
 	a.accepted[p.Slot] = v
-	a.shelving.put(p.Slot, &v)
+	a.cache.add(p.Slot, &v)
 	a.highest = max(a.highest, p.Slot)
 	a.time = max(a.time, p.Value.Time)
 }
 
-func (a *Acceptor) heartbeat(from paxos.NodeID, m paxos.Heartbeat) {
-	if a.refuses(from, m.Ballot) {
+// raiseChosen adopts a leader's chosen watermark, but not beyond the end of this acceptor's log. A new leader starts
+// at the highest watermark in its quorum, so a wrong number would make it skip slots.
+func (a *Acceptor) raiseChosen(chosen paxos.Slot) {
+	a.chosen = max(a.chosen, min(chosen, max(a.highest+1, a.floor)))
+}
+
+func (a *Acceptor) onHeartbeat(from paxos.NodeID, m paxos.Heartbeat) {
+	if a.rejectBallot(from, m.Ballot) {
 		return
 	}
-	a.hear(m.Ballot)
-	a.believe(m.Chosen)
+	a.noteLeader(m.Ballot)
+	a.raiseChosen(m.Chosen)
 	a.send(from, paxos.Heard{Ballot: m.Ballot, Store: a.identity.Store, Life: a.life(), Count: m.Count, Full: a.space.Full})
 }
+
+// rejectBallot sends a Nack and returns true if the acceptor must not take part in ballot.
+func (a *Acceptor) rejectBallot(from paxos.NodeID, ballot paxos.Ballot) bool {
+	switch {
+	case !a.canVote():
+		a.nack(from, ballot, 0, paxos.NotMember)
+	case ballot.Config > a.known.Configuration.Number:
+		a.nack(from, ballot, 0, paxos.UnknownConfiguration)
+	case ballot.Less(a.promise) || ballot.IsZero():
+		a.nack(from, ballot, 0, paxos.Preempted)
+	case ballot.Number > a.promise.Number && ballot.Number-a.promise.Number > maxLeap:
+		a.nack(from, ballot, 0, paxos.TooFar)
+	default:
+		return false
+	}
+	return true
+}
+
+// rejectUnlessVoter sends a Nack and returns true if this disk is not in the ballot's configuration.
+// For example, a newly added disk has no vote in the previous configuration.
+func (a *Acceptor) rejectUnlessVoter(from paxos.NodeID, ballot paxos.Ballot) bool {
+	if c := a.known.Configuration.Of(ballot.Config); c != nil && c.Has(a.identity.Disk()) {
+		return false
+	}
+	a.nack(from, ballot, 0, paxos.NotMember)
+	return true
+}
+
+// canVote reports whether the disk is a member, is intact, and belongs to this node (docs/protocol.md, Disks).
+func (a *Acceptor) canVote() bool {
+	return a.identity.Standing == paxos.Member && !a.Silenced()
+}
+
+func (a *Acceptor) nack(to paxos.NodeID, ballot paxos.Ballot, slot paxos.Slot, why paxos.Reason) {
+	a.send(to, paxos.Nack{Ballot: ballot, Slot: slot, Reason: why, Promise: a.promise, Floor: a.floor})
+	a.emit(paxos.Event{Kind: paxos.EventNack, Peer: to, Ballot: ballot, Slot: slot, Reason: why})
+}
+
+// Flush ends a turn. It sends the turn's votes to every learner, in Learn messages of up to PageBytes.
+func (a *Acceptor) Flush() paxos.Effects {
+	for len(a.votes) > 0 {
+		n, size := 0, 0
+		for n < len(a.votes) && (n == 0 || size+valueSize(&a.votes[n]) <= a.cfg.PageBytes) {
+			size += valueSize(&a.votes[n])
+			n++
+		}
+		for _, learner := range a.known.Configuration.ListedLearners() {
+			a.send(learner, paxos.Learn{Store: a.identity.Store, Life: a.life(), Votes: a.votes[:n:n]})
+		}
+		a.emit(paxos.Event{Kind: paxos.EventLearn, Slot: a.votes[0].Slot, Count: n, Ballot: a.votes[0].Ballot})
+		a.votes = a.votes[n:]
+	}
+	a.votes = nil
+	a.evict()
+	return a.drain()
+}
+
+func valueSize(v *paxos.Vote) int {
+	if v.Value == nil {
+		return 0
+	}
+	return v.Value.Size()
+}
+
+// Tick implements paxos.Role.
+func (a *Acceptor) Tick() paxos.Effects {
+	if a.silentTicks < 1<<31 {
+		a.silentTicks++
+	}
+	a.tick++
+	a.tickInit()
+	a.tickSearch()
+	return a.drain()
+}
+
+func (a *Acceptor) drain() paxos.Effects {
+	out := a.out
+	a.out = paxos.Effects{}
+	return out
+}
+
+func (a *Acceptor) send(to paxos.NodeID, m paxos.Message) {
+	a.out.Send = append(a.out.Send, a.Header().Envelope(to, m))
+}
+
+func (a *Acceptor) emit(e paxos.Event) { a.out.Events = append(a.out.Events, e) }

@@ -192,9 +192,8 @@ func TestAHeartbeatPromisesNothingAndRaisesNothing(t *testing.T) {
 	}
 }
 
-// A watermark is believed as far as the acceptor has heard of slots itself: a
-// wrong one, by heartbeat or kept with an Accept, must not send later leaders
-// beyond the end of the log.
+// An acceptor adopts a chosen watermark only up to the end of its own log. A wrong watermark, from a heartbeat or
+// stored with an Accept, must not make later leaders skip slots.
 func TestAWatermarkIsBelievedOnlyAsFarAsSlotsWereHeardOf(t *testing.T) {
 	a := newMember("a1")
 	beat := func(chosen paxos.Slot) paxos.Slot {

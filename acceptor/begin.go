@@ -6,28 +6,24 @@ import (
 	"paxos/paxos"
 )
 
-// A cluster may begin from a state that learners hold already (docs/protocol.md,
-// Initialisation). Begin takes the place of Init and Form then, and each acceptor
-// has a floor above that state before it says that it has formed.
+// A restored cluster begins from a state that the learners already hold (docs/protocol.md, Initialisation). Begin then
+// replaces Init and Form, and each acceptor writes a floor above that state before it replies with Formed.
 //
-// The identity and the floor are two writes, and a crash may come between them. So
-// the identity says that a floor belongs to it: while forming, it lists its own
-// disk. An acceptor that finds such an identity and no floor has not formed yet,
-// and waits for the floor to be told again.
+// A crash may come between the writes of the identity and the floor. To detect this, the forming identity lists its own
+// disk in Stores. An acceptor that finds such an identity but no floor waits for another Begin.
 
-// maxBegin bounds the slot and the log time that a log may begin with: far above any
-// that was reached, and so far below the highest number that the log can go on.
+// maxBegin limits the first slot and log time. It is far above any real value, and far below overflow.
 const maxBegin = 1 << 62
 
-// begin takes a Begin: from the first acceptor, which has formed, or from a person.
-func (a *Acceptor) begin(from paxos.NodeID, m paxos.Begin) {
-	why := a.whyNoBegin(m)
+// onBegin handles a Begin from an operator, or from the first acceptor once that has formed.
+func (a *Acceptor) onBegin(from paxos.NodeID, m paxos.Begin) {
+	why := a.whyInvalid(m)
 	switch {
 	case from == a.first() && a.cfg.Node != a.first():
 		if why == "" && !a.Silenced() {
 			a.formFrom(m)
 		}
-		a.sendStand(from)
+		a.sendStanding(from)
 	case why != "":
 		a.send(from, paxos.Initialised{Progress: paxos.InitRefused, Cluster: a.identity.Cluster, Why: why})
 	default:
@@ -35,24 +31,22 @@ func (a *Acceptor) begin(from paxos.NodeID, m paxos.Begin) {
 	}
 }
 
-// whyNoBegin says what is wrong with the beginning itself, "" if nothing is.
-func (a *Acceptor) whyNoBegin(m paxos.Begin) string {
+func (a *Acceptor) whyInvalid(m paxos.Begin) string {
 	switch {
 	case m.NewCluster.IsZero():
-		return "a cluster that begins from a state needs an id"
+		return "a restored cluster needs an id"
 	case m.NewConfig.Stamp() != a.cfg.Seeds.Stamp():
-		return fmt.Sprintf("the cluster would have the acceptors %v, the configuration says %v",
+		return fmt.Sprintf("the request names the acceptors %v, but the configuration says %v",
 			m.NewConfig.Acceptors, a.cfg.Seeds.Acceptors)
 	case m.First < 2 || m.First > maxBegin || m.Time > maxBegin:
-		return fmt.Sprintf("no log begins at slot %d and log time %d", m.First, m.Time)
+		return fmt.Sprintf("a log cannot begin at slot %d and log time %d", m.First, m.Time)
 	case a.identity.Standing == paxos.Forming && m.NewCluster != a.identity.Cluster:
-		return fmt.Sprintf("cluster %s is being formed already", a.identity.Cluster)
+		return fmt.Sprintf("cluster %s is already being formed", a.identity.Cluster)
 	}
 	return ""
 }
 
-// formFrom makes a blank acceptor a forming one with its floor, or ends that where a
-// crash came between the two.
+// formFrom writes a forming identity and then the floor. After a crash it writes only the missing part.
 func (a *Acceptor) formFrom(m paxos.Begin) {
 	if a.identity.Standing == paxos.Blank {
 		a.become(paxos.Identity{Standing: paxos.Forming, Cluster: m.NewCluster, Node: a.cfg.Node,
@@ -62,19 +56,17 @@ func (a *Acceptor) formFrom(m paxos.Begin) {
 	if a.lacksFloor() {
 		a.truncate(m.First, m.Time)
 		a.chosen = a.floor
-		a.persist(paxos.FloorRecord{Floor: a.floor, Time: a.time, Promise: a.promise, Position: a.position + 1})
-		a.event(paxos.Event{Kind: paxos.EventTruncated, Slot: a.floor})
+		a.persistFloor()
 	}
 }
 
-// lacksFloor reports whether the log is to begin from a state, and this disk does
-// not know yet where.
+// lacksFloor reports whether the disk is forming a restored cluster and has no floor yet.
 func (a *Acceptor) lacksFloor() bool {
 	return a.identity.Standing == paxos.Forming && len(a.identity.Stores) > 0 && a.floor == 1
 }
 
-// takePart is how the first acceptor asks another one to form, as it has itself.
-func (a *Acceptor) takePart() paxos.Message {
+// formRequest returns the message with which the first acceptor asks the others to form its cluster.
+func (a *Acceptor) formRequest() paxos.Message {
 	if len(a.identity.Stores) > 0 {
 		return paxos.Begin{NewCluster: a.identity.Cluster, NewConfig: a.identity.Config, First: a.floor, Time: a.time}
 	}

@@ -9,13 +9,13 @@ import (
 	"paxos/paxos"
 )
 
-// beginning is that of a cluster whose learners hold everything below slot 500.
-func (w *town) beginning() paxos.Begin {
+// beginning returns the Begin of a cluster whose learners hold all slots below 500.
+func (w *network) beginning() paxos.Begin {
 	return paxos.Begin{NewCluster: paxos.ClusterID{77}, NewConfig: w.config, First: 500, Time: 12345}
 }
 
-// begun says why the cluster is not the one of beginning.
-func (w *town) begun() error {
+// begun returns an error unless the cluster started as beginning describes.
+func (w *network) begun() error {
 	if err := w.complete(); err != nil {
 		return err
 	}
@@ -37,7 +37,7 @@ func (w *town) begun() error {
 func TestAClusterBeginsAboveAState(t *testing.T) {
 	for _, ids := range [][]paxos.NodeID{{"a1"}, {"a1", "a2", "a3"}, {"a3", "a2", "a1"}, {"a5", "a2", "a1", "a3", "a4"}} {
 		for _, asked := range ids {
-			w := newTown(ids...)
+			w := newNetwork(ids...)
 			w.askFor(asked, w.beginning())
 			w.settle()
 			if err := w.begun(); err != nil {
@@ -50,7 +50,7 @@ func TestAClusterBeginsAboveAState(t *testing.T) {
 			if m := last(t, w); m.Progress != paxos.InitAlready || m.Cluster != w.member {
 				t.Errorf("asked again at %s of %v: %+v", asked, ids, m)
 			}
-			// The first leader learns that everything below is chosen, and what the time was.
+			// The first leader learns the log time, and that all slots below the floor are chosen.
 			w.start(asked)
 			out := step(w.nodes[asked], "p1", paxos.Prepare{Ballot: ballot(1, "p1"), First: 1})
 			m := answer(t, out).(paxos.Promise)
@@ -62,17 +62,16 @@ func TestAClusterBeginsAboveAState(t *testing.T) {
 	}
 }
 
-// Whichever acceptor's power fails at whichever record, whatever of that turn is
-// durable, the cluster is made when it is asked for again, and begins where it
-// should everywhere.
+// Any acceptor may lose power at any record, with any part of that turn on disk. A repeated Begin must still create
+// the cluster, with the right floor on every acceptor.
 func TestACrashAtAnyPointOfABeginningResumes(t *testing.T) {
 	for _, ids := range [][]paxos.NodeID{{"a1"}, {"a1", "a2", "a3"}} {
-		whole := newTown(ids...)
+		whole := newNetwork(ids...)
 		whole.askFor("a1", whole.beginning())
 		whole.settle()
 		for mode := range 3 {
 			for at := 1; at <= whole.writes; at++ {
-				w := newTown(ids...)
+				w := newNetwork(ids...)
 				w.crashAt, w.halfWay, w.between = at, mode == 1, mode == 2
 				w.askFor("a1", w.beginning())
 				w.pass(60)
@@ -86,8 +85,7 @@ func TestACrashAtAnyPointOfABeginningResumes(t *testing.T) {
 	}
 }
 
-// An answer to a question of long ago, from before the floor was on the disk, must
-// not make the first acceptor believe that all have one.
+// A late reply, sent before the floor was on disk, must not convince the first acceptor that all have a floor.
 func TestAnAcceptorWithoutItsFloorHasNotFormed(t *testing.T) {
 	half := paxos.Identity{Standing: paxos.Forming, Cluster: cluster, Node: "a2", Store: 12, Config: config,
 		Stores: []paxos.StoreOf{{Acceptor: "a2", Store: 12}}}
@@ -112,7 +110,7 @@ func TestAnAcceptorWithoutItsFloorHasNotFormed(t *testing.T) {
 }
 
 func TestWhoAsksForAnEmptyClusterBesideARestoreGetsTheRestoredOne(t *testing.T) {
-	w := newTown("a1", "a2", "a3")
+	w := newNetwork("a1", "a2", "a3")
 	away := w.nodes["a3"]
 	delete(w.nodes, "a3")
 	w.ask("a1")
@@ -128,9 +126,9 @@ func TestWhoAsksForAnEmptyClusterBesideARestoreGetsTheRestoredOne(t *testing.T) 
 	}
 }
 
-// Learners may have been emptied since, or have taken another state.
+// The learners may have been emptied, or given another state, in the meantime.
 func TestABeginningIsForgottenWhenNobodyAsksForItAnyMore(t *testing.T) {
-	w := newTown("a1", "a2", "a3")
+	w := newNetwork("a1", "a2", "a3")
 	away := w.nodes["a3"]
 	delete(w.nodes, "a3")
 	w.askFor("a2", w.beginning())
@@ -161,8 +159,8 @@ func TestABeginningThatCannotBeIsRefused(t *testing.T) {
 	for want, change := range map[string]func(*paxos.Begin){
 		"needs an id":                func(m *paxos.Begin) { m.NewCluster = paxos.ClusterID{} },
 		"the configuration says":     func(m *paxos.Begin) { m.NewConfig = other },
-		"no log begins at slot 1":    func(m *paxos.Begin) { m.First = 1 },
-		"no log begins at slot 92":   func(m *paxos.Begin) { m.First = 9223372036854775807 },
+		"cannot begin at slot 1":     func(m *paxos.Begin) { m.First = 1 },
+		"cannot begin at slot 92":    func(m *paxos.Begin) { m.First = 9223372036854775807 },
 		"log time 18446744073709551": func(m *paxos.Begin) { m.Time = 1<<64 - 1 },
 	} {
 		m := good
@@ -184,7 +182,7 @@ func TestABeginningThatCannotBeIsRefused(t *testing.T) {
 		paxos.Identity{Standing: paxos.Forming, Cluster: paxos.ClusterID{5}, Node: "a1", Store: 11, Config: config})
 	out := step(a, "person", good)
 	if got := answer(t, out).(paxos.Initialised); got.Progress != paxos.InitRefused ||
-		!strings.Contains(got.Why, "is being formed already") {
+		!strings.Contains(got.Why, "is already being formed") {
 		t.Errorf("beside another cluster: %+v", got)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// BenchmarkASlot is what an acceptor does with a slot of 64 commands, from the
-// Accept to the votes that leave; truncation keeps the log short meanwhile.
+// BenchmarkASlot measures a slot of 64 commands, from the Accept to the outgoing votes.
+// Truncation keeps the log short.
 func BenchmarkASlot(b *testing.B) {
 	cfg := configOf("a1")
 	cfg.Snapshots, cfg.TruncateSlots, cfg.PageBytes = 2, 1, 1<<20

@@ -1,7 +1,7 @@
 package acceptor
 
-// InMemory is how many bytes of values are.
-func (a *Acceptor) InMemory() int { return a.shelving.bytes }
+// InMemory returns the size of the values in memory, in bytes.
+func (a *Acceptor) InMemory() int { return a.cache.bytes }
 
-// Queued is how many values wait for the shelf.
-func (a *Acceptor) Queued() int { return len(a.shelving.queue) }
+// Queued returns the length of the eviction queue.
+func (a *Acceptor) Queued() int { return len(a.cache.queue) }

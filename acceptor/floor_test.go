@@ -11,8 +11,7 @@ import (
 	"paxos/paxos"
 )
 
-// truncated is a member that accepted slots 1 to 5 and then forgot those below
-// floor.
+// truncated returns a member that accepted slots 1 to 5 and then truncated those below floor.
 func truncated(t testing.TB, cfg acceptor.Config, floor paxos.Slot) *acceptor.Acceptor {
 	t.Helper()
 	a := acceptor.New(cfg, identity(cfg.Node))
@@ -121,7 +120,7 @@ func TestAQuorumReadIsToldTheHighestSlotAlsoAfterARestart(t *testing.T) {
 	}
 }
 
-// fetch asks for all pages from first on and gives what they say together.
+// fetch requests all pages from slot first on and returns their combined contents.
 func fetch(t *rapid.T, a *acceptor.Acceptor, first paxos.Slot) (promised, voted map[paxos.Slot]string) {
 	promised, voted = map[paxos.Slot]string{}, map[paxos.Slot]string{}
 	put := func(to map[paxos.Slot]string, from, next paxos.Slot, e paxos.Entry, d paxos.Digest) {

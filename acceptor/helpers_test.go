@@ -26,8 +26,7 @@ func configOf(id paxos.NodeID) acceptor.Config {
 		PageBytes: 1 << 20}
 }
 
-// life is that of an acceptor of configOf that began with so many records in
-// its journal, and has so many now.
+// life returns the Life of an acceptor made with configOf.
 func life(began, position paxos.Number) paxos.Life {
 	return paxos.Life{Starts: 4, Run: 7, Began: began, Position: position}
 }
@@ -62,7 +61,7 @@ func step(a *acceptor.Acceptor, from paxos.NodeID, m paxos.Message) paxos.Effect
 	return a.Step(paxos.Envelope{From: from, To: h.Node, Cluster: h.Cluster, Config: h.Config, Message: m})
 }
 
-// answer gives the only message that leaves.
+// answer returns the only message in out.
 func answer(t testing.TB, out paxos.Effects) paxos.Message {
 	t.Helper()
 	if len(out.Send) != 1 {
@@ -88,7 +87,7 @@ func wantRecords(t testing.TB, out paxos.Effects, want ...paxos.Record) {
 	}
 }
 
-// disk is what an acceptor has made durable.
+// disk holds an acceptor's durable state.
 type disk struct {
 	identity paxos.Identity
 	journal  []paxos.Record
@@ -114,7 +113,7 @@ func (d *disk) start(cfg acceptor.Config) (*acceptor.Acceptor, error) {
 	return a, nil
 }
 
-// covers says what is said in a message and not on the disk.
+// covers returns an error if a message claims more than the disk holds.
 func (d *disk) covers(e paxos.Envelope) error {
 	promised := paxos.Ballot{}
 	accepted := map[paxos.Slot]paxos.Ballot{}
@@ -150,7 +149,7 @@ func (d *disk) covers(e paxos.Envelope) error {
 		}
 	case paxos.Learn:
 		for _, v := range m.Votes {
-			// A later Accept of the same turn may have taken the slot over.
+			// A later Accept in the same turn may have overwritten the slot.
 			if v.Slot >= floor && (accepted[v.Slot].Less(v.Ballot) || accepted[v.Slot] == v.Ballot && digests[v.Slot] != v.Digest) {
 				return fmt.Errorf("voted for slot %d under %v, on disk is %v", v.Slot, v.Ballot, accepted[v.Slot])
 			}
@@ -167,7 +166,7 @@ func (d *disk) covers(e paxos.Envelope) error {
 	return nil
 }
 
-// kept lets a learner report its last two snapshots.
+// kept delivers a learner's report of its last two snapshots.
 func kept(a *acceptor.Acceptor, id paxos.NodeID, last, previous paxos.Slot) paxos.Effects {
 	return step(a, id, paxos.Kept{Store: 21, Last: last, Previous: previous})
 }

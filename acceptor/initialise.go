@@ -7,33 +7,34 @@ import (
 	"paxos/paxos"
 )
 
-// Initialisation (docs/protocol.md): the first acceptor of the configuration alone
-// draws the cluster id. It asks where all others stand; if all are blank it
-// writes "forming"; when all have formed it becomes a member and enrolls the
-// others. Each step is durable before it is told, so that a crash half-way
-// resumes. A blank disk beside a member is a lost disk: see members.go.
+// The first acceptor coordinates initialisation (docs/protocol.md):
+//
+//  1. It asks the others for their standing. If all are blank, it picks the cluster id and becomes forming.
+//  2. It sends Form, and the others become forming.
+//  3. When all have formed, it becomes a member and sends Enroll, which makes the others members.
+//
+// Each step is durable before it is announced, so initialisation resumes after a crash.
+// A blank disk that finds an existing member replaces a lost disk: see members.go.
 
-// Ticks between two askings, how long an Init may wait for its answer, and after how long
-// without a Begin the last one is forgotten: who still wants it asks after each answer.
 const (
-	askEvery       = 20
-	askAsMember    = 500
-	firstAskMember = 100
-	initPatience   = 100
-	beginPatience  = 5 * initPatience
+	initRetry   = 20  // ticks between calls of sendInitRequests
+	memberPoll  = 500 // ticks between checks that a member is in the right cluster
+	firstPoll   = 100 // tick of the first such check
+	initTimeout = 100 // ticks until a waiting Init gets a progress report
+
+	beginTimeout = 5 * initTimeout // ticks until a Begin expires; its sender repeats it after every reply
 )
 
-// initialisation is the volatile part: it is rebuilt by asking again.
-type initialisation struct {
-	asked   bool         // somebody asked for initialisation in this start
-	from    *paxos.Begin // and for one from this state, nil if for an empty one
-	begun   int          // tick of the last Begin
-	waiting []waiter
-	stands  map[paxos.NodeID]paxos.Formed // what the others said last
-	ticks   int
-	lost    string // why a blank disk may not be initialised
-	// ownUntil is the tick until which a member takes its own cluster to be the one that runs.
-	ownUntil int
+// initState is not durable. After a restart the acceptor rebuilds it by asking again.
+type initState struct {
+	requested  bool         // an Init or Begin has arrived
+	begin      *paxos.Begin // the latest Begin; nil for an empty cluster
+	beginTick  int          // when it arrived
+	waiters    []waiter
+	standings  map[paxos.NodeID]paxos.Formed // each acceptor's latest reply
+	ticks      int
+	conflict   string // why the others' replies rule this disk out, or ""
+	trustUntil int    // until this tick, a member assumes that its own cluster is the right one
 }
 
 type waiter struct {
@@ -41,17 +42,17 @@ type waiter struct {
 	since int
 }
 
-// first is the acceptor that draws the cluster id: the first in the order of
-// ids, so that two configurations that list the same acceptors agree on it.
+// first returns the seed acceptor with the lowest id, so the order of the seeds does not matter.
 func (a *Acceptor) first() paxos.NodeID { return slices.Min(a.cfg.Seeds.Acceptors) }
 
-func (a *Acceptor) others() []paxos.NodeID {
-	return slices.DeleteFunc(slices.Clone(a.cfg.Seeds.Acceptors),
-		func(id paxos.NodeID) bool { return id == a.cfg.Node })
+func (a *Acceptor) otherSeeds() []paxos.NodeID { return a.withoutSelf(a.cfg.Seeds.Acceptors) }
+
+func (a *Acceptor) withoutSelf(ids []paxos.NodeID) []paxos.NodeID {
+	return slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool { return id == a.cfg.Node })
 }
 
-// initialise takes an Init or a Begin from a person, or from the acceptor that was
-// asked. If both are asked for, the cluster begins from the state.
+// initialise handles an operator's Init or Begin. Other acceptors forward it to the first one.
+// If both messages arrive, Begin wins.
 func (a *Acceptor) initialise(from paxos.NodeID, m paxos.Message) {
 	switch {
 	case a.identity.Standing != paxos.Blank && a.identity.Standing != paxos.Forming:
@@ -59,86 +60,81 @@ func (a *Acceptor) initialise(from paxos.NodeID, m paxos.Message) {
 	case a.Silenced():
 		a.send(from, paxos.Initialised{Progress: paxos.InitRefused, Cluster: a.identity.Cluster, Why: a.Why()})
 	case a.cfg.Node != a.first():
-		a.init.waiting = append(a.init.waiting, waiter{from, a.init.ticks})
+		a.init.waiters = append(a.init.waiters, waiter{from, a.init.ticks})
 		a.send(a.first(), m)
 	default:
-		a.init.waiting = append(a.init.waiting, waiter{from, a.init.ticks})
-		a.init.asked = true
+		a.init.waiters = append(a.init.waiters, waiter{from, a.init.ticks})
+		a.init.requested = true
 		if begin, ok := m.(paxos.Begin); ok {
-			a.init.from, a.init.begun = &begin, a.init.ticks
+			a.init.begin, a.init.beginTick = &begin, a.init.ticks
 			if a.lacksFloor() {
 				a.formFrom(begin)
 			}
 		}
-		a.init.stands = map[paxos.NodeID]paxos.Formed{}
-		a.ask()
-		a.advance()
+		a.init.standings = map[paxos.NodeID]paxos.Formed{}
+		a.sendInitRequests()
+		a.advanceInit()
 	}
 }
-
-// initialised passes the first acceptor's answer on to those who asked here.
-func (a *Acceptor) initialised(m paxos.Initialised) { a.answerInit(m) }
 
 func (a *Acceptor) answerInit(m paxos.Initialised) {
-	for _, w := range a.init.waiting {
+	for _, w := range a.init.waiters {
 		a.send(w.asker, m)
 	}
-	a.init.waiting = nil
+	a.init.waiters = nil
 }
 
-// ask asks the others where they stand or, once the cluster id is drawn, asks
-// them to form or enrolls them.
-func (a *Acceptor) ask() {
+// sendInitRequests sends the other acceptors the request for the current step.
+func (a *Acceptor) sendInitRequests() {
 	if a.known.At() > 0 {
-		return // the log has taken over
+		return // the log now determines the members
 	}
-	for _, id := range a.bystanders() {
-		a.whereDoYouStand(id)
+	for _, id := range a.nonSeeds() {
+		a.askStanding(id)
 	}
-	for _, id := range a.others() {
-		stand, known := a.init.stands[id]
-		leads := a.cfg.Node == a.first()
+	for _, id := range a.otherSeeds() {
+		reply, known := a.init.standings[id]
+		isFirst := a.cfg.Node == a.first()
 		switch {
-		case leads && a.identity.Standing == paxos.Member:
-			if !known || stand.Standing != paxos.Member {
+		case isFirst && a.identity.Standing == paxos.Member:
+			if !known || reply.Standing != paxos.Member {
 				a.send(id, paxos.Enroll{NewCluster: a.identity.Cluster, Stores: a.identity.Stores})
 			}
 		case a.lacksFloor():
-		case leads && a.identity.Standing == paxos.Forming:
-			a.send(id, a.takePart())
+		case isFirst && a.identity.Standing == paxos.Forming:
+			a.send(id, a.formRequest())
 		case a.identity.Standing != paxos.Member:
-			a.whereDoYouStand(id)
+			a.askStanding(id)
 		}
 	}
 }
 
-func (a *Acceptor) whereDoYouStand(id paxos.NodeID) {
+func (a *Acceptor) askStanding(id paxos.NodeID) {
 	a.send(id, paxos.Form{NewConfig: a.cfg.Seeds})
 }
 
-func (a *Acceptor) tickInitialisation() {
+func (a *Acceptor) tickInit() {
 	a.init.ticks++
-	if a.init.from != nil && a.init.ticks-a.init.begun >= beginPatience {
-		// Nobody sees to it any more that learners hold the state.
-		a.init.from, a.init.asked = nil, false
+	if a.init.begin != nil && a.init.ticks-a.init.beginTick >= beginTimeout {
+		// The sender has given up, so the learners may no longer hold the state.
+		a.init.begin, a.init.requested = nil, false
 	}
-	if a.init.ticks%askEvery == 1 && a.mute == "" {
-		a.ask()
-		a.advance() // which nobody's word brings about where this is the only acceptor
+	if a.init.ticks%initRetry == 1 && a.mute == "" {
+		a.sendInitRequests()
+		a.advanceInit() // a sole acceptor gets no reply that would trigger this
 	}
-	if a.identity.Standing == paxos.Member && a.init.ticks%askAsMember == firstAskMember {
-		// A member asks now and then too: its disk may be another cluster's.
-		for _, id := range a.fellows() {
-			a.whereDoYouStand(id)
+	if a.identity.Standing == paxos.Member && a.init.ticks%memberPoll == firstPoll {
+		for _, id := range a.peers() {
+			a.askStanding(id)
 		}
 	}
-	expired := slices.ContainsFunc(a.init.waiting, func(w waiter) bool { return a.init.ticks-w.since >= initPatience })
+	expired := slices.ContainsFunc(a.init.waiters, func(w waiter) bool { return a.init.ticks-w.since >= initTimeout })
 	if expired {
 		a.answerInit(paxos.Initialised{Progress: paxos.InitForming, Cluster: a.identity.Cluster, Waiting: a.missing()})
 	}
 }
 
-// missing lists the acceptors that did not do yet what is asked of them.
+// missing returns the nodes for which the current step is waiting.
 func (a *Acceptor) missing() []paxos.NodeID {
 	if a.cfg.Node != a.first() {
 		return []paxos.NodeID{a.first()}
@@ -146,88 +142,90 @@ func (a *Acceptor) missing() []paxos.NodeID {
 	if a.lacksFloor() {
 		return []paxos.NodeID{a.cfg.Node}
 	}
-	return slices.DeleteFunc(slices.Concat(a.others(), a.bystanders(), a.unheardLearners()),
+	return slices.DeleteFunc(slices.Concat(a.otherSeeds(), a.nonSeeds(), a.unheardLearners()),
 		func(id paxos.NodeID) bool {
-			stand, ok := a.init.stands[id]
+			reply, ok := a.init.standings[id]
 			if a.identity.Standing == paxos.Forming {
-				return ok && stand.Standing == paxos.Forming && stand.Current == a.identity.Cluster
+				return ok && reply.Standing == paxos.Forming && reply.Current == a.identity.Cluster
 			}
-			return ok && stand.Standing != paxos.Mute
+			return ok && reply.Standing != paxos.Mute
 		})
 }
 
-// form answers where this acceptor stands; a blank one that the first acceptor
-// asks for a new cluster becomes forming.
-func (a *Acceptor) form(from paxos.NodeID, m paxos.Form) {
+// onForm replies with this disk's standing. If the first acceptor names a cluster, a blank disk starts forming it.
+func (a *Acceptor) onForm(from paxos.NodeID, m paxos.Form) {
 	fresh := a.identity.Standing == paxos.Blank && !a.Silenced() &&
 		a.cfg.Seeds.IsAcceptor(a.cfg.Node)
 	if !m.NewCluster.IsZero() && from == a.first() && from != a.cfg.Node && fresh &&
 		m.NewConfig.Stamp() == a.cfg.Seeds.Stamp() {
-		a.become(paxos.Identity{Standing: paxos.Forming, Cluster: m.NewCluster, Node: a.cfg.Node,
-			Store: a.cfg.FreshStore, Config: a.cfg.Seeds})
+		a.form(m.NewCluster)
 	}
-	a.sendStand(from)
+	a.sendStanding(from)
 	if a.cfg.Node == a.first() && a.identity.Standing == paxos.Member && m.NewCluster.IsZero() && a.known.At() == 0 &&
 		a.cfg.Seeds.IsAcceptor(from) {
-		// It asks because it is not a member: its Enroll was lost, or its disk.
+		// The sender may have missed its Enroll, or lost its disk.
 		a.send(from, paxos.Enroll{NewCluster: a.identity.Cluster, Stores: a.identity.Stores})
 	}
 }
 
-// sendStand says nothing while a floor is missing: this acceptor has not formed,
-// and is not blank.
-func (a *Acceptor) sendStand(to paxos.NodeID) {
+func (a *Acceptor) form(cluster paxos.ClusterID) {
+	a.become(paxos.Identity{Standing: paxos.Forming, Cluster: cluster, Node: a.cfg.Node,
+		Store: a.cfg.FreshStore, Config: a.cfg.Seeds})
+}
+
+func (a *Acceptor) sendStanding(to paxos.NodeID) {
 	if a.lacksFloor() {
-		return
+		return // the disk is neither blank nor formed
 	}
 	a.send(to, paxos.Formed{Standing: a.standing(), Current: a.identity.Cluster, Store: a.identity.Store})
 }
 
-// formed takes what another acceptor says of itself.
-func (a *Acceptor) formed(from paxos.NodeID, at paxos.Slot, m paxos.Formed) {
+func (a *Acceptor) onFormed(from paxos.NodeID, at paxos.Slot, m paxos.Formed) {
 	if a.identity.Standing == paxos.Blank && (at > 0 || m.Standing == paxos.Member && !a.cfg.Seeds.IsAcceptor(from)) {
-		a.hearOfCluster(m.Current)
+		a.noteCluster(m.Current)
 		return
 	}
-	if !slices.Contains(a.fellows(), from) && !slices.Contains(a.bystanders(), from) {
+	if !slices.Contains(a.peers(), from) && !slices.Contains(a.nonSeeds(), from) {
 		return
 	}
-	if a.init.stands == nil {
-		a.init.stands = map[paxos.NodeID]paxos.Formed{}
+	if a.init.standings == nil {
+		a.init.standings = map[paxos.NodeID]paxos.Formed{}
 	}
-	a.init.stands[from] = m
-	a.advance()
+	a.init.standings[from] = m
+	a.advanceInit()
 }
 
-// advance takes the next step of the initialisation, if all it needs is known.
-func (a *Acceptor) advance() {
-	a.checkLost()
+// advanceInit takes the next step once all replies for the current step have arrived.
+func (a *Acceptor) advanceInit() {
+	a.checkConflicts()
 	if a.cfg.Node != a.first() || a.Silenced() {
 		return
 	}
-	if a.identity.Standing == paxos.Blank && a.init.asked && len(a.missing()) == 0 {
-		if a.init.from != nil {
-			a.formFrom(*a.init.from)
+	if a.identity.Standing == paxos.Blank && a.init.requested && len(a.missing()) == 0 {
+		if a.init.begin != nil {
+			a.formFrom(*a.init.begin)
 		} else {
-			a.become(paxos.Identity{Standing: paxos.Forming, Cluster: a.cfg.FreshCluster, Node: a.cfg.Node,
-				Store: a.cfg.FreshStore, Config: a.cfg.Seeds})
+			a.form(a.cfg.FreshCluster)
 		}
-		a.ask()
+		a.sendInitRequests()
 	}
 	if a.identity.Standing == paxos.Forming && len(a.missing()) == 0 {
-		next := a.identity
-		next.Standing, next.Stores = paxos.Member, a.stores()
-		a.become(next)
-		a.answerInit(paxos.Initialised{Progress: paxos.InitDone, Cluster: next.Cluster})
-		a.ask()
+		a.becomeMember(a.formedDisks())
+		a.sendInitRequests()
 	}
 }
 
-// stores lists the disks that have formed, this one's included.
-func (a *Acceptor) stores() []paxos.StoreOf {
+func (a *Acceptor) becomeMember(stores []paxos.StoreOf) {
+	next := a.identity
+	next.Standing, next.Stores = paxos.Member, stores
+	a.become(next)
+	a.answerInit(paxos.Initialised{Progress: paxos.InitDone, Cluster: next.Cluster})
+}
+
+func (a *Acceptor) formedDisks() []paxos.StoreOf {
 	var stores []paxos.StoreOf
 	for _, id := range a.cfg.Seeds.Acceptors {
-		store := a.init.stands[id].Store
+		store := a.init.standings[id].Store
 		if id == a.cfg.Node {
 			store = a.identity.Store
 		}
@@ -236,91 +234,87 @@ func (a *Acceptor) stores() []paxos.StoreOf {
 	return stores
 }
 
-// checkLost compares this disk with what the others say of theirs. A blank
-// disk beside a forming or member one, at the acceptor that alone may draw the
-// cluster id, was lost; so was a blank or forming one that the members do not
-// know.
-func (a *Acceptor) checkLost() {
+// checkConflicts looks in the others' standings for signs that this acceptor has lost its disk, or has the disk of
+// another cluster.
+func (a *Acceptor) checkConflicts() {
 	if a.identity.Standing == paxos.Member {
-		a.checkStranger()
+		a.checkForeign()
 	}
 	if a.identity.Standing != paxos.Blank && a.identity.Standing != paxos.Forming {
 		return
 	}
-	for _, id := range a.others() {
-		m, known := a.init.stands[id]
+	for _, id := range a.otherSeeds() {
+		m, known := a.init.standings[id]
 		blank := a.identity.Standing == paxos.Blank
 		switch {
 		case !known || m.Standing == paxos.Blank:
 		case m.Standing == paxos.Mute:
 			a.answerInit(paxos.Initialised{Progress: paxos.InitRefused, Cluster: m.Current,
-				Why: fmt.Sprintf("%s may not vote (its /health says why), and no cluster is made without it", id)})
+				Why: fmt.Sprintf("%s may not vote (its /health says why), and a new cluster needs it", id)})
 		case blank && m.Standing == paxos.Member:
-			a.loses(fmt.Sprintf("this disk is blank, and %s is a member of cluster %s: it is taken in as a new one "+
-				"when that has version 2", id, m.Current))
+			a.setConflict(fmt.Sprintf("this disk is blank, and %s is a member of cluster %s: the disk can join "+
+				"once the cluster has version 2", id, m.Current))
 		case blank && a.cfg.Node == a.first():
-			a.loses(fmt.Sprintf("this disk is blank, and %s is forming cluster %s, which only this acceptor can have "+
-				"drawn; if no other acceptor is a member, start all acceptors with new data directories, keep the "+
-				"present ones, and initialise again", id, m.Current))
+			a.setConflict(fmt.Sprintf("this disk is blank, but %s is forming cluster %s, which only this acceptor "+
+				"can have created; if no other acceptor is a member, start all acceptors with new data directories, "+
+				"keep the old ones, and initialise again", id, m.Current))
 		case !blank && m.Current != a.identity.Cluster:
-			a.loses(fmt.Sprintf("this disk is forming cluster %s, and %s belongs to cluster %s", a.identity.Cluster, id, m.Current))
+			a.setConflict(fmt.Sprintf("this disk is forming cluster %s, and %s belongs to cluster %s",
+				a.identity.Cluster, id, m.Current))
 		}
 	}
 }
 
-// checkStranger mutes a member whose disk belongs to another cluster than a quorum of the acceptors beside it, unless a
-// node of its own cluster has surveyed it lately: then the others are the strangers. The verdict only informs the
-// operator, because no cluster counts another's votes. So it ends when its reason does.
-func (a *Acceptor) checkStranger() {
+// checkForeign mutes a member if a quorum of the acceptors belong to another cluster, and unmutes it when they no
+// longer do. A recent survey from its own cluster shows that the others are the foreign ones. The check only informs
+// the operator: safety does not need it, because no cluster counts another's votes.
+func (a *Acceptor) checkForeign() {
 	if !a.known.Done() {
 		return
 	}
 	elsewhere := map[paxos.ClusterID]int{}
-	for _, id := range a.fellows() {
-		m, known := a.init.stands[id]
-		if !known || m.Standing != paxos.Member || m.Current == a.identity.Cluster || a.init.ticks < a.init.ownUntil {
+	for _, id := range a.peers() {
+		m, known := a.init.standings[id]
+		if !known || m.Standing != paxos.Member || m.Current == a.identity.Cluster || a.init.ticks < a.init.trustUntil {
 			continue
 		}
 		if elsewhere[m.Current]++; elsewhere[m.Current] > len(a.known.Configuration.Disks)/2 {
-			a.loses(fmt.Sprintf("this disk is a member of cluster %s, and a quorum of the acceptors are members of "+
-				"cluster %s", a.identity.Cluster, m.Current))
+			a.setConflict(fmt.Sprintf("this disk is a member of cluster %s, and a quorum of the acceptors are "+
+				"members of cluster %s", a.identity.Cluster, m.Current))
 			return
 		}
 	}
-	a.init.lost = ""
+	a.init.conflict = ""
 }
 
-// surveyedBy notes which cluster the node belongs to that surveys this acceptor.
-func (a *Acceptor) surveyedBy(e *paxos.Envelope) {
+// noteSurveyor extends trustUntil if a survey comes from a node of this member's own cluster.
+func (a *Acceptor) noteSurveyor(e *paxos.Envelope) {
 	if a.identity.Standing == paxos.Member && e.Cluster == a.identity.Cluster && !e.From.IsLocal() {
-		if a.init.ownUntil = a.init.ticks + 2*askAsMember; a.init.lost != "" {
-			a.checkStranger()
+		if a.init.trustUntil = a.init.ticks + 2*memberPoll; a.init.conflict != "" {
+			a.checkForeign()
 		}
 	}
 }
 
-func (a *Acceptor) loses(why string) {
-	if a.init.lost != "" {
+func (a *Acceptor) setConflict(why string) {
+	if a.init.conflict != "" {
 		return
 	}
-	a.init.lost = why
-	a.event(paxos.Event{Kind: paxos.EventStanding, Reason: paxos.NotMember})
+	a.init.conflict = why
+	a.emit(paxos.Event{Kind: paxos.EventStanding, Reason: paxos.NotMember})
 	a.answerInit(paxos.Initialised{Progress: paxos.InitRefused, Cluster: a.identity.Cluster, Why: why})
 }
 
-// enroll makes a forming acceptor a member, if the cluster knows this disk.
-func (a *Acceptor) enroll(from paxos.NodeID, m paxos.Enroll) {
-	known := from == a.first() && a.mute == "" && m.NewCluster == a.identity.Cluster &&
+// onEnroll makes a forming disk a member, if m lists it.
+func (a *Acceptor) onEnroll(from paxos.NodeID, m paxos.Enroll) {
+	listed := from == a.first() && a.mute == "" && m.NewCluster == a.identity.Cluster &&
 		paxos.StoreIn(m.Stores, a.cfg.Node) == a.identity.Store
 	switch {
-	case a.identity.Standing == paxos.Forming && known:
-		next := a.identity
-		next.Standing, next.Stores = paxos.Member, m.Stores
-		a.become(next)
-		a.answerInit(paxos.Initialised{Progress: paxos.InitDone, Cluster: next.Cluster})
+	case a.identity.Standing == paxos.Forming && listed:
+		a.becomeMember(m.Stores)
 	case a.identity.Standing <= paxos.Forming && a.mute == "" && from == a.first():
-		a.loses(fmt.Sprintf("%s has made cluster %s with another disk of this acceptor, which was lost",
+		a.setConflict(fmt.Sprintf("%s created cluster %s with an earlier disk of this acceptor, which was lost",
 			from, m.NewCluster))
 	}
-	a.sendStand(from)
+	a.sendStanding(from)
 }

@@ -12,7 +12,7 @@ import (
 	"paxos/paxos"
 )
 
-func last(t testing.TB, w *town) paxos.Initialised {
+func last(t testing.TB, w *network) paxos.Initialised {
 	t.Helper()
 	if len(w.answers) == 0 {
 		t.Fatal("nobody answered")
@@ -21,7 +21,7 @@ func last(t testing.TB, w *town) paxos.Initialised {
 }
 
 func TestNothingIsMadeUntilSomebodyAsks(t *testing.T) {
-	w := newTown("a1", "a2", "a3")
+	w := newNetwork("a1", "a2", "a3")
 	w.pass(300)
 	if slices.ContainsFunc(w.standings(), func(s paxos.Standing) bool { return s != paxos.Blank }) || w.writes > 0 {
 		t.Errorf("%v after %d writes", w.standings(), w.writes)
@@ -31,7 +31,7 @@ func TestNothingIsMadeUntilSomebodyAsks(t *testing.T) {
 func TestInitMakesEveryConfiguredAcceptorAMemberOfOneCluster(t *testing.T) {
 	for _, ids := range [][]paxos.NodeID{{"a1"}, {"a1", "a2", "a3"}, {"a3", "a2", "a1"}, {"a5", "a2", "a1", "a3", "a4"}} {
 		for _, asked := range ids {
-			w := newTown(ids...)
+			w := newNetwork(ids...)
 			w.ask(asked)
 			w.settle()
 			if err := w.complete(); err != nil {
@@ -41,7 +41,7 @@ func TestInitMakesEveryConfiguredAcceptorAMemberOfOneCluster(t *testing.T) {
 			if m := last(t, w); m.Progress != paxos.InitDone || m.Cluster != w.member || len(w.answers) != 1 {
 				t.Errorf("asked at %s of %v: %+v", asked, ids, w.answers)
 			}
-			// a1, the lowest id, started first or later; its id was drawn.
+			// a1 has the lowest id, so it picked the cluster id, whenever it started.
 			drawn := slices.Index(ids, "a1") + 1
 			if w.member != (paxos.ClusterID{byte(drawn), 7}) {
 				t.Errorf("the cluster id %v was not drawn by a1", w.member)
@@ -51,7 +51,7 @@ func TestInitMakesEveryConfiguredAcceptorAMemberOfOneCluster(t *testing.T) {
 }
 
 func TestASecondInitChangesNothing(t *testing.T) {
-	w := newTown("a1", "a2", "a3")
+	w := newNetwork("a1", "a2", "a3")
 	w.ask("a1")
 	w.settle()
 	made, writes := w.member, w.writes
@@ -65,7 +65,7 @@ func TestASecondInitChangesNothing(t *testing.T) {
 }
 
 func TestTwoWhoAskAtOnceGetOneCluster(t *testing.T) {
-	w := newTown("a1", "a2", "a3")
+	w := newNetwork("a1", "a2", "a3")
 	w.ask("a2")
 	w.ask("a1")
 	w.ask("a3")
@@ -84,20 +84,19 @@ func TestTwoWhoAskAtOnceGetOneCluster(t *testing.T) {
 	}
 }
 
-// Whichever acceptor's power fails at whichever write, before or after it is
-// durable, the cluster is made in the end, and it is one.
+// Any acceptor may lose power at any write, before or after the sync. Exactly one cluster must still be created.
 func TestACrashAtAnyPointOfTheInitialisationResumes(t *testing.T) {
-	whole := newTown("a1", "a2", "a3")
+	whole := newNetwork("a1", "a2", "a3")
 	whole.ask("a1")
 	whole.settle()
 	for _, halfWay := range []bool{false, true} {
 		for at := 1; at <= whole.writes; at++ {
-			w := newTown("a1", "a2", "a3")
+			w := newNetwork("a1", "a2", "a3")
 			w.crashAt, w.halfWay = at, halfWay
 			w.ask("a1")
 			w.pass(60)
 			if err := w.complete(); err != nil {
-				// Nothing was on any disk yet: it must be asked for again.
+				// Nothing had reached any disk, so Init must be repeated.
 				if at > 1 || halfWay {
 					t.Errorf("crash at write %d (durable: %v): not resumed: %v", at, halfWay, err)
 				}
@@ -112,7 +111,7 @@ func TestACrashAtAnyPointOfTheInitialisationResumes(t *testing.T) {
 }
 
 func TestAnAcceptorThatIsAwayIsWaitedForAndNamed(t *testing.T) {
-	w := newTown("a1", "a2", "a3")
+	w := newNetwork("a1", "a2", "a3")
 	away := w.nodes["a3"]
 	delete(w.nodes, "a3")
 	w.ask("a2")
@@ -141,7 +140,7 @@ func TestAnAcceptorThatIsAwayIsWaitedForAndNamed(t *testing.T) {
 
 func TestALostDiskIsNeverMadeAMemberAgain(t *testing.T) {
 	for _, lost := range []paxos.NodeID{"a1", "a2", "a3"} {
-		w := newTown("a1", "a2", "a3")
+		w := newNetwork("a1", "a2", "a3")
 		w.ask("a1")
 		w.settle()
 		w.loseDisk(lost)
@@ -150,7 +149,7 @@ func TestALostDiskIsNeverMadeAMemberAgain(t *testing.T) {
 			w.pass(130)
 		}
 		if s := w.nodes[lost].Status(); s.Standing == paxos.Member ||
-			!strings.Contains(s.Why, "taken in as a new one") {
+			!strings.Contains(s.Why, "once the cluster has version 2") {
 			t.Errorf("%s lost its disk: %+v", lost, s)
 		}
 		if len(w.failures) > 0 {
@@ -164,11 +163,11 @@ func TestALostDiskIsNeverMadeAMemberAgain(t *testing.T) {
 	}
 }
 
-// Every disk is lost at every point of an initialisation: nobody who voted is
-// replaced, and there is one cluster at most. One disk is spared: of three blank ones init rightly makes a new cluster.
+// Disks are lost at every point of an initialisation. No voter may be replaced, and at most one cluster may exist.
+// One disk is spared, because Init rightly creates a new cluster from three blank disks.
 func TestADiskLostDuringTheInitialisationIsSafe(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w := newTown("a1", "a2", "a3")
+		w := newNetwork("a1", "a2", "a3")
 		id := func() paxos.NodeID { return rapid.SampledFrom(w.config.Acceptors).Draw(t, "acceptor") }
 		lose, crash := rapid.Bool().Draw(t, "disks are lost"), rapid.Bool().Draw(t, "acceptors crash")
 		spared := id()
@@ -190,7 +189,7 @@ func TestADiskLostDuringTheInitialisationIsSafe(t *testing.T) {
 			default:
 				i := rapid.IntRange(0, min(len(w.mail)-1, 9)).Draw(t, "which")
 				e := w.mail[i]
-				if fate := rapid.IntRange(0, 9).Draw(t, "fate"); fate > 0 { // at 0 it comes once more
+				if fate := rapid.IntRange(0, 9).Draw(t, "fate"); fate > 0 { // 0 delivers a duplicate
 					w.mail = slices.Delete(w.mail, i, i+1)
 				} else if fate == 1 {
 					continue // lost
@@ -213,7 +212,7 @@ func TestADiskLostDuringTheInitialisationIsSafe(t *testing.T) {
 }
 
 func TestABlankFirstAcceptorBesideOneThatIsFormingLostItsDisk(t *testing.T) {
-	w := newTown("a1", "a2", "a3")
+	w := newNetwork("a1", "a2", "a3")
 	w.ask("a1")
 	for w.disks["a2"].identity.Standing != paxos.Forming {
 		e := w.mail[0]
@@ -224,7 +223,7 @@ func TestABlankFirstAcceptorBesideOneThatIsFormingLostItsDisk(t *testing.T) {
 	w.loseDisk("a1")
 	w.ask("a1")
 	w.pass(60)
-	if s := w.nodes["a1"].Status(); s.Standing != paxos.Blank || !strings.Contains(s.Why, "only this acceptor can have drawn") {
+	if s := w.nodes["a1"].Status(); s.Standing != paxos.Blank || !strings.Contains(s.Why, "only this acceptor can have created") {
 		t.Errorf("%+v", s)
 	}
 	if m := last(t, w); m.Progress != paxos.InitRefused || m.Why == "" {
@@ -233,7 +232,7 @@ func TestABlankFirstAcceptorBesideOneThatIsFormingLostItsDisk(t *testing.T) {
 }
 
 func TestNoClusterIsMadeWithADiskThatMayNotVote(t *testing.T) {
-	w := newTown("a1", "a2", "a3")
+	w := newNetwork("a1", "a2", "a3")
 	w.mute["a2"] = "the disk is damaged"
 	w.start("a2")
 	w.ask("a1")
@@ -308,7 +307,7 @@ func TestAFormingAcceptorIsEnrolledOnlyWithItsOwnDiskAndCluster(t *testing.T) {
 func TestABlankAcceptorThatHearsOfAMemberFormsForNobody(t *testing.T) {
 	a := acceptor.New(configOf("a2"), paxos.Identity{})
 	step(a, "a3", paxos.Formed{Standing: paxos.Member, Current: cluster, Store: 13})
-	if why := a.Why(); !strings.Contains(why, "taken in as a new one") {
+	if why := a.Why(); !strings.Contains(why, "once the cluster has version 2") {
 		t.Errorf("it says: %s", why)
 	}
 	out := step(a, "a1", paxos.Form{NewCluster: cluster, NewConfig: config})

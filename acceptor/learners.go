@@ -2,10 +2,10 @@ package acceptor
 
 import "paxos/paxos"
 
-// highestSlot answers a quorum read's question (Paxos Quorum Reads, section
-// 3): a slot that was truncated counts, also after a restart.
-func (a *Acceptor) highestSlot(from paxos.NodeID, m paxos.Highest) {
-	if !a.votesHere() {
+// onHighest answers a quorum read with the highest accepted slot (Paxos Quorum Reads, section 3).
+// Truncated slots count too, even after a restart.
+func (a *Acceptor) onHighest(from paxos.NodeID, m paxos.Highest) {
+	if !a.canVote() {
 		a.nack(from, paxos.Ballot{}, 0, paxos.NotMember)
 		return
 	}
@@ -13,10 +13,10 @@ func (a *Acceptor) highestSlot(from paxos.NodeID, m paxos.Highest) {
 		Slot: max(a.highest, a.floor-1), Bound: a.promise.Config})
 }
 
-// catchUp tells a learner what this acceptor voted; an acceptor that may not
-// vote tells nothing. One that has left tells only a person, who recovers the cluster.
-func (a *Acceptor) catchUp(from paxos.NodeID, m paxos.CatchUp) {
-	if !a.votesHere() && (a.standing() != paxos.Left || !from.IsLocal()) {
+// onCatchUp sends a learner one page of votes. An acceptor that cannot vote refuses, except that a disk that has
+// left still answers an operator who is recovering the cluster.
+func (a *Acceptor) onCatchUp(from paxos.NodeID, m paxos.CatchUp) {
+	if !a.canVote() && (a.standing() != paxos.Left || !from.IsLocal()) {
 		a.nack(from, paxos.Ballot{}, 0, paxos.NotMember)
 		return
 	}

@@ -7,59 +7,59 @@ import (
 	"paxos/paxos"
 )
 
-// A disk comes and goes by the configurations that it is told (docs/membership.md, Acceptors). A blank one beside a
-// cluster draws a store id and waits. It is a member from when it is listed, and has left when it is listed no more.
+// A blank disk that finds a running cluster takes a store id and waits. It becomes a member when a configuration lists
+// it, and leaves when a later one does not (docs/membership.md, Acceptors).
 
-// A word of a cluster keeps a blank disk from init for so many times TellTicks. It ends, so that one can empty all
-// disks of a cluster while its nodes run.
-const clusterMemory = 5
+// Times in multiples of TellTicks.
+const (
+	// clusterMemory is how long a blank disk refuses Init after it hears of a cluster. The refusal expires so that
+	// an operator can empty all disks of a cluster while its nodes run.
+	clusterMemory = 5
+	// learnerTimeout is how long Init waits to hear from a learner. Within that time a learner sends Configured
+	// if it has a cluster, and Survey if it has none.
+	learnerTimeout = 3
+)
 
-// search is how an acceptor without a usable disk finds its cluster.
+// search is the state of an acceptor that has no usable disk and is looking for its cluster.
 type search struct {
-	found []paxos.NodeID // the acceptors that discovery shows
-	// learners are those that discovery shows, each with the tick until which init waits for its word.
-	learners map[paxos.NodeID]int
-	cluster  paxos.ClusterID // of which it was told last
-	until    int             // the tick until which that counts
-	poll     paxos.Adoption  // the answers to the last survey
-	// answeredSince is the tick since which enough other disks have answered each survey, 0 if they have not.
-	answeredSince int
+	found         []paxos.NodeID       // discovered acceptors
+	learners      map[paxos.NodeID]int // discovered learners, with the tick until which Init waits for each
+	cluster       paxos.ClusterID      // the cluster last heard of
+	until         int                  // the tick at which cluster expires
+	poll          paxos.Adoption       // the replies to the last survey
+	answeredSince int                  // the tick since which enough disks have answered every survey, or 0
 }
 
-// fellows are the other acceptors of the configuration, or of the seeds while there is none.
-func (a *Acceptor) fellows() []paxos.NodeID {
+// peers returns the other acceptors of the configuration, or of the seeds if there is no configuration.
+func (a *Acceptor) peers() []paxos.NodeID {
 	if !a.known.Done() {
-		return a.others()
+		return a.otherSeeds()
 	}
-	return slices.DeleteFunc(a.known.Configuration.Acceptors(), func(id paxos.NodeID) bool { return id == a.cfg.Node })
+	return a.withoutSelf(a.known.Configuration.Acceptors())
 }
 
-// learnerPatience is for how many times TellTicks init waits for the word of a learner. One that has a cluster says so
-// within that time, and one that has none surveys.
-const learnerPatience = 3
-
-func (a *Acceptor) discovered(d paxos.Directory) {
+func (a *Acceptor) onDirectory(d paxos.Directory) {
 	s, before := &a.search, a.search.learners
 	s.found, s.learners = d.Acceptors, map[paxos.NodeID]int{}
 	for _, id := range d.Learners {
 		until, known := before[id]
 		if !known {
-			until = a.tick + learnerPatience*a.cfg.TellTicks
+			until = a.tick + learnerTimeout*a.cfg.TellTicks
 		}
 		s.learners[id] = until
 	}
 }
 
-// heardLearner ends the wait for a learner, if that is who surveys.
-func (a *Acceptor) heardLearner(id paxos.NodeID) {
+// noteLearner ends Init's wait for id, if id is a discovered learner.
+func (a *Acceptor) noteLearner(id paxos.NodeID) {
 	if a.tick < a.search.learners[id] {
 		if a.search.learners[id] = 0; a.identity.Standing == paxos.Blank {
-			a.advance()
+			a.advanceInit()
 		}
 	}
 }
 
-// unheardLearners are those for whose word a blank disk still waits.
+// unheardLearners returns the learners for which a blank disk is still waiting.
 func (a *Acceptor) unheardLearners() (ids []paxos.NodeID) {
 	for _, id := range slices.Sorted(maps.Keys(a.search.learners)) {
 		if a.identity.Standing == paxos.Blank && a.tick < a.search.learners[id] {
@@ -69,23 +69,21 @@ func (a *Acceptor) unheardLearners() (ids []paxos.NodeID) {
 	return ids
 }
 
-// bystanders are the acceptors that discovery shows to a blank disk, and the seeds do not name. No cluster is made
-// before they have said that they belong to none.
-func (a *Acceptor) bystanders() []paxos.NodeID {
+// nonSeeds returns the acceptors outside the seeds that a blank disk has discovered.
+// Init waits until each of them has replied that it has no cluster.
+func (a *Acceptor) nonSeeds() []paxos.NodeID {
 	if a.identity.Standing != paxos.Blank {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(a.search.found), func(id paxos.NodeID) bool {
-		return id == a.cfg.Node || a.cfg.Seeds.IsAcceptor(id)
-	})
+	return slices.DeleteFunc(a.withoutSelf(a.search.found), a.cfg.Seeds.IsAcceptor)
 }
 
-// configured takes a configuration. A newer one is durable before this turn says anything.
-func (a *Acceptor) configured(cluster paxos.ClusterID, c *paxos.Configuration) {
+// onConfigured persists c if it is a newer configuration of this disk's cluster, and updates the disk's standing.
+func (a *Acceptor) onConfigured(cluster paxos.ClusterID, c *paxos.Configuration) {
 	id := a.identity
 	switch {
 	case id.Standing == paxos.Blank:
-		a.hearOfCluster(cluster)
+		a.noteCluster(cluster)
 		return
 	case cluster != id.Cluster:
 		if c.Replaces(id.Cluster) {
@@ -94,21 +92,21 @@ func (a *Acceptor) configured(cluster paxos.ClusterID, c *paxos.Configuration) {
 		return
 	case a.mute != "" && (a.cfg.Mute != "" || a.mute != whyOtherSeeds(a.cfg, id)):
 		return
-	case c.At <= a.known.At() || a.init.lost != "" && id.Standing == paxos.Member:
+	case c.At <= a.known.At() || a.init.conflict != "" && id.Standing == paxos.Member:
 		return
 	}
 	switch listed := c.Lists(id.Disk()); {
 	case id.Standing == paxos.Left:
 	case listed && id.Standing != paxos.Member:
-		id.Standing, a.silent = paxos.Member, 0 // no leader had a reason to speak to it before
+		id.Standing, a.silentTicks = paxos.Member, 0 // no leader had a reason to contact it before
 	case !listed && id.Standing != paxos.Waiting:
 		id.Standing = paxos.Left
 	}
 	id.Configuration, id.Stores = c, nil
 	a.mute = ""
 	a.become(id)
-	clear(a.kept) // the learners may be others now; the reports come again
-	a.event(paxos.Event{Kind: paxos.EventConfigured, Slot: c.At, Count: int(c.Number)})
+	clear(a.snapshots) // the learners may have changed, and will report again
+	a.emit(paxos.Event{Kind: paxos.EventConfigured, Slot: c.At, Count: int(c.Number)})
 }
 
 // leave ends the membership of a disk whose cluster is being replaced.
@@ -119,9 +117,9 @@ func (a *Acceptor) leave() {
 	}
 }
 
-// hearOfCluster notes that a node beside this blank disk belongs to a cluster.
-func (a *Acceptor) hearOfCluster(cluster paxos.ClusterID) {
-	first := !a.besideCluster()
+// noteCluster records that this blank disk has heard from a node of an existing cluster.
+func (a *Acceptor) noteCluster(cluster paxos.ClusterID) {
+	first := !a.foundCluster()
 	a.search.cluster, a.search.until = cluster, a.tick+clusterMemory*max(1, a.cfg.TellTicks)
 	if first && a.mute == "" {
 		a.answerInit(paxos.Initialised{Progress: paxos.InitRefused, Why: a.Why()})
@@ -129,9 +127,9 @@ func (a *Acceptor) hearOfCluster(cluster paxos.ClusterID) {
 	}
 }
 
-// besideCluster reports whether the disk is blank, and there is a cluster. No other one may be made then: the first
-// acceptors, replaced and started anew, would become a second and empty cluster.
-func (a *Acceptor) besideCluster() bool {
+// foundCluster reports whether the disk is blank and has recently heard of a cluster. Init is then refused.
+// Otherwise the seed acceptors, if replaced and later restarted blank, could form a second, empty cluster.
+func (a *Acceptor) foundCluster() bool {
 	return a.identity.Standing == paxos.Blank && a.tick < a.search.until
 }
 
@@ -141,7 +139,7 @@ func (a *Acceptor) mayHeal() bool {
 }
 
 func (a *Acceptor) tickSearch() {
-	if a.tick%max(1, a.cfg.TellTicks) != 0 || !a.mayHeal() && (a.mute != "" || !a.besideCluster()) {
+	if a.tick%max(1, a.cfg.TellTicks) != 0 || !a.mayHeal() && (a.mute != "" || !a.foundCluster()) {
 		return
 	}
 	if s := &a.search; a.mayHeal() {
@@ -159,18 +157,16 @@ func (a *Acceptor) tickSearch() {
 }
 
 func (a *Acceptor) surveyOthers() {
-	for _, id := range a.search.poll.Candidates(a.cfg.Seeds, a.search.found) {
-		if id != a.cfg.Node {
-			a.send(id, paxos.Survey{})
-		}
+	for _, id := range a.withoutSelf(a.search.poll.Candidates(a.cfg.Seeds, a.search.found)) {
+		a.send(id, paxos.Survey{})
 	}
 }
 
-// surveyed takes what another acceptor says. A blank disk draws its store id when enough of them speak for one cluster.
-func (a *Acceptor) surveyed(from paxos.NodeID, cluster paxos.ClusterID, m paxos.Surveyed) {
+// onSurveyed records a reply to a survey. Once enough members report the same cluster, a blank disk waits to join it.
+func (a *Acceptor) onSurveyed(from paxos.NodeID, cluster paxos.ClusterID, m paxos.Surveyed) {
 	poll := &a.search.poll
 	if m.Configuration == nil || from == a.cfg.Node {
-		return // the cluster has no configuration in its log, and takes nobody in
+		return // a cluster cannot add disks before its configuration is in the log
 	}
 	poll.Hear(a.cfg.Seeds, from, cluster, m)
 	if poll.Done() && a.mute == "" && a.identity.Standing == paxos.Blank {
@@ -180,15 +176,15 @@ func (a *Acceptor) surveyed(from paxos.NodeID, cluster paxos.ClusterID, m paxos.
 	}
 }
 
-// othersSuffice reports whether the last survey found this disk's cluster able to do without it.
+// othersSuffice reports whether the last survey showed that the cluster works without this disk.
 func (a *Acceptor) othersSuffice() bool {
 	poll := &a.search.poll
 	return poll.Done() && poll.Configuration.Complete() &&
 		(a.identity.Cluster.IsZero() || a.identity.Cluster == poll.Cluster)
 }
 
-// MayBeginBlank reports whether this damaged disk may be given up, because the others have done without it for
-// HealTicks. Its node then puts the files aside and starts anew. A disk that is whole is never given up.
+// MayBeginBlank reports whether the disk is damaged and the cluster has worked without it for HealTicks.
+// The node may then move its files aside and restart blank. An intact disk is never given up.
 func (a *Acceptor) MayBeginBlank() bool {
 	return a.search.answeredSince > 0 && a.tick-a.search.answeredSince >= a.cfg.HealTicks
 }

@@ -23,7 +23,7 @@ var (
 
 const tellTicks, healTicks = 2, 10
 
-// knowing gives an acceptor that was told these configurations. a4 begins as a disk that waits.
+// knowing returns an acceptor that has received these configurations. a4 starts as a waiting disk.
 func knowing(id paxos.NodeID, told ...*paxos.Configuration) *acceptor.Acceptor {
 	cfg, on := configOf(id), identity(id)
 	cfg.Snapshots, cfg.TruncateSlots, cfg.TellTicks = 2, 1, tellTicks
@@ -41,7 +41,7 @@ func tell(a *acceptor.Acceptor, c *paxos.Configuration) paxos.Effects {
 	return stepAt(a, c.At, "l1", paxos.Configured{Configuration: c})
 }
 
-// stepAt is step for a sender of the cluster that knows the configuration of a slot.
+// stepAt is like step, but the sender has the configuration of slot at.
 func stepAt(a *acceptor.Acceptor, at paxos.Slot, from paxos.NodeID, m paxos.Message) paxos.Effects {
 	return a.Step(paxos.Header{Node: from, Cluster: cluster, At: at}.Envelope(a.Header().Node, m))
 }
@@ -113,7 +113,7 @@ func TestAPromiseInTheNextConfigurationBindsTheDisk(t *testing.T) {
 	if stepAt(a, 5, "p1", paxos.Prepare{Ballot: oldBallot}); bound() != 0 {
 		t.Error("to know a configuration binds the disk")
 	}
-	// The new ballot has the lower number, which is no leap.
+	// The new ballot has a lower number, which does not count as a leap.
 	if stepAt(a, 5, "p1", paxos.Prepare{Ballot: newBallot}); bound() != 1 {
 		t.Errorf("reads are not told of the promise %v", a.Status().Promise)
 	}
@@ -125,7 +125,7 @@ func TestVotesGoToAllLearnersListedAndTellByTheBallotsConfiguration(t *testing.T
 	alone := &paxos.Configuration{Number: 1, At: 5, Set: paxos.NewSet(stores[:1], newSet.Learners), Before: initial}
 	for b, want := range map[paxos.Ballot]bool{oldBallot: false, newBallot: true} {
 		a := knowing("a1", alone)
-		stepAt(a, 5, "p1", accept(b, at(8, "x"))) // of three disks, the other two tell slot 8
+		stepAt(a, 5, "p1", accept(b, at(8, "x"))) // of three disks, the other two send slot 8's value
 		var to []paxos.NodeID
 		for _, e := range a.Flush().Send {
 			if to = append(to, e.To); (e.Message.(paxos.Learn).Votes[0].Value != nil) != want {
@@ -224,11 +224,11 @@ func TestOnlyADamagedDiskThatTheOthersDoWithoutIsGivenUp(t *testing.T) {
 		cluster paxos.ClusterID
 		c       *paxos.Configuration
 		others  []paxos.NodeID
-		pause   int // the tick from which on the others are silent for one survey
+		pause   int // from this tick, the others miss one survey
 	}
 	for name, c := range map[string]struct {
 		change func(*scene)
-		want   int // the first tick at which it may, 0 for never
+		want   int // the first tick at which MayBeginBlank is true; 0 for never
 	}{
 		"a damaged journal":     {func(*scene) {}, 2*tellTicks + healTicks},
 		"a damaged identity":    {func(s *scene) { s.on = paxos.Identity{} }, 2*tellTicks + healTicks},

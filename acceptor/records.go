@@ -6,8 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// Restore takes back one record from the disk, in the order of writing. An
-// error means that the disk holds what an acceptor never writes.
+// Restore replays one journal record. Call it in the order in which the records were written.
+// It returns an error if no acceptor could have written that sequence.
 func (a *Acceptor) Restore(rec paxos.Record) error {
 	switch rec := rec.(type) {
 	case paxos.PromisedRecord:
@@ -23,13 +23,13 @@ func (a *Acceptor) Restore(rec paxos.Record) error {
 		for _, p := range rec.Proposals {
 			a.put(p, rec.Ballot, p.Value.Digest())
 		}
-		a.believe(rec.Chosen)
+		a.raiseChosen(rec.Chosen)
 	case paxos.FloorRecord:
 		if rec.Position == 0 {
 			rec.Position = a.position + 1
 		}
 		if rec.Position <= a.position {
-			return fmt.Errorf("floor %d calls itself record %d, and %d come before it", rec.Floor, rec.Position, a.position)
+			return fmt.Errorf("floor %d has position %d but follows record %d", rec.Floor, rec.Position, a.position)
 		}
 		if rec.Promise.Less(a.promise) || rec.Floor <= a.floor {
 			return fmt.Errorf("floor %d with promise %v follows floor %d with promise %v", rec.Floor, rec.Promise, a.floor, a.promise)
@@ -38,11 +38,11 @@ func (a *Acceptor) Restore(rec paxos.Record) error {
 		a.truncate(rec.Floor, rec.Time)
 		a.position = rec.Position - 1
 	default:
-		return fmt.Errorf("a record of kind %d does not belong into an acceptor's journal", rec.RecordKind())
+		return fmt.Errorf("a record of kind %d does not belong in an acceptor's journal", rec.RecordKind())
 	}
 	a.position++
 	a.began = a.position
-	a.shelve()
+	a.evict()
 	return nil
 }
 
@@ -53,9 +53,8 @@ func (a *Acceptor) persist(r paxos.Record) {
 	a.out.Persist = append(a.out.Persist, r)
 }
 
-// life goes with every word of a voter. A message leaves when all that was
-// persisted before is durable; so what it says of the position stays true
-// through every crash.
+// life returns the start count and journal position that every message from a voting acceptor carries.
+// Messages are sent only after the sync, so the position survives any crash.
 func (a *Acceptor) life() paxos.Life {
 	return paxos.Life{Starts: a.cfg.Starts, Run: a.cfg.Run, Began: a.began, Position: a.position}
 }

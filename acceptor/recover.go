@@ -6,35 +6,33 @@ import (
 	"paxos/paxos"
 )
 
-// Recovery makes the acceptor that a disk remembers out of its records, which come
-// one by one in the order of writing. With a shelf it holds no more of them in
-// memory than an acceptor does.
+// Recovery rebuilds an acceptor from its journal, one record at a time. With Config.Shelf it needs no more memory
+// than a running acceptor.
 type Recovery struct {
 	acceptor *Acceptor
-	wrong    error
+	err      error
 }
 
-// NewRecovery begins it with the disk's identity.
+// NewRecovery starts the recovery of a disk with the given identity.
 func NewRecovery(cfg Config, identity paxos.Identity) *Recovery {
 	return &Recovery{acceptor: New(cfg, identity)}
 }
 
-// Take takes the next record.
+// Take replays the next record, in the order of writing.
 func (r *Recovery) Take(rec paxos.Record) {
-	if r.wrong == nil {
-		r.wrong = r.acceptor.Restore(rec)
+	if r.err == nil {
+		r.err = r.acceptor.Restore(rec)
 	}
 }
 
-// Acceptor gives the acceptor. One whose disk must not vote, for which mute is the
-// reason, or whose records contradict each other, remembers none of them. Damaged says that the reason is
-// damage.
+// Acceptor returns the recovered acceptor. If mute is not empty, or the records contradict each other, the acceptor
+// holds no records and does not vote. The arguments mean the same as Config.Mute and Config.Damaged.
 func (r *Recovery) Acceptor(mute string, damaged bool) *Acceptor {
 	cfg := r.acceptor.cfg
 	cfg.Damaged = damaged
-	if mute == "" && r.wrong != nil {
+	if mute == "" && r.err != nil {
 		cfg.Damaged = true
-		mute = fmt.Sprintf("the journal contradicts itself: %v", r.wrong)
+		mute = fmt.Sprintf("the journal contradicts itself: %v", r.err)
 	}
 	if mute == "" {
 		return r.acceptor
@@ -43,7 +41,7 @@ func (r *Recovery) Acceptor(mute string, damaged bool) *Acceptor {
 	return New(cfg, r.acceptor.identity)
 }
 
-// Recover is a Recovery of records that are all there.
+// Recover runs a Recovery over a slice of records.
 func Recover(cfg Config, identity paxos.Identity, records []paxos.Record) *Acceptor {
 	r := NewRecovery(cfg, identity)
 	for _, rec := range records {

@@ -12,16 +12,16 @@ import (
 	"paxos/paxos"
 )
 
-// play is one acceptor in a world that says anything to it and may end it at
-// any moment. Only what Effects.Persist asked for is on the disk.
+// play is one acceptor that receives arbitrary messages and may crash at any time.
+// Its disk holds only the records from Effects.Persist.
 type play struct {
 	a    *acceptor.Acceptor
 	disk disk
 	cfg  acceptor.Config
-	// high is the highest promise it ever spoke of, floor the highest floor.
+	// high and floor are the highest promise and floor that it has reported.
 	high  paxos.Ballot
 	floor paxos.Slot
-	// said keeps the value of every Accepted and vote, for slot and ballot.
+	// said holds the digest of every vote, by slot and ballot.
 	said map[paxos.Slot]map[paxos.Ballot]paxos.Digest
 }
 
@@ -32,7 +32,7 @@ func newPlay() *play {
 	return p
 }
 
-// take makes the effects' records durable and checks what is said.
+// take persists the records in out and checks its messages.
 func (p *play) take(t *rapid.T, out paxos.Effects) {
 	p.disk.write(out.Persist)
 	for _, e := range out.Send {
@@ -65,7 +65,7 @@ func (p *play) take(t *rapid.T, out paxos.Effects) {
 	}
 }
 
-// speaks: whatever is promised or accepted was never promised away.
+// speaks checks that a promised or accepted ballot is not below an earlier promise.
 func (p *play) speaks(t *rapid.T, b paxos.Ballot) {
 	if b.Less(p.high) {
 		t.Fatalf("%v was answered well after %v", b, p.high)
@@ -81,7 +81,7 @@ func (p *play) restart(t *rapid.T) {
 	p.a = a
 }
 
-// truncate lets learners report snapshots.
+// truncate delivers the learners' snapshot reports.
 func (p *play) truncate(t *rapid.T) {
 	for _, id := range []paxos.NodeID{"l1", "l2"} {
 		p.take(t, kept(p.a, id, 9, paxos.Slot(rapid.IntRange(0, 8).Draw(t, "previous"))))
@@ -132,8 +132,7 @@ func TestNothingIsSaidBeforeItIsOnDiskAndNoPromiseFalls(t *testing.T) {
 	})
 }
 
-// Of all that is in an acceptor, only hints are lost in a restart: what it
-// heard of the chosen watermark and of the leader.
+// A restart loses only hints: the chosen watermark and the last leader.
 func TestARestoredAcceptorAnswersLikeTheOneThatEnded(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		p := newPlay()
@@ -163,7 +162,7 @@ func TestARestoredAcceptorAnswersLikeTheOneThatEnded(t *testing.T) {
 	})
 }
 
-// withoutBeginning leaves out what differs between two starts by intention.
+// withoutBeginning clears the fields that are meant to differ between two starts.
 func withoutBeginning(m paxos.Message) paxos.Message {
 	v := reflect.New(reflect.TypeOf(m)).Elem()
 	v.Set(reflect.ValueOf(m))
@@ -200,7 +199,7 @@ func TestAJournalThatNoAcceptorWritesIsRefused(t *testing.T) {
 		"a floor that falls":              {[]paxos.Record{paxos.FloorRecord{Floor: 7, Position: 1}, paxos.FloorRecord{Floor: 6, Position: 2}}, "floor 6 with promise none follows floor 7"},
 		"a floor that lowers the promise": {[]paxos.Record{paxos.PromisedRecord{Ballot: ballot(5, "p1")}, paxos.FloorRecord{Floor: 7, Promise: ballot(4, "p1"), Position: 2}}, "promise 4.p1 follows floor 1 with promise 5.p1"},
 		"a record too many before a floor": {[]paxos.Record{paxos.PromisedRecord{Ballot: ballot(5, "p1")}, paxos.FloorRecord{Floor: 7, Promise: ballot(5, "p1"), Position: 1}},
-			"floor 7 calls itself record 1, and 1 come before it"},
+			"floor 7 has position 1 but follows record 1"},
 		"an identity": {[]paxos.Record{paxos.IdentityRecord{}}, "kind 4 does not belong"},
 	} {
 		a, last := newMember("a1"), error(nil)

@@ -6,56 +6,57 @@ import (
 	"paxos/paxos"
 )
 
-// askedMost bounds how many of those who survey are remembered.
-const askedMost = 8
+// maxSurveys limits how many nodes' surveys are remembered.
+const maxSurveys = 8
 
-// ask is the last survey of somebody.
-type ask struct {
+// lastSurvey is a node's latest survey, kept so that onGone can answer it again.
+type lastSurvey struct {
 	from   paxos.NodeID
 	survey paxos.Survey
 }
 
-// hear notes that a leader, or a candidate, lives.
-func (a *Acceptor) hear(ballot paxos.Ballot) { a.led, a.silent, a.gone = ballot, 0, false }
-
-func (a *Acceptor) survey(from paxos.NodeID, m paxos.Survey) {
-	a.tell(from, m)
-	a.heardLearner(from)
-	if from.IsLocal() {
-		return // who asked over HTTP has gone when there is more to say
-	}
-	a.asked = slices.DeleteFunc(a.asked, func(o ask) bool { return o.from == from })
-	if len(a.asked) == askedMost {
-		a.asked = slices.Delete(a.asked, 0, 1)
-	}
-	a.asked = append(a.asked, ask{from, m})
+// noteLeader records that the leader or candidate of ballot is alive.
+func (a *Acceptor) noteLeader(ballot paxos.Ballot) {
+	a.leader, a.silentTicks, a.leaderGone = ballot, 0, false
 }
 
-func (a *Acceptor) tell(from paxos.NodeID, m paxos.Survey) {
-	silent := a.silent
-	if a.gone {
+func (a *Acceptor) onSurvey(from paxos.NodeID, m paxos.Survey) {
+	a.answerSurvey(from, m)
+	a.noteLearner(from)
+	if from.IsLocal() {
+		return // an HTTP caller cannot get a second reply
+	}
+	a.surveys = slices.DeleteFunc(a.surveys, func(s lastSurvey) bool { return s.from == from })
+	if len(a.surveys) == maxSurveys {
+		a.surveys = slices.Delete(a.surveys, 0, 1)
+	}
+	a.surveys = append(a.surveys, lastSurvey{from, m})
+}
+
+func (a *Acceptor) answerSurvey(from paxos.NodeID, m paxos.Survey) {
+	silent := a.silentTicks
+	if a.leaderGone {
 		silent = paxos.NobodyListens
 	}
 	stores := a.identity.Stores
 	if c := a.identity.Configuration; c != nil && from.IsLocal() {
-		stores = c.Disks // for programs that know of no configurations
+		stores = c.Disks // for older programs, which ignore Configuration
 	}
 	a.send(from, paxos.Surveyed{
 		Question: m.Question, Standing: a.standing(), Why: a.Why(), Store: a.identity.Store, Life: a.life(),
-		Stores: stores, Promise: a.promise, Led: a.led, Silent: silent, Chosen: a.chosen, Floor: a.floor,
+		Stores: stores, Promise: a.promise, Led: a.leader, Silent: silent, Chosen: a.chosen, Floor: a.floor,
 		Configuration: a.identity.Configuration,
 	})
 }
 
-// nobodyListens takes the hint that a node is gone. If it led, whoever surveyed
-// is told at once, as the answer to the last question. A word of its ballot takes
-// the hint back (docs/protocol.md, Elections).
-func (a *Acceptor) nobodyListens(id paxos.NodeID) {
-	if a.gone || a.led.IsZero() || a.led.Proposer != id {
+// onGone handles the hint that a node's port is closed. If that node is the leader, the acceptor answers the recent
+// surveys again at once. The next message from a leader clears the hint (docs/protocol.md, Elections).
+func (a *Acceptor) onGone(id paxos.NodeID) {
+	if a.leaderGone || a.leader.IsZero() || a.leader.Proposer != id {
 		return
 	}
-	a.gone = true
-	for _, o := range a.asked {
-		a.tell(o.from, o.survey)
+	a.leaderGone = true
+	for _, s := range a.surveys {
+		a.answerSurvey(s.from, s.survey)
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-// upTo is a member that accepted slots 1 to n.
+// upTo returns a member that accepted slots 1 to n.
 func upTo(t *testing.T, cfg acceptor.Config, n paxos.Slot) *acceptor.Acceptor {
 	t.Helper()
 	a := acceptor.New(cfg, identity(cfg.Node))

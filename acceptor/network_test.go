@@ -8,30 +8,30 @@ import (
 	"paxos/paxos"
 )
 
-// town is a set of acceptors, their disks and the mail between them. What an
-// acceptor says leaves only when what it wrote is on its disk.
-type town struct {
+// network is a set of acceptors, their disks and the messages between them.
+// A message is sent only after its sender's records are on disk.
+type network struct {
 	config paxos.Seeds
 	nodes  map[paxos.NodeID]*acceptor.Acceptor
 	disks  map[paxos.NodeID]*disk
 	mute   map[paxos.NodeID]string
 	mail   []paxos.Envelope
-	starts int // draws fresh ids
+	starts int // source of fresh ids
 
-	answers []paxos.Initialised // what those who asked for init were told
-	// voters are the disks that ever became members.
+	answers []paxos.Initialised // the replies to Init
+	// voters holds every disk that has become a member.
 	voters map[paxos.NodeID]paxos.StoreID
 	member paxos.ClusterID
-	// writes counts records; before the crashAt-th and after it the power fails.
+	// writes counts records. The power fails at record number crashAt.
 	writes   int
 	crashAt  int
-	halfWay  bool // the crash lies between the write and the sending
-	between  bool // or between this record and those of the turn before it
+	halfWay  bool // crash after the write, before the send
+	between  bool // crash after only the turn's earlier records are written
 	failures []error
 }
 
-func newTown(ids ...paxos.NodeID) *town {
-	w := &town{
+func newNetwork(ids ...paxos.NodeID) *network {
+	w := &network{
 		config: paxos.Seeds{Acceptors: ids}, nodes: map[paxos.NodeID]*acceptor.Acceptor{},
 		disks: map[paxos.NodeID]*disk{},
 		mute:  map[paxos.NodeID]string{}, voters: map[paxos.NodeID]paxos.StoreID{}, crashAt: -1,
@@ -43,8 +43,8 @@ func newTown(ids ...paxos.NodeID) *town {
 	return w
 }
 
-// start starts an acceptor, or starts it again, with what its disk holds.
-func (w *town) start(id paxos.NodeID) {
+// start starts or restarts an acceptor from its disk.
+func (w *network) start(id paxos.NodeID) {
 	w.starts++
 	cfg := acceptor.Config{Node: id, Seeds: w.config, FreshCluster: paxos.ClusterID{byte(w.starts), 7},
 		FreshStore: paxos.StoreID(w.starts), PageBytes: 1000, Mute: w.mute[id]}
@@ -56,12 +56,12 @@ func (w *town) start(id paxos.NodeID) {
 }
 
 // loseDisk gives an acceptor an empty disk.
-func (w *town) loseDisk(id paxos.NodeID) {
+func (w *network) loseDisk(id paxos.NodeID) {
 	w.disks[id] = &disk{}
 	w.start(id)
 }
 
-func (w *town) take(id paxos.NodeID, out paxos.Effects) {
+func (w *network) take(id paxos.NodeID, out paxos.Effects) {
 	for i := range out.Persist {
 		w.writes++
 		if w.writes == w.crashAt {
@@ -91,8 +91,8 @@ func (w *town) take(id paxos.NodeID, out paxos.Effects) {
 	}
 }
 
-// joined checks the invariants of initialisation at a disk that is a member.
-func (w *town) joined(id paxos.NodeID, got paxos.Identity) {
+// joined checks the invariants of initialisation for a member's disk.
+func (w *network) joined(id paxos.NodeID, got paxos.Identity) {
 	if w.member.IsZero() {
 		w.member = got.Cluster
 	}
@@ -110,7 +110,7 @@ func (w *town) joined(id paxos.NodeID, got paxos.Identity) {
 	}
 }
 
-func (w *town) deliver(e paxos.Envelope) {
+func (w *network) deliver(e paxos.Envelope) {
 	a := w.nodes[e.To]
 	if a == nil || a.Header().Check(e) != nil {
 		return
@@ -118,8 +118,8 @@ func (w *town) deliver(e paxos.Envelope) {
 	w.take(e.To, a.Step(e))
 }
 
-// settle delivers all mail in order, also that which delivering brings forth.
-func (w *town) settle() {
+// settle delivers messages in order until none are left.
+func (w *network) settle() {
 	for n := 0; len(w.mail) > 0; n++ {
 		if n > 5000 {
 			w.failures = append(w.failures, errors.New("the mail never ends"))
@@ -131,8 +131,8 @@ func (w *town) settle() {
 	}
 }
 
-// pass lets time pass, with nothing lost.
-func (w *town) pass(ticks int) {
+// pass advances time without losing messages.
+func (w *network) pass(ticks int) {
 	for range ticks {
 		for _, id := range w.config.Acceptors {
 			w.take(id, w.nodes[id].Tick())
@@ -141,22 +141,22 @@ func (w *town) pass(ticks int) {
 	}
 }
 
-// ask is a person who asks an acceptor to initialise the cluster.
-func (w *town) ask(id paxos.NodeID) { w.askFor(id, paxos.Init{}) }
+// ask sends an operator's Init to an acceptor.
+func (w *network) ask(id paxos.NodeID) { w.askFor(id, paxos.Init{}) }
 
-func (w *town) askFor(id paxos.NodeID, m paxos.Message) {
+func (w *network) askFor(id paxos.NodeID, m paxos.Message) {
 	w.deliver(paxos.Envelope{From: "person", To: id, Config: w.config.Stamp(), Message: m})
 }
 
-func (w *town) standings() (list []paxos.Standing) {
+func (w *network) standings() (list []paxos.Standing) {
 	for _, id := range w.config.Acceptors {
 		list = append(list, w.nodes[id].Status().Standing)
 	}
 	return list
 }
 
-// complete says why not all are members of one cluster with the same disks.
-func (w *town) complete() error {
+// complete returns an error unless all acceptors are members of one cluster with the same disks.
+func (w *network) complete() error {
 	for _, id := range w.config.Acceptors {
 		got := w.disks[id].identity
 		if got.Standing != paxos.Member || w.nodes[id].Why() != "" {

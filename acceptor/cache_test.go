@@ -13,14 +13,14 @@ import (
 	"paxos/paxos"
 )
 
-// books is a shelf: what an acceptor has made durable.
-type books struct {
+// fakeShelf reads values from a test disk.
+type fakeShelf struct {
 	disk
 	read  int
 	spoil func(*paxos.Value) error
 }
 
-func (b *books) Value(slot paxos.Slot, ballot paxos.Ballot) (value paxos.Value, err error) {
+func (b *fakeShelf) Value(slot paxos.Slot, ballot paxos.Ballot) (value paxos.Value, err error) {
 	err = errors.New("nobody wrote that")
 	for _, r := range b.journal {
 		if r, ok := r.(paxos.AcceptedRecord); ok && r.Ballot == ballot {
@@ -38,8 +38,8 @@ func (b *books) Value(slot paxos.Slot, ballot paxos.Ballot) (value paxos.Value, 
 	return value, err
 }
 
-// wish is what leaders, learners and candidates send, at random.
-func wish(dice *rand.Rand, number *int, next *int) (paxos.NodeID, paxos.Message) {
+// randomMessage returns a random message from a leader, learner or candidate.
+func randomMessage(dice *rand.Rand, number *int, next *int) (paxos.NodeID, paxos.Message) {
 	b := ballot(paxos.Number(*number), "p1")
 	some := paxos.Slot(1 + dice.IntN(*next))
 	switch n := dice.IntN(12); {
@@ -64,13 +64,12 @@ func wish(dice *rand.Rand, number *int, next *int) (paxos.NodeID, paxos.Message)
 	return []paxos.NodeID{"l1", "l2"}[dice.IntN(2)], paxos.Kept{Store: 1 + paxos.StoreID(dice.IntN(2)), Last: some, Previous: some / 2}
 }
 
-// TestAShelfChangesNoAnswer compares an acceptor that holds little in memory with
-// one that holds everything.
+// TestAShelfChangesNoAnswer compares an acceptor that evicts values with one that keeps them all in memory.
 func TestAShelfChangesNoAnswer(t *testing.T) {
 	read := 0
 	for seed := range uint64(40) {
 		dice := rand.New(rand.NewPCG(seed, 4))
-		shelf := &books{disk: disk{identity: identity("a1")}}
+		shelf := &fakeShelf{disk: disk{identity: identity("a1")}}
 		cfg := configOf("a1")
 		cfg.PageBytes, cfg.Snapshots = 400, 2
 		holds := newMemberWith(cfg)
@@ -78,7 +77,7 @@ func TestAShelfChangesNoAnswer(t *testing.T) {
 		reads := newMemberWith(cfg)
 		number, next := 1, 1
 		for turn := range 200 {
-			if dice.IntN(50) == 0 { // both start again
+			if dice.IntN(50) == 0 { // restart both
 				var err error
 				reads, err = shelf.start(cfg)
 				if err != nil {
@@ -98,7 +97,7 @@ func TestAShelfChangesNoAnswer(t *testing.T) {
 				persist = append(persist, a.Persist...)
 			}
 			for range 1 + dice.IntN(3) {
-				from, m := wish(dice, &number, &next)
+				from, m := randomMessage(dice, &number, &next)
 				same(step(holds, from, m), step(reads, from, m))
 			}
 			same(holds.Flush(), reads.Flush())
@@ -111,9 +110,9 @@ func TestAShelfChangesNoAnswer(t *testing.T) {
 	}
 }
 
-// A start takes no more memory than what follows it, however long the journal is.
+// Recovery needs no more memory than a running acceptor, however long the journal is.
 func TestARecoveryShelvesAsItGoes(t *testing.T) {
-	shelf := &books{disk: disk{identity: identity("a1")}}
+	shelf := &fakeShelf{disk: disk{identity: identity("a1")}}
 	for slot := paxos.Slot(1); slot <= 100; slot++ {
 		shelf.write([]paxos.Record{paxos.AcceptedRecord{Ballot: ballot(1, "p1"), Proposals: []paxos.Proposal{at(slot, strings.Repeat("v", 100))}}})
 	}
@@ -135,14 +134,14 @@ func TestARecoveryShelvesAsItGoes(t *testing.T) {
 	}
 }
 
-// An acceptor that cannot say any more what it has accepted must not say less.
+// An acceptor that cannot read an accepted value must stop rather than omit it.
 func TestALostValueEndsTheAcceptor(t *testing.T) {
 	for name, spoil := range map[string]func(*paxos.Value) error{
 		"lost":  func(*paxos.Value) error { return errors.New("the disk is gone") },
 		"other": func(v *paxos.Value) error { v.Time++; return nil },
 	} {
 		for _, m := range []paxos.Message{paxos.Prepare{Ballot: ballot(9, "p1"), First: 1}, paxos.CatchUp{First: 1}} {
-			shelf := &books{disk: disk{identity: identity("a1")}}
+			shelf := &fakeShelf{disk: disk{identity: identity("a1")}}
 			cfg := configOf("a1")
 			cfg.Shelf = shelf
 			a := newMemberWith(cfg)
@@ -159,10 +158,10 @@ func TestALostValueEndsTheAcceptor(t *testing.T) {
 	}
 }
 
-// What is truncated while it is still in memory waits for nothing any more.
+// A value that is truncated while in memory leaves the eviction queue.
 func TestTruncatedValuesDoNotWaitForTheShelf(t *testing.T) {
 	cfg := configOf("a1")
-	cfg.Shelf, cfg.KeepBytes, cfg.Snapshots = &books{}, 1<<20, 1
+	cfg.Shelf, cfg.KeepBytes, cfg.Snapshots = &fakeShelf{}, 1<<20, 1
 	a := newMemberWith(cfg)
 	for slot := paxos.Slot(1); slot <= 1000; slot++ {
 		step(a, "p1", accept(ballot(1, "p1"), at(slot, "small")))
@@ -176,4 +175,4 @@ func TestTruncatedValuesDoNotWaitForTheShelf(t *testing.T) {
 	}
 }
 
-var _ acceptor.Shelf = (*books)(nil)
+var _ acceptor.Shelf = (*fakeShelf)(nil)

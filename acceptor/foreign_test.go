@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-// formed tells a1 where another acceptor stands.
+// formed returns another acceptor's report of its standing.
 func formed(standing paxos.Standing, c paxos.ClusterID) paxos.Formed {
 	return paxos.Formed{Standing: standing, Current: c, Store: 5}
 }
