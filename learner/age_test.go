@@ -8,10 +8,9 @@ import (
 	"paxos/paxos"
 )
 
-// A state is as old as the question that it was proven by, not as the answer: what was
-// acknowledged between the two may be missing.
+// A state's age counts from the query, not from the reply: writes acknowledged in between may be missing.
 func TestTheAgeOfAStateCountsFromTheQuestion(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.read("r1", paxos.AskRead{At: 1000})
 	d.flush()
 	q := d.asks()

@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-// nothing is a machine that takes no time.
+// nothing is a machine that does no work.
 type nothing struct {
 	machine
 	next     paxos.Slot
@@ -21,8 +21,8 @@ func (n *nothing) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 	return n.outcomes[:len(e.Value.Commands)], nil
 }
 
-// BenchmarkASlot is what a learner does with a slot of 64 commands besides the
-// state machine: three votes of which two tell the value, and the outcomes.
+// BenchmarkASlot measures a slot of 64 commands without the state machine: three votes, two of which carry the
+// value, and the outcomes.
 func BenchmarkASlot(b *testing.B) {
 	m := &nothing{next: 1, outcomes: make([]paxos.Outcome, 64)}
 	cfg := learner.Config{Node: "l1", Seeds: config, PullTicks: pullTicks, FinishTicks: finishTicks,

@@ -2,89 +2,85 @@ package learner
 
 import "paxos/paxos"
 
-// Learn is the fast path; what guarantees that a learner gets everything is
-// that it asks: other learners first, which know what is chosen, and then the
-// acceptors, whose votes it counts.
+// Learn messages are the fast path, but they can be lost. A learner that makes no progress therefore pulls the missing
+// slots: as chosen entries from another learner, or as votes from the acceptors.
 
-// mostPulls bounds how far apart, in PullTicks, two askings are.
-const mostPulls = 8
+// maxBackoff is the longest interval between two pulls, in multiples of PullTicks.
+const maxBackoff = 8
 
-// pullNow reports whether to ask. While nobody answers, it is less and less
-// often: a large page that takes its time is not to be sent again and again
-// meanwhile, for each copy would delay the next one.
-func (l *Learner) pullNow() bool {
+// shouldPull reports whether a pull is due. It backs off while no node answers, because repeated requests for a large
+// page would only delay the reply.
+func (l *Learner) shouldPull() bool {
 	n := l.stalled / l.cfg.PullTicks
-	return l.stalled%l.cfg.PullTicks == 0 && (l.answered || n&(n-1) == 0 || n%mostPulls == 0)
+	return l.stalled%l.cfg.PullTicks == 0 && (l.answered || n&(n-1) == 0 || n%maxBackoff == 0)
 }
 
-// pull asks for what comes next. Askings alternate between another learner and
-// the acceptors, so that neither a dead learner nor a lost vote stops it.
+// pull requests the slots from l.next on. It alternates between another learner and the acceptors, so that neither a
+// dead learner nor a lost vote blocks progress.
 func (l *Learner) pull() {
-	l.askings++
-	if peers := l.otherLearners(); len(peers) > 0 && l.askings%2 == 1 {
+	l.attempts++
+	if peers := l.otherLearners(); len(peers) > 0 && l.attempts%2 == 1 {
 		l.peer++
-		l.ask(peers[l.peer%len(peers)], l.next)
+		l.requestPage(peers[l.peer%len(peers)], l.next)
 		return
 	}
-	c := l.adopt.Configuration
+	c := l.known.Configuration
 	if l.next < c.Lowest() {
-		// The disks that chose what is missing have left: as below a floor, only a snapshot helps.
-		l.truncated = max(l.truncated, c.Lowest())
-		l.fetchSnapshot()
+		// The disks that chose the missing slots have left, so only a snapshot can help.
+		l.fetchSnapshot(c.Lowest())
 		return
 	}
 	for _, id := range c.ListedAcceptors() {
-		l.ask(id, l.next)
+		l.requestPage(id, l.next)
 	}
 }
 
-// distrust is how many votes an acceptor must give, in time or late, before
-// learners wait for it again: of three, it tells a large value in each third slot.
-// So a dead one is waited for once, and a slow one seldom.
-const distrust = 24
+// slowPenalty is how many votes a slow acceptor must send, on time or not, before the learner waits for it again.
+// Each of three acceptors sends every third large value, so a dead one delays the learner once and a slow one rarely.
+const slowPenalty = 24
 
-// lack asks for the value of the next slot if a quorum accepted it and nobody
-// has told it. The one acceptor that tells a large value is waited for, but not
-// beyond a tick, and then not for a while.
-func (l *Learner) lack(patient bool) {
+// requestValue asks a voter for the value of the next slot, if the slot is chosen but only its digest has arrived.
+// Only one acceptor sends a large value. With mayWait, the learner waits for that acceptor unless it is marked slow.
+// Without mayWait, as on the next tick, the learner marks it slow and asks.
+func (l *Learner) requestValue(mayWait bool) {
 	t := l.open[l.next]
-	if t == nil || t.chosen == nil || l.lacked == l.next {
+	if t == nil || t.chosen == nil || l.valueAsked == l.next {
 		return
 	}
 	if _, have := t.values[t.chosen.digest]; have {
 		return
 	}
-	voters := l.adopt.Configuration.Of(t.chosen.ballot.Config)
+	voters := l.known.Configuration.Of(t.chosen.ballot.Config)
 	if voters == nil {
-		return // pull gets it from a learner
+		return // pull will get it from another learner
 	}
 	for _, disk := range voters.Disks {
 		if id := disk.Acceptor; voters.Tells(id, l.next, true) {
-			if patient && l.tardy[id] == 0 {
+			if mayWait && l.slow[id] == 0 {
 				return
 			}
-			if !patient {
-				l.tardy[id] = distrust
+			if !mayWait {
+				l.slow[id] = slowPenalty
 			}
 		}
 	}
 	for _, disk := range voters.Disks {
 		if t.votes[*t.chosen][disk] {
-			l.lacked = l.next
-			l.ask(disk.Acceptor, l.next)
+			l.valueAsked = l.next
+			l.requestPage(disk.Acceptor, l.next)
 			return
 		}
 	}
 }
 
-func (l *Learner) ask(id paxos.NodeID, first paxos.Slot) {
+func (l *Learner) requestPage(id paxos.NodeID, first paxos.Slot) {
 	l.pulls[id] = first
 	l.send(id, paxos.CatchUp{First: first})
 }
 
-// expected reports whether a page answers the last question to that node; a
-// late answer to an older one must not start a second chain of pages.
-func (l *Learner) expected(from paxos.NodeID, first paxos.Slot) bool {
+// matchRequest reports whether a page answers the latest request to its sender, and if so clears that request.
+// A late or duplicate reply must not start a second chain of pages.
+func (l *Learner) matchRequest(from paxos.NodeID, first paxos.Slot) bool {
 	asked, ok := l.pulls[from]
 	if !ok || asked != first {
 		return false
@@ -94,36 +90,33 @@ func (l *Learner) expected(from paxos.NodeID, first paxos.Slot) bool {
 	return true
 }
 
-// voted counts a page of one acceptor's votes. They are votes and no more: one
-// acceptor's word is not a chosen value.
-func (l *Learner) voted(from paxos.NodeID, m paxos.Voted) {
-	if !l.counts(from, m.Store, m.Life) {
+// onVoted counts a page of one acceptor's votes. Only a quorum of votes makes a value chosen.
+func (l *Learner) onVoted(from paxos.NodeID, m paxos.Voted) {
+	if !l.checkVoter(from, m.Store, m.Life) {
 		return
 	}
-	// Where both disks of an acceptor are listed, both answer one question.
-	c, disk := l.adopt.Configuration, paxos.StoreOf{Acceptor: from, Store: m.Store}
-	twins := len(c.ListedDisks()) > len(c.ListedAcceptors())
-	expected := l.expected(from, m.First)
-	if expected || twins {
+	// If two disks of one acceptor are listed, both answer the same request.
+	c, disk := l.known.Configuration, paxos.StoreOf{Acceptor: from, Store: m.Store}
+	twoDisks := len(c.ListedDisks()) > len(c.ListedAcceptors())
+	expected := l.matchRequest(from, m.First)
+	if expected || twoDisks {
 		l.countAll(disk, m.Votes)
 	}
 	if !expected {
 		return
 	}
 	if m.Floor > l.next {
-		l.truncated = max(l.truncated, m.Floor)
-		l.fetchSnapshot()
+		l.fetchSnapshot(m.Floor)
 		return
 	}
-	if m.More && m.First != l.lacked && m.Next > m.First && m.Next < l.next+maxAhead {
-		l.ask(from, m.Next)
+	if m.More && m.First != l.valueAsked && m.Next > m.First && m.Next < l.next+maxAhead {
+		l.requestPage(from, m.Next)
 	}
 }
 
-// chosenElsewhere takes chosen entries from another learner of the
-// configuration.
-func (l *Learner) chosenElsewhere(from paxos.NodeID, m paxos.Chosen) {
-	if !l.isLearner(from) || !l.expected(from, m.First) {
+// onChosen applies a page of chosen entries from another listed learner.
+func (l *Learner) onChosen(from paxos.NodeID, m paxos.Chosen) {
+	if !l.isLearner(from) || !l.matchRequest(from, m.First) {
 		return
 	}
 	if m.Watermark > 0 {
@@ -133,42 +126,36 @@ func (l *Learner) chosenElsewhere(from paxos.NodeID, m paxos.Chosen) {
 		digest := e.Value.Digest()
 		if e.Slot < l.next {
 			if applied, kept := l.log.digest(e.Slot); kept && applied != digest {
-				l.twoValues(e.Slot, digest, applied)
+				l.failTwoValues(e.Slot, digest, applied)
 			}
 			continue
 		}
-		t := l.open[e.Slot]
-		if t == nil {
-			t = newTally()
-			l.open[e.Slot] = t
-		}
+		t := tallyOf(l.open, e.Slot)
 		t.values[digest] = e.Value
-		l.choose(e.Slot, t, choice{e.Ballot, digest})
+		l.choose(e.Slot, t, proposalID{e.Ballot, digest})
 	}
 	before := l.next
 	l.advance()
 	if m.Floor > l.next {
-		l.pull() // whom it asks next: the acceptors
+		l.pull() // the sender no longer has the slot; try the acceptors
 	}
 	if n := len(m.Entries); n > 0 {
-		l.event(paxos.Event{Kind: paxos.EventCatchUp, Peer: from, Slot: m.First, Count: n})
+		l.emit(paxos.Event{Kind: paxos.EventCatchUp, Peer: from, Slot: m.First, Count: n})
 		if l.next > before && l.next < m.Watermark {
-			l.ask(from, l.next)
+			l.requestPage(from, l.next)
 		}
 	}
 }
 
-// catchUp answers another learner with chosen entries, in order.
-func (l *Learner) catchUp(from paxos.NodeID, m paxos.CatchUp) {
+func (l *Learner) onCatchUp(from paxos.NodeID, m paxos.CatchUp) {
 	l.send(from, paxos.Chosen{First: m.First, Watermark: l.next, Floor: l.log.floor, Entries: l.Chosen(m.First, l.cfg.PageBytes)})
 }
 
-// Chosen gives the applied entries from first on, as many as fit into the
-// given number of bytes but at least one, if there is one; none if first is
-// below the Floor.
+// Chosen returns the applied entries from slot first on, up to the given size; the first entry always fits.
+// It returns nil if first is below Floor.
 func (l *Learner) Chosen(first paxos.Slot, bytes int) []paxos.Entry {
-	return l.log.from(max(first, 1), bytes)
+	return l.log.page(max(first, 1), bytes)
 }
 
-// Floor is the first slot whose entry is kept.
+// Floor returns the first slot whose entry is in memory.
 func (l *Learner) Floor() paxos.Slot { return l.log.floor }

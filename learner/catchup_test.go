@@ -10,8 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// askings are when, in ticks, the learner asks whom for slot 1.
-func (d *desk) askings(ticks int) (asked []string) {
+// pulls advances time and returns the CatchUp requests as "tick receiver slot".
+func (d *fixture) pulls(ticks int) (asked []string) {
 	for n := range ticks {
 		d.tick(1)
 		for to, list := range sentOf[paxos.CatchUp](d) {
@@ -23,26 +23,26 @@ func (d *desk) askings(ticks int) (asked []string) {
 }
 
 func TestALearnerThatStandsStillAsksALearnerThenTheAcceptors(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.tick(pullTicks)
 	d.from("l2", paxos.Chosen{First: 1, Watermark: 1})
 	d.sent = nil
 	want := []string{"03 a1 1", "03 a2 1", "03 a3 1", "06 l2 1", "09 a1 1", "09 a2 1", "09 a3 1", "12 l2 1"}
-	if diff := cmp.Diff(want, d.askings(4*pullTicks)); diff != "" {
+	if diff := cmp.Diff(want, d.pulls(4*pullTicks)); diff != "" {
 		t.Error(diff)
 	}
 }
 
 func TestALearnerThatNobodyAnswersAsksLessAndLessOften(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	want := []string{"03 l2 1", "06 a1 1", "06 a2 1", "06 a3 1", "12 l2 1", "24 a1 1", "24 a2 1", "24 a3 1", "48 l2 1", "72 a1 1", "72 a2 1", "72 a3 1"}
-	if diff := cmp.Diff(want, d.askings(25*pullTicks)); diff != "" {
+	if diff := cmp.Diff(want, d.pulls(25*pullTicks)); diff != "" {
 		t.Error(diff)
 	}
 }
 
 func TestALearnerThatAnotherCannotHelpAsksTheAcceptorsAtOnce(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.tick(pullTicks)
 	d.sent = nil
 	d.from("l2", paxos.Chosen{First: 1, Watermark: 50, Floor: 40})
@@ -53,7 +53,7 @@ func TestALearnerThatAnotherCannotHelpAsksTheAcceptorsAtOnce(t *testing.T) {
 }
 
 func TestPagesOfAnotherLearnerAreFollowedToTheEnd(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.tick(pullTicks)
 	d.sent = nil
 	for first := paxos.Slot(1); first < 5; first += 2 {
@@ -75,19 +75,19 @@ func TestOnlyAnAnswerToTheLastQuestionOfALearnerOfTheConfigurationIsTaken(t *tes
 	page := func(first paxos.Slot) paxos.Chosen {
 		return paxos.Chosen{First: first, Watermark: 9, Entries: []paxos.Entry{{Slot: 1, Ballot: ballot(1), Value: value("x")}}}
 	}
-	for name, play := range map[string]func(d *desk){
-		"not asked at all": func(d *desk) { d.from("l2", page(1)) },
-		"by a stranger":    func(d *desk) { d.tick(pullTicks); d.from("l9", page(1)) },
-		"by an acceptor":   func(d *desk) { d.tick(2 * pullTicks); d.from("a1", page(1)) },
-		"another page":     func(d *desk) { d.tick(pullTicks); d.from("l2", page(2)) },
+	for name, play := range map[string]func(d *fixture){
+		"not asked at all": func(d *fixture) { d.from("l2", page(1)) },
+		"by a stranger":    func(d *fixture) { d.tick(pullTicks); d.from("l9", page(1)) },
+		"by an acceptor":   func(d *fixture) { d.tick(2 * pullTicks); d.from("a1", page(1)) },
+		"another page":     func(d *fixture) { d.tick(pullTicks); d.from("l2", page(2)) },
 	} {
-		d := newDesk(t)
+		d := newFixture(t)
 		play(d)
 		if len(d.m.applied) > 0 {
 			t.Errorf("%s: it was taken", name)
 		}
 	}
-	d := newDesk(t)
+	d := newFixture(t)
 	d.tick(pullTicks)
 	d.sent = nil
 	for range 3 { // copies of one page start one chain of pages, not three
@@ -99,7 +99,7 @@ func TestOnlyAnAnswerToTheLastQuestionOfALearnerOfTheConfigurationIsTaken(t *tes
 }
 
 func TestOneAcceptorsPagesAreItsVotesAndNoMore(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.tick(2 * pullTicks)
 	d.sent = nil
 	page := func(id paxos.NodeID, first, next paxos.Slot, more bool) {
@@ -118,7 +118,7 @@ func TestOneAcceptorsPagesAreItsVotesAndNoMore(t *testing.T) {
 	page("a3", 2, 3, false)
 	d.mustApply("1:s1", "2:s2")
 	d.sent = nil
-	page("a2", 1, 1, true) // a page that leads nowhere
+	page("a2", 1, 1, true) // a page that makes no progress
 	if got := sentOf[paxos.CatchUp](d); len(got) > 0 {
 		t.Errorf("it is followed: %v", got)
 	}
@@ -126,7 +126,7 @@ func TestOneAcceptorsPagesAreItsVotesAndNoMore(t *testing.T) {
 
 func TestWhatIsTooFarAheadIsPulledLater(t *testing.T) {
 	const ahead = 1 << 16
-	d := newDesk(t)
+	d := newFixture(t)
 	d.chosen(1 + ahead + 1)
 	if s := d.l.Status(); s.Open != 0 || s.Horizon != ahead+2 {
 		t.Fatalf("%+v", s)
@@ -143,7 +143,7 @@ func TestWhatIsTooFarAheadIsPulledLater(t *testing.T) {
 }
 
 func TestASlotThatStaysOpenIsGivenToTheProposersToFinish(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.learn("a1", vote(1, ballot(1), "x"), vote(4, ballot(1), "y"))
 	d.tick(finishTicks)
 	want := []paxos.Finish{{First: 1, Next: 5}}
@@ -151,7 +151,7 @@ func TestASlotThatStaysOpenIsGivenToTheProposersToFinish(t *testing.T) {
 	if diff := cmp.Diff(map[paxos.NodeID][]paxos.Finish{"p1": want, "p2": want}, got); diff != "" {
 		t.Error(diff)
 	}
-	quiet := newDesk(t)
+	quiet := newFixture(t)
 	quiet.chosen(1)
 	quiet.tick(5 * finishTicks)
 	if got := sentOf[paxos.Finish](quiet); len(got) > 0 {
@@ -160,7 +160,7 @@ func TestASlotThatStaysOpenIsGivenToTheProposersToFinish(t *testing.T) {
 }
 
 func TestALearnerGivesWhatItAppliedInPages(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.chosen(1, 2, 3, 4, 5, 7)
 	d.sent = nil
 	var got []string
@@ -186,7 +186,7 @@ func TestALearnerGivesWhatItAppliedInPages(t *testing.T) {
 }
 
 func TestClientsAreToldOfWhatIsAppliedOncePerTurn(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.chosen(2, 1)
 	d.take(d.l.Flush())
 	want := map[paxos.NodeID][]paxos.Notify{"c1": {{Applied: 3, Outcomes: []paxos.Outcome{
@@ -205,7 +205,7 @@ func TestClientsAreToldOfWhatIsAppliedOncePerTurn(t *testing.T) {
 }
 
 func TestLargeResultsAreToldInAFewMessages(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.m.result = make([]byte, 120) // of 300 bytes in a page
 	d.chosen(1, 2, 3, 4, 5)
 	d.take(d.l.Flush())

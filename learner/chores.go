@@ -3,91 +3,80 @@ package learner
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"maps"
 	"slices"
 
 	"paxos/paxos"
 )
 
-// A state that depends on time needs somebody to say, in the log, that time has
-// passed: a lease is over, a session was not used. Learners know the state, so
-// they propose it. Such commands say what they found and do nothing if it is
-// not so any more (docs/protocol.md, Time in the log); they need no session.
+// A chore is a command that a learner proposes because time has passed, for example to expire a lease or an idle
+// session. A chore names the state that the learner saw, and does nothing if that state has changed. It therefore
+// needs no session (docs/protocol.md, Time in the log).
 
-// choreAgain is after how many ticks a chore that has not come back is proposed
-// again; choreTurn by how many each further learner waits for those before it.
 const (
-	choreAgain = 30
-	choreTurn  = 50
+	choreRetry   = 30 // ticks until the same chore may be proposed again
+	choreStagger = 50 // ticks that each learner waits for the previous one to propose a chore
 )
 
 type chores struct {
-	time   paxos.LogTime // the last that was seen in the log
-	since  int           // the tick at which it was
-	latest map[paxos.Sequence]int
+	time  paxos.LogTime // the latest log time
+	since int           // the tick at which it was first seen
+
+	proposed map[paxos.Sequence]int // the tick at which each recent chore was proposed
 }
 
-// tickChores looks for what the state needs, at what the log's time would be
-// now if the leader stamped something: at least this, for it counts on from
-// the last stamp.
+// tickChores proposes the chores that are due at the estimated log time. The leader's clock also runs on from the
+// last timestamp, so it will stamp them with at least that time.
 func (l *Learner) tickChores() {
 	c := &l.chores
 	if now := l.machine.Time(); now != c.time || c.since == 0 {
 		c.time, c.since = now, l.tick
 	}
-	if l.cfg.Chores == nil || l.tick%max(1, l.cfg.ChoreTicks) != 0 || !l.adopt.Done() {
+	if l.cfg.Chores == nil || l.tick%max(1, l.cfg.ChoreTicks) != 0 || !l.known.Done() {
 		return
 	}
-	turn := choreTurn * max(0, slices.Index(l.adopt.Configuration.Learners, l.cfg.Node))
-	now := l.logTime(l.tick - c.since - turn)
-	for sequence, at := range c.latest {
-		if l.tick-at >= choreAgain {
-			delete(c.latest, sequence)
-		}
-	}
-	l.propose(append(l.cfg.Chores(now), l.firstConfiguration()...))
+	lag := choreStagger * max(0, slices.Index(l.known.Configuration.Learners, l.cfg.Node))
+	now := l.logTime(l.tick - c.since - lag)
+	maps.DeleteFunc(c.proposed, func(_ paxos.Sequence, at int) bool { return l.tick-at >= choreRetry })
+	l.proposeChores(append(l.cfg.Chores(now), l.firstConfiguration()...))
 }
 
-// propose brings commands without a session to the leader, unless it did so a
-// moment ago.
-func (l *Learner) propose(bodies [][]byte) {
+// proposeChores proposes each body as a chore, unless it was proposed within choreRetry.
+func (l *Learner) proposeChores(bodies [][]byte) {
 	c := &l.chores
 	var commands []paxos.Command
 	for _, body := range bodies {
-		chore := l.chore(body)
-		if _, under := c.latest[chore.Sequence]; under {
+		chore := l.newChore(body)
+		if _, recent := c.proposed[chore.Sequence]; recent {
 			continue
 		}
-		if c.latest == nil {
-			c.latest = map[paxos.Sequence]int{}
+		if c.proposed == nil {
+			c.proposed = map[paxos.Sequence]int{}
 		}
-		c.latest[chore.Sequence] = l.tick
+		c.proposed[chore.Sequence] = l.tick
 		commands = append(commands, chore)
 	}
 	if len(commands) > 0 {
-		l.bring(commands...)
+		l.propose(commands...)
 	}
 }
 
-// chore is a command without a session. Equal chores of two learners have one
-// name: the leader takes one.
-func (l *Learner) chore(body []byte) paxos.Command {
+// newChore derives the sequence number from the body, so that the leader can drop another learner's duplicate.
+func (l *Learner) newChore(body []byte) paxos.Command {
 	digest := sha256.Sum256(body)
 	return paxos.Command{Sequence: paxos.Sequence(binary.BigEndian.Uint64(digest[:8]) | 1), Admitted: l.next, Body: body}
 }
 
-// bring hands commands to all proposers: who is said to lead may have died, and who
-// does not lead refuses.
-func (l *Learner) bring(commands ...paxos.Command) {
-	for _, id := range l.peers.Proposers {
-		l.send(id, paxos.Propose{Commands: commands})
-	}
+// propose sends commands to all proposers, because the last known leader may be dead. All but the leader refuse.
+func (l *Learner) propose(commands ...paxos.Command) {
+	l.sendAll(l.peers.Proposers, paxos.Propose{Commands: commands})
 }
 
-// logTime is the log's time so many ticks after its last stamp.
+// logTime returns the last timestamp plus ticks.
 func (l *Learner) logTime(ticks int) paxos.LogTime {
 	return l.chores.time + paxos.LogTime(uint64(max(0, ticks))*l.cfg.TickMillis)
 }
 
-// LogTime is an estimate of what the leader would stamp now, in milliseconds of
-// log time. While nobody leads, the log's time stands still and this does not.
+// LogTime estimates the timestamp, in milliseconds, that the leader would assign now.
+// Without a leader the real log time stops, but the estimate keeps advancing.
 func (l *Learner) LogTime() paxos.LogTime { return l.logTime(l.tick - l.chores.since) }

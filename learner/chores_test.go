@@ -13,7 +13,7 @@ import (
 func TestChoresAreProposedAtTheLogsTimeAndOnce(t *testing.T) {
 	var asked []paxos.LogTime
 	m := &machine{}
-	d := newDeskWith(t, m, func(c *learner.Config) {
+	d := newFixtureWith(t, m, func(c *learner.Config) {
 		noPulls(c)
 		c.ChoreTicks, c.TickMillis = 10, 10
 		c.Chores = func(now paxos.LogTime) [][]byte {
@@ -48,7 +48,7 @@ func TestChoresAreProposedAtTheLogsTimeAndOnce(t *testing.T) {
 	}
 	d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2"}, Leader: "p2"})
 	d.sent = nil
-	d.tick(20) // it did not come back
+	d.tick(20) // the chore was not applied
 	if got := sentOf[paxos.Propose](d); len(got["p1"]) != 1 || len(got["p2"]) != 1 {
 		t.Errorf("%v", got)
 	}

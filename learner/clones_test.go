@@ -8,17 +8,15 @@ import (
 	"paxos/paxos"
 )
 
-// The lives of one disk, of an image of it that was put back, and of a process
-// that has ended.
+// The lives of a disk, of a restored older image of it, and of a process that has ended.
 var (
 	lived = paxos.Life{Starts: 3, Run: 7, Began: 5, Position: 9}
 	image = paxos.Life{Starts: 4, Run: 8, Began: 6, Position: 30}
 	ended = paxos.Life{Starts: 2, Run: 6, Began: 1, Position: 5}
 )
 
-// mustRefuse demands whose words were refused as those of clones since it was
-// asked last.
-func (d *desk) mustRefuse(want ...paxos.NodeID) {
+// mustRefuse checks which senders were rejected as clones since the last call.
+func (d *fixture) mustRefuse(want ...paxos.NodeID) {
 	d.t.Helper()
 	var got []paxos.NodeID
 	for _, e := range d.events {
@@ -31,17 +29,17 @@ func (d *desk) mustRefuse(want ...paxos.NodeID) {
 	}
 }
 
-func (d *desk) learnFrom(life paxos.Life, votes ...paxos.Vote) {
+func (d *fixture) learnFrom(life paxos.Life, votes ...paxos.Vote) {
 	d.from("a2", paxos.Learn{Store: 12, Life: life, Votes: votes})
 }
 
 func TestAClonesVotesAreNotCounted(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	v := vote(1, ballot(1), "x")
 	d.learn("a1", v)
 	d.learnFrom(lived)
 	d.learnFrom(ended, v)
-	d.mustRefuse() // late is no crime
+	d.mustRefuse() // a late message does not indicate a clone
 	d.learnFrom(image, v)
 	d.learnFrom(lived, v)
 	d.mustRefuse("a2", "a2") // which of them is right is not known
@@ -54,9 +52,9 @@ func TestAClonesVotesAreNotCounted(t *testing.T) {
 	d.mustApply("1:x")
 }
 
-// A vote that was counted before stays: it was on the disk when it was told.
+// A vote that was already counted stays: it was on disk when it was sent.
 func TestWhatADiskSaidBeforeItsImageWasPutBackStands(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.learnFrom(lived, vote(1, ballot(1), "x"))
 	d.learnFrom(image, vote(1, ballot(2), "y"))
 	d.learn("a3", vote(1, ballot(2), "y"))
@@ -67,7 +65,7 @@ func TestWhatADiskSaidBeforeItsImageWasPutBackStands(t *testing.T) {
 
 func TestAClonesPagesAreNotTaken(t *testing.T) {
 	for _, life := range []paxos.Life{image, ended} {
-		d := newDesk(t)
+		d := newFixture(t)
 		d.learnFrom(lived)
 		d.learn("a1", vote(1, ballot(1), "x"))
 		d.tick(2 * pullTicks)
@@ -78,7 +76,7 @@ func TestAClonesPagesAreNotTaken(t *testing.T) {
 		if d.l.Behind() != 0 || len(d.sent) > 0 {
 			t.Errorf("it believes the floor of %+v, and sends %+v", life, d.sent)
 		}
-		// The page that was asked for may still come.
+		// The requested page may still arrive.
 		if life == ended {
 			page.Life, page.Floor, page.More = lived, 1, false
 			d.from("a2", page)
@@ -89,7 +87,7 @@ func TestAClonesPagesAreNotTaken(t *testing.T) {
 
 func TestAClonesHighestSlotIsNoAnswer(t *testing.T) {
 	for _, life := range []paxos.Life{image, ended} {
-		d := newDesk(t)
+		d := newFixture(t)
 		d.chosen(1)
 		d.learnFrom(lived)
 		d.read("r1", paxos.AskRead{At: 500})

@@ -4,21 +4,19 @@ import "paxos/paxos"
 
 // tally holds the votes for one slot.
 type tally struct {
-	votes  map[choice]map[paxos.StoreOf]bool
+	votes  map[proposalID]map[paxos.StoreOf]bool
 	values map[paxos.Digest]paxos.Value
-	chosen *choice
+	chosen *proposalID
 }
 
-// choice is what votes must share to be counted together: equal values under
-// different ballots prove nothing.
-type choice struct {
+// proposalID identifies a proposal within a slot. Votes for the same value under different ballots do not add up.
+type proposalID struct {
 	ballot paxos.Ballot
 	digest paxos.Digest
 }
 
-// learn takes votes as they are made.
-func (l *Learner) learn(from paxos.NodeID, m paxos.Learn) {
-	if l.counts(from, m.Store, m.Life) {
+func (l *Learner) onLearn(from paxos.NodeID, m paxos.Learn) {
+	if l.checkVoter(from, m.Store, m.Life) {
 		l.countAll(paxos.StoreOf{Acceptor: from, Store: m.Store}, m.Votes)
 	}
 }
@@ -30,27 +28,28 @@ func (l *Learner) countAll(from paxos.StoreOf, votes []paxos.Vote) {
 	l.advance()
 }
 
-// counts reports whether the word of an acceptor counts. Only the disks that
-// are listed vote, and only those with one past.
-func (l *Learner) counts(from paxos.NodeID, store paxos.StoreID, life paxos.Life) bool {
+// checkVoter reports whether a message from an acceptor counts. The disk must be listed and must not be rolled
+// back or copied, and the message must not predate the acceptor's last known restart.
+func (l *Learner) checkVoter(from paxos.NodeID, store paxos.StoreID, life paxos.Life) bool {
 	switch {
-	case !l.adopt.IsVoter(from, store):
-		l.event(paxos.Event{Kind: paxos.EventRejected, Peer: from, Reason: paxos.NotMember})
+	case !l.known.IsVoter(from, store):
+		l.emit(paxos.Event{Kind: paxos.EventRejected, Peer: from, Reason: paxos.NotMember})
 	case l.lives.Hear(from, store, life):
 		return true
 	case l.lives.Why(from, store) != "":
-		l.event(paxos.Event{Kind: paxos.EventRejected, Peer: from, Reason: paxos.Cloned})
+		l.emit(paxos.Event{Kind: paxos.EventRejected, Peer: from, Reason: paxos.Cloned})
 	}
 	return false
 }
 
-// count counts a vote by the configuration of its ballot. If that is not listed here, the slot is only heard of.
+// count counts a vote towards a quorum of its ballot's configuration.
+// If the learner does not have that configuration, the vote only raises the horizon.
 func (l *Learner) count(from paxos.StoreOf, v *paxos.Vote) {
 	l.horizon = max(l.horizon, v.Slot)
-	if l.tardy[from.Acceptor] > 0 {
-		l.tardy[from.Acceptor]--
+	if l.slow[from.Acceptor] > 0 {
+		l.slow[from.Acceptor]--
 	}
-	voters := l.adopt.Configuration.Of(v.Ballot.Config)
+	voters := l.known.Configuration.Of(v.Ballot.Config)
 	if v.Slot < 1 || v.Slot > l.next+maxAhead || voters == nil || !voters.Has(from) {
 		return
 	}
@@ -60,45 +59,60 @@ func (l *Learner) count(from paxos.StoreOf, v *paxos.Vote) {
 		}
 		return
 	}
-	t := l.open[v.Slot]
-	if t == nil {
-		t = newTally()
-		l.open[v.Slot] = t
-	}
+	t := tallyOf(l.open, v.Slot)
 	if _, have := t.values[v.Digest]; !have && v.Value != nil {
 		if v.Value.Digest() != v.Digest {
-			l.event(paxos.Event{Kind: paxos.EventRejected, Peer: from.Acceptor, Slot: v.Slot, Reason: paxos.TwoValues})
+			l.emit(paxos.Event{Kind: paxos.EventRejected, Peer: from.Acceptor, Slot: v.Slot, Reason: paxos.TwoValues})
 			return
 		}
 		t.values[v.Digest] = *v.Value
 	}
-	if c, ok := t.add(from, v, voters.Write); ok {
-		l.choose(v.Slot, t, c)
+	if p, ok := t.add(from, v, voters.Write); ok {
+		l.choose(v.Slot, t, p)
 	}
 }
 
 func newTally() *tally {
-	return &tally{votes: map[choice]map[paxos.StoreOf]bool{}, values: map[paxos.Digest]paxos.Value{}}
+	return &tally{votes: map[proposalID]map[paxos.StoreOf]bool{}, values: map[paxos.Digest]paxos.Value{}}
 }
 
-// add counts a vote as a member of a set of disks, for one slot, ballot
-// and digest (docs/protocol.md, Learning); it reports whether the set is a quorum.
-func (t *tally) add(from paxos.StoreOf, v *paxos.Vote, quorum uint32) (choice, bool) {
-	c := choice{v.Ballot, v.Digest}
-	if t.votes[c] == nil {
-		t.votes[c] = map[paxos.StoreOf]bool{}
+func tallyOf(tallies map[paxos.Slot]*tally, slot paxos.Slot) *tally {
+	t := tallies[slot]
+	if t == nil {
+		t = newTally()
+		tallies[slot] = t
 	}
-	t.votes[c][from] = true
-	return c, len(t.votes[c]) >= int(quorum)
+	return t
 }
 
-// keepLate keeps the votes for the next slot that disagree with what is applied
-// there, so that those which come later are counted together with them.
+// add records a vote, and reports whether a quorum of disks has voted for its proposal (docs/protocol.md, Learning).
+func (t *tally) add(from paxos.StoreOf, v *paxos.Vote, quorum uint32) (proposalID, bool) {
+	p := proposalID{v.Ballot, v.Digest}
+	if t.votes[p] == nil {
+		t.votes[p] = map[paxos.StoreOf]bool{}
+	}
+	t.votes[p][from] = true
+	return p, len(t.votes[p]) >= int(quorum)
+}
+
+// choose marks p as chosen. Choosing a different value in the same slot is fatal.
+func (l *Learner) choose(slot paxos.Slot, t *tally, p proposalID) {
+	switch {
+	case t.chosen == nil:
+		t.chosen = &p
+		l.emit(paxos.Event{Kind: paxos.EventChosen, Slot: slot, Ballot: p.ballot,
+			Count: l.cfg.Counting.Of(t.values[p.digest].Commands...)})
+	case t.chosen.digest != p.digest:
+		l.failTwoValues(slot, p.digest, t.chosen.digest)
+	}
+}
+
+// keepLate saves the votes for slot l.next that differ from the applied value, so that countLate can add to them.
 func (l *Learner) keepLate(t *tally, digest paxos.Digest) {
 	late := newTally()
-	for c, voters := range t.votes {
-		if c.digest != digest {
-			late.votes[c] = voters
+	for p, voters := range t.votes {
+		if p.digest != digest {
+			late.votes[p] = voters
 		}
 	}
 	if len(late.votes) > 0 {
@@ -106,30 +120,14 @@ func (l *Learner) keepLate(t *tally, digest paxos.Digest) {
 	}
 }
 
-// countLate counts votes that disagree with what was applied. One is the trace
-// of a ballot that lost; a quorum of them is the end.
+// countLate counts a vote that differs from the applied value. A ballot that lost can leave a few such votes,
+// but a quorum of them is fatal.
 func (l *Learner) countLate(from paxos.StoreOf, v *paxos.Vote, applied paxos.Digest, quorum uint32) {
-	t := l.late[v.Slot]
-	if t == nil {
-		t = newTally()
-		l.late[v.Slot] = t
-	}
-	if c, ok := t.add(from, v, quorum); ok {
-		l.twoValues(v.Slot, c.digest, applied)
+	if p, ok := tallyOf(l.late, v.Slot).add(from, v, quorum); ok {
+		l.failTwoValues(v.Slot, p.digest, applied)
 	}
 }
 
-func (l *Learner) twoValues(slot paxos.Slot, a, b paxos.Digest) {
-	l.broken("two different values are chosen in slot %d: %v and %v", slot, a, b)
-}
-
-// choose marks a slot's value as chosen, for ever.
-func (l *Learner) choose(slot paxos.Slot, t *tally, c choice) {
-	switch {
-	case t.chosen == nil:
-		t.chosen = &c
-		l.event(paxos.Event{Kind: paxos.EventChosen, Slot: slot, Ballot: c.ballot, Count: l.cfg.Counting.Of(t.values[c.digest].Commands...)})
-	case t.chosen.digest != c.digest:
-		l.twoValues(slot, c.digest, t.chosen.digest)
-	}
+func (l *Learner) failTwoValues(slot paxos.Slot, a, b paxos.Digest) {
+	l.fatalf("two different values are chosen in slot %d: %v and %v", slot, a, b)
 }

@@ -14,24 +14,24 @@ import (
 
 func TestAQuorumSharesSlotBallotAndDigest(t *testing.T) {
 	higher := paxos.Ballot{Number: 1, Proposer: "p1", Start: 2}
-	for name, second := range map[string]func(d *desk){
-		"the same vote again":              func(d *desk) { d.learn("a1", vote(1, ballot(1), "x")) },
-		"an equal value, another ballot":   func(d *desk) { d.learn("a2", vote(1, ballot(2), "x")) },
-		"an equal value, another start":    func(d *desk) { d.learn("a2", vote(1, higher, "x")) },
-		"another value in the same ballot": func(d *desk) { d.learn("a2", vote(1, ballot(1), "y")) },
-		"another slot":                     func(d *desk) { d.learn("a2", vote(2, ballot(1), "x")) },
-		"slot 0":                           func(d *desk) { d.learn("a2", vote(0, ballot(1), "x")) },
-		"a stranger":                       func(d *desk) { d.from("a9", paxos.Learn{Store: 12, Votes: []paxos.Vote{vote(1, ballot(1), "x")}}) },
-		"no disk":                          func(d *desk) { d.from("a9", paxos.Learn{Votes: []paxos.Vote{vote(1, ballot(1), "x")}}) },
-		"another disk of a2":               func(d *desk) { d.from("a2", paxos.Learn{Store: 99, Votes: []paxos.Vote{vote(1, ballot(1), "x")}}) },
-		"a1's disk through a2's way":       func(d *desk) { d.from("a2", paxos.Learn{Store: 11, Votes: []paxos.Vote{vote(1, ballot(1), "x")}}) },
-		"a forged digest": func(d *desk) {
+	for name, second := range map[string]func(d *fixture){
+		"the same vote again":              func(d *fixture) { d.learn("a1", vote(1, ballot(1), "x")) },
+		"an equal value, another ballot":   func(d *fixture) { d.learn("a2", vote(1, ballot(2), "x")) },
+		"an equal value, another start":    func(d *fixture) { d.learn("a2", vote(1, higher, "x")) },
+		"another value in the same ballot": func(d *fixture) { d.learn("a2", vote(1, ballot(1), "y")) },
+		"another slot":                     func(d *fixture) { d.learn("a2", vote(2, ballot(1), "x")) },
+		"slot 0":                           func(d *fixture) { d.learn("a2", vote(0, ballot(1), "x")) },
+		"a stranger":                       func(d *fixture) { d.from("a9", paxos.Learn{Store: 12, Votes: []paxos.Vote{vote(1, ballot(1), "x")}}) },
+		"no disk":                          func(d *fixture) { d.from("a9", paxos.Learn{Votes: []paxos.Vote{vote(1, ballot(1), "x")}}) },
+		"another disk of a2":               func(d *fixture) { d.from("a2", paxos.Learn{Store: 99, Votes: []paxos.Vote{vote(1, ballot(1), "x")}}) },
+		"a1's disk through a2's way":       func(d *fixture) { d.from("a2", paxos.Learn{Store: 11, Votes: []paxos.Vote{vote(1, ballot(1), "x")}}) },
+		"a forged digest": func(d *fixture) {
 			v := vote(1, ballot(1), "forged")
 			v.Digest = value("x").Digest()
 			d.learn("a2", v)
 		},
 	} {
-		d := newDesk(t)
+		d := newFixture(t)
 		first := vote(1, ballot(1), "x")
 		if name == "a forged digest" {
 			first = bare(first) // so that the forged value would be taken for x
@@ -66,7 +66,7 @@ func TestNobodyVotesBeforeTheClusterIsKnown(t *testing.T) {
 }
 
 func TestSlotsAreAppliedInOrderAndOnce(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.chosen(3, 2)
 	d.mustApply()
 	d.chosen(1)
@@ -80,7 +80,7 @@ func TestSlotsAreAppliedInOrderAndOnce(t *testing.T) {
 }
 
 func TestAVoteWithoutItsValueCountsAndTheValueMayComeLater(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.learn("a1", bare(vote(1, ballot(1), "x")))
 	d.learn("a2", bare(vote(1, ballot(1), "x")))
 	d.mustApply()
@@ -90,43 +90,43 @@ func TestAVoteWithoutItsValueCountsAndTheValueMayComeLater(t *testing.T) {
 		t.Fatalf("asked %v: %s", asked, diff)
 	}
 	d.from("a3", paxos.Voted{Store: 13, First: 1, Next: 2, Votes: []paxos.Vote{vote(1, ballot(7), "x")}})
-	d.mustApply("1:x") // the vote is another ballot's; the value is the same
+	d.mustApply("1:x") // same value, from a vote under another ballot
 }
 
 func TestTwoChosenValuesAreTheEnd(t *testing.T) {
-	for name, play := range map[string]func(d *desk){
-		"before it is applied": func(d *desk) {
+	for name, play := range map[string]func(d *fixture){
+		"before it is applied": func(d *fixture) {
 			d.learn("a1", vote(2, ballot(1), "x"))
 			d.learn("a2", vote(2, ballot(1), "x"))
 			d.learn("a2", vote(2, ballot(2), "y"))
 			d.learn("a3", vote(2, ballot(2), "y"))
 		},
-		"under one ballot": func(d *desk) {
+		"under one ballot": func(d *fixture) {
 			d.learn("a1", vote(2, ballot(1), "x"), vote(2, ballot(1), "y"))
 			d.learn("a2", vote(2, ballot(1), "x"), vote(2, ballot(1), "y"))
 		},
-		"after it is applied": func(d *desk) {
+		"after it is applied": func(d *fixture) {
 			d.chosen(1)
 			d.learn("a2", vote(1, ballot(2), "y"))
 			d.learn("a3", bare(vote(1, ballot(2), "y")))
 		},
-		"one vote before and one after": func(d *desk) {
+		"one vote before and one after": func(d *fixture) {
 			d.learn("a3", vote(1, ballot(2), "y"))
 			d.chosen(1)
 			d.learn("a2", vote(1, ballot(2), "y"))
 		},
-		"by what another learner says": func(d *desk) {
+		"by what another learner says": func(d *fixture) {
 			d.chosen(1)
 			d.tick(pullTicks)
 			d.from("l2", paxos.Chosen{First: 2, Watermark: 3, Entries: []paxos.Entry{{Slot: 1, Ballot: ballot(2), Value: value("y")}}})
 		},
-		"by what another learner says of an open slot": func(d *desk) {
+		"by what another learner says of an open slot": func(d *fixture) {
 			d.chosen(2)
 			d.tick(pullTicks)
 			d.from("l2", paxos.Chosen{First: 1, Watermark: 3, Entries: []paxos.Entry{{Slot: 2, Ballot: ballot(2), Value: value("y")}}})
 		},
 	} {
-		d := newDesk(t)
+		d := newFixture(t)
 		play(d)
 		if d.broken == nil || !strings.Contains(d.broken.Error(), "two different values are chosen in slot") {
 			t.Errorf("%s: %v", name, d.broken)
@@ -140,7 +140,7 @@ func TestTwoChosenValuesAreTheEnd(t *testing.T) {
 }
 
 func TestOneLateVoteForAnotherValueIsTheTraceOfALostBallot(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.learn("a3", vote(1, ballot(2), "y"))
 	d.chosen(1)
 	d.learn("a3", vote(1, ballot(2), "y"), vote(1, ballot(3), "z"))
@@ -149,7 +149,7 @@ func TestOneLateVoteForAnotherValueIsTheTraceOfALostBallot(t *testing.T) {
 }
 
 func TestACommandNobodyKnowsStopsTheLearner(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.learn("a1", vote(1, ballot(1), "unknown"), vote(2, ballot(1), "x"))
 	d.learn("a2", vote(1, ballot(1), "unknown"), vote(2, ballot(1), "x"))
 	if d.broken == nil || !strings.Contains(d.broken.Error(), "slot 1 cannot be applied") || len(d.m.applied) > 0 || d.l.Applied() != 1 {
@@ -157,8 +157,8 @@ func TestACommandNobodyKnowsStopsTheLearner(t *testing.T) {
 	}
 }
 
-// Votes of an honest history, in any order, with copies and losses: every
-// learner's log is a prefix of that history, and with all votes it is all of it.
+// The votes of a valid history arrive in any order, with duplicates and losses. The learner's log must be a prefix
+// of that history, and the whole history once all votes have arrived.
 func TestLogsArePrefixesOfOneAnother(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		type said struct {
@@ -181,7 +181,7 @@ func TestLogsArePrefixesOfOneAnother(t *testing.T) {
 				}
 			}
 		}
-		d := newDesk(t)
+		d := newFixture(t)
 		for _, i := range rapid.SliceOfN(rapid.IntRange(0, len(all)-1), 0, 60).Draw(t, "votes") {
 			d.learn(all[i].from, all[i].vote)
 		}

@@ -9,58 +9,55 @@ import (
 	"paxos/paxos"
 )
 
-// A disk answers if it did so within answerReports times ReportTicks, and is forgotten after forgetReports.
+// Ages of a disk's last reply, in multiples of ReportTicks.
 const (
-	answerReports = 3
-	forgetReports = 60
+	recentReports = 3  // the disk still counts as answering
+	forgetReports = 60 // the disk may be forgotten
 )
 
-// Disk is what an acceptor's disk said of itself when it was last surveyed.
+// Disk is an acceptor's disk, as described by its latest reply to a survey.
 type Disk struct {
 	paxos.StoreOf
 	Standing paxos.Standing
 	Why      string
-	At       paxos.Slot // of the configuration on it
+	At       paxos.Slot // of the configuration on the disk
 }
 
-type surveyed struct {
+type diskReport struct {
 	Disk
 	question paxos.Number
-	heard    int // tick
-	since    int // the tick since which it has answered with this standing
+	heard    int // the tick of the latest reply
+	since    int // the tick since which the disk has replied with this standing
 }
 
-// Survey asks all acceptors that are listed, or that discovery shows, which disks they have. It gives the number of the
-// question.
+// Survey asks all listed or discovered acceptors to describe their disks. It returns the survey's number.
 func (l *Learner) Survey() paxos.Number {
 	l.members.question++
-	for _, id := range l.surveyedAcceptors() {
-		l.send(id, paxos.Survey{Question: l.members.question})
-	}
+	l.sendAll(l.surveyTargets(), paxos.Survey{Question: l.members.question})
 	return l.members.question
 }
 
-func (l *Learner) surveyedAcceptors() []paxos.NodeID {
-	if l.adopt.At() == 0 || l.members.left {
+func (l *Learner) surveyTargets() []paxos.NodeID {
+	if l.known.At() == 0 || l.members.left {
 		return nil
 	}
-	return paxos.Union(l.adopt.Configuration.ListedAcceptors(), l.peers.Acceptors)
+	return paxos.Union(l.known.Configuration.ListedAcceptors(), l.peers.Acceptors)
 }
 
-// Answered reports whether all acceptors have answered a survey, or a later one.
+// Answered reports whether every acceptor has answered the given survey or a later one.
 func (l *Learner) Answered(question paxos.Number) bool {
 	disks := l.Disks(question)
-	return !slices.ContainsFunc(l.surveyedAcceptors(), func(id paxos.NodeID) bool {
+	return !slices.ContainsFunc(l.surveyTargets(), func(id paxos.NodeID) bool {
 		return !slices.ContainsFunc(disks, func(d Disk) bool { return d.Acceptor == id })
 	})
 }
 
-func (l *Learner) surveyed(e *paxos.Envelope, m paxos.Surveyed) {
-	if l.adopt.Hear(l.cfg.Seeds, e.From, e.Cluster, m) {
-		l.reconfigured()
-		l.takeOwnConfiguration()
+func (l *Learner) onSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
+	if l.known.Hear(l.cfg.Seeds, e.From, e.Cluster, m) {
+		l.noteNewConfiguration()
+		l.adoptApplied()
 	}
-	if l.adopt.At() == 0 || len(l.members.disks) >= 8*paxos.MaxMembers {
+	if l.known.At() == 0 || len(l.members.disks) >= 8*paxos.MaxMembers {
 		return
 	}
 	disk := Disk{StoreOf: paxos.StoreOf{Acceptor: e.From, Store: m.Store}, Standing: m.Standing, Why: m.Why, At: e.At}
@@ -68,26 +65,28 @@ func (l *Learner) surveyed(e *paxos.Envelope, m paxos.Surveyed) {
 		if disk.Standing, disk.Why = paxos.Mute, l.lives.Why(e.From, m.Store); disk.Why == "" {
 			if old := l.members.disks[disk.StoreOf]; m.Question != l.members.question ||
 				old != nil && old.question >= m.Question {
-				return // a late answer of a process that has ended
+				return // a late reply from a process that has ended
 			}
-			disk.Why = fmt.Sprintf("it went back: start %d answers, and a later start was heard before", m.Life.Starts)
+			disk.Why = fmt.Sprintf("it went back: it reports start %d after reporting a later start", m.Life.Starts)
 		}
 	}
 	since := l.tick
-	if old := l.members.disks[disk.StoreOf]; old != nil && old.Standing == disk.Standing && l.answers(old) {
+	if old := l.members.disks[disk.StoreOf]; old != nil && old.Standing == disk.Standing && l.isRecent(old) {
 		since = old.since
 	}
-	l.members.disks[disk.StoreOf] = &surveyed{disk, m.Question, l.tick, since}
+	l.members.disks[disk.StoreOf] = &diskReport{disk, m.Question, l.tick, since}
 }
 
-func (l *Learner) answers(s *surveyed) bool { return l.tick-s.heard <= answerReports*l.cfg.ReportTicks }
+func (l *Learner) isRecent(r *diskReport) bool {
+	return l.tick-r.heard <= recentReports*l.cfg.ReportTicks
+}
 
-// Disks gives those that have lately answered a survey, or a later one, by acceptor and store id.
+// Disks returns the disks that recently answered the given survey or a later one, sorted by acceptor and store id.
 func (l *Learner) Disks(question paxos.Number) []Disk {
 	var list []Disk
-	for _, s := range l.members.disks {
-		if l.answers(s) && s.question >= question {
-			list = append(list, s.Disk)
+	for _, r := range l.members.disks {
+		if l.isRecent(r) && r.question >= question {
+			list = append(list, r.Disk)
 		}
 	}
 	slices.SortFunc(list, func(a, b Disk) int {
@@ -96,14 +95,14 @@ func (l *Learner) Disks(question paxos.Number) []Disk {
 	return list
 }
 
-// heal proposes to replace the listed disks that are lost by those that wait in their places. Enough others must answer
-// to make the change, and it goes through the log like any other: no minority can make it.
+// heal proposes to replace each lost disk with a waiting disk of the same acceptor, if a quorum of disks answers.
+// The change goes through the log like any other, so a minority cannot make it.
 func (l *Learner) heal() {
-	maps.DeleteFunc(l.members.disks, func(_ paxos.StoreOf, s *surveyed) bool {
-		return l.tick-s.heard > max(l.cfg.HealTicks, forgetReports*l.cfg.ReportTicks)
+	maps.DeleteFunc(l.members.disks, func(_ paxos.StoreOf, r *diskReport) bool {
+		return l.tick-r.heard > max(l.cfg.HealTicks, forgetReports*l.cfg.ReportTicks)
 	})
-	c := l.adopt.Configuration
-	if l.cfg.HealTicks == 0 || !l.listed() || c.At == 0 || !c.Complete() || c.Count(l.votes) < c.Lead() {
+	c := l.known.Configuration
+	if l.cfg.HealTicks == 0 || !l.listed() || c.At == 0 || !c.Complete() || c.Count(l.isVoting) < c.Lead() {
 		return
 	}
 	next := c.Set
@@ -111,7 +110,7 @@ func (l *Learner) heal() {
 	for _, other := range l.Disks(0) {
 		i := slices.IndexFunc(c.Disks, func(d paxos.StoreOf) bool { return d.Acceptor == other.Acceptor })
 		waited := l.tick - l.members.disks[other.StoreOf].since
-		if i >= 0 && other.mayJoin(c) && waited >= l.cfg.HealTicks && l.lost(c.Disks[i]) {
+		if i >= 0 && other.mayJoin(c) && waited >= l.cfg.HealTicks && l.isLost(c.Disks[i]) {
 			next.Disks[i] = other.StoreOf
 		}
 	}
@@ -120,21 +119,20 @@ func (l *Learner) heal() {
 	}
 }
 
-// votes reports whether a disk answers as a member.
-func (l *Learner) votes(disk paxos.StoreOf) bool {
-	s := l.members.disks[disk]
-	return s != nil && s.Standing == paxos.Member && l.answers(s)
+func (l *Learner) isVoting(disk paxos.StoreOf) bool {
+	r := l.members.disks[disk]
+	return r != nil && r.Standing == paxos.Member && l.isRecent(r)
 }
 
-// lost reports whether a listed disk has not spoken as a member for HealTicks. Without the wait, two processes under
-// one id would replace each other for ever.
-func (l *Learner) lost(disk paxos.StoreOf) bool {
-	switch s := l.members.disks[disk]; {
-	case s == nil:
-		return true // the other one has answered for that long
-	case s.Standing == paxos.Mute:
-		return l.tick-s.since >= l.cfg.HealTicks
+// isLost reports whether a listed disk has been silent or mute for HealTicks. Without that delay, two processes with
+// the same node id would replace each other forever.
+func (l *Learner) isLost(disk paxos.StoreOf) bool {
+	switch r := l.members.disks[disk]; {
+	case r == nil:
+		return true // silent for as long as its replacement has answered
+	case r.Standing == paxos.Mute:
+		return l.tick-r.since >= l.cfg.HealTicks
 	default:
-		return l.tick-s.heard >= l.cfg.HealTicks && !l.answers(s)
+		return l.tick-r.heard >= l.cfg.HealTicks && !l.isRecent(r)
 	}
 }

@@ -6,13 +6,11 @@ import (
 	"paxos/paxos"
 )
 
-// A learner whose every question is answered, but only after a while, gets
-// everything, however long the while is compared with the time between two of
-// its questions.
+// A learner catches up even if every reply takes much longer than the interval between its requests.
 func TestALearnerCatchesUpAtAnyRoundTrip(t *testing.T) {
 	const slots = 3
 	for trip := 1; trip <= 10*pullTicks; trip++ {
-		d := newDesk(t)
+		d := newFixture(t)
 		type letter struct {
 			at       int
 			question paxos.Envelope
@@ -35,9 +33,8 @@ func TestALearnerCatchesUpAtAnyRoundTrip(t *testing.T) {
 	}
 }
 
-// answerCatchUp answers as an acceptor that voted in the first slots; the
-// other learner has nothing.
-func (d *desk) answerCatchUp(e paxos.Envelope, slots paxos.Slot) {
+// answerCatchUp replies as an acceptor that voted in the first slots, or as a learner that has nothing.
+func (d *fixture) answerCatchUp(e paxos.Envelope, slots paxos.Slot) {
 	ask, ok := e.Message.(paxos.CatchUp)
 	if !ok {
 		return

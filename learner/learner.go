@@ -1,16 +1,14 @@
-// Package learner holds the rules of learning: which value is chosen, in which
-// order values are applied, and how a learner gets what it missed.
+// Package learner implements the learner of Multi-Paxos (Paxos Made Simple, section 2.3). It counts the acceptors'
+// votes to find out which value is chosen in each slot, applies those values in slot order, and sends the outcomes to
+// the client services. It fetches slots that it missed, and asks the proposers to finish slots that stay open.
 //
-// It is not the state machine: it hands chosen entries, once and in slot
-// order, to a Machine (kv is one). Its neighbours: acceptor (remembering) tells
-// it votes, proposer (leading) finishes slots that stay open, and client
-// services are told what became of their commands.
+// The package is deterministic and does no I/O. It is not the replicated state machine: that is a Machine, such as kv.
 //
-// The package is pure: same input, same output.
+// A voter is an acceptor's disk (a node id with a random store id). A disk or learner is listed if it is in the
+// current configuration or, during a change of members, in the previous one.
 package learner
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,107 +16,94 @@ import (
 	"paxos/paxos"
 )
 
-// Machine is what chosen entries are applied to.
+// Machine is the replicated state machine.
 type Machine interface {
-	// Apply must be deterministic; it gives one outcome for each command of the
-	// entry, in order. An error means that the entry holds a command that this
-	// version does not know: the node must stop, since skipping it would make
-	// its state another one.
+	// Apply must be deterministic. It returns one outcome per command, in order. An error means that this release
+	// does not know a command. The node must then stop, because skipping the command would make its state diverge.
 	Apply(paxos.Entry) ([]paxos.Outcome, error)
-	// Applied is the first slot that is not applied yet, Time the log's time.
+	// Applied returns the first slot that is not applied yet, and Time the current log time.
 	Applied() paxos.Slot
 	Time() paxos.LogTime
-	// SnapshotDue reports, after Apply, whether a snapshot is to be taken of
-	// just this state. It is the same at all learners.
+	// SnapshotDue reports whether to take a snapshot after the last Apply. All learners get the same answer.
 	SnapshotDue() bool
-	// Freeze gives the state as it is now; Restore takes another one's.
+	// Freeze returns an immutable view of the state. Restore replaces the state with such a view.
 	Freeze() paxos.State
 	Restore(paxos.State) error
 }
 
-// Config is what a learner is told at its start. Times are in ticks.
+// Config holds a learner's settings.
 type Config struct {
 	Node        paxos.NodeID
 	Seeds       paxos.Seeds
-	PullTicks   int // without progress, after which it asks others
-	FinishTicks int // without progress, after which it asks for a slot to be finished
-	BeatTicks   int // between two reports of the watermark to client services
-	PageBytes   int // of values in one Chosen message
+	PullTicks   int // time without progress before asking other nodes for missing slots
+	FinishTicks int // time without progress before asking the proposers to finish open slots
+	BeatTicks   int // interval for sending the watermark to client services
+	PageBytes   int // limit on the values in one Chosen, and the results in one Notify
 
-	// Store is this learner's disk, and Kept what is on it; without a Store it
-	// keeps no snapshots.
+	// Store identifies the learner's disk; 0 disables snapshots. Kept describes the snapshots on that disk.
 	Store paxos.StoreID
 	Kept  paxos.SnapshotSaved
-	// ReportTicks is between two reports of its snapshots and of the configuration, ChoreTicks between
-	// two looks for chores; TickMillis is how much log time passes in a tick.
-	ReportTicks int
-	ChoreTicks  int
-	TickMillis  uint64
-	// Chores gives commands that the state needs (leases that are over, say)
-	// at a log time; nil: none.
+
+	ReportTicks int    // interval for reporting snapshots and the configuration
+	ChoreTicks  int    // interval for calling Chores
+	TickMillis  uint64 // log time per tick
+	// Chores, if set, returns the commands that the state needs at a log time, such as lease expiries.
 	Chores func(now paxos.LogTime) [][]byte
-	// Nothing is a command that changes nothing, needs no session, and is taken
-	// when disks are full; nil: none.
+	// Nothing, if set, is a command that has no effect, needs no session, and is admitted even when disks are full.
 	Nothing []byte
-	// Sweeping reports whether the state gets smaller with each slot, whatever is
-	// in it; nil: it never does.
+	// Sweeping, if set, reports whether the state shrinks with every applied slot.
 	Sweeping func() bool
 	Counting paxos.Counting
-	// Members gives those of the machine's state, and Encode the body of a paxos.Configure or a paxos.Hold. Both are
-	// nil if the members never change.
+	// Members returns the members in the machine's state. Encode encodes a paxos.Configure or paxos.Hold.
+	// Both are nil if the members never change.
 	Members func() paxos.Members
 	Encode  func(command any) []byte
-	// WantsMembers reports whether the first configuration is to be brought into the log.
+	// WantsMembers reports whether the first configuration should be written to the log.
 	WantsMembers func() bool
-	// HealTicks is how long a disk must be silent, and another one of its acceptor wait, before that one takes its
-	// place; 0: never.
+	// HealTicks is how long a disk must be silent before a waiting disk replaces it; 0 means never.
 	HealTicks int
-	// Cluster is that of the disk, zero if it has none yet. Left says that the learner has left it.
+	// Cluster is the cluster recorded on the disk, if any. Left is true if the learner has left it.
 	Cluster paxos.ClusterID
 	Left    bool
-	// LogBytes bounds the entries kept for others, in bytes of memory, about; 0
-	// is no bound.
+	// LogBytes roughly limits the memory of the entries kept for other learners; 0 means no limit.
 	LogBytes int
-	// Question is the number after which the questions to acceptors are counted:
-	// 63 random bits, drawn for this start, so that an answer to a former
-	// process, or to another one of this id, is not taken for one of its own.
+	// Question is 63 random bits. Read queries are numbered from it, so that the learner ignores replies meant for
+	// another process with the same node id.
 	Question paxos.Number
 }
 
-// Bounds: how far above its watermark a learner counts votes (it pulls the
-// rest later), and how old a slot may be for its clients to be told.
 const (
-	maxAhead  = 1 << 16
-	maxNotify = 256
+	maxAhead  = 1 << 16 // votes further above the applied watermark are dropped, and fetched later
+	maxNotify = 256     // outcomes are sent only for slots this close to the horizon
 )
 
-// Learner counts votes and applies what is chosen.
+// Learner counts votes and applies chosen values.
 type Learner struct {
 	cfg     Config
-	stamp   paxos.Stamp // of the seeds
+	stamp   paxos.Stamp // of cfg.Seeds
 	machine Machine
-	adopt   paxos.Adoption
-	lives   paxos.Lives
+	known   paxos.Adoption  // the cluster and its newest known configuration
+	lives   paxos.Lives     // detects disks that were rolled back or copied
+	peers   paxos.Directory // discovered nodes
 	tick    int
 
-	next    paxos.Slot // applied watermark: every slot below it is applied
-	horizon paxos.Slot // the highest slot it heard of
+	next    paxos.Slot // the applied watermark: all slots below it are applied
+	horizon paxos.Slot // the highest slot heard of
+	stalled int        // ticks since the last slot was applied
 	log     log
-	open    map[paxos.Slot]*tally
-	late    map[paxos.Slot]*tally // disagreeing votes for applied slots
 
-	tardy    map[paxos.NodeID]int        // so many votes of an acceptor must come before its telling is waited for
-	lacked   paxos.Slot                  // the last slot whose value was asked for, since nobody had told it
-	pulls    map[paxos.NodeID]paxos.Slot // the page asked of each node
-	stalled  int                         // ticks without progress
-	askings  int
-	answered bool // an asking was answered, since there was progress
-	// truncated is the highest floor that an acceptor told: below it there are
-	// only snapshots.
-	truncated paxos.Slot
-	peer      int
-	peers     paxos.Directory
-	outcomes  map[paxos.NodeID][]paxos.Outcome
+	open     map[paxos.Slot]*tally            // votes for slots that are not applied yet
+	late     map[paxos.Slot]*tally            // votes for applied slots that differ from the applied value
+	outcomes map[paxos.NodeID][]paxos.Outcome // this turn's outcomes, by client service
+
+	pulls map[paxos.NodeID]paxos.Slot // the first slot of the page requested from each node
+	slow  map[paxos.NodeID]int        // each acceptor's remaining slowPenalty
+
+	attempts   int        // calls of pull since the last slot was applied
+	answered   bool       // a requested page has arrived since then
+	peer       int        // rotates through the other learners
+	valueAsked paxos.Slot // the last slot whose value requestValue asked for
+	truncated  paxos.Slot // the acceptors' highest floor; only snapshots cover slots below it
 
 	snapshots snapshots
 	reads     reads
@@ -127,149 +112,64 @@ type Learner struct {
 	out       paxos.Effects
 }
 
-// New makes a learner that goes on where the machine is.
+// New returns a learner that continues from the machine's current state.
 func New(cfg Config, machine Machine) *Learner {
 	next := machine.Applied()
 	return &Learner{
-		cfg: cfg, stamp: cfg.Seeds.Stamp(), machine: machine, next: next, horizon: next - 1,
-		open: map[paxos.Slot]*tally{}, late: map[paxos.Slot]*tally{},
-		log: log{floor: next}, tardy: map[paxos.NodeID]int{}, pulls: map[paxos.NodeID]paxos.Slot{}, outcomes: map[paxos.NodeID][]paxos.Outcome{},
+		cfg: cfg, stamp: cfg.Seeds.Stamp(), machine: machine, next: next, horizon: next - 1, log: log{floor: next},
+		open: map[paxos.Slot]*tally{}, late: map[paxos.Slot]*tally{}, outcomes: map[paxos.NodeID][]paxos.Outcome{},
+		pulls: map[paxos.NodeID]paxos.Slot{}, slow: map[paxos.NodeID]int{},
 		snapshots: newSnapshots(cfg), reads: reads{number: cfg.Question},
-		members: members{left: cfg.Left, disks: map[paxos.StoreOf]*surveyed{}},
+		members: members{left: cfg.Left, disks: map[paxos.StoreOf]*diskReport{}},
 	}
 }
 
 // Header implements paxos.Role.
 func (l *Learner) Header() paxos.Header {
-	return paxos.Header{Node: l.cfg.Node, Cluster: l.adopt.Cluster, Config: l.stamp, At: l.adopt.At()}
+	return paxos.Header{Node: l.cfg.Node, Cluster: l.known.Cluster, Config: l.stamp, At: l.known.At()}
 }
 
-// Step implements paxos.Role.
+// Step handles one message. If the sender has an older configuration, Step also sends it the current one.
 func (l *Learner) Step(e paxos.Envelope) paxos.Effects {
 	if l.members.left && e.Message.Kind() != paxos.KindLocal {
-		return l.effects()
+		return l.drain()
 	}
 	switch m := e.Message.(type) {
+	case paxos.Learn:
+		l.onLearn(e.From, m)
+	case paxos.Voted:
+		l.onVoted(e.From, m)
+	case paxos.Chosen:
+		l.onChosen(e.From, m)
+	case paxos.CatchUp:
+		l.onCatchUp(e.From, m)
+
+	case paxos.AskRead:
+		l.onAskRead(e.From, m)
+	case paxos.HighestIs:
+		l.onHighestIs(e.From, m)
+	case paxos.Clock:
+		l.reads.clock = max(l.reads.clock, m.At)
+
 	case paxos.Surveyed:
-		l.surveyed(&e, m)
+		l.onSurveyed(&e, m)
 	case paxos.Configured:
-		l.configured(e.Cluster, m.Configuration)
+		l.onConfigured(e.Cluster, m.Configuration)
+	case paxos.Directory:
+		l.peers, l.members.mustAnnounce = m, true
 	case paxos.Leave:
 		l.leave()
-	case paxos.Learn:
-		l.learn(e.From, m)
-	case paxos.Voted:
-		l.voted(e.From, m)
-	case paxos.Chosen:
-		l.chosenElsewhere(e.From, m)
-	case paxos.CatchUp:
-		l.catchUp(e.From, m)
-	case paxos.Directory:
-		l.peers, l.members.untold = m, true
-	case paxos.AskRead:
-		l.askRead(e.From, m)
-	case paxos.Clock:
-		l.clock(m)
-	case paxos.HighestIs:
-		l.highestIs(e.From, m)
 	default:
 		l.stepSnapshots(e.From, m)
 	}
-	if m, due := l.adopt.Tell(&e, l.tick, l.cfg.ReportTicks); due {
+	if m, due := l.known.Tell(&e, l.tick, l.cfg.ReportTicks); due {
 		l.send(e.From, m)
 	}
-	return l.effects()
+	return l.drain()
 }
 
-// Flush implements paxos.Role: each client service is told at once all that was
-// applied in this turn, and one question to the acceptors serves all reads.
-func (l *Learner) Flush() paxos.Effects {
-	if l.members.untold {
-		l.tellConfiguration()
-	}
-	for _, client := range slices.Sorted(maps.Keys(l.outcomes)) {
-		l.notify(client, l.outcomes[client])
-		delete(l.outcomes, client)
-	}
-	l.question()
-	return l.effects()
-}
-
-// Tick implements paxos.Role.
-func (l *Learner) Tick() paxos.Effects {
-	l.tick++
-	l.tickMembers()
-	if !l.listed() {
-		l.tickReads()
-		return l.effects()
-	}
-	l.stalled++
-	l.lack(false)
-	if l.pullNow() {
-		l.pull()
-	}
-	if l.stalled%l.cfg.FinishTicks == 0 && l.horizon >= l.next {
-		l.finish()
-	}
-	if l.tick%l.cfg.BeatTicks == 0 {
-		for _, id := range l.peers.Clients {
-			l.send(id, paxos.Notify{Applied: l.next})
-		}
-	}
-	l.tickReads()
-	l.tickSnapshots()
-	l.tickChores()
-	return l.effects()
-}
-
-// finish asks the proposers to see to it that what was heard of is chosen.
-func (l *Learner) finish() {
-	for _, id := range l.peers.Proposers {
-		l.send(id, paxos.Finish{First: l.next, Next: l.horizon + 1})
-	}
-	l.event(paxos.Event{Kind: paxos.EventFinish, Slot: l.next, Count: int(l.horizon + 1 - l.next)})
-}
-
-func (l *Learner) effects() paxos.Effects {
-	out := l.out
-	l.out = paxos.Effects{}
-	return out
-}
-
-func (l *Learner) send(to paxos.NodeID, m paxos.Message) {
-	l.out.Send = append(l.out.Send, l.Header().Envelope(to, m))
-}
-
-func (l *Learner) sendAcceptors(m paxos.Message) {
-	for _, id := range l.adopt.Configuration.ListedAcceptors() {
-		l.send(id, m)
-	}
-}
-
-func (l *Learner) event(e paxos.Event) { l.out.Events = append(l.out.Events, e) }
-
-func (l *Learner) broken(format string, args ...any) {
-	if l.out.Broken == nil {
-		l.out.Broken = fmt.Errorf("broken invariant at %s: %s", l.cfg.Node, fmt.Sprintf(format, args...))
-	}
-}
-
-// notify tells a client service its outcomes, in one message or, if their
-// results are large, in a few.
-func (l *Learner) notify(client paxos.NodeID, outcomes []paxos.Outcome) {
-	for len(outcomes) > 0 {
-		n, size := 0, 0
-		for n < len(outcomes) && (n == 0 || size+len(outcomes[n].Result) <= l.cfg.PageBytes) {
-			size += len(outcomes[n].Result)
-			n++
-		}
-		l.send(client, paxos.Notify{Applied: l.next, Outcomes: outcomes[:n:n]})
-		l.event(paxos.Event{Kind: paxos.EventNotify, Peer: client, Slot: outcomes[0].Slot, Count: n})
-		outcomes = outcomes[n:]
-	}
-}
-
-// advance applies what is chosen, strictly in slot order, each slot once.
+// advance applies chosen slots in order, each exactly once. It stops at the first slot that is not known to be chosen,
+// or whose value has not arrived. The votes are counted in count.go.
 func (l *Learner) advance() {
 	for l.out.Broken == nil {
 		t := l.open[l.next]
@@ -278,12 +178,12 @@ func (l *Learner) advance() {
 		}
 		value, have := t.values[t.chosen.digest]
 		if !have {
-			l.lack(true)
+			l.requestValue(true)
 			return
 		}
 		entry := paxos.Entry{Slot: l.next, Ballot: t.chosen.ballot, Value: value}
 		l.apply(entry, t.chosen.digest)
-		l.ready()
+		l.releaseReads()
 	}
 }
 
@@ -297,23 +197,23 @@ func (l *Learner) apply(entry paxos.Entry, digest paxos.Digest) {
 	l.keepLate(l.open[l.next], digest)
 	delete(l.open, l.next)
 	l.next++
-	l.stalled, l.askings, l.answered = 0, 0, false
-	l.takeOwnConfiguration()
+	l.stalled, l.attempts, l.answered = 0, 0, false
+	l.adoptApplied()
 	l.shrink()
-	if l.machine.SnapshotDue() || l.snapshots.wanted {
+	if l.machine.SnapshotDue() || l.snapshots.forceNext {
 		l.saveSnapshot()
 	}
 	l.trimLog()
-	l.event(paxos.Event{Kind: paxos.EventApplied, Slot: entry.Slot, Ballot: entry.Ballot, Count: l.cfg.Counting.Of(entry.Value.Commands...)})
+	l.emit(paxos.Event{Kind: paxos.EventApplied, Slot: entry.Slot, Ballot: entry.Ballot,
+		Count: l.cfg.Counting.Of(entry.Value.Commands...)})
 	if entry.Slot+maxNotify < l.horizon {
-		return // whoever still waits for something this old asks again
+		return // a client that still waits for so old a slot will retry
 	}
-	l.gather(entry.Value.Commands, outcomes)
+	l.queueOutcomes(entry.Value.Commands, outcomes)
 }
 
-// gather keeps the outcomes for their client services until the turn ends. What
-// one client service asks for comes in runs.
-func (l *Learner) gather(commands []paxos.Command, outcomes []paxos.Outcome) {
+// queueOutcomes groups outcomes by client service for Flush. One service's commands are usually adjacent.
+func (l *Learner) queueOutcomes(commands []paxos.Command, outcomes []paxos.Outcome) {
 	for from := 0; from < len(commands); {
 		client, to := commands[from].Client, from+1
 		for to < len(commands) && commands[to].Client == client {
@@ -326,8 +226,85 @@ func (l *Learner) gather(commands []paxos.Command, outcomes []paxos.Outcome) {
 	}
 }
 
-func others(ids []paxos.NodeID, self paxos.NodeID) []paxos.NodeID {
-	list := slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool { return id == self })
-	slices.SortFunc(list, cmp.Compare[paxos.NodeID])
-	return list
+// Flush ends a turn of the node's loop. It sends the outcomes, and starts one query for all queued reads.
+func (l *Learner) Flush() paxos.Effects {
+	if l.members.mustAnnounce {
+		l.announce()
+	}
+	for _, client := range slices.Sorted(maps.Keys(l.outcomes)) {
+		l.notify(client, l.outcomes[client])
+		delete(l.outcomes, client)
+	}
+	l.startQuery()
+	return l.drain()
+}
+
+// notify sends outcomes to a client service, in messages of up to PageBytes.
+func (l *Learner) notify(client paxos.NodeID, outcomes []paxos.Outcome) {
+	for len(outcomes) > 0 {
+		n, size := 0, 0
+		for n < len(outcomes) && (n == 0 || size+len(outcomes[n].Result) <= l.cfg.PageBytes) {
+			size += len(outcomes[n].Result)
+			n++
+		}
+		l.send(client, paxos.Notify{Applied: l.next, Outcomes: outcomes[:n:n]})
+		l.emit(paxos.Event{Kind: paxos.EventNotify, Peer: client, Slot: outcomes[0].Slot, Count: n})
+		outcomes = outcomes[n:]
+	}
+}
+
+// Tick implements paxos.Role.
+func (l *Learner) Tick() paxos.Effects {
+	l.tick++
+	l.tickMembers()
+	if !l.listed() {
+		l.tickReads()
+		return l.drain()
+	}
+	l.stalled++
+	l.requestValue(false)
+	if l.shouldPull() {
+		l.pull()
+	}
+	if l.stalled%l.cfg.FinishTicks == 0 && l.horizon >= l.next {
+		l.requestFinish()
+	}
+	if l.tick%l.cfg.BeatTicks == 0 {
+		l.sendAll(l.peers.Clients, paxos.Notify{Applied: l.next})
+	}
+	l.tickReads()
+	l.tickSnapshots()
+	l.tickChores()
+	return l.drain()
+}
+
+// requestFinish asks the proposers to get a value chosen in every slot from the applied watermark to the horizon.
+func (l *Learner) requestFinish() {
+	l.sendAll(l.peers.Proposers, paxos.Finish{First: l.next, Next: l.horizon + 1})
+	l.emit(paxos.Event{Kind: paxos.EventFinish, Slot: l.next, Count: int(l.horizon + 1 - l.next)})
+}
+
+func (l *Learner) drain() paxos.Effects {
+	out := l.out
+	l.out = paxos.Effects{}
+	return out
+}
+
+func (l *Learner) send(to paxos.NodeID, m paxos.Message) {
+	l.out.Send = append(l.out.Send, l.Header().Envelope(to, m))
+}
+
+func (l *Learner) sendAll(to []paxos.NodeID, m paxos.Message) {
+	for _, id := range to {
+		l.send(id, m)
+	}
+}
+
+func (l *Learner) emit(e paxos.Event) { l.out.Events = append(l.out.Events, e) }
+
+// fatalf reports a broken invariant, which stops the node.
+func (l *Learner) fatalf(format string, args ...any) {
+	if l.out.Broken == nil {
+		l.out.Broken = fmt.Errorf("broken invariant at %s: %s", l.cfg.Node, fmt.Sprintf(format, args...))
+	}
 }

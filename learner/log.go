@@ -1,31 +1,32 @@
 package learner
 
-import "paxos/paxos"
+import (
+	"maps"
 
-// applied is a chosen entry, kept for learners that come later, with the
-// digest that every late vote must share.
-type applied struct {
+	"paxos/paxos"
+)
+
+// logEntry is an applied entry, kept for lagging learners. Late votes are checked against its digest.
+type logEntry struct {
 	entry  paxos.Entry
 	digest paxos.Digest
 }
 
-// log holds the last applied entries, without a gap. What is below its floor is
-// in the state only: others get it as a snapshot.
+// log holds the most recently applied entries, without gaps. Slots below floor are available only as a snapshot.
 type log struct {
 	floor   paxos.Slot
-	entries []applied
+	entries []logEntry
 	bytes   int
 }
 
 func (g *log) push(e paxos.Entry, d paxos.Digest) {
-	g.entries = append(g.entries, applied{e, d})
-	g.bytes += room(e)
+	g.entries = append(g.entries, logEntry{e, d})
+	g.bytes += memSize(e)
 }
 
-// room is about what an entry takes in memory.
-func room(e paxos.Entry) int { return e.Value.Size() + 192 + 128*len(e.Value.Commands) }
+// memSize estimates an entry's size in memory.
+func memSize(e paxos.Entry) int { return e.Value.Size() + 192 + 128*len(e.Value.Commands) }
 
-// end is the first slot after those that are kept.
 func (g *log) end() paxos.Slot { return g.floor + paxos.Slot(len(g.entries)) }
 
 func (g *log) digest(slot paxos.Slot) (d paxos.Digest, kept bool) {
@@ -35,12 +36,9 @@ func (g *log) digest(slot paxos.Slot) (d paxos.Digest, kept bool) {
 	return g.entries[slot-g.floor].digest, true
 }
 
-// from gives the entries from first on, as many as fit into the given number
-// of bytes but at least one, if there is one. From below the floor it gives
-// none: a page has no gap.
-func (g *log) from(first paxos.Slot, bytes int) []paxos.Entry {
+func (g *log) page(first paxos.Slot, bytes int) []paxos.Entry {
 	if first < g.floor {
-		return nil
+		return nil // a page must not start with a gap
 	}
 	var page []paxos.Entry
 	size := 0
@@ -54,27 +52,22 @@ func (g *log) from(first paxos.Slot, bytes int) []paxos.Entry {
 	return page
 }
 
-// trim drops the oldest entries until the rest has at most so many bytes.
-func (g *log) trim(most int) {
+// trim drops the oldest entries until the log fits in limit bytes or has only one entry.
+func (g *log) trim(limit int) {
 	n := 0
-	for ; n < len(g.entries)-1 && g.bytes > most; n++ {
-		g.bytes -= room(g.entries[n].entry)
+	for ; n < len(g.entries)-1 && g.bytes > limit; n++ {
+		g.bytes -= memSize(g.entries[n].entry)
 	}
 	if n > 0 {
-		clear(g.entries[:n]) // what they hold is freed before the array is
+		clear(g.entries[:n]) // free the values now; the array lives on
 		g.entries, g.floor = g.entries[n:], g.floor+paxos.Slot(n)
 	}
 }
 
-// trimLog bounds the memory that the log takes.
 func (l *Learner) trimLog() {
 	if l.cfg.LogBytes == 0 || l.log.bytes <= l.cfg.LogBytes {
 		return
 	}
-	l.log.trim(l.cfg.LogBytes * 3 / 4) // seldom, and much at once
-	for slot := range l.late {
-		if slot < l.log.floor {
-			delete(l.late, slot)
-		}
-	}
+	l.log.trim(l.cfg.LogBytes * 3 / 4) // leave slack, so that trimming is rare
+	maps.DeleteFunc(l.late, func(slot paxos.Slot, _ *tally) bool { return slot < l.log.floor })
 }

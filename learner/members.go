@@ -1,19 +1,23 @@
 package learner
 
-import "paxos/paxos"
+import (
+	"slices"
 
-// Learners have the state, and so they know the configuration first. They tell it to all other nodes, say when they
-// have saved it, and see which disks there are (docs/membership.md, Learners).
+	"paxos/paxos"
+)
+
+// The configuration is part of the replicated state, so learners know it first. They announce it to all other nodes,
+// record in the log when they have saved it, and survey the acceptors' disks (docs/membership.md, Learners).
 
 type members struct {
-	left     bool // for a recovery
-	untold   bool // the configuration is to be told at the end of this turn
-	disks    map[paxos.StoreOf]*surveyed
-	question paxos.Number // of the last survey
+	left         bool // the learner has left its cluster for a recovery
+	mustAnnounce bool // Flush must announce the configuration
+	disks        map[paxos.StoreOf]*diskReport
+	question     paxos.Number // of the latest survey
 }
 
-// own are the members by this learner's state.
-func (l *Learner) own() paxos.Members {
+// appliedMembers returns the members in the machine's state, which may be older than l.known.
+func (l *Learner) appliedMembers() paxos.Members {
 	if l.cfg.Members == nil {
 		return paxos.Members{}
 	}
@@ -24,40 +28,41 @@ func (l *Learner) own() paxos.Members {
 func (l *Learner) listed() bool { return !l.members.left && l.isLearner(l.cfg.Node) }
 
 func (l *Learner) isLearner(id paxos.NodeID) bool {
-	return l.adopt.Done() && l.adopt.Configuration.ListsLearner(id)
+	return l.known.Done() && l.known.Configuration.ListsLearner(id)
 }
 
-// otherLearners serve this one, and are served by it. Those that are leaving may be the only ones that have the state.
+// otherLearners returns the other listed learners, sorted. A leaving learner may have the only copy of the state.
 func (l *Learner) otherLearners() []paxos.NodeID {
-	return others(l.adopt.Configuration.ListedLearners(), l.cfg.Node)
+	ids := slices.Sorted(slices.Values(l.known.Configuration.ListedLearners()))
+	return slices.DeleteFunc(ids, func(id paxos.NodeID) bool { return id == l.cfg.Node })
 }
 
-func (l *Learner) configured(cluster paxos.ClusterID, c *paxos.Configuration) {
+func (l *Learner) onConfigured(cluster paxos.ClusterID, c *paxos.Configuration) {
 	switch {
-	case c.Replaces(l.adopt.Cluster) || c.Replaces(l.cfg.Cluster):
+	case c.Replaces(l.known.Cluster) || c.Replaces(l.cfg.Cluster):
 		l.leave()
-	case l.adopt.Take(cluster, c):
-		l.reconfigured()
+	case l.known.Take(cluster, c):
+		l.noteNewConfiguration()
 	}
 }
 
-// takeOwnConfiguration makes known what the state says.
-func (l *Learner) takeOwnConfiguration() {
-	if c := l.own().Configuration; c != nil && l.adopt.Take(l.adopt.Cluster, c) {
-		l.reconfigured()
+// adoptApplied adopts the machine's configuration if it is newer.
+func (l *Learner) adoptApplied() {
+	if c := l.appliedMembers().Configuration; c != nil && l.known.Take(l.known.Cluster, c) {
+		l.noteNewConfiguration()
 	}
 }
 
-func (l *Learner) reconfigured() {
-	c := l.adopt.Configuration
-	l.members.untold, l.reads.calm = true, nil
+func (l *Learner) noteNewConfiguration() {
+	c := l.known.Configuration
+	l.members.mustAnnounce, l.reads.quorum = true, nil
 	if c.At > 0 {
 		l.horizon = max(l.horizon, c.At)
-		l.event(paxos.Event{Kind: paxos.EventConfigured, Slot: c.At, Count: int(c.Number)})
+		l.emit(paxos.Event{Kind: paxos.EventConfigured, Slot: c.At, Count: int(c.Number)})
 	}
 }
 
-// leave ends all part in the cluster. The state stays as it is, for the recovery, and is saved.
+// leave takes the learner out of its cluster, and saves its final state for the recovery.
 func (l *Learner) leave() {
 	if !l.members.left && l.next-1 > l.snapshots.kept.Slot {
 		l.saveSnapshot()
@@ -66,27 +71,26 @@ func (l *Learner) leave() {
 }
 
 func (l *Learner) tickMembers() {
-	switch {
-	case l.members.left:
-	case l.tick%max(1, l.cfg.ReportTicks) == 0:
-		l.members.untold = true
+	if l.members.left {
+		return
+	}
+	if l.tick%max(1, l.cfg.ReportTicks) == 0 {
+		l.members.mustAnnounce = true
 		l.heal()
 	}
-	if !l.members.left && !l.adopt.Done() && l.tick%l.cfg.PullTicks == 1%l.cfg.PullTicks {
-		l.tellConfiguration() // first: a blank acceptor takes a survey for the word of a learner without a cluster
-		for _, id := range l.adopt.Candidates(l.cfg.Seeds, l.peers.Acceptors) {
-			l.send(id, paxos.Survey{})
-		}
+	if !l.known.Done() && l.tick%l.cfg.PullTicks == 1%l.cfg.PullTicks {
+		l.announce() // before the survey, which a blank acceptor reads as "this learner has no cluster"
+		l.sendAll(l.known.Candidates(l.cfg.Seeds, l.peers.Acceptors), paxos.Survey{})
 	}
 }
 
-// tellConfiguration tells every node that is listed or that discovery shows. Until the learner has adopted a cluster it
-// tells what its disk says: that keeps blank acceptors from making a second cluster, and begins a recovered one.
-func (l *Learner) tellConfiguration() {
-	l.members.untold = false
-	header, c := l.Header(), l.adopt.Configuration
+// announce sends the configuration to every listed or discovered node. Before the learner adopts a cluster, it uses
+// its saved configuration. That keeps blank acceptors from creating a second cluster, and starts a recovered one.
+func (l *Learner) announce() {
+	l.members.mustAnnounce = false
+	header, c := l.Header(), l.known.Configuration
 	if c == nil {
-		header.Cluster, c = l.cfg.Cluster, l.own().Configuration
+		header.Cluster, c = l.cfg.Cluster, l.appliedMembers().Configuration
 	}
 	if c == nil || c.At == 0 || header.Cluster.IsZero() || l.members.left {
 		return
@@ -94,7 +98,7 @@ func (l *Learner) tellConfiguration() {
 	header.At = c.At
 	d := &l.peers
 	acceptors := paxos.Union(c.ListedAcceptors(), d.Acceptors)
-	if !l.adopt.Done() {
+	if !l.known.Done() {
 		acceptors = paxos.Union(acceptors, l.cfg.Seeds.Acceptors)
 	}
 	for _, id := range paxos.Union(acceptors, d.Proposers, c.ListedLearners(), d.Learners, d.Clients) {
@@ -107,31 +111,31 @@ func (l *Learner) tellConfiguration() {
 	}
 }
 
-// firstConfiguration gives the command that brings the configuration which init made into the log, if that is due.
+// firstConfiguration returns the command that writes the initial configuration to the log, or nil if that is not due.
 func (l *Learner) firstConfiguration() [][]byte {
-	if l.adopt.At() > 0 || l.cfg.WantsMembers == nil || !l.cfg.WantsMembers() {
+	if l.known.At() > 0 || l.cfg.WantsMembers == nil || !l.cfg.WantsMembers() {
 		return nil
 	}
-	return [][]byte{l.cfg.Encode(paxos.Configure{Set: l.adopt.Configuration.Set})}
+	return [][]byte{l.cfg.Encode(paxos.Configure{Set: l.known.Configuration.Set})}
 }
 
-// hold says in the log that this learner has saved the state with the configuration. A sole learner waits while it
-// saves its second snapshot, or it would make a third one due.
-func (l *Learner) hold() {
-	m, s := l.own(), &l.snapshots
+// proposeHold records in the log that this learner has a snapshot with the current configuration. A sole learner
+// needs two such snapshots. It waits while the second is being saved, because another Hold would trigger a third.
+func (l *Learner) proposeHold() {
+	m, s := l.appliedMembers(), &l.snapshots
 	if !m.Awaits(l.cfg.Node) || s.kept.Slot < m.Configuration.At {
 		return
 	}
 	if len(m.Configuration.Learners) == 1 && s.kept.Previous < m.Configuration.At && s.saving != 0 {
 		return
 	}
-	l.bring(l.chore(l.cfg.Encode(paxos.Hold{Base: m.Configuration.At, Learner: l.cfg.Node, Previous: s.kept.Previous})))
+	hold := paxos.Hold{Base: m.Configuration.At, Learner: l.cfg.Node, Previous: s.kept.Previous}
+	l.propose(l.newChore(l.cfg.Encode(hold)))
 }
 
-// Change proposes a configuration. It is in the log when the state's At is another than change.Base. The caller repeats
-// it until then.
+// Change proposes a configuration. Repeat the call until the applied configuration's At is not change.Base.
 func (l *Learner) Change(change paxos.Configure) {
 	if l.listed() {
-		l.propose([][]byte{l.cfg.Encode(change)})
+		l.proposeChores([][]byte{l.cfg.Encode(change)})
 	}
 }

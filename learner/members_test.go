@@ -10,7 +10,7 @@ import (
 	"paxos/paxos"
 )
 
-// diskOf gives the disk that a digit names: that of a<digit>. The letters b and c name second disks of a2 and a3.
+// diskOf returns the disk of acceptor a<digit>. The letters b and c name the second disks of a2 and a3.
 func diskOf(name rune) paxos.StoreOf {
 	if name > '9' {
 		return paxos.StoreOf{Acceptor: "a" + paxos.NodeID(name-'a'+'1'), Store: paxos.StoreID(name)}
@@ -46,15 +46,15 @@ const healTicks = 10 * reportTicks
 
 // member is a learner whose state has members.
 type member struct {
-	*desk
+	*fixture
 	state    paxos.Members
-	commands []any // that it proposed
+	commands []any // proposed by the learner
 }
 
-// newMember gives a learner that has applied all slots up to the given one. Its state has the configuration.
+// newMember returns a learner that has applied all slots up to applied, with configuration c in its state.
 func newMember(t *testing.T, c *paxos.Configuration, applied paxos.Slot, more ...func(*learner.Config)) *member {
 	m := &member{state: paxos.Members{Configuration: c}}
-	m.desk = newDeskWith(t, &machine{from: applied}, func(cfg *learner.Config) {
+	m.fixture = newFixtureWith(t, &machine{from: applied}, func(cfg *learner.Config) {
 		withDisk(cfg)
 		cfg.HealTicks, cfg.Members = healTicks, func() paxos.Members { return m.state }
 		cfg.Encode = func(command any) []byte {
@@ -68,12 +68,12 @@ func newMember(t *testing.T, c *paxos.Configuration, applied paxos.Slot, more ..
 	return m
 }
 
-// are lets disks answer a survey.
+// are delivers survey replies from the named disks.
 func (m *member) are(standing paxos.Standing, names string) {
 	m.areAt(m.l.Known().At(), standing, names)
 }
 
-// areAt is are, of disks that know the configuration of a slot.
+// areAt is like are, but the disks have the configuration of slot at.
 func (m *member) areAt(at paxos.Slot, standing paxos.Standing, names string) {
 	for _, name := range names {
 		header := paxos.Header{Node: diskOf(name).Acceptor, Cluster: cluster, Config: config.Stamp(), At: at}
@@ -98,7 +98,7 @@ func TestDiskThatAnswersWithAnOlderStartIsMute(t *testing.T) {
 	}
 }
 
-func receivers[M paxos.Message](d *desk) string {
+func receivers[M paxos.Message](d *fixture) string {
 	return fmt.Sprint(slices.Sorted(maps.Keys(sentOf[M](d))))
 }
 
@@ -145,7 +145,7 @@ func TestBelowWhatTheListedDisksKnowOnlyLearnersAreAsked(t *testing.T) {
 		m := newMember(t, initial, c.applied, func(cfg *learner.Config) { cfg.PullTicks = 1 })
 		m.from("l3", paxos.Configured{Configuration: c.c})
 		m.tick(4)
-		asked, snapshot := receivers[paxos.CatchUp](m.desk), receivers[paxos.SnapshotAsk](m.desk)
+		asked, snapshot := receivers[paxos.CatchUp](m.fixture), receivers[paxos.SnapshotAsk](m.fixture)
 		if asked != c.asked || snapshot != c.snapshot {
 			t.Errorf("slot %d is known and %d applied: it asks %s, and %s for a snapshot",
 				c.c.At, c.applied, asked, snapshot)
@@ -156,7 +156,7 @@ func TestBelowWhatTheListedDisksKnowOnlyLearnersAreAsked(t *testing.T) {
 func TestALearnerThatLeavesIsServedUntilTheChangeIsComplete(t *testing.T) {
 	for c, want := range map[*paxos.Configuration]int{begun: 1, complete: 0} {
 		m := newMember(t, c, 9)
-		if m.from("l2", paxos.SnapshotAsk{}); len(sentOf[paxos.ReadPart](m.desk)) != want {
+		if m.from("l2", paxos.SnapshotAsk{}); len(sentOf[paxos.ReadPart](m.fixture)) != want {
 			t.Errorf("after slot %d", c.At)
 		}
 	}
@@ -169,7 +169,7 @@ func TestALearnerTellsItsConfigurationAtOnceAndThenInRhythm(t *testing.T) {
 	m.chosen(5)
 	for _, ticks := range []int{1, reportTicks} {
 		m.tick(ticks)
-		if to := receivers[paxos.Configured](m.desk); to != "[a1 a2 a3 a4 a5 a6 c1 l2 l3 p1 p2]" {
+		if to := receivers[paxos.Configured](m.fixture); to != "[a1 a2 a3 a4 a5 a6 c1 l2 l3 p1 p2]" {
 			t.Errorf("after %d ticks it has told %s", ticks, to)
 		}
 	}
@@ -195,7 +195,7 @@ func TestALearnerHoldsWhenItHasSavedTheConfiguration(t *testing.T) {
 		if hold := (paxos.Hold{Base: 7, Learner: "l1", Previous: 3}); c.holds {
 			want = []any{hold, hold}
 		}
-		if !slices.Equal(m.commands, want) || len(sentOf[paxos.Propose](m.desk)["p1"]) != len(want) {
+		if !slices.Equal(m.commands, want) || len(sentOf[paxos.Propose](m.fixture)["p1"]) != len(want) {
 			t.Errorf("%s: it proposes %v", name, m.commands)
 		}
 	}
@@ -296,7 +296,7 @@ func TestALearnerThatLeftForARecoverySavesItsStateAndAppliesNoMore(t *testing.T)
 	for _, word := range []paxos.Message{paxos.Leave{}, paxos.Configured{Configuration: recovered}} {
 		m := newMember(t, initial, 9)
 		m.take(m.l.Step(paxos.Envelope{To: "l1", Cluster: paxos.ClusterID{2}, Message: word}))
-		saves := len(sentOf[paxos.SaveSnapshot](m.desk))
+		saves := len(sentOf[paxos.SaveSnapshot](m.fixture))
 		m.chosen(10)
 		if m.tick(2 * reportTicks); !m.l.Left() || saves != 1 || len(m.m.applied)+len(m.sent) > 0 {
 			t.Errorf("%T: %d snapshots; applied %v; sent %v", word, saves, m.m.applied, m.sent)

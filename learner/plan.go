@@ -9,36 +9,36 @@ import (
 	"paxos/paxos"
 )
 
-// Wanted are the members that an operator asks for.
+// Wanted describes the members that an operator asks for.
 type Wanted struct {
 	Acceptors, Learners []paxos.NodeID
-	// Renew are those of the acceptors that vote already, and whose waiting disks are to take over.
+	// Renew lists current acceptors whose waiting disks should replace their listed ones.
 	Renew []paxos.NodeID
-	// Read and Write are the sizes of quorums; 0 is more than half.
+	// Read and Write are the quorum sizes; 0 means more than half.
 	Read, Write uint32
-	// AtOnce allows a change that cannot do without its newcomers.
+	// AtOnce allows a change that cannot finish without its new acceptors.
 	AtOnce bool
 }
 
-// The reasons for which Plan refuses, besides those of paxos.Members.Refuses. Each is wrapped.
+// Plan returns or wraps these errors, and those of paxos.Members.Refuses.
 var (
-	ErrUnsound   = errors.New("no cluster can be so")
+	ErrUnsound   = errors.New("invalid configuration")
 	ErrNotInLog  = errors.New("the configuration is not in the log yet")
-	ErrNoAnswer  = errors.New("too few answer")
-	ErrTooSudden = errors.New("the change could not end if its newcomers were lost")
+	ErrNoAnswer  = errors.New("too few nodes answer")
+	ErrTooSudden = errors.New("the change could not finish if its new acceptors failed")
 )
 
-// Plan gives the command that makes these the members, by the answers to a survey. It refuses what would leave the
-// cluster stuck: a change that is in the log cannot be given up.
+// Plan returns the command that changes the members to w, based on the replies to the given survey.
+// It refuses a change that could leave the cluster stuck, because a change in the log cannot be cancelled.
 func (l *Learner) Plan(w *Wanted, question paxos.Number) (paxos.Configure, error) {
-	m, disks := l.own(), l.Disks(question)
+	m, disks := l.appliedMembers(), l.Disks(question)
 	c := m.Configuration
 	if c == nil {
 		return paxos.Configure{}, ErrNotInLog
 	}
 	set, missing := resolve(w, c, disks)
 	change := paxos.Configure{Base: c.At, Set: set}
-	if err := cmp.Or(set.Check(), rolesDiffer(&set, c)); err != nil {
+	if err := cmp.Or(set.Check(), checkRoles(&set, c)); err != nil {
 		return change, fmt.Errorf("%w: %w", ErrUnsound, err)
 	}
 	if missing != nil || set.Equal(&c.Set) {
@@ -52,13 +52,13 @@ func (l *Learner) Plan(w *Wanted, question paxos.Number) (paxos.Configure, error
 			return d.StoreOf == disk && (d.Standing == paxos.Member || d.Standing == paxos.Waiting)
 		})
 	}
-	for _, s := range []*paxos.Set{&set, &c.Set} { // the election that begins it asks both
+	for _, s := range []*paxos.Set{&set, &c.Set} { // the next election needs quorums of both
 		if n := s.Count(answers); n < s.Lead() {
 			return change, fmt.Errorf("%w: %d of the acceptors %v, and %d are needed",
 				ErrNoAnswer, n, s.Acceptors(), s.Lead())
 		}
 	}
-	if err := l.learnersAnswer(&set, c); err != nil {
+	if err := l.checkLearners(&set, c); err != nil {
 		return change, err
 	}
 	if !w.AtOnce && c.Complete() && !c.Outlasts(&set, answers) {
@@ -67,10 +67,10 @@ func (l *Learner) Plan(w *Wanted, question paxos.Number) (paxos.Configure, error
 	return change, nil
 }
 
-// resolve finds the disk of each acceptor: the one that is listed, or the one that waits. The error names an acceptor
-// that has none; the set has a store id for it all the same, so that it can be checked.
+// resolve picks the listed or the waiting disk of each wanted acceptor. If an acceptor has neither, the error names it,
+// and the set gets a placeholder store id so that it can still be checked.
 func resolve(w *Wanted, c *paxos.Configuration, disks []Disk) (set paxos.Set, missing error) {
-	var chosen []paxos.StoreOf
+	var picked []paxos.StoreOf
 	for _, id := range w.Acceptors {
 		disk := paxos.StoreOf{Acceptor: id, Store: paxos.StoreIn(c.Disks, id)}
 		if disk.Store == 0 || slices.Contains(w.Renew, id) {
@@ -79,15 +79,15 @@ func resolve(w *Wanted, c *paxos.Configuration, disks []Disk) (set paxos.Set, mi
 				disk.Store, missing = 1, cmp.Or(missing, err)
 			}
 		}
-		chosen = append(chosen, disk)
+		picked = append(picked, disk)
 	}
-	set = paxos.NewSet(chosen, w.Learners)
+	set = paxos.NewSet(picked, w.Learners)
 	set.Read, set.Write = cmp.Or(w.Read, set.Read), cmp.Or(w.Write, set.Write)
 	return set, missing
 }
 
-// mayJoin reports whether a disk waits, and knows that c does not list it. One that knows less may have been listed and
-// dropped meanwhile: when it hears of that it leaves for good, though it is listed again.
+// mayJoin reports whether d is waiting and knows that c does not list it. A disk with an older configuration may
+// have missed being added and removed. Once told, it would leave for good, even after being added again.
 func (d *Disk) mayJoin(c *paxos.Configuration) bool {
 	return d.Standing == paxos.Waiting && d.At >= c.Since
 }
@@ -112,27 +112,27 @@ func waitingStore(id paxos.NodeID, c *paxos.Configuration, disks []Disk) (paxos.
 	return 0, fmt.Errorf("%w: %s has no disk that waits to be added: %s", ErrNoAnswer, id, why)
 }
 
-// rolesDiffer refuses an id that has the other role now: for a while both configurations are listed.
-func rolesDiffer(next *paxos.Set, c *paxos.Configuration) error {
+// checkRoles rejects an id that switches roles, because the old and new members are listed together for a while.
+func checkRoles(next *paxos.Set, c *paxos.Configuration) error {
 	return paxos.Seeds{
 		Acceptors: paxos.Union(next.Acceptors(), c.ListedAcceptors()),
 		Learners:  paxos.Union(next.Learners, c.ListedLearners()),
 	}.Check()
 }
 
-// learnersAnswer refuses a learner that is new and not there, and a set of which too few are there to complete it.
-func (l *Learner) learnersAnswer(next *paxos.Set, c *paxos.Configuration) error {
+// checkLearners requires that every new learner is running, and that enough learners run to complete the change.
+func (l *Learner) checkLearners(next *paxos.Set, c *paxos.Configuration) error {
 	var silent []paxos.NodeID
 	for _, id := range next.Learners {
 		if id == l.cfg.Node || slices.Contains(l.peers.Learners, id) {
 			continue
 		}
 		if silent = append(silent, id); !slices.Contains(c.Learners, id) {
-			return fmt.Errorf("%w: no learner %s runs", ErrNoAnswer, id)
+			return fmt.Errorf("%w: learner %s is not running", ErrNoAnswer, id)
 		}
 	}
 	if needed := min(2, len(next.Learners)); len(next.Learners)-len(silent) < needed {
-		return fmt.Errorf("%w: %d learners must save the state, and %v are silent; start or replace them first",
+		return fmt.Errorf("%w: %d learners must save the state, but %v are silent; start or replace them first",
 			ErrNoAnswer, needed, silent)
 	}
 	return nil

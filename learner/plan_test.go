@@ -16,7 +16,7 @@ func ids(list string) (all []paxos.NodeID) {
 	return all
 }
 
-// planning is what a learner knows when it is asked for a change.
+// planning is the input of a call to Plan.
 type planning struct {
 	learner.Wanted
 	c                    *paxos.Configuration
@@ -26,7 +26,7 @@ type planning struct {
 
 func (p *planning) plan(t *testing.T) (paxos.Configure, error) {
 	m := newMember(t, p.c, 9)
-	m.tick(4 * reportTicks) // the answers by which it found its cluster are old then
+	m.tick(4 * reportTicks) // let the replies from the adoption expire
 	m.from("l1", paxos.Directory{Learners: ids(p.running)})
 	m.are(paxos.Member, p.members)
 	m.are(paxos.Waiting, p.waits)
@@ -34,7 +34,7 @@ func (p *planning) plan(t *testing.T) (paxos.Configure, error) {
 	return m.l.Plan(&p.Wanted, 0)
 }
 
-// replacing is a sound request: a4 for a3.
+// replacing returns a valid request to replace a3 with a4.
 func replacing() *planning {
 	return &planning{learner.Wanted{Acceptors: ids("a4 a1 a2"), Learners: ids("l2 l1")},
 		initial, "123", "45c", "", "l2"}
@@ -81,7 +81,7 @@ func TestAPlanThatCouldLeaveTheClusterStuckIsRefused(t *testing.T) {
 		{func(p *planning) { p.members = "3" }, learner.ErrNoAnswer, "1 of the acceptors [a1 a2 a4]"},
 		{func(p *planning) { p.c, p.members = withSizes(initial, 3, 1), "12" }, learner.ErrNoAnswer,
 			"2 of the acceptors [a1 a2 a3], and 3 are needed"},
-		{func(p *planning) { p.Learners = ids("l1 l2 l3") }, learner.ErrNoAnswer, "no learner l3 runs"},
+		{func(p *planning) { p.Learners = ids("l1 l2 l3") }, learner.ErrNoAnswer, "learner l3 is not running"},
 		{func(p *planning) { p.running = "" }, learner.ErrNoAnswer, "[l2] are silent"},
 		{func(p *planning) { p.Acceptors = ids("a1 a4 a5") }, learner.ErrTooSudden, ""},
 		{func(p *planning) { p.members = "13" }, learner.ErrTooSudden, ""},

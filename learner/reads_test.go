@@ -10,9 +10,8 @@ import (
 	"paxos/paxos"
 )
 
-// asks gives the number of the question that has left, to these acceptors, or to
-// all.
-func (d *desk) asks(to ...paxos.NodeID) paxos.Number {
+// asks checks that one query went to the given acceptors, or to all by default, and returns its number.
+func (d *fixture) asks(to ...paxos.NodeID) paxos.Number {
 	d.t.Helper()
 	if len(to) == 0 {
 		to = []paxos.NodeID{"a1", "a2", "a3"}
@@ -26,24 +25,24 @@ func (d *desk) asks(to ...paxos.NodeID) paxos.Number {
 	return sent[to[0]][0].Question
 }
 
-func (d *desk) highest(id paxos.NodeID, question paxos.Number, slot paxos.Slot) {
+func (d *fixture) highest(id paxos.NodeID, question paxos.Number, slot paxos.Slot) {
 	d.from(id, paxos.HighestIs{Question: question, Store: paxos.StoreIn(stores, id), Slot: slot})
 }
 
-func (d *desk) read(id paxos.NodeID, m paxos.AskRead) {
+func (d *fixture) read(id paxos.NodeID, m paxos.AskRead) {
 	if m.Ticks == 0 {
 		m.Ticks = 1000
 	}
 	d.from(id, m)
 }
 
-func (d *desk) flush() { d.take(d.l.Flush()) }
+func (d *fixture) flush() { d.take(d.l.Flush()) }
 
-// told gives, and forgets, what a reader was told.
-func (d *desk) told(id paxos.NodeID) []paxos.ReadIs { return sentOf[paxos.ReadIs](d)[id] }
+// told removes the replies to readers and returns those for id.
+func (d *fixture) told(id paxos.NodeID) []paxos.ReadIs { return sentOf[paxos.ReadIs](d)[id] }
 
 func TestAReadWaitsForTheHighestSlotOfAQuorum(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.chosen(1, 2)
 	d.read("r1", paxos.AskRead{At: 500})
 	d.flush()
@@ -71,11 +70,11 @@ func TestAReadWaitsForTheHighestSlotOfAQuorum(t *testing.T) {
 }
 
 func TestAReadUsesOnlyAQuestionSentAfterItCame(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.read("r1", paxos.AskRead{At: 100})
 	d.flush()
 	first := d.asks()
-	d.read("r2", paxos.AskRead{At: 200}) // the question may be older than what r2 must see
+	d.read("r2", paxos.AskRead{At: 200}) // the query may predate writes that r2 must see
 	d.read("r3", paxos.AskRead{At: 300})
 	d.flush()
 	d.highest("a1", first, 0)
@@ -87,7 +86,7 @@ func TestAReadUsesOnlyAQuestionSentAfterItCame(t *testing.T) {
 		t.Fatalf("%+v", got)
 	}
 	d.flush()
-	second := d.asks() // one for both
+	second := d.asks() // one query for both
 	d.highest("a1", second, 0)
 	d.highest("a2", second, 0)
 	for _, id := range []paxos.NodeID{"r2", "r3"} {
@@ -103,9 +102,9 @@ func TestAReadUsesOnlyAQuestionSentAfterItCame(t *testing.T) {
 	}
 }
 
-// newDeskWithRead gives a learner at which the read r1 waits for a slot.
-func newDeskWithRead(t *testing.T, slot paxos.Slot) *desk {
-	d := newDeskWith(t, &machine{}, noPulls)
+// newFixtureWithRead returns a learner at which read r1 waits for a slot.
+func newFixtureWithRead(t *testing.T, slot paxos.Slot) *fixture {
+	d := newFixtureWith(t, &machine{}, noPulls)
 	d.read("r1", paxos.AskRead{At: 1})
 	d.flush()
 	q := d.asks()
@@ -115,7 +114,7 @@ func newDeskWithRead(t *testing.T, slot paxos.Slot) *desk {
 }
 
 func TestASlotThatStaysOpenIsFinishedForAReadSoon(t *testing.T) {
-	d := newDeskWithRead(t, 1)
+	d := newFixtureWithRead(t, 1)
 	d.tick(10)
 	if got := sentOf[paxos.Finish](d)["p1"]; len(got) != 1 || got[0] != (paxos.Finish{First: 1, Next: 2}) {
 		t.Errorf("%+v", got)
@@ -127,7 +126,7 @@ func TestASlotThatStaysOpenIsFinishedForAReadSoon(t *testing.T) {
 }
 
 func TestALearnerHasNothingFinishedForAReadWhileItAdvances(t *testing.T) {
-	d := newDeskWithRead(t, 5000)
+	d := newFixtureWithRead(t, 5000)
 	for slot := paxos.Slot(1); slot <= 4; slot++ {
 		d.tick(5)
 		d.chosen(slot)
@@ -150,7 +149,7 @@ func TestAReadIsRefusedAtItsDeadlineAndNeverAnsweredOld(t *testing.T) {
 		"one answers":           {map[paxos.NodeID]paxos.Slot{"a2": 9}, paxos.ReadIs{Answering: 1, Needed: 2}},
 		"a slot is not applied": {map[paxos.NodeID]paxos.Slot{"a2": 2, "a1": 1}, paxos.ReadIs{Answering: 2, Needed: 2, Missing: 2}},
 	} {
-		d := newDeskWith(t, &machine{}, noPulls)
+		d := newFixtureWith(t, &machine{}, noPulls)
 		d.chosen(1)
 		d.read("r1", paxos.AskRead{At: 7, Ticks: 30})
 		d.flush()
@@ -175,7 +174,7 @@ func TestAReadIsRefusedAtItsDeadlineAndNeverAnsweredOld(t *testing.T) {
 }
 
 func TestALostQuestionIsAskedAgain(t *testing.T) {
-	d := newDeskWith(t, &machine{}, noPulls)
+	d := newFixtureWith(t, &machine{}, noPulls)
 	d.read("r1", paxos.AskRead{At: 7})
 	d.flush()
 	q := d.asks()
@@ -187,10 +186,10 @@ func TestALostQuestionIsAskedAgain(t *testing.T) {
 	}
 }
 
-// TestWhileNothingIsWrittenTheQuorumThatAnsweredIsAsked: and everybody for a while
-// after something was written, and when one of that quorum lets the others wait.
+// While nothing is written, only the last quorum is queried. All acceptors are queried for a while after a write,
+// and when a member of that quorum is slow.
 func TestWhileNothingIsWrittenTheQuorumThatAnsweredIsAsked(t *testing.T) {
-	d := newDeskWith(t, &machine{}, noPulls)
+	d := newFixtureWith(t, &machine{}, noPulls)
 	d.chosen(1, 2)
 	ask := func(to ...paxos.NodeID) paxos.Number {
 		t.Helper()
@@ -226,7 +225,7 @@ func TestWhileNothingIsWrittenTheQuorumThatAnsweredIsAsked(t *testing.T) {
 	if wider := d.asks("a2", "a3"); wider != q {
 		t.Errorf("question %v became %v", q, wider)
 	}
-	d.read("later", paxos.AskRead{At: 2, Reads: 8}) // that question was sent before it came
+	d.read("later", paxos.AskRead{At: 2, Reads: 8}) // arrives after the query was sent
 	answer(q, 2, "a2")                              // a3 is gone
 	if got := d.told("later"); len(got) > 0 {
 		t.Errorf("it used an older question: %+v", got)
@@ -234,11 +233,11 @@ func TestWhileNothingIsWrittenTheQuorumThatAnsweredIsAsked(t *testing.T) {
 	answer(ask("a1", "a2"), 2, "a1", "a2")
 }
 
-// TestAFewReadsDoNotWaitForOneAcceptor: where nothing is written a crowd of reads asks
-// the same quorum again; a few reads would wait, for two ticks, until all are asked.
+// While nothing is written, a large batch of reads queries the same quorum again. A small batch queries all
+// acceptors, so that one slow acceptor does not delay it by two ticks.
 func TestAFewReadsDoNotWaitForOneAcceptor(t *testing.T) {
 	for reads, to := range map[int][]paxos.NodeID{0: nil, 7: nil, 8: {"a1", "a2"}} {
-		d := newDesk(t)
+		d := newFixture(t)
 		d.chosen(1)
 		for range 3 { // the slot is seen, and then has been the highest for a while
 			d.read("r", paxos.AskRead{At: 1})
@@ -256,7 +255,7 @@ func TestAFewReadsDoNotWaitForOneAcceptor(t *testing.T) {
 }
 
 func TestABoundedReadKnowsTheAgeOfTheLastAnswer(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.read("r1", paxos.AskRead{At: 1000})
 	d.flush()
 	q := d.asks()
@@ -280,7 +279,7 @@ func TestABoundedReadKnowsTheAgeOfTheLastAnswer(t *testing.T) {
 }
 
 func TestTheAgeIsOfAQuestionWhoseSlotIsApplied(t *testing.T) {
-	d := newDesk(t)
+	d := newFixture(t)
 	d.read("r1", paxos.AskRead{At: 1000})
 	d.flush()
 	q := d.asks()
@@ -293,13 +292,13 @@ func TestTheAgeIsOfAQuestionWhoseSlotIsApplied(t *testing.T) {
 }
 
 func TestALaterReadIsToldHowManyAcceptorsAnswer(t *testing.T) {
-	d := newDeskWith(t, &machine{}, noPulls)
+	d := newFixtureWith(t, &machine{}, noPulls)
 	d.read("r1", paxos.AskRead{At: 1, Ticks: 50})
 	d.flush()
 	d.highest("a2", d.asks(), 0)
 	d.read("r2", paxos.AskRead{At: 2, Ticks: 45})
 	d.tick(20)
-	q := d.asks() // one for both
+	q := d.asks() // one query for both
 	d.highest("a2", q, 0)
 	d.tick(40)
 	for _, id := range []paxos.NodeID{"r1", "r2"} {
@@ -319,7 +318,7 @@ func TestALaterReadIsToldHowManyAcceptorsAnswer(t *testing.T) {
 }
 
 func TestAnAnswerToAFormerProcessIsNotTaken(t *testing.T) {
-	d := newDeskWith(t, &machine{}, func(c *learner.Config) { noPulls(c); c.Question = 1 << 40 })
+	d := newFixtureWith(t, &machine{}, func(c *learner.Config) { noPulls(c); c.Question = 1 << 40 })
 	d.read("r1", paxos.AskRead{At: 1})
 	d.flush()
 	q := d.asks()
@@ -334,7 +333,7 @@ func TestAnAnswerToAFormerProcessIsNotTaken(t *testing.T) {
 }
 
 func TestAQuietLearnerAsksNowAndThen(t *testing.T) {
-	d := newDeskWith(t, &machine{}, noPulls)
+	d := newFixtureWith(t, &machine{}, noPulls)
 	d.tick(300)
 	if got := sentOf[paxos.Highest](d); len(got) > 0 {
 		t.Errorf("without a clock it cannot tell an age: %v", got)

@@ -8,20 +8,20 @@ import (
 	"paxos/paxos"
 )
 
-// readers is a learner, three acceptors that accept slot after slot, and those
-// who read while mail is lost, delayed and repeated.
+// readers simulates a learner, three acceptors that keep accepting slots, and clients that read, while messages are
+// lost, delayed and duplicated.
 type readers struct {
-	*desk
+	*fixture
 	t        *rapid.T
 	luck     paxos.Dice
-	accepted map[paxos.NodeID]paxos.Slot // of each acceptor: all slots up to it
-	must     map[paxos.NodeID]paxos.Slot // by who waits: what was on a quorum when it asked
+	accepted map[paxos.NodeID]paxos.Slot // each acceptor's highest slot
+	must     map[paxos.NodeID]paxos.Slot // the slot that each waiting reader must see
 	mail     []paxos.Envelope
 	now      int64
 	answered int
 }
 
-// acknowledged is the highest slot on a quorum.
+// acknowledged returns the highest slot that a quorum has accepted.
 func (r *readers) acknowledged() (best paxos.Slot) {
 	for _, a := range r.accepted {
 		n := 0
@@ -57,7 +57,7 @@ func (r *readers) move() {
 		r.flush()
 	default:
 		if len(r.mail) > 0 {
-			e := r.mail[r.luck.Below(len(r.mail))] // perhaps again, perhaps late
+			e := r.mail[r.luck.Below(len(r.mail))] // possibly duplicated or late
 			if m, ok := e.Message.(paxos.Highest); ok {
 				r.highest(e.To, m.Question, r.accepted[e.To])
 			} else {
@@ -67,7 +67,7 @@ func (r *readers) move() {
 	}
 }
 
-// look takes what the learner said.
+// look handles the messages that the learner sent.
 func (r *readers) look() {
 	for _, e := range r.sent {
 		switch m := e.Message.(type) {
@@ -75,7 +75,7 @@ func (r *readers) look() {
 			if r.luck.Below(3) > 0 {
 				r.mail = append(r.mail, e)
 			}
-			if r.luck.Below(3) == 0 { // answered now, delivered whenever
+			if r.luck.Below(3) == 0 { // answered now, delivered later
 				r.mail = append(r.mail, paxos.Envelope{From: e.To, Message: paxos.HighestIs{Question: m.Question,
 					Store: paxos.StoreIn(stores, e.To), Slot: r.accepted[e.To]}})
 			}
@@ -92,12 +92,11 @@ func (r *readers) look() {
 	r.sent = nil
 }
 
-// Whoever is told that he may read, finds everything that was on a quorum
-// before he asked.
+// An allowed read sees every slot that a quorum had accepted before the read arrived.
 func TestNoReadMissesWhatWasAcknowledgedBefore(t *testing.T) {
 	answered := 0
 	rapid.Check(t, func(t *rapid.T) {
-		r := &readers{desk: newDeskWith(t, &machine{}, noPulls), t: t, luck: paxos.Dice(rapid.Uint64().Draw(t, "luck")),
+		r := &readers{fixture: newFixtureWith(t, &machine{}, noPulls), t: t, luck: paxos.Dice(rapid.Uint64().Draw(t, "luck")),
 			accepted: map[paxos.NodeID]paxos.Slot{"a1": 0, "a2": 0, "a3": 0}, must: map[paxos.NodeID]paxos.Slot{}}
 		for range 400 {
 			r.move()

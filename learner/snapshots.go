@@ -7,65 +7,60 @@ import (
 	"paxos/paxos"
 )
 
-// A learner's memory is its state; a snapshot is that state on its disk, so
-// that acceptors may forget the log below it. Snapshots are taken at the same
-// slots by all learners and are equal byte for byte: what one has not finished
-// to send, another can, and a difference of two is a broken learner.
+// A snapshot is the learner's state on disk. It lets the acceptors truncate the log. All learners take their regular
+// snapshots at the same slots and write the same bytes. So any learner can continue another's transfer, and different
+// digests reveal a faulty learner. The node's paxos.Keeper does the disk I/O.
 
-// Ticks after which another learner is asked for a part that does not come, and
-// for which learners wait for each other's word on a state before they judge
-// without it; and how many slots' states are compared.
 const (
-	partPatience  = 200
-	statePatience = 3000
-	keptStates    = 8
+	partTimeout    = 200  // ticks until another learner is asked for a missing part
+	digestTimeout  = 3000 // ticks to wait for the other learners' digests
+	maxDigestSlots = 8    // slots for which digests are kept
 )
 
 type snapshots struct {
-	kept   paxos.SnapshotSaved // the last on this disk
-	saving paxos.Slot          // the one that is being written, 0 for none
-	next   *paxos.SaveSnapshot // the one that is written after it, nil for none
-	fetch  *fetch
-	given  *given
-	peer   int
-	states map[paxos.Slot]*states
+	kept    paxos.SnapshotSaved // the newest snapshot on disk
+	saving  paxos.Slot          // the slot of the snapshot being written, or 0
+	queued  *paxos.SaveSnapshot // the snapshot to write next, or nil
+	fetch   *fetch
+	install *pendingInstall
+	peer    int // rotates through the other learners
+	digests map[paxos.Slot]*digestSet
 
-	wanted bool // of the next slot, whether due or not
-	again  int  // tick before which none is taken that is not due; 0: there was room for the last
-	// large: the disk had no room for the last one; shrinks: the state gets smaller.
-	large, shrinks bool
+	forceNext bool // take a snapshot after the next slot even if none is due
+	noRoom    bool // the last snapshot did not fit on the disk
+	shrinking bool // shrink is proposing no-ops
+	retryAt   int  // no extra snapshot starts before this tick; 0 if the last snapshot fit
 }
 
-// fetch is a snapshot on its way here.
+// fetch is a snapshot download in progress.
 type fetch struct {
-	from       paxos.NodeID
-	slot       paxos.Slot // 0: whatever the other one has last
-	next, size paxos.Number
-	asked      int  // tick
-	writing    bool // a part is with the keeper
-	refused    int  // how many were thrown away since a part was taken
+	from         paxos.NodeID
+	slot         paxos.Slot // 0 asks for the sender's newest snapshot
+	offset, size paxos.Number
+	askedTick    int
+	writing      bool // the keeper is writing a part
+	damaged      int  // snapshots discarded since the last good part
 }
 
-// states are the digests of one slot's state, by learner.
-type states struct {
-	digests map[paxos.NodeID]paxos.Digest
-	since   int
+// digestSet holds the learners' snapshot digests for one slot.
+type digestSet struct {
+	byLearner map[paxos.NodeID]paxos.Digest
+	since     int
 }
 
 func newSnapshots(cfg Config) snapshots {
-	s := snapshots{kept: cfg.Kept, states: map[paxos.Slot]*states{}}
+	s := snapshots{kept: cfg.Kept, digests: map[paxos.Slot]*digestSet{}}
 	if cfg.Kept.Slot > 0 {
-		s.states[cfg.Kept.Slot] = &states{digests: map[paxos.NodeID]paxos.Digest{cfg.Node: cfg.Kept.Digest}}
+		s.digests[cfg.Kept.Slot] = &digestSet{byLearner: map[paxos.NodeID]paxos.Digest{cfg.Node: cfg.Kept.Digest}}
 	}
 	return s
 }
 
-// stepSnapshots takes what is about snapshots.
 func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 	switch m := m.(type) {
 	case paxos.SnapshotSaved:
 		if from == paxos.Keeper {
-			l.saved(m)
+			l.onSaved(m)
 		}
 	case paxos.PartRead:
 		if from == paxos.Keeper {
@@ -73,160 +68,156 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 		}
 	case paxos.PartWritten:
 		if from == paxos.Keeper {
-			l.partWritten(m)
+			l.onPartWritten(m)
 		}
 	case paxos.InstallState:
-		l.installGiven(from, m)
+		l.onInstallState(from, m)
 	case paxos.SnapshotAsk:
 		if l.cfg.Store != 0 && l.isLearner(from) {
 			l.send(paxos.Keeper, paxos.ReadPart{To: from, Ask: m})
 		}
 	case paxos.SnapshotPart:
-		l.part(from, m)
+		l.onPart(from, m)
 	case paxos.StateIs:
-		l.stateIs(from, m)
+		if l.isLearner(from) && from != l.cfg.Node && m.Slot > 0 {
+			l.noteDigest(from, m)
+		}
 	case paxos.Nack:
-		if m.Reason == paxos.DiskFull && l.adopt.Done() && l.adopt.Configuration.ListsAcceptor(from) {
+		if m.Reason == paxos.DiskFull && l.known.Done() && l.known.Configuration.ListsAcceptor(from) {
 			l.makeRoom()
 		}
 	}
 }
 
-// saveSnapshot freezes the state as it is after the slot that was just applied.
-// While another one is being written it waits, unless a newer one takes its
-// place: after a burst of writes acceptors would else keep much of it until the
-// next burst.
+// saveSnapshot freezes the current state and saves it. If another snapshot is being written, the new one is queued in
+// place of any older one. Skipping it would leave a burst of writes in the log until the next burst.
 func (l *Learner) saveSnapshot() {
-	if l.cfg.Store == 0 || !l.adopt.Done() {
+	if l.cfg.Store == 0 || !l.known.Done() {
 		return
 	}
-	// All learners must write the same header, so it is made of the state's own configuration.
-	c := l.own().Configuration
+	// All learners must write the same header, so it uses the configuration in the state.
+	c := l.appliedMembers().Configuration
 	if c == nil {
-		if c = l.adopt.Configuration; c.Number > 0 {
-			return // a newcomer does not know the first one; snapshots of later slots are to come
+		if c = l.known.Configuration; c.Number > 0 {
+			return // a new learner does not know the first configuration; it will save a later slot
 		}
 	}
-	l.snapshots.wanted = false
-	l.snapshots.next = &paxos.SaveSnapshot{Cluster: l.adopt.Cluster, Config: c.Stamp(), State: l.machine.Freeze()}
-	l.saveNext()
+	l.snapshots.forceNext = false
+	l.snapshots.queued = &paxos.SaveSnapshot{Cluster: l.known.Cluster, Config: c.Stamp(), State: l.machine.Freeze()}
+	l.saveQueued()
 }
 
-func (l *Learner) saveNext() {
+func (l *Learner) saveQueued() {
 	s := &l.snapshots
-	if s.saving != 0 || s.next == nil {
+	if s.saving != 0 || s.queued == nil {
 		return
 	}
-	s.saving = s.next.State.Applied() - 1
-	l.send(paxos.Keeper, *s.next)
-	s.next = nil
+	s.saving = s.queued.State.Applied() - 1
+	l.send(paxos.Keeper, *s.queued)
+	s.queued = nil
 }
 
-// saved notes that a snapshot is on disk, and was read back.
-func (l *Learner) saved(m paxos.SnapshotSaved) {
+// onSaved handles the keeper's report that a snapshot is on disk and verified, or did not fit.
+func (l *Learner) onSaved(m paxos.SnapshotSaved) {
 	s := &l.snapshots
-	if m.NoRoom && l.snapshots.given != nil {
-		l.givenSaved(m)
+	if m.NoRoom && s.install != nil {
+		l.finishInstall(m)
 		return
 	}
 	if m.NoRoom {
-		l.notSaved()
+		l.onNoRoom()
 		return
 	}
-	if m.Slot >= s.saving { // a later one, if that was installed while this one waited
+	if m.Slot >= s.saving { // higher if a fetched snapshot overtook the one being saved
 		s.saving = 0
 	}
 	if m.Slot > s.kept.Slot {
-		s.kept, s.large, s.again = m, false, 0
-		l.event(paxos.Event{Kind: paxos.EventSnapshot, Slot: m.Slot})
-		l.noteState(l.cfg.Node, paxos.StateIs{Slot: m.Slot, Digest: m.Digest})
+		s.kept, s.noRoom, s.retryAt = m, false, 0
+		l.emit(paxos.Event{Kind: paxos.EventSnapshot, Slot: m.Slot})
+		l.noteDigest(l.cfg.Node, paxos.StateIs{Slot: m.Slot, Digest: m.Digest})
 		l.report()
 	}
-	l.givenSaved(m)
-	l.saveNext()
+	l.finishInstall(m)
+	l.saveQueued()
 }
 
-// report tells acceptors what they need not keep for this learner, and the
-// other learners what its state is.
+// report sends the slots of this learner's snapshots to the acceptors, and the newest digest to the other learners.
 func (l *Learner) report() {
 	if !l.listed() {
 		return
 	}
 	kept := l.snapshots.kept
-	l.sendAcceptors(paxos.Kept{Store: l.cfg.Store, Last: kept.Slot, Previous: kept.Previous})
+	acceptors := l.known.Configuration.ListedAcceptors()
+	l.sendAll(acceptors, paxos.Kept{Store: l.cfg.Store, Last: kept.Slot, Previous: kept.Previous})
 	if kept.Slot == 0 {
 		return
 	}
-	for _, id := range l.otherLearners() {
-		l.send(id, paxos.StateIs{Slot: kept.Slot, Digest: kept.Digest})
-	}
-	l.hold()
+	l.sendAll(l.otherLearners(), paxos.StateIs{Slot: kept.Slot, Digest: kept.Digest})
+	l.proposeHold()
 }
 
 func (l *Learner) tickSnapshots() {
-	if l.cfg.Store == 0 || !l.adopt.Done() {
+	if l.cfg.Store == 0 || !l.known.Done() {
 		return
 	}
 	if l.tick%max(1, l.cfg.ReportTicks) == 0 {
 		l.report()
-		l.retry()
+		l.retrySave()
 	}
-	if f := l.snapshots.fetch; f != nil && !f.writing && l.tick-f.asked >= f.patience() {
-		l.askElsewhere()
+	if f := l.snapshots.fetch; f != nil && !f.writing && l.tick-f.askedTick >= f.timeout() {
+		l.askNextLearner()
 	}
-	for _, slot := range slices.Sorted(maps.Keys(l.snapshots.states)) {
-		if l.tick-l.snapshots.states[slot].since == statePatience {
-			l.judge(slot, true)
+	for _, slot := range slices.Sorted(maps.Keys(l.snapshots.digests)) {
+		if l.tick-l.snapshots.digests[slot].since == digestTimeout {
+			l.compareDigests(slot, true)
 		}
 	}
 }
 
-// patience is short until a first part has come: of several learners, the first ones that are asked may be dead.
-func (f *fetch) patience() int {
+// timeout is shorter until the first part arrives, because the first learners asked may be dead.
+func (f *fetch) timeout() int {
 	if f.size == 0 {
-		return partPatience / 4
+		return partTimeout / 4
 	}
-	return partPatience
+	return partTimeout
 }
 
-// fetchSnapshot begins to fetch one, unless that is under way: what comes next
-// was truncated.
-func (l *Learner) fetchSnapshot() {
+// fetchSnapshot notes that the acceptors have no slots below floor, and starts a download unless one is running.
+func (l *Learner) fetchSnapshot(floor paxos.Slot) {
+	l.truncated = max(l.truncated, floor)
 	if l.snapshots.fetch == nil && l.cfg.Store != 0 && len(l.otherLearners()) > 0 {
 		l.snapshots.fetch = &fetch{}
-		l.askElsewhere()
+		l.askNextLearner()
 	}
 }
 
-// askElsewhere asks the next learner for the part that is missing. The same
-// snapshot is the same everywhere, so it goes on where it was; one that has
-// only another gives that.
-func (l *Learner) askElsewhere() {
-	peers := l.otherLearners()
+// askNextLearner continues the download from another learner, at the same offset. If that learner lacks the snapshot,
+// it sends its newest.
+func (l *Learner) askNextLearner() {
+	s, peers := &l.snapshots, l.otherLearners()
 	if len(peers) == 0 {
-		l.snapshots.fetch = nil
+		s.fetch = nil
 		return
 	}
-	l.snapshots.peer++
-	l.snapshots.fetch.from = peers[l.snapshots.peer%len(peers)]
-	l.askPart()
+	s.peer++
+	s.fetch.from = peers[s.peer%len(peers)]
+	l.requestPart()
 }
 
-func (l *Learner) askPart() {
+func (l *Learner) requestPart() {
 	f := l.snapshots.fetch
-	f.asked, f.writing = l.tick, false
-	l.send(f.from, paxos.SnapshotAsk{Slot: f.slot, Offset: f.next})
+	f.askedTick, f.writing = l.tick, false
+	l.send(f.from, paxos.SnapshotAsk{Slot: f.slot, Offset: f.offset})
 }
 
-// part takes a part from the learner that was asked, if it leads further than
-// the state is.
-func (l *Learner) part(from paxos.NodeID, m paxos.SnapshotPart) {
+// onPart passes a requested part to the keeper, if its snapshot is ahead of this learner's state.
+func (l *Learner) onPart(from paxos.NodeID, m paxos.SnapshotPart) {
 	f := l.snapshots.fetch
 	if f == nil || f.writing || from != f.from {
 		return
 	}
 	if m.Slot < l.next {
-		// It has none, or an old one; pull finds out whether it is needed still.
+		// The sender has no useful snapshot. pull will start over if needed.
 		l.snapshots.fetch = nil
 		return
 	}
@@ -234,106 +225,91 @@ func (l *Learner) part(from paxos.NodeID, m paxos.SnapshotPart) {
 	l.send(paxos.Keeper, paxos.WritePart{From: from, Part: m})
 }
 
-// partWritten goes on with the next part, or takes the whole. A damaged one was
-// thrown away; another learner is asked for its.
-func (l *Learner) partWritten(m paxos.PartWritten) {
+// onPartWritten requests the next part, or restores the complete snapshot. If the keeper discarded the snapshot as
+// damaged, the download restarts from another learner.
+func (l *Learner) onPartWritten(m paxos.PartWritten) {
 	f := l.snapshots.fetch
 	switch {
 	case f == nil:
 	case m.Damaged != "":
-		l.event(paxos.Event{Kind: paxos.EventRejected, Peer: m.From, Slot: m.Slot})
-		f.slot, f.next, f.writing, f.asked = 0, 0, false, l.tick
-		// When nobody's is any good, they are asked again after a while.
-		if f.refused++; f.refused < len(l.otherLearners()) {
-			l.askElsewhere()
+		l.emit(paxos.Event{Kind: paxos.EventRejected, Peer: m.From, Slot: m.Slot})
+		f.slot, f.offset, f.writing, f.askedTick = 0, 0, false, l.tick
+		// Once every learner has sent a damaged snapshot, wait for the timeout.
+		if f.damaged++; f.damaged < len(l.otherLearners()) {
+			l.askNextLearner()
 		}
 	case m.State == nil:
-		f.slot, f.next, f.refused = m.Slot, m.Next, 0
-		l.askPart()
+		f.slot, f.offset, f.damaged = m.Slot, m.Next, 0
+		l.requestPart()
 	default:
 		l.snapshots.fetch = nil
-		l.install(m.From, m.State)
+		l.restore(m.From, m.State)
 	}
 }
 
-// install goes on from another learner's state, unless the own one has come
-// further meanwhile.
-func (l *Learner) install(from paxos.NodeID, state paxos.State) {
+// restore replaces the machine's state with a snapshot, unless the learner has caught up in the meantime.
+func (l *Learner) restore(from paxos.NodeID, state paxos.State) {
 	if state.Applied() <= l.next {
 		return
 	}
 	if err := l.machine.Restore(state); err != nil {
-		l.broken("the snapshot of slot %d cannot be taken: %v", state.Applied()-1, err)
+		l.fatalf("cannot restore the snapshot of slot %d: %v", state.Applied()-1, err)
 		return
 	}
 	l.next = state.Applied()
 	l.horizon = max(l.horizon, l.next-1)
 	l.log = log{floor: l.next}
-	for slot := range l.open {
-		if slot < l.next {
-			delete(l.open, slot)
-		}
-	}
+	maps.DeleteFunc(l.open, func(slot paxos.Slot, _ *tally) bool { return slot < l.next })
 	clear(l.late)
-	l.takeOwnConfiguration()
-	l.stalled, l.askings, l.answered = 0, 0, false
-	l.event(paxos.Event{Kind: paxos.EventCatchUp, Peer: from, Slot: l.next - 1})
+	l.adoptApplied()
+	l.stalled, l.attempts, l.answered = 0, 0, false
+	l.emit(paxos.Event{Kind: paxos.EventCatchUp, Peer: from, Slot: l.next - 1})
 	l.advance()
-	l.ready()
+	l.releaseReads()
 }
 
-// stateIs takes another learner's word on its state.
-func (l *Learner) stateIs(from paxos.NodeID, m paxos.StateIs) {
-	if l.isLearner(from) && from != l.cfg.Node && m.Slot > 0 {
-		l.noteState(from, m)
-	}
-}
-
-func (l *Learner) noteState(id paxos.NodeID, m paxos.StateIs) {
-	all := l.snapshots.states
+func (l *Learner) noteDigest(id paxos.NodeID, m paxos.StateIs) {
+	all := l.snapshots.digests
 	s := all[m.Slot]
 	if s == nil {
-		s = &states{digests: map[paxos.NodeID]paxos.Digest{}, since: l.tick}
+		s = &digestSet{byLearner: map[paxos.NodeID]paxos.Digest{}, since: l.tick}
 		all[m.Slot] = s
-		if len(all) > keptStates {
-			oldest := m.Slot
-			for slot := range all {
-				oldest = min(oldest, slot)
-			}
-			delete(all, oldest)
+		if len(all) > maxDigestSlots {
+			delete(all, slices.Min(slices.Collect(maps.Keys(all))))
 		}
 	}
-	s.digests[id] = m.Digest
-	l.judge(m.Slot, false)
+	s.byLearner[id] = m.Digest
+	l.compareDigests(m.Slot, false)
 }
 
-// judge stops this learner if its state is not that of most learners of the
-// configuration; if no state is, nobody knows who is right, and all stop. As long as some have not spoken, it waits for them, for a while.
-func (l *Learner) judge(slot paxos.Slot, now bool) {
-	s := l.snapshots.states[slot]
-	if s == nil || !l.adopt.Done() {
+// compareDigests stops this learner if more than half of the learners have another digest for slot. If the learners
+// disagree and no digest has that many, it stops the learner once all have reported or the wait has timed out.
+func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
+	s := l.snapshots.digests[slot]
+	if s == nil || !l.known.Done() {
 		return
 	}
-	own, ok := s.digests[l.cfg.Node]
+	own, ok := s.byLearner[l.cfg.Node]
 	if !ok {
 		return
 	}
 	count := map[paxos.Digest]int{}
-	for _, d := range s.digests {
+	for _, d := range s.byLearner {
 		count[d]++
 	}
-	n := max(len(l.adopt.Configuration.ListedLearners()), len(s.digests))
+	n := max(len(l.known.Configuration.ListedLearners()), len(s.byLearner))
 	if len(count) == 1 || count[own] > n/2 {
 		return
 	}
 	for d, same := range count {
 		if same > n/2 {
-			l.broken("the state at slot %d is %v here and %v at %d of %d learners: this one is wrong; "+
+			l.fatalf("the state at slot %d is %v here and %v at %d of %d learners: this one is wrong; "+
 				"start it with a new data directory", slot, own, d, same, n)
 			return
 		}
 	}
-	if now || len(s.digests) == n {
-		l.broken("learners have %d different states at slot %d, this one %v, and none is most learners': which is right is not known here", len(count), slot, own)
+	if timedOut || len(s.byLearner) == n {
+		l.fatalf("learners have %d different states at slot %d (%v here), and no state is shared by more than "+
+			"half of them: cannot tell which is right", len(count), slot, own)
 	}
 }

@@ -13,18 +13,17 @@ import (
 
 const reportTicks = 4
 
-// noPulls keeps a learner from asking for what it misses.
+// noPulls keeps a learner from requesting missing slots.
 func noPulls(c *learner.Config) { c.PullTicks, c.FinishTicks, c.BeatTicks = 1<<20, 1<<20, 1<<20 }
 
-// withDisk gives it a disk, and nothing else to talk about.
+// withDisk gives a learner a disk and suppresses unrelated messages.
 func withDisk(c *learner.Config) {
 	noPulls(c)
 	c.Store, c.ReportTicks = 21, reportTicks
 }
 
-// newKeeper makes a learner with a disk for which a snapshot is due after every
-// second slot.
-func newKeeper(t tester) *desk { return newDeskWith(t, &machine{due: 2}, withDisk) }
+// newKeeper returns a learner with a disk, for which a snapshot is due after every second slot.
+func newKeeper(t tester) *fixture { return newFixtureWith(t, &machine{due: 2}, withDisk) }
 
 func TestASnapshotIsTakenOfJustTheStateThatIsDue(t *testing.T) {
 	d := newKeeper(t)
@@ -53,7 +52,7 @@ func TestASnapshotThatANewerOneOvertookEndsTheSaving(t *testing.T) {
 	d.chosen(1, 2)
 	d.sent = nil
 	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 50, Digest: paxos.Digest{1}}) // fetched meanwhile
-	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 50, Digest: paxos.Digest{1}}) // the answer of the save
+	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 50, Digest: paxos.Digest{1}}) // the reply to the save
 	d.chosen(3, 4)
 	if saves := sentOf[paxos.SaveSnapshot](d)[paxos.Keeper]; len(saves) != 1 || saves[0].State.Applied() != 5 {
 		t.Errorf("%+v", saves)
@@ -61,7 +60,7 @@ func TestASnapshotThatANewerOneOvertookEndsTheSaving(t *testing.T) {
 }
 
 func TestWithoutADiskNothingIsKept(t *testing.T) {
-	d := newDeskWith(t, &machine{due: 1}, noPulls)
+	d := newFixtureWith(t, &machine{due: 1}, noPulls)
 	d.chosen(1, 2)
 	d.take(d.l.Flush())
 	if got := sentOf[paxos.SaveSnapshot](d); len(got) > 0 {
@@ -104,7 +103,7 @@ func TestWhatIsOnDiskIsReported(t *testing.T) {
 }
 
 func TestALearnerGoesOnFromItsSnapshot(t *testing.T) {
-	d := newDeskWith(t, &machine{from: 5}, func(c *learner.Config) {
+	d := newFixtureWith(t, &machine{from: 5}, func(c *learner.Config) {
 		withDisk(c)
 		c.Kept = paxos.SnapshotSaved{Slot: 5, Previous: 3}
 	})
@@ -121,7 +120,7 @@ func TestALearnerGoesOnFromItsSnapshot(t *testing.T) {
 }
 
 func TestTheLogIsBounded(t *testing.T) {
-	d := newDeskWith(t, &machine{}, func(c *learner.Config) { noPulls(c); c.LogBytes = 6000 })
+	d := newFixtureWith(t, &machine{}, func(c *learner.Config) { noPulls(c); c.LogBytes = 6000 })
 	for slot := paxos.Slot(1); slot <= 200; slot++ {
 		d.chosen(slot)
 	}
@@ -144,19 +143,19 @@ func TestTheLogIsBounded(t *testing.T) {
 	}
 }
 
-// truncated makes the learner hear that what it misses was truncated.
-func (d *desk) truncated(floor paxos.Slot) {
+// truncated tells the learner that its missing slots were truncated.
+func (d *fixture) truncated(floor paxos.Slot) {
 	d.t.Helper()
 	d.tick(2 * pullTicks)
 	d.from("a1", paxos.Voted{Store: 11, First: d.l.Applied(), Next: floor, Floor: floor})
 }
 
-// newFetcher makes a learner with a disk that pulls.
-func newFetcher(t tester) *desk {
-	return newDeskWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks })
+// newFetcher returns a learner that has a disk and pulls missing slots.
+func newFetcher(t tester) *fixture {
+	return newFixtureWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks })
 }
 
-func (d *desk) askedPart(from paxos.NodeID, want paxos.SnapshotAsk) {
+func (d *fixture) askedPart(from paxos.NodeID, want paxos.SnapshotAsk) {
 	d.t.Helper()
 	got := sentOf[paxos.SnapshotAsk](d)
 	if len(got) != 1 || len(got[from]) != 1 || got[from][0] != want {
@@ -210,7 +209,7 @@ func TestALearnerKnowsThatItIsBehindTheTruncatedLog(t *testing.T) {
 func TestALearnerThatSendsNoFirstPartIsSoonPassedOver(t *testing.T) {
 	three := config
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
-	d := newDeskWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
+	d := newFixtureWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
 	d.truncated(50)
 	first := receivers[paxos.SnapshotAsk](d)
 	d.sent = nil
@@ -223,7 +222,7 @@ func TestALearnerThatSendsNoFirstPartIsSoonPassedOver(t *testing.T) {
 func TestAnotherLearnerGoesOnWithTheTransfer(t *testing.T) {
 	three := config
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
-	d := newDeskWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
+	d := newFixtureWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
 	d.truncated(50)
 	first := ""
 	for id := range sentOf[paxos.SnapshotAsk](d) {
@@ -240,7 +239,7 @@ func TestAnotherLearnerGoesOnWithTheTransfer(t *testing.T) {
 func TestADamagedTransferBeginsAnewElsewhere(t *testing.T) {
 	three := config
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
-	d := newDeskWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
+	d := newFixtureWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
 	d.truncated(50)
 	var asked []paxos.NodeID
 	for range 2 {
@@ -273,7 +272,7 @@ func TestASnapshotThatLeadsNowhereIsNotFetched(t *testing.T) {
 		if got := sentOf[paxos.WritePart](d); len(got) > 0 {
 			t.Errorf("%v", got)
 		}
-		d.truncated(50) // who has one by now is asked again
+		d.truncated(50) // a learner that now has a snapshot is asked again
 		d.askedPart("l2", paxos.SnapshotAsk{})
 	}
 }

@@ -9,6 +9,7 @@ import (
 )
 
 func TestStatesAreCompared(t *testing.T) {
+	const undecided = "no state is shared by more than half"
 	own, other, third := paxos.Digest{1}, paxos.Digest{2}, paxos.Digest{3}
 	two := []paxos.NodeID{"l1", "l2"}
 	three := []paxos.NodeID{"l1", "l2", "l3"}
@@ -19,18 +20,18 @@ func TestStatesAreCompared(t *testing.T) {
 		stops    string
 	}{
 		"two equal ones":                    {two, map[paxos.NodeID]paxos.Digest{"l2": own}, 5000, ""},
-		"two different ones":                {two, map[paxos.NodeID]paxos.Digest{"l2": other}, 0, "none is most learners'"},
+		"two different ones":                {two, map[paxos.NodeID]paxos.Digest{"l2": other}, 0, undecided},
 		"this one differs":                  {three, map[paxos.NodeID]paxos.Digest{"l2": other, "l3": other}, 0, "this one is wrong"},
 		"another one differs":               {three, map[paxos.NodeID]paxos.Digest{"l2": own, "l3": other}, 5000, ""},
-		"all differ":                        {three, map[paxos.NodeID]paxos.Digest{"l2": other, "l3": third}, 0, "none is most learners'"},
+		"all differ":                        {three, map[paxos.NodeID]paxos.Digest{"l2": other, "l3": third}, 0, undecided},
 		"one differs, one has not spoken":   {three, map[paxos.NodeID]paxos.Digest{"l2": other}, 100, ""},
-		"one differs, one is dead for long": {three, map[paxos.NodeID]paxos.Digest{"l2": other}, 3000, "none is most learners'"},
+		"one differs, one is dead for long": {three, map[paxos.NodeID]paxos.Digest{"l2": other}, 3000, undecided},
 		"a stranger":                        {two, map[paxos.NodeID]paxos.Digest{"l9": other}, 5000, ""},
 	} {
 		for _, first := range []bool{true, false} {
 			cfg := config
 			cfg.Learners = c.learners
-			d := newDeskWith(t, &machine{}, func(l *learner.Config) { withDisk(l); l.Seeds = cfg })
+			d := newFixtureWith(t, &machine{}, func(l *learner.Config) { withDisk(l); l.Seeds = cfg })
 			if first {
 				d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 2, Digest: own})
 			}
@@ -52,7 +53,7 @@ func TestStatesAreCompared(t *testing.T) {
 }
 
 func TestOnlyTheLastStatesAreRemembered(t *testing.T) {
-	d := newDeskWith(t, &machine{}, withDisk)
+	d := newFixtureWith(t, &machine{}, withDisk)
 	for slot := range paxos.Slot(100) {
 		d.from("l2", paxos.StateIs{Slot: slot + 1, Digest: paxos.Digest{byte(slot)}})
 	}

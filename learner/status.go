@@ -6,54 +6,49 @@ import (
 	"paxos/paxos"
 )
 
-// Status is a learner's inner state, for /view-logs.
+// Status describes a learner for /view-logs. See the methods of Learner for Floor, Behind and Left.
 type Status struct {
 	Cluster paxos.ClusterID `json:"cluster"`
 	Applied paxos.Slot      `json:"applied_watermark"`
 	Horizon paxos.Slot      `json:"highest_slot_heard"`
 	Open    int             `json:"slots_open"`
 	Stalled int             `json:"ticks_without_progress"`
-	// Floor is the first slot whose entry is kept for others.
-	Floor paxos.Slot `json:"log_floor"`
-	// Snapshot and Previous are the slots of the snapshots on disk, 0 for none.
+	Floor   paxos.Slot      `json:"log_floor"`
+	// Snapshot and Previous are the slots of the snapshots on disk, or 0.
 	Snapshot paxos.Slot `json:"snapshot"`
 	Previous paxos.Slot `json:"previous_snapshot"`
 	Reading  int        `json:"reads_waiting"`
-	// Behind is the slot below which the log is truncated, if what this learner
-	// lacks is below it: only another learner's snapshot can help. Else 0.
-	Behind paxos.Slot `json:"behind_truncated_log"`
-	// Clones are the acceptors whose votes are refused for good.
+	Behind   paxos.Slot `json:"behind_truncated_log"`
+	// Clones lists the acceptors whose disks were rolled back or copied. Their votes never count again.
 	Clones []paxos.Clone `json:"clones"`
-	// Configuration is the newest that it knows, nil if it knows none.
+	// Configuration is the newest known configuration, or nil.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
-	// CaughtUp says that, since its start, it has once applied all that was chosen.
+	// CaughtUp is true if the learner has applied all chosen slots at least once since it started.
 	CaughtUp bool `json:"caught_up,omitempty"`
-	// Left says that it has left its cluster for a recovery.
-	Left bool `json:"left,omitempty"`
-	// Fetched is how much it has of a snapshot on its way here, in percent.
+	Left     bool `json:"left,omitempty"`
+	// Fetched is the progress of a snapshot download, in percent.
 	Fetched int `json:"fetched_percent,omitempty"`
 }
 
-// Status gives the inner state.
+// Status returns the current status.
 func (l *Learner) Status() Status {
 	s := Status{
-		Cluster: l.adopt.Cluster, Applied: l.next, Horizon: l.horizon, Open: len(l.open), Stalled: l.stalled,
+		Cluster: l.known.Cluster, Applied: l.next, Horizon: l.horizon, Open: len(l.open), Stalled: l.stalled,
 		Floor: l.log.floor, Snapshot: l.snapshots.kept.Slot, Previous: l.snapshots.kept.Previous,
-		Reading: l.reads.waitingNow(), Behind: l.Behind(), Clones: []paxos.Clone{}, Left: l.members.left,
-		CaughtUp: l.reads.since > 0, Configuration: cmp.Or(l.adopt.Configuration, l.own().Configuration),
+		Reading: l.reads.waiting(), Behind: l.Behind(), Clones: []paxos.Clone{}, Left: l.members.left,
+		CaughtUp: l.reads.freshAt > 0, Configuration: cmp.Or(l.known.Configuration, l.appliedMembers().Configuration),
 	}
-	if l.adopt.Done() {
-		s.Clones = l.lives.Clones(l.adopt.Configuration.ListedDisks())
+	if l.known.Done() {
+		s.Clones = l.lives.Clones(l.known.Configuration.ListedDisks())
 	}
 	if f := l.snapshots.fetch; f != nil && f.size > 0 {
-		s.Fetched = int(100 * float64(f.next) / float64(f.size))
+		s.Fetched = int(100 * float64(f.offset) / float64(f.size))
 	}
 	return s
 }
 
-// Behind is the slot below which the acceptors have truncated the log, if this
-// learner lacks something below it, and else 0. Its state is then so old that it
-// is no answer to anybody; only another learner's snapshot can help.
+// Behind returns the acceptors' floor if the learner is missing slots below it, and 0 otherwise.
+// Such a learner is too far behind to serve reads, and needs another learner's snapshot.
 func (l *Learner) Behind() paxos.Slot {
 	if l.truncated > l.next {
 		return l.truncated
@@ -61,18 +56,17 @@ func (l *Learner) Behind() paxos.Slot {
 	return 0
 }
 
-// Applied is the applied watermark: every slot below it is applied.
+// Applied returns the applied watermark: all slots below it are applied.
 func (l *Learner) Applied() paxos.Slot { return l.next }
 
-// Known is what the learner knows of its cluster.
-func (l *Learner) Known() *paxos.Adoption { return &l.adopt }
+// Known returns the learner's cluster and configuration.
+func (l *Learner) Known() *paxos.Adoption { return &l.known }
 
-// Outside reports whether the learner is no member of the cluster that it knows: not yet, or not any more. It is told
-// no votes then.
-func (l *Learner) Outside() bool { return l.members.left || l.adopt.Done() && !l.listed() }
+// Outside reports whether the learner is not yet, or no longer, a member of its cluster. It then receives no votes.
+func (l *Learner) Outside() bool { return l.members.left || l.known.Done() && !l.listed() }
 
 // Left reports whether the learner has left its cluster for a recovery.
 func (l *Learner) Left() bool { return l.members.left }
 
-// Running are the learners that discovery shows. Nobody may change the list.
+// Running returns the discovered learners. The caller must not modify the slice.
 func (l *Learner) Running() []paxos.NodeID { return l.peers.Learners }

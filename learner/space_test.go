@@ -7,16 +7,16 @@ import (
 	"paxos/paxos"
 )
 
-// newHelper makes a learner with a disk for which no snapshot is ever due.
-func newHelper(t tester) *desk {
-	return newDeskWith(t, &machine{}, func(c *learner.Config) {
+// newHelper returns a learner with a disk, for which no snapshot is ever due.
+func newHelper(t tester) *fixture {
+	return newFixtureWith(t, &machine{}, func(c *learner.Config) {
 		withDisk(c)
 		c.Nothing = []byte("nothing")
 	})
 }
 
-// saves gives the slots of the snapshots that the keeper was given since.
-func (d *desk) saves() (list []paxos.Slot) {
+// saves returns the slots of the snapshots sent to the keeper since the last call.
+func (d *fixture) saves() (list []paxos.Slot) {
 	for _, s := range sentOf[paxos.SaveSnapshot](d)[paxos.Keeper] {
 		list = append(list, s.State.Applied()-1)
 	}
@@ -73,7 +73,7 @@ func TestASnapshotWithoutRoomIsTriedAgainLater(t *testing.T) {
 }
 
 func TestASnapshotWithoutRoomIsTriedAgainThoughNobodyAsks(t *testing.T) {
-	d := newDeskWith(t, &machine{due: 2}, withDisk)
+	d := newFixtureWith(t, &machine{due: 2}, withDisk)
 	d.chosen(1, 2)
 	if got := d.saves(); len(got) != 1 {
 		t.Fatalf("slots %v are saved", got)
@@ -101,7 +101,7 @@ func TestASnapshotWithoutRoomIsTriedAgainThoughNobodyAsks(t *testing.T) {
 
 func TestAStateWithoutRoomShrinksSlotBySlot(t *testing.T) {
 	left := 3
-	d := newDeskWith(t, &machine{}, func(c *learner.Config) {
+	d := newFixtureWith(t, &machine{}, func(c *learner.Config) {
 		withDisk(c)
 		c.Nothing, c.Sweeping = []byte("nothing"), func() bool { return left > 0 }
 	})

@@ -23,13 +23,13 @@ const (
 	beatTicks   = 5
 )
 
-// machine writes down what is applied to it.
+// machine records the entries applied to it.
 type machine struct {
 	applied []paxos.Entry
-	from    paxos.Slot // restored: every slot up to it is in the state
-	due     paxos.Slot // a snapshot is due after each slot that it divides
+	from    paxos.Slot // the last slot of the restored state
+	due     paxos.Slot // a snapshot is due at every multiple of it
 	time    paxos.LogTime
-	bad     error // what Restore answers
+	bad     error // returned by Restore
 	result  []byte
 }
 
@@ -77,15 +77,15 @@ func (m *machine) bodies() (list []string) {
 	return list
 }
 
-// tester is what *testing.T and *rapid.T share.
+// tester is the common subset of *testing.T and *rapid.T.
 type tester interface {
 	Helper()
 	Fatal(...any)
 	Fatalf(string, ...any)
 }
 
-// desk is one learner whose every message is written by the test.
-type desk struct {
+// fixture is one learner that receives all its messages from the test.
+type fixture struct {
 	t      tester
 	l      *learner.Learner
 	m      *machine
@@ -94,11 +94,11 @@ type desk struct {
 	broken error
 }
 
-func newDesk(t tester) *desk { return newDeskWith(t, &machine{}, func(*learner.Config) {}) }
+func newFixture(t tester) *fixture { return newFixtureWith(t, &machine{}, func(*learner.Config) {}) }
 
-// newDeskWith makes a learner with other settings.
-func newDeskWith(t tester, m *machine, change func(*learner.Config)) *desk {
-	d := &desk{t: t, m: m}
+// newFixtureWith is like newFixture, with another machine and settings.
+func newFixtureWith(t tester, m *machine, change func(*learner.Config)) *fixture {
+	d := &fixture{t: t, m: m}
 	cfg := learner.Config{Node: "l1", Seeds: config, PullTicks: pullTicks, FinishTicks: finishTicks,
 		BeatTicks: beatTicks, PageBytes: 300}
 	change(&cfg)
@@ -111,7 +111,7 @@ func newDeskWith(t tester, m *machine, change func(*learner.Config)) *desk {
 	return d
 }
 
-func (d *desk) take(out paxos.Effects) {
+func (d *fixture) take(out paxos.Effects) {
 	if out.Broken != nil && d.broken == nil {
 		d.broken = out.Broken
 	}
@@ -121,12 +121,11 @@ func (d *desk) take(out paxos.Effects) {
 	d.sent, d.events = append(d.sent, out.Send...), append(d.events, out.Events...)
 }
 
-func (d *desk) from(id paxos.NodeID, m paxos.Message) {
+func (d *fixture) from(id paxos.NodeID, m paxos.Message) {
 	d.take(d.l.Step(paxos.Envelope{From: id, To: "l1", Cluster: cluster, Config: config.Stamp(), Message: alive(m)}))
 }
 
-// alive gives a voter's word the life of an acceptor that never ended, unless
-// it has one.
+// alive fills in a message's empty Life with that of an acceptor that never restarted.
 func alive(m paxos.Message) paxos.Message {
 	v := reflect.New(reflect.TypeOf(m)).Elem()
 	v.Set(reflect.ValueOf(m))
@@ -136,15 +135,15 @@ func alive(m paxos.Message) paxos.Message {
 	return v.Interface().(paxos.Message)
 }
 
-func (d *desk) tick(n int) {
+func (d *fixture) tick(n int) {
 	for range n {
 		d.take(d.l.Tick())
 		d.take(d.l.Flush())
 	}
 }
 
-// sentOf gives, and forgets, what has left of one type, by receiver.
-func sentOf[M paxos.Message](d *desk) map[paxos.NodeID][]M {
+// sentOf removes the sent messages of type M and returns them by receiver.
+func sentOf[M paxos.Message](d *fixture) map[paxos.NodeID][]M {
 	list := map[paxos.NodeID][]M{}
 	d.sent = slices.DeleteFunc(d.sent, func(e paxos.Envelope) bool {
 		m, ok := e.Message.(M)
@@ -172,19 +171,19 @@ func bare(v paxos.Vote) paxos.Vote {
 	return v
 }
 
-func (d *desk) learn(id paxos.NodeID, votes ...paxos.Vote) {
+func (d *fixture) learn(id paxos.NodeID, votes ...paxos.Vote) {
 	d.from(id, paxos.Learn{Store: paxos.StoreIn(stores, id), Votes: votes})
 }
 
-// chosen makes slots chosen under ballot 1, with "s<slot>" for a value.
-func (d *desk) chosen(slots ...paxos.Slot) {
+// chosen delivers a quorum of votes for each slot, under ballot 1 and with the value "s<slot>".
+func (d *fixture) chosen(slots ...paxos.Slot) {
 	for _, s := range slots {
 		d.learn("a1", vote(s, ballot(1), fmt.Sprint("s", s)))
 		d.learn("a2", vote(s, ballot(1), fmt.Sprint("s", s)))
 	}
 }
 
-func (d *desk) mustApply(want ...string) {
+func (d *fixture) mustApply(want ...string) {
 	d.t.Helper()
 	if got := d.m.bodies(); !slices.Equal(got, want) {
 		d.t.Fatalf("applied %v, want %v", got, want)

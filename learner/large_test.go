@@ -9,8 +9,8 @@ import (
 	"paxos/paxos"
 )
 
-// toldBy gives a vote without the value, unless the acceptor tells large ones of this slot.
-func toldBy(id paxos.NodeID, slot paxos.Slot) paxos.Vote {
+// voteOf returns an acceptor's vote for a large value. Only the slot's valueSender attaches the value.
+func voteOf(id paxos.NodeID, slot paxos.Slot) paxos.Vote {
 	v := value(fmt.Sprint("s", slot))
 	vote := paxos.Vote{Slot: slot, Ballot: ballot(1), Digest: v.Digest()}
 	if config.Unformed().Tells(id, slot, true) {
@@ -19,8 +19,8 @@ func toldBy(id paxos.NodeID, slot paxos.Slot) paxos.Vote {
 	return vote
 }
 
-// teller is the one acceptor that tells large values of a slot.
-func teller(slot paxos.Slot) paxos.NodeID {
+// valueSender returns the one acceptor that sends a slot's value if it is large.
+func valueSender(slot paxos.Slot) paxos.NodeID {
 	for _, id := range config.Acceptors {
 		if config.Unformed().Tells(id, slot, true) {
 			return id
@@ -29,7 +29,7 @@ func teller(slot paxos.Slot) paxos.NodeID {
 	return ""
 }
 
-func (d *desk) mustAsk(want ...string) {
+func (d *fixture) mustAsk(want ...string) {
 	d.t.Helper()
 	asked := []string{}
 	for to, list := range sentOf[paxos.CatchUp](d) {
@@ -43,30 +43,30 @@ func (d *desk) mustAsk(want ...string) {
 	d.sent = nil
 }
 
-// One acceptor tells a large value. Learners wait for it while it keeps up, and
-// ask another one at once when it does not.
+// Only one acceptor sends a large value. Learners wait for that acceptor while it keeps up, and otherwise ask
+// another one at once.
 func TestALargeValueIsWaitedForAndAskedForWhenItsTellerIsBehind(t *testing.T) {
-	d := newDesk(t)
-	dead := teller(2)
+	d := newFixture(t)
+	dead := valueSender(2)
 	slot, applied := paxos.Slot(1), []string{}
 	next := func() (voter paxos.NodeID) {
 		for _, id := range config.Acceptors {
 			if id != dead {
 				voter = id
-				d.learn(id, toldBy(id, slot))
+				d.learn(id, voteOf(id, slot))
 			}
 		}
 		applied = append(applied, fmt.Sprint(slot, ":s", slot))
 		return voter
 	}
 	next()
-	d.learn(dead, toldBy(dead, slot))
+	d.learn(dead, voteOf(dead, slot))
 	d.mustApply(applied...)
 	d.mustAsk()
 
 	slot = 2
 	next()
-	d.mustAsk() // it may come any moment
+	d.mustAsk() // the value may still arrive
 	d.tick(1)
 	first := config.Acceptors[0]
 	if first == dead {
@@ -74,8 +74,8 @@ func TestALargeValueIsWaitedForAndAskedForWhenItsTellerIsBehind(t *testing.T) {
 	}
 	d.mustAsk(fmt.Sprint(first, " 2"))
 	d.tick(1)
-	d.sent = nil       // it asks as it does when anything is missing
-	answer := func() { // there is more, for which nobody asks: it is on its way
+	d.sent = nil       // ignore the regular pull
+	answer := func() { // More is set, but the learner must not ask for the next page
 		v := value(fmt.Sprint("s", slot))
 		d.from(first, paxos.Voted{Store: paxos.StoreIn(stores, first), First: slot, Next: slot + 1, More: true, Votes: []paxos.Vote{{Slot: slot, Ballot: ballot(1), Digest: v.Digest(), Value: &v}}})
 		d.mustApply(applied...)
@@ -83,7 +83,7 @@ func TestALargeValueIsWaitedForAndAskedForWhenItsTellerIsBehind(t *testing.T) {
 	answer()
 	for slot = 3; slot <= 11; slot++ {
 		next()
-		if teller(slot) != dead {
+		if valueSender(slot) != dead {
 			d.mustApply(applied...)
 			d.mustAsk()
 			continue
@@ -94,10 +94,10 @@ func TestALargeValueIsWaitedForAndAskedForWhenItsTellerIsBehind(t *testing.T) {
 	for ; slot <= 100; slot++ { // it is back, and slow
 		next()
 		waits := len(sentOf[paxos.CatchUp](d)) == 0
-		if late := slot > 11+24; teller(slot) == dead && waits != late {
+		if late := slot > 11+24; valueSender(slot) == dead && waits != late {
 			t.Fatalf("slot %d: it is waited for: %v", slot, waits)
 		}
-		d.learn(dead, toldBy(dead, slot))
+		d.learn(dead, voteOf(dead, slot))
 		d.mustApply(applied...)
 	}
 }

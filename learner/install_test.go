@@ -8,9 +8,9 @@ import (
 	"paxos/paxos"
 )
 
-// newBlank makes a learner with a disk that knows no cluster.
-func newBlank(t tester, m *machine, change func(*learner.Config)) *desk {
-	d := &desk{t: t, m: m}
+// newBlank returns a learner whose disk has no cluster.
+func newBlank(t tester, m *machine, change func(*learner.Config)) *fixture {
+	d := &fixture{t: t, m: m}
 	cfg := learner.Config{Node: "l1", Seeds: config, PageBytes: 300}
 	withDisk(&cfg)
 	change(&cfg)
@@ -20,8 +20,8 @@ func newBlank(t tester, m *machine, change func(*learner.Config)) *desk {
 
 func asIs(*learner.Config) {}
 
-// installed gives the answer to an InstallState, the zero value if there is none yet.
-func (d *desk) installed(asker paxos.NodeID) (m paxos.StateInstalled) {
+// installed returns the reply to an InstallState, or the zero value if there is none yet.
+func (d *fixture) installed(asker paxos.NodeID) (m paxos.StateInstalled) {
 	d.t.Helper()
 	for _, m = range sentOf[paxos.StateInstalled](d)[asker] {
 	}
@@ -41,7 +41,7 @@ func TestABlankLearnerGoesOnFromAStateThatItIsGiven(t *testing.T) {
 		t.Errorf("before it is durable: %+v, applied %d", m, d.l.Applied())
 	}
 	d.from("local-2", give)
-	if m := d.installed("local-2"); !strings.Contains(m.Why, "is being written") {
+	if m := d.installed("local-2"); !strings.Contains(m.Why, "is saving another state") {
 		t.Errorf("a second one meanwhile: %+v", m)
 	}
 	digest := paxos.Digest{7}
@@ -70,14 +70,14 @@ func TestABlankLearnerGoesOnFromAStateThatItIsGiven(t *testing.T) {
 func TestAStateIsGivenOnlyToWhoHasNone(t *testing.T) {
 	give := paxos.InstallState{Cluster: cluster, State: frozen{501}}
 	withState := func(c *learner.Config) { c.Kept = paxos.SnapshotSaved{Slot: 5} }
-	for want, d := range map[string]*desk{
-		"belongs to cluster":     newKeeper(t),
-		"has a state already":    newBlank(t, &machine{from: 5}, withState),
-		"keeps no snapshots":     newBlank(t, &machine{}, func(c *learner.Config) { c.Store = 0 }),
-		"begins from a state of": newBlank(t, &machine{}, asIs),
+	for want, d := range map[string]*fixture{
+		"belongs to cluster":  newKeeper(t),
+		"already has a state": newBlank(t, &machine{from: 5}, withState),
+		"keeps no snapshots":  newBlank(t, &machine{}, func(c *learner.Config) { c.Store = 0 }),
+		"at least one slot":   newBlank(t, &machine{}, asIs),
 	} {
 		m := give
-		if strings.HasPrefix(want, "begins") {
+		if strings.HasPrefix(want, "at least") {
 			m.State = frozen{1}
 		}
 		if strings.HasPrefix(want, "belongs") {
@@ -93,7 +93,7 @@ func TestAStateIsGivenOnlyToWhoHasNone(t *testing.T) {
 	}
 }
 
-// A cluster was made of a state, and then the learners' directories were emptied.
+// A cluster was restored from a state, and then the learners' directories were emptied.
 func TestALearnerWithoutAStateTakesTheOneOfItsOwnCluster(t *testing.T) {
 	d := newKeeper(t)
 	give := paxos.InstallState{Cluster: cluster, State: frozen{501}}
@@ -109,7 +109,7 @@ func TestALearnerWithoutAStateTakesTheOneOfItsOwnCluster(t *testing.T) {
 	d.chosen(501)
 	d.mustApply("501:s501")
 	d.from("local-2", paxos.InstallState{Cluster: cluster, State: frozen{601}})
-	if m := d.installed("local-2"); !strings.Contains(m.Why, "has a state already") {
+	if m := d.installed("local-2"); !strings.Contains(m.Why, "already has a state") {
 		t.Errorf("another state: %+v", m)
 	}
 }

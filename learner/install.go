@@ -1,0 +1,60 @@
+package learner
+
+import (
+	"cmp"
+	"fmt"
+
+	"paxos/paxos"
+)
+
+// pendingInstall is the initial state of a restored cluster, while it is being saved. The learner uses the state only
+// once it is durable, so a full disk leaves the learner blank.
+type pendingInstall struct {
+	asker paxos.NodeID
+	state paxos.State
+}
+
+// onInstallState saves an initial state if the learner has none. An emptied learner that knows its cluster accepts only
+// a state of that cluster. A repeated request gets the saved snapshot's digest, for the caller to compare.
+func (l *Learner) onInstallState(from paxos.NodeID, m paxos.InstallState) {
+	s := &l.snapshots
+	last := m.State.Applied() - 1
+	why := ""
+	switch {
+	case l.known.Done() && l.known.Cluster != m.Cluster:
+		why = fmt.Sprintf("%s belongs to cluster %s", l.cfg.Node, l.known.Cluster)
+	case l.cfg.Store == 0:
+		why = "this learner keeps no snapshots"
+	case s.kept.Slot == last && last > 0:
+		l.send(from, paxos.StateInstalled{Slot: s.kept.Slot, Digest: s.kept.Digest})
+		return
+	case s.install != nil:
+		why = "this learner is saving another state"
+	case l.next > 1 || s.kept.Slot > 0:
+		why = fmt.Sprintf("this learner already has a state, up to slot %d", l.next-1)
+	case l.known.Done() && m.NamesMembers:
+		why = "the cluster already exists, and only its log may change its members"
+	case last == 0 || m.Cluster.IsZero():
+		why = "the state needs a cluster id and at least one slot"
+	}
+	if why != "" {
+		l.send(from, paxos.StateInstalled{Why: why})
+		return
+	}
+	s.install = &pendingInstall{from, m.State}
+	l.send(paxos.Keeper, paxos.SaveSnapshot{Cluster: m.Cluster, Config: cmp.Or(m.Config, l.stamp), State: m.State})
+}
+
+func (l *Learner) finishInstall(m paxos.SnapshotSaved) {
+	p := l.snapshots.install
+	if p == nil {
+		return
+	}
+	l.snapshots.install = nil
+	if m.NoRoom {
+		l.send(p.asker, paxos.StateInstalled{Why: "this learner's disk has no room for the state"})
+		return
+	}
+	l.restore(paxos.Keeper, p.state)
+	l.send(p.asker, paxos.StateInstalled{Slot: m.Slot, Digest: m.Digest})
+}
