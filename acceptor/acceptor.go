@@ -119,47 +119,47 @@ func (a *Acceptor) Header() paxos.Header {
 func (a *Acceptor) Step(e paxos.Envelope) paxos.Effects {
 	switch m := e.Message.(type) {
 	case paxos.Prepare:
-		a.onPrepare(e.From, m)
+		a.handlePrepare(e.From, m)
 	case paxos.Accept:
-		a.onAccept(e.From, m)
+		a.handleAccept(e.From, m)
 	case paxos.Heartbeat:
-		a.onHeartbeat(e.From, m)
+		a.handleHeartbeat(e.From, m)
 	case paxos.Survey:
 		a.noteSurveyor(&e)
-		a.onSurvey(e.From, m)
+		a.handleSurvey(e.From, m)
 	case paxos.Gone:
-		a.onGone(m.Node)
+		a.handleGone(m.Node)
 
 	case paxos.Highest:
-		a.onHighest(e.From, m)
+		a.handleHighest(e.From, m)
 	case paxos.CatchUp:
-		a.onCatchUp(e.From, m)
+		a.handleCatchUp(e.From, m)
 	case paxos.Kept:
-		a.onKept(e.From, e.At, m)
+		a.handleKept(e.From, e.At, m)
 	case paxos.DiskSpace:
 		a.space = m
 
 	case paxos.Configured:
-		a.onConfigured(e.Cluster, m.Configuration)
+		a.handleConfigured(e.Cluster, m.Configuration)
 	case paxos.Surveyed:
-		a.onSurveyed(e.From, e.Cluster, m)
+		a.handleSurveyed(e.From, e.Cluster, m)
 	case paxos.Directory:
-		a.onDirectory(m)
+		a.handleDirectory(m)
 	case paxos.Leave:
 		a.leave()
 
 	case paxos.Init:
 		a.initialise(e.From, m)
 	case paxos.Begin:
-		a.onBegin(e.From, m)
+		a.handleBegin(e.From, m)
 	case paxos.Initialised:
 		a.answerInit(m)
 	case paxos.Form:
-		a.onForm(e.From, m)
+		a.handleForm(e.From, m)
 	case paxos.Formed:
-		a.onFormed(e.From, e.At, m)
+		a.handleFormed(e.From, e.At, m)
 	case paxos.Enroll:
-		a.onEnroll(e.From, m)
+		a.handleEnroll(e.From, m)
 	}
 	if m, due := a.known.Tell(&e, a.tick, a.cfg.TellTicks); due {
 		a.send(e.From, m)
@@ -167,10 +167,10 @@ func (a *Acceptor) Step(e paxos.Envelope) paxos.Effects {
 	return a.drain()
 }
 
-// onPrepare is phase 1b (Paxos Made Simple, section 2.2), for all slots from m.First on (section 3). The acceptor
+// handlePrepare is phase 1b (Paxos Made Simple, section 2.2), for all slots from m.First on (section 3). The acceptor
 // promises to reject lower ballots, and reports what it has accepted. A proposer may repeat a ballot, to get the next
 // page of that report or because the reply was lost.
-func (a *Acceptor) onPrepare(from paxos.NodeID, m paxos.Prepare) {
+func (a *Acceptor) handlePrepare(from paxos.NodeID, m paxos.Prepare) {
 	a.emit(paxos.Event{Kind: paxos.EventPrepare, Peer: from, Ballot: m.Ballot, Slot: m.First})
 	if a.rejectBallot(from, m.Ballot) {
 		return
@@ -213,9 +213,9 @@ func (a *Acceptor) page(first paxos.Slot) (entries []paxos.Entry, next paxos.Slo
 	return entries, next, false
 }
 
-// onAccept is phase 2b. The acceptor accepts the proposals unless it has promised a higher ballot.
+// handleAccept is phase 2b. The acceptor accepts the proposals unless it has promised a higher ballot.
 // Accepting a ballot also promises it.
-func (a *Acceptor) onAccept(from paxos.NodeID, m paxos.Accept) {
+func (a *Acceptor) handleAccept(from paxos.NodeID, m paxos.Accept) {
 	first := paxos.Slot(0)
 	if len(m.Proposals) > 0 {
 		first = m.Proposals[0].Slot
@@ -287,7 +287,7 @@ func (a *Acceptor) raiseChosen(chosen paxos.Slot) {
 	a.chosen = max(a.chosen, min(chosen, max(a.highest+1, a.floor)))
 }
 
-func (a *Acceptor) onHeartbeat(from paxos.NodeID, m paxos.Heartbeat) {
+func (a *Acceptor) handleHeartbeat(from paxos.NodeID, m paxos.Heartbeat) {
 	if a.rejectBallot(from, m.Ballot) {
 		return
 	}

@@ -15,8 +15,8 @@ import (
 // maxBegin limits the first slot and log time. It is far above any real value, and far below overflow.
 const maxBegin = 1 << 62
 
-// onBegin handles a Begin from an operator, or from the first acceptor once that has formed.
-func (a *Acceptor) onBegin(from paxos.NodeID, m paxos.Begin) {
+// handleBegin handles a Begin from an operator, or from the first acceptor once that has formed.
+func (a *Acceptor) handleBegin(from paxos.NodeID, m paxos.Begin) {
 	why := a.whyInvalid(m)
 	switch {
 	case from == a.first() && a.cfg.Node != a.first():

@@ -152,8 +152,8 @@ func (a *Acceptor) missing() []paxos.NodeID {
 		})
 }
 
-// onForm replies with this disk's standing. If the first acceptor names a cluster, a blank disk starts forming it.
-func (a *Acceptor) onForm(from paxos.NodeID, m paxos.Form) {
+// handleForm replies with this disk's standing. If the first acceptor names a cluster, a blank disk starts forming it.
+func (a *Acceptor) handleForm(from paxos.NodeID, m paxos.Form) {
 	fresh := a.identity.Standing == paxos.Blank && !a.Silenced() &&
 		a.cfg.Seeds.IsAcceptor(a.cfg.Node)
 	if !m.NewCluster.IsZero() && from == a.first() && from != a.cfg.Node && fresh &&
@@ -180,7 +180,7 @@ func (a *Acceptor) sendStanding(to paxos.NodeID) {
 	a.send(to, paxos.Formed{Standing: a.standing(), Current: a.identity.Cluster, Store: a.identity.Store})
 }
 
-func (a *Acceptor) onFormed(from paxos.NodeID, at paxos.Slot, m paxos.Formed) {
+func (a *Acceptor) handleFormed(from paxos.NodeID, at paxos.Slot, m paxos.Formed) {
 	if a.identity.Standing == paxos.Blank && (at > 0 || m.Standing == paxos.Member && !a.cfg.Seeds.IsAcceptor(from)) {
 		a.noteCluster(m.Current)
 		return
@@ -305,8 +305,8 @@ func (a *Acceptor) setConflict(why string) {
 	a.answerInit(paxos.Initialised{Progress: paxos.InitRefused, Cluster: a.identity.Cluster, Why: why})
 }
 
-// onEnroll makes a forming disk a member, if m lists it.
-func (a *Acceptor) onEnroll(from paxos.NodeID, m paxos.Enroll) {
+// handleEnroll makes a forming disk a member, if m lists it.
+func (a *Acceptor) handleEnroll(from paxos.NodeID, m paxos.Enroll) {
 	listed := from == a.first() && a.mute == "" && m.NewCluster == a.identity.Cluster &&
 		paxos.StoreIn(m.Stores, a.cfg.Node) == a.identity.Store
 	switch {

@@ -2,9 +2,9 @@ package acceptor
 
 import "paxos/paxos"
 
-// onHighest answers a quorum read with the highest accepted slot (Paxos Quorum Reads, section 3).
+// handleHighest answers a quorum read with the highest accepted slot (Paxos Quorum Reads, section 3).
 // Truncated slots count too, even after a restart.
-func (a *Acceptor) onHighest(from paxos.NodeID, m paxos.Highest) {
+func (a *Acceptor) handleHighest(from paxos.NodeID, m paxos.Highest) {
 	if !a.canVote() {
 		a.nack(from, paxos.Ballot{}, 0, paxos.NotMember)
 		return
@@ -13,9 +13,9 @@ func (a *Acceptor) onHighest(from paxos.NodeID, m paxos.Highest) {
 		Slot: max(a.highest, a.floor-1), Bound: a.promise.Config})
 }
 
-// onCatchUp sends a learner one page of votes. An acceptor that cannot vote refuses, except that a disk that has
+// handleCatchUp sends a learner one page of votes. An acceptor that cannot vote refuses, except that a disk that has
 // left still answers an operator who is recovering the cluster.
-func (a *Acceptor) onCatchUp(from paxos.NodeID, m paxos.CatchUp) {
+func (a *Acceptor) handleCatchUp(from paxos.NodeID, m paxos.CatchUp) {
 	if !a.canVote() && (a.standing() != paxos.Left || !from.IsLocal()) {
 		a.nack(from, paxos.Ballot{}, 0, paxos.NotMember)
 		return

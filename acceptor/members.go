@@ -38,7 +38,7 @@ func (a *Acceptor) peers() []paxos.NodeID {
 	return a.withoutSelf(a.known.Configuration.Acceptors())
 }
 
-func (a *Acceptor) onDirectory(d paxos.Directory) {
+func (a *Acceptor) handleDirectory(d paxos.Directory) {
 	s, before := &a.search, a.search.learners
 	s.found, s.learners = d.Acceptors, map[paxos.NodeID]int{}
 	for _, id := range d.Learners {
@@ -78,8 +78,8 @@ func (a *Acceptor) nonSeeds() []paxos.NodeID {
 	return slices.DeleteFunc(a.withoutSelf(a.search.found), a.cfg.Seeds.IsAcceptor)
 }
 
-// onConfigured persists c if it is a newer configuration of this disk's cluster, and updates the disk's standing.
-func (a *Acceptor) onConfigured(cluster paxos.ClusterID, c *paxos.Configuration) {
+// handleConfigured persists c if it is a newer configuration of this disk's cluster, and updates the disk's standing.
+func (a *Acceptor) handleConfigured(cluster paxos.ClusterID, c *paxos.Configuration) {
 	id := a.identity
 	switch {
 	case id.Standing == paxos.Blank:
@@ -162,8 +162,9 @@ func (a *Acceptor) surveyOthers() {
 	}
 }
 
-// onSurveyed records a reply to a survey. Once enough members report the same cluster, a blank disk waits to join it.
-func (a *Acceptor) onSurveyed(from paxos.NodeID, cluster paxos.ClusterID, m paxos.Surveyed) {
+// handleSurveyed records a reply to a survey. Once enough members report the same cluster, a blank disk waits to join
+// it.
+func (a *Acceptor) handleSurveyed(from paxos.NodeID, cluster paxos.ClusterID, m paxos.Surveyed) {
 	poll := &a.search.poll
 	if m.Configuration == nil || from == a.cfg.Node {
 		return // a cluster cannot add disks before its configuration is in the log

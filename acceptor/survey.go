@@ -9,7 +9,7 @@ import (
 // maxSurveys limits how many nodes' surveys are remembered.
 const maxSurveys = 8
 
-// lastSurvey is a node's latest survey, kept so that onGone can answer it again.
+// lastSurvey is a node's latest survey, kept so that handleGone can answer it again.
 type lastSurvey struct {
 	from   paxos.NodeID
 	survey paxos.Survey
@@ -20,7 +20,7 @@ func (a *Acceptor) noteLeader(ballot paxos.Ballot) {
 	a.leader, a.silentTicks, a.leaderGone = ballot, 0, false
 }
 
-func (a *Acceptor) onSurvey(from paxos.NodeID, m paxos.Survey) {
+func (a *Acceptor) handleSurvey(from paxos.NodeID, m paxos.Survey) {
 	a.answerSurvey(from, m)
 	a.noteLearner(from)
 	if from.IsLocal() {
@@ -49,9 +49,9 @@ func (a *Acceptor) answerSurvey(from paxos.NodeID, m paxos.Survey) {
 	})
 }
 
-// onGone handles the hint that a node's port is closed. If that node is the leader, the acceptor answers the recent
+// handleGone handles the hint that a node's port is closed. If that node is the leader, the acceptor answers the recent
 // surveys again at once. The next message from a leader clears the hint (docs/protocol.md, Elections).
-func (a *Acceptor) onGone(id paxos.NodeID) {
+func (a *Acceptor) handleGone(id paxos.NodeID) {
 	if a.leaderGone || a.leader.IsZero() || a.leader.Proposer != id {
 		return
 	}

@@ -7,9 +7,9 @@ import (
 	"paxos/paxos"
 )
 
-// onKept records which snapshots a learner has. It ignores late reports from a disk that the learner has replaced,
+// handleKept records which snapshots a learner has. It ignores late reports from a disk that the learner has replaced,
 // and reports from a learner with another configuration, because that learner may be leaving.
-func (a *Acceptor) onKept(from paxos.NodeID, at paxos.Slot, m paxos.Kept) {
+func (a *Acceptor) handleKept(from paxos.NodeID, at paxos.Slot, m paxos.Kept) {
 	if !a.canVote() || m.Store == 0 || at != a.known.At() || !slices.Contains(a.known.Configuration.Learners, from) {
 		return
 	}

@@ -254,7 +254,7 @@ func TestAnUnknownTraceIsRefused(t *testing.T) {
 		"a kind of later":         {frame(77), "a frame of kind 77: written by a newer version?"},
 		"a second start":          {frame(frameStart, 1), "a second start"},
 		"a turn that is short":    {frame(frameTurn, 3), "shorter than it says"},
-		"an unknown record":       {frame(frameTurn, 1, 99, 0), "a record of kind 99 is of a newer release"},
+		"an unknown record":       {frame(frameTurn, 1, 99, 0), "a record of kind 99 needs a newer release"},
 		"an unknown message":      {frame(frameTurn, 0, 2, 1, 200), "malformed"},
 		"too much":                {frame(frameInstalled, 1, 1), "1 bytes too many"},
 		"an entry of no slot":     {frame(frameApplied, 12, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0), "applies 0 slots"},

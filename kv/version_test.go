@@ -76,8 +76,8 @@ func TestWhatANewerReleaseWroteIsNotCalledDamage(t *testing.T) {
 	for name, c := range map[string]struct {
 		state []byte
 		says  string
-	}{"version": {state, fmt.Sprintf("take release %d or a later one", paxos.Reads+1)},
-		"form": {form, "take the one that wrote it"}} {
+	}{"version": {state, fmt.Sprintf("use release %d or a later one", paxos.Reads+1)},
+		"form": {form, "use the release that wrote it"}} {
 		_, err := kv.Read(bytes.NewReader(c.state))
 		if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: %v", name, err)

@@ -90,8 +90,8 @@ func (l *Learner) matchRequest(from paxos.NodeID, first paxos.Slot) bool {
 	return true
 }
 
-// onVoted counts a page of one acceptor's votes. Only a quorum of votes makes a value chosen.
-func (l *Learner) onVoted(from paxos.NodeID, m paxos.Voted) {
+// handleVoted counts a page of one acceptor's votes. Only a quorum of votes makes a value chosen.
+func (l *Learner) handleVoted(from paxos.NodeID, m paxos.Voted) {
 	if !l.checkVoter(from, m.Store, m.Life) {
 		return
 	}
@@ -114,8 +114,8 @@ func (l *Learner) onVoted(from paxos.NodeID, m paxos.Voted) {
 	}
 }
 
-// onChosen applies a page of chosen entries from another listed learner.
-func (l *Learner) onChosen(from paxos.NodeID, m paxos.Chosen) {
+// handleChosen applies a page of chosen entries from another listed learner.
+func (l *Learner) handleChosen(from paxos.NodeID, m paxos.Chosen) {
 	if !l.isLearner(from) || !l.matchRequest(from, m.First) {
 		return
 	}
@@ -147,7 +147,7 @@ func (l *Learner) onChosen(from paxos.NodeID, m paxos.Chosen) {
 	}
 }
 
-func (l *Learner) onCatchUp(from paxos.NodeID, m paxos.CatchUp) {
+func (l *Learner) handleCatchUp(from paxos.NodeID, m paxos.CatchUp) {
 	l.send(from, paxos.Chosen{First: m.First, Watermark: l.next, Floor: l.log.floor, Entries: l.Chosen(m.First, l.cfg.PageBytes)})
 }
 

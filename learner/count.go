@@ -15,7 +15,7 @@ type proposalID struct {
 	digest paxos.Digest
 }
 
-func (l *Learner) onLearn(from paxos.NodeID, m paxos.Learn) {
+func (l *Learner) handleLearn(from paxos.NodeID, m paxos.Learn) {
 	if l.checkVoter(from, m.Store, m.Life) {
 		l.countAll(paxos.StoreOf{Acceptor: from, Store: m.Store}, m.Votes)
 	}

@@ -52,7 +52,7 @@ func (l *Learner) Answered(question paxos.Number) bool {
 	})
 }
 
-func (l *Learner) onSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
+func (l *Learner) handleSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
 	if l.known.Hear(l.cfg.Seeds, e.From, e.Cluster, m) {
 		l.noteNewConfiguration()
 		l.adoptApplied()

@@ -14,9 +14,9 @@ type pendingInstall struct {
 	state paxos.State
 }
 
-// onInstallState saves an initial state if the learner has none. An emptied learner that knows its cluster accepts only
-// a state of that cluster. A repeated request gets the saved snapshot's digest, for the caller to compare.
-func (l *Learner) onInstallState(from paxos.NodeID, m paxos.InstallState) {
+// handleInstallState saves an initial state if the learner has none. An emptied learner that knows its cluster accepts
+// only a state of that cluster. A repeated request gets the saved snapshot's digest, for the caller to compare.
+func (l *Learner) handleInstallState(from paxos.NodeID, m paxos.InstallState) {
 	s := &l.snapshots
 	last := m.State.Applied() - 1
 	why := ""

@@ -136,25 +136,25 @@ func (l *Learner) Step(e paxos.Envelope) paxos.Effects {
 	}
 	switch m := e.Message.(type) {
 	case paxos.Learn:
-		l.onLearn(e.From, m)
+		l.handleLearn(e.From, m)
 	case paxos.Voted:
-		l.onVoted(e.From, m)
+		l.handleVoted(e.From, m)
 	case paxos.Chosen:
-		l.onChosen(e.From, m)
+		l.handleChosen(e.From, m)
 	case paxos.CatchUp:
-		l.onCatchUp(e.From, m)
+		l.handleCatchUp(e.From, m)
 
 	case paxos.AskRead:
-		l.onAskRead(e.From, m)
+		l.handleAskRead(e.From, m)
 	case paxos.HighestIs:
-		l.onHighestIs(e.From, m)
+		l.handleHighestIs(e.From, m)
 	case paxos.Clock:
 		l.reads.clock = max(l.reads.clock, m.At)
 
 	case paxos.Surveyed:
-		l.onSurveyed(&e, m)
+		l.handleSurveyed(&e, m)
 	case paxos.Configured:
-		l.onConfigured(e.Cluster, m.Configuration)
+		l.handleConfigured(e.Cluster, m.Configuration)
 	case paxos.Directory:
 		l.peers, l.members.mustAnnounce = m, true
 	case paxos.Leave:

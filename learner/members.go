@@ -37,7 +37,7 @@ func (l *Learner) otherLearners() []paxos.NodeID {
 	return slices.DeleteFunc(ids, func(id paxos.NodeID) bool { return id == l.cfg.Node })
 }
 
-func (l *Learner) onConfigured(cluster paxos.ClusterID, c *paxos.Configuration) {
+func (l *Learner) handleConfigured(cluster paxos.ClusterID, c *paxos.Configuration) {
 	switch {
 	case c.Replaces(l.known.Cluster) || c.Replaces(l.cfg.Cluster):
 		l.leave()

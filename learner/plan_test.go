@@ -72,7 +72,7 @@ func TestAPlanThatCouldLeaveTheClusterStuckIsRefused(t *testing.T) {
 	}{
 		{func(p *planning) { p.c = nil }, learner.ErrNotInLog, ""},
 		{func(p *planning) { p.Acceptors = nil }, learner.ErrUnsound, "1 to 64 acceptors"},
-		{func(p *planning) { p.Read = 1 }, learner.ErrUnsound, "need not share"},
+		{func(p *planning) { p.Read = 1 }, learner.ErrUnsound, "do not always overlap"},
 		{func(p *planning) { p.Learners = ids("l1 a3") }, learner.ErrUnsound, "named twice"},
 		{func(p *planning) { p.waits = "" }, learner.ErrNoAnswer, "a4 has no disk that waits"},
 		{func(p *planning) { p.waits, p.left = "", "4" }, learner.ErrNoAnswer, "has left for good"},

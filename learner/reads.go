@@ -82,9 +82,9 @@ func (r *reads) waiting() int {
 	return n
 }
 
-// onAskRead allows a read at once if the state is no older than m.MaxAge, and otherwise queues it.
+// handleAskRead allows a read at once if the state is no older than m.MaxAge, and otherwise queues it.
 // A MaxAge of math.MaxInt64 accepts any state; the caller only wants to know its age.
-func (l *Learner) onAskRead(from paxos.NodeID, m paxos.AskRead) {
+func (l *Learner) handleAskRead(from paxos.NodeID, m paxos.AskRead) {
 	r := &l.reads
 	r.clock = max(r.clock, m.At)
 	if m.MaxAge == math.MaxInt64 || m.MaxAge > 0 && r.freshAt > 0 && m.At-r.freshAt <= m.MaxAge {
@@ -145,7 +145,7 @@ func (q *query) hasQuorum(c *paxos.Configuration) bool {
 	return isLatest(c.Before) || isLatest(c) && c.Before.Count(q.answeredBy) >= int(c.Before.Read)
 }
 
-func (l *Learner) onHighestIs(from paxos.NodeID, m paxos.HighestIs) {
+func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
 	q := l.reads.inflight
 	if !l.checkVoter(from, m.Store, m.Life) || q == nil || m.Question != q.number {
 		return

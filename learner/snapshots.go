@@ -60,7 +60,7 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 	switch m := m.(type) {
 	case paxos.SnapshotSaved:
 		if from == paxos.Keeper {
-			l.onSaved(m)
+			l.handleSaved(m)
 		}
 	case paxos.PartRead:
 		if from == paxos.Keeper {
@@ -68,16 +68,16 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 		}
 	case paxos.PartWritten:
 		if from == paxos.Keeper {
-			l.onPartWritten(m)
+			l.handlePartWritten(m)
 		}
 	case paxos.InstallState:
-		l.onInstallState(from, m)
+		l.handleInstallState(from, m)
 	case paxos.SnapshotAsk:
 		if l.cfg.Store != 0 && l.isLearner(from) {
 			l.send(paxos.Keeper, paxos.ReadPart{To: from, Ask: m})
 		}
 	case paxos.SnapshotPart:
-		l.onPart(from, m)
+		l.handlePart(from, m)
 	case paxos.StateIs:
 		if l.isLearner(from) && from != l.cfg.Node && m.Slot > 0 {
 			l.noteDigest(from, m)
@@ -117,15 +117,15 @@ func (l *Learner) saveQueued() {
 	s.queued = nil
 }
 
-// onSaved handles the keeper's report that a snapshot is on disk and verified, or did not fit.
-func (l *Learner) onSaved(m paxos.SnapshotSaved) {
+// handleSaved handles the keeper's report that a snapshot is on disk and verified, or did not fit.
+func (l *Learner) handleSaved(m paxos.SnapshotSaved) {
 	s := &l.snapshots
 	if m.NoRoom && s.install != nil {
 		l.finishInstall(m)
 		return
 	}
 	if m.NoRoom {
-		l.onNoRoom()
+		l.handleNoRoom()
 		return
 	}
 	if m.Slot >= s.saving { // higher if a fetched snapshot overtook the one being saved
@@ -210,8 +210,8 @@ func (l *Learner) requestPart() {
 	l.send(f.from, paxos.SnapshotAsk{Slot: f.slot, Offset: f.offset})
 }
 
-// onPart passes a requested part to the keeper, if its snapshot is ahead of this learner's state.
-func (l *Learner) onPart(from paxos.NodeID, m paxos.SnapshotPart) {
+// handlePart passes a requested part to the keeper, if its snapshot is ahead of this learner's state.
+func (l *Learner) handlePart(from paxos.NodeID, m paxos.SnapshotPart) {
 	f := l.snapshots.fetch
 	if f == nil || f.writing || from != f.from {
 		return
@@ -225,9 +225,9 @@ func (l *Learner) onPart(from paxos.NodeID, m paxos.SnapshotPart) {
 	l.send(paxos.Keeper, paxos.WritePart{From: from, Part: m})
 }
 
-// onPartWritten requests the next part, or restores the complete snapshot. If the keeper discarded the snapshot as
+// handlePartWritten requests the next part, or restores the complete snapshot. If the keeper discarded the snapshot as
 // damaged, the download restarts from another learner.
-func (l *Learner) onPartWritten(m paxos.PartWritten) {
+func (l *Learner) handlePartWritten(m paxos.PartWritten) {
 	f := l.snapshots.fetch
 	switch {
 	case f == nil:

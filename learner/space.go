@@ -33,7 +33,7 @@ func (l *Learner) makeRoom() {
 	}
 }
 
-func (l *Learner) onNoRoom() {
+func (l *Learner) handleNoRoom() {
 	s := &l.snapshots
 	s.saving, s.noRoom, s.retryAt = 0, true, l.tick+saveRetry*cmp.Or(l.cfg.ReportTicks, 1)
 	l.emit(paxos.Event{Kind: paxos.EventRejected, Peer: paxos.Keeper, Reason: paxos.DiskFull})

@@ -120,7 +120,7 @@ func TestTheToolVisitsAChangeAndAddsItToTheSums(t *testing.T) {
 		{"-change 1,2 -states 5 -complete", 1, "the bound of states is reached"},
 		{"-change 1", 2, "one first set and a next one"},
 		{"-change 1,7", 2, `"7" is no set`},
-		{"-change 1,123r1w2", 2, "need not share"},
+		{"-change 1,123r1w2", 2, "do not always overlap"},
 		{"-change 1,2 -pages", 2, "leave them out"},
 		{"-decided", 2, "no change"},
 	} {

@@ -181,7 +181,7 @@ func TestARecordOfAnUnknownKindMakesMute(t *testing.T) {
 	}{
 		"a cut record": {byte(paxos.PromisedKind), []byte{1}, "record of kind 1"},
 		"a longer one": {byte(paxos.FloorKind), make([]byte, 14), "record of kind 5"},
-		"kind 0":       {0, []byte{1}, "no record is of kind 0"},
+		"kind 0":       {0, []byte{1}, "invalid record kind 0"},
 	} {
 		disk := newMember(t)
 		j, err := wal.Open(disk, dir, wal.Binding{Cluster: memberIdentity.Cluster, Store: memberIdentity.Store}, small,

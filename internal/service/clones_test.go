@@ -74,7 +74,7 @@ func TestAnImageOfADiskThatIsPutBackIsRefused(t *testing.T) {
 	}
 	testutil.Until(t, "the image is refused", func() bool {
 		byProposer, byLearner := c.refused(t)
-		return byLearner && strings.Contains(byProposer, "two processes began with one state of it: start 3")
+		return byLearner && strings.Contains(byProposer, "two processes started from the same disk state: start 3")
 	})
 	testutil.Until(t, "nobody leads with it", func() bool { return !leaderAt(t, c.proposer.address).Leading })
 }

@@ -21,7 +21,7 @@ func TestANodeEndsBesideAClusterOfANewerVersion(t *testing.T) {
 	defer newer.Close()
 	p := launch(t, paxos.ProposerRole, ports.Free(t), nil,
 		"--id", "proposer1", "--peers", "acceptor1="+newer.Listener.Addr().String())
-	if code := p.exitCode(t); code == 0 || !strings.Contains(p.said.String(), "take release 9 or a later one") {
+	if code := p.exitCode(t); code == 0 || !strings.Contains(p.said.String(), "use release 9 or a later one") {
 		t.Errorf("it exits with %d, and says:\n%s", code, p.said.String())
 	}
 }

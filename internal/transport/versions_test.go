@@ -34,7 +34,7 @@ func TestStreamsAreRefusedToWhoDoesNotReadTheClustersVersion(t *testing.T) {
 		t.Errorf("an old node: %v", err)
 	}
 	err = h.CheckVersions("new1", says("9", "9"))
-	if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), "take release 9 or a later one") ||
+	if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), "use release 9 or a later one") ||
 		h.Version() != 2 {
 		t.Errorf("a node of another age: %v, version %d", err, h.Version())
 	}

@@ -191,9 +191,9 @@ func TestAnIdentityOfANewerReleaseIsNoDamage(t *testing.T) {
 	json := good[:strings.LastIndex(good, "crc32c ")]
 	for text, says := range map[string]string{
 		strings.Replace(json, `"format": 1`, `"format": 3, "colour": "blue"`,
-			1): "take the one that wrote it",
+			1): "use the release that wrote it",
 		strings.Replace(json, `"acceptor2",`, `"acceptor2 in a cluster of version 7, etc.",`,
-			1): "take release 7 or a later one",
+			1): "use release 7 or a later one",
 	} {
 		testutil.Must(t, disk.Put(dir+"/identity", identityFile(text)))
 		_, found, err := wal.ReadIdentity(disk, dir)

@@ -29,23 +29,25 @@ type line struct {
 // All that is not here is refused: client services have nothing to say to each
 // other.
 var whom = []line{
-	{"proposer", "acceptor", true, "proposer.Proposer.survey proposer.Proposer.prepare proposer.Proposer.pump proposer.Proposer.beat"},
+	{"proposer", "acceptor", true, "proposer.Proposer.survey proposer.Proposer.sendPrepares " +
+		"proposer.Proposer.sendAccepts proposer.Proposer.sendHeartbeat"},
 	{"proposer", "proposer", true, "proposer.Proposer.tickStopping"},
 	{"proposer", "client", false, "proposer.Proposer.Flush proposer.Proposer.refuse"},
 	{"proposer", "learner", false, "proposer.Proposer.Flush proposer.Proposer.refuse"},
-	{"acceptor", "acceptor", true, "acceptor.Acceptor.ask acceptor.Acceptor.whereDoYouStand " +
+	{"acceptor", "acceptor", true, "acceptor.Acceptor.sendInitRequests acceptor.Acceptor.askStanding " +
 		"acceptor.Acceptor.initialise acceptor.Acceptor.surveyOthers"},
 	{"acceptor", "learner", true, "acceptor.Acceptor.Flush internal/service.running.greetIfTwin"},
-	{"acceptor", "proposer", true, "acceptor.Acceptor.survey acceptor.Acceptor.prepare acceptor.Acceptor.accept " +
-		"acceptor.Acceptor.heartbeat acceptor.Acceptor.nack internal/service.running.greetIfTwin"},
-	{"acceptor", "client", false, "acceptor.Acceptor.survey"},
-	{"learner", "acceptor", true, "learner.Learner.Tick learner.Learner.ask learner.Learner.sendQuestion " +
-		"learner.Learner.report learner.Learner.Survey learner.Learner.tellConfiguration"},
-	{"learner", "learner", true, "learner.Learner.ask learner.Learner.askPart learner.Learner.report " +
-		"learner.Learner.tellConfiguration"},
-	{"learner", "proposer", true, "learner.Learner.finish learner.Learner.tickChores " +
-		"learner.Learner.tellConfiguration"},
-	{"learner", "client", true, "learner.Learner.Tick learner.Learner.notify learner.Learner.tellConfiguration"},
+	{"acceptor", "proposer", true, "acceptor.Acceptor.handleSurvey acceptor.Acceptor.handlePrepare " +
+		"acceptor.Acceptor.handleAccept acceptor.Acceptor.handleHeartbeat acceptor.Acceptor.nack " +
+		"internal/service.running.greetIfTwin"},
+	{"acceptor", "client", false, "acceptor.Acceptor.handleSurvey"},
+	{"learner", "acceptor", true, "learner.Learner.Tick learner.Learner.requestPage learner.Learner.sendQuery " +
+		"learner.Learner.report learner.Learner.Survey learner.Learner.announce"},
+	{"learner", "learner", true, "learner.Learner.requestPage learner.Learner.requestPart learner.Learner.report " +
+		"learner.Learner.announce"},
+	{"learner", "proposer", true, "learner.Learner.requestFinish learner.Learner.tickChores " +
+		"learner.Learner.announce"},
+	{"learner", "client", true, "learner.Learner.Tick learner.Learner.notify learner.Learner.announce"},
 	{"client", "proposer", true, "client/session.Session.propose"},
 	{"client", "acceptor", true, "client/session.Session.Tick"},
 	{"client", "learner", true, "internal/rest/relay.Relay.ask internal/rest/relay.watch.from"},
