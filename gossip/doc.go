@@ -1,17 +1,14 @@
-// Package gossip finds the other nodes: who is out there, at which address,
-// and who says that it leads. It is a thin house around hashicorp/memberlist,
-// which no other package imports.
+// Package gossip discovers the other nodes: their ids, their addresses, and which of them claims to
+// lead. It wraps hashicorp/memberlist, which no other package imports.
 //
-// It is an address book and a hint. It never decides who votes: that comes
-// from configuration and from the log. Nothing it says is needed for safety,
-// all of it may be late, wrong or missing; whoever uses an address checks the
-// id of the node that answers there.
+// Gossip provides only addresses and hints. It never decides who votes: the configuration and the
+// log do. Its information may be late, wrong or missing, and safety does not depend on it. A caller
+// that uses an address must check the id of the node that answers there.
 //
-// The words for a member are alive, suspect, dead and left: gossip's opinion,
-// not a verdict. A member is a node as gossip sees it; a process is one run of
-// a node. One node may be several processes for a while: the one that crashed
-// and the one that replaced it, or two pods under one id.
+// A member is a node as gossip sees it: alive, suspect, dead or left. A process is one run of a
+// node. One node may briefly have several processes, such as a crashed one and its replacement, or
+// two pods with the same id.
 //
-// Neighbours: paxos has the words, internal/node carries messages to the
-// addresses found here, internal/rest shows Members on /gossip/nodes.
+// Package paxos defines the ids and ballots, internal/transport sends messages to the addresses
+// found here, and internal/rest serves [Gossip.Members] at /gossip/nodes.
 package gossip

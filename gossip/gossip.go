@@ -16,40 +16,38 @@ import (
 )
 
 const (
-	retryAlone   = time.Second            // between joins while nobody else is known
-	lookInterval = time.Second            // between looks in the mirror
-	tellInterval = 500 * time.Millisecond // between updates of our metadata
-	leaveTimeout = time.Second            // for saying goodbye
+	retryAlone      = time.Second            // between joins while no other process is live
+	refreshInterval = time.Second            // between calls of refreshStates
+	publishInterval = 500 * time.Millisecond // least time between updates of our metadata
+	leaveTimeout    = time.Second            // for announcing the shutdown
 )
 
-// Gossip is this node's part in the gossip. Its methods may be called from any
-// goroutine; none but Join and Stop waits for the network.
+// Gossip is this node's gossip endpoint. It is safe for concurrent use. Only Join and Stop wait for the network.
 type Gossip struct {
-	options Options
-	address string
-	port    int // listened on
-	book    *book
-	ears    *ears
-	notes   *notes
-	keys    *keyring // nil without encryption
-	list    *memberlist.Memberlist
-	tell    chan struct{} // asks for an update of our metadata; capacity 1
+	options     Options
+	address     string
+	port        int // the bound port
+	table       *processTable
+	delegate    *delegate
+	log         *asyncLog
+	keys        *keyring // nil without encryption
+	list        *memberlist.Memberlist
+	metaChanged chan struct{} // wakes publish; capacity 1
 
-	// exchange keeps our own joins and looks in the mirror apart.
-	exchange sync.Mutex
+	// joinMu keeps joinOne and refreshStates from running at the same time.
+	joinMu sync.Mutex
 
 	ctx     context.Context
 	cancel  context.CancelFunc
 	loops   sync.WaitGroup
-	written chan struct{} // closed when the notes are written
+	logDone chan struct{} // closed when the last log line is written
 	once    sync.Once
 	stopped chan struct{}
 	stopErr error
 }
 
-// Start listens and begins to look for the others; it does not wait for them:
-// seeds that do not answer are tried again, for ever. It fails with a sentence
-// when an option is wrong, the key unreadable or the address taken.
+// Start opens the sockets and joins the seeds in the background, retrying them forever. It returns
+// an error if an option is invalid, the key file is unreadable or the address is in use.
 func Start(o Options) (*Gossip, error) {
 	g, err := start(o)
 	if err != nil {
@@ -65,14 +63,14 @@ func start(o Options) (*Gossip, error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	config := o.tuned()
+	config := o.memberlistConfig()
 	g := &Gossip{
-		options: o, notes: newNotes(o.Log), tell: make(chan struct{}, 1),
-		written: make(chan struct{}), stopped: make(chan struct{}),
+		options: o, log: newAsyncLog(o.Log), metaChanged: make(chan struct{}, 1),
+		logDone: make(chan struct{}), stopped: make(chan struct{}),
 	}
 	if o.KeyFile != "" {
 		var err error
-		if g.keys, err = openKeyring(o.KeyFile, config, g.notes); err != nil {
+		if g.keys, err = openKeyring(o.KeyFile, config, g.log); err != nil {
 			return nil, err
 		}
 	}
@@ -82,50 +80,48 @@ func start(o Options) (*Gossip, error) {
 		return nil, err
 	}
 	go func() {
-		defer close(g.written)
-		g.notes.run(g.stopped)
+		defer close(g.logDone)
+		g.log.run(g.stopped)
 	}()
 	g.loops.Go(g.rejoin)
 	g.loops.Go(g.publish)
-	g.loops.Go(g.watch)
+	g.loops.Go(g.maintain)
 	return g, nil
 }
 
-// open fills in the rest of the configuration and starts memberlist.
 func (g *Gossip) open(config *memberlist.Config) error {
-	sockets, err := listen(g.options, g.notes)
+	sockets, err := listen(g.options, g.log)
 	if err != nil {
 		return err
 	}
 	g.port = sockets.GetAutoBindPort()
-	// Only Shutdown of a running memberlist may wait for these sockets.
+	// Shutdown may block unless memberlist is running, so do not wait for it.
 	abandon := func() { go func() { _ = sockets.Shutdown() }() }
 	ip, port, err := advertised(g.options, g.port)
 	if err != nil {
 		abandon()
 		return err
 	}
-	told, toldPort, err := sockets.FinalAdvertiseAddr(ip, port)
+	publicIP, publicPort, err := sockets.FinalAdvertiseAddr(ip, port)
 	if err != nil {
 		abandon()
 		return fmt.Errorf("no address to advertise: %w", err)
 	}
-	g.address = net.JoinHostPort(told.String(), strconv.Itoa(toldPort))
+	g.address = net.JoinHostPort(publicIP.String(), strconv.Itoa(publicPort))
 
-	// memberlist refuses a known name at a new address until the old process
-	// has been dead for long, so every start is a new name; the id that stays
-	// is in the card.
+	// memberlist refuses a known name at a new address until the old process has long been dead. So
+	// every start gets a new name, and the metadata carries the node's id.
 	var suffix [8]byte
 	_, _ = rand.Read(suffix[:])
 	config.Name = string(g.options.Node) + "/" + hex.EncodeToString(suffix[:])
 
-	g.book = newBook(config.Name, g.address, g.options.card(time.Now()))
-	g.ears = &ears{book: g.book, notes: g.notes, look: make(chan struct{}, 1)}
+	g.table = newProcessTable(config.Name, g.address, g.options.metadata(time.Now()))
+	g.delegate = &delegate{table: g.table, log: g.log, refresh: make(chan struct{}, 1)}
 	config.Transport = transport{sockets, g.ctx, config.Label}
 	config.BindPort = g.port
 	config.AdvertiseAddr, config.AdvertisePort = ip, port
-	config.Logger = logger(g.notes)
-	config.Delegate, config.Events, config.Merge = g.ears, g.ears, g.ears
+	config.Logger = logger(g.log)
+	config.Delegate, config.Events, config.Merge = g.delegate, g.delegate, g.delegate
 	if g.list, err = memberlist.Create(config); err != nil {
 		abandon()
 		return err
@@ -133,90 +129,88 @@ func (g *Gossip) open(config *memberlist.Config) error {
 	return nil
 }
 
-func logger(n *notes) *log.Logger { return log.New(n, "", 0) }
+func logger(n *asyncLog) *log.Logger { return log.New(n, "", 0) }
 
-// Address is the host:port that others are told, the port chosen if Bind left
-// it to the system.
+// Address returns the advertised host:port. If Bind has port 0, it has the port that the system chose.
 func (g *Gossip) Address() string { return g.address }
 
-// SetLeader tells the others who leads, in this node's eyes; the zero Hint
-// says "nobody known". It never blocks: the news travels later, at most every
-// half second, and only the latest counts. A hint with an id that is none is
-// logged and dropped.
+// SetLeader publishes the leader that this node knows of; the zero Hint means none. It never
+// blocks: the latest hint is sent in the background, at most every half second. A hint with an
+// invalid id is logged and dropped.
 func (g *Gossip) SetLeader(h Hint) {
 	if err := h.check(); err != nil {
-		g.notes.warnf("gossip: leader hint dropped: %v", err)
+		g.log.warnf("gossip: leader hint dropped: %v", err)
 		return
 	}
-	if g.book.changeOwn(func(c *card) { c.Hint = h }) {
-		poke(g.tell)
+	if g.table.updateOwn(func(m *metadata) { m.Hint = h }) {
+		signal(g.metaChanged)
 	}
 }
 
-// SetEtcd tells the others where this node answers etcd's API. Call it only in a cluster of version 2: older releases
-// would not read its metadata any more.
+// SetEtcd publishes the URL of this node's etcd API. Call it only if the cluster's version is at
+// least 2: older releases cannot decode metadata that has a URL.
 func (g *Gossip) SetEtcd(url string) error {
-	next := g.book.own()
+	next := g.table.ownMetadata()
 	next.Etcd = url
 	if err := next.checkSize(); err != nil {
 		return err
 	}
-	if g.book.changeOwn(func(c *card) { c.Etcd = url }) {
-		poke(g.tell)
+	if g.table.updateOwn(func(m *metadata) { m.Etcd = url }) {
+		signal(g.metaChanged)
 	}
 	return nil
 }
 
-// publish sends our metadata when it has changed, not too often.
+// publish broadcasts changes of our metadata, at most once per publishInterval.
 func (g *Gossip) publish() {
 	for {
 		select {
 		case <-g.ctx.Done():
 			return
-		case <-g.tell:
+		case <-g.metaChanged:
 		}
-		// The update is queued at once; what the timeout bounds is the wait for
-		// its delivery, on which nothing depends (and 0 would mean for ever).
+		// UpdateNode queues the update at once. The timeout only bounds the wait for delivery,
+		// which we do not need; 0 would wait forever.
 		_ = g.list.UpdateNode(time.Millisecond)
-		if !g.sleep(tellInterval) {
+		if !g.sleep(publishInterval) {
 			return
 		}
 	}
 }
 
-// watch keeps the states exact and the keys current, and forgets what is long gone.
-func (g *Gossip) watch() {
-	tick := time.NewTicker(lookInterval)
+// maintain periodically reloads the keys, refreshes the states and drops old entries.
+func (g *Gossip) maintain() {
+	tick := time.NewTicker(refreshInterval)
 	defer tick.Stop()
 	for {
 		select {
 		case <-g.ctx.Done():
 			return
-		case <-g.ears.look:
+		case <-g.delegate.refresh:
 		case <-tick.C:
 			if g.keys != nil {
 				g.keys.reload()
 			}
 		}
-		g.look()
-		g.book.forget(time.Now())
+		g.refreshStates()
+		g.table.prune(time.Now())
 		g.updateRoster(time.Now())
 	}
 }
 
-// look takes the exact states over from memberlist, by way of the mirror. It
-// takes place in memory; a join under way only puts it off to the next tick.
-func (g *Gossip) look() {
-	if !g.exchange.TryLock() {
+// refreshStates copies the exact states from memberlist by joining the echo address (see echo.go).
+// It uses no network. If a join is running, it leaves the work to the next tick.
+func (g *Gossip) refreshStates() {
+	if !g.joinMu.TryLock() {
 		return
 	}
-	defer g.exchange.Unlock()
-	g.ears.looking.Store(true)
-	defer g.ears.looking.Store(false)
-	_, _ = g.list.Join([]string{mirrorAt}) // "fails" with errMirror
+	defer g.joinMu.Unlock()
+	g.delegate.refreshing.Store(true)
+	defer g.delegate.refreshing.Store(false)
+	_, _ = g.list.Join([]string{echoTarget}) // NotifyMerge rejects it with errEcho
 }
 
-// sleep waits and reports whether gossip still runs.
+// sleep waits for d and reports whether gossip is still running.
 func (g *Gossip) sleep(d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -228,16 +222,17 @@ func (g *Gossip) sleep(d time.Duration) bool {
 	}
 }
 
-// Stop says goodbye (others see this process as left), waits up to 1 s for
-// that to be heard, and closes the sockets. It may be called more than once and
-// gives the same answer: nil, or an error when nobody heard it. When ctx ends
-// first Stop returns its error, and the rest goes on behind. After Stop the
-// book still answers, with what was last known.
+// Stop announces that this process is leaving, waits up to 1 s for the announcement to be sent, and
+// closes the sockets. It returns an error if the announcement timed out. Repeated calls return the
+// same result.
+//
+// If ctx ends first, Stop returns ctx's error and the shutdown continues in the background. After
+// Stop, the other methods return the last known state.
 func (g *Gossip) Stop(ctx context.Context) error {
 	g.once.Do(func() { go g.stop() })
 	select {
 	case <-g.stopped:
-		<-g.written
+		<-g.logDone
 		return g.stopErr
 	case <-ctx.Done():
 		return fmt.Errorf("gossip: still stopping: %w", ctx.Err())
@@ -247,7 +242,7 @@ func (g *Gossip) Stop(ctx context.Context) error {
 func (g *Gossip) stop() {
 	g.cancel()
 	if err := g.list.Leave(leaveTimeout); err != nil {
-		g.stopErr = fmt.Errorf("gossip: left without being heard: %w", err)
+		g.stopErr = fmt.Errorf("gossip: announce the shutdown: %w", err)
 	}
 	if err := g.list.Shutdown(); err != nil {
 		g.stopErr = errors.Join(g.stopErr, fmt.Errorf("gossip: %w", err))

@@ -152,7 +152,7 @@ func TestJoin(t *testing.T) {
 		"127.0.0.1:1":       "refused",
 		"127.0.0.1:x":       "port",
 		"127.0.0.1:70000":   "port",
-		":7946":             "host is needed",
+		":7946":             "host is missing",
 		"nowhere.invalid:1": "nowhere.invalid",
 		"a:b:c":             "host:port",
 		"http://x:1":        "host:port",
@@ -195,7 +195,7 @@ func TestEncryption(t *testing.T) {
 	for _, g := range []*Gossip{a, b} {
 		testutil.Until(t, "the same key", func() bool { return len(g.Members()) == 2 })
 	}
-	// The mirror must work behind a key and a label, too.
+	// The echo connection must also work with a key and a label.
 	kill(b)
 	testutil.Until(t, "suspect", func() bool { return state(a, "client2") == Suspect })
 }
@@ -232,7 +232,7 @@ func TestLeaderHint(t *testing.T) {
 			testutil.Until(t, "the leader is "+string(h.Leader), func() bool { return g.Leader() == h })
 		}
 	}
-	a.SetLeader(hint(99, "proposer2")) // hearsay
+	a.SetLeader(hint(99, "proposer2")) // a claim about another node
 	c.SetLeader(hint(7, "proposer1"))
 	everywhere(hint(7, "proposer1"))
 	d.SetLeader(hint(8, "proposer2"))
@@ -250,7 +250,7 @@ func TestLeaderHint(t *testing.T) {
 
 // foreign is a process of some other program in the same cluster.
 type foreign struct {
-	ears
+	delegate
 	meta []byte
 }
 
@@ -262,14 +262,14 @@ func TestForeignMetadataIsIgnoredAndLogged(t *testing.T) {
 	o := options("client1", paxos.ClientRole, "127.0.0.1:6001")
 	o.Log = log
 	g := run(t, o)
-	good := options("other", paxos.ClientRole, "127.0.0.1:6009").card(time.Now()).encode()
+	good := options("other", paxos.ClientRole, "127.0.0.1:6009").metadata(time.Now()).encode()
 	for name, meta := range map[string][]byte{
 		"empty": nil, "garbled": []byte("\x01\xff\xff\xff\xff\xff\xff\xff\xff\xff\x01"),
 		"future": {2, 1, 2, 3}, "mine/1": good, "long": bytes.Repeat([]byte{1}, memberlist.MetaMaxSize),
 	} {
 		c := memberlist.DefaultLocalConfig()
 		c.Name, c.BindAddr, c.BindPort, c.Label = name, "127.0.0.1", 0, "test"
-		c.Delegate, c.Logger = &foreign{meta: meta}, logger(newNotes(nil))
+		c.Delegate, c.Logger = &foreign{meta: meta}, logger(newAsyncLog(nil))
 		list, err := memberlist.Create(c)
 		if err != nil {
 			t.Fatal(err)
@@ -278,7 +278,7 @@ func TestForeignMetadataIsIgnoredAndLogged(t *testing.T) {
 		if _, err := list.Join([]string{g.Address()}); err != nil {
 			t.Fatal(err)
 		}
-		testutil.Until(t, name+" is logged", func() bool { return log.has("warn", `"`+name+`"`, "ignored") })
+		testutil.Until(t, name+" is logged", func() bool { return log.has("warn", `"`+name+`"`, "ignoring") })
 	}
 	if rows := g.Members(); len(rows) != 1 {
 		t.Errorf("members %+v", rows)

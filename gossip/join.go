@@ -10,40 +10,39 @@ import (
 	"strings"
 )
 
-// Join meets the processes at the given host:port addresses or names, all
-// addresses of a name, once; it waits for up to 2 s for each. It gives how many
-// answered; the error is nil if any did, and otherwise says what was wrong with
-// each. Seeds are joined without it.
+// Join contacts every address of the given hosts (host:port or DNS names) once, and waits up to 2 s
+// for each. It returns how many answered. If none did, the error lists each failure. Seeds are
+// joined automatically and need no call of Join.
 func (g *Gossip) Join(hosts []string) (int, error) {
 	if len(hosts) == 0 {
-		return 0, errors.New("gossip: nobody to join: no address was given")
+		return 0, errors.New("gossip: no address to join")
 	}
 	n, err := g.join(hosts, func(string) bool { return false })
 	if n > 0 {
 		return n, nil
 	}
-	return 0, fmt.Errorf("gossip: nobody could be joined: %w", err)
+	return 0, fmt.Errorf("gossip: could not join any node: %w", err)
 }
 
-// rejoin joins the seeds now and again and again: one join at the start would
-// miss seeds that start later, and would not heal a partition.
+// rejoin joins the seeds periodically. A single join at the start would miss seeds that start
+// later, and would not heal a partition.
 func (g *Gossip) rejoin() {
-	worried := false
+	warned := false
 	for {
-		// Who is alive in the book is in touch already.
-		_, err := g.join(g.options.Seeds, g.book.aliveAt)
-		alone := g.book.alone()
+		// Skip the addresses of alive processes: gossip already reaches them.
+		_, err := g.join(g.options.Seeds, g.table.aliveAt)
+		alone := g.table.alone()
 		switch {
 		case g.ctx.Err() != nil:
 			return
-		case err != nil && alone && !worried:
-			g.notes.warnf("gossip: no seed answers yet, trying on: %v", err)
-			worried = true
+		case err != nil && alone && !warned:
+			g.log.warnf("gossip: no seed answers yet, retrying: %v", err)
+			warned = true
 		case err != nil:
-			g.notes.debugf("gossip: rejoin: %v", err)
+			g.log.debugf("gossip: rejoin: %v", err)
 		}
 		if !alone {
-			worried = false
+			warned = false
 		}
 		wait := g.options.RejoinInterval
 		if alone {
@@ -55,8 +54,8 @@ func (g *Gossip) rejoin() {
 	}
 }
 
-// join contacts every address of the hosts, except those to skip. The error
-// collects what failed, also when others answered.
+// join contacts every address of the hosts unless skip reports true for it. The error lists all
+// failures, even if other addresses answered.
 func (g *Gossip) join(hosts []string, skip func(address string) bool) (int, error) {
 	addresses, failed := g.resolve(hosts)
 	n := 0
@@ -64,38 +63,36 @@ func (g *Gossip) join(hosts []string, skip func(address string) bool) (int, erro
 		if skip(address) {
 			continue
 		}
-		if err := g.meet(address); err != nil {
+		if err := g.joinOne(address); err != nil {
 			failed = append(failed, err)
 			continue
 		}
 		n++
 	}
-	return n, sentence(failed)
+	return n, joinErrors(failed)
 }
 
-// meet exchanges states with one process.
-func (g *Gossip) meet(address string) error {
+func (g *Gossip) joinOne(address string) error {
 	if g.ctx.Err() != nil {
 		return errors.New("gossip has stopped")
 	}
-	g.exchange.Lock()
-	defer g.exchange.Unlock()
+	g.joinMu.Lock()
+	defer g.joinMu.Unlock()
 	_, err := g.list.Join([]string{address})
 	if err == nil {
 		return nil
 	}
-	// memberlist wraps its one error in a list that prints over many lines.
+	// memberlist wraps the error in a list, which prints as several lines.
 	if inner := errors.Unwrap(err); inner != nil {
 		err = inner
 	}
 	if text := err.Error(); strings.HasSuffix(text, ": EOF") || strings.HasSuffix(text, "reset by peer") {
-		return fmt.Errorf("%s hung up: it is of another cluster, or no gossip port", address)
+		return fmt.Errorf("%s hung up: it belongs to another cluster, or is not a gossip port", address)
 	}
 	return err
 }
 
-// resolve gives the addresses behind the hosts, sorted and each once, and what
-// was wrong with the others.
+// resolve returns the sorted, distinct addresses of the hosts, and an error for each host that failed.
 func (g *Gossip) resolve(hosts []string) (addresses []string, failed []error) {
 	for _, host := range hosts {
 		name, port, err := g.split(host)
@@ -121,23 +118,23 @@ func (g *Gossip) resolve(hosts []string) (addresses []string, failed []error) {
 func (g *Gossip) split(host string) (name, port string, err error) {
 	name, port, err = net.SplitHostPort(host)
 	if err != nil {
-		// A name or an IP without a port, IPv6 perhaps in brackets.
+		// A name or an IP without a port; an IPv6 address may be in brackets.
 		name, port = strings.Trim(host, "[]"), strconv.Itoa(g.port)
 		if strings.Contains(name, ":") && net.ParseIP(name) == nil {
-			return "", "", fmt.Errorf("%q: host:port is needed", host)
+			return "", "", fmt.Errorf("%q is not host:port", host)
 		}
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
-		return "", "", fmt.Errorf("%q: a port from 1 to 65535 is needed", host)
+		return "", "", fmt.Errorf("%q: the port must be from 1 to 65535", host)
 	}
 	if name == "" {
-		return "", "", fmt.Errorf("%q: a host is needed", host)
+		return "", "", fmt.Errorf("%q: the host is missing", host)
 	}
 	return name, port, nil
 }
 
-// sentence puts errors on one line; nil for none.
-func sentence(failed []error) error {
+// joinErrors is like errors.Join, but the result prints as one line.
+func joinErrors(failed []error) error {
 	if len(failed) == 0 {
 		return nil
 	}

@@ -14,27 +14,27 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// plainLine stands in a key file for no encryption, while a cluster gets its first key. Like a key it is used for
-// sending if it comes first, and for receiving wherever it stands.
+// plainLine is the line of a key file that allows unencrypted traffic while a cluster gets its
+// first key. Like a key, it applies to sending if it is the first line, and to receiving on any
+// line.
 const plainLine = "plain"
 
-// NewKey draws a key, and gives it as a line of a key file.
+// NewKey returns a random key as a line of a key file.
 func NewKey() string {
 	var key [32]byte
 	_, _ = rand.Read(key[:])
 	return base64.StdEncoding.EncodeToString(key[:]) + "\n"
 }
 
-// keySet is the content of a key file.
 type keySet struct {
 	keys  [][]byte // at least one; the first encrypts
 	plain plainUse
 }
 
-// plainUse says what a node does without encryption.
+// plainUse says in which directions a node allows unencrypted traffic.
 type plainUse struct{ sends, receives bool }
 
-// String names the keys by fingerprints, with which the logs of nodes can be compared.
+// String returns the keys' fingerprints, so that operators can compare the logs of nodes.
 func (s keySet) String() string {
 	var names []string
 	for _, key := range s.keys {
@@ -47,7 +47,7 @@ func (s keySet) String() string {
 func readKeys(path string) (keySet, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
-		return keySet{}, fmt.Errorf("the key cannot be read: %w", err)
+		return keySet{}, fmt.Errorf("read the key file: %w", err)
 	}
 	set, err := parseKeys(strings.TrimPrefix(string(text), "\ufeff"))
 	if err != nil {
@@ -57,7 +57,8 @@ func readKeys(path string) (keySet, error) {
 }
 
 func parseKeys(text string) (set keySet, err error) {
-	// A single key may be wrapped over several lines. No two keys read as one: they are too long, or have padding.
+	// A single key may be wrapped over several lines. Two keys never parse as one: together they
+	// are too long, or have padding in the middle.
 	if key, err := parseKey(strings.TrimSpace(text)); err == nil {
 		return keySet{keys: [][]byte{key}}, nil
 	}
@@ -75,7 +76,7 @@ func parseKeys(text string) (set keySet, err error) {
 		}
 	}
 	if len(set.keys) == 0 {
-		return keySet{}, errors.New("base64 of 16, 24 or 32 bytes is needed, and there is no key")
+		return keySet{}, errors.New("no key found: expected 16, 24 or 32 bytes in base64")
 	}
 	return set, nil
 }
@@ -83,26 +84,25 @@ func parseKeys(text string) (set keySet, err error) {
 func parseKey(text string) ([]byte, error) {
 	key, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
-		// The error of base64 is left out: no part of a key belongs in a log.
-		return nil, errors.New("base64 of 16, 24 or 32 bytes is needed, this is not base64")
+		// Omit base64's error: no part of a key may reach the log.
+		return nil, errors.New("the key is not base64: expected 16, 24 or 32 bytes in base64")
 	}
 	if memberlist.ValidateKey(key) != nil {
-		return nil, fmt.Errorf("16, 24 or 32 bytes are needed, this is base64 of %d", len(key))
+		return nil, fmt.Errorf("the key has %d bytes: expected 16, 24 or 32", len(key))
 	}
 	return key, nil
 }
 
-// keyring keeps the keys of memberlist equal to those of a file. One goroutine may use it.
+// keyring keeps memberlist's keys in sync with a file. It is not safe for concurrent use.
 type keyring struct {
 	path    string
 	ring    *memberlist.Keyring
-	notes   *notes
-	current keySet // its use of plain is that of the start: memberlist reads these settings without a lock
-	warning string // the last one, so that it is logged once
+	log     *asyncLog
+	current keySet // plain never changes after the start: memberlist reads those settings without a lock
+	warning string // the last warning, so that it is logged only once
 }
 
-// openKeyring reads a key file, and makes memberlist use its keys.
-func openKeyring(path string, config *memberlist.Config, n *notes) (*keyring, error) {
+func openKeyring(path string, config *memberlist.Config, n *asyncLog) (*keyring, error) {
 	set, err := readKeys(path)
 	if err != nil {
 		return nil, err
@@ -115,37 +115,37 @@ func openKeyring(path string, config *memberlist.Config, n *notes) (*keyring, er
 	if set.plain.receives {
 		n.warnf("gossip: anybody may join without a key, because %s has the line %s", path, plainLine)
 	}
-	return &keyring{path: path, ring: config.Keyring, notes: n, current: set}, nil
+	return &keyring{path: path, ring: config.Keyring, log: n, current: set}, nil
 }
 
-// reload reads the file again. If that cannot be used, the keys stay as they are.
+// reload reads the file again. It keeps the current keys if the file is unusable.
 func (k *keyring) reload() {
 	set, err := readKeys(k.path)
 	if err == nil && !slices.EqualFunc(set.keys, k.current.keys, bytes.Equal) {
 		if err = k.install(set.keys); err == nil {
 			k.current.keys = set.keys
-			k.notes.infof("gossip: the keys are %v", set)
+			k.log.infof("gossip: the keys are %v", set)
 		}
 	}
 	warning := ""
 	if err != nil {
-		warning = fmt.Sprintf("the keys stay as they were: %v", err)
+		warning = fmt.Sprintf("keeping the current keys: %v", err)
 	} else if set.plain != k.current.plain {
-		warning = fmt.Sprintf("key file %s: the change of the line %s needs a restart", k.path, plainLine)
+		warning = fmt.Sprintf("key file %s: changing the line %s needs a restart", k.path, plainLine)
 	}
 	if warning != "" && warning != k.warning {
-		k.notes.warnf("gossip: %s", warning)
+		k.log.warnf("gossip: %s", warning)
 	}
 	k.warning = warning
 }
 
-// install replaces the keys of the ring, which is never empty meanwhile.
+// install replaces the ring's keys without ever leaving the ring empty.
 func (k *keyring) install(keys [][]byte) error {
 	err := errors.Join(k.ring.AddKey(keys[0]), k.ring.UseKey(keys[0]))
 	isStale := func(old []byte) bool {
 		return !slices.ContainsFunc(keys, func(key []byte) bool { return bytes.Equal(key, old) })
 	}
-	// Only the last key is ever removed: RemoveKey moves those behind it in a slice that receivers are reading.
+	// Always remove the last key: RemoveKey shifts later keys within a slice that receivers are reading.
 	for old := k.ring.GetKeys(); err == nil && slices.ContainsFunc(old, isStale); old = k.ring.GetKeys() {
 		err = k.ring.RemoveKey(old[len(old)-1])
 	}

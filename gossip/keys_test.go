@@ -29,7 +29,7 @@ func TestAKeyFileIsReadAsEditorsWriteIt(t *testing.T) {
 		"Windows":         {text: strings.ReplaceAll("\ufeff"+a+"\n \t"+b+"\n", "\n", "\r\n"), keys: a + b},
 		"empty":           {text: "\n", refusal: "no key"},
 		"only plain":      {text: "plain\n", refusal: "no key"},
-		"cut off":         {text: a + "\n" + b[:20], refusal: "line 3: 16, 24 or 32 bytes"},
+		"cut off":         {text: a + "\n" + b[:20], refusal: "line 3: the key has 15 bytes: expected 16, 24 or 32"},
 	} {
 		set, err := readKeys(write(t, c.text))
 		if keyLines(set.keys) != c.keys || err != nil && !strings.Contains(err.Error(), c.refusal) {
@@ -40,17 +40,17 @@ func TestAKeyFileIsReadAsEditorsWriteIt(t *testing.T) {
 
 func TestTheKeysFollowTheirFile(t *testing.T) {
 	a, b, c := NewKey(), NewKey(), NewKey()
-	path, n := write(t, a), newNotes(&record{})
+	path, n := write(t, a), newAsyncLog(&record{})
 	k, err := openKeyring(path, &memberlist.Config{}, n)
 	testutil.Must(t, err)
 	<-n.lines
 	for i, step := range []struct{ text, keys, logged string }{
 		{a + b, a + b, "the keys are"},
 		{b + a, b + a, "the keys are"},
-		{c + a[:21], b + a, "stay as they were"},
-		{"", b + a, "stay as they were"},
+		{c + a[:21], b + a, "keeping the current keys"},
+		{"", b + a, "keeping the current keys"},
 		{b + a + c + c, b + a + c, "the keys are"},
-		{"", b + a + c, "stay as they were"},
+		{"", b + a + c, "keeping the current keys"},
 		{b + c, b + c, "the keys are"},
 		{a, a, "the keys are"},
 		{a + "plain", a, "needs a restart"},

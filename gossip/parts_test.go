@@ -21,24 +21,24 @@ func TestStartRefuses(t *testing.T) {
 	}{
 		"id":             {func(o *Options) { o.Node = "a/b" }, "letters, digits and hyphens"},
 		"role":           {func(o *Options) { o.Role = "boss" }, `role "boss"`},
-		"rest":           {func(o *Options) { o.REST = "here" }, "host:port is needed"},
-		"rest port":      {func(o *Options) { o.REST = "here:0" }, "port from 1 to 65535"},
+		"rest":           {func(o *Options) { o.REST = "here" }, "is not host:port"},
+		"rest port":      {func(o *Options) { o.REST = "here:0" }, "port must be from 1 to 65535"},
 		"rest host":      {func(o *Options) { o.REST = "0.0.0.0:6001" }, "can reach"},
 		"size":           {func(o *Options) { o.REST = strings.Repeat("x", 400) + ":6001" }, "shorten it by"},
 		"label":          {func(o *Options) { o.Label = strings.Repeat("x", 256) }, "255 are allowed"},
 		"interval":       {func(o *Options) { o.RejoinInterval = -1 }, "negative"},
 		"bind":           {func(o *Options) { o.Bind = "7946" }, "bind address"},
-		"bind port":      {func(o *Options) { o.Bind = "127.0.0.1:gossip" }, "port from 0 to 65535"},
+		"bind port":      {func(o *Options) { o.Bind = "127.0.0.1:gossip" }, "port must be from 0 to 65535"},
 		"bind name":      {func(o *Options) { o.Bind = "nowhere.invalid:0" }, "nowhere.invalid"},
-		"bind v6":        {func(o *Options) { o.Bind = "[::]:0" }, "advertised address is needed"},
-		"bind zone":      {func(o *Options) { o.Bind = "[::1%lo]:0" }, "an address without a zone (%lo)"},
+		"bind v6":        {func(o *Options) { o.Bind = "[::]:0" }, "requires an advertised address"},
+		"bind zone":      {func(o *Options) { o.Bind = "[::1%lo]:0" }, "must not have a zone (%lo)"},
 		"taken":          {func(o *Options) { o.Bind = taken.Address() }, "address already in use"},
 		"advertise":      {func(o *Options) { o.Advertise = "pod" }, "advertised address"},
-		"advertise zone": {func(o *Options) { o.Advertise = "[::1%lo]:1" }, "an address without a zone (%lo)"},
+		"advertise zone": {func(o *Options) { o.Advertise = "[::1%lo]:1" }, "must not have a zone (%lo)"},
 		"advertise any":  {func(o *Options) { o.Advertise = "0.0.0.0:0" }, "can reach"},
-		"key missing":    {func(o *Options) { o.KeyFile = t.TempDir() + "/none" }, "cannot be read"},
+		"key missing":    {func(o *Options) { o.KeyFile = t.TempDir() + "/none" }, "read the key file"},
 		"key not base64": {func(o *Options) { o.KeyFile = write(t, "secret!") }, "not base64"},
-		"key size":       {func(o *Options) { o.KeyFile = keyFile(t, 15) }, "base64 of 15"},
+		"key size":       {func(o *Options) { o.KeyFile = keyFile(t, 15) }, "has 15 bytes"},
 	} {
 		o := good
 		c.spoil(&o)
@@ -82,31 +82,31 @@ func TestMemberJSON(t *testing.T) {
 }
 
 func TestTheGoneAreBounded(t *testing.T) {
-	own := card{ID: "client1", Role: paxos.ClientRole, REST: "127.0.0.1:1"}
-	b := newBook("client1/0", "127.0.0.1:2", own)
-	g := &Gossip{book: b}
+	own := metadata{ID: "client1", Role: paxos.ClientRole, REST: "127.0.0.1:1"}
+	table := newProcessTable("client1/0", "127.0.0.1:2", own)
+	g := &Gossip{table: table}
 	begun := time.Unix(1000, 0)
-	for i := range 3 * goneKept {
+	for i := range 3 * maxGone {
 		name := fmt.Sprintf("learner%d/0", i)
-		c := card{ID: paxos.NodeID(fmt.Sprintf("learner%d", i)), Role: paxos.LearnerRole, REST: "127.0.0.1:3"}
-		b.living(name, "127.0.0.1:4", c, false)
-		b.goes(name, begun.Add(time.Duration(i)))
+		m := metadata{ID: paxos.NodeID(fmt.Sprintf("learner%d", i)), Role: paxos.LearnerRole, REST: "127.0.0.1:3"}
+		table.markAlive(name, "127.0.0.1:4", m, false)
+		table.markGone(name, begun.Add(time.Duration(i)))
 	}
-	if n := len(g.Members()); n != goneKept+1 {
+	if n := len(g.Members()); n != maxGone+1 {
 		t.Errorf("%d members", n)
 	}
-	last := paxos.NodeID(fmt.Sprintf("learner%d", 3*goneKept-1))
+	last := paxos.NodeID(fmt.Sprintf("learner%d", 3*maxGone-1))
 	if state(g, last) != Dead || state(g, "learner0") != "" {
 		t.Error("the longest gone go first")
 	}
 	changed := g.Changed()
-	b.forget(begun.Add(goneFor / 2))
+	table.prune(begun.Add(goneRetention / 2))
 	select {
 	case <-changed:
 		t.Error("nothing changed")
 	default:
 	}
-	b.forget(begun.Add(2 * goneFor))
+	table.prune(begun.Add(2 * goneRetention))
 	if n := len(g.Members()); n != 1 {
 		t.Errorf("%d members", n)
 	}
@@ -115,66 +115,67 @@ func TestTheGoneAreBounded(t *testing.T) {
 
 func TestNotes(t *testing.T) {
 	log := &record{}
-	n := newNotes(log)
+	n := newAsyncLog(log)
 	l := logger(n)
 	l.Printf("[DEBUG] memberlist: chatter")
 	l.Printf("[INFO] memberlist: talk")
 	l.Printf("[WARN] memberlist: worry")
 	l.Printf("[ERR] memberlist: trouble")
-	l.Printf("[DEBUG] memberlist: Initiating push/pull sync with: %s %s", mirrorName, mirrorAddr{})
+	l.Printf("[DEBUG] memberlist: Initiating push/pull sync with: %s %s", echoName, echoAddr{})
 	for i := range 2 * cap(n.lines) {
 		n.infof("line %d", i)
 	}
 	stop := make(chan struct{})
 	close(stop)
 	n.run(stop)
-	for _, want := range []string{"debug memberlist: chatter", "debug memberlist: talk", "warn memberlist: worry", "warn memberlist: trouble", "lines were dropped"} {
+	for _, want := range []string{"debug memberlist: chatter", "debug memberlist: talk", "warn memberlist: worry",
+		"warn memberlist: trouble", "the log was too slow"} {
 		if !log.has(want) {
 			t.Errorf("%q is missing", want)
 		}
 	}
-	if log.has("mirror") {
-		t.Error("the mirror shows in the log")
+	if log.has(echoName) {
+		t.Error("the echo connection shows in the log")
 	}
 }
 
-// TestTheCardsFormIsTheOneOnRecord: processes of other versions send it and read it.
+// The encoding of metadata is fixed, because other releases send and read it.
 func TestTheCardsFormIsTheOneOnRecord(t *testing.T) {
 	ballot := paxos.Ballot{Number: 300, Proposer: "p1", Start: 1 << 56}
-	c := card{ID: "c1", Role: paxos.ClientRole, REST: "h:1", Started: 200, Hint: Hint{"p2", ballot}}
-	if got, want := fmt.Sprintf("%x", c.encode()),
+	m := metadata{ID: "c1", Role: paxos.ClientRole, REST: "h:1", Started: 200, Hint: Hint{"p2", ballot}}
+	if got, want := fmt.Sprintf("%x", m.encode()),
 		"0102633106636c69656e7403683a31c801027032ac020270310100000000000000"; got != want {
 		t.Errorf("%s, and %s is on record", got, want)
 	}
 }
 
 func FuzzCard(f *testing.F) {
-	c := options("client1", paxos.ClientRole, "127.0.0.1:6001").card(time.Now())
-	f.Add(c.encode())
-	c.Hint = Hint{"proposer1", paxos.Ballot{Number: 1 << 40, Proposer: "proposer1", Start: 1}}
-	whole := c.encode()
+	m := options("client1", paxos.ClientRole, "127.0.0.1:6001").metadata(time.Now())
+	f.Add(m.encode())
+	m.Hint = Hint{"proposer1", paxos.Ballot{Number: 1 << 40, Proposer: "proposer1", Start: 1}}
+	whole := m.encode()
 	f.Add(whole)
 	f.Add(whole[:len(whole)/2])
 	f.Fuzz(func(t *testing.T, b []byte) {
-		c, err := decodeCard(b)
+		m, err := decodeMetadata(b)
 		if err != nil {
 			return
 		}
-		again, err := decodeCard(c.encode())
-		if err != nil || again != c {
-			t.Errorf("%+v became %+v (%v)", c, again, err)
+		again, err := decodeMetadata(m.encode())
+		if err != nil || again != m {
+			t.Errorf("%+v became %+v (%v)", m, again, err)
 		}
 	})
 }
 
 func TestLargestCardFits(t *testing.T) {
-	c := card{ID: paxos.NodeID(strings.Repeat("n", 63)), Role: paxos.ProposerRole, Started: 1<<63 - 1}
-	c.REST = strings.Repeat("x", 253) + ":65535" // the longest DNS name
-	if err := c.checkSize(); err != nil {
+	m := metadata{ID: paxos.NodeID(strings.Repeat("n", 63)), Role: paxos.ProposerRole, Started: 1<<63 - 1}
+	m.REST = strings.Repeat("x", 253) + ":65535" // the longest DNS name
+	if err := m.checkSize(); err != nil {
 		t.Error(err)
 	}
-	c.REST += strings.Repeat("0", memberlist.MetaMaxSize)
-	if err := c.checkSize(); err == nil {
+	m.REST += strings.Repeat("0", memberlist.MetaMaxSize)
+	if err := m.checkSize(); err == nil {
 		t.Error("too large and not refused")
 	}
 }

@@ -12,60 +12,61 @@ import (
 )
 
 const (
-	// EtcdAwayFor is how long a client service that answers etcd's API stays listed after it was last seen.
+	// EtcdAwayFor is how long an EtcdMember stays listed after it was last seen.
 	EtcdAwayFor = 24 * time.Hour
-	// rosterSize bounds the entries of the roster. Those that were seen least recently make room.
+	// rosterSize bounds the roster. The least recently seen entry is evicted.
 	rosterSize = 64
 )
 
-// EtcdMember is a client service that answers etcd's API, or did so within EtcdAwayFor.
+// EtcdMember is a client service that serves etcd's API, or did so within EtcdAwayFor.
 type EtcdMember struct {
 	ID   paxos.NodeID
 	URL  string
-	Away bool // no process of it is alive or suspect
+	Away bool // none of its processes is live
 }
 
-// roster remembers etcd's members while they are away. A client that replaces its endpoints by the member list would
-// otherwise forget a member for good. All nodes exchange their rosters, so a node that starts learns of those members
-// too. An id has one entry, so the addresses of replaced pods do not pile up.
+// roster remembers etcd members while they are away. Otherwise an etcd client that replaces its
+// endpoints with the member list would forget them for good. Nodes exchange their rosters, so a new
+// node learns of these members too. Each id has one entry, so addresses of replaced pods do not
+// pile up.
 type roster struct {
 	mu      sync.Mutex
 	entries map[paxos.NodeID]rosterEntry
 }
 
-// rosterEntry is the latest news of a member: it was seen at a URL, or it was removed.
+// rosterEntry records when a member was last seen at a URL, or when it was removed.
 type rosterEntry struct {
 	url string // "" if it was removed
 	at  time.Time
 }
 
-// sentEntry is a rosterEntry as nodes exchange it. It has an age, because clocks differ.
+// sentEntry is the wire form of a rosterEntry. It has an age instead of a time, because clocks differ.
 type sentEntry struct {
 	URL string        `json:"url"`
 	Age time.Duration `json:"age_ns"`
 }
 
-// note takes news of a member unless newer news is there, and reports whether the member's URL has changed.
-func (r *roster) note(id paxos.NodeID, news rosterEntry) (changed bool) {
+// update stores an entry unless a newer one exists, and reports whether the member's URL changed.
+func (r *roster) update(id paxos.NodeID, entry rosterEntry) (changed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	old := r.entries[id]
-	if !news.at.After(old.at) {
+	if !entry.at.After(old.at) {
 		return false
 	}
 	if r.entries == nil {
 		r.entries = map[paxos.NodeID]rosterEntry{}
 	}
-	r.entries[id] = news
+	r.entries[id] = entry
 	if len(r.entries) > rosterSize {
 		delete(r.entries, slices.MinFunc(slices.Collect(maps.Keys(r.entries)), func(a, b paxos.NodeID) int {
 			return r.entries[a].at.Compare(r.entries[b].at)
 		}))
 	}
-	return news.url != old.url
+	return entry.url != old.url
 }
 
-// expire drops old entries, and reports whether there were any.
+// expire drops old entries and reports whether there were any.
 func (r *roster) expire(now time.Time) (changed bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -80,7 +81,6 @@ func (r *roster) all() map[paxos.NodeID]rosterEntry {
 	return maps.Clone(r.entries)
 }
 
-// encode returns nil for an empty roster.
 func (r *roster) encode(now time.Time) []byte {
 	sent := map[paxos.NodeID]sentEntry{}
 	for id, e := range r.all() {
@@ -89,11 +89,11 @@ func (r *roster) encode(now time.Time) []byte {
 	if len(sent) == 0 {
 		return nil
 	}
-	b, _ := json.Marshal(sent) // texts and numbers always have a form
+	b, _ := json.Marshal(sent) // strings and numbers always encode
 	return b
 }
 
-// merge takes another node's roster, and reports whether a URL has changed. It ignores what it cannot read.
+// merge merges another node's roster and reports whether a URL changed. It ignores invalid input.
 func (r *roster) merge(b []byte, now time.Time) (changed bool) {
 	const mostBytes = rosterSize * 512
 	var sent map[paxos.NodeID]sentEntry
@@ -101,38 +101,38 @@ func (r *roster) merge(b []byte, now time.Time) (changed bool) {
 		return false
 	}
 	for id, e := range sent {
-		// An entry ages by a second on each hop. Else the time on the wire would make it younger each time.
+		// Add a second on each hop. Otherwise the time in transit would make the entry younger each time.
 		if paxos.CheckNodeID(id) == nil && e.Age >= 0 && e.Age < EtcdAwayFor {
-			changed = r.note(id, rosterEntry{e.URL, now.Add(-e.Age - time.Second)}) || changed
+			changed = r.update(id, rosterEntry{e.URL, now.Add(-e.Age - time.Second)}) || changed
 		}
 	}
 	return changed
 }
 
-// updateRoster enters the members that are alive, and drops those that have been away for too long.
+// updateRoster records the members that are alive and drops those that have been away too long.
 func (g *Gossip) updateRoster(now time.Time) {
-	changed := g.ears.roster.expire(now)
+	changed := g.delegate.roster.expire(now)
 	for _, m := range g.Members() {
 		if m.State == Alive && m.Etcd != "" {
-			changed = g.ears.roster.note(m.ID, rosterEntry{m.Etcd, now}) || changed
+			changed = g.delegate.roster.update(m.ID, rosterEntry{m.Etcd, now}) || changed
 		}
 	}
 	if changed {
-		g.book.change()
+		g.table.notify()
 	}
 }
 
-// EtcdMembers returns the client services that answer etcd's API, or did so within EtcdAwayFor, sorted by id. It leaves
-// out a member that is away if a running one has its URL.
+// EtcdMembers returns the client services that serve etcd's API, or did so within EtcdAwayFor,
+// sorted by id. It omits a member that is away if a running member has the same URL.
 func (g *Gossip) EtcdMembers() []EtcdMember {
 	var list []EtcdMember
 	for _, m := range g.Members() {
-		if m.State.living() && m.Etcd != "" {
+		if m.State.live() && m.Etcd != "" {
 			list = append(list, EtcdMember{ID: m.ID, URL: m.Etcd})
 		}
 	}
 	running := list
-	for id, e := range g.ears.roster.all() {
+	for id, e := range g.delegate.roster.all() {
 		runs := slices.ContainsFunc(running, func(m EtcdMember) bool { return m.ID == id || m.URL == e.url })
 		if e.url != "" && !runs {
 			list = append(list, EtcdMember{ID: id, URL: e.url, Away: true})
@@ -142,10 +142,10 @@ func (g *Gossip) EtcdMembers() []EtcdMember {
 	return list
 }
 
-// RemoveEtcdMember takes a member that is away out of EtcdMembers, until it runs again. Other nodes hear of it when
-// they next exchange their state, within a minute or so.
+// RemoveEtcdMember removes a member that is away from EtcdMembers until it runs again. Other nodes
+// learn of the removal at their next state exchange, within about a minute.
 func (g *Gossip) RemoveEtcdMember(id paxos.NodeID) {
-	if g.ears.roster.note(id, rosterEntry{at: time.Now()}) {
-		g.book.change()
+	if g.delegate.roster.update(id, rosterEntry{at: time.Now()}) {
+		g.table.notify()
 	}
 }

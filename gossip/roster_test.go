@@ -9,7 +9,7 @@ import (
 )
 
 func TestRosterKeepsAMemberThatIsAway(t *testing.T) {
-	node := func() *Gossip { return &Gossip{book: newBook("self", "", card{}), ears: &ears{}} }
+	node := func() *Gossip { return &Gossip{table: newProcessTable("self", "", metadata{}), delegate: &delegate{}} }
 	old, fresh, now := node(), node(), time.Now()
 	want := func(what string, g *Gossip, members string) {
 		t.Helper()
@@ -19,18 +19,18 @@ func TestRosterKeepsAMemberThatIsAway(t *testing.T) {
 	}
 	for pod := range 5 {
 		seen := now.Add(time.Duration(pod-10) * time.Minute)
-		old.ears.roster.note("client1", rosterEntry{fmt.Sprint("http://pod", pod), seen})
+		old.delegate.roster.update("client1", rosterEntry{fmt.Sprint("http://pod", pod), seen})
 	}
 	want("after five pods", old, "[{client1 http://pod4 true}]")
-	fresh.ears.roster.merge(old.ears.roster.encode(now), now)
+	fresh.delegate.roster.merge(old.delegate.roster.encode(now), now)
 	want("a node that starts later", fresh, "[{client1 http://pod4 true}]")
 	fresh.RemoveEtcdMember("client1")
-	fresh.ears.roster.merge(old.ears.roster.encode(time.Now()), time.Now())
-	old.ears.roster.merge(fresh.ears.roster.encode(time.Now()), time.Now())
+	fresh.delegate.roster.merge(old.delegate.roster.encode(time.Now()), time.Now())
+	old.delegate.roster.merge(fresh.delegate.roster.encode(time.Now()), time.Now())
 	want("where it was removed", fresh, "[]")
 	want("elsewhere", old, "[]")
 	for i := range 2 * rosterSize {
-		old.ears.roster.note(paxos.NodeID(fmt.Sprint("client", i)), rosterEntry{"http://a", time.Now()})
+		old.delegate.roster.update(paxos.NodeID(fmt.Sprint("client", i)), rosterEntry{"http://a", time.Now()})
 	}
 	if old.updateRoster(now.Add(EtcdAwayFor - time.Minute)); len(old.EtcdMembers()) != rosterSize {
 		t.Errorf("%d members", len(old.EtcdMembers()))

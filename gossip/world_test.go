@@ -42,7 +42,7 @@ func leaked() string {
 	return ""
 }
 
-// record is a Log that remembers.
+// record is a Log that keeps its lines.
 type record struct {
 	mu    sync.Mutex
 	lines []string
@@ -82,12 +82,12 @@ func run(t *testing.T, o Options) *Gossip {
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		defer cancel()
-		_ = g.Stop(ctx) // whether anybody heard it is no matter here
+		_ = g.Stop(ctx) // an undelivered announcement does not matter here
 	})
 	return g
 }
 
-// kill ends a node as kill -9 does: its sockets close, nobody is told.
+// kill ends a node as kill -9 does: its sockets close without an announcement.
 func kill(g *Gossip) {
 	g.cancel()
 	_ = g.list.Shutdown()
@@ -103,7 +103,7 @@ func state(g *Gossip, id paxos.NodeID) State {
 	return ""
 }
 
-// trio starts three nodes that know one seed, and waits until all see all.
+// trio starts three nodes with one seed, and waits until each sees the others.
 func trio(t *testing.T) []*Gossip {
 	t.Helper()
 	a := run(t, options("acceptor1", paxos.AcceptorRole, "127.0.0.1:4001"))
@@ -116,7 +116,7 @@ func trio(t *testing.T) []*Gossip {
 	return all
 }
 
-// strangers fails when either side has heard of the other, after a join.
+// strangers fails the test if a join makes either node known to the other.
 func strangers(t *testing.T, a, b *Gossip) {
 	t.Helper()
 	if n, err := b.Join([]string{a.Address()}); n != 0 || err == nil {

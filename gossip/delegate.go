@@ -1,0 +1,109 @@
+package gossip
+
+import (
+	"errors"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/memberlist"
+)
+
+// delegate implements memberlist's callbacks. memberlist calls them with its lock held or from its
+// receive loop, so they must not block or call memberlist.
+type delegate struct {
+	table      *processTable
+	log        *asyncLog
+	roster     roster
+	refreshing atomic.Bool   // refreshStates is running
+	refresh    chan struct{} // requests refreshStates; capacity 1
+}
+
+func (d *delegate) NodeMeta(limit int) []byte {
+	b := d.table.ownMetadata().encode()
+	if len(b) > limit {
+		// Start, SetLeader and SetEtcd prevent this; memberlist would panic.
+		d.log.warnf("gossip: own metadata has %d bytes, the limit is %d: sending none", len(b), limit)
+		return nil
+	}
+	return b
+}
+
+func (d *delegate) NotifyJoin(n *memberlist.Node) {
+	if m, ok := d.record(n); ok && n.Name != d.table.self {
+		d.log.infof("gossip: %s %s joined from %s, REST at %s", m.Role, m.ID, n.Address(), m.REST)
+	}
+}
+
+func (d *delegate) NotifyUpdate(n *memberlist.Node) { d.record(n) }
+
+// NotifyLeave records that a process is gone. n.State does not say whether it died or left.
+func (d *delegate) NotifyLeave(n *memberlist.Node) {
+	d.table.markGone(n.Name, time.Now())
+	signal(d.refresh)
+}
+
+// record adds a process to the table and reports whether its metadata is readable. If not, the
+// process is stored but hidden, so that rejoin does not contact it again and again.
+func (d *delegate) record(n *memberlist.Node) (metadata, bool) {
+	m, err := decodeMetadata(n.Meta)
+	if err == nil && !strings.HasPrefix(n.Name, string(m.ID)+"/") {
+		err = errors.New("the metadata belongs to another node: " + string(m.ID))
+	}
+	if err != nil {
+		m = metadata{}
+		d.log.warnf("gossip: ignoring process %q at %s: %v", n.Name, n.Address(), err)
+	}
+	if m.Etcd != "" {
+		d.roster.update(m.ID, rosterEntry{m.Etcd, time.Now()})
+	}
+	d.table.markAlive(n.Name, n.Address(), m, err != nil)
+	return m, err == nil
+}
+
+// NotifyMerge allows every merge except the echo (see echo.go). From the echo it only copies the exact states.
+func (d *delegate) NotifyMerge(nodes []*memberlist.Node) error {
+	if !d.refreshing.Load() {
+		return nil
+	}
+	names := make([]string, len(nodes))
+	for i, n := range nodes {
+		names[i] = n.Name
+	}
+	if !d.table.hasAll(names) {
+		return nil // a new process is joining during the refresh
+	}
+	for _, n := range nodes {
+		if state, ok := states[n.State]; ok {
+			d.table.refineState(n.Name, state)
+		}
+	}
+	return errEcho
+}
+
+var states = map[memberlist.NodeStateType]State{
+	memberlist.StateAlive: Alive, memberlist.StateSuspect: Suspect,
+	memberlist.StateDead: Dead, memberlist.StateLeft: Left,
+}
+
+// LocalState returns the roster, for memberlist's periodic exchange of state.
+func (d *delegate) LocalState(bool) []byte { return d.roster.encode(time.Now()) }
+
+func (d *delegate) MergeRemoteState(b []byte, _ bool) {
+	if d.roster.merge(b, time.Now()) {
+		d.table.notify()
+	}
+}
+
+// The rest of memberlist's Delegate is not used.
+
+func (d *delegate) NotifyMsg([]byte)                {}
+func (d *delegate) GetBroadcasts(_, _ int) [][]byte { return nil }
+
+// signal sends on c without blocking. Signals that are not yet received coalesce.
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
