@@ -8,8 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// traffic is a session with as many users as a batch has commands: each submits
-// one, all are proposed, both learners tell the outcome.
+// traffic is a session with one user per command of a batch. Each user submits a command, all are
+// proposed, and both learners report the outcomes.
 type traffic struct {
 	s       *session.Session
 	submits []paxos.Envelope
@@ -33,7 +33,7 @@ func newTraffic(t tester, users int) *traffic {
 	return w
 }
 
-// lap is one command of each user, from its submission to its outcome.
+// lap takes one command of each user from submission to outcome.
 func (w *traffic) lap() {
 	for _, e := range w.submits {
 		w.s.Step(e)
@@ -48,8 +48,7 @@ func (w *traffic) lap() {
 	w.settled += len(w.s.Step(paxos.Envelope{From: "l2", To: "c1", Message: told}).Send)
 }
 
-// BenchmarkCommand is what the session does for one command; a tick comes after
-// every batch.
+// BenchmarkCommand measures the session's work per command, with one tick per batch.
 func BenchmarkCommand(b *testing.B) {
 	for _, users := range []int{1, 64, 512} {
 		b.Run(fmt.Sprintf("users=%d", users), func(b *testing.B) {
@@ -64,7 +63,7 @@ func BenchmarkCommand(b *testing.B) {
 	}
 }
 
-// BenchmarkTick is a tick while so many commands wait for their outcome.
+// BenchmarkTick measures a tick while many commands are pending.
 func BenchmarkTick(b *testing.B) {
 	w := newTraffic(b, 50_000)
 	for _, e := range w.submits {
@@ -79,12 +78,11 @@ func BenchmarkTick(b *testing.B) {
 	}
 }
 
-// TestWhatACommandAllocates: its outcome on the way to who asked, and little
-// else that is not shared by all of a batch.
+// A command allocates the answer to its user, and little else that its batch does not share.
 func TestWhatACommandAllocates(t *testing.T) {
 	const users = 256
 	w := newTraffic(t, users)
-	w.lap() // the first one makes what later ones use again
+	w.lap() // the first lap allocates what later laps reuse
 	w.lap()
 	laps := 0
 	got := testing.AllocsPerRun(20, func() { w.lap(); w.s.Tick(); laps++ }) / users

@@ -12,27 +12,27 @@ import (
 	"paxos/paxos"
 )
 
-// world is all that lies beyond a session: a network that loses, delays and
-// reorders, and repeats answers, and proposers of any mood. It knows of every
-// copy whether it may still take effect.
+// world simulates a session's environment: proposers that behave at random, and a network that
+// loses, delays and reorders messages and duplicates answers. It tracks whether each copy of a
+// command may still take effect.
 type world struct {
 	*desk
 	t    *rapid.T
 	luck paxos.Dice
 	now  int
 
-	mail    []asked          // copies under way
-	replies []paxos.Envelope // answers under way
+	mail    []asked          // copies in flight
+	replies []paxos.Envelope // answers in flight
 	left    map[paxos.Sequence]bool
 	first   map[paxos.Sequence]paxos.Command
 	bodies  map[paxos.Sequence]string
 	fate    map[paxos.Sequence]paxos.Fate
-	until   map[paxos.Sequence]int // unknown: how long it must keep the floor
+	until   map[paxos.Sequence]int // until which tick each unknown command must hold the floor
 	last    paxos.Sequence
 	tally   map[paxos.Fate]int
 }
 
-// gather takes what the session has said and checks it.
+// gather collects and checks the session's output.
 func (w *world) gather() {
 	for _, a := range w.proposes() {
 		for _, c := range a.Commands {
@@ -86,7 +86,7 @@ func (w *world) settles(sequence paxos.Sequence, m paxos.Settled) {
 	}
 }
 
-// arrive brings a copy to its proposer, which pursues it or refuses it.
+// arrive delivers a copy to its proposer, which proposes or refuses it.
 func (w *world) arrive(a asked) {
 	refused := paxos.Refused{Attempt: a.Attempt, Reason: paxos.NotLeading, Needed: 2, Leader: []paxos.NodeID{"", "p1", "p2", "p3"}[w.luck.Below(4)]}
 	for _, c := range a.Commands {
@@ -101,7 +101,7 @@ func (w *world) arrive(a asked) {
 			w.left[c.Sequence] = true
 		}
 		if !refused.Uncertain {
-			return // without a word
+			return // no answer
 		}
 	}
 	w.replies = append(w.replies, paxos.Envelope{From: a.to, Message: refused})
@@ -133,7 +133,7 @@ func (w *world) move() {
 		if len(w.replies) > 0 {
 			i := w.luck.Below(len(w.replies))
 			e := w.replies[i]
-			if w.luck.Below(3) > 0 { // else it comes once more
+			if w.luck.Below(3) > 0 { // otherwise it is delivered again
 				w.replies = slices.Delete(w.replies, i, i+1)
 			}
 			w.from(e.From, e.Message)

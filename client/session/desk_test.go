@@ -30,14 +30,14 @@ type tester interface {
 	Fatalf(string, ...any)
 }
 
-// desk is one session whose every message is written by the test.
+// desk is a fixture with one session. The test writes every message that the session receives.
 type desk struct {
 	t    tester
 	s    *session.Session
 	sent []paxos.Envelope
 }
 
-// newStranger makes a session that knows nobody yet.
+// newStranger returns a session that knows no other node yet.
 func newStranger(t tester) *desk {
 	return &desk{t: t, s: session.New(session.Config{Node: "c1", Seeds: config, Session: mine, Seed: 3, SurveyTicks: 2,
 		ResendTicks: resendTicks, RetryTicks: retryTicks, AbandonTicks: abandonTicks, FreshTicks: freshTicks, MaxPending: maxPending, MaxBytes: maxBytes})}
@@ -49,7 +49,7 @@ func (d *desk) meet() {
 	}
 }
 
-// newDesk makes a session that knows its cluster, and that p1 leads.
+// newDesk returns a session that knows its cluster, and that p1 leads.
 func newDesk(t tester) *desk {
 	d := newStranger(t)
 	d.meet()
@@ -89,7 +89,7 @@ type asked struct {
 	paxos.Propose
 }
 
-// proposes gives, and forgets, the Proposes that have left.
+// proposes removes and returns the Propose messages that were sent.
 func (d *desk) proposes() (list []asked) {
 	d.sent = slices.DeleteFunc(d.sent, func(e paxos.Envelope) bool {
 		m, ok := e.Message.(paxos.Propose)
@@ -101,7 +101,7 @@ func (d *desk) proposes() (list []asked) {
 	return list
 }
 
-// propose gives the only Propose that has left.
+// propose returns the only Propose that was sent.
 func (d *desk) propose() asked {
 	d.t.Helper()
 	list := d.proposes()
@@ -111,7 +111,7 @@ func (d *desk) propose() asked {
 	return list[0]
 }
 
-// settled gives, and forgets, what a user was told.
+// settled removes and returns the answers to a user.
 func (d *desk) settled(user paxos.NodeID) (list []paxos.Settled) {
 	d.sent = slices.DeleteFunc(d.sent, func(e paxos.Envelope) bool {
 		m, ok := e.Message.(paxos.Settled)

@@ -2,14 +2,14 @@ package session
 
 import "paxos/paxos"
 
-// harmless tells outcomes that say more of the name than of the command. No
-// copy under the old name has had an effect, and none will: a command came
-// late, because the watermark of its admission was that of a learner that had
-// just begun; or somebody burnt a name before it was drawn.
+// canRename reports whether o rejects only the command's name, so that it is safe to send the
+// command under a new one. No copy with the old name took effect or ever will. There are two cases:
+//   - Late: the command was admitted with the low watermark of a learner that had just started.
+//   - Burnt: somebody burnt the name before this session assigned it.
 //
-// But a key may be forgotten that took effect since the command was admitted, if
-// that was long ago: then it would take effect twice.
-func (s *Session) harmless(o paxos.Outcome, p *pending) bool {
+// A late command is renamed only within FreshTicks of its admission. After that, the cluster may
+// have forgotten that its idempotency key took effect, and would apply it twice.
+func (s *Session) canRename(o paxos.Outcome, p *pending) bool {
 	switch o.Verdict {
 	case paxos.Late:
 		return s.applied > p.command.Admitted && (s.cfg.FreshTicks == 0 || s.tick-p.admitted < s.cfg.FreshTicks)
@@ -19,13 +19,13 @@ func (s *Session) harmless(o paxos.Outcome, p *pending) bool {
 	return false
 }
 
-// again sends a command under a new name.
-func (s *Session) again(p *pending) bool {
-	if p.asker == "" {
+// rename queues a command under a new name, and reports whether it did. It refuses if no user is waiting.
+func (s *Session) rename(p *pending) bool {
+	if p.user == "" {
 		return false
 	}
 	delete(s.pending, p.command.Sequence)
-	p.renamed = true // once is enough: whoever burns every name means it
+	p.renamed = true // only once: if the new name is burnt too, that is deliberate
 	s.last++
 	p.command.Session, p.command.Sequence, p.command.Admitted = s.session, s.last, 0
 	p.open, p.copies = p.open[:0], 0
@@ -35,14 +35,14 @@ func (s *Session) again(p *pending) bool {
 	return true
 }
 
-// keep lets the outcome of a command be asked for, for a while.
-func (s *Session) keep(sequence paxos.Sequence) {
+// keepOutcome keeps a command's outcome available for AbandonTicks.
+func (s *Session) keepOutcome(sequence paxos.Sequence) {
 	if len(s.abandoned) < s.cfg.MaxPending {
 		s.abandoned[sequence] = s.tick + s.cfg.AbandonTicks
 	}
 }
 
-// largeResult is from how many bytes on results are counted.
+// largeResult is the size in bytes from which a result counts towards KeptBytes.
 const largeResult = 1 << 10
 
 func (s *Session) settle(sequence paxos.Sequence, p *pending, answer paxos.Settled) {
@@ -50,36 +50,34 @@ func (s *Session) settle(sequence paxos.Sequence, p *pending, answer paxos.Settl
 	s.bytes -= len(p.command.Body)
 	if n := len(answer.Outcome.Result); n >= largeResult {
 		s.large[sequence] = n
-		s.kept += n
+		s.largeBytes += n
 	}
 	s.fates.count(answer, s.cfg.Counting.Of(p.command))
-	if p.asker == "" {
-		s.keep(sequence) // who did not wait was promised that he can ask
+	if p.user == "" {
+		s.keepOutcome(sequence) // a user who did not wait may ask for it later
 	} else {
 		answer.Name = p.command.Name()
-		s.send(p.asker, answer)
+		s.send(p.user, answer)
 	}
-	s.done(p)
+	s.recycle(p)
 }
 
-// sparePending bounds what is kept of settled commands for the next ones.
 const sparePending = 4096
 
-// done makes room for the next command in what was one's.
-func (s *Session) done(p *pending) {
+func (s *Session) recycle(p *pending) {
 	if len(s.spare) < sparePending {
 		*p = pending{open: p.open[:0]}
 		s.spare = append(s.spare, p)
 	}
 }
 
-// giveUp answers at the user's deadline: not applied only if every attempt was
-// refused for certain, and else unknown (docs/protocol.md, Once, and the truth).
+// giveUp answers the user at the deadline. The answer is "not applied" only if every attempt was
+// definitely refused, and otherwise "unknown" (docs/protocol.md, Once, and the truth).
 func (s *Session) giveUp(sequence paxos.Sequence, p *pending) {
 	refusal := p.refusal
 	if first := s.pending[s.opening]; first != nil && p.command.Admitted == 0 {
-		// What kept the session closed kept this one: a refusal, or that nobody
-		// tells what became of its opening.
+		// The command was never sent because the session is not open. Report why: the opening
+		// command was refused, or no learner reported its outcome.
 		refusal = first.refusal
 		if sent := len(first.open) > 0; sent && (refusal.Reason == paxos.NoReason || refusal.Reason == paxos.NotLeading) {
 			refusal = paxos.Refused{Reason: paxos.NoLearner}
@@ -95,7 +93,7 @@ func (s *Session) giveUp(sequence paxos.Sequence, p *pending) {
 	}
 	if len(p.open) > 0 {
 		answer.Fate = paxos.FateUnknown
-		s.keep(sequence)
+		s.keepOutcome(sequence)
 	}
 	s.settle(sequence, p, answer)
 }
@@ -110,7 +108,7 @@ func (s *Session) answering() int {
 	return n
 }
 
-// needed is how many acceptors a write needs, as the last refusal or the configuration says.
+// needed returns the size of a write quorum, from the refusal if it has one, or from the configuration.
 func (s *Session) needed(refusal paxos.Refused) int {
 	switch {
 	case refusal.Needed > 0:

@@ -7,17 +7,17 @@ import (
 	"paxos/paxos"
 )
 
-// gone takes the hint that nobody listens any more where a proposer was. What it
-// was sent goes to another soon, each command under its name: the copies that it
-// had may be chosen all the same, and their attempts stay open.
+// gone handles the hint that a proposer's address no longer accepts connections. It schedules that
+// proposer's commands for another proposer, under the same names. Their attempts stay open, because
+// the copies already sent may still be chosen.
 func (s *Session) gone(id paxos.NodeID) {
 	s.avoid(id)
-	var again []paxos.Sequence
+	var resend []paxos.Sequence
 	for _, sequence := range slices.Sorted(maps.Keys(s.pending)) {
-		if p := s.pending[sequence]; p.asked == id {
-			p.asked = ""
-			again = append(again, sequence)
+		if p := s.pending[sequence]; p.proposer == id {
+			p.proposer = ""
+			resend = append(resend, sequence)
 		}
 	}
-	s.retryLater(again)
+	s.retryLater(resend)
 }

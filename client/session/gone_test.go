@@ -24,7 +24,7 @@ func TestWhatWasSentToALeaderThatIsGoneIsSentAgainSoonUnderItsName(t *testing.T)
 	if again.to == "p1" || again.Attempt == first.Attempt || again.Commands[0].Name() != first.Commands[0].Name() || n > 2*retryTicks {
 		t.Errorf("after %d ticks %+v is sent again as %+v", n, first, again)
 	}
-	// The copy at p1 may be chosen all the same.
+	// The copy at p1 may still be chosen.
 	d.refuse(again, paxos.NotLeading, false, "")
 	for range 100 {
 		d.tick(1)
@@ -54,8 +54,8 @@ func TestWhatOthersHaveIsNotSentAgain(t *testing.T) {
 	}
 }
 
-// Who refuses answers. Of two, one of which gave no answer, only that one is to
-// be avoided, or the next copy goes there again.
+// A refusal is an answer. If one proposer refused and another was silent, the session must avoid
+// the silent one, or the next copy goes there again.
 func TestOneThatRefusedIsNotTakenForOneThatGaveNoAnswer(t *testing.T) {
 	for seed := range 20 {
 		d := newDesk(t)
@@ -63,7 +63,7 @@ func TestOneThatRefusedIsNotTakenForOneThatGaveNoAnswer(t *testing.T) {
 		d.flush()
 		d.propose()
 		for range seed {
-			d.submit("u2", "y", 1) // other dice
+			d.submit("u2", "y", 1) // changes the random choices
 			d.flush()
 		}
 		d.proposes()

@@ -6,38 +6,39 @@ import (
 	"paxos/paxos"
 )
 
-// A session begins with a command of its own, and ends by one of the learners'
-// when it was not used for a day (docs/protocol.md, Once, and the truth).
-// Commands wait until it is open: one that is chosen before would be refused.
+// A session begins with an opening command. The learners end it with another command after a day
+// without use (docs/protocol.md, Once, and the truth). Users' commands wait until the session is
+// open, because a command chosen earlier would be refused.
 
-// opened makes sure that the session is open, or on its way to be.
-func (s *Session) opened() bool {
+// ensureOpen reports whether the session is open. If not, it submits the opening command, unless
+// that is already pending.
+func (s *Session) ensureOpen() bool {
 	if s.cfg.Open == nil || s.open {
 		return true
 	}
 	if s.pending[s.opening] == nil {
-		s.opening = s.own(s.cfg.Open)
+		s.opening = s.submitOwn(s.cfg.Open)
 	}
 	return false
 }
 
-// own submits a command of the session itself, for which nobody waits.
-func (s *Session) own(body []byte) paxos.Sequence {
-	s.pursue(paxos.Command{Body: body}).deadline = math.MaxInt
+// submitOwn submits a command of the session itself, with no user and no deadline.
+func (s *Session) submitOwn(body []byte) paxos.Sequence {
+	s.enqueue(paxos.Command{Body: body}).deadline = math.MaxInt
 	return s.last
 }
 
 // touch keeps an idle session alive.
 func (s *Session) touch() {
-	if s.cfg.Touch != nil && s.open && s.tick-s.used >= s.cfg.TouchTicks {
-		s.used = s.tick
-		s.own(s.cfg.Touch)
+	if s.cfg.Touch != nil && s.open && s.tick-s.lastUsed >= s.cfg.TouchTicks {
+		s.lastUsed = s.tick
+		s.submitOwn(s.cfg.Touch)
 	}
 }
 
-// ownSettled takes the outcome of the command that opens the session; it
-// reports whether it was that one. If it had no effect, another one is sent.
-func (s *Session) ownSettled(o paxos.Outcome) bool {
+// settleOpening reports whether o is the outcome of the opening command, and if so records it. If
+// the command had no effect, ensureOpen submits another.
+func (s *Session) settleOpening(o paxos.Outcome) bool {
 	if s.cfg.Open == nil || o.Sequence != s.opening {
 		return false
 	}
@@ -47,16 +48,16 @@ func (s *Session) ownSettled(o paxos.Outcome) bool {
 	return true
 }
 
-// expired begins a new session: this one slept for so long that it was ended.
-// What was sent under it stays what it is; what was never sent is renamed.
-func (s *Session) expired() {
+// reopen starts a new session after the learners expired this one. Commands that were already sent
+// keep their names; the others move to the new session.
+func (s *Session) reopen() {
 	if s.cfg.Open == nil || !s.open {
 		return
 	}
 	s.open, s.opening = false, 0
 	s.session = paxos.SessionID(1 + s.dice.Below(1<<62))
 	for _, p := range s.pending {
-		if p.command.Admitted == 0 && p.asker != "" {
+		if p.command.Admitted == 0 && p.user != "" {
 			p.command.Session = s.session
 		}
 	}

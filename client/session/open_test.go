@@ -9,7 +9,7 @@ import (
 
 const touchTicks = 50
 
-// newOpener is a desk whose session must be opened.
+// newOpener returns a desk whose session must be opened.
 func newOpener(t tester) *desk {
 	d := &desk{t: t, s: session.New(session.Config{Node: "c1", Seeds: config, Session: mine, Seed: 3,
 		Open: []byte("open"), Touch: []byte("touch"),
@@ -22,13 +22,13 @@ func newOpener(t tester) *desk {
 	return d
 }
 
-// notified tells the outcome of a command, applied unless said otherwise.
+// notified reports a command's outcome to the session.
 func (d *desk) notified(c paxos.Command, applied paxos.Slot, verdict paxos.Verdict) {
 	d.from("l1", paxos.Notify{Applied: applied, Outcomes: []paxos.Outcome{{Session: c.Session, Sequence: c.Sequence, Verdict: verdict, Slot: applied - 1}}})
 	d.flush()
 }
 
-// alone gives the only command that has left, which must have this body.
+// alone returns the only command that was sent, which must have this body.
 func (d *desk) alone(body string) paxos.Command {
 	d.t.Helper()
 	got := d.propose()
@@ -44,7 +44,7 @@ func TestCommandsWaitUntilTheSessionIsOpen(t *testing.T) {
 	d.flush()
 	opening := d.alone("open")
 	d.submit("u2", "b", 100)
-	d.tick(resendTicks) // it is sent again, and nothing with it
+	d.tick(resendTicks) // it is resent, still alone
 	if again := d.alone("open"); again.Name() != opening.Name() {
 		t.Errorf("%+v after %+v", again, opening)
 	}
@@ -92,7 +92,7 @@ func TestWhoeverWaitsForAnOpeningThatNobodyTellsOfIsToldSo(t *testing.T) {
 	d := newOpener(t)
 	d.submit("u1", "a", 2*resendTicks)
 	d.flush()
-	d.alone("open") // taken by a proposer, and no learner says a word
+	d.alone("open") // a proposer takes it, but no learner reports it
 	d.tick(2 * resendTicks)
 	if got := d.told("u1"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.NoLearner {
 		t.Errorf("%+v", got)

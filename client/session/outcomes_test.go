@@ -7,8 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-// confirmedAfter sends n more commands, each settled, and gives what the last
-// one confirms.
+// confirmedAfter settles n more commands and returns the last one's Confirmed.
 func (d *desk) confirmedAfter(n int) paxos.Sequence {
 	d.t.Helper()
 	var last paxos.Command
@@ -36,8 +35,7 @@ func TestWhoDidNotWaitCanAskLater(t *testing.T) {
 	}
 }
 
-// keeping makes a session that keeps ten outcomes askable, and so many bytes of their
-// results.
+// keeping returns a session with a KeptOutcomes of 10 and the given KeptBytes.
 func keeping(t *testing.T, bytes int) *desk {
 	d := newDesk(t)
 	d.s = session.New(session.Config{Node: "c1", Seeds: config, Session: mine, SurveyTicks: 2, ResendTicks: resendTicks,
@@ -49,7 +47,7 @@ func keeping(t *testing.T, bytes int) *desk {
 	return d
 }
 
-// Learners keep results until they are confirmed, for each session.
+// Learners keep each session's results until the session confirms them.
 func TestOfLargeResultsFewerStayAskable(t *testing.T) {
 	d := keeping(t, 10_000)
 	for range 5 {
@@ -78,9 +76,8 @@ func TestTheLastOutcomesStayAskable(t *testing.T) {
 	}
 }
 
-// A learner that has just begun reports a low watermark. A command admitted
-// with it is expired when it comes, without an effect; the user does not hear
-// of that.
+// A learner that has just started reports a low watermark. A command admitted with that watermark
+// is late and has no effect. The user must not notice.
 func TestACommandThatCameLateIsSentUnderANewName(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "pay", 100)
@@ -100,8 +97,8 @@ func TestACommandThatCameLateIsSentUnderANewName(t *testing.T) {
 	}
 }
 
-// Under a key, or in a bundle, it may have had an effect that is forgotten by now, if
-// it was admitted long ago.
+// A command with an idempotency key, or a bundle, that was admitted long ago may have had an effect
+// that the cluster has forgotten.
 func TestACommandThatCameMuchTooLateIsNotSentAgain(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "pay", 100)
@@ -118,8 +115,8 @@ func TestACommandThatCameMuchTooLateIsNotSentAgain(t *testing.T) {
 	}
 }
 
-// Somebody burns a name that the session has not drawn yet. Whoever gets that
-// name is innocent, gave no key, and gets another one; a burnt key stays burnt.
+// Somebody burns a name before the session assigns it. A command without an idempotency key then
+// gets another name, but a burnt key stays burnt.
 func TestANameBurntBeforeItWasDrawnHarmsNobody(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "pay", 100)
@@ -161,7 +158,7 @@ func TestPendingBodiesAreBounded(t *testing.T) {
 	d.meet()
 	d.from("l1", paxos.Notify{Applied: 5})
 	d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1"}, Leader: "p1"})
-	d.submit("u1", "one larger than all", 5) // alone it may
+	d.submit("u1", "one larger than all", 5) // allowed if nothing else is pending
 	d.submit("u2", "x", 5)
 	if got := d.told("u2"); got.Fate != paxos.FateNotApplied || got.Reason != paxos.Overloaded {
 		t.Errorf("%+v", got)

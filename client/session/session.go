@@ -1,12 +1,12 @@
-// Package session holds the rules of asking: how the client service gets a
-// user's command to the leader, sends it again under the same name until its
-// outcome is known, and what it may say when it runs out of time.
+// Package session holds the rules by which a client service gets a command applied exactly once. It
+// sends the command to the leader, resends it under the same name until its outcome is known, and
+// decides what to tell the user at the deadline. A command's name is its session id and sequence
+// number.
 //
-// It is not the Go client for programs (that is package client, one folder up)
-// and not the session table (that is kv). Its neighbours: proposer takes what
-// it sends, learner tells it outcomes.
+// It is not the Go client (package client) or the session table (package kv). It sends commands to
+// package proposer and receives outcomes from package learner.
 //
-// The package is pure: same input, same output.
+// The package is deterministic: the same input gives the same output.
 package session
 
 import (
@@ -15,33 +15,33 @@ import (
 	"paxos/paxos"
 )
 
-// Config is what a session is told at its start. Times are in ticks.
+// Config configures a Session. Times are in ticks.
 type Config struct {
 	Node    paxos.NodeID
 	Seeds   paxos.Seeds
-	Session paxos.SessionID // 64 random bits, drawn for this start
-	Seed    uint64          // of the dice that choose a proposer
+	Session paxos.SessionID // 64 random bits, new at every start
+	Seed    uint64          // for random choices, such as that of a proposer
 
 	Counting paxos.Counting
-	// Open and Touch are the bodies of the commands that open the session and
-	// that keep it alive when TouchTicks passed without another; without Open
-	// the session counts as open.
+	// Open is the body of the command that opens the session; if it is nil, the session counts as
+	// open. Touch is the body of the command that keeps it alive after TouchTicks without a
+	// command.
 	Open, Touch []byte
 
 	TouchTicks   int
-	SurveyTicks  int // between two questions for the cluster, until it is known
-	ResendTicks  int // after which an unanswered command is sent again, when nothing is slow
-	RetryTicks   int // after which a refused command is sent again
-	AbandonTicks int // how long the outcome of what nobody waited for stays askable
-	KeptOutcomes int // how many outcomes stay askable after they were told
-	KeptBytes    int // of their results, if they are large; 0 is no bound
-	FreshTicks   int // after its admission, in which no key is forgotten that a command has; 0 is no bound
-	MaxPending   int // commands that may wait for their outcome
-	PendingBytes int // of their bodies; 0 is no bound
-	MaxBytes     int // of commands in one Propose
+	SurveyTicks  int // between surveys of the acceptors, until the cluster is known
+	ResendTicks  int // before an unanswered command is resent; longer if answers are slow
+	RetryTicks   int // before a refused command is resent
+	AbandonTicks int // how long an outcome that no user received stays available
+	KeptOutcomes int // how many outcomes stay available after users received them
+	KeptBytes    int // limit on the large results among those outcomes; 0 means no limit
+	FreshTicks   int // how long after admission a command's key is surely remembered; 0 means forever
+	MaxPending   int // limit on pending commands
+	PendingBytes int // limit on their bodies; 0 means no limit
+	MaxBytes     int // limit on the commands in one Propose
 }
 
-// Session pursues commands. It is a paxos.Role.
+// Session sends commands until their outcomes are known. It implements paxos.Role.
 type Session struct {
 	cfg   Config
 	stamp paxos.Stamp // of the seeds
@@ -49,72 +49,70 @@ type Session struct {
 	adopt paxos.Adoption
 	tick  int
 
-	session paxos.SessionID
-	open    bool
-	opening paxos.Sequence // the command that opens it, 0 before
-	used    int            // the tick at which a command was last sent
+	session  paxos.SessionID
+	open     bool
+	opening  paxos.Sequence // the pending opening command, or 0
+	lastUsed int            // the tick at which a command was last sent
 
-	applied   paxos.Slot // the highest watermark a learner reported
-	last      paxos.Sequence
-	confirmed paxos.Sequence // every lower sequence is settled
-	pending   map[paxos.Sequence]*pending
-	spare     []*pending // settled ones, to be used again
-	due       due
-	bytes     int                    // of users' commands in pending
-	large     map[paxos.Sequence]int // bytes of large results that learners keep until they are confirmed
-	kept      int                    // bytes of all of them
-	abandoned map[paxos.Sequence]int // settled as unknown; until which tick it keeps the floor
-	unsent    []paxos.Sequence
+	applied    paxos.Slot // the highest watermark a learner reported
+	last       paxos.Sequence
+	confirmed  paxos.Sequence // every lower sequence is settled
+	pending    map[paxos.Sequence]*pending
+	spare      []*pending // for reuse
+	due        schedule
+	bytes      int                    // of the bodies in pending
+	large      map[paxos.Sequence]int // sizes of the large results that learners keep until confirmed
+	largeBytes int                    // their sum
+	abandoned  map[paxos.Sequence]int // outcomes that no user received, and until which tick to keep them
+	unsent     []paxos.Sequence
 
-	attempt   paxos.Number
-	leader    paxos.NodeID // whom to ask first: a hint
-	distrust  paxos.NodeID // the last that was asked in vain, or is stopping
-	until     int          // the tick until which it is not asked
-	turned    int          // the tick of the last redirection at once
-	directory paxos.Directory
-	heard     map[paxos.NodeID]int // tick of the acceptors' last survey
-	reports   []Report             // the last ones, the oldest first
-	learners  map[paxos.NodeID]told
-	fates     Fates
-	delays    paxos.Delays
+	attempt    paxos.Number
+	leader     paxos.NodeID // the presumed leader
+	avoided    paxos.NodeID // the last proposer that did not answer, or is stopping
+	avoidUntil int
+	redirected int // the tick of the last immediate redirect
+	directory  paxos.Directory
+	heard      map[paxos.NodeID]int // the tick at which each acceptor last answered a survey
+	reports    []Report             // the most recent ones, oldest first
+	learners   map[paxos.NodeID]learnerReport
+	fates      Fates
+	delays     paxos.Delays
 
 	out paxos.Effects
 }
 
 // pending is a command whose outcome is not known yet.
 type pending struct {
-	command  paxos.Command
-	asker    paxos.NodeID // "" if nobody waits
-	asked    paxos.NodeID // the proposer that it was last sent to, until it refuses
-	sent     paxos.Number // in which attempt
-	copies   int          // how often it was sent since it was last refused for another reason than want of room
-	begun    int          // the tick of the first of these copies
-	admitted int          // the tick of its admission
-	deadline int
-	retry    int // the tick at which it is sent again
-	// open are the attempts that were not refused for certain. While there is
-	// one, the command may take effect.
+	command     paxos.Command
+	user        paxos.NodeID // "" if no user is waiting
+	proposer    paxos.NodeID // where it was last sent; "" after a refusal
+	lastAttempt paxos.Number
+	copies      int // sends since the last refusal other than Overloaded
+	firstSent   int // the tick of the first of those sends
+	admitted    int // the tick at which it was first sent under this name
+	deadline    int
+	retryAt     int // the tick at which it is sent again
+	// open lists the attempts that were not definitely refused. While there is one, the command may take effect.
 	open    []paxos.Number
 	refusal paxos.Refused // the last one, to explain a 503
-	renamed bool          // it got a new name, once
+	renamed bool
 }
 
-// New makes a session.
+// New returns a session that does not know its cluster yet.
 func New(cfg Config) *Session {
 	return &Session{
 		cfg: cfg, stamp: cfg.Seeds.Stamp(), dice: paxos.Dice(cfg.Seed), session: cfg.Session, confirmed: 1,
 		delays: paxos.NewDelays(cfg.ResendTicks), pending: map[paxos.Sequence]*pending{},
-		due:       due{at: map[int][]paxos.Sequence{}},
-		abandoned: map[paxos.Sequence]int{}, large: map[paxos.Sequence]int{}, heard: map[paxos.NodeID]int{}, learners: map[paxos.NodeID]told{},
+		due:       schedule{at: map[int][]paxos.Sequence{}},
+		abandoned: map[paxos.Sequence]int{}, large: map[paxos.Sequence]int{}, heard: map[paxos.NodeID]int{},
+		learners: map[paxos.NodeID]learnerReport{},
 	}
 }
 
-// Header implements paxos.Role.
 func (s *Session) Header() paxos.Header {
 	return paxos.Header{Node: s.cfg.Node, Cluster: s.adopt.Cluster, Config: s.stamp, At: s.adopt.At()}
 }
 
-// Step implements paxos.Role.
 func (s *Session) Step(e paxos.Envelope) paxos.Effects {
 	switch m := e.Message.(type) {
 	case paxos.Submit:
@@ -140,11 +138,10 @@ func (s *Session) Step(e paxos.Envelope) paxos.Effects {
 	return s.effects()
 }
 
-// Flush implements paxos.Role: everything that waits to be sent leaves as few
-// messages, to one proposer.
+// Flush implements paxos.Role. It sends all queued commands to one proposer, in as few messages as possible.
 func (s *Session) Flush() paxos.Effects {
 	if len(s.unsent) > 0 && s.adopt.Done() && s.applied > 0 {
-		if s.opened() {
+		if s.ensureOpen() {
 			s.propose(s.unsent)
 			s.unsent = s.unsent[:0]
 		} else if i := slices.Index(s.unsent, s.opening); i >= 0 {
@@ -155,7 +152,6 @@ func (s *Session) Flush() paxos.Effects {
 	return s.effects()
 }
 
-// Tick implements paxos.Role.
 func (s *Session) Tick() paxos.Effects {
 	s.tick++
 	if !s.adopt.Done() && s.tick%s.cfg.SurveyTicks == 1%s.cfg.SurveyTicks {
@@ -169,10 +165,10 @@ func (s *Session) Tick() paxos.Effects {
 		case p == nil:
 		case s.tick >= p.deadline:
 			s.giveUp(sequence, p)
-		case s.tick == p.retry:
+		case s.tick == p.retryAt:
 			s.unsent = append(s.unsent, sequence)
-			if p.asked != "" {
-				s.avoid(p.asked)
+			if p.proposer != "" {
+				s.avoid(p.proposer)
 			}
 		}
 	}
@@ -202,17 +198,17 @@ func (s *Session) submit(from paxos.NodeID, m paxos.Submit) {
 		s.send(from, refused)
 		return
 	}
-	p := s.pursue(paxos.Command{Key: m.Key, Body: m.Body})
-	p.asker, p.deadline = from, s.tick+max(1, m.Ticks)
+	p := s.enqueue(paxos.Command{Key: m.Key, Body: m.Body})
+	p.user, p.deadline = from, s.tick+max(1, m.Ticks)
 	s.due.add(p.deadline, p.command.Sequence)
 	if m.NoWait {
 		s.send(from, paxos.Settled{Fate: paxos.FatePending, Name: p.command.Name()})
-		p.asker = ""
+		p.user = ""
 	}
 }
 
-// pursue gives a command the next name, and has it sent.
-func (s *Session) pursue(c paxos.Command) *pending {
+// enqueue assigns the next name to a command and queues it for Flush.
+func (s *Session) enqueue(c paxos.Command) *pending {
 	s.last++
 	c.Session, c.Sequence, c.Client = s.session, s.last, s.cfg.Node
 	var p *pending
@@ -228,18 +224,17 @@ func (s *Session) pursue(c paxos.Command) *pending {
 	return p
 }
 
-// propose sends commands to the proposer that is said to lead.
 func (s *Session) propose(sequences []paxos.Sequence) {
 	to := s.target()
 	if to == "" {
 		s.retryLater(sequences)
 		return
 	}
-	s.used = s.tick
+	s.lastUsed = s.tick
 	floor := s.floor()
 	var commands []paxos.Command
 	bytes := 0
-	leave := func() {
+	flush := func() {
 		if len(commands) > 0 {
 			s.send(to, paxos.Propose{Attempt: s.attempt, Commands: commands})
 			s.out.Events = append(s.out.Events, paxos.Event{Kind: paxos.EventPropose, Peer: to, Count: s.cfg.Counting.Of(commands...)})
@@ -253,14 +248,13 @@ func (s *Session) propose(sequences []paxos.Sequence) {
 		}
 		c := &p.command
 		if c.Admitted == 0 {
-			// Every copy carries the watermark of the first admission, so that
-			// an old copy is known for what it is.
+			// Every copy carries the watermark of the first send, so that learners can recognise an old copy.
 			c.Admitted, p.admitted = s.applied, s.tick
 		}
 		c.Confirmed = floor
 		size := len(c.Body) + len(c.Key) + 64
 		if bytes+size > s.cfg.MaxBytes {
-			leave()
+			flush()
 		}
 		if len(commands) == 0 {
 			s.attempt++
@@ -268,50 +262,51 @@ func (s *Session) propose(sequences []paxos.Sequence) {
 		}
 		bytes += size
 		commands = append(commands, *c)
-		if !p.under(s.attempt) {
+		if !p.isOpen(s.attempt) {
 			p.open = append(p.open, s.attempt)
 		}
 		if p.copies == 0 {
-			p.begun = s.tick
+			p.firstSent = s.tick
 		}
 		p.copies++
-		p.asked, p.sent = to, s.attempt
-		s.retry(p, s.tick+s.delays.Wait(p.copies))
+		p.proposer, p.lastAttempt = to, s.attempt
+		s.scheduleRetry(p, s.tick+s.delays.Wait(p.copies))
 	}
-	leave()
+	flush()
 }
 
-// floor is the sequence from which on the user may still ask what became of a
-// command: not above one that is not settled, or that nobody was told of, and
-// some way below the last, unless what learners keep for it is large.
+// floor returns the lowest sequence whose outcome the learners must keep. It stays KeptOutcomes
+// behind the last sequence, or less if the results exceed KeptBytes. It never passes a command that
+// is pending or abandoned.
 func (s *Session) floor() paxos.Sequence {
-	for s.confirmed <= s.last && (s.last-s.confirmed >= paxos.Sequence(s.cfg.KeptOutcomes) || s.cfg.KeptBytes > 0 && s.kept > s.cfg.KeptBytes) {
+	for s.confirmed <= s.last && (s.last-s.confirmed >= paxos.Sequence(s.cfg.KeptOutcomes) ||
+		s.cfg.KeptBytes > 0 && s.largeBytes > s.cfg.KeptBytes) {
 		_, kept := s.abandoned[s.confirmed]
 		if s.pending[s.confirmed] != nil || kept {
 			break
 		}
-		s.kept -= s.large[s.confirmed]
+		s.largeBytes -= s.large[s.confirmed]
 		delete(s.large, s.confirmed)
 		s.confirmed++
 	}
 	return s.confirmed
 }
 
-// mostRetries bounds how much longer one waits who is refused again and again for
-// want of room, which a copy takes on its way.
-const mostRetries = 8
+// maxBackoff bounds the factor by which RetryTicks grows while a proposer is overloaded. Backing
+// off helps because each copy adds to the load.
+const maxBackoff = 8
 
 func (s *Session) retryLater(sequences []paxos.Sequence) {
 	for _, sequence := range sequences {
 		if p := s.pending[sequence]; p != nil {
-			wait := s.cfg.RetryTicks * min(max(1, p.copies), mostRetries)
-			s.retry(p, s.tick+1+wait/2+s.dice.Below(wait))
+			wait := s.cfg.RetryTicks * min(max(1, p.copies), maxBackoff)
+			s.scheduleRetry(p, s.tick+1+wait/2+s.dice.Below(wait))
 		}
 	}
 }
 
-// refused takes a proposer's refusal of one attempt. It is certain that this
-// copy has no effect unless the proposer says that it is not.
+// refused handles a proposer's refusal of one attempt. Unless the refusal is marked Uncertain, that
+// copy never takes effect.
 func (s *Session) refused(from paxos.NodeID, m paxos.Refused) {
 	switch {
 	case m.Reason == paxos.Stopping:
@@ -319,72 +314,71 @@ func (s *Session) refused(from paxos.NodeID, m paxos.Refused) {
 	case from == s.leader || m.Leader != "":
 		s.leader = ""
 		if m.Leader != from {
-			s.believe(m.Leader)
+			s.takeHint(m.Leader)
 		}
 	}
-	var again []paxos.Sequence
+	var resend []paxos.Sequence
 	for _, name := range m.Commands {
 		p := s.pending[name.Sequence]
-		if p == nil || name != p.command.Name() || !p.under(m.Attempt) {
+		if p == nil || name != p.command.Name() || !p.isOpen(m.Attempt) {
 			continue
 		}
 		p.refusal = m
 		if !m.Uncertain {
 			p.open = slices.DeleteFunc(p.open, func(a paxos.Number) bool { return a == m.Attempt })
 		}
-		if m.Attempt != p.sent {
-			continue // a later copy is under way, and has a time of its own
+		if m.Attempt != p.lastAttempt {
+			continue // a later copy is in flight, with its own timer
 		}
 		if m.Reason != paxos.Overloaded {
 			p.copies = 0
 		}
-		p.asked = "" // it answers: nothing speaks against asking it again
-		again = append(again, name.Sequence)
+		p.proposer = "" // it answered, so do not avoid it
+		resend = append(resend, name.Sequence)
 	}
-	if len(again) == 0 {
+	if len(resend) == 0 {
 		return
 	}
-	if s.leader != "" && m.Reason == paxos.NotLeading && s.turned != s.tick {
-		// At once, to who leads; but two proposers that name each other must
-		// not pass a command to and fro for ever.
-		s.turned = s.tick
-		s.unsent = append(s.unsent, again...)
+	if s.leader != "" && m.Reason == paxos.NotLeading && s.redirected != s.tick {
+		// Redirect to the leader at once, but only once per tick: two proposers that name each
+		// other must not bounce a command forever.
+		s.redirected = s.tick
+		s.unsent = append(s.unsent, resend...)
 		return
 	}
-	s.retryLater(again)
+	s.retryLater(resend)
 }
 
-// proposed says that commands are chosen: who answered leads. What they did is
-// for the learners to tell.
+// proposed handles the news that commands are chosen: the sender leads. Their outcomes come from the learners.
 func (s *Session) proposed(from paxos.NodeID, m paxos.Proposed) {
-	s.leader, s.distrust = from, ""
+	s.leader, s.avoided = from, ""
 }
 
-// notify takes a learner's word: chosen, applied, and on a quorum of disks.
+// notify handles a learner's report of commands that are chosen, applied and on a quorum of disks.
 func (s *Session) notify(from paxos.NodeID, m paxos.Notify) {
 	if !s.adopt.Done() || !s.adopt.Configuration.ListsLearner(from) {
 		return
 	}
 	s.applied = max(s.applied, m.Applied)
-	s.learners[from] = told{m.Applied, s.tick}
+	s.learners[from] = learnerReport{m.Applied, s.tick}
 	known := 0
 	for _, o := range m.Outcomes {
-		told := o
-		told.Result = nil // it may be large, and is for the asker alone
-		s.reports = append(s.reports, Report{from, told})
+		report := o
+		report.Result = nil // it may be large, and only the user may see it
+		s.reports = append(s.reports, Report{from, report})
 		p := s.pending[o.Sequence]
 		if p == nil || o.Session != p.command.Session {
 			continue
 		}
 		known++
-		if s.ownSettled(o) || s.harmless(o, p) && s.again(p) {
+		if s.settleOpening(o) || s.canRename(o, p) && s.rename(p) {
 			continue
 		}
 		if o.Verdict == paxos.Expired && o.Session == s.session {
-			s.expired()
+			s.reopen()
 		}
 		if p.copies > 0 {
-			s.delays.Note(s.tick - p.begun)
+			s.delays.Note(s.tick - p.firstSent)
 		}
 		s.settle(o.Sequence, p, paxos.Settled{Fate: paxos.FateKnown, Outcome: o})
 	}

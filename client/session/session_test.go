@@ -41,7 +41,7 @@ func TestACopyKeepsItsNameAndItsAdmission(t *testing.T) {
 	seen := map[paxos.Number]bool{first.Attempt: true}
 	for n := range 5 {
 		d.from("l1", paxos.Notify{Applied: paxos.Slot(100 * (n + 1))})
-		d.tick(resendTicks * min(1<<n, 3)) // each is waited for longer than the one before, up to a bound
+		d.tick(resendTicks * min(1<<n, 3)) // each wait is longer than the last, up to a bound
 		again := d.propose()
 		if diff := cmp.Diff(first.Commands, again.Commands); diff != "" {
 			t.Error(diff)
@@ -58,7 +58,7 @@ func TestACopyKeepsItsNameAndItsAdmission(t *testing.T) {
 	}
 }
 
-// TestWhatIsAnsweredLateIsNotSentAgainMeanwhile: copies would make it later.
+// More copies would only delay the answer further.
 func TestWhatIsAnsweredLateIsNotSentAgainMeanwhile(t *testing.T) {
 	d := newDesk(t)
 	copies := func(n paxos.Sequence) (list []int) {
@@ -234,7 +234,7 @@ func TestARedirectIsFollowedAtOnceAndNotToAndFro(t *testing.T) {
 	if b.to != "p2" {
 		t.Fatalf("sent to %s, who leads is p2", b.to)
 	}
-	// Two that name each other are asked once in a tick at most.
+	// Two proposers that name each other cause at most one redirect per tick.
 	sent := 0
 	for range 30 {
 		for range 20 {
@@ -264,7 +264,7 @@ func TestARedirectIsFollowedAtOnceAndNotToAndFro(t *testing.T) {
 func TestManyCommandsTravelInMessagesOfBoundedSize(t *testing.T) {
 	d := newDesk(t)
 	for n := range 6 {
-		d.submit("u1", strings.Repeat("b", 40+n), 100) // 104 to 109 bytes each, as it counts
+		d.submit("u1", strings.Repeat("b", 40+n), 100) // each counts as 104 to 109 bytes
 	}
 	d.submit("u1", strings.Repeat("B", 2*maxBytes), 100)
 	d.flush()
@@ -329,8 +329,7 @@ func TestACopyOfARefusalSendsNothingAgain(t *testing.T) {
 	}
 }
 
-// TestTheRefusalOfAnEarlierCopySendsNothing: the later one is under way, and with
-// it goes what is thought of whom it was sent to.
+// The later copy is in flight, and only its answer says something about the proposer that received it.
 func TestTheRefusalOfAnEarlierCopySendsNothing(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "x", 1000)

@@ -6,7 +6,6 @@ import (
 	"paxos/paxos"
 )
 
-// keptReports is how many reports of learners are kept for people to look at.
 const keptReports = 1000
 
 // Report is an outcome, and the learner that reported it.
@@ -15,12 +14,12 @@ type Report struct {
 	Outcome paxos.Outcome
 }
 
-// Reports gives the last limit reports, the oldest first.
+// Reports returns the last limit reports, oldest first.
 func (s *Session) Reports(limit int) []Report {
 	return slices.Clone(s.reports[max(0, len(s.reports)-limit):])
 }
 
-// Status is the client service's inner state, for /view-logs.
+// Status is the session's state, as /view-logs shows it.
 type Status struct {
 	Cluster  paxos.ClusterID `json:"cluster"`
 	Session  paxos.SessionID `json:"session"`
@@ -32,19 +31,17 @@ type Status struct {
 	Leader   paxos.NodeID    `json:"leader"`
 }
 
-// Status gives the inner state.
 func (s *Session) Status() Status {
 	return Status{s.adopt.Cluster, s.session, s.open || s.cfg.Open == nil, s.last, len(s.pending), len(s.abandoned), s.applied, s.leader}
 }
 
-// Fates counts what became of commands; those that open sessions are not among
-// them.
+// Fates counts commands by outcome, except those that open a session.
 type Fates struct {
-	Applied    uint64 // they took effect
-	NotApplied uint64 // every attempt was refused for certain
-	Unknown    uint64 // they may take effect, or may have
-	// NoEffect were applied without one: the key was burnt or used for something
-	// else, or the session was over.
+	Applied    uint64 // took effect
+	NotApplied uint64 // every attempt was definitely refused
+	Unknown    uint64 // may have taken effect, or may do so later
+	// NoEffect counts commands that were chosen but changed nothing: the idempotency key was burnt
+	// or reused, or the session had expired.
 	NoEffect uint64
 }
 
@@ -61,11 +58,11 @@ func (f *Fates) count(answer paxos.Settled, n int) {
 	}
 }
 
-// Fates gives the counts since the session's start.
+// Fates returns the counts since New.
 func (s *Session) Fates() Fates { return s.fates }
 
-// told is what a learner reported of itself last, and at which tick.
-type told struct {
+// learnerReport is a learner's last applied watermark and the tick at which it arrived.
+type learnerReport struct {
 	applied paxos.Slot
 	tick    int
 }
@@ -74,10 +71,10 @@ type told struct {
 type LearnerHeard struct {
 	Learner paxos.NodeID
 	Applied paxos.Slot // the watermark that it reported last
-	Silent  int        // ticks since its last word
+	Silent  int        // ticks since its last message
 }
 
-// Learners gives those that have reported, in the order of the configuration.
+// Learners returns the learners that have reported, in the order of the configuration.
 func (s *Session) Learners() []LearnerHeard {
 	if !s.adopt.Done() {
 		return nil
@@ -91,5 +88,5 @@ func (s *Session) Learners() []LearnerHeard {
 	return list
 }
 
-// Known is what the session knows of its cluster.
+// Known returns what the session knows of its cluster.
 func (s *Session) Known() *paxos.Adoption { return &s.adopt }

@@ -8,14 +8,14 @@ import (
 	"paxos/paxos"
 )
 
-// TestFatesAreCounted: each command once, by what became of it.
+// Each command is counted once, by its outcome.
 func TestFatesAreCounted(t *testing.T) {
 	d := newDesk(t)
 	told := func(sequence paxos.Sequence, verdict paxos.Verdict) {
 		o := outcome(sequence)
 		o.Verdict = verdict
 		d.from("l1", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{o}})
-		d.from("l2", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{o}}) // both learners tell it
+		d.from("l2", paxos.Notify{Applied: 9, Outcomes: []paxos.Outcome{o}}) // both learners report it
 	}
 	send := func() paxos.Sequence {
 		d.submit("u", "x", 5)
@@ -34,7 +34,7 @@ func TestFatesAreCounted(t *testing.T) {
 	for range 5 {
 		d.take(d.s.Tick())
 	}
-	for range maxPending + 2 { // and two for which there is no room
+	for range maxPending + 2 { // two more than fit
 		d.submit("u", "x", 100)
 	}
 	if got, want := d.s.Fates(), (session.Fates{Applied: 1, NotApplied: 3, Unknown: 1, NoEffect: 1}); got != want {
@@ -47,7 +47,7 @@ func TestTheWordOfEachLearnerIsKept(t *testing.T) {
 	d.from("l2", paxos.Notify{Applied: 9})
 	d.from("p1", paxos.Notify{Applied: 99})
 	d.tick(3)
-	d.from("l2", paxos.Notify{Applied: 8}) // it began anew
+	d.from("l2", paxos.Notify{Applied: 8}) // it restarted
 	want := []session.LearnerHeard{{Learner: "l1", Applied: 5, Silent: 3}, {Learner: "l2", Applied: 8}}
 	if got := d.s.Learners(); !slices.Equal(got, want) {
 		t.Errorf("%+v, not %+v", got, want)

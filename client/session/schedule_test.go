@@ -26,8 +26,7 @@ func TestACommandUnderANewNameIsGivenUpAtItsDeadline(t *testing.T) {
 	}
 }
 
-// TestACommandIsSentAgainOnce, though it was sent twice in the tick before its
-// answers got lost.
+// The command is resent only once, although two copies left in one tick and both answers were lost.
 func TestACommandIsSentAgainOnce(t *testing.T) {
 	d := newDesk(t)
 	d.tick(1)
@@ -45,10 +44,10 @@ func TestACommandIsSentAgainOnce(t *testing.T) {
 	}
 }
 
-// TestCommandsOfOneTickAreSentAgainInTheirOrder, whenever it was fixed.
+// The order does not depend on when each retry was scheduled.
 func TestCommandsOfOneTickAreSentAgainInTheirOrder(t *testing.T) {
 	crossed := false
-	for wait := range resendTicks { // for one of them, the dice say the same tick
+	for wait := range resendTicks { // for one of these, the random delay gives the same tick
 		d := newDesk(t)
 		d.submit("u1", "first", 100)
 		d.flush()

@@ -1,0 +1,38 @@
+package session
+
+import (
+	"slices"
+
+	"paxos/paxos"
+)
+
+// target returns the presumed leader, or else a random proposer.
+func (s *Session) target() paxos.NodeID {
+	s.takeHint(s.directory.Leader)
+	if s.leader != "" {
+		return s.leader
+	}
+	proposers := slices.DeleteFunc(slices.Clone(s.directory.Proposers), s.avoids)
+	if n := len(proposers); n > 0 {
+		return proposers[s.dice.Below(n)]
+	}
+	return s.avoided
+}
+
+// takeHint adopts a leader hint if no leader is known. It ignores a hint that names the avoided
+// proposer, because the hint is probably older than that proposer's failure.
+func (s *Session) takeHint(hint paxos.NodeID) {
+	if s.leader == "" && !s.avoids(hint) {
+		s.leader = hint
+	}
+}
+
+// avoid stops using a proposer for ResendTicks, because it did not answer or is stopping.
+func (s *Session) avoid(id paxos.NodeID) {
+	s.avoided, s.avoidUntil = id, s.tick+s.cfg.ResendTicks
+	if s.leader == id {
+		s.leader = ""
+	}
+}
+
+func (s *Session) avoids(id paxos.NodeID) bool { return id == s.avoided && s.tick < s.avoidUntil }
