@@ -10,11 +10,11 @@ import (
 	"paxos/client"
 )
 
-// store is a client of a service that knows just enough for the examples;
-// usually it is made with the addresses of client services.
-func store() (c *client.Client, ctx context.Context, done func()) {
+// exampleClient returns a Client of a fake service in this process. A real program passes the addresses
+// of its cluster's client services to client.New.
+func exampleClient() (c *client.Client, ctx context.Context, done func()) {
 	service := httptest.NewServer(newFake())
-	c, err := client.New([]string{service.URL, "127.0.0.1:6002"})
+	c, err := client.New([]string{service.URL})
 	if err != nil {
 		panic(err)
 	}
@@ -22,19 +22,19 @@ func store() (c *client.Client, ctx context.Context, done func()) {
 	return c, ctx, func() { cancel(); c.Close(); service.CloseClientConnections(); service.Close() }
 }
 
-// Every write is repeated, under a key that it draws, until its outcome is known
-// or the context ends: it takes effect once.
+// Put retries until the context ends, and takes effect at most once. Its error says whether the
+// write may have been applied.
 func ExampleClient_Put() {
-	c, ctx, done := store()
+	c, ctx, done := exampleClient()
 	defer done()
 
 	w, err := c.Put(ctx, "fruit/apple", "two")
 	switch {
 	case errors.Is(err, client.ErrUnavailable):
-		fmt.Println("certainly not applied")
+		fmt.Println("not applied")
 		return
 	case errors.Is(err, client.ErrUnknown):
-		fmt.Println("perhaps applied: Outcome tells, or Burn, of the key", client.KeyOf(err))
+		fmt.Println("possibly applied: call Outcome or Burn with", client.KeyOf(err))
 		return
 	case err != nil:
 		fmt.Println(err)
@@ -43,28 +43,29 @@ func ExampleClient_Put() {
 	fmt.Println("applied, version", w.Key.Version)
 
 	if _, err := c.Create(ctx, "fruit/apple", "three"); errors.Is(err, client.ErrConflict) {
-		fmt.Println("it is there already")
+		fmt.Println("the key already exists")
 	}
 	// Output:
 	// applied, version 1
-	// it is there already
+	// the key already exists
 }
 
-// A read is linearizable unless it says that less will do.
+// A read is linearizable unless an option allows older data.
 func ExampleClient_Get() {
-	c, ctx, done := store()
+	c, ctx, done := exampleClient()
 	defer done()
 	if _, err := c.Put(ctx, "fruit/apple", "two"); err != nil {
 		fmt.Println(err)
 		return
 	}
-	for _, how := range []client.Consistency{client.Linearizable, client.Session, client.Bounded(time.Second), client.Stale} {
-		got, err := c.Get(ctx, "fruit/apple", how)
+	levels := []client.Consistency{client.Linearizable, client.Session, client.Bounded(time.Second), client.Stale}
+	for _, level := range levels {
+		got, err := c.Get(ctx, "fruit/apple", level)
 		if err != nil {
 			fmt.Println(err)
 			return
 		}
-		fmt.Println(how, got.Text())
+		fmt.Println(level, got.Text())
 	}
 	if _, err := c.Get(ctx, "fruit/kiwi"); errors.Is(err, client.ErrNotFound) {
 		fmt.Println("there is no kiwi")
@@ -78,7 +79,7 @@ func ExampleClient_Get() {
 }
 
 func ExampleClient_GetPrefix() {
-	c, ctx, done := store()
+	c, ctx, done := exampleClient()
 	defer done()
 	for _, name := range []string{"pear", "apple", "fig"} {
 		if _, err := c.Put(ctx, "fruit/"+name, "1"); err != nil {
@@ -100,7 +101,7 @@ func ExampleClient_GetPrefix() {
 }
 
 func ExampleClient_Increment() {
-	c, ctx, done := store()
+	c, ctx, done := exampleClient()
 	defer done()
 	for range 2 {
 		w, err := c.Increment(ctx, "visits", 5)
@@ -115,10 +116,45 @@ func ExampleClient_Increment() {
 	// 10
 }
 
-// A watch gives every change once, in order, and goes on at another service when
-// the one that it listens to goes away.
+// This transaction ships an order only if it is paid, and otherwise reads its state. The second
+// call finds that the order is no longer in the state "paid".
+func ExampleClient_Txn() {
+	c, ctx, done := exampleClient()
+	defer done()
+	if _, err := c.Put(ctx, "orders/17", "paid"); err != nil {
+		fmt.Println(err)
+		return
+	}
+	ship := client.Txn{
+		If: []client.Condition{client.ValueIs("orders/17", "paid")},
+		Then: []client.Operation{
+			client.ThenPut("orders/17", "shipped"),
+			client.ThenPut("parcels/17", "two apples"),
+		},
+		Else: []client.Operation{client.ThenGet(client.One("orders/17"))},
+	}
+	for range 2 {
+		w, err := c.Txn(ctx, ship)
+		if err != nil {
+			fmt.Println(err)
+			return
+		}
+		if w.Succeeded {
+			fmt.Println("shipped at revision", w.Revision)
+			continue
+		}
+		for _, order := range w.Responses[0].Keys {
+			fmt.Println("nothing changed: the order is", order.Text())
+		}
+	}
+	// Output:
+	// shipped at revision 3
+	// nothing changed: the order is shipped
+}
+
+// A watch yields every change once, in order. WatchFrom lets it start in the past.
 func ExampleClient_Watch() {
-	c, ctx, done := store()
+	c, ctx, done := exampleClient()
 	defer done()
 	w, err := c.Put(ctx, "fruit/apple", "two")
 	if err != nil {
@@ -146,9 +182,9 @@ func ExampleClient_Watch() {
 	// 3 delete fruit/apple
 }
 
-// A mirror has what the store has: the present keys, and then every change.
+// This watch keeps a local copy of all keys with a prefix.
 func ExampleWatchInitial() {
-	c, ctx, done := store()
+	c, ctx, done := exampleClient()
 	defer done()
 	for _, key := range []string{"fruit/apple", "fruit/pear"} {
 		if _, err := c.Put(ctx, key, "two"); err != nil {
@@ -163,7 +199,7 @@ func ExampleWatchInitial() {
 			return
 		}
 		if changes.Present == client.PresentBegin {
-			clear(mirror) // after a compaction they come anew
+			clear(mirror) // the keys are sent again after a compaction
 		}
 		for _, e := range changes.Events {
 			if e.Type == "delete" {
@@ -189,17 +225,16 @@ func ExampleWatchInitial() {
 	// 4 map[fruit/pear:two]
 }
 
-// What is written under a lock is fenced: it has an effect only while the lock
-// is held, however late it arrives.
+// A fenced write takes effect only while the lock is held, however late it arrives.
 func ExampleClient_Lock() {
-	c, ctx, done := store()
+	c, ctx, done := exampleClient()
 	defer done()
 	lock, err := c.Lock(ctx, "reports", client.TTL(10*time.Second), client.Owner("worker 1"))
 	if err != nil {
 		fmt.Println(err)
 		return
 	}
-	// Work that takes longer ends with lock.Context().
+	// Run longer work under lock.Context(), which ends if the lock is lost.
 	_, err = c.Put(ctx, "reports/today", "done", lock.Fence())
 	fmt.Println("written:", err == nil)
 
@@ -215,7 +250,7 @@ func ExampleClient_Lock() {
 }
 
 func ExampleElection_Campaign() {
-	c, ctx, done := store()
+	c, ctx, done := exampleClient()
 	defer done()
 	election := c.Election("scheduler")
 	leadership, err := election.Campaign(ctx, "10.0.0.7:80")

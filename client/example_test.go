@@ -11,10 +11,10 @@ import (
 	"paxos/client"
 )
 
-// A value is sent under a key, so that sending it again is safe whatever
-// happened to the answer, and read back.
+// This example appends a value to the log and reads it back. The idempotency key makes it safe to
+// send the value again if the answer is lost.
 func Example() {
-	c, err := client.New([]string{demo(), "127.0.0.1:6002"})
+	c, err := client.New([]string{demo()})
 	if err != nil {
 		fmt.Println(err)
 		return
@@ -26,9 +26,9 @@ func Example() {
 	sent, err := c.Send(ctx, "two apples", client.Key("order-4711"))
 	switch {
 	case errors.Is(err, client.ErrUnavailable):
-		fmt.Println("certainly not applied: send it again, or give up")
+		fmt.Println("not applied: send it again, or give up")
 	case errors.Is(err, client.ErrUnknown):
-		fmt.Println("perhaps applied: send it again under the same key, or burn the key")
+		fmt.Println("possibly applied: send it again under the same key, or burn the key")
 	case err != nil:
 		fmt.Println(err)
 	default:
@@ -46,8 +46,8 @@ func Example() {
 	// 1 two apples
 }
 
-// demo is the address of a service that knows just enough for the example;
-// usually it is a client service such as 127.0.0.1:6001.
+// demo starts a fake service and returns its address. A real program uses the address of a client
+// service, such as 127.0.0.1:6001.
 func demo() string {
 	return httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/send" {

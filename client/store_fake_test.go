@@ -17,8 +17,7 @@ import (
 	"paxos/paxos"
 )
 
-// fake is a client service with a store of its own, of which it knows just
-// enough for the tests and the examples.
+// fake is a client service with a minimal in-memory store, for the tests and the examples.
 type fake struct {
 	sync.Mutex
 	revision uint64
@@ -27,9 +26,9 @@ type fake struct {
 	changed  chan struct{} // closed at the next change
 	answers  map[string][]byte
 	requests []string
-	queue    []client.Place // of the one lock or election there is
+	queue    []client.Place // of the only lock or election
 	renewed  int
-	gone     bool // the lease
+	gone     bool // the lease has ended
 	before   func(w http.ResponseWriter, r *http.Request) bool
 }
 
@@ -99,6 +98,10 @@ func (f *fake) write(w http.ResponseWriter, r *http.Request, root, rest string) 
 		v = f.remove(rest, r.URL.Query().Has("prefix"))
 	case root == "kv" && r.Method == http.MethodPut:
 		v = f.put(rest, string(body))
+	case root == "txn":
+		var txn client.Txn
+		_ = json.Unmarshal(body, &txn)
+		v = f.txn(txn)
 	case root == "kv":
 		var sum struct{ Increment string }
 		if json.Unmarshal(body, &sum) != nil || sum.Increment == "" {
@@ -115,7 +118,7 @@ func (f *fake) write(w http.ResponseWriter, r *http.Request, root, rest string) 
 	return b, false
 }
 
-// hold is what is written about leases and queues.
+// hold serves the writes to leases and queues.
 func (f *fake) hold(w http.ResponseWriter, r *http.Request, root, rest string, body []byte) (answer []byte, bad bool) {
 	var words struct {
 		TTL   int64      `json:"ttl_ms"`
@@ -159,7 +162,7 @@ func (f *fake) hold(w http.ResponseWriter, r *http.Request, root, rest string, b
 
 func number(n paxos.Number) string { return strconv.FormatUint(uint64(n), 10) }
 
-// burn is what DELETE /outcome/{key} does.
+// burn serves DELETE /outcome/{key}.
 func (f *fake) burn(w http.ResponseWriter, key string) {
 	f.Lock()
 	defer f.Unlock()
@@ -182,6 +185,31 @@ func (f *fake) put(key, value string) client.Written {
 	f.keys[key] = kv
 	f.note(client.KeyEvent{Type: "put", KV: kv})
 	return client.Written{Revision: paxos.Number(f.revision), Succeeded: true, Key: &kv, Command: f.command()}
+}
+
+// txn supports the conditions of ValueIs and the operations of ThenPut and ThenGet, each on one key.
+func (f *fake) txn(txn client.Txn) client.Written {
+	failed := slices.ContainsFunc(txn.If, func(c client.Condition) bool {
+		k, ok := f.keys[c.Key]
+		return !ok || k.Text() != *c.Value
+	})
+	ops := txn.Then
+	if failed {
+		ops = txn.Else
+	}
+	w, before := client.Written{Succeeded: !failed}, f.revision
+	for _, op := range ops {
+		var answer client.OpAnswer
+		if op.Put != nil {
+			f.revision = before // all puts share one revision
+			f.put(op.Put.Key, *op.Put.Value)
+		} else if k, ok := f.keys[op.Range.Key]; ok {
+			answer = client.OpAnswer{Keys: []client.KV{k}, Count: 1}
+		}
+		w.Responses = append(w.Responses, answer)
+	}
+	w.Revision, w.Command = paxos.Number(f.revision), f.command()
+	return w
 }
 
 func (f *fake) remove(key string, prefix bool) client.Written {
@@ -277,7 +305,7 @@ func (f *fake) watch(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// asked gives the requests so far.
+// asked returns the requests so far.
 func (f *fake) asked() []string {
 	f.Lock()
 	defer f.Unlock()
