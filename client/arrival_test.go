@@ -11,8 +11,8 @@ import (
 	"paxos/test/late"
 )
 
-// TestWhatArrivesWhileItIsWrittenIsUnknown: over HTTP/2 the time may be over when
-// a request has arrived and who writes it has not said so yet.
+// Over HTTP/2 the deadline may pass after a request has arrived, but before the transport reports
+// that it was written.
 func TestWhatArrivesWhileItIsWrittenIsUnknown(t *testing.T) {
 	way := late.New(t)
 	c, err := client.New([]string{way.URL}, client.WithHTTPClient(&http.Client{Transport: way.Transport}))

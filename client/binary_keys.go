@@ -11,21 +11,20 @@ import (
 	"paxos/internal/plaintext"
 )
 
-// A key is any bytes, and a JSON string is not. So JSON has key_base64 in place of key if the key is not UTF-8, and
-// end_base64 in place of end. Programs need only the fields Key and End, which have the bytes themselves.
+// A key may hold any bytes, but a JSON string may not. So JSON has key_base64 instead of key if the
+// key is not UTF-8, and end_base64 instead of end. Programs use only Key and End, which hold the
+// raw bytes.
 //
-// The types have fields for this, and no methods of encoding/json: a program's struct that embeds one of them would
-// inherit the method, and lose its own fields.
+// The types use extra fields for this, not MarshalJSON methods: a struct that embeds one of them
+// would inherit the method and lose its own fields.
 
-// Bytes are any bytes. JSON has them in base64.
+// Bytes is a string of any bytes that JSON encodes in base64.
 type Bytes string
 
-// MarshalText implements encoding.TextMarshaler.
 func (b Bytes) MarshalText() ([]byte, error) {
 	return base64.StdEncoding.AppendEncode(nil, []byte(b)), nil
 }
 
-// UnmarshalText implements encoding.TextUnmarshaler.
 func (b *Bytes) UnmarshalText(text []byte) error {
 	raw, err := base64.StdEncoding.AppendDecode(nil, text)
 	if err != nil {
@@ -35,7 +34,7 @@ func (b *Bytes) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// BinaryKey gives a key that is not UTF-8, and "" of any other.
+// BinaryKey returns key if it is not valid UTF-8, and "" otherwise.
 func BinaryKey(key string) Bytes {
 	if utf8.ValidString(key) {
 		return ""
@@ -43,7 +42,8 @@ func BinaryKey(key string) Bytes {
 	return Bytes(key)
 }
 
-// ReadKey gives the key that a field and its twin in base64 name.
+// ReadKey returns the key given either by a JSON field (text) or by its _base64 variant (binary).
+// It returns an error that names the field if the two conflict.
 func ReadKey(field, text string, binary Bytes) (string, error) {
 	switch {
 	case binary == "":
@@ -54,9 +54,9 @@ func ReadKey(field, text string, binary Bytes) (string, error) {
 	return string(binary), nil
 }
 
-// twins are the fields in base64, each with the pattern of the field before it. A quotation mark within a JSON
-// string is escaped, so no value matches.
-var twins = [...]struct {
+// base64Fields pairs each _base64 field with a pattern that also matches the text field before it.
+// The pattern cannot match inside a value, because quotation marks are escaped there.
+var base64Fields = [...]struct {
 	name   []byte
 	before *regexp.Regexp
 }{
@@ -64,18 +64,19 @@ var twins = [...]struct {
 	{[]byte(`"end_base64":`), regexp.MustCompile(`"end": ?"(?:[^"\\]|\\.)*",\s*"end_base64":`)},
 }
 
-// ShownJSON takes an answer as encoding/json writes it, and leaves out each key and end that has a twin in base64:
-// encoding/json has put U+FFFD in place of its bytes.
+// ShownJSON prepares the output of encoding/json for sending. It escapes control characters, and
+// removes each key or end that has a _base64 variant, because encoding/json replaced its invalid
+// bytes with U+FFFD.
 func ShownJSON(answer []byte) []byte {
-	for _, twin := range twins {
-		if bytes.Contains(answer, twin.name) {
-			answer = twin.before.ReplaceAllLiteral(answer, twin.name)
+	for _, field := range base64Fields {
+		if bytes.Contains(answer, field.name) {
+			answer = field.before.ReplaceAllLiteral(answer, field.name)
 		}
 	}
 	return plaintext.JSON(answer)
 }
 
-// Shown gives a lease as JSON has it: the keys that are not UTF-8 are in KeysBase64.
+// Shown returns l ready for JSON encoding: keys that are not UTF-8 move to KeysBase64.
 func (l Lease) Shown() Lease {
 	isBinary := func(key string) bool { return !utf8.ValidString(key) }
 	for _, key := range l.Keys {
@@ -89,7 +90,8 @@ func (l Lease) Shown() Lease {
 	return l
 }
 
-// RestoreKeys gives the keys of an answer their bytes, after encoding/json has read it. A Client does so itself.
+// RestoreKeys copies the base64 fields of a decoded answer to its Key, End and Keys fields. answer
+// must be a pointer. A Client calls it on every answer.
 func RestoreKeys(answer any) {
 	switch a := answer.(type) {
 	case *Got:
@@ -126,7 +128,6 @@ func restore(key *string, binary Bytes) {
 	}
 }
 
-// restoreKey does nothing if k is nil.
 func (k *KV) restoreKey() {
 	if k != nil {
 		restore(&k.Key, k.KeyBase64)
@@ -160,10 +161,9 @@ func (l *Lease) restoreKeys() {
 	l.KeysBase64 = nil
 }
 
-// moveBinary moves a key of a request that is not UTF-8 to its twin.
-func moveBinary(key *string, twin *Bytes) {
+func moveBinary(key *string, encoded *Bytes) {
 	if binary := BinaryKey(*key); binary != "" {
-		*key, *twin = "", binary
+		*key, *encoded = "", binary
 	}
 }
 
@@ -172,7 +172,7 @@ func (s *KeySpan) moveBinary() {
 	moveBinary(&s.End, &s.EndBase64)
 }
 
-// Shown gives a transaction as JSON has it: a copy, of which encoding/json loses no key.
+// Shown returns a copy of t ready for JSON encoding: keys that are not UTF-8 move to the base64 fields.
 func (t Txn) Shown() Txn {
 	t.If, t.Then, t.Else = slices.Clone(t.If), slices.Clone(t.Then), slices.Clone(t.Else)
 	for i := range t.If {
@@ -192,7 +192,7 @@ func (t Txn) Shown() Txn {
 	return t
 }
 
-// changeCopy lets a pointer that is not nil point to a changed copy.
+// changeCopy replaces *at, unless it is nil, with a pointer to a changed copy.
 func changeCopy[T any](at **T, change func(*T)) {
 	if *at != nil {
 		*at = new(**at)

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"maps"
 	"math"
 	"net/http"
 	"net/url"
@@ -16,103 +17,96 @@ import (
 	"paxos/paxos"
 )
 
-// words are what a write says, beside its form as a request: as a command, for
-// streams.
-type words interface {
-	idempotency() string
-	// outcome is the path of what became of it, "" if its name is to be taken.
-	outcome() string
-	// command appends the body of the command.
-	command(b []byte) []byte
-	// heard takes the answer; a *Problem says that the command changed nothing.
-	heard(result []byte, c Command) error
-	// refused is the problem that a request would have been told.
-	refused(p *Problem) *Problem
-	// request makes the form as a request.
-	request(a *ask)
+// command is a write that can be sent over a stream as well as by HTTP.
+type command interface {
+	idempotencyKey() string
+	// outcomePath returns the path of its outcome, or "" if the path must be built from its name.
+	outcomePath() string
+	appendBody(b []byte) []byte
+	// setResult decodes the result. A *Problem means that the command changed nothing.
+	setResult(result []byte, c Command) error
+	// mapProblem converts a stream's problem to the one that HTTP would have returned.
+	mapProblem(p *Problem) *Problem
+	fillHTTP(req *request)
 }
 
-// asRequest makes the form as a request, once.
-func (a *ask) asRequest() {
-	if a.method == "" {
-		a.words.request(a)
+func (req *request) ensureHTTP() {
+	if req.method == "" {
+		req.command.fillHTTP(req)
 	}
 }
 
 type changeKind uint8
 
 const (
-	aPut changeKind = iota
-	aDelete
-	aSwap
-	anIncrement
-	aTxn
+	kindPut changeKind = iota
+	kindDelete
+	kindSwap
+	kindIncrement
+	kindTxn
 )
 
-// change is a write of keys: as a command it is the transaction that a client
-// service makes of the request (internal/rest, and a test there compares them).
+// change is a write to the store. Over a stream it is the same transaction that a client service
+// builds from the HTTP request; a test in internal/rest compares the two.
 type change struct {
 	writing
 	kind            changeKind
 	key, old, value string
 	by              int64
 	span            KeySpan
-	said            Txn // of aTxn
+	input           Txn // for kindTxn
 	answer          Written
-	as              ask
+	req             request
 
-	txn    kv.Txn
-	then   [2]kv.Op
-	others [1]kv.Op
-	on     [3]kv.Compare
-	put    kv.Put
-	del    kv.Delete
-	sum    kv.Increment
-	read   kv.Range // the key after a put
-	find   kv.Range // the key as it is, where the conditions do not hold
+	txn      kv.Txn
+	then     [2]kv.Op
+	orElse   [1]kv.Op
+	compares [3]kv.Compare
+	put      kv.Put
+	del      kv.Delete
+	sum      kv.Increment
+	read     kv.Range // reads the key after a put
+	find     kv.Range // reads the current key if a condition fails
 }
 
-// changes are used again.
-var changes = sync.Pool{New: func() any { return new(change) }}
+var changePool = sync.Pool{New: func() any { return new(change) }}
 
 func newChange(kind changeKind) *change {
-	ch := changes.Get().(*change)
+	ch := changePool.Get().(*change)
 	ch.kind = kind
 	return ch
 }
 
-// change sends a change until its fate is known or ctx ends; ch is not the
-// caller's any more.
+// change sends ch until its outcome is known or ctx ends. The caller must not use ch afterwards.
 func (c *Client) change(ctx context.Context, ch *change, opts []WriteOption) (Written, error) {
-	ch.writing.take(opts)
-	a := &ch.as
-	*a = ask{write: true, repeat: ch.writing.key != "", timed: true}
-	if ch.writable() && ch.build() {
-		a.words = ch
-		c.begin()
-	} else if err := ch.ask(a); err != nil {
+	ch.writing.apply(opts)
+	req := &ch.req
+	*req = request{write: true, idempotent: ch.writing.key != "", timed: true}
+	if ch.streamable() && ch.build() {
+		req.command = ch
+		c.countCommand()
+	} else if err := ch.toHTTP(req); err != nil {
 		return Written{}, err
 	}
-	err := c.writeUnder(ctx, ch.writing.key, a, &ch.answer)
+	err := c.writeWithKey(ctx, ch.writing.key, req, &ch.answer)
 	answer := ch.answer
 	*ch = change{}
-	changes.Put(ch)
+	changePool.Put(ch)
 	return answer, err
 }
 
-// writable reports whether the options mean the same in a command: what is odd
-// is for the service to refuse.
-func (w *writing) writable() bool {
+// streamable reports whether the options can go over a stream. Invalid options go by HTTP, so that
+// the service reports the error.
+func (w *writing) streamable() bool {
 	for _, f := range w.fences {
 		if f.Lock == "" || f.Token == 0 || !utf8.ValidString(f.Lock) {
 			return false
 		}
 	}
-	return (!w.leased || !w.keep) && headerText(w.key)
+	return (!w.leased || !w.keep) && isHeaderSafe(w.key)
 }
 
-// headerText reports whether a text arrives as it is in a header.
-func headerText(text string) bool {
+func isHeaderSafe(text string) bool {
 	for i := range len(text) {
 		if text[i] < ' ' || text[i] == 0x7f {
 			return false
@@ -121,75 +115,74 @@ func headerText(text string) bool {
 	return utf8.ValidString(text) && strings.Trim(text, " ") == text
 }
 
-// own reads the words of the client. How large things may be, the service knows.
-var own = TxnReader{KeyBytes: math.MaxInt, ValueBytes: math.MaxInt, ours: true}
+// localReader converts the Client's own transactions. It leaves size limits to the service.
+var localReader = TxnReader{KeyBytes: math.MaxInt, ValueBytes: math.MaxInt, local: true}
 
-// build makes the transaction; false if there is none that means the same.
+// build builds ch.txn and reports whether it is equivalent to the HTTP request.
 func (ch *change) build() bool {
-	plain := !ch.leased && !ch.keep && !ch.prev // as only puts may not be
-	ch.txn = kv.Txn{Fences: ch.fences, If: ch.on[:0], Then: ch.then[:0]}
+	plain := !ch.leased && !ch.keep && !ch.prev // only a put may have all of these options
+	ch.txn = kv.Txn{Fences: ch.fences, If: ch.compares[:0], Then: ch.then[:0]}
 	key := kv.Span{Key: ch.key}
 	switch ch.kind {
-	case aPut:
+	case kindPut:
 		ch.put = kv.Put{Key: ch.key, Value: ch.value, Lease: ch.lease, KeepLease: ch.keep, Prev: ch.prev}
-	case aSwap:
+	case kindSwap:
 		ch.put = kv.Put{Key: ch.key, Value: ch.value, KeepLease: true}
-	case anIncrement:
+	case kindIncrement:
 		ch.sum = kv.Increment{Key: ch.key, By: ch.by}
 		ch.txn.Then = append(ch.txn.Then, kv.Op{Increment: &ch.sum})
-	case aDelete:
+	case kindDelete:
 		plain = !ch.leased && !ch.keep
-		span, err := own.Span(ch.span)
-		if err != nil || span.End != "" && (ch.match != anyhow || ch.absent) {
+		span, err := localReader.Span(ch.span)
+		if err != nil || span.End != "" && (ch.match != matchAny || ch.absent) {
 			return false
 		}
 		key, ch.del = kv.Span{Key: span.Key}, kv.Delete{Span: span, Prev: ch.prev}
 		ch.txn.Then = append(ch.txn.Then, kv.Op{Delete: &ch.del})
-	case aTxn:
-		t, err := own.Txn(&ch.said)
+	case kindTxn:
+		t, err := localReader.Txn(&ch.input)
 		t.Fences = append(t.Fences, ch.fences...)
 		ch.txn = t
-		return err == nil && plain && ch.match == anyhow && !ch.absent
+		return err == nil && plain && ch.match == matchAny && !ch.absent
 	}
-	if ch.kind == aPut || ch.kind == aSwap {
+	if ch.kind == kindPut || ch.kind == kindSwap {
 		ch.read = kv.Range{Span: key, KeysOnly: true}
 		ch.txn.Then = append(ch.txn.Then, kv.Op{Put: &ch.put}, kv.Op{Range: &ch.read})
 	}
-	ch.conditions(key)
-	return plain || ch.kind == aPut
+	ch.addConditions(key)
+	return plain || ch.kind == kindPut
 }
 
-// conditions adds what must hold, and, for when it does not, the key as it is.
-func (ch *change) conditions(key kv.Span) {
+func (ch *change) addConditions(key kv.Span) {
 	on := ch.txn.If
 	switch ch.match {
-	case exists:
+	case matchExists:
 		on = append(on, kv.Compare{Span: key, Target: kv.TargetMod, Relation: kv.NotEqual})
-	case atRevision:
+	case matchRevision:
 		on = append(on, kv.Compare{Span: key, Target: kv.TargetMod, Relation: kv.Equal, Number: ch.mod})
 	}
 	if ch.absent {
 		on = append(on, kv.Compare{Span: key, Target: kv.TargetMod, Relation: kv.Equal})
 	}
-	if ch.kind == aSwap {
+	if ch.kind == kindSwap {
 		on = append(on, kv.Compare{Span: key, Target: kv.TargetValue, Relation: kv.Equal, Value: ch.old})
 	}
 	ch.txn.If = on
 	if len(on) > 0 {
 		ch.find = kv.Range{Span: key}
-		ch.others[0] = kv.Op{Range: &ch.find}
-		ch.txn.Else = ch.others[:]
+		ch.orElse[0] = kv.Op{Range: &ch.find}
+		ch.txn.Else = ch.orElse[:]
 	}
 }
 
-func (ch *change) idempotency() string { return ch.writing.key }
+func (ch *change) idempotencyKey() string { return ch.writing.key }
 
-func (ch *change) command(b []byte) []byte { return kv.AppendTxn(b, ch.txn) }
+func (ch *change) appendBody(b []byte) []byte { return kv.AppendTxn(b, ch.txn) }
 
-func (ch *change) outcome() string { return ch.writing.outcome() }
+func (ch *change) outcomePath() string { return ch.writing.outcomePath() }
 
-func (ch *change) heard(result []byte, c Command) error {
-	if ch.kind == aPut || ch.kind == aSwap {
+func (ch *change) setResult(result []byte, c Command) error {
+	if ch.kind == kindPut || ch.kind == kindSwap {
 		if revision, k, ok := kv.WrittenKey(result, ch.key); ok {
 			key := ShownKey(k, true)
 			ch.answer = Written{Revision: paxos.Number(revision), Succeeded: true, Key: &key, Command: c}
@@ -200,16 +193,16 @@ func (ch *change) heard(result []byte, c Command) error {
 	if err != nil {
 		return err
 	}
-	if !r.Succeeded && ch.kind != aTxn {
+	if !r.Succeeded && ch.kind != kindTxn {
 		return conditionFailed(c, r.Responses)
 	}
 	out := Written{Revision: paxos.Number(r.Revision), Succeeded: r.Succeeded, Command: c}
 	n := len(r.Responses)
 	switch {
-	case ch.kind == aTxn:
+	case ch.kind == kindTxn:
 		out.Responses = withoutEmpty(ShownAnswers(r.Responses, Branch(ch.txn, r.Succeeded)))
 	case n == 0:
-	case ch.kind == aDelete:
+	case ch.kind == kindDelete:
 		out.Deleted = paxos.Number(r.Responses[0].Count)
 	case len(r.Responses[n-1].KVs) > 0:
 		key := ShownKey(r.Responses[n-1].KVs[0], n > 1)
@@ -224,8 +217,7 @@ func (ch *change) heard(result []byte, c Command) error {
 	return nil
 }
 
-// conditionFailed is what PUT, POST and DELETE of /kv answer if a condition does
-// not hold; read is the key as it is.
+// conditionFailed returns the problem with which /kv answers a failed condition. read holds the current key.
 func conditionFailed(c Command, read []kv.Response) *Problem {
 	p := &Problem{Type: problemTypes + "condition-failed", Title: http.StatusText(http.StatusPreconditionFailed), Status: http.StatusPreconditionFailed,
 		Detail: "the key is not as the request demands", Hint: "nothing was changed; current is the key as it is, if there is one"}
@@ -237,70 +229,67 @@ func conditionFailed(c Command, read []kv.Response) *Problem {
 	return p
 }
 
-func (ch *change) refused(p *Problem) *Problem {
-	// The key as it is was too large to be read: so the conditions do not hold.
-	if p.Kind() == "result-too-large" && ch.kind != aTxn && len(ch.txn.If) > 0 && !ch.prev && p.Session != nil && p.Sequence != nil {
+func (ch *change) mapProblem(p *Problem) *Problem {
+	// Only the Else branch can return so much, so a condition failed.
+	if p.Kind() == "result-too-large" && ch.kind != kindTxn && len(ch.txn.If) > 0 && !ch.prev &&
+		p.Session != nil && p.Sequence != nil {
 		return conditionFailed(Command{Session: *p.Session, Sequence: *p.Sequence, IdempotencyKey: p.Key, Outcome: p.Outcome}, nil)
 	}
 	return p
 }
 
-func (ch *change) request(a *ask) {
-	if err := ch.ask(a); err != nil {
-		// What has a form as a command has one as a request.
+func (ch *change) fillHTTP(req *request) {
+	if err := ch.toHTTP(req); err != nil {
+		// Every change that build accepts has an HTTP form.
 		panic("client: " + err.Error())
 	}
 }
 
-// ask makes the form as a request.
-func (ch *change) ask(a *ask) (err error) {
-	ch.tell(a)
+func (ch *change) toHTTP(req *request) (err error) {
+	ch.addTo(req)
 	var text any
 	switch ch.kind {
-	case aPut:
-		a.method, a.path, a.body = http.MethodPut, "/kv/"+escaped(ch.key), []byte(ch.value)
-		a.header.Set("Content-Type", "application/octet-stream")
+	case kindPut:
+		req.method, req.path, req.body = http.MethodPut, "/kv/"+escapeKey(ch.key), []byte(ch.value)
+		req.header.Set("Content-Type", "application/octet-stream")
 		return nil
-	case aDelete:
-		path, query, err := ch.span.where()
-		a.method, a.path = http.MethodDelete, path
-		for name, values := range query {
-			a.query[name] = values
-		}
+	case kindDelete:
+		path, query, err := ch.span.pathAndQuery()
+		req.method, req.path = http.MethodDelete, path
+		maps.Copy(req.query, query)
 		return err
-	case aSwap:
-		words := map[string]any{}
-		textOrBytes(words, "old", ch.old)
-		textOrBytes(words, "new", ch.value)
-		a.path, text = "/kv/"+escaped(ch.key), map[string]any{"swap": words}
-	case anIncrement:
-		a.path, text = "/kv/"+escaped(ch.key), map[string]any{"increment": strconv.FormatInt(ch.by, 10)}
-	case aTxn:
-		a.path, text = "/txn", ch.said.Shown()
+	case kindSwap:
+		in := map[string]any{}
+		textOrBytes(in, "old", ch.old)
+		textOrBytes(in, "new", ch.value)
+		req.path, text = "/kv/"+escapeKey(ch.key), map[string]any{"swap": in}
+	case kindIncrement:
+		req.path, text = "/kv/"+escapeKey(ch.key), map[string]any{"increment": strconv.FormatInt(ch.by, 10)}
+	case kindTxn:
+		req.path, text = "/txn", ch.input.Shown()
 	}
-	a.method = http.MethodPost
-	if a.body, err = marshal(text); err != nil {
+	req.method = http.MethodPost
+	if req.body, err = marshal(text); err != nil {
 		return &callError{ErrBadRequest, err}
 	}
 	return nil
 }
 
-func textOrBytes(words map[string]any, name, value string) {
+func textOrBytes(in map[string]any, name, value string) {
 	if utf8.ValidString(value) {
-		words[name] = value
+		in[name] = value
 	} else {
-		words[name+"_base64"] = []byte(value)
+		in[name+"_base64"] = []byte(value)
 	}
 }
 
-// outcomePath is where to ask what became of the command under a key.
 func outcomePath(key string) string { return "/outcome/" + url.PathEscape(key) }
 
-// outcomeAndToken are where to ask what became of a command, by its key's path
-// or else by its name, and the token of reads that see it.
+// outcomeAndToken returns the path of a command's outcome, and a session token for reads that must
+// see the command. If path is empty, it builds one from the command's name.
 func outcomeAndToken(path string, applied wire.Applied) (outcome, token string) {
-	var room [80]byte
-	b := room[:0]
+	var buf [80]byte
+	b := buf[:0]
 	if path == "" {
 		b = codec.AppendHex(append(b, "/outcome/"...), uint64(applied.Name.Session))
 		b = strconv.AppendUint(append(b, '/'), uint64(applied.Name.Sequence), 10)

@@ -17,58 +17,50 @@ import (
 	"paxos/internal/calls"
 )
 
-// Client speaks to the client services of a cluster. It may be used by any
-// number of goroutines.
+// Client talks to the client services of a cluster. It is safe for concurrent use.
 //
-// A call makes one turn through the services' addresses, beginning with the
-// one that answered last. It goes on to the next address only when nothing can
-// have been applied at the last one, or when the request may be repeated: a
-// read, a write with a key, a burn.
+// A call tries the addresses in turn, starting with the one that answered last. It moves to the
+// next address only if the last attempt was definitely not applied, or if repeating it is safe, as
+// for a read or a write with an idempotency key.
 //
-// Calls of the key-value store (Get, Put, Txn, Lock…) make turn after turn,
-// with growing pauses, until there is an answer that will not change, or the
-// context ends. Their writes draw a key each, so that this is safe: a write
-// takes effect once, however often it is sent and through whichever services.
-// Send and the other calls make one turn: whoever wants to go on calls again.
+// Calls of the store (Get, Put, Txn, Lock and so on) then start over, with growing pauses, until
+// they get a final answer or the context ends. Send and the other calls try each address only once.
 //
-// A call ends when its context does. The deadline is also told to the service,
-// which answers shortly before it; without a deadline the service takes its
-// own (1.5 s by default), and the call ends after 10 s at the latest. Lock,
-// Campaign, Watch and Observe have no such limit.
+// The context's deadline is passed to the service, which answers shortly before it. Without a
+// deadline, each attempt has the service's default timeout (1.5 s unless configured), and the call
+// ends after at most 10 s. Lock, Campaign, Watch and Observe have no such limit.
 type Client struct {
-	addresses []string
-	http      *http.Client
-	secure    func() *tls.Config // for the next connection; nil without TLS
-	invalid   error              // why an option cannot be used
-	// authorization is what requests say of who makes them, "" for nothing.
+	addresses     []string
+	http          *http.Client
+	tlsConfig     func() *tls.Config // returns the config for a new connection; nil without TLS
+	optionErr     error              // set by an invalid option
 	authorization string
 	last          atomic.Uint32 // index of the address that answered last
-	heard         atomic.Bool   // an address has answered
-	seen          memory
-	streams       []*calls.Address // for commands, of each address; nil: requests only
-	commands      atomic.Int64     // that were begun, up to streamFrom
+	answered      atomic.Bool   // some address has answered
+	seen          tokenCache
+	streams       []*calls.Address // one per address; nil if streams are disabled
+	commands      atomic.Int64     // how many were started, counted up to streamFrom
 }
 
-// Option changes how a Client is made.
+// Option configures a Client in [New].
 type Option func(*Client)
 
-// WithHTTPClient makes the Client use h, for proxies or tests; for TLS see WithTLS. Its
-// Timeout, if any, ends calls whose outcome is then unknown; it is for requests,
-// so a Client with one opens no streams.
+// WithHTTPClient makes the Client use h, for proxies or tests. It cannot be combined with
+// [WithTLS]. If h has a Timeout, the Client opens no streams, and a write that exceeds it has an
+// unknown outcome.
 func WithHTTPClient(h *http.Client) Option { return func(c *Client) { c.http = h } }
 
-// Limits of a call.
 const (
 	dialLimit   = time.Second      // to connect to one address
 	leaderLimit = time.Second      // for a proposer to say whether it leads
 	callLimit   = 10 * time.Second // for a call without a deadline
-	serviceWait = 2 * time.Second  // in which a service answers that is told nothing
-	longestWait = 60 * time.Second // that a service can be told to wait
+	serviceWait = 2 * time.Second  // a service answers within this time by default
+	longestWait = 60 * time.Second // the longest timeout that a service accepts
 	answerLimit = 64 << 20         // bytes of an answer
 )
 
-// New makes a client of the services at these addresses: host:port, or URLs.
-// It connects to nothing yet. The error says which address is wrong.
+// New returns a Client for the client services at the given addresses, each a host:port or a URL.
+// It validates the addresses and options, but does not connect.
 func New(addresses []string, opts ...Option) (*Client, error) {
 	if len(addresses) == 0 {
 		return nil, errors.New("no address of a client service was given")
@@ -77,7 +69,7 @@ func New(addresses []string, opts ...Option) (*Client, error) {
 		Proxy: nil, DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second,
 		DialContext: (&net.Dialer{Timeout: dialLimit}).DialContext,
 	}
-	// A redirect is no answer of a service, and a send must not follow one.
+	// Services never redirect, and a write must not be sent elsewhere.
 	own := &http.Client{Transport: transport, CheckRedirect: func(*http.Request,
 		[]*http.Request) error {
 		return http.ErrUseLastResponse
@@ -87,11 +79,11 @@ func New(addresses []string, opts ...Option) (*Client, error) {
 		o(c)
 	}
 	switch {
-	case c.invalid != nil:
-		return nil, c.invalid
-	case c.secure != nil && c.http != own:
-		return nil, errors.New("WithHTTPClient brings its own TLS: WithTLS does not go with it")
-	case c.secure != nil:
+	case c.optionErr != nil:
+		return nil, c.optionErr
+	case c.tlsConfig != nil && c.http != own:
+		return nil, errors.New("WithTLS cannot be combined with WithHTTPClient: configure TLS in the HTTP client")
+	case c.tlsConfig != nil:
 		transport.DialTLSContext = c.dialTLS
 	}
 	for _, a := range addresses {
@@ -103,7 +95,7 @@ func New(addresses []string, opts ...Option) (*Client, error) {
 	}
 	if c.authorization != "" {
 		h := *c.http
-		h.Transport = authorized{cmp.Or(h.Transport, http.DefaultTransport), c.authorization}
+		h.Transport = authTransport{cmp.Or(h.Transport, http.DefaultTransport), c.authorization}
 		c.http = &h
 	}
 	if c.http.Timeout == 0 {
@@ -116,7 +108,7 @@ func New(addresses []string, opts ...Option) (*Client, error) {
 	return c, nil
 }
 
-// Close closes connections that are kept open for the next call.
+// Close closes the Client's streams and idle connections.
 func (c *Client) Close() {
 	for _, a := range c.streams {
 		a.Close()
@@ -131,7 +123,7 @@ func (c *Client) baseURL(address string) (string, error) {
 			return "", fmt.Errorf("address %q is not host:port", address)
 		}
 		scheme := "http://"
-		if c.secure != nil {
+		if c.tlsConfig != nil {
 			scheme = "https://"
 		}
 		text = scheme + text
@@ -147,8 +139,8 @@ func isProblem(response *http.Response) bool {
 	return strings.HasPrefix(response.Header.Get("Content-Type"), "application/problem+json")
 }
 
-// problemOf reads a refusal; what is not problem+json comes from something in
-// between, and is told by its status.
+// problemOf decodes an error response. A body that is not problem+json comes from a proxy or
+// another server, and is described by its status.
 func problemOf(response *http.Response, text []byte) *Problem {
 	var p Problem
 	if isProblem(response) && json.Unmarshal(text, &p) == nil {
@@ -156,14 +148,14 @@ func problemOf(response *http.Response, text []byte) *Problem {
 		RestoreKeys(&p)
 		return &p
 	}
-	if plainAtTLS(response.StatusCode, text) {
+	if isTLSRequired(response.StatusCode, text) {
 		return &Problem{Title: http.StatusText(response.StatusCode), Status: response.StatusCode,
-			Detail: response.Request.URL.Host + " speaks TLS only", Hint: askByTLS}
+			Detail: response.Request.URL.Host + " speaks TLS only", Hint: useTLSHint}
 	}
 	p = Problem{Title: http.StatusText(response.StatusCode), Status: response.StatusCode,
 		Detail: fmt.Sprintf("%s answers %s", response.Request.URL.Host, response.Status)}
 	if response.StatusCode == http.StatusNotFound {
-		p.Hint = "is this a port for programs of etcd or Consul? Name the REST port of a client service, such as 6001"
+		p.Hint = "this may be an etcd or Consul port: use the REST port of a client service, such as 6001"
 	}
 	return &p
 }

@@ -18,12 +18,12 @@ import (
 	"paxos/test/ports"
 )
 
-// service is a made-up client service.
+// service starts a fake client service and returns its address.
 func service(t *testing.T, handler http.HandlerFunc) string {
 	t.Helper()
 	return serve(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Upgrade") != "" {
-			refusal(w, 400, "bad-request") // as services do that are older than streams
+			refusal(w, 400, "bad-request") // like a release without streams
 			return
 		}
 		handler(w, r)

@@ -8,9 +8,8 @@ import (
 	"time"
 )
 
-// Consistency says how fresh a read must be. It is a ReadOption; without one a
-// read is Linearizable. Every answer says how fresh it is, and a read that
-// cannot be answered in time fails: it never gives an older answer.
+// Consistency is a [ReadOption] that says how fresh a read must be. The default is [Linearizable].
+// A read that cannot meet its consistency in time fails; it never returns older data.
 type Consistency struct {
 	name   string
 	maxAge time.Duration
@@ -18,46 +17,47 @@ type Consistency struct {
 }
 
 var (
-	// Linearizable: the read sees every write that was answered before the read
-	// began, whoever wrote it. It needs a quorum of acceptors.
+	// Linearizable reads see every write, by any client, that was acknowledged before the read
+	// began. They need a quorum of acceptors.
 	Linearizable = Consistency{name: "linearizable"}
-	// Session: the read sees at least what this Client has written and read
-	// before. It needs one learner that is that far.
+	// Session reads see at least what this Client has already written to or read from the store.
+	// They need only one learner that has caught up that far.
 	Session = Consistency{name: "session"}
-	// Stale: what one learner has, however old.
+	// Stale reads return the state of one learner, however old it is.
 	Stale = Consistency{name: "stale"}
 )
 
-// Bounded: the state was the latest at most that long before the answer, in
-// whole milliseconds. Within that time it needs no quorum.
+// Bounded returns the consistency of reads whose data is out of date by at most age, in whole
+// milliseconds. A learner that was up to date within that time answers without a quorum.
 func Bounded(age time.Duration) Consistency { return Consistency{name: "bounded", maxAge: age} }
 
-// SessionAfter is Session for what another client has seen: the token is its
-// SessionToken, or that of one of its answers.
+// SessionAfter is like [Session], but reads see at least what another Client has seen. The token
+// comes from its [Client.SessionToken] or from one of its answers.
 func SessionAfter(token string) Consistency { return Consistency{name: "session", token: token} }
 
-// ParseConsistency reads "linearizable", "session", "bounded" or "stale", ""
-// being linearizable. MaxAge is for bounded, and must be 0 for the others.
+// ParseConsistency parses "linearizable" (or ""), "session", "bounded" or "stale". maxAge must be
+// at least 1 ms for "bounded", and 0 otherwise.
 func ParseConsistency(name string, maxAge time.Duration) (Consistency, error) {
 	switch name {
 	case "", "linearizable", "session", "stale":
 		if maxAge != 0 {
-			return Consistency{}, fmt.Errorf("a highest age belongs to the consistency bounded, not to %q", name)
+			return Consistency{}, fmt.Errorf("a maximum age requires the consistency bounded, not %q", name)
 		}
 		if name == "" {
 			name = "linearizable"
 		}
 	case "bounded":
 		if maxAge < time.Millisecond {
-			return Consistency{}, fmt.Errorf("the consistency bounded needs a highest age of at least 1ms, not %v", maxAge)
+			return Consistency{}, fmt.Errorf("the consistency bounded needs a maximum age of at least 1ms, not %v",
+				maxAge)
 		}
 	default:
-		return Consistency{}, fmt.Errorf("consistency %q is none of linearizable, session, bounded, stale", name)
+		return Consistency{}, fmt.Errorf("consistency %q is not one of linearizable, session, bounded, stale", name)
 	}
 	return Consistency{name: name, maxAge: maxAge}, nil
 }
 
-// String gives its name, and for Bounded the age.
+// String returns the name, followed by the age for Bounded.
 func (l Consistency) String() string {
 	switch l.name {
 	case "":
@@ -70,8 +70,7 @@ func (l Consistency) String() string {
 
 func (l Consistency) read(r *reading) { r.consistency = l }
 
-// tell puts it into a request.
-func (l Consistency) tell(c *Client, query url.Values, header http.Header) {
+func (l Consistency) addTo(c *Client, query url.Values, header http.Header) {
 	if l.name == "" || l == Linearizable {
 		return
 	}
@@ -90,22 +89,21 @@ func (l Consistency) tell(c *Client, query url.Values, header http.Header) {
 	}
 }
 
-// ReadOption changes one read: a Consistency, AtRevision, Limit, PageSize,
-// KeysOnly.
+// ReadOption configures a read. See [Consistency], [AtRevision], [Limit], [PageSize] and [KeysOnly].
 type ReadOption interface{ read(*reading) }
 
 type reading struct {
 	consistency Consistency
 	query       url.Values
-	most, page  int // keys in all, and of a page; 0 is not said
+	limit, page int // keys in all, and per page; 0 means unset
 }
 
 type readOption func(*reading)
 
 func (o readOption) read(r *reading) { o(r) }
 
-// AtRevision reads the store as it was at a revision; 0 is now. ErrCompacted:
-// that one is no longer kept.
+// AtRevision reads the store as it was at a revision; 0 means the latest. The read returns
+// [ErrCompacted] if the revision is no longer kept.
 func AtRevision[N ~uint64](revision N) ReadOption {
 	return readOption(func(r *reading) {
 		if revision != 0 {
@@ -114,21 +112,19 @@ func AtRevision[N ~uint64](revision N) ReadOption {
 	})
 }
 
-// Limit is how many keys a range gives at most; 0 is all of them. Of Page, which
-// gives one page, it is that page's, and 10,000 is the most.
-func Limit(keys int) ReadOption { return readOption(func(r *reading) { r.most = keys }) }
+// Limit sets the most keys that [Client.Range] returns; 0 means all. For [Client.Page] it limits
+// the page, and must not exceed 10,000.
+func Limit(keys int) ReadOption { return readOption(func(r *reading) { r.limit = keys }) }
 
-// PageSize is how many keys a range asks for at once, 1 to 10,000; 1,000 without
-// it. It changes how often a service is asked, and not what is given.
+// PageSize sets how many keys [Client.Range] fetches per request, from 1 to 10,000. The default is 1,000.
 func PageSize(keys int) ReadOption { return readOption(func(r *reading) { r.page = keys }) }
 
-// KeysOnly leaves the values out.
+// KeysOnly omits the values from the answer.
 func KeysOnly() ReadOption {
 	return readOption(func(r *reading) { r.query.Set("keys_only", "") })
 }
 
-// readingOf is what the options say together.
-func readingOf(opts []ReadOption) reading {
+func readOptions(opts []ReadOption) reading {
 	r := reading{query: url.Values{}}
 	for _, o := range opts {
 		o.read(&r)
@@ -136,17 +132,16 @@ func readingOf(opts []ReadOption) reading {
 	return r
 }
 
-// readAsk is a read of a path of the store.
-func (c *Client) readAsk(path string, opts []ReadOption) ask {
-	r := readingOf(opts)
+func (c *Client) readRequest(path string, opts []ReadOption) request {
+	r := readOptions(opts)
 	size := r.page
-	if r.most != 0 && (size == 0 || r.most < size) {
-		size = r.most
+	if r.limit != 0 && (size == 0 || r.limit < size) {
+		size = r.limit
 	}
 	if size != 0 {
 		r.query.Set("limit", strconv.Itoa(size))
 	}
 	header := http.Header{"Accept": {"application/json"}}
-	r.consistency.tell(c, r.query, header)
-	return ask{method: http.MethodGet, path: path, query: r.query, repeat: true, timed: true, header: header}
+	r.consistency.addTo(c, r.query, header)
+	return request{method: http.MethodGet, path: path, query: r.query, idempotent: true, timed: true, header: header}
 }

@@ -9,55 +9,51 @@ import (
 	"slices"
 )
 
-// Election is one that any number of processes take part in, and one at a time
-// wins. It is a lock whose holder shows a value that others can watch.
+// Election chooses one leader at a time among any number of processes. It is a lock whose holder
+// publishes a value that others can observe.
 type Election struct {
 	c    *Client
 	name string
 }
 
-// Election gives the election of that name; nothing is asked yet.
+// Election returns a handle for the named election. It sends no request.
 func (c *Client) Election(name string) Election { return Election{c, name} }
 
-// Leadership is an election that was won; it is lost as a Lock is.
+// Leadership is a won election. It is renewed, and can be lost, like a [Lock].
 type Leadership struct{ holding }
 
-// Campaign waits until it leads, or ctx ends. Value is what the others see.
+// Campaign waits until the caller is the leader or ctx ends, like [Client.Lock]. Observers see value.
 func (e Election) Campaign(ctx context.Context, value string, opts ...LockOption) (*Leadership, error) {
-	h, err := e.c.queue(ctx, "/election/", e.name, append(opts[:len(opts):len(opts)], Owner(value)))
+	h, err := e.c.acquire(ctx, "/election/", e.name, append(slices.Clip(opts), Owner(value)))
 	if err != nil {
 		return nil, err
 	}
 	return &Leadership{*h}, nil
 }
 
-// Proclaim changes the value that the others see. ErrConflict: it leads no more.
+// Proclaim changes the leader's value. It returns [ErrConflict] if the leadership was lost.
 func (l *Leadership) Proclaim(ctx context.Context, value string, opts ...WriteOption) (p Placed, err error) {
 	path, err := queuePath(l.root, l.place.Name)
 	if err != nil {
 		return p, err
 	}
-	a := writeAsk(http.MethodPut, path, []byte(value), opts)
-	a.query.Set("token", number(l.Token()))
-	a.header.Set("Content-Type", "application/octet-stream")
-	err = l.c.write(ctx, a, &p)
+	req := writeRequest(http.MethodPut, path, []byte(value), opts)
+	req.query.Set("token", number(l.Token()))
+	req.header.Set("Content-Type", "application/octet-stream")
+	err = l.c.write(ctx, req, &p)
 	return p, err
 }
 
-// Resign lets the next one lead. ErrConflict: it led no more.
+// Resign passes the leadership to the next candidate. It returns [ErrConflict] if the leadership
+// was already lost.
 func (l *Leadership) Resign(ctx context.Context) error { return l.leave(ctx) }
 
-// Queue tells who leads, and who would be next.
+// Queue returns the leader and the waiting candidates.
 func (e Election) Queue(ctx context.Context, opts ...ReadOption) (q Queue, err error) {
-	path, err := queuePath("/election/", e.name)
-	if err != nil {
-		return q, err
-	}
-	err = e.c.persist(ctx, e.c.readAsk(path, opts), &q)
-	return q, err
+	return e.c.readQueue(ctx, "/election/", e.name, opts)
 }
 
-// Leader tells who leads. ErrNotFound: nobody does.
+// Leader returns the leader, or [ErrNotFound] if there is none.
 func (e Election) Leader(ctx context.Context, opts ...ReadOption) (Place, error) {
 	q, err := e.Queue(ctx, opts...)
 	switch {
@@ -69,21 +65,21 @@ func (e Election) Leader(ctx context.Context, opts ...ReadOption) (Place, error)
 	return *q.Holder, nil
 }
 
-// Release takes the leader or a candidate with that token out of the election,
-// whoever it is. ErrConflict: nobody has that token.
+// Release removes the leader or candidate with the token, even if it is another process. It returns
+// [ErrConflict] if nobody has the token.
 func (e Election) Release(ctx context.Context, token uint64, opts ...WriteOption) (Placed, error) {
 	return e.c.release(ctx, "/election/", e.name, token, opts)
 }
 
-// Observe gives who leads, at once and whenever that or the leader's value
-// changes; one that leads only for a moment may be left out. A Place that is
-// not Held means that nobody leads. It ends with an error when ctx does.
+// Observe yields the current leader, and then again whenever the leader or its value changes. It
+// may skip a leader that lasts only a moment. A Place whose Held is false means that there is no
+// leader. When ctx ends, Observe yields an error and stops.
 func (e Election) Observe(ctx context.Context) iter.Seq2[Place, error] {
 	return func(yield func(Place, error) bool) {
 		var last *Place
 		for {
 			q, err := e.Queue(ctx)
-			for err != nil && ctx.Err() == nil && errors.Is(err, ErrUnavailable) && !e.c.hopeless(err) {
+			for err != nil && ctx.Err() == nil && errors.Is(err, ErrUnavailable) && !e.c.tlsMismatch(err) {
 				q, err = e.Queue(ctx)
 			}
 			if err != nil {
@@ -99,7 +95,7 @@ func (e Election) Observe(ctx context.Context) iter.Seq2[Place, error] {
 					return
 				}
 			}
-			if err := e.changed(ctx, q); err != nil {
+			if err := e.awaitChange(ctx, q); err != nil {
 				yield(Place{}, err)
 				return
 			}
@@ -107,13 +103,12 @@ func (e Election) Observe(ctx context.Context) iter.Seq2[Place, error] {
 	}
 }
 
-// changed waits until the leader of a queue is another, or has another value. Who
-// joins or leaves behind him changes nothing of that.
-func (e Election) changed(ctx context.Context, q Queue) error {
+// awaitChange waits until q's leader or its value may have changed. It ignores waiting candidates.
+func (e Election) awaitChange(ctx context.Context, q Queue) error {
 	for changes, err := range e.c.Watch(ctx, Prefix("elections/"+e.name+"/"), WatchFrom(q.Revision+1)) {
 		switch {
 		case errors.Is(err, ErrCompacted):
-			return nil // then it may have changed
+			return nil // the change may be in the compacted history
 		case err != nil:
 			return err
 		case q.Holder == nil, slices.ContainsFunc(changes.Events, func(k KeyEvent) bool { return k.Key == q.Holder.Key }):

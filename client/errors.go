@@ -6,59 +6,50 @@ import (
 	"strings"
 )
 
-// What an error of a call means; ask with errors.Is. Exactly one of these is
-// true of every error of a call. Where a service answered, the error also holds
-// its *Problem (errors.As), whose Detail and Hint are sentences for people, and
-// whose Kind tells the cases of one meaning apart.
+// A failed call's error matches one of these with [errors.Is]. If a service answered, [errors.As]
+// also finds its [*Problem], whose Detail and Hint are for people and whose Kind is for programs.
 var (
-	// ErrUnavailable: it was certainly not applied, and nothing was changed. It
-	// may be sent again, under any name.
+	// ErrUnavailable means that the call was definitely not applied. It is safe to retry, even
+	// under a new idempotency key.
 	ErrUnavailable = errors.New("unavailable, and not applied")
-	// ErrUnknown: it may have been applied, or may be later, or never. Ask with
-	// Outcome, send it again under the same key, or Burn the key to be sure
-	// that it never applies. KeyOf gives the key that a write of the store drew.
+	// ErrUnknown means that the write may have been applied, or may be applied later. [KeyOf]
+	// returns its idempotency key. Retry under that key, ask Client.Outcome, or call Client.Burn to
+	// make sure that the write is not applied later.
 	ErrUnknown = errors.New("the outcome is unknown")
-	// ErrConflict: refused, because it contradicts what is there: a key that
-	// was used for another value, or was burnt; a condition that does not hold;
-	// a lock that is not held with that token; a value that is no number.
+	// ErrConflict means that the call contradicts the current state: for example, a condition
+	// failed, a lock is not held, or an idempotency key was burnt or used for another write.
 	ErrConflict = errors.New("conflict")
-	// ErrExpired: the command is older than what the cluster remembers of
-	// commands. It was not applied by this call.
+	// ErrExpired means that the command is too old for the cluster to detect a duplicate. This call
+	// did not apply it.
 	ErrExpired = errors.New("expired")
-	// ErrCompacted: the revision that was asked for is no longer kept. Read the
-	// keys as they are now, and watch from that read's revision + 1.
+	// ErrCompacted means that the requested revision is no longer kept. Read the current keys, then
+	// watch from that read's revision + 1.
 	ErrCompacted = errors.New("compacted")
-	// ErrNotFound: what was asked for is not there: a key, a lease, a leader.
+	// ErrNotFound means that the key, lease, leader, user or role does not exist.
 	ErrNotFound = errors.New("not found")
-	// ErrDenied: whoever asks may not do that, or has to log in. Nothing was changed.
+	// ErrDenied means that the caller lacks permission or must log in. Nothing was changed.
 	ErrDenied = errors.New("not allowed")
-	// ErrBadRequest: what was sent is wrong, and would be next time.
+	// ErrBadRequest means that the request is invalid, so retrying does not help.
 	ErrBadRequest = errors.New("bad request")
 )
 
-// callError is why a call failed: what that means, and the cause, which is a
-// *Problem if a service answered.
-type callError struct{ meaning, cause error }
+// callError pairs one of the errors above with its cause, a *Problem if a service answered.
+type callError struct{ class, cause error }
 
-// Error implements error.
-func (e *callError) Error() string { return e.meaning.Error() + ": " + e.cause.Error() }
+func (e *callError) Error() string { return e.class.Error() + ": " + e.cause.Error() }
 
-// Unwrap gives both.
-func (e *callError) Unwrap() []error { return []error{e.meaning, e.cause} }
+func (e *callError) Unwrap() []error { return []error{e.class, e.cause} }
 
-// keyedError is an error of a write that was sent under a key.
 type keyedError struct {
 	error
 	key string
 }
 
-// Unwrap gives the error.
 func (e *keyedError) Unwrap() error { return e.error }
 
-// KeyOf gives the idempotency key under which the write was sent that an error
-// is about, for Outcome or Burn; "" if it had none. A key that was drawn for
-// the write is known from here only, and remembered for 10 minutes of log time
-// (paxos.CallKeyPrefix).
+// KeyOf returns the idempotency key of the store write that failed with err, or "" if it had none.
+// Pass it to [Client.Outcome] or [Client.Burn]. The cluster remembers a key that the Client
+// generated for 10 minutes of log time (see [paxos.CallKeyPrefix]).
 func KeyOf(err error) string {
 	var e *keyedError
 	if errors.As(err, &e) {
@@ -67,7 +58,7 @@ func KeyOf(err error) string {
 	return ""
 }
 
-// cause is what a call's error says without its meaning.
+// cause returns the text of err without its class.
 func cause(err error) string {
 	var e *callError
 	if errors.As(err, &e) {
@@ -76,30 +67,28 @@ func cause(err error) string {
 	return err.Error()
 }
 
-// meanings are those of problems whose status alone does not tell them.
-var meanings = map[string]error{
+// problemClasses classifies the kinds of problems for which the status is not enough.
+var problemClasses = map[string]error{
 	"session_expired": ErrExpired, "late": ErrExpired,
 	"compacted":       ErrCompacted,
 	"unauthenticated": ErrDenied, "permission-denied": ErrDenied, "needs-certificate": ErrDenied,
 	"too-many-logins": ErrUnavailable,
-	"disk-full":       ErrUnavailable, // a full disk refuses before anything is taken
-	// Refused by the log itself. An earlier attempt may yet find room.
+	"disk-full":       ErrUnavailable, // refused before anything is accepted
+	// The state machine refused it, but an earlier attempt may still find room.
 	"too-many-keys": ErrUnavailable,
 	"bad-ttl":       ErrBadRequest,
-	// Whoever was asked has no such endpoint, as an acceptor has no keys: of what is
-	// in the store that says nothing.
+	// The node has no such endpoint (it may be an acceptor). This does not mean that a key is missing.
 	"not-found": ErrBadRequest,
 }
 
-// meaning tells what a refusal means. A status alone is believed only where it
-// says no more than that the request was wrong: a 503 may come from a proxy,
-// which does not know what became of what it passed on.
-func (a *ask) meaning(p *Problem) error {
-	if known := meanings[p.Kind()]; known != nil {
+// classify returns the class of a problem. It trusts a bare status only for client errors: a 503
+// may come from a proxy, which cannot know whether the request was applied.
+func (req *request) classify(p *Problem) error {
+	if known := problemClasses[p.Kind()]; known != nil {
 		return known
 	}
-	// That a key is missing is for a service to say, and for nobody in between.
-	foreign := a.store && p.Kind() == ""
+	// Only a service, not a proxy, can say that a key is missing.
+	foreign := req.store && p.Kind() == ""
 	switch {
 	case p.Status == http.StatusNotFound && !foreign:
 		return ErrNotFound
@@ -107,7 +96,7 @@ func (a *ask) meaning(p *Problem) error {
 		return ErrConflict
 	case p.Status >= 400 && p.Status < 500 && p.Status != http.StatusNotFound:
 		return ErrBadRequest
-	case !a.write, p.Status == http.StatusServiceUnavailable && p.Kind() != "":
+	case !req.write, p.Status == http.StatusServiceUnavailable && p.Kind() != "":
 		return ErrUnavailable
 	}
 	return ErrUnknown
@@ -115,8 +104,8 @@ func (a *ask) meaning(p *Problem) error {
 
 const problemTypes = "urn:paxos:"
 
-// Kind is the end of the problem's type, such as "fenced" of urn:paxos:fenced,
-// "" for one that is not ours.
+// Kind returns Type without its prefix, such as "fenced" for "urn:paxos:fenced". It returns "" if
+// the problem did not come from a node.
 func (p *Problem) Kind() string {
 	kind, ours := strings.CutPrefix(p.Type, problemTypes)
 	if !ours {
@@ -125,9 +114,8 @@ func (p *Problem) Kind() string {
 	return kind
 }
 
-// elsewhere reports whether another service may well do what this one cannot:
-// the reason is the service's own.
-func (p *Problem) elsewhere() bool {
+// isLocal reports whether the problem is specific to one service, so that another may succeed.
+func (p *Problem) isLocal() bool {
 	switch p.Kind() {
 	case "stopping", "stuck", "no-learner":
 		return p.Status == http.StatusServiceUnavailable

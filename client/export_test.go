@@ -6,7 +6,7 @@ import (
 	"paxos/internal/calls"
 )
 
-// StreamAtOnce makes the first command worth a stream.
+// StreamAtOnce makes the first command open a stream.
 func (c *Client) StreamAtOnce() { c.commands.Store(streamFrom) }
 
 // Exported for tests.
@@ -16,7 +16,7 @@ const (
 	IdleLimit   = calls.IdleTimeout
 )
 
-// GuardEvery makes who holds a lock look so often, until the end of the test.
+// GuardEvery sets how often holders check their locks, until the test ends.
 func GuardEvery(t interface{ Cleanup(func()) }, every time.Duration) {
 	usual := guardEvery
 	t.Cleanup(func() { guardEvery = usual })

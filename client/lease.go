@@ -11,94 +11,91 @@ import (
 	"paxos/kv"
 )
 
-// Grant makes a lease: the keys attached to it (WithLease) are deleted when it
-// ends, which is the TTL after its last KeepAlive at the earliest. The TTL is
-// counted in the log's time, in whole milliseconds, from 1 s to a year.
+// Grant creates a lease. The lease expires no sooner than ttl after the grant or the last
+// [Client.KeepAlive], and the keys attached to it with [WithLease] are then deleted. ttl is from 1
+// s to a year, in whole milliseconds of log time.
 func (c *Client) Grant(ctx context.Context, ttl time.Duration, opts ...WriteOption) (l Leased, err error) {
 	err = c.postJSON(ctx, "/lease", map[string]int64{"ttl_ms": ttl.Milliseconds()}, opts, &l)
 	return l, err
 }
 
-// KeepAlive renews a lease for its TTL from now on. ErrNotFound: it has ended.
+// KeepAlive renews a lease once, for its full TTL. It returns [ErrNotFound] if the lease has ended.
 func (c *Client) KeepAlive(ctx context.Context, lease kv.LeaseID) (l Leased, err error) {
-	a := writeAsk(http.MethodPost, leasePath(lease)+"/keepalive", nil, []WriteOption{WithoutKey()})
-	a.repeat = true // a renewal more changes nothing
-	err = c.write(ctx, a, &l)
+	req := writeRequest(http.MethodPost, leasePath(lease)+"/keepalive", nil, []WriteOption{WithoutKey()})
+	req.idempotent = true // an extra renewal is harmless
+	err = c.write(ctx, req, &l)
 	return l, err
 }
 
-// Revoke ends a lease and deletes its keys, in one revision. ErrNotFound: it has
-// ended before.
+// Revoke ends a lease and deletes its keys, in one revision. It returns [ErrNotFound] if the lease
+// has already ended.
 func (c *Client) Revoke(ctx context.Context, lease kv.LeaseID, opts ...WriteOption) (l Leased, err error) {
-	err = c.write(ctx, writeAsk(http.MethodDelete, leasePath(lease), nil, opts), &l)
+	err = c.write(ctx, writeRequest(http.MethodDelete, leasePath(lease), nil, opts), &l)
 	return l, err
 }
 
-// Lease gives a lease, with the keys attached to it. ErrNotFound: there is no
-// such lease, or not any more.
+// Lease returns a lease and its keys, or [ErrNotFound].
 func (c *Client) Lease(ctx context.Context, lease kv.LeaseID, opts ...ReadOption) (l Lease, err error) {
-	err = c.persist(ctx, c.readAsk(leasePath(lease), opts), &l)
+	err = c.retry(ctx, c.readRequest(leasePath(lease), opts), &l)
 	return l, err
 }
 
-// Leases lists all leases.
+// Leases returns the ids of all leases.
 func (c *Client) Leases(ctx context.Context, opts ...ReadOption) (l Leases, err error) {
-	err = c.persist(ctx, c.readAsk("/lease", opts), &l)
+	err = c.retry(ctx, c.readRequest("/lease", opts), &l)
 	return l, err
 }
 
 func leasePath(lease kv.LeaseID) string { return "/lease/" + lease.String() }
 
-// KeepAliveUntil renews a lease, three to six times in its TTL, until ctx ends; then it
-// returns nil, and the lease lives on for the rest of its TTL. ErrNotFound: the
-// lease has ended. ErrUnknown or ErrUnavailable: it could not be renewed for
-// almost its TTL, and may end any moment.
+// KeepAliveUntil renews a lease three to six times per TTL until ctx ends. It then returns nil, and
+// the lease runs out its remaining TTL.
+//
+// It returns [ErrNotFound] if the lease has ended. [ErrUnknown] or [ErrUnavailable] means that a
+// renewal failed despite retries, so the lease may end at any moment.
 func (c *Client) KeepAliveUntil(ctx context.Context, lease kv.LeaseID) error {
-	begun := time.Now()
+	start := time.Now()
 	l, err := c.KeepAlive(ctx, lease)
 	switch {
 	case err == nil:
-		return c.keep(ctx, lease, l.ttl(), begun)
+		return c.renewLoop(ctx, lease, l.ttl(), start)
 	case ctx.Err() != nil:
 		return nil
 	}
 	return err
 }
 
-// ttl is what the lease was granted.
 func (l Lease) ttl() time.Duration { return time.Duration(l.TTL) * time.Millisecond }
 
-// errLost: a lease could not be renewed in its time.
 var errLost = errors.New("the lease could not be renewed in time")
 
-// renewAfter is when a lease is renewed again: after a third of its TTL at the latest,
-// and up to half of that sooner, or a thousand leases that were granted together would
-// be renewed together.
+// renewAfter returns the delay before the next renewal: a sixth to a third of ttl. The jitter
+// spreads the renewals of leases that were granted together.
 // #nosec G404 -- jitter needs no secret
 func renewAfter(ttl time.Duration) time.Duration { return ttl/3 - rand.N(ttl/6+1) }
 
-// keep renews a lease that was renewed at since or later. It returns nil when
-// ctx ends, and an error as soon as the lease may have ended.
-func (c *Client) keep(ctx context.Context, lease kv.LeaseID, ttl time.Duration, since time.Time) error {
+// renewLoop keeps renewing a lease that was last renewed at since or later. It returns nil when ctx
+// ends, and an error as soon as the lease may have ended.
+func (c *Client) renewLoop(ctx context.Context, lease kv.LeaseID, ttl time.Duration, since time.Time) error {
 	for {
-		// The log's time may run a little faster than ours.
+		// Log time may run slightly faster than our clock.
 		end := since.Add(ttl - ttl/10)
-		if !until(ctx, since.Add(renewAfter(ttl))) {
+		if !sleep(ctx, time.Until(since.Add(renewAfter(ttl)))) {
 			return nil
 		}
-		begun := time.Now()
+		start := time.Now()
 		one, done := context.WithDeadline(ctx, end)
 		l, err := c.KeepAlive(one, lease)
 		done()
 		switch {
 		case err == nil:
-			since, ttl = begun, l.ttl()
+			since, ttl = start, l.ttl()
 		case ctx.Err() != nil:
 			return nil
 		case errors.Is(err, ErrNotFound):
 			return err
 		case storeIsFull(err) && time.Now().Add(longestPause).Before(end):
-			if !idle(ctx, longestPause) { // there may be room before the lease ends
+			if !sleepJitter(ctx, longestPause) { // space may be freed before the lease ends
 				return nil
 			}
 		default:
@@ -107,9 +104,9 @@ func (c *Client) keep(ctx context.Context, lease kv.LeaseID, ttl time.Duration, 
 	}
 }
 
-// until waits for a time; it reports whether ctx has not ended.
-func until(ctx context.Context, t time.Time) bool {
-	timer := time.NewTimer(time.Until(t))
+// sleep waits for d and reports whether ctx is still active.
+func sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-timer.C:

@@ -7,7 +7,7 @@ import (
 	"paxos/client"
 )
 
-// TestLeasesGrantedTogetherAreRenewedApart: each in time for two more attempts.
+// Each renewal also leaves time for two more attempts.
 func TestLeasesGrantedTogetherAreRenewedApart(t *testing.T) {
 	const ttl = 30 * time.Second
 	first, last := ttl, time.Duration(0)

@@ -15,8 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-// LockOption changes how a place in the queue of a lock or an election is
-// taken.
+// LockOption configures [Client.Lock], [Client.TryLock] and [Election.Campaign].
 type LockOption func(*queueing)
 
 type queueing struct {
@@ -25,39 +24,39 @@ type queueing struct {
 	value string
 }
 
-// defaultTTL is that of a lock's lease.
 const defaultTTL = 30 * time.Second
 
-// TTL is how long a lock outlives a holder that is gone, 30 s without it, at
-// least 1 s. It is the TTL of the lease that is granted for the lock.
+// TTL sets the TTL of the lease granted for a lock, which is how long the lock outlives a crashed
+// holder. The default is 30 s, and the minimum 1 s.
 func TTL(ttl time.Duration) LockOption { return func(q *queueing) { q.ttl = ttl } }
 
-// OnLease takes the lock on a lease that is there; it is kept alive while the
-// lock is held, and not ended with it.
+// OnLease uses an existing lease for the lock. The Client renews the lease while the lock is held,
+// but does not revoke it on Unlock.
 func OnLease(lease kv.LeaseID) LockOption { return func(q *queueing) { q.lease = lease } }
 
-// Owner is a text that others see beside the lock: who holds it.
+// Owner sets a text that identifies the holder to others, as [Place.Value].
 func Owner(text string) LockOption { return func(q *queueing) { q.value = text } }
 
-// Lock is a lock that is held. Its lease is renewed in the background until
-// Unlock, or until that fails for too long: then Context ends.
+// Lock is a held lock. Its lease is renewed in the background until Unlock. If the lock may have
+// been lost, its Context ends.
 //
-// A lock alone cannot keep two holders apart for ever: a process that was
-// stopped for a minute believes that it holds what another holds by now. Write
-// with Fence: such a write has an effect only while the lock is held.
+// A lock alone cannot guarantee mutual exclusion: a process that was paused for a minute may still
+// believe that it holds the lock. Pass [Lock.Fence] to every write that the lock protects.
 type Lock struct{ holding }
 
-// Lock waits for a lock until ctx ends, and holds it. It may be used for any
-// time afterwards; ctx is for the waiting. ErrConflict: others hold it.
+// Lock waits for the named lock and acquires it. Waiters acquire it in order. ctx bounds only the
+// wait: the lock is held until [Lock.Unlock]. If ctx ends while another process holds the lock,
+// Lock leaves the queue and returns [ErrConflict].
 func (c *Client) Lock(ctx context.Context, name string, opts ...LockOption) (*Lock, error) {
-	h, err := c.queue(ctx, "/lock/", name, opts)
+	h, err := c.acquire(ctx, "/lock/", name, opts)
 	if err != nil {
 		return nil, err
 	}
 	return &Lock{*h}, nil
 }
 
-// TryLock holds a lock that nobody holds. ErrConflict: somebody does.
+// TryLock is like [Client.Lock], but returns [ErrConflict] if the lock is held. If another process
+// takes the lock at the same moment, TryLock waits up to 2 s for it.
 func (c *Client) TryLock(ctx context.Context, name string, opts ...LockOption) (*Lock, error) {
 	q, err := c.LockQueue(ctx, name)
 	if err != nil {
@@ -75,28 +74,31 @@ func (c *Client) TryLock(ctx context.Context, name string, opts ...LockOption) (
 	return c.Lock(ctx, name, opts...)
 }
 
-// tryLimit is for whoever was just a little faster than TryLock, and for one look at
-// a queue.
+// tryLimit bounds TryLock's wait, one read of a queue, and leaving a queue.
 const tryLimit = 2 * time.Second
 
-// Fence makes a write have an effect only while this lock is held.
+// Fence returns an option that makes a write take effect only while l is held. See [Fenced].
 func (l *Lock) Fence() WriteOption { return Fenced(l.place.Name, l.place.Token) }
 
-// Unlock lets the lock go. ErrConflict: it was lost before.
+// Unlock releases the lock. It returns [ErrConflict] if the lock was already lost.
 func (l *Lock) Unlock(ctx context.Context) error { return l.leave(ctx) }
 
-// LockQueue tells who holds a lock, and who waits for it.
+// LockQueue returns a lock's holder and waiters.
 func (c *Client) LockQueue(ctx context.Context, name string, opts ...ReadOption) (q Queue, err error) {
-	path, err := queuePath("/lock/", name)
+	return c.readQueue(ctx, "/lock/", name, opts)
+}
+
+func (c *Client) readQueue(ctx context.Context, root, name string, opts []ReadOption) (q Queue, err error) {
+	path, err := queuePath(root, name)
 	if err != nil {
 		return q, err
 	}
-	err = c.persist(ctx, c.readAsk(path, opts), &q)
+	err = c.retry(ctx, c.readRequest(path, opts), &q)
 	return q, err
 }
 
-// ReleaseLock takes the holder or a waiter with that token out of a lock's queue,
-// whoever it is. ErrConflict: nobody has that token.
+// ReleaseLock removes the holder or waiter with the token, even if it is another process. It
+// returns [ErrConflict] if nobody has the token.
 func (c *Client) ReleaseLock(ctx context.Context, name string, token uint64, opts ...WriteOption) (p Placed, err error) {
 	return c.release(ctx, "/lock/", name, token, opts)
 }
@@ -106,55 +108,54 @@ func (c *Client) release(ctx context.Context, root, name string, token uint64, o
 	if err != nil {
 		return p, err
 	}
-	a := writeAsk(http.MethodDelete, path, nil, opts)
-	a.query.Set("token", number(token))
-	err = c.write(ctx, a, &p)
+	req := writeRequest(http.MethodDelete, path, nil, opts)
+	req.query.Set("token", number(token))
+	err = c.write(ctx, req, &p)
 	return p, err
 }
 
 func queuePath(root, name string) (string, error) {
 	if _, err := keyPath(name); err != nil {
-		return "", &callError{ErrBadRequest, fmt.Errorf("the name of a lock is UTF-8 text, and not empty: %q", name)}
+		return "", &callError{ErrBadRequest, fmt.Errorf("the name of a lock must be non-empty UTF-8 text: %q", name)}
 	}
 	return root + url.PathEscape(name), nil
 }
 
-// holding is the first place in a queue, and the lease under it.
+// holding is a place in the queue of a lock or an election, with its lease.
 type holding struct {
-	c     *Client
-	root  string
-	key   string // the one name of all copies of the request for the place
-	place Place
-	seen  string          // a session token that has seen the place
-	own   bool            // the lease was granted for it
-	ctx   context.Context // ends when it is not held any more
-	end   context.CancelCauseFunc
+	c        *Client
+	root     string
+	key      string // the idempotency key of the request for the place
+	place    Place
+	seen     string          // a session token for reads that must see the place
+	ownLease bool            // the lease was granted for this place
+	ctx      context.Context // ends when the place is released or may be lost
+	cancel   context.CancelCauseFunc
 }
 
-// Token is the fencing token: it grows with every new holder.
+// Token returns the fencing token, which grows with every new holder.
 func (h *holding) Token() uint64 { return uint64(h.place.Token) }
 
-// Place is the place in the queue as it was when it was first.
+// Place returns the holder's place as it was when the lock was acquired.
 func (h *holding) Place() Place { return h.place }
 
-// Context ends when the lock may be lost: when it was let go, or its lease could
-// not be renewed for nine tenths of its TTL, or its key was deleted, which is
-// noticed after some 10 s, or a third of the TTL if that is less. context.Cause
-// tells which.
+// Context returns a context that ends when the lock is released or may be lost. [context.Cause]
+// says why. The lock counts as lost when its lease could not be renewed for 90% of the TTL, or when
+// its key was deleted. A deletion is noticed within about 10 s, or a third of the TTL if that is
+// less.
 func (h *holding) Context() context.Context { return h.ctx }
 
-// Held is the condition that it is held, for a transaction.
+// Held returns a transaction condition that is true while the lock is held.
 func (h *holding) Held() Condition {
 	created := h.place.Token
 	return Condition{KeySpan: One(h.place.Key), Create: &created}
 }
 
-// pollLimit is how long a service is asked to wait for a lock at a time, at most:
-// a thousand who began to wait together should not ask again together.
+// pollLimit bounds one long poll for a lock. await adds jitter, so that waiters do not all poll together.
 const pollLimit = 10 * time.Second
 
-// queue waits for the first place.
-func (c *Client) queue(ctx context.Context, root, name string, opts []LockOption) (*holding, error) {
+// acquire joins the queue of a lock or an election and waits for the first place.
+func (c *Client) acquire(ctx context.Context, root, name string, opts []LockOption) (*holding, error) {
 	q := queueing{ttl: defaultTTL}
 	for _, o := range opts {
 		o(&q)
@@ -163,20 +164,21 @@ func (c *Client) queue(ctx context.Context, root, name string, opts []LockOption
 	if err != nil {
 		return nil, err
 	}
-	begun := time.Now()
+	start := time.Now()
 	lease, err := c.leaseFor(ctx, q)
 	switch {
 	case errors.Is(err, ErrUnknown):
-		return nil, notTaken(ctx, name) // a lease alone holds nothing, and ends
+		return nil, notAcquired(ctx, name) // if a lease was granted, it holds nothing and expires
 	case err != nil:
 		return nil, err
 	}
-	h := &holding{c: c, root: root, key: paxos.CallKeyPrefix + rand.Text(), own: q.lease == 0, place: Place{Name: name, Lease: lease.ID}}
-	// The lock outlives the waiting.
-	h.ctx, h.end = context.WithCancelCause(context.WithoutCancel(ctx))
+	h := &holding{c: c, root: root, key: paxos.CallKeyPrefix + rand.Text(), ownLease: q.lease == 0,
+		place: Place{Name: name, Lease: lease.ID}}
+	// The lock outlives ctx.
+	h.ctx, h.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
 	go func() {
-		if err := c.keep(h.ctx, lease.ID, lease.ttl(), begun); err != nil {
-			h.end(err)
+		if err := c.renewLoop(h.ctx, lease.ID, lease.ttl(), start); err != nil {
+			h.cancel(err)
 		}
 	}()
 	if err := h.wait(ctx, path, q.value); err != nil {
@@ -186,26 +188,26 @@ func (c *Client) queue(ctx context.Context, root, name string, opts []LockOption
 	return h, nil
 }
 
-// errGone: a place ends with its key, though its lease lives on.
-var errGone = errors.New("its key was deleted, or it was released by another")
+// errGone means that the lock's key is gone although its lease is alive.
+var errGone = errors.New("its key was deleted, or another process released it")
 
-// guardEvery is how often guard looks, at least. It is a variable for tests.
+// guardEvery is the longest interval between checks by guard. Tests change it.
 var guardEvery = 10 * time.Second
 
-// guard looks at the queue now and then. That a look fails says nothing: the lease
-// tells then, and also where the key has ended with it.
+// guard periodically checks that h still holds the lock. It ignores failed reads, because renewLoop
+// detects an outage. If the lease ended too, it reports that as the cause.
 func (h *holding) guard(path string, every time.Duration) {
-	for until(h.ctx, time.Now().Add(every)) {
+	for sleep(h.ctx, every) {
 		one, done := context.WithTimeout(h.ctx, tryLimit)
 		var q Queue
-		err := h.c.persist(one, h.c.readAsk(path, nil), &q)
+		err := h.c.retry(one, h.c.readRequest(path, nil), &q)
 		done()
 		if err == nil && (q.Holder == nil || q.Holder.Token != h.place.Token) {
-			gone := error(&callError{ErrConflict, fmt.Errorf("%q is held no longer: %w", h.place.Name, errGone)})
+			gone := error(&callError{ErrConflict, fmt.Errorf("%q is no longer held: %w", h.place.Name, errGone)})
 			if _, err := h.c.KeepAlive(h.ctx, h.place.Lease); errors.Is(err, ErrNotFound) {
 				gone = err
 			}
-			h.end(gone)
+			h.cancel(gone)
 		}
 	}
 }
@@ -217,19 +219,19 @@ func (c *Client) leaseFor(ctx context.Context, q queueing) (Leased, error) {
 	return c.Grant(ctx, q.ttl)
 }
 
-// wait takes a place, once, and then asks for it until it is the first one.
+// wait joins the queue once, then polls until the place is first.
 func (h *holding) wait(ctx context.Context, path, value string) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(h.ctx, func() { cancel(context.Cause(h.ctx)) })()
 	for {
-		begun, placed := time.Now(), h.place.Token != 0
+		start, placed := time.Now(), h.place.Token != 0
 		var err error
 		if placed {
 			err = h.await(ctx, path)
 		} else {
 			one, done := context.WithTimeout(ctx, pollLimit)
-			err = h.take(one, path, value)
+			err = h.join(one, path, value)
 			done()
 		}
 		switch {
@@ -238,42 +240,38 @@ func (h *holding) wait(ctx context.Context, path, value string) error {
 		case h.ctx.Err() != nil:
 			return context.Cause(h.ctx)
 		case ctx.Err() != nil && h.place.Token != 0:
-			return &callError{ErrConflict, &tooLong{h.place, ctx.Err()}}
-		case err != nil && (ctx.Err() != nil || storeIsFull(err) || h.c.hopeless(err) ||
+			return &callError{ErrConflict, &waitError{h.place, ctx.Err()}}
+		case err != nil && (ctx.Err() != nil || storeIsFull(err) || h.c.tlsMismatch(err) ||
 			!errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrUnknown)):
 			return err
 		}
-		// A service that does not wait must not be asked all the time.
-		if time.Since(begun) < time.Second && (placed || err != nil) {
-			idle(ctx, longestPause)
+		// Do not spin if the service answers without waiting.
+		if time.Since(start) < time.Second && (placed || err != nil) {
+			sleepJitter(ctx, longestPause)
 		}
 	}
 }
 
-// storeIsFull reports whether there is no room until somebody deletes something,
-// or something grows old.
+// storeIsFull reports whether err says that the store has no room until data is deleted or expires.
 func storeIsFull(err error) bool {
 	var p *Problem
 	return errors.As(err, &p) && p.Status == http.StatusInsufficientStorage
 }
 
-// tooLong: others held it for longer than was waited.
-type tooLong struct {
+type waitError struct {
 	place Place
 	err   error
 }
 
-// Error implements error.
-func (e *tooLong) Error() string {
-	return fmt.Sprintf("%q is held by another, and it was not waited for any longer (%d ahead)", e.place.Name, e.place.Ahead)
+func (e *waitError) Error() string {
+	return fmt.Sprintf("gave up waiting for %q, which another process holds (%d ahead)", e.place.Name, e.place.Ahead)
 }
 
-// Unwrap gives what ended the waiting.
-func (e *tooLong) Unwrap() error { return e.err }
+func (e *waitError) Unwrap() error { return e.err }
 
-// take takes a place in the queue. All copies have one name: one that was lost
-// on its way and arrives after the lock was let go must not take it again.
-func (h *holding) take(ctx context.Context, path, value string) error {
+// join takes a place in the queue. All attempts share one idempotency key, so that a delayed copy
+// cannot take the lock again after it was released.
+func (h *holding) join(ctx context.Context, path, value string) error {
 	body, err := marshal(struct {
 		Lease kv.LeaseID `json:"lease"`
 		Value string     `json:"value,omitempty"`
@@ -281,49 +279,47 @@ func (h *holding) take(ctx context.Context, path, value string) error {
 	if err != nil {
 		return &callError{ErrBadRequest, err}
 	}
-	a := writeAsk(http.MethodPost, path, body, []WriteOption{Key(h.key)})
-	a.query.Set("queue", "")
-	// So the token is known at once, and what was waited for in vain can be given up.
-	a.header.Set("Prefer", "respond-async")
+	req := writeRequest(http.MethodPost, path, body, []WriteOption{Key(h.key)})
+	req.query.Set("queue", "")
+	// Get the token at once, so that giveUp can release the place.
+	req.header.Set("Prefer", "respond-async")
 	var placed Placed
-	if err := h.c.write(ctx, a, &placed); err != nil {
+	if err := h.c.write(ctx, req, &placed); err != nil {
 		return err
 	}
 	h.place, h.seen = placed.Place, placed.SessionToken
 	return nil
 }
 
-// await asks what has become of the place; the answer comes when it is the
-// first or is gone, or the time is over.
+// await polls the place. The service answers when the place is first or gone, or at the timeout.
 func (h *holding) await(ctx context.Context, path string) error {
-	a := h.c.readAsk(path, []ReadOption{h.fresh()})
-	a.query.Set("token", number(h.Token()))
-	a.header.Set("Prefer", "return=minimal")
-	a.attempt = pollLimit/2 + mathrand.N(pollLimit/2) // #nosec G404 -- jitter needs no secret
-	// So much for each service: one that lives answers the whole of it.
-	one, done := context.WithTimeout(ctx, time.Duration(len(h.c.addresses))*a.attempt)
+	req := h.c.readRequest(path, []ReadOption{h.consistency()})
+	req.query.Set("token", number(h.Token()))
+	req.header.Set("Prefer", "return=minimal")
+	req.attempt = pollLimit/2 + mathrand.N(pollLimit/2) // #nosec G404 -- jitter needs no secret
+	// Allow a whole poll for each address: a healthy service may use all of it.
+	one, done := context.WithTimeout(ctx, time.Duration(len(h.c.addresses))*req.attempt)
 	defer done()
 	var q Queue
-	if err := h.c.persist(one, a, &q); err != nil {
+	if err := h.c.retry(one, req, &q); err != nil {
 		return err
 	}
-	place, there := q.find(func(p Place) bool { return p.Token == h.place.Token })
-	if !there {
+	place, ok := q.find(func(p Place) bool { return p.Token == h.place.Token })
+	if !ok {
 		return &callError{ErrConflict, fmt.Errorf("the place in the queue of %q is gone: its lease has ended, or it was released", h.place.Name)}
 	}
 	h.place = place
 	return nil
 }
 
-// fresh is a read that sees the place, if it is still there.
-func (h *holding) fresh() ReadOption {
+// consistency returns a read option that sees the place if it still exists.
+func (h *holding) consistency() ReadOption {
 	if h.seen == "" {
 		return Linearizable
 	}
 	return SessionAfter(h.seen)
 }
 
-// find gives a place as it is in the queue.
 func (q Queue) find(is func(Place) bool) (Place, bool) {
 	if q.Holder != nil && is(*q.Holder) {
 		place := *q.Holder
@@ -332,7 +328,7 @@ func (q Queue) find(is func(Place) bool) (Place, bool) {
 	}
 	for i, place := range q.Queue {
 		if is(place) {
-			place.Held, place.Ahead = false, max(place.Ahead, i+1) // others may be left out
+			place.Held, place.Ahead = false, max(place.Ahead, i+1) // the answer may omit other waiters
 			return place, true
 		}
 	}

@@ -7,40 +7,37 @@ import (
 	"fmt"
 )
 
-// notTaken is the error of one who has no place in a queue, and never will have the
-// one that was asked for.
-func notTaken(ctx context.Context, name string) error {
+// notAcquired returns the error for a caller that timed out and definitely has no place in the queue.
+func notAcquired(ctx context.Context, name string) error {
 	err := ctx.Err()
 	if err == nil {
 		err = context.DeadlineExceeded
 	}
-	return &callError{ErrUnavailable, fmt.Errorf("no service said in time that %q is held, and nothing waits for it any more: %w", name, err)}
+	return &callError{ErrUnavailable, fmt.Errorf("gave up on %q: no service confirmed the lock in time: %w", name, err)}
 }
 
-// giveUp leaves a queue in which the place was not taken, or was not the first.
 func (h *holding) giveUp(ctx context.Context, why error) error {
-	h.end(why)
+	h.cancel(why)
 	after, cancel := context.WithTimeout(context.WithoutCancel(ctx), tryLimit)
 	defer cancel()
 	var err error
-	if h.own {
+	if h.ownLease {
 		_, err = h.c.Revoke(after, h.place.Lease)
 	} else {
 		err = h.vacate(after)
 	}
 	switch left := err == nil || errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict); {
 	case left && errors.Is(why, ErrUnknown):
-		// Whatever became of the request for the place: there is none now.
-		return notTaken(ctx, h.place.Name)
+		// Whether or not the request for a place was applied, there is no place now.
+		return notAcquired(ctx, h.place.Name)
 	case left:
 		return why
 	}
-	// It may still become the first, until its lease ends.
+	// The place may still acquire the lock, until its lease ends.
 	return &callError{ErrUnknown, fmt.Errorf("%s; leaving the queue failed too: %w", cause(why), err)}
 }
 
-// vacate gives up a place on a lease that lives on, also one of which it is not
-// known whether it was taken.
+// vacate releases the place without revoking its lease, even if it is unknown whether the place was taken.
 func (h *holding) vacate(ctx context.Context) error {
 	if h.place.Token == 0 {
 		fate, err := h.c.burn(ctx, h.key)
@@ -53,16 +50,12 @@ func (h *holding) vacate(ctx context.Context) error {
 		}
 	}
 	if h.place.Token == 0 {
-		path, err := queuePath(h.root, h.place.Name)
+		q, err := h.c.readQueue(ctx, h.root, h.place.Name, nil)
 		if err != nil {
 			return err
 		}
-		var q Queue
-		if err := h.c.persist(ctx, h.c.readAsk(path, nil), &q); err != nil {
-			return err
-		}
-		place, there := q.find(func(p Place) bool { return p.Lease == h.place.Lease })
-		if !there {
+		place, ok := q.find(func(p Place) bool { return p.Lease == h.place.Lease })
+		if !ok {
 			return nil
 		}
 		h.place.Token = place.Token
@@ -71,20 +64,19 @@ func (h *holding) vacate(ctx context.Context) error {
 	return err
 }
 
-var errLetGo = errors.New("it was let go")
+var errReleased = errors.New("the lock was released")
 
-// leave gives the place up.
 func (h *holding) leave(ctx context.Context) error {
 	before := context.Cause(h.ctx)
-	h.end(errLetGo)
+	h.cancel(errReleased)
 	var err error
-	if h.own {
+	if h.ownLease {
 		_, err = h.c.Revoke(ctx, h.place.Lease)
 	} else {
 		_, err = h.c.release(ctx, h.root, h.place.Name, h.Token(), nil)
 	}
 	if errors.Is(err, ErrNotFound) {
-		return &callError{ErrConflict, fmt.Errorf("%q was lost before: %w", h.place.Name, err)}
+		return &callError{ErrConflict, fmt.Errorf("%q was already lost: %w", h.place.Name, err)}
 	}
 	if err == nil && errors.Is(before, errGone) {
 		return before

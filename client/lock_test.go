@@ -17,7 +17,7 @@ import (
 	"paxos/test/testutil"
 )
 
-// places are the requests for a place that a fake has seen.
+// places returns the requests to join a queue that f has received.
 func (f *fake) places() (list []string) {
 	for _, a := range f.asked() {
 		if strings.HasPrefix(a, "POST /lock/") {
@@ -33,7 +33,7 @@ func (f *fake) length() int {
 	return len(f.queue)
 }
 
-// copied gives a request that can be served again later.
+// copied returns a copy of r that can be served later.
 func copied(r *http.Request) *http.Request {
 	body, _ := io.ReadAll(r.Body)
 	r.Body = io.NopCloser(bytes.NewReader(body))
@@ -42,8 +42,8 @@ func copied(r *http.Request) *http.Request {
 	return again
 }
 
-// TestALostCopyDoesNotTakeTheLockAgain: a service still pursues the first copy of
-// the request when another one has got the lock, and it was let go.
+// One service still retries the first copy of the request after a second copy has acquired the lock
+// and the lock was released.
 func TestALostCopyDoesNotTakeTheLockAgain(t *testing.T) {
 	f := newFake()
 	var lost atomic.Pointer[http.Request]
@@ -71,7 +71,7 @@ func TestALostCopyDoesNotTakeTheLockAgain(t *testing.T) {
 	}
 }
 
-// TestAPlaceIsTakenOnceAndWaitedFor: after the place is there, it is only read.
+// Once the place exists, the Client only reads it.
 func TestAPlaceIsTakenOnceAndWaitedFor(t *testing.T) {
 	f := newFake()
 	f.queue = []client.Place{{Name: "l", Token: 1, Lease: 99}}
@@ -113,8 +113,7 @@ func TestAPlaceThatIsGoneEndsTheWait(t *testing.T) {
 	}
 }
 
-// TestWhoGivesUpLeavesNoPlaceBehind: the answer that named the token was lost;
-// the request may have been applied, or come later.
+// The answer with the token is lost. The request may have been applied, or may arrive later.
 func TestWhoGivesUpLeavesNoPlaceBehind(t *testing.T) {
 	for _, applied := range []bool{true, false} {
 		f := newFake()
@@ -152,8 +151,8 @@ func TestWhoGivesUpLeavesNoPlaceBehind(t *testing.T) {
 	}
 }
 
-// TestWhoseKeyIsDeletedHoldsNoLonger: the lease under it lives on, and would have
-// kept it for ever. If it has ended too, that is the cause.
+// The lease is still alive, so renewals alone would never detect the loss. If the lease has ended
+// too, that is reported as the cause.
 func TestWhoseKeyIsDeletedHoldsNoLonger(t *testing.T) {
 	client.GuardEvery(t, time.Millisecond)
 	t.Run("its lease lives on", func(t *testing.T) { loseKey(t, false, client.ErrConflict, "deleted") })
@@ -187,7 +186,7 @@ func loseKey(t *testing.T, leaseToo bool, want error, words string) {
 	}
 }
 
-// looks is how often the queue was read.
+// looks returns how often the queue was read.
 func (f *fake) looks() (n int) {
 	for _, a := range f.asked() {
 		if strings.HasPrefix(a, "GET /lock/l") {

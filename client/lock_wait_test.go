@@ -18,8 +18,7 @@ func asksForPlace(r *http.Request) bool {
 	return r.Method == http.MethodPost && (strings.HasPrefix(r.URL.Path, "/lock/") || strings.HasPrefix(r.URL.Path, "/election/"))
 }
 
-// TestALockTakesNoUsersPlaceForItsKey: those that begin otherwise are remembered for a
-// day, and there is room for so many.
+// A lock's idempotency key has the call prefix. Other keys are remembered for a day, and their number is limited.
 func TestALockTakesNoUsersPlaceForItsKey(t *testing.T) {
 	f := newFake()
 	var keyed, asked atomic.Int32
@@ -44,7 +43,7 @@ func TestALockTakesNoUsersPlaceForItsKey(t *testing.T) {
 	}
 }
 
-// TestAStoreWithoutRoomIsNotWaitedFor: it is told as what it is.
+// A full store is reported at once.
 func TestAStoreWithoutRoomIsNotWaitedFor(t *testing.T) {
 	for _, kind := range []string{"too-many-keys", "disk-full"} {
 		f := newFake()
@@ -64,14 +63,13 @@ func TestAStoreWithoutRoomIsNotWaitedFor(t *testing.T) {
 	}
 }
 
-// TestWhoStopsWaitingForALockKnowsThatHeHasNone: the answer is lost, but his lease has
-// ended, and the place with it.
+// The answer is lost, but revoking the lease has removed the place.
 func TestWhoStopsWaitingForALockKnowsThatHeHasNone(t *testing.T) {
 	f := newFake()
 	ctx, interrupt := context.WithCancel(t.Context())
 	f.before = func(_ http.ResponseWriter, r *http.Request) bool {
 		if asksForPlace(r) {
-			_, _ = io.Copy(io.Discard, r.Body) // or the end of the connection is not seen
+			_, _ = io.Copy(io.Discard, r.Body) // otherwise the server does not notice that the connection closed
 			interrupt()
 			<-r.Context().Done()
 		}
@@ -87,7 +85,7 @@ func TestWhoStopsWaitingForALockKnowsThatHeHasNone(t *testing.T) {
 	}
 }
 
-// TestAWatchComesBackWhenItIsTold: a service without room says when to ask again.
+// A service without room sends Retry-After.
 func TestAWatchComesBackWhenItIsTold(t *testing.T) {
 	f := newFake()
 	var refused atomic.Int64

@@ -8,79 +8,81 @@ import (
 	"paxos/paxos"
 )
 
-// Membership is who votes and who learns, as a learner sees it (docs/membership.md).
+// Membership lists the acceptors and learners, as one learner sees them (docs/membership.md).
 type Membership struct {
 	Cluster paxos.ClusterID `json:"cluster"`
-	// Configuration is that of the learner's state, or the first one while that is not in the log.
+	// Configuration is the one in the learner's state, or the initial one if the log has none yet.
 	Configuration *paxos.Configuration `json:"configuration"`
-	// Holders are the learners that have saved the state with it, while it is not complete.
+	// Holders are the learners that have saved a state with this configuration, while a change is incomplete.
 	Holders []paxos.NodeID `json:"holders"`
-	// Disks are those that answered just now, members or not.
+	// Disks are the acceptors' disks that just answered, members or not.
 	Disks []SeenDisk `json:"disks"`
 	// Running are the learners that gossip shows, members or not.
 	Running []paxos.NodeID `json:"running_learners"`
-	// Warning says what is risky about the sizes of quorums, "" if nothing is.
+	// Warning describes a risk in the quorum sizes, or is empty.
 	Warning string `json:"warning,omitempty"`
 }
 
-// SeenDisk is what an acceptor's disk says of itself.
+// SeenDisk is what an acceptor reports about its disk.
 type SeenDisk struct {
 	paxos.StoreOf
 	Standing paxos.Standing `json:"standing"`
 	Why      string         `json:"why,omitempty"`
-	// At is that of the configuration on the disk.
+	// At is the slot of the configuration on the disk.
 	At paxos.Slot `json:"at"`
 }
 
-// MemberChange names all members of the next configuration.
+// MemberChange lists all members of the next configuration.
 type MemberChange struct {
-	// Base is the At of the configuration that is to be changed; 0 is whichever there is. If somebody else has changed
-	// it, the change is refused.
+	// Base is the At of the configuration to change. The change is refused if that configuration is
+	// no longer current. 0 skips the check.
 	Base      paxos.Slot     `json:"base,omitempty"`
 	Acceptors []paxos.NodeID `json:"acceptors"`
 	Learners  []paxos.NodeID `json:"learners"`
-	// Renew are those of Acceptors that are members already, and whose new disks are to take over.
+	// Renew lists the current acceptors whose new disks replace their old ones.
 	Renew []paxos.NodeID `json:"renew,omitempty"`
-	// Read and Write are the sizes of quorums; 0 is more than half.
+	// Read and Write are the quorum sizes; 0 means more than half.
 	Read  uint32 `json:"read,omitempty"`
 	Write uint32 `json:"write,omitempty"`
-	// AtOnce allows a change in which too few acceptors stay to end it without the newcomers.
+	// AtOnce allows a change that keeps too few acceptors to complete without the new ones.
 	AtOnce bool `json:"at_once,omitempty"`
 }
 
-// Membership asks the learner at an address.
+// Membership returns the membership as the learner at address sees it.
 func (c *Client) Membership(ctx context.Context, address string) (m Membership, err error) {
-	return m, c.askNode(ctx, address, ask{method: http.MethodGet, path: "/members", repeat: true}, nil, &m)
+	return m, c.callNode(ctx, address, request{method: http.MethodGet, path: "/members", idempotent: true}, nil, &m)
 }
 
-// ChangeMembers has the learner at an address bring a change into the log. It returns when the change is there, and
-// before it is complete. After ErrUnknown the same change may be asked for again.
+// ChangeMembers asks the learner at address to change the members. It returns once the change is in
+// the log, before it is complete. After [ErrUnknown] it is safe to repeat the same change.
 func (c *Client) ChangeMembers(ctx context.Context, address string, change MemberChange) (m Membership, err error) {
-	return m, c.askNode(ctx, address, ask{method: http.MethodPost, path: "/members", write: true, timed: true}, change,
-		&m)
+	req := request{method: http.MethodPost, path: "/members", write: true, timed: true}
+	return m, c.callNode(ctx, address, req, change, &m)
 }
 
-// Retire has the proposer at an address hand over, if it leads, and stand for election no more until it starts again.
+// Retire asks the proposer at address to hand over the leadership, if it leads, and not to campaign
+// until it restarts.
 func (c *Client) Retire(ctx context.Context, address string) error {
-	return c.askNode(ctx, address, ask{method: http.MethodPost, path: "/retire", write: true, repeat: true}, nil,
-		&struct{}{})
+	req := request{method: http.MethodPost, path: "/retire", write: true, idempotent: true}
+	return c.callNode(ctx, address, req, nil, &struct{}{})
 }
 
-// RecoveryStep is a step of paxosctl recover at one acceptor or learner. Both steps cannot be taken back.
+// RecoveryStep is a step of paxosctl recover at one acceptor or learner. It cannot be undone.
 type RecoveryStep struct {
-	// Step is "leave": the node takes no part in its cluster any more. Or it is "join": a node that is no member puts
-	// its files aside, and begins in Cluster; an acceptor with the store id Store.
+	// Step is "leave" or "join". With "leave", the node stops taking part in its cluster. With
+	// "join", a node that is not a member sets its files aside and joins Cluster; an acceptor takes
+	// the store id Store.
 	Step    string          `json:"step"`
 	Cluster paxos.ClusterID `json:"cluster,omitzero"`
 	Store   paxos.StoreID   `json:"store,omitzero"`
 }
 
-// Recover does a step of a recovery at the node at an address.
+// Recover performs a recovery step at the node at address.
 func (c *Client) Recover(ctx context.Context, address string, step RecoveryStep) error {
-	return c.askNode(ctx, address, ask{method: http.MethodPost, path: "/recover", write: true}, step, &struct{}{})
+	return c.callNode(ctx, address, request{method: http.MethodPost, path: "/recover", write: true}, step, &struct{}{})
 }
 
-// LeftState gives the state of the learner at an address, which has left its cluster. It must be closed.
+// LeftState returns the state of the learner at address, which has left its cluster. The caller must close it.
 func (c *Client) LeftState(ctx context.Context, address string) (*Snapshot, error) {
 	n, err := c.node(address)
 	if err != nil {
@@ -89,22 +91,22 @@ func (c *Client) LeftState(ctx context.Context, address string) (*Snapshot, erro
 	return n.openSnapshot(ctx, "/recover")
 }
 
-// Voted gives a page of what the acceptor at an address has accepted, from a slot on.
+// Voted returns a page of the values that the acceptor at address has accepted, starting at slot from.
 func (c *Client) Voted(ctx context.Context, address string, from paxos.Slot) (page paxos.Voted, err error) {
-	a := ask{method: http.MethodPost, path: "/catch-up", repeat: true}
-	return page, c.askNode(ctx, address, a, paxos.CatchUp{First: from}, &page)
+	req := request{method: http.MethodPost, path: "/catch-up", idempotent: true}
+	return page, c.callNode(ctx, address, req, paxos.CatchUp{First: from}, &page)
 }
 
-// askNode asks the node at an address, with a body in JSON unless that is nil.
-func (c *Client) askNode(ctx context.Context, address string, a ask, body, answer any) error {
+// callNode calls the node at address. It sends body as JSON unless body is nil.
+func (c *Client) callNode(ctx context.Context, address string, req request, body, answer any) error {
 	n, err := c.node(address)
 	if err != nil {
 		return err
 	}
 	if body != nil {
-		if a.body, err = json.Marshal(body); err != nil {
+		if req.body, err = json.Marshal(body); err != nil {
 			return &callError{ErrBadRequest, err}
 		}
 	}
-	return n.call(ctx, a, answer)
+	return n.call(ctx, req, answer)
 }

@@ -21,61 +21,55 @@ import (
 type Member struct {
 	ID   paxos.NodeID   `json:"id"`
 	Role paxos.RoleName `json:"role"`
-	// REST is the host:port where it answers HTTP, Gossip where it gossips.
+	// REST and Gossip are the host:port addresses of its HTTP API and its gossip.
 	REST   string `json:"rest"`
 	Gossip string `json:"gossip"`
-	// State is "alive", "suspect", "dead" or "left": gossip's opinion.
+	// State is "alive", "suspect", "dead" or "left".
 	State string `json:"state"`
-	// Started is in milliseconds since 1970, by the node's own clock.
+	// Started is in Unix milliseconds, by the node's own clock.
 	Started paxos.Number `json:"started"`
-	// Leads says that the node itself claims to lead.
+	// Leads reports whether the node claims to be the leader.
 	Leads bool `json:"leads"`
-	// Others are the addresses of further processes under the same id.
+	// Others are the REST addresses of other live processes with the same id.
 	Others []string `json:"others,omitempty"`
 }
 
-// Members is what one node's gossip knows.
+// Members lists the nodes that Node knows through gossip.
 type Members struct {
 	Node    paxos.NodeID `json:"node"`
 	Members []Member     `json:"members"`
 }
 
-// Members gives the cluster's nodes, as the service that answers sees them.
+// Members returns the cluster's nodes, as the answering service sees them.
 func (c *Client) Members(ctx context.Context) (m Members, err error) {
-	return m, c.call(ctx, ask{method: http.MethodGet, path: "/gossip/nodes", repeat: true}, &m)
+	return m, c.call(ctx, request{method: http.MethodGet, path: "/gossip/nodes", idempotent: true}, &m)
 }
 
-// node is a client of one address, whatever its role, with the same
-// connections.
+// node returns a Client for one node of any role, which shares c's connections.
 func (c *Client) node(address string) (*Client, error) {
 	base, err := c.baseURL(address)
 	if err != nil {
 		return nil, &callError{ErrBadRequest, err}
 	}
-	return &Client{addresses: []string{base}, http: c.http, secure: c.secure}, nil
+	return &Client{addresses: []string{base}, http: c.http, tlsConfig: c.tlsConfig}, nil
 }
 
-// get asks the node at an address, of any role.
 func (c *Client) get(ctx context.Context, address, path string, answer any) error {
-	n, err := c.node(address)
-	if err != nil {
-		return err
-	}
-	return n.call(ctx, ask{method: http.MethodGet, path: path, repeat: true}, answer)
+	req := request{method: http.MethodGet, path: path, idempotent: true}
+	return c.callNode(ctx, address, req, nil, answer)
 }
 
-// Health gives what the node at an address, of any role, says of itself.
+// Health returns the health of the node at address, of any role.
 func (c *Client) Health(ctx context.Context, address string) (h Health, err error) {
 	return h, c.get(ctx, address, "/health", &h)
 }
 
-// LeaderOf gives what the proposer at an address says of leading.
+// LeaderOf returns what the proposer at address knows about the leader.
 func (c *Client) LeaderOf(ctx context.Context, address string) (l Leader, err error) {
 	return l, c.get(ctx, address, "/leader", &l)
 }
 
-// Leader asks the proposers that gossip knows, and gives the answer of the one
-// that leads. ErrUnavailable: none does at the moment.
+// Leader calls [Client.LeaderAmong] with the proposers that gossip knows.
 func (c *Client) Leader(ctx context.Context) (Leader, error) {
 	m, err := c.Members(ctx)
 	if err != nil {
@@ -90,10 +84,9 @@ func (c *Client) Leader(ctx context.Context) (Leader, error) {
 	return c.LeaderAmong(ctx, addresses)
 }
 
-// LeaderAmong asks the proposers at these addresses, all at once, and gives the
-// answer of the one that leads; of two that say so, the higher ballot's. Each
-// has a second to answer. ErrUnavailable: none leads; then it is the answer of
-// one that does not, the zero Leader if there was no answer at all.
+// LeaderAmong asks the proposers at the addresses concurrently, for one second at most, and returns
+// the leader's answer. If two claim to lead, the higher ballot wins. If none leads, it returns
+// [ErrUnavailable] with the answer of any proposer, or with the zero Leader if none answered.
 func (c *Client) LeaderAmong(ctx context.Context, addresses []string) (Leader, error) {
 	type reply struct {
 		leader Leader
@@ -120,7 +113,8 @@ func (c *Client) LeaderAmong(ctx context.Context, addresses []string) (Leader, e
 			if best.Node == "" {
 				best = r.leader
 			}
-			seen = append(seen, fmt.Sprintf("%s hears %s of %d needed", r.leader.Node, counted(r.leader.Answering, "acceptor"), r.leader.Needed))
+			seen = append(seen, fmt.Sprintf("%s hears %s of %d needed",
+				r.leader.Node, plural(r.leader.Answering, "acceptor"), r.leader.Needed))
 		}
 	}
 	if best.Leading {
@@ -132,10 +126,9 @@ func (c *Client) LeaderAmong(ctx context.Context, addresses []string) (Leader, e
 	return best, &callError{ErrUnavailable, fmt.Errorf("no proposer leads: %s", strings.Join(seen, "; "))}
 }
 
-// Initialised answers Initialise.
+// Initialised is the result of [Client.Initialise].
 type Initialised struct {
-	// Progress is "forming" (ask again), "done", or "already" (it was
-	// initialised before; nothing was changed).
+	// Progress is "forming" (call again), "done", or "already" (the cluster existed, and nothing changed).
 	Progress string          `json:"progress"`
 	Cluster  paxos.ClusterID `json:"current"`
 	// Waiting are the acceptors that have not answered yet.
@@ -144,41 +137,41 @@ type Initialised struct {
 	Why string `json:"why"`
 }
 
-// Initialise asks the acceptor at an address to make the cluster, once and for
-// ever. ErrConflict: the acceptors' disks do not allow it; Why says why.
+// Initialise asks the acceptor at address to create the cluster, which happens only once. It
+// returns [ErrConflict], with the reason in Why, if the acceptors' disks do not allow it.
 func (c *Client) Initialise(ctx context.Context, address string) (i Initialised, err error) {
-	return c.initialise(ctx, address, ask{path: "/init"})
+	return c.initialise(ctx, address, request{path: "/init"})
 }
 
 // ForceInitialise is like Initialise, but does not wait for listed learners that do not answer. Such a learner may have
 // the only copy of an earlier cluster's state, and cannot join the new cluster with it.
 func (c *Client) ForceInitialise(ctx context.Context, address string) (Initialised, error) {
-	return c.initialise(ctx, address, ask{path: "/init", query: url.Values{"force": {"true"}}})
+	return c.initialise(ctx, address, request{path: "/init", query: url.Values{"force": {"true"}}})
 }
 
-func (c *Client) initialise(ctx context.Context, address string, a ask) (i Initialised, err error) {
+func (c *Client) initialise(ctx context.Context, address string, req request) (i Initialised, err error) {
 	n, err := c.node(address)
 	if err != nil {
 		return i, err
 	}
-	a.method, a.write, a.repeat, a.timed, a.refusal = http.MethodPost, true, true, true, http.StatusConflict
-	if err = n.call(ctx, a, &i); err == nil && i.Progress == "refused" {
-		err = &callError{ErrConflict, &Problem{Title: http.StatusText(a.refusal), Status: a.refusal, Detail: i.Why}}
+	req.method, req.okStatus = http.MethodPost, http.StatusConflict
+	req.write, req.idempotent, req.timed = true, true, true
+	if err = n.call(ctx, req, &i); err == nil && i.Progress == "refused" {
+		err = &callError{ErrConflict, &Problem{Title: http.StatusText(req.okStatus), Status: req.okStatus,
+			Detail: i.Why}}
 	}
 	return i, err
 }
 
-// Events says which of a node's protocol events are meant. The zero value
-// means the last 100.
+// Events selects a node's protocol events. The zero value selects the last 100.
 type Events struct {
-	// Since is the number of the last event that is known already: those after
-	// it are meant, the oldest first. 0 means the newest ones.
+	// Since selects the events after this number, oldest first. 0 selects the newest events.
 	Since uint64
-	// FromStart means the oldest ones that are kept, if Since is 0.
+	// FromStart selects the oldest events that are kept, if Since is 0.
 	FromStart bool
-	// Limit is how many at most, 1 to 10,000; 0 means 100.
+	// Limit is the most events to return, from 1 to 10,000; 0 means 100.
 	Limit int
-	// Kinds are the kinds that are meant, all when it is empty.
+	// Kinds selects events by kind; empty means all.
 	Kinds []string
 }
 
@@ -196,46 +189,35 @@ func (e Events) query() url.Values {
 	return q
 }
 
-// Log is a part of a node's protocol events.
+// Log is a page of a node's protocol events.
 type Log struct {
 	Node paxos.NodeID   `json:"node"`
 	Role paxos.RoleName `json:"role"`
-	// Start is Health's: another one after every restart, when events are counted
-	// from 1 again.
+	// Start equals Health.Start. It changes at every restart, when event numbers start again from 1.
 	Start  string  `json:"start"`
 	State  any     `json:"state"`
 	Events []Event `json:"events"`
-	// Last is the number to ask on from; Lost is how many events were no
-	// longer kept.
+	// Last is the Since for the next page. Lost counts the selected events that were no longer kept.
 	Last paxos.Number `json:"last"`
 	Lost paxos.Number `json:"lost"`
 }
 
-// Events gives protocol events of the node at an address, of any role, and its
-// inner state.
+// Events returns protocol events and the internal state of the node at address, of any role.
 func (c *Client) Events(ctx context.Context, address string, which Events) (l Log, err error) {
-	n, err := c.node(address)
-	if err != nil {
-		return l, err
-	}
-	return l, n.call(ctx, ask{method: http.MethodGet, path: "/view-logs", query: which.query(), repeat: true}, &l)
+	req := request{method: http.MethodGet, path: "/view-logs", query: which.query(), idempotent: true}
+	return l, c.callNode(ctx, address, req, nil, &l)
 }
 
-// Chosen gives a page of the log as the learner at an address applied it, from a
-// slot on: at most limit entries, and perhaps fewer. What is below the learner's
-// floor is a Problem of the kind "truncated".
+// Chosen returns up to limit log entries that the learner at address has applied, starting at slot
+// from. If that slot is truncated, the error holds a [*Problem] of the kind "truncated".
 func (c *Client) Chosen(ctx context.Context, address string, from paxos.Slot, limit int) (page paxos.Chosen, err error) {
-	n, err := c.node(address)
-	if err != nil {
-		return page, err
-	}
 	q := url.Values{"from": {number(uint64(from))}, "limit": {strconv.Itoa(limit)}}
-	return page, n.call(ctx, ask{method: http.MethodGet, path: "/chosen", query: q, repeat: true}, &page)
+	req := request{method: http.MethodGet, path: "/chosen", query: q, idempotent: true}
+	return page, c.callNode(ctx, address, req, nil, &page)
 }
 
-// Follow gives protocol events of the node at an address as they happen, until
-// ctx ends; then, or when the node goes away, it gives an error last. Limit is
-// how many old ones come first.
+// Follow yields the earlier events that which selects at the node at address, then new ones as they
+// happen. When ctx ends or the node goes away, it yields an error and stops.
 func (c *Client) Follow(ctx context.Context, address string, which Events) iter.Seq2[Event, error] {
 	return func(yield func(Event, error) bool) {
 		ctx, cancel := context.WithCancel(ctx)
@@ -253,10 +235,10 @@ func (c *Client) follow(ctx context.Context, address string, which Events, yield
 	}
 	query := which.query()
 	query.Set("follow", "1")
-	begun := time.Now()
-	response, err := c.send(ctx, base, &ask{method: http.MethodGet, path: "/view-logs", query: query}, 0)
+	start := time.Now()
+	response, err := c.send(ctx, base, &request{method: http.MethodGet, path: "/view-logs", query: query}, 0)
 	if err != nil {
-		return NoAnswer(base, time.Since(begun), err)
+		return NoAnswer(base, time.Since(start), err)
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode >= 300 {
@@ -270,7 +252,7 @@ func (c *Client) follow(ctx context.Context, address string, which Events, yield
 		}
 		var e Event
 		if err := json.Unmarshal(line, &e); err != nil {
-			return fmt.Errorf("%s: an event cannot be read: %w", base, err)
+			return fmt.Errorf("%s: decode an event: %w", base, err)
 		}
 		if !yield(e, nil) {
 			return nil
@@ -278,11 +260,11 @@ func (c *Client) follow(ctx context.Context, address string, which Events, yield
 	}
 }
 
-// ClusterVersion gives the cluster's version as the learner at an address knows it.
+// ClusterVersion returns the cluster's version as the learner at address knows it.
 func (c *Client) ClusterVersion(ctx context.Context, address string) (v ClusterVersion, err error) {
 	h, err := c.Health(ctx, address)
 	if err == nil && h.ClusterVersion == nil {
-		return ClusterVersion{Version: paxos.FirstVersion}, nil // a learner that knows of no versions
+		return ClusterVersion{Version: paxos.FirstVersion}, nil // the learner's release predates versions
 	}
 	if err == nil {
 		v = *h.ClusterVersion
@@ -290,12 +272,9 @@ func (c *Client) ClusterVersion(ctx context.Context, address string) (v ClusterV
 	return v, err
 }
 
-// RaiseVersion asks the learner at an address to raise the cluster's version without waiting. ErrConflict: some nodes
-// do not read the next one; the error names them.
+// RaiseVersion asks the learner at address to raise the cluster's version now. It returns
+// [ErrConflict], and names the nodes, if some do not support the next version.
 func (c *Client) RaiseVersion(ctx context.Context, address string) (v ClusterVersion, err error) {
-	n, err := c.node(address)
-	if err != nil {
-		return v, err
-	}
-	return v, n.call(ctx, ask{method: http.MethodPost, path: "/version", write: true, repeat: true, timed: true}, &v)
+	req := request{method: http.MethodPost, path: "/version", write: true, idempotent: true, timed: true}
+	return v, c.callNode(ctx, address, req, nil, &v)
 }

@@ -60,7 +60,7 @@ func TestReadAllGoesFromPageToPage(t *testing.T) {
 		t.Errorf("a page that fails: %v, %v", got, err)
 	}
 	for range c.ReadAll(t.Context(), client.Cursor{}) {
-		break // and nothing more is asked, or yielded
+		break // nothing more may be requested or yielded
 	}
 }
 
@@ -75,7 +75,7 @@ func TestASlotIsAskedWithAllItsValues(t *testing.T) {
 	}
 }
 
-// proposer says what a proposer says at /leader.
+// proposer starts a fake proposer that answers /leader with l.
 func proposer(t *testing.T, l client.Leader) string {
 	return strings.TrimPrefix(service(t, func(w http.ResponseWriter, _ *http.Request) { _ = json.NewEncoder(w).Encode(l) }), "http://")
 }

@@ -10,10 +10,11 @@ import (
 	"paxos/paxos"
 )
 
-// Read gives one page of the values in log order, from a place on: at most
-// limit values, 100 when it is 0, at most 10,000. A zero Cursor is the
-// beginning. The answer is stale: what one learner has applied; a service asks
-// the same learner while that one lives.
+// Read returns a page of the values appended by [Client.Send], in log order, starting at from. The
+// zero Cursor is the start of the log. limit is at most 10,000; 0 means 100.
+//
+// The read is stale: it returns what one learner has applied. A service keeps using the same
+// learner while that learner is up.
 func (c *Client) Read(ctx context.Context, from Cursor, limit int) (p Page, err error) {
 	query := url.Values{"from": {number(max(1, from.Slot))}}
 	if from.Position > 0 {
@@ -22,19 +23,19 @@ func (c *Client) Read(ctx context.Context, from Cursor, limit int) (p Page, err 
 	if limit != 0 {
 		query.Set("limit", strconv.Itoa(limit))
 	}
-	return p, c.call(ctx, ask{method: http.MethodGet, path: "/read", query: query, repeat: true}, &p)
+	return p, c.call(ctx, request{method: http.MethodGet, path: "/read", query: query, idempotent: true}, &p)
 }
 
-// ReadSlot waits until a slot is applied and gives its values: none if the
-// slot holds a no-op or commands of another kind.
+// ReadSlot waits until a slot is applied and returns its values. A slot with a no-op or with other
+// commands has none.
 func (c *Client) ReadSlot(ctx context.Context, slot paxos.Slot) (p Page, err error) {
 	query := url.Values{"slot": {number(slot)}, "limit": {"10000"}}
-	return p, c.call(ctx, ask{method: http.MethodGet, path: "/read", query: query, repeat: true, timed: true}, &p)
+	req := request{method: http.MethodGet, path: "/read", query: query, idempotent: true, timed: true}
+	return p, c.call(ctx, req, &p)
 }
 
-// ReadAll gives all values from a place on that are applied by now, page by
-// page; it ends after the first error. It reads on where the last page ended,
-// also when another learner answers.
+// ReadAll yields all applied values, starting at from. It reads page by page, and continues at the
+// right place even if another learner answers. It stops after the first error.
 func (c *Client) ReadAll(ctx context.Context, from Cursor) iter.Seq2[Value, error] {
 	return func(yield func(Value, error) bool) {
 		for {
@@ -56,14 +57,14 @@ func (c *Client) ReadAll(ctx context.Context, from Cursor) iter.Seq2[Value, erro
 	}
 }
 
-// Responses shows the last outcomes that learners reported to the service that
-// answers, the oldest first, at most limit of them: 100 when it is 0.
+// Responses returns the last limit outcomes that learners reported to the answering service, oldest
+// first. A limit of 0 means 100.
 func (c *Client) Responses(ctx context.Context, limit int) (r Responses, err error) {
 	query := url.Values{}
 	if limit != 0 {
 		query.Set("limit", strconv.Itoa(limit))
 	}
-	return r, c.call(ctx, ask{method: http.MethodGet, path: "/get-responses", query: query, repeat: true}, &r)
+	return r, c.call(ctx, request{method: http.MethodGet, path: "/get-responses", query: query, idempotent: true}, &r)
 }
 
 func number[N ~uint64](n N) string { return strconv.FormatUint(uint64(n), 10) }

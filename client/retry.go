@@ -10,63 +10,63 @@ import (
 	"paxos/paxos"
 )
 
-// The pauses between turns, and what an address gets of a call's time.
+// The pauses between passes through the addresses, and the time limits of one attempt.
 const (
 	firstPause   = 20 * time.Millisecond
 	longestPause = 500 * time.Millisecond
 	attemptLimit = 3 * time.Second
-	// shortestAttempt leaves a service time to refuse: it counts its own in ticks.
+	// shortestAttempt leaves a service, which counts in ticks, enough time to refuse.
 	shortestAttempt = 200 * time.Millisecond
 )
 
-// persist makes turn after turn through the addresses until there is an answer
-// that will not change, or ctx ends.
-func (c *Client) persist(ctx context.Context, a ask, answer any) error {
-	return c.pursue(ctx, &a, answer)
+// retry passes through the addresses repeatedly, until it gets a final answer or ctx ends.
+func (c *Client) retry(ctx context.Context, req request, answer any) error {
+	return c.retryLoop(ctx, &req, answer)
 }
 
-func (c *Client) pursue(ctx context.Context, a *ask, answer any) error {
-	a.store = true
-	if a.attempt == 0 {
-		a.attempt = attemptLimit
+func (c *Client) retryLoop(ctx context.Context, req *request, answer any) error {
+	req.store = true
+	if req.attempt == 0 {
+		req.attempt = attemptLimit
 	}
-	b := limit(ctx)
-	// An attempt that is cut off would make unknown what was refused so far.
+	b := newBudget(ctx)
+	// Start no pass after latest: a cut-off attempt would turn definite refusals into ErrUnknown.
 	latest := b.until.Add(-min(time.Duration(len(c.addresses))*shortestAttempt, b.until.Sub(b.now)/2))
-	var doubt error
+	var unknown error
 	for pause := firstPause; ; pause = min(2*pause, longestPause) {
-		err := c.turn(b, a, answer)
+		err := c.tryAll(b, req, answer)
 		if err == nil {
-			c.seen.note(answer)
+			c.seen.update(answer)
 			return nil
 		}
 		if errors.Is(err, ErrUnknown) {
-			doubt = err
+			unknown = err
 		}
-		if !a.mayChange(err) || c.hopeless(err) || time.Now().Add(pause).After(latest) || !idle(ctx, pause) {
-			return settled(doubt, err)
+		if !req.retryable(err) || c.tlsMismatch(err) || time.Now().Add(pause).After(latest) ||
+			!sleepJitter(ctx, pause) {
+			return finalError(unknown, err)
 		}
-		// Another service may see more than the one that could not answer.
+		// Start at the next service, which may reach more of the cluster.
 		c.last.Add(1)
-		b.look()
+		b.readClock()
 	}
 }
 
-// mayChange reports whether the same request may be answered better later.
-func (a *ask) mayChange(err error) bool {
+// retryable reports whether repeating the request is safe and may succeed.
+func (req *request) retryable(err error) bool {
 	var p *Problem
 	if errors.As(err, &p) && (p.Kind() == "disk-full" || p.Kind() == "too-many-keys") {
-		return false // until somebody deletes something, or keys grow old
+		return false // lasts until data is deleted or idempotency keys expire
 	}
-	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknown) && a.repeat
+	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknown) && req.idempotent
 }
 
-// settled is the error of a call whose last attempt ended with last. Doubt is
-// that an earlier one may still be applied: only what the log says of the
-// command ends it, because that is the same for every copy. A denial is not:
-// the right may have been taken away between two copies.
-func settled(doubt, last error) error {
-	if doubt == nil || errors.Is(last, ErrUnknown) {
+// finalError returns the error of a call whose last attempt failed with last. unknown is the
+// ErrUnknown of an earlier attempt, or nil. Only a verdict from the log overrides it, because that
+// is the same for every copy. A denial does not: the permission may have been revoked between two
+// attempts.
+func finalError(unknown, last error) error {
+	if unknown == nil || errors.Is(last, ErrUnknown) {
 		return last
 	}
 	var p *Problem
@@ -77,45 +77,36 @@ func settled(doubt, last error) error {
 			return last
 		}
 	}
-	return doubt
+	return unknown
 }
 
-// idle waits; it reports whether ctx has not ended.
-func idle(ctx context.Context, pause time.Duration) bool {
-	// Many that wait for the same thing should not ask at the same time.
-	timer := time.NewTimer(pause/2 + rand.N(pause/2+1)) // #nosec G404 -- jitter needs no secret
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
+// sleepJitter waits for between half of pause and pause, and reports whether ctx is still active.
+func sleepJitter(ctx context.Context, pause time.Duration) bool {
+	// The jitter keeps many callers from retrying at the same time.
+	return sleep(ctx, pause/2+rand.N(pause/2+1)) // #nosec G404 -- jitter needs no secret
 }
 
-// memory is how far into the log the answers of a client have seen.
-type memory struct {
+type tokenCache struct {
 	sync.Mutex
 	slot  paxos.Slot
 	token string
 }
 
-// witness is an answer that carries a session token: that of everything below
-// the slot.
-type witness interface {
-	witnessed() (token string, below paxos.Slot)
+// tokenCarrier is an answer with a session token, which covers all slots below the returned one.
+type tokenCarrier interface {
+	coverage() (token string, below paxos.Slot)
 }
 
-func (f Freshness) witnessed() (string, paxos.Slot) { return f.SessionToken, f.Applied }
+func (f Freshness) coverage() (string, paxos.Slot) { return f.SessionToken, f.Applied }
 
-func (c Command) witnessed() (string, paxos.Slot) { return c.SessionToken, c.Slot + 1 }
+func (c Command) coverage() (string, paxos.Slot) { return c.SessionToken, c.Slot + 1 }
 
-func (m *memory) note(answer any) {
-	w, ok := answer.(witness)
+func (m *tokenCache) update(answer any) {
+	w, ok := answer.(tokenCarrier)
 	if !ok {
 		return
 	}
-	token, below := w.witnessed()
+	token, below := w.coverage()
 	m.Lock()
 	defer m.Unlock()
 	if token != "" && below >= m.slot {
@@ -123,8 +114,8 @@ func (m *memory) note(answer any) {
 	}
 }
 
-// SessionToken is what this client has seen of the log by now, "" if nothing.
-// Another client that reads with SessionAfter sees at least as much.
+// SessionToken returns a token for everything that c has written to or read from the store, or ""
+// if there is nothing. Another Client can pass it to [SessionAfter] to see at least as much.
 func (c *Client) SessionToken() string {
 	c.seen.Lock()
 	defer c.seen.Unlock()

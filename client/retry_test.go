@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// The first attempt may have been applied before the right was taken away.
+// The first attempt may have been applied before the permission was revoked.
 func TestADenialSaysNothingOfAnEarlierAttempt(t *testing.T) {
 	for _, denial := range []string{"permission-denied", "unauthenticated", "needs-certificate"} {
 		var asked atomic.Bool

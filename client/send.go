@@ -14,7 +14,7 @@ import (
 	"paxos/paxos"
 )
 
-// SendOption changes one Send: Key, NoWait.
+// SendOption configures [Client.Send]. See [Key] and [NoWait].
 type SendOption interface{ send(*sending) }
 
 type sendOption func(*sending)
@@ -26,73 +26,71 @@ type sending struct {
 	noWait bool
 }
 
-// KeyOption is a SendOption and a WriteOption; Key makes it.
+// KeyOption is both a [SendOption] and a [WriteOption]. See [Key].
 type KeyOption string
 
 func (k KeyOption) send(s *sending)  { s.key = string(k) }
 func (k KeyOption) write(w *writing) { w.key, w.keyed = string(k), true }
 
-// Key makes a send or a write repeatable: however often it is sent under the
-// same key, through whichever service, it takes effect once, and every answer
-// is the first one's. Draw a fresh key for every value; keys are remembered for
-// 24 hours of the log's time (those that begin with paxos.CallKeyPrefix, for ten
-// minutes). Another value under the same key is refused
-// (ErrConflict). Writes of the store draw a key by themselves: give one to
-// repeat a write after the process that sent it is gone.
+// Key sets the idempotency key of a send or a write. However often it is sent under that key,
+// through any service, it takes effect once and returns the first result. Use a new key for each
+// write: reusing one for a different write returns [ErrConflict].
+//
+// Writes of the store generate a key by default. Set one to be able to repeat a write after your
+// process restarts. The cluster remembers a key for 24 hours of log time, or for 10 minutes if it
+// begins with [paxos.CallKeyPrefix].
 func Key(key string) KeyOption { return KeyOption(key) }
 
-// NoWait makes a send return as soon as the service has taken the value, with
-// Status "pending": the service pursues it for up to a minute. What became of
-// it is for Outcome to tell.
+// NoWait makes Send return, with Status "pending", as soon as the service has the value. The
+// service keeps trying for up to a minute. Use [Client.Outcome] or [Client.OutcomeOf] to learn the
+// result.
 func NoWait() SendOption { return sendOption(func(s *sending) { s.noWait = true }) }
 
-// Send sends a value, any UTF-8 string, the empty one too. When it returns
-// without an error, the value is chosen, applied, and on the disks of a quorum
-// of acceptors, in the slot that the answer names.
+// Send appends a value to the log. The value is any UTF-8 string, and may be empty. On success it
+// is chosen, applied, and on the disks of a quorum of acceptors, in the returned slot.
 //
-// Without a Key, a lost connection makes the outcome ErrUnknown; with one,
-// Send asks the next service, and only when all have failed it is unknown.
+// Without a [Key], a lost connection returns [ErrUnknown] at once. With one, Send first tries the
+// other services.
 func (c *Client) Send(ctx context.Context, value string, opts ...SendOption) (Sent, error) {
 	var s sending
 	for _, o := range opts {
 		o.send(&s)
 	}
 	if !utf8.ValidString(value) || !utf8.ValidString(s.key) {
-		return Sent{}, &callError{ErrBadRequest, errors.New("values and keys are UTF-8 text")}
+		return Sent{}, &callError{ErrBadRequest, errors.New("values and keys must be UTF-8 text")}
 	}
-	w := &sendWords{value: value, key: s.key}
-	a := ask{write: true, repeat: s.key != "", timed: !s.noWait}
-	if !s.noWait && headerText(s.key) {
-		a.words = w
-		c.begin()
+	w := &sendCommand{value: value, key: s.key}
+	req := request{write: true, idempotent: s.key != "", timed: !s.noWait}
+	if !s.noWait && isHeaderSafe(s.key) {
+		req.command = w
+		c.countCommand()
 	} else {
-		w.request(&a)
+		w.fillHTTP(&req)
 	}
 	if s.noWait {
-		a.query = url.Values{"wait": {"none"}}
+		req.query = url.Values{"wait": {"none"}}
 	}
-	err := c.call(ctx, a, &w.sent)
+	err := c.call(ctx, req, &w.sent)
 	return w.sent, err
 }
 
-// sendWords is a value for the log, in both forms.
-type sendWords struct {
+type sendCommand struct {
 	value, key string
 	sent       Sent
 }
 
-func (w *sendWords) idempotency() string { return w.key }
+func (w *sendCommand) idempotencyKey() string { return w.key }
 
-func (w *sendWords) command(b []byte) []byte { return append(b, kv.Append(w.value)...) }
+func (w *sendCommand) appendBody(b []byte) []byte { return append(b, kv.Append(w.value)...) }
 
-func (w *sendWords) outcome() string {
+func (w *sendCommand) outcomePath() string {
 	if w.key == "" {
 		return ""
 	}
 	return outcomePath(w.key)
 }
 
-func (w *sendWords) heard(result []byte, c Command) error {
+func (w *sendCommand) setResult(result []byte, c Command) error {
 	r, err := kv.DecodeResult(result)
 	if err != nil {
 		return err
@@ -102,20 +100,19 @@ func (w *sendWords) heard(result []byte, c Command) error {
 	return nil
 }
 
-func (w *sendWords) refused(p *Problem) *Problem { return p }
+func (w *sendCommand) mapProblem(p *Problem) *Problem { return p }
 
-func (w *sendWords) request(a *ask) {
+func (w *sendCommand) fillHTTP(req *request) {
 	body, err := marshal(struct {
 		Value string `json:"value"`
 		Key   string `json:"key,omitempty"`
 	}{w.value, w.key})
 	if err != nil {
-		panic("client: two texts are no JSON: " + err.Error())
+		panic("client: encode a value as JSON: " + err.Error())
 	}
-	a.method, a.path, a.body = http.MethodPost, "/send", body
+	req.method, req.path, req.body = http.MethodPost, "/send", body
 }
 
-// marshal writes JSON without escapes for the sake of HTML.
 func marshal(v any) ([]byte, error) {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
@@ -124,37 +121,36 @@ func marshal(v any) ([]byte, error) {
 	return b.Bytes(), err
 }
 
-// Outcome tells what became of the command under a key, as far as a learner
-// has applied the log. Status "not-seen" is no promise that it never will be.
+// Outcome returns the outcome of the command with the idempotency key, as far as one learner has
+// applied the log. A command whose Status is "not-seen" may still be applied later.
 func (c *Client) Outcome(ctx context.Context, key string) (o Outcome, err error) {
-	return o, c.call(ctx, ask{method: http.MethodGet, path: "/outcome/" + url.PathEscape(key), repeat: true}, &o)
+	return o, c.call(ctx, request{method: http.MethodGet, path: outcomePath(key), idempotent: true}, &o)
 }
 
-// OutcomeOf tells what became of the command of that name, which Sent and the
-// Problem of an ErrUnknown tell.
+// OutcomeOf is like [Client.Outcome], but identifies the command by session and sequence. [Sent]
+// has them, and so does the [Problem] of an [ErrUnknown].
 func (c *Client) OutcomeOf(ctx context.Context, session paxos.SessionID, sequence paxos.Sequence) (o Outcome, err error) {
-	return o, c.call(ctx, ask{method: http.MethodGet, path: commandPath(session, sequence), repeat: true}, &o)
+	return o, c.call(ctx, request{method: http.MethodGet, path: commandPath(session, sequence), idempotent: true}, &o)
 }
 
-// Burn makes sure, through the log, that nothing is ever applied under the
-// key. The answer's Status is "burnt", or "applied" if it was applied before;
-// then nothing is changed.
+// Burn ensures that no command with the idempotency key is applied from now on. The returned Status
+// is "burnt", or "applied" if the command was already applied; Burn does not undo it.
 func (c *Client) Burn(ctx context.Context, key string) (o Outcome, err error) {
-	return o, c.call(ctx, burnAsk(key), &o)
+	return o, c.call(ctx, burnRequest(outcomePath(key)), &o)
 }
 
-// burn makes turn after turn.
+// burn is Burn with retries.
 func (c *Client) burn(ctx context.Context, key string) (o Outcome, err error) {
-	return o, c.persist(ctx, burnAsk(key), &o)
+	return o, c.retry(ctx, burnRequest(outcomePath(key)), &o)
 }
 
-func burnAsk(key string) ask {
-	return ask{method: http.MethodDelete, path: "/outcome/" + url.PathEscape(key), write: true, repeat: true, timed: true}
+func burnRequest(path string) request {
+	return request{method: http.MethodDelete, path: path, write: true, idempotent: true, timed: true}
 }
 
-// BurnOf does what Burn does for the command of that name.
+// BurnOf is like [Client.Burn], but identifies the command by session and sequence.
 func (c *Client) BurnOf(ctx context.Context, session paxos.SessionID, sequence paxos.Sequence) (o Outcome, err error) {
-	return o, c.call(ctx, ask{method: http.MethodDelete, path: commandPath(session, sequence), write: true, repeat: true, timed: true}, &o)
+	return o, c.call(ctx, burnRequest(commandPath(session, sequence)), &o)
 }
 
 func commandPath(session paxos.SessionID, sequence paxos.Sequence) string {

@@ -12,21 +12,18 @@ import (
 	"time"
 )
 
-// Silence says in a sentence that an address gave no answer, and why.
+// Silence is the error of an address that did not answer. Why completes a sentence that begins with Address.
 type Silence struct {
 	Address string
 	Why     string
 	Err     error
 }
 
-// Error implements error.
 func (s *Silence) Error() string { return s.Address + " " + s.Why }
 
-// Unwrap gives the cause.
 func (s *Silence) Unwrap() error { return s.Err }
 
-// NoAnswer is the error of an address, host:port or a URL, that gave no answer
-// for so long.
+// NoAnswer describes err, with which a request to address (a host:port or a URL) failed after waited.
 func NoAnswer(address string, waited time.Duration, err error) *Silence {
 	if _, bare, ok := strings.Cut(address, "://"); ok {
 		address = bare
@@ -34,11 +31,11 @@ func NoAnswer(address string, waited time.Duration, err error) *Silence {
 	var number syscall.Errno
 	var lookup *net.DNSError
 	var timed net.Error
-	why := whyNoTLS(err)
+	why := tlsFailure(err)
 	switch {
 	case why != "":
 	case errors.Is(err, context.Canceled):
-		why = "was not waited for"
+		why = "had not answered when the call was cancelled"
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &timed) && timed.Timeout():
 		why = fmt.Sprintf("gave no answer within %v", waited.Round(10*time.Millisecond))
 	case errors.As(err, &number):
@@ -57,10 +54,9 @@ func NoAnswer(address string, waited time.Duration, err error) *Silence {
 	return &Silence{address, why, err}
 }
 
-// silences are those of all addresses that were asked.
+// silences is the error of a call that several addresses did not answer.
 type silences []*Silence
 
-// Error implements error.
 func (s silences) Error() string {
 	texts := make([]string, len(s))
 	for i, one := range s {
@@ -69,7 +65,6 @@ func (s silences) Error() string {
 	return strings.Join(texts, "; ")
 }
 
-// Unwrap gives each.
 func (s silences) Unwrap() []error {
 	list := make([]error, len(s))
 	for i, one := range s {

@@ -17,8 +17,8 @@ import (
 	"paxos/paxos"
 )
 
-// Snapshot is the whole state of the store at one moment, as it arrives from a learner:
-// in the binary form of the state machine, which kv.Read reads.
+// Snapshot streams the whole state of the store at one moment from a learner, in the binary format
+// that kv.Read decodes.
 type Snapshot struct {
 	Cluster paxos.ClusterID
 	// Config is the configuration that the learner belongs to.
@@ -31,9 +31,9 @@ type Snapshot struct {
 	cancel   context.CancelFunc
 }
 
-// Snapshot asks the learner at an address for its state. Every write that was
-// acknowledged before the call is in it, unless opts name another consistency. The
-// Snapshot must be closed. ErrUnavailable: that learner cannot give it now; another one may.
+// Snapshot requests the state of the learner at address. It includes every write acknowledged
+// before the call, unless opts set another consistency. The caller must close it. After
+// [ErrUnavailable], try another learner.
 func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOption) (*Snapshot, error) {
 	n, err := c.node(address)
 	if err != nil {
@@ -52,10 +52,10 @@ func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOptio
 	var header struct {
 		Config paxos.Stamp `json:"config"`
 	}
-	// What the learner says of itself stands beside any part of its log, an empty one too.
+	// Every page of /chosen has the learner's configuration, even an empty page.
 	behind := url.Values{"from": {number(uint64(math.MaxUint64))}}
-	a := ask{method: http.MethodGet, path: "/chosen", query: behind, repeat: true}
-	if err := n.call(soon, a, &header); err != nil {
+	req := request{method: http.MethodGet, path: "/chosen", query: behind, idempotent: true}
+	if err := n.call(soon, req, &header); err != nil {
 		return nil, err
 	}
 	s, err := n.openSnapshot(ctx, "/snapshot")
@@ -65,7 +65,7 @@ func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOptio
 	s.Config = header.Config
 	if s.Applied < latest.Applied {
 		s.Close()
-		return nil, s.broken("it was started again, and has not caught up yet")
+		return nil, s.broken("the learner restarted and has not caught up yet")
 	}
 	return s, nil
 }
@@ -73,20 +73,20 @@ func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOptio
 func (c *Client) openSnapshot(ctx context.Context, path string) (*Snapshot, error) {
 	base := c.addresses[0]
 	ctx, cancel := context.WithCancel(ctx)
-	begun := time.Now()
+	start := time.Now()
 	late := time.AfterFunc(silenceLimit, cancel)
-	a := &ask{method: http.MethodGet, path: path}
-	response, err := c.send(ctx, base, a, 0)
+	req := &request{method: http.MethodGet, path: path}
+	response, err := c.send(ctx, base, req, 0)
 	late.Stop()
 	if err != nil {
 		cancel()
-		return nil, &callError{ErrUnavailable, NoAnswer(base, time.Since(begun), err)}
+		return nil, &callError{ErrUnavailable, NoAnswer(base, time.Since(start), err)}
 	}
 	s := &Snapshot{base: base, response: response, cancel: cancel}
 	if response.StatusCode != http.StatusOK {
 		defer s.Close()
 		text, _ := io.ReadAll(io.LimitReader(response.Body, 1<<20))
-		_, err := a.refused(problemOf(response, text))
+		_, err := req.refused(problemOf(response, text))
 		return nil, err
 	}
 	applied, err := strconv.ParseUint(response.Header.Get(HeaderApplied), 10, 64)
@@ -95,15 +95,15 @@ func (c *Client) openSnapshot(ctx context.Context, path string) (*Snapshot, erro
 	}
 	if err != nil || applied == 0 {
 		s.Close()
-		return nil, s.broken("what answers /snapshot is no learner")
+		return nil, s.broken("the answer to /snapshot is not from a learner")
 	}
 	s.Applied = paxos.Slot(applied)
 	return s, nil
 }
 
-// WriteTo writes the state. An error that is not the writer's is ErrUnavailable: what was
-// written is then not the whole state, or not as the learner sent it. The writer must not
-// pause for long: a learner gives up a reader that takes nothing for 10 s.
+// WriteTo writes the state to w and verifies its digest. Any error other than w's is
+// [ErrUnavailable], and means that the output is incomplete or corrupt. w must not block for long:
+// the learner drops a reader that stalls for 10 s.
 func (s *Snapshot) WriteTo(w io.Writer) (written int64, err error) {
 	sum := sha256.New()
 	for part := make([]byte, 64<<10); ; {
@@ -124,18 +124,18 @@ func (s *Snapshot) WriteTo(w io.Writer) (written int64, err error) {
 	case hex.EncodeToString(sum.Sum(nil)):
 		return written, nil
 	case "":
-		return written, s.broken("the state came without its digest: it is not whole, or a proxy took the trailer away")
+		return written, s.broken("the state came without its digest: it is incomplete, or a proxy removed the trailer")
 	}
-	return written, s.broken("the state is not what its digest says: it was changed on the way")
+	return written, s.broken("the state does not match its digest: it was changed in transit")
 }
 
-// read fills p, as far as there is something.
+// read fills p as far as possible. It cancels the request after silenceLimit.
 func (s *Snapshot) read(p []byte) (int, error) {
 	late := time.AfterFunc(silenceLimit, s.cancel)
 	defer late.Stop()
 	n, err := io.ReadFull(s.response.Body, p)
 	if errors.Is(err, io.ErrUnexpectedEOF) && n > 0 {
-		// The end, or a connection that broke: the next read tells.
+		// The next read tells the end of the body from a broken connection.
 		return n, nil
 	}
 	return n, err
@@ -146,7 +146,7 @@ func (s *Snapshot) broken(format string, args ...any) error {
 	return &callError{ErrUnavailable, fmt.Errorf("%s: %w", address, fmt.Errorf(format, args...))}
 }
 
-// Close ends the snapshot, wherever it is.
+// Close ends the transfer, even if it is incomplete.
 func (s *Snapshot) Close() {
 	s.cancel()
 	_ = s.response.Body.Close()

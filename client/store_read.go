@@ -4,40 +4,39 @@ import (
 	"context"
 	"errors"
 	"iter"
+	"maps"
 	"net/url"
+	"slices"
 	"strings"
 )
 
-// Prefix is the span of all keys that begin with a text; of all keys if it is
-// empty.
+// Prefix returns the span of the keys that begin with prefix. An empty prefix matches all keys.
 func Prefix(prefix string) KeySpan { return KeySpan{Key: prefix, Prefix: true} }
 
-// From is the span of the keys from one up to (not including) end, in the order
-// of their bytes; with end "\x00" of all keys from there on, with key "" of all
-// keys up to the end.
+// From returns the span from key up to but excluding end, in byte order. An empty key means no
+// lower bound, and the end "\x00" means no upper bound.
 func From(key, end string) KeySpan { return KeySpan{Key: key, End: end} }
 
-// One is the span of one key.
+// One returns the span of a single key.
 func One(key string) KeySpan { return KeySpan{Key: key} }
 
-// Get reads a key. ErrNotFound: there is no such key.
+// Get returns a key and its value, or [ErrNotFound].
 func (c *Client) Get(ctx context.Context, key string, opts ...ReadOption) (g Got, err error) {
 	path, err := keyPath(key)
 	if err != nil {
 		return g, err
 	}
-	err = c.persist(ctx, c.readAsk(path, opts), &g)
+	err = c.retry(ctx, c.readRequest(path, opts), &g)
 	return g, err
 }
 
-// Range gives the keys of a span in order, all of them or as many as Limit says,
-// as of one revision: that of the first page, which has the consistency that was
-// asked for. It ends after the first error.
+// Range yields the keys of a span in order, up to [Limit]. It fetches them in pages, all at the
+// revision of the first page, which has the requested consistency. It stops after the first error.
 func (c *Client) Range(ctx context.Context, span KeySpan, opts ...ReadOption) iter.Seq2[KV, error] {
 	return func(yield func(KV, error) bool) {
-		next, wanted := "", readingOf(opts)
-		for left := wanted.most; ; {
-			page, err := c.Page(ctx, span, next, append(opts[:len(opts):len(opts)], Limit(wanted.atOnce(left)))...)
+		next, wanted := "", readOptions(opts)
+		for left := wanted.limit; ; {
+			page, err := c.Page(ctx, span, next, append(slices.Clip(opts), Limit(wanted.nextLimit(left)))...)
 			if err != nil {
 				yield(KV{}, err)
 				return
@@ -47,76 +46,71 @@ func (c *Client) Range(ctx context.Context, span KeySpan, opts ...ReadOption) it
 					return
 				}
 			}
-			if left -= len(page.Keys); page.Page == "" || wanted.most > 0 && left <= 0 {
+			if left -= len(page.Keys); page.Page == "" || wanted.limit > 0 && left <= 0 {
 				return
 			}
-			// What follows is of a revision that is there already: any learner
-			// that has it can answer.
-			next, opts = page.Page, append(opts[:len(opts):len(opts)], SessionAfter(page.SessionToken))
+			// Later pages read the same revision, so any learner that has it can answer.
+			next, opts = page.Page, append(slices.Clip(opts), SessionAfter(page.SessionToken))
 		}
 	}
 }
 
-// usualPage is how many keys a page has that nothing is said of.
-const usualPage = 1000
+// defaultPageSize is the services' default.
+const defaultPageSize = 1000
 
-// atOnce is the limit of the next page, if so many keys are still wanted: none
-// where the page is as large as it is anyway.
-func (r reading) atOnce(left int) int {
-	if r.most == 0 || left > usualPage && r.page == 0 {
+// nextLimit returns the limit of the next page when left keys are still wanted, or 0 for the default.
+func (r reading) nextLimit(left int) int {
+	if r.limit == 0 || left > defaultPageSize && r.page == 0 {
 		return 0
 	}
 	return left
 }
 
-// GetPrefix gives the keys that begin with a text, as Range does.
+// GetPrefix is [Client.Range] for the keys that begin with prefix.
 func (c *Client) GetPrefix(ctx context.Context, prefix string, opts ...ReadOption) iter.Seq2[KV, error] {
 	return c.Range(ctx, Prefix(prefix), opts...)
 }
 
-// Page gives one page of a span, with how many keys there are in all: the first
-// one if page is "", else the one that a page before it named.
+// Page returns one page of a span, and the number of keys in the whole span. page is "" for the
+// first page, and the previous answer's [Keys.Page] after that.
 func (c *Client) Page(ctx context.Context, span KeySpan, page string, opts ...ReadOption) (k Keys, err error) {
-	a, err := c.spanAsk(span, opts)
+	req, err := c.spanRequest(span, opts)
 	if err != nil {
 		return k, err
 	}
 	if page != "" {
-		a.query.Set("page", page)
+		req.query.Set("page", page)
 	}
-	err = c.persist(ctx, a, &k)
+	err = c.retry(ctx, req, &k)
 	return k, err
 }
 
-// Count counts the keys of a span, and gives none of them.
+// Count returns the number of keys in a span as [Keys.Count], without the keys.
 func (c *Client) Count(ctx context.Context, span KeySpan, opts ...ReadOption) (k Keys, err error) {
-	a, err := c.spanAsk(span, opts)
+	req, err := c.spanRequest(span, opts)
 	if err != nil {
 		return k, err
 	}
-	a.query.Set("count_only", "")
-	err = c.persist(ctx, a, &k)
+	req.query.Set("count_only", "")
+	err = c.retry(ctx, req, &k)
 	return k, err
 }
 
-func (c *Client) spanAsk(span KeySpan, opts []ReadOption) (ask, error) {
-	path, query, err := span.where()
+func (c *Client) spanRequest(span KeySpan, opts []ReadOption) (request, error) {
+	path, query, err := span.pathAndQuery()
 	if err != nil {
-		return ask{}, err
+		return request{}, err
 	}
-	a := c.readAsk(path, opts)
-	for name, values := range query {
-		a.query[name] = values
-	}
+	req := c.readRequest(path, opts)
+	maps.Copy(req.query, query)
 	if span.End == "" && !span.Prefix {
-		// One key as a range: from it up to the one that follows it.
-		a.query.Set("end", span.Key+"\x00")
+		// Read a single key as a range that ends at the next possible key.
+		req.query.Set("end", span.Key+"\x00")
 	}
-	return a, nil
+	return req, nil
 }
 
-// where is the path of a span, and the query that makes it more than one key.
-func (s KeySpan) where() (string, url.Values, error) {
+func (s KeySpan) pathAndQuery() (string, url.Values, error) {
 	query := url.Values{}
 	if s.Prefix && s.End != "" {
 		return "", nil, &callError{ErrBadRequest, errors.New("a span has a prefix or an end, not both")}
@@ -134,12 +128,11 @@ func (s KeySpan) where() (string, url.Values, error) {
 	return path, query, err
 }
 
-// keyPath is where a key is.
 func keyPath(key string) (string, error) {
 	if err := checkKey(key); err != nil {
 		return "", err
 	}
-	return "/kv/" + escaped(key), nil
+	return "/kv/" + escapeKey(key), nil
 }
 
 func checkKey(key string) error {
@@ -149,9 +142,9 @@ func checkKey(key string) error {
 	return nil
 }
 
-// escaped is a key as the end of a path. Slashes stand as they are for the sake
-// of those who read logs, unless something on the way might tidy them up.
-func escaped(key string) string {
+// escapeKey escapes a key for a URL path. It keeps slashes, for readable logs, unless a proxy might
+// normalise them.
+func escapeKey(key string) string {
 	if strings.HasPrefix(key, "/") || strings.Contains(key, "//") {
 		return url.PathEscape(key)
 	}

@@ -10,16 +10,17 @@ import (
 	"paxos/paxos"
 )
 
-// The words of the store's REST answers. 64-bit numbers travel as strings;
-// they are read from numbers too.
+// The types of the store's REST API. 64-bit numbers are encoded as JSON strings, and decoded from
+// strings or numbers.
 
-// KV is a key of the store with its value and where it comes from.
+// KV is a key with its value and metadata. Create and Mod are the revisions that created and last
+// changed it, and Version counts its writes since Create.
 type KV struct {
-	// Key is any bytes. If it is not UTF-8, KeyBase64 has it too, and answers in JSON have only that.
+	// Key holds any bytes. If they are not UTF-8, KeyBase64 holds them too, and JSON has only that field.
 	Key       string `json:"key"`
 	KeyBase64 Bytes  `json:"key_base64,omitempty"`
-	// Value is the value if it is UTF-8; else ValueBase64 is. Both are nil if
-	// only keys were asked for.
+	// Value is set if the value is UTF-8, and ValueBase64 otherwise; Text returns either. Both are
+	// nil if the answer omits values.
 	Value       *string      `json:"value,omitempty"`
 	ValueBase64 []byte       `json:"value_base64,omitempty"`
 	Create      paxos.Number `json:"create_revision"`
@@ -28,50 +29,48 @@ type KV struct {
 	Lease       *kv.LeaseID  `json:"lease,omitempty"`
 }
 
-// Freshness says of a read how fresh it is. Every answer of the store carries
-// it, in JSON here and in headers beside a raw value.
+// Freshness says how fresh the answer to a read is. A raw value has the same fields in headers.
 type Freshness struct {
-	// Revision is the store's, Applied the first slot that is not in the state.
+	// Revision is the store's revision. Applied is the first slot that the learner has not applied.
 	Revision paxos.Number `json:"revision"`
 	Applied  paxos.Slot   `json:"applied_watermark"`
-	// Consistency is what the read promises; Age, in milliseconds, how long ago
-	// at most the state was the latest (absent if that is not known).
+	// Consistency is the read's guarantee. Age is the most by which the state may be out of date,
+	// in milliseconds, or nil if that is unknown.
 	Consistency string       `json:"consistency"`
 	Age         *int64       `json:"age_ms,omitempty"`
 	Learner     paxos.NodeID `json:"learner"`
-	// SessionToken makes a later read with consistency session see at least this.
+	// SessionToken, passed to SessionAfter, makes a later read see at least this state.
 	SessionToken string `json:"session_token"`
 }
 
-// Got is a read of one key.
+// Got is the result of [Client.Get].
 type Got struct {
 	KV
 	Freshness
 }
 
-// Keys is a page of a range of keys, in order.
+// Keys is one page of a span's keys, in order.
 type Keys struct {
 	Keys []KV `json:"keys"`
-	// Count is how many keys the whole range has.
+	// Count is the number of keys in the whole span.
 	Count paxos.Number `json:"count"`
 	More  bool         `json:"more"`
-	// Page continues this range at the same revision, "" if nothing follows.
+	// Page is the token of the next page, at the same revision, or "" on the last page.
 	Page string `json:"page,omitempty"`
 	Freshness
 }
 
-// Written answers every write of the store: applied, and on a quorum of disks.
+// Written is the result of a write that is applied and on a quorum of disks.
 type Written struct {
-	// Revision is the store's after the write.
+	// Revision is the store's revision after the write.
 	Revision paxos.Number `json:"revision"`
-	// Succeeded is false if a condition did not hold; then Else was executed.
+	// Succeeded is false if a transaction's condition failed, so that Else was executed.
 	Succeeded bool `json:"succeeded"`
-	// Key is the key as it is now: of a put, increment, append or swap. Only an
-	// increment gives its value.
+	// Key is the key after a put, increment, append or swap. Only an increment returns the value.
 	Key *KV `json:"key,omitempty"`
-	// Count is how many items the list has after an append.
+	// Count is the length of the list after an append.
 	Count paxos.Number `json:"count,omitempty"`
-	// Prev are the keys as they were before, if asked for.
+	// Prev are the keys before the write, with WithPrev.
 	Prev []KV `json:"prev,omitempty"`
 	// Deleted is how many keys a delete removed.
 	Deleted   paxos.Number `json:"deleted,omitempty"`
@@ -79,22 +78,21 @@ type Written struct {
 	Command
 }
 
-// Command names the command behind an answer, and where it took effect.
+// Command identifies the command of a write, and its place in the log.
 type Command struct {
 	Slot     paxos.Slot      `json:"slot"`
 	Position uint32          `json:"position"`
 	Session  paxos.SessionID `json:"session"`
 	Sequence paxos.Sequence  `json:"sequence"`
-	// IdempotencyKey is the one given, "" for none; Outcome the path that tells
-	// what became of the command.
+	// IdempotencyKey is "" if the write had none. Outcome is the URL path of the command's outcome.
 	IdempotencyKey string       `json:"idempotency_key,omitempty"`
 	Outcome        string       `json:"outcome"`
 	Client         paxos.NodeID `json:"client"`
 	SessionToken   string       `json:"session_token"`
 }
 
-// OpAnswer answers one operation of a transaction, in order. Count is how many
-// keys a range has, or how many items a list after an append.
+// OpAnswer is the result of one operation of a transaction. Count is the number of keys in a range,
+// or the length of the list after an append.
 type OpAnswer struct {
 	Keys    []KV         `json:"keys,omitempty"`
 	Prev    []KV         `json:"prev,omitempty"`
@@ -105,14 +103,17 @@ type OpAnswer struct {
 	Txn     *TxnAnswer   `json:"txn,omitempty"`
 }
 
-// TxnAnswer answers a nested transaction.
+// TxnAnswer is the result of a nested transaction.
 type TxnAnswer struct {
 	Succeeded bool       `json:"succeeded"`
 	Responses []OpAnswer `json:"responses"`
 }
 
-// Txn is a transaction as POST /txn takes it: while all fences are held, Then
-// is executed if all of If hold, else Else; all of it or nothing.
+// Txn is an atomic transaction. It executes Then if all conditions in If are true, and Else
+// otherwise. It is refused unless all Fences hold.
+//
+// Build conditions with [Exists], [Missing], [ValueIs] and [Unchanged]. Build the operations of
+// both branches with [ThenPut], [ThenGet], [ThenDelete] and the like.
 type Txn struct {
 	Fences []Fence     `json:"fences,omitempty"`
 	If     []Condition `json:"if,omitempty"`
@@ -126,9 +127,9 @@ type Fence struct {
 	Token paxos.Number `json:"token"`
 }
 
-// Condition compares something of a key, or of all keys of a span. Exactly one
-// of Value, ValueBase64, Version, Create, Mod, Lease is set. A key that is not
-// there has 0 for every number, and no value.
+// Condition compares one field of a key, or of every key in a span. Set exactly one of Value,
+// ValueBase64, Version, Create, Mod and Lease. A missing key has no value, and 0 in the other
+// fields.
 type Condition struct {
 	KeySpan
 	// Is is "=" (the default), "!=", "<" or ">".
@@ -141,9 +142,9 @@ type Condition struct {
 	Lease       *kv.LeaseID   `json:"lease,omitempty"`
 }
 
-// KeySpan is one key, or all keys with a prefix, or those from Key up to (not
-// including) End. Both are any bytes. Here and in operations the fields in base64
-// are for JSON alone: a Client sets them.
+// KeySpan selects one key, all keys with a prefix, or the keys from Key up to but excluding End.
+// See [One], [Prefix] and [From]. Key and End hold any bytes. Leave the base64 fields empty, here
+// and in operations: the Client sets them.
 type KeySpan struct {
 	Key       string `json:"key"`
 	KeyBase64 Bytes  `json:"key_base64,omitempty"`
@@ -162,7 +163,7 @@ type Operation struct {
 	Txn       *Txn         `json:"txn,omitempty"`
 }
 
-// PutOp sets a key. KeepValue and KeepLease change only the other one.
+// PutOp sets a key. With KeepValue it changes only the lease, and with KeepLease only the value.
 type PutOp struct {
 	Key         string      `json:"key"`
 	KeyBase64   Bytes       `json:"key_base64,omitempty"`
@@ -180,11 +181,10 @@ type DeleteOp struct {
 	Prev bool `json:"prev,omitempty"`
 }
 
-// UnmarshalJSON refuses a range that names no key: it would be that of all keys,
-// and JavaScript leaves out a field whose variable is not set. "key":"" stands for
-// all.
+// UnmarshalJSON rejects a range without the field "key". It would delete all keys, and JavaScript
+// silently omits a field that is undefined. To delete all keys, send "key":"".
 func (o *DeleteOp) UnmarshalJSON(b []byte) error {
-	var words struct {
+	var in struct {
 		Key       *string `json:"key"`
 		KeyBase64 Bytes   `json:"key_base64"`
 		EndBase64 Bytes   `json:"end_base64"`
@@ -192,13 +192,13 @@ func (o *DeleteOp) UnmarshalJSON(b []byte) error {
 		End       string  `json:"end"`
 		Prev      bool    `json:"prev"`
 	}
-	if err := paxos.StrictJSON(b, &words); err != nil {
+	if err := paxos.StrictJSON(b, &in); err != nil {
 		return err
 	}
-	*o = DeleteOp{KeySpan{KeyBase64: words.KeyBase64, Prefix: words.Prefix, End: words.End,
-		EndBase64: words.EndBase64}, words.Prev}
-	if words.Key != nil {
-		o.Key = *words.Key
+	*o = DeleteOp{KeySpan{KeyBase64: in.KeyBase64, Prefix: in.Prefix, End: in.End,
+		EndBase64: in.EndBase64}, in.Prev}
+	if in.Key != nil {
+		o.Key = *in.Key
 	} else if o.KeyBase64 == "" && (o.Prefix || o.End != "" || o.EndBase64 != "") {
 		return errors.New(`delete: the field "key" is missing; "" stands for all keys`)
 	}
@@ -221,23 +221,22 @@ type IncrementOp struct {
 	By        int64  `json:"by,string"`
 }
 
-// UnmarshalJSON reads By from a string and from a number.
+// UnmarshalJSON accepts By as a string or a number.
 func (o *IncrementOp) UnmarshalJSON(b []byte) error {
-	var words struct {
+	var in struct {
 		Key       string          `json:"key"`
 		KeyBase64 Bytes           `json:"key_base64"`
 		By        json.RawMessage `json:"by"`
 	}
-	if err := paxos.StrictJSON(b, &words); err != nil {
+	if err := paxos.StrictJSON(b, &in); err != nil {
 		return err
 	}
-	by, err := ParseInt(words.By)
-	*o = IncrementOp{words.Key, words.KeyBase64, by}
+	by, err := ParseInt(in.By)
+	*o = IncrementOp{in.Key, in.KeyBase64, by}
 	return err
 }
 
-// ParseInt reads a 64-bit number with a sign from JSON, where it is a string or
-// a number.
+// ParseInt parses a signed 64-bit integer from a JSON string or number.
 func ParseInt(b []byte) (int64, error) {
 	text := string(b)
 	if len(text) >= 2 && text[0] == '"' && text[len(text)-1] == '"' {
@@ -257,21 +256,21 @@ type AppendOp struct {
 	Item      any    `json:"item"`
 }
 
-// Lease is a lease: the keys attached to it go when it ends.
+// Lease describes a lease. Its keys are deleted when it ends.
 type Lease struct {
 	ID kv.LeaseID `json:"lease"`
-	// TTL is what it was granted, and Remaining what is left of it as the
-	// learner estimates; both in milliseconds.
+	// TTL is the granted time to live, and Remaining the learner's estimate of the time left, both
+	// in milliseconds.
 	TTL       int64    `json:"ttl_ms"`
 	Remaining int64    `json:"remaining_ms"`
 	Keys      []string `json:"keys,omitempty"`
-	// KeysBase64 are those that are not UTF-8, in JSON. A Client gives all of them in Keys.
+	// KeysBase64 holds the keys that are not UTF-8, in JSON only. A Client returns all keys in Keys.
 	KeysBase64 []Bytes `json:"keys_base64,omitempty"`
-	// KeysHidden says that the lease has keys, and that the caller may not read all of them. Keys is empty then.
+	// KeysHidden reports that Keys is empty because the caller may not read all of the lease's keys.
 	KeysHidden bool `json:"keys_hidden,omitempty"`
 }
 
-// Leased answers a write about a lease.
+// Leased is the result of granting, renewing or revoking a lease.
 type Leased struct {
 	Lease
 	Revision paxos.Number `json:"revision"`
@@ -284,73 +283,71 @@ type Leases struct {
 	Freshness
 }
 
-// Place is a place in the queue of a lock or an election. It holds the lock
-// (or leads) if Held.
+// Place is an entry in the queue of a lock or an election. Held reports whether it holds the lock or leads.
 type Place struct {
 	Name string `json:"name"`
 	Key  string `json:"key"`
 	Held bool   `json:"held"`
-	// Token is the fencing token: it grows with every new holder.
+	// Token is the fencing token, which grows with every new holder.
 	Token paxos.Number `json:"token"`
 	Lease kv.LeaseID   `json:"lease"`
 	Value string       `json:"value"`
-	// Ahead is how many wait or hold before it.
+	// Ahead counts the places before this one, including the holder.
 	Ahead int `json:"ahead"`
 }
 
-// Placed answers a write about a lock or an election.
+// Placed is the result of a write to a lock or an election.
 type Placed struct {
 	Place
 	Revision paxos.Number `json:"revision"`
 	Command
 }
 
-// Queue is who holds a lock (or leads), and who waits, in order.
+// Queue lists the holder and the waiters of a lock or an election.
 type Queue struct {
 	Name   string  `json:"name"`
-	Holder *Place  `json:"holder"` // nil: nobody
-	Queue  []Place `json:"queue"`  // those who wait, the next first
+	Holder *Place  `json:"holder"` // nil if there is none
+	Queue  []Place `json:"queue"`  // the waiters, next first
 	Freshness
 }
 
-// KeyEvent is one change of a key, as a watch tells it.
+// KeyEvent is one change of a key in a watch.
 type KeyEvent struct {
 	Type string `json:"type"` // "put" or "delete"
 	KV
 	Prev *KV `json:"prev,omitempty"`
 }
 
-// Changes is what a watch sends as one event "change": all changes of one
-// revision in the watched span.
+// Changes holds all changes of one revision in the watched span (the REST event "change").
 //
-// A watch that begins with the present keys sends these in the same form, as events "present": as puts, with the
-// revision that all of them are of.
+// With [WatchInitial] it may instead hold current keys (the event "present"). They appear as puts,
+// and Revision is the revision at which they were read.
 type Changes struct {
 	Revision paxos.Number `json:"revision"`
 	Present  Present      `json:"present,omitempty"` // "" for changes
 	Events   []KeyEvent   `json:"events"`
 }
 
-// Present tells present keys from changes.
+// Present marks the [Changes] that carry the current keys for [WatchInitial].
 type Present string
 
-// PresentBegin comes first, without events: forget what you have. Then come all keys, with PresentKeys, in any
-// number of parts. PresentEnd, without events, says that these were all, and that the changes after the revision
-// follow.
+// PresentBegin comes first and has no events: clear your copy of the keys. Any number of
+// PresentKeys follow, with the keys. PresentEnd comes last and has no events; the changes after its
+// revision follow.
 const (
 	PresentBegin Present = "begin"
 	PresentKeys  Present = "keys"
 	PresentEnd   Present = "end"
 )
 
-// Progress is a watch's event "progress": everything up to the revision was sent.
+// Progress reports that a watch has sent all changes up to Revision (the REST event "progress").
 type Progress struct {
 	Revision paxos.Number `json:"revision"`
 	Learner  paxos.NodeID `json:"learner"`
 }
 
-// Resync is a watch's last event: from Revision on the history is no longer
-// complete. Read the keys, then watch from the read's revision + 1.
+// Resync is the last event of a watch whose history was compacted. Read the keys, then watch from
+// the read's revision + 1.
 type Resync struct {
 	Revision  paxos.Number `json:"revision"`
 	Compacted paxos.Number `json:"compacted"`
@@ -370,9 +367,9 @@ const (
 	HeaderLearner     = "Paxos-Learner"
 	HeaderToken       = "Paxos-Session-Token" // #nosec G101 -- the name of a header
 	HeaderFence       = "If-Fence"
-	// HeaderCompacted stands beside a 410: the first revision that is kept.
+	// HeaderCompacted accompanies a 410 and holds the oldest revision that is kept.
 	HeaderCompacted = "Paxos-Compacted"
-	// HeaderDigest follows a snapshot, and HeaderCluster goes before it.
+	// HeaderDigest is a trailer of a snapshot, and HeaderCluster a header.
 	HeaderDigest  = "Paxos-Digest"
 	HeaderCluster = "Paxos-Cluster"
 )

@@ -15,8 +15,7 @@ import (
 	"paxos/test/testutil"
 )
 
-// A service that ends each stream after a few events, or dies in the middle of
-// one, must not be noticed.
+// The caller must not notice a service that ends each stream after a few events, or dies in the middle of one.
 func TestAWatchGoesOnWithoutGapOrDuplicate(t *testing.T) {
 	var streams atomic.Int32
 	broken := func(w http.ResponseWriter, r *http.Request) {
@@ -33,7 +32,7 @@ func TestAWatchGoesOnWithoutGapOrDuplicate(t *testing.T) {
 			return
 		case n%5 == 2:
 			fmt.Fprint(w, ": a comment\n\n")
-			change(from - 1) // once more what was seen already
+			change(from - 1) // a duplicate
 		}
 		change(from)
 		fmt.Fprintf(w, "event: progress\nid: %d\ndata: {\"revision\":\"%d\"}\n\n", from+1, from+1)
@@ -57,7 +56,7 @@ func TestAWatchGoesOnWithoutGapOrDuplicate(t *testing.T) {
 			break
 		}
 	}
-	// Every third revision is one that the service says nothing about.
+	// The service sends nothing for every third revision.
 	if len(seen) < 14 || progress < 6 {
 		t.Errorf("%d revisions, %d times progress", len(seen), progress)
 	}
@@ -199,7 +198,7 @@ func TestLeadersAreObserved(t *testing.T) {
 			looks++
 		}
 	}
-	if looks > 4 { // one more than leaders: where nobody leads, each who joins may be the first
+	if looks > 4 { // one more than the leaders: without a leader, any new candidate may be first
 		t.Errorf("the queue was read %d times for %d leaders", looks, len(got))
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 	"unicode/utf8"
 
@@ -14,94 +15,91 @@ import (
 	"paxos/paxos"
 )
 
-// WriteOption changes one write of the store: Key, WithoutKey, WithLease,
-// KeepLease, WithPrev, IfRevision, IfExists, IfMissing, Fenced.
+// WriteOption configures a write of the store. See [Key], [WithoutKey], [WithLease], [KeepLease],
+// [WithPrev], [IfRevision], [IfExists], [IfMissing] and [Fenced].
 type WriteOption interface{ write(*writing) }
 
-// writing is what the options of a write say together.
+// writing holds the options of a write.
 type writing struct {
 	key    string
-	path   string // of its outcome, if the key was drawn
-	room   [len("/outcome/"+paxos.CallKeyPrefix) + 26]byte
-	keyed  bool // a key was given, or refused
+	path   string // of the outcome, if the key was generated
+	buf    [len("/outcome/"+paxos.CallKeyPrefix) + 26]byte
+	keyed  bool // Key or WithoutKey was given
 	lease  kv.LeaseID
-	leased bool // a lease was given
+	leased bool // WithLease was given
 	keep   bool
 	prev   bool
-	match  matching
-	mod    uint64 // of match atRevision
+	match  matchKind
+	mod    uint64 // for matchRevision
 	absent bool
 	fences []kv.Fence
 }
 
-// matching is what If-Match demands.
-type matching uint8
+// matchKind is the condition in the If-Match header.
+type matchKind uint8
 
 const (
-	anyhow matching = iota
-	exists
-	atRevision
+	matchAny matchKind = iota
+	matchExists
+	matchRevision
 )
 
 type writeOption func(*writing)
 
 func (o writeOption) write(w *writing) { o(w) }
 
-// WithoutKey makes a write draw no idempotency key. Then it is not repeated: a
-// lost answer is ErrUnknown at once.
+// WithoutKey sends a write without an idempotency key. If its answer is lost, the write is not
+// retried and returns [ErrUnknown].
 func WithoutKey() WriteOption { return writeOption(func(w *writing) { w.key, w.keyed = "", true }) }
 
-// WithLease attaches the key that is put to a lease: it is deleted when the
-// lease ends. A put without it detaches the key.
+// WithLease makes a put attach the key to a lease, so that the key is deleted when the lease ends.
+// A put without WithLease or [KeepLease] detaches the key.
 func WithLease(lease kv.LeaseID) WriteOption {
 	return writeOption(func(w *writing) { w.lease, w.leased = lease, true })
 }
 
-// KeepLease makes a put leave the key attached to the lease that it has.
+// KeepLease makes a put keep the key's current lease.
 func KeepLease() WriteOption { return writeOption(func(w *writing) { w.keep = true }) }
 
-// WithPrev makes a put or a delete give the keys as they were before.
+// WithPrev makes a put or a delete return the previous keys and values in [Written.Prev].
 func WithPrev() WriteOption { return writeOption(func(w *writing) { w.prev = true }) }
 
-// IfRevision writes only if the key was last changed at that revision. Of every
-// condition that does not hold, the error is ErrConflict, and nothing is done.
+// IfRevision writes only if the key was last changed at revision mod. Otherwise the write returns [ErrConflict].
 func IfRevision[N ~uint64](mod N) WriteOption {
-	return writeOption(func(w *writing) { w.match, w.mod = atRevision, uint64(mod) })
+	return writeOption(func(w *writing) { w.match, w.mod = matchRevision, uint64(mod) })
 }
 
-// IfExists writes only if the key is there.
-func IfExists() WriteOption { return writeOption(func(w *writing) { w.match = exists }) }
+// IfExists writes only if the key exists. Otherwise the write returns [ErrConflict].
+func IfExists() WriteOption { return writeOption(func(w *writing) { w.match = matchExists }) }
 
-// IfMissing writes only if the key is not there.
+// IfMissing writes only if the key does not exist. Otherwise the write returns [ErrConflict].
 func IfMissing() WriteOption {
 	return writeOption(func(w *writing) { w.absent = true })
 }
 
-// Fenced writes only while the lock is held with that token: ErrConflict, of
-// the Kind "fenced", if it is not. Several locks may be asked for.
+// Fenced writes only while the lock is held with the token. Otherwise the write returns
+// [ErrConflict], with a [Problem] of the kind "fenced". A write may have several fences.
 func Fenced[N ~uint64](lock string, token N) WriteOption {
 	return writeOption(func(w *writing) { w.fences = append(w.fences, kv.Fence{Lock: lock, Token: kv.Revision(token)}) })
 }
 
-// take reads the options; a key is drawn unless they say something about it.
-func (w *writing) take(opts []WriteOption) {
+// apply applies the options, and generates an idempotency key unless they set or disable it.
+func (w *writing) apply(opts []WriteOption) {
 	for _, o := range opts {
 		o.write(w)
 	}
 	if !w.keyed {
-		w.draw()
+		w.generateKey()
 	}
 }
 
-// draw draws a key: the time in milliseconds and 80 random bits, as letters and
-// digits (the form of a ULID, github.com/ulid/spec). The bits are the system's: a
-// process whose memory was copied, with the machine that it runs on, must not draw
-// what its copy draws. It makes one text of the key and its path, which every
-// answer has.
-func (w *writing) draw() {
+// generateKey makes an idempotency key in the form of a ULID (github.com/ulid/spec): the time in
+// milliseconds and 80 random bits. The bits come from the system, so that the processes of a cloned
+// virtual machine generate different keys. The key shares one allocation with its outcome path.
+func (w *writing) generateKey() {
 	const letters, root = "0123456789ABCDEFGHJKMNPQRSTVWXYZ", "/outcome/"
 	const drawn, random = len(root) + len(paxos.CallKeyPrefix), len(root) + len(paxos.CallKeyPrefix) + 10
-	text := append(append(w.room[:0], root...), paxos.CallKeyPrefix...)[:len(w.room)]
+	text := append(append(w.buf[:0], root...), paxos.CallKeyPrefix...)[:len(w.buf)]
 	now := uint64(time.Now().UnixMilli())
 	for i := random - 1; i >= drawn; i-- {
 		text[i] = letters[now%32]
@@ -115,187 +113,179 @@ func (w *writing) draw() {
 	w.key = w.path[len(root):]
 }
 
-// outcome is where to ask what became of it, "" if it has no key.
-func (w *writing) outcome() string {
+// outcomePath returns "" if the write has no idempotency key.
+func (w *writing) outcomePath() string {
 	if w.path != "" || w.key == "" {
 		return w.path
 	}
 	return outcomePath(w.key)
 }
 
-// writeAsk is a write to a path of the store, as a request.
-func writeAsk(method, path string, body []byte, opts []WriteOption) ask {
+func writeRequest(method, path string, body []byte, opts []WriteOption) request {
 	var w writing
-	w.take(opts)
-	a := ask{method: method, path: path, body: body, write: true, repeat: w.key != "", timed: true}
-	w.tell(&a)
-	return a
+	w.apply(opts)
+	req := request{method: method, path: path, body: body, write: true, idempotent: w.key != "", timed: true}
+	w.addTo(&req)
+	return req
 }
 
-// tell puts the options into a request.
-func (w *writing) tell(a *ask) {
-	a.header, a.query = http.Header{}, url.Values{}
+func (w *writing) addTo(req *request) {
+	req.header, req.query = http.Header{}, url.Values{}
 	if w.key != "" {
-		a.header.Set("Idempotency-Key", w.key)
+		req.header.Set("Idempotency-Key", w.key)
 	}
 	if w.leased {
-		a.query.Set("lease", w.lease.String())
+		req.query.Set("lease", w.lease.String())
 	}
 	if w.keep {
-		a.query.Set("keep_lease", "")
+		req.query.Set("keep_lease", "")
 	}
 	if w.prev {
-		a.query.Set("prev", "")
+		req.query.Set("prev", "")
 	}
 	switch w.match {
-	case exists:
-		a.header.Set("If-Match", "*")
-	case atRevision:
-		a.header.Set("If-Match", `"`+number(w.mod)+`"`)
+	case matchExists:
+		req.header.Set("If-Match", "*")
+	case matchRevision:
+		req.header.Set("If-Match", `"`+number(w.mod)+`"`)
 	}
 	if w.absent {
-		a.header.Set("If-None-Match", "*")
+		req.header.Set("If-None-Match", "*")
 	}
 	for _, f := range w.fences {
-		a.header.Add(HeaderFence, url.PathEscape(f.Lock)+":"+number(f.Token))
+		req.header.Add(HeaderFence, url.PathEscape(f.Lock)+":"+number(f.Token))
 	}
 }
 
-// write sends a write until its fate is known or ctx ends.
-func (c *Client) write(ctx context.Context, a ask, answer any) error {
-	return c.writeUnder(ctx, a.header.Get("Idempotency-Key"), &a, answer)
+// write sends a write until its outcome is known or ctx ends.
+func (c *Client) write(ctx context.Context, req request, answer any) error {
+	return c.writeWithKey(ctx, req.header.Get("Idempotency-Key"), &req, answer)
 }
 
-func (c *Client) writeUnder(ctx context.Context, key string, a *ask, answer any) error {
+func (c *Client) writeWithKey(ctx context.Context, key string, req *request, answer any) error {
 	if !utf8.ValidString(key) {
-		return &callError{ErrBadRequest, errors.New("idempotency keys are UTF-8 text")}
+		return &callError{ErrBadRequest, errors.New("idempotency keys must be UTF-8 text")}
 	}
-	err := c.pursue(ctx, a, answer)
+	err := c.retryLoop(ctx, req, answer)
 	if err != nil && key != "" {
 		return &keyedError{err, key}
 	}
 	return err
 }
 
-// Put sets a key to a value, any bytes. When it returns without an error, the
-// write is applied, and on the disks of a quorum of acceptors; so it is for
-// every write of the store.
+// Put sets a key to a value. Both may hold any bytes, but the key must not be empty. On success the
+// write is applied and on the disks of a quorum of acceptors.
 //
-// A write is repeated until ctx ends when its answer is lost or the cluster
-// cannot take it, and still takes effect once. Then the error is ErrUnknown,
-// unless every attempt was refused for certain (ErrUnavailable).
+// If an answer is lost or the cluster is unavailable, Put retries until ctx ends; the write still
+// takes effect at most once. If time runs out, Put returns [ErrUnavailable] if every attempt was
+// refused, and [ErrUnknown] otherwise. All writes of the store behave this way.
 func (c *Client) Put(ctx context.Context, key, value string, opts ...WriteOption) (w Written, err error) {
 	if err := checkKey(key); err != nil {
 		return w, err
 	}
-	ch := newChange(aPut)
+	ch := newChange(kindPut)
 	ch.key, ch.value = key, value
 	return c.change(ctx, ch, opts)
 }
 
-// Create puts a key that must not be there yet. ErrConflict: it is.
+// Create is like [Client.Put], but returns [ErrConflict] if the key exists.
 func (c *Client) Create(ctx context.Context, key, value string, opts ...WriteOption) (Written, error) {
-	return c.Put(ctx, key, value, append(opts[:len(opts):len(opts)], IfMissing())...)
+	return c.Put(ctx, key, value, append(slices.Clip(opts), IfMissing())...)
 }
 
-// Delete removes a key; Deleted is 0 if it was not there.
+// Delete removes a key. A missing key is not an error: [Written.Deleted] is then 0.
 func (c *Client) Delete(ctx context.Context, key string, opts ...WriteOption) (Written, error) {
 	return c.DeleteRange(ctx, One(key), opts...)
 }
 
-// DeletePrefix removes all keys that begin with a text, in one revision; all
-// keys if it is empty.
+// DeletePrefix removes the keys that begin with prefix, in one revision. An empty prefix removes all keys.
 func (c *Client) DeletePrefix(ctx context.Context, prefix string, opts ...WriteOption) (Written, error) {
 	return c.DeleteRange(ctx, Prefix(prefix), opts...)
 }
 
 // DeleteRange removes the keys of a span, in one revision.
 func (c *Client) DeleteRange(ctx context.Context, span KeySpan, opts ...WriteOption) (w Written, err error) {
-	if _, _, err := span.where(); err != nil {
+	if _, _, err := span.pathAndQuery(); err != nil {
 		return w, err
 	}
-	ch := newChange(aDelete)
+	ch := newChange(kindDelete)
 	ch.key, ch.span = span.Key, span
 	return c.change(ctx, ch, opts)
 }
 
-// Swap sets a key to a value if it has the old one. ErrConflict: it has
-// another, or is not there; the Problem tells the key as it is.
+// Swap sets a key to value if its current value is old. If the key differs or is missing, Swap
+// returns [ErrConflict], and [Problem.Current] holds the key if it exists.
 func (c *Client) Swap(ctx context.Context, key, old, value string, opts ...WriteOption) (w Written, err error) {
 	if err := checkKey(key); err != nil {
 		return w, err
 	}
-	ch := newChange(aSwap)
+	ch := newChange(kindSwap)
 	ch.key, ch.old, ch.value = key, old, value
 	return c.change(ctx, ch, opts)
 }
 
-// Increment adds to a key whose value is a decimal 64-bit number, 0 if it is not
-// there; the answer's Key has the sum. ErrConflict: the value is no number, or
-// the sum would not be one.
+// Increment adds by to a key whose value is a decimal int64, and returns the sum in [Written.Key].
+// A missing key counts as 0. It returns [ErrConflict] if the value is not such a number or the sum
+// overflows.
 func (c *Client) Increment(ctx context.Context, key string, by int64, opts ...WriteOption) (w Written, err error) {
 	if err := checkKey(key); err != nil {
 		return w, err
 	}
-	ch := newChange(anIncrement)
+	ch := newChange(kindIncrement)
 	ch.key, ch.by = key, by
 	return c.change(ctx, ch, opts)
 }
 
-// Append adds an item, as JSON, to the end of a key whose value is a JSON array,
-// the empty one if it is not there; the answer's Count is how many items it has.
-// ErrConflict: the value is no list.
-func (c *Client) Append(ctx context.Context, key string, item any, opts ...WriteOption) (Written, error) {
-	return c.post(ctx, key, map[string]any{"append": item}, opts)
-}
-
-func (c *Client) post(ctx context.Context, key string, words any, opts []WriteOption) (w Written, err error) {
+// Append adds item, encoded as JSON, to a key whose value is a JSON array, and returns the new
+// length in [Written.Count]. A missing key counts as []. It returns [ErrConflict] if the value is
+// not an array.
+func (c *Client) Append(ctx context.Context, key string, item any, opts ...WriteOption) (w Written, err error) {
 	path, err := keyPath(key)
 	if err != nil {
 		return w, err
 	}
-	err = c.postJSON(ctx, path, words, opts, &w)
+	err = c.postJSON(ctx, path, map[string]any{"append": item}, opts, &w)
 	return w, err
 }
 
-func (c *Client) postJSON(ctx context.Context, path string, words any, opts []WriteOption, answer any) error {
-	return c.sendJSON(ctx, http.MethodPost, path, words, opts, answer)
+func (c *Client) postJSON(ctx context.Context, path string, in any, opts []WriteOption, answer any) error {
+	return c.sendJSON(ctx, http.MethodPost, path, in, opts, answer)
 }
 
-func (c *Client) sendJSON(ctx context.Context, method, path string, words any, opts []WriteOption, answer any) error {
-	body, err := marshal(words)
+func (c *Client) sendJSON(ctx context.Context, method, path string, in any, opts []WriteOption, answer any) error {
+	body, err := marshal(in)
 	if err != nil {
 		return &callError{ErrBadRequest, err}
 	}
-	return c.write(ctx, writeAsk(method, path, body, opts), answer)
+	return c.write(ctx, writeRequest(method, path, body, opts), answer)
 }
 
-// Txn executes a transaction: all of it or nothing, in one revision. That the
-// conditions do not hold is no error: the answer's Succeeded is false then, and
-// Else was executed.
+// Txn executes a transaction atomically, in one revision. A failed condition is not an error: Else
+// is executed, and [Written.Succeeded] is false. [Written.Responses] has one result per executed
+// operation.
 func (c *Client) Txn(ctx context.Context, txn Txn, opts ...WriteOption) (w Written, err error) {
-	ch := newChange(aTxn)
-	ch.said = txn
+	ch := newChange(kindTxn)
+	ch.input = txn
 	return c.change(ctx, ch, opts)
 }
 
-// TxnJSON executes a transaction in the words of POST /txn.
+// TxnJSON is like [Client.Txn], but takes the JSON body of POST /txn.
 func (c *Client) TxnJSON(ctx context.Context, txn json.RawMessage, opts ...WriteOption) (w Written, err error) {
-	err = c.write(ctx, writeAsk(http.MethodPost, "/txn", txn, opts), &w)
+	err = c.write(ctx, writeRequest(http.MethodPost, "/txn", txn, opts), &w)
 	return w, err
 }
 
-// Compacted answers a compaction.
+// Compacted is the result of [Client.Compact].
 type Compacted struct {
-	// Revision is the store's; Compacted the first that can still be read.
+	// Revision is the store's revision, and Compacted the oldest one that can still be read.
 	Revision  paxos.Number `json:"revision"`
 	Compacted paxos.Number `json:"compacted"`
 	Command
 }
 
-// Compact forgets the history below a revision: reads and watches of older ones
-// fail from then on (ErrCompacted). The keys as they are now stay. ErrCompacted:
-// it was forgotten before.
+// Compact discards the history before a revision. Reads and watches of older revisions then return
+// [ErrCompacted], and so does Compact if that history is already discarded. Current keys are not
+// affected.
 func (c *Client) Compact(ctx context.Context, revision uint64, opts ...WriteOption) (r Compacted, err error) {
 	err = c.postJSON(ctx, "/compact", map[string]string{"revision": number(revision)}, opts, &r)
 	return r, err

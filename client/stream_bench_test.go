@@ -12,8 +12,8 @@ import (
 	"paxos/internal/raced"
 )
 
-// instant is a service that answers at once, all that is there in one write, and
-// allocates nothing for it: what is left is the Client's own.
+// instant returns a Client of a service that answers all waiting commands in one write and
+// allocates nothing, so that only the Client is measured.
 func instant(tb testing.TB) *client.Client {
 	tb.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -62,8 +62,7 @@ func answerAtOnce(conn net.Conn) {
 	}
 }
 
-// TestAPutOverAStreamAllocatesLittle: its key with the path of its outcome, its
-// session token, and the key that it gives back.
+// A put allocates its idempotency key with the outcome path, its session token, and the returned key.
 func TestAPutOverAStreamAllocatesLittle(t *testing.T) {
 	c := instant(t)
 	ctx := t.Context()
@@ -73,7 +72,7 @@ func TestAPutOverAStreamAllocatesLittle(t *testing.T) {
 		}
 	})
 	most := 3.0
-	if raced.On { // under the detector a sync.Pool drops now and then what it is given
+	if raced.On { // with the race detector, sync.Pool drops items at random
 		most = 8
 	}
 	if got > most {

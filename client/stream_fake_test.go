@@ -20,16 +20,14 @@ import (
 	"paxos/paxos"
 )
 
-// bothWays runs a test with services that open no stream, and with services that
-// speak with the handler over one.
+// bothWays runs a test twice: with services that refuse streams, and with services that accept them.
 func bothWays(t *testing.T, test func(t *testing.T, service func(*testing.T, http.HandlerFunc) string)) {
 	t.Run("requests", func(t *testing.T) { test(t, service) })
 	t.Run("stream", func(t *testing.T) { test(t, streaming) })
 }
 
-// streaming is a made-up client service that opens streams. The handler sees a
-// command as if it were a request for a key "k" or a send, and its answer is
-// told as one over a stream.
+// streaming starts a fake client service with streams. handler sees each command as an HTTP send or
+// a put of the key "k", and its response goes back over the stream.
 func streaming(t *testing.T, handler http.HandlerFunc) string {
 	return talking(t, handler, func(s *talk, w wire.Write) { go s.ask(handler, w) })
 }
@@ -42,9 +40,8 @@ type talk struct {
 	end func()
 }
 
-// talking is a made-up client service with a window of 64, which gives each
-// command of a stream to hear, and each request to handler: nil if there should
-// be none.
+// talking starts a fake client service with a window of 64. It passes stream commands to hear and
+// HTTP requests to handler, which is nil if none are expected.
 func talking(t testing.TB, handler http.HandlerFunc, hear func(*talk, wire.Write)) string {
 	t.Helper()
 	server := httptest.NewServer(talkHandler(t, handler, hear))
@@ -76,7 +73,7 @@ func talkHandler(t testing.TB, handler http.HandlerFunc, hear func(*talk, wire.W
 	})
 }
 
-// buffered is a connection of which something may have been read already.
+// buffered is a connection with bytes that may already be in a buffer.
 type buffered struct {
 	net.Conn
 	in *bufio.Reader
@@ -130,7 +127,7 @@ func putResult(revision uint64, key string) []byte {
 	return kv.EncodeResult(kv.Result{Revision: r, Succeeded: true, Responses: []kv.Response{{}, {KVs: []kv.KeyValue{{Key: key, Create: r, Mod: r, Version: 1}}, Count: 1}}})
 }
 
-// recorder is an answer to a command; who hijacks it has the stream.
+// recorder records the response to a command. Hijack returns the stream's connection.
 type recorder struct {
 	*httptest.ResponseRecorder
 	s *talk

@@ -19,7 +19,7 @@ import (
 	"paxos/test/ports"
 )
 
-// written answers a put that came as a request.
+// written answers a put that came by HTTP.
 func written(w http.ResponseWriter, _ *http.Request) {
 	_, _ = io.WriteString(w, `{"revision":"2","succeeded":true,"slot":"7","client":"by request"}`)
 }
@@ -38,8 +38,8 @@ func TestAProgramThatWritesOnceOpensNoStream(t *testing.T) {
 	}
 }
 
-// TestAStreamCutAnywhereIsALostAnswer: whatever part of the answer arrives, the
-// write is unknown without a key, and repeated elsewhere with one.
+// Wherever the answer is cut, a write without an idempotency key is unknown, and a write with one
+// is retried at another service.
 func TestAStreamCutAnywhereIsALostAnswer(t *testing.T) {
 	good := service(t, written)
 	answer := wire.AppendApplied(nil, wire.Applied{ID: 1, Slot: 7, Result: putResult(2, "k")})
@@ -80,8 +80,7 @@ func TestWhatIsNoAnswerEndsTheStreamAndTheWriteIsUnknown(t *testing.T) {
 	}
 }
 
-// TestWhereThereIsNoStreamRequestsAreTheWay: and such an address is not asked
-// for one again and again.
+// The Client also does not keep asking such an address for a stream.
 func TestWhereThereIsNoStreamRequestsAreTheWay(t *testing.T) {
 	upgrade := func(protocol, window string) http.HandlerFunc {
 		return func(w http.ResponseWriter, _ *http.Request) {
@@ -128,7 +127,7 @@ func TestNoMoreIsInFlightThanTheServiceSaysAndAnswersComeInAnyOrder(t *testing.T
 		mu.Lock()
 		defer mu.Unlock()
 		held = append(held, func() { now.Add(-1); s.applied(w) })
-		// The last one first, once the window is full or all are here.
+		// Answer in reverse order, once the window is full or all commands have arrived.
 		if len(held) == 64 || int(calls.Add(1)) > 1000-64 {
 			for i := range held {
 				held[len(held)-1-i]()
@@ -189,8 +188,7 @@ func TestWhoGivesUpLeavesItsPlaceTakenUntilTheAnswerCame(t *testing.T) {
 	}
 }
 
-// TestAServiceThatGoesAwayLosesNothing: what is in flight is answered there, what
-// follows goes elsewhere.
+// The old service answers the commands in flight, and later commands go to another.
 func TestAServiceThatGoesAwayLosesNothing(t *testing.T) {
 	var there, elsewhere atomic.Int32
 	first := talking(t, func(w http.ResponseWriter, r *http.Request) { refusal(w, 503, "stopping") }, func(s *talk, w wire.Write) {
@@ -217,15 +215,14 @@ func TestAServiceThatGoesAwayLosesNothing(t *testing.T) {
 	}
 }
 
-// TestABrokenStreamIsUnknownOnlyForWhatLeft: 200 callers beside a window of 64,
-// none of whom has a key.
+// 200 callers without idempotency keys share a window of 64.
 func TestABrokenStreamIsUnknownOnlyForWhatLeft(t *testing.T) {
 	var came, byRequest, unknown atomic.Int32
 	c := connect(t, talking(t, func(w http.ResponseWriter, r *http.Request) { byRequest.Add(1); written(w, r) }, func(s *talk, w wire.Write) {
 		switch n := came.Add(1); {
 		case n == 64:
 			s.end()
-		case n > 64: // whoever is late finds the next stream open
+		case n > 64: // late callers use the next stream
 			s.applied(w)
 		}
 	}))

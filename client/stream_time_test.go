@@ -15,8 +15,8 @@ import (
 	"paxos/client/wire"
 )
 
-// piped is a transport to one service over pipes, each given to serve; what is
-// no Upgrade is answered by request.
+// piped is a transport to one fake service. It passes each Upgrade to serve as a pipe, and answers
+// other requests itself.
 type piped struct {
 	serve            func(net.Conn)
 	opened, requests int
@@ -41,7 +41,7 @@ func (p *piped) RoundTrip(r *http.Request) (*http.Response, error) {
 	return answer, nil
 }
 
-// inTime runs a test in made-up time, with a Client of one such service.
+// inTime runs a test in fake time, with a Client of a piped service.
 func inTime(t *testing.T, serve func(net.Conn), test func(t *testing.T, c *client.Client, p *piped)) {
 	synctest.Test(t, func(t *testing.T) {
 		p := &piped{serve: serve}
@@ -52,12 +52,12 @@ func inTime(t *testing.T, serve func(net.Conn), test func(t *testing.T, c *clien
 		c.StreamAtOnce()
 		test(t, c, p)
 		c.Close()
-		pass(time.Second) // the services see it
+		pass(time.Second) // let the services notice
 	})
 }
 
-// patient is a transport to services without a quorum: they say so when the time
-// is over that they were told, or after 1.5 s of their own.
+// patient is a transport to services without a quorum. They refuse after the requested timeout, or
+// after 1.5 s by default.
 type patient struct{ asked int }
 
 // RoundTrip implements http.RoundTripper.
@@ -77,8 +77,8 @@ func (p *patient) RoundTrip(r *http.Request) (*http.Response, error) {
 		Body:   io.NopCloser(strings.NewReader(`{"type":"urn:paxos:no-quorum","status":503}`))}, nil
 }
 
-// TestTheLastRoundIsAnsweredToo: a call without a deadline ends after 10 s, and
-// what is left then for the last address is less than a service takes by itself.
+// A call without a deadline ends after 10 s, which leaves the last address less than the service's
+// default timeout.
 func TestTheLastRoundIsAnsweredToo(t *testing.T) {
 	for _, addresses := range [][]string{{"a:1"}, {"a:1", "b:1"}, {"a:1", "b:1", "c:1"}} {
 		synctest.Test(t, func(t *testing.T) {
@@ -88,7 +88,7 @@ func TestTheLastRoundIsAnsweredToo(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer c.Close()
-			for range 20 { // the pauses are drawn
+			for range 20 { // the pauses are random
 				p.asked = 0
 				_, err = c.Get(t.Context(), "k")
 				var said *client.Problem
@@ -103,10 +103,10 @@ func TestTheLastRoundIsAnsweredToo(t *testing.T) {
 	}
 }
 
-// pass lets made-up time pass.
+// pass advances fake time.
 func pass(d time.Duration) { <-time.After(d) }
 
-// listening reads all and says nothing.
+// listening reads everything and never answers.
 func listening(conn net.Conn) { _, _ = io.Copy(io.Discard, conn) }
 
 func TestAServiceThatFallsSilentLosesItsStream(t *testing.T) {
@@ -139,8 +139,7 @@ func TestAServiceThatTakesNothingLosesItsStream(t *testing.T) {
 	})
 }
 
-// TestASlowAnswerIsAnAnswer: a frame may take longer than any silence may, as
-// long as something of it comes.
+// A frame may take longer than the silence limit, as long as bytes keep arriving.
 func TestASlowAnswerIsAnAnswer(t *testing.T) {
 	slow := func(conn net.Conn) {
 		frames := wire.NewKeptFrames(conn)
@@ -171,7 +170,7 @@ func TestASlowAnswerIsAnAnswer(t *testing.T) {
 	})
 }
 
-// answering beats, and answers after so long; 0 is never.
+// answering sends heartbeats, and answers after the given time; 0 means never.
 func answering(after time.Duration) func(net.Conn) {
 	return func(conn net.Conn) {
 		serveTalk(context.Background(), conn, func(s *talk, w wire.Write) {

@@ -8,27 +8,24 @@ import (
 	"unicode/utf8"
 )
 
-// What people read where a program prints an answer: one line, with every text
-// quoted, so that nothing in it can be taken for something else. Types that
-// embed others have a String of their own, or they would print as a part.
+// The String methods print one line and quote every text, so that data cannot be mistaken for
+// syntax. A type that embeds another needs its own String method, or it would print only the
+// embedded part.
 
-// mostPrinted is how many bytes of a value are printed.
-const mostPrinted = 200
+const maxPrinted = 200
 
-// printed is a value, quoted, and not all of one that is long.
-func printed(text string) string {
-	if len(text) <= mostPrinted {
+func quoteValue(text string) string {
+	if len(text) <= maxPrinted {
 		return strconv.Quote(text)
 	}
-	end := mostPrinted
+	end := maxPrinted
 	for utf8.ValidString(text) && !utf8.RuneStart(text[end]) {
 		end--
 	}
 	return fmt.Sprintf("%s… (%d bytes)", strconv.Quote(text[:end]), len(text))
 }
 
-// lines joins what each of a list prints.
-func lines[T fmt.Stringer](list []T) string {
+func joinStrings[T fmt.Stringer](list []T) string {
 	texts := make([]string, len(list))
 	for i, v := range list {
 		texts[i] = v.String()
@@ -36,49 +33,47 @@ func lines[T fmt.Stringer](list []T) string {
 	return strings.Join(texts, ", ")
 }
 
-// counted is a number with a word that takes an s.
-func counted[N ~int | ~uint64](n N, word string) string {
+func plural[N ~int | ~uint64](n N, word string) string {
 	if n == 1 {
 		return "1 " + word
 	}
 	return fmt.Sprintf("%d %ss", n, word)
 }
 
-// String gives the key, its value, and where it comes from.
+// String returns the key, its value, its revision and its version.
 func (k KV) String() string {
 	if k.Value == nil && k.ValueBase64 == nil {
 		return fmt.Sprintf("%q (revision %d, version %d)", k.Key, k.Mod, k.Version)
 	}
-	return fmt.Sprintf("%q = %s (revision %d, version %d)", k.Key, printed(k.Text()), k.Mod, k.Version)
+	return fmt.Sprintf("%q = %s (revision %d, version %d)", k.Key, quoteValue(k.Text()), k.Mod, k.Version)
 }
 
-// is says what the key is now.
-func (k KV) is() string { return fmt.Sprintf("it is %s, at revision %d", printed(k.Text()), k.Mod) }
+func (k KV) describe() string {
+	return fmt.Sprintf("it is %s, at revision %d", quoteValue(k.Text()), k.Mod)
+}
 
-// String gives the key.
 func (g Got) String() string { return g.KV.String() }
 
-// String gives the keys of the page, and how many there are in all.
 func (k Keys) String() string {
-	return strings.TrimSuffix(fmt.Sprintf("%d of %s, at revision %d: %s", len(k.Keys), counted(k.Count, "key"), k.Revision, lines(k.Keys)), ": ")
+	return strings.TrimSuffix(fmt.Sprintf("%d of %s, at revision %d: %s",
+		len(k.Keys), plural(k.Count, "key"), k.Revision, joinStrings(k.Keys)), ": ")
 }
 
-// String gives what was written, and where.
 func (w Written) String() string {
 	text := fmt.Sprintf("written at revision %d, slot %d", w.Revision, w.Slot)
 	switch {
 	case w.Key != nil:
 		text = fmt.Sprintf("%v, slot %d", *w.Key, w.Slot)
 	case w.Deleted != 0:
-		text = fmt.Sprintf("%s deleted at revision %d, slot %d", counted(w.Deleted, "key"), w.Revision, w.Slot)
+		text = fmt.Sprintf("%s deleted at revision %d, slot %d", plural(w.Deleted, "key"), w.Revision, w.Slot)
 	}
 	if len(w.Prev) > 0 {
-		text += "; before: " + lines(w.Prev)
+		text += "; before: " + joinStrings(w.Prev)
 	}
 	return text
 }
 
-// String gives the lease, and what is left of it if that is known.
+// String returns the lease's id, and its TTL, remaining time and keys if they are known.
 func (l Lease) String() string {
 	text := fmt.Sprintf("lease %v", l.ID)
 	if l.TTL != 0 {
@@ -93,35 +88,30 @@ func (l Lease) String() string {
 	return text
 }
 
-// String gives the lease.
 func (l Leased) String() string { return l.Lease.String() }
 
-// String gives the leases.
 func (l Leases) String() string {
-	return strings.TrimSuffix(counted(len(l.Leases), "lease")+": "+lines(l.Leases), ": ")
+	return strings.TrimSuffix(plural(len(l.Leases), "lease")+": "+joinStrings(l.Leases), ": ")
 }
 
-// String gives whose place it is, and how many are before it.
 func (p Place) String() string {
 	state := "held"
 	if !p.Held {
 		state = fmt.Sprintf("%d ahead", p.Ahead)
 	}
-	return fmt.Sprintf("%q by %s: %s, token %d, lease %v", p.Name, printed(p.Value), state, p.Token, p.Lease)
+	return fmt.Sprintf("%q by %s: %s, token %d, lease %v", p.Name, quoteValue(p.Value), state, p.Token, p.Lease)
 }
 
-// String gives the place.
 func (p Placed) String() string { return p.Place.String() }
 
-// String gives who holds, and how many wait.
 func (q Queue) String() string {
 	if q.Holder == nil {
 		return fmt.Sprintf("%q: nobody", q.Name)
 	}
-	return fmt.Sprintf("%q by %s, token %d; %d waiting", q.Name, printed(q.Holder.Value), q.Holder.Token, len(q.Queue))
+	return fmt.Sprintf("%q by %s, token %d; %d waiting",
+		q.Name, quoteValue(q.Holder.Value), q.Holder.Token, len(q.Queue))
 }
 
-// String gives the change.
 func (e KeyEvent) String() string {
 	if e.Type == "put" {
 		return "put " + e.KV.String()
@@ -129,10 +119,10 @@ func (e KeyEvent) String() string {
 	return fmt.Sprintf("%s %q", e.Type, e.Key)
 }
 
-// String gives the changes, and their revision.
-func (c Changes) String() string { return fmt.Sprintf("revision %d: %s", c.Revision, lines(c.Events)) }
+func (c Changes) String() string {
+	return fmt.Sprintf("revision %d: %s", c.Revision, joinStrings(c.Events))
+}
 
-// String gives where the value stands.
 func (s Sent) String() string {
 	if s.Status == "pending" {
 		return fmt.Sprintf("pending, command %v/%d", s.Session, s.Sequence)

@@ -19,36 +19,36 @@ import (
 	"paxos/internal/certs"
 )
 
-// WithTLS makes the Client speak TLS with whoever it asks: addresses without http://
-// in front are https. Config has the authorities that are trusted (RootCAs; nil: the
-// system's) and the client's own certificate, if it needs one.
+// WithTLS makes the Client use TLS: addresses without a scheme become https. config holds the
+// trusted authorities (RootCAs; nil means the system's) and, if needed, the client's certificate.
 //
-// A server is taken if its certificate is of a trusted authority, and names the host
-// that is asked, or a node of the cluster as paxosctl certs does; the latter only with
-// RootCAs. So a port-forward works, and a node may change its address.
+// A server's certificate must come from a trusted authority and name the dialled host. If RootCAs
+// is set, it may instead name a node of the cluster, as those from paxosctl certs do. So port
+// forwarding works, and a node may change its address.
 func WithTLS(config *tls.Config) Option {
-	return func(c *Client) { c.secure = func() *tls.Config { return config } }
+	return func(c *Client) { c.tlsConfig = func() *tls.Config { return config } }
 }
 
-// TLSFiles are PEM files. They are read again for each connection, so renewed ones are
-// used at once; while they cannot be used, the last ones are.
+// TLSFiles names PEM files. They are read again for each connection, so renewed certificates take
+// effect at once. While the files are unusable, the Client keeps their last valid contents.
 type TLSFiles struct {
-	Authorities      string // "": those of the system
-	Certificate, Key string // of the client; "" for none
+	Authorities      string // "" means the system's
+	Certificate, Key string // the client's; "" means none
 }
 
-// WithTLSFiles does what WithTLS does, with what is in files. New gives an error if they
-// cannot be used. A server that does not trust the certificate's authority refuses the connection.
+// WithTLSFiles is like [WithTLS], but loads the configuration from files. [New] returns an error if
+// they are unusable. A server that does not trust the certificate's authority refuses the
+// connection.
 func WithTLSFiles(files TLSFiles) Option {
 	return func(c *Client) {
-		last, err := files.insistingConfig()
+		last, err := files.forcedCertConfig()
 		if err != nil {
-			c.invalid = err
+			c.optionErr = err
 			return
 		}
 		var mu sync.Mutex
-		c.secure = func() *tls.Config {
-			now, err := files.insistingConfig()
+		c.tlsConfig = func() *tls.Config {
+			now, err := files.forcedCertConfig()
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
@@ -59,9 +59,10 @@ func WithTLSFiles(files TLSFiles) Option {
 	}
 }
 
-// insistingConfig is Config, but sends the certificate to every server that asks for one. By itself crypto/tls leaves
-// out a certificate whose authority the server does not list, and its owner passes for nobody without being told why.
-func (f TLSFiles) insistingConfig() (*tls.Config, error) {
+// forcedCertConfig is like Config, but sends the certificate to every server that asks for one. By
+// default crypto/tls omits a certificate whose authority the server does not list, and the client
+// silently becomes anonymous.
+func (f TLSFiles) forcedCertConfig() (*tls.Config, error) {
 	config, err := f.Config()
 	if err == nil && len(config.Certificates) > 0 {
 		own := &config.Certificates[0]
@@ -70,7 +71,7 @@ func (f TLSFiles) insistingConfig() (*tls.Config, error) {
 	return config, err
 }
 
-// Config is what the files have by now. The error says why they cannot be used.
+// Config reads the files and returns their configuration.
 func (f TLSFiles) Config() (*tls.Config, error) {
 	config := &tls.Config{}
 	if f.Authorities != "" {
@@ -80,7 +81,7 @@ func (f TLSFiles) Config() (*tls.Config, error) {
 		}
 	}
 	if (f.Certificate == "") != (f.Key == "") {
-		return nil, errors.New("a certificate and its key go together, and one of them is missing")
+		return nil, errors.New("a certificate and its key go together, but only one was given")
 	}
 	if f.Certificate != "" {
 		var own tls.Certificate
@@ -99,11 +100,10 @@ func (f TLSFiles) Config() (*tls.Config, error) {
 	return config, nil
 }
 
-// lineEnd is a protocol that nobody speaks. Its length, 10, ends a line: a server without
-// TLS, which reads lines, answers at once and does not wait for more.
-const lineEnd = "paxos-none"
+// newlineProtocol is a dummy ALPN protocol. Its length, 10, is sent as a newline byte, so a plain
+// HTTP server answers the handshake at once instead of waiting for the end of a line.
+const newlineProtocol = "paxos-none"
 
-// dialTLS opens a connection for https.
 func (c *Client) dialTLS(ctx context.Context, network, address string) (net.Conn, error) {
 	host, _, err := net.SplitHostPort(address)
 	if err != nil {
@@ -115,7 +115,7 @@ func (c *Client) dialTLS(ctx context.Context, network, address string) (net.Conn
 	}
 	ctx, cancel := context.WithTimeout(ctx, dialLimit)
 	defer cancel()
-	conn := tls.Client(plain, forHost(c.secure(), host))
+	conn := tls.Client(plain, forHost(c.tlsConfig(), host))
 	if err := conn.HandshakeContext(ctx); err != nil {
 		_ = plain.Close()
 		if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) {
@@ -126,12 +126,12 @@ func (c *Client) dialTLS(ctx context.Context, network, address string) (net.Conn
 	return conn, nil
 }
 
-// forHost is config for a connection to a host.
+// forHost returns a copy of config that verifies the server as WithTLS describes.
 func forHost(config *tls.Config, host string) *tls.Config {
 	own := config.Clone()
 	own.ServerName = cmp.Or(config.ServerName, host)
-	own.NextProtos = []string{"http/1.1", lineEnd}
-	own.DynamicRecordSizingDisabled = true // what is written at once is sent at once
+	own.NextProtos = []string{"http/1.1", newlineProtocol}
+	own.DynamicRecordSizingDisabled = true // send each write in as few records as possible
 	if config.InsecureSkipVerify {
 		return own
 	}
@@ -140,7 +140,7 @@ func forHost(config *tls.Config, host string) *tls.Config {
 	own.VerifyConnection = func(s tls.ConnectionState) error {
 		chains, err := verify(s.PeerCertificates, config, own.ServerName)
 		if err != nil {
-			return &untrusted{err}
+			return &untrustedError{err}
 		}
 		s.VerifiedChains = chains
 		if config.VerifyPeerCertificate != nil {
@@ -160,7 +160,6 @@ func forHost(config *tls.Config, host string) *tls.Config {
 	return own
 }
 
-// verify checks the certificate of a server, which comes first.
 func verify(sent []*x509.Certificate, config *tls.Config, host string) ([][]*x509.Certificate, error) {
 	options := x509.VerifyOptions{Roots: config.RootCAs, Intermediates: x509.NewCertPool()}
 	if config.Time != nil {
@@ -186,83 +185,79 @@ func verify(sent []*x509.Certificate, config *tls.Config, host string) ([][]*x50
 	return nil, err
 }
 
-// errNoTLS: a server has closed the connection when TLS began.
-var errNoTLS = errors.New("it closed the connection when TLS began")
+var errNoTLS = errors.New("it closed the connection during the TLS handshake")
 
-// untrusted is why a server's certificate is not taken.
-type untrusted struct{ err error }
+type untrustedError struct{ err error }
 
-// Error implements error.
-func (u *untrusted) Error() string { return u.err.Error() }
+func (u *untrustedError) Error() string { return u.err.Error() }
 
-// Unwrap gives the cause.
-func (u *untrusted) Unwrap() error { return u.err }
+func (u *untrustedError) Unwrap() error { return u.err }
 
-// certificateAlerts are by what a server refuses a client's certificate, or the lack of
-// one (RFC 8446, section 6.2), before it reads a request.
+// certificateAlerts are the alerts with which a server rejects a bad or missing client certificate
+// (RFC 8446, section 6.2). It does so before it reads a request.
 var certificateAlerts = []tls.AlertError{42, 43, 44, 45, 46, 48, 49, 116}
 
 // unknownAuthority is the alert unknown_ca.
 const unknownAuthority tls.AlertError = 48
 
-// refusesUs reports whether a server has refused the client's certificate.
-func refusesUs(err error) bool {
+func certRejected(err error) bool {
 	var alert *net.OpError
 	return errors.As(err, &alert) && alert.Op == "remote error" && slices.ContainsFunc(certificateAlerts,
 		func(a tls.AlertError) bool { return a.Error() == alert.Err.Error() })
 }
 
-// alertInPlain is how an answer begins that is an alert of TLS.
+// alertInPlain begins net/http's error when a plain request is answered with a TLS alert.
 const alertInPlain = `malformed HTTP response "\x15\x03`
 
-// whyNoTLS says why two sides did not come together about TLS, "" if it is not that.
-func whyNoTLS(err error) string {
-	var bad *untrusted
+// tlsFailure describes err if it is a TLS failure, and returns "" otherwise.
+func tlsFailure(err error) string {
+	var bad *untrustedError
 	var standard *tls.CertificateVerificationError
 	switch {
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return "speaks no TLS: ask it by http://"
+		return "does not use TLS: use http://"
 	case errors.Is(err, errNoTLS):
-		return "closed the connection when TLS began: perhaps it speaks none, and is to be asked by http://"
+		return "closed the connection during the TLS handshake: if it does not use TLS, use http://"
 	case strings.Contains(err.Error(), alertInPlain):
-		return "speaks TLS only: " + askByTLS
+		return "speaks TLS only: " + useTLSHint
 	case errors.As(err, &bad):
 		return "is not trusted: " + strings.TrimPrefix(bad.Error(), "x509: ")
-	case errors.As(err, &standard): // of a Client without WithTLS
+	case errors.As(err, &standard): // from a Client without WithTLS
 		return "is not trusted: " + strings.TrimPrefix(standard.Err.Error(), "x509: ")
-	case refusesUs(err) && strings.Contains(err.Error(), unknownAuthority.Error()):
+	case certRejected(err) && strings.Contains(err.Error(), unknownAuthority.Error()):
 		return "refuses the certificate of this client: it does not trust the certificate's authority"
-	case refusesUs(err):
-		return "refuses the certificate of this client, or misses one: " + err.Error()
+	case certRejected(err):
+		return "refuses the certificate of this client, or requires one: " + err.Error()
 	}
 	return ""
 }
 
-const askByTLS = "ask it by https://, with the authority that it is of"
+// useTLSHint must stay in step with paxosctl, which replaces it with a hint about its flags.
+const useTLSHint = "use https:// and the cluster's authority"
 
-// plainAtTLS reports whether a refusal says that a request came without TLS to a port
-// that needs it: Go's servers and proxies say so in text.
-func plainAtTLS(status int, text []byte) bool {
+// isTLSRequired reports whether a response says that a plain request reached a TLS port. Go's
+// servers and proxies say so only in the body.
+func isTLSRequired(status int, text []byte) bool {
 	lower := strings.ToLower(string(text[:min(len(text), 1000)]))
 	return status == http.StatusBadRequest && strings.Contains(lower, "http request") &&
 		strings.Contains(lower, "https")
 }
 
-// hopeless reports whether a new Client and all its addresses do not come together about
-// TLS: to try again would not help. One that was answered before goes on trying.
-func (c *Client) hopeless(err error) bool {
-	return !c.heard.Load() && withoutTLS(err) == len(c.addresses)
+// tlsMismatch reports whether TLS failed with every address, so that retrying cannot help. It is
+// always false once an address has answered.
+func (c *Client) tlsMismatch(err error) bool {
+	return !c.answered.Load() && countTLSFailures(err) == len(c.addresses)
 }
 
-// withoutTLS is with how many addresses nothing came about because of TLS; 0 if another
-// one was silent for another reason.
-func withoutTLS(err error) int {
+// countTLSFailures returns how many addresses in err failed because of TLS, or 0 if any failed for
+// another reason.
+func countTLSFailures(err error) int {
 	var all silences
 	var one *Silence
 	if !errors.As(err, &all) && errors.As(err, &one) {
 		all = silences{one}
 	}
-	if slices.ContainsFunc(all, func(s *Silence) bool { return whyNoTLS(s.Err) == "" }) {
+	if slices.ContainsFunc(all, func(s *Silence) bool { return tlsFailure(s.Err) == "" }) {
 		return 0
 	}
 	return len(all)

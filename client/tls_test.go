@@ -56,7 +56,7 @@ func (a authority) user(name string) string {
 	return name
 }
 
-// files are those of a client; name "" is for none of its own.
+// files returns the TLS option for the named client; "" means no client certificate.
 func (a authority) files(name string) client.Option {
 	f := client.TLSFiles{Authorities: a.AuthorityFile()}
 	if name != "" {
@@ -65,8 +65,8 @@ func (a authority) files(name string) client.Option {
 	return client.WithTLSFiles(f)
 }
 
-// serve serves with the certificate of this name as it is when a connection comes; it
-// asks for certificates of clients as auth says.
+// serve starts a TLS server that reloads the named certificate for each connection. auth is its
+// policy for client certificates.
 func (a authority) serve(name string, auth tls.ClientAuthType, handler http.Handler) (address string) {
 	a.t.Helper()
 	trusted, err := certs.Read(a.AuthorityFile())
@@ -89,7 +89,7 @@ func (a authority) serve(name string, auth tls.ClientAuthType, handler http.Hand
 
 func fine(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"node":"client1"}`) }
 
-// health asks for the health of whoever is at an address.
+// health calls Health at the address.
 func health(t *testing.T, address string, opts ...client.Option) error {
 	t.Helper()
 	c, err := client.New([]string{address}, opts...)
@@ -105,7 +105,7 @@ func TestAServerIsTakenByItsHostOrAsANodeOfTheCluster(t *testing.T) {
 		about string
 		from  authority
 		name  string
-		says  string // "" if it is taken
+		says  string // "" if it is accepted
 	}{
 		{"a node of another address", a, a.node("moved", "blue", "10.0.0.1"), ""},
 		{"another cluster's node at its address", a, a.node("host", "red", "127.0.0.1"), ""},
@@ -156,7 +156,7 @@ func TestAReadyConfigurationIsKeptTo(t *testing.T) {
 	}
 }
 
-// TestAStreamOfCommandsGoesOverTLS: the first write is a request, and the others are not.
+// Only the first write goes by HTTP.
 func TestAStreamOfCommandsGoesOverTLS(t *testing.T) {
 	a := newAuthority(t, "paxos")
 	var requests, streamed atomic.Int32
@@ -180,7 +180,7 @@ func TestAStreamOfCommandsGoesOverTLS(t *testing.T) {
 	}
 }
 
-// closing takes connections and ends each at the first byte.
+// closing accepts connections and closes each at its first byte.
 func closing(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -199,7 +199,7 @@ func closing(t *testing.T) string {
 	return l.Addr().String()
 }
 
-// A write is tried again for ten seconds where that can help.
+// Other failures of a write are retried for ten seconds.
 func TestWhoSpeaksNoTLSIsToldAtOnce(t *testing.T) {
 	a := newAuthority(t, "paxos")
 	plain := service(t, fine)
@@ -210,14 +210,14 @@ func TestWhoSpeaksNoTLSIsToldAtOnce(t *testing.T) {
 		meaning         error
 		opts            []client.Option
 	}{
-		{"TLS to a port without it", strings.TrimPrefix(plain, "http://"), "speaks no TLS: ask it by http://",
+		{"TLS to a port without it", strings.TrimPrefix(plain, "http://"), "does not use TLS: use http://",
 			client.ErrUnavailable, []client.Option{a.files("")}},
-		{"TLS to who ends that", closing(t), "closed the connection when TLS began", client.ErrUnavailable,
+		{"TLS to who ends that", closing(t), "closed the connection during the TLS handshake", client.ErrUnavailable,
 			[]client.Option{a.files("")}},
 		{"no TLS to a port that needs it", secure, "speaks TLS only", client.ErrBadRequest, nil},
 		{"an authority that is not known", "https://" + secure,
 			"is not trusted: certificate signed by unknown authority", client.ErrUnavailable, nil},
-		{"no certificate where one is needed", strict, "refuses the certificate of this client, or misses one",
+		{"no certificate where one is needed", strict, "refuses the certificate of this client, or requires one",
 			client.ErrUnavailable, []client.Option{a.files("")}},
 	} {
 		c, err := client.New([]string{x.at}, x.opts...)
@@ -255,7 +255,7 @@ func TestRenewedFilesAreReadAgain(t *testing.T) {
 	testutil.Must(t, err)
 	ask := func(when string) {
 		t.Helper()
-		c.Close() // the next one needs a connection
+		c.Close() // force a new connection
 		if _, err := c.Health(t.Context(), at); err != nil {
 			t.Errorf("%s: %v", when, err)
 		}
@@ -277,7 +277,7 @@ func TestFilesThatCannotBeUsed(t *testing.T) {
 	ca := a.AuthorityFile()
 	for want, files := range map[string]client.TLSFiles{
 		"no such file": {Authorities: "nix"}, "no certificate of an authority": {Authorities: a.Key("ca")},
-		"one of them is missing":            {Authorities: ca, Certificate: a.Certificate("alice")},
+		"but only one was given":            {Authorities: ca, Certificate: a.Certificate("alice")},
 		"is not the key of the certificate": {Authorities: ca, Certificate: a.Certificate("alice"), Key: a.Key("bob")},
 		"open nix: no such file or direct":  {Authorities: ca, Certificate: a.Certificate("alice"), Key: "nix"},
 	} {

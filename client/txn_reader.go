@@ -11,30 +11,29 @@ import (
 	"paxos/paxos"
 )
 
-// TxnReader turns transactions in the words of REST into those of the store, and says what is
-// wrong with them, and where. Client services read requests with it; the client itself sends
-// as a request what it cannot read.
+// TxnReader validates a [Txn] and converts it to the state machine's form. Its errors name the
+// invalid part. Client services use it to read requests; programs do not need it.
 type TxnReader struct {
-	KeyBytes, ValueBytes int // the most that there may be
-	// Item gives the JSON of an appended item; without it, there are no appends.
+	KeyBytes, ValueBytes int // size limits
+	// Item encodes an appended item as JSON. If it is nil, appends are rejected.
 	Item func(any) (string, error)
-	// ours says that the words were not sent yet: JSON leaves empty bytes out.
-	ours bool
+	// local marks input that has not passed through JSON, which would omit an empty ValueBase64.
+	local bool
 }
 
-// ErrNoKey says that a key is missing.
-var ErrNoKey = errors.New("a key is needed; the empty one cannot be")
+// ErrNoKey means that a key is missing or empty.
+var ErrNoKey = errors.New("a key is needed, and it must not be empty")
 
 var errNoText = errors.New("a lock's name or a value is not UTF-8")
 
-// Txn reads a transaction.
-func (r *TxnReader) Txn(words *Txn) (kv.Txn, error) { return r.txn(words, 1) }
+// Txn converts a transaction.
+func (r *TxnReader) Txn(in *Txn) (kv.Txn, error) { return r.txn(in, 1) }
 
-func (r *TxnReader) txn(words *Txn, depth int) (t kv.Txn, err error) {
+func (r *TxnReader) txn(in *Txn, depth int) (t kv.Txn, err error) {
 	if depth > kv.MaxDepth {
 		return t, fmt.Errorf("transactions are nested more than %d deep", kv.MaxDepth)
 	}
-	for i, f := range words.Fences {
+	for i, f := range in.Fences {
 		switch {
 		case f.Lock == "" || f.Token == 0:
 			err = errors.New("lock and token are needed")
@@ -48,17 +47,17 @@ func (r *TxnReader) txn(words *Txn, depth int) (t kv.Txn, err error) {
 		}
 		t.Fences = append(t.Fences, kv.Fence{Lock: f.Lock, Token: kv.Revision(f.Token)})
 	}
-	for i := range words.If {
-		on, err := r.condition(&words.If[i])
+	for i := range in.If {
+		on, err := r.condition(&in.If[i])
 		if err != nil {
 			return t, fmt.Errorf("if[%d]: %w", i, err)
 		}
 		t.If = append(t.If, on)
 	}
-	if t.Then, err = r.operations("then", words.Then, depth); err != nil {
+	if t.Then, err = r.operations("then", in.Then, depth); err != nil {
 		return t, err
 	}
-	t.Else, err = r.operations("else", words.Else, depth)
+	t.Else, err = r.operations("else", in.Else, depth)
 	return t, err
 }
 
@@ -73,14 +72,14 @@ func (r *TxnReader) operations(name string, list []Operation, depth int) (ops []
 	return ops, nil
 }
 
-// Operation reads an operation.
+// Operation converts an operation.
 func (r *TxnReader) Operation(o *Operation) (kv.Op, error) { return r.operation(o, 1) }
 
 func (r *TxnReader) operation(o *Operation, depth int) (kv.Op, error) {
 	given := 0
-	for _, there := range [...]bool{o.Put != nil, o.Delete != nil, o.Range != nil, o.Increment != nil, o.Append != nil,
+	for _, ok := range [...]bool{o.Put != nil, o.Delete != nil, o.Range != nil, o.Increment != nil, o.Append != nil,
 		o.Txn != nil} {
-		if there {
+		if ok {
 			given++
 		}
 	}
@@ -98,7 +97,7 @@ func (r *TxnReader) operation(o *Operation, depth int) (kv.Op, error) {
 	case o.Range != nil:
 		span, err := r.Span(o.Range.KeySpan)
 		if err == nil && o.Range.Limit < 0 {
-			err = fmt.Errorf("a limit of %d", o.Range.Limit)
+			err = fmt.Errorf("a limit of %d is negative", o.Range.Limit)
 		}
 		return kv.Op{Range: &kv.Range{Span: span, Limit: o.Range.Limit, Revision: kv.Revision(o.Range.Revision),
 			KeysOnly: o.Range.KeysOnly, CountOnly: o.Range.CountOnly}}, err
@@ -106,7 +105,7 @@ func (r *TxnReader) operation(o *Operation, depth int) (kv.Op, error) {
 		key, err := r.key(o.Increment.Key, o.Increment.KeyBase64)
 		return kv.Op{Increment: &kv.Increment{Key: key, By: o.Increment.By}}, err
 	case o.Append != nil && r.Item == nil:
-		return kv.Op{}, errors.New("append: how large a list may be, only a service knows")
+		return kv.Op{}, errors.New("append: only a service knows the size limit of a list")
 	case o.Append != nil:
 		item, err := r.Item(o.Append.Item)
 		key, wrong := r.key(o.Append.Key, o.Append.KeyBase64)
@@ -127,7 +126,7 @@ func (r *TxnReader) key(text string, binary Bytes) (string, error) {
 	return key, r.CheckKey(key)
 }
 
-// CheckKey refuses a key that is too long.
+// CheckKey returns an error if key is too long.
 func (r *TxnReader) CheckKey(key string) error {
 	if len(key) > r.KeyBytes {
 		return kv.Oversize("the key has %d bytes, at most %d are allowed", len(key), r.KeyBytes)
@@ -135,19 +134,19 @@ func (r *TxnReader) CheckKey(key string) error {
 	return nil
 }
 
-// Span reads one key, or all keys with a prefix, or those from key up to an end. After a longest key
-// an end may still be: it is that key and a zero byte.
-func (r *TxnReader) Span(words KeySpan) (kv.Span, error) {
-	key, wrongKey := ReadKey("key", words.Key, words.KeyBase64)
-	end, wrongEnd := ReadKey("end", words.End, words.EndBase64)
+// Span converts a span. Its end may exceed KeyBytes by a trailing zero byte, so that the span can
+// include a key of the maximum length.
+func (r *TxnReader) Span(in KeySpan) (kv.Span, error) {
+	key, wrongKey := ReadKey("key", in.Key, in.KeyBase64)
+	end, wrongEnd := ReadKey("end", in.End, in.EndBase64)
 	err := errors.Join(wrongKey, wrongEnd, r.CheckKey(key), r.CheckKey(strings.TrimSuffix(end, "\x00")))
 	if err != nil {
 		return kv.Span{}, err
 	}
 	switch {
-	case words.Prefix && end != "":
+	case in.Prefix && end != "":
 		return kv.Span{}, errors.New("prefix and end exclude each other")
-	case words.Prefix:
+	case in.Prefix:
 		return kv.Prefix(key), nil
 	case end != "":
 		return kv.Span{Key: cmp.Or(key, "\x00"), End: end}, nil
@@ -157,28 +156,28 @@ func (r *TxnReader) Span(words KeySpan) (kv.Span, error) {
 	return kv.Span{Key: key}, nil
 }
 
-func (r *TxnReader) put(words *PutOp) (kv.Put, error) {
-	put := kv.Put{KeepValue: words.KeepValue, KeepLease: words.KeepLease, Prev: words.Prev}
-	if words.Lease != nil {
-		put.Lease = *words.Lease
+func (r *TxnReader) put(in *PutOp) (kv.Put, error) {
+	put := kv.Put{KeepValue: in.KeepValue, KeepLease: in.KeepLease, Prev: in.Prev}
+	if in.Lease != nil {
+		put.Lease = *in.Lease
 	}
-	value, given, err := r.value(words.Value, words.ValueBase64)
+	value, given, err := r.value(in.Value, in.ValueBase64)
 	put.Value = value
 	switch {
 	case err != nil:
-	case given == words.KeepValue:
+	case given == in.KeepValue:
 		err = errors.New("put: exactly one of value, value_base64 and keep_value is needed")
-	case put.KeepLease && words.Lease != nil:
+	case put.KeepLease && in.Lease != nil:
 		err = errors.New("put: lease and keep_lease exclude each other")
 	default:
-		put.Key, err = r.key(words.Key, words.KeyBase64)
+		put.Key, err = r.key(in.Key, in.KeyBase64)
 	}
 	return put, err
 }
 
-// value is a text, or bytes; given is false if neither is there.
+// value returns whichever of text and bytes is set; given is false if neither is.
 func (r *TxnReader) value(text *string, bytes []byte) (value string, given bool, err error) {
-	if r.ours && len(bytes) == 0 {
+	if r.local && len(bytes) == 0 {
 		bytes = nil
 	}
 	switch {
@@ -199,17 +198,17 @@ func (r *TxnReader) value(text *string, bytes []byte) (value string, given bool,
 
 var relations = map[string]kv.Relation{"": kv.Equal, "=": kv.Equal, "!=": kv.NotEqual, "<": kv.Less, ">": kv.Greater}
 
-func (r *TxnReader) condition(words *Condition) (kv.Compare, error) {
-	span, err := r.Span(words.KeySpan)
+func (r *TxnReader) condition(in *Condition) (kv.Compare, error) {
+	span, err := r.Span(in.KeySpan)
 	if err != nil {
 		return kv.Compare{}, err
 	}
-	relation, ok := relations[words.Is]
+	relation, ok := relations[in.Is]
 	if !ok {
-		return kv.Compare{}, fmt.Errorf("is: %.20q is none of =, !=, <, >", words.Is)
+		return kv.Compare{}, fmt.Errorf("is: %.20q is not one of =, !=, <, >", in.Is)
 	}
 	on := kv.Compare{Span: span, Relation: relation, Target: kv.TargetValue}
-	value, given, err := r.value(words.Value, words.ValueBase64)
+	value, given, err := r.value(in.Value, in.ValueBase64)
 	if err != nil {
 		return kv.Compare{}, err
 	}
@@ -223,11 +222,11 @@ func (r *TxnReader) condition(words *Condition) (kv.Compare, error) {
 			on.Target, on.Number, count = target, uint64(*n), count+1
 		}
 	}
-	number(kv.TargetVersion, words.Version)
-	number(kv.TargetCreate, words.Create)
-	number(kv.TargetMod, words.Mod)
-	if words.Lease != nil {
-		number(kv.TargetLease, (*paxos.Number)(words.Lease))
+	number(kv.TargetVersion, in.Version)
+	number(kv.TargetCreate, in.Create)
+	number(kv.TargetMod, in.Mod)
+	if in.Lease != nil {
+		number(kv.TargetLease, (*paxos.Number)(in.Lease))
 	}
 	if count != 1 {
 		return kv.Compare{}, errors.New("exactly one of value, value_base64, version, create_revision, mod_revision " +

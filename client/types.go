@@ -7,45 +7,44 @@ import (
 	"paxos/paxos"
 )
 
-// Sent answers a send whose value is chosen, applied, and on a quorum of disks.
+// Sent is the result of [Client.Send].
 type Sent struct {
-	// Slot and Position are where in the log the value stands. A send that
-	// was repeated under the same key gives the first one's place.
+	// Slot and Position locate the value in the log. A send repeated under the same key returns the
+	// place of the first.
 	Slot     paxos.Slot `json:"slot"`
 	Position uint32     `json:"position"`
-	// Session and Sequence name the command; Key is the idempotency key, "" for
-	// none. Either can be asked for at /outcome.
+	// Session and Sequence identify the command, for OutcomeOf. Key is its idempotency key, or "".
 	Session  paxos.SessionID `json:"session"`
 	Sequence paxos.Sequence  `json:"sequence"`
 	Key      string          `json:"key,omitempty"`
-	// Status is "applied", or "pending" for a send that did not wait.
+	// Status is "applied", or "pending" with NoWait.
 	Status string `json:"status"`
-	// Outcome is the path that tells what became of the command.
+	// Outcome is the URL path of the command's outcome.
 	Outcome string `json:"outcome"`
 	// Client is the client service that answered.
 	Client paxos.NodeID `json:"client"`
-	// Revision is the store's after it was applied; SessionToken makes a later
-	// read with consistency session see it. Both are absent while it is pending.
+	// Revision is the store's revision after the send. SessionToken, passed to SessionAfter, makes
+	// a later read see the send. Both are empty while it is pending.
 	Revision     paxos.Number `json:"revision,omitempty"`
 	SessionToken string       `json:"session_token,omitempty"`
 }
 
-// Value is a value and where in the log it took effect.
+// Value is a value and its place in the log.
 type Value struct {
 	Slot     paxos.Slot `json:"slot"`
 	Position uint32     `json:"position"`
 	Value    string     `json:"value"`
 }
 
-// Page is a part of the values in log order.
+// Page is a page of values in log order.
 type Page struct {
 	Values []Value `json:"values"`
-	// More says that values follow, from Next on.
+	// More reports whether more values follow, starting at Next.
 	More bool   `json:"more"`
 	Next Cursor `json:"next"`
-	// Applied is the learner's applied watermark: every slot below it is in.
+	// Applied is the learner's applied watermark: it has applied every lower slot.
 	Applied paxos.Slot `json:"applied_watermark"`
-	// Count is how many values there are in all at this learner.
+	// Count is the total number of values at this learner.
 	Count paxos.Number `json:"count"`
 	// Consistency is "stale": the learner answers with what it has applied.
 	Consistency string       `json:"consistency"`
@@ -58,16 +57,20 @@ type Cursor struct {
 	Position uint32     `json:"position"`
 }
 
-// Outcome tells what became of a command.
+// Outcome says what happened to a command.
 type Outcome struct {
-	// Status is "applied", "failed" (it took its place in the log and changed
-	// nothing; Result says why), "burnt", "confirmed" (its client service needed no
-	// answer any more, so whether it took effect was forgotten; it will not
-	// from now on), "key-reused", "partly" (of puts that came together and share a
-	// name, those without a key took effect, and some others did not: their keys
-	// tell), "expired" (its session is not open at that learner, any more or yet;
-	// if any more, whether it took effect was forgotten, and after a Burn it will
-	// not) or "not-seen". Not seen is not never: a copy may still be on its way.
+	// Status is one of:
+	//   - "applied": the command took effect.
+	//   - "failed": it is in the log but changed nothing. Result says why.
+	//   - "burnt": Burn came first, so it never takes effect.
+	//   - "confirmed": its client service no longer needed the outcome, so the cluster forgot it.
+	//     The command will not take effect from now on.
+	//   - "key-reused": its idempotency key belongs to another command.
+	//   - "partly": it is a bundle of puts. Those without an idempotency key took effect, and some
+	//     others did not; ask for each by its key.
+	//   - "expired": its session is not open at that learner, either not yet or no longer. If the
+	//     session has ended, the outcome is forgotten. After a Burn it will not take effect.
+	//   - "not-seen": the learner has not applied it, but a copy may still be on its way.
 	Status   string          `json:"status"`
 	Slot     paxos.Slot      `json:"slot,omitempty"`
 	Position uint32          `json:"position"`
@@ -75,20 +78,18 @@ type Outcome struct {
 	Sequence paxos.Sequence  `json:"sequence,omitempty"`
 	Applied  paxos.Slot      `json:"applied_watermark,omitempty"`
 	Learner  paxos.NodeID    `json:"learner,omitempty"`
-	// Revision is the store's after the command, if it was applied, and Result
-	// what it gave: what a Written, a Leased or a Placed says beside the names,
-	// or the Problem that was the answer. Of a name that puts share which came
-	// together there is neither.
+	// Revision is the store's revision after an applied command. Result is its result as JSON: a
+	// Written, Leased or Placed without the Command fields, or a Problem. A bundle of puts has
+	// neither.
 	Revision paxos.Number    `json:"revision,omitempty"`
 	Result   json.RawMessage `json:"result,omitempty"`
 }
 
-// Leader is what a proposer says of leading.
+// Leader is a proposer's view of the leadership.
 type Leader struct {
 	Node    paxos.NodeID `json:"node"`
 	Leading bool         `json:"leading"`
-	// Leader is who leads as far as this node knows, "" if unknown, and
-	// Address where it answers HTTP.
+	// Leader is the leader that this node knows of, or "". Address is the leader's REST address.
 	Leader    paxos.NodeID `json:"leader"`
 	Address   string       `json:"address"`
 	Ballot    paxos.Ballot `json:"ballot"`
@@ -96,82 +97,83 @@ type Leader struct {
 	Chosen    paxos.Slot   `json:"chosen_watermark"`
 	Answering int          `json:"acceptors_answering"`
 	Needed    int          `json:"acceptors_needed"`
-	// Acceptors are all of the configuration, as this proposer sees them.
+	// Acceptors lists all acceptors of the configuration.
 	Acceptors []Seen `json:"acceptors"`
 }
 
 // Seen is one acceptor as a proposer sees it.
 type Seen struct {
 	Node paxos.NodeID `json:"node"`
-	// Answering says that it counts: it answers, and may vote.
+	// Answering reports whether it answers and may vote.
 	Answering bool `json:"answering"`
-	// Heard says that it was ever heard, SilentMillis how long ago that was.
+	// Heard reports whether it has ever answered, and SilentMillis how long ago it last did.
 	Heard        bool         `json:"heard"`
 	SilentMillis paxos.Number `json:"silent_ms"`
-	// Standing ("blank", "forming", "member", "mute"), Why and Promise are what it
-	// said of itself when it was last surveyed, "" if it never was. A leader
-	// surveys nobody.
+	// Standing ("blank", "forming", "member" or "mute"), Why and Promise come from its last answer
+	// to a survey, and are empty if there was none. A leader sends no surveys.
 	Standing string       `json:"standing"`
 	Why      string       `json:"why"`
 	Promise  paxos.Ballot `json:"promise"`
-	// Stranger says that its disk is not the one with which it became a member.
+	// Stranger reports that its disk is not the one with which it became a member.
 	Stranger bool `json:"stranger"`
-	// Cloned says why its words are refused for good: its disk was rolled back
-	// or copied; "" if they are not.
+	// Cloned is empty unless its disk was rolled back or copied. It then says why the acceptor's
+	// messages are permanently refused.
 	Cloned string `json:"cloned"`
-	// Full says that its disk had little room left when it last answered a
-	// heartbeat of this proposer; it is true only of one that leads.
+	// Full reports that its disk was almost full at its last answer to a heartbeat. Only a leader sets it.
 	Full bool `json:"disk_full"`
 }
 
-// Health is what every node says of itself.
+// Health is what a node of any role reports about itself.
 type Health struct {
 	Node    paxos.NodeID    `json:"node"`
 	Role    paxos.RoleName  `json:"role"`
 	Cluster paxos.ClusterID `json:"cluster"`
-	// Acceptors are those of the configuration. Until that is in the log, they are those that the node was started with
-	// (--acceptors), and nodes with different lists refuse each other. Nodes of older versions do not tell.
+	// Acceptors lists the configuration's acceptors. Until the configuration is in the log, it is
+	// the node's --acceptors, and nodes with different lists refuse each other. Older releases omit
+	// it.
 	Acceptors []paxos.NodeID `json:"acceptors,omitempty"`
-	// Learners are the same for learners (--learners).
+	// Learners is like Acceptors, for learners (--learners).
 	Learners []paxos.NodeID `json:"learners,omitempty"`
-	// Configuration is the newest that the node knows, nil if it knows none.
+	// Configuration is the newest one that the node knows, or nil.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
-	// Status is "ok", "waiting" (for initialisation, to learn which cluster this is, or to become a member), "left" (it
-	// is a member no more) or "mute" (this acceptor does not vote, or its votes do not count). Why says why.
+	// Status is "ok", "waiting" (to be initialised, to learn its cluster or to become a member),
+	// "left" (no longer a member) or "mute" (an acceptor that does not vote, or whose votes do not
+	// count). Why gives the reason.
 	Status  string `json:"status"`
 	Why     string `json:"why,omitempty"`
 	Version string `json:"version"`
-	// Start is a random text, another one after every restart.
+	// Start is a random text that changes at every restart.
 	Start   string       `json:"start"`
 	Started string       `json:"started"`
 	Uptime  float64      `json:"uptime_seconds"`
 	Starts  paxos.Number `json:"disk_starts,omitempty"`
 	Disk    *Disk        `json:"disk,omitempty"`
 	State   any          `json:"state"`
-	// CertificateEnds is when the node's certificate, or its authority, ends. It is zero without TLS.
+	// CertificateEnds is when the node's certificate or its authority expires. It is zero without TLS.
 	CertificateEnds time.Time `json:"certificate_ends,omitzero"`
-	// ClusterVersion is told by learners.
+	// ClusterVersion is set only by learners.
 	ClusterVersion *ClusterVersion `json:"cluster_version,omitempty"`
-	// Listeners are those that a client service was told to open for other APIs.
+	// Listeners are a client service's configured ports for other APIs.
 	Listeners []Listener `json:"listeners,omitempty"`
 }
 
-// Listener is a port for programs written for another system.
+// Listener is a port for etcd's or Consul's API.
 type Listener struct {
 	API     string `json:"api"` // "etcd" or "consul"
 	Address string `json:"address"`
-	// Error says why the node goes on without it, "" if it listens.
+	// Error says why the port could not be opened, or is empty.
 	Error string `json:"error,omitempty"`
 }
 
-// ClusterVersion says which forms the nodes of a cluster may use, and when that changes. While all forms are those of
-// Version, nodes can go back to the release of that number.
+// ClusterVersion says which formats the nodes of a cluster may use, and when that changes. Nodes
+// can be downgraded as far as the release with the number Version.
 type ClusterVersion struct {
 	Version paxos.Number `json:"version"`
 	Next    paxos.Number `json:"next"`
-	// Missing are the nodes that do not read Next, or have not said so yet.
+	// Missing lists the nodes that have not reported support for Next.
 	Missing []paxos.NodeID `json:"missing"`
-	// RaisedIn is how many seconds remain until Next becomes the version; 0 if it is not known, or never by itself.
+	// RaisedIn is the number of seconds until Next becomes the version. It is 0 if that is unknown,
+	// or will not happen automatically.
 	RaisedIn float64 `json:"raised_in_seconds,omitempty"`
 }
 
@@ -203,7 +205,7 @@ type Event struct {
 	Reason string       `json:"reason,omitempty"`
 }
 
-// Problem is an error over REST (RFC 9457, application/problem+json).
+// Problem is an error response of the REST API (RFC 9457, application/problem+json).
 type Problem struct {
 	Type   string `json:"type"`
 	Title  string `json:"title"`
@@ -211,7 +213,7 @@ type Problem struct {
 	Detail string `json:"detail"`
 	// Hint says what to do.
 	Hint string `json:"hint,omitempty"`
-	// The rest is there where it helps.
+	// The remaining fields are set where they apply.
 	Leader    paxos.NodeID     `json:"leader,omitempty"`
 	Address   string           `json:"address,omitempty"`
 	Answering *int             `json:"acceptors_answering,omitempty"`
@@ -220,16 +222,14 @@ type Problem struct {
 	Sequence  *paxos.Sequence  `json:"sequence,omitempty"`
 	Key       string           `json:"key,omitempty"`
 	Outcome   string           `json:"outcome,omitempty"`
-	// Current is the key as it is, of a condition that does not hold; nil if
-	// there is none.
+	// Current is the current key after a failed condition, or nil if the key does not exist.
 	Current *KV `json:"current,omitempty"`
 }
 
-// Error implements error.
 func (p *Problem) Error() string {
 	text := p.Detail
 	if p.Current != nil {
-		text += "; " + p.Current.is()
+		text += "; " + p.Current.describe()
 	}
 	if p.Hint != "" {
 		return text + " (" + p.Hint + ")"

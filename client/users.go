@@ -7,126 +7,122 @@ import (
 	"time"
 )
 
-// Login gives a token that stands for the user's name and password, or certificate, for
-// so long; 0 is an hour. ErrDenied: the store does not know them.
+// Login exchanges the Client's password or certificate for a token that is valid for ttl; 0 means
+// an hour. It returns [ErrDenied] if the credentials are wrong.
 func (c *Client) Login(ctx context.Context, ttl time.Duration) (l Login, err error) {
 	query := url.Values{}
 	if ttl != 0 {
 		query.Set("ttl", ttl.String())
 	}
-	return l, c.persist(ctx, ask{method: http.MethodPost, path: "/auth/login", query: query, repeat: true, timed: true},
-		&l)
+	req := request{method: http.MethodPost, path: "/auth/login", query: query, idempotent: true, timed: true}
+	return l, c.retry(ctx, req, &l)
 }
 
-// Auth tells whether the store needs users, and who the caller is.
+// Auth reports whether authentication is enabled, and who the caller is.
 func (c *Client) Auth(ctx context.Context, opts ...ReadOption) (a Auth, err error) {
-	return a, c.persist(ctx, c.readAsk("/auth", opts), &a)
+	return a, c.retry(ctx, c.readRequest("/auth", opts), &a)
 }
 
-// EnableAuth makes every call need a user who may do it. There must be a user root with
-// the role root (ErrConflict).
+// EnableAuth makes the store authenticate and authorise every call. It returns [ErrConflict] unless
+// a user root with the role root exists.
 func (c *Client) EnableAuth(ctx context.Context, opts ...WriteOption) (r UsersChanged, err error) {
-	return r, c.write(ctx, writeAsk(http.MethodPost, "/auth/enable", nil, opts), &r)
+	return r, c.write(ctx, writeRequest(http.MethodPost, "/auth/enable", nil, opts), &r)
 }
 
-// DisableAuth lets everybody do everything again.
+// DisableAuth turns authentication off, so that anybody may do anything.
 func (c *Client) DisableAuth(ctx context.Context, opts ...WriteOption) (r UsersChanged, err error) {
-	return r, c.write(ctx, writeAsk(http.MethodPost, "/auth/disable", nil, opts), &r)
+	return r, c.write(ctx, writeRequest(http.MethodPost, "/auth/disable", nil, opts), &r)
 }
 
 func userPath(name string) string { return "/auth/users/" + url.PathEscape(name) }
 func rolePath(name string) string { return "/auth/roles/" + url.PathEscape(name) }
 
-// password is the body that sets one; "" stands for none: then only a certificate helps.
-func password(password string) any {
+func passwordBody(password string) any {
 	if password == "" {
 		return map[string]bool{"no_password": true}
 	}
 	return map[string]string{"password": password}
 }
 
-// AddUser adds a user. Without a password they need a certificate with their name.
-// ErrConflict: there is one of that name.
+// AddUser adds a user with the password secret. If secret is empty, the user needs a certificate
+// with that name. AddUser returns [ErrConflict] if the user exists.
 func (c *Client) AddUser(ctx context.Context, name, secret string, opts ...WriteOption) (r UsersChanged, err error) {
-	return r, c.sendJSON(ctx, http.MethodPut, userPath(name), password(secret), opts, &r)
+	return r, c.sendJSON(ctx, http.MethodPut, userPath(name), passwordBody(secret), opts, &r)
 }
 
-// SetPassword gives a user another password, and ends their logins.
+// SetPassword changes a user's password and invalidates the user's tokens.
 func (c *Client) SetPassword(ctx context.Context, name, secret string, opts ...WriteOption) (r UsersChanged,
 	err error) {
-	return r, c.sendJSON(ctx, http.MethodPut, userPath(name)+"/password", password(secret), opts, &r)
+	return r, c.sendJSON(ctx, http.MethodPut, userPath(name)+"/password", passwordBody(secret), opts, &r)
 }
 
 // DeleteUser deletes a user.
 func (c *Client) DeleteUser(ctx context.Context, name string, opts ...WriteOption) (r UsersChanged, err error) {
-	return r, c.write(ctx, writeAsk(http.MethodDelete, userPath(name), nil, opts), &r)
+	return r, c.write(ctx, writeRequest(http.MethodDelete, userPath(name), nil, opts), &r)
 }
 
 // GrantRole gives a user a role.
 func (c *Client) GrantRole(ctx context.Context, user, role string, opts ...WriteOption) (r UsersChanged, err error) {
 	path := userPath(user) + "/roles/" + url.PathEscape(role)
-	return r, c.write(ctx, writeAsk(http.MethodPut, path, nil, opts), &r)
+	return r, c.write(ctx, writeRequest(http.MethodPut, path, nil, opts), &r)
 }
 
-// RevokeRole takes a role away. ErrNotFound: the user does not have it.
+// RevokeRole removes a role from a user. It returns [ErrNotFound] if the user does not have the role.
 func (c *Client) RevokeRole(ctx context.Context, user, role string, opts ...WriteOption) (r UsersChanged, err error) {
 	path := userPath(user) + "/roles/" + url.PathEscape(role)
-	return r, c.write(ctx, writeAsk(http.MethodDelete, path, nil, opts), &r)
+	return r, c.write(ctx, writeRequest(http.MethodDelete, path, nil, opts), &r)
 }
 
-// AddRole adds a role that may do nothing yet.
+// AddRole adds a role without permissions.
 func (c *Client) AddRole(ctx context.Context, name string, opts ...WriteOption) (r UsersChanged, err error) {
-	return r, c.write(ctx, writeAsk(http.MethodPut, rolePath(name), nil, opts), &r)
+	return r, c.write(ctx, writeRequest(http.MethodPut, rolePath(name), nil, opts), &r)
 }
 
-// DeleteRole deletes a role, also from its users.
+// DeleteRole deletes a role and removes it from its users.
 func (c *Client) DeleteRole(ctx context.Context, name string, opts ...WriteOption) (r UsersChanged, err error) {
-	return r, c.write(ctx, writeAsk(http.MethodDelete, rolePath(name), nil, opts), &r)
+	return r, c.write(ctx, writeRequest(http.MethodDelete, rolePath(name), nil, opts), &r)
 }
 
-// GrantPermission lets a role access a key or a range, in place of what it was allowed there.
+// GrantPermission gives a role access to a key or a range. It replaces the role's permission for
+// the same key or range.
 func (c *Client) GrantPermission(ctx context.Context, role string, p Permission, opts ...WriteOption) (r UsersChanged,
 	err error) {
-	p.KeyBase64, p.EndBase64 = "", "" // those of an answer, whose Key or End the caller may have changed
+	p.KeyBase64, p.EndBase64 = "", "" // p may come from an answer, with Key or End changed since
 	moveBinary(&p.Key, &p.KeyBase64)
 	moveBinary(&p.End, &p.EndBase64)
 	return r, c.sendJSON(ctx, http.MethodPut, rolePath(role)+"/permissions", p, opts, &r)
 }
 
-// RevokePermission takes back what a role was allowed on exactly this key or range, whatever
-// its Access says.
+// RevokePermission removes a role's permission for exactly this key or range. It ignores p.Access.
 func (c *Client) RevokePermission(ctx context.Context, role string, p Permission, opts ...WriteOption) (r UsersChanged,
 	err error) {
-	a := writeAsk(http.MethodDelete, rolePath(role)+"/permissions", nil, opts)
-	if a.query == nil {
-		a.query = url.Values{}
-	}
-	a.query.Set("key", p.Key)
+	req := writeRequest(http.MethodDelete, rolePath(role)+"/permissions", nil, opts)
+	req.query.Set("key", p.Key)
 	if p.End != "" {
-		a.query.Set("end", p.End)
+		req.query.Set("end", p.End)
 	}
 	if p.Prefix {
-		a.query.Set("prefix", "")
+		req.query.Set("prefix", "")
 	}
-	return r, c.write(ctx, a, &r)
+	return r, c.write(ctx, req, &r)
 }
 
 // Users lists the names of all users.
 func (c *Client) Users(ctx context.Context, opts ...ReadOption) (u Users, err error) {
-	return u, c.persist(ctx, c.readAsk("/auth/users", opts), &u)
+	return u, c.retry(ctx, c.readRequest("/auth/users", opts), &u)
 }
 
-// User gives a user's roles. ErrNotFound: there is none of that name.
+// User returns a user's roles, or [ErrNotFound].
 func (c *Client) User(ctx context.Context, name string, opts ...ReadOption) (u User, err error) {
-	return u, c.persist(ctx, c.readAsk(userPath(name), opts), &u)
+	return u, c.retry(ctx, c.readRequest(userPath(name), opts), &u)
 }
 
 // Roles lists the names of all roles.
 func (c *Client) Roles(ctx context.Context, opts ...ReadOption) (r Roles, err error) {
-	return r, c.persist(ctx, c.readAsk("/auth/roles", opts), &r)
+	return r, c.retry(ctx, c.readRequest("/auth/roles", opts), &r)
 }
 
-// Role gives what a role may do. ErrNotFound: there is none of that name.
+// Role returns a role's permissions, or [ErrNotFound].
 func (c *Client) Role(ctx context.Context, name string, opts ...ReadOption) (r Role, err error) {
-	return r, c.persist(ctx, c.readAsk(rolePath(name), opts), &r)
+	return r, c.retry(ctx, c.readRequest(rolePath(name), opts), &r)
 }

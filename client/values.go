@@ -8,7 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-// Text is the value, whatever bytes it has; "" if only keys were asked for.
+// Text returns the value, whether or not it is UTF-8. It returns "" if the answer omits values.
 func (k KV) Text() string {
 	if k.Value != nil {
 		return *k.Value
@@ -16,69 +16,67 @@ func (k KV) Text() string {
 	return string(k.ValueBase64)
 }
 
-// Int is the value as the number that Increment counts with.
+// Int parses the value as a decimal int64, the format of [Client.Increment].
 func (k KV) Int() (int64, error) {
 	n, err := strconv.ParseInt(k.Text(), 10, 64)
 	if err != nil {
-		return 0, fmt.Errorf("the value of %q is no decimal 64-bit number", k.Key)
+		return 0, fmt.Errorf("the value of %q is not a decimal 64-bit number", k.Key)
 	}
 	return n, nil
 }
 
-// value is a value in the two forms that JSON has for it.
-func value(bytes string) (text *string, base64 []byte) {
+func jsonValue(bytes string) (text *string, base64 []byte) {
 	if utf8.ValidString(bytes) {
 		return &bytes, nil
 	}
 	return nil, []byte(bytes)
 }
 
-// ThenPut is the operation that sets a key to a value.
+// ThenPut returns an operation that sets a key to a value.
 func ThenPut(key, bytes string) Operation {
 	put := PutOp{Key: key}
-	put.Value, put.ValueBase64 = value(bytes)
+	put.Value, put.ValueBase64 = jsonValue(bytes)
 	return Operation{Put: &put}
 }
 
-// ThenDelete is the operation that removes the keys of a span.
+// ThenDelete returns an operation that removes the keys of a span.
 func ThenDelete(span KeySpan) Operation { return Operation{Delete: &DeleteOp{KeySpan: span}} }
 
-// ThenGet is the operation that reads the keys of a span, as the operations
-// before it left them.
+// ThenGet returns an operation that reads a span. It sees the transaction's earlier operations.
 func ThenGet(span KeySpan) Operation { return Operation{Range: &RangeOp{KeySpan: span}} }
 
-// ThenIncrement is the operation that adds to a number.
+// ThenIncrement returns an operation that works like [Client.Increment].
 func ThenIncrement(key string, by int64) Operation {
 	return Operation{Increment: &IncrementOp{Key: key, By: by}}
 }
 
-// ThenAppend is the operation that adds an item, as JSON, to a list.
+// ThenAppend returns an operation that works like [Client.Append].
 func ThenAppend(key string, item any) Operation {
 	return Operation{Append: &AppendOp{Key: key, Item: item}}
 }
 
-// ThenTxn is a transaction inside another.
+// ThenTxn returns an operation that executes a nested transaction.
 func ThenTxn(txn Txn) Operation { return Operation{Txn: &txn} }
 
-// Exists is the condition that a key is there.
+// Exists returns the condition that a key exists.
 func Exists(key string) Condition { return versionIs(key, "!=", 0) }
 
-// Missing is the condition that a key is not there.
+// Missing returns the condition that a key does not exist.
 func Missing(key string) Condition { return versionIs(key, "=", 0) }
 
 func versionIs(key, is string, version paxos.Number) Condition {
 	return Condition{KeySpan: One(key), Is: is, Version: &version}
 }
 
-// ValueIs is the condition that a key has a value.
+// ValueIs returns the condition that a key has the given value.
 func ValueIs(key, bytes string) Condition {
 	c := Condition{KeySpan: One(key)}
-	c.Value, c.ValueBase64 = value(bytes)
+	c.Value, c.ValueBase64 = jsonValue(bytes)
 	return c
 }
 
-// Unchanged is the condition that a key was last changed at a revision; 0 means
-// that it is not there.
+// Unchanged returns the condition that a key was last changed at revision mod. A mod of 0 means
+// that the key does not exist.
 func Unchanged[N ~uint64](key string, mod N) Condition {
 	n := paxos.Number(mod)
 	return Condition{KeySpan: One(key), Mod: &n}

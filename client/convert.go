@@ -7,10 +7,10 @@ import (
 	"paxos/paxos"
 )
 
-// What the state machine says, in the words of answers: client services tell it
-// so over REST, and a Client does that has its answer from a stream.
+// These functions convert results of the state machine to the types of the REST API. Client
+// services use them for HTTP answers, and a Client for answers from a stream.
 
-// ShownKey is a key; bare leaves its value out.
+// ShownKey converts a key of the state machine to a KV. If bare is true, it omits the value.
 func ShownKey(k kv.KeyValue, bare bool) KV {
 	out := KV{Key: k.Key, KeyBase64: BinaryKey(k.Key), Create: paxos.Number(k.Create), Mod: paxos.Number(k.Mod),
 		Version: paxos.Number(k.Version)}
@@ -29,7 +29,7 @@ func ShownKey(k kv.KeyValue, bare bool) KV {
 	return out
 }
 
-// ShownKeys are keys.
+// ShownKeys applies [ShownKey] to a list.
 func ShownKeys(list []kv.KeyValue, bare bool) []KV {
 	out := make([]KV, len(list))
 	for i, k := range list {
@@ -38,8 +38,8 @@ func ShownKeys(list []kv.KeyValue, bare bool) []KV {
 	return out
 }
 
-// ShownAnswers tells what operations gave. Which operations they were, ops
-// says; without it (of an outcome, whose body nobody keeps) keys are keys.
+// ShownAnswers converts the responses to the operations ops. If ops is nil, as for a stored
+// outcome, all returned keys go into OpAnswer.Keys.
 func ShownAnswers(list []kv.Response, ops []kv.Op) []OpAnswer {
 	out := make([]OpAnswer, len(list))
 	for i, r := range list {
@@ -66,7 +66,7 @@ func ShownAnswers(list []kv.Response, ops []kv.Op) []OpAnswer {
 		default:
 			bare := op.Range != nil && op.Range.KeysOnly
 			if op.Range == nil && r.More && len(r.KVs) == 1 && r.KVs[0].Value == "" {
-				bare = true // of an append, mostly, whose value is left out
+				bare = true // usually an append, which omits the value
 			}
 			a.Keys, a.Count, a.More = ShownKeys(r.KVs, bare), paxos.Number(r.Count), r.More
 		}
@@ -74,7 +74,7 @@ func ShownAnswers(list []kv.Response, ops []kv.Op) []OpAnswer {
 	return out
 }
 
-// Branch is what a transaction executed.
+// Branch returns the operations that t executed: Then if it succeeded, and Else otherwise.
 func Branch(t kv.Txn, succeeded bool) []kv.Op {
 	if succeeded {
 		return t.Then
@@ -82,8 +82,7 @@ func Branch(t kv.Txn, succeeded bool) []kv.Op {
 	return t.Else
 }
 
-// withoutEmpty makes lists nil that are empty, as they are when JSON was read
-// that leaves them out.
+// withoutEmpty sets empty lists to nil, so that the answers equal those decoded from JSON.
 func withoutEmpty(answers []OpAnswer) []OpAnswer {
 	if len(answers) == 0 {
 		return nil

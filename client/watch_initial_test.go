@@ -12,8 +12,8 @@ import (
 	"paxos/client"
 )
 
-// paged serves the keys k0 to k4 as of revision 9, each as a page, and then the change of revision 10. It knows no
-// more than services of release 1. Before answers some requests in its place.
+// paged serves the keys k0 to k4 at revision 9, one per page, and then the change of revision 10.
+// It behaves like a service of release 1. before may answer a request instead.
 func paged(t *testing.T, before func(w http.ResponseWriter, r *http.Request) bool) string {
 	return service(t, func(w http.ResponseWriter, r *http.Request) {
 		q := r.URL.Query()
@@ -32,14 +32,14 @@ func paged(t *testing.T, before func(w http.ResponseWriter, r *http.Request) boo
 			if n < 4 {
 				next = strings.Repeat("p", n+1)
 			}
-			// The revision is that of the store, and of the keys only in the first page.
+			// The revision is the store's; only in the first page is it also that of the keys.
 			fmt.Fprintf(w, `{"keys":[{"key":"k%d","value":"v"}],"revision":"%d","page":%q,"session_token":"t"}`, n, 9+n,
 				next)
 		}
 	})
 }
 
-// parts are what a watch with present keys gave until its first change, in short.
+// parts summarises what a watch with WatchInitial yields up to its first change.
 func parts(t *testing.T, c *client.Client, opts ...client.WatchOption) (got []string, last error) {
 	for changes, err := range c.Watch(t.Context(), client.Prefix("k"), append(opts, client.WatchInitial())...) {
 		if err != nil {
