@@ -13,7 +13,7 @@
  *   spin -DBLIND -a …       a leader overlooks what was accepted before
  *   spin -DMINORITY -a …    one promise is enough to lead
  *
- * Words: docs/protocol.md. Sources: Lamport, Paxos Made Simple, sections 2.2 and
+ * Words: docs/design/protocol.md. Sources: Lamport, Paxos Made Simple, sections 2.2 and
  * 3, and the way in which his TLA+ specification keeps messages: what was said
  * is never taken back, so it may arrive late, twice, in any order, or never.
  */

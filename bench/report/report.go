@@ -1,6 +1,6 @@
 // Package report keeps what the bench measured: results of cells, rows that
 // compare two of them pair by pair, medians and ratios, as JSON, as text and as
-// the tables of docs/performance.md.
+// the tables of docs/design/performance.md.
 //
 // It measures nothing and judges only whether a row holds what it must.
 package report

@@ -13,7 +13,7 @@ func TestThePageNamesTheVersionsThatAreMeasured(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile("../../docs/performance.md")
+	page, err := os.ReadFile("../../docs/design/performance.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,12 +35,12 @@ func TestThePageShowsTheResults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	page, err := os.ReadFile("../../docs/performance.md")
+	page, err := os.ReadFile("../../docs/design/performance.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	if text, err := Page(string(page), f.Rows); err != nil || text != string(page) {
-		t.Errorf("docs/performance.md differs from docs/figures/bench/bench.json (%v); go run ./cmd/bench -table "+
+		t.Errorf("docs/design/performance.md differs from docs/figures/bench/bench.json (%v); go run ./cmd/bench -table "+
 			"writes it anew", err)
 	}
 }

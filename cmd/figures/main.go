@@ -1,4 +1,4 @@
-// Command figures writes the figures of docs/testing.md from the sums of long
+// Command figures writes the figures of docs/design/testing.md from the sums of long
 // runs; see -h.
 package main
 

@@ -39,7 +39,7 @@ func Run(args []string, stdout, stderr io.Writer) int {
 	}
 	flags := newFlags(stderr)
 	check := flags.Bool("check", false, "write nothing; exit 1 if the page differs from the files")
-	page := flags.String("page", "docs/testing.md", "the page with the figures")
+	page := flags.String("page", "docs/design/testing.md", "the page with the figures")
 	dir := flags.String("dir", "docs/figures", "the directory with the files of sums")
 	if code, ok := ParseFlags(flags, usage, args, stdout); !ok {
 		return code

@@ -1,5 +1,5 @@
 // Package figures keeps the sums of long runs of tests in files,
-// docs/figures/TEST.json, and writes the figures of docs/testing.md from these.
+// docs/figures/TEST.json, and writes the figures of docs/design/testing.md from these.
 //
 // A run that takes a night is many legs of at most an hour. A leg is added to
 // its file when it is over, with the command, the commit and the date of it;

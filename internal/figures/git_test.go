@@ -30,7 +30,7 @@ func TestACommitIsMarkedWhenTheTreeDiffers(t *testing.T) {
 		t.Errorf("a clean tree: %q", clean)
 	}
 	write(t, dir, "docs/figures/simulation.json", "{}")
-	write(t, dir, "docs/testing.md", "# Testing\n")
+	write(t, dir, "docs/design/testing.md", "# Testing\n")
 	if got := commit(dir); got != clean {
 		t.Errorf("with new figures: %q, not %q", got, clean)
 	}

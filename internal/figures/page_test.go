@@ -8,15 +8,15 @@ import (
 	"testing"
 )
 
-// TestThePageShowsTheFiguresOfTheFiles holds docs/testing.md: its figures are
+// TestThePageShowsTheFiguresOfTheFiles holds docs/design/testing.md: its figures are
 // made, and not typed.
 func TestThePageShowsTheFiguresOfTheFiles(t *testing.T) {
-	changed, err := Rewrite("../../docs/testing.md", "../../docs/figures", true)
+	changed, err := Rewrite("../../docs/design/testing.md", "../../docs/figures", true)
 	if err != nil {
 		t.Fatal(err)
 	}
 	if changed {
-		t.Error("docs/testing.md differs from docs/figures/*.json; go run ./cmd/figures writes it anew")
+		t.Error("docs/design/testing.md differs from docs/figures/*.json; go run ./cmd/figures writes it anew")
 	}
 }
 

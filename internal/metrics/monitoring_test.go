@@ -219,7 +219,7 @@ func TestEachAlertSaysWhatToDo(t *testing.T) {
 		if a.Annotations["summary"] == "" || a.Annotations["description"] == "" {
 			t.Errorf("%s lacks a summary or a description", a.Alert)
 		}
-		if want := "docs/metrics.md#" + strings.ToLower(a.Alert); a.Annotations["runbook"] != want {
+		if want := "docs/reference/metrics.md#" + strings.ToLower(a.Alert); a.Annotations["runbook"] != want {
 			t.Errorf("%s: its runbook is %q, not %q", a.Alert, a.Annotations["runbook"], want)
 		}
 	}

@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	page  = "../../docs/metrics.md"
+	page  = "../../docs/reference/metrics.md"
 	begin = "<!-- the table begins: go test ./internal/metrics -run Page -rewrite -->\n"
 	end   = "<!-- the table ends -->\n"
 )
 
-var rewrite = flag.Bool("rewrite", false, "write the table of docs/metrics.md anew")
+var rewrite = flag.Bool("rewrite", false, "write the table of docs/reference/metrics.md anew")
 
 // shownBy gives every metric, and which roles show it.
 func shownBy(t *testing.T) (list map[string]*family, shown map[string][]paxos.RoleName) {
@@ -98,7 +98,7 @@ func place(roles []paxos.RoleName) int {
 	return 1 + slices.Index([]paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}, roles[0])
 }
 
-// TestThePageListsEveryMetricAndNoOther compares docs/metrics.md with what nodes
+// TestThePageListsEveryMetricAndNoOther compares docs/reference/metrics.md with what nodes
 // of each role show, word for word: names, labels, types, roles and help.
 func TestThePageListsEveryMetricAndNoOther(t *testing.T) {
 	want := table(shownBy(t))

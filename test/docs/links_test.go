@@ -50,7 +50,7 @@ func (l link) file() string {
 func (l link) relative() bool { return !strings.Contains(l.target, "://") }
 
 func TestLinksLeadSomewhere(t *testing.T) {
-	for _, p := range pages(t, "*.md", "docs/*.md", "test/scenes/README.md") {
+	for _, p := range pages(t, "*.md", "docs/*/*.md", "test/scenes/README.md") {
 		for _, l := range links(p) {
 			if !l.relative() {
 				continue
@@ -94,7 +94,7 @@ func anchors(t *testing.T, name string) map[string]bool {
 func TestNamedFunctionsExist(t *testing.T) {
 	declared := map[string]map[string]bool{}
 	n := 0
-	for _, p := range pages(t, "*.md", "docs/*.md") {
+	for _, p := range pages(t, "*.md", "docs/*/*.md") {
 		for _, l := range links(p) {
 			name, quoted := strings.CutPrefix(l.text, "`")
 			if !quoted || !strings.HasSuffix(l.target, ".go") || !l.relative() {
@@ -163,28 +163,28 @@ func receiver(d *ast.FuncDecl) string {
 // no scene is without a rule that it plays.
 func TestTheProtocolShowsEveryScene(t *testing.T) {
 	shown := map[string]bool{}
-	for _, l := range links(pages(t, "docs/protocol.md")[0]) {
+	for _, l := range links(pages(t, "docs/design/protocol.md")[0]) {
 		m := scenePattern.FindStringSubmatch(l.text)
 		if m == nil {
 			continue
 		}
 		shown[l.file()] = true
 		if !strings.HasPrefix(path.Base(l.target), m[1]+"-") {
-			t.Errorf("docs/protocol.md:%d: %s leads to %s", l.line, l.text, l.target)
+			t.Errorf("docs/design/protocol.md:%d: %s leads to %s", l.line, l.text, l.target)
 		}
 	}
 	for _, scene := range pages(t, "test/scenes/testdata/*.txt") {
 		if !shown[scene.path] {
-			t.Errorf("docs/protocol.md does not mention %s", scene.path)
+			t.Errorf("docs/design/protocol.md does not mention %s", scene.path)
 		}
 	}
 }
 
-// TestEveryProblemIsDocumented: docs/api.md lists the problem types that are given
+// TestEveryProblemIsDocumented: docs/reference/api.md lists the problem types that are given
 // over REST, and no others: those of HTTP, of the service layer and of the state machine.
 func TestEveryProblemIsDocumented(t *testing.T) {
 	listed, given := map[string]bool{}, map[string]bool{}
-	for _, line := range pages(t, "docs/api.md")[0].lines {
+	for _, line := range pages(t, "docs/reference/api.md")[0].lines {
 		if strings.HasPrefix(line, "| `urn:") {
 			listed[typePattern.FindStringSubmatch(line)[1]] = true
 		}
@@ -199,12 +199,12 @@ func TestEveryProblemIsDocumented(t *testing.T) {
 	delete(given, string(store.Behind)) // httpio.Problem gives not-applied-yet for it
 	for kind := range given {
 		if !listed[kind] {
-			t.Errorf("docs/api.md does not list urn:paxos:%s", kind)
+			t.Errorf("docs/reference/api.md does not list urn:paxos:%s", kind)
 		}
 	}
 	for kind := range listed {
 		if !given[kind] {
-			t.Errorf("docs/api.md lists urn:paxos:%s, which nothing gives", kind)
+			t.Errorf("docs/reference/api.md lists urn:paxos:%s, which nothing gives", kind)
 		}
 	}
 }

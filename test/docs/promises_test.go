@@ -18,8 +18,8 @@ import (
 
 // Where the promises stand, and where the ladder that holds them.
 const (
-	promisePage = "docs/guarantees.md"
-	ladderPage  = "docs/testing.md"
+	promisePage = "docs/design/guarantees.md"
+	ladderPage  = "docs/design/testing.md"
 )
 
 // promiseFree are the sections of the page of promises in which sentences need

@@ -95,7 +95,7 @@ var ratiosPattern = regexp.MustCompile(`^\| [^|]+ \| (?:([0-9.,]+) ×|[^|]+) \| 
 // TestTheReadmeShowsMeasuredFigures: each ratio of its table is in the page about performance, which is made from the
 // results of the bench, and in a row that was measured with the client that its column names.
 func TestTheReadmeShowsMeasuredFigures(t *testing.T) {
-	measured := pages(t, "docs/performance.md")[0].lines
+	measured := pages(t, "docs/design/performance.md")[0].lines
 	for _, p := range pages(t, readme, translation) {
 		found := 0
 		for _, line := range p.prose() {
@@ -110,7 +110,7 @@ func TestTheReadmeShowsMeasuredFigures(t *testing.T) {
 					sameClient := strings.HasPrefix(row, "| etcd's client on both")
 					return sameClient == (column == 1) && strings.Contains(row, "**"+ratio+" ×**")
 				}) {
-					t.Errorf("%s: docs/performance.md has no row for the %s × of column %d", p.path, ratio, column)
+					t.Errorf("%s: docs/design/performance.md has no row for the %s × of column %d", p.path, ratio, column)
 				}
 			}
 		}
@@ -153,4 +153,4 @@ func TestPagesOfKubernetesArePlayedThere(t *testing.T) {
 
 // onKubernetes are pages whose every command line is for a cluster that is
 // deployed there: test/e2e plays them.
-var onKubernetes = []string{"docs/kubernetes.md", "docs/troubleshooting.md"}
+var onKubernetes = []string{"docs/operate/kubernetes.md", "docs/operate/troubleshooting.md"}
