@@ -19,7 +19,7 @@ import (
 
 // The page with the table of settings, and where the table stands in it.
 const (
-	tuningPage  = "../../docs/operate/kubernetes.md"
+	tuningPage  = "../../docs/reference/settings.md"
 	tuningBegin = "<!-- Written from the flags: go test ./internal/config -run TestTheTuningTable -rewrite -->\n\n"
 	tuningEnd   = "\n<!-- End of the table of settings -->\n"
 	configMap   = "../../k8s/base/config.yaml"
@@ -162,7 +162,7 @@ func tuningTable(t *testing.T) string {
 	return b.String()
 }
 
-// TestTheTuningTable: docs/operate/kubernetes.md shows every setting, as the flags
+// TestTheTuningTable: docs/reference/settings.md shows every setting, as the flags
 // declare them and as k8s/base sets them.
 func TestTheTuningTable(t *testing.T) {
 	text, err := os.ReadFile(filepath.FromSlash(tuningPage))

@@ -204,6 +204,9 @@ func TestExpressionsAreWellFormed(t *testing.T) {
 	}
 }
 
+// runbook is the page that says what to do about each alert.
+const runbook = "docs/operate/monitoring.md"
+
 // TestEachAlertSaysWhatToDo: its runbook is a heading of its name, below the one
 // for all, and there is no such heading without an alert.
 func TestEachAlertSaysWhatToDo(t *testing.T) {
@@ -219,11 +222,11 @@ func TestEachAlertSaysWhatToDo(t *testing.T) {
 		if a.Annotations["summary"] == "" || a.Annotations["description"] == "" {
 			t.Errorf("%s lacks a summary or a description", a.Alert)
 		}
-		if want := "docs/reference/metrics.md#" + strings.ToLower(a.Alert); a.Annotations["runbook"] != want {
+		if want := runbook + "#" + strings.ToLower(a.Alert); a.Annotations["runbook"] != want {
 			t.Errorf("%s: its runbook is %q, not %q", a.Alert, a.Annotations["runbook"], want)
 		}
 	}
-	text, err := os.ReadFile(page)
+	text, err := os.ReadFile("../../" + runbook)
 	testutil.Must(t, err)
 	_, headings, _ := strings.Cut(string(text), "\n## What to do when an alert fires\n")
 	said := map[string]bool{}
@@ -234,12 +237,12 @@ func TestEachAlertSaysWhatToDo(t *testing.T) {
 	}
 	for name := range said {
 		if !seen[name] {
-			t.Errorf("%s has the heading %s, and there is no such alert", page, name)
+			t.Errorf("%s has the heading %s, and there is no such alert", runbook, name)
 		}
 	}
 	for name := range seen {
 		if !said[name] {
-			t.Errorf("%s does not say what to do about %s", page, name)
+			t.Errorf("%s does not say what to do about %s", runbook, name)
 		}
 	}
 	for _, name := range []string{"PaxosNoLeader", "PaxosNoFailureTolerated", "PaxosAcceptorNotVoting", "PaxosLearnerLags", "PaxosSyncSlow", "PaxosDiskFull",

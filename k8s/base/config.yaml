@@ -1,4 +1,4 @@
-# Every setting that one may tune; docs/operate/kubernetes.md has the table. Each role
+# Every setting that one may tune; docs/reference/settings.md has the table. Each role
 # takes those that are its own. A change takes effect when a node is started
 # again: one after the other (kubectl rollout restart), not all at once.
 apiVersion: v1

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2153 # names in capitals are shared with the files that source this one
-# The cluster's configuration: who votes and who learns (docs/design/membership.md). Each node
+# The cluster's configuration: who votes and who learns (docs/operate/members.md). Each node
 # tells in /health the newest one that it knows; the highest slot marks the newest of all.
 
 CONFIG_AT=0          # the slot of the newest one that was taken; 0 while none is in the log

@@ -87,7 +87,7 @@ TEXT[voters.map]='The ConfigMap says that the acceptors are %s; the disks say %s
 TEXT[voters.node]='%s was started with the wrong acceptors, %s.'
 TEXT[voters.lost]='%s does not know which cluster this is: it was started with the wrong acceptors, or is only starting.'
 TEXT[voters.again]='Started again, with the right acceptors: %s'
-TEXT[voters.fixed]='refused: the acceptors of this network are %s, as their disks say, and the overlay has %s. Take an overlay with the first list: nothing is lost. From cluster version 2 on, the members can change (docs/operate/kubernetes.md, More or fewer acceptors).'
+TEXT[voters.fixed]='refused: the acceptors of this network are %s, as their disks say, and the overlay has %s. Take an overlay with the first list: nothing is lost. From cluster version 2 on, the members can change (docs/operate/members.md#on-kubernetes).'
 TEXT[voters.unknown]='refused: the ConfigMap says that the acceptors are %s, the overlay says %s, and no acceptor answers that could tell which is right. Start one: its disk knows.'
 
 TEXT[turn.waiting]='%s can not be missed yet: %s'

@@ -87,7 +87,7 @@ TEXT[voters.map]='O ConfigMap diz que os acceptors são %s; os discos dizem %s, 
 TEXT[voters.node]='%s foi iniciado com os acceptors errados, %s.'
 TEXT[voters.lost]='%s não sabe qual é o cluster: foi iniciado com os acceptors errados, ou ainda está começando.'
 TEXT[voters.again]='Reiniciados, com os acceptors certos: %s'
-TEXT[voters.fixed]='recusado: os acceptors desta rede são %s, como dizem os discos, e o overlay tem %s. Use um overlay com a primeira lista: nada se perde. A partir da versão 2 do cluster, os membros podem mudar (docs/operate/kubernetes.md, More or fewer acceptors).'
+TEXT[voters.fixed]='recusado: os acceptors desta rede são %s, como dizem os discos, e o overlay tem %s. Use um overlay com a primeira lista: nada se perde. A partir da versão 2 do cluster, os membros podem mudar (docs/operate/members.md#on-kubernetes).'
 TEXT[voters.unknown]='recusado: o ConfigMap diz que os acceptors são %s, o overlay diz %s, e nenhum acceptor responde que pudesse dizer qual está certo. Inicie um: o disco dele sabe.'
 
 TEXT[turn.waiting]='%s ainda não pode faltar: %s'

@@ -17,7 +17,7 @@ import (
 	"paxos/client"
 )
 
-// backup plays Backup, Restore and Scheduled backups of docs/operate/kubernetes.md: the CronJob
+// backup plays docs/operate/backup.md: the CronJob
 // makes a backup, and one that was taken from outside gives back deleted keys, and then
 // the whole network after all disks are lost.
 func backup(w *world) {

@@ -13,15 +13,21 @@ import (
 	"paxos/test/markdown"
 )
 
-// manuals are the pages that are played, with the number of lines that they have
-// at least. Of the last two, most is about a local cluster, and is played by
-// test/docs.
+const kubernetesPage = "docs/operate/kubernetes.md"
+
+// manuals lists the pages to play, each with its least number of command lines.
+// test/docs plays the lines for which about returns false.
 var manuals = []struct {
 	page  string
 	least int
 	about func(line string) bool
 }{
-	{"docs/operate/kubernetes.md", 40, always}, {"docs/operate/troubleshooting.md", 20, always}, {"README.md", 6, aboutKubernetes}, {"docs/reference/cli.md", 1, aboutKubernetes},
+	{kubernetesPage, 40, always},
+	{"docs/operate/backup.md", 1, aboutKubernetes},
+	{"docs/operate/security.md", 1, aboutKubernetes},
+	{"docs/operate/troubleshooting.md", 20, always},
+	{"README.md", 6, aboutKubernetes},
+	{"docs/reference/cli.md", 1, aboutKubernetes},
 }
 
 func always(string) bool { return true }
@@ -142,22 +148,27 @@ type expectation struct {
 }
 
 var plan = []expectation{
-	{page: "docs/operate/kubernetes.md", line: "scripts/run.sh", contains: []string{" leads."}},
-	{page: "docs/operate/kubernetes.md", line: "scripts/paxos-client.sh --kube read", contains: []string{`"teste123"`}},
-	{page: "docs/operate/kubernetes.md", line: "curl -s 127.0.0.1:30601/kv/greeting", contains: []string{"olá"}},
-	{page: "docs/operate/kubernetes.md", line: "scripts/fault-test.sh", elsewhere: "verdict"},
-	{page: "docs/operate/kubernetes.md", line: `curl -s -X POST 127.0.0.1:30601/send -d '{"value":"with one acceptor"}'`, contains: []string{`"status":50`}},
-	{page: "docs/operate/kubernetes.md", line: "go run ./cmd/paxosctl explain --context kind-paxos", nth: 3, exit: 5, contains: []string{"writes: NO"}},
-	{page: "docs/operate/kubernetes.md", line: "go run ./cmd/paxosctl explain --context kind-paxos", nth: 4,
+	{page: kubernetesPage, line: "scripts/run.sh", contains: []string{" leads."}},
+	{page: kubernetesPage, line: "scripts/paxos-client.sh --kube read", contains: []string{`"teste123"`}},
+	{page: kubernetesPage, line: "curl -s 127.0.0.1:30601/kv/greeting", contains: []string{"olá"}},
+	{page: kubernetesPage, line: "scripts/fault-test.sh", elsewhere: "verdict"},
+	{page: kubernetesPage, line: `curl -s -X POST 127.0.0.1:30601/send -d '{"value":"with one acceptor"}'`, contains: []string{`"status":50`}},
+	{page: kubernetesPage, line: "go run ./cmd/paxosctl explain --context kind-paxos", nth: 3, exit: 5,
+		contains: []string{"writes: NO"}},
+	{page: kubernetesPage, line: "go run ./cmd/paxosctl explain --context kind-paxos", nth: 4,
 		contains: []string{"has lost its disk"}},
-	{page: "docs/operate/kubernetes.md", line: "kubectl --context kind-paxos -n paxos scale deployment acceptor1 --replicas=2", exit: 1, contains: []string{policy}},
-	{page: "docs/operate/kubernetes.md", line: "curl -s 127.0.0.1:30403/readyz", contains: []string{"urn:paxos:mute"}},
-	{page: "docs/operate/kubernetes.md", line: "go run ./cmd/paxosctl leader --context kind-paxos", soon: true, contains: []string{"proposer"}},
-	{page: "docs/operate/kubernetes.md", line: "kubectl --context kind-paxos create -k k8s/base/nodes/acceptor3", exit: 1,
+	{page: kubernetesPage, line: "kubectl --context kind-paxos -n paxos scale deployment acceptor1 --replicas=2",
+		exit: 1, contains: []string{policy}},
+	{page: kubernetesPage, line: "curl -s 127.0.0.1:30403/readyz", contains: []string{"urn:paxos:mute"}},
+	{page: kubernetesPage, line: "go run ./cmd/paxosctl leader --context kind-paxos", soon: true,
+		contains: []string{"proposer"}},
+	{page: kubernetesPage, line: "kubectl --context kind-paxos create -k k8s/base/nodes/acceptor3", exit: 1,
 		contains: []string{"persistentvolumeclaim/acceptor3 created", "already exists"}}, // the Service and the Deployment are there still
-	{page: "docs/operate/kubernetes.md", line: "kubectl --context kind-paxos drain -l kubernetes.io/os=linux --pod-selector=app.kubernetes.io/part-of=paxos --timeout=20s", exit: 1,
+	{page: kubernetesPage, line: "kubectl --context kind-paxos drain -l kubernetes.io/os=linux " +
+		"--pod-selector=app.kubernetes.io/part-of=paxos --timeout=20s", exit: 1,
 		contains: []string{"disruption budget"}}, // the last machine cannot be drained
 	{page: "README.md", line: "scripts/fault-test.sh", elsewhere: "verdict"},
 	{page: "README.md", line: "scripts/cleanup-paxos-k8s.sh", elsewhere: "cleanup"},
-	{page: "docs/operate/kubernetes.md", line: "go run ./cmd/paxosctl read --context kind-paxos", contains: []string{"teste123\n", "healed\n", "everything is back\n"}},
+	{page: kubernetesPage, line: "go run ./cmd/paxosctl read --context kind-paxos",
+		contains: []string{"teste123\n", "healed\n", "everything is back\n"}},
 }

@@ -12,7 +12,7 @@ import (
 	"paxos/paxos"
 )
 
-// members plays "More or fewer acceptors" of docs/operate/kubernetes.md under load: three acceptors become five and three
+// members plays docs/operate/members.md#on-kubernetes under load: three acceptors become five and three
 // again, and then every acceptor and learner is replaced. No write fails. It leaves nothing deployed.
 func members(w *world) {
 	defer w.wipe()

@@ -2,7 +2,7 @@
 # component: name only this one.
 #
 # Which bucket it is, and the credentials, are in the Secret paxos-backup, which no file
-# has (docs/operate/kubernetes.md); until it is there, each job waits for it and ends at its
+# has (docs/operate/backup.md); until it is there, each job waits for it and ends at its
 # deadline. network-policy.yaml lets the backup out to nobody until it has the bucket's
 # addresses.
 apiVersion: kustomize.config.k8s.io/v1alpha1

@@ -5,7 +5,7 @@
 #
 # It has no class and no annotations, so that any controller takes it: a watch says
 # something every 5 s, and asks proxies not to hold it back. What a controller
-# limits by itself is in docs/operate/kubernetes.md.
+# limits by itself is in docs/operate/kubernetes.md#an-ingress-or-a-gateway.
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:

@@ -19,7 +19,7 @@ groups:
         annotations:
           summary: 'Nobody leads'
           description: 'No proposer leads for 15 s: nothing can be written. Reads go on while learners and a quorum of acceptors answer.'
-          runbook: docs/reference/metrics.md#paxosnoleader
+          runbook: docs/operate/monitoring.md#paxosnoleader
       - alert: PaxosNoQuorum
         expr: >-
           0 - max by (namespace, cluster) (paxos_failures_tolerated) > 0
@@ -29,7 +29,7 @@ groups:
         annotations:
           summary: 'Too few acceptors answer'
           description: 'The proposer that hears most of them lacks {{ $value | humanize }} of those that a quorum needs: nothing can be written, and linearizable reads fail.'
-          runbook: docs/reference/metrics.md#paxosnoquorum
+          runbook: docs/operate/monitoring.md#paxosnoquorum
       - alert: PaxosNoFailureTolerated
         expr: >-
           min by (namespace, cluster) (paxos_failures_tolerated and on (namespace, cluster, node) (paxos_leading == 1)) == 0
@@ -39,7 +39,7 @@ groups:
         annotations:
           summary: 'One more failure stops writing'
           description: 'Just as many acceptors answer the leader as a quorum needs. If one more fails, nothing can be written.'
-          runbook: docs/reference/metrics.md#paxosnofailuretolerated
+          runbook: docs/operate/monitoring.md#paxosnofailuretolerated
       - alert: PaxosAcceptorsMissing
         expr: >-
           max by (namespace, cluster) (paxos_acceptors_configured)
@@ -51,7 +51,7 @@ groups:
         annotations:
           summary: 'Acceptors are missing'
           description: '{{ $value | humanize }} of the acceptors are not there, or do not vote. Who is missing cannot be counted on when another one fails.'
-          runbook: docs/reference/metrics.md#paxosacceptorsmissing
+          runbook: docs/operate/monitoring.md#paxosacceptorsmissing
       - alert: PaxosProposersMissing
         expr: >-
           count by (namespace, cluster) (paxos_leading) < 2
@@ -61,7 +61,7 @@ groups:
         annotations:
           summary: 'One proposer is left'
           description: 'One proposer alone answers: if it goes, nobody leads.'
-          runbook: docs/reference/metrics.md#paxosproposersmissing
+          runbook: docs/operate/monitoring.md#paxosproposersmissing
       - alert: PaxosAcceptorNotVoting
         expr: >-
           paxos_voting == 0 and on (namespace, cluster) max by (namespace, cluster) (paxos_cluster_known) == 1
@@ -72,7 +72,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} does not vote'
           description: '{{ $labels.node }} runs and does not vote: its disk is new, foreign or damaged, and has not healed. Its /health says why.'
-          runbook: docs/reference/metrics.md#paxosacceptornotvoting
+          runbook: docs/operate/monitoring.md#paxosacceptornotvoting
       - alert: PaxosChangeIncomplete
         expr: >-
           min by (namespace, cluster) (paxos_configuration_complete
@@ -83,7 +83,7 @@ groups:
         annotations:
           summary: 'A change of members does not end'
           description: 'Those who leave are still needed, and no acceptor can heal or be changed. paxosctl member list says who is waited for.'
-          runbook: docs/reference/metrics.md#paxoschangeincomplete
+          runbook: docs/operate/monitoring.md#paxoschangeincomplete
       - alert: PaxosBrokenInvariant
         expr: >-
           increase(paxos_nacks_total{reason="two-values"}[10m]) > 0
@@ -92,7 +92,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} was offered two values for one slot'
           description: '{{ $labels.node }} refused a second value for a slot under the same ballot. This must never happen: keep the logs and the disks as they are.'
-          runbook: docs/reference/metrics.md#paxosbrokeninvariant
+          runbook: docs/operate/monitoring.md#paxosbrokeninvariant
       - alert: PaxosAcceptorCloned
         expr: >-
           paxos_acceptors_cloned > 0
@@ -101,7 +101,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} refuses an acceptor whose disk was rolled back or copied'
           description: '{{ $labels.node }} refuses the votes of {{ $value }} acceptors: their disks were rolled back or copied. The state of this node says whose: stop it, and let that disk not come back.'
-          runbook: docs/reference/metrics.md#paxosacceptorcloned
+          runbook: docs/operate/monitoring.md#paxosacceptorcloned
       - alert: PaxosNodeStuck
         expr: >-
           paxos_loop_answered == 0 or paxos_loop_idle_seconds > 5
@@ -111,7 +111,7 @@ groups:
         annotations:
           summary: 'The loop of {{ $labels.node }} stands still'
           description: '{{ $labels.node }} answers HTTP, and its loop does not turn: its disk hangs, mostly.'
-          runbook: docs/reference/metrics.md#paxosnodestuck
+          runbook: docs/operate/monitoring.md#paxosnodestuck
       - alert: PaxosNodeSilent
         expr: >-
           up{namespace="paxos"} == 0
@@ -121,7 +121,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} does not answer'
           description: 'The pod {{ $labels.pod }} is there, and its /metrics has not answered for a minute.'
-          runbook: docs/reference/metrics.md#paxosnodesilent
+          runbook: docs/operate/monitoring.md#paxosnodesilent
       - alert: PaxosLearnersGone
         expr: >-
           group by (namespace, cluster) (present_over_time(paxos_build_info[1h]) or absent_over_time(paxos_build_info[1h]))
@@ -133,7 +133,7 @@ groups:
         annotations:
           summary: 'No learner is there'
           description: 'No learner answers: what is written is chosen and safe, and nobody is told. Sends end as unknown, reads fail.'
-          runbook: docs/reference/metrics.md#paxoslearnersgone
+          runbook: docs/operate/monitoring.md#paxoslearnersgone
       - alert: PaxosNoSession
         expr: >-
           group by (namespace, cluster) (present_over_time(paxos_build_info[1h]) or absent_over_time(paxos_build_info[1h]))
@@ -144,7 +144,7 @@ groups:
         annotations:
           summary: 'No client service can serve'
           description: 'No client service answers, or none of them has a session: users have nobody to send to.'
-          runbook: docs/reference/metrics.md#paxosnosession
+          runbook: docs/operate/monitoring.md#paxosnosession
       - alert: PaxosLearnerSilent
         expr: >-
           min by (namespace, cluster, learner) (paxos_learner_silence_seconds) > 10
@@ -154,7 +154,7 @@ groups:
         annotations:
           summary: '{{ $labels.learner }} reports nothing'
           description: '{{ $labels.learner }} has told no client service anything for {{ $value | humanizeDuration }}. While one of two learners is gone, the acceptors'' log is not truncated.'
-          runbook: docs/reference/metrics.md#paxoslearnersilent
+          runbook: docs/operate/monitoring.md#paxoslearnersilent
       - alert: PaxosLearnerLags
         expr: >-
           (paxos_lag_seconds > 5
@@ -166,7 +166,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} lags'
           description: '{{ $labels.node }} makes no progress, or is far behind the leader; reads of it wait or are old.'
-          runbook: docs/reference/metrics.md#paxoslearnerlags
+          runbook: docs/operate/monitoring.md#paxoslearnerlags
       - alert: PaxosLearnerBehindTheLog
         expr: >-
           paxos_behind_truncated_log == 1 unless on (namespace, cluster, node) (paxos_outside == 1)
@@ -176,7 +176,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} lacks slots that are truncated'
           description: '{{ $labels.node }} lacks slots that the acceptors have truncated. It needs a snapshot of another learner, and answers no read until then.'
-          runbook: docs/reference/metrics.md#paxoslearnerbehindthelog
+          runbook: docs/operate/monitoring.md#paxoslearnerbehindthelog
       - alert: PaxosSnapshotOld
         expr: >-
           paxos_applied_watermark_slot - paxos_snapshot_slot > 2 * paxos_snapshot_every_slots
@@ -187,7 +187,7 @@ groups:
         annotations:
           summary: 'The last snapshot of {{ $labels.node }} is old'
           description: '{{ $labels.node }} has applied {{ $value | humanize }} slots since its last snapshot. The acceptors keep their log until there is a new one.'
-          runbook: docs/reference/metrics.md#paxossnapshotold
+          runbook: docs/operate/monitoring.md#paxossnapshotold
       - alert: PaxosDiskFull
         expr: >-
           paxos_disk_full == 1 unless on (namespace, cluster, node) (paxos_outside == 1)
@@ -196,7 +196,7 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.node }} is full'
           description: '{{ $labels.node }} is at 90 % of its room: only what frees some is taken, all other writes are refused.'
-          runbook: docs/reference/metrics.md#paxosdiskfull
+          runbook: docs/operate/monitoring.md#paxosdiskfull
       - alert: PaxosDiskNearlyFull
         expr: >-
           paxos_disk_used_ratio > 0.75 unless on (namespace, cluster, node) (paxos_outside == 1)
@@ -206,7 +206,7 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.node }} fills'
           description: '{{ $labels.node }} uses {{ $value | humanizePercentage }} of its room; from 90 % on, writes are refused.'
-          runbook: docs/reference/metrics.md#paxosdisknearlyfull
+          runbook: docs/operate/monitoring.md#paxosdisknearlyfull
       - alert: PaxosVolumeNearlyFull
         expr: >-
           kubelet_volume_stats_available_bytes{namespace="paxos",persistentvolumeclaim=~"learner.+"}
@@ -217,7 +217,7 @@ groups:
         annotations:
           summary: 'The volume of {{ $labels.persistentvolumeclaim }} fills'
           description: '{{ $value | humanizePercentage }} of the volume of {{ $labels.persistentvolumeclaim }} is left. A learner needs room for its last two snapshots and the next one.'
-          runbook: docs/reference/metrics.md#paxosvolumenearlyfull
+          runbook: docs/operate/monitoring.md#paxosvolumenearlyfull
       - alert: PaxosMemoryNearlyFull
         expr: >-
           process_resident_memory_bytes{namespace="paxos",role=~"proposer|acceptor|learner|client"}
@@ -228,7 +228,7 @@ groups:
         annotations:
           summary: 'The memory of {{ $labels.node }} fills'
           description: '{{ $labels.node }} takes {{ $value | humanizePercentage }} of its GOMEMLIMIT. Above it, it works more and more for each byte, and the kernel ends it at the memory limit.'
-          runbook: docs/reference/metrics.md#paxosmemorynearlyfull
+          runbook: docs/operate/monitoring.md#paxosmemorynearlyfull
       - alert: PaxosSyncSlow
         expr: >-
           histogram_quantile(0.99, sum by (namespace, cluster, node, le) (rate(paxos_journal_sync_seconds_bucket[5m]))) > 0.1
@@ -238,7 +238,7 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.node }} is slow'
           description: 'One sync in a hundred takes longer than {{ $value | humanizeDuration }} on {{ $labels.node }}. Every write waits for the syncs of a quorum.'
-          runbook: docs/reference/metrics.md#paxossyncslow
+          runbook: docs/operate/monitoring.md#paxossyncslow
       - alert: PaxosElectionsOften
         expr: >-
           sum by (namespace, cluster) (increase(paxos_elections_stood_total[10m])) > 10
@@ -248,7 +248,7 @@ groups:
         annotations:
           summary: 'Elections come too often'
           description: '{{ $value | humanize }} elections in ten minutes: leaders are given up again and again. Writes pause at each.'
-          runbook: docs/reference/metrics.md#paxoselectionsoften
+          runbook: docs/operate/monitoring.md#paxoselectionsoften
       - alert: PaxosOutcomesUnknown
         expr: >-
           sum by (namespace, cluster) (rate(paxos_sends_total{outcome="unknown"}[5m])) > 0
@@ -258,7 +258,7 @@ groups:
         annotations:
           summary: 'Users are told that an outcome is unknown'
           description: '{{ $value | humanize }} sends per second end as unknown (504): they may be applied, or may be later.'
-          runbook: docs/reference/metrics.md#paxosoutcomesunknown
+          runbook: docs/operate/monitoring.md#paxosoutcomesunknown
       - alert: PaxosSendsRefused
         expr: >-
           sum by (namespace, cluster) (rate(paxos_sends_total{outcome="not_applied"}[5m]))
@@ -269,7 +269,7 @@ groups:
         annotations:
           summary: 'Sends are refused'
           description: '{{ $value | humanizePercentage }} of the sends end as not applied (503).'
-          runbook: docs/reference/metrics.md#paxossendsrefused
+          runbook: docs/operate/monitoring.md#paxossendsrefused
       - alert: PaxosMessagesLost
         expr: >-
           sum by (namespace, cluster, node) (rate(paxos_messages_lost_total[5m])) > 10
@@ -279,7 +279,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} loses messages'
           description: '{{ $labels.node }} drops {{ $value | humanize }} messages per second: a queue is full, or nobody knows where the others are.'
-          runbook: docs/reference/metrics.md#paxosmessageslost
+          runbook: docs/operate/monitoring.md#paxosmessageslost
       - alert: PaxosMembersDoubted
         expr: >-
           sum by (namespace, cluster, node) (paxos_gossip_members{state=~"suspect|dead"}) > 0
@@ -289,7 +289,7 @@ groups:
         annotations:
           summary: '{{ $labels.node }} cannot find all members'
           description: 'For {{ $labels.node }}, {{ $value | humanize }} members are suspect or dead. Gossip never says who votes; but who is not found is not asked.'
-          runbook: docs/reference/metrics.md#paxosmembersdoubted
+          runbook: docs/operate/monitoring.md#paxosmembersdoubted
       - alert: PaxosVersionsDiffer
         expr: >-
           count by (namespace, cluster) (count by (namespace, cluster, version, commit) (paxos_build_info)) > 1
@@ -299,7 +299,7 @@ groups:
         annotations:
           summary: 'Nodes run different versions'
           description: '{{ $value | humanize }} versions have run side by side for an hour: an update stopped half-way.'
-          runbook: docs/reference/metrics.md#paxosversionsdiffer
+          runbook: docs/operate/monitoring.md#paxosversionsdiffer
       - alert: PaxosCertificateEnds
         expr: >-
           min by (namespace, cluster, node) (paxos_certificate_left_seconds) / 86400 < 30
@@ -309,7 +309,7 @@ groups:
         annotations:
           summary: 'The certificate of {{ $labels.node }} ends soon'
           description: 'In {{ $value | humanize }} days nobody can connect to {{ $labels.node }} any more.'
-          runbook: docs/reference/metrics.md#paxoscertificateends
+          runbook: docs/operate/monitoring.md#paxoscertificateends
       - alert: PaxosAuditLinesLost
         expr: >-
           sum by (namespace, cluster, node) (rate(paxos_audit_lines_lost_total[5m])) > 0
@@ -319,4 +319,4 @@ groups:
         annotations:
           summary: 'The audit log of {{ $labels.node }} has gaps'
           description: '{{ $labels.node }} loses {{ $value | humanize }} lines per second: the disk of its audit log is full or slow.'
-          runbook: docs/reference/metrics.md#paxosauditlineslost
+          runbook: docs/operate/monitoring.md#paxosauditlineslost

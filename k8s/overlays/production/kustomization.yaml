@@ -8,7 +8,7 @@
 #   - below, the patch of the NetworkPolicy operators: the API server's addresses
 #     (components/operators/network-policy.yaml says which);
 #   - the Secrets with the gossip key and the certificates, which the deploy script
-#     makes (docs/operate/kubernetes.md).
+#     makes (docs/operate/security.md#on-kubernetes).
 #
 # Everybody needs TLS. scripts/run.sh initialises the network and enables users.
 #
