@@ -120,7 +120,7 @@ func TestAPagesBlocksAreMadeAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"# A\n", "between\n", "behind\n",
-		"| puts of all | ops/s | 100 | 30,000 | 10,000 (etcd http) | **3.00 ×** (2.90–3.10) | 2 | ≥ 3 × | – | holds |",
+		"| puts of all | ops/s | 30,000 | 10,000 (etcd http) | **3.00 ×** (2.90–3.10) |\n",
 		"\n- `go run ./cmd/bench`, 2026-01-02 03:04:05 UTC, commit `abc1234`, on 2 cores, 8 GiB of memory, ext4, " +
 			"linux, go1\n"} {
 		if !strings.Contains(text, want) {
@@ -131,6 +131,11 @@ func TestAPagesBlocksAreMadeAnew(t *testing.T) {
 		if strings.Contains(text, not) {
 			t.Errorf("%q is in\n%s", not, text)
 		}
+	}
+	var terminal strings.Builder
+	if err := Text(&terminal, list); err != nil || !strings.Contains(terminal.String(), "≥ 3 ×") ||
+		!strings.Contains(terminal.String(), "holds") {
+		t.Errorf("the bench's own table lacks the bound or the verdict: %v\n%s", err, &terminal)
 	}
 	again, err := Page(text, list)
 	if err != nil || again != text {

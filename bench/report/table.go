@@ -35,40 +35,27 @@ func Text(w io.Writer, list []Comparison) error {
 	return t.Flush()
 }
 
-// demanded gives the rows that demand something: those that a page shows.
+// demanded returns the rows that have a bound. A page shows only these.
 func demanded(list []Comparison) []Comparison {
 	return slices.DeleteFunc(slices.Clone(list), func(c Comparison) bool { return c.AtLeast == 0 })
 }
 
-// rowTable is a page's table of demanded rows.
+// rowTable returns a page's table of results. Only Text shows the bounds of the rows.
 func rowTable(list []Comparison) string {
 	var b strings.Builder
-	b.WriteString("| | figure | naive | ours | best peer | ratio, median (lowest–highest) | pairs | demanded | stretch | |\n")
-	b.WriteString("| --- | --- | ---: | ---: | ---: | ---: | ---: | ---: | ---: | --- |\n")
-	all := Summaries(list)
+	b.WriteString("| load | figure | ours | best peer | ratio, median (lowest–highest) |\n")
+	b.WriteString("| --- | --- | ---: | ---: | ---: |\n")
 	for _, c := range demanded(list) {
 		ours, peer, name := c.Sides()
 		ratios := c.Ratios()
-		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s (%s) | **%s** (%s) | %d | %s | %s | %s |\n",
-			c.What, c.Figure, naive(all, c), figure(ours), figure(peer), name,
-			times(Median(ratios)), span(ratios), len(ratios), goal(c, c.AtLeast), goal(c, c.Stretch), c.Verdict())
+		fmt.Fprintf(&b, "| %s | %s | %s | %s (%s) | **%s** (%s) |\n",
+			c.What, c.Figure, figure(ours), figure(peer), name, times(Median(ratios)), span(ratios))
 	}
 	return b.String()
 }
 
-// Before is our program as it was before anything was made faster.
+// Before names the build of this store that the rows "before-…" compare with.
 const Before = "paxos/before"
-
-// naive is a row's figure as our program had it then, over plain HTTP.
-func naive(all []Summary, c Comparison) string {
-	i := slices.IndexFunc(all, func(s Summary) bool {
-		return s.System == Before && c.Ours.System == "paxos" && s.Op == c.Ours.Op && s.Users == c.Ours.Users && s.Size == c.Ours.Size
-	})
-	if i < 0 {
-		return "–"
-	}
-	return figure(all[i].median(c.Figure.Of))
-}
 
 // sources is a page's list of the commands and machines that gave the demanded
 // rows, each once. It names the rows if there are several.

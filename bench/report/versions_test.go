@@ -40,7 +40,7 @@ func TestThePageShowsTheResults(t *testing.T) {
 		t.Fatal(err)
 	}
 	if text, err := Page(string(page), f.Rows); err != nil || text != string(page) {
-		t.Errorf("docs/design/performance.md differs from docs/figures/bench/bench.json (%v); go run ./cmd/bench -table "+
-			"writes it anew", err)
+		t.Errorf("docs/design/performance.md differs from docs/figures/bench/bench.json (%v); "+
+			"go run ./cmd/bench -table rewrites it", err)
 	}
 }

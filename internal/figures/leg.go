@@ -25,7 +25,9 @@ var Commit = sync.OnceValue(func() string { return commit(".") })
 
 // Sums and their page are what a run leaves behind: they do not make the next
 // run one of another tree.
-var results = []string{":(top,exclude)docs/figures", ":(top,exclude)docs/design/testing.md", ":(top,exclude)docs/design/performance.md"}
+var results = []string{
+	":(top,exclude)docs/figures", ":(top,exclude)docs/design/testing.md", ":(top,exclude)docs/design/performance.md",
+}
 
 func commit(dir string) string {
 	git := func(args ...string) (string, error) {
