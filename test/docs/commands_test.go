@@ -61,7 +61,7 @@ func TestEveryCommandDoesWhatItSays(t *testing.T) {
 		}
 	}
 	allUsed(t, used, func(page string) bool { return page != ladderPage })
-	api := strings.Join(pages(t, "docs/reference/api.md")[0].lines, "\n")
+	api := strings.Join(pages(t, apiPage)[0].lines, "\n")
 	for _, path := range strings.Fields(offered) {
 		path, _, _ = strings.Cut(path, "/:")
 		if !strings.Contains(api, "`"+path+"`") && !strings.Contains(api, " "+path+"`") && !strings.Contains(api, path+"/") {

@@ -21,6 +21,11 @@ var (
 	raisePattern = regexp.MustCompile(`\b(?:NewProblem\(|Code += |Fail\w+ += |failed\()"([a-z_-]+)"`)
 )
 
+const (
+	protocolPage = "docs/design/protocol.md"
+	apiPage      = "docs/reference/api.md"
+)
+
 // link is a link in a page: text, target, and where it stands.
 type link struct {
 	page         page
@@ -50,7 +55,7 @@ func (l link) file() string {
 func (l link) relative() bool { return !strings.Contains(l.target, "://") }
 
 func TestLinksLeadSomewhere(t *testing.T) {
-	for _, p := range pages(t, "*.md", "docs/*/*.md", "test/scenes/README.md") {
+	for _, p := range pages(t, "*.md", "docs/*.md", "docs/*/*.md", "test/scenes/README.md") {
 		for _, l := range links(p) {
 			if !l.relative() {
 				continue
@@ -75,18 +80,22 @@ func anchors(t *testing.T, name string) map[string]bool {
 		if !ok || !strings.HasPrefix(line, "#") {
 			continue
 		}
-		var b strings.Builder
-		for _, r := range strings.ToLower(title) {
-			switch {
-			case r == ' ':
-				b.WriteByte('-')
-			case r == '-' || r == '_' || r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r > 127:
-				b.WriteRune(r)
-			}
-		}
-		found[b.String()] = true
+		found[anchorOf(title)] = true
 	}
 	return found
+}
+
+func anchorOf(title string) string {
+	var b strings.Builder
+	for _, r := range strings.ToLower(title) {
+		switch {
+		case r == ' ':
+			b.WriteByte('-')
+		case r == '-' || r == '_' || r >= 'a' && r <= 'z' || r >= '0' && r <= '9' || r > 127:
+			b.WriteRune(r)
+		}
+	}
+	return b.String()
 }
 
 // TestNamedFunctionsExist: where a page names something of a Go file beside a
@@ -94,7 +103,7 @@ func anchors(t *testing.T, name string) map[string]bool {
 func TestNamedFunctionsExist(t *testing.T) {
 	declared := map[string]map[string]bool{}
 	n := 0
-	for _, p := range pages(t, "*.md", "docs/*/*.md") {
+	for _, p := range pages(t, "*.md", "docs/*.md", "docs/*/*.md") {
 		for _, l := range links(p) {
 			name, quoted := strings.CutPrefix(l.text, "`")
 			if !quoted || !strings.HasSuffix(l.target, ".go") || !l.relative() {
@@ -163,14 +172,15 @@ func receiver(d *ast.FuncDecl) string {
 // no scene is without a rule that it plays.
 func TestTheProtocolShowsEveryScene(t *testing.T) {
 	shown := map[string]bool{}
-	for _, l := range links(pages(t, "docs/design/protocol.md")[0]) {
+	both := pages(t, protocolPage, "docs/design/membership.md")
+	for _, l := range append(links(both[0]), links(both[1])...) {
 		m := scenePattern.FindStringSubmatch(l.text)
 		if m == nil {
 			continue
 		}
 		shown[l.file()] = true
 		if !strings.HasPrefix(path.Base(l.target), m[1]+"-") {
-			t.Errorf("docs/design/protocol.md:%d: %s leads to %s", l.line, l.text, l.target)
+			t.Errorf("%s:%d: %s leads to %s", l.page.path, l.line, l.text, l.target)
 		}
 	}
 	for _, scene := range pages(t, "test/scenes/testdata/*.txt") {
@@ -180,11 +190,11 @@ func TestTheProtocolShowsEveryScene(t *testing.T) {
 	}
 }
 
-// TestEveryProblemIsDocumented: docs/reference/api.md lists the problem types that are given
+// TestEveryProblemIsDocumented: the API reference lists the problem types that are given
 // over REST, and no others: those of HTTP, of the service layer and of the state machine.
 func TestEveryProblemIsDocumented(t *testing.T) {
 	listed, given := map[string]bool{}, map[string]bool{}
-	for _, line := range pages(t, "docs/reference/api.md")[0].lines {
+	for _, line := range pages(t, apiPage)[0].lines {
 		if strings.HasPrefix(line, "| `urn:") {
 			listed[typePattern.FindStringSubmatch(line)[1]] = true
 		}

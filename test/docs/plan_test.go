@@ -56,15 +56,18 @@ var (
 // and the ports, and stays in the background while the pages are played.
 const firstCommand = "go run ./cmd/paxosctl local up"
 
-// tour are the pages in the order in which they are played. The manual comes
-// last: it is no tour, but examples of each command, so nodes that a block has
-// stopped are started again after it.
+// tour lists the pages in the order in which they are played. The manual has
+// independent examples, so nodes that one of its blocks stops are started again.
 var tour = []string{
-	"README.md", "docs/guides/tour.md", "docs/design/protocol.md", "docs/guides/store.md", "docs/reference/api.md",
-	manual, "docs/*/*.md",
+	readme, tourPage, protocolPage, storePage, backupPage, apiPage, manual, "docs/*.md", "docs/*/*.md",
 }
 
-const manual = "docs/reference/cli.md"
+const (
+	tourPage   = "docs/guides/tour.md"
+	storePage  = "docs/guides/store.md"
+	backupPage = "docs/operate/backup.md"
+	manual     = "docs/reference/cli.md"
+)
 
 // securityPage begins in an empty directory, and starts a cluster of its own.
 const securityPage = "docs/operate/security.md"
@@ -106,41 +109,42 @@ var plan = []expectation{
 	{page: "README.md", line: "scripts/fault-test.sh", elsewhere: needsKubernetes},
 	{page: "README.md", line: "scripts/cleanup-paxos-k8s.sh", elsewhere: needsKubernetes},
 
-	{page: "docs/guides/tour.md", line: "curl -s 127.0.0.1:6002/read", contains: []string{`"value":"hello"`}},
-	{page: "docs/guides/tour.md", line: "curl -s 127.0.0.1:5002/get-values", contains: []string{`"value":"hello"`}},
-	{page: "docs/guides/tour.md", line: "curl -s 127.0.0.1:6002/kv/greeting", contains: []string{"olá"}},
-	{page: "docs/guides/tour.md", line: "go run ./cmd/paxosctl incr visits", contains: []string{"1"}},
-	{page: "docs/guides/tour.md", line: `go run ./cmd/paxosctl lock deploy -- echo "nobody else deploys now"`,
+	{page: tourPage, line: "curl -s 127.0.0.1:6002/read", contains: []string{`"value":"hello"`}},
+	{page: tourPage, line: "curl -s 127.0.0.1:5002/get-values", contains: []string{`"value":"hello"`}},
+	{page: tourPage, line: "curl -s 127.0.0.1:6002/kv/greeting", contains: []string{"olá"}},
+	{page: tourPage, line: "go run ./cmd/paxosctl incr visits", contains: []string{"1"}},
+	{page: tourPage, line: `go run ./cmd/paxosctl lock deploy -- echo "nobody else deploys now"`,
 		contains: []string{"nobody else deploys now\n"}},
-	{page: "docs/guides/tour.md", line: "go run ./cmd/paxosctl watch visits --from 2", endless: true},
-	{page: "docs/guides/tour.md", line: "go run ./cmd/paxosctl status", contains: []string{"leads with ballot"}},
-	{page: "docs/guides/tour.md", line: "scripts/monitor.sh", exit: 143, endless: true},
-	{page: "docs/guides/tour.md", line: `curl -s -X POST 127.0.0.1:6001/send -d '{"value":"with one acceptor"}'`,
+	{page: tourPage, line: "go run ./cmd/paxosctl watch visits --from 2", endless: true},
+	{page: tourPage, line: "go run ./cmd/paxosctl status", contains: []string{"leads with ballot"}},
+	{page: tourPage, line: "scripts/monitor.sh", exit: 143, endless: true},
+	{page: tourPage, line: `curl -s -X POST 127.0.0.1:6001/send -d '{"value":"with one acceptor"}'`,
 		status: "503|504"},
-	{page: "docs/guides/tour.md", line: "curl -s 127.0.0.1:6001/read",
+	{page: tourPage, line: "curl -s 127.0.0.1:6001/read",
 		contains: []string{`"value":"hello"`, `"value":"with two acceptors"`}},
-	{page: "docs/guides/tour.md", line: "go run ./cmd/paxosctl read",
+	{page: tourPage, line: "go run ./cmd/paxosctl read",
 		contains: []string{"teste123\n", "hello\n", "after the leader\n", "with two acceptors\n", "healed\n"}},
 
-	{page: "docs/guides/store.md", line: "curl -s '127.0.0.1:6002/kv/config/?prefix'", contains: []string{`"config/colour"`, `"config/size"`}},
-	{page: "docs/guides/store.md", line: "go run ./cmd/paxosctl get config/ --prefix -o table", contains: []string{"config/colour ", "config/size "}},
-	{page: "docs/guides/store.md", line: "curl -s 127.0.0.1:6001/outcome/visit-1", contains: []string{`"applied"`}},
-	{page: "docs/guides/store.md", line: `curl -s -X PUT 127.0.0.1:6001/kv/config/colour -H 'If-None-Match: *' -d 'red'`, status: "412"},
-	{page: "docs/guides/store.md", line: "curl -s -N '127.0.0.1:6001/watch?prefix=config/&from=2'", exit: 143, endless: true},
-	{page: "docs/guides/store.md", line: "go run ./cmd/paxosctl watch config/ --from 2", endless: true},
-	{page: "docs/guides/store.md", line: "go run ./cmd/paxosctl watch config/ --initial", endless: true},
-	{page: "docs/guides/store.md", line: `curl -s -X PUT 127.0.0.1:6001/kv/job -H 'If-Fence: press:1' -d 'by nobody who holds it'`, status: "412"},
-	{page: "docs/guides/store.md", line: `go run ./cmd/paxosctl elect scheduler node-7 -- echo "I lead"`, contains: []string{"I lead\n"}},
+	{page: storePage, line: "curl -s '127.0.0.1:6002/kv/config/?prefix'", contains: []string{`"config/colour"`, `"config/size"`}},
+	{page: storePage, line: "go run ./cmd/paxosctl get config/ --prefix -o table",
+		contains: []string{"config/colour ", "config/size "}},
+	{page: storePage, line: "curl -s 127.0.0.1:6001/outcome/visit-1", contains: []string{`"applied"`}},
+	{page: storePage, line: `curl -s -X PUT 127.0.0.1:6001/kv/config/colour -H 'If-None-Match: *' -d 'red'`, status: "412"},
+	{page: storePage, line: "curl -s -N '127.0.0.1:6001/watch?prefix=config/&from=2'", exit: 143, endless: true},
+	{page: storePage, line: "go run ./cmd/paxosctl watch config/ --from 2", endless: true},
+	{page: storePage, line: "go run ./cmd/paxosctl watch config/ --initial", endless: true},
+	{page: storePage, line: `curl -s -X PUT 127.0.0.1:6001/kv/job -H 'If-Fence: press:1' -d 'by nobody who holds it'`, status: "412"},
+	{page: storePage, line: `go run ./cmd/paxosctl elect scheduler node-7 -- echo "I lead"`, contains: []string{"I lead\n"}},
 
-	{page: "docs/reference/api.md", line: "curl -s -N '127.0.0.1:5001/view-logs?format=text&follow=1'", exit: 143, endless: true},
-	{page: "docs/reference/api.md", line: "curl -s -N '127.0.0.1:6001/watch?prefix=config/&from=2'", exit: 143, endless: true},
-	{page: "docs/reference/api.md", line: "curl -s -N '127.0.0.1:6001/watch?key=config/color&initial'", exit: 143, endless: true,
+	{page: apiPage, line: "curl -s -N '127.0.0.1:5001/view-logs?format=text&follow=1'", exit: 143, endless: true},
+	{page: apiPage, line: "curl -s -N '127.0.0.1:6001/watch?prefix=config/&from=2'", exit: 143, endless: true},
+	{page: apiPage, line: "curl -s -N '127.0.0.1:6001/watch?key=config/color&initial'", exit: 143, endless: true,
 		contains: []string{`"present":"begin"`}},
-	{page: "docs/reference/api.md", line: "curl -s 127.0.0.1:6001/kv/config/color", contains: []string{"blue"}},
-	{page: "docs/reference/api.md", line: "curl -s 127.0.0.1:3001/openapi.yaml", contains: []string{"openapi: 3.1.0\n"}},
-	{page: "docs/reference/api.md", line: "curl -s 127.0.0.1:4001/livez", contains: []string{"ok\n"}},
-	{page: "docs/reference/api.md", line: "curl -s 127.0.0.1:4001/readyz", contains: []string{"ok\n"}},
-	{page: "docs/reference/api.md", line: "curl -s 127.0.0.1:4001/metrics", contains: []string{"\npaxos_records_kept_total{"}},
+	{page: apiPage, line: "curl -s 127.0.0.1:6001/kv/config/color", contains: []string{"blue"}},
+	{page: apiPage, line: "curl -s 127.0.0.1:3001/openapi.yaml", contains: []string{"openapi: 3.1.0\n"}},
+	{page: apiPage, line: "curl -s 127.0.0.1:4001/livez", contains: []string{"ok\n"}},
+	{page: apiPage, line: "curl -s 127.0.0.1:4001/readyz", contains: []string{"ok\n"}},
+	{page: apiPage, line: "curl -s 127.0.0.1:4001/metrics", contains: []string{"\npaxos_records_kept_total{"}},
 
 	{page: ladderPage, line: "go test ./...", elsewhere: ".ci/run runs it"},
 	{page: ladderPage, line: "make test-full", elsewhere: "this test is part of it"},
@@ -165,6 +169,11 @@ var plan = []expectation{
 	{page: securityPage, line: "paxosctl put salary 100", exit: 7},
 	{page: securityPage, line: "curl -s --cacert paxos-data/certs/ca.crt https://127.0.0.1:6001/kv/config/color",
 		status: "401"},
+	{page: securityPage, elsewhere: needsKubernetes,
+		line: "kubectl --context kind-paxos -n paxos get secret paxos-tls-client1 -o jsonpath='{.data.ca\\.crt}' | " +
+			"base64 -d |   curl -sS --cacert /dev/stdin https://127.0.0.1:30601/health"},
+	{page: backupPage, line: "go run ./cmd/paxosctl backup paxos.backup --context kind-paxos",
+		elsewhere: needsKubernetes},
 
 	// The manual's examples are in the order of their commands' names, and each stands alone.
 	{page: manual, line: "paxosctl user add root", before: "paxosctl user delete root"},

@@ -110,7 +110,7 @@ func TestTheReadmeShowsMeasuredFigures(t *testing.T) {
 					sameClient := strings.HasPrefix(row, "| etcd's client on both")
 					return sameClient == (column == 1) && strings.Contains(row, "**"+ratio+" ×**")
 				}) {
-					t.Errorf("%s: docs/design/performance.md has no row for the %s × of column %d", p.path, ratio, column)
+					t.Errorf("%s: performance.md has no row for the %s × of column %d", p.path, ratio, column)
 				}
 			}
 		}

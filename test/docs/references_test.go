@@ -1,0 +1,93 @@
+package docs
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"paxos/test/testutil"
+)
+
+var (
+	// referencePattern matches the path of a page, with "#anchor" or with ", Heading" before a ")" or a quote.
+	referencePattern = regexp.MustCompile(`\b(docs/[\w/-]+\.md)(?:#([\w-]+)|, ([A-Z][\w ,-]*)[)"])?`)
+	// continuation matches the line break inside a comment.
+	continuation = regexp.MustCompile(`\n[ \t]*(?://|#) `)
+)
+
+// brokenReferences returns the references in text that name no page or no heading, and the number of all references.
+func brokenReferences(t *testing.T, text string) (broken []string, all int) {
+	t.Helper()
+	for _, m := range referencePattern.FindAllStringSubmatch(continuation.ReplaceAllString(text, " "), -1) {
+		all++
+		file, anchor := m[1], m[2]
+		if m[3] != "" {
+			anchor = anchorOf(m[3])
+		}
+		if _, err := os.Stat(filepath.Join(root, file)); err != nil || anchor != "" && !anchors(t, file)[anchor] {
+			broken = append(broken, m[0])
+		}
+	}
+	return broken, all
+}
+
+// TestReferencesToPagesLeadSomewhere checks the pages and headings that comments, hints, scripts and alerts name.
+func TestReferencesToPagesLeadSomewhere(t *testing.T) {
+	found := 0
+	sources := []string{".go", ".sh", ".bash", ".bats", ".yaml", ".md", ".pml"}
+	testutil.Must(t, fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && (name == ".git" || name == "paxos-data"):
+			return fs.SkipDir
+		case entry.IsDir() || !slices.Contains(sources, filepath.Ext(name)) && name != ".ci/run" && name != "Makefile":
+			return nil
+		}
+		text, err := os.ReadFile(filepath.Join(root, name))
+		if !strings.Contains(string(text), "docs/") {
+			return err
+		}
+		broken, all := brokenReferences(t, string(text))
+		for _, reference := range broken {
+			t.Errorf("%s: %s leads nowhere", name, reference)
+		}
+		found += all
+		return nil
+	}))
+	if found < 100 {
+		t.Errorf("only %d references found: the test looks for the wrong thing", found)
+	}
+}
+
+func TestBrokenReferencesAreFound(t *testing.T) {
+	for text, want := range map[string]int{
+		"see " + protocolPage + ", and more":           0,
+		protocolPage + "#clones":                       0,
+		"(" + protocolPage + ", The value\n\t// rule)": 0,
+		protocolPage + "#clowns":                       1,
+		"(" + protocolPage + ",\n// Clowns)":           1,
+		`"` + protocolPage + `, Clowns"`:               1,
+		"docs/" + "nothing.md":                         1,
+	} {
+		if broken, all := brokenReferences(t, text); len(broken) != want || all != 1 {
+			t.Errorf("%q: %d references, broken: %q", text, all, broken)
+		}
+	}
+}
+
+func TestIndexListsEveryPage(t *testing.T) {
+	listed := map[string]bool{"docs/figures/README.md": true}
+	for _, l := range links(pages(t, "docs/README.md")[0]) {
+		listed[l.file()] = true
+	}
+	for _, p := range pages(t, "docs/*/*.md") {
+		if !listed[p.path] {
+			t.Errorf("docs/README.md does not list %s", p.path)
+		}
+	}
+}
