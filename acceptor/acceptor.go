@@ -323,7 +323,7 @@ func (a *Acceptor) rejectUnlessVoter(from paxos.NodeID, ballot paxos.Ballot) boo
 	return true
 }
 
-// canVote reports whether the disk is a member, is intact, and belongs to this node (docs/protocol.md, Disks).
+// canVote reports whether the disk is a member, is intact, and belongs to this node (docs/design/protocol.md, Disks).
 func (a *Acceptor) canVote() bool {
 	return a.identity.Standing == paxos.Member && !a.Silenced()
 }

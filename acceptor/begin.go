@@ -6,8 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// A restored cluster begins from a state that the learners already hold (docs/protocol.md, Initialisation). Begin then
-// replaces Init and Form, and each acceptor writes a floor above that state before it replies with Formed.
+// A restored cluster begins from a state that the learners already hold (docs/design/protocol.md, Initialisation).
+// Begin then replaces Init and Form, and each acceptor writes a floor above that state before it replies with Formed.
 //
 // A crash may come between the writes of the identity and the floor. To detect this, the forming identity lists its own
 // disk in Stores. An acceptor that finds such an identity but no floor waits for another Begin.

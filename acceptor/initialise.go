@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-// The first acceptor coordinates initialisation (docs/protocol.md):
+// The first acceptor coordinates initialisation (docs/design/protocol.md):
 //
 //  1. It asks the others for their standing. If all are blank, it picks the cluster id and becomes forming.
 //  2. It sends Form, and the others become forming.

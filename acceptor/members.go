@@ -8,7 +8,7 @@ import (
 )
 
 // A blank disk that finds a running cluster takes a store id and waits. It becomes a member when a configuration lists
-// it, and leaves when a later one does not (docs/membership.md, Acceptors).
+// it, and leaves when a later one does not (docs/design/membership.md, Acceptors).
 
 // Times in multiples of TellTicks.
 const (

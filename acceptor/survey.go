@@ -50,7 +50,7 @@ func (a *Acceptor) answerSurvey(from paxos.NodeID, m paxos.Survey) {
 }
 
 // handleGone handles the hint that a node's port is closed. If that node is the leader, the acceptor answers the recent
-// surveys again at once. The next message from a leader clears the hint (docs/protocol.md, Elections).
+// surveys again at once. The next message from a leader clears the hint (docs/design/protocol.md, Elections).
 func (a *Acceptor) handleGone(id paxos.NodeID) {
 	if a.leaderGone || a.leader.IsZero() || a.leader.Proposer != id {
 		return

@@ -55,7 +55,7 @@ func (a *Acceptor) persistFloor() {
 
 // truncatable returns the highest slot that enough learners have in their second-newest snapshot, or false if too few
 // have reported. If the newest snapshot turns out to be damaged, the log then still reaches back to the older one
-// (docs/protocol.md, Truncation).
+// (docs/design/protocol.md, Snapshots and truncation).
 func (a *Acceptor) truncatable() (paxos.Slot, bool) {
 	need := min(a.cfg.Snapshots, len(a.known.Configuration.Learners))
 	if need < 1 || len(a.snapshots) < need {

@@ -138,7 +138,7 @@ func TestAProposalAgainstTheValueRule(t *testing.T) {
 }
 
 // TestTheHighestBallotsValueIsTheSafeOne: with five acceptors, red under ballot
-// 1 twice and blue under ballot 2 once (docs/protocol.md, The value rule).
+// 1 twice and blue under ballot 2 once (docs/design/protocol.md, The value rule).
 func TestTheHighestBallotsValueIsTheSafeOne(t *testing.T) {
 	for color, safe := range map[int]bool{1: false, 2: true} {
 		c := paxos.Seeds{Acceptors: []paxos.NodeID{"a1", "a2", "a3", "a4", "a5"}}

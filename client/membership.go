@@ -8,7 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-// Membership lists the acceptors and learners, as one learner sees them (docs/membership.md).
+// Membership lists the acceptors and learners, as one learner sees them (docs/design/membership.md).
 type Membership struct {
 	Cluster paxos.ClusterID `json:"cluster"`
 	// Configuration is the one in the learner's state, or the initial one if the log has none yet.

@@ -184,7 +184,7 @@ type Revoke struct{ ID LeaseID }
 
 // Expire ends a lease as Revoke does, if it was renewed exactly Renewal times
 // and the log's time has reached Due; else it does nothing. Learners propose
-// it (docs/protocol.md, Leases); it has no session.
+// it (docs/design/protocol.md, Time in the log); it has no session.
 type Expire struct {
 	ID      LeaseID
 	Renewal uint64

@@ -12,7 +12,7 @@ import (
 // log time (milliseconds).
 const sessionLife = 24 * 60 * 60 * 1000
 
-// table makes a retry take effect once (docs/protocol.md, Once, and the truth).
+// table makes a retry take effect once (docs/design/protocol.md, Exactly once).
 // It keeps the set of applied sequences of each open session, above a floor
 // that the client confirms (with pipelining and failover, 6 may be chosen
 // before 5), and the idempotency keys.

@@ -10,8 +10,8 @@ import (
 // months at 100,000 writes a second.
 const Ahead = 1 << 40
 
-// Successor gives the state with which a new cluster goes on from this one (docs/protocol.md, Initialisation). All keys
-// stay as they are, with their revisions. The members do not: the new cluster has its own.
+// Successor gives the state with which a new cluster goes on from this one (docs/design/protocol.md, Initialisation).
+// All keys stay as they are, with their revisions. The members do not: the new cluster has its own.
 //
 // Slots, revisions and chosen lease ids go on at now, the Unix time in microseconds. No cluster uses a million of them
 // in a second, so they exceed all that a lost cluster gave out, also one that was made of the same state. Its revisions

@@ -11,7 +11,7 @@ import (
 
 // A chore is a command that a learner proposes because time has passed, for example to expire a lease or an idle
 // session. A chore names the state that the learner saw, and does nothing if that state has changed. It therefore
-// needs no session (docs/protocol.md, Time in the log).
+// needs no session (docs/design/protocol.md, Time in the log).
 
 const (
 	choreRetry   = 30 // ticks until the same chore may be proposed again

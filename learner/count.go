@@ -85,7 +85,8 @@ func tallyOf(tallies map[paxos.Slot]*tally, slot paxos.Slot) *tally {
 	return t
 }
 
-// add records a vote, and reports whether a quorum of disks has voted for its proposal (docs/protocol.md, Learning).
+// add records a vote, and reports whether a quorum of disks has voted for its proposal (docs/design/protocol.md,
+// Learning).
 func (t *tally) add(from paxos.StoreOf, v *paxos.Vote, quorum uint32) (proposalID, bool) {
 	p := proposalID{v.Ballot, v.Digest}
 	if t.votes[p] == nil {

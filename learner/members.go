@@ -7,7 +7,7 @@ import (
 )
 
 // The configuration is part of the replicated state, so learners know it first. They announce it to all other nodes,
-// record in the log when they have saved it, and survey the acceptors' disks (docs/membership.md, Learners).
+// record in the log when they have saved it, and survey the acceptors' disks (docs/design/membership.md, Learners).
 
 type members struct {
 	left         bool // the learner has left its cluster for a recovery

@@ -131,7 +131,7 @@ func (q *query) answeredBy(disk paxos.StoreOf) bool {
 
 // hasQuorum reports whether the replies cover every slot chosen before the query. It needs a Read quorum of disks
 // that have promised no ballot of a later configuration, which proves that no later one has chosen anything.
-// Until c has begun, the previous configuration may also have chosen slots (docs/membership.md, Learners).
+// Until c has begun, the previous configuration may also have chosen slots (docs/design/membership.md, Learners).
 func (q *query) hasQuorum(c *paxos.Configuration) bool {
 	isLatest := func(m *paxos.Configuration) bool {
 		return m.Count(func(disk paxos.StoreOf) bool {

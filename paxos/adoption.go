@@ -2,7 +2,7 @@ package paxos
 
 import "slices"
 
-// Adoption tracks which cluster a node belongs to, and its members (docs/membership.md, Who knows
+// Adoption tracks which cluster a node belongs to, and its members (docs/design/membership.md, Who knows
 // what). A node adopts a cluster once a quorum of disks claims to belong to it. After that the
 // cluster never changes, and the configuration only gets newer.
 type Adoption struct {

@@ -14,7 +14,7 @@ type Life struct {
 	Position Number `json:"position"`
 }
 
-// Lives detects disks that were rolled back or copied (docs/protocol.md, Clones). It knows only the
+// Lives detects disks that were rolled back or copied (docs/design/protocol.md, Clones). It knows only the
 // messages that one node has received since it started.
 //
 // An ordinary disk keeps two invariants through any crash. First, Starts is incremented durably

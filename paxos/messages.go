@@ -205,7 +205,7 @@ type Notify struct {
 }
 
 // Handover is a stopping leader's request that another proposer campaign at once. That proposer
-// still runs phase 1 (docs/protocol.md, Elections).
+// still runs phase 1 (docs/design/protocol.md, Elections).
 type Handover struct {
 	Ballot Ballot `json:"ballot"`
 }

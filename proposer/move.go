@@ -3,7 +3,7 @@ package proposer
 import "paxos/paxos"
 
 // Changing the acceptors takes an election. The leader picks a ballot of the next configuration, runs
-// phase 1 on the old and new disks, and continues with the new ones (docs/membership.md, Proposers).
+// phase 1 on the old and new disks, and continues with the new ones (docs/design/membership.md, Proposers).
 
 // drainTicks is how long a moving leader waits for its slots in flight.
 const drainTicks = 2

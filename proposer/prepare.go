@@ -25,7 +25,7 @@ type report struct {
 }
 
 // newPhase1 returns an empty phase1 for our ballot. Slots before the ballot's configuration began may
-// have been chosen by the previous one, so for them both must promise (docs/membership.md, The rule).
+// have been chosen by the previous one, so for them both must promise (docs/design/membership.md, The rule).
 func (p *Proposer) newPhase1(first, limit paxos.Slot) *phase1 {
 	c := &phase1{first: first, limit: limit, lastProgress: p.tick, own: p.voters, disks: p.voters.Disks,
 		reports: map[paxos.StoreOf]*report{}, best: map[paxos.Slot]paxos.Entry{}}
@@ -112,7 +112,7 @@ func (p *Proposer) endPhase1() {
 		return
 	}
 	// Slots below a floor or watermark are chosen, even if no report shows their values.
-	// They must not be filled with no-ops (docs/protocol.md, Many slots).
+	// They must not be filled with no-ops (docs/design/protocol.md, Many slots).
 	p.chosen = max(c.first, floor, chosen)
 	p.becomeLeader(c, time)
 }

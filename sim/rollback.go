@@ -13,7 +13,7 @@ import (
 
 // A disk that is put back as it once was makes its acceptor forget. That is not
 // survived, so no world goes on after it; some end with it, to see that all who
-// heard the acceptor before refuse its word (docs/protocol.md, Clones).
+// heard the acceptor before refuse its word (docs/design/protocol.md, Clones).
 
 // image is a disk as it once was.
 type image struct {

@@ -106,7 +106,8 @@ func parse(args []string, stdout, stderr io.Writer) (o *options, code int, ok bo
 	flags.BoolVar(&o.interrupting, "interrupting", false, "let the users of the bench interrupt the servers, whose processors they share, for each answer; else they work in batches (SCHED_BATCH)")
 	flags.IntVar(&o.sample, "sample", 4096, "how many keys are read back after each cell, all if there are not more; 1000 at least")
 	flags.StringVar(&o.json, "json", "", "a file for all results, e.g. docs/figures/bench/bench.json; rows that it has already are replaced")
-	flags.StringVar(&o.page, "table", "", "measure nothing; write the tables of this page anew from the file of -json, e.g. docs/performance.md")
+	flags.StringVar(&o.page, "table", "",
+		"measure nothing; write the tables of this page anew from the file of -json, e.g. docs/design/performance.md")
 	flags.StringVar(&o.profile, "profile", "", "a directory for CPU profiles of our processes over the counted time; costs some speed")
 	flags.StringVar(&o.node, "node", "", "a program to run as our nodes, instead of the one that is built from this tree")
 	flags.StringVar(&o.root, "root", cmp.Or(os.Getenv("PAXOS_BENCH_ROOT"), "."), "the top of the repository, to build programs from; the default is what cmd/bench says in PAXOS_BENCH_ROOT")

@@ -72,7 +72,7 @@ func (s *Session) recycle(p *pending) {
 }
 
 // giveUp answers the user at the deadline. The answer is "not applied" only if every attempt was
-// definitely refused, and otherwise "unknown" (docs/protocol.md, Once, and the truth).
+// definitely refused, and otherwise "unknown" (docs/design/protocol.md, Exactly once).
 func (s *Session) giveUp(sequence paxos.Sequence, p *pending) {
 	refusal := p.refusal
 	if first := s.pending[s.opening]; first != nil && p.command.Admitted == 0 {

@@ -7,7 +7,7 @@ import (
 )
 
 // A session begins with an opening command. The learners end it with another command after a day
-// without use (docs/protocol.md, Once, and the truth). Users' commands wait until the session is
+// without use (docs/design/protocol.md, Exactly once). Users' commands wait until the session is
 // open, because a command chosen earlier would be refused.
 
 // ensureOpen reports whether the session is open. If not, it submits the opening command, unless

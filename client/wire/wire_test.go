@@ -161,7 +161,7 @@ func TestALengthIsNotBelieved(t *testing.T) {
 
 // TestTheFrameInTheDocsIsAPut: of id 1, without key or conditions.
 func TestTheFrameInTheDocsIsAPut(t *testing.T) {
-	docs, err := os.ReadFile("../../docs/api.md")
+	docs, err := os.ReadFile("../../docs/reference/api.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -172,7 +172,7 @@ func TestTheFrameInTheDocsIsAPut(t *testing.T) {
 			return
 		}
 	}
-	t.Errorf("docs/api.md does not show %s", frame)
+	t.Errorf("docs/reference/api.md does not show %s", frame)
 }
 
 func FuzzWire(f *testing.F) {

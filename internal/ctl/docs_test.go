@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 )
 
-var update = flag.Bool("update", false, "write docs/cli.md from the commands")
+var update = flag.Bool("update", false, "write docs/reference/cli.md from the commands")
 
 func TestTheManualIsWhatTheCommandsSay(t *testing.T) {
-	path := filepath.Join("..", "..", "docs", "cli.md")
+	path := filepath.Join("..", "..", "docs", "reference", "cli.md")
 	if *update {
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 			t.Fatal(err)
@@ -28,7 +28,8 @@ func TestTheManualIsWhatTheCommandsSay(t *testing.T) {
 		t.Fatal(err)
 	}
 	if string(text) != manual() {
-		t.Error("docs/cli.md is not what the commands say; go test ./internal/ctl -run TestTheManual -update writes it")
+		t.Error("docs/reference/cli.md is not what the commands say; go test ./internal/ctl -run TestTheManual " +
+			"-update writes it")
 	}
 }
 

@@ -182,7 +182,7 @@ func (a *app) restore(p *place, e *explanation) {
 		case p.kube != nil && kube.LostClaim(x.State):
 			e.add("", fmt.Sprintf("%s has no claim any more: make it anew. With a quorum of the others an empty one "+
 				"is "+
-				"taken in by itself; else bind the volume that it had (docs/kubernetes.md, A lost disk)", x.ID))
+				"taken in by itself; else bind the volume that it had (docs/operate/members.md, Healing)", x.ID))
 		case x.lost:
 			e.Restore = append(e.Restore, e.aboutLost(p, x))
 		case x.Cloned != "":

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// manual is docs/cli.md: every command as its own --help tells it.
+// manual is docs/reference/cli.md: every command as its own --help tells it.
 func manual() string {
 	var b strings.Builder
 	root := (&app{}).root()

@@ -32,12 +32,12 @@ import (
 )
 
 const (
-	accessPage = "../../docs/access.md"
+	accessPage = "../../docs/reference/access.md"
 	hidden     = "classified" // in keys and values that only the reader and root may learn of
 	password   = "open-sesame"
 )
 
-// guardedCluster has TLS and the users of docs/access.md. Its nodes are asked with an operator's certificate.
+// guardedCluster has TLS and the users of docs/reference/access.md. Its nodes are asked with an operator's certificate.
 type guardedCluster struct {
 	*testCluster
 	authority *authority.Authority
@@ -192,7 +192,7 @@ func cellOf(t *testing.T, c *tls.Config, r *http.Request) (cell, answer string) 
 	return cell, fmt.Sprintf("%s %s %v", response.Status, body, response.Header)
 }
 
-// TestWhoGetsWhat holds docs/access.md against the nodes.
+// TestWhoGetsWhat holds docs/reference/access.md against the nodes.
 func TestWhoGetsWhat(t *testing.T) { bothWaysAlone(t, testWhoGetsWhat) }
 
 func testWhoGetsWhat(t *testing.T) {

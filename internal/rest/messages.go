@@ -46,7 +46,7 @@ func (s *Server) message(kind paxos.Kind) httpio.Handler {
 		if err := s.readMessage(c, &m, b); errors.Is(err, store.ErrIdle) {
 			return s.LoopError(err, kind)
 		} else if err != nil {
-			return httpio.BadRequest(err, "docs/api.md shows the message's fields")
+			return httpio.BadRequest(err, "docs/reference/api.md shows the message's fields")
 		}
 		if err := s.checkSender(httpio.Peer(c.Request.Context()), m.Envelope); err != nil {
 			return err
@@ -221,7 +221,7 @@ func (s *Server) openStream(c *gin.Context) error {
 	}
 	s.parts.Hub.SetVersions(c.Writer.Header())
 	if err := s.parts.Hub.CheckVersions(peer, header); err != nil {
-		return httpio.NewProblem("wrong-release", http.StatusConflict, err.Error(), "docs/kubernetes.md, Upgrade")
+		return httpio.NewProblem("wrong-release", http.StatusConflict, err.Error(), "docs/operate/upgrade.md")
 	}
 	c.Status(http.StatusSwitchingProtocols)
 	conn, buffered, err := c.Writer.Hijack()

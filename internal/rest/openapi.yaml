@@ -4,7 +4,7 @@ info:
   version: "1"
   summary: A replicated log with a key-value store on top.
   description: >-
-    Every node serves this description of all roles; x-roles says which nodes have an endpoint. docs/api.md explains each
+    Every node serves this description of all roles; x-roles says which nodes have an endpoint. docs/reference/api.md explains each
     with a command line. 64-bit numbers are strings in JSON and are read from numbers too. Unknown parameters and fields
     are refused. A flag is given without a value. x-problems are the ends of the problem types that an endpoint gives
     beside bad-request. Every endpoint may give not-found, wrong-method, internal, foreign-host, foreign-origin,

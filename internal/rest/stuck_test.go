@@ -101,7 +101,7 @@ func concrete(path string) string {
 		"*key", "k").Replace(path)
 }
 
-// TestWhoeverStopsDoesNotCallACommandNotApplied (docs/protocol.md, Once, and the truth).
+// TestWhoeverStopsDoesNotCallACommandNotApplied (docs/design/protocol.md, Exactly once).
 func TestWhoeverStopsDoesNotCallACommandNotApplied(t *testing.T) {
 	bothWays(t, testWhoeverStopsDoesNotCallACommandNotApplied)
 }

@@ -68,7 +68,7 @@ func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
 	}
 	if len(body) > 1 && !streamed[body[1]] {
 		return Request{}, Invalid(fmt.Errorf("operation %d is not for streams", body[1]),
-			"transactions and values of the log are; docs/api.md shows their form")
+			"transactions and values of the log are; docs/reference/api.md shows their form")
 	}
 	limits := s.Limits()
 	limits.ListBytes = s.Settings.MaxValueBytes

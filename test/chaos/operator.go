@@ -269,7 +269,7 @@ func (o *operator) complete(ctx context.Context, change client.MemberChange) err
 	return leavers.Wait()
 }
 
-// mayDelete reports whether those who left may be deleted (docs/membership.md, Change the members).
+// mayDelete reports whether those who left may be deleted (docs/operate/members.md, Change the members).
 func mayDelete(m *client.Membership) bool {
 	c := m.Configuration
 	return c.Complete() && c.Count(func(disk paxos.StoreOf) bool {

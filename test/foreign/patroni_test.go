@@ -54,7 +54,7 @@ type postgres struct {
 func startPatroni(t *testing.T, name, hosts string) *postgres {
 	programs, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
 	if len(programs) == 0 {
-		t.Fatal("there is no PostgreSQL: docs/testing.md says how to install it")
+		t.Fatal("there is no PostgreSQL: docs/design/testing.md says how to install it")
 	}
 	dir, address := dataDir(t), ports.Free(t)
 	writeFile(t, dir, "patroni.yml", `

@@ -36,7 +36,7 @@ func TestPrograms(t *testing.T) {
 func installed(ctx context.Context, t *testing.T, dir, name string, args ...string) *exec.Cmd {
 	t.Helper()
 	if _, err := exec.LookPath(name); err != nil {
-		t.Fatalf("%v: docs/testing.md says how to install it", err)
+		t.Fatalf("%v: docs/design/testing.md says how to install it", err)
 	}
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Dir, cmd.Env = dir, []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "CHECKPOINT_DISABLE=1"}

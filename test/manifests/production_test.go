@@ -105,7 +105,7 @@ func keepsApart(r *rendered, id string, s *metav1.LabelSelector, keys []string) 
 // TestTheManualKnowsProductionsDisk compares the sentence below the table of settings
 // with the overlay.
 func TestTheManualKnowsProductionsDisk(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(repository, "docs/kubernetes.md"))
+	text, err := os.ReadFile(filepath.Join(repository, "docs/reference/settings.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -120,6 +120,6 @@ func TestTheManualKnowsProductionsDisk(t *testing.T) {
 	}
 	want := fmt.Sprintf("`production` sets `PAXOS_DISK_LIMIT_BYTES` to %s, for 4 GiB of memory and volumes of %s.", gib(&journal), gib(volume))
 	if !strings.Contains(string(text), want) {
-		t.Errorf("docs/kubernetes.md does not say: %s", want)
+		t.Errorf("docs/reference/settings.md does not say: %s", want)
 	}
 }

@@ -21,7 +21,7 @@ import (
 	"paxos/test/testutil"
 )
 
-// turns is the order in which docs/kubernetes.md (Upgrade) replaces nodes.
+// turns is the order in which docs/operate/upgrade.md replaces nodes.
 var turns = []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3", "learner1", "learner2", "client1", "client2",
 	"proposer1", "proposer2", "proposer3"}
 

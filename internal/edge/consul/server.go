@@ -1,5 +1,5 @@
 // Package consul answers Consul's HTTP API for keys: /v1/kv, /v1/txn, /v1/session, /v1/status and /v1/agent/self.
-// docs/consul.md says what is answered, and what differs from Consul.
+// docs/guides/consul.md says what is answered, and what differs from Consul.
 //
 // It is no Consul agent: it has no catalog, no health checks and no DNS. It keeps nothing itself, but reads and writes
 // through internal/store/flat. A session here is always Consul's, and never one of the log.

@@ -1,5 +1,5 @@
 // Package etcd answers etcd's v3 API: gRPC, and on the same port the JSON gateway, /health, /version and /metrics.
-// docs/etcd.md says what is answered, and what differs from etcd.
+// docs/guides/etcd.md says what is answered, and what differs from etcd.
 //
 // It keeps no keys and repeats no call: it turns a request into one of internal/store/flat, and the result or error
 // into what etcd would say. A member is a client service with this front end, and never an acceptor.
