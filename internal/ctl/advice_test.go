@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"io/fs"
 	"strings"
 	"testing"
 
@@ -45,16 +44,5 @@ func TestHintsAboutUsersFitTheCommand(t *testing.T) {
 		if got := run(t.Context(), strings.NewReader("sesame"), args...); !strings.Contains(got.err, x.says) {
 			t.Errorf("%s: %v", x.line, got)
 		}
-	}
-}
-
-func TestADirectoryThatMayNotBeWrittenToHasAWayOut(t *testing.T) {
-	denied := &fs.PathError{Op: "mkdir", Path: "/data", Err: fs.ErrPermission}
-	if _, hint := explain(elsewhere(denied)); !strings.Contains(hint, "--data") {
-		t.Errorf("%q", hint)
-	}
-	port := failed(ExitError, "another port", "%w", fs.ErrPermission)
-	if _, hint := explain(elsewhere(port)); hint != "another port" {
-		t.Errorf("%q", hint)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"paxos/audit"
 	"paxos/client"
+	"paxos/internal/ctl/inspect"
 	"paxos/paxos"
 	"paxos/test/ports"
 )
@@ -131,7 +132,7 @@ func TestAuditSaysWhatItSawAndWhatNot(t *testing.T) {
 			t.Errorf("%s: want %d and %q: %v", name, c.code, c.out, got)
 		}
 		asJSON := run(t.Context(), nil, "audit", "--endpoints", at, "-o", "json")
-		var a audited
+		var a inspect.AuditResult
 		if err := json.Unmarshal([]byte(asJSON.out), &a); err != nil || asJSON.code != c.code || len(a.Nodes) != 3 || a.Looks != 1 {
 			t.Errorf("%s: %v: %v", name, err, asJSON)
 		}
@@ -141,26 +142,6 @@ func TestAuditSaysWhatItSawAndWhatNot(t *testing.T) {
 		}
 		if fmt.Sprint(checkers) != fmt.Sprint(c.checkers) {
 			t.Errorf("%s: checkers %v object", name, checkers)
-		}
-	}
-}
-
-// TestAuditNeedsEnoughNodes is about what is left of a cluster of five acceptors
-// and three learners.
-func TestAuditNeedsEnoughNodes(t *testing.T) {
-	for _, c := range []struct{ acceptors, learners, code int }{
-		{5, 3, ExitOK}, {3, 2, ExitOK}, {2, 3, ExitUnavailable}, {5, 1, ExitUnavailable}, {0, 0, ExitUnavailable},
-	} {
-		var r audited
-		for i := range 8 {
-			n := auditedNode{target: target{Role: paxos.AcceptorRole}, Answered: i < c.acceptors}
-			if i >= 5 {
-				n.Role, n.Answered = paxos.LearnerRole, i-5 < c.learners
-			}
-			r.Nodes = append(r.Nodes, n)
-		}
-		if err := new(auditing).verdict(r); exitCode(err) != c.code {
-			t.Errorf("%d acceptors and %d learners: %v", c.acceptors, c.learners, err)
 		}
 	}
 }
@@ -193,8 +174,9 @@ func TestAuditSeesBetweenTwoLooksWhatFalls(t *testing.T) {
 				c.change(v)
 			}
 		}
-		got := run(t.Context(), nil, "audit", "--watch", lookAgain.String(), "--endpoints", v.start(t), "-o", "json")
-		var a audited
+		got := run(t.Context(), nil, "audit", "--watch", inspect.ScanInterval.String(), "--endpoints", v.start(t), "-o",
+			"json")
+		var a inspect.AuditResult
 		if err := json.Unmarshal([]byte(got.out), &a); err != nil || a.Looks < 2 {
 			t.Fatalf("%s: %v: %v", name, err, got)
 		}
@@ -245,7 +227,7 @@ func TestAuditOfTraces(t *testing.T) {
 	}
 	write("proposer1", paxos.Heartbeat{Ballot: ballot, Chosen: 1})
 	got = run(t.Context(), nil, "audit", "--traces", dir, "-o", "json")
-	var r replayed
+	var r inspect.TraceResult
 	if err := json.Unmarshal([]byte(got.out), &r); err != nil || got.code != ExitError || len(r.Objections) != 1 || r.Objections[0].Checker != audit.OneStartPerBallot || r.Counts.Ballots != 1 || r.Files != 4 {
 		t.Errorf("%v: %v", err, got)
 	}

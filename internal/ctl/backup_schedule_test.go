@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"paxos/paxos"
 	"paxos/test/ports"
@@ -109,29 +108,4 @@ func TestAStaleBackupRemovesNone(t *testing.T) {
 		t.Error(got)
 	}
 	there(2)
-}
-
-func TestPausesGrowWithinThePeriodAndBackupsDoNotPileUp(t *testing.T) {
-	for _, every := range []time.Duration{time.Second, time.Minute, time.Hour, 24 * time.Hour} {
-		times := timetable{every: every}
-		last := time.Duration(0)
-		for range 100 {
-			pause := times.afterFailure()
-			if longest := min(every/4, longestPause); pause <= last && pause != longest || pause > longest ||
-				last == 0 && pause > firstPause {
-				t.Fatalf("--every %v: a pause of %v after one of %v", every, pause, last)
-			}
-			last = pause
-		}
-		for took, want := range map[time.Duration]time.Duration{0: every, every / 4: 3 * every / 4, every: every,
-			5 * every / 2: every / 2} {
-			if got := times.afterBackup(took); got != want {
-				t.Errorf("--every %v: after a backup that took %v the next one is in %v, not %v",
-					every, took, got, want)
-			}
-		}
-		if pause := times.afterFailure(); pause > firstPause {
-			t.Errorf("--every %v: after a backup the first pause is %v", every, pause)
-		}
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/ctl/backup"
 	"paxos/internal/snapshot"
 	"paxos/kv"
 	"paxos/paxos"
@@ -120,7 +121,7 @@ func TestABackupIsWhatALearnerWouldKeep(t *testing.T) {
 	t.Chdir(t.TempDir())
 	view := aState(t, 100)
 	got := backedUp(t, clusterWith(t, learnerOf(t, view)), "b", "-o", "json")
-	var s backupSummary
+	var s backup.Summary
 	if got.code != ExitOK || got.err != "" || json.Unmarshal([]byte(got.out), &s) != nil ||
 		s.Keys != 101 || s.Slot != 1 || s.Locks != 1 || s.File != "b" {
 		t.Fatal(got)
@@ -218,9 +219,9 @@ func TestABackupReplacesOnlyOlderOnes(t *testing.T) {
 	if got := backedUp(t, clusterWith(t, one), "c"); got.code != ExitOK || strings.Contains(left(t), "part") {
 		t.Errorf("%v; there are %s", got, left(t))
 	}
-	writing, err := createBackup("c", false)
+	writing, err := backup.CreateFile("c", false)
 	testutil.Must(t, err)
-	defer writing.abort()
+	defer writing.Abort()
 	got := backedUp(t, clusterWith(t, one), "c")
 	if got.code != ExitConflict || !strings.Contains(got.err, "another backup is being written") {
 		t.Error(got)
@@ -243,7 +244,7 @@ func TestAStaleBackupIsOfTheFurthestLearnerAndReplacesNoneOfALaterSlot(t *testin
 	all := clusterWith(t, behind, furthest, middle)
 	of := func(want paxos.Slot) {
 		t.Helper()
-		var s backupSummary
+		var s backup.Summary
 		got := run(t.Context(), nil, "backup", "show", "b", "-o", "json")
 		if json.Unmarshal([]byte(got.out), &s) != nil || s.Slot != want {
 			t.Errorf("the backup is not of slot %d: %v", want, got)

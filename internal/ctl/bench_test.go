@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/ctl/bench"
 	"paxos/test/ports"
 )
 
@@ -119,7 +120,7 @@ func TestABenchCountsReadsBackAndCleansUp(t *testing.T) {
 			t.Parallel()
 			s := newBenchStore()
 			got := s.bench(t, line)
-			var r benched
+			var r bench.Result
 			if err := json.Unmarshal([]byte(got.out), &r); err != nil || got.code != ExitOK {
 				t.Fatalf("%v: %v", err, got)
 			}
@@ -229,7 +230,7 @@ func TestWhatMayBeAppliedIsNoLoss(t *testing.T) {
 		return fate != 0
 	}
 	got := s.bench(t, "bench -o json --clients 1 --keys 20 --timeout 300ms")
-	var r benched
+	var r bench.Result
 	if err := json.Unmarshal([]byte(got.out), &r); err != nil || got.code != ExitOK || r.Lost != 0 || r.ReadBack == 0 {
 		t.Fatalf("%v: %v", err, got)
 	}
@@ -265,33 +266,23 @@ func TestTheWarmUpIsNotCountedAndAStallAtTheEndIs(t *testing.T) {
 			return false
 		}
 		switch since := time.Since(begun); {
-		case r.Method == http.MethodPut && since < benchWarmUp/2:
+		case r.Method == http.MethodPut && since < bench.WarmUp/2:
 			refused++
 			refuse(w, http.StatusInsufficientStorage, "disk-full")
 			return true
-		case since > benchWarmUp+700*time.Millisecond && stalled == 0:
+		case since > bench.WarmUp+700*time.Millisecond && stalled == 0:
 			stalled++
 			<-time.After(600 * time.Millisecond)
 		}
 		return false
 	}
 	got := s.bench(t, "bench -o json --clients 1 --verbose")
-	var r benched
+	var r bench.Result
 	if err := json.Unmarshal([]byte(got.out), &r); err != nil || got.code != ExitOK || refused == 0 || strings.Contains(got.err, "last error") || !strings.Contains(got.err, "1s: ") {
 		t.Fatalf("%v: %d refused: %v", err, refused, got)
 	}
 	if o := r.Operations[0]; o.Refused != 0 || o.Count == 0 || o.Longest < 600 || r.Seconds != 1 {
 		t.Errorf("%v", got)
-	}
-}
-
-func TestTheFormOfABenchInJSONStays(t *testing.T) {
-	b, err := json.Marshal((&bench{benching: &benching{operation: benchMixed}, count: 1, lost: []lostValue{{}}}).result(false))
-	kind := `"count":0,"per_second":0,"bytes":0,"megabytes_per_second":0,"p50_ms":0,"p99_ms":0,"p99_9_ms":0,"longest_ms":0,"refused":0,"unknown":0}`
-	want := `{"prefix":"","clients":0,"keys_per_client":0,"size":0,"seconds":0,"consistency":"linearizable","operations":[{"operation":"put",` + kind +
-		`,{"operation":"get",` + kind + `,{"operation":"all",` + kind + `],"read_back":0,"lost":1,"lost_values":[{"key":"","acknowledged":null,"read":null}],"kept":true,"interrupted":false}`
-	if err != nil || string(b) != want {
-		t.Errorf("%v: %s\nwant %s", err, b, want)
 	}
 }
 

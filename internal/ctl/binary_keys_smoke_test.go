@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/ctl/transfer"
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/testutil"
@@ -55,7 +56,7 @@ func TestBinaryKeysAndAnnotationsAreCarried(t *testing.T) {
 		client.ThenPut(kv.Lasting.Key("a/gone"), "old")}}
 	_, err = c.Txn(ctx, txn)
 	testutil.Must(t, err)
-	for i := range 2 * blockKeys { // between the annotations and the last key
+	for i := range 2 * transfer.BlockKeys { // between the annotations and the last key
 		all[fmt.Sprint("m", i)] = ""
 	}
 	txn.Then = nil

@@ -1,7 +1,6 @@
 package ctl
 
 import (
-	"crypto/x509"
 	"encoding/json"
 	"os"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"paxos/internal/certs"
+	"paxos/internal/ctl/auth"
 )
 
 func TestCertificatesAreMadeAndReplaced(t *testing.T) {
@@ -106,27 +106,16 @@ func TestWhatNoCertificateCanBeMadeOf(t *testing.T) {
 	}
 }
 
-func TestWhatEndsSoonIsMarked(t *testing.T) {
-	now := time.Now()
-	for left, want := range map[time.Duration]string{-time.Second: "ended", 30 * day: "ends soon", 30*day +
-		time.Second: ""} {
-		c := &x509.Certificate{NotAfter: now.Add(left)}
-		if got := describeCertificate("a.crt", c, now).State; got != want {
-			t.Errorf("%v before the end it is %q, not %q", left, got, want)
-		}
-	}
-}
-
 func TestCertificatesAsJSON(t *testing.T) {
 	t.Chdir(t.TempDir())
 	run(t.Context(), nil, "certs", "init")
 	got := run(t.Context(), nil, "certs", "node", "acceptor1", "-o", "json")
-	var rows []shownCertificate
+	var rows []auth.CertificateInfo
 	if err := json.Unmarshal([]byte(got.out), &rows); err != nil || len(rows) != 1 {
 		t.Fatalf("%v: %v", err, got)
 	}
 	rows[0].Authority, rows[0].Ends = "", time.Time{}
-	want := shownCertificate{File: "certs/acceptor1.crt", Kind: "node", Names: []string{"acceptor/acceptor1"},
+	want := auth.CertificateInfo{File: "certs/acceptor1.crt", Kind: "node", Names: []string{"acceptor/acceptor1"},
 		Cluster: "paxos", Hosts: []string{"localhost", "127.0.0.1", "::1"}}
 	if diff := cmp.Diff(want, rows[0]); diff != "" {
 		t.Error(diff)

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/paxos"
+	"paxos/internal/ctl/cli"
 	"paxos/test/ports"
 )
 
@@ -18,18 +18,28 @@ func TestProblemsAreJSONWhereJSONIsWanted(t *testing.T) {
 	changed := client.Problem{Type: "urn:paxos:condition-failed", Title: "Precondition Failed", Detail: "it is not so", Current: &kv}
 	for _, x := range []struct {
 		line, at string
-		want     problem // its texts are parts
+		want     cli.Problem // its texts are parts
 	}{
-		{"put --if-missing a 8 -o json", answers(t, 412, changed), problem{client.Problem{Type: "urn:paxos:condition-failed", Detail: "it is not so", Hint: "it is 7, at revision 5", Current: &kv}, "Precondition Failed", 412, ExitConflict}},
-		{"get --prefix a --timeout 300ms -o ndjson", refuses(t, 503, "no-quorum", "no quorum"), problem{client.Problem{Type: "urn:paxos:no-quorum", Detail: "no quorum"}, "", 503, ExitUnavailable}},
-		{"get a --timeout 300ms --output=json", ports.Closed(t), problem{client.Problem{Type: "urn:paxosctl:unavailable", Detail: "connection refused", Hint: "--endpoints"}, "", 0, ExitUnavailable}},
-		{"get a b -o json", ports.Closed(t), problem{client.Problem{Type: "urn:paxosctl:usage", Detail: `"b" is not expected`, Hint: "paxosctl get --end b a"}, "", 0, ExitUsage}},
-		{"get a --nonsense --output json", ports.Closed(t), problem{client.Problem{Type: "urn:paxosctl:usage", Detail: "--nonsense"}, "", 0, ExitUsage}},
-		{"get a -ojson --nonsense", ports.Closed(t), problem{client.Problem{Type: "urn:paxosctl:usage", Detail: "--nonsense"}, "", 0, ExitUsage}},
-		{"send -o json v", answers(t, 504, client.Problem{Type: "urn:paxos:unknown", Detail: "nobody knows", Session: &session, Sequence: &sequence}), problem{client.Problem{Type: "urn:paxos:unknown", Detail: "nobody knows", Hint: "paxosctl burn 00000000000000ab/3"}, "", 504, ExitUnknown}},
+		{"put --if-missing a 8 -o json", answers(t, 412, changed),
+			cli.Problem{client.Problem{Type: "urn:paxos:condition-failed", Detail: "it is not so",
+				Hint: "it is 7, at revision 5", Current: &kv}, "Precondition Failed", 412, ExitConflict}},
+		{"get --prefix a --timeout 300ms -o ndjson", refuses(t, 503, "no-quorum", "no quorum"),
+			cli.Problem{client.Problem{Type: "urn:paxos:no-quorum", Detail: "no quorum"}, "", 503, ExitUnavailable}},
+		{"get a --timeout 300ms --output=json", ports.Closed(t),
+			cli.Problem{client.Problem{Type: "urn:paxosctl:unavailable", Detail: "connection refused",
+				Hint: "--endpoints"}, "", 0, ExitUnavailable}},
+		{"get a b -o json", ports.Closed(t), cli.Problem{client.Problem{Type: "urn:paxosctl:usage", Detail: `"b" is not expected`, Hint: "paxosctl get --end b a"}, "", 0, ExitUsage}},
+		{"get a --nonsense --output json", ports.Closed(t),
+			cli.Problem{client.Problem{Type: "urn:paxosctl:usage", Detail: "--nonsense"}, "", 0, ExitUsage}},
+		{"get a -ojson --nonsense", ports.Closed(t),
+			cli.Problem{client.Problem{Type: "urn:paxosctl:usage", Detail: "--nonsense"}, "", 0, ExitUsage}},
+		{"send -o json v", answers(t, 504,
+			client.Problem{Type: "urn:paxos:unknown", Detail: "nobody knows", Session: &session, Sequence: &sequence}),
+			cli.Problem{client.Problem{Type: "urn:paxos:unknown", Detail: "nobody knows",
+				Hint: "paxosctl burn 00000000000000ab/3"}, "", 504, ExitUnknown}},
 	} {
 		got := run(t.Context(), nil, append(strings.Fields(x.line), "--endpoints", x.at)...)
-		var said map[string]problem
+		var said map[string]cli.Problem
 		err := json.Unmarshal([]byte(got.err), &said)
 		p := said["error"]
 		if err != nil || p.Type != x.want.Type || p.Status != x.want.Status || p.Exit != x.want.Exit || got.code != x.want.Exit || p.Title != x.want.Title ||
@@ -75,35 +85,6 @@ func TestAWatchThatIsNeverOpenedSaysSo(t *testing.T) {
 		got := run(t.Context(), nil, "watch", "a", "--timeout", "1500ms", "--endpoints", at)
 		if got.code != ExitUnavailable || strings.Count(got.err, "waiting for "+at+" to answer") != 1 || !strings.Contains(got.err, "nothing was watched: ") || !strings.Contains(got.err, want) {
 			t.Errorf("%s: %v", want, got)
-		}
-	}
-}
-
-func TestStatusSaysWhatFollows(t *testing.T) {
-	ok, waits := &client.Health{Status: "ok"}, &client.Health{Status: "waiting"}
-	learner := func(id paxos.NodeID, h *client.Health) nodeStatus {
-		return nodeStatus{target: target{ID: id, Role: paxos.LearnerRole}, Health: h}
-	}
-	for _, x := range []struct {
-		st         clusterStatus
-		want, hint string // parts
-	}{
-		{clusterStatus{"proposer1", []nodeStatus{learner("learner1", nil), learner("learner2", ok)}}, "", ""},
-		{clusterStatus{"proposer1", []nodeStatus{learner("learner1", nil), learner("learner2", nil)}}, "no learner is ready: nothing can be read", "start a learner"},
-		{clusterStatus{"proposer1", []nodeStatus{learner("learner1", waits)}}, "no learner is ready", "what they wait for"},
-		{clusterStatus{"", []nodeStatus{learner("learner1", ok)}}, "no proposer leads: nothing can be sent", "a quorum of acceptors"},
-		{clusterStatus{"", []nodeStatus{learner("learner1", nil)}}, "no proposer leads: nothing can be sent; no learner is ready", "start a learner"},
-	} {
-		err := (&app{}).useless(x.st)
-		if x.want == "" && err == nil {
-			continue
-		}
-		if err == nil || exitCode(err) != ExitUnavailable {
-			t.Errorf("%+v: %v", x.st, err)
-			continue
-		}
-		if sentence, hint := explain(err); !strings.Contains(sentence, x.want) || !strings.Contains(hint, x.hint) {
-			t.Errorf("%+v: %s\n%s", x.st, sentence, hint)
 		}
 	}
 }

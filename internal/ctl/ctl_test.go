@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/ctl/inspect"
+	"paxos/internal/diagnose"
 	"paxos/paxos"
 	"paxos/test/ports"
 )
@@ -300,7 +302,7 @@ func TestStatusShowsEveryNodeAlsoTheSilent(t *testing.T) {
 			t.Errorf("%q is missing: %v", want, got)
 		}
 	}
-	var st clusterStatus
+	var st diagnose.Status
 	got = run(t.Context(), nil, "status", "--endpoints", at, "-o", "json")
 	if err := json.Unmarshal([]byte(got.out), &st); err != nil || !strings.Contains(got.err, "no learner is ready: nothing can be read") || st.Leader != "proposer1" || len(st.Nodes) != 3 || st.Nodes[2].Health != nil || st.Nodes[2].Problem == "" {
 		t.Errorf("%v: %v", err, got)
@@ -323,7 +325,8 @@ func TestLogsMergeAllNodesAndShowEachEventOnce(t *testing.T) {
 		t.Errorf("%v", got)
 	}
 	// Followed, the streams break at once and are taken up again and again.
-	got = run(t.Context(), nil, "logs", "--follow", "--timeout", (3 * againEvery).String(), "--endpoints", at, "-o", "json", "proposer1", "acceptor1")
+	got = run(t.Context(), nil, "logs", "--follow", "--timeout", (3 * inspect.RetryInterval).String(), "--endpoints",
+		at, "-o", "json", "proposer1", "acceptor1")
 	seen := map[string]int{}
 	for line := range strings.Lines(got.out) {
 		var e client.Event

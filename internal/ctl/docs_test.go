@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"paxos/internal/ctl/cli"
 )
 
 var update = flag.Bool("update", false, "write docs/reference/cli.md from the commands")
@@ -44,7 +46,7 @@ func every(cmd *cobra.Command, f func(*cobra.Command)) {
 }
 
 func TestEveryCommandHasHelpExamplesAndExitCodes(t *testing.T) {
-	every((&app{}).root(), func(cmd *cobra.Command) {
+	every(newRoot(&cli.Env{}), func(cmd *cobra.Command) {
 		if cmd.Short == "" || cmd.Example == "" || !strings.Contains(cmd.Long, "Exit codes:") {
 			t.Errorf("%s lacks a text, an example or the exit codes", cmd.CommandPath())
 		}
@@ -63,7 +65,7 @@ func TestEveryCommandHasHelpExamplesAndExitCodes(t *testing.T) {
 }
 
 func TestCommandsThatPrintTakeAnOutputFormat(t *testing.T) {
-	every((&app{}).root(), func(cmd *cobra.Command) {
+	every(newRoot(&cli.Env{}), func(cmd *cobra.Command) {
 		silent := []string{"paxosctl local", "paxosctl local down", "paxosctl lease", "paxosctl certs", "paxosctl auth",
 			"paxosctl user", "paxosctl member", "paxosctl role", "paxosctl logout"}
 		if has := cmd.Flags().Lookup("output") != nil; has == slices.Contains(silent, cmd.CommandPath()) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/diagnose"
 	"paxos/paxos"
 	"paxos/test/ports"
 )
@@ -291,7 +292,7 @@ func TestExplainSaysWhy(t *testing.T) {
 				t.Errorf("%s (go test ./internal/ctl -run TestExplain -update writes it): %v\n%s", file, err, text)
 			}
 			asJSON := run(t.Context(), nil, "explain", "-o", "json", "--endpoints", entry)
-			var e explanation
+			var e diagnose.Explanation
 			if err := json.Unmarshal([]byte(asJSON.out), &e); err != nil || asJSON.code != scene.code || e.Writes.Possible != (scene.code == ExitOK) || !strings.HasPrefix(got.out, "writes: "+e.Writes.Sentence+"\n") {
 				t.Errorf("%v: %v", err, asJSON)
 			}

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	localcmd "paxos/internal/ctl/local"
 	"paxos/internal/local"
 	"paxos/test/testutil"
 )
@@ -36,10 +37,10 @@ func TestLocalUpShowsFrontEndsAndGoesOnWithoutATakenPort(t *testing.T) {
 	m.must(ExitOK, "local", "stop", "client1")
 	m.must(ExitOK, "local", "start", "client1")
 	got = m.must(ExitOK, "local", "status", "-o", "json")
-	var list []localNode
+	var list []localcmd.NodeRow
 	testutil.Must(t, json.Unmarshal([]byte(got.out), &list))
 	for _, n := range list {
-		if n.Node == first.ID && (n.listener("etcd") != first.Etcd || n.listener("consul") != first.Consul) {
+		if n.Node == first.ID && (n.Listener("etcd") != first.Etcd || n.Listener("consul") != first.Consul) {
 			t.Errorf("after the port is free: %+v", n)
 		}
 	}

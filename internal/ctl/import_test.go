@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/ctl/transfer"
 )
 
 // importTarget is a made-up service that takes an import. Refusal gives the answer to the transaction of an
@@ -52,7 +53,7 @@ func TestAnImportIsDoneWhenOnlyItsEndIsUnknown(t *testing.T) {
 func TestADeniedImportSaysThatNothingWasChangedOnlyIfThatIsSo(t *testing.T) {
 	denied := &client.Problem{Status: http.StatusForbidden, Type: "urn:paxos:permission-denied", Detail: "no right"}
 	var file strings.Builder
-	for i := range blockKeys + 1 {
+	for i := range transfer.BlockKeys + 1 {
 		fmt.Fprintf(&file, `{"key":"%04d","value":"1"}`+"\n", i)
 	}
 	for want, first := range map[int]*client.Problem{ExitError: nil, ExitUnknown: answerLost, ExitDenied: denied} {

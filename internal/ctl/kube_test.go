@@ -15,7 +15,6 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/kube"
 	"paxos/paxos"
 	"paxos/test/ports"
 )
@@ -363,13 +362,5 @@ func TestWhereTheClusterIsMayBeSaidFirst(t *testing.T) {
 		if got := strings.Join(verbFirst(strings.Fields(said)), " "); got != want {
 			t.Errorf("%q becomes %q, not %q", said, got, want)
 		}
-	}
-}
-
-func TestHintsOnKubernetesHaveTheFlagAfterTheWholeVerb(t *testing.T) {
-	a := &app{spokenTo: &place{kube: &kube.Cluster{}}, on: onKubernetes{namespace: kube.DefaultNamespace}}
-	got := a.here("paxosctl user grant-role root root; paxosctl certs show; paxosctl status")
-	if want := "paxosctl user grant-role --kube root root; paxosctl certs show; paxosctl status --kube"; got != want {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }

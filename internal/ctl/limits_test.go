@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/ctl/keys"
 	"paxos/test/ports"
 )
 
@@ -36,7 +37,7 @@ func TestLimitsHaveOneExitCode(t *testing.T) {
 		{ports.Closed(t), "put k -", ExitUsage, "standard input holds more than 8388608 bytes"},
 		{ports.Closed(t), "txn -", ExitUsage, "standard input holds more than 8388608 bytes"},
 	} {
-		input := strings.NewReader(strings.Repeat("x", mostInput+1))
+		input := strings.NewReader(strings.Repeat("x", keys.MaxInput+1))
 		got := run(t.Context(), input, append(strings.Fields(x.line), "--endpoints", x.at, "--timeout", "3s")...)
 		if got.code != x.code || !strings.Contains(got.err, x.says) || strings.Contains(got.err, "is the cluster there") {
 			t.Errorf("%s: want exit code %d and %q\n%v", x.line, x.code, x.says, got)

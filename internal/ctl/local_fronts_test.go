@@ -19,11 +19,3 @@ func TestStatusShowsFrontEnds(t *testing.T) {
 		t.Errorf("want %q: %v", want, got)
 	}
 }
-
-func TestAFrontEndIsShownWithTheSchemeOfItsNode(t *testing.T) {
-	n := localNode{Address: "https://127.0.0.1:6001"}
-	n.Listeners = []client.Listener{{API: "etcd", Address: "127.0.0.1:2379"}}
-	if etcd, consul := n.listener("etcd"), n.listener("consul"); etcd != "https://127.0.0.1:2379" || consul != "-" {
-		t.Errorf("%s and %s", etcd, consul)
-	}
-}

@@ -6,16 +6,19 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
 )
 
 // manual is docs/reference/cli.md: every command as its own --help tells it.
 func manual() string {
 	var b strings.Builder
-	root := (&app{}).root()
+	root := newRoot(&cli.Env{})
 	fmt.Fprintf(&b, "# paxosctl\n\n<!-- Written from the commands: go test ./internal/ctl -run TestTheManual -update -->\n\n%s\n", prose(root.Long))
 	b.WriteString("\n## Exit codes\n\nEach has one meaning, for every command.\n\n| code | meaning |\n| --- | --- |\n")
-	for _, e := range exitCodes {
-		fmt.Fprintf(&b, "| %d | %s |\n", e.code, e.meaning)
+	for _, e := range exit.Codes {
+		fmt.Fprintf(&b, "| %d | %s |\n", e.Code, e.Meaning)
 	}
 	b.WriteString("\n`make bin` builds bin/paxosctl; `go run` turns every exit code into 1.\n")
 	b.WriteString("\n## Environment\n\n| variable | stands in for |\n| --- | --- |\n" +

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"paxos/internal/certs"
+	"paxos/internal/human"
 	"paxos/paxos"
 	"paxos/test/testutil"
 )
@@ -62,7 +63,7 @@ func TestImportedDumpsReadAsTheirMakersMeantThem(t *testing.T) {
 		t.Errorf("a pipe gets %q", got.out)
 	}
 	get, _, _ := m.command()
-	terminal := exec.Command("script", "-qec", quoted(get.Path)+" get odd --data data", os.DevNull)
+	terminal := exec.Command("script", "-qec", human.Quote(get.Path)+" get odd --data data", os.DevNull)
 	terminal.Env, terminal.Dir = get.Env, m.dir
 	if out, err := terminal.Output(); err != nil || strings.ContainsAny(string(out), "\x1b\u202e") ||
 		!strings.Contains(string(out), "[2J") {

@@ -19,6 +19,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"paxos/client"
+	backupcmd "paxos/internal/ctl/backup"
+	"paxos/internal/ctl/plans"
+	"paxos/internal/ctl/transfer"
+	"paxos/internal/diagnose"
 	"paxos/internal/local"
 	"paxos/internal/snapshot"
 	"paxos/kv"
@@ -77,14 +81,14 @@ func (m *machine) blank() {
 
 func (m *machine) clusters() (ids []string) {
 	m.t.Helper()
-	var st clusterStatus
+	var st diagnose.Status
 	got := m.run("status", "-o", "json")
 	if err := json.Unmarshal([]byte(got.out), &st); err != nil {
 		m.t.Fatal(err, got)
 	}
 	for _, n := range st.Nodes {
-		if n.Health != nil && !n.belongsTo().IsZero() && !slices.Contains(ids, n.belongsTo().String()) {
-			ids = append(ids, n.belongsTo().String())
+		if n.Health != nil && !n.ClusterID().IsZero() && !slices.Contains(ids, n.ClusterID().String()) {
+			ids = append(ids, n.ClusterID().String())
 		}
 	}
 	return ids
@@ -162,14 +166,14 @@ func TestABackupBecomesANewCluster(t *testing.T) {
 	m.blank()
 	m.refusesWhatIsDamaged(backup)
 	m.interrupted(backup)
-	var made restored
+	var made backupcmd.RestoreResult
 	testutil.Must(t, json.Unmarshal([]byte(m.must(ExitOK, "restore", backup, "-o", "json").out), &made))
 	m.sweep() // kill -9, for all nodes at once
 	m.must(ExitOK, "local", "start")
 	m.until(ExitOK, "get", "color")
 	m.healsEmptiedLearners(backup)
 	if ids := m.clusters(); len(ids) != 1 || ids[0] != made.Cluster.String() ||
-		uint64(made.Revision) != restoredAt(made.Cluster) {
+		uint64(made.Revision) != plans.RestoredAt(made.Cluster) {
 		t.Errorf("there are the clusters %v, and %+v was made", ids, made)
 	}
 
@@ -255,7 +259,7 @@ func (m *machine) restoresKeys(c *client.Client, backup string) {
 		m.t.Errorf("color is %s, once %s, new %s", value("color"), value("once"), value("new"))
 	}
 	got := m.must(ExitOK, "restore", backup, "--prefix", "", "--all", "--from", "lasts", "-o", "json")
-	var written rewritten
+	var written transfer.PrefixResult
 	testutil.Must(m.t, json.Unmarshal([]byte(got.out), &written))
 	if written.Keys != 2 || written.Left != 4 || written.Leased != 1 || value("once") != "1" ||
 		value("new") != "since" {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"paxos/internal/backups"
+	"paxos/internal/ctl/backup"
 	"paxos/paxos"
 	"paxos/test/seaweed"
 	"paxos/test/testutil"
@@ -122,7 +123,7 @@ func TestScheduledBackupsGoOnThroughFailures(t *testing.T) {
 		t.Errorf("after many backups there are %+v", now)
 	}
 
-	var list []listedBackup
+	var list []backup.ListEntry
 	cmd, out, _ := m.command("backup", "list", "s3://backups/paxos", "-o", "json")
 	testutil.Must(t, cmd.Run(), json.Unmarshal(out.Bytes(), &list))
 	cmd, out, errs := m.command("backup", "verify", list[len(list)-1].File)

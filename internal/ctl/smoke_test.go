@@ -21,6 +21,8 @@ import (
 	"time"
 
 	"paxos/client"
+	localcmd "paxos/internal/ctl/local"
+	"paxos/internal/diagnose"
 	"paxos/internal/local"
 	"paxos/test/ports"
 )
@@ -81,7 +83,7 @@ func (m *machine) until(code int, args ...string) {
 func (m *machine) up() {
 	m.t.Helper()
 	got := m.must(ExitOK, "local", "up", "--detach", "-o", "json", "--port-offset", m.offset, "--allow-unsafe-filesystem")
-	var list []localNode
+	var list []localcmd.NodeRow
 	if err := json.Unmarshal([]byte(got.out), &list); err != nil || len(list) != 10 {
 		m.t.Fatalf("%v: %v", err, got)
 	}
@@ -199,7 +201,7 @@ func (m *machine) explains() {
 			m.t.Errorf("want %q: %v", want, got)
 		}
 	}
-	var e explanation
+	var e diagnose.Explanation
 	if got := m.must(ExitUnavailable, "explain", "-o", "json"); json.Unmarshal([]byte(got.out), &e) != nil || e.Quorum.Voting != 1 || len(e.Acceptors) != 3 || len(e.Acceptors[2].SeenBy) != 3 {
 		m.t.Errorf("%v", got)
 	}

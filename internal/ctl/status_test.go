@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/diagnose"
 	"paxos/paxos"
 )
 
@@ -61,7 +62,7 @@ func TestStatusShowsTheVersionOfEachNode(t *testing.T) {
 			t.Errorf("%s: no %q in %q", id, want, row)
 		}
 	}
-	var st clusterStatus
+	var st diagnose.Status
 	if got := ofHamlet(t, happen, "-o", "json"); json.Unmarshal([]byte(got.out), &st) != nil || st.Nodes[0].Health.Version != versions["proposer1"] {
 		t.Errorf("%v", got)
 	}
@@ -75,18 +76,19 @@ func TestStatusOfAClusterWithoutClientServices(t *testing.T) {
 }
 
 func TestPrintedCommandLinesNameTheDirectory(t *testing.T) {
-	a := &app{data: "it's mine", dataGiven: true}
+	a := newEnv(Streams{})
+	a.Data, a.DataGiven = "it's mine", true
 	for text, want := range map[string]string{
 		"see paxosctl status, or paxosctl local status": `see paxosctl status --data 'it'\''s mine', or paxosctl local status --data 'it'\''s mine'`,
 		"paxosctl backup show x, paxosctl backup x":     `paxosctl backup show x, paxosctl backup --data 'it'\''s mine' x`,
 		"paxosctl local start --data x":                 "paxosctl local start --data x",
 		"paxosctl tour says it, paxosctl nothing, not":  "paxosctl tour says it, paxosctl nothing, not",
 	} {
-		if got := a.here(text); got != want {
+		if got := a.Rewrite(text); got != want {
 			t.Errorf("%s\nis %s\nwant %s", text, got, want)
 		}
 	}
-	if a.dataGiven = false; a.here("paxosctl status") != "paxosctl status" {
+	if a.DataGiven = false; a.Rewrite("paxosctl status") != "paxosctl status" {
 		t.Error("a directory that nobody named")
 	}
 	if got := run(t.Context(), nil, "del", "a", "b", "--data", "my data"); !strings.Contains(got.err, "paxosctl del --data 'my data' --end b a") {

@@ -41,7 +41,7 @@ func TestALocalClusterSpeaksTLS(t *testing.T) {
 		t.Errorf("as a user: %v", got)
 	}
 	renewed, err := directory.Renew(directory.Certificate("client1"), 0, false)
-	if err != nil || time.Until(renewed.NotAfter) < 9*365*day {
+	if err != nil || time.Until(renewed.NotAfter) < 9*365*24*time.Hour {
 		t.Errorf("a renewed certificate ends at %v: %v", renewed.NotAfter, err)
 	}
 	m.must(ExitOK, "local", "kill", "acceptor1")

@@ -16,6 +16,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"paxos/internal/ctl/transfer"
 	"paxos/internal/keyfile"
 )
 
@@ -81,7 +82,7 @@ func (m *machine) retriesImportOnce() {
 	m.t.Helper()
 	const blocks, answered, lost = 20, 5, 3
 	var text strings.Builder
-	for i := range blocks * blockKeys {
+	for i := range blocks * transfer.BlockKeys {
 		fmt.Fprintf(&text, `{"key":"many/%05d","value":"%d"}`+"\n", i, i)
 	}
 	m.write("many.jsonl", text.String())
@@ -93,19 +94,19 @@ func (m *machine) retriesImportOnce() {
 	way := m.losing(service, answered, lost)
 	got := m.must(ExitUnknown, "import", "many.jsonl", "--endpoints", way.Listener.Addr().String(), "--timeout", "3s")
 	way.Close() // which waits for what is under way
-	if !strings.Contains(got.err, fmt.Sprintf("of %d keys are written", blocks*blockKeys)) ||
+	if !strings.Contains(got.err, fmt.Sprintf("of %d keys are written", blocks*transfer.BlockKeys)) ||
 		!strings.Contains(got.err, "import the same file again") {
 		m.t.Errorf("%v", got)
 	}
 	there := strings.Fields(m.must(ExitOK, "get", "--prefix", "many/", "--keys-only", "-o", "value").out)
-	if len(there) == 0 || len(there) == blocks*blockKeys || len(there)%blockKeys != 0 {
+	if len(there) == 0 || len(there) == blocks*transfer.BlockKeys || len(there)%transfer.BlockKeys != 0 {
 		m.t.Fatalf("%d keys are there", len(there))
 	}
 	for _, key := range []string{there[0], there[len(there)-1]} {
 		m.must(ExitOK, "put", key, "changed since")
 	}
 	again := m.must(ExitOK, "import", "many.jsonl")
-	want := regexp.MustCompile(fmt.Sprintf(`\n%d +%d +%d `, blocks*blockKeys, blocks*blockKeys-len(there), len(there)))
+	want := regexp.MustCompile(fmt.Sprintf(`\n%d +%d +%d `, blocks*transfer.BlockKeys, blocks*transfer.BlockKeys-len(there), len(there)))
 	if !want.MatchString(again.out) {
 		m.t.Errorf("want %s: %v", want, again)
 	}
@@ -113,7 +114,8 @@ func (m *machine) retriesImportOnce() {
 	if n := count(); n != 2 {
 		m.t.Errorf("%d keys that were changed since are as they were, want 2", n)
 	}
-	if got := m.must(ExitOK, "get", "--prefix", "many/", "--count"); got.out != fmt.Sprintln(blocks*blockKeys) {
+	if got := m.must(ExitOK, "get", "--prefix", "many/",
+		"--count"); got.out != fmt.Sprintln(blocks*transfer.BlockKeys) {
 		m.t.Error(got)
 	}
 	m.must(ExitOK, "import", "many.jsonl")
@@ -125,7 +127,8 @@ func (m *machine) retriesImportOnce() {
 	way.Close()
 	m.must(ExitOK, "del", "--prefix", "many/")
 	m.must(ExitOK, "import", "--anew", "many.jsonl")
-	if got := m.must(ExitOK, "get", "--prefix", "many/", "--count"); got.out != fmt.Sprintln(blocks*blockKeys) {
+	if got := m.must(ExitOK, "get", "--prefix", "many/",
+		"--count"); got.out != fmt.Sprintln(blocks*transfer.BlockKeys) {
 		m.t.Errorf("imported anew: %v", got)
 	}
 }

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"paxos/client"
+	"paxos/internal/ctl/transfer"
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/ports"
@@ -24,7 +24,7 @@ func pages(t *testing.T, keys ...client.KV) (at string, requests func() []string
 	var lock sync.Mutex
 	var asked []string
 	at = made(t, func(w http.ResponseWriter, r *http.Request) {
-		if strings.HasPrefix(r.URL.Path, "/kv/"+lastingPrefix) {
+		if strings.HasPrefix(r.URL.Path, "/kv/"+transfer.LastingPrefix) {
 			w.WriteHeader(http.StatusBadRequest) // as a release of version 1 does
 			return
 		}
@@ -216,22 +216,5 @@ func TestTheClustersLimitsAreKnownBeforeTheFirstKeyIsWritten(t *testing.T) {
 	if got.code != ExitUsage || !strings.Contains(got.err,
 		"line 3: the value has 6 bytes, at most 5 are allowed; nothing was imported") || len(keys) != 2 {
 		t.Errorf("%q: %v", keys, got)
-	}
-}
-
-func TestProgressSaysHowLongItTakes(t *testing.T) {
-	p := &progress{total: 1000}
-	for _, x := range []struct {
-		done int
-		want string
-	}{
-		{0, "[                        ]   0%  0 of 1000 keys  0/s"},
-		{250, "[======                  ]  25%  250 of 1000 keys  125/s  6s left"},
-		{750, "[========================] 100%  1000 of 1000 keys  500/s"},
-	} {
-		p.add(x.done)
-		if got := p.line(2 * time.Second); got != x.want {
-			t.Errorf("%q\nwant %q", got, x.want)
-		}
 	}
 }

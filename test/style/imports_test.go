@@ -23,6 +23,10 @@ var tiers = [][]string{
 	// The judge of what nodes wrote and said: it shares the words of package
 	// paxos with those it judges, and nothing else.
 	{"audit", "internal/figures"},
+	{"internal/human", "internal/ctl/exit"},
+	// Below the front ends, which may show a diagnosis too.
+	{"internal/diagnose"},
+	{"internal/ctl/plans"},
 	{"internal/node", "internal/config", "internal/transport", "internal/backups"},
 	{"internal/store", "internal/keyfile"},
 	{"internal/store/logins", "internal/store/query"},
@@ -36,6 +40,10 @@ var tiers = [][]string{
 	// Above rest and below the programs: what the four programs and paxosctl
 	// share, so that a local cluster runs the very code of the programs.
 	{"internal/service", "internal/local", "internal/kube"},
+	{"internal/ctl/cli"},
+	{"internal/ctl/keys", "internal/ctl/inspect", "internal/ctl/transfer", "internal/ctl/member", "internal/ctl/local",
+		"internal/ctl/auth", "internal/ctl/bench"},
+	{"internal/ctl/backup"}, // restore --prefix writes as import does
 	{"internal/ctl"},
 	{"cmd/proposer", "cmd/acceptor", "cmd/learner", "cmd/client", "cmd/node", "cmd/paxosctl"},
 	{"test/testutil"},
@@ -86,7 +94,7 @@ var owners = map[string][]string{
 	"github.com/sirupsen/logrus": {"internal/logging", "internal/transport", "internal/rest",
 		"internal/rest/httpio", "internal/rest/reads", "internal/rest/writes", "internal/service"},
 	"github.com/prometheus/":     {"internal/metrics", "test/manifests"},
-	"github.com/spf13/cobra":     {"internal/service", "internal/ctl", "cmd/paxosctl"},
+	"github.com/spf13/cobra":     append([]string{"internal/service", "cmd/paxosctl"}, commandLine...),
 	"github.com/tidwall/btree":   {"kv"},
 	"github.com/hanwen/go-fuse/": {"test/chaos/lossfs"},
 	"github.com/minio/":          {"internal/backups", "test/seaweed"},
@@ -94,8 +102,13 @@ var owners = map[string][]string{
 	"sigs.k8s.io/kind/":          {"test/e2e", "test/manifests"},
 	"k8s.io/":                    {"test/foreign", "internal/kube", "test/e2e", "test/manifests", "test/kubernetes"},
 	// it would let a node write what no journal knows of
-	"paxos/internal/newfile": {"internal/certs", "internal/ctl"},
+	"paxos/internal/newfile": append([]string{"internal/certs"}, commandLine...),
 }
+
+// commandLine lists the packages of paxosctl that may use cobra and open files.
+var commandLine = []string{"internal/ctl", "internal/ctl/cli", "internal/ctl/keys", "internal/ctl/inspect",
+	"internal/ctl/backup", "internal/ctl/transfer", "internal/ctl/member", "internal/ctl/local", "internal/ctl/auth",
+	"internal/ctl/bench"}
 
 func tier(pkg string) int {
 	return slices.IndexFunc(tiers, func(t []string) bool { return slices.Contains(t, pkg) })
@@ -177,10 +190,11 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 	proof := []string{"audit", "internal/figures", "cmd/sim", "cmd/figures"}
 	// Backups are no node's data either, and may lie on any file system. Nor are certificates:
 	// paxosctl makes them, and nodes only read them. The audit log is never read.
-	allowed := append(proof, "internal/wal", "internal/local", "internal/ctl", "internal/backups", "internal/newfile",
+	allowed := append(proof, "internal/wal", "internal/local", "internal/backups", "internal/newfile",
 		"internal/certs",
 		"internal/auditlog",
 		"internal/edge/etcd") // makes a snapshot for etcd in a temporary file
+	allowed = append(allowed, commandLine...)
 	for _, s := range sources(t) {
 		if s.test || slices.Contains(allowed, s.pkg) || strings.HasPrefix(s.pkg, "test/") || strings.HasPrefix(s.pkg, "bench/") {
 			continue

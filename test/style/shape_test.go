@@ -42,6 +42,21 @@ func TestTheEdgeStaysInOrder(t *testing.T) {
 	}
 }
 
+func TestInternalPackagesHaveFewFiles(t *testing.T) {
+	const limit = 30 // without tests
+	files := map[string]int{}
+	for _, s := range sources(t) {
+		if !s.test && strings.HasPrefix(s.pkg, "internal/") {
+			files[s.pkg]++
+		}
+	}
+	for pkg, n := range files {
+		if n > limit {
+			t.Errorf("%s has %d files without tests, and the limit is %d: split it", pkg, n, limit)
+		}
+	}
+}
+
 // orderly are the packages whose size is limited.
 var orderly = []string{"internal/rest/", "internal/store/", "internal/transport/", "internal/http1/",
 	"internal/tuning/", "internal/edge/"}

@@ -1,0 +1,275 @@
+package auth
+
+import (
+	"cmp"
+	"crypto/x509"
+	"errors"
+	"io/fs"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/certs"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+const (
+	day             = 24 * time.Hour
+	defaultCerts    = "certs"
+	authorityDays   = 3650
+	certificateDays = 365
+	maxDays         = 36500
+)
+
+// certsCmd are the flags of the commands of certs.
+type certsCmd struct {
+	*cli.Printer
+	dir     string
+	cluster string
+	days    int
+}
+
+func Certs(pr *cli.Printer) *cobra.Command {
+	return cli.Group(&cobra.Command{
+		Use: "certs", Short: "Makes the certificates of nodes, users and operators.",
+		Long: `Makes the certificates with which nodes, users and operators speak TLS, and keeps them in a
+directory: ca.crt is the authority, for everybody; ca.key signs, and stays here; each NAME.crt and
+NAME.key are for their owner.
+
+A certificate is good until it ends. To shut one out before, replace the authority, see renew
+--authority, and renew all certificates but that one.`,
+		Example: `  paxosctl certs init
+  paxosctl certs node proposer1 acceptor1 learner1 client1 --host paxos.example.org
+  paxosctl certs operator alice
+  paxosctl certs show`,
+	}, certsInit(pr), certsNode(pr), certsUser(pr), certsOperator(pr), certsRenew(pr), certsShow(pr))
+}
+
+// flags adds the flags that all have; days is the default of --days, 0 if there is none.
+func (c *certsCmd) flags(cmd *cobra.Command, days int) {
+	cmd.Flags().StringVar(&c.dir, "dir", defaultCerts, "directory of the certificates")
+	_ = cmd.MarkFlagDirname("dir")
+	if days > 0 {
+		cmd.Flags().IntVar(&c.days, "days", days, "how long they are good, at most as long as the authority")
+	}
+	c.OutputFlag(cmd)
+}
+
+func (c *certsCmd) clusterFlag(cmd *cobra.Command, about string) {
+	cmd.Flags().StringVar(&c.cluster, "cluster", "", about)
+}
+
+// validity is how long certificates are good.
+func (c *certsCmd) validity() (time.Duration, error) {
+	if c.days < 1 || c.days > maxDays {
+		return 0, exit.Usagef("--days %d is not between 1 and %d", c.days, maxDays)
+	}
+	return time.Duration(c.days) * day, nil
+}
+
+func (c *certsCmd) directory() certs.Directory { return certs.Directory(c.dir) }
+
+// line is a command line of certs for the same directory.
+func (c *certsCmd) line(words ...string) string {
+	if c.dir != defaultCerts {
+		words = append(words, "--dir", human.Quote(c.dir))
+	}
+	return "paxosctl certs " + strings.Join(words, " ")
+}
+
+// withHint gives an error of the directory its exit code, and a way out.
+func (c *certsCmd) withHint(err error) error {
+	var missing *fs.PathError
+	switch {
+	case err == nil, errors.As(err, new(*exit.Error)):
+		return err
+	case errors.Is(err, fs.ErrNotExist) && errors.As(err, &missing):
+		switch missing.Path {
+		case c.directory().AuthorityFile():
+			return exit.Errorf(exit.NotFound, c.line("init")+" makes one; --dir says where",
+				"there is no authority in %s",
+				human.Cell(c.dir))
+		case c.directory().Key("ca"):
+			return exit.Errorf(exit.NotFound, "do this where the key is kept",
+				"%s is not here, without which nothing can be signed", human.Cell(missing.Path))
+		}
+		return exit.Errorf(exit.NotFound, "", "there is no file %s", human.Cell(missing.Path))
+	case errors.Is(err, certs.ErrExists) && strings.Contains(err.Error(), strconv.Quote(c.directory().AuthorityFile())):
+		return exit.Errorf(exit.Conflict,
+			"nothing was changed; "+c.line("renew", "--authority")+" replaces an authority",
+			"%w", err)
+	case errors.Is(err, certs.ErrExists):
+		return exit.Errorf(exit.Conflict, "nothing was changed; "+c.line("renew")+" makes certificates anew", "%w", err)
+	case errors.Is(err, certs.ErrNoLeaf):
+		return exit.Errorf(exit.Usage, c.line("renew", "--authority")+" replaces it", "%w", err)
+	case errors.Is(err, certs.ErrNeeded):
+		return exit.Errorf(exit.Conflict, "nothing was changed; first "+c.line("renew"), "%w", err)
+	case errors.Is(err, certs.ErrForeign), errors.Is(err, certs.ErrNotPEM):
+		return exit.Errorf(exit.Usage, c.line("show")+" says which are there", "%w", err)
+	}
+	return err
+}
+
+func certsInit(pr *cli.Printer) *cobra.Command {
+	c := &certsCmd{Printer: pr}
+	cmd := &cobra.Command{
+		Use: "init", Short: "Makes the authority that signs all certificates of a cluster.", Args: cli.ExactArgs(),
+		Long: `Makes the authority that signs all certificates of a cluster: ca.crt and ca.key. One that is there
+is not overwritten.`,
+		Example: "  paxosctl certs init\n  paxosctl certs init --dir /etc/paxos/certs --cluster blue",
+	}
+	c.flags(cmd, authorityDays)
+	c.clusterFlag(cmd, `the cluster's name, as --cluster-name of its nodes says (default "`+certs.DefaultCluster+`")`)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		valid, err := c.validity()
+		if err != nil {
+			return err
+		}
+		name := certs.DefaultCluster
+		if cmd.Flags().Changed("cluster") {
+			name = c.cluster
+		}
+		if err := certs.CheckName("cluster", name); err != nil {
+			return exit.Usagef("%w", err)
+		}
+		if _, err := c.directory().Init(name, valid); err != nil {
+			return c.withHint(err)
+		}
+		if err := c.printFiles([]string{c.directory().AuthorityFile()}); err != nil {
+			return err
+		}
+		c.Note("\n%s signs for the cluster: whoever has it can be anybody there, so keep it safe\nNext: %s",
+			human.Cell(c.directory().Key("ca")),
+			c.line("node", "proposer1", "acceptor1", "…"))
+		return nil
+	}
+	return cmd
+}
+
+// clusterOf is the cluster of the authority in the directory.
+func (c *certsCmd) clusterOf() (string, error) {
+	authority, _, err := c.directory().Authorities()
+	if err != nil {
+		return "", c.withHint(err)
+	}
+	own := certs.Cluster(authority.Certificate)
+	if own != "" && c.cluster != "" && c.cluster != own {
+		return "", exit.Errorf(exit.Usage, "another cluster has its own authority, in another --dir",
+			"the authority in %s is for the cluster %s, not %s",
+			human.Cell(c.dir), human.Cell(own), human.Cell(c.cluster))
+	}
+	return cmp.Or(own, c.cluster, certs.DefaultCluster), nil
+}
+
+// issue makes certificates, or none if one of them is there already.
+func (c *certsCmd) issue(names []string, templates []*x509.Certificate) error {
+	valid, err := c.validity()
+	if err != nil {
+		return err
+	}
+	var files []string
+	for _, name := range names {
+		if err := c.directory().CheckMissing(name); err != nil {
+			return c.withHint(err)
+		}
+		files = append(files, c.directory().Certificate(name))
+	}
+	for i, name := range names {
+		if _, err := c.directory().Issue(name, templates[i], valid); err != nil {
+			return c.withHint(err)
+		}
+	}
+	return c.printFiles(files)
+}
+
+// nodesOf reads ROLE/ID, or an id that begins with its role.
+func nodesOf(words []string) ([]certs.Node, error) {
+	var list []certs.Node
+	for _, word := range words {
+		role, id, said := strings.Cut(word, "/")
+		if !said {
+			id = word
+			i := slices.IndexFunc(certs.Roles, func(r paxos.RoleName) bool {
+				return strings.HasPrefix(word, string(r))
+			})
+			if i < 0 {
+				return nil, exit.Errorf(exit.Usage, "say which, as in client/"+human.Quote(word)+
+					"; the roles are proposer, acceptor, learner and client", "%q does not begin with its role", word)
+			}
+			role = string(certs.Roles[i])
+		}
+		n := certs.Node{Role: paxos.RoleName(role), ID: paxos.NodeID(id)}
+		if slices.Contains(list, n) {
+			return nil, exit.Usagef("%q is named twice", word)
+		}
+		list = append(list, n)
+	}
+	return list, nil
+}
+
+func certsNode(pr *cli.Printer) *cobra.Command {
+	c := &certsCmd{Printer: pr}
+	var hosts []string
+	var shared string
+	cmd := &cobra.Command{
+		Use: "node ROLE/ID...", Short: "Makes certificates of nodes.",
+		Long: `Makes a certificate for each node, with a key of its own. ROLE/ is not needed where the id begins
+with the role, as acceptor1 does.
+
+Nodes know each other by role and id, at whatever address. Users know a node by its host name or
+address: localhost, 127.0.0.1 and ::1, and those of --host. The Go client and paxosctl take its role
+and id too.`,
+		Example: `  paxosctl certs node acceptor1 acceptor2 acceptor3
+  paxosctl certs node client/gate --host paxos.example.org,10.0.0.7
+  paxosctl certs node acceptor1 learner1 --shared machine1`,
+	}
+	c.flags(cmd, certificateDays)
+	c.clusterFlag(cmd, "the cluster's name (default: the authority's)")
+	cmd.Flags().StringSliceVar(&hosts, "host", nil,
+		"DNS names and addresses at which users reach the nodes, comma separated")
+	cmd.Flags().StringVar(&shared, "shared", "", "make one certificate for all these nodes, under this name")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return exit.Usagef("%s: which nodes?", cmd.CommandPath())
+		}
+		nodes, err := nodesOf(args)
+		if err != nil {
+			return err
+		}
+		if paxos.CheckNodeID(paxos.NodeID(shared)) != nil && cmd.Flags().Changed("shared") {
+			return exit.Usagef("--shared %q is no name of a file: only letters, digits and hyphens are allowed", shared)
+		}
+		cluster, err := c.clusterOf()
+		if err != nil {
+			return err
+		}
+		groups := slices.Collect(slices.Chunk(nodes, 1))
+		if shared != "" {
+			groups = [][]certs.Node{nodes}
+		}
+		var names []string
+		var templates []*x509.Certificate
+		for _, group := range groups {
+			template, err := certs.ForNodes(cluster, group, append(slices.Clone(certs.LocalHosts), hosts...))
+			if err != nil {
+				return exit.Usagef("%w", err)
+			}
+			names, templates = append(names, cmp.Or(shared, string(group[0].ID))), append(templates, template)
+		}
+		if err := c.issue(names, templates); err != nil {
+			return err
+		}
+		c.Note("\nNext: start each node with a --gossip-key-file and its own files: --tls-ca %s --tls-cert %s "+
+			"--tls-key %s",
+			human.Quote(c.directory().AuthorityFile()),
+			human.Quote(c.directory().Certificate(names[0])), human.Quote(c.directory().Key(names[0])))
+		return nil
+	}
+	return cmd
+}

@@ -1,0 +1,73 @@
+package auth
+
+import (
+	"crypto/x509"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/certs"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+)
+
+// person is a command that makes certificates for people and programs.
+type person struct {
+	kind, short, long, example string
+	template                   func(cluster, name string) (*x509.Certificate, error)
+}
+
+func certsUser(pr *cli.Printer) *cobra.Command {
+	return certsPerson(pr, person{
+		kind: "user", short: "Makes the certificate of a user of the store.",
+		long: `Makes the certificate of a user of the store, user.NAME.crt: where users are enabled, whoever has it
+is that user, without a password.`,
+		example:  "  paxosctl certs user alice\n  paxosctl certs user backup-job --days 30",
+		template: func(_, name string) (*x509.Certificate, error) { return certs.ForUser(name) },
+	})
+}
+
+func certsOperator(pr *cli.Printer) *cobra.Command {
+	return certsPerson(pr, person{
+		kind: "operator", short: "Makes the certificate of an operator.",
+		long: `Makes the certificate of an operator, operator.NAME.crt: whoever has it may do everything that nodes
+and the user root may do, such as initialising the cluster, backups and changing users.`,
+		example:  "  paxosctl certs operator alice\n  paxosctl certs operator alice --days 7 --dir /etc/paxos/certs",
+		template: certs.ForOperator,
+	})
+}
+
+func certsPerson(pr *cli.Printer, p person) *cobra.Command {
+	c := &certsCmd{Printer: pr}
+	cmd := &cobra.Command{Use: p.kind + " NAME", Short: p.short, Long: p.long, Example: p.example,
+		Args: cli.ExactArgs("NAME")}
+	c.flags(cmd, certificateDays)
+	cmd.RunE = func(_ *cobra.Command, args []string) error {
+		if err := certs.CheckName(p.kind, args[0]); err != nil {
+			return exit.Usagef("%w", err)
+		}
+		cluster, err := c.clusterOf()
+		if err != nil {
+			return err
+		}
+		template, err := p.template(cluster, args[0])
+		if err != nil {
+			return exit.Usagef("%w", err)
+		}
+		name := personFile(p.kind, args[0])
+		if err := c.issue([]string{name}, []*x509.Certificate{template}); err != nil {
+			return err
+		}
+		c.Note("\nNext: paxosctl status --endpoints HOST:PORT --tls-ca %s --tls-cert %s --tls-key %s",
+			human.Quote(c.directory().AuthorityFile()),
+			human.Quote(c.directory().Certificate(name)), human.Quote(c.directory().Key(name)))
+		return nil
+	}
+	return cmd
+}
+
+// personFile is the name of the files of a person's certificate. No node's has a dot.
+func personFile(kind, name string) string {
+	return kind + "." + strings.NewReplacer("%", "%25", "/", "%2F").Replace(name)
+}

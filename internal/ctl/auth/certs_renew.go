@@ -1,0 +1,131 @@
+package auth
+
+import (
+	"errors"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/certs"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+)
+
+// renewCmd are the flags of certs renew.
+type renewCmd struct {
+	certsCmd
+	newKey, authority, forget bool
+}
+
+func certsRenew(pr *cli.Printer) *cobra.Command {
+	r := &renewCmd{certsCmd: certsCmd{Printer: pr}}
+	cmd := &cobra.Command{
+		Use: "renew [FILE...]", Short: "Makes certificates anew, or replaces the authority.",
+		Long: `Makes certificates anew, for the same names and the same keys: those in the files, or else all in
+--dir. Nodes read their files again when they change.
+
+To replace the authority without a pause: renew --authority makes a new one, which signs from then
+on; ca.crt has both. When everybody has that ca.crt, renew makes all certificates anew. When
+everybody has those, renew --forget takes the old authority out of ca.crt.`,
+		Example: `  paxosctl certs renew
+  paxosctl certs renew certs/acceptor1.crt --new-key
+  paxosctl certs renew --authority
+  paxosctl certs renew --forget`,
+	}
+	r.flags(cmd, 0)
+	cmd.Flags().IntVar(&r.days, "days", 0, "how long they are good (default: as long as before, and an authority 3650)")
+	cmd.Flags().BoolVar(&r.newKey, "new-key", false, "make new keys too")
+	cmd.Flags().BoolVar(&r.authority, "authority", false, "make a new authority, and keep the old one in ca.crt")
+	cmd.Flags().BoolVar(&r.forget, "forget", false, "take authorities out of ca.crt that sign no more")
+	cli.Exclusive(cmd, "authority", "forget", "new-key")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		switch {
+		case (r.authority || r.forget) && len(args) > 0:
+			return exit.Usagef("%s: %q is not expected beside --authority and --forget", cmd.CommandPath(), args[0])
+		case r.forget:
+			return r.forgetOld()
+		case !cmd.Flags().Changed("days") && r.authority:
+			r.days = authorityDays
+		case !cmd.Flags().Changed("days"):
+			return r.renew(args, 0)
+		}
+		valid, err := r.validity()
+		switch {
+		case err != nil:
+			return err
+		case r.authority:
+			return r.replaceAuthority(valid)
+		}
+		return r.renew(args, valid)
+	}
+	return cmd
+}
+
+func (r *renewCmd) replaceAuthority(valid time.Duration) error {
+	if _, err := r.directory().Replace(valid); err != nil {
+		return r.withHint(err)
+	}
+	if err := r.printFiles([]string{r.directory().AuthorityFile()}); err != nil {
+		return err
+	}
+	r.Note("\nNext: give %s to every node and client, and then %s", human.Cell(r.directory().AuthorityFile()),
+		r.line("renew"))
+	return nil
+}
+
+func (r *renewCmd) forgetOld() error {
+	gone, err := r.directory().Forget()
+	if err != nil {
+		return r.withHint(err)
+	}
+	if err := r.printFiles([]string{r.directory().AuthorityFile()}); err != nil {
+		return err
+	}
+	if len(gone) == 0 {
+		r.Note("\nno other authority was there; nothing was changed")
+		return nil
+	}
+	r.Note("\nNext: give %s to every node and client; until then they trust the old authority too",
+		human.Cell(r.directory().AuthorityFile()))
+	return nil
+}
+
+// renew renews certificates; valid 0 is as long as before.
+func (r *renewCmd) renew(files []string, valid time.Duration) error {
+	_, trusted, err := r.directory().Authorities()
+	if err != nil {
+		return r.withHint(err)
+	}
+	all := len(files) == 0
+	if all {
+		if files, err = r.directory().Files(); err != nil {
+			return err
+		}
+	}
+	var renewed []string
+	for _, file := range files {
+		_, err := r.directory().Renew(file, valid, r.newKey)
+		if all && errors.Is(err, certs.ErrForeign) {
+			r.Note("%v: it stays as it is", err)
+			continue
+		}
+		if err != nil {
+			return r.withHint(err)
+		}
+		renewed = append(renewed, file)
+	}
+	if len(renewed) == 0 {
+		return exit.Errorf(exit.NotFound, r.line("node")+" makes some", "there is no certificate in %s to renew",
+			human.Cell(r.dir))
+	}
+	if err := r.printFiles(renewed); err != nil {
+		return err
+	}
+	next := "give the files to those for whom they are"
+	if len(trusted) > 1 {
+		next += ", and then " + r.line("renew", "--forget")
+	}
+	r.Note("\nNext: %s", next)
+	return nil
+}

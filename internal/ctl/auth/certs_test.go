@@ -1,0 +1,18 @@
+package auth
+
+import (
+	"crypto/x509"
+	"testing"
+	"time"
+)
+
+func TestWhatEndsSoonIsMarked(t *testing.T) {
+	now := time.Now()
+	for left, want := range map[time.Duration]string{-time.Second: "ended", 30 * day: "ends soon", 30*day +
+		time.Second: ""} {
+		c := &x509.Certificate{NotAfter: now.Add(left)}
+		if got := describeCertificate("a.crt", c, now).State; got != want {
+			t.Errorf("%v before the end it is %q, not %q", left, got, want)
+		}
+	}
+}

@@ -1,0 +1,126 @@
+package auth
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+)
+
+const maxLoginTTL = 30 * day
+
+func Login(env *cli.Env) *cobra.Command {
+	ttl := time.Duration(0)
+	cmd := &cobra.Command{
+		Use: "login [USER]", Short: "Logs in, so that later commands need no password.",
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 1 {
+				return exit.Usagef("%s: %q is not expected", cmd.CommandPath(), args[1])
+			}
+			if len(args) == 1 {
+				env.Login.User = args[0]
+			}
+			return nil
+		},
+		Long: "Asks for the password of USER, and keeps the token that the cluster gives for it in tokens.json " +
+			"below the user's\n" +
+			"configuration directory. Later commands for the same addresses, or some of them, use it until it ends,\n" +
+			"or paxosctl logout. A token ends also when the password is changed.",
+		Example: "  paxosctl login alice\n  paxosctl login alice --ttl 12h --password-file secret",
+	}
+	cmd.Flags().DurationVar(&ttl, "ttl", time.Hour, "how long the login is good, at most 720h")
+	env.StoreFlags(cmd, cli.RetryUsage)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if ttl < time.Second || ttl > maxLoginTTL {
+			return exit.Usagef("--ttl %v is not between 1s and %v", ttl, maxLoginTTL)
+		}
+		if cmp.Or(env.Login.User, os.Getenv("PAXOS_USER")) == "" {
+			return exit.Usagef("%s: USER is missing", cmd.CommandPath())
+		}
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		l, err := p.Login(ctx, ttl)
+		if err != nil {
+			return err
+		}
+		if !l.Enabled {
+			env.Note("the store needs no users: nobody has to log in")
+			return nil
+		}
+		list, err := cli.ReadTokens()
+		if err != nil {
+			return err
+		}
+		list[p.TokenKey()] = l
+		if err := list.Save(); err != nil {
+			return fmt.Errorf("the token cannot be kept: %w", err)
+		}
+		shown := l
+		shown.Token = "" // it is a secret, and in the file
+		return env.Print(shown, func(row func(...any)) {
+			row("USER", "UNTIL")
+			row(human.Cell(l.User), l.Expires.Local().Format(time.DateTime))
+		})
+	}
+	return cmd
+}
+
+func Logout(env *cli.Env) *cobra.Command {
+	return &cobra.Command{
+		Use: "logout", Short: "Forgets all logins of paxosctl login.", Args: cli.ExactArgs(),
+		Long: "Removes the file in which paxosctl login keeps tokens. The tokens stay good until they end, for " +
+			"whoever copied them;\n" +
+			"a new password ends them at once.",
+		Example: "  paxosctl logout",
+		RunE: func(*cobra.Command, []string) error {
+			path, err := cli.TokenFile()
+			if err == nil {
+				err = os.Remove(path)
+			}
+			if errors.Is(err, fs.ErrNotExist) {
+				return nil
+			}
+			return err
+		},
+	}
+}
+
+// newPasswordFlags adds the flags of a command that sets the password of its first argument. The password is there
+// when the command runs, "" for none.
+func newPasswordFlags(env *cli.Env, cmd *cobra.Command) *string {
+	const flag = "new-password-file"
+	file := cmd.Flags().String(flag, "", "file with the password, in place of the prompt")
+	none := cmd.Flags().Bool("no-password", false, "only a certificate with this name logs in")
+	_ = cmd.MarkFlagFilename(flag)
+	cli.Exclusive(cmd, flag, "no-password")
+	var password string
+	cmd.PreRunE = func(cmd *cobra.Command, args []string) (err error) {
+		if *none {
+			return nil
+		}
+		if password, err = env.Password(cmd.Context(), "--"+flag, *file, "new password of "+args[0]); err != nil ||
+			*file != "" {
+			return err
+		}
+		if password == "" {
+			return exit.Usagef("the password is empty; --no-password is for users with a certificate")
+		}
+		again, err := env.Prompt(cmd.Context(), "--"+flag, "the same again")
+		if err == nil && again != password {
+			err = exit.Usagef("the two passwords differ")
+		}
+		return err
+	}
+	return &password
+}

@@ -1,0 +1,310 @@
+package auth
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+)
+
+// changeCommand makes a command that changes users or roles.
+func changeCommand(env *cli.Env, cmd *cobra.Command, done string,
+	change func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error)) *cobra.Command {
+	env.StoreFlags(cmd, cli.RetryUsage)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		changed, err := change(ctx, p, args)
+		if err != nil {
+			return env.WriteError(err)
+		}
+		words := make([]any, strings.Count(done, "%s"))
+		for i := range words {
+			words[i] = human.Cell(args[i])
+		}
+		env.Changed(done, words...)
+		if env.Format == "json" {
+			return env.PrintJSON(changed, "  ")
+		}
+		env.Note(done, words...)
+		return nil
+	}
+	return cmd
+}
+
+// showCommand makes a command that shows users or roles.
+func showCommand(env *cli.Env, cmd *cobra.Command,
+	show func(ctx context.Context, p *cli.Cluster, args []string) (any, func(row func(...any)), error)) *cobra.Command {
+	env.StoreFlags(cmd, cli.RetryUsage)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		shown, table, err := show(ctx, p, args)
+		if err != nil {
+			return err
+		}
+		return env.Print(shown, table)
+	}
+	return cmd
+}
+
+func Command(env *cli.Env) *cobra.Command {
+	return cli.Group(&cobra.Command{
+		Use: "auth", Short: "Says whether the store needs users, and changes that.",
+		Long: "While users are enabled, every command and read needs a user who may do it. Before that, the user " +
+			"root needs the\n" +
+			"role root. Whoever has an operator's certificate may do everything, and so can mend a lost password.",
+		Example: "  paxosctl user add root\n  paxosctl user grant-role root root\n  paxosctl auth enable\n  " +
+			"paxosctl auth status",
+	}, changeCommand(env, &cobra.Command{Use: "enable", Short: "Makes the store need users.", Args: cli.ExactArgs(),
+		Long:    "Makes the store need users: from then on nobody reads or writes without the right.",
+		Example: "  paxosctl auth enable"},
+		"users are enabled", func(ctx context.Context, p *cli.Cluster, _ []string) (client.UsersChanged, error) {
+			changed, err := p.EnableAuth(ctx)
+			if err == nil && !p.Secure && p.Kube == nil {
+				env.Tell("the nodes speak without TLS: whoever reaches their ports reads passwords, and can pass for " +
+					"a node")
+			}
+			return changed, err
+		}), changeCommand(env,
+		&cobra.Command{Use: "disable", Short: "Lets everybody do everything.", Args: cli.ExactArgs(),
+			Long:    "Lets everybody do everything. Users and roles stay as they are.",
+			Example: "  paxosctl auth disable"},
+		"users are disabled: everybody may do everything",
+		func(ctx context.Context, p *cli.Cluster, _ []string) (client.UsersChanged, error) {
+			return p.DisableAuth(ctx)
+		}), showCommand(env,
+		&cobra.Command{Use: "status", Short: "Says whether the store needs users, and who you are.",
+			Args: cli.ExactArgs(),
+			Long: "Says whether the store needs users, and who you are to it.", Example: "  paxosctl auth status"},
+		func(ctx context.Context, p *cli.Cluster, _ []string) (any, func(func(...any)), error) {
+			s, err := p.Auth(ctx)
+			return s, func(row func(...any)) {
+				row("ENABLED", "YOU ARE", "ROLES")
+				row(s.Enabled, human.Dash(s.User), human.Dash(strings.Join(s.Roles, ",")))
+			}, err
+		}))
+}
+
+func User(env *cli.Env) *cobra.Command {
+	return cli.Group(&cobra.Command{
+		Use: "user", Short: "Adds, changes, shows and deletes users.",
+		Long: "Adds, changes, shows and deletes users. What a user may do, their roles say (paxosctl role).\n" +
+			"A user without a password logs in with a certificate of that name (paxosctl certs user).",
+		Example: "  paxosctl user add alice\n  paxosctl user grant-role alice reports\n  paxosctl user get alice",
+	}, userAdd(env), userPassword(env),
+		changeCommand(env, &cobra.Command{Use: "delete NAME", Short: "Deletes a user.", Args: cli.ExactArgs("NAME"),
+			Long: "Deletes a user. What they logged in for ends at once.", Example: "  paxosctl user delete alice"},
+			"user %s is deleted",
+			func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
+				return p.DeleteUser(ctx, args[0])
+			}), changeCommand(env, &cobra.Command{Use: "grant-role NAME ROLE", Short: "Gives a user a role.",
+			Args:    cli.ExactArgs("NAME", "ROLE"),
+			Long:    "Gives a user a role. The role root lets them do everything.",
+			Example: "  paxosctl user grant-role alice reports"},
+			"user %s has the role %s",
+			func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
+				return p.GrantRole(ctx, args[0], args[1])
+			}), changeCommand(env, &cobra.Command{Use: "revoke-role NAME ROLE", Short: "Takes a role away from a user.",
+			Args:    cli.ExactArgs("NAME", "ROLE"),
+			Long:    "Takes a role away from a user. Later commands find the right gone, and open watches end.",
+			Example: "  paxosctl user revoke-role alice reports"},
+			"user %s does not have the role %s any more",
+			func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
+				return p.RevokeRole(ctx, args[0], args[1])
+			}), showCommand(env, &cobra.Command{Use: "get NAME", Short: "Shows a user's roles, and what these may do.",
+			Args:    cli.ExactArgs("NAME"),
+			Long:    "Shows a user's roles, and what these may do. Everybody may ask about themselves.",
+			Example: "  paxosctl user get alice"}, showUser),
+		showCommand(env,
+			&cobra.Command{Use: "list", Short: "Lists all users.", Args: cli.ExactArgs(), Long: "Lists all users.",
+				Example: "  paxosctl user list"},
+			func(ctx context.Context, p *cli.Cluster, _ []string) (any, func(func(...any)), error) {
+				list, err := p.Users(ctx)
+				return list, func(row func(...any)) { names(row, "USER", list.Users) }, err
+			}))
+}
+
+func names(row func(...any), head string, list []string) {
+	row(head)
+	for _, name := range list {
+		row(human.Cell(name))
+	}
+}
+
+func userAdd(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "add NAME", Short: "Adds a user.", Args: cli.ExactArgs("NAME"),
+		Long: "Adds a user, who may do nothing yet, and asks for a password. Exit code 4: there is one of that name.",
+		Example: "  paxosctl user add alice\n  paxosctl user add alice --new-password-file secret\n  paxosctl user " +
+			"add alice --no-password"}
+	password := newPasswordFlags(env, cmd)
+	return changeCommand(env, cmd, "user %s is there",
+		func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
+			return p.AddUser(ctx, args[0], *password)
+		})
+}
+
+func userPassword(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "passwd NAME", Short: "Gives a user another password.", Args: cli.ExactArgs("NAME"),
+		Long: "Gives a user another password. What they logged in for with the old one ends at once.\n" +
+			"It needs the role root, also for your own password.",
+		Example: "  paxosctl user passwd alice"}
+	password := newPasswordFlags(env, cmd)
+	return changeCommand(env, cmd, "user %s has another password",
+		func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
+			return p.SetPassword(ctx, args[0], *password)
+		})
+}
+
+// userWithRights is what paxosctl user get prints.
+type userWithRights struct {
+	Name  string        `json:"name"`
+	Roles []client.Role `json:"roles"`
+}
+
+func showUser(ctx context.Context, p *cli.Cluster, args []string) (any, func(func(...any)), error) {
+	u, err := p.User(ctx, args[0])
+	if err != nil {
+		return nil, nil, err
+	}
+	shown := userWithRights{Name: u.Name, Roles: []client.Role{}}
+	for _, name := range u.Roles {
+		role := client.Role{Name: name, Permissions: []client.Permission{{Prefix: true, Access: "readwrite"}}}
+		if name != "root" {
+			if role, err = p.Role(ctx, name); err != nil {
+				return nil, nil, err
+			}
+		}
+		shown.Roles = append(shown.Roles, role)
+	}
+	return shown, func(row func(...any)) { rights(row, shown.Roles) }, nil
+}
+
+func rights(row func(...any), roles []client.Role) {
+	row("ROLE", "ACCESS", "KEYS")
+	for _, r := range roles {
+		if len(r.Permissions) == 0 {
+			row(human.Cell(r.Name), "-", "-")
+		}
+		for _, p := range r.Permissions {
+			row(human.Cell(r.Name), p.Access, keysOf(p))
+		}
+	}
+}
+
+func keysOf(p client.Permission) string {
+	switch {
+	case p.Prefix && p.Key == "":
+		return "all"
+	case p.Prefix:
+		return human.Cell(p.Key) + " and what begins with it"
+	case p.End == "\x00":
+		return human.Cell(p.Key) + " and all after it"
+	case p.End != "":
+		return human.Cell(p.Key) + " up to " + human.Cell(p.End)
+	}
+	return human.Cell(p.Key)
+}
+
+func Role(env *cli.Env) *cobra.Command {
+	return cli.Group(&cobra.Command{
+		Use: "role", Short: "Adds, changes, shows and deletes roles.",
+		Long: `Adds, changes, shows and deletes roles. A role has permissions: read, write or readwrite on a key, a
+range or a prefix. Locks are keys below locks/NAME/, elections below elections/NAME/, and the log of
+values is below values/.`,
+		Example: "  paxosctl role add reports\n  paxosctl role grant reports read reports/ --prefix\n  paxosctl " +
+			"role get reports",
+	}, changeCommand(env, &cobra.Command{Use: "add ROLE", Short: "Adds a role.", Args: cli.ExactArgs("ROLE"),
+		Long:    "Adds a role that may do nothing yet. Exit code 4: there is one of that name.",
+		Example: "  paxosctl role add reports"},
+		"role %s is there", func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
+			return p.AddRole(ctx, args[0])
+		}),
+		changeCommand(env, &cobra.Command{Use: "delete ROLE", Short: "Deletes a role, also from its users.",
+			Args: cli.ExactArgs("ROLE"),
+			Long: "Deletes a role, also from its users.", Example: "  paxosctl role delete reports"},
+			"role %s is deleted",
+			func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
+				return p.DeleteRole(ctx, args[0])
+			}),
+		roleGrant(env), roleRevoke(env),
+		showCommand(env,
+			&cobra.Command{Use: "get ROLE", Short: "Shows what a role may do.", Args: cli.ExactArgs("ROLE"),
+				Long:    "Shows what a role may do. Everybody may ask about roles of their own.",
+				Example: "  paxosctl role get reports"},
+			func(ctx context.Context, p *cli.Cluster, args []string) (any, func(func(...any)), error) {
+				r, err := p.Role(ctx, args[0])
+				return r, func(row func(...any)) { rights(row, []client.Role{r}) }, err
+			}),
+		showCommand(env,
+			&cobra.Command{Use: "list", Short: "Lists all roles.", Args: cli.ExactArgs(), Long: "Lists all roles.",
+				Example: "  paxosctl role list"},
+			func(ctx context.Context, p *cli.Cluster, _ []string) (any, func(func(...any)), error) {
+				list, err := p.Roles(ctx)
+				return list, func(row func(...any)) { names(row, "ROLE", list.Roles) }, err
+			}))
+}
+
+// permission is what these flags and arguments mean.
+func permission(s *cli.SpanFlags, key, access string) client.Permission {
+	keys := s.Span(key)
+	return client.Permission{Key: keys.Key, End: keys.End, Prefix: keys.Prefix, Access: access}
+}
+
+func roleGrant(env *cli.Env) *cobra.Command {
+	var span cli.SpanFlags
+	cmd := &cobra.Command{Use: "grant ROLE read|write|readwrite KEY", Short: "Lets a role read or write keys.",
+		Long: "Lets a role read, write, or both, in place of what it might do with exactly these keys.",
+		Example: "  paxosctl role grant reports read reports/ --prefix\n  paxosctl role grant reports readwrite " +
+			"locks/printer/ --prefix"}
+	span.AddFlags(cmd)
+	all := cmd.Flags().Bool("all", false, "with KEY '' and --prefix, --end or --from-key: yes, all keys there")
+	cmd.Args = cli.ExactArgs("ROLE", "ACCESS", "KEY")
+	return changeCommand(env, cmd, "role %s may %s %s",
+		func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
+			if !slices.Contains([]string{"read", "write", "readwrite"}, args[1]) {
+				return client.UsersChanged{}, exit.Usagef("%q is none of read, write and readwrite", args[1])
+			}
+			right := permission(&span, args[2], args[1])
+			if span.Many() && right.Key == "" {
+				if !*all {
+					return client.UsersChanged{},
+						exit.Usagef("an empty KEY is where all keys begin: is a variable not " +
+							"set? Say --all too, to grant all of them")
+				}
+				args[2] = "all keys" // for the sentence that says what was done
+				if span.End != "" {
+					args[2] += " before " + span.End
+				}
+			}
+			if !right.Prefix && right.End == "" && strings.TrimRight(right.Key, "/*") != right.Key {
+				env.Tell("%s is one key; for all keys that begin with a text, say --prefix", human.Cell(right.Key))
+			}
+			return p.GrantPermission(ctx, args[0], right)
+		})
+}
+
+func roleRevoke(env *cli.Env) *cobra.Command {
+	var span cli.SpanFlags
+	cmd := &cobra.Command{Use: "revoke ROLE KEY", Short: "Takes back what a role may do with keys.",
+		Long:    "Takes back what a role may do with exactly these keys, as paxosctl role get shows them.",
+		Example: "  paxosctl role revoke reports reports/ --prefix"}
+	span.AddFlags(cmd)
+	cmd.Args = cli.ExactArgs("ROLE", "KEY")
+	return changeCommand(env, cmd, "role %s has no permission for %s any more",
+		func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
+			return p.RevokePermission(ctx, args[0], permission(&span, args[1], ""))
+		})
+}

@@ -1,0 +1,379 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/time/rate"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/internal/human"
+	"paxos/internal/snapshot"
+	"paxos/internal/tuning"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// defaultRate, in MB a second, costs a cluster that shares two cores with paxosctl less
+// than a tenth of its writes (go run ./cmd/bench -rows backup).
+const defaultRate = 10
+
+// backupCmd are the flags of backup.
+type backupCmd struct {
+	*cli.Env
+	overwrite bool
+	rate      int  // MB a second; 0 is unlimited
+	stale     bool // take the furthest learner's state, without a quorum
+}
+
+func Command(env *cli.Env) *cobra.Command {
+	b := &backupCmd{Env: env}
+	cmd := &cobra.Command{
+		Use:   "backup FILE",
+		Short: "Writes the whole state of the cluster to a file.",
+		Args:  cli.ExactArgs("FILE"),
+		Long: `Writes everything that the store holds to a file, or to standard output with -: keys and their
+history, leases, locks, the values of send, and what is remembered of commands, all as of one
+moment. Every write that was acknowledged before the command began is in it. The cluster works on
+meanwhile.
+
+The file gets its name when it is whole and on the disk. An older backup of the same cluster is then
+replaced; what else has that name is so only with --overwrite, and is exit code 4 without. Only you
+may read the file.
+
+It is read by this release and all later ones. A learner's own .snapshot file has the same form.`,
+		Example: "  paxosctl backup paxos.backup\n  paxosctl backup - | gzip >paxos.backup.gz\n" +
+			"  paxosctl backup \"paxos-$(date +%F).backup\" -o json | jq -r .digest",
+		ValidArgsFunction: func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
+			return nil, cobra.ShellCompDirectiveDefault // files, beside verify and show
+		},
+	}
+	cmd.Flags().BoolVar(&b.overwrite, "overwrite", false, "replace FILE whatever it is")
+	cmd.Flags().IntVar(&b.rate, "rate", defaultRate,
+		"at most so many MB (10^6 bytes) a second, to leave the cluster its speed; 0: no limit")
+	cmd.Flags().BoolVar(&b.stale, "stale", false,
+		"take what the furthest learner has, for when there is no quorum: the last writes may be missing")
+	env.StoreFlags(cmd, "end after this time, such as 10m (default: never)")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if b.rate < 0 {
+			return exit.Usagef("--rate %d is negative", b.rate)
+		}
+		if _, process := env.Streams.Err.(*os.File); process {
+			_ = tuning.Yield() // the cluster may be on this machine; without it a backup is only a little dearer
+		}
+		if args[0] == "-" {
+			return b.toOutput(cmd)
+		}
+		return b.toFile(cmd, args[0])
+	}
+	cmd.AddCommand(verifyBackup(&env.Printer), showBackup(&env.Printer))
+	return fileOrVerb(addSchedule(b, cmd))
+}
+
+// toOutput writes a backup to standard output, and what it is to standard error.
+func (b *backupCmd) toOutput(cmd *cobra.Command) error {
+	switch {
+	case b.Format == "json":
+		return exit.Usagef("with - standard output is the backup, and has no room for -o json")
+	case cli.IsTerminal(b.Out):
+		return exit.Usagef("a backup is no text for a terminal: name a file, or redirect standard output")
+	}
+	ctx, p, leave, err := b.Connect(cmd)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	s, err := b.backUp(ctx, p, b.Out)
+	if err != nil {
+		return err
+	}
+	b.Note("%d keys at revision %d, slot %d; %s in %v; digest %s",
+		s.Keys, s.Revision, s.Slot, human.Bytes(s.Bytes), s.took(), s.Digest)
+	return nil
+}
+
+func (b *backupCmd) toFile(cmd *cobra.Command, path string) error {
+	file, err := CreateFile(path, b.overwrite)
+	if err != nil {
+		return err
+	}
+	defer file.Abort()
+	ctx, p, leave, err := b.Connect(cmd)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	s, err := b.backUp(ctx, p, file)
+	if err != nil {
+		return err
+	}
+	if err := file.commit(); err != nil {
+		return err
+	}
+	s.File = path
+	return b.Print(s, func(row func(...any)) {
+		row("FILE", "KEYS", "REVISION", "SLOT", "SIZE", "TIME", "DIGEST")
+		row(human.Cell(s.File), s.Keys, s.Revision, s.Slot, human.Bytes(s.Bytes), s.took(), s.Digest)
+	})
+}
+
+// Summary says what is in a backup. Its numbers of 64 bits are texts in JSON, as
+// everywhere.
+type Summary struct {
+	File      string          `json:"file,omitempty"`
+	Cluster   paxos.ClusterID `json:"cluster"`
+	Slot      paxos.Slot      `json:"slot"` // the last one whose effects are in it
+	Revision  paxos.Number    `json:"revision"`
+	Compacted paxos.Number    `json:"compacted"` // below it there is no history
+	Keys      int             `json:"keys"`
+	Values    int             `json:"values"`
+	Locks     int             `json:"locks"`
+	Elections int             `json:"elections"`
+	Leases    int             `json:"leases"`
+	Sessions  int             `json:"sessions"`
+	// IdempotencyKeys are those that the cluster remembered.
+	IdempotencyKeys int          `json:"idempotency_keys"`
+	Bytes           paxos.Number `json:"bytes"`
+	// Digest is the SHA-256 that the file ends with, of everything before its end.
+	Digest string `json:"digest"`
+	// Learner is where the state came from, Millis how long that took.
+	Learner string       `json:"learner,omitempty"`
+	Millis  paxos.Number `json:"took_ms,omitempty"`
+}
+
+func (s Summary) took() time.Duration { return time.Duration(s.Millis) * time.Millisecond }
+
+func summaryOf(h snapshot.Header, c kv.Contents, digest paxos.Digest, bytes int64) Summary {
+	return Summary{
+		Cluster:         h.Cluster,
+		Slot:            h.Slot,
+		Revision:        paxos.Number(c.Revision),
+		Compacted:       paxos.Number(c.Compacted),
+		Keys:            c.Keys,
+		Values:          c.Values,
+		Locks:           c.Locks,
+		Elections:       c.Elections,
+		Leases:          c.Leases,
+		Sessions:        c.Sessions,
+		IdempotencyKeys: c.IdempotencyKeys,
+		Bytes:           paxos.Number(bytes),
+		Digest:          hex.EncodeToString(digest[:]),
+	}
+}
+
+// restarter is what a backup can be begun anew in, after a part of it was written.
+type restarter interface{ restart() error }
+
+// backUp writes one backup of the cluster at p to w. If a learner fails in the middle, it
+// begins again with another one, provided that nothing was written yet or that w is a
+// restarter. When it gives an error, what was written is no whole backup. w must not pause
+// for more than a few seconds: a learner does not wait longer for its reader.
+func (b *backupCmd) backUp(ctx context.Context, p *cli.Cluster, w io.Writer) (Summary, error) {
+	learners, err := b.AddressesOf(ctx, p, paxos.LearnerRole)
+	if err != nil {
+		return Summary{}, err
+	}
+	if b.stale {
+		learners = b.furthestFirst(ctx, p, learners)
+	}
+	last := error(exit.Errorf(exit.Unavailable, "paxosctl members shows who is there", "no learner is known"))
+	for i, address := range learners {
+		out := &countedWriter{Writer: w}
+		s, err := b.backUpFrom(ctx, p, address, out)
+		if err == nil {
+			return s, nil
+		}
+		if !cli.LacksQuorum(last) || !errors.As(err, new(*client.Silence)) { // a silence says less than "no quorum"
+			last = err
+		}
+		if ctx.Err() != nil || !errors.Is(err, client.ErrUnavailable) || i == len(learners)-1 {
+			break
+		}
+		if out.bytes > 0 {
+			again, ok := w.(restarter)
+			if !ok {
+				break
+			}
+			if err := again.restart(); err != nil {
+				return Summary{}, err
+			}
+		}
+		if sentence, _ := cli.Describe(err); b.Format != "json" { // there, a line on stderr is a failure
+			b.Note("%s; beginning again with the learner at %s", sentence, learners[i+1])
+		}
+	}
+	return Summary{}, backupError(last)
+}
+
+// furthestFirst sorts the addresses of learners by how much they have applied. Those that do
+// not answer come last.
+func (b *backupCmd) furthestFirst(ctx context.Context, p *cli.Cluster, learners []string) []string {
+	ctx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
+	defer cancel()
+	type progress struct {
+		address string
+		applied paxos.Slot // 0: it does not answer
+	}
+	list := make([]progress, len(learners))
+	var asking sync.WaitGroup
+	for i, address := range learners {
+		asking.Go(func() {
+			page, _ := p.Chosen(ctx, address, math.MaxUint64, 1) // an empty page says it too
+			list[i] = progress{address, page.Watermark}
+		})
+	}
+	asking.Wait()
+	slices.SortStableFunc(list, func(x, y progress) int { return cmp.Compare(y.applied, x.applied) })
+	sorted := make([]string, len(list))
+	for i, l := range list {
+		sorted[i] = l.address
+		if l.applied == 0 && b.Format != "json" {
+			b.Note("the learner at %s does not answer, and may have more", l.address)
+		}
+	}
+	return sorted
+}
+
+// backupError adds what to do without a quorum, or about a state that was begun and did not become whole.
+func backupError(err error) error {
+	if cli.LacksQuorum(err) {
+		sentence, _ := cli.Describe(err)
+		hint := "start acceptors, or take what the furthest learner has with --stale: the last writes may be missing"
+		return (&exit.Error{Code: exit.Unavailable, Hint: hint, Err: errors.New(sentence)}).Because(err)
+	}
+	if !errors.Is(err, client.ErrUnavailable) || errors.As(err, new(*client.Silence)) ||
+		errors.As(err, new(*client.Problem)) || errors.As(err, new(*exit.Error)) {
+		return err
+	}
+	sentence, _ := cli.Describe(err)
+	again := "take it again; paxosctl explain tells what is missing"
+	return (&exit.Error{Code: exit.Unavailable, Hint: again, Err: errors.New(sentence)}).Because(err)
+}
+
+// backUpFrom writes one backup, of the state of the learner at an address.
+func (b *backupCmd) backUpFrom(ctx context.Context, p *cli.Cluster, learner string, out *countedWriter) (Summary,
+	error) {
+	begun := time.Now()
+	var how []client.ReadOption
+	if b.stale {
+		how = append(how, client.Stale)
+	}
+	state, err := p.Snapshot(ctx, learner, how...)
+	if err != nil {
+		return Summary{}, err
+	}
+	defer state.Close()
+	if state.Cluster.IsZero() {
+		unnamed := &exit.Error{Code: exit.Unavailable,
+			Hint: "a .snapshot file in a learner's directory is a backup too",
+			Err:  fmt.Errorf("the learner at %s does not know of which cluster its state is", learner)}
+		return Summary{}, unnamed.Because(client.ErrUnavailable) // another one may know
+	}
+	h := snapshot.Header{Cluster: state.Cluster, Config: state.Config, Slot: state.Applied - 1}
+	counter := &kv.Counter{}
+	limit := rate.NewLimiter(rate.Inf, 0)
+	if b.rate > 0 {
+		limit = rate.NewLimiter(rate.Limit(b.rate*1e6), maxBurst)
+	}
+	watched := &throttledState{Printer: &b.Printer, ctx: ctx, state: state, counter: counter, limit: limit, told: begun}
+	digest, err := snapshot.Write(out, h, watched)
+	if err != nil {
+		return Summary{}, err
+	}
+	contents, err := counter.Contents()
+	if err == nil && contents.Slot != h.Slot {
+		err = fmt.Errorf("its state is of slot %d", contents.Slot)
+	}
+	if err != nil {
+		return Summary{}, fmt.Errorf("the learner at %s sent something else than the state of slot %d: %w",
+			learner, h.Slot, err)
+	}
+	s := summaryOf(h, contents, digest, out.bytes)
+	s.Learner, s.Millis = learner, paxos.Number(max(time.Since(begun).Milliseconds(), 1))
+	return s, nil
+}
+
+// throttledState is a state that is counted while it is written, no faster than the limit says.
+// A person at a terminal is told how far it is.
+type throttledState struct {
+	*cli.Printer
+	ctx     context.Context
+	state   io.WriterTo
+	counter *kv.Counter
+	limit   *rate.Limiter
+	bytes   int64
+	told    time.Time
+}
+
+// maxBurst is how many bytes are written without a pause: others wait for so long.
+const maxBurst = 128 << 10
+
+// WriteTo implements io.WriterTo.
+func (s *throttledState) WriteTo(w io.Writer) (int64, error) {
+	return s.state.WriteTo(io.MultiWriter(s, w))
+}
+
+// Write implements io.Writer: it sees what is written before the backup does.
+func (s *throttledState) Write(b []byte) (int, error) {
+	s.bytes += int64(len(b))
+	if time.Since(s.told) > 2*time.Second && cli.IsTerminal(s.Err) && s.Format != "json" {
+		s.told = time.Now()
+		s.Note("%s so far", human.Bytes(paxos.Number(s.bytes)))
+	}
+	for part := range slices.Chunk(b, maxBurst) {
+		if s.limit.WaitN(s.ctx, len(part)) != nil { // it does not begin to wait for longer than there is time
+			return 0, exit.Errorf(exit.Unavailable, "take a longer --timeout, or a higher --rate",
+				"--timeout is too short: there were %s of the state so far", human.Bytes(paxos.Number(s.bytes)))
+		}
+	}
+	return s.counter.Write(b)
+}
+
+// countedWriter counts bytes.
+type countedWriter struct {
+	io.Writer
+	bytes int64
+}
+
+// Write implements io.Writer.
+func (w *countedWriter) Write(b []byte) (int, error) {
+	n, err := w.Writer.Write(b)
+	w.bytes += int64(n)
+	return n, err
+}
+
+// fileOrVerb refuses a FILE that looks like one of the command's own commands with a letter
+// wrong: it would be written, or taken for a word too many.
+func fileOrVerb(cmd *cobra.Command) *cobra.Command {
+	args := cmd.Args
+	cmd.SuggestionsMinimumDistance = 1
+	cmd.Args = func(cmd *cobra.Command, words []string) error {
+		if len(words) == 0 || strings.ContainsAny(words[0], "./") {
+			return args(cmd, words)
+		}
+		for _, verb := range cmd.SuggestionsFor(words[0]) {
+			// SuggestionsFor also gives those that begin with it.
+			if len(verb) <= len(words[0])+1 || !strings.HasPrefix(verb, strings.ToLower(words[0])) {
+				return exit.Errorf(exit.Usage, "did you mean "+cmd.CommandPath()+" "+verb+"? A file of this name is ./"+
+					words[0],
+					"%s has no command %q", cmd.CommandPath(), words[0])
+			}
+		}
+		return args(cmd, words)
+	}
+	return cmd
+}

@@ -1,0 +1,76 @@
+package backup
+
+import (
+	"errors"
+	"io/fs"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/backups"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+func listBackups(pr *cli.Printer) *cobra.Command {
+	var s3 backups.S3
+	cmd := &cobra.Command{
+		Use: "list PLACE", Short: "Lists the backups in a directory or a bucket.", Args: cli.ExactArgs("PLACE"),
+		SuggestFor: []string{"ls"},
+		Long: `Lists the backups that backup --to has kept in a directory, or in s3://BUCKET/PREFIX, the oldest
+first, of all clusters. Of each only the beginning and the end are read, which shows one that is cut
+off; verify reads all of a file. Exit code 3: the place is not there.`,
+		Example: "  paxosctl backup list backups\n" +
+			"  paxosctl backup list s3://company-backups/paxos -o json | jq -r '.[-1].file'",
+	}
+	s3Flag(cmd, &s3)
+	pr.OutputFlag(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		place, err := backups.At(args[0], s3)
+		if err != nil {
+			return placeError(err)
+		}
+		found, err := backups.Backups(cmd.Context(), place, paxos.ClusterID{})
+		if errors.Is(err, fs.ErrNotExist) && !strings.HasPrefix(args[0], "s3://") {
+			return exit.Errorf(exit.NotFound, "", "there is no directory %s", human.Cell(args[0]))
+		}
+		if err != nil {
+			return placeError(err)
+		}
+		list := make([]ListEntry, len(found))
+		for i, b := range found {
+			list[i] = ListEntry{place.Address(b.Name), b.Cluster, b.Time, b.Slot, paxos.Number(b.Size), "", ""}
+			if b.Damage != nil {
+				list[i].Damage = b.Damage.Error()
+			}
+			if b.Unread != nil {
+				list[i].Unread = "not read: " + b.Unread.Error()
+			}
+		}
+		return pr.Print(list, func(row func(...any)) {
+			row("BACKUP", "CLUSTER", "TIME", "SLOT", "SIZE", "DAMAGE")
+			for _, b := range list {
+				row(human.Cell(b.File), b.Cluster, b.Time.Format(time.DateTime+" UTC"), human.Dash(b.Slot),
+					human.Bytes(b.Bytes),
+					human.Dash(human.OptionalCell(b.Damage+b.Unread)))
+			}
+		})
+	}
+	return cmd
+}
+
+// ListEntry is a backup in a place.
+type ListEntry struct {
+	File    string          `json:"file"`
+	Cluster paxos.ClusterID `json:"cluster"`
+	Time    time.Time       `json:"time"`
+	Slot    paxos.Slot      `json:"slot"`
+	Bytes   paxos.Number    `json:"bytes"`
+	// Damage is what is seen to be wrong with it.
+	Damage string `json:"damage,omitempty"`
+	// Unread says why it could not be looked at: it is archived, say.
+	Unread string `json:"unread,omitempty"`
+}

@@ -1,0 +1,229 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"net/http"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/ctl/plans"
+	"paxos/internal/diagnose"
+	"paxos/internal/human"
+	"paxos/internal/snapshot"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// RestoreResult says which cluster was made of a backup.
+type RestoreResult struct {
+	Cluster  paxos.ClusterID `json:"cluster"`
+	Already  bool            `json:"already"` // it was made before, and nothing was changed
+	Keys     int             `json:"keys"`
+	Revision paxos.Number    `json:"revision"`
+	Slot     paxos.Slot      `json:"slot"` // the last one before the new log
+	Learners []paxos.NodeID  `json:"learners,omitempty"`
+	Millis   paxos.Number    `json:"took_ms"`
+}
+
+// createCluster makes a new cluster: learners are given the state, and when enough of them have it
+// on their disks, the acceptors form a cluster whose log goes on from there.
+func (r *restoreCmd) createCluster(cmd *cobra.Command, b *loadedBackup) error {
+	begun := time.Now()
+	ctx, p, leave, err := r.Connect(cmd)
+	if err != nil {
+		return err
+	}
+	defer leave()
+	list, err := r.Nodes(ctx, p)
+	if err != nil {
+		return err
+	}
+	plan, err := plans.NewRestore(cli.Examine(ctx, p, list).Nodes, b.digest)
+	if err != nil {
+		return err
+	}
+	next := b.state.Successor(plans.RestoredAt(plan.Cluster))
+	out := RestoreResult{Cluster: plan.Cluster, Slot: next.Applied() - 1}
+	if !plan.Begun {
+		if err := r.refuseOlder(ctx, p, plan); err != nil {
+			return err
+		}
+	}
+	if len(plan.Learners) > 0 {
+		if out.Learners, err = r.installState(ctx, p, plan, b, next); err != nil {
+			return err
+		}
+	}
+	made, err := r.begin(ctx, p, plan, next)
+	if err != nil {
+		return err
+	}
+	out.Already = made.Progress == "already"
+	r.Changed("the cluster %s is made of %s", plan.Cluster, b.name)
+	latest, err := p.AwaitReads(ctx)
+	if errors.Is(err, client.ErrDenied) {
+		r.Tell("the cluster has the users of the backup, and needs a login; a root without a password needs TLS")
+		all, _ := next.Range(kv.Range{Span: kv.Prefix(""), CountOnly: true}) // the present cannot be compacted
+		latest.Count, latest.Revision, err = paxos.Number(all.Count), paxos.Number(next.Revision()), nil
+	}
+	if err != nil {
+		return err
+	}
+	out.Keys, out.Revision = int(latest.Count), latest.Revision
+	out.Millis = paxos.Number(max(time.Since(begun).Milliseconds(), 1))
+	return r.Print(out, func(row func(...any)) {
+		row("CLUSTER", "RESTORED", "KEYS", "REVISION", "SLOT", "TIME")
+		row(out.Cluster, map[bool]string{false: "now", true: "before"}[out.Already], out.Keys, out.Revision, out.Slot,
+			time.Duration(out.Millis)*time.Millisecond)
+	})
+}
+
+// refuseOlder finds acceptors that do not know how to begin from a state, before anything
+// has changed: an empty question they answer with what is wrong in it.
+func (r *restoreCmd) refuseOlder(ctx context.Context, p *cli.Cluster, plan plans.Restore) error {
+	for _, n := range plan.Acceptors {
+		soon, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
+		_, err := p.Begin(soon, n.Address, paxos.Begin{})
+		cancel()
+		switch {
+		case lacksEndpoint(err):
+			return tooOld(n.ID)
+		case err != nil && !errors.Is(err, client.ErrConflict):
+			return err
+		}
+	}
+	return nil
+}
+
+// lacksEndpoint reports whether a node does not know what it was asked for.
+func lacksEndpoint(err error) bool {
+	var refused *client.Problem
+	return errors.As(err, &refused) &&
+		(refused.Status == http.StatusNotFound || refused.Status == http.StatusMethodNotAllowed)
+}
+
+func tooOld(id paxos.NodeID) error {
+	return exit.Errorf(exit.Conflict, "no cluster was made; start all nodes with this release, and say it again",
+		"%s runs a release that cannot restore", id)
+}
+
+// installState gives the state at once to all learners that the plan names. Those that do not take
+// it fetch it from the others, if enough have it.
+func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plans.Restore, b *loadedBackup,
+	next *kv.View) ([]paxos.NodeID,
+	error) {
+	header := snapshot.Header{Cluster: plan.Cluster, Config: plan.Config.Stamp(), Slot: next.Applied() - 1}
+	type answer struct {
+		id  paxos.NodeID
+		err error
+	}
+	answers := make(chan answer, len(plan.Learners))
+	var written atomic.Int64
+	over := r.showProgress(&written, b.bytes*int64(len(plan.Learners)))
+	defer over()
+	for _, n := range plan.Learners {
+		go func() {
+			_, err := p.Install(ctx, n.Address, func(w io.Writer) error {
+				_, err := snapshot.Write(sumWriter{w, &written}, header, next)
+				return err
+			})
+			answers <- answer{n.ID, err}
+		}()
+	}
+	var have []paxos.NodeID
+	var last error
+	for range plan.Learners {
+		a := <-answers
+		switch {
+		case a.err == nil:
+			have = append(have, a.id)
+			r.Note("%s has the state", a.id)
+			continue
+		case lacksEndpoint(a.err):
+			a.err = tooOld(a.id)
+		}
+		sentence, _ := cli.Describe(a.err)
+		r.Note("%s did not take the state: %s", a.id, sentence)
+		last = a.err
+	}
+	slices.Sort(have)
+	if held := len(have) + plan.Held; held < plan.Needed {
+		_, hint := cli.Describe(last)
+		again := "no cluster was made; say it again"
+		if plan.Begun {
+			again = "say it again"
+		}
+		return nil, exit.Errorf(max(cli.ExitCode(last), exit.Failure), cmp.Or(hint, again),
+			"%d of %d learners have the state, and %d must: %w", held, len(plan.Learners)+plan.Held, plan.Needed, last)
+	}
+	return have, nil
+}
+
+// sumWriter adds up what several writers write.
+type sumWriter struct {
+	io.Writer
+	sum *atomic.Int64
+}
+
+// Write implements io.Writer.
+func (w sumWriter) Write(b []byte) (int, error) {
+	n, err := w.Writer.Write(b)
+	w.sum.Add(int64(n))
+	return n, err
+}
+
+// showProgress says now and then how far it is, where a person looks.
+func (r *restoreCmd) showProgress(written *atomic.Int64, about int64) (over func()) {
+	if !cli.IsTerminal(r.Err) || r.Format == "json" {
+		return func() {}
+	}
+	ended, told := make(chan struct{}), make(chan struct{})
+	go func() {
+		defer close(told)
+		ticker := time.NewTicker(cli.SlowAfter)
+		defer ticker.Stop()
+		for {
+			select {
+			case <-ended:
+				return
+			case <-ticker.C:
+				r.Note("the learners were given %s of about %s",
+					human.Bytes(paxos.Number(written.Load())), human.Bytes(paxos.Number(about)))
+			}
+		}
+	}()
+	return func() { close(ended); <-told }
+}
+
+// begin lets the acceptors form the cluster.
+func (r *restoreCmd) begin(ctx context.Context, p *cli.Cluster, plan plans.Restore, next *kv.View) (client.Initialised,
+	error) {
+	if r.Timeout == 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, cli.FormTimeout)
+		defer cancel()
+	}
+	var addresses []string
+	for _, n := range plan.Acceptors {
+		addresses = append(addresses, n.Address)
+	}
+	ask := paxos.Begin{NewCluster: plan.Cluster, NewConfig: plan.Config, First: next.Applied(), Time: next.Time()}
+	made, err := r.Form(ctx, addresses, "start all acceptors; the same command goes on",
+		func(ctx context.Context, address string) (client.Initialised, error) {
+			return p.Begin(ctx, address, ask)
+		})
+	if err == nil && made.Cluster != plan.Cluster {
+		return made, exit.Errorf(exit.Conflict, "somebody else made it meanwhile; "+plans.ExistingClusterHint,
+			"the acceptors belong to cluster %s", made.Cluster)
+	}
+	return made, err
+}

@@ -1,0 +1,185 @@
+package backup
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/backups"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/internal/tuning"
+)
+
+// schedule are the flags of backup --to.
+type schedule struct {
+	*backupCmd
+	s3    backups.S3
+	to    string
+	every time.Duration
+	keep  int
+}
+
+// minPeriod bounds --every.
+const minPeriod = time.Second
+
+// addSchedule adds to the command backup what keeps backups in a place: --to and its flags, and
+// the command list.
+func addSchedule(b *backupCmd, cmd *cobra.Command) *cobra.Command {
+	k := &schedule{backupCmd: b}
+	toFile, args := cmd.RunE, cmd.Args
+	cmd.Use += "|--to PLACE"
+	cmd.Long += `
+
+With --to the backup is kept in a PLACE beside older ones, under a name with the cluster and the
+time. PLACE is a directory, or s3://BUCKET/PREFIX in any S3-compatible store. What is stored is read
+back. Only then --keep removes older backups of the same cluster, and nothing else: the last good
+one stays, whatever happens. With --stale it removes none: older backups may have more.
+
+With --every it goes on until it is interrupted: the first backup is made when the last one in PLACE
+is that old. After a failure it says so on standard error, and tries again, after longer and longer
+pauses. --timeout bounds one try.
+
+The credentials of S3 come from $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and $AWS_SESSION_TOKEN,
+else from the keys of the profile $AWS_PROFILE in the shared credentials file; no program is run and
+no service is asked for them. $AWS_REGION is the region. At Amazon, requests go to the endpoint of the
+bucket's region. --keep neither counts nor removes a backup that cannot be read, such as an archived one.`
+	cmd.Example += "\n  paxosctl backup --to backups --keep 24" +
+		"\n  paxosctl backup --to s3://company-backups/paxos --every 1h --keep 24"
+	cmd.Flags().StringVar(&k.to, "to", "", "keep the backup in this directory, or s3://BUCKET/PREFIX")
+	cmd.Flags().DurationVar(&k.every, "every", 0, "with --to: one backup in each period, such as 1h, until interrupted")
+	cmd.Flags().IntVar(&k.keep, "keep", 0,
+		"with --to: remove all but the last so many good backups (default: remove none)")
+	s3Flag(cmd, &k.s3)
+	cmd.Args = func(cmd *cobra.Command, words []string) error {
+		if cmd.Flags().Changed("to") {
+			return cli.ExactArgs()(cmd, words)
+		}
+		for _, name := range []string{"every", "keep", "s3-endpoint"} {
+			if cmd.Flags().Changed(name) {
+				return exit.Usagef("--%s belongs to --to", name)
+			}
+		}
+		return args(cmd, words)
+	}
+	cmd.RunE = func(cmd *cobra.Command, words []string) error {
+		if !cmd.Flags().Changed("to") {
+			return toFile(cmd, words)
+		}
+		return k.run(cmd)
+	}
+	cmd.AddCommand(listBackups(&b.Printer))
+	return cmd
+}
+
+func (k *schedule) run(cmd *cobra.Command) error {
+	switch flags := cmd.Flags(); {
+	case flags.Changed("every") && k.every < minPeriod:
+		return exit.Usagef("--every %v is no period: %v is the least", k.every, minPeriod)
+	case flags.Changed("keep") && k.keep < 1:
+		return exit.Errorf(exit.Usage, "leave --keep out to keep all",
+			"--keep %d: the last good backup is always kept, which is --keep 1", k.keep)
+	case k.rate < 0:
+		return exit.Usagef("--rate %d is negative", k.rate)
+	case flags.Changed("overwrite"):
+		return exit.Usagef("--overwrite is for FILE: with --to nothing is replaced")
+	}
+	// An address that is wrong is so for ever.
+	if _, err := backups.At(k.to, k.s3); err != nil {
+		return placeError(err)
+	}
+	if _, process := k.Streams.Err.(*os.File); process {
+		_ = tuning.Yield() // as without --to
+	}
+	if k.stale && k.keep > 0 && k.Format != "json" {
+		k.Note("--keep removes nothing with --stale: older backups may have more")
+	}
+	if k.every > 0 {
+		return k.runPeriodically(cmd)
+	}
+	s, err := k.once(cmd)
+	if err != nil {
+		return err
+	}
+	return errors.Join(k.Print(s, func(row func(...any)) {
+		row("BACKUP", "KEYS", "REVISION", "SLOT", "SIZE", "TIME", "REMOVED")
+		row(human.Cell(s.File), s.Keys, s.Revision, s.Slot, human.Bytes(s.Bytes), s.took(), len(s.Removed))
+	}), s.left)
+}
+
+// storedBackup is a backup that is in its place.
+type storedBackup struct {
+	Summary
+	// Removed are the addresses of older ones.
+	Removed []string `json:"removed"`
+
+	left error // why older ones were not removed
+}
+
+// once makes one backup, stores it, and removes what is older than those to keep.
+func (k *schedule) once(cmd *cobra.Command) (storedBackup, error) {
+	ctx, p, leave, err := k.Connect(cmd)
+	if err != nil {
+		return storedBackup{}, err
+	}
+	defer leave()
+	place, err := backups.At(k.to, k.s3) // each time: credentials change
+	if err != nil {
+		return storedBackup{}, placeError(err)
+	}
+	d, err := backups.Begin(ctx, place)
+	if err != nil {
+		return storedBackup{}, placeError(err)
+	}
+	defer d.Discard()
+	summary, err := k.backUp(d.Context(), p, draft{d})
+	if err = d.Because(err); errors.Is(err, backups.ErrAway) {
+		return storedBackup{}, exit.Errorf(exit.Unavailable, "paxosctl status shows who answers", "%w", err)
+	}
+	if err != nil {
+		return storedBackup{}, err
+	}
+	e, err := d.Store(summary.Cluster, time.Now())
+	if err != nil {
+		return storedBackup{}, placeError(err)
+	}
+	s := storedBackup{Summary: summary, Removed: []string{}}
+	s.File = place.Address(e.Name)
+	if k.keep == 0 || k.stale { // what is there already may have more than a stale one
+		return s, nil
+	}
+	removed, err := backups.Prune(ctx, place, summary.Cluster, k.keep, e.Name)
+	for _, name := range removed {
+		s.Removed = append(s.Removed, place.Address(name))
+	}
+	if err != nil {
+		s.left = exit.Errorf(exit.Failure, "do not repeat it for that reason",
+			"%s is stored and good; only older backups could not be removed: %w", s.File, err)
+	}
+	return s, nil
+}
+
+// draft is a backup on its way to a place. It implements restarter.
+type draft struct{ *backups.Draft }
+
+func (d draft) restart() error { return d.Restart() }
+
+// placeError gives an error of a place its exit code.
+func placeError(err error) error {
+	switch {
+	case errors.Is(err, backups.ErrUsage):
+		return exit.Usagef("%w", err)
+	case errors.Is(err, backups.ErrAway):
+		return exit.Errorf(exit.Unavailable, "is the store there? See --s3-endpoint",
+			"the place for backups does not answer: %w", err)
+	case errors.Is(err, backups.ErrRefused):
+		return exit.Errorf(exit.Usage, "the place must let you list, read, write and remove", "%w", err)
+	case errors.Is(err, fs.ErrNotExist):
+		return exit.Errorf(exit.NotFound, "make it first", "%w", err)
+	}
+	return err
+}

@@ -1,0 +1,218 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/backups"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/internal/snapshot"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+func verifyBackup(pr *cli.Printer) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "verify FILE|-",
+		Short: "Reads a backup to its end, as a learner would.",
+		Args:  cli.ExactArgs("FILE|-"),
+		Long: `Reads a backup (a file, s3://BUCKET/KEY, or standard input with -) to its end: all checksums, and
+the state that is in it, as a learner would. That takes as much memory as a learner needs for the
+same keys. Exit code 0: it is whole. Exit code 1: it is damaged, cut off, or of a newer release.
+Exit code 2: it is something else than a backup.`,
+		Example: "  paxosctl backup verify paxos.backup\n  gunzip <paxos.backup.gz | paxosctl backup verify -",
+	}
+	pr.OutputFlag(cmd)
+	l := &loader{Printer: pr}
+	s3Flag(cmd, &l.s3)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := l.readBackup(cmd.Context(), args[0], func(r io.Reader, _ *kv.Counter) (paxos.State, error) {
+			return kv.Read(r)
+		})
+		if err == nil && pr.Format != "json" {
+			pr.Note("the backup is whole")
+		}
+		return err
+	}
+	return cmd
+}
+
+func showBackup(pr *cli.Printer) *cobra.Command {
+	cmd := &cobra.Command{
+		Use:   "show FILE|-",
+		Short: "Shows what is in a backup.",
+		Args:  cli.ExactArgs("FILE|-"),
+		Long: "Shows of which cluster and slot a backup is, or standard input with -, and how much is in it. All\n" +
+			"checksums are compared on the way, and little memory is taken. The exit codes are those of verify.",
+		Example: "  paxosctl backup show paxos.backup\n  paxosctl backup show paxos.backup -o json | jq -r .revision",
+	}
+	pr.OutputFlag(cmd)
+	l := &loader{Printer: pr}
+	s3Flag(cmd, &l.s3)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return l.readBackup(cmd.Context(), args[0], func(r io.Reader, passed *kv.Counter) (paxos.State, error) {
+			if _, err := io.Copy(io.Discard, r); err != nil {
+				return nil, err
+			}
+			contents, err := passed.Contents()
+			return countedState(contents), err
+		})
+	}
+	return cmd
+}
+
+// countedState stands for a state of which nothing but numbers was kept.
+type countedState kv.Contents
+
+// Applied implements paxos.State.
+func (c countedState) Applied() paxos.Slot { return c.Slot + 1 }
+
+// WriteTo implements paxos.State.
+func (countedState) WriteTo(io.Writer) (int64, error) { return 0, errors.New("the state was not kept") }
+
+// showResult is a backup that was read.
+type showResult struct {
+	Summary
+	// Modified is when the file was last written, absent for standard input: in the backup
+	// itself there is no time.
+	Modified *time.Time `json:"modified,omitempty"`
+}
+
+// readBackup reads a backup, and prints what it is. The counter has counted what decode read.
+func (l *loader) readBackup(ctx context.Context, path string,
+	decode func(io.Reader, *kv.Counter) (paxos.State, error)) error {
+	from, err := l.openSource(ctx, path)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = from.Close() }()
+	shown := showResult{Modified: from.modified}
+	var counter kv.Counter
+	size := &countedWriter{Writer: io.Discard}
+	h, _, digest, err := snapshot.Load(io.TeeReader(from, size), path, func(r io.Reader) (paxos.State, error) {
+		return decode(io.TeeReader(r, &counter), &counter)
+	})
+	if err != nil {
+		return readError(path, size.bytes, err)
+	}
+	contents, err := counter.Contents()
+	if err != nil {
+		return err
+	}
+	shown.Summary = summaryOf(h, contents, digest, size.bytes)
+	return l.printBackup(shown)
+}
+
+// foreignFiles are beginnings of files that are taken for backups, and what to say of them.
+var foreignFiles = []struct {
+	at          int
+	bytes, what string
+}{
+	{0, "\x1f\x8b", "it is compressed with gzip: gunzip it first"},
+	{0, "\x28\xb5\x2f\xfd", "it is compressed with zstd: unzstd it first"},
+	{0, "\xfd7zXZ\x00", "it is compressed with xz: unxz it first"},
+	{0, "PK\x03\x04", "it is a zip archive: unzip it first"},
+	{16, "\xed\xda\x0c\xed", "it is a snapshot of etcd"},
+}
+
+// readError is the error of a file that is no backup that can be read.
+func readError(path string, size int64, err error) error {
+	name := human.Cell(path)
+	if path == "-" {
+		name = "standard input"
+	}
+	var damage *snapshot.DamageError
+	var unknown *snapshot.UnknownError
+	switch {
+	case errors.As(err, &unknown):
+		return exit.Errorf(exit.Failure, "read it with the release that wrote it, or a later one",
+			"%s is whole, and of a newer release: %s", name, unknown.Reason)
+	case !errors.As(err, &damage):
+		return err
+	case len(damage.Begins) > 0:
+		what := fmt.Sprintf("it begins with %q", damage.Begins[:min(len(damage.Begins), 16)])
+		for _, f := range foreignFiles {
+			if len(damage.Begins) > f.at && strings.HasPrefix(string(damage.Begins[f.at:]), f.bytes) {
+				what = f.what
+			}
+		}
+		return exit.Errorf(exit.Usage, "paxosctl backup writes one", "%s is no backup: %s", name, what)
+	case size == 0:
+		return exit.Errorf(exit.Usage, "paxosctl backup writes one", "%s is empty", name)
+	case damage.Cut:
+		return exit.Errorf(exit.Failure, "take another backup", "%s is cut off: %s, before the backup does",
+			name, damage.Reason)
+	}
+	return exit.Errorf(exit.Failure, "take another backup", "%s is damaged at byte %d: %s", name, damage.Offset,
+		damage.Reason)
+}
+
+func (l *loader) printBackup(s showResult) error {
+	return l.Print(s, func(row func(...any)) {
+		modified := "-"
+		if s.Modified != nil {
+			modified = s.Modified.Format(time.DateTime + " UTC")
+		}
+		for _, line := range []struct {
+			name  string
+			value any
+		}{
+			{"cluster", s.Cluster}, {"written", modified}, {"slot", s.Slot}, {"revision", s.Revision},
+			{"history from", max(s.Compacted, 1)}, {"keys", s.Keys}, {"values of send", s.Values}, {"locks", s.Locks},
+			{"elections", s.Elections}, {"leases", s.Leases}, {"sessions", s.Sessions},
+			{"idempotency keys", s.IdempotencyKeys}, {"size", human.Bytes(s.Bytes)}, {"digest", s.Digest},
+		} {
+			row(line.name, line.value)
+		}
+	})
+}
+
+// s3Flag adds what says where a bucket is.
+func s3Flag(cmd *cobra.Command, s3 *backups.S3) {
+	cmd.Flags().StringVar(&s3.Endpoint, "s3-endpoint", "",
+		"URL of the S3-compatible store ($AWS_ENDPOINT_URL; default: Amazon's)")
+}
+
+// source is a backup that is being read.
+type source struct {
+	io.ReadCloser
+	modified *time.Time // when a file was last written, nil if that is not known
+}
+
+// openSource opens a backup by its name: a file, s3://BUCKET/KEY, or standard input for -.
+func (l *loader) openSource(ctx context.Context, name string) (source, error) {
+	if name == "-" {
+		return source{ReadCloser: io.NopCloser(cli.Interruptible(ctx, l.In))}, nil
+	}
+	if strings.HasPrefix(name, "s3://") {
+		file, err := backups.Open(ctx, name, l.s3)
+		if err != nil {
+			return source{}, placeError(err)
+		}
+		return source{ReadCloser: file}, nil
+	}
+	file, info, err := cli.OpenFile(name)
+	if err != nil {
+		return source{}, err
+	}
+	s := source{ReadCloser: file}
+	if info.Mode().IsRegular() {
+		modified := info.ModTime().UTC()
+		s.modified = &modified
+	}
+	return s, nil
+}
+
+// loader reads backups from files, buckets and standard input.
+type loader struct {
+	*cli.Printer
+	s3 backups.S3
+}

@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/spf13/pflag"
+)
+
+// What users of etcdctl and consul are used to type is taken where it means the
+// same, and otherwise answered with what it is called here.
+
+// etcdFlags are etcdctl's names of flags of the store's commands; of several
+// names here it is the one that the command has.
+var etcdFlags = map[string][]string{
+	"rev": {"revision", "from"}, "count-only": {"count"}, "prev-kv": {"prev"}, "ignore-lease": {"keep-lease"},
+	"command-timeout": {"timeout"}, "write-out": {"output"},
+}
+
+// etcdLevels are etcdctl's names of consistency.
+var etcdLevels = map[string]string{"l": "linearizable", "s": "stale"}
+
+// normalizeFlag is the name of a flag by one of etcdctl's.
+func normalizeFlag(flags *pflag.FlagSet, name string) pflag.NormalizedName {
+	for _, ours := range etcdFlags[name] {
+		if flags.Lookup(ours) != nil {
+			return pflag.NormalizedName(ours)
+		}
+	}
+	return pflag.NormalizedName(name)
+}
+
+// foreignVerbs are command lines of etcdctl and consul, and what they are here;
+// the longer ones come first.
+var foreignVerbs = []struct{ theirs, ours string }{
+	{"member", "it has list, add, remove, replace and quorum"},
+	{"endpoint health", "paxosctl explain, or paxosctl status"},
+	{"endpoint", "paxosctl status"},
+	{"alarm", "paxosctl explain"},
+	{"compaction", "paxosctl compact"},
+	{"defrag", "nothing has to be defragmented here; paxosctl compact forgets old history"},
+	{"make-mirror", "paxosctl export | paxosctl import --endpoints HOST:PORT -"},
+	{"snapshot save", "paxosctl backup FILE"},
+	{"snapshot restore", "paxosctl restore FILE"},
+	{"snapshot status", "paxosctl backup show FILE"},
+	{"snapshot inspect", "paxosctl backup show FILE"},
+	{"snapshot", "paxosctl backup"},
+	{"check", "paxosctl bench"},
+	{"kv get", "paxosctl get"},
+	{"kv put", "paxosctl put"},
+	{"kv delete", "paxosctl del"},
+	{"kv export", "paxosctl export"},
+	{"kv import", "paxosctl import"},
+	{"kv", "paxosctl get, put and del"},
+	{"set", "paxosctl put"},
+	{"create", "paxosctl put --if-missing"},
+	{"info", "paxosctl status"},
+	{"campaign", "paxosctl elect"},
+	{"session", "paxosctl lease"},
+	{"lease timetolive", "paxosctl lease info"},
+	{"lease keepalive", "paxosctl lease keep-alive"},
+}
+
+// EquivalentCommand is what a command line of etcdctl or consul is here, "" if it is none.
+func EquivalentCommand(args []string) string {
+	var words []string
+	for _, arg := range args {
+		if !strings.HasPrefix(arg, "-") {
+			words = append(words, arg)
+		}
+	}
+	line := strings.Join(words, " ") + " "
+	for _, v := range foreignVerbs {
+		if strings.HasPrefix(line, v.theirs+" ") {
+			return v.ours
+		}
+	}
+	return ""
+}

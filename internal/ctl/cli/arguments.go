@@ -1,0 +1,78 @@
+package cli
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+// ExactArgs wants that many arguments, named for the error.
+func ExactArgs(names ...string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		switch {
+		case len(args) < len(names):
+			missing := names[len(args)]
+			if strings.HasPrefix(cmd.Use[strings.LastIndex(cmd.Use, " ")+1:], missing) && strings.HasSuffix(cmd.Use, "|-") {
+				words := append([]string{cmd.CommandPath()}, human.QuoteAll(args)...)
+				return exit.Errorf(exit.Usage, "standard input is read where it is -, as in "+strings.Join(words, " ")+
+					" - <FILE; see --help", "%s: %s is missing", cmd.CommandPath(), missing)
+			}
+			return exit.Usagef("%s: %s is missing", cmd.CommandPath(), missing)
+		case len(args) > len(names):
+			return exit.Usagef("%s: %q is not expected", cmd.CommandPath(), args[len(names)])
+		}
+		return nil
+	}
+}
+
+// Group is a command that only has commands.
+func Group(cmd *cobra.Command, verbs ...*cobra.Command) *cobra.Command {
+	cmd.AddCommand(verbs...)
+	cmd.Args = cobra.ArbitraryArgs
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return cmd.Help()
+		}
+		var names []string
+		for _, v := range cmd.Commands() {
+			names = append(names, v.Name())
+		}
+		slices.Sort(names)
+		if hint := EquivalentCommand(append([]string{cmd.Name()}, args...)); hint != "" {
+			return exit.Errorf(exit.Usage, hint, "%s has no command %q", cmd.CommandPath(), args[0])
+		}
+		return exit.Usagef("%s has no command %q; it has %s", cmd.CommandPath(), args[0], strings.Join(names, ", "))
+	}
+	return cmd
+}
+
+func NodeArgs(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return exit.Usagef("%s: which nodes?", cmd.CommandPath())
+	}
+	return nil
+}
+
+func NodeIDs(words []string) (ids []paxos.NodeID) {
+	for _, word := range words {
+		ids = append(ids, paxos.NodeID(word))
+	}
+	return ids
+}
+
+// Exclusive says that at most one of these flags may be given.
+func Exclusive(cmd *cobra.Command, names ...string) {
+	annotate(cmd, "exclusive", cmd.Annotations["exclusive"]+";"+strings.Join(names, ","))
+}
+
+func annotate(cmd *cobra.Command, name, text string) {
+	if cmd.Annotations == nil {
+		cmd.Annotations = map[string]string{}
+	}
+	cmd.Annotations[name] = text
+}

@@ -1,0 +1,44 @@
+package cli
+
+import (
+	"context"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/internal/local"
+)
+
+const (
+	BlankSentence = "the cluster is blank"
+	BlankHint     = "paxosctl init makes an empty one, paxosctl restore FILE one of a backup"
+	// blankTimeout is how long a command that has failed already may ask whether the cluster is blank.
+	blankTimeout = time.Second
+)
+
+// failedAsBlank reports whether a command found no quorum because the cluster is blank. It asks no nodes on
+// Kubernetes, whose ports are not forwarded any more when the command has ended.
+func (env *Env) failedAsBlank(ctx context.Context, err error) bool {
+	p := env.Cluster
+	if p == nil || p.Kube != nil || ExitCode(err) != exit.Unavailable || !LacksQuorum(err) {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, blankTimeout)
+	defer cancel()
+	defer p.Close()
+	nodes, err := env.Nodes(ctx, p)
+	return err == nil &&
+		diagnose.AllBlank(nodes, func(n diagnose.Target) (client.Health, error) { return p.Health(ctx, n.Address) })
+}
+
+// IsBlank reports whether a local cluster is blank.
+func IsBlank(ctx context.Context, c *local.Cluster) bool {
+	ctx, cancel := context.WithTimeout(ctx, blankTimeout)
+	defer cancel()
+	var nodes []diagnose.Target
+	for _, n := range c.Nodes() {
+		nodes = append(nodes, diagnose.Target{ID: n.ID, Role: n.Role})
+	}
+	return diagnose.AllBlank(nodes, func(n diagnose.Target) (client.Health, error) { return c.Health(ctx, n.ID) })
+}

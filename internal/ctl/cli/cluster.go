@@ -1,0 +1,291 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/internal/kube"
+	"paxos/internal/local"
+	"paxos/paxos"
+)
+
+// Cluster is where the cluster is.
+type Cluster struct {
+	*client.Client                // of the client services
+	Local          *local.Cluster // nil if it is another one
+	Kube           *kube.Cluster  // nil if it is not on Kubernetes
+	Endpoints      []string
+	Secure         bool            // the nodes speak TLS
+	options        []client.Option // for clients of nodes that are not on Kubernetes
+	authorization  string          // what requests say of who makes them, "" for nothing
+}
+
+// Connect finds the cluster, and gives the time that the command has for it; leave
+// must be called in the end.
+func (env *Env) Connect(cmd *cobra.Command) (ctx context.Context, p *Cluster, leave func(), err error) {
+	ctx, cancel := env.CommandContext(cmd)
+	if p, err = env.FindCluster(ctx); err != nil {
+		cancel()
+		return nil, nil, nil, err
+	}
+	heard := func() {}
+	if cmd.Annotations["tries"] != "" {
+		heard = env.WarnIfSlow()
+	}
+	return ctx, p, func() { heard(); cancel(); p.Close() }, nil
+}
+
+// FindCluster gives the place that the flags, the environment and the directory say.
+func (env *Env) FindCluster(ctx context.Context) (*Cluster, error) {
+	if env.Kube.Enabled {
+		return env.findOnKube(ctx)
+	}
+	given := endpoints{list: env.endpoints, source: "--endpoints"}
+	if len(given.list) == 0 && !env.DataGiven {
+		given = endpoints{list: FromEnvironment("PAXOS_ENDPOINTS"), source: "$PAXOS_ENDPOINTS"}
+	}
+	p, known := &Cluster{Endpoints: given.list}, false
+	if len(p.Endpoints) == 0 {
+		var err error
+		if p.Local, err = env.SavedCluster(); err != nil {
+			return nil, err
+		}
+		known = p.Local != nil
+		if p.Local == nil && env.DataGiven {
+			_, err := env.RequireCluster()
+			return nil, err
+		}
+		if p.Local == nil {
+			if p.Local, err = local.New(local.Options{Dir: env.Data}); err != nil {
+				return nil, err
+			}
+		}
+		for _, n := range p.Local.Of(paxos.ClientRole) {
+			p.Endpoints = append(p.Endpoints, n.Address)
+		}
+	}
+	err := given.checkForm()
+	if err != nil {
+		return nil, err
+	}
+	files, secure, err := env.tlsFor(p, known, given)
+	if err != nil {
+		return nil, err
+	}
+	if secure {
+		p.Secure, p.options, given.secure = true, []client.Option{client.WithTLSFiles(files)}, true
+	}
+	if p.authorization, err = env.authorization(p); err != nil {
+		return nil, err
+	}
+	if p.Client, err = p.ClientFor(p.Endpoints); err != nil {
+		return nil, exit.Usagef("%s: %w", given.source, err)
+	}
+	if err := given.checkPrefixes(ctx, p.Client); err != nil {
+		return nil, err
+	}
+	env.Cluster = p
+	return p, nil
+}
+
+// startHint names the client services of the local cluster that do not run,
+// when that is why nobody answers; otherwise it is the usual hint.
+func (env *Env) startHint(err error, usual string) string {
+	if env.Cluster != nil && env.Cluster.Kube != nil {
+		return env.scaleHint(err)
+	}
+	if hint := env.tlsHint(err); hint != "" {
+		return hint
+	}
+	if env.Cluster == nil || env.Cluster.Local == nil {
+		return usual
+	}
+	if c, err := env.SavedCluster(); err != nil || c == nil {
+		return "nothing was changed; there is no local cluster in " + env.Data +
+			": see --endpoints, and paxosctl local up"
+	}
+	var ids []paxos.NodeID
+	c := env.Cluster.Local
+	for _, n := range c.Of(paxos.ClientRole) {
+		ids = append(ids, n.ID)
+	}
+	if CountInState(c, local.Stopped) == len(c.Nodes()) {
+		return "nothing was changed; " + env.LocalCommand("start", nil)
+	}
+	if stopped := InState(c, ids, local.Stopped); len(stopped) > 0 {
+		return "nothing was changed; " + env.LocalCommand("start", stopped)
+	}
+	if paused := InState(c, ids, local.Paused); len(paused) > 0 {
+		return "nothing was changed; " + env.LocalCommand("resume", paused)
+	}
+	return usual
+}
+
+// Nodes lists the cluster's nodes: those that gossip knows, and for a local
+// cluster those that do not run too.
+func (env *Env) Nodes(ctx context.Context, p *Cluster) ([]diagnose.Target, error) {
+	found, err := env.Gossip(ctx, p)
+	if err != nil && p.Local == nil && p.Kube == nil {
+		return nil, err
+	}
+	var list []diagnose.Target
+	for _, m := range found.Members {
+		if p.Local != nil && (m.State == "left" || m.State == "dead") {
+			if _, has := p.Local.Node(m.ID); !has {
+				continue // it was removed
+			}
+		}
+		list = append(list, diagnose.Target{m.ID, m.Role, p.addressOf(m), m.State})
+	}
+	if p.Local != nil {
+		for _, n := range p.Local.Nodes() {
+			if !slices.ContainsFunc(list, func(t diagnose.Target) bool { return t.ID == n.ID }) {
+				list = append(list, diagnose.Target{ID: n.ID, Role: n.Role, Address: n.Address})
+			}
+		}
+	}
+	if p.Kube != nil {
+		for _, n := range p.Kube.Nodes() {
+			if !slices.ContainsFunc(list, func(t diagnose.Target) bool { return string(t.ID) == n.ID }) {
+				list = append(list,
+					diagnose.Target{ID: paxos.NodeID(n.ID), Role: paxos.RoleName(n.Role), Address: n.Address()})
+			}
+		}
+	}
+	slices.SortFunc(list, diagnose.Target.Compare)
+	return list, nil
+}
+
+// Gossip asks the client services who is there, then any other node whose
+// address is known: a cluster without client services is still a cluster.
+func (env *Env) Gossip(ctx context.Context, p *Cluster) (client.Members, error) {
+	found, err := p.Members(ctx)
+	if err == nil {
+		return found, nil
+	}
+	others := slices.Concat(env.addresses(p, paxos.ProposerRole), env.addresses(p, paxos.AcceptorRole),
+		env.addresses(p, paxos.LearnerRole))
+	if len(others) == 0 {
+		return found, err
+	}
+	c, bad := p.ClientFor(others)
+	if bad != nil {
+		return found, exit.Usagef("%w", bad)
+	}
+	defer c.Close()
+	if also, otherErr := c.Members(ctx); otherErr == nil {
+		return also, nil
+	}
+	return found, err
+}
+
+// addresses are those of a role that were given, not found: by flag, by the
+// environment, or by the local cluster's directory.
+func (env *Env) addresses(p *Cluster, role paxos.RoleName) []string {
+	given := map[paxos.RoleName][]string{paxos.ProposerRole: env.proposers, paxos.AcceptorRole: env.acceptors}[role]
+	if len(given) == 0 && p.Kube != nil {
+		return p.ofKube(role)
+	}
+	if len(given) == 0 && p.Local == nil {
+		given = FromEnvironment("PAXOS_" + strings.ToUpper(string(role)) + "_ENDPOINTS")
+	}
+	if len(given) == 0 && p.Local != nil {
+		for _, n := range p.Local.Of(role) {
+			given = append(given, n.Address)
+		}
+	}
+	return given
+}
+
+// AddressesOf gives the addresses of a role's nodes: those given, and those found.
+func (env *Env) AddressesOf(ctx context.Context, p *Cluster, role paxos.RoleName) ([]string, error) {
+	list := env.addresses(p, role)
+	if p.Kube != nil && len(list) > 0 {
+		return list, nil // gossip would tell the same nodes by their pods' addresses
+	}
+	found, err := env.Gossip(ctx, p)
+	if err != nil && len(list) == 0 {
+		return nil, err
+	}
+	for _, m := range found.Members {
+		if m.Role == role && m.State != "left" && !slices.Contains(list, m.REST) {
+			list = append(list, m.REST)
+		}
+	}
+	return list, nil
+}
+
+func (env *Env) ProposersFlag(cmd *cobra.Command) {
+	cmd.Flags().StringSliceVar(&env.proposers, "proposers", nil,
+		"host:port of proposers, if they cannot be found ($PAXOS_PROPOSER_ENDPOINTS)")
+}
+
+func (env *Env) AcceptorsFlag(cmd *cobra.Command) {
+	cmd.Flags().StringSliceVar(&env.acceptors, "acceptors", nil,
+		"host:port of acceptors, if they cannot be found ($PAXOS_ACCEPTOR_ENDPOINTS)")
+}
+
+// Location names the cluster.
+func (p *Cluster) Location() string {
+	switch {
+	case p.Kube != nil && p.Kube.Context != "":
+		return fmt.Sprintf("the cluster in namespace %s of context %s", p.Kube.Namespace, p.Kube.Context)
+	case p.Kube != nil:
+		return "the cluster in namespace " + p.Kube.Namespace
+	case p.Local != nil:
+		return "the local cluster in " + p.Local.Dir()
+	}
+	return "the cluster at " + strings.Join(p.Endpoints, ", ")
+}
+
+// Examine asks every node for its health, all at once.
+func Examine(ctx context.Context, p *Cluster, list []diagnose.Target) diagnose.Status {
+	ctx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
+	defer cancel()
+	st := diagnose.Status{Nodes: make([]diagnose.NodeStatus, len(list))}
+	done := make(chan struct{})
+	for i, t := range list {
+		go func() {
+			st.Nodes[i] = ask(ctx, p, t)
+			done <- struct{}{}
+		}()
+	}
+	for range list {
+		<-done
+	}
+	st.FindLeader()
+	return st
+}
+
+// AnswerTimeout is how long a node may take to say how it is. On Kubernetes a port-forward may have to be opened first.
+func (p *Cluster) AnswerTimeout() time.Duration {
+	if p.Kube != nil {
+		return 3 * diagnose.AnswerTimeout
+	}
+	return diagnose.AnswerTimeout
+}
+
+func ask(ctx context.Context, p *Cluster, t diagnose.Target) diagnose.NodeStatus {
+	h, err := p.Health(ctx, t.Address)
+	switch {
+	case err != nil:
+		sentence, _ := Describe(err)
+		if p.Kube != nil {
+			if n := p.Kube.Node(string(t.ID)); !n.Up() {
+				sentence = n.State()
+			}
+		}
+		return diagnose.NodeStatus{Target: t, Problem: sentence, Err: err}
+	case h.Node != t.ID:
+		return diagnose.NodeStatus{Target: t, Problem: fmt.Sprintf("%s answers there", h.Node)}
+	}
+	return diagnose.NodeStatus{Target: t, Health: &h}
+}

@@ -1,0 +1,104 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"paxos/client"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/kube"
+	"paxos/internal/local"
+	"paxos/internal/service"
+)
+
+// ExitCode tells what an error means.
+func ExitCode(err error) int {
+	var own *exit.Error
+	var node *local.NotFoundError
+	var child exit.Status
+	switch {
+	case err == nil:
+		return exit.OK
+	case errors.As(err, &child):
+		return int(child)
+	case errors.Is(err, exit.ErrInterrupted):
+		return exit.Interrupted
+	case errors.As(err, &own):
+		return own.Code
+	case errors.Is(err, service.ErrUsage), errors.Is(err, client.ErrBadRequest), errors.Is(err, local.ErrNoDirectory):
+		return exit.Usage
+	case errors.Is(err, client.ErrNotFound), errors.Is(err, client.ErrCompacted), errors.As(err, &node):
+		return exit.NotFound
+	case errors.Is(err, client.ErrConflict), errors.Is(err, client.ErrExpired), errors.Is(err, local.ErrRefused):
+		return exit.Conflict
+	case errors.Is(err, client.ErrDenied):
+		return exit.Denied
+	case errors.Is(err, client.ErrUnknown):
+		return exit.Unknown
+	case errors.Is(err, client.ErrUnavailable), errors.Is(err, context.DeadlineExceeded):
+		return exit.Unavailable
+	}
+	return exit.Failure
+}
+
+// NoAnswerHint is the hint when no service answered.
+const NoAnswerHint = "nothing was changed; is the cluster there? See --endpoints, and paxosctl local status"
+
+// Describe is an error as a sentence, and what to do about it, "" if there is
+// nothing to say.
+func Describe(err error) (sentence, hint string) {
+	var own *exit.Error
+	var problem *client.Problem
+	var way *kube.Error
+	switch {
+	case errors.Is(err, exit.ErrInterrupted):
+		return err.Error(), ""
+	case errors.As(err, &own):
+		return own.Error(), own.Hint
+	case errors.As(err, &problem):
+		return problem.Detail, translateHint(problem.Hint)
+	case errors.Is(err, service.ErrUsage):
+		return strings.TrimPrefix(err.Error(), service.ErrUsage.Error()+": "), "see --help"
+	case errors.Is(err, client.ErrUnavailable) && errors.As(err, &way) && way.General():
+		return way.Detail, way.Hint
+	case errors.Is(err, client.ErrUnavailable):
+		return strings.TrimPrefix(err.Error(), client.ErrUnavailable.Error()+": "), NoAnswerHint
+	}
+	for _, meaning := range []error{client.ErrConflict, client.ErrNotFound, client.ErrCompacted, client.ErrBadRequest} {
+		if sentence, ok := strings.CutPrefix(err.Error(), meaning.Error()+": "); ok {
+			if meaning == client.ErrBadRequest {
+				return sentence, "nothing was asked of anybody; see --help"
+			}
+			return sentence, "" // the exit code says the meaning
+		}
+	}
+	return err.Error(), ""
+}
+
+// hintReplacer are the commands for what hints tell the users of REST.
+var hintReplacer = strings.NewReplacer(
+	"?timeout=", "--timeout", "?consistency=stale", "--consistency stale", "?prefix", "--prefix",
+	"?force", "--force", "?end=…", "--end",
+	"see /gossip/nodes for who is there", "paxosctl members shows who is there",
+	"ask /gossip/nodes where that node is", "paxosctl members shows where that node is",
+	"use https:// and the cluster's authority", "--tls-ca FILE says by which authority it is to be known",
+	"ask it by https://, with the authority that it is of", "--tls-ca FILE says by which authority it is to be known",
+	"see /livez", "see paxosctl status", "send less in one request", "nothing was changed",
+	"ask its outcome, or DELETE it to be sure that it never applies; a resend with the same Idempotency-Key is safe",
+	"paxosctl outcome tells, paxosctl burn makes sure that it never applies from now on; with the same --key it may be sent again",
+)
+
+// translateHint is a hint of REST as one of paxosctl.
+func translateHint(hint string) string {
+	if example, ok := strings.CutPrefix(hint, "for example "); ok && strings.ContainsAny(example, "{/?") {
+		return "see --help" // a body, which paxosctl writes itself
+	}
+	return hintReplacer.Replace(hint)
+}
+
+// LacksQuorum reports whether a node has refused because too few acceptors answer.
+func LacksQuorum(err error) bool {
+	p, ok := errors.AsType[*client.Problem](err)
+	return ok && (p.Kind() == "no-quorum" || p.Needed != nil)
+}

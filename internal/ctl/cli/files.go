@@ -1,0 +1,59 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/internal/snapshot"
+)
+
+// Interruptible gives a reader of the same bytes whose Read ends with ctx: that of a
+// terminal or a pipe waits until somebody writes. It reads ahead, so that nobody else
+// can go on with r.
+func Interruptible(ctx context.Context, r io.Reader) io.Reader {
+	out, in := io.Pipe()
+	go func() {
+		_, err := io.Copy(in, r)
+		_ = in.CloseWithError(err)
+	}()
+	context.AfterFunc(ctx, func() { _ = out.CloseWithError(context.Cause(ctx)) })
+	return out
+}
+
+// BackupHeader tells of which cluster and slot a file is a backup; an empty file is one of none.
+func BackupHeader(path string) (snapshot.Header, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return snapshot.Header{}, err
+	}
+	defer func() { _ = file.Close() }()
+	if info, err := file.Stat(); err == nil && info.Size() == 0 {
+		return snapshot.Header{}, nil
+	}
+	return snapshot.ReadHeader(file, path)
+}
+
+// OpenFile opens a file that a command line names.
+func OpenFile(name string) (*os.File, fs.FileInfo, error) {
+	file, err := os.Open(name)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil, nil, exit.Errorf(exit.NotFound, "", "there is no file %s", human.Cell(name))
+	case err != nil:
+		return nil, nil, exit.Usagef("%w", err)
+	}
+	info, err := file.Stat()
+	if err == nil && info.IsDir() {
+		err = exit.Errorf(exit.Usage, "name a file in it", "%s is a directory", human.Cell(name))
+	}
+	if err != nil {
+		_ = file.Close()
+		return nil, nil, err
+	}
+	return file, info, nil
+}

@@ -1,0 +1,106 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/internal/human"
+)
+
+const (
+	// FormTimeout is how long the acceptors may take to form a cluster.
+	FormTimeout = 30 * time.Second
+	// learnerTimeout is how long they may take to find learners that have just started.
+	learnerTimeout = 10 * time.Second
+)
+
+// Form asks the acceptors in turn until the cluster is made; later says what to do when
+// that takes longer.
+func (env *Env) Form(ctx context.Context, acceptors []string, later string,
+	ask func(context.Context, string) (client.Initialised, error)) (client.Initialised, error) {
+	if len(acceptors) == 0 {
+		return client.Initialised{}, exit.Errorf(exit.Unavailable, "name some with --acceptors", "no acceptor is known")
+	}
+	ticker := time.NewTicker(200 * time.Millisecond)
+	defer ticker.Stop()
+	last, heard, begun := "", false, time.Now()
+	var noLearner error // the last refusal for a learner that does not answer
+	for turn := 0; ; turn++ {
+		pending := "the acceptors to form the cluster"
+		one, cancel := context.WithTimeout(ctx, 2*time.Second)
+		made, err := ask(one, acceptors[turn%len(acceptors)])
+		cancel()
+		if p, ok := errors.AsType[*client.Problem](err); ok && p.Kind() == "no-learner" {
+			sentence, hint := Describe(err)
+			if noLearner = exit.Errorf(exit.Unavailable, hint, "%s", sentence); time.Since(begun) > learnerTimeout {
+				return made, noLearner
+			}
+		}
+		switch {
+		case errors.Is(err, client.ErrConflict), errors.Is(err, client.ErrBadRequest), errors.Is(err, client.ErrNotFound):
+			return made, withRecoverHint(err)
+		case err != nil:
+			sentence, _ := Describe(err)
+			pending += " (" + sentence + ")"
+		case made.Progress != "forming":
+			return made, nil
+		default:
+			heard = true
+			if len(made.Waiting) > 0 {
+				pending = fmt.Sprintf("%s to answer", human.List(made.Waiting))
+			}
+		}
+		if pending != last {
+			env.Note("waiting for %s", pending)
+			last = pending
+		}
+		select {
+		case <-ctx.Done():
+			if !heard && noLearner != nil {
+				return made, noLearner
+			}
+			if !heard {
+				return made, exit.Errorf(exit.Unavailable,
+					"are the acceptors there? See --acceptors, and paxosctl members",
+					"no acceptor took it: waiting for %s", pending)
+			}
+			return made, exit.Errorf(exit.Unknown, later, "the cluster is not formed yet: waiting for %s", pending)
+		case <-ticker.C:
+		}
+	}
+}
+
+// withRecoverHint adds the way out to the refusal of a blank acceptor that has heard of a cluster.
+func withRecoverHint(err error) error {
+	if sentence, hint := Describe(err); hint == "" && strings.Contains(sentence, "and there is a cluster") {
+		return (&exit.Error{Code: exit.Conflict, Err: errors.New(sentence),
+			Hint: "nothing was changed; if a quorum of " +
+				"that cluster's disks is lost, paxosctl recover makes a new one of what its learners " +
+				"have"}).Because(err)
+	}
+	return err
+}
+
+// AwaitReads waits until the new cluster answers a read.
+func (p *Cluster) AwaitReads(ctx context.Context) (client.Keys, error) {
+	ctx, cancel := context.WithTimeout(ctx, FormTimeout)
+	defer cancel()
+	for {
+		soon, stop := context.WithTimeout(ctx, diagnose.AnswerTimeout)
+		latest, err := p.Count(soon, client.Prefix(""))
+		stop()
+		if err == nil || errors.Is(err, client.ErrDenied) {
+			return latest, err
+		}
+		if ctx.Err() != nil {
+			return latest, exit.Errorf(exit.Unknown, "paxosctl explain says why",
+				"the cluster is made, and does not answer yet: %w", err)
+		}
+	}
+}

@@ -1,0 +1,122 @@
+package cli
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/internal/local"
+	"paxos/paxos"
+)
+
+// LocalDir is the directory of a local cluster, with a Printer.
+type LocalDir struct {
+	Printer
+	Data      string
+	DataGiven bool // --data was on the command line
+
+	newRoot func() *cobra.Command
+}
+
+// RequireCluster gives the local cluster of --data, which must be there.
+func (dir *LocalDir) RequireCluster() (*local.Cluster, error) {
+	c, err := dir.SavedCluster()
+	if err == nil && c == nil {
+		err = exit.Errorf(exit.NotFound, "paxosctl local up makes one; --data DIR says where",
+			"there is no local cluster in %s", human.Quote(dir.Data))
+	}
+	return c, err
+}
+
+func CountInState(c *local.Cluster, status local.Status) int {
+	return len(InState(c, AllNodes(c), status))
+}
+
+func AllNodes(c *local.Cluster) []paxos.NodeID {
+	var ids []paxos.NodeID
+	for _, n := range c.Nodes() {
+		ids = append(ids, n.ID)
+	}
+	return ids
+}
+
+// InState gives those whose process is in that state.
+func InState(c *local.Cluster, ids []paxos.NodeID, status local.Status) []paxos.NodeID {
+	return slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool { return c.State(id).Status != status })
+}
+
+// localLine is a command line of ours in a text: two words, of which the second may be a
+// command below the first, and --data if it says already which cluster is meant.
+var localLine = regexp.MustCompile(`\bpaxosctl [a-z]+( [a-z]+(-[a-z]+)*\b)?( --data\b)?`)
+
+// withData is a text whose command lines name the directory that was given with
+// --data: without it they would ask, or change, another cluster.
+func (dir *LocalDir) withData(text string) string {
+	if !dir.DataGiven || !strings.Contains(text, "paxosctl ") {
+		return text
+	}
+	root := dir.newRoot()
+	return localLine.ReplaceAllStringFunc(text, func(line string) string {
+		cmd, rest, err := root.Find(strings.Fields(line)[1:])
+		if err != nil || strings.HasSuffix(line, " --data") || cmd.Flags().Lookup("data") == nil {
+			return line
+		}
+		return strings.Join(append([]string{cmd.CommandPath(), "--data", human.Quote(dir.Data)}, rest...), " ")
+	})
+}
+
+// LocalCommand is a command line for the local cluster.
+func (dir *LocalDir) LocalCommand(verb string, ids []paxos.NodeID) string {
+	words := []string{"paxosctl local", verb}
+	if dir.DataGiven {
+		words = append(words, "--data", human.Quote(dir.Data))
+	}
+	for _, id := range ids {
+		words = append(words, string(id))
+	}
+	return strings.Join(words, " ")
+}
+
+// LeaderArg stands for whichever proposer leads, where a node is named.
+const LeaderArg = "leader"
+
+// CompleteNodes completes ids of nodes, and "leader" where that is one.
+func (dir *LocalDir) CompleteNodes(leader bool) cobra.CompletionFunc {
+	return func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
+		c, err := dir.SavedCluster()
+		if err != nil || c == nil {
+			if c, err = local.New(local.Options{Dir: defaultData}); err != nil {
+				return nil, cobra.ShellCompDirectiveError
+			}
+		}
+		var names []string
+		for _, n := range c.Nodes() {
+			names = append(names, string(n.ID)+"\t"+string(n.Role)+" at "+n.Address)
+		}
+		if leader {
+			names = append(names, LeaderArg+"\twhichever proposer leads")
+		}
+		return names, cobra.ShellCompDirectiveNoFileComp
+	}
+}
+
+const defaultData = "paxos-data"
+
+// DataFlag adds --data.
+func (dir *LocalDir) DataFlag(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&dir.Data, "data", defaultData, "directory of the local cluster ($PAXOS_DATA)")
+	_ = cmd.MarkFlagDirname("data")
+}
+
+// SavedCluster gives the local cluster of --data, nil if there is none.
+func (dir *LocalDir) SavedCluster() (*local.Cluster, error) {
+	opts, found, err := local.Saved(dir.Data)
+	if err != nil || !found {
+		return nil, err
+	}
+	return local.New(opts)
+}

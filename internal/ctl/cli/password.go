@@ -1,0 +1,140 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+
+	"paxos/client"
+	"paxos/internal/ctl/exit"
+)
+
+// credentials say who gives a command.
+type credentials struct {
+	User, passwordFile string
+	basic              string // the header Authorization, once the password was read
+}
+
+// userFlags adds the flags for a cluster that needs users.
+func (env *Env) userFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&env.Login.User, "user", "",
+		"name of a user of the store; the password is asked for ($PAXOS_USER)")
+	cmd.Flags().StringVar(&env.Login.passwordFile, "password-file", "",
+		"file with the user's password ($PAXOS_PASSWORD_FILE)")
+	_ = cmd.MarkFlagFilename("password-file")
+}
+
+// resolveUser refuses an empty --user, with which a certificate would say who asks, perhaps the operator's. Then it
+// reads the credentials.
+func (env *Env) resolveUser(cmd *cobra.Command) error {
+	if cmd.Flags().Changed("user") && env.Login.User == "" {
+		return exit.Usagef("--user is empty: is a variable not set?")
+	}
+	return env.readCredentials(cmd.Context())
+}
+
+// readCredentials reads the password of --user. It runs before --timeout begins, because people take their time.
+func (env *Env) readCredentials(ctx context.Context) error {
+	name := cmp.Or(env.Login.User, os.Getenv("PAXOS_USER"))
+	file := cmp.Or(env.Login.passwordFile, os.Getenv("PAXOS_PASSWORD_FILE"))
+	switch {
+	case strings.Contains(name, ":"):
+		return exit.Errorf(exit.Usage,
+			"everybody on this machine can read a command line: --password-file FILE, or the "+
+				"prompt",
+			"--user: a user's name has no colon, and no password follows it")
+	case name == "" && file != "":
+		return exit.Usagef("--password-file is your own password, and needs --user; --new-password-file sets one")
+	case name == "":
+		return nil
+	}
+	password, err := env.Password(ctx, "--password-file", file, "password of "+name)
+	if err == nil {
+		env.Login.basic = client.Basic(name, password)
+	}
+	return err
+}
+
+// authorization gives the header Authorization: that of --user, or the token of paxosctl login. Without both a
+// certificate says who asks, or nobody does.
+func (env *Env) authorization(p *Cluster) (authorization string, err error) {
+	// Completion runs no command. It may read a file, and must not prompt.
+	if file := cmp.Or(env.Login.passwordFile, os.Getenv("PAXOS_PASSWORD_FILE")); env.Login.basic == "" && file != "" &&
+		file != "-" {
+		err = env.readCredentials(context.Background())
+	}
+	if err != nil || env.Login.basic != "" {
+		return env.Login.basic, err
+	}
+	return tokenFor(p)
+}
+
+// passwordFileBytes is how much of a password's file is read.
+const passwordFileBytes = 1 << 10
+
+// Password reads the first line of the file that a flag names, or asks the person at the terminal.
+func (env *Env) Password(ctx context.Context, flag, file, what string) (string, error) {
+	var in io.Reader
+	switch file {
+	case "":
+		return env.Prompt(ctx, flag, what)
+	case "-":
+		in = Interruptible(ctx, env.In)
+	default:
+		f, err := os.Open(file) // #nosec G703 -- the user names the file
+		if err != nil {
+			return "", exit.Usagef("%s: %w", flag, err)
+		}
+		defer func() { _ = f.Close() }()
+		in = f
+	}
+	// Editors and shells of Windows begin a file with a byte order mark, and may write UTF-16.
+	text, err := io.ReadAll(transform.NewReader(io.LimitReader(in, passwordFileBytes),
+		unicode.BOMOverride(transform.Nop)))
+	if err != nil {
+		return "", exit.Usagef("%s: %w", flag, err)
+	}
+	line, _, _ := strings.Cut(strings.ReplaceAll(string(text), "\r", "\n"), "\n")
+	if line == "" {
+		return "", exit.Usagef("%s: the first line of %s is empty, and must be the %s", flag, file, what)
+	}
+	return line, nil
+}
+
+// Prompt reads a line from the terminal without showing it.
+func (env *Env) Prompt(ctx context.Context, flag, what string) (string, error) {
+	in, ok := env.In.(*os.File)
+	if !ok || !term.IsTerminal(int(in.Fd())) {
+		return "", exit.Errorf(exit.Usage, flag+" FILE has it, and - stands for standard input there",
+			"there is nobody to ask for the %s", what)
+	}
+	terminal := int(in.Fd())
+	before, err := term.GetState(terminal)
+	if err != nil {
+		return "", err
+	}
+	fmt.Fprintf(env.Err, "%s: ", what)
+	defer fmt.Fprintln(env.Err)
+	var text []byte
+	typed := make(chan error, 1)
+	go func() {
+		var err error
+		text, err = term.ReadPassword(terminal)
+		typed <- err
+	}()
+	select {
+	case err := <-typed:
+		return string(text), err
+	case <-ctx.Done():
+		return "", errors.Join(exit.ErrInterrupted, term.Restore(terminal, before))
+	}
+}

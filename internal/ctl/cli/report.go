@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/exit"
+	"paxos/kv"
+)
+
+// Problem is why a command failed, for those who read JSON: what a service
+// answered, with paxosctl's own words for people, and the exit code. Status is
+// that of HTTP, absent if no service refused it.
+type Problem struct {
+	client.Problem
+	Title  string `json:"title,omitempty"`
+	Status int    `json:"status,omitempty"`
+	Exit   int    `json:"exit_code"`
+}
+
+// kinds are the types of problems that are no service's, by their exit codes.
+var kinds = map[int]string{
+	exit.Usage: "usage", exit.NotFound: "not-found", exit.Conflict: "conflict", exit.Unavailable: "unavailable",
+	exit.Unknown: "unknown", exit.Denied: "not-allowed", exit.NoProgram: "no-program", exit.Interrupted: "interrupted",
+}
+
+// Report says on stderr why a command failed, and what to do: in two lines, or
+// with -o json as JSON in one.
+func (env *Env) Report(cmd *cobra.Command, args []string, err error) {
+	env.DataGiven = env.DataGiven || cmd.Flags().Changed("data") // wrong arguments are found before flags are settled
+	sentence, hint := Describe(err)
+	if hint == NoAnswerHint {
+		hint = env.startHint(err, hint)
+	}
+	if env.failedAsBlank(cmd.Context(), err) {
+		sentence, hint = sentence+"; "+BlankSentence, "nothing was changed; "+BlankHint
+	}
+	hint = env.Rewrite(dropUnknownFlags(cmd, cmp.Or(env.authHint(cmd, err), hint)))
+	if !env.wantsJSON(args) {
+		fmt.Fprintf(env.Err, "%s\n", sentence)
+		if hint != "" {
+			fmt.Fprintf(env.Err, "%s\n", hint)
+		}
+		return
+	}
+	p := Problem{Exit: ExitCode(err)}
+	if answered := (*client.Problem)(nil); errors.As(err, &answered) {
+		p.Problem, p.Title, p.Status = *answered, answered.Title, answered.Status
+	}
+	if p.Type == "" {
+		p.Type = "urn:paxosctl:error"
+		if kind := kinds[p.Exit]; kind != "" {
+			p.Type = "urn:paxosctl:" + kind
+		}
+	}
+	p.Detail, p.Hint = sentence, hint
+	_ = writeJSON(env.Err, map[string]Problem{"error": p}, "")
+}
+
+// wantsJSON reports whether JSON was asked for, also by a command line that was
+// not understood otherwise.
+func (env *Env) wantsJSON(args []string) bool {
+	if env.Started {
+		return env.Format == "json" || env.Format == "ndjson"
+	}
+	if dash := slices.Index(args, "--"); dash >= 0 {
+		args = args[:dash]
+	}
+	asked := regexp.MustCompile(`(^|\n)(-o[ =\n]?|--output[=\n])(nd)?json(\n|$)`)
+	return asked.MatchString(strings.Join(args, "\n"))
+}
+
+// flagIn is a flag that a hint names.
+var flagIn = regexp.MustCompile(`--([a-z][a-z-]*)`)
+
+// dropUnknownFlags is a hint without what this command cannot do: services tell
+// everybody the same, and not every command has every flag.
+func dropUnknownFlags(cmd *cobra.Command, hint string) string {
+	if cmd == nil || strings.Contains(hint, "paxosctl ") || strings.Contains(hint, "kubectl ") {
+		return hint // it names the command whose flags these are
+	}
+	var parts []string
+	for part := range strings.SplitSeq(hint, ", or ") {
+		var kept []string
+		for _, half := range strings.Split(part, ", ") {
+			if !slices.ContainsFunc(flagIn.FindAllStringSubmatch(half, -1), func(m []string) bool { return lacks(cmd, m[1]) }) {
+				kept = append(kept, half)
+			}
+		}
+		if len(kept) > 0 {
+			parts = append(parts, strings.Join(kept, ", "))
+		}
+	}
+	return strings.Join(parts, ", or ")
+}
+
+func lacks(cmd *cobra.Command, flag string) bool {
+	return flag != "help" && cmd.Flags().Lookup(flag) == nil
+}
+
+// authHint is the hint where that of the store does not fit the command, else "": the store gives one hint for each
+// kind of refusal.
+func (env *Env) authHint(cmd *cobra.Command, err error) string {
+	p, ok := errors.AsType[*client.Problem](err)
+	switch {
+	case !ok || errors.As(err, new(*exit.Error)):
+	case p.Kind() == kv.FailUnauthenticated && env.Login.basic != "":
+		return "nothing was changed; check the name and the password; " +
+			"who has the role root sets a new one with paxosctl user passwd NAME"
+	case p.Kind() == kv.FailRootNeeded && cmd.Name() != "enable":
+		return "nothing was changed; that is possible only after paxosctl auth disable"
+	case p.Kind() == kv.FailDenied && cmd.Name() == "passwd":
+		return "nothing was changed; setting a password needs the role root, also for your own"
+	}
+	return ""
+}

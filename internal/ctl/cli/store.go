@@ -1,0 +1,202 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+// ReservedPrefixes are those of the keys that the store alone writes.
+var ReservedPrefixes = []string{"elections/", "locks/", "values/"}
+
+// What the commands of the key-value store share: how fresh a read is, what a
+// write depends on, and what it answers.
+
+// StoreFlags adds what the commands of the store need; trying is what --timeout
+// bounds.
+func (env *Env) StoreFlags(cmd *cobra.Command, trying string, formats ...string) {
+	env.RemoteFlags(cmd, formats...)
+	cmd.Flags().Lookup("timeout").Usage = trying
+	if trying == RetryUsage {
+		annotate(cmd, "tries", "until --timeout")
+	}
+	cmd.Flags().SetNormalizeFunc(normalizeFlag)
+}
+
+const RetryUsage = "how long to keep trying, such as 500ms or 1m (default 10s)"
+
+// Freshness are the flags of reads.
+type Freshness struct {
+	name   string
+	maxAge time.Duration
+	token  string
+}
+
+func (f *Freshness) AddFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.name, "consistency", "linearizable", "linearizable, session, bounded or stale")
+	cmd.Flags().DurationVar(&f.maxAge, "max-age", 0, "with --consistency bounded: how old the state may be, such as 500ms")
+	cmd.Flags().StringVar(&f.token, "session-token", "", "with --consistency session: the session_token of an earlier answer (-o json)")
+	_ = cmd.RegisterFlagCompletionFunc("consistency",
+		cobra.FixedCompletions([]string{"linearizable", "session", "bounded", "stale"}, cobra.ShellCompDirectiveNoFileComp))
+}
+
+func (f *Freshness) Option() (client.ReadOption, error) {
+	if f.token != "" {
+		if f.name != "session" {
+			return nil, exit.Usagef("--session-token belongs to --consistency session")
+		}
+		return client.SessionAfter(f.token), nil
+	}
+	if f.name == "session" {
+		return nil, exit.Usagef("--consistency session needs --session-token")
+	}
+	l, err := client.ParseConsistency(cmp.Or(etcdLevels[f.name], f.name), f.maxAge)
+	if err != nil {
+		return nil, exit.Usagef("--consistency, --max-age: %w", err)
+	}
+	return l, nil
+}
+
+// WriteError says what went wrong with a write of the store, and what to do.
+func (env *Env) WriteError(err error) error {
+	name := client.KeyOf(err)
+	if name != "" {
+		name = KeyArgs(name)
+	}
+	return withCurrentValue(env.WithOutcomeHint(err, name))
+}
+
+// maxShown is how many characters of a value stand in a table.
+const maxShown = 100
+
+// ShortValue is a value in a table; JSON and -o value have all of it.
+func ShortValue(k client.KV) string {
+	text := k.Text()
+	if runes := []rune(text); len(runes) > maxShown {
+		return human.Cell(string(runes[:maxShown])) + "…"
+	}
+	return human.Cell(text)
+}
+
+// CommandName is what KEY|SESSION/SEQUENCE names: a name of that form, else a key.
+type CommandName struct {
+	key      string
+	session  paxos.SessionID
+	sequence paxos.Sequence
+}
+
+func ParseCommand(text string, isKey bool) CommandName {
+	session, sequence, ok := strings.Cut(text, "/")
+	ok = ok && !isKey
+	var c CommandName
+	n, err := paxos.ParseUint(sequence)
+	if ok && err == nil && c.session.UnmarshalText([]byte(session)) == nil {
+		c.sequence = paxos.Sequence(n)
+		return c
+	}
+	return CommandName{key: text}
+}
+
+func (c CommandName) Outcome(ctx context.Context, p *Cluster) (client.Outcome, error) {
+	if c.key != "" {
+		return p.Outcome(ctx, c.key)
+	}
+	return p.OutcomeOf(ctx, c.session, c.sequence)
+}
+
+func (c CommandName) Burn(ctx context.Context, p *Cluster) (client.Outcome, error) {
+	if c.key != "" {
+		return p.Burn(ctx, c.key)
+	}
+	return p.BurnOf(ctx, c.session, c.sequence)
+}
+
+// KeyArgs are a key as the arguments of outcome and burn, for a shell.
+func KeyArgs(key string) string {
+	words := human.Quote(key)
+	if strings.HasPrefix(key, "-") {
+		words = "-- " + words
+	}
+	if ParseCommand(key, false).key == "" {
+		words = "--key " + words
+	}
+	return words
+}
+
+// WithOutcomeHint adds how to find out what became of a command, which name names if
+// it is not "".
+func (env *Env) WithOutcomeHint(err error, name string) error {
+	if !errors.Is(err, client.ErrUnknown) {
+		return err
+	}
+	var p *client.Problem
+	if errors.As(err, &p) && name == "" && p.Session != nil && p.Sequence != nil {
+		name = fmt.Sprintf("%v/%d", *p.Session, *p.Sequence)
+	}
+	sentence, _ := Describe(err)
+	if name == "" {
+		return (&exit.Error{Code: exit.Unknown, Hint: "look for the value with paxosctl read; a send with --key " +
+			"could simply be repeated", Err: errors.New(sentence)}).Because(err)
+	}
+	hint := fmt.Sprintf("paxosctl outcome %s tells, paxosctl burn %s makes sure that it never applies from now on", name, name)
+	return (&exit.Error{Code: exit.Unknown, Hint: hint, Err: errors.New(sentence)}).Because(err)
+}
+
+// SpanFlags say that more than one key is meant.
+type SpanFlags struct {
+	prefix  bool
+	End     string
+	fromKey bool
+}
+
+// lastKey is an end that no key reaches.
+const lastKey = "\x00"
+
+func (s *SpanFlags) AddFlags(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&s.prefix, "prefix", false, "all keys that begin with KEY; of '' all keys")
+	cmd.Flags().StringVar(&s.End, "end", "", "all keys from KEY up to (not including) this one")
+	cmd.Flags().BoolVar(&s.fromKey, "from-key", false, "all keys from KEY on")
+	Exclusive(cmd, "prefix", "end", "from-key")
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 2 && cmd.ArgsLenAtDash() < 0 {
+			return exit.Errorf(exit.Usage, fmt.Sprintf("the keys from %s up to it: %s --end %s %s",
+				human.Quote(args[0]), cmd.CommandPath(), human.Quote(args[1]), human.Quote(args[0])),
+				"%s: %q is not expected", cmd.CommandPath(), args[1])
+		}
+		return ExactArgs("KEY")(cmd, args)
+	}
+}
+
+// Many reports whether more than one key is meant.
+func (s *SpanFlags) Many() bool { return s.prefix || s.End != "" || s.fromKey }
+
+func (s *SpanFlags) Span(key string) client.KeySpan {
+	if s.fromKey {
+		return client.KeySpan{Key: key, End: lastKey}
+	}
+	return client.KeySpan{Key: key, Prefix: s.prefix, End: s.End}
+}
+
+// withCurrentValue adds what a key is to the error that it is not as it should be.
+func withCurrentValue(err error) error {
+	var p *client.Problem
+	if !errors.As(err, &p) || !errors.Is(err, client.ErrConflict) || p.Current == nil && p.Kind() != "condition-failed" {
+		return err
+	}
+	sentence, _ := Describe(err)
+	hint := "nothing was changed; the key is not there, or a lock is not held as --fence says"
+	if p.Current != nil {
+		hint = fmt.Sprintf("nothing was changed; it is %s, at revision %d", ShortValue(*p.Current), p.Current.Mod)
+	}
+	return (&exit.Error{Code: exit.Conflict, Hint: hint, Err: errors.New(sentence)}).Because(err)
+}

@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"net/http"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/exit"
+)
+
+// tlsFlags adds the flags for a cluster that speaks TLS.
+func (env *Env) tlsFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&env.tls.Authorities, "tls-ca", "",
+		"speak TLS, and trust the authorities in this PEM file ($PAXOS_TLS_CA)")
+	cmd.Flags().StringVar(&env.tls.Certificate, "tls-cert", "",
+		"PEM file of your certificate, if the cluster asks for one ($PAXOS_TLS_CERT)")
+	cmd.Flags().StringVar(&env.tls.Key, "tls-key", "", "PEM file of its key ($PAXOS_TLS_KEY)")
+	for _, name := range []string{"tls-ca", "tls-cert", "tls-key"} {
+		_ = cmd.MarkFlagFilename(name)
+	}
+}
+
+// tlsFor gives the files of TLS for a place, and whether TLS is spoken there. It is where
+// the flags, the environment or the local cluster say so, and where endpoints begin with
+// https://.
+func (env *Env) tlsFor(p *Cluster, known bool, given endpoints) (files client.TLSFiles, spoken bool, err error) {
+	var none, rest client.TLSFiles
+	scheme := func(name string) (many int) {
+		for _, address := range given.list {
+			if strings.HasPrefix(address, name+"://") {
+				many++
+			}
+		}
+		return many
+	}
+	plain := len(given.list) > 0 && scheme("http") == len(given.list)
+	switch {
+	case plain && env.tls != none:
+		return none, false,
+			exit.Usagef("%s say http://, which is without TLS: that does not go with --tls-ca, --tls-cert "+
+				"and --tls-key", given.source)
+	case plain:
+		return none, false, nil
+	case known: // the variables are for another cluster
+		rest, _ = p.Local.TLS()
+	default:
+		rest = client.TLSFiles{Authorities: os.Getenv("PAXOS_TLS_CA"), Certificate: os.Getenv("PAXOS_TLS_CERT"),
+			Key: os.Getenv("PAXOS_TLS_KEY")}
+	}
+	files = client.TLSFiles{Authorities: cmp.Or(env.tls.Authorities, rest.Authorities),
+		Certificate: cmp.Or(env.tls.Certificate, rest.Certificate), Key: cmp.Or(env.tls.Key, rest.Key)}
+	if files == none && scheme("https") == 0 {
+		return none, false, nil
+	}
+	if _, err := files.Config(); err != nil {
+		return none, false, exit.Errorf(exit.Usage,
+			"see --tls-ca, --tls-cert and --tls-key, and $PAXOS_TLS_CA, $PAXOS_TLS_CERT and $PAXOS_TLS_KEY", "%w", err)
+	}
+	return files, true, nil
+}
+
+// tlsHint is the hint where two sides did not come together about TLS, "" if it is not that.
+func (env *Env) tlsHint(err error) string {
+	switch text := err.Error(); {
+	case errors.Is(err, http.ErrSchemeMismatch) && env.Cluster != nil && env.Cluster.Secure &&
+		env.tls != client.TLSFiles{}:
+		return "nothing was changed; there is no TLS at that port: leave out --tls-ca, --tls-cert and --tls-key"
+	case errors.Is(err, http.ErrSchemeMismatch):
+		return "nothing was changed; there is no TLS at that port: http:// in place of https://, and no $PAXOS_TLS_CA"
+	case strings.Contains(text, " is not trusted: "):
+		return "nothing was changed; --tls-ca FILE says whom to trust, such as certs/ca.crt"
+	case strings.Contains(text, " does not trust the certificate's authority"):
+		return "nothing was changed; --tls-cert FILE must be of an authority that the nodes trust; " +
+			"a new authority signs only after all nodes have it"
+	case strings.Contains(text, " refuses the certificate of this client"):
+		return "nothing was changed; --tls-cert FILE and --tls-key FILE are yours; paxosctl certs show says when one " +
+			"ends"
+	}
+	return ""
+}

@@ -1,0 +1,93 @@
+package cli
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"paxos/client"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/newfile"
+)
+
+// Tokens are what paxosctl login keeps, by the addresses of the cluster for which each is: no other one gets it.
+type Tokens map[string]client.Login
+
+func TokenFile() (string, error) {
+	dir, err := os.UserConfigDir()
+	return filepath.Join(dir, "paxosctl", "tokens.json"), err
+}
+
+func (p *Cluster) TokenKey() string {
+	if p.Kube != nil {
+		return p.Kube.Kubectl("")
+	}
+	list := slices.Clone(p.Endpoints)
+	slices.Sort(list)
+	return strings.Join(list, ",")
+}
+
+func ReadTokens() (Tokens, error) {
+	path, err := TokenFile()
+	if err != nil {
+		return Tokens{}, nil // nobody has a place for them
+	}
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return Tokens{}, nil
+	}
+	list := Tokens{}
+	if err == nil {
+		err = json.Unmarshal(text, &list)
+	}
+	if err != nil {
+		return nil,
+			exit.Errorf(exit.Usage, "paxosctl logout removes it", "the file of tokens %s cannot be read: %w", path,
+				err)
+	}
+	return list, nil
+}
+
+func (t Tokens) Save() error {
+	path, err := TokenFile()
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		return err
+	}
+	file, err := newfile.Create(path, 0o600)
+	if err != nil {
+		return err
+	}
+	return file.Finish(json.NewEncoder(file).Encode(t))
+}
+
+// find gives the login of a place. If it has none, that is the one that ends last of those for all of its addresses
+// and more.
+func (t Tokens) find(p *Cluster) (login client.Login, found bool) {
+	if login, found = t[p.TokenKey()]; found || p.Kube != nil {
+		return login, found
+	}
+	for name, l := range t {
+		addresses := strings.Split(name, ",")
+		covers := !slices.ContainsFunc(p.Endpoints, func(e string) bool { return !slices.Contains(addresses, e) })
+		if covers && (!found || l.Expires.After(login.Expires)) {
+			login, found = l, true
+		}
+	}
+	return login, found
+}
+
+// tokenFor gives a token that has ended too. The store refuses it, where a certificate would make its owner root.
+func tokenFor(p *Cluster) (authorization string, err error) {
+	list, err := ReadTokens()
+	if l, found := list.find(p); found {
+		return client.Bearer(l.Token), nil
+	}
+	return "", err
+}

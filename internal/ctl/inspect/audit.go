@@ -1,0 +1,194 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/audit"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+// auditCmd is one run of audit.
+type auditCmd struct {
+	*cli.Env
+	watch  time.Duration
+	traces string
+}
+
+// ScanInterval is between two looks of --watch, tellEvery between two lines of it.
+const (
+	ScanInterval = time.Second
+	noteInterval = 10 * time.Second
+)
+
+func Audit(env *cli.Env) *cobra.Command {
+	d := &auditCmd{Env: env}
+	cmd := &cobra.Command{
+		Use: "audit", Short: "Looks for broken promises: two values in a slot, a vote that regressed, learners that " +
+			"differ.", Args: cli.ExactArgs(),
+		Long: "Asks every node for its state and its protocol events, and every learner for its log, and judges them from outside:\n" +
+			"a slot with two values, an acceptor whose promise, floor or highest slot fell, a vote under a lower ballot than a\n" +
+			"promise before it, a learner that applied a slot twice, two learners that differ at a slot. With --watch it looks\n" +
+			"again every second for so long: what falls is seen only between two looks. It says what it looked at, and what it\n" +
+			"could not see. The exit code is 1 when something was found, and 5 when fewer acceptors than a quorum answered, or only\n" +
+			"one of several learners.\n\n" +
+			"With --traces nothing is asked of anybody: the traces that processes wrote into a directory, because\n" +
+			audit.TraceVariable + " named it (for tests: each is as large as the log), are judged instead, every vote of them.\n" +
+			"What rests on traces that are not there is not judged, and is listed; the exit code is 5 when fewer acceptors than a\n" +
+			"quorum have traces.",
+		Example: "  paxosctl audit\n  paxosctl audit --watch 3s\n  paxosctl audit -o json | jq .objections\n  paxosctl audit --traces traces",
+	}
+	cmd.Flags().DurationVar(&d.watch, "watch", 0, "look again for so long, such as 30s or 5m; 0 looks once")
+	cmd.Flags().StringVar(&d.traces, "traces", "", "judge the traces in this directory, and no running cluster")
+	env.ProposersFlag(cmd)
+	env.AcceptorsFlag(cmd)
+	env.RemoteFlags(cmd)
+	cli.Exclusive(cmd, "traces", "watch")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		switch {
+		case cmd.Flags().Changed("traces"):
+			return d.replay()
+		case d.watch < 0:
+			return exit.Usagef("--watch %v is negative", d.watch)
+		}
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		return d.auditCluster(ctx, p)
+	}
+	return cmd
+}
+
+// AuditResult is what an audit of a running cluster says.
+type AuditResult struct {
+	Looks      int               `json:"looks"`
+	Counts     audit.ShownCounts `json:"counts"`
+	Nodes      []AuditNode       `json:"nodes"`
+	Unseen     []string          `json:"unseen"`
+	Objections []audit.Objection `json:"objections"`
+}
+
+// AuditNode is what was looked at of a node.
+type AuditNode struct {
+	diagnose.Target
+	Answered bool         `json:"answered"`
+	Standing string       `json:"standing,omitempty"`
+	Promise  paxos.Ballot `json:"promise,omitzero"`
+	// Below is where the log ends here: for an acceptor above its highest slot, for
+	// a learner the slot that it applies next. From is where it begins.
+	From   paxos.Slot `json:"from,omitempty"`
+	Below  paxos.Slot `json:"below,omitempty"`
+	Events int        `json:"events"`
+}
+
+func (d *auditCmd) auditCluster(ctx context.Context, p *cli.Cluster) error {
+	l := &scanner{Env: d.Env, place: p, onlooker: audit.NewOnlooker(), nodes: map[paxos.NodeID]*scannedNode{}}
+	if err := l.scan(ctx); err != nil {
+		return err
+	}
+	begun, told := time.Now(), time.Now()
+	for ticker := time.NewTicker(ScanInterval); time.Since(begun) < d.watch && ctx.Err() == nil; {
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			continue // what was seen until now is judged all the same
+		}
+		if err := l.scan(ctx); err != nil && ctx.Err() == nil {
+			return err
+		}
+		if time.Since(told) >= noteInterval {
+			told = time.Now()
+			d.Note("looked %d times: %d events, %d slots, %d objections", l.looks, l.onlooker.Counts().Events,
+				l.onlooker.Counts().Slots, len(l.onlooker.Objections()))
+		}
+	}
+	result := l.result()
+	if err := d.printAudit(result); err != nil {
+		return err
+	}
+	return d.verdict(result)
+}
+
+// verdict is the error of an audit that found something, or saw too little to
+// find anything.
+func (d *auditCmd) verdict(r AuditResult) error {
+	if n := len(r.Objections); n > 0 {
+		return errObjections(n)
+	}
+	known, seen := map[paxos.RoleName]int{}, map[paxos.RoleName]int{}
+	for _, n := range r.Nodes {
+		known[n.Role]++
+		if n.Answered {
+			seen[n.Role]++
+		}
+	}
+	// Fewer acceptors than a quorum may all have missed what was chosen; and a
+	// learner differs from another one or from none.
+	for _, role := range []struct {
+		name   paxos.RoleName
+		needed int
+	}{{paxos.AcceptorRole, known[paxos.AcceptorRole]/2 + 1}, {paxos.LearnerRole, max(1, min(2, known[paxos.LearnerRole]))}} {
+		if seen[role.name] < role.needed {
+			return exit.Errorf(exit.Unavailable, "paxosctl explain tells what is missing",
+				"%d of %d %ss answered, and %d are needed: little is said of this cluster",
+				seen[role.name], known[role.name], role.name, role.needed)
+		}
+	}
+	return nil
+}
+
+func errObjections(n int) error {
+	return exit.Errorf(exit.Failure, "a promise of the protocol is broken: keep the data directories as they are, "+
+		"and do not trust this cluster", "%d objections", n)
+}
+
+func (d *auditCmd) printAudit(r AuditResult) error {
+	if d.Format == "json" {
+		return d.PrintJSON(r, "  ")
+	}
+	err := d.Print(r, func(row func(...any)) {
+		row("NODE", "STATE", "PROMISED", "FROM SLOT", "BELOW SLOT", "EVENTS")
+		for _, n := range r.Nodes {
+			state, promise := "silent", ""
+			if n.Answered {
+				state = "seen"
+			}
+			if n.Standing != "" {
+				state = n.Standing
+			}
+			if !n.Promise.IsZero() {
+				promise = n.Promise.String()
+			}
+			row(n.ID, state, human.Dash(promise), human.Dash(n.From), human.Dash(n.Below), n.Events)
+		}
+	})
+	c := r.Counts
+	d.printf("\nlooked at: %d events, %d promises and votes among them; %d states of acceptors; %d slots, %d of "+
+		"them at more than one learner", c.Events, c.Promises, c.States, c.Slots, c.Compared)
+	for _, u := range r.Unseen {
+		d.printf("not seen:  %s", u)
+	}
+	d.printObjections(r.Objections)
+	return err
+}
+
+func (d *auditCmd) printObjections(list []audit.Objection) {
+	for _, o := range list {
+		d.printf("OBJECTION  %v", o)
+	}
+	if len(list) == 0 {
+		d.printf("objections: none")
+	}
+}
+
+// printf writes a line of the result.
+func (d *auditCmd) printf(format string, args ...any) { fmt.Fprintf(d.Out, format+"\n", args...) }

@@ -1,0 +1,104 @@
+package inspect
+
+import (
+	"context"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/internal/kube"
+	"paxos/internal/local"
+	"paxos/paxos"
+)
+
+func Explain(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "explain", Short: "Says why the cluster can, or cannot, be written to and read right now.",
+		Args: cli.ExactArgs(),
+		Long: "Says why the cluster can, or cannot, be written to and read right now: how many acceptors a quorum takes, each\n" +
+			"acceptor as it says itself and as each proposer sees it, who leads, and which learners and client services are\n" +
+			"ready; and what would restore service, as commands for this place. The exit code is 0 when writes are possible,\n" +
+			"and 5 when they are not. Where the API server of Kubernetes does not let the nodes be asked, nothing is\n" +
+			"concluded: the exit code is 2 if it forbids that, and 5 if it cannot be reached.",
+		Example: "  paxosctl explain\n  paxosctl explain -o json | jq -r .writes.sentence\n  paxosctl explain --context kind-paxos",
+	}
+	env.ProposersFlag(cmd)
+	env.AcceptorsFlag(cmd)
+	env.RemoteFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		looking, found := context.WithTimeout(ctx, diagnose.AnswerTimeout)
+		list, err := env.Nodes(looking, p)
+		found()
+		if err != nil {
+			return err
+		}
+		st := cli.Examine(ctx, p, list)
+		if err := cli.CheckProxy(st, true); err != nil {
+			return err
+		}
+		e := diagnose.Explain(ctx, p.Client, st, platformOf(env, p))
+		for i, r := range e.Restore {
+			e.Restore[i].Command = env.Rewrite(r.Command)
+		}
+		if err := env.Print(e, e.Rows); err != nil {
+			return err
+		}
+		if !e.Writes.Possible {
+			return exit.Errorf(exit.Unavailable, e.FirstCommand(), "writes: %s", e.Writes.Sentence)
+		}
+		return nil
+	}
+	return cmd
+}
+
+// processState is what this machine, or Kubernetes, says of a node that may be silent.
+func processState(p *cli.Cluster, id paxos.NodeID) string {
+	switch {
+	case p.Kube != nil:
+		if n := p.Kube.Node(string(id)); !n.Up() {
+			return n.State()
+		}
+	case p.Local != nil:
+		if st := p.Local.State(id); st.Status != local.Running {
+			return string(st.Status)
+		}
+	}
+	return ""
+}
+
+// startLocal is how nodes of the local cluster in a state are brought back, "" if
+// they run and only do not answer.
+func startLocal(env *cli.Env, state string, ids []paxos.NodeID) string {
+	switch c, err := env.SavedCluster(); {
+	case err != nil || c == nil:
+		return env.LocalCommand("up", nil)
+	case state == string(local.Paused):
+		return env.LocalCommand("resume", ids)
+	case state == "":
+		return ""
+	}
+	return env.LocalCommand("start", ids)
+}
+
+func platformOf(env *cli.Env, p *cli.Cluster) diagnose.Platform {
+	on := diagnose.Platform{State: func(id paxos.NodeID) string { return processState(p, id) }}
+	switch {
+	case p.Kube != nil:
+		on.Kubectl, on.LostClaim = p.Kube.Kubectl, kube.LostClaim
+		on.Start = func(_ string, ids []paxos.NodeID) string { return env.StartCommand(p, ids) }
+	case p.Local != nil:
+		on.Local = true
+		on.Start = func(state string, ids []paxos.NodeID) string { return startLocal(env, state, ids) }
+		on.Restart = func(ids []paxos.NodeID) string {
+			return env.LocalCommand("stop", ids) + " && " + env.LocalCommand("start", ids)
+		}
+	}
+	return on
+}

@@ -1,0 +1,209 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/internal/human"
+	"paxos/internal/local"
+	"paxos/paxos"
+)
+
+func Status(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "status", Short: "Shows every node: its health, its role's state, and who leads.", Args: cli.ExactArgs(),
+		Long: `Shows every node: its health, its role's state, and who leads; those that do not answer too. Every
+slot below a node's watermark is chosen, at learners and clients applied too. The exit code is 5
+when no proposer leads or a disk is full, which means that nothing can be written, and when no
+learner or no client service is ready, which means that nothing is answered.`,
+		Example: "  paxosctl status\n  paxosctl status -o json | jq -r .leader",
+	}
+	env.ProposersFlag(cmd)
+	env.AcceptorsFlag(cmd)
+	env.RemoteFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		list, err := env.Nodes(ctx, p)
+		if err != nil {
+			return err
+		}
+		st := cli.Examine(ctx, p, list)
+		if err := cli.CheckProxy(st, false); err != nil {
+			return err
+		}
+		if err := printStatus(env, st); err != nil {
+			return err
+		}
+		return checkUsable(env, st)
+	}
+	return cmd
+}
+
+// checkUsable is the error of a cluster that is of no use, nil for one that is: what
+// is missing, what follows from it, and how it is mended.
+func checkUsable(env *cli.Env, st diagnose.Status) error {
+	ready := slices.ContainsFunc(st.Nodes, func(n diagnose.NodeStatus) bool {
+		return n.Role == paxos.LearnerRole && n.Health != nil && n.Health.Status == "ok"
+	})
+	served := !slices.ContainsFunc(st.Nodes, func(n diagnose.NodeStatus) bool { return n.Role == paxos.ClientRole }) ||
+		slices.ContainsFunc(st.Nodes,
+			func(n diagnose.NodeStatus) bool { return n.Role == paxos.ClientRole && n.Health != nil })
+	const unread = "no learner is ready: nothing can be read, and nobody tells whether what is sent was applied"
+	const unsent = "no proposer leads: nothing can be sent"
+	const quorum = "a quorum of acceptors and one proposer are needed; "
+	switch all := startHint(env, st.Silent("")); {
+	case st.Leader == "" && !ready:
+		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(all, startLearner), "%s; %s", unsent, unread)
+	case st.Leader == "":
+		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(all, "paxosctl explain tells what is missing"), "%s", unsent)
+	case !ready && len(st.Silent(paxos.LearnerRole)) == 0:
+		// They may wait for acceptors that the leader does not miss yet.
+		return exit.Errorf(exit.Unavailable, cmp.Or(all, "they say above what they wait for"), "%s", unread)
+	case !ready:
+		return exit.Errorf(exit.Unavailable, cmp.Or(all, startLearner), "%s", unread)
+	case !served:
+		return exit.Errorf(exit.Unavailable, cmp.Or(startHint(env, st.Silent(paxos.ClientRole)),
+			"start a client service"), "no client service answers: nobody takes a write or a read")
+	}
+	if full, hint := st.FullDisks(); len(full) > 0 {
+		return exit.Errorf(exit.Unavailable, hint, "%s", diagnose.DescribeFull(full))
+	}
+	return nil
+}
+
+const startLearner = "start a learner; paxosctl members shows who is there"
+
+// startHint is the command line that brings silent nodes back at this place, "" if there
+// is none. On this machine it depends on what their processes do.
+func startHint(env *cli.Env, silent []paxos.NodeID) string {
+	p := env.Cluster
+	if p == nil || p.Local == nil {
+		return env.StartCommand(p, silent)
+	}
+	if c, err := env.SavedCluster(); err != nil || c == nil {
+		return env.LocalCommand("up", nil)
+	}
+	if paused := cli.InState(p.Local, silent, local.Paused); len(paused) > 0 {
+		return env.LocalCommand("resume", paused)
+	}
+	stopped := cli.InState(p.Local, silent, local.Stopped)
+	switch len(stopped) {
+	case 0:
+		return ""
+	case cli.CountInState(p.Local, local.Stopped):
+		return env.LocalCommand("start", nil) // those that are stopped are what it starts
+	}
+	return env.LocalCommand("start", stopped)
+}
+
+func printStatus(env *cli.Env, st diagnose.Status) error {
+	return env.Print(st, func(row func(...any)) {
+		row("NODE", "ADDRESS", "GOSSIP", "HEALTH", "WATERMARK", "VERSION", "STATE")
+		for _, n := range st.Nodes {
+			if n.Health == nil {
+				row(n.ID, n.Address, human.Dash(n.Gossip), "silent", "-", "-", n.Problem)
+				continue
+			}
+			health, words := n.Health.Status, n.Summary()
+			if room := n.Disk(); n.Full(st) || room != nil && room.Full { // of a learner too
+				health, words = "full", "its disk is full; "+words
+			}
+			row(n.ID, n.Address, human.Dash(n.Gossip), health, n.Watermark(),
+				human.Dash(shortVersion(n.Health.Version)), words)
+		}
+	})
+}
+
+// shortVersion is a version's name, or the commit if it has none: "v1.2.0" of
+// "v1.2.0 0b28590d8281", and "0b28590d8281" of "(devel) 0b28590d8281".
+func shortVersion(version string) string {
+	name, commit, _ := strings.Cut(version, " ")
+	if commit != "" && (name == "(devel)" || strings.HasPrefix(name, "v0.0.0-")) {
+		return commit
+	}
+	return name
+}
+
+func Leader(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "leader", Short: "Shows which proposer leads.", Args: cli.ExactArgs(),
+		Long: "Asks all proposers and shows the one that leads. The exit code is 5 when none does: no value can be\n" +
+			"sent then.",
+		Example: "  paxosctl leader\n  curl -s -X POST $(paxosctl leader -o json | jq -r .address)/propose -d '{\"value\":\"x\"}'",
+	}
+	env.ProposersFlag(cmd)
+	env.RemoteFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		looking, found := context.WithTimeout(ctx, diagnose.AnswerTimeout)
+		list, err := env.AddressesOf(looking, p, paxos.ProposerRole)
+		found()
+		if err != nil {
+			return err
+		}
+		l, err := p.LeaderAmong(ctx, list)
+		if err != nil && l.Node != "" {
+			sentence, _ := cli.Describe(err)
+			hint := "one may be elected any moment; paxosctl status shows more"
+			if l.Answering < l.Needed {
+				hint = "start acceptors; paxosctl status shows who is there"
+			}
+			return exit.Errorf(exit.Unavailable, hint, "%s", sentence)
+		}
+		if err != nil {
+			return err
+		}
+		return env.Print(l, func(row func(...any)) {
+			row("LEADER", "ADDRESS", "BALLOT", "CHOSEN", "ACCEPTORS", "NEEDED")
+			row(l.Leader, human.Dash(l.Address), l.Ballot.Number, l.Chosen, l.Answering, l.Needed)
+		})
+	}
+	return cmd
+}
+
+func Members(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "members", Short: "Shows the nodes as gossip sees them.", Args: cli.ExactArgs(),
+		Long: "Shows the nodes as the gossip of one of them sees them: alive, suspect, dead or left. Gossip is an address\n" +
+			"book and an opinion; who votes is not its business.",
+		Example: "  paxosctl members\n  paxosctl members -o json | jq -r '.members[] | select(.role == \"learner\") | .rest'",
+	}
+	env.ProposersFlag(cmd)
+	env.AcceptorsFlag(cmd)
+	env.RemoteFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		m, err := env.Gossip(ctx, p)
+		if err != nil {
+			return err
+		}
+		return env.Print(m, func(row func(...any)) {
+			row("NODE", "ROLE", "ADDRESS", "GOSSIP", "STATE", "STARTED", "ALSO AT")
+			for _, n := range m.Members {
+				row(n.ID, n.Role, n.REST, n.Gossip, n.State, time.UnixMilli(int64(n.Started)).Format(time.DateTime),
+					human.Dash(strings.Join(n.Others, ",")))
+			}
+		})
+	}
+	return cmd
+}

@@ -1,0 +1,66 @@
+package inspect
+
+import (
+	"strings"
+	"testing"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/paxos"
+)
+
+// TestAuditNeedsEnoughNodes is about what is left of a cluster of five acceptors
+// and three learners.
+func TestAuditNeedsEnoughNodes(t *testing.T) {
+	for _, c := range []struct{ acceptors, learners, code int }{
+		{5, 3, exit.OK}, {3, 2, exit.OK}, {2, 3, exit.Unavailable}, {5, 1, exit.Unavailable}, {0, 0, exit.Unavailable},
+	} {
+		var r AuditResult
+		for i := range 8 {
+			n := AuditNode{Target: diagnose.Target{Role: paxos.AcceptorRole}, Answered: i < c.acceptors}
+			if i >= 5 {
+				n.Role, n.Answered = paxos.LearnerRole, i-5 < c.learners
+			}
+			r.Nodes = append(r.Nodes, n)
+		}
+		if err := new(auditCmd).verdict(r); cli.ExitCode(err) != c.code {
+			t.Errorf("%d acceptors and %d learners: %v", c.acceptors, c.learners, err)
+		}
+	}
+}
+
+func TestStatusSaysWhatFollows(t *testing.T) {
+	ok, waits := &client.Health{Status: "ok"}, &client.Health{Status: "waiting"}
+	learner := func(id paxos.NodeID, h *client.Health) diagnose.NodeStatus {
+		return diagnose.NodeStatus{Target: diagnose.Target{ID: id, Role: paxos.LearnerRole}, Health: h}
+	}
+	for _, x := range []struct {
+		st         diagnose.Status
+		want, hint string // parts
+	}{
+		{diagnose.Status{"proposer1", []diagnose.NodeStatus{learner("learner1", nil), learner("learner2", ok)}}, "",
+			""},
+		{diagnose.Status{"proposer1", []diagnose.NodeStatus{learner("learner1", nil), learner("learner2", nil)}},
+			"no learner is ready: nothing can be read", "start a learner"},
+		{diagnose.Status{"proposer1", []diagnose.NodeStatus{learner("learner1", waits)}}, "no learner is ready",
+			"what they wait for"},
+		{diagnose.Status{"", []diagnose.NodeStatus{learner("learner1", ok)}}, "no proposer leads: nothing can be sent",
+			"a quorum of acceptors"},
+		{diagnose.Status{"", []diagnose.NodeStatus{learner("learner1", nil)}},
+			"no proposer leads: nothing can be sent; no learner is ready", "start a learner"},
+	} {
+		err := checkUsable(&cli.Env{}, x.st)
+		if x.want == "" && err == nil {
+			continue
+		}
+		if err == nil || cli.ExitCode(err) != exit.Unavailable {
+			t.Errorf("%+v: %v", x.st, err)
+			continue
+		}
+		if sentence, hint := cli.Describe(err); !strings.Contains(sentence, x.want) || !strings.Contains(hint, x.hint) {
+			t.Errorf("%+v: %s\n%s", x.st, sentence, hint)
+		}
+	}
+}

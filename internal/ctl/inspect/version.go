@@ -1,0 +1,128 @@
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/internal/service"
+	"paxos/paxos"
+)
+
+// versionTimeout is how long the cluster is waited for that nobody named.
+const versionTimeout = time.Second
+
+var errNoCluster = errors.New("no cluster is known")
+
+// versionResult is what paxosctl version prints.
+type versionResult struct {
+	Version string                 `json:"version"`
+	Cluster *client.ClusterVersion `json:"cluster,omitempty"`
+}
+
+func Version(env *cli.Env) *cobra.Command {
+	raise := false
+	cmd := &cobra.Command{
+		Use: "version", Short: "Shows the version of this program and of the cluster.", Args: cli.ExactArgs(),
+		Long: `Shows which version this program is, as paxosctl --version does, and which version the cluster has,
+if there is one: its nodes use no form that a release with a lower number cannot read. While it is
+1, nodes can go back to release 1 one by one. The versions of the nodes' programs are in paxosctl
+status -o json.
+
+When all nodes have run a newer release for --raise-after (10m, a setting of learners), the
+cluster's version rises. With --raise it rises at once. After that an older program refuses the
+data, and leaves it as it is.`,
+		Example: "  paxosctl version\n  paxosctl version --raise\n  paxosctl version -o json",
+	}
+	env.RemoteFlags(cmd)
+	cmd.Flags().BoolVar(&raise, "raise", false,
+		"raise the cluster's version now: there is no way back to the release before")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		shown := versionResult{Version: service.Version()}
+		named := raise || env.Kube.Enabled || env.DataGiven || cmd.Flags().Changed("endpoints")
+		v, err := clusterVersion(env, cmd, named, raise)
+		if err == nil {
+			shown.Cluster = &v
+			if raise {
+				env.Changed("the cluster has version %d", v.Version)
+			}
+		}
+		told := env.Print(shown, func(row func(...any)) {
+			row("paxosctl version " + shown.Version)
+			if shown.Cluster != nil {
+				row("cluster version " + describeVersion(v))
+			}
+		})
+		if told != nil || !named {
+			return told
+		}
+		return err
+	}
+	return cmd
+}
+
+// clusterVersion asks the learners, and has one of them raise the version if that is wanted.
+func clusterVersion(env *cli.Env, cmd *cobra.Command, named, raise bool) (v client.ClusterVersion, err error) {
+	ctx, cancel := env.CommandContext(cmd)
+	defer cancel()
+	if !named {
+		if c, err := env.SavedCluster(); err != nil || c == nil && len(cli.FromEnvironment("PAXOS_ENDPOINTS")) == 0 {
+			return v, cmp.Or(err, errNoCluster)
+		}
+		ctx, cancel = context.WithTimeout(ctx, versionTimeout)
+		defer cancel()
+	}
+	p, err := env.FindCluster(ctx)
+	if err != nil {
+		return v, err
+	}
+	defer p.Close()
+	learners, err := env.AddressesOf(ctx, p, paxos.LearnerRole)
+	if err != nil {
+		return v, err
+	}
+	err = exit.Errorf(exit.Unavailable, "paxosctl members shows who is there", "no learner is known")
+	for _, address := range learners {
+		if raise {
+			v, err = p.RaiseVersion(ctx, address)
+		} else {
+			v, err = p.ClusterVersion(ctx, address)
+		}
+		if err == nil {
+			return v, nil
+		}
+	}
+	return v, err
+}
+
+func describeVersion(v client.ClusterVersion) string {
+	words := fmt.Sprint(v.Version)
+	switch {
+	case v.Next == 0:
+	case len(v.Missing) > 0:
+		words += fmt.Sprintf("; not known to read version %d: %s", v.Next, human.List(v.Missing))
+	case v.RaisedIn > 0:
+		words += fmt.Sprintf("; all nodes read version %d, raised in %s", v.Next, rounded(v.RaisedIn))
+	default:
+		words += fmt.Sprintf("; all nodes read version %d, raised by paxosctl version --raise", v.Next)
+	}
+	return words
+}
+
+// rounded gives "8m" or "40s".
+func rounded(seconds float64) string {
+	d := time.Duration(seconds * float64(time.Second))
+	if d < 2*time.Minute {
+		return max(d.Round(time.Second), time.Second).String()
+	}
+	return strings.TrimSuffix(d.Round(time.Minute).String(), "0s")
+}

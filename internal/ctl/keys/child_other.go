@@ -1,0 +1,11 @@
+//go:build unix && !linux
+
+package keys
+
+import "syscall"
+
+// killedHelp says what becomes of a command whose paxosctl is killed.
+const killedHelp = "If paxosctl itself is killed, COMMAND goes on; the lock ends with its TTL."
+
+// childAttributes is how a program is run. Only Linux can tie it to this process's life.
+func childAttributes(group bool) *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: group} }

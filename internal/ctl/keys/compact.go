@@ -1,0 +1,70 @@
+package keys
+
+import (
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+func Compact(env *cli.Env) *cobra.Command {
+	var keep uint64
+	cmd := &cobra.Command{
+		Use: "compact REVISION", Short: "Forgets old history of the keys.",
+		Long: "Forgets the history below a revision, or with --keep all but the last so many revisions: reads and watches\n" +
+			"of older ones fail from then on. The keys as they are now stay. Exit code 3: it was forgotten before.",
+		Example: "  paxosctl compact 120\n  paxosctl compact --keep 10000",
+	}
+	cmd.Flags().Uint64Var(&keep, "keep", 0, "keep so many revisions, instead of REVISION")
+	env.StoreFlags(cmd, cli.RetryUsage)
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if cmd.Flags().Changed("keep") {
+			return cli.ExactArgs()(cmd, args)
+		}
+		return cli.ExactArgs("REVISION")(cmd, args)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		var revision uint64
+		if len(args) == 1 {
+			if revision, err = paxos.ParseUint(args[0]); err != nil || revision == 0 {
+				return exit.Usagef("REVISION %q is no number from 1 on", args[0])
+			}
+		} else {
+			if keep == 0 {
+				return exit.Usagef("--keep 0: the last revision is always kept, which is --keep 1")
+			}
+			now, err := p.Count(ctx, client.Prefix(""))
+			if err != nil {
+				return err
+			}
+			env.Answered()
+			if uint64(now.Revision) <= keep {
+				env.Note("the store is at revision %d: nothing is to be forgotten", now.Revision)
+				return printCompacted(env, client.Compacted{Revision: now.Revision})
+			}
+			revision = uint64(now.Revision) - keep + 1
+		}
+		c, err := p.Compact(ctx, revision)
+		if err != nil {
+			return env.WriteError(err)
+		}
+		env.Changed("the history below revision %d is forgotten", revision)
+		return printCompacted(env, c)
+	}
+	return cmd
+}
+
+func printCompacted(env *cli.Env, c client.Compacted) error {
+	return env.Print(c, func(row func(...any)) {
+		row("REVISION", "COMPACTED")
+		row(c.Revision, human.Dash(c.Compacted))
+	})
+}

@@ -1,0 +1,199 @@
+package keys
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+)
+
+// getCmd are the flags of get.
+type getCmd struct {
+	*cli.Env
+	cli.SpanFlags
+	cli.Freshness
+	revision uint64
+	limit    int
+	keysOnly bool
+	count    bool
+}
+
+func Get(env *cli.Env) *cobra.Command {
+	g := &getCmd{Env: env}
+	cmd := &cobra.Command{
+		Use: "get KEY", SuggestFor: []string{"ls", "list", "range"}, Short: "Reads a key, or many.",
+		Args: cli.ExactArgs("KEY"),
+		Long: "Prints the value of a key, exactly (on a terminal, with a line's end and with control characters\n" +
+			"escaped), or with --prefix or --end a table of all keys there,\n" +
+			"as of one revision. A key that is not there is exit code 3.\n\n" + consistencyHelp,
+		Example: "  paxosctl get config/color\n  paxosctl get --prefix config/\n  paxosctl get --prefix '' --keys-only -o value\n" +
+			"  paxosctl get config/color -o json --consistency bounded --max-age 500ms\n  paxosctl get --prefix config/ --revision 12 -o ndjson",
+		ValidArgsFunction: completeKeys(env, 1),
+	}
+	g.SpanFlags.AddFlags(cmd)
+	g.Freshness.AddFlags(cmd)
+	cmd.Flags().Uint64Var(&g.revision, "revision", 0, "as the store was at this revision (default: now)")
+	cmd.Flags().IntVar(&g.limit, "limit", 0, "at most so many keys (default: all)")
+	cmd.Flags().BoolVar(&g.keysOnly, "keys-only", false, "leave the values out")
+	cmd.Flags().BoolVar(&g.count, "count", false, "only say how many keys there are")
+	cli.Exclusive(cmd, "count", "limit")
+	cli.Exclusive(cmd, "count", "keys-only")
+	env.StoreFlags(cmd, cli.RetryUsage, "value", "table", "json", "ndjson")
+	cmd.Flags().Lookup("output").Usage += "; of several keys table is the default"
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		fresh, err := g.Option()
+		if err != nil {
+			return err
+		}
+		if g.limit < 0 {
+			return exit.Usagef("--limit %d is negative", g.limit)
+		}
+		opts := []client.ReadOption{fresh, client.AtRevision(g.revision)}
+		if g.keysOnly {
+			opts = append(opts, client.KeysOnly())
+		}
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		many := g.Many()
+		if many && !cmd.Flags().Changed("output") {
+			env.Format = "table"
+		}
+		switch {
+		case g.count:
+			return g.printCount(p.Count(ctx, g.Span(args[0]), opts...))
+		case many:
+			return g.printRange(ctx, p, g.Span(args[0]), opts)
+		case g.keysOnly || g.limit != 0:
+			return exit.Usagef("--keys-only and --limit belong to --prefix, --end or --from-key")
+		}
+		return g.printOne(args[0])(p.Get(ctx, args[0], opts...))
+	}
+	return cmd
+}
+
+func (g *getCmd) printCount(k client.Keys, err error) error {
+	switch {
+	case err != nil:
+		return err
+	case g.Format == "json" || g.Format == "ndjson":
+		return g.PrintJSON(k, "")
+	}
+	_, err = fmt.Fprintln(g.Out, k.Count)
+	return err
+}
+
+func (g *getCmd) printOne(key string) func(client.Got, error) error {
+	return func(got client.Got, err error) error {
+		switch {
+		case errors.Is(err, client.ErrNotFound):
+			return exit.Errorf(exit.NotFound,
+				"paxosctl get --prefix "+human.Quote(directory(key))+" shows what is there", "there is no key %q", key)
+		case err != nil:
+			return err
+		case g.Format == "value":
+			return g.printValue(got.Text())
+		case g.Format == "ndjson":
+			return g.PrintJSON(got, "")
+		}
+		return g.Print(got, func(row func(...any)) { g.rows(row, []client.KV{got.KV}) })
+	}
+}
+
+// directory is the part of a key up to its last slash.
+func directory(key string) string { return key[:strings.LastIndexByte(key, '/')+1] }
+
+// printValue writes a value as it is. Only a person needs a line's end.
+func (g *getCmd) printValue(text string) error {
+	if cli.IsTerminal(g.Out) && !strings.HasSuffix(text, "\n") {
+		text += "\n"
+	}
+	_, err := fmt.Fprint(g.Out, g.Escape(text))
+	return err
+}
+
+func (g *getCmd) rows(row func(...any), keys []client.KV) {
+	if g.keysOnly {
+		row("KEY", "REVISION", "VERSION", "LEASE")
+	} else {
+		row("KEY", "VALUE", "REVISION", "VERSION", "LEASE")
+	}
+	for _, k := range keys {
+		lease := leaseOf(k)
+		if g.keysOnly {
+			row(human.Cell(k.Key), k.Mod, k.Version, lease)
+			continue
+		}
+		row(human.Cell(k.Key), cli.ShortValue(k), k.Mod, k.Version, lease)
+	}
+}
+
+// maxPage is the largest page.
+const maxPage = 1000
+
+// printRange writes the keys of all pages, or as many as --limit says. Lines are
+// written as the pages arrive; a table and a JSON text need all of them.
+func (g *getCmd) printRange(ctx context.Context, p *cli.Cluster, span client.KeySpan, opts []client.ReadOption) error {
+	var all client.Keys
+	for page, left := "", g.limit; ; {
+		size := maxPage
+		if left > 0 {
+			size = min(size, left)
+		}
+		k, err := p.Page(ctx, span, page, append(opts[:len(opts):len(opts)], client.PageSize(size))...)
+		if err != nil {
+			return err
+		}
+		g.Answered()
+		if err := g.printLines(k.Keys); err != nil {
+			return err
+		}
+		if page == "" {
+			all = k
+		} else if g.Format == "json" || g.Format == "table" {
+			all.Keys = append(all.Keys, k.Keys...)
+		}
+		all.More, all.Page, page = k.More, k.Page, k.Page
+		left -= len(k.Keys)
+		if page == "" || g.limit > 0 && left <= 0 {
+			break
+		}
+	}
+	if all.Page != "" {
+		g.Note("%d keys in all; --limit left some out", all.Count)
+	}
+	if g.Format == "value" || g.Format == "ndjson" {
+		return nil
+	}
+	return g.Print(all, func(row func(...any)) { g.rows(row, all.Keys) })
+}
+
+// printLines writes keys in the formats that have a line for each.
+func (g *getCmd) printLines(keys []client.KV) error {
+	for _, k := range keys {
+		var err error
+		switch {
+		case g.Format == "ndjson":
+			err = g.PrintJSON(k, "")
+		case g.Format == "value" && g.keysOnly && cli.IsTerminal(g.Out):
+			_, err = fmt.Fprintln(g.Out, human.Cell(k.Key))
+		case g.Format == "value" && g.keysOnly:
+			_, err = fmt.Fprintln(g.Out, k.Key)
+		case g.Format == "value":
+			_, err = fmt.Fprintln(g.Out, g.Escape(k.Text()))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,240 @@
+package keys
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+)
+
+// holding is a lock or a leadership.
+type holding interface {
+	Context() context.Context
+	Place() client.Place
+}
+
+const untilHeld = "how long to wait for it, such as 10s (default: for ever)"
+
+func Lock(env *cli.Env) *cobra.Command {
+	ttl := ttlFlag(30 * time.Second)
+	var owner string
+	var try, show bool
+	cmd := &cobra.Command{
+		Use: "lock NAME [-- COMMAND...]", Short: "Holds a lock, while a command runs.",
+		Long: `Waits for a lock, and runs COMMAND while it is held; the exit code is COMMAND's. Its environment has
+PAXOS_LOCK (the name), PAXOS_TOKEN, PAXOS_FENCE (for --fence and the header If-Fence) and
+PAXOS_LEASE. If the lock is lost, COMMAND is ended, by SIGTERM and 5 s later by SIGKILL, and the
+exit code is 4.
+
+Without COMMAND it shows the token and holds the lock until it is interrupted. With --show it only
+shows who holds it, and who waits.
+
+` + killedHelp + `
+
+A command that was stopped for a while may believe that it still holds the lock: what it writes
+should be written with --fence.`,
+		Example: "  paxosctl lock backup -- ./backup.sh\n  paxosctl lock backup -- sh -c 'paxosctl put --fence \"$PAXOS_FENCE\" backup/last \"$(date)\"'\n" +
+			"  paxosctl lock --try backup -- ./backup.sh\n  paxosctl lock --show backup",
+		ValidArgsFunction: completeQueue(env, "locks/"),
+	}
+	cmd.Flags().Var(&ttl, "ttl", "how long the lock outlives a holder that is gone, at least 1s")
+	cmd.Flags().StringVar(&owner, "owner", "", "a text that others see: who holds it (default: host and process)")
+	cmd.Flags().BoolVar(&try, "try", false, "do not wait: exit code 4 if it is held")
+	cmd.Flags().BoolVar(&show, "show", false, "only show who holds it, and who waits")
+	env.StoreFlags(cmd, untilHeld)
+	cmd.Args = cobra.ArbitraryArgs
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		words, program, err := programOf(cmd, args, "NAME")
+		if err != nil {
+			return err
+		}
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		if show {
+			queue, err := p.LockQueue(ctx, words[0])
+			return printQueue(env, queue, err)
+		}
+		take := p.Lock
+		if try {
+			take = p.TryLock
+		}
+		l, err := take(ctx, words[0], client.TTL(time.Duration(ttl)), client.Owner(ownerOr(owner)))
+		if err != nil {
+			return env.WriteError(err)
+		}
+		environment := append(lockEnvironment(l.Place()), "PAXOS_LOCK="+words[0], "PAXOS_FENCE="+fenceOf(l.Place()))
+		return hold(env, cmd.Context(), l, l.Unlock, program, environment)
+	}
+	return cmd
+}
+
+// lockEnvironment is what a command's environment says of either.
+func lockEnvironment(p client.Place) []string {
+	return []string{"PAXOS_TOKEN=" + strconv.FormatUint(uint64(p.Token), 10), "PAXOS_LEASE=" + p.Lease.String()}
+}
+
+// hold runs a program while something is held, or waits for the interrupt, and
+// lets it go.
+func hold(env *cli.Env, ctx context.Context, h holding, letGo func(context.Context) error, program,
+	environment []string) error {
+	lost := h.Context()
+	running, stop := context.WithCancel(ctx)
+	defer stop()
+	defer context.AfterFunc(lost, stop)()
+	var ended error
+	if len(program) > 0 {
+		ended = runProgram(env, running, program, env.In, environment...)
+	} else {
+		if err := printPlace(env, h.Place()); err != nil {
+			ended = err
+		} else {
+			<-running.Done()
+		}
+	}
+	if lost.Err() != nil {
+		sentence, _ := cli.Describe(context.Cause(lost))
+		if errors.Is(context.Cause(lost), client.ErrUnknown) {
+			sentence = "its lease could not be renewed in time"
+		}
+		hint := "whoever holds it now has a higher token; what was written with --fence is safe"
+		return (&exit.Error{Code: exit.Conflict, Hint: hint,
+			Err: fmt.Errorf("%q was lost: %s", h.Place().Name, sentence)}).Because(context.Cause(lost))
+	}
+	// Whatever interrupted us, the next one should not wait for the TTL.
+	after, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
+	defer cancel()
+	if err := letGo(after); err != nil {
+		sentence, _ := cli.Describe(err)
+		env.Note("%q was not let go, and ends with its lease: %s", h.Place().Name, sentence)
+		if ended == nil {
+			return (&exit.Error{Code: cli.ExitCode(err), Err: errors.New(sentence)}).Because(err)
+		}
+	}
+	return ended
+}
+
+func printPlace(env *cli.Env, p client.Place) error {
+	return env.Print(p, func(row func(...any)) {
+		row("NAME", "TOKEN", "LEASE", "VALUE")
+		row(human.Cell(p.Name), p.Token, p.Lease, human.Cell(p.Value))
+	})
+}
+
+func printQueue(env *cli.Env, q client.Queue, err error) error {
+	if err != nil {
+		return err
+	}
+	return env.Print(q, func(row func(...any)) {
+		row("PLACE", "TOKEN", "LEASE", "VALUE")
+		if q.Holder != nil {
+			row("holds", q.Holder.Token, q.Holder.Lease, human.Cell(q.Holder.Value))
+		}
+		for i, p := range q.Queue {
+			row(i+1, p.Token, p.Lease, human.Cell(p.Value))
+		}
+	})
+}
+
+func Elect(env *cli.Env) *cobra.Command {
+	ttl := ttlFlag(30 * time.Second)
+	var observe, leader bool
+	cmd := &cobra.Command{
+		Use: "elect NAME [VALUE] [-- COMMAND...]", Short: "Takes part in an election, or watches it.",
+		Long: `Waits until it leads, shows VALUE to the others, and runs COMMAND while it leads, as paxosctl lock
+does; its environment has PAXOS_ELECTION (the name), PAXOS_TOKEN and PAXOS_LEASE. Without COMMAND it
+leads until it is interrupted. ` + killedHelp + `
+
+With --leader it only shows who leads (exit code 3: nobody), with --observe it goes on to show that
+whenever it changes, until it is interrupted.`,
+		Example:           "  paxosctl elect scheduler 10.0.0.7:80 -- ./scheduler\n  paxosctl elect scheduler --leader -o value\n  paxosctl elect scheduler --observe",
+		ValidArgsFunction: completeQueue(env, "elections/"),
+	}
+	cmd.Flags().Var(&ttl, "ttl", "how long leading outlives a leader that is gone, at least 1s")
+	cmd.Flags().BoolVar(&observe, "observe", false, "show who leads, whenever that changes")
+	cmd.Flags().BoolVar(&leader, "leader", false, "show who leads")
+	cli.Exclusive(cmd, "observe", "leader")
+	env.StoreFlags(cmd, untilHeld, "table", "json", "value")
+	cmd.Args = cobra.ArbitraryArgs
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		names := []string{"NAME", "VALUE"}
+		if observe || leader {
+			names = names[:1]
+		}
+		words, program, err := programOf(cmd, args, names...)
+		if err != nil {
+			return err
+		}
+		if len(program) > 0 && len(names) == 1 {
+			return exit.Usagef("%s: --leader and --observe run no command", cmd.CommandPath())
+		}
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		e := p.Election(words[0])
+		switch {
+		case leader:
+			place, err := e.Leader(ctx)
+			return printLeader(env, place, err)
+		case observe:
+			return printLeaders(env, ctx, e)
+		}
+		l, err := e.Campaign(ctx, words[1], client.TTL(time.Duration(ttl)))
+		if err != nil {
+			return env.WriteError(err)
+		}
+		return hold(env, cmd.Context(), l, l.Resign, program,
+			append(lockEnvironment(l.Place()), "PAXOS_ELECTION="+words[0]))
+	}
+	return cmd
+}
+
+func printLeader(env *cli.Env, p client.Place, err error) error {
+	switch {
+	case errors.Is(err, client.ErrNotFound):
+		sentence, _ := cli.Describe(err)
+		return exit.Errorf(exit.NotFound, "paxosctl elect NAME VALUE takes part", "%s", sentence)
+	case err != nil:
+		return err
+	case env.Format == "value":
+		_, err := fmt.Fprintln(env.Out, env.Escape(p.Value))
+		return err
+	}
+	return printPlace(env, p)
+}
+
+// printLeaders writes a line for each leader.
+func printLeaders(env *cli.Env, ctx context.Context, e client.Election) error {
+	for p, err := range e.Observe(ctx) {
+		switch {
+		case ctx.Err() != nil:
+			return nil // how observing ends
+		case err != nil:
+			return err
+		case env.Format == "json":
+			err = env.PrintJSON(p, "")
+		case env.Format == "value":
+			_, err = fmt.Fprintln(env.Out, env.Escape(p.Value))
+		case !p.Held:
+			_, err = fmt.Fprintln(env.Out, "-         nobody leads")
+		default:
+			_, err = fmt.Fprintf(env.Out, "%-8d  %s\n", p.Token, human.Cell(p.Value))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

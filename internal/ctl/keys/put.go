@@ -1,0 +1,267 @@
+package keys
+
+import (
+	"encoding/json"
+	"fmt"
+	"strconv"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+func Put(env *cli.Env) *cobra.Command {
+	var d writeFlags
+	var lease leaseFlag
+	var keep, prev bool
+	cmd := &cobra.Command{
+		Use: "put KEY VALUE|-", Short: "Sets a key to a value.", Args: cli.ExactArgs("KEY", "VALUE"),
+		Long: `Sets a key to a value, any bytes; with - the value is all of standard input. It is done when the
+command ends: applied, and on the disks of a quorum of acceptors.
+
+A write is repeated until --timeout, and takes effect once. A condition that does not hold is exit
+code 4, and nothing is done.`,
+		Example: "  paxosctl put config/color green\n  paxosctl put config/logo - <logo.png\n  paxosctl put --if-missing owner \"$HOSTNAME\"\n" +
+			"  paxosctl put --lease 00000000000000ab workers/7 ready\n  paxosctl put --if-match 12 config/color blue",
+		ValidArgsFunction: completeKeys(env, 1),
+	}
+	d.flags(cmd, true)
+	cmd.Flags().Var(&lease, "lease", "attach the key to this lease: it is deleted when the lease ends")
+	cmd.Flags().BoolVar(&keep, "keep-lease", false, "leave the key attached to its lease (default: detach it)")
+	cmd.Flags().BoolVar(&prev, "prev", false, "show the key as it was before")
+	_ = cmd.RegisterFlagCompletionFunc("lease", completeLeases(env))
+	cli.Exclusive(cmd, "lease", "keep-lease")
+	env.StoreFlags(cmd, cli.RetryUsage)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		value, err := readValue(env, cmd.Context(), args[1])
+		if err != nil {
+			return err
+		}
+		opts, err := d.options(cmd)
+		if err != nil {
+			return err
+		}
+		if lease.id != 0 {
+			opts = append(opts, client.WithLease(lease.id))
+		}
+		if keep {
+			opts = append(opts, client.KeepLease())
+		}
+		if prev {
+			opts = append(opts, client.WithPrev())
+		}
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		w, err := p.Put(ctx, args[0], value, opts...)
+		if err != nil {
+			return env.WriteError(err)
+		}
+		recordWrite(env, "is set", w)
+		return printWritten(env, w)
+	}
+	return cmd
+}
+
+func Del(env *cli.Env) *cobra.Command {
+	var d writeFlags
+	var s cli.SpanFlags
+	var prev, all bool
+	cmd := &cobra.Command{
+		Use: "del KEY", SuggestFor: []string{"delete", "rm", "remove"}, Short: "Deletes a key, or many.",
+		Args: cli.ExactArgs("KEY"),
+		Long: "Deletes a key, or with --prefix all keys that begin with KEY, or with --end those from KEY up to another\n" +
+			"one, at one revision. That there was nothing to delete is no error.",
+		Example:           "  paxosctl del config/color\n  paxosctl del --prefix config/\n  paxosctl del --prev config/color -o json",
+		ValidArgsFunction: completeKeys(env, 1),
+	}
+	d.flags(cmd, true)
+	s.AddFlags(cmd)
+	cmd.Flags().BoolVar(&prev, "prev", false, "show the keys as they were before")
+	cmd.Flags().BoolVar(&all, "all", false, "with KEY '' and --prefix, --end or --from-key: yes, all keys there")
+	env.StoreFlags(cmd, cli.RetryUsage)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		opts, err := d.options(cmd)
+		if err != nil {
+			return err
+		}
+		if s.Many() && args[0] == "" && !all {
+			return exit.Usagef("an empty KEY is where all keys begin: is a variable not set? Say --all too, to " +
+				"delete all of them")
+		}
+		if prev {
+			opts = append(opts, client.WithPrev())
+		}
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		w, err := p.DeleteRange(ctx, s.Span(args[0]), opts...)
+		if err != nil {
+			return env.WriteError(err)
+		}
+		recordWrite(env, fmt.Sprintf("%d %s deleted", w.Deleted, human.Plural(int(w.Deleted), "key is", "keys are")), w)
+		return env.Print(deletion{w, w.Deleted}, func(row func(...any)) {
+			row("DELETED", "REVISION", "SLOT")
+			row(w.Deleted, w.Revision, w.Slot)
+			beforeRows(row, w.Prev)
+		})
+	}
+	return cmd
+}
+
+// deletion is the answer to a delete, which says that it was of nothing too.
+type deletion struct {
+	client.Written
+	Deleted paxos.Number `json:"deleted"`
+}
+
+func CAS(env *cli.Env) *cobra.Command {
+	var d writeFlags
+	var missing bool
+	cmd := &cobra.Command{
+		Use: "cas KEY OLD NEW", Short: "Sets a key if it has an old value.",
+		Long: "Compares and swaps: sets a key to a new value if it has the old one, or with --missing (and without OLD)\n" +
+			"if it is not there. Exit code 4: it has another value, and nothing is done.",
+		Example:           "  paxosctl cas config/color green blue\n  paxosctl cas --missing leader \"$HOSTNAME\"",
+		ValidArgsFunction: completeKeys(env, 1),
+	}
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if missing {
+			return cli.ExactArgs("KEY", "NEW")(cmd, args)
+		}
+		return cli.ExactArgs("KEY", "OLD", "NEW")(cmd, args)
+	}
+	cmd.Flags().BoolVar(&missing, "missing", false, "if the key is not there, instead of OLD")
+	d.flags(cmd, false)
+	env.StoreFlags(cmd, cli.RetryUsage)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		opts, err := d.options(cmd)
+		if err != nil {
+			return err
+		}
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		var w client.Written
+		if missing {
+			w, err = p.Create(ctx, args[0], args[1], opts...)
+		} else {
+			w, err = p.Swap(ctx, args[0], args[1], args[2], opts...)
+		}
+		if err != nil {
+			return env.WriteError(err)
+		}
+		recordWrite(env, "is set", w)
+		return printWritten(env, w)
+	}
+	return cmd
+}
+
+func Incr(env *cli.Env) *cobra.Command {
+	var d writeFlags
+	cmd := &cobra.Command{
+		Use: "incr KEY [BY]", Short: "Adds to a number.",
+		Long: "Adds BY, 1 without it, to a key whose value is a decimal 64-bit number, 0 if it is not there, and prints\n" +
+			"the sum. Exit code 4: the value is no number, or the sum would not fit.",
+		Example:           "  paxosctl incr visits\n  paxosctl incr visits 10\n  paxosctl incr -- visits -3",
+		ValidArgsFunction: completeKeys(env, 1),
+	}
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 2 {
+			return nil
+		}
+		return cli.ExactArgs("KEY")(cmd, args)
+	}
+	d.flags(cmd, false)
+	env.StoreFlags(cmd, cli.RetryUsage, "value", "table", "json")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		by := int64(1)
+		if len(args) == 2 {
+			var err error
+			if by, err = strconv.ParseInt(args[1], 10, 64); err != nil {
+				return exit.Usagef("BY %q is no whole number of 64 bits", args[1])
+			}
+		}
+		return update(env, cmd, d, func(p *cli.Cluster, opts []client.WriteOption) (client.Written, error) {
+			ctx, cancel := env.CommandContext(cmd)
+			defer cancel()
+			return p.Increment(ctx, args[0], by, opts...)
+		})
+	}
+	return cmd
+}
+
+func Append(env *cli.Env) *cobra.Command {
+	var d writeFlags
+	cmd := &cobra.Command{
+		Use: "append KEY JSON|TEXT|-", Short: "Adds an item to a list.", Args: cli.ExactArgs("KEY", "JSON|TEXT"),
+		Long: "Adds an item to the end of a key whose value is a JSON array, the empty one if it is not there, and prints\n" +
+			"how many items it has now. What is no JSON is added as a text; with - the item is all of standard input.",
+		Example:           "  paxosctl append events '{\"what\":\"started\"}'\n  paxosctl append names Anna\n  paxosctl append names '\"7\"'",
+		ValidArgsFunction: completeKeys(env, 1),
+	}
+	d.flags(cmd, false)
+	env.StoreFlags(cmd, cli.RetryUsage, "value", "table", "json")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		text, err := readValue(env, cmd.Context(), args[1])
+		if err != nil {
+			return err
+		}
+		var item any = text
+		if json.Valid([]byte(text)) {
+			item = json.RawMessage(text)
+		}
+		return update(env, cmd, d, func(p *cli.Cluster, opts []client.WriteOption) (client.Written, error) {
+			ctx, cancel := env.CommandContext(cmd)
+			defer cancel()
+			return p.Append(ctx, args[0], item, opts...)
+		})
+	}
+	return cmd
+}
+
+// update makes a write whose answer is the new value, or how many items there are.
+func update(env *cli.Env, cmd *cobra.Command, d writeFlags,
+	do func(*cli.Cluster, []client.WriteOption) (client.Written, error)) error {
+	opts, err := d.options(cmd)
+	if err != nil {
+		return err
+	}
+	p, err := env.FindCluster(cmd.Context())
+	if err != nil {
+		return err
+	}
+	defer p.Close()
+	defer env.WarnIfSlow()()
+	w, err := do(p, opts)
+	if err != nil {
+		return env.WriteError(err)
+	}
+	switch {
+	case w.Count != 0:
+		recordWrite(env, fmt.Sprintf("has %d items", w.Count), w)
+	case w.Key != nil:
+		recordWrite(env, "is "+cli.ShortValue(*w.Key), w)
+	default:
+		recordWrite(env, "changed", w)
+	}
+	switch {
+	case env.Format == "value" && w.Count != 0:
+		_, err = fmt.Fprintln(env.Out, w.Count)
+		return err
+	case env.Format == "value" && w.Key != nil:
+		_, err = fmt.Fprintln(env.Out, env.Escape(w.Key.Text()))
+		return err
+	}
+	return printWritten(env, w)
+}

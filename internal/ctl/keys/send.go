@@ -1,0 +1,98 @@
+package keys
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+)
+
+// MaxInput bounds what is read from stdin; a service's limit on a value is
+// lower.
+const MaxInput = 8 << 20
+
+func Send(env *cli.Env) *cobra.Command {
+	var key string
+	var noWait bool
+	cmd := &cobra.Command{
+		Use: "send VALUE|-", Short: "Sends a value and waits until it is chosen and applied.",
+		Args: cli.ExactArgs("VALUE"),
+		Long: "Sends a value, any UTF-8 text, and waits until it is chosen, applied, and on the disks of a quorum of\n" +
+			"acceptors. With - the value is all of standard input.\n\n" +
+			"A send with --key takes effect once, however often it is repeated, through whichever service.",
+		Example: "  paxosctl send teste123\n  paxosctl send --key order-4711 'two apples'\n  printf 'a\\nb' | paxosctl send -\n  paxosctl send --no-wait later -o json",
+	}
+	cmd.Flags().StringVar(&key, "key", "", "idempotency key: the same key is applied once")
+	cmd.Flags().BoolVar(&noWait, "no-wait", false, "do not wait for the outcome; ask for it with paxosctl outcome")
+	env.RemoteFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		value, err := readValue(env, cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		p, err := env.FindCluster(cmd.Context())
+		if err != nil {
+			return err
+		}
+		defer p.Close()
+		var opts []client.SendOption
+		if key != "" {
+			opts = append(opts, client.Key(key))
+		}
+		if noWait {
+			opts = append(opts, client.NoWait())
+		}
+		ctx, cancel := env.CommandContext(cmd)
+		defer cancel()
+		sent, err := p.Send(ctx, value, opts...)
+		if err != nil {
+			name := ""
+			if key != "" {
+				name = cli.KeyArgs(key)
+			}
+			return env.WithOutcomeHint(err, name)
+		}
+		env.Changed("the value is applied, in slot %d", sent.Slot)
+		if sent.Status == "pending" {
+			env.Changed("the value is taken, and paxosctl outcome %v/%d tells what became of it", sent.Session,
+				sent.Sequence)
+		}
+		return printSent(env, sent)
+	}
+	return cmd
+}
+
+// readValue is the argument, or standard input for -.
+func readValue(env *cli.Env, ctx context.Context, arg string) (string, error) {
+	if arg != "-" {
+		return arg, nil
+	}
+	text, err := io.ReadAll(io.LimitReader(cli.Interruptible(ctx, env.In), MaxInput+1))
+	if err != nil {
+		return "", fmt.Errorf("standard input: %w", err)
+	}
+	if len(text) > MaxInput {
+		return "", exit.Usagef("standard input holds more than %d bytes", MaxInput)
+	}
+	return string(text), nil
+}
+
+func printSent(env *cli.Env, sent client.Sent) error {
+	name := fmt.Sprintf("%v/%d", sent.Session, sent.Sequence)
+	if sent.Status == "pending" {
+		env.Note("taken; paxosctl outcome %s tells what became of it", name)
+	}
+	return env.Print(sent, func(row func(...any)) {
+		row("STATUS", "SLOT", "POSITION", "COMMAND", "CLIENT")
+		if sent.Status == "pending" {
+			row(sent.Status, "-", "-", name, sent.Client)
+			return
+		}
+		row(sent.Status, sent.Slot, sent.Position, name, sent.Client)
+	})
+}

@@ -1,0 +1,179 @@
+package keys
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+)
+
+func Txn(env *cli.Env) *cobra.Command {
+	var d writeFlags
+	cmd := &cobra.Command{
+		Use: "txn [FILE|-]", Short: "Executes a transaction: all of it or nothing.",
+		Long: "Executes a transaction from a file or from standard input, at one revision: THEN if all conditions hold,\n" +
+			"else ELSE, all of it or nothing. That they do not hold is no error: \"succeeded\" tells.\n\n" +
+			"It is written as JSON, as POST /txn takes it, or in three parts with an empty line between them; on a\n" +
+			"terminal they are asked for:\n\n" + txnForm + "\n\n" +
+			"The relations are =, !=, < and >. A text with blanks stands in double quotes.",
+		Example: "  printf '%s\\n' 'value(\"color\") = \"green\"' '' 'put color blue' 'incr changes' '' 'get color' | paxosctl txn\n" +
+			"  paxosctl txn transfer.json -o json\n  echo '{\"then\":[{\"put\":{\"key\":\"a\",\"value\":\"1\"}}]}' | paxosctl txn -",
+	}
+	d.flags(cmd, false)
+	env.StoreFlags(cmd, cli.RetryUsage)
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 {
+			return nil
+		}
+		return cli.ExactArgs("FILE")(cmd, args)
+	}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		opts, err := d.options(cmd)
+		if err != nil {
+			return err
+		}
+		txn, err := readTxn(env, cmd.Context(), args)
+		if err != nil {
+			return err
+		}
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		w, err := p.TxnJSON(ctx, txn, opts...)
+		if err != nil {
+			return env.WriteError(err)
+		}
+		recordWrite(env, fmt.Sprintf("the transaction was executed (succeeded: %v)", w.Succeeded), w)
+		return printTxn(env, w)
+	}
+	return cmd
+}
+
+const txnForm = "  value(KEY) = TEXT     mod(KEY) > N    exists(KEY)    conditions, all of which must hold;\n" +
+	"  create(KEY) = N       version(KEY) = N    missing(KEY)    none is always true\n\n" +
+	"  put KEY VALUE         get KEY [--prefix]    del KEY [--prefix]    THEN\n" +
+	"  incr KEY [BY]         append KEY JSON|TEXT\n\n" +
+	"  the same                                                        ELSE"
+
+// readTxn gives a transaction in the words of POST /txn.
+func readTxn(env *cli.Env, ctx context.Context, args []string) (json.RawMessage, error) {
+	in, name := env.In, "standard input"
+	switch {
+	case len(args) == 1 && args[0] != "-":
+		file, err := os.Open(args[0])
+		if err != nil {
+			return nil, exit.Errorf(exit.Usage, "standard input takes a transaction", "%w", err)
+		}
+		defer func() { _ = file.Close() }()
+		in, name = file, args[0]
+	case cli.IsTerminal(env.In):
+		return txnOf(cli.Interruptible(ctx, in), func(part int) {
+			env.Note("%s", []string{"conditions (an empty line ends them):", "THEN:", "ELSE:"}[part])
+		})
+	}
+	text, err := io.ReadAll(io.LimitReader(cli.Interruptible(ctx, in), MaxInput+1))
+	switch {
+	case err != nil:
+		return nil, fmt.Errorf("%s: %w", name, err)
+	case len(text) > MaxInput:
+		return nil, exit.Usagef("%s holds more than %d bytes", name, MaxInput)
+	case bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):
+		return text, nil
+	}
+	return txnOf(bytes.NewReader(text), func(int) {})
+}
+
+// partsOf reads the lines of the three parts.
+func partsOf(in io.Reader, begin func(part int)) (parts [3][]string, err error) {
+	lines := bufio.NewScanner(in)
+	lines.Buffer(nil, MaxInput)
+	for part := range parts {
+		begin(part)
+		for lines.Scan() {
+			line := strings.TrimSpace(lines.Text())
+			if line == "" {
+				break
+			}
+			parts[part] = append(parts[part], line)
+		}
+	}
+	if err := lines.Err(); err != nil {
+		return parts, fmt.Errorf("the transaction cannot be read: %w", err)
+	}
+	for lines.Scan() {
+		if line := strings.TrimSpace(lines.Text()); line != "" {
+			return parts, exit.Usagef("%q comes after ELSE; an empty line ends a part", line)
+		}
+	}
+	return parts, nil
+}
+
+// txnOf reads a transaction in three parts.
+func txnOf(in io.Reader, begin func(part int)) (json.RawMessage, error) {
+	parts, err := partsOf(in, begin)
+	if err != nil {
+		return nil, err
+	}
+	var txn client.Txn
+	for _, line := range parts[0] {
+		c, err := conditionOf(line)
+		if err != nil {
+			return nil, err
+		}
+		txn.If = append(txn.If, c)
+	}
+	for i, list := range []*[]client.Operation{&txn.Then, &txn.Else} {
+		for _, line := range parts[i+1] {
+			op, err := operationOf(line)
+			if err != nil {
+				return nil, err
+			}
+			*list = append(*list, op)
+		}
+	}
+	if len(txn.If)+len(txn.Then)+len(txn.Else) == 0 {
+		return nil, exit.Usagef("the transaction is empty")
+	}
+	return json.Marshal(txn.Shown())
+}
+
+func printTxn(env *cli.Env, w client.Written) error {
+	return env.Print(w, func(row func(...any)) {
+		row("SUCCEEDED", "REVISION", "SLOT")
+		row(w.Succeeded, w.Revision, w.Slot)
+		rowsOf(row, w.Responses, "")
+	})
+}
+
+// rowsOf shows what operations answered, one after another.
+func rowsOf(row func(...any), answers []client.OpAnswer, indent string) {
+	for i, r := range answers {
+		at := fmt.Sprintf("%s%d.", indent, i+1)
+		switch {
+		case r.Txn != nil:
+			row(at, "succeeded:", r.Txn.Succeeded)
+			rowsOf(row, r.Txn.Responses, at)
+			continue
+		case r.Key != nil:
+			row(at, human.Cell(r.Key.Key), cli.ShortValue(*r.Key))
+		case r.Deleted != 0:
+			row(at, "deleted:", r.Deleted)
+		}
+		for _, k := range append(r.Keys, r.Prev...) {
+			row(at, human.Cell(k.Key), cli.ShortValue(k))
+		}
+	}
+}

@@ -1,0 +1,276 @@
+package keys
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+)
+
+// watcher are the flags of watch.
+type watcher struct {
+	*cli.Env
+	from  uint64
+	first bool // --initial
+	begun bool // the present keys, before
+	key   bool
+	all   bool // --prefix, which is the default
+	end   string
+	prev  bool
+	only  string
+	limit int
+
+	streamState
+}
+
+// streamState is what is known of a watch while no service has opened its stream.
+type streamState struct {
+	mu     sync.Mutex
+	placed bool  // a stream was opened, and where it began was said
+	why    error // what was the last trouble
+}
+
+// noteAfter is how long a watch waits for its stream without a word.
+const noteAfter = time.Second
+
+func Watch(env *cli.Env) *cobra.Command {
+	w := &watcher{Env: env}
+	cmd := &cobra.Command{
+		Use: "watch PREFIX [-- COMMAND...]", Short: "Shows changes of keys as they happen.",
+		Long: `Shows the changes of all keys that begin with PREFIX as they happen, each once and none left out,
+whichever nodes come and go, until it is interrupted. It begins now, or at the revision of --from.
+With -o json there is one JSON object a line, with all changes of one revision.
+
+With --initial it shows the keys as they are now first, as type "present", and then every change
+after them. With -o json their objects have the field "present": "begin" (forget what you have),
+"keys" any number of times, and "end". If the history is compacted before a change could be shown,
+all keys come anew.
+
+COMMAND is run for each change, one after another, with PAXOS_WATCH_REVISION, PAXOS_WATCH_KEY and
+PAXOS_WATCH_TYPE (put or delete) in its environment, and the new value as its standard input. The
+first that fails ends the watch, with its exit code. For each key that --initial shows it is run as
+for a put, with PAXOS_WATCH_PRESENT=1. Where all keys would come anew, the watch ends with exit code
+3 instead. PAXOS_WATCH_KEY_BASE64 has the key too; PAXOS_WATCH_KEY is empty if it has a zero byte.
+
+Exit code 3: the history from there on is no longer kept; read the keys, and watch from there. Exit
+code 5: nobody answered before --timeout.`,
+		Example: "  paxosctl watch config/\n  paxosctl watch --key config/color -o value\n  paxosctl watch config/ --from 120 -o json\n" +
+			"  paxosctl watch config/ --initial\n" +
+			"  paxosctl watch config/ -- sh -c 'echo \"$PAXOS_WATCH_KEY is now $(cat)\"'",
+		ValidArgsFunction: completeKeys(env, 1),
+	}
+	cmd.Flags().Uint64Var(&w.from, "from", 0, "begin with the changes of this revision (default: what changes from now on)")
+	cmd.Flags().BoolVar(&w.first, "initial", false, "first show the keys as they are, then every change after them")
+	cmd.Flags().BoolVar(&w.key, "key", false, "PREFIX is one whole key")
+	cmd.Flags().BoolVar(&w.all, "prefix", false, "all keys that begin with PREFIX, which is the default")
+	cmd.Flags().StringVar(&w.end, "end", "", "all keys from PREFIX up to (not including) this one")
+	cmd.Flags().BoolVar(&w.prev, "prev", false, "with -o json: show each key as it was before too")
+	cmd.Flags().StringVar(&w.only, "only", "", "put or delete: leave the others out")
+	cmd.Flags().IntVar(&w.limit, "limit", 0, "end after so many changes (default: never)")
+	cli.Exclusive(cmd, "key", "end", "prefix")
+	cli.Exclusive(cmd, "initial", "from")
+	env.StoreFlags(cmd, "end after this time, such as 1m (default: never)", "table", "json", "value")
+	cmd.Args = cobra.ArbitraryArgs
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		words, program, err := programOf(cmd, args, "PREFIX")
+		switch {
+		case err != nil:
+			return err
+		case w.only != "" && w.only != "put" && w.only != "delete":
+			return exit.Usagef("--only %q is neither put nor delete", w.only)
+		case w.from == 0 && cmd.Flags().Changed("from"):
+			return exit.Usagef("--from 0: the first revision is 1; what changes from now on is shown without --from")
+		case w.first && w.only == "delete":
+			return exit.Usagef("--initial shows keys that are there, and --only delete leaves them out")
+		case w.limit < 0:
+			return exit.Usagef("--limit %d is negative", w.limit)
+		}
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		span := client.KeySpan{Key: words[0], Prefix: !w.key && w.end == "", End: w.end}
+		return w.follow(ctx, p, span, program)
+	}
+	return cmd
+}
+
+func (w *watcher) options() []client.WatchOption {
+	opts := []client.WatchOption{client.WatchFrom(w.from), client.OnProgress(func(p client.Progress) {
+		if w.open() {
+			w.Note("watching, from revision %d on", p.Revision+1)
+		}
+	}), client.OnTrouble(w.trouble)}
+	if w.first {
+		opts = append(opts, client.WatchInitial())
+	}
+	if w.prev {
+		opts = append(opts, client.WatchPrev())
+	}
+	if w.only != "" {
+		opts = append(opts, client.WatchOnly(w.only))
+	}
+	return opts
+}
+
+// open notes that a stream is open, and reports whether it is the first one.
+func (w *watcher) open() (first bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	first, w.placed = !w.placed, true
+	return first
+}
+
+// trouble remembers why there is no stream. What ended with the time that was
+// given says less than what was wrong before.
+func (w *watcher) trouble(err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.why == nil || !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) {
+		w.why = err
+	}
+}
+
+// noteWaiting says once what a watch waits for, if there is no stream yet.
+func (w *watcher) noteWaiting(p *cli.Cluster) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	switch {
+	case w.placed:
+	case w.why == nil:
+		w.Note("waiting for %s to answer", strings.Join(p.Endpoints, ", "))
+	default:
+		sentence, _ := cli.Describe(w.why)
+		w.Note("waiting for %s to answer: %s", strings.Join(p.Endpoints, ", "), sentence)
+	}
+}
+
+// errNoStream is the error of a watch that ended without a stream, nil for any other.
+func (w *watcher) errNoStream(p *cli.Cluster) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.placed {
+		return nil
+	}
+	sentence, hint := "no stream was opened by "+strings.Join(p.Endpoints, ", "), cli.NoAnswerHint
+	if w.why != nil {
+		sentence, hint = cli.Describe(w.why)
+	}
+	return (&exit.Error{Code: exit.Unavailable, Hint: hint,
+		Err: fmt.Errorf("nothing was watched: %s", sentence)}).Because(w.why)
+}
+
+func (w *watcher) follow(ctx context.Context, p *cli.Cluster, span client.KeySpan, program []string) error {
+	defer time.AfterFunc(noteAfter, func() { w.noteWaiting(p) }).Stop()
+	seen := 0
+	for changes, err := range p.Watch(ctx, span, w.options()...) {
+		switch {
+		case ctx.Err() != nil:
+			return w.errNoStream(p) // Ctrl-C, or --timeout, is how watching ends
+		case errors.Is(err, client.ErrCompacted):
+			return w.errCompacted(err)
+		case err != nil:
+			return err
+		}
+		w.open()
+		if err := w.present(changes, len(program) > 0); err != nil {
+			return err
+		}
+		if w.Format == "json" && len(program) == 0 {
+			if err := w.PrintJSON(changes, ""); err != nil {
+				return err
+			}
+		}
+		for _, e := range changes.Events {
+			if err := w.change(ctx, changes, e, program); err != nil {
+				return err
+			}
+		}
+		if changes.Present == "" {
+			seen += len(changes.Events)
+		}
+		// A revision is never split.
+		if w.limit > 0 && seen >= w.limit {
+			return nil
+		}
+	}
+	return nil
+}
+
+// errCompacted is the error of a watch whose changes are no longer kept.
+func (w *watcher) errCompacted(err error) error {
+	sentence, _ := cli.Describe(err)
+	hint := "paxosctl get reads the keys; its revision (-o json) + 1 is where to watch --from"
+	if w.first {
+		hint = "watch fewer keys, or keep more history: --history-revisions and --history-bytes of the learners"
+	}
+	return (&exit.Error{Code: exit.NotFound, Hint: hint, Err: errors.New(sentence)}).Because(err)
+}
+
+// present says on stderr where the present keys begin anew and where they end. A program is told of no key that was
+// deleted in between, so that it must not go on.
+func (w *watcher) present(c client.Changes, program bool) error {
+	switch {
+	case c.Present == client.PresentEnd:
+		w.Note("these were all keys, as of revision %d; watching, from revision %d on", c.Revision, c.Revision+1)
+	case c.Present != client.PresentBegin:
+	case w.begun && program:
+		return exit.Errorf(exit.NotFound, "begin anew, and forget the keys that the command was told of",
+			"the history was compacted before the next change was told")
+	case w.begun:
+		w.Note("the history was compacted before the next change was shown: all keys come anew")
+	}
+	w.begun = w.begun || c.Present != ""
+	return nil
+}
+
+// keyEnvironment tells a program a key. No variable can have a zero byte.
+func keyEnvironment(key string) []string {
+	binary := "PAXOS_WATCH_KEY_BASE64=" + base64.StdEncoding.EncodeToString([]byte(key))
+	if strings.Contains(key, "\x00") {
+		key = ""
+	}
+	return []string{"PAXOS_WATCH_KEY=" + key, binary}
+}
+
+// change shows one change or present key, or runs the program for it.
+func (w *watcher) change(ctx context.Context, all client.Changes, e client.KeyEvent, program []string) error {
+	var err error
+	revision, kind, width := all.Revision, e.Type, len("delete")
+	if w.first {
+		width = len("present")
+	}
+	if all.Present != "" {
+		revision, kind = e.Mod, "present"
+	}
+	switch {
+	case len(program) > 0:
+		environment := append(keyEnvironment(e.Key), "PAXOS_WATCH_TYPE="+e.Type,
+			"PAXOS_WATCH_REVISION="+strconv.FormatUint(uint64(revision), 10))
+		if all.Present != "" {
+			environment = append(environment, "PAXOS_WATCH_PRESENT=1")
+		}
+		return runProgram(w.Env, ctx, program, strings.NewReader(e.Text()), environment...)
+	case w.Format == "json":
+	case w.Format == "value":
+		_, err = fmt.Fprintln(w.Out, w.Escape(e.Text()))
+	case e.Type == "put":
+		_, err = fmt.Fprintf(w.Out, "%-8d  %-*s  %s  %s\n", revision, width, kind, human.Cell(e.Key),
+			cli.ShortValue(e.KV))
+	default:
+		_, err = fmt.Fprintf(w.Out, "%-8d  %-*s  %s\n", revision, width, kind, human.Cell(e.Key))
+	}
+	return err
+}

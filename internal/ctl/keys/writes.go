@@ -1,0 +1,162 @@
+package keys
+
+import (
+	"fmt"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+const consistencyHelp = "linearizable sees every write that was answered before; it needs a quorum of acceptors. " +
+	"session sees at\n" +
+	"least what --session-token has seen, bounded what was the latest --max-age ago, stale whatever one learner\nhas. -o json says how fresh an answer is."
+
+// writeFlags are the flags of writes.
+type writeFlags struct {
+	key     string
+	mod     uint64
+	missing bool
+	exists  bool
+	fences  []string
+}
+
+// flags adds those that all writes have, and with conditions those that are
+// about the one key that is written.
+func (d *writeFlags) flags(cmd *cobra.Command, conditions bool) {
+	cmd.Flags().StringVar(&d.key, "key", "", "idempotency key: the same write under the same key is applied once (default: a random one)")
+	cmd.Flags().StringArrayVar(&d.fences, "fence", nil, "NAME:TOKEN of a lock that must be held, as $PAXOS_FENCE; may be repeated")
+	if conditions {
+		cmd.Flags().Uint64Var(&d.mod, "if-match", 0, "only if the key was last changed at this revision")
+		cmd.Flags().BoolVar(&d.missing, "if-missing", false, "only if the key is not there")
+		cmd.Flags().BoolVar(&d.exists, "if-exists", false, "only if the key is there")
+		cli.Exclusive(cmd, "if-match", "if-missing", "if-exists")
+	}
+}
+
+func (d *writeFlags) options(cmd *cobra.Command) ([]client.WriteOption, error) {
+	var opts []client.WriteOption
+	if d.key != "" {
+		opts = append(opts, client.Key(d.key))
+	}
+	if flag := cmd.Flags().Lookup("if-match"); flag != nil && flag.Changed {
+		opts = append(opts, client.IfRevision(d.mod))
+	}
+	if d.missing {
+		opts = append(opts, client.IfMissing())
+	}
+	if d.exists {
+		opts = append(opts, client.IfExists())
+	}
+	for _, text := range d.fences {
+		at := strings.LastIndexByte(text, ':')
+		if at < 1 {
+			return nil, exit.Usagef("--fence %q is not NAME:TOKEN", text)
+		}
+		name, err := url.PathUnescape(text[:at])
+		token, bad := paxos.ParseUint(text[at+1:])
+		if err != nil || bad != nil {
+			return nil, exit.Usagef("--fence %q is not NAME:TOKEN", text)
+		}
+		opts = append(opts, client.Fenced(name, token))
+	}
+	return opts, nil
+}
+
+// fenceOf is a held lock as --fence and the header If-Fence take it.
+func fenceOf(p client.Place) string {
+	return url.PathEscape(p.Name) + ":" + strconv.FormatUint(uint64(p.Token), 10)
+}
+
+// leaseFlag is a lease's id among a command's flags.
+type leaseFlag struct{ id kv.LeaseID }
+
+// String implements pflag.Value.
+func (l *leaseFlag) String() string {
+	if l.id == 0 {
+		return ""
+	}
+	return l.id.String()
+}
+
+// Set implements pflag.Value.
+func (l *leaseFlag) Set(text string) error { return l.id.UnmarshalText([]byte(text)) }
+
+// Type implements pflag.Value.
+func (l *leaseFlag) Type() string { return "lease" }
+
+// ttlFlag is a time to live among a command's flags.
+type ttlFlag time.Duration
+
+// String implements pflag.Value.
+func (t *ttlFlag) String() string { return time.Duration(*t).String() }
+
+// Set implements pflag.Value.
+func (t *ttlFlag) Set(text string) error {
+	d, err := parseTTL(text)
+	*t = ttlFlag(d)
+	return err
+}
+
+// Type implements pflag.Value.
+func (t *ttlFlag) Type() string { return "duration" }
+
+// parseTTL reads a time to live: a duration, or a number of seconds, which is
+// what users of etcd write.
+func parseTTL(text string) (time.Duration, error) {
+	if n, err := strconv.ParseUint(text, 10, 31); err == nil {
+		return time.Duration(n) * time.Second, nil
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		return 0, fmt.Errorf("%q is no TTL, such as 30s or 10m, or a number of seconds", text)
+	}
+	return d, nil
+}
+
+func printWritten(env *cli.Env, w client.Written) error {
+	return env.Print(w, func(row func(...any)) {
+		row("KEY", "REVISION", "VERSION", "SLOT")
+		if w.Key != nil {
+			row(human.Cell(w.Key.Key), w.Revision, w.Key.Version, w.Slot)
+		}
+		beforeRows(row, w.Prev)
+	})
+}
+
+// beforeRows are a table of their own, of keys as they were before a write.
+func beforeRows(row func(...any), keys []client.KV) {
+	if len(keys) == 0 {
+		return
+	}
+	row()
+	row("BEFORE", "VALUE", "REVISION", "VERSION", "LEASE")
+	for _, k := range keys {
+		row(human.Cell(k.Key), cli.ShortValue(k), k.Mod, k.Version, leaseOf(k))
+	}
+}
+
+// leaseOf is a key's lease in a table.
+func leaseOf(k client.KV) string {
+	if k.Lease == nil {
+		return "-"
+	}
+	return k.Lease.String()
+}
+
+// recordWrite notes what a write to the store has changed.
+func recordWrite(env *cli.Env, what string, w client.Written) {
+	if w.Key != nil {
+		what = human.Cell(w.Key.Key) + " " + what
+	}
+	env.Changed("%s, at revision %d", strings.TrimSpace(what), w.Revision)
+}

@@ -1,0 +1,108 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/internal/local"
+	"paxos/paxos"
+)
+
+func localAdd(dir *cli.LocalDir) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "add NODE...", Short: "Starts nodes that the cluster did not begin with.",
+		Long: `Starts nodes that the cluster did not begin with. NODE is a role and a number, such as acceptor4; its
+port follows from these. An acceptor or a learner then waits for paxosctl member add. A proposer or a
+client service takes part at once.`,
+		Example: "  paxosctl local add acceptor4 acceptor5\n  paxosctl member add acceptor4 acceptor5",
+		Args:    cli.NodeArgs,
+	}
+	dir.DataFlag(cmd)
+	dir.OutputFlag(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if _, err := dir.RequireCluster(); err != nil {
+			return err
+		}
+		ids := paxos.Union(cli.NodeIDs(args))
+		ctx, cancel := context.WithTimeout(cmd.Context(), startTimeout)
+		defer cancel()
+		c, err := startNodes(dir, ctx, ids, ids)
+		if err != nil {
+			return err
+		}
+		joining, cancel := context.WithTimeout(ctx, joinTimeout)
+		defer cancel()
+		if err := c.WaitJoined(joining, nil, ids...); err != nil && !errors.As(err, new(*local.LateError)) {
+			return err
+		}
+		return printRows(dir, queryRows(cmd.Context(), c, ids))
+	}
+	return cmd
+}
+
+func localRemove(dir *cli.LocalDir) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "remove NODE...", Short: "Stops nodes for good, and deletes their data.",
+		Long: `Stops nodes for good, and deletes their data: paxosctl local up starts them no more. It refuses an
+acceptor or a learner that is still a member, and the last proposer or client service.`,
+		Example: "  paxosctl member remove acceptor1\n  paxosctl local remove acceptor1",
+		Args:    cli.NodeArgs, ValidArgsFunction: dir.CompleteNodes(false),
+	}
+	dir.DataFlag(cmd)
+	dir.OutputFlag(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		c, ids, err := resolveNodes(dir, cmd, verb{}, args)
+		if err != nil {
+			return err
+		}
+		if err := refuseNeeded(cmd.Context(), c, ids); err != nil {
+			return err
+		}
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), stopTimeout)
+		defer cancel()
+		if err := c.Stop(ctx, ids...); err != nil {
+			return err
+		}
+		return errors.Join(printProcesses(dir, c, ids), c.Remove(ids...))
+	}
+	return cmd
+}
+
+// refuseNeeded refuses to remove nodes of which the cluster may need one.
+func refuseNeeded(ctx context.Context, c *local.Cluster, ids []paxos.NodeID) error {
+	var newest *paxos.Configuration
+	stay := map[paxos.RoleName]bool{}
+	for _, n := range c.Nodes() {
+		stay[n.Role] = stay[n.Role] || !slices.Contains(ids, n.ID)
+		if n.Role != paxos.LearnerRole || c.State(n.ID).Status != local.Running {
+			continue
+		}
+		if h, err := c.Health(ctx, n.ID); err == nil {
+			newest = diagnose.Newer(newest, h.Configuration)
+		}
+	}
+	for _, id := range ids {
+		switch n, _ := c.Node(id); {
+		case !stay[n.Role]:
+			return exit.Errorf(exit.Conflict, "nothing was changed; paxosctl local add another one first",
+				"no %s would be left", n.Role)
+		case n.Role != paxos.AcceptorRole && n.Role != paxos.LearnerRole:
+		case newest == nil:
+			return exit.Errorf(exit.Unavailable, "nothing was changed; paxosctl local start",
+				"no learner says whether %s is a member", id)
+		case (newest.ListsAcceptor(id) || newest.ListsLearner(id)) && !newest.Complete():
+			return exit.Errorf(exit.Conflict, "nothing was changed; paxosctl member list shows who is missing",
+				"%s is needed until the change of members is complete", id)
+		case newest.ListsAcceptor(id) || newest.ListsLearner(id):
+			return exit.Errorf(exit.Conflict, "nothing was changed; paxosctl member remove "+string(id),
+				"%s is a member", id)
+		}
+	}
+	return nil
+}

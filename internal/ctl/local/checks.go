@@ -1,0 +1,94 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"paxos/internal/certs"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/internal/human"
+	"paxos/internal/local"
+	"paxos/paxos"
+)
+
+// checkCertificates fails if the authority or a certificate of the cluster has ended. The nodes would run, and refuse
+// each other.
+func (u *upCmd) checkCertificates() error {
+	files, secure := u.cluster.TLS()
+	dir := u.cluster.Secrets().Directory
+	signs, _, err := dir.Authorities()
+	if !secure || err != nil { // the start makes what is missing, and names what it cannot read
+		return nil
+	}
+	renew := "paxosctl certs renew --dir " + human.Quote(string(dir))
+	if end := signs.Certificate.NotAfter; time.Now().After(end) {
+		return exit.Errorf(exit.Failure, renew+" --authority, and then "+renew, "the authority in %s has ended on %s",
+			human.Cell(files.Authorities), end.UTC().Format(time.DateTime+" UTC"))
+	}
+	paths := []string{files.Certificate}
+	for _, n := range u.cluster.Nodes() {
+		paths = append(paths, dir.Certificate(string(n.ID)))
+	}
+	for _, path := range paths {
+		if list, err := certs.Read(path); err == nil && time.Now().After(list[0].NotAfter) {
+			return exit.Errorf(exit.Failure, renew, "the certificate %s has ended on %s",
+				human.Cell(filepath.Clean(path)),
+				list[0].NotAfter.UTC().Format(time.DateTime+" UTC"))
+		}
+	}
+	return nil
+}
+
+// checkDisks fails if so many acceptors are blank that no proposer can lead. All nodes must answer.
+func (u *upCmd) checkDisks(ctx context.Context) error {
+	var blank []paxos.NodeID
+	acceptors := u.cluster.Of(paxos.AcceptorRole)
+	for _, n := range acceptors {
+		var state diagnose.NodeState
+		h, err := u.cluster.Health(ctx, n.ID)
+		if err == nil && diagnose.DecodeState(h.State, &state) == nil && state.Standing == paxos.Blank.String() {
+			blank = append(blank, n.ID)
+		}
+		if c := h.Configuration; c != nil && len(c.ListedAcceptors()) != len(acceptors) {
+			return nil // some are no members
+		}
+	}
+	switch {
+	case 2*len(blank) <= len(acceptors):
+		return nil
+	case cli.IsBlank(ctx, u.cluster):
+		return exit.Errorf(exit.Unavailable, u.LocalCommand("start", nil)+", and then "+cli.BlankHint,
+			"%s, and its directories have other files", cli.BlankSentence)
+	}
+	return exit.Errorf(exit.Unavailable, "put their directories back; if these are lost for good: "+
+		u.LocalCommand("start", nil)+", and then paxosctl recover", "the disks of %s are blank, and without them the "+
+		"acceptors are no quorum", human.List(blank))
+}
+
+// withHint adds what to do where it is known.
+func (u *upCmd) withHint(err error) error {
+	var ended *local.EndedError
+	switch {
+	case errors.As(err, &ended) && (strings.Contains(ended.Hint, "tmpfs") || strings.Contains(ended.Hint, "overlayfs")):
+		return exit.Errorf(exit.Failure, "choose a directory on a disk with --data, or say --allow-unsafe-filesystem",
+			"%w", err)
+	case errors.Is(err, context.DeadlineExceeded):
+		return exit.Errorf(exit.Unavailable, "the nodes' logs are in "+filepath.Join(u.cluster.Dir(), "log"), "%w", err)
+	}
+	return err
+}
+
+// warn tells of acceptors that may not vote: without them there may never be a
+// leader.
+func (u *upCmd) warn(ctx context.Context) {
+	for _, n := range u.cluster.Of(paxos.AcceptorRole) {
+		if h, err := u.cluster.Health(ctx, n.ID); err == nil && h.Status == "mute" {
+			u.Note("        %s does not vote: %s", n.ID, h.Why)
+		}
+	}
+}

@@ -1,0 +1,2 @@
+// Package local has the commands of paxosctl local. Package internal/local runs the processes.
+package local

@@ -1,0 +1,228 @@
+package local
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/diagnose"
+	"paxos/internal/human"
+	"paxos/internal/local"
+	"paxos/paxos"
+)
+
+// Command has the commands for the cluster on this machine.
+func Command(dir *cli.LocalDir) *cobra.Command {
+	return cli.Group(&cobra.Command{
+		Use:   "local",
+		Short: "Runs a cluster of ten processes on this machine.",
+		Long: "Runs a cluster of ten processes on this machine: proposer1 to proposer3 at ports 3001 to 3003,\n" +
+			"acceptor1 to acceptor3 at 4001 to 4003, learner1 and learner2 at 5001 and 5002, client1 and client2\n" +
+			"at 6001 and 6002, all on 127.0.0.1. Their data and logs stay in --data DIR between runs.\n\n" +
+			"client1 answers etcd's API at port 2379 and Consul's at 8500, client2 at 22379 and 18500, client3 at\n" +
+			"22380 and 18501, and so on. Where such a port is taken, the node goes on without that API.",
+		Example: "  paxosctl local up --detach\n  paxosctl local kill acceptor1\n  paxosctl local start acceptor1\n  paxosctl local down",
+	}, localUp(dir), localDown(dir), localStatus(dir),
+		localVerb(dir, verb{name: "stop", short: "Stops nodes gracefully.", leader: true, do: (*local.Cluster).Stop}),
+		localStart(dir), localAdd(dir), localRemove(dir),
+		localVerb(dir, verb{name: "kill", short: "Ends nodes without a warning (SIGKILL).", leader: true,
+			do: plain((*local.Cluster).Kill)}),
+		localVerb(dir, verb{name: "pause", short: "Freezes nodes (SIGSTOP): they neither answer nor notice.",
+			leader: true, runs: true, do: plain((*local.Cluster).Pause)}),
+		localVerb(dir, verb{name: "resume", short: "Lets paused nodes go on (SIGCONT), all of them if none is named.",
+			none: local.Paused, runs: true, do: plain((*local.Cluster).Resume)}))
+}
+
+// stopTimeout is how long a node may take to stop before it is killed.
+const stopTimeout = 15 * time.Second
+
+// program is the command line of a node: a copy of this program that stays.
+func program(data string) ([]string, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	kept, err := local.Keep(data, self)
+	return []string{kept, "node"}, err
+}
+
+// NodeRow is a node's row: what its process does, and what it says.
+type NodeRow struct {
+	Node    paxos.NodeID   `json:"node"`
+	Role    paxos.RoleName `json:"role"`
+	Address string         `json:"address"`
+	Process local.Status   `json:"process"`
+	PID     int            `json:"pid,omitempty"`
+	// Health is what the node says: "ok", "waiting", "mute"; "silent" if it
+	// does not answer, "" if it was not asked.
+	Health string `json:"health,omitempty"`
+	Leads  bool   `json:"leads,omitempty"`
+	// Full says that an acceptor's disk takes only what frees room.
+	Full bool   `json:"full,omitempty"`
+	Why  string `json:"why,omitempty"`
+	Log  string `json:"log"`
+	// Listeners are a client service's for etcd and Consul, as it tells of them.
+	Listeners []client.Listener `json:"listeners,omitempty"`
+}
+
+func printProcesses(dir *cli.LocalDir, c *local.Cluster, ids []paxos.NodeID) error {
+	rows := []NodeRow{}
+	for _, id := range ids {
+		rows = append(rows, processRow(c, id))
+	}
+	return dir.Print(rows, func(line func(...any)) {
+		line("NODE", "PROCESS", "PID", "ADDRESS")
+		for _, r := range rows {
+			line(r.Node, r.Process, human.Dash(r.PID), r.Address)
+		}
+	})
+}
+
+func processRow(c *local.Cluster, id paxos.NodeID) NodeRow {
+	n, _ := c.Node(id)
+	st := c.State(id)
+	return NodeRow{Node: id, Role: n.Role, Address: c.URL(n), Process: st.Status, PID: st.PID, Why: st.Hint,
+		Log: c.LogFile(id)}
+}
+
+// queryRows asks those of the nodes that run how they are, all at once.
+func queryRows(ctx context.Context, c *local.Cluster, ids []paxos.NodeID) []NodeRow {
+	ctx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
+	defer cancel()
+	list := make([]NodeRow, len(ids))
+	st := diagnose.Status{Nodes: make([]diagnose.NodeStatus, len(ids))}
+	done := make(chan int)
+	for i, id := range ids {
+		go func() {
+			list[i] = processRow(c, id)
+			st.Nodes[i].Target = diagnose.Target{ID: id, Role: list[i].Role}
+			if list[i].Process == local.Running {
+				h, err := c.Health(ctx, id)
+				list[i].Health, list[i].Why = cmp.Or(h.Status, "silent"), h.Why
+				if err != nil {
+					list[i].Why = err.Error()
+				} else {
+					st.Nodes[i].Health = &h
+				}
+				list[i].Leads, list[i].Listeners = diagnose.Leads(h), h.Listeners
+			}
+			done <- i
+		}()
+	}
+	for range ids {
+		<-done
+	}
+	st.FindLeader()
+	for i, n := range st.Nodes {
+		if list[i].Full = n.Full(st); list[i].Full {
+			list[i].Why = cmp.Or(list[i].Why, "its disk is full")
+		}
+	}
+	return list
+}
+
+func printRows(dir *cli.LocalDir, list []NodeRow) error {
+	return dir.Print(list, func(line func(...any)) {
+		line("NODE", "ROLE", "ADDRESS", "PROCESS", "PID", "ETCD", "CONSUL", "STATE")
+		for _, r := range list {
+			line(r.Node, r.Role, r.Address, r.Process, human.Dash(r.PID), r.Listener("etcd"), r.Listener("consul"),
+				r.state())
+		}
+	})
+}
+
+func (r NodeRow) state() string {
+	words := []string{}
+	if r.Health != "" && r.Health != "ok" {
+		words = append(words, r.Health)
+	}
+	if r.Leads {
+		words = append(words, "leads")
+	}
+	if r.Why != "" {
+		words = append(words, r.Why)
+	}
+	state := cmp.Or(strings.Join(words, ": "), human.Dash(r.Health))
+	for _, l := range r.Listeners {
+		if l.Error != "" {
+			state += "; " + diagnose.DescribeListener(l)
+		}
+	}
+	return state
+}
+
+// Listener is where the node answers an API, "none" if it could not have the port, "-" if it was not told to.
+func (r NodeRow) Listener(api string) string {
+	for _, l := range r.Listeners {
+		switch {
+		case l.API != api:
+		case l.Error != "":
+			return "none"
+		case strings.HasPrefix(r.Address, "https://"):
+			return "https://" + l.Address
+		default:
+			return l.Address
+		}
+	}
+	return "-"
+}
+
+func localStatus(dir *cli.LocalDir) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "status", Short: "Shows the processes of the local cluster and what they say.", Args: cli.ExactArgs(),
+		Long:    "Shows the processes of the local cluster and what they say. See also: paxosctl status.",
+		Example: "  paxosctl local status\n  paxosctl local status -o json | jq -r '.[] | select(.process != \"running\") | .node'",
+	}
+	dir.DataFlag(cmd)
+	dir.OutputFlag(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		c, err := dir.RequireCluster()
+		if err != nil {
+			return err
+		}
+		return printRows(dir, queryRows(cmd.Context(), c, cli.AllNodes(c)))
+	}
+	return cmd
+}
+
+func localDown(dir *cli.LocalDir) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "down", Short: "Stops all nodes of the local cluster; their data stays.", Args: cli.ExactArgs(),
+		Long:    "Stops all nodes of the local cluster gracefully; their data stays in --data DIR.",
+		Example: "  paxosctl local down\n  rm -r paxos-data    # forget everything",
+	}
+	dir.DataFlag(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		c, err := dir.RequireCluster()
+		if err != nil {
+			return err
+		}
+		n := cli.CountInState(c, local.Running) + cli.CountInState(c, local.Paused)
+		if n == 0 {
+			dir.Note("no node is running in %s", c.Dir())
+			return nil
+		}
+		if err := stopAll(dir, cmd.Context(), c, n); err != nil {
+			return err
+		}
+		dir.Note("stopped; the data stays in %s", filepath.Join(c.Dir(), "data"))
+		return nil
+	}
+	return cmd
+}
+
+// stopAll stops all nodes, and says so. It goes on after Ctrl-C, which would leave some
+// of them running; a second Ctrl-C ends this process at once.
+func stopAll(dir *cli.LocalDir, ctx context.Context, c *local.Cluster, n int) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	defer cancel()
+	dir.Note("stopping %d nodes", n)
+	return c.Stop(ctx)
+}

@@ -1,0 +1,30 @@
+package local
+
+import (
+	"io/fs"
+	"strings"
+	"testing"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+)
+
+func TestADirectoryThatMayNotBeWrittenToHasAWayOut(t *testing.T) {
+	denied := &fs.PathError{Op: "mkdir", Path: "/data", Err: fs.ErrPermission}
+	if _, hint := cli.Describe(withPermissionHint(denied)); !strings.Contains(hint, "--data") {
+		t.Errorf("%q", hint)
+	}
+	port := exit.Errorf(exit.Failure, "another port", "%w", fs.ErrPermission)
+	if _, hint := cli.Describe(withPermissionHint(port)); hint != "another port" {
+		t.Errorf("%q", hint)
+	}
+}
+
+func TestAFrontEndIsShownWithTheSchemeOfItsNode(t *testing.T) {
+	n := NodeRow{Address: "https://127.0.0.1:6001"}
+	n.Listeners = []client.Listener{{API: "etcd", Address: "127.0.0.1:2379"}}
+	if etcd, consul := n.Listener("etcd"), n.Listener("consul"); etcd != "https://127.0.0.1:2379" || consul != "-" {
+		t.Errorf("%s and %s", etcd, consul)
+	}
+}

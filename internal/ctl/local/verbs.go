@@ -1,0 +1,232 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/internal/local"
+	"paxos/paxos"
+)
+
+// verb is a command that does something to nodes.
+type verb struct {
+	name, short string
+	do          nodeVerb
+	runs        bool         // the nodes must run
+	leader      bool         // "leader" may stand for a node
+	none        local.Status // those in this state are meant if none is named; "" if some must be
+}
+
+type nodeVerb = func(c *local.Cluster, ctx context.Context, ids ...paxos.NodeID) error
+
+func plain(do func(*local.Cluster, ...paxos.NodeID) error) nodeVerb {
+	return func(c *local.Cluster, _ context.Context, ids ...paxos.NodeID) error { return do(c, ids...) }
+}
+
+// verbCommand is the verb's command, without what it does.
+func verbCommand(dir *cli.LocalDir, v verb) *cobra.Command {
+	cmd := &cobra.Command{Use: v.name + " NODE...", Short: v.short, Long: v.short,
+		Example: "  paxosctl local " + v.name + " acceptor1\n  paxosctl local " + v.name + " proposer1 learner2"}
+	if v.none != "" {
+		cmd.Use = v.name + " [NODE...]"
+		cmd.Example = "  paxosctl local " + v.name + "\n  paxosctl local " + v.name + " acceptor1 learner2"
+	}
+	if v.name == "kill" {
+		cmd.Example = "  paxosctl local kill acceptor1\n  paxosctl local kill leader"
+	}
+	cmd.Long += "\nNODE is an id"
+	if v.leader {
+		cmd.Long += ", or \"leader\" for whichever proposer leads"
+	}
+	cmd.Long += "."
+	cmd.ValidArgsFunction = dir.CompleteNodes(v.leader)
+	dir.DataFlag(cmd)
+	dir.OutputFlag(cmd)
+	return cmd
+}
+
+// localVerb is a command that signals nodes.
+func localVerb(dir *cli.LocalDir, v verb) *cobra.Command {
+	cmd := verbCommand(dir, v)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if len(args) == 0 && v.none == "" {
+			return exit.Usagef("%s: which nodes?", cmd.CommandPath())
+		}
+		c, ids, err := resolveNodes(dir, cmd, v, args)
+		if err != nil {
+			return err
+		}
+		if stopped := cli.InState(c, ids, local.Stopped); v.runs && len(stopped) > 0 {
+			return exit.Errorf(exit.Conflict, dir.LocalCommand("start", stopped), "%s %s not run", human.List(stopped),
+				human.Plural(len(stopped), "does", "do"))
+		}
+		if len(ids) == 0 {
+			dir.Note("no node is %s", v.none)
+			return printProcesses(dir, c, ids)
+		}
+		// Whoever does not stop in time is killed, and Ctrl-C must not mean that.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), stopTimeout)
+		defer cancel()
+		if err := v.do(c, ctx, ids...); err != nil {
+			return err
+		}
+		return printProcesses(dir, c, ids)
+	}
+	return cmd
+}
+
+// localStart starts nodes and waits for them.
+func localStart(dir *cli.LocalDir) *cobra.Command {
+	v := verb{name: "start", short: "Starts nodes that do not run (all of them if none is named), and waits until they are of use.", none: local.Stopped}
+	cmd := verbCommand(dir, v)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		c, ids, err := resolveNodes(dir, cmd, v, args)
+		if err != nil {
+			return err
+		}
+		if err := refusePaused(dir, c, ids); err != nil {
+			return err
+		}
+		if paused := cli.InState(c, cli.AllNodes(c), local.Paused); len(paused) > 0 {
+			dir.Note("%s %s paused: %s", human.List(paused), human.Plural(len(paused), "stays", "stay"),
+				dir.LocalCommand("resume", paused))
+		}
+		if len(ids) == 0 {
+			dir.Note("no node is stopped")
+			return printRows(dir, queryRows(cmd.Context(), c, cli.AllNodes(c)))
+		}
+		ctx, cancel := context.WithTimeout(cmd.Context(), startTimeout)
+		defer cancel()
+		if c, err = startNodes(dir, ctx, ids, nil); err != nil {
+			return err
+		}
+		joining, cancel := context.WithTimeout(ctx, joinTimeout)
+		defer cancel()
+		// Whoever has not joined by then says in its row what it waits for.
+		if err := c.WaitJoined(joining, nil, ids...); err != nil && !errors.As(err, new(*local.LateError)) {
+			return err
+		}
+		useless := waitUsable(dir, ctx, c)
+		if err := printRows(dir, queryRows(cmd.Context(), c, ids)); err != nil {
+			return err
+		}
+		return useless
+	}
+	return cmd
+}
+
+const (
+	// startTimeout is how long started nodes may take until they are of use: a
+	// learner reads its snapshot first, and applies what came after it.
+	startTimeout = time.Minute
+	// joinTimeout is how long started nodes may take to learn their cluster.
+	joinTimeout = 5 * time.Second
+)
+
+// waitUsable waits until the client services write and read, unless nodes are missing
+// that were not to be started: then it says which, and that is no failure.
+func waitUsable(dir *cli.LocalDir, ctx context.Context, c *local.Cluster) error {
+	if why := c.Unable(ctx); why != "" && ctx.Err() == nil {
+		if cli.IsBlank(ctx, c) {
+			dir.Note("nothing can be written yet, %s: %s", cli.BlankSentence, cli.BlankHint)
+			return nil
+		}
+		hint := "paxosctl explain"
+		if slices.ContainsFunc(c.Nodes(), func(n local.Node) bool { return c.State(n.ID).Status != local.Running }) {
+			hint = dir.LocalCommand("start", nil)
+		}
+		dir.Note("nothing can be written yet, %s: %s", why, hint)
+		return nil
+	}
+	err := c.WaitUse(ctx, func(pending string) { dir.Note("waiting for %s", pending) })
+	if errors.As(err, new(*local.LateError)) {
+		return exit.Errorf(exit.Unavailable, "paxosctl explain", "the nodes run, and are of no use yet: %w", err)
+	}
+	return err
+}
+
+// refusePaused refuses to wait for nodes that cannot answer.
+func refusePaused(dir *cli.LocalDir, c *local.Cluster, ids []paxos.NodeID) error {
+	paused := cli.InState(c, ids, local.Paused)
+	if len(paused) == 0 {
+		return nil
+	}
+	return exit.Errorf(exit.Conflict, dir.LocalCommand("resume", paused), "%s %s paused", human.List(paused),
+		human.Plural(len(paused), "is", "are"))
+}
+
+// leaderTimeout is how long a local command waits for somebody to lead.
+const leaderTimeout = 3 * time.Second
+
+// resolveNodes gives the local cluster and those of its nodes that args name; those
+// that the verb means by itself when there are none.
+func resolveNodes(dir *cli.LocalDir, cmd *cobra.Command, v verb, args []string) (*local.Cluster, []paxos.NodeID,
+	error) {
+	if !v.leader && slices.Contains(args, cli.LeaderArg) {
+		return nil, nil, exit.Usagef("%s: whoever leads runs; name a node by its id", cmd.CommandPath())
+	}
+	c, err := dir.RequireCluster()
+	if err != nil {
+		return nil, nil, err
+	}
+	var ids []paxos.NodeID
+	if len(args) == 0 {
+		return c, cli.InState(c, cli.AllNodes(c), v.none), nil
+	}
+	for _, arg := range args {
+		id := paxos.NodeID(arg)
+		if arg == cli.LeaderArg {
+			if id, err = findLeader(dir, cmd.Context(), c); err != nil {
+				return nil, nil, err
+			}
+		} else if _, ok := c.Node(id); !ok {
+			return nil, nil, &local.NotFoundError{ID: id, Have: c.Nodes()}
+		}
+		if !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	return c, ids, nil
+}
+
+func findLeader(dir *cli.LocalDir, ctx context.Context, c *local.Cluster) (paxos.NodeID, error) {
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+	id, err := c.WaitLeader(ctx)
+	var late *local.LateError
+	if errors.As(err, &late) {
+		return "",
+			exit.Errorf(exit.Unavailable, dir.LocalCommand("status", nil), "nobody leads: waited for %s", late.Pending)
+	}
+	return id, err
+}
+
+// startNodes starts nodes that outlive this command, and waits for them. It gives the cluster, which has those in added
+// too from then on.
+func startNodes(dir *cli.LocalDir, ctx context.Context, ids, added []paxos.NodeID) (*local.Cluster, error) {
+	opts, _, err := local.Saved(dir.Data)
+	if err != nil {
+		return nil, err
+	}
+	if opts, err = opts.With(added...); err != nil {
+		return nil, exit.Usagef("%v", err)
+	}
+	if opts.Program, err = program(dir.Data); err != nil {
+		return nil, err
+	}
+	able, err := local.New(opts)
+	if err != nil {
+		return nil, err
+	}
+	if err := able.Start(ids...); err != nil {
+		return nil, err
+	}
+	return able, able.WaitAnswering(ctx, func(pending string) { dir.Note("waiting for %s", pending) }, ids...)
+}

@@ -1,0 +1,322 @@
+package member
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/ctl/plans"
+	"paxos/internal/diagnose"
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+const (
+	changeTimeout   = 5 * time.Minute // learners save the whole state for each step
+	newcomerTimeout = 5 * time.Second // for a node that has just started to find its cluster
+	pollInterval    = 20 * time.Millisecond
+	noteAfter       = 3 * time.Second // after which the command says what it waits for
+)
+
+// memberChange is a change of members on its way.
+type memberChange struct {
+	*cli.Env
+	plans.Members
+	place *cli.Cluster
+	asked string // address of the learner that reported Now
+	steps []memberStep
+	// expected are the members as this command found or made them. Any others are somebody else's work.
+	expected paxos.Set
+	last     bool // its last step is in the log
+}
+
+// memberStep is a configuration that was made.
+type memberStep struct {
+	Configuration *paxos.Configuration `json:"configuration"`
+	// PausedMillis is for how long the leader proposed nothing, at most; 0 if it does not say.
+	PausedMillis   paxos.Number   `json:"paused_ms"`
+	CompleteMillis paxos.Number   `json:"complete_ms"`
+	Deletable      []paxos.NodeID `json:"deletable"`
+	Warning        string         `json:"warning,omitempty"`
+}
+
+// changeCommand completes a command that edits the present members into those that are wanted.
+func changeCommand(env *cli.Env, cmd *cobra.Command,
+	edit func(*memberChange, *client.MemberChange, []string) error) *cobra.Command {
+	atOnce := false
+	cmd.Long = cmp.Or(cmd.Long, cmd.Short)
+	env.RemoteFlags(cmd)
+	cmd.Flags().Lookup("timeout").Usage = "how long to wait (default: 5m)"
+	cmd.Flags().BoolVar(&atOnce, "at-once", false, "take one step, also if too few acceptors stay to end it without "+
+		"the newcomers; if those are lost then, only paxosctl recover helps")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		env.Timeout = cmp.Or(env.Timeout, changeTimeout)
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		c := &memberChange{Env: env, place: p, steps: []memberStep{}}
+		if c.Warn = env.Note; p.Local != nil {
+			c.AddCommand = func(id paxos.NodeID) string { return env.LocalCommand("add", []paxos.NodeID{id}) }
+		}
+		if err := c.discover(ctx); err != nil {
+			return err
+		}
+		now := c.Now.Configuration
+		want := client.MemberChange{Acceptors: now.Acceptors(), Learners: slices.Clone(now.Learners),
+			Read: now.Read, Write: now.Write, AtOnce: atOnce}
+		if err := edit(c, &want, args); err != nil {
+			return err
+		}
+		if len(want.Acceptors) != len(now.Disks) {
+			want.Read, want.Write = 0, 0
+		}
+		return c.run(ctx, want)
+	}
+	return cmd
+}
+
+// discover finds the nodes, and the learner that is a member and knows most.
+func (c *memberChange) discover(ctx context.Context) (err error) {
+	finding, cancel := context.WithTimeout(ctx, 2*c.place.AnswerTimeout())
+	defer cancel()
+	if c.Known, err = c.Nodes(finding, c.place); err != nil {
+		return err
+	}
+	var learners []diagnose.Target
+	for _, t := range c.Known {
+		if t.Role == paxos.LearnerRole {
+			learners = append(learners, t)
+		}
+	}
+	var newest *paxos.Configuration
+	c.asked, err = "",
+		exit.Errorf(exit.Unavailable, "paxosctl explain says why", "no learner answers that knows the members")
+	for _, n := range cli.Examine(ctx, c.place, learners).Nodes {
+		if h := n.Health; h != nil && h.Status == "ok" && diagnose.Newer(newest, h.Configuration) != newest {
+			newest, c.asked = h.Configuration, n.Address
+		} else if h != nil && h.Status == "ok" && h.Configuration == nil {
+			err = exit.Errorf(exit.Conflict, "upgrade all nodes", "%s runs a release whose members cannot change", n.ID)
+		}
+	}
+	if c.asked == "" {
+		return err
+	}
+	return c.refresh(ctx)
+}
+
+func (c *memberChange) refresh(ctx context.Context) error {
+	soon, cancel := context.WithTimeout(ctx, c.place.AnswerTimeout())
+	defer cancel()
+	now, err := c.place.Membership(soon, c.asked)
+	if err == nil {
+		c.Now = now
+	}
+	return err
+}
+
+// await looks until done holds. It turns to another learner when the one that it asks is silent, or leaves.
+func (c *memberChange) await(ctx context.Context, what string, done func() bool) error {
+	ticker := time.NewTicker(pollInterval)
+	defer ticker.Stop()
+	long := time.After(noteAfter)
+	for looked := time.Now(); !done(); {
+		select {
+		case <-long:
+			c.Note("waiting for %s; paxosctl member list shows who is missing", what)
+		case <-ctx.Done():
+			return exit.Errorf(exit.Unknown, "say the same again to go on; paxosctl member list shows who is missing",
+				"still waiting for %s", what)
+		case <-ticker.C:
+		}
+		if c.refresh(ctx) != nil || time.Since(looked) > time.Second {
+			_ = c.discover(ctx) // or it is tried again
+			looked = time.Now()
+		}
+	}
+	return nil
+}
+
+// run takes steps until the members are those that are wanted.
+func (c *memberChange) run(ctx context.Context, want client.MemberChange) error {
+	if err := c.retireAll(ctx); err != nil {
+		return err
+	}
+	first := c.Now.Configuration
+	for c.expected = first.Set; !c.last && !c.Reached(&want, first); {
+		if now := c.Now.Configuration; !plans.SameNodes(&now.Set, &c.expected) {
+			return exit.Errorf(exit.Conflict, "look at paxosctl member list; if it is still wanted, say the same again",
+				"somebody else has changed the members: configuration %d has %s", now.Number,
+				diagnose.DescribeSet(&now.Set))
+		}
+		if now := c.Now.Configuration; !now.Complete() && !(now.Since != 0 && c.SameVoters(&want, first)) {
+			c.Note("an earlier change, to configuration %d, must be complete first", now.Number)
+			if err := c.finish(ctx, time.Now()); err != nil {
+				return err
+			}
+			continue
+		}
+		if err := c.submitStep(ctx, &want, first); err != nil {
+			return err
+		}
+	}
+	if !c.last && !c.Now.Configuration.Complete() {
+		if err := c.finish(ctx, time.Now()); err != nil {
+			return err
+		}
+	}
+	if len(c.steps)+len(c.Retire) == 0 {
+		c.printf("nothing to do: configuration %d is complete, and has %s; member list says who is not needed",
+			first.Number, diagnose.DescribeSet(&first.Set))
+	}
+	if c.Format == "json" {
+		return c.PrintJSON(map[string]any{"configuration": c.Now.Configuration, "steps": c.steps}, "  ")
+	}
+	return nil
+}
+
+// retireAll retires the proposers that were named, unless none would be left that stands for election.
+func (c *memberChange) retireAll(ctx context.Context) error {
+	if len(c.Retire) == 0 {
+		return nil
+	}
+	others := slices.DeleteFunc(slices.Clone(c.Known), func(t diagnose.Target) bool {
+		return t.Role != paxos.ProposerRole || slices.Contains(c.Retire, t)
+	})
+	if !slices.ContainsFunc(cli.Examine(ctx, c.place, others).Nodes, func(n diagnose.NodeStatus) bool {
+		var state struct{ Retired bool }
+		return n.Health != nil && diagnose.DecodeState(n.Health.State, &state) == nil && !state.Retired
+	}) {
+		return exit.Errorf(exit.Conflict, "nothing was changed; start another proposer first, or restart a retired one",
+			"no proposer would be left that stands for election")
+	}
+	for _, t := range c.Retire {
+		if err := c.place.Retire(ctx, t.Address); err != nil {
+			return err
+		}
+		c.Changed("%s stands for election no more", t.ID)
+		c.printf("%s leads no more, and stands for election no more: it may be stopped", t.ID)
+	}
+	return nil
+}
+
+func (c *memberChange) printf(format string, args ...any) {
+	if c.Format != "json" {
+		fmt.Fprintf(c.Out, format+"\n", args...)
+	}
+}
+
+// submitStep brings the next step into the log, and waits until it is complete.
+func (c *memberChange) submitStep(ctx context.Context, want *client.MemberChange, first *paxos.Configuration) error {
+	begun, before := time.Now(), c.Now.Configuration
+	step, rest := c.NextStep(want, first), c.Remaining(want, first)
+	var refusal error
+	if err := c.await(ctx, "the change to be in the log", func() bool {
+		if c.Now.Configuration.At == before.At { // else the last attempt may be what changed it
+			if c.AwaitsNewcomer(want, first) && time.Since(begun) < newcomerTimeout {
+				return false
+			}
+			step = c.NextStep(want, first)
+		}
+		step.Base = before.At
+		now, err := c.place.ChangeMembers(ctx, c.asked, step)
+		switch {
+		case err == nil:
+			c.Now = now
+		case errors.Is(err, client.ErrUnknown), errors.Is(err, client.ErrUnavailable), ctx.Err() != nil:
+			return false
+		}
+		refusal = err
+		return true
+	}); err != nil || refusal != nil {
+		return cmp.Or(refusal, err)
+	}
+	all := c.SetOf(&rest)
+	c.expected = c.SetOf(&step)
+	c.last = plans.SameNodes(&c.expected, &all) && len(step.Renew) == len(rest.Renew)
+	c.Changed("configuration %d is in the log", c.Now.Configuration.Number)
+	return c.finish(ctx, begun)
+}
+
+// finish waits until the present change has begun, and until a Write quorum of disks knows that it is complete.
+func (c *memberChange) finish(ctx context.Context, begun time.Time) error {
+	made := c.Now.Configuration
+	step := memberStep{Deletable: []paxos.NodeID{}, Warning: c.Now.Warning}
+	past := func() bool { return c.Now.Configuration.Number > made.Number }
+	if err := c.await(ctx, "a leader, and a quorum of the old and of the new acceptors", func() bool {
+		return past() || c.Now.Configuration.Since != 0
+	}); err != nil {
+		return err
+	}
+	paused := ""
+	if step.PausedMillis = c.paused(ctx, made.Number); step.PausedMillis > 0 {
+		paused = fmt.Sprintf("; writes paused for at most %v", time.Duration(step.PausedMillis)*time.Millisecond)
+	}
+	since := ""
+	if !past() {
+		since = fmt.Sprint(" since slot ", c.Now.Configuration.Since)
+	}
+	c.printf("configuration %d%s: %s%s", made.Number, since, diagnose.DescribeSet(&made.Set), paused)
+	if step.Warning != "" {
+		c.Note("warning: %s", step.Warning)
+	}
+	if err := c.await(ctx, "learners to save the state",
+		func() bool { return past() || c.isKnownComplete() }); err != nil {
+		return err
+	}
+	if step.Configuration = c.Now.Configuration; made.Before != nil {
+		step.Deletable = leavers(made.Before, step.Configuration)
+	}
+	took, gone := time.Since(begun).Round(10*time.Millisecond), ""
+	if ids := step.Deletable; len(ids) > 0 {
+		gone = fmt.Sprintf("; %s may be stopped, and %s deleted",
+			human.List(ids), human.Plural(len(ids), "its disk", "their disks"))
+	}
+	c.printf("complete after %v: the learners have saved the state%s", took, gone)
+	step.CompleteMillis = paxos.Number(took.Milliseconds())
+	c.steps = append(c.steps, step)
+	return nil
+}
+
+func (c *memberChange) isKnownComplete() bool {
+	now := c.Now.Configuration
+	return now.Complete() && now.Count(func(disk paxos.StoreOf) bool {
+		return slices.ContainsFunc(c.Now.Disks, func(d client.SeenDisk) bool {
+			return d.StoreOf == disk && d.At >= now.At
+		})
+	}) >= int(now.Write)
+}
+
+// leavers are the nodes of one configuration that a later one does not list.
+func leavers(before, now *paxos.Configuration) []paxos.NodeID {
+	return slices.DeleteFunc(slices.Concat(before.Acceptors(), before.Learners), func(id paxos.NodeID) bool {
+		return now.ListsAcceptor(id) || now.ListsLearner(id)
+	})
+}
+
+// paused asks the proposers how long the move to a configuration took.
+func (c *memberChange) paused(ctx context.Context, number paxos.Number) paxos.Number {
+	proposers := slices.DeleteFunc(slices.Clone(c.Known),
+		func(t diagnose.Target) bool { return t.Role != paxos.ProposerRole })
+	for _, n := range cli.Examine(ctx, c.place, proposers).Nodes {
+		var state struct {
+			Leading bool         `json:"leading"`
+			Ballot  paxos.Ballot `json:"ballot"`
+			Moved   paxos.Number `json:"moved_ms"`
+		}
+		if n.Health != nil && diagnose.DecodeState(n.Health.State, &state) == nil && state.Leading &&
+			state.Ballot.Config == number {
+			return state.Moved
+		}
+	}
+	return 0
+}

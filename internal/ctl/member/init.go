@@ -1,0 +1,80 @@
+package member
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/ctl/cli"
+	"paxos/internal/diagnose"
+	"paxos/paxos"
+)
+
+func Init(env *cli.Env) *cobra.Command {
+	var force bool
+	cmd := &cobra.Command{
+		Use: "init", Short: "Initialises the cluster, once and for ever.", Args: cli.ExactArgs(),
+		Long: `Initialises the cluster, once and for ever: all configured acceptors and learners must answer, and
+their disks be empty. A learner that does not answer may have the only copy of an earlier cluster's
+state (exit code 5); paxosctl recover makes a cluster of such a state.
+
+On a cluster that is initialised it changes nothing and says which one it is. A local cluster needs
+it only when "local up" was stopped before it was done.`,
+		Example: "  paxosctl init\n  paxosctl init --acceptors 10.0.0.11:4001,10.0.0.12:4001 --timeout 1m",
+	}
+	env.AcceptorsFlag(cmd)
+	env.RemoteFlags(cmd)
+	cmd.Flags().Lookup("timeout").Usage = "how long to wait (default: 30s)"
+	cmd.Flags().BoolVar(&force, "force", false, "initialise although learners do not answer, because they never ran")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		p, err := env.FindCluster(cmd.Context())
+		if err != nil {
+			return err
+		}
+		defer p.Close()
+		if env.Timeout == 0 {
+			env.Timeout = cli.FormTimeout
+		}
+		ctx, cancel := env.CommandContext(cmd)
+		defer cancel()
+		list, err := env.AddressesOf(ctx, p, paxos.AcceptorRole)
+		if err != nil {
+			return err
+		}
+		ask := p.Initialise
+		if force {
+			ask = p.ForceInitialise
+		}
+		made, err := env.Form(ctx, list, "it goes on by itself as acceptors answer; paxosctl init tells", ask)
+		if err != nil {
+			return err
+		}
+		env.Changed("the cluster %s is initialised", made.Cluster)
+		if made.Progress == "done" {
+			awaitVersion(env, ctx, p)
+		}
+		return env.Print(made, func(row func(...any)) {
+			row("CLUSTER", "INITIALISED")
+			row(made.Cluster, map[string]string{"done": "now", "already": "before"}[made.Progress])
+		})
+	}
+	return cmd
+}
+
+// awaitVersion waits a moment for a new cluster to take the newest version. Once something is stored, that would have
+// to wait for --raise-after, and until then no disk heals.
+func awaitVersion(env *cli.Env, ctx context.Context, p *cli.Cluster) {
+	ctx, cancel := context.WithTimeout(ctx, 2*diagnose.AnswerTimeout)
+	defer cancel()
+	learners, _ := env.AddressesOf(ctx, p, paxos.LearnerRole) // init may know of the acceptors alone
+	ticker := time.NewTicker(pollInterval)
+	defer ticker.Stop()
+	for slices.ContainsFunc(learners, func(address string) bool {
+		h, err := p.Health(ctx, address)
+		return err == nil && h.ClusterVersion != nil && h.ClusterVersion.Next != 0
+	}) {
+		<-ticker.C
+	}
+}

@@ -1,0 +1,134 @@
+package member
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/diagnose"
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+// memberRow is an acceptor's disk or a learner, and what it is to the cluster.
+type memberRow struct {
+	Node paxos.NodeID   `json:"node"`
+	Role paxos.RoleName `json:"role"`
+	// Is is "votes", "learns", "joins", "leaves", "waits", "left", "mute" or "silent".
+	Is   string        `json:"is"`
+	Disk paxos.StoreID `json:"disk,omitzero"`
+	Why  string        `json:"why,omitempty"`
+}
+
+func memberList(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "list", Short: "Shows who votes and who learns, who waits, and who has left.", Args: cli.ExactArgs(),
+		Long: `Shows who votes and who learns, who waits to be added, and who has left, as a learner sees it. An
+acceptor has a row for each of its disks. paxosctl members shows what gossip thinks of all nodes.`,
+		Example: "  paxosctl member list\n  paxosctl member list -o json | jq .configuration",
+	}
+	env.RemoteFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		c := &memberChange{Env: env, place: p}
+		if err := c.discover(ctx); err != nil {
+			return err
+		}
+		now := c.Now.Configuration
+		rows := append(diskRows(&c.Now), learnerRows(&c.Now, cli.Examine(ctx, p, c.Known).Nodes)...)
+		if c.Now.Warning != "" {
+			env.Note("warning: %s", c.Now.Warning)
+		}
+		return env.Print(map[string]any{"cluster": c.Now.Cluster, "configuration": now, "members": rows},
+			func(row func(...any)) {
+				row(diagnose.DescribeConfiguration(now))
+				row()
+				row("NODE", "ROLE", "IS", "DISK", "WHY")
+				for _, r := range rows {
+					disk := "-"
+					if r.Disk != 0 {
+						disk = r.Disk.String()
+					}
+					row(r.Node, r.Role, r.Is, disk, human.Dash(r.Why))
+				}
+			})
+	}
+	return cmd
+}
+
+func diskRows(m *client.Membership) (rows []memberRow) {
+	c := m.Configuration
+	seen := map[paxos.StoreOf]client.SeenDisk{}
+	disks := c.ListedDisks()
+	for _, d := range m.Disks {
+		seen[d.StoreOf], disks = d, paxos.Union(disks, []paxos.StoreOf{d.StoreOf})
+	}
+	slices.SortStableFunc(disks, func(a, b paxos.StoreOf) int { return cmp.Compare(a.Acceptor, b.Acceptor) })
+	for _, disk := range disks {
+		d, answers := seen[disk]
+		r := memberRow{Node: disk.Acceptor, Role: paxos.AcceptorRole, Disk: disk.Store, Why: d.Why}
+		switch {
+		case !answers && c.At == 0:
+			r.Is = "votes" // nobody is surveyed yet
+		case !answers:
+			r.Is, r.Why = "silent", "it is listed, and this disk does not answer"
+		case d.Standing == paxos.Mute || d.Standing == paxos.Blank:
+			r.Is = "mute"
+		case c.Has(disk) && (d.Standing != paxos.Member || c.Since == 0 && !c.Before.Has(disk)):
+			r.Is, r.Why = "joins", "it votes when the configuration has begun"
+		case c.Has(disk):
+			r.Is = "votes"
+		case c.Lists(disk):
+			r.Is, r.Why = "leaves", "it is needed until the change is complete"
+		case d.Standing == paxos.Waiting:
+			r.Is = "waits"
+		case d.Standing == paxos.Left && c.Complete():
+			r.Is, r.Why = "left", "it may be stopped, and this disk deleted"
+		default:
+			r.Is, r.Why = "left", "it is not listed; keep its disk, which may be another cluster's or still be needed"
+		}
+		rows = append(rows, r)
+	}
+	return rows
+}
+
+func learnerRows(m *client.Membership, nodes []diagnose.NodeStatus) (rows []memberRow) {
+	c := m.Configuration
+	states, ids := map[paxos.NodeID]diagnose.NodeStatus{}, c.ListedLearners()
+	for _, n := range nodes {
+		if n.Role == paxos.LearnerRole && n.Health != nil {
+			states[n.ID], ids = n, paxos.Union(ids, []paxos.NodeID{n.ID})
+		}
+	}
+	for _, id := range diagnose.Sorted(ids) {
+		r := memberRow{Node: id, Role: paxos.LearnerRole, Is: "learns"}
+		switch n, answers := states[id]; {
+		case !answers:
+			r.Is, r.Why = "silent", "it is listed, and does not answer"
+		case !c.ListsLearner(id) && n.Watermark() != "1" && n.ClusterID() != m.Cluster:
+			r.Is, r.Why = "left", "its disk belongs to another cluster: keep it"
+		case !c.ListsLearner(id) && n.Watermark() != "1":
+			r.Is, r.Why = "left", "it may be stopped, and its disk deleted"
+		case !c.ListsLearner(id):
+			r.Is, r.Why = "waits", "new: paxosctl member add "+string(id)
+		case !slices.Contains(c.Learners, id):
+			r.Is, r.Why = "leaves", "it is needed until the change is complete"
+		case n.Field("fetched_percent") != "":
+			r.Why = fmt.Sprintf("fetches a snapshot: %s %%", n.Field("fetched_percent"))
+		case !c.Complete() && c.Since != 0 && !slices.Contains(m.Holders, id):
+			r.Why = "saves the state"
+		default:
+			r.Why = n.Health.Why
+		}
+		rows = append(rows, r)
+	}
+	return rows
+}

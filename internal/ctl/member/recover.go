@@ -1,0 +1,350 @@
+package member
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/ctl/plans"
+	"paxos/internal/diagnose"
+	"paxos/internal/human"
+	"paxos/internal/newfile"
+	"paxos/internal/snapshot"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// recoverCmd is a recovery on its way.
+type recoverCmd struct {
+	*cli.Env
+	place *cli.Cluster
+	plan  *plans.Recovery
+}
+
+// recoverResult is what a recovery made.
+type recoverResult struct {
+	Plan    *plans.Recovery `json:"plan"`
+	Cluster paxos.ClusterID `json:"cluster"`
+	// Slot, Revision and LogTime are the last that a learner had applied. Up to them nothing is missing.
+	Slot     paxos.Slot    `json:"slot"`
+	Revision paxos.Number  `json:"revision"`
+	LogTime  paxos.LogTime `json:"log_time_ms"`
+	// FromDisks are the slots after these that disks had accepted. Other values may have been chosen in them.
+	FromDisks int    `json:"slots_from_disks"`
+	Keys      int    `json:"keys"`
+	Missing   string `json:"may_be_missing"`
+}
+
+func Recover(env *cli.Env) *cobra.Command {
+	var accept bool
+	var onto, without []string
+	cmd := &cobra.Command{
+		Use: "recover", Short: "Makes a new cluster of what the learners have, when a quorum of disks is lost for " +
+			"good.",
+		Long: `Makes a new cluster of what the learners have, when a quorum of the acceptors' disks is lost for good.
+Start all acceptors, and leave the learners running: their memory is newer than their snapshots.
+
+Without --accept-loss it shows its plan and what may be missing, and changes nothing. With it, all
+acceptors and learners leave the old cluster for good, and rename their files to *.aside. It is refused
+while enough disks answer to elect a leader. If it ends early, say it again.`,
+		Example: "  paxosctl recover\n  paxosctl recover --accept-loss\n" +
+			"  paxosctl recover --accept-loss --without learner2 --onto acceptor1,acceptor4,acceptor5",
+		Args: cli.ExactArgs(),
+	}
+	env.RemoteFlags(cmd)
+	cmd.Flags().Lookup("timeout").Usage = "how long to wait (default: 30m)"
+	cmd.Flags().BoolVar(&accept, "accept-loss", false, "do it: what the plan calls missing is given up")
+	cmd.Flags().StringSliceVar(&onto, "onto", nil, "ids of the new cluster's acceptors (default: those of the old one)")
+	cmd.Flags().StringSliceVar(&without, "without", nil,
+		"ids of learners that are given up, with all that only they have")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		env.Timeout = cmp.Or(env.Timeout, 30*time.Minute)
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		r := &recoverCmd{Env: env, place: p}
+		if err := r.planWithRetry(ctx, cli.NodeIDs(onto), cli.NodeIDs(without)); err != nil {
+			return err
+		}
+		if !accept {
+			return env.Print(r.plan, r.planRows)
+		}
+		out, err := r.run(ctx)
+		if err != nil {
+			return err
+		}
+		return env.Print(out, func(row func(...any)) {
+			row(fmt.Sprintf("cluster %s takes the place of %s", out.Cluster, r.plan.Cluster))
+			row(fmt.Sprintf("it has %d keys, and all up to slot %d and revision %d", out.Keys, out.Slot, out.Revision))
+			if out.FromDisks > 0 {
+				row(fmt.Sprintf("%d more slots come from the remaining disks: they may hold writes that were not "+
+					"acknowledged, and lack some that were", out.FromDisks))
+			}
+			row("may be missing: " + out.Missing)
+		})
+	}
+	return cmd
+}
+
+// planWithRetry asks again for a moment before it refuses. A node may be starting anew for the run before, and a disk
+// that was lost a moment ago still counts as answering.
+func (r *recoverCmd) planWithRetry(ctx context.Context, onto, without []paxos.NodeID) error {
+	for begun := time.Now(); ; {
+		err := r.makePlan(ctx, onto, without)
+		if err == nil || time.Since(begun) > diagnose.AnswerTimeout {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(10 * pollInterval):
+		}
+	}
+}
+
+func (r *recoverCmd) makePlan(ctx context.Context, onto, without []paxos.NodeID) error {
+	soon, cancel := context.WithTimeout(ctx, 3*r.place.AnswerTimeout())
+	defer cancel()
+	list, err := r.Nodes(soon, r.place)
+	if err != nil {
+		return err
+	}
+	st := cli.Examine(ctx, r.place, list)
+	if err := cli.CheckProxy(st, false); err != nil {
+		return err
+	}
+	var heard []client.SeenDisk
+	for _, n := range st.Nodes {
+		if n.Role == paxos.LearnerRole && n.Health != nil {
+			m, _ := r.place.Membership(soon, n.Address) // one that knows no cluster hears nobody
+			heard = append(heard, m.Disks...)
+		}
+	}
+	r.plan, err = plans.NewRecovery(st.Nodes, heard, onto, without)
+	return err
+}
+
+func (r *recoverCmd) planRows(row func(...any)) {
+	p := r.plan
+	row("lost:",
+		fmt.Sprintf("cluster %s; whole disks are left at: %s", p.Cluster, cmp.Or(human.List(p.Remaining), "none")))
+	row("state:", fmt.Sprintf("that of %s, up to slot %d, and what those disks accepted after it",
+		p.Source, p.Applied-1))
+	row("acceptors:", fmt.Sprintf("%s; %d may fail", human.List(p.Acceptors), (len(p.Acceptors)-1)/2))
+	row("learners:", human.List(p.Learners))
+	row("may be missing:", p.Missing(fmt.Sprintf("SLOT %d", p.Applied-1)))
+	row()
+	row("Nothing was changed. With --accept-loss it is done, and there is no way back.")
+}
+
+// run does the recovery. Each step may be the last: the next run makes a plan of what it finds.
+func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
+	if err := r.leaveAll(ctx); err != nil {
+		return nil, errUnfinished(err)
+	}
+	state, err := r.fetchState(ctx)
+	if err != nil {
+		return nil, errUnfinished(err)
+	}
+	out := &recoverResult{Plan: r.plan, Slot: state.Applied() - 1, Revision: paxos.Number(state.Revision()),
+		LogTime: state.Time()}
+	out.Missing = r.plan.Missing(fmt.Sprintf("SLOT %d AND REVISION %d", out.Slot, out.Revision))
+	if state, out.FromDisks, err = r.addAccepted(ctx, state); err != nil {
+		return nil, errUnfinished(err)
+	}
+	out.Keys = state.Sizes().Keys
+	_, _ = rand.Read(out.Cluster[:]) // never fails
+	var disks []paxos.StoreOf
+	for _, id := range r.plan.Acceptors {
+		disks = append(disks, paxos.StoreOf{Acceptor: id, Store: randomStoreID()})
+	}
+	instead := []paxos.ClusterID{r.plan.Cluster}
+	if c := r.plan.Configuration; c != nil {
+		instead = paxos.InsteadOf(instead, c.Instead)
+	}
+	spare, err := r.saveSpare(state)
+	if err != nil {
+		return nil, errUnfinished(err)
+	}
+	next := state.Recovered(uint64(time.Now().UnixMicro()), paxos.NewSet(disks, r.plan.Learners), instead)
+	if err := r.installState(ctx, out.Cluster, next); err != nil {
+		return nil, errUnfinished(err)
+	}
+	spare()
+	for _, disk := range disks {
+		if err := r.join(ctx, disk.Acceptor, out.Cluster, disk.Store); err != nil {
+			return nil, errUnfinished(err)
+		}
+	}
+	r.Changed("the cluster %s is made", out.Cluster)
+	if _, err := r.place.AwaitReads(ctx); err != nil && !errors.Is(err, client.ErrDenied) {
+		return nil, err
+	}
+	return out, nil
+}
+
+// errUnfinished says of an error that the recovery has begun.
+func errUnfinished(err error) error {
+	sentence, _ := cli.Describe(err)
+	return exit.Errorf(exit.Unknown, "say the same again: it goes on from what it finds",
+		"the recovery is not over: %s",
+		sentence)
+}
+
+func randomStoreID() paxos.StoreID {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // never fails
+	return paxos.StoreID(binary.BigEndian.Uint64(b[:]) | 1)
+}
+
+// leaveAll comes first, or writes would be acknowledged after the state was taken.
+func (r *recoverCmd) leaveAll(ctx context.Context) error {
+	for _, s := range slices.Concat(r.plan.WithRole(paxos.AcceptorRole), r.plan.WithRole(paxos.LearnerRole)) {
+		if err := r.place.Recover(ctx, s.Address, client.RecoveryStep{Step: "leave"}); err != nil {
+			return err
+		}
+		r.Changed("nodes have left cluster %s", r.plan.Cluster)
+	}
+	r.Note("all acceptors and learners that answer have left cluster %s", r.plan.Cluster)
+	return nil
+}
+
+// fetchState reads the state of the learner that has applied most by now.
+func (r *recoverCmd) fetchState(ctx context.Context) (*kv.View, error) {
+	p := r.plan
+	for _, id := range p.Learners {
+		s := p.Nodes[id]
+		h, err := r.place.Health(ctx, s.Address)
+		if err == nil {
+			err = diagnose.DecodeState(h.State, &s.State)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if s.ClusterID() == p.Cluster && s.State.Applied > p.Applied {
+			p.Source, p.Applied = id, s.State.Applied
+		}
+	}
+	from, err := r.place.LeftState(ctx, p.Nodes[p.Source].Address)
+	if err != nil {
+		return nil, err
+	}
+	defer from.Close()
+	if from.Applied < p.Applied {
+		return nil, fmt.Errorf("%s was started again, and has less than a moment ago", p.Source)
+	}
+	in, out := io.Pipe()
+	defer func() { _ = in.Close() }()
+	go func() {
+		_, err := from.WriteTo(out)
+		out.CloseWithError(err)
+	}()
+	return kv.Read(in)
+}
+
+// addAccepted applies the value of the highest ballot that the remaining disks have in each slot, up to a gap.
+func (r *recoverCmd) addAccepted(ctx context.Context, state *kv.View) (_ *kv.View, slots int, err error) {
+	best := map[paxos.Slot]paxos.Vote{}
+	for _, id := range r.plan.Remaining {
+		for page := (paxos.Voted{Next: state.Applied(), More: true}); page.More; {
+			if page, err = r.place.Voted(ctx, r.plan.Nodes[id].Address, page.Next); err != nil {
+				return nil, 0, err
+			}
+			for _, v := range page.Votes {
+				if old, had := best[v.Slot]; v.Value != nil && (!had || old.Ballot.Less(v.Ballot)) {
+					best[v.Slot] = v
+				}
+			}
+		}
+	}
+	m := kv.New()
+	if err := m.Restore(state); err != nil {
+		return nil, 0, err
+	}
+	for v, has := best[m.Applied()]; has; v, has = best[m.Applied()] {
+		if _, err := m.Apply(paxos.Entry{Slot: v.Slot, Ballot: v.Ballot, Value: *v.Value}); err != nil {
+			return nil, 0, err
+		}
+		slots++
+	}
+	return m.View(), slots, nil
+}
+
+// saveSpare writes the state into a backup if there is only one learner, which must put its own aside before it takes
+// the new one. The function that it gives deletes the file.
+func (r *recoverCmd) saveSpare(state *kv.View) (remove func(), err error) {
+	if len(r.plan.Learners) > 1 {
+		return func() {}, nil
+	}
+	name := fmt.Sprintf("paxos-%.8s-%d.backup", r.plan.Cluster.String(), state.Applied()-1)
+	f, err := newfile.Create(name, 0o600)
+	if err != nil {
+		return nil, fmt.Errorf("with a sole learner the state is first kept in this directory: %w", err)
+	}
+	_, err = snapshot.Write(f, snapshot.Header{Cluster: r.plan.Cluster, Slot: state.Applied() - 1}, state)
+	if err := f.Finish(err); err != nil {
+		return nil, err
+	}
+	r.Note("until %s has the new state it is also in %s, for paxosctl restore", r.plan.Source, name)
+	return func() { _ = os.Remove(name) }, nil
+}
+
+// installState lets one learner after the other join and take the state. The one that it came from is the last, so that
+// some learner has it at every moment.
+func (r *recoverCmd) installState(ctx context.Context, cluster paxos.ClusterID, state *kv.View) error {
+	p := r.plan
+	header := snapshot.Header{Cluster: cluster, Config: state.Members().Configuration.Stamp(),
+		Slot: state.Applied() - 1}
+	others := slices.DeleteFunc(slices.Clone(p.Learners), func(id paxos.NodeID) bool { return id == p.Source })
+	for _, id := range append(others, p.Source) {
+		if err := r.join(ctx, id, cluster, randomStoreID()); err != nil {
+			return err
+		}
+		if _, err := r.place.Install(ctx, p.Nodes[id].Address, func(w io.Writer) error {
+			_, err := snapshot.Write(w, header, state)
+			return err
+		}); err != nil {
+			return err
+		}
+		r.Note("%s has the state", id)
+	}
+	return nil
+}
+
+// join has a node start anew in a cluster, and waits until it has.
+func (r *recoverCmd) join(ctx context.Context, id paxos.NodeID, cluster paxos.ClusterID, store paxos.StoreID) error {
+	node := r.plan.Nodes[id].Target
+	if err := r.place.Recover(ctx, node.Address,
+		client.RecoveryStep{Step: "join", Cluster: cluster, Store: store}); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	ticker := time.NewTicker(pollInterval)
+	defer ticker.Stop()
+	for {
+		if n := cli.Examine(ctx, r.place, []diagnose.Target{node}).Nodes[0]; n.Health != nil &&
+			n.ClusterID() == cluster {
+			return nil
+		}
+		select {
+		case <-ctx.Done():
+			return fmt.Errorf("%s has not started anew; its log says why", id)
+		case <-ticker.C:
+		}
+	}
+}

@@ -1,0 +1,249 @@
+package plans
+
+import (
+	"cmp"
+	"slices"
+
+	"paxos/client"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/paxos"
+)
+
+// Members plans a change of members.
+type Members struct {
+	Now    client.Membership // as a learner last reported it
+	Known  []diagnose.Target // all nodes
+	Retire []diagnose.Target // proposers to retire; Remove adds to it
+
+	Warn func(format string, args ...any)
+	// AddCommand returns the command that starts a new node. It may be nil.
+	AddCommand func(paxos.NodeID) string
+}
+
+// SetQuorums sets the quorum sizes. If only one is given, the other becomes the smallest that intersects it.
+func SetQuorums(want *client.MemberChange, read, write uint32) {
+	want.Read, want.Write = read, write
+	switch all := uint32(len(want.Acceptors)); {
+	case read == 0 && write > 0 && write <= all:
+		want.Read = all + 1 - write
+	case write == 0 && read > 0 && read <= all:
+		want.Write = all + 1 - read
+	}
+}
+
+// answers reports whether a disk answered the learner as a member, or as one that is about to be.
+func (c *Members) answers(disk paxos.StoreOf) bool {
+	return slices.ContainsFunc(c.Now.Disks, func(d client.SeenDisk) bool {
+		return d.StoreOf == disk && (d.Standing == paxos.Member || d.Standing == paxos.Waiting)
+	})
+}
+
+// waits reports whether an acceptor has a disk that waits.
+func (c *Members) waits(id paxos.NodeID) bool {
+	return slices.ContainsFunc(c.Now.Disks, func(d client.SeenDisk) bool {
+		return d.Acceptor == id && d.Standing == paxos.Waiting && d.At >= c.Now.Configuration.Since
+	})
+}
+
+// toRenew are the acceptors that are to be renewed, and still have the disks that they had at first.
+func (c *Members) toRenew(want *client.MemberChange, first *paxos.Configuration) []paxos.NodeID {
+	return slices.DeleteFunc(slices.Clone(want.Renew), func(id paxos.NodeID) bool {
+		return paxos.StoreIn(c.Now.Configuration.Disks, id) != paxos.StoreIn(first.Disks, id)
+	})
+}
+
+// SetOf gives the set that a change would make. A disk that is new has the store id 0.
+func (c *Members) SetOf(change *client.MemberChange) paxos.Set {
+	var disks []paxos.StoreOf
+	for _, id := range change.Acceptors {
+		disk := paxos.StoreOf{Acceptor: id}
+		if !slices.Contains(change.Renew, id) {
+			disk.Store = paxos.StoreIn(c.Now.Configuration.Disks, id)
+		}
+		disks = append(disks, disk)
+	}
+	set := paxos.NewSet(disks, change.Learners)
+	set.Read, set.Write = cmp.Or(change.Read, set.Read), cmp.Or(change.Write, set.Write)
+	return set
+}
+
+// Remaining is what is left to do of what is wanted.
+func (c *Members) Remaining(want *client.MemberChange, first *paxos.Configuration) client.MemberChange {
+	rest := *want
+	rest.Renew = c.toRenew(want, first)
+	return rest
+}
+
+func (c *Members) SameVoters(want *client.MemberChange, first *paxos.Configuration) bool {
+	rest := c.Remaining(want, first)
+	set := c.SetOf(&rest)
+	return set.SameVoters(&c.Now.Configuration.Set)
+}
+
+// Reached reports whether the members are those that are wanted.
+func (c *Members) Reached(want *client.MemberChange, first *paxos.Configuration) bool {
+	return c.SameVoters(want, first) && slices.Equal(diagnose.Sorted(want.Learners), c.Now.Configuration.Learners)
+}
+
+// SameNodes reports whether two sets differ in nothing but disks, as after healing.
+func SameNodes(a, b *paxos.Set) bool {
+	return slices.Equal(a.Acceptors(), b.Acceptors()) && slices.Equal(a.Learners, b.Learners) && a.Read == b.Read &&
+		a.Write == b.Write
+}
+
+func (c *Members) newcomers(change *client.MemberChange) []paxos.NodeID {
+	return slices.DeleteFunc(slices.Clone(change.Acceptors), c.Now.Configuration.ListsAcceptor)
+}
+
+// AwaitsNewcomer reports whether a newcomer does not wait yet, as far as the learner can tell.
+func (c *Members) AwaitsNewcomer(want *client.MemberChange, first *paxos.Configuration) bool {
+	absent := func(id paxos.NodeID) bool { return !c.waits(id) }
+	return slices.ContainsFunc(slices.Concat(c.newcomers(want), c.toRenew(want, first)), absent) ||
+		slices.ContainsFunc(want.Learners, func(id paxos.NodeID) bool {
+			return !c.Now.Configuration.ListsLearner(id) && !slices.Contains(c.Now.Running, id)
+		})
+}
+
+// NextStep gives the largest step towards what is wanted that can do without its newcomers. The steps before the last
+// have quorums of more than half, and never fewer acceptors than there are now and in the end. If there is no such
+// step, it gives all that is left, and the learner says what is wrong with it.
+func (c *Members) NextStep(want *client.MemberChange, first *paxos.Configuration) client.MemberChange {
+	now, rest := c.Now.Configuration, c.Remaining(want, first)
+	outlasts := func(change *client.MemberChange) bool {
+		set := c.SetOf(change)
+		return now.Outlasts(&set, c.answers)
+	}
+	come := c.newcomers(&rest)
+	if rest.AtOnce || outlasts(&rest) || c.AwaitsNewcomer(want, first) || invalid(c.SetOf(&rest)) {
+		return rest
+	}
+	var leave []paxos.NodeID // the silent ones first
+	for _, silent := range []bool{true, false} {
+		for _, disk := range now.Disks {
+			if !slices.Contains(rest.Acceptors, disk.Acceptor) && c.answers(disk) != silent {
+				leave = append(leave, disk.Acceptor)
+			}
+		}
+	}
+	best, most := rest, 0
+	for renewed := range len(rest.Renew) + 1 {
+		for left := range len(leave) + 1 {
+			for came := range len(come) + 1 {
+				stay := slices.DeleteFunc(now.Acceptors(), func(id paxos.NodeID) bool {
+					return slices.Contains(leave[:left], id)
+				})
+				step := client.MemberChange{Acceptors: append(stay, come[:came]...), Learners: rest.Learners,
+					Renew: rest.Renew[:renewed]}
+				enough := len(step.Acceptors) >= min(len(now.Disks), len(rest.Acceptors))
+				if size := renewed + left + came; size > most && enough && outlasts(&step) {
+					best, most = step, size
+				}
+			}
+		}
+	}
+	return best
+}
+
+// invalid reports whether no cluster can have these members and sizes.
+func invalid(set paxos.Set) bool {
+	set.Disks = slices.Clone(set.Disks)
+	for i := range set.Disks {
+		set.Disks[i].Store = 1
+	}
+	return set.Check() != nil
+}
+
+// roleOf gives the role of a node that is a member or that anybody knows, "" for none.
+func (c *Members) roleOf(id paxos.NodeID) paxos.RoleName {
+	switch now := c.Now.Configuration; {
+	case now.ListsAcceptor(id):
+		return paxos.AcceptorRole
+	case now.ListsLearner(id):
+		return paxos.LearnerRole
+	}
+	if i := slices.IndexFunc(c.Known, func(t diagnose.Target) bool { return t.ID == id }); i >= 0 {
+		return c.Known[i].Role
+	}
+	return ""
+}
+
+func (c *Members) errUnknownNode(id paxos.NodeID) error {
+	if err := paxos.CheckNodeID(id); err != nil {
+		return exit.Usagef("%w", err)
+	}
+	hint := "start it with a new data directory; paxosctl member list shows who is there"
+	if c.AddCommand != nil {
+		hint = c.AddCommand(id) + " starts it; paxosctl member list shows who is there"
+	}
+	return exit.Errorf(exit.NotFound, "nothing was changed; "+hint, "%s is no member, and no node of that name runs",
+		id)
+}
+
+func (c *Members) Add(want *client.MemberChange, id paxos.NodeID) error {
+	switch role := c.roleOf(id); role {
+	case paxos.AcceptorRole:
+		want.Acceptors = paxos.Union(want.Acceptors, []paxos.NodeID{id})
+	case paxos.LearnerRole:
+		want.Learners = paxos.Union(want.Learners, []paxos.NodeID{id})
+	case "":
+		return c.errUnknownNode(id)
+	default:
+		return exit.Usagef("%s is a %s, and takes part from each start: only acceptors and learners are added", id,
+			role)
+	}
+	return nil
+}
+
+func (c *Members) Remove(want *client.MemberChange, id paxos.NodeID) error {
+	is := func(other paxos.NodeID) bool { return other == id }
+	switch c.roleOf(id) {
+	case paxos.ProposerRole:
+		c.Retire = append(c.Retire,
+			c.Known[slices.IndexFunc(c.Known, func(t diagnose.Target) bool { return t.ID == id })])
+	case paxos.ClientRole:
+		return exit.Usagef("%s is a client service, which keeps nothing: stop it", id)
+	case "":
+		return exit.Errorf(exit.NotFound, "nothing was changed; paxosctl member list shows who is there",
+			"%s is no member, and no node of that name runs", id)
+	}
+	want.Acceptors, want.Learners = slices.DeleteFunc(want.Acceptors, is), slices.DeleteFunc(want.Learners, is)
+	return nil
+}
+
+// Replace lets next take the place of old. Without another node, the new disk of old does.
+func (c *Members) Replace(want *client.MemberChange, old, next paxos.NodeID, other bool) error {
+	role := c.roleOf(old)
+	if !other || old == next {
+		if !slices.Contains(want.Acceptors, old) {
+			return exit.Usagef("%s is no acceptor of the cluster: only those have a disk to replace; say OLD=NEW", old)
+		}
+		if c.waits(old) || !c.answers(paxos.StoreOf{Acceptor: old,
+			Store: paxos.StoreIn(c.Now.Configuration.Disks, old)}) {
+			want.Renew = paxos.Union(want.Renew, []paxos.NodeID{old})
+		}
+		return nil
+	}
+	isMember := func(id paxos.NodeID) bool { return slices.Contains(slices.Concat(want.Acceptors, want.Learners), id) }
+	switch nextRole := c.roleOf(next); {
+	case nextRole == "":
+		return c.errUnknownNode(next)
+	case !isMember(old) && isMember(next):
+		c.Warn("%s is no member, and %s is one already", old, next) // done before, or a typing error
+		return nil
+	case isMember(next):
+		return exit.Errorf(exit.Conflict,
+			"nothing was changed; if it is to leave all the same: paxosctl member remove "+
+				string(old), "%s is a member already, and cannot take the place of %s", next, old)
+	case !isMember(old):
+		return exit.Errorf(exit.NotFound, "nothing was changed; paxosctl member list shows who is there",
+			"%s is no member",
+			old)
+	case role != nextRole:
+		return exit.Usagef("%s is of the role %s, and %s of the role %s", old, role, next, nextRole)
+	}
+	if err := c.Add(want, next); err != nil {
+		return err
+	}
+	return c.Remove(want, old)
+}

@@ -1,0 +1,109 @@
+package plans
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	"paxos/client"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/paxos"
+)
+
+// membersOf is a cluster whose members are named by one letter each. Those in upper case are silent.
+func membersOf(members, waiting string) *Members {
+	c := &Members{}
+	var disks []paxos.StoreOf
+	for _, letter := range members + waiting {
+		disk := paxos.StoreOf{Acceptor: paxos.NodeID(strings.ToLower(string(letter))), Store: paxos.StoreID(letter)}
+		seen := client.SeenDisk{StoreOf: disk, Standing: paxos.Waiting, At: 1}
+		if strings.ContainsRune(members, letter) {
+			disks, seen.Standing = append(disks, disk), paxos.Member
+		}
+		if letter >= 'a' {
+			c.Now.Disks = append(c.Now.Disks, seen)
+		}
+	}
+	c.Now.Configuration = &paxos.Configuration{At: 1, Since: 1, Set: paxos.NewSet(disks, []paxos.NodeID{"learner1"})}
+	return c
+}
+
+func TestAStepCanDoWithoutItsNewcomers(t *testing.T) {
+	for _, c := range []struct {
+		name, members, waiting, want, step string
+		atOnce                             bool
+	}{
+		{"three become five", "abc", "de", "abcde", "abcde", false},
+		{"five become three", "abcde", "", "abc", "abc", false},
+		{"one is replaced", "abc", "d", "bcd", "bcd", false},
+		{"all are replaced", "abc", "def", "def", "abcde", false},
+		{"all are replaced at once", "abc", "def", "def", "def", true},
+		{"the silent one leaves first", "abC", "de", "ade", "abd", false},
+	} {
+		change := membersOf(c.members, c.waiting)
+		want := client.MemberChange{Acceptors: ids(strings.Split(c.want, "")), AtOnce: c.atOnce,
+			Learners: []paxos.NodeID{"learner1"}}
+		step := change.NextStep(&want, change.Now.Configuration)
+		if got := diagnose.Sorted(step.Acceptors); !slices.Equal(got, ids(strings.Split(c.step, ""))) {
+			t.Errorf("%s: the first step leads to %v, want %s", c.name, got, c.step)
+		}
+	}
+}
+
+func ids(names []string) (list []paxos.NodeID) {
+	for _, name := range names {
+		list = append(list, paxos.NodeID(name))
+	}
+	return list
+}
+
+func codeOf(err error) int {
+	if e, ok := errors.AsType[*exit.Error](err); ok {
+		return e.Code
+	}
+	if err != nil {
+		return exit.Failure
+	}
+	return exit.OK
+}
+
+func TestReplaceEditsTheWantedMembers(t *testing.T) {
+	for _, c := range []struct {
+		old, next paxos.NodeID
+		code      int
+		acceptors string
+		renew     int
+	}{
+		{"a", "d", exit.OK, "bcd", 0},
+		{"a", "a", exit.OK, "abc", 0}, // its disk answers
+		{"c", "c", exit.OK, "abc", 1}, // its disk is silent
+		{"x", "b", exit.OK, "abc", 0}, // done before
+		{"a", "b", exit.Conflict, "abc", 0},
+		{"a", "x", exit.NotFound, "abc", 0},
+		{"x", "d", exit.NotFound, "abc", 0},
+		{"learner1", "d", exit.Usage, "abc", 0},
+		{"learner1", "learner1", exit.Usage, "abc", 0},
+	} {
+		m := membersOf("abC", "d")
+		m.Known, m.Warn = []diagnose.Target{{ID: "d", Role: paxos.AcceptorRole}}, t.Logf
+		want := client.MemberChange{Acceptors: m.Now.Configuration.Acceptors(), Learners: []paxos.NodeID{"learner1"}}
+		err := m.Replace(&want, c.old, c.next, true)
+		same := slices.Equal(diagnose.Sorted(want.Acceptors), ids(strings.Split(c.acceptors, "")))
+		if codeOf(err) != c.code || !same || len(want.Renew) != c.renew {
+			t.Errorf("%s=%s: %+v, %v", c.old, c.next, want, err)
+		}
+	}
+}
+
+func TestSetQuorumsDerivesTheMissingSize(t *testing.T) {
+	for given, sizes := range map[[2]uint32][2]uint32{
+		{0, 0}: {0, 0}, {4, 0}: {4, 2}, {0, 5}: {1, 5}, {4, 4}: {4, 4}, {6, 0}: {6, 0},
+	} {
+		want := client.MemberChange{Acceptors: make([]paxos.NodeID, 5)}
+		if SetQuorums(&want, given[0], given[1]); [2]uint32{want.Read, want.Write} != sizes {
+			t.Errorf("%v: read %d and write %d, want %v", given, want.Read, want.Write, sizes)
+		}
+	}
+}

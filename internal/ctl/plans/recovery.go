@@ -1,0 +1,249 @@
+package plans
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"paxos/client"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+// Recovery is what paxosctl recover would do.
+type Recovery struct {
+	// Cluster is the one that is lost, and Configuration its last, nil if nobody knows it.
+	Cluster       paxos.ClusterID      `json:"cluster"`
+	Configuration *paxos.Configuration `json:"configuration"`
+	// Remaining are the acceptors that still have a whole disk of it.
+	Remaining []paxos.NodeID `json:"remaining"`
+	// Source is the learner that has applied most, and Applied the first slot that it has not.
+	Source  paxos.NodeID `json:"source"`
+	Applied paxos.Slot   `json:"applied"`
+	// Acceptors and Learners are those of the new cluster.
+	Acceptors []paxos.NodeID `json:"acceptors"`
+	Learners  []paxos.NodeID `json:"learners"`
+	// Doubt says why acknowledged writes may be missing, "" if none can be.
+	Doubt string `json:"doubt"`
+
+	Nodes map[paxos.NodeID]*Survivor `json:"-"` // the nodes that answer
+}
+
+// Survivor is a node that answers, with what its state says.
+type Survivor struct {
+	diagnose.NodeStatus
+	State struct {
+		Standing      paxos.Standing       `json:"standing"`
+		Store         paxos.StoreID        `json:"store"`
+		Applied       paxos.Slot           `json:"applied_watermark"`
+		CaughtUp      bool                 `json:"caught_up"`
+		Configuration *paxos.Configuration `json:"configuration"`
+		Seen          []client.Seen        `json:"acceptors"`
+		Clones        []paxos.Clone        `json:"clones"`
+	}
+}
+
+const unchanged = "nothing was changed; "
+
+// NewRecovery finds the cluster that is lost, and who makes the new one. heard are the disks that answer learners.
+func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors, without []paxos.NodeID) (*Recovery,
+	error) {
+	p := &Recovery{Remaining: []paxos.NodeID{}, Nodes: map[paxos.NodeID]*Survivor{}}
+	for _, n := range nodes {
+		s := &Survivor{NodeStatus: n}
+		if n.Health != nil && diagnose.DecodeState(n.Health.State, &s.State) == nil && !slices.Contains(without, n.ID) {
+			p.Nodes[n.ID] = s
+		}
+	}
+	for _, id := range without {
+		known := func(n diagnose.NodeStatus) bool {
+			return n.ID == id || n.Health != nil && n.Health.Configuration != nil &&
+				n.Health.Configuration.ListsLearner(id)
+		}
+		if !slices.ContainsFunc(nodes, known) {
+			return nil, exit.Usagef("--without: nobody knows a node %s", id)
+		}
+	}
+	if err := p.findCluster(); err != nil {
+		return nil, err
+	}
+	if err := p.refuseWorking(heard); err != nil {
+		return nil, err
+	}
+	if err := p.chooseLearners(nodes, without); err != nil {
+		return nil, err
+	}
+	return p, p.chooseAcceptors(nodes, acceptors)
+}
+
+// WithRole lists the nodes of a role that answer, by id.
+func (p *Recovery) WithRole(role paxos.RoleName) (list []*Survivor) {
+	for _, s := range p.Nodes {
+		if s.Role == role {
+			list = append(list, s)
+		}
+	}
+	slices.SortFunc(list, func(a, b *Survivor) int { return cmp.Compare(a.ID, b.ID) })
+	return list
+}
+
+// findCluster takes the cluster of the learner that has applied most. After a recovery that ended early that is the new
+// one, whose slots are higher.
+func (p *Recovery) findCluster() error {
+	learners := p.WithRole(paxos.LearnerRole)
+	if len(learners) == 0 {
+		return exit.Errorf(exit.Unavailable,
+			unchanged+"start one with its directory; else only paxosctl restore is left",
+			"no learner answers that is not given up")
+	}
+	source := slices.MaxFunc(learners, func(a, b *Survivor) int {
+		return cmp.Compare(a.State.Applied, b.State.Applied)
+	})
+	p.Source, p.Applied, p.Cluster = source.ID, source.State.Applied, source.ClusterID()
+	for _, s := range slices.Concat(p.WithRole(paxos.AcceptorRole), learners) {
+		if p.Applied == 1 && (s.State.Configuration != nil || p.Cluster.IsZero()) {
+			p.Cluster = s.ClusterID() // only disks know of it
+		}
+	}
+	if p.Cluster.IsZero() {
+		return exit.Errorf(exit.NotFound,
+			unchanged+"paxosctl init makes a cluster, and paxosctl restore one of a backup",
+			"no acceptor or learner belongs to a cluster")
+	}
+	for _, s := range p.Nodes {
+		if s.ClusterID() == p.Cluster {
+			p.Configuration = diagnose.Newer(diagnose.Newer(p.Configuration, s.Health.Configuration),
+				s.State.Configuration)
+		}
+	}
+	for _, s := range slices.Concat(p.WithRole(paxos.AcceptorRole), learners) {
+		own, holds := s.ClusterID(), s.State.Applied > 1 || s.State.Standing == paxos.Member
+		switch {
+		case own == p.Cluster && (s.State.Standing == paxos.Member || s.State.Standing == paxos.Left):
+			p.Remaining = append(p.Remaining, s.ID)
+		case own != p.Cluster && holds && (p.Configuration == nil || !p.Configuration.Replaces(own)):
+			return exit.Errorf(exit.Conflict, unchanged+"stop the nodes that are not meant, or name them in --without",
+				"%s belongs to cluster %s, and %s to cluster %s", s.ID, own, p.Source, p.Cluster)
+		}
+	}
+	return nil
+}
+
+// refuseWorking refuses while enough disks answer anybody to elect a leader.
+func (p *Recovery) refuseWorking(heard []client.SeenDisk) error {
+	c := p.Configuration
+	if c == nil {
+		return nil
+	}
+	votes := func(disk paxos.StoreOf) bool {
+		answers := slices.ContainsFunc(heard, func(d client.SeenDisk) bool {
+			return d.StoreOf == disk && d.Standing == paxos.Member
+		})
+		for _, s := range p.Nodes {
+			if s.ClusterID() != p.Cluster {
+				continue
+			}
+			if slices.ContainsFunc(s.State.Clones, func(c paxos.Clone) bool { return c.Node == disk.Acceptor }) {
+				return false
+			}
+			own := s.ID == disk.Acceptor && s.State.Store == disk.Store
+			answers = answers || own && (s.State.Standing == paxos.Member || s.State.Standing == paxos.Waiting) ||
+				c.Complete() && slices.ContainsFunc(s.State.Seen, func(seen client.Seen) bool {
+					return seen.Node == disk.Acceptor && seen.Answering
+				})
+		}
+		return answers
+	}
+	if n := c.Count(votes); n >= c.Lead() && (c.Since != 0 || c.Before.Count(votes) >= c.Before.Lead()) {
+		hint := "lost disks are replaced by themselves; paxosctl explain says what is missing"
+		for _, id := range c.Acceptors() {
+			if s := p.Nodes[id]; s != nil && c.Replaces(s.ClusterID()) { // a recovery ended before its last step
+				hint = fmt.Sprintf("%s still has a disk of the lost cluster: start it with a new data directory", id)
+			}
+		}
+		return exit.Errorf(exit.Conflict, unchanged+hint,
+			"the cluster needs no recovery: %d of its %d disks answer, and %d are enough", n, len(c.Disks), c.Lead())
+	}
+	return nil
+}
+
+// chooseLearners takes all of the configuration that answer, and says whether they can lack an acknowledged write.
+func (p *Recovery) chooseLearners(nodes []diagnose.NodeStatus, without []paxos.NodeID) error {
+	listed := idsOfRole(nodes, paxos.LearnerRole)
+	if p.Configuration != nil {
+		listed = p.Configuration.ListedLearners()
+	}
+	var restarted, absent []paxos.NodeID
+	for _, id := range paxos.Union(listed, []paxos.NodeID{p.Source}) {
+		switch s := p.Nodes[id]; {
+		case slices.Contains(without, id):
+			absent = append(absent, id)
+			continue
+		case s == nil:
+			return exit.Errorf(exit.Unavailable,
+				unchanged+"start it, or give up what only it has: --without "+string(id),
+				"%s does not answer, and may have applied more than the others", id)
+		case !s.State.CaughtUp:
+			restarted = append(restarted, id)
+		}
+		p.Learners = append(p.Learners, id)
+	}
+	switch {
+	case len(absent) > 0:
+		p.Doubt = fmt.Sprintf("%s may have applied more", human.List(absent))
+	case len(restarted) > 0:
+		p.Doubt = fmt.Sprintf("%s %s started after the loss, and may have known more before", human.List(restarted),
+			human.Plural(len(restarted), "was", "were"))
+	}
+	return nil
+}
+
+// chooseAcceptors takes those that are named, or those of the configuration.
+func (p *Recovery) chooseAcceptors(nodes []diagnose.NodeStatus, named []paxos.NodeID) error {
+	switch p.Acceptors = diagnose.Sorted(paxos.Union(named)); {
+	case len(named) > 0:
+	case p.Configuration != nil:
+		p.Acceptors = p.Configuration.Acceptors()
+	default:
+		p.Acceptors = idsOfRole(nodes, paxos.AcceptorRole)
+	}
+	const others = ", or name those that are to vote: --onto ID,ID,ID"
+	if len(p.Acceptors) == 0 || len(p.Acceptors) > paxos.MaxMembers {
+		return exit.Errorf(exit.Unavailable, unchanged+"start some"+others, "%d acceptors cannot make a cluster",
+			len(p.Acceptors))
+	}
+	for _, id := range p.Acceptors {
+		switch s := p.Nodes[id]; {
+		case s == nil:
+			return exit.Errorf(exit.Unavailable,
+				unchanged+"start it, with a new data directory if its own is lost"+others,
+				"%s does not answer", id)
+		case s.Role != paxos.AcceptorRole:
+			return exit.Usagef("--onto: %s is a %s", id, s.Role)
+		case s.State.Standing == paxos.Mute && s.Field("damaged") == "":
+			return exit.Errorf(exit.Conflict, unchanged+"start it with a new data directory, and keep this one"+others,
+				"the disk of %s is whole and not its own, so it is not put aside: %s", id, s.Health.Why)
+		}
+	}
+	return nil
+}
+
+func idsOfRole(nodes []diagnose.NodeStatus, role paxos.RoleName) (ids []paxos.NodeID) {
+	for _, n := range nodes {
+		if n.Role == role && n.Gossip != "left" {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+// Missing says what a state that ends with this slot may lack.
+func (p *Recovery) Missing(last string) string {
+	if p.Doubt == "" {
+		return "no write that a client service acknowledged: every learner has run since before the loss. A value " +
+			"that only a proposer confirmed, at /propose, may be missing"
+	}
+	return fmt.Sprintf("ALL THAT WAS WRITTEN AFTER %s, acknowledged or not: %s", last, p.Doubt)
+}

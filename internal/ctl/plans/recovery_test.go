@@ -1,0 +1,57 @@
+package plans
+
+import (
+	"strings"
+	"testing"
+
+	"paxos/client"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/paxos"
+)
+
+// survivors returns the acceptors a, b and c and the learners l and m. The acceptors in blank lost their disks.
+func survivors(blank, silent string) (nodes []diagnose.NodeStatus) {
+	config := membersOf("abc", "").Now.Configuration
+	config.Learners = []paxos.NodeID{"l", "m"}
+	for _, letter := range "abclm" {
+		h := &client.Health{Cluster: paxos.ClusterID{7}, Configuration: config}
+		n := diagnose.NodeStatus{Target: diagnose.Target{ID: paxos.NodeID(letter), Role: paxos.AcceptorRole}, Health: h}
+		h.State = map[string]any{"standing": paxos.Member, "store": paxos.StoreID(letter)}
+		if letter >= 'l' {
+			n.Role = paxos.LearnerRole
+			h.State = map[string]any{"applied_watermark": paxos.Slot(letter), "caught_up": true}
+		}
+		if strings.ContainsRune(blank, letter) {
+			n.Health = &client.Health{State: map[string]any{"standing": paxos.Blank}}
+		}
+		if strings.ContainsRune(silent, letter) {
+			n.Health = nil
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes
+}
+
+func TestRecoveryIsPlannedOnlyAfterAQuorumIsLost(t *testing.T) {
+	for _, c := range []struct {
+		name, blank, silent, without string
+		code                         int
+		source                       paxos.NodeID
+		doubt                        bool
+	}{
+		{"nothing is lost", "", "", "", exit.Conflict, "", false},
+		{"one disk is lost", "a", "", "", exit.Conflict, "", false},
+		{"two disks are lost", "ab", "", "", exit.OK, "m", false},
+		{"a learner is silent", "ab", "m", "", exit.Unavailable, "", false},
+		{"a learner is given up", "ab", "m", "m", exit.OK, "l", true},
+		{"no learner answers", "ab", "lm", "", exit.Unavailable, "", false},
+		{"an acceptor is silent", "a", "b", "", exit.Unavailable, "", false},
+		{"an unknown node is given up", "ab", "", "x", exit.Usage, "", false},
+	} {
+		plan, err := NewRecovery(survivors(c.blank, c.silent), nil, nil, ids(strings.Split(c.without, "")))
+		if codeOf(err) != c.code || err == nil && (plan.Source != c.source || (plan.Doubt != "") != c.doubt) {
+			t.Errorf("%s: %+v, %v", c.name, plan, err)
+		}
+	}
+}

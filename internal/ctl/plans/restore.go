@@ -1,0 +1,151 @@
+package plans
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"paxos/internal/ctl/exit"
+	"paxos/internal/diagnose"
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+// Restore is who takes part in a restore.
+type Restore struct {
+	Cluster   paxos.ClusterID
+	Config    paxos.Seeds
+	Acceptors []diagnose.NodeStatus // all of the configuration
+	Learners  []diagnose.NodeStatus // that are to be given the state
+	Held      int                   // learners that have it, besides those
+	Needed    int                   // learners that must hold the state before there is a cluster
+	Begun     bool                  // an acceptor belongs to the cluster: learners had the state then
+}
+
+// minHolders is how many learners must hold the state: what a cluster begins from is in no
+// acceptor's log, and one disk may be lost.
+const minHolders = 2
+
+// ExistingClusterHint never advises to empty a directory: nothing here has shown that the backup is as new.
+const ExistingClusterHint = "nothing was changed; their data may be newer than the backup. If acceptors' disks are " +
+	"lost, " +
+	"paxosctl recover makes a cluster of what the learners have. For a cluster of the backup, start all nodes with " +
+	"new data directories, and keep the present ones; restore --prefix writes keys into the cluster that is there"
+
+// restoredID gives the id of a cluster that is made of a backup at a Unix time in microseconds. Its first half is
+// that time, and the other half says of which backup. So a restore that is repeated is known again, and gives the
+// learners the same state.
+func restoredID(at uint64, backup paxos.Digest) (id paxos.ClusterID) {
+	binary.LittleEndian.PutUint64(id[:8], at) // ids that people compare differ in their first digits
+	sum := sha256.Sum256(slices.Concat(id[:8], backup[:]))
+	copy(id[8:], sum[:])
+	return id
+}
+
+// RestoredAt gives the time in an id of clusterMadeOf.
+func RestoredAt(id paxos.ClusterID) uint64 { return binary.LittleEndian.Uint64(id[:8]) }
+
+func isRestoredFrom(id paxos.ClusterID, backup paxos.Digest) bool {
+	return restoredID(RestoredAt(id), backup) == id
+}
+
+// NewRestore finds out whether the nodes can become a cluster that is made of a backup.
+// They can if they are blank, or if an earlier restore of the same backup left them half-way.
+func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest) (plan Restore, err error) {
+	if err := plan.find(nodes, backup); err != nil {
+		return plan, err
+	}
+	var silent []paxos.NodeID
+	known := 0 // learners
+	for _, n := range nodes {
+		switch {
+		case n.Health == nil:
+			silent = append(silent, n.ID)
+		case n.Role == paxos.LearnerRole:
+			plan.Learners = append(plan.Learners, n)
+		case n.Role == paxos.AcceptorRole && len(plan.Config.Acceptors) == 0:
+			plan.Config.Acceptors = n.Health.Acceptors
+		}
+		if n.Role == paxos.LearnerRole {
+			known++
+		}
+	}
+	plan.Needed = min(minHolders, known)
+	if len(plan.Config.Acceptors) == 0 {
+		return plan, exit.Errorf(exit.Unavailable, "nothing was changed; start all nodes as they are",
+			"no acceptor answers")
+	}
+	for _, id := range plan.Config.Acceptors {
+		i := slices.IndexFunc(nodes, func(n diagnose.NodeStatus) bool { return n.ID == id && n.Health != nil })
+		if i < 0 {
+			return plan, exit.Errorf(exit.Unavailable, "nothing was changed; start it as it is",
+				"%s does not answer, and no cluster is made without it", id)
+		}
+		if h := nodes[i].Health; h.Status == "mute" {
+			return plan, exit.Errorf(exit.Conflict, ExistingClusterHint,
+				"%s may not vote, and no cluster is made without it: %s",
+				id, h.Why)
+		}
+		plan.Acceptors = append(plan.Acceptors, nodes[i])
+	}
+	if plan.Begun { // their directories may have been emptied since
+		answer := len(plan.Learners)
+		plan.Learners = slices.DeleteFunc(plan.Learners, diagnose.NodeStatus.HasSnapshot)
+		plan.Held = answer - len(plan.Learners)
+	}
+	if answer := len(plan.Learners) + plan.Held; answer < max(1, plan.Needed) &&
+		(!plan.Begun || len(plan.Learners) > 0) {
+		hint := "nothing was changed; start all nodes as they are"
+		if plan.Begun {
+			hint = "nothing was changed; start the silent nodes, as they are"
+		}
+		return plan, exit.Errorf(exit.Unavailable, hint,
+			"%d of %d learners answer, and %d must hold the state; silent are: %s",
+			answer, known, max(1, plan.Needed), human.List(silent))
+	}
+	if plan.Cluster.IsZero() {
+		plan.Cluster = restoredID(uint64(time.Now().UnixMicro()), backup)
+	}
+	return plan, nil
+}
+
+// find looks for a cluster that is there, and for what is left of an earlier restore.
+func (p *Restore) find(nodes []diagnose.NodeStatus, backup paxos.Digest) error {
+	of := map[paxos.ClusterID][]paxos.NodeID{}
+	var ids []paxos.ClusterID // in the order of nodes
+	stateless := true
+	for _, n := range nodes {
+		if n.Health == nil || n.ClusterID().IsZero() {
+			continue
+		}
+		id := n.ClusterID()
+		if of[id] == nil {
+			ids = append(ids, id)
+		}
+		of[id] = append(of[id], n.ID)
+		hasDisk := n.Role == paxos.AcceptorRole || n.Role == paxos.LearnerRole
+		if !isRestoredFrom(id, backup) {
+			stateless = stateless && !hasDisk
+			continue
+		}
+		p.Cluster = id
+		p.Begun = p.Begun || n.Role == paxos.AcceptorRole
+	}
+	for _, id := range ids {
+		switch {
+		case id == p.Cluster:
+		case isRestoredFrom(id, backup):
+			return exit.Errorf(exit.Conflict, ExistingClusterHint,
+				"two restores of this backup were begun: %s belong to cluster %s, and %s to cluster %s",
+				human.List(of[id]), id, human.List(of[p.Cluster]), p.Cluster)
+		case stateless:
+			return exit.Errorf(exit.Conflict,
+				"nothing was changed; start these nodes again, which have no disk that remembers it",
+				"%s still belong to cluster %s", human.List(of[id]), id)
+		default:
+			return exit.Errorf(exit.Conflict, ExistingClusterHint, "cluster %s is there: %s", id, human.List(of[id]))
+		}
+	}
+	return nil
+}

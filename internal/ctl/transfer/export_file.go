@@ -1,0 +1,54 @@
+package transfer
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/internal/keyfile"
+	"paxos/internal/newfile"
+)
+
+// exportMode is that of a backup: values may be secrets.
+const exportMode = 0o600
+
+// createExport begins the file of an export. Unless overwrite is set, it replaces only an export or an empty file.
+func createExport(path string, overwrite bool) (*newfile.File, error) {
+	old, err := os.Stat(path)
+	replaces := err == nil && old.Mode().IsRegular()
+	if replaces && old.Size() > 0 && !overwrite && !isExport(path) {
+		const hint = "nothing was written; name another file, or say --overwrite"
+		if _, err := cli.BackupHeader(path); err == nil {
+			return nil, exit.Errorf(exit.Conflict, hint, "%s is a backup", human.Cell(path))
+		}
+		return nil, exit.Errorf(exit.Conflict, hint, "%s is there already, and is no export", human.Cell(path))
+	}
+	file, err := newfile.Create(path, exportMode)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = fmt.Errorf("there is no directory %s", human.Cell(filepath.Dir(path)))
+	}
+	if err != nil {
+		return nil, exit.Errorf(exit.Usage, "nothing was written", "%w", err)
+	}
+	if replaces { // the new file has the mode of the old one
+		if err := file.Chmod(exportMode); err != nil {
+			return nil, file.Finish(err)
+		}
+	}
+	return file, nil
+}
+
+// isExport reports whether a file can be read, and begins as an export does.
+func isExport(path string) bool {
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }()
+	return keyfile.BeginsAsWritten(file)
+}

@@ -1,0 +1,280 @@
+package transfer
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/maphash"
+	"io"
+	"iter"
+	"os"
+	"strings"
+	"unicode/utf8"
+
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/edge/consul"
+	"paxos/internal/keyfile"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// The keys are read twice: at first all of them are checked, then they are written. What is written together is a
+// block; it has so many keys and bytes at most, or one key.
+const (
+	BlockKeys  = 256
+	blockBytes = 128 << 10
+)
+
+// block is keys that are written together, with a checksum of them.
+type block struct {
+	entries []keyfile.Entry
+	sum     [sha256.Size]byte
+}
+
+func newBlock(entries []keyfile.Entry) block {
+	hash := sha256.New()
+	var b []byte
+	for _, e := range entries {
+		b = append(binary.AppendUvarint(b[:0], uint64(len(e.Key))), e.Key...)
+		b = append(binary.AppendUvarint(b, uint64(len(e.Value))), e.Value...)
+		hash.Write(b)
+	}
+	out := block{entries: entries}
+	hash.Sum(out.sum[:0])
+	return out
+}
+
+// importPlan is what is to be written. Sums are of its blocks.
+type importPlan struct {
+	format                   keyfile.Format
+	keys, left               int      // left out by --prefix
+	columns                  []string // that are no part of a key
+	warning                  *keyfile.Error
+	sums                     [][sha256.Size]byte
+	longestKey, longestValue keyfile.Entry
+	binaryKey                keyfile.Entry // the first that is not UTF-8, without its value
+}
+
+// name names the import of these keys: the same keys in the same order have the same name.
+func (p *importPlan) name() string {
+	hash := sha256.New()
+	for _, sum := range p.sums {
+		hash.Write(sum[:])
+	}
+	return fmt.Sprintf("import-%x", hash.Sum(nil)[:16])
+}
+
+// openInput gives what is imported as a file that can be read again; standard input is copied into one
+// unless it is one. Leave must be called in the end.
+func (f *importCmd) openInput(ctx context.Context, path string) (file *os.File, leave func(), err error) {
+	if path != "-" {
+		file, info, err := cli.OpenFile(path)
+		if err != nil {
+			return nil, nil, err
+		}
+		if info.Mode().IsRegular() {
+			return file, func() { _ = file.Close() }, nil
+		}
+		defer func() { _ = file.Close() }()
+		return spool(cli.Interruptible(ctx, file), f.given)
+	}
+	if file, ok := f.In.(*os.File); ok {
+		at, err := file.Seek(0, io.SeekCurrent)
+		if info, bad := file.Stat(); err == nil && bad == nil && info.Mode().IsRegular() && at == 0 {
+			return file, func() {}, nil
+		}
+	}
+	return spool(cli.Interruptible(ctx, f.In), f.given)
+}
+
+// spool copies a stream into a file. It reads the keys on the way, so a stream without end that is no file of keys,
+// such as /dev/zero, does not fill the disk.
+func spool(in io.Reader, format keyfile.Format) (*os.File, func(), error) {
+	f, err := os.CreateTemp("", "paxosctl-import-*")
+	if err != nil {
+		return nil, nil, err
+	}
+	_ = os.Remove(f.Name()) // where that is possible, nothing is left by a kill
+	leave := func() { _ = f.Close(); _ = os.Remove(f.Name()) }
+	keys, err := keyfile.NewReader(io.TeeReader(in, f), format)
+	for err == nil {
+		_, err = keys.Next()
+	}
+	if errors.Is(err, io.EOF) {
+		return f, leave, nil
+	}
+	leave()
+	if _, wrong := errors.AsType[*keyfile.Error](err); wrong {
+		return nil, nil, cannotImport(err)
+	}
+	return nil, nil, exit.Errorf(exit.Usage, "nothing was changed", "%w", err)
+}
+
+// keySource gives the same keys each time that it is called. It may note in the plan what it finds out.
+type keySource func(*importPlan) iter.Seq2[keyfile.Entry, error]
+
+// ofFile reads the file from its beginning, as --format says. It notes in the plan the format that it found, and
+// how many keys --prefix leaves out.
+func (f *importCmd) ofFile(file *os.File) keySource {
+	return func(p *importPlan) iter.Seq2[keyfile.Entry, error] {
+		return func(yield func(keyfile.Entry, error) bool) {
+			if err := f.readFile(file, p, yield); err != nil {
+				yield(keyfile.Entry{}, cannotImport(err))
+			}
+		}
+	}
+}
+
+func (f *importCmd) readFile(file *os.File, p *importPlan, yield func(keyfile.Entry, error) bool) error {
+	if _, err := file.Seek(0, io.SeekStart); err != nil {
+		return err
+	}
+	r, err := keyfile.NewReader(file, f.given)
+	if err != nil {
+		return err
+	}
+	p.format, p.columns = r.Format(), r.LeftOut()
+	for {
+		e, err := r.Next()
+		if errors.Is(err, io.EOF) {
+			p.warning = r.Warning()
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		var wanted bool
+		if e.Key, wanted = f.storedKey(&e); !wanted {
+			p.left++
+			continue
+		}
+		if !yield(e, nil) {
+			return nil
+		}
+		if e.Flags != 0 {
+			if e.Key, e.Value = consul.FlagsAnnotation(e.Key, e.Flags); !yield(e, nil) {
+				return nil
+			}
+		}
+	}
+}
+
+// storedKey applies --prefix and --to-prefix, and maps a name of etcd or Consul to its key as the front ends do.
+func (f *importCmd) storedKey(e *keyfile.Entry) (key string, wanted bool) {
+	head, rest, wanted := cutPrefix(e.Key, f.prefix)
+	if e.IsName {
+		head = ""
+		rest, wanted = strings.CutPrefix(e.Key, f.prefix)
+	}
+	if key = e.Key; f.toPrefixGiven {
+		key = head + f.toPrefix + rest
+	}
+	if e.IsName {
+		key = kv.FlatKey(key)
+	}
+	return key, wanted
+}
+
+// blocks cuts the keys into blocks.
+func (f *importCmd) blocks(p *importPlan) iter.Seq2[block, error] {
+	return func(yield func(block, error) bool) {
+		var entries []keyfile.Entry
+		size := 0
+		for e, err := range annotationsLast(f.source(p)) {
+			if err != nil {
+				yield(block{}, err)
+				return
+			}
+			more := len(e.Key) + len(e.Value)
+			if len(entries) == BlockKeys || len(entries) > 0 && size+more > blockBytes {
+				if !yield(newBlock(entries), nil) {
+					return
+				}
+				entries, size = nil, 0
+			}
+			entries, size = append(entries, e), size+more
+		}
+		if len(entries) > 0 {
+			yield(newBlock(entries), nil)
+		}
+	}
+}
+
+func cannotImport(err error) error {
+	var wrong *keyfile.Error
+	if errors.As(err, &wrong) {
+		return exit.Errorf(exit.Usage, wrong.Hint, "%w; nothing was imported", err)
+	}
+	return err
+}
+
+// plan checks the whole file. Keys in order, as an export has them, need no memory; of others a number
+// each is kept, to find one that comes twice.
+func (f *importCmd) plan(format keyfile.Format) (*importPlan, error) {
+	p, err := f.planWith(format, nil)
+	if errors.Is(err, errNoOrder) {
+		p, err = f.planWith(format, map[uint64]int{})
+	}
+	return p, err
+}
+
+var errNoOrder = errors.New("the keys are in no order")
+
+func (f *importCmd) planWith(format keyfile.Format, seen map[uint64]int) (*importPlan, error) {
+	p := &importPlan{format: format}
+	seed, last := maphash.MakeSeed(), ""
+	for b, err := range f.blocks(p) {
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range b.entries {
+			if seen == nil && e.Key <= last && p.keys > 0 {
+				return nil, errNoOrder
+			}
+			if seen != nil {
+				number := maphash.String(seed, e.Key)
+				if line, twice := seen[number]; twice {
+					return nil, exit.Errorf(exit.Usage, "delete one of the lines: nobody can tell which value is meant",
+						"line %d: the key %.100q stands in line %d too; nothing was imported", e.Line, e.Key, line)
+				}
+				seen[number] = e.Line
+			}
+			if err := importable(e); err != nil {
+				return nil, err
+			}
+			if len(e.Key) > len(p.longestKey.Key) {
+				p.longestKey = keyfile.Entry{Key: e.Key, Line: e.Line}
+			}
+			if len(e.Value) > len(p.longestValue.Value) {
+				p.longestValue = keyfile.Entry{Value: e.Value, Line: e.Line}
+			}
+			if p.binaryKey.Key == "" && !utf8.ValidString(e.Key) {
+				p.binaryKey = keyfile.Entry{Key: e.Key, Line: e.Line}
+			}
+			last, p.keys = e.Key, p.keys+1
+		}
+		p.sums = append(p.sums, b.sum)
+	}
+	return p, nil
+}
+
+// importable refuses a key that no cluster takes.
+func importable(e keyfile.Entry) error {
+	most := kv.Limits{KeyBytes: 1 << 16, ValueBytes: kv.MaxValue, AnyKeys: true}
+	if err := most.Check(paxos.Command{Session: 1, Sequence: 1,
+		Body: kv.EncodePut(e.Key, []byte(e.Value))}); err != nil {
+		return lineError(e, err)
+	}
+	return nil
+}
+
+// lineError says why a line of the file is refused.
+func lineError(e keyfile.Entry, err error) error {
+	sentence, _ := cli.Describe(err)
+	return (&exit.Error{Code: exit.Usage,
+		Hint: "delete the line; --prefix imports some of the keys, --to-prefix imports them under other names",
+		Err:  fmt.Errorf("line %d: %s; nothing was imported", e.Line, sentence)}).Because(err)
+}

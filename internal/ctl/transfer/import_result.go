@@ -1,0 +1,138 @@
+package transfer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/keyfile"
+	"paxos/paxos"
+)
+
+// result is what the whole import did.
+func (w *importWriter) result() importResult {
+	took := time.Since(w.begun)
+	return importResult{Format: w.plan.format, Keys: w.plan.keys, Written: w.written, Before: w.before,
+		Revision: paxos.Number(w.revision),
+		Seconds:  took.Seconds(), Rate: perSecond(w.written, took)}
+}
+
+// again is what to do after a run that did not end.
+func (w *importWriter) again() string {
+	return w.repeat + ": it goes on there, and writes nothing twice"
+}
+
+// stopped says how far an import came that did not end.
+func (w *importWriter) stopped(ctx context.Context, err error) error {
+	var own *exit.Error
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	done := w.written + w.before
+	switch {
+	case errors.As(err, &own):
+		return err
+	case ctx.Err() != nil:
+		w.Tell("%d of %d keys are written, perhaps some more; %s", done, w.plan.keys, w.again())
+		return exit.ErrInterrupted
+	}
+	code := cli.ExitCode(err)
+	switch { // ExitUnavailable, ExitUsage and ExitDenied say that nothing was applied
+	case w.inDoubt, code == exit.Unavailable && done > 0:
+		code = exit.Unknown
+	case (code == exit.Usage || code == exit.Denied) && done > 0:
+		code = exit.Failure
+	}
+	sentence, _ := cli.Describe(err)
+	if done > 0 {
+		sentence = fmt.Sprintf("%d of %d keys are written, then: %s", done, w.plan.keys, sentence)
+	}
+	hint := w.again() + "; paxosctl explain tells what is missing"
+	if errors.Is(err, client.ErrDenied) {
+		hint = "when you may write all its keys, " + w.again()
+	}
+	return (&exit.Error{Code: code, Hint: hint, Err: errors.New(sentence)}).Because(err)
+}
+
+// comparison counts what an import would do.
+type comparison struct{ missing, changed, equal atomic.Int64 }
+
+// compare says what the import would do.
+func (w *importWriter) compare(ctx context.Context) error {
+	shown := startProgress(&w.Printer, w.plan.keys, false)
+	defer shown.end()
+	var all comparison
+	g, soon := errgroup.WithContext(ctx)
+	g.SetLimit(maxInflight)
+	for b, err := range w.blocks(&importPlan{format: w.plan.format}) {
+		if err != nil || soon.Err() != nil {
+			return errors.Join(g.Wait(), err)
+		}
+		g.Go(func() error {
+			defer shown.add(len(b.entries))
+			return w.compareBlock(soon, b.entries, &all)
+		})
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	shown.end()
+	r := dryRunResult{w.plan.format, w.plan.keys, int(all.missing.Load()), int(all.changed.Load()),
+		int(all.equal.Load())}
+	return w.Print(r, func(row func(...any)) {
+		row("KEYS", "NEW", "CHANGED", "EQUAL")
+		row(r.Keys, r.New, r.Changed, r.Equal)
+	})
+}
+
+// compareBlock reads keys in one transaction, or in halves if their values are too much for one.
+func (w *importWriter) compareBlock(ctx context.Context, entries []keyfile.Entry, all *comparison) error {
+	if len(entries) == 1 {
+		got, err := withTimeout(w.Env, ctx, func(ctx context.Context) (client.Got, error) {
+			return w.to.Get(ctx, entries[0].Key)
+		})
+		if err != nil && !errors.Is(err, client.ErrNotFound) {
+			return err
+		}
+		all.add(entries[0], got.KV, err == nil)
+		return nil
+	}
+	var txn client.Txn
+	for _, e := range entries {
+		txn.Then = append(txn.Then, client.ThenGet(client.One(e.Key)))
+	}
+	answer, err := withTimeout(w.Env, ctx,
+		func(ctx context.Context) (client.Written, error) { return w.to.Txn(ctx, txn) })
+	if errors.Is(err, client.ErrBadRequest) {
+		half := len(entries) / 2
+		return errors.Join(w.compareBlock(ctx, entries[:half], all), w.compareBlock(ctx, entries[half:], all))
+	}
+	if err != nil {
+		return err
+	}
+	for i, e := range entries {
+		if i < len(answer.Responses) && len(answer.Responses[i].Keys) > 0 {
+			all.add(e, answer.Responses[i].Keys[0], true)
+		} else {
+			all.add(e, client.KV{}, false)
+		}
+	}
+	return nil
+}
+
+func (c *comparison) add(e keyfile.Entry, there client.KV, found bool) {
+	switch {
+	case !found:
+		c.missing.Add(1)
+	case there.Text() == e.Value:
+		c.equal.Add(1)
+	default:
+		c.changed.Add(1)
+	}
+}

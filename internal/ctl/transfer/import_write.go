@@ -1,0 +1,225 @@
+package transfer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"paxos/client"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/edge/consul"
+	"paxos/internal/keyfile"
+	"paxos/kv"
+)
+
+// maxInflight is how many blocks are on their way. Each is a large command: more of them would only wait
+// for one another.
+const maxInflight = 8
+
+// importWriter writes the blocks of a file, or of a backup, each once.
+//
+// A block is a transaction under an idempotency key, which names all of these keys, the run, and
+// the place of the block. So a copy of it, by this process or a later one, gets the first answer and
+// changes nothing. A run begins and ends with a transaction that does nothing: one that began and did not
+// end is continued.
+type importWriter struct {
+	*importCmd
+	to   *cli.Cluster
+	plan *importPlan
+	name string // of the run
+
+	begun time.Time
+	now   uint64 // the store's revision before the first block of this process
+
+	mu              sync.Mutex
+	written, before int
+	revision        uint64 // of the last block
+	inDoubt         bool   // the outcome of a block is unknown
+}
+
+func (w *importWriter) run(ctx context.Context) error {
+	if err := w.findRun(ctx); err != nil {
+		return err
+	}
+	shown := startProgress(&w.Printer, w.plan.keys, false)
+	defer shown.end()
+	g, soon := errgroup.WithContext(ctx)
+	g.SetLimit(maxInflight)
+	place, subjects := 0, false // subjects: keys that may have annotations are on their way
+	for b, err := range w.blocks(&importPlan{format: w.plan.format}) {
+		if cli.ExitCode(err) == exit.Usage || err == nil && (place >= len(w.plan.sums) || b.sum != w.plan.sums[place]) {
+			err = errFileChanged // the plan has read the same file without a fault
+		}
+		if err != nil || soon.Err() != nil {
+			return cmp.Or(errors.Join(g.Wait(), err), ctx.Err())
+		}
+		if subjects && isAnnotation(b.entries[len(b.entries)-1].Key) {
+			if err := g.Wait(); err != nil {
+				return err
+			}
+			g, soon = errgroup.WithContext(ctx)
+			g.SetLimit(maxInflight)
+		}
+		subjects = !isAnnotation(b.entries[0].Key)
+		name := fmt.Sprintf("%s-%d", w.name, place)
+		g.Go(func() error {
+			if soon.Err() != nil {
+				return soon.Err()
+			}
+			// A block that is on its way is waited for when another one fails: the exit code depends on its outcome.
+			if err := w.put(ctx, name, b.entries); err != nil {
+				return err
+			}
+			shown.add(len(b.entries))
+			return nil
+		})
+		place++
+	}
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	if place < len(w.plan.sums) {
+		return errFileChanged
+	}
+	if err := w.mark(ctx, "end"); err != nil {
+		// The import is done. If the mark was applied, to repeat the import would write every key again.
+		shown.end()
+		sentence, _ := cli.Describe(err)
+		w.Tell("all keys are written, and there is nothing to repeat. The cluster may not have noted the end (%s): "+
+			"to write the same keys again within %d hours, say --anew", sentence, HoursRemembered)
+	}
+	return nil
+}
+
+var errFileChanged = exit.Errorf(exit.Failure, "import it again when nobody writes to it",
+	"the file was changed while it was imported")
+
+// tryLimits asks the cluster whether it takes the longest key, the longest value and a key that is not UTF-8, with
+// conditions that nothing depends on. Only the cluster knows its limits.
+func (w *importWriter) tryLimits(ctx context.Context) error {
+	tried := []keyfile.Entry{w.plan.longestKey, w.plan.longestValue}
+	if w.plan.binaryKey.Key != "" {
+		tried = append(tried, w.plan.binaryKey)
+	}
+	for _, e := range tried {
+		key := cmp.Or(e.Key, w.plan.longestKey.Key, "a")
+		_, err := withTimeout(w.Env, ctx, func(ctx context.Context) (client.Written, error) {
+			return w.to.Txn(ctx, client.Txn{If: []client.Condition{client.ValueIs(key, e.Value)}})
+		})
+		if errors.Is(err, client.ErrBadRequest) && e.Line > 0 {
+			return lineError(e, err)
+		}
+		if err != nil && !lacksRight(err) { // sizes are checked before rights, and to write is enough
+			return err
+		}
+	}
+	answer, err := withTimeout(w.Env, ctx, func(ctx context.Context) (client.Written, error) {
+		return w.to.Txn(ctx, client.Txn{})
+	})
+	w.now = uint64(answer.Revision)
+	return err
+}
+
+// lacksRight reports whether a user was refused who is logged in.
+func lacksRight(err error) bool {
+	p, ok := errors.AsType[*client.Problem](err)
+	return ok && p.Type == "urn:paxos:"+kv.FailDenied
+}
+
+// Runs of the same keys have names by the hour in which they began. Keys are remembered for a day: those
+// of the hours after the first are still all there.
+const HoursRemembered = 23
+
+// findRun finds the last run of these keys: if it did not end, this one continues it, unless --anew is given.
+func (w *importWriter) findRun(ctx context.Context) error {
+	hour := time.Now().Unix() / 3600
+	for back := -1; back <= HoursRemembered; back++ { // another machine's clock may be ahead
+		number := 0
+		for ; ; number++ {
+			has, err := w.marked(ctx, hour-int64(back), number, "begin")
+			if err != nil {
+				return err
+			}
+			if !has {
+				break
+			}
+		}
+		if number == 0 {
+			continue
+		}
+		ended, err := w.marked(ctx, hour-int64(back), number-1, "end")
+		if err != nil {
+			return err
+		}
+		if !ended && !w.anew {
+			w.name = w.runName(hour-int64(back), number-1)
+			return nil
+		}
+		if back <= 0 {
+			w.name = w.runName(hour-int64(back), number)
+			return w.mark(ctx, "begin")
+		}
+		break
+	}
+	w.name = w.runName(hour, 0)
+	return w.mark(ctx, "begin")
+}
+
+func (w *importWriter) runName(hour int64, number int) string {
+	return fmt.Sprintf("%s-%d-%d", w.plan.name(), hour, number)
+}
+
+func (w *importWriter) marked(ctx context.Context, hour int64, number int, what string) (bool, error) {
+	o, err := withTimeout(w.Env, ctx, func(ctx context.Context) (client.Outcome, error) {
+		return w.to.Outcome(ctx, w.runName(hour, number)+"-"+what)
+	})
+	if lacksRight(err) {
+		return true, nil // the run is another user's, and cannot be continued
+	}
+	return o.Status == "applied", err
+}
+
+// mark notes in the log that the run begins, or ends.
+func (w *importWriter) mark(ctx context.Context, what string) error {
+	_, err := withTimeout(w.Env, ctx, func(ctx context.Context) (client.Written, error) {
+		return w.to.Txn(ctx, client.Txn{}, client.Key(w.name+"-"+what))
+	})
+	return err
+}
+
+// put writes keys at one revision, or in halves where the cluster takes fewer operations at a time.
+func (w *importWriter) put(ctx context.Context, name string, entries []keyfile.Entry) error {
+	var txn client.Txn
+	for _, e := range entries {
+		txn.Then = append(txn.Then, client.ThenPut(e.Key, e.Value))
+		if e.HasFlags && e.Flags == 0 { // the key may have had others
+			annotation, _ := consul.FlagsAnnotation(e.Key, 0)
+			txn.Then = append(txn.Then, client.ThenDelete(client.One(annotation)))
+		}
+	}
+	answer, err := withTimeout(w.Env, ctx, func(ctx context.Context) (client.Written, error) {
+		return w.to.Txn(ctx, txn, client.Key(name))
+	})
+	if half := len(entries) / 2; errors.Is(err, client.ErrBadRequest) && half > 0 {
+		return errors.Join(w.put(ctx, name+"a", entries[:half]), w.put(ctx, name+"b", entries[half:]))
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err != nil {
+		w.inDoubt = w.inDoubt || errors.Is(err, client.ErrUnknown)
+		return err
+	}
+	w.revision = max(w.revision, uint64(answer.Revision))
+	if uint64(answer.Revision) > w.now {
+		w.written += len(entries)
+	} else {
+		w.before += len(entries)
+	}
+	return nil
+}

@@ -1,0 +1,23 @@
+package transfer
+
+import (
+	"testing"
+	"time"
+)
+
+func TestProgressSaysHowLongItTakes(t *testing.T) {
+	p := &progress{total: 1000}
+	for _, x := range []struct {
+		done int
+		want string
+	}{
+		{0, "[                        ]   0%  0 of 1000 keys  0/s"},
+		{250, "[======                  ]  25%  250 of 1000 keys  125/s  6s left"},
+		{750, "[========================] 100%  1000 of 1000 keys  500/s"},
+	} {
+		p.add(x.done)
+		if got := p.line(2 * time.Second); got != x.want {
+			t.Errorf("%q\nwant %q", got, x.want)
+		}
+	}
+}

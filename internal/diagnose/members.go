@@ -1,0 +1,117 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+// findConfiguration takes the newest configuration that is in the log, as far as any node knows of one, and marks the
+// nodes that it does without. It reports whether there is one: then the lists that nodes were started with are no
+// matter.
+func (e *Explanation) findConfiguration() bool {
+	for _, x := range slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients) {
+		// A mute acceptor may know the configuration of another cluster.
+		if h := x.Health; h != nil && h.Status != "mute" && h.Configuration != nil && h.Configuration.At > 0 {
+			e.Configuration = Newer(e.Configuration, x.Health.Configuration)
+		}
+	}
+	c := e.Configuration
+	if c == nil {
+		return false
+	}
+	e.voters = e.inForce().Acceptors()
+	for i, x := range e.Acceptors {
+		e.Acceptors[i].extra = !c.ListsAcceptor(x.ID)
+	}
+	for i, x := range e.Learners {
+		e.Learners[i].extra = !c.ListsLearner(x.ID)
+	}
+	gone := func(x Node) bool { return x.extra && x.Health == nil }
+	e.Acceptors, e.Learners = slices.DeleteFunc(e.Acceptors, gone), slices.DeleteFunc(e.Learners, gone)
+	return true
+}
+
+// inForce is the configuration under which values are chosen now.
+func (e *Explanation) inForce() *paxos.Configuration {
+	if c := e.Configuration; c.Since == 0 {
+		return c.Before
+	}
+	return e.Configuration
+}
+
+// readQuorum is how many acceptors a linearizable read needs.
+func (e *Explanation) readQuorum() int {
+	if e.Configuration == nil {
+		return e.Quorum.Needed
+	}
+	return int(e.inForce().Read)
+}
+
+// lostDiskRemedy says what a lost disk means, and what can be done about it.
+func (e *Explanation) lostDiskRemedy(x Node) Remedy {
+	disk := "its own disk"
+	if e.on.Kubectl != nil {
+		disk = fmt.Sprintf("the volume that its PersistentVolumeClaim %s had", x.ID)
+	}
+	lost := fmt.Sprintf("%s has lost its disk, and may have promised or accepted what it cannot know any more", x.ID)
+	switch {
+	case e.Configuration != nil && e.Quorum.Voting >= e.inForce().Lead():
+		return Remedy{"paxosctl member replace " + string(x.ID),
+			lost + ". This takes its new disk in now; after --heal-after that happens by itself"}
+	case e.Configuration == nil && e.Quorum.Voting >= e.Quorum.Needed:
+		return Remedy{"", lost + ". Its new disk is taken in by itself once the cluster has version 2" +
+			e.quorumWithout()}
+	}
+	return Remedy{"", fmt.Sprintf("%s. Put back %s, the very same and no older copy of it%s",
+		lost, disk, e.quorumWithout())}
+}
+
+// suggestRecovery names the last resort if the disks that are whole, or may be, cannot elect a leader.
+func (e *Explanation) suggestRecovery() {
+	needed, whole := e.Quorum.Needed, 0
+	if e.Configuration != nil {
+		needed = e.inForce().Lead()
+	}
+	for _, x := range e.Acceptors {
+		if slices.Contains(e.Quorum.Configured, x.ID) && (x.Health == nil || x.votes() || x.wrongList) {
+			whole++
+		}
+	}
+	switch {
+	case slices.ContainsFunc(e.Learners,
+		func(x Node) bool { return x.Health != nil && x.Health.Status == "left" }):
+		e.add("paxosctl recover", "a recovery was begun, and has not ended")
+	case whole < needed && !e.Quorum.Guessed && (e.formed.lost || e.formed.sentence == ""):
+		e.add("paxosctl recover",
+			"if the disks are gone for good: shows how a new cluster is made of what the learners have")
+	}
+}
+
+// DescribeSet says how many members there are, and how many may fail.
+func DescribeSet(set *paxos.Set) string {
+	n, learners := len(set.Disks), len(set.Learners)
+	quorum := fmt.Sprintf("%d %s a quorum", set.Read, human.Plural(int(set.Read), "is", "are"))
+	if set.Read != set.Write {
+		quorum = fmt.Sprintf("%d to elect and read, %d to write", set.Read, set.Write)
+	}
+	return fmt.Sprintf("%d %s, %s, %d may fail; %d %s", n, human.Plural(n, "acceptor", "acceptors"), quorum,
+		n-set.Lead(),
+		learners, human.Plural(learners, "learner", "learners"))
+}
+
+// DescribeConfiguration says in a line what a configuration is, and how far it has come.
+func DescribeConfiguration(c *paxos.Configuration) string {
+	text := fmt.Sprintf("configuration %d: %s", c.Number, DescribeSet(&c.Set))
+	switch {
+	case c.At == 0:
+		return text + "; it cannot change before the cluster has version 2 (paxosctl version)"
+	case c.Since == 0:
+		return text + "; it has not begun: a leader needs a quorum of the old acceptors and of the new"
+	case !c.Complete():
+		return text + "; it is not complete: the learners have not saved the state yet"
+	}
+	return text
+}

@@ -1,0 +1,167 @@
+package diagnose
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+// Platform describes how the nodes are run. With the zero value, no remedy has a command that starts a node.
+type Platform struct {
+	// State returns why a node's process does not run, or "".
+	State func(paxos.NodeID) string
+	// Start returns the command that starts nodes that are in a state, or "".
+	Start func(state string, ids []paxos.NodeID) string
+
+	// Local is set for a cluster on this machine. It requires State and Restart.
+	Local   bool
+	Restart func([]paxos.NodeID) string
+
+	// Kubectl returns a kubectl command line. It is set only on Kubernetes, and requires LostClaim.
+	Kubectl   func(args string) string
+	LostClaim func(state string) bool
+}
+
+// suggestRemedies lists what can be done, most needed first.
+func (e *Explanation) suggestRemedies() {
+	if e.formed.init && len(silent(e.Acceptors)) == 0 {
+		e.add("paxosctl init", "initialises the cluster, once and for ever")
+	}
+	e.suggestLists()
+	lists := [][]Node{e.Acceptors, e.Proposers, e.Learners, e.Clients}
+	if e.formed.sentence != "" { // learners may have all that is left of the cluster
+		lists = [][]Node{e.Learners, e.Acceptors, e.Proposers, e.Clients}
+	}
+	for _, list := range lists {
+		e.suggestStarts(silent(list))
+	}
+	switch {
+	case e.formed.init && len(silent(e.Acceptors)) > 0:
+		e.add("paxosctl init", "then: it initialises the cluster, for which all acceptors must answer")
+	case e.formed.sentence != "" && !e.formed.init && len(e.silentLearners()) > 0:
+		e.add("", fmt.Sprintf("start %s before all else, and ask again: a learner may have the only copy of the "+
+			"cluster's state, of which paxosctl recover makes a new cluster", human.List(e.silentLearners())))
+	case e.formed.sentence != "" && !e.formed.init && !e.formed.lost:
+		e.add("", "then ask again: whether the cluster is initialised shows when a proposer and all acceptors answer")
+	}
+	for _, x := range e.Acceptors {
+		switch {
+		case x.wrongList, x.extra:
+		case e.on.Kubectl != nil && e.on.LostClaim(x.State):
+			e.add("", fmt.Sprintf("%s has no claim any more: make it anew. With a quorum of the others an empty one "+
+				"is "+
+				"taken in by itself; else bind the volume that it had (docs/kubernetes.md, A lost disk)", x.ID))
+		case x.lost:
+			e.Restore = append(e.Restore, e.lostDiskRemedy(x))
+		case x.Cloned != "":
+			e.add("", e.cloneRemedy(x))
+		case x.Health != nil && x.Field("damaged") != "" && e.Configuration != nil:
+			e.add("", fmt.Sprintf("%s begins with an empty disk by itself, when a quorum of the others has answered "+
+				"for "+
+				"--heal-after: %s", x.ID, x.Why))
+		case x.Health != nil && x.Health.Status == "mute":
+			e.add("", fmt.Sprintf("%s does not vote until a human has looked at its disk: %s", x.ID, x.Why))
+		case x.full && (x.disk == nil || x.disk.Why == ""): // others say below what helps
+			e.add("paxosctl compact --keep 1", fmt.Sprintf("frees room on the disk of %s, after paxosctl del of what is not needed; both are still taken", x.ID))
+		}
+	}
+	for _, x := range slices.Concat(e.Acceptors, e.Learners) {
+		if x.disk != nil && x.disk.Full {
+			e.add("", fmt.Sprintf("%s has no room: %s", x.ID, describeDisk(x.disk)))
+		}
+	}
+	for _, x := range e.Learners {
+		if x.role.Behind > 0 {
+			e.add("", fmt.Sprintf("%s lacks slots that the acceptors have truncated: it needs the snapshot of another learner that runs, or its own directory as it was", x.ID))
+		}
+	}
+	e.suggestRecovery()
+	if e.unanswered != nil {
+		e.add("", "bring all nodes to one version; a release that does not work with the one before it says how")
+	}
+}
+
+// silent lists the nodes that do not answer.
+func silent(list []Node) (found []Node) {
+	return slices.DeleteFunc(slices.Clone(list), func(x Node) bool { return x.Health != nil || x.extra })
+}
+
+func (e *Explanation) add(command, why string) {
+	e.Restore = append(e.Restore, Remedy{command, why})
+}
+
+// suggestStarts says how silent nodes of a role are started at this place; those that
+// one command starts go together.
+func (e *Explanation) suggestStarts(dead []Node) {
+	byCommand := e.on.groupByCommand(dead)
+	for _, command := range slices.Sorted(maps.Keys(byCommand)) {
+		why := reasons(byCommand[command])
+		switch at := slices.IndexFunc(e.Restore, func(r Remedy) bool { return r.Command == command }); {
+		case command == "" && e.on.Start == nil:
+			e.add("", "start "+why)
+		case command == "" && e.on.Kubectl != nil:
+			e.add("", "ready, as Kubernetes says, and no answer: may the API server's proxy reach them (NetworkPolicies)? "+why)
+		case command == "":
+			e.add("", "running, and no answer: "+why)
+		case at >= 0:
+			e.Restore[at].Why += "; " + why
+		default:
+			e.add(command, why)
+		}
+	}
+}
+
+// groupByCommand sorts silent nodes by the command that brings them back, "" for those
+// that this place has none for.
+func (p Platform) groupByCommand(dead []Node) map[string][]Node {
+	kinds, byCommand := map[string][]Node{}, map[string][]Node{}
+	for i, x := range dead {
+		kind := x.State
+		if p.Kubectl != nil && x.State != "scaled to zero" {
+			kind = fmt.Sprint(i) // each has its own trouble
+		}
+		if p.Start == nil && !strings.Contains(x.Why, x.Address) {
+			x.Why = fmt.Sprintf("%s (at %s)", x.Why, x.Address)
+		}
+		kinds[kind] = append(kinds[kind], x)
+	}
+	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
+		list := kinds[kind]
+		var ids []paxos.NodeID
+		for _, x := range list {
+			ids = append(ids, x.ID)
+		}
+		command := ""
+		if p.Start != nil {
+			command = p.Start(list[0].State, ids)
+		}
+		byCommand[command] = append(byCommand[command], list...)
+	}
+	return byCommand
+}
+
+// cloneRemedy says what a disk that was rolled back or copied means. There is no
+// way back for it: who refuses it cannot know what it has forgotten.
+func (e *Explanation) cloneRemedy(x Node) string {
+	return fmt.Sprintf("%s's disk was rolled back or copied: %s. It may have forgotten what it promised or accepted, so its votes are refused. "+
+		"Start it with a new data directory. Keep the present one until the others have taken the new one in, and "+
+		"never start an acceptor on it again%s",
+		x.ID, x.Cloned, e.quorumWithout())
+}
+
+// quorumWithout says how the others get on without an acceptor that does not vote.
+func (e *Explanation) quorumWithout() string {
+	switch {
+	case e.Quorum.Guessed:
+		return ""
+	case e.Quorum.Voting >= e.Quorum.Needed:
+		return fmt.Sprintf("; without it the others go on, and %d of them may fail", e.Quorum.Tolerated)
+	case e.Quorum.Voting+len(silent(e.Acceptors)) >= e.Quorum.Needed:
+		return "; without it the others may be a quorum once those that are silent answer"
+	}
+	return "; without it the others are no quorum"
+}

@@ -1,0 +1,261 @@
+package diagnose
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"syscall"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+// NodeStatus is a node and what it says of itself.
+type NodeStatus struct {
+	Target
+	// Health is nil for a node that does not answer; Problem says why.
+	Health  *client.Health `json:"health"`
+	Problem string         `json:"problem,omitempty"`
+
+	Err error `json:"-"` // the error behind Problem
+}
+
+// Status is all nodes, and who leads.
+type Status struct {
+	Leader paxos.NodeID `json:"leader"`
+	Nodes  []NodeStatus `json:"nodes"`
+}
+
+// DescribeFull says of acceptors with full disks what follows from that.
+func DescribeFull(ids []paxos.NodeID) string {
+	return fmt.Sprintf("the %s of %s full: nothing can be written, only deleted and compacted",
+		human.Plural(len(ids), "disk", "disks"), human.List(ids)+human.Plural(len(ids), " is", " are"))
+}
+
+// Silent lists the nodes of a role, or of all of them, that do not answer.
+func (st Status) Silent(role paxos.RoleName) (ids []paxos.NodeID) {
+	for _, n := range st.Nodes {
+		if n.Health == nil && (role == "" || role == n.Role) {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+// FullDisks lists the acceptors whose disks are full, and says what to do. Who leads
+// knows it of acceptors that do not say it themselves.
+func (st Status) FullDisks() (full []paxos.NodeID, hint string) {
+	hint = "paxosctl del what is not needed, then paxosctl compact --keep 1"
+	for _, n := range st.Nodes {
+		if n.Full(st) {
+			full = append(full, n.ID)
+			if room := n.Disk(); room != nil && room.Why != "" {
+				hint = room.Why
+			}
+		}
+	}
+	return full, hint
+}
+
+// Full reports whether an acceptor's disk takes no more writes.
+func (n NodeStatus) Full(st Status) bool {
+	if n.Health == nil || n.Role != paxos.AcceptorRole {
+		return false
+	}
+	if room := n.Disk(); room != nil {
+		return room.Full
+	}
+	for _, other := range st.Nodes {
+		if other.ID == st.Leader && other.Health != nil {
+			return slices.ContainsFunc(other.proposerState().Acceptors, func(seen client.Seen) bool {
+				return seen.Node == n.ID && seen.Answering && seen.Full
+			})
+		}
+	}
+	return false
+}
+
+// Disk is what a node says of its disk, nil if it does not say.
+func (n NodeStatus) Disk() *client.Disk { return n.Health.Disk }
+
+// proposerState is what the states of roles say of disks.
+type proposerState struct {
+	Acceptors []client.Seen `json:"acceptors"` // of a proposer
+}
+
+func (n NodeStatus) proposerState() (state proposerState) {
+	if text, err := json.Marshal(n.Health.State); err == nil {
+		_ = json.Unmarshal(text, &state) // whoever answers something else is no node of ours
+	}
+	return state
+}
+
+// FindLeader finds out who leads by what the nodes say.
+func (st *Status) FindLeader() {
+	var best paxos.Number
+	for _, n := range st.Nodes {
+		// A leader that was cut off may not have noticed yet: the higher ballot.
+		if n.Health != nil && Leads(*n.Health) && ballot(*n.Health) >= best {
+			st.Leader, best = n.ID, ballot(*n.Health)
+		}
+	}
+}
+
+func ballot(h client.Health) paxos.Number {
+	state, _ := h.State.(map[string]any)
+	b, _ := state["ballot"].(map[string]any)
+	n, _ := paxos.ParseUint(fmt.Sprint(b["number"]))
+	return paxos.Number(n)
+}
+
+// Field gives a field of the role's state as text, "" if there is none.
+func (n NodeStatus) Field(name string) string {
+	state, _ := n.Health.State.(map[string]any)
+	if v, ok := state[name]; ok && v != nil {
+		return fmt.Sprint(v)
+	}
+	return ""
+}
+
+// Watermark is how far the log is chosen or applied, as the role counts it.
+func (n NodeStatus) Watermark() string {
+	return cmp.Or(n.Field("applied_watermark"), n.Field("chosen_watermark"), "-")
+}
+
+// Summary is a role's state in a few words.
+func (n NodeStatus) Summary() string {
+	if n.Health.Why != "" {
+		return n.Health.Why
+	}
+	switch n.Role {
+	case paxos.ProposerRole:
+		if Leads(*n.Health) {
+			answer, need := "acceptors answer", "are"
+			if n.Field("acceptors_answering") == "1" {
+				answer = "acceptor answers"
+			}
+			if n.Field("acceptors_needed") == "1" {
+				need = "is"
+			}
+			in := ""
+			if c := n.Health.Configuration; c != nil && c.Number > 0 {
+				in = fmt.Sprintf(" in configuration %d", c.Number)
+			}
+			return fmt.Sprintf("leads with ballot %d%s; %s %s, %s %s needed", ballot(*n.Health), in,
+				n.Field("acceptors_answering"), answer, n.Field("acceptors_needed"), need)
+		}
+		return "follows " + cmp.Or(n.Field("leader"), "nobody")
+	case paxos.AcceptorRole:
+		return fmt.Sprintf("%s, %s slots accepted, highest %s", n.Field("standing"), n.Field("accepted"),
+			n.Field("highest"))
+	case paxos.ClientRole:
+		words := fmt.Sprintf("%s pending, sends to %s", n.Field("pending"), cmp.Or(n.Field("leader"), "whoever leads"))
+		for _, l := range n.Health.Listeners {
+			words += "; " + DescribeListener(l)
+		}
+		return words
+	}
+	return "applies"
+}
+
+// DescribeListener says where a client service answers an API, or why it does not.
+func DescribeListener(l client.Listener) string {
+	switch {
+	case l.Error == "":
+		return l.API + " at " + l.Address
+	case PortTaken(l):
+		return fmt.Sprintf("no %s API: %s is taken", l.API, l.Address)
+	}
+	return fmt.Sprintf("no %s API: %s", l.API, l.Error)
+}
+
+func PortTaken(l client.Listener) bool { return strings.HasSuffix(l.Error, syscall.EADDRINUSE.Error()) }
+
+// NodeState is what the states of acceptors and learners have, as far as an
+// audit or a restore looks at it.
+type NodeState struct {
+	Standing string        `json:"standing"`
+	Store    paxos.StoreID `json:"store"`
+	Promise  paxos.Ballot  `json:"promise"`
+	Floor    paxos.Slot    `json:"floor"`
+	Highest  paxos.Slot    `json:"highest"`
+
+	Applied  paxos.Slot `json:"applied_watermark"`
+	LogFloor paxos.Slot `json:"log_floor"`
+	Snapshot paxos.Slot `json:"snapshot"`
+}
+
+func DecodeState[T any](state any, to *T) error {
+	text, err := json.Marshal(state)
+	if err == nil {
+		*to = *new(T)
+		err = json.Unmarshal(text, to)
+	}
+	if err != nil {
+		return fmt.Errorf("its state cannot be read: %w", err)
+	}
+	return nil
+}
+
+// AllBlank reports whether every node answers and none belongs to a cluster. One that is silent may hold the state of
+// a cluster, and then init would be the wrong advice.
+func AllBlank(nodes []Target, health func(Target) (client.Health, error)) bool {
+	hasAcceptor := slices.ContainsFunc(nodes, func(n Target) bool { return n.Role == paxos.AcceptorRole })
+	return hasAcceptor && !slices.ContainsFunc(nodes, func(n Target) bool {
+		h, err := health(n)
+		return err != nil || h.Status == "mute" || !(&NodeStatus{Health: &h}).ClusterID().IsZero()
+	})
+}
+
+// AnswerTimeout is how long a node may take to say how it is.
+const AnswerTimeout = 2 * time.Second
+
+// Leads reports whether a node says that it leads.
+func Leads(h client.Health) bool {
+	state, _ := h.State.(map[string]any)
+	leading, _ := state["leading"].(bool)
+	return h.Role == paxos.ProposerRole && leading
+}
+
+// Newer gives the newer of two configurations of one cluster. Either may be nil.
+func Newer(a, b *paxos.Configuration) *paxos.Configuration {
+	if a == nil || b != nil && b.At > a.At {
+		return b
+	}
+	return a
+}
+
+// ClusterID is the cluster of a node or of its disk, zero if it is blank.
+func (n *NodeStatus) ClusterID() paxos.ClusterID {
+	if d := n.Health.Disk; n.Health.Cluster.IsZero() && d != nil && d.Cluster != nil {
+		return *d.Cluster
+	}
+	return n.Health.Cluster
+}
+
+// HasSnapshot reports whether a learner says that there is one on its disk.
+func (n NodeStatus) HasSnapshot() bool {
+	var s NodeState
+	return DecodeState(n.Health.State, &s) == nil && s.Snapshot > 0
+}
+
+// Target is a node to ask.
+type Target struct {
+	ID      paxos.NodeID   `json:"node"`
+	Role    paxos.RoleName `json:"role"`
+	Address string         `json:"address"`
+	// Gossip is gossip's opinion, "" if no gossip knows the node.
+	Gossip string `json:"gossip,omitempty"`
+}
+
+var roleOrder = []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
+
+// Compare orders nodes by role, then by number.
+func (t Target) Compare(o Target) int {
+	return cmp.Or(cmp.Compare(slices.Index(roleOrder, t.Role), slices.Index(roleOrder, o.Role)),
+		cmp.Compare(len(t.ID), len(o.ID)), cmp.Compare(t.ID, o.ID))
+}
