@@ -25,11 +25,11 @@ func TestWhatIsWrongWithBackupTo(t *testing.T) {
 		says string
 	}{
 		"backup":                                     {ExitUsage, "FILE is missing"},
-		"backup --every 1h":                          {ExitUsage, "--every belongs to --to"},
-		"backup --keep 3 x":                          {ExitUsage, "--keep belongs to --to"},
+		"backup --every 1h":                          {ExitUsage, "--every requires --to"},
+		"backup --keep 3 x":                          {ExitUsage, "--keep requires --to"},
 		"backup --to x y":                            {ExitUsage, `"y" is not expected`},
 		"backup --to x --overwrite":                  {ExitUsage, "--overwrite is for FILE"},
-		"backup --to x --every 10ms":                 {ExitUsage, "1s is the least"},
+		"backup --to x --every 10ms":                 {ExitUsage, "the minimum is 1s"},
 		"backup --to x --keep 0":                     {ExitUsage, "leave --keep out to keep all"},
 		"backup --to x --keep -1":                    {ExitUsage, "--keep 1"},
 		"backup --to gs://x":                         {ExitUsage, "gs:// is no kind of place"},
@@ -90,7 +90,7 @@ func TestAStaleBackupRemovesNone(t *testing.T) {
 	}
 	got := kept(nobodys, "--keep", "1", "--stale")
 	if got.code != ExitUnavailable ||
-		!strings.Contains(got.err, "does not know of which cluster its state is\na .snapshot file") {
+		!strings.Contains(got.err, "does not know which cluster its state belongs to\na .snapshot file") {
 		t.Errorf("a state of no cluster: %v", got)
 	}
 	there(3)

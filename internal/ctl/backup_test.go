@@ -201,7 +201,7 @@ func TestABackupReplacesOnlyOlderOnes(t *testing.T) {
 		{one, "/dev/null", ExitOK, ""},
 		{other, "b", ExitConflict,
 			"is a backup of the cluster 07000000000000000000000000000000, and this is the cluster 08"},
-		{one, "notes", ExitConflict, "no backup that a newer one replaces\nname another file, or say --overwrite"},
+		{one, "notes", ExitConflict, "is not a backup\nname another file, or use --overwrite"},
 		{one, "dir", ExitUsage, "dir is a directory\nname the file in it: dir/paxos.backup"},
 		{one, "nowhere/b", ExitUsage, "no such file or directory"},
 		{other, "b --overwrite", ExitOK, ""}, {one, "notes --overwrite", ExitOK, ""},
@@ -254,7 +254,7 @@ func TestAStaleBackupIsOfTheFurthestLearnerAndReplacesNoneOfALaterSlot(t *testin
 		t.Fatal(got)
 	}
 	of(9)
-	const later = "b is a backup of slot 9, and this one is only of slot 5\nname another file, or say --overwrite"
+	const later = "b is a backup of slot 9, and this one is only of slot 5\nname another file, or use --overwrite"
 	if got := backedUp(t, clusterWith(t, middle), "b", "--stale"); got.code != ExitConflict ||
 		!strings.Contains(got.err, later) {
 		t.Errorf("one of a later slot is there: %v", got)
@@ -324,14 +324,14 @@ func TestWhatIsNoBackupIsRefusedWithItsCause(t *testing.T) {
 	}{
 		{whole.String(), "", ExitOK},
 		{"", "is empty\n", ExitUsage},
-		{"a text", `is no backup: it begins with "a text"`, ExitUsage},
+		{"a text", `is not a backup: it begins with "a text"`, ExitUsage},
 		{"\x1f\x8b\x08" + strings.Repeat("x", 100), "gunzip it first", ExitUsage},
 		{strings.Repeat("\x00", 16) + "\xed\xda\x0c\xed" + strings.Repeat("\x00", 99), "a snapshot of etcd", ExitUsage},
 		{string(damaged), "is damaged at byte 64: ", ExitError},
 		{whole.String()[:20], "is cut off: the file ends at byte 20", ExitError},
 		{whole.String()[:whole.Len()-1], "is cut off: ", ExitError},
 		{whole.String() + "x", "there is something behind the end", ExitError},
-		{foreign.String(), "of a newer release", ExitError},
+		{foreign.String(), "from a newer release", ExitError},
 	} {
 		testutil.Must(t, os.WriteFile("f", []byte(x.content), 0o600))
 		for _, verb := range []string{"verify", "show"} {

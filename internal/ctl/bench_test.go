@@ -313,7 +313,8 @@ func TestAnOutageInTheEndIsNoLoss(t *testing.T) {
 	}
 	got := s.bench(t, "bench --clients 2 --keys 3 --timeout 200ms")
 	if got.code != ExitUnavailable || !strings.Contains(got.out, "\nnothing was read back\n") || !strings.Contains(got.err, "is not all deleted: it is not-applied; paxosctl del --prefix bench/") ||
-		!strings.HasSuffix(got.err, "what was acknowledged could not be read back: it is not-applied\npaxosctl explain tells why\n") {
+		!strings.HasSuffix(got.err,
+			"what was acknowledged could not be read back: it is not-applied\npaxosctl explain says why\n") {
 		t.Errorf("%v", got)
 	}
 }
@@ -355,7 +356,7 @@ func TestABenchOfACluster(t *testing.T) {
 func TestABenchRefusesWhatIsOutOfBounds(t *testing.T) {
 	t.Chdir(t.TempDir())
 	for line, want := range map[string]string{
-		"bench delete":                     `"delete" is none of put, get, mixed`,
+		"bench delete":                     `"delete" is not one of put, get, mixed`,
 		"bench put get":                    `"get" is not expected`,
 		"bench --clients 0":                "--clients 0 is not between 1 and 1024",
 		"bench --clients 1025":             "--clients 1025 is not",
@@ -367,17 +368,17 @@ func TestABenchRefusesWhatIsOutOfBounds(t *testing.T) {
 		"bench --keys 100001":              "--keys 100001 is not",
 		"bench get --keys 20000":           "1280000 keys of 256 bytes would be written first",
 		"bench get --size 100000":          "64000 keys of 100000 bytes would be written first",
-		"bench --consistency stale":        "are of reads",
+		"bench --consistency stale":        "apply only to bench get",
 		"bench get --consistency old":      "none of linearizable",
 		"bench get --consistency bounded":  "needs a highest age",
-		"bench --prefix=":                  "is no place for a bench",
+		"bench --prefix=":                  "must not be empty",
 		"bench --prefix locks/x":           "--prefix locks/x/ is reserved",
 		"bench --prefix values":            "--prefix values/ is reserved",
-		"bench --prefix elections/":        "written by the store alone",
-		"bench --timeout 1us":              "no time to wait",
+		"bench --prefix elections/":        "written only by the store",
+		"bench --timeout 1us":              "the minimum is 1ms",
 		"bench -o yaml":                    "neither table nor json",
-		"bench --for soon":                 `--for "soon" is no duration`,
-		"bench --clients many":             `--clients "many" is no whole number`,
+		"bench --for soon":                 `--for "soon" is not a duration`,
+		"bench --clients many":             `--clients "many" is not a whole number`,
 		"bench mixed --endpoints nowhere ": "not host:port",
 	} {
 		got := run(t.Context(), nil, strings.Fields(line)...)

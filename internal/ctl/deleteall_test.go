@@ -44,11 +44,11 @@ func TestAnEmptyVariableWidensNoCommand(t *testing.T) {
 		code int
 		says string
 	}{
-		{[]string{"restore", "missing", "--prefix", ""}, ExitUsage, "Say --all"},
-		{[]string{"restore", "missing", "--all"}, ExitUsage, "--all goes with --prefix"},
+		{[]string{"restore", "missing", "--prefix", ""}, ExitUsage, "Add --all"},
+		{[]string{"restore", "missing", "--all"}, ExitUsage, "--all requires --prefix"},
 		{[]string{"restore", "missing", "--prefix", "", "--all"}, ExitNotFound, "there is no file"},
-		{[]string{"role", "grant", "t", "read", "", "--prefix"}, ExitUsage, "Say --all"},
-		{[]string{"role", "grant", "t", "read", "", "--from-key"}, ExitUsage, "Say --all"},
+		{[]string{"role", "grant", "t", "read", "", "--prefix"}, ExitUsage, "Add --all"},
+		{[]string{"role", "grant", "t", "read", "", "--from-key"}, ExitUsage, "Add --all"},
 		{[]string{"role", "grant", "t", "read", "", "--prefix", "--all"}, ExitOK, "role t may read all keys\n"},
 		{[]string{"role", "grant", "t", "read", "", "--end", "m", "--all"}, ExitOK, "may read all keys before m"},
 		{[]string{"put", "k", "v", "--user", ""}, ExitUsage, "--user is empty"},

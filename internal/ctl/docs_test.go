@@ -38,7 +38,7 @@ func TestTheManualIsWhatTheCommandsSay(t *testing.T) {
 // every calls f with each command that people see.
 func every(cmd *cobra.Command, f func(*cobra.Command)) {
 	for _, v := range cmd.Commands() {
-		if !v.Hidden {
+		if !v.Hidden && !v.IsAdditionalHelpTopicCommand() {
 			f(v)
 			every(v, f)
 		}
@@ -47,7 +47,12 @@ func every(cmd *cobra.Command, f func(*cobra.Command)) {
 
 func TestEveryCommandHasHelpExamplesAndExitCodes(t *testing.T) {
 	every(newRoot(&cli.Env{}), func(cmd *cobra.Command) {
-		if cmd.Short == "" || cmd.Example == "" || !strings.Contains(cmd.Long, "Exit codes:") {
+		help := run(t.Context(), nil, append(strings.Fields(cmd.CommandPath())[1:], "--help")...).out
+		if strings.Contains(help, "--password-file string") || strings.Contains(help, exitCodesHelp()) {
+			t.Errorf("%s repeats common flags or exit codes:\n%s", cmd.CommandPath(), help)
+		}
+		if cmd.Short == "" || cmd.Example == "" || !strings.HasPrefix(help, cmd.Short) ||
+			!strings.Contains(help, "paxosctl help exit-codes") {
 			t.Errorf("%s lacks a text, an example or the exit codes", cmd.CommandPath())
 		}
 		for line := range strings.Lines(cmd.Long + "\n" + cmd.Example) {
@@ -72,4 +77,22 @@ func TestCommandsThatPrintTakeAnOutputFormat(t *testing.T) {
 			t.Errorf("%s: has -o: %v", cmd.CommandPath(), has)
 		}
 	})
+}
+
+func TestHelpHasCommonFlagsAndExitCodesOnce(t *testing.T) {
+	for _, c := range []struct{ line, want string }{
+		{"--help", "--password-file string"},
+		{"--help", exitCodesHelp()},
+		{"help flags", "--password-file string"},
+		{"help exit-codes", exitCodesHelp()},
+		{"lock --help", "--timeout duration"},
+	} {
+		if got := run(t.Context(), nil, strings.Fields(c.line)...); got.code != ExitOK ||
+			strings.Count(got.out, c.want) != 1 {
+			t.Errorf("%s: want %q once\n%v", c.line, c.want, got)
+		}
+	}
+	if n := len(strings.Fields(manual())); n > 8500 {
+		t.Errorf("the manual has %d words, and the limit is 8500", n)
+	}
 }

@@ -32,7 +32,7 @@ func changing(t *testing.T) map[string][2]string {
 		"lease revoke 00000000000000ab":     {lease, "the lease 00000000000000ab has ended"},
 		"lease keep-alive 00000000000000ab": {lease, "the lease 00000000000000ab is renewed"},
 		"send v":                            {answers(t, 200, sent), "the value is applied, in slot 7"},
-		"send --no-wait v":                  {answers(t, 202, pending), "paxosctl outcome 00000000000000ab/3 tells"},
+		"send --no-wait v":                  {answers(t, 202, pending), "paxosctl outcome 00000000000000ab/3 shows"},
 		"burn k":                            {answers(t, 200, client.Outcome{Status: "burnt", Slot: 7}), "k is burnt"},
 		"init --acceptors " + initialised(t): {answers(t, 200, client.Members{}),
 			"the cluster 01000000000000000000000000000000 is initialised"},

@@ -113,7 +113,7 @@ func (h *hamlet) nobodyLeads(answering int) {
 }
 
 // start gives the nodes' addresses; who is there, and at which address by gossip,
-// is told by one more, which is none of the nodes.
+// is told by one more, which is not one of the nodes.
 func (h *hamlet) start(gossip func(i int, address string) string) (addresses map[paxos.NodeID]string, entry string) {
 	h.t.Helper()
 	addresses = map[paxos.NodeID]string{}

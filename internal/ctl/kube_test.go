@@ -166,9 +166,11 @@ func TestNothingIsConcludedFromNodesThatWereNotAsked(t *testing.T) {
 		code    int
 		says    []string
 	}{
-		"a user who may only look":    {func(string) string { return forbidden }, ExitUsage, []string{`refuses: User "ana" cannot get services/proxy`, "\nit takes the verbs list of pods"}},
-		"an API server that ended":    {func(string) string { return closesDown }, ExitUnavailable, []string{"cannot be asked: ", "connection refused\nnothing was changed; does Kubernetes run?"}},
-		"one that answers no request": {func(string) string { return brokenOff }, ExitUnavailable, []string{"gave no answer: EOF\nno node was heard through it", "NetworkPolicies"}},
+		"a user who may only look": {func(string) string { return forbidden }, ExitUsage, []string{`refuses: User "ana" cannot get services/proxy`, "\nit takes the verbs list of pods"}},
+		"an API server that ended": {func(string) string { return closesDown }, ExitUnavailable,
+			[]string{"cannot be asked: ", "connection refused\nnothing was changed; does Kubernetes run?"}},
+		"one that answers no request": {func(string) string { return brokenOff }, ExitUnavailable,
+			[]string{"gave no answer: EOF\nno node answered through it", "NetworkPolicies"}},
 	} {
 		for _, verb := range []string{"explain", "status"} {
 			newHamlet(t).onKubeBut(x.instead)
@@ -215,7 +217,7 @@ func TestALostClaimIsMadeAnewForALearnerOnly(t *testing.T) {
 	h.onKube()
 	got := run(t.Context(), nil, "explain", "--kube")
 	for _, want := range []string{"\n  scripts/deploy-paxos-k8s.sh --context here  ", "# learner1: Pending: ",
-		"\n  acceptor1 has no claim any more: make it anew", "else bind the volume that it had"} {
+		"\n  acceptor1 has lost its claim: create it again", "else bind the volume that it had"} {
 		if !strings.Contains(got.out, want) {
 			t.Errorf("want %q", want)
 		}
@@ -233,7 +235,8 @@ func TestCommandsOfAnExplanationSayWhere(t *testing.T) {
 	for line, want := range map[string]string{"paxosctl --kube": "paxosctl init --kube", "paxosctl --context there": "paxosctl init --context there", "kubectl-paxos --kube": "kubectl paxos init"} {
 		name, flags, _ := strings.Cut(line, " ")
 		got := runAs(t, name, append([]string{"explain"}, strings.Fields(flags)...)...)
-		if !strings.Contains(got.out, "\n  "+want+"  # initialises the cluster, once and for ever\n") || !strings.HasSuffix(got.err, "\n"+want+"\n") {
+		if !strings.Contains(got.out, "\n  "+want+"  # initialises the cluster\n") ||
+			!strings.HasSuffix(got.err, "\n"+want+"\n") {
 			t.Errorf("%s: want %q: %v", line, want, got)
 		}
 	}
@@ -304,10 +307,11 @@ func TestTheFlagsOfKubernetes(t *testing.T) {
 		code                int
 		says                string
 	}{
-		{"paxosctl", "members --kube --endpoints " + other, "", ExitUsage, "--kube and --endpoints do not go together"},
-		{"paxosctl", "members --context here --data x", "", ExitUsage, "--context and --data do not go together"},
-		{"paxosctl", "members --context here --kube=false", "", ExitUsage, "--context and --kube=false do not go together"},
-		{"paxosctl", "members -n paxos", "", ExitUsage, "--namespace is of a cluster on Kubernetes: say --kube too"},
+		{"paxosctl", "members --kube --endpoints " + other, "", ExitUsage, "--kube and --endpoints cannot be combined"},
+		{"paxosctl", "members --context here --data x", "", ExitUsage, "--context and --data cannot be combined"},
+		{"paxosctl", "members --context here --kube=false", "", ExitUsage,
+			"--context and --kube=false cannot be combined"},
+		{"paxosctl", "members -n paxos", "", ExitUsage, "--namespace requires --kube"},
 		{"paxosctl", "members --context nowhere", "", ExitUsage, `no context "nowhere"` + "\nthere are here, there"},
 		{"paxosctl", "members --kube", "nowhere", ExitUsage, `no context "nowhere"`},
 		{"paxosctl", "members --kube", "", ExitOK, "proposer1"},

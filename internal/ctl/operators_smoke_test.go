@@ -102,7 +102,7 @@ func TestLocalUpNamesAnAuthorityThatHasEnded(t *testing.T) {
 	short, err := certs.Directory(filepath.Join(m.dir, "data", "certs")).Replace(time.Second)
 	testutil.Must(t, err)
 	testutil.Until(t, "the authority ends", func() bool { return time.Now().After(short.Certificate.NotAfter) })
-	m.line(ExitError, up, "the authority in", "has ended", "certs renew")
+	m.line(ExitError, up, "the authority in", "expired on", "certs renew")
 	for _, line := range []string{"certs renew --authority --days 30", "certs renew"} {
 		renew, _, complaints := m.command(strings.Fields(line + " --dir data/certs")...)
 		if err := renew.Run(); err != nil {

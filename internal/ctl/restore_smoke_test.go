@@ -226,7 +226,7 @@ func (m *machine) refusesWhatIsDamaged(backup string) {
 		code int
 	}{
 		"is damaged at byte": {flipped, ExitError}, "is cut off": {good[:len(good)-9], ExitError},
-		"is no backup": {[]byte("hello, world"), ExitUsage},
+		"is not a backup": {[]byte("hello, world"), ExitUsage},
 	} {
 		testutil.Must(m.t, os.WriteFile(bad, c.text, 0o600))
 		if got := m.must(c.code, "restore", bad); !strings.Contains(got.err, want) {

@@ -29,12 +29,10 @@ import (
 	"paxos/paxos"
 )
 
-// Plugin is the program's name as a plugin of kubectl: then the cluster is on
-// Kubernetes unless a flag says otherwise.
+// Plugin is the program's name as a kubectl plugin, under which --kube is the default.
 const Plugin = "kubectl-paxos"
 
-// Main runs a command line, the program's name first, and gives the exit code. A
-// second signal ends the process at once.
+// Main calls Run with a context that the first signal cancels. A second signal ends the process.
 func Main(line []string, s Streams) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
@@ -42,8 +40,7 @@ func Main(line []string, s Streams) int {
 	return Run(ctx, line, s)
 }
 
-// Run runs a command line, the program's name first, until ctx ends, and gives
-// the exit code.
+// Run runs a command line, whose first word is the program's name, and returns the exit code.
 func Run(ctx context.Context, line []string, s Streams) int {
 	name := strings.TrimSuffix(filepath.Base(line[0]), ".exe")
 	env, args := newEnv(s), line[1:]
@@ -58,18 +55,18 @@ func Run(ctx context.Context, line []string, s Streams) int {
 	case err == nil:
 		return exit.OK
 	case errors.As(err, new(exit.Status)):
-		return cli.ExitCode(err) // a program that was run says itself what is wrong
+		return cli.ExitCode(err) // the child has reported its failure
 	case ctx.Err() != nil && !errors.Is(err, service.ErrUsage):
 		err = interrupted(err)
 	case !env.Started && !errors.As(err, &own):
-		// Nothing of ours ran yet: cobra did not understand the command line.
+		// Cobra could not parse the command line.
 		err = exit.Errorf(exit.Usage, cmp.Or(cli.EquivalentCommand(args), "see --help"), "%w", err)
 	}
 	env.Report(cmd, args, err)
 	return cli.ExitCode(err)
 }
 
-// strict makes the commands that cobra brings refuse what they do not know.
+// strict makes cobra's own commands reject unknown arguments.
 func strict(root *cobra.Command) {
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd("completion")
@@ -91,7 +88,7 @@ func strict(root *cobra.Command) {
 	}
 }
 
-// interrupted says what a signal cut short, if it matters.
+// interrupted returns the error of an interrupted command. It keeps an unknown outcome.
 func interrupted(err error) error {
 	if cli.ExitCode(err) == exit.Unknown {
 		sentence, hint := cli.Describe(err)
@@ -100,7 +97,6 @@ func interrupted(err error) error {
 	return exit.ErrInterrupted
 }
 
-// badFlag says in a sentence what is wrong with a flag.
 func badFlag(cmd *cobra.Command, err error) error {
 	var unknown *pflag.NotExistError
 	takeValues := []string{"send", "put", "cas", "incr", "append"}
@@ -121,7 +117,7 @@ func badFlag(cmd *cobra.Command, err error) error {
 	if errors.As(err, &value) {
 		kinds := map[string]string{"uint64": "whole number", "int": "whole number", "duration": "duration, such as 500ms or 10s"}
 		if kind := kinds[value.GetFlag().Value.Type()]; kind != "" {
-			return exit.Usagef("--%s %q is no %s", value.GetFlag().Name, value.GetValue(), kind)
+			return exit.Usagef("--%s %q is not a %s", value.GetFlag().Name, value.GetValue(), kind)
 		}
 	}
 	return exit.Usagef("%w", err)
@@ -130,18 +126,14 @@ func badFlag(cmd *cobra.Command, err error) error {
 func newRoot(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "paxosctl",
-		Short: "Runs a local Paxos cluster, and speaks to any cluster.",
-		Long: `Runs a local Paxos cluster, and speaks to any cluster.
+		Short: "Runs a local Paxos cluster, and talks to any cluster.",
+		Long: `Results go to standard output, everything else to standard error. With -o json, standard output has
+only JSON, and a failure is one line of JSON on standard error.
 
-Results go to standard output, everything else to standard error; with -o json standard output is
-JSON and nothing else, and a failure is one line of JSON on standard error.
-
-Where the cluster is: on Kubernetes with --kube or --context, else --endpoints, else the local
-cluster of --data, else $PAXOS_ENDPOINTS, else the local cluster in $PAXOS_DATA or ./paxos-data,
-else 127.0.0.1:6001,127.0.0.1:6002. Other nodes are found through these. On Kubernetes the context
-is that of --context, else $PAXOS_CONTEXT, else the current one of the kubeconfig; nodes are found
-by their Deployments. Under the name kubectl-paxos in $PATH this is a plugin, kubectl paxos, and
---kube is the default.`,
+The first of these selects the cluster: --kube or --context, --endpoints, --data, $PAXOS_ENDPOINTS,
+the local cluster in $PAXOS_DATA or ./paxos-data, and 127.0.0.1:6001,127.0.0.1:6002. The other nodes
+are found from there. Installed as kubectl-paxos in $PATH, this program is the plugin kubectl paxos,
+and --kube is the default.`,
 		Example: "  paxosctl local up --detach\n  paxosctl send teste123\n  paxosctl read\n  paxosctl put color green\n  paxosctl get color\n  paxosctl status -o json",
 		Version: service.Version(), SilenceErrors: true, SilenceUsage: true,
 		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error { return env.Begin(cmd) },
@@ -153,7 +145,7 @@ by their Deployments. Under the name kubectl-paxos in $PATH this is a plugin, ku
 	cmd.SetErr(env.Err)
 	cmd.SetIn(env.In)
 	cmd.SetFlagErrorFunc(badFlag)
-	cmd.CompletionOptions.HiddenDefaultCmd = false
+
 	cmd.AddGroup(&cobra.Group{ID: "local", Title: "A cluster on this machine:"}, &cobra.Group{ID: "values", Title: "Values:"},
 		&cobra.Group{ID: "keys", Title: "Keys:"}, &cobra.Group{ID: "leases", Title: "Leases, locks, elections:"},
 		&cobra.Group{ID: "nodes", Title: "Nodes:"}, &cobra.Group{ID: "security", Title: "Who may do what:"})
@@ -177,41 +169,29 @@ by their Deployments. Under the name kubectl-paxos in $PATH this is a plugin, ku
 		}
 	}
 	cmd.AddCommand(inspect.Version(env))
-	addExits(cmd)
-	cmd.AddCommand(node()) // whose exit codes are those of the roles' programs
+	addHelp(cmd)
+	cmd.AddCommand(node()) // after addHelp: it has its own flags and exit codes
 	return cmd
 }
 
-// addExits adds the exit codes to the help text of a command, and of those below it.
-func addExits(cmd *cobra.Command) {
-	cmd.Long += "\n\nExit codes:"
-	for _, e := range exit.Codes {
-		cmd.Long += fmt.Sprintf("\n  %3d  %s", e.Code, e.Meaning)
-	}
-	for _, verb := range cmd.Commands() {
-		addExits(verb)
-	}
-}
-
-// flagHints say what to type in place of flags that are not taken.
+// flagHints suggest replacements for flags of etcdctl and consul.
 var flagHints = map[string]string{
-	"w":                "-o json gives JSON; there are -o value, table and ndjson too",
+	"w":                "-o json prints JSON; the other formats are value, table and ndjson",
 	"print-value-only": "-o value",
-	"sort-by":          "keys come in the order of their bytes; sort(1) has all others",
-	"order":            "keys come in the order of their bytes; sort(1) has all others",
+	"sort-by":          "keys are sorted by their bytes; use sort(1) for another order",
+	"order":            "keys are sorted by their bytes; use sort(1) for another order",
 	"recurse":          "--prefix",
 	"keys":             "--prefix --keys-only",
 	"separator":        "--prefix --keys-only",
-	"hex":              "-o json has value_base64 for what is no text",
-	"i":                "paxosctl txn asks for its parts by itself on a terminal",
-	"interactive":      "paxosctl txn asks for its parts by itself on a terminal",
+	"hex":              "-o json has value_base64 for binary values",
+	"i":                "paxosctl txn prompts for its parts on a terminal",
+	"interactive":      "paxosctl txn prompts for its parts on a terminal",
 }
 
-// placeFlags say where the cluster is; each takes a value or none.
+// placeFlags select the cluster. The value reports whether the flag takes an argument.
 var placeFlags = map[string]bool{"--kube": false, "--context": true, "--namespace": true, "-n": true, "--endpoints": true}
 
-// verbFirst puts what says where the cluster is behind the verb, where cobra
-// takes it: kubectl's users are used to say it first.
+// verbFirst moves leading placeFlags behind the command, because kubectl's users type them first.
 func verbFirst(args []string) []string {
 	first := 0
 	for first < len(args) {
@@ -226,7 +206,7 @@ func verbFirst(args []string) []string {
 		}
 	}
 	if first == 0 || first == len(args) || strings.HasPrefix(args[first], "-") {
-		return args // there is no verb behind it, and that is what will be said
+		return args // no command follows; cobra reports that
 	}
 	rest := args[first:]
 	end := slices.Index(rest, "--")
@@ -236,8 +216,7 @@ func verbFirst(args []string) []string {
 	return slices.Concat(rest[:end], args[:first], rest[end:])
 }
 
-// node runs one node in this process: the very code of cmd/proposer and the
-// others, so that a local cluster needs no other program than this one.
+// node runs one node with the code of the roles' programs, so that a local cluster needs only paxosctl.
 func node() *cobra.Command {
 	cmd := &cobra.Command{Use: "node", Short: "Runs one node, as the program of its role does.", Hidden: true}
 	for _, role := range []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole} {

@@ -25,6 +25,15 @@ func refuses(t *testing.T, status int, kind, detail string) string {
 
 func text(s string) *string { return &s }
 
+// shellWords splits a line whose last word may be an empty pair of quotes.
+func shellWords(line string) []string {
+	words := strings.Fields(line)
+	if words[len(words)-1] == "''" {
+		words[len(words)-1] = ""
+	}
+	return words
+}
+
 func TestWhatTheCommandsOfTheStoreSay(t *testing.T) {
 	t.Chdir(t.TempDir())
 	kv, long := client.KV{Key: "a/b", Value: text("7"), Mod: 5, Create: 2, Version: 3}, client.KV{Key: "long", Value: text(strings.Repeat("é", 101))}
@@ -41,7 +50,8 @@ func TestWhatTheCommandsOfTheStoreSay(t *testing.T) {
 		{refuses(t, 412, "fenced", "not held"), "put --fence a:3 a/b 7", ExitConflict, "", "not held"},
 		{ports.Closed(t), "put --fence a a/b 7", ExitUsage, "", `--fence "a" is not NAME:TOKEN`},
 		{ports.Closed(t), "put --lease x a/b 7", ExitUsage, "", "16 hexadecimal digits"},
-		{ports.Closed(t), "put --if-missing --if-exists a 7", ExitUsage, "", "--if-missing and --if-exists do not go together"},
+		{ports.Closed(t), "put --if-missing --if-exists a 7", ExitUsage, "",
+			"--if-missing and --if-exists cannot be combined"},
 		{ports.Closed(t), "put a -7", ExitUsage, "", "paxosctl put -- KEY -7"},
 		{answers(t, 200, client.Got{KV: kv}), "get a/b", ExitOK, "7", ""},
 		{answers(t, 200, client.Got{KV: kv}), "get a/b -o table", ExitOK, "a/b  7      5         3        -", ""},
@@ -50,7 +60,7 @@ func TestWhatTheCommandsOfTheStoreSay(t *testing.T) {
 		{ports.Closed(t), "get a --consistency bounded", ExitUsage, "", "--max-age"},
 		{ports.Closed(t), "get a --consistency session", ExitUsage, "", "--session-token"},
 		{ports.Closed(t), "get a --consistency x", ExitUsage, "", "none of linearizable"},
-		{ports.Closed(t), "get a --limit 3", ExitUsage, "", "belong to --prefix"},
+		{ports.Closed(t), "get a --limit 3", ExitUsage, "", "require --prefix"},
 		{answers(t, 200, client.Keys{Keys: []client.KV{kv, long}, Count: 2}), "get --prefix a", ExitOK, strings.Repeat("é", 100) + "…", ""},
 		{answers(t, 200, client.Keys{Keys: []client.KV{kv}, Count: 9, More: true, Page: "x"}), "get --prefix a --limit 1 -o value", ExitOK, "7\n", "9 keys in all"},
 		{answers(t, 200, client.Keys{Keys: []client.KV{kv}}), "get --prefix a --keys-only -o value", ExitOK, "a/b\n", ""},
@@ -64,10 +74,11 @@ func TestWhatTheCommandsOfTheStoreSay(t *testing.T) {
 		{ports.Closed(t), "cas a 7", ExitUsage, "", "NEW is missing"},
 		{answers(t, 200, written), "incr a", ExitOK, "7\n", ""},
 		{answers(t, 200, written), "incr -- a -3", ExitOK, "7\n", ""},
-		{ports.Closed(t), "incr a x", ExitUsage, "", "no whole number"},
+		{ports.Closed(t), "incr a x", ExitUsage, "", "not a whole number"},
 		{answers(t, 200, client.Written{Key: &kv, Count: 3}), "append a x", ExitOK, "3\n", ""},
 		{answers(t, 200, client.Compacted{Revision: 9, Compacted: 5}), "compact 5", ExitOK, "9         5", ""},
-		{answers(t, 200, client.Keys{Freshness: client.Freshness{Revision: 9}}), "compact --keep 10", ExitOK, "9         -", "nothing is to be forgotten"},
+		{answers(t, 200, client.Keys{Freshness: client.Freshness{Revision: 9}}), "compact --keep 10", ExitOK,
+			"9         -", "there is nothing to compact"},
 		{answers(t, 200, client.Leased{Lease: client.Lease{ID: 0xab, TTL: 30000}}), "lease grant 30s -o value", ExitOK, "00000000000000ab\n", ""},
 		{answers(t, 200, client.Leased{Lease: client.Lease{ID: 0xab, TTL: 30000}}), "lease keep-alive --once 00000000000000ab", ExitOK, "30s", ""},
 		{refuses(t, 404, "no-lease", "no lease"), "lease keep-alive 00000000000000ab", ExitNotFound, "", "no lease"},
@@ -82,10 +93,7 @@ func TestWhatTheCommandsOfTheStoreSay(t *testing.T) {
 		{refuses(t, 504, "unknown", "nobody knows"), "put a b --timeout 400ms --key k", ExitUnknown, "", "paxosctl burn k makes sure"},
 		{refuses(t, 504, "unknown", "nobody knows"), "put a b --timeout 400ms", ExitUnknown, "", "paxosctl outcome "},
 	} {
-		words := strings.Fields(x.line)
-		if words[len(words)-1] == "''" {
-			words[len(words)-1] = ""
-		}
+		words := shellWords(x.line)
 		got := run(t.Context(), strings.NewReader(""), append([]string{words[0], "--endpoints", x.at}, words[1:]...)...)
 		if words[0] == "lease" {
 			got = run(t.Context(), strings.NewReader(""), append([]string{"lease", words[1], "--endpoints", x.at}, words[2:]...)...)
@@ -284,8 +292,8 @@ func TestPresentKeysAreToldFromChanges(t *testing.T) {
 			`{"revision":"9","present":"end","events":[]}` + "\n" + change, ""},
 		{0, []string{"--", "sh", "-c", program}, ExitOK, "3 put a/b v 1\n10 put a/b w \n", ""},
 		{1, nil, ExitOK, "3         present  a/b  v\n3         present  a/b  v\n10        put      a/b  w\n",
-			"all keys come anew"},
-		{1, []string{"--", "sh", "-c", program}, ExitNotFound, "3 put a/b v 1\n", "forget the keys"},
+			"all keys are shown again"},
+		{1, []string{"--", "sh", "-c", program}, ExitNotFound, "3 put a/b v 1\n", "discard the keys"},
 	} {
 		got := run(t.Context(), nil,
 			append(append(strings.Fields(line), "--endpoints", present(t, c.forgets)), c.more...)...)

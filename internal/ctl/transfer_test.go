@@ -126,7 +126,7 @@ func TestAFileIsReplacedWhenTheExportIsWhole(t *testing.T) {
 		_ = json.NewEncoder(w).Encode(client.Problem{Type: "urn:paxos:compacted"})
 	})
 	if got := run(t.Context(), nil, "export", link, "--overwrite", "--endpoints", forgets); got.code != ExitNotFound ||
-		!strings.Contains(got.err, "revision 7 is forgotten, and the export is not whole\nexport again") ||
+		!strings.Contains(got.err, "revision 7 was compacted during the export, which is incomplete\nexport again") ||
 		read() != "old" {
 		t.Errorf("%q, %v", read(), got)
 	}
@@ -152,7 +152,7 @@ func TestNothingIsAskedOfAnybodyForAFileThatIsWrong(t *testing.T) {
 	lines := func(lines ...string) string { return strings.Join(lines, "\n") + "\n" }
 	a, b := `{"key":"a","value":"1"}`, `{"key":"b","value":"2"}`
 	for _, x := range []struct{ about, text, flags, says string }{
-		{"a key that comes twice", lines(b, a, "", b), "", `line 4: the key "b" stands in line 1 too`},
+		{"a key that comes twice", lines(b, a, "", b), "", `line 4: the key "b" is in line 1 too`},
 		{"a key of the store's own", lines(a, `{"key":"values/1","value":"1"}`), "",
 			`line 2: keys that begin with "values/"`},
 		{"a long key", lines(a, `{"key":"`+strings.Repeat("a", 70000)+`","value":"1"}`), "",

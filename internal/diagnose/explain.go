@@ -12,7 +12,7 @@ import (
 	"paxos/paxos"
 )
 
-// Explanation is why the cluster can, or cannot, be written to and read.
+// Explanation says why the cluster can or cannot write and read.
 type Explanation struct {
 	Writes    verdict      `json:"writes"`
 	Reads     verdict      `json:"reads"`
@@ -35,37 +35,33 @@ type Explanation struct {
 	unanswered []string // client services whose writes get no answer
 }
 
-// verdict is whether something can be done now, and why (not).
 type verdict struct {
 	Possible bool   `json:"possible"`
 	Sentence string `json:"sentence"`
 }
 
-// quorum is what votes are counted against.
+// quorum compares the voting acceptors with the number needed.
 type quorum struct {
 	Configured []paxos.NodeID `json:"configured"`
-	// Guessed says that no proposer told who is configured: these are the acceptors
-	// that are known, there may be others, and Needed may be more.
+	// Guessed is set if no proposer listed the acceptors. Configured and Needed are then lower bounds.
 	Guessed bool `json:"guessed"`
 	Needed  int  `json:"needed"`
-	// Voting are those that say here that they vote; the leader may see fewer.
+	// Voting counts the acceptors that claim to vote. The leader may see fewer.
 	Voting int `json:"voting"`
 	// Tolerated is how many more acceptors may fail before writes, reads or elections end, 0
 	// where that is not known.
 	Tolerated int `json:"tolerated"`
 }
 
-// Node is a node: what it says, what the place knows of it, and for an
-// acceptor how each proposer sees it.
+// Node is a node's own report, with the platform's and the proposers' views of it.
 type Node struct {
 	NodeStatus
 	// State is Kubernetes' or this machine's, "" if nothing is known of it.
 	State string `json:"state,omitempty"`
-	// Why says why the node is of no use now, "" if it is.
+	// Why is the reason that the node is unusable, or "".
 	Why    string                       `json:"why,omitempty"`
 	SeenBy map[paxos.NodeID]client.Seen `json:"seen_by,omitempty"`
-	// Cloned says why an acceptor's votes are refused by whoever saw that its disk
-	// was rolled back or copied, "" if nobody did.
+	// Cloned is the evidence that an acceptor's disk was rolled back or copied, or "".
 	Cloned string `json:"cloned,omitempty"`
 
 	role      roleState
@@ -73,16 +69,15 @@ type Node struct {
 	lost      bool         // an acceptor's disk is not the one that became a member
 	full      bool         // the leader heard that an acceptor's disk is full
 	wrongList bool         // it was started with other acceptors than the cluster has
-	extra     bool         // an acceptor or a learner that is none of the cluster's
+	extra     bool         // an acceptor or a learner that is not one of the cluster's
 }
 
-// Remedy is something that can be done, and what for.
 type Remedy struct {
 	Command string `json:"command,omitempty"`
 	Why     string `json:"why"`
 }
 
-// roleState is what the roles' states have, as far as it is looked at here.
+// roleState holds the fields of all roles' states that Explain reads.
 type roleState struct {
 	Leading   bool          `json:"leading"`
 	Phase     string        `json:"phase"`
@@ -107,7 +102,6 @@ type roleState struct {
 	Clones []paxos.Clone `json:"clones"`
 }
 
-// FirstCommand is the hint of an explanation whose writes are not possible.
 func (e Explanation) FirstCommand() string {
 	for _, r := range e.Restore {
 		if r.Command != "" {
@@ -117,7 +111,7 @@ func (e Explanation) FirstCommand() string {
 	return ""
 }
 
-// Explain draws the conclusions from what all nodes say.
+// Explain draws conclusions from st. It uses c only if the nodes run different versions.
 func Explain(ctx context.Context, c *client.Client, st Status, on Platform) Explanation {
 	e := Explanation{on: on, Leader: st.Leader, Restore: []Remedy{}}
 	byRole := map[paxos.RoleName]*[]Node{paxos.AcceptorRole: &e.Acceptors, paxos.ProposerRole: &e.Proposers,
@@ -131,7 +125,7 @@ func Explain(ctx context.Context, c *client.Client, st Status, on Platform) Expl
 			x.State = on.State(n.ID)
 		}
 		if n.Health != nil {
-			// Whoever answers something else is no node of ours.
+			// Another kind of server may answer at this address.
 			text, err := json.Marshal(n.Health.State)
 			if err == nil {
 				err = json.Unmarshal(text, &x.role)
@@ -161,8 +155,7 @@ func Explain(ctx context.Context, c *client.Client, st Status, on Platform) Expl
 	return e
 }
 
-// collectViews gives each acceptor what the proposers say of it, and adds those that
-// are configured and were not found.
+// collectViews attaches the proposers' views to each acceptor, and adds configured acceptors that were not found.
 func (e *Explanation) collectViews() {
 	for _, proposer := range e.Proposers {
 		for _, seen := range proposer.role.Acceptors {
@@ -192,16 +185,14 @@ func (e *Explanation) collectViews() {
 	if e.Quorum.Configured != nil {
 		return
 	}
-	// No proposer tells who is configured: those that are known are the best guess.
-	// On this machine they are those that its nodes were configured with.
+	// No proposer lists the acceptors, so use the known ones. For a local cluster that is exact.
 	e.Quorum.Configured, e.Quorum.Guessed = []paxos.NodeID{}, !e.on.Local
 	for _, x := range e.Acceptors {
 		e.Quorum.Configured = append(e.Quorum.Configured, x.ID)
 	}
 }
 
-// markClones marks the acceptors whose words a proposer or a learner refuses.
-// They do not know it themselves.
+// markClones marks acceptors that a proposer or learner rejects as clones. A clone does not know that it is one.
 func (e *Explanation) markClones() {
 	for i := range e.Acceptors {
 		x := &e.Acceptors[i]
@@ -221,15 +212,13 @@ func (e *Explanation) markClones() {
 	}
 }
 
-// votes reports whether an acceptor says that it votes, and is believed.
+// votes reports whether an acceptor claims to vote and is not a clone.
 func (x Node) votes() bool { return x.ready() && x.Cloned == "" }
 
-// ready reports whether a node says that it can take its part.
 func (x Node) ready() bool { return x.Health != nil && x.Health.Status == "ok" }
 
-// markDisks marks the acceptors whose disks are lost or full. Where an acceptor
-// does not tell that itself, only who leads is believed: it asks for room, and what
-// others say is older.
+// markDisks marks lost and full disks. If an acceptor does not report its disk, only the leader's view is recent
+// enough.
 func (e *Explanation) markDisks() {
 	leader := e.leader()
 	for i := range e.Acceptors {
@@ -276,9 +265,7 @@ func (e *Explanation) count() {
 	}
 }
 
-// answering is how many acceptors answer a proposer and may vote. One that does not
-// lead counts those that it hears of now: what it says itself may be from when it
-// led, or from its start.
+// answering returns how many voting acceptors answer a proposer. Only a leader's own count is current.
 func (x Node) answering() int {
 	if x.role.Leading {
 		return x.role.Answering
@@ -292,7 +279,6 @@ func (x Node) answering() int {
 	return n
 }
 
-// leader gives the proposer that leads, nil if none does.
 func (e *Explanation) leader() *Node {
 	for i, x := range e.Proposers {
 		if x.ID == e.Leader && x.Health != nil && x.role.Leading {
@@ -302,7 +288,6 @@ func (e *Explanation) leader() *Node {
 	return nil
 }
 
-// describeDisk says what is full, and the way out, which the node knows best.
 func describeDisk(d *client.Disk) string {
 	return cmp.Or(d.Why, fmt.Sprintf("%s of %s are free at %s", human.Bytes(d.Free), human.Bytes(d.Size), d.Path))
 }

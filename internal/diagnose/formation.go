@@ -8,17 +8,15 @@ import (
 	"paxos/paxos"
 )
 
-// formation is what is known of the cluster where no acceptor that answers is a
-// member of one: it may not be initialised, or its disks may be lost.
+// formation explains why no answering acceptor is a member: the cluster is not initialised, or its disks are lost.
 type formation struct {
 	sentence string // "" where there is no doubt that there is a cluster
 	init     bool   // paxosctl init is what helps, or does no harm
 	lost     bool   // there was a cluster, and the disks are other ones
 }
 
-// checkFormation finds that out, and marks lost disks. That a cluster is not initialised is
-// said only where every configured acceptor says that it is blank, every learner answers, and no node
-// knows a cluster: who is told to initialise what was one gives up what it had.
+// checkFormation sets e.formed and marks lost disks. It suggests init only if all acceptors are blank, all learners
+// answer and no node knows a cluster, because init would abandon an earlier cluster's data.
 func (e *Explanation) checkFormation() {
 	var blank, forming, silent []paxos.NodeID
 	var coming []paxos.ClusterID
@@ -60,7 +58,6 @@ func (e *Explanation) checkFormation() {
 	}
 }
 
-// silentLearners returns the learners that are known or listed, and do not answer.
 func (e *Explanation) silentLearners() (ids []paxos.NodeID) {
 	for _, x := range e.Learners {
 		ids = append(ids, x.ID)
@@ -75,8 +72,7 @@ func (e *Explanation) silentLearners() (ids []paxos.NodeID) {
 	})
 }
 
-// known is a cluster that a node knows which is no acceptor. Such a node has
-// heard of it from a quorum of members, so that there was one.
+// known returns a cluster that a node other than an acceptor knows. That node learned it from a quorum, so it existed.
 func (e *Explanation) known() (paxos.NodeID, paxos.ClusterID) {
 	for _, list := range [][]Node{e.Learners, e.Proposers, e.Clients} {
 		for _, x := range list {
@@ -91,12 +87,14 @@ func (e *Explanation) known() (paxos.NodeID, paxos.ClusterID) {
 func (e *Explanation) markLost(ids []paxos.NodeID, who paxos.NodeID, known paxos.ClusterID) {
 	for i, x := range e.Acceptors {
 		if slices.Contains(ids, x.ID) {
-			// Its own words send one to paxosctl init.
+			// Its own message would suggest paxosctl init.
 			e.Acceptors[i].lost, e.Acceptors[i].Why = true,
-				fmt.Sprintf("this disk is of no cluster, and %s knows one: it was lost", who)
+				fmt.Sprintf("this disk belongs to no cluster, and %s knows one: it was lost", who)
 		}
 	}
-	e.formed = formation{lost: true, sentence: fmt.Sprintf("%s: %s %s no member of any cluster, and %s knows the cluster %s; %s",
-		human.Plural(len(ids), "the disk of an acceptor is lost", "the disks of acceptors are lost"), human.List(ids),
-		human.Plural(len(ids), "is", "are"), who, known, e.describeShortfall(e.Quorum.Voting))}
+	e.formed = formation{lost: true,
+		sentence: fmt.Sprintf("%s: %s %s not in any cluster, and %s knows the cluster %s; %s",
+			human.Plural(len(ids), "the disk of an acceptor is lost", "the disks of acceptors are lost"),
+			human.List(ids),
+			human.Plural(len(ids), "is", "are"), who, known, e.describeShortfall(e.Quorum.Voting))}
 }

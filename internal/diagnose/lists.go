@@ -10,23 +10,21 @@ import (
 	"paxos/paxos"
 )
 
-// acceptorList is a list of acceptors, and the nodes that were started with it.
-// Nodes with different lists refuse each other, so that no two quorums are made.
+// acceptorList is a list of acceptors, and the nodes started with it. Nodes with different lists reject each other,
+// which prevents two quorums.
 type acceptorList struct {
 	Acceptors []paxos.NodeID `json:"acceptors"`
 	Nodes     []paxos.NodeID `json:"nodes"`
-	// Voters says that it is the list on the acceptors' disks.
+	// Voters is set for the list on the acceptors' disks.
 	Voters bool `json:"voters"`
 }
 
 func (l acceptorList) summary() string { return human.List(l.Acceptors) }
 
-// foreignList is what an acceptor says that was started with another list than
-// its disk has.
+// foreignList matches the complaint of an acceptor whose disk has another list.
 var foreignList = regexp.MustCompile(`the disk was made for the acceptors \[(.*?)\], the configuration says \[(.*?)\]`)
 
-// listsOf gives the list that a node was started with, and the one on its disk;
-// nil for what it does not tell.
+// listsOf returns the list that a node was started with and the list on its disk. Either may be nil.
 func listsOf(x Node) (given, onDisk []paxos.NodeID) {
 	if x.Health == nil {
 		return nil, nil
@@ -57,8 +55,7 @@ func Sorted(ids []paxos.NodeID) []paxos.NodeID {
 	return slices.Sorted(slices.Values(ids))
 }
 
-// compareLists finds out which acceptors the cluster has, and which nodes were
-// started with others.
+// compareLists finds the cluster's acceptors, and the nodes started with another list.
 func (e *Explanation) compareLists() {
 	disks := map[string]int{}
 	for _, x := range e.Acceptors {
@@ -97,8 +94,7 @@ func (e *Explanation) compareLists() {
 	}
 }
 
-// listConflict says how different lists of acceptors keep the cluster from having a
-// leader, "" if they do not.
+// listConflict explains how different lists prevent an election, or returns "".
 func (e *Explanation) listConflict() string {
 	leader := e.leader()
 	if len(e.Lists) == 0 || leader != nil && !leader.wrongList && leader.answering() >= e.Quorum.Needed {
@@ -128,8 +124,7 @@ func (e *Explanation) listConflict() string {
 	return text
 }
 
-// suggestLists says how all nodes get the list that the cluster has. Nothing is lost
-// by a wrong one, so nothing is to be deleted.
+// suggestLists suggests how to give all nodes the cluster's list. A wrong list loses no data.
 func (e *Explanation) suggestLists() {
 	var misled []paxos.NodeID
 	for _, l := range e.Lists {
@@ -145,7 +140,7 @@ func (e *Explanation) suggestLists() {
 			"no acceptor says yet which one is on its disk")
 	case e.on.Kubectl != nil:
 		e.add(e.on.Kubectl(`patch configmap paxos-config --type merge -p '{"data":{"PAXOS_ACCEPTORS":"`+list+`"}}'`),
-			"the list on the acceptors' disks; put it right where the ConfigMap comes from too. No data is lost")
+			"the list on the acceptors' disks; correct the ConfigMap's source too. No data is lost")
 		e.add(e.on.Kubectl("rollout restart deployment "+strings.ReplaceAll(human.List(misled), ",", "")),
 			"then: they were started with another list")
 	case e.on.Local && e.on.State(misled[0]) == "":
@@ -153,16 +148,15 @@ func (e *Explanation) suggestLists() {
 			"they were started with another list of acceptors; no data is lost")
 	default:
 		e.add("", fmt.Sprintf("start %s again with --acceptors %s (PAXOS_ACCEPTORS), as on the acceptors' disks; "+
-			"no data is lost, and none is to be deleted", human.List(misled), list))
+			"no data is lost, so delete nothing", human.List(misled), list))
 	}
 	for _, x := range e.Acceptors {
 		if x.extra && x.Health != nil && e.Configuration == nil {
-			e.add("", fmt.Sprintf("%s is no acceptor of this cluster, and is not needed", x.ID))
+			e.add("", fmt.Sprintf("%s is not an acceptor of this cluster, and is not needed", x.ID))
 		}
 	}
 }
 
-// listRows shows who was started with which list, if they differ.
 func (e *Explanation) listRows(row func(...any)) {
 	if len(e.Lists) == 0 {
 		return

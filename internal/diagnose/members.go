@@ -8,9 +8,8 @@ import (
 	"paxos/paxos"
 )
 
-// findConfiguration takes the newest configuration that is in the log, as far as any node knows of one, and marks the
-// nodes that it does without. It reports whether there is one: then the lists that nodes were started with are no
-// matter.
+// findConfiguration finds the newest configuration in the log and marks nodes outside it. It reports whether there is
+// one; then the nodes' initial lists do not matter.
 func (e *Explanation) findConfiguration() bool {
 	for _, x := range slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients) {
 		// A mute acceptor may know the configuration of another cluster.
@@ -34,7 +33,6 @@ func (e *Explanation) findConfiguration() bool {
 	return true
 }
 
-// inForce is the configuration under which values are chosen now.
 func (e *Explanation) inForce() *paxos.Configuration {
 	if c := e.Configuration; c.Since == 0 {
 		return c.Before
@@ -42,7 +40,6 @@ func (e *Explanation) inForce() *paxos.Configuration {
 	return e.Configuration
 }
 
-// readQuorum is how many acceptors a linearizable read needs.
 func (e *Explanation) readQuorum() int {
 	if e.Configuration == nil {
 		return e.Quorum.Needed
@@ -50,26 +47,25 @@ func (e *Explanation) readQuorum() int {
 	return int(e.inForce().Read)
 }
 
-// lostDiskRemedy says what a lost disk means, and what can be done about it.
 func (e *Explanation) lostDiskRemedy(x Node) Remedy {
 	disk := "its own disk"
 	if e.on.Kubectl != nil {
 		disk = fmt.Sprintf("the volume that its PersistentVolumeClaim %s had", x.ID)
 	}
-	lost := fmt.Sprintf("%s has lost its disk, and may have promised or accepted what it cannot know any more", x.ID)
+	lost := fmt.Sprintf("%s has lost its disk, and may have forgotten promises and votes", x.ID)
 	switch {
 	case e.Configuration != nil && e.Quorum.Voting >= e.inForce().Lead():
 		return Remedy{"paxosctl member replace " + string(x.ID),
-			lost + ". This takes its new disk in now; after --heal-after that happens by itself"}
+			lost + ". This admits its new disk now, which otherwise happens after --heal-after"}
 	case e.Configuration == nil && e.Quorum.Voting >= e.Quorum.Needed:
 		return Remedy{"", lost + ". Its new disk is taken in by itself once the cluster has version 2" +
 			e.quorumWithout()}
 	}
-	return Remedy{"", fmt.Sprintf("%s. Put back %s, the very same and no older copy of it%s",
+	return Remedy{"", fmt.Sprintf("%s. Put back %s, not an older copy of it%s",
 		lost, disk, e.quorumWithout())}
 }
 
-// suggestRecovery names the last resort if the disks that are whole, or may be, cannot elect a leader.
+// suggestRecovery suggests recover if the disks that may be intact cannot elect a leader.
 func (e *Explanation) suggestRecovery() {
 	needed, whole := e.Quorum.Needed, 0
 	if e.Configuration != nil {
@@ -86,11 +82,10 @@ func (e *Explanation) suggestRecovery() {
 		e.add("paxosctl recover", "a recovery was begun, and has not ended")
 	case whole < needed && !e.Quorum.Guessed && (e.formed.lost || e.formed.sentence == ""):
 		e.add("paxosctl recover",
-			"if the disks are gone for good: shows how a new cluster is made of what the learners have")
+			"if the disks are gone for good: shows how to make a new cluster from the learners' state")
 	}
 }
 
-// DescribeSet says how many members there are, and how many may fail.
 func DescribeSet(set *paxos.Set) string {
 	n, learners := len(set.Disks), len(set.Learners)
 	quorum := fmt.Sprintf("%d %s a quorum", set.Read, human.Plural(int(set.Read), "is", "are"))
@@ -102,7 +97,6 @@ func DescribeSet(set *paxos.Set) string {
 		learners, human.Plural(learners, "learner", "learners"))
 }
 
-// DescribeConfiguration says in a line what a configuration is, and how far it has come.
 func DescribeConfiguration(c *paxos.Configuration) string {
 	text := fmt.Sprintf("configuration %d: %s", c.Number, DescribeSet(&c.Set))
 	switch {

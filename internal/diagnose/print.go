@@ -12,7 +12,7 @@ import (
 	"paxos/paxos"
 )
 
-// Rows writes the verdicts, the matrix, and what can be done.
+// Rows passes the explanation to row as a table.
 func (e *Explanation) Rows(row func(...any)) {
 	row("writes: " + e.Writes.Sentence)
 	row("reads:  " + e.Reads.Sentence)
@@ -52,7 +52,6 @@ func (e *Explanation) Rows(row func(...any)) {
 	e.restoreRows(row)
 }
 
-// summary says how many acceptors a quorum takes, and how many there are.
 func (q quorum) summary() string {
 	votes := fmt.Sprintf("%d %s", q.Voting, human.Plural(q.Voting, "votes", "vote"))
 	if q.Guessed {
@@ -61,7 +60,6 @@ func (q quorum) summary() string {
 	return fmt.Sprintf("%d of %d acceptors; %s, %d more may fail", q.Needed, len(q.Configured), votes, q.Tolerated)
 }
 
-// matrixRows shows each acceptor as it says itself, and as each proposer sees it.
 func (e *Explanation) matrixRows(row func(...any)) {
 	row()
 	head := []any{"ACCEPTOR", "SAYS", "PROMISED"}
@@ -81,7 +79,6 @@ func (e *Explanation) matrixRows(row func(...any)) {
 	}
 }
 
-// selfReport is what an acceptor says of itself in a word or two.
 func (x Node) selfReport() string {
 	switch {
 	case x.votes() && x.full:
@@ -104,7 +101,6 @@ func (x Node) selfReport() string {
 	return x.Health.Status
 }
 
-// seenBy is the matrix' cell.
 func (x Node) seenBy(proposer Node) string {
 	seen, told := x.SeenBy[proposer.ID]
 	if !told {
@@ -113,8 +109,7 @@ func (x Node) seenBy(proposer Node) string {
 	return describeSeen(seen)
 }
 
-// recentMillis is how long who does not vote may be unheard of and still answers, in
-// milliseconds: nobody asks it often.
+// recentMillis is how long a non-voting acceptor may be silent and still count as answering. It is rarely asked.
 const recentMillis = 3000
 
 func describeSeen(s client.Seen) string {
@@ -143,7 +138,6 @@ func describeSeen(s client.Seen) string {
 	return why + ", " + silence
 }
 
-// silentFor is a time for people: nobody needs the milliseconds of minutes.
 func silentFor(ms paxos.Number) time.Duration {
 	d := time.Duration(ms) * time.Millisecond
 	if d > time.Minute {
@@ -166,14 +160,13 @@ func applied(x Node) string {
 	return fmt.Sprint(x.role.Applied)
 }
 
-// restoreRows lists what can be done.
 func (e *Explanation) restoreRows(row func(...any)) {
 	if len(e.Restore) == 0 {
 		return
 	}
 	row()
 	if e.Writes.Possible && e.Reads.Possible {
-		row("To have everything again:")
+		row("To restore all nodes:")
 	} else {
 		row("To restore service:")
 	}
@@ -186,10 +179,10 @@ func (e *Explanation) restoreRows(row func(...any)) {
 	}
 }
 
-// ExpiryWarning is how long before its end a certificate is marked.
+// ExpiryWarning is how long before its expiry a certificate is flagged.
 const ExpiryWarning = 30 * 24 * time.Hour
 
-// certificateRows names the nodes whose certificates end soon, in one row for each day.
+// certificateRows lists certificates that expire soon, one row for each day.
 func (e *Explanation) certificateRows(row func(...any), now time.Time) {
 	byDay := map[string][]paxos.NodeID{}
 	for _, x := range slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients) {

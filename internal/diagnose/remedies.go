@@ -26,10 +26,10 @@ type Platform struct {
 	LostClaim func(state string) bool
 }
 
-// suggestRemedies lists what can be done, most needed first.
+// suggestRemedies lists remedies, the most urgent first.
 func (e *Explanation) suggestRemedies() {
 	if e.formed.init && len(silent(e.Acceptors)) == 0 {
-		e.add("paxosctl init", "initialises the cluster, once and for ever")
+		e.add("paxosctl init", "initialises the cluster")
 	}
 	e.suggestLists()
 	lists := [][]Node{e.Acceptors, e.Proposers, e.Learners, e.Clients}
@@ -43,8 +43,8 @@ func (e *Explanation) suggestRemedies() {
 	case e.formed.init && len(silent(e.Acceptors)) > 0:
 		e.add("paxosctl init", "then: it initialises the cluster, for which all acceptors must answer")
 	case e.formed.sentence != "" && !e.formed.init && len(e.silentLearners()) > 0:
-		e.add("", fmt.Sprintf("start %s before all else, and ask again: a learner may have the only copy of the "+
-			"cluster's state, of which paxosctl recover makes a new cluster", human.List(e.silentLearners())))
+		e.add("", fmt.Sprintf("start %s first, and ask again: a learner may have the only copy of the "+
+			"cluster's state, from which paxosctl recover makes a new cluster", human.List(e.silentLearners())))
 	case e.formed.sentence != "" && !e.formed.init && !e.formed.lost:
 		e.add("", "then ask again: whether the cluster is initialised shows when a proposer and all acceptors answer")
 	}
@@ -52,7 +52,7 @@ func (e *Explanation) suggestRemedies() {
 		switch {
 		case x.wrongList, x.extra:
 		case e.on.Kubectl != nil && e.on.LostClaim(x.State):
-			e.add("", fmt.Sprintf("%s has no claim any more: make it anew. With a quorum of the others an empty one "+
+			e.add("", fmt.Sprintf("%s has lost its claim: create it again. With a quorum of the others an empty one "+
 				"is "+
 				"taken in by itself; else bind the volume that it had (docs/kubernetes.md, A lost disk)", x.ID))
 		case x.lost:
@@ -64,9 +64,10 @@ func (e *Explanation) suggestRemedies() {
 				"for "+
 				"--heal-after: %s", x.ID, x.Why))
 		case x.Health != nil && x.Health.Status == "mute":
-			e.add("", fmt.Sprintf("%s does not vote until a human has looked at its disk: %s", x.ID, x.Why))
+			e.add("", fmt.Sprintf("%s does not vote until an operator has checked its disk: %s", x.ID, x.Why))
 		case x.full && (x.disk == nil || x.disk.Why == ""): // others say below what helps
-			e.add("paxosctl compact --keep 1", fmt.Sprintf("frees room on the disk of %s, after paxosctl del of what is not needed; both are still taken", x.ID))
+			e.add("paxosctl compact --keep 1", fmt.Sprintf("frees room on the disk of %s, after you delete unneeded "+
+				"keys; both are still accepted", x.ID))
 		}
 	}
 	for _, x := range slices.Concat(e.Acceptors, e.Learners) {
@@ -81,11 +82,10 @@ func (e *Explanation) suggestRemedies() {
 	}
 	e.suggestRecovery()
 	if e.unanswered != nil {
-		e.add("", "bring all nodes to one version; a release that does not work with the one before it says how")
+		e.add("", "bring all nodes to one version; an incompatible release documents how")
 	}
 }
 
-// silent lists the nodes that do not answer.
 func silent(list []Node) (found []Node) {
 	return slices.DeleteFunc(slices.Clone(list), func(x Node) bool { return x.Health != nil || x.extra })
 }
@@ -94,8 +94,7 @@ func (e *Explanation) add(command, why string) {
 	e.Restore = append(e.Restore, Remedy{command, why})
 }
 
-// suggestStarts says how silent nodes of a role are started at this place; those that
-// one command starts go together.
+// suggestStarts suggests how to start silent nodes.
 func (e *Explanation) suggestStarts(dead []Node) {
 	byCommand := e.on.groupByCommand(dead)
 	for _, command := range slices.Sorted(maps.Keys(byCommand)) {
@@ -115,8 +114,7 @@ func (e *Explanation) suggestStarts(dead []Node) {
 	}
 }
 
-// groupByCommand sorts silent nodes by the command that brings them back, "" for those
-// that this place has none for.
+// groupByCommand groups silent nodes by the command that starts them, "" for none.
 func (p Platform) groupByCommand(dead []Node) map[string][]Node {
 	kinds, byCommand := map[string][]Node{}, map[string][]Node{}
 	for i, x := range dead {
@@ -144,8 +142,8 @@ func (p Platform) groupByCommand(dead []Node) map[string][]Node {
 	return byCommand
 }
 
-// cloneRemedy says what a disk that was rolled back or copied means. There is no
-// way back for it: who refuses it cannot know what it has forgotten.
+// cloneRemedy advises on a disk that was rolled back or copied. It can never vote again, because nobody knows what it
+// forgot.
 func (e *Explanation) cloneRemedy(x Node) string {
 	return fmt.Sprintf("%s's disk was rolled back or copied: %s. It may have forgotten what it promised or accepted, so its votes are refused. "+
 		"Start it with a new data directory. Keep the present one until the others have taken the new one in, and "+
@@ -153,7 +151,7 @@ func (e *Explanation) cloneRemedy(x Node) string {
 		x.ID, x.Cloned, e.quorumWithout())
 }
 
-// quorumWithout says how the others get on without an acceptor that does not vote.
+// quorumWithout says whether the other acceptors form a quorum.
 func (e *Explanation) quorumWithout() string {
 	switch {
 	case e.Quorum.Guessed:
@@ -163,5 +161,5 @@ func (e *Explanation) quorumWithout() string {
 	case e.Quorum.Voting+len(silent(e.Acceptors)) >= e.Quorum.Needed:
 		return "; without it the others may be a quorum once those that are silent answer"
 	}
-	return "; without it the others are no quorum"
+	return "; without it the others are not a quorum"
 }

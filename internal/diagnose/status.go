@@ -14,7 +14,7 @@ import (
 	"paxos/paxos"
 )
 
-// NodeStatus is a node and what it says of itself.
+// NodeStatus is a node and its reported health.
 type NodeStatus struct {
 	Target
 	// Health is nil for a node that does not answer; Problem says why.
@@ -24,19 +24,16 @@ type NodeStatus struct {
 	Err error `json:"-"` // the error behind Problem
 }
 
-// Status is all nodes, and who leads.
 type Status struct {
 	Leader paxos.NodeID `json:"leader"`
 	Nodes  []NodeStatus `json:"nodes"`
 }
 
-// DescribeFull says of acceptors with full disks what follows from that.
 func DescribeFull(ids []paxos.NodeID) string {
 	return fmt.Sprintf("the %s of %s full: nothing can be written, only deleted and compacted",
 		human.Plural(len(ids), "disk", "disks"), human.List(ids)+human.Plural(len(ids), " is", " are"))
 }
 
-// Silent lists the nodes of a role, or of all of them, that do not answer.
 func (st Status) Silent(role paxos.RoleName) (ids []paxos.NodeID) {
 	for _, n := range st.Nodes {
 		if n.Health == nil && (role == "" || role == n.Role) {
@@ -46,10 +43,9 @@ func (st Status) Silent(role paxos.RoleName) (ids []paxos.NodeID) {
 	return ids
 }
 
-// FullDisks lists the acceptors whose disks are full, and says what to do. Who leads
-// knows it of acceptors that do not say it themselves.
+// FullDisks returns the acceptors with full disks, and a hint.
 func (st Status) FullDisks() (full []paxos.NodeID, hint string) {
-	hint = "paxosctl del what is not needed, then paxosctl compact --keep 1"
+	hint = "delete unneeded keys with paxosctl del, then run paxosctl compact --keep 1"
 	for _, n := range st.Nodes {
 		if n.Full(st) {
 			full = append(full, n.ID)
@@ -61,7 +57,6 @@ func (st Status) FullDisks() (full []paxos.NodeID, hint string) {
 	return full, hint
 }
 
-// Full reports whether an acceptor's disk takes no more writes.
 func (n NodeStatus) Full(st Status) bool {
 	if n.Health == nil || n.Role != paxos.AcceptorRole {
 		return false
@@ -79,22 +74,20 @@ func (n NodeStatus) Full(st Status) bool {
 	return false
 }
 
-// Disk is what a node says of its disk, nil if it does not say.
+// Disk returns the node's report of its disk, or nil.
 func (n NodeStatus) Disk() *client.Disk { return n.Health.Disk }
 
-// proposerState is what the states of roles say of disks.
 type proposerState struct {
 	Acceptors []client.Seen `json:"acceptors"` // of a proposer
 }
 
 func (n NodeStatus) proposerState() (state proposerState) {
 	if text, err := json.Marshal(n.Health.State); err == nil {
-		_ = json.Unmarshal(text, &state) // whoever answers something else is no node of ours
+		_ = json.Unmarshal(text, &state) // another kind of server may answer
 	}
 	return state
 }
 
-// FindLeader finds out who leads by what the nodes say.
 func (st *Status) FindLeader() {
 	var best paxos.Number
 	for _, n := range st.Nodes {
@@ -112,7 +105,7 @@ func ballot(h client.Health) paxos.Number {
 	return paxos.Number(n)
 }
 
-// Field gives a field of the role's state as text, "" if there is none.
+// Field returns a field of the role's state, or "".
 func (n NodeStatus) Field(name string) string {
 	state, _ := n.Health.State.(map[string]any)
 	if v, ok := state[name]; ok && v != nil {
@@ -121,12 +114,10 @@ func (n NodeStatus) Field(name string) string {
 	return ""
 }
 
-// Watermark is how far the log is chosen or applied, as the role counts it.
 func (n NodeStatus) Watermark() string {
 	return cmp.Or(n.Field("applied_watermark"), n.Field("chosen_watermark"), "-")
 }
 
-// Summary is a role's state in a few words.
 func (n NodeStatus) Summary() string {
 	if n.Health.Why != "" {
 		return n.Health.Why
@@ -162,7 +153,6 @@ func (n NodeStatus) Summary() string {
 	return "applies"
 }
 
-// DescribeListener says where a client service answers an API, or why it does not.
 func DescribeListener(l client.Listener) string {
 	switch {
 	case l.Error == "":
@@ -175,8 +165,7 @@ func DescribeListener(l client.Listener) string {
 
 func PortTaken(l client.Listener) bool { return strings.HasSuffix(l.Error, syscall.EADDRINUSE.Error()) }
 
-// NodeState is what the states of acceptors and learners have, as far as an
-// audit or a restore looks at it.
+// NodeState holds the fields of a node's state that audit and restore read.
 type NodeState struct {
 	Standing string        `json:"standing"`
 	Store    paxos.StoreID `json:"store"`
@@ -201,8 +190,8 @@ func DecodeState[T any](state any, to *T) error {
 	return nil
 }
 
-// AllBlank reports whether every node answers and none belongs to a cluster. One that is silent may hold the state of
-// a cluster, and then init would be the wrong advice.
+// AllBlank reports whether every node answers and none belongs to a cluster. A silent node may hold state, and then
+// init would be wrong advice.
 func AllBlank(nodes []Target, health func(Target) (client.Health, error)) bool {
 	hasAcceptor := slices.ContainsFunc(nodes, func(n Target) bool { return n.Role == paxos.AcceptorRole })
 	return hasAcceptor && !slices.ContainsFunc(nodes, func(n Target) bool {
@@ -211,17 +200,16 @@ func AllBlank(nodes []Target, health func(Target) (client.Health, error)) bool {
 	})
 }
 
-// AnswerTimeout is how long a node may take to say how it is.
+// AnswerTimeout is how long a node may take to report its health.
 const AnswerTimeout = 2 * time.Second
 
-// Leads reports whether a node says that it leads.
 func Leads(h client.Health) bool {
 	state, _ := h.State.(map[string]any)
 	leading, _ := state["leading"].(bool)
 	return h.Role == paxos.ProposerRole && leading
 }
 
-// Newer gives the newer of two configurations of one cluster. Either may be nil.
+// Newer returns the newer of two configurations. Either may be nil.
 func Newer(a, b *paxos.Configuration) *paxos.Configuration {
 	if a == nil || b != nil && b.At > a.At {
 		return b
@@ -229,7 +217,7 @@ func Newer(a, b *paxos.Configuration) *paxos.Configuration {
 	return a
 }
 
-// ClusterID is the cluster of a node or of its disk, zero if it is blank.
+// ClusterID returns the cluster of a node or its disk, or zero if it is blank.
 func (n *NodeStatus) ClusterID() paxos.ClusterID {
 	if d := n.Health.Disk; n.Health.Cluster.IsZero() && d != nil && d.Cluster != nil {
 		return *d.Cluster
@@ -237,13 +225,12 @@ func (n *NodeStatus) ClusterID() paxos.ClusterID {
 	return n.Health.Cluster
 }
 
-// HasSnapshot reports whether a learner says that there is one on its disk.
 func (n NodeStatus) HasSnapshot() bool {
 	var s NodeState
 	return DecodeState(n.Health.State, &s) == nil && s.Snapshot > 0
 }
 
-// Target is a node to ask.
+// Target is a node and its address.
 type Target struct {
 	ID      paxos.NodeID   `json:"node"`
 	Role    paxos.RoleName `json:"role"`
@@ -254,7 +241,6 @@ type Target struct {
 
 var roleOrder = []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
 
-// Compare orders nodes by role, then by number.
 func (t Target) Compare(o Target) int {
 	return cmp.Or(cmp.Compare(slices.Index(roleOrder, t.Role), slices.Index(roleOrder, o.Role)),
 		cmp.Compare(len(t.ID), len(o.ID)), cmp.Compare(t.ID, o.ID))

@@ -13,7 +13,7 @@ func no(format string, args ...any) verdict {
 	return verdict{false, "NO: " + fmt.Sprintf(format, args...)}
 }
 
-// writes says whether a write can be done, and what stands in its way first.
+// writes names the first obstacle to a write, if any.
 func (e *Explanation) writes() verdict {
 	leader := e.leader()
 	switch {
@@ -26,11 +26,9 @@ func (e *Explanation) writes() verdict {
 	case leader.answering() < e.Quorum.Needed:
 		return no("%s leads, but %s", leader.ID, e.describeShortfall(leader.answering()))
 	case e.fullAcceptors() != "":
-		return no("the disk of %s has little room left; only what frees room is taken: deletes and compaction",
-			e.fullAcceptors())
+		return no("the disk of %s has little room left; only deletes and compaction are accepted", e.fullAcceptors())
 	case len(ready(e.Learners)) == 0:
-		return no("no learner is ready, so that nobody tells whether what is sent was applied%s",
-			reasonsNotReady(e.Learners))
+		return no("no learner is ready, so writes cannot be confirmed%s", reasonsNotReady(e.Learners))
 	case len(ready(e.Clients)) == 0:
 		return no("no client service is ready%s", reasonsNotReady(e.Clients))
 	case e.unanswered != nil:
@@ -44,7 +42,7 @@ func (e *Explanation) writes() verdict {
 	return verdict{true, yes}
 }
 
-// reads says whether a linearizable read can be done, and if not, a stale one.
+// reads judges linearizable reads and, if they fail, stale reads.
 func (e *Explanation) reads() verdict {
 	stale := "; not even with --consistency stale"
 	if len(ready(e.Learners)) > 0 && len(ready(e.Clients)) > 0 {
@@ -69,13 +67,12 @@ func (e *Explanation) reads() verdict {
 	}
 	yes := "yes, linearizable, from " + strings.Join(ready(e.Learners), ", ")
 	if l := e.leader(); l == nil || l.answering() < e.Quorum.Needed {
-		// What a quorum has accepted last must be chosen before it can be read.
-		yes += ", unless the last slot was left unchosen, which takes a leader"
+		// The last accepted slot must be chosen before a read.
+		yes += ", unless the last slot was left unchosen, which needs a leader"
 	}
 	return verdict{true, yes}
 }
 
-// ready lists the nodes that can take their part.
 func ready(list []Node) (ids []string) {
 	for _, x := range list {
 		if x.ready() {
@@ -85,7 +82,6 @@ func ready(list []Node) (ids []string) {
 	return ids
 }
 
-// reasonsNotReady says of nodes that are of no use why.
 func reasonsNotReady(list []Node) string {
 	useless := slices.DeleteFunc(slices.Clone(list), Node.ready)
 	if len(useless) == 0 {
@@ -102,7 +98,6 @@ func reasons(list []Node) string {
 	return strings.Join(texts, "; ")
 }
 
-// describeShortfall says how many acceptors there are, and how many are needed.
 func (e *Explanation) describeShortfall(n int) string {
 	answer, need := human.Plural(n, "answers", "answer"), human.Plural(e.Quorum.Needed, "is", "are")
 	for _, x := range e.Acceptors {
@@ -117,7 +112,6 @@ func (e *Explanation) describeShortfall(n int) string {
 	return fmt.Sprintf("%d of %d acceptors %s and %d %s needed", n, len(e.Quorum.Configured), answer, e.Quorum.Needed, need)
 }
 
-// whyNoLeader says why no proposer leads.
 func (e *Explanation) whyNoLeader() string {
 	hears, answer := 0, 0
 	var fresh []paxos.NodeID
@@ -141,7 +135,8 @@ func (e *Explanation) whyNoLeader() string {
 		return fmt.Sprintf("no proposer leads; %s %s only just begun to ask the acceptors, and one should be "+
 			"elected any moment", human.List(fresh), human.Plural(len(fresh), "has", "have"))
 	case hears < e.Quorum.Needed:
-		return fmt.Sprintf("%d acceptors vote, and no proposer hears more than %d of the %d that are needed: see the network between them", e.Quorum.Voting, hears, e.Quorum.Needed)
+		return fmt.Sprintf("%d acceptors vote, and no proposer hears more than %d of the %d that are needed: check "+
+			"the network between them", e.Quorum.Voting, hears, e.Quorum.Needed)
 	}
 	return "no proposer leads, though a quorum of acceptors answers: one should be elected any moment"
 }

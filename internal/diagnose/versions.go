@@ -11,13 +11,11 @@ import (
 	"paxos/paxos"
 )
 
-// versionNodes are the nodes that run a version.
 type versionNodes struct {
 	version string
 	nodes   []paxos.NodeID
 }
 
-// versions lists the versions of the nodes that answer, in the order of the roles.
 func (e *Explanation) versions() (list []versionNodes) {
 	for _, nodes := range [][]Node{e.Proposers, e.Acceptors, e.Learners, e.Clients} {
 		for _, x := range nodes {
@@ -35,7 +33,6 @@ func (e *Explanation) versions() (list []versionNodes) {
 	return list
 }
 
-// versionRows says which version each node runs.
 func (e *Explanation) versionRows(row func(...any)) {
 	list := e.versions()
 	for _, v := range list {
@@ -47,8 +44,8 @@ func (e *Explanation) versionRows(row func(...any)) {
 	}
 }
 
-// findUnanswered lists the client services whose writes get no answer if versions differ, nil if one's do. What
-// was sent before today's leader was elected may stay without an answer.
+// findUnanswered lists the client services whose writes get no answer while versions differ, unless one gets answers.
+// It ignores writes sent before the current election.
 func (e *Explanation) findUnanswered(ctx context.Context, p *client.Client) {
 	leader := e.leader()
 	if leader == nil || len(e.versions()) < 2 {
@@ -68,7 +65,7 @@ func (e *Explanation) findUnanswered(ctx context.Context, p *client.Client) {
 		if !x.ready() {
 			continue
 		}
-		// If nobody can tell, there was no answer.
+		// An error counts as no answer.
 		last, _ := p.OutcomeOf(ctx, x.role.Session, x.role.Last-paxos.Sequence(x.role.Pending))
 		if x.role.Unknown == 0 || last.Slot > 0 || newest(x, "propose") < elected {
 			e.unanswered = nil

@@ -25,7 +25,6 @@ func OptionalCell(text string) string {
 	return Cell(text)
 }
 
-// Bytes is a number of bytes for people.
 func Bytes(bytes paxos.Number) string {
 	size, units := float64(bytes), []string{"bytes", "kB", "MB", "GB", "TB"}
 	for len(units) > 1 && size >= 1000 {
@@ -52,8 +51,7 @@ func List(ids []paxos.NodeID) string {
 	return strings.Join(texts, ", ")
 }
 
-// Cell is a user's text in a table: as it is, unless that would spoil the
-// table or the terminal.
+// Cell returns text, quoted if it would disturb a table or a terminal.
 func Cell(text string) string {
 	strange := text == "" || strings.TrimSpace(text) != text || !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
 	if strange {
@@ -62,7 +60,6 @@ func Cell(text string) string {
 	return text
 }
 
-// Dash stands for an empty cell.
 func Dash[T comparable](v T) string {
 	var zero T
 	if v == zero {
@@ -71,7 +68,7 @@ func Dash[T comparable](v T) string {
 	return fmt.Sprint(v)
 }
 
-// Quote is a text as one word of a shell's command line.
+// Quote returns text as one word for a shell.
 func Quote(text string) string {
 	plain := text != "" && !strings.ContainsFunc(text, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_./:,@%+=", r)
@@ -85,7 +82,7 @@ func Quote(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
-// escapedWord is any bytes as a word of bash or zsh, in ASCII.
+// escapedWord returns any bytes as an ASCII word for bash or zsh.
 func escapedWord(text string) string {
 	word := []byte("$'")
 	for _, c := range []byte(text) {

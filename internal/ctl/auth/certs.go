@@ -27,7 +27,6 @@ const (
 	maxDays         = 36500
 )
 
-// certsCmd are the flags of the commands of certs.
 type certsCmd struct {
 	*cli.Printer
 	dir     string
@@ -38,12 +37,9 @@ type certsCmd struct {
 func Certs(pr *cli.Printer) *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use: "certs", Short: "Makes the certificates of nodes, users and operators.",
-		Long: `Makes the certificates with which nodes, users and operators speak TLS, and keeps them in a
-directory: ca.crt is the authority, for everybody; ca.key signs, and stays here; each NAME.crt and
-NAME.key are for their owner.
-
-A certificate is good until it ends. To shut one out before, replace the authority, see renew
---authority, and renew all certificates but that one.`,
+		Long: `In their directory, ca.crt is the authority, which everybody needs. ca.key signs, and must stay
+there. NAME.crt and NAME.key go to their owner. To revoke a certificate, replace the authority
+(renew --authority) and renew all the others.`,
 		Example: `  paxosctl certs init
   paxosctl certs node proposer1 acceptor1 learner1 client1 --host paxos.example.org
   paxosctl certs operator alice
@@ -51,12 +47,12 @@ A certificate is good until it ends. To shut one out before, replace the authori
 	}, certsInit(pr), certsNode(pr), certsUser(pr), certsOperator(pr), certsRenew(pr), certsShow(pr))
 }
 
-// flags adds the flags that all have; days is the default of --days, 0 if there is none.
+// flags adds the shared flags. days is the default of --days, or 0 to omit the flag.
 func (c *certsCmd) flags(cmd *cobra.Command, days int) {
 	cmd.Flags().StringVar(&c.dir, "dir", defaultCerts, "directory of the certificates")
 	_ = cmd.MarkFlagDirname("dir")
 	if days > 0 {
-		cmd.Flags().IntVar(&c.days, "days", days, "how long they are good, at most as long as the authority")
+		cmd.Flags().IntVar(&c.days, "days", days, "validity in days, limited by the authority's")
 	}
 	c.OutputFlag(cmd)
 }
@@ -65,7 +61,6 @@ func (c *certsCmd) clusterFlag(cmd *cobra.Command, about string) {
 	cmd.Flags().StringVar(&c.cluster, "cluster", "", about)
 }
 
-// validity is how long certificates are good.
 func (c *certsCmd) validity() (time.Duration, error) {
 	if c.days < 1 || c.days > maxDays {
 		return 0, exit.Usagef("--days %d is not between 1 and %d", c.days, maxDays)
@@ -75,7 +70,6 @@ func (c *certsCmd) validity() (time.Duration, error) {
 
 func (c *certsCmd) directory() certs.Directory { return certs.Directory(c.dir) }
 
-// line is a command line of certs for the same directory.
 func (c *certsCmd) line(words ...string) string {
 	if c.dir != defaultCerts {
 		words = append(words, "--dir", human.Quote(c.dir))
@@ -83,7 +77,6 @@ func (c *certsCmd) line(words ...string) string {
 	return "paxosctl certs " + strings.Join(words, " ")
 }
 
-// withHint gives an error of the directory its exit code, and a way out.
 func (c *certsCmd) withHint(err error) error {
 	var missing *fs.PathError
 	switch {
@@ -97,7 +90,7 @@ func (c *certsCmd) withHint(err error) error {
 				human.Cell(c.dir))
 		case c.directory().Key("ca"):
 			return exit.Errorf(exit.NotFound, "do this where the key is kept",
-				"%s is not here, without which nothing can be signed", human.Cell(missing.Path))
+				"%s is missing, so nothing can be signed", human.Cell(missing.Path))
 		}
 		return exit.Errorf(exit.NotFound, "", "there is no file %s", human.Cell(missing.Path))
 	case errors.Is(err, certs.ErrExists) && strings.Contains(err.Error(), strconv.Quote(c.directory().AuthorityFile())):
@@ -105,7 +98,7 @@ func (c *certsCmd) withHint(err error) error {
 			"nothing was changed; "+c.line("renew", "--authority")+" replaces an authority",
 			"%w", err)
 	case errors.Is(err, certs.ErrExists):
-		return exit.Errorf(exit.Conflict, "nothing was changed; "+c.line("renew")+" makes certificates anew", "%w", err)
+		return exit.Errorf(exit.Conflict, "nothing was changed; "+c.line("renew")+" renews certificates", "%w", err)
 	case errors.Is(err, certs.ErrNoLeaf):
 		return exit.Errorf(exit.Usage, c.line("renew", "--authority")+" replaces it", "%w", err)
 	case errors.Is(err, certs.ErrNeeded):
@@ -120,8 +113,7 @@ func certsInit(pr *cli.Printer) *cobra.Command {
 	c := &certsCmd{Printer: pr}
 	cmd := &cobra.Command{
 		Use: "init", Short: "Makes the authority that signs all certificates of a cluster.", Args: cli.ExactArgs(),
-		Long: `Makes the authority that signs all certificates of a cluster: ca.crt and ca.key. One that is there
-is not overwritten.`,
+		Long:    `It writes ca.crt and ca.key, and never overwrites them.`,
 		Example: "  paxosctl certs init\n  paxosctl certs init --dir /etc/paxos/certs --cluster blue",
 	}
 	c.flags(cmd, authorityDays)
@@ -144,7 +136,7 @@ is not overwritten.`,
 		if err := c.printFiles([]string{c.directory().AuthorityFile()}); err != nil {
 			return err
 		}
-		c.Note("\n%s signs for the cluster: whoever has it can be anybody there, so keep it safe\nNext: %s",
+		c.Note("\n%s signs for the cluster: keep it safe, because it can impersonate anyone\nNext: %s",
 			human.Cell(c.directory().Key("ca")),
 			c.line("node", "proposer1", "acceptor1", "…"))
 		return nil
@@ -152,7 +144,6 @@ is not overwritten.`,
 	return cmd
 }
 
-// clusterOf is the cluster of the authority in the directory.
 func (c *certsCmd) clusterOf() (string, error) {
 	authority, _, err := c.directory().Authorities()
 	if err != nil {
@@ -167,7 +158,7 @@ func (c *certsCmd) clusterOf() (string, error) {
 	return cmp.Or(own, c.cluster, certs.DefaultCluster), nil
 }
 
-// issue makes certificates, or none if one of them is there already.
+// issue makes all certificates, or none if one exists.
 func (c *certsCmd) issue(names []string, templates []*x509.Certificate) error {
 	valid, err := c.validity()
 	if err != nil {
@@ -188,7 +179,7 @@ func (c *certsCmd) issue(names []string, templates []*x509.Certificate) error {
 	return c.printFiles(files)
 }
 
-// nodesOf reads ROLE/ID, or an id that begins with its role.
+// nodesOf parses ROLE/ID, or an id that begins with its role.
 func nodesOf(words []string) ([]certs.Node, error) {
 	var list []certs.Node
 	for _, word := range words {
@@ -218,13 +209,10 @@ func certsNode(pr *cli.Printer) *cobra.Command {
 	var hosts []string
 	var shared string
 	cmd := &cobra.Command{
-		Use: "node ROLE/ID...", Short: "Makes certificates of nodes.",
-		Long: `Makes a certificate for each node, with a key of its own. ROLE/ is not needed where the id begins
-with the role, as acceptor1 does.
-
-Nodes know each other by role and id, at whatever address. Users know a node by its host name or
-address: localhost, 127.0.0.1 and ::1, and those of --host. The Go client and paxosctl take its role
-and id too.`,
+		Use: "node ROLE/ID...", Short: "Makes a certificate and a key for each node.",
+		Long: `Omit ROLE/ if the id begins with the role, as acceptor1 does. Nodes, the Go client and paxosctl
+identify a node by role and id. Other programs use its host: localhost, 127.0.0.1, ::1, or one of
+--host.`,
 		Example: `  paxosctl certs node acceptor1 acceptor2 acceptor3
   paxosctl certs node client/gate --host paxos.example.org,10.0.0.7
   paxosctl certs node acceptor1 learner1 --shared machine1`,
@@ -243,7 +231,8 @@ and id too.`,
 			return err
 		}
 		if paxos.CheckNodeID(paxos.NodeID(shared)) != nil && cmd.Flags().Changed("shared") {
-			return exit.Usagef("--shared %q is no name of a file: only letters, digits and hyphens are allowed", shared)
+			return exit.Usagef("--shared %q is not a valid file name: only letters, digits and hyphens are allowed",
+				shared)
 		}
 		cluster, err := c.clusterOf()
 		if err != nil {

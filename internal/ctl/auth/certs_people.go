@@ -12,7 +12,6 @@ import (
 	"paxos/internal/human"
 )
 
-// person is a command that makes certificates for people and programs.
 type person struct {
 	kind, short, long, example string
 	template                   func(cluster, name string) (*x509.Certificate, error)
@@ -21,8 +20,7 @@ type person struct {
 func certsUser(pr *cli.Printer) *cobra.Command {
 	return certsPerson(pr, person{
 		kind: "user", short: "Makes the certificate of a user of the store.",
-		long: `Makes the certificate of a user of the store, user.NAME.crt: where users are enabled, whoever has it
-is that user, without a password.`,
+		long:     `Whoever has user.NAME.crt and its key is that user, without a password.`,
 		example:  "  paxosctl certs user alice\n  paxosctl certs user backup-job --days 30",
 		template: func(_, name string) (*x509.Certificate, error) { return certs.ForUser(name) },
 	})
@@ -31,8 +29,7 @@ is that user, without a password.`,
 func certsOperator(pr *cli.Printer) *cobra.Command {
 	return certsPerson(pr, person{
 		kind: "operator", short: "Makes the certificate of an operator.",
-		long: `Makes the certificate of an operator, operator.NAME.crt: whoever has it may do everything that nodes
-and the user root may do, such as initialising the cluster, backups and changing users.`,
+		long:     `Whoever has operator.NAME.crt and its key may do everything that nodes and the user root may do.`,
 		example:  "  paxosctl certs operator alice\n  paxosctl certs operator alice --days 7 --dir /etc/paxos/certs",
 		template: certs.ForOperator,
 	})
@@ -67,7 +64,7 @@ func certsPerson(pr *cli.Printer, p person) *cobra.Command {
 	return cmd
 }
 
-// personFile is the name of the files of a person's certificate. No node's has a dot.
+// personFile returns a file name with a dot, which no node's file name has.
 func personFile(kind, name string) string {
 	return kind + "." + strings.NewReplacer("%", "%25", "/", "%2F").Replace(name)
 }

@@ -12,7 +12,6 @@ import (
 	"paxos/internal/human"
 )
 
-// renewCmd are the flags of certs renew.
 type renewCmd struct {
 	certsCmd
 	newKey, authority, forget bool
@@ -21,23 +20,22 @@ type renewCmd struct {
 func certsRenew(pr *cli.Printer) *cobra.Command {
 	r := &renewCmd{certsCmd: certsCmd{Printer: pr}}
 	cmd := &cobra.Command{
-		Use: "renew [FILE...]", Short: "Makes certificates anew, or replaces the authority.",
-		Long: `Makes certificates anew, for the same names and the same keys: those in the files, or else all in
---dir. Nodes read their files again when they change.
+		Use: "renew [FILE...]", Short: "Renews certificates, or replaces the authority.",
+		Long: `Names and keys stay the same. Without FILE it renews all in --dir. Nodes reload changed files.
 
-To replace the authority without a pause: renew --authority makes a new one, which signs from then
-on; ca.crt has both. When everybody has that ca.crt, renew makes all certificates anew. When
-everybody has those, renew --forget takes the old authority out of ca.crt.`,
+To replace the authority without downtime, run renew --authority and distribute ca.crt, which now
+has both. Then run renew and distribute the certificates. Finally, renew --forget removes the old
+authority from ca.crt.`,
 		Example: `  paxosctl certs renew
   paxosctl certs renew certs/acceptor1.crt --new-key
   paxosctl certs renew --authority
   paxosctl certs renew --forget`,
 	}
 	r.flags(cmd, 0)
-	cmd.Flags().IntVar(&r.days, "days", 0, "how long they are good (default: as long as before, and an authority 3650)")
+	cmd.Flags().IntVar(&r.days, "days", 0, "validity in days (default: as before; 3650 for an authority)")
 	cmd.Flags().BoolVar(&r.newKey, "new-key", false, "make new keys too")
 	cmd.Flags().BoolVar(&r.authority, "authority", false, "make a new authority, and keep the old one in ca.crt")
-	cmd.Flags().BoolVar(&r.forget, "forget", false, "take authorities out of ca.crt that sign no more")
+	cmd.Flags().BoolVar(&r.forget, "forget", false, "remove old authorities from ca.crt")
 	cli.Exclusive(cmd, "authority", "forget", "new-key")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -91,7 +89,7 @@ func (r *renewCmd) forgetOld() error {
 	return nil
 }
 
-// renew renews certificates; valid 0 is as long as before.
+// renew renews certificates. A valid of 0 keeps their lifetime.
 func (r *renewCmd) renew(files []string, valid time.Duration) error {
 	_, trusted, err := r.directory().Authorities()
 	if err != nil {
@@ -122,7 +120,7 @@ func (r *renewCmd) renew(files []string, valid time.Duration) error {
 	if err := r.printFiles(renewed); err != nil {
 		return err
 	}
-	next := "give the files to those for whom they are"
+	next := "give the files to their owners"
 	if len(trusted) > 1 {
 		next += ", and then " + r.line("renew", "--forget")
 	}

@@ -16,12 +16,11 @@ import (
 	"paxos/internal/human"
 )
 
-// CertificateInfo is a certificate for people.
 type CertificateInfo struct {
 	File string `json:"file"`
 	// Kind is "authority", "node", "operator" or "user".
 	Kind string `json:"kind"`
-	// Names are those for whom it speaks; a node's is ROLE/ID.
+	// Names are its owners. A node's name is ROLE/ID.
 	Names     []string  `json:"names"`
 	Cluster   string    `json:"cluster,omitempty"`
 	Hosts     []string  `json:"hosts,omitempty"`
@@ -60,7 +59,6 @@ func describeCertificate(file string, c *x509.Certificate, now time.Time) Certif
 	return s
 }
 
-// printFiles shows the certificates in these files.
 func (c *certsCmd) printFiles(files []string) error {
 	rows := []CertificateInfo{}
 	now := time.Now()
@@ -94,9 +92,8 @@ func (c *certsCmd) printFiles(files []string) error {
 func certsShow(pr *cli.Printer) *cobra.Command {
 	c := &certsCmd{Printer: pr}
 	cmd := &cobra.Command{
-		Use: "show [FILE...]", Short: "Shows for whom certificates are, by which authority, and when they end.",
-		Long: `Shows for whom certificates are, by which authority, and when they end: those in the files, or else
-all in --dir. What has ended, or ends within 30 days, is marked.`,
+		Use: "show [FILE...]", Short: "Shows the owner, authority and expiry of certificates.",
+		Long:    `Without FILE it shows all in --dir. It marks those with less than 30 days left.`,
 		Example: "  paxosctl certs show\n  paxosctl certs show -o json | jq -r '.[] | select(.state) | .file'",
 	}
 	c.flags(cmd, 0)

@@ -30,13 +30,11 @@ func Login(env *cli.Env) *cobra.Command {
 			}
 			return nil
 		},
-		Long: "Asks for the password of USER, and keeps the token that the cluster gives for it in tokens.json " +
-			"below the user's\n" +
-			"configuration directory. Later commands for the same addresses, or some of them, use it until it ends,\n" +
-			"or paxosctl logout. A token ends also when the password is changed.",
+		Long: `It saves a token in tokens.json, below your configuration directory. Commands for the same
+addresses, or some of them, use the token until it expires or the password changes.`,
 		Example: "  paxosctl login alice\n  paxosctl login alice --ttl 12h --password-file secret",
 	}
-	cmd.Flags().DurationVar(&ttl, "ttl", time.Hour, "how long the login is good, at most 720h")
+	cmd.Flags().DurationVar(&ttl, "ttl", time.Hour, "how long the login is valid, at most 720h")
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if ttl < time.Second || ttl > maxLoginTTL {
@@ -67,7 +65,7 @@ func Login(env *cli.Env) *cobra.Command {
 			return fmt.Errorf("the token cannot be kept: %w", err)
 		}
 		shown := l
-		shown.Token = "" // it is a secret, and in the file
+		shown.Token = "" // it is secret
 		return env.Print(shown, func(row func(...any)) {
 			row("USER", "UNTIL")
 			row(human.Cell(l.User), l.Expires.Local().Format(time.DateTime))
@@ -78,10 +76,8 @@ func Login(env *cli.Env) *cobra.Command {
 
 func Logout(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use: "logout", Short: "Forgets all logins of paxosctl login.", Args: cli.ExactArgs(),
-		Long: "Removes the file in which paxosctl login keeps tokens. The tokens stay good until they end, for " +
-			"whoever copied them;\n" +
-			"a new password ends them at once.",
+		Use: "logout", Short: "Deletes the tokens that paxosctl login saved.", Args: cli.ExactArgs(),
+		Long:    `Copies of a token stay valid until it expires or the password changes.`,
 		Example: "  paxosctl logout",
 		RunE: func(*cobra.Command, []string) error {
 			path, err := cli.TokenFile()
@@ -96,12 +92,11 @@ func Logout(env *cli.Env) *cobra.Command {
 	}
 }
 
-// newPasswordFlags adds the flags of a command that sets the password of its first argument. The password is there
-// when the command runs, "" for none.
+// newPasswordFlags adds flags for a new password. The result is set before the command runs; "" means none.
 func newPasswordFlags(env *cli.Env, cmd *cobra.Command) *string {
 	const flag = "new-password-file"
 	file := cmd.Flags().String(flag, "", "file with the password, in place of the prompt")
-	none := cmd.Flags().Bool("no-password", false, "only a certificate with this name logs in")
+	none := cmd.Flags().Bool("no-password", false, "log in only with a certificate")
 	_ = cmd.MarkFlagFilename(flag)
 	cli.Exclusive(cmd, flag, "no-password")
 	var password string
@@ -116,7 +111,7 @@ func newPasswordFlags(env *cli.Env, cmd *cobra.Command) *string {
 		if password == "" {
 			return exit.Usagef("the password is empty; --no-password is for users with a certificate")
 		}
-		again, err := env.Prompt(cmd.Context(), "--"+flag, "the same again")
+		again, err := env.Prompt(cmd.Context(), "--"+flag, "repeat the password")
 		if err == nil && again != password {
 			err = exit.Usagef("the two passwords differ")
 		}

@@ -13,7 +13,6 @@ import (
 	"paxos/internal/human"
 )
 
-// changeCommand makes a command that changes users or roles.
 func changeCommand(env *cli.Env, cmd *cobra.Command, done string,
 	change func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error)) *cobra.Command {
 	env.StoreFlags(cmd, cli.RetryUsage)
@@ -41,7 +40,6 @@ func changeCommand(env *cli.Env, cmd *cobra.Command, done string,
 	return cmd
 }
 
-// showCommand makes a command that shows users or roles.
 func showCommand(env *cli.Env, cmd *cobra.Command,
 	show func(ctx context.Context, p *cli.Cluster, args []string) (any, func(row func(...any)), error)) *cobra.Command {
 	env.StoreFlags(cmd, cli.RetryUsage)
@@ -62,33 +60,31 @@ func showCommand(env *cli.Env, cmd *cobra.Command,
 
 func Command(env *cli.Env) *cobra.Command {
 	return cli.Group(&cobra.Command{
-		Use: "auth", Short: "Says whether the store needs users, and changes that.",
-		Long: "While users are enabled, every command and read needs a user who may do it. Before that, the user " +
-			"root needs the\n" +
-			"role root. Whoever has an operator's certificate may do everything, and so can mend a lost password.",
+		Use: "auth", Short: "Enables and disables authentication.",
+		Long: `Before you enable it, give the user root the role root. An operator's certificate allows everything,
+including resetting a lost password.`,
 		Example: "  paxosctl user add root\n  paxosctl user grant-role root root\n  paxosctl auth enable\n  " +
 			"paxosctl auth status",
-	}, changeCommand(env, &cobra.Command{Use: "enable", Short: "Makes the store need users.", Args: cli.ExactArgs(),
-		Long:    "Makes the store need users: from then on nobody reads or writes without the right.",
-		Example: "  paxosctl auth enable"},
+	}, changeCommand(env,
+		&cobra.Command{Use: "enable", Short: "Requires a user with the right for every request.", Args: cli.ExactArgs(),
+			Example: "  paxosctl auth enable"},
 		"users are enabled", func(ctx context.Context, p *cli.Cluster, _ []string) (client.UsersChanged, error) {
 			changed, err := p.EnableAuth(ctx)
 			if err == nil && !p.Secure && p.Kube == nil {
-				env.Tell("the nodes speak without TLS: whoever reaches their ports reads passwords, and can pass for " +
-					"a node")
+				env.Tell("the nodes run without TLS: anyone who reaches their ports can read passwords and " +
+					"impersonate a node")
 			}
 			return changed, err
 		}), changeCommand(env,
 		&cobra.Command{Use: "disable", Short: "Lets everybody do everything.", Args: cli.ExactArgs(),
-			Long:    "Lets everybody do everything. Users and roles stay as they are.",
-			Example: "  paxosctl auth disable"},
+			Long: "Users and roles are kept.", Example: "  paxosctl auth disable"},
 		"users are disabled: everybody may do everything",
 		func(ctx context.Context, p *cli.Cluster, _ []string) (client.UsersChanged, error) {
 			return p.DisableAuth(ctx)
 		}), showCommand(env,
-		&cobra.Command{Use: "status", Short: "Says whether the store needs users, and who you are.",
-			Args: cli.ExactArgs(),
-			Long: "Says whether the store needs users, and who you are to it.", Example: "  paxosctl auth status"},
+		&cobra.Command{Use: "status", Short: "Shows whether authentication is on, and who you are.",
+			Args:    cli.ExactArgs(),
+			Example: "  paxosctl auth status"},
 		func(ctx context.Context, p *cli.Cluster, _ []string) (any, func(func(...any)), error) {
 			s, err := p.Auth(ctx)
 			return s, func(row func(...any)) {
@@ -101,36 +97,35 @@ func Command(env *cli.Env) *cobra.Command {
 func User(env *cli.Env) *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use: "user", Short: "Adds, changes, shows and deletes users.",
-		Long: "Adds, changes, shows and deletes users. What a user may do, their roles say (paxosctl role).\n" +
-			"A user without a password logs in with a certificate of that name (paxosctl certs user).",
+		Long: `Roles grant a user's rights. A user without a password logs in with a certificate (paxosctl certs
+user).`,
 		Example: "  paxosctl user add alice\n  paxosctl user grant-role alice reports\n  paxosctl user get alice",
 	}, userAdd(env), userPassword(env),
 		changeCommand(env, &cobra.Command{Use: "delete NAME", Short: "Deletes a user.", Args: cli.ExactArgs("NAME"),
-			Long: "Deletes a user. What they logged in for ends at once.", Example: "  paxosctl user delete alice"},
+			Long: "Their logins end at once.", Example: "  paxosctl user delete alice"},
 			"user %s is deleted",
 			func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
 				return p.DeleteUser(ctx, args[0])
 			}), changeCommand(env, &cobra.Command{Use: "grant-role NAME ROLE", Short: "Gives a user a role.",
 			Args:    cli.ExactArgs("NAME", "ROLE"),
-			Long:    "Gives a user a role. The role root lets them do everything.",
+			Long:    "The role root allows everything.",
 			Example: "  paxosctl user grant-role alice reports"},
 			"user %s has the role %s",
 			func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
 				return p.GrantRole(ctx, args[0], args[1])
 			}), changeCommand(env, &cobra.Command{Use: "revoke-role NAME ROLE", Short: "Takes a role away from a user.",
 			Args:    cli.ExactArgs("NAME", "ROLE"),
-			Long:    "Takes a role away from a user. Later commands find the right gone, and open watches end.",
+			Long:    "Open watches that need the role end.",
 			Example: "  paxosctl user revoke-role alice reports"},
 			"user %s does not have the role %s any more",
 			func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
 				return p.RevokeRole(ctx, args[0], args[1])
-			}), showCommand(env, &cobra.Command{Use: "get NAME", Short: "Shows a user's roles, and what these may do.",
+			}), showCommand(env, &cobra.Command{Use: "get NAME", Short: "Shows a user's roles and their permissions.",
 			Args:    cli.ExactArgs("NAME"),
-			Long:    "Shows a user's roles, and what these may do. Everybody may ask about themselves.",
+			Long:    "Every user may ask about themselves.",
 			Example: "  paxosctl user get alice"}, showUser),
-		showCommand(env,
-			&cobra.Command{Use: "list", Short: "Lists all users.", Args: cli.ExactArgs(), Long: "Lists all users.",
-				Example: "  paxosctl user list"},
+		showCommand(env, &cobra.Command{Use: "list", Short: "Lists all users.", Args: cli.ExactArgs(),
+			Example: "  paxosctl user list"},
 			func(ctx context.Context, p *cli.Cluster, _ []string) (any, func(func(...any)), error) {
 				list, err := p.Users(ctx)
 				return list, func(row func(...any)) { names(row, "USER", list.Users) }, err
@@ -145,21 +140,22 @@ func names(row func(...any), head string, list []string) {
 }
 
 func userAdd(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "add NAME", Short: "Adds a user.", Args: cli.ExactArgs("NAME"),
-		Long: "Adds a user, who may do nothing yet, and asks for a password. Exit code 4: there is one of that name.",
+	cmd := &cobra.Command{Use: "add NAME", Short: "Adds a user without rights, and asks for a password.",
+		Args: cli.ExactArgs("NAME"),
+		Long: `Exit code 4: the user exists.`,
 		Example: "  paxosctl user add alice\n  paxosctl user add alice --new-password-file secret\n  paxosctl user " +
 			"add alice --no-password"}
 	password := newPasswordFlags(env, cmd)
-	return changeCommand(env, cmd, "user %s is there",
+	return changeCommand(env, cmd, "user %s is added",
 		func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
 			return p.AddUser(ctx, args[0], *password)
 		})
 }
 
 func userPassword(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "passwd NAME", Short: "Gives a user another password.", Args: cli.ExactArgs("NAME"),
-		Long: "Gives a user another password. What they logged in for with the old one ends at once.\n" +
-			"It needs the role root, also for your own password.",
+	cmd := &cobra.Command{Use: "passwd NAME", Short: "Changes a user's password, and ends their logins.",
+		Args:    cli.ExactArgs("NAME"),
+		Long:    `It needs the role root, even for your own password.`,
 		Example: "  paxosctl user passwd alice"}
 	password := newPasswordFlags(env, cmd)
 	return changeCommand(env, cmd, "user %s has another password",
@@ -168,7 +164,6 @@ func userPassword(env *cli.Env) *cobra.Command {
 		})
 }
 
-// userWithRights is what paxosctl user get prints.
 type userWithRights struct {
 	Name  string        `json:"name"`
 	Roles []client.Role `json:"roles"`
@@ -221,20 +216,19 @@ func keysOf(p client.Permission) string {
 func Role(env *cli.Env) *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use: "role", Short: "Adds, changes, shows and deletes roles.",
-		Long: `Adds, changes, shows and deletes roles. A role has permissions: read, write or readwrite on a key, a
-range or a prefix. Locks are keys below locks/NAME/, elections below elections/NAME/, and the log of
-values is below values/.`,
+		Long: `A role may read or write keys, ranges or prefixes. Locks are keys below locks/NAME/, elections below
+elections/NAME/, and sent values below values/.`,
 		Example: "  paxosctl role add reports\n  paxosctl role grant reports read reports/ --prefix\n  paxosctl " +
 			"role get reports",
 	}, changeCommand(env, &cobra.Command{Use: "add ROLE", Short: "Adds a role.", Args: cli.ExactArgs("ROLE"),
-		Long:    "Adds a role that may do nothing yet. Exit code 4: there is one of that name.",
+		Long:    "It has no permissions yet. Exit code 4: the role exists.",
 		Example: "  paxosctl role add reports"},
-		"role %s is there", func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
+		"role %s is added", func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
 			return p.AddRole(ctx, args[0])
 		}),
 		changeCommand(env, &cobra.Command{Use: "delete ROLE", Short: "Deletes a role, also from its users.",
-			Args: cli.ExactArgs("ROLE"),
-			Long: "Deletes a role, also from its users.", Example: "  paxosctl role delete reports"},
+			Args:    cli.ExactArgs("ROLE"),
+			Example: "  paxosctl role delete reports"},
 			"role %s is deleted",
 			func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
 				return p.DeleteRole(ctx, args[0])
@@ -242,22 +236,20 @@ values is below values/.`,
 		roleGrant(env), roleRevoke(env),
 		showCommand(env,
 			&cobra.Command{Use: "get ROLE", Short: "Shows what a role may do.", Args: cli.ExactArgs("ROLE"),
-				Long:    "Shows what a role may do. Everybody may ask about roles of their own.",
+				Long:    "Every user may ask about their own roles.",
 				Example: "  paxosctl role get reports"},
 			func(ctx context.Context, p *cli.Cluster, args []string) (any, func(func(...any)), error) {
 				r, err := p.Role(ctx, args[0])
 				return r, func(row func(...any)) { rights(row, []client.Role{r}) }, err
 			}),
-		showCommand(env,
-			&cobra.Command{Use: "list", Short: "Lists all roles.", Args: cli.ExactArgs(), Long: "Lists all roles.",
-				Example: "  paxosctl role list"},
+		showCommand(env, &cobra.Command{Use: "list", Short: "Lists all roles.", Args: cli.ExactArgs(),
+			Example: "  paxosctl role list"},
 			func(ctx context.Context, p *cli.Cluster, _ []string) (any, func(func(...any)), error) {
 				list, err := p.Roles(ctx)
 				return list, func(row func(...any)) { names(row, "ROLE", list.Roles) }, err
 			}))
 }
 
-// permission is what these flags and arguments mean.
 func permission(s *cli.SpanFlags, key, access string) client.Permission {
 	keys := s.Span(key)
 	return client.Permission{Key: keys.Key, End: keys.End, Prefix: keys.Prefix, Access: access}
@@ -266,23 +258,22 @@ func permission(s *cli.SpanFlags, key, access string) client.Permission {
 func roleGrant(env *cli.Env) *cobra.Command {
 	var span cli.SpanFlags
 	cmd := &cobra.Command{Use: "grant ROLE read|write|readwrite KEY", Short: "Lets a role read or write keys.",
-		Long: "Lets a role read, write, or both, in place of what it might do with exactly these keys.",
+		Long: `It replaces the role's permission for exactly these keys.`,
 		Example: "  paxosctl role grant reports read reports/ --prefix\n  paxosctl role grant reports readwrite " +
 			"locks/printer/ --prefix"}
 	span.AddFlags(cmd)
-	all := cmd.Flags().Bool("all", false, "with KEY '' and --prefix, --end or --from-key: yes, all keys there")
+	all := cmd.Flags().Bool("all", false, "confirm a range that starts at the empty KEY")
 	cmd.Args = cli.ExactArgs("ROLE", "ACCESS", "KEY")
 	return changeCommand(env, cmd, "role %s may %s %s",
 		func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
 			if !slices.Contains([]string{"read", "write", "readwrite"}, args[1]) {
-				return client.UsersChanged{}, exit.Usagef("%q is none of read, write and readwrite", args[1])
+				return client.UsersChanged{}, exit.Usagef("%q is not one of read, write and readwrite", args[1])
 			}
 			right := permission(&span, args[2], args[1])
 			if span.Many() && right.Key == "" {
 				if !*all {
-					return client.UsersChanged{},
-						exit.Usagef("an empty KEY is where all keys begin: is a variable not " +
-							"set? Say --all too, to grant all of them")
+					return client.UsersChanged{}, exit.Usagef("an empty KEY matches all keys: is a variable not " +
+						"set? Add --all to grant all of them")
 				}
 				args[2] = "all keys" // for the sentence that says what was done
 				if span.End != "" {
@@ -290,7 +281,7 @@ func roleGrant(env *cli.Env) *cobra.Command {
 				}
 			}
 			if !right.Prefix && right.End == "" && strings.TrimRight(right.Key, "/*") != right.Key {
-				env.Tell("%s is one key; for all keys that begin with a text, say --prefix", human.Cell(right.Key))
+				env.Tell("%s is one key; for all keys with this prefix, use --prefix", human.Cell(right.Key))
 			}
 			return p.GrantPermission(ctx, args[0], right)
 		})
@@ -298,8 +289,7 @@ func roleGrant(env *cli.Env) *cobra.Command {
 
 func roleRevoke(env *cli.Env) *cobra.Command {
 	var span cli.SpanFlags
-	cmd := &cobra.Command{Use: "revoke ROLE KEY", Short: "Takes back what a role may do with keys.",
-		Long:    "Takes back what a role may do with exactly these keys, as paxosctl role get shows them.",
+	cmd := &cobra.Command{Use: "revoke ROLE KEY", Short: "Revokes a role's permission for exactly these keys.",
 		Example: "  paxosctl role revoke reports reports/ --prefix"}
 	span.AddFlags(cmd)
 	cmd.Args = cli.ExactArgs("ROLE", "KEY")

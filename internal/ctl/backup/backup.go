@@ -28,11 +28,10 @@ import (
 	"paxos/paxos"
 )
 
-// defaultRate, in MB a second, costs a cluster that shares two cores with paxosctl less
-// than a tenth of its writes (go run ./cmd/bench -rows backup).
+// defaultRate is in MB a second. On two shared cores it costs under a tenth of the writes (go run ./cmd/bench -rows
+// backup).
 const defaultRate = 10
 
-// backupCmd are the flags of backup.
 type backupCmd struct {
 	*cli.Env
 	overwrite bool
@@ -46,34 +45,31 @@ func Command(env *cli.Env) *cobra.Command {
 		Use:   "backup FILE",
 		Short: "Writes the whole state of the cluster to a file.",
 		Args:  cli.ExactArgs("FILE"),
-		Long: `Writes everything that the store holds to a file, or to standard output with -: keys and their
-history, leases, locks, the values of send, and what is remembered of commands, all as of one
-moment. Every write that was acknowledged before the command began is in it. The cluster works on
-meanwhile.
+		Long: `The backup has keys, history, leases, locks, sent values and the outcomes of commands, as of one
+moment, with every write acknowledged before the command began. The cluster keeps working. FILE - is
+standard output.
 
-The file gets its name when it is whole and on the disk. An older backup of the same cluster is then
-replaced; what else has that name is so only with --overwrite, and is exit code 4 without. Only you
-may read the file.
-
-It is read by this release and all later ones. A learner's own .snapshot file has the same form.`,
+The file appears once it is complete and synced, and only you can read it. It replaces an older
+backup of the same cluster; any other file needs --overwrite (exit code 4). All later releases can
+read it. A learner's .snapshot file has the same format.`,
 		Example: "  paxosctl backup paxos.backup\n  paxosctl backup - | gzip >paxos.backup.gz\n" +
 			"  paxosctl backup \"paxos-$(date +%F).backup\" -o json | jq -r .digest",
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			return nil, cobra.ShellCompDirectiveDefault // files, beside verify and show
 		},
 	}
-	cmd.Flags().BoolVar(&b.overwrite, "overwrite", false, "replace FILE whatever it is")
+	cmd.Flags().BoolVar(&b.overwrite, "overwrite", false, "replace any existing FILE")
 	cmd.Flags().IntVar(&b.rate, "rate", defaultRate,
-		"at most so many MB (10^6 bytes) a second, to leave the cluster its speed; 0: no limit")
+		"limit in MB (10^6 bytes) a second; 0 is unlimited")
 	cmd.Flags().BoolVar(&b.stale, "stale", false,
-		"take what the furthest learner has, for when there is no quorum: the last writes may be missing")
-	env.StoreFlags(cmd, "end after this time, such as 10m (default: never)")
+		"copy the furthest learner without a quorum; recent writes may be missing")
+	env.StoreFlags(cmd, "time limit (default: none)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if b.rate < 0 {
 			return exit.Usagef("--rate %d is negative", b.rate)
 		}
 		if _, process := env.Streams.Err.(*os.File); process {
-			_ = tuning.Yield() // the cluster may be on this machine; without it a backup is only a little dearer
+			_ = tuning.Yield() // optional: spares a cluster on this machine
 		}
 		if args[0] == "-" {
 			return b.toOutput(cmd)
@@ -84,13 +80,13 @@ It is read by this release and all later ones. A learner's own .snapshot file ha
 	return fileOrVerb(addSchedule(b, cmd))
 }
 
-// toOutput writes a backup to standard output, and what it is to standard error.
+// toOutput writes the backup to standard output and its summary to standard error.
 func (b *backupCmd) toOutput(cmd *cobra.Command) error {
 	switch {
 	case b.Format == "json":
-		return exit.Usagef("with - standard output is the backup, and has no room for -o json")
+		return exit.Usagef("-o json cannot be used when the backup goes to standard output")
 	case cli.IsTerminal(b.Out):
-		return exit.Usagef("a backup is no text for a terminal: name a file, or redirect standard output")
+		return exit.Usagef("refusing to write a binary backup to a terminal: name a file, or redirect standard output")
 	}
 	ctx, p, leave, err := b.Connect(cmd)
 	if err != nil {
@@ -131,8 +127,7 @@ func (b *backupCmd) toFile(cmd *cobra.Command, path string) error {
 	})
 }
 
-// Summary says what is in a backup. Its numbers of 64 bits are texts in JSON, as
-// everywhere.
+// Summary describes a backup.
 type Summary struct {
 	File      string          `json:"file,omitempty"`
 	Cluster   paxos.ClusterID `json:"cluster"`
@@ -145,7 +140,7 @@ type Summary struct {
 	Elections int             `json:"elections"`
 	Leases    int             `json:"leases"`
 	Sessions  int             `json:"sessions"`
-	// IdempotencyKeys are those that the cluster remembered.
+	// IdempotencyKeys counts the remembered keys.
 	IdempotencyKeys int          `json:"idempotency_keys"`
 	Bytes           paxos.Number `json:"bytes"`
 	// Digest is the SHA-256 that the file ends with, of everything before its end.
@@ -175,13 +170,11 @@ func summaryOf(h snapshot.Header, c kv.Contents, digest paxos.Digest, bytes int6
 	}
 }
 
-// restarter is what a backup can be begun anew in, after a part of it was written.
+// restarter is a destination that can discard a partial backup.
 type restarter interface{ restart() error }
 
-// backUp writes one backup of the cluster at p to w. If a learner fails in the middle, it
-// begins again with another one, provided that nothing was written yet or that w is a
-// restarter. When it gives an error, what was written is no whole backup. w must not pause
-// for more than a few seconds: a learner does not wait longer for its reader.
+// backUp writes one backup to w. If a learner fails, it tries the next, provided that w is still empty or a restarter.
+// A learner waits only a few seconds for a blocked w.
 func (b *backupCmd) backUp(ctx context.Context, p *cli.Cluster, w io.Writer) (Summary, error) {
 	learners, err := b.AddressesOf(ctx, p, paxos.LearnerRole)
 	if err != nil {
@@ -197,7 +190,7 @@ func (b *backupCmd) backUp(ctx context.Context, p *cli.Cluster, w io.Writer) (Su
 		if err == nil {
 			return s, nil
 		}
-		if !cli.LacksQuorum(last) || !errors.As(err, new(*client.Silence)) { // a silence says less than "no quorum"
+		if !cli.LacksQuorum(last) || !errors.As(err, new(*client.Silence)) { // "no quorum" is the better error
 			last = err
 		}
 		if ctx.Err() != nil || !errors.Is(err, client.ErrUnavailable) || i == len(learners)-1 {
@@ -212,15 +205,14 @@ func (b *backupCmd) backUp(ctx context.Context, p *cli.Cluster, w io.Writer) (Su
 				return Summary{}, err
 			}
 		}
-		if sentence, _ := cli.Describe(err); b.Format != "json" { // there, a line on stderr is a failure
+		if sentence, _ := cli.Describe(err); b.Format != "json" { // in JSON, stderr is only for failures
 			b.Note("%s; beginning again with the learner at %s", sentence, learners[i+1])
 		}
 	}
 	return Summary{}, backupError(last)
 }
 
-// furthestFirst sorts the addresses of learners by how much they have applied. Those that do
-// not answer come last.
+// furthestFirst sorts learners by how much they have applied, silent ones last.
 func (b *backupCmd) furthestFirst(ctx context.Context, p *cli.Cluster, learners []string) []string {
 	ctx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
 	defer cancel()
@@ -248,7 +240,7 @@ func (b *backupCmd) furthestFirst(ctx context.Context, p *cli.Cluster, learners 
 	return sorted
 }
 
-// backupError adds what to do without a quorum, or about a state that was begun and did not become whole.
+// backupError adds a hint for a missing quorum or an incomplete transfer.
 func backupError(err error) error {
 	if cli.LacksQuorum(err) {
 		sentence, _ := cli.Describe(err)
@@ -260,11 +252,10 @@ func backupError(err error) error {
 		return err
 	}
 	sentence, _ := cli.Describe(err)
-	again := "take it again; paxosctl explain tells what is missing"
+	again := "take it again; paxosctl explain shows what is missing"
 	return (&exit.Error{Code: exit.Unavailable, Hint: again, Err: errors.New(sentence)}).Because(err)
 }
 
-// backUpFrom writes one backup, of the state of the learner at an address.
 func (b *backupCmd) backUpFrom(ctx context.Context, p *cli.Cluster, learner string, out *countedWriter) (Summary,
 	error) {
 	begun := time.Now()
@@ -280,7 +271,7 @@ func (b *backupCmd) backUpFrom(ctx context.Context, p *cli.Cluster, learner stri
 	if state.Cluster.IsZero() {
 		unnamed := &exit.Error{Code: exit.Unavailable,
 			Hint: "a .snapshot file in a learner's directory is a backup too",
-			Err:  fmt.Errorf("the learner at %s does not know of which cluster its state is", learner)}
+			Err:  fmt.Errorf("the learner at %s does not know which cluster its state belongs to", learner)}
 		return Summary{}, unnamed.Because(client.ErrUnavailable) // another one may know
 	}
 	h := snapshot.Header{Cluster: state.Cluster, Config: state.Config, Slot: state.Applied - 1}
@@ -299,7 +290,7 @@ func (b *backupCmd) backUpFrom(ctx context.Context, p *cli.Cluster, learner stri
 		err = fmt.Errorf("its state is of slot %d", contents.Slot)
 	}
 	if err != nil {
-		return Summary{}, fmt.Errorf("the learner at %s sent something else than the state of slot %d: %w",
+		return Summary{}, fmt.Errorf("the learner at %s sent something other than the state of slot %d: %w",
 			learner, h.Slot, err)
 	}
 	s := summaryOf(h, contents, digest, out.bytes)
@@ -307,8 +298,7 @@ func (b *backupCmd) backUpFrom(ctx context.Context, p *cli.Cluster, learner stri
 	return s, nil
 }
 
-// throttledState is a state that is counted while it is written, no faster than the limit says.
-// A person at a terminal is told how far it is.
+// throttledState counts a state while it is written, limits its rate, and shows progress.
 type throttledState struct {
 	*cli.Printer
 	ctx     context.Context
@@ -319,15 +309,13 @@ type throttledState struct {
 	told    time.Time
 }
 
-// maxBurst is how many bytes are written without a pause: others wait for so long.
+// maxBurst limits the bytes written without a pause, because other processes wait meanwhile.
 const maxBurst = 128 << 10
 
-// WriteTo implements io.WriterTo.
 func (s *throttledState) WriteTo(w io.Writer) (int64, error) {
 	return s.state.WriteTo(io.MultiWriter(s, w))
 }
 
-// Write implements io.Writer: it sees what is written before the backup does.
 func (s *throttledState) Write(b []byte) (int, error) {
 	s.bytes += int64(len(b))
 	if time.Since(s.told) > 2*time.Second && cli.IsTerminal(s.Err) && s.Format != "json" {
@@ -335,29 +323,26 @@ func (s *throttledState) Write(b []byte) (int, error) {
 		s.Note("%s so far", human.Bytes(paxos.Number(s.bytes)))
 	}
 	for part := range slices.Chunk(b, maxBurst) {
-		if s.limit.WaitN(s.ctx, len(part)) != nil { // it does not begin to wait for longer than there is time
-			return 0, exit.Errorf(exit.Unavailable, "take a longer --timeout, or a higher --rate",
-				"--timeout is too short: there were %s of the state so far", human.Bytes(paxos.Number(s.bytes)))
+		if s.limit.WaitN(s.ctx, len(part)) != nil { // fails early if the deadline is too near
+			return 0, exit.Errorf(exit.Unavailable, "raise --timeout or --rate",
+				"--timeout is too short: only %s of the state were copied", human.Bytes(paxos.Number(s.bytes)))
 		}
 	}
 	return s.counter.Write(b)
 }
 
-// countedWriter counts bytes.
 type countedWriter struct {
 	io.Writer
 	bytes int64
 }
 
-// Write implements io.Writer.
 func (w *countedWriter) Write(b []byte) (int, error) {
 	n, err := w.Writer.Write(b)
 	w.bytes += int64(n)
 	return n, err
 }
 
-// fileOrVerb refuses a FILE that looks like one of the command's own commands with a letter
-// wrong: it would be written, or taken for a word too many.
+// fileOrVerb rejects a FILE that looks like a misspelt subcommand.
 func fileOrVerb(cmd *cobra.Command) *cobra.Command {
 	args := cmd.Args
 	cmd.SuggestionsMinimumDistance = 1
@@ -366,7 +351,7 @@ func fileOrVerb(cmd *cobra.Command) *cobra.Command {
 			return args(cmd, words)
 		}
 		for _, verb := range cmd.SuggestionsFor(words[0]) {
-			// SuggestionsFor also gives those that begin with it.
+			// SuggestionsFor also returns commands with this prefix.
 			if len(verb) <= len(words[0])+1 || !strings.HasPrefix(verb, strings.ToLower(words[0])) {
 				return exit.Errorf(exit.Usage, "did you mean "+cmd.CommandPath()+" "+verb+"? A file of this name is ./"+
 					words[0],

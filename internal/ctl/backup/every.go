@@ -14,9 +14,8 @@ import (
 	"paxos/paxos"
 )
 
-// runPeriodically makes one backup in each period, until it is interrupted. What is wrong with the
-// command line ends it at once; what fails later does not. The interrupt is how it ends, and
-// a failure only if no backup was made and the last try failed.
+// runPeriodically makes one backup in each period until interrupted. Only a usage error ends it early. It fails if it
+// made no backup and the last attempt failed.
 func (k *schedule) runPeriodically(cmd *cobra.Command) error {
 	ctx, times := cmd.Context(), timetable{every: k.every}
 	made, none := false, error(nil) // none is the exit status while no backup was made
@@ -58,7 +57,7 @@ func (k *schedule) runPeriodically(cmd *cobra.Command) error {
 	return none
 }
 
-// sleep reports whether the time has passed before the context ended.
+// sleep reports whether d passed before ctx ended.
 func sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -70,14 +69,12 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// timetable tells how long to wait for the next backup.
 type timetable struct {
 	every    time.Duration
 	failures int // since the last backup
 }
 
-// The first pause after a failure is a 64th of the period, each further one twice as long as
-// the one before, up to a fourth of the period. Of long periods they have these bounds.
+// The pause after a failure starts at 1/64 of the period and doubles up to 1/4, within these bounds.
 const (
 	firstPause   = 10 * time.Second
 	longestPause = 15 * time.Minute
@@ -92,16 +89,14 @@ func (t *timetable) afterFailure() time.Duration {
 	return pause
 }
 
-// afterBackup is the time to the end of the period in which a backup ended that took so long:
-// periods that passed meanwhile are not made up for.
+// afterBackup returns the rest of the current period. Missed periods are skipped.
 func (t *timetable) afterBackup(took time.Duration) time.Duration {
 	t.failures = 0
 	return t.every - took%t.every
 }
 
-// due sees whether cluster and place are there, and tells how long it is until the last good
-// backup in the place is as old as the period: whoever starts this again and again does not
-// crowd out older backups.
+// due checks cluster and place, and returns the time until the newest backup is one period old. So frequent restarts do
+// not displace older backups.
 func (k *schedule) due(cmd *cobra.Command) (time.Duration, error) {
 	ctx, p, leave, err := k.Connect(cmd)
 	if err != nil {
@@ -136,7 +131,6 @@ func (k *schedule) due(cmd *cobra.Command) (time.Duration, error) {
 	return k.every - age, nil
 }
 
-// clusterAt asks the client services which cluster this is.
 func clusterAt(ctx context.Context, p *cli.Cluster) (paxos.ClusterID, error) {
 	var last error
 	for _, address := range p.Endpoints {
@@ -154,7 +148,6 @@ func clusterAt(ctx context.Context, p *cli.Cluster) (paxos.ClusterID, error) {
 	return paxos.ClusterID{}, last
 }
 
-// reportRetry says what went wrong, and when the next try is.
 func (k *schedule) reportRetry(cmd *cobra.Command, err error, wait time.Duration) {
 	k.Report(cmd, nil, err)
 	if k.Format != "json" {
@@ -162,7 +155,6 @@ func (k *schedule) reportRetry(cmd *cobra.Command, err error, wait time.Duration
 	}
 }
 
-// printLine prints one backup of many: a line each.
 func (k *schedule) printLine(s storedBackup) error {
 	if k.Format == "json" {
 		return k.PrintJSON(s, "")

@@ -15,10 +15,8 @@ import (
 	"paxos/internal/wal"
 )
 
-// partSuffix is behind the name of a backup that is not whole yet.
 const partSuffix = ".part"
 
-// File is a file that gets its name when it is whole.
 type File struct {
 	*os.File
 	path     string
@@ -28,8 +26,7 @@ type File struct {
 	done     bool
 }
 
-// CreateFile makes the file aside. What has the name already is only replaced if it is
-// a backup, or if overwrite says so.
+// CreateFile creates a temporary file beside path. Without overwrite, only a backup may be replaced.
 func CreateFile(path string, overwrite bool) (*File, error) {
 	if real, err := filepath.EvalSymlinks(path); err == nil {
 		path = real // the link stays, and its target is replaced
@@ -44,15 +41,15 @@ func CreateFile(path string, overwrite bool) (*File, error) {
 		example := human.Quote(filepath.Join(path, "paxos.backup"))
 		return nil, exit.Errorf(exit.Usage, "name the file in it: "+example, "%s is a directory", human.Cell(path))
 	case !old.Mode().IsRegular():
-		f.done = true // a pipe or a device has nothing to lose, and gets no other name
+		f.done = true // write a pipe or device in place
 		if f.File, err = os.OpenFile(path, os.O_WRONLY, 0); err != nil {
 			return nil, exit.Usagef("%w", err)
 		}
 		return f, nil
 	case !overwrite:
 		if f.replaces, err = cli.BackupHeader(path); err != nil {
-			return nil, exit.Errorf(exit.Conflict, "name another file, or say --overwrite",
-				"%s is there already, and is no backup that a newer one replaces", human.Cell(path))
+			return nil, exit.Errorf(exit.Conflict, "name another file, or use --overwrite",
+				"%s already exists, and is not a backup", human.Cell(path))
 		}
 	}
 	if f.File, err = openPart(path + partSuffix); err != nil {
@@ -61,8 +58,7 @@ func CreateFile(path string, overwrite bool) (*File, error) {
 	return f, nil
 }
 
-// openPart opens the file that is to be written, empty. The lock on it says that it is
-// being written: what a dead process left is taken over, what a living one writes is not.
+// openPart opens, locks and empties the temporary file. It fails if a running process holds the lock.
 func openPart(path string) (*os.File, error) {
 	for {
 		file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600)
@@ -76,7 +72,7 @@ func openPart(path string) (*os.File, error) {
 		}
 		ours, err := file.Stat()
 		if now, gone := os.Stat(path); err == nil && (gone != nil || !os.SameFile(ours, now)) {
-			_ = file.Close() // it got its name, or was removed, before the lock was ours
+			_ = file.Close() // renamed or removed before we locked it
 			continue
 		}
 		if err := errors.Join(err, file.Chmod(0o600), file.Truncate(0)); err != nil {
@@ -87,14 +83,14 @@ func openPart(path string) (*os.File, error) {
 	}
 }
 
-// Write implements io.Writer. The first thing that is written is a backup's header.
+// Write implements io.Writer. The first write must hold the backup's header.
 func (f *File) Write(b []byte) (int, error) {
 	if !f.headed && !f.replaces.Cluster.IsZero() {
 		h, err := snapshot.ReadHeader(bytes.NewReader(b), f.path)
 		if err != nil {
 			return 0, err
 		}
-		const wayOut = "name another file, or say --overwrite"
+		const wayOut = "name another file, or use --overwrite"
 		switch old := f.replaces; {
 		case h.Cluster != old.Cluster:
 			return 0, exit.Errorf(exit.Conflict, wayOut, "%s is a backup of the cluster %s, and this is the cluster %s",
@@ -113,11 +109,9 @@ func (f *File) Write(b []byte) (int, error) {
 	return n, f.Sync()
 }
 
-// syncEvery is how many bytes are written between two syncs. One sync of everything would
-// hold up all others of the same disk, the acceptors' among them, until it is done.
+// syncEvery is in bytes. A single large sync would stall the acceptors that share the disk.
 const syncEvery = 4 << 20
 
-// restart implements restarter.
 func (f *File) restart() error {
 	f.headed = false // another learner may have less
 	if err := f.Truncate(0); err != nil {
@@ -127,7 +121,6 @@ func (f *File) restart() error {
 	return err
 }
 
-// commit gives the file its name, when it is on the disk.
 func (f *File) commit() error {
 	if f.done {
 		return nil
@@ -142,7 +135,6 @@ func (f *File) commit() error {
 	return wal.OS().SyncDir(filepath.Dir(f.path))
 }
 
-// Abort removes what did not become whole, and closes the file.
 func (f *File) Abort() {
 	if !f.done {
 		_ = os.Remove(f.path + partSuffix)

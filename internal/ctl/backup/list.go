@@ -20,9 +20,8 @@ func listBackups(pr *cli.Printer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list PLACE", Short: "Lists the backups in a directory or a bucket.", Args: cli.ExactArgs("PLACE"),
 		SuggestFor: []string{"ls"},
-		Long: `Lists the backups that backup --to has kept in a directory, or in s3://BUCKET/PREFIX, the oldest
-first, of all clusters. Of each only the beginning and the end are read, which shows one that is cut
-off; verify reads all of a file. Exit code 3: the place is not there.`,
+		Long: `The oldest comes first. It reads only the start and the end of each backup, which detects one that
+is cut off; verify reads everything. Exit code 3: PLACE does not exist.`,
 		Example: "  paxosctl backup list backups\n" +
 			"  paxosctl backup list s3://company-backups/paxos -o json | jq -r '.[-1].file'",
 	}
@@ -62,15 +61,14 @@ off; verify reads all of a file. Exit code 3: the place is not there.`,
 	return cmd
 }
 
-// ListEntry is a backup in a place.
 type ListEntry struct {
 	File    string          `json:"file"`
 	Cluster paxos.ClusterID `json:"cluster"`
 	Time    time.Time       `json:"time"`
 	Slot    paxos.Slot      `json:"slot"`
 	Bytes   paxos.Number    `json:"bytes"`
-	// Damage is what is seen to be wrong with it.
+	// Damage describes a visible defect.
 	Damage string `json:"damage,omitempty"`
-	// Unread says why it could not be looked at: it is archived, say.
+	// Unread is why it could not be read, for example because it is archived.
 	Unread string `json:"unread,omitempty"`
 }

@@ -23,7 +23,6 @@ import (
 	"paxos/paxos"
 )
 
-// RestoreResult says which cluster was made of a backup.
 type RestoreResult struct {
 	Cluster  paxos.ClusterID `json:"cluster"`
 	Already  bool            `json:"already"` // it was made before, and nothing was changed
@@ -34,8 +33,8 @@ type RestoreResult struct {
 	Millis   paxos.Number    `json:"took_ms"`
 }
 
-// createCluster makes a new cluster: learners are given the state, and when enough of them have it
-// on their disks, the acceptors form a cluster whose log goes on from there.
+// createCluster installs the state on the learners. Once enough have saved it, the acceptors form a cluster whose log
+// continues from it.
 func (r *restoreCmd) createCluster(cmd *cobra.Command, b *loadedBackup) error {
 	begun := time.Now()
 	ctx, p, leave, err := r.Connect(cmd)
@@ -87,8 +86,8 @@ func (r *restoreCmd) createCluster(cmd *cobra.Command, b *loadedBackup) error {
 	})
 }
 
-// refuseOlder finds acceptors that do not know how to begin from a state, before anything
-// has changed: an empty question they answer with what is wrong in it.
+// refuseOlder finds acceptors that cannot restore, before anything changes. Newer ones reject an empty Begin as a
+// conflict.
 func (r *restoreCmd) refuseOlder(ctx context.Context, p *cli.Cluster, plan plans.Restore) error {
 	for _, n := range plan.Acceptors {
 		soon, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
@@ -104,7 +103,6 @@ func (r *restoreCmd) refuseOlder(ctx context.Context, p *cli.Cluster, plan plans
 	return nil
 }
 
-// lacksEndpoint reports whether a node does not know what it was asked for.
 func lacksEndpoint(err error) bool {
 	var refused *client.Problem
 	return errors.As(err, &refused) &&
@@ -112,12 +110,11 @@ func lacksEndpoint(err error) bool {
 }
 
 func tooOld(id paxos.NodeID) error {
-	return exit.Errorf(exit.Conflict, "no cluster was made; start all nodes with this release, and say it again",
+	return exit.Errorf(exit.Conflict, "no cluster was made; start all nodes with this release, and repeat the command",
 		"%s runs a release that cannot restore", id)
 }
 
-// installState gives the state at once to all learners that the plan names. Those that do not take
-// it fetch it from the others, if enough have it.
+// installState installs the state on the plan's learners concurrently. Those that fail fetch it from the others later.
 func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plans.Restore, b *loadedBackup,
 	next *kv.View) ([]paxos.NodeID,
 	error) {
@@ -158,9 +155,9 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 	slices.Sort(have)
 	if held := len(have) + plan.Held; held < plan.Needed {
 		_, hint := cli.Describe(last)
-		again := "no cluster was made; say it again"
+		again := "no cluster was made; repeat the command"
 		if plan.Begun {
-			again = "say it again"
+			again = "repeat the command"
 		}
 		return nil, exit.Errorf(max(cli.ExitCode(last), exit.Failure), cmp.Or(hint, again),
 			"%d of %d learners have the state, and %d must: %w", held, len(plan.Learners)+plan.Held, plan.Needed, last)
@@ -168,20 +165,17 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 	return have, nil
 }
 
-// sumWriter adds up what several writers write.
 type sumWriter struct {
 	io.Writer
 	sum *atomic.Int64
 }
 
-// Write implements io.Writer.
 func (w sumWriter) Write(b []byte) (int, error) {
 	n, err := w.Writer.Write(b)
 	w.sum.Add(int64(n))
 	return n, err
 }
 
-// showProgress says now and then how far it is, where a person looks.
 func (r *restoreCmd) showProgress(written *atomic.Int64, about int64) (over func()) {
 	if !cli.IsTerminal(r.Err) || r.Format == "json" {
 		return func() {}
@@ -204,7 +198,6 @@ func (r *restoreCmd) showProgress(written *atomic.Int64, about int64) (over func
 	return func() { close(ended); <-told }
 }
 
-// begin lets the acceptors form the cluster.
 func (r *restoreCmd) begin(ctx context.Context, p *cli.Cluster, plan plans.Restore, next *kv.View) (client.Initialised,
 	error) {
 	if r.Timeout == 0 {
@@ -217,7 +210,7 @@ func (r *restoreCmd) begin(ctx context.Context, p *cli.Cluster, plan plans.Resto
 		addresses = append(addresses, n.Address)
 	}
 	ask := paxos.Begin{NewCluster: plan.Cluster, NewConfig: plan.Config, First: next.Applied(), Time: next.Time()}
-	made, err := r.Form(ctx, addresses, "start all acceptors; the same command goes on",
+	made, err := r.Form(ctx, addresses, "start all acceptors; the same command resumes",
 		func(ctx context.Context, address string) (client.Initialised, error) {
 			return p.Begin(ctx, address, ask)
 		})

@@ -15,7 +15,6 @@ import (
 	"paxos/internal/tuning"
 )
 
-// schedule are the flags of backup --to.
 type schedule struct {
 	*backupCmd
 	s3    backups.S3
@@ -24,36 +23,29 @@ type schedule struct {
 	keep  int
 }
 
-// minPeriod bounds --every.
 const minPeriod = time.Second
 
-// addSchedule adds to the command backup what keeps backups in a place: --to and its flags, and
-// the command list.
+// addSchedule adds --to, its flags, and the command list.
 func addSchedule(b *backupCmd, cmd *cobra.Command) *cobra.Command {
 	k := &schedule{backupCmd: b}
 	toFile, args := cmd.RunE, cmd.Args
 	cmd.Use += "|--to PLACE"
 	cmd.Long += `
 
-With --to the backup is kept in a PLACE beside older ones, under a name with the cluster and the
-time. PLACE is a directory, or s3://BUCKET/PREFIX in any S3-compatible store. What is stored is read
-back. Only then --keep removes older backups of the same cluster, and nothing else: the last good
-one stays, whatever happens. With --stale it removes none: older backups may have more.
+--to stores the backup in a directory or in s3://BUCKET/PREFIX, named by cluster and time, and reads
+it back. Only then does --keep remove older backups of this cluster. It never removes the last good
+one, ignores unreadable ones, and removes none with --stale. --every starts when the newest backup
+is one period old, and retries failures with growing pauses. --timeout limits each attempt.
 
-With --every it goes on until it is interrupted: the first backup is made when the last one in PLACE
-is that old. After a failure it says so on standard error, and tries again, after longer and longer
-pauses. --timeout bounds one try.
-
-The credentials of S3 come from $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and $AWS_SESSION_TOKEN,
-else from the keys of the profile $AWS_PROFILE in the shared credentials file; no program is run and
-no service is asked for them. $AWS_REGION is the region. At Amazon, requests go to the endpoint of the
-bucket's region. --keep neither counts nor removes a backup that cannot be read, such as an archived one.`
+S3 credentials come only from $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and $AWS_SESSION_TOKEN, or
+from the keys of $AWS_PROFILE in the shared credentials file. $AWS_REGION is the region; at Amazon,
+requests go to the bucket's own region.`
 	cmd.Example += "\n  paxosctl backup --to backups --keep 24" +
 		"\n  paxosctl backup --to s3://company-backups/paxos --every 1h --keep 24"
 	cmd.Flags().StringVar(&k.to, "to", "", "keep the backup in this directory, or s3://BUCKET/PREFIX")
-	cmd.Flags().DurationVar(&k.every, "every", 0, "with --to: one backup in each period, such as 1h, until interrupted")
+	cmd.Flags().DurationVar(&k.every, "every", 0, "with --to: repeat at this period, such as 1h")
 	cmd.Flags().IntVar(&k.keep, "keep", 0,
-		"with --to: remove all but the last so many good backups (default: remove none)")
+		"with --to: number of good backups to keep (default: all)")
 	s3Flag(cmd, &k.s3)
 	cmd.Args = func(cmd *cobra.Command, words []string) error {
 		if cmd.Flags().Changed("to") {
@@ -61,7 +53,7 @@ bucket's region. --keep neither counts nor removes a backup that cannot be read,
 		}
 		for _, name := range []string{"every", "keep", "s3-endpoint"} {
 			if cmd.Flags().Changed(name) {
-				return exit.Usagef("--%s belongs to --to", name)
+				return exit.Usagef("--%s requires --to", name)
 			}
 		}
 		return args(cmd, words)
@@ -79,7 +71,7 @@ bucket's region. --keep neither counts nor removes a backup that cannot be read,
 func (k *schedule) run(cmd *cobra.Command) error {
 	switch flags := cmd.Flags(); {
 	case flags.Changed("every") && k.every < minPeriod:
-		return exit.Usagef("--every %v is no period: %v is the least", k.every, minPeriod)
+		return exit.Usagef("--every %v is too short: the minimum is %v", k.every, minPeriod)
 	case flags.Changed("keep") && k.keep < 1:
 		return exit.Errorf(exit.Usage, "leave --keep out to keep all",
 			"--keep %d: the last good backup is always kept, which is --keep 1", k.keep)
@@ -88,7 +80,7 @@ func (k *schedule) run(cmd *cobra.Command) error {
 	case flags.Changed("overwrite"):
 		return exit.Usagef("--overwrite is for FILE: with --to nothing is replaced")
 	}
-	// An address that is wrong is so for ever.
+	// Retrying cannot fix a wrong address.
 	if _, err := backups.At(k.to, k.s3); err != nil {
 		return placeError(err)
 	}
@@ -111,7 +103,6 @@ func (k *schedule) run(cmd *cobra.Command) error {
 	}), s.left)
 }
 
-// storedBackup is a backup that is in its place.
 type storedBackup struct {
 	Summary
 	// Removed are the addresses of older ones.
@@ -120,7 +111,7 @@ type storedBackup struct {
 	left error // why older ones were not removed
 }
 
-// once makes one backup, stores it, and removes what is older than those to keep.
+// once makes and stores one backup, and prunes older ones.
 func (k *schedule) once(cmd *cobra.Command) (storedBackup, error) {
 	ctx, p, leave, err := k.Connect(cmd)
 	if err != nil {
@@ -157,29 +148,27 @@ func (k *schedule) once(cmd *cobra.Command) (storedBackup, error) {
 		s.Removed = append(s.Removed, place.Address(name))
 	}
 	if err != nil {
-		s.left = exit.Errorf(exit.Failure, "do not repeat it for that reason",
+		s.left = exit.Errorf(exit.Failure, "do not repeat the command",
 			"%s is stored and good; only older backups could not be removed: %w", s.File, err)
 	}
 	return s, nil
 }
 
-// draft is a backup on its way to a place. It implements restarter.
 type draft struct{ *backups.Draft }
 
 func (d draft) restart() error { return d.Restart() }
 
-// placeError gives an error of a place its exit code.
 func placeError(err error) error {
 	switch {
 	case errors.Is(err, backups.ErrUsage):
 		return exit.Usagef("%w", err)
 	case errors.Is(err, backups.ErrAway):
-		return exit.Errorf(exit.Unavailable, "is the store there? See --s3-endpoint",
+		return exit.Errorf(exit.Unavailable, "is the S3 store reachable? See --s3-endpoint",
 			"the place for backups does not answer: %w", err)
 	case errors.Is(err, backups.ErrRefused):
 		return exit.Errorf(exit.Usage, "the place must let you list, read, write and remove", "%w", err)
 	case errors.Is(err, fs.ErrNotExist):
-		return exit.Errorf(exit.NotFound, "make it first", "%w", err)
+		return exit.Errorf(exit.NotFound, "create it first", "%w", err)
 	}
 	return err
 }

@@ -22,12 +22,10 @@ import (
 func verifyBackup(pr *cli.Printer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "verify FILE|-",
-		Short: "Reads a backup to its end, as a learner would.",
+		Short: "Checks a backup by loading it as a learner would.",
 		Args:  cli.ExactArgs("FILE|-"),
-		Long: `Reads a backup (a file, s3://BUCKET/KEY, or standard input with -) to its end: all checksums, and
-the state that is in it, as a learner would. That takes as much memory as a learner needs for the
-same keys. Exit code 0: it is whole. Exit code 1: it is damaged, cut off, or of a newer release.
-Exit code 2: it is something else than a backup.`,
+		Long: `It needs as much memory as a learner. FILE may be s3://BUCKET/KEY. Exit code 1: the backup is
+damaged, cut off, or from a newer release. Exit code 2: the file is not a backup.`,
 		Example: "  paxosctl backup verify paxos.backup\n  gunzip <paxos.backup.gz | paxosctl backup verify -",
 	}
 	pr.OutputFlag(cmd)
@@ -47,11 +45,10 @@ Exit code 2: it is something else than a backup.`,
 
 func showBackup(pr *cli.Printer) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "show FILE|-",
-		Short: "Shows what is in a backup.",
-		Args:  cli.ExactArgs("FILE|-"),
-		Long: "Shows of which cluster and slot a backup is, or standard input with -, and how much is in it. All\n" +
-			"checksums are compared on the way, and little memory is taken. The exit codes are those of verify.",
+		Use:     "show FILE|-",
+		Short:   "Shows the cluster, slot and contents of a backup.",
+		Args:    cli.ExactArgs("FILE|-"),
+		Long:    `It checks all checksums and needs little memory. The exit codes are those of verify.`,
 		Example: "  paxosctl backup show paxos.backup\n  paxosctl backup show paxos.backup -o json | jq -r .revision",
 	}
 	pr.OutputFlag(cmd)
@@ -69,24 +66,19 @@ func showBackup(pr *cli.Printer) *cobra.Command {
 	return cmd
 }
 
-// countedState stands for a state of which nothing but numbers was kept.
+// countedState is a paxos.State that keeps only counts.
 type countedState kv.Contents
 
-// Applied implements paxos.State.
 func (c countedState) Applied() paxos.Slot { return c.Slot + 1 }
 
-// WriteTo implements paxos.State.
 func (countedState) WriteTo(io.Writer) (int64, error) { return 0, errors.New("the state was not kept") }
 
-// showResult is a backup that was read.
 type showResult struct {
 	Summary
-	// Modified is when the file was last written, absent for standard input: in the backup
-	// itself there is no time.
+	// Modified is the file's time, if known. The backup itself has no time.
 	Modified *time.Time `json:"modified,omitempty"`
 }
 
-// readBackup reads a backup, and prints what it is. The counter has counted what decode read.
 func (l *loader) readBackup(ctx context.Context, path string,
 	decode func(io.Reader, *kv.Counter) (paxos.State, error)) error {
 	from, err := l.openSource(ctx, path)
@@ -111,7 +103,7 @@ func (l *loader) readBackup(ctx context.Context, path string,
 	return l.printBackup(shown)
 }
 
-// foreignFiles are beginnings of files that are taken for backups, and what to say of them.
+// foreignFiles are the magic bytes of files that users mistake for backups.
 var foreignFiles = []struct {
 	at          int
 	bytes, what string
@@ -123,7 +115,6 @@ var foreignFiles = []struct {
 	{16, "\xed\xda\x0c\xed", "it is a snapshot of etcd"},
 }
 
-// readError is the error of a file that is no backup that can be read.
 func readError(path string, size int64, err error) error {
 	name := human.Cell(path)
 	if path == "-" {
@@ -134,7 +125,7 @@ func readError(path string, size int64, err error) error {
 	switch {
 	case errors.As(err, &unknown):
 		return exit.Errorf(exit.Failure, "read it with the release that wrote it, or a later one",
-			"%s is whole, and of a newer release: %s", name, unknown.Reason)
+			"%s is intact, but from a newer release: %s", name, unknown.Reason)
 	case !errors.As(err, &damage):
 		return err
 	case len(damage.Begins) > 0:
@@ -144,7 +135,7 @@ func readError(path string, size int64, err error) error {
 				what = f.what
 			}
 		}
-		return exit.Errorf(exit.Usage, "paxosctl backup writes one", "%s is no backup: %s", name, what)
+		return exit.Errorf(exit.Usage, "paxosctl backup writes one", "%s is not a backup: %s", name, what)
 	case size == 0:
 		return exit.Errorf(exit.Usage, "paxosctl backup writes one", "%s is empty", name)
 	case damage.Cut:
@@ -175,19 +166,17 @@ func (l *loader) printBackup(s showResult) error {
 	})
 }
 
-// s3Flag adds what says where a bucket is.
 func s3Flag(cmd *cobra.Command, s3 *backups.S3) {
 	cmd.Flags().StringVar(&s3.Endpoint, "s3-endpoint", "",
 		"URL of the S3-compatible store ($AWS_ENDPOINT_URL; default: Amazon's)")
 }
 
-// source is a backup that is being read.
 type source struct {
 	io.ReadCloser
 	modified *time.Time // when a file was last written, nil if that is not known
 }
 
-// openSource opens a backup by its name: a file, s3://BUCKET/KEY, or standard input for -.
+// openSource opens a file, s3://BUCKET/KEY, or standard input for "-".
 func (l *loader) openSource(ctx context.Context, name string) (source, error) {
 	if name == "-" {
 		return source{ReadCloser: io.NopCloser(cli.Interruptible(ctx, l.In))}, nil

@@ -12,17 +12,14 @@ import (
 	"paxos/internal/quantile"
 )
 
-// The most values that are read back, that are told of those that are lost, and
-// that is shown of one of them.
 const (
 	maxReadBack   = 1000
 	maxLostShown  = 20
 	maxValueShown = 40
 )
 
-// tally counts operations of one kind. What ended in the counted time
-// counts; how long it took, and what went wrong, counts of all that ended later
-// too: a stall at the end is none the shorter for it.
+// tally counts operations of one kind. Latencies and errors include operations that end late, so a final stall is not
+// hidden.
 type tally struct {
 	sync.Mutex
 	from, until      time.Time
@@ -79,7 +76,6 @@ func (t *tally) merge(o *tally) {
 	t.times.Merge(&o.times)
 }
 
-// Result is the result. Rates are of the time that was counted.
 type Result struct {
 	Prefix  string  `json:"prefix"`
 	Clients int     `json:"clients"`
@@ -96,7 +92,6 @@ type Result struct {
 	Interrupted bool        `json:"interrupted"`
 }
 
-// Stats is what is told of operations of one kind.
 type Stats struct {
 	Operation string  `json:"operation"`
 	Count     int     `json:"count"`
@@ -111,15 +106,13 @@ type Stats struct {
 	Unknown   int     `json:"unknown"`
 }
 
-// lostValue is a key that has not the value that was acknowledged last. Nil: none
-// was, or the key was not there.
+// lostValue is a key that lacks its last acknowledged value. Nil means no value.
 type lostValue struct {
 	Key          string  `json:"key"`
 	Acknowledged *string `json:"acknowledged"`
 	Read         *string `json:"read"`
 }
 
-// String is a sentence.
 func (l lostValue) String() string {
 	acknowledged, read := "nothing was acknowledged", "it is not there"
 	if l.Acknowledged != nil {
@@ -189,7 +182,6 @@ func (b *run) printResult(interrupted bool) error {
 
 func shownTime(ms float64) string { return fmt.Sprintf("%.2fms", ms) }
 
-// verdict says in a sentence what was compared.
 func (b *run) verdict(r Result) string {
 	switch {
 	case r.Lost > 0:
@@ -202,7 +194,7 @@ func (b *run) verdict(r Result) string {
 	case b.operation == opGet && b.consistency == client.Linearizable:
 		return "every value that was read is the one that was acknowledged last"
 	case b.operation == opGet:
-		return "what such reads give was not compared: it may be old"
+		return "the values read were not compared: they may be old"
 	}
 	return "nothing was read back"
 }

@@ -18,7 +18,6 @@ import (
 	"paxos/internal/human"
 )
 
-// run is one run of the command.
 type run struct {
 	*options
 	root       string // what all its keys begin with
@@ -33,12 +32,9 @@ type run struct {
 	mu    sync.Mutex
 	lost  []lostValue // the first ones
 	count int         // of lost values
-	bad   error       // a request that is wrong, as the next one would be
+	bad   error       // an error that every request would repeat
 }
 
-// Between two lines that say how it goes; the most that cleaning up may take, and
-// one step of it without --timeout; how many do that, or read back, at a time, and
-// how many write what is there before.
 const (
 	noteInterval     = 2 * time.Second
 	cleanTimeout     = 30 * time.Second
@@ -47,8 +43,7 @@ const (
 	maxFillers       = 8
 )
 
-// run does all of it. What it wrote is deleted however it ends, but not where a
-// value is lost: what is left is evidence then.
+// run runs the benchmark. It always deletes its keys, unless a value was lost: then they are evidence.
 func (f *options) run(ctx context.Context, p *cli.Cluster) error {
 	b := &run{options: f, root: f.prefix + strings.ToLower(rand.Text()[:8]) + "/", values: newValueSource(f.size)}
 	var err error
@@ -79,7 +74,6 @@ func (f *options) run(ctx context.Context, p *cli.Cluster) error {
 	return err
 }
 
-// measure prepares, loads, reads back and prints.
 func (b *run) measure(ctx context.Context) error {
 	if err := b.prepare(ctx); err != nil {
 		return err
@@ -111,16 +105,14 @@ func (b *run) measure(ctx context.Context) error {
 	return nil
 }
 
-// benchFailed says what could not be done because of an error of the cluster's.
 func benchFailed(because error, format string, args ...any) error {
 	sentence, _ := cli.Describe(because)
-	f := &exit.Error{Code: cli.ExitCode(because), Hint: "paxosctl explain tells why",
+	f := &exit.Error{Code: cli.ExitCode(because), Hint: "paxosctl explain says why",
 		Err: fmt.Errorf("%s: %s", fmt.Sprintf(format, args...), sentence)}
 	return f.Because(because)
 }
 
-// prepare writes every key where reads follow, and else one, which tells whether
-// the cluster takes what will be sent.
+// prepare writes all keys if reads follow. Otherwise it writes one, to check that the cluster accepts it.
 func (b *run) prepare(ctx context.Context) error {
 	if b.operation == opPut {
 		_, err := b.workers[0].put(ctx, 0)
@@ -134,7 +126,6 @@ func (b *run) prepare(ctx context.Context) error {
 	return g.Wait()
 }
 
-// load lets the workers work until the time is over, or ctx ends.
 func (b *run) load(ctx context.Context) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -161,7 +152,6 @@ func (b *run) load(ctx context.Context) {
 	b.counted = min(max(time.Since(b.begin), 0), b.length)
 }
 
-// showProgress says how it goes, where a person looks.
 func (b *run) showProgress(over <-chan struct{}) {
 	if !b.verbose && !cli.IsTerminal(b.Err) {
 		return
@@ -184,7 +174,6 @@ func (b *run) showProgress(over <-chan struct{}) {
 	}
 }
 
-// recordLost takes down a value that is not what was acknowledged.
 func (b *run) recordLost(l lostValue) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -195,13 +184,12 @@ func (b *run) recordLost(l lostValue) {
 }
 
 func (b *run) lostError() error {
-	return exit.Errorf(exit.Failure, "nothing was deleted, so that it can be looked at: paxosctl audit looks for "+
-		"broken promises; paxosctl del --prefix "+human.Quote(b.root)+" deletes it",
+	return exit.Errorf(exit.Failure, "the keys were kept as evidence: paxosctl audit checks the protocol; paxosctl "+
+		"del --prefix "+human.Quote(b.root)+" deletes it",
 		"%s lost: %v", human.Count(b.count, "acknowledged value"), b.lost[0])
 }
 
-// readBack reads keys whose values were acknowledged, evenly chosen if there are
-// too many.
+// readBack reads an even sample of the acknowledged keys.
 func (b *run) readBack(ctx context.Context) error {
 	known := 0
 	for _, w := range b.workers {
@@ -229,8 +217,7 @@ func (b *run) readBack(ctx context.Context) error {
 	return err
 }
 
-// clean deletes what was written. A write of which nobody knows is burnt first:
-// it could come after the deletion.
+// clean deletes the keys. It first burns writes with an unknown outcome, which could arrive later.
 func (b *run) clean(ctx context.Context) error {
 	if b.keep {
 		return nil
@@ -252,11 +239,9 @@ func (b *run) clean(ctx context.Context) error {
 	return nil
 }
 
-// lastError is one of what went wrong with operations, nil if nothing did.
 func (b *run) lastError() error { return errors.Join(b.puts.last, b.gets.last) }
 
-// connect are clients of the place, of which each begins at another address.
-// On Kubernetes all go to the API server, over one.
+// connect returns clients that each prefer another endpoint. On Kubernetes it returns one.
 func connect(p *cli.Cluster, users int) (list []*client.Client, err error) {
 	n := min(max(len(p.Endpoints), (users+perConnection-1)/perConnection), users)
 	if p.Kube != nil {

@@ -12,8 +12,7 @@ import (
 	"paxos/client"
 )
 
-// worker is one of the clients of a bench, and what it remembers. Nobody else
-// writes its keys.
+// worker is one client. No other client writes its keys.
 type worker struct {
 	*run
 	id     int
@@ -21,8 +20,7 @@ type worker struct {
 	random *rand.Rand
 	last   uint64         // the number of its last write
 	acked  map[int]uint64 // the last write of each key that was acknowledged
-	// doubt are the writes of each key of which nobody knows whether they are
-	// applied, or will be: after later ones too.
+	// doubt has the writes with an unknown outcome, which may be applied after later ones.
 	doubt map[int][]uint64
 	names []string // idempotency keys of those
 }
@@ -33,9 +31,7 @@ func newWorker(b *run, id int) *worker {
 		acked: map[int]uint64{}, doubt: map[int][]uint64{}}
 }
 
-// How many of a hundred operations of mixed are puts, as in the bench against
-// others; what is written at once before; and the pause after an error, so that
-// nobody is asked a million times a second who refuses at once.
+// The share of puts matches the module bench. errorPause prevents a busy loop when requests fail at once.
 const (
 	putPercent = 5
 	fillKeys   = 128
@@ -47,8 +43,7 @@ func (w *worker) directory() string { return w.root + strconv.Itoa(w.id) + "/" }
 
 func (w *worker) key(n int) string { return w.directory() + strconv.Itoa(n) }
 
-// work does one operation after the other until the time is over. The error is one
-// that every further operation would give too.
+// work runs operations until end. It returns only an error that every later operation would repeat.
 func (w *worker) work(ctx context.Context, end time.Time) error {
 	for begun := time.Now(); begun.Before(end) && ctx.Err() == nil; begun = time.Now() {
 		n, size := w.random.IntN(w.keys), 0
@@ -64,7 +59,7 @@ func (w *worker) work(ctx context.Context, end time.Time) error {
 		case errors.Is(err, client.ErrBadRequest):
 			return err
 		case err != nil && ctx.Err() != nil:
-			return nil // cut off by the user, and no error of the cluster's
+			return nil // interrupted by the user
 		}
 		tally.add(begun, time.Now(), size, err)
 		if err != nil {
@@ -88,7 +83,6 @@ func (w *worker) put(ctx context.Context, n int) (size int, err error) {
 	return len(value), err
 }
 
-// learn remembers what came of a write.
 func (w *worker) learn(n int, number uint64, err error) {
 	switch {
 	case err == nil:
@@ -102,10 +96,10 @@ func (w *worker) learn(n int, number uint64, err error) {
 	}
 }
 
-// refusedForCertain reports whether nothing can come of what failed.
+// refusedForCertain reports whether a failed write can never be applied.
 func refusedForCertain(err error) bool { return errors.Is(err, client.ErrUnavailable) }
 
-// get reads a key, and compares what it reads if that is to be the latest.
+// get reads a key, and checks the value if the read is linearizable.
 func (w *worker) get(ctx context.Context, n int, fresh client.Consistency) (size int, err error) {
 	ctx, cancel := w.WithTimeout(ctx)
 	defer cancel()
@@ -129,8 +123,7 @@ func (w *worker) get(ctx context.Context, n int, fresh client.Consistency) (size
 	return len(text), nil
 }
 
-// mayRead reports whether a linearizable read may give this: the write that was
-// acknowledged last, or one of which nobody knows.
+// mayRead reports whether text is the last acknowledged write, or one with an unknown outcome.
 func (w *worker) mayRead(n int, text string, missing bool) bool {
 	number, has := w.acked[n]
 	if missing {
@@ -140,7 +133,6 @@ func (w *worker) mayRead(n int, text string, missing bool) bool {
 		slices.ContainsFunc(w.doubt[n], func(number uint64) bool { return text == w.values.of(w.id, number) })
 }
 
-// fill writes every key, many at once where the cluster takes that.
 func (w *worker) fill(ctx context.Context) error {
 	most := max(1, min(fillKeys, fillBytes/w.size))
 	for from := 0; from < w.keys; {
@@ -158,7 +150,6 @@ func (w *worker) fill(ctx context.Context) error {
 	return nil
 }
 
-// putMany puts the keys from, from+1, … in one transaction.
 func (w *worker) putMany(ctx context.Context, from, many int) error {
 	first := w.last + 1
 	var txn client.Txn
@@ -176,7 +167,6 @@ func (w *worker) putMany(ctx context.Context, from, many int) error {
 	return err
 }
 
-// clean burns what may still come, and deletes what is there.
 func (w *worker) clean(ctx context.Context) error {
 	for _, name := range w.names {
 		if err := w.withTimeout(ctx,
@@ -188,15 +178,13 @@ func (w *worker) clean(ctx context.Context) error {
 		func(ctx context.Context) error { _, err := w.to.DeletePrefix(ctx, w.directory()); return err })
 }
 
-// withTimeout tries for as long as an operation is tried.
 func (w *worker) withTimeout(ctx context.Context, do func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, cmp.Or(w.Timeout, cleanStepTimeout))
 	defer cancel()
 	return do(ctx)
 }
 
-// valueSource are texts that say who wrote them, and when in that writer's own
-// order, if there is room; behind that stand letters that hardly compress.
+// valueSource makes values that name their worker and write number, padded with incompressible letters.
 type valueSource struct {
 	pool string
 	size int
@@ -205,7 +193,7 @@ type valueSource struct {
 const (
 	letters  = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_"
 	poolSize = 1 << 16
-	// minTaggedSize is the size from which on a value says whose it is: 1023, a dot,
+	// minTaggedSize is the smallest value with room for its tag: 1023, a dot,
 	// 20 digits and a dot.
 	minTaggedSize = 26
 )
@@ -219,7 +207,7 @@ func newValueSource(size int) valueSource {
 	return valueSource{string(pool), size}
 }
 
-// of is the value of a worker's write of that number, always the same.
+// of returns the same value for the same worker and number.
 func (v valueSource) of(worker int, number uint64) string {
 	mixed := (number + uint64(worker)<<40) * 0x9e3779b97f4a7c15
 	at := int((mixed ^ mixed>>29) % poolSize)

@@ -6,20 +6,14 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// What users of etcdctl and consul are used to type is taken where it means the
-// same, and otherwise answered with what it is called here.
-
-// etcdFlags are etcdctl's names of flags of the store's commands; of several
-// names here it is the one that the command has.
+// etcdFlags maps etcdctl's flag names to ours. Of several, the one that the command has applies.
 var etcdFlags = map[string][]string{
 	"rev": {"revision", "from"}, "count-only": {"count"}, "prev-kv": {"prev"}, "ignore-lease": {"keep-lease"},
 	"command-timeout": {"timeout"}, "write-out": {"output"},
 }
 
-// etcdLevels are etcdctl's names of consistency.
 var etcdLevels = map[string]string{"l": "linearizable", "s": "stale"}
 
-// normalizeFlag is the name of a flag by one of etcdctl's.
 func normalizeFlag(flags *pflag.FlagSet, name string) pflag.NormalizedName {
 	for _, ours := range etcdFlags[name] {
 		if flags.Lookup(ours) != nil {
@@ -29,8 +23,7 @@ func normalizeFlag(flags *pflag.FlagSet, name string) pflag.NormalizedName {
 	return pflag.NormalizedName(name)
 }
 
-// foreignVerbs are command lines of etcdctl and consul, and what they are here;
-// the longer ones come first.
+// foreignVerbs maps commands of etcdctl and consul to ours, longer ones first.
 var foreignVerbs = []struct{ theirs, ours string }{
 	{"member", "it has list, add, remove, replace and quorum"},
 	{"endpoint health", "paxosctl explain, or paxosctl status"},
@@ -60,7 +53,7 @@ var foreignVerbs = []struct{ theirs, ours string }{
 	{"lease keepalive", "paxosctl lease keep-alive"},
 }
 
-// EquivalentCommand is what a command line of etcdctl or consul is here, "" if it is none.
+// EquivalentCommand returns our equivalent of a command of etcdctl or consul, or "".
 func EquivalentCommand(args []string) string {
 	var words []string
 	for _, arg := range args {

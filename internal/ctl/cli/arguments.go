@@ -11,7 +11,6 @@ import (
 	"paxos/paxos"
 )
 
-// ExactArgs wants that many arguments, named for the error.
 func ExactArgs(names ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {
@@ -19,7 +18,7 @@ func ExactArgs(names ...string) cobra.PositionalArgs {
 			missing := names[len(args)]
 			if strings.HasPrefix(cmd.Use[strings.LastIndex(cmd.Use, " ")+1:], missing) && strings.HasSuffix(cmd.Use, "|-") {
 				words := append([]string{cmd.CommandPath()}, human.QuoteAll(args)...)
-				return exit.Errorf(exit.Usage, "standard input is read where it is -, as in "+strings.Join(words, " ")+
+				return exit.Errorf(exit.Usage, "use - for standard input, as in "+strings.Join(words, " ")+
 					" - <FILE; see --help", "%s: %s is missing", cmd.CommandPath(), missing)
 			}
 			return exit.Usagef("%s: %s is missing", cmd.CommandPath(), missing)
@@ -30,7 +29,6 @@ func ExactArgs(names ...string) cobra.PositionalArgs {
 	}
 }
 
-// Group is a command that only has commands.
 func Group(cmd *cobra.Command, verbs ...*cobra.Command) *cobra.Command {
 	cmd.AddCommand(verbs...)
 	cmd.Args = cobra.ArbitraryArgs
@@ -65,7 +63,7 @@ func NodeIDs(words []string) (ids []paxos.NodeID) {
 	return ids
 }
 
-// Exclusive says that at most one of these flags may be given.
+// Exclusive allows at most one of the named flags.
 func Exclusive(cmd *cobra.Command, names ...string) {
 	annotate(cmd, "exclusive", cmd.Annotations["exclusive"]+";"+strings.Join(names, ","))
 }

@@ -17,8 +17,8 @@ const (
 	blankTimeout = time.Second
 )
 
-// failedAsBlank reports whether a command found no quorum because the cluster is blank. It asks no nodes on
-// Kubernetes, whose ports are not forwarded any more when the command has ended.
+// failedAsBlank reports whether a command found no quorum because the cluster is blank. On Kubernetes it reports false,
+// because the port-forwards are closed by now.
 func (env *Env) failedAsBlank(ctx context.Context, err error) bool {
 	p := env.Cluster
 	if p == nil || p.Kube != nil || ExitCode(err) != exit.Unavailable || !LacksQuorum(err) {
@@ -32,7 +32,6 @@ func (env *Env) failedAsBlank(ctx context.Context, err error) bool {
 		diagnose.AllBlank(nodes, func(n diagnose.Target) (client.Health, error) { return p.Health(ctx, n.Address) })
 }
 
-// IsBlank reports whether a local cluster is blank.
 func IsBlank(ctx context.Context, c *local.Cluster) bool {
 	ctx, cancel := context.WithTimeout(ctx, blankTimeout)
 	defer cancel()

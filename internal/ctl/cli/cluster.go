@@ -17,7 +17,7 @@ import (
 	"paxos/paxos"
 )
 
-// Cluster is where the cluster is.
+// Cluster is a cluster that was found, with a client of its client services.
 type Cluster struct {
 	*client.Client                // of the client services
 	Local          *local.Cluster // nil if it is another one
@@ -25,11 +25,10 @@ type Cluster struct {
 	Endpoints      []string
 	Secure         bool            // the nodes speak TLS
 	options        []client.Option // for clients of nodes that are not on Kubernetes
-	authorization  string          // what requests say of who makes them, "" for nothing
+	authorization  string          // the header's value, or ""
 }
 
-// Connect finds the cluster, and gives the time that the command has for it; leave
-// must be called in the end.
+// Connect finds the cluster. ctx ends at --timeout, and the caller must call leave.
 func (env *Env) Connect(cmd *cobra.Command) (ctx context.Context, p *Cluster, leave func(), err error) {
 	ctx, cancel := env.CommandContext(cmd)
 	if p, err = env.FindCluster(ctx); err != nil {
@@ -43,7 +42,7 @@ func (env *Env) Connect(cmd *cobra.Command) (ctx context.Context, p *Cluster, le
 	return ctx, p, func() { heard(); cancel(); p.Close() }, nil
 }
 
-// FindCluster gives the place that the flags, the environment and the directory say.
+// FindCluster finds the cluster from the flags, the environment and the local directory.
 func (env *Env) FindCluster(ctx context.Context) (*Cluster, error) {
 	if env.Kube.Enabled {
 		return env.findOnKube(ctx)
@@ -96,8 +95,7 @@ func (env *Env) FindCluster(ctx context.Context) (*Cluster, error) {
 	return p, nil
 }
 
-// startHint names the client services of the local cluster that do not run,
-// when that is why nobody answers; otherwise it is the usual hint.
+// startHint returns a specific hint when no client service answers, or else usual.
 func (env *Env) startHint(err error, usual string) string {
 	if env.Cluster != nil && env.Cluster.Kube != nil {
 		return env.scaleHint(err)
@@ -129,8 +127,7 @@ func (env *Env) startHint(err error, usual string) string {
 	return usual
 }
 
-// Nodes lists the cluster's nodes: those that gossip knows, and for a local
-// cluster those that do not run too.
+// Nodes lists the nodes that gossip knows, and those that are deployed but do not run.
 func (env *Env) Nodes(ctx context.Context, p *Cluster) ([]diagnose.Target, error) {
 	found, err := env.Gossip(ctx, p)
 	if err != nil && p.Local == nil && p.Kube == nil {
@@ -164,8 +161,7 @@ func (env *Env) Nodes(ctx context.Context, p *Cluster) ([]diagnose.Target, error
 	return list, nil
 }
 
-// Gossip asks the client services who is there, then any other node whose
-// address is known: a cluster without client services is still a cluster.
+// Gossip asks the client services for the members. If none answers, it asks the other known nodes.
 func (env *Env) Gossip(ctx context.Context, p *Cluster) (client.Members, error) {
 	found, err := p.Members(ctx)
 	if err == nil {
@@ -187,8 +183,7 @@ func (env *Env) Gossip(ctx context.Context, p *Cluster) (client.Members, error) 
 	return found, err
 }
 
-// addresses are those of a role that were given, not found: by flag, by the
-// environment, or by the local cluster's directory.
+// addresses returns a role's addresses from flags, the environment or the platform, without gossip.
 func (env *Env) addresses(p *Cluster, role paxos.RoleName) []string {
 	given := map[paxos.RoleName][]string{paxos.ProposerRole: env.proposers, paxos.AcceptorRole: env.acceptors}[role]
 	if len(given) == 0 && p.Kube != nil {
@@ -205,7 +200,7 @@ func (env *Env) addresses(p *Cluster, role paxos.RoleName) []string {
 	return given
 }
 
-// AddressesOf gives the addresses of a role's nodes: those given, and those found.
+// AddressesOf returns a role's addresses, both given and discovered.
 func (env *Env) AddressesOf(ctx context.Context, p *Cluster, role paxos.RoleName) ([]string, error) {
 	list := env.addresses(p, role)
 	if p.Kube != nil && len(list) > 0 {
@@ -224,16 +219,13 @@ func (env *Env) AddressesOf(ctx context.Context, p *Cluster, role paxos.RoleName
 }
 
 func (env *Env) ProposersFlag(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVar(&env.proposers, "proposers", nil,
-		"host:port of proposers, if they cannot be found ($PAXOS_PROPOSER_ENDPOINTS)")
+	cmd.Flags().StringSliceVar(&env.proposers, "proposers", nil, "host:port of proposers ($PAXOS_PROPOSER_ENDPOINTS)")
 }
 
 func (env *Env) AcceptorsFlag(cmd *cobra.Command) {
-	cmd.Flags().StringSliceVar(&env.acceptors, "acceptors", nil,
-		"host:port of acceptors, if they cannot be found ($PAXOS_ACCEPTOR_ENDPOINTS)")
+	cmd.Flags().StringSliceVar(&env.acceptors, "acceptors", nil, "host:port of acceptors ($PAXOS_ACCEPTOR_ENDPOINTS)")
 }
 
-// Location names the cluster.
 func (p *Cluster) Location() string {
 	switch {
 	case p.Kube != nil && p.Kube.Context != "":
@@ -246,7 +238,7 @@ func (p *Cluster) Location() string {
 	return "the cluster at " + strings.Join(p.Endpoints, ", ")
 }
 
-// Examine asks every node for its health, all at once.
+// Examine asks all nodes for their health concurrently.
 func Examine(ctx context.Context, p *Cluster, list []diagnose.Target) diagnose.Status {
 	ctx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 	defer cancel()
@@ -265,7 +257,7 @@ func Examine(ctx context.Context, p *Cluster, list []diagnose.Target) diagnose.S
 	return st
 }
 
-// AnswerTimeout is how long a node may take to say how it is. On Kubernetes a port-forward may have to be opened first.
+// AnswerTimeout is longer on Kubernetes, where a port-forward may have to open first.
 func (p *Cluster) AnswerTimeout() time.Duration {
 	if p.Kube != nil {
 		return 3 * diagnose.AnswerTimeout

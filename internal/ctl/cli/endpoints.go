@@ -12,14 +12,12 @@ import (
 	"paxos/internal/ctl/exit"
 )
 
-// endpoints are the addresses of client services, and who named them.
 type endpoints struct {
 	list   []string
 	source string // "--endpoints", or the variable
 	secure bool   // those without http:// are https
 }
 
-// parse gives the parts of an address, and the address without a path.
 func (e endpoints) parse(address string) (u *url.URL, bare string, err error) {
 	if !strings.Contains(address, "://") {
 		scheme := "http://"
@@ -35,7 +33,7 @@ func (e endpoints) parse(address string) (u *url.URL, bare string, err error) {
 	return u, u.Scheme + "://" + u.Host, nil
 }
 
-// checkForm refuses the addresses of pages and requests.
+// checkForm rejects addresses with a query or a fragment.
 func (e endpoints) checkForm() error {
 	for _, address := range e.list {
 		u, bare, err := e.parse(address)
@@ -44,15 +42,15 @@ func (e endpoints) checkForm() error {
 		}
 		if strings.ContainsAny(address, "?#") {
 			return exit.Errorf(exit.Usage, "without it: "+bare,
-				"%s: %s is a page or a request, and no address of a client service; nothing was asked of anybody", e.source, u.Redacted())
+				"%s: %s is a page or a request, not the address of a client service; no request was sent", e.source,
+				u.Redacted())
 		}
 	}
 	return nil
 }
 
-// checkPrefixes refuses addresses that were copied with a part of a request: under
-// http://127.0.0.1:6001/kv the key color would be kv/color. A path is the prefix of
-// a proxy if a node answers there.
+// checkPrefixes rejects a path under which no node answers. With http://127.0.0.1:6001/kv, the key color would become
+// kv/color.
 func (e endpoints) checkPrefixes(ctx context.Context, c *client.Client) error {
 	var silent error
 	heard := false
@@ -63,7 +61,7 @@ func (e endpoints) checkPrefixes(ctx context.Context, c *client.Client) error {
 		}
 		prefix := strings.Trim(u.Path, "/")
 		if prefix == "" {
-			heard = true // or will be: nobody was asked
+			heard = true // not checked
 			continue
 		}
 		health, err := c.Health(ctx, address)
@@ -73,7 +71,7 @@ func (e endpoints) checkPrefixes(ctx context.Context, c *client.Client) error {
 			continue
 		case health.Node == "" && !foreign(err, prefix):
 			return exit.Errorf(exit.Usage,
-				"without the path: "+bare+"; a path is the prefix of a proxy before the client service",
+				"without the path: "+bare+"; use a path only for a proxy in front of the client service",
 				"%s: no client service answers under the path /%s of %s; nothing was changed", e.source, prefix, u.Redacted())
 		}
 		heard = true
@@ -84,8 +82,7 @@ func (e endpoints) checkPrefixes(ctx context.Context, c *client.Client) error {
 	return silent
 }
 
-// foreign reports whether something else than a node has refused to tell its
-// health: a proxy may pass on less than all paths.
+// foreign reports whether a proxy, not a node, refused /health. A proxy may forward only some paths.
 func foreign(err error, prefix string) bool {
 	var problem *client.Problem
 	if errors.As(err, &problem) {

@@ -13,7 +13,7 @@ import (
 	"paxos/internal/ctl/exit"
 )
 
-// Streams are a command's standard streams. Out gets results and nothing else.
+// Streams are a command's standard streams. Out gets only results.
 type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
@@ -39,7 +39,7 @@ func NewEnv(s Streams, newRoot func() *cobra.Command) *Env {
 	return env
 }
 
-// Begin is called when the command line is understood, before the command.
+// Begin checks the common flags. It runs after parsing, before the command.
 func (env *Env) Begin(cmd *cobra.Command) error {
 	env.Started = true
 	if err := env.checkFormat(cmd); err != nil {
@@ -56,7 +56,7 @@ func (env *Env) Begin(cmd *cobra.Command) error {
 			}
 		}
 		if len(set) > 1 {
-			return exit.Usagef("%s do not go together", strings.Join(set, " and "))
+			return exit.Usagef("%s cannot be combined", strings.Join(set, " and "))
 		}
 	}
 	if err := env.resolveKube(cmd); err != nil {
@@ -72,24 +72,23 @@ func (env *Env) Begin(cmd *cobra.Command) error {
 	return env.resolveUser(cmd)
 }
 
-// positiveTimeout refuses what is no time to wait, as ?timeout= does.
 func positiveTimeout(cmd *cobra.Command) error {
 	flag := cmd.Flags().Lookup("timeout")
 	if flag == nil || !flag.Changed {
 		return nil
 	}
 	if d, err := time.ParseDuration(flag.Value.String()); err == nil && d < time.Millisecond {
-		return exit.Usagef("--timeout %v is no time to wait: 1ms is the least", d)
+		return exit.Usagef("--timeout %v is too short: the minimum is 1ms", d)
 	}
 	return nil
 }
 
-// RemoteFlags adds what commands need that speak to a cluster.
+// RemoteFlags adds the flags of commands that talk to a cluster.
 func (env *Env) RemoteFlags(cmd *cobra.Command, formats ...string) {
 	cmd.Flags().StringSliceVar(&env.endpoints, "endpoints", nil,
 		"host:port of client services, comma separated ($PAXOS_ENDPOINTS)")
 	cmd.Flags().DurationVar(&env.Timeout, "timeout", 0,
-		"how long to wait, such as 500ms or 10s (default: the service's own, 1.5s)")
+		"how long to wait (default: 10s for keys, leases and users, else 1.5s)")
 	env.tlsFlags(cmd)
 	env.userFlags(cmd)
 	env.DataFlag(cmd)
@@ -97,7 +96,6 @@ func (env *Env) RemoteFlags(cmd *cobra.Command, formats ...string) {
 	env.OutputFlag(cmd, formats...)
 }
 
-// CommandContext ends when --timeout does.
 func (env *Env) CommandContext(cmd *cobra.Command) (context.Context, context.CancelFunc) {
 	return env.WithTimeout(cmd.Context())
 }
@@ -109,7 +107,6 @@ func (env *Env) WithTimeout(ctx context.Context) (context.Context, context.Cance
 	return context.WithTimeout(ctx, env.Timeout)
 }
 
-// FromEnvironment gives the addresses in an environment variable.
 func FromEnvironment(name string) []string {
 	var list []string
 	for _, address := range strings.Split(os.Getenv(name), ",") {
@@ -120,11 +117,9 @@ func FromEnvironment(name string) []string {
 	return list
 }
 
-// completionTimeout is how long a person waits for a completion at most.
 const completionTimeout = 500 * time.Millisecond
 
-// ConnectForCompletion gives the cluster while a command line is typed, nil if it cannot
-// be found. Whatever fails then is nothing to complain about.
+// ConnectForCompletion finds the cluster for shell completion. It returns a nil Cluster on any error.
 func (env *Env) ConnectForCompletion(cmd *cobra.Command) (context.Context, *Cluster, func()) {
 	env.DataGiven = cmd.Flags().Changed("data")
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)

@@ -12,7 +12,6 @@ import (
 	"paxos/internal/service"
 )
 
-// ExitCode tells what an error means.
 func ExitCode(err error) int {
 	var own *exit.Error
 	var node *local.NotFoundError
@@ -45,8 +44,7 @@ func ExitCode(err error) int {
 // NoAnswerHint is the hint when no service answered.
 const NoAnswerHint = "nothing was changed; is the cluster there? See --endpoints, and paxosctl local status"
 
-// Describe is an error as a sentence, and what to do about it, "" if there is
-// nothing to say.
+// Describe returns an error as a sentence, and a hint or "".
 func Describe(err error) (sentence, hint string) {
 	var own *exit.Error
 	var problem *client.Problem
@@ -68,7 +66,7 @@ func Describe(err error) (sentence, hint string) {
 	for _, meaning := range []error{client.ErrConflict, client.ErrNotFound, client.ErrCompacted, client.ErrBadRequest} {
 		if sentence, ok := strings.CutPrefix(err.Error(), meaning.Error()+": "); ok {
 			if meaning == client.ErrBadRequest {
-				return sentence, "nothing was asked of anybody; see --help"
+				return sentence, "no request was sent; see --help"
 			}
 			return sentence, "" // the exit code says the meaning
 		}
@@ -76,20 +74,19 @@ func Describe(err error) (sentence, hint string) {
 	return err.Error(), ""
 }
 
-// hintReplacer are the commands for what hints tell the users of REST.
+// hintReplacer maps phrases in REST's hints to paxosctl's commands and flags.
 var hintReplacer = strings.NewReplacer(
 	"?timeout=", "--timeout", "?consistency=stale", "--consistency stale", "?prefix", "--prefix",
 	"?force", "--force", "?end=…", "--end",
 	"see /gossip/nodes for who is there", "paxosctl members shows who is there",
 	"ask /gossip/nodes where that node is", "paxosctl members shows where that node is",
-	"use https:// and the cluster's authority", "--tls-ca FILE says by which authority it is to be known",
-	"ask it by https://, with the authority that it is of", "--tls-ca FILE says by which authority it is to be known",
+	"use https:// and the cluster's authority", "--tls-ca FILE names the authority to trust",
+	"ask it by https://, with the authority that it is of", "--tls-ca FILE names the authority to trust",
 	"see /livez", "see paxosctl status", "send less in one request", "nothing was changed",
 	"ask its outcome, or DELETE it to be sure that it never applies; a resend with the same Idempotency-Key is safe",
 	"paxosctl outcome tells, paxosctl burn makes sure that it never applies from now on; with the same --key it may be sent again",
 )
 
-// translateHint is a hint of REST as one of paxosctl.
 func translateHint(hint string) string {
 	if example, ok := strings.CutPrefix(hint, "for example "); ok && strings.ContainsAny(example, "{/?") {
 		return "see --help" // a body, which paxosctl writes itself
@@ -97,7 +94,7 @@ func translateHint(hint string) string {
 	return hintReplacer.Replace(hint)
 }
 
-// LacksQuorum reports whether a node has refused because too few acceptors answer.
+// LacksQuorum reports whether a node refused because too few acceptors answer.
 func LacksQuorum(err error) bool {
 	p, ok := errors.AsType[*client.Problem](err)
 	return ok && (p.Kind() == "no-quorum" || p.Needed != nil)

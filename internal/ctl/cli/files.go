@@ -12,9 +12,7 @@ import (
 	"paxos/internal/snapshot"
 )
 
-// Interruptible gives a reader of the same bytes whose Read ends with ctx: that of a
-// terminal or a pipe waits until somebody writes. It reads ahead, so that nobody else
-// can go on with r.
+// Interruptible returns a reader whose Read ends with ctx. It reads ahead, so r must not be used afterwards.
 func Interruptible(ctx context.Context, r io.Reader) io.Reader {
 	out, in := io.Pipe()
 	go func() {
@@ -25,7 +23,7 @@ func Interruptible(ctx context.Context, r io.Reader) io.Reader {
 	return out
 }
 
-// BackupHeader tells of which cluster and slot a file is a backup; an empty file is one of none.
+// BackupHeader returns a backup's header, which is zero for an empty file.
 func BackupHeader(path string) (snapshot.Header, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -38,7 +36,6 @@ func BackupHeader(path string) (snapshot.Header, error) {
 	return snapshot.ReadHeader(file, path)
 }
 
-// OpenFile opens a file that a command line names.
 func OpenFile(name string) (*os.File, fs.FileInfo, error) {
 	file, err := os.Open(name)
 	switch {

@@ -20,8 +20,7 @@ const (
 	learnerTimeout = 10 * time.Second
 )
 
-// Form asks the acceptors in turn until the cluster is made; later says what to do when
-// that takes longer.
+// Form asks the acceptors in turn until the cluster exists. later is the hint for a timeout.
 func (env *Env) Form(ctx context.Context, acceptors []string, later string,
 	ask func(context.Context, string) (client.Initialised, error)) (client.Initialised, error) {
 	if len(acceptors) == 0 {
@@ -68,7 +67,7 @@ func (env *Env) Form(ctx context.Context, acceptors []string, later string,
 			if !heard {
 				return made, exit.Errorf(exit.Unavailable,
 					"are the acceptors there? See --acceptors, and paxosctl members",
-					"no acceptor took it: waiting for %s", pending)
+					"no acceptor accepted the request: waiting for %s", pending)
 			}
 			return made, exit.Errorf(exit.Unknown, later, "the cluster is not formed yet: waiting for %s", pending)
 		case <-ticker.C:
@@ -76,18 +75,17 @@ func (env *Env) Form(ctx context.Context, acceptors []string, later string,
 	}
 }
 
-// withRecoverHint adds the way out to the refusal of a blank acceptor that has heard of a cluster.
+// withRecoverHint suggests recover if a blank acceptor has heard of a cluster.
 func withRecoverHint(err error) error {
 	if sentence, hint := Describe(err); hint == "" && strings.Contains(sentence, "and there is a cluster") {
 		return (&exit.Error{Code: exit.Conflict, Err: errors.New(sentence),
 			Hint: "nothing was changed; if a quorum of " +
-				"that cluster's disks is lost, paxosctl recover makes a new one of what its learners " +
-				"have"}).Because(err)
+				"that cluster's disks is lost, paxosctl recover makes a new one from its learners' state"}).Because(err)
 	}
 	return err
 }
 
-// AwaitReads waits until the new cluster answers a read.
+// AwaitReads waits until a new cluster answers a read.
 func (p *Cluster) AwaitReads(ctx context.Context) (client.Keys, error) {
 	ctx, cancel := context.WithTimeout(ctx, FormTimeout)
 	defer cancel()

@@ -23,7 +23,6 @@ import (
 	"paxos/paxos"
 )
 
-// KubeFlags are the flags of a cluster on Kubernetes.
 type KubeFlags struct {
 	Plugin    bool // this runs as kubectl paxos: Kubernetes is where the cluster is
 	Enabled   bool
@@ -31,10 +30,8 @@ type KubeFlags struct {
 	namespace string
 }
 
-// kubeFlags adds --kube and what goes with it.
 func (env *Env) kubeFlags(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&env.Kube.Enabled, "kube", env.Kube.Plugin,
-		"the cluster is on Kubernetes: through its API server's proxy, as kubectl")
+	cmd.Flags().BoolVar(&env.Kube.Enabled, "kube", env.Kube.Plugin, "reach the cluster through Kubernetes' API server")
 	cmd.Flags().StringVar(&env.Kube.context, "context", "",
 		"context of the kubeconfig, implies --kube ($PAXOS_CONTEXT, else the current one)")
 	cmd.Flags().StringVarP(&env.Kube.namespace, "namespace", "n", kube.DefaultNamespace,
@@ -43,7 +40,6 @@ func (env *Env) kubeFlags(cmd *cobra.Command) {
 	_ = cmd.RegisterFlagCompletionFunc("namespace", cobra.NoFileCompletions)
 }
 
-// resolveKube settles whether the cluster is on Kubernetes.
 func (env *Env) resolveKube(cmd *cobra.Command) error {
 	flags := cmd.Flags()
 	if flags.Lookup("kube") == nil {
@@ -55,30 +51,28 @@ func (env *Env) resolveKube(cmd *cobra.Command) error {
 	}
 	if flags.Changed("context") {
 		if flags.Changed("kube") && !env.Kube.Enabled {
-			return exit.Usagef("--context and --kube=false do not go together")
+			return exit.Usagef("--context and --kube=false cannot be combined")
 		}
 		said, env.Kube.Enabled = cmp.Or(said, "--context"), true
 	}
 	for _, other := range []string{"endpoints", "data", "tls-ca", "tls-cert", "tls-key"} {
 		if flags.Changed(other) {
 			if said != "" {
-				return exit.Usagef("%s and --%s do not go together", said, other)
+				return exit.Usagef("%s and --%s cannot be combined", said, other)
 			}
 			env.Kube.Enabled = false // of kubectl paxos it is only the default
 		}
 	}
 	if flags.Changed("namespace") && !env.Kube.Enabled {
-		return exit.Usagef("--namespace is of a cluster on Kubernetes: say --kube too")
+		return exit.Usagef("--namespace requires --kube")
 	}
 	env.Kube.context = cmp.Or(env.Kube.context, os.Getenv("PAXOS_CONTEXT"))
 	return nil
 }
 
-// discoveryTimeout is how long the API server may take to say who is deployed; programs
-// that fetch credentials take their time too.
+// discoveryTimeout limits listing the deployed nodes, including programs that fetch credentials.
 const discoveryTimeout = 10 * time.Second
 
-// findOnKube gives the place on Kubernetes, whose nodes are those deployed there.
 func (env *Env) findOnKube(ctx context.Context) (*Cluster, error) {
 	c, err := kube.Open(kube.Options{Context: env.Kube.context, Namespace: env.Kube.namespace,
 		Agent: "paxosctl/" + service.Version()})
@@ -108,7 +102,7 @@ func (env *Env) findOnKube(ctx context.Context) (*Cluster, error) {
 	return p, nil
 }
 
-// ClientFor makes a client of nodes at these addresses, in the way of this place.
+// ClientFor returns a client for addresses, with the cluster's transport and credentials.
 func (p *Cluster) ClientFor(addresses []string) (*client.Client, error) {
 	if p.Kube == nil {
 		options := p.options
@@ -121,13 +115,12 @@ func (p *Cluster) ClientFor(addresses []string) (*client.Client, error) {
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}))
 }
 
-// kubeTransport sends requests through the API server, which takes the header Authorization for itself.
+// kubeTransport sends requests through the API server, which consumes the header Authorization.
 type kubeTransport struct {
 	*kube.Cluster
 	authorization string
 }
 
-// RoundTrip implements http.RoundTripper.
 func (t kubeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if t.authorization != "" {
 		r = r.Clone(r.Context())
@@ -136,7 +129,6 @@ func (t kubeTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.Cluster.RoundTrip(r)
 }
 
-// kubeFailure gives the error of a cluster that cannot be found its exit code.
 func kubeFailure(err error) error {
 	var e *kube.Error
 	if !errors.As(err, &e) {
@@ -152,9 +144,8 @@ func kubeFailure(err error) error {
 	return &exit.Error{Code: code, Hint: e.Hint, Err: errors.New(e.Detail)}
 }
 
-// CheckProxy is the error of nodes that the API server did not let be asked, nil if
-// their silence is their own. Strict is for who draws conclusions from silence:
-// one node that was not asked is too many, even if others answer.
+// CheckProxy returns an error if the API server kept all nodes from being asked. With strict, for callers that draw
+// conclusions from silence, one such node is enough.
 func CheckProxy(st diagnose.Status, strict bool) error {
 	var general, lost *kube.Error
 	asked := false
@@ -165,21 +156,20 @@ func CheckProxy(st diagnose.Status, strict bool) error {
 		case way.General():
 			general = way
 		default:
-			lost = way // of a single node it may be its own silence, but not of all
+			lost = way // blame the proxy only if all nodes fail
 		}
 	}
 	switch {
 	case general != nil && (strict || !asked):
 		return kubeFailure(general)
 	case lost != nil && !asked:
-		return exit.Errorf(exit.Unavailable, "no node was heard through it: does kubectl get pods answer? If it "+
+		return exit.Errorf(exit.Unavailable, "no node answered through it: does kubectl get pods answer? If it "+
 			"does, its proxy may not reach the nodes (NetworkPolicies)", "%s", lost.Detail)
 	}
 	return nil
 }
 
-// proxyError is what stood between here and a node, nil if nothing did. A
-// refusal by the API server comes as a node's would.
+// proxyError returns the failure between here and a node, or nil. The API server's refusal looks like a node's.
 func proxyError(err error) *kube.Error {
 	var way *kube.Error
 	var problem *client.Problem
@@ -191,8 +181,7 @@ func proxyError(err error) *kube.Error {
 	return way
 }
 
-// ofKube are the nodes of a role that are deployed, by the addresses of their
-// Services.
+// ofKube returns the Service addresses of a role's nodes.
 func (p *Cluster) ofKube(role paxos.RoleName) (addresses []string) {
 	for _, n := range p.Kube.Nodes() {
 		if n.Role == string(role) {
@@ -202,8 +191,7 @@ func (p *Cluster) ofKube(role paxos.RoleName) (addresses []string) {
 	return addresses
 }
 
-// addressOf is where a member is spoken to: where gossip says, unless that was the
-// address of a pod that Kubernetes has replaced and gossip has not noticed.
+// addressOf returns a member's address from gossip, unless Kubernetes has replaced that pod.
 func (p *Cluster) addressOf(m client.Member) string {
 	if p.Kube == nil {
 		return m.REST
@@ -217,8 +205,7 @@ func (p *Cluster) addressOf(m client.Member) string {
 	return n.Address()
 }
 
-// StartCommand is the command line that starts nodes again at this place, or tells
-// why they do not run; "" where there is none.
+// StartCommand returns a command that starts the nodes or shows why they do not run, or "".
 func (env *Env) StartCommand(p *Cluster, ids []paxos.NodeID) string {
 	switch {
 	case p == nil || len(ids) == 0:
@@ -245,7 +232,6 @@ func (env *Env) StartCommand(p *Cluster, ids []paxos.NodeID) string {
 	return strings.Join(others, "; ")
 }
 
-// scaleHint is the hint when nobody answers on Kubernetes.
 func (env *Env) scaleHint(err error) string {
 	p := env.Cluster
 	looking, cancel := context.WithTimeout(context.Background(), diagnose.AnswerTimeout)
@@ -267,12 +253,10 @@ func (env *Env) scaleHint(err error) string {
 	return "nothing was changed; " + p.Kube.Kubectl("get pods") + " shows which nodes run"
 }
 
-// ownVerb is a command line of ours in a text, and whether it says already where
-// the cluster is.
+// ownVerb matches a paxosctl command in a text, and a flag that selects its cluster.
 var ownVerb = regexp.MustCompile(`\bpaxosctl (?:(?:user|role|auth|lease|member) )?[a-z][a-z-]*( --kube| --context)?`)
 
-// Rewrite is a text with the command lines of ours as they are to be typed for the
-// place that was spoken to.
+// Rewrite adds the flags that select the current cluster to the commands in text.
 func (env *Env) Rewrite(text string) string {
 	if env.Cluster == nil || env.Cluster.Kube == nil {
 		return env.withData(text)

@@ -22,7 +22,7 @@ type LocalDir struct {
 	newRoot func() *cobra.Command
 }
 
-// RequireCluster gives the local cluster of --data, which must be there.
+// RequireCluster returns the local cluster of --data, which must exist.
 func (dir *LocalDir) RequireCluster() (*local.Cluster, error) {
 	c, err := dir.SavedCluster()
 	if err == nil && c == nil {
@@ -44,17 +44,14 @@ func AllNodes(c *local.Cluster) []paxos.NodeID {
 	return ids
 }
 
-// InState gives those whose process is in that state.
 func InState(c *local.Cluster, ids []paxos.NodeID, status local.Status) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool { return c.State(id).Status != status })
 }
 
-// localLine is a command line of ours in a text: two words, of which the second may be a
-// command below the first, and --data if it says already which cluster is meant.
+// localLine matches a paxosctl command of one or two words, and a following --data.
 var localLine = regexp.MustCompile(`\bpaxosctl [a-z]+( [a-z]+(-[a-z]+)*\b)?( --data\b)?`)
 
-// withData is a text whose command lines name the directory that was given with
-// --data: without it they would ask, or change, another cluster.
+// withData adds --data to the commands in text, which would otherwise reach another cluster.
 func (dir *LocalDir) withData(text string) string {
 	if !dir.DataGiven || !strings.Contains(text, "paxosctl ") {
 		return text
@@ -69,7 +66,6 @@ func (dir *LocalDir) withData(text string) string {
 	})
 }
 
-// LocalCommand is a command line for the local cluster.
 func (dir *LocalDir) LocalCommand(verb string, ids []paxos.NodeID) string {
 	words := []string{"paxosctl local", verb}
 	if dir.DataGiven {
@@ -81,10 +77,8 @@ func (dir *LocalDir) LocalCommand(verb string, ids []paxos.NodeID) string {
 	return strings.Join(words, " ")
 }
 
-// LeaderArg stands for whichever proposer leads, where a node is named.
 const LeaderArg = "leader"
 
-// CompleteNodes completes ids of nodes, and "leader" where that is one.
 func (dir *LocalDir) CompleteNodes(leader bool) cobra.CompletionFunc {
 	return func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 		c, err := dir.SavedCluster()
@@ -106,13 +100,12 @@ func (dir *LocalDir) CompleteNodes(leader bool) cobra.CompletionFunc {
 
 const defaultData = "paxos-data"
 
-// DataFlag adds --data.
 func (dir *LocalDir) DataFlag(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&dir.Data, "data", defaultData, "directory of the local cluster ($PAXOS_DATA)")
 	_ = cmd.MarkFlagDirname("data")
 }
 
-// SavedCluster gives the local cluster of --data, nil if there is none.
+// SavedCluster returns the local cluster of --data, or nil.
 func (dir *LocalDir) SavedCluster() (*local.Cluster, error) {
 	opts, found, err := local.Saved(dir.Data)
 	if err != nil || !found {

@@ -18,13 +18,11 @@ import (
 	"paxos/internal/ctl/exit"
 )
 
-// credentials say who gives a command.
 type credentials struct {
 	User, passwordFile string
 	basic              string // the header Authorization, once the password was read
 }
 
-// userFlags adds the flags for a cluster that needs users.
 func (env *Env) userFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&env.Login.User, "user", "",
 		"name of a user of the store; the password is asked for ($PAXOS_USER)")
@@ -33,8 +31,8 @@ func (env *Env) userFlags(cmd *cobra.Command) {
 	_ = cmd.MarkFlagFilename("password-file")
 }
 
-// resolveUser refuses an empty --user, with which a certificate would say who asks, perhaps the operator's. Then it
-// reads the credentials.
+// resolveUser reads the credentials. It rejects an empty --user, which would fall back to a certificate, perhaps an
+// operator's.
 func (env *Env) resolveUser(cmd *cobra.Command) error {
 	if cmd.Flags().Changed("user") && env.Login.User == "" {
 		return exit.Usagef("--user is empty: is a variable not set?")
@@ -42,15 +40,13 @@ func (env *Env) resolveUser(cmd *cobra.Command) error {
 	return env.readCredentials(cmd.Context())
 }
 
-// readCredentials reads the password of --user. It runs before --timeout begins, because people take their time.
+// readCredentials reads the password of --user. It runs before --timeout starts, because typing takes time.
 func (env *Env) readCredentials(ctx context.Context) error {
 	name := cmp.Or(env.Login.User, os.Getenv("PAXOS_USER"))
 	file := cmp.Or(env.Login.passwordFile, os.Getenv("PAXOS_PASSWORD_FILE"))
 	switch {
 	case strings.Contains(name, ":"):
-		return exit.Errorf(exit.Usage,
-			"everybody on this machine can read a command line: --password-file FILE, or the "+
-				"prompt",
+		return exit.Errorf(exit.Usage, "other users can read a command line: use --password-file FILE or the prompt",
 			"--user: a user's name has no colon, and no password follows it")
 	case name == "" && file != "":
 		return exit.Usagef("--password-file is your own password, and needs --user; --new-password-file sets one")
@@ -64,8 +60,7 @@ func (env *Env) readCredentials(ctx context.Context) error {
 	return err
 }
 
-// authorization gives the header Authorization: that of --user, or the token of paxosctl login. Without both a
-// certificate says who asks, or nobody does.
+// authorization returns the header Authorization for --user or a saved login, or "".
 func (env *Env) authorization(p *Cluster) (authorization string, err error) {
 	// Completion runs no command. It may read a file, and must not prompt.
 	if file := cmp.Or(env.Login.passwordFile, os.Getenv("PAXOS_PASSWORD_FILE")); env.Login.basic == "" && file != "" &&
@@ -78,10 +73,9 @@ func (env *Env) authorization(p *Cluster) (authorization string, err error) {
 	return tokenFor(p)
 }
 
-// passwordFileBytes is how much of a password's file is read.
 const passwordFileBytes = 1 << 10
 
-// Password reads the first line of the file that a flag names, or asks the person at the terminal.
+// Password reads the first line of file, or prompts if file is "".
 func (env *Env) Password(ctx context.Context, flag, file, what string) (string, error) {
 	var in io.Reader
 	switch file {
@@ -114,8 +108,8 @@ func (env *Env) Password(ctx context.Context, flag, file, what string) (string, 
 func (env *Env) Prompt(ctx context.Context, flag, what string) (string, error) {
 	in, ok := env.In.(*os.File)
 	if !ok || !term.IsTerminal(int(in.Fd())) {
-		return "", exit.Errorf(exit.Usage, flag+" FILE has it, and - stands for standard input there",
-			"there is nobody to ask for the %s", what)
+		return "", exit.Errorf(exit.Usage, flag+" FILE reads it from a file, or from standard input with -",
+			"there is no terminal to ask for the %s", what)
 	}
 	terminal := int(in.Fd())
 	before, err := term.GetState(terminal)

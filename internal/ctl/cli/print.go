@@ -32,7 +32,7 @@ type Printer struct {
 	effect      *effect             // nil until the command has changed something
 }
 
-// Print writes a result to stdout: as JSON, or as the rows that table gives.
+// Print writes a result as JSON, or as the rows of table.
 func (pr *Printer) Print(v any, table func(row func(cells ...any))) error {
 	if pr.Format == "json" {
 		return pr.PrintJSON(v, "  ")
@@ -50,7 +50,7 @@ func (pr *Printer) Print(v any, table func(row func(cells ...any))) error {
 
 func (pr *Printer) PrintJSON(v any, indent string) error { return writeJSON(pr.Out, v, indent) }
 
-// writeJSON writes one JSON text, with keys as REST shows them; nothing is escaped for the sake of HTML.
+// writeJSON writes v with keys as REST shows them, and without HTML escapes.
 func writeJSON(to io.Writer, v any, indent string) error {
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
@@ -66,7 +66,7 @@ func writeJSON(to io.Writer, v any, indent string) error {
 	return err
 }
 
-// Note writes a line for the person at the terminal to stderr.
+// Note writes a line to standard error, and cancels WarnIfSlow.
 func (pr *Printer) Note(format string, args ...any) {
 	pr.Answered()
 	pr.Tell(format, args...)
@@ -80,8 +80,7 @@ func (pr *Printer) Tell(format string, args ...any) {
 	fmt.Fprintln(pr.Err, text)
 }
 
-// Escape returns a user's value for standard output: as it is for a pipe or a file, and without escape codes for a
-// terminal.
+// Escape removes escape codes from a value if standard output is a terminal.
 func (pr *Printer) Escape(value string) string {
 	if IsTerminal(pr.Out) {
 		return plaintext.Terminal(value)
@@ -89,19 +88,18 @@ func (pr *Printer) Escape(value string) string {
 	return value
 }
 
-// effect is what a command has changed, for whoever cannot be told otherwise.
+// effect records what a command has changed.
 type effect struct {
 	sentence string
 	err      error // of the first write to standard output that failed since then
 }
 
-// effectWriter is standard output after something has changed.
+// effectWriter records the first error of standard output after a change.
 type effectWriter struct {
 	io.Writer
 	effect *effect
 }
 
-// Write implements io.Writer.
 func (r effectWriter) Write(b []byte) (int, error) {
 	n, err := r.Writer.Write(b)
 	if err != nil && r.effect.err == nil {
@@ -110,32 +108,30 @@ func (r effectWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-// Changed notes what has taken effect. If its answer cannot be written, a full disk
-// or a closed pipe being the reason, the failure says so: whoever takes it for one
-// of the change would make the change twice.
+// Changed records a change. If the result cannot be written, the error says that the change was made, so that the user
+// does not repeat it.
 func (pr *Printer) Changed(format string, args ...any) {
 	if pr.effect == nil {
 		pr.effect = &effect{}
 		pr.Out = effectWriter{pr.Out, pr.effect}
 		if _, process := pr.Streams.Err.(*os.File); process {
-			// Otherwise a closed pipe ends the process before it can say anything.
+			// Otherwise a closed pipe ends the process before it can report the change.
 			signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 		}
 	}
 	pr.effect.sentence = fmt.Sprintf(format, args...)
 }
 
-// CheckOutput is the error of a command whose change took effect and whose answer was
-// not written; any other error stays.
+// CheckOutput returns err, unless a change was made and its result could not be written.
 func (pr *Printer) CheckOutput(err error) error {
 	if pr.effect == nil || pr.effect.err == nil {
 		return err
 	}
 	told := fmt.Errorf("it was done: %s; only the answer could not be written: %w", pr.effect.sentence, pr.effect.err)
-	return (&exit.Error{Code: exit.Failure, Hint: "do not repeat it for that reason", Err: told}).Because(err)
+	return (&exit.Error{Code: exit.Failure, Hint: "do not repeat the command", Err: told}).Because(err)
 }
 
-// IsTerminal reports whether a stream is one where a person looks, or types.
+// IsTerminal reports whether a stream is a terminal.
 func IsTerminal(stream any) bool {
 	switch s := stream.(type) {
 	case notifyingWriter:
@@ -147,7 +143,7 @@ func IsTerminal(stream any) bool {
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 
-// OutputFlag adds -o; a command that says nothing gives tables or JSON.
+// OutputFlag adds -o. The first format is the default; without formats they are table and json.
 func (pr *Printer) OutputFlag(cmd *cobra.Command, formats ...string) {
 	if len(formats) == 0 {
 		formats = []string{"table", "json"}
@@ -161,7 +157,6 @@ func (pr *Printer) OutputFlag(cmd *cobra.Command, formats ...string) {
 	annotate(cmd, "formats", strings.Join(formats, ","))
 }
 
-// checkFormat settles what -o says.
 func (pr *Printer) checkFormat(cmd *cobra.Command) error {
 	flag := cmd.Flags().Lookup("output")
 	if flag == nil {
@@ -177,18 +172,16 @@ func (pr *Printer) checkFormat(cmd *cobra.Command) error {
 	case len(formats) == 2:
 		return exit.Usagef("-o %q is neither %s nor %s", pr.Format, formats[0], formats[1])
 	}
-	return exit.Usagef("-o %q is none of %s", pr.Format, strings.Join(formats, ", "))
+	return exit.Usagef("-o %q is not one of %s", pr.Format, strings.Join(formats, ", "))
 }
 
-// SlowAfter is after how long who waits is told for what. Answers take milliseconds,
-// and an election less than a second.
+// SlowAfter is when a waiting user gets a note. Answers take milliseconds, and an election under a second.
 const SlowAfter = 2 * time.Second
 
-// WarnIfSlow tells the person at the terminal that there is no answer yet,
-// unless over is called before, or something was answered.
+// WarnIfSlow prints a note after SlowAfter, unless an answer arrives or over is called first.
 func (pr *Printer) WarnIfSlow() (over func()) {
 	if pr.Format == "json" || pr.Format == "ndjson" {
-		return func() {} // there, one line on stderr is a failure
+		return func() {} // in JSON, stderr is only for failures
 	}
 	answered, told := make(chan struct{}), make(chan struct{})
 	pr.stopWarning = sync.OnceFunc(func() { close(answered); <-told })
@@ -204,14 +197,12 @@ func (pr *Printer) WarnIfSlow() (over func()) {
 	return pr.stopWarning
 }
 
-// Answered is called when something was heard of the cluster, and more is asked.
 func (pr *Printer) Answered() {
 	if pr.stopWarning != nil {
 		pr.stopWarning()
 	}
 }
 
-// notifyingWriter is the output of a command that waits: with its first word it was heard.
 type notifyingWriter struct {
 	io.Writer
 	heard func()

@@ -15,9 +15,7 @@ import (
 	"paxos/kv"
 )
 
-// Problem is why a command failed, for those who read JSON: what a service
-// answered, with paxosctl's own words for people, and the exit code. Status is
-// that of HTTP, absent if no service refused it.
+// Problem is a failure in JSON. Status is the HTTP status, if a service refused the request.
 type Problem struct {
 	client.Problem
 	Title  string `json:"title,omitempty"`
@@ -25,16 +23,14 @@ type Problem struct {
 	Exit   int    `json:"exit_code"`
 }
 
-// kinds are the types of problems that are no service's, by their exit codes.
 var kinds = map[int]string{
 	exit.Usage: "usage", exit.NotFound: "not-found", exit.Conflict: "conflict", exit.Unavailable: "unavailable",
 	exit.Unknown: "unknown", exit.Denied: "not-allowed", exit.NoProgram: "no-program", exit.Interrupted: "interrupted",
 }
 
-// Report says on stderr why a command failed, and what to do: in two lines, or
-// with -o json as JSON in one.
+// Report writes an error and its hint to standard error: two lines, or one line of JSON.
 func (env *Env) Report(cmd *cobra.Command, args []string, err error) {
-	env.DataGiven = env.DataGiven || cmd.Flags().Changed("data") // wrong arguments are found before flags are settled
+	env.DataGiven = env.DataGiven || cmd.Flags().Changed("data") // Begin has not run if the arguments are wrong
 	sentence, hint := Describe(err)
 	if hint == NoAnswerHint {
 		hint = env.startHint(err, hint)
@@ -64,8 +60,7 @@ func (env *Env) Report(cmd *cobra.Command, args []string, err error) {
 	_ = writeJSON(env.Err, map[string]Problem{"error": p}, "")
 }
 
-// wantsJSON reports whether JSON was asked for, also by a command line that was
-// not understood otherwise.
+// wantsJSON reports whether JSON was requested, even if the command line could not be parsed.
 func (env *Env) wantsJSON(args []string) bool {
 	if env.Started {
 		return env.Format == "json" || env.Format == "ndjson"
@@ -77,11 +72,9 @@ func (env *Env) wantsJSON(args []string) bool {
 	return asked.MatchString(strings.Join(args, "\n"))
 }
 
-// flagIn is a flag that a hint names.
 var flagIn = regexp.MustCompile(`--([a-z][a-z-]*)`)
 
-// dropUnknownFlags is a hint without what this command cannot do: services tell
-// everybody the same, and not every command has every flag.
+// dropUnknownFlags removes the parts of a hint that name flags which cmd lacks.
 func dropUnknownFlags(cmd *cobra.Command, hint string) string {
 	if cmd == nil || strings.Contains(hint, "paxosctl ") || strings.Contains(hint, "kubectl ") {
 		return hint // it names the command whose flags these are
@@ -105,15 +98,14 @@ func lacks(cmd *cobra.Command, flag string) bool {
 	return flag != "help" && cmd.Flags().Lookup(flag) == nil
 }
 
-// authHint is the hint where that of the store does not fit the command, else "": the store gives one hint for each
-// kind of refusal.
+// authHint returns a hint that fits the command better than the store's, or "".
 func (env *Env) authHint(cmd *cobra.Command, err error) string {
 	p, ok := errors.AsType[*client.Problem](err)
 	switch {
 	case !ok || errors.As(err, new(*exit.Error)):
 	case p.Kind() == kv.FailUnauthenticated && env.Login.basic != "":
 		return "nothing was changed; check the name and the password; " +
-			"who has the role root sets a new one with paxosctl user passwd NAME"
+			"root can set a new one with paxosctl user passwd NAME"
 	case p.Kind() == kv.FailRootNeeded && cmd.Name() != "enable":
 		return "nothing was changed; that is possible only after paxosctl auth disable"
 	case p.Kind() == kv.FailDenied && cmd.Name() == "passwd":

@@ -16,14 +16,10 @@ import (
 	"paxos/paxos"
 )
 
-// ReservedPrefixes are those of the keys that the store alone writes.
+// ReservedPrefixes begin the keys that only the store writes.
 var ReservedPrefixes = []string{"elections/", "locks/", "values/"}
 
-// What the commands of the key-value store share: how fresh a read is, what a
-// write depends on, and what it answers.
-
-// StoreFlags adds what the commands of the store need; trying is what --timeout
-// bounds.
+// StoreFlags adds the flags of the store's commands. trying describes --timeout.
 func (env *Env) StoreFlags(cmd *cobra.Command, trying string, formats ...string) {
 	env.RemoteFlags(cmd, formats...)
 	cmd.Flags().Lookup("timeout").Usage = trying
@@ -35,7 +31,6 @@ func (env *Env) StoreFlags(cmd *cobra.Command, trying string, formats ...string)
 
 const RetryUsage = "how long to keep trying, such as 500ms or 1m (default 10s)"
 
-// Freshness are the flags of reads.
 type Freshness struct {
 	name   string
 	maxAge time.Duration
@@ -44,8 +39,8 @@ type Freshness struct {
 
 func (f *Freshness) AddFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&f.name, "consistency", "linearizable", "linearizable, session, bounded or stale")
-	cmd.Flags().DurationVar(&f.maxAge, "max-age", 0, "with --consistency bounded: how old the state may be, such as 500ms")
-	cmd.Flags().StringVar(&f.token, "session-token", "", "with --consistency session: the session_token of an earlier answer (-o json)")
+	cmd.Flags().DurationVar(&f.maxAge, "max-age", 0, "with bounded: maximum age, such as 500ms")
+	cmd.Flags().StringVar(&f.token, "session-token", "", "with session: session_token of an earlier JSON answer")
 	_ = cmd.RegisterFlagCompletionFunc("consistency",
 		cobra.FixedCompletions([]string{"linearizable", "session", "bounded", "stale"}, cobra.ShellCompDirectiveNoFileComp))
 }
@@ -53,7 +48,7 @@ func (f *Freshness) AddFlags(cmd *cobra.Command) {
 func (f *Freshness) Option() (client.ReadOption, error) {
 	if f.token != "" {
 		if f.name != "session" {
-			return nil, exit.Usagef("--session-token belongs to --consistency session")
+			return nil, exit.Usagef("--session-token requires --consistency session")
 		}
 		return client.SessionAfter(f.token), nil
 	}
@@ -67,7 +62,7 @@ func (f *Freshness) Option() (client.ReadOption, error) {
 	return l, nil
 }
 
-// WriteError says what went wrong with a write of the store, and what to do.
+// WriteError adds a hint to the error of a write.
 func (env *Env) WriteError(err error) error {
 	name := client.KeyOf(err)
 	if name != "" {
@@ -76,10 +71,9 @@ func (env *Env) WriteError(err error) error {
 	return withCurrentValue(env.WithOutcomeHint(err, name))
 }
 
-// maxShown is how many characters of a value stand in a table.
 const maxShown = 100
 
-// ShortValue is a value in a table; JSON and -o value have all of it.
+// ShortValue returns a value, shortened for a table.
 func ShortValue(k client.KV) string {
 	text := k.Text()
 	if runes := []rune(text); len(runes) > maxShown {
@@ -88,7 +82,7 @@ func ShortValue(k client.KV) string {
 	return human.Cell(text)
 }
 
-// CommandName is what KEY|SESSION/SEQUENCE names: a name of that form, else a key.
+// CommandName is an idempotency key, or a session and a sequence number.
 type CommandName struct {
 	key      string
 	session  paxos.SessionID
@@ -121,7 +115,7 @@ func (c CommandName) Burn(ctx context.Context, p *Cluster) (client.Outcome, erro
 	return p.BurnOf(ctx, c.session, c.sequence)
 }
 
-// KeyArgs are a key as the arguments of outcome and burn, for a shell.
+// KeyArgs returns a key as shell arguments for outcome and burn.
 func KeyArgs(key string) string {
 	words := human.Quote(key)
 	if strings.HasPrefix(key, "-") {
@@ -133,8 +127,7 @@ func KeyArgs(key string) string {
 	return words
 }
 
-// WithOutcomeHint adds how to find out what became of a command, which name names if
-// it is not "".
+// WithOutcomeHint adds to an unknown outcome how to resolve it. name may be "".
 func (env *Env) WithOutcomeHint(err error, name string) error {
 	if !errors.Is(err, client.ErrUnknown) {
 		return err
@@ -152,7 +145,6 @@ func (env *Env) WithOutcomeHint(err error, name string) error {
 	return (&exit.Error{Code: exit.Unknown, Hint: hint, Err: errors.New(sentence)}).Because(err)
 }
 
-// SpanFlags say that more than one key is meant.
 type SpanFlags struct {
 	prefix  bool
 	End     string
@@ -163,7 +155,7 @@ type SpanFlags struct {
 const lastKey = "\x00"
 
 func (s *SpanFlags) AddFlags(cmd *cobra.Command) {
-	cmd.Flags().BoolVar(&s.prefix, "prefix", false, "all keys that begin with KEY; of '' all keys")
+	cmd.Flags().BoolVar(&s.prefix, "prefix", false, "all keys that begin with KEY")
 	cmd.Flags().StringVar(&s.End, "end", "", "all keys from KEY up to (not including) this one")
 	cmd.Flags().BoolVar(&s.fromKey, "from-key", false, "all keys from KEY on")
 	Exclusive(cmd, "prefix", "end", "from-key")
@@ -177,7 +169,6 @@ func (s *SpanFlags) AddFlags(cmd *cobra.Command) {
 	}
 }
 
-// Many reports whether more than one key is meant.
 func (s *SpanFlags) Many() bool { return s.prefix || s.End != "" || s.fromKey }
 
 func (s *SpanFlags) Span(key string) client.KeySpan {
@@ -187,7 +178,7 @@ func (s *SpanFlags) Span(key string) client.KeySpan {
 	return client.KeySpan{Key: key, Prefix: s.prefix, End: s.End}
 }
 
-// withCurrentValue adds what a key is to the error that it is not as it should be.
+// withCurrentValue adds the key's current value to a failed condition.
 func withCurrentValue(err error) error {
 	var p *client.Problem
 	if !errors.As(err, &p) || !errors.Is(err, client.ErrConflict) || p.Current == nil && p.Kind() != "condition-failed" {

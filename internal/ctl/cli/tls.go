@@ -13,10 +13,9 @@ import (
 	"paxos/internal/ctl/exit"
 )
 
-// tlsFlags adds the flags for a cluster that speaks TLS.
 func (env *Env) tlsFlags(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&env.tls.Authorities, "tls-ca", "",
-		"speak TLS, and trust the authorities in this PEM file ($PAXOS_TLS_CA)")
+		"use TLS, and trust the authorities in this PEM file ($PAXOS_TLS_CA)")
 	cmd.Flags().StringVar(&env.tls.Certificate, "tls-cert", "",
 		"PEM file of your certificate, if the cluster asks for one ($PAXOS_TLS_CERT)")
 	cmd.Flags().StringVar(&env.tls.Key, "tls-key", "", "PEM file of its key ($PAXOS_TLS_KEY)")
@@ -25,9 +24,7 @@ func (env *Env) tlsFlags(cmd *cobra.Command) {
 	}
 }
 
-// tlsFor gives the files of TLS for a place, and whether TLS is spoken there. It is where
-// the flags, the environment or the local cluster say so, and where endpoints begin with
-// https://.
+// tlsFor returns the TLS files, and whether flags, environment, local cluster or an https:// endpoint ask for TLS.
 func (env *Env) tlsFor(p *Cluster, known bool, given endpoints) (files client.TLSFiles, spoken bool, err error) {
 	var none, rest client.TLSFiles
 	scheme := func(name string) (many int) {
@@ -41,9 +38,8 @@ func (env *Env) tlsFor(p *Cluster, known bool, given endpoints) (files client.TL
 	plain := len(given.list) > 0 && scheme("http") == len(given.list)
 	switch {
 	case plain && env.tls != none:
-		return none, false,
-			exit.Usagef("%s say http://, which is without TLS: that does not go with --tls-ca, --tls-cert "+
-				"and --tls-key", given.source)
+		return none, false, exit.Usagef("%s uses http://, which cannot be combined with --tls-ca, --tls-cert "+
+			"and --tls-key", given.source)
 	case plain:
 		return none, false, nil
 	case known: // the variables are for another cluster
@@ -64,7 +60,7 @@ func (env *Env) tlsFor(p *Cluster, known bool, given endpoints) (files client.TL
 	return files, true, nil
 }
 
-// tlsHint is the hint where two sides did not come together about TLS, "" if it is not that.
+// tlsHint returns a hint for a TLS mismatch, or "".
 func (env *Env) tlsHint(err error) string {
 	switch text := err.Error(); {
 	case errors.Is(err, http.ErrSchemeMismatch) && env.Cluster != nil && env.Cluster.Secure &&
@@ -73,13 +69,12 @@ func (env *Env) tlsHint(err error) string {
 	case errors.Is(err, http.ErrSchemeMismatch):
 		return "nothing was changed; there is no TLS at that port: http:// in place of https://, and no $PAXOS_TLS_CA"
 	case strings.Contains(text, " is not trusted: "):
-		return "nothing was changed; --tls-ca FILE says whom to trust, such as certs/ca.crt"
+		return "nothing was changed; --tls-ca FILE names the authority to trust, such as certs/ca.crt"
 	case strings.Contains(text, " does not trust the certificate's authority"):
-		return "nothing was changed; --tls-cert FILE must be of an authority that the nodes trust; " +
+		return "nothing was changed; --tls-cert FILE must come from an authority that the nodes trust; " +
 			"a new authority signs only after all nodes have it"
 	case strings.Contains(text, " refuses the certificate of this client"):
-		return "nothing was changed; --tls-cert FILE and --tls-key FILE are yours; paxosctl certs show says when one " +
-			"ends"
+		return "nothing was changed; check --tls-cert FILE and --tls-key FILE; paxosctl certs show lists expiry dates"
 	}
 	return ""
 }

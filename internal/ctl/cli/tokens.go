@@ -14,7 +14,7 @@ import (
 	"paxos/internal/newfile"
 )
 
-// Tokens are what paxosctl login keeps, by the addresses of the cluster for which each is: no other one gets it.
+// Tokens maps a cluster's addresses to its login, so that no other cluster gets the token.
 type Tokens map[string]client.Login
 
 func TokenFile() (string, error) {
@@ -34,7 +34,7 @@ func (p *Cluster) TokenKey() string {
 func ReadTokens() (Tokens, error) {
 	path, err := TokenFile()
 	if err != nil {
-		return Tokens{}, nil // nobody has a place for them
+		return Tokens{}, nil // no configuration directory
 	}
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -67,8 +67,7 @@ func (t Tokens) Save() error {
 	return file.Finish(json.NewEncoder(file).Encode(t))
 }
 
-// find gives the login of a place. If it has none, that is the one that ends last of those for all of its addresses
-// and more.
+// find returns the cluster's login, or else the longest-lived login for a superset of its addresses.
 func (t Tokens) find(p *Cluster) (login client.Login, found bool) {
 	if login, found = t[p.TokenKey()]; found || p.Kube != nil {
 		return login, found
@@ -83,7 +82,7 @@ func (t Tokens) find(p *Cluster) (login client.Login, found bool) {
 	return login, found
 }
 
-// tokenFor gives a token that has ended too. The store refuses it, where a certificate would make its owner root.
+// tokenFor returns even an expired token. The store rejects it, whereas a certificate alone might act as root.
 func tokenFor(p *Cluster) (authorization string, err error) {
 	list, err := ReadTokens()
 	if l, found := list.find(p); found {

@@ -5,7 +5,7 @@ import (
 	"fmt"
 )
 
-// The exit codes; each has one meaning, for every command.
+// Each exit code has the same meaning for every command.
 const (
 	OK          = 0
 	Failure     = 1
@@ -19,24 +19,23 @@ const (
 	Interrupted = 130
 )
 
-// Codes are their meanings, for the help texts.
 var Codes = []struct {
 	Code    int
 	Meaning string
 }{
-	{OK, "it was done"},
-	{Failure, "an error that no other code stands for"},
+	{OK, "success"},
+	{Failure, "any other error"},
 	{Usage, "a command, flag or value is wrong; nothing was done"},
-	{NotFound, "what was asked for is not there"},
-	{Conflict, "refused, because it contradicts what is there already"},
+	{NotFound, "not found"},
+	{Conflict, "conflict with the current state"},
 	{Unavailable, "unavailable: this call certainly applied nothing; send it again"},
-	{Unknown, "unknown: it may be applied, now or later, or never; ask for its outcome"},
+	{Unknown, "unknown: it may be applied now, later or never; see paxosctl outcome"},
 	{Denied, "not allowed: log in, or ask for the right; nothing was changed"},
-	{NoProgram, "the command to run is not there, or is no program"},
+	{NoProgram, "the command to run is missing or not executable"},
 	{Interrupted, "interrupted by Ctrl-C or SIGTERM before it was done"},
 }
 
-// Error is an error with the exit code that it means, and what to do.
+// Error is an error with an exit code and a hint.
 type Error struct {
 	Code  int
 	Hint  string
@@ -44,10 +43,8 @@ type Error struct {
 	cause error // what a service answered, if err only tells of it
 }
 
-// Error implements error.
 func (f *Error) Error() string { return f.Err.Error() }
 
-// Unwrap gives what is told, and the cause.
 func (f *Error) Unwrap() []error {
 	if f.cause == nil {
 		return []error{f.Err}
@@ -55,7 +52,7 @@ func (f *Error) Unwrap() []error {
 	return []error{f.Err, f.cause}
 }
 
-// Because adds the cause; those who read JSON want all of it.
+// Because attaches the service's answer, which JSON output includes.
 func (f *Error) Because(cause error) error {
 	f.cause = cause
 	return f
@@ -67,12 +64,9 @@ func Errorf(code int, hint, format string, args ...any) error {
 	return &Error{Code: code, Hint: hint, Err: fmt.Errorf(format, args...)}
 }
 
-// Status is that of a program which was run, and which said itself what was
-// wrong.
+// Status is the exit status of a program that has already reported its failure.
 type Status int
 
-// Error implements error.
 func (e Status) Error() string { return fmt.Sprintf("exit status %d", int(e)) }
 
-// ErrInterrupted: a signal came before the command was done.
 var ErrInterrupted = errors.New("interrupted before it was done")

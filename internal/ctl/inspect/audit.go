@@ -15,14 +15,12 @@ import (
 	"paxos/paxos"
 )
 
-// auditCmd is one run of audit.
 type auditCmd struct {
 	*cli.Env
 	watch  time.Duration
 	traces string
 }
 
-// ScanInterval is between two looks of --watch, tellEvery between two lines of it.
 const (
 	ScanInterval = time.Second
 	noteInterval = 10 * time.Second
@@ -31,22 +29,19 @@ const (
 func Audit(env *cli.Env) *cobra.Command {
 	d := &auditCmd{Env: env}
 	cmd := &cobra.Command{
-		Use: "audit", Short: "Looks for broken promises: two values in a slot, a vote that regressed, learners that " +
-			"differ.", Args: cli.ExactArgs(),
-		Long: "Asks every node for its state and its protocol events, and every learner for its log, and judges them from outside:\n" +
-			"a slot with two values, an acceptor whose promise, floor or highest slot fell, a vote under a lower ballot than a\n" +
-			"promise before it, a learner that applied a slot twice, two learners that differ at a slot. With --watch it looks\n" +
-			"again every second for so long: what falls is seen only between two looks. It says what it looked at, and what it\n" +
-			"could not see. The exit code is 1 when something was found, and 5 when fewer acceptors than a quorum answered, or only\n" +
-			"one of several learners.\n\n" +
-			"With --traces nothing is asked of anybody: the traces that processes wrote into a directory, because\n" +
-			audit.TraceVariable + " named it (for tests: each is as large as the log), are judged instead, every vote of them.\n" +
-			"What rests on traces that are not there is not judged, and is listed; the exit code is 5 when fewer acceptors than a\n" +
-			"quorum have traces.",
+		Use: "audit", Short: "Checks that the nodes have kept the rules of the protocol.", Args: cli.ExactArgs(),
+		Long: `It looks for two values in a slot, an acceptor whose promise, floor or highest slot fell, a vote
+below a promise, a slot applied twice, and learners that differ. Only --watch, which checks every
+second, sees a number fall. The report also lists what could not be checked. Exit code 1: a rule was
+broken. Exit code 5: fewer acceptors than a quorum answered, or only one of several learners.
+
+--traces checks every vote in the traces that nodes write to the directory in
+` + audit.TraceVariable + ` (for tests: each is as large as the log). Exit code 5: fewer acceptors than
+a quorum have traces.`,
 		Example: "  paxosctl audit\n  paxosctl audit --watch 3s\n  paxosctl audit -o json | jq .objections\n  paxosctl audit --traces traces",
 	}
-	cmd.Flags().DurationVar(&d.watch, "watch", 0, "look again for so long, such as 30s or 5m; 0 looks once")
-	cmd.Flags().StringVar(&d.traces, "traces", "", "judge the traces in this directory, and no running cluster")
+	cmd.Flags().DurationVar(&d.watch, "watch", 0, "keep checking for this long, such as 30s")
+	cmd.Flags().StringVar(&d.traces, "traces", "", "check the traces in this directory instead of a cluster")
 	env.ProposersFlag(cmd)
 	env.AcceptorsFlag(cmd)
 	env.RemoteFlags(cmd)
@@ -68,7 +63,6 @@ func Audit(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// AuditResult is what an audit of a running cluster says.
 type AuditResult struct {
 	Looks      int               `json:"looks"`
 	Counts     audit.ShownCounts `json:"counts"`
@@ -77,7 +71,6 @@ type AuditResult struct {
 	Objections []audit.Objection `json:"objections"`
 }
 
-// AuditNode is what was looked at of a node.
 type AuditNode struct {
 	diagnose.Target
 	Answered bool         `json:"answered"`
@@ -100,7 +93,7 @@ func (d *auditCmd) auditCluster(ctx context.Context, p *cli.Cluster) error {
 		select {
 		case <-ticker.C:
 		case <-ctx.Done():
-			continue // what was seen until now is judged all the same
+			continue // still judge the earlier scans
 		}
 		if err := l.scan(ctx); err != nil && ctx.Err() == nil {
 			return err
@@ -118,8 +111,6 @@ func (d *auditCmd) auditCluster(ctx context.Context, p *cli.Cluster) error {
 	return d.verdict(result)
 }
 
-// verdict is the error of an audit that found something, or saw too little to
-// find anything.
 func (d *auditCmd) verdict(r AuditResult) error {
 	if n := len(r.Objections); n > 0 {
 		return errObjections(n)
@@ -138,8 +129,8 @@ func (d *auditCmd) verdict(r AuditResult) error {
 		needed int
 	}{{paxos.AcceptorRole, known[paxos.AcceptorRole]/2 + 1}, {paxos.LearnerRole, max(1, min(2, known[paxos.LearnerRole]))}} {
 		if seen[role.name] < role.needed {
-			return exit.Errorf(exit.Unavailable, "paxosctl explain tells what is missing",
-				"%d of %d %ss answered, and %d are needed: little is said of this cluster",
+			return exit.Errorf(exit.Unavailable, "paxosctl explain shows what is missing",
+				"%d of %d %ss answered, and %d are needed: too few to check this cluster",
 				seen[role.name], known[role.name], role.name, role.needed)
 		}
 	}
@@ -190,5 +181,4 @@ func (d *auditCmd) printObjections(list []audit.Objection) {
 	}
 }
 
-// printf writes a line of the result.
 func (d *auditCmd) printf(format string, args ...any) { fmt.Fprintf(d.Out, format+"\n", args...) }

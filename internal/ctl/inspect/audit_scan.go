@@ -14,7 +14,6 @@ import (
 	"paxos/paxos"
 )
 
-// scanner looks at a running cluster, once or again and again.
 type scanner struct {
 	*cli.Env
 	place    *cli.Cluster
@@ -23,7 +22,6 @@ type scanner struct {
 	looks    int
 }
 
-// scannedNode is what was seen of a node so far.
 type scannedNode struct {
 	diagnose.Target
 	answered bool
@@ -39,10 +37,8 @@ type scannedNode struct {
 	partial  string     // why its log was not read to the end, "" if it was
 }
 
-// chosenPage is how many entries are asked for at once.
 const chosenPage = 1000
 
-// scan asks every node once.
 func (l *scanner) scan(ctx context.Context) error {
 	list, err := l.Env.Nodes(ctx, l.place)
 	if err != nil {
@@ -84,8 +80,7 @@ func (l *scanner) scanNode(ctx context.Context, n *scannedNode) error {
 	return nil
 }
 
-// scanEvents takes all events that came since the last look, page by page, and
-// the state that comes with the last page.
+// scanEvents reads the events since the last scan, and the state in the last page.
 func (l *scanner) scanEvents(ctx context.Context, n *scannedNode) error {
 	for {
 		asking, done := context.WithTimeout(ctx, diagnose.AnswerTimeout)
@@ -98,7 +93,7 @@ func (l *scanner) scanEvents(ctx context.Context, n *scannedNode) error {
 		case page.Node != n.ID:
 			return fmt.Errorf("%s answers there", page.Node)
 		case page.Start != n.start && n.last > 0:
-			n.start, n.last = page.Start, 0 // another process, which counts its own
+			n.start, n.last = page.Start, 0 // a restart numbers events from 1
 			continue
 		}
 		n.start = page.Start
@@ -119,8 +114,7 @@ func (l *scanner) scanEvents(ctx context.Context, n *scannedNode) error {
 	}
 }
 
-// scanLog reads what a learner applied since the last look. A learner that
-// goes back, from an older snapshot after a restart, is read again from there.
+// scanLog reads the entries applied since the last scan. A learner that restarted from an older snapshot is read again.
 func (l *scanner) scanLog(ctx context.Context, n *scannedNode) error {
 	if n.state.Applied < n.read {
 		n.read = n.state.LogFloor
@@ -141,7 +135,7 @@ func (l *scanner) scanLog(ctx context.Context, n *scannedNode) error {
 		case err != nil:
 			return err
 		case len(page.Entries) == 0:
-			n.partial = fmt.Sprintf("it gives nothing from slot %d on", at)
+			n.partial = fmt.Sprintf("it returns nothing from slot %d on", at)
 			return nil
 		}
 		if n.from == 0 || at < n.from {
@@ -155,7 +149,6 @@ func (l *scanner) scanLog(ctx context.Context, n *scannedNode) error {
 	return nil
 }
 
-// result says what was seen, and what was not.
 func (l *scanner) result() AuditResult {
 	r := AuditResult{Looks: l.looks, Counts: l.onlooker.Counts(), Nodes: []AuditNode{}, Unseen: []string{},
 		Objections: l.onlooker.Objections()}
@@ -187,13 +180,12 @@ func (l *scanner) result() AuditResult {
 	return r
 }
 
-// unseen is what could not be seen of a node.
 func (n *scannedNode) unseen() (list []string) {
 	if n.silent != "" {
 		list = append(list, fmt.Sprintf("%s: %s", n.ID, n.silent))
 	}
 	if n.lost > 0 {
-		list = append(list, fmt.Sprintf("%s: %d events that it keeps no longer", n.ID, n.lost))
+		list = append(list, fmt.Sprintf("%s: %d events that it no longer keeps", n.ID, n.lost))
 	}
 	if n.Role == paxos.LearnerRole && max(n.from, n.skipped) > 1 {
 		list = append(list, fmt.Sprintf("%s: its log below slot %d, of which it has only the state", n.ID, max(n.from, n.skipped)))

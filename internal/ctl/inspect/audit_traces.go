@@ -8,7 +8,6 @@ import (
 	"paxos/paxos"
 )
 
-// TraceResult is what an audit of traces says.
 type TraceResult struct {
 	Files      int               `json:"files"`
 	Torn       int               `json:"torn"`
@@ -19,7 +18,6 @@ type TraceResult struct {
 	Objections []audit.Objection `json:"objections"`
 }
 
-// replay judges traces.
 func (d *auditCmd) replay() error {
 	got, err := audit.ReadDir(d.traces)
 	if err != nil {
@@ -52,13 +50,12 @@ func (d *auditCmd) replay() error {
 			"broken: keep the data directories as they are, and do not trust this cluster", "%d objections",
 			len(r.Objections))
 	case !got.QuorumSeen():
-		return exit.Errorf(exit.Unavailable, "put the traces of all acceptors into that directory, of all their "+
-			"processes", "fewer acceptors than a quorum have traces: nothing is said of what is chosen")
+		return exit.Errorf(exit.Unavailable, "copy the traces of every acceptor's processes into that directory",
+			"fewer acceptors than a quorum have traces: chosen values cannot be checked")
 	}
 	return nil
 }
 
-// unseen says in words who left no trace.
 func unseen(u audit.Unseen) string {
 	switch {
 	case u.Role == paxos.AcceptorRole:

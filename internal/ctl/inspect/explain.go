@@ -15,13 +15,10 @@ import (
 
 func Explain(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "explain", Short: "Says why the cluster can, or cannot, be written to and read right now.",
-		Args: cli.ExactArgs(),
-		Long: "Says why the cluster can, or cannot, be written to and read right now: how many acceptors a quorum takes, each\n" +
-			"acceptor as it says itself and as each proposer sees it, who leads, and which learners and client services are\n" +
-			"ready; and what would restore service, as commands for this place. The exit code is 0 when writes are possible,\n" +
-			"and 5 when they are not. Where the API server of Kubernetes does not let the nodes be asked, nothing is\n" +
-			"concluded: the exit code is 2 if it forbids that, and 5 if it cannot be reached.",
+		Use: "explain", Short: "Explains why the cluster can or cannot write and read.", Args: cli.ExactArgs(),
+		Long: `It shows the quorum, the leader, each node's state, how the proposers see the acceptors, and the
+commands that would restore service. Exit code 5: writes are not possible, or Kubernetes' API server
+is unreachable. Exit code 2: the API server denies access to the nodes.`,
 		Example: "  paxosctl explain\n  paxosctl explain -o json | jq -r .writes.sentence\n  paxosctl explain --context kind-paxos",
 	}
 	env.ProposersFlag(cmd)
@@ -58,7 +55,7 @@ func Explain(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// processState is what this machine, or Kubernetes, says of a node that may be silent.
+// processState returns why a node's process does not run, or "".
 func processState(p *cli.Cluster, id paxos.NodeID) string {
 	switch {
 	case p.Kube != nil:
@@ -73,8 +70,7 @@ func processState(p *cli.Cluster, id paxos.NodeID) string {
 	return ""
 }
 
-// startLocal is how nodes of the local cluster in a state are brought back, "" if
-// they run and only do not answer.
+// startLocal returns the command that starts local nodes in a state, or "" if they run.
 func startLocal(env *cli.Env, state string, ids []paxos.NodeID) string {
 	switch c, err := env.SavedCluster(); {
 	case err != nil || c == nil:

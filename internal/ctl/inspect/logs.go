@@ -18,7 +18,6 @@ import (
 	"paxos/paxos"
 )
 
-// logsCmd are the flags of logs.
 type logsCmd struct {
 	*cli.Env
 	follow bool
@@ -27,22 +26,19 @@ type logsCmd struct {
 	limit  int
 }
 
-// maxEvents is the largest page of a node.
 const maxEvents = 10000
 
 func Logs(env *cli.Env) *cobra.Command {
 	l := &logsCmd{Env: env}
 	cmd := &cobra.Command{
-		Use: "logs [NODE...]", Short: "Shows the protocol events of all nodes, in the order of time.",
-		Long: "Shows the protocol events of all nodes, or of those named, each once, in the order of their clocks. With\n" +
-			"--follow it goes on as they happen, finds nodes that come and go, and ends with Ctrl-C. With -o json there\n" +
-			"is one JSON object a line.",
+		Use: "logs [NODE...]", Short: "Shows the protocol events of nodes, ordered by their clocks.",
+		Long:    `--follow also finds nodes that start later. -o json prints one object on each line.`,
 		Example: "  paxosctl logs --limit 20\n  paxosctl logs --follow --kind prepare,promise,elected\n  paxosctl logs proposer1 proposer2 --since 10s -o json",
 	}
-	cmd.Flags().BoolVarP(&l.follow, "follow", "f", false, "go on as events happen")
+	cmd.Flags().BoolVarP(&l.follow, "follow", "f", false, "keep showing new events")
 	cmd.Flags().StringSliceVar(&l.kinds, "kind", nil, "only events of these kinds, such as prepare,accept,chosen")
-	cmd.Flags().DurationVar(&l.since, "since", 0, "only events that are not older, such as 10s or 5m")
-	cmd.Flags().IntVar(&l.limit, "limit", 100, "at most so many events of each node to begin with, 1 to 10000")
+	cmd.Flags().DurationVar(&l.since, "since", 0, "maximum age of events, such as 10s or 5m")
+	cmd.Flags().IntVar(&l.limit, "limit", 100, "maximum past events of each node, 1 to 10000")
 	env.ProposersFlag(cmd)
 	env.AcceptorsFlag(cmd)
 	env.RemoteFlags(cmd)
@@ -76,7 +72,6 @@ func Logs(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// selectNodes gives the nodes that args name, all without args.
 func (l *logsCmd) selectNodes(ctx context.Context, p *cli.Cluster, args []string) ([]diagnose.Target, error) {
 	all, err := l.Nodes(ctx, p)
 	if err != nil || len(args) == 0 {
@@ -95,7 +90,7 @@ func (l *logsCmd) selectNodes(ctx context.Context, p *cli.Cluster, args []string
 
 func (l *logsCmd) query() client.Events { return client.Events{Limit: l.limit, Kinds: l.kinds} }
 
-// wanted reports whether an event is young enough. Nodes' clocks decide.
+// wanted applies --since, by the node's clock.
 func (l *logsCmd) wanted(e client.Event, now time.Time) bool {
 	if l.since == 0 {
 		return true
@@ -138,12 +133,10 @@ func (l *logsCmd) once(ctx context.Context, p *cli.Cluster, args []string) error
 	return nil
 }
 
-// earlier orders events by their nodes' clocks.
 func earlier(a, b client.Event) int {
 	return cmp.Or(strings.Compare(a.Time, b.Time), strings.Compare(string(a.Node), string(b.Node)), cmp.Compare(a.Number, b.Number))
 }
 
-// write shows one event on a line.
 func (l *logsCmd) write(e client.Event) error {
 	if l.Format == "json" {
 		return l.PrintJSON(e, "")
@@ -169,13 +162,11 @@ func (l *logsCmd) write(e client.Event) error {
 	return err
 }
 
-// How often a follower looks for nodes, and tries one again that is silent.
 const (
 	discoverInterval = 2 * time.Second
 	RetryInterval    = 300 * time.Millisecond
 )
 
-// followAll follows every node, each on its own, until ctx ends.
 func (l *logsCmd) followAll(ctx context.Context, p *cli.Cluster, args []string) error {
 	if _, err := l.selectNodes(ctx, p, args); err != nil {
 		return err
@@ -227,7 +218,6 @@ func (l *logsCmd) followAll(ctx context.Context, p *cli.Cluster, args []string) 
 	}
 }
 
-// nodeAddress is where a node is now.
 type nodeAddress struct {
 	mu      sync.Mutex
 	address string
@@ -237,8 +227,7 @@ func (c *nodeAddress) set(a string) { c.mu.Lock(); c.address = a; c.mu.Unlock() 
 
 func (c *nodeAddress) get() string { c.mu.Lock(); defer c.mu.Unlock(); return c.address }
 
-// followNode follows one node through its restarts, at which its events are
-// counted from 1 again, until ctx ends.
+// followNode follows a node until ctx ends. Event numbers start at 1 again after a restart.
 func (l *logsCmd) followNode(ctx context.Context, p *cli.Cluster, id paxos.NodeID, at *nodeAddress,
 	events chan<- client.Event) {
 	ticker := time.NewTicker(RetryInterval)

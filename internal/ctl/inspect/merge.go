@@ -7,19 +7,16 @@ import (
 	"paxos/client"
 )
 
-// mergeWindow is how long an event may be on its way to be shown in order.
+// mergeWindow is the largest delay with which an event is still shown in order.
 const mergeWindow = 200 * time.Millisecond
 
-// arrival is an event and when it came.
 type arrival struct {
 	client.Event
 	came time.Time
 }
 
-// merge writes the events of many nodes in the order of time: each is held
-// back for a window, so that those that come later and are older go first.
-// At each tick it writes what is due, and when no more come the rest. After an
-// error it only takes them.
+// merge writes events in time order, holding each for mergeWindow so that older ones can overtake it. After a write
+// error it only drains events.
 func merge(events <-chan client.Event, ticks <-chan time.Time, write func(client.Event) error) {
 	var held []arrival
 	var failed error
@@ -45,8 +42,7 @@ func merge(events <-chan client.Event, ticks <-chan time.Time, write func(client
 	}
 }
 
-// due sorts the events by time and counts those to write: up to the last one
-// that came before that moment.
+// due sorts held by time, and counts the events up to the last that arrived by moment.
 func due(held []arrival, moment time.Time) int {
 	slices.SortStableFunc(held, func(a, b arrival) int { return earlier(a.Event, b.Event) })
 	for n := len(held); n > 0; n-- {

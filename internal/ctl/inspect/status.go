@@ -19,11 +19,9 @@ import (
 
 func Status(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "status", Short: "Shows every node: its health, its role's state, and who leads.", Args: cli.ExactArgs(),
-		Long: `Shows every node: its health, its role's state, and who leads; those that do not answer too. Every
-slot below a node's watermark is chosen, at learners and clients applied too. The exit code is 5
-when no proposer leads or a disk is full, which means that nothing can be written, and when no
-learner or no client service is ready, which means that nothing is answered.`,
+		Use: "status", Short: "Shows the health and state of every node, and the leader.", Args: cli.ExactArgs(),
+		Long: `Every slot below a node's watermark is chosen, and at learners and clients also applied. Exit code
+5: no proposer leads, a disk is full, or no learner or client service is ready.`,
 		Example: "  paxosctl status\n  paxosctl status -o json | jq -r .leader",
 	}
 	env.ProposersFlag(cmd)
@@ -51,8 +49,7 @@ learner or no client service is ready, which means that nothing is answered.`,
 	return cmd
 }
 
-// checkUsable is the error of a cluster that is of no use, nil for one that is: what
-// is missing, what follows from it, and how it is mended.
+// checkUsable returns an error with a remedy if the cluster cannot serve requests.
 func checkUsable(env *cli.Env, st diagnose.Status) error {
 	ready := slices.ContainsFunc(st.Nodes, func(n diagnose.NodeStatus) bool {
 		return n.Role == paxos.LearnerRole && n.Health != nil && n.Health.Status == "ok"
@@ -60,22 +57,22 @@ func checkUsable(env *cli.Env, st diagnose.Status) error {
 	served := !slices.ContainsFunc(st.Nodes, func(n diagnose.NodeStatus) bool { return n.Role == paxos.ClientRole }) ||
 		slices.ContainsFunc(st.Nodes,
 			func(n diagnose.NodeStatus) bool { return n.Role == paxos.ClientRole && n.Health != nil })
-	const unread = "no learner is ready: nothing can be read, and nobody tells whether what is sent was applied"
+	const unread = "no learner is ready: nothing can be read, and writes cannot be confirmed"
 	const unsent = "no proposer leads: nothing can be sent"
 	const quorum = "a quorum of acceptors and one proposer are needed; "
 	switch all := startHint(env, st.Silent("")); {
 	case st.Leader == "" && !ready:
 		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(all, startLearner), "%s; %s", unsent, unread)
 	case st.Leader == "":
-		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(all, "paxosctl explain tells what is missing"), "%s", unsent)
+		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(all, "paxosctl explain shows what is missing"), "%s", unsent)
 	case !ready && len(st.Silent(paxos.LearnerRole)) == 0:
 		// They may wait for acceptors that the leader does not miss yet.
-		return exit.Errorf(exit.Unavailable, cmp.Or(all, "they say above what they wait for"), "%s", unread)
+		return exit.Errorf(exit.Unavailable, cmp.Or(all, "the table shows what they wait for"), "%s", unread)
 	case !ready:
 		return exit.Errorf(exit.Unavailable, cmp.Or(all, startLearner), "%s", unread)
 	case !served:
 		return exit.Errorf(exit.Unavailable, cmp.Or(startHint(env, st.Silent(paxos.ClientRole)),
-			"start a client service"), "no client service answers: nobody takes a write or a read")
+			"start a client service"), "no client service answers: nothing can be written or read")
 	}
 	if full, hint := st.FullDisks(); len(full) > 0 {
 		return exit.Errorf(exit.Unavailable, hint, "%s", diagnose.DescribeFull(full))
@@ -85,8 +82,7 @@ func checkUsable(env *cli.Env, st diagnose.Status) error {
 
 const startLearner = "start a learner; paxosctl members shows who is there"
 
-// startHint is the command line that brings silent nodes back at this place, "" if there
-// is none. On this machine it depends on what their processes do.
+// startHint returns the command that brings silent nodes back, or "".
 func startHint(env *cli.Env, silent []paxos.NodeID) string {
 	p := env.Cluster
 	if p == nil || p.Local == nil {
@@ -126,8 +122,7 @@ func printStatus(env *cli.Env, st diagnose.Status) error {
 	})
 }
 
-// shortVersion is a version's name, or the commit if it has none: "v1.2.0" of
-// "v1.2.0 0b28590d8281", and "0b28590d8281" of "(devel) 0b28590d8281".
+// shortVersion returns "v1.2.0" for "v1.2.0 0b28590d8281", and the commit for "(devel) 0b28590d8281".
 func shortVersion(version string) string {
 	name, commit, _ := strings.Cut(version, " ")
 	if commit != "" && (name == "(devel)" || strings.HasPrefix(name, "v0.0.0-")) {
@@ -139,8 +134,7 @@ func shortVersion(version string) string {
 func Leader(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "leader", Short: "Shows which proposer leads.", Args: cli.ExactArgs(),
-		Long: "Asks all proposers and shows the one that leads. The exit code is 5 when none does: no value can be\n" +
-			"sent then.",
+		Long:    `Exit code 5: no proposer leads, so nothing can be written.`,
 		Example: "  paxosctl leader\n  curl -s -X POST $(paxosctl leader -o json | jq -r .address)/propose -d '{\"value\":\"x\"}'",
 	}
 	env.ProposersFlag(cmd)
@@ -179,9 +173,9 @@ func Leader(env *cli.Env) *cobra.Command {
 
 func Members(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "members", Short: "Shows the nodes as gossip sees them.", Args: cli.ExactArgs(),
-		Long: "Shows the nodes as the gossip of one of them sees them: alive, suspect, dead or left. Gossip is an address\n" +
-			"book and an opinion; who votes is not its business.",
+		Use: "members", Short: "Shows the nodes as gossip sees them: alive, suspect, dead or left.",
+		Args:    cli.ExactArgs(),
+		Long:    `Gossip does not decide who votes: see paxosctl member list.`,
 		Example: "  paxosctl members\n  paxosctl members -o json | jq -r '.members[] | select(.role == \"learner\") | .rest'",
 	}
 	env.ProposersFlag(cmd)

@@ -18,12 +18,11 @@ import (
 	"paxos/paxos"
 )
 
-// versionTimeout is how long the cluster is waited for that nobody named.
+// versionTimeout applies if the user named no cluster.
 const versionTimeout = time.Second
 
 var errNoCluster = errors.New("no cluster is known")
 
-// versionResult is what paxosctl version prints.
 type versionResult struct {
 	Version string                 `json:"version"`
 	Cluster *client.ClusterVersion `json:"cluster,omitempty"`
@@ -33,19 +32,15 @@ func Version(env *cli.Env) *cobra.Command {
 	raise := false
 	cmd := &cobra.Command{
 		Use: "version", Short: "Shows the version of this program and of the cluster.", Args: cli.ExactArgs(),
-		Long: `Shows which version this program is, as paxosctl --version does, and which version the cluster has,
-if there is one: its nodes use no form that a release with a lower number cannot read. While it is
-1, nodes can go back to release 1 one by one. The versions of the nodes' programs are in paxosctl
-status -o json.
-
-When all nodes have run a newer release for --raise-after (10m, a setting of learners), the
-cluster's version rises. With --raise it rises at once. After that an older program refuses the
-data, and leaves it as it is.`,
+		Long: `Nodes write no format newer than the cluster's version. At version 1, they can return to release 1
+one by one. The version rises once all nodes have run a newer release for --raise-after (a setting
+of learners, 10m). After that an older program refuses the data, and leaves it untouched. paxosctl
+status shows each node's release.`,
 		Example: "  paxosctl version\n  paxosctl version --raise\n  paxosctl version -o json",
 	}
 	env.RemoteFlags(cmd)
 	cmd.Flags().BoolVar(&raise, "raise", false,
-		"raise the cluster's version now: there is no way back to the release before")
+		"raise the cluster's version now; this rules out a downgrade")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		shown := versionResult{Version: service.Version()}
 		named := raise || env.Kube.Enabled || env.DataGiven || cmd.Flags().Changed("endpoints")
@@ -70,7 +65,7 @@ data, and leaves it as it is.`,
 	return cmd
 }
 
-// clusterVersion asks the learners, and has one of them raise the version if that is wanted.
+// clusterVersion asks the learners for the version, and raises it if raise is set.
 func clusterVersion(env *cli.Env, cmd *cobra.Command, named, raise bool) (v client.ClusterVersion, err error) {
 	ctx, cancel := env.CommandContext(cmd)
 	defer cancel()
@@ -118,7 +113,7 @@ func describeVersion(v client.ClusterVersion) string {
 	return words
 }
 
-// rounded gives "8m" or "40s".
+// rounded returns a duration such as "8m" or "40s".
 func rounded(seconds float64) string {
 	d := time.Duration(seconds * float64(time.Second))
 	if d < 2*time.Minute {

@@ -17,10 +17,10 @@ import (
 	"paxos/internal/ctl/exit"
 )
 
-// grace is what a program has to end after SIGTERM, before SIGKILL.
+// grace is the time between SIGTERM and SIGKILL.
 const grace = 5 * time.Second
 
-// programOf gives the words after --, and checks those before them.
+// programOf splits args at "--" and checks both parts.
 func programOf(cmd *cobra.Command, args []string, names ...string) (words, program []string, err error) {
 	words = args
 	if dash := cmd.ArgsLenAtDash(); dash >= 0 {
@@ -36,14 +36,13 @@ func programOf(cmd *cobra.Command, args []string, names ...string) (words, progr
 	if err := cli.ExactArgs(names...)(cmd, words); err != nil || len(program) == 0 {
 		return words, program, err
 	}
-	// Before a lock is waited for, and not when it is held at last.
+	// Fail before waiting for a lock.
 	if _, err := exec.LookPath(program[0]); err != nil && !errors.Is(err, exec.ErrDot) {
 		return nil, nil, noProgram(program[0], err)
 	}
 	return words, program, nil
 }
 
-// noProgram says that a program cannot be run, with the exit code of a shell.
 func noProgram(name string, err error) error {
 	var search *exec.Error
 	if errors.As(err, &search) {
@@ -56,18 +55,16 @@ func noProgram(name string, err error) error {
 	return exit.Errorf(exit.NoProgram, "", "%s cannot be run: %w", name, err)
 }
 
-// runProgram runs a program until it ends; when ctx does, it is told to end, and
-// made to after the grace. The error is its exit status if that is not 0.
+// runProgram runs a program, and terminates it when ctx ends. A nonzero status is returned as an exit.Status.
 func runProgram(env *cli.Env, ctx context.Context, program []string, input io.Reader, environment ...string) error {
 	// #nosec G204 -- the user names the program, and no shell reads it
 	child := exec.CommandContext(ctx, program[0], program[1:]...)
 	child.Stdin, child.Stdout, child.Stderr = input, env.Out, env.Err
 	child.Env = append(os.Environ(), environment...)
-	// At a terminal a group of its own could not read what is typed there, and
-	// Ctrl-C would not reach it.
+	// In its own process group, it could not read the terminal or receive Ctrl-C.
 	group := !cli.IsTerminal(input)
 	child.SysProcAttr = childAttributes(group)
-	// The kernel ties it to the thread that starts it: that one must stay.
+	// The kernel kills the child when the starting thread ends.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	child.Cancel = func() error {
@@ -88,12 +85,12 @@ func runProgram(env *cli.Env, ctx context.Context, program []string, input io.Re
 	case errors.As(err, &ended) && ended.Exited():
 		return exit.Status(ended.ExitCode())
 	case errors.As(err, &ended):
-		// As a shell says it.
+		// Report a signal as a shell does.
 		if status, ok := ended.Sys().(syscall.WaitStatus); ok && status.Signaled() {
 			return exit.Status(128 + int(status.Signal()))
 		}
 	case child.ProcessState != nil && child.ProcessState.Success():
-		return nil // it ended well, although it was told to end
+		return nil // it succeeded despite SIGTERM
 	}
 	if child.Process == nil {
 		return noProgram(program[0], err)
@@ -101,8 +98,7 @@ func runProgram(env *cli.Env, ctx context.Context, program []string, input io.Re
 	return exit.Errorf(exit.Failure, "", "%s: %w", program[0], err)
 }
 
-// endGroup waits until what a program has started has ended too, and makes it
-// after the grace.
+// endGroup waits for a process group to end, and kills it after grace.
 func endGroup(group int) {
 	late := time.After(grace)
 	ticker := time.NewTicker(20 * time.Millisecond)

@@ -4,7 +4,7 @@ package keys
 
 import "syscall"
 
-// killedHelp says what becomes of a command whose paxosctl is killed.
+// killedHelp is a sentence of the help of lock and elect.
 const killedHelp = "If paxosctl itself is killed, COMMAND goes on; the lock ends with its TTL."
 
 // childAttributes is how a program is run. Only Linux can tie it to this process's life.

@@ -13,12 +13,12 @@ import (
 func Compact(env *cli.Env) *cobra.Command {
 	var keep uint64
 	cmd := &cobra.Command{
-		Use: "compact REVISION", Short: "Forgets old history of the keys.",
-		Long: "Forgets the history below a revision, or with --keep all but the last so many revisions: reads and watches\n" +
-			"of older ones fail from then on. The keys as they are now stay. Exit code 3: it was forgotten before.",
+		Use: "compact REVISION", Short: "Discards the history below a revision.",
+		Long: `Reads and watches of older revisions then fail. Current values stay. Exit code 3: it was already
+compacted.`,
 		Example: "  paxosctl compact 120\n  paxosctl compact --keep 10000",
 	}
-	cmd.Flags().Uint64Var(&keep, "keep", 0, "keep so many revisions, instead of REVISION")
+	cmd.Flags().Uint64Var(&keep, "keep", 0, "keep this many revisions, instead of naming REVISION")
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if cmd.Flags().Changed("keep") {
@@ -35,7 +35,7 @@ func Compact(env *cli.Env) *cobra.Command {
 		var revision uint64
 		if len(args) == 1 {
 			if revision, err = paxos.ParseUint(args[0]); err != nil || revision == 0 {
-				return exit.Usagef("REVISION %q is no number from 1 on", args[0])
+				return exit.Usagef("REVISION %q is not a positive number", args[0])
 			}
 		} else {
 			if keep == 0 {
@@ -47,7 +47,7 @@ func Compact(env *cli.Env) *cobra.Command {
 			}
 			env.Answered()
 			if uint64(now.Revision) <= keep {
-				env.Note("the store is at revision %d: nothing is to be forgotten", now.Revision)
+				env.Note("the store is at revision %d: there is nothing to compact", now.Revision)
 				return printCompacted(env, client.Compacted{Revision: now.Revision})
 			}
 			revision = uint64(now.Revision) - keep + 1

@@ -13,8 +13,7 @@ import (
 	"paxos/kv"
 )
 
-// completeKeys completes the first arguments with keys that are there, up to
-// the next slash.
+// completeKeys completes the first arguments with existing keys, up to the next slash.
 func completeKeys(env *cli.Env, arguments int) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) >= arguments {
@@ -34,8 +33,6 @@ func completeKeys(env *cli.Env, arguments int) cobra.CompletionFunc {
 	}
 }
 
-// completeQueue completes the first argument with the names of locks or
-// elections in use.
 func completeQueue(env *cli.Env, root string) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, typed string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		ctx, p, leave := env.ConnectForCompletion(cmd)
@@ -51,7 +48,6 @@ func completeQueue(env *cli.Env, root string) cobra.CompletionFunc {
 	}
 }
 
-// completeLeases completes a lease's id.
 func completeLeases(env *cli.Env) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, _ []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		ctx, p, leave := env.ConnectForCompletion(cmd)
@@ -71,8 +67,7 @@ func completeLeases(env *cli.Env) cobra.CompletionFunc {
 	}
 }
 
-// keysBelow gives the keys that begin with a text, those with a further slash cut
-// there: as a directory is listed, whatever lies below it.
+// keysBelow lists the keys that begin with typed, cut at the next slash like a directory listing.
 func keysBelow(ctx context.Context, p *cli.Cluster, typed string) (names []cobra.Completion) {
 	end := kv.Prefix(typed).End
 	for from := typed; ; {

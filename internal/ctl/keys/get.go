@@ -14,7 +14,6 @@ import (
 	"paxos/internal/human"
 )
 
-// getCmd are the flags of get.
 type getCmd struct {
 	*cli.Env
 	cli.SpanFlags
@@ -30,23 +29,26 @@ func Get(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "get KEY", SuggestFor: []string{"ls", "list", "range"}, Short: "Reads a key, or many.",
 		Args: cli.ExactArgs("KEY"),
-		Long: "Prints the value of a key, exactly (on a terminal, with a line's end and with control characters\n" +
-			"escaped), or with --prefix or --end a table of all keys there,\n" +
-			"as of one revision. A key that is not there is exit code 3.\n\n" + consistencyHelp,
+		Long: `It prints the exact value, but escapes control characters on a terminal. Several keys are a table,
+as of one revision. Exit code 3: the key does not exist.
+
+A linearizable read sees every acknowledged write, and needs a quorum of acceptors. session sees at
+least what --session-token saw, bounded is at most --max-age old, and stale returns whatever one
+learner has.`,
 		Example: "  paxosctl get config/color\n  paxosctl get --prefix config/\n  paxosctl get --prefix '' --keys-only -o value\n" +
 			"  paxosctl get config/color -o json --consistency bounded --max-age 500ms\n  paxosctl get --prefix config/ --revision 12 -o ndjson",
 		ValidArgsFunction: completeKeys(env, 1),
 	}
 	g.SpanFlags.AddFlags(cmd)
 	g.Freshness.AddFlags(cmd)
-	cmd.Flags().Uint64Var(&g.revision, "revision", 0, "as the store was at this revision (default: now)")
-	cmd.Flags().IntVar(&g.limit, "limit", 0, "at most so many keys (default: all)")
+	cmd.Flags().Uint64Var(&g.revision, "revision", 0, "read at this revision (default: latest)")
+	cmd.Flags().IntVar(&g.limit, "limit", 0, "maximum number of keys (default: all)")
 	cmd.Flags().BoolVar(&g.keysOnly, "keys-only", false, "leave the values out")
-	cmd.Flags().BoolVar(&g.count, "count", false, "only say how many keys there are")
+	cmd.Flags().BoolVar(&g.count, "count", false, "print only the number of keys")
 	cli.Exclusive(cmd, "count", "limit")
 	cli.Exclusive(cmd, "count", "keys-only")
 	env.StoreFlags(cmd, cli.RetryUsage, "value", "table", "json", "ndjson")
-	cmd.Flags().Lookup("output").Usage += "; of several keys table is the default"
+	cmd.Flags().Lookup("output").Usage += "; table is the default for several keys"
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		fresh, err := g.Option()
 		if err != nil {
@@ -74,7 +76,7 @@ func Get(env *cli.Env) *cobra.Command {
 		case many:
 			return g.printRange(ctx, p, g.Span(args[0]), opts)
 		case g.keysOnly || g.limit != 0:
-			return exit.Usagef("--keys-only and --limit belong to --prefix, --end or --from-key")
+			return exit.Usagef("--keys-only and --limit require --prefix, --end or --from-key")
 		}
 		return g.printOne(args[0])(p.Get(ctx, args[0], opts...))
 	}
@@ -109,10 +111,9 @@ func (g *getCmd) printOne(key string) func(client.Got, error) error {
 	}
 }
 
-// directory is the part of a key up to its last slash.
 func directory(key string) string { return key[:strings.LastIndexByte(key, '/')+1] }
 
-// printValue writes a value as it is. Only a person needs a line's end.
+// printValue writes a value. It adds a newline only on a terminal.
 func (g *getCmd) printValue(text string) error {
 	if cli.IsTerminal(g.Out) && !strings.HasSuffix(text, "\n") {
 		text += "\n"
@@ -137,11 +138,9 @@ func (g *getCmd) rows(row func(...any), keys []client.KV) {
 	}
 }
 
-// maxPage is the largest page.
 const maxPage = 1000
 
-// printRange writes the keys of all pages, or as many as --limit says. Lines are
-// written as the pages arrive; a table and a JSON text need all of them.
+// printRange prints keys up to --limit. Line formats are streamed; tables and JSON need all pages first.
 func (g *getCmd) printRange(ctx context.Context, p *cli.Cluster, span client.KeySpan, opts []client.ReadOption) error {
 	var all client.Keys
 	for page, left := "", g.limit; ; {
@@ -177,7 +176,6 @@ func (g *getCmd) printRange(ctx context.Context, p *cli.Cluster, span client.Key
 	return g.Print(all, func(row func(...any)) { g.rows(row, all.Keys) })
 }
 
-// printLines writes keys in the formats that have a line for each.
 func (g *getCmd) printLines(keys []client.KV) error {
 	for _, k := range keys {
 		var err error

@@ -15,7 +15,7 @@ import (
 	"paxos/kv"
 )
 
-// ownerOr is the text that others see beside a lock.
+// ownerOr returns text, or a description of this process.
 func ownerOr(text string) string {
 	if text != "" {
 		return text
@@ -29,9 +29,9 @@ func ownerOr(text string) string {
 
 func Lease(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "lease", Short: "Makes, renews, ends and shows leases.",
-		Long: "Makes, renews, ends and shows leases. Keys that are attached to a lease (paxosctl put --lease) are deleted\n" +
-			"when it ends: when it is revoked, or was not renewed for its TTL.",
+		Use: "lease", Short: "Grants, renews, revokes and shows leases.",
+		Long: `A lease ends when it is revoked, or not renewed for its TTL. Its keys (put --lease) are then
+deleted.`,
 		Example: "  paxosctl lease grant 30s\n  paxosctl lease keep-alive 00000000000000ab",
 	}
 	return cli.Group(cmd, leaseGrant(env), leaseRevoke(env), leaseKeepAlive(env), leaseInfo(env), leaseList(env))
@@ -49,11 +49,10 @@ func leaseGrant(env *cli.Env) *cobra.Command {
 	var key string
 	cmd := &cobra.Command{
 		Use: "grant TTL", Short: "Makes a lease.", Args: cli.ExactArgs("TTL"),
-		Long: `Makes a lease that ends when it was not renewed for TTL, such as 30s or 10m, at least 1s. A number
-alone means seconds.`,
+		Long:    `TTL is at least 1s, such as 30s or 10m. A plain number means seconds.`,
 		Example: "  paxosctl lease grant 30s\n  lease=$(paxosctl lease grant 30s -o value) && paxosctl put --lease \"$lease\" workers/7 ready",
 	}
-	cmd.Flags().StringVar(&key, "key", "", "idempotency key: the same key makes one lease (default: a random one)")
+	cmd.Flags().StringVar(&key, "key", "", "idempotency key (default: random)")
 	env.StoreFlags(cmd, cli.RetryUsage, "table", "json", "value")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		ttl, err := parseTTL(args[0])
@@ -79,7 +78,6 @@ alone means seconds.`,
 	return cmd
 }
 
-// leaseVerb is a command about one lease.
 func leaseVerb(env *cli.Env, cmd *cobra.Command,
 	do func(context.Context, *cli.Cluster, kv.LeaseID) error) *cobra.Command {
 	cmd.Args = cli.ExactArgs("ID")
@@ -107,8 +105,7 @@ func leaseVerb(env *cli.Env, cmd *cobra.Command,
 
 func leaseRevoke(env *cli.Env) *cobra.Command {
 	return leaseVerb(env, &cobra.Command{
-		Use: "revoke ID", Short: "Ends a lease, and deletes its keys.",
-		Long:    "Ends a lease and deletes the keys attached to it, at one revision.",
+		Use: "revoke ID", Short: "Ends a lease and deletes its keys, at one revision.",
 		Example: "  paxosctl lease revoke 00000000000000ab",
 	}, func(ctx context.Context, p *cli.Cluster, id kv.LeaseID) error {
 		l, err := p.Revoke(ctx, id)
@@ -124,9 +121,8 @@ func leaseRevoke(env *cli.Env) *cobra.Command {
 func leaseKeepAlive(env *cli.Env) *cobra.Command {
 	var once bool
 	cmd := &cobra.Command{
-		Use: "keep-alive ID", Short: "Renews a lease.",
-		Long: "Renews a lease, again and again until it is interrupted, or with --once a single time. Exit code 3: it has\n" +
-			"ended.",
+		Use: "keep-alive ID", Short: "Renews a lease until interrupted.",
+		Long:    `Exit code 3: the lease has ended.`,
 		Example: "  paxosctl lease keep-alive 00000000000000ab\n  paxosctl lease keep-alive --once 00000000000000ab",
 	}
 	cmd.Flags().BoolVar(&once, "once", false, "renew it a single time")
@@ -145,8 +141,7 @@ func leaseKeepAlive(env *cli.Env) *cobra.Command {
 
 func leaseInfo(env *cli.Env) *cobra.Command {
 	return leaseVerb(env, &cobra.Command{
-		Use: "info ID", Short: "Shows a lease and its keys.",
-		Long:    "Shows a lease, what is left of it, and the keys attached to it.",
+		Use: "info ID", Short: "Shows a lease, its remaining time and its keys.",
 		Example: "  paxosctl lease info 00000000000000ab",
 	}, func(ctx context.Context, p *cli.Cluster, id kv.LeaseID) error {
 		l, err := p.Lease(ctx, id)
@@ -160,7 +155,6 @@ func leaseInfo(env *cli.Env) *cobra.Command {
 func leaseList(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "list", Short: "Lists all leases.", Args: cli.ExactArgs(),
-		Long:    "Lists all leases.",
 		Example: "  paxosctl lease list\n  paxosctl lease list -o json",
 	}
 	env.StoreFlags(cmd, cli.RetryUsage)
@@ -184,7 +178,6 @@ func leaseList(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// printLease shows a lease: all of the answer as JSON.
 func printLease(env *cli.Env, answer any, l client.Lease) error {
 	if env.Format == "value" {
 		_, err := fmt.Fprintln(env.Out, l.ID)

@@ -21,32 +21,27 @@ type holding interface {
 	Place() client.Place
 }
 
-const untilHeld = "how long to wait for it, such as 10s (default: for ever)"
+const untilHeld = "how long to wait (default: no limit)"
 
 func Lock(env *cli.Env) *cobra.Command {
 	ttl := ttlFlag(30 * time.Second)
 	var owner string
 	var try, show bool
 	cmd := &cobra.Command{
-		Use: "lock NAME [-- COMMAND...]", Short: "Holds a lock, while a command runs.",
-		Long: `Waits for a lock, and runs COMMAND while it is held; the exit code is COMMAND's. Its environment has
-PAXOS_LOCK (the name), PAXOS_TOKEN, PAXOS_FENCE (for --fence and the header If-Fence) and
-PAXOS_LEASE. If the lock is lost, COMMAND is ended, by SIGTERM and 5 s later by SIGKILL, and the
-exit code is 4.
+		Use: "lock NAME [-- COMMAND...]", Short: "Waits for a lock, and holds it while a command runs.",
+		Long: `The exit code is COMMAND's. Its environment has PAXOS_LOCK, PAXOS_TOKEN, PAXOS_FENCE and
+PAXOS_LEASE. Without COMMAND, paxosctl prints the token and holds the lock until interrupted.
 
-Without COMMAND it shows the token and holds the lock until it is interrupted. With --show it only
-shows who holds it, and who waits.
+If the lock is lost, COMMAND gets SIGTERM, then SIGKILL after 5 s, and the exit code is 4. A paused
+COMMAND may outlive its lock, so it should write with --fence or the header If-Fence.
 
-` + killedHelp + `
-
-A command that was stopped for a while may believe that it still holds the lock: what it writes
-should be written with --fence.`,
+` + killedHelp,
 		Example: "  paxosctl lock backup -- ./backup.sh\n  paxosctl lock backup -- sh -c 'paxosctl put --fence \"$PAXOS_FENCE\" backup/last \"$(date)\"'\n" +
 			"  paxosctl lock --try backup -- ./backup.sh\n  paxosctl lock --show backup",
 		ValidArgsFunction: completeQueue(env, "locks/"),
 	}
-	cmd.Flags().Var(&ttl, "ttl", "how long the lock outlives a holder that is gone, at least 1s")
-	cmd.Flags().StringVar(&owner, "owner", "", "a text that others see: who holds it (default: host and process)")
+	cmd.Flags().Var(&ttl, "ttl", "how long the lock outlives a dead holder, at least 1s")
+	cmd.Flags().StringVar(&owner, "owner", "", "holder's name that others see (default: host and process)")
 	cmd.Flags().BoolVar(&try, "try", false, "do not wait: exit code 4 if it is held")
 	cmd.Flags().BoolVar(&show, "show", false, "only show who holds it, and who waits")
 	env.StoreFlags(cmd, untilHeld)
@@ -79,13 +74,11 @@ should be written with --fence.`,
 	return cmd
 }
 
-// lockEnvironment is what a command's environment says of either.
 func lockEnvironment(p client.Place) []string {
 	return []string{"PAXOS_TOKEN=" + strconv.FormatUint(uint64(p.Token), 10), "PAXOS_LEASE=" + p.Lease.String()}
 }
 
-// hold runs a program while something is held, or waits for the interrupt, and
-// lets it go.
+// hold runs program while h is held, or waits for an interrupt, and then releases h.
 func hold(env *cli.Env, ctx context.Context, h holding, letGo func(context.Context) error, program,
 	environment []string) error {
 	lost := h.Context()
@@ -107,16 +100,16 @@ func hold(env *cli.Env, ctx context.Context, h holding, letGo func(context.Conte
 		if errors.Is(context.Cause(lost), client.ErrUnknown) {
 			sentence = "its lease could not be renewed in time"
 		}
-		hint := "whoever holds it now has a higher token; what was written with --fence is safe"
+		hint := "any new holder has a higher token, so writes with --fence are safe"
 		return (&exit.Error{Code: exit.Conflict, Hint: hint,
 			Err: fmt.Errorf("%q was lost: %s", h.Place().Name, sentence)}).Because(context.Cause(lost))
 	}
-	// Whatever interrupted us, the next one should not wait for the TTL.
+	// Release even after an interrupt, so that the next holder need not wait for the TTL.
 	after, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
 	defer cancel()
 	if err := letGo(after); err != nil {
 		sentence, _ := cli.Describe(err)
-		env.Note("%q was not let go, and ends with its lease: %s", h.Place().Name, sentence)
+		env.Note("%q was not released, and ends with its lease: %s", h.Place().Name, sentence)
 		if ended == nil {
 			return (&exit.Error{Code: cli.ExitCode(err), Err: errors.New(sentence)}).Because(err)
 		}
@@ -151,16 +144,15 @@ func Elect(env *cli.Env) *cobra.Command {
 	var observe, leader bool
 	cmd := &cobra.Command{
 		Use: "elect NAME [VALUE] [-- COMMAND...]", Short: "Takes part in an election, or watches it.",
-		Long: `Waits until it leads, shows VALUE to the others, and runs COMMAND while it leads, as paxosctl lock
-does; its environment has PAXOS_ELECTION (the name), PAXOS_TOKEN and PAXOS_LEASE. Without COMMAND it
-leads until it is interrupted. ` + killedHelp + `
+		Long: `It waits until it leads, publishes VALUE, and runs COMMAND as paxosctl lock does, with
+PAXOS_ELECTION, PAXOS_TOKEN and PAXOS_LEASE. Without COMMAND it leads until interrupted. With
+--leader, exit code 3 means that nobody leads.
 
-With --leader it only shows who leads (exit code 3: nobody), with --observe it goes on to show that
-whenever it changes, until it is interrupted.`,
+` + killedHelp,
 		Example:           "  paxosctl elect scheduler 10.0.0.7:80 -- ./scheduler\n  paxosctl elect scheduler --leader -o value\n  paxosctl elect scheduler --observe",
 		ValidArgsFunction: completeQueue(env, "elections/"),
 	}
-	cmd.Flags().Var(&ttl, "ttl", "how long leading outlives a leader that is gone, at least 1s")
+	cmd.Flags().Var(&ttl, "ttl", "how long leadership outlives a dead leader, at least 1s")
 	cmd.Flags().BoolVar(&observe, "observe", false, "show who leads, whenever that changes")
 	cmd.Flags().BoolVar(&leader, "leader", false, "show who leads")
 	cli.Exclusive(cmd, "observe", "leader")
@@ -215,7 +207,6 @@ func printLeader(env *cli.Env, p client.Place, err error) error {
 	return printPlace(env, p)
 }
 
-// printLeaders writes a line for each leader.
 func printLeaders(env *cli.Env, ctx context.Context, e client.Election) error {
 	for p, err := range e.Observe(ctx) {
 		switch {

@@ -13,30 +13,25 @@ import (
 	"paxos/internal/human"
 )
 
-const namesOfCommands = "A command is named by its idempotency key, or as SESSION/SEQUENCE, which send shows: 16 hexadecimal\n" +
-	"digits and a number. With --key it is a key even if it looks like that."
-
-const statuses = "  applied     it took effect, in the slot that is shown; exit code 4 if its condition did not hold\n" +
-	"  failed      it changed nothing, and never will; the result says why (exit code 4)\n" +
-	"  burnt       it never applies from now on\n" +
-	"  key-reused  the key was used for something else before: this one was not applied\n" +
-	"  partly      of puts that share the name, those without a key took effect: ask for others under their keys\n" +
-	"  expired     its session is not open: whether it applied was forgotten; after a burn it never does from now on\n" +
-	"  confirmed   settled long ago; whether it applied was forgotten\n" +
-	"  not-seen    not applied at that learner yet"
-
-// keyFlag adds --key, which says that the argument is a key.
 func keyFlag(cmd *cobra.Command, isKey *bool) {
-	cmd.Flags().BoolVar(isKey, "key", false, "the argument is a key, even if it looks like SESSION/SEQUENCE")
+	cmd.Flags().BoolVar(isKey, "key", false, "treat the argument as a key")
 }
 
 func Outcome(env *cli.Env) *cobra.Command {
 	var isKey bool
 	cmd := &cobra.Command{
-		Use: "outcome KEY|SESSION/SEQUENCE", Short: "Tells what became of a command.",
+		Use: "outcome KEY|SESSION/SEQUENCE", Short: "Shows the outcome of a command.",
 		Args: cli.ExactArgs("KEY|SESSION/SEQUENCE"),
-		Long: "Tells what became of a command, and of one that was applied what it gave (all of it with -o json):\n\n" + statuses + "\n\nNot seen (exit code 3) is not never: a copy may still be on its way; burn makes sure.\n\n" +
-			namesOfCommands,
+		Long: `Name the command by its idempotency key, or by the SESSION/SEQUENCE that send prints.
+
+  applied     it took effect; exit code 4 if its condition did not hold
+  failed      it changed nothing, and never will (exit code 4)
+  burnt       it can no longer be applied
+  key-reused  it was not applied, because another command used the key
+  partly      of bundled puts, those without a key took effect; ask for the others by key
+  expired     its session is closed, and the outcome is forgotten
+  confirmed   it ended long ago, and the outcome is forgotten
+  not-seen    this learner has not applied it yet (exit code 3); it may still arrive`,
 		Example: "  paxosctl outcome order-4711\n  paxosctl outcome 0123456789abcdef/7",
 	}
 	keyFlag(cmd, &isKey)
@@ -69,17 +64,15 @@ func Outcome(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// failureDetail is what the result of a command that failed says.
 func failureDetail(o client.Outcome) string {
 	var p client.Problem
 	if err := json.Unmarshal(o.Result, &p); err != nil || p.Detail == "" {
-		return "it could not do what it says"
+		return "it could not be executed"
 	}
 	return p.Detail
 }
 
-// conditionFailed reports whether a write took its place and did not do what
-// it would have done had its condition held.
+// conditionFailed reports whether a write was applied and its condition did not hold.
 func conditionFailed(o client.Outcome) bool {
 	var result struct {
 		Succeeded *bool `json:"succeeded"`
@@ -87,7 +80,6 @@ func conditionFailed(o client.Outcome) bool {
 	return json.Unmarshal(o.Result, &result) == nil && result.Succeeded != nil && !*result.Succeeded
 }
 
-// hintArgs is what was given, for a hint.
 func hintArgs(name string, isKey bool) string {
 	if isKey {
 		return cli.KeyArgs(name)
@@ -98,11 +90,10 @@ func hintArgs(name string, isKey bool) string {
 func Burn(env *cli.Env) *cobra.Command {
 	var isKey bool
 	cmd := &cobra.Command{
-		Use: "burn KEY|SESSION/SEQUENCE", Short: "Makes sure that a command never applies from now on.",
+		Use: "burn KEY|SESSION/SEQUENCE", Short: "Ensures that a command with an unknown outcome is never applied.",
 		Args: cli.ExactArgs("KEY|SESSION/SEQUENCE"),
-		Long: "Makes sure, through the log, that a command whose outcome is unknown never applies from now on. If it was\n" +
-			"applied before, nothing is changed, and the exit code is 4; so it is for every other status than burnt:\n\n" +
-			statuses + "\n\n" + namesOfCommands,
+		Long: `Exit code 4: the status is not burnt, for example because the command was already applied. paxosctl
+outcome --help explains names and statuses.`,
 		Example: "  paxosctl burn order-4711",
 	}
 	keyFlag(cmd, &isKey)
@@ -127,7 +118,6 @@ func Burn(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// meaningOf adds a word to statuses that need one.
 func meaningOf(status string) string {
 	switch status {
 	case "confirmed":
@@ -141,7 +131,7 @@ func meaningOf(status string) string {
 func askOutcome(env *cli.Env, cmd *cobra.Command, name string, isKey bool,
 	do func(cli.CommandName, context.Context, *cli.Cluster) (client.Outcome, error)) (client.Outcome, error) {
 	if name == "" {
-		return client.Outcome{}, exit.Usagef("%s: an empty key names no command", cmd.CommandPath())
+		return client.Outcome{}, exit.Usagef("%s: the key is empty", cmd.CommandPath())
 	}
 	ctx, p, leave, err := env.Connect(cmd)
 	if err != nil {
@@ -169,7 +159,7 @@ func printOutcome(env *cli.Env, o client.Outcome) error {
 	})
 }
 
-// commandOf is the command's name; what burns a key is nobody's command.
+// commandOf returns the command's name, or "-" for a burnt key.
 func commandOf(o client.Outcome) string {
 	if o.Sequence == 0 {
 		return "-"

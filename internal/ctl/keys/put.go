@@ -20,11 +20,8 @@ func Put(env *cli.Env) *cobra.Command {
 	var keep, prev bool
 	cmd := &cobra.Command{
 		Use: "put KEY VALUE|-", Short: "Sets a key to a value.", Args: cli.ExactArgs("KEY", "VALUE"),
-		Long: `Sets a key to a value, any bytes; with - the value is all of standard input. It is done when the
-command ends: applied, and on the disks of a quorum of acceptors.
-
-A write is repeated until --timeout, and takes effect once. A condition that does not hold is exit
-code 4, and nothing is done.`,
+		Long: `VALUE is any bytes; - reads standard input. The write is retried until --timeout and applied once.
+On success it is on the disks of a quorum of acceptors. Exit code 4: a condition did not hold.`,
 		Example: "  paxosctl put config/color green\n  paxosctl put config/logo - <logo.png\n  paxosctl put --if-missing owner \"$HOSTNAME\"\n" +
 			"  paxosctl put --lease 00000000000000ab workers/7 ready\n  paxosctl put --if-match 12 config/color blue",
 		ValidArgsFunction: completeKeys(env, 1),
@@ -74,17 +71,16 @@ func Del(env *cli.Env) *cobra.Command {
 	var s cli.SpanFlags
 	var prev, all bool
 	cmd := &cobra.Command{
-		Use: "del KEY", SuggestFor: []string{"delete", "rm", "remove"}, Short: "Deletes a key, or many.",
-		Args: cli.ExactArgs("KEY"),
-		Long: "Deletes a key, or with --prefix all keys that begin with KEY, or with --end those from KEY up to another\n" +
-			"one, at one revision. That there was nothing to delete is no error.",
+		Use: "del KEY", SuggestFor: []string{"delete", "rm", "remove"},
+		Short: "Deletes a key, or many at one revision.", Args: cli.ExactArgs("KEY"),
+		Long:              `A missing key is not an error.`,
 		Example:           "  paxosctl del config/color\n  paxosctl del --prefix config/\n  paxosctl del --prev config/color -o json",
 		ValidArgsFunction: completeKeys(env, 1),
 	}
 	d.flags(cmd, true)
 	s.AddFlags(cmd)
 	cmd.Flags().BoolVar(&prev, "prev", false, "show the keys as they were before")
-	cmd.Flags().BoolVar(&all, "all", false, "with KEY '' and --prefix, --end or --from-key: yes, all keys there")
+	cmd.Flags().BoolVar(&all, "all", false, "confirm a range that starts at the empty KEY")
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		opts, err := d.options(cmd)
@@ -92,8 +88,7 @@ func Del(env *cli.Env) *cobra.Command {
 			return err
 		}
 		if s.Many() && args[0] == "" && !all {
-			return exit.Usagef("an empty KEY is where all keys begin: is a variable not set? Say --all too, to " +
-				"delete all of them")
+			return exit.Usagef("an empty KEY matches all keys: is a variable not set? Add --all to delete all of them")
 		}
 		if prev {
 			opts = append(opts, client.WithPrev())
@@ -117,7 +112,7 @@ func Del(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// deletion is the answer to a delete, which says that it was of nothing too.
+// deletion is the result of del. It shows a count of zero too.
 type deletion struct {
 	client.Written
 	Deleted paxos.Number `json:"deleted"`
@@ -127,9 +122,8 @@ func CAS(env *cli.Env) *cobra.Command {
 	var d writeFlags
 	var missing bool
 	cmd := &cobra.Command{
-		Use: "cas KEY OLD NEW", Short: "Sets a key if it has an old value.",
-		Long: "Compares and swaps: sets a key to a new value if it has the old one, or with --missing (and without OLD)\n" +
-			"if it is not there. Exit code 4: it has another value, and nothing is done.",
+		Use: "cas KEY OLD NEW", Short: "Sets a key to NEW if its value is OLD.",
+		Long:              `Exit code 4: the key has another value.`,
 		Example:           "  paxosctl cas config/color green blue\n  paxosctl cas --missing leader \"$HOSTNAME\"",
 		ValidArgsFunction: completeKeys(env, 1),
 	}
@@ -170,9 +164,9 @@ func CAS(env *cli.Env) *cobra.Command {
 func Incr(env *cli.Env) *cobra.Command {
 	var d writeFlags
 	cmd := &cobra.Command{
-		Use: "incr KEY [BY]", Short: "Adds to a number.",
-		Long: "Adds BY, 1 without it, to a key whose value is a decimal 64-bit number, 0 if it is not there, and prints\n" +
-			"the sum. Exit code 4: the value is no number, or the sum would not fit.",
+		Use: "incr KEY [BY]", Short: "Adds BY (default 1) to a key, and prints the sum.",
+		Long: `The value is a decimal 64-bit integer; a missing key counts as 0. Exit code 4: the value is not a
+number, or the sum overflows.`,
 		Example:           "  paxosctl incr visits\n  paxosctl incr visits 10\n  paxosctl incr -- visits -3",
 		ValidArgsFunction: completeKeys(env, 1),
 	}
@@ -189,7 +183,7 @@ func Incr(env *cli.Env) *cobra.Command {
 		if len(args) == 2 {
 			var err error
 			if by, err = strconv.ParseInt(args[1], 10, 64); err != nil {
-				return exit.Usagef("BY %q is no whole number of 64 bits", args[1])
+				return exit.Usagef("BY %q is not a whole number of 64 bits", args[1])
 			}
 		}
 		return update(env, cmd, d, func(p *cli.Cluster, opts []client.WriteOption) (client.Written, error) {
@@ -204,9 +198,10 @@ func Incr(env *cli.Env) *cobra.Command {
 func Append(env *cli.Env) *cobra.Command {
 	var d writeFlags
 	cmd := &cobra.Command{
-		Use: "append KEY JSON|TEXT|-", Short: "Adds an item to a list.", Args: cli.ExactArgs("KEY", "JSON|TEXT"),
-		Long: "Adds an item to the end of a key whose value is a JSON array, the empty one if it is not there, and prints\n" +
-			"how many items it has now. What is no JSON is added as a text; with - the item is all of standard input.",
+		Use: "append KEY JSON|TEXT|-", Short: "Appends an item to a JSON array, and prints its length.",
+		Args: cli.ExactArgs("KEY", "JSON|TEXT"),
+		Long: `A missing key counts as an empty array. An item that is not JSON is appended as a string; - reads
+standard input.`,
 		Example:           "  paxosctl append events '{\"what\":\"started\"}'\n  paxosctl append names Anna\n  paxosctl append names '\"7\"'",
 		ValidArgsFunction: completeKeys(env, 1),
 	}
@@ -230,7 +225,6 @@ func Append(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// update makes a write whose answer is the new value, or how many items there are.
 func update(env *cli.Env, cmd *cobra.Command, d writeFlags,
 	do func(*cli.Cluster, []client.WriteOption) (client.Written, error)) error {
 	opts, err := d.options(cmd)

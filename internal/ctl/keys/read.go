@@ -16,7 +16,6 @@ import (
 	"paxos/paxos"
 )
 
-// readFlags are the flags of read.
 type readFlags struct {
 	slot  uint64
 	from  string
@@ -28,8 +27,7 @@ func Read(env *cli.Env) *cobra.Command {
 	var r readFlags
 	cmd := &cobra.Command{
 		Use: "read", Short: "Shows the values in log order.", Args: cli.ExactArgs(),
-		Long: "Shows the values in log order, as one learner has applied them: the answer may be stale, and says of\n" +
-			"which slot it is. One page, unless --all is given. With --slot it waits until that slot is applied.",
+		Long:    `One learner answers, so the result may be stale. It is one page unless you give --all.`,
 		Example: "  paxosctl read\n  paxosctl read --from 120 --limit 10\n  paxosctl read --slot 42\n  paxosctl read --all -o json | jq -r '.values[].value'",
 	}
 	cmd.Flags().Uint64Var(&r.slot, "slot", 0, "the values of this slot only; wait until it is applied")
@@ -65,7 +63,7 @@ func (r readFlags) check(flags *pflag.FlagSet) (client.Cursor, error) {
 	var from client.Cursor
 	for _, two := range [][2]string{{"slot", "from"}, {"slot", "all"}, {"limit", "all"}} {
 		if flags.Changed(two[0]) && flags.Changed(two[1]) {
-			return from, exit.Usagef("--%s and --%s do not go together", two[0], two[1])
+			return from, exit.Usagef("--%s and --%s cannot be combined", two[0], two[1])
 		}
 	}
 	slot, position, more := strings.Cut(r.from, ".")
@@ -105,7 +103,7 @@ func printPage(env *cli.Env, page client.Page, err error) error {
 	})
 }
 
-// printAll writes values as they arrive: there may be more than fit in memory.
+// printAll streams the values, which may not fit in memory.
 func printAll(env *cli.Env, ctx context.Context, p *cli.Cluster, from client.Cursor) error {
 	asJSON := env.Format == "json"
 	line := func(v client.Value) error {
@@ -120,8 +118,7 @@ func printAll(env *cli.Env, ctx context.Context, p *cli.Cluster, from client.Cur
 	before := begin
 	for v, err := range p.ReadAll(ctx, from) {
 		if err != nil {
-			// What was written is closed, so that it can be read; the exit
-			// code says that it is not all.
+			// Keep the output well-formed. The exit code shows that it is incomplete.
 			if before != begin {
 				fmt.Fprint(env.Out, end)
 			}

@@ -12,8 +12,7 @@ import (
 	"paxos/internal/ctl/exit"
 )
 
-// MaxInput bounds what is read from stdin; a service's limit on a value is
-// lower.
+// MaxInput limits standard input. A service's limit on a value is lower.
 const MaxInput = 8 << 20
 
 func Send(env *cli.Env) *cobra.Command {
@@ -22,9 +21,8 @@ func Send(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "send VALUE|-", Short: "Sends a value and waits until it is chosen and applied.",
 		Args: cli.ExactArgs("VALUE"),
-		Long: "Sends a value, any UTF-8 text, and waits until it is chosen, applied, and on the disks of a quorum of\n" +
-			"acceptors. With - the value is all of standard input.\n\n" +
-			"A send with --key takes effect once, however often it is repeated, through whichever service.",
+		Long: `VALUE is UTF-8 text; - reads standard input. With --key it is applied once, however often you send
+it.`,
 		Example: "  paxosctl send teste123\n  paxosctl send --key order-4711 'two apples'\n  printf 'a\\nb' | paxosctl send -\n  paxosctl send --no-wait later -o json",
 	}
 	cmd.Flags().StringVar(&key, "key", "", "idempotency key: the same key is applied once")
@@ -59,15 +57,13 @@ func Send(env *cli.Env) *cobra.Command {
 		}
 		env.Changed("the value is applied, in slot %d", sent.Slot)
 		if sent.Status == "pending" {
-			env.Changed("the value is taken, and paxosctl outcome %v/%d tells what became of it", sent.Session,
-				sent.Sequence)
+			env.Changed("the value is taken, and paxosctl outcome %v/%d shows its outcome", sent.Session, sent.Sequence)
 		}
 		return printSent(env, sent)
 	}
 	return cmd
 }
 
-// readValue is the argument, or standard input for -.
 func readValue(env *cli.Env, ctx context.Context, arg string) (string, error) {
 	if arg != "-" {
 		return arg, nil
@@ -85,7 +81,7 @@ func readValue(env *cli.Env, ctx context.Context, arg string) (string, error) {
 func printSent(env *cli.Env, sent client.Sent) error {
 	name := fmt.Sprintf("%v/%d", sent.Session, sent.Sequence)
 	if sent.Status == "pending" {
-		env.Note("taken; paxosctl outcome %s tells what became of it", name)
+		env.Note("taken; paxosctl outcome %s shows its outcome", name)
 	}
 	return env.Print(sent, func(row func(...any)) {
 		row("STATUS", "SLOT", "POSITION", "COMMAND", "CLIENT")

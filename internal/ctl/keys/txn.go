@@ -21,12 +21,13 @@ import (
 func Txn(env *cli.Env) *cobra.Command {
 	var d writeFlags
 	cmd := &cobra.Command{
-		Use: "txn [FILE|-]", Short: "Executes a transaction: all of it or nothing.",
-		Long: "Executes a transaction from a file or from standard input, at one revision: THEN if all conditions hold,\n" +
-			"else ELSE, all of it or nothing. That they do not hold is no error: \"succeeded\" tells.\n\n" +
-			"It is written as JSON, as POST /txn takes it, or in three parts with an empty line between them; on a\n" +
-			"terminal they are asked for:\n\n" + txnForm + "\n\n" +
-			"The relations are =, !=, < and >. A text with blanks stands in double quotes.",
+		Use: "txn [FILE|-]", Short: "Executes a transaction from a file or standard input, at one revision.",
+		Long: `It runs THEN if all conditions hold, and otherwise ELSE. A failed condition is not an error: see
+"succeeded". Write the JSON of POST /txn, or three parts separated by empty lines:
+
+` + txnForm + `
+
+The relations are =, !=, < and >. Put text with spaces in double quotes.`,
 		Example: "  printf '%s\\n' 'value(\"color\") = \"green\"' '' 'put color blue' 'incr changes' '' 'get color' | paxosctl txn\n" +
 			"  paxosctl txn transfer.json -o json\n  echo '{\"then\":[{\"put\":{\"key\":\"a\",\"value\":\"1\"}}]}' | paxosctl txn -",
 	}
@@ -68,7 +69,7 @@ const txnForm = "  value(KEY) = TEXT     mod(KEY) > N    exists(KEY)    conditio
 	"  incr KEY [BY]         append KEY JSON|TEXT\n\n" +
 	"  the same                                                        ELSE"
 
-// readTxn gives a transaction in the words of POST /txn.
+// readTxn returns a transaction as the JSON of POST /txn.
 func readTxn(env *cli.Env, ctx context.Context, args []string) (json.RawMessage, error) {
 	in, name := env.In, "standard input"
 	switch {
@@ -96,7 +97,6 @@ func readTxn(env *cli.Env, ctx context.Context, args []string) (json.RawMessage,
 	return txnOf(bytes.NewReader(text), func(int) {})
 }
 
-// partsOf reads the lines of the three parts.
 func partsOf(in io.Reader, begin func(part int)) (parts [3][]string, err error) {
 	lines := bufio.NewScanner(in)
 	lines.Buffer(nil, MaxInput)
@@ -121,7 +121,6 @@ func partsOf(in io.Reader, begin func(part int)) (parts [3][]string, err error) 
 	return parts, nil
 }
 
-// txnOf reads a transaction in three parts.
 func txnOf(in io.Reader, begin func(part int)) (json.RawMessage, error) {
 	parts, err := partsOf(in, begin)
 	if err != nil {
@@ -158,7 +157,6 @@ func printTxn(env *cli.Env, w client.Written) error {
 	})
 }
 
-// rowsOf shows what operations answered, one after another.
 func rowsOf(row func(...any), answers []client.OpAnswer, indent string) {
 	for i, r := range answers {
 		at := fmt.Sprintf("%s%d.", indent, i+1)

@@ -17,7 +17,6 @@ var (
 	fullCondition = regexp.MustCompile(`^(value|val|mod|create|version|ver)\s*\(\s*("(?:[^"\\]|\\.)*"|[^\s"()]+)\s*\)\s*(=|!=|<|>)\s*("(?:[^"\\]|\\.)*"|[^\s"]+)$`)
 )
 
-// conditionOf reads a line such as value("color") = "green".
 func conditionOf(line string) (client.Condition, error) {
 	if m := bareCondition.FindStringSubmatch(line); m != nil {
 		key, err := unquote(m[2])
@@ -28,8 +27,8 @@ func conditionOf(line string) (client.Condition, error) {
 	}
 	m := fullCondition.FindStringSubmatch(line)
 	if m == nil {
-		return client.Condition{}, exit.Usagef("%q is no condition, such as value(\"KEY\") = \"TEXT\", mod(\"KEY\") "+
-			"> 5, exists(\"KEY\")", line)
+		return client.Condition{}, exit.Usagef("%q is not a condition, such as value(\"KEY\") = \"TEXT\", "+
+			"mod(\"KEY\") > 5, exists(\"KEY\")", line)
 	}
 	key, err := unquote(m[2])
 	if err != nil {
@@ -46,7 +45,7 @@ func conditionOf(line string) (client.Condition, error) {
 	}
 	n, err := paxos.ParseUint(text)
 	if err != nil {
-		return c, exit.Usagef("%q: %q is no whole number", line, text)
+		return c, exit.Usagef("%q: %q is not a whole number", line, text)
 	}
 	c.Value, c.ValueBase64 = nil, nil
 	switch number := paxos.Number(n); m[1] {
@@ -60,21 +59,20 @@ func conditionOf(line string) (client.Condition, error) {
 	return c, nil
 }
 
-// unquote is a word without its quotes.
 func unquote(word string) (string, error) {
 	if !strings.HasPrefix(word, `"`) {
 		return word, nil
 	}
 	text, err := strconv.Unquote(word)
 	if err != nil {
-		return "", exit.Usagef("%s is no text in double quotes; \\\" stands for a quote in it", word)
+		return "", exit.Usagef("%s is not valid quoted text; \\\" stands for a quote in it", word)
 	}
 	return text, nil
 }
 
 var wordPattern = regexp.MustCompile(`^(?:"(?:[^"\\]|\\.)*"|'[^']*'|[^\s"'][^\s]*)`)
 
-// splitWords splits a line at blanks; quotes keep a word together.
+// splitWords splits a line at spaces outside quotes.
 func splitWords(line string) (list []string, err error) {
 	for rest := strings.TrimSpace(line); rest != ""; rest = strings.TrimSpace(rest) {
 		one := wordPattern.FindString(rest)
@@ -95,7 +93,6 @@ func splitWords(line string) (list []string, err error) {
 	return list, nil
 }
 
-// operationOf reads a line such as put color blue.
 func operationOf(line string) (client.Operation, error) {
 	list, err := splitWords(line)
 	if err != nil {
@@ -115,7 +112,7 @@ func operationOf(line string) (client.Operation, error) {
 	switch {
 	case verb == "del" && prefix && !all && len(args) == 1 && args[0] == "":
 		return client.Operation{},
-			exit.Usagef("%q: an empty prefix is that of all keys: say --all too, to delete all of them", line)
+			exit.Usagef("%q: an empty prefix matches all keys: add --all to delete all of them", line)
 	case verb == "put" && len(args) == 2:
 		return client.ThenPut(args[0], args[1]), nil
 	case verb == "get" && len(args) == 1:
@@ -125,7 +122,7 @@ func operationOf(line string) (client.Operation, error) {
 	case verb == "incr" && len(args) == 2:
 		by, err := strconv.ParseInt(args[1], 10, 64)
 		if err != nil {
-			return client.Operation{}, exit.Usagef("%q: %q is no whole number of 64 bits", line, args[1])
+			return client.Operation{}, exit.Usagef("%q: %q is not a whole number of 64 bits", line, args[1])
 		}
 		return client.ThenIncrement(args[0], by), nil
 	case verb == "append" && len(args) == 2:
@@ -135,5 +132,5 @@ func operationOf(line string) (client.Operation, error) {
 		return client.ThenAppend(args[0], args[1]), nil
 	}
 	return client.Operation{},
-		exit.Usagef("%q is none of put KEY VALUE, get KEY, del KEY, incr KEY [BY], append KEY ITEM", line)
+		exit.Usagef("%q is not one of put KEY VALUE, get KEY, del KEY, incr KEY [BY], append KEY ITEM", line)
 }

@@ -18,7 +18,6 @@ import (
 	"paxos/internal/human"
 )
 
-// watcher are the flags of watch.
 type watcher struct {
 	*cli.Env
 	from  uint64
@@ -34,53 +33,48 @@ type watcher struct {
 	streamState
 }
 
-// streamState is what is known of a watch while no service has opened its stream.
+// streamState is a watch's state before its first stream opens.
 type streamState struct {
 	mu     sync.Mutex
 	placed bool  // a stream was opened, and where it began was said
 	why    error // what was the last trouble
 }
 
-// noteAfter is how long a watch waits for its stream without a word.
+// noteAfter is how long a watch waits silently for its stream.
 const noteAfter = time.Second
 
 func Watch(env *cli.Env) *cobra.Command {
 	w := &watcher{Env: env}
 	cmd := &cobra.Command{
 		Use: "watch PREFIX [-- COMMAND...]", Short: "Shows changes of keys as they happen.",
-		Long: `Shows the changes of all keys that begin with PREFIX as they happen, each once and none left out,
-whichever nodes come and go, until it is interrupted. It begins now, or at the revision of --from.
-With -o json there is one JSON object a line, with all changes of one revision.
+		Long: `It shows every change below PREFIX exactly once, even if nodes fail. -o json prints one line for
+each revision. Exit code 3: the history is compacted. Exit code 5: no node answered before
+--timeout.
 
-With --initial it shows the keys as they are now first, as type "present", and then every change
-after them. With -o json their objects have the field "present": "begin" (forget what you have),
-"keys" any number of times, and "end". If the history is compacted before a change could be shown,
-all keys come anew.
+--initial first shows the current keys, as type "present". In JSON the field "present" is "begin"
+(discard what you have), "keys" or "end". If the watch falls behind a compaction, all keys are shown
+again.
 
-COMMAND is run for each change, one after another, with PAXOS_WATCH_REVISION, PAXOS_WATCH_KEY and
-PAXOS_WATCH_TYPE (put or delete) in its environment, and the new value as its standard input. The
-first that fails ends the watch, with its exit code. For each key that --initial shows it is run as
-for a put, with PAXOS_WATCH_PRESENT=1. Where all keys would come anew, the watch ends with exit code
-3 instead. PAXOS_WATCH_KEY_BASE64 has the key too; PAXOS_WATCH_KEY is empty if it has a zero byte.
-
-Exit code 3: the history from there on is no longer kept; read the keys, and watch from there. Exit
-code 5: nobody answered before --timeout.`,
+COMMAND runs once for each change, with the value on standard input, and with PAXOS_WATCH_REVISION,
+PAXOS_WATCH_TYPE (put or delete), PAXOS_WATCH_KEY (empty if the key has a zero byte),
+PAXOS_WATCH_KEY_BASE64, and PAXOS_WATCH_PRESENT=1 for initial keys. Its first failure ends the watch
+with its exit code. With COMMAND, falling behind a compaction is always exit code 3.`,
 		Example: "  paxosctl watch config/\n  paxosctl watch --key config/color -o value\n  paxosctl watch config/ --from 120 -o json\n" +
 			"  paxosctl watch config/ --initial\n" +
 			"  paxosctl watch config/ -- sh -c 'echo \"$PAXOS_WATCH_KEY is now $(cat)\"'",
 		ValidArgsFunction: completeKeys(env, 1),
 	}
-	cmd.Flags().Uint64Var(&w.from, "from", 0, "begin with the changes of this revision (default: what changes from now on)")
-	cmd.Flags().BoolVar(&w.first, "initial", false, "first show the keys as they are, then every change after them")
+	cmd.Flags().Uint64Var(&w.from, "from", 0, "start at this revision (default: now)")
+	cmd.Flags().BoolVar(&w.first, "initial", false, "show the current keys first")
 	cmd.Flags().BoolVar(&w.key, "key", false, "PREFIX is one whole key")
 	cmd.Flags().BoolVar(&w.all, "prefix", false, "all keys that begin with PREFIX, which is the default")
 	cmd.Flags().StringVar(&w.end, "end", "", "all keys from PREFIX up to (not including) this one")
 	cmd.Flags().BoolVar(&w.prev, "prev", false, "with -o json: show each key as it was before too")
-	cmd.Flags().StringVar(&w.only, "only", "", "put or delete: leave the others out")
-	cmd.Flags().IntVar(&w.limit, "limit", 0, "end after so many changes (default: never)")
+	cmd.Flags().StringVar(&w.only, "only", "", "show only put or delete")
+	cmd.Flags().IntVar(&w.limit, "limit", 0, "stop after this many changes (default: never)")
 	cli.Exclusive(cmd, "key", "end", "prefix")
 	cli.Exclusive(cmd, "initial", "from")
-	env.StoreFlags(cmd, "end after this time, such as 1m (default: never)", "table", "json", "value")
+	env.StoreFlags(cmd, "time limit (default: none)", "table", "json", "value")
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		words, program, err := programOf(cmd, args, "PREFIX")
@@ -90,7 +84,7 @@ code 5: nobody answered before --timeout.`,
 		case w.only != "" && w.only != "put" && w.only != "delete":
 			return exit.Usagef("--only %q is neither put nor delete", w.only)
 		case w.from == 0 && cmd.Flags().Changed("from"):
-			return exit.Usagef("--from 0: the first revision is 1; what changes from now on is shown without --from")
+			return exit.Usagef("--from 0: the first revision is 1; omit --from to start now")
 		case w.first && w.only == "delete":
 			return exit.Usagef("--initial shows keys that are there, and --only delete leaves them out")
 		case w.limit < 0:
@@ -125,7 +119,7 @@ func (w *watcher) options() []client.WatchOption {
 	return opts
 }
 
-// open notes that a stream is open, and reports whether it is the first one.
+// open records an open stream, and reports whether it is the first.
 func (w *watcher) open() (first bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -133,8 +127,7 @@ func (w *watcher) open() (first bool) {
 	return first
 }
 
-// trouble remembers why there is no stream. What ended with the time that was
-// given says less than what was wrong before.
+// trouble records why there is no stream. A timeout does not replace an earlier cause.
 func (w *watcher) trouble(err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -143,7 +136,6 @@ func (w *watcher) trouble(err error) {
 	}
 }
 
-// noteWaiting says once what a watch waits for, if there is no stream yet.
 func (w *watcher) noteWaiting(p *cli.Cluster) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -157,7 +149,7 @@ func (w *watcher) noteWaiting(p *cli.Cluster) {
 	}
 }
 
-// errNoStream is the error of a watch that ended without a stream, nil for any other.
+// errNoStream returns an error if no stream was ever opened.
 func (w *watcher) errNoStream(p *cli.Cluster) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -209,7 +201,6 @@ func (w *watcher) follow(ctx context.Context, p *cli.Cluster, span client.KeySpa
 	return nil
 }
 
-// errCompacted is the error of a watch whose changes are no longer kept.
 func (w *watcher) errCompacted(err error) error {
 	sentence, _ := cli.Describe(err)
 	hint := "paxosctl get reads the keys; its revision (-o json) + 1 is where to watch --from"
@@ -219,24 +210,24 @@ func (w *watcher) errCompacted(err error) error {
 	return (&exit.Error{Code: exit.NotFound, Hint: hint, Err: errors.New(sentence)}).Because(err)
 }
 
-// present says on stderr where the present keys begin anew and where they end. A program is told of no key that was
-// deleted in between, so that it must not go on.
+// present reports where the initial keys begin and end. With a program, a second begin is an error, because the program
+// would miss deletions.
 func (w *watcher) present(c client.Changes, program bool) error {
 	switch {
 	case c.Present == client.PresentEnd:
 		w.Note("these were all keys, as of revision %d; watching, from revision %d on", c.Revision, c.Revision+1)
 	case c.Present != client.PresentBegin:
 	case w.begun && program:
-		return exit.Errorf(exit.NotFound, "begin anew, and forget the keys that the command was told of",
-			"the history was compacted before the next change was told")
+		return exit.Errorf(exit.NotFound, "start again, and discard the keys that the command received",
+			"the history was compacted before the next change was delivered")
 	case w.begun:
-		w.Note("the history was compacted before the next change was shown: all keys come anew")
+		w.Note("the history was compacted before the next change was shown: all keys are shown again")
 	}
 	w.begun = w.begun || c.Present != ""
 	return nil
 }
 
-// keyEnvironment tells a program a key. No variable can have a zero byte.
+// keyEnvironment returns the variables for a key. A variable cannot hold a zero byte.
 func keyEnvironment(key string) []string {
 	binary := "PAXOS_WATCH_KEY_BASE64=" + base64.StdEncoding.EncodeToString([]byte(key))
 	if strings.Contains(key, "\x00") {
@@ -245,7 +236,6 @@ func keyEnvironment(key string) []string {
 	return []string{"PAXOS_WATCH_KEY=" + key, binary}
 }
 
-// change shows one change or present key, or runs the program for it.
 func (w *watcher) change(ctx context.Context, all client.Changes, e client.KeyEvent, program []string) error {
 	var err error
 	revision, kind, width := all.Revision, e.Type, len("delete")

@@ -17,11 +17,6 @@ import (
 	"paxos/paxos"
 )
 
-const consistencyHelp = "linearizable sees every write that was answered before; it needs a quorum of acceptors. " +
-	"session sees at\n" +
-	"least what --session-token has seen, bounded what was the latest --max-age ago, stale whatever one learner\nhas. -o json says how fresh an answer is."
-
-// writeFlags are the flags of writes.
 type writeFlags struct {
 	key     string
 	mod     uint64
@@ -30,11 +25,10 @@ type writeFlags struct {
 	fences  []string
 }
 
-// flags adds those that all writes have, and with conditions those that are
-// about the one key that is written.
+// flags adds the flags of all writes and, with conditions, those about the written key.
 func (d *writeFlags) flags(cmd *cobra.Command, conditions bool) {
-	cmd.Flags().StringVar(&d.key, "key", "", "idempotency key: the same write under the same key is applied once (default: a random one)")
-	cmd.Flags().StringArrayVar(&d.fences, "fence", nil, "NAME:TOKEN of a lock that must be held, as $PAXOS_FENCE; may be repeated")
+	cmd.Flags().StringVar(&d.key, "key", "", "idempotency key (default: random)")
+	cmd.Flags().StringArrayVar(&d.fences, "fence", nil, "NAME:TOKEN of a lock that must be held; repeatable")
 	if conditions {
 		cmd.Flags().Uint64Var(&d.mod, "if-match", 0, "only if the key was last changed at this revision")
 		cmd.Flags().BoolVar(&d.missing, "if-missing", false, "only if the key is not there")
@@ -72,15 +66,13 @@ func (d *writeFlags) options(cmd *cobra.Command) ([]client.WriteOption, error) {
 	return opts, nil
 }
 
-// fenceOf is a held lock as --fence and the header If-Fence take it.
+// fenceOf formats a held lock for --fence and the header If-Fence.
 func fenceOf(p client.Place) string {
 	return url.PathEscape(p.Name) + ":" + strconv.FormatUint(uint64(p.Token), 10)
 }
 
-// leaseFlag is a lease's id among a command's flags.
 type leaseFlag struct{ id kv.LeaseID }
 
-// String implements pflag.Value.
 func (l *leaseFlag) String() string {
 	if l.id == 0 {
 		return ""
@@ -88,37 +80,30 @@ func (l *leaseFlag) String() string {
 	return l.id.String()
 }
 
-// Set implements pflag.Value.
 func (l *leaseFlag) Set(text string) error { return l.id.UnmarshalText([]byte(text)) }
 
-// Type implements pflag.Value.
 func (l *leaseFlag) Type() string { return "lease" }
 
-// ttlFlag is a time to live among a command's flags.
 type ttlFlag time.Duration
 
-// String implements pflag.Value.
 func (t *ttlFlag) String() string { return time.Duration(*t).String() }
 
-// Set implements pflag.Value.
 func (t *ttlFlag) Set(text string) error {
 	d, err := parseTTL(text)
 	*t = ttlFlag(d)
 	return err
 }
 
-// Type implements pflag.Value.
 func (t *ttlFlag) Type() string { return "duration" }
 
-// parseTTL reads a time to live: a duration, or a number of seconds, which is
-// what users of etcd write.
+// parseTTL parses a duration, or a number of seconds as etcdctl takes it.
 func parseTTL(text string) (time.Duration, error) {
 	if n, err := strconv.ParseUint(text, 10, 31); err == nil {
 		return time.Duration(n) * time.Second, nil
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil {
-		return 0, fmt.Errorf("%q is no TTL, such as 30s or 10m, or a number of seconds", text)
+		return 0, fmt.Errorf("%q is not a TTL, such as 30s or 10m, or a number of seconds", text)
 	}
 	return d, nil
 }
@@ -133,7 +118,6 @@ func printWritten(env *cli.Env, w client.Written) error {
 	})
 }
 
-// beforeRows are a table of their own, of keys as they were before a write.
 func beforeRows(row func(...any), keys []client.KV) {
 	if len(keys) == 0 {
 		return
@@ -145,7 +129,6 @@ func beforeRows(row func(...any), keys []client.KV) {
 	}
 }
 
-// leaseOf is a key's lease in a table.
 func leaseOf(k client.KV) string {
 	if k.Lease == nil {
 		return "-"
@@ -153,7 +136,6 @@ func leaseOf(k client.KV) string {
 	return k.Lease.String()
 }
 
-// recordWrite notes what a write to the store has changed.
 func recordWrite(env *cli.Env, what string, w client.Written) {
 	if w.Key != nil {
 		what = human.Cell(w.Key.Key) + " " + what

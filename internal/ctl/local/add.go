@@ -16,10 +16,9 @@ import (
 
 func localAdd(dir *cli.LocalDir) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "add NODE...", Short: "Starts nodes that the cluster did not begin with.",
-		Long: `Starts nodes that the cluster did not begin with. NODE is a role and a number, such as acceptor4; its
-port follows from these. An acceptor or a learner then waits for paxosctl member add. A proposer or a
-client service takes part at once.`,
+		Use: "add NODE...", Short: "Starts additional nodes.",
+		Long: `NODE is a role and a number, such as acceptor4, which determine its port. An acceptor or learner
+then waits for paxosctl member add. Other nodes take part at once.`,
 		Example: "  paxosctl local add acceptor4 acceptor5\n  paxosctl member add acceptor4 acceptor5",
 		Args:    cli.NodeArgs,
 	}
@@ -49,8 +48,7 @@ client service takes part at once.`,
 func localRemove(dir *cli.LocalDir) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "remove NODE...", Short: "Stops nodes for good, and deletes their data.",
-		Long: `Stops nodes for good, and deletes their data: paxosctl local up starts them no more. It refuses an
-acceptor or a learner that is still a member, and the last proposer or client service.`,
+		Long:    `It refuses to remove a member, the last proposer or the last client service.`,
 		Example: "  paxosctl member remove acceptor1\n  paxosctl local remove acceptor1",
 		Args:    cli.NodeArgs, ValidArgsFunction: dir.CompleteNodes(false),
 	}
@@ -74,7 +72,6 @@ acceptor or a learner that is still a member, and the last proposer or client se
 	return cmd
 }
 
-// refuseNeeded refuses to remove nodes of which the cluster may need one.
 func refuseNeeded(ctx context.Context, c *local.Cluster, ids []paxos.NodeID) error {
 	var newest *paxos.Configuration
 	stay := map[paxos.RoleName]bool{}

@@ -16,8 +16,7 @@ import (
 	"paxos/paxos"
 )
 
-// checkCertificates fails if the authority or a certificate of the cluster has ended. The nodes would run, and refuse
-// each other.
+// checkCertificates fails if a certificate has expired, because the nodes would run but reject each other.
 func (u *upCmd) checkCertificates() error {
 	files, secure := u.cluster.TLS()
 	dir := u.cluster.Secrets().Directory
@@ -27,7 +26,7 @@ func (u *upCmd) checkCertificates() error {
 	}
 	renew := "paxosctl certs renew --dir " + human.Quote(string(dir))
 	if end := signs.Certificate.NotAfter; time.Now().After(end) {
-		return exit.Errorf(exit.Failure, renew+" --authority, and then "+renew, "the authority in %s has ended on %s",
+		return exit.Errorf(exit.Failure, renew+" --authority, and then "+renew, "the authority in %s expired on %s",
 			human.Cell(files.Authorities), end.UTC().Format(time.DateTime+" UTC"))
 	}
 	paths := []string{files.Certificate}
@@ -36,7 +35,7 @@ func (u *upCmd) checkCertificates() error {
 	}
 	for _, path := range paths {
 		if list, err := certs.Read(path); err == nil && time.Now().After(list[0].NotAfter) {
-			return exit.Errorf(exit.Failure, renew, "the certificate %s has ended on %s",
+			return exit.Errorf(exit.Failure, renew, "the certificate %s expired on %s",
 				human.Cell(filepath.Clean(path)),
 				list[0].NotAfter.UTC().Format(time.DateTime+" UTC"))
 		}
@@ -67,15 +66,14 @@ func (u *upCmd) checkDisks(ctx context.Context) error {
 	}
 	return exit.Errorf(exit.Unavailable, "put their directories back; if these are lost for good: "+
 		u.LocalCommand("start", nil)+", and then paxosctl recover", "the disks of %s are blank, and without them the "+
-		"acceptors are no quorum", human.List(blank))
+		"acceptors are not a quorum", human.List(blank))
 }
 
-// withHint adds what to do where it is known.
 func (u *upCmd) withHint(err error) error {
 	var ended *local.EndedError
 	switch {
 	case errors.As(err, &ended) && (strings.Contains(ended.Hint, "tmpfs") || strings.Contains(ended.Hint, "overlayfs")):
-		return exit.Errorf(exit.Failure, "choose a directory on a disk with --data, or say --allow-unsafe-filesystem",
+		return exit.Errorf(exit.Failure, "choose a directory on a disk with --data, or use --allow-unsafe-filesystem",
 			"%w", err)
 	case errors.Is(err, context.DeadlineExceeded):
 		return exit.Errorf(exit.Unavailable, "the nodes' logs are in "+filepath.Join(u.cluster.Dir(), "log"), "%w", err)
@@ -83,8 +81,7 @@ func (u *upCmd) withHint(err error) error {
 	return err
 }
 
-// warn tells of acceptors that may not vote: without them there may never be a
-// leader.
+// warn reports mute acceptors, which may prevent an election.
 func (u *upCmd) warn(ctx context.Context) {
 	for _, n := range u.cluster.Of(paxos.AcceptorRole) {
 		if h, err := u.cluster.Health(ctx, n.ID); err == nil && h.Status == "mute" {

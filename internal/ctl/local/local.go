@@ -18,32 +18,31 @@ import (
 	"paxos/paxos"
 )
 
-// Command has the commands for the cluster on this machine.
 func Command(dir *cli.LocalDir) *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use:   "local",
 		Short: "Runs a cluster of ten processes on this machine.",
-		Long: "Runs a cluster of ten processes on this machine: proposer1 to proposer3 at ports 3001 to 3003,\n" +
-			"acceptor1 to acceptor3 at 4001 to 4003, learner1 and learner2 at 5001 and 5002, client1 and client2\n" +
-			"at 6001 and 6002, all on 127.0.0.1. Their data and logs stay in --data DIR between runs.\n\n" +
-			"client1 answers etcd's API at port 2379 and Consul's at 8500, client2 at 22379 and 18500, client3 at\n" +
-			"22380 and 18501, and so on. Where such a port is taken, the node goes on without that API.",
+		Long: `On 127.0.0.1, proposer1 to proposer3 listen at ports 3001 to 3003, acceptor1 to acceptor3 at 4001 to
+4003, learner1 and learner2 at 5001 and 5002, client1 and client2 at 6001 and 6002. Data and logs
+stay in --data DIR.
+
+client1 serves etcd's API at port 2379 and Consul's at 8500, client2 at 22379 and 18500, client3 at
+22380 and 18501, and so on. If such a port is taken, the node runs without that API.`,
 		Example: "  paxosctl local up --detach\n  paxosctl local kill acceptor1\n  paxosctl local start acceptor1\n  paxosctl local down",
 	}, localUp(dir), localDown(dir), localStatus(dir),
 		localVerb(dir, verb{name: "stop", short: "Stops nodes gracefully.", leader: true, do: (*local.Cluster).Stop}),
 		localStart(dir), localAdd(dir), localRemove(dir),
-		localVerb(dir, verb{name: "kill", short: "Ends nodes without a warning (SIGKILL).", leader: true,
-			do: plain((*local.Cluster).Kill)}),
-		localVerb(dir, verb{name: "pause", short: "Freezes nodes (SIGSTOP): they neither answer nor notice.",
-			leader: true, runs: true, do: plain((*local.Cluster).Pause)}),
-		localVerb(dir, verb{name: "resume", short: "Lets paused nodes go on (SIGCONT), all of them if none is named.",
+		localVerb(dir,
+			verb{name: "kill", short: "Kills nodes (SIGKILL).", leader: true, do: plain((*local.Cluster).Kill)}),
+		localVerb(dir, verb{name: "pause", short: "Freezes nodes (SIGSTOP).", leader: true, runs: true,
+			do: plain((*local.Cluster).Pause)}),
+		localVerb(dir, verb{name: "resume", short: "Resumes paused nodes (SIGCONT), by default all.",
 			none: local.Paused, runs: true, do: plain((*local.Cluster).Resume)}))
 }
 
-// stopTimeout is how long a node may take to stop before it is killed.
 const stopTimeout = 15 * time.Second
 
-// program is the command line of a node: a copy of this program that stays.
+// program returns a node's command line. It runs a lasting copy of this program.
 func program(data string) ([]string, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -53,7 +52,7 @@ func program(data string) ([]string, error) {
 	return []string{kept, "node"}, err
 }
 
-// NodeRow is a node's row: what its process does, and what it says.
+// NodeRow describes a node's process and health.
 type NodeRow struct {
 	Node    paxos.NodeID   `json:"node"`
 	Role    paxos.RoleName `json:"role"`
@@ -64,11 +63,11 @@ type NodeRow struct {
 	// does not answer, "" if it was not asked.
 	Health string `json:"health,omitempty"`
 	Leads  bool   `json:"leads,omitempty"`
-	// Full says that an acceptor's disk takes only what frees room.
+	// Full is set if an acceptor accepts only writes that free room.
 	Full bool   `json:"full,omitempty"`
 	Why  string `json:"why,omitempty"`
 	Log  string `json:"log"`
-	// Listeners are a client service's for etcd and Consul, as it tells of them.
+	// Listeners are a client service's ports for etcd and Consul.
 	Listeners []client.Listener `json:"listeners,omitempty"`
 }
 
@@ -92,7 +91,7 @@ func processRow(c *local.Cluster, id paxos.NodeID) NodeRow {
 		Log: c.LogFile(id)}
 }
 
-// queryRows asks those of the nodes that run how they are, all at once.
+// queryRows queries the running nodes concurrently.
 func queryRows(ctx context.Context, c *local.Cluster, ids []paxos.NodeID) []NodeRow {
 	ctx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
 	defer cancel()
@@ -158,7 +157,7 @@ func (r NodeRow) state() string {
 	return state
 }
 
-// Listener is where the node answers an API, "none" if it could not have the port, "-" if it was not told to.
+// Listener returns an API's address, "none" if its port was unavailable, or "-" if it is disabled.
 func (r NodeRow) Listener(api string) string {
 	for _, l := range r.Listeners {
 		switch {
@@ -176,8 +175,7 @@ func (r NodeRow) Listener(api string) string {
 
 func localStatus(dir *cli.LocalDir) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "status", Short: "Shows the processes of the local cluster and what they say.", Args: cli.ExactArgs(),
-		Long:    "Shows the processes of the local cluster and what they say. See also: paxosctl status.",
+		Use: "status", Short: "Shows the processes of the local cluster and their health.", Args: cli.ExactArgs(),
 		Example: "  paxosctl local status\n  paxosctl local status -o json | jq -r '.[] | select(.process != \"running\") | .node'",
 	}
 	dir.DataFlag(cmd)
@@ -195,7 +193,6 @@ func localStatus(dir *cli.LocalDir) *cobra.Command {
 func localDown(dir *cli.LocalDir) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "down", Short: "Stops all nodes of the local cluster; their data stays.", Args: cli.ExactArgs(),
-		Long:    "Stops all nodes of the local cluster gracefully; their data stays in --data DIR.",
 		Example: "  paxosctl local down\n  rm -r paxos-data    # forget everything",
 	}
 	dir.DataFlag(cmd)
@@ -218,8 +215,7 @@ func localDown(dir *cli.LocalDir) *cobra.Command {
 	return cmd
 }
 
-// stopAll stops all nodes, and says so. It goes on after Ctrl-C, which would leave some
-// of them running; a second Ctrl-C ends this process at once.
+// stopAll stops all nodes, even after Ctrl-C. A second Ctrl-C ends this process.
 func stopAll(dir *cli.LocalDir, ctx context.Context, c *local.Cluster, n int) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()

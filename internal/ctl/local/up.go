@@ -22,7 +22,6 @@ import (
 	"paxos/paxos"
 )
 
-// upCmd is one run of "local up".
 type upCmd struct {
 	*cli.LocalDir
 	cluster *local.Cluster
@@ -39,13 +38,13 @@ type upCmd struct {
 func localUp(dir *cli.LocalDir) *cobra.Command {
 	u := &upCmd{LocalDir: dir}
 	cmd := &cobra.Command{
-		Use: "up [-- FLAGS OF NODES]", Short: "Starts the local cluster and waits until it is of use.",
-		Long: "Starts the local cluster, makes it if its directory is empty, and waits until one of its proposers leads.\n" +
-			"Then it shows the nodes and stays, until Ctrl-C stops them all; with --detach it ends and they stay.\n" +
-			"If nodes run already, it starts those that are missing, shows them all, and ends.\n\n" +
-			"Only a cluster whose acceptors' directories are all empty is made without asking: an empty one beside\nothers is a lost disk. " +
-			"What follows -- is given to every node, see \"paxosctl node proposer --help\"; it is\n" +
-			"remembered, as the port offset is, until \"up --\" with nothing after it clears it.",
+		Use: "up [-- FLAGS OF NODES]", Short: "Starts the local cluster and waits until it works.",
+		Long: `It initialises the cluster only if the directories of all acceptors are empty. It stays in the
+foreground until Ctrl-C stops all nodes. If some nodes already run, it starts the others and
+returns.
+
+Flags after -- go to every node (see "paxosctl node proposer --help"). They are remembered until "up
+--" clears them.`,
 		Example: "  paxosctl local up\n  paxosctl local up --detach --data /var/tmp/paxos --port-offset 100\n  paxosctl local up --detach -- --log-level debug",
 	}
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
@@ -54,13 +53,14 @@ func localUp(dir *cli.LocalDir) *cobra.Command {
 		}
 		return nil
 	}
-	cmd.Flags().BoolVarP(&u.detach, "detach", "d", false, "end when the cluster is up, and leave it running")
+	cmd.Flags().BoolVarP(&u.detach, "detach", "d", false, "leave the cluster running and return")
 	cmd.Flags().BoolVar(&u.blank, "blank", false,
-		"start the nodes of a new cluster, and do not initialise it: for paxosctl restore")
+		"do not initialise the cluster, for paxosctl restore")
 	cmd.Flags().IntVar(&u.offset, "port-offset", 0, "added to every port (default: as last time, at first 0)")
 	cmd.Flags().BoolVar(&u.tls, "tls", false,
-		"let all nodes speak TLS, with certificates that are made in DIR/certs (default: as last time)")
-	cmd.Flags().BoolVar(&u.unsafe, "allow-unsafe-filesystem", false, "accept data on tmpfs or overlayfs, which forget")
+		"use TLS, with new certificates in DIR/certs (default: as last time)")
+	cmd.Flags().BoolVar(&u.unsafe, "allow-unsafe-filesystem", false,
+		"allow data on tmpfs or overlayfs, which can lose it")
 	cmd.Flags().DurationVar(&u.timeout, "timeout", time.Minute, "how long the cluster may take to come up")
 	dir.DataFlag(cmd)
 	dir.OutputFlag(cmd)
@@ -74,7 +74,6 @@ func localUp(dir *cli.LocalDir) *cobra.Command {
 	return cmd
 }
 
-// withPermissionHint adds what to do where the directory may not be written to.
 func withPermissionHint(err error) error {
 	if errors.Is(err, fs.ErrPermission) && !errors.As(err, new(*exit.Error)) {
 		return exit.Errorf(exit.Failure, "choose a directory that you may write to, with --data", "%w", err)
@@ -82,7 +81,6 @@ func withPermissionHint(err error) error {
 	return err
 }
 
-// prepare finds out which cluster it is, and what of it runs already.
 func (u *upCmd) prepare(cmd *cobra.Command, args []string) error {
 	saved, known, err := local.Saved(u.Data)
 	if err != nil {
@@ -120,7 +118,7 @@ func (u *upCmd) prepare(cmd *cobra.Command, args []string) error {
 	for _, id := range cli.InState(wanted, cli.AllNodes(wanted), local.Running) {
 		u.before[id] = true
 	}
-	// Nodes beside others that this command did not start are nobody's here.
+	// Nodes that join a running cluster outlive this command.
 	opts.Attached = !u.detach && len(u.before) == 0
 	if opts.Program, err = program(u.Data); err != nil {
 		return err
@@ -129,8 +127,7 @@ func (u *upCmd) prepare(cmd *cobra.Command, args []string) error {
 	return err
 }
 
-// refuseOther refuses other options than those with which nodes run: the
-// other commands find the nodes by them.
+// refuseOther rejects options that differ from the running nodes', because other commands find the nodes by them.
 func (u *upCmd) refuseOther(saved, wanted local.Options) error {
 	c, err := local.New(saved)
 	if err != nil || len(cli.InState(c, cli.AllNodes(c), local.Stopped)) == len(c.Nodes()) {
@@ -179,7 +176,7 @@ func (u *upCmd) run(ctx context.Context) error {
 	return nil
 }
 
-// bringUp starts what is missing and waits until the cluster is of use.
+// bringUp starts the missing nodes and waits until the cluster works.
 func (u *upCmd) bringUp(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, u.timeout, upTimeoutError(u.timeout))
 	defer cancel()
@@ -228,15 +225,12 @@ func (u *upCmd) bringUp(ctx context.Context) error {
 	return nil
 }
 
-// upTimeoutError is why nobody waits for the cluster any longer.
 type upTimeoutError time.Duration
 
-// Error implements error.
 func (n upTimeoutError) Error() string {
 	return fmt.Sprintf("the cluster was not up after %v", time.Duration(n))
 }
 
-// Is makes it a deadline that has passed.
 func (n upTimeoutError) Is(target error) bool { return target == context.DeadlineExceeded }
 
 func (u *upCmd) start() error {
@@ -258,7 +252,7 @@ func (u *upCmd) start() error {
 	return exit.Errorf(exit.Failure, "choose other ports with --port-offset", "%w", err)
 }
 
-// stopStarted stops what this run started, when it did not come up.
+// stopStarted stops the nodes that this run started.
 func (u *upCmd) stopStarted() {
 	var ours []paxos.NodeID
 	for _, n := range u.cluster.Nodes() {
@@ -277,8 +271,7 @@ func (u *upCmd) stopStarted() {
 	}
 }
 
-// warnFull says that nothing can be written where a disk is full: the cluster is up
-// all the same, and must be, to be told what may go.
+// warnFull warns of full disks. The cluster must stay up, so that keys can be deleted.
 func (u *upCmd) warnFull(list []NodeRow) {
 	var full []paxos.NodeID
 	for _, n := range list {
@@ -291,19 +284,17 @@ func (u *upCmd) warnFull(list []NodeRow) {
 	}
 }
 
-// warnTakenPorts warns of ports of front ends that another process has: a program that is sent there reaches that
-// process.
+// warnTakenPorts warns of front-end ports that another process holds.
 func (u *upCmd) warnTakenPorts(list []NodeRow) {
 	for _, n := range list {
 		if slices.ContainsFunc(n.Listeners, diagnose.PortTaken) {
 			ids := []paxos.NodeID{n.Node}
-			u.Note("\nwho connects to a taken port reaches another process, not %s; when it is free: %s, then %s",
+			u.Note("\na connection to a taken port reaches another process, not %s; when it is free: %s, then %s",
 				n.Node, u.LocalCommand("stop", ids), u.LocalCommand("start", ids))
 		}
 	}
 }
 
-// printNextSteps says what one may do now.
 func (u *upCmd) printNextSteps(list []NodeRow) {
 	self := human.Quote(os.Args[0])
 	if exe, err := os.Executable(); err == nil && strings.Contains(exe, "go-build") {
@@ -330,7 +321,6 @@ func (u *upCmd) printNextSteps(list []NodeRow) {
 	}
 }
 
-// curlFlags are what curl needs to speak to the nodes as an operator.
 func (u *upCmd) curlFlags() string {
 	files, secure := u.cluster.TLS()
 	if !secure {
@@ -340,7 +330,7 @@ func (u *upCmd) curlFlags() string {
 		human.Quote(files.Key)
 }
 
-// supervise tells of nodes that come and go until ctx ends, then stops them all.
+// supervise reports changes of nodes until ctx ends, then stops the nodes.
 func (u *upCmd) supervise(ctx context.Context) {
 	last := map[paxos.NodeID]local.State{}
 	for _, n := range u.cluster.Nodes() {
@@ -374,7 +364,6 @@ func (u *upCmd) supervise(ctx context.Context) {
 	}
 }
 
-// watchEvery is how often a cluster in the foreground is looked at.
 const watchEvery = 250 * time.Millisecond
 
 func (u *upCmd) noteChange(id paxos.NodeID, now local.State) {

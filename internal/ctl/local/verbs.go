@@ -15,7 +15,7 @@ import (
 	"paxos/paxos"
 )
 
-// verb is a command that does something to nodes.
+// verb is a command that acts on nodes.
 type verb struct {
 	name, short string
 	do          nodeVerb
@@ -30,9 +30,8 @@ func plain(do func(*local.Cluster, ...paxos.NodeID) error) nodeVerb {
 	return func(c *local.Cluster, _ context.Context, ids ...paxos.NodeID) error { return do(c, ids...) }
 }
 
-// verbCommand is the verb's command, without what it does.
 func verbCommand(dir *cli.LocalDir, v verb) *cobra.Command {
-	cmd := &cobra.Command{Use: v.name + " NODE...", Short: v.short, Long: v.short,
+	cmd := &cobra.Command{Use: v.name + " NODE...", Short: v.short,
 		Example: "  paxosctl local " + v.name + " acceptor1\n  paxosctl local " + v.name + " proposer1 learner2"}
 	if v.none != "" {
 		cmd.Use = v.name + " [NODE...]"
@@ -41,18 +40,15 @@ func verbCommand(dir *cli.LocalDir, v verb) *cobra.Command {
 	if v.name == "kill" {
 		cmd.Example = "  paxosctl local kill acceptor1\n  paxosctl local kill leader"
 	}
-	cmd.Long += "\nNODE is an id"
 	if v.leader {
-		cmd.Long += ", or \"leader\" for whichever proposer leads"
+		cmd.Long = `NODE may be "leader".`
 	}
-	cmd.Long += "."
 	cmd.ValidArgsFunction = dir.CompleteNodes(v.leader)
 	dir.DataFlag(cmd)
 	dir.OutputFlag(cmd)
 	return cmd
 }
 
-// localVerb is a command that signals nodes.
 func localVerb(dir *cli.LocalDir, v verb) *cobra.Command {
 	cmd := verbCommand(dir, v)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -71,7 +67,7 @@ func localVerb(dir *cli.LocalDir, v verb) *cobra.Command {
 			dir.Note("no node is %s", v.none)
 			return printProcesses(dir, c, ids)
 		}
-		// Whoever does not stop in time is killed, and Ctrl-C must not mean that.
+		// A node that does not stop in time is killed, and Ctrl-C must not cause that.
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(cmd.Context()), stopTimeout)
 		defer cancel()
 		if err := v.do(c, ctx, ids...); err != nil {
@@ -82,9 +78,9 @@ func localVerb(dir *cli.LocalDir, v verb) *cobra.Command {
 	return cmd
 }
 
-// localStart starts nodes and waits for them.
 func localStart(dir *cli.LocalDir) *cobra.Command {
-	v := verb{name: "start", short: "Starts nodes that do not run (all of them if none is named), and waits until they are of use.", none: local.Stopped}
+	v := verb{name: "start", short: "Starts stopped nodes, by default all, and waits until they work.",
+		none: local.Stopped}
 	cmd := verbCommand(dir, v)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c, ids, err := resolveNodes(dir, cmd, v, args)
@@ -109,7 +105,7 @@ func localStart(dir *cli.LocalDir) *cobra.Command {
 		}
 		joining, cancel := context.WithTimeout(ctx, joinTimeout)
 		defer cancel()
-		// Whoever has not joined by then says in its row what it waits for.
+		// A late node's row shows what it waits for.
 		if err := c.WaitJoined(joining, nil, ids...); err != nil && !errors.As(err, new(*local.LateError)) {
 			return err
 		}
@@ -123,15 +119,14 @@ func localStart(dir *cli.LocalDir) *cobra.Command {
 }
 
 const (
-	// startTimeout is how long started nodes may take until they are of use: a
-	// learner reads its snapshot first, and applies what came after it.
+	// startTimeout allows a learner to load its snapshot and catch up.
 	startTimeout = time.Minute
 	// joinTimeout is how long started nodes may take to learn their cluster.
 	joinTimeout = 5 * time.Second
 )
 
-// waitUsable waits until the client services write and read, unless nodes are missing
-// that were not to be started: then it says which, and that is no failure.
+// waitUsable waits until the client services can write and read. If needed nodes are stopped, it names them and
+// succeeds.
 func waitUsable(dir *cli.LocalDir, ctx context.Context, c *local.Cluster) error {
 	if why := c.Unable(ctx); why != "" && ctx.Err() == nil {
 		if cli.IsBlank(ctx, c) {
@@ -147,12 +142,12 @@ func waitUsable(dir *cli.LocalDir, ctx context.Context, c *local.Cluster) error 
 	}
 	err := c.WaitUse(ctx, func(pending string) { dir.Note("waiting for %s", pending) })
 	if errors.As(err, new(*local.LateError)) {
-		return exit.Errorf(exit.Unavailable, "paxosctl explain", "the nodes run, and are of no use yet: %w", err)
+		return exit.Errorf(exit.Unavailable, "paxosctl explain", "the nodes run, but do not serve requests yet: %w",
+			err)
 	}
 	return err
 }
 
-// refusePaused refuses to wait for nodes that cannot answer.
 func refusePaused(dir *cli.LocalDir, c *local.Cluster, ids []paxos.NodeID) error {
 	paused := cli.InState(c, ids, local.Paused)
 	if len(paused) == 0 {
@@ -162,15 +157,13 @@ func refusePaused(dir *cli.LocalDir, c *local.Cluster, ids []paxos.NodeID) error
 		human.Plural(len(paused), "is", "are"))
 }
 
-// leaderTimeout is how long a local command waits for somebody to lead.
 const leaderTimeout = 3 * time.Second
 
-// resolveNodes gives the local cluster and those of its nodes that args name; those
-// that the verb means by itself when there are none.
+// resolveNodes returns the local cluster and the nodes that args name, or the verb's default nodes.
 func resolveNodes(dir *cli.LocalDir, cmd *cobra.Command, v verb, args []string) (*local.Cluster, []paxos.NodeID,
 	error) {
 	if !v.leader && slices.Contains(args, cli.LeaderArg) {
-		return nil, nil, exit.Usagef("%s: whoever leads runs; name a node by its id", cmd.CommandPath())
+		return nil, nil, exit.Usagef("%s: the leader is already running; name a node by its id", cmd.CommandPath())
 	}
 	c, err := dir.RequireCluster()
 	if err != nil {
@@ -208,8 +201,7 @@ func findLeader(dir *cli.LocalDir, ctx context.Context, c *local.Cluster) (paxos
 	return id, err
 }
 
-// startNodes starts nodes that outlive this command, and waits for them. It gives the cluster, which has those in added
-// too from then on.
+// startNodes starts detached nodes and waits for them. The returned cluster includes added.
 func startNodes(dir *cli.LocalDir, ctx context.Context, ids, added []paxos.NodeID) (*local.Cluster, error) {
 	opts, _, err := local.Saved(dir.Data)
 	if err != nil {

@@ -26,37 +26,34 @@ const (
 	noteAfter       = 3 * time.Second // after which the command says what it waits for
 )
 
-// memberChange is a change of members on its way.
 type memberChange struct {
 	*cli.Env
 	plans.Members
 	place *cli.Cluster
 	asked string // address of the learner that reported Now
 	steps []memberStep
-	// expected are the members as this command found or made them. Any others are somebody else's work.
+	// expected is the set that this command found or made. Another set means a concurrent change.
 	expected paxos.Set
 	last     bool // its last step is in the log
 }
 
-// memberStep is a configuration that was made.
 type memberStep struct {
 	Configuration *paxos.Configuration `json:"configuration"`
-	// PausedMillis is for how long the leader proposed nothing, at most; 0 if it does not say.
+	// PausedMillis bounds how long the leader proposed nothing. It is 0 if unknown.
 	PausedMillis   paxos.Number   `json:"paused_ms"`
 	CompleteMillis paxos.Number   `json:"complete_ms"`
 	Deletable      []paxos.NodeID `json:"deletable"`
 	Warning        string         `json:"warning,omitempty"`
 }
 
-// changeCommand completes a command that edits the present members into those that are wanted.
+// changeCommand completes a command whose edit turns the current members into the wanted ones.
 func changeCommand(env *cli.Env, cmd *cobra.Command,
 	edit func(*memberChange, *client.MemberChange, []string) error) *cobra.Command {
 	atOnce := false
-	cmd.Long = cmp.Or(cmd.Long, cmd.Short)
 	env.RemoteFlags(cmd)
 	cmd.Flags().Lookup("timeout").Usage = "how long to wait (default: 5m)"
-	cmd.Flags().BoolVar(&atOnce, "at-once", false, "take one step, also if too few acceptors stay to end it without "+
-		"the newcomers; if those are lost then, only paxosctl recover helps")
+	cmd.Flags().BoolVar(&atOnce, "at-once", false,
+		"change in one step; losing the new nodes meanwhile may require paxosctl recover")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		env.Timeout = cmp.Or(env.Timeout, changeTimeout)
 		ctx, p, leave, err := env.Connect(cmd)
@@ -85,7 +82,6 @@ func changeCommand(env *cli.Env, cmd *cobra.Command,
 	return cmd
 }
 
-// discover finds the nodes, and the learner that is a member and knows most.
 func (c *memberChange) discover(ctx context.Context) (err error) {
 	finding, cancel := context.WithTimeout(ctx, 2*c.place.AnswerTimeout())
 	defer cancel()
@@ -100,7 +96,7 @@ func (c *memberChange) discover(ctx context.Context) (err error) {
 	}
 	var newest *paxos.Configuration
 	c.asked, err = "",
-		exit.Errorf(exit.Unavailable, "paxosctl explain says why", "no learner answers that knows the members")
+		exit.Errorf(exit.Unavailable, "paxosctl explain says why", "no learner that knows the members answers")
 	for _, n := range cli.Examine(ctx, c.place, learners).Nodes {
 		if h := n.Health; h != nil && h.Status == "ok" && diagnose.Newer(newest, h.Configuration) != newest {
 			newest, c.asked = h.Configuration, n.Address
@@ -124,7 +120,7 @@ func (c *memberChange) refresh(ctx context.Context) error {
 	return err
 }
 
-// await looks until done holds. It turns to another learner when the one that it asks is silent, or leaves.
+// await polls until done holds. It switches to another learner if its own is silent or leaves.
 func (c *memberChange) await(ctx context.Context, what string, done func() bool) error {
 	ticker := time.NewTicker(pollInterval)
 	defer ticker.Stop()
@@ -134,7 +130,7 @@ func (c *memberChange) await(ctx context.Context, what string, done func() bool)
 		case <-long:
 			c.Note("waiting for %s; paxosctl member list shows who is missing", what)
 		case <-ctx.Done():
-			return exit.Errorf(exit.Unknown, "say the same again to go on; paxosctl member list shows who is missing",
+			return exit.Errorf(exit.Unknown, "repeat the command to resume; paxosctl member list shows who is missing",
 				"still waiting for %s", what)
 		case <-ticker.C:
 		}
@@ -146,7 +142,6 @@ func (c *memberChange) await(ctx context.Context, what string, done func() bool)
 	return nil
 }
 
-// run takes steps until the members are those that are wanted.
 func (c *memberChange) run(ctx context.Context, want client.MemberChange) error {
 	if err := c.retireAll(ctx); err != nil {
 		return err
@@ -154,7 +149,7 @@ func (c *memberChange) run(ctx context.Context, want client.MemberChange) error 
 	first := c.Now.Configuration
 	for c.expected = first.Set; !c.last && !c.Reached(&want, first); {
 		if now := c.Now.Configuration; !plans.SameNodes(&now.Set, &c.expected) {
-			return exit.Errorf(exit.Conflict, "look at paxosctl member list; if it is still wanted, say the same again",
+			return exit.Errorf(exit.Conflict, "look at paxosctl member list; if it is still wanted, repeat the command",
 				"somebody else has changed the members: configuration %d has %s", now.Number,
 				diagnose.DescribeSet(&now.Set))
 		}
@@ -184,7 +179,7 @@ func (c *memberChange) run(ctx context.Context, want client.MemberChange) error 
 	return nil
 }
 
-// retireAll retires the proposers that were named, unless none would be left that stands for election.
+// retireAll retires the named proposers, unless no candidate would remain.
 func (c *memberChange) retireAll(ctx context.Context) error {
 	if len(c.Retire) == 0 {
 		return nil
@@ -203,8 +198,8 @@ func (c *memberChange) retireAll(ctx context.Context) error {
 		if err := c.place.Retire(ctx, t.Address); err != nil {
 			return err
 		}
-		c.Changed("%s stands for election no more", t.ID)
-		c.printf("%s leads no more, and stands for election no more: it may be stopped", t.ID)
+		c.Changed("%s no longer stands for election", t.ID)
+		c.printf("%s no longer leads or stands for election: it may be stopped", t.ID)
 	}
 	return nil
 }
@@ -215,7 +210,7 @@ func (c *memberChange) printf(format string, args ...any) {
 	}
 }
 
-// submitStep brings the next step into the log, and waits until it is complete.
+// submitStep submits the next step and waits until it is complete.
 func (c *memberChange) submitStep(ctx context.Context, want *client.MemberChange, first *paxos.Configuration) error {
 	begun, before := time.Now(), c.Now.Configuration
 	step, rest := c.NextStep(want, first), c.Remaining(want, first)
@@ -296,14 +291,12 @@ func (c *memberChange) isKnownComplete() bool {
 	}) >= int(now.Write)
 }
 
-// leavers are the nodes of one configuration that a later one does not list.
 func leavers(before, now *paxos.Configuration) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Concat(before.Acceptors(), before.Learners), func(id paxos.NodeID) bool {
 		return now.ListsAcceptor(id) || now.ListsLearner(id)
 	})
 }
 
-// paused asks the proposers how long the move to a configuration took.
 func (c *memberChange) paused(ctx context.Context, number paxos.Number) paxos.Number {
 	proposers := slices.DeleteFunc(slices.Clone(c.Known),
 		func(t diagnose.Target) bool { return t.Role != paxos.ProposerRole })

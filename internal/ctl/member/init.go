@@ -15,19 +15,16 @@ import (
 func Init(env *cli.Env) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
-		Use: "init", Short: "Initialises the cluster, once and for ever.", Args: cli.ExactArgs(),
-		Long: `Initialises the cluster, once and for ever: all configured acceptors and learners must answer, and
-their disks be empty. A learner that does not answer may have the only copy of an earlier cluster's
-state (exit code 5); paxosctl recover makes a cluster of such a state.
-
-On a cluster that is initialised it changes nothing and says which one it is. A local cluster needs
-it only when "local up" was stopped before it was done.`,
+		Use: "init", Short: "Initialises a new cluster.", Args: cli.ExactArgs(),
+		Long: `All configured acceptors and learners must answer and have empty disks. A silent learner is exit
+code 5, because it may have the only copy of an earlier cluster (see paxosctl recover). An
+initialised cluster is not changed. "local up" does this itself.`,
 		Example: "  paxosctl init\n  paxosctl init --acceptors 10.0.0.11:4001,10.0.0.12:4001 --timeout 1m",
 	}
 	env.AcceptorsFlag(cmd)
 	env.RemoteFlags(cmd)
 	cmd.Flags().Lookup("timeout").Usage = "how long to wait (default: 30s)"
-	cmd.Flags().BoolVar(&force, "force", false, "initialise although learners do not answer, because they never ran")
+	cmd.Flags().BoolVar(&force, "force", false, "ignore silent learners that have never run")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		p, err := env.FindCluster(cmd.Context())
 		if err != nil {
@@ -47,7 +44,7 @@ it only when "local up" was stopped before it was done.`,
 		if force {
 			ask = p.ForceInitialise
 		}
-		made, err := env.Form(ctx, list, "it goes on by itself as acceptors answer; paxosctl init tells", ask)
+		made, err := env.Form(ctx, list, "it continues as acceptors answer; paxosctl init shows the result", ask)
 		if err != nil {
 			return err
 		}
@@ -63,8 +60,8 @@ it only when "local up" was stopped before it was done.`,
 	return cmd
 }
 
-// awaitVersion waits a moment for a new cluster to take the newest version. Once something is stored, that would have
-// to wait for --raise-after, and until then no disk heals.
+// awaitVersion waits briefly for a new cluster to reach the newest version. After the first write that takes
+// --raise-after, and until then no disk heals.
 func awaitVersion(env *cli.Env, ctx context.Context, p *cli.Cluster) {
 	ctx, cancel := context.WithTimeout(ctx, 2*diagnose.AnswerTimeout)
 	defer cancel()

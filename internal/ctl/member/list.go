@@ -14,7 +14,6 @@ import (
 	"paxos/paxos"
 )
 
-// memberRow is an acceptor's disk or a learner, and what it is to the cluster.
 type memberRow struct {
 	Node paxos.NodeID   `json:"node"`
 	Role paxos.RoleName `json:"role"`
@@ -26,9 +25,9 @@ type memberRow struct {
 
 func memberList(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "list", Short: "Shows who votes and who learns, who waits, and who has left.", Args: cli.ExactArgs(),
-		Long: `Shows who votes and who learns, who waits to be added, and who has left, as a learner sees it. An
-acceptor has a row for each of its disks. paxosctl members shows what gossip thinks of all nodes.`,
+		Use: "list", Short: "Shows the members, and the nodes that wait or have left.", Args: cli.ExactArgs(),
+		Long: `This is a learner's view, with a row for each disk of an acceptor. paxosctl members shows gossip's
+view.`,
 		Example: "  paxosctl member list\n  paxosctl member list -o json | jq .configuration",
 	}
 	env.RemoteFlags(cmd)

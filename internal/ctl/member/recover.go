@@ -26,14 +26,12 @@ import (
 	"paxos/paxos"
 )
 
-// recoverCmd is a recovery on its way.
 type recoverCmd struct {
 	*cli.Env
 	place *cli.Cluster
 	plan  *plans.Recovery
 }
 
-// recoverResult is what a recovery made.
 type recoverResult struct {
 	Plan    *plans.Recovery `json:"plan"`
 	Cluster paxos.ClusterID `json:"cluster"`
@@ -51,24 +49,23 @@ func Recover(env *cli.Env) *cobra.Command {
 	var accept bool
 	var onto, without []string
 	cmd := &cobra.Command{
-		Use: "recover", Short: "Makes a new cluster of what the learners have, when a quorum of disks is lost for " +
-			"good.",
-		Long: `Makes a new cluster of what the learners have, when a quorum of the acceptors' disks is lost for good.
-Start all acceptors, and leave the learners running: their memory is newer than their snapshots.
+		Use:   "recover",
+		Short: "Makes a new cluster from the learners' state, after a quorum of disks is lost for good.",
+		Long: `Start all acceptors, and leave the learners running: their memory is newer than their snapshots.
 
-Without --accept-loss it shows its plan and what may be missing, and changes nothing. With it, all
-acceptors and learners leave the old cluster for good, and rename their files to *.aside. It is refused
-while enough disks answer to elect a leader. If it ends early, say it again.`,
+Without --accept-loss it only shows the plan and what may be missing. With it, all acceptors and
+learners leave the old cluster for good and rename their files to *.aside. It refuses while enough
+disks answer to elect a leader. If it is interrupted, run it again.`,
 		Example: "  paxosctl recover\n  paxosctl recover --accept-loss\n" +
 			"  paxosctl recover --accept-loss --without learner2 --onto acceptor1,acceptor4,acceptor5",
 		Args: cli.ExactArgs(),
 	}
 	env.RemoteFlags(cmd)
 	cmd.Flags().Lookup("timeout").Usage = "how long to wait (default: 30m)"
-	cmd.Flags().BoolVar(&accept, "accept-loss", false, "do it: what the plan calls missing is given up")
+	cmd.Flags().BoolVar(&accept, "accept-loss", false, "recover, and accept the loss that the plan shows")
 	cmd.Flags().StringSliceVar(&onto, "onto", nil, "ids of the new cluster's acceptors (default: those of the old one)")
 	cmd.Flags().StringSliceVar(&without, "without", nil,
-		"ids of learners that are given up, with all that only they have")
+		"learners to abandon, with any writes that only they have")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		env.Timeout = cmp.Or(env.Timeout, 30*time.Minute)
 		ctx, p, leave, err := env.Connect(cmd)
@@ -100,8 +97,8 @@ while enough disks answer to elect a leader. If it ends early, say it again.`,
 	return cmd
 }
 
-// planWithRetry asks again for a moment before it refuses. A node may be starting anew for the run before, and a disk
-// that was lost a moment ago still counts as answering.
+// planWithRetry retries briefly: a node may be restarting after an earlier run, and a disk that was just lost still
+// counts as answering.
 func (r *recoverCmd) planWithRetry(ctx context.Context, onto, without []paxos.NodeID) error {
 	for begun := time.Now(); ; {
 		err := r.makePlan(ctx, onto, without)
@@ -151,7 +148,7 @@ func (r *recoverCmd) planRows(row func(...any)) {
 	row("Nothing was changed. With --accept-loss it is done, and there is no way back.")
 }
 
-// run does the recovery. Each step may be the last: the next run makes a plan of what it finds.
+// run recovers the cluster. It may stop after any step: the next run plans from what it finds.
 func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
 	if err := r.leaveAll(ctx); err != nil {
 		return nil, errUnfinished(err)
@@ -197,11 +194,9 @@ func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
 	return out, nil
 }
 
-// errUnfinished says of an error that the recovery has begun.
 func errUnfinished(err error) error {
 	sentence, _ := cli.Describe(err)
-	return exit.Errorf(exit.Unknown, "say the same again: it goes on from what it finds",
-		"the recovery is not over: %s",
+	return exit.Errorf(exit.Unknown, "repeat the command to resume", "the recovery is not finished: %s",
 		sentence)
 }
 
@@ -211,7 +206,7 @@ func randomStoreID() paxos.StoreID {
 	return paxos.StoreID(binary.BigEndian.Uint64(b[:]) | 1)
 }
 
-// leaveAll comes first, or writes would be acknowledged after the state was taken.
+// leaveAll must run first, or writes would be acknowledged after the state was fetched.
 func (r *recoverCmd) leaveAll(ctx context.Context) error {
 	for _, s := range slices.Concat(r.plan.WithRole(paxos.AcceptorRole), r.plan.WithRole(paxos.LearnerRole)) {
 		if err := r.place.Recover(ctx, s.Address, client.RecoveryStep{Step: "leave"}); err != nil {
@@ -223,7 +218,6 @@ func (r *recoverCmd) leaveAll(ctx context.Context) error {
 	return nil
 }
 
-// fetchState reads the state of the learner that has applied most by now.
 func (r *recoverCmd) fetchState(ctx context.Context) (*kv.View, error) {
 	p := r.plan
 	for _, id := range p.Learners {
@@ -256,7 +250,7 @@ func (r *recoverCmd) fetchState(ctx context.Context) (*kv.View, error) {
 	return kv.Read(in)
 }
 
-// addAccepted applies the value of the highest ballot that the remaining disks have in each slot, up to a gap.
+// addAccepted applies, slot by slot up to a gap, the remaining disks' value with the highest ballot.
 func (r *recoverCmd) addAccepted(ctx context.Context, state *kv.View) (_ *kv.View, slots int, err error) {
 	best := map[paxos.Slot]paxos.Vote{}
 	for _, id := range r.plan.Remaining {
@@ -284,8 +278,8 @@ func (r *recoverCmd) addAccepted(ctx context.Context, state *kv.View) (_ *kv.Vie
 	return m.View(), slots, nil
 }
 
-// saveSpare writes the state into a backup if there is only one learner, which must put its own aside before it takes
-// the new one. The function that it gives deletes the file.
+// saveSpare saves the state as a backup if there is only one learner, which must put its own state aside. remove
+// deletes the backup.
 func (r *recoverCmd) saveSpare(state *kv.View) (remove func(), err error) {
 	if len(r.plan.Learners) > 1 {
 		return func() {}, nil
@@ -303,8 +297,7 @@ func (r *recoverCmd) saveSpare(state *kv.View) (remove func(), err error) {
 	return func() { _ = os.Remove(name) }, nil
 }
 
-// installState lets one learner after the other join and take the state. The one that it came from is the last, so that
-// some learner has it at every moment.
+// installState installs the state on one learner after another. The source is last, so that some learner always has it.
 func (r *recoverCmd) installState(ctx context.Context, cluster paxos.ClusterID, state *kv.View) error {
 	p := r.plan
 	header := snapshot.Header{Cluster: cluster, Config: state.Members().Configuration.Stamp(),
@@ -325,7 +318,6 @@ func (r *recoverCmd) installState(ctx context.Context, cluster paxos.ClusterID, 
 	return nil
 }
 
-// join has a node start anew in a cluster, and waits until it has.
 func (r *recoverCmd) join(ctx context.Context, id paxos.NodeID, cluster paxos.ClusterID, store paxos.StoreID) error {
 	node := r.plan.Nodes[id].Target
 	if err := r.place.Recover(ctx, node.Address,

@@ -32,28 +32,27 @@ func SetQuorums(want *client.MemberChange, read, write uint32) {
 	}
 }
 
-// answers reports whether a disk answered the learner as a member, or as one that is about to be.
+// answers reports whether a disk answered the learner as a member or a waiting one.
 func (c *Members) answers(disk paxos.StoreOf) bool {
 	return slices.ContainsFunc(c.Now.Disks, func(d client.SeenDisk) bool {
 		return d.StoreOf == disk && (d.Standing == paxos.Member || d.Standing == paxos.Waiting)
 	})
 }
 
-// waits reports whether an acceptor has a disk that waits.
 func (c *Members) waits(id paxos.NodeID) bool {
 	return slices.ContainsFunc(c.Now.Disks, func(d client.SeenDisk) bool {
 		return d.Acceptor == id && d.Standing == paxos.Waiting && d.At >= c.Now.Configuration.Since
 	})
 }
 
-// toRenew are the acceptors that are to be renewed, and still have the disks that they had at first.
+// toRenew returns the acceptors in want.Renew that still have their first disk.
 func (c *Members) toRenew(want *client.MemberChange, first *paxos.Configuration) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(want.Renew), func(id paxos.NodeID) bool {
 		return paxos.StoreIn(c.Now.Configuration.Disks, id) != paxos.StoreIn(first.Disks, id)
 	})
 }
 
-// SetOf gives the set that a change would make. A disk that is new has the store id 0.
+// SetOf returns the set that a change would make. A new disk has store id 0.
 func (c *Members) SetOf(change *client.MemberChange) paxos.Set {
 	var disks []paxos.StoreOf
 	for _, id := range change.Acceptors {
@@ -68,7 +67,6 @@ func (c *Members) SetOf(change *client.MemberChange) paxos.Set {
 	return set
 }
 
-// Remaining is what is left to do of what is wanted.
 func (c *Members) Remaining(want *client.MemberChange, first *paxos.Configuration) client.MemberChange {
 	rest := *want
 	rest.Renew = c.toRenew(want, first)
@@ -81,7 +79,6 @@ func (c *Members) SameVoters(want *client.MemberChange, first *paxos.Configurati
 	return set.SameVoters(&c.Now.Configuration.Set)
 }
 
-// Reached reports whether the members are those that are wanted.
 func (c *Members) Reached(want *client.MemberChange, first *paxos.Configuration) bool {
 	return c.SameVoters(want, first) && slices.Equal(diagnose.Sorted(want.Learners), c.Now.Configuration.Learners)
 }
@@ -96,7 +93,7 @@ func (c *Members) newcomers(change *client.MemberChange) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(change.Acceptors), c.Now.Configuration.ListsAcceptor)
 }
 
-// AwaitsNewcomer reports whether a newcomer does not wait yet, as far as the learner can tell.
+// AwaitsNewcomer reports whether the learner has not yet seen some newcomer waiting.
 func (c *Members) AwaitsNewcomer(want *client.MemberChange, first *paxos.Configuration) bool {
 	absent := func(id paxos.NodeID) bool { return !c.waits(id) }
 	return slices.ContainsFunc(slices.Concat(c.newcomers(want), c.toRenew(want, first)), absent) ||
@@ -105,9 +102,9 @@ func (c *Members) AwaitsNewcomer(want *client.MemberChange, first *paxos.Configu
 		})
 }
 
-// NextStep gives the largest step towards what is wanted that can do without its newcomers. The steps before the last
-// have quorums of more than half, and never fewer acceptors than there are now and in the end. If there is no such
-// step, it gives all that is left, and the learner says what is wrong with it.
+// NextStep returns the largest step towards want that survives the loss of its newcomers. Intermediate steps have
+// majority quorums, and no fewer acceptors than the smaller of now and want. Without such a step it returns the whole
+// remainder, and the learner explains the refusal.
 func (c *Members) NextStep(want *client.MemberChange, first *paxos.Configuration) client.MemberChange {
 	now, rest := c.Now.Configuration, c.Remaining(want, first)
 	outlasts := func(change *client.MemberChange) bool {
@@ -154,7 +151,7 @@ func invalid(set paxos.Set) bool {
 	return set.Check() != nil
 }
 
-// roleOf gives the role of a node that is a member or that anybody knows, "" for none.
+// roleOf returns the role of a member or known node, or "".
 func (c *Members) roleOf(id paxos.NodeID) paxos.RoleName {
 	switch now := c.Now.Configuration; {
 	case now.ListsAcceptor(id):
@@ -176,7 +173,7 @@ func (c *Members) errUnknownNode(id paxos.NodeID) error {
 	if c.AddCommand != nil {
 		hint = c.AddCommand(id) + " starts it; paxosctl member list shows who is there"
 	}
-	return exit.Errorf(exit.NotFound, "nothing was changed; "+hint, "%s is no member, and no node of that name runs",
+	return exit.Errorf(exit.NotFound, "nothing was changed; "+hint, "%s is not a member, and no node of that name runs",
 		id)
 }
 
@@ -205,18 +202,19 @@ func (c *Members) Remove(want *client.MemberChange, id paxos.NodeID) error {
 		return exit.Usagef("%s is a client service, which keeps nothing: stop it", id)
 	case "":
 		return exit.Errorf(exit.NotFound, "nothing was changed; paxosctl member list shows who is there",
-			"%s is no member, and no node of that name runs", id)
+			"%s is not a member, and no node of that name runs", id)
 	}
 	want.Acceptors, want.Learners = slices.DeleteFunc(want.Acceptors, is), slices.DeleteFunc(want.Learners, is)
 	return nil
 }
 
-// Replace lets next take the place of old. Without another node, the new disk of old does.
+// Replace replaces old with next or, if other is false, with its own new disk.
 func (c *Members) Replace(want *client.MemberChange, old, next paxos.NodeID, other bool) error {
 	role := c.roleOf(old)
 	if !other || old == next {
 		if !slices.Contains(want.Acceptors, old) {
-			return exit.Usagef("%s is no acceptor of the cluster: only those have a disk to replace; say OLD=NEW", old)
+			return exit.Usagef("%s is not an acceptor of the cluster: only acceptors have a disk to replace; use "+
+				"OLD=NEW", old)
 		}
 		if c.waits(old) || !c.answers(paxos.StoreOf{Acceptor: old,
 			Store: paxos.StoreIn(c.Now.Configuration.Disks, old)}) {
@@ -229,18 +227,17 @@ func (c *Members) Replace(want *client.MemberChange, old, next paxos.NodeID, oth
 	case nextRole == "":
 		return c.errUnknownNode(next)
 	case !isMember(old) && isMember(next):
-		c.Warn("%s is no member, and %s is one already", old, next) // done before, or a typing error
+		c.Warn("%s is not a member, and %s is one already", old, next) // done before, or a typing error
 		return nil
 	case isMember(next):
-		return exit.Errorf(exit.Conflict,
-			"nothing was changed; if it is to leave all the same: paxosctl member remove "+
-				string(old), "%s is a member already, and cannot take the place of %s", next, old)
+		return exit.Errorf(exit.Conflict, "nothing was changed; to remove it anyway: paxosctl member remove "+
+			string(old), "%s is a member already, and cannot take the place of %s", next, old)
 	case !isMember(old):
 		return exit.Errorf(exit.NotFound, "nothing was changed; paxosctl member list shows who is there",
-			"%s is no member",
+			"%s is not a member",
 			old)
 	case role != nextRole:
-		return exit.Usagef("%s is of the role %s, and %s of the role %s", old, role, next, nextRole)
+		return exit.Usagef("%s has the role %s, but %s has the role %s", old, role, next, nextRole)
 	}
 	if err := c.Add(want, next); err != nil {
 		return err

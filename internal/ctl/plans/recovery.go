@@ -12,9 +12,9 @@ import (
 	"paxos/paxos"
 )
 
-// Recovery is what paxosctl recover would do.
+// Recovery is the plan of paxosctl recover.
 type Recovery struct {
-	// Cluster is the one that is lost, and Configuration its last, nil if nobody knows it.
+	// Cluster is the lost cluster, and Configuration its last one, or nil if unknown.
 	Cluster       paxos.ClusterID      `json:"cluster"`
 	Configuration *paxos.Configuration `json:"configuration"`
 	// Remaining are the acceptors that still have a whole disk of it.
@@ -31,7 +31,6 @@ type Recovery struct {
 	Nodes map[paxos.NodeID]*Survivor `json:"-"` // the nodes that answer
 }
 
-// Survivor is a node that answers, with what its state says.
 type Survivor struct {
 	diagnose.NodeStatus
 	State struct {
@@ -47,7 +46,7 @@ type Survivor struct {
 
 const unchanged = "nothing was changed; "
 
-// NewRecovery finds the cluster that is lost, and who makes the new one. heard are the disks that answer learners.
+// NewRecovery finds the lost cluster and the members of the new one. heard lists the disks that answer learners.
 func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors, without []paxos.NodeID) (*Recovery,
 	error) {
 	p := &Recovery{Remaining: []paxos.NodeID{}, Nodes: map[paxos.NodeID]*Survivor{}}
@@ -78,7 +77,6 @@ func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors
 	return p, p.chooseAcceptors(nodes, acceptors)
 }
 
-// WithRole lists the nodes of a role that answer, by id.
 func (p *Recovery) WithRole(role paxos.RoleName) (list []*Survivor) {
 	for _, s := range p.Nodes {
 		if s.Role == role {
@@ -89,14 +87,14 @@ func (p *Recovery) WithRole(role paxos.RoleName) (list []*Survivor) {
 	return list
 }
 
-// findCluster takes the cluster of the learner that has applied most. After a recovery that ended early that is the new
-// one, whose slots are higher.
+// findCluster picks the cluster of the furthest learner. After an interrupted recovery that is the new one, whose slots
+// are higher.
 func (p *Recovery) findCluster() error {
 	learners := p.WithRole(paxos.LearnerRole)
 	if len(learners) == 0 {
 		return exit.Errorf(exit.Unavailable,
 			unchanged+"start one with its directory; else only paxosctl restore is left",
-			"no learner answers that is not given up")
+			"no learner answers, apart from those in --without")
 	}
 	source := slices.MaxFunc(learners, func(a, b *Survivor) int {
 		return cmp.Compare(a.State.Applied, b.State.Applied)
@@ -131,7 +129,7 @@ func (p *Recovery) findCluster() error {
 	return nil
 }
 
-// refuseWorking refuses while enough disks answer anybody to elect a leader.
+// refuseWorking fails while enough disks answer any node to elect a leader.
 func (p *Recovery) refuseWorking(heard []client.SeenDisk) error {
 	c := p.Configuration
 	if c == nil {
@@ -169,7 +167,7 @@ func (p *Recovery) refuseWorking(heard []client.SeenDisk) error {
 	return nil
 }
 
-// chooseLearners takes all of the configuration that answer, and says whether they can lack an acknowledged write.
+// chooseLearners picks the configured learners, and sets Doubt if they may lack an acknowledged write.
 func (p *Recovery) chooseLearners(nodes []diagnose.NodeStatus, without []paxos.NodeID) error {
 	listed := idsOfRole(nodes, paxos.LearnerRole)
 	if p.Configuration != nil {
@@ -200,7 +198,6 @@ func (p *Recovery) chooseLearners(nodes []diagnose.NodeStatus, without []paxos.N
 	return nil
 }
 
-// chooseAcceptors takes those that are named, or those of the configuration.
 func (p *Recovery) chooseAcceptors(nodes []diagnose.NodeStatus, named []paxos.NodeID) error {
 	switch p.Acceptors = diagnose.Sorted(paxos.Union(named)); {
 	case len(named) > 0:
@@ -224,7 +221,7 @@ func (p *Recovery) chooseAcceptors(nodes []diagnose.NodeStatus, named []paxos.No
 			return exit.Usagef("--onto: %s is a %s", id, s.Role)
 		case s.State.Standing == paxos.Mute && s.Field("damaged") == "":
 			return exit.Errorf(exit.Conflict, unchanged+"start it with a new data directory, and keep this one"+others,
-				"the disk of %s is whole and not its own, so it is not put aside: %s", id, s.Health.Why)
+				"the disk of %s is intact but not its own, so it is not put aside: %s", id, s.Health.Why)
 		}
 	}
 	return nil
@@ -239,7 +236,6 @@ func idsOfRole(nodes []diagnose.NodeStatus, role paxos.RoleName) (ids []paxos.No
 	return ids
 }
 
-// Missing says what a state that ends with this slot may lack.
 func (p *Recovery) Missing(last string) string {
 	if p.Doubt == "" {
 		return "no write that a client service acknowledged: every learner has run since before the loss. A value " +

@@ -12,7 +12,6 @@ import (
 	"paxos/paxos"
 )
 
-// Restore is who takes part in a restore.
 type Restore struct {
 	Cluster   paxos.ClusterID
 	Config    paxos.Seeds
@@ -23,19 +22,17 @@ type Restore struct {
 	Begun     bool                  // an acceptor belongs to the cluster: learners had the state then
 }
 
-// minHolders is how many learners must hold the state: what a cluster begins from is in no
-// acceptor's log, and one disk may be lost.
+// minHolders is how many learners must hold the state. It is in no acceptor's log, and one disk may be lost.
 const minHolders = 2
 
-// ExistingClusterHint never advises to empty a directory: nothing here has shown that the backup is as new.
+// ExistingClusterHint never advises emptying a directory, because the backup may be older.
 const ExistingClusterHint = "nothing was changed; their data may be newer than the backup. If acceptors' disks are " +
 	"lost, " +
-	"paxosctl recover makes a cluster of what the learners have. For a cluster of the backup, start all nodes with " +
-	"new data directories, and keep the present ones; restore --prefix writes keys into the cluster that is there"
+	"paxosctl recover makes a cluster from the learners' state. For a cluster of the backup, start all nodes with " +
+	"new data directories, and keep the present ones; restore --prefix writes keys into the existing cluster"
 
-// restoredID gives the id of a cluster that is made of a backup at a Unix time in microseconds. Its first half is
-// that time, and the other half says of which backup. So a restore that is repeated is known again, and gives the
-// learners the same state.
+// restoredID returns the id of a cluster restored at a Unix time in microseconds: the time, then a hash of time and
+// backup. So a repeated restore recognises its cluster, and installs the same state.
 func restoredID(at uint64, backup paxos.Digest) (id paxos.ClusterID) {
 	binary.LittleEndian.PutUint64(id[:8], at) // ids that people compare differ in their first digits
 	sum := sha256.Sum256(slices.Concat(id[:8], backup[:]))
@@ -43,15 +40,13 @@ func restoredID(at uint64, backup paxos.Digest) (id paxos.ClusterID) {
 	return id
 }
 
-// RestoredAt gives the time in an id of clusterMadeOf.
 func RestoredAt(id paxos.ClusterID) uint64 { return binary.LittleEndian.Uint64(id[:8]) }
 
 func isRestoredFrom(id paxos.ClusterID, backup paxos.Digest) bool {
 	return restoredID(RestoredAt(id), backup) == id
 }
 
-// NewRestore finds out whether the nodes can become a cluster that is made of a backup.
-// They can if they are blank, or if an earlier restore of the same backup left them half-way.
+// NewRestore plans a restore. The nodes must be blank, or partly restored from the same backup.
 func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest) (plan Restore, err error) {
 	if err := plan.find(nodes, backup); err != nil {
 		return plan, err
@@ -101,7 +96,7 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest) (plan Restore,
 			hint = "nothing was changed; start the silent nodes, as they are"
 		}
 		return plan, exit.Errorf(exit.Unavailable, hint,
-			"%d of %d learners answer, and %d must hold the state; silent are: %s",
+			"%d of %d learners answer, and %d must hold the state; no answer from: %s",
 			answer, known, max(1, plan.Needed), human.List(silent))
 	}
 	if plan.Cluster.IsZero() {
@@ -110,7 +105,7 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest) (plan Restore,
 	return plan, nil
 }
 
-// find looks for a cluster that is there, and for what is left of an earlier restore.
+// find looks for an existing cluster, and for an unfinished restore.
 func (p *Restore) find(nodes []diagnose.NodeStatus, backup paxos.Digest) error {
 	of := map[paxos.ClusterID][]paxos.NodeID{}
 	var ids []paxos.ClusterID // in the order of nodes
@@ -141,7 +136,7 @@ func (p *Restore) find(nodes []diagnose.NodeStatus, backup paxos.Digest) error {
 				human.List(of[id]), id, human.List(of[p.Cluster]), p.Cluster)
 		case stateless:
 			return exit.Errorf(exit.Conflict,
-				"nothing was changed; start these nodes again, which have no disk that remembers it",
+				"nothing was changed; restart these nodes: they have no disk, so they forget it",
 				"%s still belong to cluster %s", human.List(of[id]), id)
 		default:
 			return exit.Errorf(exit.Conflict, ExistingClusterHint, "cluster %s is there: %s", id, human.List(of[id]))

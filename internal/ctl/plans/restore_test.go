@@ -27,22 +27,22 @@ func blankNodes() (list []diagnose.NodeStatus) {
 	return list
 }
 
+func silent(n *diagnose.NodeStatus) { n.Health = nil }
+
+func mute(n *diagnose.NodeStatus) { n.Health.Status, n.Health.Why = "mute", "flipped" }
+
+type edit = func(*diagnose.NodeStatus)
+
 func TestWhetherNodesCanBecomeARestoredCluster(t *testing.T) {
 	other, ours := paxos.ClusterID{7}, restoredID(5, backupDigest)
 	twice := restoredID(6, backupDigest)
-	belong := func(id paxos.ClusterID) func(*diagnose.NodeStatus) {
-		return func(n *diagnose.NodeStatus) { n.Health.Cluster = id }
-	}
-	disk := func(id paxos.ClusterID) func(*diagnose.NodeStatus) {
-		return func(n *diagnose.NodeStatus) { n.Health.Disk.Cluster = &id }
-	}
-	silent := func(n *diagnose.NodeStatus) { n.Health = nil }
-	mute := func(n *diagnose.NodeStatus) { n.Health.Status, n.Health.Why = "mute", "flipped" }
+	belong := func(id paxos.ClusterID) edit { return func(n *diagnose.NodeStatus) { n.Health.Cluster = id } }
+	disk := func(id paxos.ClusterID) edit { return func(n *diagnose.NodeStatus) { n.Health.Disk.Cluster = &id } }
 	holder := func(n *diagnose.NodeStatus) { // as /health is read
 		disk(ours)(n)
 		n.Health.State = map[string]any{"applied_watermark": "501", "snapshot": "500"}
 	}
-	type changes map[paxos.NodeID]func(*diagnose.NodeStatus)
+	type changes map[paxos.NodeID]edit
 	for name, c := range map[string]struct {
 		changes
 		code  int

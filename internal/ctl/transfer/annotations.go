@@ -11,11 +11,11 @@ import (
 // An annotation of the kind kv.Lasting, such as Consul's flags, goes wherever its subject goes: --prefix selects it by
 // the subject, and --to-prefix renames that.
 
-// LastingPrefix begins the keys of these annotations.
+// LastingPrefix begins the keys of kv.Lasting annotations, such as Consul's flags. --prefix and --to-prefix apply to an
+// annotation's subject.
 var LastingPrefix = kv.Lasting.Key("")
 
-// cutPrefix gives what follows a prefix in a key, or in the subject of a lasting annotation. Head is what comes before
-// the prefix.
+// cutPrefix splits a key, or the subject of a lasting annotation, into the parts before and after prefix.
 func cutPrefix(key, prefix string) (head, rest string, has bool) {
 	if isAnnotation(key) && !isAnnotation(prefix) {
 		subject, lasts := strings.CutPrefix(key, LastingPrefix)
@@ -33,14 +33,14 @@ func isAnnotation(key string) bool {
 	return is
 }
 
-// copiedAlone reports whether a key that has a prefix is carried to another store as any key is. A lasting annotation
-// goes with its subject instead. One with a lease does not go: it would tell of a session that is not there.
+// copiedAlone reports whether a key is copied like any other. A lasting annotation is copied with its subject. A leased
+// annotation is never copied, because its session would not exist.
 func copiedAlone(key string, leased bool, prefix string) bool {
 	return !isAnnotation(key) || isAnnotation(prefix) ||
 		prefix == "" && !leased && !strings.HasPrefix(key, LastingPrefix)
 }
 
-// annotations are lasting ones, by their subjects.
+// annotations maps subjects to their lasting annotations.
 type annotations map[string]kv.KeyValue
 
 func (list annotations) add(k kv.KeyValue) {
@@ -49,14 +49,13 @@ func (list annotations) add(k kv.KeyValue) {
 	}
 }
 
-// of gives the annotation of a key. One that is older than the key is of an earlier key of that name, which somebody
-// deleted who knew nothing of annotations.
+// of returns a key's annotation. It ignores one older than the key, which belongs to a deleted key of that name.
 func (list annotations) of(key string, created kv.Revision) (a kv.KeyValue, has bool) {
 	a, has = list[key]
 	return a, has && a.Mod >= created
 }
 
-// annotationsLast gives the same entries, and the annotations after all others: none may be older than its subject.
+// annotationsLast moves annotations to the end, so that none is older than its subject.
 func annotationsLast(entries iter.Seq2[keyfile.Entry, error]) iter.Seq2[keyfile.Entry, error] {
 	return func(yield func(keyfile.Entry, error) bool) {
 		var last []keyfile.Entry

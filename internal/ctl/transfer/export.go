@@ -22,7 +22,6 @@ import (
 	"paxos/paxos"
 )
 
-// exportCmd are the flags of export.
 type exportCmd struct {
 	*cli.Env
 	cli.Freshness
@@ -35,7 +34,6 @@ type exportCmd struct {
 	annotations annotations
 }
 
-// exportResult is the result.
 type exportResult struct {
 	File     string         `json:"file"`
 	Format   keyfile.Format `json:"format"`
@@ -49,23 +47,19 @@ type exportResult struct {
 func Export(env *cli.Env) *cobra.Command {
 	f := &exportCmd{Env: env}
 	cmd := &cobra.Command{
-		Use: "export [FILE|-]", SuggestFor: []string{"dump", "backup"}, Short: "Writes keys to a file.",
-		Long: `Writes all keys, or those that begin with --prefix, to a file that paxosctl import reads, or to
-standard output. They are as of one revision. If so much is written meanwhile that this revision is
-compacted, the export fails with exit code 3.
+		Use: "export [FILE|-]", SuggestFor: []string{"dump", "backup"},
+		Short: "Writes keys, as of one revision, to a file or to standard output.",
+		Long: `The file appears once it is complete, and only you can read it. It replaces an earlier export or an
+empty file; any other file needs --overwrite (exit code 4). Exit code 3: the revision was compacted
+during the export.
 
-The file takes its name when it is whole, and only you may read it. It replaces an earlier export or
-an empty file; anything else only with --overwrite, and is exit code 4 without.
+JSON Lines has one line for each key, {"key":"a","value":"1"}, with key_base64 or value_base64 for
+binary data. CSV has the columns key, value and encoding. The encoding json marks quoted cells as
+JSON strings, which protects 007, dates and formulas from spreadsheets; base64 marks a binary value,
+base64-both a binary key. Excel cuts cells at 32,767 characters.
 
-JSON Lines has a line for each key: {"key":"a","value":"1"}, with key_base64 or value_base64 for
-what is no text. CSV has the columns key, value and encoding. With the encoding json, cells in
-quotation marks are JSON strings: so is written what a spreadsheet would change, such as 007, a
-date, or a formula. With base64 the value is no text, with base64-both the key is none. Excel cuts
-cells at 32,767 characters.
-
-Keys attached to a lease are written too, and the lease is not: where they are imported, they stay
-until somebody deletes them. What the store alone writes (below values/, locks/ and elections/) is
-left out unless --prefix names it.`,
+Leased keys are exported without their lease, so they do not expire after an import. Keys below
+values/, locks/ and elections/ are left out unless --prefix names them.`,
 		Example: `  paxosctl export backup.jsonl
   paxosctl export --prefix config/ config.csv
   paxosctl export | gzip >backup.jsonl.gz
@@ -81,12 +75,12 @@ left out unless --prefix names it.`,
 		},
 	}
 	cmd.Flags().StringVar(&f.prefix, "prefix", "", "only keys that begin with this")
-	cmd.Flags().Uint64Var(&f.revision, "revision", 0, "as the store was at this revision (default: now)")
+	cmd.Flags().Uint64Var(&f.revision, "revision", 0, "read at this revision (default: latest)")
 	cmd.Flags().BoolVar(&f.noLeased, "no-leased", false, "leave out keys that are attached to a lease")
-	cmd.Flags().BoolVar(&f.overwrite, "overwrite", false, "replace FILE whatever it is")
+	cmd.Flags().BoolVar(&f.overwrite, "overwrite", false, "replace any existing FILE")
 	f.Freshness.AddFlags(cmd)
 	formatFlag(cmd, &f.format, "jsonl or csv (default: csv if FILE ends with .csv, else jsonl)")
-	env.StoreFlags(cmd, "how long to keep trying to read each part, such as 500ms or 1m (default 10s)")
+	env.StoreFlags(cmd, "time limit of each page (default 10s)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		path := "-"
 		if len(args) > 0 {
@@ -110,7 +104,6 @@ left out unless --prefix names it.`,
 	return cmd
 }
 
-// formatFlag adds --format, which takes jsonl, csv and the formats in more.
 func formatFlag(cmd *cobra.Command, format *string, about string, more ...keyfile.Format) {
 	cmd.Flags().StringVar(format, "format", "", about)
 	var names []string
@@ -120,7 +113,6 @@ func formatFlag(cmd *cobra.Command, format *string, about string, more ...keyfil
 	_ = cmd.RegisterFlagCompletionFunc("format", cobra.FixedCompletions(names, cobra.ShellCompDirectiveNoFileComp))
 }
 
-// parseFormat reads --format; "" is left to be found out.
 func parseFormat(text string, more ...keyfile.Format) (keyfile.Format, error) {
 	if format := keyfile.Format(strings.ToLower(text)); slices.Contains(more, format) {
 		return format, nil
@@ -150,7 +142,6 @@ func (f *exportCmd) chooseFormat(path string) (keyfile.Format, error) {
 	return format, err
 }
 
-// run writes the file, and says what is in it.
 func (f *exportCmd) run(ctx context.Context, p *cli.Cluster, path string, format keyfile.Format,
 	fresh client.ReadOption) error {
 	begun := time.Now()
@@ -187,7 +178,6 @@ func (f *exportCmd) run(ctx context.Context, p *cli.Cluster, path string, format
 	})
 }
 
-// leaseNote says what became of keys with a lease, "" if there are none.
 func (f *exportCmd) leaseNote(r *exportResult) string {
 	switch {
 	case r.Leased == 0:
@@ -195,14 +185,13 @@ func (f *exportCmd) leaseNote(r *exportResult) string {
 	case f.noLeased:
 		return fmt.Sprintf("; %s with a lease left out", human.Count(r.Leased, "key"))
 	}
-	return fmt.Sprintf("; %s with a lease among them, which will have none where they are imported: --no-leased "+
+	return fmt.Sprintf("; %s with a lease among them, which an import does not restore: --no-leased "+
 		"leaves them out", human.Count(r.Leased, "key"))
 }
 
-// exportPage is how many keys are asked for at once: the most that there may be.
 const exportPage = 10_000
 
-// write reads all pages, which are of the revision of the first one, and writes the keys.
+// write reads all pages at the first page's revision, and writes their keys.
 func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, out io.Writer,
 	fresh client.ReadOption) error {
 	defer f.WarnIfSlow()()
@@ -233,7 +222,7 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 			defer shown.end()
 			opts[0] = client.SessionAfter(k.SessionToken)
 		}
-		// Of the store's own keys there may be millions: their values are not asked for.
+		// There may be millions of reserved keys, so skip their values.
 		if named && slices.ContainsFunc(k.Keys, func(k client.KV) bool { return !f.leavesOut(k.Key) }) {
 			named = false // the same page again, with values
 			continue
@@ -249,7 +238,6 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 	}
 }
 
-// incompleteError says why an export ends early.
 func (f *exportCmd) incompleteError(r *exportResult, err error) error {
 	if lacksRight(err) { // the store's own sentence may name the hidden keys that hold Consul's flags
 		what := "all keys"
@@ -264,18 +252,17 @@ func (f *exportCmd) incompleteError(r *exportResult, err error) error {
 	}
 	return (&exit.Error{Code: exit.NotFound,
 		Hint: "export again when less is written, or let learners keep more history",
-		Err: fmt.Errorf("so much was written meanwhile that revision %d is forgotten, and the export is not whole",
+		Err: fmt.Errorf("revision %d was compacted during the export, which is incomplete",
 			r.Revision)}).Because(err)
 }
 
-// leavesOut reports whether the store alone writes a key, and --prefix does not name it.
+// leavesOut reports whether a key is reserved and --prefix does not name it.
 func (f *exportCmd) leavesOut(key string) bool {
 	return slices.ContainsFunc(cli.ReservedPrefixes, func(own string) bool {
 		return strings.HasPrefix(key, own) && !strings.HasPrefix(f.prefix, own)
 	})
 }
 
-// add writes keys, each with its annotation.
 func (f *exportCmd) add(w *keyfile.Writer, r *exportResult, keys []client.KV) error {
 	for _, k := range keys {
 		if f.leavesOut(k.Key) || !copiedAlone(k.Key, k.Lease != nil, f.prefix) {
@@ -301,8 +288,7 @@ func (f *exportCmd) add(w *keyfile.Writer, r *exportResult, keys []client.KV) er
 	return nil
 }
 
-// readAnnotations reads the lasting annotations of the keys. It gives the options with which the keys are of the same
-// revision.
+// readAnnotations reads the lasting annotations, and returns options that read the keys at the same revision.
 func (f *exportCmd) readAnnotations(ctx context.Context, p *cli.Cluster, r *exportResult,
 	fresh client.ReadOption) ([]client.ReadOption, error) {
 	opts := []client.ReadOption{fresh, client.AtRevision(f.revision), client.PageSize(exportPage)}
@@ -330,7 +316,7 @@ func (f *exportCmd) readAnnotations(ctx context.Context, p *cli.Cluster, r *expo
 	}
 }
 
-// withTimeout asks for as long as --timeout says, each time anew.
+// withTimeout gives one request its own --timeout.
 func withTimeout[T any](env *cli.Env, ctx context.Context, ask func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := env.WithTimeout(ctx)
 	defer cancel()

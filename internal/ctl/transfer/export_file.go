@@ -14,19 +14,19 @@ import (
 	"paxos/internal/newfile"
 )
 
-// exportMode is that of a backup: values may be secrets.
+// exportMode is private, because values may be secrets.
 const exportMode = 0o600
 
-// createExport begins the file of an export. Unless overwrite is set, it replaces only an export or an empty file.
+// createExport creates an export's file. Without overwrite, it replaces only an export or an empty file.
 func createExport(path string, overwrite bool) (*newfile.File, error) {
 	old, err := os.Stat(path)
 	replaces := err == nil && old.Mode().IsRegular()
 	if replaces && old.Size() > 0 && !overwrite && !isExport(path) {
-		const hint = "nothing was written; name another file, or say --overwrite"
+		const hint = "nothing was written; name another file, or use --overwrite"
 		if _, err := cli.BackupHeader(path); err == nil {
 			return nil, exit.Errorf(exit.Conflict, hint, "%s is a backup", human.Cell(path))
 		}
-		return nil, exit.Errorf(exit.Conflict, hint, "%s is there already, and is no export", human.Cell(path))
+		return nil, exit.Errorf(exit.Conflict, hint, "%s already exists, and is not an export", human.Cell(path))
 	}
 	file, err := newfile.Create(path, exportMode)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -43,7 +43,6 @@ func createExport(path string, overwrite bool) (*newfile.File, error) {
 	return file, nil
 }
 
-// isExport reports whether a file can be read, and begins as an export does.
 func isExport(path string) bool {
 	file, err := os.Open(path)
 	if err != nil {

@@ -15,7 +15,6 @@ import (
 	"paxos/paxos"
 )
 
-// importCmd are the flags of import.
 type importCmd struct {
 	*cli.Env
 	format           string
@@ -27,11 +26,10 @@ type importCmd struct {
 	repeat           string // what continues a run that did not end
 }
 
-// importResult is the result.
 type importResult struct {
 	Format keyfile.Format `json:"format"`
 	Keys   int            `json:"keys"`
-	// Written are those that this run wrote, Before those that an interrupted one had written.
+	// Written counts this run's keys, Before those of an interrupted run.
 	Written  int          `json:"written"`
 	Before   int          `json:"before"`
 	Revision paxos.Number `json:"revision"`
@@ -39,7 +37,6 @@ type importResult struct {
 	Rate     float64      `json:"per_second"`
 }
 
-// dryRunResult is the result of --dry-run.
 type dryRunResult struct {
 	Format  keyfile.Format `json:"format"`
 	Keys    int            `json:"keys"`
@@ -48,8 +45,7 @@ type dryRunResult struct {
 	Equal   int            `json:"equal"`
 }
 
-// importTimeout is how long a block is tried without --timeout: a cluster that is restarted comes back
-// sooner.
+// importTimeout is the default timeout of a block. It outlasts a restart of the cluster.
 const importTimeout = time.Minute
 
 func Import(env *cli.Env) *cobra.Command {
@@ -57,33 +53,27 @@ func Import(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "import FILE|-", SuggestFor: []string{"restore", "load"},
 		Short: "Writes the keys of a file into the store.", Args: cli.ExactArgs("FILE"),
-		Long: `Writes the keys of a file, or of standard input, into the store: JSON Lines and CSV as paxosctl
-export writes them, and as editors and spreadsheets save them. It also takes what consul kv export
-and etcdctl get --prefix '' -w json write: their keys get the names that they had, and Consul's flags,
-which count as keys of their own. If it cannot tell whether keys that were cut out of such a dump are
-base64, it asks for --format. Other keys stay, and a key that is there gets the value of the file,
-without a lease.
+		Long: `It reads JSON Lines and CSV, also as spreadsheets save them, and the output of consul kv export and
+etcdctl get -w json. Consul's flags count as keys of their own. An existing key gets the file's
+value and loses its lease; other keys stay.
 
-The whole file is checked first. A line that cannot be imported is named, and nothing is written
-then (exit code 2). Then up to ` + fmt.Sprint(BlockKeys) + ` keys at a time are written at one revision; others see the
-import grow. An import that fails after it has written keys has exit code 1, or 6 if the cluster did
-not answer.
+It checks the whole file first: a bad line is exit code 2, and nothing is written. Then it writes up
+to ` + fmt.Sprint(BlockKeys) + ` keys in each revision, so readers see a partial import. A later failure
+is exit code 1, or 6 if the cluster did not answer.
 
-An import that did not end is continued by importing the same file again, from anywhere, within 23
-hours: what it had written is left as it is now, whoever changed or deleted it since. Once it has
-ended, importing the file again writes all its keys anew; so does --anew at once, and a file with
-other keys, values or order.`,
+To resume, import the same file again within 23 hours: keys that were already written are not
+touched. After a complete import, or with --anew, all keys are written again.`,
 		Example: `  paxosctl import backup.jsonl
   paxosctl import --dry-run config.csv
   gunzip -c backup.jsonl.gz | paxosctl import -
   paxosctl import --prefix config/ --to-prefix test/config/ backup.jsonl`,
 	}
-	formatFlag(cmd, &f.format, "jsonl, csv, etcd or consul (default: as the file looks)", keyfile.Etcd, keyfile.Consul)
+	formatFlag(cmd, &f.format, "jsonl, csv, etcd or consul (default: detected)", keyfile.Etcd, keyfile.Consul)
 	cmd.Flags().StringVar(&f.prefix, "prefix", "", "only keys that begin with this")
-	cmd.Flags().StringVar(&f.toPrefix, "to-prefix", "", "begin the keys with this, in place of --prefix")
-	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "say how many keys are new, changed and equal, and write nothing")
-	cmd.Flags().BoolVar(&f.anew, "anew", false, "write all keys, also what an import that did not end has written")
-	env.StoreFlags(cmd, "how long to keep trying each part, such as 10s or 5m (default 1m)")
+	cmd.Flags().StringVar(&f.toPrefix, "to-prefix", "", "replace --prefix with this")
+	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "only count new, changed and equal keys")
+	cmd.Flags().BoolVar(&f.anew, "anew", false, "start over instead of resuming")
+	env.StoreFlags(cmd, "time limit of each block (default 1m)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		format, err := parseFormat(f.format, keyfile.Etcd, keyfile.Consul)
 		if err != nil {
@@ -153,7 +143,7 @@ func (f *importCmd) run(ctx context.Context, p *cli.Cluster, plan *importPlan) e
 
 func (f *importCmd) tellBefore(r importResult) {
 	if r.Before > 0 {
-		f.Tell("%s had been written by a run that did not end, and left as they are now; --anew writes all",
+		f.Tell("%s had been written by an interrupted run, and were not touched; --anew writes all",
 			human.Count(r.Before, "key"))
 	}
 }

@@ -21,14 +21,13 @@ import (
 	"paxos/paxos"
 )
 
-// The keys are read twice: at first all of them are checked, then they are written. What is written together is a
-// block; it has so many keys and bytes at most, or one key.
+// The limits of a block. A single key may exceed blockBytes.
 const (
 	BlockKeys  = 256
 	blockBytes = 128 << 10
 )
 
-// block is keys that are written together, with a checksum of them.
+// block holds keys that are written together, and their checksum.
 type block struct {
 	entries []keyfile.Entry
 	sum     [sha256.Size]byte
@@ -47,7 +46,7 @@ func newBlock(entries []keyfile.Entry) block {
 	return out
 }
 
-// importPlan is what is to be written. Sums are of its blocks.
+// importPlan is the result of the first pass, which checks all keys. sums has a checksum for each block.
 type importPlan struct {
 	format                   keyfile.Format
 	keys, left               int      // left out by --prefix
@@ -58,7 +57,7 @@ type importPlan struct {
 	binaryKey                keyfile.Entry // the first that is not UTF-8, without its value
 }
 
-// name names the import of these keys: the same keys in the same order have the same name.
+// name is the same for the same keys in the same order.
 func (p *importPlan) name() string {
 	hash := sha256.New()
 	for _, sum := range p.sums {
@@ -67,8 +66,7 @@ func (p *importPlan) name() string {
 	return fmt.Sprintf("import-%x", hash.Sum(nil)[:16])
 }
 
-// openInput gives what is imported as a file that can be read again; standard input is copied into one
-// unless it is one. Leave must be called in the end.
+// openInput returns the input as a file that can be read twice. The caller must call leave.
 func (f *importCmd) openInput(ctx context.Context, path string) (file *os.File, leave func(), err error) {
 	if path != "-" {
 		file, info, err := cli.OpenFile(path)
@@ -90,8 +88,7 @@ func (f *importCmd) openInput(ctx context.Context, path string) (file *os.File, 
 	return spool(cli.Interruptible(ctx, f.In), f.given)
 }
 
-// spool copies a stream into a file. It reads the keys on the way, so a stream without end that is no file of keys,
-// such as /dev/zero, does not fill the disk.
+// spool copies a stream to a file. It parses while copying, so that /dev/zero does not fill the disk.
 func spool(in io.Reader, format keyfile.Format) (*os.File, func(), error) {
 	f, err := os.CreateTemp("", "paxosctl-import-*")
 	if err != nil {
@@ -113,11 +110,9 @@ func spool(in io.Reader, format keyfile.Format) (*os.File, func(), error) {
 	return nil, nil, exit.Errorf(exit.Usage, "nothing was changed", "%w", err)
 }
 
-// keySource gives the same keys each time that it is called. It may note in the plan what it finds out.
+// keySource returns the same keys on each call. It may record findings in the plan.
 type keySource func(*importPlan) iter.Seq2[keyfile.Entry, error]
 
-// ofFile reads the file from its beginning, as --format says. It notes in the plan the format that it found, and
-// how many keys --prefix leaves out.
 func (f *importCmd) ofFile(file *os.File) keySource {
 	return func(p *importPlan) iter.Seq2[keyfile.Entry, error] {
 		return func(yield func(keyfile.Entry, error) bool) {
@@ -178,7 +173,6 @@ func (f *importCmd) storedKey(e *keyfile.Entry) (key string, wanted bool) {
 	return key, wanted
 }
 
-// blocks cuts the keys into blocks.
 func (f *importCmd) blocks(p *importPlan) iter.Seq2[block, error] {
 	return func(yield func(block, error) bool) {
 		var entries []keyfile.Entry
@@ -211,8 +205,7 @@ func cannotImport(err error) error {
 	return err
 }
 
-// plan checks the whole file. Keys in order, as an export has them, need no memory; of others a number
-// each is kept, to find one that comes twice.
+// plan checks the whole file. Sorted keys need no memory; otherwise it keeps a hash of each key to find duplicates.
 func (f *importCmd) plan(format keyfile.Format) (*importPlan, error) {
 	p, err := f.planWith(format, nil)
 	if errors.Is(err, errNoOrder) {
@@ -237,8 +230,8 @@ func (f *importCmd) planWith(format keyfile.Format, seen map[uint64]int) (*impor
 			if seen != nil {
 				number := maphash.String(seed, e.Key)
 				if line, twice := seen[number]; twice {
-					return nil, exit.Errorf(exit.Usage, "delete one of the lines: nobody can tell which value is meant",
-						"line %d: the key %.100q stands in line %d too; nothing was imported", e.Line, e.Key, line)
+					return nil, exit.Errorf(exit.Usage, "delete one of the lines: the value is ambiguous",
+						"line %d: the key %.100q is in line %d too; nothing was imported", e.Line, e.Key, line)
 				}
 				seen[number] = e.Line
 			}
@@ -261,7 +254,7 @@ func (f *importCmd) planWith(format keyfile.Format, seen map[uint64]int) (*impor
 	return p, nil
 }
 
-// importable refuses a key that no cluster takes.
+// importable rejects a key that no cluster accepts.
 func importable(e keyfile.Entry) error {
 	most := kv.Limits{KeyBytes: 1 << 16, ValueBytes: kv.MaxValue, AnyKeys: true}
 	if err := most.Check(paxos.Command{Session: 1, Sequence: 1,
@@ -271,7 +264,6 @@ func importable(e keyfile.Entry) error {
 	return nil
 }
 
-// lineError says why a line of the file is refused.
 func lineError(e keyfile.Entry, err error) error {
 	sentence, _ := cli.Describe(err)
 	return (&exit.Error{Code: exit.Usage,

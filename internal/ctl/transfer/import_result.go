@@ -16,7 +16,6 @@ import (
 	"paxos/paxos"
 )
 
-// result is what the whole import did.
 func (w *importWriter) result() importResult {
 	took := time.Since(w.begun)
 	return importResult{Format: w.plan.format, Keys: w.plan.keys, Written: w.written, Before: w.before,
@@ -24,12 +23,10 @@ func (w *importWriter) result() importResult {
 		Seconds:  took.Seconds(), Rate: perSecond(w.written, took)}
 }
 
-// again is what to do after a run that did not end.
 func (w *importWriter) again() string {
-	return w.repeat + ": it goes on there, and writes nothing twice"
+	return w.repeat + ": it resumes, and writes nothing twice"
 }
 
-// stopped says how far an import came that did not end.
 func (w *importWriter) stopped(ctx context.Context, err error) error {
 	var own *exit.Error
 	w.mu.Lock()
@@ -43,7 +40,7 @@ func (w *importWriter) stopped(ctx context.Context, err error) error {
 		return exit.ErrInterrupted
 	}
 	code := cli.ExitCode(err)
-	switch { // ExitUnavailable, ExitUsage and ExitDenied say that nothing was applied
+	switch { // Unavailable, Usage and Denied mean that nothing was applied
 	case w.inDoubt, code == exit.Unavailable && done > 0:
 		code = exit.Unknown
 	case (code == exit.Usage || code == exit.Denied) && done > 0:
@@ -53,17 +50,15 @@ func (w *importWriter) stopped(ctx context.Context, err error) error {
 	if done > 0 {
 		sentence = fmt.Sprintf("%d of %d keys are written, then: %s", done, w.plan.keys, sentence)
 	}
-	hint := w.again() + "; paxosctl explain tells what is missing"
+	hint := w.again() + "; paxosctl explain shows what is missing"
 	if errors.Is(err, client.ErrDenied) {
 		hint = "when you may write all its keys, " + w.again()
 	}
 	return (&exit.Error{Code: code, Hint: hint, Err: errors.New(sentence)}).Because(err)
 }
 
-// comparison counts what an import would do.
 type comparison struct{ missing, changed, equal atomic.Int64 }
 
-// compare says what the import would do.
 func (w *importWriter) compare(ctx context.Context) error {
 	shown := startProgress(&w.Printer, w.plan.keys, false)
 	defer shown.end()
@@ -91,7 +86,7 @@ func (w *importWriter) compare(ctx context.Context) error {
 	})
 }
 
-// compareBlock reads keys in one transaction, or in halves if their values are too much for one.
+// compareBlock reads keys in one transaction, or in halves if the values are too large.
 func (w *importWriter) compareBlock(ctx context.Context, entries []keyfile.Entry, all *comparison) error {
 	if len(entries) == 1 {
 		got, err := withTimeout(w.Env, ctx, func(ctx context.Context) (client.Got, error) {

@@ -18,16 +18,12 @@ import (
 	"paxos/kv"
 )
 
-// maxInflight is how many blocks are on their way. Each is a large command: more of them would only wait
-// for one another.
+// maxInflight limits the blocks in flight. Each is a large command, so more would only queue.
 const maxInflight = 8
 
-// importWriter writes the blocks of a file, or of a backup, each once.
-//
-// A block is a transaction under an idempotency key, which names all of these keys, the run, and
-// the place of the block. So a copy of it, by this process or a later one, gets the first answer and
-// changes nothing. A run begins and ends with a transaction that does nothing: one that began and did not
-// end is continued.
+// importWriter writes each block once. A block is a transaction whose idempotency key names the plan, the run and the
+// block's position, so a retry from any process changes nothing. Empty transactions mark the begin and end of a run,
+// and a run without an end is resumed.
 type importWriter struct {
 	*importCmd
 	to   *cli.Cluster
@@ -51,7 +47,7 @@ func (w *importWriter) run(ctx context.Context) error {
 	defer shown.end()
 	g, soon := errgroup.WithContext(ctx)
 	g.SetLimit(maxInflight)
-	place, subjects := 0, false // subjects: keys that may have annotations are on their way
+	place, subjects := 0, false // subjects: keys that may have annotations are in flight
 	for b, err := range w.blocks(&importPlan{format: w.plan.format}) {
 		if cli.ExitCode(err) == exit.Usage || err == nil && (place >= len(w.plan.sums) || b.sum != w.plan.sums[place]) {
 			err = errFileChanged // the plan has read the same file without a fault
@@ -72,7 +68,7 @@ func (w *importWriter) run(ctx context.Context) error {
 			if soon.Err() != nil {
 				return soon.Err()
 			}
-			// A block that is on its way is waited for when another one fails: the exit code depends on its outcome.
+			// Finish this block even if another fails: the exit code depends on its outcome.
 			if err := w.put(ctx, name, b.entries); err != nil {
 				return err
 			}
@@ -92,7 +88,7 @@ func (w *importWriter) run(ctx context.Context) error {
 		shown.end()
 		sentence, _ := cli.Describe(err)
 		w.Tell("all keys are written, and there is nothing to repeat. The cluster may not have noted the end (%s): "+
-			"to write the same keys again within %d hours, say --anew", sentence, HoursRemembered)
+			"to write the same keys again within %d hours, use --anew", sentence, HoursRemembered)
 	}
 	return nil
 }
@@ -100,8 +96,8 @@ func (w *importWriter) run(ctx context.Context) error {
 var errFileChanged = exit.Errorf(exit.Failure, "import it again when nobody writes to it",
 	"the file was changed while it was imported")
 
-// tryLimits asks the cluster whether it takes the longest key, the longest value and a key that is not UTF-8, with
-// conditions that nothing depends on. Only the cluster knows its limits.
+// tryLimits tests the longest key, the longest value and a binary key with harmless conditions, because only the
+// cluster knows its limits.
 func (w *importWriter) tryLimits(ctx context.Context) error {
 	tried := []keyfile.Entry{w.plan.longestKey, w.plan.longestValue}
 	if w.plan.binaryKey.Key != "" {
@@ -126,17 +122,17 @@ func (w *importWriter) tryLimits(ctx context.Context) error {
 	return err
 }
 
-// lacksRight reports whether a user was refused who is logged in.
+// lacksRight reports whether a logged-in user was denied.
 func lacksRight(err error) bool {
 	p, ok := errors.AsType[*client.Problem](err)
 	return ok && p.Type == "urn:paxos:"+kv.FailDenied
 }
 
-// Runs of the same keys have names by the hour in which they began. Keys are remembered for a day: those
-// of the hours after the first are still all there.
+// HoursRemembered is how long a run can be resumed. Runs are named by their starting hour, and idempotency keys last a
+// day.
 const HoursRemembered = 23
 
-// findRun finds the last run of these keys: if it did not end, this one continues it, unless --anew is given.
+// findRun resumes the last run of these keys if it is unfinished and --anew is not set. Otherwise it begins a run.
 func (w *importWriter) findRun(ctx context.Context) error {
 	hour := time.Now().Unix() / 3600
 	for back := -1; back <= HoursRemembered; back++ { // another machine's clock may be ahead
@@ -185,7 +181,6 @@ func (w *importWriter) marked(ctx context.Context, hour int64, number int, what 
 	return o.Status == "applied", err
 }
 
-// mark notes in the log that the run begins, or ends.
 func (w *importWriter) mark(ctx context.Context, what string) error {
 	_, err := withTimeout(w.Env, ctx, func(ctx context.Context) (client.Written, error) {
 		return w.to.Txn(ctx, client.Txn{}, client.Key(w.name+"-"+what))
@@ -193,7 +188,7 @@ func (w *importWriter) mark(ctx context.Context, what string) error {
 	return err
 }
 
-// put writes keys at one revision, or in halves where the cluster takes fewer operations at a time.
+// put writes keys at one revision, or in halves if the cluster allows fewer operations.
 func (w *importWriter) put(ctx context.Context, name string, entries []keyfile.Entry) error {
 	var txn client.Txn
 	for _, e := range entries {

@@ -10,8 +10,7 @@ import (
 	"paxos/internal/ctl/cli"
 )
 
-// progress shows the person at the terminal how far a long command is. Without a terminal it shows
-// nothing.
+// progress is a progress bar. It shows only on a terminal.
 type progress struct {
 	total int
 	done  atomic.Int64
@@ -24,7 +23,7 @@ const (
 	progressBar   = 24 // columns
 )
 
-// startProgress begins to show the progress of so many keys. Quiet: the terminal is wanted for something else.
+// startProgress starts a progress bar for total keys, unless quiet is set.
 func startProgress(pr *cli.Printer, total int, quiet bool) *progress {
 	p := &progress{total: total, begun: time.Now(), end: func() {}}
 	if quiet || pr.Format == "json" || !cli.IsTerminal(pr.Err) {
@@ -51,7 +50,6 @@ func startProgress(pr *cli.Printer, total int, quiet bool) *progress {
 
 func (p *progress) add(keys int) { p.done.Add(int64(keys)) }
 
-// line is what is shown after some time.
 func (p *progress) line(passed time.Duration) string {
 	done := int(p.done.Load())
 	part := 1.0
@@ -70,7 +68,6 @@ func (p *progress) line(passed time.Duration) string {
 	return text
 }
 
-// perSecond is a rate without digits that mean nothing.
 func perSecond(keys int, took time.Duration) float64 {
 	if took <= 0 {
 		return 0

@@ -22,7 +22,6 @@ type PrefixRestore struct {
 	Anew         bool
 }
 
-// PrefixResult says which keys of a backup were written.
 type PrefixResult struct {
 	Prefix string       `json:"prefix"`
 	Keys   int          `json:"keys"`
@@ -32,7 +31,6 @@ type PrefixResult struct {
 	Millis paxos.Number `json:"took_ms"`
 }
 
-// Run writes the keys below the prefix into the cluster that is there.
 func (r *PrefixRestore) Run(cmd *cobra.Command, name string, state *kv.View) error {
 	begun := time.Now()
 	out := PrefixResult{Prefix: r.Prefix}
@@ -40,7 +38,7 @@ func (r *PrefixRestore) Run(cmd *cobra.Command, name string, state *kv.View) err
 	if len(keys) == 0 {
 		return r.errNoKeys(name, state)
 	}
-	f := &importCmd{Env: r.Env, anew: r.Anew, source: ofBackup(keys), repeat: "say the same again"}
+	f := &importCmd{Env: r.Env, anew: r.Anew, source: ofBackup(keys), repeat: "repeat the command"}
 	plan, err := f.plan(keyfile.JSONLines)
 	if err != nil {
 		return err
@@ -72,7 +70,6 @@ func (r *PrefixRestore) Run(cmd *cobra.Command, name string, state *kv.View) err
 	})
 }
 
-// errNoKeys says why there is no key to write.
 func (r *PrefixRestore) errNoKeys(name string, state *kv.View) error {
 	from := r.From
 	r.From = ""
@@ -84,15 +81,15 @@ func (r *PrefixRestore) errNoKeys(name string, state *kv.View) error {
 	if found.Left > 0 {
 		return exit.Errorf(exit.NotFound,
 			"nothing was changed; they come back only with a restore of the whole cluster",
-			"%s left out on purpose: the store alone writes below values/, locks/ and elections/",
+			"%s left out on purpose: only the store writes below values/, locks/ and elections/",
 			human.Count(found.Left, "key"))
 	}
 	return exit.Errorf(exit.NotFound,
-		"nothing was changed; paxosctl backup show "+human.Quote(name)+" tells how much is in it",
+		"nothing was changed; paxosctl backup show "+human.Quote(name)+" shows its contents",
 		"%s has no key to write that begins with %s", human.Cell(name), human.Cell(r.Prefix))
 }
 
-// selectKeys gives the keys that are to be written, with their annotations, in their order.
+// selectKeys returns the keys to write, each followed by its annotation.
 func (r *PrefixRestore) selectKeys(state *kv.View, out *PrefixResult) (keys []kv.KeyValue) {
 	all, _ := state.Range(kv.Range{Span: kv.Prefix(r.Prefix)}) // of the present revision, which is there
 	found, _ := state.Range(kv.Range{Span: kv.Prefix(LastingPrefix + r.Prefix)})
@@ -118,7 +115,6 @@ func (r *PrefixRestore) selectKeys(state *kv.View, out *PrefixResult) (keys []kv
 	return keys
 }
 
-// ofBackup gives keys as an import takes them.
 func ofBackup(keys []kv.KeyValue) keySource {
 	return func(*importPlan) iter.Seq2[keyfile.Entry, error] {
 		return func(yield func(keyfile.Entry, error) bool) {
