@@ -159,7 +159,7 @@ func TestOnlyAWholeStateBecomesABackup(t *testing.T) {
 	for what, spoil := range map[string]func(*learner){
 		"broke off":             func(l *learner) { l.cut = len(l.state) / 2 },
 		"without its digest":    func(l *learner) { l.digest = "none" },
-		"not what its digest":   func(l *learner) { l.digest = "00" },
+		"does not match its digest":   func(l *learner) { l.digest = "00" },
 		"has not caught up yet": func(l *learner) { l.applied = 3 },
 	} {
 		bad, good := learnerOf(t, view), learnerOf(t, view)

@@ -59,7 +59,7 @@ func TestWhatTheCommandsOfTheStoreSay(t *testing.T) {
 		{refuses(t, 410, "compacted", "it was forgotten"), "get a/b --revision 2", ExitNotFound, "", "it was forgotten"},
 		{ports.Closed(t), "get a --consistency bounded", ExitUsage, "", "--max-age"},
 		{ports.Closed(t), "get a --consistency session", ExitUsage, "", "--session-token"},
-		{ports.Closed(t), "get a --consistency x", ExitUsage, "", "none of linearizable"},
+		{ports.Closed(t), "get a --consistency x", ExitUsage, "", "not one of linearizable"},
 		{ports.Closed(t), "get a --limit 3", ExitUsage, "", "require --prefix"},
 		{answers(t, 200, client.Keys{Keys: []client.KV{kv, long}, Count: 2}), "get --prefix a", ExitOK, strings.Repeat("é", 100) + "…", ""},
 		{answers(t, 200, client.Keys{Keys: []client.KV{kv}, Count: 9, More: true, Page: "x"}), "get --prefix a --limit 1 -o value", ExitOK, "7\n", "9 keys in all"},

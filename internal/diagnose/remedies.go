@@ -54,7 +54,7 @@ func (e *Explanation) suggestRemedies() {
 		case e.on.Kubectl != nil && e.on.LostClaim(x.State):
 			e.add("", fmt.Sprintf("%s has lost its claim: create it again. With a quorum of the others an empty one "+
 				"is "+
-				"taken in by itself; else bind the volume that it had (docs/kubernetes.md, A lost disk)", x.ID))
+				"taken in by itself; else bind the volume that it had (docs/operate/members.md, Healing)", x.ID))
 		case x.lost:
 			e.Restore = append(e.Restore, e.lostDiskRemedy(x))
 		case x.Cloned != "":

@@ -65,8 +65,8 @@ func testBadReadsAreRefused(t *testing.T) {
 			"", nil, 400, "another range"},
 		"a page of another": {"GET", "/kv/?prefix&revision=1&page=" +
 			httpio.Page{Revision: 2, Count: 2, Last: "k"}.String(), "", nil, 400, "of revision 2, not 1"},
-		"no consistency":       {"GET", "/kv/k?consistency=", "", nil, 400, "none of linearizable"},
-		"another consistency":  {"GET", "/kv/k?consistency=quorum", "", nil, 400, "none of linearizable"},
+		"no consistency":       {"GET", "/kv/k?consistency=", "", nil, 400, "not one of linearizable"},
+		"another consistency":  {"GET", "/kv/k?consistency=quorum", "", nil, 400, "not one of linearizable"},
 		"bounded by nothing":   {"GET", "/kv/k?consistency=bounded", "", nil, 400, "belong together"},
 		"an age of nothing":    {"GET", "/kv/k?max_age=1s", "", nil, 400, "belong together"},
 		"a bad age":            {"GET", "/kv/k?consistency=bounded&max_age=5", "", nil, 400, "is no duration"},
@@ -116,7 +116,7 @@ func testBadWatchesAreRefused(t *testing.T) {
 		"a bad last event":    {"GET", "/watch?prefix=", "", []string{"Last-Event-ID", "x"}, 400, "Last-Event-ID"},
 		"a large last event": {"GET", "/watch?prefix=", "", []string{"Last-Event-ID", "18446744073709551615"}, 400,
 			"is no revision"},
-		"a watch, not so": {"GET", "/watch?prefix=&consistency=never", "", nil, 400, "none of linearizable"},
+		"a watch, not so": {"GET", "/watch?prefix=&consistency=never", "", nil, 400, "not one of linearizable"},
 	})
 }
 
@@ -169,7 +169,7 @@ func testBadWritesAreRefused(t *testing.T) {
 		"a put to nothing":         {"POST", "/txn", `{"then":[{"put":{"value":""}}]}`, nil, 400, "a key is needed"},
 		"a condition on nothing":   {"POST", "/txn", `{"if":[{"key":"a"}]}`, nil, 400, "if[0]: exactly one of value"},
 		"a condition on two":       {"POST", "/txn", `{"if":[{"key":"a","version":1,"value":"x"}]}`, nil, 400, "exactly one of value"},
-		"an odd condition":         {"POST", "/txn", `{"if":[{"key":"a","is":"~","version":1}]}`, nil, 400, "none of =, !=, <, >"},
+		"an odd condition":         {"POST", "/txn", `{"if":[{"key":"a","is":"~","version":1}]}`, nil, 400, "not one of =, !=, <, >"},
 		"a negative version":       {"POST", "/txn", `{"if":[{"key":"a","version":-1}]}`, nil, 400, "is negative"},
 		"a negative limit":         {"POST", "/txn", `{"then":[{"range":{"key":"a","limit":-1}}]}`, nil, 400, "a limit of -1"},
 		"no item":                  {"POST", "/txn", `{"then":[{"append":{"key":"a"}}]}`, nil, 400, "an item is needed"},

@@ -235,7 +235,7 @@ func TestChangesThatWouldHarmAreRefused(t *testing.T) {
 	c.play([]drill{
 		{"member replace acceptor1=acceptor2", ctl.ExitConflict, "is a member already"},
 		{"member remove proposer1 proposer2 proposer3", ctl.ExitConflict, "no proposer would be left"},
-		{"member remove proposer1 proposer2", 0, "proposer2 leads no more"},
+		{"member remove proposer1 proposer2", 0, "proposer2 no longer leads"},
 		{"member remove proposer3", ctl.ExitConflict, "no proposer would be left"},
 		{"put a 1", 0, ""},
 	})

@@ -55,7 +55,7 @@ var whom = []line{
 
 // errands are what the backup's pod asks of whom. It is no node: nobody asks it anything.
 var errands = []line{
-	{"backup", "client", true, "internal/ctl.app.gossip"},
+	{"backup", "client", true, "internal/ctl/cli.Env.Gossip"},
 	{"backup", "learner", true, "client.Client.Snapshot"},
 }
 

@@ -85,9 +85,8 @@ func (c *certsCmd) withHint(err error) error {
 	case errors.Is(err, fs.ErrNotExist) && errors.As(err, &missing):
 		switch missing.Path {
 		case c.directory().AuthorityFile():
-			return exit.Errorf(exit.NotFound, c.line("init")+" makes one; --dir says where",
-				"there is no authority in %s",
-				human.Cell(c.dir))
+			return exit.Errorf(exit.NotFound, c.line("init")+" makes one; --dir names an existing one, such as a "+
+				"local cluster's in paxos-data/certs", "there is no authority in %s", human.Cell(c.dir))
 		case c.directory().Key("ca"):
 			return exit.Errorf(exit.NotFound, "do this where the key is kept",
 				"%s is missing, so nothing can be signed", human.Cell(missing.Path))

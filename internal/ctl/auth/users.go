@@ -158,7 +158,7 @@ func userPassword(env *cli.Env) *cobra.Command {
 		Long:    `It needs the role root, even for your own password.`,
 		Example: "  paxosctl user passwd alice"}
 	password := newPasswordFlags(env, cmd)
-	return changeCommand(env, cmd, "user %s has another password",
+	return changeCommand(env, cmd, "the old password of user %s no longer works",
 		func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {
 			return p.SetPassword(ctx, args[0], *password)
 		})

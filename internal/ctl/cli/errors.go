@@ -81,7 +81,6 @@ var hintReplacer = strings.NewReplacer(
 	"see /gossip/nodes for who is there", "paxosctl members shows who is there",
 	"ask /gossip/nodes where that node is", "paxosctl members shows where that node is",
 	"use https:// and the cluster's authority", "--tls-ca FILE names the authority to trust",
-	"ask it by https://, with the authority that it is of", "--tls-ca FILE names the authority to trust",
 	"see /livez", "see paxosctl status", "send less in one request", "nothing was changed",
 	"ask its outcome, or DELETE it to be sure that it never applies; a resend with the same Idempotency-Key is safe",
 	"paxosctl outcome tells, paxosctl burn makes sure that it never applies from now on; with the same --key it may be sent again",

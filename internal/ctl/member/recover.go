@@ -144,6 +144,9 @@ func (r *recoverCmd) planRows(row func(...any)) {
 	row("acceptors:", fmt.Sprintf("%s; %d may fail", human.List(p.Acceptors), (len(p.Acceptors)-1)/2))
 	row("learners:", human.List(p.Learners))
 	row("may be missing:", p.Missing(fmt.Sprintf("SLOT %d", p.Applied-1)))
+	if p.Applied <= 1 && len(p.Remaining) == 0 {
+		row("result:", "AN EMPTY STORE: no learner has a state. If you have a backup, restore it instead")
+	}
 	row()
 	row("Nothing was changed. With --accept-loss it is done, and there is no way back.")
 }
