@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"paxos/internal/certs"
-	"paxos/internal/rest/httpio"
+	"paxos/internal/httpbase"
 	"paxos/internal/store"
 )
 
@@ -34,7 +34,7 @@ func (p *Peer) Origin() store.Caller {
 
 // Credentials are those of a request with this header Authorization, which may also be a bare token, or empty.
 func (p *Peer) Credentials(authorization string) store.Credentials {
-	return httpio.Credentials(authorization, p.Address, p.Names)
+	return httpbase.Credentials(authorization, p.Address, p.Names)
 }
 
 type peerKey struct{}
@@ -69,7 +69,7 @@ func (c *Conn) Read(b []byte) (int, error) {
 // Write implements io.Writer. It gives up on a caller who does not read, however large the answer is. One who waits
 // for a long time is no such caller.
 func (c *Conn) Write(b []byte) (n int, err error) {
-	for part := range slices.Chunk(b, httpio.PartBytes) {
+	for part := range slices.Chunk(b, httpbase.PartBytes) {
 		if err := c.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
 			return n, err
 		}
@@ -95,7 +95,7 @@ const acceptPause = 50 * time.Millisecond
 // Accept calls take for each connection, in a goroutine of its own, until the listener is closed. With TLS, it
 // prefers the given protocols to HTTP/1.1.
 func (p *Parts) Accept(l net.Listener, take func(*Conn), protocols ...string) {
-	l = httpio.LimitConnections(l, p.Settings.MaxConnections)
+	l = httpbase.LimitConnections(l, p.Settings.MaxConnections)
 	defer l.Close()
 	for {
 		raw, err := l.Accept()

@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"paxos/internal/config"
+	"paxos/internal/httpbase"
 	"paxos/internal/metrics"
-	"paxos/internal/rest/httpio"
 	"paxos/internal/store/flat"
 	"paxos/internal/tlsnet"
 	"paxos/paxos"
@@ -76,7 +76,7 @@ func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 		if !PeerOf(r).Secure && p.Settings.TLS.ForAll() {
 			http.Error(w, "this port is for TLS only: use https:// and the cluster's authority", http.StatusBadRequest)
 		} else if err := p.Refuse(r); err != nil {
-			problem := httpio.Problem(err)
+			problem := httpbase.Problem(err)
 			http.Error(w, problem.Detail+"; "+problem.Hint, problem.Status)
 		} else if r.ProtoMajor == 2 {
 			h.ServeHTTP(timedStream{w}, r)
@@ -88,7 +88,7 @@ func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 		Handler:           http.HandlerFunc(guarded),
 		ReadHeaderTimeout: firstTimeout,
 		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    httpio.FewBytes,
+		MaxHeaderBytes:    httpbase.FewBytes,
 		ErrorLog:          p.Log,
 		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
 			return context.WithValue(ctx, peerKey{}, c.RemoteAddr())
@@ -111,7 +111,7 @@ func (w timedStream) timed(write func() error) error {
 
 // Write implements io.Writer.
 func (w timedStream) Write(b []byte) (n int, _ error) {
-	for part := range slices.Chunk(b, httpio.PartBytes) {
+	for part := range slices.Chunk(b, httpbase.PartBytes) {
 		if err := w.timed(func() error {
 			wrote, err := w.ResponseWriter.Write(part)
 			n += wrote

@@ -9,6 +9,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/config"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
@@ -275,7 +276,7 @@ func testOnlyLearnersMaintainTheState(t *testing.T) {
 
 func TestWhatIsTooMuchIsRefusedForCertain(t *testing.T) {
 	for code, status := range map[string]int{kv.FailKeys: http.StatusInsufficientStorage, kv.FailWork: http.StatusRequestEntityTooLarge} {
-		if p := httpio.Problem(store.FailureError(&kv.Failure{Code: code, Detail: "so much"})); p.Status != status ||
+		if p := httpbase.Problem(store.FailureError(&kv.Failure{Code: code, Detail: "so much"})); p.Status != status ||
 			p.Kind() != code || p.Hint == "" || p.Detail != "so much" {
 			t.Errorf("%s: %+v", code, p)
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/certs"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/reads"
 	"paxos/internal/transport"
@@ -53,7 +54,7 @@ func (s *Server) identifyUser(c *gin.Context) {
 }
 
 func needsCertificate(detail string) error {
-	return httpio.NewProblem("needs-certificate", http.StatusForbidden, detail,
+	return httpbase.NewProblem("needs-certificate", http.StatusForbidden, detail,
 		"bring an operator's certificate of this cluster, whose URI is paxos:CLUSTER/operator/NAME")
 }
 
@@ -62,7 +63,7 @@ func (s *Server) secure(nc net.Conn, first []byte) (net.Conn, any, error) {
 	c, names, err := s.parts.Identity.Accept(nc, first)
 	switch {
 	case err != nil:
-		s.faults.unsecured(err)
+		s.parts.Faults.HandshakeFailed(err)
 		return nil, nil, err
 	case c == nil:
 		return nil, nil, nil

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/rest/httpio"
+	"paxos/internal/httpbase"
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/testutil"
@@ -39,7 +39,8 @@ func testAReadIsAsFreshAsItSays(t *testing.T) {
 				t.Errorf("%s at %s: %d %v %s", query, n.id, r.StatusCode, r.Header, b)
 			}
 		}
-		r, b := n.getInTime(t, "/kv/k?consistency=session&timeout=100ms", client.HeaderToken, httpio.SessionToken(1000))
+		r, b := n.getInTime(t, "/kv/k?consistency=session&timeout=100ms", client.HeaderToken,
+			httpbase.SessionToken(1000))
 		wantProblem(t, "what nobody has seen", r, b, http.StatusGatewayTimeout, "urn:paxos:not-applied-yet",
 			"slot 1000")
 	}

@@ -31,9 +31,9 @@ func (s *Server) fastRoutes() map[routeKey]http1.Handler {
 // the requests of fastRoutes.
 func (s *Server) newListener() *http1.Listener {
 	options := http1.Options{
-		AllowHost:      s.hosts.own,
-		OnPanic:        s.faults.broken,
-		OnAcceptError:  s.faults.unaccepted,
+		AllowHost:      s.parts.Guard.AllowsHost,
+		OnPanic:        s.parts.Faults.Panicked,
+		OnAcceptError:  s.parts.Faults.AcceptFailed,
 		FirstTimeout:   headerTimeout,
 		IdleTimeout:    idleTimeout,
 		ReadTimeout:    fastTimeout,

@@ -11,6 +11,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
@@ -106,7 +107,7 @@ func (s *Server) postVersion(c *gin.Context) error {
 			Detail: fmt.Sprintf("version %d is not there yet, and may still come", v.Next),
 			Hint:   "do not go back to an older release before GET /health says which version the cluster has"}
 	case len(v.Missing) > 0:
-		return httpio.NewProblem("wrong-release", http.StatusConflict,
+		return httpbase.NewProblem("wrong-release", http.StatusConflict,
 			fmt.Sprintf("version %d is not read by all nodes: %v do not, or have not said so", v.Next, v.Missing),
 			"upgrade them first, or wait a few seconds")
 	}
@@ -159,10 +160,10 @@ func (s *Server) getReadyz(c *gin.Context) error {
 		e.Hint = "put back the directory of a learner that had a snapshot, if no learner has one"
 		return e
 	case mute != "":
-		return httpio.NewProblem("mute", http.StatusServiceUnavailable, mute,
+		return httpbase.NewProblem("mute", http.StatusServiceUnavailable, mute,
 			"this acceptor does not vote; the others go on while a quorum of them is left")
 	case begins != "":
-		return httpio.NewProblem("starting", http.StatusServiceUnavailable, begins,
+		return httpbase.NewProblem("starting", http.StatusServiceUnavailable, begins,
 			"it answers what it can already; see /health")
 	}
 	return replyOK(c)
@@ -250,7 +251,7 @@ func (s *Server) postGossip(c *gin.Context) error {
 	var ask struct {
 		Join []string `json:"join"`
 	}
-	if err := httpio.ReadJSON(c, httpio.FewBytes, &ask, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
 		return err
 	}
 	switch n := len(ask.Join); {
@@ -262,7 +263,7 @@ func (s *Server) postGossip(c *gin.Context) error {
 	}
 	n, err := s.parts.Gossip.Join(ask.Join)
 	if err != nil {
-		return httpio.NewProblem(string(store.NoAnswer), http.StatusBadGateway, err.Error(),
+		return httpbase.NewProblem(string(store.NoAnswer), http.StatusBadGateway, err.Error(),
 			"the address is host:port of gossip: a local node's REST port + 10000")
 	}
 	return httpio.Reply(c, http.StatusOK, map[string]any{"joined": n})

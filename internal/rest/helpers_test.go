@@ -25,6 +25,7 @@ import (
 	"paxos/gossip"
 	"paxos/internal/auditlog"
 	"paxos/internal/config"
+	"paxos/internal/httpbase"
 	"paxos/internal/metrics"
 	"paxos/internal/node"
 	"paxos/internal/rest/httpio"
@@ -167,6 +168,7 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	measured := metrics.New(string(id), string(s.Role))
 	p := Parts{Settings: s, Hub: n.hub, Log: quiet(), Version: "test", Metrics: measured.Handler(),
 		Measures: httpio.Measures{Requests: measured.Requests("requests", "Requests.", "seconds", "Their time.")},
+		Guard:    httpbase.NewGuard(s), Faults: &httpbase.Faults{Log: quiet()},
 		RaiseVersion: func(context.Context) (client.ClusterVersion, error) {
 			return client.ClusterVersion{Version: 1, Next: 2, Missing: []paxos.NodeID{"acceptor1"}}, nil
 		}}

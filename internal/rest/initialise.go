@@ -12,6 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/paxos"
@@ -67,7 +68,7 @@ func (s *Server) checkLearnersBlank(ctx context.Context, timeout time.Duration, 
 		case h == nil:
 			silent = append(silent, string(ids[i]))
 		case h.Disk != nil && h.Disk.Cluster != nil && s.isBlank(ctx):
-			return httpio.NewProblem(string(store.WrongCluster), http.StatusConflict,
+			return httpbase.NewProblem(string(store.WrongCluster), http.StatusConflict,
 				fmt.Sprintf("%s has the state of cluster %s, perhaps its only copy", ids[i], h.Disk.Cluster),
 				unchanged+"paxosctl recover makes a cluster of that state")
 		}

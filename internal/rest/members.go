@@ -11,6 +11,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/learner"
@@ -83,7 +84,7 @@ func sizesWarning(set *paxos.Set) string {
 // postMembers brings a change of members into the log. The answer comes when it is there.
 func (s *Server) postMembers(c *gin.Context) error {
 	var ask client.MemberChange
-	if err := httpio.ReadJSON(c, httpio.FewBytes, &ask, membersHint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, membersHint); err != nil {
 		return err
 	}
 	timeout, err := s.ParseTimeout(c)
@@ -165,19 +166,19 @@ func membersProblem(err error) error {
 	case errors.Is(err, learner.ErrUnsound):
 		return httpio.BadRequest(err, membersHint)
 	case errors.Is(err, learner.ErrNotInLog):
-		return httpio.NewProblem("not-in-log", status, err.Error(),
+		return httpbase.NewProblem("not-in-log", status, err.Error(),
 			unchanged+"members change from cluster version 2 on: paxosctl version")
 	case errors.Is(err, learner.ErrNoAnswer):
-		return httpio.NewProblem("too-few-answer", status, err.Error(),
+		return httpbase.NewProblem("too-few-answer", status, err.Error(),
 			unchanged+"paxosctl member list shows who is there")
 	case errors.Is(err, learner.ErrTooSudden):
-		return httpio.NewProblem("too-sudden", status, err.Error(),
+		return httpbase.NewProblem("too-sudden", status, err.Error(),
 			unchanged+`take smaller steps, as paxosctl member does, or accept the risk with "at_once"`)
 	case errors.Is(err, paxos.ErrIncomplete):
-		return httpio.NewProblem("change-under-way", status, err.Error(),
+		return httpbase.NewProblem("change-under-way", status, err.Error(),
 			unchanged+"wait until it is; a learner that is dead for good can be replaced meanwhile")
 	case errors.Is(err, paxos.ErrOtherBase):
-		return httpio.NewProblem("other-base", status, err.Error(), unchanged+"look at GET /members, and ask again")
+		return httpbase.NewProblem("other-base", status, err.Error(), unchanged+"look at GET /members, and ask again")
 	}
 	return err
 }
@@ -191,7 +192,7 @@ func (s *Server) postRetire(c *gin.Context) error {
 		}
 	}
 	if successor == "" {
-		return httpio.NewProblem("last-proposer", http.StatusConflict, "no other proposer runs",
+		return httpbase.NewProblem("last-proposer", http.StatusConflict, "no other proposer runs",
 			unchanged+"start one first")
 	}
 	p := s.parts.Proposer
@@ -208,7 +209,7 @@ func (s *Server) postRetire(c *gin.Context) error {
 func (s *Server) postRecover(c *gin.Context) error {
 	const hint = "paxosctl recover takes these steps in their order"
 	var ask client.RecoveryStep
-	if err := httpio.ReadJSON(c, httpio.FewBytes, &ask, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
 		return err
 	}
 	switch {
@@ -226,7 +227,7 @@ func (s *Server) postRecover(c *gin.Context) error {
 			return err
 		}
 		if !left {
-			return httpio.NewProblem("not-left", http.StatusConflict,
+			return httpbase.NewProblem("not-left", http.StatusConflict,
 				fmt.Sprintf("%s has not left its cluster", s.Settings.ID), unchanged+hint)
 		}
 		s.parts.Join(ask.Cluster, ask.Store)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/internal/httpbase"
 	"paxos/internal/jsonlines"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
@@ -201,7 +202,7 @@ func (s *Server) openStream(c *gin.Context) error {
 	switch {
 	case header.Get("Upgrade") != transport.Protocol:
 		c.Header("Upgrade", transport.Protocol)
-		return httpio.NewProblem("wrong-protocol", http.StatusUpgradeRequired,
+		return httpbase.NewProblem("wrong-protocol", http.StatusUpgradeRequired,
 			fmt.Sprintf("streams here speak %s", transport.Protocol), "")
 	case paxos.CheckNodeID(peer) != nil:
 		return httpio.BadRequest(fmt.Errorf("header %s: %w", transport.HeaderFrom, paxos.CheckNodeID(peer)), "")
@@ -221,14 +222,14 @@ func (s *Server) openStream(c *gin.Context) error {
 	}
 	s.parts.Hub.SetVersions(c.Writer.Header())
 	if err := s.parts.Hub.CheckVersions(peer, header); err != nil {
-		return httpio.NewProblem("wrong-release", http.StatusConflict, err.Error(), "docs/operate/upgrade.md")
+		return httpbase.NewProblem("wrong-release", http.StatusConflict, err.Error(), "docs/kubernetes.md, Upgrade")
 	}
 	c.Status(http.StatusSwitchingProtocols)
 	conn, buffered, err := c.Writer.Hijack()
 	if err != nil {
 		return err
 	}
-	s.parts.Hub.Accept(transport.Connection{Conn: conn, Socket: httpio.Innermost(conn), Buffered: buffered.Reader,
+	s.parts.Hub.Accept(transport.Connection{Conn: conn, Socket: httpbase.Innermost(conn), Buffered: buffered.Reader,
 		Peer: peer, Role: role,
 		Start: header.Get(transport.HeaderStart)})
 	return nil

@@ -18,6 +18,7 @@ import (
 	"paxos/client"
 	"paxos/gossip"
 	"paxos/internal/certs"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/paxos"
 )
@@ -121,7 +122,7 @@ func (s *Server) pageNodes(r *http.Request) []pageNode {
 	})
 	ctx, cancel := context.WithTimeout(r.Context(), healthTimeout)
 	defer cancel()
-	local, scheme := overLoopback(r), "http://"
+	local, scheme := httpbase.OverLoopback(r), "http://"
 	if httpio.IsSecure(r.Context()) {
 		scheme = "https://"
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/writes"
 	"paxos/internal/store"
@@ -104,7 +105,8 @@ func (s *Server) refusal(m paxos.Refused) error {
 	case m.Reason != paxos.NotLeading:
 		return store.Refused(m.Reason, int(m.Answering), int(m.Needed))
 	}
-	p := httpio.NewProblem("not-leading", http.StatusMisdirectedRequest, fmt.Sprintf("%s does not lead", s.Settings.ID),
+	p := httpbase.NewProblem("not-leading", http.StatusMisdirectedRequest,
+		fmt.Sprintf("%s does not lead", s.Settings.ID),
 		"ask a client service; it finds the leader")
 	if m.Leader != "" {
 		p.Leader, p.Address = m.Leader, s.address(m.Leader)
@@ -120,7 +122,7 @@ func (s *Server) getHighest(c *gin.Context) error {
 		return s.LoopError(err, paxos.KindHighest)
 	}
 	if own.Cluster.IsZero() {
-		return httpio.NewProblem(string(store.NotInitialised), http.StatusConflict,
+		return httpbase.NewProblem(string(store.NotInitialised), http.StatusConflict,
 			"this acceptor belongs to no cluster yet", "paxosctl init")
 	}
 	return s.ask(c, postedMessage{Envelope: paxos.Envelope{To: own.Node, Cluster: own.Cluster, Config: own.Config,

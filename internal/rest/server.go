@@ -3,7 +3,6 @@ package rest
 import (
 	"context"
 	"errors"
-	"log"
 	"net"
 	"net/http"
 	"sync"
@@ -19,6 +18,7 @@ import (
 	"paxos/internal/auditlog"
 	"paxos/internal/config"
 	"paxos/internal/http1"
+	"paxos/internal/httpbase"
 	"paxos/internal/node"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/reads"
@@ -49,6 +49,8 @@ type Parts struct {
 	Version  string
 	Metrics  http.Handler
 	Measures httpio.Measures
+	Guard    *httpbase.Guard
+	Faults   *httpbase.Faults
 
 	Acceptor *acceptor.Acceptor
 	Starts   func() uint64 // of the node's disk; nil if it has none
@@ -79,8 +81,6 @@ type Server struct {
 	router  *router
 	http    *http.Server
 	fast    *http1.Listener // accepts the connections, and hands them over to http
-	hosts   *hostNames      // under which it is asked over loopback
-	faults  *faults         // of HTTP itself
 	end     context.CancelFunc
 	ready   atomic.Bool               // a learner or client service could take its part once
 	count   atomic.Pointer[voteCount] // of an acceptor
@@ -110,9 +110,7 @@ const (
 // New makes a server, before its loop runs; Serve starts it.
 func New(p Parts) *Server {
 	life, end := context.WithCancel(context.Background())
-	s := &Server{parts: p, stamp: p.Settings.Seeds().Stamp(), end: end, hosts: newHostNames(p.Settings),
-		clusterTimeout: clusterTimeout,
-		faults:         &faults{log: p.Log, panics: p.Measures.Panics, accepts: p.Measures.AcceptFailures},
+	s := &Server{parts: p, stamp: p.Settings.Seeds().Stamp(), end: end, clusterTimeout: clusterTimeout,
 		Endpoint: &httpio.Endpoint{Node: &store.Node{Settings: p.Settings, Loop: p.Loop, Started: time.Now(),
 			Life: life, Audit: p.Audit, ClusterVersion: p.Hub.Version},
 			Log: p.Log, Measures: p.Measures, PartTimeout: httpio.PartTimeout, Version: p.Hub.Version}}
@@ -146,8 +144,8 @@ func New(p Parts) *Server {
 		ReadHeaderTimeout: headerTimeout,
 		ReadTimeout:       bodyTimeout,
 		IdleTimeout:       idleTimeout,
-		MaxHeaderBytes:    httpio.FewBytes,
-		ErrorLog:          s.faults.logger(),
+		MaxHeaderBytes:    httpbase.FewBytes,
+		ErrorLog:          p.Faults.Logger(),
 		ConnState:         s.fast.ConnState,
 		ConnContext:       httpio.WithPeer,
 	}
@@ -167,7 +165,7 @@ func (s *Server) Serve(l net.Listener) error {
 	if s.parts.Acceptor != nil {
 		running.Go(func() { s.followCount(s.Life) })
 	}
-	running.Go(func() { s.fast.Serve(httpio.LimitConnections(l, s.Settings.MaxConnections)) })
+	running.Go(func() { s.fast.Serve(httpbase.LimitConnections(l, s.Settings.MaxConnections)) })
 	err := s.http.Serve(s.fast)
 	// Shutdown may close the listener a moment before net/http hears of it.
 	if errors.Is(err, http.ErrServerClosed) || errors.Is(err, net.ErrClosed) {
@@ -216,6 +214,3 @@ func (s *Server) Watching() int {
 	}
 	return 0
 }
-
-// FaultLog takes what HTTP servers say of panics and of connections that fail. It is for the other ports of this node.
-func (s *Server) FaultLog() *log.Logger { return s.http.ErrorLog }

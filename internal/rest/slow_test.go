@@ -12,6 +12,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/paxos"
 	"paxos/test/testutil"
@@ -82,7 +83,7 @@ func TestASlowReaderGetsItAll(t *testing.T) {
 		t.Errorf("status %d, %d deadlines", rec.Code, len(rec.deadlines))
 	}
 	rec.deadlines = nil
-	large := make([]byte, 10*httpio.PartBytes+1)
+	large := make([]byte, 10*httpbase.PartBytes+1)
 	var written int
 	var err error
 	m := httpio.NewEngine()

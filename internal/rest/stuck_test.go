@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/httpbase"
 	"paxos/internal/node"
-	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/paxos"
 	"paxos/test/testutil"
@@ -109,16 +109,16 @@ func TestWhoeverStopsDoesNotCallACommandNotApplied(t *testing.T) {
 func testWhoeverStopsDoesNotCallACommandNotApplied(t *testing.T) {
 	n := start(t, newBook(), "client1")
 	for _, err := range []error{node.ErrStopped, context.DeadlineExceeded, context.Canceled} {
-		if p := httpio.Problem(n.server.LoopError(err, paxos.KindPropose)); p.Status != http.StatusGatewayTimeout ||
+		if p := httpbase.Problem(n.server.LoopError(err, paxos.KindPropose)); p.Status != http.StatusGatewayTimeout ||
 			p.Type != "urn:paxos:unknown" {
 			t.Errorf("%v: a command that was taken is said to be %+v", err, p)
 		}
 	}
-	if p := httpio.Problem(n.server.LoopError(node.ErrStopped,
+	if p := httpbase.Problem(n.server.LoopError(node.ErrStopped,
 		paxos.KindPrepare)); p.Status != http.StatusServiceUnavailable {
 		t.Errorf("a question to a node that stops: %+v", p)
 	}
-	if p := httpio.Problem(n.server.LoopError(fmt.Errorf("%w: %w", store.ErrIdle, context.DeadlineExceeded),
+	if p := httpbase.Problem(n.server.LoopError(fmt.Errorf("%w: %w", store.ErrIdle, context.DeadlineExceeded),
 		paxos.KindPropose)); p.Status != http.StatusServiceUnavailable {
 		t.Errorf("a command that was never taken: %+v", p)
 	}

@@ -10,7 +10,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/gossip"
-	"paxos/internal/rest/httpio"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/relay"
 	"paxos/internal/rest/writes"
 	"paxos/paxos"
@@ -30,7 +30,7 @@ func (s *Server) noRoute(c *gin.Context) error {
 		paths = append(paths, strings.ReplaceAll(route.path, "*", ":"))
 	}
 	slices.Sort(paths)
-	return httpio.NewProblem("not-found", http.StatusNotFound,
+	return httpbase.NewProblem("not-found", http.StatusNotFound,
 		fmt.Sprintf("%s has no %s", s.Settings.ID, c.Request.URL.Path),
 		s.clientServiceHint(c.Request)+"it has "+strings.Join(slices.Compact(paths), " "))
 }
@@ -42,7 +42,7 @@ func (s *Server) noMethod(c *gin.Context) error {
 	if strings.HasPrefix(c.Request.URL.Path, "/debug/pprof/") {
 		c.Header("Allow", "GET, HEAD")
 	}
-	return httpio.NewProblem("wrong-method", http.StatusMethodNotAllowed,
+	return httpbase.NewProblem("wrong-method", http.StatusMethodNotAllowed,
 		fmt.Sprintf("%s takes no %s", c.Request.URL.Path, c.Request.Method),
 		s.clientServiceHint(c.Request)+"it takes "+c.Writer.Header().Get("Allow"))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -65,10 +66,10 @@ func (r *running) makeEdges() (run []func(context.Context), _ error) {
 		Status:       r.edges.status.Load,
 		Identity:     r.parts.Identity,
 		RemoveMember: r.removeEtcdMember,
-		Refuse:       r.server.RefuseForeign,
+		Refuse:       func(q *http.Request) error { return r.parts.Guard.Refuse(q, false) },
 		Requests:     r.parts.Measures.Requests,
 		Metrics:      r.parts.Metrics,
-		Log:          r.server.FaultLog(),
+		Log:          r.parts.Faults.Logger(),
 	}
 	serve := func(s edge.Server, l net.Listener) {
 		r.edges.servers, run = append(r.edges.servers, s), append(run, func(context.Context) { s.Serve(l) })

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"paxos/internal/config"
+	"paxos/internal/httpbase"
 	"paxos/internal/metrics"
 	"paxos/internal/rest/httpio"
 	"paxos/paxos"
@@ -19,6 +20,7 @@ type measured struct {
 	syncTook *metrics.Histogram
 	syncSize *metrics.Histogram
 	server   httpio.Measures
+	faults   httpbase.Faults
 	each     bool // the items of a turn are a batch
 }
 
@@ -66,8 +68,10 @@ func measure(s *config.Settings) *measured {
 	m.server.Batches = &batches
 	m.server.Requests = set.Requests("paxos_http_requests_total", "Requests by route and class of status; streams between nodes (1xx) count when they end. What has no route is none.",
 		"paxos_http_request_seconds", "How long requests took, by route; watches and other streams are left out.")
-	m.server.Panics = set.Count("paxos_http_panics_total", "Requests that ended without an answer by a defect of the program; the log has the first of them.")
-	m.server.AcceptFailures = set.Count("paxos_accept_failures_total", "Connections that could not be accepted, mostly for too many open files.")
+	m.faults.Panics = set.Count("paxos_http_panics_total",
+		"Requests that ended without an answer by a defect of the program; the log has the first of them.")
+	m.faults.Accepts = set.Count("paxos_accept_failures_total",
+		"Connections that could not be accepted, mostly for too many open files.")
 	switch s.Role {
 	case paxos.ProposerRole:
 		m.watch = measureLeading(set)

@@ -23,6 +23,7 @@ import (
 	"paxos/gossip"
 	"paxos/internal/auditlog"
 	"paxos/internal/config"
+	"paxos/internal/httpbase"
 	"paxos/internal/logging"
 	"paxos/internal/node"
 	"paxos/internal/rest"
@@ -169,6 +170,8 @@ func (r *running) build(ctx context.Context) error {
 	r.parts.Loop = node.New(opts)
 	r.parts.Hub, r.parts.Settings, r.parts.Log, r.parts.Version = hub, r.settings, r.log, Version()
 	r.parts.Leave, r.parts.Join = r.leave, r.joinRecovered
+	r.measured.faults.Log = r.log
+	r.parts.Guard, r.parts.Faults = httpbase.NewGuard(r.settings), &r.measured.faults
 	r.showMetrics()
 	r.parts.Metrics, r.parts.Measures = r.measured.set.Handler(), r.measured.server
 	return nil

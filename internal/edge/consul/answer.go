@@ -8,9 +8,8 @@ import (
 	"net/http"
 	"strconv"
 
+	"paxos/internal/httpbase"
 	"paxos/internal/plaintext"
-
-	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -118,7 +117,7 @@ func answerOf(err error) answer {
 	case kv.FailDenied:
 		status, text = http.StatusForbidden, "Permission denied: "+text
 	case store.BadRequest, store.TooLarge, store.TooManyLogins, kv.FailTooLarge, kv.FailResult, kv.FailWork:
-		status = httpio.Problem(e).Status
+		status = httpbase.Problem(e).Status
 	case kv.FailNoLease:
 		text = "invalid session: " + text
 	case store.Overloaded, store.NoQuorum, store.NotApplied, store.NotInitialised:

@@ -42,10 +42,6 @@ func WantsJSON(c *gin.Context) bool {
 // NamesJSON reports whether an Accept header takes JSON by its name.
 func NamesJSON(accepted string) bool { return Quality(accepted, "application/json") > 0 }
 
-// Minimal is for the header Prefer (RFC 7240): of a queue, the holder and the place
-// that is asked for are enough. A learner that does not know it tells all.
-const Minimal = "return=minimal"
-
 // Prefers reports whether the header Prefer has a preference.
 func Prefers(c *gin.Context, preference string) bool {
 	for _, line := range c.Request.Header.Values("Prefer") {

@@ -2,8 +2,6 @@ package httpio
 
 import (
 	"context"
-	"encoding/base64"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
@@ -15,42 +13,16 @@ import (
 	"paxos/client"
 	"paxos/internal/certs"
 	"paxos/internal/http1"
+	"paxos/internal/httpbase"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
-	"paxos/kv"
 	"paxos/paxos"
 )
-
-// HeaderCertificate is how a client service names to a learner the user whose certificate it saw.
-const HeaderCertificate = "Paxos-Certificate"
-
-// Credentials are what a request proves who makes it with. A header Authorization counts more than a certificate, as
-// with etcd. What it says in another way than ours proves nothing, and does no harm while the store needs no users.
-func Credentials(authorization, address string, peer certs.Names) store.Credentials {
-	scheme, text, _ := strings.Cut(authorization, " ")
-	text = strings.TrimSpace(text)
-	switch {
-	case authorization == "" && peer.Operator != "":
-		return store.Credentials{Certificate: kv.Root}
-	case authorization == "":
-		return store.Credentials{Certificate: peer.User}
-	case strings.EqualFold(scheme, "Basic"):
-		if b, err := base64.StdEncoding.DecodeString(text); err == nil {
-			if name, password, ok := strings.Cut(string(b), ":"); ok {
-				host, _, _ := net.SplitHostPort(address)
-				return store.Credentials{Name: name, Password: password, Host: host}
-			}
-		}
-	case strings.EqualFold(scheme, "Bearer"):
-		return store.Credentials{Token: text}
-	}
-	return store.Credentials{Token: authorization}
-}
 
 // CredentialsOf are those of a request over net/http.
 func CredentialsOf(r *http.Request) store.Credentials {
 	peer := Peer(r.Context())
-	name, err := url.PathUnescape(r.Header.Get(HeaderCertificate))
+	name, err := url.PathUnescape(r.Header.Get(httpbase.HeaderCertificate))
 	if err == nil && name != "" && peer.HasRole(paxos.ClientRole) {
 		return store.Credentials{Certificate: name}
 	}
@@ -58,7 +30,7 @@ func CredentialsOf(r *http.Request) store.Credentials {
 	if len(said) == 0 {
 		said = r.Header.Values("Authorization")
 	}
-	return Credentials(strings.Join(said, ", "), r.RemoteAddr, peer)
+	return httpbase.Credentials(strings.Join(said, ", "), r.RemoteAddr, peer)
 }
 
 type callerKey struct{}
@@ -123,7 +95,7 @@ func (e *Endpoint) ForgetFastCaller(r *http1.Request) { e.Logins.Forget(fastCred
 
 func fastCredentials(r *http1.Request) store.Credentials {
 	peer, _ := r.Peer.(certs.Names)
-	return Credentials(string(r.Header(http1.Authorization)), r.RemoteAddr, peer)
+	return httpbase.Credentials(string(r.Header(http1.Authorization)), r.RemoteAddr, peer)
 }
 
 // FastCaller is who makes a request of internal/http1. It reports false if that is not known yet.
@@ -139,7 +111,7 @@ func (e *Endpoint) RefuseFastGuess(r *http1.Request, a *http1.Answer) bool {
 	if e.Audit != nil || !e.Logins.Refuses(fastCredentials(r)) {
 		return false
 	}
-	WriteProblem(FastResponse{Answer: a}, Problem(store.TooManyPasswords()))
+	WriteProblem(FastResponse{Answer: a}, httpbase.Problem(store.TooManyPasswords()))
 	return true
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/internal/httpbase"
 	"paxos/internal/store"
 )
 
@@ -88,7 +89,9 @@ func TestControllerStaysWithItsConnection(t *testing.T) {
 func TestStringsAreWrittenInParts(t *testing.T) {
 	e := &Endpoint{Node: &store.Node{Life: t.Context()}}
 	engine := NewEngine()
-	engine.GET("/", e.InParts, func(c *gin.Context) { _, _ = c.Writer.WriteString(strings.Repeat("x", 4*PartBytes)) })
+	engine.GET("/", e.InParts, func(c *gin.Context) {
+		_, _ = c.Writer.WriteString(strings.Repeat("x", 4*httpbase.PartBytes))
+	})
 	var w deadlineRecorder
 	if engine.ServeHTTP(&w, httptest.NewRequest(http.MethodGet, "/", nil)); w.deadlines < 4 {
 		t.Errorf("4 parts have %d deadlines", w.deadlines)

@@ -14,6 +14,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/httpbase"
 	"paxos/internal/store"
 	"paxos/kv"
 )
@@ -41,7 +42,7 @@ const retryMillis = 2000
 // status but 200, and shows its page no body. If what is wrong may pass, it gets a stream
 // that says so, ends, and tells it to come back.
 func FailWatch(c *gin.Context, err error) {
-	p := Problem(err)
+	p := httpbase.Problem(err)
 	if p.Status >= http.StatusInternalServerError && WantsEvents(c) {
 		if b, err := CompactJSON(p); err == nil {
 			WriteUnavailable(c, b)

@@ -9,7 +9,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
-	"paxos/internal/codec"
+	"paxos/internal/httpbase"
 	"paxos/internal/store"
 	"paxos/paxos"
 )
@@ -70,15 +70,9 @@ func sessionToken(c *gin.Context) (paxos.Slot, error) {
 	return parseToken(text)
 }
 
-// SessionToken is the last slot that was seen, in 16 hexadecimal digits: of two tokens,
-// the greater text has seen more.
-func SessionToken(slot paxos.Slot) string {
-	return string(codec.AppendHex(make([]byte, 0, 16), uint64(slot)))
-}
-
 func parseToken(text string) (paxos.Slot, error) {
 	n, err := strconv.ParseUint(text, 16, 64)
-	if err != nil || SessionToken(paxos.Slot(n)) != text {
+	if err != nil || httpbase.SessionToken(paxos.Slot(n)) != text {
 		return 0, fmt.Errorf("%.40q is no session token", text)
 	}
 	return paxos.Slot(n), nil
@@ -88,7 +82,7 @@ func parseToken(text string) (paxos.Slot, error) {
 func WriteSource(w ResponseWriter, s store.Source) client.Freshness {
 	f := client.Freshness{Consistency: string(s.Consistency), Learner: s.Learner, Revision: paxos.Number(s.Revision),
 		Applied:      s.Applied,
-		SessionToken: SessionToken(s.Applied - 1)}
+		SessionToken: httpbase.SessionToken(s.Applied - 1)}
 	if s.Age >= 0 {
 		f.Age = &s.Age
 		w.Number(client.HeaderAge, uint64(s.Age))

@@ -13,8 +13,6 @@ import (
 // Measures are what a server measures; what is nil it does not.
 type Measures struct {
 	Requests *metrics.Requests
-	// Panics of requests, and connections that could not be accepted.
-	Panics, AcceptFailures *metrics.Count
 	// Of reads that ask the acceptors: how long until the answer, and how many
 	// were answered or refused.
 	Read                      *metrics.Histogram

@@ -11,17 +11,15 @@ import (
 	"strings"
 	"time"
 
-	"paxos/internal/store"
-
 	"github.com/gin-gonic/gin"
+
+	"paxos/internal/httpbase"
+	"paxos/internal/store"
 )
 
-// An answer is written in parts, each within PartTimeout. A reader may be slow, and may
-// follow a stream for days; one that stops reading loses its connection.
-const (
-	PartBytes   = 64 << 10
-	PartTimeout = 10 * time.Second
-)
+// PartTimeout limits the write of each part of an answer. A reader may be slow, and may follow a stream for days,
+// but it loses its connection if it stops reading.
+const PartTimeout = 10 * time.Second
 
 // partWriter writes an answer in such parts.
 type partWriter struct {
@@ -77,7 +75,7 @@ func BeforeAnswer(c *gin.Context, call func()) {
 // Write implements io.Writer.
 func (w *partWriter) Write(b []byte) (written int, err error) {
 	w.setConnectionHeader()
-	for part := range slices.Chunk(b, PartBytes) {
+	for part := range slices.Chunk(b, httpbase.PartBytes) {
 		w.begin()
 		n, err := w.ResponseWriter.Write(part)
 		written += n

@@ -2,6 +2,7 @@ package httpio
 
 import (
 	"paxos/client"
+	"paxos/internal/httpbase"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -38,7 +39,7 @@ func ShownLease(l store.Lease) client.Lease {
 func ShownCommand(c store.Command, node paxos.NodeID) client.Command {
 	return client.Command{Slot: c.Slot, Position: c.Position, Session: c.Session, Sequence: c.Sequence,
 		IdempotencyKey: c.Key,
-		Outcome:        c.OutcomePath(), Client: node, SessionToken: SessionToken(c.Slot)}
+		Outcome:        c.OutcomePath(), Client: node, SessionToken: httpbase.SessionToken(c.Slot)}
 }
 
 // ShownOutcome is what became of a command, and what it gave.
@@ -57,7 +58,7 @@ func ShownOutcome(o store.Outcome) (out client.Outcome, err error) {
 func shownResult(r kv.Result) any {
 	switch {
 	case r.Failure != nil:
-		return Problem(store.FailureError(r.Failure))
+		return httpbase.Problem(store.FailureError(r.Failure))
 	case r.Place != nil:
 		return ShownPlace(store.Place{Place: *r.Place, Held: r.Place.Ahead == 0})
 	case r.Lease != nil:

@@ -9,6 +9,3 @@ const MessageBytes = 8 << 20
 // JSONBytes bounds a body that holds values as JSON, where a character takes at most six
 // bytes.
 func (e *Endpoint) JSONBytes() int64 { return 6*int64(e.Settings.MaxValueBytes) + MessageBytes }
-
-// FewBytes bounds a body that holds no value.
-const FewBytes = 64 << 10

@@ -8,6 +8,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/snapshot"
 	"paxos/kv"
@@ -62,5 +63,5 @@ func (s *Server) PutSnapshot(c *gin.Context) error {
 }
 
 func notBlank(why string) error {
-	return httpio.NewProblem("not-blank", http.StatusConflict, why, installHint)
+	return httpbase.NewProblem("not-blank", http.StatusConflict, why, installHint)
 }

@@ -10,6 +10,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/http1"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
@@ -77,12 +78,12 @@ func (s *Server) key(c *gin.Context, key string, asJSON bool) error {
 func writeKey(w httpio.ResponseWriter, k store.KeyRead, has *httpio.Preconditions, fresh client.Freshness,
 	asJSON bool) {
 	if k.Denied != nil {
-		httpio.WriteProblem(w, httpio.Problem(k.Denied))
+		httpio.WriteProblem(w, httpbase.Problem(k.Denied))
 		return
 	}
 	w.Header("Vary", "Accept")
 	if !k.Found {
-		httpio.WriteProblem(w, httpio.NewProblem("no-such-key", http.StatusNotFound,
+		httpio.WriteProblem(w, httpbase.NewProblem("no-such-key", http.StatusNotFound,
 			fmt.Sprintf("there is no key %q", httpio.Clip(k.Key)), ""))
 		return
 	}
@@ -93,7 +94,7 @@ func writeKey(w httpio.ResponseWriter, k store.KeyRead, has *httpio.Precondition
 		w.WriteStatus(http.StatusNotModified)
 		return
 	case http.StatusPreconditionFailed:
-		httpio.WriteProblem(w, httpio.NewProblem(string(store.ConditionFailed), http.StatusPreconditionFailed,
+		httpio.WriteProblem(w, httpbase.NewProblem(string(store.ConditionFailed), http.StatusPreconditionFailed,
 			"the key has another revision than If-Match demands", "read it without, and go on from what it is now"))
 		return
 	}
@@ -137,7 +138,7 @@ func (s *Server) FastGet(r *http1.Request, a *http1.Answer) bool {
 		if source.Learner != "" {
 			httpio.WriteSource(w, source)
 		}
-		httpio.WriteProblem(w, httpio.Problem(err))
+		httpio.WriteProblem(w, httpbase.Problem(err))
 		return true
 	}
 	writeKey(w, got, nil, httpio.WriteSource(w, source), httpio.NamesJSON(string(r.Header(http1.Accept))))

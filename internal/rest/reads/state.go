@@ -12,6 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
@@ -128,7 +129,7 @@ func (s *Server) GetQueue(q kv.Queue) httpio.Handler {
 			return err
 		}
 		// A thousand who wait would otherwise be told of each other.
-		brief := token != 0 && httpio.Prefers(c, httpio.Minimal)
+		brief := token != 0 && httpio.Prefers(c, httpbase.Minimal)
 		places, source, err := s.reader.Places(c.Request.Context(), read,
 			store.PlaceQuery{Queue: q, Name: name, Token: token, Brief: brief})
 		fresh, err := answer(c, source, err)
@@ -200,7 +201,7 @@ func (s *Server) GetChosen(c *gin.Context) error {
 		return err
 	}
 	if paxos.Slot(from) < floor && from != 0 {
-		return httpio.NewProblem("truncated", http.StatusGone,
+		return httpbase.NewProblem("truncated", http.StatusGone,
 			fmt.Sprintf("%s keeps the log from slot %d on", s.Settings.ID, floor),
 			"/snapshot has the effects of what was before")
 	}
@@ -228,7 +229,7 @@ func (s *Server) GetLeftState(c *gin.Context) error {
 		if left {
 			return nil
 		}
-		return httpio.NewProblem("not-left", http.StatusConflict, "this learner has not left its cluster",
+		return httpbase.NewProblem("not-left", http.StatusConflict, "this learner has not left its cluster",
 			"paxosctl recover shows what a recovery would do; paxosctl backup saves the state")
 	})
 }
@@ -256,7 +257,7 @@ func (s *Server) writeState(c *gin.Context, allowed func(view *kv.View, left boo
 	c.Header(client.HeaderCluster, cluster.String())
 	c.Status(http.StatusOK)
 	digest := sha256.New()
-	out := bufio.NewWriterSize(c.Writer, httpio.PartBytes)
+	out := bufio.NewWriterSize(c.Writer, httpbase.PartBytes)
 	if _, err := view.WriteTo(io.MultiWriter(out, digest)); err != nil || out.Flush() != nil {
 		c.Abort() // the reader is gone: it gets no digest, and takes no part for the whole
 		return nil

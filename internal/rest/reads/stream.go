@@ -9,6 +9,7 @@ import (
 	"paxos/client"
 	"paxos/client/wire"
 	"paxos/internal/http1"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/streams"
 	"paxos/internal/store"
@@ -193,7 +194,7 @@ func (s *readStream) answer(out *streams.Output, g *readGroup) {
 	a := &s.scratch
 	a.Head = a.Head[:0]
 	if err := g.Finish(); err != nil {
-		problem = httpio.Problem(err)
+		problem = httpbase.Problem(err)
 	} else {
 		fresh = httpio.WriteSource(httpio.FastResponse{Answer: a}, g.Source)
 	}

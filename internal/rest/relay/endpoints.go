@@ -14,6 +14,7 @@ import (
 
 	"paxos/client/wire"
 	"paxos/internal/http1"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
@@ -156,7 +157,7 @@ func (r *Relay) FastGet(request *http1.Request, a *http1.Answer) bool {
 	q.path = func(share time.Duration) string { // made only if a request is needed
 		path := string(request.Path) + "?consistency=" + string(read.Consistency)
 		if read.Seen != 0 {
-			path += "&session_token=" + httpio.SessionToken(read.Seen)
+			path += "&session_token=" + httpbase.SessionToken(read.Seen)
 		}
 		return fmt.Sprintf("%s&timeout=%v", path, share)
 	}
@@ -165,7 +166,7 @@ func (r *Relay) FastGet(request *http1.Request, a *http1.Answer) bool {
 	}
 	got, err := r.ask(context.Background(), q)
 	if err != nil {
-		httpio.WriteProblem(httpio.FastResponse{Answer: a}, httpio.Problem(err))
+		httpio.WriteProblem(httpio.FastResponse{Answer: a}, httpbase.Problem(err))
 		return true
 	}
 	if got.status == http.StatusUnauthorized {

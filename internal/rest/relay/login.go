@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/rest/httpio"
+	"paxos/internal/httpbase"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -26,7 +26,7 @@ func (r *Relay) Login(ctx context.Context, c store.Credentials, ttl time.Duratio
 	case c.Token != "":
 		request.Header.Set("Authorization", "Bearer "+c.Token)
 	case c.Certificate != "":
-		request.Header.Set(httpio.HeaderCertificate, url.PathEscape(c.Certificate))
+		request.Header.Set(httpbase.HeaderCertificate, url.PathEscape(c.Certificate))
 	case c.HasPassword():
 		request.SetBasicAuth(c.Name, c.Password)
 		timeout = min(passwordTimeouts*timeout, store.MaxTimeout)

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/rest/httpio"
+	"paxos/internal/httpbase"
 	"paxos/internal/store"
 	"paxos/kv"
 )
@@ -53,7 +53,7 @@ func (w *watch) readPresent(ctx context.Context, ask kv.Range) (kv.RangeResult, 
 			w.pages.read.Timeout = max(time.Until(w.end), time.Millisecond)
 		}
 		page, err := w.readPage(ctx, ask.Limit)
-		final := err == nil || httpio.Problem(err).Status < http.StatusInternalServerError
+		final := err == nil || httpbase.Problem(err).Status < http.StatusInternalServerError
 		if final || !w.begun && time.Now().Add(pause).After(w.end) || !wait(ctx, pause) {
 			return page, err
 		}

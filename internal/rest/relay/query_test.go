@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"paxos/internal/config"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
@@ -45,7 +46,7 @@ func TestQueryThatFindsNoRoomIsOverload(t *testing.T) {
 	r.querying.TryAcquire(1)
 	a := attempts{relay: r, question: q, end: time.Now()}
 	a.ask(t.Context(), address, 1)
-	if _, err := a.last(); httpio.Problem(err).Kind() != string(store.Overloaded) {
+	if _, err := a.last(); httpbase.Problem(err).Kind() != string(store.Overloaded) {
 		t.Error(err)
 	}
 }

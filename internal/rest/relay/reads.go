@@ -16,7 +16,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
-	"paxos/internal/rest/httpio"
+	"paxos/internal/httpbase"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -29,7 +29,7 @@ func parameters(r store.Read) url.Values {
 		query.Set("max_age", r.MaxAge.String())
 	}
 	if r.Seen != 0 {
-		query.Set("session_token", httpio.SessionToken(r.Seen))
+		query.Set("session_token", httpbase.SessionToken(r.Seen))
 	}
 	return query
 }
@@ -156,7 +156,7 @@ func (r *Relay) Place(ctx context.Context, read store.Read, q kv.Queue, place st
 	defer context.AfterFunc(r.Life, cancel)()
 	err := r.persist(ctx, read.Timeout, func(share time.Duration) (done bool, err error) {
 		var queue client.Queue
-		err = r.getLate(ctx, read.Caller, http.Header{"Prefer": {httpio.Minimal}}, store.QueuePath(q, place.Name),
+		err = r.getLate(ctx, read.Caller, http.Header{"Prefer": {httpbase.Minimal}}, store.QueuePath(q, place.Name),
 			query, share,
 			&queue)
 		if err == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/wire"
+	"paxos/internal/httpbase"
 	"paxos/internal/metrics"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
@@ -59,7 +60,7 @@ func Stopping(e *httpio.Endpoint) error {
 func (s *Server) Open(c *gin.Context) error {
 	if c.Request.Header.Get("Upgrade") != s.Protocol {
 		c.Header("Upgrade", s.Protocol)
-		return httpio.NewProblem("wrong-protocol", http.StatusUpgradeRequired,
+		return httpbase.NewProblem("wrong-protocol", http.StatusUpgradeRequired,
 			fmt.Sprintf("streams here speak %s", s.Protocol), "")
 	}
 	if s.endpoint.Life.Err() != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxos/client/wire"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 )
 
@@ -34,7 +35,7 @@ type Output struct {
 
 // Part writes what there is if that has become much.
 func (o *Output) Part() {
-	if len(o.B) >= httpio.PartBytes {
+	if len(o.B) >= httpbase.PartBytes {
 		o.write()
 	}
 }
@@ -154,7 +155,7 @@ func (s *Stream) close(fault string) {
 			return
 		}
 	}
-	if half, ok := httpio.Innermost(bare).(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+	if half, ok := httpbase.Innermost(bare).(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
 		_, _ = io.Copy(io.Discard, bare)
 	}
 }

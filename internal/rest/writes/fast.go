@@ -5,6 +5,7 @@ import (
 	"context"
 
 	"paxos/internal/http1"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 )
@@ -52,7 +53,7 @@ func (s *Server) answerWrite(r *http1.Request, a *http1.Answer, w *store.Write, 
 		return false
 	}
 	if err != nil {
-		httpio.WriteProblem(out, httpio.Problem(err))
+		httpio.WriteProblem(out, httpbase.Problem(err))
 	} else {
 		writeWritten(out, s.shownWrite(w, done))
 	}
@@ -79,7 +80,7 @@ func (s *Server) FastSend(r *http1.Request, a *http1.Answer) bool {
 		return false
 	}
 	if err != nil {
-		httpio.WriteProblem(w, httpio.Problem(err))
+		httpio.WriteProblem(w, httpbase.Problem(err))
 	} else {
 		s.writeSent(w, sent)
 	}

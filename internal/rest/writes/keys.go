@@ -12,6 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
@@ -266,7 +267,7 @@ func (s *Server) Compact(c *gin.Context) error {
 	var ask struct {
 		Revision *paxos.Number `json:"revision"`
 	}
-	if err := httpio.ReadJSON(c, httpio.FewBytes, &ask, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
 		return err
 	}
 	if ask.Revision == nil || *ask.Revision == 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
@@ -70,7 +71,7 @@ func (s *Server) PostLease(c *gin.Context) error {
 		ttlJSON
 		Lease kv.LeaseID `json:"lease"`
 	}
-	if err := httpio.ReadJSON(c, httpio.FewBytes, &ask, hint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
 		return err
 	}
 	ttl, err := ask.read()

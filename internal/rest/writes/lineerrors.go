@@ -7,7 +7,7 @@ import (
 	"unicode/utf8"
 
 	"paxos/client"
-	"paxos/internal/rest/httpio"
+	"paxos/internal/httpbase"
 	"paxos/internal/store"
 )
 
@@ -18,7 +18,7 @@ const shownKeyRunes = 256
 
 // problem is what an error of the command is over REST. It names the line and its key.
 func (c *pendingCommand) problem(err error) *client.Problem {
-	p := *httpio.Problem(err)
+	p := *httpbase.Problem(err)
 	if c.record && p.Kind() == string(store.NoLease) {
 		p.Hint = goneLeaseHint
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/httpbase"
 	"paxos/internal/jsonlines"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
@@ -145,7 +146,7 @@ func (s *Server) postList(c *gin.Context, b []byte, call store.Call) error {
 func (s *Server) answerList(ctx context.Context, w httpio.ResponseWriter, commands []*pendingCommand,
 	call store.Call) {
 	if !s.settle(ctx, commands, call) {
-		httpio.WriteProblem(w, httpio.Problem(s.LoopError(context.DeadlineExceeded, paxos.KindPropose)))
+		httpio.WriteProblem(w, httpbase.Problem(s.LoopError(context.DeadlineExceeded, paxos.KindPropose)))
 		return
 	}
 	forget := s.forgetOnce(call.Caller)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/internal/httpbase"
 	"paxos/internal/jsonlines"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
@@ -297,7 +298,7 @@ func (r *ndjsonRequest) write(w gin.ResponseWriter) bool {
 		case r.answered <- struct{}{}:
 		default:
 		}
-		if len(out.b) > httpio.PartBytes && !out.flush() {
+		if len(out.b) > httpbase.PartBytes && !out.flush() {
 			return false
 		}
 	}

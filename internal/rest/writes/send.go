@@ -8,6 +8,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
@@ -37,7 +38,7 @@ func (s *Server) PostSend(c *gin.Context) error {
 		}
 		return s.postLines(c, call.Timeout)
 	}
-	b, err := httpio.ReadBody(c, 6*int64(s.Settings.MaxValueBytes)+httpio.FewBytes)
+	b, err := httpio.ReadBody(c, 6*int64(s.Settings.MaxValueBytes)+httpbase.FewBytes)
 	if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxos/client/wire"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/streams"
 	"paxos/internal/store"
@@ -198,7 +199,7 @@ func (c *streamedCommand) append(out *streams.Output, now time.Time) {
 		by.Refuse()
 		err = store.LoginEnded()
 	}
-	problem := httpio.Problem(err)
+	problem := httpbase.Problem(err)
 	s.streams.Route.Answered(problem.Status, now.Sub(c.begun), false)
 	text, err := httpio.CompactJSON(problem)
 	if err != nil {

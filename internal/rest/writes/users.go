@@ -8,6 +8,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
@@ -46,7 +47,7 @@ func passwordHash(c *gin.Context) (string, error) {
 		Password   string `json:"password"`
 		NoPassword bool   `json:"no_password"`
 	}
-	if err := httpio.ReadJSON(c, httpio.FewBytes, &ask, passwordHint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, passwordHint); err != nil {
 		return "", err
 	}
 	switch {
@@ -148,7 +149,7 @@ func (s *Server) GrantPermission(c *gin.Context) error {
 		return err
 	}
 	var ask client.Permission
-	if err := httpio.ReadJSON(c, httpio.FewBytes+int64(12*s.Settings.MaxKeyBytes), &ask, permissionHint); err != nil {
+	if err := httpio.ReadJSON(c, httpbase.FewBytes+int64(12*s.Settings.MaxKeyBytes), &ask, permissionHint); err != nil {
 		return err
 	}
 	permission, err := httpio.ReadPermission(ask)

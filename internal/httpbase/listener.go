@@ -1,4 +1,4 @@
-package httpio
+package httpbase
 
 import (
 	"errors"
@@ -17,7 +17,7 @@ type limitedListener struct {
 	once   sync.Once
 }
 
-// LimitConnections makes a listener that has at most n connections open.
+// LimitConnections returns a listener that has at most n connections open.
 func LimitConnections(l net.Listener, n int) net.Listener {
 	return &limitedListener{Listener: l, open: make(chan struct{}, n), closed: make(chan struct{})}
 }
@@ -72,7 +72,7 @@ func (c *countedConn) SyscallConn() (syscall.RawConn, error) {
 	return nil, errors.ErrUnsupported
 }
 
-// Unwrap gives the connection that is counted.
+// Unwrap returns the underlying connection.
 func (c *countedConn) Unwrap() net.Conn { return c.Conn }
 
 // Innermost unwraps a connection as far as it can.

@@ -1,4 +1,4 @@
-package rest
+package httpbase
 
 import (
 	"errors"
@@ -13,7 +13,7 @@ import (
 
 // TestHostsThatNoPageCanHaveAreOwn.
 func TestHostsThatNoPageCanHaveAreOwn(t *testing.T) {
-	h := newHostNames(&config.Settings{Listen: "127.0.0.1:6001", Advertise: "Node1.example.com:6001",
+	h := NewGuard(&config.Settings{Listen: "127.0.0.1:6001", Advertise: "Node1.example.com:6001",
 		Peers: []string{"acceptor1=acceptor1.example.com:4001"}, Hosts: []string{"kv.example.com"}})
 	for host, own := range map[string]bool{
 		"": true, "localhost": true, "localhost:6001": true, "LOCALHOST.:6001": true, "a.localhost:1": true,
@@ -25,11 +25,11 @@ func TestHostsThatNoPageCanHaveAreOwn(t *testing.T) {
 		"site.example": false, "site.example:6001": false, "127.0.0.1.site.example": false,
 		"localhost.site.example:6001": false, "svc.example": false, "x.kv.example.com": false, "example.com": false,
 	} {
-		if h.own([]byte(host)) != own {
+		if h.AllowsHost([]byte(host)) != own {
 			t.Errorf("%q is taken for own: %t", host, !own)
 		}
 	}
-	if any := newHostNames(&config.Settings{Hosts: []string{"*"}}); !any.own([]byte("site.example")) {
+	if any := NewGuard(&config.Settings{Hosts: []string{"*"}}); !any.AllowsHost([]byte("site.example")) {
 		t.Error("* is not any")
 	}
 }
@@ -49,18 +49,18 @@ func TestFaultsAreLoggedOnceInAWhile(t *testing.T) {
 	log, heard := logrus.New(), &hearing{}
 	log.SetOutput(io.Discard)
 	log.AddHook(heard)
-	f := &faults{log: logrus.NewEntry(log)}
+	f := &Faults{Log: logrus.NewEntry(log)}
 	for range 3 {
-		f.unaccepted(errors.New("too many open files"))
-		f.logger().Print("http: panic serving 127.0.0.1:1: as planted\ngoroutine 7")
-		f.broken("as planted")
+		f.AcceptFailed(errors.New("too many open files"))
+		f.Logger().Print("http: panic serving 127.0.0.1:1: as planted\ngoroutine 7")
+		f.Panicked("as planted")
 	}
 	if len(heard.lines) != 2 || !strings.Contains(heard.lines[0], "too many open files") ||
 		!strings.Contains(heard.lines[1], "as planted") {
 		t.Errorf("the log says %q", heard.lines)
 	}
 	f.failed.next = f.failed.next.Add(-faultEvery)
-	f.unaccepted(errors.New("again"))
+	f.AcceptFailed(errors.New("again"))
 	if last := heard.lines[len(heard.lines)-1]; !strings.Contains(last, "again") || !strings.Contains(last, "2 more") {
 		t.Errorf("the log ends with %q", last)
 	}
