@@ -4,6 +4,6 @@
 // written here and nowhere else; the simulator runs the same Turn.
 //
 // It decides nothing about Paxos (that is proposer, acceptor, learner,
-// client/session) and knows no socket (that is internal/rest) and no file
-// (that is internal/wal, through Disk).
+// client/session) and opens no socket (internal/transport has the streams
+// between nodes) and no file (internal/wal does, through Disk).
 package node

@@ -305,7 +305,7 @@ func testAListDropsALoginThatHasEnded(t *testing.T) {
 	const list = `{"commands":[{"value":"x"}]}`
 	g.must(t, "POST /kv", list)
 	// as another client service: nothing is forgotten
-	elsewhere := store.New(g.client.server.Node, g.client.server.relay)
+	elsewhere := store.New(g.client.server.Node, g.client.server.parts.Learners)
 	root := store.Call{Caller: store.Caller{Identity: kv.Identity{User: kv.Root}}}
 	_, err := elsewhere.Do(t.Context(), root, kv.ChangePassword{Name: kv.Root})
 	testutil.Must(t, err)

@@ -30,6 +30,8 @@ import (
 	"paxos/internal/node"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/learners"
+	"paxos/internal/store/logins"
 	"paxos/internal/transport"
 	"paxos/internal/wal"
 	"paxos/internal/wal/memfs"
@@ -166,7 +168,9 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	n := &testNode{id: id, address: address, url: "http://" + address, web: web,
 		hub: transport.NewHub(id, s.Seeds().Stamp(), book, quiet())}
 	measured := metrics.New(string(id), string(s.Role))
-	p := Parts{Settings: s, Hub: n.hub, Log: quiet(), Version: "test", Metrics: measured.Handler(),
+	life, end := context.WithCancel(context.Background())
+	p := Parts{Node: &store.Node{Settings: s, Started: time.Now(), Life: life, ClusterVersion: n.hub.Version},
+		EndLife: end, Hub: n.hub, Log: quiet(), Version: "test", Metrics: measured.Handler(),
 		Measures: httpio.Measures{Requests: measured.Requests("requests", "Requests.", "seconds", "Their time.")},
 		Guard:    httpbase.NewGuard(s), Faults: &httpbase.Faults{Log: quiet()},
 		RaiseVersion: func(context.Context) (client.ClusterVersion, error) {
@@ -191,6 +195,14 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	}
 	n.loop = node.New(opts)
 	p.Loop = n.loop
+	switch s.Role {
+	case paxos.LearnerRole:
+		p.Reader = store.NewReader(p.Node, p.Learner, p.Machine)
+		p.Logins = logins.New(p.Node, p.Reader)
+	case paxos.ClientRole:
+		p.Learners = learners.New(p.Node, n.hub, n.hub.Dialer, learners.Meters{})
+		p.Store, p.Logins = store.New(p.Node, p.Learners), logins.New(p.Node, p.Learners)
+	}
 	n.server = New(p)
 	n.routes = n.server.router.routes
 	n.hub.Handle(n.server.Take)
@@ -208,6 +220,9 @@ func (n *testNode) serve(t testing.TB, l net.Listener, p Parts) {
 		closing, done := context.WithTimeout(context.Background(), 300*time.Millisecond)
 		defer done()
 		n.server.Shutdown(closing, cancel)
+		if p.Learners != nil {
+			p.Learners.Close()
+		}
 		n.hub.Close()
 		for range 2 {
 			if err := <-ended; err != nil {

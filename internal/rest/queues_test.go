@@ -245,7 +245,7 @@ func testWhoComesAgainUnderAKeyFindsThePlace(t *testing.T) {
 	token := queue()[1].Token
 	away()
 	<-ended
-	testutil.Until(t, "nobody is served", func() bool { return w.learner.server.Watching() == 0 })
+	testutil.Until(t, "nobody is served", func() bool { return w.learner.server.reader.Watches.Count() == 0 })
 	for range 3 { // whoever leaves has left by then
 		w.put(t, "k", "x")
 	}

@@ -15,18 +15,15 @@ import (
 	"paxos/client"
 	"paxos/client/session"
 	"paxos/gossip"
-	"paxos/internal/auditlog"
-	"paxos/internal/config"
 	"paxos/internal/http1"
 	"paxos/internal/httpbase"
-	"paxos/internal/node"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/reads"
 	"paxos/internal/rest/relay"
 	"paxos/internal/rest/streams"
 	"paxos/internal/rest/writes"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
+	"paxos/internal/store/learners"
 	"paxos/internal/store/logins"
 	"paxos/internal/tlsnet"
 	"paxos/internal/transport"
@@ -39,11 +36,10 @@ import (
 // Parts are what a server serves. Exactly one of the roles is set, and the machine belongs to the learner; all of
 // them are touched in the loop only.
 type Parts struct {
-	Settings *config.Settings
-	Loop     *node.Loop
+	*store.Node
+	EndLife  func() // ends Node.Life
 	Hub      *transport.Hub
 	Identity *tlsnet.Identity // nil for no TLS
-	Audit    *auditlog.Log    // nil for none
 	Gossip   *gossip.Gossip
 	Log      *logrus.Entry
 	Version  string
@@ -68,6 +64,11 @@ type Parts struct {
 	Learner  *learner.Learner
 	Machine  *kv.Machine
 	Session  *session.Session
+
+	Reader   *store.Reader    // of a learner
+	Store    *store.Store     // of a client service
+	Learners *learners.Client // of a client service
+	Logins   *logins.Cache    // of both
 	// Listeners are a client service's for etcd and Consul.
 	Listeners []client.Listener
 }
@@ -80,8 +81,7 @@ type Server struct {
 	stamp   paxos.Stamp
 	router  *router
 	http    *http.Server
-	fast    *http1.Listener // accepts the connections, and hands them over to http
-	end     context.CancelFunc
+	fast    *http1.Listener           // accepts the connections, and hands them over to http
 	ready   atomic.Bool               // a learner or client service could take its part once
 	count   atomic.Pointer[voteCount] // of an acceptor
 	streams *streams.Server
@@ -91,8 +91,6 @@ type Server struct {
 	reader *store.Reader
 	writes *writes.Server
 	relay  *relay.Relay
-	// Flat is what the other front ends of a client service share with this one.
-	Flat *flat.Store
 
 	clusterTimeout time.Duration
 }
@@ -107,13 +105,11 @@ const (
 	stuckAfter    = 10 * time.Second // a loop that did not turn for so long
 )
 
-// New makes a server, before its loop runs; Serve starts it.
+// New returns a server. Call it before the loop runs.
 func New(p Parts) *Server {
-	life, end := context.WithCancel(context.Background())
-	s := &Server{parts: p, stamp: p.Settings.Seeds().Stamp(), end: end, clusterTimeout: clusterTimeout,
-		Endpoint: &httpio.Endpoint{Node: &store.Node{Settings: p.Settings, Loop: p.Loop, Started: time.Now(),
-			Life: life, Audit: p.Audit, ClusterVersion: p.Hub.Version},
-			Log: p.Log, Measures: p.Measures, PartTimeout: httpio.PartTimeout, Version: p.Hub.Version}}
+	s := &Server{parts: p, stamp: p.Settings.Seeds().Stamp(), clusterTimeout: clusterTimeout, reader: p.Reader,
+		Endpoint: &httpio.Endpoint{Node: p.Node, Log: p.Log, Logins: p.Logins, Measures: p.Measures,
+			PartTimeout: httpio.PartTimeout}}
 	s.count.Store(&voteCount{confirmed: p.Acceptor == nil || p.Acceptor.Status().Standing != paxos.Member})
 	switch {
 	case p.Acceptor != nil:
@@ -122,19 +118,13 @@ func New(p Parts) *Server {
 		s.role = p.Proposer
 	case p.Learner != nil:
 		s.role = p.Learner
-		s.reader = store.NewReader(s.Node, p.Learner, p.Machine)
-		s.reader.Asked = p.Measures.Asked
-		s.Logins = logins.New(s.Node, s.reader)
 		s.reads = reads.New(s.Endpoint, s.reader)
 		s.reads.DiskCluster = p.DiskCluster
 		s.streams = s.reads.Streams()
 	default:
 		s.role = p.Session
-		s.relay = relay.New(s.Endpoint, p.Hub, p.Hub.Dialer)
-		s.Logins = logins.New(s.Node, s.relay)
-		commands := store.New(s.Node, s.relay)
-		s.writes = writes.New(s.Endpoint, commands)
-		s.Flat = flat.New(flat.Options{Writes: commands, Source: s.relay, Logins: s.Logins, Version: s.Version})
+		s.relay = &relay.Relay{Endpoint: s.Endpoint, Learners: p.Learners}
+		s.writes = writes.New(s.Endpoint, p.Store)
 		s.streams = s.writes.Streams()
 	}
 	s.router = s.routes()
@@ -153,7 +143,7 @@ func New(p Parts) *Server {
 		s.http.ReadHeaderTimeout -= fastTimeout
 		s.http.ReadTimeout -= fastTimeout
 	}
-	s.http.RegisterOnShutdown(end)
+	s.http.RegisterOnShutdown(p.EndLife)
 	return s
 }
 
@@ -181,7 +171,7 @@ func (s *Server) Shutdown(ctx context.Context, stopLoop func()) {
 		drained := make(chan error, 1)
 		go func() { drained <- s.fast.Shutdown(ctx) }()
 		err := s.http.Shutdown(ctx)
-		s.end()
+		s.parts.EndLife()
 		if s.streams != nil {
 			err = errors.Join(err, s.streams.Wait(ctx))
 		}
@@ -199,18 +189,4 @@ func (s *Server) Shutdown(ctx context.Context, stopLoop func()) {
 			s.streams.Cut()
 		}
 	}
-	if s.relay != nil {
-		s.relay.Close()
-	}
-}
-
-// Watching is how many watches, and waits for locks, are open here.
-func (s *Server) Watching() int {
-	switch {
-	case s.reader != nil:
-		return s.reader.Watches.Count()
-	case s.relay != nil:
-		return s.relay.Watches.Count() + s.Flat.Watching()
-	}
-	return 0
 }

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/rest/relay"
+	"paxos/internal/store/learners"
 	"paxos/paxos"
 	"paxos/test/testutil"
 )
@@ -43,7 +43,7 @@ func (n *testNode) watch(t testing.TB, query string, headers ...string) *seen {
 	return w
 }
 
-func (w *seen) next() (relay.Event, error) { return relay.ReadEvent(w.lines, func() {}) }
+func (w *seen) next() (learners.Event, error) { return learners.ReadEvent(w.lines, func() {}) }
 
 // want demands that these changes come next, "revision:put key=value …" each.
 func (w *seen) want(list ...string) {
@@ -64,7 +64,7 @@ func (w *seen) want(list ...string) {
 }
 
 // told is an event in short, "" for progress.
-func told(t testing.TB, e relay.Event) string {
+func told(t testing.TB, e learners.Event) string {
 	t.Helper()
 	_, data, _ := strings.Cut(string(e.Raw), "data: ")
 	switch e.Name {

@@ -17,7 +17,7 @@ func (n *testNode) watches() *store.WatchLimit {
 	if n.server.reader != nil {
 		return n.server.reader.Watches
 	}
-	return n.server.relay.Watches
+	return n.server.parts.Learners.Watches
 }
 
 func TestTooManyWatchesAreRefused(t *testing.T) { bothWaysAlone(t, testTooManyWatchesAreRefused) }

@@ -62,7 +62,7 @@ func (r *running) makeEdges() (run []func(context.Context), _ error) {
 	r.lookAtCluster(paxos.ClusterID{})
 	parts := &edge.Parts{
 		Settings:     r.settings,
-		Store:        r.server.Flat,
+		Store:        r.flat,
 		Status:       r.edges.status.Load,
 		Identity:     r.parts.Identity,
 		RemoveMember: r.removeEtcdMember,

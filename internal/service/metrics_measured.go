@@ -7,6 +7,7 @@ import (
 	"paxos/internal/httpbase"
 	"paxos/internal/metrics"
 	"paxos/internal/rest/httpio"
+	"paxos/internal/store/learners"
 	"paxos/paxos"
 )
 
@@ -21,6 +22,7 @@ type measured struct {
 	syncSize *metrics.Histogram
 	server   httpio.Measures
 	faults   httpbase.Faults
+	learners learners.Meters
 	each     bool // the items of a turn are a batch
 }
 
@@ -65,7 +67,7 @@ func (m *measured) synced() func(records int, took time.Duration) {
 func measure(s *config.Settings) *measured {
 	set := metrics.New(string(s.ID), string(s.Role))
 	m := &measured{set: set, turns: set.Histogram("paxos_turn_messages", "Messages and looks in one turn of the loop: the batch that is stepped, synced and sent together. Commands of requests that come together are one.", metrics.Many)}
-	m.server.Batches = &batches
+	m.server.Batches, m.learners.Batches = &batches, &batches
 	m.server.Requests = set.Requests("paxos_http_requests_total", "Requests by route and class of status; streams between nodes (1xx) count when they end. What has no route is none.",
 		"paxos_http_request_seconds", "How long requests took, by route; watches and other streams are left out.")
 	m.faults.Panics = set.Count("paxos_http_panics_total",
@@ -86,7 +88,7 @@ func measure(s *config.Settings) *measured {
 		m.server.ReadAnswered, m.server.ReadRefused = outcomes[0], outcomes[1]
 	case paxos.ClientRole:
 		m.watch, m.each = measureSending(set), true
-		m.server.Served = set.OpenCounts("paxos_reads_served_total",
+		m.learners.Served = set.OpenCounts("paxos_reads_served_total",
 			"Reads that were passed on, by the learner that answered.", "learner", s.Learners...)
 	}
 	return m

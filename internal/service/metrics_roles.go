@@ -99,14 +99,6 @@ func (r *running) learnerMetrics(g *metrics.Group) {
 
 const watchers = "Watches, and waits for locks and elections, that are open at this node; there is room for 10000."
 
-// watching is 0 until the server is there.
-func (r *running) watching() float64 {
-	if r.server == nil {
-		return 0
-	}
-	return float64(r.server.Watching())
-}
-
 // machineMetrics tell what the state holds.
 func (r *running) machineMetrics(g *metrics.Group) {
 	m := r.parts.Machine

@@ -28,6 +28,7 @@ import (
 	"paxos/internal/node"
 	"paxos/internal/rest"
 	"paxos/internal/store"
+	"paxos/internal/store/flat"
 	"paxos/internal/tlsnet"
 	"paxos/internal/transport"
 	"paxos/internal/wal"
@@ -55,7 +56,7 @@ type running struct {
 	parts    rest.Parts
 	role     paxos.Role
 	measured *measured
-	server   *rest.Server
+	flat     *flat.Store // of a client service
 	gossip   *gossip.Gossip
 	book     *book
 	listener net.Listener
@@ -136,7 +137,7 @@ func short(commit string) string { return commit[:min(12, len(commit))] }
 
 // build makes the role and the loop around it.
 func (r *running) build(ctx context.Context) error {
-	r.measured = measure(r.settings)
+	r.measured, r.parts.Node = measure(r.settings), &store.Node{Settings: r.settings}
 	if err := r.beginTrace(); err != nil {
 		return err
 	}
@@ -168,7 +169,7 @@ func (r *running) build(ctx context.Context) error {
 		opts.Tap = r.trace
 	}
 	r.parts.Loop = node.New(opts)
-	r.parts.Hub, r.parts.Settings, r.parts.Log, r.parts.Version = hub, r.settings, r.log, Version()
+	r.parts.Hub, r.parts.Log, r.parts.Version = hub, r.log, Version()
 	r.parts.Leave, r.parts.Join = r.leave, r.joinRecovered
 	r.measured.faults.Log = r.log
 	r.parts.Guard, r.parts.Faults = httpbase.NewGuard(r.settings), &r.measured.faults
@@ -227,8 +228,9 @@ func (r *running) join() error {
 // serve runs the parts until one of them ends, then stops the others in order:
 // first no leadership, then no new requests, then the loop, then the streams.
 func (r *running) serve(ctx context.Context) error {
+	r.makeStore()
+	defer r.parts.EndLife()
 	server := rest.New(r.parts)
-	r.server = server
 	edges, err := r.makeEdges()
 	if err != nil {
 		return err
@@ -265,6 +267,9 @@ func (r *running) serve(ctx context.Context) error {
 		defer cancel()
 		edgesStopped := r.edges.shutdown(stopping)
 		server.Shutdown(stopping, func() { edgesStopped(); stopLoop() })
+		if r.parts.Learners != nil {
+			r.parts.Learners.Close()
+		}
 		r.parts.Hub.Close()
 		return nil
 	})

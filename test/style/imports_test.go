@@ -30,7 +30,7 @@ var tiers = [][]string{
 	{"internal/node", "internal/config", "internal/transport", "internal/backups"},
 	{"internal/store", "internal/keyfile"},
 	{"internal/store/logins", "internal/store/query", "internal/httpbase"},
-	{"internal/store/flat"},
+	{"internal/store/flat", "internal/store/learners"},
 	{"internal/store/storetest", "internal/rest/httpio"},
 	{"internal/rest/streams", "internal/edge"},
 	{"internal/edge/etcd", "internal/edge/consul", "internal/edge/edgetest"},

@@ -8,16 +8,13 @@ import (
 
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
-	"paxos/paxos"
 )
 
 // Endpoint is what every endpoint of a node has.
 type Endpoint struct {
 	*store.Node
-	Log    *logrus.Entry
-	Logins *logins.Cache // nil where nobody asks for keys
-	// Version gives the cluster's, as far as this node was told.
-	Version     func() paxos.Number
+	Log         *logrus.Entry
+	Logins      *logins.Cache // nil where nobody asks for keys
 	Measures    Measures
 	PartTimeout time.Duration // for each part of an answer; see Parts
 }

@@ -17,8 +17,6 @@ type Measures struct {
 	// were answered or refused.
 	Read                      *metrics.Histogram
 	ReadAnswered, ReadRefused *metrics.Count
-	// Served are, at a client service, the answers of each learner.
-	Served *metrics.OpenCounts
 	// Batches counts how many reads go together, nil if nobody asks.
 	Batches *tuning.BatchMeter
 }

@@ -1,7 +1,5 @@
-// Package relay lets a client service answer reads: it asks a learner, over a stream for
-// single keys (learnerstream.go) and by a request for the rest, and passes on the answer as it
-// is. What is wrong with a request it says itself.
+// Package relay has the read endpoints of a client service. It checks a request, sends it to a learner through
+// internal/store/learners, and passes the answer on unchanged.
 //
-// A learner that is silent or gone is left for another one. A read changes nothing, so it can
-// always be asked again. Its neighbour: internal/rest/reads answers at the learner.
+// It neither chooses a learner nor retries. internal/rest/reads answers at the learner.
 package relay

@@ -12,13 +12,21 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/client"
 	"paxos/client/wire"
 	"paxos/internal/http1"
 	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/learners"
 	"paxos/kv"
 )
+
+// Relay passes reads on to learners.
+type Relay struct {
+	*httpio.Endpoint
+	Learners *learners.Client
+}
 
 // GetKV passes on GET /kv.
 func (r *Relay) GetKV(c *gin.Context) error {
@@ -86,6 +94,54 @@ func (r *Relay) GetQueue(kv.Queue) httpio.Handler {
 	}
 }
 
+// waitForPlace passes on a wait for a place in a queue.
+func (r *Relay) waitForPlace(c *gin.Context) error {
+	read, err := r.ParseRead(c)
+	if err != nil {
+		return err
+	}
+	got, err := r.Learners.AwaitPlace(c.Request.Context(), read, learnerHeader(c.Request), c.Request.URL)
+	if err == nil {
+		write(got, c)
+	}
+	return err
+}
+
+// GetWatch passes on GET /watch.
+func (r *Relay) GetWatch(c *gin.Context) error {
+	ask, err := r.ParseWatch(c)
+	if err != nil {
+		return err
+	}
+	read, err := r.ParseRead(c)
+	if err != nil {
+		return err
+	}
+	var events *httpio.EventStream // nil until the first event
+	out := func() *httpio.EventStream {
+		if events == nil {
+			events = httpio.BeginEvents(c)
+		}
+		return events
+	}
+	query := c.Request.URL.Query()
+	query.Del("initial") // learners of release 1 do not know it
+	s := learners.Subscription{Watch: ask, Read: read, RawQuery: query.Encode(), Token: c.GetHeader(client.HeaderToken),
+		Write:   func(e learners.Event) error { return out().Raw(e.Raw) },
+		Present: func(p store.Present) error { return out().Present(p) }}
+	s.Last, s.HasLast, _ = httpio.LastEventID(c) // ParseWatch has checked it
+	switch refusal, err := r.Learners.Follow(c.Request.Context(), s); {
+	case err == nil || events != nil:
+	case refusal == nil:
+		httpio.FailWatch(c, err)
+	case refusal.Status >= http.StatusInternalServerError && httpio.WantsEvents(c):
+		httpio.WriteUnavailable(c, refusal.Body)
+	default:
+		write(refusal, c)
+	}
+	return nil
+}
+
 // GetOutcomeOfKey answers GET /outcome/KEY.
 func (r *Relay) GetOutcomeOfKey(c *gin.Context) error {
 	key, err := httpio.CommandKey(c)
@@ -123,20 +179,20 @@ func (r *Relay) passTo(c *gin.Context, path string, query url.Values) error {
 	if err != nil {
 		return err
 	}
-	q := question{method: http.MethodGet, header: learnerHeader(c.Request), token: httpio.CallerOf(c).Token,
-		timeout: timeout,
-		path: func(share time.Duration) string {
+	q := learners.Question{Method: http.MethodGet, Header: learnerHeader(c.Request),
+		Token: httpio.CallerOf(c).Token, Timeout: timeout,
+		Path: func(share time.Duration) string {
 			query.Set("timeout", share.String())
 			return path + "?" + query.Encode()
 		}}
 	if strings.HasPrefix(c.FullPath(), "/kv") {
-		q.method = c.Request.Method // older learners take HEAD there alone
+		q.Method = c.Request.Method // older learners take HEAD there alone
 	}
-	got, err := r.ask(c.Request.Context(), q)
+	got, err := r.Learners.Ask(c.Request.Context(), q)
 	if err != nil {
 		return err
 	}
-	got.write(c)
+	write(got, c)
 	return nil
 }
 
@@ -151,10 +207,10 @@ func (r *Relay) FastGet(request *http1.Request, a *http1.Answer) bool {
 		return false
 	}
 	accept := request.Header(http1.Accept)
-	q := question{method: http.MethodGet, timeout: r.Timeout(read.Timeout), key: key, token: read.Caller.Token,
-		read: &wire.Read{Freshness: freshness(read.Consistency),
+	q := learners.Question{Method: http.MethodGet, Timeout: r.Timeout(read.Timeout), Key: key,
+		Token: read.Caller.Token, Read: &wire.Read{Freshness: learners.Freshness(read.Consistency),
 			JSON: httpio.NamesJSON(string(accept)), Seen: read.Seen}}
-	q.path = func(share time.Duration) string { // made only if a request is needed
+	q.Path = func(share time.Duration) string { // made only if a request is needed
 		path := string(request.Path) + "?consistency=" + string(read.Consistency)
 		if read.Seen != 0 {
 			path += "&session_token=" + httpbase.SessionToken(read.Seen)
@@ -162,27 +218,17 @@ func (r *Relay) FastGet(request *http1.Request, a *http1.Answer) bool {
 		return fmt.Sprintf("%s&timeout=%v", path, share)
 	}
 	if accept != nil {
-		q.header = http.Header{"Accept": {string(accept)}}
+		q.Header = http.Header{"Accept": {string(accept)}}
 	}
-	got, err := r.ask(context.Background(), q)
+	got, err := r.Learners.Ask(context.Background(), q)
 	if err != nil {
 		httpio.WriteProblem(httpio.FastResponse{Answer: a}, httpbase.Problem(err))
 		return true
 	}
-	if got.status == http.StatusUnauthorized {
-		got.close()
+	if got.Status == http.StatusUnauthorized {
+		got.Close()
 		r.ForgetFastCaller(request)
-		return false // the login is not good any more, or none seemed needed: it is made anew
+		return false // the login has ended, or none seemed needed; gin logs in again
 	}
-	return got.writeFast(a)
-}
-
-func freshness(c store.Consistency) wire.Freshness {
-	switch c {
-	case store.Stale:
-		return wire.Stale
-	case store.Session:
-		return wire.AfterSession
-	}
-	return wire.Linearizable
+	return writeFast(got, a)
 }

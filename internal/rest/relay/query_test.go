@@ -2,51 +2,42 @@ package relay
 
 import (
 	"io"
-	"net"
-	"net/http"
 	"net/http/httptest"
 	"testing"
 	"time"
 
 	"github.com/gin-gonic/gin"
-	"golang.org/x/sync/semaphore"
 
-	"paxos/internal/config"
-	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/learners"
 	"paxos/internal/store/query"
+	"paxos/internal/store/storetest"
+	"paxos/internal/tlsnet"
+	"paxos/paxos"
 )
 
-func queryRelay(t *testing.T, learner gin.HandlerFunc) (r *Relay, address string, q question) {
-	engine := httpio.NewEngine()
-	engine.POST("/query", learner)
-	server := httptest.NewServer(engine)
-	t.Cleanup(server.Close)
-	node := &store.Node{Settings: &config.Settings{RequestTimeout: time.Second}}
-	r = &Relay{Endpoint: &httpio.Endpoint{Node: node}, http: server.Client(), querying: semaphore.NewWeighted(1)}
-	q = question{method: http.MethodPost, query: &query.Query{}, path: func(time.Duration) string { return "/query" }}
-	return r, server.Listener.Addr().(*net.TCPAddr).String(), q
-}
+// addressBook has one address for all nodes.
+type addressBook string
+
+func (b addressBook) Addresses(paxos.NodeID) []string { return []string{string(b)} }
+func (addressBook) Changed() <-chan struct{}          { return nil }
 
 func TestQueryWaitsForALearnerThatWorks(t *testing.T) {
 	const share = 800 * time.Millisecond
-	r, address, q := queryRelay(t, func(c *gin.Context) {
+	engine := httpio.NewEngine()
+	engine.POST("/query", func(c *gin.Context) {
 		_, _ = io.Copy(io.Discard, c.Request.Body)
 		httpio.WhileWorking(c, share/16, func() { <-time.After(2 * share) })
-		c.String(http.StatusOK, "late")
+		_, _ = c.Writer.Write((&query.Answer{Revision: 7}).Append(nil))
 	})
-	if a, err := r.requestQuery(t.Context(), q, address, share); err != nil || string(a.body) != "late" {
+	learner := httptest.NewServer(engine)
+	defer learner.Close()
+	s, _ := storetest.New(t)
+	s.Settings.Learners, s.Settings.RequestTimeout = []string{"learner1"}, time.Second
+	c := learners.New(s.Node, addressBook(learner.Listener.Addr().String()), tlsnet.Dialer{}, learners.Meters{})
+	defer c.Close()
+	if a, err := c.Query(t.Context(), store.Read{Timeout: share}, &query.Query{}); err != nil || a.Revision != 7 {
 		t.Errorf("%+v, %v", a, err)
-	}
-}
-
-func TestQueryThatFindsNoRoomIsOverload(t *testing.T) {
-	r, address, q := queryRelay(t, func(*gin.Context) { t.Error("the learner was asked") })
-	r.querying.TryAcquire(1)
-	a := attempts{relay: r, question: q, end: time.Now()}
-	a.ask(t.Context(), address, 1)
-	if _, err := a.last(); httpbase.Problem(err).Kind() != string(store.Overloaded) {
-		t.Error(err)
 	}
 }

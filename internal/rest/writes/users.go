@@ -21,7 +21,7 @@ func (s *Server) changeUsers(c *gin.Context, command any) error {
 	if err != nil {
 		return err
 	}
-	if version := s.Version(); version == paxos.FirstVersion { // whose learners would not know the command
+	if version := s.ClusterVersion(); version == paxos.FirstVersion { // whose learners would not know the command
 		return store.FailureError(&kv.Failure{Code: kv.FailVersion,
 			Detail: fmt.Sprintf("users need a cluster of version %d, and this one has version %d", version+1, version)})
 	}

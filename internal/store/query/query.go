@@ -1,8 +1,8 @@
 // Package query has the questions that the front ends of etcd and Consul ask a learner, their answers, and the binary
 // forms of both. One answer is from one state.
 //
-// It neither repeats a question nor chooses a learner: internal/store/flat asks, and internal/rest/relay carries the
-// question to the learner, where Learner answers it.
+// It neither repeats a question nor chooses a learner: internal/store/flat asks, and internal/store/learners carries
+// the question to the learner, where Learner answers it.
 package query
 
 import (

@@ -1,4 +1,4 @@
-package relay
+package learners
 
 import (
 	"bytes"
@@ -13,8 +13,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/gin-gonic/gin"
-
 	"paxos/client"
 	"paxos/internal/httpbase"
 	"paxos/internal/store"
@@ -22,7 +20,7 @@ import (
 	"paxos/paxos"
 )
 
-// parameters are those of a read, but for its timeout.
+// parameters returns the query parameters of a read, except its timeout.
 func parameters(r store.Read) url.Values {
 	query := url.Values{"consistency": {string(cmp.Or(r.Consistency, store.Linearizable))}}
 	if r.MaxAge != 0 {
@@ -35,9 +33,9 @@ func parameters(r store.Read) url.Values {
 }
 
 // get asks learners for something in JSON.
-func (r *Relay) get(ctx context.Context, read store.Read, path string, query url.Values, into any) error {
-	got, err := r.ask(ctx, question{method: http.MethodGet, token: read.Caller.Token, timeout: r.Timeout(read.Timeout),
-		header: http.Header{"Accept": {"application/json"}}, path: func(share time.Duration) string {
+func (c *Client) get(ctx context.Context, read store.Read, path string, query url.Values, into any) error {
+	got, err := c.Ask(ctx, Question{Method: http.MethodGet, Token: read.Caller.Token, Timeout: c.Timeout(read.Timeout),
+		Header: http.Header{"Accept": {"application/json"}}, Path: func(share time.Duration) string {
 			query.Set("timeout", share.String())
 			return path + "?" + query.Encode()
 		}})
@@ -48,24 +46,24 @@ func (r *Relay) get(ctx context.Context, read store.Read, path string, query url
 }
 
 // decode reads a whole answer: JSON, or a problem.
-func (a *answer) decode(into any) error {
-	defer a.close()
-	if a.status == http.StatusOK {
-		in := io.Reader(bytes.NewReader(a.body))
-		if a.rest != nil {
-			in = io.MultiReader(in, a.rest)
+func (a *Answer) decode(into any) error {
+	defer a.Close()
+	if a.Status == http.StatusOK {
+		in := io.Reader(bytes.NewReader(a.Body))
+		if a.Rest != nil {
+			in = io.MultiReader(in, a.Rest)
 		}
 		err := json.NewDecoder(in).Decode(into)
 		client.RestoreKeys(into)
 		return err
 	}
 	var p client.Problem
-	if err := json.Unmarshal(a.body, &p); err != nil {
-		return fmt.Errorf("a learner answered %d", a.status)
+	if err := json.Unmarshal(a.Body, &p); err != nil {
+		return fmt.Errorf("a learner answered %d", a.Status)
 	}
 	e := &store.Error{Code: store.Code(p.Kind()), Detail: p.Detail, Hint: p.Hint, Answering: p.Answering,
 		Needed: p.Needed}
-	if n, err := strconv.ParseUint(a.header.Get(client.HeaderCompacted), 10, 64); err == nil {
+	if n, err := strconv.ParseUint(a.Header.Get(client.HeaderCompacted), 10, 64); err == nil {
 		e.Compacted = kv.Revision(n)
 	}
 	return e
@@ -80,7 +78,7 @@ func rangeParameters(read store.Read, span kv.Span) url.Values {
 }
 
 // Range implements store.Reads.
-func (r *Relay) Range(ctx context.Context, read store.Read, what kv.Range) (out kv.RangeResult, source store.Source,
+func (c *Client) Range(ctx context.Context, read store.Read, what kv.Range) (out kv.RangeResult, source store.Source,
 	err error) {
 	if what.Selects() {
 		return out, source, store.Invalid(errors.New("a range with a sort or a filter has no form over REST"), "")
@@ -101,7 +99,7 @@ func (r *Relay) Range(ctx context.Context, read store.Read, what kv.Range) (out 
 		}
 		query.Set("limit", strconv.Itoa(limit))
 		var page client.Keys
-		if err := r.get(ctx, read, "/kv/"+url.PathEscape(what.Key), query, &page); err != nil {
+		if err := c.get(ctx, read, "/kv/"+url.PathEscape(what.Key), query, &page); err != nil {
 			return out, source, err
 		}
 		if out.KVs == nil {
@@ -144,7 +142,7 @@ func sourceOf(f client.Freshness) store.Source {
 }
 
 // Place implements store.Reads.
-func (r *Relay) Place(ctx context.Context, read store.Read, q kv.Queue, place store.Place) (store.Place, error) {
+func (c *Client) Place(ctx context.Context, read store.Read, q kv.Queue, place store.Place) (store.Place, error) {
 	query := url.Values{}
 	if read.Seen != 0 {
 		query = parameters(read)
@@ -153,12 +151,11 @@ func (r *Relay) Place(ctx context.Context, read store.Read, q kv.Queue, place st
 	// While the server stops, there must be time left to leave the queue.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(r.Life, cancel)()
-	err := r.persist(ctx, read.Timeout, func(share time.Duration) (done bool, err error) {
+	defer context.AfterFunc(c.Life, cancel)()
+	err := c.persist(ctx, read.Timeout, func(share time.Duration) (done bool, err error) {
 		var queue client.Queue
-		err = r.getLate(ctx, read.Caller, http.Header{"Prefer": {httpbase.Minimal}}, store.QueuePath(q, place.Name),
-			query, share,
-			&queue)
+		err = c.getLate(ctx, read.Caller, http.Header{"Prefer": {httpbase.Minimal}}, store.QueuePath(q, place.Name),
+			query, share, &queue)
 		if err == nil {
 			place = place.In(placesOf(queue))
 		}
@@ -180,11 +177,11 @@ func placesOf(queue client.Queue) (places []kv.Place) {
 }
 
 // Lease implements store.Reads.
-func (r *Relay) Lease(ctx context.Context, read store.Read, id kv.LeaseID) (out store.Lease, err error) {
+func (c *Client) Lease(ctx context.Context, read store.Read, id kv.LeaseID) (out store.Lease, err error) {
 	var gone error
-	err = r.persist(ctx, read.Timeout, func(share time.Duration) (bool, error) {
+	err = c.persist(ctx, read.Timeout, func(share time.Duration) (bool, error) {
 		var lease client.Lease
-		err := r.getLate(ctx, read.Caller, nil, "/lease/"+id.String(), parameters(read), share, &lease)
+		err := c.getLate(ctx, read.Caller, nil, "/lease/"+id.String(), parameters(read), share, &lease)
 		var e *store.Error
 		if errors.As(err, &e) && e.Code == store.NoLease {
 			gone, err = err, nil
@@ -197,7 +194,7 @@ func (r *Relay) Lease(ctx context.Context, read store.Read, id kv.LeaseID) (out 
 }
 
 // Outcome implements store.Reads.
-func (r *Relay) Outcome(ctx context.Context, read store.Read, key string, name paxos.CommandName) (store.Outcome,
+func (c *Client) Outcome(ctx context.Context, read store.Read, key string, name paxos.CommandName) (store.Outcome,
 	error) {
 	query := parameters(read)
 	query.Set("session", name.Session.String())
@@ -206,19 +203,18 @@ func (r *Relay) Outcome(ctx context.Context, read store.Read, key string, name p
 		query.Set("key", key)
 	}
 	var o client.Outcome
-	err := r.get(ctx, read, "/outcome", query, &o)
+	err := c.get(ctx, read, "/outcome", query, &o)
 	return store.Outcome{Status: o.Status, Revision: kv.Revision(o.Revision), Command: store.Command{Key: key,
 			CommandName: paxos.CommandName{Session: o.Session, Sequence: o.Sequence}, Slot: o.Slot,
 			Position: o.Position}},
 		err
 }
 
-// persist asks again and again until it is done or the time is over. It gives the last error if
-// there was no answer at all.
-func (r *Relay) persist(ctx context.Context, timeout time.Duration,
+// persist repeats ask until it is done or the time is over. It returns the last error if no call succeeded.
+func (c *Client) persist(ctx context.Context, timeout time.Duration,
 	ask func(share time.Duration) (done bool, err error)) error {
 	end, share := time.Now().Add(timeout), timeout
-	if len(r.learners()) > 1 {
+	if len(c.addresses()) > 1 {
 		share = timeout / 2 // one that hangs must not use up all of it
 	}
 	last, answered := errors.New("there was no time to ask a learner"), false
@@ -244,64 +240,52 @@ func (r *Relay) persist(ctx context.Context, timeout time.Duration,
 }
 
 // getLate asks one learner for something in JSON that it may answer late.
-func (r *Relay) getLate(ctx context.Context, by store.Caller, header http.Header, path string, query url.Values,
-	share time.Duration,
-	into any) error {
+func (c *Client) getLate(ctx context.Context, by store.Caller, header http.Header, path string, query url.Values,
+	share time.Duration, into any) error {
 	query.Set("timeout", min(max(share, time.Millisecond), store.MaxTimeout).String())
-	got, err := r.askLate(ctx, by, header, path+"?"+query.Encode(), share)
+	got, err := c.askLate(ctx, by, header, path+"?"+query.Encode(), share)
 	if err != nil {
 		return err
 	}
 	return got.decode(into)
 }
 
-// askLate asks one learner something that it may answer late. Other reads give each learner half
-// of the time that is left; that would make a dozen requests of one wait. If a learner does not
-// answer, the next one who waits asks another.
-func (r *Relay) askLate(ctx context.Context, by store.Caller, header http.Header, path string,
-	share time.Duration) (*answer, error) {
-	addresses := r.learners()
+// askLate sends one learner a request that it may answer late. Halving the remaining time, as Ask does, would turn one
+// wait into a dozen requests. If the learner fails, the next call asks another.
+func (c *Client) askLate(ctx context.Context, by store.Caller, header http.Header, path string,
+	share time.Duration) (*Answer, error) {
+	addresses := c.addresses()
 	if len(addresses) == 0 {
 		return nil, noLearner("no learner is known")
 	}
-	at := r.waitsAt.Load()
+	at := c.waitsAt.Load()
 	address := addresses[int(at)%len(addresses)]
 	begun := time.Now()
-	q := question{method: http.MethodGet, header: header, token: by.Token,
-		path: func(time.Duration) string { return path }}
-	got, err := r.request(ctx, q, address, share)
-	if ctx.Err() == nil && (err != nil || got.status >= http.StatusInternalServerError) {
-		r.waitsAt.CompareAndSwap(at, at+1)
+	q := Question{Method: http.MethodGet, Header: header, Token: by.Token,
+		Path: func(time.Duration) string { return path }}
+	got, err := c.request(ctx, q, address, share)
+	if ctx.Err() == nil && (err != nil || got.Status >= http.StatusInternalServerError) {
+		c.waitsAt.CompareAndSwap(at, at+1)
 	}
 	if err != nil {
-		return nil, noLearner(r.silence(address, time.Since(begun), err))
+		return nil, noLearner(c.silence(address, time.Since(begun), err))
 	}
 	return got, nil
 }
 
-// waitForPlace passes on a wait for a place.
-func (r *Relay) waitForPlace(c *gin.Context) error {
-	read, err := r.ParseRead(c)
-	if err != nil {
-		return err
-	}
-	header, query := learnerHeader(c.Request), c.Request.URL.Query()
-	// The answer must be there before the user gives up, also when a thousand end together: a user
-	// who gives up breaks the connection, and asks all anew.
-	end := time.Now().Add(read.Timeout - min(read.Timeout/5, time.Second))
-	var got *answer
-	for range max(1, len(r.learners())) {
+// AwaitPlace passes on a user's wait for a place in a queue, and returns the learner's answer.
+func (c *Client) AwaitPlace(ctx context.Context, read store.Read, header http.Header, to *url.URL) (got *Answer,
+	err error) {
+	// The answer must arrive before the user gives up, even if a thousand waits end together. A user who gives up
+	// closes the connection and starts over.
+	end, query := time.Now().Add(read.Timeout-min(read.Timeout/5, time.Second)), to.Query()
+	for range max(1, len(c.addresses())) {
 		left := max(time.Until(end), time.Millisecond)
 		query.Set("timeout", left.String())
-		got, err = r.askLate(c.Request.Context(), read.Caller, header, c.Request.URL.EscapedPath()+"?"+query.Encode(),
-			left)
-		if err == nil && got.status < http.StatusInternalServerError || time.Now().After(end) {
+		got, err = c.askLate(ctx, read.Caller, header, to.EscapedPath()+"?"+query.Encode(), left)
+		if err == nil && got.Status < http.StatusInternalServerError || time.Now().After(end) {
 			break
 		}
 	}
-	if err != nil {
-		return err
-	}
-	got.write(c)
-	return nil
+	return got, err
 }

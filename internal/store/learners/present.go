@@ -1,4 +1,4 @@
-package relay
+package learners
 
 import (
 	"context"
@@ -27,7 +27,7 @@ type presentPages struct {
 func (w *watch) tellPresent(ctx context.Context) error {
 	revision, err := store.TellPresent(ctx, w.Span, w.readPresent, func(p store.Present) error {
 		w.begun, w.wrote = true, time.Now()
-		return w.present(p)
+		return w.Present(p)
 	})
 	switch {
 	case ctx.Err() != nil:
@@ -38,7 +38,7 @@ func (w *watch) tellPresent(ctx context.Context) error {
 	case err != nil:
 		return err
 	}
-	w.last, w.given, w.begins = uint64(revision), true, false
+	w.Last, w.HasLast, w.begins = uint64(revision), true, false
 	return nil
 }
 
@@ -46,7 +46,7 @@ func (w *watch) tellPresent(ctx context.Context) error {
 // does, and then as long as the user stays.
 func (w *watch) readPresent(ctx context.Context, ask kv.Range) (kv.RangeResult, error) {
 	if ask.Revision == 0 {
-		w.pages = presentPages{read: w.read}
+		w.pages = presentPages{read: w.Read}
 	}
 	for pause := firstPause; ; pause = min(2*pause, watchPause) {
 		if !w.begun {
@@ -79,7 +79,7 @@ func (w *watch) readPage(ctx context.Context, limit int) (out kv.RangeResult, er
 	}
 	// What follows is of a revision that is there already: any learner that has it can answer.
 	w.pages = presentPages{keys.Page,
-		store.Read{Caller: w.read.Caller, Freshness: store.Freshness{Consistency: store.Session,
+		store.Read{Caller: w.Read.Caller, Freshness: store.Freshness{Consistency: store.Session,
 			Seen: keys.Applied - 1}}}
 	return out, nil
 }

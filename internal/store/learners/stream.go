@@ -1,4 +1,4 @@
-package relay
+package learners
 
 import (
 	"context"
@@ -16,12 +16,12 @@ import (
 )
 
 const (
-	streamWindow  = 16384 // reads in flight on one stream
-	mostAddresses = 64    // from which on those are forgotten that have no stream
+	streamWindow  = 16384    // reads in flight on one stream
+	mostAddresses = 64       // beyond this, addresses without a stream are forgotten
+	spareBytes    = 64 << 10 // the largest buffer that is reused
 )
 
-// learnerStreams has a stream of reads to each address at which a learner was asked. A stream is
-// opened because a read would have used it, which does not wait for it.
+// learnerStreams has a stream of reads for each learner. The first read starts to open it, but does not wait for it.
 type learnerStreams struct {
 	batches   *tuning.BatchMeter
 	transport http.RoundTripper
@@ -35,7 +35,7 @@ func newLearnerStreams(batches *tuning.BatchMeter,
 	return &learnerStreams{batches: batches, transport: transport, all: map[string]*learnerStream{}}
 }
 
-// to gives the stream to an address.
+// to returns the stream to an address.
 func (s *learnerStreams) to(address string) *learnerStream {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -84,18 +84,18 @@ func (p *pendingRead) Append(b []byte, id uint64) []byte {
 }
 
 func (p *pendingRead) free() {
-	if cap(p.Answer) <= copiedAtOnce {
+	if cap(p.Answer) <= spareBytes {
 		p.stream.Spares.Put(p)
 	}
 }
 
-// errFull says that as many reads wait for a learner as there is room for. One more, by a request
-// of its own, would cost this learner the most when it has the least; another may have room.
+// errFull means that too many reads wait for a learner. A separate request would load it even more, and another learner
+// may have room.
 var errFull = calls.ErrFull
 
-// ask asks on the stream. Without an answer and without an error, a request is to be tried: there is
-// no stream, or it broke, or the learner says so. asked tells whether time was spent.
-func (s *learnerStream) ask(q question, share, timeout time.Duration) (got *answer, asked bool, err error) {
+// ask sends a read on the stream. If it returns neither answer nor error, the caller should send a request: there is no
+// stream, it broke, or the learner asked for a request. asked reports whether time was spent.
+func (s *learnerStream) ask(q Question, share, timeout time.Duration) (got *Answer, asked bool, err error) {
 	stream := s.Stream()
 	if stream == nil {
 		s.Open()
@@ -105,12 +105,12 @@ func (s *learnerStream) ask(q question, share, timeout time.Duration) (got *answ
 	if p == nil {
 		p = &pendingRead{stream: s}
 	}
-	p.Read, p.key, p.token, p.learner = *q.read, q.key, q.token, stream.From
+	p.Read, p.key, p.token, p.learner = *q.Read, q.Key, q.Token, stream.From
 	p.Timeout, p.Until, p.Batch = share, time.Now().Add(timeout), p.Freshness == wire.Linearizable
 	if err = stream.Do(context.Background(), &p.Call, p); err == nil {
 		a, err := wire.ReadAnswer(p.Answer)
 		if err == nil && p.Kind == wire.KindAnswer && a.Status != 0 {
-			return &answer{status: a.Status, head: a.Head, body: a.Body, read: p, close: func() {}}, true, nil
+			return &Answer{Status: a.Status, Head: a.Head, Body: a.Body, read: p, Close: func() {}}, true, nil
 		}
 	}
 	p.free()

@@ -1,4 +1,4 @@
-package relay
+package learners
 
 import (
 	"bufio"
@@ -8,12 +8,11 @@ import (
 	"net/http"
 )
 
-// openStream makes a request whose answer goes on for hours, on a connection of its own that is
-// read where it is waited for. A connection of http.Transport has two goroutines more, and their
-// stacks are a third of what a watch takes.
-func (r *Relay) openStream(request *http.Request) (*http.Response, error) {
+// openStream sends a request whose answer may last for hours, on its own connection. http.Transport would add two
+// goroutines, whose stacks are a third of a watch's memory.
+func (c *Client) openStream(request *http.Request) (*http.Response, error) {
 	ctx := request.Context()
-	conn, err := r.dial(ctx, "tcp", request.URL.Host)
+	conn, err := c.dial(ctx, "tcp", request.URL.Host)
 	if err != nil {
 		return nil, err
 	}
@@ -40,7 +39,7 @@ type streamBody struct {
 	body io.Reader
 }
 
-// cause says that the time was over, and not that the connection was closed for it.
+// cause prefers the context's error to the error of the connection that the context closed.
 func (s *streamBody) cause(err error) error {
 	if ended := s.ctx.Err(); ended != nil {
 		return ended

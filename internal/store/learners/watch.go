@@ -1,4 +1,4 @@
-package relay
+package learners
 
 import (
 	"bufio"
@@ -14,26 +14,22 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
-	"github.com/gin-gonic/gin"
-
 	"paxos/client"
-	"paxos/internal/rest/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
-// How long a learner of a watch may say nothing (it says something every five seconds), and how
-// long to wait when none answers.
+// watchSilence is how long a learner may be silent; it normally writes every five seconds. watchPause is the longest
+// pause when no learner answers.
 const (
 	watchSilence = 12 * time.Second
 	watchPause   = 500 * time.Millisecond
 )
 
-// watchBuffer is little: most of the time a watch waits, and holds its buffers.
+// watchBuffer is small, because an idle watch keeps its buffers.
 const watchBuffer = 1 << 10
 
 // Event is a server-sent event as it came.
@@ -45,7 +41,7 @@ type Event struct {
 
 var errLarge = errors.New("an event is too large to be passed on")
 
-// ReadEvent reads a whole event; what breaks off is none. Alive is called for every line.
+// ReadEvent reads one complete event. It calls alive for every line.
 func ReadEvent(r *bufio.Reader, alive func()) (e Event, err error) {
 	start := 0
 	for {
@@ -80,66 +76,36 @@ func ReadEvent(r *bufio.Reader, alive func()) (e Event, err error) {
 	}
 }
 
-// watch is a watch that is passed on from a learner. When that learner ends the stream, dies or says
-// nothing, the watch goes on at another one, after the last event that was passed on: revisions are the
-// same everywhere, so that nothing is told twice and nothing is left out.
-type watch struct {
-	*Relay
+// Subscription describes a watch, and where its events go.
+type Subscription struct {
 	store.Watch
-	read    store.Read
-	query   string
-	token   string // the session token, "" for none
-	write   func(Event) error
-	present func(store.Present) error
+	Read     store.Read
+	RawQuery string // of GET /watch at a learner
+	Token    string // the session token; "" for none
+	Last     uint64 // the revision up to which the user has all changes
+	HasLast  bool
+	Write    func(Event) error
+	Present  func(store.Present) error
+}
+
+// watch is a running subscription.
+type watch struct {
+	*Client
+	Subscription
 
 	begins  bool // with the present keys, or anew with them
 	pages   presentPages
 	end     time.Time // until when there must be a first event
 	begun   bool      // something was passed on
 	wrote   time.Time
-	last    uint64 // the revision up to which the user knows everything
-	given   bool   // last is known
-	ended   bool   // the user has got its last event, or is gone
-	refusal *answer
+	ended   bool // the user has got its last event, or is gone
+	refusal *Answer
 	err     error             // of write
 	silent  map[string]string // by address, why a learner is silent
 }
 
-// GetWatch passes on GET /watch.
-func (r *Relay) GetWatch(c *gin.Context) error {
-	ask, err := r.ParseWatch(c)
-	if err != nil {
-		return err
-	}
-	read, err := r.ParseRead(c)
-	if err != nil {
-		return err
-	}
-	out := sync.OnceValue(func() *httpio.EventStream { return httpio.BeginEvents(c) })
-	w := &watch{Relay: r, Watch: ask, read: read, token: c.Request.Header.Get(client.HeaderToken),
-		write:   func(e Event) error { return out().Raw(e.Raw) },
-		present: func(p store.Present) error { return out().Present(p) }}
-	query := c.Request.URL.Query()
-	query.Del("initial") // what learners of release 1 do not know
-	w.query = query.Encode()
-	if last, given, err := httpio.LastEventID(c); err == nil && given {
-		w.last, w.given = last, true
-	}
-	err = w.run(c.Request.Context(), read.Timeout)
-	switch refusal := w.refusal; {
-	case err == nil || w.begun:
-	case refusal != nil && refusal.status >= http.StatusInternalServerError && httpio.WantsEvents(c):
-		httpio.WriteUnavailable(c, refusal.body)
-	case refusal != nil:
-		refusal.write(c)
-	default:
-		httpio.FailWatch(c, err)
-	}
-	return nil
-}
-
 // Watch implements store.Reads.
-func (r *Relay) Watch(ctx context.Context, read store.Read, what store.Watch, to store.WatchSink) error {
+func (c *Client) Watch(ctx context.Context, read store.Read, what store.Watch, to store.WatchSink) error {
 	query := parameters(read)
 	query.Set("key", what.Span.Key)
 	if what.Span.End != "" {
@@ -154,16 +120,26 @@ func (r *Relay) Watch(ctx context.Context, read store.Read, what store.Watch, to
 	if what.Only != "" {
 		query.Set("filter", what.Only)
 	}
-	w := &watch{Relay: r, Watch: what, read: read, query: query.Encode(), present: to.Present,
-		write: func(e Event) error { return e.tell(to) }}
-	err := w.run(ctx, r.Timeout(read.Timeout))
-	if err != nil && !w.begun && w.refusal != nil {
-		err = w.refusal.decode(nil)
+	refusal, err := c.Follow(ctx, Subscription{Watch: what, Read: read, RawQuery: query.Encode(), Present: to.Present,
+		Write: func(e Event) error { return e.tell(to) }})
+	if refusal != nil {
+		return refusal.decode(nil)
 	}
 	return err
 }
 
-// tell gives an event to a sink.
+// Follow passes on a watch until it ends. If a learner ends the stream, dies or falls silent, the watch continues at
+// another one after the last event. Revisions are the same everywhere, so no event is repeated or lost. If the watch
+// fails before its first event, Follow also returns a learner's refusal, if there was one.
+func (c *Client) Follow(ctx context.Context, s Subscription) (refusal *Answer, err error) {
+	w := &watch{Client: c, Subscription: s}
+	if err = w.run(ctx, c.Timeout(s.Read.Timeout)); err != nil && !w.begun {
+		refusal = w.refusal
+	}
+	return refusal, err
+}
+
+// tell sends an event to a sink.
 func (e *Event) tell(to store.WatchSink) error {
 	_, data, _ := bytes.Cut(e.Raw, []byte("data: "))
 	switch e.Name {
@@ -198,8 +174,7 @@ func (e *Event) tell(to store.WatchSink) error {
 	return nil
 }
 
-// run passes on a watch until it ends. Until the first event there is as much time as for any request; the error
-// says why there was none.
+// run passes on a watch until it ends. It fails if no event arrives within timeout.
 func (w *watch) run(ctx context.Context, timeout time.Duration) error {
 	if err := w.Watches.Open(); err != nil {
 		return err
@@ -226,7 +201,7 @@ func (w *watch) follow(ctx context.Context) error {
 	w.silent, w.ended = map[string]string{}, false
 	pause, failed := firstPause, 0
 	for at := 0; ctx.Err() == nil; at++ {
-		addresses := w.learners()
+		addresses := w.addresses()
 		failed++
 		if n := len(addresses); n > 0 && w.from(ctx, addresses[at%n], time.Until(w.end)) {
 			pause, failed = firstPause, 0
@@ -248,7 +223,7 @@ func (w *watch) follow(ctx context.Context) error {
 	return nil
 }
 
-// tellSilence tells a user now and then that nothing is lost, and finds out whether there still is one.
+// tellSilence writes a comment now and then, which keeps the stream open and detects a user who has left.
 func (w *watch) tellSilence() {
 	if w.begun && time.Since(w.wrote) >= store.ProgressEvery {
 		w.tell(Event{Raw: []byte(": no learner answers\n\n")})
@@ -257,12 +232,12 @@ func (w *watch) tellSilence() {
 
 func (w *watch) tell(e Event) {
 	w.begun, w.wrote = true, time.Now()
-	if err := w.write(e); err != nil {
+	if err := w.Write(e); err != nil {
 		w.ended, w.err = true, err
 	}
 }
 
-// noteSilence notes why a learner says nothing. That the time was up says less than what was wrong before.
+// noteSilence records why a learner is silent. A timeout does not replace an earlier, more specific reason.
 func (w *watch) noteSilence(address string, begun time.Time, err error) {
 	if w.silent[address] == "" || !errors.Is(err, context.Canceled) {
 		w.silent[address] = w.silence(address, time.Since(begun), err)
@@ -313,23 +288,23 @@ func (w *watch) from(ctx context.Context, address string, left time.Duration) (p
 // open asks a learner for the changes after the last one.
 func (w *watch) open(ctx context.Context, address string) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet,
-		"http://"+address+"/watch?"+w.query, nil)
+		"http://"+address+"/watch?"+w.RawQuery, nil)
 	if err != nil {
 		return nil, err
 	}
-	if w.token != "" {
-		request.Header.Set(client.HeaderToken, w.token)
+	if w.Token != "" {
+		request.Header.Set(client.HeaderToken, w.Token)
 	}
-	setToken(request.Header, w.read.Caller.Token)
-	if w.given {
-		request.Header.Set("Last-Event-ID", strconv.FormatUint(w.last, 10))
+	setToken(request.Header, w.Read.Caller.Token)
+	if w.HasLast {
+		request.Header.Set("Last-Event-ID", strconv.FormatUint(w.Last, 10))
 	}
 	return w.openStream(request)
 }
 
-// pass gives the user an event. It reports whether more is wanted.
+// pass sends the user an event, and reports whether the watch continues.
 func (w *watch) pass(e Event) bool {
-	if e.Name == "change" && w.given && e.ID <= w.last {
+	if e.Name == "change" && w.HasLast && e.ID <= w.Last {
 		return true // told before
 	}
 	if e.Name == "resync" && w.Initial {
@@ -338,32 +313,31 @@ func (w *watch) pass(e Event) bool {
 	}
 	w.tell(e)
 	if e.ID != 0 {
-		w.last, w.given = max(w.last, e.ID), true
+		w.Last, w.HasLast = max(w.Last, e.ID), true
 	}
 	w.ended = w.ended || e.Name == "resync"
 	return !w.ended
 }
 
-// refused takes a learner's refusal: it is the user's answer, unless events were passed on. What
-// another learner may answer otherwise is tried there.
+// refused handles a learner's refusal. It ends the watch, unless another learner might accept the request.
 func (w *watch) refused(response *http.Response, address string) {
 	b, err := io.ReadAll(io.LimitReader(response.Body, heldBytes))
 	response.Header.Set(contentLength, strconv.Itoa(len(b)))
-	a := &answer{status: response.StatusCode, header: response.Header, body: b, close: func() {}}
+	a := &Answer{Status: response.StatusCode, Header: response.Header, Body: b, Close: func() {}}
 	compacted := uint64(0)
 	switch {
 	case err != nil:
-	case a.status >= http.StatusInternalServerError || a.status == http.StatusNotFound:
+	case a.Status >= http.StatusInternalServerError || a.Status == http.StatusNotFound:
 		w.refusal = a
-	case a.status == http.StatusUnauthorized, a.status == http.StatusForbidden,
-		!w.begun && !(w.Initial && a.status == http.StatusGone):
+	case a.Status == http.StatusUnauthorized, a.Status == http.StatusForbidden,
+		!w.begun && !(w.Initial && a.Status == http.StatusGone):
 		w.ended, w.refusal, w.err = true, a, errors.New("a learner refused the watch")
-	case a.status == http.StatusGone:
+	case a.Status == http.StatusGone:
 		if compacted, err = strconv.ParseUint(response.Header.Get(client.HeaderCompacted), 10, 64); err == nil {
 			w.resync(compacted)
 		}
 	default:
-		err = fmt.Errorf("it answered %d", a.status)
+		err = fmt.Errorf("it answered %d", a.Status)
 	}
 	if err != nil {
 		w.noteSilence(address, time.Now(), err)
@@ -378,7 +352,7 @@ func (w *watch) resync(compacted uint64) {
 }
 
 func (w *watch) tellResync(compacted uint64) {
-	b, err := json.Marshal(client.Resync{Revision: paxos.Number(w.last + 1), Compacted: paxos.Number(compacted),
+	b, err := json.Marshal(client.Resync{Revision: paxos.Number(w.Last + 1), Compacted: paxos.Number(compacted),
 		Hint: w.ResyncHint()})
 	if err == nil {
 		w.tell(Event{Name: "resync", Raw: fmt.Appendf(nil, "event: resync\ndata: %s\n\n", b)})

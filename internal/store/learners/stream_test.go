@@ -1,4 +1,4 @@
-package relay
+package learners
 
 import (
 	"context"
@@ -6,12 +6,14 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"testing"
 	"time"
 
 	"paxos/client/wire"
-	"paxos/internal/rest/httpio"
+	"paxos/internal/httpbase"
 	"paxos/internal/store"
+	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
 	"paxos/internal/tlsnet"
 	"paxos/paxos"
@@ -40,7 +42,7 @@ func newOpenStream(s *learnerStreams, window int) *learnerStream {
 func TestAReadWithoutAnAnswerInTimeIsGivenUp(t *testing.T) {
 	s := newLearnerStreams(nil, nil)
 	defer s.close()
-	if got, asked, err := newOpenStream(s, 1).ask(question{read: &wire.Read{}, key: "a"}, time.Millisecond,
+	if got, asked, err := newOpenStream(s, 1).ask(Question{Read: &wire.Read{}, Key: "a"}, time.Millisecond,
 		time.Millisecond); got != nil || !asked || !errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("ask gave %v, %v, %v", got, asked, err)
 	}
@@ -56,13 +58,29 @@ func (b book) Changed() <-chan struct{}      { return b.changed }
 func TestAReadForWhichThereIsNoRoomIsRefused(t *testing.T) {
 	s, _ := storetest.New(t)
 	s.Settings.Learners = []string{"learner1"}
-	r := New(&httpio.Endpoint{Node: s.Node}, book{}, tlsnet.Dialer{})
+	r := New(s.Node, book{}, tlsnet.Dialer{}, Meters{})
 	defer r.Close()
 	// The place of a read that was given up is taken until its answer comes.
-	_, _, _ = newOpenStream(r.reads, 1).ask(question{read: &wire.Read{}, key: "a"}, time.Millisecond, time.Millisecond)
-	_, err := r.ask(t.Context(), question{timeout: time.Second, read: &wire.Read{}, key: "a"})
+	_, _, _ = newOpenStream(r.reads, 1).ask(Question{Read: &wire.Read{}, Key: "a"}, time.Millisecond, time.Millisecond)
+	_, err := r.Ask(t.Context(), Question{Timeout: time.Second, Read: &wire.Read{}, Key: "a"})
 	var e *store.Error
 	if !errors.As(err, &e) || e.Code != store.Overloaded {
 		t.Errorf("ask gave %v", err)
+	}
+}
+
+func TestQueryThatFindsNoRoomIsOverload(t *testing.T) {
+	learner := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		t.Error("the learner was asked")
+	}))
+	defer learner.Close()
+	s, _ := storetest.New(t)
+	c := New(s.Node, book{}, tlsnet.Dialer{}, Meters{})
+	c.querying.TryAcquire(queriesAtOnce)
+	q := Question{Method: http.MethodPost, query: &query.Query{}, Path: func(time.Duration) string { return "/query" }}
+	a := attempts{client: c, Question: q, end: time.Now()}
+	a.ask(t.Context(), learner.Listener.Addr().String(), 1)
+	if _, err := a.last(); httpbase.Problem(err).Kind() != string(store.Overloaded) {
+		t.Error(err)
 	}
 }

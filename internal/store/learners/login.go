@@ -1,4 +1,4 @@
-package relay
+package learners
 
 import (
 	"context"
@@ -17,22 +17,22 @@ import (
 const passwordTimeouts = 3
 
 // Login implements store.Authority: a learner checks the credentials.
-func (r *Relay) Login(ctx context.Context, c store.Credentials, ttl time.Duration) (store.Login, error) {
-	if r.Version() == paxos.FirstVersion {
+func (c *Client) Login(ctx context.Context, proof store.Credentials, ttl time.Duration) (store.Login, error) {
+	if c.ClusterVersion() == paxos.FirstVersion {
 		return store.Login{}, nil // there can be no users
 	}
-	request, timeout := http.Request{Header: http.Header{}}, r.Timeout(0)
+	request, timeout := http.Request{Header: http.Header{}}, c.Timeout(0)
 	switch {
-	case c.Token != "":
-		request.Header.Set("Authorization", "Bearer "+c.Token)
-	case c.Certificate != "":
-		request.Header.Set(httpbase.HeaderCertificate, url.PathEscape(c.Certificate))
-	case c.HasPassword():
-		request.SetBasicAuth(c.Name, c.Password)
+	case proof.Token != "":
+		request.Header.Set("Authorization", "Bearer "+proof.Token)
+	case proof.Certificate != "":
+		request.Header.Set(httpbase.HeaderCertificate, url.PathEscape(proof.Certificate))
+	case proof.HasPassword():
+		request.SetBasicAuth(proof.Name, proof.Password)
 		timeout = min(passwordTimeouts*timeout, store.MaxTimeout)
 	}
-	got, err := r.ask(ctx, question{method: http.MethodPost, header: request.Header, timeout: timeout,
-		path: func(share time.Duration) string {
+	got, err := c.Ask(ctx, Question{Method: http.MethodPost, Header: request.Header, Timeout: timeout,
+		Path: func(share time.Duration) string {
 			return "/auth/login?" + url.Values{"ttl": {ttl.String()}, "timeout": {share.String()}}.Encode()
 		}})
 	if err != nil {
