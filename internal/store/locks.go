@@ -52,7 +52,7 @@ func (s *Store) Acquire(ctx context.Context, call Call, ask Acquire) (PlaceResul
 	if ask.TTL == 0 && ask.Lease == 0 {
 		ask.TTL = defaultTTL
 	}
-	a, err := s.try(context.WithoutCancel(ctx), call, ask.Acquire)
+	a, err := s.try(context.WithoutCancel(ctx), call, ask.Acquire, s.Limits())
 	if err == nil && a.Failure != nil && a.Failure.Code == kv.FailTTL && ask.TTL == 0 {
 		a.Failure = &kv.Failure{Code: kv.FailNoLease,
 			Detail: fmt.Sprintf("there is no lease %v, and no ttl to grant one with", ask.Lease)}

@@ -89,6 +89,30 @@ func check(call Call, body []byte, limits kv.Limits) (Request, error) {
 	return Request{}, Invalid(err, "")
 }
 
+// newRequest encodes and checks a command. A single valid put is accepted by its fields. Any other command is parsed
+// again by check, which also says what is wrong.
+func newRequest(call Call, command any, limits kv.Limits) (Request, error) {
+	body, valueBytes := kv.Encode(command), limits.ValueBytes
+	t, plain := command.(kv.Txn)
+	if flat, is := command.(kv.Flat); is {
+		t, valueBytes = flat.Txn, limits.FlatValueBytes()
+	}
+	if p := OnlyPut(t); p != nil && call.Key == "" && len(body) <= limits.ValueBytes+bodyMargin &&
+		limits.AnyKeys && p.Key != "" && len(p.Key) <= limits.KeyBytes && !kv.Reserved(p.Key) &&
+		len(p.Value) <= valueBytes && !(p.KeepValue && p.Value != "") && !(p.KeepLease && p.Lease != 0) {
+		return Request{Body: body, bundles: plain && *p == kv.Put{Key: p.Key, Value: p.Value}, by: call.Caller}, nil
+	}
+	return check(call, body, limits)
+}
+
+// OnlyPut returns the put of a transaction that has nothing else, or nil.
+func OnlyPut(t kv.Txn) *kv.Put {
+	if len(t.Fences)+len(t.If)+len(t.Else) > 0 || len(t.Then) != 1 {
+		return nil
+	}
+	return t.Then[0].Put
+}
+
 // overloaded is the fate of a command for which there was no room.
 var overloaded = paxos.Settled{Fate: paxos.FateNotApplied, Reason: paxos.Overloaded}
 
@@ -140,27 +164,23 @@ type CommandResult struct {
 	Command Command
 }
 
-// Do has a command of kv.Encode applied, and fails if it changed nothing.
+// Do submits a command of kv.Encode and waits for its result. It fails if the state machine refuses the command.
 func (s *Store) Do(ctx context.Context, call Call, command any) (CommandResult, error) {
-	return s.DoBody(ctx, call, kv.Encode(command), s.Limits())
+	return s.DoWithin(ctx, call, command, s.Limits())
 }
 
-// DoBody is Do for an encoded command, and for a front end with limits of its own.
-func (s *Store) DoBody(ctx context.Context, call Call, body []byte, limits kv.Limits) (CommandResult, error) {
-	a, err := s.tryBody(ctx, call, body, limits)
+// DoWithin is like Do, for a front end with its own limits.
+func (s *Store) DoWithin(ctx context.Context, call Call, command any, limits kv.Limits) (CommandResult, error) {
+	a, err := s.try(ctx, call, command, limits)
 	if err == nil && a.Failure != nil {
 		err = a.failure()
 	}
 	return a, err
 }
 
-// try is like Do, but leaves the state machine's failures to its caller.
-func (s *Store) try(ctx context.Context, call Call, command any) (CommandResult, error) {
-	return s.tryBody(ctx, call, kv.Encode(command), s.Limits())
-}
-
-func (s *Store) tryBody(ctx context.Context, call Call, body []byte, limits kv.Limits) (CommandResult, error) {
-	r, err := check(call, body, limits)
+// try is like DoWithin, but leaves the state machine's failures to its caller.
+func (s *Store) try(ctx context.Context, call Call, command any, limits kv.Limits) (CommandResult, error) {
+	r, err := newRequest(call, command, limits)
 	if err != nil {
 		return CommandResult{}, err
 	}

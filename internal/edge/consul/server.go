@@ -17,7 +17,6 @@ import (
 	"paxos/internal/auditlog"
 	"paxos/internal/edge"
 	"paxos/internal/metrics"
-	"paxos/internal/store"
 	"paxos/paxos"
 )
 
@@ -158,19 +157,19 @@ func (s *Server) serve(ctx context.Context, route *route, r *request, body *edge
 	}
 	r.by, r.asked.Verb = r.peer.Origin(), route.verb
 	r.by.Unaudited = true
-	err = s.Store.As(ctx, r.by, r.proof, func(by store.Caller) (err error) {
-		if r.by = by; r.body == nil {
-			r.body, err = body.Read(route.bodyBytes)
+	call := s.Store.NewCall(r.by, r.proof)
+	for call.Next(ctx) {
+		if r.by, call.Err = call.By, nil; r.body == nil {
+			r.body, call.Err = body.Read(route.bodyBytes)
 		}
-		if err == nil {
-			a, err = route.handle(ctx, r)
+		if call.Err == nil {
+			a, call.Err = route.handle(ctx, r)
 		}
-		return err
-	})
-	if s.Store.Writes.Audit != nil {
-		s.audit(route, r, &a, err)
 	}
-	return a, err
+	if s.Store.Writes.Audit != nil {
+		s.audit(route, r, &a, call.Err)
+	}
+	return a, call.Err
 }
 
 func (s *Server) audit(route *route, r *request, a *answer, err error) {

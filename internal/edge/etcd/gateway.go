@@ -76,8 +76,8 @@ func (s *Server) readUnary(r *http.Request, body *edge.Body) (io.Reader, error) 
 		most = store.SmallBodyBytes // which take nothing of the users' budget
 	} else if peer := edge.PeerOf(r); body.MayBeLarge() {
 		proof := peer.Credentials(cmp.Or(r.Header.Get("Grpc-Metadata-Token"), r.Header.Get("Authorization")))
-		if err := s.store.Identify(r.Context(), peer.Origin(), proof); err != nil {
-			return nil, statusFor(proof, err)
+		if call := s.store.NewCall(peer.Origin(), proof); !call.Next(r.Context()) {
+			return nil, errorOf(&call)
 		}
 	}
 	text, err := body.Read(most)

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"paxos/internal/store"
+	"paxos/internal/store/flat"
 )
 
 // valueOf gives the first value of a key of a call's metadata, "" if it has none.
@@ -126,21 +127,18 @@ func credentials(ctx context.Context) (origin store.Caller, proof store.Credenti
 	return peer.Origin(), peer.Credentials(token)
 }
 
-// as calls do for the caller of a call, and gives its error as etcd would. Do may be called twice (flat.Store.As).
-func (s *Server) as(ctx context.Context, do func(by store.Caller) error) error {
-	origin, proof := credentials(ctx)
-	return statusFor(proof, s.store.As(ctx, origin, proof, do))
-}
+// newCall returns a call of the store with the credentials of a gRPC call.
+func (s *Server) newCall(ctx context.Context) flat.Call { return s.store.NewCall(credentials(ctx)) }
 
-// statusFor is like statusOf, for a caller with these credentials. The error may be nil.
-func statusFor(proof store.Credentials, err error) error {
+// errorOf returns the error of a call as etcd would, or nil.
+func errorOf(call *flat.Call) error {
 	switch {
-	case err == nil:
+	case call.Err == nil:
 		return nil
-	case store.IsUnauthenticated(err) && proof == store.Credentials{}:
+	case store.IsUnauthenticated(call.Err) && call.Proof == store.Credentials{}:
 		return rpctypes.ErrGRPCUserEmpty
 	}
-	return statusOf(err)
+	return statusOf(call.Err)
 }
 
 // receive reads a stream's requests into a channel, which is closed after the last one. The error then says why: it

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
 	"paxos/kv"
@@ -23,29 +22,29 @@ type kvService struct {
 
 // txn executes a transaction for the caller of a call.
 func (s *Server) txn(ctx context.Context, fresh flat.Freshness, t kv.Txn) (result kv.Result, err error) {
-	err = s.as(ctx, func(by store.Caller) (err error) {
-		result, err = s.store.Txn(ctx, by, fresh, t)
-		return err
-	})
-	return result, err
+	call := s.newCall(ctx)
+	for call.Next(ctx) {
+		result, call.Err = s.store.Txn(ctx, call.By, fresh, t)
+	}
+	return result, errorOf(&call)
 }
 
-// do has a command of kv.Encode applied for the caller of a call.
+// do submits a command of kv.Encode for the caller of a call.
 func (s *Server) do(ctx context.Context, command any) (result kv.Result, err error) {
-	err = s.as(ctx, func(by store.Caller) (err error) {
-		result, err = s.store.Do(ctx, by, command)
-		return err
-	})
-	return result, err
+	call := s.newCall(ctx)
+	for call.Next(ctx) {
+		result, call.Err = s.store.Do(ctx, call.By, command)
+	}
+	return result, errorOf(&call)
 }
 
 // ask asks a learner for the caller of a call.
 func (s *Server) ask(ctx context.Context, fresh flat.Freshness, q *query.Query) (a query.Answer, err error) {
-	err = s.as(ctx, func(by store.Caller) (err error) {
-		a, err = s.store.Ask(ctx, by, fresh, q)
-		return err
-	})
-	return a, err
+	call := s.newCall(ctx)
+	for call.Next(ctx) {
+		a, call.Err = s.store.Ask(ctx, call.By, fresh, q)
+	}
+	return a, errorOf(&call)
 }
 
 // write is like txn for a request that may be large. It counts in the node's store.BodyBudget while it waits.
@@ -116,10 +115,11 @@ func (s *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse,
 // Compact implements pb.KVServer. It answers when the command is applied, also if the request says physical.
 func (s *kvService) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.CompactionResponse, error) {
 	var result kv.Result
-	err := s.as(ctx, func(by store.Caller) (err error) {
-		result, err = s.store.Compact(ctx, by, revisionOf(r.Revision))
-		return err
-	})
+	call := s.newCall(ctx)
+	for call.Next(ctx) {
+		result, call.Err = s.store.Compact(ctx, call.By, revisionOf(r.Revision))
+	}
+	err := errorOf(&call)
 	if err != nil {
 		return nil, err
 	}

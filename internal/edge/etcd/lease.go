@@ -9,7 +9,6 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
 	"paxos/kv"
@@ -81,10 +80,11 @@ func (s *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) erro
 
 func (s *leaseService) renew(stream pb.Lease_LeaseKeepAliveServer, ids []kv.LeaseID) error {
 	var result kv.Result
-	if err := s.as(stream.Context(), func(by store.Caller) (err error) {
-		result, err = s.store.Renew(stream.Context(), by, ids)
-		return err
-	}); err != nil {
+	call := s.newCall(stream.Context())
+	for call.Next(stream.Context()) {
+		result, call.Err = s.store.Renew(stream.Context(), call.By, ids)
+	}
+	if err := errorOf(&call); err != nil {
 		return err
 	}
 	header := s.header(result.Revision)

@@ -12,7 +12,6 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
 
-	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
 	"paxos/kv"
@@ -87,11 +86,12 @@ func (s *Server) awaitTurn(ctx context.Context, queue kv.Span, place *kv.KeyValu
 		case len(now.Responses[0].KVs) == 0:
 			return now.Revision, nil
 		}
-		if err := s.as(ctx, func(by store.Caller) error {
-			_, err := s.store.Await(ctx, by, now.Revision+1, kv.Span{Key: now.Responses[0].KVs[0].Key},
+		call := s.newCall(ctx)
+		for call.Next(ctx) {
+			_, call.Err = s.store.Await(ctx, call.By, now.Revision+1, kv.Span{Key: now.Responses[0].KVs[0].Key},
 				kv.Span{Key: place.Key})
-			return err
-		}); err != nil {
+		}
+		if err := errorOf(&call); err != nil {
 			return 0, err
 		}
 	}
@@ -199,10 +199,11 @@ func (s *electionService) Observe(r *v3electionpb.LeaderRequest, stream v3electi
 			told = now.Kv.ModRevision
 		}
 		from := kv.Revision(now.Header.Revision) + 1
-		if err := s.as(ctx, func(by store.Caller) (err error) {
-			at, err = s.store.Await(ctx, by, from, queueSpan(r.Name))
-			return err
-		}); err != nil {
+		call := s.newCall(ctx)
+		for call.Next(ctx) {
+			at, call.Err = s.store.Await(ctx, call.By, from, queueSpan(r.Name))
+		}
+		if err := errorOf(&call); err != nil {
 			return err
 		}
 	}

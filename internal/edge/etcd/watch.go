@@ -151,10 +151,11 @@ func (w *watchStream) create(ctx context.Context, r *pb.WatchCreateRequest) erro
 		watch.ID = w.nextID
 	}
 	one := &watcher{fragment: r.Fragment, notify: r.ProgressNotify, quiet: true}
-	err := w.as(ctx, func(by store.Caller) (err error) {
-		one.Watcher, one.begun, err = w.set.Add(ctx, by, watch)
-		return err
-	})
+	call := w.newCall(ctx)
+	for call.Next(ctx) {
+		one.Watcher, one.begun, call.Err = w.set.Add(ctx, call.By, watch)
+	}
+	err := errorOf(&call)
 	loginEnded := errors.Is(err, rpctypes.ErrGRPCInvalidAuthToken) || errors.Is(err, rpctypes.ErrGRPCUserEmpty)
 	switch {
 	case status.Code(err) == codes.Unavailable:

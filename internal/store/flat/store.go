@@ -234,12 +234,12 @@ func (s *Store) Probe(ctx context.Context, fresh Freshness) error {
 	return nil
 }
 
-// Do has a command of kv.Encode applied once. It fails if the command changed nothing, or if that is unknown.
+// Do submits a command of kv.Encode and waits for its result. It fails if the command is refused, or if its outcome
+// is unknown.
 func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result, error) {
-	body := kv.Encode(command)
 	var done store.CommandResult
 	err := s.retry(ctx, isRefusal, func(left time.Duration) (err error) {
-		done, err = s.Writes.DoBody(ctx, store.Call{Caller: by, Timeout: left}, body, s.limitsOf(command))
+		done, err = s.Writes.DoWithin(ctx, store.Call{Caller: by, Timeout: left}, command, s.limitsOf(command))
 		return err
 	})
 	if s.see(done.Command.Slot, done.Revision); done.Command.Slot != 0 {
@@ -248,7 +248,7 @@ func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result
 	switch {
 	case err != nil && CodeOf(err) == store.DiskFull:
 		s.fullAt.Store(time.Now().UnixNano())
-	case err == nil && s.fullAt.Load() != 0 && !kv.Frees(body):
+	case err == nil && s.fullAt.Load() != 0 && !kv.Frees(kv.Encode(command)):
 		s.ForgetFull()
 	}
 	return done.Result, err
@@ -263,17 +263,15 @@ func (s *Store) limitsOf(command any) kv.Limits {
 	return limits
 }
 
-// Txn has a transaction applied, or asks a learner if it only reads. A put that needs no kv.Flat shares its command
-// with those that come together with it.
+// Txn submits a transaction, or asks a learner if the transaction only reads. A put that needs no kv.Flat may be
+// bundled with concurrent puts.
 func (s *Store) Txn(ctx context.Context, by store.Caller, fresh Freshness, t kv.Txn) (kv.Result, error) {
 	if t.ReadsOnly() {
 		a, err := s.Ask(ctx, by, fresh, &query.Query{Kind: query.Read, Txn: kv.Flat{Txn: t}})
 		return kv.Result{Revision: a.Revision, Succeeded: a.Succeeded, Responses: a.Responses}, err
 	}
-	if len(t.If)+len(t.Else) == 0 && len(t.Then) == 1 {
-		if p := t.Then[0].Put; p != nil && !p.Prev && len(p.Value) <= s.limits.ValueBytes {
-			return s.Do(ctx, by, t)
-		}
+	if p := store.OnlyPut(t); p != nil && !p.Prev && len(p.Value) <= s.limits.ValueBytes {
+		return s.Do(ctx, by, t)
 	}
 	return s.Do(ctx, by, kv.Flat{Txn: t})
 }
@@ -290,32 +288,52 @@ func (s *Store) IsFull() bool { return time.Since(time.Unix(0, s.fullAt.Load()))
 // ForgetFull makes IsFull false until the next such refusal.
 func (s *Store) ForgetFull() { s.fullAt.Store(0) }
 
-// As calls do for whom the credentials prove the caller to be. If a remembered login is refused, it logs in anew and
-// calls do once more: the refusal has changed nothing.
-func (s *Store) As(ctx context.Context, origin store.Caller, proof store.Credentials,
-	do func(store.Caller) error) error {
-	if login, known := s.Logins.Known(proof); known {
-		if err := do(origin.As(login)); err == nil || !store.IsUnauthenticated(err) {
-			return err
-		}
-		s.Logins.Forget(proof)
-	}
-	var login store.Login
-	err := s.retry(ctx, mayPass, func(time.Duration) (err error) {
-		login, err = s.Logins.Login(ctx, proof)
-		return err
-	})
-	if err != nil {
-		s.auditLogin(origin, proof, err)
-		return err
-	}
-	return do(origin.As(login))
+// Call runs one operation as the user whom its credentials prove. If the store refuses a cached login, nothing has
+// changed, so the call logs in again and repeats the operation once:
+//
+//	call := s.NewCall(origin, proof)
+//	for call.Next(ctx) {
+//		result, call.Err = s.Do(ctx, call.By, command)
+//	}
+type Call struct {
+	Proof store.Credentials
+	By    store.Caller
+	Err   error // of the last attempt, or of the login
+
+	store           *Store
+	origin          store.Caller
+	begun, loggedIn bool
 }
 
-// Identify fails if the credentials prove nobody, and the store is known to need a user. Front ends call it before they
-// read a large body.
-func (s *Store) Identify(ctx context.Context, origin store.Caller, proof store.Credentials) error {
-	return s.As(ctx, origin, proof, func(store.Caller) error { return nil })
+// NewCall returns a call before its first attempt.
+func (s *Store) NewCall(origin store.Caller, proof store.Credentials) Call {
+	return Call{Proof: proof, store: s, origin: origin}
+}
+
+// Next sets By, and reports whether to attempt the operation.
+func (c *Call) Next(ctx context.Context) bool {
+	s := c.store
+	if !c.begun {
+		c.begun = true
+		if login, known := s.Logins.Known(c.Proof); known {
+			c.By = c.origin.As(login)
+			return true
+		}
+	} else if c.loggedIn || c.Err == nil || !store.IsUnauthenticated(c.Err) {
+		return false
+	} else {
+		s.Logins.Forget(c.Proof)
+	}
+	c.loggedIn = true
+	c.Err = s.retry(ctx, mayPass, func(time.Duration) error {
+		login, err := s.Logins.Login(ctx, c.Proof)
+		c.By = c.origin.As(login)
+		return err
+	})
+	if c.Err != nil {
+		s.auditLogin(c.origin, c.Proof, c.Err)
+	}
+	return c.Err == nil
 }
 
 // NewLeaseID returns a random id from 2^62 to 2^63. etcd's clients see a large positive number, which they cannot take
