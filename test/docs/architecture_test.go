@@ -138,8 +138,8 @@ func TestTheArchitectureIsThatOfTheCode(t *testing.T) {
 			t.Errorf("%s: %s", architecturePage, w)
 		}
 	}
-	if walks != 3 || lists != 1 {
-		t.Errorf("%s has %d tables of functions and %d of packages, not 3 and 1", architecturePage, walks, lists)
+	if walks != 4 || lists != 1 {
+		t.Errorf("%s has %d tables of functions and %d of packages, not 4 and 1", architecturePage, walks, lists)
 	}
 }
 
