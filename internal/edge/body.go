@@ -59,7 +59,7 @@ func (b *Body) Read(most int64) ([]byte, error) {
 	case err != nil:
 		b.whole = true // nothing more will come
 		b.w.Header().Set("Connection", "close")
-		return nil, store.Invalid(fmt.Errorf("the request's body is incomplete: all of it must come within %v: %w",
+		return nil, store.Invalid(fmt.Errorf("the request body is incomplete: it must arrive within %v: %w",
 			bodyTimeout, err), "")
 	case int64(len(body)) > most:
 		return nil, tooLarge

@@ -54,7 +54,7 @@ func (f *Faults) Panicked(why any) { f.panic(fmt.Sprintf("%v\n%s", why, debug.St
 func (f *Faults) panic(text string) {
 	f.Panics.Add(1)
 	if more, ok := f.panicked.pass(time.Now()); ok {
-		f.Log.Errorf("a request ended without an answer, by a defect of this program%s: %s", more, text)
+		f.Log.Errorf("a request ended without an answer because of a bug%s: %s", more, text)
 	}
 }
 
@@ -62,8 +62,8 @@ func (f *Faults) panic(text string) {
 func (f *Faults) AcceptFailed(err error) {
 	f.Accepts.Add(1)
 	if more, ok := f.failed.pass(time.Now()); ok {
-		f.Log.Errorf("connections cannot be accepted%s: %v; if files are too many, raise the limit (ulimit -n) or "+
-			"lower --max-connections", more, err)
+		f.Log.Errorf("connections cannot be accepted%s: %v; if too many files are open, "+
+			"raise the limit (ulimit -n) or lower --max-connections", more, err)
 	}
 }
 

@@ -90,13 +90,13 @@ func (g *Guard) AllowsHost(host []byte) bool {
 func (g *Guard) Refuse(r *http.Request, anyHost bool) error {
 	if OverLoopback(r) && !g.AllowsHost([]byte(r.Host)) && !anyHost {
 		return NewProblem("foreign-host", http.StatusMisdirectedRequest,
-			fmt.Sprintf("%.100q is no name of this node", r.Host),
-			"use localhost or an address; if a proxy on this machine passes its own name on, give that name with "+
-				"--hosts (PAXOS_HOSTS)")
+			fmt.Sprintf("%.100q is not a name of this node", r.Host),
+			"use localhost or an IP address; if a proxy on this machine forwards its own name, "+
+				"add that name to --hosts (PAXOS_HOSTS)")
 	}
 	if err := crossOrigin.Check(r); err != nil {
 		return NewProblem("foreign-origin", http.StatusForbidden,
-			"a page of another site asks for a change here: "+originOf(r),
+			"a page of another site tried to make a change: "+originOf(r),
 			"nothing was changed; serve the page and this node under one name, through a proxy")
 	}
 	return refuseBody(r)
@@ -104,8 +104,8 @@ func (g *Guard) Refuse(r *http.Request, anyHost bool) error {
 
 func refuseBody(r *http.Request) error {
 	if r.Method == http.MethodPut && len(r.Header.Values("Content-Range")) > 0 {
-		return store.Invalid(errors.New("header Content-Range: a part cannot be put; the body would replace the "+
-			"whole value"), "nothing was changed; send the whole value")
+		return store.Invalid(errors.New("header Content-Range: partial puts are not supported; "+
+			"the body would replace the whole value"), "nothing was changed; send the whole value")
 	}
 	if r.ContentLength != 0 {
 		for _, line := range r.Header.Values("Content-Encoding") {
@@ -114,8 +114,8 @@ func refuseBody(r *http.Request) error {
 				// Some programs name the character set here; it changes no byte.
 				if coding != "" && !strings.EqualFold(coding, "identity") && !strings.EqualFold(coding, "utf-8") {
 					return NewProblem("unknown-encoding", http.StatusUnsupportedMediaType,
-						fmt.Sprintf("header Content-Encoding: bodies coded with %.40q are not taken", coding),
-						"send the body as it is; or, to store coded bytes, leave the header out")
+						fmt.Sprintf("header Content-Encoding: %.40q is not supported", coding),
+						"send the body without encoding or, to store the encoded bytes, omit the header")
 				}
 			}
 		}

@@ -123,7 +123,7 @@ func testBadSendsAndOutcomesAreRefused(t *testing.T) {
 		"an empty key":        {"POST", "/send", `{"value":"x"}`, []string{"Idempotency-Key", ""}, 400, "empty"},
 		"a key of no UTF-8":   {"POST", "/send", `{"value":"x"}`, []string{"Idempotency-Key", "\xff"}, 400, "UTF-8"},
 		"wait for what":       {"POST", "/send?wait=long", `{"value":"x"}`, nil, 400, "is not none"},
-		"a bad timeout":       {"POST", "/send?timeout=2", `{"value":"x"}`, nil, 400, "is no duration"},
+		"a bad timeout":       {"POST", "/send?timeout=2", `{"value":"x"}`, nil, 400, "is not a duration"},
 		"an outcome's name":   {"GET", "/outcome/zz/1", ``, nil, 400, "session id"},
 		"a negative sequence": {"GET", "/outcome/0000000000000001/-1", ``, nil, 400, "is negative"},
 		"a large sequence":    {"GET", "/outcome/0000000000000001/" + tooLarge64, ``, nil, 400, "is too large"},

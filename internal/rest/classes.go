@@ -32,14 +32,14 @@ const (
 func (s *Server) peersOnly(c *gin.Context) {
 	peer := httpio.Peer(c.Request.Context())
 	if s.Settings.TLS.ForNodes() && peer.Operator == "" && len(peer.Nodes) == 0 {
-		httpio.Fail(c, needsCertificate("only nodes and operators are answered here"))
+		httpio.Fail(c, needsCertificate("this endpoint is only for nodes and operators"))
 	}
 }
 
 // operatorsOnly is like peersOnly, but refuses nodes too: a client service must not be able to change the members.
 func (s *Server) operatorsOnly(c *gin.Context) {
 	if s.Settings.TLS.ForNodes() && httpio.Peer(c.Request.Context()).Operator == "" {
-		httpio.Fail(c, needsCertificate("only operators are answered here"))
+		httpio.Fail(c, needsCertificate("this endpoint is only for operators"))
 	}
 }
 
@@ -55,7 +55,7 @@ func (s *Server) identifyUser(c *gin.Context) {
 
 func needsCertificate(detail string) error {
 	return httpbase.NewProblem("needs-certificate", http.StatusForbidden, detail,
-		"bring an operator's certificate of this cluster, whose URI is paxos:CLUSTER/operator/NAME")
+		"use an operator's certificate of this cluster, with the URI paxos:CLUSTER/operator/NAME")
 }
 
 // secure is the hook of the fast listener: it gives certs.Names for each connection with TLS.
@@ -89,7 +89,7 @@ func (s *Server) checkSender(peer certs.Names, e paxos.Envelope) error {
 func (s *Server) streamRole(peer certs.Names, id paxos.NodeID) (paxos.RoleName, error) {
 	role := peer.RoleOf(id)
 	if role == "" && (s.Settings.TLS.ForNodes() || len(peer.Nodes) > 0) {
-		return "", needsCertificate(fmt.Sprintf("the certificate does not name %s, whose stream this is to be", id))
+		return "", needsCertificate(fmt.Sprintf("the certificate does not name %s, the sender of this stream", id))
 	}
 	return role, nil
 }

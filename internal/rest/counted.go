@@ -108,9 +108,9 @@ func judgeCount(id paxos.NodeID, own *acceptor.Status, learners []*client.Member
 	switch {
 	case copied != "":
 		count.refusal = fmt.Sprintf("its disk was rolled back or copied (%s); start it with a new data directory, "+
-			"which the others take in, and keep this one until they have", copied)
+			"and keep the old one until the other nodes have admitted the new one", copied)
 	case len(clusters) > 0 && !slices.Contains(clusters, own.Cluster):
-		count.refusal = fmt.Sprintf("this disk is a member of cluster %s, and the learners and proposers belong to "+
+		count.refusal = fmt.Sprintf("this disk is a member of cluster %s, but the learners and proposers belong to "+
 			"cluster %s; start it with its own disk or with a new data directory, and keep this one", own.Cluster,
 			clusters[0])
 	}

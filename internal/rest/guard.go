@@ -31,7 +31,7 @@ func (s *Server) guard(refused *metrics.Route) gin.HandlerFunc {
 func (s *Server) unwelcome(r *http.Request) error {
 	if s.Settings.TLS.ForAll() && !httpio.IsSecure(r.Context()) {
 		return httpbase.NewProblem("needs-tls", http.StatusBadRequest, "this port is for TLS only",
-			"use https:// and the cluster's authority; what was sent was readable on its way")
+			"use https:// and the cluster's authority; this request was sent unencrypted")
 	}
 	// No page can ask for a stream between nodes: browsers set Upgrade themselves.
 	return s.parts.Guard.Refuse(r, httpio.StreamAsked(r) != "")

@@ -66,7 +66,7 @@ func (s *Server) getHealth(c *gin.Context) error {
 				h.Status, h.Why = "mute", s.count.Load().refusal
 			}
 		} else if l := s.parts.Learner; l != nil && l.Left() {
-			h.Status, h.Why = "left", "it has left its cluster for a recovery: paxosctl recover goes on with that"
+			h.Status, h.Why = "left", "it has left its cluster for a recovery: paxosctl recover continues the recovery"
 		} else if h.Cluster.IsZero() {
 			h.Status = "waiting"
 			h.Why = "no quorum of acceptors has said yet which cluster this is"
@@ -104,11 +104,12 @@ func (s *Server) postVersion(c *gin.Context) error {
 	switch {
 	case err != nil:
 		return &store.Error{Code: store.Unknown,
-			Detail: fmt.Sprintf("version %d is not there yet, and may still come", v.Next),
-			Hint:   "do not go back to an older release before GET /health says which version the cluster has"}
+			Detail: fmt.Sprintf("the cluster does not have version %d yet, "+
+				"but the raise may still take effect", v.Next),
+			Hint: "do not downgrade to an older release before GET /health says which version the cluster has"}
 	case len(v.Missing) > 0:
 		return httpbase.NewProblem("wrong-release", http.StatusConflict,
-			fmt.Sprintf("version %d is not read by all nodes: %v do not, or have not said so", v.Next, v.Missing),
+			fmt.Sprintf("not all nodes support version %d: %v do not, or have not reported yet", v.Next, v.Missing),
 			"upgrade them first, or wait a few seconds")
 	}
 	return httpio.Reply(c, http.StatusOK, v)
@@ -157,14 +158,14 @@ func (s *Server) getReadyz(c *gin.Context) error {
 	switch {
 	case behind != "":
 		e := store.BehindError(behind)
-		e.Hint = "put back the directory of a learner that had a snapshot, if no learner has one"
+		e.Hint = "if no learner has a snapshot, restore the directory of a learner that had one"
 		return e
 	case mute != "":
 		return httpbase.NewProblem("mute", http.StatusServiceUnavailable, mute,
-			"this acceptor does not vote; the others go on while a quorum of them is left")
+			"this acceptor does not vote; the cluster works while a quorum of the others is left")
 	case begins != "":
 		return httpbase.NewProblem("starting", http.StatusServiceUnavailable, begins,
-			"it answers what it can already; see /health")
+			"it already answers some requests; see /health")
 	}
 	return replyOK(c)
 }
@@ -185,7 +186,7 @@ func (s *Server) whyNotReady() string {
 		}
 		return fmt.Sprintf("%s has just started and does not know yet whether there is a cluster", s.Settings.ID)
 	case s.reader != nil:
-		return fmt.Sprintf("%s has just started and catches up: it has applied the slots below %d", s.Settings.ID,
+		return fmt.Sprintf("%s has just started and is catching up: it has applied the slots below %d", s.Settings.ID,
 			s.parts.Learner.Applied())
 	case len(s.parts.Session.Learners()) == 0:
 		return fmt.Sprintf("%s has just started and no learner has reported to it yet", s.Settings.ID)
@@ -264,7 +265,7 @@ func (s *Server) postGossip(c *gin.Context) error {
 	n, err := s.parts.Gossip.Join(ask.Join)
 	if err != nil {
 		return httpbase.NewProblem(string(store.NoAnswer), http.StatusBadGateway, err.Error(),
-			"the address is host:port of gossip: a local node's REST port + 10000")
+			"an address is the host:port of gossip; a local node gossips on its REST port + 10000")
 	}
 	return httpio.Reply(c, http.StatusOK, map[string]any{"joined": n})
 }

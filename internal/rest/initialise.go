@@ -70,7 +70,7 @@ func (s *Server) checkLearnersBlank(ctx context.Context, timeout time.Duration, 
 		case h.Disk != nil && h.Disk.Cluster != nil && s.isBlank(ctx):
 			return httpbase.NewProblem(string(store.WrongCluster), http.StatusConflict,
 				fmt.Sprintf("%s has the state of cluster %s, perhaps its only copy", ids[i], h.Disk.Cluster),
-				unchanged+"paxosctl recover makes a cluster of that state")
+				unchanged+"paxosctl recover builds a cluster from that state")
 		}
 	}
 	if len(silent) == 0 || force {
@@ -79,8 +79,8 @@ func (s *Server) checkLearnersBlank(ctx context.Context, timeout time.Duration, 
 	return &store.Error{Code: store.NoLearner,
 		Detail: fmt.Sprintf("no answer from %s: a learner may have the only copy of an earlier cluster's state",
 			strings.Join(silent, ", ")),
-		Hint: unchanged + "start all learners first: if they have a state, paxosctl recover makes a cluster of it; " +
-			"if they never ran, ?force initialises without them"}
+		Hint: unchanged + "start all learners first: if they have a state, " +
+			"paxosctl recover builds a cluster from it; if they never ran, ?force initialises without them"}
 }
 
 // isBlank reports whether this acceptor is still blank. Another request may have made the cluster meanwhile.

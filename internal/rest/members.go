@@ -75,8 +75,8 @@ func sizesWarning(set *paxos.Set) string {
 	case set.Lead() == n/2+1:
 		return ""
 	case set.Read > set.Write:
-		return fmt.Sprintf("a leader goes on writing with %d of %d acceptors, but an election, a linearizable read, a "+
-			"change of members and healing need %d: %s", set.Write, n, set.Read, loss)
+		return fmt.Sprintf("a leader keeps writing with %d of %d acceptors, but an election, a linearizable read, "+
+			"a change of members and healing need %d: %s", set.Write, n, set.Read, loss)
 	}
 	return fmt.Sprintf("writes, a change of members and healing need %d of %d acceptors: %s", set.Write, n, loss)
 }
@@ -118,7 +118,7 @@ func (s *Server) plan(ask *client.MemberChange, question paxos.Number) (change p
 	for _, d := range s.parts.Learner.Disks(question) {
 		if d.At >= s.parts.Learner.Applied() {
 			return change, false, &store.Error{Code: store.NotApplied, Hint: unchanged +
-				"ask again, or another learner",
+				"try again, or ask another learner",
 				Detail: "the members have changed, and this learner has not applied that yet"}
 		}
 	}
@@ -154,8 +154,8 @@ func (s *Server) propose(ctx context.Context, change *paxos.Configure, timeout t
 		return true
 	})
 	if err != nil {
-		return &store.Error{Code: store.Unknown, Detail: "the change is not in the log yet, and may still come",
-			Hint: "ask for the same change again: it takes effect once"}
+		return &store.Error{Code: store.Unknown, Detail: "the change is not in the log yet, but may still take effect",
+			Hint: "request the same change again: it takes effect only once"}
 	}
 	return <-outcome
 }
@@ -167,18 +167,18 @@ func membersProblem(err error) error {
 		return httpio.BadRequest(err, membersHint)
 	case errors.Is(err, learner.ErrNotInLog):
 		return httpbase.NewProblem("not-in-log", status, err.Error(),
-			unchanged+"members change from cluster version 2 on: paxosctl version")
+			unchanged+"changing members needs cluster version 2: see paxosctl version")
 	case errors.Is(err, learner.ErrNoAnswer):
 		return httpbase.NewProblem("too-few-answer", status, err.Error(),
-			unchanged+"paxosctl member list shows who is there")
+			unchanged+"paxosctl member list shows the members")
 	case errors.Is(err, learner.ErrTooSudden):
 		return httpbase.NewProblem("too-sudden", status, err.Error(),
 			unchanged+`take smaller steps, as paxosctl member does, or accept the risk with "at_once"`)
 	case errors.Is(err, paxos.ErrIncomplete):
 		return httpbase.NewProblem("change-under-way", status, err.Error(),
-			unchanged+"wait until it is; a learner that is dead for good can be replaced meanwhile")
+			unchanged+"wait until the current change is complete; a permanently dead learner can be replaced meanwhile")
 	case errors.Is(err, paxos.ErrOtherBase):
-		return httpbase.NewProblem("other-base", status, err.Error(), unchanged+"look at GET /members, and ask again")
+		return httpbase.NewProblem("other-base", status, err.Error(), unchanged+"check GET /members, and try again")
 	}
 	return err
 }
@@ -192,7 +192,7 @@ func (s *Server) postRetire(c *gin.Context) error {
 		}
 	}
 	if successor == "" {
-		return httpbase.NewProblem("last-proposer", http.StatusConflict, "no other proposer runs",
+		return httpbase.NewProblem("last-proposer", http.StatusConflict, "no other proposer is running",
 			unchanged+"start one first")
 	}
 	p := s.parts.Proposer
@@ -207,7 +207,7 @@ func (s *Server) postRetire(c *gin.Context) error {
 
 // postRecover does a step of paxosctl recover.
 func (s *Server) postRecover(c *gin.Context) error {
-	const hint = "paxosctl recover takes these steps in their order"
+	const hint = "paxosctl recover runs these steps in order"
 	var ask client.RecoveryStep
 	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
 		return err

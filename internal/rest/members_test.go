@@ -117,5 +117,5 @@ func testALearnerThatLagsCallsNoChangeDone(t *testing.T) {
 	r, b := w.learner.call(t, http.MethodPost, "/members",
 		[]byte(`{"acceptors":["acceptor1"],"learners":["learner1"]}`))
 	wantProblem(t, "the members that it knows", r, b, http.StatusServiceUnavailable, "has not applied that yet",
-		"ask again")
+		"try again")
 }

@@ -21,7 +21,7 @@ import (
 // Take submits a message from a stream to the loop. It refuses a kind of message that has no route at this role.
 func (s *Server) Take(e paxos.Envelope) error {
 	if !slices.Contains(s.router.messages, e.Message.Kind()) {
-		return fmt.Errorf("%s takes no %s", s.Settings.ID, e.Message.Kind())
+		return fmt.Errorf("%s does not accept %s", s.Settings.ID, e.Message.Kind())
 	}
 	return s.Loop.Submit(context.Background(), e)
 }
@@ -203,7 +203,7 @@ func (s *Server) openStream(c *gin.Context) error {
 	case header.Get("Upgrade") != transport.Protocol:
 		c.Header("Upgrade", transport.Protocol)
 		return httpbase.NewProblem("wrong-protocol", http.StatusUpgradeRequired,
-			fmt.Sprintf("streams here speak %s", transport.Protocol), "")
+			fmt.Sprintf("this endpoint's streams use %s", transport.Protocol), "")
 	case paxos.CheckNodeID(peer) != nil:
 		return httpio.BadRequest(fmt.Errorf("header %s: %w", transport.HeaderFrom, paxos.CheckNodeID(peer)), "")
 	case strings.HasPrefix(string(peer), paxos.LocalPrefix):

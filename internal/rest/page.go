@@ -88,7 +88,7 @@ func (s *Server) page(c *gin.Context) error {
 		}
 	}
 	data.Service = serviceSummary(data.Nodes, &s.Configuration().Set)
-	data.Summary = fmt.Sprintf("%d of %d nodes are well.", well, len(data.Nodes))
+	data.Summary = fmt.Sprintf("%d of %d nodes are healthy.", well, len(data.Nodes))
 	var b bytes.Buffer
 	if err := pageTemplate.Execute(&b, data); err != nil {
 		return err
@@ -136,7 +136,7 @@ func (s *Server) pageNodes(r *http.Request) []pageNode {
 		}
 		switch m.State {
 		case "":
-			list[i].Status, list[i].Why = "missing", "it is configured, and was not seen from here"
+			list[i].Status, list[i].Why = "missing", "it is configured, but this node has not seen it"
 		case gossip.Alive, gossip.Suspect:
 			asked.Go(func() { s.askHealth(ctx, &list[i]) })
 		}

@@ -191,7 +191,7 @@ func testWithoutAcceptorsASendFailsAndSaysSo(t *testing.T) {
 	}
 	r, b := w.client.call(t, http.MethodDelete, "/outcome/mine?timeout=300ms", nil)
 	wantProblem(t, "a key that cannot be burnt", r, b, http.StatusServiceUnavailable, "urn:paxos:not-applied",
-		"nothing was burnt, and what was sent may still be applied")
+		"nothing was burnt, and the command may still be applied")
 	if status, b := w.client.get(t, "/read"); status != http.StatusOK {
 		t.Errorf("a stale read: %d %s", status, b)
 	}

@@ -42,7 +42,7 @@ func testALockAskedForAgainIsHeldNowOrLost(t *testing.T) {
 		w.acquired(t, root+"l", `{"ttl":"1h","value":"you"}`, http.StatusOK)
 		r, b = ask()
 		wantProblem(t, root+": another holds it", r, b, http.StatusConflict, "urn:paxos:not-held", "is gone",
-			"ask for it anew")
+			"request it again")
 		if root == "/election/" {
 			r, b = proclaim()
 			wantProblem(t, "another leads", r, b, http.StatusConflict, "urn:paxos:not-held", "is gone")

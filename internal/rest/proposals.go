@@ -101,7 +101,7 @@ func (s *Server) refusal(m paxos.Refused) error {
 	case m.Uncertain:
 		return &store.Error{Code: store.Unknown,
 			Detail: "the proposer stopped leading before the command was chosen: its outcome is unknown",
-			Hint:   "send it again under the same session and sequence, or key"}
+			Hint:   "send it again with the same session and sequence, or the same key"}
 	case m.Reason != paxos.NotLeading:
 		return store.Refused(m.Reason, int(m.Answering), int(m.Needed))
 	}

@@ -99,7 +99,7 @@ func testALockIsHeldByOneAtATime(t *testing.T) {
 		}
 		r, b := w.client.call(t, http.MethodPost, root+"a%20b?timeout=500ms", nil)
 		wantProblem(t, "a second one", r, b, http.StatusConflict, "urn:paxos:not-held", "1 are ahead",
-			"the queue was left")
+			"the request left the queue")
 		waits := w.acquired(t, root+"a%20b?timeout=500ms&queue", `{"value":"you"}`, http.StatusAccepted)
 		if waits.Held || waits.Ahead != 1 || waits.Token <= first.Token {
 			t.Errorf("one that stays: %+v", waits)

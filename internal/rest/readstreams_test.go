@@ -227,7 +227,7 @@ func TestALearnerThatDoesNotAnswerInTimeIsNamed(t *testing.T) {
 	begun := time.Now()
 	r, b := w.client.call(t, http.MethodGet, "/kv/a?timeout=100ms", nil)
 	wantProblem(t, "a learner that hangs", r, b, http.StatusServiceUnavailable, "no-learner", "learner1 at",
-		"a learner runs there, and loads")
+		"the learner is running, but is still catching up")
 	// The message tells the time that was measured, which a busy machine makes longer than the timeout.
 	_, waited, _ := strings.Cut(string(b), "gave no answer within ")
 	waited, _, _ = strings.Cut(waited, `"`)

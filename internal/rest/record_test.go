@@ -150,9 +150,9 @@ func testWhatCannotBeImportedIsNamed(t *testing.T) {
 		`{"key":"values/00000000000000000001-000000","value":"1"` +
 			revisions: `post {\"value\":\"…\"}`,
 		`{"key":"locks/l/0000000000000abc","value":"","lease":"0000000000000abc"` +
-			revisions: "locks and elections begin anew",
+			revisions: "locks and elections are not imported",
 		`{"key":"elections/l/0000000000000abc","value":"","lease":"0000000000000abc"` +
-			revisions: "locks and elections begin anew",
+			revisions: "locks and elections are not imported",
 		`{"key":"a"` + revisions:                                   "without values cannot be written",
 		`{"key":"","value":"1"` + revisions:                        "a key is needed",
 		`{"key":"a","value":"1","value_base64":"MQ=="` + revisions: "exclude each other",

@@ -43,7 +43,7 @@ func (s *Server) noMethod(c *gin.Context) error {
 		c.Header("Allow", "GET, HEAD")
 	}
 	return httpbase.NewProblem("wrong-method", http.StatusMethodNotAllowed,
-		fmt.Sprintf("%s takes no %s", c.Request.URL.Path, c.Request.Method),
+		fmt.Sprintf("%s does not accept %s", c.Request.URL.Path, c.Request.Method),
 		s.clientServiceHint(c.Request)+"it takes "+c.Writer.Header().Get("Allow"))
 }
 

@@ -58,7 +58,7 @@ func take(t *testing.T, address string, steps ...step) {
 	t.Helper()
 	for _, s := range steps {
 		r := ask(t, address, s.text())
-		if s.status == http.StatusUnauthorized && strings.Contains(r.body, "the login ended in this moment") {
+		if s.status == http.StatusUnauthorized && strings.Contains(r.body, "the login has just expired") {
 			r = ask(t, address, s.text()) // the service had not heard of the change yet
 		}
 		if r.status != s.status || !strings.Contains(r.body, s.says) ||

@@ -51,7 +51,7 @@ func parseView(c *gin.Context) (view, error) {
 		return v, httpio.BadRequest(fmt.Errorf("parameter follow: %q is neither 0 nor 1", f), "")
 	}
 	if v.format != "json" && v.format != "ndjson" && v.format != "text" {
-		return v, httpio.BadRequest(fmt.Errorf("parameter format: %q is none of json, ndjson, text", v.format), "")
+		return v, httpio.BadRequest(fmt.Errorf("parameter format: %q is not json, ndjson or text", v.format), "")
 	}
 	if v.follow && v.format == "json" {
 		v.format = "ndjson"
@@ -62,7 +62,7 @@ func parseView(c *gin.Context) (view, error) {
 			var k paxos.EventKind
 			if err := k.UnmarshalText([]byte(name)); err != nil {
 				return v, httpio.BadRequest(fmt.Errorf("parameter kind: %w", err),
-					"several kinds are separated by commas")
+					"separate several kinds with commas")
 			}
 			v.kinds[k] = true
 		}

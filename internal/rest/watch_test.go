@@ -164,7 +164,7 @@ func testAWatchOfTheFutureWaits(t *testing.T) {
 		// But nobody can have been told of what comes after that.
 		r, b := n.call(t, http.MethodGet, "/watch?prefix=", nil, "Last-Event-ID", fmt.Sprint(now.Revision+7))
 		wantProblem(t, "an event of another cluster", r, b, http.StatusBadRequest, "urn:paxos:future-revision",
-			fmt.Sprintf("nobody was told of %d", now.Revision+7))
+			fmt.Sprintf("has not reached %d", now.Revision+7))
 	}
 }
 

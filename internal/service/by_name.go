@@ -44,12 +44,13 @@ func roleOf(args []string) (role paxos.RoleName, text string, err error) {
 	case args[0] == "--version":
 		return "", "node version " + Version() + "\n", nil
 	}
-	return "", "", fmt.Errorf("%w: %q is no role: proposer, acceptor, learner or client", ErrUsage, args[0])
+	return "", "", fmt.Errorf("%w: %q is not a role: use proposer, acceptor, learner or client", ErrUsage, args[0])
 }
 
 func helpOfRoles() string {
 	var b strings.Builder
-	b.WriteString("Runs one node. Its role is the first argument, or the name that this program is called by.\n\nUsage:\n  node ROLE [flags]\n\nRoles:\n")
+	b.WriteString("Runs one node. Its role is the first argument, " +
+		"or the name under which this program is called.\n\nUsage:\n  node ROLE [flags]\n\nRoles:\n")
 	for _, role := range rolesInOrder {
 		fmt.Fprintf(&b, "  %-9s %s\n", role, about[role])
 	}

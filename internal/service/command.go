@@ -19,10 +19,10 @@ import (
 var ErrUsage = errors.New("usage")
 
 var about = map[paxos.RoleName]string{
-	paxos.ProposerRole: "A proposer leads, or waits until it may.",
-	paxos.AcceptorRole: "An acceptor remembers promises and accepted values, on disk.",
+	paxos.ProposerRole: "A proposer leads the cluster, or stands by to lead it.",
+	paxos.AcceptorRole: "An acceptor stores promises and accepted values on disk.",
 	paxos.LearnerRole:  "A learner counts votes, applies what is chosen, and answers reads.",
-	paxos.ClientRole:   "A client service takes users' values and reads, and finds the leader by itself.",
+	paxos.ClientRole:   "A client service accepts users' writes and reads, and finds the leader for them.",
 }
 
 // Command makes the program of a role: the same for cmd/ and for a local
@@ -31,8 +31,9 @@ func Command(role paxos.RoleName) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   string(role),
 		Short: about[role],
-		Long: about[role] + "\n\nEvery flag can also be given by an environment variable: --request-timeout is PAXOS_REQUEST_TIMEOUT.\n" +
-			"Durations are written like 50ms or 2s, sizes in bytes. Exit codes: 0 stopped, 1 the node had to end, 2 usage.",
+		Long: about[role] + "\n\nEvery flag can also be set by an environment variable: --request-timeout is " +
+			"PAXOS_REQUEST_TIMEOUT.\nDurations are written like 50ms or 2s, sizes in bytes. Exit codes: 0 stopped, " +
+			"1 failed, 2 usage.",
 		Version: Version(), SilenceUsage: true, SilenceErrors: true,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) > 0 {

@@ -39,7 +39,7 @@ func (r *running) listenForEdges() {
 		l, err := net.Listen("tcp", address)
 		if err != nil {
 			told.Error = err.Error()
-			r.log.Warnf("--%s-listen: this node goes on without that API: %v", api, err)
+			r.log.Warnf("--%s-listen: this node continues without that API: %v", api, err)
 		} else {
 			told.Address = l.Addr().String()
 			r.log.Infof("%s answers the API of %s on %s", r.settings.ID, api, told.Address)
@@ -101,7 +101,8 @@ func (r *running) followCluster(ctx context.Context) {
 			}
 			if cluster = <-found; !cluster.IsZero() && r.parts.Hub.Version() > paxos.FirstVersion {
 				if soon = nil; r.gossip.SetEtcd(r.edges.etcdURL) != nil {
-					r.log.Warnf("other members do not list this one: %q is too long for gossip", r.edges.etcdURL)
+					r.log.Warnf("other etcd members will not list this node: "+
+						"%q is too long for gossip", r.edges.etcdURL)
 				}
 			}
 		}

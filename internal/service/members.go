@@ -19,7 +19,7 @@ type restart struct {
 	identity *paxos.Identity
 }
 
-func (r *restart) Error() string { return "the node starts anew: " + r.why }
+func (r *restart) Error() string { return "the node restarts: " + r.why }
 
 func healTicks(s *config.Settings) int {
 	if s.HealAfter == 0 {
@@ -50,17 +50,17 @@ func (r *running) followMembers(ctx context.Context) error {
 		}
 		switch id := r.settings.ID; {
 		case blank:
-			return &restart{why: "its disk is damaged, and the others have done without it for --heal-after",
+			return &restart{why: "its disk is damaged, and the cluster has run without it for --heal-after",
 				anew: true}
 		case !replacedBy.IsZero():
-			return &restart{why: fmt.Sprintf("cluster %s has taken the place of its own", replacedBy)}
+			return &restart{why: fmt.Sprintf("cluster %s has replaced its own cluster", replacedBy)}
 		case left:
 			r.log.Warn("this learner has left its cluster, which is being recovered")
 			if err := r.learner.disk.Leave(); err != nil {
 				return err
 			}
 		case r.learner != nil && last != nil && last.ListsLearner(id) && !now.ListsLearner(id):
-			return &restart{why: "it is a member no more, and those who watch here must go elsewhere"}
+			return &restart{why: "it is no longer a member, and its watchers must move to another node"}
 		case now.At > 0:
 			r.log.Infof("configuration %d of slot %d: acceptors %v, learners %v, complete: %v",
 				now.Number, now.At, now.Acceptors(), now.Learners, now.Complete())
@@ -87,7 +87,7 @@ func (r *running) prepareRestart(again *restart) error {
 	}
 	dir := filepath.Clean(r.settings.Data)
 	if err := node.BeginAnew(wal.OS(), dir, again.identity); err != nil {
-		return fmt.Errorf("the files in %s cannot be put aside: %w", dir, err)
+		return fmt.Errorf("the files in %s cannot be moved aside: %w", dir, err)
 	}
 	r.log.Warnf("the old files are %s: keep them until paxosctl member list shows this node as a member again",
 		filepath.Join(dir, "*"+wal.AsideSuffix))

@@ -185,7 +185,7 @@ func (r *running) secure(hub *transport.Hub) (err error) {
 		return nil
 	}
 	r.parts.Identity, err = tlsnet.Open(s.TLS.Files, s.Owner(), func(err error) {
-		r.log.Warnf("the certificate in use stays, because the files cannot be used as they are now: %v", err)
+		r.log.Warnf("keeping the current certificate, because the new files cannot be used: %v", err)
 	})
 	hub.Dialer = tlsnet.Dialer{Identity: r.parts.Identity, Require: s.TLS.Require}
 	return err
@@ -200,7 +200,7 @@ func (r *running) openAuditLog() error {
 		return fmt.Errorf("%w: --audit-log: %w", ErrUsage, err)
 	}
 	r.parts.Audit = auditlog.New(out, r.settings.ID, func(err error) {
-		r.log.WithError(err).Error("the audit log loses lines")
+		r.log.WithError(err).Error("the audit log is losing lines")
 	})
 	return nil
 }
@@ -209,8 +209,7 @@ func (r *running) openAuditLog() error {
 func (r *running) join() error {
 	s := r.settings
 	if s.AdvertisesWildcard() {
-		r.log.Warnf("other nodes are told the address %s, which reaches this node only from this machine: give "+
-			"--advertise HOST:PORT", s.Advertise)
+		r.log.Warnf("this node advertises %s, which works only on this machine: set --advertise HOST:PORT", s.Advertise)
 	}
 	if s.TLS.On() && s.GossipKeyFile == "" {
 		r.log.Warn("TLS does not cover gossip: without --gossip-key-file anybody who reaches its port may join")

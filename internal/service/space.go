@@ -148,7 +148,7 @@ func roomOf(dir string, used, free int64) *client.Disk {
 
 // whyNoFile names the cause and the way out where a file system has no inodes left.
 func whyNoFile(dir string) string {
-	return fmt.Sprintf("the file system at %s, on which %s lies, has no inodes left, so no file can be created (df -i "+
+	return fmt.Sprintf("the file system at %s, which holds %s, has no inodes left, so no file can be created (df -i "+
 		"shows them): remove other programs' files; deleting keys does not help", wal.MountOf(dir), dir)
 }
 
@@ -172,13 +172,17 @@ func withCause(err error, dir string) error {
 func whyFull(m diskEnd, d *client.Disk, journal int64, truncate bool) string {
 	what := fmt.Sprintf("the journal in %s has %d of the %d bytes that --disk-limit-bytes allows", d.Path, d.Used, d.Size)
 	if m.files {
-		what = fmt.Sprintf("the file system at %s, on which %s lies, has %d of %d bytes free", wal.MountOf(d.Path), d.Path, d.Free, d.Size)
+		what = fmt.Sprintf("the file system at %s, which holds %s, "+
+			"has %d of %d bytes free", wal.MountOf(d.Path), d.Path, d.Free, d.Size)
 	}
 	switch {
 	case truncate:
-		return what + "; the log is truncated by itself, within seconds, when enough learners have newer snapshots: see that learners run and have room, and delete keys and compact if their snapshots are too large"
+		return what + "; the log is truncated automatically, within seconds, when enough learners have newer " +
+			"snapshots: see that learners run and have room, " +
+			"and delete keys and compact if their snapshots are too large"
 	case m.files:
-		return fmt.Sprintf("%s, and of what is used %d bytes are the journal: remove other files, or give the acceptor a larger disk; deleting keys does not help", what, journal)
+		return fmt.Sprintf("%s, and the journal uses %d bytes: remove other files, "+
+			"or give the acceptor a larger disk; deleting keys does not help", what, journal)
 	}
 	return what + ": raise the limit"
 }
@@ -229,8 +233,9 @@ func (r *running) showDisk() *client.Disk {
 	if d.Full = r.learner.disk.Keeper.Stats().NoRoom; d.Full && files.NoInodes {
 		d.Why = whyNoFile(dir)
 	} else if d.Full {
-		d.Why = fmt.Sprintf("the file system at %s, on which %s lies, has %d of %d bytes free, which is too little for a snapshot, and acceptors cannot truncate without: "+
-			"delete keys and compact, remove other files, or give the learner a larger disk", wal.MountOf(dir), dir, d.Free, d.Size)
+		d.Why = fmt.Sprintf("the file system at %s, which holds %s, has %d of %d bytes free, which is too little for "+
+			"a snapshot, and acceptors cannot truncate without one: delete keys and compact, remove other files, "+
+			"or give the learner a larger disk", wal.MountOf(dir), dir, d.Free, d.Size)
 	}
 	return d
 }

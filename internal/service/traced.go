@@ -22,6 +22,6 @@ func (r *running) beginTrace() error {
 		return fmt.Errorf("%s: %w", audit.TraceVariable, err)
 	}
 	r.trace = w
-	r.log.Warnf("everything that this process does is written to %s, for a test", dir)
+	r.log.Warnf("tracing this process to %s, for a test", dir)
 	return nil
 }

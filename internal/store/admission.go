@@ -75,8 +75,7 @@ func Admit(s *config.Settings, known func() *paxos.Configuration) func(paxos.Env
 // refuseIf refuses a configuration that was written by hand: a node takes any newer one for one of the log.
 func refuseIf(forged bool) error {
 	if forged {
-		return errors.New("only nodes tell each other of configurations; POST /members at a learner changes the " +
-			"members")
+		return errors.New("only nodes may send configurations; POST /members at a learner changes the members")
 	}
 	return nil
 }
@@ -87,7 +86,7 @@ func (a admission) commands(commands []paxos.Command, fromLearner bool) error {
 			return err
 		}
 		if c.Session == 0 && !fromLearner {
-			return errors.New("a command without a session; only learners maintain the state, over their streams")
+			return errors.New("a command without a session; only learners may send one, over their streams")
 		}
 	}
 	return nil
@@ -123,7 +122,7 @@ const (
 )
 
 // ErrBodies refuses a request while the bodies of others take all the room.
-var ErrBodies = failed(Overloaded, "the large requests under way at this node take all the memory that they may have",
+var ErrBodies = failed(Overloaded, "large requests in progress have reached this node's memory limit",
 	"nothing was changed; try again in a second, or ask another client service")
 
 // BodyBudget counts the bytes of the request bodies that a node holds, in all of its APIs. The zero value is ready.

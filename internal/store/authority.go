@@ -63,7 +63,7 @@ var hashing = semaphore.NewWeighted(1)
 // HashPassword gives what is kept of a password.
 func HashPassword(ctx context.Context, password string) (string, error) {
 	if password == "" || len(password) > MostPasswordBytes {
-		return "", Invalid(fmt.Errorf("a password has 1 to %d bytes, and this one has %d", MostPasswordBytes,
+		return "", Invalid(fmt.Errorf("a password must have 1 to %d bytes, but this one has %d", MostPasswordBytes,
 			len(password)), "")
 	}
 	if err := hashing.Acquire(ctx, 1); err != nil {
@@ -164,7 +164,7 @@ func LoginAmong(ctx context.Context, users *kv.Users, c Credentials, ttl time.Du
 	if c.Token != "" {
 		login.Identity, login.Until, err = tokens.Read(users, c.Token)
 		if err != nil || time.Now().After(login.Until) {
-			return Login{}, unauthenticated("the token is of another cluster, or has ended")
+			return Login{}, unauthenticated("the token belongs to another cluster, or has expired")
 		}
 	} else if login.Identity, err = prove(ctx, users, c); err != nil {
 		return Login{}, err
@@ -184,7 +184,7 @@ func prove(ctx context.Context, users *kv.Users, c Credentials) (kv.Identity, er
 	if c.Certificate != "" {
 		who, _, found := users.Login(c.Certificate)
 		if !found {
-			return who, unauthenticated(fmt.Sprintf("there is no user %.100q, whom the certificate names",
+			return who, unauthenticated(fmt.Sprintf("there is no user %.100q, which the certificate names",
 				c.Certificate))
 		}
 		return who, nil
@@ -209,13 +209,13 @@ func unauthenticated(detail string) *Error {
 
 // LoginEnded is the error of a call whose login was remembered and is not good any more. The next one logs in anew.
 func LoginEnded() *Error {
-	return failed(NotApplied, "the login ended in this moment", "nothing was changed; send it again")
+	return failed(NotApplied, "the login has just expired", "nothing was changed; send it again")
 }
 
 // TooManyPasswords is the error of a password that was not checked.
 func TooManyPasswords() *Error {
-	return failed(TooManyLogins, "too many passwords were wrong lately, or wait to be checked",
-		"try again in a few seconds; tokens and certificates are still taken")
+	return failed(TooManyLogins, "too many recent passwords were wrong, or are waiting to be checked",
+		"try again in a few seconds; tokens and certificates are still accepted")
 }
 
 // verified spares a right password its bcrypt from the second login on: etcd's client logs in for every stream.

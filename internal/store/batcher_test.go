@@ -187,7 +187,7 @@ func TestACommandWithoutRoomIsRefusedAndNotApplied(t *testing.T) {
 	begun := time.Now()
 	_, err = s.Put(t.Context(), store.Call{}, "b", nil)
 	var e *store.Error
-	if !errors.As(err, &e) || e.Code != store.NotApplied || e.Detail != "too many commands wait" ||
+	if !errors.As(err, &e) || e.Code != store.NotApplied || e.Detail != "too many commands are waiting" ||
 		time.Since(begun) > time.Second {
 		t.Errorf("after %v the error is %#v", time.Since(begun), err)
 	}

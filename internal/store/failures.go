@@ -17,7 +17,7 @@ func fateError(settled *paxos.Settled, key string) *Error {
 		e := Refused(settled.Reason, settled.Answering, settled.Needed)
 		if key != "" && !strings.HasPrefix(key, paxos.CallKeyPrefix) {
 			// An earlier request may have brought the same key; this node knows nothing of it.
-			e.Hint += "; if it was sent before under this key, that copy may be applied: see " +
+			e.Hint += "; if it was sent before with this key, that copy may be applied: see " +
 				Command{CommandName: settled.Name, Key: key}.OutcomePath()
 		}
 		return e
@@ -39,17 +39,18 @@ func verdictError(settled *paxos.Settled) *Error {
 	case paxos.Applied:
 		return nil
 	case paxos.KeyReused:
-		return failed(KeyReused, "this idempotency key was used for something else", "draw a new key for every write")
+		return failed(KeyReused, "this idempotency key was used for something else", "use a new key for every write")
 	case paxos.Expired:
-		return failed(SessionExpired, "the command is older than what is remembered; it was not applied now",
-			"an earlier copy may have had an effect: look at what it should have written before sending it anew")
+		return failed(SessionExpired,
+			"the command is older than the results that the store remembers; it was not applied now",
+			"an earlier copy may have taken effect: check what it should have written before you send it again")
 	case paxos.Late:
-		return failed(Late, "the command came later than its key is remembered; it was not applied now",
-			"it had no effect under this name; send it again (under the same key, if it had one)")
+		return failed(Late, "the command arrived too late for its key to be checked; it was not applied now",
+			"it had no effect; send it again (with the same key, if it had one)")
 	case paxos.Burnt:
-		return failed(Burnt, "this key was burnt: nothing is ever applied under it", "draw a new key")
+		return failed(Burnt, "this key was burnt: no command with it will ever be applied", "use a new key")
 	}
-	return failed(Confirmed, "this command was settled before, and its answer forgotten", "")
+	return failed(Confirmed, "this command was settled earlier, and its result is no longer stored", "")
 }
 
 // Refused says why a command was refused for certain.
@@ -64,19 +65,19 @@ func Refused(reason paxos.Reason, answering, needed int) *Error {
 	case paxos.NoCluster:
 		e.Detail = fmt.Sprintf("no quorum of acceptors has said yet which cluster this is: %d of them answered, %d "+
 			"are needed", answering, needed)
-		e.Hint = "it was not applied; a new cluster is initialised once (paxosctl init, on Kubernetes " +
-			"scripts/run.sh); of an old one, start acceptors"
+		e.Hint = "it was not applied; initialise a new cluster once (paxosctl init, on Kubernetes scripts/run.sh); " +
+			"in an existing cluster, start acceptors"
 		e.Answering, e.Needed = &answering, &needed
 	case paxos.Overloaded:
-		e.Detail = "too many commands wait"
+		e.Detail = "too many commands are waiting"
 	case paxos.Stopping:
 		e.Detail = "the leader is stopping"
 	case paxos.NotLeading, paxos.SteppedDown, paxos.Preempted:
 		e.Detail = "no proposer leads at the moment"
 	case paxos.DiskFull:
 		return failed(DiskFull, "the acceptors' disks are almost full; it was not applied",
-			"\"disk\" in /health of the acceptors names the directory, the file system, and what helps there; "+
-				"deletes and compaction are still taken")
+			`"disk" in the acceptors' /health names the directory, the file system and the remedy; `+
+				`deletes and compaction are still accepted`)
 	case paxos.NoLearner:
 		e.Detail = "no learner has reported to this client service yet"
 		e.Hint = "it was not applied; start a learner, or wait for one that was just started: it loads its snapshot " +
@@ -93,21 +94,21 @@ const nothingChanged = "nothing was changed"
 // hints say what to do after a failure of the state machine.
 var hints = map[string]string{
 	kv.FailCompacted:     "read the present state, and go on from its revision",
-	kv.FailNoLease:       "it has ended, or never was; grant another one",
-	kv.FailLeaseExists:   "leave the id out, and the store chooses one",
+	kv.FailNoLease:       "it has ended, or never existed; grant a new lease",
+	kv.FailLeaseExists:   "omit the id, and the store chooses one",
 	kv.FailNotADirectory: "keys below locks/ and elections/ belong to the queues",
-	kv.FailFenced:        "nothing was changed; whoever held the lock must not go on",
-	kv.FailDuplicateKey:  "nothing was changed; of one key, say what it shall be in the end",
-	kv.FailKeys: "it was not applied now; send it without an idempotency key or, if nobody asks about it later than " +
-		"in ten minutes, " +
-		"under one that begins with " + paxos.CallKeyPrefix,
-	kv.FailWork:   "nothing was changed; do it in parts",
+	kv.FailFenced:        "nothing was changed; the former holder of the lock must stop",
+	kv.FailDuplicateKey:  "nothing was changed; write each key only once in a transaction",
+	kv.FailKeys: "it was not applied now; send it without an idempotency key or, " +
+		"if its outcome is needed for at most ten minutes, with a key that begins with " + paxos.CallKeyPrefix,
+	kv.FailWork:   "nothing was changed; split it into smaller requests",
 	kv.FailResult: "nothing was changed; ask for less, with limits or keys only",
 	kv.FailFuture: "", kv.FailNotHeld: "",
 	kv.FailUnauthenticated: "nothing was changed; log in: curl -u NAME, paxosctl login, or a certificate with the " +
 		"user's name",
-	kv.FailDenied:     "nothing was changed; see paxosctl user get NAME, and ask who has the role root for the right",
-	kv.FailRootNeeded: "nothing was changed; paxosctl user add root, and paxosctl user grant-role root root",
+	kv.FailDenied: "nothing was changed; see paxosctl user get NAME, " +
+		"and ask a user with the role root for the permission",
+	kv.FailRootNeeded: "nothing was changed; run paxosctl user add root, then paxosctl user grant-role root root",
 	kv.FailLockedOut: "nothing was changed; first give root a password with paxosctl user passwd root, or start " +
 		"the nodes with TLS",
 	kv.FailVersion:    "nothing was changed; paxosctl version says what is missing",

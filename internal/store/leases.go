@@ -53,10 +53,10 @@ func (s *Store) Lease(ctx context.Context, call Call, command any) (LeaseResult,
 		return out, nil
 	case errors.As(err, &e) && e.Code == NoLease:
 		e = failed(NoLease, fmt.Sprintf("lease %v has ended", out.ID),
-			"grant another one; under an Idempotency-Key that was used, the answer stays this one")
+			"grant a new lease; a request with the same Idempotency-Key gets this answer again")
 	default:
-		e = failed(Unknown, fmt.Sprintf("lease %v was granted or renewed, and no learner said in time "+
-			"what is left of it", out.ID),
+		e = failed(Unknown, fmt.Sprintf("lease %v was granted or renewed, "+
+			"but no learner reported its remaining time before the timeout", out.ID),
 			"send it again with the same Idempotency-Key, or see /lease/"+out.ID.String())
 	}
 	return out, a.about(e)

@@ -55,7 +55,7 @@ func (s *Store) Acquire(ctx context.Context, call Call, ask Acquire) (PlaceResul
 	a, err := s.try(context.WithoutCancel(ctx), call, ask.Acquire, s.Limits())
 	if err == nil && a.Failure != nil && a.Failure.Code == kv.FailTTL && ask.TTL == 0 {
 		a.Failure = &kv.Failure{Code: kv.FailNoLease,
-			Detail: fmt.Sprintf("there is no lease %v, and no ttl to grant one with", ask.Lease)}
+			Detail: fmt.Sprintf("there is no lease %v, and the request has no ttl for a new one", ask.Lease)}
 	}
 	out, err := placeResult(&a, err)
 	if err != nil || !out.Held && ask.Stay && ask.NoWait {
@@ -96,7 +96,7 @@ func placeResult(a *CommandResult, err error) (PlaceResult, error) {
 	case a.Failure != nil:
 		return PlaceResult{}, a.failure()
 	case a.Place == nil:
-		return PlaceResult{}, failed(Internal, "the state machine gave no place", "")
+		return PlaceResult{}, failed(Internal, "the state machine returned no place in the queue", "")
 	}
 	return PlaceResult{Place: Place{*a.Place, a.Place.Ahead == 0}, Command: a.Command, Revision: a.Revision}, nil
 }
@@ -105,26 +105,26 @@ func placeResult(a *CommandResult, err error) (PlaceResult, error) {
 func lost(name string) *Error {
 	return failed(NotHeld, fmt.Sprintf("the place in the queue of %q is gone: its lease has ended, or it was released",
 		name),
-		"ask for it anew; under an Idempotency-Key that was used, the answer stays this one")
+		"request it again with a new Idempotency-Key; the same key gets this answer again")
 }
 
 // unsure is the error of a place that was the first once, if no learner says whether
 // it still is.
 func unsure(q kv.Queue, name string) *Error {
-	return failed(Unknown, fmt.Sprintf("%q was held, and no learner said in time whether it still is", name),
+	return failed(Unknown, fmt.Sprintf("%q was acquired, but no learner confirmed in time that it is still held", name),
 		"send it again with the same Idempotency-Key, or see "+QueuePath(q, name))
 }
 
 // leave takes a place that does not hold out of its queue. It gives the error of the
 // request that wanted to hold it.
 func (s *Store) leave(ctx context.Context, by Caller, ask kv.Acquire, place Place) error {
-	hint := "the queue was left; wait longer with ?timeout=, or stay in it with ?queue"
+	hint := "the request left the queue; wait longer with ?timeout=, or stay in it with ?queue"
 	release := kv.Release{Queue: ask.Queue, Name: ask.Name, Token: place.Token}
 	settled, err := s.submit(ctx, Request{Body: kv.Encode(release), by: by}, s.Settings.RequestTimeout, false)
 	if err != nil || fateError(&settled, "") != nil {
-		hint = "whether the queue was left is not certain; the place ends with its lease"
+		hint = "the request may still be in the queue; its place ends with its lease"
 	}
-	return failed(NotHeld, fmt.Sprintf("%q is held by another, %d are ahead", ask.Name, place.Ahead), hint)
+	return failed(NotHeld, fmt.Sprintf("%q is held by another caller, %d are ahead", ask.Name, place.Ahead), hint)
 }
 
 // abandon does the same for a user who is gone.

@@ -47,7 +47,8 @@ func TestACommandForWhichTheLoopHasNoRoomIsRefusedAndCountsNoMore(t *testing.T) 
 		},
 	} {
 		var e *store.Error
-		if err := write(); !errors.As(err, &e) || e.Code != store.NotApplied || e.Detail != "too many commands wait" {
+		if err := write(); !errors.As(err, &e) || e.Code != store.NotApplied ||
+			e.Detail != "too many commands are waiting" {
 			t.Errorf("%s gave %#v", name, err)
 		}
 		if waiting := s.Waiting(); waiting != 0 {

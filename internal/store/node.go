@@ -110,10 +110,10 @@ func (n *Node) LoopError(err error, kind paxos.Kind) *Error {
 		return failed(WrongNode, err.Error(), "ask /gossip/nodes where that node is")
 	case errors.As(err, &header) && header.Field == "cluster" && header.Got == "" && header.Want == "":
 		return failed(NotInitialised, fmt.Sprintf("%s does not know yet which cluster it belongs to", n.Settings.ID),
-			"nothing was changed; if it stays so, /health says why (a new cluster needs paxosctl init)")
+			"nothing was changed; if this persists, /health says why (a new cluster needs paxosctl init)")
 	case errors.As(err, &header) && header.Field == "cluster":
 		return failed(WrongCluster, err.Error(),
-			"leave \"cluster\" out, or take it from /health; a cluster that is not initialised yet needs paxosctl init")
+			`omit "cluster", or take it from /health; a cluster that is not initialised yet needs paxosctl init`)
 	case errors.As(err, &header):
 		return failed(WrongConfiguration, err.Error(), "all nodes need the same --acceptors")
 	case errors.Is(err, ErrIdle):
@@ -122,8 +122,8 @@ func (n *Node) LoopError(err error, kind paxos.Kind) *Error {
 		return stuck
 	case kind == paxos.KindPropose && (late || errors.Is(err, node.ErrStopped)):
 		// The command was taken, perhaps: a node that stops cannot know what became of it.
-		return failed(Unknown, "the command was taken, and is not known to be chosen: its outcome is unknown",
-			"send it again under the same session and sequence, or key")
+		return failed(Unknown, "the command was submitted, but is not known to be chosen: its outcome is unknown",
+			"send it again with the same session and sequence, or the same key")
 	case late:
 		return failed(NoAnswer, fmt.Sprintf("%s gave no answer in time", n.Settings.ID),
 			"send it again, or wait longer with ?timeout=")

@@ -63,12 +63,12 @@ var streamed = map[byte]bool{kv.Append("")[1]: true, kv.AppendTxn(nil, kv.Txn{})
 // CheckStreamed makes a request of a command that a program encoded itself.
 func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
 	if call.Timeout < time.Millisecond || call.Timeout > MaxTimeout {
-		return Request{}, Invalid(fmt.Errorf("a timeout of %v is not from 1ms to %v", call.Timeout, MaxTimeout),
-			"0 stands for the service's own")
+		return Request{}, Invalid(fmt.Errorf("a timeout of %v is not between 1ms and %v", call.Timeout, MaxTimeout),
+			"0 selects the client service's default")
 	}
 	if len(body) > 1 && !streamed[body[1]] {
-		return Request{}, Invalid(fmt.Errorf("operation %d is not for streams", body[1]),
-			"transactions and values of the log are; docs/reference/api.md shows their form")
+		return Request{}, Invalid(fmt.Errorf("operation %d cannot be sent on a stream", body[1]),
+			"streams carry transactions and values for the log; docs/api.md shows their form")
 	}
 	limits := s.Limits()
 	limits.ListBytes = s.Settings.MaxValueBytes

@@ -56,9 +56,9 @@ func TestEachCommandOfABundleWithoutResultsIsToldWhatIsCertain(t *testing.T) {
 // What is sent under a new name has its effect once more.
 func TestAHintDoesNotInviteToWriteTwice(t *testing.T) {
 	for verdict, want := range map[paxos.Verdict]string{
-		paxos.Expired: "an earlier copy may have had an effect: " +
-			"look at what it should have written before sending it anew",
-		paxos.Late: "it had no effect under this name; send it again (under the same key, if it had one)",
+		paxos.Expired: "an earlier copy may have taken effect: " +
+			"check what it should have written before you send it again",
+		paxos.Late: "it had no effect; send it again (with the same key, if it had one)",
 	} {
 		settled := paxos.Settled{Fate: paxos.FateKnown, Outcome: paxos.Outcome{Verdict: verdict}}
 		if e := fateError(&settled, "k"); e == nil || e.Hint != want {

@@ -48,19 +48,20 @@ func (r *Reader) Behind() string {
 	case r.Learner == nil:
 		return ""
 	case r.Learner.Outside():
-		return fmt.Sprintf("%s is no member of the cluster, and is told nothing: paxosctl member list says why",
+		return fmt.Sprintf("%s is not a member of the cluster, and receives no updates: paxosctl member list says why",
 			r.Settings.ID)
 	case r.Learner.Behind() == 0:
 		return ""
 	}
-	return fmt.Sprintf("%s has applied the slots below %d, the acceptors have truncated those below %d: it waits "+
-		"for another learner's snapshot",
+	return fmt.Sprintf("%s has applied the slots below %d, but the acceptors have truncated those below %d: "+
+		"it waits for another learner's snapshot",
 		r.Settings.ID, r.Learner.Applied(), r.Learner.Behind())
 }
 
 // BehindError is the error of a read at a learner that is Behind.
 func BehindError(why string) *Error {
-	return failed(Behind, why, "ask another learner; if all say so, put back the directory of one that had a snapshot")
+	return failed(Behind, why,
+		"ask another learner; if all give this answer, restore the directory of one that had a snapshot")
 }
 
 // State gives a state that is as fresh as asked for. It is frozen: a long answer
@@ -155,7 +156,7 @@ func (r *Reader) AwaitSlot(ctx context.Context, slot paxos.Slot, timeout time.Du
 	defer cancel()
 	if err := r.Loop.Await(ctx, func() bool { return r.Machine.Applied() > slot }); err != nil {
 		return failed(NotAppliedYet, fmt.Sprintf("slot %d is not applied at %s yet", slot, r.Settings.ID),
-			"ask again, or wait longer with ?timeout=")
+			"try again, or wait longer with ?timeout=")
 	}
 	return nil
 }

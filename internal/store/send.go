@@ -49,8 +49,7 @@ func (s *Store) Burn(ctx context.Context, call Call, body []byte) (paxos.Outcome
 	}
 	if e := fateError(&settled, ""); e != nil {
 		if settled.Fate == paxos.FateNotApplied {
-			e.Hint = "nothing was burnt, and what was sent may still be applied; " +
-				"DELETE it again, when there is a quorum"
+			e.Hint = "nothing was burnt, and the command may still be applied; DELETE it again when there is a quorum"
 		}
 		return paxos.Outcome{}, e
 	}

@@ -63,7 +63,7 @@ func CheckCommand(c paxos.Command, limits kv.Limits) (bundles bool, err error) {
 		return false, kv.Oversize("the command's body has %d bytes, at most %d are allowed", len(c.Body), most)
 	}
 	if len(c.Key) > paxos.MaxKeyBytes {
-		return false, kv.Oversize("an idempotency key is UTF-8 of at most %d bytes, and this one has %d",
+		return false, kv.Oversize("an idempotency key is UTF-8 of at most %d bytes, but this one has %d",
 			paxos.MaxKeyBytes, len(c.Key))
 	}
 	return limits.Examine(c)
@@ -72,7 +72,8 @@ func CheckCommand(c paxos.Command, limits kv.Limits) (bundles bool, err error) {
 // Check makes a request of a command.
 func (s *Store) Check(call Call, body []byte) (Request, error) { return check(call, body, s.Limits()) }
 
-var errBinaryKey = errors.New("a key that is not UTF-8 needs a cluster of version 2, and this node knows of none")
+var errBinaryKey = errors.New("a key that is not UTF-8 needs a cluster of version 2, " +
+	"but this node has not seen that version")
 
 func check(call Call, body []byte, limits kv.Limits) (Request, error) {
 	command := paxos.Command{Session: 1, Sequence: 1, Key: call.Key, Body: body}

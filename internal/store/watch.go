@@ -108,7 +108,7 @@ func (w *Watcher) begin(ctx context.Context, read Read) (err error) {
 			return err
 		}
 		if now := w.view.Revision(); w.From > now+1 {
-			return failed(kv.FailFuture, fmt.Sprintf("the store is at revision %d: nobody was told of %d", now,
+			return failed(kv.FailFuture, fmt.Sprintf("the store is at revision %d and has not reached %d", now,
 				w.From-1), resyncHint)
 		}
 	}

@@ -30,7 +30,7 @@ func (s *WatchLimit) Open() error {
 	case s.open >= s.Most:
 		why = "too many watches and waits for locks are open here"
 	case s.open >= fewWatches && memoryIsShort():
-		why = "the memory that is left here is too little for more watches and waits for locks"
+		why = "this node has too little memory left for more watches and waits for locks"
 	}
 	if why != "" {
 		return failed(Overloaded, why, "watch or wait at another node, or watch a prefix once for many readers")

@@ -112,8 +112,8 @@ func answerOf(err error) answer {
 	status, text := http.StatusInternalServerError, e.Detail
 	switch e.Code {
 	case kv.FailUnauthenticated:
-		status, text = http.StatusForbidden, "Permission denied: "+text+"; send a token of "+
-			"paxosctl login as X-Consul-Token, a name and password by basic authentication, or a certificate"
+		status, text = http.StatusForbidden, "Permission denied: "+text+"; send a token from paxosctl login as "+
+			"X-Consul-Token, a name and password by basic authentication, or a certificate"
 	case kv.FailDenied:
 		status, text = http.StatusForbidden, "Permission denied: "+text
 	case store.BadRequest, store.TooLarge, store.TooManyLogins, kv.FailTooLarge, kv.FailResult, kv.FailWork:
@@ -128,7 +128,7 @@ func answerOf(err error) answer {
 		}
 		text += "; nothing was changed"
 	case store.Unknown:
-		text += "; read what it should have written before you send it again"
+		text += "; check whether the write took effect before you send it again"
 	}
 	return textAnswer(status, text)
 }

@@ -37,7 +37,7 @@ func (r *request) readOptions() (o readOptions, err error) {
 	var wait time.Duration
 	if text := r.query.Get("wait"); text != "" {
 		if wait, err = time.ParseDuration(text); err != nil {
-			return o, badRequest("Invalid wait time: %.40q is no duration such as 30s or 5m", text)
+			return o, badRequest("Invalid wait time: %.40q is not a duration such as 30s or 5m", text)
 		}
 	}
 	if wait = min(wait, mostWait); wait <= 0 {

@@ -180,7 +180,7 @@ func (d *draft) refuses(k *draftKey, o *operation) string {
 	case o.Verb != verbLock:
 		return ""
 	case d.sessions[o.Session] == nil:
-		return fmt.Sprintf("invalid session %.40q: it has ended, or never was", o.Session)
+		return fmt.Sprintf("invalid session %.40q: it has ended, or never existed", o.Session)
 	case k.Session != "" && k.Session != o.Session:
 		return fmt.Sprintf("lock of key %q failed, lock is already held", o.Key)
 	case k.Session == "" && k.guardLease != 0:

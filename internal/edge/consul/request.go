@@ -44,7 +44,7 @@ func (r *request) number(name string) (uint64, error) {
 	}
 	n, err := strconv.ParseUint(r.query.Get(name), 10, 64)
 	if err != nil {
-		return 0, badRequest("Invalid %s: %.40q is no number from 0 to 2^64-1", name, r.query.Get(name))
+		return 0, badRequest("Invalid %s: %.40q is not a number from 0 to 2^64-1", name, r.query.Get(name))
 	}
 	return n, nil
 }
@@ -53,7 +53,7 @@ func (r *request) number(name string) (uint64, error) {
 func (r *request) oneOf(names ...string) (found string, _ error) {
 	for _, name := range names {
 		if r.query.Has(name) && found != "" {
-			return "", badRequest("Conflicting flags: give either %s or %s", found, name)
+			return "", badRequest("Conflicting flags: use either %s or %s", found, name)
 		} else if r.query.Has(name) {
 			found = name
 		}

@@ -119,8 +119,8 @@ func (s *Server) find(header http.Header, r *http.Request) (_ *route, name strin
 			allowed = append(allowed, s.routes[i].method)
 		}
 	}
-	err := refuse(http.StatusNotFound, "this port answers Consul's /v1/kv, /v1/txn, /v1/session and /v1/status, and "+
-		"has no catalog or health checks; the store's own REST API, which paxosctl speaks, is at %s",
+	err := refuse(http.StatusNotFound, "this port answers Consul's /v1/kv, /v1/txn, /v1/session and /v1/status, "+
+		"and has no catalog or health checks; the store's own REST API, which paxosctl uses, is at %s",
 		s.Settings.Advertise)
 	if len(allowed) > 0 {
 		header.Set("Allow", strings.Join(allowed, ", "))

@@ -72,7 +72,7 @@ func (d *lockDelay) UnmarshalJSON(b []byte) (err error) {
 		delay = time.Duration(max(-1, min(math.Floor(number), float64(mostLockDelay))))
 	}
 	if err != nil || delay < 0 {
-		return fmt.Errorf(`LockDelay %.40s is no duration such as "15s"`, b)
+		return fmt.Errorf(`LockDelay %.40s is not a duration such as "15s"`, b)
 	}
 	*d = lockDelay(min(delay, mostLockDelay).Truncate(time.Millisecond))
 	return nil
@@ -92,7 +92,7 @@ func (s *Server) parseSession(body []byte) (o sessionOptions, lasts time.Duratio
 	}
 	ttl, err := time.ParseDuration(cmp.Or(o.TTL, "0s"))
 	if err != nil || ttl != 0 && (ttl < s.LeastTTL || ttl > mostTTL) {
-		return o, 0, badRequest("Invalid Session TTL %.40q: give a duration from %v to %v, or none", o.TTL, s.LeastTTL,
+		return o, 0, badRequest("Invalid Session TTL %.40q: use a duration from %v to %v, or none", o.TTL, s.LeastTTL,
 			mostTTL)
 	}
 	return o, cmp.Or(ttlFactor*ttl, kv.MaxTTL*time.Millisecond-mostLockDelay), nil

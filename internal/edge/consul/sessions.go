@@ -47,9 +47,9 @@ func notOwner(by store.Caller) error {
 // checkSessionID refuses the end of a path that cannot name a session.
 func checkSessionID(text string) error {
 	if text == "" {
-		return badRequest("Missing session: its ID ends the path")
+		return badRequest("Missing session: the path must end with its ID")
 	} else if !isSessionID(text) {
-		return badRequest("Invalid session: %.40q is no UUID in lower case", text)
+		return badRequest("Invalid session: %.40q is not a lower-case UUID", text)
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func (s *Server) check(o *operation) error {
 		return refuse(http.StatusRequestEntityTooLarge, "Value too large: it has %d bytes, at most %d are allowed",
 			len(o.Value), valueBytes)
 	case o.Session == "" && (o.Verb == verbLock || o.Verb == verbUnlock):
-		return badRequest("Missing session: give the ID that PUT /v1/session/create has answered")
+		return badRequest("Missing session: use the ID that PUT /v1/session/create returned")
 	}
 	return s.checkName(o.Key, o.isTree())
 }
@@ -102,7 +102,7 @@ func (s *Server) parseTxn(body []byte) ([]operation, error) {
 		err = json.Unmarshal(body, &list)
 	}
 	if err != nil {
-		return nil, badRequest(`Failed to parse body: it is a list of {"KV":{"Verb":…,"Key":…}}: %v`, err)
+		return nil, badRequest(`Failed to parse body: it must be a list of {"KV":{"Verb":…,"Key":…}}: %v`, err)
 	}
 	operations := make([]operation, len(list))
 	for i, text := range list {
@@ -111,7 +111,7 @@ func (s *Server) parseTxn(body []byte) ([]operation, error) {
 			return nil, badRequest("Failed to parse body: operation %d: %v", i, err)
 		}
 		if one.KV == nil || one.Node != nil || one.Service != nil || one.Check != nil {
-			return nil, badRequest("operation %d is not of the kind KV; this store has no nodes, services or checks", i)
+			return nil, badRequest("operation %d is not a KV operation; this store has no nodes, services or checks", i)
 		}
 		if err := s.check(one.KV); err != nil {
 			return nil, fmt.Errorf("operation %d: %w", i, err)
@@ -155,7 +155,7 @@ func (s *Server) putTxn(ctx context.Context, r *request) (answer, error) {
 }
 
 // errConflict says that what an attempt has read was changed before it wrote. The attempt has no effect.
-var errConflict = errors.New("others keep changing these keys; nothing was changed, send it again")
+var errConflict = errors.New("other writers keep changing these keys; nothing was changed, send it again")
 
 // mostConflictPause bounds the pause between two attempts, which grows by a millisecond with each.
 const mostConflictPause = 50 * time.Millisecond

@@ -46,7 +46,7 @@ func (s *Server) newHTTPHandler() (http.Handler, error) {
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, "this port answers etcd's v3 API: gRPC, POST /v3/…, GET /health, /version and /metrics; "+
-			"the store's own REST API, which paxosctl speaks, is at "+s.Settings.Advertise, http.StatusNotFound)
+			"the store's own REST API, which paxosctl uses, is at "+s.Settings.Advertise, http.StatusNotFound)
 	})
 	return mux, nil
 }

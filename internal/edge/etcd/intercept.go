@@ -47,7 +47,7 @@ func (s *Server) admit(ctx context.Context) (needsLeader bool, _ error) {
 func (s *Server) finish(method string, begun time.Time, stream bool, err *error) {
 	if cause := recover(); cause != nil {
 		s.Log.Printf("http: panic serving %s: %v\n%s", method, cause, debug.Stack())
-		*err = status.Error(codes.Internal, "the request met a bug, which is in this node's log")
+		*err = status.Error(codes.Internal, "internal error; see this node's log")
 	}
 	code := http.StatusOK
 	if *err != nil {

@@ -108,10 +108,10 @@ func (s *maintenanceService) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.H
 
 // MoveLeader implements pb.MaintenanceServer.
 func (*maintenanceService) MoveLeader(context.Context, *pb.MoveLeaderRequest) (*pb.MoveLeaderResponse, error) {
-	return nil, refusal("MoveLeader", "a proposer leads, and no member; see paxosctl leader")
+	return nil, refusal("MoveLeader", "the leader is a proposer, not a member; see paxosctl leader")
 }
 
 // Downgrade implements pb.MaintenanceServer.
 func (*maintenanceService) Downgrade(context.Context, *pb.DowngradeRequest) (*pb.DowngradeResponse, error) {
-	return nil, refusal("Downgrade", "the cluster has versions of its own; see paxosctl version")
+	return nil, refusal("Downgrade", "the cluster has its own versions; see paxosctl version")
 }

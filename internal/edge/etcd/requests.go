@@ -115,7 +115,7 @@ func compareOf(c *pb.Compare) (kv.Compare, error) {
 	out.Number = uint64(number)
 	switch { // the store's numbers have no sign
 	case !known:
-		return out, status.Errorf(codes.InvalidArgument, "a comparison with result %d and target %d is not known",
+		return out, status.Errorf(codes.InvalidArgument, "unknown comparison: result %d, target %d",
 			c.Result, c.Target)
 	case number < 0 && relation == kv.Greater:
 		out.Relation, out.Number = kv.Less, math.MaxUint64

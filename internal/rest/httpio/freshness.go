@@ -27,9 +27,9 @@ func (e *Endpoint) ParseRead(c *gin.Context) (r store.Read, err error) {
 	switch r.Consistency {
 	case store.Linearizable, store.Bounded, store.Session, store.Stale:
 	default:
-		return r, BadRequest(fmt.Errorf("parameter consistency: %q is none of linearizable, bounded, session, stale",
+		return r, BadRequest(fmt.Errorf("parameter consistency: %q is not linearizable, bounded, session or stale",
 			r.Consistency),
-			"leave it out for linearizable")
+			"the default is linearizable")
 	}
 	age, aged := c.GetQuery("max_age")
 	switch {
@@ -39,14 +39,14 @@ func (e *Endpoint) ParseRead(c *gin.Context) (r store.Read, err error) {
 	case aged:
 		d, err := time.ParseDuration(age)
 		if err != nil || d < time.Millisecond || d > 24*time.Hour {
-			return r, BadRequest(fmt.Errorf("parameter max_age: %q is no duration from 1ms to 24h", age),
+			return r, BadRequest(fmt.Errorf("parameter max_age: %q is not a duration from 1ms to 24h", age),
 				"for example 500ms or 2s")
 		}
 		r.MaxAge = d
 	}
 	token, err := sessionToken(c)
 	if err != nil {
-		return r, BadRequest(err, "pass on what an answer said, as it is")
+		return r, BadRequest(err, "send the token exactly as it was returned")
 	}
 	// A client library may send its token along with every read.
 	if r.Consistency == store.Session {
@@ -73,7 +73,7 @@ func sessionToken(c *gin.Context) (paxos.Slot, error) {
 func parseToken(text string) (paxos.Slot, error) {
 	n, err := strconv.ParseUint(text, 16, 64)
 	if err != nil || httpbase.SessionToken(paxos.Slot(n)) != text {
-		return 0, fmt.Errorf("%.40q is no session token", text)
+		return 0, fmt.Errorf("%.40q is not a session token", text)
 	}
 	return paxos.Slot(n), nil
 }

@@ -77,7 +77,7 @@ func Limit(c *gin.Context, usual, most uint64) (int, error) {
 func Misplaced(c *gin.Context, names []string, without string) error {
 	for _, name := range names {
 		if _, given := c.GetQuery(name); given {
-			return BadRequest(fmt.Errorf("parameter %s says nothing without %s", name, without), "")
+			return BadRequest(fmt.Errorf("parameter %s requires %s", name, without), "")
 		}
 	}
 	return nil
@@ -95,7 +95,8 @@ func (e *Endpoint) ParseTimeout(c *gin.Context) (time.Duration, error) {
 func parseTimeout(text string) (time.Duration, error) {
 	d, err := time.ParseDuration(text)
 	if err != nil || d < time.Millisecond || d > store.MaxTimeout {
-		return 0, BadRequest(fmt.Errorf("parameter timeout: %q is no duration from 1ms to %v", text, store.MaxTimeout),
+		return 0, BadRequest(fmt.Errorf("parameter timeout: "+
+			"%q is not a duration from 1ms to %v", text, store.MaxTimeout),
 			"for example 500ms or 2s")
 	}
 	return d, nil
@@ -106,7 +107,7 @@ func Token(c *gin.Context, needed bool) (kv.Revision, error) {
 	n, err := Number(c, "token", 0)
 	_, given := c.GetQuery("token")
 	if err == nil && n == 0 && (needed || given) {
-		err = BadRequest(errors.New("parameter token is needed; tokens begin at 1"), "as the answer to POST says it")
+		err = BadRequest(errors.New("parameter token is needed; tokens begin at 1"), "use the token that POST returned")
 	}
 	return kv.Revision(n), err
 }
@@ -149,7 +150,7 @@ func IdempotencyKey(header []string, field string) (string, error) {
 	case len(header) > 1 || header[0] == "":
 		return "", errors.New("the Idempotency-Key header is empty, or there is more than one")
 	case field != "" && field != header[0]:
-		return "", errors.New("the Idempotency-Key header and the field \"key\" differ")
+		return "", errors.New(`the Idempotency-Key header differs from the field "key"`)
 	}
 	return header[0], nil
 }

@@ -54,7 +54,8 @@ func (e *Endpoint) Span(key string, prefix bool, end string, ended bool) (kv.Spa
 	case prefix && ended:
 		return kv.Span{}, errors.New("prefix and end exclude each other")
 	case ended && end == "":
-		return kv.Span{}, errors.New("the end of a range cannot be empty; %00 stands for all keys from the first on")
+		return kv.Span{}, errors.New("the end of a range cannot be empty; " +
+			"%00 stands for all keys from the start of the range")
 	}
 	return e.keys().Span(client.KeySpan{Key: key, Prefix: prefix, End: end})
 }
@@ -95,10 +96,10 @@ func QueueName(c *gin.Context) (string, error) {
 func LeaseID(c *gin.Context) (id kv.LeaseID, err error) {
 	err = id.UnmarshalText([]byte(c.Param("id")))
 	if err == nil && id == 0 {
-		err = fmt.Errorf("lease %v stands for none: 16 hexadecimal digits, not all 0, are needed", id)
+		err = fmt.Errorf("lease %v is not valid: an id has 16 hexadecimal digits, not all 0", id)
 	}
 	if err != nil {
-		return 0, BadRequest(err, "as the answer to POST /lease says it")
+		return 0, BadRequest(err, "use the id that POST /lease returned")
 	}
 	return id, nil
 }

@@ -34,7 +34,7 @@ type Page struct {
 
 const pageVersion = 1
 
-var errPage = errors.New("parameter page: that is no page of an answer")
+var errPage = errors.New("parameter page: not a valid page token")
 
 // String is the page as an answer says it.
 func (p Page) String() string {
@@ -99,12 +99,12 @@ func ParseRange(c *gin.Context, span kv.Span) (r RangeQuery, err error) {
 	case r.CountOnly:
 		err = errors.New("parameter page: a count has no pages")
 	case revision != 0 && r.Revision != r.Page.Revision:
-		err = fmt.Errorf("parameter page: it is of revision %d, not %d", r.Page.Revision, revision)
+		err = fmt.Errorf("parameter page: it belongs to revision %d, not %d", r.Page.Revision, revision)
 	case last < span.Key || span.End != "\x00" && last >= span.End:
-		err = errors.New("parameter page: it is of another range")
+		err = errors.New("parameter page: it belongs to another range")
 	}
 	if err != nil {
-		return r, BadRequest(err, "repeat the request of the first page, with &page= and what the last answer said")
+		return r, BadRequest(err, "repeat the first request, and add &page= with the page from the last answer")
 	}
 	r.Revision, r.Key = r.Page.Revision, last+"\x00"
 	return r, nil

@@ -33,8 +33,7 @@ func (t Tag) String() string {
 }
 
 // TagHint shows the form of conditions.
-const TagHint = `a tag is text in quotes, for example "7", as in the header ETag, and * stands for any; ` +
-	`a fence is LOCK:TOKEN`
+const TagHint = `a tag is quoted as in the header ETag, for example "7", and * matches any tag; a fence is LOCK:TOKEN`
 
 // Tags reads a header of entity tags; any is its star. Tags that no key has are left out:
 // they match nothing (RFC 9110, section 13.1). Caches and proxies that compress send such.
@@ -51,7 +50,7 @@ func Tags(c *gin.Context, name string) (list []Tag, any bool, err error) {
 			bare, opened := strings.CutPrefix(strings.TrimPrefix(text, "W/"), `"`)
 			bare, closed := strings.CutSuffix(bare, `"`)
 			if !opened || !closed {
-				return nil, false, fmt.Errorf("header %s: %.40q is no tag of a key", name, text)
+				return nil, false, fmt.Errorf("header %s: %.40q is not a key's tag", name, text)
 			}
 			if n, err := strconv.ParseUint(bare, 10, 63); err == nil {
 				list = append(list, Tag{kv.Revision(n), len(bare) > 1 && bare[0] == '0'})

@@ -29,7 +29,7 @@ func parseTTL(c *gin.Context) (time.Duration, error) {
 	text := c.DefaultQuery("ttl", "0s")
 	ttl, err := time.ParseDuration(text)
 	if err != nil || ttl < 0 || ttl > store.MostTTL {
-		return 0, BadRequest(fmt.Errorf("parameter ttl: %.40q is no duration from 0s to %v", text, store.MostTTL),
+		return 0, BadRequest(fmt.Errorf("parameter ttl: %.40q is not a duration from 0s to %v", text, store.MostTTL),
 			"for example 12h")
 	}
 	return ttl, nil
@@ -86,7 +86,7 @@ func ReadPermission(p client.Permission) (kv.Permission, error) {
 			return kv.Permission{Span: span, Access: access}, nil
 		}
 	}
-	return kv.Permission{}, fmt.Errorf("access %.40q is none of read, write and readwrite", p.Access)
+	return kv.Permission{}, fmt.Errorf("access %.40q is not read, write or readwrite", p.Access)
 }
 
 // PostLogin answers POST /auth/login: who somebody is, and a token that says so.

@@ -43,16 +43,16 @@ func (e *Endpoint) ParseWatch(c *gin.Context) (w store.Watch, err error) {
 	switch {
 	case begun && w.Initial:
 		return w, BadRequest(errors.New("parameters initial and from exclude each other"),
-			"leave from out: the changes after the present keys follow by themselves")
+			"omit from: later changes follow the current keys automatically")
 	case w.Initial && w.Only == "delete":
 		return w, BadRequest(errors.New("parameters initial and filter=delete exclude each other"),
-			"the present keys come as puts: leave one out")
+			"the current keys are sent as puts: omit one of the parameters")
 	case begun && (from == 0 || from > math.MaxInt64):
-		return w, BadRequest(fmt.Errorf("parameter from: %d is no revision", from), "the first one is 1")
+		return w, BadRequest(fmt.Errorf("parameter from: %d is not a revision", from), "revisions begin at 1")
 	}
 	last, given, err := LastEventID(c)
 	if err != nil {
-		return w, BadRequest(err, "a browser sends it by itself; to begin anew, leave it out")
+		return w, BadRequest(err, "browsers send this header automatically; omit it to start over")
 	}
 	if given {
 		// A watch that waits for a revision ahead is told of all before that.
@@ -84,7 +84,7 @@ func LastEventID(c *gin.Context) (revision uint64, given bool, err error) {
 	}
 	revision, err = paxos.ParseUint(header[0])
 	if err == nil && (len(header) > 1 || revision > math.MaxInt64) {
-		err = fmt.Errorf("%.40q is no revision", strings.Join(header, ", "))
+		err = fmt.Errorf("%.40q is not a revision", strings.Join(header, ", "))
 	}
 	if err != nil {
 		return 0, false, fmt.Errorf("header Last-Event-ID: %w", err)

@@ -15,14 +15,14 @@ import (
 	"paxos/paxos"
 )
 
-const installHint = "nothing was changed; paxosctl restore makes a new cluster of a backup, and of empty nodes"
+const installHint = "nothing was changed; paxosctl restore builds a new cluster from a backup and empty nodes"
 
 // PutSnapshot answers PUT /snapshot: a learner that has no state yet, and no other cluster,
 // goes on from the state in the body, which has the form of a learner's snapshot file. The
 // answer comes when the state is on its disk.
 func (s *Server) PutSnapshot(c *gin.Context) error {
 	if !s.installing.TryLock() {
-		return notBlank("another state is being taken here")
+		return notBlank("this learner is already installing another state")
 	}
 	defer s.installing.Unlock()
 	var own paxos.Header
@@ -56,7 +56,7 @@ func (s *Server) PutSnapshot(c *gin.Context) error {
 	case installed.Why != "":
 		return notBlank(installed.Why)
 	case installed.Slot != h.Slot || installed.Digest != digest:
-		return notBlank(fmt.Sprintf("%s has another state already, of slot %d", own.Node, installed.Slot))
+		return notBlank(fmt.Sprintf("%s already has another state, at slot %d", own.Node, installed.Slot))
 	}
 	return httpio.Reply(c, http.StatusOK,
 		client.Installed{Learner: own.Node, Cluster: h.Cluster, Slot: h.Slot, Digest: digest})

@@ -95,7 +95,8 @@ func writeKey(w httpio.ResponseWriter, k store.KeyRead, has *httpio.Precondition
 		return
 	case http.StatusPreconditionFailed:
 		httpio.WriteProblem(w, httpbase.NewProblem(string(store.ConditionFailed), http.StatusPreconditionFailed,
-			"the key has another revision than If-Match demands", "read it without, and go on from what it is now"))
+			"the key's revision does not match If-Match",
+			"read the key without If-Match to get its current revision"))
 		return
 	}
 	if asJSON {

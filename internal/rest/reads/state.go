@@ -203,7 +203,7 @@ func (s *Server) GetChosen(c *gin.Context) error {
 	if paxos.Slot(from) < floor && from != 0 {
 		return httpbase.NewProblem("truncated", http.StatusGone,
 			fmt.Sprintf("%s keeps the log from slot %d on", s.Settings.ID, floor),
-			"/snapshot has the effects of what was before")
+			"/snapshot has the effects of earlier slots")
 	}
 	if c.Request.Header.Get("Accept") == httpio.BinaryForm {
 		httpio.WriteBody(c, http.StatusOK, httpio.BinaryForm, paxos.AppendEnvelope(nil, got))

@@ -119,7 +119,7 @@ func (s *readStream) Take(kind wire.Kind, content []byte) error {
 		return err
 	}
 	if r.Timeout < time.Millisecond || r.Timeout > store.MaxTimeout {
-		return fmt.Errorf("%w: a timeout of %v is not from 1ms to %v", wire.ErrFrame, r.Timeout, store.MaxTimeout)
+		return fmt.Errorf("%w: a timeout of %v is not between 1ms and %v", wire.ErrFrame, r.Timeout, store.MaxTimeout)
 	}
 	key := string(r.Key)
 	g := s.group(by, r)

@@ -61,7 +61,7 @@ func (s *Server) Open(c *gin.Context) error {
 	if c.Request.Header.Get("Upgrade") != s.Protocol {
 		c.Header("Upgrade", s.Protocol)
 		return httpbase.NewProblem("wrong-protocol", http.StatusUpgradeRequired,
-			fmt.Sprintf("streams here speak %s", s.Protocol), "")
+			fmt.Sprintf("this endpoint's streams use %s", s.Protocol), "")
 	}
 	if s.endpoint.Life.Err() != nil {
 		return Stopping(s.endpoint)

@@ -48,7 +48,7 @@ func fences(c *gin.Context) (list []kv.Fence, err error) {
 			}
 			token, err := strconv.ParseUint(text[i+1:], 10, 64)
 			if err != nil || token == 0 {
-				return nil, fmt.Errorf("header %s: %.40q is no token", client.HeaderFence, text[i+1:])
+				return nil, fmt.Errorf("header %s: %.40q is not a token", client.HeaderFence, text[i+1:])
 			}
 			list = append(list, kv.Fence{Lock: name, Token: kv.Revision(token)})
 		}

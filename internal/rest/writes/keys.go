@@ -79,7 +79,7 @@ func (s *Server) value(c *gin.Context) ([]byte, error) {
 	b, err := httpio.ReadBody(c, int64(most))
 	var e *store.Error
 	if errors.As(err, &e) && e.Code == store.TooLarge {
-		e.Detail = fmt.Sprintf("the value has more than %d bytes, which is the most", most)
+		e.Detail = fmt.Sprintf("the value exceeds the limit of %d bytes", most)
 		if n := c.Request.ContentLength; n > 0 {
 			e.Detail = fmt.Sprintf("the value has %d bytes, at most %d are allowed", n, most)
 		}
@@ -141,17 +141,16 @@ func checkAll(c *gin.Context) error {
 	case err != nil:
 		return err
 	case all && !prefix:
-		return errors.New("parameter all says nothing without prefix")
+		return errors.New("parameter all requires prefix")
 	case all || !prefix || httpio.EscapedKey(c) != "":
 		return nil
 	case slices.Contains(strings.Split(c.Request.URL.RawQuery, "&"), "prefix="):
 		return nil
 	}
-	return errors.New("the prefix is empty, which is that of all keys: is a variable not set? Say &all to delete " +
-		"all keys")
+	return errors.New("the prefix is empty and matches all keys: is a variable not set? Add &all to delete all keys")
 }
 
-const modifyHint = `to set the key to the body, use PUT (curl -X PUT); POST changes a value by what it is, ` +
+const modifyHint = `to set the key to the body, use PUT (curl -X PUT); POST modifies the current value, ` +
 	`for example {"increment":"5"}, {"append":"item"}, or {"swap":{"old":"a","new":"b"}}`
 
 // PostKV answers POST /kv/KEY: it changes a key by what it is.

@@ -35,7 +35,7 @@ func (d *duration) UnmarshalJSON(b []byte) error {
 	}
 	n, err := strconv.ParseUint(string(b), 10, 32)
 	if err != nil {
-		return fmt.Errorf(`field "ttl": %.40s is no duration`, b)
+		return fmt.Errorf(`field "ttl": %.40s is not a duration`, b)
 	}
 	d.text = strconv.FormatUint(n, 10) + "s"
 	return nil
@@ -50,7 +50,7 @@ func (t ttlJSON) read() (paxos.LogTime, error) {
 	case t.TTL.text != "":
 		d, err := time.ParseDuration(t.TTL.text)
 		if err != nil || d < 0 {
-			return 0, fmt.Errorf("ttl: %.40q is no duration", t.TTL.text)
+			return 0, fmt.Errorf("ttl: %.40q is not a duration", t.TTL.text)
 		}
 		ms = paxos.LogTime(d.Milliseconds())
 	case t.Millis != nil:
@@ -124,7 +124,7 @@ func (s *Server) PostQueue(q kv.Queue) httpio.Handler {
 		if err != nil {
 			return err
 		}
-		const hint = `for example {"ttl":"10s","value":"who"}; all of it may be left out`
+		const hint = `for example {"ttl":"10s","value":"who"}; all fields are optional`
 		ask, err := s.readAcquire(c, q, name)
 		if err != nil {
 			return httpio.BadRequest(err, hint)
@@ -136,7 +136,7 @@ func (s *Server) PostQueue(q kv.Queue) httpio.Handler {
 		done, err := s.store.Acquire(c.Request.Context(), call, ask)
 		switch {
 		case c.Request.Context().Err() != nil && errors.Is(err, c.Request.Context().Err()):
-			s.Log.Debugf("nobody waits for %q any more: %v", name, err)
+			s.Log.Debugf("the caller stopped waiting for %q: %v", name, err)
 			return nil
 		case err != nil:
 			return err
@@ -211,7 +211,7 @@ func (s *Server) PutElection(c *gin.Context) error {
 	}
 	value, err := s.value(c)
 	if err == nil && !utf8.Valid(value) {
-		err = httpio.BadRequest(errors.New("the value is not UTF-8"), "what is proclaimed is a text")
+		err = httpio.BadRequest(errors.New("the value is not UTF-8"), "a proclaimed value must be text")
 	}
 	if err != nil {
 		return err

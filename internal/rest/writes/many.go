@@ -35,8 +35,7 @@ type commandJSON struct {
 }
 
 const commandHint = `for example {"put":{"key":"a","value":"1"}}, {"value":"teste123"}, ` +
-	`{"increment":{"key":"n","by":"1"}} or ` +
-	`{"delete":{"key":"a"}}, each with a "key" of its own for safe resends`
+	`{"increment":{"key":"n","by":"1"}} or {"delete":{"key":"a"}}, each with its own "key" for safe resends`
 
 // pendingCommand is a command from when it is read until it is answered.
 type pendingCommand struct {
@@ -158,7 +157,7 @@ func (s *Server) answerList(ctx context.Context, w httpio.ResponseWriter, comman
 }
 
 func (s *Server) readList(b []byte) ([]*pendingCommand, error) {
-	if err := s.checkShape(b, "commands has too many of them, at most %d are allowed"); err != nil {
+	if err := s.checkShape(b, "too many commands, at most %d are allowed"); err != nil {
 		return nil, err
 	}
 	list, plain := scanCommands(b)
@@ -172,7 +171,7 @@ func (s *Server) readList(b []byte) ([]*pendingCommand, error) {
 		list = ask.Commands
 	}
 	if len(list) == 0 {
-		return nil, fmt.Errorf("commands has 0 of them; 1 to %d are needed", s.Settings.MaxOperations)
+		return nil, fmt.Errorf("commands is empty; 1 to %d are needed", s.Settings.MaxOperations)
 	}
 	commands := make([]*pendingCommand, len(list))
 	for i, o := range list {

@@ -81,7 +81,7 @@ type ndjsonRequest struct {
 
 func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
 	if err := unnamed(c); err != nil {
-		return httpio.BadRequest(err, "in lines, each command has its own: the field \"key\"")
+		return httpio.BadRequest(err, `with NDJSON, put each command's idempotency key into its field "key"`)
 	}
 	imported, err := httpio.Flag(c, "import")
 	if err != nil {
@@ -174,18 +174,18 @@ func (r *ndjsonRequest) endError(err error) error {
 	var form jsonlines.FormError
 	switch {
 	case r.server.Life.Err() != nil:
-		return &store.Error{Code: store.Stopping, Detail: fmt.Sprintf("%s is stopping; this line was not taken",
+		return &store.Error{Code: store.Stopping, Detail: fmt.Sprintf("%s is stopping; this line was not submitted",
 			r.server.Settings.ID),
-			Hint: "send it, and what follows, to another node"}
+			Hint: "send this line and the following ones to another node"}
 	case errors.Is(err, store.ErrBodies):
 		return err
 	case errors.Is(err, io.EOF):
 		return httpio.BadRequest(errHalf, "end each line with a line feed")
 	case errors.As(err, &size), errors.As(err, &form):
-		return httpio.BadRequest(err, "what follows was not read")
+		return httpio.BadRequest(err, "the following lines were not read")
 	}
-	return httpio.BadRequest(fmt.Errorf("the body could not be read on: %w", err),
-		fmt.Sprintf("the next line must come within %v", lineTimeout))
+	return httpio.BadRequest(fmt.Errorf("the rest of the body could not be read: %w", err),
+		fmt.Sprintf("the next line must arrive within %v", lineTimeout))
 }
 
 // take takes a line: one command or, if line feeds were lost, several. If one of them is wrong, none is

@@ -26,17 +26,16 @@ type record struct {
 }
 
 const (
-	recordHint = `a line is a key as "paxosctl get --prefix KEY -o ndjson" writes it, ` +
-		`for example {"key":"a","value":"1"}, ` +
-		`or with key_base64 and value_base64; of an answer with "keys", jq -c '.keys[]' makes such lines`
-	linesHint = `lines need the header "Content-Type: application/x-ndjson", and keys as a read gives them ?import; ` +
-		`curl needs --data-binary, since -d leaves the line feeds out`
+	recordHint = `a line is a key as "paxosctl get --prefix KEY -o ndjson" writes it, for example ` +
+		`{"key":"a","value":"1"}, or with key_base64 and value_base64; ` +
+		`jq -c '.keys[]' converts an answer with "keys" to such lines`
+	linesHint = `lines need the header "Content-Type: application/x-ndjson", and exported keys also need ?import; ` +
+		`curl needs --data-binary, since -d removes the line feeds`
 	valueHint = `a value was added to the log, under "key" as its idempotency key; ` +
 		`to set keys of the store, post such lines to /kv?import`
-	goneLeaseHint = `the key has ended with its lease: leave "lease" out to keep the key for good, ` +
-		`or first grant the lease again under its id, ` +
-		`with POST /lease`
-	ownHint = `nothing was written for this line: values, locks and elections begin anew; ` +
+	goneLeaseHint = `the key's lease has ended: omit "lease" to keep the key permanently, ` +
+		`or first grant the lease again under its id, with POST /lease`
+	ownHint = `nothing was written for this line: values, locks and elections are not imported; ` +
 		`post {"value":"…"} to add a value to the log`
 )
 
@@ -59,8 +58,8 @@ func (s *Server) readLine(b []byte, imported bool) (*pendingCommand, error) {
 		return nil, httpio.BadRequest(err, recordHint)
 	}
 	if r.Value == nil && r.ValueBase64 == nil {
-		return nil, httpio.BadRequest(errors.New("the line has no value; keys that were read without values cannot "+
-			"be written"), recordHint)
+		return nil, httpio.BadRequest(errors.New("the line has no value; "+
+			"keys exported without values cannot be written"), recordHint)
 	}
 	c, err := s.newCommand(commandJSON{Put: &client.PutOp{Key: r.Key, KeyBase64: r.KeyBase64, Value: r.Value,
 		ValueBase64: r.ValueBase64, Lease: r.Lease}})

@@ -28,13 +28,13 @@ func (s *Server) PostSend(c *gin.Context) error {
 	}
 	wait, given := c.GetQuery("wait")
 	if given && wait != "none" {
-		return httpio.BadRequest(fmt.Errorf("parameter wait: %q is not none", wait),
-			"leave it out to wait for the outcome")
+		return httpio.BadRequest(fmt.Errorf("parameter wait: %q is not none, the only allowed value", wait),
+			"omit it to wait for the outcome")
 	}
 	if isNDJSON(c) {
 		if given {
-			return httpio.BadRequest(errors.New("parameter wait: lines are answered when they are settled"),
-				"leave it out")
+			return httpio.BadRequest(errors.New("parameter wait: NDJSON requests always wait for the outcome"),
+				"omit the parameter")
 		}
 		return s.postLines(c, call.Timeout)
 	}
@@ -44,8 +44,8 @@ func (s *Server) PostSend(c *gin.Context) error {
 	}
 	if isList(b) {
 		if given {
-			return httpio.BadRequest(errors.New("parameter wait: a list is answered when it is settled"),
-				"leave it out")
+			return httpio.BadRequest(errors.New("parameter wait: a list is answered only when all outcomes are known"),
+				"omit the parameter")
 		}
 		return s.postList(c, b, call)
 	}

@@ -100,7 +100,7 @@ func TestAWriteWithoutRoomIsRefusedAtOnce(t *testing.T) {
 		got := s.ask(method, path, body)
 		if got.status != http.StatusServiceUnavailable || got.header.Get("Retry-After") != "1" ||
 			time.Since(begun) > time.Second || !strings.Contains(got.body, `"urn:paxos:not-applied"`) ||
-			!strings.Contains(got.body, "too many commands wait") {
+			!strings.Contains(got.body, "too many commands are waiting") {
 			t.Errorf("%s after %v: %+v", request, time.Since(begun), got)
 		}
 	}

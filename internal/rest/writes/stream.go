@@ -67,7 +67,7 @@ var streamedCommands = sync.Pool{New: func() any { return &streamedCommand{} }}
 // Take implements streams.Handler.
 func (s *commandStream) Take(kind wire.Kind, content []byte) error {
 	if kind != wire.KindWrite {
-		return fmt.Errorf("%w: kind %d is not for a service", wire.ErrFrame, kind)
+		return fmt.Errorf("%w: kind %d is not for a client service", wire.ErrFrame, kind)
 	}
 	w, err := wire.ReadWrite(content)
 	if err != nil {
@@ -84,7 +84,7 @@ func (s *commandStream) Take(kind wire.Kind, content []byte) error {
 	}
 	s.mu.Unlock()
 	if twice {
-		return fmt.Errorf("%w: the id %d is in flight already", wire.ErrFrame, w.ID)
+		return fmt.Errorf("%w: the id %d is already in flight", wire.ErrFrame, w.ID)
 	}
 	s.stream.Begin(c.bytes)
 	if s.stream.Stopping() {
@@ -203,7 +203,7 @@ func (c *streamedCommand) append(out *streams.Output, now time.Time) {
 	s.streams.Route.Answered(problem.Status, now.Sub(c.begun), false)
 	text, err := httpio.CompactJSON(problem)
 	if err != nil {
-		text = []byte(`{"type":"urn:paxos:internal","status":500,"detail":"the problem has no JSON"}`)
+		text = []byte(`{"type":"urn:paxos:internal","status":500,"detail":"the problem cannot be encoded as JSON"}`)
 	}
 	out.B = wire.AppendRefused(out.B, c.id, text)
 }

@@ -39,7 +39,7 @@ func (s *Server) EnableUsers(c *gin.Context) error { return s.changeUsers(c, sto
 // DisableUsers answers POST /auth/disable.
 func (s *Server) DisableUsers(c *gin.Context) error { return s.changeUsers(c, kv.DisableUsers{}) }
 
-const passwordHint = `for example {"password": "…"}, or {"no_password": true} for who has a certificate`
+const passwordHint = `for example {"password": "…"}, or {"no_password": true} for a user with a certificate`
 
 // passwordHash reads a password, and gives what is kept of it.
 func passwordHash(c *gin.Context) (string, error) {

@@ -38,7 +38,7 @@ func (s *Store) Renew(ctx context.Context, by store.Caller, ids []kv.LeaseID) (k
 	case <-r.done:
 		return r.result, r.err
 	case <-ctx.Done():
-		return kv.Result{}, &store.Error{Code: store.Unknown, Detail: "nobody waits for the renewal any more"}
+		return kv.Result{}, &store.Error{Code: store.Unknown, Detail: "the caller stopped waiting for the renewal"}
 	}
 }
 

@@ -56,7 +56,7 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 	case <-read.done:
 		return read.answer, read.err
 	case <-ctx.Done():
-		return query.Answer{}, &store.Error{Code: store.NoAnswer, Detail: "no learner has answered in time"}
+		return query.Answer{}, &store.Error{Code: store.NoAnswer, Detail: "no learner answered in time"}
 	}
 }
 

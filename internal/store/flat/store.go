@@ -128,8 +128,8 @@ func (s *Store) tooOld() error {
 	if s.Version() >= version {
 		return nil
 	}
-	return &store.Error{Code: kv.FailVersion, Detail: fmt.Sprintf("this API needs a cluster of version %d, and %s "+
-		"knows of none; see paxosctl status and paxosctl version", version, s.Writes.Settings.ID)}
+	return &store.Error{Code: kv.FailVersion, Detail: fmt.Sprintf("this API needs a cluster of version %d, "+
+		"but %s has not seen that version; see paxosctl status and paxosctl version", version, s.Writes.Settings.ID)}
 }
 
 // pause reports whether the call and the node go on after it.

@@ -101,7 +101,8 @@ func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watc
 		return nil, 0, err
 	}
 	if s.feed != nil && s.feed.who != by.Identity {
-		return nil, 0, &store.Error{Code: kv.FailUnauthenticated, Detail: "users were enabled or disabled meanwhile"}
+		return nil, 0, &store.Error{Code: kv.FailUnauthenticated, Detail: "users were enabled or disabled during the " +
+			"watch"}
 	}
 	if err := s.store.countWatchers(1); err != nil {
 		return nil, 0, err

@@ -117,7 +117,7 @@ func (c *Client) begin(ctx context.Context, q Question, url string) (*Answer, er
 		a.Rest = response.Body
 		return a, nil
 	case int64(len(a.Body)) == most && hasMore(response.Body):
-		err = fmt.Errorf("an answer of more than %d bytes", most)
+		err = fmt.Errorf("the answer exceeds %d bytes", most)
 	default:
 		a.Header.Set(contentLength, strconv.Itoa(len(a.Body)))
 		return a, nil

@@ -176,8 +176,8 @@ func (a *attempts) last() (*Answer, error) {
 	switch {
 	case a.full:
 		return nil, &store.Error{Code: store.Overloaded,
-			Detail: "as many reads wait for an answer here as there is room for",
-			Hint:   "nothing was changed; try again in a second, ask another client service, or a learner itself"}
+			Detail: "too many reads are waiting at this node",
+			Hint:   "nothing was changed; try again in a second, or ask another client service or a learner"}
 	case a.refusal != nil:
 		return a.refusal, nil
 	case len(a.silent) > 0:
@@ -190,8 +190,7 @@ func (a *attempts) last() (*Answer, error) {
 func noLearner(why string) error {
 	hint := "nothing was changed; start a learner; see /gossip/nodes for who is there"
 	if strings.Contains(why, " gave no answer within ") {
-		hint = "nothing was changed; a learner runs there, and loads what was written before its start, or is busy: " +
-			"try again"
+		hint = "nothing was changed; the learner is running, but is still catching up or is busy: try again"
 	}
 	return &store.Error{Code: store.NoLearner, Detail: why, Hint: hint}
 }

@@ -81,7 +81,7 @@ func rangeParameters(read store.Read, span kv.Span) url.Values {
 func (c *Client) Range(ctx context.Context, read store.Read, what kv.Range) (out kv.RangeResult, source store.Source,
 	err error) {
 	if what.Selects() {
-		return out, source, store.Invalid(errors.New("a range with a sort or a filter has no form over REST"), "")
+		return out, source, store.Invalid(errors.New("a range with a sort or a filter is not supported over REST"), "")
 	}
 	query := rangeParameters(read, what.Span)
 	if what.Revision != 0 {

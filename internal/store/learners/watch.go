@@ -150,7 +150,7 @@ func (e *Event) tell(to store.WatchSink) error {
 		if err := json.Unmarshal(data, &r); err != nil {
 			return err
 		}
-		return &store.Error{Code: kv.FailCompacted, Detail: "the history does not reach back so far", Hint: r.Hint,
+		return &store.Error{Code: kv.FailCompacted, Detail: "the history does not reach back that far", Hint: r.Hint,
 			Compacted: kv.Revision(r.Compacted)}
 	case "change":
 		var c client.Changes
