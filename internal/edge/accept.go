@@ -86,7 +86,6 @@ func (c *Conn) Untimed() net.Conn { return untimedConn{c} }
 
 type untimedConn struct{ *Conn }
 
-// Write implements io.Writer.
 func (c untimedConn) Write(b []byte) (int, error) { return c.Conn.Conn.Write(b) }
 
 // acceptPause lies between a connection that could not be accepted and the next attempt.

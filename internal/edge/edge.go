@@ -109,7 +109,6 @@ func (w timedStream) timed(write func() error) error {
 		control.SetWriteDeadline(time.Time{}))
 }
 
-// Write implements io.Writer.
 func (w timedStream) Write(b []byte) (n int, _ error) {
 	for part := range slices.Chunk(b, httpbase.PartBytes) {
 		if err := w.timed(func() error {

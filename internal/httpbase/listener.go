@@ -22,7 +22,6 @@ func LimitConnections(l net.Listener, n int) net.Listener {
 	return &limitedListener{Listener: l, open: make(chan struct{}, n), closed: make(chan struct{})}
 }
 
-// Accept implements net.Listener.
 func (l *limitedListener) Accept() (net.Conn, error) {
 	select {
 	case l.open <- struct{}{}:
@@ -37,7 +36,6 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 	return &countedConn{Conn: c, leave: sync.OnceFunc(func() { <-l.open })}, nil
 }
 
-// Close implements net.Listener.
 func (l *limitedListener) Close() error {
 	l.once.Do(func() { close(l.closed) })
 	return l.Listener.Close()
@@ -49,7 +47,6 @@ type countedConn struct {
 	leave func()
 }
 
-// Close implements net.Conn.
 func (c *countedConn) Close() error {
 	defer c.leave()
 	return c.Conn.Close()
@@ -64,7 +61,6 @@ func (c *countedConn) CloseWrite() error {
 	return errors.ErrUnsupported
 }
 
-// SyscallConn implements syscall.Conn.
 func (c *countedConn) SyscallConn() (syscall.RawConn, error) {
 	if has, ok := c.Conn.(syscall.Conn); ok {
 		return has.SyscallConn()

@@ -8,6 +8,7 @@ import (
 
 	"paxos/acceptor"
 	"paxos/client"
+	"paxos/internal/store"
 	"paxos/paxos"
 )
 
@@ -55,7 +56,7 @@ func (s *Server) followCount(ctx context.Context) {
 		if now.refusal != "" || !now.confirmed && time.Since(s.Started) < s.clusterTimeout {
 			wait = countSoon
 		}
-		if !pause(ctx, wait) {
+		if !store.Sleep(ctx, wait) {
 			return
 		}
 	}

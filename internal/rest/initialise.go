@@ -58,7 +58,8 @@ func (s *Server) checkLearnersBlank(ctx context.Context, timeout time.Duration, 
 	var silent []string
 	ids := s.Settings.Seeds().Learners
 	answers := getFromAll[client.Health](ctx, s, paxos.LearnerRole, ids, "/health")
-	for !force && slices.Contains(answers, nil) && pause(ctx, learnersEvery) { // gossip may not have found them yet
+	// Gossip may not have found the learners yet.
+	for !force && slices.Contains(answers, nil) && store.Sleep(ctx, learnersEvery) {
 		for i, h := range getFromAll[client.Health](ctx, s, paxos.LearnerRole, ids, "/health") {
 			answers[i] = cmp.Or(h, answers[i])
 		}

@@ -205,7 +205,6 @@ func (s *Server) postRetire(c *gin.Context) error {
 	return httpio.Reply(c, http.StatusOK, map[string]any{"node": s.Settings.ID})
 }
 
-// postRecover does a step of paxosctl recover.
 func (s *Server) postRecover(c *gin.Context) error {
 	const hint = "paxosctl recover runs these steps in order"
 	var ask client.RecoveryStep

@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"sync"
-	"time"
 
 	"paxos/internal/certs"
 	"paxos/paxos"
@@ -48,14 +47,4 @@ func getFromAll[T any](ctx context.Context, s *Server, role paxos.RoleName, ids 
 	}
 	asking.Wait()
 	return answers
-}
-
-// pause waits for d, and reports whether ctx goes on.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -102,7 +102,6 @@ func (s *Server) page(c *gin.Context) error {
 	return nil
 }
 
-// pageNodes asks all nodes at once how they are.
 func (s *Server) pageNodes(r *http.Request) []pageNode {
 	members := s.parts.Gossip.Members()
 	config := s.Configuration()
@@ -145,7 +144,6 @@ func (s *Server) pageNodes(r *http.Request) []pageNode {
 	return list
 }
 
-// askHealth asks one node.
 func (s *Server) askHealth(ctx context.Context, n *pageNode) {
 	var state leadership
 	h := client.Health{}

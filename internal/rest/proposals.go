@@ -19,7 +19,6 @@ import (
 	"paxos/paxos"
 )
 
-// getLeader says who leads, as this proposer sees it.
 func (s *Server) getLeader(c *gin.Context) error {
 	var l client.Leader
 	if err := s.Look(c, func() {

@@ -43,7 +43,6 @@ func newRouter(requests *metrics.Requests) *router {
 	}
 }
 
-// metricOf returns the metric of a request's route.
 func (r *router) metricOf(c *gin.Context) *metrics.Route {
 	if metric, ok := r.metrics[routeKey{c.Request.Method, c.FullPath()}]; ok {
 		return metric

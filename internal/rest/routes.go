@@ -47,7 +47,6 @@ func (s *Server) routes() *router {
 	return r
 }
 
-// nodeRoutes adds the routes that every role has.
 func (s *Server) nodeRoutes(g groups) {
 	g.open.GET("/health", s.getHealth)
 	g.open.GET("/livez", s.getLivez)

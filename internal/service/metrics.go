@@ -18,7 +18,6 @@ import (
 // answer is shown as such, and nothing of what it was before.
 const lookLimit = time.Second
 
-// yes is how a gauge says so.
 func yes(is bool) float64 {
 	if is {
 		return 1
@@ -145,7 +144,6 @@ func (r *running) leaderHint() paxos.NodeID {
 	return r.gossip.Leader().Leader
 }
 
-// journalMetrics are those of an acceptor's disk.
 func (r *running) journalMetrics(set *metrics.Set) {
 	counts, disk := r.parts.Loop.Counts(), r.disk
 	set.Counter("paxos_records_kept_total", "Records made durable.", func() float64 { return float64(counts.Records.Load()) })
@@ -157,7 +155,6 @@ func (r *running) journalMetrics(set *metrics.Set) {
 	set.Gauge("paxos_disk_full", "1 while only what frees room is taken: from 90 % on, until it is below 85 %.", func() float64 { return yes(r.space.full.Load()) })
 }
 
-// snapshotMetrics are those of a learner's disk.
 func (r *running) snapshotMetrics(set *metrics.Set) {
 	stats := r.learner.disk.Keeper.Stats
 	set.Gauge("paxos_disk_bytes", "Bytes of this node on its disk.", func() float64 { return float64(stats().DiskBytes) })

@@ -32,7 +32,6 @@ type eventMeter interface {
 	event(at time.Time, e *paxos.Event)
 }
 
-// Turned implements node.Meter.
 func (m *measured) Turned(at time.Time, items int, events []paxos.Event) {
 	if items > 0 { // else it was a tick
 		m.turns.Observe(items)
@@ -55,7 +54,6 @@ func (m *measured) Turned(at time.Time, items int, events []paxos.Event) {
 	}
 }
 
-// synced gives what the journal is to tell of its syncs.
 func (m *measured) synced() func(records int, took time.Duration) {
 	return func(records int, took time.Duration) {
 		m.syncTook.Took(took)
@@ -63,7 +61,6 @@ func (m *measured) synced() func(records int, took time.Duration) {
 	}
 }
 
-// measure makes what a node of this role measures.
 func measure(s *config.Settings) *measured {
 	set := metrics.New(string(s.ID), string(s.Role))
 	m := &measured{set: set, turns: set.Histogram("paxos_turn_messages", "Messages and looks in one turn of the loop: the batch that is stepped, synced and sent together. Commands of requests that come together are one.", metrics.Many)}

@@ -20,7 +20,6 @@ func (r *running) seconds(ticks int) float64 {
 // What follows is read in the loop, all of it from one status: both belong to
 // the loop, however many scrapes there are.
 
-// proposerMetrics tell whether one can write, and why not.
 func (r *running) proposerMetrics(g *metrics.Group) {
 	p := r.parts.Proposer
 	var st proposer.Status
@@ -53,7 +52,6 @@ const outside = "1 if this node is no member, and no member is missing for that:
 
 const cloned = "Acceptors whose words this node refuses for good: their disks were rolled back or copied."
 
-// acceptorMetrics tell whether it votes, and what it holds.
 func (r *running) acceptorMetrics(g *metrics.Group) {
 	a := r.parts.Acceptor
 	var st acceptor.Status
@@ -68,7 +66,6 @@ func (r *running) acceptorMetrics(g *metrics.Group) {
 	g.Gauge("paxos_leader_silence_seconds", "Time since it heard a leader, or a candidate, or since its start.", func() float64 { return r.seconds(int(st.Silent)) })
 }
 
-// learnerMetrics tell how far it is behind.
 func (r *running) learnerMetrics(g *metrics.Group) {
 	l := r.parts.Learner
 	var st learner.Status
@@ -99,7 +96,6 @@ func (r *running) learnerMetrics(g *metrics.Group) {
 
 const watchers = "Watches, and waits for locks and elections, that are open at this node; there is room for 10000."
 
-// machineMetrics tell what the state holds.
 func (r *running) machineMetrics(g *metrics.Group) {
 	m := r.parts.Machine
 	var sizes kv.Sizes
@@ -118,7 +114,6 @@ func (r *running) machineMetrics(g *metrics.Group) {
 // reportEvery.
 const reporting = 5 * reportEvery
 
-// clientMetrics tell what users get.
 func (r *running) clientMetrics(g *metrics.Group) {
 	s := r.parts.Session
 	var st session.Status

@@ -178,7 +178,6 @@ func (r *running) build(ctx context.Context) error {
 	return nil
 }
 
-// secure gives the node its certificate, if it has one.
 func (r *running) secure(hub *transport.Hub) (err error) {
 	s := r.settings
 	if !s.TLS.On() {

@@ -113,7 +113,6 @@ func (r *running) withRoom(admit func(paxos.Envelope) error) func(paxos.Envelope
 // keepSpare leaves a reserve for the next start, which a full disk must not prevent.
 func (r *running) keepSpare() { wal.KeepSpare(wal.OS(), filepath.Clean(r.settings.Data)) }
 
-// lookAtSpace measures the disk once.
 func (r *running) lookAtSpace() (paxos.DiskSpace, error) {
 	dir, journal := filepath.Clean(r.settings.Data), r.disk.Stats()
 	files, err := wal.SpaceOf(dir)

@@ -22,7 +22,6 @@ func withSteps(m learner.Machine) learner.Machine {
 	return stepped{m}
 }
 
-// Apply implements learner.Machine.
 func (s stepped) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	var bodies [][]byte
 	for _, c := range entry.Value.Commands {

@@ -133,7 +133,6 @@ func (r *running) raise(version paxos.Number, empty bool, now time.Time) {
 	}
 }
 
-// clusterVersion is what /health says.
 func (l *learning) clusterVersion() *client.ClusterVersion {
 	l.versions.mu.Lock()
 	defer l.versions.mu.Unlock()

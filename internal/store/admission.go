@@ -167,7 +167,6 @@ type reservingReader struct {
 	in io.Reader
 }
 
-// Read implements io.Reader.
 func (r reservingReader) Read(b []byte) (int, error) {
 	n, err := r.in.Read(b)
 	if full := r.Add(n); full != nil {

@@ -33,7 +33,6 @@ type auditReceiver struct {
 	entry auditlog.Entry
 }
 
-// Settle implements Receiver.
 func (r *auditReceiver) Settle(settled *paxos.Settled, err error) {
 	e := r.entry
 	switch refusal := fateError(settled, ""); {

@@ -76,6 +76,18 @@ func (n *Node) whileRunning(ctx context.Context) (context.Context, context.Cance
 	return ctx, func() { stop(); cancel() }
 }
 
+// Sleep waits for d, and reports false if ctx ends first.
+func Sleep(ctx context.Context, d time.Duration) bool {
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+		return false
+	case <-timer.C:
+		return true
+	}
+}
+
 // envelope addresses a message to the node's own role.
 func (n *Node) envelope(m paxos.Message) paxos.Envelope {
 	return paxos.Envelope{To: n.Settings.ID, Message: m}

@@ -125,7 +125,6 @@ type result struct {
 
 type commandWaiter struct{ waiter[result] }
 
-// Settle implements Receiver.
 func (w *commandWaiter) Settle(s *paxos.Settled, err error) { w.given <- result{*s, err} }
 
 var commandWaiters = sync.Pool{New: func() any {

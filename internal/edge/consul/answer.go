@@ -88,7 +88,6 @@ type refusal struct {
 	text   string
 }
 
-// Error implements error.
 func (r *refusal) Error() string { return r.text }
 
 func refuse(status int, format string, args ...any) error {

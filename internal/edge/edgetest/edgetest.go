@@ -56,7 +56,6 @@ func New(t testing.TB) *Node {
 // failing fails a test with whatever is written.
 type failing struct{ t testing.TB }
 
-// Write implements io.Writer.
 func (f failing) Write(b []byte) (int, error) {
 	f.t.Errorf("%s", b)
 	return len(b), nil

@@ -34,7 +34,6 @@ func (s *authService) read(ctx context.Context, kind query.Kind, name string) (q
 	return s.ask(ctx, flat.Linearizable, &query.Query{Kind: kind, Name: name})
 }
 
-// Authenticate implements pb.AuthServer.
 func (s *authService) Authenticate(ctx context.Context, r *pb.AuthenticateRequest) (*pb.AuthenticateResponse, error) {
 	origin, _ := credentials(ctx)
 	host, _, _ := net.SplitHostPort(origin.Address)
@@ -60,7 +59,6 @@ func (s *authService) AuthStatus(ctx context.Context, _ *pb.AuthStatusRequest) (
 	return &pb.AuthStatusResponse{Header: s.header(a.Revision), Enabled: a.UsersEnabled, AuthRevision: a.Users + 1}, err
 }
 
-// AuthEnable implements pb.AuthServer.
 func (s *authService) AuthEnable(ctx context.Context, _ *pb.AuthEnableRequest) (*pb.AuthEnableResponse, error) {
 	header, err := s.change(ctx, store.EnableUsers())
 	if errors.Is(err, rpctypes.ErrGRPCInvalidAuthMgmt) {
@@ -72,7 +70,6 @@ func (s *authService) AuthEnable(ctx context.Context, _ *pb.AuthEnableRequest) (
 	return &pb.AuthEnableResponse{Header: header}, err
 }
 
-// AuthDisable implements pb.AuthServer.
 func (s *authService) AuthDisable(ctx context.Context, _ *pb.AuthDisableRequest) (*pb.AuthDisableResponse, error) {
 	header, err := s.change(ctx, kv.DisableUsers{})
 	return &pb.AuthDisableResponse{Header: header}, err
@@ -91,7 +88,6 @@ func (s *authService) hash(ctx context.Context, password string) (string, error)
 	return hash, nil
 }
 
-// UserAdd implements pb.AuthServer.
 func (s *authService) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (_ *pb.AuthUserAddResponse, err error) {
 	user := kv.AddUser{Name: r.Name}
 	if r.Name == "" {
@@ -106,7 +102,6 @@ func (s *authService) UserAdd(ctx context.Context, r *pb.AuthUserAddRequest) (_ 
 	return &pb.AuthUserAddResponse{Header: header}, err
 }
 
-// UserChangePassword implements pb.AuthServer.
 func (s *authService) UserChangePassword(ctx context.Context,
 	r *pb.AuthUserChangePasswordRequest) (*pb.AuthUserChangePasswordResponse, error) {
 	hash, err := s.hash(ctx, r.Password)
@@ -117,32 +112,27 @@ func (s *authService) UserChangePassword(ctx context.Context,
 	return &pb.AuthUserChangePasswordResponse{Header: header}, err
 }
 
-// UserDelete implements pb.AuthServer.
 func (s *authService) UserDelete(ctx context.Context, r *pb.AuthUserDeleteRequest) (*pb.AuthUserDeleteResponse, error) {
 	header, err := s.change(ctx, kv.DeleteUser{Name: r.Name})
 	return &pb.AuthUserDeleteResponse{Header: header}, err
 }
 
-// UserGet implements pb.AuthServer.
 func (s *authService) UserGet(ctx context.Context, r *pb.AuthUserGetRequest) (*pb.AuthUserGetResponse, error) {
 	a, err := s.read(ctx, query.User, r.Name)
 	return &pb.AuthUserGetResponse{Header: s.header(a.Revision), Roles: a.Names}, err
 }
 
-// UserList implements pb.AuthServer.
 func (s *authService) UserList(ctx context.Context, _ *pb.AuthUserListRequest) (*pb.AuthUserListResponse, error) {
 	a, err := s.read(ctx, query.Users, "")
 	return &pb.AuthUserListResponse{Header: s.header(a.Revision), Users: a.Names}, err
 }
 
-// UserGrantRole implements pb.AuthServer.
 func (s *authService) UserGrantRole(ctx context.Context,
 	r *pb.AuthUserGrantRoleRequest) (*pb.AuthUserGrantRoleResponse, error) {
 	header, err := s.change(ctx, kv.GrantRole{User: r.User, Role: r.Role})
 	return &pb.AuthUserGrantRoleResponse{Header: header}, err
 }
 
-// UserRevokeRole implements pb.AuthServer.
 func (s *authService) UserRevokeRole(ctx context.Context,
 	r *pb.AuthUserRevokeRoleRequest) (*pb.AuthUserRevokeRoleResponse, error) {
 	header, err := s.change(ctx, kv.RevokeRole{User: r.Name, Role: r.Role})
@@ -152,7 +142,6 @@ func (s *authService) UserRevokeRole(ctx context.Context,
 	return &pb.AuthUserRevokeRoleResponse{Header: header}, err
 }
 
-// RoleAdd implements pb.AuthServer.
 func (s *authService) RoleAdd(ctx context.Context, r *pb.AuthRoleAddRequest) (*pb.AuthRoleAddResponse, error) {
 	if r.Name == "" {
 		return nil, rpctypes.ErrGRPCRoleEmpty
@@ -161,13 +150,11 @@ func (s *authService) RoleAdd(ctx context.Context, r *pb.AuthRoleAddRequest) (*p
 	return &pb.AuthRoleAddResponse{Header: header}, err
 }
 
-// RoleDelete implements pb.AuthServer.
 func (s *authService) RoleDelete(ctx context.Context, r *pb.AuthRoleDeleteRequest) (*pb.AuthRoleDeleteResponse, error) {
 	header, err := s.change(ctx, kv.DeleteRole{Name: r.Role})
 	return &pb.AuthRoleDeleteResponse{Header: header}, err
 }
 
-// RoleList implements pb.AuthServer.
 func (s *authService) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (*pb.AuthRoleListResponse, error) {
 	a, err := s.read(ctx, query.Roles, "")
 	return &pb.AuthRoleListResponse{Header: s.header(a.Revision), Roles: a.Names}, err
@@ -176,7 +163,6 @@ func (s *authService) RoleList(ctx context.Context, _ *pb.AuthRoleListRequest) (
 // Accesses are one more than etcd's types of permissions: read, write, both.
 const accessOffset = 1
 
-// RoleGet implements pb.AuthServer.
 func (s *authService) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (*pb.AuthRoleGetResponse, error) {
 	a, err := s.read(ctx, query.Role, r.Role)
 	if r.Role == kv.Root {
@@ -191,7 +177,6 @@ func (s *authService) RoleGet(ctx context.Context, r *pb.AuthRoleGetRequest) (*p
 	return out, err
 }
 
-// RoleGrantPermission implements pb.AuthServer.
 func (s *authService) RoleGrantPermission(ctx context.Context,
 	r *pb.AuthRoleGrantPermissionRequest) (*pb.AuthRoleGrantPermissionResponse, error) {
 	if r.Perm == nil {
@@ -207,7 +192,6 @@ func (s *authService) RoleGrantPermission(ctx context.Context,
 	return &pb.AuthRoleGrantPermissionResponse{Header: header}, err
 }
 
-// RoleRevokePermission implements pb.AuthServer.
 func (s *authService) RoleRevokePermission(ctx context.Context,
 	r *pb.AuthRoleRevokePermissionRequest) (*pb.AuthRoleRevokePermissionResponse, error) {
 	header, err := s.change(ctx, kv.RevokePermission{Role: r.Role, Span: spanOf(r.Key, r.RangeEnd)})

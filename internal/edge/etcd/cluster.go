@@ -57,7 +57,6 @@ func (s *Server) leaderID() uint64 {
 const aboutMembers = "a member is a client service with --etcd-listen, which joins by gossip when it starts and " +
 	"can be removed when it has stopped; paxosctl member changes acceptors and learners"
 
-// MemberAdd implements pb.ClusterServer.
 func (*clusterService) MemberAdd(context.Context, *pb.MemberAddRequest) (*pb.MemberAddResponse, error) {
 	return nil, refusal("MemberAdd", aboutMembers)
 }
@@ -81,12 +80,10 @@ func (s *clusterService) MemberRemove(ctx context.Context,
 	return &pb.MemberRemoveResponse{Header: left.GetHeader(), Members: left.GetMembers()}, err
 }
 
-// MemberUpdate implements pb.ClusterServer.
 func (*clusterService) MemberUpdate(context.Context, *pb.MemberUpdateRequest) (*pb.MemberUpdateResponse, error) {
 	return nil, refusal("MemberUpdate", "a member's URL is the --etcd-advertise of its client service")
 }
 
-// MemberPromote implements pb.ClusterServer.
 func (*clusterService) MemberPromote(context.Context, *pb.MemberPromoteRequest) (*pb.MemberPromoteResponse, error) {
 	return nil, refusal("MemberPromote", aboutMembers)
 }

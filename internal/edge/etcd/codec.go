@@ -22,7 +22,6 @@ func newCodec(mostOperations int) codec {
 	return codec{encoding.GetCodecV2(protocodec.Name), mostOperations}
 }
 
-// Marshal implements encoding.CodecV2.
 func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	if encoded, is := v.(mem.BufferSlice); is {
 		return encoded, nil
@@ -30,7 +29,6 @@ func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	return c.CodecV2.Marshal(v)
 }
 
-// Unmarshal implements encoding.CodecV2.
 func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
 	txn, is := v.(*pb.TxnRequest)
 	if !is {

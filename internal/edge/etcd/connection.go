@@ -53,13 +53,10 @@ func connectionOf(ctx context.Context) *connection {
 	return ctx.Value(connectionKey{}).(*connection)
 }
 
-// RemoteAddr implements net.Conn.
 func (c *connection) RemoteAddr() net.Addr { return c }
 
-// Network implements net.Addr.
 func (c *connection) Network() string { return c.Conn.RemoteAddr().Network() }
 
-// String implements net.Addr.
 func (c *connection) String() string { return c.Conn.RemoteAddr().String() }
 
 // answerRange reads a range, which may be of any size, when the client has taken enough of the earlier ones.

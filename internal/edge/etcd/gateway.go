@@ -136,7 +136,6 @@ func (s *requestStream) next() error {
 	return nil
 }
 
-// Read implements io.Reader.
 func (s *requestStream) Read(b []byte) (int, error) {
 	if len(s.unread) == 0 {
 		if err := s.next(); err != nil {

@@ -79,7 +79,6 @@ type boundStream struct {
 	ctx context.Context
 }
 
-// Context implements grpc.ServerStream.
 func (b boundStream) Context() context.Context { return b.ctx }
 
 // SendMsg implements grpc.ServerStream. It counts the message as unsent.

@@ -60,7 +60,6 @@ func (s *Server) write(ctx context.Context, request proto.Message, fresh flat.Fr
 	return s.txn(ctx, fresh, t)
 }
 
-// Range implements pb.KVServer.
 func (s *kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	ask, err := rangeOf(r)
 	if err != nil {
@@ -73,7 +72,6 @@ func (s *kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeRes
 	return rangeResponse(s.header(a.Revision), ask, &a.Responses[0]), nil
 }
 
-// Put implements pb.KVServer.
 func (s *kvService) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse, error) {
 	put, err := putOf(r)
 	if err != nil {
@@ -86,7 +84,6 @@ func (s *kvService) Put(ctx context.Context, r *pb.PutRequest) (*pb.PutResponse,
 	return putResponse(s.header(result.Revision), &result.Responses[0]), nil
 }
 
-// DeleteRange implements pb.KVServer.
 func (s *kvService) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (*pb.DeleteRangeResponse, error) {
 	remove, err := deleteOf(r)
 	if err != nil {
@@ -99,7 +96,6 @@ func (s *kvService) DeleteRange(ctx context.Context, r *pb.DeleteRangeRequest) (
 	return deleteResponse(s.header(result.Revision), &result.Responses[0]), nil
 }
 
-// Txn implements pb.KVServer.
 func (s *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse, error) {
 	t, err := txnOf(r, 1, txnOperations)
 	if err != nil {
@@ -126,7 +122,6 @@ func (s *kvService) Compact(ctx context.Context, r *pb.CompactionRequest) (*pb.C
 	return &pb.CompactionResponse{Header: s.header(result.Revision)}, nil
 }
 
-// RangeStream implements pb.KVServer.
 func (s *kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServer) error {
 	ask, err := rangeOf(r)
 	switch {

@@ -30,7 +30,6 @@ type leaseService struct {
 	pb.UnimplementedLeaseServer
 }
 
-// LeaseGrant implements pb.LeaseServer.
 func (s *leaseService) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) (*pb.LeaseGrantResponse, error) {
 	if r.TTL > mostTTL {
 		return nil, rpctypes.ErrGRPCLeaseTTLTooLarge
@@ -44,7 +43,6 @@ func (s *leaseService) LeaseGrant(ctx context.Context, r *pb.LeaseGrantRequest) 
 	return &pb.LeaseGrantResponse{Header: s.header(result.Revision), ID: int64(result.Lease.ID), TTL: ttl}, nil
 }
 
-// LeaseRevoke implements pb.LeaseServer.
 func (s *leaseService) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest) (*pb.LeaseRevokeResponse, error) {
 	result, err := s.do(ctx, kv.Revoke{ID: kv.LeaseID(r.ID)})
 	if err != nil {
@@ -53,7 +51,6 @@ func (s *leaseService) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest
 	return &pb.LeaseRevokeResponse{Header: s.header(result.Revision)}, nil
 }
 
-// LeaseKeepAlive implements pb.LeaseServer.
 func (s *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 	ctx := stream.Context()
 	requests, ended := receive(ctx, stream.Recv, renewalsAtOnce)
@@ -100,7 +97,6 @@ func (s *leaseService) renew(stream pb.Lease_LeaseKeepAliveServer, ids []kv.Leas
 	return nil
 }
 
-// LeaseTimeToLive implements pb.LeaseServer.
 func (s *leaseService) LeaseTimeToLive(ctx context.Context,
 	r *pb.LeaseTimeToLiveRequest) (*pb.LeaseTimeToLiveResponse, error) {
 	a, err := s.ask(ctx, flat.Linearizable, &query.Query{Kind: query.Lease, Lease: kv.LeaseID(r.ID), Keys: r.Keys})
@@ -120,7 +116,6 @@ func (s *leaseService) LeaseTimeToLive(ctx context.Context,
 	return out, nil
 }
 
-// LeaseLeases implements pb.LeaseServer.
 func (s *leaseService) LeaseLeases(ctx context.Context, _ *pb.LeaseLeasesRequest) (*pb.LeaseLeasesResponse, error) {
 	a, err := s.ask(ctx, flat.Linearizable, &query.Query{Kind: query.Leases})
 	if err != nil {

@@ -26,7 +26,6 @@ func (s *Server) requireRoot(ctx context.Context) error {
 	return err
 }
 
-// Status implements pb.MaintenanceServer.
 func (s *maintenanceService) Status(ctx context.Context, _ *pb.StatusRequest) (*pb.StatusResponse, error) {
 	a, err := s.ask(ctx, flat.Serializable, &query.Query{})
 	if err != nil {
@@ -61,7 +60,6 @@ func (s *Server) alarms() []*pb.AlarmMember {
 	return []*pb.AlarmMember{{MemberID: s.memberID, Alarm: pb.AlarmType_NOSPACE}}
 }
 
-// Alarm implements pb.MaintenanceServer.
 func (s *maintenanceService) Alarm(ctx context.Context, r *pb.AlarmRequest) (*pb.AlarmResponse, error) {
 	a, err := s.ask(ctx, flat.Serializable, &query.Query{})
 	if err != nil {
@@ -86,7 +84,6 @@ func (s *maintenanceService) Defragment(ctx context.Context, _ *pb.DefragmentReq
 	return &pb.DefragmentResponse{}, s.requireRoot(ctx)
 }
 
-// HashKV implements pb.MaintenanceServer.
 func (s *maintenanceService) HashKV(ctx context.Context, r *pb.HashKVRequest) (*pb.HashKVResponse, error) {
 	a, err := s.ask(ctx, flat.Linearizable, &query.Query{Kind: query.Hash, Revision: revisionOf(r.Revision)})
 	if err != nil {
@@ -100,18 +97,15 @@ func (s *maintenanceService) HashKV(ctx context.Context, r *pb.HashKVRequest) (*
 	}, nil
 }
 
-// Hash implements pb.MaintenanceServer.
 func (s *maintenanceService) Hash(ctx context.Context, _ *pb.HashRequest) (*pb.HashResponse, error) {
 	r, err := s.HashKV(ctx, &pb.HashKVRequest{})
 	return &pb.HashResponse{Header: r.GetHeader(), Hash: r.GetHash()}, err
 }
 
-// MoveLeader implements pb.MaintenanceServer.
 func (*maintenanceService) MoveLeader(context.Context, *pb.MoveLeaderRequest) (*pb.MoveLeaderResponse, error) {
 	return nil, refusal("MoveLeader", "the leader is a proposer, not a member; see paxosctl leader")
 }
 
-// Downgrade implements pb.MaintenanceServer.
 func (*maintenanceService) Downgrade(context.Context, *pb.DowngradeRequest) (*pb.DowngradeResponse, error) {
 	return nil, refusal("Downgrade", "the cluster has its own versions; see paxosctl version")
 }

@@ -102,13 +102,11 @@ type lockService struct {
 	v3lockpb.UnimplementedLockServer
 }
 
-// Lock implements v3lockpb.LockServer.
 func (s *lockService) Lock(ctx context.Context, r *v3lockpb.LockRequest) (*v3lockpb.LockResponse, error) {
 	place, revision, err := s.hold(ctx, r.Name, kv.Put{Lease: kv.LeaseID(r.Lease)})
 	return &v3lockpb.LockResponse{Header: s.header(revision), Key: []byte(kv.FlatName(place.Key))}, err
 }
 
-// Unlock implements v3lockpb.LockServer.
 func (s *lockService) Unlock(ctx context.Context, r *v3lockpb.UnlockRequest) (*v3lockpb.UnlockResponse, error) {
 	deleted, err := (&kvService{Server: s.Server}).DeleteRange(ctx, &pb.DeleteRangeRequest{Key: r.Key})
 	return &v3lockpb.UnlockResponse{Header: deleted.GetHeader()}, err
@@ -119,7 +117,6 @@ type electionService struct {
 	v3electionpb.UnimplementedElectionServer
 }
 
-// Campaign implements v3electionpb.ElectionServer.
 func (s *electionService) Campaign(ctx context.Context,
 	r *v3electionpb.CampaignRequest) (*v3electionpb.CampaignResponse, error) {
 	place, revision, err := s.hold(ctx, r.Name, kv.Put{Lease: kv.LeaseID(r.Lease), Value: textOf(r.Value)})
@@ -138,7 +135,6 @@ func (s *electionService) asLeader(ctx context.Context, leader *v3electionpb.Lea
 	return s.txn(ctx, flat.Linearizable, kv.Txn{If: createdAt(key, upperBound(leader.Rev)), Then: []kv.Op{op(key)}})
 }
 
-// Proclaim implements v3electionpb.ElectionServer.
 func (s *electionService) Proclaim(ctx context.Context,
 	r *v3electionpb.ProclaimRequest) (*v3electionpb.ProclaimResponse, error) {
 	result, err := s.asLeader(ctx, r.Leader, func(key string) kv.Op {
@@ -150,7 +146,6 @@ func (s *electionService) Proclaim(ctx context.Context,
 	return &v3electionpb.ProclaimResponse{Header: s.header(result.Revision)}, err
 }
 
-// Resign implements v3electionpb.ElectionServer.
 func (s *electionService) Resign(ctx context.Context,
 	r *v3electionpb.ResignRequest) (*v3electionpb.ResignResponse, error) {
 	result, err := s.asLeader(ctx, r.Leader, func(key string) kv.Op {
@@ -174,7 +169,6 @@ func (s *electionService) leaderAt(ctx context.Context, name []byte,
 	return out, nil
 }
 
-// Leader implements v3electionpb.ElectionServer.
 func (s *electionService) Leader(ctx context.Context,
 	r *v3electionpb.LeaderRequest) (*v3electionpb.LeaderResponse, error) {
 	out, err := s.leaderAt(ctx, r.Name, 0)

@@ -145,7 +145,6 @@ type blobWriter struct {
 	remaining uint64
 }
 
-// Write implements io.Writer.
 func (w *blobWriter) Write(b []byte) (n int, err error) {
 	for n < len(b) && err == nil {
 		blob := b[n:min(len(b), n+blobBytes)]

@@ -59,7 +59,6 @@ var alwaysReady = func() <-chan struct{} {
 	return c
 }()
 
-// Watch implements pb.WatchServer.
 func (s *watchService) Watch(stream pb.Watch_WatchServer) error {
 	ctx, c := stream.Context(), connectionOf(stream.Context())
 	w := &watchStream{Server: s.Server, stream: stream, set: s.store.NewWatchSet(), watchers: map[int64]*watcher{}}

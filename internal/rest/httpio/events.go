@@ -189,7 +189,6 @@ func (s *EventStream) events(list []kv.Event) error {
 // oneLine takes a whole value from a json.Encoder. It leaves out the line end, and what client.ShownJSON does.
 type oneLine struct{ io.Writer }
 
-// Write implements io.Writer.
 func (o oneLine) Write(b []byte) (int, error) {
 	if _, err := o.Writer.Write(client.ShownJSON(bytes.TrimSuffix(b, []byte{'\n'}))); err != nil {
 		return 0, err

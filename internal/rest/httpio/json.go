@@ -230,5 +230,4 @@ func appendEscape(b []byte, c byte) []byte {
 	return append(b, '\\', 'u', '0', '0', "0123456789abcdef"[c>>4], "0123456789abcdef"[c&15])
 }
 
-// numberText is a number as headers have it.
 func numberText(n uint64) string { return strconv.FormatUint(n, 10) }

@@ -72,7 +72,6 @@ func BeforeAnswer(c *gin.Context, call func()) {
 	}
 }
 
-// Write implements io.Writer.
 func (w *partWriter) Write(b []byte) (written int, err error) {
 	w.setConnectionHeader()
 	for part := range slices.Chunk(b, httpbase.PartBytes) {
@@ -98,7 +97,6 @@ func (w *partWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
 	return w.ResponseWriter.Hijack()
 }
 
-// Flush implements http.Flusher.
 func (w *partWriter) Flush() {
 	w.begin()
 	w.flushed = true
@@ -125,7 +123,6 @@ type countedBody struct {
 	ended bool
 }
 
-// Read implements io.Reader.
 func (b *countedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	b.read += int64(n)
@@ -180,7 +177,6 @@ func (e *Endpoint) SlowBody(c *gin.Context) io.Reader {
 	return &slowBody{e, c.Request.Body, Controller(c)}
 }
 
-// Read implements io.Reader.
 func (b *slowBody) Read(p []byte) (int, error) {
 	if b.endpoint.Life.Err() != nil {
 		return 0, errors.New("the node is stopping")

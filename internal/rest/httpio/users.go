@@ -14,7 +14,6 @@ import (
 	"paxos/paxos"
 )
 
-// shownLogin is a login as JSON.
 func shownLogin(l store.Login) client.Login {
 	if l.User == "" {
 		return client.Login{}

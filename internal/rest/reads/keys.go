@@ -74,7 +74,6 @@ func (s *Server) key(c *gin.Context, key string, asJSON bool) error {
 	return nil
 }
 
-// writeKey answers one key that was looked for.
 func writeKey(w httpio.ResponseWriter, k store.KeyRead, has *httpio.Preconditions, fresh client.Freshness,
 	asJSON bool) {
 	if k.Denied != nil {
@@ -149,7 +148,6 @@ func (s *Server) FastGet(r *http1.Request, a *http1.Answer) bool {
 // keysBytes is about the most that a page of keys has.
 const keysBytes = 8 << 20
 
-// keys answers one page of a range.
 func (s *Server) keys(c *gin.Context, span kv.Span) error {
 	ask, err := httpio.ParseRange(c, span)
 	if err != nil {

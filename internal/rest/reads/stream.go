@@ -99,7 +99,6 @@ func (s *readStream) group(by store.Caller, r wire.Read) *readGroup {
 	return g
 }
 
-// Take implements streams.Handler.
 func (s *readStream) Take(kind wire.Kind, content []byte) error {
 	var r wire.Read
 	var by store.Caller
@@ -155,7 +154,6 @@ func (s *readStream) callerOf(token []byte) (store.Caller, error) {
 	return store.Caller{Identity: login.Identity}, nil
 }
 
-// Flush implements streams.Handler.
 func (s *readStream) Flush() {
 	for i, g := range s.groups {
 		s.groups[i] = nil
@@ -177,7 +175,6 @@ func (g *readGroup) finished() {
 // Overdue implements streams.Handler: a reader gives up by itself.
 func (s *readStream) Overdue(time.Time) {}
 
-// Answer implements streams.Handler.
 func (s *readStream) Answer(out *streams.Output) {
 	s.mu.Lock()
 	done := s.done

@@ -13,7 +13,6 @@ import (
 	"paxos/paxos"
 )
 
-// users gives the users, and who asks.
 func (s *Server) users(c *gin.Context) (*kv.Users, kv.UserView, error) {
 	view, _, err := s.state(c)
 	if err != nil {

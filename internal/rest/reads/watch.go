@@ -18,7 +18,6 @@ type watchSink struct {
 	learner paxos.NodeID
 }
 
-// Progress implements store.WatchSink.
 func (w watchSink) Progress(to kv.Revision) error {
 	return w.Event("progress", to, client.Progress{Revision: paxos.Number(to), Learner: w.learner})
 }

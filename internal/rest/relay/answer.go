@@ -38,7 +38,6 @@ func learnerHeader(r *http.Request) http.Header {
 	return header
 }
 
-// write passes the answer on.
 func write(a *learners.Answer, c *gin.Context) {
 	defer a.Close()
 	if a.Status == http.StatusUnauthorized {
@@ -62,7 +61,6 @@ func write(a *learners.Answer, c *gin.Context) {
 	}
 }
 
-// writeFast passes the answer on over internal/http1.
 func writeFast(a *learners.Answer, to *http1.Answer) bool {
 	if a.Header == nil {
 		to.Status, to.Head, to.Body = a.Status, append(to.Head, a.Head...), append(to.Body[:0], a.Body...)
@@ -89,10 +87,8 @@ func writeFast(a *learners.Answer, to *http1.Answer) bool {
 // rest is the remainder of an answer as an io.ReadCloser.
 type rest struct{ answer *learners.Answer }
 
-// Read implements io.Reader.
 func (r rest) Read(b []byte) (int, error) { return r.answer.Rest.Read(b) }
 
-// Close implements io.Closer.
 func (r rest) Close() error {
 	r.answer.Close()
 	return nil

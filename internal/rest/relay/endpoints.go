@@ -94,7 +94,6 @@ func (r *Relay) GetQueue(kv.Queue) httpio.Handler {
 	}
 }
 
-// waitForPlace passes on a wait for a place in a queue.
 func (r *Relay) waitForPlace(c *gin.Context) error {
 	read, err := r.ParseRead(c)
 	if err != nil {

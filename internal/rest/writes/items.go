@@ -92,7 +92,6 @@ func isItem(open []frame, name string) bool {
 	return false
 }
 
-// take takes out the value that comes next.
 func (m *itemFinder) take() error {
 	var item json.RawMessage
 	if err := m.dec.Decode(&item); err != nil {

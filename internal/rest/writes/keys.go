@@ -19,7 +19,6 @@ import (
 	"paxos/paxos"
 )
 
-// key is the key in the path.
 func (s *Server) key(c *gin.Context) (string, error) {
 	key, err := s.PathKey(c)
 	if err == nil && key == "" {
@@ -73,7 +72,6 @@ func (s *Server) change(c *gin.Context, key string, readBody func() (store.Write
 	return nil
 }
 
-// value reads a body that is a value.
 func (s *Server) value(c *gin.Context) ([]byte, error) {
 	most := s.Settings.MaxValueBytes
 	b, err := httpio.ReadBody(c, int64(most))
@@ -182,7 +180,6 @@ type changeJSON struct {
 // integer is a number with a sign, in either form.
 type integer int64
 
-// UnmarshalJSON implements json.Unmarshaler.
 func (i *integer) UnmarshalJSON(b []byte) error {
 	n, err := client.ParseInt(b)
 	*i = integer(n)
@@ -225,7 +222,6 @@ func (s *Server) readChange(key string, b []byte) (w store.Write, err error) {
 	return w, nil
 }
 
-// count is how many are true.
 func count(all ...bool) (n int) {
 	for _, is := range all {
 		if is {

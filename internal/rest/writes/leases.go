@@ -28,7 +28,6 @@ type ttlJSON struct {
 // duration is a text such as "30s", or a number of seconds.
 type duration struct{ text string }
 
-// UnmarshalJSON implements json.Unmarshaler.
 func (d *duration) UnmarshalJSON(b []byte) error {
 	if err := json.Unmarshal(b, &d.text); err == nil {
 		return nil

@@ -48,7 +48,6 @@ type pendingCommand struct {
 	about  string       // the key that the line names, "" if none
 }
 
-// newCommand checks a command.
 func (s *Server) newCommand(o commandJSON) (*pendingCommand, error) {
 	if given := count(o.Value != nil, o.Put != nil, o.Delete != nil, o.Increment != nil); given != 1 {
 		return nil, fmt.Errorf("exactly one of value, put, delete and increment is needed, not %d", given)
@@ -74,7 +73,6 @@ func (s *Server) newCommand(o commandJSON) (*pendingCommand, error) {
 	return c, err
 }
 
-// readCommand reads one line.
 func (s *Server) readCommand(b []byte) (*pendingCommand, error) {
 	o, plain := scanCommand(b)
 	if !plain {

@@ -37,7 +37,6 @@ func (s *Server) command(c store.Command) client.Command {
 	return httpio.ShownCommand(c, s.Settings.ID)
 }
 
-// shownWrite is the answer to a write of one key.
 func (s *Server) shownWrite(w *store.Write, done store.WriteResult) client.Written {
 	out := client.Written{Revision: paxos.Number(done.Revision), Succeeded: true, Prev: shownPrev(done.Prev),
 		Command: s.command(done.Command)}
@@ -69,7 +68,6 @@ func (s *Server) shownDelete(done store.WriteResult) deleted {
 		Command: s.command(done.Command)}, paxos.Number(done.Count)}
 }
 
-// writeWritten answers a write of one key.
 func writeWritten(w httpio.ResponseWriter, out client.Written) {
 	if out.Key != nil {
 		w.Header("ETag", httpio.Tag{Revision: kv.Revision(out.Key.Mod)}.String())

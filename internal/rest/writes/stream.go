@@ -64,7 +64,6 @@ type streamedCommand struct {
 
 var streamedCommands = sync.Pool{New: func() any { return &streamedCommand{} }}
 
-// Take implements streams.Handler.
 func (s *commandStream) Take(kind wire.Kind, content []byte) error {
 	if kind != wire.KindWrite {
 		return fmt.Errorf("%w: kind %d is not for a client service", wire.ErrFrame, kind)
@@ -110,7 +109,6 @@ func (s *commandStream) Take(kind wire.Kind, content []byte) error {
 	return nil
 }
 
-// Flush implements streams.Handler.
 func (s *commandStream) Flush() {
 	if len(s.together) > 0 {
 		s.server.store.Submit(s.stream.Context, s.together)
@@ -119,7 +117,6 @@ func (s *commandStream) Flush() {
 	}
 }
 
-// Settle implements store.Receiver.
 func (c *streamedCommand) Settle(settled *paxos.Settled, err error) { c.settle(settled, err, nil) }
 
 func (c *streamedCommand) settle(settled *paxos.Settled, err, refusal error) {
@@ -138,7 +135,6 @@ func (c *streamedCommand) settle(settled *paxos.Settled, err, refusal error) {
 	s.stream.Ready()
 }
 
-// Overdue implements streams.Handler.
 func (s *commandStream) Overdue(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -150,7 +146,6 @@ func (s *commandStream) Overdue(now time.Time) {
 	}
 }
 
-// Answer implements streams.Handler.
 func (s *commandStream) Answer(out *streams.Output) {
 	s.mu.Lock()
 	settled := s.settled
@@ -180,7 +175,6 @@ func (s *commandStream) Answer(out *streams.Output) {
 	s.spare = settled
 }
 
-// append appends the answer.
 func (c *streamedCommand) append(out *streams.Output, now time.Time) {
 	s := c.stream.server
 	err := c.refusal

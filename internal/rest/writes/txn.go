@@ -48,7 +48,6 @@ func (s *Server) PostTxn(c *gin.Context) error {
 		Command:   s.command(done.Command)})
 }
 
-// readTxn reads the JSON.
 func (s *Server) readTxn(b []byte) (kv.Txn, error) {
 	if ops, ok := s.scanPuts(b); ok {
 		return kv.Txn{Then: ops}, nil

@@ -15,7 +15,6 @@ import (
 	"paxos/paxos"
 )
 
-// changeUsers answers a change of users and roles.
 func (s *Server) changeUsers(c *gin.Context, command any) error {
 	call, err := s.unconditional(c, "")
 	if err != nil {

@@ -137,7 +137,6 @@ type timedReader struct {
 	alarm *time.Timer
 }
 
-// Read implements io.Reader.
 func (r timedReader) Read(b []byte) (int, error) {
 	r.alarm.Reset(partTimeout)
 	return r.Reader.Read(b)

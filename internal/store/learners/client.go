@@ -236,15 +236,3 @@ func (c *Client) askOne(ctx context.Context, q Question, address string, share t
 func (c *Client) waitFor(share time.Duration) time.Duration {
 	return share + min(share, c.Settings.RequestTimeout)/4
 }
-
-// wait sleeps for d, and reports whether it did so before ctx ended.
-func wait(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
-}

@@ -47,7 +47,6 @@ func (s *streamBody) cause(err error) error {
 	return err
 }
 
-// Read implements io.Reader.
 func (s *streamBody) Read(b []byte) (int, error) {
 	n, err := s.body.Read(b)
 	if err != nil {
@@ -56,7 +55,6 @@ func (s *streamBody) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Close implements io.Closer.
 func (s *streamBody) Close() error {
 	s.stop()
 	return s.conn.Close()

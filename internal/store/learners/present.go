@@ -54,7 +54,7 @@ func (w *watch) readPresent(ctx context.Context, ask kv.Range) (kv.RangeResult, 
 		}
 		page, err := w.readPage(ctx, ask.Limit)
 		final := err == nil || httpbase.Problem(err).Status < http.StatusInternalServerError
-		if final || !w.begun && time.Now().Add(pause).After(w.end) || !wait(ctx, pause) {
+		if final || !w.begun && time.Now().Add(pause).After(w.end) || !store.Sleep(ctx, pause) {
 			return page, err
 		}
 		if w.tellSilence(); w.err != nil {

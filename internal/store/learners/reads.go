@@ -228,7 +228,7 @@ func (c *Client) persist(ctx context.Context, timeout time.Duration,
 			continue
 		}
 		last = err
-		if !wait(ctx, min(pause, time.Until(end))) {
+		if !store.Sleep(ctx, min(pause, time.Until(end))) {
 			break
 		}
 		pause = min(2*pause, mostPause/2)

@@ -35,7 +35,6 @@ func newLearnerStreams(batches *tuning.BatchMeter,
 	return &learnerStreams{batches: batches, transport: transport, all: map[string]*learnerStream{}}
 }
 
-// to returns the stream to an address.
 func (s *learnerStreams) to(address string) *learnerStream {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -52,7 +51,6 @@ func (s *learnerStreams) to(address string) *learnerStream {
 	return st
 }
 
-// close ends all streams.
 func (s *learnerStreams) close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -74,7 +72,6 @@ type pendingRead struct {
 	stream  *learnerStream
 }
 
-// Append implements calls.Question.
 func (p *pendingRead) Append(b []byte, id uint64) []byte {
 	p.ID = id
 	if p.token != "" {

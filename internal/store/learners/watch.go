@@ -214,7 +214,7 @@ func (w *watch) follow(ctx context.Context) error {
 		case failed < len(addresses) && len(addresses) > 1:
 			continue // another one is there at once
 		}
-		if !wait(ctx, pause) {
+		if !store.Sleep(ctx, pause) {
 			break
 		}
 		pause = min(2*pause, watchPause)

@@ -71,7 +71,6 @@ func (r *role) apply(body []byte, key string) paxos.Outcome {
 	return outcomes[0]
 }
 
-// Step implements paxos.Role.
 func (r *role) Step(e paxos.Envelope) paxos.Effects {
 	var answer paxos.Message
 	switch m := e.Message.(type) {
@@ -87,7 +86,6 @@ func (r *role) Step(e paxos.Envelope) paxos.Effects {
 	return paxos.Effects{Send: []paxos.Envelope{{From: r.id, To: e.From, Message: answer}}}
 }
 
-// Flush implements paxos.Role.
 func (r *role) Flush() paxos.Effects { return paxos.Effects{} }
 
 // Tick implements paxos.Role: it ends leases that are due.
@@ -104,10 +102,8 @@ func (r *role) Tick() paxos.Effects {
 	return paxos.Effects{}
 }
 
-// Header implements paxos.Role.
 func (r *role) Header() paxos.Header { return paxos.Header{Node: r.id} }
 
 type nowhere struct{}
 
-// Send implements node.Network.
 func (nowhere) Send([]paxos.Envelope) {}
