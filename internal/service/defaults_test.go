@@ -25,7 +25,7 @@ func builtWithDefaults(t *testing.T, role paxos.RoleName) *running {
 	}
 	log, err := logging.New(io.Discard, "info", "json", "node")
 	testutil.Must(t, err, flags.Parse(args), settings.Check())
-	r := &running{settings: settings, log: log}
+	r := newRunning(settings, log)
 	testutil.Must(t, r.build(t.Context()))
 	t.Cleanup(func() { r.close(); r.unlock() })
 	return r

@@ -150,8 +150,8 @@ func TestALearnerThatMissesSlotsLags(t *testing.T) {
 	stores := []paxos.StoreOf{{Acceptor: "acceptor1", Store: 11}, {Acceptor: "acceptor2", Store: 12}, {Acceptor: "acceptor3", Store: 13}}
 	l := learner.New(learner.Config{Node: s.ID, Seeds: s.Seeds(), PullTicks: 10, FinishTicks: 50, BeatTicks: 20,
 		PageBytes: 1 << 20}, kv.New())
-	r := &running{settings: s, measured: m.measured}
-	r.parts.Learner = l
+	r := newRunning(s, nil)
+	r.measured, r.parts.Learner = m.measured, l
 	r.learnerMetrics(m.set.Group(nil))
 	handler := m.set.Handler()
 	from := func(id paxos.NodeID, message paxos.Message) {

@@ -23,7 +23,9 @@ func TestANodeThatStartsAnewFindsItsGossipPortFree(t *testing.T) {
 		t.Cleanup(func() { _ = g.Stop(context.Background()) })
 		return g
 	}
-	r, other := &running{log: log, gossip: start("acceptor1")}, start("acceptor2")
+	r := newRunning(nil, log)
+	r.gossip = start("acceptor1")
+	other := start("acceptor2")
 	_, err = r.gossip.Join([]string{other.Address()})
 	testutil.Must(t, err)
 

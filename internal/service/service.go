@@ -65,6 +65,11 @@ type running struct {
 	restarts chan *restart // room for one
 }
 
+func newRunning(s *config.Settings, log *logrus.Entry) *running {
+	return &running{settings: s, log: log, restarts: make(chan *restart, 1),
+		parts: rest.Parts{Node: &store.Node{Settings: s}}}
+}
+
 // Run runs a node until ctx ends (nil) or until it must not go on.
 func Run(ctx context.Context, s *config.Settings, log io.Writer) error {
 	entry, err := logging.New(log, s.LogLevel, s.LogFormat, s.ID)
@@ -72,7 +77,7 @@ func Run(ctx context.Context, s *config.Settings, log io.Writer) error {
 		return err
 	}
 	for {
-		r := &running{settings: s, log: entry, restarts: make(chan *restart, 1)}
+		r := newRunning(s, entry)
 		err := r.run(ctx)
 		if _, again := errors.AsType[*restart](err); again && ctx.Err() == nil {
 			continue
@@ -137,7 +142,7 @@ func short(commit string) string { return commit[:min(12, len(commit))] }
 
 // build makes the role and the loop around it.
 func (r *running) build(ctx context.Context) error {
-	r.measured, r.parts.Node = measure(r.settings), &store.Node{Settings: r.settings}
+	r.measured = measure(r.settings)
 	if err := r.beginTrace(); err != nil {
 		return err
 	}

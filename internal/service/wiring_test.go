@@ -30,7 +30,8 @@ func wired(t *testing.T, role paxos.RoleName, flags ...string) reflect.Value {
 	}
 	log := logrus.New()
 	log.SetOutput(io.Discard)
-	r := &running{settings: s, log: logrus.NewEntry(log), measured: measure(s)}
+	r := newRunning(s, logrus.NewEntry(log))
+	r.measured = measure(s)
 	defer r.close()
 	if err := r.makeRole(context.Background()); err != nil {
 		t.Fatal(err)
