@@ -15,12 +15,12 @@ func TestOneProgramForAllRolesSaysWhatItNeeds(t *testing.T) {
 		text, fail string // parts
 	}{
 		{"--help", "", "node ROLE --help", ""},
-		{"-h", "", "acceptor  An acceptor remembers", ""},
+		{"-h", "", "acceptor  An acceptor stores", ""},
 		{"help", "", "Roles:", ""},
 		{"--version", "", "node version ", ""},
 		{"learner --help", paxos.LearnerRole, "", ""},
 		{"", "", "", "a role is needed"},
-		{"--id x", "", "", `"--id" is no role: proposer`},
+		{"--id x", "", "", `"--id" is not a role: use proposer`},
 	} {
 		role, text, err := roleOf(strings.Fields(x.args))
 		if role != x.role || !strings.Contains(text, x.text) || (text == "") != (x.text == "") || errors.Is(err, ErrUsage) != (x.fail != "") || err != nil && !strings.Contains(err.Error(), x.fail) {
