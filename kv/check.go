@@ -43,7 +43,7 @@ func (l Limits) Examine(c paxos.Command) (bundles bool, err error) {
 func (l Limits) checkOther(c paxos.Command) error {
 	if isBundle(c.Body) && c.Session != 0 {
 		if c.Key != "" {
-			return errors.New("a bundle with an idempotency key; each of its parts has its own")
+			return errors.New("a bundle cannot have an idempotency key; each part has its own")
 		}
 		return l.orDefaults().checkBundle(c.Body)
 	}
@@ -55,7 +55,7 @@ func (l Limits) checkOther(c paxos.Command) error {
 		return err
 	}
 	if c.Session == 0 && !maintains(o) {
-		return errors.New("a command without a session; only what learners propose to maintain the state has none")
+		return errors.New("a command without a session; only the learners' maintenance commands may have none")
 	}
 	switch o.(type) {
 	case paxos.Configure, paxos.Hold:
@@ -116,7 +116,7 @@ func (l Limits) check(o any) error {
 		}
 	case Txn:
 		if o.selects() {
-			return errors.New("a range with a sort or a filter; only the front ends of etcd and Consul have these")
+			return errors.New("a range with a sort or a filter needs the etcd or Consul API")
 		}
 		left := l.Operations
 		return l.txn(&o, &left)
@@ -216,7 +216,7 @@ func Reserved(key string) bool {
 func (l Limits) writable(key string) error {
 	for _, prefix := range reserved {
 		if strings.HasPrefix(key, prefix) {
-			return fmt.Errorf("keys that begin with %q are written by the store alone", prefix)
+			return fmt.Errorf("keys that begin with %q are reserved for the store", prefix)
 		}
 	}
 	return l.key(key)
@@ -233,7 +233,7 @@ func (l Limits) size(value int) error {
 
 func (l Limits) span(s Span) error {
 	if len(s.End) > l.KeyBytes {
-		return Oversize("the end of a span of %d bytes, at most %d are allowed", len(s.End), l.KeyBytes)
+		return Oversize("a range end of %d bytes, at most %d are allowed", len(s.End), l.KeyBytes)
 	}
 	return l.key(s.Key)
 }
@@ -268,7 +268,7 @@ func (l Limits) op(o *Op, left *int) error {
 	switch {
 	case o.Put != nil:
 		if o.Put.KeepValue && o.Put.Value != "" || o.Put.KeepLease && o.Put.Lease != 0 {
-			return errors.New("a put that keeps its value or lease is given another one")
+			return errors.New("a put cannot both keep and set its value or lease")
 		}
 		return errors.Join(l.writable(o.Put.Key), l.value(o.Put.Value))
 	case o.Delete != nil:
@@ -282,7 +282,7 @@ func (l Limits) op(o *Op, left *int) error {
 			return errors.New(fault)
 		}
 		if most := l.ListBytes; most > 0 && (o.Append.Limit <= 0 || o.Append.Limit > most) {
-			return Oversize("an append that allows its list %d bytes, at most %d are allowed, and 0 is not",
+			return Oversize("an append with a list limit of %d bytes; 1 to %d are allowed",
 				o.Append.Limit, most)
 		}
 		return errors.Join(l.writable(o.Append.Key), l.value(o.Append.Item))

@@ -170,7 +170,7 @@ func Encode(command any) []byte {
 		b[1] = c.op()
 		b = c.put(b)
 	default:
-		panic(fmt.Sprintf("kv: no command is a %T", command))
+		panic(fmt.Sprintf("kv: %T is not a command", command))
 	}
 	return b
 }
@@ -196,7 +196,7 @@ func decodeWithin(body []byte, most int) (any, error) {
 		return burnKey(rest), nil
 	case opBurn:
 		if len(rest) != 16 {
-			return nil, fmt.Errorf("%w: a command's name of %d bytes", ErrUnknownCommand, len(rest))
+			return nil, fmt.Errorf("%w: a command name of %d bytes", ErrUnknownCommand, len(rest))
 		}
 		return burn{
 			Session:  paxos.SessionID(binary.BigEndian.Uint64(rest)),

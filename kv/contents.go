@@ -88,7 +88,7 @@ func (c *Counter) record(b []byte) (used int, err error) {
 		return 0, nil
 	}
 	if n < 0 || length > 1<<62 {
-		return 0, fmt.Errorf("%w: a record of that length", ErrFormat)
+		return 0, fmt.Errorf("%w: invalid record length", ErrFormat)
 	}
 	used += n
 	look := min(int(length), countedBytes)
@@ -120,7 +120,7 @@ func (c *Counter) header(r *codec.Reader, form byte) error {
 }
 
 func (c *Counter) change(r *codec.Reader) {
-	flags := r.Enum(changeDeleted|changeSameKey|changeSwept, "what a change is")
+	flags := r.Enum(changeDeleted|changeSameKey|changeSwept, "change flags")
 	if flags&changeSameKey == 0 {
 		c.endOfKey()
 		c.key = append(c.key[:0], r.Bytes("key")...)
@@ -160,7 +160,7 @@ func (c *Counter) countQueue(n *int) {
 // Contents gives what was counted, when all of the state was written.
 func (c *Counter) Contents() (Contents, error) {
 	if !c.begun || c.changes > 0 {
-		return Contents{}, fmt.Errorf("%w: a state that ends early", ErrFormat)
+		return Contents{}, fmt.Errorf("%w: the state ends early", ErrFormat)
 	}
 	return c.found, nil
 }

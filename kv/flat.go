@@ -130,7 +130,7 @@ type Flat struct{ Txn }
 func DecodeFlat(body []byte) (Flat, error) {
 	r := codec.NewReader(body)
 	if !r.Skip(bodyVersion) || !r.Skip(opFlat) {
-		return Flat{}, fmt.Errorf("%w: this is no flat transaction", ErrFormat)
+		return Flat{}, fmt.Errorf("%w: not a flat transaction", ErrFormat)
 	}
 	t := (&txnReader{&r, mostOperations}).txn(1)
 	return Flat{t}, r.End(ErrFormat)

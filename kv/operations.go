@@ -241,7 +241,7 @@ type Proclaim struct {
 // the same at every learner.
 type Failure struct {
 	Code   string // one of the Fail… words, for programs
-	Detail string // a sentence
+	Detail string // a sentence; it is replicated, so rewording it changes the state's digest
 }
 
 // Error implements error.

@@ -29,7 +29,7 @@ func readMark(mark []byte) (byte, error) {
 	case ok && form[0] > lastForm:
 		return 0, &paxos.NewerError{What: fmt.Sprintf("a state of form %d", form[0])}
 	case !ok || form[0] < firstForm:
-		return 0, fmt.Errorf("%w: this is no state: it begins with %q", ErrFormat, mark)
+		return 0, fmt.Errorf("%w: not a state: it begins with %q", ErrFormat, mark)
 	}
 	return form[0], nil
 }
@@ -113,7 +113,7 @@ func (v *loading) readVersion(r *codec.Reader) error {
 	case v.version > paxos.Reads:
 		return &paxos.NewerError{What: "the state", Version: v.version}
 	case v.version <= paxos.FirstVersion:
-		r.Fail("a version that has another form")
+		r.Fail("a version that does not match the format")
 	}
 	return nil
 }
@@ -130,8 +130,8 @@ func (v *loading) readHeader(r *codec.Reader, form byte) (counts [5]int, err err
 	v.revision, v.compacted = Revision(r.Uint("revision")), Revision(r.Uint("compacted"))
 	v.lastLease = LeaseID(r.Uint("last lease"))
 	v.freshBytes = r.Uint("bytes since the last snapshot")
-	if r.Uint("a number that has no meaning any more") != 0 {
-		r.Fail("the number that has no meaning any more")
+	if r.Uint("reserved field") != 0 {
+		r.Fail("reserved field is not 0")
 	}
 	for i := range counts {
 		counts[i] = r.Int("count")
@@ -160,7 +160,7 @@ func (v *loading) readLease(r *codec.Reader) {
 }
 
 func (v *loading) readChange(r *codec.Reader) {
-	flags := r.Enum(changeDeleted|changeSameKey|changeSwept, "what a change is")
+	flags := r.Enum(changeDeleted|changeSameKey|changeSwept, "change flags")
 	before, same, swept := v.before, flags&changeSameKey != 0, flags&changeSwept != 0
 	var key, value []byte
 	switch {
@@ -192,7 +192,7 @@ func (v *loading) readChange(r *codec.Reader) {
 		r.Fail("a change that contradicts the one before it")
 	}
 	if swept && (deleted || same || c.mod >= v.compacted) {
-		r.Fail("a change that should not be forgotten by watchers, or should be by all")
+		r.Fail("a change wrongly marked as swept")
 	}
 	if r.Failed() {
 		return
@@ -243,7 +243,7 @@ func (v *loading) endOfKey(r *codec.Reader) {
 	}
 	if c.lease != 0 {
 		if v.lease(c.lease) == nil {
-			r.Fail("a key's lease is not there")
+			r.Fail("a key's lease is missing")
 			return
 		}
 		v.attach(c.lease, c.key())
@@ -256,12 +256,12 @@ func (v *loading) endOfHistory() error {
 	slices.SortFunc(v.steps, func(a, b step) int { return cmp.Or(cmp.Compare(a.mod, b.mod), cmp.Compare(a.sub, b.sub)) })
 	for i, s := range v.steps {
 		if i > 0 && s.mod == v.steps[i-1].mod && s.sub == v.steps[i-1].sub {
-			r.Fail("two changes in one place of a revision")
+			r.Fail("two changes at one position of a revision")
 		}
 		v.changes.add(s.change, s.old)
 	}
 	if len(v.steps) > 0 && (v.lastSwept > v.steps[0].mod || v.lastSwept == v.steps[0].mod && v.steps[0].sub == 0) {
-		r.Fail("a change that watchers forgot is above one that they did not")
+		r.Fail("a swept change is newer than an unswept one")
 	}
 	v.steps = nil
 	return r.End(ErrFormat)
@@ -295,7 +295,7 @@ func (v *loading) readNote(r *codec.Reader) {
 	n := readOutcome(r)
 	s := v.session(n.Session)
 	if s == nil || n.Sequence < s.confirmed {
-		r.Fail("a note without a session, or that was confirmed")
+		r.Fail("a note that is confirmed or has no session")
 		return
 	}
 	if last, _, ok := s.notes.Max(); ok && last >= n.Sequence || n.Session < v.lastNoted {
@@ -313,7 +313,7 @@ func (v *loading) readKey(r *codec.Reader) {
 		return
 	}
 	if size > math.MaxInt32 {
-		r.Fail("an idempotency key of that size")
+		r.Fail("idempotency key size")
 		return
 	}
 	if last := v.lastKeyed; last != nil && !k.follows(last) {

@@ -40,7 +40,7 @@ func (s *source) take(p []byte) error {
 	for len(p) > 0 {
 		if len(s.b) == 0 {
 			if err := s.more(); errors.Is(err, io.EOF) {
-				return fmt.Errorf("%w: a state that ends early", ErrFormat)
+				return fmt.Errorf("%w: the state ends early", ErrFormat)
 			} else if err != nil {
 				return err
 			}

@@ -152,7 +152,7 @@ const (
 
 func (c EnableUsers) check() error {
 	if len(c.TokenKey) != TokenKeyBytes {
-		return fmt.Errorf("a token key has %d bytes", TokenKeyBytes)
+		return fmt.Errorf("a token key must have %d bytes", TokenKeyBytes)
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (v *loading) readUsersHead(r *codec.Reader) {
 	u.enabled, u.revision, u.tokenKey = r.Bool("users enabled"), r.Uint("revision of users"), r.String("token key")
 	v.roleRecords, v.userRecords = r.Int("count of roles"), r.Int("count of users")
 	if u.enabled != (len(u.tokenKey) == TokenKeyBytes) || !u.enabled && u.tokenKey != "" {
-		r.Fail("a token key that does not fit")
+		r.Fail("token key length")
 	}
 }
 
@@ -68,7 +68,7 @@ func (v *loading) readUser(r *codec.Reader) {
 	}
 	for i, role := range one.roles {
 		if _, found := v.users.roles.Get(role); i > 0 && one.roles[i-1] >= role || !found && role != Root {
-			r.Fail("a user's roles are not in order, or not there")
+			r.Fail("a user's roles are unknown or not in order")
 		}
 	}
 	if !r.Failed() {
