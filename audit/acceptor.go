@@ -101,7 +101,7 @@ func (j *Judge) wrote(p *process, a *acceptor, r paxos.Record) {
 			j.wroteFloor(p, a, r.Floor)
 		}
 	default:
-		j.object(Identity, p, 0, "writes a record of kind %d, which is unknown here", r.RecordKind())
+		j.object(Identity, p, 0, "writes a record of unknown kind %d", r.RecordKind())
 	}
 }
 

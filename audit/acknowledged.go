@@ -43,7 +43,7 @@ func (j *Judge) judgePlaced(p *process, m paxos.Placed) {
 	if _, chosen := j.Chosen(m.Slot); !chosen {
 		switch {
 		case !j.maybeChosen(m.Slot, nil):
-			j.object(Acknowledged, p, m.Slot, "says that %v.%d is chosen, and nothing is", m.Session, m.Sequence)
+			j.object(Acknowledged, p, m.Slot, "says that %v.%d is chosen, but nothing is", m.Session, m.Sequence)
 			return
 		case c == nil:
 			j.notJudged.Answers++
@@ -51,7 +51,8 @@ func (j *Judge) judgePlaced(p *process, m paxos.Placed) {
 		}
 	}
 	if c == nil || c.Session != m.Session || c.Sequence != m.Sequence {
-		j.object(Acknowledged, p, m.Slot, "says that %v.%d is chosen at %d, and it is not there", m.Session, m.Sequence, m.Position)
+		j.object(Acknowledged, p, m.Slot, "says that %v.%d is chosen at %d, but it is not there",
+			m.Session, m.Sequence, m.Position)
 	}
 }
 
@@ -82,7 +83,7 @@ func (j *Judge) judgeNotified(p *process, o *paxos.Outcome) {
 		return
 	}
 	if !had || at != (place{o.Slot, o.Position}) {
-		j.object(Acknowledged, p, o.Slot, "tells of an effect that no machine had: %s", tell(o))
+		j.object(Acknowledged, p, o.Slot, "reports an effect that no state machine had: %s", tell(o))
 		return
 	}
 	if s == nil || !s.done || uint64(o.Position) >= uint64(len(s.outcomes)) {
@@ -94,7 +95,7 @@ func (j *Judge) judgeNotified(p *process, o *paxos.Outcome) {
 		first.Result = o.Result // it was a part, which came again alone
 	}
 	if !equalOutcomes(&first, o) {
-		j.object(Acknowledged, p, o.Slot, "tells %s, where a machine gave %s", tell(o), tell(&first))
+		j.object(Acknowledged, p, o.Slot, "reports %s, but a state machine returned %s", tell(o), tell(&first))
 	}
 }
 
@@ -107,18 +108,19 @@ func (j *Judge) saidChosen(p *process, m paxos.Chosen) {
 			continue
 		}
 		if e.Slot != max(m.First, 1)+paxos.Slot(i) || e.Slot >= m.Watermark {
-			j.object(AppliedChosen, p, e.Slot, "tells an entry out of its place in the page from slot %d", m.First)
+			j.object(AppliedChosen, p, e.Slot, "reports a misplaced entry in the page from slot %d", m.First)
 			return
 		}
 		switch s := j.slots.at(e.Slot); {
 		case s.chosen != nil:
 			j.appliedChosen(p, s, e)
 		case j.options.Live:
-			j.object(AppliedChosen, p, e.Slot, "tells %v as chosen, and nothing is", e.Value.Digest())
+			j.object(AppliedChosen, p, e.Slot, "reports %v as chosen, but nothing is", e.Value.Digest())
 		case s.applied == nil:
 			s.applied = &appliedEarly{*e, p}
 		case !equalValues(&s.applied.entry.Value, &e.Value):
-			j.object(AppliedChosen, p, e.Slot, "tells %v as chosen, and %s %v", e.Value.Digest(), s.applied.by.node.id, s.applied.entry.Value.Digest())
+			j.object(AppliedChosen, p, e.Slot, "reports %v as chosen, but %s applied %v",
+				e.Value.Digest(), s.applied.by.node.id, s.applied.entry.Value.Digest())
 		}
 	}
 }
@@ -143,6 +145,6 @@ func (j *Judge) saidState(p *process, at paxos.Slot, d paxos.Digest) {
 		return
 	}
 	if first.digest != d {
-		j.object(StateDigests, p, at, "has the state %v, %s %v", d, first.by.node.id, first.digest)
+		j.object(StateDigests, p, at, "has the state %v, but %s has %v", d, first.by.node.id, first.digest)
 	}
 }

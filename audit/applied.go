@@ -39,11 +39,12 @@ func (j *Judge) Applied(node paxos.NodeID, process uint64, e paxos.Entry, outcom
 	case s.chosen != nil:
 		j.appliedChosen(p, s, &e)
 	case j.options.Live:
-		j.object(AppliedChosen, p, e.Slot, "applies %v, and nothing is chosen", e.Value.Digest())
+		j.object(AppliedChosen, p, e.Slot, "applies %v, but nothing is chosen", e.Value.Digest())
 	case s.applied == nil:
 		s.applied = &appliedEarly{e, p}
 	case !equalValues(&s.applied.entry.Value, &e.Value):
-		j.object(AppliedChosen, p, e.Slot, "applies %v, and %s %v", e.Value.Digest(), s.applied.by.node.id, s.applied.entry.Value.Digest())
+		j.object(AppliedChosen, p, e.Slot, "applies %v, but %s applied %v",
+			e.Value.Digest(), s.applied.by.node.id, s.applied.entry.Value.Digest())
 	}
 	j.judgeOutcomes(p, s, &e, outcomes)
 }
@@ -52,7 +53,7 @@ func (j *Judge) Applied(node paxos.NodeID, process uint64, e paxos.Entry, outcom
 // and a ballot under which a quorum voted for it.
 func (j *Judge) appliedChosen(p *process, s *slot, e *paxos.Entry) {
 	if !equalValues(&s.chosen.value, &e.Value) {
-		j.object(AppliedChosen, p, e.Slot, "has %v as chosen, and %v is", e.Value.Digest(), s.chosen.hash())
+		j.object(AppliedChosen, p, e.Slot, "has %v as chosen, but %v is chosen", e.Value.Digest(), s.chosen.hash())
 		return
 	}
 	for o := s.offers; o != nil; o = o.next {
@@ -80,7 +81,7 @@ func (j *Judge) judgeUnchosen() {
 			case j.maybeChosen(e.Slot, e):
 				j.notJudged.Slots++
 			default:
-				j.object(AppliedChosen, p, e.Slot, "has %v as chosen, and nothing is", e.Value.Digest())
+				j.object(AppliedChosen, p, e.Slot, "has %v as chosen, but nothing is", e.Value.Digest())
 			}
 		}
 	}
@@ -105,13 +106,14 @@ func (j *Judge) Installed(node paxos.NodeID, process uint64, applied paxos.Slot)
 // that a command takes effect at one place only (same-outcome).
 func (j *Judge) judgeOutcomes(p *process, s *slot, e *paxos.Entry, outcomes []paxos.Outcome) {
 	if len(outcomes) != len(e.Value.Commands) {
-		j.object(SameOutcome, p, e.Slot, "gives %d outcomes for %d commands", len(outcomes), len(e.Value.Commands))
+		j.object(SameOutcome, p, e.Slot, "returns %d outcomes for %d commands", len(outcomes), len(e.Value.Commands))
 		return
 	}
 	if s.done {
 		for i := range min(len(outcomes), len(s.outcomes)) {
 			if !equalOutcomes(&outcomes[i], &s.outcomes[i]) {
-				j.object(SameOutcome, p, e.Slot, "gives %s for position %d, another learner %s", tell(&outcomes[i]), i, tell(&s.outcomes[i]))
+				j.object(SameOutcome, p, e.Slot, "returns %s for position %d, another learner %s",
+					tell(&outcomes[i]), i, tell(&s.outcomes[i]))
 			}
 		}
 		return
@@ -133,7 +135,7 @@ func equalOutcomes(a, b *paxos.Outcome) bool {
 func (j *Judge) judgeEffect(p *process, e *paxos.Entry, i int, o *paxos.Outcome) {
 	c := &e.Value.Commands[i]
 	if o.Session != c.Session || o.Sequence != c.Sequence {
-		j.object(SameOutcome, p, e.Slot, "gives for position %d the outcome of another command", i)
+		j.object(SameOutcome, p, e.Slot, "returns another command's outcome for position %d", i)
 		return
 	}
 	if o.Verdict != paxos.Applied || o.Session == 0 {
@@ -153,7 +155,8 @@ func (j *Judge) judgeEffect(p *process, e *paxos.Entry, i int, o *paxos.Outcome)
 		return // what stands there was not seen
 	}
 	if at.slot > e.Slot || first == nil || first.Name() != c.Name() && !noted(first, c.Key) {
-		j.object(SameOutcome, p, e.Slot, "says that the command at position %d took effect where another stands: %s", i, tell(o))
+		j.object(SameOutcome, p, e.Slot,
+			"says that the command at position %d took effect at another command's position: %s", i, tell(o))
 	}
 }
 

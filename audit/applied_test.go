@@ -279,7 +279,8 @@ func TestAnObjectionReadsAsASentence(t *testing.T) {
 	s := live(t)
 	s.chooses(b(1, 1), named(1, 1))
 	s.applies("learner1", 1, b(1, 1), named(1, 2))
-	want := fmt.Sprintf("applied-chosen: slot 1: learner1 has %v as chosen, and %v is", named(1, 2).Digest(), named(1, 1).Digest())
+	want := fmt.Sprintf("applied-chosen: slot 1: learner1 has %v as chosen, but %v is chosen",
+		named(1, 2).Digest(), named(1, 1).Digest())
 	if got := s.Objections()[0].String(); got != want {
 		t.Errorf("%q, want %q", got, want)
 	}

@@ -24,23 +24,23 @@ func begins(r paxos.Record) bool {
 func (j *Judge) wroteBeginning(p *process, a *acceptor, r paxos.FloorRecord) {
 	j.counts.Floors++
 	if a.floor > 1 || a.highest > 0 {
-		j.object(BelowFloor, p, 0, "begins its log at slot %d, and had one", r.Floor)
+		j.object(BelowFloor, p, 0, "begins its log at slot %d, but already had a log", r.Floor)
 	}
 	a.floor = max(a.floor, r.Floor)
 	if b := &j.begin; b.floor != 0 {
 		if b.floor != r.Floor || b.time != r.Time {
 			j.object(BelowFloor, p, 0,
-				"begins its log at slot %d and log time %d, and another one at slot %d and log time %d",
+				"begins its log at slot %d and log time %d, but another began at slot %d and log time %d",
 				r.Floor, r.Time, b.floor, b.time)
 		}
 		return
 	}
 	if j.below > 1 {
-		j.object(BelowFloor, p, 0, "begins its log at slot %d, and slot 1 is chosen", r.Floor)
+		j.object(BelowFloor, p, 0, "begins its log at slot %d, but slot 1 is chosen", r.Floor)
 	}
 	if holders, needed := len(j.begin.given[r.Floor]),
 		min(j.options.Snapshots, len(j.config.Learners)); j.options.Live && holders < needed {
-		j.object(BelowFloor, p, 0, "begins its log at slot %d, and %d of %d learners have the state before it",
+		j.object(BelowFloor, p, 0, "begins its log at slot %d, but only %d of %d learners have the state before it",
 			r.Floor, holders, needed)
 	}
 	j.begin.floor, j.begin.time = r.Floor, r.Time

@@ -120,11 +120,11 @@ func (j *Judge) statedVoters(p *process, c *paxos.Configuration) {
 	}
 	v.since = c.Since
 	if value, chosen := j.Chosen(c.Since); chosen && c.Number > 0 && c.Since <= c.At && value.Began != c.Number {
-		j.object(Configuration, p, c.Since, "says that configuration %d began here, and the value does not", c.Number)
+		j.object(Configuration, p, c.Since, "says that configuration %d began here, but the value does not", c.Number)
 	}
 	if before := j.byNumber[c.Number-1]; c.Number > 0 && before != nil && before.last >= c.Since {
 		j.object(Configuration, p, before.last,
-			"says that configuration %d began in slot %d, and this one was chosen under the one before",
+			"says that configuration %d began in slot %d, but this slot was chosen under the previous configuration",
 			c.Number, c.Since)
 	}
 }
@@ -134,7 +134,8 @@ func (j *Judge) chosenUnder(p *process, at paxos.Slot, ballot paxos.Ballot) {
 	v := j.byNumber[ballot.Config]
 	v.last = max(v.last, at)
 	if next := j.byNumber[ballot.Config+1]; next != nil && next.since != 0 && next.since <= at {
-		j.object(Configuration, p, at, "makes it chosen under ballot %v, and the next configuration began in slot %d",
+		j.object(Configuration, p, at,
+			"completes a quorum under ballot %v, but the next configuration began in slot %d",
 			ballot, next.since)
 	}
 }
@@ -156,7 +157,7 @@ func (j *Judge) completed(p *process, c *paxos.Configuration) {
 	}
 	if needed := min(2, len(c.Learners)); holders < needed {
 		j.object(Configuration, p, c.At,
-			"says that configuration %d is complete, and %d of %d learners have saved slot %d",
+			"says that configuration %d is complete, but only %d of %d learners have saved slot %d",
 			c.Number, holders, needed, base)
 	}
 }

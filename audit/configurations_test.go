@@ -116,10 +116,10 @@ var violations = []struct {
 	{atBegun, Configuration, "another beginning", func(c *change) {
 		c.states(altered(c.begun, func(n *paxos.Configuration) { n.At, n.Since = 4, 4 }))
 	}},
-	{atBegan, Configuration, "and the value does not", func(c *change) {
+	{atBegan, Configuration, "but the value does not", func(c *change) {
 		c.states(altered(c.begun, func(n *paxos.Configuration) { n.At, n.Since = 4, 4 }))
 	}},
-	{atDecided, Configuration, "chosen under the one before", func(c *change) {
+	{atDecided, Configuration, "chosen under the previous", func(c *change) {
 		c.choose(oldBallot, 3, paxos.Value{Began: 1})
 		c.states(c.begun)
 	}},

@@ -29,7 +29,8 @@ func (j *Judge) wroteFloor(p *process, a *acceptor, floor paxos.Slot) {
 		}
 	}
 	if holders < needed {
-		j.object(BelowFloor, p, 0, "truncates below slot %d, which %d of %d learners ever reported in the snapshot before their last", floor, holders, needed)
+		j.object(BelowFloor, p, 0, "truncates below slot %d, which only %d of %d learners reported in their second "+
+			"newest snapshot", floor, holders, needed)
 	}
 }
 
@@ -37,10 +38,10 @@ func (j *Judge) wroteFloor(p *process, a *acceptor, floor paxos.Slot) {
 // turn.
 func (j *Judge) saidFloor(p *process, a *acceptor, floor paxos.Slot) {
 	if floor < a.floorBefore {
-		j.object(BelowFloor, p, 0, "says the floor %d after the floor %d", floor, a.floorBefore)
+		j.object(BelowFloor, p, 0, "reports the floor %d after the floor %d", floor, a.floorBefore)
 	}
 	if floor > a.floor {
-		j.object(WrittenBeforeSaid, p, 0, "says the floor %d, and %d is on its disk", floor, a.floor)
+		j.object(WrittenBeforeSaid, p, 0, "reports the floor %d, but %d is on its disk", floor, a.floor)
 	}
 	j.claim(p, floorClaim, floor)
 }
@@ -57,11 +58,12 @@ func (j *Judge) aboveFloor(p *process, a *acceptor, at paxos.Slot) {
 // that the acceptor ever voted in (highest).
 func (j *Judge) saidHighest(p *process, a *acceptor, m paxos.HighestIs) {
 	if m.Bound < a.promises[0].Config {
-		j.object(Highest, p, m.Slot, "says that it is bound by configuration %d, and it promised %v",
+		j.object(Highest, p, m.Slot, "says that it is bound by configuration %d, but it promised %v",
 			m.Bound, a.promises[0])
 	}
 	if m.Slot < a.highestBefore {
-		j.object(Highest, p, m.Slot, "says that its highest slot is %d, and it voted in slot %d", m.Slot, a.highestBefore)
+		j.object(Highest, p, m.Slot, "says that its highest slot is %d, but it voted in slot %d",
+			m.Slot, a.highestBefore)
 	}
 }
 

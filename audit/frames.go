@@ -68,7 +68,7 @@ func torn(err error, within ...bool) error {
 
 func (f *frames) start(payload []byte) (Start, error) {
 	if len(payload) < 1 || payload[0] != TraceVersion {
-		return Start{}, f.wrong("it is not of version %d, which this program reads", TraceVersion)
+		return Start{}, f.wrong("this program reads only trace version %d", TraceVersion)
 	}
 	if len(payload) < 17 {
 		return Start{}, f.wrong("a start of %d bytes", len(payload))
@@ -92,7 +92,7 @@ type parts struct {
 	err error
 }
 
-var errShort = errors.New("it is shorter than it says")
+var errShort = errors.New("it is cut short")
 
 func (p *parts) fail(err error) {
 	if p.err == nil {

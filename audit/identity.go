@@ -70,13 +70,13 @@ func (j *Judge) wroteMember(p *process, id *paxos.Identity) {
 	}
 	switch first := j.byNumber[0]; {
 	case j.member.Cluster != id.Cluster:
-		j.object(Identity, p, 0, "becomes a member of cluster %v, and %s is one of cluster %v",
+		j.object(Identity, p, 0, "becomes a member of cluster %v, but %s belongs to cluster %v",
 			id.Cluster, j.member.Node, j.member.Cluster)
 	case id.Configuration != nil:
 	case first == nil:
 		j.list(p, c)
 	case !first.SameVoters(&c.Set):
-		j.object(Identity, p, 0, "becomes a member beside other disks than %s", j.member.Node)
+		j.object(Identity, p, 0, "becomes a member with a list of disks that differs from that of %s", j.member.Node)
 	}
 }
 
@@ -87,7 +87,7 @@ func (j *Judge) claimed(p *process, standing paxos.Standing, is func(*paxos.Iden
 	a := p.disk
 	switch {
 	case a == nil:
-		j.object(Identity, p, 0, "is no acceptor and says that it is %v", standing)
+		j.object(Identity, p, 0, "is not an acceptor but says that it is %v", standing)
 		return false
 	case standing == paxos.Blank || standing == paxos.Mute:
 		a.lowered, a.lowers = standing, true
@@ -125,13 +125,13 @@ func (j *Judge) speaks(p *process, store paxos.StoreID, does string) bool {
 	a := p.disk
 	switch {
 	case a == nil:
-		j.object(NoVote, p, 0, "%s and is no acceptor", does)
+		j.object(NoVote, p, 0, "%s but is not an acceptor", does)
 		return false
 	case !a.votes():
 		j.object(NoVote, p, 0, "%s as an acceptor that is %v", does, a.standing)
 		return false
 	case a.identity.Store != store:
-		j.object(NoVote, p, 0, "%s with the disk %v, and its own is %v", does, store, a.identity.Store)
+		j.object(NoVote, p, 0, "%s with the disk %v, but its own is %v", does, store, a.identity.Store)
 		return false
 	}
 	return true

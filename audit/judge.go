@@ -129,7 +129,7 @@ func (j *Judge) Wrote(node paxos.NodeID, process uint64, records []paxos.Record)
 	p := j.process(node, process)
 	if p.disk == nil {
 		if len(records) > 0 {
-			j.object(Identity, p, 0, "is no acceptor and writes %d records", len(records))
+			j.object(Identity, p, 0, "is not an acceptor but writes %d records", len(records))
 		}
 		return
 	}

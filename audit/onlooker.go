@@ -133,7 +133,7 @@ func (o *Onlooker) Event(id paxos.NodeID, process string, e ShownEvent) {
 	case "promise", "accepted":
 		m, ok := markOf(e.Ballot)
 		if !ok {
-			o.object(Identity, id, e.Slot, "shows the ballot %q, which is none", e.Ballot)
+			o.object(Identity, id, e.Slot, "shows the invalid ballot %q", e.Ballot)
 			return
 		}
 		o.counts.Promises++
@@ -160,7 +160,7 @@ func (o *Onlooker) Chosen(learner paxos.NodeID, e paxos.Entry) {
 		o.counts.Slots++
 		o.values[e.Slot] = shownValue{digest, learner}
 	case first.digest != digest:
-		o.object(OneValuePerSlot, learner, e.Slot, "has %v as chosen, and %s showed %v", digest, first.by, first.digest)
+		o.object(OneValuePerSlot, learner, e.Slot, "has %v as chosen, but %s showed %v", digest, first.by, first.digest)
 	case first.by != learner && !o.compared[e.Slot]:
 		o.counts.Compared++
 		o.compared[e.Slot] = true

@@ -80,7 +80,7 @@ func ReadDir(dir string) (*Replay, error) {
 	}
 	for _, f := range r.Files {
 		if f.Start.Seeds.Stamp() != c.Stamp() && len(r.byAt) == 0 {
-			return nil, fmt.Errorf("%s is of the acceptors %v, others are of %v: one cluster is judged at a time",
+			return nil, fmt.Errorf("%s has the acceptors %v, other traces have %v: audit one cluster at a time",
 				f.Path,
 				f.Start.Seeds.Acceptors, c.Acceptors)
 		}
@@ -112,7 +112,7 @@ func readStart(path string) (s Start, acceptor bool, err error) {
 		return s, false, err
 	}
 	if kind != frameStart {
-		return s, false, f.wrong("the first frame is of kind %d, and not a start", kind)
+		return s, false, f.wrong("the first frame is of kind %d, not a start", kind)
 	}
 	if s, err = f.start(payload); err != nil {
 		return s, false, err

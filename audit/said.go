@@ -95,7 +95,7 @@ func (j *Judge) saidAcceptor(p *process, e *paxos.Envelope) {
 			j.saidVoted(p, a, m)
 		}
 	case paxos.HighestIs:
-		if j.speaks(p, m.Store, "answers a read's question") {
+		if j.speaks(p, m.Store, "answers a read") {
 			j.saidHighest(p, a, m)
 		}
 	case paxos.Heard:

@@ -235,7 +235,7 @@ func TestAnUnknownTraceIsRefused(t *testing.T) {
 		bytes []byte
 		want  string
 	}{
-		"a version of later":     {frame(frameStart, 2), "it is not of version 1"},
+		"a version of later":     {frame(frameStart, 2), "reads only trace version 1"},
 		"a start that is short":  {frame(frameStart, 1, 2, 3), "a start of 3 bytes"},
 		"no start":               {frame(frameTurn, 0), "not a start"},
 		"a length of nothing":    {make([]byte, 9), "has no kind"},
@@ -253,13 +253,13 @@ func TestAnUnknownTraceIsRefused(t *testing.T) {
 	}{
 		"a kind of later":         {frame(77), "a frame of kind 77: written by a newer version?"},
 		"a second start":          {frame(frameStart, 1), "a second start"},
-		"a turn that is short":    {frame(frameTurn, 3), "shorter than it says"},
+		"a turn that is short":    {frame(frameTurn, 3), "it is cut short"},
 		"an unknown record":       {frame(frameTurn, 1, 99, 0), "a record of kind 99 needs a newer release"},
 		"an unknown message":      {frame(frameTurn, 0, 2, 1, 200), "malformed"},
 		"too much":                {frame(frameInstalled, 1, 1), "1 bytes too many"},
 		"an entry of no slot":     {frame(frameApplied, 12, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0), "applies 0 slots"},
-		"found, and short":        {frame(frameFound, 5), "shorter than it says"},
-		"an outcome that is none": {frame(frameApplied, 9), "shorter than it says"},
+		"found, and short":        {frame(frameFound, 5), "it is cut short"},
+		"an outcome that is none": {frame(frameApplied, 9), "it is cut short"},
 	} {
 		r := records(t)
 		path := filepath.Join(r.dir, "acceptor1-0000000000000001.trace")
@@ -280,7 +280,7 @@ func TestOneClusterIsJudgedAtATime(t *testing.T) {
 	w, err := Create(r.dir, Start{Node: "acceptor4", Process: 1, Seeds: c})
 	r.check(err)
 	r.check(w.Close())
-	if _, err := ReadDir(r.dir); err == nil || !strings.Contains(err.Error(), "one cluster is judged at a time") {
+	if _, err := ReadDir(r.dir); err == nil || !strings.Contains(err.Error(), "audit one cluster at a time") {
 		t.Errorf("two configurations: %v", err)
 	}
 	if _, err := ReadDir(t.TempDir()); err == nil || !strings.Contains(err.Error(), TraceVariable) {

@@ -67,7 +67,8 @@ func (j *Judge) choose(p *process, at paxos.Slot, o *offer) {
 	}
 	if c := s.chosen; c != nil {
 		if c.first != o.first {
-			j.object(OneValuePerSlot, p, at, "makes %v chosen under ballot %v, and %v was chosen under ballot %v", o.hash(), o.ballot, c.hash(), c.ballot)
+			j.object(OneValuePerSlot, p, at, "makes %v chosen under ballot %v, but %v was chosen under ballot %v",
+				o.hash(), o.ballot, c.hash(), c.ballot)
 		}
 		if o.ballot.Less(c.ballot) {
 			s.chosen = o

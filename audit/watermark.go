@@ -18,9 +18,14 @@ var claimCheckers = [...]string{leaderClaim: Watermark, hintClaim: Watermark, le
 	floorClaim: BelowFloor, installClaim: AppliedChosen,
 	configurationClaim: Configuration}
 
-var claimWords = [...]string{leaderClaim: "says as a leader, or keeps what a leader said,", hintClaim: "hints", learnerClaim: "says as a learner",
-	floorClaim: "says by its floor", installClaim: "goes on from a state that says",
-	configurationClaim: "says by a configuration"}
+var claimWords = [...]string{
+	leaderClaim:        "claims as a leader, or on a leader's behalf,",
+	hintClaim:          "hints",
+	learnerClaim:       "claims as a learner",
+	floorClaim:         "implies by its floor",
+	installClaim:       "installs a state that implies",
+	configurationClaim: "implies by a configuration",
+}
 
 // claim is the highest of its kind.
 type claim struct {
@@ -44,7 +49,8 @@ func (j *Judge) claim(p *process, kind claimKind, below paxos.Slot) {
 }
 
 func (j *Judge) overclaims(p *process, kind claimKind, below, at paxos.Slot) {
-	j.object(claimCheckers[kind], p, at, "%s that every slot below %d is chosen, and slot %d is not", claimWords[kind], below, at)
+	j.object(claimCheckers[kind], p, at, "%s that every slot below %d is chosen, but slot %d is not",
+		claimWords[kind], below, at)
 }
 
 // judgeLater judges what needs all that was written.
