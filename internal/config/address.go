@@ -21,12 +21,12 @@ func (s *Settings) addresses() error {
 	}
 	for _, name := range s.Hosts {
 		if name == "" || name != "*" && strings.ContainsAny(name, ":/* ") {
-			return fmt.Errorf("--hosts: %q is neither a host's name, without scheme and port, nor *", name)
+			return fmt.Errorf("--hosts: %q is not * or a host name without scheme and port", name)
 		}
 	}
 	if s.GossipListen == "" {
 		if port+10000 > 65535 {
-			return fmt.Errorf("--gossip-listen is needed: --listen port %d + 10000 is no port", port)
+			return fmt.Errorf("--gossip-listen is needed: --listen port %d + 10000 exceeds 65535", port)
 		}
 		s.GossipListen = net.JoinHostPort(host, strconv.Itoa(port+10000))
 	}
@@ -125,7 +125,7 @@ func checkHost(flag, host string) error {
 		}
 	}
 	if last := labels[len(labels)-1]; strings.Trim(last, "0123456789") == "" {
-		return fmt.Errorf("%s: %q is no IP address, and no host name ends with a number", flag, host)
+		return fmt.Errorf("%s: %q is not an IP address, and a host name cannot end with a number", flag, host)
 	}
 	return nil
 }

@@ -88,14 +88,17 @@ const MaxValueLimit = 4 << 20
 func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	s := &Settings{Role: role}
 	ports := map[paxos.RoleName]string{paxos.ProposerRole: "3001", paxos.AcceptorRole: "4001", paxos.LearnerRole: "5001", paxos.ClientRole: "6001"}
-	set.StringVar((*string)(&s.ID), "id", string(role)+"1", "this node's id; it keeps it for ever")
+	set.StringVar((*string)(&s.ID), "id", string(role)+"1", "this node's id, which must never change")
 	set.StringVar(&s.Listen, "listen", "127.0.0.1:"+ports[role], "host:port for HTTP")
-	set.StringVar(&s.Advertise, "advertise", "", "host:port told to other nodes for HTTP (default: --listen)")
-	set.StringSliceVar(&s.Hosts, "hosts", nil, "public names that a proxy on this machine passes on in Host, comma separated; *: any")
+	set.StringVar(&s.Advertise, "advertise", "", "host:port that other nodes use for HTTP (default: --listen)")
+	set.StringSliceVar(&s.Hosts, "hosts", nil,
+		"public names that a local proxy sends in the Host header, comma separated; *: any")
 	set.StringVar(&s.GossipListen, "gossip-listen", "", "host:port for gossip, TCP and UDP (default: --listen with port + 10000)")
-	set.StringVar(&s.GossipAdvertise, "gossip-advertise", "", "host:port told to other nodes for gossip (default: --gossip-listen)")
-	set.StringSliceVar(&s.Join, "join", nil, "host:port or DNS names of gossip to join, comma separated; looked up again every 10 s")
-	set.StringVar(&s.Name, "cluster-name", "paxos", "gossip of another name is ignored")
+	set.StringVar(&s.GossipAdvertise, "gossip-advertise", "",
+		"host:port that other nodes use for gossip (default: --gossip-listen)")
+	set.StringSliceVar(&s.Join, "join", nil,
+		"gossip addresses to join (host:port or DNS name), comma separated; resolved every 10 s")
+	set.StringVar(&s.Name, "cluster-name", "paxos", "gossip from a cluster with another name is ignored")
 	set.StringVar(&s.GossipKeyFile, "gossip-key-file", "",
 		"file with a base64 AES key (16, 24 or 32 bytes) on each line: the first encrypts gossip, all decrypt; "+
 			"read again when it changes")
@@ -103,30 +106,32 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	s.TLS.flags(set)
 	set.BoolVar(&s.Local, "local", false, "all nodes run on this machine: notice failures sooner")
 	set.StringSliceVar(&s.Acceptors, "acceptors", []string{"acceptor1", "acceptor2", "acceptor3"},
-		"ids of the acceptors that init makes a cluster of, and that are asked first; later paxosctl member changes "+
-			"them")
+		"ids of the initial acceptors, which are contacted first; change members later with paxosctl member")
 	set.StringSliceVar(&s.Learners, "learners", []string{"learner1", "learner2"},
-		"ids of the learners that a cluster begins with")
+		"ids of the initial learners")
 	set.StringSliceVar(&s.Peers, "peers", nil, "fixed HTTP addresses, id=host:port; discovery finds the others")
 	s.diskFlags(set)
-	set.DurationVar(&s.Tick, "tick", 20*time.Millisecond, "the unit in which all waiting is counted; the same on all nodes")
-	set.DurationVar(&s.Election, "election-timeout", 400*time.Millisecond, "silence after which a leader is given up")
-	set.DurationVar(&s.Heartbeat, "heartbeat", 50*time.Millisecond, "between two heartbeats of the leader")
+	set.DurationVar(&s.Tick, "tick", 20*time.Millisecond, "time unit of all protocol timers; the same on all nodes")
+	set.DurationVar(&s.Election, "election-timeout", 400*time.Millisecond,
+		"how long a leader may be silent before it is replaced")
+	set.DurationVar(&s.Heartbeat, "heartbeat", 50*time.Millisecond, "interval between the leader's heartbeats")
 	set.IntVar(&s.Window, "window", 4, "slots that may be unchosen at once (1 to 1024); a slot carries many commands")
 	set.IntVar(&s.MaxValueBytes, "max-value-bytes", 1<<20, "largest value in bytes, up to 4 MiB; the same on all nodes")
 	set.IntVar(&s.MaxKeyBytes, "max-key-bytes", 4096, "largest key in bytes (64 to 65536); the same on all nodes")
 	set.IntVar(&s.MaxOperations, "max-operations", 1024, "operations in one transaction (1 to 16384); the same on all nodes")
-	set.DurationVar(&s.RequestTimeout, "request-timeout", 1500*time.Millisecond, "how long a request waits unless it says so itself (?timeout=)")
-	set.IntVar(&s.MaxConnections, "max-connections", 20000, "open HTTP connections; further ones wait to be accepted")
+	set.DurationVar(&s.RequestTimeout, "request-timeout", 1500*time.Millisecond,
+		"timeout of a request that does not set ?timeout=")
+	set.IntVar(&s.MaxConnections, "max-connections", 20000, "limit of open HTTP connections; more wait to be accepted")
 	set.BoolVar(&s.FastPath, "fast-path", true,
 		"answer frequent reads and writes of keys without gin, for less CPU; false: gin answers every request")
 	set.StringSliceVar(&s.Tuning, "tuning", []string{"all"},
-		"what adapts a node to its load: all, none, or some of "+strings.Join(tuning.Names, ", "))
+		"automatic tuning to the load: all, none, or some of "+strings.Join(tuning.Names, ", "))
 	set.StringVar(&s.LogLevel, "log-level", "info", "debug, info, warn or error")
 	set.StringVar(&s.LogFormat, "log-format", "auto", "text, json, or auto: text on a terminal")
 	set.StringVar(&s.AuditLog, "audit-log", "",
-		"file to which who did what is appended as JSON lines; -: standard output")
-	set.BoolVar(&s.Pprof, "pprof", false, "answer GET /debug/pprof/ too: profiles of this process, which cost it time, for anybody who reaches its port")
+		"file to append the audit log to, as JSON lines; -: standard output")
+	set.BoolVar(&s.Pprof, "pprof", false,
+		"serve profiles at /debug/pprof/ to anybody who reaches the port; profiling costs CPU")
 	set.SortFlags = false
 	return s
 }
@@ -137,22 +142,29 @@ func (s *Settings) diskFlags(set *pflag.FlagSet) {
 		return
 	}
 	set.StringVar(&s.Data, "data", "", fmt.Sprintf("data directory of this %s, on a real disk (required)", s.Role))
-	set.DurationVar(&s.LockWait, "lock-wait", 0, "how long to wait, up to 10m, for another process to let go of the data directory; 0: end at once")
-	set.BoolVar(&s.AllowUnsafe, "allow-unsafe-filesystem", false, "accept a data directory on tmpfs or overlayfs, which forget")
+	set.DurationVar(&s.LockWait, "lock-wait", 0,
+		"how long to wait, up to 10m, for another process to release the data directory; 0: exit at once")
+	set.BoolVar(&s.AllowUnsafe, "allow-unsafe-filesystem", false,
+		"accept a data directory on tmpfs or overlayfs, where data can be lost")
 	set.DurationVar(&s.HealAfter, "heal-after", time.Minute, "how long an acceptor's disk must be lost or damaged "+
 		"before a new one takes its place; 0: only by paxosctl member replace")
 	if s.Role == paxos.AcceptorRole {
 		set.Int64Var(&s.SegmentBytes, "segment-bytes", 16<<20, "size of a journal segment in bytes, a multiple of 512")
 		set.IntVar(&s.TruncateLearners, "truncate-learners", 2, "learners that must have a snapshot before the log below it is truncated, or all if they are fewer; 0: never")
-		set.Int64Var(&s.DiskLimit, "disk-limit-bytes", 4<<30, "size in bytes that the journal may have; at 90 % of it, or with less than 256 MiB free (of a small disk a tenth), only deletes are taken")
+		set.Int64Var(&s.DiskLimit, "disk-limit-bytes", 4<<30, "largest journal in bytes; at 90 % of it, "+
+			"or with less than 256 MiB free (a tenth of a small disk), only deletes are accepted")
 		return
 	}
-	set.IntVar(&s.SnapshotBytes, "snapshot-bytes", 256<<20, "bytes of log between two snapshots, or a fourth of the state if that is more, up to twice this; the same on all learners")
-	set.Uint64Var(&s.SnapshotSlots, "snapshot-slots", 100000, "slots between two snapshots at most; the same on all learners")
-	set.Uint64Var(&s.HistoryRevisions, "history-revisions", 200000, "revisions of the past that stay readable, until older ones are compacted; 0: all")
+	set.IntVar(&s.SnapshotBytes, "snapshot-bytes", 256<<20, "bytes of log between two snapshots, or a quarter of the "+
+		"state if that is more, up to twice this value; the same on all learners")
+	set.Uint64Var(&s.SnapshotSlots, "snapshot-slots", 100000,
+		"most slots between two snapshots; the same on all learners")
+	set.Uint64Var(&s.HistoryRevisions, "history-revisions", 200000,
+		"past revisions that stay readable; older ones are compacted; 0: all")
 	set.DurationVar(&s.RaiseAfter, "raise-after", 10*time.Minute, "how long all nodes must have run a newer release "+
-		"before the cluster uses its forms, which ends the way back; 0: only paxosctl version --raise")
-	set.IntVar(&s.HistoryBytes, "history-bytes", 256<<20, "bytes of the past that stay readable, until older ones are compacted; 0: all")
+		"before the cluster uses its formats, which rules out a downgrade; 0: only paxosctl version --raise")
+	set.IntVar(&s.HistoryBytes, "history-bytes", 256<<20,
+		"bytes of history that stay readable; older revisions are compacted; 0: all")
 }
 
 // HasDisk reports whether a node of this role keeps something.
@@ -197,7 +209,7 @@ func (s *Settings) Check() error {
 		return err
 	}
 	if s.HasDisk() && s.Data == "" {
-		return fmt.Errorf("--data is required: the directory where this %s remembers", s.Role)
+		return fmt.Errorf("--data is required: the directory where this %s stores its state", s.Role)
 	}
 	if _, err := s.Addresses(); err != nil {
 		return err
@@ -217,11 +229,11 @@ func (s *Settings) place(c paxos.Seeds) error {
 	votes, learns := c.IsAcceptor(s.ID), slices.Contains(c.Learners, s.ID)
 	switch {
 	case strings.HasPrefix(string(s.ID), paxos.LocalPrefix):
-		return fmt.Errorf("--id: %s begins with %s, which is kept for those who ask over HTTP", s.ID, paxos.LocalPrefix)
+		return fmt.Errorf("--id: %s begins with %s, which is reserved for HTTP callers", s.ID, paxos.LocalPrefix)
 	case s.Role != paxos.AcceptorRole && votes:
-		return fmt.Errorf("--id: %s is among --acceptors, and this is a %s", s.ID, s.Role)
+		return fmt.Errorf("--id: %s is in --acceptors, but this node is a %s", s.ID, s.Role)
 	case s.Role != paxos.LearnerRole && learns:
-		return fmt.Errorf("--id: %s is among --learners, and this is a %s", s.ID, s.Role)
+		return fmt.Errorf("--id: %s is in --learners, but this node is a %s", s.ID, s.Role)
 	}
 	return nil
 }
@@ -249,9 +261,9 @@ func (s *Settings) ranges() error {
 	case tuning.Check(s.Tuning) != nil:
 		return fmt.Errorf("--tuning: %w", tuning.Check(s.Tuning))
 	case !slices.Contains([]string{"debug", "info", "warn", "error"}, s.LogLevel):
-		return fmt.Errorf("--log-level: %q is none of debug, info, warn, error", s.LogLevel)
+		return fmt.Errorf("--log-level: %q is not one of debug, info, warn, error", s.LogLevel)
 	case !slices.Contains([]string{"auto", "text", "json"}, s.LogFormat):
-		return fmt.Errorf("--log-format: %q is none of auto, text, json", s.LogFormat)
+		return fmt.Errorf("--log-format: %q is not one of auto, text, json", s.LogFormat)
 	}
 	return nil
 }
@@ -269,7 +281,7 @@ func (s *Settings) diskRanges() error {
 	case acceptor && (s.SegmentBytes < 2048 || s.SegmentBytes > 1<<30 || s.SegmentBytes%512 != 0):
 		return fmt.Errorf("--segment-bytes: %d is not a multiple of 512 from 2048 to %d", s.SegmentBytes, 1<<30)
 	case acceptor && s.TruncateLearners < 0:
-		return fmt.Errorf("--truncate-learners: %d is negative; 0 means that nothing is truncated", s.TruncateLearners)
+		return fmt.Errorf("--truncate-learners: %d is negative; 0 turns truncation off", s.TruncateLearners)
 	case acceptor && s.DiskLimit != 0 && s.DiskLimit < 4*s.SegmentBytes:
 		// A journal always has a segment in use and one prepared.
 		return fmt.Errorf("--disk-limit-bytes: %d is neither 0 nor at least four segments of %d bytes", s.DiskLimit, s.SegmentBytes)
@@ -284,7 +296,7 @@ func (s *Settings) diskRanges() error {
 	case s.HealAfter != 0 && (s.HealAfter < time.Second || s.HealAfter > 24*time.Hour):
 		return fmt.Errorf("--heal-after: %v is neither 0 nor between 1s and 24h", s.HealAfter)
 	case learner && s.HistoryBytes < 0:
-		return fmt.Errorf("--history-bytes: %d is negative; 0 means that nothing is compacted for its size", s.HistoryBytes)
+		return fmt.Errorf("--history-bytes: %d is negative; 0 turns the size limit off", s.HistoryBytes)
 	}
 	return nil
 }

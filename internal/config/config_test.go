@@ -98,13 +98,13 @@ var wrong = map[string]string{
 	"--id=a/b":                        "only letters, digits and hyphens",
 	"--id=" + strings.Repeat("a", 64): "1 to 63 characters",
 	"--id=local-7":                    "--id: local-7 begins with local-",
-	"--id=acceptor1":                  "--id: acceptor1 is among --acceptors, and this is a proposer",
-	"--id=learner2":                   "--id: learner2 is among --learners, and this is a proposer",
+	"--id=acceptor1":                  "--id: acceptor1 is in --acceptors, but this node is a proposer",
+	"--id=learner2":                   "--id: learner2 is in --learners, but this node is a proposer",
 	"--listen=nowhere":                `--listen: "nowhere" is not host:port`,
 	"--listen=127.0.0.1:":             `--listen: "127.0.0.1:" has no port between 0 and 65535`,
 	"--listen=127.0.0.1:-1":           "has no port between",
 	"--listen=127.0.0.1:65536":        "has no port between",
-	"--listen=127.0.0.1:60000":        "--gossip-listen is needed: --listen port 60000 + 10000 is no port",
+	"--listen=127.0.0.1:60000":        "--gossip-listen is needed: --listen port 60000 + 10000 exceeds 65535",
 	"--listen=127.0.0.1:0":            `--advertise: "127.0.0.1:0" has no port that others could use`,
 	"--hosts=http://kv.example.com":   "--hosts:",
 	"--hosts=kv.example.com:80":       "--hosts:",
@@ -116,13 +116,13 @@ var wrong = map[string]string{
 	"--acceptors=a,a":                 `--acceptors and --learners: node "a" is named twice`,
 	"--acceptors=a/b":                 "only letters, digits and hyphens",
 	"--learners=acceptor1":            "is named twice",
-	"--listen=127.0.0.256:1":          `--listen: "127.0.0.256" is no IP address`,
+	"--listen=127.0.0.256:1":          `--listen: "127.0.0.256" is not an IP address`,
 	"--listen=a b:1":                  `--listen: "a b" is neither an IP address nor a host name`,
 	"--listen=[::1%lo]:4001":          `--advertise: "::1%lo" has a zone`,
 	"--advertise=[::1%lo]:4001":       `--advertise: "::1%lo" has a zone`,
 	"--advertise=http://a:1":          "--advertise:",
 	"--gossip-listen=[::1%lo]:47999":  `--gossip-listen: "::1%lo" has a zone, which only --listen may have: leave %lo out`,
-	"--gossip-listen=127.1:47999":     `--gossip-listen: "127.1" is no IP address`,
+	"--gossip-listen=127.1:47999":     `--gossip-listen: "127.1" is not an IP address`,
 	"--gossip-advertise=[::1%lo]:1":   "--gossip-advertise:",
 	"--gossip-advertise=1.2.3.4.5:1":  "--gossip-advertise:",
 	"--join=[fe80::1%eth0]:7946":      `--join: "fe80::1%eth0" has a zone`,
@@ -157,26 +157,25 @@ var wrong = map[string]string{
 	"--request-timeout=2h":            "--request-timeout: 2h0m0s is not between 10ms and 1h",
 	"--max-connections=15":            "--max-connections: 15 is less than 16",
 	"--fast-path=perhaps":             "--fast-path",
-	"--tuning=fast":                   `--tuning: "fast" is neither all, none, nor a list of collector, `,
-	"--tuning=":                       `--tuning: "" is neither all`,
-	"--tuning=none,monitor":           `--tuning: "none,monitor" is neither`,
-	"--log-level=loud":                `--log-level: "loud" is none of debug, info, warn, error`,
-	"--log-format=xml":                `--log-format: "xml" is none of auto, text, json`,
-	"--tls-cert=c": "--tls-cert, --tls-key and --tls-ca: all three are needed, or none, and 1 of " +
-		"them",
-	"--tls-key=k":       "all three are needed",
-	"--tls-ca=a":        "all three are needed",
-	"--tls-require=all": `--tls-require: "all" needs --tls-cert, --tls-key and --tls-ca`,
-	"--local=perhaps":   "--local",
-	"--pprof=perhaps":   "--pprof",
-	"--data=x":          "unknown flag: --data",
-	"--nonsense":        "unknown flag: --nonsense",
+	"--tuning=fast":                   `--tuning: "fast" is not all, none or a list of collector, `,
+	"--tuning=":                       `--tuning: "" is not all`,
+	"--tuning=none,monitor":           `--tuning: "none,monitor" is not all`,
+	"--log-level=loud":                `--log-level: "loud" is not one of debug, info, warn, error`,
+	"--log-format=xml":                `--log-format: "xml" is not one of auto, text, json`,
+	"--tls-cert=c":                    "--tls-cert, --tls-key and --tls-ca: set all three or none, not 1",
+	"--tls-key=k":                     "set all three or none",
+	"--tls-ca=a":                      "set all three or none",
+	"--tls-require=all":               `--tls-require: "all" needs --tls-cert, --tls-key and --tls-ca`,
+	"--local=perhaps":                 "--local",
+	"--pprof=perhaps":                 "--pprof",
+	"--data=x":                        "unknown flag: --data",
+	"--nonsense":                      "unknown flag: --nonsense",
 }
 
 // wrongForAcceptors concern the disk.
 var wrongForAcceptors = map[string]string{
 	"--data=":                    "--data is required",
-	"--id=learner1":              "--id: learner1 is among --learners",
+	"--id=learner1":              "--id: learner1 is in --learners",
 	"--segment-bytes=1000":       "--segment-bytes: 1000 is not a multiple of 512 from 2048 to 1073741824",
 	"--segment-bytes=1073742336": "is not a multiple of 512 from 2048 to 1073741824",
 	"--segment-bytes=1024":       "--segment-bytes: 1024 is not",
@@ -185,7 +184,7 @@ var wrongForAcceptors = map[string]string{
 	"--lock-wait=-1s":            "--lock-wait: -1s is not between 0 and 10m",
 	"--lock-wait=11m":            "--lock-wait: 11m0s is not between 0 and 10m",
 	"--heal-after=10ms":          "--heal-after: 10ms is neither 0 nor between 1s and 24h",
-	"--truncate-learners=-1":     "--truncate-learners: -1 is negative; 0 means that nothing is truncated",
+	"--truncate-learners=-1":     "--truncate-learners: -1 is negative; 0 turns truncation off",
 	"--truncate-learners=all":    "--truncate-learners",
 	"--disk-limit-bytes=1000000": "--disk-limit-bytes: 1000000 is neither 0 nor at least four segments of 16777216 bytes",
 	"--disk-limit-bytes=-1":      "--disk-limit-bytes: -1 is neither",
@@ -194,8 +193,8 @@ var wrongForAcceptors = map[string]string{
 
 // wrongForLearners concern their snapshots.
 var wrongForLearners = map[string]string{
-	"--data=":                        "--data is required: the directory where this learner remembers",
-	"--id=acceptor1":                 "--id: acceptor1 is among --acceptors",
+	"--data=":                        "--data is required: the directory where this learner stores its state",
+	"--id=acceptor1":                 "--id: acceptor1 is in --acceptors",
 	"--snapshot-bytes=1023":          "--snapshot-bytes: 1023 is not between 1024 and 1099511627776",
 	"--snapshot-bytes=1099511627777": "--snapshot-bytes: 1099511627777 is not between",
 	"--snapshot-slots=0":             "--snapshot-slots: 0 is not between 1 and 1099511627776",
@@ -204,7 +203,7 @@ var wrongForLearners = map[string]string{
 	"--history-revisions=-1":         "--history-revisions",
 	"--lock-wait=11m":                "--lock-wait: 11m0s is not between 0 and 10m",
 	"--heal-after=10ms":              "--heal-after: 10ms is neither 0 nor between 1s and 24h",
-	"--history-bytes=-1":             "--history-bytes: -1 is negative; 0 means that nothing is compacted",
+	"--history-bytes=-1":             "--history-bytes: -1 is negative; 0 turns the size limit off",
 	"--raise-after=-1s":              "--raise-after: -1s is not between 0 and",
 	"--segment-bytes=1024":           "unknown flag: --segment-bytes",
 }
@@ -225,7 +224,7 @@ func TestEveryWrongValueIsOneClearSentence(t *testing.T) {
 	for arg, want := range wrongForLearners {
 		check(paxos.LearnerRole, arg, want)
 	}
-	check(paxos.ClientRole, "--id=learner1", "--id: learner1 is among --learners, and this is a client")
+	check(paxos.ClientRole, "--id=learner1", "--id: learner1 is in --learners, but this node is a client")
 }
 
 func TestEveryFlagIsChecked(t *testing.T) {

@@ -20,11 +20,11 @@ func (s *Settings) edgeFlags(set *pflag.FlagSet) {
 		return
 	}
 	set.StringVar(&s.EtcdListen, "etcd-listen", "",
-		"host:port for etcd's v3 API, mostly with port 2379 (default: none)")
+		"host:port for etcd's v3 API, usually port 2379 (default: none)")
 	set.StringVar(&s.EtcdAdvertise, "etcd-advertise", "",
-		"URL told to etcd's clients in the member list (default: the host of --advertise, the port of --etcd-listen)")
+		"URL that etcd clients see in the member list (default: the host of --advertise, the port of --etcd-listen)")
 	set.StringVar(&s.ConsulListen, "consul-listen", "",
-		"host:port for Consul's KV API, mostly with port 8500 (default: none)")
+		"host:port for Consul's KV API, usually port 8500 (default: none)")
 }
 
 func (s *Settings) checkEdges() error {

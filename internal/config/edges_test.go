@@ -15,7 +15,7 @@ func TestWrongAddressesOfFrontEnds(t *testing.T) {
 		"--etcd-listen=http://127.0.0.1:2379": "--etcd-listen: \"http://127.0.0.1:2379\" is not host:port",
 		"--etcd-listen=:65536":                `--etcd-listen: ":65536" has no port between 0 and 65535`,
 		"--consul-listen=localhost":           `--consul-listen: "localhost" is not host:port`,
-		"--consul-listen=127.0.0.256:8500":    `--consul-listen: "127.0.0.256" is no IP address`,
+		"--consul-listen=127.0.0.256:8500":    `--consul-listen: "127.0.0.256" is not an IP address`,
 		"--etcd-advertise=etcd:2379":          noURL,
 		"--etcd-advertise=unix://etcd:2379":   noURL,
 		"--etcd-advertise=http://etcd":        noURL,

@@ -19,9 +19,9 @@ func (t *TLS) flags(set *pflag.FlagSet) {
 	set.StringVar(&t.Certificate, "tls-cert", "", "file with this node's certificate in PEM; with --tls-key and "+
 		"--tls-ca it turns TLS on, and all three are read again when they change")
 	set.StringVar(&t.Key, "tls-key", "", "file with the certificate's key in PEM")
-	set.StringVar(&t.Authorities, "tls-ca", "", "file with the authorities in PEM whose certificates are taken")
-	set.StringVar((*string)(&t.Require), "tls-require", "", "who must use TLS: all; nodes: users may come without; "+
-		"none: nodes may too, while a cluster moves to TLS (default all, if there are certificates)")
+	set.StringVar(&t.Authorities, "tls-ca", "", "file with the trusted certificate authorities in PEM")
+	set.StringVar((*string)(&t.Require), "tls-require", "", "who must use TLS: all; nodes: optional for users; "+
+		"none: optional for nodes too, while a cluster moves to TLS (default all, if there are certificates)")
 }
 
 // On reports whether the node has a certificate.
@@ -52,12 +52,12 @@ func (s *Settings) checkTLS() error {
 	case given == 0:
 		return nil
 	case given < 3:
-		return fmt.Errorf("--tls-cert, --tls-key and --tls-ca: all three are needed, or none, and %d of them are given",
+		return fmt.Errorf("--tls-cert, --tls-key and --tls-ca: set all three or none, not %d",
 			given)
 	case t.Require == "":
 		t.Require = tlsnet.RequireAll
 	case t.Require != tlsnet.RequireAll && t.Require != tlsnet.RequireNodes && t.Require != tlsnet.RequireNone:
-		return fmt.Errorf("--tls-require: %q is none of all, nodes, none", t.Require)
+		return fmt.Errorf("--tls-require: %q is not one of all, nodes, none", t.Require)
 	}
 	return t.Check(s.Owner())
 }
