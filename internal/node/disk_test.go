@@ -157,11 +157,15 @@ func TestADiskThatLostAPartOfItselfIsMute(t *testing.T) {
 				}
 			}
 			return nil
-		}, "there is no journal in this directory, and there was one"},
-		"a segment":         {func(d *memfs.Disk) error { return d.Remove(dir + "/0000000000000001.wal") }, "the segment is missing"},
-		"identity's bytes":  {func(d *memfs.Disk) error { return d.Put(dir+"/identity", nil) }, "is damaged"},
-		"a segment's name":  {func(d *memfs.Disk) error { return d.Put(dir+"/x.wal", nil) }, "no segment has this name"},
-		"name, no identity": {func(d *memfs.Disk) error { _ = d.Remove(dir + "/identity"); return d.Put(dir+"/x.wal", nil) }, "no segment has this name"},
+		}, "the journal is missing from this directory"},
+		"a segment":        {func(d *memfs.Disk) error { return d.Remove(dir + "/0000000000000001.wal") }, "the segment is missing"},
+		"identity's bytes": {func(d *memfs.Disk) error { return d.Put(dir+"/identity", nil) }, "is damaged"},
+		"a segment's name": {func(d *memfs.Disk) error { return d.Put(dir+"/x.wal", nil) }, "invalid segment name"},
+		"name, no identity": {func(d *memfs.Disk) error {
+			_ = d.Remove(dir + "/identity")
+			return d.Put(dir+"/x.wal",
+				nil)
+		}, "invalid segment name"},
 	} {
 		disk := newMember(t)
 		testutil.Must(t, c.harm(disk))
@@ -241,7 +245,7 @@ func TestAJournalOfAnotherStoreMakesMute(t *testing.T) {
 	stored.Store, stored.Stores = 12, []paxos.StoreOf{{Acceptor: "a1", Store: 12}}
 	testutil.Must(t, wal.WriteIdentity(disk, dir, stored))
 	_, found := open(t, disk)
-	if !strings.Contains(found.Mute, "must not vote with another's journal") {
+	if !strings.Contains(found.Mute, "must not vote with a foreign journal") {
 		t.Fatalf("found %+v", found)
 	}
 }

@@ -92,7 +92,7 @@ func (d *LearnerDisk) checkBlank() error {
 		return err
 	}
 	if journal || damage != nil {
-		return fmt.Errorf("%s holds an acceptor's journal, and this is a learner", d.dir)
+		return fmt.Errorf("%s holds an acceptor's journal, but this node is a learner", d.dir)
 	}
 	snapshots, err := snapshot.Exists(d.fs, d.dir)
 	if err == nil && snapshots {

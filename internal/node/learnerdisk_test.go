@@ -102,10 +102,10 @@ func TestALearnersDiskThatIsNotItsOwnIsRefused(t *testing.T) {
 				[]byte("{}"))
 		}},
 		"holds snapshots but no identity": {harm: func(d *memfs.Disk) error { return d.Remove(dir + "/identity") }},
-		"holds an acceptor's journal, and this is a learner": {harm: func(d *memfs.Disk) error {
+		"holds an acceptor's journal, but this node is a learner": {harm: func(d *memfs.Disk) error {
 			return d.Put(dir+"/0000000000000001.wal", nil)
 		}},
-		"holds an acceptor's journal, and": {harm: func(d *memfs.Disk) error { return d.Put(dir+"/x.wal", nil) }},
+		"holds an acceptor's journal, but": {harm: func(d *memfs.Disk) error { return d.Put(dir+"/x.wal", nil) }},
 	} {
 		disk := memfs.NewWith(dir)
 		d := openLearner(t, disk, 21)

@@ -69,7 +69,7 @@ const usualRoom = 4096
 // for.
 var (
 	ErrStopped = errors.New("the node is stopping")
-	ErrFull    = errors.New("the node has too much to do")
+	ErrFull    = errors.New("the node is overloaded")
 )
 
 // Item is something for the loop to do: a message to step or a look inside.
@@ -221,7 +221,7 @@ func (l *Loop) Turn(batch []Item, ticks int) error {
 		}
 	}
 	if err := l.tap(sum); err != nil {
-		return fmt.Errorf("what was done could not be told: %w", err)
+		return fmt.Errorf("the trace cannot be written: %w", err)
 	}
 	if l.known != nil && l.known.Configuration != l.configuration.Load() {
 		l.configuration.Store(l.known.Configuration)

@@ -8,19 +8,19 @@ import (
 	"paxos/paxos"
 )
 
-// opened is a batch of the journal whose values were asked for. Who asks for one
-// asks for its neighbours too, and a batch may have thousands.
+// opened caches one batch of the journal: callers read neighbouring slots,
+// and a batch may have thousands.
 type opened struct {
 	at     wal.Position
 	last   paxos.Slot
 	values map[paxos.Slot]paxos.Entry
 }
 
-// Value implements acceptor.Shelf: it reads again what was accepted.
+// Value implements acceptor.Shelf: it rereads an accepted value.
 func (d *Disk) Value(slot paxos.Slot, ballot paxos.Ballot) (paxos.Value, error) {
 	at, has := d.places[slot]
 	if !has {
-		return paxos.Value{}, fmt.Errorf("%s has nothing of it", d.dir)
+		return paxos.Value{}, fmt.Errorf("%s has no value for the slot", d.dir)
 	}
 	if d.opened.at != at {
 		if err := d.openBatch(at); err != nil {
@@ -29,13 +29,13 @@ func (d *Disk) Value(slot paxos.Slot, ballot paxos.Ballot) (paxos.Value, error) 
 	}
 	e, has := d.opened.values[slot]
 	if slot == d.opened.last {
-		d.opened = opened{} // whoever reads on is done with it
+		d.opened = opened{} // a scan is done with this batch
 	}
 	switch {
 	case !has:
-		return paxos.Value{}, fmt.Errorf("%s has it not where it was written", d.dir)
+		return paxos.Value{}, fmt.Errorf("%s lacks the value in the batch it was written to", d.dir)
 	case e.Ballot != ballot:
-		return paxos.Value{}, fmt.Errorf("%s has it under ballot %v and not %v", d.dir, e.Ballot, ballot)
+		return paxos.Value{}, fmt.Errorf("%s has the value under ballot %v, not %v", d.dir, e.Ballot, ballot)
 	}
 	return e.Value, nil
 }

@@ -21,7 +21,7 @@ func (e *DamageError) Error() string {
 	return fmt.Sprintf("%s is damaged at byte %d: %s", e.File, e.Offset, e.Reason)
 }
 
-// UnknownError says that a file is whole and cannot be read by this version.
+// UnknownError says that a file is intact but cannot be read by this version.
 // A learner that finds one must stop: to go on from an older one would be to
 // skip what it does not understand.
 type UnknownError struct {
@@ -31,7 +31,7 @@ type UnknownError struct {
 
 // Error implements error.
 func (e *UnknownError) Error() string {
-	return fmt.Sprintf("%s is whole and cannot be read: %s: written by a newer version?", e.File, e.Reason)
+	return fmt.Sprintf("%s is intact but cannot be read: %s: written by a newer version?", e.File, e.Reason)
 }
 
 // ForeignError says that a file is whole and belongs to another cluster.

@@ -60,13 +60,14 @@ func decodeHeader(b []byte) (h Header, reason string, unknown bool) {
 	case le.Uint32(b[headerCRC:]) != crc32.Checksum(b[:headerCRC], castagnoli):
 		return h, "the checksum of the header does not match", false
 	case le.Uint32(b[8:]) != formatVersion:
-		return h, fmt.Sprintf("format version %d is unknown here, which reads version %d", le.Uint32(b[8:]), formatVersion), true
+		return h, fmt.Sprintf("format version %d is unknown; this release reads version %d",
+			le.Uint32(b[8:]), formatVersion), true
 	}
 	copy(h.Cluster[:], b[12:])
 	h.Config = paxos.Stamp{Number: paxos.Number(le.Uint64(b[28:])), Acceptors: paxos.StoreID(le.Uint64(b[36:]))}
 	h.Slot = paxos.Slot(le.Uint64(b[44:]))
 	if !bytes.Equal(h.encode(), b[:headerBytes]) {
-		return h, "the header says more than a header does", false
+		return h, "the header has unexpected bytes", false
 	}
 	return h, "", false
 }

@@ -181,7 +181,7 @@ func (k *Keeper) look(name string, slot paxos.Slot, decode bool) (w which, state
 	}
 	if h.Slot != slot {
 		return w, nil, &DamageError{File: path,
-			Reason: fmt.Sprintf("it is the snapshot of slot %d under the name of another", h.Slot)}
+			Reason: fmt.Sprintf("it holds slot %d, but its name says otherwise", h.Slot)}
 	}
 	if k.opts.Cluster.IsZero() {
 		return w, nil, &ForeignError{path, h.Cluster.String(), "none yet"}
@@ -291,7 +291,7 @@ func (k *Keeper) Do(m paxos.Message) (answers []paxos.Message, err error) {
 	case paxos.WritePart:
 		answers, err = k.writePart(m)
 	default:
-		err = fmt.Errorf("the keeper of snapshots takes no %T", m)
+		err = fmt.Errorf("snapshot keeper: unexpected %T", m)
 	}
 	if err != nil {
 		k.failed = fmt.Errorf("snapshots: %w", err)

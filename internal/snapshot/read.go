@@ -46,7 +46,7 @@ func newSource(from io.Reader, name string, sum hash.Hash) (*source, error) {
 	s := &source{from: from, name: name, sum: sum}
 	b, err := s.take(headerBytes)
 	if begin := s.buf[:min(len(s.buf), len(magic))]; !bytes.HasPrefix(magic, begin) {
-		return nil, &DamageError{File: name, Reason: "this is no snapshot", Begins: s.buf}
+		return nil, &DamageError{File: name, Reason: "not a snapshot", Begins: s.buf}
 	}
 	if err != nil {
 		return nil, err
@@ -134,17 +134,17 @@ func (s *source) end() error {
 	case err != nil:
 		return err
 	case le.Uint32(b[4:]) != endSum(b):
-		return s.damage("the checksum of the end does not match")
+		return s.damage("the checksum of the trailer does not match")
 	case le.Uint64(b[8:]) != uint64(s.at):
-		return s.damage("the end counts %d bytes before it", le.Uint64(b[8:]))
+		return s.damage("the trailer counts %d bytes before it", le.Uint64(b[8:]))
 	case s.sum != nil && !bytes.Equal(b[16:], s.sum.Sum(nil)):
-		return s.damage("the content is not what its digest says")
+		return s.damage("the content does not match its digest")
 	}
 	copy(s.digest[:], b[16:])
 	s.at += endBytes
 	var one [1]byte
 	if _, err := io.ReadFull(s.from, one[:]); err == nil {
-		return s.damage("there is something behind the end")
+		return s.damage("data follows the trailer")
 	} else if !errors.Is(err, io.EOF) {
 		return err
 	}
@@ -222,8 +222,8 @@ func (s *source) state(decode func(io.Reader) (paxos.State, error)) (paxos.State
 	case err != nil:
 		return nil, &UnknownError{s.name, err.Error()}
 	case state.Applied() != s.head.Slot+1:
-		return nil, &UnknownError{s.name, fmt.Sprintf("it is of slot %d, and its state has applied all slots below %d",
-			s.head.Slot, state.Applied())}
+		return nil, &UnknownError{s.name, fmt.Sprintf("its header says slot %d, but its state has applied "+
+			"all slots below %d", s.head.Slot, state.Applied())}
 	case left > 0:
 		return nil, &UnknownError{s.name, "the state ends before the file does"}
 	}

@@ -19,7 +19,7 @@ import (
 func (k *Keeper) save(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	h := Header{m.Cluster, m.Config, m.State.Applied() - 1}
 	if h.Slot == 0 || m.Cluster.IsZero() {
-		return nil, fmt.Errorf("a snapshot of slot %d of cluster %q was asked for", h.Slot, m.Cluster.String())
+		return nil, fmt.Errorf("cannot save a snapshot of slot %d of cluster %q", h.Slot, m.Cluster.String())
 	}
 	name := wholeName(h.Slot)
 	if err := checkHeader(name, h, k.opts.Cluster); err != nil {
@@ -102,7 +102,7 @@ func (k *Keeper) writeAll(file wal.File, name string, h Header, state paxos.Stat
 		return which{}, fmt.Errorf("reading it back: %w", err)
 	}
 	if read.head != h || read.digest != digest || read.heads != s.heads {
-		return which{}, fmt.Errorf("%s: what is read back is not what was written", k.path(name))
+		return which{}, fmt.Errorf("%s: the data read back differs from the data written", k.path(name))
 	}
 	return which{h.Slot, read.at, digest}, nil
 }

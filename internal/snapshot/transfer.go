@@ -84,7 +84,8 @@ func (k *Keeper) takePart(m paxos.WritePart) ([]paxos.Message, error) {
 	}
 	i := k.incoming
 	if uint64(len(p.Bytes)) > uint64(p.Size-min(p.Offset, p.Size)) {
-		why := fmt.Sprintf("a part of %d bytes from byte %d on is not in a snapshot of %d bytes", len(p.Bytes), p.Offset, p.Size)
+		why := fmt.Sprintf("a part of %d bytes at offset %d is outside a snapshot of %d bytes",
+			len(p.Bytes), p.Offset, p.Size)
 		return refused(m, why), k.throwAway()
 	}
 	if int64(p.Offset) == i.next && len(p.Bytes) > 0 {
@@ -109,7 +110,7 @@ func (k *Keeper) refuse(w which) (string, error) {
 	case w.slot == 0:
 		return "it has no snapshot", nil
 	case w.slot <= last:
-		return fmt.Sprintf("it is of slot %d, and that of slot %d is here", w.slot, last), nil
+		return fmt.Sprintf("it is of slot %d, and this learner already has slot %d", w.slot, last), nil
 	case w.size < smallest || w.size > MaxBytes:
 		return fmt.Sprintf("a snapshot has %d to %d bytes, not %d", smallest, int64(MaxBytes), uint64(w.size)), nil
 	case k.opts.Room == nil || k.incoming != nil && k.incoming.which == w:
@@ -248,7 +249,7 @@ func (k *Keeper) examine(i *incoming) (Header, paxos.State, error) {
 		return h, nil, err
 	}
 	if w.slot != i.slot || w.size != i.size || !bytes.Equal(w.digest[:], i.digest[:]) {
-		return h, nil, &DamageError{File: name, Reason: "it is another snapshot than its parts said"}
+		return h, nil, &DamageError{File: name, Reason: "it is not the snapshot that its parts announced"}
 	}
 	if err := checkHeader(name, h, k.opts.Cluster); err != nil {
 		return h, nil, err

@@ -215,16 +215,19 @@ func TestWhatCannotBeASnapshotIsRefusedAtOnce(t *testing.T) {
 	from := giver(t, 500, 20)
 	whole := part(t, from, 20, 0)
 	for want, change := range map[string]func(*paxos.SnapshotPart){
-		"has 112 to 1099511627776 bytes":                     func(p *paxos.SnapshotPart) { p.Size = 1<<40 + 1 },
-		"not 18446744073709551615":                           func(p *paxos.SnapshotPart) { p.Size = 1<<64 - 1 },
-		"not 111":                                            func(p *paxos.SnapshotPart) { p.Size = 111 },
-		"it has no snapshot":                                 func(p *paxos.SnapshotPart) { p.Slot = 0 },
-		"is not in a snapshot of":                            func(p *paxos.SnapshotPart) { p.Bytes = append(p.Bytes, 1) },
-		"from byte 18446744073709551615":                     func(p *paxos.SnapshotPart) { p.Offset = 1<<64 - 1 },
-		"it is of slot 9, and that of slot 10 is here":       func(p *paxos.SnapshotPart) { p.Slot = 9 },
-		"it has 800 bytes, and this disk has room for 700":   func(p *paxos.SnapshotPart) { p.Size = 800 },
-		"it is another snapshot than its parts said":         func(p *paxos.SnapshotPart) { p.Slot = 21 },
-		"byte 0: it is another snapshot than its parts said": func(p *paxos.SnapshotPart) { p.Digest[3] ^= 1 },
+		"has 112 to 1099511627776 bytes": func(p *paxos.SnapshotPart) { p.Size = 1<<40 + 1 },
+		"not 18446744073709551615":       func(p *paxos.SnapshotPart) { p.Size = 1<<64 - 1 },
+		"not 111":                        func(p *paxos.SnapshotPart) { p.Size = 111 },
+		"it has no snapshot":             func(p *paxos.SnapshotPart) { p.Slot = 0 },
+		"is outside a snapshot of": func(p *paxos.SnapshotPart) {
+			p.Bytes = append(p.Bytes,
+				1)
+		},
+		"at offset 18446744073709551615":                          func(p *paxos.SnapshotPart) { p.Offset = 1<<64 - 1 },
+		"it is of slot 9, and this learner already has slot 10":   func(p *paxos.SnapshotPart) { p.Slot = 9 },
+		"it has 800 bytes, and this disk has room for 700":        func(p *paxos.SnapshotPart) { p.Size = 800 },
+		"it is not the snapshot that its parts announced":         func(p *paxos.SnapshotPart) { p.Slot = 21 },
+		"byte 0: it is not the snapshot that its parts announced": func(p *paxos.SnapshotPart) { p.Digest[3] ^= 1 },
 	} {
 		disk := memfs.NewWith(dir)
 		o := options(disk)

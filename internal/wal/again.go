@@ -56,7 +56,7 @@ func (r *reader) one(at Position, visit func(kind byte, payload []byte)) error {
 	case err != nil:
 		return err
 	case !whole || h.number != at.Batch:
-		return damage(r.seg.name, at.Offset, "batch %d is not there any more", at.Batch)
+		return damage(r.seg.name, at.Offset, "batch %d is missing", at.Batch)
 	}
 	flaw, _ := checkRecords(h, r.body, r.seed, func(_ int, kind byte, payload []byte) error { visit(kind, payload); return nil })
 	if flaw != nil {

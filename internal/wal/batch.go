@@ -129,10 +129,10 @@ func checkRecords(h batchHeader, body []byte, seed uint32, visit func(at int, ki
 		at = tail + recordTailBytes
 	}
 	if sum != h.sum {
-		return &flaw{0, "the records are not those that the batch was written with"}, nil
+		return &flaw{0, "the records do not match the batch's checksum"}, nil
 	}
 	if !isZero(body[end:]) {
-		return &flaw{end, "the padding behind the last record is not zero"}, nil
+		return &flaw{end, "the padding after the last record is not zero"}, nil
 	}
 	return nil, nil
 }

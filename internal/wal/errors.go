@@ -34,7 +34,8 @@ type ForeignError struct {
 
 // Error says which store the segment belongs to and which one was expected.
 func (e *ForeignError) Error() string {
-	return fmt.Sprintf("%s belongs to store %s of cluster %s, not to store %s of cluster %s: this acceptor must not vote with another's journal",
+	return fmt.Sprintf("%s belongs to store %s of cluster %s, not to store %s of cluster %s: "+
+		"this acceptor must not vote with a foreign journal",
 		e.File, e.Have.Store, e.Have.Cluster, e.Want.Store, e.Want.Cluster)
 }
 
@@ -57,7 +58,7 @@ type UnsafeFileSystemError struct {
 
 // Error says what is wrong with the file system and how to use it all the same.
 func (e *UnsafeFileSystemError) Error() string {
-	return fmt.Sprintf("data directory %s is on %s, which forgets what it was told when the pod or the machine goes: "+
+	return fmt.Sprintf("data directory %s is on %s, which loses its data when the pod or the machine stops: "+
 		"mount a volume there, or accept the loss with --allow-unsafe-filesystem", e.Dir, e.Kind)
 }
 

@@ -84,13 +84,13 @@ func (h segmentHeader) encode() []byte {
 func decodeSegmentHeader(b []byte) (h segmentHeader, reason string, newer bool) {
 	switch {
 	case !bytes.Equal(b[:8], magic):
-		return h, "this is no segment of a journal", false
+		return h, "not a journal segment", false
 	case le.Uint32(b[segmentCRC:]) != crc32.Checksum(b[:segmentCRC], castagnoli):
 		return h, "the checksum of the segment's header does not match", false
 	case le.Uint32(b[8:]) > formatVersion:
 		return h, "", true
 	case le.Uint32(b[8:]) < formatVersion:
-		return h, "no segment has format version 0", false
+		return h, "invalid format version 0", false
 	}
 	copy(h.binding.Cluster[:], b[16:])
 	h.binding.Store = paxos.StoreID(le.Uint64(b[32:]))

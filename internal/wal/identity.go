@@ -140,7 +140,7 @@ func decodeIdentity(text []byte) (s Stored, reason string) {
 	case version.Format > IdentityFormat:
 		return Stored{Format: version.Format}, ""
 	case version.Format == 0:
-		return s, "no identity has format 0"
+		return s, "invalid format 0"
 	}
 	if err := json.Unmarshal(text[:cut], &s); err != nil {
 		return s, err.Error()
@@ -149,7 +149,7 @@ func decodeIdentity(text []byte) (s Stored, reason string) {
 		return s, ""
 	}
 	if again, err := encodeIdentity(s); err != nil || !bytes.Equal(again, text) || s.Format != formatOf(&s.Identity) {
-		return s, "it says more, or other, than an identity does"
+		return s, "it has unexpected content"
 	}
 	if c := s.Configuration; c != nil && c.Check() != nil {
 		return s, c.Check().Error()

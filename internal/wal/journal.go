@@ -79,7 +79,8 @@ func (j *Journal) DropBefore(number uint64) error {
 		return j.err
 	}
 	if number > j.Position().Segment {
-		return fmt.Errorf("journal %s: nothing is kept in segment %d yet: segments before %d can be dropped", j.dir, number, j.Position().Segment)
+		return fmt.Errorf("journal %s: segment %d is not in use yet: only segments before %d can be dropped",
+			j.dir, number, j.Position().Segment)
 	}
 	from := j.oldest
 	j.oldest = number

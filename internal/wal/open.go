@@ -25,7 +25,7 @@ func Open(fsys FS, dir string, bind Binding, opts Options, replay func(kind byte
 		return nil, err
 	}
 	if bind.Cluster.IsZero() || bind.Store == 0 {
-		return nil, fmt.Errorf("journal %s: it needs a cluster id and a store id to be bound to", dir)
+		return nil, fmt.Errorf("journal %s: a cluster id and a store id are required", dir)
 	}
 	if opts.Create {
 		if err := ensureDir(fsys, dir); err != nil {
@@ -90,11 +90,11 @@ func (r *recovery) list() error {
 		case segmentNumber(strings.TrimSuffix(name, tempSuffix)) != 0:
 			r.temps = append(r.temps, name)
 		case strings.HasSuffix(name, segmentSuffix):
-			return damage(filepath.Join(r.dir, name), 0, "no segment has this name")
+			return damage(filepath.Join(r.dir, name), 0, "invalid segment name")
 		}
 	}
 	if len(r.segments) == 0 && !r.opts.Create {
-		return damage(r.dir, 0, "there is no journal in this directory, and there was one")
+		return damage(r.dir, 0, "the journal is missing from this directory")
 	}
 	return nil
 }
@@ -177,9 +177,11 @@ func (r *recovery) complete() error {
 	case first > r.oldest:
 		return damage(filepath.Join(r.dir, segmentName(first-1)), 0, "the segment is missing: the journal begins with segment %d", r.oldest)
 	case end < newest:
-		return damage(filepath.Join(r.dir, segmentName(end+1)), 0, "the segment is missing: the last batch knew segment %d", newest)
+		return damage(filepath.Join(r.dir, segmentName(end+1)), 0,
+			"the segment is missing: the last batch refers to segment %d", newest)
 	case end > current+1:
-		return damage(filepath.Join(r.dir, segmentName(current+1)), SectorBytes, "the segment is empty, and there is one after it")
+		return damage(filepath.Join(r.dir, segmentName(current+1)), SectorBytes,
+			"the segment is empty but is not the last")
 	}
 	return nil
 }

@@ -76,17 +76,17 @@ func (s *scan) header(seg *segment, offset int64, sector []byte) (batchHeader, e
 	}
 	switch {
 	case !hasTag(sector, want):
-		return h, damage(seg.name, offset, "a sector of batch %d should begin here, and its tag is another", want)
+		return h, damage(seg.name, offset, "a sector of batch %d should begin here, but the tag differs", want)
 	case !ok:
 		return h, damage(seg.name, offset, "the checksum of the header of batch %d does not match", want)
 	case h.number != want:
-		return h, damage(seg.name, offset, "batch %d stands where batch %d should", h.number, want)
+		return h, damage(seg.name, offset, "found batch %d instead of batch %d", h.number, want)
 	case s.next != 0 && h.previous != s.last.crc:
 		return h, damage(seg.name, offset, "batch %d does not follow the batch before it", want)
 	case h.extent() > seg.size-offset:
 		return h, damage(seg.name, offset, "batch %d reaches beyond its segment", want)
 	case h.oldest > seg.number || h.newest < seg.number:
-		return h, damage(seg.name, offset, "batch %d does not know its own segment", want)
+		return h, damage(seg.name, offset, "batch %d does not list its own segment", want)
 	}
 	return h, nil
 }
@@ -104,7 +104,7 @@ func (s *scan) gather(seg *segment, offset int64, h batchHeader) (whole bool, er
 		case isZero(sector):
 			whole = false
 		case !hasTag(sector, h.number):
-			return false, damage(seg.name, at, "a sector of batch %d has the tag of none", h.number)
+			return false, damage(seg.name, at, "a sector of batch %d has a wrong tag", h.number)
 		}
 		s.body = append(s.body, sector[tagBytes:]...)
 	}
@@ -141,7 +141,7 @@ func (s *scan) end(seg *segment, offset int64) error {
 			return s.behindTorn(seg, at)
 		}
 		if s.next == 0 || !hasTag(sector, s.next) {
-			return damage(seg.name, at, "there is something behind the end of the journal, which is at byte %d", offset)
+			return damage(seg.name, at, "data follows the end of the journal at byte %d", offset)
 		}
 		if s.torn == nil {
 			s.torn = &place{seg, offset}
@@ -151,7 +151,7 @@ func (s *scan) end(seg *segment, offset int64) error {
 }
 
 func (s *scan) behindTorn(seg *segment, at int64) error {
-	return damage(seg.name, at, "there is something behind batch %d, of which a sector is missing (%s, byte %d)",
+	return damage(seg.name, at, "data follows batch %d, which lacks a sector (%s, byte %d)",
 		s.next, s.torn.segment.name, s.torn.offset)
 }
 

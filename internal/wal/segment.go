@@ -132,7 +132,7 @@ func (s *segment) check(bind Binding) error {
 		return err
 	}
 	if size < SectorBytes {
-		return damage(s.name, size, "the segment has been cut within its header")
+		return damage(s.name, size, "the segment ends within its header")
 	}
 	sector := make([]byte, SectorBytes)
 	if _, err := s.file.ReadAt(sector, 0); err != nil {
@@ -147,11 +147,11 @@ func (s *segment) check(bind Binding) error {
 	case h.binding != bind:
 		return &ForeignError{File: s.name, Want: bind, Have: h.binding}
 	case h.number != s.number:
-		return damage(s.name, 0, "the header is that of segment %d", h.number)
+		return damage(s.name, 0, "the header belongs to segment %d", h.number)
 	case size != h.size:
-		return damage(s.name, min(size, h.size), "the segment has %d bytes and was born with %d", size, h.size)
+		return damage(s.name, min(size, h.size), "the segment has %d bytes but was created with %d", size, h.size)
 	case size < minSegmentBytes || size%SectorBytes != 0:
-		return damage(s.name, 0, "no segment has %d bytes", size)
+		return damage(s.name, 0, "invalid segment size of %d bytes", size)
 	}
 	s.size = size
 	return nil
