@@ -96,7 +96,7 @@ func (l *Log) Close() error {
 	case err := <-l.stopped:
 		return err
 	case <-time.After(closeLimit):
-		return errors.New("its last lines could not be written in time")
+		return errors.New("timed out writing the last lines")
 	}
 }
 

@@ -49,7 +49,7 @@ func (s S3) bucket(name, prefix string) (*bucket, error) {
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil ||
 		strings.Trim(u.Path, "/")+u.RawQuery+u.Fragment != "" {
 		// It is not repeated: it may have a password.
-		return nil, wrong("the endpoint of S3 is not of the form https://HOST or https://HOST:PORT")
+		return nil, wrong("the S3 endpoint is not of the form https://HOST or https://HOST:PORT")
 	}
 	if err := s3utils.CheckValidBucketName(name); err != nil {
 		return nil, wrong("the bucket %q: %w", name, err)
@@ -65,7 +65,7 @@ func (s S3) bucket(name, prefix string) (*bucket, error) {
 		MaxRetries: tries,
 	})
 	if err != nil {
-		return nil, wrong("the endpoint of S3: %w", err)
+		return nil, wrong("S3 endpoint: %w", err)
 	}
 	client.SetS3EnableDualstack(strings.Contains(u.Host, ".dualstack.")) // the library's default is on
 	return &bucket{client, name, prefix}, nil
@@ -203,7 +203,7 @@ func (b *bucket) meant(err error) error {
 	about := fmt.Errorf("the bucket %s: %s (%s)", b.name, strings.TrimSuffix(answer.Message, "."), answer.Code)
 	switch status := answer.StatusCode; {
 	case answer.Code == "InvalidObjectState":
-		return mark(ErrRefused, fmt.Errorf("it is archived, and must be restored in the bucket %s first (%s)", b.name,
+		return mark(ErrRefused, fmt.Errorf("the object is archived: restore it in the bucket %s first (%s)", b.name,
 			answer.Code))
 	case status == http.StatusNotFound:
 		return mark(fs.ErrNotExist, about)

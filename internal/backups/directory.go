@@ -79,7 +79,7 @@ func (d directory) Open(ctx context.Context, name string) (*File, error) {
 	}
 	info, err := f.Stat()
 	if err == nil && !info.Mode().IsRegular() {
-		err = wrong("%s is no file", f.Name())
+		err = wrong("%s is not a file", f.Name())
 	}
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -103,7 +103,7 @@ func (d directory) path(name string) string { return filepath.Join(string(d), na
 // meant gives an error of the file system the meaning that this package has for it.
 func (d directory) meant(err error) error {
 	if errors.Is(err, syscall.ENOTDIR) {
-		return wrong("%s is no directory: backups are kept in a directory, or in s3://BUCKET/PREFIX", string(d))
+		return wrong("%s is not a directory: keep backups in a directory or in s3://BUCKET/PREFIX", string(d))
 	}
 	if errors.Is(err, fs.ErrPermission) {
 		return mark(ErrRefused, err)
@@ -120,7 +120,7 @@ type reading struct {
 // Read implements io.Reader.
 func (r reading) Read(b []byte) (int, error) {
 	if err := context.Cause(r.ctx); err != nil {
-		return 0, fmt.Errorf("it was given up: %w", err)
+		return 0, fmt.Errorf("aborted: %w", err)
 	}
 	return r.from.Read(b)
 }

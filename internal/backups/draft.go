@@ -24,7 +24,7 @@ const (
 	abandoned = time.Hour
 )
 
-var errSilent = fmt.Errorf("nothing moved for %v", silence)
+var errSilent = fmt.Errorf("no progress for %v", silence)
 
 // Draft is a backup that is being made. It is written to a file of this machine first:
 // learners do not wait for a slow reader. It must be discarded in the end.
@@ -117,10 +117,10 @@ func (d *Draft) Store(cluster paxos.ClusterID, at time.Time) (Entry, error) {
 		_ = f.Close()
 	}
 	if err != nil {
-		return e, d.Because(fmt.Errorf("%s is stored, and cannot be read back: %w", address, err))
+		return e, d.Because(fmt.Errorf("%s was stored but cannot be read back: %w", address, err))
 	}
 	if found.size != d.size || string(found.Sum(nil)) != string(d.sum.Sum(nil)) {
-		err := fmt.Errorf("%s was damaged when it was stored: the %d bytes that are read back are not the %d written",
+		err := fmt.Errorf("%s was damaged when it was stored: the %d bytes read back differ from the %d written",
 			address, found.size, d.size)
 		return e, errors.Join(err, d.place.Remove(d.ctx, e.Name))
 	}

@@ -92,7 +92,7 @@ func Open(ctx context.Context, address string, s S3) (*File, error) {
 			return nil, err
 		}
 		if key == "" || strings.HasSuffix(key, "/") {
-			return nil, wrong("%s is a bucket or a prefix, and no backup in it", address)
+			return nil, wrong("%s is a bucket or a prefix, not a backup", address)
 		}
 		b, err := s.bucket(name, "")
 		if err != nil {
@@ -110,7 +110,7 @@ func Open(ctx context.Context, address string, s S3) (*File, error) {
 func cutAddress(address string) (name, rest string, err error) {
 	name, rest, _ = strings.Cut(strings.TrimPrefix(address, scheme), "/")
 	if name == "" {
-		return "", "", wrong("%q names no bucket: s3://BUCKET/PREFIX", address)
+		return "", "", wrong("%q names no bucket: use s3://BUCKET/PREFIX", address)
 	}
 	return name, rest, nil
 }
@@ -118,9 +118,9 @@ func cutAddress(address string) (name, rest string, err error) {
 func checkPath(address string) error {
 	switch kind, _, other := strings.Cut(address, "://"); {
 	case address == "":
-		return wrong("an empty text is no place for backups")
+		return wrong("the backup location is empty")
 	case other:
-		return wrong("%s:// is no kind of place for backups: it is a directory, or s3://BUCKET/PREFIX", kind)
+		return wrong("%s:// is not supported for backups: use a directory or s3://BUCKET/PREFIX", kind)
 	}
 	return nil
 }

@@ -132,7 +132,7 @@ func (b *Backup) readEnds(ctx context.Context, p Place) error {
 // error: it would mean the backups of all.
 func Prune(ctx context.Context, p Place, cluster paxos.ClusterID, keep int, good string) (removed []string, err error) {
 	if cluster.IsZero() {
-		return nil, errors.New("only the backups of one cluster can be removed, and none is named")
+		return nil, errors.New("cannot remove backups without a cluster id")
 	}
 	list, err := named(ctx, p, cluster)
 	if err != nil {

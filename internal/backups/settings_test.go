@@ -32,8 +32,8 @@ func TestWhatIsWrongWithAnAddressIsSaidAtOnce(t *testing.T) {
 	t.Setenv("AWS_ACCESS_KEY_ID", "id")
 	t.Setenv("AWS_SECRET_ACCESS_KEY", "topsecret")
 	for _, x := range []struct{ address, endpoint, says string }{
-		{"", "", "no place"},
-		{"gs://bucket", "", "gs:// is no kind of place"},
+		{"", "", "location is empty"},
+		{"gs://bucket", "", "gs:// is not supported"},
 		{"s3://", "", "names no bucket"},
 		{"s3:///key", "", "names no bucket"},
 		{"s3://no_bucket!/key", "", "no_bucket!"},
@@ -116,7 +116,7 @@ func TestABackupInWhichNothingMovesIsGivenUp(t *testing.T) {
 			t.Errorf("it is given up after %v", silent)
 		}
 		err = d.Because(context.Canceled)
-		if !errors.Is(err, backups.ErrAway) || !strings.Contains(err.Error(), "nothing moved for 2m0s") {
+		if !errors.Is(err, backups.ErrAway) || !strings.Contains(err.Error(), "no progress for 2m0s") {
 			t.Error(err)
 		}
 	})

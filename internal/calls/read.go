@@ -43,7 +43,7 @@ func (s *Stream) take(kind wire.Kind, content []byte) error {
 	case wire.KindFault:
 		return fmt.Errorf("the other side ended the stream: %.200q", content)
 	default:
-		return fmt.Errorf("%w: kind %d is no answer", wire.ErrFrame, kind)
+		return fmt.Errorf("%w: kind %d is not an answer", wire.ErrFrame, kind)
 	}
 	return nil
 }
@@ -57,7 +57,7 @@ func (s *Stream) answer(kind wire.Kind, content []byte) error {
 	if found == nil || id > s.left {
 		// One that has not left stays: who asked it is told that the stream ended.
 		s.mu.Unlock()
-		return fmt.Errorf("%w: an answer to %d, which was not asked", wire.ErrFrame, id)
+		return fmt.Errorf("%w: an answer to unknown request %d", wire.ErrFrame, id)
 	}
 	e := *found
 	s.calls.remove(found)

@@ -28,13 +28,13 @@ const (
 
 // Errors of Do for a question that was not begun.
 var (
-	ErrNotTaken = errors.New("the stream takes no more questions")
-	ErrFull     = errors.New("as many questions wait for an answer as there is room for")
+	ErrNotTaken = errors.New("the stream accepts no more requests")
+	ErrFull     = errors.New("too many requests are waiting for an answer")
 )
 
 var (
-	errSilent = fmt.Errorf("nothing was heard of it for %v: %w", wire.SilenceLimit, io.ErrUnexpectedEOF)
-	errStuck  = fmt.Errorf("it took nothing for %v: %w", wire.WriteLimit, io.ErrUnexpectedEOF)
+	errSilent = fmt.Errorf("the peer sent nothing for %v: %w", wire.SilenceLimit, io.ErrUnexpectedEOF)
+	errStuck  = fmt.Errorf("the peer read nothing for %v: %w", wire.WriteLimit, io.ErrUnexpectedEOF)
 )
 
 // Question is what is asked.

@@ -88,7 +88,7 @@ func (a *Authority) Sign(template *x509.Certificate, public crypto.PublicKey, va
 		whole.NotAfter = end
 	}
 	if now.After(whole.NotAfter) {
-		return nil, fmt.Errorf("the authority %q has ended: %v",
+		return nil, fmt.Errorf("the authority %q expired at %v",
 			a.Certificate.Subject.CommonName, a.Certificate.NotAfter)
 	}
 	raw, err := x509.CreateCertificate(rand.Reader, &whole, a.Certificate, public, a.key)
@@ -105,12 +105,12 @@ func ForNodes(cluster string, nodes []Node, hosts []string) (*x509.Certificate, 
 		return nil, err
 	}
 	if len(nodes) == 0 {
-		return nil, errors.New("a certificate of no node")
+		return nil, errors.New("the certificate names no node")
 	}
 	template := leaf(string(nodes[0].ID), x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth)
 	for _, n := range nodes {
 		if !slices.Contains(Roles, n.Role) {
-			return nil, fmt.Errorf("%q is no role of a node", string(n.Role))
+			return nil, fmt.Errorf("%q is not a node role", string(n.Role))
 		}
 		if err := paxos.CheckNodeID(n.ID); err != nil {
 			return nil, err
@@ -192,7 +192,7 @@ func CheckName(what, name string) error {
 	case !utf8.ValidString(name) || strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }):
 		return fmt.Errorf("the name of the %s, %q, has characters that cannot be printed", what, name)
 	case utf8.RuneCountInString(name) > mostNameCharacters:
-		return fmt.Errorf("the name of the %s has %d characters: a certificate has room for %d",
+		return fmt.Errorf("the name of the %s has %d characters: a certificate allows %d",
 			what, utf8.RuneCountInString(name), mostNameCharacters)
 	}
 	return nil

@@ -32,8 +32,8 @@ const (
 
 // Errors of a directory; the text says more.
 var (
-	ErrExists  = errors.New("is there already")
-	ErrForeign = errors.New("is of none of the authorities")
+	ErrExists  = errors.New("already exists")
+	ErrForeign = errors.New("was not signed by any authority")
 	ErrNoLeaf  = errors.New("is an authority")
 	ErrNeeded  = errors.New("is needed")
 )
@@ -75,7 +75,7 @@ func (d Directory) Init(cluster string, valid time.Duration) (*Authority, error)
 	return made, addCertificate(d.AuthorityFile(), made.Certificate)
 }
 
-// CheckMissing gives ErrExists if there is a certificate of this name.
+// CheckMissing returns ErrExists if a certificate has this name.
 func (d Directory) CheckMissing(name string) error {
 	path := d.Certificate(name)
 	if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
@@ -101,7 +101,7 @@ func newKeyIn(path string) (crypto.Signer, error) {
 	return key, writeKey(path, key)
 }
 
-// Authorities gives the authority that signs, and all that are trusted.
+// Authorities returns the signing authority and all trusted ones.
 func (d Directory) Authorities() (signs *Authority, trusted []*x509.Certificate, err error) {
 	if trusted, err = Read(d.AuthorityFile()); err != nil {
 		return nil, nil, err
@@ -115,7 +115,7 @@ func (d Directory) Authorities() (signs *Authority, trusted []*x509.Certificate,
 			return &Authority{one, key}, trusted, nil
 		}
 	}
-	return nil, trusted, fmt.Errorf("%q is the key of none of the authorities in %q",
+	return nil, trusted, fmt.Errorf("%q is not the key of any authority in %q",
 		d.Key(authorityName), d.AuthorityFile())
 }
 

@@ -25,7 +25,7 @@ const (
 var ErrNotPEM = errors.New("cannot be read")
 
 // errNoKey means that a file has no block with a private key.
-var errNoKey = errors.New("it has no BEGIN " + keyType + " of PEM")
+var errNoKey = errors.New("it has no BEGIN " + keyType + " line")
 
 // ReadPEM returns the text of a PEM file without byte order marks. It refuses a file in DER or UTF-16, and says how to
 // convert it.
@@ -35,7 +35,7 @@ func ReadPEM(path string) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case len(text) > 1 && text[0] == 0x30 && !bytes.Contains(text, []byte("-----BEGIN")): // a SEQUENCE of ASN.1
-		return nil, fmt.Errorf("%q %w: it is in DER or PKCS #12, and PEM is needed; openssl x509, pkey or pkcs12 "+
+		return nil, fmt.Errorf("%q %w: it is in DER or PKCS #12, not PEM; openssl x509, pkey or pkcs12 "+
 			"converts it", path, ErrNotPEM)
 	case bytes.Contains(text, []byte("-\x00-\x00-\x00")):
 		return nil, fmt.Errorf("%q %w: it is UTF-16; save it as UTF-8", path, ErrNotPEM)
@@ -77,7 +77,7 @@ func Read(path string) ([]*x509.Certificate, error) {
 		list = append(list, one)
 	}
 	if len(list) == 0 {
-		return nil, fmt.Errorf("%q %w as a certificate: it has no BEGIN CERTIFICATE of PEM", path, ErrNotPEM)
+		return nil, fmt.Errorf("%q %w as a certificate: it has no BEGIN CERTIFICATE line", path, ErrNotPEM)
 	}
 	return list, nil
 }

@@ -144,7 +144,7 @@ func (r *Reader) object() ([]byte, error) {
 		r.at = r.feeds + 1
 		switch {
 		case errors.Is(err, io.EOF) && r.list:
-			return nil, FormError("the list of " + r.Noun + "s has no end")
+			return nil, FormError("the list of " + r.Noun + "s is not closed")
 		case err != nil:
 			return nil, err
 		case c == ',' || strings.IndexByte(Blanks, c) >= 0:
@@ -156,7 +156,7 @@ func (r *Reader) object() ([]byte, error) {
 		case c == ']' && r.list:
 			r.list = false
 		default:
-			return nil, FormError(fmt.Sprintf("%q stands where a %s begins; each is a JSON object", c, r.Noun))
+			return nil, FormError(fmt.Sprintf("unexpected %q: each %s must be a JSON object", c, r.Noun))
 		}
 	}
 }
@@ -168,7 +168,7 @@ func (r *Reader) rest() ([]byte, error) {
 		c, err := r.In.ReadByte()
 		switch {
 		case errors.Is(err, io.EOF):
-			return nil, FormError("the last " + r.Noun + " has no end, and was not taken")
+			return nil, FormError("the last " + r.Noun + " is incomplete and was not accepted")
 		case err != nil:
 			return nil, err
 		case len(whole) >= r.Most:

@@ -21,9 +21,9 @@ func TestObjectsAreFoundHoweverTheyAreWritten(t *testing.T) {
 		"an array":               {Reader{}, "\xef\xbb\xbf [\n{\"a\":\n[1]},\n{\"a\":\"]}\"}]\n", []int{2, 4}, ""},
 		"several lines":          {Reader{}, "{\n\"a\":1\n}\n{\n\"a\":2}", []int{1, 4}, ""},
 		"within an array":        {Reader{Inside: true}, "\n{\"a\":1},{\"a\":2}], \"count\": 3}", []int{2, 2}, ""},
-		"an array without end":   {Reader{Inside: true}, `{"a":1},`, []int{1}, "the list of keys has no end"},
-		"an object without end":  {Reader{}, `[{"a":1},{"a"`, []int{1}, "the last key has no end"},
-		"something else between": {Reader{}, `[{"a":1},7]`, []int{1}, "'7' stands where a key begins"},
+		"an array without end":   {Reader{Inside: true}, `{"a":1},`, []int{1}, "the list of keys is not closed"},
+		"an object without end":  {Reader{}, `[{"a":1},{"a"`, []int{1}, "the last key is incomplete"},
+		"something else between": {Reader{}, `[{"a":1},7]`, []int{1}, "unexpected '7': each key must"},
 		"too long": {Reader{Most: 10}, `{"a":1}` + "\n" + `{"a":"1234567"}` + "\n", []int{1},
 			"more than 10 bytes"},
 	} {

@@ -27,7 +27,7 @@ const (
 
 var columns = []string{keyColumn, valueColumn, encodingColumn}
 
-const namesHint = "the first row names the columns: key,value or key,value,encoding"
+const namesHint = "the first row must name the columns: key,value or key,value,encoding"
 
 // csvReader reads the rows below the one that names the columns.
 type csvReader struct {
@@ -143,7 +143,7 @@ func (r *csvReader) place(names []string, line int) error {
 			continue
 		case column < 0:
 			return fault(line, "delete the column, or its name and its cells",
-				"the column %q is none of key, value and encoding", name)
+				"the column %q is not key, value or encoding", name)
 		case r.at[column] >= 0:
 			return fault(line, "delete one of them", "there are two columns %q", name)
 		}
@@ -167,8 +167,8 @@ func (r *csvReader) next() (Entry, error) {
 		}
 		line, _ := r.rows.FieldPos(0)
 		if column := r.cutBefore(row); column != "" {
-			return Entry{}, fault(r.before+line, "is the file whole? If it is, end its last line",
-				"the row ends before its %s, and the file ends there without a line end", column)
+			return Entry{}, fault(r.before+line, "is the file complete? If so, add a final newline",
+				"the row ends before its %s, and the file has no final newline", column)
 		}
 		return r.entry(row, r.before+line)
 	}
@@ -184,7 +184,7 @@ func (r *csvReader) cutBefore(row []string) string {
 }
 
 func (r *csvReader) cannotRead(err error) error {
-	const hint = `a cell with a separator, a quotation mark or a line feed stands in quotation marks, and each of its own is doubled: "say ""hi"""`
+	const hint = `quote a cell with a separator, quotation mark or newline, and double the marks in it: "say ""hi"""`
 	var syntax *csv.ParseError
 	switch {
 	case errors.Is(err, errTooLong):
@@ -194,7 +194,7 @@ func (r *csvReader) cannotRead(err error) error {
 		return fault(r.before+syntax.StartLine, hint, "a cell that begins with a quotation mark does not end with one")
 	case errors.As(err, &syntax):
 		return fault(r.before+syntax.StartLine, hint,
-			"a quotation mark stands within a cell that does not begin with one")
+			"an unquoted cell contains a quotation mark")
 	}
 	return err
 }
@@ -202,11 +202,11 @@ func (r *csvReader) cannotRead(err error) error {
 func (r *csvReader) entry(row []string, line int) (Entry, error) {
 	for i, cell := range row {
 		if (i >= len(r.header) || r.header[i] == "") && strings.TrimSpace(cell) != "" {
-			return Entry{}, fault(line, "a cell with a separator in it stands in quotation marks",
-				"cell %d, %.40q, stands in no column that has a name", i+1, cell)
+			return Entry{}, fault(line, "quote a cell that contains a separator",
+				"cell %d, %.40q, is not in a named column", i+1, cell)
 		}
 		if !utf8.ValidString(cell) {
-			return Entry{}, fault(line, "save the file as CSV UTF-8", "cell %d is no UTF-8 text", i+1)
+			return Entry{}, fault(line, "save the file as CSV UTF-8", "cell %d is not valid UTF-8", i+1)
 		}
 	}
 	cells := [3]string{}
@@ -215,7 +215,7 @@ func (r *csvReader) entry(row []string, line int) (Entry, error) {
 		case at >= 0 && at < len(row):
 			cells[column] = row[at]
 		case columns[column] != encodingColumn:
-			return Entry{}, fault(line, "is the file whole? An empty value has its separator too",
+			return Entry{}, fault(line, "is the file complete? An empty value still needs its separator",
 				"the row ends before its %s", columns[column])
 		}
 	}
@@ -225,14 +225,14 @@ func (r *csvReader) entry(row []string, line int) (Entry, error) {
 	case "":
 		if e.Key != strings.TrimSpace(e.Key) {
 			return Entry{}, fault(line,
-				`delete the blank; if it is meant, write the key as a JSON string, and json under encoding`,
-				"the key %.60q begins or ends with a blank", e.Key)
+				`delete the space, or write the key as a JSON string and set its encoding to json`,
+				"the key %.60q begins or ends with a space", e.Key)
 		}
 		return e, nil
 	case asJSON, asBase64, bothBase64:
 	default:
-		return Entry{}, fault(line, "leave the encoding empty if the cells are the texts themselves",
-			"the encoding %.40q is neither json nor base64 nor base64-both", cells[2])
+		return Entry{}, fault(line, "leave the encoding empty for plain text",
+			"the encoding %.40q is not json, base64 or base64-both", cells[2])
 	}
 	var err error
 	if e.Key, err = decoded(e.Key); err == nil {
@@ -245,7 +245,7 @@ func (r *csvReader) entry(row []string, line int) (Entry, error) {
 		e.Value, err = fromBase64(e.Value)
 	}
 	if err != nil {
-		return Entry{}, fault(line, "empty the encoding if the cells are the texts themselves",
+		return Entry{}, fault(line, "leave the encoding empty for plain text",
 			"the encoding is %s: %v", encoding, err)
 	}
 	return e, nil

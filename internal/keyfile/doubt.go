@@ -61,15 +61,15 @@ func isText(s string) bool {
 
 // doubt returns an error if the file may be a piece of etcd's or Consul's dump, and says which; else nil.
 func (s *base64Signs) doubt() (*Error, Format) {
-	const asText = "; --format jsonl stores them as they stand, which is right for an export of this store"
+	const asText = "; --format jsonl stores them unchanged, which is right for an export of this store"
 	switch {
 	case s.plainValue:
 	case !s.plainKey && s.encodedKey:
 		return fault(0, "--format etcd decodes them"+asText,
-			"all keys and values look like base64, as in etcd's dump: whether they are cannot be told"), Etcd
+			"all keys and values look like base64, as in an etcd dump, but may be plain text"), Etcd
 	case s.encodedValue:
 		return fault(0, "--format consul decodes them"+asText,
-			"all values look like base64, as in Consul's dump: whether they are cannot be told"), Consul
+			"all values look like base64, as in a Consul dump, but may be plain text"), Consul
 	}
 	return nil, ""
 }

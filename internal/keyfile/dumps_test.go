@@ -68,7 +68,7 @@ func TestReaderStoresWhatTheMakerMeantOrNamesTheFlag(t *testing.T) {
 		{`[{"key":"dir/","flags":0,"value":null}]`, "", "^dir/=/0/true$"},
 		{`[{"key":"name","value":"true"},{"key":"year","value":"2026"}]`, "", "^name=true/0/false year=2026/0/false$"},
 		{"key,value\r\na,\"1\r\n2\n3\"\r\n", "", "^a=1\r\n2\n3/0/false$"},
-		{strings.Repeat("\x00", 16) + "\xed\xda\x0c\xed\x02", "", "refused: it is a snapshot of etcd"},
+		{strings.Repeat("\x00", 16) + "\xed\xda\x0c\xed\x02", "", "refused: it is an etcd snapshot"},
 	} {
 		if got := describe(c.text, c.format); !regexp.MustCompile(c.want).MatchString(got) {
 			t.Errorf("%q as %q: %q, want %q", c.text, c.format, got, c.want)

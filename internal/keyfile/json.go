@@ -96,16 +96,16 @@ func (r *jsonReader) end(line int) error {
 	}
 	var after struct{ More bool }
 	if json.Unmarshal(append([]byte(`{"list":[]`), rest...), &after) != nil {
-		return fault(line, "is the file whole? Of several dumps, import one at a time",
+		return fault(line, "is the file complete? Import one dump at a time",
 			"the dump is cut off after its keys, or something follows it")
 	}
 	if after.More {
-		part := "jq '.keys' FILE cuts out the keys that it has"
+		part := "jq '.keys' FILE extracts the keys that it has"
 		if r.maker == Etcd {
 			part = "jq '.kvs' FILE | paxosctl import --format etcd - imports the keys that it has"
 		}
 		return fault(line, "write the file again without --limit; "+part,
-			`the dump says "more":true, so it has only a part of the keys`)
+			`the dump says "more":true, so some keys are missing`)
 	}
 	return io.EOF
 }
@@ -114,7 +114,7 @@ func (r *jsonReader) cannotRead(line int, err error) error {
 	var size kv.SizeError
 	var form jsonlines.FormError
 	if errors.As(err, &size) || errors.As(err, &form) {
-		return fault(line, "is the file whole? Each key is a JSON object", "%v", err)
+		return fault(line, "is the file complete? Each key is a JSON object", "%v", err)
 	}
 	return err
 }
@@ -229,15 +229,15 @@ func (r *jsonReader) checkMaker(o *jsonEntry) error {
 	if maker == JSONLines {
 		other = r.maker
 	}
-	return fault(0, fmt.Sprintf("--format %s decodes all of them; else import the two kinds apart", other),
-		"some keys look like %s's, whose values are base64, and some do not: which values are text cannot be told",
+	return fault(0, fmt.Sprintf("--format %s decodes all of them; or import the two kinds separately", other),
+		"some keys look like %s's, whose values are base64, and some do not: cannot tell which values are text",
 		other)
 }
 
 func fromBase64(text string) (string, error) {
 	b, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
-		return "", errors.New("that is not base64")
+		return "", errors.New("invalid base64")
 	}
 	return string(b), nil
 }

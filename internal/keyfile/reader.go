@@ -63,7 +63,7 @@ func (r *Reader) Next() (Entry, error) {
 		return Entry{}, fault(e.Line, "delete the line, or give it a key", "the key is empty")
 	case r.wide && strings.Contains(e.Key+e.Value, "\ufffd"):
 		// The decoder puts this character where it can read nothing.
-		return Entry{}, fault(e.Line, "save the file as UTF-8", "a character of the UTF-16 text is broken")
+		return Entry{}, fault(e.Line, "save the file as UTF-8", "the UTF-16 text has an invalid character")
 	}
 	if r.guessed && !e.IsName {
 		r.signs.add(&e)
@@ -77,7 +77,7 @@ func (r *Reader) end() error {
 	doubt, maker := r.signs.doubt()
 	lines, isJSON := r.entries.(*jsonReader)
 	rows, _ := r.entries.(*csvReader)
-	const asText = " decodes them; --format csv stores them as they stand"
+	const asText = " decodes them; --format csv stores them unchanged"
 	switch {
 	case doubt == nil, isJSON && (lines.stated || lines.marked), !isJSON && rows.hasEncoding():
 		return io.EOF
@@ -85,9 +85,9 @@ func (r *Reader) end() error {
 		r.warning = doubt
 		return io.EOF
 	case !isJSON && maker == Etcd:
-		doubt.Hint = "a column encoding with base64-both" + asText
+		doubt.Hint = "an encoding column with base64-both" + asText
 	case !isJSON:
-		doubt.Hint = "a column encoding with base64" + asText
+		doubt.Hint = "an encoding column with base64" + asText
 	}
 	return doubt
 }

@@ -17,10 +17,10 @@ const peeked = 64 << 10
 var notText = []struct{ begin, detail, hint string }{
 	{"PK\x03\x04", "it is a ZIP archive, as spreadsheets save them",
 		"save the sheet as CSV (UTF-8), or unpack the archive"},
-	{"\xd0\xcf\x11\xe0", "it is a file of an old Excel", "save the sheet as CSV (UTF-8)"},
+	{"\xd0\xcf\x11\xe0", "it is an old Excel file", "save the sheet as CSV (UTF-8)"},
 	{"paxossnp", "it is a backup", "paxosctl restore FILE --prefix TEXT writes its keys that begin with TEXT"},
 	{"\x1f\x8b", "it is compressed with gzip", "gunzip -c FILE | paxosctl import -"},
-	{"meta.json\x00", "it is a snapshot of Consul", "restore it in Consul, and import what consul kv export writes"},
+	{"meta.json\x00", "it is a Consul snapshot", "restore it in Consul, and import what consul kv export writes"},
 	{"(\xb5/\xfd", "it is compressed with zstd", "zstd -dc FILE | paxosctl import -"},
 }
 
@@ -39,7 +39,7 @@ func text(in io.Reader) (r *bufio.Reader, wide bool, err error) {
 		return nil, false, err
 	}
 	if len(head) == 0 {
-		return nil, false, fault(0, "did the program that wrote it fail? An export of no keys has one line",
+		return nil, false, fault(0, "did the program that wrote it fail? Even an empty export has one line",
 			"the file is empty")
 	}
 	for _, n := range notText {
@@ -49,7 +49,7 @@ func text(in io.Reader) (r *bufio.Reader, wide bool, err error) {
 	}
 	if len(head) > boltMagicAt && bytes.HasPrefix(head[boltMagicAt:], []byte(boltMagic)) {
 		return nil, false, fault(0, "restore it with etcdutl, start etcd, and import what etcdctl get --prefix '' -w "+
-			"json writes", "it is a snapshot of etcd, or another database of bbolt")
+			"json writes", "it is an etcd snapshot or another bbolt database")
 	}
 	if wideText := utf16Of(head); wideText != nil {
 		r, wide = bufio.NewReaderSize(transform.NewReader(r, wideText.NewDecoder()), peeked), true

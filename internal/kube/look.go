@@ -110,8 +110,8 @@ func (c *Cluster) get(ctx context.Context, path string, into any) error {
 }
 
 func (c *Cluster) unreachable(err error) error {
-	return &Error{Kind: Unreachable, Detail: fmt.Sprintf("%s cannot be asked: %v", c.where(), cause(err)),
-		Hint: "nothing was changed; does Kubernetes run? See " + c.Kubectl("get pods"), Err: err}
+	return &Error{Kind: Unreachable, Detail: fmt.Sprintf("%s cannot be reached: %v", c.where(), cause(err)),
+		Hint: "nothing was changed; is Kubernetes running? See " + c.Kubectl("get pods"), Err: err}
 }
 
 // cause is an error of the network without the request that it was about.
@@ -144,11 +144,12 @@ func (c *Cluster) refused(response *http.Response, text []byte, what string) err
 func (c *Cluster) forbidden(code int, message string) *Error {
 	detail := fmt.Sprintf("%s refuses: %s", c.where(), message)
 	if code == http.StatusUnauthorized {
-		return &Error{Kind: Forbidden, Detail: detail, Hint: "it does not know the user of the context (any more): kubectl config view shows who that is"}
+		return &Error{Kind: Forbidden, Detail: detail,
+			Hint: "the API server does not know the context's user: see kubectl config view"}
 	}
 	return &Error{Kind: Forbidden, Detail: detail,
-		Hint: "it takes the verbs list of pods and deployments, and get, create, update and delete of pods/proxy and " +
-			"services/proxy, in the namespace " + c.Namespace + "; with TLS also create of pods/portforward"}
+		Hint: "you need list on pods and deployments, and get, create, update and delete on pods/proxy and " +
+			"services/proxy, in the namespace " + c.Namespace + "; with TLS also create on pods/portforward"}
 }
 
 // Nodes gives the nodes as they were when they were last looked at.

@@ -75,7 +75,8 @@ func Open(o Options) (*Cluster, error) {
 	}
 	transport, err := rest.TransportFor(config)
 	if err != nil {
-		return nil, &Error{Kind: BadConfig, Detail: fmt.Sprintf("the rights of context %q: %v", name, err), Hint: "kubectl config view shows it", Err: err}
+		return nil, &Error{Kind: BadConfig, Detail: fmt.Sprintf("the credentials of context %q: %v", name, err),
+			Hint: "kubectl config view shows it", Err: err}
 	}
 	base.Path, base.RawPath = strings.TrimRight(base.Path, "/"), ""
 	return &Cluster{Context: name, Namespace: cmp.Or(o.Namespace, DefaultNamespace), Server: base.Redacted(),
@@ -86,9 +87,10 @@ func noContext(name string, there []string) error {
 	if len(there) == 0 {
 		detail := "there is no kubeconfig with a context"
 		if name != "" {
-			detail = fmt.Sprintf("there is no context %q, and no other either: there is no kubeconfig", name)
+			detail = fmt.Sprintf("there is no context %q, because there is no kubeconfig", name)
 		}
-		return &Error{Kind: NoContext, Detail: detail, Hint: "$KUBECONFIG says where it is, else it is ~/.kube/config; scripts/deploy-paxos-k8s.sh makes a cluster, and its context"}
+		return &Error{Kind: NoContext, Detail: detail, Hint: "the kubeconfig is $KUBECONFIG or ~/.kube/config; " +
+			"scripts/deploy-paxos-k8s.sh creates a cluster and its context"}
 	}
 	hint := "there are " + strings.Join(there, ", ")
 	if len(there) == 1 {

@@ -15,13 +15,18 @@ func TestWhatIsWrongWithTheWayIsToldApart(t *testing.T) {
 		kind    Kind
 		words   []string
 	}{
-		"no such context":        {nil, Options{Context: "nowhere"}, NoContext, []string{`no context "nowhere"`, "there are elsewhere, here"}},
-		"no kubeconfig":          {func(t *testing.T, _ *apiServer) { t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none")) }, Options{}, NoContext, []string{"there is no kubeconfig", "$KUBECONFIG"}},
-		"no kubeconfig, by name": {func(t *testing.T, _ *apiServer) { t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none")) }, Options{Context: "a"}, NoContext, []string{`no context "a", and no other`}},
-		"no API server":          {func(t *testing.T, _ *apiServer) { kubeconfig(t, "http://127.0.0.1:1", "here") }, Options{}, Unreachable, []string{"context here at http://127.0.0.1:1 cannot be asked: ", "connection refused"}},
-		"not its user":           {func(_ *testing.T, s *apiServer) { s.forbids = "/pods" }, Options{}, Forbidden, []string{`User "ana" cannot do that`, "services/proxy"}},
-		"no namespace":           {nil, Options{Namespace: "other"}, NotDeployed, []string{"not found", "deploy first: scripts/deploy-paxos-k8s.sh --context here"}},
-		"no nodes":               {func(_ *testing.T, s *apiServer) { s.pods, s.deployed = nil, s.deployed[3:] }, Options{}, NotDeployed, []string{"deploy first"}},
+		"no such context": {nil, Options{Context: "nowhere"}, NoContext, []string{`no context "nowhere"`, "there are elsewhere, here"}},
+		"no kubeconfig":   {func(t *testing.T, _ *apiServer) { t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none")) }, Options{}, NoContext, []string{"there is no kubeconfig", "$KUBECONFIG"}},
+		"no kubeconfig, by name": {func(t *testing.T, _ *apiServer) {
+			t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(),
+				"none"))
+		}, Options{Context: "a"}, NoContext, []string{`no context "a", because there is no kubeconfig`}},
+		"no API server": {func(t *testing.T, _ *apiServer) { kubeconfig(t, "http://127.0.0.1:1", "here") },
+			Options{}, Unreachable, []string{"context here at http://127.0.0.1:1 cannot be reached: ",
+				"connection refused"}},
+		"not its user": {func(_ *testing.T, s *apiServer) { s.forbids = "/pods" }, Options{}, Forbidden, []string{`User "ana" cannot do that`, "services/proxy"}},
+		"no namespace": {nil, Options{Namespace: "other"}, NotDeployed, []string{"not found", "deploy first: scripts/deploy-paxos-k8s.sh --context here"}},
+		"no nodes":     {func(_ *testing.T, s *apiServer) { s.pods, s.deployed = nil, s.deployed[3:] }, Options{}, NotDeployed, []string{"deploy first"}},
 	} {
 		t.Run(about, func(t *testing.T) {
 			s := newAPIServer(t)

@@ -40,7 +40,8 @@ func (c *Cluster) judge(response *http.Response, to target) *Error {
 	}
 	if response.StatusCode == http.StatusTooManyRequests {
 		_ = response.Body.Close()
-		return &Error{Kind: NodeDown, Detail: c.where() + " has too much to do, and did not pass it on", Hint: "nothing was changed; try again later"}
+		return &Error{Kind: NodeDown, Detail: c.where() + " is overloaded and did not forward the request",
+			Hint: "nothing was changed; try again later"}
 	}
 	if !strings.HasPrefix(kind, "application/json") {
 		return nil
@@ -56,7 +57,8 @@ func (c *Cluster) judge(response *http.Response, to target) *Error {
 	case response.StatusCode == http.StatusUnauthorized, response.StatusCode == http.StatusForbidden:
 		return c.forbidden(response.StatusCode, s.Message)
 	case response.StatusCode >= 500 && !neverSent(s.Message, to.replay):
-		return &Error{Kind: Lost, Detail: fmt.Sprintf("the API server had no answer to pass back: %s%s", s.Message, c.stateOf(to)), Hint: c.downHint(to)}
+		return &Error{Kind: Lost, Detail: fmt.Sprintf("the API server got no answer from the node: %s%s",
+			s.Message, c.stateOf(to)), Hint: c.downHint(to)}
 	}
 	if to.ip != "" {
 		c.doubt(to.ip, response.StatusCode == http.StatusNotFound)
@@ -88,7 +90,7 @@ func (c *Cluster) stateOf(to target) string {
 func (c *Cluster) downHint(to target) string {
 	n := c.Node(to.node)
 	if n.Role == "" {
-		return c.Kubectl("get deployments,pods") + " shows what there is"
+		return c.Kubectl("get deployments,pods") + " shows what is deployed"
 	}
 	return c.Remedy(n)
 }

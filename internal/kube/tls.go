@@ -50,7 +50,7 @@ func (c *Cluster) Secure(ctx context.Context) error {
 		return &Error{
 			Kind:   BadConfig,
 			Detail: fmt.Sprintf("the Secret %s cannot be used: %v", OperatorSecret, err),
-			Hint:   c.Deploy() + " --renew makes all certificates anew",
+			Hint:   c.Deploy() + " --renew renews all certificates",
 			Err:    err,
 		}
 	}
@@ -80,7 +80,7 @@ func operatorConfig(files map[string][]byte) (*tls.Config, error) {
 		return nil, err
 	}
 	if end := own.Leaf.NotAfter; time.Now().After(end) {
-		return nil, fmt.Errorf("its certificate ended on %s", end.Format(time.DateOnly))
+		return nil, fmt.Errorf("its certificate expired on %s", end.Format(time.DateOnly))
 	}
 	authorities := x509.NewCertPool()
 	if !authorities.AppendCertsFromPEM(files["ca.crt"]) {

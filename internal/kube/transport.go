@@ -88,7 +88,8 @@ func (c *Cluster) target(request *http.Request) (target, error) {
 		return to, err
 	}
 	if name == "" {
-		return to, &Error{Kind: NodeDown, Detail: fmt.Sprintf("no pod in the namespace %s has this address (any more)", c.Namespace), Hint: c.Kubectl("get pods -o wide") + " shows those that there are"}
+		return to, &Error{Kind: NodeDown, Detail: fmt.Sprintf("no pod in the namespace %s has this address",
+			c.Namespace), Hint: c.Kubectl("get pods -o wide") + " lists the pods"}
 	}
 	to.ip, to.node = host, c.nodeOf(name)
 	to.path = namespace + "/pods/" + c.proxyScheme + url.PathEscape(name) + ":" + cmp.Or(port, "80") + "/proxy"
@@ -147,7 +148,8 @@ func passes(u *url.URL) bool {
 }
 
 func (c *Cluster) cannotPass(u *url.URL) *Error {
-	return &Error{Detail: fmt.Sprintf("%s does not pass through the proxy of the API server, which tidies up the slashes and dots in it; nothing was asked of anybody", u.EscapedPath()),
+	return &Error{Detail: fmt.Sprintf("%s cannot pass the API server's proxy, which rewrites its slashes and dots; "+
+		"nothing was sent", u.EscapedPath()),
 		Hint: fmt.Sprintf("%s in another terminal, then --endpoints 127.0.0.1:6001", c.Kubectl("port-forward service/client1 6001:6000"))}
 }
 

@@ -285,7 +285,8 @@ func TestAHangingAPIServerIsNoAnswerInTime(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		_, err := clientOf(t, c, "client1:6000").Send(ctx, "v")
-		if e := (*Error)(nil); !errors.Is(err, client.ErrUnavailable) || !errors.As(err, &e) || !strings.Contains(e.Detail, "context here at https://h cannot be asked: no answer in time") {
+		if e := (*Error)(nil); !errors.Is(err, client.ErrUnavailable) || !errors.As(err,
+			&e) || !strings.Contains(e.Detail, "context here at https://h cannot be reached: no answer in time") {
 			t.Error(err)
 		}
 	})

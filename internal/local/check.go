@@ -28,7 +28,7 @@ func (c *Cluster) Check() error {
 	var bad error
 	given.Visit(func(f *pflag.Flag) {
 		if slices.Contains(ours, f.Name) {
-			bad = fmt.Errorf("--%s is not for all nodes alike: each is given its own", f.Name)
+			bad = fmt.Errorf("--%s cannot be set for all nodes: each gets its own value", f.Name)
 		}
 	})
 	if bad != nil {

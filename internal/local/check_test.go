@@ -13,7 +13,7 @@ func TestFlagsForAllNodesAreCheckedBeforeTheyAreKept(t *testing.T) {
 		"":                            "",
 		"--log-level debug":           "",
 		"--window 8 --tick 20ms":      "",
-		"--id x":                      "--id is not for all nodes alike",
+		"--id x":                      "--id cannot be set for all nodes",
 		"--join 127.0.0.1:1":          "--join is not",
 		"--data /tmp":                 "--data is not",
 		"--cluster-name other":        "--cluster-name is not",

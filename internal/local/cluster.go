@@ -50,8 +50,8 @@ func New(o Options) (*Cluster, error) {
 	return c, nil
 }
 
-// ErrNoDirectory means that a path names something else than a directory.
-var ErrNoDirectory = errors.New("is no directory")
+// ErrNoDirectory means that a path is not a directory.
+var ErrNoDirectory = errors.New("is not a directory")
 
 // Saved gives the options with which the cluster in dir was last started;
 // found is false when there never was one.
@@ -59,7 +59,7 @@ func Saved(dir string) (o Options, found bool, err error) {
 	text, err := os.ReadFile(filepath.Join(dir, savedName))
 	switch info, bad := os.Stat(dir); {
 	case bad == nil && !info.IsDir():
-		return o, false, fmt.Errorf("%s %w: --data is for the directory of a local cluster", dir, ErrNoDirectory)
+		return o, false, fmt.Errorf("%s %w: --data names the directory of a local cluster", dir, ErrNoDirectory)
 	case errors.Is(err, fs.ErrNotExist):
 		return Options{Dir: dir}, false, nil
 	}
@@ -67,8 +67,8 @@ func Saved(dir string) (o Options, found bool, err error) {
 		err = json.Unmarshal(text, &o)
 	}
 	if err != nil {
-		return o, false, fmt.Errorf("%s cannot be read (it only keeps ports and numbers of nodes: remove it to start with the usual ones): %w",
-			filepath.Join(dir, savedName), err)
+		return o, false, fmt.Errorf("%s cannot be read (it holds only ports and node counts: "+
+			"remove it to use the defaults): %w", filepath.Join(dir, savedName), err)
 	}
 	o.Dir = dir
 	return o, true, nil
@@ -85,7 +85,8 @@ const (
 func (c *Cluster) checkVoters() error {
 	old, found, err := Saved(c.opts.Dir)
 	if err == nil && found && old.Acceptors != c.opts.Acceptors {
-		err = fmt.Errorf("the cluster in %s has %d acceptors, not %d: who votes is written on their disks", c.opts.Dir, old.Acceptors, c.opts.Acceptors)
+		err = fmt.Errorf("the cluster in %s has %d acceptors, not %d: their disks record the members",
+			c.opts.Dir, old.Acceptors, c.opts.Acceptors)
 	}
 	return err
 }

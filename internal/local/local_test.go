@@ -213,8 +213,9 @@ func TestLastWords(t *testing.T) {
 	testutil.Must(t, os.MkdirAll(filepath.Dir(c.LogFile("client1")), 0o755))
 	for words, want := range map[string]string{
 		`{"level":"info","msg":"stopping"}` + "\n" + `{"level":"info","msg":"stopped"}`: "",
-		`{"level":"info","msg":"stopping"}`:                                             "killed, it seems: it did not say why",
-		`{"level":"error","msg":"the node ends","error":"a full disk"}`:                 "the node ends: a full disk",
+		`{"level":"info","msg":"stopping"}`: "probably killed: it logged " +
+			"no reason",
+		`{"level":"error","msg":"the node ends","error":"a full disk"}`: "the node ends: a full disk",
 		"": "its process is gone, and its log is empty",
 	} {
 		testutil.Must(t, os.WriteFile(c.LogFile("client1"), []byte(words+"\n"), 0o644))

@@ -34,7 +34,7 @@ func look(pid int) (birth string, status Status, err error) {
 	fields := strings.Fields(string(text[end+1:]))
 	const state, threads, started = 0, 17, 19 // fields 3, 20 and 22 of proc(5)
 	if end < 0 || len(fields) <= started {
-		return "", Stopped, fmt.Errorf("/proc/%d/stat cannot be understood: %q", pid, text)
+		return "", Stopped, fmt.Errorf("cannot parse /proc/%d/stat: %q", pid, text)
 	}
 	birth = fields[started] + "@" + bootID()
 	switch fields[state] {

@@ -156,7 +156,7 @@ func (o Options) With(ids ...paxos.NodeID) (Options, error) {
 	have := o.nodes()
 	for _, id := range ids {
 		if !slices.ContainsFunc(have, func(n Node) bool { return n.ID == id }) {
-			return o, fmt.Errorf("%q is no id of a local node: a role and a number from 1 to %d, such as acceptor4",
+			return o, fmt.Errorf("%q is not a local node id: use a role and a number from 1 to %d, such as acceptor4",
 				string(id), mostNodes)
 		}
 	}

@@ -157,10 +157,10 @@ func (c *Cluster) lastWords(id paxos.NodeID) string {
 			last += ": " + line.Error
 		}
 		if line.Message == ToldToStop {
-			return "" // somebody told it to
+			return "" // it was told to stop
 		}
 		if line.Level == "info" || line.Level == "debug" {
-			return "killed, it seems: it did not say why" // whoever ends by itself says so last
+			return "probably killed: it logged no reason" // a node that exits logs why
 		}
 	}
 	if last == "" {

@@ -34,13 +34,13 @@ type PortError struct {
 func (e *PortError) Error() string {
 	switch {
 	case e.Cluster != "":
-		return fmt.Sprintf("%s needs %s, which the local cluster in %s has", e.ID, e.Address, e.Cluster)
+		return fmt.Sprintf("%s needs %s, which the local cluster in %s uses", e.ID, e.Address, e.Cluster)
 	case e.Taken():
-		return fmt.Sprintf("%s needs %s, which a process that is not of this cluster holds (%v)", e.ID, e.Address, e.Err)
+		return fmt.Sprintf("%s needs %s, which a process outside this cluster uses (%v)", e.ID, e.Address, e.Err)
 	case errors.Is(e.Err, syscall.EADDRNOTAVAIL):
-		return fmt.Sprintf("%s needs %s, and this machine has no address %s (%v)", e.ID, e.Address, host, e.Err)
+		return fmt.Sprintf("%s needs %s, but this machine has no address %s (%v)", e.ID, e.Address, host, e.Err)
 	}
-	return fmt.Sprintf("%s needs %s, and may not have it (%v)", e.ID, e.Address, e.Err)
+	return fmt.Sprintf("%s needs %s, but cannot listen there (%v)", e.ID, e.Address, e.Err)
 }
 
 // Taken reports whether another process has the port.
@@ -247,7 +247,7 @@ func lock(dir string) (unlock func(), err error) {
 		case err == nil:
 			return true, "", nil
 		case errors.Is(err, syscall.EWOULDBLOCK), errors.Is(err, syscall.EINTR):
-			return false, "another process, which has been starting nodes there all the time", nil
+			return false, "another process that is starting nodes in this directory", nil
 		default:
 			return false, "", fmt.Errorf("flock: %w", err)
 		}

@@ -125,7 +125,7 @@ func (c *Cluster) kill(n Node) error {
 	ctx, cancel := context.WithTimeout(context.Background(), killPatience)
 	defer cancel()
 	if !gone(ctx, p) {
-		return fmt.Errorf("%s (process %d) was killed and is still there after %v", n.ID, p.pid, killPatience)
+		return fmt.Errorf("%s (process %d) was killed but still exists after %v", n.ID, p.pid, killPatience)
 	}
 	c.forget(n.ID, p)
 	return nil

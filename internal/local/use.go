@@ -35,7 +35,7 @@ func (c *Cluster) WaitUse(ctx context.Context, tell Tell) error {
 	return poll(ctx, askEvery, func() (bool, string, error) {
 		services := c.inState(paxos.ClientRole, Running)
 		if len(services) == 0 {
-			return false, "", errors.New("no client service runs any more")
+			return false, "", errors.New("no client service is running")
 		}
 		services = slices.DeleteFunc(services, func(n Node) bool { return answered[n.ID] == 2 })
 		why := c.askWithin(ctx, useLimit, services, func(ctx context.Context, n Node) string {

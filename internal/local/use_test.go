@@ -81,9 +81,9 @@ func TestNodesInheritNoOpenFiles(t *testing.T) {
 
 func TestAPortThatCannotBeHadSaysWhy(t *testing.T) {
 	for number, want := range map[syscall.Errno]string{
-		syscall.EADDRINUSE:    "which a process that is not of this cluster holds",
+		syscall.EADDRINUSE:    "which a process outside this cluster uses",
 		syscall.EADDRNOTAVAIL: "this machine has no address 127.0.0.1",
-		syscall.EACCES:        "may not have it",
+		syscall.EACCES:        "cannot listen there",
 	} {
 		err := &PortError{"client1", "127.0.0.1:6001", number, ""}
 		if !strings.Contains(err.Error(), want) || err.Taken() != (number == syscall.EADDRINUSE) || strings.Contains(err.Error(), "process") != err.Taken() {
@@ -95,7 +95,8 @@ func TestAPortThatCannotBeHadSaysWhy(t *testing.T) {
 func TestAFileIsNoDirectoryOfACluster(t *testing.T) {
 	file := t.TempDir() + "/file"
 	testutil.Must(t, os.WriteFile(file, nil, 0o644))
-	if _, _, err := Saved(file); !errors.Is(err, ErrNoDirectory) || !strings.HasPrefix(err.Error(), file+" is no directory") {
+	if _, _, err := Saved(file); !errors.Is(err, ErrNoDirectory) || !strings.HasPrefix(err.Error(),
+		file+" is not a directory") {
 		t.Errorf("%v", err)
 	}
 }

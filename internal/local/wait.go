@@ -33,7 +33,7 @@ type LateError struct {
 func (e *LateError) Error() string {
 	cause := e.Cause.Error()
 	if e.Cause == context.DeadlineExceeded {
-		cause = "the time is up"
+		cause = "timed out"
 	}
 	return cause + "; still waiting for " + e.Pending
 }
@@ -139,9 +139,9 @@ type EndedError struct {
 // Error implements error.
 func (e *EndedError) Error() string {
 	if e.Hint == "" {
-		return fmt.Sprintf("%s does not run: it was stopped or killed, or never started", e.ID)
+		return fmt.Sprintf("%s is not running: it was stopped or killed, or never started", e.ID)
 	}
-	return fmt.Sprintf("%s has ended: %s (all it said is in %s)", e.ID, e.Hint, e.Log)
+	return fmt.Sprintf("%s has ended: %s (its log is %s)", e.ID, e.Hint, e.Log)
 }
 
 func (c *Cluster) ended(id paxos.NodeID, st State) error {
@@ -192,7 +192,8 @@ func (c *Cluster) do(request *http.Request, to any) (status int, err error) {
 		return response.StatusCode, &p
 	}
 	if err := json.Unmarshal(text, to); err != nil {
-		return response.StatusCode, fmt.Errorf("%s answers %s with something else than JSON: %w", request.URL.Host, response.Status, err)
+		return response.StatusCode, fmt.Errorf("%s answers %s with invalid JSON: %w",
+			request.URL.Host, response.Status, err)
 	}
 	return response.StatusCode, nil
 }

@@ -46,7 +46,7 @@ func (c *credentials) clientConfig(cluster string, whom certs.Node) *tls.Config 
 				return err
 			}
 			if names := namesOf(s, cluster); !isNamed(names, whom) {
-				return fmt.Errorf("the certificate there is for %v, and not for %s of the cluster %s", names.Nodes,
+				return fmt.Errorf("the peer's certificate is for %v, not for %s of the cluster %s", names.Nodes,
 					nameOf(whom), cluster)
 			}
 			return nil

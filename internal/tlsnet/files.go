@@ -47,7 +47,7 @@ func (f Files) read(o Owner) (*credentials, error) {
 		return nil, fmt.Errorf("--tls-ca: %w", err)
 	}
 	if c.ends, err = c.verify(); err != nil {
-		return nil, fmt.Errorf("--tls-cert: %s is not good with the authorities of --tls-ca: %w", f.Certificate, err)
+		return nil, fmt.Errorf("--tls-cert: %s cannot be verified with --tls-ca: %w", f.Certificate, err)
 	}
 	if names := certs.NamesIn(c.certificate.Leaf, o.Cluster); !isNamed(names, o.Node) {
 		return nil, fmt.Errorf("--tls-cert: %s does not name this node; it needs the URI %s", f.Certificate,
@@ -87,7 +87,7 @@ func usageError(err error, usage x509.ExtKeyUsage) error {
 	if !errors.As(err, &invalid) || invalid.Reason != x509.IncompatibleUsage {
 		return err
 	}
-	return fmt.Errorf("a node's certificate is for servers and clients, and it lacks %s: %w", usage, err)
+	return fmt.Errorf("a node's certificate must allow server and client use, but lacks %s: %w", usage, err)
 }
 
 func firstEnd(chain []*x509.Certificate) time.Time {

@@ -128,7 +128,7 @@ func TestNodesKnowEachOtherByTheirCertificates(t *testing.T) {
 	for _, whom := range []certs.Node{{Role: paxos.AcceptorRole, ID: "acceptor2"},
 		{Role: paxos.LearnerRole, ID: "acceptor1"},
 		{Role: paxos.LearnerRole}} {
-		if _, err := dialled(d, s.Addr().String(), whom); err == nil || !strings.Contains(err.Error(), "and not for") {
+		if _, err := dialled(d, s.Addr().String(), whom); err == nil || !strings.Contains(err.Error(), ", not for") {
 			t.Errorf("%v was asked for: %v", whom, err)
 		}
 		<-s.came
@@ -300,7 +300,7 @@ func TestWhatIsWrongWithFilesIsSaid(t *testing.T) {
 		"cannot be read as a certificate":     func(_ string, f *Files) { f.Certificate = f.Key },
 		"cannot be read as a key":             func(_ string, f *Files) { f.Key = f.Certificate },
 		"needs the URI paxos:paxos/acceptor/": func(dir string, _ *Files) { a.Write(t, dir, a.Node(t, learner1)) },
-		"is not good with the authorities": func(dir string, f *Files) {
+		"cannot be verified with --tls-ca": func(dir string, f *Files) {
 			other.Write(t, dir, other.Node(t, acceptor1))
 			f.Certificate, f.Key = filepath.Join(dir, "own.pem"), filepath.Join(dir, "own.key")
 		},

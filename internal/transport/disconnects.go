@@ -63,7 +63,7 @@ func (h *Hub) probe(peer paxos.NodeID) {
 	d.mu.Lock()
 	delete(d.ended, peer)
 	d.mu.Unlock()
-	h.log.WithField("peer", string(peer)).Debug("nobody listens there any more")
+	h.log.WithField("peer", string(peer)).Debug("the peer no longer listens")
 	d.down(peer)
 }
 

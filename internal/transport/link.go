@@ -71,7 +71,7 @@ func (l *link) run(ctx context.Context) {
 		log.Debugf("no stream: %v", err)
 		if why := wrongRelease(err); why != told {
 			told = why
-			log.Warnf("no stream, as long as this is so: %s", why)
+			log.Warnf("cannot open a stream: %s", why)
 		}
 		// Queued messages are old when the next stream opens. A role that still needs an answer asks again.
 		l.queue.drop()
@@ -89,7 +89,7 @@ func (l *link) run(ctx context.Context) {
 func (l *link) connect(ctx context.Context, address string) error {
 	role := l.hub.RoleOf(l.to)
 	if endpoints[role] == "" {
-		return fmt.Errorf("its role is not known")
+		return fmt.Errorf("the peer's role is unknown")
 	}
 	s, err := l.dial(ctx, address, role)
 	if err != nil {
@@ -105,7 +105,7 @@ func (l *link) connect(ctx context.Context, address string) error {
 
 // errOtherLeads ends a stream to the wrong one of two processes under one id: it says that its id leads, and does not
 // lead itself.
-var errOtherLeads = errors.New("another process of this id leads")
+var errOtherLeads = errors.New("another process with this id leads")
 
 // handle takes what the peer sends. It ends the stream, so that run tries the next address, if another process under
 // the peer's id leads.
@@ -173,7 +173,7 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 		return fmt.Errorf("status %d: %s", response.StatusCode, text)
 	}
 	if from := response.Header.Get(HeaderFrom); from != string(l.to) {
-		return fmt.Errorf("%s answers, %s was asked", from, l.to)
+		return fmt.Errorf("reached %s instead of %s", from, l.to)
 	}
 	if err := l.hub.checkAnswer(l.to, response.Header); err != nil {
 		return err

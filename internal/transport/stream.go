@@ -86,7 +86,7 @@ func (s *stream) read() error {
 			return fmt.Errorf("the stream of %s carries a message from %q", s.Peer, string(e.From))
 		}
 		if kind := e.Message.Kind(); s.Role != "" && !Sends(s.Role, kind) {
-			return fmt.Errorf("%s is a %s by its certificate, and sends %s", s.Peer, s.Role, kind)
+			return fmt.Errorf("%s is a %s by its certificate and may not send %s", s.Peer, s.Role, kind)
 		}
 		if err := s.handle(e); err != nil {
 			return err

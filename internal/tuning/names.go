@@ -44,5 +44,5 @@ func Check(value []string) error {
 	if alone || len(value) > 0 && !slices.ContainsFunc(value, unknown) {
 		return nil
 	}
-	return fmt.Errorf("%q is neither all, none, nor a list of %s", strings.Join(value, ","), strings.Join(Names, ", "))
+	return fmt.Errorf("%q is not all, none or a list of %s", strings.Join(value, ","), strings.Join(Names, ", "))
 }

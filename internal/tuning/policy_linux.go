@@ -34,7 +34,7 @@ func SetBatchPolicy(pid int, on bool) error {
 		}
 		// A thread that was not changed yet may have started another meanwhile.
 	}
-	return errors.New("its threads do not take another policy")
+	return errors.New("cannot change the policy of all threads")
 }
 
 // HasDefaultPolicy reports whether the first thread of a process has the default
@@ -94,7 +94,7 @@ func Yield() error {
 			return nil // a new thread has the value of the one that starts it
 		}
 	}
-	return errors.New("its threads do not take another nice value")
+	return errors.New("cannot change the nice value of all threads")
 }
 
 const yielding = 10
