@@ -1,14 +1,14 @@
 #!/usr/bin/env bash
-# Counts what a command allocates on its way, room by room, by the benchmarks.
+# Counts what a command allocates in each package, using the benchmarks.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 usage="usage: scripts/allocations.sh [-last FILE]
 
 Runs the benchmarks of the hot path and prints how often each allocates, and how
-many bytes. With -last, keeps that in a file of figures in the place of what it
-held, for example docs/figures/allocations.json.
+many bytes. With -last, replaces the contents of a file of figures with the
+results, for example docs/figures/allocations.json.
 
-Exit code 0: done; 1: a benchmark failed, or did not say; 2: wrong usage."
+Exit code 0: done; 1: a benchmark failed or reported nothing; 2: wrong usage."
 last=''
 case ${1-} in
   --help | -h)
@@ -40,7 +40,7 @@ for path in "${paths[@]}"; do
   said=$(go test "$package" -run '^$' -bench "^${benchmark//\//\$/^}\$" -benchmem -benchtime 20000x) || { echo "$said" >&2; exit 1; }
   # As many laps as there is time for would give other figures on each machine.
   read -r bytes allocations < <(awk -v name="$benchmark" '{ sub(/-[0-9]+$/, "", $1) } $1 == name { for (i = 2; i <= NF; i++) { if ($i == "B/op") b = $(i - 1); if ($i == "allocs/op") a = $(i - 1) } print b, a }' <<<"$said") ||
-    { echo "$benchmark of $package did not say what it allocates:"; echo "$said"; exit 1; } >&2
+    { echo "$benchmark of $package did not report its allocations:"; echo "$said"; exit 1; } >&2
   printf '%6s allocations %8s bytes  %s\n' "$allocations" "$bytes" "$what"
   counts+=("$what: allocations=$allocations" "$what: bytes=$bytes")
 done

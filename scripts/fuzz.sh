@@ -1,16 +1,16 @@
 #!/usr/bin/env bash
-# Runs every fuzz target, of bench too, which is a module of its own, for a while,
-# one after the other, and counts the executions.
+# Runs every fuzz target in turn, including those of the bench module, and counts
+# the executions.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 usage="usage: scripts/fuzz.sh [TIME] [-sums FILE]
 
 Runs each fuzz target for TIME, for example 30s or 2m, or 1000x for a count
-(default: 10s), and prints how many executions that were. With -sums, adds them
+(default: 10s), and prints the number of executions. With -sums, adds them
 to a file of sums, for example docs/figures/fuzzing.json.
 
-Exit code 0: no target failed; 1: one did: the others are run all the same, and
-nothing is added; 2: wrong usage."
+Exit code 0: no target failed; 1: a target failed (the others still run, and
+nothing is added); 2: wrong usage."
 time='' sums=''
 while (($# > 0)); do
   case $1 in
@@ -62,7 +62,7 @@ while read -r module package target <&3; do
   # Left to itself go spends most of the time on making the inputs small that it
   # keeps for itself, up to a minute on each.
   if ! (cd "$module" && go test "$package" -timeout 0 -run '^$' -fuzz "^${target}\$" -fuzztime "$time" -fuzzminimizetime 10x) 2>&1 | tee "$log" && ! over; then
-    echo "$target failed: what it ran is not counted" >&2
+    echo "$target failed: its executions are not counted" >&2
     failed+=("$target")
     continue
   fi
@@ -70,7 +70,7 @@ while read -r module package target <&3; do
   # through what it knows already; on a busy machine there may be no time left.
   executions=$(sed -n -e 's/.*, execs: \([0-9]*\) .*/\1/p' -e 's/.*gathering baseline coverage: .*/0/p' "$log" | tail -n 1)
   if [[ -z $executions ]]; then
-    echo "$target: go test did not say how many executions there were" >&2
+    echo "$target: go test did not report the number of executions" >&2
     failed+=("$target")
     continue
   fi

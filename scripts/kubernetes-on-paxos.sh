@@ -16,13 +16,13 @@ Needs go, curl, jq, openssl, and kube-apiserver, kube-controller-manager and
 kube-scheduler 1.34 or newer in PATH.
 
   --minutes N      how long the load lasts (default: 30). kube-apiserver's own
-                   consistency check is required from 8 on
+                   consistency check must run if N is 8 or more
   --integration    instead, run Kubernetes' integration tests of the API machinery
                    on the cluster and on etcd, and compare the verdicts. Needs go,
                    curl, jq and etcd in PATH, and the Go module proxy
   --run REGEXP     only the integration tests whose names match
   --port-offset N  added to every port, 1 to 9999 (default: 640)
-  --keep           keep data and logs of a run that passes too
+  --keep           keep data and logs even if the run passes
 
 Data and logs are in a new directory in \$TMPDIR, else /var/tmp. It is removed
 unless the run fails.

@@ -5,20 +5,20 @@ declare -gA TEXT
 
 TEXT[fault.nodrill]='there is no drill "%s"; there are: %s'
 TEXT[fault.kept]='%s holds an earlier run; name another directory'
-TEXT[fault.nodir]='there is no directory %s, in which --keep has kept a run'
+TEXT[fault.nodir]='there is no directory %s; --check needs one that --keep wrote'
 TEXT[fault.notool]='%s is needed and was not found'
 TEXT[fault.forward]='a forwarded port ends with its pod, so the drills need NodePorts or the API server'\''s proxy (--via nodeport, --via proxy)'
 TEXT[fault.certificate]='this cluster asks for a certificate, so the drills need NodePorts on 127.0.0.1'
-TEXT[fault.norole]='there is no node of the role %s: this is not a whole cluster'
-TEXT[fault.unhealthy]='Nothing was broken: the cluster in the context %s is not healthy as it is.%s'
-TEXT[fault.replicas]='its Deployment has %s replicas, and not 1'
+TEXT[fault.norole]='there is no node with the role %s: the cluster is incomplete'
+TEXT[fault.unhealthy]='Nothing was broken: the cluster in the context %s is already unhealthy.%s'
+TEXT[fault.replicas]='its Deployment has %s replicas, not 1'
 TEXT[fault.podnotready]='its pod is not ready'
 TEXT[fault.noleader]='nobody leads'
 TEXT[fault.nofirst]='Nothing was broken: a first write did not succeed (HTTP status %s) %s'
-TEXT[fault.noterminal]='the context %s is not a local kind or minikube one, and there is nobody to ask: give --yes to break it without a question'
-TEXT[fault.ask]='The nodes in the namespace %s of the context %s will be taken away and put back; writes fail meanwhile. Drills: %s. Begin? [y/N] '
+TEXT[fault.noterminal]='the context %s is not a local kind or minikube cluster, and there is no terminal to ask for confirmation: pass --yes to break it without asking'
+TEXT[fault.ask]='The nodes in the namespace %s of the context %s will be stopped and started again; writes fail meanwhile. Drills: %s. Begin? [y/N] '
 TEXT[fault.dropped]='Nothing was broken.'
-TEXT[fault.restoring]='scaling back to what it was, in the context %s'
+TEXT[fault.restoring]='restoring the replica counts in the context %s'
 TEXT[fault.unrestored]='%s could not be scaled back; do it with: kubectl --context %s -n %s scale deployment NAME --replicas=%s'
 
 TEXT[fault.begin]='Context %s, values %s…, %s writers, drills: %s'
@@ -32,7 +32,7 @@ TEXT[fault.drill.failed]='%s: FAILED in %s s; longest pause without a successful
 TEXT[fault.within]='%s: %s s (bound: %s s)'
 TEXT[fault.over]='%s: %s s, over the bound of %s s'
 TEXT[fault.toolong]='FAILED: %s: %s s, more than five times the bound of %s s'
-TEXT[fault.readyafter]='pods ready %s s after they were asked for'
+TEXT[fault.readyafter]='pods ready %s s after scaling up'
 TEXT[fault.writeagain]='recovered: a write succeeds after the pods were ready'
 TEXT[fault.writeafter]='recovered: a write succeeds after the pod was deleted (the drill'\''s own, sent once the new leader was seen; other writers may be sooner)'
 TEXT[fault.takespart]='%s takes part again, after it was ready'
@@ -47,16 +47,16 @@ TEXT[fault.notready]='FAILED: no ready pod of: %s'
 TEXT[fault.nowrite]='FAILED: no write succeeds any more'
 TEXT[fault.left]='FAILED: not everything could be scaled back'
 TEXT[fault.broke]='FAILED: kubectl refused; see above'
-TEXT[fault.writesfailed]='FAILED: %s writes had no success'
+TEXT[fault.writesfailed]='FAILED: %s writes did not succeed'
 TEXT[fault.aside]='FAILED: %s does not take part again'
 TEXT[fault.noquorum]='FAILED: a write was acknowledged without a quorum, at slot %s'
-TEXT[fault.noreason]='FAILED: a write is answered with HTTP status %s; 503 or 504 with a reason is due'
+TEXT[fault.noreason]='FAILED: a write is answered with HTTP status %s; 503 or 504 with a reason was expected'
 TEXT[fault.unnoticed]='FAILED: nobody noticed that there is no quorum: no 503 with a reason'
 TEXT[fault.restarted]='FAILED: the pod %s was restarted'
 
-TEXT[fault.judging]='The drills are over: outcomes are settled, and the learners'\'' logs are read.'
+TEXT[fault.judging]='The drills are over: settling outcomes and reading the learners'\'' logs.'
 TEXT[fault.unread]='the log of %s cannot be read to its end: %s'
-TEXT[fault.nojudgement]='what %s holds cannot be judged: run, history, settled, faults and log.NODE are needed, as --keep writes them'
+TEXT[fault.nojudgement]='cannot check %s: it needs the files run, history, settled, faults and log.NODE, as --keep writes them'
 TEXT[fault.counts]='Writes: %s acknowledged, %s refused as not applied, %s unknown (of which later %s applied, %s burnt, %s still unknown), %s other errors.'
 TEXT[fault.wrong.lost]='LOST: %s is not in the log of %s'
 TEXT[fault.wrong.twice]='TWICE: %s in the log of %s'
@@ -70,10 +70,10 @@ TEXT[fault.wrong.unread]='UNREAD: %s was not read to its end%s'
 TEXT[fault.wrong.garbled]='GARBLED: %s (%s)'
 TEXT[fault.wrong.empty]='EMPTY: no acknowledged write in the %s (%s): that proves nothing'
 TEXT[fault.wrong.more]='… and %s more'
-TEXT[fault.pass]='VERDICT: PASS: %s acknowledged writes are there, each once, where and in the order they were told%s.'
+TEXT[fault.pass]='VERDICT: PASS: %s acknowledged writes are in the log, each once, at the acknowledged position and in order%s.'
 TEXT[fault.pass.both]='; both kinds of refusal held'
-TEXT[fault.pass.refused]='; what was refused as not applied is not there'
-TEXT[fault.pass.burnt]='; what was burnt is not there'
+TEXT[fault.pass.refused]='; no write refused as not applied is in the log'
+TEXT[fault.pass.burnt]='; no burnt write is in the log'
 TEXT[fault.fail]='VERDICT: FAIL: %s things are wrong with the history, %s with the drills.'
 
 TEXT[fault.help]='Usage: %s [OPTION…] [DRILL…]
@@ -89,23 +89,23 @@ it has healed, and compares what writers were told with what every learner has.
   all                   everything to zero and back
   leader                the leader'\''s pod is deleted without a warning: another leads
                         within 3 s
-Without any: all of these, in this order. A bound that is missed is said; missed
-five times over, it is a failure.
+By default all drills run, in this order. A missed bound is reported; a drill
+fails if it takes more than five times the bound.
 
-  --context NAME        of kubectl (default: $PAXOS_CONTEXT, else kind-paxos)
+  --context NAME        kubectl context (default: $PAXOS_CONTEXT, else kind-paxos)
   --via WAY             nodeport or proxy (default: the first that works)
   --seconds N           how long a fault lasts (default: 5)
-  --writers N           how many write at once (default: 4)
-  --yes                 do not ask, whichever context it is
-  --keep DIR            keep the calls, the logs that were compared, and what did
-                        not hold in the drills
-  --check DIR           break nothing; judge again what was kept there
-  --lang en|pt          language; by default that of the locale, if it is there
+  --writers N           concurrent writers (default: 4)
+  --yes                 do not ask, in any context
+  --keep DIR            keep the calls, the logs that were compared, and the
+                        failures of the drills
+  --check DIR           break nothing; check a run that --keep saved
+  --lang en|pt          language (default: from the locale, else en)
 
-Only the namespace paxos is touched. In a context that is not a local kind'\''s or
-minikube'\''s, it asks before it begins; without a terminal it then needs --yes. At
+Only the namespace paxos is touched. Unless the cluster is a local kind or
+minikube, the script asks first; without a terminal it then needs --yes. At
 the end, after Ctrl-C, and when the terminal is closed, everything is scaled back to
 what it was.
 
 Exit codes: 0 VERDICT: PASS · 1 VERDICT: FAIL, or an error · 2 usage · 5 nothing was
-begun: the cluster is not there or not healthy · 130 interrupted'
+begun: the cluster is missing or unhealthy · 130 interrupted'

@@ -135,7 +135,7 @@ Paxos · cliente: %s
  13  listar os membros
   q  sair'
 TEXT[menu.choose]='Escolha: '
-TEXT[menu.bad]='"%s" não é uma escolha: de 1 a 12, ou q.'
+TEXT[menu.bad]='"%s" não é uma escolha: de 1 a 13, ou q.'
 TEXT[menu.value]='Valor: '
 TEXT[menu.client]='Cliente (número ou nome, Enter para %s): '
 TEXT[menu.proposer]='Proposer (número ou nome, Enter para o líder): '

@@ -40,7 +40,7 @@ GO
   [[ $status == 1 && $output == *'--- FAIL: ./internal/http1'* && ! -e $file ]]
   echo PASS >"$SAYS"
   run "$SCRIPTS/allocations.sh" -last "$file"
-  [[ $status == 1 && $output == *'BenchmarkAHotRequest of ./internal/http1 did not say'* && ! -e $file ]]
+  [[ $status == 1 && $output == *'BenchmarkAHotRequest of ./internal/http1 did not report'* && ! -e $file ]]
 }
 
 @test "wrong usage is 2, and help is 0" {

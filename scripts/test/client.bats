@@ -147,7 +147,7 @@ setup() {
 @test "keys in the menu: the session sees what it wrote" {
   need_nodes
   run -0 "$CLIENT" <<<$'9\nbats/menu\nwritten\n10\nbats/menu\ns\n10\nbats/menu\nnonsense\n12\nbats/menu\n\n11\nbats/menu\n9\n\nq'
-  [[ $output == *'"written"'* && $output == *'session read'* && $output == *'"nonsense" is no consistency'* && $output == *'Nothing was sent'* ]]
+  [[ $output == *'"written"'* && $output == *'session read'* && $output == *'"nonsense" is not a consistency level'* && $output == *'Nothing was sent'* ]]
 }
 
 @test "members are listed by the newest configuration" {

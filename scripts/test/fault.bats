@@ -35,13 +35,13 @@ setup() {
   [[ $output == *'; both kinds of refusal held.' ]]
   : >"$dir/settled"
   run -0 "$FAULT" --check "$dir"
-  [[ $output == *'; what was refused as not applied is not there.' ]]
+  [[ $output == *'; no write refused as not applied is in the log.' ]]
   sed -i '/notapplied/d' "$dir/history"
   run -0 "$FAULT" --check "$dir"
-  [[ $output == *'in the order they were told.' ]]
+  [[ $output == *'at the acknowledged position and in order.' ]]
   printf 'k4\tburnt\t\t\t160\n' >"$dir/settled"
   run -0 "$FAULT" --check "$dir"
-  [[ $output == *'; what was burnt is not there.' ]]
+  [[ $output == *'; no burnt write is in the log.' ]]
 }
 
 @test "an acknowledged write that is removed by hand is a failure" {
@@ -75,7 +75,7 @@ setup() {
   [[ $output == *'  quorum: FAILED: \u001b[31m'*'  all: FAILED: other'*'VERDICT: FAIL: 0 things are wrong with the history, 2 with the drills.' ]] || { printf '%s\n' "$output"; return 1; }
   rm "$dir/faults"
   run -1 "$FAULT" --check "$dir"
-  [[ $output == *'cannot be judged'*'VERDICT: FAIL'* ]]
+  [[ $output == *'cannot check'*'VERDICT: FAIL'* ]]
 }
 
 @test "local are kind's contexts and minikube's, whatever they are called" {
@@ -108,7 +108,7 @@ setup() {
   [[ $output == *UNREAD*'VERDICT: FAIL'* ]]
   rm "$dir/history"
   run -1 "$FAULT" --check "$dir"
-  [[ $output == *'cannot be judged'*'VERDICT: FAIL'* ]]
+  [[ $output == *'cannot check'*'VERDICT: FAIL'* ]]
 }
 
 @test "without kubectl, or without the context, nothing is begun" {

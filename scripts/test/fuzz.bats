@@ -53,7 +53,7 @@ GO
   echo 'Failing input written to testdata/fuzz/FuzzX/1, context deadline exceeded' >>"$SAYS"
   echo 1 >"$SAYS.code"
   run "$SCRIPTS/fuzz.sh" 5s -sums "$sums"
-  [[ $status == 1 && $output == *'FuzzSegments failed: what it ran is not counted'* && ! -e $sums ]]
+  [[ $status == 1 && $output == *'FuzzSegments failed: its executions are not counted'* && ! -e $sums ]]
   [[ $output == *"$((250 * (n - 1))) executions of $((n - 1)) targets"* && $output == *'1 more failed: FuzzSegments; nothing is added'* ]]
   [[ $(wc -l <"$STATE") == "$n" ]]
 }
@@ -74,7 +74,7 @@ GO
 @test "a go that counts nothing is not believed" {
   echo PASS >"$SAYS"
   run "$SCRIPTS/fuzz.sh" 5s -sums "$sums"
-  [[ $status == 1 && $output == *'did not say how many'* && ! -e $sums ]]
+  [[ $status == 1 && $output == *'did not report the number'* && ! -e $sums ]]
 }
 
 @test "wrong usage is exit code 2" {

@@ -15,7 +15,7 @@ setup() {
 @test "says what will go, then deletes the namespace and the policy" {
   run -0 "$CLEANUP" --yes
   tidy
-  said '2 deployment, 1 service, 1 persistentvolumeclaim, 1 validatingadmissionpolicy' 'the namespace paxos itself' 'DATA, for good: acceptor1 1Gi, learner1 2Gi' Done
+  said '2 deployment, 1 service, 1 persistentvolumeclaim, 1 validatingadmissionpolicy' 'the namespace paxos itself' 'DATA, permanently: acceptor1 1Gi, learner1 2Gi' Done
   called '* delete validatingadmissionpolicy.admissionregistration.k8s.io/paxos-one-pod-per-node *' '* delete namespace paxos * --wait=true *'
   never 'kind delete*' 'docker *'
 }
@@ -139,11 +139,11 @@ setup() {
   for said in '' used; do
     echo "$said" >"$WORLD/etcd"
     run -2 "$CLEANUP" --yes --delete-cluster
-    said 'cannot be seen'
+    said 'cannot be inspected'
     never 'kind delete*'
   done
   run -0 script -qec "$CLEANUP --delete-cluster" /dev/null <<<y
-  said 'could NOT be looked into'
+  said 'could NOT be inspected'
   called 'kind delete cluster --name paxos'
   cluster_up
   : >"$LOG"
@@ -162,7 +162,7 @@ setup() {
   called 'kind export kubeconfig --name paxos --kubeconfig *'
   : >"$WORLD/export.fails"
   run -2 "$CLEANUP" --yes --delete-cluster
-  said 'cannot be seen'
+  said 'cannot be inspected'
   never 'kind delete*'
   [[ ! -s $WORLD/contexts ]]
   rm "$WORLD/export.fails"

@@ -29,7 +29,7 @@ setup() {
   : >"$LOG"
   run -0 "$DEPLOY"
   tidy
-  said 'Nothing had to be changed' 'The cluster has the image paxos:aaaaaaaaaaaa' 'it stays'
+  said 'Nothing had to be changed' 'The cluster has the image paxos:aaaaaaaaaaaa' 'Keeping the existing key'
   never 'kind create*' 'docker save*' 'kind load*' '*create -f -' 'changed * created' 'changed Deployment*configured' '*rollout*' '*use-context*'
 }
 
@@ -70,9 +70,9 @@ setup() {
 
 @test "a kubectl that is two minor versions from the cluster is told of" {
   SERVER_STUB=1.36.0 run -0 "$DEPLOY"
-  said 'kubectl is of version 1.34, the cluster of 1.36'
+  said 'kubectl has version 1.34, the cluster 1.36'
   SERVER_STUB=1.33.0 run -0 "$DEPLOY"
-  [[ $output != *'kubectl is of version'* ]]
+  [[ $output != *'kubectl has version'* ]]
 }
 
 @test "a namespace of somebody else is left alone, and nothing is built for it" {
@@ -165,7 +165,7 @@ setup() {
   KIND_NODE_IMAGE=kindest/node:local run -1 "$DEPLOY"
   called 'kind create cluster * --image kindest/node:local'
   called 'kind create*' 'kind delete cluster --name paxos'
-  said 'no room' 'Deleting what was made'
+  said 'no room' 'Deleting the incomplete cluster'
   [[ $(cat "$WORLD/current") == mine ]]
   KIND_NODE_IMAGE='-x' run -2 "$DEPLOY"
 }
@@ -205,12 +205,12 @@ setup() {
   cluster_up second
   : >"$WORLD/noclass"
   run -1 "$DEPLOY" --cluster second
-  said 'half made' 'scripts/cleanup-paxos-k8s.sh --delete-cluster --cluster second'
+  said 'only partly created' 'scripts/cleanup-paxos-k8s.sh --delete-cluster --cluster second'
   rm "$WORLD/noclass"
   sed 's/SECONDS + 90/SECONDS + 1/' "$SCRIPTS/lib/cluster.sh" >"$WORLD/cluster.sh"
   echo 'second-control-plane|False|2999-01-01T00:00:00Z' >"$WORLD/nodes"
   run -1 hurried --cluster second
-  said 'half made'
+  said 'only partly created'
   never 'docker build*' '*apply*'
 }
 

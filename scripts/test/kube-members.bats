@@ -73,7 +73,7 @@ unready() {
   rm "$WORLD"/objects/*-acceptor1
   echo acceptor7,acceptor8 >"$WORLD/voters"
   run -0 "$DEPLOY" --timeout 2
-  said 'no member, and left as it is: acceptor1.'
+  said 'not a member, so left unchanged: acceptor1.'
   grep -q 'minAvailable: 3$' "$WORLD/objects/PodDisruptionBudget-acceptors"
   echo bbbbbbbbbbbb >"$WORLD/image"
   run -0 "$DEPLOY" --timeout 2

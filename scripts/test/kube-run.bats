@@ -127,7 +127,7 @@ setup() {
 @test "what was scaled to zero stays so, and is no fault" {
   echo 'acceptor2|acceptor|0|1|1|||' >>"$WORLD/deployments"
   run -0 "$RUN"
-  said 'Scaled to zero, and left so: acceptor2' 'acceptor2   acceptor  -        scaled to zero'
+  said 'Left scaled to zero: acceptor2' 'acceptor2   acceptor  -        scaled to zero'
   sed -i 's/^\(acceptor1|acceptor\)|1/\1|0/' "$WORLD/deployments"
   run -1 "$RUN"
   said 'every acceptor is scaled to zero'

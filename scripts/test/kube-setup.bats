@@ -91,7 +91,7 @@ setup() {
   echo program >"$WORLD/download"
   echo "$(printf '%064d' 0)  kubectl" >"$WORLD/sum"
   run -1 "$SETUP" --yes
-  said 'does not have the checksum'
+  said 'does not match its published checksum'
   never 'install *' 'sudo install *'
   echo '<html>not found' >"$WORLD/sum"
   run -1 "$SETUP" --yes

@@ -34,7 +34,7 @@ requires() {
   run -0 "$DEPLOY"
   never 'paxosctl *' 'stored *'
   run -0 "$DEPLOY" --renew
-  said 'good for a year: 6'
+  said 'valid for a year: 6'
   never 'stored paxos-authority' 'changed Deployment*configured'
 }
 
@@ -51,7 +51,7 @@ requires() {
 @test "a plain cluster stays so; when asked, all nodes take both before any requires TLS" {
   "$DEPLOY" --tls off
   run -0 "$DEPLOY"
-  said 'without TLS, as before'
+  said 'still run without TLS'
   never 'paxosctl *'
   run -0 "$DEPLOY" --tls nodes
   called 'stored paxos-tls-proposer1' 'requires none' 'changed Deployment/proposer1 configured' 'requires nodes' \
@@ -74,14 +74,14 @@ requires() {
   "$DEPLOY" --tls off
   sed -i.base 's/PAXOS_TLS_CERT: ""/PAXOS_TLS_CERT: file/' "$WORLD/render.yaml"
   run -2 "$DEPLOY"
-  said 'shut out all users'
+  said 'lock out all users'
   rm "$WORLD/objects/ConfigMap-paxos-config"
   run -0 "$DEPLOY"
   mv "$WORLD/render.yaml.base" "$WORLD/render.yaml"
   run -2 "$DEPLOY"
   sed -i 's/PAXOS_TLS_CERT: ""/PAXOS_TLS_CERT: file/; s/REQUIRE: ""/REQUIRE: nodes/' "$WORLD/render.yaml"
   run -2 "$DEPLOY"
-  said 'takes TLS only'
+  said 'accepts only TLS'
   requires all
   run -0 "$DEPLOY" --tls nodes
   requires nodes
@@ -99,7 +99,7 @@ requires() {
   echo '{"enabled":false}' >"$WORLD/client1.auth"
   sed -i.base '/PAXOS_TLS/d' "$WORLD/render.yaml"
   run -2 "$DEPLOY"
-  said 'know no TLS'
+  said 'do not support TLS'
   requires nodes
   mv "$WORLD/render.yaml.base" "$WORLD/render.yaml"
   run -0 "$DEPLOY" --tls off

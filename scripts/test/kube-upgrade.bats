@@ -16,7 +16,7 @@ setup() {
   run -0 "$DEPLOY"
   called 'changed Deployment/acceptor1 configured' 'kubectl *get deployments*' 'changed Deployment/acceptor2 configured' 'kubectl *get deployments*' \
     'changed Deployment/learner1 *' 'kubectl *get deployments*' 'changed Deployment/client1 *' 'kubectl *get deployments*' 'changed Deployment/proposer1 *' 'kubectl *get deployments*'
-  said 'acceptor1 changes' '5 objects are new or changed'
+  said 'Updating acceptor1' '5 objects are new or changed'
   tidy
 }
 
@@ -51,7 +51,7 @@ setup() {
   done
   unheard acceptor2
   run -0 "$DEPLOY" --timeout 1 --force
-  said '--force: acceptor1 is stopped although' 'proposer1 does not hear acceptor2'
+  said '--force: stopping acceptor1 although' 'proposer1 does not hear acceptor2'
   called 'changed Deployment/acceptor1 configured' 'changed Deployment/acceptor2 configured'
 }
 
@@ -197,7 +197,7 @@ setup() {
   "$DEPLOY" >"$WORLD/out" 2>&1 3>&- &
   local pid=$! code=0 i
   for ((i = 0; i < 100; i++)); do
-    ! grep -q 'acceptor2 can not be missed yet' "$WORLD/out" || break
+    ! grep -q 'acceptor2 cannot be stopped safely yet' "$WORLD/out" || break
     sleep 0.1
   done
   kill -INT -- "-$pid"

@@ -71,7 +71,7 @@ sentences() {
   run -0 env LC_ALL='' LANG=xx_YY.UTF-8 "$CLIENT" --help
   [[ $output == Usage:* ]]
   run -2 "$CLIENT" --lang xx --help
-  [[ $output == *'"xx"; there are: en, pt' ]]
+  [[ $output == *'"xx" is not supported; use en or pt' ]]
   run -0 "$CLIENT" --lang pt_BR --help
   [[ $output == Uso:* ]]
   local script

@@ -114,7 +114,8 @@ func TestUsage(t *testing.T) {
 	}{
 		{[]string{"nonsense"}, `"nonsense"`}, {[]string{"14"}, `"14"`}, {[]string{""}, `""`}, {[]string{"\x1b[31m"}, `\u001b[31m`},
 		{[]string{"put"}, "a key and a value"}, {[]string{"9", "k", "v", "x"}, `"x"`}, {[]string{"--stdin", "put"}, "a key"}, {[]string{"get"}, "a key"},
-		{[]string{"put", "", "v"}, "not empty"}, {[]string{"get", "\xff"}, "not valid UTF-8"}, {[]string{"--consistency", "x", "get", "k"}, "linearizable"},
+		{[]string{"put", "", "v"}, "must not be empty"}, {[]string{"get", "\xff"}, "not valid UTF-8"},
+		{[]string{"--consistency", "x", "get", "k"}, "linearizable"},
 		{[]string{"--max-age", "1y", "get", "k"}, "--max-age"}, {[]string{"--session-token", "a&b", "get", "k"}, "--session-token"},
 		{[]string{"send"}, "a value"}, {[]string{"2", "a", "b"}, `"b"`}, {[]string{"--stdin", "send", "x"}, "not both"},
 		{[]string{"send", "-x"}, `"-x"`}, {[]string{"--client"}, "--client"}, {[]string{"--client", "acceptor1", "send", "x"}, "client1 client2"},

@@ -119,7 +119,7 @@ func TestFaultTestAsks(t *testing.T) {
 	k.expose(nil)
 	k.name = "prod"
 	s := script{name: "fault-test.sh", env: k.env("PAXOS_CONTEXT=prod")}
-	s.run(t, "leader").want(t, 2, "prod is not a local kind or minikube one", "--yes")
+	s.run(t, "leader").want(t, 2, "prod is not a local kind or minikube cluster", "--yes")
 	if _, err := exec.LookPath("script"); err == nil {
 		path, err := filepath.Abs(filepath.Join(folder, s.name))
 		if err != nil {

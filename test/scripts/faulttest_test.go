@@ -96,7 +96,8 @@ func TestFaultTestSeesFaults(t *testing.T) {
 	s := script{name: "fault-test.sh", env: k.env()}
 	k.also = map[paxos.NodeID]paxos.NodeID{"acceptor1": "acceptor2"}
 	got := s.run(t, "--seconds", "2", "--writers", "2", "acceptor")
-	got.want(t, 1, " writes had no success", "acceptor: FAILED in ", "VERDICT: FAIL: 0 things are wrong with the history, 1 with the drills")
+	got.want(t, 1, " writes did not succeed", "acceptor: FAILED in ",
+		"VERDICT: FAIL: 0 things are wrong with the history, 1 with the drills")
 	// A majority that does not go away acknowledges writes; and pods restart.
 	k.also, k.restless = nil, true
 	k.stay = true
@@ -117,7 +118,7 @@ func TestFaultTestRefuses(t *testing.T) {
 		s.run(t, bad...).want(t, 2)
 	}
 	s.run(t, "--context", "nowhere").want(t, 5, "nowhere")
-	s.run(t, "--check", t.TempDir()).want(t, 1, "cannot be judged", "VERDICT: FAIL")
+	s.run(t, "--check", t.TempDir()).want(t, 1, "cannot check", "VERDICT: FAIL")
 	k.zero["learner1"] = true
 	s.run(t).want(t, 5, "Nothing was broken", "learner1: its Deployment has 0 replicas")
 	k.zero["learner1"] = false
