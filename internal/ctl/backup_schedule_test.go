@@ -32,9 +32,9 @@ func TestWhatIsWrongWithBackupTo(t *testing.T) {
 		"backup --to x --every 10ms":                 {ExitUsage, "the minimum is 1s"},
 		"backup --to x --keep 0":                     {ExitUsage, "leave --keep out to keep all"},
 		"backup --to x --keep -1":                    {ExitUsage, "--keep 1"},
-		"backup --to gs://x":                         {ExitUsage, "gs:// is no kind of place"},
+		"backup --to gs://x":                         {ExitUsage, "gs:// is not supported"},
 		"backup --to s3://bucket --s3-endpoint x":    {ExitUsage, "https://HOST"},
-		"backup --to text.txt":                       {ExitUsage, "text.txt is no directory"},
+		"backup --to text.txt":                       {ExitUsage, "text.txt is not a directory"},
 		"backup --to x":                              {ExitUnavailable, "connection refused"},
 		"backup --to no/such/x --every 1h":           {ExitNotFound, "no/such"},
 		"backup --to s3://bucket --s3-endpoint AWAY": {ExitUnavailable, "the place for backups does not answer"},
@@ -62,7 +62,7 @@ func TestWhatIsWrongWithBackupTo(t *testing.T) {
 		t.Errorf("a list of a directory that is not there: %v", got)
 	}
 	if got := run(t.Context(), nil, "backup", "list", "text.txt"); got.code != ExitUsage ||
-		!strings.Contains(got.err, "is no directory") {
+		!strings.Contains(got.err, "is not a directory") {
 		t.Errorf("a list of a file: %v", got)
 	}
 }

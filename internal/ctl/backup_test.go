@@ -330,7 +330,7 @@ func TestWhatIsNoBackupIsRefusedWithItsCause(t *testing.T) {
 		{string(damaged), "is damaged at byte 64: ", ExitError},
 		{whole.String()[:20], "is cut off: the file ends at byte 20", ExitError},
 		{whole.String()[:whole.Len()-1], "is cut off: ", ExitError},
-		{whole.String() + "x", "there is something behind the end", ExitError},
+		{whole.String() + "x", "data follows the trailer", ExitError},
 		{foreign.String(), "from a newer release", ExitError},
 	} {
 		testutil.Must(t, os.WriteFile("f", []byte(x.content), 0o600))

@@ -27,7 +27,7 @@ func TestCertificatesAreMadeAndReplaced(t *testing.T) {
 		{"node acceptor1 client/gate --host paxos.example.org,10.0.0.7", ExitOK, []string{"node acceptor/acceptor1",
 			"node client/gate", "10.0.0.7"},
 			"--tls-ca certs/ca.crt --tls-cert certs/acceptor1.crt --tls-key certs/acceptor1.key"},
-		{"node learner1 acceptor1", ExitConflict, nil, `"certs/acceptor1.crt" is there already`},
+		{"node learner1 acceptor1", ExitConflict, nil, `"certs/acceptor1.crt" already exists`},
 		{"show certs/learner1.crt", ExitNotFound, nil, "there is no file certs/learner1.crt"}, // all or none
 		{"node proposer1 learner1 --shared machine1 --cluster blue", ExitOK,
 			[]string{"node proposer/proposer1, learner/learner1"}, "certs/machine1.key"},
@@ -78,8 +78,8 @@ func TestWhatNoCertificateCanBeMadeOf(t *testing.T) {
 	for line, want := range map[string]string{
 		"node":                             "which nodes?",
 		"node gate":                        `"gate" does not begin with its role` + "\nsay which, as in client/gate",
-		"node operator/x":                  `"operator" is no role`,
-		"node acceptor1/":                  "is no role",
+		"node operator/x":                  `"operator" is not a node role`,
+		"node acceptor1/":                  "is not a node role",
 		"node client_1":                    "only letters, digits and hyphens",
 		"node client1 client1":             `"client1" is named twice`,
 		"node client1 --host http://a":     `"http://a" is neither a DNS name nor an IP address`,

@@ -195,7 +195,7 @@ func TestWrongCommandLinesAreExplainedInASentence(t *testing.T) {
 		"local kill":                   "which nodes?",
 		"local start leader":           "name a node by its id",
 		"local resume leader":          "name a node by its id",
-		"local up -- --id x":           "--id is not for all nodes alike",
+		"local up -- --id x":           "--id cannot be set for all nodes",
 		"local up --port-offset 1e9":   `--port-offset "1e9" is not a whole number`,
 		"local up --port-offset 60000": "port offset 60000",
 	} {

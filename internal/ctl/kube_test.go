@@ -166,9 +166,9 @@ func TestNothingIsConcludedFromNodesThatWereNotAsked(t *testing.T) {
 		code    int
 		says    []string
 	}{
-		"a user who may only look": {func(string) string { return forbidden }, ExitUsage, []string{`refuses: User "ana" cannot get services/proxy`, "\nit takes the verbs list of pods"}},
+		"a user who may only look": {func(string) string { return forbidden }, ExitUsage, []string{`refuses: User "ana" cannot get services/proxy`, "\nyou need list on pods"}},
 		"an API server that ended": {func(string) string { return closesDown }, ExitUnavailable,
-			[]string{"cannot be asked: ", "connection refused\nnothing was changed; does Kubernetes run?"}},
+			[]string{"cannot be reached: ", "connection refused\nnothing was changed; is Kubernetes running?"}},
 		"one that answers no request": {func(string) string { return brokenOff }, ExitUnavailable,
 			[]string{"gave no answer: EOF\nno node answered through it", "NetworkPolicies"}},
 	} {
@@ -278,7 +278,7 @@ func TestVerbsGoThroughTheAPIServer(t *testing.T) {
 	if got := run(t.Context(), nil, "put", "--kube", "-n", "mine", "a/b", "green"); got.code != ExitOK || asked != "PUT /kv/a/b green" {
 		t.Errorf("%s: %v", asked, got)
 	}
-	if got := run(t.Context(), nil, "put", "--kube", "-n", "mine", "/a", "green"); got.code != ExitUsage || !strings.Contains(got.err, "does not pass") || !strings.Contains(got.err, "kubectl --context here -n mine port-forward") {
+	if got := run(t.Context(), nil, "put", "--kube", "-n", "mine", "/a", "green"); got.code != ExitUsage || !strings.Contains(got.err, "cannot pass") || !strings.Contains(got.err, "kubectl --context here -n mine port-forward") {
 		t.Errorf("a key that does not pass: %v", got)
 	}
 	for name, want := range map[string]string{"paxosctl": "\npaxosctl outcome --context there -n mine k tells, paxosctl burn --context there -n mine k makes sure",

@@ -174,7 +174,7 @@ func TestALocalClusterFromUpToDown(t *testing.T) {
 		t.Errorf("nothing to resume: %v", got)
 	}
 	other := &machine{t, t.TempDir(), m.offset}
-	holder := "which a process that is not of this cluster holds"
+	holder := "which a process outside this cluster uses"
 	if runtime.GOOS == "linux" { // which tells where a process runs
 		holder = "\npaxosctl local down --data "
 	}

@@ -43,7 +43,7 @@ func testAStateIsRefusedWithItsCause(t *testing.T) {
 		words  string
 	}{
 		"nothing":       {nil, http.StatusBadRequest, "ends at byte 0"},
-		"text":          {[]byte("no snapshot at all"), http.StatusBadRequest, "this is no snapshot"},
+		"text":          {[]byte("no snapshot at all"), http.StatusBadRequest, "not a snapshot"},
 		"half of it":    {good[:len(good)/2], http.StatusBadRequest, "the file ends at byte"},
 		"a flipped bit": {flipped, http.StatusBadRequest, "is damaged at byte"},
 		"other acceptors": {snapshotOf(t, paxos.Seeds{Acceptors: []paxos.NodeID{"a"}}.Stamp()),

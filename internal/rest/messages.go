@@ -222,7 +222,7 @@ func (s *Server) openStream(c *gin.Context) error {
 	}
 	s.parts.Hub.SetVersions(c.Writer.Header())
 	if err := s.parts.Hub.CheckVersions(peer, header); err != nil {
-		return httpbase.NewProblem("wrong-release", http.StatusConflict, err.Error(), "docs/kubernetes.md, Upgrade")
+		return httpbase.NewProblem("wrong-release", http.StatusConflict, err.Error(), "docs/operate/upgrade.md")
 	}
 	c.Status(http.StatusSwitchingProtocols)
 	conn, buffered, err := c.Writer.Hijack()

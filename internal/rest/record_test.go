@@ -189,11 +189,11 @@ func testABodyThatIsNoListOfCommandsEndsWhereItIsWrong(t *testing.T) {
 	one := `{"put":{"key":"a","value":"1"}}`
 	for body, want := range map[string][2]string{
 		"\xff\xfe{\x00":            {"bad-request ", "UTF-16"},
-		"[" + one + "," + one:      {"written written bad-request ", "the list of commands has no end"},
-		"[" + one + `,{"put":`:     {"written bad-request ", "the last command has no end"},
-		"[" + one + `,"x"]`:        {"written bad-request ", `'\"' stands where a command begins`},
-		"[" + one + "]]":           {"written bad-request ", `']' stands where a command begins`},
-		"{\n\"put\":":              {"bad-request ", "the last command has no end"},
+		"[" + one + "," + one:      {"written written bad-request ", "the list of commands is not closed"},
+		"[" + one + `,{"put":`:     {"written bad-request ", "the last command is incomplete"},
+		"[" + one + `,"x"]`:        {"written bad-request ", `unexpected '\"': each command must`},
+		"[" + one + "]]":           {"written bad-request ", `unexpected ']': each command must`},
+		"{\n\"put\":":              {"bad-request ", "the last command is incomplete"},
 		one + one + "x\n" + one:    {"bad-request written ", "something follows"},
 		one + `{"putt":1}` + "\n":  {"bad-request ", "something follows"},
 		`{"put":` + "\n" + one:     {"bad-request written ", "ends too early"},

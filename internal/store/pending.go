@@ -68,7 +68,7 @@ func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
 	}
 	if len(body) > 1 && !streamed[body[1]] {
 		return Request{}, Invalid(fmt.Errorf("operation %d cannot be sent on a stream", body[1]),
-			"streams carry transactions and values for the log; docs/api.md shows their form")
+			"streams carry transactions and values for the log; docs/reference/api.md shows their form")
 	}
 	limits := s.Limits()
 	limits.ListBytes = s.Settings.MaxValueBytes

@@ -87,7 +87,7 @@ TEXT[voters.map]='The ConfigMap says that the acceptors are %s; the disks say %s
 TEXT[voters.node]='%s was started with the wrong acceptors, %s.'
 TEXT[voters.lost]='%s does not know which cluster this is: it was started with the wrong acceptors, or is still starting.'
 TEXT[voters.again]='Started again, with the right acceptors: %s'
-TEXT[voters.fixed]='refused: the acceptors of this network are %s, as their disks say, and the overlay has %s. Use an overlay with the first list: nothing is lost. From cluster version 2 on, the members can change (docs/kubernetes.md, More or fewer acceptors).'
+TEXT[voters.fixed]='refused: the acceptors of this network are %s, as their disks say, and the overlay has %s. Use an overlay with the first list: nothing is lost. From cluster version 2 on, the members can change (docs/operate/members.md, On Kubernetes).'
 TEXT[voters.unknown]='refused: the ConfigMap says that the acceptors are %s, the overlay says %s, and no acceptor answers. Start one: its disk has the right list.'
 
 TEXT[turn.waiting]='%s cannot be stopped safely yet: %s'

@@ -72,7 +72,7 @@ func upgradeWithLostDisk(w *world) {
 			w.t.Errorf("%s runs %s still", id, now)
 		}
 	}
-	if !strings.Contains(p.stderr, "acceptor1 can not be missed yet") {
+	if !strings.Contains(p.stderr, "acceptor1 cannot be stopped safely yet") {
 		w.t.Errorf("the script does not say why it waits: %v", p)
 	}
 	w.judge()

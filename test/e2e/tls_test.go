@@ -28,7 +28,7 @@ func toTLS(w *world) {
 	}
 	l := w.write(2)
 	l.goesOn(20)
-	w.succeeds(w.deploy("--tls", "nodes"), "requires it of nodes")
+	w.succeeds(w.deploy("--tls", "nodes"), "requires TLS from other nodes")
 	if guarded := w.guarded(); len(guarded) != len(ids) {
 		w.t.Errorf("only %v ask for a certificate", guarded)
 	}

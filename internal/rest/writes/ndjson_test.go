@@ -70,7 +70,7 @@ func TestARefusedLineIsNamedByNumberAndKey(t *testing.T) {
 			`line 3, key "b": put: exactly one of value`},
 		"an idempotency key again": {"/send", `{"value":"1","key":"k"}` + "\n" + `{"value":"2","key":"k"}`,
 			`line 2, key "k": this idempotency key was used`},
-		"half a line":               {"/kv", "[\n" + put + ",\n\n" + `{"put":`, "line 5: the last command has no end"},
+		"half a line":               {"/kv", "[\n" + put + ",\n\n" + `{"put":`, "line 5: the last command is incomplete"},
 		"an object of several ones": {"/kv", "{\n\"value\":\n\"1\"}\n\n{\n\"delete\":{}}\n", "line 5: "},
 	} {
 		w := s.ask(http.MethodPost, c.path, c.body, "Content-Type", ndjson)
