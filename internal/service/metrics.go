@@ -30,7 +30,8 @@ func yes(is bool) float64 {
 func (r *running) showMetrics() {
 	set := r.measured.set
 	version, commit, _ := strings.Cut(Version(), " ")
-	set.Info("paxos_build_info", "Which program runs: its version and commit. Always 1.", map[string]string{"version": version, "commit": commit})
+	set.Info("paxos_build_info",
+		"The program's version and commit. Always 1.", map[string]string{"version": version, "commit": commit})
 	r.loopMetrics(set)
 	r.networkMetrics(set)
 	r.securityMetrics(set)
@@ -40,7 +41,8 @@ func (r *running) showMetrics() {
 		defer cancel()
 		return r.parts.Loop.Inspect(ctx, read)
 	})
-	g.Answered("paxos_loop_answered", "1 if the loop let this scrape look inside within a second. At 0, what only the loop knows is left out.")
+	g.Answered("paxos_loop_answered",
+		"1 if the loop answered this scrape within a second. At 0, the loop's metrics are left out.")
 	g.Gauge("paxos_cluster_known", "1 once this node knows which cluster it belongs to: the network is initialised.",
 		func() float64 { return yes(!r.role.Header().Cluster.IsZero()) })
 	switch {
@@ -61,19 +63,23 @@ func (r *running) showMetrics() {
 func (r *running) loopMetrics(set *metrics.Set) {
 	loop := r.parts.Loop
 	counts := loop.Counts()
-	set.Gauge("paxos_in_batches", "1 while this node's process works in batches: so many ask at once that it lets "+
-		"others finish first (SCHED_BATCH). Acceptors never do.", func() float64 {
-		return yes(tuning.HasBatchPolicy())
-	})
+	set.Gauge("paxos_in_batches",
+		"1 while this process runs under SCHED_BATCH because of high load. Acceptors never do.", func() float64 {
+			return yes(tuning.HasBatchPolicy())
+		})
 	set.Counter("paxos_loop_turns_total", "Turns of the loop.", func() float64 { return float64(counts.Turns.Load()) })
-	set.Gauge("paxos_loop_idle_seconds", "Time since the loop's last turn ended. It ticks every few milliseconds: more than a second is a loop that stands still, on its disk mostly.",
+	set.Gauge("paxos_loop_idle_seconds", "Time since the loop's last turn ended, normally milliseconds. Above a "+
+		"second the loop is stuck, usually on its disk.",
 		func() float64 { return loop.Idle().Seconds() })
-	set.Gauge("paxos_inbox_messages", "Messages and looks that wait for the loop; there is room for 4096. Commands of requests that come together are one.", func() float64 { return float64(loop.Waiting()) })
-	set.Counters("paxos_messages_stepped_total", "Messages that the role took, by kind.", "kind", func(emit metrics.Emit) {
-		for kind := range counts.StepsOf {
-			emit(paxos.Kind(kind).String(), float64(counts.StepsOf[kind].Load()))
-		}
-	})
+	set.Gauge("paxos_inbox_messages",
+		"Messages and queries waiting for the loop, at most 4096. Bundled commands count as one.",
+		func() float64 { return float64(loop.Waiting()) })
+	set.Counters("paxos_messages_stepped_total",
+		"Messages that the role handled, by kind.", "kind", func(emit metrics.Emit) {
+			for kind := range counts.StepsOf {
+				emit(paxos.Kind(kind).String(), float64(counts.StepsOf[kind].Load()))
+			}
+		})
 	set.Counters("paxos_messages_sent_total", "Messages that the role sent to other nodes, by kind.", "kind", func(emit metrics.Emit) {
 		for kind := range counts.SentOf {
 			if paxos.Kind(kind) != paxos.KindLocal {
@@ -90,9 +96,14 @@ var memberStates = []gossip.State{gossip.Alive, gossip.Suspect, gossip.Dead, gos
 
 func (r *running) networkMetrics(set *metrics.Set) {
 	hub := r.parts.Hub
-	set.Counter("paxos_messages_lost_total", "Messages that were dropped: a queue was full, or nobody was known.", func() float64 { return float64(hub.Lost.Load()) })
-	set.Counter("paxos_streams_opened_total", "Streams opened, both ways. If it grows, connections break.", func() float64 { return float64(hub.Opened.Load()) })
-	set.Gauge("paxos_streams", "Peers with an open stream, either way.", func() float64 { return float64(len(hub.Streams())) })
+	set.Counter("paxos_messages_lost_total",
+		"Messages dropped because a queue was full or the receiver was unknown.",
+		func() float64 { return float64(hub.Lost.Load()) })
+	set.Counter("paxos_streams_opened_total",
+		"Streams opened in either direction. Growth means that connections break.",
+		func() float64 { return float64(hub.Opened.Load()) })
+	set.Gauge("paxos_streams",
+		"Peers with an open stream in either direction.", func() float64 { return float64(len(hub.Streams())) })
 	set.Gauges("paxos_gossip_members", "Nodes as gossip sees them from here, this one included, by state.", "state", func(emit metrics.Emit) {
 		seen := map[gossip.State]int{}
 		if r.gossip != nil {
@@ -117,15 +128,15 @@ func (r *running) configurationMetrics(set *metrics.Set) {
 		})
 	}
 	gauge("paxos_configuration_number",
-		"Number of the newest configuration that this node knows: so often the members changed.",
+		"Number of the newest known configuration; each change of members raises it.",
 		func(c *paxos.Configuration) float64 { return float64(c.Number) })
-	gauge("paxos_configuration_complete", "0 while a change of members is under way: those who leave are still needed.",
+	gauge("paxos_configuration_complete", "0 while members change: the leaving members are still needed.",
 		func(c *paxos.Configuration) float64 { return yes(c.Complete()) })
 }
 
 func (r *running) securityMetrics(set *metrics.Set) {
 	set.Gauge("paxos_certificate_left_seconds",
-		"Time until this node's certificate, or its authority, ends. +Inf without TLS.", func() float64 {
+		"Time until this node's certificate or its authority expires. +Inf without TLS.", func() float64 {
 			if r.parts.Identity == nil {
 				return math.Inf(1)
 			}
@@ -135,7 +146,8 @@ func (r *running) securityMetrics(set *metrics.Set) {
 		func() float64 { return float64(r.parts.Audit.Lost()) })
 }
 
-const leaderKnown = "1 if this node knows who leads: a proposer from the acceptors, others from gossip or from who answered last."
+const leaderKnown = "1 if this node knows the leader: a proposer from the acceptors, others from gossip or the " +
+	"last reply."
 
 func (r *running) leaderHint() paxos.NodeID {
 	if r.gossip == nil {
@@ -151,24 +163,34 @@ func (r *running) journalMetrics(set *metrics.Set) {
 	set.Gauge("paxos_disk_bytes", "Bytes of this node on its disk.", func() float64 { return float64(disk.Stats().DiskBytes) })
 	set.Gauge("paxos_journal_segments", "Segments of the journal, the prepared one included.", func() float64 { return float64(disk.Stats().Segments) })
 	set.Gauge("paxos_disk_limit_bytes", "Bytes that the journal may have; 0 is no limit.", func() float64 { return float64(r.settings.DiskLimit) })
-	set.Gauge("paxos_disk_used_ratio", "How full the disk is, from 0 to 1: the journal of its limit, or the file system, whichever is nearer to its end.", r.space.ratio)
-	set.Gauge("paxos_disk_full", "1 while only what frees room is taken: from 90 % on, until it is below 85 %.", func() float64 { return yes(r.space.full.Load()) })
+	set.Gauge("paxos_disk_used_ratio", "How full the disk is, from 0 to 1: the journal against its limit, or the "+
+		"file system, whichever is fuller.", r.space.ratio)
+	set.Gauge("paxos_disk_full",
+		"1 while only writes that free space are accepted: from 90 % until below 85 %.",
+		func() float64 { return yes(r.space.full.Load()) })
 }
 
 func (r *running) snapshotMetrics(set *metrics.Set) {
 	stats := r.learner.disk.Keeper.Stats
 	set.Gauge("paxos_disk_bytes", "Bytes of this node on its disk.", func() float64 { return float64(stats().DiskBytes) })
 	set.Gauge("paxos_snapshot_slot", "Slot of the last snapshot on disk, 0 for none.", func() float64 { return float64(stats().Last) })
-	set.Gauge("paxos_snapshot_previous_slot", "Slot of the snapshot before the last, 0 for none. Acceptors keep the log from the lowest of these on.", func() float64 { return float64(stats().Previous) })
-	set.Gauge("paxos_snapshot_every_slots", "After how many slots a snapshot is due at the latest.", func() float64 { return float64(r.settings.SnapshotSlots) })
+	set.Gauge("paxos_snapshot_previous_slot",
+		"Slot of the second newest snapshot, 0 for none. Acceptors keep the log from the lowest such slot.",
+		func() float64 { return float64(stats().Previous) })
+	set.Gauge("paxos_snapshot_every_slots",
+		"The most slots between two snapshots.", func() float64 { return float64(r.settings.SnapshotSlots) })
 	set.Gauge("paxos_snapshot_bytes", "Size of the last snapshot.", func() float64 { return float64(stats().LastBytes) })
 	set.Gauge("paxos_snapshot_seconds", "How long the last snapshot took to save, pauses included.", func() float64 { return stats().LastTook.Seconds() })
 	set.Counter("paxos_snapshots_saved_total", "Snapshots made of this node's own state.", func() float64 { return float64(stats().Saved) })
-	set.Counter("paxos_snapshots_taken_total", "Snapshots taken from other learners.", func() float64 { return float64(stats().Taken) })
+	set.Counter("paxos_snapshots_taken_total",
+		"Snapshots fetched from other learners.", func() float64 { return float64(stats().Taken) })
 	set.Counter("paxos_snapshot_parts_read_total", "Parts of snapshots read for other learners.", func() float64 { return float64(stats().PartsRead) })
-	set.Counter("paxos_snapshot_parts_dropped_total", "Parts that were not read, because too many waited.", func() float64 { return float64(stats().PartsDropped) })
+	set.Counter("paxos_snapshot_parts_dropped_total",
+		"Requests for snapshot parts dropped because too many were waiting.",
+		func() float64 { return float64(stats().PartsDropped) })
 	counts := r.parts.Loop.Counts()
-	set.Counter("paxos_catch_up_pulls_total", "Questions to other learners and to acceptors for slots that are missing here.", sent(counts, paxos.KindCatchUp))
+	set.Counter("paxos_catch_up_pulls_total",
+		"Requests to other learners and to acceptors for missing slots.", sent(counts, paxos.KindCatchUp))
 }
 
 func sent(counts *node.Counts, kind paxos.Kind) func() float64 {

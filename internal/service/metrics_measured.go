@@ -63,12 +63,14 @@ func (m *measured) synced() func(records int, took time.Duration) {
 
 func measure(s *config.Settings) *measured {
 	set := metrics.New(string(s.ID), string(s.Role))
-	m := &measured{set: set, turns: set.Histogram("paxos_turn_messages", "Messages and looks in one turn of the loop: the batch that is stepped, synced and sent together. Commands of requests that come together are one.", metrics.Many)}
+	m := &measured{set: set, turns: set.Histogram("paxos_turn_messages", "Messages and queries handled, synced and "+
+		"sent in one turn of the loop. Bundled commands count as one.", metrics.Many)}
 	m.server.Batches, m.learners.Batches = &batches, &batches
-	m.server.Requests = set.Requests("paxos_http_requests_total", "Requests by route and class of status; streams between nodes (1xx) count when they end. What has no route is none.",
+	m.server.Requests = set.Requests("paxos_http_requests_total",
+		"Requests by route (none if unknown) and status class; streams between nodes (1xx) count when they end.",
 		"paxos_http_request_seconds", "How long requests took, by route; watches and other streams are left out.")
 	m.faults.Panics = set.Count("paxos_http_panics_total",
-		"Requests that ended without an answer by a defect of the program; the log has the first of them.")
+		"Requests left unanswered because of a bug; the first one is logged.")
 	m.faults.Accepts = set.Count("paxos_accept_failures_total",
 		"Connections that could not be accepted, mostly for too many open files.")
 	switch s.Role {
@@ -77,11 +79,13 @@ func measure(s *config.Settings) *measured {
 	case paxos.AcceptorRole:
 		m.watch = measureVoting(set)
 		m.syncTook = set.Histogram("paxos_journal_sync_seconds", "How long it took to write a batch to the journal and to make it durable (fsync).", metrics.Quick)
-		m.syncSize = set.Histogram("paxos_journal_sync_records", "Records in one batch: so many share a sync.", metrics.Many)
+		m.syncSize = set.Histogram("paxos_journal_sync_records", "Records that share one sync.", metrics.Many)
 	case paxos.LearnerRole:
 		m.watch = measureLearning(set)
-		m.server.Read = set.Histogram("paxos_quorum_read_seconds", "How long a linearizable read waited for the acceptors and for its slot to be applied, of those that were answered.", metrics.Slow)
-		outcomes := set.Counts("paxos_quorum_reads_total", "Linearizable reads, by outcome: answered, or refused (no quorum, a slot that was not applied in time, a reader who left).", "outcome", "answered", "refused")
+		m.server.Read = set.Histogram("paxos_quorum_read_seconds", "How long answered linearizable reads waited for "+
+			"the acceptors and for their slot to be applied.", metrics.Slow)
+		outcomes := set.Counts("paxos_quorum_reads_total", "Linearizable reads by outcome: answered, or refused (no "+
+			"quorum, slot not applied in time, reader gone).", "outcome", "answered", "refused")
 		m.server.ReadAnswered, m.server.ReadRefused = outcomes[0], outcomes[1]
 	case paxos.ClientRole:
 		m.watch, m.each = measureSending(set), true
@@ -128,15 +132,19 @@ type proposed struct {
 
 func measureLeading(set *metrics.Set) *leading {
 	return &leading{
-		stood: set.Count("paxos_elections_stood_total", "Elections that it stood in: it sent a Prepare with a new ballot."),
+		stood: set.Count("paxos_elections_stood_total", "Campaigns started by sending Prepare with a new ballot."),
 		won:   set.Count("paxos_elections_won_total", "Elections that it won."),
-		down: countReasons(set, "paxos_stepped_down_total", "Attempts and leads that it gave up, by reason; preempted is a higher ballot of another proposer.",
+		down: countReasons(set, "paxos_stepped_down_total",
+			"Times it stopped campaigning or leading, by reason; preempted means another proposer's higher ballot.",
 			paxos.Preempted, paxos.NoQuorum, paxos.TooFar, paxos.Stopping),
 		refused: countReasons(set, "paxos_commands_refused_total", "Commands that it refused, by reason.",
 			paxos.NotLeading, paxos.NoQuorum, paxos.Overloaded, paxos.Stopping, paxos.SteppedDown, paxos.DiskFull),
-		phase1:   set.Histogram("paxos_phase1_seconds", "From the first Prepare of a ballot until a quorum's promises were whole, of elections that were won.", metrics.Quick),
-		phase2:   set.Histogram("paxos_phase2_seconds", "From the first Accept for a slot until a quorum had accepted it: the slot is chosen.", metrics.Quick),
-		commands: set.Histogram("paxos_slot_commands", "Commands in each slot that was chosen; a no-op has none. The count is that of slots, the sum that of commands.", metrics.Many),
+		phase1: set.Histogram("paxos_phase1_seconds",
+			"Time from a ballot's first Prepare until a quorum had promised, in elections that it won.", metrics.Quick),
+		phase2: set.Histogram("paxos_phase2_seconds",
+			"Time from a slot's first Accept until a quorum had accepted it.", metrics.Quick),
+		commands: set.Histogram("paxos_slot_commands",
+			"Commands per chosen slot; a no-op has none. The count is slots, the sum is commands.", metrics.Many),
 	}
 }
 
@@ -175,7 +183,8 @@ type voting struct {
 
 func measureVoting(set *metrics.Set) *voting {
 	return &voting{
-		nacks: countReasons(set, "paxos_nacks_total", "Refusals, by reason: preempted are duels and old leaders, not-member is an acceptor that does not vote, two-values a broken invariant.",
+		nacks: countReasons(set, "paxos_nacks_total", "Refusals by reason: preempted (a duel or an old leader), "+
+			"not-member (it does not vote), two-values (a broken invariant).",
 			paxos.Preempted, paxos.BelowFloor, paxos.TooFar, paxos.NotMember, paxos.TwoValues,
 			paxos.UnknownConfiguration),
 		truncations: set.Count("paxos_truncations_total", "How often the log was truncated."),
@@ -196,9 +205,10 @@ type learningMeter struct{ commands, questions, caughtUp *metrics.Count }
 
 func measureLearning(set *metrics.Set) *learningMeter {
 	return &learningMeter{
-		commands:  set.Count("paxos_commands_applied_total", "Commands of slots that were applied, copies included."),
-		questions: set.Count("paxos_quorum_read_questions_total", "Questions to the acceptors for reads; reads that wait share one."),
-		caughtUp:  set.Count("paxos_catch_up_slots_total", "Slots that other learners told, because they were missing here."),
+		commands: set.Count("paxos_commands_applied_total", "Commands in applied slots, duplicates included."),
+		questions: set.Count("paxos_quorum_read_questions_total",
+			"Queries to the acceptors for reads; waiting reads share one."),
+		caughtUp: set.Count("paxos_catch_up_slots_total", "Missing slots received from other learners."),
 	}
 }
 
@@ -217,7 +227,8 @@ func (l *learningMeter) event(_ time.Time, e *paxos.Event) {
 type sending struct{ proposed *metrics.Count }
 
 func measureSending(set *metrics.Set) *sending {
-	return &sending{set.Count("paxos_commands_proposed_total", "Commands sent to proposers, each copy of them, and those that open sessions; far above paxos_sends_total, many were sent again.")}
+	return &sending{set.Count("paxos_commands_proposed_total", "Commands sent to proposers, including resends and "+
+		"session opens; far above paxos_sends_total means many resends.")}
 }
 
 func (s *sending) event(_ time.Time, e *paxos.Event) {

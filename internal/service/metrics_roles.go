@@ -26,16 +26,21 @@ func (r *running) proposerMetrics(g *metrics.Group) {
 	g.First(func() { st = p.Status() })
 	g.Gauge("paxos_leader_known", leaderKnown, func() float64 { return yes(st.Leader != "") })
 	g.Gauge("paxos_leading", "1 while this proposer leads.", func() float64 { return yes(st.Leading) })
-	g.Gauge("paxos_ballot_number", "Number of the ballot of its last own attempt to lead, 0 for none.", func() float64 { return float64(st.Ballot.Number) })
+	g.Gauge("paxos_ballot_number",
+		"Number of this proposer's last ballot, 0 for none.", func() float64 { return float64(st.Ballot.Number) })
 	g.Gauge("paxos_slots_in_flight", "Slots that are proposed and not chosen yet.", func() float64 { return float64(st.InFlight) })
 	g.Gauge("paxos_commands_waiting", "Commands that wait for a slot.", func() float64 { return float64(st.Waiting) })
-	g.Gauge("paxos_chosen_watermark_slot", "Every slot below it is chosen, as far as this proposer knows; who leads knows best.", func() float64 { return float64(st.Chosen) })
-	g.Gauge("paxos_next_slot", "The first slot for which it proposed nothing when it last led.", func() float64 { return float64(st.Next) })
+	g.Gauge("paxos_chosen_watermark_slot",
+		"Every slot below it is chosen, as far as this proposer knows; the leader knows best.",
+		func() float64 { return float64(st.Chosen) })
+	g.Gauge("paxos_next_slot",
+		"The first slot that it had not used when it last led.", func() float64 { return float64(st.Next) })
 	g.Gauge("paxos_acceptors_answering", "Acceptors that answer this proposer and may vote.", func() float64 { return float64(st.Answering) })
 	g.Gauge("paxos_acceptors_needed", "Acceptors that a quorum needs.", func() float64 { return float64(st.Needed) })
-	g.Gauge("paxos_acceptors_configured", "Acceptors of the cluster: who may vote at all.",
+	g.Gauge("paxos_acceptors_configured", "Acceptors that are members of the cluster.",
 		func() float64 { return float64(len(st.Acceptors)) })
-	g.Gauge("paxos_failures_tolerated", "How many more acceptors may fail now: answering less needed. Below 0, so many are missing for a write.",
+	g.Gauge("paxos_failures_tolerated",
+		"How many more acceptors may fail: answering minus needed. Negative if a write lacks acceptors.",
 		func() float64 { return float64(st.Answering - st.Needed) })
 	g.Gauge("paxos_acceptors_cloned", cloned, func() float64 {
 		n := 0
@@ -48,9 +53,9 @@ func (r *running) proposerMetrics(g *metrics.Group) {
 	})
 }
 
-const outside = "1 if this node is no member, and no member is missing for that: it waits to be added, or has left."
+const outside = "1 if this node is not a member and none is missing in its place: it waits to be added, or has left."
 
-const cloned = "Acceptors whose words this node refuses for good: their disks were rolled back or copied."
+const cloned = "Acceptors whose messages this node refuses because their disks were rolled back or copied."
 
 func (r *running) acceptorMetrics(g *metrics.Group) {
 	a := r.parts.Acceptor
@@ -62,8 +67,11 @@ func (r *running) acceptorMetrics(g *metrics.Group) {
 	g.Gauge("paxos_accepted_slots", "Slots whose accepted value it holds: the log that is not truncated yet.", func() float64 { return float64(st.Accepted) })
 	g.Gauge("paxos_accepted_highest_slot", "The highest slot that it accepted a value in.", func() float64 { return float64(st.Highest) })
 	g.Gauge("paxos_floor_slot", "Every slot below it is chosen, and truncated here.", func() float64 { return float64(st.Floor) })
-	g.Gauge("paxos_told_chosen_slot", "The chosen watermark as a leader told it last: a hint.", func() float64 { return float64(st.Chosen) })
-	g.Gauge("paxos_leader_silence_seconds", "Time since it heard a leader, or a candidate, or since its start.", func() float64 { return r.seconds(int(st.Silent)) })
+	g.Gauge("paxos_told_chosen_slot",
+		"The chosen watermark that a leader last reported: a hint.", func() float64 { return float64(st.Chosen) })
+	g.Gauge("paxos_leader_silence_seconds",
+		"Time since it heard from a leader or a candidate, or since it started.",
+		func() float64 { return r.seconds(int(st.Silent)) })
 }
 
 func (r *running) learnerMetrics(g *metrics.Group) {
@@ -80,15 +88,18 @@ func (r *running) learnerMetrics(g *metrics.Group) {
 	g.Gauge("paxos_applied_watermark_slot", "Every slot below it is applied.", func() float64 { return float64(st.Applied) })
 	g.Gauge("paxos_heard_highest_slot", "The highest slot that it heard of.", func() float64 { return float64(st.Horizon) })
 	g.Gauge("paxos_lag_slots", "Slots that it heard of and has not applied.", func() float64 { return missing })
-	g.Gauge("paxos_lag_seconds", "Time since it last applied a slot, while there are some that it heard of and has not applied; else 0.", func() float64 {
-		if missing == 0 {
-			return 0
-		}
-		return r.seconds(st.Stalled)
-	})
+	g.Gauge("paxos_lag_seconds",
+		"Time since it last applied a slot, while it knows of unapplied slots; otherwise 0.", func() float64 {
+			if missing == 0 {
+				return 0
+			}
+			return r.seconds(st.Stalled)
+		})
 	g.Gauge("paxos_outside", outside, func() float64 { return yes(l.Outside()) })
 	g.Gauge("paxos_open_slots", "Slots whose votes it counts.", func() float64 { return float64(st.Open) })
-	g.Gauge("paxos_behind_truncated_log", "1 while what it lacks is truncated: only another learner's snapshot helps.", func() float64 { return yes(st.Behind != 0) })
+	g.Gauge("paxos_behind_truncated_log",
+		"1 while the slots it needs are truncated: only another learner's snapshot helps.",
+		func() float64 { return yes(st.Behind != 0) })
 	g.Gauge("paxos_acceptors_cloned", cloned, func() float64 { return float64(len(st.Clones)) })
 	g.Gauge("paxos_quorum_reads_waiting", "Reads that wait for the acceptors' answer, or for its slot to be applied.", func() float64 { return float64(st.Reading) })
 	r.measured.set.Gauge("paxos_watchers", watchers, r.watching)
@@ -102,12 +113,14 @@ func (r *running) machineMetrics(g *metrics.Group) {
 	g.First(func() { sizes = m.Sizes() })
 	g.Gauge("paxos_keys", "Keys in the store.", func() float64 { return float64(sizes.Keys) })
 	g.Gauge("paxos_revision", "The store's revision.", func() float64 { return float64(m.Revision()) })
-	g.Gauge("paxos_compacted_revision", "The revision below which the past is forgotten, 0 if none is.", func() float64 { return float64(m.Compacted()) })
+	g.Gauge("paxos_compacted_revision",
+		"History below this revision is compacted; 0 if none is.", func() float64 { return float64(m.Compacted()) })
 	g.Gauge("paxos_sessions", "Sessions in the state.", func() float64 { return float64(sizes.Sessions) })
 	g.Gauge("paxos_idempotency_keys", "Idempotency keys that are remembered; there is room for a million.", func() float64 { return float64(sizes.IdempotencyKeys) })
 	g.Gauge("paxos_leases", "Leases in the store.", func() float64 { return float64(sizes.Leases) })
 	g.Gauge("paxos_state_bytes", "About how many bytes of memory the state takes.", func() float64 { return float64(sizes.StateBytes) })
-	g.Gauge("paxos_history_bytes", "Of these, what compaction can free.", func() float64 { return float64(sizes.HistoryBytes) })
+	g.Gauge("paxos_history_bytes",
+		"Bytes of the state that compaction can free.", func() float64 { return float64(sizes.HistoryBytes) })
 }
 
 // reporting is how fresh a learner's last word must be: it says something every
@@ -122,10 +135,15 @@ func (r *running) clientMetrics(g *metrics.Group) {
 	g.First(func() { st, fates, learners = s.Status(), s.Fates(), s.Learners() })
 	g.Gauge("paxos_leader_known", leaderKnown, func() float64 { return yes(st.Leader != "" || r.leaderHint() != "") })
 	g.Gauge("paxos_session_open", "1 while this client service has an open session: users' commands can be sent.", func() float64 { return yes(st.Open) })
-	g.Gauge("paxos_commands_pending", "Commands whose outcome is not known yet; puts that came together are one.", func() float64 { return float64(st.Pending) })
-	g.Gauge("paxos_outcomes_askable", "Commands that nobody waits for any more, or whose user was told that the outcome is unknown; it can still be asked for.",
+	g.Gauge("paxos_commands_pending",
+		"Commands whose outcome is not known yet; bundled puts count as one.",
+		func() float64 { return float64(st.Pending) })
+	g.Gauge("paxos_outcomes_askable",
+		"Commands whose caller has left or was told unknown; their outcome can still be queried.",
 		func() float64 { return float64(st.Unknown) })
-	g.Counters("paxos_sends_total", "What became of commands: applied; not_applied (503: refused for certain); unknown (504); no_effect (applied without one: a key that was burnt or used before, a session that was over). Puts that came together are counted each, and as applied when their bundle was.", "outcome",
+	g.Counters("paxos_sends_total", "Commands by outcome: applied; not_applied (503: definitely refused); unknown "+
+		"(504); no_effect (a burnt or reused key, or an ended session). Bundled puts count singly, and as applied if "+
+		"their bundle was.", "outcome",
 		func(emit metrics.Emit) {
 			emit("applied", float64(fates.Applied))
 			emit("not_applied", float64(fates.NotApplied))
