@@ -3,5 +3,5 @@
 // learns whether the question may have left.
 //
 // It knows neither commands nor reads. Package client asks client services to apply commands with
-// it, internal/rest/relay asks learners for keys; internal/rest/streams is the other end of both.
+// it, internal/store/learners asks learners for keys; internal/rest/streams is the other end of both.
 package calls

@@ -30,7 +30,7 @@ const (
 var setByPods = map[string]string{
 	"id":               "each pod: its label `app`, which is the name of its Deployment",
 	"listen":           "each pod: all its addresses, `3000`, `4000`, `5000` or `6000` by role",
-	"advertise":        "each pod: `$(POD_IP)` and that port; it is another address after every start",
+	"advertise":        "each pod: `$(POD_IP)` and that port; the address changes with every start",
 	"gossip-listen":    "each pod: `0.0.0.0:7946`",
 	"gossip-advertise": "each pod: `$(POD_IP):7946`",
 	"gossip-key-file":  "each pod: `/etc/paxos/gossip/key`, from the Secret `paxos-gossip-key`",
@@ -45,9 +45,9 @@ var whyOther = map[string]string{
 	"join":             "the headless Service, which has the addresses of all pods",
 	"disk-limit-bytes": "the volume has 2 GiB",
 	"snapshot-bytes":   "an acceptor keeps the log of one to two snapshots, and its journal's limit is 512 MiB here",
-	"lock-wait":        "the successor of a deleted pod starts while the old one still ends",
-	"log-format":       "what collects logs wants one object a line",
-	"etcd-advertise":   "the Service, whose address stays and which certificates name",
+	"lock-wait":        "the successor of a deleted pod starts while the old pod is still stopping",
+	"log-format":       "log collectors expect one object per line",
+	"etcd-advertise":   "the Service, which has a stable address and is named in certificates",
 }
 
 // flagOf is what the roles know of one flag.

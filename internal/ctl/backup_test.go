@@ -157,10 +157,10 @@ func TestOnlyAWholeStateBecomesABackup(t *testing.T) {
 	t.Chdir(t.TempDir())
 	view := aState(t, 3000)
 	for what, spoil := range map[string]func(*learner){
-		"broke off":             func(l *learner) { l.cut = len(l.state) / 2 },
-		"without its digest":    func(l *learner) { l.digest = "none" },
-		"does not match its digest":   func(l *learner) { l.digest = "00" },
-		"has not caught up yet": func(l *learner) { l.applied = 3 },
+		"broke off":                 func(l *learner) { l.cut = len(l.state) / 2 },
+		"without its digest":        func(l *learner) { l.digest = "none" },
+		"does not match its digest": func(l *learner) { l.digest = "00" },
+		"has not caught up yet":     func(l *learner) { l.applied = 3 },
 	} {
 		bad, good := learnerOf(t, view), learnerOf(t, view)
 		spoil(bad)

@@ -231,7 +231,7 @@ func testLinesAreAnsweredAsTheyCome(t *testing.T) {
 		}
 		s.say(`{"value":"half"}`)
 		testutil.Must(t, s.w.Close())
-		if a := s.want("bad-request"); !strings.Contains(a.Problem.Detail, "the last line has no end") {
+		if a := s.want("bad-request"); !strings.Contains(a.Problem.Detail, "the last line is incomplete") {
 			t.Errorf("%+v", a.Problem)
 		}
 		s.want("end")

@@ -50,7 +50,7 @@ var whom = []line{
 	{"learner", "client", true, "learner.Learner.Tick learner.Learner.notify learner.Learner.announce"},
 	{"client", "proposer", true, "client/session.Session.propose"},
 	{"client", "acceptor", true, "client/session.Session.Tick"},
-	{"client", "learner", true, "internal/rest/relay.Relay.ask internal/rest/relay.watch.from"},
+	{"client", "learner", true, "internal/store/learners.Client.Ask internal/store/learners.watch.from"},
 }
 
 // errands are what the backup's pod asks of whom. It is no node: nobody asks it anything.

@@ -230,4 +230,4 @@ func isList(b []byte) bool {
 	return json.Unmarshal(b, &fields) == nil && fields.Commands != nil
 }
 
-var errHalf = errors.New("the last line has no end, and was not taken")
+var errHalf = errors.New("the last line is incomplete, and was not submitted")
