@@ -199,14 +199,16 @@ func TestEveryProblemIsDocumented(t *testing.T) {
 			listed[typePattern.FindStringSubmatch(line)[1]] = true
 		}
 	}
-	for _, p := range pages(t, "internal/rest/*.go", "internal/rest/*/*.go", "internal/store/*.go", "kv/*.go") {
+	sources := []string{"internal/httpbase/*.go", "internal/rest/*.go", "internal/rest/*/*.go", "internal/store/*.go",
+		"kv/*.go"}
+	for _, p := range pages(t, sources...) {
 		for _, m := range raisePattern.FindAllStringSubmatch(strings.Join(p.lines, "\n"), -1) {
 			if !strings.HasSuffix(p.path, "_test.go") {
 				given[m[1]] = true
 			}
 		}
 	}
-	delete(given, string(store.Behind)) // httpio.Problem gives not-applied-yet for it
+	delete(given, string(store.Behind)) // httpbase.Problem returns not-applied-yet for it
 	for kind := range given {
 		if !listed[kind] {
 			t.Errorf("docs/reference/api.md does not list urn:paxos:%s", kind)
