@@ -140,7 +140,7 @@ func (env *Env) Nodes(ctx context.Context, p *Cluster) ([]diagnose.Target, error
 				continue // it was removed
 			}
 		}
-		list = append(list, diagnose.Target{m.ID, m.Role, p.addressOf(m), m.State})
+		list = append(list, diagnose.Target{ID: m.ID, Role: m.Role, Address: p.addressOf(m), Gossip: m.State})
 	}
 	if p.Local != nil {
 		for _, n := range p.Local.Nodes() {

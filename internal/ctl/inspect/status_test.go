@@ -36,19 +36,21 @@ func TestStatusSaysWhatFollows(t *testing.T) {
 	learner := func(id paxos.NodeID, h *client.Health) diagnose.NodeStatus {
 		return diagnose.NodeStatus{Target: diagnose.Target{ID: id, Role: paxos.LearnerRole}, Health: h}
 	}
+	status := func(leader paxos.NodeID, nodes ...diagnose.NodeStatus) diagnose.Status {
+		return diagnose.Status{Leader: leader, Nodes: nodes}
+	}
 	for _, x := range []struct {
 		st         diagnose.Status
 		want, hint string // parts
 	}{
-		{diagnose.Status{"proposer1", []diagnose.NodeStatus{learner("learner1", nil), learner("learner2", ok)}}, "",
-			""},
-		{diagnose.Status{"proposer1", []diagnose.NodeStatus{learner("learner1", nil), learner("learner2", nil)}},
+		{status("proposer1", learner("learner1", nil), learner("learner2", ok)), "", ""},
+		{status("proposer1", learner("learner1", nil), learner("learner2", nil)),
 			"no learner is ready: nothing can be read", "start a learner"},
-		{diagnose.Status{"proposer1", []diagnose.NodeStatus{learner("learner1", waits)}}, "no learner is ready",
+		{status("proposer1", learner("learner1", waits)), "no learner is ready",
 			"what they wait for"},
-		{diagnose.Status{"", []diagnose.NodeStatus{learner("learner1", ok)}}, "no proposer leads: nothing can be sent",
+		{status("", learner("learner1", ok)), "no proposer leads: nothing can be sent",
 			"a quorum of acceptors"},
-		{diagnose.Status{"", []diagnose.NodeStatus{learner("learner1", nil)}},
+		{status("", learner("learner1", nil)),
 			"no proposer leads: nothing can be sent; no learner is ready", "start a learner"},
 	} {
 		err := checkUsable(&cli.Env{}, x.st)
