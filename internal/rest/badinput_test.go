@@ -189,7 +189,7 @@ func testEveryEndpointRefusesWhatItDoesNotKnow(t *testing.T) {
 		}
 		for path := range paths {
 			r, b := n.call(t, http.MethodPatch, path, nil)
-			wantProblem(t, "PATCH "+path, r, b, http.StatusMethodNotAllowed, "takes no PATCH", "it takes ")
+			wantProblem(t, "PATCH "+path, r, b, http.StatusMethodNotAllowed, "does not accept PATCH", "it takes ")
 			if r.Header.Get("Allow") == "" {
 				t.Errorf("PATCH %s: no Allow header", path)
 			}

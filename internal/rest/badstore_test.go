@@ -65,7 +65,7 @@ func testBadReadsAreRefused(t *testing.T) {
 		"a page of elsewhere": {"GET", "/kv/z?prefix&page=" + httpio.Page{Revision: 2, Count: 2, Last: "k"}.String(),
 			"", nil, 400, "another range"},
 		"a page of another": {"GET", "/kv/?prefix&revision=1&page=" +
-			httpio.Page{Revision: 2, Count: 2, Last: "k"}.String(), "", nil, 400, "of revision 2, not 1"},
+			httpio.Page{Revision: 2, Count: 2, Last: "k"}.String(), "", nil, 400, "belongs to revision 2, not 1"},
 		"no consistency":      {"GET", "/kv/k?consistency=", "", nil, 400, "is not linearizable"},
 		"another consistency": {"GET", "/kv/k?consistency=quorum", "", nil, 400, "is not linearizable"},
 		"bounded by nothing":  {"GET", "/kv/k?consistency=bounded", "", nil, 400, "belong together"},
@@ -184,7 +184,7 @@ func testBadWritesAreRefused(t *testing.T) {
 		"a match of a transaction": {"POST", "/txn", `{}`, []string{"If-Match", "*"}, 400, "has no meaning"},
 	})
 	r, b := w.learner.call(t, http.MethodPut, "/kv/k", []byte("x"))
-	wantProblem(t, "a write at a learner", r, b, http.StatusMethodNotAllowed, "takes no PUT", "it takes GET, HEAD")
+	wantProblem(t, "a write at a learner", r, b, http.StatusMethodNotAllowed, "does not accept PUT", "it takes GET, HEAD")
 	if status, b := w.client.get(t, "/kv/?prefix&count_only"); status != http.StatusOK || !strings.Contains(string(b), `"count":"0"`) {
 		t.Errorf("something was written: %s", b)
 	}
@@ -219,9 +219,9 @@ func testBadWritesOfLeasesAndQueuesAreRefused(t *testing.T) {
 		"to proclaim too much":    {"PUT", "/election/a?token=1", large, nil, 413, "at most 1048576"},
 		"to compact nothing":      {"POST", "/compact", `{}`, nil, 400, "is missing"},
 		"to compact a negative":   {"POST", "/compact", `{"revision":-1}`, nil, 400, "is negative"},
-		"a lock by PUT":           {"PUT", "/lock/a", ``, nil, 405, "takes no PUT"},
+		"a lock by PUT":           {"PUT", "/lock/a", ``, nil, 405, "does not accept PUT"},
 		"a transaction by GET":    {"GET", "/txn", ``, nil, 405, "it takes POST"},
-		"a write at /kv":          {"PUT", "/kv", ``, nil, 405, "takes no PUT"},
+		"a write at /kv":          {"PUT", "/kv", ``, nil, 405, "does not accept PUT"},
 	})
 }
 
