@@ -184,7 +184,8 @@ func testBadWritesAreRefused(t *testing.T) {
 		"a match of a transaction": {"POST", "/txn", `{}`, []string{"If-Match", "*"}, 400, "has no meaning"},
 	})
 	r, b := w.learner.call(t, http.MethodPut, "/kv/k", []byte("x"))
-	wantProblem(t, "a write at a learner", r, b, http.StatusMethodNotAllowed, "does not accept PUT", "it takes GET, HEAD")
+	wantProblem(t, "a write at a learner", r, b, http.StatusMethodNotAllowed, "does not accept PUT",
+		"it takes GET, HEAD")
 	if status, b := w.client.get(t, "/kv/?prefix&count_only"); status != http.StatusOK || !strings.Contains(string(b), `"count":"0"`) {
 		t.Errorf("something was written: %s", b)
 	}
