@@ -50,6 +50,7 @@ var tiers = [][]string{
 	{"test/ports", "test/authority", "test/users"},
 	{"test/seaweed", "test/style", "test/history", "test/late", "test/markdown", "test/released", "test/scenes",
 		"test/netns", "test/crash", "test/mutants", "test/chaos/lossfs"},
+	{"test/harness"},
 	{"test/chaos", "test/partial"},
 	{"test/integration", "test/scripts", "test/stubs", "test/docs", "test/e2e", "test/release", "test/kubernetes"},
 	// What proves, run by hand: a main each over one of the packages above.

@@ -1,0 +1,39 @@
+package harness
+
+import (
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+// Load is a group of workers that run until Stop is called or the test ends.
+type Load struct {
+	t       testing.TB
+	stopped atomic.Bool
+	workers sync.WaitGroup
+}
+
+// NewLoad returns a Load without workers.
+func NewLoad(t testing.TB) *Load {
+	l := &Load{t: t}
+	t.Cleanup(l.Stop)
+	return l
+}
+
+// Go starts a worker that calls step with 0, 1, 2 and so on. An error fails the test and ends the worker.
+func (l *Load) Go(step func(n int) error) {
+	l.workers.Go(func() {
+		for n := 0; !l.stopped.Load(); n++ {
+			if err := step(n); err != nil {
+				l.t.Error(err)
+				return
+			}
+		}
+	})
+}
+
+// Stop waits for the current steps to finish. It does not cancel them, so that their outcome is known.
+func (l *Load) Stop() {
+	l.stopped.Store(true)
+	l.workers.Wait()
+}
