@@ -22,7 +22,7 @@ func TestAValueIsReadEverywhere(t *testing.T) {
 	began := time.Now()
 	c := start(t)
 	t.Logf("ten nodes and a leader: %v (bound 60s, build included)", time.Since(began).Round(time.Millisecond))
-	f, sent, p := c.send("client1", "teste123")
+	f, sent, p := c.Send("client1", "teste123", sendTimeout)
 	if f != acknowledged || sent.Slot == 0 {
 		t.Fatalf("send: %v %+v %+v", f, sent, p)
 	}
@@ -31,13 +31,15 @@ func TestAValueIsReadEverywhere(t *testing.T) {
 		if node == "client1" || node == "client2" {
 			path = "/read"
 		}
-		c.within(time.Second, "the value is read at "+string(node), func() bool {
+		c.Within(time.Second, "the value is read at "+string(node), func() bool {
 			var page client.Page
-			return c.get(node, path, &page) && len(page.Values) == 1 && page.Values[0] == client.Value{Slot: sent.Slot, Position: sent.Position, Value: "teste123"}
+			return c.Get(node, path, &page) && len(page.Values) == 1 &&
+				page.Values[0] == client.Value{Slot: sent.Slot, Position: sent.Position, Value: "teste123"}
 		})
 	}
 	var page client.Page
-	if !c.get("client2", "/read?slot="+jsonNumber(sent.Slot), &page) || len(page.Values) != 1 || page.Consistency != "stale" {
+	if !c.Get("client2", "/read?slot="+jsonNumber(sent.Slot), &page) || len(page.Values) != 1 ||
+		page.Consistency != "stale" {
 		t.Errorf("/read?slot: %+v", page)
 	}
 }
@@ -55,10 +57,8 @@ func TestAcceptorsKilled(t *testing.T) {
 	h := history.New("value-")
 	sendN := func(n int) {
 		for range n {
-			v := h.Value()
-			f, sent, p := c.send("client1", v)
-			if h.Note(v, f, sent); f != acknowledged {
-				t.Errorf("%s: %v %+v", v, f, p)
+			if f, p := c.SendNext(h, "client1", sendTimeout); f != acknowledged {
+				t.Errorf("send: %v %+v", f, p)
 			}
 		}
 	}
@@ -66,26 +66,21 @@ func TestAcceptorsKilled(t *testing.T) {
 	c.must(c.Kill("acceptor1"))
 	sendN(20) // none may fail
 	inFlight := c.inFlightWhile(h, func() { c.must(c.Kill("acceptor2")) })
-	c.within(2*time.Second, "the leader has noticed", func() bool {
+	c.Within(2*time.Second, "the leader has noticed", func() bool {
 		var l client.Leader
-		return c.get("proposer1", "/leader", &l) && !l.Leading && l.Answering == 1 && l.Leader == ""
+		return c.Get("proposer1", "/leader", &l) && !l.Leading && l.Answering == 1 && l.Leader == ""
 	})
 	p := c.refusedInTime(h, "urn:paxos:not-applied")
 	if p == nil || p.Answering == nil || p.Needed == nil || *p.Answering != 1 || *p.Needed != 2 {
 		t.Errorf("the refusal does not say how many acceptors answer and how many are needed: %+v", p)
 	}
 	var page client.Page
-	if !c.get("client2", "/read", &page) || len(page.Values) < 40 {
+	if !c.Get("client2", "/read", &page) || len(page.Values) < 40 {
 		t.Errorf("stale reads do not answer: %+v", page)
 	}
 	c.alive("acceptor1", "acceptor2")
 	c.must(c.Start("acceptor1", "acceptor2"))
-	c.within(5*time.Second, "sends succeed after the restart", func() bool {
-		v := h.Value()
-		f, sent, _ := c.send("client2", v)
-		h.Note(v, f, sent)
-		return f == acknowledged
-	})
+	c.Within(5*time.Second, "sends succeed after the restart", func() bool { return c.sendOne(h, "client2") })
 	c.resolved(inFlight)
 	sendN(5)
 	c.settleAndJudge(h)
@@ -104,10 +99,7 @@ func (c *cluster) inFlightWhile(h *history.History, do func()) *client.Problem {
 			if i == 3 {
 				close(began)
 			}
-			v := h.Value()
-			f, sent, p := c.send("client1", v)
-			h.Note(v, f, sent)
-			if f != acknowledged {
+			if f, p := c.SendNext(h, "client1", sendTimeout); f != acknowledged {
 				done <- p
 				return
 			}
@@ -128,11 +120,9 @@ func (c *cluster) inFlightWhile(h *history.History, do func()) *client.Problem {
 // two seconds and be a 503 or a 504.
 func (c *cluster) refusedInTime(h *history.History, kind string) *client.Problem {
 	c.t.Helper()
-	v := h.Value()
 	began := time.Now()
-	f, sent, p := c.send("client1", v)
+	f, p := c.SendNext(h, "client1", sendTimeout)
 	took := time.Since(began)
-	h.Note(v, f, sent)
 	if f == acknowledged || p == nil {
 		c.t.Errorf("without a quorum: %v %+v", f, p)
 		return nil
@@ -149,13 +139,13 @@ func (c *cluster) refusedInTime(h *history.History, kind string) *client.Problem
 func (c *cluster) resolved(p *client.Problem) {
 	c.t.Helper()
 	var o client.Outcome
-	if !c.get("client1", p.Outcome, &o) {
+	if !c.Get("client1", p.Outcome, &o) {
 		c.t.Fatalf("GET %s gives nothing", p.Outcome)
 	}
 	first := o.Status
-	request, err := http.NewRequest(http.MethodDelete, c.url("client1", p.Outcome), nil)
+	request, err := http.NewRequest(http.MethodDelete, c.At("client1", p.Outcome), nil)
 	c.must(err)
-	response, err := c.web.Do(request)
+	response, err := c.HTTP.Do(request)
 	c.must(err)
 	defer func() { _ = response.Body.Close() }()
 	b, err := io.ReadAll(response.Body)
@@ -175,14 +165,12 @@ func TestAllAcceptorsStoppedAndStarted(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
-	stop := make(chan struct{})
-	wg := c.senders(h, 4, stop)
-	c.within(5*time.Second, "200 values are in", func() bool { return h.Count(acknowledged) >= 200 })
-	c.must(c.Kill(c.ids(paxos.AcceptorRole)...))
-	close(stop)
-	wg.Wait()
-	c.alive(c.ids(paxos.AcceptorRole)...)
-	c.must(c.Start(c.ids(paxos.AcceptorRole)...))
+	load := c.senders(h, 4)
+	c.Within(5*time.Second, "200 values are in", func() bool { return h.Count(acknowledged) >= 200 })
+	c.must(c.Kill(c.IDs(paxos.AcceptorRole)...))
+	load.Stop()
+	c.alive(c.IDs(paxos.AcceptorRole)...)
+	c.must(c.Start(c.IDs(paxos.AcceptorRole)...))
 	c.recovers(h)
 }
 
@@ -191,25 +179,18 @@ func TestAllTenKilledUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
-	stop := make(chan struct{})
-	wg := c.senders(h, 8, stop)
-	c.within(5*time.Second, "500 values are in", func() bool { return h.Count(acknowledged) >= 500 })
-	c.must(c.Kill(c.ids("")...))
-	close(stop)
-	wg.Wait()
-	c.must(c.Start(c.ids("")...))
+	load := c.senders(h, 8)
+	c.Within(5*time.Second, "500 values are in", func() bool { return h.Count(acknowledged) >= 500 })
+	c.must(c.Kill())
+	load.Stop()
+	c.must(c.Start())
 	c.recovers(h)
 }
 
 // recovers waits for the first success with no human help, and judges.
 func (c *cluster) recovers(h *history.History) {
 	c.t.Helper()
-	c.within(5*time.Second, "sends succeed after the restart", func() bool {
-		v := h.Value()
-		f, sent, _ := c.send("client1", v)
-		h.Note(v, f, sent)
-		return f == acknowledged
-	})
+	c.Within(5*time.Second, "sends succeed after the restart", func() bool { return c.sendOne(h, "client1") })
 	c.settleAndJudge(h)
 }
 
@@ -218,22 +199,22 @@ func TestALostDiskNeverVotes(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	var before client.Health
-	if !c.get("acceptor2", "/health", &before) {
+	if !c.Get("acceptor2", "/health", &before) {
 		t.Fatal("acceptor2 has no /health")
 	}
-	for _, id := range c.ids(paxos.AcceptorRole) {
+	for _, id := range c.IDs(paxos.AcceptorRole) {
 		c.initIsRefused(id, before.Cluster)
 	}
 	c.must(c.Kill("acceptor1"))
 	c.must(os.RemoveAll(c.DataDir("acceptor1")))
 	c.must(c.Start("acceptor1"))
 	var h client.Health
-	c.within(2*time.Second, "acceptor1 knows that its disk is lost", func() bool {
-		return c.get("acceptor1", "/health", &h) && h.Status == "waiting" && h.Cluster == before.Cluster
+	c.Within(2*time.Second, "acceptor1 knows that its disk is lost", func() bool {
+		return c.Get("acceptor1", "/health", &h) && h.Status == "waiting" && h.Cluster == before.Cluster
 	})
 	t.Logf("acceptor1: %s", h.Why)
 	c.must(c.Kill("acceptor3"))
-	if f, _, p := c.send("client1", "with a lost disk"); f == acknowledged {
+	if f, _, p := c.Send("client1", "with a lost disk", sendTimeout); f == acknowledged {
 		t.Errorf("a lost disk voted: %+v", p)
 	}
 	c.initIsRefused("acceptor1", before.Cluster)
@@ -241,13 +222,10 @@ func TestALostDiskNeverVotes(t *testing.T) {
 
 func (c *cluster) initIsRefused(id paxos.NodeID, cluster paxos.ClusterID) {
 	c.t.Helper()
-	response, err := c.web.Post(c.url(id, "/init"), "application/json", nil)
+	status, b, err := c.Post(id, "/init", struct{}{})
 	c.must(err)
-	b, err := io.ReadAll(response.Body)
-	c.must(err)
-	c.must(response.Body.Close())
 	var m struct{ Progress, Current string }
 	if err := json.Unmarshal(b, &m); err != nil || m.Progress != "already" || m.Current != cluster.String() {
-		c.t.Errorf("a second init at %s: %d %s", id, response.StatusCode, b)
+		c.t.Errorf("a second init at %s: %d %s", id, status, b)
 	}
 }

@@ -23,7 +23,7 @@ func TestWithoutAnySnapshotNobodyAnswersFromAnEmptyState(t *testing.T) {
 	ctx, to := soon(t), c.store()
 	_, err := to.Put(ctx, "precious", "value")
 	c.must(err)
-	c.within(20*time.Second, "the log is truncated", func() bool {
+	c.Within(20*time.Second, "the log is truncated", func() bool {
 		_, err := to.Put(ctx, "filler", strings.Repeat("f", 100))
 		c.must(err)
 		var h struct {
@@ -31,9 +31,9 @@ func TestWithoutAnySnapshotNobodyAnswersFromAnEmptyState(t *testing.T) {
 				Floor paxos.Slot `json:"floor"`
 			} `json:"state"`
 		}
-		return c.get("acceptor1", "/health", &h) && h.State.Floor > 20
+		return c.Get("acceptor1", "/health", &h) && h.State.Floor > 20
 	})
-	learners := c.ids(paxos.LearnerRole)
+	learners := c.IDs(paxos.LearnerRole)
 	c.must(c.Kill(learners...))
 	aside := map[paxos.NodeID]string{}
 	for _, id := range learners {
@@ -42,12 +42,12 @@ func TestWithoutAnySnapshotNobodyAnswersFromAnEmptyState(t *testing.T) {
 	}
 	c.must(c.Start(learners...))
 	for _, id := range learners {
-		c.within(10*time.Second, string(id)+" says that it is behind the truncated log", func() bool {
+		c.Within(10*time.Second, string(id)+" says that it is behind the truncated log", func() bool {
 			var h client.Health
-			return c.get(id, "/health", &h) && h.Status == "waiting" && strings.Contains(h.Why, "snapshot")
+			return c.Get(id, "/health", &h) && h.Status == "waiting" && strings.Contains(h.Why, "snapshot")
 		})
 		for _, path := range []string{"/readyz", "/kv/precious?consistency=stale", "/get-values", "/outcome?key=k", "/kv/precious?timeout=100ms"} {
-			response, err := c.web.Get(c.url(id, path))
+			response, err := c.HTTP.Get(c.At(id, path))
 			c.must(err)
 			_ = response.Body.Close()
 			if response.StatusCode != http.StatusServiceUnavailable {
@@ -60,10 +60,10 @@ func TestWithoutAnySnapshotNobodyAnswersFromAnEmptyState(t *testing.T) {
 	c.must(os.Rename(aside["learner2"], c.DataDir("learner2")))
 	c.must(c.Start(learners...))
 	for _, id := range learners {
-		c.within(20*time.Second, string(id)+" has the state again", func() bool {
+		c.Within(20*time.Second, string(id)+" has the state again", func() bool {
 			got, err := c.store(paxos.NodeID("client1")).Get(ctx, "precious")
 			var h client.Health
-			return err == nil && string(*got.Value) == "value" && c.get(id, "/health", &h) && h.Status == "ok"
+			return err == nil && string(*got.Value) == "value" && c.Get(id, "/health", &h) && h.Status == "ok"
 		})
 	}
 }

@@ -116,7 +116,7 @@ func (c *cluster) useSecrets() map[string]string {
 		}
 	}
 	c.must(c.Kill("learner2")) // it gets the value by catch-up
-	withoutStream := c.client(nil, client.WithHTTPClient(c.web))
+	withoutStream := c.client(nil, client.WithHTTPClient(c.HTTP))
 	for _, to := range []*client.Client{withoutStream, as(client.WithToken(login.Token))} {
 		expect(nil)(to.Put(ctx, "known/key", value))
 		expect(nil)(to.Swap(ctx, "known/key", value, value))
@@ -126,12 +126,12 @@ func (c *cluster) useSecrets() map[string]string {
 		expect(client.ErrDenied)(to.Put(ctx, "elsewhere", value))
 	}
 	expect(client.ErrDenied)(as(client.WithUser(users.Name, wrong)).Put(ctx, "known/key", value))
-	c.within(5*time.Second, "the value is sent", func() bool {
-		f, _, _ := c.send("client2", value)
+	c.Within(5*time.Second, "the value is sent", func() bool {
+		f, _, _ := c.Send("client2", value, sendTimeout)
 		return f == acknowledged
 	})
 	c.must(c.Start("learner2"))
-	for _, id := range append(c.ids(paxos.LearnerRole), c.ids(paxos.ClientRole)...) {
+	for _, id := range append(c.IDs(paxos.LearnerRole), c.IDs(paxos.ClientRole)...) {
 		if got, err := c.store(id).Get(ctx, "known/key"); err != nil || got.Text() != value {
 			c.t.Fatalf("%s gives %+v, %v", id, got, err)
 		}
@@ -146,15 +146,15 @@ func (c *cluster) useSecrets() map[string]string {
 
 func (c *cluster) searchLogs(secrets map[string]string) {
 	texts := map[string]string{}
-	for _, id := range c.ids("") {
+	for _, id := range c.IDs("") {
 		for _, path := range []string{"/view-logs?limit=10000", "/view-logs?format=text", "/metrics", "/health"} {
 			texts[string(id)+path] = c.page(id, path)
 		}
 		texts[string(id)+".log"] = c.log(id)
 	}
-	for _, id := range append(c.ids(paxos.LearnerRole), c.ids(paxos.ClientRole)...) {
+	for _, id := range append(c.IDs(paxos.LearnerRole), c.IDs(paxos.ClientRole)...) {
 		name := string(id) + ".audit"
-		c.within(2*time.Second, name+" names the key", func() bool {
+		c.Within(2*time.Second, name+" names the key", func() bool {
 			text, err := os.ReadFile(filepath.Join(c.Dir(), name))
 			c.must(err)
 			texts[name] = string(text)
@@ -182,17 +182,17 @@ func (c *cluster) searchTraffic(flows map[flow][]byte, secrets map[string]string
 			}
 		}
 		c.t.Logf("the %s is in %d flows", name, found)
-		if hidden := found == 0; hidden != c.options.TLS {
+		if hidden := found == 0; hidden != c.Options.TLS {
 			c.t.Errorf("the %s must be hidden with TLS, and seen without", name)
 		}
 	}
-	if !c.options.TLS && !atAcceptors {
+	if !c.Options.TLS && !atAcceptors {
 		c.t.Error("the control does not see the value between nodes")
 	}
 }
 
 func (c *cluster) isAtAcceptor(f flow) bool {
-	return slices.ContainsFunc(c.ids(paxos.AcceptorRole), func(id paxos.NodeID) bool {
+	return slices.ContainsFunc(c.IDs(paxos.AcceptorRole), func(id paxos.NodeID) bool {
 		return f.to == c.port(id) || f.from == c.port(id)
 	})
 }

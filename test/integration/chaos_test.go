@@ -30,15 +30,13 @@ func TestRandomKillsAndRestarts(t *testing.T) {
 	if long() {
 		length = 30 * time.Second
 	}
-	stop := make(chan struct{})
-	wg := c.senders(h, 8, stop)
+	load := c.senders(h, 8)
 	began, enough := time.Now(), func() bool { return h.Count(acknowledged) >= 200 }
 	faults := c.breakThings(rand.New(rand.NewPCG(testutil.Seed(t), 1)), func() bool {
 		return time.Since(began) > length && (enough() || time.Since(began) > 5*length) // a slow machine needs longer
 	})
-	close(stop)
-	wg.Wait()
-	c.must(c.Start(c.ids("")...))
+	load.Stop()
+	c.must(c.Start())
 	c.leader()
 	t.Logf("%d faults", faults)
 	if faults < int(length/time.Second) || !enough() {
@@ -64,7 +62,7 @@ func (c *cluster) breakThings(dice *rand.Rand, done func() bool) (faults int) {
 			delete(down, role)
 			continue
 		}
-		ids := c.ids(role)
+		ids := c.IDs(role)
 		id := ids[dice.IntN(len(ids))]
 		c.must(c.Kill(id))
 		down[role] = id

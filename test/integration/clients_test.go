@@ -25,7 +25,7 @@ func (c *cluster) store(ids ...paxos.NodeID) *client.Client {
 func (c *cluster) client(ids []paxos.NodeID, options ...client.Option) *client.Client {
 	c.t.Helper()
 	if len(ids) == 0 {
-		ids = c.ids(paxos.ClientRole)
+		ids = c.IDs(paxos.ClientRole)
 	}
 	var addresses []string
 	for _, id := range ids {
@@ -56,7 +56,7 @@ func (c *cluster) enableUsers(prefixes ...string) {
 	c.must(users.Enable(soon(c.t), c.operator(), prefixes...))
 	c.authorization = client.Basic(users.Name, users.Password)
 	// A node may refuse the first request after the change, and the Go client sends it again.
-	for _, id := range append(c.ids(paxos.LearnerRole), c.ids(paxos.ClientRole)...) {
+	for _, id := range append(c.IDs(paxos.LearnerRole), c.IDs(paxos.ClientRole)...) {
 		if who, err := c.store(id).Auth(soon(c.t)); err != nil || who.User != users.Name {
 			c.t.Fatalf("%s takes the user for %+v: %v", id, who, err)
 		}
@@ -87,14 +87,14 @@ func (c *cluster) operatorTLS() *tls.Config {
 	return config
 }
 
-// connect makes c.web, with the certificates as they are now.
+// connect makes c.HTTP, with the certificates as they are now.
 func (c *cluster) connect() {
 	transport := &http.Transport{MaxIdleConnsPerHost: 512}
-	if c.options.TLS {
+	if c.Options.TLS {
 		transport.TLSClientConfig = c.operatorTLS()
 	}
 	c.t.Cleanup(transport.CloseIdleConnections)
-	c.web = &http.Client{Timeout: 20 * time.Second, Transport: userTransport{transport, c}}
+	c.HTTP = &http.Client{Timeout: 20 * time.Second, Transport: userTransport{transport, c}}
 }
 
 // userTransport asks for keys and values as the user, if there is one, and for all else as the operator.

@@ -106,10 +106,10 @@ const gossipBeyond = 10000
 // Nobody else notices anything.
 func (c *cluster) cut(id paxos.NodeID) (heal func()) {
 	c.t.Helper()
-	uid := firstProposer + slices.Index(c.ids(paxos.ProposerRole), id)
+	uid := firstProposer + slices.Index(c.IDs(paxos.ProposerRole), id)
 	var rules []string
 	rule := func(form string, values ...any) { rules = append(rules, fmt.Sprintf(form, values...)) }
-	acceptors := c.ids(paxos.AcceptorRole)
+	acceptors := c.IDs(paxos.AcceptorRole)
 	first, last := c.port(acceptors[0]), c.port(acceptors[len(acceptors)-1])
 	rule("uidrange %d-%d ipproto tcp dport %d-%d", uid, uid, first, last)
 	rule("uidrange %d-%d ipproto tcp dport %d", anAcceptor, anAcceptor, c.port(id))
@@ -171,13 +171,13 @@ func TestReadsWithTheLeaderCutOff(t *testing.T) {
 	var heal func()
 	c.readsThrough("leader cut off", func(id paxos.NodeID) {
 		heal = c.cut(id)
-		c.within(2*time.Second, "the one that is cut off knows it", func() bool {
+		c.Within(2*time.Second, "the one that is cut off knows it", func() bool {
 			var l struct {
 				Leading   bool `json:"leading"`
 				Answering int  `json:"answering"`
 			}
-			return c.get(id, "/leader", &l) && !l.Leading && l.Answering == 0
+			return c.Get(id, "/leader", &l) && !l.Leading && l.Answering == 0
 		})
-		c.within(2*time.Second, "another one leads", func() bool { return c.leader() != id })
+		c.Within(2*time.Second, "another one leads", func() bool { return c.leader() != id })
 	}, func(paxos.NodeID) { heal() })
 }

@@ -17,6 +17,6 @@
 //
 // Longer forms run with PAXOS_LONG=1; PAXOS_SEED, which every such run prints,
 // draws the same faults again. It has no code of its own; processes are
-// handled by internal/local, all faults at once and a checker of histories are
+// handled by test/harness, all faults at once and a checker of histories are
 // test/chaos's, and rules without processes are played in test/scenes.
 package integration

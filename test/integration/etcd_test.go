@@ -27,7 +27,7 @@ func (c *cluster) gateway(n int, path string, request map[string]any) *http.Resp
 	if request["needs_leader"] != nil { // a field that the gateway does not know, and so ignores
 		r.Header.Set("Grpc-Metadata-Hasleader", "true")
 	}
-	patient := *c.web
+	patient := *c.HTTP
 	patient.Timeout = 2 * time.Minute
 	response, err := patient.Do(r)
 	c.must(err)
@@ -47,7 +47,7 @@ func (c *cluster) gatewayHas(n int, path string, request map[string]any, text st
 func TestEtcdsAPIOutlivesLearnersAndTellsOfALostQuorum(t *testing.T) {
 	t.Parallel()
 	c, key := startSecure(t, "k"), []byte("k\xff")
-	c.within(5*time.Second, "client1 lists client2", func() bool {
+	c.Within(5*time.Second, "client1 lists client2", func() bool {
 		return c.gatewayHas(0, "cluster/member/list", map[string]any{},
 			"https://"+c.Of(paxos.ClientRole)[1].Etcd)
 	})
@@ -61,7 +61,7 @@ func TestEtcdsAPIOutlivesLearnersAndTellsOfALostQuorum(t *testing.T) {
 		}
 	}
 	c.must(watch.Decode(&told))
-	for i, learner := range c.ids(paxos.LearnerRole) {
+	for i, learner := range c.IDs(paxos.LearnerRole) {
 		c.must(c.Pause(learner))
 		value := bytes.Repeat([]byte{byte(i)}, 1+i*1_400_000)
 		if !c.gatewayHas(1, "kv/put", map[string]any{"key": key, "value": value}, `"revision"`) ||
@@ -75,8 +75,8 @@ func TestEtcdsAPIOutlivesLearnersAndTellsOfALostQuorum(t *testing.T) {
 		}
 		c.must(c.Resume(learner))
 	}
-	c.must(c.Kill(c.ids(paxos.AcceptorRole)[:2]...))
-	c.within(5*time.Second, "nobody leads", func() bool {
+	c.must(c.Kill(c.IDs(paxos.AcceptorRole)[:2]...))
+	c.Within(5*time.Second, "nobody leads", func() bool {
 		ask := map[string]any{"key": key, "serializable": true, "needs_leader": true}
 		return c.gatewayHas(0, "kv/range", ask, "etcdserver: no leader")
 	})

@@ -14,14 +14,13 @@ func TestLeaderKilled(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
-	stop := make(chan struct{})
-	wg := c.senders(h, 4, stop)
+	load := c.senders(h, 4)
 	kills := 10
 	var times []time.Duration
 	for range kills {
 		leader := c.leader()
 		n := h.Count(acknowledged)
-		c.within(5*time.Second, "load under "+string(leader), func() bool { return h.Count(acknowledged) > n+20 })
+		c.Within(5*time.Second, "load under "+string(leader), func() bool { return h.Count(acknowledged) > n+20 })
 		c.must(c.Kill(leader))
 		killed := time.Now()
 		// Answers of the old leader are on their way; a value sent after its
@@ -30,16 +29,12 @@ func TestLeaderKilled(t *testing.T) {
 			if time.Since(killed) > 10*time.Second {
 				t.Fatal("no send succeeds within 10 s, five times the bound")
 			}
-			v := h.Value()
-			f, sent, _ := c.send("client2", v)
-			h.Note(v, f, sent)
-			acked = f == acknowledged
+			acked = c.sendOne(h, "client2")
 		}
 		times = append(times, time.Since(killed))
 		c.must(c.Start(leader))
 	}
-	close(stop)
-	wg.Wait()
+	load.Stop()
 	slices.Sort(times)
 	median := times[len(times)/2]
 	t.Logf("first success after the leader's kill -9: median of %d kills %v (bound 2s), all: %v", kills, median.Round(time.Millisecond), rounded(times))

@@ -40,14 +40,14 @@ func TestAFullDiskTakesWritesAgainAfterDeletesAndCompaction(t *testing.T) {
 		if code := c.call(http.MethodDelete, "client1", "/kv/a", ""); code != http.StatusOK {
 			t.Fatalf("a full disk refuses a delete: status %d", code)
 		}
-		c.within(5*time.Second, "a write is taken again", func() bool { return put("b") == http.StatusOK })
+		c.Within(5*time.Second, "a write is taken again", func() bool { return put("b") == http.StatusOK })
 	}
 	var floors int
-	for _, id := range c.ids(paxos.AcceptorRole) {
+	for _, id := range c.IDs(paxos.AcceptorRole) {
 		var h struct {
 			State struct{ Floor paxos.Slot }
 		}
-		if c.get(id, "/health", &h) && h.State.Floor > 1 {
+		if c.Get(id, "/health", &h) && h.State.Floor > 1 {
 			floors++
 		}
 	}
@@ -60,9 +60,9 @@ func TestAFullDiskTakesWritesAgainAfterDeletesAndCompaction(t *testing.T) {
 // shownFull looks for the acceptor that calls its disk full, unless it has room
 // again by now.
 func (c *cluster) shownFull() {
-	for _, id := range c.ids(paxos.AcceptorRole) {
+	for _, id := range c.IDs(paxos.AcceptorRole) {
 		var h client.Health
-		if c.get(id, "/health", &h) && h.Disk != nil && h.Disk.Full && !strings.Contains(h.Disk.Why, h.Disk.Path) {
+		if c.Get(id, "/health", &h) && h.Disk != nil && h.Disk.Full && !strings.Contains(h.Disk.Why, h.Disk.Path) {
 			c.t.Errorf("%s does not name its disk: %+v", id, h.Disk)
 		}
 	}
@@ -70,9 +70,9 @@ func (c *cluster) shownFull() {
 
 // call gives the status of a request, 0 if there was no answer.
 func (c *cluster) call(method string, id paxos.NodeID, path, body string) int {
-	request, err := http.NewRequest(method, c.url(id, path), strings.NewReader(body))
+	request, err := http.NewRequest(method, c.At(id, path), strings.NewReader(body))
 	c.must(err)
-	response, err := c.web.Do(request)
+	response, err := c.HTTP.Do(request)
 	if err != nil {
 		return 0
 	}

@@ -3,7 +3,6 @@
 package integration
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -24,14 +23,13 @@ func TestLeaderPaused(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
-	stop := make(chan struct{})
-	wg := c.senders(h, 4, stop)
+	load := c.senders(h, 4)
 	old := c.leader()
-	c.within(5*time.Second, "load under "+string(old), func() bool { return h.Count(acknowledged) > 50 })
+	c.Within(5*time.Second, "load under "+string(old), func() bool { return h.Count(acknowledged) > 50 })
 	c.must(c.Pause(old))
 	n := h.Count(acknowledged)
 	paused := time.Now()
-	c.within(2*time.Second, "somebody else leads", func() bool { return h.Count(acknowledged) > n+20 })
+	c.Within(2*time.Second, "somebody else leads", func() bool { return h.Count(acknowledged) > n+20 })
 	for ; time.Since(paused) < 10*time.Second; time.Sleep(20 * time.Millisecond) {
 	}
 	// What reached the old leader while it was frozen is what it does first.
@@ -40,12 +38,11 @@ func TestLeaderPaused(t *testing.T) {
 	late := c.proposeDirectly(h, old, 8)
 	direct.Wait()
 	late.Wait()
-	c.within(2*time.Second, "the old leader steps down", func() bool {
+	c.Within(2*time.Second, "the old leader steps down", func() bool {
 		var l client.Leader
-		return c.get(old, "/leader", &l) && !l.Leading
+		return c.Get(old, "/leader", &l) && !l.Leading
 	})
-	close(stop)
-	wg.Wait()
+	load.Stop()
 	c.settleAndJudge(h)
 	c.sameSlots()
 }
@@ -69,22 +66,13 @@ func (c *cluster) proposeDirectly(h *history.History, id paxos.NodeID, n int) *s
 }
 
 // propose posts a value to a proposer itself.
-func (c *cluster) propose(id paxos.NodeID, value string) (fate, client.Sent) {
-	body, err := json.Marshal(map[string]string{"value": value})
-	if err != nil {
-		c.t.Error(err)
-	}
-	response, err := c.web.Post(c.url(id, "/propose"), "application/json", bytes.NewReader(body))
-	if err != nil {
-		return unknown, client.Sent{}
-	}
-	defer func() { _ = response.Body.Close() }()
+func (c *cluster) propose(id paxos.NodeID, value string) (history.Fate, client.Sent) {
+	status, body, err := c.Post(id, "/propose", map[string]string{"value": value})
 	var answer struct{ Placed []paxos.Placed }
-	err = json.NewDecoder(response.Body).Decode(&answer)
 	switch {
-	case response.StatusCode == http.StatusOK && err == nil && len(answer.Placed) == 1:
+	case status == http.StatusOK && err == nil && json.Unmarshal(body, &answer) == nil && len(answer.Placed) == 1:
 		return acknowledged, client.Sent{Slot: answer.Placed[0].Slot, Position: answer.Placed[0].Position}
-	case response.StatusCode == http.StatusServiceUnavailable || response.StatusCode == http.StatusMisdirectedRequest:
+	case status == http.StatusServiceUnavailable || status == http.StatusMisdirectedRequest:
 		return refused, client.Sent{}
 	}
 	return unknown, client.Sent{}
@@ -94,7 +82,7 @@ func (c *cluster) propose(id paxos.NodeID, value string) (fate, client.Sent) {
 func (c *cluster) sameSlots() {
 	c.t.Helper()
 	// A learner that has just fetched a snapshot keeps no slots, until the next one is chosen.
-	c.within(10*time.Second, "learner1 has chosen slots", func() bool {
+	c.Within(10*time.Second, "learner1 has chosen slots", func() bool {
 		c.call(http.MethodPut, "client1", "/kv/one-more-slot", "")
 		return len(c.chosen("learner1")) > 0
 	})
@@ -117,7 +105,7 @@ func (c *cluster) chosen(learner paxos.NodeID) map[string]string {
 				Value json.RawMessage `json:"value"`
 			} `json:"entries"`
 		}
-		if !c.get(learner, fmt.Sprintf("/chosen?from=%d&limit=10000", first), &page) {
+		if !c.Get(learner, fmt.Sprintf("/chosen?from=%d&limit=10000", first), &page) {
 			c.t.Fatalf("%s has no /chosen from %d on", learner, first)
 		}
 		for _, e := range page.Entries {
@@ -136,15 +124,13 @@ func TestALearnerCatchesUp(t *testing.T) {
 	c := start(t)
 	c.must(c.Kill("learner2"))
 	h := history.New("value-")
-	stop := make(chan struct{})
-	wg := c.senders(h, 32, stop)
-	c.within(30*time.Second, "10,000 values are in", func() bool { return h.Count(acknowledged) >= 10_000 })
-	close(stop)
-	wg.Wait()
+	load := c.senders(h, 32)
+	c.Within(30*time.Second, "10,000 values are in", func() bool { return h.Count(acknowledged) >= 10_000 })
+	load.Stop()
 	c.must(c.Start("learner2"))
-	c.within(10*time.Second, "the learner has them all", func() bool {
+	c.Within(10*time.Second, "the learner has them all", func() bool {
 		var page client.Page
-		return c.get("learner2", "/get-values?limit=1", &page) && int(page.Count) >= h.Count(acknowledged)
+		return c.Get("learner2", "/get-values?limit=1", &page) && int(page.Count) >= h.Count(acknowledged)
 	})
 	c.settleAndJudge(h)
 }
@@ -161,10 +147,10 @@ func TestTheLargestValues(t *testing.T) {
 	for i := range 8 {
 		wg.Go(func() {
 			v := large(fmt.Sprintf("value-%02d", i))
-			f, sent, p := c.sendFor("client1", v, "20s")
+			f, sent, p := c.Send("client1", v, "20s")
 			// Handshakes or a slow machine spread the values, so the service may lower its limit before the last one.
 			for ctx := soon(t); f == refused && ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
-				f, sent, p = c.sendFor("client1", v, "20s")
+				f, sent, p = c.Send("client1", v, "20s")
 			}
 			if h.Note(v, f, sent); f != acknowledged {
 				t.Errorf("value %d: %+v", i, p)
@@ -172,13 +158,9 @@ func TestTheLargestValues(t *testing.T) {
 		})
 	}
 	wg.Wait()
-	body, err := json.Marshal(map[string]string{"value": large("") + "x"})
-	c.must(err)
-	response, err := c.web.Post(c.url("client1", "/send"), "application/json", bytes.NewReader(body))
-	c.must(err)
-	c.must(response.Body.Close())
-	if response.StatusCode != http.StatusRequestEntityTooLarge {
-		t.Errorf("one byte more: status %d", response.StatusCode)
+	status, _, err := c.Post("client1", "/send", map[string]string{"value": large("") + "x"})
+	if status != http.StatusRequestEntityTooLarge {
+		t.Errorf("one byte more: status %d: %v", status, err)
 	}
 	c.must(c.Start("learner2"))
 	c.settleAndJudge(h)
@@ -193,14 +175,12 @@ func TestALearnerCatchesUpFromAcceptorsAlone(t *testing.T) {
 	c := start(t)
 	h := history.New("value-")
 	for range 200 {
-		v := h.Value()
-		f, sent, _ := c.send("client1", v)
-		h.Note(v, f, sent)
+		c.sendOne(h, "client1")
 	}
 	c.must(c.Kill("learner1", "learner2"))
 	c.must(c.Start("learner2"))
-	c.within(10*time.Second, "the learner has them all", func() bool {
-		values, ok := c.values("learner2")
+	c.Within(10*time.Second, "the learner has them all", func() bool {
+		values, ok := c.Values("learner2")
 		return ok && len(values) >= h.Count(acknowledged)
 	})
 	c.must(c.Start("learner1"))
@@ -212,16 +192,14 @@ func TestAStoppedLeaderHandsOver(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
-	stop := make(chan struct{})
-	wg := c.senders(h, 4, stop)
-	c.within(5*time.Second, "load", func() bool { return h.Count(acknowledged) > 50 })
+	load := c.senders(h, 4)
+	c.Within(5*time.Second, "load", func() bool { return h.Count(acknowledged) > 50 })
 	var failed atomic.Int64
 	failed.Store(int64(h.Count(refused) + h.Count(unknown)))
 	c.stop(c.leader())
 	n := h.Count(acknowledged)
-	c.within(time.Second, "sends go on under another leader", func() bool { return h.Count(acknowledged) > n+20 })
-	close(stop)
-	wg.Wait()
+	c.Within(time.Second, "sends go on under another leader", func() bool { return h.Count(acknowledged) > n+20 })
+	load.Stop()
 	if now := int64(h.Count(refused) + h.Count(unknown)); now != failed.Load() {
 		t.Errorf("%d sends failed while leadership was handed over", now-failed.Load())
 	}

@@ -36,17 +36,22 @@ func (c *cluster) reload() {
 	c.t.Helper()
 	o, _, err := local.Saved(c.Dir())
 	c.must(err)
-	o.Program = c.options.Program
-	c.Cluster, err = local.New(o)
-	c.must(err)
+	o.Program = c.Options.Program
+	c.SetOptions(o)
+}
+
+// clone returns a handle on the same processes, whose options change independently.
+func (c *cluster) clone() *cluster {
+	base := *c.Cluster
+	return &cluster{&base, c.t, c.authorization}
 }
 
 // configuration is the newest that a learner knows.
 func (c *cluster) configuration() *paxos.Configuration {
 	newest := &paxos.Configuration{}
-	for _, id := range c.ids(paxos.LearnerRole) {
+	for _, id := range c.IDs(paxos.LearnerRole) {
 		var h client.Health
-		if c.get(id, "/health", &h) && h.Configuration != nil && h.Configuration.At > newest.At {
+		if c.Get(id, "/health", &h) && h.Configuration != nil && h.Configuration.At > newest.At {
 			newest = h.Configuration
 		}
 	}
@@ -57,26 +62,26 @@ func (c *cluster) configuration() *paxos.Configuration {
 func startWithMembers(t *testing.T, args ...string) *cluster {
 	t.Helper()
 	c := start(t, args...)
-	c.within(20*time.Second, "the first configuration is in the log", func() bool { return c.configuration().At > 0 })
+	c.Within(20*time.Second, "the first configuration is in the log", func() bool { return c.configuration().At > 0 })
 	return c
 }
 
 // checkedLoad is writers of which none may fail, and readers of which none may see an old value. Both go through the
 // client services, so they outlive learners.
 type checkedLoad struct {
-	*load
+	*counters
 	ladders *ladders
 }
 
 func (c *cluster) startCheckedLoad() checkedLoad {
-	own := *c // which reload leaves alone
-	return checkedLoad{own.startLoad("counters/"), own.laddersAt(2, 1, c.ids(paxos.ClientRole))}
+	own := c.clone() // which reload leaves alone
+	return checkedLoad{own.startLoad("counters/"), own.laddersAt(2, 1, c.IDs(paxos.ClientRole))}
 }
 
 func (l checkedLoad) end(what string) {
 	l.c.t.Helper()
-	l.load.end(what)
-	l.ladders.end()
+	l.counters.end(what)
+	l.ladders.Stop()
 	got := l.ladders.now()
 	l.c.t.Logf("beside them %d writes, and %d reads of which none was stale; %d reads were refused", got.writes,
 		got.reads, got.refusals)
@@ -118,17 +123,17 @@ func TestEveryMemberIsReplacedUnderLoad(t *testing.T) {
 
 	// The flags of all nodes still name the first members, of which none is left.
 	before := c.keys()
-	c.must(c.Kill(c.ids("")...))
-	c.must(c.Start(c.ids("")...))
+	c.must(c.Kill())
+	c.must(c.Start())
 	c.hasKeys(before)
 }
 
 // keys gives all keys with their values, read linearizably.
 func (c *cluster) keys() (text string) {
 	c.t.Helper()
-	c.within(30*time.Second, "the store is read", func() bool {
+	c.Within(30*time.Second, "the store is read", func() bool {
 		var page struct{ Keys []struct{ Key, Value string } }
-		ok := c.get("client1", "/kv?prefix&limit=10000", &page)
+		ok := c.Get("client1", "/kv?prefix&limit=10000", &page)
 		b, err := json.Marshal(page.Keys)
 		c.must(err)
 		text = string(b)
@@ -157,7 +162,7 @@ func (c *cluster) lose(ids ...paxos.NodeID) {
 // awaitHealed waits until the configuration is complete with another disk of an acceptor than one.
 func (c *cluster) awaitHealed(id paxos.NodeID, lost paxos.StoreID) {
 	c.t.Helper()
-	c.within(30*time.Second, string(id)+" is healed", func() bool {
+	c.Within(30*time.Second, string(id)+" is healed", func() bool {
 		now := c.configuration()
 		store := paxos.StoreIn(now.Disks, id)
 		return store != 0 && store != lost && now.Complete()
@@ -177,8 +182,8 @@ func TestOneDiskAfterTheOtherIsLostAndHeals(t *testing.T) {
 	c.equalStores()
 
 	before := c.keys()
-	c.must(c.Kill(c.ids("")...))
-	c.must(c.Start(c.ids("")...))
+	c.must(c.Kill())
+	c.must(c.Start())
 	c.hasKeys(before)
 }
 
@@ -215,7 +220,7 @@ func TestAChangeDoesNotUndoThatOfAnotherOperator(t *testing.T) {
 		code, out := c.ctl("member add acceptor4 --data " + c.Dir())
 		ended <- fmt.Sprint(code, " ", out)
 	}()
-	c.within(20*time.Second, "the first change has begun", func() bool {
+	c.Within(20*time.Second, "the first change has begun", func() bool {
 		now := c.configuration()
 		return now.Number == 1 && now.Since != 0
 	})

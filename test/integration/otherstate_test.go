@@ -49,7 +49,7 @@ func (c *cluster) flip(id paxos.NodeID, old, new string) {
 	dir := c.DataDir(id)
 	stored, _, err := wal.ReadIdentity(wal.OS(), dir)
 	c.must(err)
-	var settings = paxos.Seeds{Acceptors: c.ids(paxos.AcceptorRole), Learners: c.ids(paxos.LearnerRole)}
+	var settings = paxos.Seeds{Acceptors: c.IDs(paxos.AcceptorRole), Learners: c.IDs(paxos.LearnerRole)}
 	opts := snapshot.Options{FS: wal.OS(), Dir: dir, Cluster: stored.Cluster,
 		Decode: func(r io.Reader) (paxos.State, error) { return kv.Read(r) }}
 	k, found, err := snapshot.Open(opts)
@@ -79,7 +79,7 @@ func TestALearnerWithAnotherStateStops(t *testing.T) {
 	ctx, to := soon(t), c.store()
 	_, err := to.Put(ctx, "precious", "the right value of it")
 	c.must(err)
-	c.within(5*time.Second, "all have the same last snapshot", func() bool {
+	c.Within(5*time.Second, "all have the same last snapshot", func() bool {
 		_, err := to.Put(ctx, "filler", strings.Repeat("f", 1000))
 		c.must(err)
 		return c.sameSnapshots()
@@ -87,7 +87,7 @@ func TestALearnerWithAnotherStateStops(t *testing.T) {
 	c.must(c.Kill("learner2"))
 	c.flip("learner2", "the right value of it", "the wrong value of it")
 	c.must(c.Start("learner2"))
-	c.within(5*time.Second, "learner2 stops", func() bool { return c.State("learner2").Status == local.Stopped })
+	c.Within(5*time.Second, "learner2 stops", func() bool { return c.State("learner2").Status == local.Stopped })
 	hint := c.State("learner2").Hint
 	t.Logf("learner2: %s", hint)
 	if !strings.Contains(hint, "this one is wrong") {
@@ -103,7 +103,7 @@ func TestALearnerWithAnotherStateStops(t *testing.T) {
 	// Emptied, as it says, it comes back.
 	c.must(os.RemoveAll(c.DataDir("learner2")))
 	c.must(c.Start("learner2"))
-	c.within(10*time.Second, "learner2 is back with the right state", func() bool {
+	c.Within(10*time.Second, "learner2 is back with the right state", func() bool {
 		got, err := c.store("learner2").Get(ctx, "precious")
 		if errors.Is(err, client.ErrUnavailable) {
 			return false
@@ -116,7 +116,7 @@ func TestALearnerWithAnotherStateStops(t *testing.T) {
 // sameSnapshots reports whether all learners have the same snapshots on disk.
 func (c *cluster) sameSnapshots() bool {
 	var first []string
-	for n, id := range c.ids(paxos.LearnerRole) {
+	for n, id := range c.IDs(paxos.LearnerRole) {
 		found, _ := filepath.Glob(filepath.Join(c.DataDir(id), "*.snapshot"))
 		for i := range found {
 			found[i] = filepath.Base(found[i])

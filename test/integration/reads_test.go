@@ -3,14 +3,12 @@
 package integration
 
 import (
-	"io"
-	"net/http"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"paxos/paxos"
+	"paxos/test/harness"
 )
 
 // How long a fault lasts while reads are judged.
@@ -33,7 +31,7 @@ func (c *cluster) readsThrough(what string, fault, heal func(leader paxos.NodeID
 	got := r.during(faultLength(), what)
 	heal(leader)
 	after := r.during(2*time.Second, "after")
-	r.end()
+	r.Stop()
 	if got.reads < 400 || got.refusals > got.reads {
 		c.t.Errorf("%s: %d reads were answered and %d refused; reads do not need a leader", what, got.reads, got.refusals)
 	}
@@ -64,11 +62,11 @@ func TestReadsWithoutAnyProposer(t *testing.T) {
 	c := start(t)
 	r := c.ladders(4, 2)
 	r.during(time.Second, "before")
-	c.must(c.Pause(c.ids(paxos.ProposerRole)...))
+	c.must(c.Pause(c.IDs(paxos.ProposerRole)...))
 	got := r.during(3*time.Second, "all proposers paused")
-	c.must(c.Resume(c.ids(paxos.ProposerRole)...))
+	c.must(c.Resume(c.IDs(paxos.ProposerRole)...))
 	after := r.during(2*time.Second, "after")
-	r.end()
+	r.Stop()
 	if got.reads+got.refusals < 16 || after.reads < 100 || after.writes < 10 {
 		t.Errorf("too little happened: %+v, then %+v", got, after)
 	}
@@ -87,7 +85,7 @@ func TestReadsWithoutAQuorum(t *testing.T) {
 	got := r.during(2*time.Second, "two acceptors paused")
 	c.must(c.Resume("acceptor1", "acceptor2"))
 	after := r.during(2*time.Second, "after")
-	r.end()
+	r.Stop()
 	if got.reads != 0 || got.refusals < 8 {
 		t.Errorf("without a quorum %d reads were answered and %d refused", got.reads, got.refusals)
 	}
@@ -100,15 +98,15 @@ func TestReadsWithoutAQuorum(t *testing.T) {
 // equalStores waits until both learners have the same state at the same slot.
 func (c *cluster) equalStores() {
 	c.t.Helper()
-	learners := c.ids(paxos.LearnerRole)
-	c.within(5*time.Second, "the learners' states are equal, byte for byte", func() bool {
+	learners := c.IDs(paxos.LearnerRole)
+	c.Within(5*time.Second, "the learners' states are equal, byte for byte", func() bool {
 		states := map[string]bool{}
 		for _, id := range learners {
-			state, _, ok := c.snapshotOf(id)
-			if !ok {
+			state, err := c.Read(id, "/snapshot")
+			if err != nil {
 				return false
 			}
-			states[state] = true
+			states[string(state)] = true
 		}
 		return len(states) == 1
 	})
@@ -118,7 +116,8 @@ func (c *cluster) equalStores() {
 type usage struct{ leader, proposers, acceptors, learners time.Duration }
 
 func (c *cluster) usage(leader paxos.NodeID) usage {
-	return usage{c.cpu(leader), c.cpuOf(c.ids(paxos.ProposerRole)...), c.cpuOf(c.ids(paxos.AcceptorRole)...), c.cpuOf(c.ids(paxos.LearnerRole)...)}
+	return usage{c.cpu(leader), c.cpuOf(c.IDs(paxos.ProposerRole)...), c.cpuOf(c.IDs(paxos.AcceptorRole)...),
+		c.cpuOf(c.IDs(paxos.LearnerRole)...)}
 }
 
 func (u usage) since(old usage) usage {
@@ -167,34 +166,17 @@ func TestReadsCostTheLeaderNothing(t *testing.T) {
 
 // readAlways reads a key at both learners until stop is called.
 func (c *cluster) readAlways(key string, perLearner int) (count *atomic.Int64, stop func()) {
-	count = new(atomic.Int64)
-	quit := make(chan struct{})
-	var wg sync.WaitGroup
-	for _, id := range c.ids(paxos.LearnerRole) {
-		url := c.url(id, "/kv/"+key)
+	count, load := new(atomic.Int64), harness.NewLoad(c.t)
+	for _, id := range c.IDs(paxos.LearnerRole) {
 		for range perLearner {
-			wg.Go(func() {
-				for ended := false; !ended; {
-					response, err := c.web.Get(url)
-					if err != nil {
-						c.t.Error(err)
-						return
-					}
-					_, err = io.Copy(io.Discard, response.Body)
-					_ = response.Body.Close()
-					if err != nil || response.StatusCode != http.StatusOK {
-						c.t.Errorf("%s: status %d %v", url, response.StatusCode, err)
-						return
-					}
+			load.Go(func(int) error {
+				_, err := c.Read(id, "/kv/"+key)
+				if err == nil {
 					count.Add(1)
-					select {
-					case <-quit:
-						ended = true
-					default:
-					}
 				}
+				return err
 			})
 		}
 	}
-	return count, func() { close(quit); wg.Wait() }
+	return count, load.Stop
 }

@@ -67,7 +67,7 @@ func TestAllDisksAreLostAndNothingIsMissing(t *testing.T) {
 	c.putNew(written, 100)
 	c.play([]drill{{"recover --accept-loss", ctl.ExitConflict, "needs no recovery"}})
 	for range 2 { // a recovered cluster can be recovered
-		c.lose(c.ids(paxos.AcceptorRole)...)
+		c.lose(c.IDs(paxos.AcceptorRole)...)
 		r := c.recover("")
 		if missing := c.missingOf(written, r); missing > 0 || !strings.HasPrefix(r.Missing, "no write") {
 			t.Fatalf("%d keys are missing, and it says: %s", missing, r.Missing)
@@ -84,9 +84,9 @@ func TestRecoverSaysWhatRestartedLearnersHaveLost(t *testing.T) {
 	c.putNew(written, 50)
 	c.do("member quorum --read 3 --write 2") // for which the learners save their states
 	c.putNew(written, 50)
-	c.must(c.Kill(c.ids(paxos.LearnerRole)...))
-	c.lose(c.ids(paxos.AcceptorRole)...)
-	c.must(c.Start(c.ids(paxos.LearnerRole)...))
+	c.must(c.Kill(c.IDs(paxos.LearnerRole)...))
+	c.lose(c.IDs(paxos.AcceptorRole)...)
+	c.must(c.Start(c.IDs(paxos.LearnerRole)...))
 	r := c.recover("")
 	if missing := c.missingOf(written, r); missing != 50 ||
 		!strings.Contains(r.Missing, fmt.Sprintf("AND REVISION %d, acknowledged or not", r.Revision)) {
@@ -99,9 +99,9 @@ func TestRecoverWarnsOfAnEmptyStore(t *testing.T) {
 	t.Parallel()
 	c := startWithMembers(t)
 	c.putNew(truth{}, 5)
-	c.must(c.Kill(c.ids(paxos.LearnerRole)...))
-	c.lose(c.ids(paxos.AcceptorRole)...)
-	c.must(c.Start(c.ids(paxos.LearnerRole)...))
+	c.must(c.Kill(c.IDs(paxos.LearnerRole)...))
+	c.lose(c.IDs(paxos.AcceptorRole)...)
+	c.must(c.Start(c.IDs(paxos.LearnerRole)...))
 	c.play([]drill{{"recover", 0, "AN EMPTY STORE"}})
 }
 
@@ -111,7 +111,7 @@ func TestRecoverTakesFromARemainingDiskWhatNoLearnerHas(t *testing.T) {
 	written := truth{}
 	c.must(c.Kill("acceptor1")) // so acceptor3 has accepted all that is acknowledged
 	c.putNew(written, 50)
-	c.must(c.Kill(c.ids(paxos.LearnerRole)...))
+	c.must(c.Kill(c.IDs(paxos.LearnerRole)...))
 	c.lose("acceptor1", "acceptor2")
 	c.must(c.Start("learner1"))
 	c.play([]drill{{"recover --accept-loss", ctl.ExitUnavailable, "--without learner2"}})

@@ -70,8 +70,8 @@ func (c *cluster) watchUntilEnd(id paxos.NodeID, prefix string) <-chan watchEnd 
 func TestARightIsTakenFromAThousandWriters(t *testing.T) {
 	c := startSecure(t, "taken/", "kept/")
 	var ways []*client.Client // a stream and requests, at each client service
-	for _, id := range c.ids(paxos.ClientRole) {
-		ways = append(ways, c.store(id), c.client([]paxos.NodeID{id}, client.WithHTTPClient(c.web)))
+	for _, id := range c.IDs(paxos.ClientRole) {
+		ways = append(ways, c.store(id), c.client([]paxos.NodeID{id}, client.WithHTTPClient(c.HTTP)))
 	}
 	watches := map[string]<-chan watchEnd{}
 	for _, id := range []paxos.NodeID{"client1", "learner2"} {
@@ -96,6 +96,7 @@ func TestARightIsTakenFromAThousandWriters(t *testing.T) {
 			c.within(10*time.Second, "all write", func() bool { return begun.Load() == int64(len(results)) })
 		}
 	}
+	c.Within(10*time.Second, "all write", func() bool { return begun.Load() == int64(len(results)) })
 	asked := time.Now()
 	revoked, err := root.RevokePermission(ctx, users.Role, users.Below("taken/"))
 	c.must(err)

@@ -23,46 +23,39 @@ import (
 	"paxos/internal/certs"
 	"paxos/internal/local"
 	"paxos/paxos"
+	"paxos/test/harness"
 )
 
-// load is writers that increment a key each with the Go client. Every error fails the test, and so does an increment
-// that is lost or doubled.
-type load struct {
-	c       *cluster
-	stop    context.CancelFunc
-	writers sync.WaitGroup
+// counters is a load of writers that each increment their own key with the Go client. Any error fails the test, and
+// so does an increment that is lost or applied twice.
+type counters struct {
+	*harness.Load
+	c *cluster
 
 	mu      sync.Mutex
 	writes  int
 	longest time.Duration
 }
 
-func (c *cluster) startLoad(prefix string) *load {
-	ctx, stop := context.WithCancel(c.t.Context())
-	l := &load{c: c, stop: stop}
-	c.t.Cleanup(l.writers.Wait)
+func (c *cluster) startLoad(prefix string) *counters {
+	l := &counters{Load: harness.NewLoad(c.t), c: c}
 	for i, to := range c.crowd(8) {
-		l.writers.Go(func() {
-			for n := 1; ctx.Err() == nil; n++ {
-				if err := l.increment(to, fmt.Sprint(prefix, i), n); err != nil {
-					c.t.Errorf("a write failed: %v", err)
-					return
-				}
-				if i == 0 {
-					to.Close() // so that there are handshakes all the time
-				}
+		l.Go(func(n int) error {
+			if i == 0 {
+				defer to.Close() // so that there are handshakes all the time
 			}
+			return l.increment(to, fmt.Sprint(prefix, i), n+1)
 		})
 	}
 	l.progress()
 	return l
 }
 
-func (l *load) increment(to *client.Client, key string, want int) error {
+func (l *counters) increment(to *client.Client, key string, want int) error {
 	began := time.Now()
 	written, err := to.Increment(context.Background(), key, 1) // with the client's default of 10 s
 	if err != nil {
-		return err
+		return fmt.Errorf("increment %s: %w", key, err)
 	}
 	if got := written.Key.Text(); got != fmt.Sprint(want) {
 		return fmt.Errorf("%s is %s after %d increments", key, got, want)
@@ -74,7 +67,7 @@ func (l *load) increment(to *client.Client, key string, want int) error {
 }
 
 // progress waits for more writes than can be under way.
-func (l *load) progress() {
+func (l *counters) progress() {
 	count := func() int {
 		l.mu.Lock()
 		defer l.mu.Unlock()
@@ -87,11 +80,10 @@ func (l *load) progress() {
 	}
 }
 
-func (l *load) end(what string) {
+func (l *counters) end(what string) {
 	l.c.t.Helper()
 	l.progress()
-	l.stop()
-	l.writers.Wait()
+	l.Stop()
 	if !l.c.t.Failed() {
 		l.c.t.Logf("%s: %d writes, 0 failed, the longest took %v", what, l.writes, l.longest.Round(time.Millisecond))
 	}
@@ -101,14 +93,14 @@ func (l *load) end(what string) {
 func (c *cluster) everywhere(what string, holds func(local.Node) bool) {
 	c.t.Helper()
 	left := c.Nodes()
-	c.within(5*time.Second, what, func() bool {
+	c.Within(5*time.Second, what, func() bool {
 		left = slices.DeleteFunc(left, holds)
 		return len(left) == 0
 	})
 }
 
 // restart stops and starts nodes one after the other, each when the one before is ready.
-func (c *cluster) restart(l *load, ids ...paxos.NodeID) {
+func (c *cluster) restart(l *counters, ids ...paxos.NodeID) {
 	c.t.Helper()
 	for _, id := range ids {
 		c.stop(id)
@@ -124,12 +116,7 @@ func (c *cluster) restart(l *load, ids ...paxos.NodeID) {
 
 // status is that of the answer to a GET, 0 if there is none.
 func (c *cluster) status(id paxos.NodeID, path string) int {
-	response, err := c.web.Get(c.url(id, path))
-	if err != nil {
-		return 0
-	}
-	_ = response.Body.Close()
-	return response.StatusCode
+	return c.call(http.MethodGet, id, path, "")
 }
 
 // dialTLS connects to a node. It shows its certificate even if the node does not ask for one of that authority.
@@ -225,7 +212,7 @@ func TestCertificatesAndTheirAuthorityAreExchangedUnderLoad(t *testing.T) {
 }
 
 func (c *cluster) streamsOpened() (sum int) {
-	for _, id := range c.ids("") {
+	for _, id := range c.IDs("") {
 		_, rest, _ := strings.Cut(c.page(id, "/metrics"), "\npaxos_streams_opened_total")
 		_, number, _ := strings.Cut(rest, " ")
 		var n int
@@ -239,13 +226,8 @@ func (c *cluster) streamsOpened() (sum int) {
 // page is the body of an answer, which must have status 200.
 func (c *cluster) page(id paxos.NodeID, path string) string {
 	c.t.Helper()
-	response, err := c.web.Get(c.url(id, path))
+	text, err := c.Read(id, path)
 	c.must(err)
-	defer func() { _ = response.Body.Close() }()
-	text, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode != http.StatusOK {
-		c.t.Fatalf("%s at %s: %v: %s", path, id, err, text)
-	}
 	return string(text)
 }
 
@@ -298,11 +280,9 @@ func TestTheGossipKeyIsExchangedUnderLoad(t *testing.T) {
 
 // requiring is the same cluster, whose nodes have TLS with this --tls-require when they are started next.
 func (c *cluster) requiring(who string) *cluster {
-	next := &cluster{t: c.t, options: c.options}
-	next.options.TLS, next.options.Args = true, []string{"--tls-require", who}
-	var err error
-	next.Cluster, err = local.New(next.options)
-	c.must(err)
+	next, o := c.clone(), c.Options
+	o.TLS, o.Args = true, []string{"--tls-require", who}
+	next.SetOptions(o)
 	next.connect()
 	return next
 }
@@ -312,17 +292,17 @@ func TestAPlainClusterGetsTLSAndAGossipKeyUnderLoad(t *testing.T) {
 	plain := bootExactly(t, local.Options{})
 	plain.must(plain.Secrets().Make(plain.Nodes()))
 	key := gossip.NewKey()
-	round := func(l *load, require, keys string) *cluster {
+	round := func(l *counters, require, keys string) *cluster {
 		c := plain.requiring(require)
 		c.writeGossipKeys(keys)
-		c.restart(l, c.ids("")...)
+		c.restart(l, c.IDs("")...)
 		l.end("all restarted with --tls-require " + require)
 		return c
 	}
 	round(plain.startLoad("none/"), "none", "plain\n"+key)
 	c := round(plain.startLoad("nodes/"), "nodes", key+"plain\n")
 	c = round(c.startLoad("all/"), "all", key)
-	for _, id := range append(c.ids(paxos.ClientRole), c.ids(paxos.LearnerRole)...) {
+	for _, id := range append(c.IDs(paxos.ClientRole), c.IDs(paxos.LearnerRole)...) {
 		if got := plain.status(id, "/kv/all/0"); got/100 != 4 {
 			t.Errorf("%s answers a read without TLS with status %d", id, got)
 		}

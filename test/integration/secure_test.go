@@ -105,8 +105,9 @@ func TestALocalClusterWithUsersAndNoTLSComesUpAgain(t *testing.T) {
 
 func TestANodeWithTLSAndNoGossipKeyWarns(t *testing.T) {
 	t.Parallel()
-	c := bootWith(t, local.Options{TLS: true, Args: []string{"--gossip-key-file="}})
-	c.within(5*time.Second, "it warns", func() bool { return strings.Contains(c.log("client1"), noGossipKey) })
+	c := newCluster(t, local.Options{TLS: true, Args: []string{"--gossip-key-file="}})
+	c.must(c.Start())
+	c.Within(5*time.Second, "it warns", func() bool { return strings.Contains(c.log("client1"), noGossipKey) })
 }
 
 const noGossipKey = "TLS does not cover gossip"

@@ -20,7 +20,7 @@ import (
 // onSmallDisks moves the directory of each acceptor and learner to a file system of its own. Mounting needs root.
 func (c *cluster) onSmallDisks(options string) {
 	c.WaitVersion(soon(c.t))
-	ids := append(c.ids(paxos.AcceptorRole), c.ids(paxos.LearnerRole)...)
+	ids := append(c.IDs(paxos.AcceptorRole), c.IDs(paxos.LearnerRole)...)
 	c.must(c.Kill(ids...))
 	for _, id := range ids {
 		dir, before := c.DataDir(id), filepath.Join(c.t.TempDir(), "before")
@@ -54,7 +54,7 @@ func TestEmptyStoreOnSmallDisksTakesWritesAgain(t *testing.T) {
 	c.must(err)
 	_, err = store.Compact(soon(t), uint64(deleted.Revision))
 	c.must(err)
-	c.within(20*time.Second, "a write is taken again", func() bool {
+	c.Within(20*time.Second, "a write is taken again", func() bool {
 		return c.call(http.MethodPut, "client1", "/kv/a", "1") == http.StatusOK
 	})
 	c.alive()
@@ -66,10 +66,10 @@ func TestDiskWithoutInodesSaysSo(t *testing.T) {
 	c.onSmallDisks("size=400m,nr_inodes=30")
 	for n := 0; os.WriteFile(filepath.Join(c.DataDir("acceptor1"), fmt.Sprint("other", n)), nil, 0o600) == nil; n++ {
 	}
-	c.within(10*time.Second, "acceptor1 names the cause", func() bool {
+	c.Within(10*time.Second, "acceptor1 names the cause", func() bool {
 		c.call(http.MethodPut, "client1", "/kv/a", strings.Repeat("v", 200_000))
 		var h client.Health
-		return c.get("acceptor1", "/health", &h) && h.Disk != nil && strings.Contains(h.Disk.Why, "no inodes left")
+		return c.Get("acceptor1", "/health", &h) && h.Disk != nil && strings.Contains(h.Disk.Why, "no inodes left")
 	})
 	c.alive()
 }

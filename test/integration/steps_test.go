@@ -20,6 +20,7 @@ import (
 	"paxos/internal/local"
 	"paxos/kv"
 	"paxos/paxos"
+	"paxos/test/harness"
 	"paxos/test/testutil"
 )
 
@@ -34,9 +35,6 @@ type crashing struct {
 
 	mu    sync.Mutex
 	short []kv.LeaseID
-
-	stop chan struct{}
-	wg   sync.WaitGroup
 }
 
 const crashWorkers = 8
@@ -58,32 +56,17 @@ func newCrashing(c *cluster) *crashing {
 	return l
 }
 
-func (l *crashing) start() {
-	l.stop = make(chan struct{})
+func (l *crashing) start() *harness.Load {
+	load := harness.NewLoad(l.c.t)
 	for i := range crashWorkers {
-		l.wg.Go(func() {
-			to := l.c.store()
-			for n := 0; ; n++ {
-				select {
-				case <-l.stop:
-					return
-				default:
-				}
-				ctx, cancel := context.WithTimeout(context.Background(), outlive)
-				err := l.write(ctx, to, i, n)
-				cancel()
-				if err != nil {
-					l.c.t.Errorf("worker %d: %v", i, err)
-					return
-				}
-			}
+		to := l.c.store()
+		load.Go(func(n int) error {
+			ctx, cancel := context.WithTimeout(context.Background(), outlive)
+			defer cancel()
+			return l.write(ctx, to, i, n)
 		})
 	}
-}
-
-func (l *crashing) end() {
-	close(l.stop)
-	l.wg.Wait()
+	return load
 }
 
 // write sends one write, and tells the books when it is acknowledged.
@@ -185,9 +168,9 @@ func (l *crashing) judge(id paxos.NodeID) {
 func (l *crashing) over() {
 	c := l.c
 	c.t.Helper()
-	for _, id := range c.ids(paxos.LearnerRole) {
+	for _, id := range c.IDs(paxos.LearnerRole) {
 		at := c.store(id)
-		c.within(3*time.Second, fmt.Sprintf("%d leases are over at %s", len(l.short), id), func() bool {
+		c.Within(3*time.Second, fmt.Sprintf("%d leases are over at %s", len(l.short), id), func() bool {
 			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 			defer cancel()
 			leases, err := at.Leases(ctx)
@@ -263,18 +246,24 @@ func (l *crashing) killedAt(step string) {
 	c := l.c
 	c.t.Helper()
 	began := time.Now()
-	l.start()
+	load := l.start()
 	id := c.arm(step)
-	c.within(5*time.Second, fmt.Sprintf("%s kills itself at %s", id, step), func() bool { return c.State(id).Status == local.Stopped })
-	c.must(c.Kill(c.ids("")...))
-	before := l.adds.Load()
-	c.must(c.Start(c.ids("")...))
-	c.within(5*time.Second, "writes go on after all were killed", func() bool { return l.adds.Load() > before+20 || c.t.Failed() })
-	l.end()
-	c.within(5*time.Second, "no process refuses to start", func() bool {
-		return !slices.ContainsFunc(c.ids(""), func(id paxos.NodeID) bool { return !c.get(id, "/health", &client.Health{}) })
+	c.Within(5*time.Second, fmt.Sprintf("%s kills itself at %s", id, step), func() bool {
+		return c.State(id).Status == local.Stopped
 	})
-	for _, id := range c.ids(paxos.LearnerRole) {
+	c.must(c.Kill())
+	before := l.adds.Load()
+	c.must(c.Start())
+	c.Within(5*time.Second, "writes go on after all were killed", func() bool {
+		return l.adds.Load() > before+20 || c.t.Failed()
+	})
+	load.Stop()
+	c.Within(5*time.Second, "no process refuses to start", func() bool {
+		return !slices.ContainsFunc(c.IDs(""), func(id paxos.NodeID) bool {
+			return !c.Get(id, "/health", &client.Health{})
+		})
+	})
+	for _, id := range c.IDs(paxos.LearnerRole) {
 		l.judge(id)
 	}
 	l.over()

@@ -3,44 +3,26 @@
 package integration
 
 import (
-	"io"
+	"context"
+	"fmt"
 	"net/http"
 	"strconv"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"paxos/client"
 	"paxos/paxos"
+	"paxos/test/harness"
 )
-
-// readOnce reads a key once, at one node; the text is "" unless the status is 200.
-func (c *cluster) readOnce(id paxos.NodeID, key, query string) (text string, status int, err error) {
-	response, err := c.web.Get(c.url(id, "/kv/"+key+query))
-	if err != nil {
-		return "", 0, err
-	}
-	defer func() { _ = response.Body.Close() }()
-	b, err := io.ReadAll(response.Body)
-	if err != nil {
-		return "", 0, err
-	}
-	if response.StatusCode != http.StatusOK {
-		return "", response.StatusCode, nil
-	}
-	return string(b), response.StatusCode, nil
-}
 
 // ladders are keys whose values count upwards, each written by one writer,
 // so that of every read it can be said whether it is right.
 type ladders struct {
+	*harness.Load
 	c     *cluster
 	slots []ladder
-	stop  chan struct{}
-	wg    sync.WaitGroup
 
-	writes, reads, refusals, begun atomic.Int64
+	writes, reads, refusals atomic.Int64
 }
 
 type ladder struct {
@@ -60,81 +42,60 @@ func (r *ladder) note(value int64) {
 }
 
 // ladders starts writers of as many keys, and readers at every learner and
-// through every client service, until end is called.
+// through every client service, until Stop is called.
 func (c *cluster) ladders(keys, readers int) *ladders {
-	return c.laddersAt(keys, readers, append(c.ids(paxos.LearnerRole), c.ids(paxos.ClientRole)...))
+	return c.laddersAt(keys, readers, append(c.IDs(paxos.LearnerRole), c.IDs(paxos.ClientRole)...))
 }
 
 // laddersAt is ladders with readers at some nodes only.
 func (c *cluster) laddersAt(keys, readers int, at []paxos.NodeID) *ladders {
-	r := &ladders{c: c, slots: make([]ladder, keys), stop: make(chan struct{})}
+	r := &ladders{Load: harness.NewLoad(c.t), c: c, slots: make([]ladder, keys)}
 	for i := range r.slots {
 		r.slots[i].key = "ladder/" + strconv.Itoa(i)
-		r.wg.Go(func() { r.write(&r.slots[i]) })
+		ctx, to := soon(c.t), c.store()
+		r.Go(func(n int) error { return r.write(ctx, to, &r.slots[i], int64(n+1)) })
 	}
 	for _, id := range at {
 		for n := range readers {
-			r.wg.Go(func() { r.readAt(id, n) })
+			r.Go(func(turn int) error { return r.read(id, &r.slots[(n+turn)%keys]) })
 		}
 	}
 	return r
 }
 
-func (r *ladders) ended() bool {
-	select {
-	case <-r.stop:
-		return true
-	default:
-		return false
+func (r *ladders) write(ctx context.Context, to *client.Client, s *ladder, value int64) error {
+	s.issued.Store(value)
+	if _, err := to.Put(ctx, s.key, strconv.FormatInt(value, 10)); err != nil {
+		return fmt.Errorf("put %s=%d: %w", s.key, value, err)
 	}
+	s.note(value)
+	r.writes.Add(1)
+	return nil
 }
 
-func (r *ladders) end() {
-	close(r.stop)
-	r.wg.Wait()
-}
-
-func (r *ladders) write(s *ladder) {
-	to := r.c.store()
-	ctx := soon(r.c.t)
-	for value := int64(1); !r.ended(); value++ {
-		s.issued.Store(value)
-		if _, err := to.Put(ctx, s.key, strconv.FormatInt(value, 10)); err != nil {
-			r.c.t.Errorf("put %s=%d: %v", s.key, value, err)
-			return
-		}
-		s.note(value)
-		r.writes.Add(1)
+func (r *ladders) read(id paxos.NodeID, s *ladder) error {
+	floor := s.seen.Load()
+	status, text, err := r.c.Fetch(id, "/kv/"+s.key+"?timeout=500ms")
+	ceiling := s.issued.Load()
+	switch {
+	case err != nil:
+		return fmt.Errorf("read at %s: %w", id, err)
+	case status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout:
+		r.refusals.Add(1)
+		return nil
+	case status == http.StatusNotFound:
+		text = []byte("0")
+	case status != http.StatusOK:
+		return fmt.Errorf("read at %s: status %d", id, status)
 	}
-}
-
-func (r *ladders) readAt(id paxos.NodeID, n int) {
-	for turn := n; !r.ended(); turn++ {
-		s := &r.slots[turn%len(r.slots)]
-		floor := s.seen.Load()
-		r.begun.Add(1)
-		text, status, err := r.c.readOnce(id, s.key, "?timeout=500ms")
-		ceiling := s.issued.Load()
-		switch {
-		case err != nil:
-			r.c.t.Errorf("reading at %s: %v", id, err)
-			return
-		case status == http.StatusServiceUnavailable || status == http.StatusGatewayTimeout:
-			r.refusals.Add(1)
-			continue
-		case status == http.StatusNotFound:
-			text = "0"
-		case status != http.StatusOK:
-			r.c.t.Errorf("reading at %s: status %d", id, status)
-			return
-		}
-		value, err := strconv.ParseInt(text, 10, 64)
-		if err != nil || value < floor || value > ceiling {
-			r.c.t.Errorf("STALE: %s at %s is %q; %d was acknowledged or read before this read began, %d was sent before it ended", s.key, id, text, floor, ceiling)
-		}
-		s.note(value)
-		r.reads.Add(1)
+	value, err := strconv.ParseInt(string(text), 10, 64)
+	if err != nil || value < floor || value > ceiling {
+		r.c.t.Errorf("STALE: %s at %s is %q; %d was acknowledged or read before this read began, "+
+			"%d was sent before it ended", s.key, id, text, floor, ceiling)
 	}
+	s.note(value)
+	r.reads.Add(1)
+	return nil
 }
 
 // tally is what happened while something was broken.
@@ -161,24 +122,10 @@ func (r *ladders) during(length time.Duration, what string) tally {
 
 // crowd are many clients of the store, so that many writes share a turn.
 func (c *cluster) crowd(n int) []*client.Client {
-	clients := c.ids(paxos.ClientRole)
+	clients := c.IDs(paxos.ClientRole)
 	list := make([]*client.Client, n)
 	for i := range list {
 		list[i] = c.store(clients[i%len(clients)], clients[(i+1)%len(clients)])
 	}
 	return list
-}
-
-// snapshotOf is a learner's whole state, and the slot up to which it goes.
-func (c *cluster) snapshotOf(id paxos.NodeID) (state, slot string, ok bool) {
-	response, err := c.web.Get(c.url(id, "/snapshot"))
-	if err != nil {
-		return "", "", false
-	}
-	defer func() { _ = response.Body.Close() }()
-	b, err := io.ReadAll(response.Body)
-	if err != nil || response.StatusCode != http.StatusOK {
-		return "", "", false
-	}
-	return string(b), strings.Join(response.Header.Values(client.HeaderApplied), ""), true
 }

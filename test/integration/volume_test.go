@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -100,7 +99,7 @@ func (v *volume) sample(stop chan struct{}) {
 		case <-ticker.C:
 		}
 		s := sample{min(v.done.Load(), int64(v.total)), map[paxos.NodeID]int64{}, map[paxos.NodeID]int64{}}
-		for _, id := range v.c.ids("") {
+		for _, id := range v.c.IDs("") {
 			s.disk[id], s.memory[id] = v.c.disk(id), v.c.memory(id)
 		}
 		v.samples = append(v.samples, s)
@@ -132,7 +131,7 @@ func (v *volume) lookForSnapshots(stop chan struct{}) {
 }
 
 func (c *cluster) snapshotUnderWay() bool {
-	for _, id := range c.ids(paxos.LearnerRole) {
+	for _, id := range c.IDs(paxos.LearnerRole) {
 		if found, _ := filepath.Glob(filepath.Join(c.DataDir(id), "*.snapshot.tmp")); len(found) > 0 {
 			return true
 		}
@@ -226,7 +225,7 @@ func (v *volume) tails() (usual time.Duration, ratio float64) {
 // judge compares all keys at every learner with what was acknowledged last.
 func (v *volume) judge() {
 	v.c.t.Helper()
-	for _, id := range v.c.ids(paxos.LearnerRole) {
+	for _, id := range v.c.IDs(paxos.LearnerRole) {
 		n := 0
 		for kv, err := range v.c.store(id).GetPrefix(soon(v.c.t), "volume/") {
 			v.c.must(err)
@@ -249,9 +248,9 @@ func (c *cluster) freshLearner(id paxos.NodeID) {
 	c.must(os.RemoveAll(c.DataDir(id)))
 	began := time.Now()
 	c.must(c.Start(id))
-	c.within(10*time.Second, string(id)+", with an empty disk, serves a linearizable read", func() bool {
-		_, status, err := c.readOnce(id, volumeKey(0), "?timeout=500ms")
-		return err == nil && status == http.StatusOK
+	c.Within(10*time.Second, string(id)+", with an empty disk, serves a linearizable read", func() bool {
+		_, err := c.Read(id, "/kv/"+volumeKey(0)+"?timeout=500ms")
+		return err == nil
 	})
 	c.t.Logf("%v after its start, with %v of processor time", time.Since(began).Round(time.Millisecond), c.cpu(id))
 }
@@ -291,7 +290,7 @@ func TestDiskAndMemoryStayBounded(t *testing.T) {
 	if long() && ratio > 3 {
 		t.Errorf("writes wait for snapshots: p99 is %.2f times its usual", ratio)
 	}
-	for _, id := range c.ids(paxos.AcceptorRole) {
+	for _, id := range c.IDs(paxos.AcceptorRole) {
 		n := c.dropped(id)
 		t.Logf("%s has truncated %d segments", id, n)
 		if n == 0 {

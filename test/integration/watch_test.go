@@ -104,13 +104,13 @@ func (w *witness) judge(t *testing.T, l *ledger) {
 // follow watches as any user of HTTP does; the stream must last until all is
 // told, whatever happens to learners.
 func (w *witness) follow(ctx context.Context, c *cluster, id paxos.NodeID, total int) {
-	url := c.url(id, fmt.Sprintf("/watch?prefix=watched/&from=%d", w.first+1))
+	url := c.At(id, fmt.Sprintf("/watch?prefix=watched/&from=%d", w.first+1))
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		c.t.Error(err)
 		return
 	}
-	response, err := (&http.Client{Transport: c.web.Transport}).Do(request)
+	response, err := (&http.Client{Transport: c.HTTP.Transport}).Do(request)
 	if err != nil || response.StatusCode != http.StatusOK {
 		c.t.Errorf("%s: %v %v", w.name, response, err)
 		return
@@ -184,29 +184,31 @@ func TestAWatchOutlivesItsLearners(t *testing.T) {
 	var watching sync.WaitGroup
 	watching.Go(func() { through.follow(ctx, c, "client1", total) })
 	watching.Go(func() { library.use(ctx, t, c.store(), total) })
-	watching.Go(func() { direct.use(ctx, t, c.store(c.ids(paxos.LearnerRole)...), total) })
+	watching.Go(func() { direct.use(ctx, t, c.store(c.IDs(paxos.LearnerRole)...), total) })
 	began := time.Now()
 	writing := c.fill(l, 64)
 	for n := range 2 {
 		mark := int64(total * (n + 1) / 3)
-		c.within(time.Minute, fmt.Sprintf("event %d has come", mark), func() bool { return through.count.Load() >= mark && l.filled.Load() >= mark })
+		c.Within(time.Minute, fmt.Sprintf("event %d has come", mark), func() bool {
+			return through.count.Load() >= mark && l.filled.Load() >= mark
+		})
 		victim := *through.from.Load()
 		written, told := l.filled.Load(), through.count.Load()
 		c.must(c.Kill(victim))
 		t.Logf("%s killed, after %d writes and %d events", victim, written, told)
-		c.within(2*time.Second, "the watch and the writes go on without it", func() bool {
+		c.Within(2*time.Second, "the watch and the writes go on without it", func() bool {
 			return through.count.Load() > told+int64(total/20) && l.filled.Load() > written+int64(total/20) && *through.from.Load() != victim
 		})
 		c.must(c.Start(victim))
-		c.within(10*time.Second, "it serves again", func() bool {
-			_, status, err := c.readOnce(victim, "watched/1", "")
-			return err == nil && status == http.StatusOK
+		c.Within(10*time.Second, "it serves again", func() bool {
+			_, err := c.Read(victim, "/kv/watched/1")
+			return err == nil
 		})
 	}
 	writing.Wait()
 	took := time.Since(began)
 	t.Logf("%d writes in %v: %d a second", total, took.Round(time.Millisecond), int64(total)*int64(time.Second)/int64(took))
-	c.within(10*time.Second, "all is told", func() bool {
+	c.Within(10*time.Second, "all is told", func() bool {
 		return min(through.count.Load(), library.count.Load(), direct.count.Load()) == int64(total) || t.Failed()
 	})
 	if t.Failed() {
