@@ -13,6 +13,7 @@ import (
 	"paxos/client"
 	"paxos/paxos"
 	"paxos/sim/topology"
+	"paxos/test/harness"
 	"paxos/test/history"
 	"paxos/test/netns"
 	"paxos/test/testutil"
@@ -29,10 +30,10 @@ const (
 )
 
 func TestAQuorumConnectedProposerLeadsAndGoesOnToLead(t *testing.T) {
-	if impossible != nil {
-		t.Skipf("!!! %v: partial connectivity is NOT tested with real processes", impossible)
+	if err := netns.Possible(); err != nil {
+		t.Skipf("!!! %v: partial connectivity is NOT tested with real processes", err)
 	}
-	testutil.DependOnProduct(t)
+	program := harness.Program(t, t.TempDir())
 	sums := newFigured()
 	// Not t.Parallel, which lets no more than GOMAXPROCS run: these wait.
 	places := make(chan struct{}, atOnce)
@@ -40,7 +41,7 @@ func TestAQuorumConnectedProposerLeadsAndGoesOnToLead(t *testing.T) {
 	var acts []func()
 	enact := func(name string, top topology.Topology, acks bool) {
 		acts = append(acts, func() {
-			t.Run(name, func(t *testing.T) { sums.add(name, top, play(t, top, acks)) })
+			t.Run(name, func(t *testing.T) { sums.add(name, top, play(t, program, top, acks)) })
 		})
 	}
 	for _, top := range topology.All() {
@@ -67,15 +68,21 @@ func TestAQuorumConnectedProposerLeadsAndGoesOnToLead(t *testing.T) {
 var oneWay = []string{"deaf-leader", "half-deaf-leader"}
 
 // play cuts a cluster's network along a topology and judges what comes of it.
-func play(t *testing.T, top topology.Topology, acks bool) (v verdict) {
-	c := boot(t, top)
+func play(t *testing.T, program string, top topology.Topology, acks bool) (v verdict) {
+	c := boot(t, program, top)
 	ctx, stop := context.WithCancel(context.Background())
 	var busy sync.WaitGroup
-	for _, id := range c.of(paxos.ProposerRole) {
+	for _, id := range c.IDs(paxos.ProposerRole) {
 		busy.Go(func() { c.watch(ctx, id) })
 	}
+	load := harness.NewLoad(t)
 	for range writers {
-		busy.Go(func() { c.write(ctx) })
+		tick := time.Tick(writeEvery)
+		load.Go(func(int) error {
+			c.send()
+			<-tick
+			return nil
+		})
 	}
 	defer busy.Wait()
 	defer stop()
@@ -96,7 +103,7 @@ func play(t *testing.T, top topology.Topology, acks bool) (v verdict) {
 	// Until the claim's time is over, or long past it.
 	connected := top.QuorumConnected()
 	over := cut.Add((leadsWithin + staysFor) * electionTimeout)
-	c.within((leadsWithin+staysFor+2)*electionTimeout, "the time of the claim", func() bool {
+	c.Await((leadsWithin+staysFor+2)*electionTimeout, "the time of the claim", func() bool {
 		v = judge(c.told(), begun, cut, connected, leader, electionTimeout)
 		stayed := cut.Add(v.led + staysFor*electionTimeout)
 		return time.Now().After(over) || len(v.wrong) == 0 && time.Now().After(stayed)
@@ -104,9 +111,10 @@ func play(t *testing.T, top topology.Topology, acks bool) (v verdict) {
 	if err := c.world.Heal(); err != nil {
 		t.Fatal(err)
 	}
-	healed := c.within(20*time.Second, "after the healing all proposers hear all acceptors", c.allHear)
+	healed := c.Await(20*time.Second, "after the healing all proposers hear all acceptors", c.allHear)
 	c.moreWrites(between)
 	stop()
+	load.Stop()
 	busy.Wait()
 	v = judge(c.told(), begun, cut, connected, leader, electionTimeout)
 	for _, w := range v.wrong {
@@ -115,7 +123,7 @@ func play(t *testing.T, top topology.Topology, acks bool) (v verdict) {
 	t.Logf("led by %s, cut in %v (%d links); %s leads after %v, the first write after %v (bound %v); %d elections; then %d writes, the longest gap %v; whole again after %v",
 		leader, cut.Sub(begun).Round(time.Millisecond), len(top.Cut()), v.settled.Node, v.led.Round(time.Millisecond), v.wrote.Round(time.Millisecond), leadsWithin*electionTimeout,
 		v.elections, v.written, v.gap.Round(time.Millisecond), healed)
-	c.settle()
+	c.CheckLog(c.history, 20*time.Second)
 	return v
 }
 
@@ -124,19 +132,6 @@ func links(step []topology.Link, acks bool) (list []netns.Link) {
 		list = append(list, netns.Link{From: string(l.From), To: string(l.To), KeepsAcks: acks})
 	}
 	return list
-}
-
-// write sends values until ctx ends.
-func (c *cluster) write(ctx context.Context) {
-	ticker := time.NewTicker(writeEvery)
-	defer ticker.Stop()
-	for ctx.Err() == nil {
-		c.send()
-		select {
-		case <-ctx.Done():
-		case <-ticker.C:
-		}
-	}
 }
 
 // told gives a copy of the tale so far.
@@ -149,39 +144,18 @@ func (c *cluster) told() tale {
 func (c *cluster) moreWrites(n int) {
 	c.t.Helper()
 	had := c.history.Count(history.Acknowledged)
-	c.within(10*electionTimeout, "writes are acknowledged", func() bool { return c.history.Count(history.Acknowledged) >= had+n })
+	c.Await(10*electionTimeout, "writes are acknowledged", func() bool {
+		return c.history.Count(history.Acknowledged) >= had+n
+	})
 }
 
 // allHear reports whether each proposer is answered by every acceptor.
 func (c *cluster) allHear() bool {
-	for _, id := range c.of(paxos.ProposerRole) {
+	for _, id := range c.IDs(paxos.ProposerRole) {
 		var l client.Leader
-		if !c.get(id, "/leader", &l) || l.Answering != len(c.of(paxos.AcceptorRole)) {
+		if !c.Get(id, "/leader", &l) || l.Answering != len(c.IDs(paxos.AcceptorRole)) {
 			return false
 		}
 	}
 	return true
-}
-
-// settle waits until both learners have all that was acknowledged and the same
-// log, and judges it.
-func (c *cluster) settle() {
-	c.t.Helper()
-	var logs [][]client.Value
-	c.within(20*time.Second, "both learners have the same log, everything acknowledged in it", func() bool {
-		logs = nil
-		for _, id := range c.of(paxos.LearnerRole) {
-			var page client.Page
-			if !c.get(id, "/get-values?from=1&limit=10000", &page) || page.More {
-				return false
-			}
-			logs = append(logs, page.Values)
-		}
-		return len(logs[0]) >= c.history.Count(history.Acknowledged) && slices.Equal(logs[0], logs[1])
-	})
-	for _, w := range c.history.Judge(logs[0]) {
-		c.t.Error(w)
-	}
-	c.t.Logf("judged: %d acknowledged, %d refused, %d unknown, %d in the log", c.history.Count(history.Acknowledged),
-		c.history.Count(history.Refused), c.history.Count(history.Unknown), len(logs[0]))
 }
