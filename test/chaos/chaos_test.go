@@ -11,23 +11,10 @@ import (
 	"time"
 
 	"paxos/internal/raced"
+	"paxos/test/harness"
 	"paxos/test/released"
 	"paxos/test/testutil"
 )
-
-// program is the built program; PAXOS_TEST_PROGRAM names another one.
-func program(t *testing.T) string {
-	t.Helper()
-	if given := os.Getenv("PAXOS_TEST_PROGRAM"); given != "" {
-		return given
-	}
-	testutil.DependOnProduct(t)
-	built, err := Build(t.TempDir(), raced.On)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return built
-}
 
 func TestTheStoreIsLinearizableThroughEveryFault(t *testing.T) {
 	o := Options{Operations: 20_000, Phase: 6 * time.Second, Faults: Faults, Members: true}
@@ -54,10 +41,13 @@ func TestNodesOfTheLastReleaseGoThroughFaultsBesideTodays(t *testing.T) {
 // play runs a cluster through those of the faults that are possible here.
 func play(t *testing.T, o Options) {
 	t.Helper()
-	dir, err := os.MkdirTemp(os.Getenv("PAXOS_TEST_DIR"), "paxos-chaos-")
-	testutil.Must(t, err)
-	o.Program, o.Dir, o.Seed, o.Tell = program(t), dir, testutil.Seed(t), t.Logf
-	possible, why := Possible(dir)
+	var flags []string
+	if raced.On {
+		flags = []string{"-race"}
+	}
+	o.Program, o.Dir = harness.Program(t, t.TempDir(), flags...), harness.Dir(t)
+	o.Seed, o.Tell = testutil.Seed(t), t.Logf
+	possible, why := Possible(o.Dir)
 	wanted := o.Faults
 	o.Faults = slices.DeleteFunc(possible, func(fault string) bool { return !slices.Contains(wanted, fault) })
 	if len(o.Faults) < len(wanted) {
@@ -71,11 +61,4 @@ func play(t *testing.T, o Options) {
 		t.Error(w)
 	}
 	t.Log(fmt.Sprint(result.Sums))
-	if t.Failed() {
-		t.Logf("what it left behind is in %s", dir)
-		return
-	}
-	if err := os.RemoveAll(dir); err != nil {
-		t.Error(err)
-	}
 }

@@ -23,6 +23,7 @@ import (
 	"paxos/client"
 	"paxos/internal/local"
 	"paxos/paxos"
+	"paxos/test/harness"
 )
 
 // cluster is the processes, ten at first, the network between them, the disks under them, and the way in.
@@ -105,7 +106,7 @@ func (c *cluster) close() error {
 			n.disk.Cut() // whoever waits for it could not be killed
 			n.disk.Refuse()
 		}
-		failed = append(failed, n.end(syscall.SIGKILL))
+		failed = append(failed, n.End(syscall.SIGKILL))
 	}
 	for _, h := range c.hosts {
 		if h.disk != nil {
@@ -125,7 +126,7 @@ func (c *cluster) close() error {
 func (c *cluster) newNode(id paxos.NodeID, h *host, program string) *node {
 	n := &node{Node: local.Node{ID: id, Role: h.role}, host: h, secure: c.tls}
 	n.Address, n.Gossip = c.place.addresses(h.name)
-	n.log = filepath.Join(c.dir, "log", string(id)+"-"+h.name+".log")
+	n.Log = filepath.Join(c.dir, "log", string(id)+"-"+h.name+".log")
 	args := append([]string{"node"}, local.Arguments(n.Node, c.seeds)...)
 	if n.secure {
 		args = append(args, local.SecretsIn(c.dir).Arguments(n.ID)...)
@@ -141,7 +142,7 @@ func (c *cluster) newNode(id paxos.NodeID, h *host, program string) *node {
 		args = append(args, "--etcd-listen", n.etcdAddress())
 	}
 	environment := append(os.Environ(), audit.TraceVariable+"="+filepath.Join(c.dir, "trace"))
-	n.command = func() *exec.Cmd {
+	n.Command = func() *exec.Cmd {
 		cmd := c.place.Command(context.Background(), h.name, program, args...)
 		cmd.Env = environment
 		return cmd
@@ -167,7 +168,7 @@ func (c *cluster) add(n *node) {
 func (c *cluster) retire(n *node) error {
 	n.claim.Lock()
 	defer n.claim.Unlock()
-	err := n.end(syscall.SIGKILL)
+	err := n.End(syscall.SIGKILL)
 	n.retired = true
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -200,10 +201,7 @@ func (c *cluster) readers() []*node {
 // start starts those of the nodes that do not run.
 func (c *cluster) start(nodes ...*node) error {
 	for _, n := range nodes {
-		err := n.start(func(n *node) {
-			c.report.Errorf("%s ended (%v), and nobody ended it: %s", n.ID, n.status, n.lastWords())
-		})
-		if err != nil {
+		if err := n.Start(func(err error) { c.report.Errorf("%v", err) }); err != nil {
 			return err
 		}
 	}
@@ -224,26 +222,10 @@ func (c *cluster) get(ctx context.Context, n *node, path string, to any) bool {
 	return response.StatusCode == http.StatusOK && json.NewDecoder(response.Body).Decode(to) == nil
 }
 
-// until asks again and again, and says what it waited for if ctx ends first.
-func until(ctx context.Context, limit time.Duration, what string, ok func() bool) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	ticker := time.NewTicker(20 * time.Millisecond)
-	defer ticker.Stop()
-	for !ok() {
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("waited for %s: %w after %v", what, context.Cause(ctx), limit)
-		case <-ticker.C:
-		}
-	}
-	return nil
-}
-
 // form makes the cluster out of nodes that have just been started.
 func (c *cluster) form(ctx context.Context) error {
 	first := c.of(paxos.AcceptorRole)[0]
-	err := until(ctx, time.Minute, "the acceptors to form the cluster", func() bool {
+	err := harness.Until(ctx, time.Minute, "the acceptors to form the cluster", func() bool {
 		response, err := c.operator.Post(first.url("/init"), "application/json", nil)
 		if err != nil {
 			return false
@@ -257,7 +239,7 @@ func (c *cluster) form(ctx context.Context) error {
 	}
 	if c.changing || c.etcd {
 		// If users write first, the cluster stays at version 1, with fixed members, for --raise-after.
-		if err := until(ctx, time.Minute, "the first configuration to be in the log", func() bool {
+		if err := harness.Until(ctx, time.Minute, "the first configuration to be in the log", func() bool {
 			var h client.Health
 			return c.get(ctx, first, "/health", &h) && h.Configuration != nil && h.Configuration.At > 0
 		}); err != nil {
@@ -269,10 +251,10 @@ func (c *cluster) form(ctx context.Context) error {
 
 // whole waits until one leads, and all nodes answer and are well.
 func (c *cluster) whole(ctx context.Context) error {
-	if err := until(ctx, time.Minute, "a leader", func() bool { _, ok := c.leads(ctx); return ok }); err != nil {
+	if err := harness.Until(ctx, time.Minute, "a leader", func() bool { _, ok := c.leads(ctx); return ok }); err != nil {
 		return err
 	}
-	return until(ctx, time.Minute, "all nodes to be well", func() bool { return len(c.sick(ctx)) == 0 })
+	return harness.Until(ctx, time.Minute, "all nodes to be well", func() bool { return len(c.sick(ctx)) == 0 })
 }
 
 // sick says of each node that is not well what it says of itself.

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"paxos/internal/figures"
+	"paxos/test/harness"
 )
 
 const usage = `usage: chaos [flags]
@@ -174,7 +175,7 @@ const workshop = "/var/tmp"
 func (c *command) run(ctx context.Context, stdout io.Writer) int {
 	c.tell("seed %d, faults %s", c.seed, strings.Join(c.kinds, ","))
 	sums := map[string]int64{}
-	program, err := Build(c.out, false)
+	program, err := harness.Build(c.out)
 	if err != nil {
 		return c.end(ctx, err, nil, sums, stdout)
 	}

@@ -14,13 +14,14 @@ import (
 	"paxos/internal/wal/memfs"
 	"paxos/paxos"
 	"paxos/test/chaos/lossfs"
+	"paxos/test/harness"
 	"paxos/test/netns"
 )
 
 // pause freezes a process, for longer than an election takes too.
 func (n *nemesis) pause(victim *node, b *broken) {
-	n.must(victim.signal(syscall.SIGSTOP, false))
-	b.mend = func() error { return victim.signal(syscall.SIGCONT, false) }
+	n.must(victim.Signal(syscall.SIGSTOP, false))
+	b.mend = func() error { return victim.Signal(syscall.SIGCONT, false) }
 	b.until = time.Now().Add(n.between(200*time.Millisecond, 3*time.Second))
 }
 
@@ -70,7 +71,7 @@ const endLimit = 15 * time.Second
 // not notice.
 func (n *nemesis) spoil(victim *node, how string, b *broken) {
 	var failed atomic.Int64
-	victim.mayEnd(true)
+	victim.MayExit(true)
 	victim.disk.Inject(trouble(how, &failed))
 	b.until = time.Now().Add(n.between(300*time.Millisecond, 900*time.Millisecond))
 	if victim.Role == paxos.LearnerRole {
@@ -83,25 +84,25 @@ func (n *nemesis) spoil(victim *node, how string, b *broken) {
 		// Asked again: the last operation may have come in between.
 		if failed.Load() == 0 {
 			n.counts["disk faults that nobody noticed"]++
-			victim.mayEnd(false)
+			victim.MayExit(false)
 			return nil
 		}
 		if how == "full disk" || how == "short write" {
 			// What it can do without, a segment ahead or a snapshot, it tries again.
 			victim.disk.Inject(nil)
-			if !victim.ended(2 * time.Second) {
+			if !victim.Exits(2 * time.Second) {
 				n.counts["went on without room"]++
-				victim.mayEnd(false)
+				victim.MayExit(false)
 				return nil
 			}
 		}
-		if !victim.ended(endLimit) {
-			return fmt.Errorf("%s runs %v after a %s: %s", victim.ID, endLimit, how, victim.lastWords())
+		if !victim.Exits(endLimit) {
+			return fmt.Errorf("%s runs %v after a %s: %s", victim.ID, endLimit, how, victim.LastLines())
 		}
 		victim.disk.Inject(nil)
 		n.counts["ended by their disk"]++
-		if code := victim.status.ExitCode(); code != 1 {
-			n.c.report.Errorf("%s ended with %d after a %s: %s", victim.ID, code, how, victim.lastWords())
+		if code := victim.ExitCode(); code != 1 {
+			n.c.report.Errorf("%s ended with %d after a %s: %s", victim.ID, code, how, victim.LastLines())
 		}
 		return n.c.start(victim)
 	}
@@ -183,7 +184,7 @@ func (n *nemesis) power(ctx context.Context, all bool, pick func(int) int) error
 	}
 	n.count("power failure", map[bool]string{false: "all acceptors", true: "all nodes"}[all])
 	before := n.c.report.writes.Load()
-	return until(ctx, 30*time.Second, "a write to succeed after the power came back", func() bool {
+	return harness.Until(ctx, 30*time.Second, "a write to succeed after the power came back", func() bool {
 		return n.c.report.writes.Load() > before+5
 	})
 }
@@ -206,7 +207,7 @@ func (n *nemesis) blackout(nodes []*node, pick func(int) int) error {
 		d.Cut()
 	}
 	for _, h := range hit {
-		if err := h.signal(syscall.SIGKILL, true); err != nil {
+		if err := h.Signal(syscall.SIGKILL, true); err != nil {
 			return err
 		}
 	}
@@ -214,7 +215,7 @@ func (n *nemesis) blackout(nodes []*node, pick func(int) int) error {
 		d.Refuse()
 	}
 	for _, h := range hit {
-		if err := h.await(); err != nil {
+		if err := h.Wait(); err != nil {
 			return err
 		}
 	}

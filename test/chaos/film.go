@@ -13,6 +13,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
+	"paxos/test/harness"
 )
 
 // records is where lock holders write, a record for each lock.
@@ -79,7 +80,7 @@ func (f *film) judge(ctx context.Context, r *recorder) error {
 	defer cancel()
 	_, err := f.client.Put(waiting, records+"the end", "")
 	if err == nil {
-		err = until(ctx, 30*time.Second, "the watch to show the last change", func() bool {
+		err = harness.Until(ctx, 30*time.Second, "the watch to show the last change", func() bool {
 			return f.seen(records + "the end")
 		})
 	}

@@ -16,6 +16,7 @@ import (
 
 	"paxos/audit"
 	"paxos/paxos"
+	"paxos/test/harness"
 )
 
 // Guest works through etcd's API in place of this package's users, and judges by itself what it was told.
@@ -93,7 +94,7 @@ func (c *cluster) relay(ctx context.Context, guest net.Conn, to string) {
 	defer end()
 	context.AfterFunc(ctx, func() { _ = guest.Close() })
 	var served net.Conn
-	if until(ctx, 10*time.Second, to, func() bool {
+	if harness.Until(ctx, 10*time.Second, to, func() bool {
 		var err error
 		served, err = c.place.Dial(ctx, "tcp", to)
 		return err == nil

@@ -193,18 +193,18 @@ func TestAProcessThatEndsByItselfIsNoticed(t *testing.T) {
 		noticed bool
 	}{
 		"nobody ended it":   {func(*node) {}, true},
-		"it was allowed to": {func(n *node) { n.mayEnd(true) }, false},
-		"no more":           {func(n *node) { n.mayEnd(true); n.mayEnd(false) }, true},
-		"it was killed":     {func(n *node) { _ = n.end(syscall.SIGKILL) }, false},
+		"it was allowed to": {func(n *node) { n.MayExit(true) }, false},
+		"no more":           {func(n *node) { n.MayExit(true); n.MayExit(false) }, true},
+		"it was killed":     {func(n *node) { _ = n.End(syscall.SIGKILL) }, false},
 	} {
-		told := make(chan *node, 1)
-		n := &node{log: filepath.Join(t.TempDir(), "log"),
-			command: func() *exec.Cmd { return exec.Command("sleep", "0.3") }}
-		if err := n.start(func(n *node) { told <- n }); err != nil {
+		told := make(chan error, 1)
+		n := &node{}
+		n.Log, n.Command = filepath.Join(t.TempDir(), "log"), func() *exec.Cmd { return exec.Command("sleep", "0.3") }
+		if err := n.Start(func(err error) { told <- err }); err != nil {
 			t.Fatal(err)
 		}
 		c.before(n)
-		if err := n.await(); err != nil {
+		if err := n.Wait(); err != nil {
 			t.Error(name, err)
 		}
 		noticed := false
@@ -213,8 +213,8 @@ func TestAProcessThatEndsByItselfIsNoticed(t *testing.T) {
 			noticed = true
 		case <-time.After(100 * time.Millisecond):
 		}
-		if noticed != c.noticed || n.runs() {
-			t.Errorf("%s: noticed: %v, runs: %v", name, noticed, n.runs())
+		if noticed != c.noticed || n.Running() {
+			t.Errorf("%s: noticed: %v, runs: %v", name, noticed, n.Running())
 		}
 	}
 }

@@ -252,9 +252,9 @@ func (n *nemesis) hit(ctx context.Context, k card, role paxos.RoleName) bool {
 	b.mend = func() error { return n.c.start(victim) }
 	switch k.how {
 	case "kill":
-		n.must(victim.end(syscall.SIGKILL))
+		n.must(victim.End(syscall.SIGKILL))
 	case "stop":
-		n.must(victim.end(syscall.SIGTERM))
+		n.must(victim.End(syscall.SIGTERM))
 	case "pause":
 		n.pause(victim, &b)
 	case "cut off", "deaf", "mute":

@@ -19,6 +19,7 @@ import (
 	"paxos/audit"
 	"paxos/client"
 	"paxos/paxos"
+	"paxos/test/harness"
 )
 
 const (
@@ -175,7 +176,7 @@ func (o *operator) learnerURL() string {
 // await asks learners until one shows what is waited for.
 func (o *operator) await(ctx context.Context, what string, ok func(*client.Membership) bool) error {
 	var last client.Membership
-	err := until(ctx, stepLimit, what, func() bool {
+	err := harness.Until(ctx, stepLimit, what, func() bool {
 		asking, cancel := context.WithTimeout(ctx, 700*time.Millisecond) // a survey takes 500ms at most
 		defer cancel()
 		m, err := o.client.Membership(asking, o.learnerURL())
@@ -290,7 +291,7 @@ func (o *operator) change(ctx context.Context, change client.MemberChange) error
 // awaitStatus waits until a node says that it is so.
 func (o *operator) awaitStatus(ctx context.Context, n *node, status string) error {
 	var h client.Health
-	if err := until(ctx, stepLimit, fmt.Sprintf("%s on %s to be %s", n.ID, n.name, status), func() bool {
+	if err := harness.Until(ctx, stepLimit, fmt.Sprintf("%s on %s to be %s", n.ID, n.name, status), func() bool {
 		h = client.Health{}
 		return o.c.get(ctx, n, "/health", &h) && h.Status == status
 	}); err != nil {

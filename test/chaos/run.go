@@ -9,7 +9,6 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -49,20 +48,6 @@ func (o Options) has(fault string) bool { return slices.Contains(o.Faults, fault
 type Result struct {
 	Wrong []string         // what is wrong, or too little; empty is good
 	Sums  map[string]int64 // what happened, by name
-}
-
-// Build builds the program in a directory, with the race detector or without.
-func Build(dir string, race bool) (program string, err error) {
-	program = filepath.Join(dir, "paxosctl")
-	args := []string{"build", "-o", program}
-	if race {
-		args = append(args, "-race")
-	}
-	out, err := exec.Command("go", append(args, "paxos/cmd/paxosctl")...).CombinedOutput()
-	if err != nil {
-		err = fmt.Errorf("building paxosctl: %w\n%s", err, out)
-	}
-	return program, err
 }
 
 // Run runs one cluster from its beginning to its end, through a phase of each
@@ -228,7 +213,7 @@ func (r *run) judge(ctx context.Context, all []*workload, took time.Duration) er
 		r.report.Errorf("too little happened: %d operations were checked, at least %d are needed", got, r.o.Operations)
 	}
 	for _, n := range r.c.all() {
-		if !n.runs() {
+		if !n.Running() {
 			r.report.Errorf("%s does not run in the end", n.ID)
 		}
 	}

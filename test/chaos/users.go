@@ -21,6 +21,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
+	"paxos/test/harness"
 )
 
 // rest waits a little, as a user does whose request came to nothing.
@@ -207,7 +208,7 @@ func (c *cluster) readAll(ctx context.Context, w *workload) error {
 		for i, node := range c.readers() {
 			u := &user{cluster: c, r: w.r, id: len(w.workers) + i}
 			group.Go(func() error {
-				return until(ctx, 30*time.Second, key+" to be read at "+string(node.ID), func() bool {
+				return harness.Until(ctx, 30*time.Second, key+" to be read at "+string(node.ID), func() bool {
 					_, ok := u.read(node, key)
 					return ok
 				})
