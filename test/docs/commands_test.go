@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/wal"
+	"paxos/test/harness"
 	"paxos/test/markdown"
 	"paxos/test/ports"
 	"paxos/test/testutil"
@@ -137,8 +137,8 @@ func newCluster(t *testing.T) *cluster {
 	testutil.DependOnProduct(t)
 	testutil.DependOn(t, "../../scripts", "../../sim", "../crash", "../mutants")
 	c := &cluster{t: t, dir: t.TempDir(), offset: ports.Offset(t), other: ports.Offset(t)}
-	if wal.CheckFileSystem(c.dir) != nil {
-		c.unsafe = " --allow-unsafe-filesystem"
+	for _, flag := range harness.DiskFlags(c.dir) {
+		c.unsafe += " " + flag
 	}
 	bin := filepath.Join(c.dir, "bin")
 	for _, dir := range []string{bin, filepath.Join(c.dir, "other")} {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"paxos/test/harness"
 	"paxos/test/testutil"
 )
 
@@ -37,35 +38,26 @@ func output(t *testing.T, program string, args ...string) string {
 }
 
 var mainPackages = map[string]string{
-	"etcd":     "go.etcd.io/etcd/server/v3",
-	"etcdctl":  "go.etcd.io/etcd/etcdctl/v3",
-	"etcdutl":  "go.etcd.io/etcd/etcdutl/v3",
-	"paxosctl": "paxos/cmd/paxosctl",
+	"etcd":    "go.etcd.io/etcd/server/v3",
+	"etcdctl": "go.etcd.io/etcd/etcdctl/v3",
+	"etcdutl": "go.etcd.io/etcd/etcdutl/v3",
 }
 
-// noDebugInfo halves the time of linking, and compiles nothing anew.
-const noDebugInfo = "-ldflags=-w"
+// built has the paths of the programs that are up to date. No tests run in parallel.
+var built = map[string]string{}
 
-// built are the programs that are known to be up to date. No tests run in parallel.
-var built = map[string]bool{}
-
-// program builds one of mainPackages, unless it is up to date. PAXOS_TEST_PROGRAM may name a paxosctl.
+// program builds paxosctl or one of mainPackages, once, and returns its path.
 func program(t *testing.T, name string) string {
 	t.Helper()
-	if given := os.Getenv("PAXOS_TEST_PROGRAM"); given != "" && name == "paxosctl" {
-		return given
+	switch dir := cacheDir(t, "bin"); {
+	case built[name] != "":
+	case name == "paxosctl":
+		built[name] = harness.Program(t, dir, "-C", "../..") // with the libraries of its own go.mod
+	default:
+		output(t, "go", "build", harness.NoDebugInfo, "-o", filepath.Join(dir, name), mainPackages[name])
+		built[name] = filepath.Join(dir, name)
 	}
-	path := filepath.Join(cacheDir(t, "bin"), name)
-	if built[name] {
-		return path
-	}
-	args := []string{"build", noDebugInfo, "-o", path}
-	if name == "paxosctl" { // with the libraries of its own go.mod
-		args = append([]string{"-C", "../.."}, args...)
-	}
-	output(t, "go", append(args, mainPackages[name])...)
-	built[name] = true
-	return path
+	return built[name]
 }
 
 // module is a foreign one with tests.

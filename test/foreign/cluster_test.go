@@ -2,9 +2,7 @@ package foreign
 
 import (
 	"context"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -14,6 +12,7 @@ import (
 	"paxos/client"
 	"paxos/internal/local"
 	"paxos/paxos"
+	"paxos/test/harness"
 	"paxos/test/ports"
 	"paxos/test/testutil"
 )
@@ -27,39 +26,18 @@ func patient(t *testing.T) context.Context {
 	return ctx
 }
 
-func dataDir(t *testing.T) string {
-	t.Helper()
-	dir, err := os.MkdirTemp(os.Getenv("PAXOS_TEST_DIR"), "paxos-foreign-")
-	testutil.Must(t, err)
-	t.Cleanup(func() { testutil.Must(t, os.RemoveAll(dir)) })
-	return dir
-}
-
 // startCluster starts a local cluster, which ends with the test. It fails unless the client services themselves have
 // the ports of their front ends: no test may write to a stranger who has one.
 func startCluster(t *testing.T, o local.Options) *local.Cluster {
 	t.Helper()
-	o.Dir, o.Program, o.Attached = dataDir(t), []string{program(t, "paxosctl"), "node"}, true
-	o.AcceptorArgs = []string{"--allow-unsafe-filesystem"}
-	c, err := local.New(o)
-	testutil.Must(t, err)
-	var ids []paxos.NodeID
-	for _, n := range c.Nodes() {
-		ids = append(ids, n.ID)
-	}
-	t.Cleanup(func() { testutil.Must(t, c.Kill(ids...)) })
-	ctx := patient(t)
-	testutil.Must(t, c.Start(ids...))
-	testutil.Must(t, c.WaitAnswering(ctx, nil))
-	_, err = c.Initialise(ctx, nil)
-	testutil.Must(t, err)
-	_, err = c.WaitReady(ctx, nil)
-	testutil.Must(t, err)
-	c.WaitVersion(ctx)
+	o.Dir, o.Program, o.Attached = harness.Dir(t), []string{program(t, "paxosctl"), "node"}, true
+	c := harness.New(t, o)
+	c.BootReady(patience)
+	c.WaitVersion(patient(t))
 	for _, n := range c.Of(paxos.ClientRole) {
-		requireListeners(t, c, n.ID, n.Etcd, n.Consul)
+		requireListeners(t, c.Cluster, n.ID, n.Etcd, n.Consul)
 	}
-	return c
+	return c.Cluster
 }
 
 func requireListeners(t *testing.T, c *local.Cluster, id paxos.NodeID, etcd, consul string) {
@@ -90,19 +68,13 @@ func startEtcd(t *testing.T, data string) string {
 	cmd := exec.Command(program(t, "etcd"), "--name", "client1", "--data-dir", data, "--unsafe-no-fsync",
 		"--listen-client-urls", "http://"+address, "--advertise-client-urls", "http://"+address,
 		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "client1="+peer)
-	log, err := os.Create(filepath.Join(t.TempDir(), "etcd.log"))
-	testutil.Must(t, err)
-	cmd.Env, cmd.Stderr = []string{}, log
-	testutil.Must(t, local.Spawn(cmd))
-	t.Cleanup(func() {
-		testutil.Must(t, cmd.Process.Kill(), log.Close())
-		_ = cmd.Wait() // it was killed
-	})
+	cmd.Env = []string{}
+	harness.Spawn(t, "etcd", cmd)
 	c, ctx := connect(t, address), patient(t)
 	for ; ; time.Sleep(50 * time.Millisecond) { // it tells the version of its storage a moment after it answers
 		status, err := c.Status(ctx, address)
 		if err != nil {
-			t.Fatalf("etcd does not answer: %v\n%s", err, lastLines(string(readFile(t, log.Name()))))
+			t.Fatalf("etcd does not answer: %v", err)
 		}
 		if status.Leader != 0 && status.StorageVersion != "" {
 			return address

@@ -18,6 +18,7 @@ import (
 
 	"paxos/internal/local"
 	"paxos/paxos"
+	"paxos/test/harness"
 	"paxos/test/ports"
 	"paxos/test/testutil"
 )
@@ -116,7 +117,7 @@ func TestEtcdctl(t *testing.T) {
 	cluster := startCluster(t, local.Options{PortOffset: ports.Offset(t), Clients: 1}) // one member, as etcd has
 	etcdctl := program(t, "etcdctl")
 	ours := &side{etcdctl: etcdctl, address: cluster.Of(paxos.ClientRole)[0].Etcd}
-	theirs := &side{etcdctl: etcdctl, address: startEtcd(t, filepath.Join(dataDir(t), "etcd"))}
+	theirs := &side{etcdctl: etcdctl, address: startEtcd(t, filepath.Join(harness.Dir(t), "etcd"))}
 	t.Run("outputs", func(t *testing.T) { compareOutputs(t, theirs, ours) })
 	t.Run("refused", func(t *testing.T) { refusedVerbs(t, ours) })
 	t.Run("make-mirror", func(t *testing.T) { makeMirror(t, theirs, ours) })
@@ -199,7 +200,7 @@ func makeMirror(t *testing.T, theirs, ours *side) {
 
 // restoreSnapshot takes the way out: a real etcd must have our keys with their revisions, and our leases.
 func restoreSnapshot(t *testing.T, theirs, ours *side) {
-	dir := dataDir(t)
+	dir := harness.Dir(t)
 	file, data := filepath.Join(dir, "snapshot"), filepath.Join(dir, "restored")
 	var saved []string
 	for _, s := range []*side{theirs, ours} { // ours is the file that stays

@@ -14,6 +14,7 @@ import (
 
 	"paxos/internal/local"
 	"paxos/paxos"
+	"paxos/test/harness"
 	"paxos/test/ports"
 	"paxos/test/testutil"
 )
@@ -35,10 +36,10 @@ func patroni(t *testing.T, cluster *local.Cluster) {
 
 	failOver(t, cluster, "client1")
 	const renewal = "no action. I am (first), the leader with the lock"
-	renewals := func() int { return strings.Count(string(readFile(t, primary.log)), renewal) }
+	renewals := func() int { return strings.Count(string(readFile(t, primary.Log)), renewal) }
 	before := renewals()
 	eventually(t, "the primary renews its lock", func() bool { return renewals() > before+2 })
-	if log := string(readFile(t, primary.log)); strings.Contains(log, "demot") {
+	if log := string(readFile(t, primary.Log)); strings.Contains(log, "demot") {
 		t.Error("the primary was demoted")
 	}
 	primary.await(t, "insert into marks values ('after')", "")
@@ -56,7 +57,7 @@ func startPatroni(t *testing.T, name, hosts string) *postgres {
 	if len(programs) == 0 {
 		t.Fatal("there is no PostgreSQL: docs/design/testing.md says how to install it")
 	}
-	dir, address := dataDir(t), ports.Free(t)
+	dir, address := harness.Dir(t), ports.Free(t)
 	writeFile(t, dir, "patroni.yml", `
 scope: demo
 name: %[1]s

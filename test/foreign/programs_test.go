@@ -13,6 +13,7 @@ import (
 
 	"paxos/internal/local"
 	"paxos/paxos"
+	"paxos/test/harness"
 	"paxos/test/ports"
 	"paxos/test/testutil"
 )
@@ -54,53 +55,40 @@ func mustRun(t *testing.T, dir, name string, args ...string) string {
 
 // daemon is a program that runs until it is stopped or the test ends.
 type daemon struct {
-	cmd   *exec.Cmd
-	log   string
-	ended chan struct{}
+	harness.Process
+	cmd *exec.Cmd
 }
 
 func startDaemon(t *testing.T, cmd *exec.Cmd) *daemon {
 	t.Helper()
-	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	testutil.Must(t, err)
-	cmd.Stdout, cmd.Stderr = log, log
-	testutil.Must(t, local.Spawn(cmd), log.Close())
-	d := &daemon{cmd: cmd, log: log.Name(), ended: make(chan struct{})}
-	go func() {
-		_ = cmd.Wait() // ProcessState has the result
-		close(d.ended)
-	}()
+	d := &daemon{cmd: cmd}
+	d.Log, d.Command = filepath.Join(t.TempDir(), "log"), func() *exec.Cmd { return cmd }
+	testutil.Must(t, d.Start(func(error) {})) // it may exit on its own
 	t.Cleanup(func() {
 		d.stop()
 		if t.Failed() {
-			t.Logf("%s:\n%s", cmd, lastLines(string(readFile(t, d.log))))
+			t.Logf("%s:\n%s", cmd, lastLines(string(readFile(t, d.Log))))
 		}
 	})
 	return d
 }
 
 func (d *daemon) stop() {
-	_ = d.cmd.Process.Signal(syscall.SIGTERM) // it may have ended
-	select {
-	case <-d.ended:
-	case <-time.After(30 * time.Second):
-		_ = d.cmd.Process.Kill()
-		<-d.ended
+	if d.Signal(syscall.SIGTERM, true) != nil || !d.Exits(30*time.Second) {
+		_ = d.End(syscall.SIGKILL) // nothing stronger is left to try
 	}
 }
 
 func (d *daemon) waitFor(t *testing.T, text string) {
 	t.Helper()
 	eventually(t, fmt.Sprintf("%s prints %q", d.cmd, text), func() bool {
-		return strings.Contains(string(readFile(t, d.log)), text)
+		return strings.Contains(string(readFile(t, d.Log)), text)
 	})
 }
 
 func (d *daemon) wantSuccess(t *testing.T) {
 	t.Helper()
-	select {
-	case <-d.ended:
-	case <-patient(t).Done():
+	if !d.Exits(patience) {
 		t.Fatalf("%s does not end", d.cmd)
 	}
 	if !d.cmd.ProcessState.Success() {
@@ -153,7 +141,7 @@ func consulTool(t *testing.T, cluster *local.Cluster) {
 	writeFile(t, dir, "done", "")
 	first.wantSuccess(t)
 	second.wantSuccess(t)
-	if log := string(readFile(t, second.log)); log != "" {
+	if log := string(readFile(t, second.Log)); log != "" {
 		t.Errorf("the second holder ran too early: %s", log)
 	}
 	if dump := mustRun(t, dir, "consul", "kv", "export", address, "app/"); !strings.Contains(dump, `"flags": 7`) {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -27,6 +26,7 @@ import (
 
 	"paxos/paxos"
 	"paxos/test/chaos"
+	"paxos/test/harness"
 	"paxos/test/testutil"
 )
 
@@ -49,8 +49,7 @@ func TestRobustness(t *testing.T) {
 	}
 	for _, s := range scenarios {
 		t.Run(s.name, func(t *testing.T) {
-			dir, err := os.MkdirTemp(os.Getenv("PAXOS_TEST_DIR"), "paxos-chaos-")
-			testutil.Must(t, err)
+			dir := harness.Dir(t)
 			possible, why := chaos.Possible(dir)
 			if slices.ContainsFunc(s.faults, func(f string) bool { return !slices.Contains(possible, f) }) {
 				t.Fatalf("of the faults %q only %q are possible here: %v", s.faults, possible, why)
@@ -68,7 +67,6 @@ func TestRobustness(t *testing.T) {
 				t.Fatalf("%v %q", err, result.Wrong)
 			}
 			t.Logf("%d faults", result.Sums["faults"])
-			testutil.Must(t, os.RemoveAll(dir))
 		})
 	}
 }

@@ -17,8 +17,8 @@ import (
 
 	"paxos/client"
 	"paxos/internal/local"
-	"paxos/internal/wal"
 	"paxos/paxos"
+	"paxos/test/harness"
 	"paxos/test/ports"
 	"paxos/test/released"
 	"paxos/test/testutil"
@@ -71,7 +71,7 @@ func forReleases(t *testing.T, list []released.Release, test func(t *testing.T, 
 
 // mixed is a cluster in which some nodes are of the release.
 type mixed struct {
-	*local.Cluster
+	*harness.Cluster
 	t        *testing.T
 	switchTo func(old ...paxos.NodeID)
 }
@@ -100,38 +100,12 @@ func stopped(t *testing.T, old, now released.Programs, o local.Options, ids ...p
 	}}
 	m.switchTo(ids...)
 	o.Dir, o.PortOffset, o.Program = filepath.Join(dir, "cluster"), ports.Offset(t), []string{"sh", wrapper}
-	if wal.CheckFileSystem(dir) != nil {
-		o.AcceptorArgs = []string{"--allow-unsafe-filesystem"} // no power is cut here
-	}
-	var err error
-	m.Cluster, err = local.New(o)
-	testutil.Must(t, err)
-	t.Cleanup(func() { testutil.Must(t, m.Kill(m.all()...)) })
+	m.Cluster = harness.New(t, o)
 	return m
 }
 
-func (m *mixed) all() (ids []paxos.NodeID) {
-	for _, n := range m.Nodes() {
-		ids = append(ids, n.ID)
-	}
-	return ids
-}
-
-// begin starts all nodes, and gives the leader when writes are taken.
-func (m *mixed) begin() {
-	m.t.Helper()
-	ctx, cancel := context.WithTimeout(m.t.Context(), 2*time.Minute)
-	defer cancel()
-	fresh, err := m.Fresh()
-	testutil.Must(m.t, err)
-	testutil.Must(m.t, m.Start(m.all()...))
-	if fresh {
-		_, err := m.Initialise(ctx, nil)
-		testutil.Must(m.t, err)
-	}
-	_, err = m.WaitReady(ctx, nil)
-	testutil.Must(m.t, err)
-}
+// begin starts all nodes, and waits until they take writes.
+func (m *mixed) begin() { m.BootReady(2 * time.Minute) }
 
 // alike waits until both learners have written the same snapshot.
 func (m *mixed) alike() {
@@ -175,7 +149,7 @@ func workSideBySide(t *testing.T, old, now released.Programs) {
 	for round, ids := range [][]paxos.NodeID{nil, {"proposer2", "proposer3", "acceptor2", "acceptor3", "learner2", "client2"}} {
 		if round > 0 {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			testutil.Must(t, m.Stop(ctx, m.all()...))
+			testutil.Must(t, m.Stop(ctx))
 			cancel()
 			m.switchTo(ids...)
 			m.begin()

@@ -84,7 +84,7 @@ func raiseVersion(t *testing.T, old, now released.Programs) {
 			})
 		}
 	}
-	testutil.Must(t, m.Stop(ctx, m.all()...))
+	testutil.Must(t, m.Stop(ctx))
 	for id, dir := range dirs {
 		before := files(t, dir)
 		n, _ := m.Node(id)

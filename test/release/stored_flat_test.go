@@ -4,15 +4,12 @@ package release
 
 import (
 	"bytes"
-	"encoding/json"
-	"io"
 	"net/http"
 	"net/url"
 	"slices"
 
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/testutil"
 )
 
 // flatNumbers are those of the commands kv.Flat and kv.Renew.
@@ -52,14 +49,9 @@ func (m *mixed) proposeAsRoot(session paxos.SessionID, bodies ...[]byte) {
 		commands = append(commands, paxos.Command{Session: session, Sequence: paxos.Sequence(i + 2),
 			Body: kv.AppendAs(nil, kv.Identity{User: kv.Root}, body)})
 	}
-	body, err := json.Marshal(map[string]any{"commands": commands})
-	testutil.Must(m.t, err)
-	r, err := http.Post("http://"+m.Of(paxos.ProposerRole)[0].Address+"/propose?timeout=30s", "application/json",
-		bytes.NewReader(body))
-	testutil.Must(m.t, err)
-	defer func() { _ = r.Body.Close() }()
-	if text, err := io.ReadAll(r.Body); err != nil || r.StatusCode != http.StatusOK {
-		m.t.Fatalf("/propose: %s %s, %v", r.Status, text, err)
+	status, text, err := m.Post("proposer1", "/propose?timeout=30s", map[string]any{"commands": commands})
+	if err != nil || status != http.StatusOK {
+		m.t.Fatalf("/propose: %d %s, %v", status, text, err)
 	}
 }
 

@@ -4,10 +4,7 @@ package release
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"regexp"
 	"strings"
@@ -17,6 +14,7 @@ import (
 	"paxos/client"
 	"paxos/internal/local"
 	"paxos/paxos"
+	"paxos/test/harness"
 	"paxos/test/released"
 	"paxos/test/testutil"
 )
@@ -65,9 +63,9 @@ func upgradeAndGoBack(t *testing.T, old, now released.Programs) {
 	}
 	load.End()
 	// Whoever held the lock wrote what nobody else had read meanwhile.
-	sum, err := m.get("client1", "/kv/locked%2Fsum")
+	sum, err := m.Read("client1", "/kv/locked%2Fsum")
 	testutil.Must(t, err)
-	if writes, err := m.get("client2", "/kv/locked%2Fwrites"); err != nil || string(sum) != string(writes) {
+	if writes, err := m.Read("client2", "/kv/locked%2Fwrites"); err != nil || string(sum) != string(writes) {
 		t.Errorf("%s writes were made under a lock, and their sum is %s: %v", writes, sum, err)
 	}
 	m.alike()
@@ -77,32 +75,15 @@ func upgradeAndGoBack(t *testing.T, old, now released.Programs) {
 func (m *mixed) await(id paxos.NodeID, what string, why func(paxos.NodeID) string) {
 	m.t.Helper()
 	var last string
-	for end := time.Now().Add(time.Minute); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
-		if last = why(id); last == "" {
-			return
-		}
+	done := func() bool { last = why(id); return last == "" }
+	if err := harness.Until(m.t.Context(), time.Minute, what, done); err != nil {
+		m.t.Fatalf("%v: %s; %s: %+v", err, last, id, m.State(id))
 	}
-	m.t.Fatalf("%s: not within a minute: %s; %s: %+v", what, last, id, m.State(id))
-}
-
-// get is a node's answer; every other status than 200 is an error.
-func (m *mixed) get(id paxos.NodeID, path string) ([]byte, error) {
-	n, _ := m.Node(id)
-	r, err := http.Get("http://" + n.Address + path)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = r.Body.Close() }()
-	text, err := io.ReadAll(r.Body)
-	if err == nil && r.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s: %s", r.Status, text)
-	}
-	return text, err
 }
 
 // ready is what Kubernetes asks a pod.
 func (m *mixed) ready(id paxos.NodeID) string {
-	if _, err := m.get(id, "/readyz"); err != nil {
+	if _, err := m.Read(id, "/readyz"); err != nil {
 		return err.Error()
 	}
 	return ""
@@ -115,11 +96,7 @@ func (m *mixed) spare(id paxos.NodeID) string {
 	case paxos.AcceptorRole:
 		for _, p := range m.Of(paxos.ProposerRole) {
 			var l client.Leader
-			text, err := m.get(p.ID, "/leader")
-			if err == nil {
-				err = json.Unmarshal(text, &l)
-			}
-			if err == nil && l.Leading {
+			if m.Get(p.ID, "/leader", &l) && l.Leading {
 				for _, seen := range l.Acceptors {
 					if seen.Node != id && !seen.Answering {
 						return fmt.Sprintf("%s does not hear %s", p.ID, seen.Node)
@@ -143,7 +120,7 @@ var savedPattern = regexp.MustCompile(`(?m)^paxos_snapshots_saved_total\{[^}]*\}
 
 // saved says whether a learner has written no snapshot since its start.
 func (m *mixed) saved(id paxos.NodeID) string {
-	text, err := m.get(id, "/metrics")
+	text, err := m.Read(id, "/metrics")
 	if err != nil {
 		return err.Error()
 	}
