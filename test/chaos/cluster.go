@@ -251,7 +251,8 @@ func (c *cluster) form(ctx context.Context) error {
 
 // whole waits until one leads, and all nodes answer and are well.
 func (c *cluster) whole(ctx context.Context) error {
-	if err := harness.Until(ctx, time.Minute, "a leader", func() bool { _, ok := c.leads(ctx); return ok }); err != nil {
+	led := func() bool { _, ok := c.leads(ctx); return ok }
+	if err := harness.Until(ctx, time.Minute, "a leader", led); err != nil {
 		return err
 	}
 	return harness.Until(ctx, time.Minute, "all nodes to be well", func() bool { return len(c.sick(ctx)) == 0 })
