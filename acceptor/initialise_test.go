@@ -223,7 +223,8 @@ func TestABlankFirstAcceptorBesideOneThatIsFormingLostItsDisk(t *testing.T) {
 	w.loseDisk("a1")
 	w.ask("a1")
 	w.pass(60)
-	if s := w.nodes["a1"].Status(); s.Standing != paxos.Blank || !strings.Contains(s.Why, "only this acceptor can have created") {
+	if s := w.nodes["a1"].Status(); s.Standing != paxos.Blank || !strings.Contains(s.Why,
+		"only this acceptor can have created") {
 		t.Errorf("%+v", s)
 	}
 	if m := last(t, w); m.Progress != paxos.InitRefused || m.Why == "" {

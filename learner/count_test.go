@@ -21,10 +21,22 @@ func TestAQuorumSharesSlotBallotAndDigest(t *testing.T) {
 		"another value in the same ballot": func(d *fixture) { d.learn("a2", vote(1, ballot(1), "y")) },
 		"another slot":                     func(d *fixture) { d.learn("a2", vote(2, ballot(1), "x")) },
 		"slot 0":                           func(d *fixture) { d.learn("a2", vote(0, ballot(1), "x")) },
-		"a stranger":                       func(d *fixture) { d.from("a9", paxos.Learn{Store: 12, Votes: []paxos.Vote{vote(1, ballot(1), "x")}}) },
-		"no disk":                          func(d *fixture) { d.from("a9", paxos.Learn{Votes: []paxos.Vote{vote(1, ballot(1), "x")}}) },
-		"another disk of a2":               func(d *fixture) { d.from("a2", paxos.Learn{Store: 99, Votes: []paxos.Vote{vote(1, ballot(1), "x")}}) },
-		"a1's disk through a2's way":       func(d *fixture) { d.from("a2", paxos.Learn{Store: 11, Votes: []paxos.Vote{vote(1, ballot(1), "x")}}) },
+		"a stranger": func(d *fixture) {
+			d.from("a9", paxos.Learn{Store: 12,
+				Votes: []paxos.Vote{vote(1, ballot(1), "x")}})
+		},
+		"no disk": func(d *fixture) {
+			d.from("a9",
+				paxos.Learn{Votes: []paxos.Vote{vote(1, ballot(1), "x")}})
+		},
+		"another disk of a2": func(d *fixture) {
+			d.from("a2", paxos.Learn{Store: 99,
+				Votes: []paxos.Vote{vote(1, ballot(1), "x")}})
+		},
+		"a1's disk through a2's way": func(d *fixture) {
+			d.from("a2", paxos.Learn{Store: 11,
+				Votes: []paxos.Vote{vote(1, ballot(1), "x")}})
+		},
 		"a forged digest": func(d *fixture) {
 			v := vote(1, ballot(1), "forged")
 			v.Digest = value("x").Digest()

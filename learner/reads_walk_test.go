@@ -96,7 +96,8 @@ func (r *readers) look() {
 func TestNoReadMissesWhatWasAcknowledgedBefore(t *testing.T) {
 	answered := 0
 	rapid.Check(t, func(t *rapid.T) {
-		r := &readers{fixture: newFixtureWith(t, &machine{}, noPulls), t: t, luck: paxos.Dice(rapid.Uint64().Draw(t, "luck")),
+		r := &readers{fixture: newFixtureWith(t, &machine{}, noPulls), t: t,
+			luck:     paxos.Dice(rapid.Uint64().Draw(t, "luck")),
 			accepted: map[paxos.NodeID]paxos.Slot{"a1": 0, "a2": 0, "a3": 0}, must: map[paxos.NodeID]paxos.Slot{}}
 		for range 400 {
 			r.move()

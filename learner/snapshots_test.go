@@ -209,7 +209,8 @@ func TestALearnerKnowsThatItIsBehindTheTruncatedLog(t *testing.T) {
 func TestALearnerThatSendsNoFirstPartIsSoonPassedOver(t *testing.T) {
 	three := config
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
-	d := newFixtureWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
+	d := newFixtureWith(t, &machine{},
+		func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
 	d.truncated(50)
 	first := receivers[paxos.SnapshotAsk](d)
 	d.sent = nil
@@ -222,7 +223,8 @@ func TestALearnerThatSendsNoFirstPartIsSoonPassedOver(t *testing.T) {
 func TestAnotherLearnerGoesOnWithTheTransfer(t *testing.T) {
 	three := config
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
-	d := newFixtureWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
+	d := newFixtureWith(t, &machine{},
+		func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
 	d.truncated(50)
 	first := ""
 	for id := range sentOf[paxos.SnapshotAsk](d) {
@@ -239,7 +241,8 @@ func TestAnotherLearnerGoesOnWithTheTransfer(t *testing.T) {
 func TestADamagedTransferBeginsAnewElsewhere(t *testing.T) {
 	three := config
 	three.Learners = []paxos.NodeID{"l1", "l2", "l3"}
-	d := newFixtureWith(t, &machine{}, func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
+	d := newFixtureWith(t, &machine{},
+		func(c *learner.Config) { withDisk(c); c.PullTicks = pullTicks; c.Seeds = three })
 	d.truncated(50)
 	var asked []paxos.NodeID
 	for range 2 {

@@ -19,11 +19,12 @@ func TestStatesAreCompared(t *testing.T) {
 		ticks    int
 		stops    string
 	}{
-		"two equal ones":                    {two, map[paxos.NodeID]paxos.Digest{"l2": own}, 5000, ""},
-		"two different ones":                {two, map[paxos.NodeID]paxos.Digest{"l2": other}, 0, undecided},
-		"this one differs":                  {three, map[paxos.NodeID]paxos.Digest{"l2": other, "l3": other}, 0, "this one is wrong"},
-		"another one differs":               {three, map[paxos.NodeID]paxos.Digest{"l2": own, "l3": other}, 5000, ""},
-		"all differ":                        {three, map[paxos.NodeID]paxos.Digest{"l2": other, "l3": third}, 0, undecided},
+		"two equal ones":      {two, map[paxos.NodeID]paxos.Digest{"l2": own}, 5000, ""},
+		"two different ones":  {two, map[paxos.NodeID]paxos.Digest{"l2": other}, 0, undecided},
+		"this one differs":    {three, map[paxos.NodeID]paxos.Digest{"l2": other, "l3": other}, 0, "this one is wrong"},
+		"another one differs": {three, map[paxos.NodeID]paxos.Digest{"l2": own, "l3": other}, 5000, ""},
+		"all differ": {three, map[paxos.NodeID]paxos.Digest{"l2": other, "l3": third}, 0,
+			undecided},
 		"one differs, one has not spoken":   {three, map[paxos.NodeID]paxos.Digest{"l2": other}, 100, ""},
 		"one differs, one is dead for long": {three, map[paxos.NodeID]paxos.Digest{"l2": other}, 3000, undecided},
 		"a stranger":                        {two, map[paxos.NodeID]paxos.Digest{"l9": other}, 5000, ""},

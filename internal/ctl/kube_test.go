@@ -278,7 +278,9 @@ func TestVerbsGoThroughTheAPIServer(t *testing.T) {
 	if got := run(t.Context(), nil, "put", "--kube", "-n", "mine", "a/b", "green"); got.code != ExitOK || asked != "PUT /kv/a/b green" {
 		t.Errorf("%s: %v", asked, got)
 	}
-	if got := run(t.Context(), nil, "put", "--kube", "-n", "mine", "/a", "green"); got.code != ExitUsage || !strings.Contains(got.err, "cannot pass") || !strings.Contains(got.err, "kubectl --context here -n mine port-forward") {
+	if got := run(t.Context(), nil, "put", "--kube", "-n", "mine", "/a", "green"); got.code != ExitUsage ||
+		!strings.Contains(got.err, "cannot pass") || !strings.Contains(got.err,
+		"kubectl --context here -n mine port-forward") {
 		t.Errorf("a key that does not pass: %v", got)
 	}
 	for name, want := range map[string]string{"paxosctl": "\npaxosctl outcome --context there -n mine k tells, paxosctl burn --context there -n mine k makes sure",

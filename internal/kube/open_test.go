@@ -16,7 +16,10 @@ func TestWhatIsWrongWithTheWayIsToldApart(t *testing.T) {
 		words   []string
 	}{
 		"no such context": {nil, Options{Context: "nowhere"}, NoContext, []string{`no context "nowhere"`, "there are elsewhere, here"}},
-		"no kubeconfig":   {func(t *testing.T, _ *apiServer) { t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none")) }, Options{}, NoContext, []string{"there is no kubeconfig", "$KUBECONFIG"}},
+		"no kubeconfig": {func(t *testing.T, _ *apiServer) {
+			t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(),
+				"none"))
+		}, Options{}, NoContext, []string{"there is no kubeconfig", "$KUBECONFIG"}},
 		"no kubeconfig, by name": {func(t *testing.T, _ *apiServer) {
 			t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(),
 				"none"))
@@ -25,8 +28,10 @@ func TestWhatIsWrongWithTheWayIsToldApart(t *testing.T) {
 			Options{}, Unreachable, []string{"context here at http://127.0.0.1:1 cannot be reached: ",
 				"connection refused"}},
 		"not its user": {func(_ *testing.T, s *apiServer) { s.forbids = "/pods" }, Options{}, Forbidden, []string{`User "ana" cannot do that`, "services/proxy"}},
-		"no namespace": {nil, Options{Namespace: "other"}, NotDeployed, []string{"not found", "deploy first: scripts/deploy-paxos-k8s.sh --context here"}},
-		"no nodes":     {func(_ *testing.T, s *apiServer) { s.pods, s.deployed = nil, s.deployed[3:] }, Options{}, NotDeployed, []string{"deploy first"}},
+		"no namespace": {nil, Options{Namespace: "other"}, NotDeployed, []string{"not found",
+			"deploy first: scripts/deploy-paxos-k8s.sh --context here"}},
+		"no nodes": {func(_ *testing.T, s *apiServer) { s.pods, s.deployed = nil, s.deployed[3:] }, Options{},
+			NotDeployed, []string{"deploy first"}},
 	} {
 		t.Run(about, func(t *testing.T) {
 			s := newAPIServer(t)

@@ -158,7 +158,8 @@ func TestADiskThatLostAPartOfItselfIsMute(t *testing.T) {
 			}
 			return nil
 		}, "the journal is missing from this directory"},
-		"a segment":        {func(d *memfs.Disk) error { return d.Remove(dir + "/0000000000000001.wal") }, "the segment is missing"},
+		"a segment": {func(d *memfs.Disk) error { return d.Remove(dir + "/0000000000000001.wal") },
+			"the segment is missing"},
 		"identity's bytes": {func(d *memfs.Disk) error { return d.Put(dir+"/identity", nil) }, "is damaged"},
 		"a segment's name": {func(d *memfs.Disk) error { return d.Put(dir+"/x.wal", nil) }, "invalid segment name"},
 		"name, no identity": {func(d *memfs.Disk) error {

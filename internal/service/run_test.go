@@ -151,7 +151,8 @@ func TestADataDirectoryInMemoryIsRefusedUnlessAllowed(t *testing.T) {
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	s := settingsOf(t, paxos.AcceptorRole, plain(ports.Free(t), "--data", dir)...)
 	err = service.Run(context.Background(), s, &output{})
-	if err == nil || !strings.Contains(err.Error(), "is on tmpfs, which loses") || !strings.Contains(err.Error(), "--allow-unsafe-filesystem") {
+	if err == nil || !strings.Contains(err.Error(), "is on tmpfs, which loses") || !strings.Contains(err.Error(),
+		"--allow-unsafe-filesystem") {
 		t.Fatalf("a data directory on tmpfs: %v", err)
 	}
 	n := runInside(t, paxos.AcceptorRole, dataFlags(dir)...)
