@@ -93,7 +93,7 @@ func TestARightIsTakenFromAThousandWriters(t *testing.T) {
 		})
 		// On a busy machine, hundreds of TLS handshakes at once all time out, and are all begun again.
 		if len(results)%50 == 0 {
-			c.within(10*time.Second, "all write", func() bool { return begun.Load() == int64(len(results)) })
+			c.Within(10*time.Second, "all write", func() bool { return begun.Load() == int64(len(results)) })
 		}
 	}
 	c.Within(10*time.Second, "all write", func() bool { return begun.Load() == int64(len(results)) })
