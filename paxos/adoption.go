@@ -12,7 +12,7 @@ type Adoption struct {
 	// ReplacedBy is the cluster that replaced this one in a recovery, if any is known.
 	ReplacedBy ClusterID
 
-	claims map[NodeID]claim // each acceptor's latest, until a cluster is adopted
+	claims map[NodeID]claim // each acceptor's latest claim, until a cluster is adopted
 	told   map[NodeID]int   // the tick of the last Configured to each node
 }
 
@@ -105,7 +105,7 @@ func (a *Adoption) Take(cluster ClusterID, c *Configuration) bool {
 }
 
 // Candidates returns the acceptors to survey until a cluster is adopted: the seeds, those found by
-// gossip, and those that any of them named.
+// gossip, and the acceptors named in their replies.
 func (a *Adoption) Candidates(seeds Seeds, found []NodeID) []NodeID {
 	var named []NodeID
 	for _, s := range a.claims {

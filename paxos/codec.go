@@ -7,8 +7,8 @@ import (
 	"paxos/internal/codec"
 )
 
-// The binary form is a sequence of fields, encoded by package codec. Decoding is strict: whatever
-// it accepts encodes to the same bytes again, so a decoded value has the digest of what was sent.
+// The binary form is a sequence of fields, encoded by package codec. Decoding is strict: a decoded value encodes to
+// the same bytes again, so sender and receiver compute the same digest.
 //
 // The fields that cluster version 2 added are optional, and are 0 until the configuration is in the
 // log. Until then the bytes are those of version 1.

@@ -10,8 +10,8 @@ type Delays struct {
 // NewDelays returns a Delays whose minimum timeout is base ticks.
 func NewDelays(base int) Delays { return Delays{base: base} }
 
-// maxDelayFactor caps both parts of the timeout, in multiples of base, so that lost messages are
-// resent soon after an overload ends.
+// A timeout is a backoff plus the recent reply time. maxDelayFactor caps each of the two, in multiples of base, so
+// that lost messages are resent soon after an overload ends.
 const maxDelayFactor = 3
 
 // Note records that a reply came ticks after the first send.

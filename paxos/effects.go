@@ -80,7 +80,7 @@ type Effects struct {
 type Role interface {
 	// Step handles one message.
 	Step(Envelope) Effects
-	// Flush is called after all waiting messages have been stepped, and returns their batched
+	// Flush is called after Step has handled all waiting messages, and returns their batched
 	// output. So a role batches without a timer, and the loop need not know what can be merged.
 	Flush() Effects
 	// Tick is called at a steady rate; all waiting is counted in ticks.

@@ -39,9 +39,9 @@ func orNone(cluster string) string {
 	return cluster
 }
 
-// Check rejects an envelope that is meant for another node or cluster. It also rejects different
-// seeds, unless either node knows a configuration from the log. A node without a cluster takes only
-// the messages that help it find or create one.
+// Check rejects an envelope that is meant for another node or cluster. It also rejects a sender with different
+// seeds, unless either node knows a configuration from the log. A node without a cluster takes only the messages
+// that help it find or create one.
 func (h Header) Check(e Envelope) error {
 	if e.To != h.Node {
 		return &HeaderError{"to", string(e.To), string(h.Node)}

@@ -5,7 +5,7 @@ import "fmt"
 // Life identifies one start of an acceptor, and how much it has written to its disk. Every message
 // from a voting acceptor carries it.
 type Life struct {
-	// Starts counts the starts with this disk, from 1. Run is random, and new at every start.
+	// Starts counts the starts with this disk, from 1. Run is a random id, new at every start.
 	Starts Number  `json:"starts"`
 	Run    StartID `json:"run"`
 	// Position counts the records ever written to the journal, all durable before the message was
@@ -17,10 +17,10 @@ type Life struct {
 // Lives detects disks that were rolled back or copied (docs/design/protocol.md, Clones). It knows only the
 // messages that one node has received since it started.
 //
-// An ordinary disk keeps two invariants through any crash. First, Starts is incremented durably
-// before any message is sent, so each Starts has one Run. Second, a reported Position is durable,
-// so every later start has a Began at least as high. Neither depends on when messages arrive, so
-// late, duplicate or reordered messages never cause a false alarm.
+// A disk that was not rolled back or copied keeps two invariants through any crash. First, Starts is incremented
+// durably before any message is sent, so each Starts has one Run. Second, a reported Position is durable, so every
+// later start has a Began at least as high. Neither depends on when messages arrive, so late, duplicate or
+// reordered messages never cause a false alarm.
 type Lives struct {
 	disks map[StoreOf]*diskHistory
 }

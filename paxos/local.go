@@ -78,7 +78,7 @@ type SaveSnapshot struct {
 	State   State
 }
 
-// SnapshotSaved answers SaveSnapshot, and the last WritePart, once the snapshot is synced and read
+// SnapshotSaved answers a SaveSnapshot or the last WritePart, once the snapshot is synced and read
 // back. Previous is the slot of the older snapshot that remains, or 0.
 type SnapshotSaved struct {
 	Slot, Previous Slot
@@ -106,9 +106,9 @@ type WritePart struct {
 	Part SnapshotPart
 }
 
-// PartWritten answers WritePart. Next is the offset to ask for, or 0 after the last part. In that
-// case State is the durable snapshot, and a SnapshotSaved was sent first; or Damaged says why the
-// snapshot was discarded.
+// PartWritten answers WritePart. Next is the offset to ask for, or 0 after the last part. After the last part,
+// either Damaged says why the snapshot was discarded, or State holds the durable snapshot and a SnapshotSaved has
+// already been sent.
 type PartWritten struct {
 	From    NodeID
 	Slot    Slot

@@ -29,7 +29,7 @@ type Surveyed struct {
 	// All slots below Chosen are known to be chosen, and all below Floor are truncated.
 	Chosen Slot `json:"chosen"`
 	Floor  Slot `json:"floor"`
-	// Configuration is the newest on the disk, and supersedes Stores. It is nil until one is in the log.
+	// Configuration is the newest on the disk, and supersedes Stores. It is nil until the log has a configuration.
 	Configuration *Configuration `json:"configuration,omitempty"`
 }
 
@@ -198,7 +198,7 @@ type Refused struct {
 }
 
 // Notify sends a client service the outcomes of its commands. The sending learner has applied all
-// slots below Applied. Every learner sends it, and the first to arrive counts.
+// slots below Applied. Every learner sends a Notify, and the client service uses the first to arrive.
 type Notify struct {
 	Applied  Slot      `json:"applied"`
 	Outcomes []Outcome `json:"outcomes"`

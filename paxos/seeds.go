@@ -19,14 +19,14 @@ const (
 )
 
 // Seeds are the acceptors and learners that a node is started with. Init builds the first
-// Configuration from them. Once that is in the log, they only say whom to ask first, and may be out
-// of date.
+// Configuration from them. Once that configuration is in the log, the seeds only say which nodes to ask first, and
+// may be out of date.
 type Seeds struct {
 	// Number is always 0.
 	Number Number `json:"number"`
 	// Acceptors must be distinct. The one with the lowest id draws the cluster id during init.
 	Acceptors []NodeID `json:"acceptors"`
-	// Learners' snapshots allow truncation.
+	// Learners are the nodes whose snapshots let the acceptors truncate the log.
 	Learners []NodeID `json:"learners"`
 }
 
@@ -76,7 +76,7 @@ func (c Seeds) Stamp() Stamp {
 
 // Stamp is a configuration number and a hash of a set of acceptors. Every peer message and snapshot
 // carries one. Until a configuration is in the log, nodes with different stamps refuse each other,
-// so that seeds cut from five acceptors to three cannot create two disjoint quorums.
+// so that nodes with a list of five acceptors and nodes with a list of three cannot form disjoint quorums.
 type Stamp struct {
 	Number    Number  `json:"number"`
 	Acceptors StoreID `json:"acceptors"`

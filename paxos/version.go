@@ -10,10 +10,10 @@ const (
 	FirstVersion Number = 1
 	// MembersVersion is the first version in which the configuration is in the log and can change.
 	MembersVersion Number = 2
-	// OwnersVersion is the first version in which a lease can have an owner, a change of users can be refused because
-	// it would lock root out, and compaction can free the last revision.
+	// OwnersVersion adds three rules. A lease can have an owner. A change of users that would lock root out can be
+	// refused. Compaction can free the history of the latest revision too.
 	OwnersVersion Number = 3
-	// Reads is the newest version that this program reads. Releases are numbered by it.
+	// Reads is the newest version that this program can read. It is also the number of this release.
 	Reads Number = 3
 )
 
