@@ -13,9 +13,9 @@ import (
 // surveys again, and campaigns if the quorum still hears none.
 
 const (
-	maxDoublings   = 5       // of the backoff range
-	stableTimeouts = 4       // election timeouts with a leader that reset the backoff range
-	maxBallotStep  = 1 << 32 // how far above its promise an acceptor takes a ballot number
+	maxDoublings   = 5       // how often the backoff range may double
+	stableTimeouts = 4       // the backoff range resets after this many election timeouts with a leader
+	maxBallotStep  = 1 << 32 // how far a ballot number may exceed an acceptor's promise
 )
 
 type surveyReply struct {
@@ -116,7 +116,7 @@ func (p *Proposer) answers(disk paxos.StoreOf) bool {
 	return ok
 }
 
-// fresh reports whether we began to follow too recently to rely on surveys.
+// fresh reports whether we began to follow so recently that survey replies may still be missing.
 func (p *Proposer) fresh() bool { return p.tick-p.followingSince <= 3*p.cfg.SurveyTicks }
 
 // leader returns the presumed leader, or "". It is only a hint.
@@ -137,9 +137,8 @@ func (p *Proposer) leader() paxos.NodeID {
 }
 
 // leaderMissing reports whether a quorum has heard no leader for an election timeout. It ignores
-// surveys numbered below since. Because the acceptors judge this, a proposer that is cut off only from
-// the leader does not disturb it. A disk that has promised in a later configuration would refuse our
-// ballot, and does not count.
+// surveys numbered below since. The acceptors are asked, so a proposer that merely cannot reach the leader does not
+// depose it. A disk that has promised in a later configuration would refuse our ballot, and does not count.
 func (p *Proposer) leaderMissing(since paxos.Number) bool {
 	c := p.activeConfig()
 	return c.Count(func(disk paxos.StoreOf) bool {

@@ -22,7 +22,7 @@ type finishRequest struct {
 //   - A slot in flight needs no help: it is resent until it is chosen.
 //   - An unused slot gets a no-op, so that the learner need not wait for the next command. An
 //     acceptor outside our quorum may have accepted a value there, but it was not chosen.
-//   - For a chosen slot we repeat both phases in our ballot. Acceptors that had not voted then do,
+//   - For a chosen slot we repeat both phases in our ballot. The remaining acceptors then vote too,
 //     and the learner may be able to reach them.
 func (p *Proposer) handleFinish(from paxos.NodeID, m paxos.Finish) {
 	if p.phase != Leading {
@@ -42,7 +42,7 @@ func (p *Proposer) handleFinish(from paxos.NodeID, m paxos.Finish) {
 	p.serveFinish()
 }
 
-// serveFinish starts phase 1 for the oldest request, if one is due. Without this order, a learner
+// serveFinish starts phase 1 for the oldest request, if one is due. If requests were not served in order, a learner
 // that asks forever could starve another that asks at the same interval (sim, seed 47167).
 func (p *Proposer) serveFinish() {
 	if len(p.finishRequests) == 0 || p.phase1 != nil || p.tick < p.nextFinish {
@@ -61,8 +61,8 @@ func (p *Proposer) serveFinish() {
 }
 
 // repropose ends phase 1 of a Finish. Its slots are chosen, so every quorum has their values or has
-// truncated them. Our ballot keeps one value per slot: below firstLed the value rule yields the chosen
-// value, and from firstLed on we take only values that we proposed ourselves.
+// truncated them. Our ballot must not propose two values for one slot. Below firstLed, the value with the highest
+// ballot is the chosen one. From firstLed on, we repeat only values that we proposed ourselves.
 func (p *Proposer) repropose(c *phase1, floor paxos.Slot) {
 	var lower []paxos.Proposal
 	for slot := max(c.first, floor); slot < c.limit; slot++ {

@@ -39,8 +39,8 @@ func compareWaiters(a, b waiter) int {
 	return cmp.Or(cmp.Compare(a.sender, b.sender), cmp.Compare(a.attempt, b.attempt))
 }
 
-// handlePropose queues the commands of m, or refuses them and names the leader. A certain refusal
-// guarantees that no Accept was sent for the commands, so the client may report "not applied".
+// handlePropose queues the commands of m, or refuses them and names the leader. Unless the refusal is marked
+// Uncertain, no Accept was sent for the commands, so the client may report "not applied".
 func (p *Proposer) handlePropose(from paxos.NodeID, m paxos.Propose) {
 	if p.attempts.stale(m) {
 		return // admitting a late duplicate could contradict an earlier refusal
@@ -50,7 +50,7 @@ func (p *Proposer) handlePropose(from paxos.NodeID, m paxos.Propose) {
 	case p.stopping != nil:
 		why = paxos.Stopping
 	case !leads && p.answering() < p.needed() && (!p.fresh() || p.followingSince > 0):
-		// A proposer that has just started cannot know this yet.
+		// A proposer that has just started does not yet know how many acceptors answer.
 		why = paxos.NoQuorum
 	case !leads:
 		why = paxos.NotLeading
@@ -272,7 +272,8 @@ func (p *Proposer) handleNack(from paxos.NodeID, m paxos.Nack) {
 	switch m.Reason {
 	case paxos.Preempted:
 		p.maxNumber = max(p.maxNumber, m.Promise.Number)
-		// Do not yield to a ballot of the next configuration: its new acceptors may have died.
+		// Keep our ballot if the higher one belongs to the next configuration. That configuration's new acceptors
+		// may have died, and then nobody could lead in it.
 		if p.ballot.Less(m.Promise) && m.Promise.Config == p.ballot.Config {
 			p.stepDown(paxos.Preempted)
 		}

@@ -5,15 +5,15 @@ import "paxos/paxos"
 // Changing the acceptors takes an election. The leader picks a ballot of the next configuration, runs
 // phase 1 on the old and new disks, and continues with the new ones (docs/design/membership.md, Proposers).
 
-// drainTicks is how long a moving leader waits for its slots in flight.
+// drainTicks is how long a leader waits for its slots in flight before it changes configuration.
 const drainTicks = 2
 
 // move is a leader's transition to the next configuration. Commands are queued but not proposed.
 type move struct{ since int } // tick
 
-// activeConfig returns the configuration in which we lead or would campaign. That is the previous one
-// until the newest is ready: old disks that promise in the newest refuse older ballots, so a campaign
-// without the new acceptors would halt the cluster.
+// activeConfig returns the configuration in which we lead or would campaign. We stay in the previous configuration
+// until the newest is ready. An old disk that promises a ballot of the newest configuration refuses all older
+// ballots, so campaigning while the new acceptors are missing would halt the cluster.
 func (p *Proposer) activeConfig() *paxos.Configuration {
 	c := p.adopt.Configuration
 	switch {
@@ -51,7 +51,7 @@ func (p *Proposer) recordConfig(disk paxos.StoreOf, at paxos.Slot) {
 	}
 }
 
-// configChanged reacts to a newer configuration. Our ballot ends once a later configuration has begun.
+// configChanged reacts to a newer configuration. We step down once a configuration later than our ballot's has begun.
 func (p *Proposer) configChanged() {
 	c := p.adopt.Configuration
 	clear(p.knownConfigs)

@@ -24,8 +24,9 @@ type report struct {
 	time     paxos.LogTime
 }
 
-// newPhase1 returns an empty phase1 for our ballot. Slots before the ballot's configuration began may
-// have been chosen by the previous one, so for them both must promise (docs/design/membership.md, The rule).
+// newPhase1 returns an empty phase1 for our ballot. The previous configuration may have chosen slots before the
+// ballot's configuration began. For those slots, both configurations must promise (docs/design/membership.md, The
+// rule).
 func (p *Proposer) newPhase1(first, limit paxos.Slot) *phase1 {
 	c := &phase1{first: first, limit: limit, lastProgress: p.tick, own: p.voters, disks: p.voters.Disks,
 		reports: map[paxos.StoreOf]*report{}, best: map[paxos.Slot]paxos.Entry{}}

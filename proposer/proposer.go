@@ -30,7 +30,7 @@ type Config struct {
 	Window          int // how far new slots may run ahead of the chosen watermark
 	MaxBatch        int // commands per slot
 	MaxBatchBytes   int // bytes of commands per slot
-	MaxWaiting      int // queued commands, of which one sender may have half; more are Overloaded
+	MaxWaiting      int // limit on queued commands (half for one sender); the rest get Overloaded
 	MaxWaitingBytes int // the same limit in bytes
 
 	Counting paxos.Counting
@@ -74,9 +74,9 @@ type Proposer struct {
 	knownConfigs   map[paxos.StoreOf]knownConfig // kept until the newest configuration has begun
 	followingSince int                           // the tick at which we last stopped leading
 	failures       int                           // elections lost in a row
-	stableTicks    int                           // ticks since a quorum last missed the leader
+	stableTicks    int                           // ticks since a quorum last reported no leader
 	backoff        int                           // ticks until the next campaign; -1 if none is due
-	recheck        paxos.Number                  // the survey that must confirm the silence, or 0
+	recheck        paxos.Number                  // the survey that must confirm that no leader is heard, or 0
 	lastAnswering  int                           // how many acceptors answered when we last led
 
 	// phase1 is non-nil during an election, and while a leader serves a Finish.

@@ -13,9 +13,9 @@ const (
 	batchCapacity = 256  // commands preallocated for a slot
 )
 
-// attempts remembers each session's latest Propose, so that a late duplicate cannot get a command
-// chosen after we refused it for certain. Hand-written messages have attempt 0 and are not tracked.
-// Nothing is stored on disk: duplicates travel on streams, which end with the process.
+// attempts remembers each session's latest Propose, so that late duplicates can be dropped. Otherwise a command
+// could be chosen after we told its sender that it was not applied. Hand-written messages have attempt 0 and are
+// not tracked. Nothing is stored on disk: duplicates travel on streams, which end with the process.
 type attempts struct {
 	latest map[paxos.SessionID]attempt
 	count  int
@@ -92,7 +92,8 @@ type flow struct {
 	served   int // bytes; a new flow starts at queue.served
 }
 
-// message holds the commands of one Propose that are still queued. The sender shares the array.
+// message holds the commands of one Propose that are still queued. Do not modify the commands: the sender still
+// uses the slice's array.
 type message struct {
 	commands []paxos.Command
 	waiter   waiter
@@ -112,8 +113,8 @@ func (q *queue) flowOf(sender paxos.NodeID) *flow {
 	return &flow{sender: sender, served: q.served}
 }
 
-// hasRoom reports whether sender may queue more commands. A flow may not outgrow the free space, so
-// it never fills the queue (A. Choudhury and E. Hahne, Dynamic Queue Length Thresholds for
+// hasRoom reports whether sender may queue more commands. A sender may hold no more than the space that is still
+// free, so one sender cannot fill the queue (A. Choudhury and E. Hahne, Dynamic Queue Length Thresholds for
 // Shared-Memory Packet Switches, 1998). An empty queue takes any one message.
 func (q *queue) hasRoom(sender paxos.NodeID, more []paxos.Command, cfg Config) bool {
 	if q.count == 0 {

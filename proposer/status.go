@@ -22,7 +22,7 @@ type Status struct {
 	Acceptors []Seen `json:"acceptors"`
 	// Configuration is the newest known, or nil until a cluster is adopted.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
-	// MovedMillis bounds the pause in proposals, if the last election was a move to a new configuration.
+	// MovedMillis is the longest that proposals may have paused, if the last election changed the configuration.
 	MovedMillis paxos.Number `json:"moved_ms,omitempty"`
 	// Retired means that Stop was called: the proposer will not campaign again.
 	Retired bool `json:"retired,omitempty"`
@@ -51,7 +51,7 @@ type Seen struct {
 	Standing string       `json:"standing"`
 	Why      string       `json:"why"`
 	Promise  paxos.Ballot `json:"promise"`
-	// Stranger means that its disk is not the listed one.
+	// Stranger means that its disk is not the one in the configuration.
 	Stranger bool `json:"stranger"`
 	// Cloned is the evidence that its disk was rolled back or copied, or "". A clone never counts again.
 	Cloned string `json:"cloned"`

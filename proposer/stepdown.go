@@ -14,7 +14,7 @@ type shutdown struct {
 	done      bool
 }
 
-// stepDown returns a candidate or leader to Following. Queued commands are refused for certain.
+// stepDown returns a candidate or leader to Following. Queued commands are refused as not applied.
 // Commands in flight are refused as uncertain, because the next leader may still get them chosen.
 func (p *Proposer) stepDown(why paxos.Reason) {
 	led := p.phase == Leading || p.moving != nil
