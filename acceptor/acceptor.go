@@ -51,7 +51,7 @@ type Config struct {
 	Damaged bool
 	// TellTicks is the interval at which Configured is resent to a node that has an older configuration.
 	TellTicks int
-	// HealTicks is how long the other acceptors must answer before a damaged disk may be given up; 0 means never.
+	// HealTicks is how long the others must answer before a damaged disk may restart blank; 0 means never.
 	HealTicks int
 }
 
@@ -175,7 +175,7 @@ func (a *Acceptor) handlePrepare(from paxos.NodeID, m paxos.Prepare) {
 	if a.rejectBallot(from, m.Ballot) {
 		return
 	}
-	// Phase 1 of the newest configuration also needs promises from the disks of the previous one.
+	// Check only older ballots: a ballot of the newest configuration also needs promises from the previous disks.
 	if m.Ballot.Config < a.known.Configuration.Number && a.rejectUnlessVoter(from, m.Ballot) {
 		return
 	}

@@ -15,7 +15,7 @@ import (
 // maxBegin limits the first slot and log time. It is far above any real value, and far below overflow.
 const maxBegin = 1 << 62
 
-// handleBegin handles a Begin from an operator, or from the first acceptor once that has formed.
+// handleBegin handles a Begin from an operator, or from the first acceptor after it has formed.
 func (a *Acceptor) handleBegin(from paxos.NodeID, m paxos.Begin) {
 	why := a.whyInvalid(m)
 	switch {

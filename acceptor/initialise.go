@@ -14,7 +14,7 @@ import (
 //  3. When all have formed, it becomes a member and sends Enroll, which makes the others members.
 //
 // Each step is durable before it is announced, so initialisation resumes after a crash.
-// A blank disk that finds an existing member replaces a lost disk: see members.go.
+// If a blank disk finds an existing member, it waits to replace a lost disk instead: see members.go.
 
 const (
 	initRetry   = 20  // ticks between calls of sendInitRequests
@@ -33,7 +33,7 @@ type initState struct {
 	waiters    []waiter
 	standings  map[paxos.NodeID]paxos.Formed // each acceptor's latest reply
 	ticks      int
-	conflict   string // why the others' replies rule this disk out, or ""
+	conflict   string // why the others' replies bar this disk from voting, or ""
 	trustUntil int    // until this tick, a member assumes that its own cluster is the right one
 }
 
@@ -266,8 +266,9 @@ func (a *Acceptor) checkConflicts() {
 }
 
 // checkForeign mutes a member if a quorum of the acceptors belong to another cluster, and unmutes it when they no
-// longer do. A recent survey from its own cluster shows that the others are the foreign ones. The check only informs
-// the operator: safety does not need it, because no cluster counts another's votes.
+// longer do. A member that its own cluster has surveyed recently is not muted: the other acceptors are then the
+// foreign ones. The check only informs the operator: safety does not need it, because no cluster counts another's
+// votes.
 func (a *Acceptor) checkForeign() {
 	if !a.known.Done() {
 		return

@@ -7,8 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// A blank disk that finds a running cluster takes a store id and waits. It becomes a member when a configuration lists
-// it, and leaves when a later one does not (docs/design/membership.md, Acceptors).
+// A blank disk that finds a running cluster takes a store id and waits. It becomes a member when a configuration
+// lists it, and leaves when a later configuration omits it (docs/design/membership.md, Acceptors).
 
 // Times in multiples of TellTicks.
 const (
@@ -69,7 +69,7 @@ func (a *Acceptor) unheardLearners() (ids []paxos.NodeID) {
 	return ids
 }
 
-// nonSeeds returns the acceptors outside the seeds that a blank disk has discovered.
+// nonSeeds returns the acceptors that a blank disk has discovered and that are not seeds.
 // Init waits until each of them has replied that it has no cluster.
 func (a *Acceptor) nonSeeds() []paxos.NodeID {
 	if a.identity.Standing != paxos.Blank {
@@ -185,7 +185,7 @@ func (a *Acceptor) othersSuffice() bool {
 }
 
 // MayBeginBlank reports whether the disk is damaged and the cluster has worked without it for HealTicks.
-// The node may then move its files aside and restart blank. An intact disk is never given up.
+// The node may then move its files aside and restart blank. An intact disk never restarts blank.
 func (a *Acceptor) MayBeginBlank() bool {
 	return a.search.answeredSince > 0 && a.tick-a.search.answeredSince >= a.cfg.HealTicks
 }

@@ -106,7 +106,7 @@ type Status struct {
 	Floor    paxos.Slot      `json:"floor"`
 	Led      paxos.Ballot    `json:"led"`
 	Silent   uint32          `json:"silent_ticks"`
-	// Damaged is true if the disk is mute because of damage, and so may be given up.
+	// Damaged is true if the disk is mute because of damage, and so may restart blank.
 	Damaged bool `json:"damaged,omitempty"`
 	// Configuration is the newest configuration on the disk, or nil.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
