@@ -35,13 +35,14 @@ func (l *Learner) pull() {
 	}
 }
 
-// slowPenalty is how many votes a slow acceptor must send, on time or not, before the learner waits for it again.
-// Each of three acceptors sends every third large value, so a dead one delays the learner once and a slow one rarely.
+// The acceptors take turns to send large values. An acceptor whose value is late is marked slow, and the learner
+// stops waiting for its values. slowPenalty is how many votes that acceptor must send, on time or not, to clear the
+// mark. So a dead acceptor delays the learner only once, and a slow acceptor rarely.
 const slowPenalty = 24
 
 // requestValue asks a voter for the value of the next slot, if the slot is chosen but only its digest has arrived.
 // Only one acceptor sends a large value. With mayWait, the learner waits for that acceptor unless it is marked slow.
-// Without mayWait, as on the next tick, the learner marks it slow and asks.
+// Tick passes false: the learner then marks that acceptor slow and asks a voter at once.
 func (l *Learner) requestValue(mayWait bool) {
 	t := l.open[l.next]
 	if t == nil || t.chosen == nil || l.valueAsked == l.next {

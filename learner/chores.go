@@ -25,8 +25,8 @@ type chores struct {
 	proposed map[paxos.Sequence]int // the tick at which each recent chore was proposed
 }
 
-// tickChores proposes the chores that are due at the estimated log time. The leader's clock also runs on from the
-// last timestamp, so it will stamp them with at least that time.
+// tickChores proposes the chores that are due at the estimated log time. The leader also counts time from the last
+// timestamp, so it will stamp the chores with at least the estimated time.
 func (l *Learner) tickChores() {
 	c := &l.chores
 	if now := l.machine.Time(); now != c.time || c.since == 0 {

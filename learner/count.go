@@ -43,7 +43,7 @@ func (l *Learner) checkVoter(from paxos.NodeID, store paxos.StoreID, life paxos.
 }
 
 // count counts a vote towards a quorum of its ballot's configuration.
-// If the learner does not have that configuration, the vote only raises the horizon.
+// If the learner does not have that configuration, the vote only raises l.horizon.
 func (l *Learner) count(from paxos.StoreOf, v *paxos.Vote) {
 	l.horizon = max(l.horizon, v.Slot)
 	if l.slow[from.Acceptor] > 0 {

@@ -129,7 +129,7 @@ func (l *Learner) isVoting(disk paxos.StoreOf) bool {
 func (l *Learner) isLost(disk paxos.StoreOf) bool {
 	switch r := l.members.disks[disk]; {
 	case r == nil:
-		return true // silent for as long as its replacement has answered
+		return true // the disk has not replied in all the time that its replacement has waited
 	case r.Standing == paxos.Mute:
 		return l.tick-r.since >= l.cfg.HealTicks
 	default:

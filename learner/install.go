@@ -14,8 +14,9 @@ type pendingInstall struct {
 	state paxos.State
 }
 
-// handleInstallState saves an initial state if the learner has none. An emptied learner that knows its cluster accepts
-// only a state of that cluster. A repeated request gets the saved snapshot's digest, for the caller to compare.
+// handleInstallState saves an initial state if the learner has none. A learner that has lost its state but knows
+// its cluster accepts only a state of that cluster. A repeated request gets the saved snapshot's digest, for the
+// caller to compare.
 func (l *Learner) handleInstallState(from paxos.NodeID, m paxos.InstallState) {
 	s := &l.snapshots
 	last := m.State.Applied() - 1

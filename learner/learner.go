@@ -67,14 +67,14 @@ type Config struct {
 	Left    bool
 	// LogBytes roughly limits the memory of the entries kept for other learners; 0 means no limit.
 	LogBytes int
-	// Question is 63 random bits. Read queries are numbered from it, so that the learner ignores replies meant for
-	// another process with the same node id.
+	// Question is 63 random bits. It is the starting number for read queries, so that the learner ignores replies
+	// meant for another process with the same node id.
 	Question paxos.Number
 }
 
 const (
 	maxAhead  = 1 << 16 // votes further above the applied watermark are dropped, and fetched later
-	maxNotify = 256     // outcomes are sent only for slots this close to the horizon
+	maxNotify = 256     // outcomes are sent only for slots this close to the highest slot heard of
 )
 
 // Learner counts votes and applies chosen values.

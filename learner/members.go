@@ -79,13 +79,14 @@ func (l *Learner) tickMembers() {
 		l.heal()
 	}
 	if !l.known.Done() && l.tick%l.cfg.PullTicks == 1%l.cfg.PullTicks {
-		l.announce() // before the survey, which a blank acceptor reads as "this learner has no cluster"
+		l.announce() // first, or a blank acceptor concludes from the survey that we have no cluster
 		l.sendAll(l.known.Candidates(l.cfg.Seeds, l.peers.Acceptors), paxos.Survey{})
 	}
 }
 
 // announce sends the configuration to every listed or discovered node. Before the learner adopts a cluster, it uses
-// its saved configuration. That keeps blank acceptors from creating a second cluster, and starts a recovered one.
+// its saved configuration. This announcement keeps blank acceptors from creating a second cluster. It also starts a
+// cluster after a recovery.
 func (l *Learner) announce() {
 	l.members.mustAnnounce = false
 	header, c := l.Header(), l.known.Configuration
@@ -120,7 +121,8 @@ func (l *Learner) firstConfiguration() [][]byte {
 }
 
 // proposeHold records in the log that this learner has a snapshot with the current configuration. A sole learner
-// needs two such snapshots. It waits while the second is being saved, because another Hold would trigger a third.
+// needs two such snapshots. It proposes nothing while the second is being saved, because another Hold would trigger
+// a third snapshot.
 func (l *Learner) proposeHold() {
 	m, s := l.appliedMembers(), &l.snapshots
 	if !m.Awaits(l.cfg.Node) || s.kept.Slot < m.Configuration.At {

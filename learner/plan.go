@@ -86,8 +86,9 @@ func resolve(w *Wanted, c *paxos.Configuration, disks []Disk) (set paxos.Set, mi
 	return set, missing
 }
 
-// mayJoin reports whether d is waiting and knows that c does not list it. A disk with an older configuration may
-// have missed being added and removed. Once told, it would leave for good, even after being added again.
+// mayJoin reports whether d is waiting and knows that c does not list it. A disk that knows only an older
+// configuration may have been added and removed without noticing. If it were added again and then heard of that
+// removal, it would leave permanently.
 func (d *Disk) mayJoin(c *paxos.Configuration) bool {
 	return d.Standing == paxos.Waiting && d.At >= c.Since
 }

@@ -19,7 +19,7 @@ const (
 	quorumRetry = 2   // timeout of a query to one quorum
 	quietTicks  = 5   // after this long without writes, queries go to one quorum only
 	finishRetry = 8   // interval of Finish requests for a slot that blocks reads
-	idleQuery   = 100 // interval of queries without reads, which measure the state's age
+	idleQuery   = 100 // interval of the queries that measure the state's age while nobody reads
 )
 
 // minQuorumReads is the smallest batch of reads that is sent to one quorum only. Smaller batches go to all acceptors,
@@ -130,8 +130,9 @@ func (q *query) answeredBy(disk paxos.StoreOf) bool {
 }
 
 // hasQuorum reports whether the replies cover every slot chosen before the query. It needs a Read quorum of disks
-// that have promised no ballot of a later configuration, which proves that no later one has chosen anything.
-// Until c has begun, the previous configuration may also have chosen slots (docs/design/membership.md, Learners).
+// that have promised no ballot of a later configuration. Such a quorum proves that no later configuration has
+// chosen anything. Until c has begun, the previous configuration may also have chosen slots
+// (docs/design/membership.md, Learners).
 func (q *query) hasQuorum(c *paxos.Configuration) bool {
 	isLatest := func(m *paxos.Configuration) bool {
 		return m.Count(func(disk paxos.StoreOf) bool {

@@ -90,7 +90,8 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 }
 
 // saveSnapshot freezes the current state and saves it. If another snapshot is being written, the new one is queued in
-// place of any older one. Skipping it would leave a burst of writes in the log until the next burst.
+// place of any older one. If it were skipped, the slots of a burst of writes could not be truncated until the next
+// burst.
 func (l *Learner) saveSnapshot() {
 	if l.cfg.Store == 0 || !l.known.Done() {
 		return
@@ -283,7 +284,8 @@ func (l *Learner) noteDigest(id paxos.NodeID, m paxos.StateIs) {
 }
 
 // compareDigests stops this learner if more than half of the learners have another digest for slot. If the learners
-// disagree and no digest has that many, it stops the learner once all have reported or the wait has timed out.
+// disagree and no digest is shared by more than half, this learner stops once all have reported or the wait has
+// timed out.
 func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
 	s := l.snapshots.digests[slot]
 	if s == nil || !l.known.Done() {

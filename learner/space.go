@@ -51,7 +51,8 @@ func (l *Learner) retrySave() {
 }
 
 // shrink proposes no-ops, one at a time, while the state is too large for the disk and each slot makes it smaller.
-// With full disks no client would write those slots. When the state stops shrinking, the retry delay ends.
+// Clients cannot supply those slots, because full disks block their writes. When the state stops shrinking, the
+// snapshot may be retried at once.
 func (l *Learner) shrink() {
 	s := &l.snapshots
 	switch {
