@@ -22,7 +22,7 @@ type delegate struct {
 func (d *delegate) NodeMeta(limit int) []byte {
 	b := d.table.ownMetadata().encode()
 	if len(b) > limit {
-		// Start, SetLeader and SetEtcd prevent this; memberlist would panic.
+		// Start, SetLeader and SetEtcd reject metadata this large, because memberlist would panic.
 		d.log.warnf("gossip: own metadata has %d bytes, the limit is %d: sending none", len(b), limit)
 		return nil
 	}

@@ -15,8 +15,8 @@ import (
 )
 
 // plainLine is the line of a key file that allows unencrypted traffic while a cluster gets its
-// first key. Like a key, it applies to sending if it is the first line, and to receiving on any
-// line.
+// first key. On any line, it lets the node receive unencrypted traffic. On the first line, it also makes the node
+// send unencrypted.
 const plainLine = "plain"
 
 // NewKey returns a random key as a line of a key file.
@@ -98,7 +98,7 @@ type keyring struct {
 	path    string
 	ring    *memberlist.Keyring
 	log     *asyncLog
-	current keySet // plain never changes after the start: memberlist reads those settings without a lock
+	current keySet // current.plain is fixed at the start, because memberlist reads it without a lock
 	warning string // the last warning, so that it is logged only once
 }
 

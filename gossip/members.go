@@ -66,7 +66,7 @@ func (g *Gossip) Of(role paxos.RoleName) []paxos.NodeID {
 }
 
 // Leader returns the hint with the highest ballot among the live members, including this node, that
-// claim to lead. It returns the zero Hint if none does. Hints about other members are ignored.
+// claim to lead. It returns the zero Hint if none does. A member's hint that another member leads is ignored.
 func (g *Gossip) Leader() Hint {
 	var best Hint
 	for _, p := range g.table.sorted() {

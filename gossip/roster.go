@@ -142,7 +142,7 @@ func (g *Gossip) EtcdMembers() []EtcdMember {
 	return list
 }
 
-// RemoveEtcdMember removes a member that is away from EtcdMembers until it runs again. Other nodes
+// RemoveEtcdMember forgets a member that is away: EtcdMembers omits it until it runs again. Other nodes
 // learn of the removal at their next state exchange, within about a minute.
 func (g *Gossip) RemoveEtcdMember(id paxos.NodeID) {
 	if g.delegate.roster.update(id, rosterEntry{at: time.Now()}) {

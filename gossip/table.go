@@ -123,8 +123,8 @@ func (t *processTable) markGone(name string, now time.Time) {
 	t.notifyLocked()
 }
 
-// refineState switches a process between Alive and Suspect, or between Dead and Left. Only events
-// switch between live and gone, because state may be older than the last event.
+// refineState switches a process between Alive and Suspect, or between Dead and Left. It never switches between
+// live and gone: only memberlist's events do, because the state argument may be older than the last event.
 func (t *processTable) refineState(name string, state State) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
