@@ -30,7 +30,7 @@ func TestWhatIsWrongWithBackupTo(t *testing.T) {
 		"backup --to x y":                            {ExitUsage, `"y" is not expected`},
 		"backup --to x --overwrite":                  {ExitUsage, "--overwrite is for FILE"},
 		"backup --to x --every 10ms":                 {ExitUsage, "the minimum is 1s"},
-		"backup --to x --keep 0":                     {ExitUsage, "leave --keep out to keep all"},
+		"backup --to x --keep 0":                     {ExitUsage, "omit --keep to keep all backups"},
 		"backup --to x --keep -1":                    {ExitUsage, "--keep 1"},
 		"backup --to gs://x":                         {ExitUsage, "gs:// is not supported"},
 		"backup --to s3://bucket --s3-endpoint x":    {ExitUsage, "https://HOST"},

@@ -274,7 +274,7 @@ func TestAStaleBackupIsOfTheFurthestLearnerAndReplacesNoneOfALaterSlot(t *testin
 	known := answers(t, http.StatusOK, client.Members{Members: []client.Member{gone, there}})
 	got := backedUp(t, known, "b", "--stale")
 	if got.code != ExitOK || !strings.Contains(got.err,
-		"the learner at "+gone.REST+" does not answer, and may have more") {
+		"the learner at "+gone.REST+" does not answer, and may have newer data") {
 		t.Errorf("a learner is silent: %v", got)
 	}
 }

@@ -234,7 +234,7 @@ func (b *backupCmd) furthestFirst(ctx context.Context, p *cli.Cluster, learners 
 	for i, l := range list {
 		sorted[i] = l.address
 		if l.applied == 0 && b.Format != "json" {
-			b.Note("the learner at %s does not answer, and may have more", l.address)
+			b.Note("the learner at %s does not answer, and may have newer data", l.address)
 		}
 	}
 	return sorted
@@ -252,7 +252,7 @@ func backupError(err error) error {
 		return err
 	}
 	sentence, _ := cli.Describe(err)
-	again := "take it again; paxosctl explain shows what is missing"
+	again := "repeat the backup; paxosctl explain shows what is missing"
 	return (&exit.Error{Code: exit.Unavailable, Hint: again, Err: errors.New(sentence)}).Because(err)
 }
 

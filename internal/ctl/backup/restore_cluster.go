@@ -67,7 +67,7 @@ func (r *restoreCmd) createCluster(cmd *cobra.Command, b *loadedBackup) error {
 		return err
 	}
 	out.Already = made.Progress == "already"
-	r.Changed("the cluster %s is made of %s", plan.Cluster, b.name)
+	r.Changed("the cluster %s was restored from %s", plan.Cluster, b.name)
 	latest, err := p.AwaitReads(ctx)
 	if errors.Is(err, client.ErrDenied) {
 		r.Tell("the cluster has the users of the backup, and needs a login; a root without a password needs TLS")
@@ -160,7 +160,8 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 			again = "repeat the command"
 		}
 		return nil, exit.Errorf(max(cli.ExitCode(last), exit.Failure), cmp.Or(hint, again),
-			"%d of %d learners have the state, and %d must: %w", held, len(plan.Learners)+plan.Held, plan.Needed, last)
+			"%d of %d learners have the state, but %d are needed: %w",
+			held, len(plan.Learners)+plan.Held, plan.Needed, last)
 	}
 	return have, nil
 }

@@ -73,8 +73,8 @@ func (k *schedule) run(cmd *cobra.Command) error {
 	case flags.Changed("every") && k.every < minPeriod:
 		return exit.Usagef("--every %v is too short: the minimum is %v", k.every, minPeriod)
 	case flags.Changed("keep") && k.keep < 1:
-		return exit.Errorf(exit.Usage, "leave --keep out to keep all",
-			"--keep %d: the last good backup is always kept, which is --keep 1", k.keep)
+		return exit.Errorf(exit.Usage, "omit --keep to keep all backups",
+			"--keep %d: the minimum is --keep 1, because the last good backup is always kept", k.keep)
 	case k.rate < 0:
 		return exit.Usagef("--rate %d is negative", k.rate)
 	case flags.Changed("overwrite"):
@@ -88,7 +88,7 @@ func (k *schedule) run(cmd *cobra.Command) error {
 		_ = tuning.Yield() // as without --to
 	}
 	if k.stale && k.keep > 0 && k.Format != "json" {
-		k.Note("--keep removes nothing with --stale: older backups may have more")
+		k.Note("--keep removes nothing with --stale: older backups may have newer data")
 	}
 	if k.every > 0 {
 		return k.runPeriodically(cmd)
@@ -166,7 +166,7 @@ func placeError(err error) error {
 		return exit.Errorf(exit.Unavailable, "is the S3 store reachable? See --s3-endpoint",
 			"the place for backups does not answer: %w", err)
 	case errors.Is(err, backups.ErrRefused):
-		return exit.Errorf(exit.Usage, "the place must let you list, read, write and remove", "%w", err)
+		return exit.Errorf(exit.Usage, "you need permission to list, read, write and remove backups there", "%w", err)
 	case errors.Is(err, fs.ErrNotExist):
 		return exit.Errorf(exit.NotFound, "create it first", "%w", err)
 	}

@@ -67,7 +67,7 @@ func checkUsable(env *cli.Env, st diagnose.Status) error {
 		return exit.Errorf(exit.Unavailable, quorum+cmp.Or(all, "paxosctl explain shows what is missing"), "%s", unsent)
 	case !ready && len(st.Silent(paxos.LearnerRole)) == 0:
 		// They may wait for acceptors that the leader does not miss yet.
-		return exit.Errorf(exit.Unavailable, cmp.Or(all, "the table shows what they wait for"), "%s", unread)
+		return exit.Errorf(exit.Unavailable, cmp.Or(all, "the table shows what the learners wait for"), "%s", unread)
 	case !ready:
 		return exit.Errorf(exit.Unavailable, cmp.Or(all, startLearner), "%s", unread)
 	case !served:

@@ -47,7 +47,7 @@ func TestStatusSaysWhatFollows(t *testing.T) {
 		{status("proposer1", learner("learner1", nil), learner("learner2", nil)),
 			"no learner is ready: nothing can be read", "start a learner"},
 		{status("proposer1", learner("learner1", waits)), "no learner is ready",
-			"what they wait for"},
+			"what the learners wait for"},
 		{status("", learner("learner1", ok)), "no proposer leads: nothing can be sent",
 			"a quorum of acceptors"},
 		{status("", learner("learner1", nil)),

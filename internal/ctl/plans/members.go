@@ -186,7 +186,7 @@ func (c *Members) Add(want *client.MemberChange, id paxos.NodeID) error {
 	case "":
 		return c.errUnknownNode(id)
 	default:
-		return exit.Usagef("%s is a %s, and takes part from each start: only acceptors and learners are added", id,
+		return exit.Usagef("%s is a %s, and joins when it starts: only acceptors and learners can be added", id,
 			role)
 	}
 	return nil

@@ -93,7 +93,7 @@ func (p *Recovery) findCluster() error {
 	learners := p.WithRole(paxos.LearnerRole)
 	if len(learners) == 0 {
 		return exit.Errorf(exit.Unavailable,
-			unchanged+"start one with its directory; else only paxosctl restore is left",
+			unchanged+"start a learner with its data directory, or use paxosctl restore",
 			"no learner answers, apart from those in --without")
 	}
 	source := slices.MaxFunc(learners, func(a, b *Survivor) int {
@@ -107,7 +107,7 @@ func (p *Recovery) findCluster() error {
 	}
 	if p.Cluster.IsZero() {
 		return exit.Errorf(exit.NotFound,
-			unchanged+"paxosctl init makes a cluster, and paxosctl restore one of a backup",
+			unchanged+"create a cluster with paxosctl init, or from a backup with paxosctl restore",
 			"no acceptor or learner belongs to a cluster")
 	}
 	for _, s := range p.Nodes {
@@ -122,7 +122,8 @@ func (p *Recovery) findCluster() error {
 		case own == p.Cluster && (s.State.Standing == paxos.Member || s.State.Standing == paxos.Left):
 			p.Remaining = append(p.Remaining, s.ID)
 		case own != p.Cluster && holds && (p.Configuration == nil || !p.Configuration.Replaces(own)):
-			return exit.Errorf(exit.Conflict, unchanged+"stop the nodes that are not meant, or name them in --without",
+			return exit.Errorf(exit.Conflict,
+				unchanged+"stop the nodes of the wrong cluster, or name them in --without",
 				"%s belongs to cluster %s, and %s to cluster %s", s.ID, own, p.Source, p.Cluster)
 		}
 	}
@@ -181,7 +182,7 @@ func (p *Recovery) chooseLearners(nodes []diagnose.NodeStatus, without []paxos.N
 			continue
 		case s == nil:
 			return exit.Errorf(exit.Unavailable,
-				unchanged+"start it, or give up what only it has: --without "+string(id),
+				unchanged+"start it, or accept losing the writes that only it has: --without "+string(id),
 				"%s does not answer, and may have applied more than the others", id)
 		case !s.State.CaughtUp:
 			restarted = append(restarted, id)
@@ -192,8 +193,8 @@ func (p *Recovery) chooseLearners(nodes []diagnose.NodeStatus, without []paxos.N
 	case len(absent) > 0:
 		p.Doubt = fmt.Sprintf("%s may have applied more", human.List(absent))
 	case len(restarted) > 0:
-		p.Doubt = fmt.Sprintf("%s %s started after the loss, and may have known more before", human.List(restarted),
-			human.Plural(len(restarted), "was", "were"))
+		p.Doubt = fmt.Sprintf("%s %s started after the loss, and may have lost writes in the restart",
+			human.List(restarted), human.Plural(len(restarted), "was", "were"))
 	}
 	return nil
 }
@@ -206,7 +207,7 @@ func (p *Recovery) chooseAcceptors(nodes []diagnose.NodeStatus, named []paxos.No
 	default:
 		p.Acceptors = idsOfRole(nodes, paxos.AcceptorRole)
 	}
-	const others = ", or name those that are to vote: --onto ID,ID,ID"
+	const others = ", or name the new acceptors: --onto ID,ID,ID"
 	if len(p.Acceptors) == 0 || len(p.Acceptors) > paxos.MaxMembers {
 		return exit.Errorf(exit.Unavailable, unchanged+"start some"+others, "%d acceptors cannot make a cluster",
 			len(p.Acceptors))
@@ -221,7 +222,7 @@ func (p *Recovery) chooseAcceptors(nodes []diagnose.NodeStatus, named []paxos.No
 			return exit.Usagef("--onto: %s is a %s", id, s.Role)
 		case s.State.Standing == paxos.Mute && s.Field("damaged") == "":
 			return exit.Errorf(exit.Conflict, unchanged+"start it with a new data directory, and keep this one"+others,
-				"the disk of %s is intact but not its own, so it is not put aside: %s", id, s.Health.Why)
+				"the disk of %s is intact but belongs elsewhere, so it is left untouched: %s", id, s.Health.Why)
 		}
 	}
 	return nil

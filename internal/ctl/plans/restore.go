@@ -28,7 +28,7 @@ const minHolders = 2
 // ExistingClusterHint never advises emptying a directory, because the backup may be older.
 const ExistingClusterHint = "nothing was changed; their data may be newer than the backup. If acceptors' disks are " +
 	"lost, " +
-	"paxosctl recover makes a cluster from the learners' state. For a cluster of the backup, start all nodes with " +
+	"paxosctl recover makes a cluster from the learners' state. To restore the backup, start all nodes with " +
 	"new data directories, and keep the present ones; restore --prefix writes keys into the existing cluster"
 
 // restoredID returns the id of a cluster restored at a Unix time in microseconds: the time, then a hash of time and
@@ -68,13 +68,13 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest) (plan Restore,
 	}
 	plan.Needed = min(minHolders, known)
 	if len(plan.Config.Acceptors) == 0 {
-		return plan, exit.Errorf(exit.Unavailable, "nothing was changed; start all nodes as they are",
-			"no acceptor answers")
+		return plan, exit.Errorf(exit.Unavailable,
+			"nothing was changed; start all nodes with their current data directories", "no acceptor answers")
 	}
 	for _, id := range plan.Config.Acceptors {
 		i := slices.IndexFunc(nodes, func(n diagnose.NodeStatus) bool { return n.ID == id && n.Health != nil })
 		if i < 0 {
-			return plan, exit.Errorf(exit.Unavailable, "nothing was changed; start it as it is",
+			return plan, exit.Errorf(exit.Unavailable, "nothing was changed; start it with its current data directory",
 				"%s does not answer, and no cluster is made without it", id)
 		}
 		if h := nodes[i].Health; h.Status == "mute" {
@@ -91,9 +91,9 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest) (plan Restore,
 	}
 	if answer := len(plan.Learners) + plan.Held; answer < max(1, plan.Needed) &&
 		(!plan.Begun || len(plan.Learners) > 0) {
-		hint := "nothing was changed; start all nodes as they are"
+		hint := "nothing was changed; start all nodes with their current data directories"
 		if plan.Begun {
-			hint = "nothing was changed; start the silent nodes, as they are"
+			hint = "nothing was changed; start the silent nodes with their current data directories"
 		}
 		return plan, exit.Errorf(exit.Unavailable, hint,
 			"%d of %d learners answer, and %d must hold the state; no answer from: %s",
@@ -136,7 +136,7 @@ func (p *Restore) find(nodes []diagnose.NodeStatus, backup paxos.Digest) error {
 				human.List(of[id]), id, human.List(of[p.Cluster]), p.Cluster)
 		case stateless:
 			return exit.Errorf(exit.Conflict,
-				"nothing was changed; restart these nodes: they have no disk, so they forget it",
+				"nothing was changed; restart these nodes: they have no disk, so they forget their cluster",
 				"%s still belong to cluster %s", human.List(of[id]), id)
 		default:
 			return exit.Errorf(exit.Conflict, ExistingClusterHint, "cluster %s is there: %s", id, human.List(of[id]))
