@@ -109,7 +109,8 @@ func (s *Server) postVersion(c *gin.Context) error {
 			Hint: "do not downgrade to an older release before GET /health says which version the cluster has"}
 	case len(v.Missing) > 0:
 		return httpbase.NewProblem("wrong-release", http.StatusConflict,
-			fmt.Sprintf("not all nodes support version %d: %v do not, or have not reported yet", v.Next, v.Missing),
+			fmt.Sprintf("version %d needs all nodes, but %v do not support it or have not reported yet",
+				v.Next, v.Missing),
 			"upgrade them first, or wait a few seconds")
 	}
 	return httpio.Reply(c, http.StatusOK, v)

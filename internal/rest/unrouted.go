@@ -60,7 +60,7 @@ func (s *Server) clientServiceHint(r *http.Request) string {
 	if s.Settings.Role == paxos.ClientRole || !storeRouter().has(r.Method, r.URL.EscapedPath()) {
 		return ""
 	}
-	hint := fmt.Sprintf("this is a node of the role %s; client services take %s %s", s.Settings.Role, r.Method,
+	hint := fmt.Sprintf("this node has the role %s; only client services serve %s %s", s.Settings.Role, r.Method,
 		r.URL.Path)
 	if list := s.clientServices(); len(list) > 0 {
 		hint += ", for example at " + strings.Join(list, " or ")

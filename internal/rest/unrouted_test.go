@@ -34,7 +34,7 @@ func testARequestForAClientServiceIsToldSo(t *testing.T) {
 		{w.learner, "PUT", "/kv/a"}, {w.learner, "DELETE", "/kv/a"}, {w.learner, "POST", "/txn"},
 	}
 	for _, c := range requests {
-		want := "this is a node of the role " + string(roleOf(c.n.id)) + "; client services take " + c.method + " /"
+		want := "this node has the role " + string(roleOf(c.n.id)) + "; only client services serve " + c.method + " /"
 		if got := hint(c.n, c.method, c.path); !strings.HasPrefix(got, want) ||
 			strings.Contains(got, "for example at") {
 			t.Errorf("%s %s at %s: %s", c.method, c.path, c.n.id, got)
