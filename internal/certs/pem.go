@@ -35,8 +35,8 @@ func ReadPEM(path string) ([]byte, error) {
 	case err != nil:
 		return nil, err
 	case len(text) > 1 && text[0] == 0x30 && !bytes.Contains(text, []byte("-----BEGIN")): // a SEQUENCE of ASN.1
-		return nil, fmt.Errorf("%q %w: it is in DER or PKCS #12, not PEM; openssl x509, pkey or pkcs12 "+
-			"converts it", path, ErrNotPEM)
+		return nil, fmt.Errorf("%q %w: it is in DER or PKCS #12, not PEM; convert it with "+
+			"openssl x509, pkey or pkcs12", path, ErrNotPEM)
 	case bytes.Contains(text, []byte("-\x00-\x00-\x00")):
 		return nil, fmt.Errorf("%q %w: it is UTF-16; save it as UTF-8", path, ErrNotPEM)
 	}
@@ -95,8 +95,8 @@ func readKey(path string) (crypto.Signer, error) {
 	}
 	block := blocks[at]
 	if strings.Contains(block.Type+block.Headers["Proc-Type"], "ENCRYPTED") {
-		return nil, fmt.Errorf("the key in %q %w: it is encrypted; openssl pkey -in FILE writes it without its "+
-			"passphrase", path, ErrNotPEM)
+		return nil, fmt.Errorf("the key in %q %w: it is encrypted; to decrypt it, run: "+
+			"openssl pkey -in FILE", path, ErrNotPEM)
 	}
 	key, err := x509.ParsePKCS8PrivateKey(block.Bytes)
 	if err != nil {
