@@ -30,7 +30,7 @@ WRONG='the disk was made for the acceptors [acceptor1 acceptor2], the configurat
   all_nodes
   sed -i 's/^learner1|.*/learner1|learner|1|1|1|1|1|/' "$WORLD/deployments"
   run -1 "$DEPLOY" --timeout 1
-  said 'The ConfigMap says that the acceptors are acceptor1,acceptor2,acceptor3; the disks say acceptor1,acceptor2,' \
+  said 'The ConfigMap says that the acceptors are acceptor1,acceptor2,acceptor3; the disks say acceptor1,acceptor2.' \
     'acceptor1 was started with the wrong acceptors, acceptor1,acceptor2,acceptor3' 'proposer1 was started with' 'learner1 was started with' 'client1 does not know'
   called 'changed ConfigMap/paxos-config *' 'kubectl *rollout restart deployment/acceptor1 deployment/learner1 deployment/proposer1 deployment/client1'
   [[ $output != *cleanup* && $output != *'acceptor2 was'* ]]
