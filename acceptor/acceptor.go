@@ -102,7 +102,7 @@ func New(cfg Config, identity paxos.Identity) *Acceptor {
 		accepted: map[paxos.Slot]acceptedValue{}, snapshots: map[paxos.NodeID]paxos.Kept{},
 		learnerDisks: map[paxos.NodeID]paxos.StoreID{}, replaced: map[paxos.StoreID]bool{},
 	}
-	a.cache.shelf = cfg.Shelf
+	a.cache.journal = cfg.Shelf
 	if a.mute == "" && identity.Standing != paxos.Blank {
 		a.mute = whyForeign(cfg, identity)
 	}

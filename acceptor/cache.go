@@ -23,9 +23,9 @@ type acceptedValue struct {
 
 // valueCache tracks the values in memory. The oldest are evicted first, because only lagging nodes ask for them.
 type valueCache struct {
-	shelf Shelf
-	bytes int        // of all values in memory
-	queue []cacheKey // in eviction order; empty if shelf is nil
+	journal Shelf
+	bytes   int        // of all values in memory
+	queue   []cacheKey // in eviction order; empty if journal is nil
 }
 
 type cacheKey struct {
@@ -35,7 +35,7 @@ type cacheKey struct {
 
 func (c *valueCache) add(slot paxos.Slot, v *acceptedValue) {
 	c.bytes += v.size
-	if c.shelf != nil {
+	if c.journal != nil {
 		c.queue = append(c.queue, cacheKey{slot, v.ballot})
 	}
 }
@@ -73,7 +73,7 @@ func (a *Acceptor) load(slot paxos.Slot, v *acceptedValue) paxos.Value {
 	if v.value != nil {
 		return *v.value
 	}
-	value, err := a.cache.shelf.Value(slot, v.ballot)
+	value, err := a.cache.journal.Value(slot, v.ballot)
 	if err == nil && value.Digest() != v.digest {
 		err = fmt.Errorf("its digest is %v, want %v", value.Digest(), v.digest)
 	}
