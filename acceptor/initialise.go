@@ -266,9 +266,9 @@ func (a *Acceptor) checkConflicts() {
 }
 
 // checkForeign mutes a member if a quorum of the acceptors belong to another cluster, and unmutes it when they no
-// longer do. A member that its own cluster has surveyed recently is not muted: the other acceptors are then the
-// foreign ones. The check only informs the operator: safety does not need it, because no cluster counts another's
-// votes.
+// longer do. If a node of the member's own cluster has surveyed it recently, the other acceptors are the foreign
+// ones, and the member is not muted. The check only informs the operator: safety does not need it, because no
+// cluster counts another's votes.
 func (a *Acceptor) checkForeign() {
 	if !a.known.Done() {
 		return

@@ -131,12 +131,13 @@ func (a *Acceptor) Outside() bool {
 	return (s == paxos.Waiting || s == paxos.Left) && a.known.Done() && !a.known.Configuration.ListsAcceptor(a.cfg.Node)
 }
 
-// Missed reports whether, as far as the acceptor knows, a cluster is missing its vote.
+// Missed reports whether this acceptor does not vote although, as far as it knows, a cluster needs it.
 func (a *Acceptor) Missed() bool {
 	return a.Silenced() || a.identity.Standing > paxos.Mute && !a.Outside()
 }
 
-// Discardable reports whether a recovery may move this disk aside: it is damaged, or neither mute nor a member.
+// Discardable reports whether a recovery may move this disk aside. A damaged disk may always be moved. Any other
+// disk must stay if it is mute or a member.
 func (a *Acceptor) Discardable() bool {
 	return a.cfg.Damaged || a.mute == "" && a.identity.Standing != paxos.Member
 }

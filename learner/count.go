@@ -42,8 +42,8 @@ func (l *Learner) checkVoter(from paxos.NodeID, store paxos.StoreID, life paxos.
 	return false
 }
 
-// count counts a vote towards a quorum of its ballot's configuration.
-// If the learner does not have that configuration, the vote only raises l.horizon.
+// count counts a vote, using the voters and the quorum size of the configuration that its ballot names.
+// If the learner does not know that configuration, it only notes in l.horizon that the slot exists.
 func (l *Learner) count(from paxos.StoreOf, v *paxos.Vote) {
 	l.horizon = max(l.horizon, v.Slot)
 	if l.slow[from.Acceptor] > 0 {

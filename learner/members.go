@@ -135,7 +135,7 @@ func (l *Learner) proposeHold() {
 	l.propose(l.newChore(l.cfg.Encode(hold)))
 }
 
-// Change proposes a configuration. Repeat the call until the applied configuration's At is not change.Base.
+// Change proposes a configuration. Repeat the call as long as the applied configuration's At equals change.Base.
 func (l *Learner) Change(change paxos.Configure) {
 	if l.listed() {
 		l.proposeChores([][]byte{l.cfg.Encode(change)})

@@ -90,7 +90,7 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 }
 
 // saveSnapshot freezes the current state and saves it. If another snapshot is being written, the new one is queued in
-// place of any older one. If it were skipped, the slots of a burst of writes could not be truncated until the next
+// place of any older one. Skipping the new snapshot instead would leave a burst of writes in the log until the next
 // burst.
 func (l *Learner) saveSnapshot() {
 	if l.cfg.Store == 0 || !l.known.Done() {

@@ -30,7 +30,7 @@ const maxTracked = 4 * MaxMembers
 // Done reports whether a cluster was adopted.
 func (a *Adoption) Done() bool { return a.Configuration != nil }
 
-// At returns the configuration's At, or 0 if no configuration from the log is known.
+// At returns the slot in which the configuration last changed, or 0 if no configuration from the log is known.
 func (a *Adoption) At() Slot {
 	if a.Configuration == nil {
 		return 0

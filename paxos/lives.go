@@ -18,9 +18,9 @@ type Life struct {
 // messages that one node has received since it started.
 //
 // A disk that was not rolled back or copied keeps two invariants through any crash. First, Starts is incremented
-// durably before any message is sent, so each Starts has one Run. Second, a reported Position is durable, so every
-// later start has a Began at least as high. Neither depends on when messages arrive, so late, duplicate or
-// reordered messages never cause a false alarm.
+// durably before any message is sent, so no two runs report the same Starts. Second, a Position is reported only
+// once it is durable, so every later start begins at or above that position. Neither depends on when messages
+// arrive, so late, duplicate or reordered messages never cause a false alarm.
 type Lives struct {
 	disks map[StoreOf]*diskHistory
 }

@@ -137,8 +137,9 @@ func (p *Proposer) leader() paxos.NodeID {
 }
 
 // leaderMissing reports whether a quorum has heard no leader for an election timeout. It ignores
-// surveys numbered below since. The acceptors are asked, so a proposer that merely cannot reach the leader does not
-// depose it. A disk that has promised in a later configuration would refuse our ballot, and does not count.
+// surveys numbered below since. It relies on what the acceptors hear, so a proposer that merely cannot reach the
+// leader does not depose it. A disk that has promised in a later configuration would refuse our ballot, and does
+// not count.
 func (p *Proposer) leaderMissing(since paxos.Number) bool {
 	c := p.activeConfig()
 	return c.Count(func(disk paxos.StoreOf) bool {
