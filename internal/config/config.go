@@ -151,12 +151,12 @@ func (s *Settings) diskFlags(set *pflag.FlagSet) {
 	if s.Role == paxos.AcceptorRole {
 		set.Int64Var(&s.SegmentBytes, "segment-bytes", 16<<20, "size of a journal segment in bytes, a multiple of 512")
 		set.IntVar(&s.TruncateLearners, "truncate-learners", 2, "learners that must have a snapshot before the log below it is truncated, or all if they are fewer; 0: never")
-		set.Int64Var(&s.DiskLimit, "disk-limit-bytes", 4<<30, "largest journal in bytes; at 90 % of it, "+
-			"or with less than 256 MiB free (a tenth of a small disk), only deletes are accepted")
+		set.Int64Var(&s.DiskLimit, "disk-limit-bytes", 4<<30, "largest journal in bytes; only deletes are accepted "+
+			"once the journal reaches 90 % of this, or free space falls below 256 MiB (on a small disk, below 10 %)")
 		return
 	}
-	set.IntVar(&s.SnapshotBytes, "snapshot-bytes", 256<<20, "bytes of log between two snapshots, or a quarter of the "+
-		"state if that is more, up to twice this value; the same on all learners")
+	set.IntVar(&s.SnapshotBytes, "snapshot-bytes", 256<<20, "bytes of log between two snapshots; a large state "+
+		"raises this to a quarter of its size, but at most doubles it; the same on all learners")
 	set.Uint64Var(&s.SnapshotSlots, "snapshot-slots", 100000,
 		"most slots between two snapshots; the same on all learners")
 	set.Uint64Var(&s.HistoryRevisions, "history-revisions", 200000,

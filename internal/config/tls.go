@@ -20,8 +20,8 @@ func (t *TLS) flags(set *pflag.FlagSet) {
 		"--tls-ca it turns TLS on, and all three are read again when they change")
 	set.StringVar(&t.Key, "tls-key", "", "file with the certificate's key in PEM")
 	set.StringVar(&t.Authorities, "tls-ca", "", "file with the trusted certificate authorities in PEM")
-	set.StringVar((*string)(&t.Require), "tls-require", "", "who must use TLS: all; nodes: optional for users; "+
-		"none: optional for nodes too, while a cluster moves to TLS (default all, if there are certificates)")
+	set.StringVar((*string)(&t.Require), "tls-require", "", "who must use TLS: all, nodes (but not users), or none "+
+		"(while a cluster moves to TLS); with certificates the default is all")
 }
 
 // On reports whether the node has a certificate.
