@@ -220,7 +220,8 @@ func (ch *change) setResult(result []byte, c Command) error {
 // conditionFailed returns the problem with which /kv answers a failed condition. read holds the current key.
 func conditionFailed(c Command, read []kv.Response) *Problem {
 	p := &Problem{Type: problemTypes + "condition-failed", Title: http.StatusText(http.StatusPreconditionFailed), Status: http.StatusPreconditionFailed,
-		Detail: "the key is not as the request demands", Hint: "nothing was changed; current is the key as it is, if there is one"}
+		Detail: "the key is not as the request demands",
+		Hint:   "nothing was changed; the field current shows the key, if it exists"}
 	if len(read) > 0 && len(read[0].KVs) > 0 {
 		current := ShownKey(read[0].KVs[0], false)
 		p.Current = &current

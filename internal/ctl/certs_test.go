@@ -91,7 +91,7 @@ func TestWhatNoCertificateCanBeMadeOf(t *testing.T) {
 		"user a\x1b[31m":                   `"a\x1b[31m", has characters that cannot be printed`,
 		"init --dir other --cluster=":      "the name of the cluster is empty",
 		"renew --authority --forget":       "--authority and --forget cannot be combined",
-		"renew --authority certs/x.crt":    "is not expected beside --authority",
+		"renew --authority certs/x.crt":    "cannot be combined with --authority",
 		"renew text.crt":                   `"text.crt" cannot be read as a certificate`,
 		"show text.crt":                    `"text.crt" cannot be read as a certificate`,
 		"operator x --dir certs --days -1": "--days -1 is not between",

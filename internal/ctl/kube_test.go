@@ -152,7 +152,7 @@ func TestALostDiskOnKubernetesIsExplained(t *testing.T) {
 	h.onKube()
 	got := run(t.Context(), nil, "explain", "--kube")
 	if got.code != ExitOK || !strings.Contains(got.out, "acceptor1 has lost its disk") ||
-		!strings.Contains(got.out, "Its new disk is taken in by itself") {
+		!strings.Contains(got.out, "Its new disk is admitted automatically") {
 		t.Errorf("%v", got)
 	}
 }
@@ -283,8 +283,10 @@ func TestVerbsGoThroughTheAPIServer(t *testing.T) {
 		"kubectl --context here -n mine port-forward") {
 		t.Errorf("a key that does not pass: %v", got)
 	}
-	for name, want := range map[string]string{"paxosctl": "\npaxosctl outcome --context there -n mine k tells, paxosctl burn --context there -n mine k makes sure",
-		"/opt/bin/kubectl-paxos": "\nkubectl paxos outcome --context there -n mine k tells, kubectl paxos burn"} {
+	for name, want := range map[string]string{"paxosctl": "\npaxosctl outcome --context there -n mine k shows the " +
+		"outcome; paxosctl burn --context there -n mine k cancels",
+		"/opt/bin/kubectl-paxos": "\nkubectl paxos outcome --context there -n mine k shows the outcome; kubectl " +
+			"paxos burn"} {
 		got := runAs(t, name, "send", "--key", "k", "--context", "there", "-n", "mine", "v")
 		if got.code != ExitUnknown || !strings.Contains(got.err, want) {
 			t.Errorf("%s: want %q: %v", name, want, got)

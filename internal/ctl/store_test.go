@@ -90,7 +90,8 @@ func TestWhatTheCommandsOfTheStoreSay(t *testing.T) {
 		{answers(t, 200, client.Queue{Holder: &client.Place{Value: "me", Lease: 1}}), "lock --show l", ExitOK, "holds", ""},
 		{ports.Closed(t), "lock l true", ExitUsage, "", "a command goes after --"},
 		{refuses(t, 503, "not-applied", "no quorum"), "put a b --timeout 400ms", ExitUnavailable, "", "no quorum"},
-		{refuses(t, 504, "unknown", "nobody knows"), "put a b --timeout 400ms --key k", ExitUnknown, "", "paxosctl burn k makes sure"},
+		{refuses(t, 504, "unknown", "nobody knows"),
+			"put a b --timeout 400ms --key k", ExitUnknown, "", "paxosctl burn k cancels"},
 		{refuses(t, 504, "unknown", "nobody knows"), "put a b --timeout 400ms", ExitUnknown, "", "paxosctl outcome "},
 	} {
 		words := shellWords(x.line)
@@ -285,7 +286,7 @@ func TestPresentKeysAreToldFromChanges(t *testing.T) {
 		err     string
 	}{
 		{0, nil, ExitOK, "3         present  a/b  v\n10        put      a/b  w\n",
-			"these were all keys, as of revision 9; watching, from revision 10 on\n"},
+			"end of the keys at revision 9; watching, from revision 10 on\n"},
 		{0, []string{"-o", "value"}, ExitOK, "v\nw\n", ""},
 		{0, []string{"-o", "json"}, ExitOK, `{"revision":"9","present":"begin","events":[]}` + "\n" +
 			`{"revision":"9","present":"keys","events":[` + key + "]}\n" +

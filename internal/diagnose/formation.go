@@ -35,7 +35,7 @@ func (e *Explanation) checkFormation() {
 	}
 	who, known := e.known()
 	silent = append(silent, e.silentLearners()...)
-	doubt := fmt.Sprintf("whether the cluster is initialised is not known: %s %s blank, and ",
+	doubt := fmt.Sprintf("cannot tell whether the cluster is initialised: %s %s blank, and ",
 		human.List(blank), human.Plural(len(blank), "is", "are"))
 	switch {
 	case len(blank)+len(forming) == 0:
@@ -89,7 +89,7 @@ func (e *Explanation) markLost(ids []paxos.NodeID, who paxos.NodeID, known paxos
 		if slices.Contains(ids, x.ID) {
 			// Its own message would suggest paxosctl init.
 			e.Acceptors[i].lost, e.Acceptors[i].Why = true,
-				fmt.Sprintf("this disk belongs to no cluster, and %s knows one: it was lost", who)
+				fmt.Sprintf("this disk is blank, but %s knows a cluster: the old disk was lost", who)
 		}
 	}
 	e.formed = formation{lost: true,

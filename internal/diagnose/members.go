@@ -58,7 +58,7 @@ func (e *Explanation) lostDiskRemedy(x Node) Remedy {
 		return Remedy{"paxosctl member replace " + string(x.ID),
 			lost + ". This admits its new disk now, which otherwise happens after --heal-after"}
 	case e.Configuration == nil && e.Quorum.Voting >= e.Quorum.Needed:
-		return Remedy{"", lost + ". Its new disk is taken in by itself once the cluster has version 2" +
+		return Remedy{"", lost + ". Its new disk is admitted automatically once the cluster has version 2" +
 			e.quorumWithout()}
 	}
 	return Remedy{"", fmt.Sprintf("%s. Put back %s, not an older copy of it%s",

@@ -46,23 +46,22 @@ func (e *Explanation) suggestRemedies() {
 		e.add("", fmt.Sprintf("start %s first, and ask again: a learner may have the only copy of the "+
 			"cluster's state, from which paxosctl recover makes a new cluster", human.List(e.silentLearners())))
 	case e.formed.sentence != "" && !e.formed.init && !e.formed.lost:
-		e.add("", "then ask again: whether the cluster is initialised shows when a proposer and all acceptors answer")
+		e.add("", "then ask again: a proposer and all acceptors must answer to tell whether the cluster is initialised")
 	}
 	for _, x := range e.Acceptors {
 		switch {
 		case x.wrongList, x.extra:
 		case e.on.Kubectl != nil && e.on.LostClaim(x.State):
-			e.add("", fmt.Sprintf("%s has lost its claim: create it again. With a quorum of the others an empty one "+
-				"is "+
-				"taken in by itself; else bind the volume that it had (docs/operate/members.md, Healing)", x.ID))
+			e.add("", fmt.Sprintf("%s has lost its claim: create it again. If a quorum of the others answers, an "+
+				"empty volume is admitted automatically; otherwise bind the old volume (docs/operate/members.md, "+
+				"Healing)", x.ID))
 		case x.lost:
 			e.Restore = append(e.Restore, e.lostDiskRemedy(x))
 		case x.Cloned != "":
 			e.add("", e.cloneRemedy(x))
 		case x.Health != nil && x.Field("damaged") != "" && e.Configuration != nil:
-			e.add("", fmt.Sprintf("%s begins with an empty disk by itself, when a quorum of the others has answered "+
-				"for "+
-				"--heal-after: %s", x.ID, x.Why))
+			e.add("", fmt.Sprintf("%s will switch to an empty disk once a quorum of the others has answered "+
+				"for --heal-after: %s", x.ID, x.Why))
 		case x.Health != nil && x.Health.Status == "mute":
 			e.add("", fmt.Sprintf("%s does not vote until an operator has checked its disk: %s", x.ID, x.Why))
 		case x.full && (x.disk == nil || x.disk.Why == ""): // others say below what helps
@@ -77,7 +76,8 @@ func (e *Explanation) suggestRemedies() {
 	}
 	for _, x := range e.Learners {
 		if x.role.Behind > 0 {
-			e.add("", fmt.Sprintf("%s lacks slots that the acceptors have truncated: it needs the snapshot of another learner that runs, or its own directory as it was", x.ID))
+			e.add("", fmt.Sprintf("%s lacks slots that the acceptors have truncated: it needs a snapshot from a "+
+				"running learner, or its own former directory", x.ID))
 		}
 	}
 	e.suggestRecovery()
@@ -103,7 +103,8 @@ func (e *Explanation) suggestStarts(dead []Node) {
 		case command == "" && e.on.Start == nil:
 			e.add("", "start "+why)
 		case command == "" && e.on.Kubectl != nil:
-			e.add("", "ready, as Kubernetes says, and no answer: may the API server's proxy reach them (NetworkPolicies)? "+why)
+			e.add("", "ready according to Kubernetes, but silent: do the NetworkPolicies let the API server's proxy "+
+				"reach them? "+why)
 		case command == "":
 			e.add("", "running, and no answer: "+why)
 		case at >= 0:

@@ -68,7 +68,7 @@ func (e *Explanation) reads() verdict {
 	yes := "yes, linearizable, from " + strings.Join(ready(e.Learners), ", ")
 	if l := e.leader(); l == nil || l.answering() < e.Quorum.Needed {
 		// The last accepted slot must be chosen before a read.
-		yes += ", unless the last slot was left unchosen, which needs a leader"
+		yes += ", unless the last slot is still open: only a leader can finish it"
 	}
 	return verdict{true, yes}
 }
@@ -135,7 +135,7 @@ func (e *Explanation) whyNoLeader() string {
 		return fmt.Sprintf("no proposer leads; %s %s only just begun to ask the acceptors, and one should be "+
 			"elected any moment", human.List(fresh), human.Plural(len(fresh), "has", "have"))
 	case hears < e.Quorum.Needed:
-		return fmt.Sprintf("%d acceptors vote, and no proposer hears more than %d of the %d that are needed: check "+
+		return fmt.Sprintf("%d acceptors vote, but no proposer reaches more than %d of them (a quorum is %d): check "+
 			"the network between them", e.Quorum.Voting, hears, e.Quorum.Needed)
 	}
 	return "no proposer leads, though a quorum of acceptors answers: one should be elected any moment"

@@ -143,7 +143,7 @@ func change(path, test string, leg Leg, with func([]Leg) []Leg) (File, error) {
 		return File{}, err
 	}
 	if f.Test != "" && f.Test != test {
-		return File{}, fmt.Errorf("%s holds the sums of %q, not of %q: name another file", path, f.Test, test)
+		return File{}, fmt.Errorf("%s holds the results of test %q, not of %q: name another file", path, f.Test, test)
 	}
 	f.Test, f.Legs = test, with(f.Legs)
 	return f, f.write(path)

@@ -80,7 +80,7 @@ func TestAFileThatIsNotOneOfSumsIsRefusedAndLeftAlone(t *testing.T) {
 		`{"test":"x","legs":[` + leg + `,{"command":"c","commit":"h","date":"d","sums":{}}]}`:       "leg 2: a leg without a sum",
 		`{"test":"x","legs":[{"command":"c","commit":"h","date":"d","seconds":-1,"sums":{"n":1}}]}`: "cannot take -1 s",
 		`{"test":"x","legs":[{"command":"c","commit":"h","date":"d","sums":{"n":-1}}]}`:             `"n" is -1`,
-		`{"test":"y","legs":[` + leg + `]}`:                                                         `the sums of "y", not of "x"`,
+		`{"test":"y","legs":[` + leg + `]}`:                                                         `the results of test "y", not of "x"`,
 	} {
 		path := filepath.Join(t.TempDir(), "x.json")
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {

@@ -15,7 +15,7 @@ func testLearnersThatAreGoneAreNamed(t *testing.T) {
 		r, b := w.client.call(t, http.MethodGet, path, nil)
 		wantProblem(t, path, r, b, http.StatusServiceUnavailable, "urn:paxos:no-learner",
 			`"detail":"learner1 at `+address+` does not answer (connection refused)"`,
-			"start a learner; see /gossip/nodes for who is there")
+			"start a learner; see /gossip/nodes for a list of the nodes")
 	}
 }
 

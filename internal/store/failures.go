@@ -32,8 +32,8 @@ func fateError(settled *paxos.Settled, key string) *Error {
 func verdictError(settled *paxos.Settled) *Error {
 	if settled.Fate == paxos.FateUnknown {
 		return failed(Unknown, "the outcome is unknown: the command may be chosen later, or never",
-			"ask its outcome, or DELETE it to be sure that it never applies; a resend with the same Idempotency-Key "+
-				"is safe")
+			"look up the outcome, or DELETE it to cancel the command if it is not yet applied; "+
+				"a resend with the same Idempotency-Key is safe")
 	}
 	switch settled.Outcome.Verdict {
 	case paxos.Applied:
@@ -81,10 +81,10 @@ func Refused(reason paxos.Reason, answering, needed int) *Error {
 	case paxos.NoLearner:
 		e.Detail = "no learner has reported to this client service yet"
 		e.Hint = "it was not applied; start a learner, or wait for one that was just started: it loads its snapshot " +
-			"first; see /gossip/nodes for who is there"
+			"first; see /gossip/nodes for a list of the nodes"
 	default:
 		e.Detail = "no proposer answered"
-		e.Hint = "it was not applied; see /gossip/nodes for who is there"
+		e.Hint = "it was not applied; see /gossip/nodes for a list of the nodes"
 	}
 	return e
 }

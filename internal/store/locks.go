@@ -135,7 +135,7 @@ func (s *Store) abandon(by Caller, release kv.Release) error {
 		err = fateError(&settled, "")
 	}
 	if err != nil {
-		return fmt.Errorf("place %d in the queue of %q stays until its lease ends: %w", release.Token, release.Name,
+		return fmt.Errorf("request %d stays in the queue of %q until its lease ends: %w", release.Token, release.Name,
 			err)
 	}
 	return nil

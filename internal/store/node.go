@@ -119,7 +119,7 @@ func (n *Node) LoopError(err error, kind paxos.Kind) *Error {
 	late := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
 	switch {
 	case errors.As(err, &header) && header.Field == "to":
-		return failed(WrongNode, err.Error(), "ask /gossip/nodes where that node is")
+		return failed(WrongNode, err.Error(), "see /gossip/nodes for that node's address")
 	case errors.As(err, &header) && header.Field == "cluster" && header.Got == "" && header.Want == "":
 		return failed(NotInitialised, fmt.Sprintf("%s does not know yet which cluster it belongs to", n.Settings.ID),
 			"nothing was changed; if this persists, /health says why (a new cluster needs paxosctl init)")

@@ -33,7 +33,7 @@ func (s *WatchLimit) Open() error {
 		why = "this node has too little memory left for more watches and waits for locks"
 	}
 	if why != "" {
-		return failed(Overloaded, why, "watch or wait at another node, or watch a prefix once for many readers")
+		return failed(Overloaded, why, "watch or wait at another node, or let many readers share one watch of a prefix")
 	}
 	s.open++
 	return nil

@@ -127,7 +127,7 @@ func (w *Write) readsBefore() bool {
 
 func (a *CommandResult) conditionFailed(read []kv.Response) error {
 	e := failed(ConditionFailed, "the key is not as the request demands",
-		"nothing was changed; current is the key as it is, if there is one")
+		"nothing was changed; the field current shows the key, if it exists")
 	if len(read) > 0 && len(read[0].KVs) > 0 {
 		e.Current = &read[0].KVs[0]
 	}

@@ -93,7 +93,7 @@ TEXT[store.nokey]='a key must not be empty'
 TEXT[store.put]='The key is at revision %s now, version %s.'
 TEXT[store.absent]='There was no such key: nothing was deleted.'
 TEXT[store.fresh]='%s read at revision %s from %s.'
-TEXT[store.aged]='%s read at revision %s from %s, the latest state at most %s ms ago.'
+TEXT[store.aged]='%s read at revision %s from %s; this state was current at most %s ms ago.'
 TEXT[store.listed]='%s of %s keys shown.'
 
 TEXT[status.line]='%-22s %s'

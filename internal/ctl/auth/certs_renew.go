@@ -40,7 +40,7 @@ authority from ca.crt.`,
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		switch {
 		case (r.authority || r.forget) && len(args) > 0:
-			return exit.Usagef("%s: %q is not expected beside --authority and --forget", cmd.CommandPath(), args[0])
+			return exit.Usagef("%s: %q cannot be combined with --authority or --forget", cmd.CommandPath(), args[0])
 		case r.forget:
 			return r.forgetOld()
 		case !cmd.Flags().Changed("days") && r.authority:

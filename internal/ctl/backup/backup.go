@@ -62,7 +62,7 @@ read it. A learner's .snapshot file has the same format.`,
 	cmd.Flags().IntVar(&b.rate, "rate", defaultRate,
 		"limit in MB (10^6 bytes) a second; 0 is unlimited")
 	cmd.Flags().BoolVar(&b.stale, "stale", false,
-		"copy the furthest learner without a quorum; recent writes may be missing")
+		"copy the most advanced learner's state, even without a quorum; recent writes may be missing")
 	env.StoreFlags(cmd, "time limit (default: none)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if b.rate < 0 {
@@ -183,7 +183,7 @@ func (b *backupCmd) backUp(ctx context.Context, p *cli.Cluster, w io.Writer) (Su
 	if b.stale {
 		learners = b.furthestFirst(ctx, p, learners)
 	}
-	last := error(exit.Errorf(exit.Unavailable, "paxosctl members shows who is there", "no learner is known"))
+	last := error(exit.Errorf(exit.Unavailable, "paxosctl members lists the nodes", "no learner is known"))
 	for i, address := range learners {
 		out := &countedWriter{Writer: w}
 		s, err := b.backUpFrom(ctx, p, address, out)
@@ -244,7 +244,8 @@ func (b *backupCmd) furthestFirst(ctx context.Context, p *cli.Cluster, learners 
 func backupError(err error) error {
 	if cli.LacksQuorum(err) {
 		sentence, _ := cli.Describe(err)
-		hint := "start acceptors, or take what the furthest learner has with --stale: the last writes may be missing"
+		hint := "start acceptors, or use --stale to copy the most advanced learner's state: the last writes may be " +
+			"missing"
 		return (&exit.Error{Code: exit.Unavailable, Hint: hint, Err: errors.New(sentence)}).Because(err)
 	}
 	if !errors.Is(err, client.ErrUnavailable) || errors.As(err, new(*client.Silence)) ||

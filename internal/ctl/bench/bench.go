@@ -60,7 +60,8 @@ Linearizable reads are compared with the acknowledged writes, and put and mixed 
 back. A lost value is exit code 1, and nothing is deleted. Otherwise the keys are deleted at the
 end; their history stays until it is compacted.
 
-REFUSED operations were certainly not applied, UNKNOWN ones may have been. A MB is 10^6 bytes.`,
+REFUSED operations were certainly not applied, UNKNOWN ones may have been. An unanswered read
+counts as REFUSED. A MB is 10^6 bytes.`,
 		Example: "  paxosctl bench\n  paxosctl bench get --clients 256 --consistency stale\n  paxosctl bench mixed --for 1m --size 4096 --keys 100\n" +
 			"  paxosctl bench put --for 5s -o json | jq '.operations[] | {per_second, p99_ms}'",
 		ValidArgsFunction: func(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {

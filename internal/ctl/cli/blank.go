@@ -12,7 +12,7 @@ import (
 
 const (
 	BlankSentence = "the cluster is blank"
-	BlankHint     = "paxosctl init makes an empty one, paxosctl restore FILE one of a backup"
+	BlankHint     = "run paxosctl init to create an empty cluster, or paxosctl restore FILE to restore a backup"
 	// blankTimeout is how long a command that has failed already may ask whether the cluster is blank.
 	blankTimeout = time.Second
 )

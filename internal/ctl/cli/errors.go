@@ -78,13 +78,21 @@ func Describe(err error) (sentence, hint string) {
 var hintReplacer = strings.NewReplacer(
 	"?timeout=", "--timeout", "?consistency=stale", "--consistency stale", "?prefix", "--prefix",
 	"?force", "--force", "?end=…", "--end",
-	"see /gossip/nodes for who is there", "paxosctl members shows who is there",
-	"ask /gossip/nodes where that node is", "paxosctl members shows where that node is",
+	"see /gossip/nodes for a list of the nodes", "paxosctl members lists the nodes",
+	"see /gossip/nodes for that node's address", "paxosctl members shows that node's address",
 	"use https:// and the cluster's authority", "--tls-ca FILE names the authority to trust",
 	"see /livez", "see paxosctl status", "send less in one request", "nothing was changed",
+	"look up the outcome, or DELETE it to cancel the command if it is not yet applied; "+
+		"a resend with the same Idempotency-Key is safe", unknownHint,
+	// Older nodes send these phrases.
+	"see /gossip/nodes for who is there", "paxosctl members lists the nodes",
+	"ask /gossip/nodes where that node is", "paxosctl members shows that node's address",
 	"ask its outcome, or DELETE it to be sure that it never applies; a resend with the same Idempotency-Key is safe",
-	"paxosctl outcome tells, paxosctl burn makes sure that it never applies from now on; with the same --key it may be sent again",
+	unknownHint,
 )
+
+const unknownHint = "paxosctl outcome shows the outcome; paxosctl burn cancels the command if it is not yet " +
+	"applied; a resend with the same --key is safe"
 
 func translateHint(hint string) string {
 	if example, ok := strings.CutPrefix(hint, "for example "); ok && strings.ContainsAny(example, "{/?") {

@@ -138,10 +138,11 @@ func (env *Env) WithOutcomeHint(err error, name string) error {
 	}
 	sentence, _ := Describe(err)
 	if name == "" {
-		return (&exit.Error{Code: exit.Unknown, Hint: "look for the value with paxosctl read; a send with --key " +
-			"could simply be repeated", Err: errors.New(sentence)}).Because(err)
+		return (&exit.Error{Code: exit.Unknown, Hint: "look for the value with paxosctl read; next time use --key, " +
+			"which makes a send safe to repeat", Err: errors.New(sentence)}).Because(err)
 	}
-	hint := fmt.Sprintf("paxosctl outcome %s tells, paxosctl burn %s makes sure that it never applies from now on", name, name)
+	hint := fmt.Sprintf("paxosctl outcome %s shows the outcome; paxosctl burn %s cancels the command if it is not "+
+		"yet applied", name, name)
 	return (&exit.Error{Code: exit.Unknown, Hint: hint, Err: errors.New(sentence)}).Because(err)
 }
 
@@ -185,7 +186,7 @@ func withCurrentValue(err error) error {
 		return err
 	}
 	sentence, _ := Describe(err)
-	hint := "nothing was changed; the key is not there, or a lock is not held as --fence says"
+	hint := "nothing was changed; the key does not exist, or the lock in --fence is not held with that token"
 	if p.Current != nil {
 		hint = fmt.Sprintf("nothing was changed; it is %s, at revision %d", ShortValue(*p.Current), p.Current.Mod)
 	}

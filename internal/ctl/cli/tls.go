@@ -67,7 +67,8 @@ func (env *Env) tlsHint(err error) string {
 		env.tls != client.TLSFiles{}:
 		return "nothing was changed; there is no TLS at that port: leave out --tls-ca, --tls-cert and --tls-key"
 	case errors.Is(err, http.ErrSchemeMismatch):
-		return "nothing was changed; there is no TLS at that port: http:// in place of https://, and no $PAXOS_TLS_CA"
+		return "nothing was changed; there is no TLS at that port: use http:// instead of https://, and unset " +
+			"$PAXOS_TLS_CA"
 	case strings.Contains(text, " is not trusted: "):
 		return "nothing was changed; --tls-ca FILE names the authority to trust, such as certs/ca.crt"
 	case strings.Contains(text, " does not trust the certificate's authority"):

@@ -188,7 +188,8 @@ func (n *scannedNode) unseen() (list []string) {
 		list = append(list, fmt.Sprintf("%s: %d events that it no longer keeps", n.ID, n.lost))
 	}
 	if n.Role == paxos.LearnerRole && max(n.from, n.skipped) > 1 {
-		list = append(list, fmt.Sprintf("%s: its log below slot %d, of which it has only the state", n.ID, max(n.from, n.skipped)))
+		list = append(list, fmt.Sprintf("%s: its log below slot %d, which only its snapshot covers", n.ID,
+			max(n.from, n.skipped)))
 	}
 	if n.partial != "" {
 		list = append(list, fmt.Sprintf("%s: a part of its log: %s", n.ID, n.partial))

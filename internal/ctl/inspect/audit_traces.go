@@ -59,9 +59,10 @@ func (d *auditCmd) replay() error {
 func unseen(u audit.Unseen) string {
 	switch {
 	case u.Role == paxos.AcceptorRole:
-		return fmt.Sprintf("%s has no trace: what it promised and accepted is not judged, nor what rests on its votes", u.Node)
+		return fmt.Sprintf("%s has no trace: its promises, its votes and whatever depends on them are not judged",
+			u.Node)
 	case u.Role == paxos.LearnerRole:
-		return fmt.Sprintf("%s has no trace: what it applied and told is not judged", u.Node)
+		return fmt.Sprintf("%s has no trace: the slots that it applied and its reports are not judged", u.Node)
 	}
 	ballots := ""
 	for i, b := range u.Ballots {
@@ -90,7 +91,7 @@ func (d *auditCmd) printTraces(r TraceResult) {
 			n.Answers)
 	}
 	if at := r.NotJudged.Watermark; at > 0 {
-		d.printf("not judged: watermarks above slot %d, from where on votes were not seen", at)
+		d.printf("not judged: watermarks above slot %d, because later votes were not seen", at)
 	}
 	d.printObjections(r.Objections)
 }

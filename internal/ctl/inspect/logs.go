@@ -81,7 +81,7 @@ func (l *logsCmd) selectNodes(ctx context.Context, p *cli.Cluster, args []string
 	for _, arg := range args {
 		i := slices.IndexFunc(all, func(t diagnose.Target) bool { return string(t.ID) == arg })
 		if i < 0 {
-			return nil, exit.Errorf(exit.NotFound, "paxosctl members shows who is there", "there is no node %q", arg)
+			return nil, exit.Errorf(exit.NotFound, "paxosctl members lists the nodes", "there is no node %q", arg)
 		}
 		list = append(list, all[i])
 	}

@@ -80,7 +80,7 @@ func checkUsable(env *cli.Env, st diagnose.Status) error {
 	return nil
 }
 
-const startLearner = "start a learner; paxosctl members shows who is there"
+const startLearner = "start a learner; paxosctl members lists the nodes"
 
 // startHint returns the command that brings silent nodes back, or "".
 func startHint(env *cli.Env, silent []paxos.NodeID) string {
@@ -156,7 +156,7 @@ func Leader(env *cli.Env) *cobra.Command {
 			sentence, _ := cli.Describe(err)
 			hint := "one may be elected any moment; paxosctl status shows more"
 			if l.Answering < l.Needed {
-				hint = "start acceptors; paxosctl status shows who is there"
+				hint = "start acceptors; paxosctl status lists the nodes"
 			}
 			return exit.Errorf(exit.Unavailable, hint, "%s", sentence)
 		}

@@ -85,7 +85,7 @@ func clusterVersion(env *cli.Env, cmd *cobra.Command, named, raise bool) (v clie
 	if err != nil {
 		return v, err
 	}
-	err = exit.Errorf(exit.Unavailable, "paxosctl members shows who is there", "no learner is known")
+	err = exit.Errorf(exit.Unavailable, "paxosctl members lists the nodes", "no learner is known")
 	for _, address := range learners {
 		if raise {
 			v, err = p.RaiseVersion(ctx, address)

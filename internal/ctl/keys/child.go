@@ -56,7 +56,7 @@ func noProgram(name string, err error) error {
 }
 
 // runProgram runs a program, and terminates it when ctx ends. A nonzero status is returned as an exit.Status.
-func runProgram(env *cli.Env, ctx context.Context, program []string, input io.Reader, environment ...string) error {
+func runProgram(ctx context.Context, env *cli.Env, program []string, input io.Reader, environment ...string) error {
 	// #nosec G204 -- the user names the program, and no shell reads it
 	child := exec.CommandContext(ctx, program[0], program[1:]...)
 	child.Stdin, child.Stdout, child.Stderr = input, env.Out, env.Err

@@ -39,7 +39,7 @@ compacted.`,
 			}
 		} else {
 			if keep == 0 {
-				return exit.Usagef("--keep 0: the last revision is always kept, which is --keep 1")
+				return exit.Usagef("--keep 0: the minimum is --keep 1, because the last revision is always kept")
 			}
 			now, err := p.Count(ctx, client.Prefix(""))
 			if err != nil {

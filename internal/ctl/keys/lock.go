@@ -69,7 +69,7 @@ COMMAND may outlive its lock, so it should write with --fence or the header If-F
 			return env.WriteError(err)
 		}
 		environment := append(lockEnvironment(l.Place()), "PAXOS_LOCK="+words[0], "PAXOS_FENCE="+fenceOf(l.Place()))
-		return hold(env, cmd.Context(), l, l.Unlock, program, environment)
+		return hold(cmd.Context(), env, l, l.Unlock, program, environment)
 	}
 	return cmd
 }
@@ -79,7 +79,7 @@ func lockEnvironment(p client.Place) []string {
 }
 
 // hold runs program while h is held, or waits for an interrupt, and then releases h.
-func hold(env *cli.Env, ctx context.Context, h holding, letGo func(context.Context) error, program,
+func hold(ctx context.Context, env *cli.Env, h holding, letGo func(context.Context) error, program,
 	environment []string) error {
 	lost := h.Context()
 	running, stop := context.WithCancel(ctx)
@@ -87,7 +87,7 @@ func hold(env *cli.Env, ctx context.Context, h holding, letGo func(context.Conte
 	defer context.AfterFunc(lost, stop)()
 	var ended error
 	if len(program) > 0 {
-		ended = runProgram(env, running, program, env.In, environment...)
+		ended = runProgram(running, env, program, env.In, environment...)
 	} else {
 		if err := printPlace(env, h.Place()); err != nil {
 			ended = err
@@ -181,13 +181,13 @@ PAXOS_ELECTION, PAXOS_TOKEN and PAXOS_LEASE. Without COMMAND it leads until inte
 			place, err := e.Leader(ctx)
 			return printLeader(env, place, err)
 		case observe:
-			return printLeaders(env, ctx, e)
+			return printLeaders(ctx, env, e)
 		}
 		l, err := e.Campaign(ctx, words[1], client.TTL(time.Duration(ttl)))
 		if err != nil {
 			return env.WriteError(err)
 		}
-		return hold(env, cmd.Context(), l, l.Resign, program,
+		return hold(cmd.Context(), env, l, l.Resign, program,
 			append(lockEnvironment(l.Place()), "PAXOS_ELECTION="+words[0]))
 	}
 	return cmd
@@ -207,7 +207,7 @@ func printLeader(env *cli.Env, p client.Place, err error) error {
 	return printPlace(env, p)
 }
 
-func printLeaders(env *cli.Env, ctx context.Context, e client.Election) error {
+func printLeaders(ctx context.Context, env *cli.Env, e client.Election) error {
 	for p, err := range e.Observe(ctx) {
 		switch {
 		case ctx.Err() != nil:

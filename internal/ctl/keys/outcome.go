@@ -48,7 +48,7 @@ func Outcome(env *cli.Env) *cobra.Command {
 		case "expired":
 			return exit.Errorf(exit.NotFound, "look at the keys that it would have changed; paxosctl burn "+
 				hintArgs(args[0], isKey)+" makes sure that it does not apply later",
-				"the session of %s is not open at %s (any more): whether it was applied is forgotten", args[0], o.Learner)
+				"the session of %s is not open at %s (any more): the outcome is forgotten", args[0], o.Learner)
 		case "failed":
 			return exit.Errorf(exit.Conflict, "", "%s changed nothing: %s", args[0], failureDetail(o))
 		case "applied":
@@ -56,7 +56,8 @@ func Outcome(env *cli.Env) *cobra.Command {
 				return exit.Errorf(exit.Conflict, "", "the condition of %s did not hold", args[0])
 			}
 		case "not-seen":
-			return exit.Errorf(exit.NotFound, "paxosctl burn "+hintArgs(args[0], isKey)+" makes sure that it never is",
+			return exit.Errorf(exit.NotFound,
+				"paxosctl burn "+hintArgs(args[0], isKey)+" cancels the command if it is not yet applied",
 				"%s was not seen at %s yet", args[0], o.Learner)
 		}
 		return nil
@@ -121,9 +122,9 @@ outcome --help explains names and statuses.`,
 func meaningOf(status string) string {
 	switch status {
 	case "confirmed":
-		return "confirmed, which means settled long ago; whether it applied was forgotten"
+		return "confirmed: it was settled long ago, and its outcome is forgotten"
 	case "expired":
-		return "expired: its session is not open; whether it applied before was forgotten, from now on it never does"
+		return "expired: its session is not open; it can no longer be applied, and any earlier outcome is forgotten"
 	}
 	return status
 }

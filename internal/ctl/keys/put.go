@@ -34,7 +34,7 @@ On success it is on the disks of a quorum of acceptors. Exit code 4: a condition
 	cli.Exclusive(cmd, "lease", "keep-lease")
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		value, err := readValue(env, cmd.Context(), args[1])
+		value, err := readValue(cmd.Context(), env, args[1])
 		if err != nil {
 			return err
 		}
@@ -208,7 +208,7 @@ standard input.`,
 	d.flags(cmd, false)
 	env.StoreFlags(cmd, cli.RetryUsage, "value", "table", "json")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		text, err := readValue(env, cmd.Context(), args[1])
+		text, err := readValue(cmd.Context(), env, args[1])
 		if err != nil {
 			return err
 		}

@@ -47,7 +47,7 @@ func Read(env *cli.Env) *cobra.Command {
 		defer leave()
 		switch {
 		case r.all:
-			return printAll(env, ctx, p, from)
+			return printAll(ctx, env, p, from)
 		case r.slot != 0:
 			page, err := p.ReadSlot(ctx, paxos.Slot(r.slot))
 			return printPage(env, page, err)
@@ -104,7 +104,7 @@ func printPage(env *cli.Env, page client.Page, err error) error {
 }
 
 // printAll streams the values, which may not fit in memory.
-func printAll(env *cli.Env, ctx context.Context, p *cli.Cluster, from client.Cursor) error {
+func printAll(ctx context.Context, env *cli.Env, p *cli.Cluster, from client.Cursor) error {
 	asJSON := env.Format == "json"
 	line := func(v client.Value) error {
 		_, err := fmt.Fprintf(env.Out, "%-8d  %-8d  %s\n", v.Slot, v.Position, human.Cell(v.Value))

@@ -29,7 +29,7 @@ it.`,
 	cmd.Flags().BoolVar(&noWait, "no-wait", false, "do not wait for the outcome; ask for it with paxosctl outcome")
 	env.RemoteFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		value, err := readValue(env, cmd.Context(), args[0])
+		value, err := readValue(cmd.Context(), env, args[0])
 		if err != nil {
 			return err
 		}
@@ -57,14 +57,15 @@ it.`,
 		}
 		env.Changed("the value is applied, in slot %d", sent.Slot)
 		if sent.Status == "pending" {
-			env.Changed("the value is taken, and paxosctl outcome %v/%d shows its outcome", sent.Session, sent.Sequence)
+			env.Changed("the value was submitted, and paxosctl outcome %v/%d shows its outcome", sent.Session,
+				sent.Sequence)
 		}
 		return printSent(env, sent)
 	}
 	return cmd
 }
 
-func readValue(env *cli.Env, ctx context.Context, arg string) (string, error) {
+func readValue(ctx context.Context, env *cli.Env, arg string) (string, error) {
 	if arg != "-" {
 		return arg, nil
 	}

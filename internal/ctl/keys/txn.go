@@ -44,7 +44,7 @@ The relations are =, !=, < and >. Put text with spaces in double quotes.`,
 		if err != nil {
 			return err
 		}
-		txn, err := readTxn(env, cmd.Context(), args)
+		txn, err := readTxn(cmd.Context(), env, args)
 		if err != nil {
 			return err
 		}
@@ -64,13 +64,13 @@ The relations are =, !=, < and >. Put text with spaces in double quotes.`,
 }
 
 const txnForm = "  value(KEY) = TEXT     mod(KEY) > N    exists(KEY)    conditions, all of which must hold;\n" +
-	"  create(KEY) = N       version(KEY) = N    missing(KEY)    none is always true\n\n" +
+	"  create(KEY) = N       version(KEY) = N    missing(KEY)    an empty list holds\n\n" +
 	"  put KEY VALUE         get KEY [--prefix]    del KEY [--prefix]    THEN\n" +
 	"  incr KEY [BY]         append KEY JSON|TEXT\n\n" +
 	"  the same                                                        ELSE"
 
 // readTxn returns a transaction as the JSON of POST /txn.
-func readTxn(env *cli.Env, ctx context.Context, args []string) (json.RawMessage, error) {
+func readTxn(ctx context.Context, env *cli.Env, args []string) (json.RawMessage, error) {
 	in, name := env.In, "standard input"
 	switch {
 	case len(args) == 1 && args[0] != "-":

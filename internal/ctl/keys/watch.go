@@ -203,7 +203,7 @@ func (w *watcher) follow(ctx context.Context, p *cli.Cluster, span client.KeySpa
 
 func (w *watcher) errCompacted(err error) error {
 	sentence, _ := cli.Describe(err)
-	hint := "paxosctl get reads the keys; its revision (-o json) + 1 is where to watch --from"
+	hint := "read the keys with paxosctl get -o json, then watch --from that revision + 1"
 	if w.first {
 		hint = "watch fewer keys, or keep more history: --history-revisions and --history-bytes of the learners"
 	}
@@ -215,7 +215,7 @@ func (w *watcher) errCompacted(err error) error {
 func (w *watcher) present(c client.Changes, program bool) error {
 	switch {
 	case c.Present == client.PresentEnd:
-		w.Note("these were all keys, as of revision %d; watching, from revision %d on", c.Revision, c.Revision+1)
+		w.Note("end of the keys at revision %d; watching, from revision %d on", c.Revision, c.Revision+1)
 	case c.Present != client.PresentBegin:
 	case w.begun && program:
 		return exit.Errorf(exit.NotFound, "start again, and discard the keys that the command received",
@@ -252,7 +252,7 @@ func (w *watcher) change(ctx context.Context, all client.Changes, e client.KeyEv
 		if all.Present != "" {
 			environment = append(environment, "PAXOS_WATCH_PRESENT=1")
 		}
-		return runProgram(w.Env, ctx, program, strings.NewReader(e.Text()), environment...)
+		return runProgram(ctx, w.Env, program, strings.NewReader(e.Text()), environment...)
 	case w.Format == "json":
 	case w.Format == "value":
 		_, err = fmt.Fprintln(w.Out, w.Escape(e.Text()))

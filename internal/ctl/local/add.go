@@ -31,7 +31,7 @@ then waits for paxosctl member add. Other nodes take part at once.`,
 		ids := paxos.Union(cli.NodeIDs(args))
 		ctx, cancel := context.WithTimeout(cmd.Context(), startTimeout)
 		defer cancel()
-		c, err := startNodes(dir, ctx, ids, ids)
+		c, err := startNodes(ctx, dir, ids, ids)
 		if err != nil {
 			return err
 		}
@@ -87,14 +87,14 @@ func refuseNeeded(ctx context.Context, c *local.Cluster, ids []paxos.NodeID) err
 	for _, id := range ids {
 		switch n, _ := c.Node(id); {
 		case !stay[n.Role]:
-			return exit.Errorf(exit.Conflict, "nothing was changed; paxosctl local add another one first",
+			return exit.Errorf(exit.Conflict, "nothing was changed; first add another one with paxosctl local add",
 				"no %s would be left", n.Role)
 		case n.Role != paxos.AcceptorRole && n.Role != paxos.LearnerRole:
 		case newest == nil:
 			return exit.Errorf(exit.Unavailable, "nothing was changed; paxosctl local start",
 				"no learner says whether %s is a member", id)
 		case (newest.ListsAcceptor(id) || newest.ListsLearner(id)) && !newest.Complete():
-			return exit.Errorf(exit.Conflict, "nothing was changed; paxosctl member list shows who is missing",
+			return exit.Errorf(exit.Conflict, "nothing was changed; paxosctl member list shows which nodes are missing",
 				"%s is needed until the change of members is complete", id)
 		case newest.ListsAcceptor(id) || newest.ListsLearner(id):
 			return exit.Errorf(exit.Conflict, "nothing was changed; paxosctl member remove "+string(id),

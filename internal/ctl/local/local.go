@@ -206,7 +206,7 @@ func localDown(dir *cli.LocalDir) *cobra.Command {
 			dir.Note("no node is running in %s", c.Dir())
 			return nil
 		}
-		if err := stopAll(dir, cmd.Context(), c, n); err != nil {
+		if err := stopAll(cmd.Context(), dir, c, n); err != nil {
 			return err
 		}
 		dir.Note("stopped; the data stays in %s", filepath.Join(c.Dir(), "data"))
@@ -216,7 +216,7 @@ func localDown(dir *cli.LocalDir) *cobra.Command {
 }
 
 // stopAll stops all nodes, even after Ctrl-C. A second Ctrl-C ends this process.
-func stopAll(dir *cli.LocalDir, ctx context.Context, c *local.Cluster, n int) error {
+func stopAll(ctx context.Context, dir *cli.LocalDir, c *local.Cluster, n int) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
 	dir.Note("stopping %d nodes", n)

@@ -100,7 +100,7 @@ func localStart(dir *cli.LocalDir) *cobra.Command {
 		}
 		ctx, cancel := context.WithTimeout(cmd.Context(), startTimeout)
 		defer cancel()
-		if c, err = startNodes(dir, ctx, ids, nil); err != nil {
+		if c, err = startNodes(ctx, dir, ids, nil); err != nil {
 			return err
 		}
 		joining, cancel := context.WithTimeout(ctx, joinTimeout)
@@ -109,7 +109,7 @@ func localStart(dir *cli.LocalDir) *cobra.Command {
 		if err := c.WaitJoined(joining, nil, ids...); err != nil && !errors.As(err, new(*local.LateError)) {
 			return err
 		}
-		useless := waitUsable(dir, ctx, c)
+		useless := waitUsable(ctx, dir, c)
 		if err := printRows(dir, queryRows(cmd.Context(), c, ids)); err != nil {
 			return err
 		}
@@ -127,7 +127,7 @@ const (
 
 // waitUsable waits until the client services can write and read. If needed nodes are stopped, it names them and
 // succeeds.
-func waitUsable(dir *cli.LocalDir, ctx context.Context, c *local.Cluster) error {
+func waitUsable(ctx context.Context, dir *cli.LocalDir, c *local.Cluster) error {
 	if why := c.Unable(ctx); why != "" && ctx.Err() == nil {
 		if cli.IsBlank(ctx, c) {
 			dir.Note("nothing can be written yet, %s: %s", cli.BlankSentence, cli.BlankHint)
@@ -176,7 +176,7 @@ func resolveNodes(dir *cli.LocalDir, cmd *cobra.Command, v verb, args []string) 
 	for _, arg := range args {
 		id := paxos.NodeID(arg)
 		if arg == cli.LeaderArg {
-			if id, err = findLeader(dir, cmd.Context(), c); err != nil {
+			if id, err = findLeader(cmd.Context(), dir, c); err != nil {
 				return nil, nil, err
 			}
 		} else if _, ok := c.Node(id); !ok {
@@ -189,7 +189,7 @@ func resolveNodes(dir *cli.LocalDir, cmd *cobra.Command, v verb, args []string) 
 	return c, ids, nil
 }
 
-func findLeader(dir *cli.LocalDir, ctx context.Context, c *local.Cluster) (paxos.NodeID, error) {
+func findLeader(ctx context.Context, dir *cli.LocalDir, c *local.Cluster) (paxos.NodeID, error) {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	id, err := c.WaitLeader(ctx)
@@ -202,7 +202,7 @@ func findLeader(dir *cli.LocalDir, ctx context.Context, c *local.Cluster) (paxos
 }
 
 // startNodes starts detached nodes and waits for them. The returned cluster includes added.
-func startNodes(dir *cli.LocalDir, ctx context.Context, ids, added []paxos.NodeID) (*local.Cluster, error) {
+func startNodes(ctx context.Context, dir *cli.LocalDir, ids, added []paxos.NodeID) (*local.Cluster, error) {
 	opts, _, err := local.Saved(dir.Data)
 	if err != nil {
 		return nil, err

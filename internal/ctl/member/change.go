@@ -128,9 +128,10 @@ func (c *memberChange) await(ctx context.Context, what string, done func() bool)
 	for looked := time.Now(); !done(); {
 		select {
 		case <-long:
-			c.Note("waiting for %s; paxosctl member list shows who is missing", what)
+			c.Note("waiting for %s; paxosctl member list shows which nodes are missing", what)
 		case <-ctx.Done():
-			return exit.Errorf(exit.Unknown, "repeat the command to resume; paxosctl member list shows who is missing",
+			return exit.Errorf(exit.Unknown,
+				"repeat the command to resume; paxosctl member list shows which nodes are missing",
 				"still waiting for %s", what)
 		case <-ticker.C:
 		}
@@ -170,7 +171,8 @@ func (c *memberChange) run(ctx context.Context, want client.MemberChange) error 
 		}
 	}
 	if len(c.steps)+len(c.Retire) == 0 {
-		c.printf("nothing to do: configuration %d is complete, and has %s; member list says who is not needed",
+		c.printf("nothing to do: configuration %d is complete, and has %s; member list shows which nodes are not "+
+			"needed",
 			first.Number, diagnose.DescribeSet(&first.Set))
 	}
 	if c.Format == "json" {

@@ -50,7 +50,7 @@ initialised cluster is not changed. "local up" does this itself.`,
 		}
 		env.Changed("the cluster %s is initialised", made.Cluster)
 		if made.Progress == "done" {
-			awaitVersion(env, ctx, p)
+			awaitVersion(ctx, env, p)
 		}
 		return env.Print(made, func(row func(...any)) {
 			row("CLUSTER", "INITIALISED")
@@ -62,7 +62,7 @@ initialised cluster is not changed. "local up" does this itself.`,
 
 // awaitVersion waits briefly for a new cluster to reach the newest version. After the first write that takes
 // --raise-after, and until then no disk heals.
-func awaitVersion(env *cli.Env, ctx context.Context, p *cli.Cluster) {
+func awaitVersion(ctx context.Context, env *cli.Env, p *cli.Cluster) {
 	ctx, cancel := context.WithTimeout(ctx, 2*diagnose.AnswerTimeout)
 	defer cancel()
 	learners, _ := env.AddressesOf(ctx, p, paxos.LearnerRole) // init may know of the acceptors alone

@@ -81,7 +81,7 @@ quorum.`,
 		plans.SetQuorums(want, read, write)
 		return nil
 	})
-	cmd.Flags().Uint32Var(&read, "read", 0, "acceptors that an election and a linearizable read need")
+	cmd.Flags().Uint32Var(&read, "read", 0, "acceptors needed for an election or a linearizable read")
 	cmd.Flags().Uint32Var(&write, "write", 0, "acceptors that must have a value on their disks")
 	return cmd
 }

@@ -86,7 +86,8 @@ disks answer to elect a leader. If it is interrupted, run it again.`,
 		}
 		return env.Print(out, func(row func(...any)) {
 			row(fmt.Sprintf("cluster %s takes the place of %s", out.Cluster, r.plan.Cluster))
-			row(fmt.Sprintf("it has %d keys, and all up to slot %d and revision %d", out.Keys, out.Slot, out.Revision))
+			row(fmt.Sprintf("it has %d keys, and is complete up to slot %d and revision %d", out.Keys, out.Slot,
+				out.Revision))
 			if out.FromDisks > 0 {
 				row(fmt.Sprintf("%d more slots come from the remaining disks: they may hold writes that were not "+
 					"acknowledged, and lack some that were", out.FromDisks))
@@ -138,8 +139,8 @@ func (r *recoverCmd) makePlan(ctx context.Context, onto, without []paxos.NodeID)
 func (r *recoverCmd) planRows(row func(...any)) {
 	p := r.plan
 	row("lost:",
-		fmt.Sprintf("cluster %s; whole disks are left at: %s", p.Cluster, cmp.Or(human.List(p.Remaining), "none")))
-	row("state:", fmt.Sprintf("that of %s, up to slot %d, and what those disks accepted after it",
+		fmt.Sprintf("cluster %s; acceptors with intact disks: %s", p.Cluster, cmp.Or(human.List(p.Remaining), "none")))
+	row("state:", fmt.Sprintf("from %s up to slot %d, plus later slots from the intact disks",
 		p.Source, p.Applied-1))
 	row("acceptors:", fmt.Sprintf("%s; %d may fail", human.List(p.Acceptors), (len(p.Acceptors)-1)/2))
 	row("learners:", human.List(p.Learners))
@@ -148,7 +149,7 @@ func (r *recoverCmd) planRows(row func(...any)) {
 		row("result:", "AN EMPTY STORE: no learner has a state. If you have a backup, restore it instead")
 	}
 	row()
-	row("Nothing was changed. With --accept-loss it is done, and there is no way back.")
+	row("Nothing was changed. To recover, repeat with --accept-loss. This cannot be undone.")
 }
 
 // run recovers the cluster. It may stop after any step: the next run plans from what it finds.
@@ -290,7 +291,7 @@ func (r *recoverCmd) saveSpare(state *kv.View) (remove func(), err error) {
 	name := fmt.Sprintf("paxos-%.8s-%d.backup", r.plan.Cluster.String(), state.Applied()-1)
 	f, err := newfile.Create(name, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("with a sole learner the state is first kept in this directory: %w", err)
+		return nil, fmt.Errorf("save the only learner's state in this directory: %w", err)
 	}
 	_, err = snapshot.Write(f, snapshot.Header{Cluster: r.plan.Cluster, Slot: state.Applied() - 1}, state)
 	if err := f.Finish(err); err != nil {

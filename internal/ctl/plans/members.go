@@ -169,9 +169,9 @@ func (c *Members) errUnknownNode(id paxos.NodeID) error {
 	if err := paxos.CheckNodeID(id); err != nil {
 		return exit.Usagef("%w", err)
 	}
-	hint := "start it with a new data directory; paxosctl member list shows who is there"
+	hint := "start it with a new data directory; paxosctl member list shows the nodes"
 	if c.AddCommand != nil {
-		hint = c.AddCommand(id) + " starts it; paxosctl member list shows who is there"
+		hint = c.AddCommand(id) + " starts it; paxosctl member list shows the nodes"
 	}
 	return exit.Errorf(exit.NotFound, "nothing was changed; "+hint, "%s is not a member, and no node of that name runs",
 		id)
@@ -201,7 +201,7 @@ func (c *Members) Remove(want *client.MemberChange, id paxos.NodeID) error {
 	case paxos.ClientRole:
 		return exit.Usagef("%s is a client service, which keeps nothing: stop it", id)
 	case "":
-		return exit.Errorf(exit.NotFound, "nothing was changed; paxosctl member list shows who is there",
+		return exit.Errorf(exit.NotFound, "nothing was changed; paxosctl member list shows the nodes",
 			"%s is not a member, and no node of that name runs", id)
 	}
 	want.Acceptors, want.Learners = slices.DeleteFunc(want.Acceptors, is), slices.DeleteFunc(want.Learners, is)
@@ -233,7 +233,7 @@ func (c *Members) Replace(want *client.MemberChange, old, next paxos.NodeID, oth
 		return exit.Errorf(exit.Conflict, "nothing was changed; to remove it anyway: paxosctl member remove "+
 			string(old), "%s is a member already, and cannot take the place of %s", next, old)
 	case !isMember(old):
-		return exit.Errorf(exit.NotFound, "nothing was changed; paxosctl member list shows who is there",
+		return exit.Errorf(exit.NotFound, "nothing was changed; paxosctl member list shows the nodes",
 			"%s is not a member",
 			old)
 	case role != nextRole:

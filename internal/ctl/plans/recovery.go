@@ -156,7 +156,7 @@ func (p *Recovery) refuseWorking(heard []client.SeenDisk) error {
 		return answers
 	}
 	if n := c.Count(votes); n >= c.Lead() && (c.Since != 0 || c.Before.Count(votes) >= c.Before.Lead()) {
-		hint := "lost disks are replaced by themselves; paxosctl explain says what is missing"
+		hint := "lost disks are replaced automatically; paxosctl explain says what is missing"
 		for _, id := range c.Acceptors() {
 			if s := p.Nodes[id]; s != nil && c.Replaces(s.ClusterID()) { // a recovery ended before its last step
 				hint = fmt.Sprintf("%s still has a disk of the lost cluster: start it with a new data directory", id)

@@ -205,7 +205,7 @@ func (f *exportCmd) write(ctx context.Context, p *cli.Cluster, r *exportResult, 
 	}
 	var shown *progress
 	for page, named := "", false; ; {
-		k, err := withTimeout(f.Env, ctx, func(ctx context.Context) (client.Keys, error) {
+		k, err := withTimeout(ctx, f.Env, func(ctx context.Context) (client.Keys, error) {
 			if named {
 				return p.Page(ctx, client.Prefix(f.prefix), page,
 					append(opts[:len(opts):len(opts)], client.KeysOnly())...)
@@ -251,7 +251,7 @@ func (f *exportCmd) incompleteError(r *exportResult, err error) error {
 		return err
 	}
 	return (&exit.Error{Code: exit.NotFound,
-		Hint: "export again when less is written, or let learners keep more history",
+		Hint: "export again when there are fewer writes, or let learners keep more history",
 		Err: fmt.Errorf("revision %d was compacted during the export, which is incomplete",
 			r.Revision)}).Because(err)
 }
@@ -294,7 +294,7 @@ func (f *exportCmd) readAnnotations(ctx context.Context, p *cli.Cluster, r *expo
 	opts := []client.ReadOption{fresh, client.AtRevision(f.revision), client.PageSize(exportPage)}
 	f.annotations = annotations{}
 	for page := ""; ; {
-		k, err := withTimeout(f.Env, ctx, func(ctx context.Context) (client.Keys, error) {
+		k, err := withTimeout(ctx, f.Env, func(ctx context.Context) (client.Keys, error) {
 			return p.Page(ctx, client.Prefix(LastingPrefix+f.prefix), page, opts...)
 		})
 		if page == "" && errors.Is(err, client.ErrBadRequest) {
@@ -317,7 +317,7 @@ func (f *exportCmd) readAnnotations(ctx context.Context, p *cli.Cluster, r *expo
 }
 
 // withTimeout gives one request its own --timeout.
-func withTimeout[T any](env *cli.Env, ctx context.Context, ask func(context.Context) (T, error)) (T, error) {
+func withTimeout[T any](ctx context.Context, env *cli.Env, ask func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := env.WithTimeout(ctx)
 	defer cancel()
 	return ask(ctx)

@@ -89,7 +89,7 @@ func (w *importWriter) compare(ctx context.Context) error {
 // compareBlock reads keys in one transaction, or in halves if the values are too large.
 func (w *importWriter) compareBlock(ctx context.Context, entries []keyfile.Entry, all *comparison) error {
 	if len(entries) == 1 {
-		got, err := withTimeout(w.Env, ctx, func(ctx context.Context) (client.Got, error) {
+		got, err := withTimeout(ctx, w.Env, func(ctx context.Context) (client.Got, error) {
 			return w.to.Get(ctx, entries[0].Key)
 		})
 		if err != nil && !errors.Is(err, client.ErrNotFound) {
@@ -102,7 +102,7 @@ func (w *importWriter) compareBlock(ctx context.Context, entries []keyfile.Entry
 	for _, e := range entries {
 		txn.Then = append(txn.Then, client.ThenGet(client.One(e.Key)))
 	}
-	answer, err := withTimeout(w.Env, ctx,
+	answer, err := withTimeout(ctx, w.Env,
 		func(ctx context.Context) (client.Written, error) { return w.to.Txn(ctx, txn) })
 	if errors.Is(err, client.ErrBadRequest) {
 		half := len(entries) / 2

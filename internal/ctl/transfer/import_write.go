@@ -105,7 +105,7 @@ func (w *importWriter) tryLimits(ctx context.Context) error {
 	}
 	for _, e := range tried {
 		key := cmp.Or(e.Key, w.plan.longestKey.Key, "a")
-		_, err := withTimeout(w.Env, ctx, func(ctx context.Context) (client.Written, error) {
+		_, err := withTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
 			return w.to.Txn(ctx, client.Txn{If: []client.Condition{client.ValueIs(key, e.Value)}})
 		})
 		if errors.Is(err, client.ErrBadRequest) && e.Line > 0 {
@@ -115,7 +115,7 @@ func (w *importWriter) tryLimits(ctx context.Context) error {
 			return err
 		}
 	}
-	answer, err := withTimeout(w.Env, ctx, func(ctx context.Context) (client.Written, error) {
+	answer, err := withTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
 		return w.to.Txn(ctx, client.Txn{})
 	})
 	w.now = uint64(answer.Revision)
@@ -172,7 +172,7 @@ func (w *importWriter) runName(hour int64, number int) string {
 }
 
 func (w *importWriter) marked(ctx context.Context, hour int64, number int, what string) (bool, error) {
-	o, err := withTimeout(w.Env, ctx, func(ctx context.Context) (client.Outcome, error) {
+	o, err := withTimeout(ctx, w.Env, func(ctx context.Context) (client.Outcome, error) {
 		return w.to.Outcome(ctx, w.runName(hour, number)+"-"+what)
 	})
 	if lacksRight(err) {
@@ -182,7 +182,7 @@ func (w *importWriter) marked(ctx context.Context, hour int64, number int, what 
 }
 
 func (w *importWriter) mark(ctx context.Context, what string) error {
-	_, err := withTimeout(w.Env, ctx, func(ctx context.Context) (client.Written, error) {
+	_, err := withTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
 		return w.to.Txn(ctx, client.Txn{}, client.Key(w.name+"-"+what))
 	})
 	return err
@@ -198,7 +198,7 @@ func (w *importWriter) put(ctx context.Context, name string, entries []keyfile.E
 			txn.Then = append(txn.Then, client.ThenDelete(client.One(annotation)))
 		}
 	}
-	answer, err := withTimeout(w.Env, ctx, func(ctx context.Context) (client.Written, error) {
+	answer, err := withTimeout(ctx, w.Env, func(ctx context.Context) (client.Written, error) {
 		return w.to.Txn(ctx, txn, client.Key(name))
 	})
 	if half := len(entries) / 2; errors.Is(err, client.ErrBadRequest) && half > 0 {

@@ -188,7 +188,7 @@ func (a *attempts) last() (*Answer, error) {
 
 // noLearner returns the error that no learner answered. A learner that timed out is at least running.
 func noLearner(why string) error {
-	hint := "nothing was changed; start a learner; see /gossip/nodes for who is there"
+	hint := "nothing was changed; start a learner; see /gossip/nodes for a list of the nodes"
 	if strings.Contains(why, " gave no answer within ") {
 		hint = "nothing was changed; the learner is running, but is still catching up or is busy: try again"
 	}
