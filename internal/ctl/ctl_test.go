@@ -113,12 +113,10 @@ func TestEveryExitCodeMeansWhatItSays(t *testing.T) {
 		{"an unknown outcome of a burn", ExitUnknown, answers(t, 504, unknown), "burn --key 00000000000000ab/3",
 			"paxosctl outcome --key 00000000000000ab/3 shows"},
 		{"a key like a name that nobody saw", ExitNotFound, answers(t, 200, client.Outcome{Status: "not-seen"}), "outcome --key 00000000000000ab/3", "paxosctl burn --key 00000000000000ab/3"},
-		{"a settled command", ExitConflict, answers(t, 200, client.Outcome{Status: "confirmed"}), "burn k",
-			"its outcome is forgotten"},
+		{"a settled command", ExitConflict, answers(t, 200, client.Outcome{Status: "confirmed"}), "burn k", "long ago"},
 		{"a value like a flag", ExitUsage, ports.Closed(t), "send -dash", "paxosctl send -- -dash"},
 		{"a hint for users of REST", ExitUnavailable, answers(t, 503, client.Problem{Type: "urn:paxos:no-learner",
-			Hint: "nothing was changed; see /gossip/nodes for who is there"}),
-			"read", "paxosctl members lists the nodes"},
+			Hint: "see /gossip/nodes for who is there"}), "read", "paxosctl members lists the nodes"},
 		{"an unknown outcome without a name", ExitUnknown, answers(t, 502, "no"), "send v", "look for the value with paxosctl read"},
 	} {
 		got := run(t.Context(), strings.NewReader(""), append(strings.Fields(x.line), "--endpoints", x.at)...)
