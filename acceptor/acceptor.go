@@ -4,7 +4,7 @@
 // The package is deterministic and does no I/O. Step, Tick and Flush return records to persist and messages to send.
 // At the end of each turn of its loop, internal/node syncs the records and only then sends the messages.
 //
-// A voter is a disk (a node id with a random store id), so an acceptor that loses its disk becomes another voter.
+// A voter is a disk (a node id with a random store id), so an acceptor with a new disk is a different voter.
 // A disk is listed if it is in the current configuration or, during a change of members, in the previous one.
 package acceptor
 
@@ -39,7 +39,7 @@ type Config struct {
 	// LargeBytes is the size above which only one acceptor sends a value to the learners; 0 means no limit.
 	// Smaller values are sent by at least one acceptor of every quorum.
 	LargeBytes int
-	// Snapshots is how many learners must have a slot in a snapshot before it is truncated; 0 disables truncation.
+	// Snapshots is how many learners' snapshots must include a slot before the slot is truncated; 0 means never.
 	Snapshots int
 	// TruncateSlots is the minimum number of slots to truncate at once.
 	TruncateSlots int
@@ -51,7 +51,7 @@ type Config struct {
 	Damaged bool
 	// TellTicks is the interval at which Configured is resent to a node that has an older configuration.
 	TellTicks int
-	// HealTicks is how long the others must answer before a damaged disk may restart blank; 0 means never.
+	// HealTicks is how long the other acceptors must answer before a damaged disk may restart blank; 0 means never.
 	HealTicks int
 }
 
@@ -175,7 +175,7 @@ func (a *Acceptor) handlePrepare(from paxos.NodeID, m paxos.Prepare) {
 	if a.rejectBallot(from, m.Ballot) {
 		return
 	}
-	// Check only older ballots: a ballot of the newest configuration also needs promises from the previous disks.
+	// Any listed disk may promise a ballot of the newest configuration, because its phase 1 needs the old disks too.
 	if m.Ballot.Config < a.known.Configuration.Number && a.rejectUnlessVoter(from, m.Ballot) {
 		return
 	}
@@ -281,8 +281,8 @@ func (a *Acceptor) put(p paxos.Proposal, ballot paxos.Ballot, digest paxos.Diges
 	a.time = max(a.time, p.Value.Time)
 }
 
-// raiseChosen adopts a leader's chosen watermark, but not beyond the end of this acceptor's log. A new leader starts
-// at the highest watermark in its quorum, so a wrong number would make it skip slots.
+// raiseChosen adopts a leader's chosen watermark (all slots below it are chosen), but not beyond the end of this log. A
+// new leader starts at the highest watermark in its quorum, so too high a watermark would make it skip slots.
 func (a *Acceptor) raiseChosen(chosen paxos.Slot) {
 	a.chosen = max(a.chosen, min(chosen, max(a.highest+1, a.floor)))
 }

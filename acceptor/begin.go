@@ -7,10 +7,11 @@ import (
 )
 
 // A restored cluster begins from a state that the learners already hold (docs/design/protocol.md, Initialisation).
-// Begin then replaces Init and Form, and each acceptor writes a floor above that state before it replies with Formed.
+// Begin then replaces Init and Form, and each acceptor writes a floor (its first slot) above that state before it
+// replies with Formed.
 //
-// A crash may come between the writes of the identity and the floor. To detect this, the forming identity lists its own
-// disk in Stores. An acceptor that finds such an identity but no floor waits for another Begin.
+// A crash may come between the writes of the identity and the floor. So the identity of a restored cluster is marked:
+// it lists its own disk in Stores. An acceptor that finds such an identity but no floor waits for another Begin.
 
 // maxBegin limits the first slot and log time. It is far above any real value, and far below overflow.
 const maxBegin = 1 << 62

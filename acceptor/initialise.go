@@ -7,7 +7,7 @@ import (
 	"paxos/paxos"
 )
 
-// The first acceptor coordinates initialisation (docs/design/protocol.md):
+// The first acceptor (the seed with the lowest id) coordinates initialisation (docs/design/protocol.md):
 //
 //  1. It asks the others for their standing. If all are blank, it picks the cluster id and becomes forming.
 //  2. It sends Form, and the others become forming.
@@ -116,7 +116,7 @@ func (a *Acceptor) askStanding(id paxos.NodeID) {
 func (a *Acceptor) tickInit() {
 	a.init.ticks++
 	if a.init.begin != nil && a.init.ticks-a.init.beginTick >= beginTimeout {
-		// The sender has given up, so the learners may no longer hold the state.
+		// Begin's sender has given up, so the learners may no longer hold the restored state.
 		a.init.begin, a.init.requested = nil, false
 	}
 	if a.init.ticks%initRetry == 1 && a.mute == "" {
@@ -265,10 +265,9 @@ func (a *Acceptor) checkConflicts() {
 	}
 }
 
-// checkForeign mutes a member if a quorum of the acceptors belong to another cluster, and unmutes it when they no
-// longer do. If a node of the member's own cluster has surveyed it recently, the other acceptors are the foreign
-// ones, and the member is not muted. The check only informs the operator: safety does not need it, because no
-// cluster counts another's votes.
+// checkForeign mutes this disk while a quorum of the acceptors belong to another cluster. It does not if a node of the
+// disk's own cluster has sent a survey recently: then the other acceptors are in the wrong cluster. The check only
+// informs the operator: safety does not need it, because no cluster counts another's votes.
 func (a *Acceptor) checkForeign() {
 	if !a.known.Done() {
 		return

@@ -98,7 +98,7 @@ func (a *Acceptor) handleConfigured(cluster paxos.ClusterID, c *paxos.Configurat
 	switch listed := c.Lists(id.Disk()); {
 	case id.Standing == paxos.Left:
 	case listed && id.Standing != paxos.Member:
-		id.Standing, a.silentTicks = paxos.Member, 0 // no leader had a reason to contact it before
+		id.Standing, a.silentTicks = paxos.Member, 0 // leaders did not contact this disk until now
 	case !listed && id.Standing != paxos.Waiting:
 		id.Standing = paxos.Left
 	}
@@ -117,7 +117,6 @@ func (a *Acceptor) leave() {
 	}
 }
 
-// noteCluster records that this blank disk has heard from a node of an existing cluster.
 func (a *Acceptor) noteCluster(cluster paxos.ClusterID) {
 	first := !a.foundCluster()
 	a.search.cluster, a.search.until = cluster, a.tick+clusterMemory*max(1, a.cfg.TellTicks)
@@ -162,8 +161,8 @@ func (a *Acceptor) surveyOthers() {
 	}
 }
 
-// handleSurveyed records a reply to a survey. Once enough members report the same cluster, a blank disk waits to join
-// it.
+// handleSurveyed records a reply to a survey. Once enough members report the same cluster, a blank disk takes the
+// standing Waiting.
 func (a *Acceptor) handleSurveyed(from paxos.NodeID, cluster paxos.ClusterID, m paxos.Surveyed) {
 	poll := &a.search.poll
 	if m.Configuration == nil || from == a.cfg.Node {

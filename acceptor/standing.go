@@ -17,7 +17,7 @@ func whyForeign(cfg Config, id paxos.Identity) string {
 	return whyOtherSeeds(cfg, id)
 }
 
-// whyOtherSeeds returns a reason if the disk was created with other seeds, or "".
+// whyOtherSeeds returns why the disk must not vote if it was created with other seeds, and otherwise "".
 // The seeds stop mattering once the disk has a configuration or has left.
 func whyOtherSeeds(cfg Config, id paxos.Identity) string {
 	if id.Configuration != nil || id.Standing > paxos.Member || id.Config.Stamp() == cfg.Seeds.Stamp() {
@@ -136,8 +136,8 @@ func (a *Acceptor) Missed() bool {
 	return a.Silenced() || a.identity.Standing > paxos.Mute && !a.Outside()
 }
 
-// Discardable reports whether a recovery may move this disk aside. A damaged disk may always be moved. Any other
-// disk must stay if it is mute or a member.
+// Discardable reports whether a recovery may move this disk aside. A damaged disk may always be moved. An undamaged
+// disk may be moved unless it is mute or a member.
 func (a *Acceptor) Discardable() bool {
 	return a.cfg.Damaged || a.mute == "" && a.identity.Standing != paxos.Member
 }

@@ -15,7 +15,6 @@ type lastSurvey struct {
 	survey paxos.Survey
 }
 
-// noteLeader records that the leader or candidate of ballot is alive.
 func (a *Acceptor) noteLeader(ballot paxos.Ballot) {
 	a.leader, a.silentTicks, a.leaderGone = ballot, 0, false
 }

@@ -24,8 +24,8 @@ func (a *Acceptor) handleKept(from paxos.NodeID, at paxos.Slot, m paxos.Kept) {
 	a.askForSnapshots(from)
 }
 
-// askForSnapshots asks a learner for early snapshots if the disk is nearly full and truncation is waiting for that
-// learner. Snapshots from any other learner would free nothing.
+// askForSnapshots asks a learner for early snapshots if the acceptor's disk is nearly full and truncation is waiting
+// for that learner. Snapshots from any other learner would free nothing.
 func (a *Acceptor) askForSnapshots(from paxos.NodeID) {
 	if !a.space.Truncate {
 		return

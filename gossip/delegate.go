@@ -61,7 +61,7 @@ func (d *delegate) record(n *memberlist.Node) (metadata, bool) {
 	return m, err == nil
 }
 
-// NotifyMerge allows every merge except the echo (see echo.go). From the echo it only copies the exact states.
+// NotifyMerge allows every merge except that of this node's own echo (echo.go), whose states it only copies.
 func (d *delegate) NotifyMerge(nodes []*memberlist.Node) error {
 	if !d.refreshing.Load() {
 		return nil

@@ -10,9 +10,9 @@ import (
 	"github.com/hashicorp/memberlist"
 )
 
-// memberlist reports that a process is gone, but not whether it is suspect or has left: it never
-// updates Node.State in Members or in events (hashicorp/memberlist issue 266). The exact states
-// appear only in the state exchange of a join, which the merge delegate sees.
+// memberlist's events do not tell suspect from alive, or left from dead: memberlist never updates Node.State in Members
+// or in events (hashicorp/memberlist issue 266). The exact states appear only in the state exchange of a join, which
+// the merge delegate sees.
 //
 // So this node joins an in-memory connection that echoes what is written to it. NotifyMerge reads
 // the echoed states and rejects the merge. Merging them would make this node confirm suspicions

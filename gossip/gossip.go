@@ -199,7 +199,7 @@ func (g *Gossip) maintain() {
 }
 
 // refreshStates copies the exact states from memberlist by joining the echo address (see echo.go).
-// It uses no network. If a join is running, it leaves the work to the next tick.
+// It uses no network. If another join is running, it leaves the work to the next tick.
 func (g *Gossip) refreshStates() {
 	if !g.joinMu.TryLock() {
 		return

@@ -15,7 +15,7 @@ import (
 )
 
 // plainLine is the line of a key file that allows unencrypted traffic while a cluster gets its
-// first key. On any line, it lets the node receive unencrypted traffic. On the first line, it also makes the node
+// first key. Anywhere in the file, it lets the node receive such traffic. As the first line, it also makes the node
 // send unencrypted.
 const plainLine = "plain"
 
@@ -145,7 +145,7 @@ func (k *keyring) install(keys [][]byte) error {
 	isStale := func(old []byte) bool {
 		return !slices.ContainsFunc(keys, func(key []byte) bool { return bytes.Equal(key, old) })
 	}
-	// Always remove the last key: RemoveKey shifts later keys within a slice that receivers are reading.
+	// Remove keys only from the end: RemoveKey shifts later keys within a slice that receivers are reading.
 	for old := k.ring.GetKeys(); err == nil && slices.ContainsFunc(old, isStale); old = k.ring.GetKeys() {
 		err = k.ring.RemoveKey(old[len(old)-1])
 	}

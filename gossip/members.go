@@ -7,8 +7,8 @@ import (
 )
 
 // Members returns one Member per role and id, including this node, sorted by role and id. If a node
-// has several processes, it prefers live ones, then the newest. Dead and left processes stay listed
-// for 5 minutes, 64 at most. Processes with unreadable metadata are only logged.
+// has several processes, Members prefers live ones, then the newest. Up to 64 processes that died or left stay listed
+// for 5 minutes. Processes with unreadable metadata are only logged.
 func (g *Gossip) Members() []Member {
 	var rows []Member
 	for _, p := range g.table.sorted() {
@@ -25,8 +25,8 @@ func (g *Gossip) Members() []Member {
 }
 
 // Addresses returns the distinct REST addresses of a node's live processes, newest first. If no
-// process is live, it returns those of the dead ones, because gossip may be wrong, but never those
-// of processes that left. The caller must check who answers, and otherwise try the next address.
+// process is live, it returns the addresses of dead processes, because gossip may be wrong. It always omits processes
+// that left. The caller must check who answers, and otherwise try the next address.
 func (g *Gossip) Addresses(id paxos.NodeID) []string {
 	var live, dead []string
 	for _, p := range g.table.sorted() {

@@ -38,8 +38,7 @@ type Options struct {
 	// Label is the cluster's name, at most 255 bytes. Packets with another label are ignored.
 	Label string
 	// Seeds are host:port addresses or DNS names, and may include this node. Every RejoinInterval
-	// they are resolved again and all their addresses are joined. The default port is the bound
-	// one.
+	// they are resolved again and all their addresses are joined. A seed without a port gets this node's bound port.
 	Seeds []string
 	// KeyFile names a file with one base64 AES key of 16, 24 or 32 bytes per line. The first key
 	// encrypts, and all keys decrypt. The file is reloaded every second. The line "plain" allows

@@ -25,10 +25,9 @@ type EtcdMember struct {
 	Away bool // none of its processes is live
 }
 
-// roster remembers etcd members while they are away. Otherwise an etcd client that replaces its
-// endpoints with the member list would forget them for good. Nodes exchange their rosters, so a new
-// node learns of these members too. Each id has one entry, so addresses of replaced pods do not
-// pile up.
+// roster remembers each EtcdMember while it is down. Otherwise an etcd client that replaces its endpoints with the
+// member list would forget that member for good. Nodes exchange their rosters, so a new node learns of these members
+// too. Each id has one entry, so addresses of replaced pods do not pile up.
 type roster struct {
 	mu      sync.Mutex
 	entries map[paxos.NodeID]rosterEntry
@@ -101,7 +100,7 @@ func (r *roster) merge(b []byte, now time.Time) (changed bool) {
 		return false
 	}
 	for id, e := range sent {
-		// Add a second on each hop. Otherwise the time in transit would make the entry younger each time.
+		// Add a second on each hop. Age omits the time in transit, so the entry would otherwise get younger.
 		if paxos.CheckNodeID(id) == nil && e.Age >= 0 && e.Age < EtcdAwayFor {
 			changed = r.update(id, rosterEntry{e.URL, now.Add(-e.Age - time.Second)}) || changed
 		}
@@ -123,7 +122,7 @@ func (g *Gossip) updateRoster(now time.Time) {
 }
 
 // EtcdMembers returns the client services that serve etcd's API, or did so within EtcdAwayFor,
-// sorted by id. It omits a member that is away if a running member has the same URL.
+// sorted by id. If a running member and an Away member have the same URL, it omits the Away member.
 func (g *Gossip) EtcdMembers() []EtcdMember {
 	var list []EtcdMember
 	for _, m := range g.Members() {

@@ -46,7 +46,7 @@ type Member struct {
 	Others []string `json:"others,omitempty"`
 }
 
-// Dead and left processes stay in the table within these limits.
+// Processes that died or left stay in the table within these limits.
 const (
 	maxGone       = 64
 	goneRetention = 5 * time.Minute
@@ -97,7 +97,7 @@ func (t *processTable) markAlive(name, address string, m metadata, unreadable bo
 	p := &process{name: name, address: address, meta: m, unreadable: unreadable, state: Alive}
 	old := t.processes[name]
 	if name == t.self {
-		// Our metadata is written here first, so memberlist's copy is never newer.
+		// Keep our own metadata: it reaches this table before memberlist, whose copy may be older.
 		p.meta, p.unreadable = old.meta, false
 	}
 	if old != nil && *old == *p {

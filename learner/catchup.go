@@ -37,12 +37,12 @@ func (l *Learner) pull() {
 
 // The acceptors take turns to send large values. An acceptor whose value is late is marked slow, and the learner
 // stops waiting for its values. slowPenalty is how many votes that acceptor must send, on time or not, to clear the
-// mark. So a dead acceptor delays the learner only once, and a slow acceptor rarely.
+// mark. So a dead acceptor delays the learner only once, and a slow acceptor delays it rarely.
 const slowPenalty = 24
 
 // requestValue asks a voter for the value of the next slot, if the slot is chosen but only its digest has arrived.
 // Only one acceptor sends a large value. With mayWait, the learner waits for that acceptor unless it is marked slow.
-// Tick passes false: the learner then marks that acceptor slow and asks a voter at once.
+// Without mayWait (from Tick), the learner marks that acceptor slow and asks a voter at once.
 func (l *Learner) requestValue(mayWait bool) {
 	t := l.open[l.next]
 	if t == nil || t.chosen == nil || l.valueAsked == l.next {

@@ -10,8 +10,8 @@ import (
 )
 
 // A chore is a command that a learner proposes because time has passed, for example to expire a lease or an idle
-// session. A chore names the state that the learner saw, and does nothing if that state has changed. It therefore
-// needs no session (docs/design/protocol.md, Time in the log).
+// session. A chore names the state that the learner saw, and does nothing if that state has changed. Duplicates are
+// therefore harmless, and a chore needs no session (docs/design/protocol.md, Time in the log).
 
 const (
 	choreRetry   = 30 // ticks until the same chore may be proposed again

@@ -108,7 +108,7 @@ func (l *Learner) choose(slot paxos.Slot, t *tally, p proposalID) {
 	}
 }
 
-// keepLate saves the votes for slot l.next that differ from the applied value, so that countLate can add to them.
+// keepLate saves the votes in slot l.next for values other than the applied one, so that countLate can add to them.
 func (l *Learner) keepLate(t *tally, digest paxos.Digest) {
 	late := newTally()
 	for p, voters := range t.votes {
@@ -121,7 +121,7 @@ func (l *Learner) keepLate(t *tally, digest paxos.Digest) {
 	}
 }
 
-// countLate counts a vote that differs from the applied value. A ballot that lost can leave a few such votes,
+// countLate counts a vote for a value other than the applied one. A ballot that lost can leave a few such votes,
 // but a quorum of them is fatal.
 func (l *Learner) countLate(from paxos.StoreOf, v *paxos.Vote, applied paxos.Digest, quorum uint32) {
 	if p, ok := tallyOf(l.late, v.Slot).add(from, v, quorum); ok {

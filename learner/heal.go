@@ -95,7 +95,7 @@ func (l *Learner) Disks(question paxos.Number) []Disk {
 	return list
 }
 
-// heal proposes to replace each lost disk with a waiting disk of the same acceptor, if a quorum of disks answers.
+// heal proposes to replace each lost disk with a new (Waiting) disk of the same acceptor, if a quorum of disks answers.
 // The change goes through the log like any other, so a minority cannot make it.
 func (l *Learner) heal() {
 	maps.DeleteFunc(l.members.disks, func(_ paxos.StoreOf, r *diskReport) bool {

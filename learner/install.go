@@ -15,8 +15,8 @@ type pendingInstall struct {
 }
 
 // handleInstallState saves an initial state if the learner has none. A learner that has lost its state but knows
-// its cluster accepts only a state of that cluster. A repeated request gets the saved snapshot's digest, for the
-// caller to compare.
+// its cluster accepts only a state of that cluster. A repeated request is answered with the saved snapshot's digest, so
+// that the caller can check it.
 func (l *Learner) handleInstallState(from paxos.NodeID, m paxos.InstallState) {
 	s := &l.snapshots
 	last := m.State.Applied() - 1

@@ -49,7 +49,7 @@ type Config struct {
 	TickMillis  uint64 // log time per tick
 	// Chores, if set, returns the commands that the state needs at a log time, such as lease expiries.
 	Chores func(now paxos.LogTime) [][]byte
-	// Nothing, if set, is a command that has no effect, needs no session, and is admitted even when disks are full.
+	// The field Nothing, if set, is a no-op command. It needs no session, and is admitted even when disks are full.
 	Nothing []byte
 	// Sweeping, if set, reports whether the state shrinks with every applied slot.
 	Sweeping func() bool
@@ -93,7 +93,7 @@ type Learner struct {
 	log     log
 
 	open     map[paxos.Slot]*tally            // votes for slots that are not applied yet
-	late     map[paxos.Slot]*tally            // votes for applied slots that differ from the applied value
+	late     map[paxos.Slot]*tally            // votes in applied slots, for values other than the applied one
 	outcomes map[paxos.NodeID][]paxos.Outcome // this turn's outcomes, by client service
 
 	pulls map[paxos.NodeID]paxos.Slot // the first slot of the page requested from each node
@@ -278,7 +278,7 @@ func (l *Learner) Tick() paxos.Effects {
 	return l.drain()
 }
 
-// requestFinish asks the proposers to get a value chosen in every slot from the applied watermark to the horizon.
+// requestFinish asks the proposers to get a value chosen in every slot from l.next to l.horizon.
 func (l *Learner) requestFinish() {
 	l.sendAll(l.peers.Proposers, paxos.Finish{First: l.next, Next: l.horizon + 1})
 	l.emit(paxos.Event{Kind: paxos.EventFinish, Slot: l.next, Count: int(l.horizon + 1 - l.next)})

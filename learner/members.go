@@ -7,7 +7,8 @@ import (
 )
 
 // The configuration is part of the replicated state, so learners know it first. They announce it to all other nodes,
-// record in the log when they have saved it, and survey the acceptors' disks (docs/design/membership.md, Learners).
+// record in the log that their snapshots include it, and survey the acceptors' disks (docs/design/membership.md,
+// Learners).
 
 type members struct {
 	left         bool // the learner has left its cluster for a recovery
@@ -79,14 +80,14 @@ func (l *Learner) tickMembers() {
 		l.heal()
 	}
 	if !l.known.Done() && l.tick%l.cfg.PullTicks == 1%l.cfg.PullTicks {
-		l.announce() // first, or a blank acceptor concludes from the survey that we have no cluster
+		l.announce() // before the survey, which alone would tell a blank acceptor that we have no cluster
 		l.sendAll(l.known.Candidates(l.cfg.Seeds, l.peers.Acceptors), paxos.Survey{})
 	}
 }
 
-// announce sends the configuration to every listed or discovered node. Before the learner adopts a cluster, it uses
-// its saved configuration. This announcement keeps blank acceptors from creating a second cluster. It also starts a
-// cluster after a recovery.
+// announce sends the configuration to every listed or discovered node. Before the learner adopts a cluster, it
+// announces the configuration in its saved state. That keeps blank acceptors from creating a second cluster, and starts
+// the new cluster after a recovery.
 func (l *Learner) announce() {
 	l.members.mustAnnounce = false
 	header, c := l.Header(), l.known.Configuration
@@ -121,7 +122,7 @@ func (l *Learner) firstConfiguration() [][]byte {
 }
 
 // proposeHold records in the log that this learner has a snapshot with the current configuration. A sole learner
-// needs two such snapshots. It proposes nothing while the second is being saved, because another Hold would trigger
+// needs two such snapshots. proposeHold waits while the second is being saved, because another Hold would trigger
 // a third snapshot.
 func (l *Learner) proposeHold() {
 	m, s := l.appliedMembers(), &l.snapshots
@@ -135,7 +136,8 @@ func (l *Learner) proposeHold() {
 	l.propose(l.newChore(l.cfg.Encode(hold)))
 }
 
-// Change proposes a configuration. Repeat the call as long as the applied configuration's At equals change.Base.
+// Change proposes a configuration. The proposal may be lost, so repeat the call until the applied configuration's At
+// differs from change.Base.
 func (l *Learner) Change(change paxos.Configure) {
 	if l.listed() {
 		l.proposeChores([][]byte{l.cfg.Encode(change)})

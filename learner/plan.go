@@ -12,7 +12,7 @@ import (
 // Wanted describes the members that an operator asks for.
 type Wanted struct {
 	Acceptors, Learners []paxos.NodeID
-	// Renew lists current acceptors whose waiting disks should replace their listed ones.
+	// Renew lists current acceptors whose listed disk should be replaced by their new (Waiting) disk.
 	Renew []paxos.NodeID
 	// Read and Write are the quorum sizes; 0 means more than half.
 	Read, Write uint32
@@ -87,8 +87,8 @@ func resolve(w *Wanted, c *paxos.Configuration, disks []Disk) (set paxos.Set, mi
 }
 
 // mayJoin reports whether d is waiting and knows that c does not list it. A disk that knows only an older
-// configuration may have been added and removed without noticing. If it were added again and then heard of that
-// removal, it would leave permanently.
+// configuration may have been added and removed without noticing. If such a disk were added again, late news of that
+// removal would make it leave permanently.
 func (d *Disk) mayJoin(c *paxos.Configuration) bool {
 	return d.Standing == paxos.Waiting && d.At >= c.Since
 }

@@ -9,9 +9,9 @@ import (
 
 // A learner serves linearizable reads without the leader (Charapko, Ailijiang, Demirbas: Linearizable Quorum Reads in
 // Paxos, HotStorage 2019, section 3). It queries a quorum of acceptors for their highest accepted slot. Every write
-// acknowledged before the query is on a quorum, and the two quorums share an acceptor, so no such write is above the
-// highest reply. Two rules follow: a read uses only a query sent after the read arrived, and it waits until the
-// highest slot in the replies is applied.
+// acknowledged before the query was accepted by a quorum. The two quorums share an acceptor, so no such write is above
+// the highest slot in the replies. Two rules follow: a read uses only a query sent after the read arrived, and it waits
+// until that slot is applied.
 
 // Times in ticks.
 const (
@@ -22,7 +22,7 @@ const (
 	idleQuery   = 100 // interval of the queries that measure the state's age while nobody reads
 )
 
-// minQuorumReads is the smallest batch of reads that is sent to one quorum only. Smaller batches go to all acceptors,
+// minQuorumReads is the fewest reads whose query may go to one quorum only. For fewer, the query goes to all acceptors,
 // so that one acceptor's pause, such as a garbage collection, does not delay them.
 const minQuorumReads = 8
 
@@ -37,8 +37,8 @@ type reads struct {
 	answered []query  // waiting for their slot to be applied
 	replies  int      // how many disks answered the previous query, if it timed out
 
-	// quorum holds the disks that answered the last query, if nothing was written for quietTicks.
-	// They are not busy syncing, so asking only them is enough.
+	// quorum holds the disks that answered the last query, if nothing was written for quietTicks. Without writes no
+	// sync delays their replies, so the next query need ask only them.
 	quorum      []paxos.StoreOf
 	highest     paxos.Slot // the result of the last answered query
 	highestTick int        // when that result last changed
@@ -131,8 +131,8 @@ func (q *query) answeredBy(disk paxos.StoreOf) bool {
 
 // hasQuorum reports whether the replies cover every slot chosen before the query. It needs a Read quorum of disks
 // that have promised no ballot of a later configuration. Such a quorum proves that no later configuration has
-// chosen anything. Until c has begun, the previous configuration may also have chosen slots
-// (docs/design/membership.md, Learners).
+// chosen anything. Until c has begun, the previous configuration may also have chosen slots, so a Read quorum of its
+// disks must answer (docs/design/membership.md, Learners).
 func (q *query) hasQuorum(c *paxos.Configuration) bool {
 	isLatest := func(m *paxos.Configuration) bool {
 		return m.Count(func(disk paxos.StoreOf) bool {

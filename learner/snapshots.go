@@ -90,8 +90,8 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 }
 
 // saveSnapshot freezes the current state and saves it. If another snapshot is being written, the new one is queued in
-// place of any older one. Skipping the new snapshot instead would leave a burst of writes in the log until the next
-// burst.
+// place of any older one. If the new snapshot were skipped instead, the acceptors could not truncate a burst of writes
+// until the next burst.
 func (l *Learner) saveSnapshot() {
 	if l.cfg.Store == 0 || !l.known.Done() {
 		return
@@ -175,7 +175,7 @@ func (l *Learner) tickSnapshots() {
 	}
 }
 
-// timeout is shorter until the first part arrives, because the first learners asked may be dead.
+// timeout returns a shorter wait until the first part arrives, because the first learners asked may be dead.
 func (f *fetch) timeout() int {
 	if f.size == 0 {
 		return partTimeout / 4
@@ -284,7 +284,7 @@ func (l *Learner) noteDigest(id paxos.NodeID, m paxos.StateIs) {
 }
 
 // compareDigests stops this learner if more than half of the learners have another digest for slot. If the learners
-// disagree and no digest is shared by more than half, this learner stops once all have reported or the wait has
+// disagree and no digest has a majority, this learner also stops, but only after all have reported or the wait has
 // timed out.
 func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
 	s := l.snapshots.digests[slot]

@@ -50,9 +50,9 @@ func (l *Learner) retrySave() {
 	}
 }
 
-// shrink proposes no-ops, one at a time, while the state is too large for the disk and each slot makes it smaller.
-// Clients cannot supply those slots, because full disks block their writes. When the state stops shrinking, the
-// snapshot may be retried at once.
+// shrink proposes no-ops, one at a time, while the state is too large for the disk and every applied slot makes it
+// smaller (see Config.Sweeping). Clients cannot fill those slots, because full disks block their writes. When the state
+// stops shrinking, the snapshot may be retried at once.
 func (l *Learner) shrink() {
 	s := &l.snapshots
 	switch {

@@ -115,7 +115,7 @@ func (a *Adoption) Candidates(seeds Seeds, found []NodeID) []NodeID {
 	return Union(seeds.Acceptors, found, named)
 }
 
-// Tell returns a Configured for the sender of e, if that node is in our cluster and knows an older
+// Tell returns a Configured message for the sender of e, if that node is in our cluster and knows an older
 // configuration. After telling a node, it waits interval ticks before it tells that node again.
 func (a *Adoption) Tell(e *Envelope, tick, interval int) (Configured, bool) {
 	if e.At >= a.At() || e.Cluster != a.Cluster || e.From == "" || e.From.IsLocal() {

@@ -11,7 +11,7 @@ import (
 // the same bytes again, so sender and receiver compute the same digest.
 //
 // The fields that cluster version 2 added are optional, and are 0 until the configuration is in the
-// log. Until then the bytes are those of version 1.
+// log. So until then, the encoding is the same as in cluster version 1.
 
 // FormatVersion is the first byte of every binary envelope. Other versions are rejected, never
 // skipped. Format 1 had no Life.

@@ -43,8 +43,8 @@ type AcceptedRecord struct {
 }
 
 // FloorRecord states that all slots below Floor, up to log time Time, were chosen and truncated.
-// Truncation may delete the earlier records, so it also stores the promise and Position: the number
-// of records ever written to the journal, including this one. Position is 0 in the old format.
+// Truncation may delete the earlier records, so this record repeats the promise. Position is the number of records ever
+// written to the journal, including this one. Position is 0 in the old format.
 type FloorRecord struct {
 	Floor    Slot
 	Time     LogTime

@@ -40,7 +40,7 @@ func orNone(cluster string) string {
 }
 
 // Check rejects an envelope that is meant for another node or cluster. It also rejects a sender with different
-// seeds, unless either node knows a configuration from the log. A node without a cluster takes only the messages
+// seeds, unless either node knows a configuration from the log. A node without a cluster accepts only the messages
 // that help it find or create one.
 func (h Header) Check(e Envelope) error {
 	if e.To != h.Node {

@@ -59,9 +59,9 @@ func (c *ClusterID) UnmarshalText(text []byte) error {
 // means none.
 type StoreID uint64
 
-// StartID is drawn at random at every start of a process. It keeps two proposers with the same node id, which are
-// common on Kubernetes, from sharing a ballot. It also tells apart two acceptors that started from the same disk
-// state (see Life).
+// StartID is drawn at random at every start of a process. Two proposers often have the same node id on Kubernetes, and
+// StartID keeps their ballots distinct. It also distinguishes two acceptors that started from the same disk state (see
+// Life).
 type StartID uint64
 
 // SessionID is the random id of a client session.

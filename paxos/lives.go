@@ -19,7 +19,7 @@ type Life struct {
 //
 // A disk that was not rolled back or copied keeps two invariants through any crash. First, Starts is incremented
 // durably before any message is sent, so no two runs report the same Starts. Second, a Position is reported only
-// once it is durable, so every later start begins at or above that position. Neither depends on when messages
+// once it is durable, so every later start begins at or above that position. Neither invariant depends on when messages
 // arrive, so late, duplicate or reordered messages never cause a false alarm.
 type Lives struct {
 	disks map[StoreOf]*diskHistory

@@ -66,7 +66,7 @@ type State interface {
 	WriteTo(w io.Writer) (int64, error)
 }
 
-// Keeper is the id of the component that stores a learner's snapshots. It runs outside the loop and
+// Keeper is the id of the component that stores a learner's snapshots. It runs outside the node's loop and
 // replies with messages from this id. On a disk error it ends the process instead of replying.
 const Keeper NodeID = LocalPrefix + "keeper"
 

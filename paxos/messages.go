@@ -29,7 +29,7 @@ type Surveyed struct {
 	// All slots below Chosen are known to be chosen, and all below Floor are truncated.
 	Chosen Slot `json:"chosen"`
 	Floor  Slot `json:"floor"`
-	// Configuration is the newest on the disk, and supersedes Stores. It is nil until the log has a configuration.
+	// Configuration is the disk's newest configuration, and supersedes Stores. It is nil until the log has one.
 	Configuration *Configuration `json:"configuration,omitempty"`
 }
 
@@ -64,7 +64,8 @@ type Promise struct {
 	Entries []Entry `json:"entries"`
 }
 
-// Accept is phase 2a for several slots under one ballot. Chosen is the leader's chosen watermark.
+// Accept is phase 2a for several slots under one ballot. Chosen is the leader's chosen watermark: all slots below it
+// are chosen.
 type Accept struct {
 	Ballot    Ballot     `json:"ballot"`
 	Chosen    Slot       `json:"chosen"`
@@ -254,8 +255,8 @@ type Begin struct {
 	Time       LogTime   `json:"time"`
 }
 
-// Kept tells an acceptor the slots of a learner's last two snapshots, or 0 for none. Both were
-// synced to the learner's disk, Store, and read back. A snapshot of slot S includes S.
+// Kept tells an acceptor the slots of a learner's last two snapshots, or 0 for none. Both were synced and read back.
+// Store identifies the learner's disk. A snapshot of slot S includes S.
 type Kept struct {
 	Store    StoreID `json:"store"`
 	Last     Slot    `json:"last"`

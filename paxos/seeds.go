@@ -75,8 +75,8 @@ func (c Seeds) Stamp() Stamp {
 }
 
 // Stamp is a configuration number and a hash of a set of acceptors. Every peer message and snapshot
-// carries one. Until a configuration is in the log, nodes with different stamps refuse each other,
-// so that nodes with a list of five acceptors and nodes with a list of three cannot form disjoint quorums.
+// carries one. Until a configuration is in the log, nodes with different stamps refuse each other. Otherwise nodes that
+// list five acceptors and nodes that list three could form disjoint quorums.
 type Stamp struct {
 	Number    Number  `json:"number"`
 	Acceptors StoreID `json:"acceptors"`

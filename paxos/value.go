@@ -16,8 +16,8 @@ type Command struct {
 	Sequence Sequence  `json:"sequence"`
 	// The client needs no more answers for sequences below Confirmed, so their results may be forgotten.
 	Confirmed Sequence `json:"confirmed"`
-	// Admitted is a chosen watermark from when the command was first admitted, and is the same in all copies. A
-	// copy is refused if the session table has forgotten entries from that slot or later.
+	// Admitted is a slot below which all slots were chosen when the command was first submitted. It is the same in all
+	// copies. A copy is refused if kv's table of past commands has forgotten entries from that slot or later.
 	Admitted Slot `json:"admitted"`
 	// Client is the client service that waits for the outcome.
 	Client NodeID `json:"client"`
@@ -162,7 +162,7 @@ const (
 	Expired
 	// Burnt: the key or name was cancelled through the log; the command never takes effect.
 	Burnt
-	// Late: the command may duplicate an entry that the session table forgot after the command was admitted. No
+	// Late: the command was refused because it may repeat one that kv has forgotten (see Command.Admitted). No
 	// copy with this name has had an effect.
 	Late
 )

@@ -116,7 +116,7 @@ func (p *Proposer) answers(disk paxos.StoreOf) bool {
 	return ok
 }
 
-// fresh reports whether we began to follow so recently that survey replies may still be missing.
+// fresh reports whether we entered phase Following so recently that survey replies may still be missing.
 func (p *Proposer) fresh() bool { return p.tick-p.followingSince <= 3*p.cfg.SurveyTicks }
 
 // leader returns the presumed leader, or "". It is only a hint.
@@ -136,10 +136,9 @@ func (p *Proposer) leader() paxos.NodeID {
 	return best.Proposer
 }
 
-// leaderMissing reports whether a quorum has heard no leader for an election timeout. It ignores
-// surveys numbered below since. It relies on what the acceptors hear, so a proposer that merely cannot reach the
-// leader does not depose it. A disk that has promised in a later configuration would refuse our ballot, and does
-// not count.
+// leaderMissing reports whether a quorum has heard no leader for an election timeout. Only surveys numbered since or
+// higher count. Because the acceptors judge, a proposer that merely cannot reach the leader does not depose it. A disk
+// that has promised a ballot of a later configuration does not count, because it would refuse our ballot.
 func (p *Proposer) leaderMissing(since paxos.Number) bool {
 	c := p.activeConfig()
 	return c.Count(func(disk paxos.StoreOf) bool {
@@ -172,8 +171,8 @@ func (p *Proposer) tickFollowing() {
 	}
 }
 
-// baseBackoff returns the range of the first backoff, in ticks. It is shorter if a quorum finds the
-// leader's port closed, but stays random: all proposers learn of a closed port at once, and would duel.
+// baseBackoff returns the range of the first backoff, in ticks. The range is shorter if a quorum finds the leader's
+// port closed. Some backoff must remain, because all proposers learn of a closed port at once and would duel.
 func (p *Proposer) baseBackoff() int {
 	c := p.activeConfig()
 	gone := c.Count(func(disk paxos.StoreOf) bool {

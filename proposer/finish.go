@@ -60,15 +60,15 @@ func (p *Proposer) serveFinish() {
 	p.sendPrepares()
 }
 
-// repropose ends phase 1 of a Finish. Its slots are chosen, so every quorum has their values or has
-// truncated them. Our ballot must not propose two values for one slot. Below firstLed, the value with the highest
-// ballot is the chosen one. From firstLed on, we repeat only values that we proposed ourselves.
+// repropose ends phase 1 of a Finish. The requested slots are chosen, so every quorum has their values or has truncated
+// them. In a slot chosen before our election (below firstLed), the value with the highest ballot is the chosen one. In
+// later slots we repeat only our own values, because one ballot must not propose two values for a slot.
 func (p *Proposer) repropose(c *phase1, floor paxos.Slot) {
 	var lower []paxos.Proposal
 	for slot := max(c.first, floor); slot < c.limit; slot++ {
 		e, ok := c.best[slot]
 		if slot >= p.firstLed && (!ok || e.Ballot != p.ballot) {
-			// A late page, from before we proposed this slot. The learner will ask again.
+			// The Promise was sent before we proposed this slot. The learner will ask again.
 			continue
 		}
 		if !ok {

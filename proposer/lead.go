@@ -74,7 +74,7 @@ func (p *Proposer) handlePropose(from paxos.NodeID, m paxos.Propose) {
 
 // admit returns the commands that may be queued, and refuses the rest. While a disk is nearly full,
 // it admits only commands that free space or are already pending, so that the cluster can recover.
-// Only admit refuses part of a message: a delete must pass even if it arrives together with writes.
+// This is the only place that refuses part of a message: a delete must pass even if it arrives with writes.
 func (p *Proposer) admit(commands []paxos.Command, w waiter) []paxos.Command {
 	if !p.diskFull() {
 		return commands
@@ -113,7 +113,6 @@ func (p *Proposer) refuse(to waiter, names []paxos.CommandName, why paxos.Reason
 	p.event(paxos.Event{Kind: paxos.EventRefused, Peer: to.sender, Count: len(names), Reason: why})
 }
 
-// isPending reports whether a command is queued or in flight.
 func (p *Proposer) isPending(name paxos.CommandName) bool { return p.queue.pending[name] }
 
 // sendAccepts is phase 2a. It sends every proposal that is due, several slots per Accept.
@@ -185,8 +184,8 @@ func (p *Proposer) shouldBatch() bool {
 		p.queue.len() < min(p.inflightCommands/2, p.cfg.MaxBatch)
 }
 
-// now returns the log time for a new value: the latest time reported in phase 1, plus the ticks
-// since. Log time thus never goes back, and stands still without a leader, so an outage expires no lease.
+// now returns the log time for a new value: the latest time reported in phase 1, plus the ticks since then. So log time
+// never goes back. It stands still without a leader, so leases do not expire during an outage.
 func (p *Proposer) now() paxos.LogTime {
 	now := p.timeBase + paxos.LogTime(uint64(p.tick-p.timeTick)*p.cfg.TickMillis)
 	p.lastTime = max(p.lastTime, now)

@@ -12,8 +12,8 @@ const drainTicks = 2
 type move struct{ since int } // tick
 
 // activeConfig returns the configuration in which we lead or would campaign. We stay in the previous configuration
-// until the newest is ready. An old disk that promises a ballot of the newest configuration refuses all older
-// ballots, so campaigning while the new acceptors are missing would halt the cluster.
+// until the newest is ready. An earlier campaign could halt the cluster: it might fail for lack of new acceptors, and
+// the old disks that had promised its ballot would refuse all ballots of the previous configuration.
 func (p *Proposer) activeConfig() *paxos.Configuration {
 	c := p.adopt.Configuration
 	switch {
@@ -39,7 +39,7 @@ func (p *Proposer) ready() bool {
 	return c.Count(answers(c.At)) >= c.Lead() && c.Before.Count(answers(0)) >= c.Before.Lead()
 }
 
-// knownConfig records the newest configuration that a disk knows, by its slot, and when the disk last answered.
+// knownConfig records the At of the newest configuration that a disk knows, and when the disk last answered.
 type knownConfig struct {
 	at   paxos.Slot
 	tick int

@@ -93,7 +93,7 @@ func (p *Proposer) handlePromise(from paxos.NodeID, m paxos.Promise) {
 }
 
 // hasQuorum reports whether a read quorum has sent complete reports. If the previous configuration
-// takes part, its disks must promise too, until too few remain to choose a value or serve a read.
+// takes part, so many of its disks must promise that the rest can neither choose a value nor serve a read.
 func (c *phase1) hasQuorum() bool {
 	complete := func(disk paxos.StoreOf) bool { return c.reports[disk].complete }
 	return c.own.Count(complete) >= int(c.own.Read) && (c.before == nil || c.before.Count(complete) >= c.before.Lead())
@@ -105,7 +105,7 @@ func (p *Proposer) endPhase1() {
 	var floor, chosen paxos.Slot
 	time := p.adopt.Configuration.Time
 	for _, r := range c.reports {
-		// These three are valid even in an incomplete report.
+		// floor, chosen and time are valid even in an incomplete report.
 		floor, chosen, time = max(floor, r.floor), max(chosen, r.chosen), max(time, r.time)
 	}
 	if c.limit != 0 {
@@ -125,7 +125,7 @@ func (p *Proposer) becomeLeader(c *phase1, time paxos.LogTime) {
 	p.inflight, p.inflightBytes, p.inflightCommands = map[paxos.Slot]*inflightSlot{}, 0, 0
 	p.lastHeard, p.full = map[paxos.StoreOf]int{}, map[paxos.StoreOf]bool{}
 	for _, disk := range c.own.Disks {
-		// If writes need more disks than phase 1 did, give the others an election timeout to answer.
+		// If Write exceeds Read, we need disks that have not promised yet. Give them an election timeout to answer.
 		if c.reports[disk].complete || c.own.Write > c.own.Read {
 			p.lastHeard[disk] = p.tick
 		}

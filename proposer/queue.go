@@ -14,8 +14,9 @@ const (
 )
 
 // attempts remembers each session's latest Propose, so that late duplicates can be dropped. Otherwise a command
-// could be chosen after we told its sender that it was not applied. Hand-written messages have attempt 0 and are
-// not tracked. Nothing is stored on disk: duplicates travel on streams, which end with the process.
+// could be chosen after we told its sender that it was not applied. Messages that a person sends as JSON have attempt 0
+// and are not tracked. Nothing is stored on disk: a duplicate cannot arrive after a restart, because its connection
+// ends with the process.
 type attempts struct {
 	latest map[paxos.SessionID]attempt
 	count  int
@@ -62,7 +63,7 @@ func (a *attempts) forgetOldest() {
 // and H. Cheng, Start-Time Fair Queueing, 1997).
 type queue struct {
 	flows   []*flow // only non-empty ones
-	served  int     // virtual time: flow.served before the last pop
+	served  int     // virtual time: the last popped flow's served, before that pop
 	count   int     // commands
 	bytes   int
 	pending map[paxos.CommandName]bool     // commands that are queued or in flight
@@ -78,7 +79,6 @@ func (q *queue) retriesOf(name paxos.CommandName) []waiter {
 	return q.retries[name]
 }
 
-// forget marks a command as no longer pending.
 func (q *queue) forget(name paxos.CommandName) {
 	delete(q.pending, name)
 	delete(q.retries, name)
@@ -113,8 +113,8 @@ func (q *queue) flowOf(sender paxos.NodeID) *flow {
 	return &flow{sender: sender, served: q.served}
 }
 
-// hasRoom reports whether sender may queue more commands. A sender may hold no more than the space that is still
-// free, so one sender cannot fill the queue (A. Choudhury and E. Hahne, Dynamic Queue Length Thresholds for
+// hasRoom reports whether sender may queue more commands. A sender's commands may take at most as much space as remains
+// free, so one sender can fill only half of the queue (A. Choudhury and E. Hahne, Dynamic Queue Length Thresholds for
 // Shared-Memory Packet Switches, 1998). An empty queue takes any one message.
 func (q *queue) hasRoom(sender paxos.NodeID, more []paxos.Command, cfg Config) bool {
 	if q.count == 0 {

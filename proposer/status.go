@@ -22,7 +22,7 @@ type Status struct {
 	Acceptors []Seen `json:"acceptors"`
 	// Configuration is the newest known, or nil until a cluster is adopted.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
-	// MovedMillis is the longest that proposals may have paused, if the last election changed the configuration.
+	// MovedMillis is set if the last election changed the configuration. Proposals paused for at most this long.
 	MovedMillis paxos.Number `json:"moved_ms,omitempty"`
 	// Retired means that Stop was called: the proposer will not campaign again.
 	Retired bool `json:"retired,omitempty"`

@@ -73,8 +73,8 @@ func (p *Proposer) refuseAll(r refusals, why paxos.Reason, uncertain bool) {
 	}
 }
 
-// Stop begins a graceful shutdown. The proposer refuses new commands. A leader finishes its pending
-// commands for at most the given ticks, and then asks successor, if not "", to campaign at once.
+// Stop begins a graceful shutdown. The proposer refuses new commands. A leader has up to the given ticks to finish
+// its pending commands. It then asks successor, if not "", to campaign at once.
 func (p *Proposer) Stop(successor paxos.NodeID, ticks int) paxos.Effects {
 	if p.stopping == nil {
 		p.stopping = &shutdown{ticks: ticks, successor: successor}
