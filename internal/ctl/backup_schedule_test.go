@@ -37,7 +37,7 @@ func TestWhatIsWrongWithBackupTo(t *testing.T) {
 		"backup --to text.txt":                       {ExitUsage, "text.txt is not a directory"},
 		"backup --to x":                              {ExitUnavailable, "connection refused"},
 		"backup --to no/such/x --every 1h":           {ExitNotFound, "no/such"},
-		"backup --to s3://bucket --s3-endpoint AWAY": {ExitUnavailable, "the place for backups does not answer"},
+		"backup --to s3://bucket --s3-endpoint AWAY": {ExitUnavailable, "the backup location does not answer"},
 	} {
 		line = strings.ReplaceAll(line, "AWAY", "http://"+away)
 		got := run(t.Context(), strings.NewReader(""), append(strings.Fields(line), "--endpoints", away)...)

@@ -202,7 +202,7 @@ func TestABackupReplacesOnlyOlderOnes(t *testing.T) {
 		{other, "b", ExitConflict,
 			"is a backup of the cluster 07000000000000000000000000000000, and this is the cluster 08"},
 		{one, "notes", ExitConflict, "is not a backup\nname another file, or use --overwrite"},
-		{one, "dir", ExitUsage, "dir is a directory\nname the file in it: dir/paxos.backup"},
+		{one, "dir", ExitUsage, "dir is a directory\nname a file in that directory: dir/paxos.backup"},
 		{one, "nowhere/b", ExitUsage, "no such file or directory"},
 		{other, "b --overwrite", ExitOK, ""}, {one, "notes --overwrite", ExitOK, ""},
 	} {
@@ -254,7 +254,8 @@ func TestAStaleBackupIsOfTheFurthestLearnerAndReplacesNoneOfALaterSlot(t *testin
 		t.Fatal(got)
 	}
 	of(9)
-	const later = "b is a backup of slot 9, and this one is only of slot 5\nname another file, or use --overwrite"
+	const later = "b is a backup of slot 9, and the new backup only reaches slot 5\n" +
+		"name another file, or use --overwrite"
 	if got := backedUp(t, clusterWith(t, middle), "b", "--stale"); got.code != ExitConflict ||
 		!strings.Contains(got.err, later) {
 		t.Errorf("one of a later slot is there: %v", got)

@@ -77,7 +77,7 @@ func TestWhatNoCertificateCanBeMadeOf(t *testing.T) {
 	}
 	for line, want := range map[string]string{
 		"node":                             "which nodes?",
-		"node gate":                        `"gate" does not begin with its role` + "\nsay which, as in client/gate",
+		"node gate":                        `"gate" does not begin with its role` + "\nname the role, as in client/gate",
 		"node operator/x":                  `"operator" is not a node role`,
 		"node acceptor1/":                  "is not a node role",
 		"node client_1":                    "only letters, digits and hyphens",

@@ -55,8 +55,8 @@ func TestHabitsFromEtcdAndConsulAreTakenOrAnswered(t *testing.T) {
 		{"compaction 5", ExitUsage, "paxosctl compact"},
 		{"kv put k v", ExitUsage, "\npaxosctl put\n"},
 		{"kv get -recurse k", ExitUsage, "\npaxosctl get\n"},
-		{"backup verfy x", ExitUsage, "paxosctl backup verify? A file of this name is ./verfy"},
-		{"backup ls", ExitUsage, "paxosctl backup list? A file of this name is ./ls"},
+		{"backup verfy x", ExitUsage, "paxosctl backup verify? For a file of this name, write ./verfy"},
+		{"backup ls", ExitUsage, "paxosctl backup list? For a file of this name, write ./ls"},
 		{"backup verfy", ExitUsage, "paxosctl backup verify?"},
 		{"nonsense", ExitUsage, "\nsee --help\n"},
 	} {

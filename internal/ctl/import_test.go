@@ -72,7 +72,7 @@ func TestADeniedImportSaysThatNothingWasChangedOnlyIfThatIsSo(t *testing.T) {
 			return nil
 		})
 		got := run(t.Context(), strings.NewReader(file.String()), "import", "-", "--endpoints", at, "--timeout", "1s")
-		if got.code != want || !strings.Contains(got.err, "when you may write") {
+		if got.code != want || !strings.Contains(got.err, "once you have permission to write") {
 			t.Errorf("want exit code %d: %v", want, got)
 		}
 	}

@@ -170,7 +170,7 @@ func TestNothingIsConcludedFromNodesThatWereNotAsked(t *testing.T) {
 		"an API server that ended": {func(string) string { return closesDown }, ExitUnavailable,
 			[]string{"cannot be reached: ", "connection refused\nnothing was changed; is Kubernetes running?"}},
 		"one that answers no request": {func(string) string { return brokenOff }, ExitUnavailable,
-			[]string{"gave no answer: EOF\nno node answered through it", "NetworkPolicies"}},
+			[]string{"gave no answer: EOF\nno node answered through the API server", "NetworkPolicies"}},
 	} {
 		for _, verb := range []string{"explain", "status"} {
 			newHamlet(t).onKubeBut(x.instead)

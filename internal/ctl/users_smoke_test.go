@@ -31,7 +31,7 @@ func TestUsersImportBackUpAndRestore(t *testing.T) {
 		must(ExitOK, line, "")
 	}
 	must(ExitOK, "import DIR/keys", "") // ann may only write, and root has imported the same keys
-	must(ExitDenied, "import DIR/keys --prefix app/ --to-prefix other/", "when you may write")
+	must(ExitDenied, "import DIR/keys --prefix app/ --to-prefix other/", "once you have permission to write")
 	must(ExitDenied, "backup DIR/other", "needs the role root")
 	must(ExitOK, "login ann --password-file DIR/password --ttl 1s", "")
 	m.until(ExitDenied, "put", "app/k", "2") // and does not become the operator

@@ -137,10 +137,10 @@ func (e *Explanation) suggestLists() {
 	case len(e.Lists) == 0:
 	case e.voters == nil:
 		e.add("", "start all nodes with the same list of acceptors (--acceptors, PAXOS_ACCEPTORS); "+
-			"no acceptor says yet which one is on its disk")
+			"no acceptor has reported yet which list is on its disk")
 	case e.on.Kubectl != nil:
 		e.add(e.on.Kubectl(`patch configmap paxos-config --type merge -p '{"data":{"PAXOS_ACCEPTORS":"`+list+`"}}'`),
-			"the list on the acceptors' disks; correct the ConfigMap's source too. No data is lost")
+			"sets the list that is on the acceptors' disks; correct the ConfigMap's source too. No data is lost")
 		e.add(e.on.Kubectl("rollout restart deployment "+strings.ReplaceAll(human.List(misled), ",", "")),
 			"then: they were started with another list")
 	case e.on.Local && e.on.State(misled[0]) == "":

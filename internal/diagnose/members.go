@@ -56,7 +56,7 @@ func (e *Explanation) lostDiskRemedy(x Node) Remedy {
 	switch {
 	case e.Configuration != nil && e.Quorum.Voting >= e.inForce().Lead():
 		return Remedy{"paxosctl member replace " + string(x.ID),
-			lost + ". This admits its new disk now, which otherwise happens after --heal-after"}
+			lost + ". This command admits its new disk now, instead of after --heal-after"}
 	case e.Configuration == nil && e.Quorum.Voting >= e.Quorum.Needed:
 		return Remedy{"", lost + ". Its new disk is admitted automatically once the cluster has version 2" +
 			e.quorumWithout()}

@@ -66,7 +66,7 @@ func (e *Explanation) suggestRemedies() {
 			e.add("", fmt.Sprintf("%s does not vote until an operator has checked its disk: %s", x.ID, x.Why))
 		case x.full && (x.disk == nil || x.disk.Why == ""): // others say below what helps
 			e.add("paxosctl compact --keep 1", fmt.Sprintf("frees room on the disk of %s, after you delete unneeded "+
-				"keys; both are still accepted", x.ID))
+				"keys; deletes and compaction are still accepted", x.ID))
 		}
 	}
 	for _, x := range slices.Concat(e.Acceptors, e.Learners) {
@@ -82,7 +82,7 @@ func (e *Explanation) suggestRemedies() {
 	}
 	e.suggestRecovery()
 	if e.unanswered != nil {
-		e.add("", "bring all nodes to one version; an incompatible release documents how")
+		e.add("", "bring all nodes to one version; the documentation of an incompatible release says how")
 	}
 }
 
@@ -147,8 +147,8 @@ func (p Platform) groupByCommand(dead []Node) map[string][]Node {
 // forgot.
 func (e *Explanation) cloneRemedy(x Node) string {
 	return fmt.Sprintf("%s's disk was rolled back or copied: %s. It may have forgotten what it promised or accepted, so its votes are refused. "+
-		"Start it with a new data directory. Keep the present one until the others have taken the new one in, and "+
-		"never start an acceptor on it again%s",
+		"Start it with a new data directory. Keep the old directory until the other nodes have admitted the new "+
+		"one, and never start an acceptor on the old one again%s",
 		x.ID, x.Cloned, e.quorumWithout())
 }
 

@@ -62,7 +62,8 @@ func (e *Explanation) reads() verdict {
 	case e.Quorum.Voting < e.readQuorum():
 		return no("%s%s", e.describeShortfall(e.Quorum.Voting), stale)
 	case e.Quorum.Guessed:
-		return verdict{false, fmt.Sprintf("not known: %d %s, and no proposer says of how many%s", e.Quorum.Voting,
+		return verdict{false, fmt.Sprintf("not known: %d %s, and no proposer reports the total number of acceptors%s",
+			e.Quorum.Voting,
 			human.Plural(e.Quorum.Voting, "acceptor votes", "acceptors vote"), stale)}
 	}
 	yes := "yes, linearizable, from " + strings.Join(ready(e.Learners), ", ")

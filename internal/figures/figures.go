@@ -43,13 +43,13 @@ func Read(path string) (File, error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&f); err != nil {
-		return File{}, fmt.Errorf("%s is no file of sums: %w", path, err)
+		return File{}, fmt.Errorf("%s is not a file of sums: %w", path, err)
 	}
 	if d.More() {
-		return File{}, fmt.Errorf("%s is no file of sums: there is more behind its end", path)
+		return File{}, fmt.Errorf("%s is not a file of sums: data follows its end", path)
 	}
 	if f.Test == "" {
-		return File{}, fmt.Errorf("%s is no file of sums: it does not say of which test", path)
+		return File{}, fmt.Errorf("%s is not a file of sums: it names no test", path)
 	}
 	for i, leg := range f.Legs {
 		if err := leg.check(); err != nil {
@@ -71,7 +71,7 @@ func (l Leg) check() error {
 	}
 	for name, n := range l.Sums {
 		if name == "" || n < 0 {
-			return fmt.Errorf("the sum %q is %d: it needs a name, and counts from 0", name, n)
+			return fmt.Errorf("the sum %q is %d: it needs a name, and must not be negative", name, n)
 		}
 	}
 	return nil

@@ -73,8 +73,8 @@ func TestAFileThatIsNotOneOfSumsIsRefusedAndLeftAlone(t *testing.T) {
 	for text, why := range map[string]string{
 		``:                                   "EOF",
 		`{"test":"x","legs":[` + leg:         "EOF",
-		`{"test":"x","legs":[` + leg + `]}{`: "behind its end",
-		`{"legs":[` + leg + `]}`:             "of which test",
+		`{"test":"x","legs":[` + leg + `]}{`: "data follows its end",
+		`{"legs":[` + leg + `]}`:             "it names no test",
 		`{"test":"x","sums":{},"legs":[]}`:   "unknown field",
 		`{"test":"x","legs":[{"command":"c","commit":"h","seconds":1,"sums":{"n":1}}]}`:             "leg 1: a leg needs",
 		`{"test":"x","legs":[` + leg + `,{"command":"c","commit":"h","date":"d","sums":{}}]}`:       "leg 2: a leg without a sum",

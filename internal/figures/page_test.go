@@ -45,7 +45,7 @@ func TestAPageThatCannotBeWrittenIsRefused(t *testing.T) {
 		"no figure at all": "simulation.json is shown nowhere",
 		blank + "<!-- sum: simulation/elephants -->7<!-- -->": `no sum "elephants"`,
 		blank + "<!-- run: model --><!-- -->":                 "model.json has no leg",
-		blank + "<!-- run: broken --><!-- -->":                "broken.json is no file of sums",
+		blank + "<!-- run: broken --><!-- -->":                "broken.json is not a file of sums",
 	} {
 		dir := t.TempDir()
 		put(t, dir, "simulation", aLeg(5))

@@ -142,7 +142,7 @@ func (r *csvReader) place(names []string, line int) error {
 			r.others = append(r.others, name)
 			continue
 		case column < 0:
-			return fault(line, "delete the column, or its name and its cells",
+			return fault(line, "delete the column, or clear its name and its cells",
 				"the column %q is not key, value or encoding", name)
 		case r.at[column] >= 0:
 			return fault(line, "delete one of them", "there are two columns %q", name)

@@ -36,8 +36,8 @@ type LearnerOptions struct {
 }
 
 // keepDamaged is the way out for a learner whose identity is damaged.
-const keepDamaged = "start the learner with a new data directory, and keep this one until it has caught up: its " +
-	"snapshots may be the only copy, and paxosctl restore takes one as a backup"
+const keepDamaged = "start the learner with a new data directory, and keep the old one until the learner has " +
+	"caught up: the old snapshots may be the only copy, and paxosctl restore takes one as a backup"
 
 // OpenLearnerDisk reads the data directory of a learner. A disk of another
 // node, of other acceptors, or damaged, is refused: the error says what is

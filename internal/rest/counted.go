@@ -112,7 +112,7 @@ func judgeCount(id paxos.NodeID, own *acceptor.Status, learners []*client.Member
 			"and keep the old one until the other nodes have admitted the new one", copied)
 	case len(clusters) > 0 && !slices.Contains(clusters, own.Cluster):
 		count.refusal = fmt.Sprintf("this disk is a member of cluster %s, but the learners and proposers belong to "+
-			"cluster %s; start it with its own disk or with a new data directory, and keep this one", own.Cluster,
+			"cluster %s; start it with its own disk or with a new data directory, and keep this disk", own.Cluster,
 			clusters[0])
 	}
 	return count

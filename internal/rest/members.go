@@ -119,7 +119,7 @@ func (s *Server) plan(ask *client.MemberChange, question paxos.Number) (change p
 		if d.At >= s.parts.Learner.Applied() {
 			return change, false, &store.Error{Code: store.NotApplied, Hint: unchanged +
 				"try again, or ask another learner",
-				Detail: "the members have changed, and this learner has not applied that yet"}
+				Detail: "the members have changed, and this learner has not applied the change yet"}
 		}
 	}
 	change, err = s.parts.Learner.Plan(&learner.Wanted{Acceptors: ask.Acceptors, Learners: ask.Learners,

@@ -116,6 +116,6 @@ func testALearnerThatLagsCallsNoChangeDone(t *testing.T) {
 		paxos.Surveyed{Question: anyQuestion, Standing: paxos.Waiting, Store: 9})))
 	r, b := w.learner.call(t, http.MethodPost, "/members",
 		[]byte(`{"acceptors":["acceptor1"],"learners":["learner1"]}`))
-	wantProblem(t, "the members that it knows", r, b, http.StatusServiceUnavailable, "has not applied that yet",
+	wantProblem(t, "the members that it knows", r, b, http.StatusServiceUnavailable, "has not applied the change yet",
 		"try again")
 }

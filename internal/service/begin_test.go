@@ -31,7 +31,8 @@ func TestANodeWaitsForItsDirectory(t *testing.T) {
 			defer stop()
 			go func() { ended <- service.Run(ctx, s, log) }()
 			testutil.Until(t, "it says for whom it waits", func() bool {
-				return strings.Contains(log.String(), "waits for at most 1m") && strings.Contains(log.String(), "its predecessor")
+				return strings.Contains(log.String(), "waiting at most 1m") &&
+					strings.Contains(log.String(), "its predecessor")
 			})
 			if code, _, err := get(s.Listen, "/livez"); err == nil {
 				t.Errorf("it answers %d with another's directory", code)
@@ -61,7 +62,7 @@ func TestANodeThatWaitsForItsDirectoryCanBeStopped(t *testing.T) {
 			go func() { ended <- service.Run(ctx, s, log) }()
 			if wait == "10m" {
 				testutil.Until(t, "it waits", func() bool {
-					return strings.Contains(log.String(), "waits for at most")
+					return strings.Contains(log.String(), "waiting at most")
 				})
 				stop()
 			}

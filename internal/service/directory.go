@@ -39,7 +39,7 @@ func (r *running) lockDirectory(ctx context.Context, dir string) error {
 			return err
 		}
 		if !told {
-			r.log.Warnf("waits for at most %v: %v", r.settings.LockWait, err)
+			r.log.Warnf("waiting at most %v for the data directory: %v", r.settings.LockWait, err)
 		}
 		select {
 		case <-ticker.C:

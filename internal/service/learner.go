@@ -48,7 +48,7 @@ func (r *running) makeLearner(ctx context.Context) error {
 		if err := machine.Restore(found.State); err != nil {
 			return fmt.Errorf("the snapshot of slot %d in %s: %w", found.Kept.Slot, dir, err)
 		}
-		r.log.Infof("goes on from the snapshot of slot %d", found.Kept.Slot)
+		r.log.Infof("resuming from the snapshot of slot %d", found.Kept.Slot)
 	}
 	r.learner.history = kv.History{Revisions: s.HistoryRevisions, Bytes: s.HistoryBytes}
 	l := learner.New(learner.Config{Node: s.ID, Counting: kv.Commands, Seeds: s.Seeds(), PullTicks: s.Ticks(pullAfter),

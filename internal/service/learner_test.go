@@ -128,7 +128,8 @@ func TestALearnerGoesOnFromItsSnapshotAndTheLogBelowIsTruncated(t *testing.T) {
 	content[len(content)/2] ^= 1
 	testutil.Must(t, os.WriteFile(whole[1], content, 0o600))
 	c.startLearner(t)
-	if !strings.Contains(c.learner.log.String(), "was refused and set aside") || !strings.Contains(c.learner.log.String(), "goes on from the snapshot of slot") {
+	if !strings.Contains(c.learner.log.String(), "was refused and set aside") ||
+		!strings.Contains(c.learner.log.String(), "resuming from the snapshot of slot") {
 		t.Errorf("the log says\n%s", c.learner.log.String())
 	}
 	testutil.Until(t, "everything is there again", func() bool {

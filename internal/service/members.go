@@ -53,7 +53,7 @@ func (r *running) followMembers(ctx context.Context) error {
 			return &restart{why: "its disk is damaged, and the cluster has run without it for --heal-after",
 				anew: true}
 		case !replacedBy.IsZero():
-			return &restart{why: fmt.Sprintf("cluster %s has replaced its own cluster", replacedBy)}
+			return &restart{why: fmt.Sprintf("cluster %s has replaced this node's cluster", replacedBy)}
 		case left:
 			r.log.Warn("this learner has left its cluster, which is being recovered")
 			if err := r.learner.disk.Leave(); err != nil {
@@ -89,7 +89,8 @@ func (r *running) prepareRestart(again *restart) error {
 	if err := node.BeginAnew(wal.OS(), dir, again.identity); err != nil {
 		return fmt.Errorf("the files in %s cannot be moved aside: %w", dir, err)
 	}
-	r.log.Warnf("the old files are %s: keep them until paxosctl member list shows this node as a member again",
+	r.log.Warnf("the old files were renamed to %s: "+
+		"keep them until paxosctl member list shows this node as a member again",
 		filepath.Join(dir, "*"+wal.AsideSuffix))
 	return nil
 }

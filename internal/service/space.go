@@ -177,7 +177,7 @@ func whyFull(m diskEnd, d *client.Disk, journal int64, truncate bool) string {
 	switch {
 	case truncate:
 		return what + "; the log is truncated automatically, within seconds, when enough learners have newer " +
-			"snapshots: see that learners run and have room, " +
+			"snapshots: check that learners run and have room, " +
 			"and delete keys and compact if their snapshots are too large"
 	case m.files:
 		return fmt.Sprintf("%s, and the journal uses %d bytes: remove other files, "+

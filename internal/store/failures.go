@@ -96,13 +96,13 @@ var hints = map[string]string{
 	kv.FailCompacted:     "read the present state, and go on from its revision",
 	kv.FailNoLease:       "it has ended, or never existed; grant a new lease",
 	kv.FailLeaseExists:   "omit the id, and the store chooses one",
-	kv.FailNotADirectory: "keys below locks/ and elections/ belong to the queues",
+	kv.FailNotADirectory: "keys below locks/ and elections/ are reserved for the queues of locks and elections",
 	kv.FailFenced:        "nothing was changed; the former holder of the lock must stop",
 	kv.FailDuplicateKey:  "nothing was changed; write each key only once in a transaction",
 	kv.FailKeys: "it was not applied now; send it without an idempotency key or, " +
 		"if its outcome is needed for at most ten minutes, with a key that begins with " + paxos.CallKeyPrefix,
 	kv.FailWork:   "nothing was changed; split it into smaller requests",
-	kv.FailResult: "nothing was changed; ask for less, with limits or keys only",
+	kv.FailResult: "nothing was changed; ask for less: set a limit, or read only the keys",
 	kv.FailFuture: "", kv.FailNotHeld: "",
 	kv.FailUnauthenticated: "nothing was changed; log in: curl -u NAME, paxosctl login, or a certificate with the " +
 		"user's name",

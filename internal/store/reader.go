@@ -61,7 +61,7 @@ func (r *Reader) Behind() string {
 // BehindError is the error of a read at a learner that is Behind.
 func BehindError(why string) *Error {
 	return failed(Behind, why,
-		"ask another learner; if all give this answer, restore the directory of one that had a snapshot")
+		"ask another learner; if all give this answer, restore the directory of a learner that had a snapshot")
 }
 
 // State gives a state that is as fresh as asked for. It is frozen: a long answer

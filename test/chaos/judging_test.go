@@ -227,7 +227,7 @@ func TestWrongUsageIsSaid(t *testing.T) {
 		"-phase 1s":             "-phase 1s: 2s to 1m",
 		"now":                   "there are only flags",
 		"-unknown":              "not defined: -unknown",
-		"-sums judging_test.go": "is no file of sums",
+		"-sums judging_test.go": "is not a file of sums",
 	} {
 		var out, err bytes.Buffer
 		if code := Main(strings.Fields(args), &out, &err); code != 2 || !strings.Contains(err.String(), words) || out.Len() > 0 {

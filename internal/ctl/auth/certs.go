@@ -88,7 +88,7 @@ func (c *certsCmd) withHint(err error) error {
 			return exit.Errorf(exit.NotFound, c.line("init")+" makes one; --dir names an existing one, such as a "+
 				"local cluster's in paxos-data/certs", "there is no authority in %s", human.Cell(c.dir))
 		case c.directory().Key("ca"):
-			return exit.Errorf(exit.NotFound, "do this where the key is kept",
+			return exit.Errorf(exit.NotFound, "run this command where the authority's key is kept",
 				"%s is missing, so nothing can be signed", human.Cell(missing.Path))
 		}
 		return exit.Errorf(exit.NotFound, "", "there is no file %s", human.Cell(missing.Path))
@@ -103,7 +103,7 @@ func (c *certsCmd) withHint(err error) error {
 	case errors.Is(err, certs.ErrNeeded):
 		return exit.Errorf(exit.Conflict, "nothing was changed; first "+c.line("renew"), "%w", err)
 	case errors.Is(err, certs.ErrForeign), errors.Is(err, certs.ErrNotPEM):
-		return exit.Errorf(exit.Usage, c.line("show")+" says which are there", "%w", err)
+		return exit.Errorf(exit.Usage, c.line("show")+" lists the certificates", "%w", err)
 	}
 	return err
 }
@@ -135,7 +135,7 @@ func certsInit(pr *cli.Printer) *cobra.Command {
 		if err := c.printFiles([]string{c.directory().AuthorityFile()}); err != nil {
 			return err
 		}
-		c.Note("\n%s signs for the cluster: keep it safe, because it can impersonate anyone\nNext: %s",
+		c.Note("\n%s signs for the cluster: keep it safe, because its holder can impersonate anyone\nNext: %s",
 			human.Cell(c.directory().Key("ca")),
 			c.line("node", "proposer1", "acceptor1", "…"))
 		return nil
@@ -189,7 +189,7 @@ func nodesOf(words []string) ([]certs.Node, error) {
 				return strings.HasPrefix(word, string(r))
 			})
 			if i < 0 {
-				return nil, exit.Errorf(exit.Usage, "say which, as in client/"+human.Quote(word)+
+				return nil, exit.Errorf(exit.Usage, "name the role, as in client/"+human.Quote(word)+
 					"; the roles are proposer, acceptor, learner and client", "%q does not begin with its role", word)
 			}
 			role = string(certs.Roles[i])

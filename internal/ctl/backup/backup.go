@@ -354,8 +354,8 @@ func fileOrVerb(cmd *cobra.Command) *cobra.Command {
 		for _, verb := range cmd.SuggestionsFor(words[0]) {
 			// SuggestionsFor also returns commands with this prefix.
 			if len(verb) <= len(words[0])+1 || !strings.HasPrefix(verb, strings.ToLower(words[0])) {
-				return exit.Errorf(exit.Usage, "did you mean "+cmd.CommandPath()+" "+verb+"? A file of this name is ./"+
-					words[0],
+				return exit.Errorf(exit.Usage, "did you mean "+cmd.CommandPath()+" "+verb+"? For a file of this name, "+
+					"write ./"+words[0],
 					"%s has no command %q", cmd.CommandPath(), words[0])
 			}
 		}

@@ -39,7 +39,8 @@ func CreateFile(path string, overwrite bool) (*File, error) {
 		return nil, exit.Usagef("%w", err)
 	case old.IsDir():
 		example := human.Quote(filepath.Join(path, "paxos.backup"))
-		return nil, exit.Errorf(exit.Usage, "name the file in it: "+example, "%s is a directory", human.Cell(path))
+		return nil, exit.Errorf(exit.Usage, "name a file in that directory: "+example,
+			"%s is a directory", human.Cell(path))
 	case !old.Mode().IsRegular():
 		f.done = true // write a pipe or device in place
 		if f.File, err = os.OpenFile(path, os.O_WRONLY, 0); err != nil {
@@ -96,7 +97,8 @@ func (f *File) Write(b []byte) (int, error) {
 			return 0, exit.Errorf(exit.Conflict, wayOut, "%s is a backup of the cluster %s, and this is the cluster %s",
 				human.Cell(f.path), old.Cluster, h.Cluster)
 		case h.Slot < old.Slot:
-			return 0, exit.Errorf(exit.Conflict, wayOut, "%s is a backup of slot %d, and this one is only of slot %d",
+			return 0, exit.Errorf(exit.Conflict, wayOut,
+				"%s is a backup of slot %d, and the new backup only reaches slot %d",
 				human.Cell(f.path), old.Slot, h.Slot)
 		}
 	}

@@ -216,7 +216,7 @@ func (r *restoreCmd) begin(ctx context.Context, p *cli.Cluster, plan plans.Resto
 			return p.Begin(ctx, address, ask)
 		})
 	if err == nil && made.Cluster != plan.Cluster {
-		return made, exit.Errorf(exit.Conflict, "somebody else made it meanwhile; "+plans.ExistingClusterHint,
+		return made, exit.Errorf(exit.Conflict, "somebody else made a cluster meanwhile; "+plans.ExistingClusterHint,
 			"the acceptors belong to cluster %s", made.Cluster)
 	}
 	return made, err

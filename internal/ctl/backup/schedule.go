@@ -164,7 +164,7 @@ func placeError(err error) error {
 		return exit.Usagef("%w", err)
 	case errors.Is(err, backups.ErrAway):
 		return exit.Errorf(exit.Unavailable, "is the S3 store reachable? See --s3-endpoint",
-			"the place for backups does not answer: %w", err)
+			"the backup location does not answer: %w", err)
 	case errors.Is(err, backups.ErrRefused):
 		return exit.Errorf(exit.Usage, "you need permission to list, read, write and remove backups there", "%w", err)
 	case errors.Is(err, fs.ErrNotExist):

@@ -163,8 +163,8 @@ func CheckProxy(st diagnose.Status, strict bool) error {
 	case general != nil && (strict || !asked):
 		return kubeFailure(general)
 	case lost != nil && !asked:
-		return exit.Errorf(exit.Unavailable, "no node answered through it: does kubectl get pods answer? If it "+
-			"does, its proxy may not reach the nodes (NetworkPolicies)", "%s", lost.Detail)
+		return exit.Errorf(exit.Unavailable, "no node answered through the API server: if kubectl get pods "+
+			"works, the server's proxy may not reach the nodes (NetworkPolicies)", "%s", lost.Detail)
 	}
 	return nil
 }

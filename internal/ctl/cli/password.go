@@ -47,9 +47,10 @@ func (env *Env) readCredentials(ctx context.Context) error {
 	switch {
 	case strings.Contains(name, ":"):
 		return exit.Errorf(exit.Usage, "other users can read a command line: use --password-file FILE or the prompt",
-			"--user: a user's name has no colon, and no password follows it")
+			"--user: a user's name cannot contain a colon; do not append a password")
 	case name == "" && file != "":
-		return exit.Usagef("--password-file is your own password, and needs --user; --new-password-file sets one")
+		return exit.Usagef("--password-file is for logging in, and needs --user; " +
+			"to set a password, use --new-password-file")
 	case name == "":
 		return nil
 	}

@@ -73,7 +73,7 @@ func (env *Env) tlsHint(err error) string {
 		return "nothing was changed; --tls-ca FILE names the authority to trust, such as certs/ca.crt"
 	case strings.Contains(text, " does not trust the certificate's authority"):
 		return "nothing was changed; --tls-cert FILE must come from an authority that the nodes trust; " +
-			"a new authority signs only after all nodes have it"
+			"use a new authority's certificates only after all nodes trust it"
 	case strings.Contains(text, " refuses the certificate of this client"):
 		return "nothing was changed; check --tls-cert FILE and --tls-key FILE; paxosctl certs show lists expiry dates"
 	}

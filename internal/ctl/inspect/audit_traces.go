@@ -72,7 +72,8 @@ func unseen(u audit.Unseen) string {
 		}
 		ballots += " " + b.String()
 	}
-	return fmt.Sprintf("%s has no trace of the processes that used%s as ballots: what it proposed and answered is not judged", u.Node, ballots)
+	return fmt.Sprintf("%s has no trace of the processes that used the ballots%s: "+
+		"their proposals and answers are not judged", u.Node, ballots)
 }
 
 func (d *auditCmd) printTraces(r TraceResult) {

@@ -47,7 +47,7 @@ func Outcome(env *cli.Env) *cobra.Command {
 		switch o.Status {
 		case "expired":
 			return exit.Errorf(exit.NotFound, "look at the keys that it would have changed; paxosctl burn "+
-				hintArgs(args[0], isKey)+" makes sure that it does not apply later",
+				hintArgs(args[0], isKey)+" ensures that the command is not applied later",
 				"the session of %s is not open at %s (any more): the outcome is forgotten", args[0], o.Learner)
 		case "failed":
 			return exit.Errorf(exit.Conflict, "", "%s changed nothing: %s", args[0], failureDetail(o))

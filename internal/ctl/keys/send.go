@@ -82,7 +82,7 @@ func readValue(ctx context.Context, env *cli.Env, arg string) (string, error) {
 func printSent(env *cli.Env, sent client.Sent) error {
 	name := fmt.Sprintf("%v/%d", sent.Session, sent.Sequence)
 	if sent.Status == "pending" {
-		env.Note("taken; paxosctl outcome %s shows its outcome", name)
+		env.Note("submitted; paxosctl outcome %s shows its outcome", name)
 	}
 	return env.Print(sent, func(row func(...any)) {
 		row("STATUS", "SLOT", "POSITION", "COMMAND", "CLIENT")

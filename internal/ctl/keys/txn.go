@@ -76,7 +76,7 @@ func readTxn(ctx context.Context, env *cli.Env, args []string) (json.RawMessage,
 	case len(args) == 1 && args[0] != "-":
 		file, err := os.Open(args[0])
 		if err != nil {
-			return nil, exit.Errorf(exit.Usage, "standard input takes a transaction", "%w", err)
+			return nil, exit.Errorf(exit.Usage, "name a readable file, or use - for standard input", "%w", err)
 		}
 		defer func() { _ = file.Close() }()
 		in, name = file, args[0]

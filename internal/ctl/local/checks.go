@@ -64,7 +64,7 @@ func (u *upCmd) checkDisks(ctx context.Context) error {
 		return exit.Errorf(exit.Unavailable, u.LocalCommand("start", nil)+", and then "+cli.BlankHint,
 			"%s, and its directories have other files", cli.BlankSentence)
 	}
-	return exit.Errorf(exit.Unavailable, "put their directories back; if these are lost for good: "+
+	return exit.Errorf(exit.Unavailable, "put their directories back; if the directories are lost for good, run "+
 		u.LocalCommand("start", nil)+", and then paxosctl recover", "the disks of %s are blank, and without them the "+
 		"acceptors are not a quorum", human.List(blank))
 }

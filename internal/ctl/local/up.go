@@ -247,7 +247,7 @@ func (u *upCmd) start() error {
 			"%w", err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return exit.Errorf(exit.Failure, "the nodes speak IPv4 with each other: give the loopback interface its "+
-			"address, ip addr add 127.0.0.1/8 dev lo, and see that it is up", "%w", err)
+			"address (ip addr add 127.0.0.1/8 dev lo), and check that the interface is up", "%w", err)
 	}
 	return exit.Errorf(exit.Failure, "choose other ports with --port-offset", "%w", err)
 }
@@ -289,7 +289,8 @@ func (u *upCmd) warnTakenPorts(list []NodeRow) {
 	for _, n := range list {
 		if slices.ContainsFunc(n.Listeners, diagnose.PortTaken) {
 			ids := []paxos.NodeID{n.Node}
-			u.Note("\na connection to a taken port reaches another process, not %s; when it is free: %s, then %s",
+			u.Note("\na connection to a taken port reaches another process, not %s; "+
+				"once the port is free, run %s, then %s",
 				n.Node, u.LocalCommand("stop", ids), u.LocalCommand("start", ids))
 		}
 	}

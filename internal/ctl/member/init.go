@@ -44,7 +44,8 @@ initialised cluster is not changed. "local up" does this itself.`,
 		if force {
 			ask = p.ForceInitialise
 		}
-		made, err := env.Form(ctx, list, "it continues as acceptors answer; paxosctl init shows the result", ask)
+		made, err := env.Form(ctx, list,
+			"initialisation continues as acceptors answer; paxosctl init shows the result", ask)
 		if err != nil {
 			return err
 		}

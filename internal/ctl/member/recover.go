@@ -243,7 +243,7 @@ func (r *recoverCmd) fetchState(ctx context.Context) (*kv.View, error) {
 	}
 	defer from.Close()
 	if from.Applied < p.Applied {
-		return nil, fmt.Errorf("%s was started again, and has less than a moment ago", p.Source)
+		return nil, fmt.Errorf("%s was restarted, and has applied fewer slots than it had a moment ago", p.Source)
 	}
 	in, out := io.Pipe()
 	defer func() { _ = in.Close() }()
@@ -297,7 +297,7 @@ func (r *recoverCmd) saveSpare(state *kv.View) (remove func(), err error) {
 	if err := f.Finish(err); err != nil {
 		return nil, err
 	}
-	r.Note("until %s has the new state it is also in %s, for paxosctl restore", r.plan.Source, name)
+	r.Note("until %s has the new state, a copy is kept in %s for paxosctl restore", r.plan.Source, name)
 	return func() { _ = os.Remove(name) }, nil
 }
 

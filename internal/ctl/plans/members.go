@@ -227,7 +227,7 @@ func (c *Members) Replace(want *client.MemberChange, old, next paxos.NodeID, oth
 	case nextRole == "":
 		return c.errUnknownNode(next)
 	case !isMember(old) && isMember(next):
-		c.Warn("%s is not a member, and %s is one already", old, next) // done before, or a typing error
+		c.Warn("%s is not a member, and %s is already a member", old, next) // done before, or a typing error
 		return nil
 	case isMember(next):
 		return exit.Errorf(exit.Conflict, "nothing was changed; to remove it anyway: paxosctl member remove "+

@@ -62,7 +62,7 @@ func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors
 				n.Health.Configuration.ListsLearner(id)
 		}
 		if !slices.ContainsFunc(nodes, known) {
-			return nil, exit.Usagef("--without: nobody knows a node %s", id)
+			return nil, exit.Usagef("--without: there is no known node %s", id)
 		}
 	}
 	if err := p.findCluster(); err != nil {
@@ -216,12 +216,13 @@ func (p *Recovery) chooseAcceptors(nodes []diagnose.NodeStatus, named []paxos.No
 		switch s := p.Nodes[id]; {
 		case s == nil:
 			return exit.Errorf(exit.Unavailable,
-				unchanged+"start it, with a new data directory if its own is lost"+others,
+				unchanged+"start it; if its data directory is lost, give it a new one"+others,
 				"%s does not answer", id)
 		case s.Role != paxos.AcceptorRole:
 			return exit.Usagef("--onto: %s is a %s", id, s.Role)
 		case s.State.Standing == paxos.Mute && s.Field("damaged") == "":
-			return exit.Errorf(exit.Conflict, unchanged+"start it with a new data directory, and keep this one"+others,
+			return exit.Errorf(exit.Conflict,
+				unchanged+"start it with a new data directory, and keep the old one"+others,
 				"the disk of %s is intact but belongs elsewhere, so it is left untouched: %s", id, s.Health.Why)
 		}
 	}

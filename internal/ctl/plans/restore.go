@@ -136,7 +136,8 @@ func (p *Restore) find(nodes []diagnose.NodeStatus, backup paxos.Digest) error {
 				human.List(of[id]), id, human.List(of[p.Cluster]), p.Cluster)
 		case stateless:
 			return exit.Errorf(exit.Conflict,
-				"nothing was changed; restart these nodes: they have no disk, so they forget their cluster",
+				"nothing was changed; restart these nodes: they have no disk, "+
+					"so a restart makes them forget their cluster",
 				"%s still belong to cluster %s", human.List(of[id]), id)
 		default:
 			return exit.Errorf(exit.Conflict, ExistingClusterHint, "cluster %s is there: %s", id, human.List(of[id]))

@@ -185,8 +185,8 @@ func (f *exportCmd) leaseNote(r *exportResult) string {
 	case f.noLeased:
 		return fmt.Sprintf("; %s with a lease left out", human.Count(r.Leased, "key"))
 	}
-	return fmt.Sprintf("; %s with a lease among them, which an import does not restore: --no-leased "+
-		"leaves them out", human.Count(r.Leased, "key"))
+	return fmt.Sprintf("; %s with a lease among them; an import does not restore leases, and "+
+		"--no-leased leaves such keys out", human.Count(r.Leased, "key"))
 }
 
 const exportPage = 10_000

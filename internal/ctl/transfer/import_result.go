@@ -52,7 +52,7 @@ func (w *importWriter) stopped(ctx context.Context, err error) error {
 	}
 	hint := w.again() + "; paxosctl explain shows what is missing"
 	if errors.Is(err, client.ErrDenied) {
-		hint = "when you may write all its keys, " + w.again()
+		hint = "once you have permission to write all the keys, " + w.again()
 	}
 	return (&exit.Error{Code: code, Hint: hint, Err: errors.New(sentence)}).Because(err)
 }

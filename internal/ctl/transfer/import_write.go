@@ -87,7 +87,8 @@ func (w *importWriter) run(ctx context.Context) error {
 		// The import is done. If the mark was applied, to repeat the import would write every key again.
 		shown.end()
 		sentence, _ := cli.Describe(err)
-		w.Tell("all keys are written, and there is nothing to repeat. The cluster may not have noted the end (%s): "+
+		w.Tell("all keys are written, and there is nothing to repeat. "+
+			"The cluster may not have recorded that the import ended (%s): "+
 			"to write the same keys again within %d hours, use --anew", sentence, HoursRemembered)
 	}
 	return nil

@@ -76,7 +76,8 @@ func (r *PrefixRestore) errNoKeys(name string, state *kv.View) error {
 	var found PrefixResult
 	if behind := len(r.selectKeys(state, &found)); behind > 0 {
 		return exit.Errorf(exit.NotFound, "nothing was changed; leave --from out to write them all",
-			"--from %s leaves out %s: none comes after it", human.Quote(from), human.Count(behind, "key"))
+			"--from %s leaves out %s: no key sorts at or after that value",
+			human.Quote(from), human.Count(behind, "key"))
 	}
 	if found.Left > 0 {
 		return exit.Errorf(exit.NotFound,

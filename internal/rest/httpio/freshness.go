@@ -34,7 +34,7 @@ func (e *Endpoint) ParseRead(c *gin.Context) (r store.Read, err error) {
 	age, aged := c.GetQuery("max_age")
 	switch {
 	case aged != (r.Consistency == store.Bounded):
-		return r, BadRequest(errors.New("consistency=bounded and max_age=… belong together"),
+		return r, BadRequest(errors.New("consistency=bounded and max_age=… must be used together"),
 			"for example ?consistency=bounded&max_age=500ms")
 	case aged:
 		d, err := time.ParseDuration(age)

@@ -117,8 +117,8 @@ var KeyParameters = []string{"key", "consistency", "max_age", "session_token", "
 func (e *Endpoint) CheckReadKey(c *gin.Context, key string) error {
 	for _, name := range ValueParameters {
 		if _, given := c.GetQuery(name); given && name != "timeout" {
-			return BadRequest(fmt.Errorf("parameter %s is about the values in log order, and key about a key", name),
-				"")
+			return BadRequest(fmt.Errorf("parameter %s reads values in log order, and cannot be combined with key",
+				name), "")
 		}
 	}
 	err := e.CheckKey(key)
@@ -141,7 +141,8 @@ type KeyQuery struct {
 func ParseKeyQuery(c *gin.Context) (q KeyQuery, err error) {
 	for _, name := range []string{"limit", "page", "keys_only", "count_only"} {
 		if _, given := c.GetQuery(name); given && c.FullPath() != "/read" {
-			return q, BadRequest(fmt.Errorf("parameter %s is about a range", name), "add ?prefix or ?end= to read one")
+			return q, BadRequest(fmt.Errorf("parameter %s applies only to a range", name),
+				"add ?prefix or ?end= to read one")
 		}
 	}
 	revision, err := Number(c, "revision", 0)

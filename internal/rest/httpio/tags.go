@@ -58,7 +58,7 @@ func Tags(c *gin.Context, name string) (list []Tag, any bool, err error) {
 		}
 	}
 	if any && known > 0 {
-		return nil, false, fmt.Errorf("header %s: * stands alone", name)
+		return nil, false, fmt.Errorf("header %s: * cannot be combined with tags", name)
 	}
 	return list, any, nil
 }

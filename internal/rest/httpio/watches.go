@@ -68,7 +68,7 @@ func (e *Endpoint) watchSpan(c *gin.Context) (kv.Span, error) {
 	key, keyed := c.GetQuery("key")
 	end, ended := c.GetQuery("end")
 	if prefixed == keyed {
-		return kv.Span{}, errors.New("either prefix or key is needed; an empty prefix is all keys")
+		return kv.Span{}, errors.New("either prefix or key is needed; an empty prefix matches all keys")
 	}
 	if err := e.CheckKey(prefix + key); err != nil {
 		return kv.Span{}, err
