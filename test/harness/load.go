@@ -20,10 +20,10 @@ func NewLoad(t testing.TB) *Load {
 	return l
 }
 
-// Go starts a worker that calls step with 0, 1, 2 and so on. An error fails the test and ends the worker.
+// Go starts a worker that calls step with 0, 1, 2 and so on, at least once. An error fails the test and ends it.
 func (l *Load) Go(step func(n int) error) {
 	l.workers.Go(func() {
-		for n := 0; !l.stopped.Load(); n++ {
+		for n := 0; n == 0 || !l.stopped.Load(); n++ {
 			if err := step(n); err != nil {
 				l.t.Error(err)
 				return
