@@ -18,7 +18,7 @@ import (
 var kept = map[string]string{
 	"chosen-where-no-learner-hears": "own-slots-not-finished",
 	"late-page-of-an-election":      "finish-believes-late-pages",
-	"learner-that-is-passed-over":   "wish-dropped",
+	"learner-that-is-passed-over":   "finish-request-dropped",
 }
 
 // TestAKeptScenarioShowsItsBugAndNoOther: where nodes or users throw their dice
