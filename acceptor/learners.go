@@ -13,8 +13,8 @@ func (a *Acceptor) handleHighest(from paxos.NodeID, m paxos.Highest) {
 		Slot: max(a.highest, a.floor-1), Bound: a.promise.Config})
 }
 
-// handleCatchUp sends a learner one page of votes. An acceptor that cannot vote refuses. As an exception, a disk with
-// standing Left answers an operator who is recovering the cluster.
+// handleCatchUp sends a learner one page of votes. An acceptor that cannot vote refuses. As an exception, one that has
+// left the cluster (paxos.Left) still answers an operator who is recovering that cluster.
 func (a *Acceptor) handleCatchUp(from paxos.NodeID, m paxos.CatchUp) {
 	if !a.canVote() && (a.standing() != paxos.Left || !from.IsLocal()) {
 		a.nack(from, paxos.Ballot{}, 0, paxos.NotMember)

@@ -22,8 +22,8 @@ const (
 	idleQuery   = 100 // interval of the queries that measure the state's age while nobody reads
 )
 
-// minQuorumReads is the fewest reads whose query may go to one quorum only. For fewer, the query goes to all acceptors,
-// so that one acceptor's pause, such as a garbage collection, does not delay them.
+// A query that serves at least minQuorumReads reads may go to just one quorum. A query for fewer reads goes to all
+// acceptors, so that one acceptor's pause, such as a garbage collection, does not delay them.
 const minQuorumReads = 8
 
 type reads struct {
@@ -37,8 +37,8 @@ type reads struct {
 	answered []query  // waiting for their slot to be applied
 	replies  int      // how many disks answered the previous query, if it timed out
 
-	// quorum holds the disks that answered the last query, if nothing was written for quietTicks. Without writes no
-	// sync delays their replies, so the next query need ask only them.
+	// quorum holds the disks that answered the last query, if nothing was written for quietTicks. Idle disks do not
+	// have to wait for a sync before they reply, so it is enough to send the next query to these disks.
 	quorum      []paxos.StoreOf
 	highest     paxos.Slot // the result of the last answered query
 	highestTick int        // when that result last changed

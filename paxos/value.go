@@ -16,8 +16,8 @@ type Command struct {
 	Sequence Sequence  `json:"sequence"`
 	// The client needs no more answers for sequences below Confirmed, so their results may be forgotten.
 	Confirmed Sequence `json:"confirmed"`
-	// Admitted is a slot below which all slots were chosen when the command was first submitted. It is the same in all
-	// copies. A copy is refused if kv's table of past commands has forgotten entries from that slot or later.
+	// When the command was first submitted, all slots below Admitted had already been chosen. Admitted is the same in
+	// all copies. A copy is refused if kv's table of past commands has forgotten entries from that slot or later.
 	Admitted Slot `json:"admitted"`
 	// Client is the client service that waits for the outcome.
 	Client NodeID `json:"client"`

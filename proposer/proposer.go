@@ -76,7 +76,7 @@ type Proposer struct {
 	failures       int                           // elections lost in a row
 	stableTicks    int                           // ticks since a quorum last reported no leader
 	backoff        int                           // ticks until the next campaign; -1 if none is due
-	recheck        paxos.Number                  // the survey that must confirm that no leader is heard, or 0
+	recheck        paxos.Number                  // the survey sent to confirm that the leader is missing, or 0
 	lastAnswering  int                           // how many acceptors answered when we last led
 
 	// phase1 is non-nil during an election, and while a leader serves a Finish.
