@@ -55,7 +55,7 @@ func memberReplace(env *cli.Env) *cobra.Command {
 	return changeCommand(env, &cobra.Command{
 		Use: "replace OLD=NEW|NODE...", Short: "Replaces members with new nodes or new disks.",
 		Args:    cli.NodeArgs,
-		Long:    `NODE alone admits an acceptor's new disk now, without waiting for --heal-after.`,
+		Long:    `Name just an acceptor (NODE) to admit its new disk now, without waiting for --heal-after.`,
 		Example: "  paxosctl member replace acceptor1=acceptor4 learner1=learner3\n  paxosctl member replace acceptor2",
 	}, func(c *memberChange, want *client.MemberChange, args []string) error {
 		for _, arg := range args {

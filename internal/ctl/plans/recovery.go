@@ -209,8 +209,8 @@ func (p *Recovery) chooseAcceptors(nodes []diagnose.NodeStatus, named []paxos.No
 	}
 	const others = ", or name the new acceptors: --onto ID,ID,ID"
 	if len(p.Acceptors) == 0 || len(p.Acceptors) > paxos.MaxMembers {
-		return exit.Errorf(exit.Unavailable, unchanged+"start some"+others, "%d acceptors cannot make a cluster",
-			len(p.Acceptors))
+		return exit.Errorf(exit.Unavailable, unchanged+"start some acceptors"+others,
+			"a cluster needs 1 to %d acceptors, not %d", paxos.MaxMembers, len(p.Acceptors))
 	}
 	for _, id := range p.Acceptors {
 		switch s := p.Nodes[id]; {
