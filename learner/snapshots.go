@@ -90,8 +90,8 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 }
 
 // saveSnapshot freezes the current state and saves it. If another snapshot is being written, the new one is queued in
-// place of any older one. If the new snapshot were skipped instead, the acceptors could not truncate a burst of writes
-// until the next burst.
+// place of any older one. Skipping it would be worse: if writes then stopped, no further snapshot would be due, and the
+// acceptors could not truncate the latest slots until writes resumed.
 func (l *Learner) saveSnapshot() {
 	if l.cfg.Store == 0 || !l.known.Done() {
 		return
@@ -175,7 +175,7 @@ func (l *Learner) tickSnapshots() {
 	}
 }
 
-// timeout returns a shorter wait until the first part arrives, because the first learners asked may be dead.
+// timeout returns how long to wait for a part. It is shorter for the first part, because the learner asked may be dead.
 func (f *fetch) timeout() int {
 	if f.size == 0 {
 		return partTimeout / 4

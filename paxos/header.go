@@ -6,8 +6,8 @@ import "fmt"
 type Header struct {
 	Node    NodeID
 	Cluster ClusterID
-	Config  Stamp // of its seeds
-	At      Slot  // of the newest configuration that it knows
+	Config  Stamp // identifies the node's seeds
+	At      Slot  // the slot in which the node's newest known configuration last changed
 }
 
 // Envelope wraps m for sending.

@@ -39,7 +39,7 @@ func (p *Proposer) ready() bool {
 	return c.Count(answers(c.At)) >= c.Lead() && c.Before.Count(answers(0)) >= c.Before.Lead()
 }
 
-// knownConfig records the At of the newest configuration that a disk knows, and when the disk last answered.
+// knownConfig records how recent a disk's configuration is (Configuration.At), and when the disk last answered.
 type knownConfig struct {
 	at   paxos.Slot
 	tick int

@@ -217,7 +217,7 @@ func TestALostClaimIsMadeAnewForALearnerOnly(t *testing.T) {
 	h.onKube()
 	got := run(t.Context(), nil, "explain", "--kube")
 	for _, want := range []string{"\n  scripts/deploy-paxos-k8s.sh --context here  ", "# learner1: Pending: ",
-		"\n  acceptor1 has lost its claim: create it again", "else bind the volume that it had"} {
+		"\n  acceptor1 has lost its PersistentVolumeClaim: create the claim again", "otherwise bind the old volume"} {
 		if !strings.Contains(got.out, want) {
 			t.Errorf("want %q", want)
 		}

@@ -52,9 +52,9 @@ func (e *Explanation) suggestRemedies() {
 		switch {
 		case x.wrongList, x.extra:
 		case e.on.Kubectl != nil && e.on.LostClaim(x.State):
-			e.add("", fmt.Sprintf("%s has lost its claim: create it again. If a quorum of the others answers, an "+
-				"empty volume is admitted automatically; otherwise bind the old volume (docs/operate/members.md, "+
-				"Healing)", x.ID))
+			e.add("", fmt.Sprintf("%s has lost its PersistentVolumeClaim: create the claim again. If a quorum of the "+
+				"other acceptors answers, an empty volume is admitted automatically; otherwise bind the old volume "+
+				"(docs/operate/members.md, Healing)", x.ID))
 		case x.lost:
 			e.Restore = append(e.Restore, e.lostDiskRemedy(x))
 		case x.Cloned != "":
