@@ -39,7 +39,7 @@ type Config struct {
 	// LargeBytes is the size above which only one acceptor sends a value to the learners; 0 means no limit.
 	// Smaller values are sent by at least one acceptor of every quorum.
 	LargeBytes int
-	// Snapshots is how many learners' snapshots must include a slot before the slot is truncated; 0 means never.
+	// A slot is truncated only once Snapshots learners have it in a snapshot; 0 turns truncation off.
 	Snapshots int
 	// TruncateSlots is the minimum number of slots to truncate at once.
 	TruncateSlots int
@@ -51,7 +51,8 @@ type Config struct {
 	Damaged bool
 	// TellTicks is the interval at which Configured is resent to a node that has an older configuration.
 	TellTicks int
-	// HealTicks is how long the other acceptors must answer before a damaged disk may restart blank; 0 means never.
+	// An acceptor with a damaged disk may restart with a blank one once the cluster has worked without it for
+	// HealTicks; 0 turns this off.
 	HealTicks int
 }
 
@@ -175,7 +176,8 @@ func (a *Acceptor) handlePrepare(from paxos.NodeID, m paxos.Prepare) {
 	if a.rejectBallot(from, m.Ballot) {
 		return
 	}
-	// Any listed disk may promise a ballot of the newest configuration, because its phase 1 needs the old disks too.
+	// For a ballot of an older configuration, only that configuration's disks may promise. For a ballot of the
+	// newest one, any listed disk may, because phase 1 then needs the previous configuration's disks too.
 	if m.Ballot.Config < a.known.Configuration.Number && a.rejectUnlessVoter(from, m.Ballot) {
 		return
 	}

@@ -15,7 +15,7 @@ import (
 
 const (
 	choreRetry   = 30 // ticks until the same chore may be proposed again
-	choreStagger = 50 // ticks that each learner waits for the previous one to propose a chore
+	choreStagger = 50 // ticks by which each learner delays its chores after the learner listed before it
 )
 
 type chores struct {
@@ -25,8 +25,8 @@ type chores struct {
 	proposed map[paxos.Sequence]int // the tick at which each recent chore was proposed
 }
 
-// tickChores proposes the chores that are due at the estimated log time. The leader also counts time from the last
-// timestamp, so it will stamp the chores with at least the estimated time.
+// tickChores proposes the chores that are due at the estimated log time: the last timestamp plus the time since
+// then. The leader counts time in the same way, so it will stamp the chores with at least the estimated time.
 func (l *Learner) tickChores() {
 	c := &l.chores
 	if now := l.machine.Time(); now != c.time || c.since == 0 {

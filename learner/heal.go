@@ -20,7 +20,7 @@ type Disk struct {
 	paxos.StoreOf
 	Standing paxos.Standing
 	Why      string
-	At       paxos.Slot // of the configuration on the disk
+	At       paxos.Slot // the slot in which the configuration on the disk last changed
 }
 
 type diskReport struct {
@@ -67,7 +67,7 @@ func (l *Learner) handleSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
 				old != nil && old.question >= m.Question {
 				return // a late reply from a process that has ended
 			}
-			disk.Why = fmt.Sprintf("it went back: it reports start %d after reporting a later start", m.Life.Starts)
+			disk.Why = fmt.Sprintf("it went back to an older state: its start count fell to %d", m.Life.Starts)
 		}
 	}
 	since := l.tick

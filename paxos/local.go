@@ -162,8 +162,8 @@ type Clock struct{ At int64 }
 type DiskSpace struct {
 	// Full means that the disk is nearly full.
 	Full bool
-	// Truncate means that the log takes much of the space, so the acceptor should ask learners for
-	// the snapshots that let it truncate.
+	// Truncate means that the log takes much of the space, so the acceptor should ask learners to
+	// take snapshots early. It can then drop the slots that those snapshots include.
 	Truncate bool
 }
 

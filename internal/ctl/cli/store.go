@@ -162,8 +162,9 @@ func (s *SpanFlags) AddFlags(cmd *cobra.Command) {
 	Exclusive(cmd, "prefix", "end", "from-key")
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 2 && cmd.ArgsLenAtDash() < 0 {
-			return exit.Errorf(exit.Usage, fmt.Sprintf("for the keys from %s up to that argument: %s --end %s %s",
-				human.Quote(args[0]), cmd.CommandPath(), human.Quote(args[1]), human.Quote(args[0])),
+			return exit.Errorf(exit.Usage, fmt.Sprintf("to select the keys from %s up to %s, run: %s --end %s %s",
+				human.Quote(args[0]), human.Quote(args[1]),
+				cmd.CommandPath(), human.Quote(args[1]), human.Quote(args[0])),
 				"%s: %q is not expected", cmd.CommandPath(), args[1])
 		}
 		return ExactArgs("KEY")(cmd, args)

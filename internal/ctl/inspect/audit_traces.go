@@ -51,7 +51,7 @@ func (d *auditCmd) replay() error {
 			len(r.Objections))
 	case !got.QuorumSeen():
 		return exit.Errorf(exit.Unavailable, "copy the traces of every acceptor's processes into that directory",
-			"fewer acceptors than a quorum have traces: chosen values cannot be checked")
+			"the acceptors that have traces are not a quorum: chosen values cannot be checked")
 	}
 	return nil
 }

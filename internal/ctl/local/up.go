@@ -185,8 +185,8 @@ func (u *upCmd) bringUp(ctx context.Context) error {
 		return err
 	}
 	if u.blank && !fresh {
-		return exit.Errorf(exit.Conflict, "choose an empty directory with --data; "+u.LocalCommand("start", nil)+
-			" starts these nodes as they are", "%s has data of a cluster", u.cluster.Dir())
+		return exit.Errorf(exit.Conflict, "choose an empty directory with --data, or start the existing cluster with "+
+			u.LocalCommand("start", nil), "%s already holds a cluster's data", u.cluster.Dir())
 	}
 	if err := u.checkCertificates(); err != nil {
 		return err
