@@ -28,7 +28,7 @@ const (
 // initState is not durable. After a restart the acceptor rebuilds it by asking again.
 type initState struct {
 	requested  bool         // an Init or Begin has arrived
-	begin      *paxos.Begin // the latest Begin; nil for an empty cluster
+	begin      *paxos.Begin // the latest request to start from an existing state; nil if the cluster starts empty
 	beginTick  int          // when it arrived
 	waiters    []waiter
 	standings  map[paxos.NodeID]paxos.Formed // each acceptor's latest reply
@@ -265,9 +265,9 @@ func (a *Acceptor) checkConflicts() {
 	}
 }
 
-// checkForeign mutes this disk while a quorum of the acceptors belong to another cluster. It does not if a node of the
-// disk's own cluster has sent a survey recently: then the other acceptors are in the wrong cluster. The check only
-// informs the operator: safety does not need it, because no cluster counts another's votes.
+// checkForeign mutes this disk while a quorum of the acceptors belong to another cluster. But if a node of the disk's
+// own cluster has sent a survey recently, the other acceptors are in the wrong cluster, and this disk keeps voting.
+// The check only informs the operator: safety does not need it, because no cluster counts another's votes.
 func (a *Acceptor) checkForeign() {
 	if !a.known.Done() {
 		return

@@ -61,7 +61,8 @@ func (d *delegate) record(n *memberlist.Node) (metadata, bool) {
 	return m, err == nil
 }
 
-// NotifyMerge allows every merge except that of this node's own echo (echo.go), whose states it only copies.
+// NotifyMerge allows every merge, with one exception. During a refresh, this node receives its own member list back
+// (see echo.go). NotifyMerge copies the states from that list into the table, and rejects the merge.
 func (d *delegate) NotifyMerge(nodes []*memberlist.Node) error {
 	if !d.refreshing.Load() {
 		return nil

@@ -32,7 +32,8 @@ func (l *Learner) isLearner(id paxos.NodeID) bool {
 	return l.known.Done() && l.known.Configuration.ListsLearner(id)
 }
 
-// otherLearners returns the other listed learners, sorted. A leaving learner may have the only copy of the state.
+// otherLearners returns the other listed learners, sorted. It includes learners that are being removed, because one
+// of them may have the only copy of the state.
 func (l *Learner) otherLearners() []paxos.NodeID {
 	ids := slices.Sorted(slices.Values(l.known.Configuration.ListedLearners()))
 	return slices.DeleteFunc(ids, func(id paxos.NodeID) bool { return id == l.cfg.Node })
@@ -80,7 +81,7 @@ func (l *Learner) tickMembers() {
 		l.heal()
 	}
 	if !l.known.Done() && l.tick%l.cfg.PullTicks == 1%l.cfg.PullTicks {
-		l.announce() // before the survey, which alone would tell a blank acceptor that we have no cluster
+		l.announce() // must come first: a blank acceptor that gets only the survey assumes that we have no cluster
 		l.sendAll(l.known.Candidates(l.cfg.Seeds, l.peers.Acceptors), paxos.Survey{})
 	}
 }

@@ -131,14 +131,14 @@ func (p *Proposer) leader() paxos.NodeID {
 		}
 	}
 	if best.Proposer == p.cfg.Node && best.Start == p.cfg.Start {
-		return "" // we do not lead, but a process with our id and another Start might
+		return "" // we no longer lead; compare Start too, because another process with our id might lead
 	}
 	return best.Proposer
 }
 
-// leaderMissing reports whether a quorum has heard no leader for an election timeout. Only surveys numbered since or
-// higher count. Because the acceptors judge, a proposer that merely cannot reach the leader does not depose it. A disk
-// that has promised a ballot of a later configuration does not count, because it would refuse our ballot.
+// leaderMissing reports whether a quorum has heard no leader for an election timeout. It counts only replies with
+// Question >= since. Because the acceptors judge, a proposer that merely cannot reach the leader does not depose it. A
+// disk that has promised a ballot of a later configuration does not count, because it would refuse our ballot.
 func (p *Proposer) leaderMissing(since paxos.Number) bool {
 	c := p.activeConfig()
 	return c.Count(func(disk paxos.StoreOf) bool {

@@ -197,7 +197,7 @@ func printLeader(env *cli.Env, p client.Place, err error) error {
 	switch {
 	case errors.Is(err, client.ErrNotFound):
 		sentence, _ := cli.Describe(err)
-		return exit.Errorf(exit.NotFound, "paxosctl elect NAME VALUE takes part", "%s", sentence)
+		return exit.Errorf(exit.NotFound, "to become a candidate, run paxosctl elect NAME VALUE", "%s", sentence)
 	case err != nil:
 		return err
 	case env.Format == "value":
