@@ -51,8 +51,8 @@ type Config struct {
 	Damaged bool
 	// TellTicks is the interval at which Configured is resent to a node that has an older configuration.
 	TellTicks int
-	// An acceptor with a damaged disk may restart with a blank one once the cluster has worked without it for
-	// HealTicks; 0 turns this off.
+	// HealTicks is how long the cluster must work without this acceptor's damaged disk before the acceptor may restart
+	// with a blank disk; 0 means never.
 	HealTicks int
 }
 
@@ -176,8 +176,8 @@ func (a *Acceptor) handlePrepare(from paxos.NodeID, m paxos.Prepare) {
 	if a.rejectBallot(from, m.Ballot) {
 		return
 	}
-	// For a ballot of an older configuration, only that configuration's disks may promise. For a ballot of the
-	// newest one, any listed disk may, because phase 1 then needs the previous configuration's disks too.
+	// For a ballot of an older configuration, only that configuration's disks may promise. Any listed disk may promise
+	// a ballot of the newest configuration, because its phase 1 also needs the previous one's disks.
 	if m.Ballot.Config < a.known.Configuration.Number && a.rejectUnlessVoter(from, m.Ballot) {
 		return
 	}

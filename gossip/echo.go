@@ -14,9 +14,9 @@ import (
 // or in events (hashicorp/memberlist issue 266). The exact states appear only in the state exchange of a join, which
 // the merge delegate sees.
 //
-// So this node joins an in-memory connection that echoes what is written to it. NotifyMerge reads
-// the echoed states and rejects the merge. Merging them would make this node confirm suspicions
-// that it has only heard from others.
+// So this node performs a join with itself, over an in-memory connection that echoes what is written to it. NotifyMerge
+// reads the echoed states and rejects the merge. Merging them would make this node confirm suspicions that it has only
+// heard from others.
 
 // No process can be named echoName, because process names contain a slash. echoHost is in the
 // address block reserved for documentation, and is never dialled.

@@ -62,7 +62,8 @@ func (p *Proposer) serveFinish() {
 
 // repropose ends phase 1 of a Finish. The requested slots are chosen, so every quorum has their values or has truncated
 // them. In a slot chosen before our election (below firstLed), the value with the highest ballot is the chosen one. In
-// later slots we repeat only our own values, because one ballot must not propose two values for a slot.
+// a later slot we have already proposed a value, and one ballot must not propose two. So we repeat the reported value
+// only if it was accepted in our ballot.
 func (p *Proposer) repropose(c *phase1, floor paxos.Slot) {
 	var lower []paxos.Proposal
 	for slot := max(c.first, floor); slot < c.limit; slot++ {

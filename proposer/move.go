@@ -12,8 +12,8 @@ const drainTicks = 2
 type move struct{ since int } // tick
 
 // activeConfig returns the configuration in which we lead or would campaign. We stay in the previous configuration
-// until the newest is ready. An earlier campaign could halt the cluster: it might fail for lack of new acceptors, and
-// the old disks that had promised its ballot would refuse all ballots of the previous configuration.
+// until the newest is ready. A campaign in the newest could otherwise halt the cluster: it might fail for lack of new
+// acceptors, and the old disks that had promised its ballot would refuse all ballots of the previous configuration.
 func (p *Proposer) activeConfig() *paxos.Configuration {
 	c := p.adopt.Configuration
 	switch {
