@@ -16,7 +16,7 @@ type Wanted struct {
 	Renew []paxos.NodeID
 	// Read and Write are the quorum sizes; 0 means more than half.
 	Read, Write uint32
-	// AtOnce allows a change that cannot finish without its new acceptors.
+	// AtOnce skips the check that the acceptors that stay can finish the change if the new ones fail.
 	AtOnce bool
 }
 

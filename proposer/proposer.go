@@ -71,7 +71,7 @@ type Proposer struct {
 	question       paxos.Number // of the latest survey
 	surveys        map[paxos.StoreOf]surveyReply
 	contacts       map[paxos.NodeID]*contact
-	knownConfigs   map[paxos.StoreOf]knownConfig // kept until the newest configuration has begun
+	knownConfigs   map[paxos.StoreOf]knownConfig // updated only until the newest configuration takes effect
 	followingSince int                           // the tick at which we last stopped leading
 	failures       int                           // elections lost in a row
 	stableTicks    int                           // ticks since a quorum last reported no leader
