@@ -17,7 +17,7 @@ func whyForeign(cfg Config, id paxos.Identity) string {
 	return whyOtherSeeds(cfg, id)
 }
 
-// whyOtherSeeds returns why the disk must not vote if it was created with other seeds, and otherwise "".
+// whyOtherSeeds returns "" unless the disk was created with other seeds. In that case it returns why it cannot vote.
 // The seeds stop mattering once the disk has a configuration or has left.
 func whyOtherSeeds(cfg Config, id paxos.Identity) string {
 	if id.Configuration != nil || id.Standing > paxos.Member || id.Config.Stamp() == cfg.Seeds.Stamp() {
@@ -106,7 +106,7 @@ type Status struct {
 	Floor    paxos.Slot      `json:"floor"`
 	Led      paxos.Ballot    `json:"led"`
 	Silent   uint32          `json:"silent_ticks"`
-	// Damaged is true if the disk is mute because of damage, and so may restart blank.
+	// Damaged is true if the disk is mute because of damage. The acceptor may then start again with a blank disk.
 	Damaged bool `json:"damaged,omitempty"`
 	// Configuration is the newest configuration on the disk, or nil.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`

@@ -122,9 +122,9 @@ func (l *Learner) firstConfiguration() [][]byte {
 	return [][]byte{l.cfg.Encode(paxos.Configure{Set: l.known.Configuration.Set})}
 }
 
-// proposeHold records in the log that this learner has a snapshot with the current configuration. A sole learner
-// needs two such snapshots. proposeHold waits while the second is being saved, because another Hold would trigger
-// a third snapshot.
+// proposeHold proposes a Hold: a command that says that this learner has a snapshot with the current configuration.
+// A sole learner needs two such snapshots, so its first Hold makes it save a second one. While that is being saved,
+// proposeHold does nothing, because another Hold would trigger a third snapshot.
 func (l *Learner) proposeHold() {
 	m, s := l.appliedMembers(), &l.snapshots
 	if !m.Awaits(l.cfg.Node) || s.kept.Slot < m.Configuration.At {

@@ -131,8 +131,8 @@ func (q *query) answeredBy(disk paxos.StoreOf) bool {
 
 // hasQuorum reports whether the replies cover every slot chosen before the query. It needs a Read quorum of disks
 // that have promised no ballot of a later configuration. Such a quorum proves that no later configuration has
-// chosen anything. Until c has begun, the previous configuration may also have chosen slots, so a Read quorum of its
-// disks must answer (docs/design/membership.md, Learners).
+// chosen anything. While c has not begun (c.Since is 0), the previous configuration may still choose values, so a Read
+// quorum of the previous configuration must answer (docs/design/membership.md, Learners).
 func (q *query) hasQuorum(c *paxos.Configuration) bool {
 	isLatest := func(m *paxos.Configuration) bool {
 		return m.Count(func(disk paxos.StoreOf) bool {
@@ -169,7 +169,7 @@ func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
 			}
 		}
 	}
-	// Raise the horizon here, because the votes for that slot might never arrive.
+	// Raise the horizon here, because the votes for slot q.highest might never arrive.
 	l.horizon = max(l.horizon, q.highest)
 	q.finishTick = l.tick
 	r.answered = append(r.answered, *q)

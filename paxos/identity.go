@@ -41,7 +41,7 @@ type Identity struct {
 	Node     NodeID    `json:"node"`
 	Store    StoreID   `json:"store"`
 	Config   Seeds     `json:"config"`
-	// Stores lists the disks of the first members. It is empty while forming, and once Configuration is set.
+	// Stores lists the disks of the first members. It is empty during init, and empty again once Configuration is set.
 	Stores []StoreOf `json:"stores"`
 	// Configuration is the newest known, or nil until one is in the log.
 	Configuration *Configuration `json:"configuration,omitempty"`
