@@ -7,8 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// pendingInstall is the initial state of a restored cluster, while it is being saved. The learner uses the state only
-// once it is durable, so a full disk leaves the learner blank.
+// pendingInstall is the initial state of a restored cluster, while it is being saved. The learner does not use
+// the state until it is durable. So if the disk is full, the learner stays without a state.
 type pendingInstall struct {
 	asker paxos.NodeID
 	state paxos.State

@@ -51,7 +51,8 @@ type Config struct {
 	Chores func(now paxos.LogTime) [][]byte
 	// The field Nothing, if set, is a no-op command. It needs no session, and is admitted even when disks are full.
 	Nothing []byte
-	// Sweeping, if set, reports whether the state shrinks with every applied slot.
+	// Sweeping, if set, reports whether a compaction is still freeing old history. While it is, every applied slot
+	// makes the state smaller.
 	Sweeping func() bool
 	Counting paxos.Counting
 	// Members returns the members in the machine's state. Encode encodes a paxos.Configure or paxos.Hold.
@@ -73,7 +74,7 @@ type Config struct {
 }
 
 const (
-	maxAhead  = 1 << 16 // votes further above the applied watermark are dropped, and fetched later
+	maxAhead  = 1 << 16 // votes more than this many slots above the applied watermark are dropped, and fetched later
 	maxNotify = 256     // outcomes are sent only for slots this close to the highest slot heard of
 )
 

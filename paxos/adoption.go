@@ -38,7 +38,8 @@ func (a *Adoption) At() Slot {
 	return a.Configuration.At
 }
 
-// IsVoter reports whether a disk is listed, so that its votes count.
+// IsVoter reports whether a disk's votes count. They do if the disk is in the current configuration or, during a
+// change of members, in the previous one.
 func (a *Adoption) IsVoter(from NodeID, store StoreID) bool {
 	return a.Done() && a.Configuration.Lists(StoreOf{from, store})
 }

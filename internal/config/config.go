@@ -150,13 +150,14 @@ func (s *Settings) diskFlags(set *pflag.FlagSet) {
 		"before a new one takes its place; 0: only by paxosctl member replace")
 	if s.Role == paxos.AcceptorRole {
 		set.Int64Var(&s.SegmentBytes, "segment-bytes", 16<<20, "size of a journal segment in bytes, a multiple of 512")
-		set.IntVar(&s.TruncateLearners, "truncate-learners", 2, "learners that must have a snapshot before the log below it is truncated, or all if they are fewer; 0: never")
+		set.IntVar(&s.TruncateLearners, "truncate-learners", 2, "how many learners' snapshots must cover a slot "+
+			"before it is truncated (all learners, if the cluster has fewer); 0: never truncate")
 		set.Int64Var(&s.DiskLimit, "disk-limit-bytes", 4<<30, "largest journal in bytes; only deletes are accepted "+
 			"once the journal reaches 90 % of this, or free space falls below 256 MiB (on a small disk, below 10 %)")
 		return
 	}
-	set.IntVar(&s.SnapshotBytes, "snapshot-bytes", 256<<20, "bytes of log between two snapshots; a large state "+
-		"raises this to a quarter of its size, but at most doubles it; the same on all learners")
+	set.IntVar(&s.SnapshotBytes, "snapshot-bytes", 256<<20, "bytes of log between two snapshots; a quarter of the "+
+		"state's size is used if that is more, up to twice this setting; the same on all learners")
 	set.Uint64Var(&s.SnapshotSlots, "snapshot-slots", 100000,
 		"most slots between two snapshots; the same on all learners")
 	set.Uint64Var(&s.HistoryRevisions, "history-revisions", 200000,
