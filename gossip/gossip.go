@@ -198,8 +198,9 @@ func (g *Gossip) maintain() {
 	}
 }
 
-// refreshStates copies the exact states from memberlist by joining the echo address (see echo.go).
-// It uses no network. If another join is running, it leaves the work to the next tick.
+// refreshStates finds out whether memberlist considers each process alive, suspect, dead or left. memberlist reveals
+// that only during a join, so this node joins itself (see echo.go). It uses no network. If another join is running, it
+// leaves the work to the next tick.
 func (g *Gossip) refreshStates() {
 	if !g.joinMu.TryLock() {
 		return

@@ -50,9 +50,10 @@ func (l *Learner) retrySave() {
 	}
 }
 
-// shrink proposes no-ops, one at a time, while the state is too large for the disk and every applied slot makes it
-// smaller (see Config.Sweeping). Clients cannot fill those slots, because full disks block their writes. When the state
-// stops shrinking, the snapshot may be retried at once.
+// shrink helps a state that is too large for the disk to become smaller. The state machine frees discarded data a
+// little at a time, with each slot that it applies (see Config.Sweeping). Full disks block the writes of clients, so
+// shrink supplies those slots by proposing no-ops, one at a time. When the state stops shrinking, the snapshot may be
+// retried at once.
 func (l *Learner) shrink() {
 	s := &l.snapshots
 	switch {

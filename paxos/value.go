@@ -17,7 +17,8 @@ type Command struct {
 	// The client needs no more answers for sequences below Confirmed, so their results may be forgotten.
 	Confirmed Sequence `json:"confirmed"`
 	// When the command was first submitted, all slots below Admitted had already been chosen. Admitted is the same in
-	// all copies. A copy is refused if kv's table of past commands has forgotten entries from that slot or later.
+	// all copies. Package kv detects duplicates with a table of past commands. If the table has forgotten entries from
+	// slot Admitted or later, the command may be a duplicate of one of them, so kv refuses it.
 	Admitted Slot `json:"admitted"`
 	// Client is the client service that waits for the outcome.
 	Client NodeID `json:"client"`

@@ -92,8 +92,8 @@ func (p *Proposer) handlePromise(from paxos.NodeID, m paxos.Promise) {
 	}
 }
 
-// hasQuorum reports whether a read quorum has sent complete reports. If the previous configuration
-// takes part, its disks must promise too, until the rest are too few to choose a value or to serve a read.
+// hasQuorum reports whether a read quorum has sent complete reports. If the previous configuration takes part, enough
+// of its disks must also promise, so that the other disks are too few to choose a value or to serve a read.
 func (c *phase1) hasQuorum() bool {
 	complete := func(disk paxos.StoreOf) bool { return c.reports[disk].complete }
 	return c.own.Count(complete) >= int(c.own.Read) && (c.before == nil || c.before.Count(complete) >= c.before.Lead())

@@ -63,7 +63,7 @@ func (a *attempts) forgetOldest() {
 // and H. Cheng, Start-Time Fair Queueing, 1997).
 type queue struct {
 	flows   []*flow // only non-empty ones
-	served  int     // virtual time: the last popped flow's served, before that pop
+	served  int     // virtual time: the value of flow.served just before the latest pop
 	count   int     // commands
 	bytes   int
 	pending map[paxos.CommandName]bool     // commands that are queued or in flight

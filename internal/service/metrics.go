@@ -146,8 +146,8 @@ func (r *running) securityMetrics(set *metrics.Set) {
 		func() float64 { return float64(r.parts.Audit.Lost()) })
 }
 
-const leaderKnown = "1 if this node knows the leader: a proposer from the acceptors, others from gossip or the " +
-	"last reply."
+const leaderKnown = "1 if this node knows the leader. A proposer learns it from the acceptors, other nodes from " +
+	"gossip or the last reply."
 
 func (r *running) leaderHint() paxos.NodeID {
 	if r.gossip == nil {

@@ -53,7 +53,7 @@ func (r *running) proposerMetrics(g *metrics.Group) {
 	})
 }
 
-const outside = "1 if this node is not a member and none is missing in its place: it waits to be added, or has left."
+const outside = "1 if this node waits to be added or has left, and the cluster needs no member with its id."
 
 const cloned = "Acceptors whose messages this node refuses because their disks were rolled back or copied."
 

@@ -66,8 +66,8 @@ including resetting a lost password.`,
 		Example: "  paxosctl user add root\n  paxosctl user grant-role root root\n  paxosctl auth enable\n  " +
 			"paxosctl auth status",
 	}, changeCommand(env,
-		&cobra.Command{Use: "enable", Short: "Requires a user with the right for every request.", Args: cli.ExactArgs(),
-			Example: "  paxosctl auth enable"},
+		&cobra.Command{Use: "enable", Short: "Requires every request to come from a user with permission.",
+			Args: cli.ExactArgs(), Example: "  paxosctl auth enable"},
 		"users are enabled", func(ctx context.Context, p *cli.Cluster, _ []string) (client.UsersChanged, error) {
 			changed, err := p.EnableAuth(ctx)
 			if err == nil && !p.Secure && p.Kube == nil {

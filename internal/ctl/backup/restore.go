@@ -28,7 +28,8 @@ func Restore(env *cli.Env) *cobra.Command {
 		Long: `All nodes must run and be blank: started with new directories and not initialised (paxosctl local up
 --blank). The new cluster has everything in the backup. Its revisions start far above the backup's,
 and older history is compacted, so that old watchers notice. The whole file is checked first. Repeat
-the command to resume; after success, that only gives the state to learners that have none.
+the command to resume an interrupted restore. Repeating a finished restore only sends the state to
+learners that have none.
 
 --prefix writes the matching keys into an existing cluster as paxosctl import does, without their
 leases. It skips sent values, locks and elections. Other keys stay. Repeat the command within

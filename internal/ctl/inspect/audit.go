@@ -31,9 +31,10 @@ func Audit(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "audit", Short: "Checks that the nodes have kept the rules of the protocol.", Args: cli.ExactArgs(),
 		Long: `It looks for two values in a slot, an acceptor whose promise, floor or highest slot fell, a vote
-below a promise, a slot applied twice, and learners that differ. Only --watch, which checks every
-second, sees a number fall. The report also lists what could not be checked. Exit code 1: a rule was
-broken. Exit code 5: fewer acceptors than a quorum answered, or only one of several learners.
+below a promise, a slot applied twice, and learners that differ. To detect that a promise, floor or
+highest slot fell, use --watch, which checks every second. The report also lists what could not be
+checked. Exit code 1: a rule was broken. Exit code 5: fewer acceptors than a quorum answered, or
+only one of several learners.
 
 --traces checks every vote in the traces that nodes write to the directory in
 ` + audit.TraceVariable + ` (for tests: each is as large as the log). Exit code 5: fewer acceptors than

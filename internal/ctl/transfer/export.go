@@ -54,9 +54,10 @@ empty file; any other file needs --overwrite (exit code 4). Exit code 3: the rev
 during the export.
 
 JSON Lines has one line for each key, {"key":"a","value":"1"}, with key_base64 or value_base64 for
-binary data. CSV has the columns key, value and encoding. The encoding json marks quoted cells as
-JSON strings, which protects 007, dates and formulas from spreadsheets; base64 marks a binary value,
-base64-both a binary key. Excel cuts cells at 32,767 characters.
+binary data. CSV has the columns key, value and encoding. In a row with the encoding json, a cell in
+quotation marks is a JSON string. The quotation marks keep spreadsheets from altering text such as
+007, dates and formulas. The encoding base64 means that the value is in base64, and base64-both that
+the key is too. Excel cuts cells at 32,767 characters.
 
 Leased keys are exported without their lease, so they do not expire after an import. Keys below
 values/, locks/ and elections/ are left out unless --prefix names them.`,

@@ -54,8 +54,8 @@ func Import(env *cli.Env) *cobra.Command {
 		Use: "import FILE|-", SuggestFor: []string{"restore", "load"},
 		Short: "Writes the keys of a file into the store.", Args: cli.ExactArgs("FILE"),
 		Long: `It reads JSON Lines and CSV, also as spreadsheets save them, and the output of consul kv export and
-etcdctl get -w json. Consul's flags count as keys of their own. An existing key gets the file's
-value and loses its lease; other keys stay.
+etcdctl get -w json. If a Consul key has flags, they are stored and counted as an extra key. An
+existing key gets the file's value and loses its lease; other keys stay.
 
 It checks the whole file first: a bad line is exit code 2, and nothing is written. Then it writes up
 to ` + fmt.Sprint(BlockKeys) + ` keys in each revision, so readers see a partial import. A later failure
