@@ -18,7 +18,7 @@ func TestABackupWithoutAQuorumSaysSoAndNamesStale(t *testing.T) {
 	}})
 	got := backedUp(t, at, "b", "--timeout", "1s", "-o", "json")
 	if got.code != ExitUnavailable || !strings.Contains(got.err, `"detail":"no quorum"`) ||
-		!strings.Contains(got.err, "with --stale") {
+		!strings.Contains(got.err, "use --stale") {
 		t.Error(got)
 	}
 }

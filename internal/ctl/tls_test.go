@@ -81,7 +81,7 @@ func TestCommandsSpeakTLSWhereTheClusterDoes(t *testing.T) {
 		{"put k v --endpoints https://" + secure, nil, ExitUnavailable, "--tls-ca FILE names the authority to trust"},
 		{"put k v --endpoints " + plain + " " + ca, nil, ExitUnavailable,
 			"there is no TLS at that port: leave out --tls-ca"},
-		{"put k v --endpoints " + plain, variables, ExitUnavailable, "there is no TLS at that port: http:// in place"},
+		{"put k v --endpoints " + plain, variables, ExitUnavailable, "there is no TLS at that port: use http://"},
 		{"put k v --endpoints http://" + plain + " " + ca, nil, ExitUsage,
 			"--endpoints uses http://, which cannot be combined with --tls-ca"},
 		{"put k v --endpoints " + secure + " --tls-ca nix", nil, ExitUsage, "open nix: no such file"},
