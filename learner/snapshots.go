@@ -284,7 +284,7 @@ func (l *Learner) noteDigest(id paxos.NodeID, m paxos.StateIs) {
 }
 
 // compareDigests stops this learner if more than half of the learners have another digest for slot. If the learners
-// disagree and no digest has a majority, this learner also stops, but only after all have reported or the wait has
+// disagree and no digest has that many, this learner also stops, but only after all have reported or the wait has
 // timed out.
 func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
 	s := l.snapshots.digests[slot]
