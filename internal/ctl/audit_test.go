@@ -216,7 +216,8 @@ func TestAuditOfTraces(t *testing.T) {
 	write("proposer1", paxos.Prepare{Ballot: ballot, First: 1}, paxos.Heartbeat{Ballot: ballot, Chosen: 7})
 	got := run(t.Context(), nil, "audit", "--traces", dir)
 	if got.code != ExitUnavailable || !strings.Contains(got.out, "objections: none") || !strings.Contains(got.out, "not judged: watermarks above slot 1") ||
-		!strings.Contains(got.out, "learner1 has no trace: the slots") || !strings.Contains(got.err, "the acceptors that have traces are not a quorum") {
+		!strings.Contains(got.out, "learner1 has no trace: the slots") ||
+		!strings.Contains(got.err, "the acceptors that have traces are not a quorum") {
 		t.Error(got)
 	}
 	dir = t.TempDir()
