@@ -9,6 +9,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/ctl/cli"
+	"paxos/paxos"
 	"paxos/test/ports"
 )
 
@@ -152,5 +153,15 @@ func TestTheDirectoryMayBeInTheEnvironment(t *testing.T) {
 	}
 	if got := run(t.Context(), nil, "local", "status", "--data", "here"); !strings.Contains(got.err, "in here") {
 		t.Error(got)
+	}
+}
+
+func TestWithProposersButNoLeaderTheHintIsToLookAtAcceptors(t *testing.T) {
+	t.Chdir(t.TempDir())
+	proposer := answers(t, 200, client.Leader{Node: "proposer1", Answering: 1, Needed: 2})
+	at := answers(t, 200, client.Members{Members: []client.Member{{ID: "proposer1", Role: paxos.ProposerRole, REST: proposer, State: "alive"}}})
+	got := run(t.Context(), nil, "leader", "--endpoints", at)
+	if got.code != ExitUnavailable || !strings.Contains(got.err, "hears 1 acceptor of 2 needed") || !strings.Contains(got.err, "start acceptors; paxosctl status") || strings.Contains(got.err, "is the cluster there") {
+		t.Errorf("%v", got)
 	}
 }
