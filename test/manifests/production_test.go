@@ -118,8 +118,9 @@ func TestTheManualKnowsProductionsDisk(t *testing.T) {
 	gib := func(q *resource.Quantity) string {
 		return strconv.FormatFloat(float64(q.Value())/(1<<30), 'f', -1, 64) + " GiB"
 	}
-	want := fmt.Sprintf("`production` sets `PAXOS_DISK_LIMIT_BYTES` to %s, for 4 GiB of memory and volumes of %s.", gib(&journal), gib(volume))
-	if !strings.Contains(string(text), want) {
+	want := fmt.Sprintf("`production` sets `PAXOS_DISK_LIMIT_BYTES` to %s, "+
+		"which suits 4 GiB of memory and volumes of %s.", gib(&journal), gib(volume))
+	if !strings.Contains(strings.Join(strings.Fields(string(text)), " "), want) {
 		t.Errorf("docs/reference/settings.md does not say: %s", want)
 	}
 }
