@@ -141,3 +141,6 @@ func (a *Acceptor) Missed() bool {
 func (a *Acceptor) Discardable() bool {
 	return a.cfg.Damaged || a.mute == "" && a.identity.Standing != paxos.Member
 }
+
+// Vote returns the ballot under which a slot was last accepted, or the zero ballot.
+func (a *Acceptor) Vote(slot paxos.Slot) paxos.Ballot { return a.accepted[slot].ballot }

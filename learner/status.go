@@ -70,3 +70,15 @@ func (l *Learner) Left() bool { return l.members.left }
 
 // Running returns the discovered learners. The caller must not modify the slice.
 func (l *Learner) Running() []paxos.NodeID { return l.peers.Learners }
+
+// Peek returns the entry that is known to be chosen for a slot. The value of a slot that is not applied may be missing.
+func (l *Learner) Peek(slot paxos.Slot) (entry paxos.Entry, chosen bool) {
+	if _, kept := l.log.digest(slot); kept {
+		return l.log.entries[slot-l.log.floor].entry, true
+	}
+	t := l.open[slot]
+	if t == nil || t.chosen == nil {
+		return entry, false
+	}
+	return paxos.Entry{Slot: slot, Ballot: t.chosen.ballot, Value: t.values[t.chosen.digest]}, true
+}

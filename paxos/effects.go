@@ -117,11 +117,12 @@ const (
 	EventTruncated
 	EventRead
 	EventConfigured
+	EventBackoff // a proposer misses a leader, and waits Count milliseconds before it campaigns
 )
 
 var eventKinds = []string{"prepare", "promise", "accept", "accepted", "nack", "learn", "chosen", "applied",
 	"notify", "elected", "stepped-down", "campaign", "catch-up", "propose", "refused", "standing", "finish",
-	"handover", "rejected", "snapshot", "truncated", "read", "configured"}
+	"handover", "rejected", "snapshot", "truncated", "read", "configured", "backoff"}
 
 func (k EventKind) String() string { return enumName(eventKinds, int(k)) }
 
@@ -139,4 +140,12 @@ type Event struct {
 	Slot   Slot   // the first slot concerned, or 0
 	Count  int    // how many slots, commands or votes
 	Reason Reason // of a refusal
+}
+
+// Concerns reports whether the event is about the given slot.
+func (e *Event) Concerns(slot Slot) bool {
+	if e.Kind == EventAccept || e.Kind == EventAccepted || e.Kind == EventLearn {
+		return e.Slot <= slot && slot < e.Slot+Slot(e.Count)
+	}
+	return e.Slot == slot
 }

@@ -160,6 +160,7 @@ func (p *Proposer) tickFollowing() {
 	p.stableTicks = 0
 	if p.backoff < 0 {
 		p.backoff = p.dice.Below(p.baseBackoff() << min(p.failures, maxDoublings))
+		p.event(paxos.Event{Kind: paxos.EventBackoff, Count: p.backoff * int(p.cfg.TickMillis)})
 	}
 	if p.backoff > 0 {
 		p.backoff--
