@@ -155,6 +155,8 @@ type Health struct {
 	ClusterVersion *ClusterVersion `json:"cluster_version,omitempty"`
 	// Listeners are a client service's configured ports for other APIs.
 	Listeners []Listener `json:"listeners,omitempty"`
+	// CutFrom lists the nodes to which this node sends no messages, because of paxosctl local cut.
+	CutFrom []paxos.NodeID `json:"cut_from,omitempty"`
 }
 
 // Listener is a port for etcd's or Consul's API.

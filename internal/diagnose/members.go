@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"paxos/client"
 	"paxos/internal/human"
 	"paxos/paxos"
 )
@@ -108,4 +109,13 @@ func DescribeConfiguration(c *paxos.Configuration) string {
 		return text + "; it is not complete: the learners have not saved the state yet"
 	}
 	return text
+}
+
+// ChangeComplete reports whether the last change of members is complete, and a write quorum of disks knows that. Only
+// then may the disks that left be deleted.
+func ChangeComplete(m client.Membership) bool {
+	now := m.Configuration
+	return now.Complete() && now.Count(func(disk paxos.StoreOf) bool {
+		return slices.ContainsFunc(m.Disks, func(d client.SeenDisk) bool { return d.StoreOf == disk && d.At >= now.At })
+	}) >= int(now.Write)
 }

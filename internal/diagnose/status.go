@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -27,6 +28,29 @@ type NodeStatus struct {
 type Status struct {
 	Leader paxos.NodeID `json:"leader"`
 	Nodes  []NodeStatus `json:"nodes"`
+}
+
+// Examine calls ask for all nodes concurrently, and finds the leader in the answers.
+func Examine(nodes []Target, ask func(Target) NodeStatus) Status {
+	st := Status{Nodes: make([]NodeStatus, len(nodes))}
+	var asking sync.WaitGroup
+	for i, t := range nodes {
+		asking.Go(func() { st.Nodes[i] = ask(t) })
+	}
+	asking.Wait()
+	st.FindLeader()
+	return st
+}
+
+// StatusOf returns a node's status, given the result of a request for its health.
+func StatusOf(t Target, h client.Health, err error) NodeStatus {
+	switch {
+	case err != nil:
+		return NodeStatus{Target: t, Problem: err.Error(), Err: err}
+	case h.Node != t.ID:
+		return NodeStatus{Target: t, Problem: fmt.Sprintf("%s answers there", h.Node)}
+	}
+	return NodeStatus{Target: t, Health: &h}
 }
 
 func DescribeFull(ids []paxos.NodeID) string {

@@ -168,3 +168,9 @@ func (c *Cluster) lastWords(id paxos.NodeID) string {
 	}
 	return last
 }
+
+// StatusIn returns the status of a node's process in the cluster in dir.
+func StatusIn(dir string, id paxos.NodeID) Status {
+	_, status, _ := (&Cluster{opts: Options{Dir: dir}}).find(id) // Stopped after an error
+	return status
+}

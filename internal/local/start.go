@@ -97,6 +97,9 @@ func (c *Cluster) Start(ids ...paxos.NodeID) error {
 	if err := closeInherited(); err != nil {
 		return err
 	}
+	if err := c.saveProgram(); err != nil {
+		return err
+	}
 	for _, n := range missing {
 		if err := c.launch(n); err != nil {
 			return fmt.Errorf("%s: %w", n.ID, err)
@@ -142,6 +145,7 @@ func (c *Cluster) launch(n Node) error {
 	argv := append(slices.Clone(c.opts.Program), c.arguments(n)...)
 	cmd := exec.Command(argv[0], argv[1:]...) // #nosec G204 -- a copy of this program, and no shell reads it
 	cmd.Stdout, cmd.Stderr, cmd.Dir, cmd.Env = log, log, c.opts.Dir, environment(n, argv)
+	cmd.Env = append(cmd.Env, DirVariable+"="+c.opts.Dir)
 	start := Spawn
 	if !c.opts.Attached {
 		start, cmd.SysProcAttr = (*exec.Cmd).Start, apart(false)

@@ -47,6 +47,7 @@ type Hub struct {
 
 	disconnects disconnects
 	versions    versions
+	cut         atomic.Pointer[[]paxos.NodeID]
 
 	sending   sync.Mutex
 	unflushed []*sendQueue // to which Send has added something
@@ -108,6 +109,10 @@ func (h *Hub) enqueue(q *sendQueue, m queuedMessage) {
 
 func (h *Hub) send(m queuedMessage) {
 	e := &m.envelope
+	if slices.Contains(h.CutFrom(), e.To) {
+		h.Lost.Add(1)
+		return
+	}
 	h.mu.RLock()
 	l := h.links[e.To]
 	in := h.inbound[e.To]
@@ -140,6 +145,17 @@ func (h *Hub) send(m queuedMessage) {
 		// The node is unknown, or asked over HTTP and has gone. A link for each of them would be too many.
 		h.Lost.Add(1)
 	}
+}
+
+// Cut makes the hub drop all messages to these nodes, and to no others. The streams stay open.
+func (h *Hub) Cut(nodes []paxos.NodeID) { h.cut.Store(&nodes) }
+
+// CutFrom returns the nodes of the last Cut.
+func (h *Hub) CutFrom() []paxos.NodeID {
+	if nodes := h.cut.Load(); nodes != nil {
+		return *nodes
+	}
+	return nil
 }
 
 // isForOneProcess tells which messages must reach one process only, if there are two under one id: each would answer

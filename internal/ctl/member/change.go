@@ -267,7 +267,7 @@ func (c *memberChange) finish(ctx context.Context, begun time.Time) error {
 		c.Note("warning: %s", step.Warning)
 	}
 	if err := c.await(ctx, "learners to save the state",
-		func() bool { return past() || c.isKnownComplete() }); err != nil {
+		func() bool { return past() || diagnose.ChangeComplete(c.Now) }); err != nil {
 		return err
 	}
 	if step.Configuration = c.Now.Configuration; made.Before != nil {
@@ -282,15 +282,6 @@ func (c *memberChange) finish(ctx context.Context, begun time.Time) error {
 	step.CompleteMillis = paxos.Number(took.Milliseconds())
 	c.steps = append(c.steps, step)
 	return nil
-}
-
-func (c *memberChange) isKnownComplete() bool {
-	now := c.Now.Configuration
-	return now.Complete() && now.Count(func(disk paxos.StoreOf) bool {
-		return slices.ContainsFunc(c.Now.Disks, func(d client.SeenDisk) bool {
-			return d.StoreOf == disk && d.At >= now.At
-		})
-	}) >= int(now.Write)
 }
 
 func leavers(before, now *paxos.Configuration) []paxos.NodeID {

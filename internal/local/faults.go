@@ -1,0 +1,294 @@
+package local
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"syscall"
+	"time"
+
+	"paxos/paxos"
+)
+
+// DirVariable names the environment variable that tells a node the directory of its local cluster.
+const DirVariable = "PAXOS_LOCAL_DIR"
+
+// FaultsChanged tells a node to read the faults again. Unlike SIGUSR1, it does not kill a process that has no handler
+// yet.
+const FaultsChanged = syscall.SIGWINCH
+
+// healTimeout limits the undoing of one fault.
+const healTimeout = time.Minute
+
+// FaultKind says what a fault does to its nodes.
+type FaultKind string
+
+// The kinds of faults.
+const (
+	Kill     FaultKind = "kill"
+	Stop     FaultKind = "stop"
+	Pause    FaultKind = "pause"
+	Cut      FaultKind = "cut"       // no protocol message passes between Nodes and From
+	LostDisk FaultKind = "lost-disk" // an acceptor starts again with an empty directory
+	Guests   FaultKind = "guests"    // further acceptors are started, and become members
+)
+
+// Fault is a change to a cluster that is undone after a time.
+type Fault struct {
+	ID    string         `json:"id"`
+	Kind  FaultKind      `json:"kind"`
+	Nodes []paxos.NodeID `json:"nodes"`
+	From  []paxos.NodeID `json:"from,omitempty"` // the other side of a cut; by default all other nodes
+	Scene string         `json:"scene,omitempty"`
+	Until time.Time      `json:"until"`
+}
+
+// CutFrom returns the nodes from which the fault separates a node.
+func (f Fault) CutFrom(id paxos.NodeID) []paxos.NodeID {
+	switch {
+	case f.Kind == Cut && slices.Contains(f.Nodes, id):
+		return f.From
+	case f.Kind == Cut && slices.Contains(f.From, id):
+		return f.Nodes
+	}
+	return nil
+}
+
+// ErrBadFault means that a fault is not possible as it is described.
+var ErrBadFault = errors.New("invalid fault")
+
+// Faults injects faults into the cluster in Dir, and undoes them. It records each fault in Dir before it acts, so any
+// process can undo it. Client services do so when its time is over.
+type Faults struct {
+	Dir string
+	// Authorization is the header with which members are changed, if the store has users.
+	Authorization string
+}
+
+func (f *Faults) file() string { return filepath.Join(f.Dir, "run", "faults") }
+
+// List returns the faults that are on, oldest first.
+func (f *Faults) List() (list []Fault, err error) {
+	text, err := os.ReadFile(f.file())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &list)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", f.file(), err)
+	}
+	return list, nil
+}
+
+// Cluster returns the cluster as it is now, able to start nodes.
+func (f *Faults) Cluster() (*Cluster, error) {
+	o, _, err := Saved(f.Dir)
+	if err != nil {
+		return nil, err
+	}
+	if text, err := os.ReadFile(programFile(f.Dir)); err == nil {
+		_ = json.Unmarshal(text, &o.Program) // Start reports a missing program
+	}
+	return New(o)
+}
+
+func programFile(dir string) string { return filepath.Join(dir, "run", "program") }
+
+func (c *Cluster) saveProgram() error {
+	text, err := json.Marshal(c.opts.Program)
+	if err != nil {
+		return err
+	}
+	return replace(programFile(c.opts.Dir), text, 0o644)
+}
+
+// edit changes the record of faults, and tells all nodes.
+func (f *Faults) edit(change func([]Fault) []Fault) error {
+	unlock, err := lock(filepath.Dir(f.file()))
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	list, err := f.List()
+	if err != nil {
+		return err
+	}
+	text, err := json.Marshal(change(list))
+	if err != nil {
+		return err
+	}
+	if err := replace(f.file(), text, 0o644); err != nil {
+		return err
+	}
+	c, err := f.Cluster()
+	if err != nil {
+		return err
+	}
+	for _, n := range c.nodes {
+		err = errors.Join(err, c.signal(n, FaultsChanged))
+	}
+	return err
+}
+
+// Inject applies a fault, and returns it with its ID. If it has an ID, it must be healed even after an error.
+func (f *Faults) Inject(ctx context.Context, fault Fault) (Fault, error) {
+	c, err := f.Cluster()
+	if err != nil {
+		return Fault{}, err
+	}
+	if err := c.completeFault(&fault); err != nil {
+		return Fault{}, err
+	}
+	if err := f.edit(func(list []Fault) []Fault { return append(list, fault) }); err != nil {
+		return fault, err
+	}
+	switch fault.Kind {
+	case Kill:
+		err = c.Kill(fault.Nodes...)
+	case Stop:
+		err = c.Stop(ctx, fault.Nodes...)
+	case Pause:
+		err = c.Pause(fault.Nodes...)
+	case Cut:
+		err = f.awaitCuts(ctx, c)
+	case LostDisk:
+		err = c.loseDisk(ctx, fault.Nodes[0])
+	case Guests:
+		err = f.addGuests(ctx, c, fault.Nodes)
+	}
+	return fault, err
+}
+
+// completeFault checks a fault, and sets its ID and defaults.
+func (c *Cluster) completeFault(f *Fault) error {
+	f.ID, f.Nodes, f.From = rand.Text(), paxos.Union(f.Nodes), paxos.Union(f.From)
+	named := func(id paxos.NodeID) bool { return slices.Contains(f.Nodes, id) }
+	if len(f.Nodes) == 0 {
+		return fmt.Errorf("%w: no node is named", ErrBadFault)
+	}
+	if f.Kind == Guests {
+		if slices.ContainsFunc(c.nodes, func(n Node) bool { return named(n.ID) }) {
+			return fmt.Errorf("%w: the cluster already has one of %v", ErrBadFault, f.Nodes)
+		}
+		return nil
+	}
+	if _, err := c.pick(slices.Concat(f.Nodes, f.From)); err != nil {
+		return err
+	}
+	if f.Kind == Cut && len(f.From) == 0 {
+		for _, n := range c.nodes {
+			if !named(n.ID) {
+				f.From = append(f.From, n.ID)
+			}
+		}
+	}
+	if f.Kind == Cut && (len(f.From) == 0 || slices.ContainsFunc(f.From, named)) {
+		return fmt.Errorf("%w: a cut needs two sides that share no node", ErrBadFault)
+	}
+	return nil
+}
+
+// awaitCuts waits until every running node that answers has applied the recorded cuts.
+func (f *Faults) awaitCuts(ctx context.Context, c *Cluster) error {
+	ctx, cancel := context.WithTimeout(ctx, killPatience)
+	defer cancel()
+	return poll(ctx, pollEvery, func() (bool, string, error) {
+		list, err := f.List()
+		running := slices.DeleteFunc(c.Nodes(), func(n Node) bool { return c.State(n.ID).Status != Running })
+		late := c.ask(ctx, running, func(ctx context.Context, n Node) string {
+			var want []paxos.NodeID
+			for _, fault := range list {
+				if time.Now().Before(fault.Until) {
+					want = paxos.Union(want, fault.CutFrom(n.ID))
+				}
+			}
+			if h, err := c.Health(ctx, n.ID); err == nil && !slices.Equal(h.CutFrom, want) {
+				return string(n.ID)
+			}
+			return ""
+		})
+		return len(late) == 0 && err == nil, fmt.Sprintf("%v to apply the cuts; is their release older?", late), err
+	})
+}
+
+// Extend moves the end of the matching faults, and returns them.
+func (f *Faults) Extend(match func(Fault) bool, until time.Time) (found []Fault, err error) {
+	if list, err := f.List(); err != nil || !slices.ContainsFunc(list, match) {
+		return nil, err
+	}
+	err = f.edit(func(list []Fault) []Fault {
+		for i := range list {
+			if match(list[i]) {
+				list[i].Until = until
+				found = append(found, list[i])
+			}
+		}
+		return list
+	})
+	return found, err
+}
+
+// HealExpired undoes the faults whose time is over.
+func (f *Faults) HealExpired(ctx context.Context) error {
+	_, err := f.Heal(ctx, func(fault Fault) bool { return !time.Now().Before(fault.Until) })
+	return err
+}
+
+// Heal undoes the matching faults, newest first, and returns them. A fault that cannot be undone stays recorded, and
+// expires again a minute later.
+func (f *Faults) Heal(ctx context.Context, match func(Fault) bool) ([]Fault, error) {
+	// The extension keeps client services from undoing the same faults meanwhile.
+	found, err := f.Extend(match, time.Now().Add(healTimeout))
+	for _, fault := range slices.Backward(found) {
+		if failed := f.undo(ctx, fault); failed != nil {
+			err = errors.Join(err, fmt.Errorf("undo %s of %v: %w", fault.Kind, fault.Nodes, failed))
+		}
+	}
+	return found, err
+}
+
+func (f *Faults) undo(ctx context.Context, fault Fault) error {
+	ctx, cancel := context.WithTimeout(ctx, healTimeout)
+	defer cancel()
+	c, err := f.Cluster()
+	if err != nil {
+		return err
+	}
+	removed := func(id paxos.NodeID) bool { _, has := c.Node(id); return !has }
+	switch nodes := slices.DeleteFunc(slices.Clone(fault.Nodes), removed); {
+	case len(nodes) == 0:
+	case fault.Kind == Kill, fault.Kind == Stop:
+		err = c.startAndWait(ctx, nodes)
+	case fault.Kind == Pause:
+		err = c.Resume(nodes...)
+	case fault.Kind == LostDisk:
+		err = f.admitDisk(ctx, c, nodes[0])
+	case fault.Kind == Guests:
+		err = f.removeGuests(ctx, c, nodes)
+	}
+	if err != nil {
+		return err
+	}
+	err = f.edit(func(list []Fault) []Fault {
+		return slices.DeleteFunc(list, func(other Fault) bool { return other.ID == fault.ID })
+	})
+	if err == nil && fault.Kind == Cut {
+		err = f.awaitCuts(ctx, c)
+	}
+	return err
+}
+
+func (c *Cluster) startAndWait(ctx context.Context, ids []paxos.NodeID) error {
+	if err := c.Start(ids...); err != nil {
+		return err
+	}
+	return c.WaitAnswering(ctx, nil, ids...)
+}
