@@ -1,0 +1,66 @@
+package scene
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"paxos/client"
+	"paxos/paxos"
+)
+
+var counterScene = &Scene{
+	Name:  "counter",
+	Title: text("A replicated counter", "Um contador replicado"),
+	About: text("The same commands in the same order give the same state. A resent increment counts once.",
+		"Os mesmos comandos na mesma ordem dão o mesmo estado. Um incremento reenviado conta uma vez."),
+	script: counter,
+}
+
+func counter(p *play) {
+	const visits = 3
+	visit := func(n, through int) paxos.Slot {
+		return p.write(p.services[through%len(p.services)],
+			func(ctx context.Context, c *client.Client) (client.Written, error) {
+				return c.Increment(ctx, p.key("visits"), 1, client.Key(fmt.Sprint(p.name, "-", n)))
+			}).Slot
+	}
+	start := p.put(p.services[0], "visits", "0", p.learners)
+	p.say(text("We count the visits of a page. Each learner (%s) keeps its own copy of the counter, which starts at 0.",
+		"Contamos as visitas de uma página. Cada learner (%s) guarda a sua cópia do contador, que começa em 0.",
+		names(p.learners)), p.seen.slot(start))
+
+	p.mark()
+	var slots []paxos.Slot
+	var evidence events
+	for n := range visits {
+		slots = append(slots, visit(n, n))
+		p.awaitApplied(slots[n], p.learners)
+		evidence = append(evidence, p.seen.slot(slots[n]).kind("applied", "notify").at(p.learners...)...)
+	}
+	for _, learner := range p.learners {
+		var order []paxos.Slot
+		for _, e := range evidence.kind("applied").at(learner) {
+			order = append(order, e.Slot)
+		}
+		p.check(slices.Equal(order, slots) && slices.IsSorted(order), "%s applied %v, not %v", learner, order, slots)
+	}
+	p.checkLearners("visits", fmt.Sprint(visits))
+	p.say(text("The log holds commands, not results: “add 1” in the slots %v. Every learner applied them in that "+
+		"order, so every copy is %d.",
+		"O log guarda comandos, não resultados: “some 1” nos slots %v. Cada learner os aplicou nessa ordem, então "+
+			"todas as cópias valem %d.", slots, visits), evidence)
+	p.ask(text("The last visitor got no answer, and sends the same request again. What is the counter afterwards?",
+		"O último visitante não recebeu resposta e reenvia o mesmo pedido. Quanto vale o contador depois?"), 0,
+		text("%d", "%d", visits), text("%d", "%d", visits+1), text("It depends on the learner", "Depende do learner"))
+
+	p.mark()
+	again := visit(visits-1, visits)
+	p.await("the copy was applied", func() bool { return len(p.seen.kind("applied").nodes()) == len(p.learners) })
+	p.check(again == slots[visits-1], "the copy was answered with slot %d", again)
+	p.checkLearners("visits", fmt.Sprint(visits))
+	p.say(text("Still %d. The copy entered the log, but it carries the same idempotency key. So each learner skipped "+
+		"it, and repeated the answer of slot %d.",
+		"Ainda %d. A cópia entrou no log, mas leva a mesma chave de idempotência. Por isso cada learner a ignorou e "+
+			"repetiu a resposta do slot %d.", visits, again), p.seen.slot(p.seen.kind("applied").first().Slot))
+}

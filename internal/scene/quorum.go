@@ -1,0 +1,84 @@
+package scene
+
+import (
+	"errors"
+	"time"
+
+	"paxos/client"
+)
+
+var quorumScene = &Scene{
+	Name:  "quorum",
+	Title: text("Losing the quorum", "Perder o quórum"),
+	About: text("One acceptor stops, then another, and both return. What 503 and 504 mean.",
+		"Um acceptor para, depois outro, e os dois voltam. O que 503 e 504 significam."),
+	script: quorum,
+}
+
+// doomedTimeout is the deadline of a write that cannot be chosen.
+const doomedTimeout = 1500 * time.Millisecond
+
+func quorum(p *play) {
+	if !p.needs(1, 3) {
+		return
+	}
+	spare, last, service := p.acceptors[p.quorum():], p.acceptors[p.quorum()-1], p.services[0]
+	p.ask(text("There are %d acceptors, and we will stop %s. Will writes still succeed?",
+		"Há %d acceptors, e vamos parar %s. As escritas ainda vão funcionar?", len(p.acceptors), names(spare)), 0,
+		text("Yes", "Sim"), text("No", "Não"))
+	p.stop(spare...)
+	p.mark()
+	slot := p.put(service, "enough", "yes", p.learners)
+	voters := p.seen.slot(slot).kind("accepted").nodes()
+	p.check(len(voters) == p.quorum(), "%s voted, though %s should be stopped", names(voters), names(spare))
+	p.say(text("Yes. %s accepted slot %d, and %d of %d are a quorum.",
+		"Sim. %s aceitaram o slot %d, e %d de %d formam um quórum.", names(voters), slot, p.quorum(), len(p.acceptors)),
+		p.seen.slot(slot))
+	p.ask(text("Now we stop %s too. What happens to a write?",
+		"Agora paramos também %s. O que acontece a uma escrita?", last), 1,
+		text("The remaining acceptors choose it", "Os acceptors restantes a escolhem"),
+		text("It gets an error", "Ela recebe um erro"))
+
+	p.mark()
+	p.stop(last)
+	early := <-p.try(service, "early", doomedTimeout)
+	p.check(early.err != nil, "a write succeeded without a quorum")
+	p.awaitEvent("the leader stepped down", func() events { return p.seen.kind("stepped-down") })
+	unknown := errors.Is(early.err, client.ErrUnknown)
+	if unknown {
+		p.say(text("The answer is 504, unknown. The leader had already sent Accept, so an acceptor may have the "+
+			"value. It is not chosen now, but a later leader may find it and finish it.",
+			"A resposta é 504, desconhecido. O líder já tinha enviado Accept, então um acceptor pode ter o valor. Ele "+
+				"não foi escolhido agora, mas um líder futuro pode encontrá-lo e concluí-lo."),
+			p.seen.kind("accept", "accepted", "stepped-down"))
+	}
+	p.mark()
+	late := <-p.try(service, "late", doomedTimeout)
+	p.check(errors.Is(late.err, client.ErrUnavailable), "a write without a leader ended with: %v", late.err)
+	p.collect()
+	p.check(len(p.seen.kind("accept")) == 0, "an acceptor was asked to accept a refused write")
+	refusals := p.seen.kind("refused")
+	p.say(text("Without a quorum the leader has stepped down, so a write now gets 503, not applied: no acceptor saw "+
+		"it, and it never takes effect. Only a write that may have reached an acceptor gets 504.",
+		"Sem quórum o líder renunciou, e uma escrita agora recebe 503, não aplicada: nenhum acceptor a viu, e ela "+
+			"nunca terá efeito. Só uma escrita que pode ter chegado a um acceptor recebe 504."),
+		refusals[:min(len(refusals), 4)])
+
+	p.restart()
+	slot = p.put(service, "healed", "yes", p.learners)
+	p.check(p.read(service, "late") == "", "the write that got 503 took effect")
+	p.say(afterQuorum(unknown, p.read(service, "early") != ""), p.seen.slot(slot))
+}
+
+// afterQuorum tells what became of the writes that failed.
+func afterQuorum(unknown, applied bool) Text {
+	fate := Text{}
+	if unknown && applied {
+		fate = text(" The write that got 504 did: the new leader found it.",
+			" A que recebeu 504 teve: o novo líder a encontrou.")
+	} else if unknown {
+		fate = text(" This time the write that got 504 did not either.", " Desta vez, a que recebeu 504 também não.")
+	}
+	return Text{"All acceptors are back, and writes succeed. The write that got 503 did not take effect." + fate.EN,
+		"Todos os acceptors voltaram, e as escritas funcionam. A escrita que recebeu 503 não teve efeito." + fate.PT}
+}
