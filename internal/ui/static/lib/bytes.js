@@ -1,0 +1,46 @@
+// Keys and values are bytes. The page holds them as strings with one character for each byte, which sort as keys do.
+
+/** @param {string} bytes */
+export const toArray = (bytes) => Uint8Array.from(bytes, (c) => c.charCodeAt(0));
+
+/** @param {string} text */
+export const utf8 = (text) =>
+  (/[^ -~]/.test(text) ? Array.from(new TextEncoder().encode(text), (b) => String.fromCharCode(b)).join('') : text);
+
+/**
+ * Returns the text that bytes encode, or undefined if they are not UTF-8.
+ * @param {string} bytes
+ */
+export function textOf(bytes) {
+  if (!/[\x80-\xff]/.test(bytes)) return bytes;
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(toArray(bytes));
+  } catch {
+    return undefined;
+  }
+}
+
+/** @param {string} bytes */
+export const base64 = (bytes) => btoa(bytes);
+
+/**
+ * Returns the bytes of a field of the API, which is either text or base64.
+ * @param {string | undefined} text
+ * @param {string | undefined} encoded
+ */
+export const bytesOf = (text, encoded) => (encoded ? atob(encoded) : utf8(text ?? ''));
+
+/** @param {string} byte */
+export const hex = (byte) => byte.charCodeAt(0).toString(16).padStart(2, '0');
+
+/** @param {string} bytes */
+export const escaped = (bytes) => bytes.replace(/[^\w.~-]/g, (byte) => `%${hex(byte)}`);
+
+/**
+ * Returns the first key after all keys with a prefix. "\0" stands for the end of all keys.
+ * @param {string} prefix
+ */
+export function prefixEnd(prefix) {
+  const stem = prefix.replace(/\xff+$/, '');
+  return stem ? stem.slice(0, -1) + String.fromCharCode(stem.charCodeAt(stem.length - 1) + 1) : '\0';
+}

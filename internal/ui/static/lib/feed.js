@@ -1,0 +1,93 @@
+// The live state of the cluster, from GET /ui/api/feed. The page reads the feed only while it is visible.
+import { sleep, stream, visible } from './api.js';
+import { Store } from './store.js';
+
+const keptEvents = 20000;
+const keptSamples = 300;
+/** The feed has a diagnosis every few seconds, so a longer silence means a lost connection. */
+const silenceMillis = 10000;
+
+/**
+ * @typedef {object} Cluster
+ * @property {'connecting' | 'live' | 'lost'} status
+ * @property {NodeState[]} nodes
+ * @property {Recorded[]} events the recording
+ * @property {Sample[]} samples
+ * @property {number} skipped how many events the recording lacks, because there were too many
+ * @property {Diagnosis} [diagnosis]
+ * @property {Place} [place]
+ */
+
+export const cluster = new Store(
+  /** @type {Cluster} */ ({ status: 'connecting', nodes: [], events: [], samples: [], skipped: 0 }));
+
+/** The newest change, for the animation. */
+export const changes = new Store(/** @type {Update} */ ({}));
+
+/**
+ * The roles of all nodes that the page has seen, including those that have left.
+ * @type {Map<string, Role>}
+ */
+export const roles = new Map();
+
+/** @param {Role} role */
+export const nodesOf = (role) => cluster.value.nodes.filter((n) => n.role === role);
+
+/**
+ * Adds an update to a state. A snapshot may repeat events and samples that the state has already.
+ * @param {Cluster} state
+ * @param {Update} update
+ * @param {boolean} snapshot
+ * @returns {Cluster}
+ */
+function applied(state, { events = [], samples = [], skipped = {}, ...replaced }, snapshot) {
+  const newest = state.events.at(-1);
+  let position = newest?.position ?? 0;
+  const added = events.filter((e) => !snapshot || e.time > (newest?.time ?? ''))
+    .map((e) => ({ ...e, position: ++position }));
+  return {
+    ...state,
+    ...replaced,
+    status: 'live',
+    events: added.length ? state.events.concat(added).slice(-keptEvents) : state.events,
+    samples: samples.length === 0 ? state.samples
+      : state.samples.concat(samples.filter((s) => s.time > (state.samples.at(-1)?.time ?? 0))).slice(-keptSamples),
+    skipped: Object.values(skipped).flatMap(Object.values).reduce((sum, n) => sum + n, state.skipped),
+  };
+}
+
+/** Reads the feed until it ends, falls silent or skips a number, or until the page is hidden. */
+async function follow() {
+  const stop = new AbortController();
+  const abort = () => stop.abort();
+  let timer = setTimeout(abort, silenceMillis);
+  document.addEventListener('visibilitychange', abort, { signal: stop.signal });
+  try {
+    let last = 0;
+    for await (const { name, id, data } of stream('ui/api/feed', { signal: stop.signal })) {
+      clearTimeout(timer);
+      timer = setTimeout(abort, silenceMillis);
+      if (name === 'resync') continue; // a snapshot follows
+      if (name === 'change' && id !== last + 1) return;
+      last = id;
+      const update = /** @type {Update} */ (JSON.parse(data));
+      for (const n of update.nodes ?? []) roles.set(n.node, n.role);
+      cluster.set(applied(cluster.value, update, name === 'snapshot'));
+      if (name === 'change') changes.set(update);
+    }
+  } finally {
+    clearTimeout(timer);
+    abort();
+  }
+}
+
+export async function connect() {
+  for (;;) {
+    await visible();
+    await follow().catch(() => {}); // the status tells the user
+    if (!document.hidden) {
+      cluster.set({ ...cluster.value, status: 'lost' });
+      await sleep(1000);
+    }
+  }
+}

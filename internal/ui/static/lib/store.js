@@ -1,0 +1,60 @@
+// State that several components share.
+import { useLayoutEffect, useState } from './html.js';
+
+/** @template T */
+export class Store {
+  /** @type {Set<(value: T) => void>} */
+  #listeners = new Set();
+
+  /** @param {T} value */
+  constructor(value) {
+    this.value = value;
+  }
+
+  /** @param {T} value */
+  set(value) {
+    this.value = value;
+    for (const listener of this.#listeners) listener(value);
+  }
+
+  /**
+   * Calls listener after each change, until the returned function is called.
+   * @param {(value: T) => void} listener
+   */
+  subscribe(listener) {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+}
+
+/**
+ * Returns a store's value, and renders the component again when it changes.
+ * @template T
+ * @param {Store<T>} store
+ */
+export function useStore(store) {
+  const [, show] = useState({});
+  useLayoutEffect(() => store.subscribe(() => show({})), [store]);
+  return store.value;
+}
+
+/**
+ * Returns a store of one of a few choices, which the browser remembers.
+ * @template {string} T
+ * @param {string} name
+ * @param {T[]} choices
+ * @param {T} usual
+ */
+export function preference(name, choices, usual) {
+  const store = new Store(usual);
+  try {
+    store.value = choices.find((choice) => choice === localStorage.getItem(name)) ?? usual;
+    store.subscribe((choice) => localStorage.setItem(name, choice));
+  } catch {
+    // The browser allows no storage, so the choice lasts until the page is closed.
+  }
+  return store;
+}
+
+export const theme = preference('paxos-theme', ['light', 'dark'],
+  matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light');

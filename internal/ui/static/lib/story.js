@@ -1,0 +1,116 @@
+// Turns the nodes' events into messages, and orders them by cause and effect.
+import { nodesOf, roles } from './feed.js';
+import { listNodes, term } from './i18n.js';
+
+/** @typedef {{kind: string, from: string, to: string}} Message */
+
+/**
+ * A beat is one step of the protocol: events of one kind, and the messages that they stand for.
+ * @typedef {{kind: string, events: ProtocolEvent[], messages: Message[]}} Beat
+ */
+
+/** The kinds of events that a story shows, in their causal order. */
+export const order = ['backoff', 'handover', 'campaign', 'prepare', 'promise', 'elected', 'propose', 'accept',
+  'accepted', 'nack', 'learn', 'catch-up', 'chosen', 'applied', 'configured', 'notify', 'refused', 'stepped-down'];
+
+/**
+ * Both ends record a message. This table has the end that the page uses, and whether that end is the receiver.
+ * @type {Record<string, [Role, 'in' | 'out']>}
+ */
+const witnesses = {
+  propose: ['proposer', 'in'],
+  refused: ['proposer', 'out'],
+  prepare: ['acceptor', 'in'],
+  promise: ['acceptor', 'out'],
+  accept: ['acceptor', 'in'],
+  accepted: ['acceptor', 'out'],
+  nack: ['acceptor', 'out'],
+  learn: ['acceptor', 'out'],
+  notify: ['learner', 'out'],
+  'catch-up': ['learner', 'in'],
+};
+
+/** @param {ProtocolEvent} e */
+export const isShown = (e) => order.includes(e.kind) &&
+  (witnesses[e.kind]?.[0] ?? roles.get(e.node)) === roles.get(e.node);
+
+/**
+ * @param {ProtocolEvent} e
+ * @returns {Message[]}
+ */
+function messagesOf({ kind, node, peer }) {
+  if (!witnesses[kind]) return [];
+  const peers = kind === 'learn' ? nodesOf('learner').map((n) => n.node) : [peer ?? ''];
+  return peers.filter((other) => roles.has(other))
+    .map((other) => (witnesses[kind][1] === 'in' ? { kind, from: other, to: node } : { kind, from: node, to: other }));
+}
+
+/**
+ * Groups neighbouring events of one kind.
+ * @param {ProtocolEvent[]} events
+ */
+function beatsOf(events) {
+  /** @type {Beat[]} */
+  const beats = [];
+  for (const e of events) {
+    if (beats.at(-1)?.kind !== e.kind) beats.push({ kind: e.kind, events: [], messages: [] });
+    const beat = beats[beats.length - 1];
+    beat.events.push(e);
+    beat.messages.push(...messagesOf(e).filter((m) => !beat.messages.some((o) => o.from === m.from && o.to === m.to)));
+  }
+  return beats;
+}
+
+/**
+ * Returns one beat for each kind of event, as a summary of many slots.
+ * @param {ProtocolEvent[]} events
+ */
+export const summary = (events) =>
+  beatsOf(events.filter(isShown).sort((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind)));
+
+/** @param {string | undefined} ballot such as 7.proposer1, or 2:7.proposer1 in configuration 2 */
+export const ballotNumber = (ballot) => Number(/(\d+)\./.exec(ballot ?? '')?.[1] ?? 0);
+
+/**
+ * Returns the beats of a few events: ballot by ballot, and by cause within a ballot. The nodes' clocks may differ, so
+ * time only orders the events of one beat.
+ * @param {ProtocolEvent[]} events
+ */
+export function story(events) {
+  const shown = events.filter(isShown).sort((a, b) => a.time.localeCompare(b.time));
+  /** @param {ProtocolEvent} e */
+  const round = (e) => {
+    const at = shown.indexOf(e);
+    const cause = order.indexOf(e.kind) < order.indexOf('accept');
+    const near = cause ? shown.slice(at).find((o) => o.ballot) : shown.slice(0, at + 1).findLast((o) => o.ballot);
+    return ballotNumber((near ?? shown.find((o) => o.ballot))?.ballot);
+  };
+  return beatsOf(shown.toSorted((a, b) => round(a) - round(b) || order.indexOf(a.kind) - order.indexOf(b.kind)));
+}
+
+/**
+ * Describes a beat in a sentence.
+ * @param {Beat} beat
+ */
+export function sentence({ kind, events, messages }) {
+  /** @param {(string | undefined)[]} words */
+  const distinct = (words) => listNodes([...new Set(words.filter((word) => word !== undefined))].sort());
+  return term('beat', kind, {
+    nodes: distinct(events.map((e) => e.node)),
+    from: distinct(messages.map((m) => m.from)) || distinct(events.map((e) => e.peer)),
+    to: distinct(messages.map((m) => m.to)) || distinct(events.map((e) => e.peer)),
+    ballot: distinct(events.map((e) => e.ballot)),
+    slot: distinct(events.map((e) => e.slot)),
+    reason: distinct(events.map((e) => e.reason)),
+    waits: distinct(events.map((e) => `${e.node} ${e.count ?? 0} ms`)),
+  });
+}
+
+/**
+ * Returns the first and the last slot of an event.
+ * @param {ProtocolEvent} e
+ */
+export function slotsOf(e) {
+  const first = Number(e.slot ?? 0);
+  return [first, ['accept', 'accepted', 'learn'].includes(e.kind) ? first + (e.count ?? 1) - 1 : first];
+}

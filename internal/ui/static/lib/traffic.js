@@ -1,0 +1,164 @@
+// Draws the links between the nodes, and the messages that travel on them, on a canvas behind the nodes.
+import { colour, shapes } from './shapes.js';
+
+/** @typedef {import('./story.js').Message} Message */
+/** @typedef {{x: number, y: number}} Point */
+/** @typedef {{from: string, to: string, cut: boolean}} Link */
+
+const maxFlights = 400;
+const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
+
+/**
+ * @param {Point[]} curve the four points of a Bézier curve
+ * @param {number} s from 0 to 1
+ */
+function along([a, b, c, d], s) {
+  const r = 1 - s;
+  /** @param {'x' | 'y'} axis */
+  const at = (axis) => r ** 3 * a[axis] + 3 * r * r * s * b[axis] + 3 * r * s * s * c[axis] + s ** 3 * d[axis];
+  return { x: at('x'), y: at('y') };
+}
+
+export class Traffic {
+  /** @type {Link[]} */
+  #links = [];
+  /** @type {(Message & {start: number, millis: number})[]} */
+  #flights = [];
+  /** @type {Map<string, {box: DOMRect, lane: number}>} */
+  #places = new Map();
+  /** @type {Record<string, string>} */
+  #colours = {};
+  #upright = false;
+  #frame = 0;
+
+  /** @param {HTMLCanvasElement} canvas its parent has the elements with data-node and data-lane */
+  constructor(canvas) {
+    this.canvas = canvas;
+    this.pen = /** @type {CanvasRenderingContext2D} */ (canvas.getContext('2d'));
+  }
+
+  /**
+   * Measures the nodes again, and sets the links.
+   * @param {Link[]} [links]
+   */
+  layOut(links = this.#links) {
+    const parent = /** @type {HTMLElement} */ (this.canvas.parentElement);
+    const frame = parent.getBoundingClientRect();
+    this.#links = links;
+    this.#upright = getComputedStyle(parent).flexDirection === 'column';
+    this.#places.clear();
+    for (const element of parent.querySelectorAll('[data-node]')) {
+      const { x, y, width, height } = element.getBoundingClientRect();
+      this.#places.set(element.getAttribute('data-node') ?? '',
+        { box: new DOMRect(x - frame.x, y - frame.y, width, height), lane: Number(element.getAttribute('data-lane')) });
+    }
+    this.#colours = Object.fromEntries(['edge', 'card', ...Object.values(shapes).map((s) => s.colour)]
+      .map((name) => [name, colour(name)]));
+    this.canvas.width = frame.width * devicePixelRatio;
+    this.canvas.height = frame.height * devicePixelRatio;
+    this.#draw();
+  }
+
+  /**
+   * @param {Message[]} messages
+   * @param {number} delay
+   * @param {number} millis how long each travels
+   */
+  send(messages, delay, millis) {
+    if (this.#flights.length > maxFlights) return;
+    this.#flights.push(...messages.map((m) => ({ ...m, start: performance.now() + delay, millis })));
+    this.#frame ||= requestAnimationFrame(() => this.#draw());
+  }
+
+  clear() {
+    this.#flights = [];
+    this.#draw();
+  }
+
+  /**
+   * Returns the way between two nodes. Between lanes that are not neighbours it goes around the others.
+   * @param {string} from
+   * @param {string} to
+   * @returns {Point[] | undefined}
+   */
+  #curve(from, to) {
+    const [a, b] = [this.#places.get(from), this.#places.get(to)];
+    if (!a || !b) return undefined;
+    // u runs across the lanes, and v along them.
+    /** @type {(u: number, v: number) => Point} */
+    const point = (u, v) => (this.#upright ? { x: v, y: u } : { x: u, y: v });
+    /** @param {DOMRect} r */
+    const spans = (r) => (this.#upright ? { u: r.y + r.height / 2, half: r.height / 2, v: r.x + r.width / 2 }
+      : { u: r.x + r.width / 2, half: r.width / 2, v: r.y + r.height / 2 });
+    const [p, q] = [spans(a.box), spans(b.box)];
+    if (Math.abs(a.lane - b.lane) > 1) {
+      const edge = (this.#upright ? this.canvas.width : this.canvas.height) / devicePixelRatio;
+      const bend = (8 * (edge - 10) - p.v - q.v) / 6; // the curve's middle is 10 pixels from the edge
+      return [point(p.u, p.v), point(p.u, bend), point(q.u, bend), point(q.u, q.v)];
+    }
+    const side = Math.sign(b.lane - a.lane);
+    const [start, end] = [p.u + (side || 1) * p.half, q.u - (side || -1) * q.half];
+    const middle = (start + end) / 2 + (side ? 0 : 40);
+    return [point(start, p.v), point(middle, p.v), point(middle, q.v), point(end, q.v)];
+  }
+
+  /**
+   * @param {Point[]} curve
+   * @param {string} name of a colour
+   * @param {number[]} [dashes]
+   */
+  #stroke([a, b, c, d], name, dashes = []) {
+    const { pen } = this;
+    pen.beginPath();
+    pen.moveTo(a.x, a.y);
+    pen.bezierCurveTo(b.x, b.y, c.x, c.y, d.x, d.y);
+    pen.strokeStyle = this.#colours[name];
+    pen.setLineDash(dashes);
+    pen.stroke();
+    pen.setLineDash([]);
+  }
+
+  #draw() {
+    const { pen } = this;
+    const now = performance.now();
+    cancelAnimationFrame(this.#frame);
+    pen.setTransform(devicePixelRatio, 0, 0, devicePixelRatio, 0, 0);
+    pen.clearRect(0, 0, this.canvas.width, this.canvas.height);
+    pen.lineWidth = 1;
+    for (const { from, to, cut } of this.#links) {
+      const curve = this.#curve(from, to);
+      pen.globalAlpha = cut ? 0.8 : 0.55;
+      if (curve) this.#stroke(curve, cut ? 'bad' : 'edge', cut ? [2, 6] : []);
+    }
+    this.#flights = this.#flights.filter((f) => now < f.start + f.millis);
+    for (const flight of this.#flights) {
+      if (now >= flight.start) this.#drawFlight(flight, (now - flight.start) / flight.millis);
+    }
+    this.#frame = this.#flights.length && requestAnimationFrame(() => this.#draw());
+  }
+
+  /**
+   * @param {Message} message
+   * @param {number} progress from 0 to 1
+   */
+  #drawFlight({ kind, from, to }, progress) {
+    const { pen } = this;
+    const [curve, shape] = [this.#curve(from, to), shapes[kind]];
+    if (!curve || kind === 'heartbeat' && reducedMotion.matches) return;
+    pen.lineWidth = 1.5;
+    pen.globalAlpha = reducedMotion.matches ? 0.6 : 0.6 * Math.sin(Math.PI * progress);
+    if (kind !== 'heartbeat') this.#stroke(curve, shape.colour);
+    pen.globalAlpha = 1;
+    // Without motion, the shape stands near its receiver.
+    const { x, y } = along(curve, reducedMotion.matches ? 0.75 : progress * progress * (3 - 2 * progress));
+    const path = new Path2D(shape.path);
+    pen.save();
+    pen.translate(x, y);
+    pen.lineWidth = 2;
+    pen.strokeStyle = this.#colours[shape.colour];
+    pen.fillStyle = this.#colours[shape.filled ? shape.colour : 'card'];
+    pen.fill(path);
+    pen.stroke(path);
+    pen.restore();
+  }
+}

@@ -1,0 +1,84 @@
+// The frame of the page: navigation, preferences, banners, and the view that the address names.
+import { cluster, connect } from './lib/feed.js';
+import { html, render, useEffect } from './lib/html.js';
+import { language, t } from './lib/i18n.js';
+import { identify, login, logOut } from './lib/login.js';
+import { route } from './lib/route.js';
+import { theme, useStore } from './lib/store.js';
+import { Banners } from './parts/banners.js';
+import { ClusterView } from './views/cluster.js';
+import { HealthView } from './views/health.js';
+import { KeysView } from './views/keys.js';
+import { LeasesView, LocksView, ValuesView } from './views/lists.js';
+import { LogView } from './views/log.js';
+import { LoginForm } from './views/login.js';
+import { ScenesView } from './views/scenes.js';
+
+const views = {
+  cluster: ClusterView, log: LogView, health: HealthView, scenes: ScenesView,
+  keys: KeysView, leases: LeasesView, locks: LocksView, values: ValuesView,
+};
+
+/** @typedef {keyof typeof views} ViewName */
+
+/** @type {ViewName[]} */
+const tabs = ['cluster', 'log', 'keys', 'health', 'scenes'];
+
+/**
+ * The views below the tab Keys. They need a login if the store has users.
+ * @type {ViewName[]}
+ */
+const storeViews = ['keys', 'leases', 'locks', 'values'];
+
+/** @param {{names: ViewName[], current: ViewName, label: string}} props */
+const Tabs = ({ names, current, label }) => html`<nav class="tabs" aria-label=${label}>
+  ${names.map((name) => html`<a href="#/${name}" aria-current=${name === current && 'page'}>${t(`nav.${name}`)}</a>`)}
+</nav>`;
+
+function Preferences() {
+  const { user } = useStore(login);
+  const dark = useStore(theme) === 'dark';
+  const other = language.value === 'en' ? 'pt' : 'en';
+  return html`<div class="preferences">
+    ${user && html`<button class="quiet" onClick=${logOut}>${t('logout')} <bdi>${user}</bdi></button>`}
+    <button class="quiet" lang=${other} onClick=${() => language.set(other)}>
+      ${{ en: 'English', pt: 'Português' }[other]}</button>
+    <button class="quiet" onClick=${() => theme.set(dark ? 'light' : 'dark')}>
+      ${t(dark ? 'theme.light' : 'theme.dark')}</button>
+  </div>`;
+}
+
+function App() {
+  const { view, item, query } = useStore(route);
+  const { needed } = useStore(login);
+  const connecting = useStore(cluster).nodes.length === 0;
+  const name = /** @type {ViewName} */ (Object.hasOwn(views, view) ? view : 'cluster');
+  const ofStore = storeViews.includes(name);
+  useEffect(() => {
+    document.documentElement.lang = language.value;
+    document.title = `${t(`nav.${name}`)} · Paxos`;
+  }, [name, useStore(language)]);
+  const View = ofStore && needed ? LoginForm : views[name];
+  return html`<header class="top">
+      <a class="brand" href="#/cluster"><img src="static/icon.svg" alt="" width="22" height="22" />Paxos</a>
+      <${Tabs} names=${tabs} current=${ofStore ? 'keys' : name} label=${t('nav')} />
+      <${Preferences} />
+    </header>
+    <main>
+      ${ofStore && html`<header class="headline row">
+        <h1>${t('nav.store')}</h1><${Tabs} names=${storeViews} current=${name} label=${t('nav.store')} />
+      </header>`}
+      ${connecting ? html`<p class="empty" role="status">${t('feed.connecting')}</p>`
+        : html`<${View} item=${item} query=${query} />`}
+    </main>
+    <aside class="banners" aria-label=${t('banners')}><${Banners} /></aside>`;
+}
+
+/** @param {string} name */
+const applyTheme = (name) => document.documentElement.setAttribute('data-theme', name);
+applyTheme(theme.value);
+theme.subscribe(applyTheme);
+
+render(html`<${App} />`, document.body);
+identify();
+connect();

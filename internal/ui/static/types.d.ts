@@ -1,0 +1,137 @@
+// The JSON that the page receives. docs/reference/api.md describes it. 64-bit numbers are strings.
+
+type Role = 'client' | 'proposer' | 'acceptor' | 'learner';
+
+interface NodeState {
+  node: string;
+  role: Role;
+  away?: string;
+  phase?: string;
+  ballot?: string;
+  leader?: string;
+  next: string;
+}
+
+interface ProtocolEvent {
+  number: string;
+  time: string;
+  node: string;
+  kind: string;
+  peer?: string;
+  ballot?: string;
+  slot?: string;
+  count?: number;
+  reason?: string;
+}
+
+/** An event of the feed, with its position in the page's recording. */
+interface Recorded extends ProtocolEvent {
+  position: number;
+}
+
+interface Fault {
+  id: string;
+  kind: 'kill' | 'stop' | 'pause' | 'cut' | 'lost-disk' | 'guests';
+  nodes: string[];
+  from?: string[];
+  scene?: string;
+  until: string;
+}
+
+interface Place {
+  node: string;
+  platform: 'local' | 'kubernetes' | 'other';
+  faults: Fault[];
+}
+
+interface Sample {
+  time: number;
+  commands: number;
+  slots: number;
+  reads: number;
+  choose_ms: number | null;
+  sync_ms: number | null;
+  read_ms: number | null;
+}
+
+interface Examined {
+  node: string;
+  role: Role;
+  why?: string;
+  seen_by?: Record<string, { answering: boolean }>;
+  health: null | {
+    status: string;
+    version: string;
+    certificate_ends?: string;
+    disk?: { full: boolean; size: string; free: string };
+  };
+}
+
+interface Diagnosis {
+  writes: { possible: boolean; sentence: string };
+  reads: { possible: boolean; sentence: string };
+  quorum: { configured: string[]; needed: number; voting: number; tolerated: number };
+  acceptors: Examined[];
+  proposers: Examined[];
+  learners: Examined[];
+  clients: Examined[];
+  restore: { command?: string; why: string }[];
+  configuration?: { number: string; disks: { acceptor: string }[]; learners: string[] };
+}
+
+interface Update {
+  nodes?: NodeState[];
+  events?: ProtocolEvent[];
+  skipped?: Record<string, Record<string, number>>;
+  diagnosis?: Diagnosis;
+  samples?: Sample[];
+  place?: Place;
+}
+
+interface Row {
+  node: string;
+  role: Role;
+  floor: string;
+  applied_watermark?: string;
+  slots: { slot: string; ballot: string; no_op?: boolean }[];
+}
+
+interface KeyValue {
+  key?: string;
+  key_base64?: string;
+  value?: string;
+  value_base64?: string;
+  create_revision: string;
+  mod_revision: string;
+  version: string;
+  lease?: string;
+}
+
+interface Permission {
+  key?: string;
+  key_base64?: string;
+  end?: string;
+  end_base64?: string;
+  prefix?: boolean;
+  access: 'read' | 'write' | 'readwrite';
+}
+
+type Bilingual = Record<'en' | 'pt', string>;
+
+interface Scene {
+  name: string;
+  title: Bilingual;
+  about: Bilingual;
+  local: boolean;
+  deletes: boolean;
+}
+
+interface Step {
+  kind: 'say' | 'ask' | 'do' | 'done' | 'failed';
+  text: Bilingual;
+  options?: Bilingual[];
+  answer: number;
+  command?: string;
+  events?: ProtocolEvent[];
+  waits: boolean;
+}

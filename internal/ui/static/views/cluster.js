@@ -1,0 +1,84 @@
+// The view Cluster: the picture, a box that sends a value, and what happened last.
+import { call, sleep } from '../lib/api.js';
+import { cluster, nodesOf } from '../lib/feed.js';
+import { html, useState } from '../lib/html.js';
+import { count, t } from '../lib/i18n.js';
+import { useAction } from '../lib/load.js';
+import { login } from '../lib/login.js';
+import { useStore } from '../lib/store.js';
+import { ballotNumber, sentence, story } from '../lib/story.js';
+import { Failure, ShapeIcon, Status, submitted } from '../parts/basics.js';
+import { Legend, Picture } from '../parts/picture.js';
+import { LoginForm } from './login.js';
+import { NodePanel } from './node.js';
+
+/** @typedef {import('../lib/story.js').Beat} Beat */
+
+function Headline() {
+  const { diagnosis } = useStore(cluster);
+  const leader = nodesOf('proposer').filter((n) => n.phase === 'leading' && !n.away)
+    .sort((a, b) => ballotNumber(b.ballot) - ballotNumber(a.ballot))[0];
+  const { voting = 0, configured = [], needed = 0, tolerated = 0 } = diagnosis?.quorum ?? {};
+  const tone = !diagnosis?.writes.possible ? 'bad' : tolerated ? 'good' : 'warn';
+  return html`<header class="headline">
+    <h1>${leader ? t('cluster.leads', { node: leader.node, ballot: ballotNumber(leader.ballot) })
+      : t('cluster.nobody')}</h1>
+    <p>${diagnosis ? html`<${Status} tone=${tone}>${t('cluster.quorum', { voting, all: configured.length, needed })}<//>
+      ${tone !== 'good' && html` <a href="#/health">${t('failure.health')}</a>`}` : t('loading')}</p>
+  </header>`;
+}
+
+/** @param {{onReplay: (beats: Beat[]) => void}} props */
+function SendBox({ onReplay }) {
+  const action = useAction();
+  const [sent, setSent] = useState(/** @type {{slot: string, beats: Beat[]} | null} */ (null));
+  /** @param {Record<string, string>} fields */
+  const send = ({ value }) => action.run(async () => {
+    setSent(null);
+    const { slot } = await call('send', { method: 'POST', body: { value } });
+    await sleep(100); // for the nodes that were not needed for the answer
+    const beats = story((await call(`ui/api/slots/${slot}`).catch(() => ({ events: [] }))).events);
+    setSent({ slot, beats });
+    onReplay(beats);
+  });
+  return html`<section class="card">
+    <h2>${t('send.title')}</h2>
+    <form class="row" onSubmit=${submitted(send)}>
+      <input name="value" required autocomplete="off" aria-label=${t('key.value')} placeholder="teste123" />
+      <button class="primary" disabled=${action.busy}>${t('send')}</button>
+    </form>
+    <${Failure} error=${action.error} write />
+    <p class="soft" role="status">${sent ? t('send.chosen', { slot: count(sent.slot) }) : t('send.about')}</p>
+    ${sent && html`<div class="actions">
+      <button onClick=${() => onReplay([...sent.beats])}>${t('replay.again')}</button>
+      <a href="#/log/${sent.slot}">${t('send.story')}</a>
+    </div>`}
+  </section>`;
+}
+
+/** The picture's messages as text. */
+function Recent() {
+  const { events } = useStore(cluster);
+  const last = events.slice(-120);
+  const slot = last.findLast((e) => e.kind === 'accept')?.slot;
+  const elected = last.findLast((e) => e.kind === 'elected' || e.kind === 'stepped-down');
+  const beats = story(last.filter((e) => e.slot === slot && slot || e === elected));
+  return html`<section class="card">
+    <h2>${t('recent')}</h2>
+    ${beats.length === 0 ? html`<p class="soft">${t('recent.none')}</p>`
+      : html`<ol class="beats">${beats.map((b) => html`<li><${ShapeIcon} kind=${b.kind} /> ${sentence(b)}</li>`)}</ol>`}
+  </section>`;
+}
+
+/** @param {{item: string}} props */
+export function ClusterView({ item }) {
+  const [replay, setReplay] = useState(/** @type {Beat[] | undefined} */ (undefined));
+  const { needed } = useStore(login);
+  return html`<${Headline} />
+    <${Picture} selected=${item} replay=${replay} />
+    <${Legend} />
+    ${item ? html`<${NodePanel} key=${item} id=${item} />` : html`<div class="columns">
+      ${needed ? html`<${LoginForm} />` : html`<${SendBox} onReplay=${setReplay} />`}
+      <${Recent} />
+    </div>`}`;
+}

@@ -1,0 +1,69 @@
+// One node: its state, its /view-logs, and the ways to break it.
+import { call, sleep } from '../lib/api.js';
+import { cluster } from '../lib/feed.js';
+import { html } from '../lib/html.js';
+import { t, term } from '../lib/i18n.js';
+import { useAction, useLoad } from '../lib/load.js';
+import { login } from '../lib/login.js';
+import { useStore } from '../lib/store.js';
+import { Command, Failure, loaded, Table } from '../parts/basics.js';
+
+/** @param {{n: NodeState}} props */
+function Faults({ n }) {
+  const { place } = useStore(cluster);
+  const { root } = useStore(login);
+  const action = useAction();
+  if (place?.platform === 'kubernetes') {
+    return html`<${Command} line="kubectl -n paxos scale deployment ${n.node} --replicas=${n.away ? 1 : 0}" />`;
+  }
+  if (place?.platform !== 'local' || !root || n.away) return null;
+  /** @param {string} kind */
+  const inject = (kind) => action.run(() => call('ui/api/faults', { method: 'POST', body: { kind, node: n.node } }));
+  return html`<div class="actions">
+      ${(n.node === place.node ? ['cut'] : ['kill', 'pause', 'cut']).map((kind) =>
+        html`<button disabled=${action.busy} onClick=${() => inject(kind)}>${term('break', kind)}</button>`)}
+      <span class="soft">${t('break.about')}</span>
+    </div>
+    <${Failure} error=${action.error} />`;
+}
+
+/**
+ * Returns the short fields of a node's state as text.
+ * @param {Record<string, any>} state
+ */
+const fieldsOf = (state) => Object.entries(state)
+  .map(([name, value]) => [name, value?.proposer ? `${value.number}.${value.proposer}` : value])
+  .filter(([, value]) => typeof value !== 'object' && value !== '');
+
+/** @param {{state: Record<string, any>, events: ProtocolEvent[]}} log */
+const showLog = ({ state, events }) => html`<div class="columns narrow-first">
+  <dl class="fields" lang="en">
+    ${fieldsOf(state).map(([name, value]) => html`<dt>${name.replaceAll('_', ' ')}</dt><dd>${String(value)}</dd>`)}
+  </dl>
+  <div class="tall">
+    ${events.length === 0 ? html`<p class="empty">${t('recent.none')}</p>` : html`<${Table} label="/view-logs"
+      columns=${[t('event.time'), t('event.kind'), t('event.peer'), 'Ballot', 'Slot']}>
+      ${events.toReversed().map((e) => html`<tr key=${e.number}>
+        <td>${e.time.slice(11, 23)}</td><td>${e.kind} ${e.reason}</td><td>${e.peer}</td><td>${e.ballot}</td>
+        <td>${e.slot && html`<a href="#/log/${e.slot}">${e.slot}</a>`}</td>
+      </tr>`)}
+    <//>`}
+  </div>
+</div>`;
+
+/** @param {{id: string}} props */
+export function NodePanel({ id }) {
+  const n = useStore(cluster).nodes.find((other) => other.node === id);
+  const log = useLoad((signal) => call(`ui/api/nodes/${encodeURIComponent(id)}`, { signal }), [id], () => sleep(1000));
+  return html`<section class="card">
+    <header class="row">
+      <h2>${id}</h2>
+      <p class="soft">${n && t(`role.${n.role}`)}</p>
+      <a class="end" href="#/cluster">${t('close')}</a>
+    </header>
+    ${n && html`<${Faults} n=${n} />`}
+    ${n?.away ? html`<p class="notice bad">${t('node.away', { why: term('away', n.away) })} <a href="#/health">
+      ${t('failure.health')}</a></p>`
+      : loaded(log, showLog)}
+  </section>`;
+}

@@ -1,0 +1,133 @@
+// The view Scenes: the list, and the player, which shows the steps that the client service streams.
+import { call, stream } from '../lib/api.js';
+import { cluster } from '../lib/feed.js';
+import { html, useEffect, useMemo, useRef, useState } from '../lib/html.js';
+import { language, t } from '../lib/i18n.js';
+import { useLoad } from '../lib/load.js';
+import { login } from '../lib/login.js';
+import { useStore } from '../lib/store.js';
+import { story } from '../lib/story.js';
+import { Command, Confirm, Failure, loaded, Status } from '../parts/basics.js';
+import { Diagram } from '../parts/diagram.js';
+import { Picture } from '../parts/picture.js';
+
+/** @param {Bilingual} text */
+const say = (text) => text[language.value];
+
+/** @param {Step | undefined} step */
+const isLast = (step) => step?.kind === 'done' || step?.kind === 'failed';
+
+/**
+ * Plays a scene while the component lives. Closing the stream makes the scene restore the cluster.
+ * @param {Scene} scene
+ */
+function useSteps(scene) {
+  const [state, setState] = useState(/** @type {{steps: Step[], error?: unknown}} */ ({ steps: [] }));
+  useEffect(() => {
+    const stop = new AbortController();
+    (async () => {
+      /** @type {Step[]} */
+      let steps = [];
+      try {
+        for await (const { data } of stream(`ui/api/scenes/${scene.name}?confirm`,
+          { method: 'POST', signal: stop.signal })) {
+          steps = [...steps, JSON.parse(data)];
+          setState({ steps });
+        }
+        if (!isLast(steps.at(-1))) throw new Error('the stream ended early');
+      } catch (error) {
+        setState({ steps, error });
+      }
+    })();
+    return () => stop.abort();
+  }, []);
+  return state;
+}
+
+/** @param {{step: Step, onNext: () => void}} props */
+function Question({ step, onNext }) {
+  const [guess, setGuess] = useState(-1);
+  return html`<div class="actions options">
+      ${step.options?.map((option, i) =>
+        html`<button aria-pressed=${i === guess} onClick=${() => setGuess(i)}>${say(option)}</button>`)}
+    </div>
+    <div class="actions">
+      <button class=${guess < 0 ? '' : 'primary'} onClick=${onNext}>${t('scene.try')}</button>
+      <span role="status">${guess >= 0 && html`<${Status} tone=${guess === step.answer ? 'good' : 'warn'}>
+        ${t(guess === step.answer ? 'scene.right' : 'scene.wrong')}<//>`}</span>
+    </div>`;
+}
+
+/** @param {{scene: Scene, following?: Scene}} props */
+function Player({ scene, following }) {
+  const { steps, error } = useSteps(scene);
+  const [passed, setPassed] = useState(0);
+  const [replays, setReplays] = useState(0);
+  let index = passed;
+  while (steps[index]?.kind === 'do' && steps[index + 1]) index++; // its command has had its effect
+  const step = steps[index];
+  const beats = useMemo(() => story(step?.events ?? []), [step, replays]);
+  const sentence = useRef(/** @type {HTMLElement | null} */ (null));
+  useEffect(() => sentence.current?.focus({ preventScroll: true }), [step]);
+  const next = () => {
+    setPassed(index + 1);
+    if (step.waits) call('ui/api/next', { method: 'POST' }).catch(() => {}); // then the stream fails too
+  };
+  return html`<section class="card step" data-step=${step?.kind}>
+      <span class="tag">${t('scene.step', { n: index + 1 })}</span>
+      ${step ? html`<p class="sentence" tabindex="-1" ref=${sentence}>${say(step.text)}</p>`
+        : !error && html`<p class="sentence soft" role="status">${t('scene.working')}</p>`}
+      ${step?.command && html`<${Command} line=${step.command} />`}
+      <${Failure} error=${error} />
+      ${step?.kind === 'ask' && html`<${Question} key=${index} step=${step} onNext=${next} />`}
+      <div class="actions">
+        ${step?.kind === 'say' && html`<button class="primary" onClick=${next}>${t('scene.next')}</button>`}
+        ${beats.length > 0 && html`<button onClick=${() => setReplays(replays + 1)}>${t('replay.again')}</button>`}
+        ${step?.kind === 'done' && following && html`<a class="button primary" href="#/scenes/${following.name}">
+          ${t('scene.following', { title: say(following.title) })}</a>`}
+      </div>
+    </section>
+    <${Picture} replay=${beats} />
+    ${beats.length > 0 &&
+      html`<section class="card"><h2>${t('scene.evidence')}</h2><${Diagram} beats=${beats} /></section>`}`;
+}
+
+/** @param {{scene: Scene, following?: Scene}} props */
+function Stage({ scene, following }) {
+  const { place } = useStore(cluster);
+  const { root } = useStore(login);
+  const [state, setState] = useState(/** @type {'ready' | 'asking' | 'playing'} */ ('ready'));
+  const lacks = scene.local && place?.platform !== 'local' ? t('scene.needsLocal') : !root && t('scene.needsRoot');
+  return html`<header class="headline row">
+      <h1>${say(scene.title)}</h1>
+        <a class="end" href="#/scenes">${t(state === 'playing' ? 'scene.leave' : 'scene.all')}</a>
+    </header>
+    ${state === 'playing' ? html`<${Player} scene=${scene} following=${following} />` : html`<section class="card step">
+        <p class="sentence">${say(scene.about)}</p>
+        ${lacks ? html`<p class="notice warn">${lacks}</p>` : html`<div class="actions">
+          <button class="primary" onClick=${() => setState(scene.deletes ? 'asking' : 'playing')}>
+            ${t('scene.play')}</button>
+          <span class="soft">${t('scene.terminal')} <code>paxosctl scene ${scene.name}</code></span>
+        </div>`}
+      </section>
+      <${Picture} />`}
+    ${state === 'asking' && html`<${Confirm} title=${t('scene.deletes')} action=${t('scene.delete')}
+      onAnswer=${(/** @type {boolean} */ yes) => setState(yes ? 'playing' : 'ready')}>${t('scene.deletesAbout')}<//>`}`;
+}
+
+/** @param {{item: string}} props */
+export function ScenesView({ item }) {
+  const { place } = useStore(cluster);
+  const state = useLoad((signal) => call('ui/api/scenes', { signal }), []);
+  return loaded(state, (/** @type {{scenes: Scene[]}} */ { scenes }) => {
+    const at = scenes.findIndex((s) => s.name === item);
+    if (at >= 0) return html`<${Stage} key=${item} scene=${scenes[at]} following=${scenes[at + 1]} />`;
+    return html`<header class="headline"><h1>${t('nav.scenes')}</h1><p class="soft">${t('scene.about')}</p></header>
+      <ol class="scenes">${scenes.map((s, i) => html`<li><a class="card" href="#/scenes/${s.name}">
+        <span class="number" aria-hidden="true">${i + 1}</span>
+        <h2>${say(s.title)}</h2>
+        <p class="soft">${say(s.about)}</p>
+        ${s.local && place?.platform !== 'local' && html`<span class="tag">${t('scene.local')}</span>`}
+      </a></li>`)}</ol>`;
+  });
+}

@@ -1,0 +1,194 @@
+// The page while nodes fail: what it shows must be true. Each scene, to its end.
+import assert from 'node:assert/strict';
+import { createServer, request } from 'node:http';
+import { after, afterEach, test } from 'node:test';
+import { api, at, eventually, inspect, put, start } from './cluster.js';
+
+const cluster = await start();
+after(cluster.stop);
+afterEach(() => assert.deepEqual(cluster.faults.splice(0), []));
+
+/** @returns {Promise<{node: string, process: string, health: string, leads?: boolean}[]>} */
+const status = async () => JSON.parse(await cluster.ctl('local', 'status', '-o', 'json'));
+
+/** Waits until the cluster has its ten healthy nodes, and no key of a scene. */
+const whole = () => eventually(async () => {
+  assert.deepEqual((await status()).map((n) => n.health), Array(10).fill('ok'));
+  assert.equal((await api('/kv/scenes/?prefix&count_only')).count, '0');
+  assert.equal((await api('/members', { port: 5001 })).configuration.disks.length, 3);
+});
+
+test('the leader is killed from the page, another is elected, and the fault ends', async () => {
+  const leader = (await status()).find((n) => n.leads)?.node;
+  const page = await cluster.open(`cluster/${leader}`);
+  await page.getByRole('button', { name: 'Kill' }).click();
+  await page.locator(`.node.away[data-node=${leader}]`).waitFor();
+  await page.locator(`.node.leads:not([data-node=${leader}])`).waitFor();
+  await page.getByText(`Killed: ${leader}.`).waitFor();
+  assert.deepEqual(await inspect(page, 'killed'), []);
+  await page.getByRole('link', { name: 'Health' }).click();
+  await page.locator('.command', { hasText: new RegExp(`local start .*${leader}`) }).waitFor();
+  assert.deepEqual(await inspect(page, 'health-killed'), []);
+  await page.getByRole('button', { name: 'End now' }).click();
+  await page.locator('.banner').waitFor({ state: 'detached' });
+  await whole();
+  await page.close();
+});
+
+test('a fault ends by itself, even if the service that made it is killed, and the page reconnects', async () => {
+  const page = await cluster.open('cluster');
+  await page.getByText('leads with ballot').waitFor();
+  await api('/ui/api/faults', { port: 6001, method: 'POST', body: '{"kind":"pause","node":"acceptor2","seconds":3}' });
+  await cluster.ctl('local', 'kill', 'client1');
+  await page.getByText('client1 does not answer').waitFor();
+  await eventually(async () => assert.equal((await status()).find((n) => n.node === 'acceptor2')?.process, 'running'));
+  await cluster.ctl('local', 'start', 'client1');
+  await page.locator('.banner').waitFor({ state: 'detached' });
+  const { slot } = await put('after', 'the restart');
+  await page.locator('.quorum', { hasText: `Slot ${slot}` }).waitFor();
+  await page.close();
+});
+
+test('another site cannot break a node', async () => {
+  const body = '{"kind":"kill","node":"acceptor1"}';
+  await assert.rejects(api('/ui/api/faults',
+    { method: 'POST', body, headers: { Origin: 'http://other.test' } }), /403/);
+  await assert.rejects(api('/ui/api/scenes/duel', { method: 'POST', headers: { Origin: 'http://other.test' } }), /403/);
+  await assert.rejects(api('/ui/api/scenes/lost-disk', { method: 'POST' }), /400.*confirm/);
+  await whole();
+});
+
+test('the page works below a path prefix, where it cannot break nodes', async () => {
+  const proxy = createServer((incoming, outgoing) => {
+    const path = /^\/a\/b(\/.*)/.exec(incoming.url ?? '')?.[1];
+    if (!path) return void outgoing.writeHead(404).end();
+    const headers = { ...incoming.headers, 'x-forwarded-for': '192.0.2.1' };
+    const passed = request(at(6001) + path, { method: incoming.method, headers },
+      (answer) => answer.pipe(outgoing.writeHead(answer.statusCode ?? 502, answer.headers)));
+    outgoing.on('close', () => passed.destroy());
+    incoming.pipe(passed.on('error', () => outgoing.destroy()));
+  }).listen(0, '127.0.0.1');
+  await new Promise((resolve) => proxy.once('listening', resolve));
+  try {
+    const { port } = /** @type {import('node:net').AddressInfo} */ (proxy.address());
+    const page = await cluster.open(`http://127.0.0.1:${port}/a/b/`);
+    await page.getByLabel('Value').fill('through a proxy');
+    await page.keyboard.press('Enter');
+    await page.getByText('Chosen in slot').waitFor();
+    await page.locator('[data-node=acceptor1]').click();
+    await page.getByRole('button', { name: 'Kill' }).click();
+    await page.getByText('only from its own machine').waitFor();
+    await page.close();
+  } finally {
+    proxy.close().closeAllConnections();
+  }
+});
+
+/** @param {{config?: string, number: string, proposer: string}} b */
+const ballotText = (b) => `${b.config ? `${b.config}:` : ''}${b.number}.${b.proposer}`;
+
+/**
+ * Returns the ballots of all votes of an acceptor, by slot.
+ * @param {number} port
+ */
+async function votesAt(port) {
+  const votes = new Map();
+  for (let first = 1n, more = true; more;) {
+    const page = await api('/catch-up', { port, method: 'POST', body: JSON.stringify({ first: String(first) }) });
+    for (const vote of page.votes) votes.set(vote.slot, ballotText(vote.ballot));
+    more = page.votes.length > 0;
+    if (more) first = BigInt(page.votes.at(-1).slot) + 1n;
+  }
+  return votes;
+}
+
+test('after 1,000 writes under faults, the log view equals /chosen and the votes', async () => {
+  const page = await cluster.open('log', { viewport: { width: 1240, height: 700 } });
+  const faults = [['kill', 'acceptor2'], ['start'], ['kill', 'leader'], ['start'], ['cut', 'leader', 'acceptor1'],
+    ['heal'], ['kill', 'learner2'], ['start'], ['pause', 'acceptor3'], ['resume']];
+  for (const fault of faults) {
+    await Promise.all([cluster.ctl('local', ...fault), ...Array.from({ length: 4 }, async (_, writer) => {
+      for (let i = 0; i < 25; i++) await eventually(() => put(`load/${writer}`, String(i)));
+    })]);
+  }
+  await whole();
+  const end = Number((await put('load/last', 'x')).slot);
+  /** @type {Map<string, string>} */
+  const truth = new Map();
+  for (const n of [1, 2]) {
+    await eventually(async () => {
+      const { entries } = await api('/chosen?limit=10000', { port: 5000 + n });
+      assert.ok(entries.length >= end);
+      for (const { slot, ballot, value } of entries) {
+        truth.set(`learner${n} ${slot}`, `${value.commands?.length ? 'applied' : 'no-op'} ${ballotText(ballot)}`);
+      }
+    });
+  }
+  for (const n of [1, 2, 3]) for (const [slot,
+    ballot] of await votesAt(4000 + n)) truth.set(`acceptor${n} ${slot}`, ballot);
+  const seen = new Set();
+  for (let from = 1; from < end;) {
+    await page.goto(`${at(6001)}/ui/#/log?from=${from}`);
+    await page.locator(`td:nth-child(2)[data-cell^="acceptor1 ${from} "]`).waitFor();
+    await page.locator('[data-cell*=" unknown "]').first().waitFor({ state: 'detached' });
+    const cells = await page.$$eval('[data-cell]', (all) =>
+      all.map((td) => String(td.getAttribute('data-cell')).split(' ')));
+    for (const [node, slot, state, ballot] of cells.filter((cell) => Number(cell[1]) < end)) {
+      const learner = node.startsWith('learner');
+      assert.equal(learner ? `${state} ${ballot}` : ballot, truth.get(`${node} ${slot}`) ?? '',
+        `${node}, slot ${slot}`);
+      if (!learner && truth.get(`learner1 ${slot}`)?.endsWith(` ${ballot}`)) assert.equal(state, 'chosen');
+      seen.add(state);
+    }
+    from += cells.length / 5;
+  }
+  assert.ok(['chosen', 'applied', 'gap'].every((state) => seen.has(state)), `only ${[...seen]} were compared`);
+  await page.close();
+});
+
+test('the log is paused, and steps back to before a write', async () => {
+  const page = await cluster.open('log');
+  await page.locator('[data-cell]').first().waitFor();
+  const { slot } = await put('step', 'x');
+  const applied = page.locator(`[data-cell*=" ${slot} applied"]`);
+  await eventually(async () => assert.equal(await applied.count(), 2));
+  await page.getByRole('status').filter({ hasText: 'Live' }).waitFor();
+  await page.getByRole('button', { name: 'Pause' }).click();
+  await eventually(async () => {
+    await page.getByRole('button', { name: 'Back' }).click();
+    assert.equal(await applied.count(), 0);
+  });
+  await page.locator(`[data-cell*=" ${slot} chosen"], [data-cell*=" ${slot} accepted"]`).first().waitFor();
+  assert.deepEqual(await inspect(page, 'log-paused'), []);
+  await page.getByRole('button', { name: 'Go live' }).click();
+  await eventually(async () => assert.equal(await applied.count(), 2));
+  await page.close();
+});
+
+for (const scene of ['choose', 'counter', 'election', 'duel', 'quorum', 'partition', 'lost-disk']) {
+  test(`the scene ${scene} plays to its end`, async () => {
+    const page = await cluster.open(`scenes/${scene}`);
+    await page.getByRole('button', { name: 'Play' }).click();
+    if (scene === 'lost-disk') await page.getByRole('button', { name: 'Delete and play' }).click();
+    for (let n = 1; ; n++) {
+      const step = page.locator('[data-step]', { hasText: `Step ${n}` });
+      const kind = await step.getAttribute('data-step');
+      assert.notEqual(kind, 'failed', await step.innerText());
+      if (kind === 'done') break;
+      if (kind === 'ask') await step.locator('.options button').first().click();
+      if (scene === 'election' && n > 1) assert.deepEqual(await inspect(page, `${scene}-${n}`), []);
+      await step.getByRole('button', { name: /^(Next|Try it)$/ }).click();
+    }
+    await whole();
+    await page.close();
+  });
+}
+
+test('a scene whose page is closed restores the cluster', async () => {
+  const page = await cluster.open('scenes/duel');
+  await page.getByRole('button', { name: 'Play' }).click();
+  await page.getByText('Killed: proposer').waitFor();
+  await page.close();
+  await whole();
+  assert.equal(await cluster.ctl('local', 'heal', '-o', 'json').then(JSON.parse).then((faults) => faults.length), 0);
+});
