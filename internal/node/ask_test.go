@@ -99,7 +99,7 @@ func TestWhatIsNotMeantForThisNodeIsRefusedAndCounted(t *testing.T) {
 		t.Fatalf("%d rejected, %d stepped", n, stepped)
 	}
 	testutil.Until(t, "five events", func() bool { // a refusal does not wait for its event
-		events, _, _ := l.Events(0, 10, false, func(k paxos.EventKind) bool { return k == paxos.EventRejected })
+		events, _, _ := l.Events(0, 10, false, func(e *paxos.Event) bool { return e.Kind == paxos.EventRejected })
 		return len(events) == 5
 	})
 }

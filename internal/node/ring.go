@@ -61,24 +61,27 @@ func (r *ring) drop(c *chunk) {
 	}
 }
 
-// Events gives the kept events after the given number, in order, at most limit
-// of them: the last ones if latest is set, else the first ones. Last is the
-// number up to which it has looked, from which to ask on; lost says how many
-// after the given number are no longer kept.
-func (l *Loop) Events(after uint64, limit int, latest bool, want func(paxos.EventKind) bool) (list []Stamped, last, lost uint64) {
+// Events returns up to limit wanted events after the given number, in order: the last ones if latest is set, else the
+// first ones. last is the number from which to continue; lost counts the events that are no longer kept.
+func (l *Loop) Events(after uint64, limit int, latest bool,
+	want func(*paxos.Event) bool) (list []Stamped, last, lost uint64) {
 	chunks := l.events.after(after)
 	if n := len(chunks); n > 0 && chunks[n-1].first-1 > after {
 		lost = chunks[n-1].first - 1 - after
 	}
 	last = after
 	for i := len(chunks) - 1; i >= 0; i-- {
-		for j, e := range chunks[i].events {
+		for j := range chunks[i].events {
+			e := &chunks[i].events[j]
 			number := chunks[i].first + uint64(j)
 			last = max(last, number)
-			if number <= after || !want(e.Kind) {
+			if number <= after || !want(e) {
 				continue
 			}
-			list = append(list, Stamped{number, chunks[i].at, e})
+			if len(list) == 2*limit { // only the last ones are needed
+				list = append(list[:0], list[limit:]...)
+			}
+			list = append(list, Stamped{number, chunks[i].at, *e})
 			if len(list) == limit && !latest {
 				return list, last, lost
 			}

@@ -12,7 +12,7 @@ import (
 	"paxos/test/testutil"
 )
 
-func all(paxos.EventKind) bool { return true }
+func all(*paxos.Event) bool { return true }
 
 // talker publishes as many events as each message counts.
 func talker() *puppet {
@@ -71,7 +71,7 @@ func TestEventsAreNumberedWithoutGaps(t *testing.T) {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}
-	some, _, _ := l.Events(0, 3, true, func(k paxos.EventKind) bool { return k == paxos.EventAccepted })
+	some, _, _ := l.Events(0, 3, true, func(e *paxos.Event) bool { return e.Kind == paxos.EventAccepted })
 	if len(some) != 3 || some[0].Number != 4 || some[2].Number != 8 {
 		t.Errorf("the last three of one kind are %+v", some)
 	}

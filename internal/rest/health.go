@@ -44,7 +44,8 @@ func (s *Server) getHealth(c *gin.Context) error {
 	h := client.Health{Node: s.Settings.ID, Role: s.Settings.Role, Status: "ok", Version: s.parts.Version,
 		Start:   s.parts.Hub.Start(),
 		Started: s.Started.UTC().Format(time.RFC3339), Uptime: time.Since(s.Started).Seconds(),
-		Acceptors: s.Settings.Seeds().Acceptors, Learners: s.Settings.Seeds().Learners, Listeners: s.parts.Listeners}
+		Acceptors: s.Settings.Seeds().Acceptors, Learners: s.Settings.Seeds().Learners, Listeners: s.parts.Listeners,
+		CutFrom: s.parts.Hub.CutFrom()}
 	err := s.Look(c, func() {
 		h.State, h.Cluster = s.state(), s.role.Header().Cluster
 		if h.Configuration = s.Loop.Configuration(); h.Configuration != nil && h.Configuration.At > 0 {

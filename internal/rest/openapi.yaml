@@ -1526,6 +1526,146 @@ paths:
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, burnt, compacted, confirmed, disk-full, duplicate-key, fenced, future-revision, key-reused, late, no-key, no-lease, not-a-list, not-a-number, not-applied, not-done, overflow, permission-denied, result-too-large, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, too-much-work, unauthenticated, unknown, value-too-large]
+  /slots:
+    get:
+      summary: The ballots of the votes or of the chosen slots, without values
+      x-roles: [acceptor, learner]
+      parameters:
+        - {$ref: '#/components/parameters/from'}
+        - {$ref: '#/components/parameters/limit'}
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, stuck]
+  /ui:
+    get:
+      summary: Leads to the web page
+      x-roles: [client]
+      responses:
+        "302": {description: "to ui/"}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request]
+  /ui/:
+    get:
+      summary: The web page
+      x-roles: [client]
+      responses:
+        "200": {description: HTML}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request]
+  /ui/static/{file}:
+    get:
+      summary: A file of the web page
+      x-roles: [client]
+      parameters:
+        - {name: file, in: path, required: true, schema: {type: string}}
+      responses:
+        "200": {description: the file}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request]
+  /ui/api/feed:
+    get:
+      summary: The states and events of all nodes, as server-sent events
+      x-roles: [client]
+      responses:
+        "200": {description: "snapshot, change and resync", content: {text/event-stream: {schema: {type: string}}}}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, too-many-pages]
+  /ui/api/log:
+    get:
+      summary: GET /slots of all acceptors and learners
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/from'}
+        - {$ref: '#/components/parameters/limit'}
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request]
+  /ui/api/slots/{slot}:
+    get:
+      summary: The events of all nodes about one slot
+      x-roles: [client]
+      parameters:
+        - {name: slot, in: path, required: true, schema: {type: string}}
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request]
+  /ui/api/nodes/{id}:
+    get:
+      summary: GET /view-logs of one node
+      x-roles: [client]
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}}
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-answer]
+  /ui/api/scenes:
+    get:
+      summary: The scenes
+      x-roles: [client]
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request]
+  /ui/api/scenes/{name}:
+    post:
+      summary: Plays a scene until the request ends
+      x-roles: [client]
+      parameters:
+        - {name: name, in: path, required: true, schema: {type: string}}
+        - {name: confirm, in: query, schema: {type: boolean}, description: "allows a scene to delete a disk"}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200": {description: "one event for each step", content: {text/event-stream: {schema: {type: string}}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, not-local, permission-denied, scene-playing, too-many-logins, unauthenticated]
+  /ui/api/next:
+    post:
+      summary: Continues the scene that waits
+      x-roles: [client]
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "204": {description: done}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, permission-denied, too-many-logins, unauthenticated]
+  /ui/api/faults:
+    post:
+      summary: Kills, pauses or cuts off a node of a local cluster for a time
+      x-roles: [client]
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [kind, node]
+              properties:
+                kind: {type: string, enum: [kill, pause, cut]}
+                node: {type: string}
+                seconds: {type: integer, minimum: 1, maximum: 300, default: 30}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, not-local, permission-denied, too-many-logins, unauthenticated]
+    delete:
+      summary: Ends all faults of a local cluster
+      x-roles: [client]
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, not-local, permission-denied, too-many-logins, unauthenticated]
   /view-logs:
     get:
       summary: The inner state and the events of the protocol
@@ -1536,6 +1676,8 @@ paths:
         - {$ref: '#/components/parameters/kind'}
         - {$ref: '#/components/parameters/format'}
         - {$ref: '#/components/parameters/follow'}
+        - {name: slot, in: query, schema: {type: integer}, description: "only the events about this slot"}
+        - {name: newest, in: query, schema: {type: boolean}, description: "with since: skip the oldest events, and count them"}
       responses:
         "200": {$ref: '#/components/responses/object'}
         default: {$ref: '#/components/responses/Problem'}
@@ -1929,6 +2071,7 @@ components:
         certificate_ends: {type: string, format: date-time}
         cluster_version: {$ref: '#/components/schemas/ClusterVersion'}
         configuration: {$ref: '#/components/schemas/Configuration'}
+        cut_from: {type: array, items: {type: string}, description: the nodes from which paxosctl local cut separates it}
         listeners:
           type: array
           description: the ports that a client service was told to open for other APIs

@@ -12,6 +12,9 @@ import (
 	"paxos/paxos"
 )
 
+// healthBytes limits what is read of another node's answer.
+const healthBytes = 1 << 20
+
 // getFrom asks another node for the JSON at an open route.
 func (s *Server) getFrom(ctx context.Context, n certs.Node, address, path string, into any) error {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)

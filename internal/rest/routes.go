@@ -7,6 +7,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/rest/httpio"
+	"paxos/internal/rest/page"
 	"paxos/internal/rest/relay"
 	"paxos/internal/rest/writes"
 	"paxos/kv"
@@ -21,7 +22,7 @@ type groups struct {
 // routes returns a router with the middleware and the routes of this node's role.
 func (s *Server) routes() *router {
 	r := newRouter(s.Measures.Requests)
-	r.engine.Use(s.InParts, s.guard(r.unrouted), httpio.Timed(r.metricOf))
+	r.engine.Use(s.InParts, s.guard(r.unrouted), httpio.Timed(r.metricOf), page.WithoutLoginDialog)
 	r.engine.NoRoute(httpio.Handle(s.noRoute))
 	r.engine.NoMethod(httpio.Handle(s.noMethod))
 	g := groups{
@@ -51,7 +52,7 @@ func (s *Server) nodeRoutes(g groups) {
 	g.open.GET("/health", s.getHealth)
 	g.open.GET("/livez", s.getLivez)
 	g.open.GET("/readyz", s.getReadyz)
-	g.open.GET("/view-logs", s.viewLogs, "since", "limit", "kind", "format", "follow")
+	g.open.GET("/view-logs", s.viewLogs, "since", "limit", "kind", "format", "follow", "slot", "newest")
 	g.open.mount("/metrics", gin.WrapH(s.parts.Metrics))
 	g.open.GET("/openapi.yaml", getOpenAPI)
 	g.open.GET("/gossip/nodes", s.getGossip)
@@ -99,6 +100,7 @@ func (s *Server) acceptorRoutes(g groups) {
 	s.messageRoute(g.peer, "/configured", paxos.KindConfigured)
 
 	g.open.GET("/highest", s.getHighest, "timeout")
+	g.open.GET("/slots", s.getSlots, "from", "limit")
 	g.operator.POST("/recover", s.postRecover)
 }
 
@@ -126,6 +128,7 @@ func (s *Server) learnerRoutes(g groups) {
 	g.admin.GET("/chosen", s.reads.GetChosen, "from", "limit")
 	g.admin.GET("/snapshot", s.reads.GetSnapshot)
 	g.admin.POST("/version", s.postVersion, "timeout")
+	g.open.GET("/slots", s.getSlots, "from", "limit")
 	g.open.GET("/members", s.getMembers)
 	g.rootOperator.POST("/members", s.postMembers, "timeout")
 	g.operator.GET("/recover", s.reads.GetLeftState)
@@ -141,6 +144,23 @@ func (s *Server) clientRoutes(g groups) {
 	s.messageRoute(g.peer, "/configured", paxos.KindConfigured)
 
 	storeRoutes(g, s.writes, s.relay, s.getResponses)
+	pageRoutes(g, s.page)
+}
+
+// pageRoutes adds the web page, and the routes that only it needs. It reads and writes keys like any program.
+func pageRoutes(g groups, p *page.Server) {
+	g.open.GET("/ui", page.Redirect)
+	g.open.GET("/ui/", page.GetFile)
+	g.open.GET("/ui/static/*file", page.GetFile)
+	g.open.GET("/ui/api/feed", p.GetFeed)
+	g.open.GET("/ui/api/log", p.GetLog, "from", "limit")
+	g.open.GET("/ui/api/slots/:slot", p.GetSlot)
+	g.open.GET("/ui/api/nodes/:id", p.GetNode)
+	g.open.GET("/ui/api/scenes", p.GetScenes)
+	g.rootOperator.POST("/ui/api/scenes/:name", p.PostScene, "confirm")
+	g.rootOperator.POST("/ui/api/next", p.PostNext)
+	g.rootOperator.POST("/ui/api/faults", p.PostFault)
+	g.rootOperator.DELETE("/ui/api/faults", p.DeleteFaults)
 }
 
 // storeRoutes adds the routes that a client service has for users.

@@ -17,7 +17,9 @@ import (
 	"paxos/gossip"
 	"paxos/internal/http1"
 	"paxos/internal/httpbase"
+	"paxos/internal/local"
 	"paxos/internal/rest/httpio"
+	"paxos/internal/rest/page"
 	"paxos/internal/rest/reads"
 	"paxos/internal/rest/relay"
 	"paxos/internal/rest/streams"
@@ -71,6 +73,8 @@ type Parts struct {
 	Logins   *logins.Cache    // of both
 	// Listeners are a client service's for etcd and Consul.
 	Listeners []client.Listener
+	// LocalFaults is nil unless the node belongs to a local cluster.
+	LocalFaults *local.Faults
 }
 
 // Server answers a node's HTTP.
@@ -91,6 +95,7 @@ type Server struct {
 	reader *store.Reader
 	writes *writes.Server
 	relay  *relay.Relay
+	page   *page.Server
 
 	clusterTimeout time.Duration
 }
@@ -126,6 +131,7 @@ func New(p Parts) *Server {
 		s.relay = &relay.Relay{Endpoint: s.Endpoint, Learners: p.Learners}
 		s.writes = writes.New(s.Endpoint, p.Store)
 		s.streams = s.writes.Streams()
+		s.page = page.New(p.Node, page.Cluster{Gossip: p.Gossip, Dialer: p.Hub.Dialer, Faults: p.LocalFaults})
 	}
 	s.router = s.routes()
 	s.fast = s.newListener()

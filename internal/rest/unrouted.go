@@ -19,11 +19,11 @@ import (
 // addressesInHint bounds how many client services a hint names.
 const addressesInHint = 3
 
-// noRoute answers a request whose path has no route, and lists the paths that have one. A browser that asks for / gets
-// the status page.
+// noRoute answers a request whose path has no route, and lists the paths that have one. A browser that asks for / is
+// led to the web page.
 func (s *Server) noRoute(c *gin.Context) error {
 	if c.Request.URL.Path == "/" && wantsPage(c.Request) {
-		return s.page(c)
+		return s.index(c)
 	}
 	var paths []string
 	for _, route := range s.router.routes {

@@ -28,7 +28,9 @@ type view struct {
 	since  uint64
 	limit  int
 	latest bool
+	newest bool
 	kinds  map[paxos.EventKind]bool
+	slot   uint64 // 0 for all
 	format string
 	follow bool
 }
@@ -36,8 +38,14 @@ type view struct {
 func parseView(c *gin.Context) (view, error) {
 	v := view{format: c.DefaultQuery("format", "json")}
 	_, since := c.GetQuery("since")
-	v.latest = !since
-	var err error
+	newest, err := httpio.Flag(c, "newest")
+	if err != nil {
+		return v, err
+	}
+	v.newest, v.latest = newest, newest || !since
+	if v.slot, err = httpio.Number(c, "slot", 0); err != nil {
+		return v, err
+	}
 	if v.since, err = httpio.Number(c, "since", 0); err != nil {
 		return v, err
 	}
@@ -70,7 +78,31 @@ func parseView(c *gin.Context) (view, error) {
 	return v, nil
 }
 
-func (v view) wants(k paxos.EventKind) bool { return v.kinds == nil || v.kinds[k] }
+func (v view) wants(e *paxos.Event) bool {
+	return (v.kinds == nil || v.kinds[e.Kind]) && (v.slot == 0 || e.Concerns(paxos.Slot(v.slot)))
+}
+
+// selectEvents returns the events of a view. skipped counts, by kind, the older events that exceed the limit.
+func (s *Server) selectEvents(v view) (events []node.Stamped, last, lost uint64, skipped map[paxos.EventKind]int) {
+	var counts [1 << 8]int
+	events, last, lost = s.Loop.Events(v.since, v.limit, v.latest, func(e *paxos.Event) bool {
+		wanted := v.wants(e)
+		if wanted {
+			counts[e.Kind]++
+		}
+		return wanted
+	})
+	for _, e := range events {
+		counts[e.Kind]--
+	}
+	skipped = map[paxos.EventKind]int{}
+	for kind, n := range counts {
+		if n > 0 {
+			skipped[paxos.EventKind(kind)] = n
+		}
+	}
+	return events, last, lost, skipped
+}
 
 // viewLogs shows the node's inner state and its protocol events.
 func (s *Server) viewLogs(c *gin.Context) error {
@@ -78,7 +110,7 @@ func (s *Server) viewLogs(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	events, last, lost := s.Loop.Events(v.since, v.limit, v.latest, v.wants)
+	events, last, lost, skipped := s.selectEvents(v)
 	switch {
 	case v.follow:
 		v.since = last
@@ -92,9 +124,12 @@ func (s *Server) viewLogs(c *gin.Context) error {
 		for i, e := range events {
 			list[i] = s.show(e)
 		}
-		return httpio.Reply(c, http.StatusOK, map[string]any{"node": s.Settings.ID, "role": s.Settings.Role,
-			"state": state, "events": list,
-			"start": s.parts.Hub.Start(), "last": paxos.Number(last), "lost": paxos.Number(lost)})
+		answer := map[string]any{"node": s.Settings.ID, "role": s.Settings.Role, "state": state, "events": list,
+			"start": s.parts.Hub.Start(), "last": paxos.Number(last), "lost": paxos.Number(lost)}
+		if v.newest {
+			answer["skipped"] = skipped
+		}
+		return httpio.Reply(c, http.StatusOK, answer)
 	default:
 		httpio.WriteBody(c, http.StatusOK, v.contentType(), s.format(v, events))
 	}

@@ -232,6 +232,7 @@ func (r *running) join() error {
 // first no leadership, then no new requests, then the loop, then the streams.
 func (r *running) serve(ctx context.Context) error {
 	r.makeStore()
+	r.findFaults()
 	defer r.parts.EndLife()
 	server := rest.New(r.parts)
 	edges, err := r.makeEdges()
@@ -247,6 +248,7 @@ func (r *running) serve(ctx context.Context) error {
 	group.Go(func() error { return r.parts.Loop.Run(loopCtx) })
 	group.Go(func() error { return server.Serve(r.listener) })
 	group.Go(func() error { r.watch(groupCtx); return nil })
+	group.Go(func() error { r.followFaults(groupCtx); return nil })
 	group.Go(func() error { return r.keepVersion(groupCtx) })
 	group.Go(func() error { return r.followMembers(groupCtx) })
 	group.Go(func() error { return r.awaitRestart(groupCtx) })

@@ -199,9 +199,8 @@ func plantedAround() map[string]plant {
 		"a number of another role": {"who speaks", "TCP 5000", inPolicy("learner", func(s *networkingv1.NetworkPolicySpec) {
 			s.Ingress[0].Ports[0].Port = pointer(intstr.FromInt32(4000))
 		})},
-		"clients speak to clients": {"who speaks", "from client1 to client2", inPolicy("client", func(s *networkingv1.NetworkPolicySpec) {
-			s.Egress[0].To[0].PodSelector = &metav1.LabelSelector{}
-		})},
+		"clients speak to anybody": {"who speaks", "from client1 to user",
+			inPolicy("client", func(s *networkingv1.NetworkPolicySpec) { s.Egress[0].To = nil })},
 		"a policy that no server takes": {"who speaks", "nobody", inPolicy("gossip", func(s *networkingv1.NetworkPolicySpec) {
 			s.Ingress[0].From = append(s.Ingress[0].From, networkingv1.NetworkPolicyPeer{})
 		})},

@@ -26,8 +26,7 @@ type line struct {
 // opens a stream to it (transport.Hub.send), unless that node has opened one already.
 // So who speaks first always does; who only answers does when the stream on
 // which it was asked has just broken, and tries for ever from then on (transport.link.run).
-// All that is not here is refused: client services have nothing to say to each
-// other.
+// All that is not here is refused.
 var whom = []line{
 	{"proposer", "acceptor", true, "proposer.Proposer.survey proposer.Proposer.sendPrepares " +
 		"proposer.Proposer.sendAccepts proposer.Proposer.sendHeartbeat"},
@@ -50,6 +49,7 @@ var whom = []line{
 	{"learner", "client", true, "learner.Learner.Tick learner.Learner.notify learner.Learner.announce"},
 	{"client", "proposer", true, "client/session.Session.propose"},
 	{"client", "acceptor", true, "client/session.Session.Tick"},
+	{"client", "client", true, "internal/observe.Source.Get"},
 	{"client", "learner", true, "internal/store/learners.Client.Ask internal/store/learners.watch.from"},
 }
 

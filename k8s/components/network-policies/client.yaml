@@ -7,7 +7,7 @@
 # components/etcd and components/consul add their ports to that rule.
 #   out  to proposers (commands), to learners (reads, watches), to acceptors
 #        (survey, until they know their cluster)
-# Client services have nothing to say to each other.
+#        and to every node, client services too, while the web page is open
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -30,6 +30,6 @@ spec:
     - to:
         - podSelector:
             matchExpressions:
-              - {key: role, operator: In, values: [proposer, acceptor, learner]}
+              - {key: role, operator: In, values: [proposer, acceptor, learner, client]}
       ports:
         - {port: http, protocol: TCP}
