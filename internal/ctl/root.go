@@ -23,6 +23,7 @@ import (
 	"paxos/internal/ctl/keys"
 	"paxos/internal/ctl/local"
 	"paxos/internal/ctl/member"
+	"paxos/internal/ctl/show"
 	"paxos/internal/ctl/transfer"
 	"paxos/internal/human"
 	"paxos/internal/service"
@@ -146,11 +147,13 @@ and --kube is the default.`,
 	cmd.SetIn(env.In)
 	cmd.SetFlagErrorFunc(badFlag)
 
-	cmd.AddGroup(&cobra.Group{ID: "local", Title: "A cluster on this machine:"}, &cobra.Group{ID: "values", Title: "Values:"},
+	cmd.AddGroup(&cobra.Group{ID: "local", Title: "A cluster on this machine:"},
+		&cobra.Group{ID: "show", Title: "See it:"}, &cobra.Group{ID: "values", Title: "Values:"},
 		&cobra.Group{ID: "keys", Title: "Keys:"}, &cobra.Group{ID: "leases", Title: "Leases, locks, elections:"},
 		&cobra.Group{ID: "nodes", Title: "Nodes:"}, &cobra.Group{ID: "security", Title: "Who may do what:"})
 	for group, verbs := range map[string][]*cobra.Command{
 		"local":  {local.Command(&env.LocalDir)},
+		"show":   {show.UI(env), show.Scene(env)},
 		"values": {keys.Send(env), keys.Read(env), keys.Outcome(env), keys.Burn(env)},
 		"keys": {keys.Put(env), keys.Get(env), keys.Del(env), keys.CAS(env), keys.Incr(env), keys.Append(env),
 			keys.Txn(env), keys.Watch(env), keys.Compact(env),

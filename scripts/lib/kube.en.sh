@@ -206,6 +206,8 @@ TEXT[run.proxy]='The nodes have no address that can be reached from here. Throug
   kubectl --context %s -n %s port-forward service/client1 6001:6000'
 TEXT[run.forward]='The nodes have no address that can be reached from here, and the API server is not allowed to connect to them:
   kubectl --context %s -n %s port-forward service/client1 6001:6000'
+TEXT[run.page]='See the cluster: http://%s/ui/'
+TEXT[run.page.kube]='See the cluster: paxosctl ui --context %s'
 TEXT[run.next]='Next:
   scripts/paxos-client.sh%s        the menu: send, read, who leads
   scripts/monitor.sh%s             prepare, accept, learn as they happen

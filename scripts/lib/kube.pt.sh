@@ -204,6 +204,8 @@ TEXT[run.proxy]='Os nós não têm endereço acessível daqui. Pelo servidor da 
   kubectl --context %s -n %s port-forward service/client1 6001:6000'
 TEXT[run.forward]='Os nós não têm endereço acessível daqui, e o servidor da API não pode falar com eles:
   kubectl --context %s -n %s port-forward service/client1 6001:6000'
+TEXT[run.page]='Veja o cluster: http://%s/ui/'
+TEXT[run.page.kube]='Veja o cluster: paxosctl ui --context %s'
 TEXT[run.next]='A seguir:
   scripts/paxos-client.sh%s        o menu: enviar, ler, quem lidera
   scripts/monitor.sh%s             prepare, accept, learn enquanto acontecem

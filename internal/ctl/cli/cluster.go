@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -24,6 +25,7 @@ type Cluster struct {
 	Kube           *kube.Cluster  // nil if it is not on Kubernetes
 	Endpoints      []string
 	Secure         bool            // the nodes speak TLS
+	tlsFiles       client.TLSFiles // if Secure
 	options        []client.Option // for clients of nodes that are not on Kubernetes
 	authorization  string          // the header's value, or ""
 }
@@ -79,7 +81,7 @@ func (env *Env) FindCluster(ctx context.Context) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	if secure {
+	if p.tlsFiles = files; secure {
 		p.Secure, p.options, given.secure = true, []client.Option{client.WithTLSFiles(files)}, true
 	}
 	if p.authorization, err = env.authorization(p); err != nil {
@@ -226,6 +228,18 @@ func (env *Env) AcceptorsFlag(cmd *cobra.Command) {
 	cmd.Flags().StringSliceVar(&env.acceptors, "acceptors", nil, "host:port of acceptors ($PAXOS_ACCEPTOR_ENDPOINTS)")
 }
 
+// Authorization returns the header with the user's credentials, or "".
+func (p *Cluster) Authorization() string { return p.authorization }
+
+// Transport returns a transport that reaches the nodes on Kubernetes or with TLS. It adds no login.
+func (p *Cluster) Transport() (http.RoundTripper, error) {
+	if p.Kube != nil {
+		return p.Kube, nil
+	}
+	config, err := p.tlsFiles.Config()
+	return &http.Transport{TLSClientConfig: config, DisableCompression: true}, err
+}
+
 func (p *Cluster) Location() string {
 	switch {
 	case p.Kube != nil && p.Kube.Context != "":
@@ -242,19 +256,7 @@ func (p *Cluster) Location() string {
 func Examine(ctx context.Context, p *Cluster, list []diagnose.Target) diagnose.Status {
 	ctx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 	defer cancel()
-	st := diagnose.Status{Nodes: make([]diagnose.NodeStatus, len(list))}
-	done := make(chan struct{})
-	for i, t := range list {
-		go func() {
-			st.Nodes[i] = ask(ctx, p, t)
-			done <- struct{}{}
-		}()
-	}
-	for range list {
-		<-done
-	}
-	st.FindLeader()
-	return st
+	return diagnose.Examine(list, func(t diagnose.Target) diagnose.NodeStatus { return ask(ctx, p, t) })
 }
 
 // AnswerTimeout is longer on Kubernetes, where a port-forward may have to open first.
@@ -267,17 +269,12 @@ func (p *Cluster) AnswerTimeout() time.Duration {
 
 func ask(ctx context.Context, p *Cluster, t diagnose.Target) diagnose.NodeStatus {
 	h, err := p.Health(ctx, t.Address)
-	switch {
-	case err != nil:
-		sentence, _ := Describe(err)
-		if p.Kube != nil {
-			if n := p.Kube.Node(string(t.ID)); !n.Up() {
-				sentence = n.State()
-			}
+	status := diagnose.StatusOf(t, h, err)
+	if err != nil {
+		status.Problem, _ = Describe(err)
+		if p.Kube != nil && !p.Kube.Node(string(t.ID)).Up() {
+			status.Problem = p.Kube.Node(string(t.ID)).State()
 		}
-		return diagnose.NodeStatus{Target: t, Problem: sentence, Err: err}
-	case h.Node != t.ID:
-		return diagnose.NodeStatus{Target: t, Problem: fmt.Sprintf("%s answers there", h.Node)}
 	}
-	return diagnose.NodeStatus{Target: t, Health: &h}
+	return status
 }

@@ -31,7 +31,7 @@ client1 serves etcd's API at port 2379 and Consul's at 8500, client2 at 22379 an
 		Example: "  paxosctl local up --detach\n  paxosctl local kill acceptor1\n  paxosctl local start acceptor1\n  paxosctl local down",
 	}, localUp(dir), localDown(dir), localStatus(dir),
 		localVerb(dir, verb{name: "stop", short: "Stops nodes gracefully.", leader: true, do: (*local.Cluster).Stop}),
-		localStart(dir), localAdd(dir), localRemove(dir),
+		localStart(dir), localAdd(dir), localRemove(dir), localCut(dir), localHeal(dir),
 		localVerb(dir,
 			verb{name: "kill", short: "Kills nodes (SIGKILL).", leader: true, do: plain((*local.Cluster).Kill)}),
 		localVerb(dir, verb{name: "pause", short: "Freezes nodes (SIGSTOP).", leader: true, runs: true,

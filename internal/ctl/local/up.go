@@ -254,6 +254,9 @@ func (u *upCmd) start() error {
 
 // stopStarted stops the nodes that this run started.
 func (u *upCmd) stopStarted() {
+	if now, _ := u.SavedCluster(); now != nil {
+		u.cluster = now // it includes the nodes that were added meanwhile
+	}
 	var ours []paxos.NodeID
 	for _, n := range u.cluster.Nodes() {
 		if !u.before[n.ID] && u.cluster.State(n.ID).Status != local.Stopped {
@@ -314,6 +317,11 @@ func (u *upCmd) printNextSteps(list []NodeRow) {
 		if r.Role == paxos.ClientRole && one == "" {
 			one = r.Address
 		}
+	}
+	if strings.HasPrefix(one, "https://") {
+		u.Note("\nSee the cluster: %s ui%s", self, at)
+	} else {
+		u.Note("\nSee the cluster: http://%s/ui/", one)
 	}
 	u.Note("\nNext:\n  %s send%s teste123\n  %s read%s\n  %s local kill%s acceptor1", self, at, self, at, self, at)
 	u.Note("  curl -s%s -X POST %s/send -d '{\"value\":\"teste123\"}'", u.curlFlags(), one)

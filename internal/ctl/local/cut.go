@@ -1,0 +1,84 @@
+package local
+
+import (
+	"errors"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/internal/local"
+)
+
+func localCut(dir *cli.LocalDir) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "cut NODE...", Short: "Cuts nodes off from the others, for a time.",
+		Long: `NODE may be "leader". The nodes on both sides drop their protocol messages to each other. Gossip and
+HTTP requests still pass, so you can watch both sides, and a client service reaches every learner.`,
+		Example: "  paxosctl local cut leader acceptor1\n  paxosctl local cut leader --from acceptor1,acceptor2 --for 30s",
+		Args:    cli.NodeArgs, ValidArgsFunction: dir.CompleteNodes(true),
+	}
+	from := cmd.Flags().StringSlice("from", nil, "the nodes on the other side (default: all others)")
+	duration := cmd.Flags().Duration("for", 5*time.Minute, "when the cut heals by itself")
+	dir.DataFlag(cmd)
+	dir.OutputFlag(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if *duration <= 0 {
+			return exit.Usagef("--for %v is not positive", *duration)
+		}
+		c, ids, err := resolveNodes(dir, cmd, verb{leader: true}, args)
+		if err != nil {
+			return err
+		}
+		cut := local.Fault{Kind: local.Cut, Nodes: ids}
+		if len(*from) > 0 {
+			if _, cut.From, err = resolveNodes(dir, cmd, verb{leader: true}, *from); err != nil {
+				return err
+			}
+		}
+		cut.Until = time.Now().Add(*duration)
+		if cut, err = (&local.Faults{Dir: c.Dir()}).Inject(cmd.Context(), cut); errors.Is(err, local.ErrBadFault) {
+			return exit.Usagef("%w", err)
+		} else if err != nil {
+			return err
+		}
+		dir.Note("the cut heals in %v, or with %s", *duration, dir.LocalCommand("heal", nil))
+		return printFaults(dir, []local.Fault{cut})
+	}
+	return cmd
+}
+
+func localHeal(dir *cli.LocalDir) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "heal", Short: "Ends all cuts, and the faults of the web page and of scenes.", Args: cli.ExactArgs(),
+		Example: "  paxosctl local heal",
+	}
+	dir.DataFlag(cmd)
+	dir.OutputFlag(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		c, err := dir.RequireCluster()
+		if err != nil {
+			return err
+		}
+		healed, err := (&local.Faults{Dir: c.Dir()}).Heal(cmd.Context(), func(local.Fault) bool { return true })
+		if err != nil {
+			return err
+		}
+		dir.Note("%s ended", human.Count(len(healed), "fault"))
+		return printFaults(dir, append([]local.Fault{}, healed...))
+	}
+	return cmd
+}
+
+func printFaults(dir *cli.LocalDir, faults []local.Fault) error {
+	return dir.Print(faults, func(row func(...any)) {
+		for i, f := range faults {
+			if i == 0 {
+				row("FAULT", "NODES", "FROM")
+			}
+			row(f.Kind, human.List(f.Nodes), human.Dash(human.List(f.From)))
+		}
+	})
+}

@@ -1,0 +1,4 @@
+// Package show has the commands ui and scene, which show a cluster to people.
+//
+// The page itself is served by internal/rest/page, and the scenes are in internal/scene.
+package show

@@ -1,0 +1,122 @@
+package show
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httputil"
+	"net/url"
+	"os/exec"
+	"runtime"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/ctl/cli"
+)
+
+// UI returns the command that opens the web page.
+func UI(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "ui", Short: "Opens the cluster's web page in a browser.", Args: cli.ExactArgs(),
+		Long: `It prints the page's address. With Kubernetes or TLS, which a browser cannot reach by itself, it
+forwards the page at a secret address on 127.0.0.1 until Ctrl-C. The page then has the rights of
+your certificate, if you have one.`,
+		Example: "  paxosctl ui\n  paxosctl ui --kube\n  paxosctl ui --no-browser",
+	}
+	noBrowser := cmd.Flags().Bool("no-browser", false, "only print the address")
+	env.RemoteFlags(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		service, err := findService(ctx, p)
+		if err != nil {
+			return err
+		}
+		open := func(address string) error {
+			if !*noBrowser && openBrowser(address) != nil {
+				env.Note("no browser could be started; open this address yourself")
+			}
+			return env.Print(map[string]string{"url": address}, func(row func(...any)) { row(address) })
+		}
+		if p.Kube == nil && !p.Secure {
+			return open(service.JoinPath("ui/").String())
+		}
+		transport, err := p.Transport()
+		if err != nil {
+			return err
+		}
+		return forward(cmd.Context(), service, transport, func(address string) error {
+			defer env.Note("forwarding to %s until Ctrl-C", p.Location())
+			return open(address)
+		})
+	}
+	return cmd
+}
+
+// findService returns the URL of the first client service that answers.
+func findService(ctx context.Context, p *cli.Cluster) (service *url.URL, err error) {
+	for _, address := range p.Endpoints {
+		asking, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
+		_, err = p.Health(asking, address)
+		cancel()
+		switch {
+		case err != nil:
+		case strings.Contains(address, "://"):
+			return url.Parse(address)
+		case p.Secure:
+			return url.Parse("https://" + address)
+		default:
+			return url.Parse("http://" + address)
+		}
+	}
+	return nil, err
+}
+
+// forward serves a client service below a random path on loopback until ctx ends. The path keeps other users of this
+// machine, and other sites, from using the transport's credentials.
+func forward(ctx context.Context, service *url.URL, transport http.RoundTripper, ready func(string) error) error {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		return err
+	}
+	prefix := "/" + strings.ToLower(rand.Text())
+	proxy := &httputil.ReverseProxy{Transport: transport, FlushInterval: -1,
+		Rewrite: func(r *httputil.ProxyRequest) {
+			r.SetURL(service)
+			r.Out.Header.Del("Origin") // checked below; it names this proxy, not the node
+		},
+		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {
+			http.Error(w, err.Error(), http.StatusBadGateway)
+		}}
+	server := &http.Server{ReadHeaderTimeout: 10 * time.Second,
+		Handler: http.NewCrossOriginProtection().Handler(http.StripPrefix(prefix, proxy))}
+	defer context.AfterFunc(ctx, func() { _ = server.Close() })()
+	if err := ready(fmt.Sprintf("http://%s%s/ui/", listener.Addr(), prefix)); err != nil {
+		return errors.Join(err, listener.Close())
+	}
+	if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
+		return err
+	}
+	return nil
+}
+
+func openBrowser(address string) error {
+	opener := "xdg-open"
+	if runtime.GOOS == "darwin" {
+		opener = "open"
+	}
+	cmd := exec.Command(opener, address) // #nosec G204 -- an http URL, and no shell reads it
+	if err := cmd.Start(); err != nil {
+		return err
+	}
+	go func() { _ = cmd.Wait() }()
+	return nil
+}
