@@ -26,23 +26,24 @@ var tiers = [][]string{
 	{"internal/human", "internal/ctl/exit"},
 	// Below the front ends, which may show a diagnosis too.
 	{"internal/diagnose"},
-	{"internal/ctl/plans"},
+	{"internal/ctl/plans", "internal/observe", "internal/ui"},
 	{"internal/node", "internal/config", "internal/transport", "internal/backups"},
-	{"internal/store", "internal/keyfile"},
+	{"internal/store", "internal/keyfile", "internal/local"},
+	{"internal/scene"},
 	{"internal/store/logins", "internal/store/query", "internal/httpbase"},
 	{"internal/store/flat", "internal/store/learners"},
 	{"internal/store/storetest", "internal/rest/httpio"},
 	{"internal/rest/streams", "internal/edge"},
 	{"internal/edge/etcd", "internal/edge/consul", "internal/edge/edgetest"},
-	{"internal/rest/reads", "internal/rest/relay", "internal/rest/writes"},
+	{"internal/rest/reads", "internal/rest/relay", "internal/rest/writes", "internal/rest/page"},
 	{"sim/topology", "model/members"},
 	{"internal/rest", "sim", "model"},
 	// Above rest and below the programs: what the four programs and paxosctl
 	// share, so that a local cluster runs the very code of the programs.
-	{"internal/service", "internal/local", "internal/kube"},
+	{"internal/service", "internal/kube"},
 	{"internal/ctl/cli"},
 	{"internal/ctl/keys", "internal/ctl/inspect", "internal/ctl/transfer", "internal/ctl/member", "internal/ctl/local",
-		"internal/ctl/auth", "internal/ctl/bench"},
+		"internal/ctl/auth", "internal/ctl/bench", "internal/ctl/show"},
 	{"internal/ctl/backup"}, // restore --prefix writes as import does
 	{"internal/ctl"},
 	{"cmd/proposer", "cmd/acceptor", "cmd/learner", "cmd/client", "cmd/node", "cmd/paxosctl"},
@@ -52,7 +53,8 @@ var tiers = [][]string{
 		"test/netns", "test/crash", "test/mutants", "test/chaos/lossfs"},
 	{"test/harness"},
 	{"test/chaos", "test/partial"},
-	{"test/integration", "test/scripts", "test/stubs", "test/docs", "test/e2e", "test/release", "test/kubernetes"},
+	{"test/integration", "test/scripts", "test/stubs", "test/docs", "test/e2e", "test/release", "test/kubernetes",
+		"test/browser"},
 	// What proves, run by hand: a main each over one of the packages above.
 	{"cmd/sim", "cmd/model", "cmd/crash", "cmd/chaos", "cmd/mutants", "cmd/figures", "cmd/bench"},
 	// The bench is a module of its own: nothing of ours may import it.
@@ -91,7 +93,7 @@ var owners = map[string][]string{
 	"github.com/hashicorp/memberlist": {"gossip"},
 	"github.com/hashicorp/consul/":    {"internal/edge/consul"},
 	"github.com/gin-gonic/": {"internal/rest", "internal/rest/httpio", "internal/rest/reads", "internal/rest/relay",
-		"internal/rest/streams", "internal/rest/writes"},
+		"internal/rest/streams", "internal/rest/writes", "internal/rest/page"},
 	"github.com/sirupsen/logrus": {"internal/logging", "internal/transport", "internal/httpbase", "internal/rest",
 		"internal/rest/httpio", "internal/rest/reads", "internal/rest/writes", "internal/service"},
 	"github.com/prometheus/":     {"internal/metrics", "test/manifests"},
@@ -109,7 +111,7 @@ var owners = map[string][]string{
 // commandLine lists the packages of paxosctl that may use cobra and open files.
 var commandLine = []string{"internal/ctl", "internal/ctl/cli", "internal/ctl/keys", "internal/ctl/inspect",
 	"internal/ctl/backup", "internal/ctl/transfer", "internal/ctl/member", "internal/ctl/local", "internal/ctl/auth",
-	"internal/ctl/bench"}
+	"internal/ctl/bench", "internal/ctl/show"}
 
 func tier(pkg string) int {
 	return slices.IndexFunc(tiers, func(t []string) bool { return slices.Contains(t, pkg) })

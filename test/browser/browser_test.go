@@ -1,0 +1,41 @@
+//go:build full
+
+package browser
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"testing"
+
+	"paxos/test/harness"
+	"paxos/test/ports"
+	"paxos/test/testutil"
+)
+
+const source = "../../internal/ui"
+
+func TestPageShowsEveryView(t *testing.T) { t.Parallel(); run(t, "views.test.js") }
+
+func TestPageTellsTheTruthUnderFaults(t *testing.T) { t.Parallel(); run(t, "faults.test.js") }
+
+func run(t *testing.T, file string) {
+	for _, program := range []string{"node", "chromium"} {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Skip(err)
+		}
+	}
+	if _, err := os.Stat(filepath.Join(source, "node_modules")); err != nil {
+		t.Skip("run npm ci in internal/ui first")
+	}
+	testutil.DependOn(t, filepath.Join(source, "static"), filepath.Join(source, "test"))
+	offset, dir := ports.Offset(t), harness.Dir(t)
+	cmd := exec.CommandContext(t.Context(), "node", "--test-reporter=spec", filepath.Join("test", file))
+	cmd.Dir = source
+	cmd.Env = append(os.Environ(), "PAXOSCTL="+harness.Program(t, dir), "PAXOS_TEST_DIR="+dir,
+		"PAXOS_PORT_OFFSET="+strconv.Itoa(offset))
+	out, err := cmd.CombinedOutput()
+	t.Logf("%s", out)
+	testutil.Must(t, err)
+}

@@ -1,0 +1,38 @@
+//go:build full
+
+package e2e
+
+import (
+	"bufio"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+)
+
+// thePage opens the web page through paxosctl ui in Chromium, which must see an acceptor that is scaled to zero.
+func thePage(w *world) {
+	// lines starts a program, and returns a function that reads its next line.
+	lines := func(t *testing.T, cmd *exec.Cmd) func() string {
+		cmd.Stderr = os.Stderr
+		out, err := cmd.StdoutPipe()
+		w.must(err)
+		w.must(cmd.Start())
+		t.Cleanup(func() { _ = cmd.Wait() }) // the test's context has ended it
+		in := bufio.NewReader(out)
+		return func() string {
+			line, err := in.ReadString('\n')
+			w.must(err)
+			return strings.TrimSpace(line)
+		}
+	}
+	ctx := w.t.Context()
+	address := lines(w.t, exec.CommandContext(ctx, tool(w.t), "ui", "--context", kubectx, "--no-browser"))()
+	seen := lines(w.t, exec.CommandContext(ctx, "node", "../../internal/ui/test/kubernetes.js", address, "acceptor1"))
+	w.t.Log(seen())
+	w.scale(0, "acceptor1")
+	w.t.Log(seen())
+	w.scale(1, "acceptor1")
+	w.takesPart("acceptor1")
+	w.t.Log(seen())
+}
