@@ -1,16 +1,10 @@
 package rest
 
 import (
-	"encoding/json"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"strings"
 	"testing"
-
-	"paxos/client"
-	"paxos/gossip"
-	"paxos/test/testutil"
 )
 
 // browser is what Firefox accepts.
@@ -48,5 +42,3 @@ func testBrowsersGetAPage(t *testing.T) {
 		}
 	}
 }
-
-
