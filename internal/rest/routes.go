@@ -29,10 +29,10 @@ func (s *Server) routes() *router {
 		open:         r.group(open),
 		login:        r.group(login, s.audit(login)),
 		user:         r.group(user, s.audit(user), s.identifyUser),
-		admin:        r.group(admin, s.audit(admin), s.Identify, s.reads.Root),
+		admin:        r.group(admin, s.audit(admin), s.Identify, s.rootOnly),
 		peer:         r.group(peers, s.audit(peers), s.peersOnly),
 		operator:     r.group(operators, s.audit(operators), s.operatorsOnly),
-		rootOperator: r.group(rootOperators, s.audit(rootOperators), s.operatorsOnly, s.Identify, s.reads.Root),
+		rootOperator: r.group(rootOperators, s.audit(rootOperators), s.operatorsOnly, s.Identify, s.rootOnly),
 	}
 	s.nodeRoutes(g)
 	switch s.Settings.Role {
