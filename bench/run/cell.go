@@ -55,6 +55,8 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 			do = special
 		} else if c.System == wrongPasswords {
 			do = (*bench).amidWrongPasswords
+		} else if openPages[c.System] > 0 {
+			do = (*bench).whileWatched
 		}
 		err = do(b, ctx, sys, &r)
 	}

@@ -108,6 +108,7 @@ func (k *kit) ours(ctx context.Context, variant string) (system.System, error) {
 		o.Args = append(o.Args, fmt.Sprintf("--snapshot-bytes=%d", int64(never)), fmt.Sprintf("--snapshot-slots=%d", int64(never)))
 	case "no-fast-path":
 		o.Args = append(o.Args, "--fast-path=false")
+	case "1-page", "20-pages": // see whileWatched
 	case "tls":
 		o.TLS = true
 	case "users", "wrong-passwords":

@@ -180,7 +180,8 @@ func matrix() []report.Row {
 // pick gives the rows whose names match one of the patterns, in the order of the
 // plan; "demanded" and "all" stand for many.
 func pick(patterns string) ([]report.Row, error) {
-	all := slices.Concat(demanded(), rowsOf(fastPathPlans()), rowsOf(securePlans()), rowsOf(etcdPlans()), matrix())
+	all := slices.Concat(demanded(), rowsOf(slices.Concat(fastPathPlans(), pagePlans(), securePlans(), etcdPlans())),
+		matrix())
 	want := map[string]bool{}
 	for p := range strings.SplitSeq(patterns, ",") {
 		p = strings.TrimSpace(p)

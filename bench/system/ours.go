@@ -187,6 +187,9 @@ func (o *Ours) addresses(role paxos.RoleName) []string {
 	return list
 }
 
+// FeedURL returns the URL of the web page's feed at the first client service.
+func (o *Ours) FeedURL() string { return "http://" + o.addresses(paxos.ClientRole)[0] + "/ui/api/feed" }
+
 // EtcdAddresses are where the client services answer etcd's API.
 func (o *Ours) EtcdAddresses(ctx context.Context) (list []string, _ error) {
 	for _, address := range o.addresses(paxos.ClientRole) {

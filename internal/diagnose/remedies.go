@@ -1,6 +1,7 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -20,6 +21,7 @@ type Platform struct {
 	// Local is set for a cluster on this machine. It requires State and Restart.
 	Local   bool
 	Restart func([]paxos.NodeID) string
+	Heal    string // the command that ends cuts
 
 	// Kubectl returns a kubectl command line. It is set only on Kubernetes, and requires LostClaim.
 	Kubectl   func(args string) string
@@ -32,6 +34,7 @@ func (e *Explanation) suggestRemedies() {
 		e.add("paxosctl init", "initialises the cluster")
 	}
 	e.suggestLists()
+	e.suggestHeal()
 	lists := [][]Node{e.Acceptors, e.Proposers, e.Learners, e.Clients}
 	if e.formed.sentence != "" { // learners may have all that is left of the cluster
 		lists = [][]Node{e.Learners, e.Acceptors, e.Proposers, e.Clients}
@@ -163,4 +166,15 @@ func (e *Explanation) quorumWithout() string {
 		return "; without it the others may be a quorum once those that are silent answer"
 	}
 	return "; without it the others are not a quorum"
+}
+
+// suggestHeal names a cut of a local cluster.
+func (e *Explanation) suggestHeal() {
+	for _, x := range slices.Concat(e.Acceptors, e.Proposers, e.Learners, e.Clients) {
+		if x.Health != nil && len(x.Health.CutFrom) > 0 {
+			e.add(cmp.Or(e.on.Heal, "paxosctl local heal"),
+				fmt.Sprintf("ends the cut between %s and %s", x.ID, human.List(x.Health.CutFrom)))
+			return
+		}
+	}
 }

@@ -162,7 +162,10 @@ func (f *Faults) Inject(ctx context.Context, fault Fault) (Fault, error) {
 	case LostDisk:
 		err = c.loseDisk(ctx, fault.Nodes[0])
 	case Guests:
-		err = f.addGuests(ctx, c, fault.Nodes)
+		// A change that was abandoned in flight could be applied after Heal has deleted the guests' disks.
+		adding, cancel := context.WithTimeout(context.WithoutCancel(ctx), healTimeout)
+		defer cancel()
+		err = f.addGuests(adding, c, fault.Nodes)
 	}
 	return fault, err
 }
@@ -219,21 +222,37 @@ func (f *Faults) awaitCuts(ctx context.Context, c *Cluster) error {
 	})
 }
 
-// Extend moves the end of the matching faults, and returns them.
-func (f *Faults) Extend(match func(Fault) bool, until time.Time) (found []Fault, err error) {
+// Extend moves the end of the matching faults.
+func (f *Faults) Extend(match func(Fault) bool, until time.Time) error {
+	_, err := f.update(match, func(fault *Fault) { fault.Until = until })
+	return err
+}
+
+// update changes the matching faults, and returns them.
+func (f *Faults) update(match func(Fault) bool, change func(*Fault)) (found []Fault, err error) {
 	if list, err := f.List(); err != nil || !slices.ContainsFunc(list, match) {
 		return nil, err
 	}
 	err = f.edit(func(list []Fault) []Fault {
 		for i := range list {
 			if match(list[i]) {
-				list[i].Until = until
+				change(&list[i])
 				found = append(found, list[i])
 			}
 		}
 		return list
 	})
 	return found, err
+}
+
+// forgetTransient drops the faults that end when the whole cluster stops.
+func (f *Faults) forgetTransient() error {
+	if list, err := f.List(); len(list) == 0 {
+		return err
+	}
+	return f.edit(func(list []Fault) []Fault {
+		return slices.DeleteFunc(list, func(fault Fault) bool { return fault.Kind != LostDisk && fault.Kind != Guests })
+	})
 }
 
 // HealExpired undoes the faults whose time is over.
@@ -245,8 +264,12 @@ func (f *Faults) HealExpired(ctx context.Context) error {
 // Heal undoes the matching faults, newest first, and returns them. A fault that cannot be undone stays recorded, and
 // expires again a minute later.
 func (f *Faults) Heal(ctx context.Context, match func(Fault) bool) ([]Fault, error) {
-	// The extension keeps client services from undoing the same faults meanwhile.
-	found, err := f.Extend(match, time.Now().Add(healTimeout))
+	// The extension keeps client services from undoing the same faults meanwhile. It would renew a cut that has ended.
+	found, err := f.update(match, func(fault *Fault) {
+		if fault.Kind != Cut {
+			fault.Until = time.Now().Add(healTimeout)
+		}
+	})
 	for _, fault := range slices.Backward(found) {
 		if failed := f.undo(ctx, fault); failed != nil {
 			err = errors.Join(err, fmt.Errorf("undo %s of %v: %w", fault.Kind, fault.Nodes, failed))

@@ -100,6 +100,11 @@ func (c *Cluster) Start(ids ...paxos.NodeID) error {
 	if err := c.saveProgram(); err != nil {
 		return err
 	}
+	if len(missing) == len(c.nodes) {
+		if err := (&Faults{Dir: c.opts.Dir}).forgetTransient(); err != nil {
+			return err
+		}
+	}
 	for _, n := range missing {
 		if err := c.launch(n); err != nil {
 			return fmt.Errorf("%s: %w", n.ID, err)

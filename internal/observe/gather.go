@@ -5,7 +5,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"sync"
 	"time"
@@ -98,19 +100,26 @@ type nodeLog struct {
 	State   roleState      `json:"state"`
 	Events  []client.Event `json:"events"`
 	Last    paxos.Number   `json:"last"`
+	Lost    paxos.Number   `json:"lost"`
 	Skipped map[string]int `json:"skipped"`
+}
+
+// newest returns a node's state, and its newest events after a number.
+func (g *gathering) newest(ctx context.Context, t diagnose.Target, since paxos.Number) (log nodeLog, err error) {
+	err = g.getJSON(ctx, t, fmt.Sprintf("/view-logs?newest&since=%d&limit=%d", since, eventsPerRound), &log)
+	if r, ok := errors.AsType[*refusal](err); ok && r.status == http.StatusBadRequest { // an older release
+		err = g.getJSON(ctx, t, fmt.Sprintf("/view-logs?limit=%d", eventsPerRound), &log)
+		log.Events = slices.DeleteFunc(log.Events, func(e client.Event) bool { return e.Number <= since })
+		log.Lost = log.Last - min(log.Last, since+paxos.Number(len(log.Events)))
+	}
+	return log, err
 }
 
 // poll asks a node for its state and its new events.
 func (g *gathering) poll(ctx context.Context, t diagnose.Target, w *watched) {
-	var log nodeLog
-	ask := func(since paxos.Number) error {
-		log = nodeLog{}
-		return g.getJSON(ctx, t, fmt.Sprintf("/view-logs?newest&since=%d&limit=%d", since, eventsPerRound), &log)
-	}
-	err := ask(w.last)
+	log, err := g.newest(ctx, t, w.last)
 	if err == nil && log.Start != w.start && w.last > 0 { // it has restarted, and counts from 1 again
-		err = ask(0)
+		log, err = g.newest(ctx, t, 0)
 	}
 	if err == nil && log.Node != t.ID {
 		err = fmt.Errorf("%s answers at its address", log.Node)
@@ -122,11 +131,11 @@ func (g *gathering) poll(ctx context.Context, t diagnose.Target, w *watched) {
 		w.Away = cmp.Or(g.processState(t.ID), err.Error())
 		return
 	}
-	if len(log.Skipped) > 0 && w.start != "" { // the first answer skips the past
-		if g.pending.Skipped == nil {
-			g.pending.Skipped = map[paxos.NodeID]map[string]int{}
+	if w.start != "" { // the first answer skips the past
+		for kind, n := range log.Skipped {
+			g.pending.skip(t.ID, kind, n)
 		}
-		g.pending.Skipped[t.ID] = log.Skipped
+		g.pending.skip(t.ID, unknownKind, int(log.Lost))
 	}
 	g.pending.Events = append(g.pending.Events, log.Events...)
 	w.Node, w.start, w.last = g.nodeOf(t, log.State), log.Start, log.Last

@@ -32,6 +32,14 @@ type Source struct {
 	SilentTicks uint32
 }
 
+// refusal is a node's answer with another status than 200.
+type refusal struct {
+	node   paxos.NodeID
+	status int
+}
+
+func (r *refusal) Error() string { return fmt.Sprintf("%s answered with status %d", r.node, r.status) }
+
 // Get returns the body of a node's answer at path.
 func (s *Source) Get(ctx context.Context, t diagnose.Target, path string) ([]byte, error) {
 	if t.Address == "" {
@@ -50,7 +58,7 @@ func (s *Source) Get(ctx context.Context, t diagnose.Target, path string) ([]byt
 	}
 	defer func() { _ = response.Body.Close() }()
 	if response.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("%s answered %s", t.ID, response.Status)
+		return nil, &refusal{t.ID, response.StatusCode}
 	}
 	return io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
 }

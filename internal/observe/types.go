@@ -19,6 +19,22 @@ type Update struct {
 	Place any `json:"place,omitempty"`
 }
 
+// unknownKind stands in Update.Skipped for events that a node no longer had.
+const unknownKind = "unknown"
+
+func (u *Update) skip(node paxos.NodeID, kind string, n int) {
+	if n == 0 {
+		return
+	}
+	if u.Skipped == nil {
+		u.Skipped = map[paxos.NodeID]map[string]int{}
+	}
+	if u.Skipped[node] == nil {
+		u.Skipped[node] = map[string]int{}
+	}
+	u.Skipped[node][kind] += n
+}
+
 // Node is the state of a node. It keeps its last values while the node is away.
 type Node struct {
 	ID   paxos.NodeID   `json:"node"`
@@ -73,6 +89,8 @@ type Row struct {
 	Role paxos.RoleName `json:"role"`
 	// Floor is the first slot that the node still keeps.
 	Floor paxos.Slot `json:"floor"`
+	// Highest is the last slot in which an acceptor has voted.
+	Highest paxos.Slot `json:"highest,omitempty"`
 	// Applied is a learner's applied watermark.
 	Applied paxos.Slot `json:"applied_watermark,omitempty"`
 	Slots   []Cell     `json:"slots"`

@@ -11,9 +11,7 @@ import (
 	"paxos/internal/httpbase"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/rest/reads"
-	"paxos/internal/store"
 	"paxos/internal/transport"
-	"paxos/kv"
 	"paxos/paxos"
 )
 
@@ -42,22 +40,6 @@ func (s *Server) peersOnly(c *gin.Context) {
 func (s *Server) operatorsOnly(c *gin.Context) {
 	if s.Settings.TLS.ForNodes() && httpio.Peer(c.Request.Context()).Operator == "" {
 		httpio.Fail(c, needsCertificate("this endpoint is only for operators"))
-	}
-}
-
-// rootOnly is middleware that admits only root, if the store needs users. It must follow Identify.
-func (s *Server) rootOnly(c *gin.Context) {
-	if s.reads != nil {
-		s.reads.Root(c)
-		return
-	}
-	// A client service has no users. It asks a learner, because a remembered login may have lost its role.
-	login, err := s.Logins.NewToken(c.Request.Context(), httpio.CredentialsOf(c.Request), 0)
-	if err == nil && login.User != "" && !login.Root {
-		err = store.FailureError(kv.NotRoot(login.User))
-	}
-	if err != nil {
-		httpio.Fail(c, err)
 	}
 }
 

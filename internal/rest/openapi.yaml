@@ -738,6 +738,7 @@ paths:
       x-roles: [learner, client]
       parameters:
         - {$ref: '#/components/parameters/prefix'}
+        - {name: start, in: query, schema: {type: string}, description: "the first key, in place of a key in the path"}
         - {$ref: '#/components/parameters/end'}
         - {$ref: '#/components/parameters/limit'}
         - {$ref: '#/components/parameters/page'}

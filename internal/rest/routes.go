@@ -25,14 +25,18 @@ func (s *Server) routes() *router {
 	r.engine.Use(s.InParts, s.guard(r.unrouted), httpio.Timed(r.metricOf), page.WithoutLoginDialog)
 	r.engine.NoRoute(httpio.Handle(s.noRoute))
 	r.engine.NoMethod(httpio.Handle(s.noMethod))
+	rootOnly := s.reads.Root
+	if s.page != nil { // a client service has no state to look into
+		rootOnly = s.page.Root
+	}
 	g := groups{
 		open:         r.group(open),
 		login:        r.group(login, s.audit(login)),
 		user:         r.group(user, s.audit(user), s.identifyUser),
-		admin:        r.group(admin, s.audit(admin), s.Identify, s.rootOnly),
+		admin:        r.group(admin, s.audit(admin), s.Identify, rootOnly),
 		peer:         r.group(peers, s.audit(peers), s.peersOnly),
 		operator:     r.group(operators, s.audit(operators), s.operatorsOnly),
-		rootOperator: r.group(rootOperators, s.audit(rootOperators), s.operatorsOnly, s.Identify, s.rootOnly),
+		rootOperator: r.group(rootOperators, s.audit(rootOperators), s.operatorsOnly, s.Identify, rootOnly),
 	}
 	s.nodeRoutes(g)
 	switch s.Settings.Role {
@@ -222,7 +226,7 @@ type stateReader interface {
 // readRoutes adds the routes that learners and client services share.
 func readRoutes(g groups, h stateReader) {
 	queueParameters := append([]string{"token"}, httpio.ReadParameters...)
-	g.user.GET("/kv", h.GetKV, httpio.RangeParameters...)
+	g.user.GET("/kv", h.GetKV, append([]string{"start"}, httpio.RangeParameters...)...)
 	g.user.GET("/kv/*key", h.GetKV, httpio.RangeParameters...)
 	g.user.GET("/read", h.GetRead, slices.Concat(httpio.ValueParameters, httpio.KeyParameters)...)
 	g.user.GET("/lease", h.GetLeases, httpio.ReadParameters...)

@@ -27,7 +27,8 @@ func (s *Server) getSlots(c *gin.Context) error {
 		if l := s.parts.Learner; l != nil {
 			cellOf, row.Floor, row.Applied = s.learnerCell, l.Floor(), l.Applied()
 		} else {
-			row.Floor = s.parts.Acceptor.Status().Floor
+			status := s.parts.Acceptor.Status()
+			row.Floor, row.Highest = status.Floor, status.Highest
 		}
 		for i := range paxos.Slot(limit) {
 			if cell, ok := cellOf(paxos.Slot(from) + i); ok {

@@ -61,8 +61,9 @@ func (p *play) stop(ids ...paxos.NodeID) {
 	if p.err == nil {
 		p.stopped = append(p.stopped, ids...)
 	}
-	p.show(Step{Kind: Do, Text: text("Stop %s. The scene waits for you.", "Pare %s. A cena espera por você.", names(ids)),
-		Command: p.scaleCommand(ids, 0)})
+	p.show(Step{Kind: Do, Command: p.scaleCommand(ids, 0), Text: text(
+		"Stop %s. The scene waits for you. If you leave it early, you must start the stopped nodes yourself.",
+		"Pare %s. A cena espera por você. Se sair antes do fim, você mesmo deve iniciar os nós parados.", names(ids))})
 	gone := p.until(humanTimeout, func() bool {
 		p.examine()
 		return !slices.ContainsFunc(ids, func(id paxos.NodeID) bool { _, answers := p.state(id); return answers })

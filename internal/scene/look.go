@@ -9,12 +9,10 @@ import (
 
 	"paxos/client"
 	"paxos/internal/diagnose"
+	"paxos/internal/local"
 	"paxos/internal/observe"
 	"paxos/paxos"
 )
-
-// lookTimeout limits one question to a node, so that a frozen node does not hold up the scene.
-const lookTimeout = 500 * time.Millisecond
 
 // cast is the cluster as settle last found it.
 type cast struct {
@@ -156,11 +154,14 @@ func (p *play) fetch(which func(cursor) client.Events) {
 	if p.err != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(p.ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(p.ctx, diagnose.AnswerTimeout)
 	defer cancel()
 	c, logs := p.client(p.services[0]), make([]client.Log, len(p.status.Nodes))
 	var asking sync.WaitGroup
 	for i, n := range p.status.Nodes {
+		if p.away(n.ID) {
+			continue
+		}
 		at := p.cursors[n.ID]
 		asking.Go(func() {
 			log, err := c.Events(ctx, n.Address, which(at))
@@ -181,6 +182,14 @@ func (p *play) fetch(which func(cursor) client.Events) {
 	}
 	const kept = 100000 // bounds the memory if others load the cluster
 	p.seen = p.seen[max(0, len(p.seen)-kept):]
+}
+
+// away reports whether a node is known not to answer, so that waiting for it would only hold up the scene.
+func (p *play) away(id paxos.NodeID) bool {
+	if p.Faults != nil {
+		return local.StatusIn(p.Faults.Dir, id) != local.Running
+	}
+	return slices.Contains(p.stopped, id)
 }
 
 // await collects events until happened returns true, and stops the scene if that takes too long.

@@ -41,8 +41,7 @@ func lostDisk(p *play) {
 			"votos contam por disco, não por nome, então só %s aceitaram o slot %d.", victim, names(voters), slot),
 		p.seen.slot(slot))
 
-	p.mark()
-	p.heal(local.LostDisk)
+	p.heal(local.LostDisk) // no mark: the cluster may have healed itself while the viewer was reading
 	configured := p.awaitEvent("the members changed", func() events { return p.seen.kind("configured") })
 	p.settle(stepTimeout)
 	after, _ := p.state(victim)

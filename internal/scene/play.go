@@ -99,7 +99,7 @@ func (p *play) renewFaults(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-time.After(faultTTL / 3):
-			_, _ = p.Faults.Extend(p.owns, time.Now().Add(faultTTL)) // at worst a fault ends early, and a check fails
+			_ = p.Faults.Extend(p.owns, time.Now().Add(faultTTL)) // at worst a fault ends early, and a check fails
 		}
 	}
 }

@@ -213,6 +213,12 @@ var plan = []expectation{
 	{page: manual, line: "paxosctl recover --accept-loss", exit: 4},
 	{page: manual, line: "paxosctl recover --accept-loss --without learner2 --onto acceptor1,acceptor4,acceptor5",
 		exit: 4},
+	{page: manual, line: "paxosctl local cut leader acceptor1", after: "paxosctl local heal"},
+	{page: manual, line: "paxosctl scene election", contains: []string{"All faults are undone"}},
+	{page: manual, line: "paxosctl scene quorum --kube --lang pt", elsewhere: needsKubernetes},
+	{page: manual, line: "paxosctl ui", elsewhere: "it would open a browser"},
+	{page: manual, line: "paxosctl ui --kube", elsewhere: needsKubernetes},
+	{page: manual, line: "paxosctl ui --no-browser", contains: []string{"/ui/\n"}},
 	{page: manual, line: "paxosctl explain --context kind-paxos", elsewhere: needsKubernetes},
 	{page: manual, line: "paxosctl logs --follow --kind prepare,promise,elected", endless: true},
 	{page: manual, line: "paxosctl outcome order-4711", exit: 3},                // no such key was used

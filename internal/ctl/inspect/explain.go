@@ -92,6 +92,7 @@ func platformOf(env *cli.Env, p *cli.Cluster) diagnose.Platform {
 	case p.Local != nil:
 		on.Local = true
 		on.Start = func(state string, ids []paxos.NodeID) string { return startLocal(env, state, ids) }
+		on.Heal = env.LocalCommand("heal", nil)
 		on.Restart = func(ids []paxos.NodeID) string {
 			return env.LocalCommand("stop", ids) + " && " + env.LocalCommand("start", ids)
 		}

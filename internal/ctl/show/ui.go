@@ -9,7 +9,9 @@ import (
 	"net/http"
 	"net/http/httputil"
 	"net/url"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"time"
@@ -40,22 +42,31 @@ your certificate, if you have one.`,
 		if err != nil {
 			return err
 		}
-		open := func(address string) error {
-			if !*noBrowser && openBrowser(address) != nil {
+		open := func(address, target string) error {
+			if !*noBrowser && openBrowser(target) != nil {
 				env.Note("no browser could be started; open this address yourself")
 			}
 			return env.Print(map[string]string{"url": address}, func(row func(...any)) { row(address) })
 		}
 		if p.Kube == nil && !p.Secure {
-			return open(service.JoinPath("ui/").String())
+			address := service.JoinPath("ui/").String()
+			return open(address, address)
 		}
 		transport, err := p.Transport()
 		if err != nil {
 			return err
 		}
+		// The browser gets a private file that leads to the secret address, because ps shows a command line to anybody.
+		dir, err := os.MkdirTemp("", "paxos-ui-")
+		if err != nil {
+			return err
+		}
+		defer func() { _ = os.RemoveAll(dir) }()
 		return forward(cmd.Context(), service, transport, func(address string) error {
 			defer env.Note("forwarding to %s until Ctrl-C", p.Location())
-			return open(address)
+			file := filepath.Join(dir, "open.html")
+			page := `<!doctype html><meta http-equiv="refresh" content="0; url=` + address + `">`
+			return errors.Join(os.WriteFile(file, []byte(page), 0o600), open(address, file))
 		})
 	}
 	return cmd
@@ -113,7 +124,7 @@ func openBrowser(address string) error {
 	if runtime.GOOS == "darwin" {
 		opener = "open"
 	}
-	cmd := exec.Command(opener, address) // #nosec G204 -- an http URL, and no shell reads it
+	cmd := exec.Command(opener, address) // #nosec G204 -- our URL or file, and no shell reads it
 	if err := cmd.Start(); err != nil {
 		return err
 	}

@@ -66,6 +66,9 @@ const SpanHint = "for example /kv/config/color, or /kv/config/?prefix"
 // PathSpan is the span that a path and ?prefix or ?end= name.
 func (e *Endpoint) PathSpan(c *gin.Context) (kv.Span, error) {
 	key, err := e.PathKey(c)
+	if start := c.Query("start"); start != "" { // only GET /kv takes it, for keys that a proxy would rewrite in a path
+		key, err = start, e.CheckKey(start)
+	}
 	if err != nil {
 		return kv.Span{}, err
 	}

@@ -11,7 +11,6 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
 	"paxos/internal/httpbase"
 	"paxos/internal/local"
 	"paxos/internal/rest/httpio"
@@ -26,7 +25,8 @@ const (
 
 // faultsFor returns the faults that a request may use, or an error unless it came over loopback to a local cluster.
 // The guard has refused foreign origins already.
-func (s *Server) faultsFor(r *http.Request) (*local.Faults, error) {
+func (s *Server) faultsFor(c *gin.Context) (*local.Faults, error) {
+	r := c.Request
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
 	proxied := r.Header["X-Forwarded-For"] != nil || r.Header["Forwarded"] != nil
 	if s.Faults == nil || !httpbase.OverLoopback(r) || !net.ParseIP(host).IsLoopback() || proxied {
@@ -34,16 +34,12 @@ func (s *Server) faultsFor(r *http.Request) (*local.Faults, error) {
 			"faults are possible only in a local cluster, and only from its own machine",
 			"paxosctl local up starts such a cluster")
 	}
-	return &local.Faults{Dir: s.Faults.Dir, Authorization: authorization(r)}, nil
-}
-
-func authorization(r *http.Request) string {
-	return cmp.Or(r.Header.Get(client.HeaderAuthorization), r.Header.Get("Authorization"))
+	return &local.Faults{Dir: s.Faults.Dir, Authorization: c.GetString(authorizationKey)}, nil
 }
 
 // PostFault kills, pauses or cuts off nodes for a time.
 func (s *Server) PostFault(c *gin.Context) error {
-	faults, err := s.faultsFor(c.Request)
+	faults, err := s.faultsFor(c)
 	if err != nil {
 		return err
 	}
@@ -77,7 +73,7 @@ func (s *Server) PostFault(c *gin.Context) error {
 
 // DeleteFaults ends all faults.
 func (s *Server) DeleteFaults(c *gin.Context) error {
-	faults, err := s.faultsFor(c.Request)
+	faults, err := s.faultsFor(c)
 	if err != nil {
 		return err
 	}

@@ -71,7 +71,7 @@ func (s *Server) stageFor(c *gin.Context) (*scene.Scene, *scene.Stage, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	faults, err := s.faultsFor(c.Request)
+	faults, err := s.faultsFor(c)
 	if sc.Local && err != nil {
 		return nil, nil, err
 	}
@@ -79,7 +79,7 @@ func (s *Server) stageFor(c *gin.Context) (*scene.Scene, *scene.Stage, error) {
 		return nil, nil, httpio.BadRequest(fmt.Errorf("the scene %s deletes an acceptor's disk", sc.Name),
 			"add ?confirm to play it")
 	}
-	login := authorization(c.Request)
+	login := c.GetString(authorizationKey)
 	stage := &scene.Stage{Targets: s.targets, Faults: faults, Life: s.Life,
 		Client: func(address string) (*client.Client, error) { return s.clientFor(address, login) }}
 	if onKubernetes() {

@@ -18,7 +18,7 @@ import (
 	"paxos/internal/human"
 	"paxos/internal/local"
 	"paxos/internal/observe"
-	"paxos/internal/store"
+	"paxos/internal/rest/httpio"
 	"paxos/internal/tlsnet"
 	"paxos/paxos"
 )
@@ -32,7 +32,7 @@ type Cluster struct {
 
 // Server has the handlers of the page.
 type Server struct {
-	*store.Node
+	*httpio.Endpoint
 	Cluster
 	source *observe.Source
 	feed   *observe.Feed
@@ -42,13 +42,13 @@ type Server struct {
 }
 
 // New returns a server. It does nothing until it gets a request.
-func New(n *store.Node, c Cluster) *Server {
-	s := &Server{Node: n, Cluster: c, next: make(chan struct{}, 1)}
+func New(e *httpio.Endpoint, c Cluster) *Server {
+	s := &Server{Endpoint: e, Cluster: c, next: make(chan struct{}, 1)}
 	transport := &http.Transport{DialContext: s.dial, DisableCompression: true, MaxIdleConnsPerHost: 4,
 		IdleConnTimeout: 10 * time.Second}
 	s.source = &observe.Source{Targets: s.targets, HTTP: &http.Client{Transport: transport, Timeout: time.Minute},
-		Platform: s.platform(), Place: s.place, SilentTicks: uint32(n.Settings.Ticks(3 * n.Settings.Heartbeat))}
-	s.source.Client, _ = s.clientFor(n.Settings.Advertise, "") // the settings have checked the address
+		Platform: s.platform(), Place: s.place, SilentTicks: uint32(e.Settings.Ticks(3 * e.Settings.Heartbeat))}
+	s.source.Client, _ = s.clientFor(e.Settings.Advertise, "") // the settings have checked the address
 	s.feed = observe.NewFeed(s.source)
 	return s
 }
@@ -123,7 +123,7 @@ func kubectl(args string) string { return "kubectl -n paxos " + args }
 func (s *Server) platform() (on diagnose.Platform) {
 	switch {
 	case s.Faults != nil:
-		on.Local, on.State = true, s.processState
+		on.Local, on.State, on.Heal = true, s.processState, s.localCommand("heal", nil)
 		on.Start = func(state string, ids []paxos.NodeID) string {
 			verbs := map[string]string{string(local.Paused): "resume", string(local.Stopped): "start"}
 			if verbs[state] == "" {

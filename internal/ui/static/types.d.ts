@@ -92,6 +92,7 @@ interface Row {
   node: string;
   role: Role;
   floor: string;
+  highest?: string;
   applied_watermark?: string;
   slots: { slot: string; ballot: string; no_op?: boolean }[];
 }

@@ -124,8 +124,9 @@ test('after 1,000 writes under faults, the log view equals /chosen and the votes
       }
     });
   }
-  for (const n of [1, 2, 3]) for (const [slot,
-    ballot] of await votesAt(4000 + n)) truth.set(`acceptor${n} ${slot}`, ballot);
+  for (const n of [1, 2, 3]) {
+    for (const [slot, ballot] of await votesAt(4000 + n)) truth.set(`acceptor${n} ${slot}`, ballot);
+  }
   const seen = new Set();
   for (let from = 1; from < end;) {
     await page.goto(`${at(6001)}/ui/#/log?from=${from}`);

@@ -112,6 +112,16 @@ test('users\' text stays text', async () => {
   await page.close();
 });
 
+test('keys that are no clean paths are browsed', async () => {
+  await post('/txn', { then: ['/a//b', '..'].map((key) => ({ put: { key, value: 'odd' } })) });
+  const page = await cluster.open('keys');
+  await page.getByRole('link', { name: /^\.\./ }).waitFor();
+  await page.goto(`${at(6001)}/ui/#/keys?prefix=/a//`);
+  await page.getByRole('link', { name: /^b/ }).click();
+  await page.locator('.value', { hasText: 'odd' }).waitFor();
+  await page.close();
+});
+
 test('50,000 keys are browsed, paged and searched', async () => {
   for (let first = 0; first < 50000; first += 1000) {
     const key = (/** @type {number} */ i) => `many/a/${String(first + i).padStart(5, '0')}`;
@@ -138,15 +148,16 @@ test('a reader of one prefix logs in, and sees and may do no more', async () => 
   const setup = [['users/root', { password: 'secret' }], ['users/root/roles/root'], ['users/ann', { password: 'héro' }],
     ['roles/config'], ['roles/config/permissions', { key: 'config/', prefix: true, access: 'read' }],
     ['users/ann/roles/config']];
-  for (const [path, body] of setup) await api(`/auth/${path}?timeout=30s`,
-    { method: 'PUT', body: JSON.stringify(body) });
+  for (const [path, body] of setup) {
+    await api(`/auth/${path}?timeout=30s`, { method: 'PUT', body: JSON.stringify(body) });
+  }
   await api('/auth/enable?timeout=30s', { method: 'POST' });
 
   const page = await cluster.open('keys');
   await page.getByLabel('User').fill('ann');
   await page.getByLabel('Password').fill('wrong');
   await page.keyboard.press('Enter');
-  await page.getByRole('alert').waitFor();
+  await page.getByRole('alert').getByText('password is wrong').waitFor();
   assert.deepEqual(await inspect(page, 'login'), []);
   await page.getByLabel('Password').fill('héro');
   await page.keyboard.press('Enter');

@@ -31,6 +31,5 @@ spec:
           - {path: /election, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /outcome, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /auth, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
-          - {path: /ui, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /health, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
           - {path: /openapi.yaml, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}

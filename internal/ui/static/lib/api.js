@@ -84,6 +84,6 @@ export const sleep = (millis) => new Promise((resolve) => setTimeout(resolve, mi
 
 /** Waits until somebody can see the page. */
 export async function visible() {
-  if (document.hidden) await new Promise((resolve) =>
-    document.addEventListener('visibilitychange', resolve, { once: true }));
+  if (!document.hidden) return;
+  await new Promise((resolve) => document.addEventListener('visibilitychange', resolve, { once: true }));
 }

@@ -43,13 +43,15 @@ export const nodesOf = (role) => cluster.value.nodes.filter((n) => n.role === ro
 function applied(state, { events = [], samples = [], skipped = {}, ...replaced }, snapshot) {
   const newest = state.events.at(-1);
   let position = newest?.position ?? 0;
-  const added = events.filter((e) => !snapshot || e.time > (newest?.time ?? ''))
-    .map((e) => ({ ...e, position: ++position }));
+  // A recording with a hole would show a false past, so it starts again unless the snapshot overlaps it.
+  const overlap = events.findLastIndex((e) => e.node === newest?.node && e.time === newest.time);
+  const kept = snapshot && overlap < 0 ? [] : state.events;
+  const added = events.slice(snapshot ? overlap + 1 : 0).map((e) => ({ ...e, position: ++position }));
   return {
     ...state,
     ...replaced,
     status: 'live',
-    events: added.length ? state.events.concat(added).slice(-keptEvents) : state.events,
+    events: added.length ? kept.concat(added).slice(-keptEvents) : kept,
     samples: samples.length === 0 ? state.samples
       : state.samples.concat(samples.filter((s) => s.time > (state.samples.at(-1)?.time ?? 0))).slice(-keptSamples),
     skipped: Object.values(skipped).flatMap(Object.values).reduce((sum, n) => sum + n, state.skipped),

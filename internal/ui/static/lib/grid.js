@@ -29,7 +29,8 @@ export function rewound(row, recording, position) {
     const before = own.findLast((e) => e.position <= position && sets(e));
     return before ? [{ ...cell, ballot: before.ballot ?? '' }] : [];
   });
-  return { ...row, slots, applied_watermark: later.find((e) => e.kind === 'applied')?.slot ?? row.applied_watermark };
+  const watermark = later.find((e) => e.kind === 'applied')?.slot ?? row.applied_watermark;
+  return { ...row, slots, highest: later.length ? undefined : row.highest, applied_watermark: watermark };
 }
 
 /**
@@ -48,7 +49,7 @@ export function cells(rows) {
     const { row, at } = found;
     const cell = at.get(slot);
     if (slot < Number(row.floor)) return { state: 'truncated' };
-    if (!cell) return { state: [...at.keys()].some((other) => other > slot) ? 'gap' : 'empty' };
+    if (!cell) return { state: slot < Math.max(Number(row.highest ?? 0), ...at.keys()) ? 'gap' : 'empty' };
     const { ballot } = cell;
     if (row.role === 'learner') {
       if (slot >= Number(row.applied_watermark)) return { state: 'chosen', ballot };

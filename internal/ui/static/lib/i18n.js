@@ -34,12 +34,13 @@ export function size(n) {
 }
 
 /**
- * Lists words, and shortens neighbouring ids of one role: acceptor1, 2 and 3.
+ * Lists words, and shortens three or more ids of one role: acceptor1, 2 and 3.
  * @param {string[]} ids
  */
 export function listNodes(ids) {
   /** @param {string | undefined} id */
   const stem = (id) => /^([a-z]+)\d+$/.exec(id ?? '')?.[1];
-  const words = ids.map((id, i) => (stem(id) && stem(id) === stem(ids[i - 1]) ? id.slice(stem(id)?.length) : id));
+  const common = ids.length > 2 && ids.every((id) => stem(id) === stem(ids[0])) ? stem(ids[0]) ?? '' : '';
+  const words = ids.map((id, i) => (i ? id.slice(common.length) : id));
   return new Intl.ListFormat(language.value === 'en' ? 'en-GB' : 'pt').format(words);
 }

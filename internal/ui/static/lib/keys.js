@@ -37,11 +37,8 @@ export function fromParameter(query, name) {
  * @param {AbortSignal} signal
  * @returns {Promise<{keys: KeyValue[], more: boolean, count: string, revision: string}>}
  */
-export function range(start, end, options, signal) {
-  // Browsers remove the segments . and .. from a path, so a range cannot begin with these two keys.
-  const from = /^\.{0,2}$/.test(start) ? `${start}\0` : start;
-  return call(`kv/${escaped(from)}?end=${escaped(end)}&${options}`, { signal });
-}
+export const range = (start, end, options, signal) =>
+  call(`kv?start=${escaped(start || '\0')}&end=${escaped(end)}&${options}`, { signal });
 
 /** @typedef {{key: string, folder: boolean, kv: KeyValue}} Entry */
 

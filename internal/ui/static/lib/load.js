@@ -49,8 +49,18 @@ export const onChange = (query) =>
    */
   async (data, signal) => {
     await sleep(500);
-    for await (const event of stream(`watch?${query}&from=${BigInt(data.revision) + 1n}`, { signal })) {
-      if (event.name !== 'progress') return;
+    if (document.hidden) return; // a browser has only six connections for all its tabs
+    const stop = new AbortController();
+    document.addEventListener('visibilitychange', () => stop.abort(), { signal: stop.signal });
+    const options = { signal: AbortSignal.any([signal, stop.signal]) };
+    try {
+      for await (const event of stream(`watch?${query}&from=${BigInt(data.revision) + 1n}`, options)) {
+        if (event.name !== 'progress') return;
+      }
+    } catch (error) {
+      if (!stop.signal.aborted) throw error;
+    } finally {
+      stop.abort();
     }
   };
 

@@ -13,14 +13,16 @@ export function Banners() {
   const { root } = useStore(login);
   const heal = useAction();
   if (status === 'lost') {
-    return html`<div class="banner bad" role="alert"><p>${t('feed.lost', { node: place?.node ?? location.host })}
-      </p></div>`;
+    const node = place?.node ?? location.host;
+    return html`<div class="banner bad" role="alert"><p>${t('feed.lost', { node })}</p></div>`;
   }
   if (!place?.faults.length) return null;
   const seconds = Math.ceil((Math.max(...place.faults.map((f) => Date.parse(f.until))) - Date.now()) / 1000);
   const inScene = place.faults.some((f) => f.scene);
+  const newest = new Map(place.faults.map((f) => [String(f.nodes), f])); // a node that is paused, then killed, is dead
+  const text = [...newest.values()].map((f) => `${term('fault', f.kind, { nodes: listNodes(f.nodes) })} `);
   return html`<div class="banner warn">
-    <p><span role="status">${place.faults.map((f) => `${term('fault', f.kind, { nodes: listNodes(f.nodes) })} `)}</span>
+    <p><span role="status">${text}</span>
       <span class="soft">${inScene ? t('fault.scene') : t('fault.ends', { seconds: Math.max(0, seconds) })}</span></p>
     ${root && !inScene && html`<button disabled=${heal.busy}
       onClick=${() => heal.run(() => call('ui/api/faults', { method: 'DELETE' }))}>${t('fault.heal')}</button>`}

@@ -11,6 +11,16 @@ const height = 170;
 const pens = [{ name: 'two', dash: [] }, { name: 'one', dash: [6, 4] }, { name: 'good', dash: [2, 3] }];
 
 /**
+ * Returns the range of the time axis: all samples, and at least a minute.
+ * @param {ArrayLike<number>} times
+ * @returns {[number, number]}
+ */
+function lastMinutes(times) {
+  const last = times[times.length - 1] ?? Date.now() / 1000;
+  return [Math.min(times[0] ?? last, last - 60), last];
+}
+
+/**
  * @param {HTMLElement} parent
  * @param {Series[]} series
  */
@@ -26,7 +36,7 @@ function plot(parent, series) {
     legend: { show: false },
     cursor: { show: false },
     scales: {
-      x: { range: (_, first, last) => [Math.min(first, last - 60), last] },
+      x: { range: ({ data: [times] }) => lastMinutes(times) },
       y: { range: (_, __, most) => [0, 1.15 * (most || 1)] },
     },
     axes: [
@@ -54,21 +64,21 @@ export function Chart({ title, samples, series }) {
       made.destroy();
     };
   }, [colours]);
-  useEffect(() => chart.current?.setData(
-    [samples.map((s) => s.time / 1000), ...series.map(({ field }) => samples.map((s) => s[field]))]),
-      [samples, colours]);
+  useEffect(() => {
+    const columns = series.map(({ field }) => samples.map((s) => s[field]));
+    chart.current?.setData([samples.map((s) => s.time / 1000), ...columns]);
+  }, [samples, colours]);
   return html`<section class="card">
     <h2>${title}</h2>
     <div class="chart" ref=${parent} aria-hidden="true" />
     <dl class="series">${series.map(({ field, label }, i) => {
       const values = samples.map((s) => s[field]).filter((n) => n !== null);
+      const peak = t('chart.peak', { n: count(Math.max(0, ...values), 1) });
       return html`<div>
         <dt><svg width="22" height="6" aria-hidden="true">
           <line x2="22" y1="3" y2="3" class="arrow ${pens[i].name}" stroke-dasharray=${pens[i].dash.join(' ')} />
-            </svg> ${label}</dt>
-        <dd>${values.length === 0 ? '–'
-          : html`${count(values[values.length - 1], 1)} <small>${t('chart.peak', { n: count(Math.max(...values), 1) })}
-            </small>`}</dd>
+        </svg> ${label}</dt>
+        <dd>${values.length === 0 ? '–' : html`${count(values[values.length - 1], 1)} <small>${peak}</small>`}</dd>
       </div>`;
     })}</dl>
   </section>`;

@@ -40,6 +40,7 @@ export default {
   login: 'Log in',
   logout: 'Log out',
   'login.about': 'This store has users. Log in to see and change your keys.',
+  'login.wrong': 'The name or the password is wrong.',
   'login.name': 'User',
   'login.password': 'Password',
 
@@ -233,7 +234,7 @@ export default {
   'chart.peak': 'peak {n}',
 
   'scene.about':
-    'The story of consensus, on these nodes. Each scene really does what it tells, and then puts all back.',
+    'The story of consensus, on these nodes. Each scene really happens, and then restores the cluster.',
   'scene.all': 'All scenes',
   'scene.leave': 'Leave the scene',
   'scene.play': 'Play',

@@ -42,6 +42,7 @@ export default {
   login: 'Entrar',
   logout: 'Sair de',
   'login.about': 'Este cluster tem usuários. Entre para ver e alterar as suas chaves.',
+  'login.wrong': 'O nome ou a senha está errado.',
   'login.name': 'Usuário',
   'login.password': 'Senha',
 

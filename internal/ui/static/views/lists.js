@@ -19,8 +19,10 @@ const Empty = ({ text, line }) => html`<div class="empty"><p>${text}</p><${Comma
 /** @param {Lease} lease */
 const leaseRow = ({ lease, ttl_ms: ttl, remaining_ms: left, keys = [], keys_hidden: hidden }) => html`<tr key=${lease}>
   <td><code>${lease}</code></td>
-  <td><meter max=${ttl} value=${left}
-    aria-hidden="true" /> ${t('lease.left', { left: count(left / 1000), ttl: count(ttl / 1000) })}</td>
+  <td>
+    <meter max=${ttl} value=${left} aria-hidden="true" />
+    ${t('lease.left', { left: count(left / 1000), ttl: count(ttl / 1000) })}
+  </td>
   <td class="wrap">
     ${keys.slice(0, 5).map((key) =>
       html`<div><a href=${link('keys', { key })}><${Inline} bytes=${utf8(key)} /></a></div>`)}
@@ -65,8 +67,9 @@ function Queues({ prefix, line }) {
         .map((kv, i) => html`<tr>
           <td class="wrap">${i === 0 && html`<${Inline} bytes=${name} />`}</td>
           <td>${i === 0 ? html`<${Status} tone="good">${t('queue.holds')}<//>` : t('queue.waits', { n: i })}</td>
-          <td class="wrap"><${Inline} bytes=${valueOf(kv)} /></td><td>${kv.create_revision}</td><td><code>${kv.lease}
-            </code></td>
+          <td class="wrap"><${Inline} bytes=${valueOf(kv)} /></td>
+          <td>${kv.create_revision}</td>
+          <td><code>${kv.lease}</code></td>
         </tr>`))}
     <//>${more && html`<p><a href=${link('keys', { prefix })}>${t('queue.more')}</a></p>`}`;
   })}</section>`;
@@ -78,15 +81,15 @@ export const LocksView = () => html`<${Queues} prefix="locks/" line="paxosctl lo
 /** @param {{query: URLSearchParams}} props */
 export function ValuesView({ query }) {
   const from = new URLSearchParams({ from: query.get('from') ?? '1', position: query.get('position') ?? '0' });
-  const state = useLoad((signal) => call(`read?${from}&limit=${pageSize}`, { signal }), [String(from)], () =>
-    sleep(2000));
+  const state = useLoad((signal) => call(`read?${from}&limit=${pageSize}`, { signal }), [String(from)],
+    () => sleep(2000));
   return html`<section class="card">${loaded(state, ({ values, more, next, count: total }) => {
     if (values.length === 0) return html`<${Empty} text=${t('values.none')} line="paxosctl send teste123" />`;
     return html`<p class="soft">${t('values.count', { n: count(total) })}</p>
       <${Table} label=${t('nav.values')} columns=${['Slot', t('key.value')]}>
         ${values.map((/** @type {{slot: string, value: string}} */ v) => html`<tr>
-          <td><a href="#/log/${v.slot}">${v.slot}</a></td><td class="wrap wide">
-            <${Inline} bytes=${utf8(v.value)} limit=${200} /></td>
+          <td><a href="#/log/${v.slot}">${v.slot}</a></td>
+          <td class="wrap wide"><${Inline} bytes=${utf8(v.value)} limit=${200} /></td>
         </tr>`)}
       <//>
       ${more && html`<p><a href=${link('values', { from: next.slot, position: String(next.position) })}>

@@ -83,22 +83,23 @@ function SlotStory({ slot }) {
  * @param {number} columns
  */
 function useRows(from, columns) {
-  const wanted = useRef({ from, columns });
-  wanted.current = { from, columns };
+  const wanted = useRef(from);
+  wanted.current = from;
   return useLoad(async (signal) => {
     const asked = wanted.current;
-    const { rows } = await call(`ui/api/log?from=${asked.from}&limit=${asked.columns}`, { signal });
-    return { ...asked, rows: /** @type {Row[]} */ (rows) };
-  }, [], async (loadedLast) => {
+    if (!columns) return undefined;
+    const { rows } = await call(`ui/api/log?from=${asked}&limit=${columns}`, { signal });
+    return { from: asked, rows: /** @type {Row[]} */ (rows) };
+  }, [columns], async (last) => {
     await sleep(250);
-    if (loadedLast.from === wanted.current.from && loadedLast.columns === wanted.current.columns) await sleep(250);
+    if (last?.from === wanted.current) await sleep(250);
   });
 }
 
 /** Returns a ref for an element, and how many slots fit into it. */
 function useColumns() {
   const element = useRef(/** @type {HTMLElement | null} */ (null));
-  const [columns, setColumns] = useState(8);
+  const [columns, setColumns] = useState(0); // until the element is measured
   useEffect(() => {
     const observer = new ResizeObserver(([{ contentRect }]) =>
       setColumns(Math.max(4, Math.floor((contentRect.width - 92) / 36))));
@@ -122,19 +123,20 @@ export function LogView({ item, query }) {
   const from = Math.max(1, at < 0 && parseInt(query.get('from') ?? '', 10) || shown - columns + 1);
 
   const state = useRows(from, columns);
-  /** @param {number} first */
-  const page = (first) => link(`log/${item}`, { from: String(Math.max(1, first)) });
+  const first = state.data?.from ?? from; // of the rows that are shown
+  /** @param {number} slot */
+  const page = (slot) => link(`log/${item}`, { from: String(Math.max(1, slot)) });
   return html`<header class="headline"><h1>${t('nav.log')}</h1><p class="soft">${t('log.about')}</p></header>
     <section class="card" ref=${element}>
       <form class="row" onSubmit=${submitted(({ slot }) => location.assign(link(`log/${slot}`)))}>
-        <h2>${t('log.slots', { first: count(from), last: count(from + columns - 1) })}</h2>
+        <h2>${t('log.slots', { first: count(first), last: count(first + Math.max(0, columns - 1)) })}</h2>
         <a class="end" href=${page(from - columns)}>${t('log.earlier')}</a>
         <a href=${page(from + columns)}>${t('log.later')}</a>
         <a href="#/log">${t('log.newest')}</a>
         <input class="short" name="slot" type="number" min="1" required placeholder=${t('log.find')}
           aria-label=${t('log.find')} />
       </form>
-      ${loaded(state, (data) => html`<${Grid} from=${data.from} columns=${data.columns} selected=${selected}
+      ${loaded(state, (data) => html`<${Grid} from=${data.from} columns=${columns} selected=${selected}
         rows=${at < 0 ? data.rows : data.rows.map((row) => rewound(row, steps, steps[at].position))} />`)}
       <ul class="legend" aria-label=${t('legend')}>
         ${legend.map((s) => html`<li><${CellSign} state=${s} /> ${t(`cell.${s}`)}</li>`)}

@@ -1,4 +1,5 @@
 // The login, for a store that has users.
+import { Problem } from '../lib/api.js';
 import { html } from '../lib/html.js';
 import { t } from '../lib/i18n.js';
 import { useAction } from '../lib/load.js';
@@ -12,7 +13,8 @@ export function LoginForm() {
     <p class="soft">${t('login.about')}</p>
     <label>${t('login.name')}<input name="name" required autocomplete="username" /></label>
     <label>${t('login.password')}<input name="password" type="password" autocomplete="current-password" /></label>
-    <${Failure} error=${action.error} />
+    ${action.error instanceof Problem && action.error.status === 401
+      ? html`<p class="notice bad" role="alert">${t('login.wrong')}</p>` : html`<${Failure} error=${action.error} />`}
     <button class="primary" disabled=${action.busy}>${t('login')}</button>
   </form>`;
 }

@@ -3,7 +3,7 @@ import { call, stream } from '../lib/api.js';
 import { cluster } from '../lib/feed.js';
 import { html, useEffect, useMemo, useRef, useState } from '../lib/html.js';
 import { language, t } from '../lib/i18n.js';
-import { useLoad } from '../lib/load.js';
+import { useAction, useLoad } from '../lib/load.js';
 import { login } from '../lib/login.js';
 import { useStore } from '../lib/store.js';
 import { story } from '../lib/story.js';
@@ -69,16 +69,17 @@ function Player({ scene, following }) {
   const beats = useMemo(() => story(step?.events ?? []), [step, replays]);
   const sentence = useRef(/** @type {HTMLElement | null} */ (null));
   useEffect(() => sentence.current?.focus({ preventScroll: true }), [step]);
-  const next = () => {
+  const action = useAction();
+  const next = () => action.busy || action.run(async () => {
+    if (step.waits) await call('ui/api/next', { method: 'POST' });
     setPassed(index + 1);
-    if (step.waits) call('ui/api/next', { method: 'POST' }).catch(() => {}); // then the stream fails too
-  };
+  });
   return html`<section class="card step" data-step=${step?.kind}>
       <span class="tag">${t('scene.step', { n: index + 1 })}</span>
       ${step ? html`<p class="sentence" tabindex="-1" ref=${sentence}>${say(step.text)}</p>`
         : !error && html`<p class="sentence soft" role="status">${t('scene.working')}</p>`}
       ${step?.command && html`<${Command} line=${step.command} />`}
-      <${Failure} error=${error} />
+      <${Failure} error=${error ?? action.error} />
       ${step?.kind === 'ask' && html`<${Question} key=${index} step=${step} onNext=${next} />`}
       <div class="actions">
         ${step?.kind === 'say' && html`<button class="primary" onClick=${next}>${t('scene.next')}</button>`}
@@ -100,7 +101,7 @@ function Stage({ scene, following }) {
   const lacks = scene.local && place?.platform !== 'local' ? t('scene.needsLocal') : !root && t('scene.needsRoot');
   return html`<header class="headline row">
       <h1>${say(scene.title)}</h1>
-        <a class="end" href="#/scenes">${t(state === 'playing' ? 'scene.leave' : 'scene.all')}</a>
+      <a class="end" href="#/scenes">${t(state === 'playing' ? 'scene.leave' : 'scene.all')}</a>
     </header>
     ${state === 'playing' ? html`<${Player} scene=${scene} following=${following} />` : html`<section class="card step">
         <p class="sentence">${say(scene.about)}</p>

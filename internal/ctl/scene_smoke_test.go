@@ -1,0 +1,119 @@
+//go:build full
+
+package ctl
+
+import (
+	"bufio"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"paxos/internal/local"
+	"paxos/internal/scene"
+	"paxos/paxos"
+	"paxos/test/testutil"
+)
+
+func TestALocalClusterIsCutAndHealed(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	m.up()
+	m.line(ExitUsage, "local cut acceptor1 --from acceptor1", "two sides")
+	m.line(ExitUsage, "local cut acceptor1 --for 0s", "--for")
+	m.line(ExitOK, "local cut acceptor1 acceptor2", "local heal")
+	if got := m.run("put", "color", "red", "--timeout", "1s"); got.code == ExitOK {
+		t.Errorf("a write was chosen by one acceptor of three: %v", got)
+	}
+	m.line(ExitError, "scene choose", "paxosctl local heal")
+	m.wantWords(m.run("explain"), "local heal", "ends the cut between acceptor1 and")
+	m.line(ExitOK, "local heal", "1 fault ended")
+	m.until(ExitOK, "put", "color", "green")
+
+	m.line(ExitOK, "local cut acceptor1 acceptor2 --for 1s")
+	m.until(ExitOK, "put", "color", "blue")
+
+	m.line(ExitOK, "local cut acceptor1 acceptor2")
+	m.line(ExitOK, "local down")
+	m.up() // without the cut
+
+	m.line(ExitOK, "local stop acceptor1")
+	faults := &local.Faults{Dir: filepath.Join(m.dir, "data")}
+	before, err := os.Stat(m.nodeDirectory("acceptor2"))
+	testutil.Must(t, err)
+	_, err = faults.Inject(t.Context(), local.Fault{Kind: local.LostDisk, Nodes: []paxos.NodeID{"acceptor2"}})
+	if after, _ := os.Stat(m.nodeDirectory("acceptor2")); err == nil || !os.SameFile(before, after) {
+		t.Errorf("a disk was deleted while another acceptor was stopped: %v", err)
+	}
+	m.line(ExitOK, "local down")
+}
+
+func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t)
+	for _, line := range []string{"local up --tls --detach --allow-unsafe-filesystem --port-offset " + m.offset,
+		"user add root --no-password", "user grant-role root root", "auth enable", "put mine untouched"} {
+		m.line(ExitOK, line)
+	}
+	m.line(ExitUsage, "scene hamlet", "lists them")
+	m.line(ExitUsage, "scene lost-disk", "--yes")
+	before := m.line(ExitOK, "export -").out
+	for _, s := range scene.All {
+		var step scene.Step
+		events := 0
+		for lines := json.NewDecoder(strings.NewReader(m.line(ExitOK, "scene --yes -o json "+s.Name).out)); lines.More(); {
+			step = scene.Step{}
+			if err := lines.Decode(&step); err != nil || step.Text.EN == step.Text.PT ||
+				strings.Contains(step.Text.EN+step.Text.PT, "%!") {
+				t.Fatalf("%s: the step %+v lacks a text: %v", s.Name, step, err)
+			}
+			events += len(step.Events)
+		}
+		if step.Kind != scene.Done || events == 0 {
+			t.Errorf("%s ends with %+v after %d events", s.Name, step, events)
+		}
+	}
+	m.playThroughThePage("partition")
+	m.line(ExitOK, "local heal", "0 faults ended")
+	if after := m.line(ExitOK, "export -").out; after != before || !strings.Contains(after, "untouched") {
+		t.Errorf("the keys were %s, and are %s", before, after)
+	}
+	if members := m.line(ExitOK, "member list").out; strings.Contains(members, "acceptor4") {
+		t.Errorf("a guest stayed: %s", members)
+	}
+	m.line(ExitOK, "local down")
+}
+
+// playThroughThePage plays a scene as a browser does behind paxosctl ui, whose certificate is its only login.
+func (m *machine) playThroughThePage(name string) {
+	ui, _, _ := m.command("ui", "--no-browser", "--data", filepath.Join(m.dir, "data"))
+	ui.Stdout = nil
+	out, err := ui.StdoutPipe()
+	testutil.Must(m.t, err, ui.Start())
+	defer func() { testutil.Must(m.t, ui.Process.Signal(os.Interrupt), ui.Wait()) }()
+	var page string
+	_, err = fmt.Fscan(out, &page)
+	testutil.Must(m.t, err)
+	response, err := http.Post(page+"api/scenes/"+name, "", nil)
+	testutil.Must(m.t, err)
+	defer func() { _ = response.Body.Close() }()
+	var step scene.Step
+	for lines := bufio.NewScanner(response.Body); lines.Scan(); {
+		data, isData := strings.CutPrefix(lines.Text(), "data: ")
+		if !isData {
+			continue
+		}
+		step = scene.Step{}
+		if testutil.Must(m.t, json.Unmarshal([]byte(data), &step)); step.Waits {
+			next, err := http.Post(page+"api/next", "", nil)
+			testutil.Must(m.t, err)
+			testutil.Must(m.t, next.Body.Close())
+		}
+	}
+	if step.Kind != scene.Done {
+		m.t.Errorf("%s: status %d, and the last step is %+v", name, response.StatusCode, step)
+	}
+}
