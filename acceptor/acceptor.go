@@ -21,7 +21,8 @@ const (
 	maxAhead = 1 << 20 // how far a slot may exceed the highest known slot
 )
 
-// pageSlots limits the entries in a page, because the acceptor cannot vote while it reads them from the journal.
+// An acceptor reports its accepted entries in pages, one page to a message. pageSlots limits the entries in a page,
+// because the acceptor cannot vote while it reads entries from the journal.
 const pageSlots = 512
 
 // Config holds an acceptor's settings.
@@ -39,7 +40,8 @@ type Config struct {
 	// LargeBytes is the size above which only one acceptor sends a value to the learners; 0 means no limit.
 	// Smaller values are sent by at least one acceptor of every quorum.
 	LargeBytes int
-	// A slot is truncated only once Snapshots learners have it in a snapshot; 0 turns truncation off.
+	// Snapshots is how many learners must have a slot in a snapshot before the slot is truncated;
+	// 0 turns truncation off.
 	Snapshots int
 	// TruncateSlots is the minimum number of slots to truncate at once.
 	TruncateSlots int
@@ -51,8 +53,8 @@ type Config struct {
 	Damaged bool
 	// TellTicks is the interval at which Configured is resent to a node that has an older configuration.
 	TellTicks int
-	// HealTicks is how long the cluster must work without this acceptor's damaged disk before the acceptor may restart
-	// with a blank disk; 0 means never.
+	// HealTicks is how long an acceptor with a damaged disk waits before it may restart with a blank disk; 0 means
+	// never. The cluster must work without the damaged disk for that whole time.
 	HealTicks int
 }
 
@@ -176,8 +178,8 @@ func (a *Acceptor) handlePrepare(from paxos.NodeID, m paxos.Prepare) {
 	if a.rejectBallot(from, m.Ballot) {
 		return
 	}
-	// For a ballot of an older configuration, only that configuration's disks may promise. Any listed disk may promise
-	// a ballot of the newest configuration, because its phase 1 also needs the previous one's disks.
+	// Each ballot belongs to a configuration. If that is an older configuration, only its disks may promise the ballot.
+	// If it is the newest, any listed disk may promise, because phase 1 also needs the previous configuration's disks.
 	if m.Ballot.Config < a.known.Configuration.Number && a.rejectUnlessVoter(from, m.Ballot) {
 		return
 	}

@@ -25,7 +25,7 @@ type search struct {
 	found         []paxos.NodeID       // discovered acceptors
 	learners      map[paxos.NodeID]int // discovered learners, with the tick until which Init waits for each
 	cluster       paxos.ClusterID      // the cluster last heard of
-	until         int                  // the tick at which cluster expires
+	until         int                  // the tick at which the disk stops refusing Init because of that cluster
 	poll          paxos.Adoption       // the replies to the last survey
 	answeredSince int                  // the tick since which enough disks have answered every survey, or 0
 }
@@ -127,7 +127,8 @@ func (a *Acceptor) noteCluster(cluster paxos.ClusterID) {
 }
 
 // foundCluster reports whether the disk is blank and has recently heard of a cluster. Init is then refused.
-// Otherwise the seed acceptors, if replaced and later restarted blank, could form a second, empty cluster.
+// The refusal matters after the seed acceptors have been replaced. If they later restart with blank disks, they must
+// not form a second, empty cluster.
 func (a *Acceptor) foundCluster() bool {
 	return a.identity.Standing == paxos.Blank && a.tick < a.search.until
 }

@@ -17,8 +17,9 @@ func whyForeign(cfg Config, id paxos.Identity) string {
 	return whyOtherSeeds(cfg, id)
 }
 
-// whyOtherSeeds returns "" unless the disk was created with other seeds. In that case it returns why it cannot vote.
-// The seeds stop mattering once the disk has a configuration or has left.
+// whyOtherSeeds returns why the disk cannot vote if it was created with seeds other than cfg.Seeds, or else "".
+// Seeds are the initial members, as named in a node's settings.
+// The seeds stop mattering once the disk holds a configuration or has left the cluster.
 func whyOtherSeeds(cfg Config, id paxos.Identity) string {
 	if id.Configuration != nil || id.Standing > paxos.Member || id.Config.Stamp() == cfg.Seeds.Stamp() {
 		return ""
@@ -106,7 +107,7 @@ type Status struct {
 	Floor    paxos.Slot      `json:"floor"`
 	Led      paxos.Ballot    `json:"led"`
 	Silent   uint32          `json:"silent_ticks"`
-	// Damaged is true if the disk is mute because of damage. The acceptor may then start again with a blank disk.
+	// Damaged is true if the disk must not vote because it is damaged. The acceptor may then restart with a blank disk.
 	Damaged bool `json:"damaged,omitempty"`
 	// Configuration is the newest configuration on the disk, or nil.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
@@ -124,8 +125,8 @@ func (a *Acceptor) Status() Status {
 // Known returns the acceptor's cluster and configuration.
 func (a *Acceptor) Known() *paxos.Adoption { return &a.known }
 
-// Outside reports whether the cluster does not need this acceptor: its disk is waiting or has left, and no disk with
-// its node id is listed.
+// Outside reports whether the cluster does not need this acceptor. That is the case if the disk's standing is Waiting
+// or Left, and the configuration lists no acceptor with this node id.
 func (a *Acceptor) Outside() bool {
 	s := a.standing()
 	return (s == paxos.Waiting || s == paxos.Left) && a.known.Done() && !a.known.Configuration.ListsAcceptor(a.cfg.Node)
@@ -137,7 +138,7 @@ func (a *Acceptor) Missed() bool {
 }
 
 // Discardable reports whether a recovery may move this disk aside. A damaged disk may always be moved. An undamaged
-// disk may be moved unless it is mute or a member.
+// disk must stay if it is a member, or if it is mute (barred from voting, for example as another node's disk).
 func (a *Acceptor) Discardable() bool {
 	return a.cfg.Damaged || a.mute == "" && a.identity.Standing != paxos.Member
 }

@@ -53,7 +53,7 @@ func (n *asyncLog) put(l level, text string) {
 }
 
 // Write queues a line from memberlist's logger. Info lines become debug lines. Errors become
-// warnings, because discovery retries and a silent peer is not an error of this node.
+// warnings: a silent peer is not an error of this node, and discovery will try again.
 func (n *asyncLog) Write(line []byte) (int, error) {
 	text := string(bytes.TrimSpace(line))
 	if strings.Contains(text, echoHost) {

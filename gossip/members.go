@@ -26,7 +26,8 @@ func (g *Gossip) Members() []Member {
 
 // Addresses returns the distinct REST addresses of a node's live processes, newest first. If no
 // process is live, it returns the addresses of dead processes, because gossip may be wrong. It always omits processes
-// that left. The caller must check who answers, and otherwise try the next address.
+// that left. The caller must check which node answers at an address, and try the next address if it is
+// the wrong node.
 func (g *Gossip) Addresses(id paxos.NodeID) []string {
 	var live, dead []string
 	for _, p := range g.table.sorted() {
@@ -65,8 +66,9 @@ func (g *Gossip) Of(role paxos.RoleName) []paxos.NodeID {
 	return slices.Compact(ids)
 }
 
-// Leader returns the hint with the highest ballot among the live members, including this node, that
-// claim to lead. It returns the zero Hint if none does. A member's hint that another member leads is ignored.
+// Leader returns the id and ballot of the live member that claims to lead, which may be this node. If several members
+// claim to lead, the highest ballot wins. If none does, Leader returns the zero Hint. Only a member's claim about
+// itself counts.
 func (g *Gossip) Leader() Hint {
 	var best Hint
 	for _, p := range g.table.sorted() {

@@ -10,7 +10,7 @@ import (
 )
 
 // checkUnambiguous rejects well-formed JSON that encoding/json accepts but other parsers may read
-// differently: a duplicate field, a field name in another case, or half of a surrogate pair.
+// differently: a duplicate field, a field name that is not lower case, or half of a surrogate pair.
 func checkUnambiguous(b []byte) error {
 	if err := checkSurrogates(b); err != nil {
 		return err
