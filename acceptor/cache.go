@@ -6,8 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// Shelf reads accepted values back from the acceptor's journal. It must return the same value every time, from the
-// sync of that value until its truncation.
+// Shelf reads accepted values back from the acceptor's journal. Once a value is synced, Value must return it
+// unchanged until its slot is truncated.
 type Shelf interface {
 	// Value returns the value accepted in slot under ballot.
 	Value(slot paxos.Slot, ballot paxos.Ballot) (paxos.Value, error)
@@ -46,8 +46,8 @@ func (c *valueCache) remove(v *acceptedValue) {
 	}
 }
 
-// evict drops the oldest values from memory until the rest fit in KeepBytes. Call it only at the end of a turn or
-// after Restore, so that every evicted value is on disk before the next message can ask for it.
+// evict drops the oldest values from memory until the rest fit in KeepBytes. Call it only after Restore or at the end
+// of a turn (one batch of messages). Every evicted value is then on disk before the next message can ask for it.
 func (a *Acceptor) evict() {
 	c := &a.cache
 	n := 0

@@ -9,9 +9,10 @@ import (
 
 // The first acceptor (the seed with the lowest id) coordinates initialisation (docs/design/protocol.md):
 //
-//  1. It asks the others for their standing. If all are blank, it picks the cluster id and becomes forming.
-//  2. It sends Form, and the others become forming.
-//  3. When all have formed, it becomes a member and sends Enroll, which makes the others members.
+//  1. It asks the others for their standing, the membership state of their disks. If all are Blank (empty), it picks
+//     the cluster id and changes its own standing to Forming.
+//  2. It sends Form, and the others change their standing to Forming.
+//  3. When all are Forming, it becomes a member and sends Enroll, which makes the others members.
 //
 // Each step is durable before it is announced, so initialisation resumes after a crash.
 // If a blank disk finds an existing member, it waits to replace a lost disk instead: see members.go.
@@ -33,7 +34,7 @@ type initState struct {
 	waiters    []waiter
 	standings  map[paxos.NodeID]paxos.Formed // each acceptor's latest reply
 	ticks      int
-	conflict   string // why the others' replies bar this disk from voting, or ""
+	conflict   string // why this disk may not vote, judging by the other acceptors' replies; or ""
 	trustUntil int    // until this tick, a member assumes that its own cluster is the right one
 }
 
@@ -265,8 +266,9 @@ func (a *Acceptor) checkConflicts() {
 	}
 }
 
-// checkForeign mutes this disk while a quorum of the acceptors belong to another cluster. But if a node of the disk's
-// own cluster has sent a survey recently, the other acceptors are in the wrong cluster, and this disk keeps voting.
+// checkForeign mutes this disk while a quorum of the acceptors belong to another cluster. The exception is a recent
+// survey from a node of this disk's own cluster. Such a survey shows that the other acceptors are the ones in the wrong
+// cluster, so this disk keeps voting.
 // The check only informs the operator: safety does not need it, because no cluster counts another's votes.
 func (a *Acceptor) checkForeign() {
 	if !a.known.Done() {

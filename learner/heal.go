@@ -124,8 +124,8 @@ func (l *Learner) isVoting(disk paxos.StoreOf) bool {
 	return r != nil && r.Standing == paxos.Member && l.isRecent(r)
 }
 
-// isLost reports whether a listed disk has been silent or mute for HealTicks. Without that delay, two processes with
-// the same node id would replace each other forever.
+// isLost reports whether a listed disk has, for HealTicks, either not replied or replied that it may not vote (Mute).
+// Without that delay, two processes with the same node id would replace each other forever.
 func (l *Learner) isLost(disk paxos.StoreOf) bool {
 	switch r := l.members.disks[disk]; {
 	case r == nil:

@@ -86,9 +86,9 @@ func (l *Learner) tickMembers() {
 	}
 }
 
-// announce sends the configuration to every listed or discovered node. Before the learner adopts a cluster, it
-// announces the configuration in its saved state. That keeps blank acceptors from creating a second cluster, and starts
-// the new cluster after a recovery.
+// announce sends the configuration to every listed or discovered node. A learner that has not joined a cluster since
+// it started sends the configuration from its saved state. This tells acceptors with blank disks that a cluster
+// exists, so they do not create a second cluster. After a recovery, the same announcement starts the new cluster.
 func (l *Learner) announce() {
 	l.members.mustAnnounce = false
 	header, c := l.Header(), l.known.Configuration
@@ -123,8 +123,9 @@ func (l *Learner) firstConfiguration() [][]byte {
 }
 
 // proposeHold proposes a Hold: a command that says that this learner has a snapshot with the current configuration.
-// A sole learner needs two such snapshots, so its first Hold makes it save a second one. While that is being saved,
-// proposeHold does nothing, because another Hold would trigger a third snapshot.
+// If the cluster has only one learner, a change of members needs two such snapshots. Applying the first Hold then makes
+// the learner save the second snapshot. During that save proposeHold does nothing, because another Hold would trigger
+// a third snapshot.
 func (l *Learner) proposeHold() {
 	m, s := l.appliedMembers(), &l.snapshots
 	if !m.Awaits(l.cfg.Node) || s.kept.Slot < m.Configuration.At {
@@ -137,8 +138,8 @@ func (l *Learner) proposeHold() {
 	l.propose(l.newChore(l.cfg.Encode(hold)))
 }
 
-// Change proposes a configuration. The proposal may be lost, so repeat the call until the applied configuration's At
-// differs from change.Base.
+// Change proposes a configuration. The proposal may be lost, so repeat the call until the applied configuration
+// changes. It has changed once its At (the slot of its last change) differs from change.Base.
 func (l *Learner) Change(change paxos.Configure) {
 	if l.listed() {
 		l.proposeChores([][]byte{l.cfg.Encode(change)})

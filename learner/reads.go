@@ -37,8 +37,8 @@ type reads struct {
 	answered []query  // waiting for their slot to be applied
 	replies  int      // how many disks answered the previous query, if it timed out
 
-	// quorum holds the disks that answered the last query, if nothing was written for quietTicks. Idle disks do not
-	// have to wait for a sync before they reply, so it is enough to send the next query to these disks.
+	// quorum lists the disks that answered the last query. The next query may go to these disks only. The list is
+	// empty unless nothing was written for quietTicks, because a busy disk may delay its reply until a sync ends.
 	quorum      []paxos.StoreOf
 	highest     paxos.Slot // the result of the last answered query
 	highestTick int        // when that result last changed
@@ -129,10 +129,12 @@ func (q *query) answeredBy(disk paxos.StoreOf) bool {
 	return ok
 }
 
-// hasQuorum reports whether the replies cover every slot chosen before the query. It needs a Read quorum of disks
-// that have promised no ballot of a later configuration. Such a quorum proves that no later configuration has
-// chosen anything. While c has not begun (c.Since is 0), the previous configuration may still choose values, so a Read
-// quorum of the previous configuration must answer (docs/design/membership.md, Learners).
+// hasQuorum reports whether the replies cover every slot chosen before the query. A Read quorum (the size of a
+// phase 1 quorum) of a configuration must answer. None of those disks may have promised a ballot of a later
+// configuration. That proves that no later configuration has chosen anything.
+//
+// While c has not begun (c.Since is 0), the previous configuration may still choose values. A Read quorum of the
+// previous configuration must then answer (docs/design/membership.md, Learners).
 func (q *query) hasQuorum(c *paxos.Configuration) bool {
 	isLatest := func(m *paxos.Configuration) bool {
 		return m.Count(func(disk paxos.StoreOf) bool {
@@ -169,7 +171,8 @@ func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
 			}
 		}
 	}
-	// Raise the horizon here, because the votes for slot q.highest might never arrive.
+	// Record q.highest in l.horizon, the highest slot heard of. Votes for that slot would also raise l.horizon, but
+	// they might never arrive.
 	l.horizon = max(l.horizon, q.highest)
 	q.finishTick = l.tick
 	r.answered = append(r.answered, *q)

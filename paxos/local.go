@@ -7,13 +7,14 @@ import (
 
 // Local messages pass between the parts of one node. They have no binary form and no endpoint.
 
-// LocalPrefix marks the sender ids that a node uses for its own HTTP requests. No node has such an id.
+// LocalPrefix marks the ids of senders inside a node, such as the handler of an HTTP request.
+// No node's id has this prefix.
 const LocalPrefix = "local-"
 
 // IsLocal reports whether id belongs to a caller inside this node.
 func (id NodeID) IsLocal() bool { return strings.HasPrefix(string(id), LocalPrefix) }
 
-// Directory tells a role which nodes gossip has found, and the presumed leader. It is only a hint
+// Directory lists the nodes that gossip has found, and names the presumed leader. It is only a hint
 // about whom to ask, and never determines who votes.
 type Directory struct {
 	Proposers []NodeID

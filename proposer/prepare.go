@@ -50,9 +50,11 @@ func (p *Proposer) sendPrepares() {
 	p.event(paxos.Event{Kind: paxos.EventPrepare, Ballot: p.ballot, Slot: p.phase1.first})
 }
 
-// handlePromise handles one page of phase 1b. Pages count only in order and only for our ballot, so a
-// report shows the acceptor's state after its promise. When a leader repeats phase 1, a page may be
-// a late reply to an earlier Prepare of the same ballot; repropose allows for that.
+// handlePromise handles one page of phase 1b. It ignores a page that is out of order or for another ballot.
+// A report therefore shows the acceptor's state after its promise.
+//
+// A leader repeats phase 1, with the same ballot, when a learner asks it to finish slots (paxos.Finish). A page may
+// then be a late reply to an earlier Prepare, and lack values proposed since. repropose skips those slots.
 func (p *Proposer) handlePromise(from paxos.NodeID, m paxos.Promise) {
 	disk := paxos.StoreOf{Acceptor: from, Store: m.Store}
 	if !p.counts(disk, m.Life) || p.phase1 == nil || m.Ballot != p.ballot {
@@ -109,9 +111,10 @@ func (p *Proposer) endPhase1() {
 		floor, chosen, time = max(floor, r.floor), max(chosen, r.chosen), max(time, r.time)
 	}
 	if c.limit != 0 {
-		p.repropose(c, floor) // not an election, but a Finish
+		p.repropose(c, floor) // this phase 1 was for a learner's Finish request, not for an election
 		return
 	}
+	// An acceptor's floor is its first untruncated slot. Its watermark is the first slot not known to be chosen.
 	// Slots below a floor or watermark are chosen, even if no report shows their values.
 	// They must not be filled with no-ops (docs/design/protocol.md, Many slots).
 	p.chosen = max(c.first, floor, chosen)
@@ -125,7 +128,8 @@ func (p *Proposer) becomeLeader(c *phase1, time paxos.LogTime) {
 	p.inflight, p.inflightBytes, p.inflightCommands = map[paxos.Slot]*inflightSlot{}, 0, 0
 	p.lastHeard, p.full = map[paxos.StoreOf]int{}, map[paxos.StoreOf]bool{}
 	for _, disk := range c.own.Disks {
-		// If Write exceeds Read, we need disks that have not promised yet. Give them an election timeout to answer.
+		// If the phase 2 quorum (Write) is larger than the phase 1 quorum (Read), the leader also needs disks that
+		// have not promised yet. Give those disks an election timeout to answer.
 		if c.reports[disk].complete || c.own.Write > c.own.Read {
 			p.lastHeard[disk] = p.tick
 		}

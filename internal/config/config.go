@@ -156,8 +156,8 @@ func (s *Settings) diskFlags(set *pflag.FlagSet) {
 			"once the journal reaches 90 % of this, or free space falls below 256 MiB (on a small disk, below 10 %)")
 		return
 	}
-	set.IntVar(&s.SnapshotBytes, "snapshot-bytes", 256<<20, "bytes of log between two snapshots; a quarter of the "+
-		"state's size is used if that is more, up to twice this setting; the same on all learners")
+	set.IntVar(&s.SnapshotBytes, "snapshot-bytes", 256<<20, "bytes of log between two snapshots; rises to a "+
+		"quarter of the state's size, but at most to twice this setting; the same on all learners")
 	set.Uint64Var(&s.SnapshotSlots, "snapshot-slots", 100000,
 		"most slots between two snapshots; the same on all learners")
 	set.Uint64Var(&s.HistoryRevisions, "history-revisions", 200000,

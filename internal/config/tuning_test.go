@@ -29,12 +29,12 @@ const (
 // with what value, and why.
 var setByPods = map[string]string{
 	"id":               "each pod: its label `app`, which is the name of its Deployment",
-	"listen":           "each pod: all its addresses, `3000`, `4000`, `5000` or `6000` by role",
+	"listen":           "each pod: port `3000`, `4000`, `5000` or `6000` by role, on all its addresses",
 	"advertise":        "each pod: `$(POD_IP)` and that port; the address changes with every start",
 	"gossip-listen":    "each pod: `0.0.0.0:7946`",
 	"gossip-advertise": "each pod: `$(POD_IP):7946`",
 	"gossip-key-file":  "each pod: `/etc/paxos/gossip/key`, from the Secret `paxos-gossip-key`",
-	"data":             "each pod with a volume: `/data/paxos`, a directory in it, not its root",
+	"data":             "each pod with a volume: `/data/paxos`, a subdirectory, not the volume's root",
 	"local":            "never: it is for ten processes on one machine",
 	"etcd-listen":      "each client service's pod, with `components/etcd`: `0.0.0.0:2379`",
 	"consul-listen":    "each client service's pod, with `components/consul`: `0.0.0.0:8500`",
@@ -44,7 +44,7 @@ var setByPods = map[string]string{
 var whyOther = map[string]string{
 	"join":             "the headless Service, which has the addresses of all pods",
 	"disk-limit-bytes": "the volume has 2 GiB",
-	"snapshot-bytes":   "an acceptor keeps the log of one to two snapshots, and its journal's limit is 512 MiB here",
+	"snapshot-bytes":   "an acceptor keeps one to two times this much log, and its journal's limit is 512 MiB here",
 	"lock-wait":        "the successor of a deleted pod starts while the old pod is still stopping",
 	"log-format":       "log collectors expect one object per line",
 	"etcd-advertise":   "the Service, which has a stable address and is named in certificates",
