@@ -41,8 +41,8 @@ func (l *Learner) pull() {
 const slowPenalty = 24
 
 // requestValue asks a voter for the value of the next slot, if the slot is chosen but only its digest has arrived.
-// Only one acceptor sends a large value. With mayWait, the learner waits for that acceptor unless it is marked slow.
-// Without mayWait (from Tick), the learner marks that acceptor slow and asks a voter at once.
+// A large value is sent by only one acceptor. If mayWait is true and that acceptor is not marked slow, the learner
+// waits instead of asking. If mayWait is false, as in Tick, the learner marks that acceptor slow and asks at once.
 func (l *Learner) requestValue(mayWait bool) {
 	t := l.open[l.next]
 	if t == nil || t.chosen == nil || l.valueAsked == l.next {

@@ -14,7 +14,7 @@ func NewDelays(base int) Delays { return Delays{base: base} }
 // that lost messages are resent soon after an overload ends.
 const maxDelayFactor = 3
 
-// Note records that a reply came ticks after the first send.
+// Note records a reply time: the number of ticks from the first send of a message to its reply.
 func (d *Delays) Note(ticks int) {
 	d.slow = max(min(ticks, maxDelayFactor*d.base), d.slow-(d.slow+7)/8)
 }

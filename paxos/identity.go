@@ -20,7 +20,7 @@ const (
 	Forming                 // taking part in init
 	Member                  // listed in the configuration
 	Mute                    // damaged, or belongs to someone else
-	Waiting                 // to be added to an existing cluster
+	Waiting                 // waiting to be added to an existing cluster
 	Left                    // removed permanently
 )
 

@@ -150,7 +150,7 @@ type Vote struct {
 // Verdict says what happened to a command when its slot was applied.
 type Verdict uint8
 
-// Only an Applied command has an effect, and exactly once.
+// A command has an effect only if its verdict is Applied. It then takes effect exactly once.
 const (
 	// Applied: the command took effect at the outcome's slot and position.
 	Applied Verdict = iota

@@ -2,8 +2,9 @@ package proposer
 
 import "paxos/paxos"
 
-// Changing the acceptors takes an election. The leader picks a ballot of the next configuration, runs
-// phase 1 on the old and new disks, and continues with the new ones (docs/design/membership.md, Proposers).
+// Changing the acceptors takes an election. The leader picks a ballot of the next configuration, runs phase 1 on
+// the old and new disks, and then leads with only the new disks (docs/design/membership.md, Proposers). A disk is an
+// acceptor with one particular store (see paxos.StoreOf).
 
 // drainTicks is how long a leader waits for its slots in flight before it changes configuration.
 const drainTicks = 2
@@ -25,9 +26,9 @@ func (p *Proposer) activeConfig() *paxos.Configuration {
 	return c.Before
 }
 
-// ready reports whether the newest configuration, which has not begun, can elect a leader: enough
-// of its disks know it and answer, and enough old disks answer. Even a leader must check the old
-// disks: if Read exceeds Write, an election needs more of them than leading does.
+// ready reports whether a leader can be elected in the newest configuration, which has not begun yet. Enough new
+// disks must answer and know that configuration, and enough old disks must answer. Even a current leader must count
+// the old disks: if the read quorum is larger than the write quorum, an election needs more disks than leading does.
 func (p *Proposer) ready() bool {
 	c := p.adopt.Configuration
 	answers := func(least paxos.Slot) func(paxos.StoreOf) bool {

@@ -68,7 +68,7 @@ type Proposer struct {
 	chosen    paxos.Slot           // the chosen watermark: every slot below it is chosen
 
 	// Elections.
-	question       paxos.Number // of the latest survey
+	question       paxos.Number // numbers the latest survey, which asks the acceptors about the leader
 	surveys        map[paxos.StoreOf]surveyReply
 	contacts       map[paxos.NodeID]*contact
 	knownConfigs   map[paxos.StoreOf]knownConfig // updated only until the newest configuration takes effect
@@ -214,8 +214,9 @@ func (p *Proposer) sendVoters(m paxos.Message) {
 	}
 }
 
-// counts reports whether a message from disk counts: the disk is listed and is not a clone, and the
-// message comes from its latest known start.
+// counts reports whether a message from disk may count toward a quorum. The configuration must list the disk, and the
+// disk must not be a clone (a copy in use beside the original). The message must not predate the acceptor's latest
+// known start.
 func (p *Proposer) counts(disk paxos.StoreOf, life paxos.Life) bool {
 	if !p.adopt.IsVoter(disk.Acceptor, disk.Store) {
 		return false

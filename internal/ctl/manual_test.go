@@ -24,7 +24,7 @@ func manual() string {
 	b.WriteString("\n`make bin` builds bin/paxosctl; `go run` turns every exit code into 1.\n")
 	b.WriteString("\nThe `$PAXOS_TLS_` variables do not apply to a local cluster.\n")
 	b.WriteString(aboutKubernetes)
-	b.WriteString("\n## Completion\n\n`source <(paxosctl completion bash)`; zsh, fish and powershell likewise. Names of nodes are completed too, and keys that are there.\n")
+	b.WriteString("\n## Completion\n\n`source <(paxosctl completion bash)`; zsh, fish and powershell likewise. Node names and existing keys are completed too.\n")
 	describe(&b, root)
 	return b.String()
 }
@@ -35,7 +35,7 @@ const aboutKubernetes = `
 Every command except those of ` + "`local`" + ` can go through the API server's proxy. The kubeconfig needs the rights to
 list pods and deployments, and to get, create, update and delete pods/proxy and services/proxy. A missing context or
 right is exit code 2, a namespace without nodes exit code 3. Nodes are found by their Deployments.
-` + "`--proposers` and `--acceptors` may name Services, such as `acceptor1:4000`; their variables are ignored.\n\n" +
+` + "`--proposers` and `--acceptors` may name Services, such as `acceptor1:4000`; their environment variables are ignored.\n\n" +
 	"To install the plugin: `go build -tags nomsgpack -o ~/.local/bin/kubectl-paxos ./cmd/paxosctl`.\n\n" +
 	"The proxy rewrites paths. So keys such as `/a`, `a//b` and `a/../b` are refused with exit code 2, as are\n" +
 	"idempotency keys and names of locks and elections that have a slash. For these, use\n" +

@@ -24,7 +24,7 @@ func certsRenew(pr *cli.Printer) *cobra.Command {
 		Long: `Names and keys stay the same. Without FILE it renews all in --dir. Nodes reload changed files.
 
 To replace the authority without downtime, run renew --authority and distribute ca.crt, which now
-has both. Then run renew and distribute the certificates. Finally, renew --forget removes the old
+has both authorities. Then run renew and distribute the certificates. Finally, renew --forget removes the old
 authority from ca.crt.`,
 		Example: `  paxosctl certs renew
   paxosctl certs renew certs/acceptor1.crt --new-key

@@ -23,7 +23,7 @@ func Restore(env *cli.Env) *cobra.Command {
 	r := &transfer.PrefixRestore{Env: env}
 	var all bool
 	cmd := &cobra.Command{
-		Use: "restore FILE|-", Short: "Makes a new cluster from a backup, or writes some of its keys.",
+		Use: "restore FILE|-", Short: "Makes a new cluster from a backup, or restores selected keys.",
 		Args: cli.ExactArgs("FILE|-"),
 		Long: `All nodes must run and be blank: started with new directories and not initialised (paxosctl local up
 --blank). The new cluster has everything in the backup. Its revisions start far above the backup's,

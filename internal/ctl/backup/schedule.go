@@ -34,8 +34,8 @@ func addSchedule(b *backupCmd, cmd *cobra.Command) *cobra.Command {
 
 --to stores the backup in a directory or in s3://BUCKET/PREFIX, named by cluster and time, and reads
 it back. Only then does --keep remove older backups of this cluster. It never removes the last good
-one, ignores unreadable ones, and removes none with --stale. With --every, the first backup is made
-once the newest stored one is a period old, and failures are retried with growing pauses. --timeout
+one, ignores unreadable ones, and removes none with --stale. With --every, the first backup waits until
+the newest stored backup is one period old. Failures are retried with growing pauses. --timeout
 limits each attempt.
 
 S3 credentials come only from $AWS_ACCESS_KEY_ID, $AWS_SECRET_ACCESS_KEY and $AWS_SESSION_TOKEN, or

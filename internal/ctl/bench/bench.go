@@ -56,8 +56,8 @@ func Command(env *cli.Env) *cobra.Command {
 operation at a time. The first second is not counted. Other users will notice the load. With --kube,
 the API server's proxy dominates the result.
 
-Linearizable reads are compared with the acknowledged writes, and put and mixed read up to 1000 keys
-back. A lost value is exit code 1, and nothing is deleted. Otherwise the keys are deleted at the
+Linearizable reads are compared with the acknowledged writes. The modes put and mixed also read back up
+to 1000 keys. A lost value is exit code 1, and nothing is deleted. Otherwise the keys are deleted at the
 end; their history stays until it is compacted.
 
 REFUSED operations were certainly not applied, UNKNOWN ones may have been. An unanswered read

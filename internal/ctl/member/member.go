@@ -39,7 +39,8 @@ func memberAdd(env *cli.Env) *cobra.Command {
 func memberRemove(env *cli.Env) *cobra.Command {
 	return changeCommand(env, &cobra.Command{
 		Use: "remove NODE...", Short: "Removes acceptors and learners, running or not.", Args: cli.NodeArgs,
-		Long:    `A proposer is not a member: it hands over if it leads, and stays out of elections until it restarts.`,
+		Long: `Proposers are not members. If you name one, it stops leading and stays out of elections
+until it restarts.`,
 		Example: "  paxosctl member remove acceptor4 acceptor5\n  paxosctl member remove proposer1",
 	}, func(c *memberChange, want *client.MemberChange, args []string) error {
 		for _, id := range cli.NodeIDs(args) {
@@ -74,8 +75,8 @@ func memberQuorum(env *cli.Env) *cobra.Command {
 		Use: "quorum", Short: "Sets the sizes of the read quorum and the write quorum.",
 		Args: cli.ExactArgs(),
 		Long: `Their sum must exceed the number of acceptors. If you give one size, the other becomes the smallest
-possible. If you give none, both are more than half. Healing and changes of members need the larger
-quorum.`,
+possible. If you give none, both are more than half. Replacing a lost disk or changing members needs
+the larger quorum.`,
 		Example: "  paxosctl member quorum --read 4 --write 2\n  paxosctl member quorum",
 	}, func(_ *memberChange, want *client.MemberChange, _ []string) error {
 		plans.SetQuorums(want, read, write)

@@ -54,7 +54,7 @@ func Import(env *cli.Env) *cobra.Command {
 		Use: "import FILE|-", SuggestFor: []string{"restore", "load"},
 		Short: "Writes the keys of a file into the store.", Args: cli.ExactArgs("FILE"),
 		Long: `It reads JSON Lines and CSV, also as spreadsheets save them, and the output of consul kv export and
-etcdctl get -w json. If a Consul key has flags, they are stored and counted as an extra key. An
+etcdctl get -w json. A Consul key's flags are stored in an extra key, which the counts include. An
 existing key gets the file's value and loses its lease; other keys stay.
 
 It checks the whole file first: a bad line is exit code 2, and nothing is written. Then it writes up
