@@ -41,9 +41,9 @@ type Options struct {
 	// they are resolved again and all their addresses are joined. A seed without a port gets this node's bound port.
 	Seeds []string
 	// KeyFile names a file with one base64 AES key of 16, 24 or 32 bytes per line. The first key
-	// encrypts, and all keys decrypt. The file is reloaded every second. The line "plain" allows
-	// unencrypted traffic, and takes effect only at the start. Without a KeyFile, nothing is
-	// encrypted.
+	// encrypts, and all keys decrypt. The file is reloaded every second. A line with the word "plain"
+	// allows unencrypted traffic. Adding or removing that line takes effect only when the node restarts.
+	// Without a KeyFile, nothing is encrypted.
 	KeyFile string
 	// RejoinInterval defaults to 10 s. While no other process is live, seeds are tried at least once a second.
 	RejoinInterval time.Duration

@@ -47,8 +47,9 @@ func (l *Learner) Status() Status {
 	return s
 }
 
-// Behind returns the acceptors' floor if the learner is missing slots below it, and 0 otherwise.
-// Such a learner is too far behind to serve reads, and needs another learner's snapshot.
+// Behind returns 0 unless the learner needs slots that the acceptors have truncated. In that case it returns the
+// acceptors' floor, the slot below which their log is truncated. The learner is then too far behind to serve reads,
+// and needs another learner's snapshot.
 func (l *Learner) Behind() paxos.Slot {
 	if l.truncated > l.next {
 		return l.truncated
@@ -71,7 +72,8 @@ func (l *Learner) Left() bool { return l.members.left }
 // Running returns the discovered learners. The caller must not modify the slice.
 func (l *Learner) Running() []paxos.NodeID { return l.peers.Learners }
 
-// Peek returns the entry that is known to be chosen for a slot. The value of a slot that is not applied may be missing.
+// Peek returns the entry that is known to be chosen for a slot.
+// If the slot is not applied yet, the entry may lack its value.
 func (l *Learner) Peek(slot paxos.Slot) (entry paxos.Entry, chosen bool) {
 	if _, kept := l.log.digest(slot); kept {
 		return l.log.entries[slot-l.log.floor].entry, true

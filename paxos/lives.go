@@ -8,8 +8,8 @@ type Life struct {
 	// Starts counts the starts with this disk, from 1. Run is a random id, new at every start.
 	Starts Number  `json:"starts"`
 	Run    StartID `json:"run"`
-	// Position counts the records ever written to the journal, all durable before the message was
-	// sent. Began is the Position at this start.
+	// Position counts the records ever written to the journal. All these records were durable before the acceptor
+	// sent the message that carries this Life. Began is the Position that the journal had when the acceptor started.
 	Began    Number `json:"began"`
 	Position Number `json:"position"`
 }
@@ -38,8 +38,8 @@ type Clone struct {
 }
 
 // Hear records a message's Life, and reports whether the message counts. Messages from an earlier
-// start do not count. Once a disk is found to be a clone, no copy of it counts again, because
-// nobody can tell which is right.
+// start do not count. Once a disk is found to be a clone, Hear rejects the messages from every copy of that disk,
+// because nobody can tell which copy is right.
 func (l *Lives) Hear(from NodeID, store StoreID, life Life) bool {
 	if life.Starts == 0 {
 		return false

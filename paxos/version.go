@@ -3,8 +3,8 @@ package paxos
 import "fmt"
 
 // A cluster's version names the formats and rules that all its nodes understand. It is stored in
-// the log, and only kv.Raise increases it. No newer format is written or sent before that, so until
-// then a node can be downgraded.
+// the log, and only kv.Raise increases it. No node writes or sends a format that is newer than the cluster's version.
+// So an upgraded node can be downgraded until the version is raised.
 const (
 	// FirstVersion is the initial version, and is assumed for a node that states none.
 	FirstVersion Number = 1

@@ -63,7 +63,7 @@ func (a *attempts) forgetOldest() {
 // and H. Cheng, Start-Time Fair Queueing, 1997).
 type queue struct {
 	flows   []*flow // only non-empty ones
-	served  int     // virtual time: the value of flow.served just before the latest pop
+	served  int     // virtual time: flow.served of the flow that was popped last, before that pop
 	count   int     // commands
 	bytes   int
 	pending map[paxos.CommandName]bool     // commands that are queued or in flight
@@ -99,8 +99,8 @@ type message struct {
 	waiter   waiter
 }
 
-// flowOf returns a sender's flow, or a new one. Direct HTTP requests each have their own local id,
-// but share one flow.
+// flowOf returns a sender's flow, or a new one. Each HTTP request made directly to this proposer has its own sender
+// id, which begins with paxos.LocalPrefix. All these requests share one flow.
 func (q *queue) flowOf(sender paxos.NodeID) *flow {
 	if strings.HasPrefix(string(sender), paxos.LocalPrefix) {
 		sender = paxos.LocalPrefix
@@ -113,9 +113,9 @@ func (q *queue) flowOf(sender paxos.NodeID) *flow {
 	return &flow{sender: sender, served: q.served}
 }
 
-// hasRoom reports whether sender may queue more commands. A sender's commands may take at most as much space as remains
-// free, so one sender can fill only half of the queue (A. Choudhury and E. Hahne, Dynamic Queue Length Thresholds for
-// Shared-Memory Packet Switches, 1998). An empty queue takes any one message.
+// hasRoom reports whether sender may queue more commands. The sender's queued and new commands together must not
+// exceed the queue's free space. So one sender can fill only about half of the queue (A. Choudhury and E. Hahne,
+// Dynamic Queue Length Thresholds for Shared-Memory Packet Switches, 1998). An empty queue takes any one message.
 func (q *queue) hasRoom(sender paxos.NodeID, more []paxos.Command, cfg Config) bool {
 	if q.count == 0 {
 		return true
@@ -167,7 +167,8 @@ func (q *queue) push(commands []paxos.Command, w waiter) {
 	q.bytes += bytes
 }
 
-// take removes and returns up to n commands that fit in bytes. The first command may be larger.
+// take removes and returns up to n commands whose total size is at most bytes. It takes the first command even if that
+// command alone exceeds the limit.
 func (q *queue) take(n, bytes int) ([]paxos.Command, []waiter) {
 	room := min(n, q.count, batchCapacity)
 	commands, waiters := make([]paxos.Command, 0, room), make([]waiter, 0, room)

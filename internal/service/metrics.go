@@ -161,12 +161,13 @@ func (r *running) journalMetrics(set *metrics.Set) {
 	set.Counter("paxos_records_kept_total", "Records made durable.", func() float64 { return float64(counts.Records.Load()) })
 	set.Counter("paxos_journal_written_bytes_total", "Bytes written to the journal, framing included.", func() float64 { return float64(disk.Stats().WrittenBytes) })
 	set.Gauge("paxos_disk_bytes", "Bytes of this node on its disk.", func() float64 { return float64(disk.Stats().DiskBytes) })
-	set.Gauge("paxos_journal_segments", "Segments of the journal, the prepared one included.", func() float64 { return float64(disk.Stats().Segments) })
+	set.Gauge("paxos_journal_segments", "Files of the journal, including the one prepared for later writes.",
+		func() float64 { return float64(disk.Stats().Segments) })
 	set.Gauge("paxos_disk_limit_bytes", "Bytes that the journal may have; 0 is no limit.", func() float64 { return float64(r.settings.DiskLimit) })
 	set.Gauge("paxos_disk_used_ratio", "How full the disk is, from 0 to 1: the journal against its limit, or the "+
 		"file system, whichever is fuller.", r.space.ratio)
 	set.Gauge("paxos_disk_full",
-		"1 while only writes that free space are accepted: from 90 % until below 85 %.",
+		"1 from when the disk is 90 % full until it is below 85 %. Meanwhile a write must free space to be accepted.",
 		func() float64 { return yes(r.space.full.Load()) })
 }
 
@@ -175,7 +176,7 @@ func (r *running) snapshotMetrics(set *metrics.Set) {
 	set.Gauge("paxos_disk_bytes", "Bytes of this node on its disk.", func() float64 { return float64(stats().DiskBytes) })
 	set.Gauge("paxos_snapshot_slot", "Slot of the last snapshot on disk, 0 for none.", func() float64 { return float64(stats().Last) })
 	set.Gauge("paxos_snapshot_previous_slot",
-		"Slot of the second newest snapshot, 0 for none. Acceptors keep the log from the lowest such slot.",
+		"Slot of the second newest snapshot, 0 for none. Acceptors keep the log from the learners' lowest value.",
 		func() float64 { return float64(stats().Previous) })
 	set.Gauge("paxos_snapshot_every_slots",
 		"The most slots between two snapshots.", func() float64 { return float64(r.settings.SnapshotSlots) })

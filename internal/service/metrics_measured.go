@@ -228,7 +228,7 @@ type sending struct{ proposed *metrics.Count }
 
 func measureSending(set *metrics.Set) *sending {
 	return &sending{set.Count("paxos_commands_proposed_total", "Commands sent to proposers, including resends and "+
-		"session opens; far above paxos_sends_total means many resends.")}
+		"commands that open sessions. A value far above paxos_sends_total means many resends.")}
 }
 
 func (s *sending) event(_ time.Time, e *paxos.Event) {

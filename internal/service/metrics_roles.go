@@ -34,13 +34,13 @@ func (r *running) proposerMetrics(g *metrics.Group) {
 		"Every slot below it is chosen, as far as this proposer knows; the leader knows best.",
 		func() float64 { return float64(st.Chosen) })
 	g.Gauge("paxos_next_slot",
-		"The first slot that it had not used when it last led.", func() float64 { return float64(st.Next) })
+		"The next unused slot, as of the last time this proposer led.", func() float64 { return float64(st.Next) })
 	g.Gauge("paxos_acceptors_answering", "Acceptors that answer this proposer and may vote.", func() float64 { return float64(st.Answering) })
 	g.Gauge("paxos_acceptors_needed", "Acceptors that a quorum needs.", func() float64 { return float64(st.Needed) })
 	g.Gauge("paxos_acceptors_configured", "Acceptors that are members of the cluster.",
 		func() float64 { return float64(len(st.Acceptors)) })
 	g.Gauge("paxos_failures_tolerated",
-		"How many more acceptors may fail: answering minus needed. Negative if a write lacks acceptors.",
+		"How many more acceptors may fail: answering minus needed. Negative if too few answer for a write.",
 		func() float64 { return float64(st.Answering - st.Needed) })
 	g.Gauge("paxos_acceptors_cloned", cloned, func() float64 {
 		n := 0
@@ -101,7 +101,9 @@ func (r *running) learnerMetrics(g *metrics.Group) {
 		"1 while the slots it needs are truncated: only another learner's snapshot helps.",
 		func() float64 { return yes(st.Behind != 0) })
 	g.Gauge("paxos_acceptors_cloned", cloned, func() float64 { return float64(len(st.Clones)) })
-	g.Gauge("paxos_quorum_reads_waiting", "Reads that wait for the acceptors' answer, or for its slot to be applied.", func() float64 { return float64(st.Reading) })
+	g.Gauge("paxos_quorum_reads_waiting",
+		"Reads that wait for the acceptors to name a slot, or for that slot to be applied.",
+		func() float64 { return float64(st.Reading) })
 	r.measured.set.Gauge("paxos_watchers", watchers, r.watching)
 }
 
@@ -139,11 +141,11 @@ func (r *running) clientMetrics(g *metrics.Group) {
 		"Commands whose outcome is not known yet; bundled puts count as one.",
 		func() float64 { return float64(st.Pending) })
 	g.Gauge("paxos_outcomes_askable",
-		"Commands whose caller has left or was told unknown; their outcome can still be queried.",
+		"Commands whose caller has left or got the answer 504 (unknown); their outcome can still be queried.",
 		func() float64 { return float64(st.Unknown) })
 	g.Counters("paxos_sends_total", "Commands by outcome: applied; not_applied (503: definitely refused); unknown "+
-		"(504); no_effect (a burnt or reused key, or an ended session). Bundled puts count singly, and as applied if "+
-		"their bundle was.", "outcome",
+		"(504); no_effect (a cancelled or reused idempotency key, or an ended session). Each put in a bundle "+
+		"counts once, as applied if the bundle was applied.", "outcome",
 		func(emit metrics.Emit) {
 			emit("applied", float64(fates.Applied))
 			emit("not_applied", float64(fates.NotApplied))
