@@ -3,7 +3,7 @@ package acceptor
 import "paxos/paxos"
 
 // handleHighest answers a quorum read with the highest accepted slot (Paxos Quorum Reads, section 3).
-// Truncated slots count too, even after a restart.
+// The answer is never below the last truncated slot, even after a restart.
 func (a *Acceptor) handleHighest(from paxos.NodeID, m paxos.Highest) {
 	if !a.canVote() {
 		a.nack(from, paxos.Ballot{}, 0, paxos.NotMember)

@@ -61,8 +61,9 @@ func (d *delegate) record(n *memberlist.Node) (metadata, bool) {
 	return m, err == nil
 }
 
-// NotifyMerge allows every merge, with one exception. During a refresh, this node receives its own member list back
-// (see echo.go). NotifyMerge copies the states from that list into the table, and rejects the merge.
+// NotifyMerge allows every merge, with one exception. While refreshStates runs, this node joins itself and so receives
+// its own member list (see echo.go). NotifyMerge then copies each process's state (alive, suspect, dead or left) from
+// that list into the table, and rejects the merge.
 func (d *delegate) NotifyMerge(nodes []*memberlist.Node) error {
 	if !d.refreshing.Load() {
 		return nil

@@ -28,8 +28,9 @@ func (l *Learner) countAll(from paxos.StoreOf, votes []paxos.Vote) {
 	l.advance()
 }
 
-// checkVoter reports whether a message from an acceptor counts. The disk must be listed and must not be rolled
-// back or copied, and the message must not predate the acceptor's last known restart.
+// checkVoter reports whether a message from an acceptor counts. The acceptor's disk must be a voter (see
+// paxos.Adoption.IsVoter), and must not have been rolled back or copied. The message must not predate the acceptor's
+// last known restart.
 func (l *Learner) checkVoter(from paxos.NodeID, store paxos.StoreID, life paxos.Life) bool {
 	switch {
 	case !l.known.IsVoter(from, store):

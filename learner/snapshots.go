@@ -29,7 +29,7 @@ type snapshots struct {
 	forceNext bool // take a snapshot after the next slot even if none is due
 	noRoom    bool // the last snapshot did not fit on the disk
 	shrinking bool // shrink is proposing no-ops
-	retryAt   int  // no extra snapshot starts before this tick; 0 if the last snapshot fit
+	retryAt   int  // a snapshot that did not fit is not retried before this tick; 0 if the last snapshot fit
 }
 
 // fetch is a snapshot download in progress.
@@ -89,9 +89,9 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 	}
 }
 
-// saveSnapshot freezes the current state and saves it. If another snapshot is being written, the new one is queued in
-// place of any older one. Skipping it would be worse: if writes then stopped, no further snapshot would be due, and the
-// acceptors could not truncate the latest slots until writes resumed.
+// saveSnapshot freezes the current state and saves it. If another snapshot is being written, the new snapshot is
+// queued, replacing any snapshot already queued. The new snapshot must not be skipped: if writes then stopped, no
+// further snapshot would be due, and the acceptors could not truncate the latest slots until writes resumed.
 func (l *Learner) saveSnapshot() {
 	if l.cfg.Store == 0 || !l.known.Done() {
 		return
@@ -100,7 +100,8 @@ func (l *Learner) saveSnapshot() {
 	c := l.appliedMembers().Configuration
 	if c == nil {
 		if c = l.known.Configuration; c.Number > 0 {
-			return // a new learner does not know the first configuration; it will save a later slot
+			// The state is still in configuration 0, which a learner that joined later does not know.
+			return // the learner will take a snapshot at a later slot
 		}
 	}
 	l.snapshots.forceNext = false
@@ -284,8 +285,8 @@ func (l *Learner) noteDigest(id paxos.NodeID, m paxos.StateIs) {
 }
 
 // compareDigests stops this learner if more than half of the learners have another digest for slot. If the learners
-// disagree and no digest has that many, this learner also stops, but only after all have reported or the wait has
-// timed out.
+// disagree and no digest has a majority, this learner also stops, but only after all learners have reported or the
+// wait has timed out.
 func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
 	s := l.snapshots.digests[slot]
 	if s == nil || !l.known.Done() {

@@ -165,7 +165,8 @@ type Finish struct {
 	Next  Slot `json:"next"`
 }
 
-// Propose sends commands to the leader. Attempt numbers the sender's messages, and a Refused echoes it.
+// Propose sends commands to the leader. The sender gives each Propose a number, Attempt. A Refused carries the
+// Attempt of the Propose that it answers.
 type Propose struct {
 	Attempt  Number    `json:"attempt"`
 	Commands []Command `json:"commands"`
@@ -225,8 +226,8 @@ type Initialised struct {
 	Why string `json:"why"`
 }
 
-// Form asks a blank acceptor to join a new cluster. With a zero NewCluster it only asks for the
-// acceptor's standing.
+// Form asks a blank acceptor to join a new cluster. If NewCluster is zero, Form only asks for the
+// acceptor's Standing: the membership state of its disk.
 type Form struct {
 	NewCluster ClusterID `json:"new_cluster"`
 	NewConfig  Seeds     `json:"new_config"`

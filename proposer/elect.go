@@ -137,8 +137,9 @@ func (p *Proposer) leader() paxos.NodeID {
 }
 
 // leaderMissing reports whether a quorum has heard no leader for an election timeout. It counts only replies with
-// Question >= since. Because the acceptors judge, a proposer that merely cannot reach the leader does not depose it. A
-// disk that has promised a ballot of a later configuration does not count, because it would refuse our ballot.
+// Question >= since. Only what the acceptors hear matters, so a proposer that merely cannot reach the leader does not
+// depose the leader. A disk that has promised a ballot of a later configuration does not count, because it would
+// refuse our ballot.
 func (p *Proposer) leaderMissing(since paxos.Number) bool {
 	c := p.activeConfig()
 	return c.Count(func(disk paxos.StoreOf) bool {
