@@ -7,11 +7,12 @@ import (
 )
 
 // A restored cluster begins from a state that the learners already hold (docs/design/protocol.md, Initialisation).
-// Begin then replaces Init and Form, and each acceptor writes a floor (its first slot) above that state before it
-// replies with Formed.
+// Such a cluster is formed with the message Begin, instead of Init and Form. Each acceptor writes a floor: the first
+// slot of its log, which follows the last slot of the restored state. Only then does the acceptor reply with Formed.
 //
-// A crash may come between the writes of the identity and the floor. So the identity of a restored cluster is marked:
-// it lists its own disk in Stores. An acceptor that finds such an identity but no floor waits for another Begin.
+// An acceptor writes its identity record before its floor, and may crash in between. So in a restored cluster the
+// acceptor marks the record, by listing its own disk in Stores. An acceptor that finds a marked record but no floor
+// waits for another Begin.
 
 // maxBegin limits the first slot and log time. It is far above any real value, and far below overflow.
 const maxBegin = 1 << 62

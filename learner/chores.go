@@ -15,7 +15,7 @@ import (
 
 const (
 	choreRetry   = 30 // ticks until the same chore may be proposed again
-	choreStagger = 50 // ticks by which each learner delays its chores after the learner listed before it
+	choreStagger = 50 // ticks that a learner waits longer than the previous learner in the configuration
 )
 
 type chores struct {

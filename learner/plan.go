@@ -16,7 +16,8 @@ type Wanted struct {
 	Renew []paxos.NodeID
 	// Read and Write are the quorum sizes; 0 means more than half.
 	Read, Write uint32
-	// AtOnce skips the check that the acceptors that stay can finish the change if the new ones fail.
+	// AtOnce skips a safety check: if the new acceptors fail, the remaining acceptors must be able to finish
+	// the change.
 	AtOnce bool
 }
 
@@ -67,8 +68,9 @@ func (l *Learner) Plan(w *Wanted, question paxos.Number) (paxos.Configure, error
 	return change, nil
 }
 
-// resolve picks the listed or the waiting disk of each wanted acceptor. If an acceptor has neither, the error names it,
-// and the set gets a placeholder store id so that it can still be checked.
+// resolve picks a disk for each acceptor in w. It picks the disk that c lists, unless the acceptor is new or in
+// w.Renew. Such an acceptor needs a disk that is waiting to be added. If there is none, the error names the acceptor,
+// and a placeholder store id stands in for the disk, so that the caller can still check the set.
 func resolve(w *Wanted, c *paxos.Configuration, disks []Disk) (set paxos.Set, missing error) {
 	var picked []paxos.StoreOf
 	for _, id := range w.Acceptors {
@@ -86,9 +88,9 @@ func resolve(w *Wanted, c *paxos.Configuration, disks []Disk) (set paxos.Set, mi
 	return set, missing
 }
 
-// mayJoin reports whether d is waiting and knows that c does not list it. A disk that knows only an older
-// configuration may have been added and removed without noticing. If such a disk were added again, late news of that
-// removal would make it leave permanently.
+// mayJoin reports whether disk d is waiting to be added, and has heard of configuration c. A disk that knows only an
+// older configuration may have been added and removed without noticing. If such a disk were added again, late news of
+// that removal would make it leave permanently.
 func (d *Disk) mayJoin(c *paxos.Configuration) bool {
 	return d.Standing == paxos.Waiting && d.At >= c.Since
 }

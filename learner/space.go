@@ -12,8 +12,8 @@ import (
 
 // Delays before retrying a snapshot that did not fit on the learner's disk, in multiples of ReportTicks.
 const (
-	saveRetry     = 3  // if an acceptor asks for it
-	saveRetryIdle = 60 // extra delay if no acceptor asks
+	saveRetry     = 3  // if an acceptor asks for a snapshot
+	saveRetryIdle = 60 // added to saveRetry if no acceptor asks
 )
 
 // makeRoom takes an extra snapshot. Acceptors truncate only up to the second-newest snapshot, so they need snapshots

@@ -10,8 +10,8 @@ import (
 // The binary form is a sequence of fields, encoded by package codec. Decoding is strict: a decoded value encodes to
 // the same bytes again, so sender and receiver compute the same digest.
 //
-// The fields that cluster version 2 added are optional, and are 0 until the configuration is in the
-// log. So until then, the encoding is the same as in cluster version 1.
+// The fields that cluster version 2 added are omitted when they are 0. They stay 0 until the cluster
+// has recorded its configuration in the log. So until then, the encoding is the same as in cluster version 1.
 
 // FormatVersion is the first byte of every binary envelope. Other versions are rejected, never
 // skipped. Format 1 had no Life.

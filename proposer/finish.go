@@ -21,7 +21,8 @@ type finishRequest struct {
 //
 //   - A slot in flight needs no help: it is resent until it is chosen.
 //   - An unused slot gets a no-op, so that the learner need not wait for the next command. An
-//     acceptor outside our quorum may have accepted a value there, but it was not chosen.
+//     acceptor that did not answer our phase 1 may have accepted a value in that slot, but the
+//     value was not chosen.
 //   - For a chosen slot we repeat both phases in our ballot. The remaining acceptors then vote too,
 //     and the learner may be able to reach them.
 func (p *Proposer) handleFinish(from paxos.NodeID, m paxos.Finish) {
@@ -60,10 +61,12 @@ func (p *Proposer) serveFinish() {
 	p.sendPrepares()
 }
 
-// repropose ends phase 1 of a Finish. The requested slots are chosen, so every quorum has their values or has truncated
-// them. In a slot chosen before our election (below firstLed), the value with the highest ballot is the chosen one. In
-// a later slot we have already proposed a value, and one ballot must not propose two. So we repeat the reported value
-// only if it was accepted in our ballot.
+// repropose ends the phase 1 that serves a learner's Finish, and queues the reported values to be proposed again. The
+// requested slots are chosen, so every quorum has their values or has truncated them. There are two cases:
+//
+//   - The slot was chosen before our election (below firstLed). The value with the highest ballot is the chosen value.
+//   - We have already proposed a value for the slot. One ballot must not propose two values for a slot, so we repeat
+//     the reported value only if it was accepted in our ballot.
 func (p *Proposer) repropose(c *phase1, floor paxos.Slot) {
 	var lower []paxos.Proposal
 	for slot := max(c.first, floor); slot < c.limit; slot++ {

@@ -22,7 +22,8 @@ type Status struct {
 	Acceptors []Seen `json:"acceptors"`
 	// Configuration is the newest known, or nil until a cluster is adopted.
 	Configuration *paxos.Configuration `json:"configuration,omitempty"`
-	// MovedMillis is set if the last election changed the configuration. Proposals paused for at most this long.
+	// MovedMillis is how long the leader took to move to a new configuration. The move delayed proposals by at most
+	// this time. MovedMillis is 0 if the last election did not change the configuration.
 	MovedMillis paxos.Number `json:"moved_ms,omitempty"`
 	// Retired means that Stop was called: the proposer will not campaign again.
 	Retired bool `json:"retired,omitempty"`
@@ -47,13 +48,15 @@ type Seen struct {
 	// Heard means that it has ever answered. SilentMillis is the time since it last did.
 	Heard        bool         `json:"heard"`
 	SilentMillis paxos.Number `json:"silent_ms"`
-	// Standing, Why and Promise come from its last survey reply, if any. A leader does not survey.
+	// Standing, Why and Promise come from the acceptor's last reply to a Survey, if any. A Survey asks for an
+	// acceptor's state. A proposer sends no Survey while it leads.
 	Standing string       `json:"standing"`
 	Why      string       `json:"why"`
 	Promise  paxos.Ballot `json:"promise"`
 	// Stranger means that its disk is not the one in the configuration.
 	Stranger bool `json:"stranger"`
-	// Cloned is the evidence that its disk was rolled back or copied, or "". A clone never counts again.
+	// Cloned is the evidence that its disk was rolled back or copied, or "". Such a disk never counts towards a
+	// quorum again.
 	Cloned string `json:"cloned"`
 	// Full means that its last heartbeat reply reported a nearly full disk. Only a leader sets it.
 	Full bool `json:"disk_full"`
