@@ -6,8 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// Recovery rebuilds an acceptor from its journal, one record at a time. With Config.Shelf it needs no more memory
-// than a running acceptor.
+// Recovery rebuilds an acceptor from its journal, one record at a time. If Config.Shelf is set, older values stay on
+// disk, so a Recovery needs no more memory than a running acceptor.
 type Recovery struct {
 	acceptor *Acceptor
 	err      error
@@ -25,8 +25,9 @@ func (r *Recovery) Take(rec paxos.Record) {
 	}
 }
 
-// Acceptor returns the recovered acceptor. If mute is not empty, or the records contradict each other, the acceptor
-// holds no records and does not vote. The arguments mean the same as Config.Mute and Config.Damaged.
+// Acceptor returns the recovered acceptor. The argument mute, if not empty, is the reason why the disk must not vote;
+// damaged is true if that reason is damage. If there is such a reason, or the records contradict each other, the
+// returned acceptor holds no records and does not vote.
 func (r *Recovery) Acceptor(mute string, damaged bool) *Acceptor {
 	cfg := r.acceptor.cfg
 	cfg.Damaged = damaged

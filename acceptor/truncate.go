@@ -7,8 +7,9 @@ import (
 	"paxos/paxos"
 )
 
-// handleKept records which snapshots a learner has. It ignores late reports from a disk that the learner has replaced,
-// and reports from a learner with another configuration, because that learner may be leaving.
+// handleKept records which snapshots a learner has. If the learner has replaced its disk, late reports about the old
+// disk are ignored. So are all reports from a learner whose configuration differs from the acceptor's, because that
+// learner may be leaving.
 func (a *Acceptor) handleKept(from paxos.NodeID, at paxos.Slot, m paxos.Kept) {
 	if !a.canVote() || m.Store == 0 || at != a.known.At() || !slices.Contains(a.known.Configuration.Learners, from) {
 		return
@@ -54,8 +55,8 @@ func (a *Acceptor) persistFloor() {
 }
 
 // truncatable returns the highest slot that enough learners have in their second-newest snapshot, or false if too few
-// have reported. If the newest snapshot turns out to be damaged, the log then still reaches back to the older one
-// (docs/design/protocol.md, Snapshots and truncation).
+// have reported. Using the second-newest lets a learner whose newest snapshot is damaged load the older snapshot and
+// replay the log from there (docs/design/protocol.md, Snapshots and truncation).
 func (a *Acceptor) truncatable() (paxos.Slot, bool) {
 	need := min(a.cfg.Snapshots, len(a.known.Configuration.Learners))
 	if need < 1 || len(a.snapshots) < need {

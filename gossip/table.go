@@ -97,7 +97,7 @@ func (t *processTable) markAlive(name, address string, m metadata, unreadable bo
 	p := &process{name: name, address: address, meta: m, unreadable: unreadable, state: Alive}
 	old := t.processes[name]
 	if name == t.self {
-		// Keep our own metadata: it reaches this table before memberlist, whose copy may be older.
+		// Keep our own metadata. We update this table before we tell memberlist, so memberlist's copy may be older.
 		p.meta, p.unreadable = old.meta, false
 	}
 	if old != nil && *old == *p {
@@ -123,8 +123,8 @@ func (t *processTable) markGone(name string, now time.Time) {
 	t.notifyLocked()
 }
 
-// refineState switches a process between Alive and Suspect, or between Dead and Left. It never switches between
-// live and gone: only memberlist's events do, because the state argument may be older than the last event.
+// refineState switches a process between Alive and Suspect, or between Dead and Left. Only memberlist's events move a
+// process between live and gone. refineState must not, because its state argument may be older than the last event.
 func (t *processTable) refineState(name string, state State) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

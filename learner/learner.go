@@ -37,8 +37,8 @@ type Config struct {
 	Seeds       paxos.Seeds
 	PullTicks   int // time without progress before asking other nodes for missing slots
 	FinishTicks int // time without progress before asking the proposers to finish open slots
-	BeatTicks   int // interval for sending the watermark to client services
-	PageBytes   int // limit on the values in one Chosen, and the results in one Notify
+	BeatTicks   int // interval for telling client services how far the log is applied
+	PageBytes   int // size limit for the values in a Chosen message, and for the results in a Notify message
 
 	// Store identifies the learner's disk; 0 disables snapshots. Kept describes the snapshots on that disk.
 	Store paxos.StoreID
@@ -47,7 +47,7 @@ type Config struct {
 	ReportTicks int    // interval for reporting snapshots and the configuration
 	ChoreTicks  int    // interval for calling Chores
 	TickMillis  uint64 // log time per tick
-	// Chores, if set, returns the commands that the state needs at a log time, such as lease expiries.
+	// Chores, if set, returns the housekeeping commands that are due at log time now, such as lease expiries.
 	Chores func(now paxos.LogTime) [][]byte
 	// The field Nothing, if set, is a no-op command. It needs no session, and is admitted even when disks are full.
 	Nothing []byte
@@ -94,17 +94,17 @@ type Learner struct {
 	log     log
 
 	open     map[paxos.Slot]*tally            // votes for slots that are not applied yet
-	late     map[paxos.Slot]*tally            // votes in applied slots, for values other than the applied one
-	outcomes map[paxos.NodeID][]paxos.Outcome // this turn's outcomes, by client service
+	late     map[paxos.Slot]*tally            // votes for losing values in slots that are already applied
+	outcomes map[paxos.NodeID][]paxos.Outcome // outcomes to send at the next Flush, by client service
 
-	pulls map[paxos.NodeID]paxos.Slot // the first slot of the page requested from each node
-	slow  map[paxos.NodeID]int        // each acceptor's remaining slowPenalty
+	pulls map[paxos.NodeID]paxos.Slot // the first slot of the page (batch of slots) requested from each node
+	slow  map[paxos.NodeID]int        // how many more votes each slow acceptor must send; see slowPenalty
 
 	attempts   int        // calls of pull since the last slot was applied
 	answered   bool       // a requested page has arrived since then
 	peer       int        // rotates through the other learners
 	valueAsked paxos.Slot // the last slot whose value requestValue asked for
-	truncated  paxos.Slot // the acceptors' highest floor; only snapshots cover slots below it
+	truncated  paxos.Slot // an acceptor has truncated the slots below this one; only snapshots cover them
 
 	snapshots snapshots
 	reads     reads

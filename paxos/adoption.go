@@ -2,9 +2,9 @@ package paxos
 
 import "slices"
 
-// Adoption tracks which cluster a node belongs to, and its members (docs/design/membership.md, Who knows
-// what). A node adopts a cluster once a quorum of disks claims to belong to it. After that the
-// cluster never changes, and the configuration only gets newer.
+// Adoption tracks which cluster a node belongs to, and the members of that cluster (docs/design/membership.md,
+// "Who knows what"). A node adopts a cluster once a quorum of acceptors' disks claims to belong to that cluster.
+// After that, the node never changes its cluster, and only replaces its configuration with a newer one.
 type Adoption struct {
 	Cluster ClusterID
 	// Configuration is nil until a cluster is adopted.

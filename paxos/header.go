@@ -39,9 +39,10 @@ func orNone(cluster string) string {
 	return cluster
 }
 
-// Check rejects an envelope that is meant for another node or cluster. It also rejects a sender with different
-// seeds, unless either node knows a configuration from the log. A node without a cluster accepts only the messages
-// that help it find or create one.
+// Check rejects an envelope that is meant for another node or cluster. It also rejects the envelope if the two nodes
+// have different seeds (the members named in their settings). Seeds are not compared once either node knows a
+// configuration that was recorded in the log. A node without a cluster accepts only the messages that help it find or
+// create a cluster.
 func (h Header) Check(e Envelope) error {
 	if e.To != h.Node {
 		return &HeaderError{"to", string(e.To), string(h.Node)}
