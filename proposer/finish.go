@@ -21,7 +21,7 @@ type finishRequest struct {
 //
 //   - A slot in flight needs no help: it is resent until it is chosen.
 //   - An unused slot gets a no-op, so that the learner need not wait for the next command. An
-//     acceptor that did not answer our phase 1 may have accepted a value in that slot, but the
+//     acceptor outside our phase 1 quorum may have accepted a value in that slot, but the
 //     value was not chosen.
 //   - For a chosen slot we repeat both phases in our ballot. The remaining acceptors then vote too,
 //     and the learner may be able to reach them.

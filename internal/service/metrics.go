@@ -161,7 +161,7 @@ func (r *running) journalMetrics(set *metrics.Set) {
 	set.Counter("paxos_records_kept_total", "Records made durable.", func() float64 { return float64(counts.Records.Load()) })
 	set.Counter("paxos_journal_written_bytes_total", "Bytes written to the journal, framing included.", func() float64 { return float64(disk.Stats().WrittenBytes) })
 	set.Gauge("paxos_disk_bytes", "Bytes of this node on its disk.", func() float64 { return float64(disk.Stats().DiskBytes) })
-	set.Gauge("paxos_journal_segments", "Files of the journal, including the one prepared for later writes.",
+	set.Gauge("paxos_journal_segments", "Segment files of the journal, including the one prepared for later writes.",
 		func() float64 { return float64(disk.Stats().Segments) })
 	set.Gauge("paxos_disk_limit_bytes", "Bytes that the journal may have; 0 is no limit.", func() float64 { return float64(r.settings.DiskLimit) })
 	set.Gauge("paxos_disk_used_ratio", "How full the disk is, from 0 to 1: the journal against its limit, or the "+

@@ -144,7 +144,7 @@ func (r *running) clientMetrics(g *metrics.Group) {
 		"Commands whose caller has left or got the answer 504 (unknown); their outcome can still be queried.",
 		func() float64 { return float64(st.Unknown) })
 	g.Counters("paxos_sends_total", "Commands by outcome: applied; not_applied (503: definitely refused); unknown "+
-		"(504); no_effect (a cancelled or reused idempotency key, or an ended session). Each put in a bundle "+
+		"(504); no_effect (a burnt or reused idempotency key, or an ended session). Each put in a bundle "+
 		"counts once, as applied if the bundle was applied.", "outcome",
 		func(emit metrics.Emit) {
 			emit("applied", float64(fates.Applied))
