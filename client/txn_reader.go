@@ -105,7 +105,7 @@ func (r *TxnReader) operation(o *Operation, depth int) (kv.Op, error) {
 		key, err := r.key(o.Increment.Key, o.Increment.KeyBase64)
 		return kv.Op{Increment: &kv.Increment{Key: key, By: o.Increment.By}}, err
 	case o.Append != nil && r.Item == nil:
-		return kv.Op{}, errors.New("append: only a service knows the size limit of a list")
+		return kv.Op{}, errors.New("append: not supported by this TxnReader, because its Item function is not set")
 	case o.Append != nil:
 		item, err := r.Item(o.Append.Item)
 		key, wrong := r.key(o.Append.Key, o.Append.KeyBase64)

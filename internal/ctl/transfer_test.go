@@ -55,7 +55,7 @@ func TestAnExportIsOfOneRevision(t *testing.T) {
 	got := run(t.Context(), nil, "export", "--prefix", "a", "--endpoints", at)
 	if got.code != ExitOK || got.out != `{"key":"a","value":"1"}`+"\n"+`{"key":"b","value_base64":"/w=="}`+"\n" ||
 		!strings.Contains(got.err, "2 keys as of revision 7 in ") ||
-		!strings.Contains(got.err, "1 key with a lease among them") {
+		!strings.Contains(got.err, "this includes 1 key with a lease") {
 		t.Error(got)
 	}
 	if diff := cmp.Diff([]string{"", "p session 07"}, requests()); diff != "" {

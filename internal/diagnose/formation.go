@@ -89,7 +89,8 @@ func (e *Explanation) markLost(ids []paxos.NodeID, who paxos.NodeID, known paxos
 		if slices.Contains(ids, x.ID) {
 			// Its own message would suggest paxosctl init.
 			e.Acceptors[i].lost, e.Acceptors[i].Why = true,
-				fmt.Sprintf("this disk is blank, but %s knows a cluster: the old disk was lost", who)
+				fmt.Sprintf("this disk is blank, but %s reports that a cluster already exists: "+
+					"the old disk was lost", who)
 		}
 	}
 	e.formed = formation{lost: true,

@@ -65,7 +65,7 @@ func (l Leg) check() error {
 	case l.Command == "" || l.Commit == "" || l.Date == "":
 		return errors.New("a leg needs its command, commit and date")
 	case len(l.Sums) == 0:
-		return errors.New("a leg without a sum counts nothing")
+		return errors.New("a leg needs at least one sum")
 	case l.Seconds < 0 || math.IsNaN(l.Seconds) || math.IsInf(l.Seconds, 0):
 		return fmt.Errorf("a leg cannot take %v s", l.Seconds)
 	}

@@ -77,7 +77,7 @@ func TestAFileThatIsNotOneOfSumsIsRefusedAndLeftAlone(t *testing.T) {
 		`{"legs":[` + leg + `]}`:             "it names no test",
 		`{"test":"x","sums":{},"legs":[]}`:   "unknown field",
 		`{"test":"x","legs":[{"command":"c","commit":"h","seconds":1,"sums":{"n":1}}]}`:             "leg 1: a leg needs",
-		`{"test":"x","legs":[` + leg + `,{"command":"c","commit":"h","date":"d","sums":{}}]}`:       "leg 2: a leg without a sum",
+		`{"test":"x","legs":[` + leg + `,{"command":"c","commit":"h","date":"d","sums":{}}]}`:       "leg 2: a leg needs at least one sum",
 		`{"test":"x","legs":[{"command":"c","commit":"h","date":"d","seconds":-1,"sums":{"n":1}}]}`: "cannot take -1 s",
 		`{"test":"x","legs":[{"command":"c","commit":"h","date":"d","sums":{"n":-1}}]}`:             `"n" is -1`,
 		`{"test":"y","legs":[` + leg + `]}`:                                                         `the results of test "y", not of "x"`,

@@ -230,7 +230,7 @@ func (r *jsonReader) checkMaker(o *jsonEntry) error {
 		other = r.maker
 	}
 	return fault(0, fmt.Sprintf("--format %s decodes all of them; or import the two kinds separately", other),
-		"some keys look like %s's, whose values are base64, and some do not: cannot tell which values are text",
+		"cannot tell which values are base64: only some entries look like an export from %s, which encodes its values",
 		other)
 }
 

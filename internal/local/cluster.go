@@ -85,7 +85,8 @@ const (
 func (c *Cluster) checkVoters() error {
 	old, found, err := Saved(c.opts.Dir)
 	if err == nil && found && old.Acceptors != c.opts.Acceptors {
-		err = fmt.Errorf("the cluster in %s has %d acceptors, not %d: their disks record the members",
+		err = fmt.Errorf("the cluster in %s has %d acceptors, not %d: a restart cannot change the number, "+
+			"because the members are recorded on the acceptors' disks",
 			c.opts.Dir, old.Acceptors, c.opts.Acceptors)
 	}
 	return err

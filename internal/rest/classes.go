@@ -99,8 +99,8 @@ func (s *Server) checkSender(peer certs.Names, e paxos.Envelope) error {
 			return nil
 		}
 	}
-	return needsCertificate(fmt.Sprintf("the certificate is for %v, and not for a node %s that sends %s", peer.Nodes,
-		e.From, e.Message.Kind()))
+	return needsCertificate(fmt.Sprintf("the certificate is for %v: it does not allow sending %s as node %s",
+		peer.Nodes, e.Message.Kind(), e.From))
 }
 
 // streamRole gives the role that the certificate of a node has which asks for a stream, and "" if it needs none.

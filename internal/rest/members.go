@@ -75,10 +75,10 @@ func sizesWarning(set *paxos.Set) string {
 	case set.Lead() == n/2+1:
 		return ""
 	case set.Read > set.Write:
-		return fmt.Sprintf("a leader keeps writing with %d of %d acceptors, but an election, a linearizable read, "+
-			"a change of members and healing need %d: %s", set.Write, n, set.Read, loss)
+		return fmt.Sprintf("writes need %d of %d acceptors while the leader stays; elections, linearizable reads, "+
+			"changes of members and healing need %d; %s", set.Write, n, set.Read, loss)
 	}
-	return fmt.Sprintf("writes, a change of members and healing need %d of %d acceptors: %s", set.Write, n, loss)
+	return fmt.Sprintf("writes, a change of members and healing need %d of %d acceptors; %s", set.Write, n, loss)
 }
 
 // postMembers brings a change of members into the log. The answer comes when it is there.

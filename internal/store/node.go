@@ -93,8 +93,8 @@ func (n *Node) envelope(m paxos.Message) paxos.Envelope {
 	return paxos.Envelope{To: n.Settings.ID, Message: m}
 }
 
-// ErrIdle is wrapped by the error of Inspect when the loop does not turn.
-var ErrIdle = errors.New("the loop does not turn")
+// ErrIdle is wrapped by the error of Inspect when the loop does not respond.
+var ErrIdle = errors.New("the node's main loop is not responding")
 
 // Inspect calls look in the loop, between two turns, and waits for it.
 func (n *Node) Inspect(ctx context.Context, look func()) error {

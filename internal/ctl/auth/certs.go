@@ -210,8 +210,8 @@ func certsNode(pr *cli.Printer) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "node ROLE/ID...", Short: "Makes a certificate and a key for each node.",
 		Long: `Omit ROLE/ if the id begins with the role, as acceptor1 does. Nodes, the Go client and paxosctl
-identify a node by role and id. Other programs use its host: localhost, 127.0.0.1, ::1, or one of
---host.`,
+identify a node by role and id. Other programs check the host name. The certificate is valid for
+localhost, 127.0.0.1, ::1 and each --host.`,
 		Example: `  paxosctl certs node acceptor1 acceptor2 acceptor3
   paxosctl certs node client/gate --host paxos.example.org,10.0.0.7
   paxosctl certs node acceptor1 learner1 --shared machine1`,

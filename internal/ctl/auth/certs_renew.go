@@ -24,8 +24,8 @@ func certsRenew(pr *cli.Printer) *cobra.Command {
 		Long: `Names and keys stay the same. Without FILE it renews all in --dir. Nodes reload changed files.
 
 To replace the authority without downtime, run renew --authority and distribute ca.crt, which now
-has both authorities. Then run renew and distribute the certificates. Finally, renew --forget removes the old
-authority from ca.crt.`,
+has both authorities. Then run renew and distribute the certificates. Finally, renew --forget
+removes the old authority from ca.crt.`,
 		Example: `  paxosctl certs renew
   paxosctl certs renew certs/acceptor1.crt --new-key
   paxosctl certs renew --authority
@@ -114,8 +114,8 @@ func (r *renewCmd) renew(files []string, valid time.Duration) error {
 		renewed = append(renewed, file)
 	}
 	if len(renewed) == 0 {
-		return exit.Errorf(exit.NotFound, r.line("node")+" makes some", "there is no certificate in %s to renew",
-			human.Cell(r.dir))
+		return exit.Errorf(exit.NotFound, "to create certificates, run "+r.line("node"),
+			"there is no certificate in %s to renew", human.Cell(r.dir))
 	}
 	if err := r.printFiles(renewed); err != nil {
 		return err

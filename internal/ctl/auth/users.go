@@ -115,7 +115,7 @@ user).`,
 				return p.GrantRole(ctx, args[0], args[1])
 			}), changeCommand(env, &cobra.Command{Use: "revoke-role NAME ROLE", Short: "Takes a role away from a user.",
 			Args:    cli.ExactArgs("NAME", "ROLE"),
-			Long:    "Open watches that need the role end.",
+			Long:    "This ends any open watch that needs the role.",
 			Example: "  paxosctl user revoke-role alice reports"},
 			"user %s does not have the role %s any more",
 			func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error) {

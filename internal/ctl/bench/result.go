@@ -189,7 +189,7 @@ func (b *run) verdict(r Result) string {
 	case r.Interrupted:
 		return fmt.Sprintf("interrupted after %.1fs: nothing was read back", r.Seconds)
 	case b.operation != opGet && r.ReadBack > 0:
-		return fmt.Sprintf("read back, linearizably: the values of %s, and all that was acknowledged is there",
+		return fmt.Sprintf("read back %s linearizably: no acknowledged value is missing from them",
 			human.Count(r.ReadBack, "key"))
 	case b.operation == opGet && b.consistency == client.Linearizable:
 		return "every value that was read is the one that was acknowledged last"

@@ -135,7 +135,7 @@ func (l *scanner) scanLog(ctx context.Context, n *scannedNode) error {
 		case err != nil:
 			return err
 		case len(page.Entries) == 0:
-			n.partial = fmt.Sprintf("it returns nothing from slot %d on", at)
+			n.partial = fmt.Sprintf("the node returned no entries from slot %d on", at)
 			return nil
 		}
 		if n.from == 0 || at < n.from {
@@ -192,7 +192,7 @@ func (n *scannedNode) unseen() (list []string) {
 			max(n.from, n.skipped)))
 	}
 	if n.partial != "" {
-		list = append(list, fmt.Sprintf("%s: a part of its log: %s", n.ID, n.partial))
+		list = append(list, fmt.Sprintf("%s: part of its log (%s)", n.ID, n.partial))
 	}
 	return list
 }

@@ -14,8 +14,8 @@ func Compact(env *cli.Env) *cobra.Command {
 	var keep uint64
 	cmd := &cobra.Command{
 		Use: "compact REVISION", Short: "Discards the history below a revision.",
-		Long: `Reads and watches of older revisions then fail. Current values stay. Exit code 3: it was already
-compacted.`,
+		Long: `Reads and watches of older revisions then fail. Current values stay. Exit code 3: the history was
+already compacted to that revision.`,
 		Example: "  paxosctl compact 120\n  paxosctl compact --keep 10000",
 	}
 	cmd.Flags().Uint64Var(&keep, "keep", 0, "keep this many revisions, instead of naming REVISION")

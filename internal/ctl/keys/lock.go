@@ -29,8 +29,9 @@ func Lock(env *cli.Env) *cobra.Command {
 	var try, show bool
 	cmd := &cobra.Command{
 		Use: "lock NAME [-- COMMAND...]", Short: "Waits for a lock, and holds it while a command runs.",
-		Long: `The exit code is COMMAND's. Its environment has PAXOS_LOCK, PAXOS_TOKEN, PAXOS_FENCE and
-PAXOS_LEASE. Without COMMAND, paxosctl prints the token and holds the lock until interrupted.
+		Long: `paxosctl exits with COMMAND's exit code. COMMAND's environment has PAXOS_LOCK, PAXOS_TOKEN,
+PAXOS_FENCE and PAXOS_LEASE. Without COMMAND, paxosctl prints the token and holds the lock until
+interrupted.
 
 If the lock is lost, COMMAND gets SIGTERM, then SIGKILL after 5 s, and the exit code is 4. A paused
 COMMAND may outlive its lock, so it should write with --fence or the header If-Fence.

@@ -28,7 +28,7 @@ func Outcome(env *cli.Env) *cobra.Command {
   failed      it changed nothing, and never will (exit code 4)
   burnt       it can no longer be applied
   key-reused  it was not applied, because another command used the key
-  partly      of bundled puts, those without a key took effect; ask for the others by key
+  partly      in a bundle, the puts without an idempotency key took effect; ask about the others by their keys
   expired     its session is closed, and the outcome is forgotten
   confirmed   it ended long ago, and the outcome is forgotten
   not-seen    this learner has not applied it yet (exit code 3); it may still arrive`,
@@ -48,7 +48,7 @@ func Outcome(env *cli.Env) *cobra.Command {
 		case "expired":
 			return exit.Errorf(exit.NotFound, "look at the keys that it would have changed; paxosctl burn "+
 				hintArgs(args[0], isKey)+" ensures that the command is not applied later",
-				"the session of %s is not open at %s (any more): the outcome is forgotten", args[0], o.Learner)
+				"the session of %s has expired or is not known to %s: the outcome is forgotten", args[0], o.Learner)
 		case "failed":
 			return exit.Errorf(exit.Conflict, "", "%s changed nothing: %s", args[0], failureDetail(o))
 		case "applied":
@@ -93,7 +93,7 @@ func Burn(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "burn KEY|SESSION/SEQUENCE", Short: "Ensures that a command with an unknown outcome is never applied.",
 		Args: cli.ExactArgs("KEY|SESSION/SEQUENCE"),
-		Long: `Exit code 4: the status is not burnt, for example because the command was already applied. paxosctl
+		Long: `Exit code 4: the command could not be burnt, for example because it was already applied. paxosctl
 outcome --help explains names and statuses.`,
 		Example: "  paxosctl burn order-4711",
 	}

@@ -21,8 +21,8 @@ func Send(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "send VALUE|-", Short: "Sends a value and waits until it is chosen and applied.",
 		Args: cli.ExactArgs("VALUE"),
-		Long: `VALUE is UTF-8 text; - reads standard input. With --key it is applied once, however often you send
-it.`,
+		Long: `VALUE is UTF-8 text; - reads standard input. With --key, the value is applied only once, however
+often you send it.`,
 		Example: "  paxosctl send teste123\n  paxosctl send --key order-4711 'two apples'\n  printf 'a\\nb' | paxosctl send -\n  paxosctl send --no-wait later -o json",
 	}
 	cmd.Flags().StringVar(&key, "key", "", "idempotency key: the same key is applied once")

@@ -14,9 +14,9 @@ import (
 func Command(env *cli.Env) *cobra.Command {
 	return cli.Group(&cobra.Command{
 		Use: "member", Short: "Lists, adds, removes and replaces acceptors and learners.",
-		Long: `The cluster keeps working. Start a new node with a new directory first: it waits to be added. Keep
-the disks of removed members until the command reports that the change is complete. After a timeout,
-repeat the command to resume.`,
+		Long: `The cluster keeps working during a change. Before you add a node, start it with an empty data
+directory; it waits to be added. Keep the disks of removed members until the command reports that
+the change is complete. After a timeout, repeat the command to resume.`,
 		Example: "  paxosctl member list\n  paxosctl member add acceptor4 acceptor5\n" +
 			"  paxosctl member replace acceptor1=acceptor6",
 	}, memberList(env), memberAdd(env), memberRemove(env), memberReplace(env), memberQuorum(env))
@@ -39,7 +39,7 @@ func memberAdd(env *cli.Env) *cobra.Command {
 func memberRemove(env *cli.Env) *cobra.Command {
 	return changeCommand(env, &cobra.Command{
 		Use: "remove NODE...", Short: "Removes acceptors and learners, running or not.", Args: cli.NodeArgs,
-		Long: `Proposers are not members. If you name one, it stops leading and stays out of elections
+		Long: `Proposers are not members. If you name one, it hands over if it leads, and stays out of elections
 until it restarts.`,
 		Example: "  paxosctl member remove acceptor4 acceptor5\n  paxosctl member remove proposer1",
 	}, func(c *memberChange, want *client.MemberChange, args []string) error {
@@ -75,8 +75,8 @@ func memberQuorum(env *cli.Env) *cobra.Command {
 		Use: "quorum", Short: "Sets the sizes of the read quorum and the write quorum.",
 		Args: cli.ExactArgs(),
 		Long: `Their sum must exceed the number of acceptors. If you give one size, the other becomes the smallest
-possible. If you give none, both are more than half. Replacing a lost disk or changing members needs
-the larger quorum.`,
+possible. If you give neither, each quorum is a majority of the acceptors. Replacing a lost or
+damaged disk, or changing members, needs the larger quorum.`,
 		Example: "  paxosctl member quorum --read 4 --write 2\n  paxosctl member quorum",
 	}, func(_ *memberChange, want *client.MemberChange, _ []string) error {
 		plans.SetQuorums(want, read, write)

@@ -53,9 +53,9 @@ func Recover(env *cli.Env) *cobra.Command {
 		Short: "Makes a new cluster from the learners' state, after a quorum of disks is lost for good.",
 		Long: `Start all acceptors, and leave the learners running: their memory is newer than their snapshots.
 
-Without --accept-loss it only shows the plan and what may be missing. With it, all acceptors and
-learners leave the old cluster for good and rename their files to *.aside. It refuses while enough
-disks answer to elect a leader. If it is interrupted, run it again.`,
+Without --accept-loss, recover only shows the plan and what may be missing. With --accept-loss, all
+acceptors and learners leave the old cluster for good and rename their files to *.aside. The command
+refuses to run while enough disks answer to elect a leader. If it is interrupted, run it again.`,
 		Example: "  paxosctl recover\n  paxosctl recover --accept-loss\n" +
 			"  paxosctl recover --accept-loss --without learner2 --onto acceptor1,acceptor4,acceptor5",
 		Args: cli.ExactArgs(),
@@ -89,8 +89,8 @@ disks answer to elect a leader. If it is interrupted, run it again.`,
 			row(fmt.Sprintf("it has %d keys, and is complete up to slot %d and revision %d", out.Keys, out.Slot,
 				out.Revision))
 			if out.FromDisks > 0 {
-				row(fmt.Sprintf("%d more slots come from the remaining disks: they may hold writes that were not "+
-					"acknowledged, and lack some that were", out.FromDisks))
+				row(fmt.Sprintf("%d more slots come from the remaining disks; these slots may include "+
+					"unacknowledged writes, and may lack acknowledged writes", out.FromDisks))
 			}
 			row("may be missing: " + out.Missing)
 		})
@@ -291,7 +291,7 @@ func (r *recoverCmd) saveSpare(state *kv.View) (remove func(), err error) {
 	name := fmt.Sprintf("paxos-%.8s-%d.backup", r.plan.Cluster.String(), state.Applied()-1)
 	f, err := newfile.Create(name, 0o600)
 	if err != nil {
-		return nil, fmt.Errorf("save the only learner's state in this directory: %w", err)
+		return nil, fmt.Errorf("cannot save the state of the only learner in the current directory: %w", err)
 	}
 	_, err = snapshot.Write(f, snapshot.Header{Cluster: r.plan.Cluster, Slot: state.Applied() - 1}, state)
 	if err := f.Finish(err); err != nil {
@@ -339,7 +339,7 @@ func (r *recoverCmd) join(ctx context.Context, id paxos.NodeID, cluster paxos.Cl
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("%s has not started anew; its log says why", id)
+			return fmt.Errorf("%s has not restarted in the recovered cluster; its log says why", id)
 		case <-ticker.C:
 		}
 	}

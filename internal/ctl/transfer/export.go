@@ -186,7 +186,7 @@ func (f *exportCmd) leaseNote(r *exportResult) string {
 	case f.noLeased:
 		return fmt.Sprintf("; %s with a lease left out", human.Count(r.Leased, "key"))
 	}
-	return fmt.Sprintf("; %s with a lease among them; an import does not restore leases, and "+
+	return fmt.Sprintf("; this includes %s with a lease. An import does not restore leases; "+
 		"--no-leased leaves such keys out", human.Count(r.Leased, "key"))
 }
 
@@ -245,7 +245,8 @@ func (f *exportCmd) incompleteError(r *exportResult, err error) error {
 		if f.prefix != "" {
 			what += " that begin with " + human.Quote(f.prefix)
 		}
-		return exit.Errorf(exit.Denied, "--prefix exports a part; paxosctl role get ROLE shows what you may read",
+		return exit.Errorf(exit.Denied,
+			"use --prefix to export only keys that you may read; paxosctl role get ROLE lists a role's rights",
 			"you may not read %s", what)
 	}
 	if !errors.Is(err, client.ErrCompacted) || r.Revision == 0 {

@@ -127,7 +127,8 @@ func (s *Store) countWatchers(n int) error {
 	s.feeds.mu.Lock()
 	defer s.feeds.mu.Unlock()
 	if s.feeds.count+n > MostWatchers {
-		return &store.Error{Code: store.Overloaded, Detail: fmt.Sprintf("%d watchers are open here", MostWatchers)}
+		return &store.Error{Code: store.Overloaded,
+			Detail: fmt.Sprintf("this node has reached its limit of %d watchers", MostWatchers)}
 	}
 	s.feeds.count += n
 	return nil
