@@ -284,9 +284,9 @@ func (l *Learner) noteDigest(id paxos.NodeID, m paxos.StateIs) {
 	l.compareDigests(m.Slot, false)
 }
 
-// compareDigests stops this learner if more than half of the learners have another digest for slot. If the learners
-// disagree and no digest has a majority, this learner also stops, but only after all learners have reported or the
-// wait has timed out.
+// compareDigests stops this learner if more than half of the learners have another digest for slot. If no digest is
+// shared by more than half of them, this learner also stops, but only after all learners have reported or the wait has
+// timed out.
 func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
 	s := l.snapshots.digests[slot]
 	if s == nil || !l.known.Done() {

@@ -120,7 +120,8 @@ func TestAuditSaysWhatItSawAndWhatNot(t *testing.T) {
 		"the log is truncated": {func(v *village) {
 			v.floor["learner1"], v.logs["learner1"].State = 2, map[string]any{"applied_watermark": "3", "log_floor": "2"}
 		}, ExitOK, nil, "not seen:  learner1: its log below slot 2, which only its snapshot covers"},
-		"it is truncated meanwhile": {func(v *village) { v.floor["learner1"] = 2 }, ExitOK, nil, "not seen:  learner1: part of its log (learner1 keeps the log from slot 2 on)"},
+		"it is truncated meanwhile": {func(v *village) { v.floor["learner1"] = 2 }, ExitOK, nil,
+			"not seen:  learner1: part of its log (learner1 keeps the log from slot 2 on)"},
 		"events are lost": {func(v *village) { v.logs["acceptor1"].Lost = 70 }, ExitOK, nil,
 			"not seen:  acceptor1: 70 events that it no longer keeps"},
 		"a page is empty": {func(v *village) { v.log["learner2"] = nil }, ExitOK, nil,

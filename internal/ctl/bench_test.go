@@ -163,7 +163,9 @@ func TestAtMostAThousandKeysAreReadBack(t *testing.T) {
 	t.Parallel()
 	s := newBenchStore()
 	got := s.bench(t, "bench mixed --clients 2 --keys 2000 --keep --consistency stale")
-	if got.code != ExitOK || !strings.Contains(got.out, "read back 1000 keys linearizably: no acknowledged value is missing") || s.asked["GET kv "] != 1000 || len(s.keys) != 4000 || s.deleted != nil {
+	if got.code != ExitOK ||
+		!strings.Contains(got.out, "read back 1000 keys linearizably: no acknowledged value is missing") ||
+		s.asked["GET kv "] != 1000 || len(s.keys) != 4000 || s.deleted != nil {
 		t.Errorf("%v, asked %v, %d keys are kept", got, s.asked, len(s.keys))
 	}
 }
@@ -295,7 +297,8 @@ func TestABenchGoesThroughTheAPIServer(t *testing.T) {
 			"metadata": map[string]any{"name": "client1", "labels": map[string]any{"role": "client"}}}}}}[path]
 	}, func(string, string) string { return service })
 	got := run(t.Context(), nil, "bench", "mixed", "--kube", "-n", "mine", "--for", "1s", "--clients", "3", "--keys", "5")
-	if got.code != ExitOK || !strings.Contains(got.out, "read back 15 keys") || !strings.Contains(got.err, " of the cluster in namespace mine of context here, ") || len(s.keys) != 0 {
+	if got.code != ExitOK || !strings.Contains(got.out, "read back 15 keys") ||
+		!strings.Contains(got.err, " of the cluster in namespace mine of context here, ") || len(s.keys) != 0 {
 		t.Errorf("%v", got)
 	}
 }

@@ -64,7 +64,8 @@ func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
 	for _, s := range scene.All {
 		var step scene.Step
 		events := 0
-		for lines := json.NewDecoder(strings.NewReader(m.line(ExitOK, "scene --yes -o json "+s.Name).out)); lines.More(); {
+		played := m.line(ExitOK, "scene --yes -o json "+s.Name)
+		for lines := json.NewDecoder(strings.NewReader(played.out)); lines.More(); {
 			step = scene.Step{}
 			if err := lines.Decode(&step); err != nil || step.Text.EN == step.Text.PT ||
 				strings.Contains(step.Text.EN+step.Text.PT, "%!") {

@@ -52,7 +52,7 @@ func (c *Cluster) loseDisk(ctx context.Context, id paxos.NodeID) error {
 	now := m.Configuration
 	voting := now.Count(func(disk paxos.StoreOf) bool { return votes(m, disk.Acceptor) })
 	if !now.ListsAcceptor(id) || !now.Complete() || voting < len(now.Disks) || voting <= now.Lead() {
-		return fmt.Errorf("refusing to delete the disk of %s: the other acceptors might not be a quorum", id)
+		return fmt.Errorf("%s keeps its disk, because the other acceptors might not be a quorum", id)
 	}
 	if err := c.Kill(id); err != nil {
 		return err

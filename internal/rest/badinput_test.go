@@ -194,7 +194,7 @@ func testEveryEndpointRefusesWhatItDoesNotKnow(t *testing.T) {
 				t.Errorf("PATCH %s: no Allow header", path)
 			}
 			if path == "/outcome/0000000000000001" || strings.HasPrefix(path, "/kv") ||
-				slices.Contains([]string{"/lease", "/election", "/lock"}, path) {
+				slices.Contains([]string{"/lease", "/election", "/lock", "/ui", "/ui/static/*file"}, path) {
 				continue // with a slash it is another path
 			}
 			r, b = n.call(t, http.MethodGet, path+"/", nil)

@@ -42,7 +42,7 @@ var examples = map[string]example{
 	"GET /leader":                    {path: "/leader", status: 200},
 	"GET /highest":                   {path: "/highest", status: 200},
 	"GET /slots":                     {path: "/slots?limit=1", status: 200},
-	"GET /ui":                        {path: "/ui", status: 200},
+	"GET /ui":                        {path: "/ui", status: 302},
 	"GET /ui/":                       {path: "/ui/", status: 200},
 	"GET /ui/static/*file":           {path: "/ui/static/main.js", status: 200},
 	"GET /ui/api/feed":               {path: "/ui/api/feed", status: 200},
@@ -320,7 +320,7 @@ func testEveryRouteAnswersWhoSendsTooMuch(t *testing.T) {
 	w.put(t, "k", "x")
 	large := bytes.Repeat([]byte(" "), httpio.MessageBytes+1<<20)
 	everyRoute(t, w, func(n *testNode, method, path string, e example) {
-		if method == http.MethodHead || path == "/watch" {
+		if method == http.MethodHead || path == "/watch" || path == "/ui/api/feed" {
 			return // as GET; and an answer without an end has nothing behind it
 		}
 		want := http.StatusRequestEntityTooLarge

@@ -738,7 +738,7 @@ paths:
       x-roles: [learner, client]
       parameters:
         - {$ref: '#/components/parameters/prefix'}
-        - {name: start, in: query, schema: {type: string}, description: "the first key, in place of a key in the path"}
+        - {$ref: '#/components/parameters/start'}
         - {$ref: '#/components/parameters/end'}
         - {$ref: '#/components/parameters/limit'}
         - {$ref: '#/components/parameters/page'}
@@ -765,6 +765,7 @@ paths:
       x-roles: [learner, client]
       parameters:
         - {$ref: '#/components/parameters/prefix'}
+        - {$ref: '#/components/parameters/start'}
         - {$ref: '#/components/parameters/end'}
         - {$ref: '#/components/parameters/limit'}
         - {$ref: '#/components/parameters/page'}
@@ -1748,6 +1749,7 @@ components:
     all: {name: all, in: query, allowEmptyValue: true, schema: {type: string}, description: "with an empty prefix: yes, all keys"}
     import: {name: import, in: query, allowEmptyValue: true, schema: {type: string}, description: "each line is a key as a read gives it, {\"key\":…,\"value\":…}, and is put"}
     watch_prefix: {name: prefix, in: query, schema: {type: string}, description: "all keys that begin with this; empty for all keys"}
+    start: {name: start, in: query, schema: {type: string}, description: "the first key, in place of a key in the path"}
     end: {name: end, in: query, schema: {type: string}, description: "the keys from the key up to, not including, this one; %00 for all from the key on"}
     limit: {name: limit, in: query, schema: {type: integer}, description: "how many at most"}
     page: {name: page, in: query, schema: {type: string}, description: "where a page of the same range said that it goes on"}

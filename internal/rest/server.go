@@ -131,7 +131,7 @@ func New(p Parts) *Server {
 		s.relay = &relay.Relay{Endpoint: s.Endpoint, Learners: p.Learners}
 		s.writes = writes.New(s.Endpoint, p.Store)
 		s.streams = s.writes.Streams()
-		s.page = page.New(s.Endpoint, page.Cluster{Gossip: p.Gossip, Dialer: p.Hub.Dialer, Faults: p.LocalFaults})
+		s.page = page.New(s.Endpoint, page.Cluster{Gossip: p.Gossip, Hub: p.Hub, Faults: p.LocalFaults})
 	}
 	s.router = s.routes()
 	s.fast = s.newListener()

@@ -35,6 +35,9 @@ func testAStuckLoopIsSaidToBeStuck(t *testing.T) {
 			if route.method == http.MethodHead {
 				continue // like GET
 			}
+			if strings.HasPrefix(route.path, "/ui") {
+				continue // the page asks the nodes over HTTP, and shows a stuck one as away
+			}
 			if roleOf(id) == paxos.ClientRole && (route.path == "/auth/login" || route.method == http.MethodGet &&
 				(route.path == "/read" || strings.HasPrefix(route.path, "/outcome"))) {
 				continue // a learner answers these

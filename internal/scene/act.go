@@ -49,7 +49,8 @@ func (p *play) scaleCommand(ids []paxos.NodeID, replicas int) string {
 	if p.Kubectl == nil || len(ids) == 0 {
 		return ""
 	}
-	return p.Kubectl(fmt.Sprintf("scale deployment %s --replicas=%d", strings.ReplaceAll(names(ids), ",", ""), replicas))
+	deployments := strings.ReplaceAll(names(ids), ",", "")
+	return p.Kubectl(fmt.Sprintf("scale deployment %s --replicas=%d", deployments, replicas))
 }
 
 // stop stops nodes gracefully, or asks the viewer to do so and waits.

@@ -194,7 +194,8 @@ func (p *play) away(id paxos.NodeID) bool {
 
 // await collects events until happened returns true, and stops the scene if that takes too long.
 func (p *play) await(what string, happened func() bool) {
-	p.check(p.until(stepTimeout, func() bool { p.collect(); return happened() }), "the events do not show that %s", what)
+	shown := p.until(stepTimeout, func() bool { p.collect(); return happened() })
+	p.check(shown, "the events do not show that %s", what)
 }
 
 // awaitEvent waits for the first event that find returns.

@@ -17,8 +17,9 @@ func localCut(dir *cli.LocalDir) *cobra.Command {
 		Use: "cut NODE...", Short: "Cuts nodes off from the others, for a time.",
 		Long: `NODE may be "leader". The nodes on both sides drop their protocol messages to each other. Gossip and
 HTTP requests still pass, so you can watch both sides, and a client service reaches every learner.`,
-		Example: "  paxosctl local cut leader acceptor1\n  paxosctl local cut leader --from acceptor1,acceptor2 --for 30s",
-		Args:    cli.NodeArgs, ValidArgsFunction: dir.CompleteNodes(true),
+		Example: "  paxosctl local cut leader acceptor1\n" +
+			"  paxosctl local cut leader --from acceptor1,acceptor2 --for 30s",
+		Args: cli.NodeArgs, ValidArgsFunction: dir.CompleteNodes(true),
 	}
 	from := cmd.Flags().StringSlice("from", nil, "the nodes on the other side (default: all others)")
 	duration := cmd.Flags().Duration("for", 5*time.Minute, "when the cut heals by itself")

@@ -10,11 +10,11 @@ import (
 	"path"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/httpbase"
+	"paxos/internal/rest/httpio"
 	"paxos/internal/ui"
 )
 
@@ -64,17 +64,20 @@ func GetFile(c *gin.Context) error {
 		return httpbase.NewProblem("not-found", http.StatusNotFound, "the page has no such file", "open /ui/")
 	}
 	Protect(c, policy)
-	c.Header("Content-Type", contentTypes[path.Ext(name)])
 	c.Header("Cache-Control", "no-cache")
 	c.Header("ETag", f.tag)
 	c.Header("Vary", "Accept-Encoding")
+	if c.GetHeader("If-None-Match") == f.tag {
+		c.Status(http.StatusNotModified)
+		return nil
+	}
 	body := f.plain
 	// Kubernetes' API server rewrites the HTML that it passes on, so that stays plain.
 	if strings.Contains(c.GetHeader("Accept-Encoding"), "gzip") && path.Ext(name) != ".html" {
 		body = f.compressed
 		c.Header("Content-Encoding", "gzip")
 	}
-	http.ServeContent(c.Writer, c.Request, "", time.Time{}, bytes.NewReader(body))
+	httpio.WriteBody(c, http.StatusOK, contentTypes[path.Ext(name)], body)
 	return nil
 }
 

@@ -2,6 +2,7 @@ package page
 
 import (
 	"net/http"
+	"slices"
 
 	"github.com/gin-gonic/gin"
 
@@ -18,10 +19,11 @@ const authorizationKey = "authorization"
 // Root is middleware that admits only root, if the store needs users. It asks a learner each time, because nothing
 // checks these requests later.
 func (s *Server) Root(c *gin.Context) {
-	// Until a peer tells the version, a client service assumes the first one, which has no users.
-	if s.ClusterVersion() == paxos.FirstVersion {
+	// Until a learner tells the version, a client service assumes the first one, which has no users.
+	isLearner := func(id paxos.NodeID) bool { return s.Hub.RoleOf(id) == paxos.LearnerRole }
+	if s.Hub.Version() == paxos.FirstVersion && !slices.ContainsFunc(s.Hub.Streams(), isLearner) {
 		httpio.Fail(c, httpbase.NewProblem(string(store.NotApplied), http.StatusServiceUnavailable,
-			"this client service has not heard the cluster's version yet, or that version is 1",
+			"no learner has told this client service yet whether users are needed",
 			"try again; paxosctl explain says what helps"))
 		return
 	}

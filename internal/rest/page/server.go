@@ -19,14 +19,14 @@ import (
 	"paxos/internal/local"
 	"paxos/internal/observe"
 	"paxos/internal/rest/httpio"
-	"paxos/internal/tlsnet"
+	"paxos/internal/transport"
 	"paxos/paxos"
 )
 
 // Cluster is how a client service finds and reaches the other nodes.
 type Cluster struct {
 	Gossip *gossip.Gossip
-	Dialer tlsnet.Dialer
+	Hub    *transport.Hub
 	Faults *local.Faults // nil unless the cluster is local
 }
 
@@ -44,9 +44,9 @@ type Server struct {
 // New returns a server. It does nothing until it gets a request.
 func New(e *httpio.Endpoint, c Cluster) *Server {
 	s := &Server{Endpoint: e, Cluster: c, next: make(chan struct{}, 1)}
-	transport := &http.Transport{DialContext: s.dial, DisableCompression: true, MaxIdleConnsPerHost: 4,
+	nodes := &http.Transport{DialContext: s.dial, DisableCompression: true, MaxIdleConnsPerHost: 4,
 		IdleConnTimeout: 10 * time.Second}
-	s.source = &observe.Source{Targets: s.targets, HTTP: &http.Client{Transport: transport, Timeout: time.Minute},
+	s.source = &observe.Source{Targets: s.targets, HTTP: &http.Client{Transport: nodes, Timeout: time.Minute},
 		Platform: s.platform(), Place: s.place, SilentTicks: uint32(e.Settings.Ticks(3 * e.Settings.Heartbeat))}
 	s.source.Client, _ = s.clientFor(e.Settings.Advertise, "") // the settings have checked the address
 	s.feed = observe.NewFeed(s.source)
@@ -67,7 +67,7 @@ func (s *Server) dial(ctx context.Context, _, address string) (net.Conn, error) 
 	for _, state := range []gossip.State{gossip.Alive, gossip.Suspect, gossip.Dead, gossip.Left} {
 		for _, m := range members {
 			if m.REST == address && m.State == state {
-				return s.Dialer.Dial(ctx, address, certs.Node{Role: m.Role, ID: m.ID})
+				return s.Hub.Dialer.Dial(ctx, address, certs.Node{Role: m.Role, ID: m.ID})
 			}
 		}
 	}
