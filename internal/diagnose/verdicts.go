@@ -46,7 +46,7 @@ func (e *Explanation) writes() verdict {
 func (e *Explanation) reads() verdict {
 	stale := "; not even with --consistency stale"
 	if len(ready(e.Learners)) > 0 && len(ready(e.Clients)) > 0 {
-		stale = "; with --consistency stale they are, from " + strings.Join(ready(e.Learners), ", ")
+		stale = "; reads with --consistency stale work, from " + strings.Join(ready(e.Learners), ", ")
 	}
 	switch {
 	case e.formed.lost:

@@ -32,11 +32,8 @@ func testAStuckLoopIsSaidToBeStuck(t *testing.T) {
 			case "/livez", "/metrics", "/gossip/nodes", "/gossip", "/openapi.yaml", "/configured", "/retire":
 				continue // they do not ask the loop, or refuse before
 			}
-			if route.method == http.MethodHead {
-				continue // like GET
-			}
-			if strings.HasPrefix(route.path, "/ui") {
-				continue // the page asks the nodes over HTTP, and shows a stuck one as away
+			if route.method == http.MethodHead || strings.HasPrefix(route.path, "/ui") {
+				continue // like GET; and the page shows a stuck node as away
 			}
 			if roleOf(id) == paxos.ClientRole && (route.path == "/auth/login" || route.method == http.MethodGet &&
 				(route.path == "/read" || strings.HasPrefix(route.path, "/outcome"))) {

@@ -18,6 +18,9 @@ func names(ids []paxos.NodeID) string {
 	return strings.ReplaceAll(strings.Trim(fmt.Sprint(ids), "[]"), " ", ", ")
 }
 
+// plain returns a ballot without the number of its configuration, as in 7.proposer1.
+func plain(ballot string) string { return ballot[strings.IndexByte(ballot, ':')+1:] }
+
 func one(id paxos.NodeID) []paxos.NodeID { return []paxos.NodeID{id} }
 
 func except(ids []paxos.NodeID, left ...paxos.NodeID) []paxos.NodeID {

@@ -47,7 +47,7 @@ func duel(p *play) {
 		"Nothing is chosen meanwhile, but nothing goes wrong.",
 		"Nenhum. Os ballots %s e %s receberam uma promessa cada, e são precisas %d. Os dois desistiram. Nada é "+
 			"escolhido nesse tempo, mas nada dá errado.",
-		campaigns.at(rivals[0]).first().Ballot, campaigns.at(rivals[1]).first().Ballot, p.quorum()),
+		plain(campaigns.at(rivals[0]).first().Ballot), plain(campaigns.at(rivals[1]).first().Ballot), p.quorum()),
 		p.seen.kind("campaign", "prepare", "promise", "stepped-down"))
 
 	p.mark()
@@ -58,7 +58,8 @@ func duel(p *play) {
 	p.say(text("The network works again. Each defeat doubles the range of a candidate's random wait (%s). %s got a "+
 		"quorum first, and leads with ballot %s.",
 		"A rede voltou. Cada derrota dobra o intervalo da espera aleatória de um candidato (%s). %s obteve um quórum "+
-			"primeiro e lidera com o ballot %s.", waits(backoffs), elected.Node, elected.Ballot),
+			"primeiro e lidera com o ballot %s.",
+		waits(backoffs), elected.Node, plain(elected.Ballot)),
 		backoffs, p.seen.phase1(elected.Ballot))
 	p.restart()
 }

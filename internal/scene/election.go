@@ -33,7 +33,7 @@ func election(p *play) {
 	p.say(text("%s leads with ballot %s. It sends heartbeats to the acceptors, and while they hear them, no other "+
 		"proposer campaigns.",
 		"%s lidera com o ballot %s. Ele envia heartbeats aos acceptors e, enquanto eles os ouvem, nenhum outro "+
-			"proposer se candidata.", p.leader, p.ballot))
+			"proposer se candidata.", p.leader, plain(p.ballot.String())))
 	p.ask(text("The leader will die in the middle of a write that only one acceptor has. A new leader hears of that "+
 		"value. What must it do?",
 		"O líder vai morrer no meio de uma escrita que só um acceptor tem. Um novo líder fica sabendo desse valor. "+
@@ -57,7 +57,8 @@ func election(p *play) {
 	p.say(text("The heartbeats stopped. A proposer that notices waits a random time (%s), so that they rarely "+
 		"campaign together. %s won, with the higher ballot %s.",
 		"Os heartbeats pararam. Um proposer que nota isso espera um tempo aleatório (%s), para que raramente se "+
-			"candidatem juntos. %s venceu, com o ballot maior %s.", waits(backoffs), elected.Node, elected.Ballot),
+			"candidatem juntos. %s venceu, com o ballot maior %s.",
+		waits(backoffs), elected.Node, plain(elected.Ballot)),
 		backoffs, p.seen.phase1(elected.Ballot))
 
 	finished := p.seen.slot(slot).where(func(e client.Event) bool { return e.Ballot != old })
@@ -72,7 +73,7 @@ func election(p *play) {
 // dieHalfway kills the leader while only the witness has its last value. It returns the slot in which that value was
 // then chosen, or 0 if the write came too late.
 func (p *play) dieHalfway(witness paxos.NodeID) paxos.Slot {
-	p.inject(local.Cut, p.followers, p.acceptors[p.quorum():]...) // so that the next quorum includes the witness
+	p.inject(local.Cut, p.acceptors[p.quorum():], p.followers...) // so that the next quorum includes the witness
 	p.inject(local.Cut, one(p.leader), except(p.acceptors, witness)...)
 	write := p.try(p.services[0], "half-done", stepTimeout)
 	votes := func() events { return p.seen.kind("accepted").at(witness).ballot(p.ballot.String()) }

@@ -44,7 +44,7 @@ func partition(p *play) {
 	old := p.ballot.String()
 	p.say(text("%s accepted slot %d under ballot %s, but two votes choose nothing. The user got 504, and %s stepped "+
 		"down.", "%s aceitaram o slot %d com o ballot %s, mas dois votos não escolhem nada. O usuário recebeu 504, e "+
-		"%s renunciou.", names(p.acceptors[:2]), slot, old, p.leader),
+		"%s renunciou.", names(p.acceptors[:2]), slot, plain(old), p.leader),
 		p.seen.slot(slot).ballot(old), p.seen.kind("stepped-down").at(p.leader))
 
 	elected := p.awaitEvent("the majority elected a leader", func() events { return p.seen.kind("elected") })

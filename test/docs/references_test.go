@@ -43,7 +43,7 @@ func TestReferencesToPagesLeadSomewhere(t *testing.T) {
 		switch {
 		case err != nil:
 			return err
-		case entry.IsDir() && (name == ".git" || name == "paxos-data"):
+		case entry.IsDir() && (name == ".git" || name == "paxos-data" || entry.Name() == "node_modules"):
 			return fs.SkipDir
 		case entry.IsDir() || !slices.Contains(sources, filepath.Ext(name)) && name != ".ci/run" && name != "Makefile":
 			return nil

@@ -46,7 +46,10 @@ HTTP requests still pass, so you can watch both sides, and a client service reac
 			return err
 		}
 		dir.Note("the cut heals in %v, or with %s", *duration, dir.LocalCommand("heal", nil))
-		return printFaults(dir, []local.Fault{cut})
+		return dir.Print(cut, func(row func(...any)) {
+			row("CUT OFF", "FROM")
+			row(human.List(cut.Nodes), human.List(cut.From))
+		})
 	}
 	return cmd
 }
@@ -68,18 +71,7 @@ func localHeal(dir *cli.LocalDir) *cobra.Command {
 			return err
 		}
 		dir.Note("%s ended", human.Count(len(healed), "fault"))
-		return printFaults(dir, append([]local.Fault{}, healed...))
+		return dir.Print(append([]local.Fault{}, healed...), func(func(...any)) {})
 	}
 	return cmd
-}
-
-func printFaults(dir *cli.LocalDir, faults []local.Fault) error {
-	return dir.Print(faults, func(row func(...any)) {
-		for i, f := range faults {
-			if i == 0 {
-				row("FAULT", "NODES", "FROM")
-			}
-			row(f.Kind, human.List(f.Nodes), human.Dash(human.List(f.From)))
-		}
-	})
 }

@@ -1,5 +1,6 @@
 // The frame of the page: navigation, preferences, banners, and the view that the address names.
 import { cluster, connect } from './lib/feed.js';
+import { keepFocus } from './lib/focus.js';
 import { html, render, useEffect } from './lib/html.js';
 import { language, t } from './lib/i18n.js';
 import { identify, login, logOut } from './lib/login.js';
@@ -80,5 +81,6 @@ applyTheme(theme.value);
 theme.subscribe(applyTheme);
 
 render(html`<${App} />`, document.body);
+keepFocus();
 identify();
 connect();

@@ -68,6 +68,7 @@ interface Examined {
 }
 
 interface Diagnosis {
+  leader: string;
   writes: { possible: boolean; sentence: string };
   reads: { possible: boolean; sentence: string };
   quorum: { configured: string[]; needed: number; voting: number; tolerated: number };

@@ -147,6 +147,22 @@ test('after 1,000 writes under faults, the log view equals /chosen and the votes
   await page.close();
 });
 
+test('no vote is drawn across a cut, and a learner that was cut off comes last', async () => {
+  await cluster.ctl('local', 'cut', 'learner1', 'acceptor1', 'client1');
+  const { slot } = await put('across', 'a cut');
+  const page = await cluster.open('cluster');
+  await page.locator('.node.cut[data-node=learner1]').waitFor();
+  await page.getByText('2 of 3 acceptors vote').waitFor();
+  assert.deepEqual(await inspect(page, 'cut'), []);
+  await page.waitForTimeout(1000); // later than this counts as late
+  await cluster.ctl('local', 'heal');
+  await page.goto(`${at(6001)}/ui/#/log/${slot}`);
+  await page.locator('details li', { hasText: /^learner1 applied/ }).waitFor({ state: 'attached' });
+  assert.equal(await page.locator('.diagram .arrow.good').count(), 2, 'two acceptors told learner2');
+  assert.deepEqual(await inspect(page, 'log-cut'), []);
+  await page.close();
+});
+
 test('the log is paused, and steps back to before a write', async () => {
   const page = await cluster.open('log');
   await page.locator('[data-cell]').first().waitFor();

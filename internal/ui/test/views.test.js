@@ -61,7 +61,7 @@ test('an edit does not overwrite somebody else\'s change, and deleting asks firs
   await put('edit/me', 'first');
   const page = await cluster.open('keys?prefix=edit/&key=edit/me');
   await page.getByRole('button', { name: 'Edit' }).click();
-  await page.getByLabel('Value').fill('mine');
+  await page.locator('textarea:focus').fill('mine');
   await put('edit/me', 'theirs');
   await page.getByText('Somebody else has changed').waitFor();
   await Promise.all([page.waitForResponse(/txn/), page.getByRole('button', { name: 'Save' }).click()]);

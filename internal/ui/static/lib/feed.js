@@ -34,6 +34,16 @@ export const roles = new Map();
 export const nodesOf = (role) => cluster.value.nodes.filter((n) => n.role === role);
 
 /**
+ * Returns how many acceptors vote. One that the leader does not hear does not count, however healthy it is.
+ * @param {Diagnosis} d
+ */
+export function quorumOf({ quorum, leader, acceptors }) {
+  const views = acceptors.flatMap((a) => a.seen_by?.[leader] ?? []);
+  const heard = views.length ? views.filter((seen) => seen.answering).length : Infinity;
+  return { voting: Math.min(quorum.voting, heard), all: quorum.configured.length, needed: quorum.needed };
+}
+
+/**
  * Adds an update to a state. A snapshot may repeat events and samples that the state has already.
  * @param {Cluster} state
  * @param {Update} update

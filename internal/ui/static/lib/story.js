@@ -1,5 +1,5 @@
 // Turns the nodes' events into messages, and orders them by cause and effect.
-import { nodesOf, roles } from './feed.js';
+import { roles } from './feed.js';
 import { listNodes, term } from './i18n.js';
 
 /** @typedef {{kind: string, from: string, to: string}} Message */
@@ -34,13 +34,18 @@ const witnesses = {
 export const isShown = (e) => order.includes(e.kind) &&
   (witnesses[e.kind]?.[0] ?? roles.get(e.node)) === roles.get(e.node);
 
+/** A learner that counts a quorum this much later than the first one has missed the votes. */
+const lateMillis = 1000;
+
 /**
+ * Learners do not record single votes. So a vote is drawn only to the learners that counted its quorum.
  * @param {ProtocolEvent} e
+ * @param {ProtocolEvent[]} counts the events "chosen" of learners
  * @returns {Message[]}
  */
-function messagesOf({ kind, node, peer }) {
+function messagesOf({ kind, node, peer, ballot }, counts) {
   if (!witnesses[kind]) return [];
-  const peers = kind === 'learn' ? nodesOf('learner').map((n) => n.node) : [peer ?? ''];
+  const peers = kind === 'learn' ? counts.filter((c) => c.ballot === ballot).map((c) => c.node) : [peer ?? ''];
   return peers.filter((other) => roles.has(other))
     .map((other) => (witnesses[kind][1] === 'in' ? { kind, from: other, to: node } : { kind, from: node, to: other }));
 }
@@ -48,25 +53,31 @@ function messagesOf({ kind, node, peer }) {
 /**
  * Groups neighbouring events of one kind.
  * @param {ProtocolEvent[]} events
+ * @param {ProtocolEvent[]} counts as for messagesOf
  */
-function beatsOf(events) {
+function beatsOf(events, counts) {
   /** @type {Beat[]} */
   const beats = [];
   for (const e of events) {
     if (beats.at(-1)?.kind !== e.kind) beats.push({ kind: e.kind, events: [], messages: [] });
     const beat = beats[beats.length - 1];
     beat.events.push(e);
-    beat.messages.push(...messagesOf(e).filter((m) => !beat.messages.some((o) => o.from === m.from && o.to === m.to)));
+    for (const m of messagesOf(e, counts)) {
+      if (!beat.messages.some((o) => o.from === m.from && o.to === m.to)) beat.messages.push(m);
+    }
   }
   return beats;
 }
+
+/** @param {ProtocolEvent} e */
+const isCount = (e) => e.kind === 'chosen' && roles.get(e.node) === 'learner';
 
 /**
  * Returns one beat for each kind of event, as a summary of many slots.
  * @param {ProtocolEvent[]} events
  */
 export const summary = (events) =>
-  beatsOf(events.filter(isShown).sort((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind)));
+  beatsOf(events.filter(isShown).sort((a, b) => order.indexOf(a.kind) - order.indexOf(b.kind)), events.filter(isCount));
 
 /** @param {string | undefined} ballot such as 7.proposer1, or 2:7.proposer1 in configuration 2 */
 export const ballotNumber = (ballot) => Number(/(\d+)\./.exec(ballot ?? '')?.[1] ?? 0);
@@ -78,14 +89,20 @@ export const ballotNumber = (ballot) => Number(/(\d+)\./.exec(ballot ?? '')?.[1]
  */
 export function story(events) {
   const shown = events.filter(isShown).sort((a, b) => a.time.localeCompare(b.time));
+  const counts = shown.filter(isCount);
+  /** @param {ProtocolEvent} count */
+  const delay = (count) => Date.parse(count.time) - Date.parse(counts.find((c) => c.slot === count.slot)?.time ?? '');
+  const late = new Set(counts.filter((c) => delay(c) > lateMillis).map((c) => c.node));
   /** @param {ProtocolEvent} e */
   const round = (e) => {
+    if (late.has(e.node)) return Number.MAX_SAFE_INTEGER;
     const at = shown.indexOf(e);
     const cause = order.indexOf(e.kind) < order.indexOf('accept');
     const near = cause ? shown.slice(at).find((o) => o.ballot) : shown.slice(0, at + 1).findLast((o) => o.ballot);
     return ballotNumber((near ?? shown.find((o) => o.ballot))?.ballot);
   };
-  return beatsOf(shown.toSorted((a, b) => round(a) - round(b) || order.indexOf(a.kind) - order.indexOf(b.kind)));
+  const sorted = shown.toSorted((a, b) => round(a) - round(b) || order.indexOf(a.kind) - order.indexOf(b.kind));
+  return beatsOf(sorted, counts.filter((c) => !late.has(c.node)));
 }
 
 /**
@@ -99,7 +116,7 @@ export function sentence({ kind, events, messages }) {
     nodes: distinct(events.map((e) => e.node)),
     from: distinct(messages.map((m) => m.from)) || distinct(events.map((e) => e.peer)),
     to: distinct(messages.map((m) => m.to)) || distinct(events.map((e) => e.peer)),
-    ballot: distinct(events.map((e) => e.ballot)),
+    ballot: distinct(events.map((e) => e.ballot?.replace(/^\d+:/, ''))),
     slot: distinct(events.map((e) => e.slot)),
     reason: distinct(events.map((e) => e.reason)),
     waits: distinct(events.map((e) => `${e.node} ${e.count ?? 0} ms`)),

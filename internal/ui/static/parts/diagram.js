@@ -64,6 +64,7 @@ export function Diagram({ beats }) {
           html`<${BeatRow} beat=${beat} y=${headHeight + i * rowHeight} x=${x} start=${start} />`)}
       </svg>
     </div>
-    <details><summary>${t('inWords')}</summary><ol>${beats.map((beat) => html`<li>${sentence(beat)}</li>`)}</ol>
-      </details>`;
+    <details>
+      <summary>${t('inWords')}</summary><ol>${beats.map((beat) => html`<li>${sentence(beat)}</li>`)}</ol>
+    </details>`;
 }

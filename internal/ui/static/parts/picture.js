@@ -79,15 +79,18 @@ function details(n) {
   return t('node.promised', { ballot: ballotNumber(n.ballot) });
 }
 
-/** @param {{n: NodeState, selected: boolean, beat?: Beat}} props */
-function NodeCard({ n, selected, beat }) {
+/** @param {{n: NodeState, selected: boolean, beat?: Beat, inert?: boolean}} props */
+function NodeCard({ n, selected, beat, inert }) {
+  const cut = !n.away && cluster.value.place?.faults.some((f) => f.kind === 'cut' && f.nodes.includes(n.node));
   const leads = n.phase === 'leading' && !n.away;
   const acts = beat?.messages.length === 0 && beat.events.some((e) => e.node === n.node);
-  return html`<li><a href="#/cluster/${selected ? '' : n.node}" aria-current=${selected} title=${n.away}
-    class="node ${n.away ? 'away' : ''} ${leads ? 'leads' : ''} ${acts ? 'acts' : ''}"
+  const address = inert ? undefined : `#/cluster/${selected ? '' : n.node}`;
+  return html`<li><a href=${address} aria-current=${selected} title=${n.away}
+    class="node ${n.away ? 'away' : ''} ${cut ? 'cut' : ''} ${leads ? 'leads' : ''} ${acts ? 'acts' : ''}"
     data-node=${n.node} data-lane=${lanes.indexOf(n.role)}>
     <strong>${leads && html`<i aria-hidden="true">★</i>`}${n.node}</strong>
     <small>${details(n)}</small>
+    ${cut && html`<span class="tag">${t('node.cut')}</span>`}
   </a></li>`;
 }
 
@@ -110,8 +113,8 @@ function Quorum({ events, needed }) {
   </p>`;
 }
 
-/** @param {{selected?: string, replay?: Beat[]}} props */
-export function Picture({ selected, replay }) {
+/** @param {{selected?: string, replay?: Beat[], inert?: boolean}} props inert: the nodes are no links */
+export function Picture({ selected, replay, inert }) {
   const { nodes, events, place, diagnosis, samples } = useStore(cluster);
   const colours = useStore(theme);
   const canvas = useRef(/** @type {HTMLCanvasElement | null} */ (null));
@@ -128,20 +131,21 @@ export function Picture({ selected, replay }) {
   const beat = replay?.[index];
   const shown = replay && beat ? replay.slice(0, index + 1).flatMap((b) => b.events) : events.slice(-400);
   const rate = samples.at(-1)?.commands ?? 0;
+  const live = rate >= 1 ? t('picture.rate', { rate: count(rate) }) : t(inert ? 'picture.inert' : 'picture.live');
   return html`<figure class="picture card">
     <div class="lanes">
       <canvas ref=${canvas} aria-hidden="true" />
       ${lanes.map((role) => html`<div class="lane" role="group" aria-labelledby="lane-${role}">
         <h2 id="lane-${role}">${t(`lane.${role}`)}</h2>
         <ul>${nodesOf(role).map((n) =>
-          html`<${NodeCard} key=${n.node} n=${n} selected=${n.node === selected} beat=${beat} />`)}</ul>
+          html`<${NodeCard} key=${n.node} n=${n} selected=${n.node === selected} beat=${beat} inert=${inert} />`)}</ul>
       </div>`)}
     </div>
     <figcaption>
       ${beat ? html`<p class="caption">
         <span class="tag">${t('replay', { step: index + 1, steps: replay?.length })}</span>
-          <${ShapeIcon} kind=${beat.kind} /> ${sentence(beat)}</p>`
-        : html`<p class="caption soft">${rate >= 1 ? t('picture.rate', { rate: count(rate) }) : t('picture.live')}</p>`}
+        <${ShapeIcon} kind=${beat.kind} /> ${sentence(beat)}</p>`
+        : html`<p class="caption soft">${live}</p>`}
       <${Quorum} events=${shown} needed=${diagnosis?.quorum.needed ?? Infinity} />
     </figcaption>
   </figure>`;

@@ -1,6 +1,6 @@
 // The view Cluster: the picture, a box that sends a value, and what happened last.
 import { call, sleep } from '../lib/api.js';
-import { cluster, nodesOf } from '../lib/feed.js';
+import { cluster, nodesOf, quorumOf } from '../lib/feed.js';
 import { html, useState } from '../lib/html.js';
 import { count, t } from '../lib/i18n.js';
 import { useAction } from '../lib/load.js';
@@ -18,12 +18,11 @@ function Headline() {
   const { diagnosis } = useStore(cluster);
   const leader = nodesOf('proposer').filter((n) => n.phase === 'leading' && !n.away)
     .sort((a, b) => ballotNumber(b.ballot) - ballotNumber(a.ballot))[0];
-  const { voting = 0, configured = [], needed = 0, tolerated = 0 } = diagnosis?.quorum ?? {};
-  const tone = !diagnosis?.writes.possible ? 'bad' : tolerated ? 'good' : 'warn';
+  const tone = !diagnosis?.writes.possible ? 'bad' : diagnosis.quorum.tolerated ? 'good' : 'warn';
   return html`<header class="headline">
     <h1>${leader ? t('cluster.leads', { node: leader.node, ballot: ballotNumber(leader.ballot) })
       : t('cluster.nobody')}</h1>
-    <p>${diagnosis ? html`<${Status} tone=${tone}>${t('cluster.quorum', { voting, all: configured.length, needed })}<//>
+    <p>${diagnosis ? html`<${Status} tone=${tone}>${t('cluster.quorum', quorumOf(diagnosis))}<//>
       ${tone !== 'good' && html` <a href="#/health">${t('failure.health')}</a>`}` : t('loading')}</p>
   </header>`;
 }
@@ -48,7 +47,9 @@ function SendBox({ onReplay }) {
       <button class="primary" disabled=${action.busy}>${t('send')}</button>
     </form>
     <${Failure} error=${action.error} write />
-    <p class="soft" role="status">${sent ? t('send.chosen', { slot: count(sent.slot) }) : t('send.about')}</p>
+    <p class="soft" role="status">
+      ${sent ? t('send.chosen', { slot: count(sent.slot) }) : !action.error && t('send.about')}
+    </p>
     ${sent && html`<div class="actions">
       <button onClick=${() => onReplay([...sent.beats])}>${t('replay.again')}</button>
       <a href="#/log/${sent.slot}">${t('send.story')}</a>
@@ -59,10 +60,11 @@ function SendBox({ onReplay }) {
 /** The picture's messages as text. */
 function Recent() {
   const { events } = useStore(cluster);
-  const last = events.slice(-120);
-  const slot = last.findLast((e) => e.kind === 'accept')?.slot;
+  const at = events.findLastIndex((e) => e.kind === 'accept');
+  const slot = events[at]?.slot;
+  const last = events.slice(Math.max(0, at - 60));
   const elected = last.findLast((e) => e.kind === 'elected' || e.kind === 'stepped-down');
-  const beats = story(last.filter((e) => e.slot === slot && slot || e === elected));
+  const beats = story(last.filter((e) => e.slot === slot && slot || e === elected).slice(-60));
   return html`<section class="card">
     <h2>${t('recent')}</h2>
     ${beats.length === 0 ? html`<p class="soft">${t('recent.none')}</p>`

@@ -1,5 +1,5 @@
 // The view Health: the diagnosis of paxosctl explain, who hears whom, charts, and the nodes' facts.
-import { cluster, nodesOf } from '../lib/feed.js';
+import { cluster, nodesOf, quorumOf } from '../lib/feed.js';
 import { html } from '../lib/html.js';
 import { count, language, listNodes, size, t, term } from '../lib/i18n.js';
 import { useStore } from '../lib/store.js';
@@ -13,12 +13,12 @@ const warningDays = 30;
 const Verdicts = ({ d }) => html`<div class="verdicts">
   ${(/** @type {const} */ (['writes', 'reads'])).map((what) => html`<section class="card">
     <h2><${Status} tone=${d[what].possible ? 'good' : 'bad'}>${t(`health.${what}.${d[what].possible}`)}<//></h2>
-    <p class="soft" lang="en">${d[what].sentence.replace(/^(yes|no)[,:] /, '')}</p>
+    <p class="soft" lang="en">${d[what].sentence.replace(/^(yes|no)[,:] /i, '')}</p>
   </section>`)}
   <section class="card">
     <h2><${Status} tone=${d.quorum.tolerated ? 'good' : d.quorum.voting < d.quorum.needed ? 'bad' : 'warn'}>
       ${t('health.tolerated', { n: d.quorum.tolerated })}<//></h2>
-    <p class="soft">${t('cluster.quorum', { ...d.quorum, all: d.quorum.configured.length })}</p>
+    <p class="soft">${t('cluster.quorum', quorumOf(d))}</p>
   </section>
 </div>`;
 
@@ -29,8 +29,8 @@ const Hearing = ({ d }) => html`<section class="card">
     ${d.proposers.map((p) => html`<tr><th scope="row">${p.node}</th>${d.acceptors.map((a) => {
       const seen = a.seen_by?.[p.node];
       if (!seen) return html`<td class="soft">${t('cell.unknown')}</td>`;
-      return html`<td><${Status} tone=${seen.answering ? 'good' : 'bad'}>${t(`health.heard.${seen.answering}`)}
-        <//></td>`;
+      const text = t(`health.heard.${seen.answering}`);
+      return html`<td><${Status} tone=${seen.answering ? 'good' : 'bad'}>${text}<//></td>`;
     })}</tr>`)}
   <//>
   ${d.configuration && html`<p class="soft">${t('health.members', {
@@ -53,7 +53,8 @@ function nodeRow({ node, role, why, health }) {
   const end = Math.max(...[...nodesOf('acceptor'), ...nodesOf('learner')].map((n) => Number(n.next)));
   const state = nodesOf(role).find((n) => n.node === node);
   const lags = health && state && (role === 'acceptor' || role === 'learner');
-  const disk = health?.disk && t('health.disk', { free: size(health.disk.free), size: size(health.disk.size) });
+  const room = role === 'acceptor' ? 'health.journal' : 'health.disk';
+  const disk = health?.disk && t(room, { free: size(health.disk.free), size: size(health.disk.size) });
   return html`<tr key=${node}>
     <th scope="row"><a href="#/cluster/${node}">${node}</a></th>
     <td class="wrap"><${Status} tone=${!health ? 'bad' : why ? 'warn' : 'good'}>

@@ -17,8 +17,9 @@ export function NewKey({ prefix, opened }) {
   const who = useStore(login);
   const action = useAction();
   const [exists, setExists] = useState('');
-  if (!who.root && who.permissions.every((p) => p.access === 'read')) return html`<p class="card empty">
-    ${t('key.pick')}</p>`;
+  if (!who.root && who.permissions.every((p) => p.access === 'read')) {
+    return html`<p class="card empty">${t('key.pick')}</p>`;
+  }
   /** @param {Record<string, string>} fields */
   const create = (fields) => action.run(async () => {
     const key = utf8(fields.key);
@@ -74,8 +75,8 @@ function History({ kv }) {
   return html`<h3>${t('key.history')}</h3>${loaded(state, ({ versions, compacted }) => html`
     <${Table} label=${t('key.history')} columns=${[t('key.versionColumn'), t('key.revision'), t('key.value')]}>
       ${versions.map((old) => html`<tr>
-        <td>${count(old.version)}</td><td>${old.mod_revision}</td><td class="wrap">
-          <${Inline} bytes=${valueOf(old)} /></td>
+        <td>${count(old.version)}</td><td>${old.mod_revision}</td>
+        <td class="wrap"><${Inline} bytes=${valueOf(old)} /></td>
       </tr>`)}
     <//>
     ${compacted ? html`<p class="soft">${t('key.compacted')}</p>`

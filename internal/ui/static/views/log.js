@@ -111,7 +111,7 @@ function useColumns() {
 
 /** @param {{item: string, query: URLSearchParams}} props */
 export function LogView({ item, query }) {
-  const { nodes, events, skipped } = useStore(cluster);
+  const { nodes, events, skipped, diagnosis } = useStore(cluster);
   const { element, columns } = useColumns();
   const [position, setPosition] = useState(0); // in the recording; 0 while the grid is live
   const steps = useMemo(() => events.filter((e) => changesLog(e, roles.get(e.node))), [events]);
@@ -124,6 +124,8 @@ export function LogView({ item, query }) {
 
   const state = useRows(from, columns);
   const first = state.data?.from ?? from; // of the rows that are shown
+  const otherMembers = state.data?.rows.some((row) => row.slots.some(({ ballot }) =>
+    diagnosis?.configuration && (/^(\d+):/.exec(ballot)?.[1] ?? '0') !== diagnosis.configuration.number));
   /** @param {number} slot */
   const page = (slot) => link(`log/${item}`, { from: String(Math.max(1, slot)) });
   return html`<header class="headline"><h1>${t('nav.log')}</h1><p class="soft">${t('log.about')}</p></header>
@@ -138,6 +140,7 @@ export function LogView({ item, query }) {
       </form>
       ${loaded(state, (data) => html`<${Grid} from=${data.from} columns=${columns} selected=${selected}
         rows=${at < 0 ? data.rows : data.rows.map((row) => rewound(row, steps, steps[at].position))} />`)}
+      ${otherMembers && html`<p class="notice warn">${t('log.members')}</p>`}
       <ul class="legend" aria-label=${t('legend')}>
         ${legend.map((s) => html`<li><${CellSign} state=${s} /> ${t(`cell.${s}`)}</li>`)}
       </ul>

@@ -1,7 +1,7 @@
 // One node: its state, its /view-logs, and the ways to break it.
 import { call, sleep } from '../lib/api.js';
 import { cluster } from '../lib/feed.js';
-import { html } from '../lib/html.js';
+import { html, useEffect } from '../lib/html.js';
 import { t, term } from '../lib/i18n.js';
 import { useAction, useLoad } from '../lib/load.js';
 import { login } from '../lib/login.js';
@@ -55,6 +55,12 @@ const showLog = ({ state, events }) => html`<div class="columns narrow-first">
 export function NodePanel({ id }) {
   const n = useStore(cluster).nodes.find((other) => other.node === id);
   const log = useLoad((signal) => call(`ui/api/nodes/${encodeURIComponent(id)}`, { signal }), [id], () => sleep(1000));
+  /** @param {KeyboardEvent} e */
+  const closeOnEscape = (e) => e.key === 'Escape' && location.assign('#/cluster');
+  useEffect(() => {
+    addEventListener('keydown', closeOnEscape);
+    return () => removeEventListener('keydown', closeOnEscape);
+  }, []);
   return html`<section class="card">
     <header class="row">
       <h2>${id}</h2>
@@ -62,8 +68,9 @@ export function NodePanel({ id }) {
       <a class="end" href="#/cluster">${t('close')}</a>
     </header>
     ${n && html`<${Faults} n=${n} />`}
-    ${n?.away ? html`<p class="notice bad">${t('node.away', { why: term('away', n.away) })} <a href="#/health">
-      ${t('failure.health')}</a></p>`
-      : loaded(log, showLog)}
+    ${!n && html`<p class="empty">${t('node.unknown')}</p>`}
+    ${n?.away ? html`<p class="notice bad">
+      ${t('node.away', { why: term('away', n.away) })} <a href="#/health">${t('failure.health')}</a>
+    </p>` : n && loaded(log, showLog)}
   </section>`;
 }

@@ -88,7 +88,7 @@ function Player({ scene, following }) {
           ${t('scene.following', { title: say(following.title) })}</a>`}
       </div>
     </section>
-    <${Picture} replay=${beats} />
+    <${Picture} replay=${beats} inert />
     ${beats.length > 0 &&
       html`<section class="card"><h2>${t('scene.evidence')}</h2><${Diagram} beats=${beats} /></section>`}`;
 }
