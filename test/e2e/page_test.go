@@ -4,13 +4,17 @@ package e2e
 
 import (
 	"bufio"
+	"encoding/json"
 	"os"
 	"os/exec"
 	"strings"
 	"testing"
+
+	"paxos/internal/scene"
 )
 
-// thePage opens the web page through paxosctl ui in Chromium, which must see an acceptor that is scaled to zero.
+// thePage opens the web page through paxosctl ui in Chromium, which must see an acceptor that is scaled to zero. Then
+// it plays a scene, and types the kubectl lines that the scene asks for.
 func thePage(w *world) {
 	// lines starts a program, and returns a function that reads its next line.
 	lines := func(t *testing.T, cmd *exec.Cmd) func() string {
@@ -35,4 +39,17 @@ func thePage(w *world) {
 	w.scale(1, "acceptor1")
 	w.takesPart("acceptor1")
 	w.t.Log(seen())
+
+	defer w.scale(1, "acceptor1", "acceptor2", "acceptor3")
+	next := lines(w.t, exec.CommandContext(ctx, tool(w.t), "scene", "quorum", "--context", kubectx, "-o", "json"))
+	for step := (scene.Step{}); step.Kind != scene.Done; {
+		step = scene.Step{}
+		w.must(json.Unmarshal([]byte(next()), &step))
+		if w.t.Log(step.Text.EN, step.Command); step.Kind == scene.Failed {
+			w.t.FailNow()
+		}
+		if words := strings.Fields(step.Command); len(words) > 0 {
+			w.must(exec.CommandContext(ctx, words[0], words[1:]...).Run())
+		}
+	}
 }
