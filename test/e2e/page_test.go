@@ -37,8 +37,8 @@ func thePage(w *world) {
 	w.scale(0, "acceptor1")
 	w.t.Log(seen())
 	w.scale(1, "acceptor1")
-	w.takesPart("acceptor1")
 	w.t.Log(seen())
+	w.whole()
 
 	defer w.scale(1, "acceptor1", "acceptor2", "acceptor3")
 	next := lines(w.t, exec.CommandContext(ctx, tool(w.t), "scene", "quorum", "--context", kubectx, "-o", "json"))
