@@ -169,6 +169,8 @@ var plan = []expectation{
 		contains: []string{"disruption budget"}}, // the last machine cannot be drained
 	{page: "README.md", line: "scripts/fault-test.sh", elsewhere: "verdict"},
 	{page: "README.md", line: "scripts/cleanup-paxos-k8s.sh", elsewhere: "cleanup"},
+	{page: "docs/reference/cli.md", line: "paxosctl scene quorum --kube --lang pt", elsewhere: "the page"},
+	{page: "docs/reference/cli.md", line: "paxosctl ui --kube", elsewhere: "the page"},
 	{page: kubernetesPage, line: "go run ./cmd/paxosctl read --context kind-paxos",
 		contains: []string{"teste123\n", "healed\n", "everything is back\n"}},
 }
