@@ -2,9 +2,11 @@ package scene
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"paxos/client"
+	"paxos/paxos"
 )
 
 var quorumScene = &Scene{
@@ -53,8 +55,7 @@ func quorum(p *play) {
 			p.seen.kind("accept", "accepted", "stepped-down"))
 	}
 	p.mark()
-	late := <-p.try(service, "late", doomedTimeout)
-	p.check(errors.Is(late.err, client.ErrUnavailable), "a write without a leader ended with: %v", late.err)
+	late := p.refusedWrite(service)
 	p.collect()
 	p.check(len(p.seen.kind("accept")) == 0, "an acceptor was asked to accept a refused write")
 	refusals := p.seen.kind("refused")
@@ -66,8 +67,21 @@ func quorum(p *play) {
 
 	p.restart()
 	slot = p.put(service, "healed", "yes", p.learners)
-	p.check(p.read(service, "late") == "", "the write that got 503 took effect")
+	p.check(p.read(service, late) == "", "the write that got 503 took effect")
 	p.say(afterQuorum(unknown, p.read(service, "early") != ""), p.seen.slot(slot))
+}
+
+// refusedWrite writes while nobody leads, and returns the name of a key whose write got 503. On a slow connection the
+// refusal may come after the timeout, so it tries again with more time.
+func (p *play) refusedWrite(service paxos.NodeID) (name string) {
+	var err error
+	for try := 0; try < 3 && !errors.Is(err, client.ErrUnavailable); try++ {
+		name = fmt.Sprint("late", try)
+		err = (<-p.try(service, name, doomedTimeout<<try)).err
+		p.check(err != nil, "a write succeeded without a leader")
+	}
+	p.check(errors.Is(err, client.ErrUnavailable), "a write without a leader ended with: %v", err)
+	return name
 }
 
 // afterQuorum tells what became of the writes that failed.
