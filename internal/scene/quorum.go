@@ -71,13 +71,13 @@ func quorum(p *play) {
 	p.say(afterQuorum(unknown, p.read(service, "early") != ""), p.seen.slot(slot))
 }
 
-// refusedWrite writes while nobody leads, and returns the name of a key whose write got 503. On a slow connection the
-// refusal may come after the timeout, so it tries again with more time.
+// refusedWrite writes while nobody leads, and returns the name of a key whose write got 503. A busy service counts its
+// ticks slowly, and may refuse only after the client has given up. So the timeout is short, and there are more tries.
 func (p *play) refusedWrite(service paxos.NodeID) (name string) {
 	var err error
-	for try := 0; try < 3 && !errors.Is(err, client.ErrUnavailable); try++ {
+	for try := 0; try < attempts && !errors.Is(err, client.ErrUnavailable); try++ {
 		name = fmt.Sprint("late", try)
-		err = (<-p.try(service, name, doomedTimeout<<try)).err
+		err = (<-p.try(service, name, doomedTimeout/3)).err
 		p.check(err != nil, "a write succeeded without a leader")
 	}
 	p.check(errors.Is(err, client.ErrUnavailable), "a write without a leader ended with: %v", err)
