@@ -87,7 +87,7 @@ func TestTheCommandChecksAndWritesThePage(t *testing.T) {
 		"the words add and commit":   {"commit", "x"},
 		"flag provided but":          {"-chek"},
 		"needs its command":          {"add", "-test", "a", "-sums", file, "n=1"},
-		"at least one sum":             {"add", "-test", "a", "-sums", file, "-command", "c"},
+		"at least one sum":           {"add", "-test", "a", "-sums", file, "-command", "c"},
 		`"n" is not COUNT=NUMBER`:    {"add", "-test", "a", "-sums", file, "-command", "c", "n"},
 		`"n=x" is not COUNT=NUMBER`:  {"add", "-test", "a", "-sums", file, "-command", "c", "n=x"},
 		`"n=2" is not COUNT=NUMBER`:  {"add", "-test", "a", "-sums", file, "-command", "c", "n=1", "n=2"},
