@@ -22,6 +22,7 @@ import (
 // unseen are lines of the table that a short life does not show in the logs.
 var unseen = map[string]string{
 	"client to learner": "reads are plain HTTP, not a stream; that they are answered shows them",
+	"client to client":  "the web page's feed asks by plain HTTP, and only while a page is open",
 }
 
 // TestTheTableIsTrue holds the table against ten real processes: whoever opened

@@ -18,7 +18,7 @@ import (
 // closed are paths of a client service that are no user's, beside those of
 // messages: for nodes, for Prometheus, for the kubelet, and for those who operate
 // the network and come another way.
-var closed = []string{"/gossip", "/gossip/nodes", "/view-logs", "/metrics", "/livez", "/readyz"}
+var closed = []string{"/gossip", "/gossip/nodes", "/view-logs", "/metrics", "/livez", "/readyz", "/ui"}
 
 // messages are the paths at which nodes tell each other something.
 func messages() (list []string) {
@@ -95,7 +95,7 @@ func checkIngress(r *rendered, all []string) []string {
 			}
 		}
 		for _, p := range all {
-			if slices.Contains(closed, p) || slices.Contains(messages(), p) {
+			if slices.Contains(closed, p) || slices.Contains(messages(), p) || strings.HasPrefix(p, "/ui/") {
 				continue
 			}
 			to := routed(list, parameter.ReplaceAllString(p, "x"))
