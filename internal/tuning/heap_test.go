@@ -1,6 +1,7 @@
 package tuning
 
 import (
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -84,6 +85,7 @@ func TestWhatANodeHoldsAtRestIsReturned(t *testing.T) {
 	}
 	held := readHeap().held
 	garbage = nil
+	runtime.GC() // or the last collection may have counted the garbage as live
 	var h heapTuner
 	for range 1 + restLooks { // the first sees all that was allocated
 		h.look()
