@@ -33,7 +33,8 @@ func partition(p *play) {
 	}
 	p.ask(text("We will cut the leader off with two acceptors, and send it a write at once. Will that be chosen?",
 		"Vamos isolar o líder com dois acceptors e enviar-lhe logo uma escrita. Ela será escolhida?"), 1,
-		text("Yes, it is the leader", "Sim, ele é o líder"), text("No, two are no quorum", "Não, dois não são quórum"))
+		text("Yes, it is the leader", "Sim, ele é o líder"),
+		text("No, two are not a quorum", "Não, dois não são quórum"))
 
 	slot := paxos.Slot(0)
 	for try := 0; slot == 0 && p.err == nil; try++ {
