@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"paxos/client"
@@ -73,12 +74,18 @@ func (u *user) increment(key, name string) {
 	if u.dice.IntN(4) == 0 {
 		timeout = "3ms" // whoever is in a hurry does not hear what became of it
 	}
-	doubt := false
 	first := u.dice.IntN(len(clients))
+	// On a fast machine few answers are unknown, even under faults. So some users do not wait for their first request.
+	doubt := u.dice.IntN(8) == 0
+	if doubt {
+		var racing sync.WaitGroup
+		defer racing.Wait()
+		racing.Go(func() { u.incrementOnce(clients[(first+1)%len(clients)], key, name, "1s") })
+	}
 	for try := 0; time.Duration(u.r.now()-call) < 30*time.Second; try++ {
 		w, f := u.incrementOnce(clients[(first+try)%len(clients)], key, name, timeout)
 		if f == acknowledged {
-			if try > 0 && doubt {
+			if doubt {
 				u.r.count("retried after an unknown answer")
 			} else if try > 0 {
 				u.r.count("retried")
