@@ -158,7 +158,7 @@ test('no vote is drawn across a cut, and a learner that was cut off comes last',
   await cluster.ctl('local', 'heal');
   await page.goto(`${at(6001)}/ui/#/log/${slot}`);
   await page.locator('details li', { hasText: /^learner1 applied/ }).waitFor({ state: 'attached' });
-  assert.equal(await page.locator('.diagram .arrow.good').count(), 2, 'two acceptors told learner2');
+  assert.equal(await page.locator('.diagram .arrow[data-kind=learn]').count(), 2, 'two acceptors told learner2');
   assert.deepEqual(await inspect(page, 'log-cut'), []);
   await page.close();
 });

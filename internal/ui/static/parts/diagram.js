@@ -35,7 +35,8 @@ function BeatRow({ beat, y, x, start }) {
     <text x=${narrow.matches ? 0 : 72} y=${y + 24}>${term('message', beat.kind)}
       <tspan class="soft ballots" dx="6">${[...ballots].map((n) => `ballot ${n}`).join(', ')}</tspan></text>
     ${beat.messages.map((m) => html`
-      <line x1=${x(m.from)} y1=${top} x2=${x(m.to)} y2=${bottom} class="arrow ${shapes[m.kind].colour}" />`)}
+      <line x1=${x(m.from)} y1=${top} x2=${x(m.to)} y2=${bottom} class="arrow ${shapes[m.kind].colour}"
+        data-kind=${m.kind} />`)}
     ${beat.messages.map((m) => html`<${Shape} kind=${m.kind} x=${x(m.to)} y=${bottom} />`)}
     ${beat.messages.length === 0 && beat.events.map((e) => html`
       <rect x=${x(e.node) - 13} y=${y + 16} width="26" height="8" rx="4" class="mark ${beat.kind}" />`)}
