@@ -32,7 +32,7 @@ function Grid({ rows, from, columns, selected }) {
   const address = (slot) => link(`log/${slot}`, { from: String(from) });
   return html`<table class="grid" aria-label=${t('nav.log')}>
     <thead><tr><th scope="col">Slot</th>${slots.map((slot) => html`<th scope="col">
-      <a href=${address(slot)} aria-current=${slot === selected} aria-label=${t('slot', { slot })}>${slot % 1000}</a>
+      <a href=${address(slot)} aria-current=${slot === selected} title=${t('slot', { slot })}>${slot % 1000}</a>
     </th>`)}</tr></thead>
     <tbody>${nodes.map(({ node, role }) => html`<tr key=${node} class=${role}>
       <th scope="row">${node}</th>
