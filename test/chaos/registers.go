@@ -31,7 +31,11 @@ func useRegisters(ctx context.Context, u *user) {
 		value := fmt.Sprintf("%d-%d", u.id, n)
 		old, known := seen[key]
 		var ok bool
-		switch turn := u.dice.IntN(4); {
+		turn := u.dice.IntN(4)
+		if turn == 1 && !known { // keys change too often for a swap to rely on earlier reads
+			old, known = u.read(u.reader(), key)
+		}
+		switch {
 		case turn == 0:
 			ok = u.write(asked{key: key, kind: "put", value: value}).fate == acknowledged
 		case turn == 1 && known:
