@@ -41,7 +41,7 @@ type Config struct {
 	// Smaller values are sent by at least one acceptor of every quorum.
 	LargeBytes int
 	// Snapshots is how many learners must have a slot in a snapshot before the slot is truncated;
-	// 0 turns truncation off.
+	// 0 turns truncation off. A number above 1 is raised to paxos.Set.Copies.
 	Snapshots int
 	// TruncateSlots is the minimum number of slots to truncate at once.
 	TruncateSlots int
@@ -91,9 +91,12 @@ type Acceptor struct {
 	snapshots    map[paxos.NodeID]paxos.Kept    // each learner's latest report
 	learnerDisks map[paxos.NodeID]paxos.StoreID // each learner's current disk
 	replaced     map[paxos.StoreID]bool         // the learners' former disks
+	fullUntil    int                            // the tick until which a learner's state counts as full
 
-	votes []paxos.Vote // this turn's votes, which Flush sends to the learners
-	out   paxos.Effects
+	neighbour  paxos.NodeID // the learner on the same machine, or ""
+	votes      []paxos.Vote // this turn's votes, which Flush sends to the learners
+	wholeVotes []paxos.Vote // the same votes, each with its value, for neighbour
+	out        paxos.Effects
 }
 
 // New returns an acceptor for a disk with the given identity, which is zero for a blank disk.
@@ -104,6 +107,7 @@ func New(cfg Config, identity paxos.Identity) *Acceptor {
 		cfg: cfg, stamp: cfg.Seeds.Stamp(), identity: identity, mute: cfg.Mute, floor: 1,
 		accepted: map[paxos.Slot]acceptedValue{}, snapshots: map[paxos.NodeID]paxos.Kept{},
 		learnerDisks: map[paxos.NodeID]paxos.StoreID{}, replaced: map[paxos.StoreID]bool{},
+		neighbour: cfg.Node.Neighbour(paxos.LearnerRole),
 	}
 	a.cache.journal = cfg.Shelf
 	if a.mute == "" && identity.Standing != paxos.Blank {
@@ -252,12 +256,7 @@ func (a *Acceptor) handleAccept(from paxos.NodeID, m paxos.Accept) {
 			fresh = append(fresh, p)
 		}
 		done = append(done, p.Slot)
-		// Every vote carries the digest, but only some acceptors attach the value.
-		vote := paxos.Vote{Slot: p.Slot, Ballot: m.Ballot, Digest: digest}
-		if voters.Tells(a.cfg.Node, p.Slot, a.cfg.LargeBytes > 0 && p.Value.Size() > a.cfg.LargeBytes) {
-			vote.Value = &m.Proposals[i].Value
-		}
-		a.votes = append(a.votes, vote)
+		a.queueVote(paxos.Vote{Slot: p.Slot, Ballot: m.Ballot, Digest: digest, Value: &m.Proposals[i].Value}, voters)
 	}
 	a.raiseChosen(m.Chosen)
 	if len(fresh) > 0 || a.promise.Less(m.Ballot) {
@@ -297,7 +296,8 @@ func (a *Acceptor) handleHeartbeat(from paxos.NodeID, m paxos.Heartbeat) {
 	}
 	a.noteLeader(m.Ballot)
 	a.raiseChosen(m.Chosen)
-	a.send(from, paxos.Heard{Ballot: m.Ballot, Store: a.identity.Store, Life: a.life(), Count: m.Count, Full: a.space.Full})
+	a.send(from, paxos.Heard{Ballot: m.Ballot, Store: a.identity.Store, Life: a.life(), Count: m.Count,
+		Full: a.space.Full || a.tick < a.fullUntil})
 }
 
 // rejectBallot sends a Nack and returns true if the acceptor must not take part in ballot.
@@ -337,30 +337,11 @@ func (a *Acceptor) nack(to paxos.NodeID, ballot paxos.Ballot, slot paxos.Slot, w
 	a.emit(paxos.Event{Kind: paxos.EventNack, Peer: to, Ballot: ballot, Slot: slot, Reason: why})
 }
 
-// Flush ends a turn. It sends the turn's votes to every learner, in Learn messages of up to PageBytes.
+// Flush ends a turn. It tells the learners the turn's votes.
 func (a *Acceptor) Flush() paxos.Effects {
-	for len(a.votes) > 0 {
-		n, size := 0, 0
-		for n < len(a.votes) && (n == 0 || size+valueSize(&a.votes[n]) <= a.cfg.PageBytes) {
-			size += valueSize(&a.votes[n])
-			n++
-		}
-		for _, learner := range a.known.Configuration.ListedLearners() {
-			a.send(learner, paxos.Learn{Store: a.identity.Store, Life: a.life(), Votes: a.votes[:n:n]})
-		}
-		a.emit(paxos.Event{Kind: paxos.EventLearn, Slot: a.votes[0].Slot, Count: n, Ballot: a.votes[0].Ballot})
-		a.votes = a.votes[n:]
-	}
-	a.votes = nil
+	a.sendVotes()
 	a.evict()
 	return a.drain()
-}
-
-func valueSize(v *paxos.Vote) int {
-	if v.Value == nil {
-		return 0
-	}
-	return v.Value.Size()
 }
 
 // Tick implements paxos.Role.

@@ -1,6 +1,62 @@
 package acceptor
 
-import "paxos/paxos"
+import (
+	"slices"
+
+	"paxos/paxos"
+)
+
+// queueVote queues a vote for the learners. Every vote carries the digest, but only some acceptors attach the value.
+// The learner on this machine always gets the value: that costs no copy, and saves it the wait for a third machine.
+func (a *Acceptor) queueVote(vote paxos.Vote, voters *paxos.Configuration) {
+	if a.neighbour != "" {
+		a.wholeVotes = append(a.wholeVotes, vote)
+	}
+	if !voters.Tells(a.cfg.Node, vote.Slot, a.cfg.LargeBytes > 0 && vote.Value.Size() > a.cfg.LargeBytes) {
+		vote.Value = nil
+	}
+	a.votes = append(a.votes, vote)
+}
+
+// sendVotes sends the queued votes to every learner, in Learn messages of up to PageBytes.
+func (a *Acceptor) sendVotes() {
+	if len(a.votes) == 0 {
+		return
+	}
+	learners := a.known.Configuration.ListedLearners()
+	for len(a.votes) > 0 {
+		m := a.takeLearn(&a.votes)
+		for _, learner := range learners {
+			if learner != a.neighbour {
+				a.send(learner, m)
+			}
+		}
+		a.emit(paxos.Event{Kind: paxos.EventLearn, Slot: m.Votes[0].Slot, Count: len(m.Votes),
+			Ballot: m.Votes[0].Ballot})
+	}
+	for len(a.wholeVotes) > 0 && slices.Contains(learners, a.neighbour) {
+		a.send(a.neighbour, a.takeLearn(&a.wholeVotes))
+	}
+	a.votes, a.wholeVotes = nil, nil
+}
+
+// takeLearn removes the first page from a list of votes, and returns it as a message.
+func (a *Acceptor) takeLearn(list *[]paxos.Vote) paxos.Learn {
+	votes, n, size := *list, 0, 0
+	for n < len(votes) && (n == 0 || size+valueSize(&votes[n]) <= a.cfg.PageBytes) {
+		size += valueSize(&votes[n])
+		n++
+	}
+	*list = votes[n:]
+	return paxos.Learn{Store: a.identity.Store, Life: a.life(), Votes: votes[:n:n]}
+}
+
+func valueSize(v *paxos.Vote) int {
+	if v.Value == nil {
+		return 0
+	}
+	return v.Value.Size()
+}
 
 // handleHighest answers a quorum read with the highest accepted slot (Paxos Quorum Reads, section 3).
 // The answer is never below the last truncated slot, even after a restart.

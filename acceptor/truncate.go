@@ -20,9 +20,24 @@ func (a *Acceptor) handleKept(from paxos.NodeID, at paxos.Slot, m paxos.Kept) {
 	if old, had := a.learnerDisks[from]; had && old != m.Store {
 		a.replaced[old] = true
 	}
+	a.noteFull(a.snapshots[from].Full, m.Full)
 	a.snapshots[from], a.learnerDisks[from] = m, m.Store
 	a.raiseFloor()
 	a.askForSnapshots(from)
+}
+
+// fullReports is how long a report of a full state counts, in multiples of TellTicks. A learner that dies while its
+// state is full must not block writes for ever.
+const fullReports = 3
+
+// noteFull records whether a learner's state is full, and was so in its previous report. If one learner has room again
+// and another has not, the other's next report blocks writes anew.
+func (a *Acceptor) noteFull(was, is bool) {
+	if is {
+		a.fullUntil = a.tick + fullReports*max(1, a.cfg.TellTicks)
+	} else if was {
+		a.fullUntil = 0
+	}
 }
 
 // askForSnapshots asks a learner for early snapshots if the acceptor's disk is nearly full and truncation is waiting
@@ -58,7 +73,11 @@ func (a *Acceptor) persistFloor() {
 // have reported. Using the second-newest lets a learner whose newest snapshot is damaged load the older snapshot and
 // replay the log from there (docs/design/protocol.md, Snapshots and truncation).
 func (a *Acceptor) truncatable() (paxos.Slot, bool) {
-	need := min(a.cfg.Snapshots, len(a.known.Configuration.Learners))
+	c := a.known.Configuration
+	need := min(a.cfg.Snapshots, len(c.Learners))
+	if need > 1 {
+		need = max(need, c.Copies())
+	}
 	if need < 1 || len(a.snapshots) < need {
 		return 0, false
 	}

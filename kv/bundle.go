@@ -1,7 +1,9 @@
 package kv
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"unicode/utf8"
 
 	"paxos/internal/codec"
@@ -13,6 +15,8 @@ import (
 // remembered; they take effect one after the other, or not, each as it would alone
 // and with a revision of its own. What a command costs besides, its name, its note
 // in the session and its place in every message, is paid once for all of them.
+//
+// From paxos.MachinesVersion on, a part may also be a conditional put (see Flat.MayBundle).
 type Bundle []Part
 
 // Part is a command of a bundle, for which MayBundle holds.
@@ -34,6 +38,22 @@ func MayBundle(key string, body []byte) bool {
 }
 
 func (p *plain) bundles(key string) bool { return key != "" || len(p.puts) == 1 }
+
+// mostConditions bounds the conditions of a conditional put in a bundle.
+const mostConditions = 4
+
+// MayBundle reports whether t is a conditional put: it compares single keys, then sets one key, or else reads at most
+// one. Kubernetes writes nothing else. Such a transaction can be part of a bundle, without an idempotency key.
+//
+// All parts together read at most MaxResult. A part that would read more fails with FailResult and changes nothing, so
+// its sender can submit it again, alone.
+func (t *Flat) MayBundle() bool {
+	if len(t.Fences) > 0 || len(t.If) == 0 || len(t.If) > mostConditions || len(t.Then) != 1 || t.Then[0].Put == nil ||
+		slices.ContainsFunc(t.If, func(c Compare) bool { return c.End != "" }) {
+		return false
+	}
+	return len(t.Else) == 0 || len(t.Else) == 1 && t.Else[0].Range != nil && t.Else[0].Range.End == ""
+}
 
 // AppendBundle appends the body of a bundle.
 func AppendBundle(b []byte, parts Bundle) []byte {
@@ -61,6 +81,15 @@ func isBundle(body []byte) bool {
 type part struct {
 	key, body []byte
 	plain
+	conditional any // a Flat, or nil if the part is plain
+}
+
+// readConditional returns the part's conditional put, or nil if it is none.
+func (p *part) readConditional() any {
+	if t, err := DecodeFlat(p.body); err == nil && len(p.key) == 0 && t.MayBundle() {
+		return t
+	}
+	return nil
 }
 
 // eachPart reads the operands of a bundle. Room is for the puts of one part.
@@ -72,7 +101,10 @@ func eachPart(r *codec.Reader, room []plainPut, f func(p part, puts []plainPut) 
 	for range n {
 		p := part{key: r.Bytes("idempotency key"), body: r.Bytes("command")}
 		var ok bool
-		if p.plain, room, ok = readPlain(p.body, room); !ok || len(p.key) > paxos.MaxKeyBytes || !utf8.Valid(p.key) {
+		if p.plain, room, ok = readPlain(p.body, room); !ok {
+			p.conditional = p.readConditional()
+		}
+		if !ok && p.conditional == nil || len(p.key) > paxos.MaxKeyBytes || !utf8.Valid(p.key) {
 			r.Fail("part of a bundle")
 		}
 		if r.Failed() {
@@ -101,6 +133,11 @@ func (l Limits) checkBundle(body []byte) error {
 	var room [1]plainPut
 	r := codec.NewReader(body[2:])
 	eachPart(&r, room[:0], func(p part, puts []plainPut) []plainPut {
+		if p.conditional != nil {
+			flat := l
+			flat.Operations *= FlatOperations
+			wrong = cmp.Or(wrong, flat.check(p.conditional))
+		}
 		if p.operations() > l.Operations {
 			wrong = Oversize("a transaction of more than %d operations and conditions", l.Operations)
 		}
@@ -123,7 +160,8 @@ func (m *Machine) bundle(at paxos.Outcome, parts []part) []byte {
 	b := append(m.results[:0], bundleVersion)
 	for i := range parts {
 		p := &parts[i]
-		o := m.once(at, string(p.key), p.body, &operation{plain: p.plain, part: true})
+		o := m.once(at, string(p.key), p.body,
+			&operation{plain: p.plain, other: p.conditional, part: true, room: MaxResult - len(b)})
 		b = codec.PutUint(codec.PutUint(append(b, byte(o.Verdict)), o.Slot), o.Position)
 		b = codec.PutBytes(b, o.Result)
 	}
@@ -131,6 +169,14 @@ func (m *Machine) bundle(at paxos.Outcome, parts []part) []byte {
 		m.results = nil
 	}
 	return append(make([]byte, 0, len(b)), b...)
+}
+
+// conditionalPut applies a part of a bundle. Its result is good until the next one.
+func (m *Machine) conditionalPut(t Flat, room int) []byte {
+	result := m.txn(&t.Txn, newBudget(max(room, 0), MaxWork, true))
+	m.finish()
+	result.Revision = m.revision
+	return m.encoded(result)
 }
 
 // Unbundle gives the outcomes of a bundle's parts, in their order, from its own.

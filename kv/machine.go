@@ -104,18 +104,22 @@ func (m *Machine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 
 // A snapshot is as large as the state, whatever the log since the last one is.
 // That of a large state is due only after a part of its size, so that learners
-// write a few times what the log has; but what acceptors must hold until then
-// stays bounded.
+// write a few times what the log has. An acceptor that cannot hold that much
+// asks for earlier snapshots.
 const (
 	logPart   = 4 // the log is at least a fourth of the state
-	mostTimes = 2 // or as many times SnapshotBytes
+	mostTimes = 2 // or, before paxos.MachinesVersion, as many times SnapshotBytes
 )
 
 // snapshotAfter is how many bytes of log make a snapshot due. It is a function
 // of the state, and so the same at all learners.
 func (m *Machine) snapshotAfter() uint64 {
 	least := uint64(m.options.SnapshotBytes)
-	return min(max(least, uint64(m.Sizes().StateBytes)/logPart), mostTimes*least)
+	after := max(least, uint64(m.Sizes().StateBytes)/logPart)
+	if m.version < paxos.MachinesVersion {
+		return min(after, mostTimes*least)
+	}
+	return after
 }
 
 // mark counts towards the next snapshot. That one is due at certain slots,
@@ -183,9 +187,12 @@ func (m *Machine) once(at paxos.Outcome, key string, body []byte, o *operation) 
 		at.Result = m.failed(fail)
 		return at
 	}
-	if o.other == nil {
+	switch {
+	case o.other == nil:
 		at.Result = m.plain(&o.plain)
-	} else {
+	case o.part:
+		at.Result = m.conditionalPut(o.other.(Flat), o.room)
+	default:
 		at.Result = m.execute(at, o.other)
 	}
 	at.Result = m.owned(at.Result)

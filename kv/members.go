@@ -20,7 +20,11 @@ func (m *Machine) changeMembers(at paxos.Outcome, command any) {
 	case paxos.Configure:
 		m.setMembers(m.members.Configure(&c, m.position()))
 	case paxos.Hold:
-		m.setMembers(m.members.Hold(c, m.position()))
+		if now := m.members.Configuration; now != nil && m.version >= paxos.MachinesVersion {
+			m.setMembers(m.members.HoldCopies(c, m.position(), now.Copies()))
+		} else {
+			m.setMembers(m.members.Hold(c, m.position()))
+		}
 	}
 }
 

@@ -151,6 +151,7 @@ type operation struct {
 	parts []part // nil: it is no bundle
 	other any    // nil: it is plain, or a bundle
 	part  bool   // of a bundle
+	room  int    // how many bytes a conditional put in a bundle may read
 	who   Identity
 	body  []byte // without who gives it
 }

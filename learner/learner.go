@@ -54,6 +54,8 @@ type Config struct {
 	// Sweeping, if set, reports whether a compaction is still freeing old history. While it is, every applied slot
 	// makes the state smaller.
 	Sweeping func() bool
+	// Full, if set, reports whether the state is over its limit. The acceptors then report a full disk to the leader.
+	Full     func() bool
 	Counting paxos.Counting
 	// Members returns the members in the machine's state. Encode encodes a paxos.Configure or paxos.Hold.
 	// Both are nil if the members never change.
@@ -158,6 +160,8 @@ func (l *Learner) Step(e paxos.Envelope) paxos.Effects {
 		l.handleConfigured(e.Cluster, m.Configuration)
 	case paxos.Directory:
 		l.peers, l.members.mustAnnounce = m, true
+	case paxos.Remembered:
+		l.lives.Remember(m)
 	case paxos.Leave:
 		l.leave()
 	default:
@@ -202,7 +206,7 @@ func (l *Learner) apply(entry paxos.Entry, digest paxos.Digest) {
 	l.adoptApplied()
 	l.shrink()
 	if l.machine.SnapshotDue() || l.snapshots.forceNext {
-		l.saveSnapshot()
+		l.saveInTurn()
 	}
 	l.trimLog()
 	l.emit(paxos.Event{Kind: paxos.EventApplied, Slot: entry.Slot, Ballot: entry.Ballot,

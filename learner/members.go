@@ -66,6 +66,7 @@ func (l *Learner) noteNewConfiguration() {
 
 // leave takes the learner out of its cluster, and saves its final state for the recovery.
 func (l *Learner) leave() {
+	l.snapshots.startAt = 0
 	if !l.members.left && l.next-1 > l.snapshots.kept.Slot {
 		l.saveSnapshot()
 	}

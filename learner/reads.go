@@ -12,6 +12,12 @@ import (
 // acknowledged before the query was accepted by a quorum. The two quorums share an acceptor, so no such write is above
 // the highest slot in the replies. Two rules follow: a read uses only a query sent after the read arrived, and it waits
 // until that slot is applied.
+//
+// Several queries may be in flight, so that a read need not wait for the reply to an earlier one. A reply to a query
+// also counts for all earlier queries, because their reads had arrived before it was sent.
+
+// maxQueries limits the queries in flight. Further reads stay queued.
+const maxQueries = 32
 
 // Times in ticks.
 const (
@@ -33,7 +39,7 @@ type reads struct {
 	idle    int          // ticks since the latest query started
 
 	queued   []reader // waiting for the next query
-	inflight *query   // waiting for a quorum of replies
+	inflight []*query // waiting for a quorum of replies, oldest first
 	answered []query  // waiting for their slot to be applied
 	replies  int      // how many disks answered the previous query, if it timed out
 
@@ -73,8 +79,8 @@ func (q *query) countReads() (n int) {
 
 func (r *reads) waiting() int {
 	n := len(r.queued)
-	if r.inflight != nil {
-		n += len(r.inflight.readers)
+	for _, q := range r.inflight {
+		n += len(q.readers)
 	}
 	for _, q := range r.answered {
 		n += len(q.readers)
@@ -94,25 +100,25 @@ func (l *Learner) handleAskRead(from paxos.NodeID, m paxos.AskRead) {
 	r.queued = append(r.queued, reader{from, l.tick + max(1, m.Ticks), max(1, m.Reads)})
 }
 
-// startQuery sends one query for all queued reads. While a query is in flight, new reads stay queued.
+// startQuery sends one query for all queued reads.
 func (l *Learner) startQuery() {
 	r := &l.reads
-	if r.inflight != nil || len(r.queued) == 0 && (r.idle < idleQuery || r.clock == 0) || !l.listed() {
+	measuresAge := len(r.inflight) == 0 && r.idle >= idleQuery && r.clock != 0
+	if len(r.inflight) >= maxQueries || len(r.queued) == 0 && !measuresAge || !l.listed() {
 		return
 	}
 	r.number++
-	r.inflight = &query{
-		number: r.number, started: r.clock, readers: r.queued, replies: map[paxos.StoreOf]paxos.Number{},
-	}
+	q := &query{number: r.number, started: r.clock, readers: r.queued, replies: map[paxos.StoreOf]paxos.Number{}}
+	r.inflight = append(r.inflight, q)
 	if len(r.queued) > 0 {
 		l.emit(paxos.Event{Kind: paxos.EventRead, Count: len(r.queued)})
 	}
 	r.queued, r.idle = nil, 0
-	l.sendQuery()
+	l.sendQuery(q)
 }
 
-func (l *Learner) sendQuery() {
-	q, to := l.reads.inflight, l.reads.quorum
+func (l *Learner) sendQuery(q *query) {
+	to := l.reads.quorum
 	q.sentTick, q.timeout = l.tick, quorumRetry
 	if n := q.countReads(); len(to) == 0 || n > 0 && n < minQuorumReads {
 		to, q.timeout = l.known.Configuration.ListedDisks(), queryRetry
@@ -149,17 +155,31 @@ func (q *query) hasQuorum(c *paxos.Configuration) bool {
 }
 
 func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
-	q := l.reads.inflight
-	if !l.checkVoter(from, m.Store, m.Life) || q == nil || m.Question != q.number {
-		return
-	}
-	c := l.known.Configuration
-	q.replies[paxos.StoreOf{Acceptor: from, Store: m.Store}] = m.Bound
-	q.highest = max(q.highest, m.Slot, c.At)
-	if !q.hasQuorum(c) {
-		return
-	}
 	r := &l.reads
+	last := slices.IndexFunc(r.inflight, func(q *query) bool { return q.number == m.Question })
+	if !l.checkVoter(from, m.Store, m.Life) || last < 0 {
+		return
+	}
+	c, disk := l.known.Configuration, paxos.StoreOf{Acceptor: from, Store: m.Store}
+	for _, q := range r.inflight[:last+1] {
+		if q.number == m.Question || !q.answeredBy(disk) { // an earlier query keeps its own reply, which is not higher
+			q.replies[disk] = m.Bound
+			q.highest = max(q.highest, m.Slot, c.At)
+		}
+	}
+	r.inflight = slices.DeleteFunc(r.inflight, func(q *query) bool {
+		answered := len(q.replies) > 0 && q.hasQuorum(c)
+		if answered {
+			l.noteAnswered(q)
+		}
+		return answered
+	})
+	l.releaseReads()
+}
+
+// noteAnswered makes the reads of a query that a quorum has answered wait for its slot.
+func (l *Learner) noteAnswered(q *query) {
+	r, c := &l.reads, l.known.Configuration
 	r.quorum = r.quorum[:0]
 	if q.highest != r.highest {
 		r.highest, r.highestTick = q.highest, l.tick
@@ -176,8 +196,7 @@ func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
 	l.horizon = max(l.horizon, q.highest)
 	q.finishTick = l.tick
 	r.answered = append(r.answered, *q)
-	r.inflight, r.replies = nil, 0
-	l.releaseReads()
+	r.replies = 0
 }
 
 // releaseReads allows the reads whose slot is applied.
@@ -200,19 +219,7 @@ func (l *Learner) releaseReads() {
 func (l *Learner) tickReads() {
 	r := &l.reads
 	r.idle++
-	if q := r.inflight; q != nil && l.tick-q.sentTick >= q.timeout {
-		if len(r.quorum) > 0 {
-			r.quorum = r.quorum[:0]
-			l.sendQuery()
-		} else if len(r.queued) > 0 {
-			// A new query can serve both the old and the queued reads.
-			r.queued, r.inflight = append(q.readers, r.queued...), nil
-			r.replies = len(q.replies)
-			l.startQuery()
-		} else {
-			l.sendQuery()
-		}
-	}
+	l.resendQuery()
 	for i := range r.answered {
 		// Ask only when stalled, because Finish makes the leader propose old slots ahead of new commands.
 		if q := &r.answered[i]; len(q.readers) > 0 && min(l.tick-q.finishTick, l.stalled) >= finishRetry {
@@ -222,9 +229,9 @@ func (l *Learner) tickReads() {
 		}
 	}
 	answering := r.replies
-	if r.inflight != nil {
-		answering = max(answering, len(r.inflight.replies))
-		r.inflight.readers = l.refuseExpired(r.inflight.readers, paxos.ReadIs{Answering: answering})
+	for _, q := range r.inflight {
+		answering = max(answering, len(q.replies))
+		q.readers = l.refuseExpired(q.readers, paxos.ReadIs{Answering: answering})
 	}
 	r.queued = l.refuseExpired(r.queued, paxos.ReadIs{Answering: answering})
 	for i := range r.answered {
@@ -236,6 +243,30 @@ func (l *Learner) tickReads() {
 		r.answered = slices.DeleteFunc(r.answered, func(q query) bool {
 			return len(q.readers) == 0 && q.number != r.answered[n-1].number
 		})
+	}
+}
+
+// resendQuery sends the newest query again if any query is overdue: the replies serve them all.
+func (l *Learner) resendQuery() {
+	r := &l.reads
+	if !slices.ContainsFunc(r.inflight, func(q *query) bool { return l.tick-q.sentTick >= q.timeout }) {
+		return
+	}
+	if len(r.quorum) == 0 && len(r.queued) > 0 {
+		// There was no room for another query. A new one can serve both the old and the queued reads.
+		var readers []reader
+		for _, q := range r.inflight {
+			readers = append(readers, q.readers...)
+		}
+		r.replies, r.queued, r.inflight = len(r.inflight[0].replies), append(readers, r.queued...), nil
+		l.startQuery()
+		return
+	}
+	r.quorum = r.quorum[:0]
+	newest := r.inflight[len(r.inflight)-1]
+	l.sendQuery(newest)
+	for _, q := range r.inflight {
+		q.sentTick, q.timeout = newest.sentTick, newest.timeout
 	}
 }
 

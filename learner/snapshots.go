@@ -26,8 +26,13 @@ type snapshots struct {
 	peer    int // rotates through the other learners
 	digests map[paxos.Slot]*digestSet
 
+	startAt   int // the queued snapshot waits for this tick
+	began     int // the tick at which the last save began
+	lastTicks int // how long the last save took
+
 	forceNext bool // take a snapshot after the next slot even if none is due
 	noRoom    bool // the last snapshot did not fit on the disk
+	full      bool // the state is over its limit
 	shrinking bool // shrink is proposing no-ops
 	retryAt   int  // a snapshot that did not fit is not retried before this tick; 0 if the last snapshot fit
 }
@@ -109,12 +114,22 @@ func (l *Learner) saveSnapshot() {
 	l.saveQueued()
 }
 
+// saveInTurn is saveSnapshot for a regular snapshot. All learners take it at the same slot. On machines it would then
+// slow the syncs of all acceptors at once, so each learner waits until those before it have probably finished.
+func (l *Learner) saveInTurn() {
+	s, c := &l.snapshots, l.known.Configuration
+	if s.queued == nil && !s.forceNext && l.cfg.Node.Machine() != "" && c != nil && c.Complete() {
+		s.startAt = l.tick + s.lastTicks*max(0, slices.Index(c.Learners, l.cfg.Node))
+	}
+	l.saveSnapshot()
+}
+
 func (l *Learner) saveQueued() {
 	s := &l.snapshots
-	if s.saving != 0 || s.queued == nil {
+	if s.saving != 0 || s.queued == nil || l.tick < s.startAt && l.known.Configuration.Complete() {
 		return
 	}
-	s.saving = s.queued.State.Applied() - 1
+	s.saving, s.began, s.startAt = s.queued.State.Applied()-1, l.tick, 0
 	l.send(paxos.Keeper, *s.queued)
 	s.queued = nil
 }
@@ -129,6 +144,9 @@ func (l *Learner) handleSaved(m paxos.SnapshotSaved) {
 	if m.NoRoom {
 		l.handleNoRoom()
 		return
+	}
+	if m.Slot == s.saving {
+		s.lastTicks = l.tick - s.began
 	}
 	if m.Slot >= s.saving { // higher if a fetched snapshot overtook the one being saved
 		s.saving = 0
@@ -150,7 +168,8 @@ func (l *Learner) report() {
 	}
 	kept := l.snapshots.kept
 	acceptors := l.known.Configuration.ListedAcceptors()
-	l.sendAll(acceptors, paxos.Kept{Store: l.cfg.Store, Last: kept.Slot, Previous: kept.Previous})
+	l.sendAll(acceptors, paxos.Kept{Store: l.cfg.Store, Last: kept.Slot, Previous: kept.Previous,
+		Full: l.snapshots.full})
 	if kept.Slot == 0 {
 		return
 	}
@@ -166,6 +185,10 @@ func (l *Learner) tickSnapshots() {
 		l.report()
 		l.retrySave()
 	}
+	if l.checkFull(); l.snapshots.full && l.tick%max(1, l.cfg.ReportTicks) == 0 {
+		l.shrink() // its last no-op may be lost
+	}
+	l.saveQueued()
 	if f := l.snapshots.fetch; f != nil && !f.writing && l.tick-f.askedTick >= f.timeout() {
 		l.askNextLearner()
 	}

@@ -20,6 +20,7 @@ const (
 // of two different slots. If no slot was applied since the last snapshot, makeRoom proposes a no-op to get one.
 func (l *Learner) makeRoom() {
 	s := &l.snapshots
+	s.startAt = 0
 	if l.cfg.Store == 0 || !l.known.Done() || s.saving != 0 || l.tick < s.retryAt {
 		return
 	}
@@ -50,18 +51,26 @@ func (l *Learner) retrySave() {
 	}
 }
 
-// shrink helps a state that is too large for the disk to become smaller. The state machine frees discarded data a
-// little at a time, with each slot that it applies (see Config.Sweeping). Full disks block the writes of clients, so
-// shrink supplies those slots by proposing no-ops, one at a time. When the state stops shrinking, the snapshot may be
-// retried at once.
+// shrink helps a state that is too large, for the disk or for Config.Full, to become smaller. The state machine frees
+// discarded data a little at a time, with each slot that it applies (see Config.Sweeping). The writes of clients are
+// blocked, so shrink supplies those slots by proposing no-ops, one at a time. When the state stops shrinking, a
+// snapshot that did not fit may be retried at once.
 func (l *Learner) shrink() {
 	s := &l.snapshots
 	switch {
-	case !s.noRoom || l.cfg.Sweeping == nil || l.cfg.Nothing == nil:
+	case !s.noRoom && !s.full || l.cfg.Sweeping == nil || l.cfg.Nothing == nil:
 	case l.cfg.Sweeping():
-		s.shrinking = true
+		s.shrinking = s.noRoom
 		l.propose(l.newChore(l.cfg.Nothing))
 	case s.shrinking:
 		s.noRoom, s.shrinking, s.retryAt = false, false, l.tick
+	}
+}
+
+// checkFull tells the acceptors at once when the state exceeds its limit, or has room again.
+func (l *Learner) checkFull() {
+	if s := &l.snapshots; l.cfg.Full != nil && l.cfg.Full() != s.full {
+		s.full = !s.full
+		l.report()
 	}
 }

@@ -144,7 +144,9 @@ var decoders = map[Kind]func(*reader) Message{
 		return Voted{StoreID(r.ID("store")), readLife(r), readSlot(r), readSlot(r), r.Bool("more"), readSlot(r),
 			codec.ReadList(r, minVoteSize, "votes", readVote)}
 	},
-	KindKept:        func(r *reader) Message { return Kept{StoreID(r.ID("store")), readSlot(r), readSlot(r)} },
+	KindKept: func(r *reader) Message {
+		return Kept{StoreID(r.ID("store")), readSlot(r), readSlot(r), r.Skip(keptFull)}
+	},
 	KindStateIs:     func(r *reader) Message { return StateIs{readSlot(r), readDigest(r)} },
 	KindSnapshotAsk: func(r *reader) Message { return SnapshotAsk{readSlot(r), Number(r.Uint("offset"))} },
 	KindSnapshotPart: func(r *reader) Message {
@@ -345,8 +347,14 @@ func (m Begin) append(b []byte) []byte {
 	return codec.PutUint(putSlot(m.NewConfig.append(append(b, m.NewCluster[:]...)), m.First), m.Time)
 }
 
+// keptFull ends a Kept that is Full. Any other Kept has the form that older releases read.
+const keptFull = 1
+
 func (m Kept) append(b []byte) []byte {
-	return putSlot(putSlot(codec.PutID(b, m.Store), m.Last), m.Previous)
+	if b = putSlot(putSlot(codec.PutID(b, m.Store), m.Last), m.Previous); m.Full {
+		b = append(b, keptFull)
+	}
+	return b
 }
 
 func (m StateIs) append(b []byte) []byte { return append(putSlot(b, m.Slot), m.Digest[:]...) }

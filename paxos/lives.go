@@ -1,6 +1,10 @@
 package paxos
 
-import "fmt"
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
 
 // Life identifies one start of an acceptor, and how much it has written to its disk. Every message
 // from a voting acceptor carries it.
@@ -97,4 +101,55 @@ func (l *Lives) Clones(stores []StoreOf) []Clone {
 		}
 	}
 	return list
+}
+
+// Remembered is what another machine has heard of a disk. It is a local message to a proposer or a learner.
+//
+// A machine whose volume is put back to an older state has just started, so its proposer and its learner remember
+// nothing about the acceptor beside them. They would count that acceptor, and with one other disk could overwrite a
+// chosen value. So they take over what the other machines remember, before any message of those machines counts.
+type Remembered struct {
+	Disk StoreOf `json:"disk"`
+	Life Life    `json:"life"`
+	Why  string  `json:"why,omitempty"` // if set, the disk is a clone
+}
+
+// Of returns what is known of an acceptor's disks, sorted by store id.
+func (l *Lives) Of(acceptor NodeID) (list []Remembered) {
+	for disk, h := range l.disks {
+		if disk.Acceptor == acceptor {
+			list = append(list, Remembered{disk, h.Life, h.why})
+		}
+	}
+	slices.SortFunc(list, func(a, b Remembered) int { return cmp.Compare(a.Disk.Store, b.Disk.Store) })
+	return list
+}
+
+// Remember treats m like a late message from the disk, and takes over its verdict.
+func (l *Lives) Remember(m Remembered) {
+	l.Hear(m.Disk.Acceptor, m.Disk.Store, m.Life)
+	if h := l.disks[m.Disk]; h != nil {
+		h.why = cmp.Or(h.why, m.Why)
+	}
+}
+
+// LifeIn returns the disk's store id and the Life in an acceptor's message. Life.Starts is 0 if m has none.
+func LifeIn(m Message) (StoreID, Life) {
+	switch m := m.(type) {
+	case Learn:
+		return m.Store, m.Life
+	case Accepted:
+		return m.Store, m.Life
+	case HighestIs:
+		return m.Store, m.Life
+	case Heard:
+		return m.Store, m.Life
+	case Surveyed:
+		return m.Store, m.Life
+	case Promise:
+		return m.Store, m.Life
+	case Voted:
+		return m.Store, m.Life
+	}
+	return 0, Life{}
 }

@@ -193,6 +193,7 @@ func (Clock) Kind() Kind          { return KindLocal }
 func (DiskSpace) Kind() Kind      { return KindLocal }
 func (Gone) Kind() Kind           { return KindLocal }
 func (Leave) Kind() Kind          { return KindLocal }
+func (Remembered) Kind() Kind     { return KindLocal }
 
 const noBinaryForm = "paxos: a local message has no binary form"
 
@@ -213,3 +214,4 @@ func (Clock) append([]byte) []byte          { panic(noBinaryForm) }
 func (DiskSpace) append([]byte) []byte      { panic(noBinaryForm) }
 func (Gone) append([]byte) []byte           { panic(noBinaryForm) }
 func (Leave) append([]byte) []byte          { panic(noBinaryForm) }
+func (Remembered) append([]byte) []byte     { panic(noBinaryForm) }

@@ -262,6 +262,9 @@ type Kept struct {
 	Store    StoreID `json:"store"`
 	Last     Slot    `json:"last"`
 	Previous Slot    `json:"previous"`
+	// Full means that the learner's state is over its limit, so only commands that free space should be admitted.
+	// It is never set before MachinesVersion.
+	Full bool `json:"full,omitempty"`
 }
 
 // StateIs sends the digest of a snapshot to the other learners. They all take snapshots at the same

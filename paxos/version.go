@@ -13,6 +13,9 @@ const (
 	// OwnersVersion adds three rules. A lease can have an owner. A change of users that would lock root out can be
 	// refused. Compaction can free the history of the latest revision too.
 	OwnersVersion Number = 3
+	// MachinesVersion lets machines join (see NodeOf and Set.Copies). It also adds conditional puts in bundles, the
+	// limit on the state's size, and snapshots that become rarer as the state grows.
+	MachinesVersion Number = 3
 	// Reads is the newest version that this program can read. It is also the number of this release.
 	Reads Number = 3
 )

@@ -12,10 +12,9 @@ import (
 // the slot is chosen (handleAccepted). Votes are counted per disk: an acceptor's id and its store id.
 
 const (
-	reproposalWindow = 256      // reproposals wait while this many slots are in flight
-	maxInflightBytes = 8 << 20  // all proposals wait while this many bytes are in flight
-	maxAcceptBytes   = 1 << 20  // an Accept with several proposals is split at this size
-	fullBatchBytes   = 64 << 10 // a batch of this size does not wait for more commands
+	reproposalWindow = 256     // reproposals wait while this many slots are in flight
+	maxInflightBytes = 8 << 20 // all proposals wait while this many bytes are in flight
+	maxAcceptBytes   = 1 << 20 // an Accept with several proposals is split at this size
 )
 
 // inflightSlot is a slot that we have proposed and not yet seen chosen.
@@ -138,7 +137,6 @@ func (p *Proposer) sendAccepts() {
 			firstSent: p.tick, lastSent: p.tick, sends: 1, waiters: waiters}
 		p.inflight[proposal.Slot] = f
 		p.inflightBytes += f.size
-		p.inflightCommands += len(f.waiters)
 		// An Accept holds only consecutive slots, because its event describes a range.
 		if n := len(batch); n > 0 && (size+f.size > maxAcceptBytes || proposal.Slot != batch[n-1].Slot+1) {
 			send()
@@ -151,7 +149,8 @@ func (p *Proposer) sendAccepts() {
 
 // nextProposal returns the next proposal and the waiters for its commands, or false if none is due.
 // Reproposals, whose values phase 1 dictated, come first. Then queued commands fill new slots, at
-// most Window slots ahead of the chosen watermark (α in Paxos Made Simple, section 3).
+// most Window slots ahead of the chosen watermark (α in Paxos Made Simple, section 3). Within the window a command
+// never waits for an earlier slot: client services form the batches.
 func (p *Proposer) nextProposal() (paxos.Proposal, []waiter, bool) {
 	if len(p.inflight) > 0 && p.inflightBytes >= maxInflightBytes || p.moving != nil {
 		return paxos.Proposal{}, nil, false
@@ -167,21 +166,10 @@ func (p *Proposer) nextProposal() (paxos.Proposal, []waiter, bool) {
 	if p.queue.len() == 0 || p.next >= p.chosen+paxos.Slot(p.cfg.Window) {
 		return paxos.Proposal{}, nil, false
 	}
-	if p.shouldBatch() {
-		return paxos.Proposal{}, nil, false
-	}
 	commands, waiters := p.queue.take(p.cfg.MaxBatch, p.cfg.MaxBatchBytes)
 	proposal := paxos.Proposal{Slot: p.next, Value: paxos.Value{Time: p.now(), Commands: commands}}
 	p.next++
 	return proposal, waiters, true
-}
-
-// shouldBatch reports whether queued commands should wait until a slot in flight is chosen. A slot
-// costs about the same for one command as for a hundred, and clients send more commands when they
-// get replies. So a few commands wait while many are in flight, as in Nagle's algorithm (RFC 896).
-func (p *Proposer) shouldBatch() bool {
-	return len(p.inflight) > 0 && p.queue.bytes < fullBatchBytes &&
-		p.queue.len() < min(p.inflightCommands/2, p.cfg.MaxBatch)
 }
 
 // now returns the log time for a new value: the latest time reported in phase 1, plus the ticks since then. So log time
@@ -229,7 +217,6 @@ func (p *Proposer) handleAccepted(from paxos.NodeID, m paxos.Accepted) {
 func (p *Proposer) removeInflight(slot paxos.Slot, f *inflightSlot) {
 	delete(p.inflight, slot)
 	p.inflightBytes -= f.size
-	p.inflightCommands -= len(f.waiters)
 	if f.waiters != nil {
 		for i := range f.value.Commands {
 			p.queue.forget(f.value.Commands[i].Name())

@@ -125,7 +125,7 @@ func (p *Proposer) endPhase1() {
 // gap between them. Higher slots are free for new commands (Paxos Made Simple, section 3).
 func (p *Proposer) becomeLeader(c *phase1, time paxos.LogTime) {
 	p.phase, p.failures = Leading, 0
-	p.inflight, p.inflightBytes, p.inflightCommands = map[paxos.Slot]*inflightSlot{}, 0, 0
+	p.inflight, p.inflightBytes = map[paxos.Slot]*inflightSlot{}, 0
 	p.lastHeard, p.full = map[paxos.StoreOf]int{}, map[paxos.StoreOf]bool{}
 	for _, disk := range c.own.Disks {
 		// If the phase 2 quorum (Write) is larger than the phase 1 quorum (Read), the leader also needs disks that

@@ -83,26 +83,25 @@ type Proposer struct {
 	phase1 *phase1
 
 	// Leading.
-	firstLed         paxos.Slot             // the chosen watermark at our election
-	nextFinish       int                    // the earliest tick at which to serve another Finish
-	finishRequests   []finishRequest        // oldest first
-	next             paxos.Slot             // the first unused slot
-	lastHeard        map[paxos.StoreOf]int  // the tick of each disk's last reply
-	full             map[paxos.StoreOf]bool // disks that are nearly full
-	heartbeats       paxos.Number
-	lastTime         paxos.LogTime
-	timeBase         paxos.LogTime // the log time at timeTick
-	timeTick         int
-	reproposals      []paxos.Proposal // unsent values from phase 1, and no-ops, in slot order
-	inflight         map[paxos.Slot]*inflightSlot
-	inflightBytes    int
-	inflightCommands int // not counting reproposals
-	delays           paxos.Delays
-	queue            queue
-	attempts         attempts
-	stopping         *shutdown
-	moving           *move // non-nil while moving to the next configuration
-	moveTicks        int   // duration of the last move, rounded up
+	firstLed       paxos.Slot             // the chosen watermark at our election
+	nextFinish     int                    // the earliest tick at which to serve another Finish
+	finishRequests []finishRequest        // oldest first
+	next           paxos.Slot             // the first unused slot
+	lastHeard      map[paxos.StoreOf]int  // the tick of each disk's last reply
+	full           map[paxos.StoreOf]bool // disks that are nearly full
+	heartbeats     paxos.Number
+	lastTime       paxos.LogTime
+	timeBase       paxos.LogTime // the log time at timeTick
+	timeTick       int
+	reproposals    []paxos.Proposal // unsent values from phase 1, and no-ops, in slot order
+	inflight       map[paxos.Slot]*inflightSlot
+	inflightBytes  int
+	delays         paxos.Delays
+	queue          queue
+	attempts       attempts
+	stopping       *shutdown
+	moving         *move // non-nil while moving to the next configuration
+	moveTicks      int   // duration of the last move, rounded up
 
 	placed map[paxos.NodeID][]paxos.Placed // replies that the next Flush sends
 	out    paxos.Effects
@@ -133,6 +132,8 @@ func (p *Proposer) Step(e paxos.Envelope) paxos.Effects {
 		}
 	case paxos.Directory:
 		p.discovered = m.Acceptors
+	case paxos.Remembered:
+		p.lives.Remember(m)
 	case paxos.Promise:
 		p.handlePromise(e.From, m)
 	case paxos.Accepted:
