@@ -8,13 +8,21 @@ import (
 const (
 	// batchSize is how many questions are worth a write, however many are in flight.
 	batchSize = 64
-	// queueTimeout is how long a question waits for others, whatever becomes of those in flight.
-	queueTimeout = 5 * time.Millisecond
+	// The factor and the upper bound of Hold.
+	holdPerRequest = 50 * time.Microsecond
+	longestHold    = 5 * time.Millisecond
 	// writeBytes is the most that one wire.WriteLimit is for: a slow connection is not a stuck one.
 	writeBytes = 256 << 10
 	// keptBytes is the most that a buffer keeps for the next frames.
 	keptBytes = 1 << 20
 )
+
+// Hold returns how long a request may wait for others, to share a write, a turn and a sync with them. The time
+// follows the work that is in flight, about what one request costs the processors. It does not follow the network: on
+// a slow link, waiting for the earlier answers would cost a second round trip.
+func Hold(inFlight int) time.Duration {
+	return min(time.Duration(inFlight)*holdPerRequest, longestHold)
+}
 
 // queue has the frames that are not written. It is used with the stream's mu.
 type queue struct {
@@ -45,7 +53,7 @@ func (s *Stream) schedule(batch bool) {
 	switch {
 	case s.isWaiting():
 		if s.length == 1 { // later ones do not delay the first
-			s.late.Reset(queueTimeout)
+			s.late.Reset(Hold(s.batched - s.length))
 		}
 	case s.calls.count == 1 && !s.writing && len(s.frames) < placeBytes:
 		s.flush() // alone, it is sooner there without another goroutine

@@ -13,6 +13,12 @@ func (l *Loop) Submit(ctx context.Context, e paxos.Envelope) error {
 	return l.inbox.put(ctx, Item{Envelope: e})
 }
 
+// TrySubmit is Submit for callers that must not wait. It returns ErrFull if the inbox is full.
+func (l *Loop) TrySubmit(e paxos.Envelope) error {
+	_, err := l.inbox.tryPut(Item{Envelope: e}, false)
+	return err
+}
+
 // waiters are used again by Do, each with its channel.
 var waiters = sync.Pool{New: func() any { return &asked{answer: make(chan answer, 1)} }}
 

@@ -30,75 +30,19 @@ type Receiver interface {
 
 func (s *Submission) size() int { return len(s.Key) + len(s.Body) + 8 }
 
-// batcher collects submissions until the loop's next turn, and bundles puts that
-// come together into one command (kv.Bundle).
-type batcher struct {
-	node  *Node
-	take  func() []node.Question
-	spare []Submission    // the list of the last turn
-	asked []node.Question // the loop's own
+// batcher hands submissions to the loop, and bundles puts that come together into one command (kv.Bundle).
+type batcher struct{ *gatherer[Submission] }
 
-	mu         sync.Mutex
-	next       []Submission
-	scheduled  bool        // the loop will take next in its next turn
-	late       *time.Timer // runs while next is held back
-	unanswered int         // puts that the loop has taken
-}
-
-const (
-	// bundleBytes is about the most that a bundle has: a larger one saves little more,
-	// and delays its first answers.
-	bundleBytes = 64 << 10
-	// Puts are held back only while at least holdFrom are unanswered: fewer than holdMost, for holdTimeout at most.
-	holdFrom    = 8
-	holdMost    = 64
-	holdTimeout = 5 * time.Millisecond
-)
+// bundleBytes is about the most that a bundle has: a larger one saves little more, and delays its first answers.
+const bundleBytes = 64 << 10
 
 func newBatcher(n *Node) *batcher {
-	b := &batcher{node: n}
-	b.take, b.late = b.taken, time.AfterFunc(time.Hour, b.stopHolding)
-	b.late.Stop()
+	b := new(batcher)
+	b.gatherer = newGatherer(n, b.appendQuestions, refuseSubmission)
 	return b
 }
 
-// shouldHold reports whether so many puts should wait for more, because more than these are unanswered. A slot costs
-// about the same for one put as for a hundred. The proposer has such a rule too, but to it a bundle is one command.
-func (b *batcher) shouldHold(puts int) bool {
-	return b.unanswered >= holdFrom && puts < min(b.unanswered, holdMost)
-}
-
-// schedule has the loop take next, and reports whether it will. It is called with mu.
-func (b *batcher) schedule() bool {
-	b.scheduled = b.scheduled || b.node.Loop.AskLater(b.take) == nil
-	return b.scheduled
-}
-
-// stopHolding hands the loop what has waited for holdTimeout.
-func (b *batcher) stopHolding() {
-	var list []Submission
-	b.mu.Lock()
-	if len(b.next) > 0 && !b.schedule() {
-		list, b.next = b.next, nil
-	}
-	b.mu.Unlock()
-	if list != nil {
-		b.askOrRefuse(context.Background(), b.node.Settings.RequestTimeout, list)
-	}
-}
-
-// countUnanswered adds to the unanswered puts, and lets those go that need not wait any more.
-func (b *batcher) countUnanswered(puts int) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.unanswered += puts; len(b.next) > 0 && !b.shouldHold(len(b.next)) {
-		b.schedule() // or stopHolding does
-	}
-}
-
-// submit hands submissions to the loop. While the loop has no room it waits, at most
-// for timeout; a put that was held waits for RequestTimeout. Submissions that it does
-// not take are settled as not applied.
+// submit hands submissions to the loop (see gatherer.add). Those that it does not take are settled as not applied.
 func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Submission) {
 	if log := b.node.Audit; log != nil {
 		for i := range list {
@@ -107,54 +51,24 @@ func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Sub
 			}
 		}
 	}
-	b.mu.Lock()
-	hold := !b.scheduled && len(list) == 1 && list[0].bundles && b.shouldHold(len(b.next)+1)
-	if hold && len(b.next) == 0 {
-		b.late.Reset(holdTimeout)
-	}
-	if hold || b.schedule() {
-		b.next = append(b.next, list...)
-		b.mu.Unlock()
-		return
-	}
-	b.mu.Unlock()
-	b.askOrRefuse(ctx, timeout, list)
+	b.add(ctx, timeout, len(list), list...)
 }
 
-// askOrRefuse waits until the loop has room for submissions, and settles those for which it has none in time.
-func (b *batcher) askOrRefuse(ctx context.Context, timeout time.Duration, list []Submission) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	questions := b.questions(nil, list)
-	taken, err := b.node.Loop.AskAll(ctx, questions)
+func refuseSubmission(q node.Question, err error) {
 	refused := overloaded
 	if errors.Is(err, node.ErrStopped) {
 		refused.Reason = paxos.Stopping
 	}
-	for _, q := range questions[taken:] {
-		q.Told(paxos.Envelope{Message: refused}, nil)
-	}
+	q.Told(paxos.Envelope{Message: refused}, nil)
 }
 
-// taken gives the loop what was collected. Only the loop calls it.
-func (b *batcher) taken() []node.Question {
-	b.mu.Lock()
-	list := b.next
-	b.next, b.scheduled = b.spare[:0], false
-	b.late.Stop()
-	b.mu.Unlock()
-	b.asked = b.questions(b.asked[:0], list)
-	clear(list)
-	b.spare = list
-	return b.asked
-}
-
-// questions appends the questions that submissions are to the loop.
-func (b *batcher) questions(to []node.Question, list []Submission) []node.Question {
+// appendQuestions appends the questions that submissions are to the loop.
+func (b *batcher) appendQuestions(to []node.Question, list []Submission) []node.Question {
 	sortByUser(list)
 	most := min(bundleBytes, b.node.Settings.MaxValueBytes)
 	for len(list) > 0 {
 		n := bundleLength(list, most)
+		b.countUnanswered(n)
 		ask, told := b.newQuestion(list[:n])
 		to = append(to, node.Question{Envelope: b.node.envelope(ask), Told: told})
 		list = list[n:]
@@ -188,7 +102,7 @@ func bundleLength(list []Submission, most int) int {
 
 // question is about one command: a submission, or several that are bundled.
 type question struct {
-	batcher   *batcher // which counts its puts; nil if it has none
+	batcher   *batcher // counts its submissions until they are answered
 	receivers []Receiver
 	bundle    kv.Bundle
 	told      func(paxos.Envelope, error) // made once
@@ -201,10 +115,7 @@ func (b *batcher) newQuestion(list []Submission) (paxos.Submit, func(paxos.Envel
 	if q.told == nil {
 		q.told = q.answer
 	}
-	if list[0].bundles {
-		q.batcher = b
-		b.countUnanswered(len(list))
-	}
+	q.batcher = b
 	if len(list) == 1 {
 		s := &list[0]
 		q.receivers = append(q.receivers, s.Receiver)
@@ -231,10 +142,8 @@ func withUser(who kv.Identity, body []byte) []byte {
 
 // answer takes the loop's answer, once.
 func (q *question) answer(e paxos.Envelope, err error) {
-	if q.batcher != nil {
-		q.batcher.countUnanswered(-len(q.receivers))
-		q.batcher = nil
-	}
+	q.batcher.countUnanswered(-len(q.receivers))
+	q.batcher = nil
 	settled, _ := e.Message.(paxos.Settled)
 	next := 0
 	if len(q.receivers) > 1 && err == nil && settled.Fate == paxos.FateKnown &&

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"paxos/internal/calls"
 	"paxos/internal/config"
 	"paxos/internal/node"
 	"paxos/kv"
@@ -97,7 +98,7 @@ func TestPutsWaitForEachOtherWhileMoreAreUnanswered(t *testing.T) {
 			s.want(holdFrom)
 		},
 		"until the time is over": func(s *slowBatcher) {
-			advanceClock(holdTimeout - 1)
+			advanceClock(calls.Hold(holdFrom) - 1)
 			s.put(1)
 			s.want()
 			advanceClock(1)
@@ -110,8 +111,10 @@ func TestPutsWaitForEachOtherWhileMoreAreUnanswered(t *testing.T) {
 			}
 			s.want(3)
 		},
-		"until another command comes": func(s *slowBatcher) {
+		"with commands that are not bundled": func(s *slowBatcher) {
 			s.submit(s.t.Context(), time.Second, submissionOf(false, &told{}))
+			s.want()
+			advanceClock(calls.Hold(holdFrom))
 			s.want(3, 1)
 		},
 	} {
@@ -147,7 +150,7 @@ func TestAPutThatWaitsWhenTheLoopStopsIsRefused(t *testing.T) {
 		s, got := newSlowBatcher(t, holdFrom), &told{}
 		s.submit(t.Context(), time.Second, submissionOf(true, got))
 		s.stop()
-		advanceClock(holdTimeout)
+		advanceClock(calls.Hold(holdFrom))
 		synctest.Wait()
 		if got.times != 1 || got.settled.Fate != paxos.FateNotApplied || got.settled.Reason != paxos.Stopping {
 			t.Errorf("it was told %+v", got)
@@ -161,7 +164,7 @@ func TestACommandThatTheLoopDoesNotTakeIsNotHeldWithPuts(t *testing.T) {
 		s.put(1)
 		s.stop()
 		synctest.Wait()
-		s.submit(t.Context(), time.Second, submissionOf(false, got))
+		s.submit(t.Context(), time.Second, submissionOf(false, got), submissionOf(false, &told{}))
 		if got.times != 1 {
 			t.Errorf("it was told %+v", got)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"sync"
 	"time"
 
@@ -53,6 +54,10 @@ func (r *Reader) Start(ctx context.Context, l *Lookup) {
 	if l.Read.Consistency == Session || l.Read.Consistency == Stale {
 		l.ask.MaxAge = math.MaxInt64 // it only wants to be told
 	}
+	if l.ask.MaxAge == 0 {
+		r.linearizable.add(ctx, l.Read.Timeout, l.reads(), l)
+		return
+	}
 	e := r.envelope(l.ask)
 	err := r.Loop.TryAsk(e, l.told)
 	if errors.Is(err, node.ErrFull) {
@@ -65,6 +70,31 @@ func (r *Reader) Start(ctx context.Context, l *Lookup) {
 		l.Done()
 	}
 }
+
+// reads returns how many reads the lookup stands for.
+func (l *Lookup) reads() int { return max(1, len(l.Keys)) }
+
+// appendQuestions appends one question for each run of linearizable lookups that wait equally long.
+func (r *Reader) appendQuestions(to []node.Question, list []*Lookup) []node.Question {
+	for len(list) > 0 {
+		ask, n := paxos.AskRead{Ticks: list[0].ask.Ticks}, 0
+		for ; n < len(list) && list[n].ask.Ticks == ask.Ticks; n++ {
+			ask.At, ask.Reads = max(ask.At, list[n].ask.At), ask.Reads+list[n].reads()
+		}
+		run, reads := slices.Clone(list[:n]), ask.Reads
+		r.linearizable.countUnanswered(reads)
+		to = append(to, node.Question{Envelope: r.envelope(ask), Told: func(e paxos.Envelope, err error) {
+			r.linearizable.countUnanswered(-reads)
+			for _, l := range run {
+				l.answer(e, err)
+			}
+		}})
+		list = list[n:]
+	}
+	return to
+}
+
+func refuseLookups(q node.Question, err error) { q.Told(paxos.Envelope{}, err) }
 
 // answer takes the loop's answer, in the loop.
 func (l *Lookup) answer(e paxos.Envelope, err error) {
@@ -118,7 +148,7 @@ func (l *Lookup) report(took time.Duration, answered bool) {
 	if l.ask.MaxAge != 0 || l.reader.Asked == nil {
 		return
 	}
-	for range max(1, len(l.Keys)) {
+	for range l.reads() {
 		l.reader.Asked(took, answered)
 	}
 }

@@ -31,7 +31,7 @@ type Node struct {
 	UsersSeen atomic.Bool
 	Bodies    BodyBudget
 
-	anyKeys atomic.Bool // ClusterVersion has allowed them; it never falls, and takes a lock
+	version atomic.Uint64 // the last result of ClusterVersion, which never falls, and takes a lock
 }
 
 // Clock is this process's monotonic clock in nanoseconds, never 0: the one of
@@ -49,11 +49,21 @@ func (n *Node) Configuration() *paxos.Configuration {
 // Limits are what the store takes, as the settings and the cluster's version say.
 func (n *Node) Limits() kv.Limits {
 	limits := LimitsOf(n.Settings)
-	if !n.anyKeys.Load() && n.ClusterVersion != nil && n.ClusterVersion() > paxos.FirstVersion {
-		n.anyKeys.Store(true)
-	}
-	limits.AnyKeys = n.anyKeys.Load()
+	limits.AnyKeys = n.hasVersion(paxos.FirstVersion + 1)
 	return limits
+}
+
+// hasVersion reports whether the node knows that the cluster has at least this version.
+func (n *Node) hasVersion(version paxos.Number) bool {
+	if n.version.Load() >= uint64(version) {
+		return true
+	}
+	if n.ClusterVersion == nil {
+		return false
+	}
+	now := n.ClusterVersion()
+	n.version.Store(uint64(now))
+	return now >= version
 }
 
 // LimitsOf gives the limits that settings set.

@@ -38,7 +38,7 @@ func TestEachCommandOfABundleWithoutResultsIsToldWhatIsCertain(t *testing.T) {
 			list[i] = Submission{Request: Request{Body: kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}})},
 				Receiver: &receivers[i]}
 		}
-		submit, answer := new(batcher).newQuestion(list)
+		submit, answer := newBatcher(nil).newQuestion(list)
 		if kv.Commands(submit.Body) != len(list) {
 			t.Fatalf("%d commands are in the bundle", kv.Commands(submit.Body))
 		}

@@ -27,11 +27,14 @@ type Reader struct {
 	LogTime func() paxos.LogTime
 	groups  watchGroups
 	users   atomic.Pointer[kv.Users] // nil before the first turn
+
+	linearizable *gatherer[*Lookup]
 }
 
 // NewReader makes a reader; the loop must not run yet.
 func NewReader(n *Node, l *learner.Learner, m *kv.Machine) *Reader {
 	r := &Reader{Node: n, Learner: l, Machine: m, Watches: &WatchLimit{Most: MostWatches}, LogTime: l.LogTime}
+	r.linearizable = newGatherer(n, r.appendQuestions, refuseLookups)
 	n.Loop.AfterTurns(func() {
 		if users := m.Users(); users != r.users.Load() {
 			r.users.Store(users)

@@ -184,6 +184,17 @@ func (s *Store) try(ctx context.Context, call Call, command any, limits kv.Limit
 	if err != nil {
 		return CommandResult{}, err
 	}
+	if t, flat := command.(kv.Flat); flat && call.Key == "" && t.MayBundle() && s.hasVersion(paxos.MachinesVersion) {
+		r.bundles = true
+		if a, err := s.await(ctx, r, call); err != nil || a.Failure == nil || a.Failure.Code != kv.FailResult {
+			return a, err
+		}
+		r.bundles = false // its bundle had no room for what it reads, and it changed nothing
+	}
+	return s.await(ctx, r, call)
+}
+
+func (s *Store) await(ctx context.Context, r Request, call Call) (CommandResult, error) {
 	settled, err := s.submit(ctx, r, s.Timeout(call.Timeout), false)
 	return s.commandResult(&settled, err, call.Key)
 }

@@ -53,6 +53,8 @@ type Meters struct {
 type Client struct {
 	*store.Node
 	Watches *store.WatchLimit // open watches and waits
+	// Own returns the reader of the learner in this process, or nil while that does not run. Own itself may be nil.
+	Own     func() *store.Reader
 	served  *metrics.OpenCounts
 	book    Book
 	dial    func(ctx context.Context, network, address string) (net.Conn, error)
@@ -62,6 +64,7 @@ type Client struct {
 	waitsAt atomic.Uint32 // which learner is asked for places and leases
 
 	queriesAt atomic.Uint32 // which learner is asked first for a query
+	turnedAt  atomic.Int64  // when queriesAt last changed, by Node.Clock
 	querying  *semaphore.Weighted
 }
 
@@ -88,7 +91,8 @@ type addressList struct {
 	of        *paxos.Configuration
 }
 
-// addresses returns the addresses of all learners, in the order in which this node asks them. Do not change the list.
+// addresses returns the addresses of all learners, in the order in which this node asks them: first the one on its
+// own machine. Do not change the list.
 func (c *Client) addresses() []string {
 	changed := c.book.Changed() // before the addresses: a later change is seen next time
 	of := c.Loop.Configuration()
@@ -100,7 +104,10 @@ func (c *Client) addresses() []string {
 	if !now.Complete() {
 		list = now.Before.Learners // newcomers may still be fetching the state
 	}
-	first := int(crc32.ChecksumIEEE([]byte(c.Settings.ID))) % len(list)
+	first := slices.Index(list, c.Settings.ID.Neighbour(paxos.LearnerRole))
+	if first < 0 {
+		first = int(crc32.ChecksumIEEE([]byte(c.Settings.ID))) % len(list)
+	}
 	for _, id := range paxos.Union(list[first:], list[:first], now.Learners) {
 		k.addresses = append(k.addresses, c.book.Addresses(id)...)
 	}

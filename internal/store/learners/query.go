@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paxos/client/wire"
+	"paxos/internal/httpbase"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 )
@@ -19,8 +20,61 @@ import (
 const queriesAtOnce = 32
 
 // Query implements query.Source. It asks first the learner that answered last, so that a silent one delays few.
+// On a machine it returns to its own learner after a second, and reads single keys there by a call.
 func (c *Client) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
 	timeout := c.Timeout(read.Timeout)
+	_, onlyKey := q.OnlyKey()
+	if own := c.ownReader(); own != nil && onlyKey {
+		begun := c.Clock()
+		if a, final, err := c.queryOwn(ctx, own, read, q); final {
+			return a, err
+		}
+		c.turnTo(1)
+		timeout = max(timeout-time.Duration(c.Clock()-begun), time.Millisecond)
+	}
+	return c.queryOthers(ctx, read, q, timeout)
+}
+
+// ownAgainAfter is how long queries go to other machines first, after the learner in this process has failed.
+const ownAgainAfter = time.Second
+
+// ownReader returns the reader of the learner in this process, if that learner is to be asked first.
+func (c *Client) ownReader() *store.Reader {
+	if c.Own == nil {
+		return nil
+	}
+	if c.queriesAt.Load() != 0 {
+		if c.Clock()-c.turnedAt.Load() < int64(ownAgainAfter) {
+			return nil
+		}
+		c.queriesAt.Store(0)
+	}
+	return c.Own()
+}
+
+func (c *Client) turnTo(learner int) {
+	c.turnedAt.Store(c.Clock())
+	c.queriesAt.Store(uint32(learner))
+}
+
+// queryOwn calls the learner in this process, with half of the time. The result is final unless another learner may do
+// better. The learner checks the rights of read.Caller, whom this node has identified.
+func (c *Client) queryOwn(ctx context.Context, own *store.Reader, read store.Read,
+	q *query.Query) (a query.Answer, final bool, err error) {
+	if read.Timeout = c.Timeout(read.Timeout); len(c.addresses()) > 1 {
+		read.Timeout /= 2
+	}
+	a, err = query.Learner{Reader: own}.Query(ctx, read, q)
+	if err != nil && httpbase.Problem(err).Status >= http.StatusInternalServerError {
+		return a, ctx.Err() != nil || len(c.addresses()) <= 1, err
+	}
+	c.served.Of(string(own.Settings.ID)).Add(1)
+	return a, true, err
+}
+
+// queryOthers asks the learners over the network.
+func (c *Client) queryOthers(ctx context.Context, read store.Read, q *query.Query,
+	timeout time.Duration) (query.Answer, error) {
 	ask := Question{Method: http.MethodPost, Token: read.Caller.Token, Timeout: timeout, query: q}
 	ask.Path = func(share time.Duration) string {
 		values := parameters(read)
@@ -36,7 +90,7 @@ func (c *Client) Query(ctx context.Context, read store.Read, q *query.Query) (qu
 		at := (first + i) % len(addresses)
 		if got := a.ask(ctx, addresses[at], min(2, len(addresses)-i)); got != nil {
 			if i > 0 {
-				c.queriesAt.Store(uint32(at))
+				c.turnTo(at)
 			}
 			return got.decodeQuery()
 		}
