@@ -18,4 +18,8 @@ type Disk struct {
 	// Cluster is the cluster recorded on a learner's disk, even before the acceptors confirm it. It
 	// is nil if there is none.
 	Cluster *paxos.ClusterID `json:"cluster,omitempty"`
+	// State is the size of a learner's state, and about that of a snapshot.
+	State paxos.Number `json:"state_bytes,omitempty"`
+	// StateFull says why a learner's state is over its limit, or is empty. Only deletes and compaction are accepted.
+	StateFull string `json:"state_full,omitempty"`
 }

@@ -157,6 +157,8 @@ type Health struct {
 	Listeners []Listener `json:"listeners,omitempty"`
 	// CutFrom lists the nodes to which this node sends no messages, because of paxosctl local cut.
 	CutFrom []paxos.NodeID `json:"cut_from,omitempty"`
+	// Stopped says why other nodes of this node's machine have stopped for good.
+	Stopped map[paxos.NodeID]string `json:"stopped,omitempty"`
 }
 
 // Listener is a port for etcd's or Consul's API.

@@ -31,7 +31,9 @@ func (d *delegate) NodeMeta(limit int) []byte {
 
 func (d *delegate) NotifyJoin(n *memberlist.Node) {
 	if m, ok := d.record(n); ok && n.Name != d.table.self {
-		d.log.infof("gossip: %s %s joined from %s, REST at %s", m.Role, m.ID, n.Address(), m.REST)
+		for _, m := range m.nodes() {
+			d.log.infof("gossip: %s %s joined from %s, REST at %s", m.Role, m.ID, n.Address(), m.REST)
+		}
 	}
 }
 
@@ -54,8 +56,10 @@ func (d *delegate) record(n *memberlist.Node) (metadata, bool) {
 		m = metadata{}
 		d.log.warnf("gossip: ignoring process %q at %s: %v", n.Name, n.Address(), err)
 	}
-	if m.Etcd != "" {
-		d.roster.update(m.ID, rosterEntry{m.Etcd, time.Now()})
+	for _, node := range m.nodes() {
+		if node.Etcd != "" {
+			d.roster.update(node.ID, rosterEntry{node.Etcd, time.Now()})
+		}
 	}
 	d.table.markAlive(n.Name, n.Address(), m, err != nil)
 	return m, err == nil

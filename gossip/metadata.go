@@ -1,6 +1,7 @@
 package gossip
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -35,24 +36,62 @@ func (h Hint) check() error {
 	return nil
 }
 
-// metadata is what a process publishes about itself through memberlist.
+// metadata is what a process publishes about itself through memberlist. For a machine, ID is its name, Role is empty
+// and REST is its host: four ids with four addresses might not fit.
 type metadata struct {
 	ID      paxos.NodeID
 	Role    paxos.RoleName
 	REST    string
 	Started uint64 // Unix milliseconds, by the process's own clock
 	Hint    Hint
-	Etcd    string // URL of the etcd API; omitted if empty, so that release 1 can decode the rest
+	Etcd    string    // URL of the etcd API; omitted if empty, so that release 1 can decode the rest
+	Ports   [4]uint16 // of a machine's nodes, in the order of roles; 0 for a role that it does not run
 }
 
-// metadataVersion is the first byte of encoded metadata. A process with another version is ignored.
-const metadataVersion = 1
+// The first byte of encoded metadata is its version. A process with an unknown version is ignored.
+const (
+	metadataVersion = 1
+	machineVersion  = 2 // has Ports in place of Role
+)
+
+func (m metadata) isMachine() bool { return m.Ports != [4]uint16{} }
+
+// nodes returns the metadata of each node in the process.
+func (m metadata) nodes() []metadata {
+	if !m.isMachine() {
+		return []metadata{m}
+	}
+	var list []metadata
+	for i, role := range roles {
+		if m.Ports[i] == 0 {
+			continue
+		}
+		n := metadata{ID: paxos.NodeOf(string(m.ID), role), Role: role, Started: m.Started,
+			REST: net.JoinHostPort(m.REST, strconv.Itoa(int(m.Ports[i])))}
+		switch role {
+		case paxos.ProposerRole:
+			n.Hint = m.Hint
+		case paxos.ClientRole:
+			n.Etcd = m.Etcd
+		}
+		list = append(list, n)
+	}
+	return list
+}
 
 var roles = []paxos.RoleName{paxos.AcceptorRole, paxos.ClientRole, paxos.LearnerRole, paxos.ProposerRole}
 
 func (m metadata) encode() []byte {
-	b := []byte{metadataVersion}
-	b = codec.PutBytes(codec.PutBytes(codec.PutBytes(b, m.ID), m.Role), m.REST)
+	b := codec.PutBytes([]byte{metadataVersion}, m.ID)
+	if m.isMachine() {
+		b[0] = machineVersion
+		for _, port := range m.Ports {
+			b = codec.PutUint(b, uint64(port))
+		}
+	} else {
+		b = codec.PutBytes(b, m.Role)
+	}
+	b = codec.PutBytes(b, m.REST)
 	b = codec.PutBytes(codec.PutUint(b, m.Started), m.Hint.Leader)
 	ballot := m.Hint.Ballot
 	b = codec.PutID(codec.PutBytes(codec.PutUint(b, ballot.Number), ballot.Proposer), ballot.Start)
@@ -66,17 +105,23 @@ func decodeMetadata(b []byte) (metadata, error) {
 	if len(b) == 0 {
 		return metadata{}, errors.New("the metadata is empty")
 	}
-	if b[0] != metadataVersion {
-		return metadata{}, fmt.Errorf("the metadata has version %d, this node reads version %d", b[0], metadataVersion)
+	if b[0] != metadataVersion && b[0] != machineVersion {
+		return metadata{}, fmt.Errorf("the metadata has version %d, this node reads up to version %d",
+			b[0], machineVersion)
 	}
 	r := codec.NewReader(b[1:])
-	m := metadata{
-		ID:      paxos.NodeID(r.String("id")),
-		Role:    paxos.RoleName(r.String("role")),
-		REST:    r.String("address"),
-		Started: r.Uint("start"),
-		Hint:    Hint{Leader: paxos.NodeID(r.String("leader"))},
+	m := metadata{ID: paxos.NodeID(r.String("id"))}
+	if b[0] == machineVersion {
+		for i := range m.Ports {
+			port := r.Uint("port")
+			if m.Ports[i] = uint16(port); port > math.MaxUint16 {
+				r.Fail("port")
+			}
+		}
+	} else {
+		m.Role = paxos.RoleName(r.String("role"))
 	}
+	m.REST, m.Started, m.Hint.Leader = r.String("address"), r.Uint("start"), paxos.NodeID(r.String("leader"))
 	m.Hint.Ballot = paxos.Ballot{Number: paxos.Number(r.Uint("ballot number")),
 		Proposer: paxos.NodeID(r.String("ballot proposer")), Start: paxos.StartID(r.ID("ballot start"))}
 	if r.Len() > 0 {
@@ -92,6 +137,13 @@ func decodeMetadata(b []byte) (metadata, error) {
 
 // check validates metadata: our own at the start, and that of other processes on arrival.
 func (m metadata) check() error {
+	if m.isMachine() {
+		err := cmp.Or(paxos.CheckMachine(string(m.ID)), m.Hint.check())
+		for _, n := range m.nodes() {
+			err = cmp.Or(err, n.check())
+		}
+		return err
+	}
 	if err := paxos.CheckNodeID(m.ID); err != nil {
 		return err
 	}

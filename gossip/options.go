@@ -35,6 +35,9 @@ type Options struct {
 	Advertise string
 	// REST is the advertised host:port of this node's HTTP API.
 	REST string
+	// Ports makes this process a machine, with a node of each of these roles at these ports. Node is then the
+	// machine's name, Role is not used, and REST is a host without a port. Releases before 3 ignore a machine.
+	Ports map[paxos.RoleName]uint16
 	// Label is the cluster's name, at most 255 bytes. Packets with another label are ignored.
 	Label string
 	// Seeds are host:port addresses or DNS names, and may include this node. Every RejoinInterval
@@ -54,7 +57,14 @@ type Options struct {
 }
 
 func (o Options) metadata(now time.Time) metadata {
-	return metadata{ID: o.Node, Role: o.Role, REST: o.REST, Started: uint64(now.UnixMilli())}
+	m := metadata{ID: o.Node, REST: o.REST, Started: uint64(now.UnixMilli())}
+	for i, role := range roles {
+		m.Ports[i] = o.Ports[role]
+	}
+	if !m.isMachine() {
+		m.Role = o.Role
+	}
+	return m
 }
 
 func (o Options) check() error {

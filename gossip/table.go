@@ -27,6 +27,8 @@ func (s State) live() bool { return s == Alive || s == Suspect }
 type Member struct {
 	ID   paxos.NodeID   `json:"id"`
 	Role paxos.RoleName `json:"role"`
+	// Machine is the name of the process, if that runs several roles.
+	Machine string `json:"machine,omitempty"`
 	// REST is the host:port of its HTTP API.
 	REST string `json:"rest"`
 	// Gossip is its gossip host:port, for TCP and UDP.
@@ -60,6 +62,7 @@ type process struct {
 	unreadable bool // its metadata could not be decoded, so meta is empty
 	state      State
 	gone       time.Time // when it became dead or left
+	machine    string    // set only by sorted, in the copies of a machine
 }
 
 // processTable holds all known processes. memberlist's callbacks use it while they hold
@@ -212,14 +215,21 @@ func (t *processTable) alone() bool {
 	return true
 }
 
-// sorted returns copies of the processes with readable metadata, sorted by role and id. Within one
-// id, live processes come first, then newer ones.
+// sorted returns a copy of each process with readable metadata for each of its nodes, sorted by role and id. Within
+// one id, live processes come first, then newer ones.
 func (t *processTable) sorted() []process {
 	t.mu.Lock()
 	var all []process
 	for _, p := range t.processes {
-		if !p.unreadable {
-			all = append(all, *p)
+		if p.unreadable {
+			continue
+		}
+		for _, n := range p.meta.nodes() {
+			row := *p
+			if row.meta = n; p.meta.isMachine() {
+				row.machine = string(p.meta.ID)
+			}
+			all = append(all, row)
 		}
 	}
 	t.mu.Unlock()
@@ -251,6 +261,6 @@ func (p process) member() Member {
 	return Member{
 		ID: p.meta.ID, Role: p.meta.Role, REST: p.meta.REST, Gossip: p.address, State: p.state,
 		Started: paxos.Number(p.meta.Started), Leads: p.state.live() && p.leads(), Hint: p.meta.Hint,
-		Etcd: p.meta.Etcd,
+		Etcd: p.meta.Etcd, Machine: p.machine,
 	}
 }

@@ -25,10 +25,10 @@ func (s *Settings) addresses() error {
 		}
 	}
 	if s.GossipListen == "" {
-		if port+10000 > 65535 {
+		if port+gossipAbove > 65535 {
 			return fmt.Errorf("--gossip-listen is needed: --listen port %d + 10000 exceeds 65535", port)
 		}
-		s.GossipListen = net.JoinHostPort(host, strconv.Itoa(port+10000))
+		s.GossipListen = net.JoinHostPort(host, strconv.Itoa(port+gossipAbove))
 	}
 	for _, a := range [][2]string{{"--advertise", s.Advertise}, {"--gossip-listen", s.GossipListen}, {"--gossip-advertise", s.GossipAdvertise}} {
 		if a[1] == "" {

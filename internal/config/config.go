@@ -60,6 +60,7 @@ type Settings struct {
 	SnapshotSlots    uint64
 	HistoryRevisions uint64
 	HistoryBytes     int
+	StateLimit       int64
 	RaiseAfter       time.Duration
 
 	Tick           time.Duration
@@ -87,9 +88,8 @@ const MaxValueLimit = 4 << 20
 // Flags declares the flags of a node of this role on set, with their defaults.
 func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	s := &Settings{Role: role}
-	ports := map[paxos.RoleName]string{paxos.ProposerRole: "3001", paxos.AcceptorRole: "4001", paxos.LearnerRole: "5001", paxos.ClientRole: "6001"}
 	set.StringVar((*string)(&s.ID), "id", string(role)+"1", "this node's id, which must never change")
-	set.StringVar(&s.Listen, "listen", "127.0.0.1:"+ports[role], "host:port for HTTP")
+	set.StringVar(&s.Listen, "listen", fmt.Sprint("127.0.0.1:", portOf(role, clientPort)), "host:port for HTTP")
 	set.StringVar(&s.Advertise, "advertise", "", "host:port that other nodes use for HTTP (default: --listen)")
 	set.StringSliceVar(&s.Hosts, "hosts", nil,
 		"public names that a local proxy sends in the Host header, comma separated; *: any")
@@ -115,7 +115,7 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	set.DurationVar(&s.Election, "election-timeout", 400*time.Millisecond,
 		"how long a leader may be silent before it is replaced")
 	set.DurationVar(&s.Heartbeat, "heartbeat", 50*time.Millisecond, "interval between the leader's heartbeats")
-	set.IntVar(&s.Window, "window", 4, "slots that may be unchosen at once (1 to 1024); a slot carries many commands")
+	set.IntVar(&s.Window, "window", 64, "slots that may be unchosen at once (1 to 1024); a slot carries many commands")
 	set.IntVar(&s.MaxValueBytes, "max-value-bytes", 1<<20, "largest value in bytes, up to 4 MiB; the same on all nodes")
 	set.IntVar(&s.MaxKeyBytes, "max-key-bytes", 4096, "largest key in bytes (64 to 65536); the same on all nodes")
 	set.IntVar(&s.MaxOperations, "max-operations", 1024, "operations in one transaction (1 to 16384); the same on all nodes")
@@ -138,7 +138,7 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 
 // diskFlags declares what concerns the disk, for the roles that have one.
 func (s *Settings) diskFlags(set *pflag.FlagSet) {
-	if !s.HasDisk() {
+	if !s.mayBe(paxos.AcceptorRole) && !s.mayBe(paxos.LearnerRole) {
 		return
 	}
 	set.StringVar(&s.Data, "data", "", fmt.Sprintf("data directory of this %s, on a real disk (required)", s.Role))
@@ -148,16 +148,21 @@ func (s *Settings) diskFlags(set *pflag.FlagSet) {
 		"accept a data directory on tmpfs or overlayfs, where data can be lost")
 	set.DurationVar(&s.HealAfter, "heal-after", time.Minute, "how long an acceptor's disk must be lost or damaged "+
 		"before a new one takes its place; 0: only by paxosctl member replace")
-	if s.Role == paxos.AcceptorRole {
+	if s.mayBe(paxos.AcceptorRole) {
 		set.Int64Var(&s.SegmentBytes, "segment-bytes", 16<<20, "size of a journal segment in bytes, a multiple of 512")
 		set.IntVar(&s.TruncateLearners, "truncate-learners", 2, "how many learners' snapshots must cover a slot "+
 			"before it is truncated (all learners, if the cluster has fewer); 0: never truncate")
 		set.Int64Var(&s.DiskLimit, "disk-limit-bytes", 4<<30, "largest journal in bytes; only deletes are accepted "+
 			"once the journal reaches 90 % of this, or free space falls below 256 MiB (on a small disk, below 10 %)")
-		return
 	}
+	if s.mayBe(paxos.LearnerRole) {
+		s.learnerFlags(set)
+	}
+}
+
+func (s *Settings) learnerFlags(set *pflag.FlagSet) {
 	set.IntVar(&s.SnapshotBytes, "snapshot-bytes", 256<<20, "bytes of log between two snapshots; rises to a "+
-		"quarter of the state's size, but at most to twice this setting; the same on all learners")
+		"quarter of the state's size; the same on all learners")
 	set.Uint64Var(&s.SnapshotSlots, "snapshot-slots", 100000,
 		"most slots between two snapshots; the same on all learners")
 	set.Uint64Var(&s.HistoryRevisions, "history-revisions", 200000,
@@ -166,7 +171,12 @@ func (s *Settings) diskFlags(set *pflag.FlagSet) {
 		"before the cluster uses its formats, which rules out a downgrade; 0: only paxosctl version --raise")
 	set.IntVar(&s.HistoryBytes, "history-bytes", 256<<20,
 		"bytes of history that stay readable; older revisions are compacted; 0: all")
+	set.Int64Var(&s.StateLimit, "state-limit-bytes", 0,
+		"largest state in bytes; above it only deletes are accepted; 0: half of the memory that this process may use")
 }
+
+// mayBe reports whether the settings are for this role. A machine's common settings have no role, and are for all.
+func (s *Settings) mayBe(role paxos.RoleName) bool { return s.Role == role || s.Role == "" }
 
 // HasDisk reports whether a node of this role keeps something.
 func (s *Settings) HasDisk() bool {
@@ -296,6 +306,8 @@ func (s *Settings) diskRanges() error {
 		return fmt.Errorf("--raise-after: %v is not between 0 and %v", s.RaiseAfter, maxRaiseAfter)
 	case s.HealAfter != 0 && (s.HealAfter < time.Second || s.HealAfter > 24*time.Hour):
 		return fmt.Errorf("--heal-after: %v is neither 0 nor between 1s and 24h", s.HealAfter)
+	case learner && s.StateLimit < 0:
+		return fmt.Errorf("--state-limit-bytes: %d is negative; 0 stands for half of the memory", s.StateLimit)
 	case learner && s.HistoryBytes < 0:
 		return fmt.Errorf("--history-bytes: %d is negative; 0 turns the size limit off", s.HistoryBytes)
 	}

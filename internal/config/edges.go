@@ -16,7 +16,7 @@ const mostURLBytes = 160
 
 // edgeFlags declares where a client service answers programs written for other systems.
 func (s *Settings) edgeFlags(set *pflag.FlagSet) {
-	if s.Role != paxos.ClientRole {
+	if !s.mayBe(paxos.ClientRole) {
 		return
 	}
 	set.StringVar(&s.EtcdListen, "etcd-listen", "",

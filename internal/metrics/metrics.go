@@ -24,12 +24,35 @@ type Set struct {
 	groups   []*Group
 }
 
-// New makes a set whose metrics all bear the node's id and role.
+// New makes a set whose metrics all bear the node's id and role. It also shows the Go runtime and the process.
 func New(node, role string) *Set {
+	s := NewOfMachine(node, role)
+	showProcess(s.registry)
+	return s
+}
+
+// NewOfMachine is New for a node that shares its process. Machine shows the runtime and the process.
+func NewOfMachine(node, role string) *Set {
 	s := &Set{registry: prometheus.NewRegistry(), labels: prometheus.Labels{"node": node, "role": role}}
-	s.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	s.direct = s.Group(nil)
 	return s
+}
+
+func showProcess(r *prometheus.Registry) {
+	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+}
+
+// Machine answers a scrape with the Go runtime, the process, and the sets of the nodes that run at that moment.
+func Machine(sets func() []*Set) http.Handler {
+	process := prometheus.NewRegistry()
+	showProcess(process)
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		all := prometheus.Gatherers{process}
+		for _, s := range sets() {
+			all = append(all, s.registry)
+		}
+		promhttp.HandlerFor(all, promhttp.HandlerOpts{}).ServeHTTP(w, r)
+	})
 }
 
 // Counter shows a number that only grows; read is called from any goroutine.

@@ -45,7 +45,7 @@ func (s *Server) getHealth(c *gin.Context) error {
 		Start:   s.parts.Hub.Start(),
 		Started: s.Started.UTC().Format(time.RFC3339), Uptime: time.Since(s.Started).Seconds(),
 		Acceptors: s.Settings.Seeds().Acceptors, Learners: s.Settings.Seeds().Learners, Listeners: s.parts.Listeners,
-		CutFrom: s.parts.Hub.CutFrom()}
+		CutFrom: s.parts.Hub.CutFrom(), Stopped: s.stoppedNeighbours()}
 	err := s.Look(c, func() {
 		h.State, h.Cluster = s.state(), s.role.Header().Cluster
 		if h.Configuration = s.Loop.Configuration(); h.Configuration != nil && h.Configuration.At > 0 {
@@ -124,12 +124,19 @@ func replyOK(c *gin.Context) error {
 
 // getLivez says that the loop and the disk move. It never depends on a quorum.
 func (s *Server) getLivez(c *gin.Context) error {
+	if err := s.checkLive(); err != nil {
+		return err
+	}
+	return replyOK(c)
+}
+
+func (s *Server) checkLive() error {
 	if s.Loop.Idle() > stuckAfter {
 		stuck := s.Stuck(errors.New("stuck"))
 		stuck.Hint = "the disk may be stuck"
 		return stuck
 	}
-	return replyOK(c)
+	return nil
 }
 
 // A node is ready when the next one may be stopped. It becomes so once in its life, and a lost quorum does not take it
@@ -143,6 +150,13 @@ const (
 // a learner that has caught up once with what was chosen when it asked, a client service to which a learner has
 // reported. A node that is no member is ready: nobody misses it.
 func (s *Server) getReadyz(c *gin.Context) error {
+	if err := s.checkReady(c); err != nil {
+		return err
+	}
+	return replyOK(c)
+}
+
+func (s *Server) checkReady(c *gin.Context) error {
 	mute, behind, begins := "", "", ""
 	if err := s.Look(c, func() {
 		if l := s.parts.Learner; l != nil && l.Outside() {
@@ -169,7 +183,7 @@ func (s *Server) getReadyz(c *gin.Context) error {
 		return httpbase.NewProblem("starting", http.StatusServiceUnavailable, begins,
 			"it already answers some requests; see /health")
 	}
-	return replyOK(c)
+	return nil
 }
 
 // whyNotReady says what a node still needs to take its part for the first time, "" if nothing. It must be called in the

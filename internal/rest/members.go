@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/gin-gonic/gin"
@@ -122,6 +123,11 @@ func (s *Server) plan(ask *client.MemberChange, question paxos.Number) (change p
 				Detail: "the members have changed, and this learner has not applied the change yet"}
 		}
 	}
+	if id := s.firstMachine(ask); id != "" && s.parts.Machine.Version() < paxos.MachinesVersion {
+		return change, false, httpbase.NewProblem("wrong-release", http.StatusConflict,
+			fmt.Sprintf("%s runs on a machine, and machines need cluster version %d", id, paxos.MachinesVersion),
+			unchanged+"paxosctl version says what is missing")
+	}
 	change, err = s.parts.Learner.Plan(&learner.Wanted{Acceptors: ask.Acceptors, Learners: ask.Learners,
 		Renew: ask.Renew, Read: ask.Read, Write: ask.Write, AtOnce: ask.AtOnce}, question)
 	switch {
@@ -133,6 +139,16 @@ func (s *Server) plan(ask *client.MemberChange, question paxos.Number) (change p
 		return change, false, paxos.ErrOtherBase
 	}
 	return change, false, err
+}
+
+// firstMachine returns a wanted member that runs on a machine, or "". Older releases cannot find such a node.
+func (s *Server) firstMachine(ask *client.MemberChange) paxos.NodeID {
+	for _, m := range s.parts.Gossip.Members() {
+		if m.Machine != "" && (slices.Contains(ask.Acceptors, m.ID) || slices.Contains(ask.Learners, m.ID)) {
+			return m.ID
+		}
+	}
+	return ""
 }
 
 // propose proposes a change until the configuration is another one.

@@ -26,6 +26,11 @@ func (s *Server) Take(e paxos.Envelope) error {
 	return s.Loop.Submit(context.Background(), e)
 }
 
+// Offer is Take for a node in the same process. It never waits, and reports whether the loop took the message.
+func (s *Server) Offer(e paxos.Envelope) bool {
+	return slices.Contains(s.router.messages, e.Message.Kind()) && s.Loop.TrySubmit(e) == nil
+}
+
 // messageRoute adds the route of a kind of message, and lets streams carry that kind too. The path is the kind's name.
 func (s *Server) messageRoute(g group, path string, kind paxos.Kind) {
 	g.POST(path, s.message(kind), "timeout")
@@ -223,6 +228,11 @@ func (s *Server) openStream(c *gin.Context) error {
 	s.parts.Hub.SetVersions(c.Writer.Header())
 	if err := s.parts.Hub.CheckVersions(peer, header); err != nil {
 		return httpbase.NewProblem("wrong-release", http.StatusConflict, err.Error(), "docs/operate/upgrade.md")
+	}
+	if role == "" || role == paxos.AcceptorRole {
+		if err := s.parts.Hub.HearLives(peer, header); err != nil {
+			return httpio.BadRequest(err, "")
+		}
 	}
 	c.Status(http.StatusSwitchingProtocols)
 	conn, buffered, err := c.Writer.Hijack()

@@ -39,6 +39,9 @@ func (s *Server) routes() *router {
 		rootOperator: r.group(rootOperators, s.audit(rootOperators), s.operatorsOnly, s.Identify, rootOnly),
 	}
 	s.nodeRoutes(g)
+	if s.parts.Host != nil {
+		s.machineRoutes(g)
+	}
 	switch s.Settings.Role {
 	case paxos.ProposerRole:
 		s.proposerRoutes(g)

@@ -49,6 +49,7 @@ type Parts struct {
 	Measures httpio.Measures
 	Guard    *httpbase.Guard
 	Faults   *httpbase.Faults
+	Host     Host // nil if the process has one node
 
 	Acceptor *acceptor.Acceptor
 	Starts   func() uint64 // of the node's disk; nil if it has none

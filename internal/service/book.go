@@ -52,7 +52,7 @@ func (b *book) RoleOf(id paxos.NodeID) paxos.RoleName {
 		return paxos.LearnerRole
 	}
 	if g := b.gossip.Load(); g != nil {
-		for _, role := range rolesInOrder {
+		for _, role := range paxos.Roles() {
 			if slices.Contains(g.Of(role), id) {
 				return role
 			}

@@ -7,12 +7,13 @@ import (
 	"slices"
 	"strings"
 
+	"paxos/internal/config"
 	"paxos/internal/tuning"
 	"paxos/paxos"
 )
 
-// rolesInOrder are the roles in the order in which values pass them.
-var rolesInOrder = []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
+// machineWord may stand in place of a role. It may be left out if --machine or PAXOS_MACHINE is set.
+const machineWord = "machine"
 
 // MainByName runs the program of a role that the program is called by, or else of
 // its first argument: one file can stand for the four programs.
@@ -20,6 +21,11 @@ func MainByName() {
 	tuning.Restart()
 	role := paxos.RoleName(filepath.Base(os.Args[0]))
 	if _, ok := about[role]; !ok {
+		if args, is := machineArguments(os.Args[1:]); is {
+			cmd := MachineCommand()
+			cmd.SetArgs(args)
+			execute(cmd)
+		}
 		var text string
 		var err error
 		if role, text, err = roleOf(os.Args[1:]); role == "" {
@@ -31,13 +37,23 @@ func MainByName() {
 	Main(role)
 }
 
+// machineArguments reports whether the arguments ask for a machine, and returns its flags.
+func machineArguments(args []string) (flags []string, is bool) {
+	if len(args) > 0 && !strings.HasPrefix(args[0], "-") {
+		return args[1:], args[0] == machineWord
+	}
+	return args, os.Getenv(config.EnvName(machineWord)) != "" ||
+		slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--"+machineWord) })
+}
+
 // roleOf gives the role that the first argument names. If it names none, text is
 // what was asked for instead, or err says what is wrong.
 func roleOf(args []string) (role paxos.RoleName, text string, err error) {
 	switch {
 	case len(args) == 0:
-		return "", "", fmt.Errorf("%w: a role is needed: proposer, acceptor, learner or client", ErrUsage)
-	case slices.Contains(rolesInOrder, paxos.RoleName(args[0])):
+		return "", "", fmt.Errorf("%w: a role is needed: proposer, acceptor, learner or client; "+
+			"or --machine NAME for all four", ErrUsage)
+	case slices.Contains(paxos.Roles(), paxos.RoleName(args[0])):
 		return paxos.RoleName(args[0]), "", nil
 	case slices.Contains([]string{"--help", "-h", "help"}, args[0]):
 		return "", helpOfRoles(), nil
@@ -50,10 +66,11 @@ func roleOf(args []string) (role paxos.RoleName, text string, err error) {
 func helpOfRoles() string {
 	var b strings.Builder
 	b.WriteString("Runs one node. Its role is the first argument, " +
-		"or the name under which this program is called.\n\nUsage:\n  node ROLE [flags]\n\nRoles:\n")
-	for _, role := range rolesInOrder {
+		"or the name under which this program is called.\n\nUsage:\n  node ROLE [flags]\n" +
+		"  node --machine NAME --machines NAME=HOST,... --data DIR [flags]\n\nRoles:\n")
+	for _, role := range paxos.Roles() {
 		fmt.Fprintf(&b, "  %-9s %s\n", role, about[role])
 	}
-	b.WriteString("\n\"node ROLE --help\" shows the flags of a role.\n")
+	b.WriteString("\n" + aboutMachine + "\n\n\"node ROLE --help\" and \"node machine --help\" show the flags.\n")
 	return b.String()
 }

@@ -25,13 +25,43 @@ var about = map[paxos.RoleName]string{
 	paxos.ClientRole:   "A client service accepts users' writes and reads, and finds the leader for them.",
 }
 
+const aboutMachine = "A machine runs a proposer, an acceptor, a learner and a client service in one process."
+
 // Command makes the program of a role: the same for cmd/ and for a local
 // cluster.
 func Command(role paxos.RoleName) *cobra.Command {
+	cmd := newCommand(string(role), about[role])
+	settings := config.Flags(cmd.Flags(), role)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := readSettings(cmd, settings.Check); err != nil {
+			return err
+		}
+		tuning.Start(settings.Tuning, &batches)
+		return Run(cmd.Context(), settings, os.Stderr)
+	}
+	return cmd
+}
+
+// MachineCommand makes the program of a machine.
+func MachineCommand() *cobra.Command {
+	cmd := newCommand(machineWord, aboutMachine)
+	cmd.Example = "  node --machine m1 --machines m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3 --data /var/lib/paxos"
+	settings := config.MachineFlags(cmd.Flags())
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if err := readSettings(cmd, settings.Check); err != nil {
+			return err
+		}
+		tuning.StartMachine(settings.Common.Tuning)
+		return RunMachine(cmd.Context(), settings, os.Stderr)
+	}
+	return cmd
+}
+
+func newCommand(name, short string) *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   string(role),
-		Short: about[role],
-		Long: about[role] + "\n\nEvery flag can also be set by an environment variable: --request-timeout is " +
+		Use:   name,
+		Short: short,
+		Long: short + "\n\nEvery flag can also be set by an environment variable: --request-timeout is " +
 			"PAXOS_REQUEST_TIMEOUT.\nDurations are written like 50ms or 2s, sizes in bytes. Exit codes: 0 stopped, " +
 			"1 failed, 2 usage.",
 		Version: Version(), SilenceUsage: true, SilenceErrors: true,
@@ -42,19 +72,20 @@ func Command(role paxos.RoleName) *cobra.Command {
 			return nil
 		},
 	}
-	settings := config.Flags(cmd.Flags(), role)
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return fmt.Errorf("%w: %v", ErrUsage, err) })
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if err := config.FromEnvironment(cmd.Flags()); err != nil {
-			return fmt.Errorf("%w: %v", ErrUsage, err)
-		}
-		if err := settings.Check(); err != nil {
-			return fmt.Errorf("%w: %v", ErrUsage, err)
-		}
-		tuning.Start(settings.Tuning, &batches)
-		return Run(cmd.Context(), settings, os.Stderr)
-	}
 	return cmd
+}
+
+// readSettings completes the flags from the environment, and checks them.
+func readSettings(cmd *cobra.Command, check func() error) error {
+	err := config.FromEnvironment(cmd.Flags())
+	if err == nil {
+		err = check()
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %v", ErrUsage, err)
+	}
+	return nil
 }
 
 // batches are those of this process: Start needs them before the node is there.
@@ -62,10 +93,11 @@ var batches tuning.BatchMeter
 
 // Main runs the program of a role and ends the process: 0 after SIGTERM or
 // SIGINT, 1 when the node had to end, 2 for a wrong flag or value.
-func Main(role paxos.RoleName) {
+func Main(role paxos.RoleName) { execute(Command(role)) }
+
+func execute(cmd *cobra.Command) {
 	tuning.Restart()
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, syscall.SIGINT)
-	cmd := Command(role)
 	err := cmd.ExecuteContext(ctx)
 	stop()
 	os.Exit(ExitCode(err))

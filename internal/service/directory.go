@@ -6,6 +6,9 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
+	"paxos/internal/config"
 	"paxos/internal/wal"
 )
 
@@ -15,7 +18,8 @@ const lockEvery = 100 * time.Millisecond
 func (r *running) takeDirectory(ctx context.Context) (string, error) {
 	s := r.settings
 	dir := filepath.Clean(s.Data)
-	if err := r.lockDirectory(ctx, dir); err != nil {
+	var err error
+	if r.lock, err = lockDirectory(ctx, dir, s, r.log); err != nil {
 		return "", err
 	}
 	if s.AllowUnsafe {
@@ -27,19 +31,18 @@ func (r *running) takeDirectory(ctx context.Context) (string, error) {
 // lockDirectory takes the lock. One that another process holds may be on its way
 // to be free: on Kubernetes the successor of a deleted pod starts while the old
 // one ends.
-func (r *running) lockDirectory(ctx context.Context, dir string) error {
-	ctx, cancel := context.WithTimeout(ctx, r.settings.LockWait)
+func lockDirectory(ctx context.Context, dir string, s *config.Settings, log *logrus.Entry) (*wal.DirLock, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.LockWait)
 	defer cancel()
 	ticker := time.NewTicker(lockEvery)
 	defer ticker.Stop()
 	for told := false; ; told = true {
-		lock, err := wal.Lock(dir, string(r.settings.ID))
+		lock, err := wal.Lock(dir, string(s.ID))
 		if !errors.As(err, new(*wal.HeldError)) || ctx.Err() != nil {
-			r.lock = lock
-			return err
+			return lock, err
 		}
 		if !told {
-			r.log.Warnf("waiting at most %v for the data directory: %v", r.settings.LockWait, err)
+			log.Warnf("waiting at most %v for the data directory: %v", s.LockWait, err)
 		}
 		select {
 		case <-ticker.C:

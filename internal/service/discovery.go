@@ -6,10 +6,36 @@ import (
 	"slices"
 	"time"
 
+	"github.com/sirupsen/logrus"
+
 	"paxos/gossip"
+	"paxos/internal/config"
 	"paxos/paxos"
 	"paxos/proposer"
 )
+
+// startGossip starts the gossip of a process. o says who that is, and s has the other options.
+func startGossip(s *config.Settings, log *logrus.Entry, o gossip.Options) (*gossip.Gossip, error) {
+	if s.AdvertisesWildcard() {
+		log.Warnf("this node advertises %s, which works only on this machine: set --advertise HOST:PORT", s.Advertise)
+	}
+	if s.TLS.On() && s.GossipKeyFile == "" {
+		log.Warn("TLS does not cover gossip: without --gossip-key-file anybody who reaches its port may join")
+	}
+	o.Bind, o.Advertise, o.Label, o.Seeds = s.GossipListen, s.GossipAdvertise, s.Name, s.Join
+	o.KeyFile, o.Log, o.Fast = s.GossipKeyFile, log, s.Local
+	g, err := gossip.Start(o)
+	if err != nil {
+		return nil, fmt.Errorf("gossip: %w", err)
+	}
+	return g, nil
+}
+
+func stopGossip(g *gossip.Gossip, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	_ = g.Stop(ctx) // the others notice in any case
+}
 
 // watch tells the role whom discovery has found, and others who leads.
 func (r *running) watch(ctx context.Context) {

@@ -23,6 +23,7 @@ type learning struct {
 
 	history  kv.History // how much of it is kept
 	versions versions
+	state    stateLimit
 }
 
 func (r *running) makeLearner(ctx context.Context) error {
@@ -50,12 +51,14 @@ func (r *running) makeLearner(ctx context.Context) error {
 		}
 		r.log.Infof("resuming from the snapshot of slot %d", found.Kept.Slot)
 	}
+	r.learner.state.bytes = s.StateBytes()
 	r.learner.history = kv.History{Revisions: s.HistoryRevisions, Bytes: s.HistoryBytes}
 	l := learner.New(learner.Config{Node: s.ID, Counting: kv.Commands, Seeds: s.Seeds(), PullTicks: s.Ticks(pullAfter),
 		FinishTicks: s.Ticks(finishAfter), BeatTicks: s.Ticks(reportEvery), PageBytes: pageBytes,
 		Store: disk.Store(), Kept: found.Kept, ReportTicks: s.Ticks(reportSnapshots), ChoreTicks: s.Ticks(choresEvery),
 		TickMillis: uint64(s.Tick.Milliseconds()), LogBytes: logBytes, Question: paxos.Number(random64() >> 1),
 		Nothing: kv.Encode(kv.Compact{Kept: true}), Sweeping: machine.Sweeping,
+		Full:    func() bool { return r.learner.state.judge(machine, r.log) },
 		Members: machine.Members, WantsMembers: r.learner.wantsMembers(machine), Encode: kv.Encode,
 		HealTicks: healTicks(s),
 		Cluster:   disk.Cluster(), Left: disk.Left(),

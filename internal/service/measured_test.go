@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"paxos/internal/config"
+	"paxos/internal/metrics"
 	"paxos/internal/node"
 	"paxos/kv"
 	"paxos/learner"
@@ -36,7 +37,7 @@ func measuredRole(t testing.TB, role paxos.RoleName) measuredNode {
 	if err := s.Check(); err != nil {
 		t.Fatal(err)
 	}
-	return measuredNode{measure(s), s}
+	return measuredNode{measure(s, metrics.New), s}
 }
 
 // everything is a turn in which everything happens, for each reason.
@@ -93,7 +94,7 @@ next:
 // TestABundleIsABatch: a client service that gets a hundred puts as one is as busy as
 // one that gets each alone.
 func TestABundleIsABatch(t *testing.T) {
-	m := measure(&config.Settings{ID: "client1", Role: paxos.ClientRole})
+	m := measure(&config.Settings{ID: "client1", Role: paxos.ClientRole}, metrics.New)
 	batches.TakeMean() // of other tests
 	m.Turned(time.Now(), 1, []paxos.Event{{Kind: paxos.EventPropose, Count: 60}, {Kind: paxos.EventPropose, Count: 40}})
 	if got := batches.TakeMean(); got != 100 {

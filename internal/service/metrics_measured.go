@@ -61,8 +61,8 @@ func (m *measured) synced() func(records int, took time.Duration) {
 	}
 }
 
-func measure(s *config.Settings) *measured {
-	set := metrics.New(string(s.ID), string(s.Role))
+func measure(s *config.Settings, newSet func(node, role string) *metrics.Set) *measured {
+	set := newSet(string(s.ID), string(s.Role))
 	m := &measured{set: set, turns: set.Histogram("paxos_turn_messages", "Messages and queries handled, synced and "+
 		"sent in one turn of the loop. Bundled commands count as one.", metrics.Many)}
 	m.server.Batches, m.learners.Batches = &batches, &batches

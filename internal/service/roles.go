@@ -68,7 +68,7 @@ func (r *running) makeRole(ctx context.Context) error {
 	case paxos.ProposerRole:
 		r.makeProposer()
 	case paxos.LearnerRole:
-		return r.makeLearner(ctx)
+		return r.ofLearnerAlone(r.makeLearner(ctx))
 	case paxos.ClientRole:
 		r.makeSession()
 	default:

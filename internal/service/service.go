@@ -12,8 +12,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"runtime/debug"
-	"strings"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -24,7 +22,9 @@ import (
 	"paxos/internal/auditlog"
 	"paxos/internal/config"
 	"paxos/internal/httpbase"
+	"paxos/internal/local"
 	"paxos/internal/logging"
+	"paxos/internal/metrics"
 	"paxos/internal/node"
 	"paxos/internal/rest"
 	"paxos/internal/store"
@@ -48,6 +48,7 @@ const (
 // running is a node on its way up, at work, or on its way down.
 type running struct {
 	settings *config.Settings
+	machine  *machine // nil if the process has one node
 	log      *logrus.Entry
 	lock     *wal.DirLock
 	disk     *node.Disk
@@ -76,16 +77,24 @@ func Run(ctx context.Context, s *config.Settings, log io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if err = runNode(ctx, s, entry, nil); err == nil {
+		entry.Info(local.ToldToStop) // after all else
+	}
+	return err
+}
+
+// runNode runs a node, and starts it anew whenever it asks for that.
+func runNode(ctx context.Context, s *config.Settings, log *logrus.Entry, m *machine) error {
 	for {
-		r := newRunning(s, entry)
+		r := newRunning(s, log)
+		r.machine = m
 		err := r.run(ctx)
-		if _, again := errors.AsType[*restart](err); again && ctx.Err() == nil {
-			continue
-		} else if again || err == nil {
-			entry.Info("stopped") // after all else: local.ToldToStop
+		if _, again := errors.AsType[*restart](err); !again {
+			return withCause(err, s.Data)
+		}
+		if ctx.Err() != nil {
 			return nil
 		}
-		return withCause(err, s.Data)
 	}
 }
 
@@ -115,34 +124,13 @@ func (r *running) run(ctx context.Context) (err error) {
 	return r.serve(ctx)
 }
 
-// What a build outside a checkout stamps (-ldflags -X, see the Dockerfile): the
-// version, and the commit that was built.
-var stampedVersion, stampedCommit string
-
-// Version is the program's version and commit, as the build stamped them.
-func Version() string {
-	if stampedVersion != "" {
-		return strings.TrimSpace(stampedVersion + " " + short(stampedCommit))
-	}
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
-	}
-	version := info.Main.Version
-	for _, kv := range info.Settings {
-		if kv.Key == "vcs.revision" {
-			version += " " + short(kv.Value)
-		}
-	}
-	return version
-}
-
-// short is enough of a commit's name to find it.
-func short(commit string) string { return commit[:min(12, len(commit))] }
-
 // build makes the role and the loop around it.
 func (r *running) build(ctx context.Context) error {
-	r.measured = measure(r.settings)
+	newSet := metrics.New
+	if r.machine != nil {
+		newSet = metrics.NewOfMachine
+	}
+	r.measured = measure(r.settings, newSet)
 	if err := r.beginTrace(); err != nil {
 		return err
 	}
@@ -169,6 +157,9 @@ func (r *running) build(ctx context.Context) error {
 	}
 	if r.learner != nil {
 		opts.Keeper, opts.Admit = r.learner.disk.Keeper, r.learner.own(opts.Admit)
+	}
+	if r.machine != nil {
+		opts.Admit, r.parts.Host = r.hearingLives(opts.Admit), r.machine
 	}
 	if r.trace != nil {
 		opts.Tap = r.trace
@@ -209,22 +200,19 @@ func (r *running) openAuditLog() error {
 	return nil
 }
 
-// join starts gossip; from then on others may find this node.
-func (r *running) join() error {
+// join starts gossip, unless the machine has; from then on others may find this node.
+func (r *running) join() (err error) {
 	s := r.settings
-	if s.AdvertisesWildcard() {
-		r.log.Warnf("this node advertises %s, which works only on this machine: set --advertise HOST:PORT", s.Advertise)
+	if r.machine != nil {
+		r.gossip = r.machine.gossip
+	} else {
+		r.gossip, err = startGossip(s, r.log, gossip.Options{Node: s.ID, Role: s.Role, REST: s.Advertise})
 	}
-	if s.TLS.On() && s.GossipKeyFile == "" {
-		r.log.Warn("TLS does not cover gossip: without --gossip-key-file anybody who reaches its port may join")
-	}
-	g, err := gossip.Start(gossip.Options{Node: s.ID, Role: s.Role, Bind: s.GossipListen, Advertise: s.GossipAdvertise,
-		REST: s.Advertise, Label: s.Name, Seeds: s.Join, KeyFile: s.GossipKeyFile, Log: r.log, Fast: s.Local})
 	if err != nil {
-		return fmt.Errorf("gossip: %w", err)
+		return err
 	}
-	r.gossip, r.parts.Gossip = g, g
-	r.book.use(g)
+	r.parts.Gossip = r.gossip
+	r.book.use(r.gossip)
 	return nil
 }
 
@@ -242,10 +230,13 @@ func (r *running) serve(ctx context.Context) error {
 	r.parts.Hub.Handle(server.Take)
 	r.parts.Hub.OnRaise(func(version paxos.Number) error { return r.raiseDisk(ctx, version) })
 	r.hearOfTheGone()
+	if r.machine != nil {
+		defer r.machine.enter(r, server)()
+	}
 	loopCtx, stopLoop := context.WithCancel(context.Background())
 	defer stopLoop()
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.Go(func() error { return r.parts.Loop.Run(loopCtx) })
+	group.Go(func() error { return r.ofLearnerAlone(r.parts.Loop.Run(loopCtx)) })
 	group.Go(func() error { return server.Serve(r.listener) })
 	group.Go(func() error { r.watch(groupCtx); return nil })
 	group.Go(func() error { r.followFaults(groupCtx); return nil })
@@ -261,7 +252,7 @@ func (r *running) serve(ctx context.Context) error {
 	if r.learner != nil {
 		group.Go(func() error { return r.keepSnapshots(loopCtx) })
 		group.Go(func() error { return r.bindDisk(groupCtx) })
-		group.Go(func() error { return r.refuseOthers(groupCtx) })
+		group.Go(func() error { return r.ofLearnerAlone(r.refuseOthers(groupCtx)) })
 		group.Go(func() error { r.tellTime(groupCtx, server.Clock); return nil })
 	}
 	group.Go(func() error {
@@ -327,11 +318,10 @@ func (r *running) hearOfTheGone() {
 	})
 }
 
+// stopGossip stops the node's own gossip. That of a machine outlives its nodes.
 func (r *running) stopGossip(limit time.Duration) {
-	if r.gossip != nil {
-		ctx, cancel := context.WithTimeout(context.Background(), limit)
-		defer cancel()
-		_ = r.gossip.Stop(ctx)
+	if r.gossip != nil && r.machine == nil {
+		stopGossip(r.gossip, limit)
 	}
 }
 

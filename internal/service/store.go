@@ -23,6 +23,9 @@ func (r *running) makeStore() {
 		p.Reader.Asked, p.Logins = p.Measures.Asked, logins.New(p.Node, p.Reader)
 	case paxos.ClientRole:
 		p.Learners = learners.New(p.Node, p.Hub, p.Hub.Dialer, r.measured.learners)
+		if r.machine != nil {
+			p.Learners.Own = r.machine.reader.Load
+		}
 		p.Store, p.Logins = store.New(p.Node, p.Learners), logins.New(p.Node, p.Learners)
 		r.flat = flat.New(flat.Options{Writes: p.Store, Source: p.Learners, Logins: p.Logins, Version: p.Hub.Version})
 	}

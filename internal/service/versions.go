@@ -214,7 +214,7 @@ func (r *running) missing(version paxos.Number, now time.Time) []paxos.NodeID {
 func (l *learning) chores(machine *kv.Machine) func(paxos.LogTime) [][]byte {
 	return func(now paxos.LogTime) [][]byte {
 		bodies := machine.Chores(now, l.history)
-		if forget := machine.ForgetLast(); forget != nil && l.disk.Keeper.Stats().NoRoom {
+		if forget := machine.ForgetLast(); forget != nil && (l.disk.Keeper.Stats().NoRoom || l.state.isFull()) {
 			bodies = append(bodies, forget)
 		}
 		if raise := l.versions.proposed.Load(); raise != nil && raise.Version > machine.Version() {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"paxos/internal/config"
+	"paxos/internal/metrics"
 	"paxos/paxos"
 )
 
@@ -31,7 +32,7 @@ func wired(t *testing.T, role paxos.RoleName, flags ...string) reflect.Value {
 	log := logrus.New()
 	log.SetOutput(io.Discard)
 	r := newRunning(s, logrus.NewEntry(log))
-	r.measured = measure(s)
+	r.measured = measure(s, metrics.New)
 	defer r.close()
 	if err := r.makeRole(context.Background()); err != nil {
 		t.Fatal(err)

@@ -38,6 +38,9 @@ type Hub struct {
 	log    *logrus.Entry
 	handle func(paxos.Envelope) error
 
+	machine   *Machine // nil if the process has one node
+	neighbour Neighbour
+
 	mu      sync.RWMutex
 	links   map[paxos.NodeID]*link
 	inbound map[paxos.NodeID][]*stream
@@ -107,6 +110,13 @@ func (h *Hub) enqueue(q *sendQueue, m queuedMessage) {
 	}
 }
 
+// pass hands a message to the peer of an open stream: in memory if possible.
+func (h *Hub) pass(s *stream, m queuedMessage) {
+	if s.offer == nil || !s.offer(m.envelope) {
+		h.enqueue(s.queue, m)
+	}
+}
+
 func (h *Hub) send(m queuedMessage) {
 	e := &m.envelope
 	if slices.Contains(h.CutFrom(), e.To) {
@@ -123,18 +133,18 @@ func (h *Hub) send(m queuedMessage) {
 	}
 	switch {
 	case isForOneProcess(e.Message) && own == nil && len(in) > 0:
-		h.enqueue(in[len(in)-1].queue, m)
+		h.pass(in[len(in)-1], m)
 	case isForOneProcess(e.Message) && own != nil:
-		h.enqueue(own.queue, m)
+		h.pass(own, m)
 	case own != nil || len(in) > 0:
 		// On Kubernetes two processes may run under one id for a while. Both get the answer, and the ballot tells
 		// which of them asked.
 		if own != nil {
-			h.enqueue(own.queue, m)
+			h.pass(own, m)
 		}
 		for _, other := range in {
 			if own == nil || other.Start != own.Start {
-				h.enqueue(other.queue, m)
+				h.pass(other, m)
 			}
 		}
 	case l != nil:
@@ -194,12 +204,14 @@ func (h *Hub) Accept(c Connection) {
 		Header: http.Header{"Connection": {"Upgrade"}, "Upgrade": {Protocol}, HeaderFrom: {string(h.self)},
 			HeaderStart: {h.start}}}
 	h.SetVersions(answer.Header)
+	h.tellLives(c.Peer, answer.Header)
 	if err := answer.Write(c.Conn); err != nil {
 		_ = c.Conn.Close()
 		return
 	}
 	in := bufio.NewReaderSize(c.Buffered, readBuffer)
 	s := &stream{Connection: c, in: in, queue: newSendQueue(&h.Lost), handle: h.handle}
+	s.offer = h.machine.offerTo(s)
 	h.mu.Lock()
 	if h.ctx.Err() != nil {
 		h.mu.Unlock()

@@ -153,6 +153,7 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 	request.Header.Set(HeaderTo, string(l.to))
 	request.Header.Set(HeaderConfig, l.hub.config.String())
 	l.hub.SetVersions(request.Header)
+	l.hub.tellLives(l.to, request.Header)
 	s.told = versionIn(request.Header, HeaderVersion)
 	if err := request.Write(s.Conn); err != nil {
 		return err
@@ -178,6 +179,10 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 	if err := l.hub.checkAnswer(l.to, response.Header); err != nil {
 		return err
 	}
+	if err := l.hub.HearLives(l.to, response.Header); err != nil {
+		return err
+	}
 	s.Start = response.Header.Get(HeaderStart)
+	s.offer = l.hub.machine.offerTo(s)
 	return s.Conn.SetDeadline(time.Time{})
 }

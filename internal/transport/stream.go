@@ -41,6 +41,7 @@ type stream struct {
 	in     *bufio.Reader
 	queue  *sendQueue
 	handle func(paxos.Envelope) error
+	offer  func(paxos.Envelope) bool // nil unless the peer is in this process
 }
 
 // run reads and writes until one of them fails or ctx ends; it closes the connection. The error says what ended it.

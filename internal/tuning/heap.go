@@ -11,7 +11,7 @@ import (
 // a second to save a few megabytes; one with a large state would hold its size in
 // garbage. So the heap may grow by garbageBytes, or by minPercent if that is more.
 const (
-	garbageBytes = 64 << 20
+	garbageBytes = 16 << 20
 	minPercent   = 50
 	maxPercent   = 1600
 	percentStep  = 20 // percent by which the percentage must differ to be set
@@ -26,6 +26,7 @@ const (
 	returnBytes = 16 << 20
 	returnPart  = 8 // of what is live
 	returnPause = 10 * time.Second
+	pauseBytes  = 64 << 20 // of what is live, for which the pause is one returnPause longer
 )
 
 // heapSizes are in bytes.
@@ -89,5 +90,5 @@ func (t *heapTuner) countRest(allocated uint64) {
 // the more a collection costs, and the longer is the pause after the last one.
 func (t *heapTuner) shouldReturn(now time.Time, h heapSizes) bool {
 	return t.looksAtRest >= restLooks && !t.returned && h.held > h.live+max(returnBytes, h.live/returnPart) &&
-		now.Sub(t.returnedAt) >= returnPause*time.Duration(1+h.live/garbageBytes)
+		now.Sub(t.returnedAt) >= returnPause*time.Duration(1+h.live/pauseBytes)
 }

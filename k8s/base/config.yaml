@@ -39,7 +39,7 @@ data:
   PAXOS_HEARTBEAT: 50ms
 
   # Limits: the same on all nodes.
-  PAXOS_WINDOW: "4"
+  PAXOS_WINDOW: "64"
   PAXOS_MAX_VALUE_BYTES: "1048576"
   PAXOS_MAX_KEY_BYTES: "4096"
   PAXOS_MAX_OPERATIONS: "1024"
@@ -60,6 +60,8 @@ data:
   PAXOS_SNAPSHOT_SLOTS: "100000"
   PAXOS_HISTORY_REVISIONS: "200000"
   PAXOS_HISTORY_BYTES: "268435456"
+  # 0 stands for half of the container's memory limit.
+  PAXOS_STATE_LIMIT_BYTES: "0"
   # How long all nodes must have run a newer release before there is no way back.
   PAXOS_RAISE_AFTER: 10m0s
   # How long an acceptor's disk must be lost or damaged before a new one takes its place.

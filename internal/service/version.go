@@ -1,0 +1,31 @@
+package service
+
+import (
+	"runtime/debug"
+	"strings"
+)
+
+// What a build outside a checkout stamps (-ldflags -X, see the Dockerfile): the
+// version, and the commit that was built.
+var stampedVersion, stampedCommit string
+
+// Version is the program's version and commit, as the build stamped them.
+func Version() string {
+	if stampedVersion != "" {
+		return strings.TrimSpace(stampedVersion + " " + short(stampedCommit))
+	}
+	info, ok := debug.ReadBuildInfo()
+	if !ok {
+		return "unknown"
+	}
+	version := info.Main.Version
+	for _, kv := range info.Settings {
+		if kv.Key == "vcs.revision" {
+			version += " " + short(kv.Value)
+		}
+	}
+	return version
+}
+
+// short is enough of a commit's name to find it.
+func short(commit string) string { return commit[:min(12, len(commit))] }

@@ -1,0 +1,98 @@
+package transport
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"sync"
+
+	"paxos/paxos"
+)
+
+// HeaderLife carries a paxos.Remembered, as JSON, when a stream opens between an acceptor and a node of another
+// machine. It says what the acceptor's machine has heard of the other machine's acceptor.
+const HeaderLife = "Paxos-Life"
+
+// Machine is what the hubs of one process share. The zero value is ready.
+//
+// Two of these hubs open a stream as usual, so it has the checks, the versions and the end of any stream. But they
+// hand their messages over in memory. Only a message that finds the receiver's inbox full takes the stream, which
+// bounds its queue and never makes the sender wait.
+type Machine struct {
+	mu    sync.Mutex
+	hubs  map[paxos.NodeID]*Hub
+	lives paxos.Lives
+}
+
+// Neighbour has the functions by which a hub passes things to its own node. They are set before the first Send.
+type Neighbour struct {
+	// Offer takes a message from the same process if it can do so without waiting.
+	Offer func(paxos.Envelope) bool
+	// Remember passes on another machine's HeaderLife. It may wait. It is nil for roles that count no votes.
+	Remember func(paxos.Remembered) error
+}
+
+// Join makes h one of the machine's hubs, in place of an earlier hub of the same node.
+func (m *Machine) Join(h *Hub, n Neighbour) {
+	h.machine, h.neighbour = m, n
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.hubs == nil {
+		m.hubs = map[paxos.NodeID]*Hub{}
+	}
+	m.hubs[h.self] = h
+}
+
+// offerTo returns the Offer of a stream's peer, or nil if the peer is another process.
+func (m *Machine) offerTo(s *stream) func(paxos.Envelope) bool {
+	if m == nil {
+		return nil
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if h := m.hubs[s.Peer]; h != nil && h.start == s.Start {
+		return h.neighbour.Offer
+	}
+	return nil
+}
+
+// Hear notes the Life in a message that a node of this machine has received, if c lists the sender's disk.
+func (m *Machine) Hear(e paxos.Envelope, c *paxos.Configuration) {
+	store, life := paxos.LifeIn(e.Message)
+	if life.Starts == 0 || c == nil || !c.Lists(paxos.StoreOf{Acceptor: e.From, Store: store}) {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.lives.Hear(e.From, store, life)
+}
+
+// tellLives sets HeaderLife, if this node is a machine's acceptor.
+func (h *Hub) tellLives(peer paxos.NodeID, header http.Header) {
+	if h.machine == nil || h.self != h.self.Neighbour(paxos.AcceptorRole) {
+		return
+	}
+	h.machine.mu.Lock()
+	defer h.machine.mu.Unlock()
+	for _, r := range h.machine.lives.Of(peer.Neighbour(paxos.AcceptorRole)) {
+		text, _ := json.Marshal(r) // numbers and strings always encode
+		header.Add(HeaderLife, string(text))
+	}
+}
+
+// HearLives passes an acceptor's HeaderLife to this node. Call it before the stream carries any message.
+func (h *Hub) HearLives(peer paxos.NodeID, header http.Header) error {
+	if h.neighbour.Remember == nil || peer != peer.Neighbour(paxos.AcceptorRole) {
+		return nil
+	}
+	for _, text := range header.Values(HeaderLife) {
+		var r paxos.Remembered
+		if json.Unmarshal([]byte(text), &r) != nil || r.Disk.Acceptor != h.self.Neighbour(paxos.AcceptorRole) {
+			return fmt.Errorf("header %s does not describe this machine's acceptor", HeaderLife)
+		}
+		if err := h.neighbour.Remember(r); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,31 @@
+package tuning
+
+import (
+	"math"
+	"os"
+	"runtime/debug"
+	"sync"
+
+	"github.com/KimMachineGun/automemlimit/memlimit"
+)
+
+// Memory returns how many bytes this process may use: the limit of its cgroup, or the machine's memory if that is
+// less. It returns 0 if neither is known.
+var Memory = sync.OnceValue(func() (least int64) {
+	for _, read := range []memlimit.Provider{memlimit.FromCgroup, memlimit.FromSystem} {
+		if n, err := read(); err == nil && n > 0 && n <= math.MaxInt64 && (least == 0 || int64(n) < least) {
+			least = int64(n)
+		}
+	}
+	return least
+})
+
+// limitPercent is the share of Memory near which the collector runs more often, whatever room the heap was given.
+const limitPercent = 90
+
+// limitHeap sets the runtime's soft memory limit, unless the operator has.
+func limitHeap() {
+	if n := Memory(); n > 0 && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetMemoryLimit(n / 100 * limitPercent)
+	}
+}
