@@ -197,3 +197,11 @@ func CheckName(what, name string) error {
 	}
 	return nil
 }
+
+// OfMachine returns the nodes that a machine's certificate names.
+func OfMachine(name string) (nodes []Node) {
+	for _, role := range paxos.Roles() {
+		nodes = append(nodes, Node{Role: role, ID: paxos.NodeOf(name, role)})
+	}
+	return nodes
+}

@@ -222,9 +222,10 @@ func verbFirst(args []string) []string {
 // node runs one node with the code of the roles' programs, so that a local cluster needs only paxosctl.
 func node() *cobra.Command {
 	cmd := &cobra.Command{Use: "node", Short: "Runs one proposer, acceptor, learner or client service.", Hidden: true}
-	for _, role := range []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole} {
+	for _, role := range paxos.Roles() {
 		cmd.AddCommand(service.Command(role))
 	}
+	cmd.AddCommand(service.MachineCommand())
 	return cli.Group(cmd)
 }
 

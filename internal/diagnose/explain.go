@@ -32,6 +32,7 @@ type Explanation struct {
 	formed formation
 	voters []paxos.NodeID // the acceptors that are on the acceptors' disks, nil if none tells
 
+	fullState  string   // why a learner's state is over its limit, or ""
 	unanswered []string // client services whose writes get no answer
 }
 
@@ -113,7 +114,7 @@ func (e Explanation) FirstCommand() string {
 
 // Explain draws conclusions from st. It uses c only if the nodes run different versions.
 func Explain(ctx context.Context, c *client.Client, st Status, on Platform) Explanation {
-	e := Explanation{on: on, Leader: st.Leader, Restore: []Remedy{}}
+	e := Explanation{on: on, Leader: st.Leader, Restore: []Remedy{}, fullState: st.FullState()}
 	byRole := map[paxos.RoleName]*[]Node{paxos.AcceptorRole: &e.Acceptors, paxos.ProposerRole: &e.Proposers,
 		paxos.LearnerRole: &e.Learners, paxos.ClientRole: &e.Clients}
 	for _, list := range byRole {
@@ -134,7 +135,7 @@ func Explain(ctx context.Context, c *client.Client, st Status, on Platform) Expl
 			if x.Why = n.Health.Why; err != nil {
 				x.Why = "its state cannot be read: " + err.Error()
 			}
-		} else if x.Why = n.Problem; x.State != "" {
+		} else if x.Why = n.Problem; x.State != "" && st.stopped(n.ID) == "" {
 			x.Why = x.State
 		}
 		if list := byRole[n.Role]; list != nil {

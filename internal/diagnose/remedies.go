@@ -77,15 +77,29 @@ func (e *Explanation) suggestRemedies() {
 			e.add("", fmt.Sprintf("%s has no room: %s", x.ID, describeDisk(x.disk)))
 		}
 	}
+	e.suggestForLearners()
+	e.suggestRecovery()
+	if e.unanswered != nil {
+		e.add("", "bring all nodes to one version; the documentation of an incompatible release says how")
+	}
+}
+
+// snapshotsOnDisk is how many snapshots a learner's volume must hold: two that it keeps, and one that it writes.
+const snapshotsOnDisk = 3
+
+func (e *Explanation) suggestForLearners() {
+	if e.fullState != "" {
+		e.add("", e.fullState)
+	}
 	for _, x := range e.Learners {
 		if x.role.Behind > 0 {
 			e.add("", fmt.Sprintf("%s lacks slots that the acceptors have truncated: it needs a snapshot from a "+
 				"running learner, or its own former directory", x.ID))
 		}
-	}
-	e.suggestRecovery()
-	if e.unanswered != nil {
-		e.add("", "bring all nodes to one version; the documentation of an incompatible release says how")
+		if d := x.disk; d != nil && !d.Full && d.Size > 0 && d.Size < snapshotsOnDisk*d.State {
+			e.add("", fmt.Sprintf("give %s a larger volume: it has %s, and snapshots need three times the state of %s",
+				x.ID, human.Bytes(d.Size), human.Bytes(d.State)))
+		}
 	}
 }
 

@@ -38,6 +38,11 @@ func Examine(nodes []Target, ask func(Target) NodeStatus) Status {
 		asking.Go(func() { st.Nodes[i] = ask(t) })
 	}
 	asking.Wait()
+	for i, n := range st.Nodes {
+		if why := st.stopped(n.ID); why != "" && n.Health == nil {
+			st.Nodes[i].Problem = why
+		}
+	}
 	st.FindLeader()
 	return st
 }
@@ -79,6 +84,29 @@ func (st Status) FullDisks() (full []paxos.NodeID, hint string) {
 		}
 	}
 	return full, hint
+}
+
+// FullState returns why a learner's state is over its limit, or "".
+func (st Status) FullState() string {
+	for _, n := range st.Nodes {
+		if n.Health != nil && n.Disk() != nil && n.Disk().StateFull != "" {
+			return n.Disk().StateFull
+		}
+	}
+	return ""
+}
+
+// FullStateSentence says what a full state means for users.
+const FullStateSentence = "the state is over its limit: nothing can be written, only deleted and compacted"
+
+// stopped returns why a node has stopped for good, as another node of its machine says, or "".
+func (st Status) stopped(id paxos.NodeID) string {
+	for _, n := range st.Nodes {
+		if n.Health != nil && n.Health.Stopped[id] != "" {
+			return "it has stopped, while its machine runs: " + n.Health.Stopped[id]
+		}
+	}
+	return ""
 }
 
 func (n NodeStatus) Full(st Status) bool {

@@ -27,6 +27,8 @@ func (e *Explanation) writes() verdict {
 		return no("%s leads, but %s", leader.ID, e.describeShortfall(leader.answering()))
 	case e.fullAcceptors() != "":
 		return no("the disk of %s has little room left; only deletes and compaction are accepted", e.fullAcceptors())
+	case e.fullState != "":
+		return no("%s", FullStateSentence)
 	case len(ready(e.Learners)) == 0:
 		return no("no learner is ready, so writes cannot be confirmed%s", reasonsNotReady(e.Learners))
 	case len(ready(e.Clients)) == 0:

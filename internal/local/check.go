@@ -34,20 +34,36 @@ func (c *Cluster) Check() error {
 	if bad != nil {
 		return bad
 	}
-	for _, n := range c.nodes {
-		own := flags(n.Role)
-		err := parse(own.set, c.arguments(n)[1:])
-		if c.opts.TLS { // the certificates may not be made yet
-			own.settings.TLS = config.TLS{}
-		}
-		if err == nil {
-			err = own.settings.Check()
-		}
-		if err != nil {
-			return fmt.Errorf("%s: %w", n.ID, err)
+	for _, n := range c.processes(c.nodes) {
+		if err := c.checkProcess(n); err != nil {
+			return fmt.Errorf("%s: %w", ProcessOf(n.ID), err)
 		}
 	}
 	return nil
+}
+
+func (c *Cluster) checkProcess(n Node) error {
+	own := flags(n.Role)
+	check := own.settings.Check
+	if n.ID.Machine() != "" {
+		own.set = newFlagSet()
+		m := config.MachineFlags(own.set)
+		own.settings, check = m.Common, m.Check
+	}
+	if err := parse(own.set, c.arguments(n)[1:]); err != nil {
+		return err
+	}
+	if c.opts.TLS { // the certificates may not be made yet
+		own.settings.TLS = config.TLS{}
+	}
+	return check()
+}
+
+func newFlagSet() *pflag.FlagSet {
+	set := pflag.NewFlagSet("", pflag.ContinueOnError)
+	set.SetOutput(io.Discard)
+	set.Usage = func() {}
+	return set
 }
 
 // flagged are a node's flags and what they say.
@@ -57,18 +73,14 @@ type flagged struct {
 }
 
 func flags(role paxos.RoleName) flagged {
-	set := pflag.NewFlagSet(string(role), pflag.ContinueOnError)
-	set.SetOutput(io.Discard)
-	set.Usage = func() {}
+	set := newFlagSet()
 	return flagged{set, config.Flags(set, role)}
 }
 
 // everyFlag has the flags of all roles.
 func everyFlag() *pflag.FlagSet {
-	all := pflag.NewFlagSet("", pflag.ContinueOnError)
-	all.SetOutput(io.Discard)
-	all.Usage = func() {}
-	for _, role := range []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole} {
+	all := newFlagSet()
+	for _, role := range roles {
 		all.AddFlagSet(flags(role).set)
 	}
 	return all

@@ -84,7 +84,9 @@ const (
 // the seeds, which their disks remember.
 func (c *Cluster) checkVoters() error {
 	old, found, err := Saved(c.opts.Dir)
-	if err == nil && found && old.Acceptors != c.opts.Acceptors {
+	if err == nil && found && old.Machines != c.opts.Machines {
+		err = &ShapeError{c.opts.Dir, old.Machines}
+	} else if err == nil && found && old.Acceptors != c.opts.Acceptors {
 		err = fmt.Errorf("the cluster in %s has %d acceptors, not %d: a restart cannot change the number, "+
 			"because the members are recorded on the acceptors' disks",
 			c.opts.Dir, old.Acceptors, c.opts.Acceptors)
@@ -95,7 +97,7 @@ func (c *Cluster) checkVoters() error {
 // Remove forgets nodes that do not run, and deletes their data directories.
 func (c *Cluster) Remove(ids ...paxos.NodeID) error {
 	for _, id := range ids {
-		if err := os.RemoveAll(c.DataDir(id)); err != nil {
+		if err := os.RemoveAll(c.DataDir(ProcessOf(id))); err != nil {
 			return err
 		}
 	}
@@ -168,12 +170,15 @@ func (c *Cluster) Node(id paxos.NodeID) (Node, bool) {
 
 // LogFile is where a node's standard error goes.
 func (c *Cluster) LogFile(id paxos.NodeID) string {
-	return filepath.Join(c.opts.Dir, "log", string(id)+".log")
+	return filepath.Join(c.opts.Dir, "log", string(ProcessOf(id))+".log")
 }
 
 // DataDir is where an acceptor remembers, and where a learner keeps its
 // snapshots.
 func (c *Cluster) DataDir(id paxos.NodeID) string {
+	if machine := id.Machine(); machine != "" {
+		return filepath.Join(c.opts.Dir, "data", machine, strings.TrimPrefix(string(id), machine+"-"))
+	}
 	return filepath.Join(c.opts.Dir, "data", string(id))
 }
 

@@ -132,7 +132,7 @@ func (f *Faults) edit(change func([]Fault) []Fault) error {
 	if err != nil {
 		return err
 	}
-	for _, n := range c.nodes {
+	for _, n := range c.processes(c.nodes) {
 		err = errors.Join(err, c.signal(n, FaultsChanged))
 	}
 	return err
@@ -173,6 +173,9 @@ func (f *Faults) Inject(ctx context.Context, fault Fault) (Fault, error) {
 // completeFault checks a fault, and sets its ID and defaults.
 func (c *Cluster) completeFault(f *Fault) error {
 	f.ID, f.Nodes, f.From = rand.Text(), paxos.Union(f.Nodes), paxos.Union(f.From)
+	if f.Kind == Kill || f.Kind == Stop || f.Kind == Pause {
+		f.Nodes = NodesOf(f.Nodes...)
+	}
 	named := func(id paxos.NodeID) bool { return slices.Contains(f.Nodes, id) }
 	if len(f.Nodes) == 0 {
 		return fmt.Errorf("%w: no node is named", ErrBadFault)

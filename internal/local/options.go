@@ -38,12 +38,14 @@ type Options struct {
 	Acceptors int `json:"acceptors"`
 	Learners  int `json:"learners"`
 	Clients   int `json:"clients"`
+	// Machines, if not 0, is how many machines the cluster begins with in place of single nodes: m1, m2 and so on.
+	Machines int `json:"machines,omitempty"`
 	// Added are nodes that the cluster did not begin with, and Removed those of the first that do not run any more.
 	Added   []paxos.NodeID `json:"added,omitempty"`
 	Removed []paxos.NodeID `json:"removed,omitempty"`
 }
 
-// Node is one process of the cluster, running or not.
+// Node is one node of the cluster, running or not. It has its own process, unless its id names a machine.
 type Node struct {
 	ID   paxos.NodeID
 	Role paxos.RoleName
@@ -72,6 +74,9 @@ func (o Options) complete() (Options, error) {
 		return o, err
 	}
 	o.Dir = dir
+	if o.Machines < 0 || o.Machines > mostMachines {
+		return o, fmt.Errorf("%d machines: 1 to %d are possible", o.Machines, mostMachines)
+	}
 	for _, n := range []struct {
 		what string
 		many *int
@@ -84,22 +89,25 @@ func (o Options) complete() (Options, error) {
 			return o, fmt.Errorf("%d %s: 1 to %d are possible on one machine", *n.many, n.what, mostNodes)
 		}
 	}
-	if last := 6000 + o.Clients + o.PortOffset + gossipBeyond; o.PortOffset < -2000 || last > 65535 {
+	if last := 6000 + max(o.Clients, o.Machines) + o.PortOffset + gossipBeyond; o.PortOffset < -2000 || last > 65535 {
 		return o, fmt.Errorf("port offset %d: ports from %d to %d would be needed", o.PortOffset, 3001+o.PortOffset, last)
 	}
 	return o, nil
 }
 
 // roles are in the order in which values pass them. The ports of each begin 1000 above those of the one before.
-var roles = []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
+var roles = paxos.Roles()
 
 const firstPorts = 3000
 
 // first lists the nodes that the cluster began with.
 func (o Options) first() (list []Node) {
 	for r, many := range []int{o.Proposers, o.Acceptors, o.Learners, o.Clients} {
-		for i := 1; i <= many; i++ {
+		for i := 1; i <= many && o.Machines == 0; i++ {
 			list = append(list, o.node(r, i))
+		}
+		for i := 1; i <= o.Machines; i++ {
+			list = append(list, o.machineNode(r, i))
 		}
 	}
 	return list
@@ -109,8 +117,14 @@ func (o Options) first() (list []Node) {
 func (o Options) nodes() (list []Node) {
 	first := o.first()
 	for r := range roles {
+		var possible []Node
 		for i := 1; i <= mostNodes; i++ {
-			n := o.node(r, i)
+			possible = append(possible, o.node(r, i))
+		}
+		for i := 1; i <= mostMachines; i++ {
+			possible = append(possible, o.machineNode(r, i))
+		}
+		for _, n := range possible {
 			if slices.Contains(o.Added, n.ID) || slices.Contains(first, n) && !slices.Contains(o.Removed, n.ID) {
 				list = append(list, n)
 			}
@@ -152,12 +166,13 @@ func (p frontPorts) address(number, offset int) string {
 
 // With gives the options of the cluster with these nodes too.
 func (o Options) With(ids ...paxos.NodeID) (Options, error) {
+	ids = NodesOf(ids...)
 	o.Added = paxos.Union(o.Added, ids)
 	have := o.nodes()
 	for _, id := range ids {
 		if !slices.ContainsFunc(have, func(n Node) bool { return n.ID == id }) {
-			return o, fmt.Errorf("%q is not a local node id: use a role and a number from 1 to %d, such as acceptor4",
-				string(id), mostNodes)
+			return o, fmt.Errorf("%q is not a local node id: use a role and a number from 1 to %d, such as acceptor4, "+
+				"or a machine from m1 to m%d", string(id), mostNodes, mostMachines)
 		}
 	}
 	return o, nil

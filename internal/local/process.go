@@ -43,7 +43,7 @@ type process struct {
 }
 
 func (c *Cluster) pidFile(id paxos.NodeID) string {
-	return filepath.Join(c.opts.Dir, "run", string(id)+".pid")
+	return filepath.Join(c.opts.Dir, "run", string(ProcessOf(id))+".pid")
 }
 
 // recorded gives what the pid file says, whether or not that process lives.

@@ -105,9 +105,9 @@ func (c *Cluster) Start(ids ...paxos.NodeID) error {
 			return err
 		}
 	}
-	for _, n := range missing {
+	for _, n := range c.processes(missing) {
 		if err := c.launch(n); err != nil {
-			return fmt.Errorf("%s: %w", n.ID, err)
+			return fmt.Errorf("%s: %w", ProcessOf(n.ID), err)
 		}
 	}
 	return c.save()
@@ -178,6 +178,9 @@ func (c *Cluster) arguments(n Node) []string {
 	if c.opts.TLS {
 		args = append(args, c.Secrets().Arguments(n.ID)...)
 	}
+	if n.ID.Machine() != "" {
+		return slices.Concat(args, c.opts.Args, []string{"--data", c.DataDir(ProcessOf(n.ID))}, c.opts.AcceptorArgs)
+	}
 	args = append(args, knownTo(n.Role, c.opts.Args)...) // a user's own --gossip-key-file counts more
 	switch n.Role {
 	case paxos.AcceptorRole:
@@ -188,7 +191,8 @@ func (c *Cluster) arguments(n Node) []string {
 	return args
 }
 
-// Arguments are the role of a node, and the flags that say who it is and who all are.
+// Arguments are the role of a node, and the flags that say who it is and who all are. For the client service of a
+// machine, they are those of the machine.
 func Arguments(n Node, all []Node) []string {
 	var seeds, acceptors, learners []string
 	for _, other := range all {
@@ -200,9 +204,13 @@ func Arguments(n Node, all []Node) []string {
 			learners = append(learners, string(other.ID))
 		}
 	}
-	return []string{string(n.Role), "--id", string(n.ID), "--listen", n.Address, "--advertise", n.Address,
-		"--gossip-listen", n.Gossip, "--gossip-advertise", n.Gossip, "--local", "--join", strings.Join(seeds, ","),
-		"--acceptors", strings.Join(acceptors, ","), "--learners", strings.Join(learners, ",")}
+	own := []string{string(n.Role), "--id", string(n.ID), "--listen", n.Address, "--advertise", n.Address}
+	if n.ID.Machine() != "" {
+		own = machineArguments(n, all)
+	}
+	return append(own, "--gossip-listen", n.Gossip, "--gossip-advertise", n.Gossip, "--local",
+		"--join", strings.Join(paxos.Union(seeds), ","),
+		"--acceptors", strings.Join(acceptors, ","), "--learners", strings.Join(learners, ","))
 }
 
 // environment is this process's, without what would send a local node

@@ -39,8 +39,9 @@ func (d Secrets) GossipKeyFile() string { return filepath.Join(string(d.Director
 
 // Arguments are the flags with which a node uses the secrets.
 func (d Secrets) Arguments(id paxos.NodeID) []string {
-	return []string{"--tls-ca", d.AuthorityFile(), "--tls-cert", d.Certificate(string(id)),
-		"--tls-key", d.Key(string(id)), "--gossip-key-file", d.GossipKeyFile()}
+	name := string(ProcessOf(id))
+	return []string{"--tls-ca", d.AuthorityFile(), "--tls-cert", d.Certificate(name),
+		"--tls-key", d.Key(name), "--gossip-key-file", d.GossipKeyFile()}
 }
 
 // Operator gives the files of the operator.
@@ -110,8 +111,11 @@ func (d Secrets) Make(nodes []Node) error {
 	}
 	for _, n := range nodes {
 		node := []certs.Node{{Role: n.Role, ID: n.ID}}
+		if machine := n.ID.Machine(); machine != "" {
+			node = certs.OfMachine(machine)
+		}
 		template, err := certs.ForNodes(certs.DefaultCluster, node, certs.LocalHosts)
-		if err := missing(string(n.ID), template, err); err != nil {
+		if err := missing(string(ProcessOf(n.ID)), template, err); err != nil {
 			return err
 		}
 	}

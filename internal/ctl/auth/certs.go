@@ -44,7 +44,7 @@ there. NAME.crt and NAME.key go to their owner. To revoke a certificate, replace
   paxosctl certs node proposer1 acceptor1 learner1 client1 --host paxos.example.org
   paxosctl certs operator alice
   paxosctl certs show`,
-	}, certsInit(pr), certsNode(pr), certsUser(pr), certsOperator(pr), certsRenew(pr), certsShow(pr))
+	}, certsInit(pr), certsNode(pr), certsMachine(pr), certsUser(pr), certsOperator(pr), certsRenew(pr), certsShow(pr))
 }
 
 // flags adds the shared flags. days is the default of --days, or 0 to omit the flag.

@@ -74,6 +74,9 @@ func checkUsable(env *cli.Env, st diagnose.Status) error {
 		return exit.Errorf(exit.Unavailable, cmp.Or(startHint(env, st.Silent(paxos.ClientRole)),
 			"start a client service"), "no client service answers: nothing can be written or read")
 	}
+	if why := st.FullState(); why != "" {
+		return exit.Errorf(exit.Unavailable, why, "%s", diagnose.FullStateSentence)
+	}
 	if full, hint := st.FullDisks(); len(full) > 0 {
 		return exit.Errorf(exit.Unavailable, hint, "%s", diagnose.DescribeFull(full))
 	}

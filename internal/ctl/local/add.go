@@ -17,8 +17,8 @@ import (
 func localAdd(dir *cli.LocalDir) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "add NODE...", Short: "Starts additional nodes.",
-		Long: `NODE is a role and a number, such as acceptor4, which determine its port. An acceptor or learner
-then waits for paxosctl member add. Other nodes take part at once.`,
+		Long: `NODE is a role and a number, such as acceptor4, which determine its port; or a machine, such as m4.
+An acceptor or learner then waits for paxosctl member add. Other nodes take part at once.`,
 		Example: "  paxosctl local add acceptor4 acceptor5\n  paxosctl member add acceptor4 acceptor5",
 		Args:    cli.NodeArgs,
 	}
@@ -28,7 +28,7 @@ then waits for paxosctl member add. Other nodes take part at once.`,
 		if _, err := dir.RequireCluster(); err != nil {
 			return err
 		}
-		ids := paxos.Union(cli.NodeIDs(args))
+		ids := local.NodesOf(cli.NodeIDs(args)...)
 		ctx, cancel := context.WithTimeout(cmd.Context(), startTimeout)
 		defer cancel()
 		c, err := startNodes(ctx, dir, ids, ids)
@@ -97,7 +97,8 @@ func refuseNeeded(ctx context.Context, c *local.Cluster, ids []paxos.NodeID) err
 			return exit.Errorf(exit.Conflict, "nothing was changed; paxosctl member list shows which nodes are missing",
 				"%s is needed until the change of members is complete", id)
 		case newest.ListsAcceptor(id) || newest.ListsLearner(id):
-			return exit.Errorf(exit.Conflict, "nothing was changed; paxosctl member remove "+string(id),
+			return exit.Errorf(exit.Conflict, "nothing was changed; paxosctl member remove "+
+				string(local.ProcessOf(id)),
 				"%s is a member", id)
 		}
 	}

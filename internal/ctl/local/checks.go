@@ -31,7 +31,7 @@ func (u *upCmd) checkCertificates() error {
 	}
 	paths := []string{files.Certificate}
 	for _, n := range u.cluster.Nodes() {
-		paths = append(paths, dir.Certificate(string(n.ID)))
+		paths = append(paths, dir.Certificate(string(local.ProcessOf(n.ID))))
 	}
 	for _, path := range paths {
 		if list, err := certs.Read(path); err == nil && time.Now().After(list[0].NotAfter) {

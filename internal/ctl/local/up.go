@@ -24,15 +24,16 @@ import (
 
 type upCmd struct {
 	*cli.LocalDir
-	cluster *local.Cluster
-	detach  bool
-	unsafe  bool
-	blank   bool
-	offset  int
-	tls     bool
-	timeout time.Duration
-	before  map[paxos.NodeID]bool // nodes that ran already
-	begun   time.Time
+	cluster  *local.Cluster
+	detach   bool
+	unsafe   bool
+	blank    bool
+	offset   int
+	tls      bool
+	machines int
+	timeout  time.Duration
+	before   map[paxos.NodeID]bool // nodes that ran already
+	begun    time.Time
 }
 
 func localUp(dir *cli.LocalDir) *cobra.Command {
@@ -45,7 +46,10 @@ returns.
 
 Flags after -- go to every node (see "paxosctl node proposer --help"). They are remembered until "up
 --" clears them.`,
-		Example: "  paxosctl local up\n  paxosctl local up --detach --data /var/tmp/paxos --port-offset 100\n  paxosctl local up --detach -- --log-level debug",
+		Example: `  paxosctl local up
+  paxosctl local up --machines 3
+  paxosctl local up --detach --data /var/tmp/paxos --port-offset 100
+  paxosctl local up --detach -- --log-level debug`,
 	}
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if at := cmd.ArgsLenAtDash(); len(args) > 0 && at != 0 {
@@ -57,6 +61,8 @@ Flags after -- go to every node (see "paxosctl node proposer --help"). They are 
 	cmd.Flags().BoolVar(&u.blank, "blank", false,
 		"do not initialise the cluster, for paxosctl restore")
 	cmd.Flags().IntVar(&u.offset, "port-offset", 0, "added to every port (default: as last time, at first 0)")
+	cmd.Flags().IntVar(&u.machines, "machines", 0,
+		"run this many processes, each with all four roles (default: as last time, at first ten single nodes)")
 	cmd.Flags().BoolVar(&u.tls, "tls", false,
 		"use TLS, with new certificates in DIR/certs (default: as last time)")
 	cmd.Flags().BoolVar(&u.unsafe, "allow-unsafe-filesystem", false,
@@ -92,6 +98,12 @@ func (u *upCmd) prepare(cmd *cobra.Command, args []string) error {
 	}
 	if cmd.Flags().Changed("tls") {
 		opts.TLS = u.tls
+	}
+	if cmd.Flags().Changed("machines") {
+		if opts.Machines = u.machines; known && opts.Machines != saved.Machines {
+			return exit.Errorf(exit.Conflict, "choose another directory with --data, or add machines with "+
+				"paxosctl local add", "%w", &local.ShapeError{Dir: u.Data, Machines: saved.Machines})
+		}
 	}
 	if cmd.ArgsLenAtDash() == 0 {
 		opts.Args = args
@@ -318,12 +330,13 @@ func (u *upCmd) printNextSteps(list []NodeRow) {
 			one = r.Address
 		}
 	}
+	victim := local.ProcessOf(u.cluster.Of(paxos.AcceptorRole)[0].ID)
 	if strings.HasPrefix(one, "https://") {
 		u.Note("\nSee the cluster: %s ui%s", self, at)
 	} else {
 		u.Note("\nSee the cluster: http://%s/ui/", one)
 	}
-	u.Note("\nNext:\n  %s send%s teste123\n  %s read%s\n  %s local kill%s acceptor1", self, at, self, at, self, at)
+	u.Note("\nNext:\n  %s send%s teste123\n  %s read%s\n  %s local kill%s %s", self, at, self, at, self, at, victim)
 	u.Note("  curl -s%s -X POST %s/send -d '{\"value\":\"teste123\"}'", u.curlFlags(), one)
 	if u.detach || len(u.before) > 0 {
 		u.Note("  %s local down%s", self, at)
@@ -337,51 +350,4 @@ func (u *upCmd) curlFlags() string {
 	}
 	return " --cacert " + human.Quote(files.Authorities) + " --cert " + human.Quote(files.Certificate) + " --key " +
 		human.Quote(files.Key)
-}
-
-// supervise reports changes of nodes until ctx ends, then stops the nodes.
-func (u *upCmd) supervise(ctx context.Context) {
-	last := map[paxos.NodeID]local.State{}
-	for _, n := range u.cluster.Nodes() {
-		last[n.ID] = u.cluster.State(n.ID)
-	}
-	ticker := time.NewTicker(watchEvery)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			u.Note("")
-			u.stopStarted()
-			return
-		case <-ticker.C:
-		}
-		left := len(last)
-		for _, n := range u.cluster.Nodes() {
-			now := u.cluster.State(n.ID)
-			if now.Status == local.Stopped {
-				left--
-			}
-			if now.Status != last[n.ID].Status || now.PID != last[n.ID].PID {
-				u.noteChange(n.ID, now)
-				last[n.ID] = now
-			}
-		}
-		if left == 0 {
-			u.Note("no node is left")
-			return
-		}
-	}
-}
-
-const watchEvery = 250 * time.Millisecond
-
-func (u *upCmd) noteChange(id paxos.NodeID, now local.State) {
-	switch {
-	case now.Status == local.Stopped && now.Hint != "":
-		u.Note("%s has ended: %s (%s starts it again)", id, now.Hint, u.LocalCommand("start", []paxos.NodeID{id}))
-	case now.Status == local.Running:
-		u.Note("%s is running (process %d)", id, now.PID)
-	default:
-		u.Note("%s is %s", id, now.Status)
-	}
 }

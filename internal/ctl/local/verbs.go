@@ -21,6 +21,7 @@ type verb struct {
 	do          nodeVerb
 	runs        bool         // the nodes must run
 	leader      bool         // "leader" may stand for a node
+	part        bool         // it may act on one node of a machine, without the others
 	none        local.Status // those in this state are meant if none is named; "" if some must be
 }
 
@@ -41,7 +42,7 @@ func verbCommand(dir *cli.LocalDir, v verb) *cobra.Command {
 		cmd.Example = "  paxosctl local kill acceptor1\n  paxosctl local kill leader"
 	}
 	if v.leader {
-		cmd.Long = `NODE may be "leader".`
+		cmd.Long = `NODE may be "leader", or a machine such as m1. The nodes of a machine share one process.`
 	}
 	cmd.ValidArgsFunction = dir.CompleteNodes(v.leader)
 	dir.DataFlag(cmd)
@@ -179,12 +180,14 @@ func resolveNodes(dir *cli.LocalDir, cmd *cobra.Command, v verb, args []string) 
 			if id, err = findLeader(cmd.Context(), dir, c); err != nil {
 				return nil, nil, err
 			}
-		} else if _, ok := c.Node(id); !ok {
+		}
+		named := local.NodesOf(id)
+		if _, ok := c.Node(id); ok && v.part {
+			named = []paxos.NodeID{id}
+		} else if _, ok := c.Node(named[0]); !ok {
 			return nil, nil, &local.NotFoundError{ID: id, Have: c.Nodes()}
 		}
-		if !slices.Contains(ids, id) {
-			ids = append(ids, id)
-		}
+		ids = paxos.Union(ids, named)
 	}
 	return c, ids, nil
 }

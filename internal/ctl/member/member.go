@@ -16,7 +16,9 @@ func Command(env *cli.Env) *cobra.Command {
 		Use: "member", Short: "Lists, adds, removes and replaces acceptors and learners.",
 		Long: `The cluster keeps working during a change. Before you add a node, start it with an empty data
 directory; it waits to be added. Keep the disks of removed members until the command reports that
-the change is complete. After a timeout, repeat the command to resume.`,
+the change is complete. After a timeout, repeat the command to resume.
+
+A machine's name stands for its acceptor and its learner.`,
 		Example: "  paxosctl member list\n  paxosctl member add acceptor4 acceptor5\n" +
 			"  paxosctl member replace acceptor1=acceptor6",
 	}, memberList(env), memberAdd(env), memberRemove(env), memberReplace(env), memberQuorum(env))
@@ -25,7 +27,7 @@ the change is complete. After a timeout, repeat the command to resume.`,
 func memberAdd(env *cli.Env) *cobra.Command {
 	return changeCommand(env, &cobra.Command{
 		Use: "add NODE...", Short: "Adds running acceptors and learners as members.", Args: cli.NodeArgs,
-		Example: "  paxosctl member add acceptor4 acceptor5\n  paxosctl member add learner3",
+		Example: "  paxosctl member add acceptor4 acceptor5\n  paxosctl member add learner3\n  paxosctl member add m4 m5",
 	}, func(c *memberChange, want *client.MemberChange, args []string) error {
 		for _, id := range cli.NodeIDs(args) {
 			if err := c.Add(want, id); err != nil {
@@ -55,9 +57,10 @@ until it restarts.`,
 func memberReplace(env *cli.Env) *cobra.Command {
 	return changeCommand(env, &cobra.Command{
 		Use: "replace OLD=NEW|NODE...", Short: "Replaces members with new nodes or new disks.",
-		Args:    cli.NodeArgs,
-		Long:    `Name just an acceptor (NODE) to admit its new disk now, without waiting for --heal-after.`,
-		Example: "  paxosctl member replace acceptor1=acceptor4 learner1=learner3\n  paxosctl member replace acceptor2",
+		Args: cli.NodeArgs,
+		Long: `Name just an acceptor (NODE) to admit its new disk now, without waiting for --heal-after.`,
+		Example: "  paxosctl member replace acceptor1=acceptor4 learner1=learner3\n" +
+			"  paxosctl member replace m1=m4\n  paxosctl member replace acceptor2",
 	}, func(c *memberChange, want *client.MemberChange, args []string) error {
 		for _, arg := range args {
 			old, next, _ := strings.Cut(arg, "=")

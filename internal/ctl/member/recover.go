@@ -63,9 +63,10 @@ refuses to run while enough disks answer to elect a leader. If it is interrupted
 	env.RemoteFlags(cmd)
 	cmd.Flags().Lookup("timeout").Usage = "how long to wait (default: 30m)"
 	cmd.Flags().BoolVar(&accept, "accept-loss", false, "recover, and accept the loss that the plan shows")
-	cmd.Flags().StringSliceVar(&onto, "onto", nil, "ids of the new cluster's acceptors (default: those of the old one)")
+	cmd.Flags().StringSliceVar(&onto, "onto", nil,
+		"the new cluster's acceptors, or their machines (default: those of the old one)")
 	cmd.Flags().StringSliceVar(&without, "without", nil,
-		"learners to abandon, with any writes that only they have")
+		"learners, or their machines, to abandon, with any writes that only they have")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		env.Timeout = cmp.Or(env.Timeout, 30*time.Minute)
 		ctx, p, leave, err := env.Connect(cmd)
@@ -147,6 +148,9 @@ func (r *recoverCmd) planRows(row func(...any)) {
 	row("may be missing:", p.Missing(fmt.Sprintf("SLOT %d", p.Applied-1)))
 	if p.Applied <= 1 && len(p.Remaining) == 0 {
 		row("result:", "AN EMPTY STORE: no learner has a state. If you have a backup, restore it instead")
+	}
+	if machine := p.Source.Machine(); machine != "" {
+		row("until then:", fmt.Sprintf("do not restart %s: its memory is newer than its snapshot", machine))
 	}
 	row()
 	row("Nothing was changed. To recover, repeat with --accept-loss. This cannot be undone.")

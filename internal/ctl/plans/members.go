@@ -177,7 +177,32 @@ func (c *Members) errUnknownNode(id paxos.NodeID) error {
 		id)
 }
 
+// membersOn returns the acceptor and the learner of a machine, as far as they are known. It returns nil if name is a
+// node's id.
+func (c *Members) membersOn(name paxos.NodeID) (ids []paxos.NodeID) {
+	for _, role := range []paxos.RoleName{paxos.AcceptorRole, paxos.LearnerRole} {
+		if id := paxos.NodeOf(string(name), role); c.roleOf(name) == "" && c.roleOf(id) == role {
+			ids = append(ids, id)
+		}
+	}
+	return ids
+}
+
+// forEach calls edit for each id, until it fails.
+func forEach(want *client.MemberChange, ids []paxos.NodeID, edit func(*client.MemberChange, paxos.NodeID) error) error {
+	for _, id := range ids {
+		if err := edit(want, id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Add adds a node, or the acceptor and the learner of a machine.
 func (c *Members) Add(want *client.MemberChange, id paxos.NodeID) error {
+	if ids := c.membersOn(id); ids != nil {
+		return forEach(want, ids, c.Add)
+	}
 	switch role := c.roleOf(id); role {
 	case paxos.AcceptorRole:
 		want.Acceptors = paxos.Union(want.Acceptors, []paxos.NodeID{id})
@@ -192,7 +217,11 @@ func (c *Members) Add(want *client.MemberChange, id paxos.NodeID) error {
 	return nil
 }
 
+// Remove removes a node, or the acceptor and the learner of a machine. A machine's proposer hands over when it stops.
 func (c *Members) Remove(want *client.MemberChange, id paxos.NodeID) error {
+	if ids := c.membersOn(id); ids != nil {
+		return forEach(want, ids, c.Remove)
+	}
 	is := func(other paxos.NodeID) bool { return other == id }
 	switch c.roleOf(id) {
 	case paxos.ProposerRole:
@@ -208,8 +237,19 @@ func (c *Members) Remove(want *client.MemberChange, id paxos.NodeID) error {
 	return nil
 }
 
-// Replace replaces old with next or, if other is false, with its own new disk.
+// Replace replaces old with next or, if other is false, with its own new disk. Both may be machines.
 func (c *Members) Replace(want *client.MemberChange, old, next paxos.NodeID, other bool) error {
+	if !other || old == next {
+		if ids := c.membersOn(old); ids != nil {
+			old, next = ids[0], ids[0]
+		}
+	} else if ids := c.membersOn(next); ids != nil {
+		if c.roleOf(old) != "" {
+			return exit.Usagef("%s is a machine, and %s is one node: name a node of the machine, such as %s", next, old,
+				paxos.NodeOf(string(next), c.roleOf(old)))
+		}
+		return c.replaceMachine(want, old, ids)
+	}
 	role := c.roleOf(old)
 	if !other || old == next {
 		if !slices.Contains(want.Acceptors, old) {
@@ -243,4 +283,17 @@ func (c *Members) Replace(want *client.MemberChange, old, next paxos.NodeID, oth
 		return err
 	}
 	return c.Remove(want, old)
+}
+
+// replaceMachine replaces the members on the machine old with these nodes of another machine.
+func (c *Members) replaceMachine(want *client.MemberChange, old paxos.NodeID, next []paxos.NodeID) error {
+	for _, id := range c.membersOn(old) {
+		role := c.roleOf(id)
+		if missing := next[0].Neighbour(role); !slices.Contains(next, missing) {
+			return c.errUnknownNode(missing)
+		}
+	}
+	return forEach(want, next, func(want *client.MemberChange, id paxos.NodeID) error {
+		return c.Replace(want, paxos.NodeOf(string(old), c.roleOf(id)), id, true)
+	})
 }

@@ -49,6 +49,7 @@ const unchanged = "nothing was changed; "
 // NewRecovery finds the lost cluster and the members of the new one. heard lists the disks that answer learners.
 func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors, without []paxos.NodeID) (*Recovery,
 	error) {
+	acceptors, without = ofMachines(nodes, acceptors, paxos.AcceptorRole), ofMachines(nodes, without, paxos.LearnerRole)
 	p := &Recovery{Remaining: []paxos.NodeID{}, Nodes: map[paxos.NodeID]*Survivor{}}
 	for _, n := range nodes {
 		s := &Survivor{NodeStatus: n}
@@ -57,11 +58,7 @@ func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors
 		}
 	}
 	for _, id := range without {
-		known := func(n diagnose.NodeStatus) bool {
-			return n.ID == id || n.Health != nil && n.Health.Configuration != nil &&
-				n.Health.Configuration.ListsLearner(id)
-		}
-		if !slices.ContainsFunc(nodes, known) {
+		if !isKnown(nodes, id) {
 			return nil, exit.Usagef("--without: there is no known node %s", id)
 		}
 	}
@@ -75,6 +72,24 @@ func NewRecovery(nodes []diagnose.NodeStatus, heard []client.SeenDisk, acceptors
 		return nil, err
 	}
 	return p, p.chooseAcceptors(nodes, acceptors)
+}
+
+// isKnown reports whether id is one of the nodes, or a learner in the configuration of one.
+func isKnown(nodes []diagnose.NodeStatus, id paxos.NodeID) bool {
+	return slices.ContainsFunc(nodes, func(n diagnose.NodeStatus) bool {
+		return n.ID == id || n.Health != nil && n.Health.Configuration != nil && n.Health.Configuration.ListsLearner(id)
+	})
+}
+
+// ofMachines replaces each machine's name with the id of its node of this role.
+func ofMachines(nodes []diagnose.NodeStatus, names []paxos.NodeID, role paxos.RoleName) (ids []paxos.NodeID) {
+	for _, name := range names {
+		if id := paxos.NodeOf(string(name), role); !isKnown(nodes, name) && isKnown(nodes, id) {
+			name = id
+		}
+		ids = append(ids, name)
+	}
+	return ids
 }
 
 func (p *Recovery) WithRole(role paxos.RoleName) (list []*Survivor) {

@@ -22,8 +22,15 @@ type Restore struct {
 	Begun     bool                  // an acceptor belongs to the cluster: learners had the state then
 }
 
-// minHolders is how many learners must hold the state. It is in no acceptor's log, and one disk may be lost.
-const minHolders = 2
+// copiesFor returns how many learners must hold the state, which is in no acceptor's log.
+func copiesFor(acceptors, learners []paxos.NodeID) int {
+	var disks []paxos.StoreOf
+	for _, id := range acceptors {
+		disks = append(disks, paxos.StoreOf{Acceptor: id, Store: 1})
+	}
+	set := paxos.NewSet(disks, learners)
+	return set.Copies()
+}
 
 // ExistingClusterHint never advises emptying a directory, because the backup may be older.
 const ExistingClusterHint = "nothing was changed; their data may be newer than the backup. If acceptors' disks are " +
@@ -52,7 +59,7 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest) (plan Restore,
 		return plan, err
 	}
 	var silent []paxos.NodeID
-	known := 0 // learners
+	var known []paxos.NodeID // learners
 	for _, n := range nodes {
 		switch {
 		case n.Health == nil:
@@ -63,10 +70,10 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest) (plan Restore,
 			plan.Config.Acceptors = n.Health.Acceptors
 		}
 		if n.Role == paxos.LearnerRole {
-			known++
+			known = append(known, n.ID)
 		}
 	}
-	plan.Needed = min(minHolders, known)
+	plan.Needed = copiesFor(plan.Config.Acceptors, known)
 	if len(plan.Config.Acceptors) == 0 {
 		return plan, exit.Errorf(exit.Unavailable,
 			"nothing was changed; start all nodes with their current data directories", "no acceptor answers")

@@ -1,0 +1,79 @@
+package auth
+
+import (
+	"crypto/x509"
+	"net"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"paxos/internal/certs"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/paxos"
+)
+
+func certsMachine(pr *cli.Printer) *cobra.Command {
+	c := &certsCmd{Printer: pr}
+	var hosts []string
+	cmd := &cobra.Command{
+		Use: "machine NAME[=HOST]...", Short: "Makes one certificate and key for all nodes of each machine.",
+		Long: `It takes the list of --machines as it is. The certificate is valid for the machine's HOST, localhost,
+127.0.0.1, ::1 and each --host.`,
+		Example: "  paxosctl certs machine m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3\n" +
+			"  paxosctl certs machine m4 --host paxos.example.org",
+	}
+	c.flags(cmd, certificateDays)
+	c.clusterFlag(cmd, "the cluster's name (default: the authority's)")
+	cmd.Flags().StringSliceVar(&hosts, "host", nil, "further DNS names and addresses of all machines, comma separated")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		entries := strings.FieldsFunc(strings.Join(args, ","), func(r rune) bool { return r == ',' || r == ' ' })
+		if len(entries) == 0 {
+			return exit.Usagef("%s: which machines?", cmd.CommandPath())
+		}
+		cluster, err := c.clusterOf()
+		if err != nil {
+			return err
+		}
+		var names []string
+		var templates []*x509.Certificate
+		for _, entry := range entries {
+			name, template, err := machineTemplate(cluster, entry, hosts)
+			if err != nil {
+				return exit.Usagef("%w", err)
+			}
+			if slices.Contains(names, name) {
+				return exit.Usagef("%q is named twice", name)
+			}
+			names, templates = append(names, name), append(templates, template)
+		}
+		if err := c.issue(names, templates); err != nil {
+			return err
+		}
+		d := c.directory()
+		c.Note("\nNext: start each machine with a --gossip-key-file and its own files: --tls-ca %s --tls-cert %s "+
+			"--tls-key %s", human.Quote(d.AuthorityFile()), human.Quote(d.Certificate(names[0])),
+			human.Quote(d.Key(names[0])))
+		return nil
+	}
+	return cmd
+}
+
+// machineTemplate reads NAME, NAME=HOST or NAME=HOST:PORT.
+func machineTemplate(cluster, entry string, hosts []string) (name string, _ *x509.Certificate, err error) {
+	name, host, hasHost := strings.Cut(entry, "=")
+	if err := paxos.CheckMachine(name); err != nil {
+		return name, nil, err
+	}
+	hosts = slices.Concat(certs.LocalHosts, hosts)
+	if bare, _, err := net.SplitHostPort(host); err == nil {
+		host = bare
+	}
+	if hasHost {
+		hosts = paxos.Union(hosts, []string{strings.Trim(host, "[]")})
+	}
+	template, err := certs.ForNodes(cluster, certs.OfMachine(name), hosts)
+	return name, template, err
+}

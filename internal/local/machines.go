@@ -1,0 +1,93 @@
+package local
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"paxos/paxos"
+)
+
+const (
+	mostMachines = 9
+	// In a cluster that began with single nodes, m1 has the ports of the sixth node of each role.
+	machinesBeyond = 5
+)
+
+var machineName = regexp.MustCompile(`^m[1-9]$`)
+
+// machineNode returns a node of the machine with this number.
+func (o Options) machineNode(role, number int) Node {
+	place := number
+	if o.Machines == 0 {
+		place += machinesBeyond
+	}
+	n := o.node(role, place)
+	n.ID, n.Gossip = paxos.NodeOf("m"+strconv.Itoa(number), n.Role), o.node(len(roles)-1, place).Gossip
+	return n
+}
+
+// ProcessOf returns the name of a node's process: that of its machine, or else its own id.
+func ProcessOf(id paxos.NodeID) paxos.NodeID { return cmp.Or(paxos.NodeID(id.Machine()), id) }
+
+// NodesOf returns all nodes in the processes of the given nodes or machines.
+func NodesOf(names ...paxos.NodeID) (ids []paxos.NodeID) {
+	for _, name := range names {
+		machine := string(ProcessOf(name))
+		if !machineName.MatchString(machine) {
+			ids = append(ids, name)
+			continue
+		}
+		for _, role := range roles {
+			ids = append(ids, paxos.NodeOf(machine, role))
+		}
+	}
+	return paxos.Union(ids)
+}
+
+// HasMachines reports whether some nodes of the cluster share a process.
+func (c *Cluster) HasMachines() bool {
+	return slices.ContainsFunc(c.nodes, func(n Node) bool { return n.ID.Machine() != "" })
+}
+
+// processes returns one node for each process that the nodes run in. For a machine that is its client service.
+func (c *Cluster) processes(nodes []Node) (list []Node) {
+	for _, n := range nodes {
+		if client, ok := c.Node(n.ID.Neighbour(paxos.ClientRole)); ok {
+			n = client
+		}
+		list = append(list, n)
+	}
+	return paxos.Union(list)
+}
+
+// machineArguments returns what stands for the role and for the address flags of a single node. client is the
+// machine's client service.
+func machineArguments(client Node, all []Node) []string {
+	var machines []string
+	for _, n := range all {
+		if n.Role == paxos.ClientRole && n.ID.Machine() != "" {
+			machines = append(machines, n.ID.Machine()+"="+n.Address)
+		}
+	}
+	name := client.ID.Machine()
+	return []string{"machine", "--machine", name, "--address", client.Address,
+		"--machines", cmp.Or(strings.Join(machines, ","), name+"="+client.Address)}
+}
+
+// ShapeError says that a cluster began with another number of machines.
+type ShapeError struct {
+	Dir      string
+	Machines int // 0 for single nodes
+}
+
+// Error implements error.
+func (e *ShapeError) Error() string {
+	began := "one process for each node"
+	if e.Machines > 0 {
+		began = "--machines " + strconv.Itoa(e.Machines)
+	}
+	return "the cluster in " + e.Dir + " began with " + began + ", and a restart cannot change that"
+}
