@@ -297,8 +297,9 @@ func TestALaterReadIsToldHowManyAcceptorsAnswer(t *testing.T) {
 	d.flush()
 	d.highest("a2", d.asks(), 0)
 	d.read("r2", paxos.AskRead{At: 2, Ticks: 45})
+	d.flush()
+	q := d.asks() // its replies count for both
 	d.tick(20)
-	q := d.asks() // one query for both
 	d.highest("a2", q, 0)
 	d.tick(40)
 	for _, id := range []paxos.NodeID{"r1", "r2"} {

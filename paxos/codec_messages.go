@@ -145,7 +145,12 @@ var decoders = map[Kind]func(*reader) Message{
 			codec.ReadList(r, minVoteSize, "votes", readVote)}
 	},
 	KindKept: func(r *reader) Message {
-		return Kept{StoreID(r.ID("store")), readSlot(r), readSlot(r), r.Skip(keptFull)}
+		m := Kept{Store: StoreID(r.ID("store")), Last: readSlot(r), Previous: readSlot(r)}
+		full := r.Optional("full")
+		if m.Full = full == 1; full > 1 {
+			r.Fail("full")
+		}
+		return m
 	},
 	KindStateIs:     func(r *reader) Message { return StateIs{readSlot(r), readDigest(r)} },
 	KindSnapshotAsk: func(r *reader) Message { return SnapshotAsk{readSlot(r), Number(r.Uint("offset"))} },
@@ -347,12 +352,9 @@ func (m Begin) append(b []byte) []byte {
 	return codec.PutUint(putSlot(m.NewConfig.append(append(b, m.NewCluster[:]...)), m.First), m.Time)
 }
 
-// keptFull ends a Kept that is Full. Any other Kept has the form that older releases read.
-const keptFull = 1
-
 func (m Kept) append(b []byte) []byte {
 	if b = putSlot(putSlot(codec.PutID(b, m.Store), m.Last), m.Previous); m.Full {
-		b = append(b, keptFull)
+		b = codec.PutOptional(b, uint64(1)) // any other Kept has the form that older releases read
 	}
 	return b
 }

@@ -35,6 +35,9 @@ func (d drawn) Below(n int) int { return rapid.IntRange(0, n-1).Draw(d.t, "n") }
 // firstVersion is a source that omits the fields and enum values added in cluster version 2.
 type firstVersion struct{ source }
 
+// secondSource is a source that omits the field added in cluster version 3.
+type secondSource struct{ source }
+
 var (
 	secondVersion = []string{"Ballot.Config", "Value.Began", "Surveyed.Configuration", "HighestIs.Bound",
 		"Identity.Configuration"}
@@ -105,8 +108,10 @@ func fill(l source, v reflect.Value) {
 		}
 	case reflect.Struct:
 		for i := range v.NumField() {
-			if _, old := l.(firstVersion); old &&
-				slices.Contains(secondVersion, v.Type().Name()+"."+v.Type().Field(i).Name) {
+			name := v.Type().Name() + "." + v.Type().Field(i).Name
+			_, first := l.(firstVersion)
+			_, second := l.(secondSource)
+			if first && slices.Contains(secondVersion, name) || (first || second) && name == "Kept.Full" {
 				continue
 			}
 			fill(l, v.Field(i))

@@ -16,7 +16,7 @@ func TestTheBinaryFormsAreThoseOnRecord(t *testing.T) {
 	compareForms(t, "testdata/forms.txt", every[:len(every)-1], func(seed int) source {
 		return firstVersion{newDice(seed)}
 	})
-	compareForms(t, "testdata/forms2.txt", every, func(seed int) source { return newDice(seed) })
+	compareForms(t, "testdata/forms2.txt", every, func(seed int) source { return secondSource{newDice(seed)} })
 }
 
 func compareForms(t *testing.T, file string, messages []paxos.Message, dice func(seed int) source) {

@@ -123,3 +123,13 @@ func TestAnImageIsNotAskedWhetherALeaderIsMissed(t *testing.T) {
 		t.Errorf("%+v", l.seen("a2"))
 	}
 }
+
+// A machine with an old volume has just started, so only the other machines know how far its disk had got.
+func TestProposerRefusesADiskThatAnotherMachineRemembersAsNewer(t *testing.T) {
+	l := newLab(t)
+	l.tick(1)
+	l.answer(0) // the cluster is known from now on
+	l.from("", paxos.Remembered{Disk: paxos.StoreOf{Acceptor: "a2", Store: 12}, Life: lived})
+	l.from("a2", paxos.Accepted{Store: 12, Life: image})
+	l.mustRefuse("a2")
+}

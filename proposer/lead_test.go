@@ -93,37 +93,22 @@ func TestABatchKeepsItsLimitsAndItsOrder(t *testing.T) {
 	big.Body = make([]byte, 1500)
 	l.from("c1", paxos.Propose{Attempt: 2, Commands: []paxos.Command{big, command(6)}})
 	l.flush()
-	if diff := cmp.Diff([][]paxos.Sequence{{1, 2, 3}, {4}, {5}}, slotsOf(l, "a2")); diff != "" {
-		t.Error(diff)
-	}
-	l.accepted("a1", 1)
-	l.accepted("a2", 1)
-	l.flush()
-	if diff := cmp.Diff([][]paxos.Sequence{{6}}, slotsOf(l, "a2")); diff != "" {
+	if diff := cmp.Diff([][]paxos.Sequence{{1, 2, 3}, {4}, {5}, {6}}, slotsOf(l, "a2")); diff != "" {
 		t.Error(diff)
 	}
 }
 
-// A few commands wait while many are in flight, but never when none are.
-func TestLittleWaitsForALandingWhileMuchIsInTheAir(t *testing.T) {
+// Waiting for an earlier slot would cost a second round trip.
+func TestCommandDoesNotWaitForSlotsInFlight(t *testing.T) {
 	l := newLab(t)
 	l.elect()
 	l.propose(1, 1, 2, 3)
 	l.flush()
 	l.propose(2, 4)
 	l.flush()
-	if got := slotsOf(l, "a2"); len(got) != 2 {
-		t.Fatalf("half as many commands as are in flight must not wait: %v", got)
-	}
 	l.propose(3, 5)
 	l.flush()
-	if got := slotsOf(l, "a2"); len(got) != 0 {
-		t.Fatalf("a slot of its own for one of five: %v", got)
-	}
-	l.accepted("a1", 1)
-	l.accepted("a2", 1)
-	l.flush()
-	if diff := cmp.Diff([][]paxos.Sequence{{5}}, slotsOf(l, "a2")); diff != "" {
+	if diff := cmp.Diff([][]paxos.Sequence{{1, 2, 3}, {4}, {5}}, slotsOf(l, "a2")); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -76,7 +76,7 @@ func TestTurnsGoByBytes(t *testing.T) {
 	}
 	l.proposeFor("c2", 4, 4, 5, 6)
 	l.flush()
-	if diff := cmp.Diff([][]paxos.Sequence{{1}, {4, 5, 6}}, slotsOf(l, "a1")); diff != "" {
+	if diff := cmp.Diff([][]paxos.Sequence{{1}, {4, 5, 6}, {2}}, slotsOf(l, "a1")); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -1,0 +1,70 @@
+package acceptor_test
+
+import (
+	"fmt"
+	"testing"
+
+	"paxos/acceptor"
+	"paxos/paxos"
+)
+
+// newAmongMachines returns the acceptor of m1, among five machines.
+func newAmongMachines() *acceptor.Acceptor {
+	id := paxos.Identity{Standing: paxos.Member, Cluster: cluster, Node: "m1-acceptor", Store: 1}
+	for i := 1; i <= 5; i++ {
+		own := paxos.NodeOf(fmt.Sprint("m", i), paxos.AcceptorRole)
+		id.Config.Acceptors = append(id.Config.Acceptors, own)
+		id.Config.Learners = append(id.Config.Learners, own.Neighbour(paxos.LearnerRole))
+		id.Stores = append(id.Stores, paxos.StoreOf{Acceptor: own, Store: paxos.StoreID(i)})
+	}
+	cfg := configOf(id.Node)
+	cfg.Seeds, cfg.Snapshots, cfg.TellTicks = id.Config, 2, 10
+	return acceptor.New(cfg, id)
+}
+
+func TestOwnLearnerGetsEveryValue(t *testing.T) {
+	a := newAmongMachines()
+	step(a, "p1", accept(ballot(1, "p1"), at(1, "a"), at(2, "b"), at(3, "c"), at(4, "d"), at(5, "e")))
+	values := map[paxos.NodeID]int{}
+	for _, e := range a.Flush().Send {
+		for _, vote := range e.Message.(paxos.Learn).Votes {
+			if vote.Value != nil {
+				values[e.To]++
+			}
+		}
+	}
+	if len(values) != 5 || values["m1-learner"] != 5 || values["m2-learner"] != 3 {
+		t.Errorf("of five values the learners got %v", values)
+	}
+}
+
+func TestTruncationAmongFiveMachinesNeedsThreeSnapshots(t *testing.T) {
+	a := newAmongMachines()
+	step(a, "p1", accept(ballot(1, "p1"), at(1, "a"), at(2, "b")))
+	for i, learner := range []paxos.NodeID{"m1-learner", "m2-learner", "m3-learner"} {
+		if truncated := len(kept(a, learner, 2, 1).Persist) > 0; truncated != (i == 2) {
+			t.Errorf("with %d snapshots: truncated is %t", i+1, truncated)
+		}
+	}
+}
+
+func TestFullStateIsReportedLikeAFullDiskWhileItsLearnerSaysSo(t *testing.T) {
+	a := newAmongMachines()
+	want := func(full bool, when string) {
+		t.Helper()
+		heard := answer(t, step(a, "p1", paxos.Heartbeat{Ballot: ballot(1, "p1")})).(paxos.Heard)
+		if heard.Full != full {
+			t.Errorf("%s: full is %t", when, heard.Full)
+		}
+	}
+	step(a, "m2-learner", paxos.Kept{Store: 22, Full: true})
+	step(a, "m3-learner", paxos.Kept{Store: 23})
+	want(true, "while one learner is full")
+	step(a, "m2-learner", paxos.Kept{Store: 22})
+	want(false, "when it has room again")
+	step(a, "m2-learner", paxos.Kept{Store: 22, Full: true})
+	for range 30 {
+		a.Tick()
+	}
+	want(false, "when it has died")
+}

@@ -1,0 +1,109 @@
+package learner_test
+
+import (
+	"fmt"
+	"testing"
+
+	"paxos/learner"
+	"paxos/paxos"
+)
+
+// twoQueries starts a query for the read r1, and a later one for r2.
+func twoQueries(t *testing.T) (d *fixture, first, second paxos.Number) {
+	d = newFixtureWith(t, &machine{}, noPulls)
+	d.read("r1", paxos.AskRead{At: 1})
+	d.flush()
+	first = d.asks()
+	d.read("r2", paxos.AskRead{At: 2})
+	d.flush()
+	return d, first, d.asks()
+}
+
+func TestReplyToAnEarlierQueryDoesNotServeALaterRead(t *testing.T) {
+	d, first, second := twoQueries(t)
+	d.highest("a1", first, 0)
+	d.highest("a2", first, 0)
+	d.highest("a3", second, 0)
+	if told := sentOf[paxos.ReadIs](d); len(told["r1"]) != 1 || len(told["r2"]) != 0 {
+		t.Errorf("the readers were told %+v", told)
+	}
+}
+
+func TestReplyToALaterQueryServesAnEarlierRead(t *testing.T) {
+	d, first, second := twoQueries(t)
+	d.highest("a1", first, 0)
+	d.highest("a2", second, 1)
+	if told := sentOf[paxos.ReadIs](d); len(told) != 0 {
+		t.Fatalf("slot 1 is not applied, and the readers were told %+v", told)
+	}
+	d.chosen(1)
+	if told := sentOf[paxos.ReadIs](d); len(told["r1"]) != 1 || len(told["r2"]) != 0 {
+		t.Errorf("the readers were told %+v", told)
+	}
+}
+
+func TestQueriesInFlightAreBounded(t *testing.T) {
+	d := newFixtureWith(t, &machine{}, noPulls)
+	const reads = 40
+	for i := range reads {
+		d.read(paxos.NodeID(fmt.Sprint("r", i)), paxos.AskRead{At: int64(i + 1)})
+		d.flush()
+	}
+	sent := sentOf[paxos.Highest](d)["a1"]
+	last := sent[len(sent)-1].Question
+	if len(sent) != 32 {
+		t.Errorf("%d queries are in flight", len(sent))
+	}
+	d.tick(20)
+	q := d.asks() // a new query for all
+	if q <= last {
+		t.Errorf("query %d was sent before some of its reads came", q)
+	}
+	d.highest("a1", q, 0)
+	d.highest("a2", q, 0)
+	if told := sentOf[paxos.ReadIs](d); len(told) != reads {
+		t.Errorf("%d of %d readers were answered", len(told), reads)
+	}
+}
+
+func TestLearnerRefusesADiskThatAnotherMachineRemembersAsNewer(t *testing.T) {
+	d := newFixture(t)
+	d.from("", paxos.Remembered{Disk: stores[0], Life: paxos.Life{Starts: 2, Run: 2, Began: 1, Position: 9}})
+	d.from("a1", paxos.Learn{Store: stores[0].Store, Life: paxos.Life{Starts: 3, Run: 3, Began: 5, Position: 5}})
+	if clones := d.l.Status().Clones; len(clones) != 1 || clones[0].Node != "a1" {
+		t.Errorf("the clones are %+v", clones)
+	}
+}
+
+func TestLearnerTellsAtOnceThatItsStateIsFull(t *testing.T) {
+	full := false
+	d := newFixtureWith(t, &machine{}, func(c *learner.Config) {
+		c.Store, c.ReportTicks, c.Full = 21, 1000, func() bool { return full }
+	})
+	for _, full = range []bool{true, false} {
+		d.tick(2)
+		if kept := sentOf[paxos.Kept](d)["a1"]; len(kept) != 1 || kept[0].Full != full {
+			t.Errorf("full is %t, and the acceptor was told %+v", full, kept)
+		}
+	}
+}
+
+func TestLearnersOfMachinesSaveSnapshotsInTurns(t *testing.T) {
+	const took = 10
+	seeds := paxos.Seeds{Acceptors: config.Acceptors, Learners: []paxos.NodeID{"m1-learner", "m2-learner"}}
+	d := newFixtureWith(t, &machine{due: 1}, func(c *learner.Config) {
+		c.Node, c.Seeds, c.Store, c.ReportTicks = "m2-learner", seeds, 21, 1000
+	})
+	saves := func() int { return len(sentOf[paxos.SaveSnapshot](d)[paxos.Keeper]) }
+	d.chosen(1)
+	d.tick(took)
+	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 1})
+	first := saves()
+	d.chosen(2)
+	d.tick(took - 1)
+	early := saves()
+	d.tick(1)
+	if inTurn := saves(); first != 1 || early != 0 || inTurn != 1 {
+		t.Errorf("it began %d snapshots at first, %d before its turn, and %d in its turn", first, early, inTurn)
+	}
+}
