@@ -39,6 +39,8 @@ source "$LIB/voters.sh"
 source "$LIB/apply.sh"
 # shellcheck source=lib/certificates.sh
 source "$LIB/certificates.sh"
+# shellcheck source=lib/machines.sh
+source "$LIB/machines.sh"
 
 WORK=''
 
@@ -124,8 +126,12 @@ main() {
   render
   namespace_ready
   tls_plan
-  members_plan
-  voters_check
+  if is_compact; then
+    machines_plan
+  else
+    members_plan
+    voters_check
+  fi
   key_make
   certificates_make
   say deploy.apply "$OVERLAY" "$CONTEXT"
@@ -133,8 +139,12 @@ main() {
     ((${#STEPS[@]} == 1)) || say "tls.step.$STEP"
     [[ $STEP == off && ${#STEPS[@]} == 1 ]] || render
     TLS=$STEP
-    apply_all
-    awaited
+    if is_compact; then
+      machines_apply
+    else
+      apply_all
+      awaited
+    fi
     await_ready $((SECONDS + PATIENCE)) "${AWAITED[@]}"
     MISLED=()
   done

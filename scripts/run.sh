@@ -86,7 +86,7 @@ main() {
     # The API server's proxy is offered only if it was of use.
     if ((${#BASE[@]} == 0)); then say run.proxy "$CONTEXT" "$NAMESPACE" "$CONTEXT" "$NAMESPACE"; else say run.forward "$CONTEXT" "$NAMESPACE"; fi
   fi
-  name=$(printf '%s\n' "${!ADDRESS[@]}" | grep '^client' | sort | head -n 1 || true)
+  name=$(printf '%s\n' "${!ADDRESS[@]}" | grep -e '^client' -e '-client$' | sort | head -n 1 || true)
   if [[ -n $name && $TLS != all ]]; then say run.page "${ADDRESS[$name]}"; else say run.page.kube "$CONTEXT"; fi
   say run.next "$option" "$option" "$option"
 }

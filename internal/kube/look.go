@@ -56,6 +56,9 @@ func (c *Cluster) look(ctx context.Context) error {
 	}
 	nodes := nodesOf(deployments.Items, pods.Items)
 	if len(nodes) == 0 {
+		nodes = c.lookAtMachines(ctx, pods.Items)
+	}
+	if len(nodes) == 0 {
 		return c.notDeployed(ctx)
 	}
 	c.mu.Lock()

@@ -14,7 +14,8 @@ type Node struct {
 	Deployed bool // it has a Deployment
 	Replicas int  // that are asked for
 	Why      string
-	Pods     []Pod // those that are there, the newest last
+	Pods     []Pod  // those that are there, the newest last
+	scale    string // for the node of a machine, the arguments of kubectl scale that start all machines
 }
 
 // Pod is a pod of a node.
@@ -70,6 +71,7 @@ type (
 	metadata struct {
 		Name              string            `json:"name"`
 		Labels            map[string]string `json:"labels"`
+		Annotations       map[string]string `json:"annotations"`
 		CreationTimestamp string            `json:"creationTimestamp"`
 		DeletionTimestamp string            `json:"deletionTimestamp"`
 	}
@@ -165,10 +167,15 @@ func nodesOf(deployments []deployment, pods []pod) []Node {
 		})
 		list = append(list, *n)
 	}
-	slices.SortFunc(list, func(a, b Node) int {
-		return cmp.Or(cmp.Compare(ports[a.Role], ports[b.Role]), cmp.Compare(len(a.ID), len(b.ID)), strings.Compare(a.ID, b.ID))
-	})
+	sortNodes(list)
 	return list
+}
+
+func sortNodes(list []Node) {
+	slices.SortFunc(list, func(a, b Node) int {
+		return cmp.Or(cmp.Compare(ports[a.Role], ports[b.Role]), cmp.Compare(len(a.ID), len(b.ID)),
+			strings.Compare(a.ID, b.ID))
+	})
 }
 
 func (p pod) seen() Pod {

@@ -110,6 +110,10 @@ func (c *Cluster) Remedy(n Node) string {
 	switch {
 	case len(n.Pods) == 0 && !n.Deployed:
 		return c.Deploy()
+	case n.OnMachine() && n.Replicas == 0:
+		return c.Kubectl("scale " + n.scale)
+	case n.OnMachine() && len(n.Pods) == 0:
+		return c.Kubectl("describe statefulsets")
 	case n.Deployed && n.Replicas == 0:
 		return c.Kubectl("scale deployment " + n.ID + " --replicas=1")
 	case len(n.Pods) == 0:

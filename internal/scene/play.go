@@ -58,7 +58,7 @@ func (s *Scene) Play(ctx context.Context, stage *Stage) error {
 		clients: map[string]*client.Client{}, cursors: map[paxos.NodeID]cursor{}}
 	var renewing sync.WaitGroup
 	renewing.Go(func() { p.renewFaults(limited) })
-	if p.begin(); p.err == nil {
+	if p.begin(s); p.err == nil {
 		s.script(p)
 	}
 	cancel()
@@ -74,13 +74,16 @@ func (s *Scene) Play(ctx context.Context, stage *Stage) error {
 }
 
 // begin checks that nothing is broken, and takes the lease for the scene's keys.
-func (p *play) begin() {
+func (p *play) begin(s *Scene) {
 	if p.Faults != nil {
 		on, err := p.Faults.List()
 		p.must(err)
 		p.check(len(on) == 0, "a fault is on; paxosctl local heal ends it")
 	}
 	p.settle(5 * time.Second)
+	onMachines := slices.ContainsFunc(p.acceptors, func(id paxos.NodeID) bool { return id.Machine() != "" })
+	p.check(!onMachines || !s.Local && !s.stops,
+		"this scene breaks single nodes, and this cluster has machines: paxosctl local up starts ten single nodes")
 	if p.err != nil {
 		return
 	}

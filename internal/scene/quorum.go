@@ -14,6 +14,7 @@ var quorumScene = &Scene{
 	Title: text("Losing the quorum", "Perder o quórum"),
 	About: text("One acceptor stops, then another, and both return. What 503 and 504 mean.",
 		"Um acceptor para, depois outro, e os dois voltam. O que 503 e 504 significam."),
+	stops:  true,
 	script: quorum,
 }
 

@@ -34,6 +34,7 @@ type Scene struct {
 	Local   bool `json:"local"`
 	Deletes bool `json:"deletes"`
 
+	stops  bool // it stops single nodes, also without Local
 	script func(*play)
 }
 

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2034,SC2153 # names in capitals are shared with the files that source this one
 # From an overlay to objects in the cluster: rendered, cut into one file for each
-# Deployment and one for everything else, applied so that a quorum stays.
+# Deployment or StatefulSet and one for everything else, applied so that a quorum stays.
 
 NAMES=()  # the Deployments of the overlay, in the order of an upgrade
 CHANGED=0 # how many objects are other than before
@@ -75,14 +75,15 @@ END { flush() }
 
 # shellcheck disable=SC2016 # awk's own dollars
 _SPLIT='
-function flush(  file, i, reads, template) {
+function flush(  file, i, reads, template, pods) {
   if (!lines) return
   if (space != "" && space != ENVIRON["NAMESPACE"]) bad(kind " " name ": namespace " space)
   if (kind == "Namespace" && name != ENVIRON["NAMESPACE"]) bad("Namespace " name)
   if (kind == "") bad("no kind")
   file = "rest.yaml"
   if (kind == "Namespace") file = "namespace.yaml"
-  if (kind == "Deployment") {
+  pods = kind == "Deployment" || kind == "StatefulSet"
+  if (pods) {
     if (name !~ /^[a-z0-9][a-z0-9-]*$/) bad("Deployment " name)
     file = "deployment-" name ".yaml"
   }
@@ -90,10 +91,10 @@ function flush(  file, i, reads, template) {
   if (file in used) print "---" >file
   used[file] = 1
   reads = 0
-  for (i = 1; i <= lines; i++) if (kind == "Deployment" && ENVIRON["HASH"] != "" && doc[i] ~ /^ +name: paxos-config$/) reads = 1
+  for (i = 1; i <= lines; i++) if (pods && ENVIRON["HASH"] != "" && doc[i] ~ /^ +name: paxos-config$/) reads = 1
   for (i = 1; i <= lines; i++) {
     if (doc[i] ~ /^  [^ ]/) template = doc[i] == "  template:"
-    if ((kind == "Deployment" || kind == "CronJob") && doc[i] ~ /^ +(- )?image: /) doc[i] = image(doc[i])
+    if ((pods || kind == "CronJob") && doc[i] ~ /^ +(- )?image: /) doc[i] = image(doc[i])
     print doc[i] >file
     if (!reads || !template || doc[i] != "    metadata:") continue
     if (doc[i + 1] == "      annotations:") i++

@@ -67,7 +67,8 @@ tls_plan() {
 _users_enabled() {
   local name
   for name in "${NAMES[@]}"; do
-    if [[ $name == client* ]] && operator_ask GET "$name" '/auth?consistency=stale' 6; then
+    ! is_compact || name+=-1-client
+    if [[ $name == client* || $name == *-client ]] && operator_ask GET "$name" '/auth?consistency=stale' 6; then
       [[ $ANSWER == *'"enabled":true'* ]]
       return
     fi
@@ -160,11 +161,15 @@ _issue() {
       ;;
     *)
       # Of components too, so that adding one needs no new certificate.
-      [[ $1 != client* ]] || services+=(client etcd consul)
+      [[ $1 != client* && $1 != machines ]] || services+=(client etcd consul)
       for service in "${services[@]}"; do
         hosts+=,$service,$service.$NAMESPACE,$service.$NAMESPACE.svc,$service.$NAMESPACE.svc.cluster.local
       done
-      _certs node "$1" --host "${hosts#,}" || return 1
+      if [[ $1 == machines ]]; then
+        machines_issue "${hosts#,}" || return 1
+      else
+        _certs node "$1" --host "${hosts#,}" || return 1
+      fi
       ;;
   esac
   # On the server's side: kubectl's own apply would copy the key into an annotation.

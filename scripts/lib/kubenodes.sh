@@ -74,7 +74,7 @@ _kube_ask() {
 # kube_pods prints a line for each pod of a node: the node, the pod, True if it
 # is ready ("leaving" if it is about to go), and how often it was restarted.
 kube_pods() {
-  _kube_ask get pods -l role -o go-template='{{range .items}}{{.metadata.labels.app}} {{.metadata.name}} {{if .metadata.deletionTimestamp}}leaving{{else}}{{range .status.conditions}}{{if eq .type "Ready"}}{{.status}}{{end}}{{end}}{{end}} {{range .status.containerStatuses}}{{.restartCount}}{{end}}{{"\n"}}{{end}}'
+  _kube_ask get pods -l role -o go-template='{{range .items}}{{or .metadata.labels.app .metadata.name}} {{.metadata.name}} {{if .metadata.deletionTimestamp}}leaving{{else}}{{range .status.conditions}}{{if eq .type "Ready"}}{{.status}}{{end}}{{end}}{{end}} {{range .status.containerStatuses}}{{.restartCount}}{{end}}{{"\n"}}{{end}}'
 }
 
 # kube_local succeeds if the context is a cluster of this machine, as kind and
@@ -90,11 +90,17 @@ kube_local() {
 _kube_list() {
   local kind name role what out i most=0
   local -A numbers=()
+  local -a shared=() # the nodes of machines
   local template='{{range .items}}{{.kind}} {{.metadata.name}} {{.metadata.labels.role}} {{if eq .kind "Service"}}{{range .spec.ports}}{{if .name}}{{if eq .name "http"}}{{or .nodePort 0}}{{end}}{{end}}{{end}}{{else}}{{.spec.replicas}}{{end}}{{"\n"}}{{end}}'
   out=$(_kube_ask get services,deployments -l role -o go-template="$template") || return 1
   NODES=() ROLE=() NODEPORT=() ZERO=()
   while IFS=' ' read -r kind name role what; do
-    [[ $role =~ ^(proposer|acceptor|learner|client)$ && $name =~ ^$role([1-9][0-9]{0,2})$ ]] || continue
+    [[ $role =~ ^(proposer|acceptor|learner|client)$ ]] || continue
+    if [[ $kind == Service && $name =~ ^[a-z0-9-]+-$role$ && $what =~ ^[0-9]{1,5}$ ]]; then
+      shared+=("$name")
+      NODEPORT[$name]=$what
+    fi
+    [[ $name =~ ^$role([1-9][0-9]{0,2})$ ]] || continue
     i=${BASH_REMATCH[1]}
     case $kind in
       Service)
@@ -110,6 +116,11 @@ _kube_list() {
       [[ -n ${numbers[$role$i]-} ]] || continue
       NODES+=("$role$i")
       ROLE[$role$i]=$role
+    done
+    for name in ${shared[@]+"${shared[@]}"}; do
+      [[ $name == *-"$role" ]] || continue
+      NODES+=("$name")
+      ROLE[$name]=$role
     done
   done
 }
@@ -251,7 +262,9 @@ _kube_walled() {
   [[ $out == *none* ]] || return 0
   out=$(kube_pods 2>/dev/null) || return 0
   while IFS=' ' read -r name pod ready _; do
-    [[ $ready != True || -z ${_UNHEARD[${name:-?}]-} ]] || _WALLED[$name]=yes
+    for name in "$name" "$pod"-{proposer,acceptor,learner,client}; do
+      [[ $ready != True || -z ${_UNHEARD[${name:-?}]-} ]] || _WALLED[$name]=yes
+    done
   done <<<"$out"
 }
 

@@ -29,6 +29,7 @@ members_plan() {
   local -A unwell=()
   _OVERLAID=("${NAMES[@]}")
   look || { complain pending.silent "$CONTEXT"; return 1; }
+  shape_check
   claims=$(kube get persistentvolumeclaims -l role -o name) || return 1
   claims=${claims//persistentvolumeclaim\//} claims=" ${claims//$'\n'/ } "
   for name in ${DEPLOYED[@]+"${DEPLOYED[@]}"}; do

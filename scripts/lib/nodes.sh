@@ -91,7 +91,7 @@ _nodes_kept() {
   done
   while IFS= read -r line || [[ -n $line ]]; do
     for role in proposer acceptor learner client; do
-      [[ $line != "$role"[0-9]* ]] || lists[$role]+=" $line"
+      [[ $line != "$role"[0-9]* && ${line%%=*} != *-"$role" ]] || lists[$role]+=" $line"
     done
   done <"$1"
   WHENCE=$1

@@ -23,6 +23,7 @@ look() {
   for name in "$@"; do wanted[$name]=yes; done
   DEPLOYED=() PENDING=() IDLE=() MOVING=() WHY=() TROUBLED=()
   deployments=$(kube get deployments --request-timeout=10s -o "jsonpath=$_DEPLOYMENTS") || return 1
+  [[ -n $deployments ]] || deployments=$(_machine_nodes)
   while IFS='|' read -r name role want generation seen have updated ready; do
     [[ -n $name ]] || continue
     (($# == 0)) || [[ -n ${wanted[$name]-} ]] || continue
@@ -43,16 +44,34 @@ look() {
   done
 }
 
+# _machine_nodes prints a line like those of _DEPLOYMENTS for each node of a StatefulSet of machines. They all count as
+# ready when the whole StatefulSet is.
+_machine_nodes() {
+  local name all want generation seen have updated ready i role fields
+  fields='{.metadata.name}|{.metadata.annotations.paxos/machines}|{.spec.replicas}|{.metadata.generation}'
+  fields+='|{.status.observedGeneration}|{.status.replicas}|{.status.updatedReplicas}|{.status.availableReplicas}'
+  while IFS='|' read -r name all want generation seen have updated ready; do
+    [[ $all =~ ^[1-9][0-9]?$ ]] || continue
+    for role in acceptor learner client proposer; do
+      for ((i = 1; i <= all; i++)); do
+        printf '%s|%s|%s|%s|%s|%s|%s|%s\n' "$name-$i-$role" "$role" $((i <= want)) "$generation" "$seen" \
+          $((${have:-0} == want)) $((${updated:-0} == want)) $((${ready:-0} == want))
+      done
+    done
+  done < <(kube get statefulsets -l role=machine --request-timeout=10s \
+    -o "jsonpath={range .items[*]}$fields{\"\\n\"}{end}" 2>/dev/null)
+}
+
 # _why NAME, with pods and events, finds out what a Deployment waits for.
 _why() {
   local pod app phase leaving restarts waiting message why=''
   while IFS='|' read -r pod app phase leaving restarts waiting message; do
-    [[ $app == "$1" && -n $pod ]] || continue
+    [[ -n $pod && ($app == "$1" || $1 == "$pod-${ROLES[$1]-}") ]] || continue
     if [[ -n $leaving ]]; then
       [[ -n $why ]] || why=Terminating
       continue
     fi
-    TROUBLED+=("$pod")
+    [[ " ${TROUBLED[*]-} " == *" $pod "* ]] || TROUBLED+=("$pod")
     why=${waiting:-$phase}
     [[ $phase != Running || -n $waiting ]] || why='Running, not ready'
     ((${restarts:-0} == 0)) || { text pending.restarts "$restarts"; why+=", $REPLY"; }

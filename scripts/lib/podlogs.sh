@@ -16,11 +16,12 @@ podlogs_look() {
   local -A there=()
   [[ -n $POD_LOGS ]] && ((SECONDS - _PODS_LOOKED >= 2)) || return 0
   _PODS_LOOKED=$SECONDS
-  template='{{range .items}}{{.metadata.name}} {{.metadata.labels.app}} {{range .status.containerStatuses}}{{if .state.running}}{{.restartCount}}{{end}}{{end}}{{"\n"}}{{end}}'
+  template='{{range .items}}{{.metadata.name}} {{or .metadata.labels.app .metadata.name}} {{range .status.containerStatuses}}{{if .state.running}}{{.restartCount}}{{end}}{{end}}{{"\n"}}{{end}}'
   out=$(_kube_ask get pods -l role -o go-template="$template" 2>/dev/null) || return 0
   while IFS=' ' read -r pod node restarts; do
     # What has not started has no log yet; what is not shown has none here.
-    [[ $restarts =~ ^[0-9]+$ && $pod =~ ^[a-z0-9][a-z0-9.-]*$ && " ${FOUND[*]} " == *" ${node:-?} "* ]] || continue
+    [[ $restarts =~ ^[0-9]+$ && $pod =~ ^[a-z0-9][a-z0-9.-]*$ ]] || continue
+    [[ " ${FOUND[*]} " == *" ${node:-?}"[\ -]* ]] || continue # a node, or a machine
     run=$pod/$restarts
     there[$run]=yes
     if [[ -z ${_POD_PID[$run]-} ]]; then

@@ -197,7 +197,7 @@ show_nodes() {
     IFS='|' read -r name role status detail <<<"$row"
     [[ $name != "$LEADER" ]] || { text run.leads; detail="$REPLY${detail:+ · $detail}"; }
     [[ -z ${ADDRESS[$name]-} ]] || detail="${ADDRESS[$name]}${detail:+ · $detail}"
-    printf '%-12s%-10s%-9s%s\n' "$name" "$role" "$status" "$detail"
+    printf '%-11s %-10s%-9s%s\n' "$name" "$role" "$status" "$detail"
   done
 }
 

@@ -169,7 +169,7 @@ func (r *rendered) clone() *rendered {
 	return c
 }
 
-// everything gives all renderings that there are, sorted by name.
+// everything returns all renderings of single nodes, sorted by name.
 func everything(t *testing.T) []*rendered {
 	t.Helper()
 	all, err := renderings()
@@ -182,7 +182,9 @@ func everything(t *testing.T) []*rendered {
 			t.Errorf("%s: %v", name, all[name].err)
 			continue
 		}
-		list = append(list, all[name])
+		if name != compact {
+			list = append(list, all[name])
+		}
 	}
 	return list
 }

@@ -218,7 +218,7 @@ func (env *Env) StartCommand(p *Cluster, ids []paxos.NodeID) string {
 	var scaled, others []string
 	for _, id := range ids {
 		switch n := p.Kube.Node(string(id)); {
-		case n.Deployed && n.Replicas == 0:
+		case n.Deployed && n.Replicas == 0 && !n.OnMachine():
 			scaled = append(scaled, n.ID)
 		default:
 			if line := p.Kube.Remedy(n); line != "" && !slices.Contains(others, line) {

@@ -71,10 +71,11 @@ func (dir *LocalDir) LocalCommand(verb string, ids []paxos.NodeID) string {
 	if dir.DataGiven {
 		words = append(words, "--data", human.Quote(dir.Data))
 	}
+	var names []string
 	for _, id := range ids {
-		words = append(words, string(id))
+		names = append(names, string(local.ProcessOf(id)))
 	}
-	return strings.Join(words, " ")
+	return strings.Join(append(words, paxos.Union(names)...), " ")
 }
 
 const LeaderArg = "leader"

@@ -1,0 +1,51 @@
+package kube
+
+import (
+	"context"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+)
+
+// machinesAnnotation says how many machines a StatefulSet has, also while some are scaled away.
+const machinesAnnotation = "paxos/machines"
+
+// mostMachines bounds that annotation.
+const mostMachines = 64
+
+// lookAtMachines returns the nodes of the StatefulSets of machines (k8s/overlays/compact). It returns none if it cannot
+// read them: a user of single nodes needs no right to.
+func (c *Cluster) lookAtMachines(ctx context.Context, pods []pod) []Node {
+	var sets deploymentList // a StatefulSet has the same fields
+	if c.get(ctx, "/apis/apps/v1/namespaces/"+url.PathEscape(c.Namespace)+"/statefulsets", &sets) != nil {
+		return nil
+	}
+	return nodesOfMachines(sets.Items, pods)
+}
+
+// nodesOfMachines returns four nodes for each pod that a StatefulSet should have. Its ordinals begin at 1.
+func nodesOfMachines(sets []deployment, pods []pod) (list []Node) {
+	for _, set := range sets {
+		all, _ := strconv.Atoi(set.Metadata.Annotations[machinesAnnotation]) // 0 if it has no machines
+		for i := 1; i <= min(all, mostMachines); i++ {
+			name := fmt.Sprintf("%s-%d", set.Metadata.Name, i)
+			n := Node{Deployed: true, scale: fmt.Sprintf("statefulset %s --replicas=%d", set.Metadata.Name, all)}
+			if set.Spec.Replicas == nil || i <= *set.Spec.Replicas {
+				n.Replicas = 1
+			}
+			if at := slices.IndexFunc(pods, func(p pod) bool { return p.Metadata.Name == name }); at >= 0 {
+				n.Pods = []Pod{pods[at].seen()}
+			}
+			for role := range ports {
+				n.ID, n.Role = name+"-"+role, role
+				list = append(list, n)
+			}
+		}
+	}
+	sortNodes(list)
+	return list
+}
+
+// OnMachine reports whether the node shares its pod with other roles.
+func (n Node) OnMachine() bool { return n.scale != "" }

@@ -1,0 +1,87 @@
+//go:build full
+
+package e2e
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"paxos/paxos"
+)
+
+// machines: the compact overlay is deployed by the scripts, and loses no write while it is upgraded and while its
+// machines are deleted, scaled away, and robbed of their volumes.
+func machines(w *world) {
+	w.nothing()
+	defer w.wipe()
+	w.deploy("--overlay", "compact")
+	w.wantText(w.start(), "m-3-learner")
+	w.wantText(w.deploy("--overlay", "compact"), "Nothing had to be changed; all 12 nodes are ready")
+	if p := w.run(scriptLimit, "", "scripts/deploy-paxos-k8s.sh", "--cluster", name, "--lang", "en"); p.exit != 2 {
+		w.t.Errorf("single nodes must be refused beside machines: %v", p)
+	}
+	w.exposeClients()
+	menu := w.do(kubectlLimit, "scripts/paxos-client.sh", "--context", kubectx, "--lang", "en", "leader")
+	w.wantText(menu, "m-2-proposer")
+	learners := []paxos.NodeID{"m-1-learner", "m-3-learner"}
+
+	l := w.write(4)
+	l.goesOn(20)
+	w.deploy("--overlay", "compact", "--image", w.relabel("machines"))
+	for _, pod := range []string{"m-1", "m-2", "m-3"} {
+		w.kubectl("delete", "pod", pod)
+		l.goesOn(20)
+		w.machinesReady(20 * time.Second)
+	}
+	w.kubectl("scale", "statefulset", "m", "--replicas=2")
+	w.kubectl("wait", "--for=delete", "pod/m-3")
+	l.goesOn(20)
+	w.wantText(w.paxosctl("explain"), "scale statefulset m --replicas=3")
+	w.kubectl("delete", "persistentvolumeclaim", "data-m-3")
+	w.kubectl("scale", "statefulset", "m", "--replicas=3")
+	w.machinesReady(90 * time.Second) // it heals after a minute
+	l.end()
+	l.allAcknowledged()
+	w.judgeAt(learners...)
+
+	w.kubectl("scale", "statefulset", "m", "--replicas=1")
+	w.kubectl("wait", "--for=delete", "pod/m-2", "pod/m-3")
+	w.within(5*time.Second, "explain misses the quorum", func() bool {
+		return strings.Contains(w.paxosctl("explain").all(), "1 of 3 acceptors")
+	})
+	w.kubectl("scale", "statefulset", "m", "--replicas=0")
+	w.kubectl("wait", "--for=delete", "pod/m-1")
+	w.kubectl("scale", "statefulset", "m", "--replicas=3")
+	w.machinesReady(30 * time.Second)
+	w.judgeAt(learners...)
+}
+
+func (w *world) wantText(p process, text string) {
+	w.t.Helper()
+	if !strings.Contains(p.all(), text) {
+		w.t.Errorf("%q is missing: %v", text, p)
+	}
+}
+
+// exposeClients gives two client services the ports at which the writers look for client1 and client2.
+func (w *world) exposeClients() {
+	w.t.Helper()
+	for i := 1; i <= 2; i++ {
+		w.kubectl("patch", "service", fmt.Sprintf("m-%d-client", i), "--type=json", "--patch",
+			fmt.Sprintf(`[{"op":"add","path":"/spec/type","value":"NodePort"},`+
+				`{"op":"add","path":"/spec/ports/0/nodePort","value":%d}]`, nodePorts[paxos.ClientRole]+i))
+	}
+	w.within(5*time.Second, "both ports answer", func() bool {
+		var health struct{}
+		return get("client1", "/health", &health) == 200 && get("client2", "/health", &health) == 200
+	})
+}
+
+func (w *world) machinesReady(bound time.Duration) {
+	w.t.Helper()
+	w.within(bound, "three machines are ready", func() bool {
+		ready := w.kubectl("get", "pods", "-o", "jsonpath={.items[*].status.containerStatuses[*].ready}").stdout
+		return ready == "true true true" && w.paxosctl("status").exit == 0
+	})
+}

@@ -1,0 +1,111 @@
+package manifests
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"paxos/internal/config"
+)
+
+// compact is the overlay of machines. The checks of single nodes do not apply to it.
+const compact = "compact"
+
+func machines(t *testing.T) (*rendered, *appsv1.StatefulSet) {
+	t.Helper()
+	r := rendering(t, compact)
+	sets := of[*appsv1.StatefulSet](r)
+	if len(sets) != 1 || len(of[*appsv1.Deployment](r))+len(of[*corev1.PersistentVolumeClaim](r)) > 0 {
+		t.Fatalf("the overlay has %d StatefulSets, or objects of single nodes", len(sets))
+	}
+	return r, sets[0]
+}
+
+// machineIn returns the settings of the machine in a pod.
+func machineIn(t *testing.T, r *rendered, c corev1.Container, pod string) *config.Machine {
+	t.Helper()
+	set := pflag.NewFlagSet("", pflag.ContinueOnError)
+	m := config.MachineFlags(set)
+	env := map[string]string{}
+	for _, settings := range of[*corev1.ConfigMap](r) {
+		for name, value := range settings.Data {
+			env[name] = value
+		}
+	}
+	for _, v := range c.Env {
+		env[v.Name] = strings.ReplaceAll(v.Value, "$(POD_IP)", "10.1.2.3")
+	}
+	delete(env, "POD_IP")
+	env["PAXOS_MACHINE"] = pod
+	for name, value := range env {
+		flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, "PAXOS_"), "_", "-"))
+		if err := set.Set(flag, value); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	if err := m.Check(); err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func TestCompactHasAServiceForEveryNodeOfItsMachines(t *testing.T) {
+	r, set := machines(t)
+	c := set.Spec.Template.Spec.Containers[0]
+	if got := set.Annotations["paxos/machines"]; got != fmt.Sprint(*set.Spec.Replicas) {
+		t.Errorf("the annotation says %s machines, and there are %d", got, *set.Spec.Replicas)
+	}
+	for i := range *set.Spec.Replicas {
+		pod := fmt.Sprintf("%s-%d", set.Name, set.Spec.Ordinals.Start+i)
+		m := machineIn(t, r, c, pod)
+		if seeds := m.Common.Seeds(); len(seeds.Acceptors) != 3 || !seeds.IsAcceptor(m.Nodes[1].ID) {
+			t.Errorf("%s has the seeds %v", pod, seeds)
+		}
+		for _, n := range m.Nodes {
+			s, port := service(r, string(n.ID)), int32(m.Ports[n.Role])
+			isPort := func(p corev1.ContainerPort) bool { return p.ContainerPort == port }
+			if s == nil || !slices.ContainsFunc(c.Ports, isPort) || s.Spec.Ports[0].Port != port ||
+				s.Spec.Selector[appsv1.StatefulSetPodNameLabel] != pod {
+				t.Errorf("no Service leads to %s at port %d: %v", n.ID, port, s)
+			}
+		}
+	}
+	for _, name := range []string{"client", set.Spec.ServiceName} {
+		if !labels.SelectorFromSet(service(r, name).Spec.Selector).Matches(labels.Set(set.Spec.Template.Labels)) {
+			t.Errorf("the Service %s does not select the machines", name)
+		}
+	}
+}
+
+func TestCompactIsRestrictedAndKeepsAQuorum(t *testing.T) {
+	r, set := machines(t)
+	if why := refused(&set.Spec.Template); why != nil {
+		t.Errorf("the restricted profile refuses the pods: %v", why)
+	}
+	if budgets := of[*policyv1.PodDisruptionBudget](r); len(budgets) != 1 || budgets[0].Spec.MinAvailable.IntVal != 2 {
+		t.Errorf("the budgets are %v", budgets)
+	}
+	j := &judge{}
+	for _, p := range of[*networkingv1.NetworkPolicy](r) {
+		j.policies = append(j.policies, *p)
+	}
+	ports := set.Spec.Template.Spec.Containers[0].Ports
+	pod := func(name string) end {
+		return end{name: name, namespace: namespace, labels: set.Spec.Template.Labels, ports: ports}
+	}
+	for _, p := range ports {
+		fromMachine := j.allows(pod("m-1"), pod("m-2"), p.ContainerPort, p.Protocol)
+		fromUser := j.allows(end{name: "user", namespace: "apps"}, pod("m-2"), p.ContainerPort, p.Protocol)
+		if !fromMachine || fromUser != (p.Name == "http") {
+			t.Errorf("port %s is open to machines: %t, and to users: %t", p.Name, fromMachine, fromUser)
+		}
+	}
+}
