@@ -189,6 +189,7 @@ var wrongForAcceptors = map[string]string{
 	"--disk-limit-bytes=1000000": "--disk-limit-bytes: 1000000 is neither 0 nor at least four segments of 16777216 bytes",
 	"--disk-limit-bytes=-1":      "--disk-limit-bytes: -1 is neither",
 	"--history-bytes=0":          "unknown flag: --history-bytes",
+	"--state-limit-bytes=0":          "unknown flag: --state-limit-bytes",
 }
 
 // wrongForLearners concern their snapshots.
@@ -250,7 +251,7 @@ func TestEveryFlagIsChecked(t *testing.T) {
 }
 
 func TestAFlagWinsOverTheEnvironmentAndThatOverTheDefault(t *testing.T) {
-	if s := mustParse(t, paxos.ProposerRole); s.Window != 4 {
+	if s := mustParse(t, paxos.ProposerRole); s.Window != 64 {
 		t.Errorf("the default is %d", s.Window)
 	}
 	t.Setenv("PAXOS_WINDOW", "7")

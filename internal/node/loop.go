@@ -2,10 +2,8 @@ package node
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -45,6 +43,9 @@ type Options struct {
 	Network Network
 	Keeper  Keeper        // nil for roles that keep no snapshots
 	Tick    time.Duration // between two ticks, in Run
+	// RestTicks, if above 0, is for a loop that shares its process: while nothing happens, it wakes only once in
+	// so many ticks.
+	RestTicks int
 	// Admit, if not nil, looks at what comes from outside before the role
 	// does; its error is told to whoever asked.
 	Admit func(paxos.Envelope) error
@@ -134,35 +135,6 @@ func (l *Loop) Counts() *Counts { return &l.counts }
 // Waiting is how many items wait for their turn. It is at most Options.Room,
 // but for those that take a question back.
 func (l *Loop) Waiting() int { return l.inbox.waiting() }
-
-// Run moves the loop until ctx ends (the error is then nil) or until it must
-// not go on: a failed write or sync, or a broken invariant.
-func (l *Loop) Run(ctx context.Context) error {
-	defer l.stop()
-	ticker := time.NewTicker(l.opts.Tick)
-	defer ticker.Stop()
-	var batch []Item
-	for {
-		ticks := 0
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticker.C:
-			ticks = 1
-		case <-l.inbox.wake:
-		}
-		// Those who can run now have something to say too, mostly: a turn for
-		// each of them would cost a message and a sync each.
-		runtime.Gosched()
-		batch = dropSuperseded(l.inbox.take(batch))
-		if len(batch) == 0 && ticks == 0 {
-			continue // a tick took what it was woken for
-		}
-		if err := l.Turn(batch, ticks); err != nil {
-			return err
-		}
-	}
-}
 
 // stop lets nothing in any more, and tells everyone who still waits for an
 // answer that there will be none.

@@ -37,7 +37,7 @@ func TestDefaultsReachTheirRoles(t *testing.T) {
 		paxos.AcceptorRole: {"parts.Acceptor.cfg.HealTicks": 3000, "parts.Acceptor.cfg.Snapshots": 2,
 			"disk.opts.SegmentBytes": 16 << 20},
 		paxos.ProposerRole: {"parts.Proposer.cfg.HeartbeatTicks": 2, "parts.Proposer.cfg.ElectionTicks": 20,
-			"parts.Proposer.cfg.Window": 4, "parts.Proposer.cfg.TickMillis": 20},
+			"parts.Proposer.cfg.Window": 64, "parts.Proposer.cfg.TickMillis": 20},
 		paxos.LearnerRole: {"parts.Learner.cfg.HealTicks": 3000, "parts.Machine.options.SnapshotBytes": 256 << 20,
 			"parts.Machine.options.SnapshotSlots": 100_000, "learner.history.Revisions": 200_000,
 			"learner.history.Bytes": 256 << 20},

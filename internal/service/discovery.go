@@ -10,6 +10,7 @@ import (
 
 	"paxos/gossip"
 	"paxos/internal/config"
+	"paxos/internal/tuning"
 	"paxos/paxos"
 	"paxos/proposer"
 )
@@ -37,14 +38,11 @@ func stopGossip(g *gossip.Gossip, limit time.Duration) {
 	_ = g.Stop(ctx) // the others notice in any case
 }
 
+// leaderEvery is how often a proposer updates its claim to lead in gossip.
+const leaderEvery = 120 * time.Millisecond
+
 // watch tells the role whom discovery has found, and others who leads.
 func (r *running) watch(ctx context.Context) {
-	var look <-chan time.Time
-	if r.parts.Proposer != nil {
-		ticker := time.NewTicker(100 * time.Millisecond)
-		defer ticker.Stop()
-		look = ticker.C
-	}
 	var last string
 	for ctx.Err() == nil {
 		changed := r.gossip.Changed()
@@ -57,7 +55,10 @@ func (r *running) watch(ctx context.Context) {
 			_ = r.parts.Loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: d})
 		}
 		for same := true; same; {
-			r.tellLeader(ctx)
+			var look <-chan time.Time
+			if r.tellLeader(ctx); r.parts.Proposer != nil {
+				look = time.After(tuning.UntilNext(leaderEvery))
+			}
 			select {
 			case <-changed:
 				same = false

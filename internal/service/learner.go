@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxos/internal/node"
+	"paxos/internal/tuning"
 	"paxos/internal/wal"
 	"paxos/kv"
 	"paxos/learner"
@@ -157,14 +158,15 @@ func every(ctx context.Context, period time.Duration, do func() error) error {
 
 // everyOr is like every, and also calls do when now receives.
 func everyOr(ctx context.Context, period time.Duration, now <-chan struct{}, do func() error) error {
-	ticker := time.NewTicker(period)
-	defer ticker.Stop()
+	timer := time.NewTimer(period)
+	defer timer.Stop()
 	for {
 		if err := do(); err != nil {
 			return err
 		}
+		timer.Reset(tuning.UntilNext(period))
 		select {
-		case <-ticker.C:
+		case <-timer.C:
 		case <-now:
 		case <-ctx.Done():
 			return nil

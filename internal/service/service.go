@@ -160,6 +160,7 @@ func (r *running) build(ctx context.Context) error {
 	}
 	if r.machine != nil {
 		opts.Admit, r.parts.Host = r.hearingLives(opts.Admit), r.machine
+		opts.RestTicks = r.settings.Ticks(r.settings.Heartbeat)
 	}
 	if r.trace != nil {
 		opts.Tap = r.trace

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paxos/internal/tlsnet"
+	"paxos/internal/tuning"
 	"paxos/paxos"
 )
 
@@ -97,7 +98,7 @@ func (s *stream) read() error {
 
 // write sends what the queue could not write at once, in few writes, and keepalives.
 func (s *stream) write(ctx context.Context) error {
-	keepalive := time.NewTicker(keepaliveInterval)
+	keepalive := time.NewTimer(tuning.UntilNext(keepaliveInterval))
 	defer keepalive.Stop()
 	var buf []byte
 	var spare []queuedMessage
@@ -106,6 +107,7 @@ func (s *stream) write(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		case <-keepalive.C:
+			keepalive.Reset(tuning.UntilNext(keepaliveInterval))
 			s.queue.addKeepalive()
 		case <-s.queue.wake:
 		}

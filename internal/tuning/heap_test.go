@@ -10,7 +10,7 @@ import (
 
 func TestTheCollectorRunsLessOftenWhereLittleIsLive(t *testing.T) {
 	for mib, want := range map[uint64]int{
-		0: maxPercent, 1: maxPercent, 8: 800, 32: 200, 64: 100, 128: minPercent, 1024: minPercent,
+		0: maxPercent, 1: maxPercent, 2: 800, 8: 200, 16: 100, 32: minPercent, 1024: minPercent,
 	} {
 		if got := percentFor(mib << 20); got != want {
 			t.Errorf("with %d MiB it is %d %%, not %d", mib, got, want)
@@ -67,7 +67,7 @@ func TestMemoryIsReturnedOnlyIfItIsWorthACollection(t *testing.T) {
 func TestALargeHeapIsCollectedLessOften(t *testing.T) {
 	now := time.Now()
 	h := heapTuner{looksAtRest: restLooks, returnedAt: now}
-	for live, pause := range map[uint64]time.Duration{0: returnPause, 2 * garbageBytes: 3 * returnPause} {
+	for live, pause := range map[uint64]time.Duration{0: returnPause, 2 * pauseBytes: 3 * returnPause} {
 		sizes := heapSizes{live: live, held: live + 1<<30}
 		if h.shouldReturn(now.Add(pause-1), sizes) || !h.shouldReturn(now.Add(pause), sizes) {
 			t.Errorf("with %d MiB it is not every %v", live>>20, pause)

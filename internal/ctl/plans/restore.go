@@ -104,7 +104,7 @@ func NewRestore(nodes []diagnose.NodeStatus, backup paxos.Digest) (plan Restore,
 		}
 		return plan, exit.Errorf(exit.Unavailable, hint,
 			"%d of %d learners answer, and %d must hold the state; no answer from: %s",
-			answer, known, max(1, plan.Needed), human.List(silent))
+			answer, len(known), max(1, plan.Needed), human.List(silent))
 	}
 	if plan.Cluster.IsZero() {
 		plan.Cluster = restoredID(uint64(time.Now().UnixMicro()), backup)

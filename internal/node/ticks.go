@@ -1,0 +1,53 @@
+package node
+
+import (
+	"time"
+
+	"paxos/internal/tuning"
+)
+
+// restAfter is how many ticks without an event make a loop rest.
+const restAfter = 50
+
+// restingClock times the ticks of a loop that shares its process. All such loops tick at the same moments. A loop
+// without work rests: it wakes for every rest-th tick only, and then takes the ticks that it has missed.
+type restingClock struct {
+	period time.Duration
+	rest   int
+	timer  *time.Timer
+	last   int64 // the number of the last tick that was taken
+	quiet  int   // ticks since the last event
+}
+
+func newRestingClock(period time.Duration, rest int) *restingClock {
+	return &restingClock{period: period, rest: rest, last: tuning.Periods(period),
+		timer: time.NewTimer(tuning.UntilNext(period))}
+}
+
+// step returns how many ticks lie between two wakings.
+func (c *restingClock) step() int {
+	if c.quiet >= restAfter {
+		return c.rest
+	}
+	return 1
+}
+
+// take returns the ticks that are due. As with a time.Ticker, a loop that was held up loses ticks: its peers were
+// probably held up too, and must not seem silent.
+func (c *restingClock) take() int {
+	now := tuning.Periods(c.period)
+	ticks := int(min(now-c.last, int64(c.step())))
+	c.last, c.quiet = now, c.quiet+ticks
+	return ticks
+}
+
+// arm sets the timer, after it has fired.
+func (c *restingClock) arm() { c.timer.Reset(tuning.UntilNext(c.period * time.Duration(c.step()))) }
+
+// wake ends a rest.
+func (c *restingClock) wake() {
+	resting := c.step() > 1
+	if c.quiet = 0; resting {
+		c.arm()
+	}
+}

@@ -1,0 +1,82 @@
+package service_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/spf13/pflag"
+
+	"paxos/internal/config"
+	"paxos/internal/service"
+	"paxos/test/ports"
+	"paxos/test/testutil"
+)
+
+// runAlone runs a cluster of one machine in this process. It returns the client service's address, and a function that
+// stops the machine.
+func runAlone(t *testing.T, dir string, log *output) (address string, end func() error) {
+	address = fmt.Sprint("127.0.0.1:", 6001+ports.Offset(t))
+	set := pflag.NewFlagSet("", pflag.ContinueOnError)
+	m := config.MachineFlags(set)
+	testutil.Must(t, set.Parse([]string{"--machine", "m1", "--machines", "m1=" + address, "--data", dir, "--local",
+		"--allow-unsafe-filesystem"}), m.Check())
+	ctx, stop := context.WithCancel(context.Background())
+	ended := make(chan error, 1)
+	go func() { ended <- service.RunMachine(ctx, m, log) }()
+	end = sync.OnceValue(func() error { stop(); return <-ended })
+	t.Cleanup(func() { _ = end() })
+	return address, end
+}
+
+func untilAnswer(t *testing.T, address, path string, status int, text string) {
+	t.Helper()
+	testutil.Until(t, fmt.Sprintf("%s answers %d with %q", path, status, text), func() bool {
+		code, body, _ := get(address, path)
+		return code == status && strings.Contains(string(body), text)
+	})
+}
+
+func TestMachineAloneInitialisesItselfAndKeepsItsData(t *testing.T) {
+	t.Parallel()
+	dir, log := t.TempDir(), &output{}
+	address, end := runAlone(t, dir, log)
+	testutil.Until(t, "a value is taken", func() bool {
+		code, _, _ := post(address, "/send", `{"value":"teste123"}`)
+		return code == http.StatusOK
+	})
+	untilAnswer(t, address, "/machine/readyz", http.StatusOK, "ok")
+	untilAnswer(t, address, "/machine/livez", http.StatusOK, "ok")
+	_, metrics, err := get(address, "/machine/metrics")
+	testutil.Must(t, err, end())
+	for line, want := range map[string]int{"\ngo_goroutines ": 1, "\npaxos_loop_turns_total{": 4} {
+		if got := strings.Count(string(metrics), line); got != want {
+			t.Errorf("/machine/metrics has %q %d times, want %d", line, got, want)
+		}
+	}
+	var stopped []string
+	for line := range strings.Lines(log.String()) {
+		if _, node, found := strings.Cut(line, `"msg":"stopping","node":"`); found {
+			stopped = append(stopped, node[:strings.Index(node, `"`)])
+		}
+	}
+	if got := strings.Join(stopped, " "); got != "m1-proposer m1-client m1-learner m1-acceptor" {
+		t.Errorf("the nodes stopped in the order %s", got)
+	}
+	if !strings.Contains(log.String(), "survives no lost disk") {
+		t.Errorf("the log has no warning:\n%s", log)
+	}
+	address, end = runAlone(t, dir, log)
+	untilAnswer(t, address, "/read", http.StatusOK, "teste123")
+	testutil.Must(t, end())
+
+	_, end = runAlone(t, filepath.Join(dir, "acceptor"), log)
+	if err := end(); !errors.Is(err, service.ErrUsage) || !strings.Contains(err.Error(), "single node (m1-acceptor)") {
+		t.Errorf("in the directory of an acceptor: %v", err)
+	}
+}
