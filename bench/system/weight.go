@@ -1,11 +1,13 @@
 package system
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"strconv"
 	"strings"
+	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 // Weight is what processes have taken from the machine. Times and bytes are since
@@ -17,9 +19,6 @@ type Weight struct {
 	Owned   int64   // the same, with a page that several processes share divided among them (PSS)
 	Peak    int64   // the most that were, of each process, since ResetPeak
 }
-
-// ticks is USER_HZ, which Linux has fixed for programs.
-const ticks = 100
 
 // Weigh adds up processes.
 func Weigh(pids []int) (Weight, error) {
@@ -39,23 +38,13 @@ func Weigh(pids []int) (Weight, error) {
 }
 
 func weigh(pid int) (w Weight, err error) {
-	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	if err != nil {
-		return w, err
+	// This is the clock that clock_getcpuclockid(3) returns. /proc/PID/stat counts in steps of 10 ms, which is
+	// too coarse for an idle server.
+	var spent unix.Timespec
+	if err := unix.ClockGettime(int32(^pid<<3|2), &spent); err != nil {
+		return w, fmt.Errorf("read its CPU clock: %w", err)
 	}
-	// The second field is a name in brackets, with anything in it.
-	fields := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))
-	const user, system = 11, 12 // fields 14 and 15 of proc(5)
-	if len(fields) <= system {
-		return w, fmt.Errorf("its stat cannot be understood: %q", stat)
-	}
-	for _, text := range []string{fields[user], fields[system]} {
-		n, err := strconv.ParseInt(text, 10, 64)
-		if err != nil {
-			return w, err
-		}
-		w.CPU += float64(n) / ticks
-	}
+	w.CPU = time.Duration(spent.Nano()).Seconds()
 	if w.Written, err = number(pid, "io", "write_bytes:", 1); err != nil {
 		return w, err
 	}
