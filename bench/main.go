@@ -6,10 +6,15 @@ import (
 	"context"
 	"os"
 	"os/signal"
+	"runtime"
 	"syscall"
 
 	"paxos/bench/run"
 )
+
+// init keeps other goroutines off the first thread. The kernel reports that thread's network namespace and
+// scheduling policy as the process's, and the rows of machines change both on threads of their own.
+func init() { runtime.LockOSThread() }
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"strconv"
+	"time"
 
 	"paxos/bench/system"
 )
@@ -19,7 +20,10 @@ type Cluster struct {
 	Program string // the path of the server
 	// Leads asks the members who of them leads.
 	Leads  func(context.Context) (int, error)
-	Leader int // who led when all was ready
+	Leader int      // who led when all was ready
+	Env    []string // of the members; nil for that of this process
+	// Network has a machine for each member, or is nil on loopback. Stop closes it.
+	Network *Network
 }
 
 // Name implements system.System.
@@ -37,6 +41,20 @@ func (c *Cluster) LoseLeader(ctx context.Context, silently bool) (int, error) {
 	return c.Lose(c.Member(leader), silently)
 }
 
+// LeaderMachine implements system.Networked.
+func (c *Cluster) LeaderMachine(ctx context.Context) (int, error) { return c.Leads(ctx) }
+
+// Delay implements system.Networked. The cluster must have a Network.
+func (c *Cluster) Delay(q float64) time.Duration { return c.Network.Delay(q) }
+
+// Stop implements system.System. Members on machines are killed, which spares the wait for a new leader.
+func (c *Cluster) Stop() (err error) {
+	if c.Network != nil {
+		err, c.Network = c.Network.Close(), nil
+	}
+	return errors.Join(err, c.Group.Stop())
+}
+
 // With lets one user of a way do something, and closes the way.
 func With(way system.Way, do func(system.User) error) error {
 	defer func() { _ = way.Close() }()
@@ -52,7 +70,11 @@ func With(way system.Way, do func(system.User) error) error {
 func (c *Cluster) Run(ctx context.Context, dir string, args [Size][]string, first func(context.Context) error) error {
 	var programs []Program
 	for i := range args {
-		programs = append(programs, Program{Name: c.Member(i), Path: c.Program, Args: args[i]})
+		p := Program{Name: c.Member(i), Path: c.Program, Args: args[i], Env: c.Env}
+		if c.Network != nil {
+			p = c.Network.place(i, p)
+		}
+		programs = append(programs, p)
 	}
 	err := c.Start(dir, programs...)
 	if err == nil {

@@ -33,6 +33,7 @@ type Program struct {
 	Name string // of its log, and in errors
 	Path string
 	Args []string
+	Env  []string // nil for that of this process
 }
 
 // Group is the processes of one cluster.
@@ -73,7 +74,7 @@ func start(dir string, p Program) (*member, error) {
 	}
 	defer func() { _ = log.Close() }() // the child has its own
 	c := exec.Command(p.Path, p.Args...)
-	c.Stdout, c.Stderr, c.Dir = log, log, dir
+	c.Stdout, c.Stderr, c.Dir, c.Env = log, log, dir, p.Env
 	if err := local.Spawn(c); err != nil {
 		return nil, err
 	}
