@@ -26,6 +26,8 @@ const (
 	Mixed    Op = "mixed"     // 95 % linearizable gets, 5 % puts
 	Incr     Op = "incr"      // all users, one key
 	Batch    Op = "batch"     // BatchSize puts in one request; each counts
+
+	ConditionalPut Op = "conditional-put" // see system.ConditionalPutter
 )
 
 // BatchSize is how many puts a batch has.
@@ -37,6 +39,8 @@ type Spec struct {
 	Users int
 	Size  int // bytes of a value
 	Keys  int // of each user
+	// Groups is how many groups of users are also counted apart; user n is in group n mod Groups. It may be 0.
+	Groups int
 	// Warmup is not counted; then come that many intervals of Interval.
 	Warmup    time.Duration
 	Interval  time.Duration
@@ -76,6 +80,13 @@ type Outcome struct {
 	Refused *quantile.Histogram // how long those took that went wrong
 	// Checked is how many keys were read back.
 	Checked int
+	Groups  []Group
+}
+
+// Group is the part of an Outcome that one group of users had.
+type Group struct {
+	Ops     int64
+	Latency quantile.Histogram
 }
 
 // Rate is the median of the intervals.

@@ -20,7 +20,8 @@ type tally struct {
 
 func newTally(s Spec, begin time.Time) *tally {
 	return &tally{begin: begin, interval: s.Interval, ops: make([]int64, most(s)),
-		sum: Outcome{Latency: &quantile.Histogram{}, Refused: &quantile.Histogram{}, Errors: map[string]int64{}}}
+		sum: Outcome{Latency: &quantile.Histogram{}, Refused: &quantile.Histogram{}, Errors: map[string]int64{},
+			Groups: make([]Group, s.Groups)}}
 }
 
 // most is how many intervals there may be.
@@ -50,7 +51,7 @@ func (t *tally) enough(n int, s Spec) bool {
 // things took is of what began in the counted time, and what went wrong of that
 // and of what was open when it began: who hangs for longer than that would be
 // nowhere else.
-func (t *tally) add(begun, ended time.Time, n int64, err error) {
+func (t *tally) add(user int, begun, ended time.Time, n int64, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	_, counts := t.intervalOf(begun)
@@ -64,6 +65,16 @@ func (t *tally) add(begun, ended time.Time, n int64, err error) {
 	}
 	if ends && err == nil {
 		t.ops[i] += n
+	}
+	if len(t.sum.Groups) == 0 || err != nil {
+		return
+	}
+	group := &t.sum.Groups[user%len(t.sum.Groups)]
+	if counts {
+		group.Latency.Add(ended.Sub(begun))
+	}
+	if ends {
+		group.Ops += n
 	}
 }
 

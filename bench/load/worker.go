@@ -107,14 +107,14 @@ func (w *worker) count(begun, ended time.Time, n int64, err error) {
 	if errors.Is(err, ErrOld) && w.wrong == nil {
 		w.wrong = err
 	}
-	w.crowd.tally.add(begun, ended, n, err)
+	w.crowd.tally.add(w.id, begun, ended, n, err)
 }
 
 // one does one operation and gives for how many it counts.
 func (w *worker) one(ctx context.Context) (int, error) {
 	n := rand.IntN(len(w.keys))
 	switch op := w.crowd.spec.Op; op {
-	case Put:
+	case Put, ConditionalPut:
 		return 1, w.put(ctx, n)
 	case Get, StaleGet:
 		return 1, w.get(ctx, n, op == StaleGet)
@@ -137,10 +137,18 @@ func (w *worker) one(ctx context.Context) (int, error) {
 }
 
 func (w *worker) put(ctx context.Context, n int) error {
+	put := w.user.Put
+	if w.crowd.spec.Op == ConditionalPut {
+		conditional, can := w.user.(system.ConditionalPutter)
+		if !can {
+			return system.ErrNot
+		}
+		put = conditional.PutIfUnchanged
+	}
 	w.seq++
 	w.value = w.crowd.values.Append(w.value[:0], w.id, w.seq)
 	w.keys[n].sent = w.seq
-	err := w.user.Put(ctx, w.keys[n].name, w.value)
+	err := put(ctx, w.keys[n].name, w.value)
 	w.learn(n, w.seq, err)
 	return err
 }

@@ -1,6 +1,6 @@
 // Package report keeps what the bench measured: results of cells, rows that
-// compare two of them pair by pair, medians and ratios, as JSON, as text and as
-// the tables of docs/design/performance.md.
+// compare two of them pair by pair, medians and ratios, as JSON, as text, as
+// the tables of docs/design/performance.md and as a chart.
 //
 // It measures nothing and judges only whether a row holds what it must.
 package report
@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 )
 
 // Cell is one thing that is measured: a system under one load.
@@ -18,12 +19,21 @@ type Cell struct {
 	Protocol string `json:"protocol"` // "http", "grpc", "stream", …
 	Op       string `json:"op"`
 	Users    int    `json:"users"`
-	Size     int    `json:"size"` // bytes of a value
+	Size     int    `json:"size"`               // bytes of a value
+	Delay    int    `json:"delay_ms,omitempty"` // between two machines, one way
 }
 
 // String is a cell in a line.
 func (c Cell) String() string {
-	return fmt.Sprintf("%s over %s: %s, %d users, %d B", c.System, c.Protocol, c.Op, c.Users, c.Size)
+	return fmt.Sprintf("%s over %s: %s, %d users, %d B", c.System, c.Protocol, c.operation(), c.Users, c.Size)
+}
+
+// operation returns Op, with the delay if there is one.
+func (c Cell) operation() string {
+	if c.Delay == 0 {
+		return c.Op
+	}
+	return fmt.Sprintf("%s (%d ms links)", c.Op, c.Delay)
 }
 
 // Result is what came of a cell once. Figures that the cell has not are 0, syncs
@@ -52,6 +62,13 @@ type Result struct {
 	Ops     int64                         `json:"ops"`
 	Errors  map[string]int64              `json:"errors,omitempty"`
 	Checked int                           `json:"keys_read_back"`
+	// PSS is the bytes of all servers, with shared pages divided among their processes. Under load on machines it is
+	// the highest sample, otherwise the value at the end.
+	PSS int64 `json:"memory_pss_bytes,omitempty"`
+	// Idle is the CPU of all servers without load, in percent of a core.
+	Idle float64 `json:"idle_cpu_percent,omitempty"`
+	// Machines has each machine's own figures. P50, P99 and P999 are then those of the slowest machine.
+	Machines []MachineResult `json:"machines,omitempty"`
 	// Failed says why the result does not count; "" if it does.
 	Failed string `json:"failed,omitempty"`
 	// More are figures that only this kind of cell has.
@@ -69,6 +86,12 @@ const (
 	CPU    Figure = "CPU s per 1,000"
 	Outage Figure = "ms without a write"
 	Memory Figure = "MiB"
+
+	PSS      Figure = "PSS, MiB"
+	CPUPerOp Figure = "µs of CPU"
+	IdleCPU  Figure = "% of a core"
+	// LeaderP50 is a peer's p50 at its leader's machine, but ours at the slowest machine.
+	LeaderP50 Figure = "p50 against the leader, ms"
 )
 
 // Lower says that less of it is better.
@@ -89,6 +112,17 @@ func (f Figure) Of(r Result) float64 {
 		return r.Outage
 	case Memory:
 		return float64(r.Memory) / (1 << 20)
+	case PSS:
+		return float64(r.PSS) / (1 << 20)
+	case CPUPerOp:
+		return r.CPU * 1000
+	case IdleCPU:
+		return r.Idle
+	case LeaderP50:
+		if strings.HasPrefix(r.System, "paxos") {
+			return r.P50
+		}
+		return r.leaderP50()
 	}
 	return math.NaN()
 }

@@ -32,7 +32,10 @@ func Text(w io.Writer, list []Comparison) error {
 	for _, s := range Summaries(list) {
 		fmt.Fprintln(t, strings.Join(s.cells(), "\t"))
 	}
-	return t.Flush()
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	return writeMachines(w, Summaries(list))
 }
 
 // demanded returns the rows that have a bound. A page shows only these.
@@ -173,7 +176,8 @@ func (s Summary) cells() []string {
 		}
 		return "–" // nobody measured it
 	}
-	return []string{s.System, s.Protocol, s.Op, strconv.Itoa(s.Users), strconv.Itoa(s.Size), of(func(r Result) float64 { return r.Rate }),
+	return []string{s.System, s.Protocol, s.operation(), strconv.Itoa(s.Users), strconv.Itoa(s.Size),
+		of(func(r Result) float64 { return r.Rate }),
 		of(func(r Result) float64 { return r.P50 }), of(func(r Result) float64 { return r.P99 }), of(func(r Result) float64 { return r.P999 }),
 		of(func(r Result) float64 { return r.CPU }), of(func(r Result) float64 { return r.Loader }), syncs, of(func(r Result) float64 { return r.Written }),
 		of(func(r Result) float64 { return float64(r.Memory) / mib }),

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"paxos/bench/load"
+	"paxos/bench/peers/members"
 	"paxos/bench/report"
 	"paxos/bench/system"
 )
@@ -43,7 +44,7 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 		return r, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
-	sys, err := b.kit.make(ctx, c.System)
+	sys, err := b.kit.system(ctx, c)
 	if err != nil {
 		return r, err
 	}
@@ -53,6 +54,8 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 		do := (*bench).loaded
 		if special, ok := specials[load.Op(c.Op)]; ok {
 			do = special
+		} else if c.HasMachines() {
+			do = (*bench).loadedMachines
 		} else if c.System == wrongPasswords {
 			do = (*bench).amidWrongPasswords
 		} else if openPages[c.System] > 0 {
@@ -74,6 +77,10 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 	if len(r.More) > 0 {
 		b.say("%s: %v", c, r.More)
 	}
+	if r.Idle > 0 {
+		b.say("%s: %.2f %% of a core", c, r.Idle)
+		return r, nil
+	}
 	if r.Outage > 0 {
 		b.say("%s: %.0f ms without a write", c, r.Outage)
 		return r, nil
@@ -92,8 +99,16 @@ func failures(r report.Result) (n int64) {
 // spec is the load of a cell.
 func (s settings) spec(c report.Cell) load.Spec {
 	spec := load.Spec{Op: load.Op(c.Op), Users: c.Users, Size: c.Size, Keys: s.keys, Warmup: s.warmup, Interval: s.interval, Intervals: s.intervals, Sample: s.sample, Interrupting: s.interrupting}
+	if c.HasMachines() {
+		spec.Groups = members.Size
+		if c.Delay > 0 {
+			spec.Keys = min(s.keys, delayedKeys)
+		} else if spec.Op != endurance {
+			spec.Keys = min(s.keys, fullLoadKeys)
+		}
+	}
 	if reads(spec.Op) {
-		spec.Keys = min(s.keys, max(filled/c.Users, 1))
+		spec.Keys = min(spec.Keys, max(filled/c.Users, 1))
 	}
 	return spec
 }
@@ -136,14 +151,21 @@ func (b *bench) loaded(ctx context.Context, sys system.System, r *report.Result)
 	if o.Ops == 0 {
 		return errors.New("no operation succeeded")
 	}
+	for i := range o.Groups {
+		if o.Groups[i].Latency.Max() == 0 {
+			return fmt.Errorf("no operation succeeded on %s", members.Machines[i])
+		}
+	}
 	return nil
 }
 
+func ms(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
+
 func fill(r *report.Result, o load.Outcome, s *scale) {
-	ms := func(d time.Duration) float64 { return float64(d) / float64(time.Millisecond) }
 	r.Rate, r.Intervals, r.Ops, r.Errors = o.Rate(), o.Rates, o.Ops, o.Errors
 	r.P50, r.P99, r.P999, r.Longest = ms(o.Latency.Quantile(0.5)), ms(o.Latency.Quantile(0.99)), ms(o.Latency.Quantile(0.999)), ms(o.Latency.Max())
-	r.Memory, r.Peak = s.after.Memory, s.after.Peak
+	r.Memory, r.Peak, r.PSS = s.after.Memory, s.after.Peak, s.after.Owned
+	fillMachines(r, o.Groups, o.Seconds)
 	if o.Ops == 0 {
 		return
 	}

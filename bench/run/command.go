@@ -25,8 +25,11 @@ never two at once, drives the same load against each, reads back what was
 acknowledged, and compares the two pair by pair. Every write is synced on a
 quorum before it is answered, on either side.
 
+The rows machines-* start three machines instead, each in a network namespace
+with its own callers. They need root, iproute2 and /dev/net/tun.
+
 Times are durations such as 2s or 500ms. Results go to stdout as text, and into
-files with -json and -table; progress goes to stderr.
+files with -json, -table and -chart; progress goes to stderr.
 
 Exit code 0: everything was measured; 1: something was lost, or failed, or a row
 could not be measured; 2: wrong usage. A row that misses what is demanded of it
@@ -40,7 +43,7 @@ type options struct {
 	root, bin, node string
 	json            string
 	list            bool
-	page            string
+	page, chart     string
 }
 
 // Command is the program; it gives the exit code.
@@ -59,8 +62,8 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 			fmt.Fprintf(stdout, "%-26s %s\n", r.Name, r.What)
 		}
 		return 0
-	case o.page != "":
-		return failed(stderr, report.Rewrite(o.page, o.json))
+	case o.page != "" || o.chart != "":
+		return failed(stderr, o.publish())
 	}
 	if err := o.whole(rows); err != nil {
 		return wrong(stderr, err)
@@ -75,6 +78,17 @@ func Command(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		err = errors.Join(err, errors.New(reason))
 	}
 	return failed(stderr, err)
+}
+
+// publish writes the tables and the chart, whichever is asked for.
+func (o *options) publish() (err error) {
+	if o.page != "" {
+		err = report.Rewrite(o.page, o.json)
+	}
+	if o.chart != "" {
+		err = errors.Join(err, report.WriteChart(o.chart, o.json))
+	}
+	return err
 }
 
 func failed(stderr io.Writer, err error) int {
@@ -108,6 +122,8 @@ func parse(args []string, stdout, stderr io.Writer) (o *options, code int, ok bo
 	flags.StringVar(&o.json, "json", "", "a file for all results, e.g. docs/figures/bench/bench.json; rows that it has already are replaced")
 	flags.StringVar(&o.page, "table", "",
 		"measure nothing; write the tables of this page anew from the file of -json, e.g. docs/design/performance.md")
+	flags.StringVar(&o.chart, "chart", "",
+		"measure nothing; draw the rows machines-* of the file of -json into this SVG file")
 	flags.StringVar(&o.profile, "profile", "", "a directory for CPU profiles of our processes over the counted time; costs some speed")
 	flags.StringVar(&o.node, "node", "", "a program to run as our nodes, instead of the one that is built from this tree")
 	flags.StringVar(&o.root, "root", cmp.Or(os.Getenv("PAXOS_BENCH_ROOT"), "."), "the top of the repository, to build programs from; the default is what cmd/bench says in PAXOS_BENCH_ROOT")
@@ -133,6 +149,8 @@ func (o *options) check(rest []string) error {
 		return errors.New("-sample is 1000 at least: fewer keys say little about what was lost")
 	case o.page != "" && o.json == "":
 		return errors.New("-table needs -json, the file with the results")
+	case o.chart != "" && o.json == "":
+		return errors.New("-chart needs -json, the file with the results")
 	}
 	return nil
 }
@@ -181,7 +199,7 @@ func measurable(name string) bool {
 	if name == kind && slices.Contains(peers.Names(), name) {
 		return true
 	}
-	return slices.ContainsFunc(slices.Concat(demanded(), matrix()), func(r report.Row) bool {
+	return slices.ContainsFunc(allRows(), func(r report.Row) bool {
 		return slices.ContainsFunc(append([]report.Cell{r.Ours}, r.Peers...), func(c report.Cell) bool { return c.System == name })
 	})
 }

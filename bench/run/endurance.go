@@ -19,8 +19,9 @@ const (
 	stretch      = 10 * time.Second
 	// longest is how many writes it must come to, however long a slow machine takes,
 	// and flat which part of the rate of a tenth of that there must be then.
-	longest = 10_000_000
-	flat    = 0.8
+	longest        = 10_000_000
+	flat           = 0.8
+	flatOnMachines = 0.9
 )
 
 // endurance keeps a system under full load and looks whether it stays as fast as
@@ -58,6 +59,7 @@ func (b *bench) endurance(ctx context.Context, sys system.System, r *report.Resu
 		return err
 	}
 	r.More = atLengths(o.Rates)
+	r.More["ops/s at the end"] = around(o.Rates, len(o.Rates)-1)
 	r.More["elections"] = float64(after - before)
 	if r.Checked, err = crowd.Check(ctx); err != nil {
 		return err
@@ -91,6 +93,10 @@ func atLength(writes float64) string { return fmt.Sprintf("ops/s at %.0f", write
 func endured(r *report.Result, last float64, elections int64, failed float64) error {
 	then, long := r.More[atLength(longest)]
 	then = min(then, last)
+	least := flat
+	if r.HasMachines() {
+		least = flatOnMachines
+	}
 	switch {
 	case elections > 0:
 		return fmt.Errorf("%d elections were stood in, and nobody had died", elections)
@@ -98,7 +104,7 @@ func endured(r *report.Result, last float64, elections int64, failed float64) er
 		return fmt.Errorf("%.2f %% of all operations went wrong: %v", 100*failed, r.Errors)
 	case !long:
 		return fmt.Errorf("only %d writes in %v; the log was to have %d", r.Ops, 2*enduranceFor, longest)
-	case then < flat*r.More[atLength(longest/10)]:
+	case then < least*r.More[atLength(longest/10)]:
 		return fmt.Errorf("it is not flat: %.0f ops/s at %d writes or at the end, %.0f at a tenth of that", then, longest, r.More[atLength(longest/10)])
 	}
 	return nil

@@ -8,9 +8,11 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"time"
 
 	"paxos/bench/peers"
 	"paxos/bench/peers/etcd"
+	"paxos/bench/report"
 	"paxos/bench/system"
 )
 
@@ -64,6 +66,20 @@ func (k *kit) make(ctx context.Context, name string) (system.System, error) {
 		return nil, err
 	}
 	return peers.New(name, k.bin)
+}
+
+// system makes the system of a cell.
+func (k *kit) system(ctx context.Context, c report.Cell) (system.System, error) {
+	name, onMachines := strings.CutSuffix(c.System, report.OnMachines)
+	sys, err := k.make(ctx, name)
+	if err != nil || !onMachines {
+		return sys, err
+	}
+	delay := time.Duration(c.Delay) * time.Millisecond
+	if o, ours := sys.(*system.Ours); ours {
+		return etcd.OurMachines(o.Program, o.Args, delay), nil
+	}
+	return etcd.OnMachines(sys, delay)
 }
 
 // peer builds a peer's server once.

@@ -20,6 +20,7 @@ type plan struct {
 	users      int
 	size       int           // bytes of a value, usual if it is 0
 	figure     report.Figure // report.Rate if it is ""
+	delay      int           // ms between two machines, one way
 
 	atLeast, stretch float64
 }
@@ -30,7 +31,7 @@ func (p plan) row() report.Row {
 	for i, one := range strings.Split(cmp.Or(p.ours, "paxos http")+", "+p.peers, ", ") {
 		system, protocol, _ := strings.Cut(one, " ")
 		cell := report.Cell{System: system, Protocol: protocol, Op: string(p.op), Users: p.users,
-			Size: cmp.Or(p.size, usual)}
+			Size: cmp.Or(p.size, usual), Delay: p.delay}
 		if i == 0 {
 			r.Ours = cell
 		} else if system != "" {
@@ -177,11 +178,16 @@ func matrix() []report.Row {
 	}...))
 }
 
+// allRows returns every row, the demanded ones first.
+func allRows() []report.Row {
+	plans := slices.Concat(fastPathPlans(), pagePlans(), securePlans(), etcdPlans(), machinePlans())
+	return slices.Concat(demanded(), rowsOf(plans), matrix())
+}
+
 // pick gives the rows whose names match one of the patterns, in the order of the
 // plan; "demanded" and "all" stand for many.
 func pick(patterns string) ([]report.Row, error) {
-	all := slices.Concat(demanded(), rowsOf(slices.Concat(fastPathPlans(), pagePlans(), securePlans(), etcdPlans())),
-		matrix())
+	all := allRows()
 	want := map[string]bool{}
 	for p := range strings.SplitSeq(patterns, ",") {
 		p = strings.TrimSpace(p)

@@ -80,14 +80,14 @@ func (b *bench) rows(ctx context.Context, rows []report.Row) ([]report.Compariso
 		list[i] = report.Comparison{Row: r, Source: report.Source{Command: leg.Command, Commit: leg.Commit, Date: time.Now().UTC().Format(time.DateTime), Machine: machine}}
 	}
 	for pair := range b.pairs {
-		had := map[report.Cell]report.Result{}
+		had := results{}
 		for i, row := range rows {
 			// Rows without a demand are measured once.
 			if row.AtLeast == 0 && pair > 0 {
 				continue
 			}
 			b.say("pair %d of %d: %s", pair+1, b.pairs, row.Name)
-			p, err := b.pair(ctx, row, had)
+			p, err := b.pair(ctx, row, pair, had)
 			if err != nil {
 				return list, err
 			}
@@ -97,33 +97,38 @@ func (b *bench) rows(ctx context.Context, rows []report.Row) ([]report.Compariso
 	return list, nil
 }
 
-// pair measures one row once.
-func (b *bench) pair(ctx context.Context, row report.Row, had map[report.Cell]report.Result) (p report.Pair, err error) {
-	once := func(c report.Cell) (report.Result, error) {
-		if r, ok := had[c]; ok {
-			return r, nil
-		}
-		if !b.wants(c) {
-			return report.Result{Cell: c, Failed: leftOut}, nil
-		}
-		r, err := b.measure(ctx, c)
-		if err == nil {
-			had[c] = r
-		}
-		return r, err
+// turns returns the cells of a row in the order in which they run. Ours is first in even pairs and last in odd
+// ones, so that neither side always inherits what the other left in the caches and on the disk.
+func turns(row report.Row, pair int) []report.Cell {
+	if pair%2 == 1 {
+		return append(slices.Clone(row.Peers), row.Ours)
 	}
-	if p.Ours, err = once(row.Ours); err != nil {
-		return p, err
+	return append([]report.Cell{row.Ours}, row.Peers...)
+}
+
+// pair measures one row once. It measures only the cells that had lacks, and adds them to it.
+func (b *bench) pair(ctx context.Context, row report.Row, n int, had results) (p report.Pair, err error) {
+	for _, c := range turns(row, n) {
+		if _, ok := had[c]; ok {
+			continue
+		}
+		r := report.Result{Cell: c, Failed: leftOut}
+		if b.wants(c) {
+			if r, err = b.measure(ctx, c); err != nil {
+				return p, err
+			}
+		}
+		had[c] = r
 	}
+	p.Ours = had[row.Ours]
 	for _, c := range row.Peers {
-		r, err := once(c)
-		if err != nil {
-			return p, err
-		}
-		p.Peers = append(p.Peers, r)
+		p.Peers = append(p.Peers, had[c])
 	}
 	return p, nil
 }
+
+// results are those of one pair, which its rows share.
+type results map[report.Cell]report.Result
 
 // leftOut is why a result is not there that nobody wanted.
 const leftOut = "left out by -only"

@@ -26,6 +26,7 @@ var specials = map[load.Op]func(b *bench, ctx context.Context, sys system.System
 	failover: (*bench).failover, silence: (*bench).failover, memory: (*bench).memory, logLength: (*bench).logLength, overload: (*bench).overload,
 	watch: (*bench).watch, recoverAcceptor: (*bench).recovery, recoverLearner: (*bench).recovery,
 	endurance: (*bench).endurance, backup: (*bench).backup, wholeRange: (*bench).wholeRange,
+	idle: (*bench).idle,
 }
 
 // Failover is measured with a write every 5 ms, whatever became of those before:
@@ -33,8 +34,10 @@ var specials = map[load.Op]func(b *bench, ctx context.Context, sys system.System
 const (
 	probeRate     = 200
 	probePatience = time.Second
-	afterKill     = 10 * time.Second
-	longestOutage = 9 * time.Second
+	// Writes are watched for afterKill, and must succeed again in nine tenths of it. The rows of machines have no
+	// peer with long timeouts, and need less.
+	afterKill        = 10 * time.Second
+	afterMachineKill = 3 * time.Second
 )
 
 func (b *bench) failover(ctx context.Context, sys system.System, r *report.Result) error {
@@ -44,7 +47,12 @@ func (b *bench) failover(ctx context.Context, sys system.System, r *report.Resul
 	}
 	defer func() { _ = way.Close() }()
 	var seen load.Outage
-	crowd, err := load.NewCrowd(load.Spec{Op: load.Put, Users: r.Users, Size: r.Size, Keys: 8, Warmup: b.warmup, Interval: afterKill, Intervals: 1,
+	watched := afterKill
+	if r.HasMachines() {
+		watched = afterMachineKill
+	}
+	crowd, err := load.NewCrowd(load.Spec{Op: load.Put, Users: r.Users, Size: r.Size, Keys: 8,
+		Warmup: b.warmup, Interval: watched, Intervals: 1,
 		Rate: probeRate, Patience: probePatience, Acked: seen.Acked, Sample: b.sample, Interrupting: b.interrupting}, way)
 	if err != nil {
 		return err
@@ -65,10 +73,10 @@ func (b *bench) failover(ctx context.Context, sys system.System, r *report.Resul
 	if err != nil {
 		return err
 	}
-	outage := seen.Longest(killed, killed.Add(afterKill))
+	outage := seen.Longest(killed, killed.Add(watched))
 	r.Outage = float64(outage) / float64(time.Millisecond)
 	r.Ops, r.Errors, r.Rate = o.Ops, o.Errors, o.Rate()
-	if outage > longestOutage {
+	if outage > watched*9/10 {
 		return fmt.Errorf("no write succeeded for %v after the leader was lost", outage.Round(time.Millisecond))
 	}
 	if err := crowd.Survivors(ctx); err != nil {
@@ -110,7 +118,7 @@ func (b *bench) memory(ctx context.Context, sys system.System, r *report.Result)
 	if err := before.end(); err != nil {
 		return err
 	}
-	r.Memory, r.Peak = before.after.Memory, before.after.Peak
+	r.Memory, r.Peak, r.PSS = before.after.Memory, before.after.Peak, before.after.Owned
 	r.CPU = (before.after.CPU - before.before.CPU) / manyKeys * 1000
 	r.Written = float64(before.after.Written-before.before.Written) / manyKeys
 	r.Checked, err = crowd.Check(ctx)

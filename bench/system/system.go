@@ -9,6 +9,7 @@ package system
 import (
 	"context"
 	"errors"
+	"time"
 )
 
 // System is a cluster of one kind, started anew for each turn.
@@ -67,6 +68,20 @@ type Watcher interface {
 type Ranger interface {
 	// Range reads all keys with a prefix and their values, linearizably, and gives their number.
 	Range(ctx context.Context, prefix string) (keys int, err error)
+}
+
+// ConditionalPutter is a user that can write as Kubernetes does.
+type ConditionalPutter interface {
+	// PutIfUnchanged puts a value if the key is as this user last saw it. Otherwise it reads the key, and fails.
+	PutIfUnchanged(ctx context.Context, key string, value []byte) error
+}
+
+// Networked is a system on machines. User n of its ways is on machine n mod the number of machines.
+type Networked interface {
+	// LeaderMachine returns the number of the machine that leads.
+	LeaderMachine(ctx context.Context) (int, error)
+	// Delay returns a quantile of the time that packets between machines have taken so far, one way.
+	Delay(q float64) time.Duration
 }
 
 // BackedUp is a system of which backups can be taken while it works.

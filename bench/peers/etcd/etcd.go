@@ -11,6 +11,7 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
 
 	"paxos/bench/peers/members"
 	"paxos/bench/system"
@@ -50,8 +51,13 @@ func (c *cluster) Start(ctx context.Context, dir string) error {
 		return err
 	}
 	c.grpc, c.http = addresses[:members.Size], addresses[members.Size:2*members.Size]
+	return c.start(ctx, dir, addresses[2*members.Size:])
+}
+
+// start starts the members, which talk to each other at peerAddresses.
+func (c *cluster) start(ctx context.Context, dir string, peerAddresses []string) error {
 	var peers, initial []string
-	for i, address := range addresses[2*members.Size:] {
+	for i, address := range peerAddresses {
 		peers = append(peers, "http://"+address)
 		initial = append(initial, c.Member(i)+"="+peers[i])
 	}
@@ -88,7 +94,7 @@ func (c *cluster) settings() []string {
 
 // first writes a key, and then looks who leads.
 func (c *cluster) first(ctx context.Context) error {
-	client, err := dial(c.grpc...)
+	client, err := dial(c.Network, c.grpc...)
 	if err != nil {
 		return err
 	}
@@ -101,7 +107,7 @@ func (c *cluster) first(ctx context.Context) error {
 }
 
 func (c *cluster) leads(ctx context.Context) (int, error) {
-	client, err := dial(c.grpc...)
+	client, err := dial(c.Network, c.grpc...)
 	if err != nil {
 		return 0, err
 	}
@@ -119,8 +125,13 @@ func (c *cluster) leads(ctx context.Context) (int, error) {
 	return 0, fmt.Errorf("no member of etcd says that it leads: %w", errors.Join(errs...))
 }
 
-func dial(endpoints ...string) (*clientv3.Client, error) {
-	return clientv3.New(clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()})
+// dial returns a client of the endpoints, which are on network, or on loopback if that is nil.
+func dial(network *members.Network, endpoints ...string) (*clientv3.Client, error) {
+	config := clientv3.Config{Endpoints: endpoints, DialTimeout: 5 * time.Second, Logger: zap.NewNop()}
+	if network != nil {
+		config.DialOptions = []grpc.DialOption{grpc.WithContextDialer(network.Dial)}
+	}
+	return clientv3.New(config)
 }
 
 // Way implements system.System.
@@ -129,7 +140,7 @@ func (c *cluster) Way(protocol string) (system.Way, error) {
 	case "grpc":
 		return inTurn(members.From(c.grpc, c.Leader)) // no member passes writes on
 	case "grpc-all":
-		return newCalls([][]string{c.grpc})
+		return newCalls(nil, connections, [][]string{c.grpc})
 	case "http":
 		return &members.Askers{Addresses: members.From(c.http, c.Leader),
 			As: func(a *members.Asker) system.User { return &poster{asker: a} }}, nil

@@ -3,10 +3,12 @@ package etcd
 import (
 	"context"
 	"errors"
+	"slices"
 	"strconv"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
+	"paxos/bench/peers/members"
 	"paxos/bench/system"
 )
 
@@ -17,22 +19,19 @@ type calls struct {
 }
 
 // inTurn is the way for throughput: all ask the first member, and the next one only after an error.
-func inTurn(members []string) (*calls, error) {
-	var groups [][]string
-	for _, member := range members {
-		groups = append(groups, []string{member})
-	}
-	return newCalls(groups)
-}
+func inTurn(addresses []string) (*calls, error) { return newCalls(nil, connections, apart(addresses)) }
 
-// newCalls makes connections to each group of members; those of one group are
+// apart returns a group for each address.
+func apart(addresses []string) [][]string { return slices.Collect(slices.Chunk(addresses, 1)) }
+
+// newCalls makes count connections to each group of members; those of one group are
 // equal, and etcd's client leaves out the dead ones by itself.
-func newCalls(groups [][]string) (*calls, error) {
+func newCalls(network *members.Network, count int, groups [][]string) (*calls, error) {
 	w := &calls{}
 	for _, group := range groups {
 		var shared []*clientv3.Client
-		for range connections {
-			client, err := dial(group...) // connects when it is first asked
+		for range count {
+			client, err := dial(network, group...) // connects when it is first asked
 			if err != nil {
 				return nil, errors.Join(err, w.Close())
 			}
@@ -80,6 +79,8 @@ type caller struct {
 	number  int
 	member  int
 	counter string // a key that this user has incremented
+	// revisions has the mod revision of each key, as PutIfUnchanged last saw it.
+	revisions map[string]int64
 }
 
 func (u *caller) client() *clientv3.Client {
@@ -100,6 +101,32 @@ func (u *caller) Put(ctx context.Context, key string, value []byte) error {
 	_, err := u.client().Put(ctx, key, string(value))
 	return u.judge(err)
 }
+
+// PutIfUnchanged implements system.ConditionalPutter, with the transaction of Kubernetes' updates.
+func (u *caller) PutIfUnchanged(ctx context.Context, key string, value []byte) error {
+	if u.revisions == nil {
+		u.revisions = map[string]int64{}
+	}
+	known := u.revisions[key]
+	answer, err := u.client().Txn(ctx).If(clientv3.Compare(clientv3.ModRevision(key), "=", known)).
+		Then(clientv3.OpPut(key, string(value))).Else(clientv3.OpGet(key)).Commit()
+	if err != nil {
+		return u.judge(err)
+	}
+	if answer.Succeeded {
+		u.revisions[key] = answer.Header.Revision
+		return nil
+	}
+	for _, response := range answer.Responses {
+		for _, kv := range response.GetResponseRange().GetKvs() {
+			u.revisions[key] = kv.ModRevision
+		}
+	}
+	return errChanged
+}
+
+// errChanged should only follow a put whose outcome was unknown, because no key has two writers.
+var errChanged = errors.New("the key has another mod revision")
 
 // Get implements system.User.
 func (u *caller) Get(ctx context.Context, key string, stale bool) ([]byte, error) {

@@ -1,0 +1,97 @@
+package report
+
+import (
+	"fmt"
+	"html"
+	"slices"
+	"strings"
+
+	"paxos/internal/figures"
+)
+
+// MachinesTitle begins the description of every row of machines. The chart says it only once.
+const MachinesTitle = "three machines: "
+
+// The chart has no background. Each colour has a contrast of about 4 to both white and black.
+const (
+	textColour = "#737b85"
+	ourColour  = "#2f7fe0"
+	peerColour = "#c06a1c"
+)
+
+// The layout of the chart, in pixels: two columns of panels below a heading.
+const (
+	panelWidth    = 440
+	panelHeight   = 68
+	headingHeight = 56
+	barLeft       = 34
+	barWidth      = 230
+)
+
+// Chart returns an SVG image of the measured rows of machines, with our bar above etcd's.
+func Chart(list []Comparison) (string, error) {
+	list = slices.DeleteFunc(demanded(list), func(c Comparison) bool {
+		return !c.Ours.HasMachines() || len(c.Ratios()) == 0
+	})
+	if len(list) == 0 {
+		return "", fmt.Errorf("no row %q has been measured", "machines-*")
+	}
+	const title = "Three machines against etcd's three members, with etcd's client on both"
+	width, height := 2*panelWidth, headingHeight+(len(list)+1)/2*panelHeight
+	var b strings.Builder
+	fmt.Fprintf(&b, `<svg xmlns="http://www.w3.org/2000/svg" width="%d" height="%d" viewBox="0 0 %[1]d %[2]d" `+
+		`role="img" font-family="Helvetica, Arial, sans-serif" font-size="13" fill="%s">`+"\n",
+		width, height, textColour)
+	fmt.Fprintf(&b, "<title>%s</title>\n", title)
+	fmt.Fprintf(&b, `<text y="17" font-size="16" font-weight="bold">%s</text>`+"\n", title)
+	b.WriteString(`<text y="36">Shorter is better. Bars are medians of all runs; ` +
+		"a factor is the median of the ratios of pairs of runs.</text>\n")
+	for i, c := range list {
+		fmt.Fprintf(&b, `<g transform="translate(%d %d)">`+"\n", i%2*panelWidth, headingHeight+i/2*panelHeight)
+		writePanel(&b, c)
+		b.WriteString("</g>\n")
+	}
+	b.WriteString("</svg>\n")
+	return b.String(), nil
+}
+
+// writePanel draws one row. Its bars begin at zero, and the longer one has the full width.
+func writePanel(b *strings.Builder, c Comparison) {
+	ours, peer, _ := c.Sides()
+	fmt.Fprintf(b, `<text y="12" font-weight="bold">%s</text>`+"\n",
+		html.EscapeString(strings.TrimPrefix(c.What, MachinesTitle)))
+	for i, bar := range []struct {
+		name, colour, note string
+		value              float64
+	}{
+		{"ours", ourColour, " (" + times(Median(c.Ratios())) + ")", ours},
+		{"etcd", peerColour, "", peer},
+	} {
+		y, length := 19+18*i, barWidth*bar.value/max(ours, peer)
+		fmt.Fprintf(b, `<text y="%d">%s</text><rect x="%d" y="%d" width="%.1f" height="14" fill="%s"/>`,
+			y+12, bar.name, barLeft, y, length, bar.colour)
+		fmt.Fprintf(b, `<text x="%.1f" y="%d">%s</text>`+"\n", barLeft+length+6, y+12,
+			html.EscapeString(figure(bar.value)+" "+c.Figure.unit()+bar.note))
+	}
+}
+
+// unit returns the words that follow a value of f.
+func (f Figure) unit() string {
+	if name, unit, ok := strings.Cut(string(f), ", "); ok {
+		return unit + " " + strings.Fields(name)[0]
+	}
+	return string(f)
+}
+
+// WriteChart draws the chart of a file of results into the file image.
+func WriteChart(image, file string) error {
+	f, err := Read(file)
+	if err != nil {
+		return err
+	}
+	svg, err := Chart(f.Rows)
+	if err != nil {
+		return fmt.Errorf("%s: %w", file, err)
+	}
+	return figures.ReplaceFile(image, []byte(svg))
+}

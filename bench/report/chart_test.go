@@ -1,0 +1,61 @@
+package report
+
+import (
+	"encoding/xml"
+	"strings"
+	"testing"
+)
+
+// onMachines returns a row in which ours takes 12 ms at its slowest machine, and etcd 15 ms at its leader and 24 ms
+// at its slowest.
+func onMachines(f Figure) Comparison {
+	ours := Result{Cell: Cell{System: "paxos" + OnMachines}, P50: 12,
+		Machines: []MachineResult{{P50: 10, Leader: true}, {P50: 12}, {P50: 11}}}
+	etcd := Result{Cell: Cell{System: "etcd" + OnMachines}, P50: 24,
+		Machines: []MachineResult{{P50: 24}, {P50: 15, Leader: true}, {P50: 23}}}
+	return Comparison{
+		Row:   Row{What: MachinesTitle + "a < b", Ours: ours.Cell, Peers: []Cell{etcd.Cell}, Figure: f, AtLeast: 1},
+		Pairs: []Pair{{Ours: ours, Peers: []Result{etcd}}},
+	}
+}
+
+func TestLeaderP50ComparesOurSlowestWithThePeersLeader(t *testing.T) {
+	if ours, peer, _ := onMachines(LeaderP50).Sides(); ours != 12 || peer != 15 {
+		t.Errorf("%v against %v", ours, peer)
+	}
+}
+
+func TestTextShowsEachMachine(t *testing.T) {
+	var b strings.Builder
+	err := Text(&b, []Comparison{onMachines(P50)})
+	if text := strings.Join(strings.Fields(b.String()), " "); err != nil || !strings.Contains(text, "15.0 23.0 24.0") {
+		t.Errorf("%v\n%s", err, &b)
+	}
+}
+
+func TestChartDrawsMeasuredRowsOfMachinesToScale(t *testing.T) {
+	unmeasured, loopback := onMachines(P50), onMachines(P50)
+	unmeasured.Pairs, loopback.Ours.System = nil, "paxos"
+	if _, err := Chart([]Comparison{unmeasured, loopback}); err == nil {
+		t.Error("a chart without rows is not refused")
+	}
+	svg, err := Chart([]Comparison{unmeasured, onMachines(P50), loopback})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var image struct {
+		Bars []struct {
+			Width float64 `xml:"width,attr"`
+		} `xml:"g>rect"`
+		Texts []string `xml:"g>text"`
+	}
+	if err := xml.Unmarshal([]byte(svg), &image); err != nil {
+		t.Fatal(err)
+	}
+	if len(image.Bars) != 2 || image.Bars[0].Width != barWidth/2 || image.Bars[1].Width != barWidth {
+		t.Errorf("bars: %v", image.Bars)
+	}
+	if got := strings.Join(image.Texts, "|"); got != "a < b|ours|12.0 ms p50 (0.50 ×)|etcd|24.0 ms p50" {
+		t.Errorf("texts: %s", got)
+	}
+}

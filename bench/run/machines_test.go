@@ -1,0 +1,44 @@
+package run
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"paxos/bench/load"
+	"paxos/bench/report"
+)
+
+func TestFillMachinesNeverPoolsCallers(t *testing.T) {
+	groups := []load.Group{{Ops: 100}, {Ops: 2}, {Ops: 4}}
+	for i, took := range []time.Duration{1, 30, 20} {
+		for range groups[i].Ops {
+			groups[i].Latency.Add(took * time.Millisecond)
+		}
+	}
+	r := report.Result{P50: 1}
+	fillMachines(&r, groups, 2)
+	want := []report.MachineResult{{Rate: 50, P50: 1, P99: 1}, {Rate: 1, P50: 30, P99: 30}, {Rate: 2, P50: 20, P99: 20}}
+	if r.P50 != 30 || !slices.Equal(r.Machines, want) {
+		t.Errorf("p50 %v of %+v", r.P50, r.Machines)
+	}
+}
+
+func TestTurnsAlternate(t *testing.T) {
+	row := plan{peers: grpc}.row()
+	for pair, first := range []string{"paxos", "etcd", "paxos"} {
+		if cells := turns(row, pair); len(cells) != 2 || cells[0].System != first {
+			t.Errorf("pair %d: %v", pair, cells)
+		}
+	}
+}
+
+func TestEnduranceOfMachinesMustBeFlatter(t *testing.T) {
+	r := &report.Result{More: map[string]float64{atLength(longest / 10): 100, atLength(longest): 100}}
+	if err := endured(r, 85, 0, 0); err != nil {
+		t.Errorf("ten processes: %v", err)
+	}
+	if r.System = "paxos" + report.OnMachines; endured(r, 85, 0, 0) == nil {
+		t.Error("machines pass with 0.85 of their rate")
+	}
+}
