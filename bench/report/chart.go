@@ -25,7 +25,7 @@ const (
 	panelHeight   = 68
 	headingHeight = 56
 	barLeft       = 34
-	barWidth      = 230
+	barWidth      = 170
 )
 
 // Chart returns an SVG image of the measured rows of machines, with our bar above etcd's.
