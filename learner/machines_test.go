@@ -107,3 +107,23 @@ func TestLearnersOfMachinesSaveSnapshotsInTurns(t *testing.T) {
 		t.Errorf("it began %d snapshots at first, %d before its turn, and %d in its turn", first, early, inTurn)
 	}
 }
+
+func TestQueryThatANewConfigurationCompletesWaitsForTheOldSlots(t *testing.T) {
+	m := newMember(t, decided, 5) // the old disks have also chosen slot 6
+	ask := func(reader paxos.NodeID) paxos.Number {
+		m.read(reader, paxos.AskRead{At: 1})
+		m.flush()
+		return sentOf[paxos.Highest](m.fixture)["a4"][0].Question
+	}
+	reply := func(n rune, q paxos.Number, s paxos.Slot) {
+		m.from(diskOf(n).Acceptor, paxos.HighestIs{Question: q, Store: diskOf(n).Store, Slot: s, Bound: 1})
+	}
+	first := ask("r1")
+	reply('4', first, 0)
+	reply('5', first, 0)
+	m.from("l3", paxos.Configured{Configuration: begun})
+	reply('4', ask("r2"), 7)
+	if told := m.told("r1"); len(told) > 0 {
+		t.Errorf("slot %d is not applied, and the reader was told %+v", m.l.Applied(), told)
+	}
+}

@@ -164,7 +164,7 @@ func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
 	for _, q := range r.inflight[:last+1] {
 		if q.number == m.Question || !q.answeredBy(disk) { // an earlier query keeps its own reply, which is not higher
 			q.replies[disk] = m.Bound
-			q.highest = max(q.highest, m.Slot, c.At)
+			q.highest = max(q.highest, m.Slot)
 		}
 	}
 	r.inflight = slices.DeleteFunc(r.inflight, func(q *query) bool {
@@ -180,6 +180,8 @@ func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
 // noteAnswered makes the reads of a query that a quorum has answered wait for its slot.
 func (l *Learner) noteAnswered(q *query) {
 	r, c := &l.reads, l.known.Configuration
+	// The disks of c need not have the slots up to c.At, and c may be newer than all replies to q.
+	q.highest = max(q.highest, c.At)
 	r.quorum = r.quorum[:0]
 	if q.highest != r.highest {
 		r.highest, r.highestTick = q.highest, l.tick
