@@ -89,7 +89,12 @@ func TestLearnerTellsAtOnceThatItsStateIsFull(t *testing.T) {
 }
 
 func TestLearnersOfMachinesSaveSnapshotsInTurns(t *testing.T) {
-	const took = 10
+	checkTurn(t, 10, 10)
+	checkTurn(t, 4000, 1500) // half of the time for which the others wait for a digest
+}
+
+// checkTurn checks how many ticks the second learner waits, after a snapshot that took so many.
+func checkTurn(t *testing.T, took, wait int) {
 	seeds := paxos.Seeds{Acceptors: config.Acceptors, Learners: []paxos.NodeID{"m1-learner", "m2-learner"}}
 	d := newFixtureWith(t, &machine{due: 1}, func(c *learner.Config) {
 		c.Node, c.Seeds, c.Store, c.ReportTicks = "m2-learner", seeds, 21, 1000
@@ -100,7 +105,7 @@ func TestLearnersOfMachinesSaveSnapshotsInTurns(t *testing.T) {
 	d.from(paxos.Keeper, paxos.SnapshotSaved{Slot: 1})
 	first := saves()
 	d.chosen(2)
-	d.tick(took - 1)
+	d.tick(wait - 1)
 	early := saves()
 	d.tick(1)
 	if inTurn := saves(); first != 1 || early != 0 || inTurn != 1 {

@@ -119,7 +119,8 @@ func (l *Learner) saveSnapshot() {
 func (l *Learner) saveInTurn() {
 	s, c := &l.snapshots, l.known.Configuration
 	if s.queued == nil && !s.forceNext && l.cfg.Node.Machine() != "" && c != nil && c.Complete() {
-		s.startAt = l.tick + s.lastTicks*max(0, slices.Index(c.Learners, l.cfg.Node))
+		// The others wait only digestTimeout for this learner's digest, which may have to settle a difference.
+		s.startAt = l.tick + min(s.lastTicks*max(0, slices.Index(c.Learners, l.cfg.Node)), digestTimeout/2)
 	}
 	l.saveSnapshot()
 }
