@@ -40,7 +40,7 @@ const ownAgainAfter = time.Second
 
 // ownReader returns the reader of the learner in this process, if that learner is to be asked first.
 func (c *Client) ownReader() *store.Reader {
-	if c.Own == nil {
+	if c.Own == nil || !c.addressList().ownFirst { // a learner that is not a member has no state
 		return nil
 	}
 	if c.queriesAt.Load() != 0 {

@@ -84,3 +84,15 @@ func TestQueryThatFindsNoRoomIsOverload(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestQueryCallsTheOwnLearnerOnlyIfItIsAMember(t *testing.T) {
+	for member, want := range map[string]bool{"m1-learner": true, "learner1": false} {
+		s, reader := storetest.New(t)
+		s.Settings.ID, s.Settings.Learners = "m1-client", []string{member}
+		c := New(s.Node, book{}, tlsnet.Dialer{}, Meters{})
+		c.Own = func() *store.Reader { return reader }
+		if got := c.ownReader() != nil; got != want {
+			t.Errorf("with the member %s, the own learner is called: %t", member, got)
+		}
+	}
+}
