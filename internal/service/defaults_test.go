@@ -14,8 +14,8 @@ import (
 	"paxos/test/testutil"
 )
 
-// builtWithDefaults makes a role of no more flags than it must have.
-func builtWithDefaults(t *testing.T, role paxos.RoleName) *running {
+// builtWithDefaults makes a role with the flags that it must have, and more.
+func builtWithDefaults(t *testing.T, role paxos.RoleName, more ...string) *running {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	settings := config.Flags(flags, role)
 	args := []string{"--id", string(role) + "1", "--listen", "127.0.0.1:3001", "--acceptors", "acceptor1", "--learners",
@@ -24,7 +24,7 @@ func builtWithDefaults(t *testing.T, role paxos.RoleName) *running {
 		args = append(args, "--data", t.TempDir(), "--allow-unsafe-filesystem")
 	}
 	log, err := logging.New(io.Discard, "info", "json", "node")
-	testutil.Must(t, err, flags.Parse(args), settings.Check())
+	testutil.Must(t, err, flags.Parse(append(args, more...)), settings.Check())
 	r := newRunning(settings, log)
 	testutil.Must(t, r.build(t.Context()))
 	t.Cleanup(func() { r.close(); r.unlock() })
@@ -52,5 +52,12 @@ func TestDefaultsReachTheirRoles(t *testing.T) {
 				t.Errorf("%s is %v, want %d", path, field, want)
 			}
 		}
+	}
+}
+
+func TestHistoryCannotFillTheState(t *testing.T) {
+	r := builtWithDefaults(t, paxos.LearnerRole, "--state-limit-bytes=100000000")
+	if got := r.learner.history.Bytes; got != 50_000_000 {
+		t.Errorf("%d bytes of history are kept, want half of the state's limit", got)
 	}
 }

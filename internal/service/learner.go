@@ -53,7 +53,7 @@ func (r *running) makeLearner(ctx context.Context) error {
 		r.log.Infof("resuming from the snapshot of slot %d", found.Kept.Slot)
 	}
 	r.learner.state.bytes = s.StateBytes()
-	r.learner.history = kv.History{Revisions: s.HistoryRevisions, Bytes: s.HistoryBytes}
+	r.learner.history = kv.History{Revisions: s.HistoryRevisions, Bytes: r.learner.state.history(s.HistoryBytes)}
 	l := learner.New(learner.Config{Node: s.ID, Counting: kv.Commands, Seeds: s.Seeds(), PullTicks: s.Ticks(pullAfter),
 		FinishTicks: s.Ticks(finishAfter), BeatTicks: s.Ticks(reportEvery), PageBytes: pageBytes,
 		Store: disk.Store(), Kept: found.Kept, ReportTicks: s.Ticks(reportSnapshots), ChoreTicks: s.Ticks(choresEvery),

@@ -23,6 +23,15 @@ type stateLimit struct {
 
 func (l *stateLimit) isFull() bool { return l.full.Load() }
 
+// history returns how many bytes of history to keep: those wanted, but at most half of the limit. Otherwise writes to a
+// single key could fill the state for good. Wanting 0 keeps all.
+func (l *stateLimit) history(wanted int) int {
+	if l.bytes == 0 {
+		return wanted
+	}
+	return min(wanted, int(l.bytes/2))
+}
+
 // judge reports whether the state is full. It must be called in the loop.
 func (l *stateLimit) judge(machine *kv.Machine, log *logrus.Entry) bool {
 	size, was, most := int64(machine.Sizes().StateBytes), l.isFull(), l.bytes
