@@ -16,6 +16,8 @@ type Host interface {
 	Nodes() []HostNode
 	// Metrics shows the process and all its nodes.
 	Metrics() http.Handler
+	// IsAlone reports whether the machine would initialise a new cluster if it were started on an empty directory.
+	IsAlone() bool
 }
 
 // HostNode is one node of a machine.

@@ -123,10 +123,8 @@ func (s *Server) plan(ask *client.MemberChange, question paxos.Number) (change p
 				Detail: "the members have changed, and this learner has not applied the change yet"}
 		}
 	}
-	if id := s.firstMachine(ask); id != "" && s.parts.Machine.Version() < paxos.MachinesVersion {
-		return change, false, httpbase.NewProblem("wrong-release", http.StatusConflict,
-			fmt.Sprintf("%s runs on a machine, and machines need cluster version %d", id, paxos.MachinesVersion),
-			unchanged+"paxosctl version says what is missing")
+	if err := s.checkMachines(ask); err != nil {
+		return change, false, err
 	}
 	change, err = s.parts.Learner.Plan(&learner.Wanted{Acceptors: ask.Acceptors, Learners: ask.Learners,
 		Renew: ask.Renew, Read: ask.Read, Write: ask.Write, AtOnce: ask.AtOnce}, question)
@@ -139,6 +137,24 @@ func (s *Server) plan(ask *client.MemberChange, question paxos.Number) (change p
 		return change, false, paxos.ErrOtherBase
 	}
 	return change, false, err
+}
+
+// checkMachines refuses a change that is unsafe because of machines. It must be called in the loop.
+func (s *Server) checkMachines(ask *client.MemberChange) error {
+	own := s.parts.Settings.ID.Machine()
+	isOther := func(id paxos.NodeID) bool { return id.Machine() != own }
+	grows := slices.ContainsFunc(slices.Concat(ask.Acceptors, ask.Learners), isOther)
+	if grows && s.parts.Host != nil && s.parts.Host.IsAlone() {
+		return httpbase.NewProblem("machine-alone", http.StatusConflict,
+			own+" initialises itself on an empty directory, so after a lost disk it would begin a second cluster",
+			unchanged+"from now on start "+own+" with --join and a new machine's gossip address, such as HOST:16001")
+	}
+	if id := s.firstMachine(ask); id != "" && s.parts.Machine.Version() < paxos.MachinesVersion {
+		return httpbase.NewProblem("wrong-release", http.StatusConflict,
+			fmt.Sprintf("%s runs on a machine, and machines need cluster version %d", id, paxos.MachinesVersion),
+			unchanged+"paxosctl version says what is missing")
+	}
+	return nil
 }
 
 // firstMachine returns a wanted member that runs on a machine, or "". Older releases cannot find such a node.

@@ -1128,7 +1128,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, change-under-way, not-applied, not-applied-yet, not-in-log, not-initialised, other-base, permission-denied, stopping, stuck, too-few-answer, too-large, too-many-logins, too-sudden, unauthenticated, unknown]
+      x-problems: [bad-request, change-under-way, machine-alone, not-applied, not-applied-yet, not-in-log, not-initialised, other-base, permission-denied, stopping, stuck, too-few-answer, too-large, too-many-logins, too-sudden, unauthenticated, unknown, wrong-release]
   /metrics:
     get:
       summary: Counters, in the text form of Prometheus

@@ -172,6 +172,7 @@ func (m *machine) enter(r *running, server *rest.Server) (leave func()) {
 		m.reader.Store(r.parts.Reader)
 	}
 	return func() {
+		m.hubs.Leave(r.parts.Hub)
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		if delete(m.serving, role); role == paxos.LearnerRole {
@@ -213,6 +214,9 @@ func (m *machine) Nodes() []rest.HostNode {
 	}
 	return list
 }
+
+// IsAlone implements rest.Host.
+func (m *machine) IsAlone() bool { return m.settings.Alone }
 
 // Metrics implements rest.Host.
 func (m *machine) Metrics() http.Handler { return m.metrics }

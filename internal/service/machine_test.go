@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -79,4 +80,16 @@ func TestMachineAloneInitialisesItselfAndKeepsItsData(t *testing.T) {
 	if err := end(); !errors.Is(err, service.ErrUsage) || !strings.Contains(err.Error(), "single node (m1-acceptor)") {
 		t.Errorf("in the directory of an acceptor: %v", err)
 	}
+}
+
+func TestMachineAloneRefusesToGrow(t *testing.T) {
+	t.Parallel()
+	address, _ := runAlone(t, t.TempDir(), &output{})
+	untilAnswer(t, address, "/machine/readyz", http.StatusOK, "ok")
+	learner := fmt.Sprint("127.0.0.1:", netip.MustParseAddrPort(address).Port()-1000)
+	const change = `{"acceptors":["m1-acceptor"],"learners":["m1-learner","m2-learner"]}`
+	testutil.Until(t, "the change is refused with its way out", func() bool {
+		code, body, _ := post(learner, "/members", change)
+		return code == http.StatusConflict && strings.Contains(string(body), "start m1 with --join")
+	})
 }

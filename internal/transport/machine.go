@@ -32,7 +32,7 @@ type Neighbour struct {
 	Remember func(paxos.Remembered) error
 }
 
-// Join makes h one of the machine's hubs, in place of an earlier hub of the same node.
+// Join makes h one of the machine's hubs, until Leave.
 func (m *Machine) Join(h *Hub, n Neighbour) {
 	h.machine, h.neighbour = m, n
 	m.mu.Lock()
@@ -41,6 +41,13 @@ func (m *Machine) Join(h *Hub, n Neighbour) {
 		m.hubs = map[paxos.NodeID]*Hub{}
 	}
 	m.hubs[h.self] = h
+}
+
+// Leave forgets h, whose Neighbour would keep all of a stopped node in memory.
+func (m *Machine) Leave(h *Hub) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.hubs, h.self)
 }
 
 // offerTo returns the Offer of a stream's peer, or nil if the peer is another process.
