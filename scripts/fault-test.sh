@@ -203,7 +203,6 @@ ready_to_break() {
   [[ $VIA != forward ]] || usage fault.forward
   KUBE=yes
   nodes_find || exit "$EXIT_NOT_BEGUN"
-  [[ ${NODES[0]} != *-proposer ]] || { complain fault.machines; exit "$EXIT_NOT_BEGUN"; }
   # A forwarded port ends with the pod that it leads to.
   [[ ${#_FORWARDS[@]} == 0 || $SCHEME == http ]] || { complain fault.certificate; exit "$EXIT_NOT_BEGUN"; }
   ((${#_FORWARDS[@]} == 0)) || { complain fault.forward; exit "$EXIT_NOT_BEGUN"; }

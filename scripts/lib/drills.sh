@@ -12,6 +12,9 @@ LASTING=600            # tenths of a second that something may take at all
 FAULTS=0               # what did not hold
 _DRILL=''              # the drill that is on
 
+# A StatefulSet of machines can only lose its last pods, each with all four nodes.
+SET=''                 # its name; empty for single nodes
+
 # tell_line TEXT… is a line of a drill's report.
 tell_line() {
   text "$@"
@@ -55,13 +58,17 @@ within() {
 # pods_look learns each node's pod, whether it is ready, and how often each pod
 # was restarted. A pod that is about to go is neither ready nor gone.
 pods_look() {
-  local node pod ready restarts out
+  local node nodes pod ready restarts out
   out=$(kube_pods) || return 1
   POD=() POD_READY=()
   while IFS=' ' read -r node pod ready restarts; do
     [[ -n $node && -n $pod ]] || continue
-    POD[$node]+="$pod "
-    [[ $ready != True ]] || POD_READY[$node]=$pod
+    nodes=("$node")
+    [[ -z $SET ]] || nodes=("$pod"-{proposer,acceptor,learner,client})
+    for node in "${nodes[@]}"; do
+      POD[$node]+="$pod "
+      [[ $ready != True ]] || POD_READY[$node]=$pod
+    done
     [[ ! $restarts =~ ^[0-9]+$ ]] || RESTARTS[$pod]=$restarts
   done <<<"$out"
 }
@@ -70,6 +77,13 @@ pods_look() {
 scale() {
   local replicas=$1 name
   shift
+  if [[ -n $SET ]]; then
+    local left=${WANTED[$SET]}
+    for name; do [[ $replicas != 0 || $name != *-acceptor ]] || left=$((left - 1)); done
+    CHANGED[$SET]=yes
+    kube scale --replicas="$left" "statefulset/$SET" >/dev/null
+    return
+  fi
   for name; do CHANGED[$name]=yes; done
   kube scale --replicas="$replicas" "${@/#/deployment/}" >/dev/null
 }
@@ -181,6 +195,7 @@ drill_acceptor() {
   local FOUND name slot begun i
   nodes_of acceptor
   name=${FOUND[0]}
+  [[ -z $SET ]] || name=${FOUND[-1]}
   scale 0 "$name" && await_gone "$name" || return 1
   pause "$HOLD"
   scale 1 "$name" && await_ready "$name" || return 1
@@ -204,15 +219,16 @@ drill_acceptor() {
 # drill_quorum and drill_acceptors: without a majority, answers come soon, say
 # why, and nothing is restarted.
 drill_quorum() {
-  local FOUND
+  local FOUND first=0
   nodes_of acceptor
-  _without "${FOUND[@]::${#FOUND[@]} / 2 + 1}"
+  [[ -z $SET ]] || first=$(((${#FOUND[@]} - 1) / 2))
+  _without "${FOUND[@]:first:${#FOUND[@]} / 2 + 1}"
 }
 
 drill_acceptors() {
   local FOUND
   nodes_of acceptor
-  _without "${FOUND[@]}"
+  if [[ -n $SET ]]; then drill_all; else _without "${FOUND[@]}"; fi
 }
 
 _without() {
@@ -301,7 +317,7 @@ drill_leader() {
   now_ms
   within 3 $((REPLY - begun)) fault.newleader "$LEADER"
   await_write 5 "$begun" fault.writeafter || return 1
-  OLD=$pod
+  [[ -n $SET ]] || OLD=$pod # a machine's new pod has the old name
   await_ready "$old" || { OLD=''; return 1; }
   OLD=''
   seconds_of "$ELAPSED"
@@ -321,10 +337,12 @@ cluster_healthy() {
   while IFS=' ' read -r name replicas; do
     WANTED[${name:-?}]=$replicas
   done <<<"$out"
+  [[ ${NODES[0]} != *-proposer ]] || SET=${NODES[0]%-*-proposer}
+  [[ -z $SET ]] || WANTED[$SET]=${#FOUND[@]}
   pods_look || return 1
   fetch /health "${NODES[@]}"
   for name in "${NODES[@]}"; do
-    if [[ ${WANTED[$name]-} != 1 ]]; then
+    if [[ -z $SET && ${WANTED[$name]-} != 1 ]]; then
       text fault.replicas "${WANTED[$name]:-0}"
     elif [[ -z ${POD_READY[$name]-} ]]; then
       text fault.podnotready
@@ -344,13 +362,14 @@ cluster_healthy() {
 # cluster_restore scales everything that we scaled back to what it was. What did
 # not let itself be scaled stays on the list, for another try.
 cluster_restore() {
-  local name code=0
+  local name code=0 kind=deployment
+  [[ -z $SET ]] || kind=statefulset
   ((${#CHANGED[@]} > 0)) || return 0
   for name in "${!CHANGED[@]}"; do
-    if kube --request-timeout=10s scale --replicas="${WANTED[$name]:-1}" "deployment/$name" >/dev/null; then
+    if kube --request-timeout=10s scale --replicas="${WANTED[$name]:-1}" "$kind/$name" >/dev/null; then
       unset -v "CHANGED[$name]"
     else
-      complain fault.unrestored "$name" "$CONTEXT" "$NAMESPACE" "${WANTED[$name]:-1}" || true
+      complain fault.unrestored "$name" "$CONTEXT" "$NAMESPACE" "$kind" "${WANTED[$name]:-1}" || true
       code=1
     fi
   done

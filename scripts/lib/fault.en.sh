@@ -7,7 +7,6 @@ TEXT[fault.nodrill]='there is no drill "%s"; there are: %s'
 TEXT[fault.kept]='%s holds an earlier run; name another directory'
 TEXT[fault.nodir]='there is no directory %s; --check needs one that --keep wrote'
 TEXT[fault.notool]='%s is needed and was not found'
-TEXT[fault.machines]='These drills stop single nodes. For machines, see docs/operate/machines.md.'
 TEXT[fault.forward]='a forwarded port ends with its pod, so the drills need NodePorts or the API server'\''s proxy (--via nodeport, --via proxy)'
 TEXT[fault.certificate]='this cluster asks for a certificate, so the drills need NodePorts on 127.0.0.1'
 TEXT[fault.norole]='there is no node with the role %s: the cluster is incomplete'
@@ -20,7 +19,7 @@ TEXT[fault.noterminal]='the context %s is not a local kind or minikube cluster, 
 TEXT[fault.ask]='The nodes in the namespace %s of the context %s will be stopped and started again; writes fail meanwhile. Drills: %s. Begin? [y/N] '
 TEXT[fault.dropped]='Nothing was broken.'
 TEXT[fault.restoring]='restoring the replica counts in the context %s'
-TEXT[fault.unrestored]='%s could not be scaled back; do it with: kubectl --context %s -n %s scale deployment NAME --replicas=%s'
+TEXT[fault.unrestored]='%s could not be scaled back; do it with: kubectl --context %s -n %s scale %s NAME --replicas=%s'
 
 TEXT[fault.begin]='Context %s, values %s…, %s writers, drills: %s'
 TEXT[fault.drill.acceptor]='acceptor: one acceptor to zero, and back'
@@ -91,7 +90,8 @@ it has healed, and compares what writers were told with what every learner has.
   leader                the leader'\''s pod is deleted without a warning: another leads
                         within 3 s
 By default all drills run, in this order. A missed bound is reported; a drill
-fails if it takes more than five times the bound.
+fails if it takes more than five times the bound. On machines an acceptor takes
+its whole pod along.
 
   --context NAME        kubectl context (default: $PAXOS_CONTEXT, else kind-paxos)
   --via WAY             nodeport or proxy (default: the first that works)

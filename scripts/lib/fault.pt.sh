@@ -8,7 +8,6 @@ TEXT[fault.nodrill]='não há o exercício "%s"; existem: %s'
 TEXT[fault.kept]='%s guarda uma execução anterior; dê outro diretório'
 TEXT[fault.nodir]='não há o diretório %s, em que --keep tenha guardado uma execução'
 TEXT[fault.notool]='%s é necessário e não foi encontrado'
-TEXT[fault.machines]='Estes testes param nós avulsos. Para máquinas, veja docs/operate/machines.md.'
 TEXT[fault.forward]='uma porta encaminhada termina com seu pod, então os exercícios precisam de NodePorts ou do proxy do servidor da API (--via nodeport, --via proxy)'
 TEXT[fault.certificate]='este cluster pede um certificado, então os testes exigem NodePorts em 127.0.0.1'
 TEXT[fault.norole]='não há nenhum nó com o papel %s: isto não é um cluster inteiro'
@@ -21,7 +20,7 @@ TEXT[fault.noterminal]='o contexto %s não é um kind ou minikube local, e não 
 TEXT[fault.ask]='Os nós no namespace %s do contexto %s serão tirados e postos de volta; enquanto isso, escritas falham. Exercícios: %s. Começar? [s/N] '
 TEXT[fault.dropped]='Nada foi quebrado.'
 TEXT[fault.restoring]='escalando de volta ao que era, no contexto %s'
-TEXT[fault.unrestored]='%s não pôde ser escalado de volta; faça com: kubectl --context %s -n %s scale deployment NOME --replicas=%s'
+TEXT[fault.unrestored]='%s não pôde ser escalado de volta; faça com: kubectl --context %s -n %s scale %s NOME --replicas=%s'
 
 TEXT[fault.begin]='Contexto %s, valores %s…, %s escritores, exercícios: %s'
 TEXT[fault.drill.acceptor]='acceptor: um acceptor para zero, e de volta'
@@ -92,7 +91,7 @@ learner tem.
   all                   tudo para zero e de volta
   leader                o pod do líder é apagado sem aviso: outro lidera em até 3 s
 Sem nenhum: todos estes, nesta ordem. Um limite ultrapassado é dito; ultrapassado
-cinco vezes, é uma falha.
+cinco vezes, é uma falha. Em máquinas, um acceptor leva junto o seu pod inteiro.
 
   --context NOME        do kubectl (padrão: $PAXOS_CONTEXT, senão kind-paxos)
   --via CAMINHO         nodeport ou proxy (padrão: o primeiro que funcionar)

@@ -25,6 +25,7 @@ now_ms() {
 call() {
   local value=$RUN$1-$2 start end FOUND
   nodes_of client
+  [[ -z ${SET-} ]] || FOUND=("${FOUND[0]}") # the other machines are scaled away with their client services
   BODY='{"value":"'$value'"}' KIND=''
   now_ms
   start=$REPLY

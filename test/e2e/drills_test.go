@@ -48,7 +48,7 @@ var drills = []struct {
 	{"users", users, true, 4 * time.Minute},
 	{"last release", lastRelease, true, 7 * time.Minute},
 	{"to TLS", toTLS, true, 4 * time.Minute},
-	{"machines", machines, true, 7 * time.Minute},
+	{"machines", machines, true, 9 * time.Minute},
 	{"handbook", handbook, true, 5 * time.Minute},
 	{"overlays", overlays, true, time.Minute},
 	{"deleted", deleted, true, 10 * time.Second},

@@ -55,6 +55,7 @@ func machines(w *world) {
 	w.kubectl("scale", "statefulset", "m", "--replicas=3")
 	w.machinesReady(30 * time.Second)
 	w.judgeAt(learners...)
+	w.faultTest()
 }
 
 func (w *world) wantText(p process, text string) {
