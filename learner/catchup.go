@@ -9,10 +9,12 @@ import "paxos/paxos"
 const maxBackoff = 8
 
 // shouldPull reports whether a pull is due. It backs off while no node answers, because repeated requests for a large
-// page would only delay the reply.
+// page would only delay the reply. It also backs off in an idle cluster: it has asked for a while, and has heard of no
+// slot that it lacks.
 func (l *Learner) shouldPull() bool {
 	n := l.stalled / l.cfg.PullTicks
-	return l.stalled%l.cfg.PullTicks == 0 && (l.answered || n&(n-1) == 0 || n%maxBackoff == 0)
+	idle := n > maxBackoff && l.horizon < l.next
+	return l.stalled%l.cfg.PullTicks == 0 && (l.answered && !idle || n&(n-1) == 0 || n%maxBackoff == 0)
 }
 
 // pull requests the slots from l.next on. It alternates between another learner and the acceptors, so that neither a

@@ -222,3 +222,17 @@ func TestLargeResultsAreToldInAFewMessages(t *testing.T) {
 		t.Error(diff)
 	}
 }
+
+func TestPullsAreRareUntilASlotIsMissing(t *testing.T) {
+	d := newFixture(t)
+	d.tick(pullTicks)
+	d.from("l2", paxos.Chosen{First: 1, Watermark: 1})
+	d.pulls(7 * pullTicks)
+	if asked := d.pulls(8 * pullTicks); !slices.Equal(asked, []string{"24 l2 1"}) {
+		t.Errorf("an idle learner asked %q", asked)
+	}
+	d.learn("a1", vote(1, ballot(1), "x"))
+	if asked := d.pulls(pullTicks); len(asked) == 0 {
+		t.Error("a learner that lacks a slot asked nobody")
+	}
+}
