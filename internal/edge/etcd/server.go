@@ -30,6 +30,7 @@ import (
 	"paxos/internal/metrics"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
+	"paxos/internal/tuning"
 )
 
 // The release of etcd whose API this is. Clients turn features on by it.
@@ -50,8 +51,9 @@ const (
 	// Windows of HTTP/2. Fixed ones spare a connection the pings by which grpc-go would measure it.
 	streamWindow     = 256 << 10
 	connectionWindow = 4 << 20
-	// workers are goroutines that keep their grown stacks from call to call.
-	workers = 1024
+	// workers are goroutines that keep their grown stacks from call to call. They take calls in turn, so each
+	// one holds a stack of 16 KiB, and the collector shrinks those that wait for long. Further calls get new goroutines.
+	workers = 256
 )
 
 // What grpc-go and its gateway log is what callers did wrong, and they are told. It would go to stderr past the node's
@@ -184,8 +186,6 @@ const (
 // followLeader tells the health service whether somebody leads, and ends the streams that require a leader after three
 // election timeouts without one.
 func (s *Server) followLeader() {
-	ticker := time.NewTicker(lookEvery)
-	defer ticker.Stop()
 	for s.life.Err() == nil {
 		led, end := context.WithCancelCause(s.life)
 		s.mu.Lock()
@@ -199,7 +199,7 @@ func (s *Server) followLeader() {
 			}
 			s.health.SetServingStatus("", serving)
 			select {
-			case <-ticker.C:
+			case <-time.After(tuning.UntilNext(lookEvery)):
 			case <-s.life.Done():
 			}
 		}
