@@ -148,10 +148,15 @@ func (p *Proposer) leaderMissing(since paxos.Number) bool {
 	}) >= c.Lead()
 }
 
+// MissesLeader reports whether an election is due, so that a late tick would lengthen an outage.
+func (p *Proposer) MissesLeader() bool {
+	return p.phase == Following && p.stopping == nil && p.adopt.Done() && p.leaderMissing(0)
+}
+
 // tickFollowing counts down the backoff while the leader is missing, and then surveys again. The
 // range of the backoff doubles with each lost election.
 func (p *Proposer) tickFollowing() {
-	if p.stopping != nil || !p.adopt.Done() || !p.leaderMissing(0) {
+	if !p.MissesLeader() {
 		p.backoff, p.recheck = -1, 0
 		if p.stableTicks++; p.stableTicks >= stableTimeouts*p.cfg.ElectionTicks {
 			p.failures = 0 // any duel is long over

@@ -255,7 +255,7 @@ func (s *Settings) ranges() error {
 		return fmt.Errorf("--tick: %v is not between 1ms and 1s", s.Tick)
 	case s.Heartbeat < s.Tick:
 		return fmt.Errorf("--heartbeat: %v is shorter than --tick %v", s.Heartbeat, s.Tick)
-	case s.Election < 4*s.Heartbeat:
+	case s.Election < heartbeatsPerTimeout*s.Heartbeat:
 		return fmt.Errorf("--election-timeout: %v is shorter than four heartbeats of %v", s.Election, s.Heartbeat)
 	case s.Window < 1 || s.Window > 1024:
 		return fmt.Errorf("--window: %d is not between 1 and 1024", s.Window)

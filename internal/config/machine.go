@@ -24,6 +24,9 @@ const (
 	gossipAbove = 10000
 )
 
+// heartbeatsPerTimeout is the least number of heartbeats in an election timeout.
+const heartbeatsPerTimeout = 4
+
 // portOf returns the port of a role, given the port of the client service.
 func portOf(role paxos.RoleName, client int) int {
 	roles := paxos.Roles()
@@ -80,6 +83,7 @@ func MachineFlags(set *pflag.FlagSet) *Machine {
 		"all machines (default: --bind, and the client service's port + 10000)"
 	set.Lookup("gossip-advertise").Usage = "host:port that other nodes use for gossip (default: the host of " +
 		"--address, and the port of --gossip-listen)"
+	set.Lookup("heartbeat").DefValue = "a fourth of --election-timeout"
 	set.SortFlags = false
 	return m
 }
@@ -222,6 +226,9 @@ func (m *Machine) complete(own place, all []place) {
 	c.GossipListen = cmp.Or(c.GossipListen, place{host: m.Bind}.at(own.port+gossipAbove))
 	if _, port, err := hostPort("--gossip-listen", c.GossipListen); err == nil {
 		c.GossipAdvertise = cmp.Or(c.GossipAdvertise, own.at(port))
+	}
+	if !m.flags.Changed("heartbeat") {
+		c.Heartbeat = max(c.Election/heartbeatsPerTimeout, c.Tick) // an idle machine wakes once for each
 	}
 	if !m.flags.Changed("disk-limit-bytes") {
 		// An acceptor keeps the log of up to three snapshots, and each is due after a fourth of the state.

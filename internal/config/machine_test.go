@@ -93,3 +93,16 @@ func TestMachineRefusesWrongFlags(t *testing.T) {
 		}
 	}
 }
+
+func TestMachineHeartbeatFollowsTheElectionTimeout(t *testing.T) {
+	cases := map[string]string{"": "100ms", "--election-timeout 2s": "500ms", "--heartbeat 40ms": "40ms"}
+	for flags, want := range cases {
+		m, err := parseMachine(three + "--machine m1 " + flags)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := m.Nodes[0].Heartbeat.String(); got != want {
+			t.Errorf("with %q the heartbeat is %s, want %s", flags, got, want)
+		}
+	}
+}

@@ -43,9 +43,10 @@ type Options struct {
 	Network Network
 	Keeper  Keeper        // nil for roles that keep no snapshots
 	Tick    time.Duration // between two ticks, in Run
-	// RestTicks, if above 0, is for a loop that shares its process: while nothing happens, it wakes only once in
-	// so many ticks.
+	// RestTicks lets a loop rest: while its role has no events, it wakes only once in so many ticks.
 	RestTicks int
+	// NeedsTicks, if not nil, reports whether the role must not rest although it has no events.
+	NeedsTicks func() bool
 	// Admit, if not nil, looks at what comes from outside before the role
 	// does; its error is told to whoever asked.
 	Admit func(paxos.Envelope) error

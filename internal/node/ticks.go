@@ -9,7 +9,7 @@ import (
 // restAfter is how many ticks without an event make a loop rest.
 const restAfter = 50
 
-// restingClock times the ticks of a loop that shares its process. All such loops tick at the same moments. A loop
+// restingClock times the ticks of a loop. All loops of a process tick at the same moments. A loop
 // without work rests: it wakes for every rest-th tick only, and then takes the ticks that it has missed.
 type restingClock struct {
 	period time.Duration
@@ -32,6 +32,8 @@ func (c *restingClock) step() int {
 	return 1
 }
 
+func (c *restingClock) isResting() bool { return c.step() > 1 }
+
 // take returns the ticks that are due. As with a time.Ticker, a loop that was held up loses ticks: its peers were
 // probably held up too, and must not seem silent.
 func (c *restingClock) take() int {
@@ -46,7 +48,7 @@ func (c *restingClock) arm() { c.timer.Reset(tuning.UntilNext(c.period * time.Du
 
 // wake ends a rest.
 func (c *restingClock) wake() {
-	resting := c.step() > 1
+	resting := c.isResting()
 	if c.quiet = 0; resting {
 		c.arm()
 	}

@@ -25,7 +25,8 @@ func TestLoopThatRestsWakesLessAndLosesNoTick(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const tick, rest = 20 * time.Millisecond, 4
 		role := &countingRole{}
-		loop := New(Options{Role: role, Tick: tick, RestTicks: rest, Now: time.Now})
+		var needsTicks atomic.Bool
+		loop := New(Options{Role: role, Tick: tick, RestTicks: rest, NeedsTicks: needsTicks.Load, Now: time.Now})
 		ctx, stop := context.WithCancel(t.Context())
 		defer stop()
 		go func() { _ = loop.Run(ctx) }()
@@ -48,6 +49,10 @@ func TestLoopThatRestsWakesLessAndLosesNoTick(t *testing.T) {
 		}
 		if turns := turnsIn(20); turns != 20 {
 			t.Errorf("after an event the loop turned %d times in 20 ticks", turns)
+		}
+		needsTicks.Store(true)
+		if turns := turnsIn(200); turns != 200 {
+			t.Errorf("for a role that needs its ticks the loop turned %d times in 200 ticks", turns)
 		}
 	})
 }

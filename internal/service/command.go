@@ -51,7 +51,7 @@ func MachineCommand() *cobra.Command {
 		if err := readSettings(cmd, settings.Check); err != nil {
 			return err
 		}
-		tuning.StartMachine(settings.Common.Tuning)
+		tuning.Start(settings.Common.Tuning, &batches)
 		return RunMachine(cmd.Context(), settings, os.Stderr)
 	}
 	return cmd

@@ -39,7 +39,7 @@ func stopGossip(g *gossip.Gossip, limit time.Duration) {
 }
 
 // leaderEvery is how often a proposer updates its claim to lead in gossip.
-const leaderEvery = 120 * time.Millisecond
+const leaderEvery = 100 * time.Millisecond
 
 // watch tells the role whom discovery has found, and others who leads.
 func (r *running) watch(ctx context.Context) {

@@ -8,6 +8,7 @@ import (
 	"paxos/internal/metrics"
 	"paxos/internal/rest/httpio"
 	"paxos/internal/store/learners"
+	"paxos/internal/tuning"
 	"paxos/paxos"
 )
 
@@ -24,6 +25,7 @@ type measured struct {
 	faults   httpbase.Faults
 	learners learners.Meters
 	each     bool // the items of a turn are a batch
+	shared   bool // the process has other nodes
 }
 
 // eventMeter measures the times between the events of a role, which has no clock:
@@ -58,6 +60,9 @@ func (m *measured) synced() func(records int, took time.Duration) {
 	return func(records int, took time.Duration) {
 		m.syncTook.Took(took)
 		m.syncSize.Observe(records)
+		if m.shared {
+			tuning.CountBlocked(took)
+		}
 	}
 }
 

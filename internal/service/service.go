@@ -131,6 +131,7 @@ func (r *running) build(ctx context.Context) error {
 		newSet = metrics.NewOfMachine
 	}
 	r.measured = measure(r.settings, newSet)
+	r.measured.shared = r.machine != nil
 	if err := r.beginTrace(); err != nil {
 		return err
 	}
@@ -160,7 +161,9 @@ func (r *running) build(ctx context.Context) error {
 	}
 	if r.machine != nil {
 		opts.Admit, r.parts.Host = r.hearingLives(opts.Admit), r.machine
-		opts.RestTicks = r.settings.Ticks(r.settings.Heartbeat)
+	}
+	if opts.RestTicks = r.settings.Ticks(r.settings.Heartbeat); r.parts.Proposer != nil {
+		opts.NeedsTicks = r.parts.Proposer.MissesLeader
 	}
 	if r.trace != nil {
 		opts.Tap = r.trace

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/tuning"
 	"paxos/internal/wal"
 	"paxos/kv"
 	"paxos/paxos"
@@ -51,7 +52,7 @@ func (r *running) keepVersion(ctx context.Context) error {
 		if first {
 			timer.Reset(firstVersionEvery)
 		} else {
-			timer.Reset(versionEvery)
+			timer.Reset(tuning.UntilNext(versionEvery))
 		}
 	}
 }

@@ -18,7 +18,7 @@ const (
 	// Monitor keeps Go's monitor thread from deep sleep. 1.09 times with 512 callers, 1.29
 	// with one, p50 1.44.
 	Monitor = "monitor"
-	// Processors gives a node no more processors than it needs. 1.16 times with 512
+	// Processors gives a process no more processors than it needs. 1.16 times with 512
 	// callers, 1.28 with one, p50 1.26.
 	Processors = "processors"
 	// Scheduling sets SCHED_BATCH while many ask. 1.09 times with 512 callers; one caller

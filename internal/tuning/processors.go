@@ -2,6 +2,7 @@ package tuning
 
 import (
 	"runtime"
+	"sync/atomic"
 	"time"
 )
 
@@ -16,6 +17,13 @@ const (
 	sparePercent = 50  // of one processor fewer, below which it gives one back
 	minIdle      = 0.3 // of the machine's processors, which one more could use
 )
+
+// blocked is the sum of all calls of CountBlocked.
+var blocked atomic.Int64
+
+// CountBlocked counts a blocking system call as processor time. A goroutine that syncs the journal keeps its processor
+// until the runtime's monitor takes it away, so a machine with a slow disk needs another one for its other nodes.
+func CountBlocked(d time.Duration) { blocked.Add(int64(d)) }
 
 // usage is the processor time that was used up to a moment.
 type usage struct {

@@ -81,3 +81,12 @@ func TestANodeBeginsWithOneProcessor(t *testing.T) {
 		t.Errorf("at rest it has %d processors of %d", runtime.GOMAXPROCS(0), had)
 	}
 }
+
+func TestBlockedTimeCountsAsUsed(t *testing.T) {
+	before, _ := readUsage()
+	CountBlocked(time.Minute)
+	defer CountBlocked(-time.Minute)
+	if now, _ := readUsage(); now.used-before.used < time.Minute {
+		t.Errorf("a minute in system calls counts as %v", now.used-before.used)
+	}
+}

@@ -27,6 +27,7 @@ patches:
     patch: |-
       - {op: remove, path: /data/PAXOS_ACCEPTORS}
       - {op: remove, path: /data/PAXOS_LEARNERS}
+      - {op: replace, path: /data/PAXOS_HEARTBEAT, value: 100ms}
       - op: add
         path: /data/PAXOS_MACHINES
         value: m-1=m-1.paxos-gossip:6000,m-2=m-2.paxos-gossip:6000,m-3=m-3.paxos-gossip:6000
