@@ -20,6 +20,13 @@ const (
 	readsBelowAt        bug = "reads-below-at"
 )
 
+// Bugs of queryModel.
+const (
+	earlierReplyCounts bug = "earlier-reply-counts"
+	laterSlotIgnored   bug = "later-slot-ignored"
+	readJoinsQuery     bug = "read-joins-question"
+)
+
 // Bugs of electionModel.
 const (
 	standsUnready        bug = "stands-unready"

@@ -1,8 +1,9 @@
-// Package members checks the rules by which a cluster changes its acceptors and learners. It has five abstract
+// Package members checks the rules by which a cluster changes its acceptors and learners. It has six abstract
 // models, one in each file:
 //
 //   - ballots.go: ballots of several configurations choose one value in a slot (leader.go), and reads miss none
 //     (reads.go).
+//   - queries.go: a read misses no chosen slot although several queries are in flight.
 //   - election.go: a candidate stands in the configuration in which it can lead.
 //   - healing.go: two processes of one id neither stop the cluster nor replace each other for ever.
 //   - snapshots.go: every chosen slot can be had after truncation, and after those who left are deleted.

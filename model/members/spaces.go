@@ -104,6 +104,8 @@ func soundSpaces(walks int) []space {
 		large("ballots: 3 to 5 to 3", three, majorities("abcde"), majorities("cde")),
 		large("ballots: 3 to 3 others to 2", three, majorities("def"), majorities("gh")),
 		large("ballots: unequal sizes", sized("abc", 1, 3), sized("bcde", 3, 2), three),
+		searched("queries: 2 in flight, 3 disks", twoQueries("")),
+		walked("queries: 4 in flight, 5 disks", &queryModel{quorums: majorities("abcde"), slots: 3, queries: 4}, walks),
 		searched("healing: two processes of each id", &healingModel{}),
 		searched("healing: disks that left are emptied", &healingModel{emptiesLeft: true}),
 		searched("snapshots: one change", snapshots(1, 0, "")),
@@ -112,6 +114,10 @@ func soundSpaces(walks int) []space {
 		walked("snapshots: 4 learners", fourLearners, walks),
 		searched("init: gossip shows a node of the cluster", &initModel{}),
 	}, electionSpaces()...)
+}
+
+func twoQueries(b bug) *queryModel {
+	return &queryModel{quorums: majorities("abc"), slots: 1, queries: 2, bug: b}
 }
 
 func snapshots(changes, swaps int, b bug) *snapshotModel {
@@ -208,6 +214,9 @@ func plantedSpaces() []space {
 		ballots(votesByNewest, threeToOne(2, 0, 0)),
 		ballots(boundByReadOnly, fromSizes(1, 3)),
 		ballots(readsBelowAt, slowRead()),
+		searched(string(earlierReplyCounts), twoQueries(earlierReplyCounts)),
+		searched(string(laterSlotIgnored), twoQueries(laterSlotIgnored)),
+		searched(string(readJoinsQuery), twoQueries(readJoinsQuery)),
 		elect(standsUnready, unlessEverReady, three, majorities("ade")),
 		elect(silenceCountsAsBound, unlessEverReady, three, majorities("ade")),
 		elect(oneRefusalUnseats, whenPossible, three, majorities("ade")),
