@@ -39,7 +39,7 @@ func (j *Judge) wroteBeginning(p *process, a *acceptor, r paxos.FloorRecord) {
 		j.object(BelowFloor, p, 0, "begins its log at slot %d, but slot 1 is chosen", r.Floor)
 	}
 	if holders, needed := len(j.begin.given[r.Floor]),
-		min(j.options.Snapshots, len(j.config.Learners)); j.options.Live && holders < needed {
+		j.copies(j.options.Snapshots, nil); j.options.Live && holders < needed {
 		j.object(BelowFloor, p, 0, "begins its log at slot %d, but only %d of %d learners have the state before it",
 			r.Floor, holders, needed)
 	}

@@ -140,8 +140,8 @@ func (j *Judge) chosenUnder(p *process, at paxos.Slot, ballot paxos.Ballot) {
 	}
 }
 
-// completed judges that two learners, or a sole one twice, have reported snapshots of the record before a complete one
-// (configuration).
+// completed judges that enough learners, or a sole one twice, have reported snapshots of the record before a complete
+// one (configuration).
 func (j *Judge) completed(p *process, c *paxos.Configuration) {
 	base := c.Since
 	for at, other := range j.byAt {
@@ -155,7 +155,7 @@ func (j *Judge) completed(p *process, c *paxos.Configuration) {
 			holders++
 		}
 	}
-	if needed := min(2, len(c.Learners)); holders < needed {
+	if needed := j.copies(2, c); holders < needed {
 		j.object(Configuration, p, c.At,
 			"says that configuration %d is complete, but only %d of %d learners have saved slot %d",
 			c.Number, holders, needed, base)

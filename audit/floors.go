@@ -22,7 +22,7 @@ func (j *Judge) wroteFloor(p *process, a *acceptor, floor paxos.Slot) {
 	if c := a.identity.Configuration; c != nil {
 		learners = c.Learners
 	}
-	holders, needed := 0, min(j.options.Snapshots, len(learners))
+	holders, needed := 0, j.copies(j.options.Snapshots, a.identity.Configuration)
 	for id, k := range j.kept {
 		if slices.Contains(learners, id) && min(k.Last, k.Previous)+1 >= floor {
 			holders++

@@ -15,7 +15,7 @@ type Options struct {
 	Live bool
 	// Snapshots is how many learners must hold a snapshot before acceptors
 	// truncate what it holds; 0 judges only that slots below a floor are chosen.
-	// Only a Live judge can tell.
+	// Only a Live judge can tell. Among five or more machines, a number above 1 is raised.
 	Snapshots int
 	// Absent are acceptors of which nothing is told, though they may have voted.
 	// What would be wrong without their votes only is not objected to.
