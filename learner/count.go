@@ -43,6 +43,20 @@ func (l *Learner) checkVoter(from paxos.NodeID, store paxos.StoreID, life paxos.
 	return false
 }
 
+// withdraw forgets a disk's votes and its replies to queries. A slot that is chosen stays chosen.
+func (l *Learner) withdraw(disk paxos.StoreOf) {
+	for _, q := range l.reads.inflight {
+		delete(q.replies, disk)
+	}
+	for _, tallies := range []map[paxos.Slot]*tally{l.open, l.late} {
+		for _, t := range tallies {
+			for _, voters := range t.votes {
+				delete(voters, disk)
+			}
+		}
+	}
+}
+
 // count counts a vote, using the voters and the quorum size of the configuration that its ballot names.
 // If the learner does not know that configuration, it only notes in l.horizon that the slot exists.
 func (l *Learner) count(from paxos.StoreOf, v *paxos.Vote) {

@@ -161,7 +161,9 @@ func (l *Learner) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.Directory:
 		l.peers, l.members.mustAnnounce = m, true
 	case paxos.Remembered:
-		l.lives.Remember(m)
+		if l.lives.Remember(m) {
+			l.withdraw(m.Disk)
+		}
 	case paxos.Leave:
 		l.leave()
 	default:

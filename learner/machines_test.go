@@ -132,3 +132,30 @@ func TestQueryThatANewConfigurationCompletesWaitsForTheOldSlots(t *testing.T) {
 		t.Errorf("slot %d is not applied, and the reader was told %+v", m.l.Applied(), told)
 	}
 }
+
+// olderThanLived lists the lives of an old volume: with the next start, and with an earlier one.
+var olderThanLived = []paxos.Life{image, ended}
+
+func TestRememberedWithdrawsTheRepliesOfAnOldVolume(t *testing.T) {
+	for _, life := range append(olderThanLived, lived) {
+		d, first, _ := twoQueries(t)
+		d.from("a2", paxos.HighestIs{Question: first, Store: 12, Life: life})
+		d.from("", paxos.Remembered{Disk: stores[1], Life: lived})
+		d.highest("a1", first, 0)
+		if told := sentOf[paxos.ReadIs](d); (len(told) > 0) != (life == lived) {
+			t.Errorf("after a reply with %+v the readers were told %+v", life, told)
+		}
+	}
+}
+
+func TestRememberedWithdrawsTheVotesOfAnOldVolume(t *testing.T) {
+	for _, life := range olderThanLived {
+		d, v := newFixture(t), vote(1, ballot(1), "x")
+		d.learnFrom(life, v)
+		d.from("", paxos.Remembered{Disk: stores[1], Life: lived})
+		d.learn("a1", v)
+		d.mustApply()
+		d.learn("a3", v)
+		d.mustApply("1:x")
+	}
+}

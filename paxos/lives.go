@@ -125,12 +125,21 @@ func (l *Lives) Of(acceptor NodeID) (list []Remembered) {
 	return list
 }
 
-// Remember treats m like a late message from the disk, and takes over its verdict.
-func (l *Lives) Remember(m Remembered) {
-	l.Hear(m.Disk.Acceptor, m.Disk.Store, m.Life)
+// Remember treats m like a late message from the disk, and takes over its verdict. It reports whether messages that
+// have counted so far would count no more. The caller must then withdraw them, or they could form a quorum with the
+// messages of the machine that sent m.
+func (l *Lives) Remember(m Remembered) (withdraw bool) {
+	var before diskHistory
 	if h := l.disks[m.Disk]; h != nil {
-		h.why = cmp.Or(h.why, m.Why)
+		before = *h
 	}
+	l.Hear(m.Disk.Acceptor, m.Disk.Store, m.Life)
+	h := l.disks[m.Disk]
+	if h == nil {
+		return false
+	}
+	h.why = cmp.Or(h.why, m.Why)
+	return before.Starts > 0 && before.why == "" && (h.why != "" || h.Starts > before.Starts)
 }
 
 // LifeIn returns the disk's store id and the Life in an acceptor's message. Life.Starts is 0 if m has none.

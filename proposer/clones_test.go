@@ -133,3 +133,38 @@ func TestProposerRefusesADiskThatAnotherMachineRemembersAsNewer(t *testing.T) {
 	l.from("a2", paxos.Accepted{Store: 12, Life: image})
 	l.mustRefuse("a2")
 }
+
+func TestRememberedWithdrawsThePromiseOfAnOldVolume(t *testing.T) {
+	l := newLab(t)
+	l.campaign()
+	l.promise("a2", paxos.Promise{Life: image})
+	l.from("", paxos.Remembered{Disk: paxos.StoreOf{Acceptor: "a2", Store: 12}, Life: lived})
+	if l.promise("a1", paxos.Promise{}); l.p.Status().Leading {
+		t.Fatal("it leads with the promise of an old volume")
+	}
+}
+
+// The promise of an old volume may lack a chosen value.
+func TestRememberedEndsALeadThatMayRestOnAnOldVolume(t *testing.T) {
+	for _, life := range []paxos.Life{image, ended, lived} {
+		l := newLab(t)
+		l.campaign()
+		l.promise("a2", paxos.Promise{Life: life})
+		l.promise("a1", paxos.Promise{})
+		l.from("", paxos.Remembered{Disk: paxos.StoreOf{Acceptor: "a2", Store: 12}, Life: lived})
+		if leading := l.p.Status().Leading; leading != (life == lived) {
+			t.Errorf("after a promise with %+v, leading is %t", life, leading)
+		}
+	}
+}
+
+func TestRememberedAgainDoesNotEndALead(t *testing.T) {
+	l := newLab(t)
+	clone := paxos.Remembered{Disk: paxos.StoreOf{Acceptor: "a2", Store: 12}, Life: lived, Why: "records are missing"}
+	l.from("", clone)
+	l.campaign()
+	l.promise("a1", paxos.Promise{})
+	l.promise("a3", paxos.Promise{})
+	l.from("", clone)
+	l.mustLead()
+}

@@ -133,7 +133,9 @@ func (p *Proposer) Step(e paxos.Envelope) paxos.Effects {
 	case paxos.Directory:
 		p.discovered = m.Acceptors
 	case paxos.Remembered:
-		p.lives.Remember(m)
+		if p.lives.Remember(m) && p.phase != Following {
+			p.stepDown(paxos.NoQuorum) // our phase 1 may rest on that disk's promise
+		}
 	case paxos.Promise:
 		p.handlePromise(e.From, m)
 	case paxos.Accepted:
