@@ -16,6 +16,9 @@
 // World.heal says what), and the core must make progress
 // within a bound. At last all heals, and all learners must have one state.
 //
+// In a world of machines (DrawMachines) the four nodes of a machine crash, pause, are cut off and lose their disks
+// together, and the core is a quorum of whole machines. Some of these worlds end with an old volume that is put back.
+//
 // Its neighbours: cmd/sim runs many seeds, shrinks the ones that fail, and
 // prints conversations; sim/topology lists who cannot hear whom; internal/node
 // is the loop that both a pod and this world run.
@@ -29,7 +32,7 @@
 //     allows, or that it is told
 //   - broken: a process that ends by itself although its disk did not fail
 //   - clone: an old disk put back that still counts with a node that heard the newer
-//     one
+//     one, or with a node of its own machine
 //   - codec: a message that does not come back from its binary form
 //   - convergence: a learner that, at the very end, does not get what is chosen
 //   - counted: a leader without a quorum's promises of its own ballot; a value

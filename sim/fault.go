@@ -34,8 +34,11 @@ func (w *World) fault(i int) {
 	}
 	done := &deed{}
 	w.begun[i] = done
-	ok := w.faultProcess(f, h, done) || w.faultDisk(f, h, done) || w.faultNetwork(f, h, done) || w.faultForGood(f, h) ||
-		w.faultMembers(f, done)
+	ok := false
+	for _, h := range h.targets(f.Kind) {
+		ok = w.faultProcess(f, h, done) || w.faultDisk(f, h, done) || w.faultNetwork(f, h, done) ||
+			w.faultForGood(f, h) || w.faultMembers(f, done) || ok
+	}
 	if !ok {
 		return // there was nothing to do it to
 	}
@@ -84,10 +87,12 @@ func (w *World) mend(i int) {
 	}
 }
 
-// away keeps a host from starting until the fault ends.
-func (d *deed) away(h *host) {
-	h.off++
-	d.hosts = append(d.hosts, h)
+// away keeps a host's group from starting until the fault ends.
+func (d *deed) away(of *host) {
+	for _, h := range of.group() {
+		h.off++
+		d.hosts = append(d.hosts, h)
+	}
 }
 
 // faultProcess does what is done to processes.
@@ -257,8 +262,11 @@ func (w *World) almostFull(h *host, done *deed) bool {
 	return true
 }
 
-// space tells an acceptor whether its disk has little room left.
+// space tells an acceptor whether its disk has little room left. On a machine the learner's state is full with it.
 func (w *World) space(h *host, full bool) {
+	if h.machine != nil {
+		h.machine.full = full
+	}
 	for _, p := range h.processes {
 		p.toldSpace(paxos.DiskSpace{Full: full})
 	}
@@ -291,16 +299,18 @@ func (w *World) judgeSpace(p *process) {
 func (w *World) faultNetwork(f *Fault, h *host, done *deed) bool {
 	other := w.hosts[f.Other%len(w.hosts)]
 	for i := range w.hosts {
-		if other = w.hosts[(f.Other+i)%len(w.hosts)]; talk(h.role, other.role) && other != h {
+		if other = w.hosts[(f.Other+i)%len(w.hosts)]; talk(h.role, other.role) && !other.isWith(h) {
 			break
 		}
 	}
 	cut := func(from, to *host) {
-		if from != to {
-			done.links = append(done.links, &w.links[from.number][to.number])
+		for _, l := range w.linksBetween(from, to) {
+			if !slices.Contains(done.links, l) {
+				done.links = append(done.links, l)
+			}
 		}
 	}
-	side := func(x *host) uint64 { return f.Dice >> (x.number % 32) & 1 }
+	side := func(x *host) uint64 { return f.Dice >> (x.group()[0].number % 32) & 1 }
 	switch f.Kind {
 	case CutOneWay:
 		cut(h, other)
@@ -315,7 +325,7 @@ func (w *World) faultNetwork(f *Fault, h *host, done *deed) bool {
 	case Split, Bridge:
 		for _, x := range w.hosts {
 			for _, y := range w.hosts {
-				if side(x) != side(y) && (f.Kind == Split || x != h && y != h) {
+				if side(x) != side(y) && (f.Kind == Split || !x.isWith(h) && !y.isWith(h)) {
 					cut(x, y)
 				}
 			}

@@ -16,11 +16,12 @@ import (
 	"paxos/proposer"
 )
 
-// host is a machine with a disk, on which one node runs; by mistake, two.
+// host is a place with a disk, in which one node runs; by mistake, two.
 type host struct {
 	id        paxos.NodeID
 	number    int
 	role      paxos.RoleName
+	machine   *machine // nil for a single node
 	disk      *memfs.Disk
 	processes []*process
 	seeds     paxos.Seeds
@@ -79,6 +80,12 @@ type process struct {
 	owes     bool  // a tick that came while it was busy
 	told     int64 // when it is told the time again
 	stopping bool  // a leader that hands over
+
+	// On a machine:
+	lives   *paxos.Lives      // shared with its neighbours
+	streams map[*process]bool // the acceptors that it has heard
+	quiet   int               // ticks since its last event
+	missed  int               // ticks that it has put off
 }
 
 // trip is where a process is to be killed inside a turn: after its disk has
@@ -135,7 +142,11 @@ func (w *World) begin(h *host) {
 		w.cannotStart(h, err)
 		return
 	}
-	p.loop = node.New(node.Options{Role: p.role, Store: p, Network: p.network(w), Keeper: p, Meter: p, Now: w.clock, Room: 1})
+	options := node.Options{Role: p.role, Store: p, Network: p.network(w), Keeper: p, Meter: p, Now: w.clock, Room: 1}
+	if h.machine != nil {
+		p.lives, p.streams, options.Admit = h.machine.lives, map[*process]bool{}, p.noteLife
+	}
+	p.loop = node.New(options)
 	w.processes = append(w.processes, p)
 	h.processes = append(h.processes, p)
 	w.counts.Starts++
@@ -157,10 +168,18 @@ func (w *World) cannotStart(h *host, err error) {
 	}
 }
 
-func (w *World) startLater(h *host, after int64) {
-	if !h.waits {
+// startLater plans the start of a host's group. The nodes of a machine start in any order.
+func (w *World) startLater(of *host, after int64) {
+	for _, h := range of.group() {
+		if h.waits {
+			continue
+		}
+		at := w.now + after
+		if h.machine != nil {
+			at += w.dice.Int64N(tick / 2)
+		}
 		h.waits = true
-		w.agenda.plan(w.now+after, hostStarts, int32(h.number))
+		w.agenda.plan(at, hostStarts, int32(h.number))
 	}
 }
 
@@ -258,8 +277,18 @@ func (w *World) end(p *process) {
 	}
 }
 
-// kill ends all processes of a host; its disk is as they left it.
-func (w *World) kill(h *host) {
+// kill ends all processes of a host's group.
+func (w *World) kill(of *host) {
+	for _, h := range of.group() {
+		w.killNode(h)
+	}
+	if of.machine != nil {
+		of.machine.lives = &paxos.Lives{}
+	}
+}
+
+// killNode ends all processes of a host; its disk is as they left it.
+func (w *World) killNode(h *host) {
 	for len(h.processes) > 0 {
 		w.end(h.processes[0])
 	}
@@ -269,11 +298,13 @@ func (w *World) kill(h *host) {
 	w.tripped[h.number], w.fired[h.number], w.cuts[h.number] = false, false, false
 }
 
-// crash takes the power from a host: of what was not synced, dice leave some.
-func (w *World) crash(h *host) {
-	w.kill(h)
-	if h.disk != nil {
-		h.disk.Crash(w.dice.IntN)
+// crash takes the power from a host's group: of what was not synced, dice leave some.
+func (w *World) crash(of *host) {
+	w.kill(of)
+	for _, h := range of.group() {
+		if h.disk != nil {
+			h.disk.Crash(w.dice.IntN)
+		}
 	}
 }
 

@@ -21,6 +21,9 @@ func (w *World) faultForGood(f *Fault, h *host) bool {
 	case EmptyDisk:
 		w.kill(h)
 		h.disk = newDisk()
+		if h.machine != nil {
+			h.machine.learner.disk = newDisk()
+		}
 	case OtherDisk:
 		likes := slices.DeleteFunc(slices.Clone(w.hosts), func(o *host) bool { return o.role != h.role })
 		other := likes[f.Other%len(likes)]

@@ -121,6 +121,9 @@ func (w *World) postTo(p *process, leaves int64, e paxos.Envelope, to *host) {
 	if w.over || p.host.core && to.core {
 		n = &calmNetwork
 	}
+	if to.machine != nil && to.isWith(p.host) {
+		n = &localNetwork
+	}
 	deaf := n.Deaf > 0 && to.role == paxos.LearnerRole && p.host.role == paxos.AcceptorRole && w.dice.IntN(million) < n.Deaf
 	if deaf || w.dice.IntN(million) < n.Lost {
 		w.counts.Lost++
@@ -201,6 +204,8 @@ func (w *World) arrive(i int32) {
 			return
 		}
 	}
+	w.takeMissedTicks(p)
+	w.openStream(l.from, p)
 	w.counts.Messages++
 	w.tell(p.host.id, "←", l.From, l.Message)
 	if p.proposer != nil && l.from.host.role == paxos.AcceptorRole {
@@ -212,6 +217,7 @@ func (w *World) arrive(i int32) {
 // give puts a message into a process' inbox, which it empties at once unless it
 // is busy.
 func (w *World) give(p *process, e paxos.Envelope) {
+	w.takeMissedTicks(p)
 	if len(p.inbox) >= inboxSize {
 		w.counts.Lost++
 		return

@@ -158,17 +158,20 @@ func (w *World) withMembers(p *process, cfg learner.Config) learner.Config {
 	if m == nil {
 		return cfg
 	}
-	raising := func() bool { return w.now >= m.Raise && machine.Version() < paxos.MembersVersion }
+	raising := func() bool { return w.now >= m.Raise && machine.Version() < w.scenario.version() }
 	p.members = map[paxos.StoreOf]int{}
 	chores := cfg.Chores
 	cfg.Chores = func(now paxos.LogTime) [][]byte {
 		if raising() {
-			return append(chores(now), kv.Encode(kv.Raise{Version: paxos.MembersVersion}))
+			return append(chores(now), kv.Encode(kv.Raise{Version: machine.Version() + 1}))
 		}
 		return chores(now)
 	}
 	cfg.Members, cfg.HealTicks, cfg.Cluster = machine.Members, m.HealTicks, p.learning.Cluster()
 	cfg.WantsMembers = func() bool { return machine.WantsMembers() || raising() }
+	if own := p.host.machine; own != nil {
+		cfg.Full = func() bool { return own.full && machine.Version() >= paxos.MachinesVersion }
+	}
 	cfg.Encode = func(command any) []byte {
 		if change, ok := command.(paxos.Configure); ok {
 			w.proposed(p, change)
@@ -284,10 +287,11 @@ func (w *World) serves(h *host) bool {
 }
 
 // chooseChangingCore draws a proposer, a client service, and enough disks of every set. All learners are in the core.
+// A core of machines has only the machines of those disks.
 func (w *World) chooseChangingCore() {
 	need := map[paxos.RoleName]int{paxos.ProposerRole: 1, paxos.ClientRole: 1, paxos.LearnerRole: len(w.hosts)}
 	for _, i := range w.dice.Perm(len(w.hosts)) {
-		if h := w.hosts[i]; need[h.role] > 0 {
+		if h := w.hosts[i]; need[h.role] > 0 && h.machine == nil {
 			h.core = true
 			need[h.role]--
 		}
@@ -301,9 +305,11 @@ func (w *World) addToCore(set *paxos.Set) {
 	inCore := func(d paxos.StoreOf) bool { h := w.hostOf(d); return h != nil && h.core }
 	for _, i := range w.dice.Perm(len(set.Disks)) {
 		if h := w.hostOf(set.Disks[i]); h != nil && !h.core && set.Count(inCore) < set.Lead() {
-			h.core = true
-			w.space(h, false)
-			w.repair(h)
+			for _, h := range h.group() {
+				h.core = true
+				w.space(h, false)
+				w.repair(h)
+			}
 		}
 	}
 }
@@ -316,7 +322,7 @@ func (w *World) beginBlank(h *host) {
 	if stored, whole, _ := wal.ReadIdentity(h.disk, dir); whole && stored.Node != h.id {
 		w.object("healing", h.id, 0, "it gives up the disk of %s", stored.Node)
 	}
-	w.kill(h)
+	w.killNode(h)
 	if node.BeginAnew(h.disk, dir, nil) == nil {
 		w.counts.PutAside++
 		w.tell(h.id, "puts its files aside", "", nil)

@@ -97,6 +97,11 @@ func FaultKinds() (list []FaultKind) {
 	return paxos.Union(list)
 }
 
+// hitsMachines reports whether DrawMachines draws faults of this kind. A machine has no twin: its directory is locked.
+func (k FaultKind) hitsMachines() bool {
+	return k != Twin && slices.ContainsFunc(mixture, func(s share) bool { return s.kind == k })
+}
+
 // drawFaults plans faults over the first phase: of some kinds only, with random
 // pauses between them.
 func (s *Scenario) drawFaults(d *rand.Rand) {

@@ -73,6 +73,10 @@ func (w *World) joinRecovered() {
 		{Sequence: 1, Body: kv.Encode(kv.Raise{Version: paxos.MembersVersion})},
 		{Sequence: 2, Body: kv.Encode(paxos.Configure{Set: paxos.NewSet(lost, w.config.Learners)})},
 	}}
+	if w.scenario.Machines {
+		raise := paxos.Command{Sequence: 3, Body: kv.Encode(kv.Raise{Version: paxos.MachinesVersion})}
+		value.Commands = append(value.Commands, raise)
+	}
 	if _, err := m.Apply(paxos.Entry{Slot: m.Applied(), Value: value}); err != nil {
 		panic(err) // these commands are known
 	}

@@ -49,6 +49,13 @@ type Counts struct {
 	Healed    int64 // disks that were replaced without an operator
 	PutAside  int64 // damaged disks that began blank
 	Faults    map[FaultKind]int64
+
+	Machines    int64 // worlds of machines
+	OldVolumes  int64 // machines that got an old volume back
+	Conditional int64 // conditional puts in bundles that were acknowledged
+	Rested      int64 // ticks that a resting loop put off
+	// MachineFaults counts the Faults that hit whole machines, in the order of machineFaults.
+	MachineFaults [len(machineFaults)]int64
 }
 
 // Result is what became of a run.
@@ -79,6 +86,7 @@ func (w *World) run() (r Result) {
 	if s.Healing > 0 && len(w.objects) == 0 && !w.changes.hopeless {
 		w.converge()
 	}
+	w.putVolumeBack()
 	if len(w.objects) == 0 {
 		w.checkHistory()
 	}
@@ -95,6 +103,7 @@ func (w *World) result() Result {
 			c.DiskOps += int64(h.disk.Ops())
 		}
 	}
+	c.countMachineFaults()
 	seen := w.judge.Counts()
 	c.Slots, c.Leaders, c.Micros = int64(seen.Chosen), int64(seen.Elections), w.now
 	if c.Changes = seen.Changes; w.scenario.Members == nil {
@@ -217,7 +226,7 @@ func (w *World) converge() {
 	w.over = true
 	w.tell("", "ALL HEALS", "", nil)
 	for _, h := range w.hosts {
-		if !h.lost || h.role == paxos.LearnerRole {
+		if !h.lost || h.role == paxos.LearnerRole || h.machine != nil {
 			w.repair(h)
 		}
 	}

@@ -54,6 +54,9 @@ type Scenario struct {
 	Restored bool `json:"restored,omitempty"`
 	// Members, unless nil, makes the members change.
 	Members *Members `json:"members,omitempty"`
+	// Machines makes one machine of the i-th nodes of all roles. OldVolume ends the world with putVolumeBack.
+	Machines  bool `json:"machines,omitempty"`
+	OldVolume bool `json:"old_volume,omitempty"`
 	// Safety is how long the first phase is; Healing is the bound of the
 	// second, in election timeouts; 0 leaves both later phases out.
 	Safety  int64 `json:"safety"`
@@ -90,8 +93,11 @@ const (
 // Draw gives the scenario of a seed. Each draws its own cluster, its own
 // network and its own mixture of faults, and leaves most kinds of fault out:
 // what many kinds together hide, few show (Groce et al., Swarm Testing, ISSTA
-// 2012, section 2). In every second world the members change.
+// 2012, section 2). Every eighth world has machines. In half of the others the members change.
 func Draw(seed uint64) Scenario {
+	if seed%8 == 0 {
+		return DrawMachines(seed)
+	}
 	s := DrawFixed(seed)
 	if rand.New(rand.NewPCG(seed, 0x3e3)).IntN(2) == 0 {
 		s.drawMembers()
@@ -161,7 +167,7 @@ func oneOf(d *rand.Rand, list ...int) int { return list[d.IntN(len(list))] }
 
 // Seeds is the cluster's.
 func (s *Scenario) Seeds() paxos.Seeds {
-	return paxos.Seeds{Acceptors: ids(paxos.AcceptorRole, s.Acceptors), Learners: ids(paxos.LearnerRole, s.Learners)}
+	return paxos.Seeds{Acceptors: s.ids(paxos.AcceptorRole, s.Acceptors), Learners: s.ids(paxos.LearnerRole, s.Learners)}
 }
 
 // electionTimeout is by a true clock.
@@ -178,10 +184,8 @@ func Parse(text []byte) (s Scenario, err error) {
 	if least < 1 || s.Network.Most < s.Network.Least || s.SyncMost < s.SyncLeast || s.Think < 1 || s.Safety < 1 {
 		return s, errors.New("this is no scenario: every kind of node, and every time and size, must be positive")
 	}
-	if s.Members != nil {
-		if err := s.Members.check(&s); err != nil {
-			return s, fmt.Errorf("this is no scenario: %w", err)
-		}
+	if err := s.checkShape(); err != nil {
+		return s, fmt.Errorf("this is no scenario: %w", err)
 	}
 	return s, nil
 }

@@ -35,8 +35,7 @@ func Shrink(s Scenario, tries int) (Scenario, Result) {
 				smaller.Members = &members
 			}
 			simpler(&smaller)
-			sound := smaller.Members == nil || smaller.Members.check(&smaller) == nil
-			if sound && !reflect.DeepEqual(smaller, s) && try(smaller) {
+			if smaller.checkShape() == nil && !reflect.DeepEqual(smaller, s) && try(smaller) {
 				again = true
 			}
 		}
@@ -81,6 +80,12 @@ var simplifications = []func(*Scenario){
 	func(s *Scenario) { s.SyncMost = s.SyncLeast },
 	func(s *Scenario) { s.Network.Most = s.Network.Least },
 	func(s *Scenario) { s.Members = nil },
+	func(s *Scenario) { s.OldVolume = false },
+	func(s *Scenario) {
+		if s.Machines {
+			s.setMachines(3)
+		}
+	},
 	ofMembers(func(m *Members) { m.Acceptors = max(0, m.Acceptors-1) }),
 	ofMembers(func(m *Members) { m.Learners = max(0, m.Learners-1) }),
 	ofMembers(func(m *Members) { m.Twins = 0 }),

@@ -55,8 +55,13 @@ func (c *Counts) Add(o Counts) {
 		{&c.Leaders, o.Leaders}, {&c.PutBack, o.PutBack}, {&c.Micros, o.Micros}, {&c.Full, o.Full}, {&c.Room, o.Room},
 		{&c.Restored, o.Restored}, {&c.Changes, o.Changes}, {&c.Completed, o.Completed}, {&c.Healed, o.Healed},
 		{&c.PutAside, o.PutAside}, {&c.Fixed, o.Fixed}, {&c.Recovered, o.Recovered},
+		{&c.Machines, o.Machines}, {&c.OldVolumes, o.OldVolumes}, {&c.Conditional, o.Conditional},
+		{&c.Rested, o.Rested},
 	} {
 		*f.to += f.from
+	}
+	for i, n := range o.MachineFaults {
+		c.MachineFaults[i] += n
 	}
 	if c.Faults == nil {
 		c.Faults = map[FaultKind]int64{}
@@ -177,9 +182,15 @@ func (s *Sums) Enough() error {
 	if s.Fixed >= 1000 && s.PutBack < s.Fixed/100 {
 		lacks = append(lacks, fmt.Errorf("too little happened: %d disks put back in %d seeds", s.PutBack, s.Fixed))
 	}
+	ofMachines := s.ofMachines()
+	for _, name := range slices.Sorted(maps.Keys(ofMachines)) {
+		if s.Machines >= FewSeeds && ofMachines[name] == 0 {
+			lacks = append(lacks, fmt.Errorf("too little happened: no %s in %d seeds", name, s.Machines))
+		}
+	}
 	if s.Seeds >= 1000 {
 		for _, kind := range FaultKinds() {
-			if s.Faults[kind] == 0 {
+			if s.Faults[kind] == 0 && (s.Machines < s.Seeds || kind.hitsMachines()) {
 				lacks = append(lacks, fmt.Errorf("too little happened: no fault of the kind %q in %d seeds", kind, s.Seeds))
 			}
 		}
@@ -204,6 +215,9 @@ func (s *Sums) Named() map[string]int64 {
 	}
 	for _, kind := range slices.Sorted(maps.Keys(s.Faults)) {
 		named["fault: "+string(kind)] = s.Faults[kind]
+	}
+	if s.Machines > 0 {
+		maps.Copy(named, s.ofMachines())
 	}
 	return named
 }

@@ -41,6 +41,7 @@ func (w *World) turn(p *process, ticks int) {
 	if p.ended {
 		return
 	}
+	ticks, p.missed = ticks+p.missed, 0
 	p.wrote, p.spoke = false, false
 	p.latency = w.scenario.SyncLeast + w.dice.Int64N(w.scenario.SyncMost-w.scenario.SyncLeast+1) + p.stall
 	p.hearsWishes()
@@ -127,6 +128,9 @@ func (w *World) ticks(p *process) {
 		return
 	}
 	w.counts.Ticks++
+	if w.rests(p) {
+		return
+	}
 	w.judgeSpace(p)
 	if p.machine != nil && w.now >= p.told {
 		p.told = w.now + 2*tick

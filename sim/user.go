@@ -21,7 +21,9 @@ type user struct {
 	told   paxos.Message // the answer on its way
 	by     *process
 	leaves int64
-	idle   bool // it calls no more
+	idle   bool     // it calls no more
+	only   *machine // if set, it calls no other machine
+	reader bool     // it only reads
 }
 
 // call is one thing that a user asks for, as the history keeps it.
@@ -48,6 +50,8 @@ type call struct {
 	burnt   bool // its key was, before
 	bundled bool // the last try was the second command of a bundle
 	place   place
+	// conditional marks a swap that is sent in a bundle. It has no idempotency key there, so it is tried only once.
+	conditional bool
 }
 
 type callKind uint8
@@ -119,14 +123,13 @@ func (u *user) begin() {
 	c := &call{user: u.number, number: u.last, begun: w.now, key: fmt.Sprint("k", w.dice.IntN(keys)), value: fmt.Sprintf("%d.%d", u.number, u.last) + strings.Repeat("-", w.scenario.Bulk)}
 	u.call = c
 	switch roll := w.dice.IntN(100); {
-	case roll < 30:
+	case roll < 30 || u.reader:
 		c.kind, c.maxAge = read, w.scenario.maxAge(c.number)
 	case roll < 60:
 		c.kind = put
 		c.body = kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: c.key, Value: c.value}}}})
 	case roll < 78:
-		c.kind, c.old = swap, u.seen[c.key]
-		c.body = kv.Encode(kv.Txn{If: []kv.Compare{is(c.key, c.old)}, Then: []kv.Op{{Put: &kv.Put{Key: c.key, Value: c.value}}}})
+		u.swapping(c)
 	case roll < 83:
 		c.kind, c.value = remove, ""
 		c.body = kv.Encode(kv.Txn{Then: []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: c.key}}}, {Put: &kv.Put{Key: "removed/" + fmt.Sprint(u.number), Value: fmt.Sprint(u.last)}}}})
@@ -141,6 +144,26 @@ func (u *user) begin() {
 	}
 	w.calls[c.idempotencyKey()] = c
 	u.try()
+}
+
+// swapping makes c a swap. On machines every second swap is a conditional put, as Kubernetes writes it.
+func (u *user) swapping(c *call) {
+	c.kind, c.old = swap, u.seen[c.key]
+	txn := kv.Txn{If: []kv.Compare{is(c.key, c.old)}, Then: []kv.Op{{Put: &kv.Put{Key: c.key, Value: c.value}}}}
+	c.body = kv.Encode(txn)
+	if u.w.scenario.Machines && u.past != nil && c.number%2 == 0 &&
+		u.w.changes.truth.Version() >= paxos.MachinesVersion {
+		txn.Else = []kv.Op{{Range: &kv.Range{Span: kv.Span{Key: c.key}}}}
+		c.conditional, c.body = true, kv.Encode(kv.Flat{Txn: txn})
+	}
+}
+
+// part returns c as a part of a bundle.
+func (c *call) part() kv.Part {
+	if c.conditional {
+		return kv.Part{Body: c.body}
+	}
+	return kv.Part{Key: c.idempotencyKey(), Body: c.body}
 }
 
 // is compares a key with a value, "" for none.
@@ -176,6 +199,10 @@ func (c *call) idempotencyKey() string {
 // try sends the call to some node that is there.
 func (u *user) try() {
 	w, c := u.w, u.call
+	if c.conditional && c.asked != nil {
+		u.finish()
+		return
+	}
 	c.tries++
 	c.given = w.now + patience
 	w.agenda.plan(c.given, userActs, int32(u.number))
@@ -185,7 +212,8 @@ func (u *user) try() {
 	}
 	var there []*process
 	for _, h := range w.hosts {
-		if h.role == role && (!w.calm || w.over || h.core && w.serves(h)) {
+		if h.role == role && (!w.calm || w.over || h.core && w.serves(h)) &&
+			(u.only == nil || u.only == h.machine) {
 			there = append(there, h.processes...)
 		}
 	}
@@ -207,8 +235,8 @@ func (u *user) try() {
 		m = paxos.Submit{Body: kv.BurnKey(c.idempotencyKey()), Ticks: ticks}
 	}
 	// Another one that is applied already comes with it: it must change nothing.
-	if c.bundled = c.kind == put && u.past != nil && (c.number+c.tries)%2 == 0; c.bundled {
-		body := kv.Encode(kv.Bundle{{Key: u.past.idempotencyKey(), Body: u.past.body}, {Key: c.idempotencyKey(), Body: c.body}})
+	if c.bundled = c.conditional || c.kind == put && u.past != nil && (c.number+c.tries)%2 == 0; c.bundled {
+		body := kv.Encode(kv.Bundle{u.past.part(), c.part()})
 		w.bundles[string(body)] = []*call{u.past, c}
 		m = paxos.Submit{Body: body, Ticks: ticks}
 	}
@@ -324,6 +352,9 @@ func (u *user) settled(m paxos.Settled) {
 	case m.Outcome.Verdict == paxos.Applied:
 		c.fate = done
 		w.counts.Writes++
+		if c.conditional {
+			w.counts.Conditional++
+		}
 		result, err := kv.DecodeResult(m.Outcome.Result)
 		if err != nil {
 			w.object("result", u.by.host.id, m.Outcome.Slot, "the result of %s cannot be read: %v", c.idempotencyKey(), err)

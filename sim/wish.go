@@ -42,6 +42,9 @@ func (p *process) hearsWishes() {
 // one learner that no other one waits for longer than a turn or two of each.
 func (p *process) Turned(_ time.Time, _ int, events []paxos.Event) {
 	w := p.world
+	if len(events) > 0 {
+		p.quiet = 0
+	}
 	for _, e := range events {
 		if e.Kind != paxos.EventFinish || p.proposer == nil {
 			continue

@@ -30,6 +30,7 @@ type World struct {
 	free    []int32 // places in letters
 
 	hosts     []*host
+	machines  []*machine
 	bits      map[paxos.StoreOf]uint64
 	changes   changes
 	byID      map[paxos.NodeID][]*host
@@ -88,7 +89,7 @@ func newWorld(s *Scenario, trace io.Writer) *World {
 		name paxos.RoleName
 		n    int
 	}{{paxos.AcceptorRole, s.Acceptors}, {paxos.ProposerRole, s.Proposers}, {paxos.LearnerRole, s.Learners}, {paxos.ClientRole, s.Clients}} {
-		for i, id := range ids(role.name, role.n) {
+		for i, id := range s.ids(role.name, role.n) {
 			h := w.addHost(id, role.name)
 			switch role.name {
 			case paxos.AcceptorRole:
@@ -99,6 +100,7 @@ func newWorld(s *Scenario, trace io.Writer) *World {
 			}
 		}
 	}
+	w.formMachines()
 	w.addSpares()
 	w.links = make([][]link, len(w.hosts))
 	for i := range w.links {
@@ -131,8 +133,13 @@ func (w *World) addHost(id paxos.NodeID, role paxos.RoleName) *host {
 // heldBy is how many learners must hold what acceptors truncate, or all if they are fewer.
 const heldBy = 2
 
-// snapshots is that for the first learners.
-func (w *World) snapshots() int { return min(heldBy, w.scenario.Learners) }
+// snapshots is that for the first learners. Machines need one more than may fail.
+func (w *World) snapshots() int {
+	if w.scenario.Machines {
+		return (w.scenario.Learners + 1) / 2
+	}
+	return min(heldBy, w.scenario.Learners)
+}
 
 func ids(role paxos.RoleName, n int) (list []paxos.NodeID) {
 	for i := range n {

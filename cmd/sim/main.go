@@ -30,6 +30,7 @@ the protocol's invariants, what users were told, and that a healed core makes
 progress. The same seed always gives the same world.
 
   go run ./cmd/sim -seeds 5000           seeds 1 to 5000
+  go run ./cmd/sim -machines -seeds 500  only worlds of three or five machines
   go run ./cmd/sim -seed 17 -v           seed 17, with its conversation
   go run ./cmd/sim -seed 17 -shrink      the smallest scenario that fails as seed 17 does, as JSON
   go run ./cmd/sim -scenario FILE -v     a scenario that was kept
@@ -51,6 +52,7 @@ type options struct {
 	workers  int
 	failFast bool
 	members  bool
+	machines bool
 	verbose  bool
 	shrink   bool
 	scenario string
@@ -74,7 +76,8 @@ func run(args []string, stdout, stderr io.Writer) int {
 	flags.DurationVar(&o.within, "within", 0, "exit with 1 if the run took longer than this, by this machine's clock; 0: it may")
 	flags.IntVar(&o.workers, "workers", runtime.NumCPU(), "worlds at once")
 	flags.BoolVar(&o.failFast, "fail-fast", false, "end at the first seed that fails")
-	flags.BoolVar(&o.members, "members", false, "the members change in every world, not in every second one")
+	flags.BoolVar(&o.members, "members", false, "the members change in every world, and none has machines")
+	flags.BoolVar(&o.machines, "machines", false, "every world has three or five machines, not every eighth one")
 	flags.BoolVar(&o.verbose, "v", false, "print the conversation of one seed or scenario")
 	flags.BoolVar(&o.shrink, "shrink", false, "look for the smallest scenario that fails as this seed or scenario does, and print it")
 	flags.StringVar(&o.scenario, "scenario", "", "run the scenario in this file (JSON, as -shrink prints it)")
@@ -109,6 +112,8 @@ func (o *options) check(rest int) error {
 		return fmt.Errorf("-o %q: text or json is needed", o.output)
 	case o.seeds < 0 || o.length < 0 || o.within < 0 || o.workers < 1:
 		return errors.New("-seeds, -for and -within must not be negative, -workers must be at least 1")
+	case o.members && o.machines:
+		return errors.New("-members and -machines draw different worlds: give only one")
 	case o.length > time.Hour:
 		return errors.New("-for: a leg takes an hour at most; long runs are many legs, with -sums")
 	case many && (o.verbose || o.shrink || o.scenario != ""):
@@ -128,6 +133,9 @@ func (o *options) check(rest int) error {
 }
 
 func (o *options) draw(seed uint64) sim.Scenario {
+	if o.machines {
+		return sim.DrawMachines(seed)
+	}
 	if o.members {
 		return sim.DrawChanging(seed)
 	}
@@ -240,8 +248,11 @@ func (o *options) keep(sums sim.Sums, first uint64, begun time.Time, interrupted
 		leg.Notes = map[string]string{fmt.Sprintf("the leg from seed %d on", first): fmt.Sprintf("was interrupted after %d seeds", sums.Seeds)}
 	}
 	keep, path, test := figures.Add, o.sums, "simulation"
+	if o.machines {
+		test += " of machines"
+	}
 	if o.last != "" {
-		keep, path, test = figures.Replace, o.last, "simulation, short"
+		keep, path, test = figures.Replace, o.last, test+", short"
 	}
 	file, err := keep(path, test, leg)
 	if err == nil {
@@ -268,6 +279,8 @@ func (o *options) report(s sim.Sums, stdout, stderr io.Writer) int {
 			again = "-scenario " + o.scenario
 		} else if o.members {
 			again = "-members " + again
+		} else if o.machines {
+			again = "-machines " + again
 		}
 		if i < 10 {
 			fmt.Fprintf(stderr, "seed %d, after %d events: %v\n  go run ./cmd/sim %s -v\n", f.Seed, f.At, f.Objection, again)

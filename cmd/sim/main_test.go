@@ -21,6 +21,7 @@ func try(args ...string) (code int, said string) {
 func TestWrongUsageIsExitCode2(t *testing.T) {
 	for why, args := range map[string][]string{
 		"there are only flags":        {"x"},
+		"draw different worlds":       {"-seed", "1", "-members", "-machines"},
 		"is needed":                   {},
 		"must not be negative":        {"-seeds", "3", "-within", "-1s"},
 		"-within are for many seeds":  {"-seed", "3", "-within", "1s"},
@@ -41,9 +42,10 @@ func TestWrongUsageIsExitCode2(t *testing.T) {
 func TestTheHintReplaysTheSameWorld(t *testing.T) {
 	failed := sim.Sums{Seeds: 1, Failures: []sim.Failure{{Seed: 17}}}
 	for want, o := range map[string]options{
-		"go run ./cmd/sim -seed 17 -v":          {},
-		"go run ./cmd/sim -members -seed 17 -v": {members: true},
-		"go run ./cmd/sim -scenario x.json -v":  {members: true, scenario: "x.json"},
+		"go run ./cmd/sim -seed 17 -v":           {},
+		"go run ./cmd/sim -members -seed 17 -v":  {members: true},
+		"go run ./cmd/sim -machines -seed 17 -v": {machines: true},
+		"go run ./cmd/sim -scenario x.json -v":   {members: true, scenario: "x.json"},
 	} {
 		var out, errs bytes.Buffer
 		if code := o.report(failed, &out, &errs); code != 1 || !strings.Contains(errs.String(), want) {

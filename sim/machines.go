@@ -1,0 +1,213 @@
+package sim
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"paxos/paxos"
+)
+
+// machine is a group of four hosts, one of each role, that fail together (docs/operate/machines.md).
+type machine struct {
+	hosts             []*host
+	acceptor, learner *host
+	lives             *paxos.Lives // what its nodes have heard since the machine started
+	full              bool         // its learner reports a state that is over the limit
+}
+
+// DrawMachines is Draw for a world of three or five machines. Its members change only by healing.
+func DrawMachines(seed uint64) Scenario {
+	s, d := DrawFixed(seed), rand.New(rand.NewPCG(seed, 0x3ac1))
+	s.Machines, s.Doomed, s.Users = true, 0, 2+d.IntN(6)
+	s.setMachines(oneOf(d, 3, 3, 5))
+	s.Members = &Members{HealTicks: oneOf(d, 0, 10, 10, 40), Recovered: s.Restored && d.IntN(2) == 0}
+	s.OldVolume = d.IntN(2) == 0
+	// Each fault hits four nodes. With all of them a quorum would seldom work.
+	s.Faults = slices.DeleteFunc(s.Faults, func(f Fault) bool { return !f.Kind.hitsMachines() || d.IntN(3) == 0 })
+	for range oneOf(d, 0, 2, 6, 12) {
+		s.Faults = append(s.Faults, Fault{At: d.Int64N(s.Safety), Kind: EmptyDisk, For: 1 + d.Int64N(3*second)})
+	}
+	for i := range s.Faults {
+		s.Faults[i].Host, s.Faults[i].Other = d.IntN(4*s.Acceptors), d.IntN(4*s.Acceptors)
+	}
+	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
+	return s
+}
+
+func (s *Scenario) setMachines(n int) { s.Acceptors, s.Proposers, s.Learners, s.Clients = n, n, n, n }
+
+// checkShape returns an error if the machines or the members do not fit the rest of the scenario.
+func (s *Scenario) checkShape() error {
+	switch m, n := s.Members, s.Acceptors; {
+	case s.OldVolume && !s.Machines:
+		return errors.New("old_volume needs machines")
+	case s.Machines && (n < 3 || s.Proposers != n || s.Learners != n || s.Clients != n):
+		return errors.New("machines need the same number of nodes of each role, at least three")
+	case s.Machines && (m == nil || m.Acceptors+m.Learners+m.Twins > 0 || m.LearnerLoss):
+		return errors.New("machines need members without spares, twins and learner_loss")
+	case m != nil:
+		return m.check(s)
+	}
+	return nil
+}
+
+// ids returns the ids of the first n nodes of a role.
+func (s *Scenario) ids(role paxos.RoleName, n int) (list []paxos.NodeID) {
+	if !s.Machines {
+		return ids(role, n)
+	}
+	for i := range n {
+		list = append(list, paxos.NodeOf(fmt.Sprint("m", i+1), role))
+	}
+	return list
+}
+
+// version returns the version to which the learners raise a cluster that has Members.
+func (s *Scenario) version() paxos.Number {
+	if s.Machines {
+		return paxos.MachinesVersion
+	}
+	return paxos.MembersVersion
+}
+
+// formMachines groups the hosts, if the scenario has machines.
+func (w *World) formMachines() {
+	if !w.scenario.Machines {
+		return
+	}
+	w.counts.Machines = 1
+	for _, a := range w.hosts[:w.scenario.Acceptors] {
+		m := &machine{acceptor: a, learner: w.byID[a.id.Neighbour(paxos.LearnerRole)][0], lives: &paxos.Lives{}}
+		for _, role := range paxos.Roles() {
+			h := w.byID[a.id.Neighbour(role)][0]
+			h.machine, m.hosts = m, append(m.hosts, h)
+		}
+		w.machines = append(w.machines, m)
+	}
+}
+
+// group returns the hosts that fail together with h, including h.
+func (h *host) group() []*host {
+	if h.machine != nil {
+		return h.machine.hosts
+	}
+	return []*host{h}
+}
+
+// isWith reports whether other is in the group of h.
+func (h *host) isWith(other *host) bool {
+	return h == other || h.machine != nil && h.machine == other.machine
+}
+
+// linksBetween returns the links from one group to another. No fault affects the links within a group.
+func (w *World) linksBetween(from, to *host) (list []*link) {
+	if from.isWith(to) {
+		return nil
+	}
+	for _, x := range from.group() {
+		for _, y := range to.group() {
+			list = append(list, &w.links[x.number][y.number])
+		}
+	}
+	return list
+}
+
+// localNetwork is how messages travel within a machine.
+var localNetwork = Network{Least: 5, Most: 20}
+
+// targets returns the hosts to which a fault that names h is done. One host is enough for a fault that ends a process,
+// cuts a link or empties a disk, because these act on its group.
+func (h *host) targets(kind FaultKind) []*host {
+	if h.machine != nil {
+		switch kind {
+		case Pause, ClockJump, NoSpace, AlmostFull, AfterSync, HandOver:
+			return h.machine.hosts
+		case EmptyDisk, BitFlip, OtherDisk, Stall:
+			return []*host{h.machine.acceptor}
+		}
+	}
+	return []*host{h}
+}
+
+// machineFaults names the faults of whole machines that a run counts and demands.
+var machineFaults = [...]struct {
+	name  string
+	kinds []FaultKind
+}{
+	{"machines crashed", []FaultKind{Kill, Power, Blackout, MidWrite, AfterSync}},
+	{"machines paused", []FaultKind{Pause}},
+	{"machines cut off", []FaultKind{CutOneWay, CutBoth, Isolate, Split, Bridge}},
+	{"machines with a full disk", []FaultKind{NoSpace, AlmostFull}},
+	{"machines that lost their disks", []FaultKind{EmptyDisk}},
+}
+
+// countMachineFaults fills in MachineFaults at the end of one world.
+func (c *Counts) countMachineFaults() {
+	for i, f := range machineFaults {
+		for _, kind := range f.kinds {
+			c.MachineFaults[i] += c.Machines * c.Faults[kind]
+		}
+	}
+}
+
+// ofMachines returns, by name, the counts of the things that happen only in worlds of machines.
+func (c *Counts) ofMachines() map[string]int64 {
+	named := map[string]int64{
+		"seeds with machines":         c.Machines,
+		"machines with an old volume": c.OldVolumes,
+		"conditional puts in bundles": c.Conditional,
+		"ticks put off by a rest":     c.Rested,
+	}
+	for i, f := range machineFaults {
+		named[f.name] = c.MachineFaults[i]
+	}
+	return named
+}
+
+// noteLife is the Admit of a machine's loops. It does what transport.Machine.Hear does.
+func (p *process) noteLife(e paxos.Envelope) error {
+	store, life := paxos.LifeIn(e.Message)
+	if c := p.loop.Configuration(); c != nil && c.Lists(paxos.StoreOf{Acceptor: e.From, Store: store}) {
+		p.lives.Hear(e.From, store, life)
+	}
+	return nil
+}
+
+// openStream tells a proposer or a learner what an acceptor's machine remembers, as transport.HeaderLife does. That
+// happens before the acceptor's first message, and sometimes again, because a stream may open anew.
+func (w *World) openStream(from, to *process) {
+	if from.lives == nil || from.acceptor == nil || to.proposer == nil && to.learner == nil ||
+		to.streams[from] && w.dice.IntN(256) > 0 {
+		return
+	}
+	to.streams[from] = true
+	for _, m := range from.lives.Of(to.host.machine.acceptor.id) {
+		w.tell(to.host.id, "←", from.host.id, m)
+		w.give(to, paxos.Envelope{To: to.host.id, Message: m})
+	}
+}
+
+// restAfter is how many ticks without an event make the loop of a machine rest. A node waits longer, but no world is
+// quiet for that long.
+const restAfter = 3
+
+// rests reports whether p puts a tick off, as a loop with node.Options.RestTicks does.
+func (w *World) rests(p *process) bool {
+	if p.quiet++; p.host.machine == nil || p.quiet <= restAfter || len(p.inbox) > 0 ||
+		p.missed+1 >= w.scenario.HeartbeatTicks {
+		return false
+	}
+	p.missed++
+	w.counts.Rested++
+	return true
+}
+
+// takeMissedTicks gives p the ticks that it has put off. Call it before p gets a message.
+func (w *World) takeMissedTicks(p *process) {
+	if p.missed > 0 && w.now >= p.busy {
+		w.turn(p, 0)
+	}
+}

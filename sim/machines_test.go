@@ -1,0 +1,77 @@
+//go:build full
+
+package sim
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func calmMachines(n int) Scenario {
+	s := calmScenario(1)
+	s.Machines, s.Members, s.SnapshotSlots = true, &Members{HealTicks: 10}, 15
+	s.setMachines(n)
+	return s
+}
+
+func TestMachineFaultsHitAllItsNodesAndNoOthers(t *testing.T) {
+	down := func(_ *World, h *host) bool { return len(h.processes) == 0 }
+	for kind, isHit := range map[FaultKind]func(*World, *host) bool{
+		Kill:      down,
+		Power:     down,
+		EmptyDisk: func(w *World, h *host) bool { return down(w, h) && (h.disk == nil || len(h.disk.Files()) == 0) },
+		Pause:     func(_ *World, h *host) bool { return h.processes[0].paused },
+		Isolate: func(w *World, h *host) bool {
+			return !slices.ContainsFunc(w.hosts, func(to *host) bool {
+				return h.isWith(to) != (w.links[h.number][to.number].cuts == 0)
+			})
+		},
+	} {
+		s := calmMachines(3)
+		s.Faults = []Fault{{At: 4 * second, Kind: kind, Host: 6, For: second}}
+		w := newWorld(&s, nil)
+		w.pass(4*second+tick, nil)
+		for _, h := range w.hosts {
+			if hit := isHit(w, h); hit != (h.id.Machine() == "m1") {
+				t.Errorf("%s of m1 hits %s: %t", kind, h.id, hit)
+			}
+		}
+	}
+}
+
+func TestMachinesHealAfterTwoOfFiveAreLost(t *testing.T) {
+	s := calmMachines(5)
+	s.Safety, s.OldVolume = 15*second, true
+	for i := range 3 { // the third loss would leave no quorum, and is not done
+		s.Faults = append(s.Faults, Fault{At: 5 * second, Kind: EmptyDisk, Host: i, For: second})
+	}
+	r := Run(&s, nil)
+	if len(r.Objections) > 0 || r.Faults[EmptyDisk] != 2 || r.Healed == 0 || r.OldVolumes != 1 || r.Conditional == 0 {
+		t.Errorf("%+v", r)
+	}
+}
+
+func TestMachineFaultsThatNeverHappenFailARun(t *testing.T) {
+	sums := Sums{Seeds: FewSeeds, Counts: Counts{Machines: FewSeeds}}
+	for _, name := range []string{"crashed", "paused", "cut off", "with a full disk", "that lost", "with an old"} {
+		if err := sums.Enough(); err == nil || !strings.Contains(err.Error(), "no machines "+name) {
+			t.Errorf("machines %s are not missed: %v", name, err)
+		}
+	}
+}
+
+func TestMachinesOfAScenarioAreChecked(t *testing.T) {
+	for says, change := range map[string]func(*Scenario){
+		"same number":    func(s *Scenario) { s.Clients = 1 },
+		"need members":   func(s *Scenario) { s.Members = nil },
+		"without spares": func(s *Scenario) { s.Members.Twins = 1 },
+		"needs machines": func(s *Scenario) { s.Machines, s.OldVolume = false, true },
+	} {
+		s := calmMachines(3)
+		change(&s)
+		if err := s.checkShape(); err == nil || !strings.Contains(err.Error(), says) {
+			t.Errorf("the error is %v, and should say %q", err, says)
+		}
+	}
+}
