@@ -33,6 +33,13 @@ func DrawMachines(seed uint64) Scenario {
 	for i := range s.Faults {
 		s.Faults[i].Host, s.Faults[i].Other = d.IntN(4*s.Acceptors), d.IntN(4*s.Acceptors)
 	}
+	if d.IntN(3) == 0 { // the first machine lags behind the writes, and gets late replies to its queries
+		s.Readers = 4
+		for range 4 {
+			s.Faults = append(s.Faults, Fault{At: d.Int64N(s.Safety), Kind: SlowHost, For: 5 * second,
+				Dice: uint64(tick + d.Int64N(second))})
+		}
+	}
 	slices.SortStableFunc(s.Faults, func(a, b Fault) int { return cmp.Compare(a.At, b.At) })
 	return s
 }
@@ -42,8 +49,8 @@ func (s *Scenario) setMachines(n int) { s.Acceptors, s.Proposers, s.Learners, s.
 // checkShape returns an error if the machines or the members do not fit the rest of the scenario.
 func (s *Scenario) checkShape() error {
 	switch m, n := s.Members, s.Acceptors; {
-	case s.OldVolume && !s.Machines:
-		return errors.New("old_volume needs machines")
+	case (s.OldVolume || s.Readers != 0) && !s.Machines:
+		return errors.New("old_volume and readers need machines")
 	case s.Machines && (n < 3 || s.Proposers != n || s.Learners != n || s.Clients != n):
 		return errors.New("machines need the same number of nodes of each role, at least three")
 	case s.Machines && (m == nil || m.Acceptors+m.Learners+m.Twins > 0 || m.LearnerLoss):

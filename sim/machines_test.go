@@ -66,7 +66,7 @@ func TestMachinesOfAScenarioAreChecked(t *testing.T) {
 		"same number":    func(s *Scenario) { s.Clients = 1 },
 		"need members":   func(s *Scenario) { s.Members = nil },
 		"without spares": func(s *Scenario) { s.Members.Twins = 1 },
-		"needs machines": func(s *Scenario) { s.Machines, s.OldVolume = false, true },
+		"need machines":  func(s *Scenario) { s.Machines, s.OldVolume = false, true },
 	} {
 		s := calmMachines(3)
 		change(&s)

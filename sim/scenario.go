@@ -57,6 +57,8 @@ type Scenario struct {
 	// Machines makes one machine of the i-th nodes of all roles. OldVolume ends the world with putVolumeBack.
 	Machines  bool `json:"machines,omitempty"`
 	OldVolume bool `json:"old_volume,omitempty"`
+	// Readers are further users who only read, all at the first machine, so that its queries overlap.
+	Readers int `json:"readers,omitempty"`
 	// Safety is how long the first phase is; Healing is the bound of the
 	// second, in election timeouts; 0 leaves both later phases out.
 	Safety  int64 `json:"safety"`

@@ -114,6 +114,9 @@ func newWorld(s *Scenario, trace io.Writer) *World {
 		w.users = append(w.users, &user{w: w, number: i})
 		w.agenda.plan(second+w.dice.Int64N(second), userActs, int32(i))
 	}
+	for range s.Readers {
+		w.addUser(&user{only: w.machines[0], reader: true})
+	}
 	for i, f := range s.Faults {
 		w.agenda.plan(f.At, faultBegins, int32(i))
 	}
