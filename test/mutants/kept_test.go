@@ -19,6 +19,7 @@ var kept = map[string]string{
 	"chosen-where-no-learner-hears": "own-slots-not-finished",
 	"late-page-of-an-election":      "finish-believes-late-pages",
 	"learner-that-is-passed-over":   "finish-request-dropped",
+	"old-volume-answers-first":      "old-volume-still-counted",
 }
 
 // TestAKeptScenarioShowsItsBugAndNoOther: where nodes or users throw their dice
