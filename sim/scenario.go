@@ -169,7 +169,10 @@ func oneOf(d *rand.Rand, list ...int) int { return list[d.IntN(len(list))] }
 
 // Seeds is the cluster's.
 func (s *Scenario) Seeds() paxos.Seeds {
-	return paxos.Seeds{Acceptors: s.ids(paxos.AcceptorRole, s.Acceptors), Learners: s.ids(paxos.LearnerRole, s.Learners)}
+	return paxos.Seeds{
+		Acceptors: s.ids(paxos.AcceptorRole, s.Acceptors),
+		Learners:  s.ids(paxos.LearnerRole, s.Learners),
+	}
 }
 
 // electionTimeout is by a true clock.
