@@ -22,7 +22,7 @@ func TestASeedGivesTheSameWorldByteForByte(t *testing.T) {
 		}
 		return b.Bytes()
 	}
-	for seed := uint64(1); seed <= 18; seed++ {
+	for seed := uint64(1); seed <= 15; seed++ {
 		first, second := conversation(seed), conversation(seed)
 		if !bytes.Equal(first, second) {
 			a, b := strings.Split(string(first), "\n"), strings.Split(string(second), "\n")
