@@ -92,7 +92,7 @@ func resolve(w *Wanted, c *paxos.Configuration, disks []Disk) (set paxos.Set, mi
 // older configuration may have been added and removed without noticing. If such a disk were added again, late news of
 // that removal would make it leave permanently.
 func (d *Disk) mayJoin(c *paxos.Configuration) bool {
-	return d.Standing == paxos.Waiting && d.At >= c.Since
+	return d.Standing == paxos.Waiting && d.At >= min(c.Since, c.At) // after a recovery, Since is At + 1
 }
 
 func waitingStore(id paxos.NodeID, c *paxos.Configuration, disks []Disk) (paxos.StoreID, error) {

@@ -95,6 +95,17 @@ func TestRecoverSaysWhatRestartedLearnersHaveLost(t *testing.T) {
 	c.putNew(written, 1)
 }
 
+func TestRecoveredClusterHealsALostDisk(t *testing.T) {
+	t.Parallel()
+	c := startWithMembers(t, "--heal-after", "1s")
+	c.lose(c.IDs(paxos.AcceptorRole)...)
+	c.recover("")
+	c.putNew(truth{}, 1)
+	lost := c.configuration().Disks[0]
+	c.lose(lost.Acceptor)
+	c.awaitHealed(lost.Acceptor, lost.Store)
+}
+
 func TestRecoverWarnsOfAnEmptyStore(t *testing.T) {
 	t.Parallel()
 	c := startWithMembers(t)

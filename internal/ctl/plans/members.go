@@ -41,7 +41,8 @@ func (c *Members) answers(disk paxos.StoreOf) bool {
 
 func (c *Members) waits(id paxos.NodeID) bool {
 	return slices.ContainsFunc(c.Now.Disks, func(d client.SeenDisk) bool {
-		return d.Acceptor == id && d.Standing == paxos.Waiting && d.At >= c.Now.Configuration.Since
+		now := c.Now.Configuration // after a recovery, its Since is At + 1
+		return d.Acceptor == id && d.Standing == paxos.Waiting && d.At >= min(now.Since, now.At)
 	})
 }
 
