@@ -75,9 +75,17 @@ func (r *running) lookAtVersion(ctx context.Context) (first bool, err error) {
 		}
 		r.parts.Hub.Raise(version)
 		r.raise(version, empty, time.Now())
-		first = empty && version < paxos.Reads
+		first = (empty || r.needsMachinesVersion()) && version < paxos.Reads
 	}
 	return first, r.raiseDisk(ctx, version)
+}
+
+// needsMachinesVersion reports whether this node's machine votes in a cluster below paxos.MachinesVersion.
+// No release of such a version runs machines, so there is no way back to wait for, and machines need the newer rules.
+func (r *running) needsMachinesVersion() bool {
+	c := r.configuration()
+	return r.machine != nil && r.parts.Hub.Version() < paxos.MachinesVersion && c != nil &&
+		paxos.StoreIn(c.Disks, r.settings.ID.Neighbour(paxos.AcceptorRole)) != 0
 }
 
 // raiseDisk makes the cluster's version durable, where there is a disk with room.
@@ -122,7 +130,7 @@ func (r *running) raise(version paxos.Number, empty bool, now time.Time) {
 	after := r.settings.RaiseAfter
 	left := after - now.Sub(v.since)
 	switch {
-	case v.asked > 0, after > 0 && left <= 0:
+	case v.asked > 0, after > 0 && (left <= 0 || r.needsMachinesVersion()):
 		v.proposed.Store(&kv.Raise{Version: version + 1})
 	case after > 0 && empty:
 		v.proposed.Store(&kv.Raise{Version: version + 1, IfEmpty: true})
