@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"sync"
 	"sync/atomic"
+	"syscall"
 
 	"github.com/sirupsen/logrus"
 
@@ -149,9 +150,13 @@ type learnerError struct{ error }
 
 func (e learnerError) Unwrap() error { return e.error }
 
-// ofLearnerAlone marks err as a learnerError, if this node is the learner of a machine.
+// ofLearnerAlone marks err as a learnerError, if this node is the learner of a machine. An error of the disk
+// itself ends the process, at the start as at any later time.
 func (r *running) ofLearnerAlone(err error) error {
 	if err == nil || r.machine == nil || r.settings.Role != paxos.LearnerRole {
+		return err
+	}
+	if errors.Is(err, syscall.EIO) || wal.NoSpace(err) {
 		return err
 	}
 	return learnerError{err}
