@@ -69,6 +69,7 @@ type Node struct {
 	disk      *client.Disk // nil if it does not tell
 	lost      bool         // an acceptor's disk is not the one that became a member
 	full      bool         // the leader heard that an acceptor's disk is full
+	stopped   bool         // a learner that has stopped, while its machine runs
 	wrongList bool         // it was started with other acceptors than the cluster has
 	extra     bool         // an acceptor or a learner that is not one of the cluster's
 }
@@ -121,7 +122,7 @@ func Explain(ctx context.Context, c *client.Client, st Status, on Platform) Expl
 		*list = []Node{}
 	}
 	for _, n := range st.Nodes {
-		x := Node{NodeStatus: n}
+		x := Node{NodeStatus: n, stopped: st.stopped(n.ID) != ""}
 		if on.State != nil {
 			x.State = on.State(n.ID)
 		}
@@ -135,7 +136,7 @@ func Explain(ctx context.Context, c *client.Client, st Status, on Platform) Expl
 			if x.Why = n.Health.Why; err != nil {
 				x.Why = "its state cannot be read: " + err.Error()
 			}
-		} else if x.Why = n.Problem; x.State != "" && st.stopped(n.ID) == "" {
+		} else if x.Why = n.Problem; x.State != "" && !x.stopped {
 			x.Why = x.State
 		}
 		if list := byRole[n.Role]; list != nil {

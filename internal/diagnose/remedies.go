@@ -40,7 +40,7 @@ func (e *Explanation) suggestRemedies() {
 		lists = [][]Node{e.Learners, e.Acceptors, e.Proposers, e.Clients}
 	}
 	for _, list := range lists {
-		e.suggestStarts(silent(list))
+		e.suggestStarts(slices.DeleteFunc(silent(list), func(x Node) bool { return x.stopped }))
 	}
 	switch {
 	case e.formed.init && len(silent(e.Acceptors)) > 0:
@@ -92,6 +92,9 @@ func (e *Explanation) suggestForLearners() {
 		e.add("", e.fullState)
 	}
 	for _, x := range e.Learners {
+		if x.stopped {
+			e.add("", fmt.Sprintf("remove the cause, and restart %s: %s: %s", x.ID.Machine(), x.ID, x.Why))
+		}
 		if x.role.Behind > 0 {
 			e.add("", fmt.Sprintf("%s lacks slots that the acceptors have truncated: it needs a snapshot from a "+
 				"running learner, or its own former directory", x.ID))
