@@ -9,6 +9,8 @@
 // killed; disks, memory and delays are measured over many writes; and all nodes
 // are killed at each step that internal/failpoint has a name for.
 //
+// The tests named TestMachine... run all roles in each of three or five processes.
+//
 // Rights are taken away, and certificates and keys exchanged, under load. With
 // PAXOS_SECURE=1 the other tests have TLS too, and work as a user who is not root.
 //

@@ -133,7 +133,7 @@ func (c *cluster) keys() (text string) {
 	c.t.Helper()
 	c.Within(30*time.Second, "the store is read", func() bool {
 		var page struct{ Keys []struct{ Key, Value string } }
-		ok := c.Get("client1", "/kv?prefix&limit=10000", &page)
+		ok := c.Get(c.IDs(paxos.ClientRole)[0], "/kv?prefix&limit=10000", &page)
 		b, err := json.Marshal(page.Keys)
 		c.must(err)
 		text = string(b)
