@@ -3,7 +3,9 @@
 package chaos
 
 import (
+	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"paxos/audit"
@@ -34,10 +36,26 @@ func (r *run) audit() error {
 	return nil
 }
 
+// findRaces reports each log in which the race detector has complained. The exit code of a killed process cannot tell.
+func (r *run) findRaces() error {
+	logs, err := filepath.Glob(filepath.Join(r.c.dir, "log", "*.log"))
+	for _, path := range logs {
+		text, err := os.ReadFile(path)
+		if err != nil {
+			return err
+		}
+		if _, race, found := strings.Cut(string(text), "WARNING: DATA RACE"); found {
+			r.report.Errorf("a data race in %s:%.2000s", filepath.Base(path), race)
+		}
+	}
+	return err
+}
+
 // audited takes what a replay found. Nobody may be missing in it, and no member
 // may have lost its disk: what breaks here breaks none, and an acceptor that does
 // not vote would let a lost vote go unnoticed. If the members change, disks are lost on
-// purpose, and the operator sees to it that no others are.
+// purpose, and the operator sees to it that no others are. Machines must have lost exactly the volumes that the
+// nemesis emptied.
 func (r *run) audited(replay *audit.Replay) {
 	for _, u := range replay.Unseen() {
 		r.report.Errorf("audit: %s, or a process of it that used %d ballots, left no trace", u.Node, len(u.Ballots))
@@ -50,6 +68,12 @@ func (r *run) audited(replay *audit.Replay) {
 		r.sums["audited configurations"] = counts.Changes
 		if completed := r.sums[changesCompleted]; counts.Changes < completed {
 			r.report.Errorf("audit: %d changes were completed, and the traces show %d", completed, counts.Changes)
+		}
+	} else if r.o.Machines {
+		r.sums["audited configurations"] = counts.Changes
+		if healed := r.sums[disksHealed]; counts.Lost != healed || counts.Changes < healed {
+			r.report.Errorf("audit: %d disks were emptied and healed, and the traces show %d lost disks and %d changes",
+				healed, counts.Lost, counts.Changes)
 		}
 	} else if counts.Lost > 0 {
 		r.report.Errorf("audit: %d times an acceptor that was a member found its disk blank, mute or another's", counts.Lost)

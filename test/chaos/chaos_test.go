@@ -24,6 +24,11 @@ func TestTheStoreIsLinearizableThroughEveryFault(t *testing.T) {
 	play(t, o)
 }
 
+func TestMachinesAreLinearizableThroughFaults(t *testing.T) {
+	play(t, Options{Operations: 3_000, Phase: 2 * time.Second, Machines: true,
+		Faults: []string{"kill", "pause", "cut", "power", "loss", "rollback"}})
+}
+
 // One node of each role is of a release, the last one or an earlier one. With PAXOS_LONG they meet every fault.
 func TestNodesOfTheLastReleaseGoThroughFaultsBesideTodays(t *testing.T) {
 	o := Options{Operations: 5_000, Phase: 6 * time.Second, Faults: []string{"kill", "pause", "cut"}}

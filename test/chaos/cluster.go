@@ -26,7 +26,7 @@ import (
 	"paxos/test/harness"
 )
 
-// cluster is the processes, ten at first, the network between them, the disks under them, and the way in.
+// cluster is the processes, the network between them, the disks under them, and the way in.
 type cluster struct {
 	report *report
 	dir    string
@@ -43,6 +43,7 @@ type cluster struct {
 
 	tls           bool
 	changing      bool         // its members change
+	machines      bool         // each process runs all roles
 	etcd          bool         // its client services answer etcd's API
 	operator      *http.Client // is http, unless the run is secure
 	authorization string       // of the user in a secure run
@@ -68,21 +69,19 @@ var settings = map[paxos.RoleName][]string{
 // newCluster describes a cluster in a directory, and makes its network and its
 // disks. It must be closed, also after an error.
 func newCluster(o Options, dir string, r *report) (*cluster, error) {
-	c := &cluster{report: r, dir: dir, tls: o.Secure, changing: o.Members, etcd: o.Guest != nil}
+	c := &cluster{report: r, dir: dir, tls: o.Secure, changing: o.Members || o.Machines, machines: o.Machines,
+		etcd: o.Guest != nil}
 	for _, sub := range []string{"log", "data", "trace"} {
 		if err := os.MkdirAll(filepath.Join(dir, sub), 0o755); err != nil {
 			return c, err
 		}
 	}
-	if err := c.makeHosts(o); err != nil {
-		return c, err
+	makeProcesses := c.makeSingleNodes
+	if o.Machines {
+		makeProcesses = c.makeMachines
 	}
-	for _, seed := range c.seeds {
-		program := o.Program
-		if o.Release != "" && seed.ID == nodeID(seed.Role, 1) {
-			program = o.Release
-		}
-		c.add(c.newNode(seed.ID, c.freeHosts(seed.Role)[0], program))
+	if err := makeProcesses(o); err != nil {
+		return c, err
 	}
 	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
 		ctx, cancel := context.WithTimeout(ctx, time.Second)
@@ -122,16 +121,22 @@ func (c *cluster) close() error {
 	return errors.Join(failed...)
 }
 
-// newNode describes a node on a host. Its command line is the same at each start.
+// newNode describes a node on a host.
 func (c *cluster) newNode(id paxos.NodeID, h *host, program string) *node {
 	n := &node{Node: local.Node{ID: id, Role: h.role}, host: h, secure: c.tls}
 	n.Address, n.Gossip = c.place.addresses(h.name)
-	n.Log = filepath.Join(c.dir, "log", string(id)+"-"+h.name+".log")
+	c.setCommand(n, program, settings[n.Role])
+	return n
+}
+
+// setCommand sets a process's log and its command line, which is the same at each start.
+func (c *cluster) setCommand(n *node, program string, flags []string) {
+	n.Log = filepath.Join(c.dir, "log", string(local.ProcessOf(n.ID))+"-"+n.name+".log")
 	args := append([]string{"node"}, local.Arguments(n.Node, c.seeds)...)
 	if n.secure {
 		args = append(args, local.SecretsIn(c.dir).Arguments(n.ID)...)
 	}
-	args = append(args, settings[n.Role]...)
+	args = append(args, flags...)
 	if n.data != "" {
 		args = append(args, "--data", n.data)
 	}
@@ -143,14 +148,13 @@ func (c *cluster) newNode(id paxos.NodeID, h *host, program string) *node {
 	}
 	environment := append(os.Environ(), audit.TraceVariable+"="+filepath.Join(c.dir, "trace"))
 	n.Command = func() *exec.Cmd {
-		cmd := c.place.Command(context.Background(), h.name, program, args...)
+		cmd := c.place.Command(context.Background(), n.name, program, args...)
 		cmd.Env = environment
 		return cmd
 	}
-	return n
 }
 
-// all gives the nodes in service. The list must not be changed.
+// all returns one node for each process in service. The list must not be changed.
 func (c *cluster) all() []*node {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -185,7 +189,7 @@ func (n *node) url(path string) string {
 
 // of lists the nodes of a role.
 func (c *cluster) of(role paxos.RoleName) (list []*node) {
-	for _, n := range c.all() {
+	for _, n := range c.endpoints() {
 		if n.Role == role {
 			list = append(list, n)
 		}
@@ -260,7 +264,7 @@ func (c *cluster) whole(ctx context.Context) error {
 
 // sick says of each node that is not well what it says of itself.
 func (c *cluster) sick(ctx context.Context) (list []string) {
-	for _, n := range c.all() {
+	for _, n := range c.endpoints() {
 		h := client.Health{Status: "without an answer"}
 		if c.get(ctx, n, "/health", &h); h.Status != "ok" {
 			list = append(list, fmt.Sprintf("%s is %s %s", n.ID, h.Status, h.Why))

@@ -32,6 +32,8 @@ and what nodes wrote and said (the protocol's invariants).
   go run ./cmd/chaos -operations 1000000 -sums docs/figures/chaos.json
                                                           a long run: a fresh cluster every 60,000
   go run ./cmd/chaos -members                             the members change meanwhile
+  go run ./cmd/chaos -machines                            three machines, which also lose their volumes
+                                                          (loss) and get old copies back (rollback)
   go run ./cmd/chaos -faults kill,power -seed 7           some faults, drawn from 7
 
 Cuts take root, iproute2 and iptables; disks that fail, are slow and lose power
@@ -57,6 +59,8 @@ type command struct {
 	phase      time.Duration
 	secure     bool
 	members    bool
+	machines   bool
+	race       bool
 
 	stderr io.Writer
 	began  time.Time
@@ -78,12 +82,17 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	flags.DurationVar(&c.phase, "phase", 8*time.Second, "length of one phase of faults, 2s to 1m")
 	flags.BoolVar(&c.secure, "secure", false, "with TLS and a gossip key, and as a user who is not root")
 	flags.BoolVar(&c.members, "members", false, "acceptors and learners come and go all the time, and disks are lost")
+	flags.BoolVar(&c.machines, "machines", false, "three machines in place of ten nodes; adds the faults loss,rollback")
+	flags.BoolVar(&c.race, "race", false, "build the nodes with the race detector; a data race is a failure")
 	flags.StringVar(&c.sums, "sums", "", "add the counts to this file of sums")
 	if code, ok := figures.ParseFlags(flags, usage, args, stdout); !ok {
 		return code
 	}
 	given := false
 	flags.Visit(func(f *flag.Flag) { given = given || f.Name == "faults" })
+	if c.machines && !given {
+		c.faults = strings.Join(MachineFaults, ",")
+	}
 	if err := c.check(flags.NArg()); err != nil {
 		return c.fail(2, err)
 	}
@@ -107,13 +116,18 @@ func (c *command) fail(code int, err error) int {
 func (c *command) check(rest int) error {
 	c.kinds = strings.Split(c.faults, ",")
 	for _, k := range c.kinds {
-		if !slices.Contains(Faults, k) {
-			return fmt.Errorf("-faults: there is no %q; there are %s", k, strings.Join(Faults, ","))
+		if !slices.Contains(MachineFaults, k) {
+			return fmt.Errorf("-faults: there is no %q; there are %s", k, strings.Join(MachineFaults, ","))
+		}
+		if !c.machines && !slices.Contains(Faults, k) {
+			return fmt.Errorf("-faults: %s needs -machines", k)
 		}
 	}
 	switch {
 	case rest > 0:
 		return errors.New("there are only flags")
+	case c.machines && c.members:
+		return errors.New("-members needs single nodes, not -machines")
 	case c.operations < 1:
 		return fmt.Errorf("-operations %d: at least 1 is needed", c.operations)
 	case c.length < 0 || c.length > time.Hour:
@@ -175,12 +189,16 @@ const workshop = "/var/tmp"
 func (c *command) run(ctx context.Context, stdout io.Writer) int {
 	c.tell("seed %d, faults %s", c.seed, strings.Join(c.kinds, ","))
 	sums := map[string]int64{}
-	program, err := harness.Build(c.out)
+	var flags []string
+	if c.race {
+		flags = []string{"-race"}
+	}
+	program, err := harness.Build(c.out, flags...)
 	if err != nil {
 		return c.end(ctx, err, nil, sums, stdout)
 	}
 	o := Options{Program: program, Dir: c.out, Phase: c.phase, Faults: c.kinds, Secure: c.secure,
-		Members: c.members, Tell: c.tell}
+		Members: c.members, Machines: c.machines, Tell: c.tell}
 	if c.length > 0 {
 		o.Until = c.began.Add(c.length)
 	}

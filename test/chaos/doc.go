@@ -23,6 +23,9 @@
 // newcomers and learners die for good, runs two processes under one id, and wakes
 // disks that were replaced long ago. It deletes who left as early as is allowed.
 //
+// With Options.Machines three processes run all roles, and each fault hits a whole machine. Machines also lose their
+// volumes, and get old copies of them back.
+//
 // With Options.Guest a foreign program works through etcd's API in place of the users (test/foreign).
 //
 // Too little is a failure: of operations, of faults of a kind, of successes in a

@@ -49,7 +49,7 @@ func (n *nemesis) cut(victim *node, how string, b *broken) {
 func (n *nemesis) slow(victim *node, whom string, b *broken) {
 	hit, takes := []*node{victim}, n.between(50*time.Millisecond, time.Second)
 	if whom == "acceptors" {
-		hit, takes = n.c.of(paxos.AcceptorRole), n.between(5*time.Millisecond, 100*time.Millisecond)
+		hit, takes = n.c.processesOf(paxos.AcceptorRole), n.between(5*time.Millisecond, 100*time.Millisecond)
 	}
 	for _, h := range hit {
 		h.disk.Slow(takes)
@@ -165,16 +165,19 @@ func (n *nemesis) missingPick() func(int) int {
 }
 
 // power lets syncs be slow for a while, so that much is under way, takes the
-// power of all acceptors at once (or of all nodes), and gives it back.
+// power of all acceptors at once (or of all nodes), and gives it back. Of
+// machines it hits one, or all.
 func (n *nemesis) power(ctx context.Context, all bool, pick func(int) int) error {
-	slow := n.c.of(paxos.AcceptorRole)
+	slow := n.c.processesOf(paxos.AcceptorRole)
 	for _, h := range slow {
 		h.disk.Slow(n.between(time.Millisecond, 30*time.Millisecond))
 	}
 	rest(ctx, n.between(300*time.Millisecond, 1500*time.Millisecond))
-	hit := n.c.of(paxos.AcceptorRole)
+	hit, whom := n.c.of(paxos.AcceptorRole), "all acceptors"
 	if all {
-		hit = n.c.all()
+		hit, whom = n.c.all(), "all nodes"
+	} else if n.c.machines {
+		hit, whom = n.drawMachines()[:1], "machine"
 	}
 	if err := n.blackout(hit, pick); err != nil {
 		return err
@@ -182,7 +185,7 @@ func (n *nemesis) power(ctx context.Context, all bool, pick func(int) int) error
 	for _, h := range slow {
 		h.disk.Slow(0) // that of a node that was retired meanwhile is still slow
 	}
-	n.count("power failure", map[bool]string{false: "all acceptors", true: "all nodes"}[all])
+	n.count("power failure", whom)
 	before := n.c.report.writes.Load()
 	return harness.Until(ctx, 30*time.Second, "a write to succeed after the power came back", func() bool {
 		return n.c.report.writes.Load() > before+5

@@ -4,6 +4,7 @@ package chaos
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -21,6 +22,21 @@ type host struct {
 	role paxos.RoleName
 	data string       // the data directory, "" if the role has none
 	disk *lossfs.Disk // on which data lies; nil for one of the machine's
+}
+
+// makeSingleNodes describes the first ten nodes, each on its own host.
+func (c *cluster) makeSingleNodes(o Options) error {
+	if err := c.makeHosts(o); err != nil {
+		return err
+	}
+	for _, seed := range c.seeds {
+		program := o.Program
+		if o.Release != "" && seed.ID == nodeID(seed.Role, 1) {
+			program = o.Release
+		}
+		c.add(c.newNode(seed.ID, c.freeHosts(seed.Role)[0], program))
+	}
+	return nil
 }
 
 // makeHosts makes the network and the disks, and names the seeds.
@@ -49,17 +65,21 @@ func (c *cluster) makeHosts(o Options) (err error) {
 		if h.role != paxos.AcceptorRole && h.role != paxos.LearnerRole {
 			continue
 		}
-		h.data = filepath.Join(c.dir, "data", h.name)
-		if o.has("disk") || o.has("slow") || o.has("power") {
-			h.disk, err = lossfs.Mount(h.data)
-		} else {
-			err = os.MkdirAll(h.data, 0o700)
-		}
-		if err != nil {
+		if err := c.makeDisk(h, o); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// makeDisk makes a host's data directory, on a disk that can fail if the faults need one.
+func (c *cluster) makeDisk(h *host, o Options) (err error) {
+	h.data = filepath.Join(c.dir, "data", h.name)
+	if o.has("disk") || o.has("slow") || o.has("power") {
+		h.disk, err = lossfs.Mount(h.data)
+		return err
+	}
+	return os.MkdirAll(h.data, 0o700)
 }
 
 // freeHosts are those of a role on which no node is in service.
@@ -70,7 +90,7 @@ func (c *cluster) freeHosts(role paxos.RoleName) []*host {
 	})
 }
 
-// files are the contents of a data directory, by name.
+// files are the contents of a data directory, by their paths in it.
 type files map[string][]byte
 
 // readFiles reads the data directory. No node may be in service on the host.
@@ -78,17 +98,13 @@ func (h *host) readFiles() (files, error) {
 	if h.disk != nil {
 		return h.disk.Files()
 	}
-	entries, err := os.ReadDir(h.data)
-	if err != nil {
-		return nil, err
-	}
-	all := files{}
-	for _, e := range entries {
-		if all[e.Name()], err = os.ReadFile(filepath.Join(h.data, e.Name())); err != nil {
-			return nil, err
+	all, dir := files{}, os.DirFS(h.data)
+	return all, fs.WalkDir(dir, ".", func(name string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() {
+			all[name], err = fs.ReadFile(dir, name)
 		}
-	}
-	return all, nil
+		return err
+	})
 }
 
 // setFiles makes these files all that the data directory has. No node may be in service on the host.
@@ -98,7 +114,8 @@ func (h *host) setFiles(all files) error {
 	}
 	err := errors.Join(os.RemoveAll(h.data), os.Mkdir(h.data, 0o700))
 	for name, content := range all {
-		err = errors.Join(err, os.WriteFile(filepath.Join(h.data, name), content, 0o600))
+		path := filepath.Join(h.data, name)
+		err = errors.Join(err, os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, content, 0o600))
 	}
 	return err
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"paxos/client"
+	"paxos/test/testutil"
 )
 
 func quiet() *report { return &report{Logf: func(string, ...any) {}} }
@@ -83,7 +84,7 @@ func TestTooLittleIsAFailure(t *testing.T) {
 		t.Error("a write of unknown fate has an end")
 	}
 
-	for _, kind := range Faults {
+	for _, kind := range MachineFaults {
 		n := newNemesis(&cluster{report: quiet()}, nil)
 		n.judge([]string{kind})
 		holds(t, n.c.report, "too little happened: no")
@@ -219,10 +220,21 @@ func TestAProcessThatEndsByItselfIsNoticed(t *testing.T) {
 	}
 }
 
+func TestDataRaceInALogIsAFailure(t *testing.T) {
+	r := &run{c: &cluster{dir: t.TempDir()}, report: quiet()}
+	logs := host{data: filepath.Join(r.c.dir, "log")}
+	for _, c := range [][2]string{{"started\n", ""}, {"started\nWARNING: DATA RACE\n", "a data race in m1.log"}} {
+		testutil.Must(t, logs.setFiles(files{"m1.log": []byte(c[0])}), r.findRaces())
+		holds(t, r.report, c[1])
+	}
+}
+
 func TestWrongUsageIsSaid(t *testing.T) {
 	for args, words := range map[string]string{
 		"-faults flood":         `there is no "flood"; there are kill,pause`,
 		"-operations 0":         "-operations 0: at least 1",
+		"-faults loss":          "loss needs -machines",
+		"-machines -members":    "-members needs single nodes",
 		"-for 2h":               "an hour at most",
 		"-phase 1s":             "-phase 1s: 2s to 1m",
 		"now":                   "there are only flags",

@@ -18,8 +18,8 @@ func listUsers() *workload {
 		name: "lists", model: lists, ways: []forgery{lostAppend, cutOff, foreign},
 		workers: slices.Repeat([]worker{useLists}, 8),
 		least: map[string]int{
-			"append": 100, "read": 100, "append acknowledged": 50, "read acknowledged": 50,
-			"answered by learner1": 10, "answered by learner2": 10},
+			"append": 100, "read": 100, "append acknowledged": 50, "read acknowledged": 50},
+		leastPerLearner: 10,
 	}
 }
 

@@ -10,13 +10,14 @@ import (
 	"syscall"
 	"time"
 
+	"paxos/internal/local"
 	"paxos/paxos"
 )
 
 // nemesis breaks a running cluster on purpose and brings it back. Of each role
 // at most one fault lasts at any time. It is on one node, which leaves a quorum,
 // or one of two that is enough to go on; but the disks of all acceptors may be
-// slow at once, and the power fails for many.
+// slow at once, and the power fails for many. Of machines, one is broken at a time.
 type nemesis struct {
 	c      *cluster
 	dice   *rand.Rand
@@ -41,6 +42,9 @@ type broken struct {
 // Faults are the kinds of faults, each of which has a phase of its own.
 var Faults = []string{"kill", "pause", "stop", "cut", "disk", "slow", "power"}
 
+// MachineFaults are the kinds of faults for machines, which also lose their volumes and get old copies back.
+var MachineFaults = append(slices.Clone(Faults), "loss", "rollback")
+
 var (
 	anybody = []string{"leader", "proposer", "acceptor", "learner", "client"}
 	// ways are the faults of a kind, and whom they may hit.
@@ -51,6 +55,9 @@ var (
 		"cut":   {[]string{"cut off", "deaf", "mute"}, anybody},
 		"disk":  {[]string{"failed write", "failed sync", "full disk", "short write"}, []string{"acceptor", "acceptor", "learner"}},
 		"slow":  {[]string{"slow disk"}, []string{"acceptor", "learner", "acceptors"}},
+		// These have phases of their own, and no cards.
+		"loss":     {how: []string{lostVolume}},
+		"rollback": {how: []string{oldVolume}},
 	}
 )
 
@@ -134,6 +141,10 @@ func (n *nemesis) phase(ctx context.Context, name string, kinds []string, length
 	switch name {
 	case "power":
 		err = n.powerPhase(ctx, length)
+	case "loss":
+		err = n.lossPhase(ctx)
+	case "rollback":
+		err = n.rollbackPhase(ctx)
 	case "all kinds":
 		err = n.strikes(ctx, kinds, length)
 	default:
@@ -197,6 +208,9 @@ func (n *nemesis) must(err error) {
 // strike plays the first card of the deck that may be played now, and gives the
 // others.
 func (n *nemesis) strike(ctx context.Context, deck []card) []card {
+	if n.c.machines && (len(n.broken) > 0 || !n.c.acceptorsAnswer(ctx)) {
+		return deck // a machine that is still starting is broken, and a second one would leave no quorum
+	}
 	for i, k := range deck {
 		role := roleOf(k.whom)
 		if _, busy := n.broken[role]; !busy && !n.spares(role) && n.hit(ctx, k, role) {
@@ -235,15 +249,19 @@ func roleOf(whom string) paxos.RoleName {
 
 // hit does what the card says, unless the operator is at work on the victim.
 func (n *nemesis) hit(ctx context.Context, k card, role paxos.RoleName) bool {
-	nodes := n.c.of(role)
+	nodes := n.c.processesOf(role)
 	victim := nodes[n.dice.IntN(len(nodes))]
 	if k.whom == "leader" {
 		leader, _ := n.c.leads(ctx)
-		if i := slices.IndexFunc(nodes, func(p *node) bool { return p.ID == leader.Node }); i >= 0 {
+		leads := func(p *node) bool { return local.ProcessOf(p.ID) == local.ProcessOf(leader.Node) }
+		if i := slices.IndexFunc(nodes, leads); i >= 0 {
 			victim = nodes[i]
 		} else {
 			k.whom = "proposer" // nobody leads at the moment; hit somebody
 		}
+	}
+	if n.c.machines && k.whom != "leader" && k.whom != "acceptors" {
+		k.whom = "machine"
 	}
 	if !victim.tryClaim() {
 		return false

@@ -9,13 +9,15 @@ import (
 	"paxos/test/harness"
 )
 
-// node is one process of the cluster, running or not.
+// node is one process of the cluster, running or not. A machine is represented by its client service.
 type node struct {
 	local.Node
 	*host
 	harness.Process
 
 	secure bool // it speaks TLS
+	// neighbours are the other nodes of a machine. They can be asked, but have no host or process of their own.
+	neighbours []*node
 
 	// claim is held by whoever breaks, starts or retires the node; by the nemesis for as long as a fault lasts.
 	claim   sync.Mutex

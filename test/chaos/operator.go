@@ -272,12 +272,17 @@ func (o *operator) complete(ctx context.Context, change client.MemberChange) err
 
 // mayDelete reports whether those who left may be deleted (docs/operate/members.md, Change the members).
 func mayDelete(m *client.Membership) bool {
+	return m.Configuration.Complete() && currentDisks(m) >= int(m.Configuration.Write)
+}
+
+// currentDisks returns how many of the configuration's disks have answered as members that know it.
+func currentDisks(m *client.Membership) int {
 	c := m.Configuration
-	return c.Complete() && c.Count(func(disk paxos.StoreOf) bool {
+	return c.Count(func(disk paxos.StoreOf) bool {
 		return slices.ContainsFunc(m.Disks, func(d client.SeenDisk) bool {
 			return d.StoreOf == disk && d.Standing == paxos.Member && d.At >= c.At
 		})
-	}) >= int(c.Write)
+	})
 }
 
 // change makes a change from its beginning to its end.

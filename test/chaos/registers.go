@@ -17,7 +17,8 @@ func registerUsers() *workload {
 		workers: append(slices.Repeat([]worker{useRegisters}, 20), slices.Repeat([]worker{readBounded}, 4)...),
 		least: map[string]int{
 			"put": 100, "swap": 100, "read": 200, "put acknowledged": 50, "swap acknowledged": 10, "swap declined": 10,
-			"read acknowledged": 100, "bounded read": 20, "answered by learner1": 10, "answered by learner2": 10},
+			"read acknowledged": 100, "bounded read": 20},
+		leastPerLearner: 10,
 	}
 }
 

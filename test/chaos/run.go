@@ -32,10 +32,11 @@ type Options struct {
 	Seed       uint64        // from which users and faults are drawn
 	Operations int           // to be checked, at least
 	Phase      time.Duration // the length of one phase of faults
-	Faults     []string      // the kinds, of Faults
+	Faults     []string      // the kinds, of Faults or MachineFaults
 	Until      time.Time     // after which no more operations are waited for; zero: no limit
 	Secure     bool          // with TLS and a gossip key, as a user who is not root
 	Members    bool          // the members change all the time; not with Release
+	Machines   bool          // three machines in place of ten nodes; not with Release, Members or Guest
 	Guest      Guest         // works in place of the users; not with Release, Secure or Members
 	Tell       func(format string, args ...any)
 }
@@ -74,7 +75,7 @@ func Run(ctx context.Context, o Options) (result Result, err error) {
 		}
 		err = errors.Join(err, c.close())
 		if ctx.Err() == nil {
-			err = errors.Join(err, run.audit())
+			err = errors.Join(err, run.audit(), run.findRaces())
 		}
 	} else {
 		err = errors.Join(err, c.close())
@@ -164,10 +165,11 @@ func (r *run) disturb(ctx context.Context, all []*workload) (took time.Duration,
 	if r.o.Members {
 		group.Go(func() error { return op.run(ctx) })
 	}
-	if err := group.Wait(); err != nil {
+	err = group.Wait()
+	maps.Copy(r.sums, n.counts) // the audit needs them, also after an error
+	if err != nil {
 		return took, err
 	}
-	maps.Copy(r.sums, n.counts)
 	maps.Copy(r.sums, op.counts)
 	r.sums["phases"] = n.phases
 	n.judge(r.o.Faults)

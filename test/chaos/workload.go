@@ -4,12 +4,12 @@ package chaos
 
 import (
 	"context"
-	"maps"
 	"math/rand/v2"
-	"strings"
 	"sync"
 
 	"github.com/anishathalye/porcupine"
+
+	"paxos/paxos"
 )
 
 // workload is one kind of users, and how what they were told is judged.
@@ -25,6 +25,8 @@ type workload struct {
 	judge func(ctx context.Context, r *recorder) error
 	// least is what must have happened in each stretch of a run.
 	least map[string]int
+	// leastPerLearner is how many reads each learner must have answered in each stretch.
+	leastPerLearner int
 }
 
 // worker is what a user does until ctx ends.
@@ -40,8 +42,10 @@ func (c *cluster) workloads(ctx context.Context, members bool) ([]*workload, err
 	for _, w := range all {
 		w.r = newRecorder(c.report)
 		w.r.below = w.below
-		if members { // the first learners may leave at once
-			maps.DeleteFunc(w.least, func(what string, _ int) bool { return strings.HasPrefix(what, "answered by ") })
+		for _, learner := range c.of(paxos.LearnerRole) {
+			if !members { // else the first learners may leave at once
+				w.least["answered by "+string(learner.ID)] = w.leastPerLearner
+			}
 		}
 	}
 	return all, nil

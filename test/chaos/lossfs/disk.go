@@ -113,28 +113,23 @@ func (d *Disk) Save(dir string) error {
 	return errors.Join(failed...)
 }
 
-// Files gives the files of the top directory, by name. Like SetFiles it does not go through the mount: a process that
-// ends with a file of its own disk open waits for itself for ever.
-func (d *Disk) Files() (map[string][]byte, error) {
-	names, err := d.mem.ReadDir("/")
-	if err != nil {
-		return nil, err
-	}
-	files := map[string][]byte{}
-	for _, name := range names {
-		if files[name], err = d.mem.Content("/" + name); err != nil {
+// Files returns all files, by their paths below the top directory. Like SetFiles it does not go through the mount: a
+// process that ends with a file of its own disk open waits for itself for ever.
+func (d *Disk) Files() (files map[string][]byte, err error) {
+	files = map[string][]byte{}
+	for _, name := range d.mem.Files() {
+		if files[strings.TrimPrefix(name, "/")], err = d.mem.Content(name); err != nil {
 			return nil, err
 		}
 	}
 	return files, nil
 }
 
-// SetFiles makes these files all that the top directory has, durably. No process may have the disk open.
-func (d *Disk) SetFiles(files map[string][]byte) error {
-	names, err := d.mem.ReadDir("/")
-	for _, name := range names {
-		err = errors.Join(err, d.mem.Remove("/"+name))
-		d.moved("/"+name, "")
+// SetFiles makes these files all that the disk has, durably. Directories stay. No process may have the disk open.
+func (d *Disk) SetFiles(files map[string][]byte) (err error) {
+	for _, name := range d.mem.Files() {
+		err = errors.Join(err, d.mem.Remove(name), d.mem.SyncDir(filepath.Dir(name)))
+		d.moved(name, "")
 	}
 	for name, content := range files {
 		err = errors.Join(err, d.mem.Put("/"+name, content))

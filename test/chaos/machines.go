@@ -1,0 +1,91 @@
+//go:build linux
+
+package chaos
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"strconv"
+
+	"paxos/internal/local"
+	"paxos/paxos"
+)
+
+// roleStep is the distance between the ports of a machine's roles.
+const roleStep = 1000
+
+// makeMachines describes three machines. Each has one disk for both of its directories.
+func (c *cluster) makeMachines(o Options) (err error) {
+	names := []string{"host1", "host2", "host3"}
+	if c.place, err = newPlace(o.has("cut"), names); err != nil {
+		return err
+	}
+	for i, name := range names {
+		h := &host{name: name}
+		c.hosts = append(c.hosts, h)
+		if err := c.makeDisk(h, o); err != nil {
+			return err
+		}
+		c.add(c.newMachine("m"+strconv.Itoa(i+1), h))
+	}
+	for _, n := range c.endpoints() {
+		c.seeds = append(c.seeds, n.Node)
+	}
+	for _, m := range c.all() {
+		c.setCommand(m, o.Program, slices.Concat(settings[paxos.AcceptorRole], settings[paxos.LearnerRole]))
+	}
+	return nil
+}
+
+// newMachine returns a machine's client service, with its neighbours. The ports begin at that of the host.
+func (c *cluster) newMachine(name string, h *host) *node {
+	m := &node{host: h, secure: c.tls}
+	first, gossip := c.place.addresses(h.name)
+	address := netip.MustParseAddrPort(first)
+	for _, role := range paxos.Roles() {
+		n := local.Node{ID: paxos.NodeOf(name, role), Role: role, Address: address.String(), Gossip: gossip}
+		if role == paxos.ClientRole {
+			m.Node = n
+		} else {
+			m.neighbours = append(m.neighbours, &node{Node: n, secure: c.tls})
+		}
+		address = netip.AddrPortFrom(address.Addr(), address.Port()+roleStep)
+	}
+	return m
+}
+
+// neighbour returns a machine's proposer, acceptor or learner.
+func (n *node) neighbour(role paxos.RoleName) *node {
+	return n.neighbours[slices.Index(paxos.Roles(), role)]
+}
+
+// endpoints returns all nodes in service, including those that share a process.
+func (c *cluster) endpoints() (list []*node) {
+	for _, n := range c.all() {
+		list = append(append(list, n), n.neighbours...)
+	}
+	return list
+}
+
+// processesOf returns the processes that run a role.
+func (c *cluster) processesOf(role paxos.RoleName) []*node {
+	if c.machines {
+		return c.all()
+	}
+	return c.of(role)
+}
+
+// acceptorsAnswer reports whether all acceptors have read their disks, and answer.
+func (c *cluster) acceptorsAnswer(ctx context.Context) bool {
+	return !slices.ContainsFunc(c.of(paxos.AcceptorRole), func(n *node) bool {
+		return !c.get(ctx, n, "/health", &struct{}{})
+	})
+}
+
+// drawMachines returns the machines in a random order.
+func (n *nemesis) drawMachines() []*node {
+	list := slices.Clone(n.c.all())
+	n.dice.Shuffle(len(list), func(i, j int) { list[i], list[j] = list[j], list[i] })
+	return list
+}
