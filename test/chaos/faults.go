@@ -90,7 +90,7 @@ func (n *nemesis) spoil(victim *node, how string, b *broken) {
 		if how == "full disk" || how == "short write" {
 			// What it can do without, a segment ahead or a snapshot, it tries again.
 			victim.disk.Inject(nil)
-			if !victim.Exits(2 * time.Second) {
+			if !victim.Exits(2*time.Second) && (!n.c.machines || n.c.keepsServing(victim)) {
 				n.counts["went on without room"]++
 				victim.MayExit(false)
 				return nil

@@ -10,6 +10,7 @@ import (
 
 	"paxos/internal/local"
 	"paxos/paxos"
+	"paxos/test/harness"
 )
 
 // roleStep is the distance between the ports of a machine's roles.
@@ -81,6 +82,16 @@ func (c *cluster) acceptorsAnswer(ctx context.Context) bool {
 	return !slices.ContainsFunc(c.of(paxos.AcceptorRole), func(n *node) bool {
 		return !c.get(ctx, n, "/health", &struct{}{})
 	})
+}
+
+// keepsServing waits until all nodes of a machine answer or the machine has exited, and reports whether they answer.
+// A machine that fails takes some seconds to stop its roles in order.
+func (c *cluster) keepsServing(m *node) bool {
+	ctx := context.Background()
+	silent := func(n *node) bool { return !c.get(ctx, n, "/health", &struct{}{}) }
+	return harness.Until(ctx, endLimit, "the machine to answer or exit", func() bool {
+		return !m.Running() || !slices.ContainsFunc(m.neighbours, silent)
+	}) == nil && m.Running()
 }
 
 // drawMachines returns the machines in a random order.

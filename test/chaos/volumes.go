@@ -80,7 +80,10 @@ func (n *nemesis) rollbackPhase(ctx context.Context) error {
 
 // rollBack copies a machine's volume, lets the machine vote for a while, kills it, and puts the copy back.
 func (c *cluster) rollBack(ctx context.Context, victim *node) error {
-	if err := errors.Join(c.awaitVoters(ctx), victim.End(syscall.SIGKILL)); err != nil {
+	if err := c.awaitVoters(ctx); err != nil {
+		return err
+	}
+	if err := victim.End(syscall.SIGKILL); err != nil {
 		return err
 	}
 	old, err := victim.readFiles()
@@ -88,7 +91,10 @@ func (c *cluster) rollBack(ctx context.Context, victim *node) error {
 		return err
 	}
 	// Only a machine that has heard the acceptor since the copy was made can recognise the copy.
-	return errors.Join(c.awaitVoters(ctx), c.awaitProgress(ctx), victim.End(syscall.SIGKILL), victim.setFiles(old))
+	if err := errors.Join(c.awaitVoters(ctx), c.awaitProgress(ctx)); err != nil {
+		return err
+	}
+	return errors.Join(victim.End(syscall.SIGKILL), victim.setFiles(old))
 }
 
 // runClone starts a machine on an old volume while another machine is paused. The old volume and the third machine
