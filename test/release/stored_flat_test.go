@@ -41,6 +41,29 @@ func (m *mixed) proposeOwners(session paxos.SessionID) {
 		kv.Encode(kv.AddUser{Name: "leaves"}), kv.Encode(kv.KeepRootLogin(kv.DeleteUser{Name: "leaves"})))
 }
 
+// journalKey is the key of the conditional puts that follow the last snapshot.
+const journalKey = "conditional/in the journal"
+
+// conditionalBundle returns a bundle of paxos.MachinesVersion. It creates a key and updates it; its last part fails.
+func conditionalBundle(key string) []byte {
+	put := func(version uint64, value string) kv.Part {
+		return kv.Part{Body: kv.Encode(kv.Flat{Txn: kv.Txn{
+			If:   []kv.Compare{{Span: kv.Span{Key: key}, Target: kv.TargetVersion, Number: version}},
+			Then: []kv.Op{{Put: &kv.Put{Key: key, Value: value}}},
+			Else: []kv.Op{{Range: &kv.Range{Span: kv.Span{Key: key}}}},
+		}})}
+	}
+	return kv.Encode(kv.Bundle{put(0, "created"), put(1, "updated"), put(1, "too late")})
+}
+
+func (m *mixed) proposeConditional(session paxos.SessionID, key string) {
+	m.t.Helper()
+	m.proposeAsRoot(session, conditionalBundle(key))
+	m.await("learner1", "the conditional puts are applied", func(paxos.NodeID) string {
+		return lacks(m.answer("learner1 /read?key="+url.QueryEscape(key)), `{"value":"updated"}`)
+	})
+}
+
 // proposeAsRoot opens a session, and proposes commands in it.
 func (m *mixed) proposeAsRoot(session paxos.SessionID, bodies ...[]byte) {
 	m.t.Helper()
@@ -57,17 +80,29 @@ func (m *mixed) proposeAsRoot(session paxos.SessionID, bodies ...[]byte) {
 
 // lacksFlat reports whether records lack one of these commands, as root gives it.
 func lacksFlat(records []paxos.Record) bool {
+	return slices.ContainsFunc(flatNumbers, func(n byte) bool {
+		return !slices.ContainsFunc(rootCommands(records), func(body []byte) bool { return body[1] == n })
+	})
+}
+
+// lacksConditional reports whether records lack the conditional puts of journalKey.
+func lacksConditional(records []paxos.Record) bool {
+	want := conditionalBundle(journalKey)
+	return !slices.ContainsFunc(rootCommands(records), func(body []byte) bool { return bytes.Equal(body, want) })
+}
+
+// rootCommands returns the bodies of root's commands in records.
+func rootCommands(records []paxos.Record) (bodies [][]byte) {
 	root := kv.AppendAs(nil, kv.Identity{User: kv.Root}, nil)
-	var given []byte
 	for _, r := range records {
 		accepted, _ := r.(paxos.AcceptedRecord)
 		for _, p := range accepted.Proposals {
 			for _, c := range p.Value.Commands {
 				if body, is := bytes.CutPrefix(c.Body, root); is {
-					given = append(given, body[1])
+					bodies = append(bodies, body)
 				}
 			}
 		}
 	}
-	return slices.ContainsFunc(flatNumbers, func(n byte) bool { return !slices.Contains(given, n) })
+	return bodies
 }

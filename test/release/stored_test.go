@@ -76,6 +76,9 @@ func (m *mixed) open(from string) {
 	if filepath.Base(from) != "version1" && lacksFlat(records) {
 		m.t.Errorf("the journal lacks one of the commands %v", flatNumbers)
 	}
+	if filepath.Base(from) >= fmt.Sprint("version", paxos.MachinesVersion) && lacksConditional(records) {
+		m.t.Error("the journal lacks a bundle of conditional puts")
+	}
 	kinds := map[paxos.RecordKind]int{}
 	for _, r := range records {
 		kinds[r.RecordKind()]++
@@ -213,6 +216,7 @@ func (m *mixed) fill() {
 	m.t.Helper()
 	m.write(written)
 	m.proposeOwners(3)
+	m.proposeConditional(5, "conditional/in a snapshot")
 	m.proposeFlat(1, "in a snapshot")
 	var many []string
 	for i := range 150 {
@@ -227,6 +231,7 @@ func (m *mixed) fill() {
 		`POST /send order-3 {"value":"three pears"}`,
 		`PUT /auth/users/ann - {"no_password":true}`, `PUT /auth/users/ann/roles/dir - `})
 	m.proposeOwners(4)
+	m.proposeConditional(6, journalKey)
 	m.proposeFlat(2, "in the journal")
 }
 
