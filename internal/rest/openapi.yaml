@@ -1104,6 +1104,29 @@ paths:
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, burnt, confirmed, disk-full, key-reused, late, not-applied, not-held, permission-denied, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, unauthenticated, unknown]
+  /machine/livez:
+    get:
+      summary: No running node of the machine is stuck
+      x-roles: [machine]
+      responses:
+        "200": {$ref: '#/components/responses/text'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, stuck]
+  /machine/metrics:
+    get:
+      summary: The counters of the process and of all its nodes
+      x-roles: [machine]
+      responses:
+        "200": {$ref: '#/components/responses/text'}
+        default: {$ref: '#/components/responses/Problem'}
+  /machine/readyz:
+    get:
+      summary: All nodes of the machine are ready
+      x-roles: [machine]
+      responses:
+        "200": {$ref: '#/components/responses/text'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, mute, not-applied-yet, starting, stopped, stuck]
   /members:
     get:
       summary: The configuration, and the disks and learners that answer

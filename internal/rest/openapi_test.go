@@ -103,6 +103,24 @@ func resolve(t *testing.T, all object, at any) object {
 
 var routeParameter = regexp.MustCompile(`[:*]([a-z]+)`)
 
+// emptyHost is a machine that only has routes.
+type emptyHost struct{ Host }
+
+func (emptyHost) Metrics() http.Handler { return http.NotFoundHandler() }
+
+// routesOfMachines returns the routes that only machines have, and checks that they are described.
+func routesOfMachines(t *testing.T, operations map[string]operation) map[string][]string {
+	answered, r := map[string][]string{}, newRouter(nil)
+	(&Server{parts: Parts{Host: emptyHost{}}}).machineRoutes(groups{open: r.group(open)})
+	for _, route := range r.engine.Routes() {
+		name := http.MethodGet + " " + route.Path
+		if answered[name] = []string{"machine"}; !slices.Equal(operations[name].roles, answered[name]) {
+			t.Errorf("%s of a machine is not described", name)
+		}
+	}
+	return answered
+}
+
 // TestTheDescriptionIsTheRoutes: whatever a node answers is described, for its
 // role, with its parameters; and whatever is described is answered.
 func TestTheDescriptionIsTheRoutes(t *testing.T) { bothWays(t, testTheDescriptionIsTheRoutes) }
@@ -113,7 +131,7 @@ func testTheDescriptionIsTheRoutes(t *testing.T) {
 		t.Errorf("it is of version %v", all["openapi"])
 	}
 	book := newBook()
-	answered := map[string][]string{}
+	answered := routesOfMachines(t, operations)
 	for _, id := range []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"} {
 		n := start(t, book, id)
 		for _, route := range n.routes {
