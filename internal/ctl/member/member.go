@@ -27,7 +27,8 @@ A machine's name stands for its acceptor and its learner.`,
 func memberAdd(env *cli.Env) *cobra.Command {
 	return changeCommand(env, &cobra.Command{
 		Use: "add NODE...", Short: "Adds running acceptors and learners as members.", Args: cli.NodeArgs,
-		Example: "  paxosctl member add acceptor4 acceptor5\n  paxosctl member add learner3\n  paxosctl member add m4 m5",
+		Example: "  paxosctl member add acceptor4 acceptor5\n  paxosctl member add learner3\n" +
+			"  paxosctl member add m4 m5",
 	}, func(c *memberChange, want *client.MemberChange, args []string) error {
 		for _, id := range cli.NodeIDs(args) {
 			if err := c.Add(want, id); err != nil {

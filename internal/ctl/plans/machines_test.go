@@ -25,8 +25,10 @@ func TestMachineNameStandsForItsAcceptorAndLearner(t *testing.T) {
 			return c.Replace(to, "m1", "", false)
 		},
 		"w-learner is not a member": func(c *Members, to *change) error { return c.Replace(to, "m1", "w", true) },
-		"such as m2-learner":        func(c *Members, to *change) error { return c.Replace(to, "m1-learner", "m2", true) },
-		"m3 is not a member":        func(c *Members, to *change) error { return c.Add(to, "m3") },
+		"such as m2-learner": func(c *Members, to *change) error {
+			return c.Replace(to, "m1-learner", "m2", true)
+		},
+		"m3 is not a member": func(c *Members, to *change) error { return c.Add(to, "m3") },
 	} {
 		now := paxos.First([]paxos.StoreOf{{Acceptor: "m1-acceptor", Store: 1}}, []paxos.NodeID{"m1-learner"})
 		c := &Members{Now: client.Membership{Configuration: now}, Known: []diagnose.Target{
