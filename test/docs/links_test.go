@@ -162,6 +162,9 @@ func receiver(d *ast.FuncDecl) string {
 	if star, ok := e.(*ast.StarExpr); ok {
 		e = star.X
 	}
+	if generic, ok := e.(*ast.IndexExpr); ok {
+		e = generic.X
+	}
 	if id, ok := e.(*ast.Ident); ok {
 		return id.Name + "."
 	}
