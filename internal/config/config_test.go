@@ -189,7 +189,7 @@ var wrongForAcceptors = map[string]string{
 	"--disk-limit-bytes=1000000": "--disk-limit-bytes: 1000000 is neither 0 nor at least four segments of 16777216 bytes",
 	"--disk-limit-bytes=-1":      "--disk-limit-bytes: -1 is neither",
 	"--history-bytes=0":          "unknown flag: --history-bytes",
-	"--state-limit-bytes=0":          "unknown flag: --state-limit-bytes",
+	"--state-limit-bytes=0":      "unknown flag: --state-limit-bytes",
 }
 
 // wrongForLearners concern their snapshots.
