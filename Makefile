@@ -30,7 +30,8 @@ foreign: ## programs and tests written for etcd and Consul, and for Kubernetes' 
 manifests: ## render, decode and judge what k8s/ says
 	cd test/manifests && go test -count=1 -v ./...
 
-e2e: ## every drill on a kind cluster of its own, with Docker and kubectl
+e2e: ## every drill on a kind cluster of its own, with Docker, kubectl, npm and Chromium
+	npm ci --prefix internal/ui --silent --ignore-scripts
 	E2E=1 $(FULL) -count=1 -v -timeout 75m ./test/e2e
 
 long: ## the long forms of the tests with real processes
