@@ -1,11 +1,20 @@
 // Keys and values are bytes. The page holds them as strings with one character for each byte, which sort as keys do.
 
+// A view converts its values, of up to 1 MiB, each time it is drawn. Array.from would take about a second for that.
+
 /** @param {string} bytes */
-export const toArray = (bytes) => Uint8Array.from(bytes, (c) => c.charCodeAt(0));
+export function toArray(bytes) {
+  const array = new Uint8Array(bytes.length);
+  for (let i = 0; i < bytes.length; i++) array[i] = bytes.charCodeAt(i);
+  return array;
+}
 
 /** @param {string} text */
-export const utf8 = (text) =>
-  (/[^ -~]/.test(text) ? Array.from(new TextEncoder().encode(text), (b) => String.fromCharCode(b)).join('') : text);
+export function utf8(text) {
+  if (!/[^ -~]/.test(text)) return text;
+  // Each byte is widened to a UTF-16 code unit. Browsers' "latin1" is Windows-1252, which would change some bytes.
+  return new TextDecoder('utf-16le').decode(new Uint16Array(new TextEncoder().encode(text)));
+}
 
 /**
  * Returns the text that bytes encode, or undefined if they are not UTF-8.
