@@ -206,6 +206,9 @@ var plan = []expectation{
 	{page: manual, line: "paxosctl member replace acceptor1=acceptor6", elsewhere: changesMembers},
 	{page: manual, line: "paxosctl member replace acceptor1=acceptor4 learner1=learner3", elsewhere: changesMembers},
 	{page: manual, line: "paxosctl member replace acceptor2", elsewhere: changesMembers},
+	{page: manual, line: "paxosctl member add m4 m5", elsewhere: changesMembers},
+	{page: manual, line: "paxosctl member replace m1=m4", elsewhere: changesMembers},
+	{page: manual, line: "paxosctl local up --machines 3", elsewhere: "test/integration starts machines"},
 	{page: manual, line: "paxosctl member quorum --read 4 --write 2", exit: 2}, // there are three
 	{page: manual, line: "paxosctl local add acceptor4 acceptor5", after: "paxosctl local remove acceptor4 acceptor5"},
 	{page: manual, line: "paxosctl local remove acceptor1", exit: 4}, // it is still a member
