@@ -242,8 +242,7 @@ func TestMachinesOverTheStateLimitTakeOnlyDeletes(t *testing.T) {
 	if status := c.call(http.MethodDelete, "m2-client", "/kv/large/?prefix", ""); status != http.StatusOK {
 		t.Fatalf("a full state refuses a delete: status %d", status)
 	}
-	c.do("compact --keep 1")
-	awaitPuts(http.StatusOK)
+	awaitPuts(http.StatusOK) // the learners compact history that exceeds half of the limit
 	c.play([]drill{{"explain", ctl.ExitOK, "writes: yes"}})
 }
 
