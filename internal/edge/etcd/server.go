@@ -52,7 +52,7 @@ const (
 	streamWindow     = 256 << 10
 	connectionWindow = 4 << 20
 	// workers are goroutines that keep their grown stacks from call to call. They take calls in turn, so each
-	// one holds a stack of 16 KiB, and the collector shrinks those that wait for long. Further calls get new goroutines.
+	// one holds a stack of 16 KiB, and the collector shrinks those that wait for long. Other calls get new goroutines.
 	workers = 256
 )
 
