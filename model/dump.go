@@ -37,13 +37,13 @@ var projected = map[string]string{
 	"proposer.Proposer.lastHeard":      "ticks: a leader that hears nobody steps down within its next campaign",
 	"proposer.Proposer.full":           "no disk is full here",
 	"proposer.Proposer.heartbeats":     "numbers heartbeats, and no rule reads the number",
-	"proposer.Proposer.nextFinish":     "a tick: who asks to finish lets that time pass first",
+	"proposer.Proposer.nextFinish":     "a tick; see dumpFinishTimers",
 	"proposer.Proposer.timeTick":       "log time stands still here (TickMillis is 0)",
 	"proposer.Proposer.moveTicks":      "for people",
 	"proposer.move.since":              "a tick: a move is one step up to its Prepare",
 	"proposer.knownConfig.tick":        "a tick: disks say what they know within the step that depends on it",
 	"paxos.Adoption.told":              "when Configured was sent, which is no message here",
-	"proposer.phase1.lastProgress":     "a tick",
+	"proposer.phase1.lastProgress":     "a tick; see dumpFinishTimers",
 	"proposer.phase1.lastSent":         "a tick",
 	"proposer.Proposer.delays":         "ticks",
 	"proposer.inflightSlot.firstSent":  "a tick",
@@ -179,7 +179,24 @@ func (d *dumper) dumpMap(b []byte, v reflect.Value) []byte {
 	return b
 }
 
+// dumpFinishTimers appends when a leader may serve the next Finish, and for how long its phase 1 has made no progress.
+// Heartbeats and Finish let ticks pass, so two leaders that differ in these timers are not equal.
+func dumpFinishTimers(b []byte, p reflect.Value) []byte {
+	var wait, age int64
+	if p.FieldByName("phase").Uint() == uint64(proposer.Leading) {
+		tick := p.FieldByName("tick").Int()
+		wait = max(0, p.FieldByName("nextFinish").Int()-tick)
+		if phase1 := p.FieldByName("phase1"); !phase1.IsNil() {
+			age = tick - phase1.Elem().FieldByName("lastProgress").Int()
+		}
+	}
+	return number(number(b, uint64(wait)), uint64(age))
+}
+
 func (d *dumper) dumpStruct(b []byte, v reflect.Value) []byte {
+	if !d.change && v.Type() == reflect.TypeFor[proposer.Proposer]() {
+		b = dumpFinishTimers(b, v)
+	}
 	for _, f := range d.plan(v.Type()) {
 		if !f.leading || v.FieldByName("phase").Uint() == uint64(proposer.Leading) {
 			b = d.dump(b, v.Field(f.index))
