@@ -183,14 +183,14 @@ func Parse(text []byte) (s Scenario, err error) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&s); err != nil {
-		return s, fmt.Errorf("this is no scenario: %w", err)
+		return s, fmt.Errorf("this is not a scenario: %w", err)
 	}
 	least := min(s.Acceptors, s.Proposers, s.Learners, s.Clients, s.Users, s.ElectionTicks, s.HeartbeatTicks, s.Window, s.Batch, s.PageBytes, s.ChunkBytes, s.LogBytes)
 	if least < 1 || s.Network.Most < s.Network.Least || s.SyncMost < s.SyncLeast || s.Think < 1 || s.Safety < 1 {
-		return s, errors.New("this is no scenario: every kind of node, and every time and size, must be positive")
+		return s, errors.New("this is not a scenario: every kind of node, and every time and size, must be positive")
 	}
 	if err := s.checkShape(); err != nil {
-		return s, fmt.Errorf("this is no scenario: %w", err)
+		return s, fmt.Errorf("this is not a scenario: %w", err)
 	}
 	return s, nil
 }
