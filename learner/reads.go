@@ -88,6 +88,9 @@ func (r *reads) waiting() int {
 	return n
 }
 
+// HasWaitingReads reports whether a read waits. Its timeout is counted in ticks, which must then come on time.
+func (l *Learner) HasWaitingReads() bool { return l.reads.waiting() > 0 }
+
 // handleAskRead allows a read at once if the state is no older than m.MaxAge, and otherwise queues it.
 // A MaxAge of math.MaxInt64 accepts any state; the caller only wants to know its age.
 func (l *Learner) handleAskRead(from paxos.NodeID, m paxos.AskRead) {

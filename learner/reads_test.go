@@ -158,7 +158,7 @@ func TestAReadIsRefusedAtItsDeadlineAndNeverAnsweredOld(t *testing.T) {
 			d.highest(id, q, slot)
 		}
 		d.tick(29)
-		if got := d.told("r1"); len(got) > 0 {
+		if got := d.told("r1"); len(got) > 0 || !d.l.HasWaitingReads() {
 			t.Errorf("%s: before the deadline: %+v", name, got)
 		}
 		d.tick(1)
@@ -167,7 +167,7 @@ func TestAReadIsRefusedAtItsDeadlineAndNeverAnsweredOld(t *testing.T) {
 		}
 		d.highest("a3", q, 0)
 		d.chosen(2)
-		if got := d.told("r1"); len(got) > 0 {
+		if got := d.told("r1"); len(got) > 0 || d.l.HasWaitingReads() {
 			t.Errorf("%s: answered twice: %+v", name, got)
 		}
 	}

@@ -164,6 +164,8 @@ func (r *running) build(ctx context.Context) error {
 	}
 	if opts.RestTicks = r.settings.Ticks(r.settings.Heartbeat); r.parts.Proposer != nil {
 		opts.NeedsTicks = r.parts.Proposer.MissesLeader
+	} else if r.parts.Learner != nil {
+		opts.NeedsTicks = r.parts.Learner.HasWaitingReads
 	}
 	if r.trace != nil {
 		opts.Tap = r.trace
