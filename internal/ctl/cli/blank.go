@@ -17,11 +17,11 @@ const (
 	blankTimeout = time.Second
 )
 
-// failedAsBlank reports whether a command found no quorum because the cluster is blank. On Kubernetes it reports false,
-// because the port-forwards are closed by now.
+// failedAsBlank reports whether a command found no quorum because the cluster is blank. Busy learners may say so too
+// late, and then seem silent. On Kubernetes it reports false, because the port-forwards are closed by now.
 func (env *Env) failedAsBlank(ctx context.Context, err error) bool {
 	p := env.Cluster
-	if p == nil || p.Kube != nil || ExitCode(err) != exit.Unavailable || !LacksQuorum(err) {
+	if p == nil || p.Kube != nil || ExitCode(err) != exit.Unavailable || !LacksQuorum(err) && !lacksLearner(err) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, blankTimeout)

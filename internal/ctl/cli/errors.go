@@ -106,3 +106,8 @@ func LacksQuorum(err error) bool {
 	p, ok := errors.AsType[*client.Problem](err)
 	return ok && (p.Kind() == "no-quorum" || p.Needed != nil)
 }
+
+func lacksLearner(err error) bool {
+	p, ok := errors.AsType[*client.Problem](err)
+	return ok && p.Kind() == "no-learner"
+}

@@ -35,7 +35,7 @@ func (env *Env) Form(ctx context.Context, acceptors []string, later string,
 		one, cancel := context.WithTimeout(ctx, 2*time.Second)
 		made, err := ask(one, acceptors[turn%len(acceptors)])
 		cancel()
-		if p, ok := errors.AsType[*client.Problem](err); ok && p.Kind() == "no-learner" {
+		if lacksLearner(err) {
 			sentence, hint := Describe(err)
 			if noLearner = exit.Errorf(exit.Unavailable, hint, "%s", sentence); time.Since(begun) > learnerTimeout {
 				return made, noLearner
