@@ -160,17 +160,20 @@ func (m *machines) Elections(ctx context.Context) (sum int64, _ error) {
 	return sum, nil
 }
 
-// Profile implements system.Profiled. The machines need the flag --pprof.
+// Profile implements system.Profiled, and saves the heap too. The machines need the flag --pprof.
 func (m *machines) Profile(ctx context.Context, dir string, seconds int) error {
 	var errs [members.Size]error
 	var running sync.WaitGroup
 	for i, address := range m.Network.Addresses(clientPort) {
 		running.Go(func() {
-			data, err := m.request(ctx, http.MethodGet, address, fmt.Sprint("/debug/pprof/profile?seconds=", seconds))
-			if err == nil {
-				err = os.WriteFile(filepath.Join(dir, members.Machines[i]+".pprof"), data, 0o644)
+			save := func(profile, suffix string) error {
+				data, err := m.request(ctx, http.MethodGet, address, "/debug/pprof/"+profile)
+				if err != nil {
+					return err
+				}
+				return os.WriteFile(filepath.Join(dir, members.Machines[i]+suffix), data, 0o644)
 			}
-			errs[i] = err
+			errs[i] = errors.Join(save(fmt.Sprint("profile?seconds=", seconds), ".pprof"), save("heap", ".heap"))
 		})
 	}
 	running.Wait()
