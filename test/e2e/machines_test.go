@@ -81,8 +81,11 @@ func (w *world) exposeClients() {
 
 func (w *world) machinesReady(bound time.Duration) {
 	w.t.Helper()
-	w.within(bound, "three machines are ready", func() bool {
+	took := w.within(bound, "three machines are ready", func() bool {
 		ready := w.kubectl("get", "pods", "-o", "jsonpath={.items[*].status.containerStatuses[*].ready}").stdout
 		return ready == "true true true" && w.paxosctl("status").exit == 0
 	})
+	if took > bound {
+		w.t.Log(w.kubectl("events").stdout, w.kubectl("logs", "-l", "role=machine", "--tail=40").stdout)
+	}
 }
