@@ -124,13 +124,14 @@ func replyOK(c *gin.Context) error {
 
 // getLivez says that the loop and the disk move. It never depends on a quorum.
 func (s *Server) getLivez(c *gin.Context) error {
-	if err := s.checkLive(); err != nil {
+	if err := s.CheckLive(); err != nil {
 		return err
 	}
 	return replyOK(c)
 }
 
-func (s *Server) checkLive() error {
+// CheckLive returns an error if the node's loop is stuck.
+func (s *Server) CheckLive() error {
 	if s.Loop.Idle() > stuckAfter {
 		stuck := s.Stuck(errors.New("stuck"))
 		stuck.Hint = "the disk may be stuck"
@@ -150,15 +151,16 @@ const (
 // a learner that has caught up once with what was chosen when it asked, a client service to which a learner has
 // reported. A node that is no member is ready: nobody misses it.
 func (s *Server) getReadyz(c *gin.Context) error {
-	if err := s.checkReady(c); err != nil {
+	if err := s.CheckReady(c.Request.Context()); err != nil {
 		return err
 	}
 	return replyOK(c)
 }
 
-func (s *Server) checkReady(c *gin.Context) error {
+// CheckReady returns why the node is not ready, or nil.
+func (s *Server) CheckReady(ctx context.Context) error {
 	mute, behind, begins := "", "", ""
-	if err := s.Look(c, func() {
+	if err := s.Inspect(ctx, func() {
 		if l := s.parts.Learner; l != nil && l.Outside() {
 			return
 		}
@@ -169,7 +171,7 @@ func (s *Server) checkReady(c *gin.Context) error {
 		}
 		behind, begins = s.behind(), s.whyNotReady()
 	}); err != nil {
-		return err
+		return s.Stuck(err)
 	}
 	switch {
 	case behind != "":

@@ -1,6 +1,7 @@
 package rest
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 
@@ -34,23 +35,40 @@ func (s *Server) machineRoutes(g groups) {
 	g.open.mount("/machine/metrics", gin.WrapH(s.parts.Host.Metrics()))
 }
 
-// getMachineLivez says that no running loop is stuck. A learner that loads its snapshot, or has stopped, is not stuck:
-// a restart would not help it, and would interrupt the acceptor.
 func (s *Server) getMachineLivez(c *gin.Context) error {
-	for _, n := range s.parts.Host.Nodes() {
-		if n.Server == nil {
-			continue
-		}
-		if err := n.Server.checkLive(); err != nil {
-			return err
-		}
+	if err := (HostHealth{s.parts.Host}).CheckLive(); err != nil {
+		return err
 	}
 	return replyOK(c)
 }
 
-// getMachineReadyz says that all nodes are ready, so that the next machine may be stopped.
 func (s *Server) getMachineReadyz(c *gin.Context) error {
-	for _, n := range s.parts.Host.Nodes() {
+	if err := (HostHealth{s.parts.Host}).CheckReady(c.Request.Context()); err != nil {
+		return err
+	}
+	return replyOK(c)
+}
+
+// HostHealth checks all nodes of a machine.
+type HostHealth struct{ Host }
+
+// CheckLive returns an error if a running loop is stuck. A learner that loads its snapshot, or has stopped, is not
+// stuck: a restart would not help it, and would interrupt the acceptor.
+func (h HostHealth) CheckLive() error {
+	for _, n := range h.Nodes() {
+		if n.Server == nil {
+			continue
+		}
+		if err := n.Server.CheckLive(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckReady returns nil if all nodes are ready, so that the next machine may be stopped.
+func (h HostHealth) CheckReady(ctx context.Context) error {
+	for _, n := range h.Nodes() {
 		switch {
 		case n.Stopped != "":
 			return httpbase.NewProblem("stopped", http.StatusServiceUnavailable,
@@ -60,11 +78,11 @@ func (s *Server) getMachineReadyz(c *gin.Context) error {
 			return httpbase.NewProblem("starting", http.StatusServiceUnavailable,
 				fmt.Sprintf("%s is reading its data directory", n.ID), "the machine's other nodes may already answer")
 		}
-		if err := n.Server.checkReady(c); err != nil {
+		if err := n.Server.CheckReady(ctx); err != nil {
 			return err
 		}
 	}
-	return replyOK(c)
+	return nil
 }
 
 // stoppedNeighbours returns why nodes of this machine have stopped, or nil.

@@ -113,6 +113,9 @@ func (m *machine) run(ctx context.Context) error {
 			}
 		}()
 	}
+	var reporting sync.WaitGroup
+	defer reporting.Wait()
+	reporting.Go(func() { tellSystemd(ctx, rest.HostHealth{Host: m}, m.log) })
 	if m.settings.Alone {
 		m.log.Warn("this cluster has one machine, and survives no lost disk: use it for development only")
 		m.initialiseAlone(ctx)

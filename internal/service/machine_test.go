@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"net/netip"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -92,4 +94,26 @@ func TestMachineAloneRefusesToGrow(t *testing.T) {
 		code, body, _ := post(learner, "/members", change)
 		return code == http.StatusConflict && strings.Contains(string(body), "start m1 with --join")
 	})
+}
+
+func TestMachineTellsSystemdThatItIsReadyAndAlive(t *testing.T) {
+	name := "@" + filepath.Base(filepath.Dir(t.TempDir())) // an abstract socket, since a path may be too long
+	systemd, err := net.ListenPacket("unixgram", name)
+	testutil.Must(t, err)
+	defer func() { _ = systemd.Close() }()
+	testutil.Must(t, systemd.SetDeadline(time.Now().Add(time.Minute)))
+	t.Setenv("NOTIFY_SOCKET", name)
+	t.Setenv("WATCHDOG_USEC", "1000000")
+	await := func(state string) {
+		for message, n := make([]byte, 4096), 0; !strings.Contains(string(message[:n]), state); {
+			n, _, err = systemd.ReadFrom(message)
+			testutil.Must(t, err)
+		}
+	}
+	address, _ := runAlone(t, t.TempDir(), &output{})
+	await("READY=1")
+	if code, body, err := get(address, "/machine/readyz"); code != http.StatusOK {
+		t.Errorf("systemd was told too early: %d %s (%v)", code, body, err)
+	}
+	await("WATCHDOG=1")
 }

@@ -252,6 +252,9 @@ func (r *running) serve(ctx context.Context) error {
 	for _, run := range edges {
 		group.Go(func() error { run(groupCtx); return nil })
 	}
+	if r.machine == nil {
+		group.Go(func() error { tellSystemd(groupCtx, server, r.log); return nil })
+	}
 	if r.disk != nil {
 		group.Go(func() error { return r.watchSpace(groupCtx) })
 	}

@@ -1,0 +1,59 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/coreos/go-systemd/v22/daemon"
+	"github.com/sirupsen/logrus"
+
+	"paxos/internal/store"
+)
+
+// health is what the probes of a node or of a machine check.
+type health interface {
+	CheckLive() error
+	CheckReady(context.Context) error
+}
+
+const (
+	reportWhileStarting = 200 * time.Millisecond
+	reportWhileReady    = 10 * time.Second // without a watchdog
+	reportsPerWatchdog  = 4
+)
+
+// tellSystemd reports a process's health until ctx ends (sd_notify(3)). Without systemd it returns at once.
+// "systemctl restart" waits for READY=1, so whoever restarts one machine after the other keeps a quorum.
+func tellSystemd(ctx context.Context, h health, log *logrus.Entry) {
+	if os.Getenv("NOTIFY_SOCKET") == "" {
+		return
+	}
+	watchdog, err := daemon.SdWatchdogEnabled(false)
+	if err != nil {
+		log.WithError(err).Warn("cannot read the interval of systemd's watchdog")
+	}
+	for pause, warned := reportWhileStarting, false; store.Sleep(ctx, pause); {
+		state, ready := systemdState(ctx, h)
+		if ready {
+			pause = cmp.Or(watchdog/reportsPerWatchdog, reportWhileReady)
+		}
+		if _, err := daemon.SdNotify(false, state); err != nil && !warned {
+			log.WithError(err).Warn("cannot report to systemd")
+			warned = true
+		}
+	}
+}
+
+func systemdState(ctx context.Context, h health) (state string, ready bool) {
+	status := func(err error) string { return "STATUS=" + strings.ReplaceAll(err.Error(), "\n", " ") }
+	if err := h.CheckLive(); err != nil {
+		return status(err), false
+	}
+	if err := h.CheckReady(ctx); err != nil {
+		return daemon.SdNotifyWatchdog + "\n" + status(err), false
+	}
+	return daemon.SdNotifyWatchdog + "\n" + daemon.SdNotifyReady + "\nSTATUS=ready", true
+}
