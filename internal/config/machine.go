@@ -114,35 +114,53 @@ func parsePlace(flag, name, address string) (p place, err error) {
 	return p, cmp.Or(checkHost(flag, p.host), withoutZone(flag, p.host))
 }
 
-// places reads --machines, and returns this machine's place too.
-func (m *Machine) places() (own place, all []place, err error) {
-	for _, entry := range m.Machines {
+// parsePlaces reads --machines.
+func parsePlaces(entries []string) (all []place, err error) {
+	for _, entry := range entries {
 		if entry = strings.TrimSpace(entry); entry == "" {
 			continue
 		}
 		name, address, ok := strings.Cut(entry, "=")
 		if name, address = strings.TrimSpace(name), strings.TrimSpace(address); !ok {
-			return own, nil, fmt.Errorf("--machines: %q is not NAME=HOST", entry)
+			return nil, fmt.Errorf("--machines: %q is not NAME=HOST", entry)
 		}
 		if err := paxos.CheckMachine(name); err != nil {
-			return own, nil, fmt.Errorf("--machines: %w", err)
+			return nil, fmt.Errorf("--machines: %w", err)
 		}
 		p, err := parsePlace("--machines", name, address)
 		if err != nil {
-			return own, nil, err
+			return nil, err
 		}
 		for _, other := range all {
 			if other.name == name {
-				return own, nil, fmt.Errorf("--machines: %s is named twice", name)
+				return nil, fmt.Errorf("--machines: %s is named twice", name)
 			}
 			if other.at(other.port) == p.at(p.port) {
-				return own, nil, fmt.Errorf("--machines: %s and %s have the same address: on one host, give each "+
+				return nil, fmt.Errorf("--machines: %s and %s have the same address: on one host, give each "+
 					"its own port, such as %s=%s", other.name, name, name, p.at(p.port+1))
 			}
 		}
-		if all = append(all, p); name == m.Name {
-			own = p
-		}
+		all = append(all, p)
+	}
+	return all, nil
+}
+
+// Endpoints checks a list in the form of --machines, and returns the addresses of its client services.
+func Endpoints(machines []string) (addresses []string, err error) {
+	all, err := parsePlaces(machines)
+	for _, p := range all {
+		addresses = append(addresses, p.at(p.port))
+	}
+	return addresses, err
+}
+
+// places returns this machine's place, and those of --machines.
+func (m *Machine) places() (own place, all []place, err error) {
+	if all, err = parsePlaces(m.Machines); err != nil {
+		return own, nil, err
+	}
+	if i := slices.IndexFunc(all, func(p place) bool { return p.name == m.Name }); i >= 0 {
+		own = all[i]
 	}
 	switch {
 	case len(all) == 0:

@@ -46,3 +46,21 @@ func TestHintsAboutUsersFitTheCommand(t *testing.T) {
 		}
 	}
 }
+
+func TestExplainSaysWhichAcceptorsCanStop(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for scene, want := range map[string]int{"healthy": 3, "one-acceptor-down": 1, "two-acceptors-down": 0} {
+		h := newHamlet(t)
+		explainScenes[scene].happen(h)
+		_, entry := h.start(func(_ int, address string) string { return address })
+		got := 0
+		for _, name := range []string{"acceptor1", "acceptor2", "acceptor3", "stranger"} {
+			if run(t.Context(), nil, "explain", "--endpoints", entry, "--can-stop", name).code == ExitOK {
+				got++
+			}
+		}
+		if got != want {
+			t.Errorf("%s: %d can stop, want %d", scene, got, want)
+		}
+	}
+}

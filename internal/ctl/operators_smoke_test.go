@@ -82,6 +82,7 @@ func TestUsersAreToldWhatTheyMayNotDo(t *testing.T) {
 		"role grant app read app/ --prefix", "user grant-role ann app"} {
 		m.line(ExitOK, line)
 	}
+	m.line(ExitUsage, "auth enable --add-root", "needs TLS")
 	m.line(ExitConflict, "auth enable", "nobody could log in", "paxosctl user passwd")
 	m.line(ExitOK, "user passwd root --new-password-file password")
 	m.line(ExitOK, "auth enable")

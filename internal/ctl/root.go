@@ -124,6 +124,9 @@ func badFlag(cmd *cobra.Command, err error) error {
 	return exit.Usagef("%w", err)
 }
 
+// Commands returns the tree of all commands, from which manual pages are made.
+func Commands() *cobra.Command { return newRoot(&cli.Env{}) }
+
 func newRoot(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "paxosctl",
@@ -247,5 +250,5 @@ const (
 )
 
 func newEnv(s Streams) *cli.Env {
-	return cli.NewEnv(s, func() *cobra.Command { return newRoot(&cli.Env{}) })
+	return cli.NewEnv(s, Commands)
 }

@@ -55,7 +55,7 @@ func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	for _, line := range []string{"local up --tls --detach --allow-unsafe-filesystem --port-offset " + m.offset,
-		"user add root --no-password", "user grant-role root root", "auth enable", "put mine untouched"} {
+		"user add root --no-password", "auth enable --add-root", "auth enable --add-root", "put mine untouched"} {
 		m.line(ExitOK, line)
 	}
 	m.line(ExitUsage, "scene hamlet", "lists them")

@@ -179,6 +179,8 @@ var plan = []expectation{
 	// The manual's examples are in the order of their commands' names, and each stands alone.
 	{page: manual, line: "paxosctl user add root", before: "paxosctl user delete root"},
 	{page: manual, line: "paxosctl auth enable", after: "paxosctl auth disable --user root --password-file secret"},
+	{page: manual, line: "paxosctl certs cluster m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3", before: "rm -rf certs",
+		after: "rm certs/m?.*"},
 	{page: manual, line: "paxosctl certs init", before: "rm -rf certs"},
 	{page: manual, line: "paxosctl certs renew --forget", before: "paxosctl certs renew"},
 	{page: manual, line: "paxosctl role add reports", before: "paxosctl role delete reports || true"},

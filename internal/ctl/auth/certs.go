@@ -32,6 +32,8 @@ type certsCmd struct {
 	dir     string
 	cluster string
 	days    int
+	// ifMissing keeps a certificate that exists, instead of refusing the command.
+	ifMissing bool
 }
 
 func Certs(pr *cli.Printer) *cobra.Command {
@@ -44,7 +46,8 @@ there. NAME.crt and NAME.key go to their owner. To revoke a certificate, replace
   paxosctl certs node proposer1 acceptor1 learner1 client1 --host paxos.example.org
   paxosctl certs operator alice
   paxosctl certs show`,
-	}, certsInit(pr), certsNode(pr), certsMachine(pr), certsUser(pr), certsOperator(pr), certsRenew(pr), certsShow(pr))
+	}, certsCluster(pr), certsInit(pr), certsNode(pr), certsMachine(pr), certsUser(pr), certsOperator(pr),
+		certsRenew(pr), certsShow(pr))
 }
 
 // flags adds the shared flags. days is the default of --days, or 0 to omit the flag.
@@ -59,6 +62,10 @@ func (c *certsCmd) flags(cmd *cobra.Command, days int) {
 
 func (c *certsCmd) clusterFlag(cmd *cobra.Command, about string) {
 	cmd.Flags().StringVar(&c.cluster, "cluster", "", about)
+}
+
+func (c *certsCmd) ifMissingFlag(cmd *cobra.Command) {
+	cmd.Flags().BoolVar(&c.ifMissing, "if-missing", false, "keep a certificate that exists, instead of failing")
 }
 
 func (c *certsCmd) validity() (time.Duration, error) {
@@ -157,21 +164,22 @@ func (c *certsCmd) clusterOf() (string, error) {
 	return cmp.Or(own, c.cluster, certs.DefaultCluster), nil
 }
 
-// issue makes all certificates, or none if one exists.
+// issue makes all certificates, or none if one exists and must not be kept.
 func (c *certsCmd) issue(names []string, templates []*x509.Certificate) error {
 	valid, err := c.validity()
 	if err != nil {
 		return err
 	}
+	isKept := func(err error) bool { return c.ifMissing && errors.Is(err, certs.ErrExists) }
 	var files []string
 	for _, name := range names {
-		if err := c.directory().CheckMissing(name); err != nil {
+		if err := c.directory().CheckMissing(name); err != nil && !isKept(err) {
 			return c.withHint(err)
 		}
 		files = append(files, c.directory().Certificate(name))
 	}
 	for i, name := range names {
-		if _, err := c.directory().Issue(name, templates[i], valid); err != nil {
+		if _, err := c.directory().Issue(name, templates[i], valid); err != nil && !isKept(err) {
 			return c.withHint(err)
 		}
 	}

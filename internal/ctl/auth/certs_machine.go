@@ -26,10 +26,11 @@ func certsMachine(pr *cli.Printer) *cobra.Command {
 			"  paxosctl certs machine m4 --host paxos.example.org",
 	}
 	c.flags(cmd, certificateDays)
+	c.ifMissingFlag(cmd)
 	c.clusterFlag(cmd, "the cluster's name (default: the authority's)")
 	cmd.Flags().StringSliceVar(&hosts, "host", nil, "further DNS names and addresses of all machines, comma separated")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		entries := strings.FieldsFunc(strings.Join(args, ","), func(r rune) bool { return r == ',' || r == ' ' })
+		entries := splitMachines(args)
 		if len(entries) == 0 {
 			return exit.Usagef("%s: which machines?", cmd.CommandPath())
 		}
@@ -37,17 +38,9 @@ func certsMachine(pr *cli.Printer) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		var names []string
-		var templates []*x509.Certificate
-		for _, entry := range entries {
-			name, template, err := machineTemplate(cluster, entry, hosts)
-			if err != nil {
-				return exit.Usagef("%w", err)
-			}
-			if slices.Contains(names, name) {
-				return exit.Usagef("%q is named twice", name)
-			}
-			names, templates = append(names, name), append(templates, template)
+		names, templates, err := machineTemplates(cluster, entries, hosts)
+		if err != nil {
+			return err
 		}
 		if err := c.issue(names, templates); err != nil {
 			return err
@@ -59,6 +52,26 @@ func certsMachine(pr *cli.Printer) *cobra.Command {
 		return nil
 	}
 	return cmd
+}
+
+func splitMachines(lists []string) []string {
+	return strings.FieldsFunc(strings.Join(lists, ","), func(r rune) bool { return r == ',' || r == ' ' })
+}
+
+func machineTemplates(cluster string, entries, hosts []string) (names []string, list []*x509.Certificate, _ error) {
+	for _, entry := range entries {
+		name, template, err := machineTemplate(cluster, entry, hosts)
+		switch {
+		case err != nil:
+			return nil, nil, exit.Usagef("%w", err)
+		case slices.Contains(names, name):
+			return nil, nil, exit.Usagef("%q is named twice", name)
+		case strings.EqualFold(name, "ca"), strings.EqualFold(name, gossipName):
+			return nil, nil, exit.Usagef("a machine cannot be named %s, because %s.key is another key", name, name)
+		}
+		names, list = append(names, name), append(list, template)
+	}
+	return names, list, nil
 }
 
 // machineTemplate reads NAME, NAME=HOST or NAME=HOST:PORT.

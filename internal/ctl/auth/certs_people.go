@@ -40,6 +40,7 @@ func certsPerson(pr *cli.Printer, p person) *cobra.Command {
 	cmd := &cobra.Command{Use: p.kind + " NAME", Short: p.short, Long: p.long, Example: p.example,
 		Args: cli.ExactArgs("NAME")}
 	c.flags(cmd, certificateDays)
+	c.ifMissingFlag(cmd)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		if err := certs.CheckName(p.kind, args[0]); err != nil {
 			return exit.Usagef("%w", err)

@@ -2,6 +2,7 @@ package auth
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -65,17 +66,7 @@ func Command(env *cli.Env) *cobra.Command {
 including resetting a lost password.`,
 		Example: "  paxosctl user add root\n  paxosctl user grant-role root root\n  paxosctl auth enable\n  " +
 			"paxosctl auth status",
-	}, changeCommand(env,
-		&cobra.Command{Use: "enable", Short: "Requires every request to come from a user with permission.",
-			Args: cli.ExactArgs(), Example: "  paxosctl auth enable"},
-		"users are enabled", func(ctx context.Context, p *cli.Cluster, _ []string) (client.UsersChanged, error) {
-			changed, err := p.EnableAuth(ctx)
-			if err == nil && !p.Secure && p.Kube == nil {
-				env.Tell("the nodes run without TLS: anyone who reaches their ports can read passwords and " +
-					"impersonate a node")
-			}
-			return changed, err
-		}), changeCommand(env,
+	}, authEnable(env), changeCommand(env,
 		&cobra.Command{Use: "disable", Short: "Lets everybody do everything.", Args: cli.ExactArgs(),
 			Long: "Users and roles are kept.", Example: "  paxosctl auth disable"},
 		"users are disabled: everybody may do everything",
@@ -92,6 +83,48 @@ including resetting a lost password.`,
 				row(s.Enabled, human.Dash(s.User), human.Dash(strings.Join(s.Roles, ",")))
 			}, err
 		}))
+}
+
+func authEnable(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "enable", Short: "Requires every request to come from a user with permission.",
+		Args: cli.ExactArgs(), Example: "  paxosctl auth enable"}
+	withRoot := cmd.Flags().Bool("add-root", false,
+		"unless users are enabled, first make root a user with the role root and no password; needs TLS")
+	return changeCommand(env, cmd, "users are enabled",
+		func(ctx context.Context, p *cli.Cluster, _ []string) (changed client.UsersChanged, err error) {
+			plain := !p.Secure && p.Kube == nil
+			if *withRoot && plain {
+				return changed, exit.Errorf(exit.Usage, "without TLS, run paxosctl user add root, which sets one",
+					"--add-root needs TLS, because root gets no password")
+			}
+			if *withRoot {
+				if err := addRoot(ctx, env, p); err != nil {
+					return changed, err
+				}
+			}
+			if changed, err = p.EnableAuth(ctx); err == nil && plain {
+				env.Tell("the nodes run without TLS: anyone who reaches their ports can read passwords and " +
+					"impersonate a node")
+			}
+			return changed, err
+		})
+}
+
+// addRoot prepares the user root, unless users are enabled.
+func addRoot(ctx context.Context, env *cli.Env, p *cli.Cluster) error {
+	const root = "root"
+	status, err := p.Auth(ctx)
+	if err != nil || status.Enabled {
+		return err
+	}
+	if _, err = p.AddUser(ctx, root, ""); errors.Is(err, client.ErrConflict) {
+		env.Tell("removing root's password, which anybody could have set; check paxosctl user list for strangers")
+		_, err = p.SetPassword(ctx, root, "")
+	}
+	if err == nil {
+		_, err = p.GrantRole(ctx, root, root)
+	}
+	return err
 }
 
 func User(env *cli.Env) *cobra.Command {

@@ -2,12 +2,14 @@ package inspect
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/diagnose"
+	"paxos/internal/human"
 	"paxos/internal/kube"
 	"paxos/internal/local"
 	"paxos/paxos"
@@ -21,6 +23,7 @@ commands that would restore service. Exit code 5: writes are not possible, or Ku
 is unreachable. Exit code 2: the API server denies access to the nodes.`,
 		Example: "  paxosctl explain\n  paxosctl explain -o json | jq -r .writes.sentence\n  paxosctl explain --context kind-paxos",
 	}
+	canStop := cmd.Flags().String("can-stop", "", "also exit with 5 if the quorum needs this machine or acceptor")
 	env.ProposersFlag(cmd)
 	env.AcceptorsFlag(cmd)
 	env.RemoteFlags(cmd)
@@ -50,9 +53,25 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 		if !e.Writes.Possible {
 			return exit.Errorf(exit.Unavailable, e.FirstCommand(), "writes: %s", e.Writes.Sentence)
 		}
+		if cmd.Flags().Changed("can-stop") {
+			return checkCanStop(e, *canStop)
+		}
 		return nil
 	}
 	return cmd
+}
+
+// checkCanStop returns an error unless a quorum is left without the acceptor of that name, or of that machine.
+func checkCanStop(e diagnose.Explanation, name string) error {
+	isNamed := func(id paxos.NodeID) bool { return string(id) == name || id == paxos.NodeOf(name, paxos.AcceptorRole) }
+	isLost := func(n diagnose.Node) bool { return isNamed(n.ID) && n.Why != "" && !n.SeenBy[e.Leader].Answering }
+	switch {
+	case !slices.ContainsFunc(e.Quorum.Configured, isNamed):
+		return exit.Usagef("--can-stop: %q has none of the acceptors %s", name, human.List(e.Quorum.Configured))
+	case e.Quorum.Tolerated > 0, slices.ContainsFunc(e.Acceptors, isLost):
+		return nil
+	}
+	return exit.Errorf(exit.Unavailable, "first bring the other acceptors back", "the quorum needs %s", name)
 }
 
 // processState returns why a node's process does not run, or "".

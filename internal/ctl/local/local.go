@@ -24,7 +24,7 @@ func Command(dir *cli.LocalDir) *cobra.Command {
 		Short: "Runs a cluster of ten processes on this machine.",
 		Long: `On 127.0.0.1, proposer1 to proposer3 listen at ports 3001 to 3003, acceptor1 to acceptor3 at 4001 to
 4003, learner1 and learner2 at 5001 and 5002, client1 and client2 at 6001 and 6002. Data and logs
-stay in --data DIR.
+stay in --data DIR. "local up --machines 3" runs three processes instead, each with all four roles.
 
 client1 serves etcd's API at port 2379 and Consul's at 8500, client2 at 22379 and 18500, client3 at
 22380 and 18501, and so on. If such a port is taken, the node runs without that API.`,

@@ -1,0 +1,203 @@
+package auth
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/gossip"
+	"paxos/internal/certs"
+	"paxos/internal/config"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/human"
+	"paxos/internal/newfile"
+)
+
+const (
+	gossipName   = "gossip"
+	operatorName = "admin"
+	// The packages read a machine's files from installedDir, as a member of installedGroup.
+	installedDir   = "/etc/paxos"
+	installedGroup = "paxos"
+)
+
+// clusterCmd is "certs cluster".
+type clusterCmd struct {
+	certsCmd
+	first, added []string // machines, as NAME=HOST
+	hosts        []string
+}
+
+func certsCluster(pr *cli.Printer) *cobra.Command {
+	c := &clusterCmd{certsCmd: certsCmd{Printer: pr, ifMissing: true}}
+	cmd := &cobra.Command{
+		Use: "cluster NAME=HOST...", Short: "Makes all keys, certificates and settings that a list of machines needs.",
+		Long: `It makes an authority, a gossip key, and certificates for each machine and for the operator admin, and
+keeps those that exist. NAME.tar has a machine's files and settings: unpack it in /etc/paxos there.
+operator.env points paxosctl at the cluster. After "certs renew", run this command again to update the
+archives.`,
+		Example: "  paxosctl certs cluster m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3",
+	}
+	c.flags(cmd, certificateDays)
+	c.clusterFlag(cmd, `the cluster's name (default: the authority's, or "`+certs.DefaultCluster+`")`)
+	cmd.Flags().StringSliceVar(&c.hosts, "host", nil, "further names and addresses of all machines, comma separated")
+	cmd.Flags().StringSliceVar(&c.added, "added", nil, "machines that join the cluster later, as NAME=HOST")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if c.first, c.added = splitMachines(args), splitMachines(c.added); len(c.first) == 0 {
+			return exit.Usagef("%s: which machines?", cmd.CommandPath())
+		}
+		return c.withHint(c.run())
+	}
+	return cmd
+}
+
+func (c *clusterCmd) run() (err error) {
+	entries, d := slices.Concat(c.first, c.added), c.directory()
+	isNew := d.CheckMissing("ca") == nil
+	if isNew && len(c.added) == 0 { // a machine that joins needs the cluster's own authority
+		c.cluster = cmp.Or(c.cluster, certs.DefaultCluster)
+	} else if c.cluster, err = c.clusterOf(); err != nil {
+		return err
+	}
+	endpoints, listErr := config.Endpoints(entries)
+	operator, nameErr := certs.ForOperator(c.cluster, operatorName)
+	if err := cmp.Or(listErr, certs.CheckName("cluster", c.cluster), nameErr); err != nil {
+		return exit.Usagef("%w", err)
+	}
+	names, templates, err := machineTemplates(c.cluster, entries, c.hosts)
+	if _, daysErr := c.validity(); err != nil || daysErr != nil {
+		return cmp.Or(err, daysErr)
+	}
+	if err := c.checkKept(names, templates); err != nil {
+		return err
+	}
+	if isNew {
+		if _, err := d.Init(c.cluster, authorityDays*day); err != nil {
+			return err
+		}
+	}
+	if _, err = os.Lstat(d.Key(gossipName)); errors.Is(err, fs.ErrNotExist) {
+		err = newfile.Write(d.Key(gossipName), []byte(gossip.NewKey()), 0o600)
+	}
+	if err != nil {
+		return err
+	}
+	if err := c.issue(append(names, personFile("operator", operatorName)), append(templates, operator)); err != nil {
+		return err
+	}
+	for _, entry := range entries {
+		err = cmp.Or(err, c.writeArchive(entry))
+	}
+	if err = cmp.Or(err, c.writeOperatorEnv(endpoints)); err == nil {
+		c.Note("\nKeep %s safe: its keys allow everything\nNext: unpack NAME.tar in %s on each machine, and "+
+			"start the service paxos there", human.Cell(c.dir), installedDir)
+	}
+	return err
+}
+
+// checkKept refuses to keep a certificate that its machine could not use, or whose gossip key is elsewhere.
+func (c *clusterCmd) checkKept(names []string, templates []*x509.Certificate) error {
+	for i, name := range names {
+		path := c.directory().Certificate(name)
+		kept, err := certs.Read(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		} else if err != nil {
+			return err
+		}
+		if _, err := os.Stat(c.directory().Key(gossipName)); err != nil {
+			return exit.Errorf(exit.Conflict, "nothing was changed; copy the machines' gossip key there",
+				"%s exists, but %s does not", human.Cell(path), human.Cell(c.directory().Key(gossipName)))
+		}
+		if err := c.verify(kept[0], templates[i]); err != nil {
+			return exit.Errorf(exit.Conflict, "nothing was changed; move that file away to get a new certificate",
+				"%s exists, and cannot be used: %w", human.Cell(path), err)
+		}
+	}
+	return nil
+}
+
+// verify checks that a certificate is trusted today, for all hosts of the template.
+func (c *clusterCmd) verify(certificate, template *x509.Certificate) error {
+	_, trusted, err := c.directory().Authorities()
+	if err != nil {
+		return err
+	}
+	roots := x509.NewCertPool()
+	for _, authority := range trusted {
+		roots.AddCert(authority)
+	}
+	_, err = certificate.Verify(x509.VerifyOptions{Roots: roots})
+	for _, name := range template.DNSNames {
+		err = cmp.Or(err, certificate.VerifyHostname(name))
+	}
+	for _, ip := range template.IPAddresses {
+		err = cmp.Or(err, certificate.VerifyHostname(ip.String()))
+	}
+	return err
+}
+
+// writeArchive writes NAME.tar for the machine NAME=HOST.
+func (c *clusterCmd) writeArchive(entry string) (err error) {
+	name, address, _ := strings.Cut(entry, "=")
+	d, files := c.directory(), map[string][]byte{}
+	settings := map[string]string{"machine": name, "address": address, "machines": strings.Join(c.first, ","),
+		"cluster-name": c.cluster}
+	for flag, path := range map[string]string{"tls-ca": d.AuthorityFile(), "tls-cert": d.Certificate(name),
+		"tls-key": d.Key(name), "gossip-key-file": d.Key(gossipName)} {
+		settings[flag] = installedDir + "/" + filepath.Base(path)
+		if files[filepath.Base(path)], err = os.ReadFile(path); err != nil {
+			return err
+		}
+	}
+	files["machine.env"] = variables("", settings)
+	var archive bytes.Buffer
+	w := tar.NewWriter(&archive)
+	for _, file := range slices.Sorted(maps.Keys(files)) {
+		header := tar.Header{Name: file, Size: int64(len(files[file])), Mode: 0o640, Uname: "root",
+			Gname: installedGroup, ModTime: time.Now().Truncate(time.Second)}
+		if err := w.WriteHeader(&header); err != nil {
+			return err
+		}
+		if _, err := w.Write(files[file]); err != nil {
+			return err
+		}
+	}
+	if err := w.Close(); err != nil {
+		return err
+	}
+	return newfile.Write(filepath.Join(c.dir, name+".tar"), archive.Bytes(), 0o600)
+}
+
+func (c *clusterCmd) writeOperatorEnv(endpoints []string) error {
+	dir, err := filepath.Abs(c.dir)
+	if err != nil {
+		return err
+	}
+	d, name := certs.Directory(dir), personFile("operator", operatorName)
+	settings := map[string]string{"endpoints": strings.Join(endpoints, ","), "tls-ca": d.AuthorityFile(),
+		"tls-cert": d.Certificate(name), "tls-key": d.Key(name)}
+	return newfile.Write(filepath.Join(dir, "operator.env"), variables("export ", settings), 0o600)
+}
+
+// variables returns one line for each flag, which sets its environment variable in a shell or in systemd.
+func variables(prefix string, flags map[string]string) []byte {
+	text := []byte("# Written by paxosctl certs cluster.\n")
+	for _, flag := range slices.Sorted(maps.Keys(flags)) {
+		text = fmt.Appendf(text, "%s%s=%s\n", prefix, config.EnvName(flag), human.Quote(flags[flag]))
+	}
+	return text
+}

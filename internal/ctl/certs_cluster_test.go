@@ -1,0 +1,91 @@
+package ctl
+
+import (
+	"archive/tar"
+	"bytes"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"paxos/test/testutil"
+)
+
+func unpack(t *testing.T, path string) map[string]string {
+	t.Helper()
+	archive, err := os.ReadFile(path)
+	testutil.Must(t, err)
+	files, r := map[string]string{}, tar.NewReader(bytes.NewReader(archive))
+	for h, err := r.Next(); err != io.EOF; h, err = r.Next() {
+		content, readErr := io.ReadAll(r)
+		testutil.Must(t, err, readErr)
+		if files[h.Name] = string(content); h.Mode != 0o640 || h.Gname != "paxos" {
+			t.Errorf("%s has the mode %o and the group %q", h.Name, h.Mode, h.Gname)
+		}
+	}
+	return files
+}
+
+func wantCerts(t *testing.T, line string, code int, says string) {
+	t.Helper()
+	got := run(t.Context(), nil, strings.Fields("certs "+line)...)
+	if got.code != code || !strings.Contains(got.err, says) {
+		t.Fatalf("%s: want exit code %d and %q\n%v", line, code, says, got)
+	}
+}
+
+func TestCertsClusterMakesWhatIsMissingAndKeepsTheRest(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const list = "m1=10.0.0.1,m2=b.example.org:6002"
+	wantCerts(t, "cluster "+list+" --added m3=10.0.0.3", ExitNotFound, "there is no authority")
+	wantCerts(t, "cluster "+list, ExitOK, "Next: unpack")
+	first := unpack(t, "certs/m1.tar")
+	names := strings.Join(slices.Sorted(maps.Keys(first)), " ")
+	if names != "ca.crt gossip.key m1.crt m1.key machine.env" {
+		t.Errorf("m1 gets %s", names)
+	}
+	wantCerts(t, "cluster "+list+" --added m3=10.0.0.3", ExitOK, "")
+	added := unpack(t, "certs/m3.tar")
+	if !maps.Equal(first, unpack(t, "certs/m1.tar")) || added["gossip.key"] != first["gossip.key"] {
+		t.Error("the second run has replaced a key, a certificate or a setting")
+	}
+	operator, err := os.ReadFile("certs/operator.env")
+	testutil.Must(t, err)
+	for _, line := range []string{"PAXOS_MACHINES=" + list, "PAXOS_ADDRESS=10.0.0.3", "PAXOS_TLS_KEY=/etc/paxos/m3.key",
+		"export PAXOS_ENDPOINTS=10.0.0.1:6001,b.example.org:6002,10.0.0.3:6001"} {
+		if all := added["machine.env"] + string(operator); !strings.Contains(all, line+"\n") {
+			t.Errorf("%s is missing:\n%s", line, all)
+		}
+	}
+	wantCerts(t, "cluster m1=10.0.0.9", ExitConflict, "not 10.0.0.9")
+	wantCerts(t, "machine m1", ExitConflict, "already exists")
+	wantCerts(t, "machine m1 --if-missing", ExitOK, "")
+	wantCerts(t, "renew", ExitOK, "")
+	wantCerts(t, "cluster "+list, ExitOK, "")
+	if unpack(t, "certs/m1.tar")["m1.crt"] == first["m1.crt"] {
+		t.Error("the archive lacks the renewed certificate")
+	}
+	testutil.Must(t, os.Remove("certs/gossip.key"))
+	wantCerts(t, "cluster "+list, ExitConflict, "copy the machines' gossip key")
+}
+
+func TestCertsClusterWritesNothingForABadList(t *testing.T) {
+	t.Chdir(t.TempDir())
+	for list, says := range map[string]string{
+		"":              "which machines?",
+		"m1":            "is not NAME=HOST",
+		"m1=a,m2=a":     "the same address",
+		"m1=a m1=b":     "named twice",
+		"ca=a":          "cannot be named ca",
+		"gossip=a":      "cannot be named gossip",
+		"m1=a --days 0": "--days 0",
+		"m1=0.0.0.0":    "others cannot connect",
+	} {
+		wantCerts(t, "cluster "+list, ExitUsage, says)
+		if _, err := os.Stat("certs"); err == nil {
+			t.Fatalf("%q has made the directory", list)
+		}
+	}
+}
