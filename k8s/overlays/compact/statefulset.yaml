@@ -116,8 +116,10 @@ spec:
           app.kubernetes.io/name: paxos
           app.kubernetes.io/part-of: paxos
           role: machine
+        annotations:
+          paxos/machines: "3"
       spec:
         accessModes: [ReadWriteOnce]
         resources:
           # Three snapshots of the largest state, and the journal.
-          requests: {storage: 4Gi}
+          requests: {storage: 5Gi}

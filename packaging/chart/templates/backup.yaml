@@ -1,0 +1,59 @@
+{{- /* k8s/components/backup explains these fields. */}}
+{{- with .Values.backup }}
+{{- if .enabled }}
+{{- $to := "/backups/paxos" }}
+{{- $pod := dict "mountPath" "/backups" "volume" (dict "persistentVolumeClaim" (dict "claimName" "backups")) }}
+{{- if .bucketSecret }}
+  {{- $to = "$(BACKUP_TO)" }}
+  {{- $pod = dict "mountPath" "/tmp" "volume" (dict "emptyDir" (dict "sizeLimit" .storage.size)) "secret" .bucketSecret }}
+{{- end }}
+{{- $_ := set $pod "root" $ }}
+{{- $_ = set $pod "commands" (list (list "backup" "--to" $to "--keep" (int .keep | toString))) }}
+apiVersion: batch/v1
+kind: CronJob
+metadata:
+  name: backup
+  labels: { {{- include "paxos.toolLabels" . }}}
+spec:
+  schedule: {{ quote .schedule }}
+  concurrencyPolicy: Forbid
+  startingDeadlineSeconds: 1200
+  successfulJobsHistoryLimit: 1
+  failedJobsHistoryLimit: 3
+  jobTemplate:
+    spec:
+      backoffLimit: 3
+      podFailurePolicy:
+        rules: [{action: FailJob, onExitCodes: {operator: In, values: [1]}}]
+      activeDeadlineSeconds: 3300
+      template:
+        metadata:
+          labels: { {{- include "paxos.toolLabels" . }}}
+        spec:
+          {{- include "paxos.toolPod" $pod | nindent 10 }}
+{{- if not .bucketSecret }}
+---
+apiVersion: v1
+kind: PersistentVolumeClaim
+metadata:
+  name: backups
+  labels: { {{- include "paxos.toolLabels" . }}}
+  annotations: {helm.sh/resource-policy: keep}
+spec:
+  {{- include "paxos.claim" .storage | nindent 2 }}
+{{- if ne (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace "backups" | dig "status" "phase" "") "Bound" }}
+---
+# Many volumes are made only for their first pod. Without this one, "helm --wait" would wait for the first backup.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: bind-backups-{{ $.Release.Revision }}
+  labels: { {{- include "paxos.toolLabels" . }}}
+spec:
+  template:
+    spec:
+      {{- include "paxos.toolPod" (set $pod "commands" (list (list "help"))) | nindent 6 }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,26 @@
+{{- /* The defaults are those of k8s/base/config.yaml. */}}
+{{- $data := omit (.Files.Get "files/config.yaml" | fromYaml).data "PAXOS_ACCEPTORS" "PAXOS_LEARNERS" }}
+{{- $machines := list }}
+{{- range $i := until (int .Values.machines) }}
+  {{- $machines = append $machines (printf "m-%d=m-%[1]d.paxos-gossip:6000" (add1 $i)) }}
+{{- end }}
+{{- $scheme := ternary "https" "http" .Values.tls.enabled }}
+{{- $_ := set $data "PAXOS_MACHINES" (join "," $machines) }}
+{{- $_ = set $data "PAXOS_HEARTBEAT" "100ms" }}
+{{- $_ = set $data "PAXOS_ETCD_ADVERTISE" (printf "%s://etcd.%s.svc:%v" $scheme .Release.Namespace .Values.etcd.port) }}
+{{- if .Values.tls.enabled }}
+  {{- /* Each pod overrides the certificate with its own. paxosctl reads here that the cluster has TLS. */}}
+  {{- $_ = set $data "PAXOS_TLS_CERT" "/etc/paxos/tls/POD.crt" }}
+  {{- $_ = set $data "PAXOS_TLS_CA" "/etc/paxos/ca/ca.crt" }}
+  {{- $_ = set $data "PAXOS_TLS_REQUIRE" .Values.tls.require }}
+{{- end }}
+{{- range $name, $value := .Values.settings }}
+  {{- $_ = set $data $name $value }}
+{{- end }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: paxos-config
+  labels: { {{- include "paxos.labels" . }}}
+data:
+  {{- toYaml $data | nindent 2 }}

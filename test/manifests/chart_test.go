@@ -1,0 +1,123 @@
+package manifests
+
+import (
+	"bytes"
+	"fmt"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"github.com/google/go-cmp/cmp/cmpopts"
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+)
+
+// helmTemplate renders the chart with the values of --set, and decodes it strictly.
+func helmTemplate(values string) (*rendered, error) {
+	cmd := exec.Command("helm", "template", "paxos", repository+"/packaging/chart", "-n", namespace, "--set", values)
+	var stderr bytes.Buffer
+	cmd.Stderr = &stderr
+	text, err := cmd.Output()
+	if err != nil {
+		return nil, fmt.Errorf("%w: %s", err, &stderr)
+	}
+	r := &rendered{}
+	for document := range bytes.SplitSeq(text, []byte("\n---\n")) {
+		object, err := decode(document)
+		if err != nil {
+			return nil, fmt.Errorf("%w in\n%s", err, document)
+		}
+		object.(metav1.Object).SetNamespace(namespace)
+		r.objects = append(r.objects, object)
+	}
+	return r, nil
+}
+
+func chart(t *testing.T, values string) *rendered {
+	t.Helper()
+	r, err := helmTemplate(values)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return r
+}
+
+// copiesByName returns copies of the objects by "KIND NAME".
+func copiesByName(r *rendered, except ...string) map[string]runtime.Object {
+	all := map[string]runtime.Object{}
+	for _, o := range r.objects {
+		name := o.GetObjectKind().GroupVersionKind().Kind + " " + o.(metav1.Object).GetName()
+		if !slices.Contains(except, name) {
+			all[name] = o.DeepCopyObject()
+		}
+	}
+	return all
+}
+
+func TestChartEqualsTheCompactOverlay(t *testing.T) {
+	// The chart may share its namespace with other programs, and it does the work of the scripts.
+	want := copiesByName(rendering(t, compact), "Namespace paxos", "NetworkPolicy default-deny")
+	got := copiesByName(chart(t, ""), "Secret paxos-gossip-key",
+		"Job paxos-post-install", "Job paxos-pre-rollback", "Pod paxos-test", "NetworkPolicy paxosctl")
+	delete(got["StatefulSet m"].(*appsv1.StatefulSet).Spec.Template.Annotations, "paxos/settings")
+	// The overlay always mounts the certificate that the deploy script may make.
+	diff := cmp.Diff(want, got, cmpopts.EquateEmpty(),
+		cmpopts.IgnoreSliceElements(func(v corev1.Volume) bool { return v.Name == "tls" }),
+		cmpopts.IgnoreSliceElements(func(m corev1.VolumeMount) bool { return m.Name == "tls" }))
+	if diff != "" {
+		t.Errorf("-overlay +chart:\n%s", diff)
+	}
+}
+
+func TestChartOfFiveMachinesKeepsAQuorumOfThree(t *testing.T) {
+	r := chart(t, "machines=5,etcd.enabled=true,consul.enabled=true,settings.PAXOS_LOG_LEVEL=debug")
+	set := of[*appsv1.StatefulSet](r)[0]
+	s := machineIn(t, r, set.Spec.Template.Spec.Containers[0], "m-5").Common
+	if *set.Spec.Replicas != 5 || len(s.Acceptors) != 5 || s.LogLevel != "debug" || s.ConsulListen == "" {
+		t.Errorf("%d pods have the settings %+v", *set.Spec.Replicas, s)
+	}
+	if budget := of[*policyv1.PodDisruptionBudget](r)[0]; budget.Spec.MinAvailable.IntVal != 3 {
+		t.Errorf("the budget is %v", budget.Spec.MinAvailable)
+	}
+}
+
+func TestChartsPodsAreRestrictedAndLackTheAuthoritysKey(t *testing.T) {
+	const all = "tls.enabled=true,users.enabled=true,etcd.enabled=true,backup.enabled=true,monitoring.enabled=true"
+	for _, values := range []string{all, all + ",backup.bucketSecret=bucket"} {
+		r := chart(t, values)
+		pods := []corev1.PodTemplateSpec{of[*appsv1.StatefulSet](r)[0].Spec.Template,
+			of[*batchv1.CronJob](r)[0].Spec.JobTemplate.Spec.Template, {Spec: of[*corev1.Pod](r)[0].Spec}}
+		for _, job := range of[*batchv1.Job](r) {
+			pods = append(pods, job.Spec.Template)
+		}
+		for _, pod := range pods {
+			c := pod.Spec.Containers[0]
+			if why := refused(&pod); why != nil {
+				t.Errorf("the restricted profile refuses %s: %v", c.Name, why)
+			}
+			if slices.ContainsFunc(c.VolumeMounts, func(m corev1.VolumeMount) bool { return m.Name == "authority" }) {
+				t.Errorf("%s can read the authority's key", c.Name)
+			}
+		}
+	}
+}
+
+func TestChartRefusesWrongValues(t *testing.T) {
+	for values, says := range map[string]string{
+		"machines=4":                  "machines",
+		"replicas=3":                  "replicas",
+		"storage.size=much":           "size",
+		"users.enabled=true":          "needs tls.enabled",
+		"settings.PAXOS_MACHINES=a=b": "is set by the chart",
+	} {
+		if _, err := helmTemplate(values); err == nil || !strings.Contains(err.Error(), says) {
+			t.Errorf("%s: want an error with %q, got %v", values, says, err)
+		}
+	}
+}
