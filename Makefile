@@ -1,5 +1,5 @@
 # An index of verbs; each is one line that you could type yourself.
-.PHONY: help up down test test-full race etcd foreign manifests e2e check fuzz long secure scenes bin
+.PHONY: help up down test test-full race etcd foreign manifests packaging e2e check fuzz long secure scenes bin
 
 FULL = go test -tags full
 
@@ -27,12 +27,15 @@ etcd: ## thousands of random sequences of operations against etcd itself
 foreign: ## programs and tests written for etcd and Consul, and for Kubernetes' storage
 	cd test/foreign && go test -count=1 -v -timeout 90m .
 
-manifests: ## render, decode and judge what k8s/ says
+manifests: ## render, decode and judge what k8s/ and the chart say; needs Helm
 	cd test/manifests && go test -count=1 -v ./...
 
-e2e: ## every drill on a kind cluster of its own, with Docker, kubectl, npm and Chromium
+packaging: ## build the last commit as a release, twice, and install it; needs lintian and rpm
+	cd packaging && $(FULL) -count=1 -v -timeout 60m .
+
+e2e: ## every drill on a kind cluster of its own, with Docker, kubectl, Helm, npm and Chromium
 	npm ci --prefix internal/ui --silent --ignore-scripts
-	E2E=1 $(FULL) -count=1 -v -timeout 75m ./test/e2e
+	E2E=1 $(FULL) -count=1 -v -timeout 100m ./test/e2e
 
 long: ## the long forms of the tests with real processes
 	PAXOS_LONG=1 $(FULL) -v -count=1 -timeout 30m ./test/integration ./test/release

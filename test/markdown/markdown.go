@@ -98,3 +98,13 @@ func commands(lines []string) []string {
 	}
 	return list
 }
+
+// CommandsUnder returns the commands between a heading of a page and the next heading.
+func CommandsUnder(page, heading string) (commands []string) {
+	_, section, _ := strings.Cut(page, "# "+heading+"\n")
+	section, _, _ = strings.Cut(section, "\n##")
+	for _, b := range Blocks(strings.Split(section, "\n")) {
+		commands = append(commands, b.Commands...)
+	}
+	return commands
+}

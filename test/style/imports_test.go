@@ -68,6 +68,7 @@ var tiers = [][]string{
 	{"test/etcd"},                           // a module of its own: nothing may import it, and it may know etcd
 	{"test/foreign/memory", "test/foreign"}, // the same, for the tests of others
 	{"test/manifests"},                      // the same, for what reads manifests and rules
+	{"packaging"},                           // the same, for the tools of a release
 }
 
 // pure are the protocol's rooms: same input, same output.
@@ -97,7 +98,7 @@ var owners = map[string][]string{
 	"github.com/sirupsen/logrus": {"internal/logging", "internal/transport", "internal/httpbase", "internal/rest",
 		"internal/rest/httpio", "internal/rest/reads", "internal/rest/writes", "internal/service"},
 	"github.com/prometheus/":     {"internal/metrics", "test/manifests"},
-	"github.com/spf13/cobra":     append([]string{"internal/service", "cmd/paxosctl"}, commandLine...),
+	"github.com/spf13/cobra":     append([]string{"internal/service", "cmd/paxosctl", "packaging"}, commandLine...),
 	"github.com/tidwall/btree":   {"kv"},
 	"github.com/hanwen/go-fuse/": {"test/chaos/lossfs"},
 	"github.com/minio/":          {"internal/backups", "test/seaweed"},
@@ -194,8 +195,7 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 	// Backups are no node's data either, and may lie on any file system. Nor are certificates:
 	// paxosctl makes them, and nodes only read them. The audit log is never read.
 	allowed := append(proof, "internal/wal", "internal/local", "internal/backups", "internal/newfile",
-		"internal/certs",
-		"internal/auditlog",
+		"internal/certs", "internal/auditlog", "packaging",
 		"internal/edge/etcd") // makes a snapshot for etcd in a temporary file
 	allowed = append(allowed, commandLine...)
 	for _, s := range sources(t) {

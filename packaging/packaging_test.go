@@ -1,0 +1,97 @@
+package main
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/fstest"
+
+	"golang.org/x/mod/module"
+
+	"paxos/test/testutil"
+)
+
+const (
+	script     = "../scripts/release.sh"
+	moduleName = "example.org/team/paxos"
+)
+
+// shell runs commands that must succeed, and returns what they print.
+func shell(t *testing.T, dir, commands string, env ...string) string {
+	t.Helper()
+	cmd := exec.Command("bash", "-e", "-o", "pipefail", "-c", commands)
+	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), env...)
+	out, err := cmd.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s: %v\n%s", commands, err, out)
+	}
+	return string(out)
+}
+
+func wantAll(t *testing.T, text string, parts ...string) {
+	t.Helper()
+	for _, part := range parts {
+		if !strings.Contains(text, part) {
+			t.Errorf("%q is missing in:\n%.3000s", part, text)
+		}
+	}
+}
+
+func TestWriteDescribesTheProgramsTheSameEveryTime(t *testing.T) {
+	t.Setenv("SOURCE_DATE_EPOCH", "1000000000")
+	self, err := os.Executable()
+	first, second := t.TempDir(), t.TempDir()
+	testutil.Must(t, err, write(first, "1.2.3", []string{self}), write(second, "1.2.3", []string{self, self}))
+	shell(t, first, `diff -r . "$OTHER"`, "OTHER="+second)
+	for file, parts := range map[string][]string{
+		"man/paxosctl-certs-cluster.1": {"Sep 2001", "paxos 1.2.3", "--added"},
+		"man/paxos-node.1":             {"--machines", "PAXOS_REQUEST_TIMEOUT"},
+		"completions/paxosctl.bash":    {"__start_paxosctl"},
+		"sbom.cdx.json":                {"pkg:golang/stdlib@1.", "pkg:golang/github.com/gin-gonic/gin@v"},
+		"THIRD-PARTY-LICENCES":         {"github.com/hashicorp/memberlist@", "Mozilla Public License"},
+		"ca-certificates.crt":          {"BEGIN CERTIFICATE"},
+	} {
+		wantAll(t, shell(t, first, "cat "+file), parts...)
+	}
+}
+
+func TestModuleWithoutALicenceIsRefused(t *testing.T) {
+	source := fstest.MapFS{"license.go": {}, "testdata/LICENSE": {}}
+	if text, err := licencesIn(source, module.Version{Path: "a"}); err == nil {
+		t.Errorf("found %s", text)
+	}
+}
+
+func TestReleaseRefusesWrongArguments(t *testing.T) {
+	for line, says := range map[string]string{
+		"":                            "is not a version",
+		"1.2":                         "is not a version",
+		"1.2.3 --out":                 "needs a value",
+		"1.2.3 --out=.":               "not an empty directory",
+		"1.2.3 --platforms plan9/386": "is not one of",
+		"1.2.3 --image a:1":           "without a tag",
+		"--module paxos":              "is not HOST/PATH",
+		"--module a.org/b#c":          "is not HOST/PATH",
+	} {
+		cmd := exec.Command(script, strings.Fields(line)...)
+		if out, _ := cmd.CombinedOutput(); cmd.ProcessState.ExitCode() != 2 || !strings.Contains(string(out), says) {
+			t.Errorf("%q: want exit code 2 and %q, got %v: %s", line, says, cmd.ProcessState, out)
+		}
+	}
+}
+
+func renamedTree(t *testing.T) string {
+	t.Helper()
+	tree := filepath.Join(t.TempDir(), "tree")
+	shell(t, ".", script+` --out "$OUT" --module `+moduleName, "OUT="+tree)
+	return tree
+}
+
+func TestRenamedTreeFindsAllItsImports(t *testing.T) {
+	tree := renamedTree(t)
+	wantAll(t, shell(t, tree, "go list -deps -test -tags full ./...; go -C packaging list -deps .; cat Dockerfile"),
+		moduleName+"/client\n", moduleName+"/packaging\n", "-X "+moduleName+"/internal/service")
+}
