@@ -101,6 +101,11 @@ func (w *world) load(image string) {
 	w.t.Helper()
 	archive := filepath.Join(w.t.TempDir(), "image.tar")
 	w.do(scriptLimit, "docker", "save", "--output", archive, image)
+	w.loadArchive(archive)
+}
+
+func (w *world) loadArchive(archive string) {
+	w.t.Helper()
 	nodes, err := kind().ListInternalNodes(name)
 	w.must(err)
 	for _, n := range nodes {

@@ -6,13 +6,14 @@
 //	make e2e
 //
 // runs all drills in their order, on a kind cluster of their own, paxos-e2e, with a kubeconfig of their own. It takes
-// about 40 minutes on two cores. Without E2E=1 nothing runs. One drill makes the cluster and deploys if it finds none:
+// about an hour on two cores. Without E2E=1 nothing runs. One drill makes the cluster and deploys if it finds none:
 //
-//	E2E=1 go test -tags full -v -timeout 75m -run TestOnKubernetes/leader ./test/e2e
+//	E2E=1 go test -tags full -v -timeout 100m -run TestOnKubernetes/leader ./test/e2e
 //
 // A drill that no longer fits into the timeout is skipped, and says so.
 //
 //	KIND_NODE_IMAGE=…  the node image, instead of kind's default
+//	PAXOS_E2E_DEBIAN=… an image of Debian with systemd-sysv and curl, instead of debian:bookworm-local
 //	PAXOS_E2E_KEEP=1   leaves the cluster there at the end
 //	PAXOS_E2E_LOGS=…   where logs are collected after a failure; else in the temporary directory
 //

@@ -49,6 +49,8 @@ var drills = []struct {
 	{"last release", lastRelease, true, 7 * time.Minute},
 	{"to TLS", toTLS, true, 4 * time.Minute},
 	{"machines", machines, true, 9 * time.Minute},
+	{"chart", chart, true, 8 * time.Minute},
+	{"packages", packages, true, 5 * time.Minute},
 	{"handbook", handbook, true, 5 * time.Minute},
 	{"overlays", overlays, true, time.Minute},
 	{"deleted", deleted, true, 10 * time.Second},
@@ -61,7 +63,7 @@ func TestOnKubernetes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &world{api: api}
+	w := &world{api: api, releases: t.TempDir()}
 	w.forget()
 	t.Cleanup(func() {
 		w.t = t
@@ -79,7 +81,7 @@ func TestOnKubernetes(t *testing.T) {
 			w.t = t
 			// To be ended in the middle would leave the cluster, and tell nothing.
 			if end, limited := t.Deadline(); limited && time.Until(end) < d.needs {
-				t.Skipf("%v are left, and it needs %v: make e2e allows 75m",
+				t.Skipf("%v are left, and it needs %v: make e2e allows 100m",
 					time.Until(end).Round(time.Second), d.needs)
 			}
 			t.Cleanup(func() {

@@ -55,6 +55,9 @@ func prepare() error {
 			return fmt.Errorf("%s is needed and was not found (scripts/setup-kubernetes-wsl.sh installs it)", tool)
 		}
 	}
+	if _, err := exec.LookPath("helm"); err != nil {
+		return fmt.Errorf("the drill of the chart needs Helm: %w", err)
+	}
 	if out, err := exec.Command("docker", "info").CombinedOutput(); err != nil {
 		return fmt.Errorf("E2E=1 is set, and no Docker engine answers: %w\n%s", err, out)
 	}

@@ -28,6 +28,8 @@ type world struct {
 	told *history.History
 	// scratch is a directory for the files that the handbook's lines make. It ends with that drill.
 	scratch string
+	// releases is a directory for the releases that drills build.
+	releases string
 }
 
 func (w *world) must(err error) {

@@ -1,0 +1,86 @@
+//go:build full
+
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"runtime"
+	"time"
+)
+
+const (
+	helmInstall   = "helm install paxos paxos-1.0.0.tgz -n paxos"
+	helmUpgrade   = "helm upgrade paxos paxos-1.0.1.tgz -n paxos"
+	helmRollback  = "helm rollback paxos -n paxos --wait"
+	helmUninstall = "helm uninstall paxos -n paxos --cascade foreground --wait"
+)
+
+// chart: by the commands of installPage, Helm installs a cluster, upgrades it and rolls it back without a failed write,
+// and installs it again on its old volumes.
+func chart(w *world) {
+	w.nothing()
+	r := w.newReader()
+	for _, version := range pageVersions {
+		w.loadArchive(filepath.Join(r.dir, fmt.Sprintf("paxos_%s_image_%s.tar", version, runtime.GOARCH)))
+	}
+	r.follow("With Helm")
+	w.exposeClients()
+	l := w.write(4)
+	l.goesOn(20)
+	r.follow("Upgrade the chart")
+	r.enter(helmUpgrade + " --set settings.PAXOS_TICK=broken")
+	w.twoMachinesReady()
+	w.wantText(r.try(helmUpgrade), "only 2 of 3 machines are ready")
+	r.enter(helmRollback)
+	w.machinesReady(20 * time.Second)
+	l.end()
+	l.allAcknowledged()
+	w.judgeAt("m-1-learner", "m-3-learner")
+	w.wantText(w.kubectl("events", "--for", "pod/m-1"), "paxos:1.0.1")
+	w.wantText(w.kubectl("exec", "m-1", "--", "node", "--version"), "1.0.0")
+
+	w.wantText(r.follow("Restore into the chart"), "green")
+	w.kubectl("delete", "namespace", "restored", "--wait=false")
+	r.refusesUnsafeChanges()
+	r.installsAgain()
+	r.neverInitialisesOverData()
+	w.do(scriptLimit, "kubectl", "--context", kubectx, "delete", "namespace", namespace)
+	w.forget()
+}
+
+func (w *world) twoMachinesReady() {
+	w.t.Helper()
+	w.kubectl("wait", "--for=jsonpath={.status.readyReplicas}=2", "--timeout=55s", "statefulset/m")
+}
+
+func (r *reader) refusesUnsafeChanges() {
+	r.wantText(r.try(helmUpgrade+" --set machines=5"), "the cluster has 3 machines")
+	r.wantText(r.try(helmUpgrade+" --set tls.enabled=true"), "cannot change tls.enabled")
+	r.kubectl("patch", "statefulset", "m", "--patch", `{"spec":{"replicas":2,"ordinals":{"start":2}}}`)
+	r.kubectl("wait", "--for=delete", "pod/m-1")
+	r.wantText(r.try(helmRollback), "paxos-pre-rollback")
+	r.wantText(r.kubectl("logs", "job/paxos-pre-rollback"), "the quorum needs m-3")
+}
+
+func (r *reader) installsAgain() {
+	r.wantText(r.follow("Install again, with TLS and users"), "green")
+	// The machines of this upgrade get ready only if it keeps the keys.
+	r.enter(helmUpgrade + " --reset-then-reuse-values --wait --set etcd.enabled=true,consul.enabled=true")
+	r.wantText(r.enter("paxosctl auth status --kube"), "true")
+	const etcd = "/api/v1/namespaces/paxos/services/https:etcd:etcd/proxy"
+	r.wantText(r.kubectl("get", "--raw", etcd+"/version"), "etcdserver")
+	r.enter("helm test paxos -n paxos")
+	r.kubectl("create", "job", "--from=cronjob/backup", "backup-now")
+	r.kubectl("wait", "--for=condition=complete", "--timeout=55s", "job/backup-now")
+}
+
+// neverInitialisesOverData installs on one old volume and two empty ones, which would be a quorum.
+func (r *reader) neverInitialisesOverData() {
+	r.enter(helmUninstall)
+	r.kubectl("delete", "persistentvolumeclaim", "data-m-1", "data-m-2")
+	r.wantText(r.try(helmInstall+" --set machines=5"), "belongs to 3 machines")
+	r.wantText(r.try(helmInstall+" --timeout 40s"), "paxos-post-install")
+	r.t.Log(r.kubectl("logs", "-l", "job-name=paxos-post-install", "-c", "init", "--ignore-errors").stdout)
+	r.wantText(r.try("paxosctl explain --kube"), "paxosctl recover")
+}

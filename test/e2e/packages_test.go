@@ -1,0 +1,94 @@
+//go:build full
+
+package e2e
+
+import (
+	"cmp"
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"paxos/client"
+)
+
+var hosts = []string{"m1", "m2", "m3"}
+
+// overDocker stands in for ssh and scp, which the hosts lack.
+const overDocker = `ssh() { docker exec -i -w /root "` + name + `-${1#root@}" sh -c "${*:2}"; }
+scp() { docker cp -L "$1" "` + name + `-${2#root@}/root/"; }`
+
+// packages: by the commands of installPage, the .deb makes a cluster of three hosts with systemd. No write fails while
+// one of them is lost and replaced, and while all are upgraded.
+func packages(w *world) {
+	w.up() // for its network
+	r := w.newReader()
+	r.enter(overDocker)
+	var endpoints []string
+	for i, host := range hosts {
+		address := r.boot(host)
+		r.changes = append(r.changes, fmt.Sprint("10.0.0.", i+1), address.String())
+		endpoints = append(endpoints, fmt.Sprintf("https://%s:6001", address))
+	}
+	r.follow("Three machines in five commands")
+	w.t.Log(r.enter("set -o pipefail; ssh m1 systemd-analyze security --threshold=25 paxos | tail -n 1").stdout)
+	r.enter("ssh m1 'echo PAXOS_CONSUL_LISTEN=127.0.0.1:8500 >>/etc/paxos/paxos.env'")
+
+	api, err := client.New(endpoints,
+		client.WithTLSFiles(client.TLSFiles{Authorities: filepath.Join(r.dir, "certs", "ca.crt")}))
+	w.must(err)
+	users := &world{t: w.t, api: api}
+	users.forget()
+	l := users.write(4)
+	l.goesOn(20)
+	if address := r.boot("m3"); !strings.Contains(endpoints[2], address.String()+":") {
+		w.t.Fatalf("Docker gave the new m3 another address, %s", address)
+	}
+	w.wantText(r.try("paxosctl explain --can-stop m1"), "the quorum needs m1")
+	r.follow("Replace a lost machine")
+	r.follow("Upgrade the package")
+	l.goesOn(20)
+	l.end()
+	l.allAcknowledged()
+	for _, host := range hosts {
+		w.wantText(r.enter("ssh "+host+" '/proc/$(systemctl show -P MainPID paxos)/exe --version'"), "1.0.1")
+		w.wantText(r.enter("ssh "+host+" systemctl show -p NRestarts paxos"), "NRestarts=0") // by the watchdog
+	}
+	w.wantText(r.enter("ssh m1 'curl -s --cacert /etc/paxos/ca.crt https://127.0.0.1:8500/v1/kv/color?raw'"), "green")
+
+	r.enter("ssh m1 'apt-get purge -y paxos && ! pidof paxos-node && ls /var/lib/paxos/acceptor/* /etc/paxos/m1.key'")
+	r.enter("paxosctl put color blue") // needs the vote of the new m3
+	read := r.enter("paxosctl read --all").stdout
+	if stored := strings.Count(read, "e2e-"); stored != l.acknowledged() {
+		w.t.Errorf("%d values are stored, and %d were acknowledged", stored, l.acknowledged())
+	}
+}
+
+// boot starts a fresh host, in place of one with that name.
+func (r *reader) boot(host string) netip.Addr {
+	r.t.Helper()
+	container := name + "-" + host
+	remove := func() { r.run(kubectlLimit, "", "docker", "rm", "--force", "--volumes", container) }
+	remove()
+	r.t.Cleanup(func() {
+		if r.t.Failed() {
+			r.t.Log(r.run(kubectlLimit, "", "docker", "exec", container, "journalctl", "-n", "30").all())
+		}
+		remove()
+	})
+	// systemd needs the privileges of a kind node. Its default target would also set up consoles and the kernel.
+	r.do(kubectlLimit, "docker", "run", "--detach", "--name", container, "--hostname", host, "--network", "kind",
+		"--privileged", "--cgroupns=private", "--tmpfs", "/run", "--volume", "/var/lib", "--env", "container=docker",
+		cmp.Or(os.Getenv("PAXOS_E2E_DEBIAN"), "debian:bookworm-local"), "/sbin/init", "systemd.unit=basic.target",
+		"systemd.mask=systemd-sysctl.service", "systemd.mask=systemd-binfmt.service",
+		"systemd.mask=systemd-modules-load.service", "systemd.mask=timers.target")
+	r.within(10*time.Second, host+" has booted", func() bool {
+		return r.try("ssh "+host+" systemctl is-active basic.target").exit == 0
+	})
+	p := r.do(kubectlLimit, "docker", "inspect", "--format", "{{.NetworkSettings.Networks.kind.IPAddress}}", container)
+	address, err := netip.ParseAddr(strings.TrimSpace(p.stdout))
+	r.must(err)
+	return address
+}
