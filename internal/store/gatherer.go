@@ -25,6 +25,9 @@ type gatherer[T any] struct {
 	questions func(to []node.Question, list []T) []node.Question
 	// refuse answers a question that the loop did not take.
 	refuse func(node.Question, error)
+	// holdsAll holds any number of requests back while holdMost are unanswered. It is for reads: they arrive in
+	// batches of that size, and one query serves any number of them.
+	holdsAll bool
 
 	take  func() []node.Question // taken, made once
 	spare []T                    // the list of the last turn
@@ -46,8 +49,11 @@ func newGatherer[T any](n *Node, questions func([]node.Question, []T) []node.Que
 	return g
 }
 
-// shouldHold reports whether so many requests should wait for more, because more than these are unanswered.
+// shouldHold reports whether so many requests should wait for more.
 func (g *gatherer[T]) shouldHold(requests int) bool {
+	if g.holdsAll && g.unanswered >= holdMost {
+		return true
+	}
 	return g.unanswered >= holdFrom && requests < min(g.unanswered, holdMost)
 }
 

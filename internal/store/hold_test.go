@@ -170,3 +170,15 @@ func TestACommandThatTheLoopDoesNotTakeIsNotHeldWithPuts(t *testing.T) {
 		}
 	})
 }
+
+func TestFullBatchesOfReadsWaitForEachOtherButNotForARoundTrip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSlowBatcher(t, holdMost)
+		defer s.stop()
+		s.holdsAll = true
+		s.put(2 * holdMost)
+		s.want()
+		advanceClock(calls.Hold(holdMost))
+		s.want(2 * holdMost)
+	})
+}

@@ -35,6 +35,7 @@ type Reader struct {
 func NewReader(n *Node, l *learner.Learner, m *kv.Machine) *Reader {
 	r := &Reader{Node: n, Learner: l, Machine: m, Watches: &WatchLimit{Most: MostWatches}, LogTime: l.LogTime}
 	r.linearizable = newGatherer(n, r.appendQuestions, refuseLookups)
+	r.linearizable.holdsAll = true
 	n.Loop.AfterTurns(func() {
 		if users := m.Users(); users != r.users.Load() {
 			r.users.Store(users)
