@@ -54,7 +54,7 @@ func TestExplainSaysWhichAcceptorsCanStop(t *testing.T) {
 		explainScenes[scene].happen(h)
 		_, entry := h.start(func(_ int, address string) string { return address })
 		got := 0
-		for _, name := range []string{"acceptor1", "acceptor2", "acceptor3", "stranger"} {
+		for _, name := range []string{"acceptor1", "acceptor2", "acceptor3", "acceptor1,acceptor2", "stranger", ""} {
 			if run(t.Context(), nil, "explain", "--endpoints", entry, "--can-stop", name).code == ExitOK {
 				got++
 			}

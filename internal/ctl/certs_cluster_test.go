@@ -60,6 +60,7 @@ func TestCertsClusterMakesWhatIsMissingAndKeepsTheRest(t *testing.T) {
 		}
 	}
 	wantCerts(t, "cluster m1=10.0.0.9", ExitConflict, "not 10.0.0.9")
+	wantCerts(t, "cluster "+list+",m3=10.0.0.3", ExitConflict, "with --added")
 	wantCerts(t, "machine m1", ExitConflict, "already exists")
 	wantCerts(t, "machine m1 --if-missing", ExitOK, "")
 	wantCerts(t, "renew", ExitOK, "")

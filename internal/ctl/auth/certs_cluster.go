@@ -27,8 +27,10 @@ import (
 )
 
 const (
-	gossipName   = "gossip"
-	operatorName = "admin"
+	gossipName    = "gossip"
+	operatorName  = "admin"
+	firstFile     = "first-machines"
+	leastMachines = 3 // that tolerate a failure
 	// The packages read a machine's files from installedDir, as a member of installedGroup.
 	installedDir   = "/etc/paxos"
 	installedGroup = "paxos"
@@ -73,15 +75,18 @@ func (c *clusterCmd) run() (err error) {
 		return err
 	}
 	endpoints, listErr := config.Endpoints(entries)
+	if listErr != nil {
+		return exit.Usagef("the machines would refuse this list: %w", listErr)
+	}
 	operator, nameErr := certs.ForOperator(c.cluster, operatorName)
-	if err := cmp.Or(listErr, certs.CheckName("cluster", c.cluster), nameErr); err != nil {
+	if err := cmp.Or(certs.CheckName("cluster", c.cluster), nameErr); err != nil {
 		return exit.Usagef("%w", err)
 	}
 	names, templates, err := machineTemplates(c.cluster, entries, c.hosts)
 	if _, daysErr := c.validity(); err != nil || daysErr != nil {
 		return cmp.Or(err, daysErr)
 	}
-	if err := c.checkKept(names, templates); err != nil {
+	if err := cmp.Or(c.checkKept(names, templates), c.checkFirst()); err != nil {
 		return err
 	}
 	if isNew {
@@ -98,14 +103,47 @@ func (c *clusterCmd) run() (err error) {
 	if err := c.issue(append(names, personFile("operator", operatorName)), append(templates, operator)); err != nil {
 		return err
 	}
+	return c.writeSettings(entries, endpoints)
+}
+
+func (c *clusterCmd) writeSettings(entries, endpoints []string) error {
+	err := newfile.Write(filepath.Join(c.dir, firstFile), []byte(strings.Join(c.firstNames(), " ")+"\n"), 0o600)
 	for _, entry := range entries {
 		err = cmp.Or(err, c.writeArchive(entry))
 	}
-	if err = cmp.Or(err, c.writeOperatorEnv(endpoints)); err == nil {
-		c.Note("\nKeep %s safe: its keys allow everything\nNext: unpack NAME.tar in %s on each machine, and "+
-			"start the service paxos there", human.Cell(c.dir), installedDir)
+	if err = cmp.Or(err, c.writeOperatorEnv(endpoints)); err != nil {
+		return err
+	}
+	if len(entries) < leastMachines {
+		c.Note("\nFewer than %d machines tolerate no failure", leastMachines)
+	}
+	c.Note("\nKeep %s safe: its keys allow everything\nNext: unpack NAME.tar in %s on each machine, and start the "+
+		"service paxos there\nThen, for a new cluster: . %s && paxosctl init", human.Cell(c.dir), installedDir,
+		human.Quote(filepath.Join(c.dir, "operator.env")))
+	return nil
+}
+
+// checkFirst refuses other first machines than those of an earlier run. Their addresses may change.
+func (c *clusterCmd) checkFirst() error {
+	path := filepath.Join(c.dir, firstFile)
+	text, err := os.ReadFile(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if earlier := strings.Fields(string(text)); err == nil && !slices.Equal(earlier, c.firstNames()) {
+		return exit.Errorf(exit.Conflict, "nothing was changed; name further machines with --added, or use another "+
+			"--dir for another cluster", "%s says that the cluster began with %q", human.Cell(path), earlier)
 	}
 	return err
+}
+
+func (c *clusterCmd) firstNames() (names []string) {
+	for _, entry := range c.first {
+		name, _, _ := strings.Cut(entry, "=")
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return names
 }
 
 // checkKept refuses to keep a certificate that its machine could not use, or whose gossip key is elsewhere.

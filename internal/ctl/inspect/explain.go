@@ -3,6 +3,7 @@ package inspect
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -23,7 +24,8 @@ commands that would restore service. Exit code 5: writes are not possible, or Ku
 is unreachable. Exit code 2: the API server denies access to the nodes.`,
 		Example: "  paxosctl explain\n  paxosctl explain -o json | jq -r .writes.sentence\n  paxosctl explain --context kind-paxos",
 	}
-	canStop := cmd.Flags().String("can-stop", "", "also exit with 5 if the quorum needs this machine or acceptor")
+	canStop := cmd.Flags().StringSlice("can-stop", nil,
+		"also exit with 5 unless a quorum is left without these machines or acceptors")
 	env.ProposersFlag(cmd)
 	env.AcceptorsFlag(cmd)
 	env.RemoteFlags(cmd)
@@ -54,24 +56,40 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 			return exit.Errorf(exit.Unavailable, e.FirstCommand(), "writes: %s", e.Writes.Sentence)
 		}
 		if cmd.Flags().Changed("can-stop") {
-			return checkCanStop(e, *canStop)
+			return checkCanStop(env, e, *canStop)
 		}
 		return nil
 	}
 	return cmd
 }
 
-// checkCanStop returns an error unless a quorum is left without the acceptor of that name, or of that machine.
-func checkCanStop(e diagnose.Explanation, name string) error {
-	isNamed := func(id paxos.NodeID) bool { return string(id) == name || id == paxos.NodeOf(name, paxos.AcceptorRole) }
-	isLost := func(n diagnose.Node) bool { return isNamed(n.ID) && n.Why != "" && !n.SeenBy[e.Leader].Answering }
-	switch {
-	case !slices.ContainsFunc(e.Quorum.Configured, isNamed):
-		return exit.Usagef("--can-stop: %q has none of the acceptors %s", name, human.List(e.Quorum.Configured))
-	case e.Quorum.Tolerated > 0, slices.ContainsFunc(e.Acceptors, isLost):
-		return nil
+// checkCanStop returns an error unless a quorum is left without the acceptors of these names, or of these machines.
+func checkCanStop(env *cli.Env, e diagnose.Explanation, names []string) error {
+	if len(names) == 0 {
+		return exit.Usagef("--can-stop needs the name of a machine or an acceptor")
 	}
-	return exit.Errorf(exit.Unavailable, "first bring the other acceptors back", "the quorum needs %s", name)
+	voting := map[paxos.NodeID]bool{}
+	for _, name := range names {
+		id := paxos.NodeID(name)
+		if !slices.Contains(e.Quorum.Configured, id) {
+			id = paxos.NodeOf(name, paxos.AcceptorRole)
+		}
+		if !slices.Contains(e.Quorum.Configured, id) {
+			return exit.Usagef("--can-stop: %q is unknown; the acceptors are %s", name, human.List(e.Quorum.Configured))
+		}
+		isLost := func(n diagnose.Node) bool { return n.ID == id && n.Why != "" && !n.SeenBy[e.Leader].Answering }
+		if !slices.ContainsFunc(e.Acceptors, isLost) {
+			voting[id] = true
+		}
+	}
+	if len(voting) > e.Quorum.Tolerated {
+		return exit.Errorf(exit.Unavailable, "stop one at a time, and only while the others vote",
+			"the quorum needs %s", strings.Join(names, " or "))
+	}
+	if env.Format != "json" {
+		env.Note("a quorum is left without %s", strings.Join(names, " and "))
+	}
+	return nil
 }
 
 // processState returns why a node's process does not run, or "".
