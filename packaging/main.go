@@ -33,7 +33,7 @@ func write(dir, version string, programs []string) error {
 		return err
 	}
 	return errors.Join(
-		writeManuals(filepath.Join(dir, "man"), version),
+		writeManuals(filepath.Join(dir, "man", "man1"), version),
 		writeCompletions(filepath.Join(dir, "completions")),
 		writeSBOM(filepath.Join(dir, "sbom.cdx.json"), version, modules),
 		writeLicences(filepath.Join(dir, "THIRD-PARTY-LICENCES"), modules),

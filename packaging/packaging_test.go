@@ -47,12 +47,12 @@ func TestWriteDescribesTheProgramsTheSameEveryTime(t *testing.T) {
 	testutil.Must(t, err, write(first, "1.2.3", []string{self}), write(second, "1.2.3", []string{self, self}))
 	shell(t, first, `diff -r . "$OTHER"`, "OTHER="+second)
 	for file, parts := range map[string][]string{
-		"man/paxosctl-certs-cluster.1": {"Sep 2001", "paxos 1.2.3", "--added"},
-		"man/paxos-node.1":             {"--machines", "PAXOS_REQUEST_TIMEOUT"},
-		"completions/paxosctl.bash":    {"__start_paxosctl"},
-		"sbom.cdx.json":                {"pkg:golang/stdlib@1.", "pkg:golang/github.com/gin-gonic/gin@v"},
-		"THIRD-PARTY-LICENCES":         {"github.com/hashicorp/memberlist@", "Mozilla Public License"},
-		"ca-certificates.crt":          {"BEGIN CERTIFICATE"},
+		"man/man1/paxosctl-certs-cluster.1": {"Sep 2001", "paxos 1.2.3", "--added"},
+		"man/man1/paxos-node.1":             {"--machines", "PAXOS_REQUEST_TIMEOUT"},
+		"completions/paxosctl.bash":         {"__start_paxosctl"},
+		"sbom.cdx.json":                     {"pkg:golang/stdlib@1.", "pkg:golang/github.com/gin-gonic/gin@v"},
+		"THIRD-PARTY-LICENCES":              {"github.com/hashicorp/memberlist@", "Mozilla Public License"},
+		"ca-certificates.crt":               {"BEGIN CERTIFICATE"},
 	} {
 		wantAll(t, shell(t, first, "cat "+file), parts...)
 	}
@@ -67,7 +67,7 @@ func TestModuleWithoutALicenceIsRefused(t *testing.T) {
 
 func TestReleaseRefusesWrongArguments(t *testing.T) {
 	for line, says := range map[string]string{
-		"":                            "is not a version",
+		"":                            "a version is needed",
 		"1.2":                         "is not a version",
 		"1.2.3 --out":                 "needs a value",
 		"1.2.3 --out=.":               "not an empty directory",

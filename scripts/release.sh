@@ -63,6 +63,7 @@ check_arguments() {
     [[ $MODULE =~ ^[a-z0-9-]+(\.[a-z0-9-]+)+(/[A-Za-z0-9][A-Za-z0-9._-]*)+$ ]] ||
       usage "--module ${MODULE@Q} is not HOST/PATH, such as example.org/team/paxos"
   else
+    [[ -n $VERSION ]] || usage "a version is needed, such as 1.2.3"
     [[ $VERSION =~ ^$number\.$number\.$number(-[0-9A-Za-z]+(\.[0-9A-Za-z]+)*)?$ ]] ||
       usage "${VERSION@Q} is not a version, such as 1.2.3 or 1.2.3-rc.1"
   fi
@@ -124,7 +125,7 @@ write_shared() {
   } >"$SHARED/copyright"
   cp -r packaging/linux CHANGELOG.md "$SHARED"
   echo "license: ${LICENCE:-NOASSERTION}" >>"$SHARED/linux/nfpm.yaml" # nfpm expands no variable in this field
-  gzip -9 -n "$SHARED"/man/*
+  gzip -9 -n "$SHARED"/man/man1/*
   gzip -9 -n <CHANGELOG.md >"$SHARED/changelog.gz"
   printf 'paxos (%s-1) stable; urgency=medium\n\n  * See changelog.gz.\n\n -- %s  %s\n' "${VERSION/-/\~}" \
     "$MAINTAINER" "$(date -R -d "@$SOURCE_DATE_EPOCH")" | gzip -9 -n >"$SHARED/changelog.Debian.gz"
@@ -137,7 +138,7 @@ write_archive() {
   local name=paxos_${VERSION}_$1_$2
   cp -r -l "$WORK/bin/$1_$2" "$WORK/$name"
   ln -s paxosctl "$WORK/$name/kubectl-paxos"
-  cp -r "$SHARED"/{man,completions,copyright,THIRD-PARTY-LICENCES,CHANGELOG.md} "$WORK/$name"
+  cp -r "$SHARED"/{man,completions,copyright,THIRD-PARTY-LICENCES,CHANGELOG.md} docs/operate/install.md "$WORK/$name"
   [[ $1 != linux ]] || cp packaging/linux/paxos.* "$WORK/$name"
   pack -C "$WORK" "$name" | gzip -n >"$DIST/$name.tar.gz"
 }

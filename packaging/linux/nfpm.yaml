@@ -21,12 +21,12 @@ scripts:
 contents:
   - {src: bin/paxosctl, dst: /usr/bin/paxosctl}
   - {src: bin/paxos-node, dst: /usr/bin/paxos-node}
-  - {src: paxosctl, dst: /usr/bin/kubectl-paxos, type: symlink}
+  - {src: paxosctl, dst: /usr/bin/kubectl-paxos, type: symlink, file_info: {mode: 0777}}
   - {dst: /etc/paxos, type: dir}
   - {src: linux/paxos.env, dst: /etc/paxos/paxos.env, type: config|noreplace}
   - {src: linux/paxos.service, dst: /usr/lib/systemd/system/paxos.service}
   - {src: linux/paxos.sysusers, dst: /usr/lib/sysusers.d/paxos.conf}
-  - {src: man/*.gz, dst: /usr/share/man/man1/}
+  - {src: man/man1/*.gz, dst: /usr/share/man/man1/}
   - {src: completions/paxosctl.bash, dst: /usr/share/bash-completion/completions/paxosctl}
   - {src: completions/paxosctl.fish, dst: /usr/share/fish/vendor_completions.d/paxosctl.fish}
   - {src: completions/paxosctl.zsh, dst: /usr/share/zsh/vendor-completions/_paxosctl, packager: deb}
