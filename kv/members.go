@@ -10,6 +10,13 @@ func (v *View) WantsMembers() bool {
 	return v.version >= paxos.MembersVersion && v.members.Configuration == nil
 }
 
+// MayHeal reports whether a change of the members would wait for as many snapshots as they need. Before
+// paxos.MachinesVersion it waits for two, which are too few for five machines.
+func (v *View) MayHeal() bool {
+	c := v.members.Configuration
+	return v.version >= paxos.MachinesVersion || c == nil || c.Copies() <= 2
+}
+
 // changeMembers applies a paxos.Configure or a paxos.Hold. Only learners propose them, so one with a session does
 // nothing: whoever may write must not be able to add a member.
 func (m *Machine) changeMembers(at paxos.Outcome, command any) {

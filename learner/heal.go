@@ -114,7 +114,7 @@ func (l *Learner) heal() {
 			next.Disks[i] = other.StoreOf
 		}
 	}
-	if !next.SameVoters(&c.Set) {
+	if !next.SameVoters(&c.Set) && (l.cfg.MayHeal == nil || l.cfg.MayHeal()) {
 		l.Change(paxos.Configure{Base: c.At, Set: next})
 	}
 }

@@ -65,6 +65,8 @@ type Config struct {
 	WantsMembers func() bool
 	// HealTicks is how long a disk must be silent before a waiting disk replaces it; 0 means never.
 	HealTicks int
+	// MayHeal, if not nil, reports whether the state allows that now.
+	MayHeal func() bool
 	// Cluster is the cluster recorded on the disk, if any. Left is true if the learner has left it.
 	Cluster paxos.ClusterID
 	Left    bool

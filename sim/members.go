@@ -168,6 +168,7 @@ func (w *World) withMembers(p *process, cfg learner.Config) learner.Config {
 		return chores(now)
 	}
 	cfg.Members, cfg.HealTicks, cfg.Cluster = machine.Members, m.HealTicks, p.learning.Cluster()
+	cfg.MayHeal = machine.MayHeal
 	cfg.WantsMembers = func() bool { return machine.WantsMembers() || raising() }
 	if own := p.host.machine; own != nil {
 		cfg.Full = func() bool { return own.full && machine.Version() >= paxos.MachinesVersion }

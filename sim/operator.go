@@ -142,6 +142,9 @@ func (w *World) askForChange(d *rand.Rand, change paxos.Configure) bool {
 		return false
 	}
 	p := learners[d.IntN(len(learners))]
+	if w.scenario.Machines && p.machine.Version() < paxos.MachinesVersion {
+		return false // as POST /members does
+	}
 	w.tellf(p.host.id, "is asked for %+v", change)
 	w.changes.operator = true
 	p.learner.Change(change)

@@ -54,8 +54,9 @@ func (r *running) makeLearner(ctx context.Context) error {
 	}
 	r.learner.state.bytes = s.StateBytes()
 	r.learner.history = kv.History{Revisions: s.HistoryRevisions, Bytes: r.learner.state.history(s.HistoryBytes)}
-	l := learner.New(learner.Config{Node: s.ID, Counting: kv.Commands, Seeds: s.Seeds(), PullTicks: s.Ticks(pullAfter),
-		FinishTicks: s.Ticks(finishAfter), BeatTicks: s.Ticks(reportEvery), PageBytes: pageBytes,
+	l := learner.New(learner.Config{Node: s.ID, Counting: kv.Commands, Seeds: s.Seeds(), MayHeal: machine.MayHeal,
+		PullTicks: s.Ticks(pullAfter), FinishTicks: s.Ticks(finishAfter),
+		BeatTicks: s.Ticks(reportEvery), PageBytes: pageBytes,
 		Store: disk.Store(), Kept: found.Kept, ReportTicks: s.Ticks(reportSnapshots), ChoreTicks: s.Ticks(choresEvery),
 		TickMillis: uint64(s.Tick.Milliseconds()), LogBytes: logBytes, Question: paxos.Number(random64() >> 1),
 		Nothing: kv.Encode(kv.Compact{Kept: true}), Sweeping: machine.Sweeping,
