@@ -6,15 +6,17 @@ import (
 	"time"
 )
 
-// Go's collector runs when the heap has grown by a percentage of what is live, 100 by
-// default. A busy client service has little that is live, and would collect many times
-// a second to save a few megabytes; one with a large state would hold its size in
-// garbage. So the heap may grow by garbageBytes, or by minPercent if that is more.
+// By default Go collects when the heap has doubled. A busy client service with a small heap would then collect many
+// times a second, and a learner with a large state would hold its size in garbage. So the room for garbage follows
+// the cost of a collection, which is the bytes that it scans for pointers. An acceptor's values have no pointers and
+// get little room; the stacks of many requests get much. A large heap may always grow by minPercent.
 const (
-	garbageBytes = 16 << 20
-	minPercent   = 50
-	maxPercent   = 1600
-	percentStep  = 20 // percent by which the percentage must differ to be set
+	roomPerScanned = 4
+	minRoom        = 6 << 20
+	maxRoom        = 24 << 20
+	minPercent     = 50
+	maxPercent     = 1600
+	percentStep    = 20 // percent by which the percentage must differ to be set
 )
 
 // After a load a node would keep the heap that the load needed: at rest Go collects
@@ -32,16 +34,18 @@ const (
 // heapSizes are in bytes.
 type heapSizes struct {
 	live      uint64 // at the last collection
+	scanned   uint64 // by a collection: stacks, globals, and heap objects with pointers
 	allocated uint64 // since the process started
 	held      uint64 // live, garbage, and free but not returned to the machine
 }
 
 func readHeap() heapSizes {
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"},
-		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
+		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
+		{Name: "/gc/scan/total:bytes"}}
 	metrics.Read(s)
 	n := func(i int) uint64 { return s[i].Value.Uint64() }
-	return heapSizes{live: n(0), allocated: n(1), held: n(2) + n(3)}
+	return heapSizes{live: n(0), allocated: n(1), held: n(2) + n(3), scanned: n(4)}
 }
 
 // heapTuner adapts how often the collector runs.
@@ -62,11 +66,12 @@ func (t *heapTuner) look() {
 		t.returned, t.returnedAt = true, now
 		h = readHeap()
 	}
-	t.setPercent(percentFor(h.live))
+	t.setPercent(percentFor(h))
 }
 
-func percentFor(live uint64) int {
-	return int(min(max(garbageBytes*100/max(live, 1), minPercent), maxPercent))
+func percentFor(h heapSizes) int {
+	room := min(max(roomPerScanned*h.scanned, minRoom), maxRoom)
+	return int(min(max(room*100/max(h.live, 1), minPercent), maxPercent))
 }
 
 // setPercent stops the world for a moment, and so not for a small difference.

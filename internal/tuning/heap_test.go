@@ -9,11 +9,15 @@ import (
 )
 
 func TestTheCollectorRunsLessOftenWhereLittleIsLive(t *testing.T) {
-	for mib, want := range map[uint64]int{
-		0: maxPercent, 1: maxPercent, 2: 800, 8: 200, 16: 100, 32: minPercent, 1024: minPercent,
+	for _, c := range []struct {
+		live, scanned uint64 // MiB
+		want          int
+	}{
+		{0, 0, maxPercent}, {1, 8, maxPercent}, {8, 1, 75}, {8, 4, 200}, {8, 8, 300},
+		{32, 1, minPercent}, {32, 16, 75}, {1024, 512, minPercent},
 	} {
-		if got := percentFor(mib << 20); got != want {
-			t.Errorf("with %d MiB it is %d %%, not %d", mib, got, want)
+		if got := percentFor(heapSizes{live: c.live << 20, scanned: c.scanned << 20}); got != c.want {
+			t.Errorf("%d MiB live, %d MiB scanned: got %d %%, want %d %%", c.live, c.scanned, got, c.want)
 		}
 	}
 }
