@@ -4,9 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"sync"
 	"sync/atomic"
 	"time"
 )
+
+// maxFreeing limits the file descriptors that one drop holds.
+const maxFreeing = 512
 
 // Journal is an open journal. It belongs to one goroutine, but for Stats.
 type Journal struct {
@@ -24,6 +28,7 @@ type Journal struct {
 	pending *batch
 	link    *batch // always empty, see roll
 	again   reader
+	freeing sync.WaitGroup // see free
 
 	coming    *preparation // nil until the segment after current is asked for
 	ready     *segment     // what came of it
@@ -104,10 +109,18 @@ func (j *Journal) DropBefore(number uint64) error {
 	return nil
 }
 
+// remove deletes segments while they are open, so that the file system frees their blocks only in free.
 func (j *Journal) remove(from, to uint64) error {
+	var files []File
+	defer func() { j.free(files) }()
 	for ; from < to; from++ {
 		name := filepath.Join(j.dir, segmentName(from))
-		size, err := sizeOf(j.fs, name)
+		f, err := j.fs.Open(name)
+		if err != nil {
+			return err
+		}
+		files = append(files, f)
+		size, err := f.Size()
 		if err == nil {
 			err = j.fs.Remove(name)
 		}
@@ -115,17 +128,37 @@ func (j *Journal) remove(from, to uint64) error {
 			return err
 		}
 		j.count(-1, -size)
+		if len(files) > maxFreeing {
+			_ = files[0].Close()
+			files = files[1:]
+		}
 	}
 	return j.fs.SyncDir(j.dir)
 }
 
-// Close lets go of the files and waits for the journal's goroutine. It does
+// free closes removed segments, in the background unless the journal needs their space now. Freeing can take longer
+// than an election timeout, and all acceptors truncate at the same moment, so the leader would lose its quorum.
+func (j *Journal) free(files []File) {
+	closeAll := func() {
+		for _, f := range files {
+			_ = f.Close() // nothing was written to it
+		}
+	}
+	if j.opts.Inline || j.coming == nil || !j.roomy() {
+		closeAll()
+	} else {
+		j.freeing.Go(closeAll)
+	}
+}
+
+// Close lets go of the files and waits for the journal's goroutines. It does
 // not sync: what was appended since the last Sync is forgotten.
 func (j *Journal) Close() error {
 	_ = j.fail(ErrClosed)
 	if j.coming != nil && j.ready == nil && j.comingErr == nil {
 		j.receive(<-j.coming.done)
 	}
+	j.freeing.Wait()
 	return j.closeFiles()
 }
 
@@ -297,13 +330,4 @@ func (j *Journal) receive(p prepared) {
 
 func (j *Journal) header(number uint64, size int64) segmentHeader {
 	return segmentHeader{binding: j.bind, number: number, size: size}
-}
-
-func sizeOf(fsys FS, name string) (int64, error) {
-	f, err := fsys.Open(name)
-	if err != nil {
-		return 0, err
-	}
-	size, err := f.Size()
-	return size, errors.Join(err, f.Close())
 }

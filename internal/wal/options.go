@@ -18,7 +18,7 @@ type Options struct {
 	Create bool
 	// AllowUnsafeFS skips CheckFileSystem.
 	AllowUnsafeFS bool
-	// Inline prepares the next segment within Sync instead of in a goroutine,
+	// Inline prepares and frees segments within Sync and DropBefore instead of in goroutines,
 	// so that the same calls always make the same operations in the same order.
 	Inline bool
 	// Now is the clock by which Stats measures; nil means the machine's.

@@ -5,7 +5,9 @@ import (
 	"io/fs"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"testing"
+	"testing/synctest"
 
 	"paxos/internal/wal"
 	"paxos/internal/wal/memfs"
@@ -129,4 +131,50 @@ func TestWhatIsDroppedIsClosed(t *testing.T) {
 	if len(disk.open) > 0 {
 		t.Errorf("%v are open when the journal is closed", disk.open)
 	}
+}
+
+// slowToFree is a disk on which the close of a removed file blocks until the test receives its name.
+type slowToFree struct {
+	*memfs.Disk
+	freed chan string
+}
+
+type slowFile struct {
+	wal.File
+	disk slowToFree
+	name string
+}
+
+func (d slowToFree) Open(name string) (wal.File, error) {
+	f, err := d.Disk.Open(name)
+	return slowFile{f, d, name}, err
+}
+
+func (f slowFile) Close() error {
+	if !slices.Contains(f.disk.Files(), f.name) {
+		f.disk.freed <- filepath.Base(f.name)
+	}
+	return f.File.Close()
+}
+
+// If the drop or the write waits for the disk, synctest reports a deadlock.
+func TestDropFreesSpaceInTheBackground(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		disk, opts := slowToFree{memfs.NewWith(dir), make(chan string)}, small(true)
+		opts.Inline = false
+		j, err := wal.Open(disk, dir, bind, opts, func(byte, []byte) error { return nil })
+		testutil.Must(t, err)
+		for range 20 {
+			put(t, j, 900)
+		}
+		testutil.Must(t, j.DropBefore(3))
+		put(t, j, 900)
+		closed := make(chan error, 1)
+		go func() { closed <- j.Close() }()
+		if synctest.Wait(); len(closed) > 0 {
+			t.Error("Close returned while dropped segments were open")
+		}
+		same(t, []string{<-disk.freed, <-disk.freed}, []string{segment(1), segment(2)})
+		testutil.Must(t, <-closed)
+	})
 }
