@@ -147,6 +147,13 @@ test('after 1,000 writes under faults, the log view equals /chosen and the votes
   await page.close();
 });
 
+/**
+ * Returns the number of arrows in each row of the diagram in which acceptors tell learners their votes.
+ * @param {import('./cluster.js').Page} page
+ */
+const votesDrawn = (page) => page.$$eval('.diagram g:has(> .arrow[data-kind=learn])',
+  (rows) => rows.map((row) => row.querySelectorAll('.arrow').length));
+
 test('no vote is drawn across a cut, and a learner that was cut off comes last', async () => {
   await cluster.ctl('local', 'cut', 'learner1', 'acceptor1', 'client1');
   const { slot } = await put('across', 'a cut');
@@ -158,8 +165,23 @@ test('no vote is drawn across a cut, and a learner that was cut off comes last',
   await cluster.ctl('local', 'heal');
   await page.goto(`${at(6001)}/ui/#/log/${slot}`);
   await page.locator('details li', { hasText: /^learner1 applied/ }).waitFor({ state: 'attached' });
-  assert.equal(await page.locator('.diagram .arrow[data-kind=learn]').count(), 2, 'two acceptors told learner2');
+  assert.equal((await votesDrawn(page))[0], 2, 'two acceptors told learner2');
   assert.deepEqual(await inspect(page, 'log-cut'), []);
+  await page.close();
+});
+
+test('votes that are repeated for a late learner are drawn apart from the first ones', async () => {
+  /** @type {(second: number, kind: string, ...nodes: string[]) => object[]} */
+  const happen = (second, kind, ...nodes) => nodes.map((node) =>
+    ({ node, kind, slot: '1', ballot: '1.proposer1', time: new Date(1000 * second).toISOString() }));
+  const events = [...happen(0, 'learn', 'acceptor2', 'acceptor3'), ...happen(0, 'chosen', 'learner2'),
+    ...happen(5, 'learn', 'acceptor1', 'acceptor2', 'acceptor3'), ...happen(5, 'chosen', 'learner1')];
+  const page = await cluster.open('cluster');
+  await page.getByText('leads with ballot').waitFor();
+  await page.route('**/ui/api/slots/1', (route) => route.fulfill({ json: { events } }));
+  await page.goto(`${at(6001)}/ui/#/log/1`);
+  await page.locator('.diagram .arrow').first().waitFor({ state: 'attached' });
+  assert.deepEqual(await votesDrawn(page), [2, 3]);
   await page.close();
 });
 

@@ -90,19 +90,27 @@ export const ballotNumber = (ballot) => Number(/(\d+)\./.exec(ballot ?? '')?.[1]
 export function story(events) {
   const shown = events.filter(isShown).sort((a, b) => a.time.localeCompare(b.time));
   const counts = shown.filter(isCount);
-  /** @param {ProtocolEvent} count */
-  const delay = (count) => Date.parse(count.time) - Date.parse(counts.find((c) => c.slot === count.slot)?.time ?? '');
+  /** @param {ProtocolEvent} e */
+  const firstCount = (e) => counts.find((c) => c.slot === e.slot);
+  /** @param {ProtocolEvent} e */
+  const delay = (e) => Date.parse(e.time) - Date.parse(firstCount(e)?.time ?? '');
   const late = new Set(counts.filter((c) => delay(c) > lateMillis).map((c) => c.node));
+  /**
+   * For a late learner the leader may repeat both phases, with the same ballot.
+   * @param {ProtocolEvent} e
+   */
+  const isLate = (e) => late.has(e.node) || delay(e) > lateMillis && e.ballot === firstCount(e)?.ballot;
   /** @param {ProtocolEvent} e */
   const round = (e) => {
-    if (late.has(e.node)) return Number.MAX_SAFE_INTEGER;
+    if (isLate(e)) return Number.MAX_SAFE_INTEGER;
     const at = shown.indexOf(e);
     const cause = order.indexOf(e.kind) < order.indexOf('accept');
     const near = cause ? shown.slice(at).find((o) => o.ballot) : shown.slice(0, at + 1).findLast((o) => o.ballot);
     return ballotNumber((near ?? shown.find((o) => o.ballot))?.ballot);
   };
   const sorted = shown.toSorted((a, b) => round(a) - round(b) || order.indexOf(a.kind) - order.indexOf(b.kind));
-  return beatsOf(sorted, counts.filter((c) => !late.has(c.node)));
+  return [sorted.filter((e) => !isLate(e)), sorted.filter(isLate)]
+    .flatMap((part) => beatsOf(part, part.filter(isCount)));
 }
 
 /**
