@@ -19,11 +19,14 @@ const whole = () => eventually(async () => {
 });
 
 test('the leader is killed from the page, another is elected, and the fault ends', async () => {
-  const leader = (await status()).find((n) => n.leads)?.node;
+  const leader = await eventually(async () => (await status()).find((n) => n.leads)?.node ?? assert.fail('no leader'));
   const page = await cluster.open(`cluster/${leader}`);
+  // On a busy machine, the default fault of 30 seconds could end before the checks do.
+  await page.route('**/ui/api/faults', (route, sent) =>
+    route.continue({ postData: { ...sent.postDataJSON(), seconds: 300 } }), { times: 1 });
   await page.getByRole('button', { name: 'Kill' }).click();
   await page.locator(`.node.away[data-node=${leader}]`).waitFor();
-  await page.locator(`.node.leads:not([data-node=${leader}])`).waitFor();
+  await page.locator(`.node.leads:not([data-node=${leader}])`).first().waitFor();
   await page.getByText(`Killed: ${leader}.`).waitFor();
   assert.deepEqual(await inspect(page, 'killed'), []);
   await page.getByRole('link', { name: 'Health' }).click();
