@@ -99,7 +99,8 @@ export function story(events) {
    * For a late learner the leader may repeat both phases, with the same ballot.
    * @param {ProtocolEvent} e
    */
-  const isLate = (e) => late.has(e.node) || delay(e) > lateMillis && e.ballot === firstCount(e)?.ballot;
+  const isLate = (e) => late.has(e.node) ||
+    late.size > 0 && delay(e) > lateMillis && e.ballot === firstCount(e)?.ballot;
   /** @param {ProtocolEvent} e */
   const round = (e) => {
     if (isLate(e)) return Number.MAX_SAFE_INTEGER;
