@@ -10,7 +10,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"net"
 	"net/http"
 	"slices"
@@ -82,40 +81,6 @@ func New(n *store.Node, book Book, dialer tlsnet.Dialer, m Meters) *Client {
 func (c *Client) Close() {
 	c.http.CloseIdleConnections()
 	c.reads.close()
-}
-
-// addressList caches the learners' addresses until the book or the configuration changes.
-type addressList struct {
-	addresses []string
-	ownFirst  bool // the first is the learner of this machine
-	changed   <-chan struct{}
-	of        *paxos.Configuration
-}
-
-// addresses returns the addresses of all learners, in the order in which this node asks them: first the one on its
-// own machine. Do not change the list.
-func (c *Client) addresses() []string { return c.addressList().addresses }
-
-func (c *Client) addressList() *addressList {
-	changed := c.book.Changed() // before the addresses: a later change is seen next time
-	of := c.Loop.Configuration()
-	if k := c.known.Load(); k != nil && k.changed == changed && k.of == of {
-		return k
-	}
-	k, now := &addressList{changed: changed, of: of}, c.Configuration()
-	list := now.Learners
-	if !now.Complete() {
-		list = now.Before.Learners // newcomers may still be fetching the state
-	}
-	first := slices.Index(list, c.Settings.ID.Neighbour(paxos.LearnerRole))
-	if k.ownFirst = first >= 0; !k.ownFirst {
-		first = int(crc32.ChecksumIEEE([]byte(c.Settings.ID))) % len(list)
-	}
-	for _, id := range paxos.Union(list[first:], list[:first], now.Learners) {
-		k.addresses = append(k.addresses, c.book.Addresses(id)...)
-	}
-	c.known.Store(k)
-	return k
 }
 
 // Question is a request to a learner.

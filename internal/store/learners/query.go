@@ -85,7 +85,7 @@ func (c *Client) queryOthers(ctx context.Context, read store.Read, q *query.Quer
 		ask.Key, ask.Read = key, &wire.Read{Freshness: Freshness(read.Consistency), Binary: true, Seen: read.Seen}
 	}
 	a := attempts{client: c, Question: ask, end: time.Now().Add(timeout)}
-	addresses, first := c.addresses(), int(c.queriesAt.Load())
+	addresses, first := c.queryOrder()
 	for i := range addresses {
 		at := (first + i) % len(addresses)
 		if got := a.ask(ctx, addresses[at], min(2, len(addresses)-i)); got != nil {
