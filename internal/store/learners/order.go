@@ -2,8 +2,8 @@ package learners
 
 import (
 	"hash/crc32"
-	"net"
 	"slices"
+	"strings"
 	"time"
 
 	"paxos/paxos"
@@ -17,7 +17,7 @@ const nearAgainAfter = time.Minute
 type addressList struct {
 	addresses []string
 	ownFirst  bool // the first is the learner of this machine
-	near      int  // how many of the first addresses are on this node's host
+	near      int  // how many of the first addresses are of this node's machine or host
 	changed   <-chan struct{}
 	of        *paxos.Configuration
 }
@@ -41,35 +41,32 @@ func (c *Client) addressList() *addressList {
 	if k.ownFirst = first >= 0; !k.ownFirst {
 		first = int(crc32.ChecksumIEEE([]byte(c.Settings.ID))) % len(list)
 	}
-	host := hostOf(c.book.Addresses(c.Settings.ID))
+	self := c.book.Addresses(c.Settings.ID)
 	for _, id := range paxos.Union(list[first:], list[:first], now.Learners) {
-		addresses := c.book.Addresses(id)
-		if !k.ownFirst && slices.Contains(list, id) && host != "" && hostOf(addresses) == host {
-			k.addresses = slices.Insert(k.addresses, k.near, addresses...)
-			k.near += len(addresses)
-		} else {
-			k.addresses = append(k.addresses, addresses...)
+		for _, address := range c.book.Addresses(id) {
+			if k.ownFirst && id == list[first] || !k.ownFirst && slices.Contains(list, id) && sameHost(self, address) {
+				k.addresses = slices.Insert(k.addresses, k.near, address)
+				k.near++
+			} else {
+				k.addresses = append(k.addresses, address)
+			}
 		}
 	}
 	c.known.Store(k)
 	return k
 }
 
-// hostOf returns the host of a node's first address, or "" if it has none.
-func hostOf(addresses []string) string {
-	if len(addresses) == 0 {
-		return ""
-	}
-	host, _, _ := net.SplitHostPort(addresses[0])
-	return host
+// sameHost reports whether address names the same host as one of list. It resolves no names.
+func sameHost(list []string, address string) bool {
+	host := address[:strings.LastIndexByte(address, ':')+1]
+	return slices.ContainsFunc(list, func(a string) bool { return strings.HasPrefix(a, host) })
 }
 
-// queryOrder returns the learners' addresses, and the index of the one that a query asks first.
-func (c *Client) queryOrder() (addresses []string, first int) {
-	k, first := c.addressList(), int(c.queriesAt.Load())
-	if k.near > 0 && first >= k.near && c.Clock()-c.turnedAt.Load() >= int64(nearAgainAfter) {
-		first = 0
-		c.turnTo(first)
+// probesNear reports whether this query should try the near learners again. Only one query in nearAgainAfter does.
+func (c *Client) probesNear(k *addressList) bool {
+	if k.near == 0 || int(c.queriesAt.Load()) < k.near {
+		return false
 	}
-	return k.addresses, first
+	now, turned := c.Clock(), c.turnedAt.Load()
+	return now-turned >= int64(nearAgainAfter) && c.turnedAt.CompareAndSwap(turned, now)
 }

@@ -1,11 +1,16 @@
 package learners
 
 import (
+	"bytes"
+	"io"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"paxos/internal/store"
+	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
 	"paxos/internal/tlsnet"
 	"paxos/paxos"
@@ -30,10 +35,11 @@ func newClientAt(t *testing.T, id paxos.NodeID, address string) *Client {
 
 func TestLearnersOnTheSameHostAreAskedFirst(t *testing.T) {
 	for address, want := range map[string][]string{
-		"a:9": {"a:1"},
-		"b:9": {"b:2", "b:3"},
-		"c:9": {"a:1", "b:2", "b:3"},
-		"":    {"a:1", "b:2", "b:3"},
+		"a:9":     {"a:1"},
+		"c:9 a:9": {"a:1"},
+		"b:9":     {"b:2", "b:3"},
+		"c:9":     {"a:1", "b:2", "b:3"},
+		"":        {"a:1", "b:2", "b:3"},
 	} {
 		var firsts []string
 		for _, digit := range "123456789" {
@@ -56,19 +62,56 @@ func TestAMachinesOwnLearnerComesBeforeOthersOnItsHost(t *testing.T) {
 	}
 }
 
-func TestQueriesReturnOnlyToANearerLearner(t *testing.T) {
-	for _, c := range []struct {
-		address string
-		after   time.Duration
-		want    int
-	}{
-		{"a:9", 0, 1}, {"a:9", nearAgainAfter, 0}, {"b:9", nearAgainAfter, 1}, {"c:9", nearAgainAfter, 1},
-	} {
-		client := newClientAt(t, "client1", c.address)
-		client.turnTo(1)
-		client.turnedAt.Add(-int64(c.after))
-		if _, got := client.queryOrder(); got != c.want {
-			t.Errorf("at %s, %v after a failure: learner %d is first, want %d", c.address, c.after, got, c.want)
+// answeringLearners is a transport to learners that answer every query, except for the one that is down.
+type answeringLearners struct {
+	down  string
+	asked []string
+}
+
+// RoundTrip implements http.RoundTripper.
+func (l *answeringLearners) RoundTrip(r *http.Request) (*http.Response, error) {
+	if l.asked = append(l.asked, r.URL.Host); r.URL.Host == l.down {
+		return nil, io.ErrUnexpectedEOF
+	}
+	body := (&query.Answer{}).Append(nil)
+	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, ContentLength: int64(len(body)),
+		Body: io.NopCloser(bytes.NewReader(body))}, nil
+}
+
+func TestQueriesReturnToTheNearLearnerWhenItAnswersAgain(t *testing.T) {
+	for _, id := range []paxos.NodeID{"client1", "m1-client"} {
+		c := newClientAt(t, id, "a:9")
+		near, far := "a:1", c.addresses()[1]
+		for i, step := range []struct {
+			after time.Duration
+			down  string
+			want  []string
+		}{
+			{0, near, []string{near, far}},
+			{0, near, []string{far}},
+			{nearAgainAfter, near, []string{near, far}},
+			{0, "", []string{far}},
+			{nearAgainAfter, "", []string{near}},
+			{0, "", []string{near}},
+		} {
+			learners := &answeringLearners{down: step.down}
+			c.http.Transport = learners
+			c.turnedAt.Add(-int64(step.after))
+			_, err := c.Query(t.Context(), store.Read{Timeout: time.Minute}, &query.Query{})
+			if err != nil || !slices.Equal(learners.asked, step.want) {
+				t.Fatalf("%s, step %d: asked %v, want %v; error: %v", id, i, learners.asked, step.want, err)
+			}
+		}
+	}
+}
+
+func TestOneQueryProbesAndOnlyForANearerLearner(t *testing.T) {
+	for address, want := range map[string]bool{"a:9": true, "b:9": false, "c:9": false} {
+		c := newClientAt(t, "client1", address)
+		c.turnTo(1)
+		c.turnedAt.Add(-int64(nearAgainAfter))
+		if first, second := c.probesNear(c.addressList()), c.probesNear(c.addressList()); first != want || second {
+			t.Errorf("at %s: two queries probe: %v and %v, want %v and false", address, first, second, want)
 		}
 	}
 }

@@ -21,6 +21,7 @@ const queriesAtOnce = 32
 
 // Query implements query.Source. It asks first the learner that answered last, so that a silent one delays few.
 // On a machine it returns to its own learner after a second, and reads single keys there by a call.
+// A separate client service tries a learner on its host again after nearAgainAfter.
 func (c *Client) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
 	timeout := c.Timeout(read.Timeout)
 	_, onlyKey := q.OnlyKey()
@@ -85,11 +86,15 @@ func (c *Client) queryOthers(ctx context.Context, read store.Read, q *query.Quer
 		ask.Key, ask.Read = key, &wire.Read{Freshness: Freshness(read.Consistency), Binary: true, Seen: read.Seen}
 	}
 	a := attempts{client: c, Question: ask, end: time.Now().Add(timeout)}
-	addresses, first := c.queryOrder()
+	known := c.addressList()
+	addresses, first, probe := known.addresses, int(c.queriesAt.Load()), c.probesNear(known)
+	if probe {
+		first = 0
+	}
 	for i := range addresses {
 		at := (first + i) % len(addresses)
 		if got := a.ask(ctx, addresses[at], min(2, len(addresses)-i)); got != nil {
-			if i > 0 {
+			if i > 0 || probe {
 				c.turnTo(at)
 			}
 			return got.decodeQuery()
