@@ -69,6 +69,15 @@ func TestALieThatTheCheckerDoesNotSeeIsAFailure(t *testing.T) {
 	holds(t, r.report, "there is no answer in the history to forge a lost append")
 }
 
+func TestAWriteOfUnknownOutcomeDoesNotCountTowardsTheEnd(t *testing.T) {
+	r := newRecorder(quiet())
+	r.note(1, r.now(), asked{key: "k", kind: "put", value: "a"}, told{})
+	r.note(1, r.now(), asked{key: "k", kind: "put", value: "b"}, told{fate: unknown})
+	if got := settled([]*workload{{r: r}}); got != 1 {
+		t.Errorf("%d operations count, want 1", got)
+	}
+}
+
 func TestTooLittleIsAFailure(t *testing.T) {
 	r := newRecorder(quiet())
 	r.note(1, r.now(), asked{key: "k", kind: "put", value: "a"}, told{})

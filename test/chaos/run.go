@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -159,7 +160,7 @@ func (r *run) disturb(ctx context.Context, all []*workload) (took time.Duration,
 			op.calm.Store(true)
 		}()
 		return n.run(ctx, r.o.Faults, r.o.Phase, func() bool {
-			return answered(all) >= r.o.Operations+r.o.Operations/50 || n.phases >= mostPhases || r.o.late()
+			return settled(all) >= r.o.Operations || n.phases >= mostPhases || r.o.late()
 		})
 	})
 	if r.o.Members {
@@ -236,6 +237,20 @@ func answered(all []*workload) (n int) {
 	for _, w := range all {
 		w.r.mu.Lock()
 		n += len(w.r.ops)
+		w.r.mu.Unlock()
+	}
+	return n
+}
+
+// settled returns how many operations have a known outcome. All of them will be checked.
+func settled(all []*workload) (n int) {
+	for _, w := range all {
+		w.r.mu.Lock()
+		for _, op := range w.r.ops {
+			if op.Return != math.MaxInt64 {
+				n++
+			}
+		}
 		w.r.mu.Unlock()
 	}
 	return n
