@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/node"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
@@ -59,6 +60,30 @@ func TestLearnersOnTheSameHostAreAskedFirst(t *testing.T) {
 func TestAMachinesOwnLearnerComesBeforeOthersOnItsHost(t *testing.T) {
 	if got := newClientAt(t, "m3-client", "b:9").addresses(); got[0] != "b:3" {
 		t.Errorf("got %v, want b:3 first", got)
+	}
+}
+
+// configuredRole is a role that knows a configuration. It cannot be run.
+type configuredRole struct {
+	paxos.Role
+	configuration *paxos.Configuration
+}
+
+func (r configuredRole) Known() *paxos.Adoption {
+	return &paxos.Adoption{Configuration: r.configuration}
+}
+
+func TestAJoiningLearnerIsAskedLastEvenOnTheSameHost(t *testing.T) {
+	joining := &paxos.Configuration{
+		Set:    paxos.Set{Learners: []paxos.NodeID{"m1-learner", "m2-learner", "m3-learner"}},
+		Before: &paxos.Configuration{Set: paxos.Set{Learners: []paxos.NodeID{"m2-learner", "m3-learner"}}},
+	}
+	for _, id := range []paxos.NodeID{"client1", "m1-client"} {
+		c := newClientAt(t, id, "a:9")
+		c.Loop = node.New(node.Options{Role: configuredRole{configuration: joining}, Now: time.Now})
+		if got := c.addresses(); slices.Index(got, "a:1") != 2 {
+			t.Errorf("%s asks %v, want a:1 last", id, got)
+		}
 	}
 }
 
