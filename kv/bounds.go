@@ -28,6 +28,9 @@ const (
 	leastKeysHeap     = 8 << 20
 	leastSessionsHeap = 32 << 20
 	leastNotesHeap    = 16 << 20
+	// The results among a session's notes have room for the largest one. They get no more, because all client services
+	// may return large results at once, and a snapshot that is being written keeps the earlier ones.
+	leastResults = MaxFlatResult + MaxResult
 )
 
 // share returns a part of the limit, but not less than least. Without a limit it is unlimited.
@@ -47,7 +50,7 @@ func (m *Machine) mostKeys(class int) holding {
 
 // bind makes room after the table took a note of a session.
 func (m *Machine) bind(id paxos.SessionID) {
-	m.shorten(id, m.most.results, 0)
+	m.shorten(id, min(m.most.results, m.share(notesShare, leastResults)), 0)
 	m.shorten(id, m.share(notesShare, leastNotesHeap), noteHeap)
 	mostHeap := m.share(sessionsShare, leastSessionsHeap)
 	for m.sessions.Len() > m.most.sessions || m.sessionsHeap() > mostHeap && m.hasIdleSession() {

@@ -291,6 +291,17 @@ func TestLimitBoundsTheTableOfSessions(t *testing.T) {
 	}
 }
 
+func TestLowLimitBoundsTheResultsOfASession(t *testing.T) {
+	f := newFiller(t, 40<<20)
+	f.must(putOne("k/", strings.Repeat("v", 512<<10)))
+	for i := range 40 { // the client confirms none of them
+		f.one(2, paxos.Command{Session: 2, Sequence: paxos.Sequence(1 + i), Body: readLarge})
+	}
+	if held := f.m.Sizes().StoredBytes; held > 6<<20 {
+		t.Errorf("the state has %d bytes", held)
+	}
+}
+
 func TestHistoryKeepsItsLimitUnderLargeTransactions(t *testing.T) {
 	keep := kv.History{Bytes: 1 << 20}
 	f := newFiller(t, 0)

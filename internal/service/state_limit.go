@@ -47,12 +47,12 @@ func (l *stateLimit) inForce(machine *kv.Machine) kv.Limit {
 	return l.own
 }
 
-// history returns how much history to keep. It gives way to keys, so that overwriting cannot fill the state, and
-// deleting frees it. An operator who wants no bound on its bytes has to compact.
+// history returns how much history to keep. It gives way to keys, so that overwriting cannot fill the state and
+// deleting frees it, and to remembered results. An operator who wants no bound on its bytes has to compact.
 func (l *stateLimit) history(machine *kv.Machine, wanted kv.History) kv.History {
 	if percent := l.inForce(machine).Bytes / 100; percent > 0 {
 		sizes := machine.Sizes()
-		room := fillPercent*percent - (sizes.ChargedBytes - sizes.HistoryBytes)
+		room := fillPercent*percent - (max(sizes.ChargedBytes, sizes.StateBytes) - sizes.HistoryBytes)
 		wanted.Bytes = min(wanted.Bytes, mostHistoryPercent*percent, max(room, leastHistoryPercent*percent))
 	}
 	return wanted
