@@ -34,7 +34,7 @@ packaging: ## build the last commit as a release, twice, and install it; needs l
 	cd packaging && $(FULL) -count=1 -v -timeout 60m .
 
 e2e: ## every drill on a kind cluster of its own, with Docker, kubectl, Helm, npm and Chromium
-	npm ci --prefix internal/ui --silent --ignore-scripts
+	npm ci --prefix internal/page/ui --silent --ignore-scripts
 	E2E=1 $(FULL) -count=1 -v -timeout 100m ./test/e2e
 
 long: ## the long forms of the tests with real processes

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/test/late"
+	"paxos/test/support/late"
 )
 
 // Over HTTP/2 the deadline may pass after a request has arrived, but before the transport reports

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"paxos/internal/plaintext"
+	"paxos/internal/base/plaintext"
 )
 
 // A key may hold any bytes, but a JSON string may not. So JSON has key_base64 instead of key if the

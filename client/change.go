@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"paxos/client/wire"
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -47,7 +47,7 @@ const (
 )
 
 // change is a write to the store. Over a stream it is the same transaction that a client service
-// builds from the HTTP request; a test in internal/rest compares the two.
+// builds from the HTTP request; a test in internal/frontend/rest compares the two.
 type change struct {
 	writing
 	kind            changeKind

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"paxos/client/wire"
-	"paxos/internal/calls"
+	"paxos/internal/base/calls"
 	"paxos/paxos"
 )
 

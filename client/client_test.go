@@ -15,7 +15,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // service starts a fake client service and returns its address.

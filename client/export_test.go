@@ -3,7 +3,7 @@ package client
 import (
 	"time"
 
-	"paxos/internal/calls"
+	"paxos/internal/base/calls"
 )
 
 // StreamAtOnce makes the first command open a stream.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // places returns the requests to join a queue that f has received.

@@ -14,7 +14,7 @@ import (
 	"paxos/client"
 	"paxos/gossip"
 	"paxos/paxos"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // pages serves the values v1 to vN, two a page.

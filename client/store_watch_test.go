@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // The caller must not notice a service that ends each stream after a few events, or dies in the middle of one.

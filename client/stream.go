@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"paxos/client/wire"
-	"paxos/internal/calls"
+	"paxos/internal/base/calls"
 )
 
 const (

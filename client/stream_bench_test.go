@@ -9,7 +9,7 @@ import (
 
 	"paxos/client"
 	"paxos/client/wire"
-	"paxos/internal/raced"
+	"paxos/internal/base/raced"
 )
 
 // instant returns a Client of a service that answers all waiting commands in one write and

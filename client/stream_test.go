@@ -16,7 +16,7 @@ import (
 
 	"paxos/client"
 	"paxos/client/wire"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // written answers a put that came by HTTP.

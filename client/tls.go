@@ -16,7 +16,7 @@ import (
 	"sync"
 	"syscall"
 
-	"paxos/internal/certs"
+	"paxos/internal/security/certs"
 )
 
 // WithTLS makes the Client use TLS: addresses without a scheme become https. config holds the

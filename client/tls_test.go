@@ -19,9 +19,9 @@ import (
 
 	"paxos/client"
 	"paxos/client/wire"
-	"paxos/internal/certs"
+	"paxos/internal/security/certs"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // authority is a directory with an authority, and its certificates.

@@ -12,6 +12,6 @@
 // A process belongs to at most one cluster (see [Gossip.Lineage]). Processes of other clusters are
 // strangers: they are never members, whatever their names, and [Gossip.Strangers] lists them.
 //
-// Package paxos defines the ids and ballots, internal/transport sends messages to the addresses
-// found here, and internal/rest serves [Gossip.Members] at /gossip/nodes.
+// Package paxos defines the ids and ballots, internal/node/transport sends messages to the addresses
+// found here, and internal/frontend/rest serves [Gossip.Members] at /gossip/nodes.
 package gossip

@@ -13,7 +13,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func TestOneSeedIsEnough(t *testing.T) {

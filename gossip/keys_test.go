@@ -9,7 +9,7 @@ import (
 	"github.com/hashicorp/memberlist"
 
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func keyLines(keys [][]byte) (text string) {

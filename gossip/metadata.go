@@ -14,7 +14,7 @@ import (
 
 	"github.com/hashicorp/memberlist"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/paxos"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 var (

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // TestMain fails the package when a stopped node leaves a goroutine behind.

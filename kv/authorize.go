@@ -5,7 +5,7 @@ import (
 	"cmp"
 	"slices"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/paxos"
 )
 

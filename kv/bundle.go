@@ -6,7 +6,7 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/paxos"
 )
 

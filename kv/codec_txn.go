@@ -3,7 +3,7 @@ package kv
 import (
 	"encoding/binary"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 )
 
 // The kinds of an Op in a body. Never reuse one.

@@ -7,7 +7,7 @@ import (
 	"math"
 	"unicode/utf8"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/paxos"
 )
 

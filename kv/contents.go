@@ -5,7 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/paxos"
 )
 

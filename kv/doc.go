@@ -6,7 +6,7 @@
 //
 // It is not the log and decides nothing about it: learner applies chosen
 // entries to it, in slot order. It reads no clock; time is the log's. It knows
-// no files: package internal/snapshot keeps what View.WriteTo writes.
+// no files: package internal/disk/snapshot keeps what View.WriteTo writes.
 //
 // The package is pure and deterministic: equal logs give equal states, byte
 // for byte. All state is in copy-on-write trees of records that are never

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 )
 
 // Programs written for etcd and Consul have a flat space of names: any bytes are a name, and none is the store's own.

@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/paxos"
 )
 

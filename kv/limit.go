@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/paxos"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // filler applies commands to a machine of the newest version, whose learners are l1 and l2.

@@ -8,7 +8,7 @@ import (
 
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func soleDisk(id paxos.NodeID) paxos.Set {

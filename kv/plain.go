@@ -1,7 +1,7 @@
 package kv
 
 import (
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/paxos"
 )
 

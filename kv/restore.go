@@ -9,7 +9,7 @@ import (
 	"math"
 	"slices"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/paxos"
 )
 

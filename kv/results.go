@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/paxos"
 )
 

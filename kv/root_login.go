@@ -1,6 +1,6 @@
 package kv
 
-import "paxos/internal/codec"
+import "paxos/internal/base/codec"
 
 // KeepRootLogin wraps a command that changes users, so that it fails with FailLockedOut if afterwards no user with the
 // role Root could log in with a password. A client service without TLS sends it, because it accepts no certificates.

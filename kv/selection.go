@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 )
 
 // SortTarget is what keys are sorted by.

@@ -3,7 +3,7 @@ package kv
 import (
 	"io"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/paxos"
 )
 

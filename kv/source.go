@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"io"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 )
 
 // source reads records.

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 )
 
 // EnableUsers makes every command and read need a user who may do it. TokenKey, random, signs the tokens of users who

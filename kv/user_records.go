@@ -3,7 +3,7 @@ package kv
 import (
 	"slices"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 )
 
 // putHead appends what of the users stands in the header of a state.

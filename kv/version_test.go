@@ -9,7 +9,7 @@ import (
 
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func raise(version paxos.Number) paxos.Command {

@@ -1,6 +1,6 @@
 package kv
 
-import "paxos/internal/codec"
+import "paxos/internal/base/codec"
 
 // WrittenKey reads the result of a transaction that put one key and then read it
 // without its value, which is what most clients wait for; ok is false of every

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"paxos/acceptor"
-	"paxos/internal/raced"
+	"paxos/internal/base/raced"
 	"paxos/paxos"
 	"paxos/proposer"
 )

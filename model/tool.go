@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 	"paxos/model/members"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/mod/module"
 
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 const (

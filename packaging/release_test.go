@@ -13,9 +13,9 @@ import (
 	"golang.org/x/mod/module"
 	"golang.org/x/mod/zip"
 
-	"paxos/test/markdown"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/markdown"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // documented returns the commands under a heading of the page on installing.

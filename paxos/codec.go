@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 )
 
 // The binary form is a sequence of fields, encoded by package codec. Decoding is strict: a decoded value encodes to

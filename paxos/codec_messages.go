@@ -3,7 +3,7 @@ package paxos
 import (
 	"fmt"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 )
 
 // Kind identifies a message's type in the binary form, and names its endpoint.

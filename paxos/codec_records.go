@@ -3,7 +3,7 @@ package paxos
 import (
 	"fmt"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 )
 
 // AppendRecord appends the binary form of r to b. The journal stores the kind separately.

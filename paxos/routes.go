@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"slices"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 )
 
 // Locate asks a proposer for its route to the leader. It is never sent before RoutesVersion.

@@ -5,7 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 )
 
 // Command is one client operation. The protocol carries Body; the state machine (kv) interprets it.

@@ -115,8 +115,8 @@ write_shared() {
   mkdir "$SHARED"
   CGO_ENABLED=0 go -C packaging build -trimpath -tags nomsgpack -o "$WORK/tools/" . tool
   "$WORK/tools/packaging" "$SHARED" "$VERSION" "$WORK"/bin/*/*
-  find internal/ui -iname '*licen[cs]e*' -type f | sort | while read -r file; do
-    printf '\n======== the web page: %s\n\n' "${file#internal/ui/}"
+  find internal/page/ui -iname '*licen[cs]e*' -type f | sort | while read -r file; do
+    printf '\n======== the web page: %s\n\n' "${file#internal/page/ui/}"
     cat "$file"
   done >>"$SHARED/THIRD-PARTY-LICENCES"
   {

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"syscall"
 
+	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/node"
-	"paxos/internal/wal"
-	"paxos/internal/wal/memfs"
 	"paxos/paxos"
 )
 

@@ -6,10 +6,10 @@ import (
 
 	"paxos/acceptor"
 	"paxos/client/session"
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/node"
-	"paxos/internal/snapshot"
-	"paxos/internal/wal"
-	"paxos/internal/wal/memfs"
 	"paxos/kv"
 	"paxos/learner"
 	"paxos/paxos"

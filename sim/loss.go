@@ -3,7 +3,7 @@ package sim
 import (
 	"slices"
 
-	"paxos/internal/wal"
+	"paxos/internal/disk/wal"
 	"paxos/paxos"
 )
 

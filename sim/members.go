@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"paxos/audit"
+	"paxos/internal/disk/wal"
 	"paxos/internal/node"
-	"paxos/internal/wal"
 	"paxos/kv"
 	"paxos/learner"
 	"paxos/paxos"

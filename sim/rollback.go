@@ -5,7 +5,7 @@ import (
 
 	"paxos/acceptor"
 	"paxos/audit"
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/learner"
 	"paxos/paxos"
 	"paxos/proposer"

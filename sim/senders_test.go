@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"testing"
 
-	"paxos/internal/transport"
+	"paxos/internal/node/transport"
 	"paxos/paxos"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/paxos"
 )
 

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"paxos/bench/system"
-	"paxos/internal/quantile"
-	"paxos/internal/tuning"
+	"paxos/internal/base/quantile"
+	"paxos/internal/base/tuning"
 )
 
 // Op is what users ask for.

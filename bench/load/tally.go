@@ -4,7 +4,7 @@ import (
 	"sync"
 	"time"
 
-	"paxos/internal/quantile"
+	"paxos/internal/base/quantile"
 )
 
 // tally counts for all workers. If each of them had one, it would be out of the

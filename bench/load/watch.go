@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"paxos/bench/system"
-	"paxos/internal/quantile"
+	"paxos/internal/base/quantile"
 )
 
 // watchedKey is the key that one user writes and the others watch.

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"paxos/bench/system"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 )
 
 // MachinesTitle begins the description of every row of machines. The chart says it only once.

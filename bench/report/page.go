@@ -6,11 +6,11 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 )
 
 // blocks are the generated parts of a page, by the name that stands in its marks:
-// "<!-- bench: rows -->" … "<!-- end -->", as internal/figures has them.
+// "<!-- bench: rows -->" … "<!-- end -->", as internal/base/figures has them.
 var blocks = map[string]func([]Comparison) string{"rows": rowTable, "sources": sources}
 
 const (

@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 )
 
 // Source says where figures come from: nobody could repeat them otherwise.

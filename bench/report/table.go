@@ -10,7 +10,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 )
 
 // Text writes comparisons for a terminal.

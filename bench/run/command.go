@@ -15,7 +15,7 @@ import (
 
 	"paxos/bench/peers"
 	"paxos/bench/report"
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 )
 
 const usage = `usage: bench [-rows NAMES] [-pairs N] [flags]

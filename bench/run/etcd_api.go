@@ -9,7 +9,7 @@ import (
 	"paxos/bench/load"
 	"paxos/bench/report"
 	"paxos/bench/system"
-	"paxos/internal/quantile"
+	"paxos/internal/base/quantile"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"paxos/bench/report"
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 )
 
 // bench is a run.

@@ -13,7 +13,7 @@ import (
 	"paxos/bench/system"
 	"paxos/bench/wire"
 	"paxos/client"
-	"paxos/test/users"
+	"paxos/test/support/users"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"paxos/bench/wire"
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/users"
+	"paxos/test/support/users"
 )
 
 // secure prepares what users of a cluster with TLS need. With Users it makes the store need users, and logs in at

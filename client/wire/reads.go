@@ -3,7 +3,7 @@ package wire
 import (
 	"time"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/paxos"
 )
 

@@ -3,9 +3,9 @@
 // each other after an Upgrade of POST /send, and of reads, which a client service
 // and a learner say after one of GET /kv.
 //
-// It knows bytes, and neither connections nor what a command means: internal/calls
-// asks over both streams, internal/rest/streams serves them, package kv reads
-// commands. The streams between nodes are others (internal/transport).
+// It knows bytes, and neither connections nor what a command means: internal/base/calls
+// asks over both streams, internal/frontend/rest/streams serves them, package kv reads
+// commands. The streams between nodes are others (internal/node/transport).
 package wire
 
 import (
@@ -14,7 +14,7 @@ import (
 	"math"
 	"time"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/paxos"
 )
 

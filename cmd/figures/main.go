@@ -5,7 +5,7 @@ package main
 import (
 	"os"
 
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 )
 
 func main() { os.Exit(figures.Run(os.Args[1:], os.Stdout, os.Stderr)) }

@@ -19,7 +19,7 @@ import (
 	"syscall"
 	"time"
 
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 	"paxos/sim"
 )
 

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 	"paxos/sim"
 )
 

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // inDirectoryWithBackup makes the test work in a new directory with the backup b.

@@ -14,7 +14,7 @@ import (
 	"paxos/client"
 	"paxos/internal/ctl/inspect"
 	"paxos/paxos"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // village is a cluster of made-up nodes that keep a log: one acceptor and two

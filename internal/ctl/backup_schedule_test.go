@@ -10,8 +10,8 @@ import (
 	"testing"
 
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 func TestWhatIsWrongWithBackupTo(t *testing.T) {

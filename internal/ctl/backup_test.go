@@ -16,11 +16,11 @@ import (
 
 	"paxos/client"
 	"paxos/internal/ctl/backup"
-	"paxos/internal/snapshot"
+	"paxos/internal/disk/snapshot"
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // aState is that of a store with so many keys, and with a lock that is held.

@@ -16,7 +16,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/ctl/bench"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // benchStore is a made-up client service that has what bench asks for, and goes

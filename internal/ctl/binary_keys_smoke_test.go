@@ -14,7 +14,7 @@ import (
 	"paxos/internal/ctl/transfer"
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // wantKeys demands that the store has exactly these keys and values.

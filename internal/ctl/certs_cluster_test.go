@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func unpack(t *testing.T, path string) map[string]string {

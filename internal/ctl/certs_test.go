@@ -9,8 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"paxos/internal/certs"
 	"paxos/internal/ctl/auth"
+	"paxos/internal/security/certs"
 )
 
 func TestCertificatesAreMadeAndReplaced(t *testing.T) {

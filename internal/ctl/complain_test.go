@@ -10,7 +10,7 @@ import (
 	"paxos/client"
 	"paxos/internal/ctl/cli"
 	"paxos/paxos"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 func TestProblemsAreJSONWhereJSONIsWanted(t *testing.T) {

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/inspect"
-	"paxos/internal/diagnose"
 	"paxos/paxos"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // The test's own program stands in for paxosctl where a process is needed:

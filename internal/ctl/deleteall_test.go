@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // TestAnEmptyKeyDeletesManyOnlyWithAll: KEY is empty where a variable is not set.

@@ -9,9 +9,9 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/diagnose"
+	"paxos/internal/cluster/diagnose"
 	"paxos/paxos"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // hamlet is a cluster of made-up nodes, each of which says what the test wants.

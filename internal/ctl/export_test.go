@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // Pages without values may be longer than pages with them, because a page is bounded in bytes too.

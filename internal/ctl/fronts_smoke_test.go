@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"paxos/internal/cluster/local"
 	localcmd "paxos/internal/ctl/local"
-	"paxos/internal/local"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func TestLocalUpShowsFrontEndsAndGoesOnWithoutATakenPort(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // TestHabitsFromEtcdAndConsulAreTakenOrAnswered: a command line of theirs does what

@@ -16,7 +16,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // onKube puts a hamlet behind an API server, to which the context "here" leads;

@@ -6,7 +6,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/ctl/keys"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // TestLimitsHaveOneExitCode: what is too large is wrong, whichever status a service

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func (m *machine) nodeDirectory(id string) string { return filepath.Join(m.dir, "data", "data", id) }

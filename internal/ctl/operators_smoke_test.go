@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/certs"
-	"paxos/internal/human"
+	"paxos/internal/base/human"
+	"paxos/internal/security/certs"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // line runs a command line that must end with a code and print some words.

@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"testing"
 
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // overlay returns an empty directory on the file system of containers. Mounting needs root.

@@ -16,7 +16,7 @@ import (
 	"testing"
 
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // gate stands between paxosctl and all nodes of a machine, and lets one node refuse one step of a command.

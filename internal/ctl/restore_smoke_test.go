@@ -19,15 +19,15 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"paxos/client"
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/cluster/local"
 	backupcmd "paxos/internal/ctl/backup"
 	"paxos/internal/ctl/plans"
 	"paxos/internal/ctl/transfer"
-	"paxos/internal/diagnose"
-	"paxos/internal/local"
-	"paxos/internal/snapshot"
+	"paxos/internal/disk/snapshot"
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // connect gives a client of the local cluster.

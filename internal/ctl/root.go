@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"paxos/internal/config"
+	"paxos/internal/base/human"
 	"paxos/internal/ctl/auth"
 	"paxos/internal/ctl/backup"
 	"paxos/internal/ctl/bench"
@@ -26,7 +26,7 @@ import (
 	"paxos/internal/ctl/member"
 	"paxos/internal/ctl/show"
 	"paxos/internal/ctl/transfer"
-	"paxos/internal/human"
+	"paxos/internal/node/config"
 	"paxos/internal/service"
 	"paxos/paxos"
 )

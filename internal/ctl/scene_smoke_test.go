@@ -12,10 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/local"
-	"paxos/internal/scene"
+	"paxos/internal/cluster/local"
+	"paxos/internal/page/scene"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func TestALocalClusterIsCutAndHealed(t *testing.T) {

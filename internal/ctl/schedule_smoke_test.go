@@ -13,11 +13,11 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/backups"
 	"paxos/internal/ctl/backup"
+	"paxos/internal/disk/backups"
 	"paxos/paxos"
-	"paxos/test/seaweed"
-	"paxos/test/testutil"
+	"paxos/test/support/seaweed"
+	"paxos/test/support/testutil"
 )
 
 // scheduled is a paxosctl that goes on.

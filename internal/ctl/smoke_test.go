@@ -21,10 +21,10 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/cluster/local"
 	localcmd "paxos/internal/ctl/local"
-	"paxos/internal/diagnose"
-	"paxos/internal/local"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // machine runs paxosctl as processes, in a directory and on ports of its own.

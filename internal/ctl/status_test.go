@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/diagnose"
+	"paxos/internal/cluster/diagnose"
 	"paxos/paxos"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // refuses is a made-up service that refuses everything.

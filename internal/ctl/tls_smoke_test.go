@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/certs"
+	"paxos/internal/security/certs"
 )
 
 func TestALocalClusterSpeaksTLS(t *testing.T) {

@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/certs"
+	"paxos/internal/security/certs"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // secured is a made-up client service that speaks TLS only, with the certificate of

@@ -16,8 +16,8 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"paxos/internal/ctl/keyfile"
 	"paxos/internal/ctl/transfer"
-	"paxos/internal/keyfile"
 )
 
 // filesWork tries export and import at a real cluster.

@@ -16,7 +16,7 @@ import (
 	"paxos/internal/ctl/transfer"
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // pages is a made-up service with a key on each page; requests are what it was asked.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 func TestARefusalSpeaksOfWhatWasTyped(t *testing.T) {

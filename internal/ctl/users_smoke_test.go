@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func TestUsersImportBackUpAndRestore(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // volume gives the number of keys of a test: long with PAXOS_LONG, else a hundredth of it.

@@ -1,8 +1,8 @@
 package node
 
 import (
-	"paxos/internal/snapshot"
-	"paxos/internal/wal"
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal"
 	"paxos/paxos"
 )
 

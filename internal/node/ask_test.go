@@ -12,7 +12,7 @@ import (
 
 	"paxos/internal/node"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func TestEveryAskerGetsItsOwnAnswer(t *testing.T) {

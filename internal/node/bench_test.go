@@ -8,7 +8,7 @@ import (
 
 	"paxos/internal/node"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // deaf takes everything and does nothing with it.

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"paxos/acceptor"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/node"
-	"paxos/internal/wal/memfs"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // living is an acceptor with a disk of its own, start after start. What it says

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"testing"
 
+	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/node"
-	"paxos/internal/wal/memfs"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // everyCrash takes the power away before each operation of do, and after the last. It gives check every disk that

@@ -7,11 +7,11 @@ import (
 	"reflect"
 	"testing"
 
+	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/node"
-	"paxos/internal/wal"
-	"paxos/internal/wal/memfs"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 var errPower = errors.New("the power is gone")

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"sync/atomic"
 
-	"paxos/internal/failpoint"
-	"paxos/internal/wal"
+	"paxos/internal/base/failpoint"
+	"paxos/internal/disk/wal"
 	"paxos/paxos"
 )
 

@@ -4,6 +4,6 @@
 // written here and nowhere else; the simulator runs the same Turn.
 //
 // It decides nothing about Paxos (that is proposer, acceptor, learner,
-// client/session) and opens no socket (internal/transport has the streams
-// between nodes) and no file (internal/wal does, through Disk).
+// client/session) and opens no socket (internal/node/transport has the streams
+// between nodes) and no file (internal/disk/wal does, through Disk).
 package node

@@ -8,8 +8,8 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"paxos/internal/snapshot"
-	"paxos/internal/wal"
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal"
 	"paxos/learner"
 	"paxos/paxos"
 )

@@ -13,7 +13,7 @@ import (
 
 	"paxos/internal/node"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -10,7 +10,7 @@ import (
 
 	"paxos/internal/node"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // heard is what an asker who does not wait was told, call by call.

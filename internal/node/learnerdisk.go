@@ -6,8 +6,8 @@ import (
 	"io"
 	"sync"
 
-	"paxos/internal/snapshot"
-	"paxos/internal/wal"
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal"
 	"paxos/paxos"
 )
 

@@ -3,10 +3,10 @@ package node_test
 import (
 	"testing"
 
+	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/node"
-	"paxos/internal/wal/memfs"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // An operator who corrects a list before init must not need a new directory.

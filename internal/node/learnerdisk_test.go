@@ -10,10 +10,10 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/node"
-	"paxos/internal/wal/memfs"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // mark is a state that is the number of its slot.

@@ -12,7 +12,7 @@ import (
 	"paxos/acceptor"
 	"paxos/internal/node"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // drawn makes random effects; every record and message is told apart by a number.

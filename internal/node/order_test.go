@@ -3,8 +3,8 @@ package node_test
 import (
 	"testing"
 
+	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/node"
-	"paxos/internal/wal/memfs"
 	"paxos/paxos"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"paxos/internal/node"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func all(*paxos.Event) bool { return true }

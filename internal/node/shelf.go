@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"paxos/internal/wal"
+	"paxos/internal/disk/wal"
 	"paxos/paxos"
 )
 

@@ -5,9 +5,9 @@ import (
 	"math/rand/v2"
 	"testing"
 
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // TestWhatWasAcceptedIsReadAgain: the journal is an acceptor's shelf, of every slot

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
-	"paxos/internal/wal"
+	"paxos/internal/disk/wal"
 	"paxos/paxos"
 )
 

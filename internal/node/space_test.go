@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/wal"
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // tight is a disk that tells how much of it is free.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func TestOfRepeatedRequestsForAPageOnlyTheLastIsStepped(t *testing.T) {

@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"paxos/internal/tuning"
+	"paxos/internal/base/tuning"
 )
 
 // restAfter is how many ticks without an event make a loop rest.

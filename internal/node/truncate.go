@@ -1,8 +1,8 @@
 package node
 
 import (
-	"paxos/internal/failpoint"
-	"paxos/internal/wal"
+	"paxos/internal/base/failpoint"
+	"paxos/internal/disk/wal"
 	"paxos/paxos"
 )
 

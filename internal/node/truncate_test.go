@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"paxos/acceptor"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/node"
-	"paxos/internal/wal/memfs"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // memory is what an acceptor must remember.

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"paxos/acceptor"
+	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/node"
-	"paxos/internal/wal"
-	"paxos/internal/wal/memfs"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // A walk over everything that can be wrong with the data directory of one small

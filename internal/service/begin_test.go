@@ -8,11 +8,11 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/disk/wal"
 	"paxos/internal/service"
-	"paxos/internal/wal"
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 func TestANodeWaitsForItsDirectory(t *testing.T) {

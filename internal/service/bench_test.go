@@ -15,8 +15,8 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // gathering is a cluster of ten nodes in this process, at the default settings,

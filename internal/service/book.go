@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 
 	"paxos/gossip"
-	"paxos/internal/config"
+	"paxos/internal/node/config"
 	"paxos/paxos"
 )
 

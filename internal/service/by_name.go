@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/internal/config"
-	"paxos/internal/tuning"
+	"paxos/internal/base/tuning"
+	"paxos/internal/node/config"
 	"paxos/paxos"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // restartAcceptor starts the acceptor from its directory, after it has ended.

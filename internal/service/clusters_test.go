@@ -15,12 +15,12 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"paxos/internal/config"
 	"paxos/internal/ctl"
+	"paxos/internal/node/config"
 	"paxos/internal/service"
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // site runs machines in this process. A place is a number that stands for the ports of one machine.

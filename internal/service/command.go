@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"paxos/internal/config"
-	"paxos/internal/tuning"
+	"paxos/internal/base/tuning"
+	"paxos/internal/node/config"
 	"paxos/paxos"
 )
 

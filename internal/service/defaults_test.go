@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"paxos/internal/config"
-	"paxos/internal/logging"
+	"paxos/internal/base/logging"
+	"paxos/internal/node/config"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // builtWithDefaults makes a role with the flags that it must have, and more.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"paxos/internal/config"
-	"paxos/internal/wal"
+	"paxos/internal/disk/wal"
+	"paxos/internal/node/config"
 )
 
 const lockEvery = 100 * time.Millisecond

@@ -9,8 +9,8 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"paxos/gossip"
-	"paxos/internal/config"
-	"paxos/internal/tuning"
+	"paxos/internal/base/tuning"
+	"paxos/internal/node/config"
 	"paxos/paxos"
 	"paxos/proposer"
 )

@@ -14,12 +14,12 @@ import (
 
 	"paxos/client"
 	"paxos/gossip"
-	"paxos/internal/edge"
-	"paxos/internal/edge/consul"
-	"paxos/internal/edge/etcd"
-	"paxos/internal/rest"
+	"paxos/internal/base/tuning"
+	"paxos/internal/frontend/consul"
+	"paxos/internal/frontend/edge"
+	"paxos/internal/frontend/etcd"
+	"paxos/internal/frontend/rest"
 	"paxos/internal/store"
-	"paxos/internal/tuning"
 	"paxos/paxos"
 )
 

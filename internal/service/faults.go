@@ -6,7 +6,7 @@ import (
 	"os/signal"
 	"time"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // The election timeout is so long that only what a closed port says can be the

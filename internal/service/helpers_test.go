@@ -20,11 +20,11 @@ import (
 	"go.uber.org/goleak"
 
 	"paxos/client"
-	"paxos/internal/config"
+	"paxos/internal/node/config"
 	"paxos/internal/service"
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 const patience = 20 * time.Second

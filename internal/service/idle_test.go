@@ -19,9 +19,9 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"paxos/internal/raced"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/internal/base/raced"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // figures are what a node's /metrics says of its process.

@@ -13,10 +13,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"paxos/acceptor"
+	"paxos/internal/disk/wal"
 	"paxos/internal/node"
-	"paxos/internal/wal"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // recorder puts what is done to files and what is sent into one order.

@@ -8,9 +8,9 @@ import (
 	"math"
 	"time"
 
+	"paxos/internal/base/tuning"
+	"paxos/internal/disk/wal"
 	"paxos/internal/node"
-	"paxos/internal/tuning"
-	"paxos/internal/wal"
 	"paxos/kv"
 	"paxos/learner"
 	"paxos/paxos"

@@ -13,12 +13,12 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/disk/wal"
 	"paxos/internal/service"
-	"paxos/internal/wal"
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 func learnerFlags(dir string) []string {

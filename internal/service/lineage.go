@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"paxos/gossip"
-	"paxos/internal/config"
-	"paxos/internal/wal"
+	"paxos/internal/disk/wal"
+	"paxos/internal/node/config"
 	"paxos/paxos"
 )
 

@@ -15,14 +15,14 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"paxos/gossip"
-	"paxos/internal/config"
-	"paxos/internal/local"
-	"paxos/internal/logging"
-	"paxos/internal/metrics"
-	"paxos/internal/rest"
+	"paxos/internal/base/logging"
+	"paxos/internal/base/metrics"
+	"paxos/internal/cluster/local"
+	"paxos/internal/disk/wal"
+	"paxos/internal/frontend/rest"
+	"paxos/internal/node/config"
+	"paxos/internal/node/transport"
 	"paxos/internal/store"
-	"paxos/internal/transport"
-	"paxos/internal/wal"
 	"paxos/paxos"
 )
 

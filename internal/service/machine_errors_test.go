@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"testing"
 
-	"paxos/internal/config"
+	"paxos/internal/node/config"
 	"paxos/paxos"
 )
 

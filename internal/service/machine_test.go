@@ -15,10 +15,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"paxos/internal/config"
+	"paxos/internal/node/config"
 	"paxos/internal/service"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // runAlone runs a cluster of one machine in this process. It returns the client service's address, and a function that

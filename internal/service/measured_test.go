@@ -9,9 +9,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"paxos/internal/config"
-	"paxos/internal/metrics"
+	"paxos/internal/base/metrics"
 	"paxos/internal/node"
+	"paxos/internal/node/config"
 	"paxos/kv"
 	"paxos/learner"
 	"paxos/paxos"

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"paxos/internal/config"
+	"paxos/internal/disk/wal"
 	"paxos/internal/node"
-	"paxos/internal/wal"
+	"paxos/internal/node/config"
 	"paxos/paxos"
 )
 

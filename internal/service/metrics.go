@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"paxos/gossip"
-	"paxos/internal/metrics"
+	"paxos/internal/base/metrics"
+	"paxos/internal/base/tuning"
 	"paxos/internal/node"
-	"paxos/internal/tuning"
 	"paxos/paxos"
 )
 

@@ -3,12 +3,12 @@ package service
 import (
 	"time"
 
-	"paxos/internal/config"
-	"paxos/internal/httpbase"
-	"paxos/internal/metrics"
-	"paxos/internal/rest/httpio"
+	"paxos/internal/base/metrics"
+	"paxos/internal/base/tuning"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/node/config"
 	"paxos/internal/store/learners"
-	"paxos/internal/tuning"
 	"paxos/paxos"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"paxos/acceptor"
 	"paxos/client/session"
-	"paxos/internal/metrics"
+	"paxos/internal/base/metrics"
 	"paxos/kv"
 	"paxos/learner"
 	"paxos/paxos"

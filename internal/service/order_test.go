@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/wal"
+	"paxos/internal/disk/wal"
 	"paxos/paxos"
 )
 

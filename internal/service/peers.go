@@ -17,9 +17,9 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"paxos/gossip"
-	"paxos/internal/config"
-	"paxos/internal/newfile"
-	"paxos/internal/tuning"
+	"paxos/internal/base/newfile"
+	"paxos/internal/base/tuning"
+	"paxos/internal/node/config"
 	"paxos/paxos"
 )
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // TestTheRealProgram builds one of the four, which are the same but for a word.

@@ -7,9 +7,9 @@ import (
 	"testing"
 
 	"paxos/gossip"
-	"paxos/internal/logging"
+	"paxos/internal/base/logging"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // With one other node, and the timing of a network, gossip takes 600 ms or more to say goodbye.

@@ -9,9 +9,9 @@ import (
 
 	"paxos/acceptor"
 	"paxos/client/session"
+	"paxos/internal/disk/wal"
 	"paxos/internal/node"
-	"paxos/internal/transport"
-	"paxos/internal/wal"
+	"paxos/internal/node/transport"
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/proposer"

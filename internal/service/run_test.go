@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
+	"paxos/internal/disk/wal"
 	"paxos/internal/service"
-	"paxos/internal/wal"
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 func dataFlags(dir string) []string {

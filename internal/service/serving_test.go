@@ -17,10 +17,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"paxos/internal/config"
+	"paxos/internal/node/config"
 	"paxos/internal/service"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // trio is a cluster of three machines in this process. The test looks at m1, which alone has the front ends.

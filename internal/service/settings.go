@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"paxos/internal/logging"
+	"paxos/internal/base/logging"
 	"paxos/paxos"
 )
 

@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // withoutCore starts a program that dumps no core, as the unit does.

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/disk/wal"
 	"paxos/internal/node"
-	"paxos/internal/wal"
 	"paxos/paxos"
 )
 

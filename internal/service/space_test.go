@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/wal"
+	"paxos/internal/disk/wal"
 )
 
 func TestADiskIsFullFromOneMarkOnAndHasRoomBelowAnother(t *testing.T) {

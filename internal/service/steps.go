@@ -3,7 +3,7 @@ package service
 import (
 	"bytes"
 
-	"paxos/internal/failpoint"
+	"paxos/internal/base/failpoint"
 	"paxos/kv"
 	"paxos/learner"
 	"paxos/paxos"

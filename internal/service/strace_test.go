@@ -13,8 +13,8 @@ import (
 	"syscall"
 	"testing"
 
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // traced starts an acceptor under strace, or skips the test where that cannot be.

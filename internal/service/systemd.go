@@ -11,7 +11,7 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/sirupsen/logrus"
 
-	"paxos/internal/rest"
+	"paxos/internal/frontend/rest"
 	"paxos/internal/store"
 )
 

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"paxos/internal/rest"
+	"paxos/internal/frontend/rest"
 )
 
 type fixedHealth struct {

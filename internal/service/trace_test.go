@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // strace's lines: process, time, and either a call or the rest of one that was

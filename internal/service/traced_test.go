@@ -10,8 +10,8 @@ import (
 	"paxos/audit"
 	"paxos/internal/service"
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // TestWhatRealNodesDoIsTracedAndMeetsNoObjection: writes, snapshots, a

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // The only acceptor has a twin with an empty disk, and --peers makes all other nodes dial the twin. They

@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/tuning"
-	"paxos/internal/wal"
+	"paxos/internal/base/tuning"
+	"paxos/internal/disk/wal"
 	"paxos/kv"
 	"paxos/paxos"
 )

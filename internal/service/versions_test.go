@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/transport"
+	"paxos/internal/node/transport"
 	"paxos/paxos"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // A proposer has no disk that could tell it the cluster's version: it hears it from the acceptor that it asks.

@@ -9,8 +9,8 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/spf13/pflag"
 
-	"paxos/internal/config"
-	"paxos/internal/metrics"
+	"paxos/internal/base/metrics"
+	"paxos/internal/node/config"
 	"paxos/paxos"
 )
 

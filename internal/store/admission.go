@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"paxos/internal/config"
-	"paxos/internal/tuning"
+	"paxos/internal/base/tuning"
+	"paxos/internal/node/config"
 	"paxos/kv"
 	"paxos/paxos"
 )

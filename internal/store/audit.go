@@ -3,7 +3,7 @@ package store
 import (
 	"errors"
 
-	"paxos/internal/auditlog"
+	"paxos/internal/security/auditlog"
 	"paxos/kv"
 	"paxos/paxos"
 )

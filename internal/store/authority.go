@@ -13,7 +13,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/sync/semaphore"
 
-	"paxos/internal/tokens"
+	"paxos/internal/security/tokens"
 	"paxos/kv"
 	"paxos/paxos"
 )

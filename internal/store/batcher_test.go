@@ -13,7 +13,7 @@ import (
 	"paxos/internal/store/storetest"
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // hold keeps the store's loop from its next turn until release is called.

@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strconv"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/kv"
 	"paxos/paxos"
 )

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"paxos/internal/calls"
+	"paxos/internal/base/calls"
 	"paxos/internal/node"
 )
 

@@ -8,9 +8,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"paxos/internal/calls"
-	"paxos/internal/config"
+	"paxos/internal/base/calls"
 	"paxos/internal/node"
+	"paxos/internal/node/config"
 	"paxos/kv"
 	"paxos/paxos"
 )

@@ -12,7 +12,7 @@ import (
 	"paxos/internal/store/storetest"
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func TestACommandForWhichTheLoopHasNoRoomIsRefusedAndCountsNoMore(t *testing.T) {

@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paxos/internal/auditlog"
-	"paxos/internal/config"
 	"paxos/internal/node"
+	"paxos/internal/node/config"
+	"paxos/internal/security/auditlog"
 	"paxos/kv"
 	"paxos/paxos"
 )

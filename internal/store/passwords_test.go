@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func TestPasswordIsNotHashedAgainUntilItChanges(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"paxos/internal/store"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // Whenever it begins, and however slow it is: a mirror of the present keys and the changes after them has what the

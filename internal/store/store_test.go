@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/internal/store"
 	"paxos/internal/store/storetest"
 	"paxos/kv"

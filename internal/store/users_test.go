@@ -9,7 +9,7 @@ import (
 	"paxos/internal/store"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // enabled makes a store that needs users: root; reader and writer, who may do that below "a/"; and nobody, who may do

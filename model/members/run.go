@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 )
 
 // The random walks in each space that is too large to search.

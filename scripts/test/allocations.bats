@@ -37,10 +37,10 @@ GO
 
 @test "a benchmark that fails or says nothing is an error, and nothing is kept" {
   FAILS=1 run "$SCRIPTS/allocations.sh" -last "$file"
-  [[ $status == 1 && $output == *'--- FAIL: ./internal/http1'* && ! -e $file ]]
+  [[ $status == 1 && $output == *'--- FAIL: ./internal/http/http1'* && ! -e $file ]]
   echo PASS >"$SAYS"
   run "$SCRIPTS/allocations.sh" -last "$file"
-  [[ $status == 1 && $output == *'BenchmarkAHotRequest of ./internal/http1 did not report'* && ! -e $file ]]
+  [[ $status == 1 && $output == *'BenchmarkAHotRequest of ./internal/http/http1 did not report'* && ! -e $file ]]
 }
 
 @test "wrong usage is 2, and help is 0" {

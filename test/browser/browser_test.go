@@ -9,12 +9,12 @@ import (
 	"strconv"
 	"testing"
 
-	"paxos/test/harness"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
-const source = "../../internal/ui"
+const source = "../../internal/page/ui"
 
 func TestPageShowsEveryView(t *testing.T) { t.Parallel(); run(t, "views.test.js") }
 
@@ -27,7 +27,7 @@ func run(t *testing.T, file string) {
 		}
 	}
 	if _, err := os.Stat(filepath.Join(source, "node_modules")); err != nil {
-		t.Skip("run npm ci in internal/ui first")
+		t.Skip("run npm ci in internal/page/ui first")
 	}
 	testutil.DependOn(t, filepath.Join(source, "static"), filepath.Join(source, "test"))
 	offset, dir := ports.Offset(t), harness.Dir(t)

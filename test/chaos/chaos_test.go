@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/raced"
-	"paxos/test/harness"
-	"paxos/test/released"
-	"paxos/test/testutil"
+	"paxos/internal/base/raced"
+	"paxos/test/release"
+	"paxos/test/support/harness"
+	"paxos/test/support/testutil"
 )
 
 func TestTheStoreIsLinearizableThroughEveryFault(t *testing.T) {
@@ -49,7 +49,7 @@ func TestNodesOfTheLastReleaseGoThroughFaultsBesideTodays(t *testing.T) {
 	if os.Getenv("PAXOS_LONG") != "" {
 		o.Operations, o.Faults = 60_000, Faults
 	}
-	for _, r := range released.All {
+	for _, r := range release.All {
 		t.Run(r.Commit, func(t *testing.T) {
 			o.Release = r.Build(t, t.TempDir()).Ctl
 			play(t, o)

@@ -20,9 +20,9 @@ import (
 
 	"paxos/audit"
 	"paxos/client"
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/harness"
+	"paxos/test/support/harness"
 )
 
 // cluster is the processes, the network between them, the disks under them, and the way in.

@@ -18,8 +18,8 @@ import (
 	"syscall"
 	"time"
 
-	"paxos/internal/figures"
-	"paxos/test/harness"
+	"paxos/internal/base/figures"
+	"paxos/test/support/harness"
 )
 
 const usage = `usage: chaos [flags]

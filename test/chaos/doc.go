@@ -12,7 +12,7 @@
 // key's history is decided soon, and whatever its fate was.
 //
 // The faults, a phase each, one node of a role at a time but for the last:
-// kill -9, SIGSTOP, SIGTERM, cuts of the network (in namespaces, test/netns),
+// kill -9, SIGSTOP, SIGTERM, cuts of the network (in namespaces, test/support/netns),
 // failing and short writes and syncs, slow syncs (on disks of test/chaos/lossfs),
 // and the power, which all acceptors lose at once, with what they had not synced.
 // Every process writes down what it made durable and said (PAXOS_TRACE_DIR), and

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"paxos/audit"
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 	"paxos/paxos"
 )
 

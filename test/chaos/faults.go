@@ -10,12 +10,12 @@ import (
 	"syscall"
 	"time"
 
-	"paxos/internal/wal"
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/paxos"
 	"paxos/test/chaos/lossfs"
-	"paxos/test/harness"
-	"paxos/test/netns"
+	"paxos/test/support/harness"
+	"paxos/test/support/netns"
 )
 
 // pause freezes a process, for longer than an election takes too.

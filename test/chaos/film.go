@@ -13,7 +13,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/harness"
+	"paxos/test/support/harness"
 )
 
 // records is where lock holders write, a record for each lock.

@@ -16,7 +16,7 @@ import (
 
 	"paxos/audit"
 	"paxos/paxos"
-	"paxos/test/harness"
+	"paxos/test/support/harness"
 )
 
 // Guest works through etcd's API in place of this package's users, and judges by itself what it was told.

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strconv"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
 	"paxos/test/chaos/lossfs"
 )

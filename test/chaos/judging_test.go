@@ -18,7 +18,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"paxos/client"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func quiet() *report { return &report{Logf: func(string, ...any) {}} }

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strconv"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/harness"
+	"paxos/test/support/harness"
 )
 
 // roleStep is the distance between the ports of a machine's roles.

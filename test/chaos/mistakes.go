@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
 )
 

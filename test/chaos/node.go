@@ -5,8 +5,8 @@ package chaos
 import (
 	"sync"
 
-	"paxos/internal/local"
-	"paxos/test/harness"
+	"paxos/internal/cluster/local"
+	"paxos/test/support/harness"
 )
 
 // node is one process of the cluster, running or not. A machine is represented by its client service.

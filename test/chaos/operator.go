@@ -19,7 +19,7 @@ import (
 	"paxos/audit"
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/harness"
+	"paxos/test/support/harness"
 )
 
 const (

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strconv"
 
-	"paxos/test/netns"
-	"paxos/test/ports"
+	"paxos/test/support/netns"
+	"paxos/test/support/ports"
 )
 
 // place is where the processes run: who has which address, and who hears whom.

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"paxos/test/chaos/lossfs"
-	"paxos/test/netns"
+	"paxos/test/support/netns"
 )
 
 // Possible are the kinds of faults that can be done here, and why the others

@@ -17,7 +17,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"paxos/paxos"
-	"paxos/test/history"
+	"paxos/test/support/history"
 )
 
 // fate is what a user was told.

@@ -10,9 +10,9 @@ import (
 	"slices"
 
 	"paxos/client"
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/users"
+	"paxos/test/support/users"
 )
 
 // secure makes certificates and a gossip key. From then on the run speaks TLS: as an operator to form the cluster,

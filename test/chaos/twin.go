@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"paxos/paxos"
-	"paxos/test/harness"
+	"paxos/test/support/harness"
 )
 
 // Each cluster keeps its mark under markPath. No answer of one cluster may contain the other's mark.

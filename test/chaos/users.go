@@ -21,7 +21,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/harness"
+	"paxos/test/support/harness"
 )
 
 // rest waits a little, as a user does whose request came to nothing.

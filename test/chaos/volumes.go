@@ -14,7 +14,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/harness"
+	"paxos/test/support/harness"
 )
 
 // The ways in which a machine's volume breaks. A phase breaks one volume, so mostPhases keeps the number of disks

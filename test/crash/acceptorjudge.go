@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"paxos/acceptor"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/node"
-	"paxos/internal/wal/memfs"
 	"paxos/paxos"
 )
 

@@ -3,7 +3,7 @@ package crash
 import (
 	"math/rand/v2"
 
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/wal/memfs"
 )
 
 // crashed takes the power away from a copy of a disk. For the i-th thing that

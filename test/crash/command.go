@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 )
 
 const usage = `usage: crash [-states N] [-for TIME] [-seed N | -sums FILE] [-workers N]

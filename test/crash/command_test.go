@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/figures"
-	"paxos/internal/wal"
-	"paxos/internal/wal/memfs"
+	"paxos/internal/base/figures"
+	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
 )
 
 func run(args ...string) (code int, stdout, stderr string) {

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/wal/memfs"
 )
 
 // few are bounds for tests that look for one thing.

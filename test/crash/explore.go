@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 
-	"paxos/internal/wal"
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
 )
 
 // bounds say how much of what can be tried is tried.

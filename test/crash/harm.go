@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/internal/wal"
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
 )
 
 // harm is what a disk did to a file that was durable.

@@ -7,10 +7,10 @@ import (
 	"io"
 	"math/rand/v2"
 
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/node"
-	"paxos/internal/snapshot"
-	"paxos/internal/wal"
-	"paxos/internal/wal/memfs"
 	"paxos/paxos"
 )
 

@@ -5,8 +5,8 @@ package crash
 import (
 	"testing"
 
-	"paxos/internal/snapshot"
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/paxos"
 )
 

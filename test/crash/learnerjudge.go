@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/node"
-	"paxos/internal/snapshot"
-	"paxos/internal/wal/memfs"
 	"paxos/paxos"
 )
 

@@ -6,8 +6,8 @@ import (
 	"path"
 	"strings"
 
-	"paxos/internal/wal"
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/paxos"
 )
 

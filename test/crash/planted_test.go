@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/wal"
+	"paxos/internal/disk/wal"
 )
 
 // planted is a file system with something wrong in it, as a node would have if

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 	"path"
 
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/wal/memfs"
 )
 
 // replay takes a life to a place and judges the state that is left there, and

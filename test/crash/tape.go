@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/internal/wal"
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
 )
 
 // tape is a disk that announces every change before it is done. Reads change

@@ -164,8 +164,8 @@ func TestAWrongArchitectureIsSeen(t *testing.T) {
 	if few, got := wrongSteps(t, many[1:], none), wrongSteps(t, many, none); len(few) != 0 || len(got) != 1 {
 		t.Errorf("of %d files: %q; of one less: %q", len(many), got, few)
 	}
-	for packages, right := range map[string]bool{"internal/codec paxos": true, "paxos internal/codec": false,
-		"paxos": false, "internal/codec paxos nowhere": false} {
+	for packages, right := range map[string]bool{"internal/base/codec paxos": true, "paxos internal/base/codec": false,
+		"paxos": false, "internal/base/codec paxos nowhere": false} {
 		if got := wrongOrder(t, strings.Fields(packages)); (len(got) == 0) != right {
 			t.Errorf("%s: %q", packages, got)
 		}

@@ -16,10 +16,10 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/test/harness"
-	"paxos/test/markdown"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/markdown"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // Bounds of a command, and of waiting for what must come.

@@ -202,7 +202,7 @@ func TestEveryProblemIsDocumented(t *testing.T) {
 			listed[typePattern.FindStringSubmatch(line)[1]] = true
 		}
 	}
-	sources := []string{"internal/httpbase/*.go", "internal/rest/*.go", "internal/rest/*/*.go", "internal/store/*.go",
+	sources := []string{"internal/http/httpbase/*.go", "internal/frontend/rest/*.go", "internal/frontend/rest/*/*.go", "internal/store/*.go",
 		"kv/*.go"}
 	for _, p := range pages(t, sources...) {
 		for _, m := range raisePattern.FindAllStringSubmatch(strings.Join(p.lines, "\n"), -1) {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/test/markdown"
+	"paxos/test/support/markdown"
 )
 
 const root = "../.."

@@ -12,8 +12,8 @@ import (
 
 	"paxos/audit"
 	"paxos/sim"
-	"paxos/test/markdown"
 	"paxos/test/mutants"
+	"paxos/test/support/markdown"
 )
 
 // Where the promises stand, and where the ladder that holds them.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 var (

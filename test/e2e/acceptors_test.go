@@ -10,7 +10,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/history"
+	"paxos/test/support/history"
 )
 
 // oneAcceptor: with one acceptor of three at zero no write fails, and when it

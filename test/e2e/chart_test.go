@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"paxos/test/released"
+	"paxos/test/release"
 )
 
 const (
@@ -62,7 +62,7 @@ func (w *world) newChartReader() *reader {
 // upgradesTheLastReleasesChart shows that no immutable field has changed, and that no new value is required.
 func (r *reader) upgradesTheLastReleasesChart() {
 	defer r.do(scriptLimit, "kubectl", "--context", kubectx, "delete", "namespace", namespace)
-	tree := released.Last().Tree(r.t)
+	tree := release.Last().Tree(r.t)
 	r.enter(fmt.Sprintf("helm install paxos %q -n paxos --create-namespace --wait "+
 		"--set backup.enabled=true,image.tag=%s",
 		filepath.Join(tree, "packaging", "chart"), strings.TrimPrefix(r.releasedImage(tree), "paxos:")))

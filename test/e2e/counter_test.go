@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/test/history"
+	"paxos/test/support/history"
 )
 
 // counter is a key of the store that a few users add one to while a drill goes

@@ -12,7 +12,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/history"
+	"paxos/test/support/history"
 )
 
 // drills are played in this order; each finds a whole cluster, and leaves one.

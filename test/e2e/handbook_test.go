@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"paxos/test/markdown"
+	"paxos/test/support/markdown"
 )
 
 const kubernetesPage = "docs/operate/kubernetes.md"

@@ -8,7 +8,7 @@ import (
 	"runtime"
 	"strings"
 
-	"paxos/test/markdown"
+	"paxos/test/support/markdown"
 )
 
 const installPage = "docs/operate/install.md"

@@ -14,7 +14,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/history"
+	"paxos/test/support/history"
 )
 
 // load is a number of writers that go on until end, through both client

@@ -9,16 +9,16 @@ import (
 	"time"
 
 	"paxos/paxos"
-	"paxos/test/released"
+	"paxos/test/release"
 )
 
 // lastRelease: what the last release deployed is upgraded by today's script, taken back by
 // it, and upgraded again, while users of both releases write. No write fails.
 func lastRelease(w *world) {
 	w.nothing()
-	tree := released.Last().Tree(w.t)
+	tree := release.Last().Tree(w.t)
 	image := w.releasedImage(tree)
-	old, now := released.Last().Build(w.t, w.t.TempDir()), released.BuildToday(w.t, w.t.TempDir())
+	old, now := release.Last().Build(w.t, w.t.TempDir()), release.BuildToday(w.t, w.t.TempDir())
 
 	back := []string{"--cluster", name, "--lang", "en", "--image", image}
 	w.do(scriptLimit, append([]string{filepath.Join(tree, "scripts", "deploy-paxos-k8s.sh")}, back...)...)
@@ -28,7 +28,7 @@ func lastRelease(w *world) {
 	for _, id := range of(paxos.ClientRole) {
 		services = append(services, strings.TrimPrefix(url(id), "http://"))
 	}
-	l := released.Use(w.t, old, now, 100*time.Millisecond, services)
+	l := release.Use(w.t, old, now, 100*time.Millisecond, services)
 	for _, way := range []struct {
 		what string
 		args []string

@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/kubernetes"
 
 	"paxos/client"
-	"paxos/test/history"
+	"paxos/test/support/history"
 )
 
 // world is the cluster that all drills share, in the hands of one of them.

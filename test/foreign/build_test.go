@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/test/harness"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/testutil"
 )
 
 // cacheDir gives a directory that outlives the tests, so that what is built there is built once.

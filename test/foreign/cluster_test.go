@@ -10,11 +10,11 @@ import (
 	"go.uber.org/zap"
 
 	"paxos/client"
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/harness"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // patience is how long a test waits for a process.

@@ -16,11 +16,11 @@ import (
 	"github.com/google/go-cmp/cmp"
 	clientv3 "go.etcd.io/etcd/client/v3"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/harness"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // side is a server as etcdctl sees it.

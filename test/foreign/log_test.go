@@ -8,7 +8,7 @@ import (
 
 	"go.etcd.io/etcd/tests/v3/robustness/model"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/kv"
 	"paxos/paxos"
 )

@@ -12,11 +12,11 @@ import (
 	"syscall"
 	"testing"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/harness"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // patroni runs two PostgreSQL servers on a store with users. The primary keeps its role through a failover of the

@@ -11,11 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/harness"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // TestPrograms runs programs that people keep on etcd and Consul, each through a failover of the store.

@@ -26,8 +26,8 @@ import (
 
 	"paxos/paxos"
 	"paxos/test/chaos"
-	"paxos/test/harness"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/testutil"
 )
 
 func TestRobustness(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"paxos/test/harness"
+	"paxos/test/support/harness"
 )
 
 var only = flag.String("only", "", "of the foreign suites, run only the tests that this expression matches")

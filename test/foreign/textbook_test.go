@@ -14,8 +14,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"golang.org/x/sync/errgroup"
 
-	"paxos/internal/local"
-	"paxos/test/testutil"
+	"paxos/internal/cluster/local"
+	"paxos/test/support/testutil"
 )
 
 // python runs a program of testdata, and gives the words that it prints. Only Debian's own Python sees the packages

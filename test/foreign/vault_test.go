@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // vaultOnEtcd starts Vault while client1 is down. Vault takes its endpoints from the member list, so it survives the

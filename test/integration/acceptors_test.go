@@ -12,7 +12,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/history"
+	"paxos/test/support/history"
 )
 
 // What is sent through one client is in /read of both clients

@@ -19,10 +19,10 @@ import (
 	"golang.org/x/sys/unix"
 
 	"paxos/client"
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/testutil"
-	"paxos/test/users"
+	"paxos/test/support/testutil"
+	"paxos/test/support/users"
 )
 
 // capture is a packet socket in the test's network namespace. The kernel keeps the packets until they are read.

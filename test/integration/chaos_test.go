@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"paxos/paxos"
-	"paxos/test/history"
-	"paxos/test/testutil"
+	"paxos/test/support/history"
+	"paxos/test/support/testutil"
 )
 
 func (c *cluster) stop(id paxos.NodeID) {

@@ -11,7 +11,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/users"
+	"paxos/test/support/users"
 )
 
 // store is a client of the store through some client services, all if none is

@@ -10,12 +10,12 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/cluster/local"
 	"paxos/internal/ctl"
-	"paxos/internal/local"
 	"paxos/paxos"
-	"paxos/test/harness"
-	"paxos/test/history"
-	"paxos/test/ports"
+	"paxos/test/support/harness"
+	"paxos/test/support/history"
+	"paxos/test/support/ports"
 )
 
 // program is this test binary, which acts as paxosctl. So nothing is built while the tests run, the nodes have the race

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
 )
 

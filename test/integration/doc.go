@@ -7,7 +7,7 @@
 // Reads at learners are judged with the leader paused, killed, and cut off (in a
 // network namespace, which takes root and iproute2); watches with their learners
 // killed; disks, memory and delays are measured over many writes; and all nodes
-// are killed at each step that internal/failpoint has a name for.
+// are killed at each step that internal/base/failpoint has a name for.
 //
 // The tests named TestMachine... run all roles in each of three or five processes.
 //
@@ -19,6 +19,6 @@
 //
 // Longer forms run with PAXOS_LONG=1; PAXOS_SEED, which every such run prints,
 // draws the same faults again. It has no code of its own; processes are
-// handled by test/harness, all faults at once and a checker of histories are
+// handled by test/support/harness, all faults at once and a checker of histories are
 // test/chaos's, and rules without processes are played in test/scenes.
 package integration

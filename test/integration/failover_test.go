@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"paxos/test/history"
+	"paxos/test/support/history"
 )
 
 // TestLeaderKilled kills the leader ten times under load, and logs how long it takes until a write succeeds again. It

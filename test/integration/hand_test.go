@@ -16,11 +16,11 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/cluster/local"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/local"
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/harness"
+	"paxos/test/support/harness"
 )
 
 // inBothShapes runs a test on ten nodes and on three machines.

@@ -17,7 +17,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/transport"
+	"paxos/internal/node/transport"
 	"paxos/paxos"
 )
 

@@ -14,7 +14,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/history"
+	"paxos/test/support/history"
 )
 
 // The leader paused and resumed; nothing acknowledged by both

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/cluster/local"
 	"paxos/internal/ctl"
-	"paxos/internal/local"
 	"paxos/paxos"
-	"paxos/test/users"
+	"paxos/test/support/users"
 )
 
 // startMachines starts a cluster of three machines, and waits until all are ready.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/cluster/local"
 	"paxos/internal/ctl"
-	"paxos/internal/local"
 	"paxos/paxos"
 )
 

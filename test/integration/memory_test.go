@@ -19,10 +19,10 @@ import (
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/harness"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/testutil"
 )
 
 const (

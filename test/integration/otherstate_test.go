@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/local"
-	"paxos/internal/snapshot"
-	"paxos/internal/wal"
+	"paxos/internal/cluster/local"
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal"
 	"paxos/kv"
 	"paxos/paxos"
 )

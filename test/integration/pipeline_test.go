@@ -10,11 +10,11 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
 )
 
-// Records of TLS hold several requests, or a part of one, and the connection changes between internal/http1 and
+// Records of TLS hold several requests, or a part of one, and the connection changes between internal/http/http1 and
 // net/http.
 func TestPipelinedRequestsOverTLS(t *testing.T) {
 	t.Parallel()

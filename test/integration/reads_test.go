@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"paxos/paxos"
-	"paxos/test/harness"
+	"paxos/test/support/harness"
 )
 
 // How long a fault lasts while reads are judged.

@@ -13,7 +13,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/users"
+	"paxos/test/support/users"
 )
 
 // writerResult is what a writer was told who counts upwards in a key until that is denied.

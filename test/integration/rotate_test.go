@@ -20,10 +20,10 @@ import (
 
 	"paxos/client"
 	"paxos/gossip"
-	"paxos/internal/certs"
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
+	"paxos/internal/security/certs"
 	"paxos/paxos"
-	"paxos/test/harness"
+	"paxos/test/support/harness"
 )
 
 // counters is a load of writers that each increment their own key with the Go client. Any error fails the test, and

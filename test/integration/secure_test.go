@@ -14,10 +14,10 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/cluster/local"
 	"paxos/internal/ctl"
-	"paxos/internal/local"
 	"paxos/paxos"
-	"paxos/test/users"
+	"paxos/test/support/users"
 )
 
 // startSecure brings up a cluster with TLS, a gossip key, and a user who may access the keys with these prefixes.

@@ -16,12 +16,12 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/failpoint"
-	"paxos/internal/local"
+	"paxos/internal/base/failpoint"
+	"paxos/internal/cluster/local"
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/harness"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/testutil"
 )
 
 // crashing is a load whose effects can be counted afterwards: whatever happens

@@ -12,7 +12,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/harness"
+	"paxos/test/support/harness"
 )
 
 // ladders are keys whose values count upwards, each written by one writer,

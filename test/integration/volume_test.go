@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/raced"
+	"paxos/internal/base/raced"
 	"paxos/paxos"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"paxos/internal/config"
+	"paxos/internal/node/config"
 	"paxos/paxos"
 )
 

@@ -13,7 +13,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
-	"paxos/internal/config"
+	"paxos/internal/node/config"
 )
 
 // compact is the overlay of machines. The checks of single nodes do not apply to it.

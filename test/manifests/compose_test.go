@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
-	"paxos/internal/config"
-	"paxos/test/testutil"
+	"paxos/internal/node/config"
+	"paxos/test/support/testutil"
 )
 
 func TestComposeHasThreeMachinesWithVolumesOnLoopback(t *testing.T) {

@@ -13,10 +13,10 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/local"
-	"paxos/internal/wal"
+	"paxos/internal/cluster/local"
+	"paxos/internal/disk/wal"
 	"paxos/paxos"
-	"paxos/test/ports"
+	"paxos/test/support/ports"
 )
 
 // unseen are lines of the table that a short life does not show in the logs.

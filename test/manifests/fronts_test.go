@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 
-	"paxos/internal/config"
+	"paxos/internal/node/config"
 )
 
 // frontPorts are the ports of the front ends, by the name that component, Service and port have.

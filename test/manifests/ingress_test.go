@@ -32,10 +32,10 @@ func messages() (list []string) {
 }
 
 // clientPaths are all that a client service answers, as its description says,
-// which internal/rest holds against the routes.
+// which internal/frontend/rest holds against the routes.
 func clientPaths(t *testing.T) (list []string) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(repository, "internal/rest/openapi.yaml"))
+	text, err := os.ReadFile(filepath.Join(repository, "internal/frontend/rest/openapi.yaml"))
 	if err != nil {
 		t.Fatal(err)
 	}

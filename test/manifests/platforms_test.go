@@ -13,7 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // The scheduler scores a host 0 if it lacks the label of any soft constraint (podtopologyspread, initPreScoreState).

@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
-	"paxos/internal/certs"
+	"paxos/internal/security/certs"
 	"paxos/paxos"
 )
 

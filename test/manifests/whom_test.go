@@ -49,7 +49,7 @@ var whom = []line{
 	{"learner", "client", true, "learner.Learner.Tick learner.Learner.notify learner.Learner.announce"},
 	{"client", "proposer", true, "client/session.Session.propose"},
 	{"client", "acceptor", true, "client/session.Session.Tick"},
-	{"client", "client", true, "internal/observe.Source.Get"},
+	{"client", "client", true, "internal/page/observe.Source.Get"},
 	{"client", "learner", true, "internal/store/learners.Client.Ask internal/store/learners.watch.from"},
 }
 

@@ -13,7 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 )
 
 const usage = `usage: mutants [flags]

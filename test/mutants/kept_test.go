@@ -11,7 +11,7 @@ import (
 	"slices"
 	"testing"
 
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // kept says of each scenario that is kept which mutant is the bug that it showed.

@@ -13,13 +13,13 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
 	"paxos/sim/topology"
-	"paxos/test/harness"
-	"paxos/test/history"
-	"paxos/test/netns"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/history"
+	"paxos/test/support/netns"
+	"paxos/test/support/testutil"
 )
 
 // electionTimeout is far above what a busy machine may hold a process up.

@@ -15,9 +15,9 @@ import (
 	"time"
 
 	"paxos/paxos"
-	"paxos/test/harness"
-	"paxos/test/netns"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/netns"
+	"paxos/test/support/testutil"
 )
 
 const (

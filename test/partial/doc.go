@@ -7,13 +7,13 @@
 // election, and a write that was begun after it is acknowledged; for ten more
 // nobody else wins one, the leader does not step down, and writes go on. A leader
 // that keeps its quorum is never deposed at all. What was acknowledged is in the
-// learners' logs (test/history).
+// learners' logs (test/support/history).
 //
 // TestEveryCut checks what users get instead: under each pattern of cuts, who is connected to a quorum serves puts and
 // linearizable gets, and each sign of health agrees with a put.
 //
 // Election times are those of the proposers' own protocol events (/view-logs);
 // all processes have the machine's clock. The package has no code but its tests.
-// Its neighbours: test/netns makes the networks, sim holds the same claims in a
+// Its neighbours: test/support/netns makes the networks, sim holds the same claims in a
 // network of dice, test/integration breaks nodes instead of links.
 package partial

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/figures"
+	"paxos/internal/base/figures"
 	"paxos/sim/topology"
 )
 

@@ -13,10 +13,10 @@ import (
 	"paxos/client"
 	"paxos/paxos"
 	"paxos/sim/topology"
-	"paxos/test/harness"
-	"paxos/test/history"
-	"paxos/test/netns"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/history"
+	"paxos/test/support/netns"
+	"paxos/test/support/testutil"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"paxos/paxos"
-	"paxos/test/netns"
+	"paxos/test/support/netns"
 )
 
 // pattern is a set of cuts. In a pattern for three machines, the hosts are "leader", "a" and "b" until ledBy.

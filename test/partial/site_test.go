@@ -18,12 +18,12 @@ import (
 	"paxos/client"
 	"paxos/client/session"
 	"paxos/gossip"
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/harness"
-	"paxos/test/history"
-	"paxos/test/netns"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/history"
+	"paxos/test/support/netns"
+	"paxos/test/support/testutil"
 )
 
 const (

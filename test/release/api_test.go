@@ -14,7 +14,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // The API of the release is kept as a list, since a clone may lack the history that has

@@ -1,4 +1,4 @@
-// Package release holds the promise to those who use the last release: programs written
-// against it compile and work unchanged, its nodes work beside today's, and each opens
-// what the other wrote. It has tests only.
+// Package release tests the promises to users of earlier releases: their programs compile and work unchanged, their
+// nodes work beside today's, and their data opens. It also provides the releases' files and programs to test/chaos and
+// test/e2e.
 package release

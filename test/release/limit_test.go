@@ -13,11 +13,10 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/released"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // ballast makes the history so large that the learner states its limit, which the snapshots then hold.
@@ -46,13 +45,13 @@ func lacksLimit(records []paxos.Record) bool {
 // TestUpgradeKeepsTheVersionWhileTheStateWouldBeFull stores tiny keys that fit the limit as release 3 counts them, but
 // not as paxos.LimitVersion does. The raise would stop all writes, so it must wait for a delete.
 func TestUpgradeKeepsTheVersionWhileTheStateWouldBeFull(t *testing.T) {
-	before := slices.DeleteFunc(slices.Clone(released.All), func(r released.Release) bool {
+	before := slices.DeleteFunc(slices.Clone(All), func(r Release) bool {
 		return r.Version != int(paxos.LimitVersion-1)
 	})
 	forReleases(t, before, upgradeOutgrownState)
 }
 
-func upgradeOutgrownState(t *testing.T, old, now released.Programs) {
+func upgradeOutgrownState(t *testing.T, old, now Programs) {
 	o := local.Options{Proposers: 1, Acceptors: 1, Learners: 1, Clients: 1,
 		Args: []string{"--state-limit-bytes=1500000", "--raise-after=1ms"}}
 	m := start(t, old, now, o, "proposer1", "acceptor1", "learner1", "client1")

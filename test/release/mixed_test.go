@@ -16,19 +16,18 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/harness"
-	"paxos/test/ports"
-	"paxos/test/released"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // compiled holds the programs that tests have asked for, by commit.
 var compiled struct {
 	sync.Mutex
 	dir      string
-	programs map[string]released.Programs
+	programs map[string]Programs
 }
 
 // TestMain removes the programs.
@@ -41,14 +40,14 @@ func TestMain(m *testing.M) {
 }
 
 // compile returns the programs of a commit. The first caller builds them.
-func compile(t *testing.T, commit string, build func(testing.TB, string) released.Programs) released.Programs {
+func compile(t *testing.T, commit string, build func(testing.TB, string) Programs) Programs {
 	t.Helper()
 	compiled.Lock()
 	defer compiled.Unlock()
 	if compiled.dir == "" {
 		dir, err := os.MkdirTemp("", "release")
 		testutil.Must(t, err)
-		compiled.dir, compiled.programs = dir, map[string]released.Programs{}
+		compiled.dir, compiled.programs = dir, map[string]Programs{}
 	}
 	if _, ok := compiled.programs[commit]; !ok {
 		compiled.programs[commit] = build(t, filepath.Join(compiled.dir, commit))
@@ -56,10 +55,10 @@ func compile(t *testing.T, commit string, build func(testing.TB, string) release
 	return compiled.programs[commit]
 }
 
-func today(t *testing.T) released.Programs { return compile(t, "today", released.BuildToday) }
+func today(t *testing.T) Programs { return compile(t, "today", BuildToday) }
 
 // forReleases runs a test in parallel for each of the releases, with that release's programs and today's.
-func forReleases(t *testing.T, list []released.Release, test func(t *testing.T, old, now released.Programs)) {
+func forReleases(t *testing.T, list []Release, test func(t *testing.T, old, now Programs)) {
 	t.Parallel()
 	for _, r := range list {
 		t.Run(r.Commit, func(t *testing.T) {
@@ -77,7 +76,7 @@ type mixed struct {
 }
 
 // start starts a cluster whose nodes are of the release if they are named, else today's.
-func start(t *testing.T, old, now released.Programs, o local.Options, ids ...paxos.NodeID) *mixed {
+func start(t *testing.T, old, now Programs, o local.Options, ids ...paxos.NodeID) *mixed {
 	t.Helper()
 	m := stopped(t, old, now, o, ids...)
 	m.begin()
@@ -85,7 +84,7 @@ func start(t *testing.T, old, now released.Programs, o local.Options, ids ...pax
 }
 
 // stopped is a cluster of which no node runs yet.
-func stopped(t *testing.T, old, now released.Programs, o local.Options, ids ...paxos.NodeID) *mixed {
+func stopped(t *testing.T, old, now Programs, o local.Options, ids ...paxos.NodeID) *mixed {
 	t.Helper()
 	dir := t.TempDir()
 	wrapper := filepath.Join(dir, "node")
@@ -140,10 +139,10 @@ func (m *mixed) alike() {
 // Then each node is started again as the other program, on the same data. Earlier releases
 // are held to the same.
 func TestNodesOfTheLastReleaseWorkBesideTodays(t *testing.T) {
-	forReleases(t, released.All, workSideBySide)
+	forReleases(t, All, workSideBySide)
 }
 
-func workSideBySide(t *testing.T, old, now released.Programs) {
+func workSideBySide(t *testing.T, old, now Programs) {
 	m := start(t, old, now, local.Options{}, "proposer1", "acceptor1", "learner1", "client1")
 	clients := m.Of(paxos.ClientRole)
 	for round, ids := range [][]paxos.NodeID{nil, {"proposer2", "proposer3", "acceptor2", "acceptor3", "learner2", "client2"}} {
@@ -157,14 +156,14 @@ func workSideBySide(t *testing.T, old, now released.Programs) {
 		m.work(round, old, now, clients)
 		m.alike()
 	}
-	for _, p := range []released.Programs{old, now} {
+	for _, p := range []Programs{old, now} {
 		for _, c := range clients {
-			if got := released.Run(t, "", p.Ctl, "get", "--prefix", "", "--count", "--endpoints",
+			if got := Run(t, "", p.Ctl, "get", "--prefix", "", "--count", "--endpoints",
 				c.Address); strings.TrimSpace(got) == "0" {
 				t.Errorf("%s finds nothing at %s", p.Ctl, c.ID)
 			}
-			released.Run(t, "", p.Ctl, "put", "last", "1", "--endpoints", c.Address)
-			if got := released.Run(t, "", p.Ctl, "get", "last", "--endpoints", c.Address); got != "1" {
+			Run(t, "", p.Ctl, "put", "last", "1", "--endpoints", c.Address)
+			if got := Run(t, "", p.Ctl, "get", "last", "--endpoints", c.Address); got != "1" {
 				t.Errorf("%s reads %q at %s", p.Ctl, got, c.ID)
 			}
 		}
@@ -173,7 +172,7 @@ func workSideBySide(t *testing.T, old, now released.Programs) {
 
 // work runs each user's program at each client service, all at once, and kills the leader
 // meanwhile.
-func (m *mixed) work(round int, old, now released.Programs, clients []local.Node) {
+func (m *mixed) work(round int, old, now Programs, clients []local.Node) {
 	m.t.Helper()
 	type end struct {
 		name string
@@ -181,7 +180,7 @@ func (m *mixed) work(round int, old, now released.Programs, clients []local.Node
 		err  error
 	}
 	ends := make(chan end, 4)
-	for i, p := range []released.Programs{old, now} {
+	for i, p := range []Programs{old, now} {
 		for j := range clients {
 			name := fmt.Sprintf("round%d-%d-%d", round, i, j)
 			c := exec.CommandContext(m.t.Context(), p.User, name, clients[j].Address)

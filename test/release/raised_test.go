@@ -20,24 +20,23 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/local"
-	"paxos/internal/wal"
+	"paxos/internal/cluster/local"
+	"paxos/internal/disk/wal"
 	"paxos/paxos"
-	"paxos/test/released"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // TestTheLastReleaseLeavesARaisedClusterAlone takes the last release that does not read today's version. While one
 // node runs that release, the version cannot be raised. After the raise, its programs name the release that is needed,
 // and change nothing on any disk.
 func TestTheLastReleaseLeavesARaisedClusterAlone(t *testing.T) {
-	older := slices.DeleteFunc(slices.Clone(released.All), func(r released.Release) bool {
+	older := slices.DeleteFunc(slices.Clone(All), func(r Release) bool {
 		return r.Version >= int(paxos.Reads)
 	})
 	forReleases(t, older[len(older)-1:], raiseVersion)
 }
 
-func raiseVersion(t *testing.T, old, now released.Programs) {
+func raiseVersion(t *testing.T, old, now Programs) {
 	m := start(t, old, now, local.Options{Args: []string{"--snapshot-slots=20"}}, "client1")
 	learner, _ := m.Node("learner1")
 	service, _ := m.Node("client2")
@@ -112,7 +111,7 @@ func errorText(err error) string {
 }
 
 // startOld starts a node of the last release on a directory, and returns what it says before it ends.
-func startOld(t *testing.T, old released.Programs, n local.Node, dir string) string {
+func startOld(t *testing.T, old Programs, n local.Node, dir string) string {
 	t.Helper()
 	c := exec.Command(old.Ctl, "node", string(n.Role), "--id", string(n.ID), "--data", dir, "--allow-unsafe-filesystem",
 		"--listen", n.Address)

@@ -19,12 +19,11 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
+	"paxos/internal/disk/wal"
 	"paxos/internal/node"
-	"paxos/internal/wal"
 	"paxos/paxos"
-	"paxos/test/released"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 var store = flag.Bool("store", false, "keep what today's programs store, in testdata/stored")
@@ -43,9 +42,9 @@ var one = local.Options{Proposers: 1, Acceptors: 1, Learners: 1, Clients: 1,
 func TestWhatAReleaseStoredIsReadWhole(t *testing.T) {
 	t.Parallel()
 	// No node is of a release, whose programs need not be built any more.
-	old, now := released.Programs{}, today(t)
+	old, now := Programs{}, today(t)
 	if *store {
-		if last := released.Last(); last.Version == int(paxos.Reads) {
+		if last := Last(); last.Version == int(paxos.Reads) {
 			t.Fatalf("version %d was released with %s, so its directories must not change; a new form needs a "+
 				"higher paxos.Reads", last.Version, last.Commit)
 		}

@@ -12,11 +12,10 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/harness"
-	"paxos/test/released"
-	"paxos/test/testutil"
+	"paxos/test/support/harness"
+	"paxos/test/support/testutil"
 )
 
 // turns is the order in which docs/operate/upgrade.md replaces nodes.
@@ -27,10 +26,10 @@ var turns = []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3", "learner1", "l
 // node by node while users of both releases write through both client services, then
 // taken back, and upgraded again. PAXOS_LONG=1 goes to and fro more often.
 func TestAnUpgradeAndTheWayBackFailNoWrite(t *testing.T) {
-	forReleases(t, released.All, upgradeAndGoBack)
+	forReleases(t, All, upgradeAndGoBack)
 }
 
-func upgradeAndGoBack(t *testing.T, old, now released.Programs) {
+func upgradeAndGoBack(t *testing.T, old, now Programs) {
 	m := start(t, old, now, local.Options{Args: []string{"--snapshot-slots=500", "--segment-bytes=1048576"}}, turns...)
 	ways := 3
 	if os.Getenv("PAXOS_LONG") == "1" {
@@ -40,7 +39,7 @@ func upgradeAndGoBack(t *testing.T, old, now released.Programs) {
 	for _, n := range m.Of(paxos.ClientRole) {
 		services = append(services, n.Address)
 	}
-	began, load := time.Now(), released.Use(t, old, now, 10*time.Millisecond, services)
+	began, load := time.Now(), Use(t, old, now, 10*time.Millisecond, services)
 	for way := range ways {
 		for i, id := range turns {
 			m.await(id, string(id)+" can be missed", m.spare)

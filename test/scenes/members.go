@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"strings"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/kv"
 	"paxos/learner"
 	"paxos/paxos"

@@ -16,7 +16,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // TestNoQuorum: without enough acceptors a send is refused or unknown, with a

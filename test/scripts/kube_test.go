@@ -20,9 +20,9 @@ import (
 	"sync"
 	"testing"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // kubernetes is a stand-in for a cluster of Kubernetes around a local one: an

@@ -17,11 +17,11 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/internal/service"
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 const folder = "../../scripts"
@@ -257,7 +257,7 @@ func TestBats(t *testing.T) {
 	}
 	files = slices.DeleteFunc(files, func(file string) bool {
 		text, err := os.ReadFile(file)
-		return err == nil && !bytes.Contains(text, []byte("need_nodes")) // test/stubs runs it
+		return err == nil && !bytes.Contains(text, []byte("need_nodes")) // TestBatsWithStubs runs it
 	})
 	if len(files) == 0 {
 		t.Fatal("no test needs nodes")

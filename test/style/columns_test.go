@@ -10,7 +10,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // ownersChoice ends every failure of this file.

@@ -10,11 +10,11 @@ import (
 // and REST and the other front ends do not import each other.
 func TestNoFrontEndImportsAnother(t *testing.T) {
 	forbidden := map[string][]string{
-		"internal/store":       {"internal/rest", "internal/edge"},
-		"internal/rest":        {"internal/edge"},
-		"internal/edge":        {"internal/rest"},
-		"internal/edge/etcd":   {"internal/edge/consul"},
-		"internal/edge/consul": {"internal/edge/etcd"},
+		"internal/store":           {"internal/frontend/rest", "internal/frontend/edge"},
+		"internal/frontend/rest":   {"internal/frontend/edge"},
+		"internal/frontend/edge":   {"internal/frontend/rest"},
+		"internal/frontend/etcd":   {"internal/frontend/consul"},
+		"internal/frontend/consul": {"internal/frontend/etcd"},
 	}
 	graph := map[string][]string{}
 	for _, s := range sources(t) {

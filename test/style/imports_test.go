@@ -11,49 +11,49 @@ import (
 // tiers (model: Go's own go/build/deps_test.go). A package that is not listed
 // fails the test, so that its place is chosen and not found.
 var tiers = [][]string{
-	{"internal/codec", "internal/newfile", "internal/plaintext"},
+	{"internal/base/codec", "internal/base/newfile", "internal/base/plaintext"},
 	{"paxos"},
 	{"proposer", "acceptor", "learner", "kv", "client/session", "client/wire"},
-	{"internal/calls", "internal/certs", "internal/tokens", "internal/auditlog"},
-	{"internal/tlsnet"},
-	{"gossip", "client", "internal/wal", "internal/failpoint", "internal/logging", "internal/metrics", "internal/http1",
-		"internal/quantile", "internal/raced", "internal/tuning", "internal/jsonlines", "internal/rest/ginmode"},
+	{"internal/base/calls", "internal/security/certs", "internal/security/tokens", "internal/security/auditlog"},
+	{"internal/security/tlsnet"},
+	{"gossip", "client", "internal/disk/wal", "internal/base/failpoint", "internal/base/logging", "internal/base/metrics", "internal/http/http1",
+		"internal/base/quantile", "internal/base/raced", "internal/base/tuning", "internal/base/jsonlines", "internal/http/ginmode"},
 	// Both stand on wal.FS: the keeper of snapshots, and a disk for tests.
-	{"internal/snapshot", "internal/wal/memfs"},
+	{"internal/disk/snapshot", "internal/disk/wal/memfs"},
 	// The judge of what nodes wrote and said: it shares the words of package
 	// paxos with those it judges, and nothing else.
-	{"audit", "internal/figures"},
-	{"internal/human", "internal/ctl/exit"},
+	{"audit", "internal/base/figures"},
+	{"internal/base/human", "internal/ctl/exit"},
 	// Below the front ends, which may show a diagnosis too.
-	{"internal/diagnose"},
-	{"internal/ctl/plans", "internal/observe", "internal/ui"},
-	{"internal/node", "internal/config", "internal/transport", "internal/backups"},
-	{"internal/store", "internal/keyfile", "internal/local"},
-	{"internal/scene"},
-	{"internal/store/logins", "internal/store/query", "internal/httpbase"},
+	{"internal/cluster/diagnose"},
+	{"internal/ctl/plans", "internal/page/observe", "internal/page/ui"},
+	{"internal/node", "internal/node/config", "internal/node/transport", "internal/disk/backups"},
+	{"internal/store", "internal/ctl/keyfile", "internal/cluster/local"},
+	{"internal/page/scene"},
+	{"internal/store/logins", "internal/store/query", "internal/http/httpbase"},
 	{"internal/store/flat", "internal/store/learners"},
-	{"internal/store/storetest", "internal/rest/httpio"},
-	{"internal/rest/streams", "internal/edge"},
-	{"internal/edge/etcd", "internal/edge/consul", "internal/edge/edgetest"},
-	{"internal/rest/reads", "internal/rest/relay", "internal/rest/writes", "internal/rest/page"},
+	{"internal/store/storetest", "internal/http/httpio"},
+	{"internal/frontend/rest/streams", "internal/frontend/edge"},
+	{"internal/frontend/etcd", "internal/frontend/consul", "internal/frontend/edge/edgetest"},
+	{"internal/frontend/rest/reads", "internal/frontend/rest/relay", "internal/frontend/rest/writes", "internal/page"},
 	{"sim/topology", "model/members"},
-	{"internal/rest", "sim", "model"},
+	{"internal/frontend/rest", "sim", "model"},
 	// Above rest and below the programs: what the four programs and paxosctl
 	// share, so that a local cluster runs the very code of the programs.
-	{"internal/service", "internal/kube"},
+	{"internal/service", "internal/cluster/kube"},
 	{"internal/ctl/cli"},
 	{"internal/ctl/keys", "internal/ctl/inspect", "internal/ctl/transfer", "internal/ctl/member", "internal/ctl/local",
 		"internal/ctl/auth", "internal/ctl/bench", "internal/ctl/show"},
 	{"internal/ctl/backup"}, // restore --prefix writes as import does
 	{"internal/ctl"},
 	{"cmd/proposer", "cmd/acceptor", "cmd/learner", "cmd/client", "cmd/node", "cmd/paxosctl"},
-	{"test/testutil"},
-	{"test/ports", "test/authority", "test/users"},
-	{"test/seaweed", "test/style", "test/history", "test/late", "test/markdown", "test/released", "test/scenes",
-		"test/netns", "test/crash", "test/mutants", "test/chaos/lossfs"},
-	{"test/harness"},
+	{"test/support/testutil"},
+	{"test/support/ports", "test/support/authority", "test/support/users"},
+	{"test/support/seaweed", "test/style", "test/support/history", "test/support/late", "test/support/markdown", "test/release", "test/scenes",
+		"test/support/netns", "test/crash", "test/mutants", "test/chaos/lossfs"},
+	{"test/support/harness"},
 	{"test/chaos", "test/partial"},
-	{"test/integration", "test/scripts", "test/stubs", "test/docs", "test/e2e", "test/release", "test/kubernetes",
+	{"test/integration", "test/scripts", "test/docs", "test/e2e", "test/kubernetes",
 		"test/browser"},
 	// What proves, run by hand: a main each over one of the packages above.
 	{"cmd/sim", "cmd/model", "cmd/crash", "cmd/chaos", "cmd/mutants", "cmd/figures", "cmd/bench"},
@@ -72,7 +72,7 @@ var tiers = [][]string{
 }
 
 // pure are the protocol's rooms: same input, same output.
-var pure = []string{"internal/codec", "paxos", "proposer", "acceptor", "learner", "kv", "client/session"}
+var pure = []string{"internal/base/codec", "paxos", "proposer", "acceptor", "learner", "kv", "client/session"}
 
 // pureImports is all of the standard library that they may use. hash/maphash
 // hashes with a random seed, so that nobody can choose keys that share a hash: it
@@ -82,7 +82,7 @@ var pureImports = []string{"bytes", "cmp", "crypto/sha256", "encoding", "encodin
 	"hash/crc32", "hash/maphash", "io", "maps", "math", "reflect", "slices", "sort", "strconv", "strings", "unicode/utf8"}
 
 // pureShared are the packages of the house that every pure room may import.
-var pureShared = []string{"paxos/internal/codec", "paxos/paxos"}
+var pureShared = []string{"paxos/internal/base/codec", "paxos/paxos"}
 
 // pureLibraries are what a pure room may import besides: kv keeps its state in
 // copy-on-write trees, so that freezing it takes no time; they too give the
@@ -92,21 +92,21 @@ var pureLibraries = map[string]string{"github.com/tidwall/btree": "kv"}
 // owners are the libraries that only certain packages may know.
 var owners = map[string][]string{
 	"github.com/hashicorp/memberlist": {"gossip"},
-	"github.com/hashicorp/consul/":    {"internal/edge/consul"},
-	"github.com/gin-gonic/": {"internal/rest", "internal/rest/httpio", "internal/rest/reads", "internal/rest/relay",
-		"internal/rest/streams", "internal/rest/writes", "internal/rest/page"},
-	"github.com/sirupsen/logrus": {"internal/logging", "internal/transport", "internal/httpbase", "internal/rest",
-		"internal/rest/httpio", "internal/rest/reads", "internal/rest/writes", "internal/service"},
-	"github.com/prometheus/":     {"internal/metrics", "test/manifests"},
+	"github.com/hashicorp/consul/":    {"internal/frontend/consul"},
+	"github.com/gin-gonic/": {"internal/frontend/rest", "internal/http/httpio", "internal/frontend/rest/reads", "internal/frontend/rest/relay",
+		"internal/frontend/rest/streams", "internal/frontend/rest/writes", "internal/page"},
+	"github.com/sirupsen/logrus": {"internal/base/logging", "internal/node/transport", "internal/http/httpbase", "internal/frontend/rest",
+		"internal/http/httpio", "internal/frontend/rest/reads", "internal/frontend/rest/writes", "internal/service"},
+	"github.com/prometheus/":     {"internal/base/metrics", "test/manifests"},
 	"github.com/spf13/cobra":     append([]string{"internal/service", "cmd/paxosctl", "packaging"}, commandLine...),
 	"github.com/tidwall/btree":   {"kv"},
 	"github.com/hanwen/go-fuse/": {"test/chaos/lossfs"},
-	"github.com/minio/":          {"internal/backups", "test/seaweed"},
-	"go.etcd.io/":                {"test/foreign", "internal/edge/etcd", "test/etcd", "bench/peers/etcd"},
+	"github.com/minio/":          {"internal/disk/backups", "test/support/seaweed"},
+	"go.etcd.io/":                {"test/foreign", "internal/frontend/etcd", "test/etcd", "bench/peers/etcd"},
 	"sigs.k8s.io/kind/":          {"test/e2e", "test/manifests"},
-	"k8s.io/":                    {"test/foreign", "internal/kube", "test/e2e", "test/manifests", "test/kubernetes"},
+	"k8s.io/":                    {"test/foreign", "internal/cluster/kube", "test/e2e", "test/manifests", "test/kubernetes"},
 	// it would let a node write what no journal knows of
-	"paxos/internal/newfile": append([]string{"internal/certs", "internal/service"}, commandLine...),
+	"paxos/internal/base/newfile": append([]string{"internal/security/certs", "internal/service"}, commandLine...),
 }
 
 // commandLine lists the packages of paxosctl that may use cobra and open files.
@@ -186,17 +186,17 @@ func TestLibrariesStayInTheirRooms(t *testing.T) {
 var files = []string{"Open", "OpenFile", "Create", "CreateTemp", "Mkdir", "MkdirAll", "Rename", "Remove", "RemoveAll", "WriteFile", "Truncate"}
 
 func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
-	// internal/local, the tests and the bench handle a cluster's directories from outside.
-	// internal/snapshot reaches its files through wal.FS alone, and internal/node
+	// internal/cluster/local, the tests and the bench handle a cluster's directories from outside.
+	// internal/disk/snapshot reaches its files through wal.FS alone, and internal/node
 	// hands that through.
 	// The proof's own files are no node's data: traces of what a node did, sums
 	// of long runs, seeds that failed.
-	proof := []string{"audit", "internal/figures", "cmd/sim", "cmd/figures"}
+	proof := []string{"audit", "internal/base/figures", "cmd/sim", "cmd/figures"}
 	// Backups are no node's data either, and may lie on any file system. Nor are certificates:
 	// paxosctl makes them, and nodes only read them. The audit log is never read.
-	allowed := append(proof, "internal/wal", "internal/local", "internal/backups", "internal/newfile",
-		"internal/certs", "internal/auditlog", "packaging",
-		"internal/edge/etcd") // makes a snapshot for etcd in a temporary file
+	allowed := append(proof, "internal/disk/wal", "internal/cluster/local", "internal/disk/backups", "internal/base/newfile",
+		"internal/security/certs", "internal/security/auditlog", "packaging",
+		"internal/frontend/etcd") // makes a snapshot for etcd in a temporary file
 	allowed = append(allowed, commandLine...)
 	for _, s := range sources(t) {
 		if s.test || slices.Contains(allowed, s.pkg) || strings.HasPrefix(s.pkg, "test/") || strings.HasPrefix(s.pkg, "bench/") {
@@ -218,7 +218,7 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 // TestOnlyTheKeepersOfDisksNameTheFileSystem: who holds a wal.FS can write what
 // no journal and no snapshot knows of.
 func TestOnlyTheKeepersOfDisksNameTheFileSystem(t *testing.T) {
-	allowed := []string{"internal/wal/memfs", "internal/snapshot", "internal/node", "test/crash", "test/chaos/lossfs"}
+	allowed := []string{"internal/disk/wal/memfs", "internal/disk/snapshot", "internal/node", "test/crash", "test/chaos/lossfs"}
 	for _, s := range sources(t) {
 		if s.test || slices.Contains(allowed, s.pkg) {
 			continue

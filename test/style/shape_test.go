@@ -16,11 +16,11 @@ const (
 	afternoon = 400 // lines of a file
 	readme    = 150 // lines of the README
 
-	packageFiles = 25   // of a package below internal/rest and internal/store, without tests
+	packageFiles = 25   // of a package below internal/frontend/rest and internal/store, without tests
 	packageLines = 4000 // of it
 )
 
-// TestTheEdgeStaysInOrder: internal/rest was one package of 77 files once.
+// TestTheEdgeStaysInOrder: internal/frontend/rest was one package of 77 files once.
 func TestTheEdgeStaysInOrder(t *testing.T) {
 	files, lines := map[string]int{}, map[string]int{}
 	for _, s := range sources(t) {
@@ -58,8 +58,8 @@ func TestInternalPackagesHaveFewFiles(t *testing.T) {
 }
 
 // orderly are the packages whose size is limited.
-var orderly = []string{"internal/rest/", "internal/store/", "internal/transport/", "internal/http1/",
-	"internal/tuning/", "internal/edge/"}
+var orderly = []string{"internal/frontend/rest/", "internal/store/", "internal/node/transport/", "internal/http/http1/",
+	"internal/base/tuning/", "internal/frontend/edge/"}
 
 func TestAFunctionFitsAScreenAndAFileAnAfternoon(t *testing.T) {
 	for _, s := range sources(t) {

@@ -19,7 +19,7 @@ import (
 	"paxos/bench/peers/members"
 	"paxos/bench/system"
 	"paxos/client"
-	"paxos/internal/tuning"
+	"paxos/internal/base/tuning"
 )
 
 // The ports of a machine.

@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"paxos/internal/quantile"
+	"paxos/internal/base/quantile"
 )
 
 // packet is an IP packet on its way to another machine.

@@ -3,5 +3,5 @@
 // puts each of them on a machine of its own, behind links with a delay.
 //
 // It knows no peer: what is started with which settings is in bench/peers/etcd
-// and its neighbours. Our ten processes are started by internal/local.
+// and its neighbours. Our ten processes are started by internal/cluster/local.
 package members

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 )
 
 const (

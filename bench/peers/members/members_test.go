@@ -16,11 +16,11 @@ import (
 	"go.uber.org/goleak"
 
 	"paxos/bench/system"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func TestMain(m *testing.M) {
-	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("paxos/internal/local.spawn"))
+	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("paxos/internal/cluster/local.spawn"))
 }
 
 // shell starts members that run a script each, and waits until all have said

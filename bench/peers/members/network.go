@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"paxos/test/netns"
+	"paxos/test/support/netns"
 )
 
 // Machines are the names of the machines of a Network, by number.

@@ -18,12 +18,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/gossip"
-	"paxos/internal/certs"
-	"paxos/internal/config"
+	"paxos/internal/base/human"
+	"paxos/internal/base/newfile"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/human"
-	"paxos/internal/newfile"
+	"paxos/internal/node/config"
+	"paxos/internal/security/certs"
 )
 
 const (

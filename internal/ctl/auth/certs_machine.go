@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"paxos/internal/certs"
-	"paxos/internal/config"
+	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/human"
+	"paxos/internal/node/config"
+	"paxos/internal/security/certs"
 	"paxos/paxos"
 )
 

@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"paxos/internal/certs"
+	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/human"
+	"paxos/internal/security/certs"
 )
 
 type renewCmd struct {

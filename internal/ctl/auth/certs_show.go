@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"paxos/internal/certs"
+	"paxos/internal/base/human"
+	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/diagnose"
-	"paxos/internal/human"
+	"paxos/internal/security/certs"
 )
 
 type CertificateInfo struct {

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"paxos/internal/config"
+	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/human"
+	"paxos/internal/node/config"
 )
 
 const maxLoginTTL = 30 * day

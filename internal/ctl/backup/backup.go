@@ -18,12 +18,12 @@ import (
 	"golang.org/x/time/rate"
 
 	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/internal/base/tuning"
+	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/diagnose"
-	"paxos/internal/human"
-	"paxos/internal/snapshot"
-	"paxos/internal/tuning"
+	"paxos/internal/disk/snapshot"
 	"paxos/kv"
 	"paxos/paxos"
 )

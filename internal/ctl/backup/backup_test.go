@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/plans"
-	"paxos/internal/diagnose"
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func TestPausesGrowWithinThePeriodAndBackupsDoNotPileUp(t *testing.T) {

@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"paxos/internal/backups"
+	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/human"
+	"paxos/internal/disk/backups"
 	"paxos/paxos"
 )
 

@@ -8,11 +8,11 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/human"
-	"paxos/internal/snapshot"
-	"paxos/internal/wal"
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal"
 )
 
 const partSuffix = ".part"

@@ -10,7 +10,7 @@ import (
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/transfer"
-	"paxos/internal/snapshot"
+	"paxos/internal/disk/snapshot"
 	"paxos/kv"
 	"paxos/paxos"
 )

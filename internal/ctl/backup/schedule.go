@@ -8,11 +8,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"paxos/internal/backups"
+	"paxos/internal/base/human"
+	"paxos/internal/base/tuning"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/human"
-	"paxos/internal/tuning"
+	"paxos/internal/disk/backups"
 )
 
 type schedule struct {

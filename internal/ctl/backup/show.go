@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"paxos/internal/backups"
+	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/human"
-	"paxos/internal/snapshot"
+	"paxos/internal/disk/backups"
+	"paxos/internal/disk/snapshot"
 	"paxos/kv"
 	"paxos/paxos"
 )

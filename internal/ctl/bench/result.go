@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/human"
-	"paxos/internal/quantile"
+	"paxos/internal/base/human"
+	"paxos/internal/base/quantile"
 )
 
 const (

@@ -13,9 +13,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"paxos/client"
+	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/human"
 )
 
 type run struct {

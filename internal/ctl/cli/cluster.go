@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/cluster/kube"
+	"paxos/internal/cluster/local"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/diagnose"
-	"paxos/internal/kube"
-	"paxos/internal/local"
 	"paxos/paxos"
 )
 

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"paxos/client"
+	"paxos/internal/cluster/kube"
+	"paxos/internal/cluster/local"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/kube"
-	"paxos/internal/local"
 	"paxos/internal/service"
 )
 

@@ -7,9 +7,9 @@ import (
 	"io/fs"
 	"os"
 
+	"paxos/internal/base/human"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/human"
-	"paxos/internal/snapshot"
+	"paxos/internal/disk/snapshot"
 )
 
 // Interruptible returns a reader whose Read ends with ctx. It reads ahead, so r must not be used afterwards.

@@ -14,11 +14,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
-	"paxos/internal/config"
+	"paxos/internal/base/human"
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/cluster/kube"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/diagnose"
-	"paxos/internal/human"
-	"paxos/internal/kube"
+	"paxos/internal/node/config"
 	"paxos/internal/service"
 	"paxos/paxos"
 )

@@ -3,7 +3,7 @@ package cli
 import (
 	"testing"
 
-	"paxos/internal/kube"
+	"paxos/internal/cluster/kube"
 )
 
 func TestHintsOnKubernetesHaveTheFlagAfterTheWholeVerb(t *testing.T) {

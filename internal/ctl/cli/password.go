@@ -15,8 +15,8 @@ import (
 	"golang.org/x/text/transform"
 
 	"paxos/client"
-	"paxos/internal/config"
 	"paxos/internal/ctl/exit"
+	"paxos/internal/node/config"
 )
 
 type credentials struct {

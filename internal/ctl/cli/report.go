@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
-	"paxos/internal/config"
 	"paxos/internal/ctl/exit"
+	"paxos/internal/node/config"
 	"paxos/kv"
 )
 

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"paxos/client"
+	"paxos/internal/base/newfile"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/newfile"
 )
 
 // Tokens maps a cluster's addresses to its login, so that no other cluster gets the token.

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func TestALoginIsUsedForSomeOfItsAddressesAndNoOthers(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"paxos/internal/config"
 	"paxos/internal/ctl/exit"
+	"paxos/internal/node/config"
 )
 
 // FromEnvironment returns the entries of a variable that holds a list.

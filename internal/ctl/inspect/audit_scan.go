@@ -9,8 +9,8 @@ import (
 
 	"paxos/audit"
 	"paxos/client"
+	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/diagnose"
 	"paxos/paxos"
 )
 

@@ -5,9 +5,9 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/diagnose"
 	"paxos/paxos"
 )
 

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"paxos/internal/certs"
+	"paxos/internal/base/human"
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/cluster/local"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/diagnose"
-	"paxos/internal/human"
-	"paxos/internal/local"
+	"paxos/internal/security/certs"
 	"paxos/paxos"
 )
 

@@ -1,2 +1,2 @@
-// Package local has the commands of paxosctl local. Package internal/local runs the processes.
+// Package local has the commands of paxosctl local. Package internal/cluster/local runs the processes.
 package local

@@ -11,10 +11,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/cluster/local"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/diagnose"
-	"paxos/internal/human"
-	"paxos/internal/local"
 	"paxos/paxos"
 )
 

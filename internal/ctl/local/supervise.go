@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"paxos/internal/local"
+	"paxos/internal/cluster/local"
 	"paxos/paxos"
 )
 

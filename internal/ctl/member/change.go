@@ -11,11 +11,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/plans"
-	"paxos/internal/diagnose"
-	"paxos/internal/human"
 	"paxos/paxos"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
+	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/diagnose"
 	"paxos/paxos"
 )
 

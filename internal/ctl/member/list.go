@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
-	"paxos/internal/diagnose"
-	"paxos/internal/human"
 	"paxos/paxos"
 )
 

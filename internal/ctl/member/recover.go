@@ -15,13 +15,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/internal/base/newfile"
+	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/plans"
-	"paxos/internal/diagnose"
-	"paxos/internal/human"
-	"paxos/internal/newfile"
-	"paxos/internal/snapshot"
+	"paxos/internal/disk/snapshot"
 	"paxos/kv"
 	"paxos/paxos"
 )

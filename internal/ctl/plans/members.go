@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"paxos/client"
+	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/diagnose"
 	"paxos/paxos"
 )
 

@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/diagnose"
 	"paxos/paxos"
 )
 

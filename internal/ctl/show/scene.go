@@ -13,11 +13,11 @@ import (
 	"golang.org/x/term"
 
 	"paxos/client"
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/cluster/local"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/diagnose"
-	"paxos/internal/local"
-	"paxos/internal/scene"
+	"paxos/internal/page/scene"
 )
 
 // terminal presents a scene as text.

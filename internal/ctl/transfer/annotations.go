@@ -4,7 +4,7 @@ import (
 	"iter"
 	"strings"
 
-	"paxos/internal/keyfile"
+	"paxos/internal/ctl/keyfile"
 	"paxos/kv"
 )
 

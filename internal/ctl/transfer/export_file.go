@@ -8,11 +8,11 @@ import (
 	"os"
 	"path/filepath"
 
+	"paxos/internal/base/human"
+	"paxos/internal/base/newfile"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/human"
-	"paxos/internal/keyfile"
-	"paxos/internal/newfile"
+	"paxos/internal/ctl/keyfile"
 )
 
 // exportMode is private, because values may be secrets.

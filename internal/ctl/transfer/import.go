@@ -8,10 +8,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"paxos/internal/base/human"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/human"
-	"paxos/internal/keyfile"
+	"paxos/internal/ctl/keyfile"
 	"paxos/paxos"
 )
 

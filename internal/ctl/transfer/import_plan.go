@@ -15,8 +15,8 @@ import (
 
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/edge/consul"
-	"paxos/internal/keyfile"
+	"paxos/internal/ctl/keyfile"
+	"paxos/internal/frontend/consul"
 	"paxos/kv"
 	"paxos/paxos"
 )

@@ -12,7 +12,7 @@ import (
 	"paxos/client"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/keyfile"
+	"paxos/internal/ctl/keyfile"
 	"paxos/paxos"
 )
 

@@ -13,8 +13,8 @@ import (
 	"paxos/client"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/edge/consul"
-	"paxos/internal/keyfile"
+	"paxos/internal/ctl/keyfile"
+	"paxos/internal/frontend/consul"
 	"paxos/kv"
 )
 

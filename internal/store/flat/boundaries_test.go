@@ -13,7 +13,7 @@ import (
 	"paxos/internal/store/storetest"
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func storeInMemory(t *testing.T) *Store {

@@ -11,13 +11,13 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/edge/edgetest"
+	"paxos/internal/frontend/edge/edgetest"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
 	"paxos/kv"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 var nobody store.Caller

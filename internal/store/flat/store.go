@@ -2,7 +2,7 @@
 // read goes back behind what this node has told anybody, renewals of leases share commands, and watchers share one
 // feed of events.
 //
-// It knows neither API. The front ends in internal/edge turn names into keys (kv.FlatKey) and call it; it writes
+// It knows neither API. The front ends in internal/frontend/edge turn names into keys (kv.FlatKey) and call it; it writes
 // through internal/store, and asks learners through a query.Source.
 package flat
 
@@ -15,7 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paxos/internal/auditlog"
+	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
 	"paxos/internal/store/query"

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paxos/internal/calls"
+	"paxos/internal/base/calls"
 	"paxos/paxos"
 )
 

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"paxos/internal/node"
+	"paxos/internal/security/tlsnet"
 	"paxos/internal/store/storetest"
-	"paxos/internal/tlsnet"
 	"paxos/paxos"
 )
 

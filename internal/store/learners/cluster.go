@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"net/http"
 
-	"paxos/internal/tlsnet"
+	"paxos/internal/security/tlsnet"
 )
 
 // clusterTransport carries every request to a learner, also one that opens a stream. It names this node's cluster, and

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"paxos/client/wire"
+	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
-	"paxos/internal/tlsnet"
 	"paxos/kv"
 	"paxos/paxos"
 )

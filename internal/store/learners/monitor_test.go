@@ -9,12 +9,12 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
-	"paxos/internal/tlsnet"
 	"paxos/paxos"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 // fakeLearner answers every request as a query, unless it has a fault. It has no streams.

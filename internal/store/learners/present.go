@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/httpbase"
+	"paxos/internal/http/httpbase"
 	"paxos/internal/store"
 	"paxos/kv"
 )

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"paxos/client/wire"
-	"paxos/internal/httpbase"
+	"paxos/internal/http/httpbase"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 )

@@ -11,11 +11,11 @@ import (
 	"time"
 
 	"paxos/client/wire"
-	"paxos/internal/httpbase"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/internal/store/storetest"
-	"paxos/internal/tlsnet"
 	"paxos/paxos"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/internal/store"
 	"paxos/kv"
 )

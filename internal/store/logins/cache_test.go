@@ -11,7 +11,7 @@ import (
 
 	"paxos/internal/store"
 	"paxos/kv"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 const right, here, there = "right", "here", "there"

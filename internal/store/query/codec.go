@@ -5,7 +5,7 @@ import (
 	"slices"
 	"unsafe"
 
-	"paxos/internal/codec"
+	"paxos/internal/base/codec"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"

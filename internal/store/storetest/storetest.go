@@ -9,8 +9,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"paxos/internal/config"
 	"paxos/internal/node"
+	"paxos/internal/node/config"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"

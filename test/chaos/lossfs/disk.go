@@ -19,7 +19,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/wal/memfs"
 )
 
 // Disk is a mounted disk. It may be used from several goroutines.

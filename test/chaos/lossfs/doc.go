@@ -1,5 +1,5 @@
 // Package lossfs mounts a disk that forgets, so that real processes can lose
-// power: what internal/wal/memfs is to a program's own code, this is to any
+// power: what internal/disk/wal/memfs is to a program's own code, this is to any
 // program, by way of FUSE (https://docs.kernel.org/filesystems/fuse/fuse.html).
 // A disk's files live in this process's memory, in a memfs.Disk, which keeps
 // apart what was written and what was synced and makes operations fail on

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/wal"
-	"paxos/internal/wal/memfs"
+	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
 	"paxos/test/chaos/lossfs"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func mount(t *testing.T) *lossfs.Disk {

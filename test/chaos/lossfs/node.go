@@ -12,7 +12,7 @@ import (
 	"github.com/hanwen/go-fuse/v2/fs"
 	"github.com/hanwen/go-fuse/v2/fuse"
 
-	"paxos/internal/wal"
+	"paxos/internal/disk/wal"
 )
 
 // node is a file or a directory, as the kernel knows it.

@@ -19,16 +19,16 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/edge"
-	"paxos/internal/edge/edgetest"
-	"paxos/internal/edge/etcd"
-	"paxos/internal/metrics"
+	"paxos/internal/base/metrics"
+	"paxos/internal/frontend/edge"
+	"paxos/internal/frontend/edge/edgetest"
+	"paxos/internal/frontend/etcd"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
 	"paxos/paxos"
-	"paxos/test/ports"
-	"paxos/test/testutil"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // Cluster is the members of one store.

@@ -7,7 +7,7 @@ import (
 	"github.com/lni/dragonboat/v4/statemachine"
 
 	"paxos/bench/peers/dragonboat/command"
-	"paxos/test/testutil"
+	"paxos/test/support/testutil"
 )
 
 func has(t *testing.T, m statemachine.IConcurrentStateMachine, key, want string) {

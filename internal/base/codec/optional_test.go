@@ -1,0 +1,36 @@
+package codec_test
+
+import (
+	"bytes"
+	"math"
+	"testing"
+
+	"paxos/internal/base/codec"
+)
+
+func TestAnOptionalNumberIsLeftOutAt0AndNeverTakenForTheNext(t *testing.T) {
+	numbers := []uint64{0, 1, 127, 128, 1 << 14, math.MaxUint64}
+	for _, optional := range numbers {
+		for _, next := range numbers {
+			b := codec.PutUint(codec.PutOptional(nil, optional), next)
+			r := codec.NewReader(b)
+			if r.Optional("first") != optional || r.Uint("second") != next || r.Optional("last") != 0 ||
+				r.End(errKind) != nil || optional == 0 && !bytes.Equal(b, codec.PutUint(nil, next)) {
+				t.Errorf("%d before %d: %x", optional, next, b)
+			}
+		}
+	}
+}
+
+func TestAnOptionalNumberHasOneSpellingThatOlderReadersRefuse(t *testing.T) {
+	for _, b := range [][]byte{{0x80, 0}, {0x80, 0, 0}, {0x80, 0, 0x81, 0}} {
+		r := codec.NewReader(b)
+		if r.Optional("number"); r.End(errKind) == nil {
+			t.Errorf("%x is taken", b)
+		}
+	}
+	r := codec.NewReader(codec.PutOptional(nil, uint64(1)))
+	if r.Uint("number"); !r.Failed() {
+		t.Error("the mark is read as a number")
+	}
+}

@@ -1,0 +1,104 @@
+package human
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"paxos/internal/base/plaintext"
+	"paxos/paxos"
+)
+
+func Count(n int, word string) string {
+	if n == 1 {
+		return "1 " + word
+	}
+	return fmt.Sprintf("%d %ss", n, word)
+}
+
+func OptionalCell(text string) string {
+	if text == "" {
+		return ""
+	}
+	return Cell(text)
+}
+
+func Bytes(bytes paxos.Number) string {
+	size, units := float64(bytes), []string{"bytes", "kB", "MB", "GB", "TB"}
+	for len(units) > 1 && size >= 1000 {
+		size, units = size/1000, units[1:]
+	}
+	if units[0] == "bytes" {
+		return fmt.Sprintf("%d bytes", bytes)
+	}
+	return fmt.Sprintf("%.3g %s", size, units[0])
+}
+
+func Plural(n int, single, many string) string {
+	if n == 1 {
+		return single
+	}
+	return many
+}
+
+func List(ids []paxos.NodeID) string {
+	texts := make([]string, len(ids))
+	for i, id := range ids {
+		texts[i] = string(id)
+	}
+	return strings.Join(texts, ", ")
+}
+
+// Cell returns text, quoted if it would disturb a table or a terminal.
+func Cell(text string) string {
+	strange := text == "" || strings.TrimSpace(text) != text || !utf8.ValidString(text) || strings.ContainsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) })
+	if strange {
+		return strconv.Quote(text)
+	}
+	return text
+}
+
+func Dash[T comparable](v T) string {
+	var zero T
+	if v == zero {
+		return "-"
+	}
+	return fmt.Sprint(v)
+}
+
+// Quote returns text as one word for a shell.
+func Quote(text string) string {
+	plain := text != "" && !strings.ContainsFunc(text, func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("-_./:,@%+=", r)
+	})
+	if plain {
+		return text
+	}
+	if !utf8.ValidString(text) || strings.ContainsFunc(text, plaintext.IsControl) {
+		return escapedWord(text)
+	}
+	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// escapedWord returns any bytes as an ASCII word for bash or zsh.
+func escapedWord(text string) string {
+	word := []byte("$'")
+	for _, c := range []byte(text) {
+		if c < ' ' || c > '~' || c == '\'' || c == '\\' {
+			word = fmt.Appendf(word, `\x%02x`, c)
+		} else {
+			word = append(word, c)
+		}
+	}
+	return string(word) + "'"
+}
+
+func QuoteAll(texts []string) []string {
+	words := make([]string, len(texts))
+	for i, text := range texts {
+		words[i] = Quote(text)
+	}
+	return words
+}

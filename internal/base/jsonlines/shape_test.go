@@ -1,0 +1,29 @@
+package jsonlines_test
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"paxos/internal/base/jsonlines"
+	"paxos/kv"
+)
+
+func TestCheckShapeCountsTheItemsOfAllLists(t *testing.T) {
+	for text, items := range map[string]int{
+		`{}`: 0, `[ ]`: 0, `[1]`: 1, `[[],[]]`: 2, `{"a":[1,2],"b":[{"c":[3],"d":4}]}`: 4,
+		`["a,b]","\",[", "\\", 1]`: 4, `{"a":"[1,2,3]"}`: 0, `["no end,,,`: 1,
+	} {
+		if err := jsonlines.CheckShape([]byte(text), items); err != nil {
+			t.Errorf("%s has %d items: %v", text, items, err)
+		}
+		if _, tooMany := errors.AsType[kv.SizeError](jsonlines.CheckShape([]byte(text), items-1)); !tooMany {
+			t.Errorf("%s passes with a limit of %d", text, items-1)
+		}
+	}
+	for _, text := range []string{strings.Repeat(`{"a":`, 65), "{" + strings.Repeat(`"a":1,`, 64)} {
+		if jsonlines.CheckShape([]byte(text), 100) == nil {
+			t.Errorf("%.20s… passes", text)
+		}
+	}
+}

@@ -1,0 +1,306 @@
+package diagnose
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/paxos"
+)
+
+// Explanation says why the cluster can or cannot write and read.
+type Explanation struct {
+	Writes    verdict      `json:"writes"`
+	Reads     verdict      `json:"reads"`
+	Leader    paxos.NodeID `json:"leader"`
+	Quorum    quorum       `json:"quorum"`
+	Acceptors []Node       `json:"acceptors"`
+	Proposers []Node       `json:"proposers"`
+	Learners  []Node       `json:"learners"`
+	Clients   []Node       `json:"clients"`
+	Restore   []Remedy     `json:"restore"`
+	// Configuration is the newest that a node knows to be in the log, nil for none.
+	Configuration *paxos.Configuration `json:"configuration,omitempty"`
+	// Lists are there only if nodes were started with different ones.
+	Lists []acceptorList `json:"acceptor_lists,omitempty"`
+	// Strangers are the processes of other clusters that nodes have met lately.
+	Strangers []stranger `json:"strangers,omitempty"`
+
+	on     Platform
+	formed formation
+	voters []paxos.NodeID // the acceptors that are on the acceptors' disks, nil if none tells
+
+	service Service
+	hidden  bool // a client service serves, while the network hides a node from us
+
+	fullState  string   // why a learner's state is over its limit, or ""
+	unanswered []string // client services whose writes get no answer
+}
+
+type verdict struct {
+	Possible bool   `json:"possible"`
+	Sentence string `json:"sentence"`
+}
+
+// quorum compares the voting acceptors with the number needed.
+type quorum struct {
+	Configured []paxos.NodeID `json:"configured"`
+	// Guessed is set if no proposer listed the acceptors. Configured and Needed are then lower bounds.
+	Guessed bool `json:"guessed"`
+	Needed  int  `json:"needed"`
+	// Voting counts the acceptors that claim to vote. The leader may see fewer.
+	Voting int `json:"voting"`
+	// Tolerated is how many more acceptors may fail before writes, reads or elections end, 0
+	// where that is not known.
+	Tolerated int `json:"tolerated"`
+}
+
+// Node is a node's own report, with the platform's and the proposers' views of it.
+type Node struct {
+	NodeStatus
+	// State is Kubernetes' or this machine's, "" if nothing is known of it.
+	State string `json:"state,omitempty"`
+	// Why is the reason that the node is unusable, or "".
+	Why    string                       `json:"why,omitempty"`
+	SeenBy map[paxos.NodeID]client.Seen `json:"seen_by,omitempty"`
+	// Cloned is the evidence that an acceptor's disk was rolled back or copied, or "".
+	Cloned string `json:"cloned,omitempty"`
+
+	role      roleState
+	disk      *client.Disk // nil if it does not tell
+	lost      bool         // an acceptor's disk is not the one that became a member
+	full      bool         // the leader heard that an acceptor's disk is full
+	stopped   bool         // a learner that has stopped, while its machine runs
+	wrongList bool         // it was started with other acceptors than the cluster has
+	extra     bool         // an acceptor or a learner that is not one of the cluster's
+}
+
+type Remedy struct {
+	Command string `json:"command,omitempty"`
+	Why     string `json:"why"`
+}
+
+// roleState holds the fields of all roles' states that Explain reads.
+type roleState struct {
+	Leading   bool          `json:"leading"`
+	Phase     string        `json:"phase"`
+	Leader    paxos.NodeID  `json:"leader"`
+	Ballot    paxos.Ballot  `json:"ballot"`
+	Answering int           `json:"acceptors_answering"`
+	Needed    int           `json:"acceptors_needed"`
+	Fresh     bool          `json:"fresh"`
+	Acceptors []client.Seen `json:"acceptors"`
+
+	Standing string       `json:"standing"`
+	Promise  paxos.Ballot `json:"promise"`
+
+	Applied paxos.Slot `json:"applied_watermark"`
+	Behind  paxos.Slot `json:"behind_truncated_log"`
+	Pending int        `json:"pending"`
+	Unknown int        `json:"unknown"` // commands that had no answer, lately
+
+	Session paxos.SessionID `json:"session"`
+	Last    paxos.Sequence  `json:"last_sequence"`
+
+	Clones []paxos.Clone `json:"clones"`
+}
+
+func (e Explanation) FirstCommand() string {
+	for _, r := range e.Restore {
+		if r.Command != "" {
+			return r.Command
+		}
+	}
+	return ""
+}
+
+// Explain draws conclusions from st. It uses c only if the nodes run different versions.
+func Explain(ctx context.Context, c *client.Client, st Status, on Platform) Explanation {
+	e := Explanation{on: on, Leader: st.Leader, Restore: []Remedy{}, fullState: st.FullState()}
+	e.service = st.Service(on.Endpoints)
+	e.hidden = e.service.Leader != "" && st.Hidden(on.State)
+	e.Strangers = findStrangers(st)
+	byRole := map[paxos.RoleName]*[]Node{paxos.AcceptorRole: &e.Acceptors, paxos.ProposerRole: &e.Proposers,
+		paxos.LearnerRole: &e.Learners, paxos.ClientRole: &e.Clients}
+	for _, list := range byRole {
+		*list = []Node{}
+	}
+	for _, n := range st.Nodes {
+		x := Node{NodeStatus: n, stopped: st.stopped(n.ID) != ""}
+		if on.State != nil {
+			x.State = on.State(n.ID)
+		}
+		if n.Health != nil {
+			// Another kind of server may answer at this address.
+			text, err := json.Marshal(n.Health.State)
+			if err == nil {
+				err = json.Unmarshal(text, &x.role)
+			}
+			x.disk = n.Health.Disk
+			if x.Why = n.Health.Why; err != nil {
+				x.Why = "its state cannot be read: " + err.Error()
+			}
+		} else if x.Why = n.Problem; x.State != "" && !x.stopped {
+			x.Why = x.State
+		}
+		if list := byRole[n.Role]; list != nil {
+			*list = append(*list, x)
+		}
+	}
+	if !e.findConfiguration() {
+		e.compareLists()
+	}
+	e.collectViews()
+	e.markClones()
+	e.count()
+	e.markDisks()
+	e.checkFormation()
+	e.findUnanswered(ctx, c)
+	if e.hidden {
+		e.Leader = cmp.Or(e.Leader, e.service.Leader)
+	}
+	e.Writes, e.Reads = e.writes(), e.reads()
+	e.suggestRemedies()
+	return e
+}
+
+// collectViews attaches the proposers' views to each acceptor, and adds configured acceptors that were not found.
+func (e *Explanation) collectViews() {
+	for _, proposer := range e.Proposers {
+		for _, seen := range proposer.role.Acceptors {
+			at := slices.IndexFunc(e.Acceptors, func(x Node) bool { return x.ID == seen.Node })
+			if at < 0 && e.voters != nil && !slices.Contains(e.voters, seen.Node) {
+				continue // only a wrong list names it
+			}
+			if !slices.Contains(e.Quorum.Configured, seen.Node) {
+				e.Quorum.Configured = append(e.Quorum.Configured, seen.Node)
+			}
+			if at < 0 {
+				at = len(e.Acceptors)
+				const nowhere = "nobody knows where it is"
+				e.Acceptors = append(e.Acceptors, Node{Why: nowhere,
+					NodeStatus: NodeStatus{Target: Target{ID: seen.Node, Role: paxos.AcceptorRole}, Problem: nowhere}})
+			}
+			x := &e.Acceptors[at]
+			if x.SeenBy == nil {
+				x.SeenBy = map[paxos.NodeID]client.Seen{}
+			}
+			x.SeenBy[proposer.ID] = seen
+		}
+	}
+	if e.voters != nil {
+		e.Quorum.Configured = e.voters
+	}
+	if e.Quorum.Configured != nil {
+		return
+	}
+	// No proposer lists the acceptors, so use the known ones. For a local cluster that is exact.
+	e.Quorum.Configured, e.Quorum.Guessed = []paxos.NodeID{}, !e.on.Local
+	for _, x := range e.Acceptors {
+		e.Quorum.Configured = append(e.Quorum.Configured, x.ID)
+	}
+}
+
+// markClones marks acceptors that a proposer or learner rejects as clones. A clone does not know that it is one.
+func (e *Explanation) markClones() {
+	for i := range e.Acceptors {
+		x := &e.Acceptors[i]
+		for _, proposer := range e.Proposers {
+			x.Cloned = cmp.Or(x.Cloned, x.SeenBy[proposer.ID].Cloned)
+		}
+		for _, learner := range e.Learners {
+			for _, c := range learner.role.Clones {
+				if c.Node == x.ID {
+					x.Cloned = cmp.Or(x.Cloned, c.Why)
+				}
+			}
+		}
+		if x.Cloned != "" && x.Health != nil {
+			x.Why = "its disk was rolled back or copied"
+		}
+	}
+}
+
+// votes reports whether an acceptor claims to vote and is not a clone.
+func (x Node) votes() bool { return x.ready() && x.Cloned == "" }
+
+func (x Node) ready() bool { return x.Health != nil && x.Health.Fit() }
+
+// markDisks marks lost and full disks. If an acceptor does not report its disk, only the leader's view is recent
+// enough.
+func (e *Explanation) markDisks() {
+	leader := e.leader()
+	for i := range e.Acceptors {
+		x := &e.Acceptors[i]
+		blank := x.Health != nil && x.Health.Status == "mute" &&
+			(x.role.Standing == "blank" || x.role.Standing == "forming")
+		x.lost = !x.extra && (blank || x.role.Standing == "waiting" && slices.Contains(e.Quorum.Configured, x.ID))
+		if leader != nil {
+			seen := x.SeenBy[leader.ID]
+			x.full = seen.Full && seen.Answering
+		}
+		if x.disk != nil {
+			x.full = x.disk.Full
+		}
+		if x.full && x.disk != nil && x.Why == "" {
+			x.Why = describeDisk(x.disk)
+		}
+	}
+}
+
+func (e *Explanation) count() {
+	e.Quorum.Needed = len(e.Quorum.Configured)/2 + 1
+	for _, proposer := range e.Proposers {
+		if proposer.role.Needed > 0 && e.voters == nil {
+			e.Quorum.Needed = proposer.role.Needed
+		}
+	}
+	if e.Configuration != nil {
+		if e.Quorum.Needed = e.inForce().Lead(); e.leader() != nil {
+			e.Quorum.Needed = int(e.inForce().Write)
+		}
+	}
+	for _, x := range e.Acceptors {
+		if x.votes() && slices.Contains(e.Quorum.Configured, x.ID) {
+			e.Quorum.Voting++
+		}
+	}
+	hears := e.Quorum.Voting
+	if l := e.leader(); l != nil {
+		hears = l.answering()
+	}
+	if !e.Quorum.Guessed {
+		e.Quorum.Tolerated = max(0, hears-max(e.Quorum.Needed, e.readQuorum()))
+	}
+}
+
+// answering returns how many voting acceptors answer a proposer. Only a leader's own count is current.
+func (x Node) answering() int {
+	if x.role.Leading {
+		return x.role.Answering
+	}
+	n := 0
+	for _, seen := range x.role.Acceptors {
+		if seen.Answering {
+			n++
+		}
+	}
+	return n
+}
+
+func (e *Explanation) leader() *Node {
+	for i, x := range e.Proposers {
+		if x.ID == e.Leader && x.Health != nil && x.role.Leading {
+			return &e.Proposers[i]
+		}
+	}
+	return nil
+}
+
+func describeDisk(d *client.Disk) string {
+	return cmp.Or(d.Why, fmt.Sprintf("%s of %s are free at %s", human.Bytes(d.Free), human.Bytes(d.Size), d.Path))
+}

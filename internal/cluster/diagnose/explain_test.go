@@ -1,0 +1,51 @@
+package diagnose
+
+import (
+	"cmp"
+	"strings"
+	"testing"
+
+	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/paxos"
+)
+
+// statusWithout returns a cluster in which p leads, and the named nodes are silent.
+func statusWithout(silent string) (st Status) {
+	roles := map[rune]paxos.RoleName{'p': paxos.ProposerRole, 'l': paxos.LearnerRole, 'u': paxos.ClientRole}
+	for _, letter := range "pabclu" {
+		n := NodeStatus{Target: Target{ID: paxos.NodeID(letter), Role: cmp.Or(roles[letter], paxos.AcceptorRole)}}
+		if !strings.ContainsRune(silent, letter) {
+			n.Health = &client.Health{Role: n.Role, Status: "ok", Acceptors: []paxos.NodeID{"a", "b", "c"},
+				State: map[string]any{"leading": true, "acceptors_answering": 3 - len(strings.Trim(silent, "plu"))}}
+		}
+		st.Nodes = append(st.Nodes, n)
+	}
+	st.FindLeader()
+	return st
+}
+
+func TestExplainJudgesWritesAndReads(t *testing.T) {
+	start := func(_ string, ids []paxos.NodeID) string { return "start " + human.List(ids) }
+	for _, c := range []struct {
+		silent        string
+		writes, reads bool
+		command       string
+	}{
+		{"", true, true, ""},
+		{"a", true, true, "start a"},
+		{"ab", false, false, "start a, b"},
+		{"p", false, true, "start p"},
+		{"l", false, false, "start l"},
+		{"u", false, false, "start u"},
+	} {
+		e := Explain(t.Context(), nil, statusWithout(c.silent), Platform{Start: start})
+		if e.Writes.Possible != c.writes || e.Reads.Possible != c.reads || e.FirstCommand() != c.command {
+			t.Errorf("without %q: %+v, %+v, %+v", c.silent, e.Writes, e.Reads, e.Restore)
+		}
+		bare := Explain(t.Context(), nil, statusWithout(c.silent), Platform{})
+		if bare.Writes != e.Writes || bare.FirstCommand() != "" || len(bare.Restore) != len(e.Restore) {
+			t.Errorf("without %q and a platform: %+v, %+v", c.silent, bare.Writes, bare.Restore)
+		}
+	}
+}

@@ -1,0 +1,173 @@
+package diagnose
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"paxos/internal/base/human"
+	"paxos/paxos"
+)
+
+// acceptorList is a list of acceptors, and the nodes started with it. Nodes with different lists reject each other,
+// which prevents two quorums.
+type acceptorList struct {
+	Acceptors []paxos.NodeID `json:"acceptors"`
+	Nodes     []paxos.NodeID `json:"nodes"`
+	// Voters is set for the list on the acceptors' disks.
+	Voters bool `json:"voters"`
+}
+
+func (l acceptorList) summary() string { return human.List(l.Acceptors) }
+
+// foreignList matches the complaint of an acceptor whose disk has another list.
+var foreignList = regexp.MustCompile(`the disk was made for the acceptors \[(.*?)\], the configuration says \[(.*?)\]`)
+
+// listsOf returns the list that a node was started with and the list on its disk. Either may be nil.
+func listsOf(x Node) (given, onDisk []paxos.NodeID) {
+	if x.Health == nil {
+		return nil, nil
+	}
+	given = x.Health.Acceptors
+	if len(given) == 0 { // a node of an older version
+		for _, seen := range x.role.Acceptors {
+			given = append(given, seen.Node)
+		}
+	}
+	if said := foreignList.FindStringSubmatch(x.Health.Why); said != nil {
+		return idsOf(said[2]), idsOf(said[1])
+	}
+	if x.Role == paxos.AcceptorRole && x.Health.Fit() {
+		onDisk = given // it votes only if they are the same
+	}
+	return Sorted(given), Sorted(onDisk)
+}
+
+func idsOf(words string) (ids []paxos.NodeID) {
+	for word := range strings.FieldsSeq(words) {
+		ids = append(ids, paxos.NodeID(word))
+	}
+	return Sorted(ids)
+}
+
+func Sorted(ids []paxos.NodeID) []paxos.NodeID {
+	return slices.Sorted(slices.Values(ids))
+}
+
+// compareLists finds the cluster's acceptors, and the nodes started with another list.
+func (e *Explanation) compareLists() {
+	disks := map[string]int{}
+	for _, x := range e.Acceptors {
+		if _, onDisk := listsOf(x); onDisk != nil {
+			disks[human.List(onDisk)]++
+			if e.voters == nil || disks[human.List(onDisk)] > disks[human.List(e.voters)] {
+				e.voters = onDisk
+			}
+		}
+	}
+	var lists []acceptorList
+	for _, nodes := range [][]Node{e.Proposers, e.Acceptors, e.Learners, e.Clients} {
+		for i := range nodes {
+			x := &nodes[i]
+			given, _ := listsOf(*x)
+			if given == nil {
+				continue
+			}
+			voters := slices.Equal(given, e.voters)
+			at := slices.IndexFunc(lists, func(l acceptorList) bool { return slices.Equal(l.Acceptors, given) })
+			if at < 0 {
+				at, lists = len(lists), append(lists, acceptorList{Acceptors: given, Voters: voters})
+			}
+			lists[at].Nodes = append(lists[at].Nodes, x.ID)
+			if e.voters != nil && !voters {
+				x.wrongList = true
+				x.Why = "it was started with another list of acceptors than the cluster has"
+			}
+		}
+	}
+	if len(lists) > 1 || len(lists) == 1 && e.voters != nil && !lists[0].Voters {
+		e.Lists = lists
+	}
+	for i, x := range e.Acceptors {
+		e.Acceptors[i].extra = e.voters != nil && !slices.Contains(e.voters, x.ID)
+	}
+}
+
+// listConflict explains how different lists prevent an election, or returns "".
+func (e *Explanation) listConflict() string {
+	leader := e.leader()
+	if len(e.Lists) == 0 || leader != nil && !leader.wrongList && leader.answering() >= e.Quorum.Needed {
+		return ""
+	}
+	misled := 0
+	for _, x := range e.Acceptors {
+		if x.wrongList && !x.extra {
+			misled++
+		}
+	}
+	asks := slices.ContainsFunc(e.Proposers, func(x Node) bool { return x.Health != nil && !x.wrongList })
+	votes := e.Quorum.Voting >= e.Quorum.Needed
+	if e.voters != nil && (votes && asks || !votes && e.Quorum.Voting+misled < e.Quorum.Needed) {
+		return "" // something else is missing too, and comes first
+	}
+	var parts []string
+	for _, l := range e.Lists {
+		if !l.Voters {
+			parts = append(parts, fmt.Sprintf("%s with %s", human.List(l.Nodes), l.summary()))
+		}
+	}
+	text := "nodes were started with different lists of acceptors, and refuse each other: " + strings.Join(parts, "; ")
+	if e.voters != nil {
+		text += "; the cluster has " + human.List(e.voters)
+	}
+	return text
+}
+
+// suggestLists suggests how to give all nodes the cluster's list. A wrong list loses no data.
+func (e *Explanation) suggestLists() {
+	var misled []paxos.NodeID
+	for _, l := range e.Lists {
+		if !l.Voters {
+			misled = append(misled, l.Nodes...)
+		}
+	}
+	list := strings.ReplaceAll(human.List(e.voters), ", ", ",")
+	switch {
+	case len(e.Lists) == 0:
+	case e.voters == nil:
+		e.add("", "start all nodes with the same list of acceptors (--acceptors, PAXOS_ACCEPTORS); "+
+			"no acceptor has reported yet which list is on its disk")
+	case e.on.Kubectl != nil:
+		e.add(e.on.Kubectl(`patch configmap paxos-config --type merge -p '{"data":{"PAXOS_ACCEPTORS":"`+list+`"}}'`),
+			"sets the list that is on the acceptors' disks; correct the ConfigMap's source too. No data is lost")
+		e.add(e.on.Kubectl("rollout restart deployment "+strings.ReplaceAll(human.List(misled), ",", "")),
+			"then: they were started with another list")
+	case e.on.Local && e.on.State(misled[0]) == "":
+		e.add(e.on.Restart(misled),
+			"they were started with another list of acceptors; no data is lost")
+	default:
+		e.add("", fmt.Sprintf("start %s again with --acceptors %s (PAXOS_ACCEPTORS), as on the acceptors' disks; "+
+			"no data is lost, so delete nothing", human.List(misled), list))
+	}
+	for _, x := range e.Acceptors {
+		if x.extra && x.Health != nil && e.Configuration == nil {
+			e.add("", fmt.Sprintf("%s is not an acceptor of this cluster, and is not needed", x.ID))
+		}
+	}
+}
+
+func (e *Explanation) listRows(row func(...any)) {
+	if len(e.Lists) == 0 {
+		return
+	}
+	row()
+	row("ACCEPTORS", "GIVEN TO")
+	for _, l := range e.Lists {
+		mark := ""
+		if l.Voters {
+			mark = " (as on the acceptors' disks)"
+		}
+		row(l.summary()+mark, human.List(l.Nodes))
+	}
+}

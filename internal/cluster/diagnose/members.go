@@ -1,0 +1,121 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+
+	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/paxos"
+)
+
+// findConfiguration finds the newest configuration in the log and marks nodes outside it. It reports whether there is
+// one; then the nodes' initial lists do not matter.
+func (e *Explanation) findConfiguration() bool {
+	for _, x := range slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients) {
+		// A mute acceptor may know the configuration of another cluster.
+		if h := x.Health; h != nil && h.Status != "mute" && h.Configuration != nil && h.Configuration.At > 0 {
+			e.Configuration = Newer(e.Configuration, x.Health.Configuration)
+		}
+	}
+	c := e.Configuration
+	if c == nil {
+		return false
+	}
+	e.voters = e.inForce().Acceptors()
+	for i, x := range e.Acceptors {
+		e.Acceptors[i].extra = !c.ListsAcceptor(x.ID)
+	}
+	for i, x := range e.Learners {
+		e.Learners[i].extra = !c.ListsLearner(x.ID)
+	}
+	gone := func(x Node) bool { return x.extra && x.Health == nil }
+	e.Acceptors, e.Learners = slices.DeleteFunc(e.Acceptors, gone), slices.DeleteFunc(e.Learners, gone)
+	return true
+}
+
+func (e *Explanation) inForce() *paxos.Configuration {
+	if c := e.Configuration; c.Since == 0 {
+		return c.Before
+	}
+	return e.Configuration
+}
+
+func (e *Explanation) readQuorum() int {
+	if e.Configuration == nil {
+		return e.Quorum.Needed
+	}
+	return int(e.inForce().Read)
+}
+
+func (e *Explanation) lostDiskRemedy(x Node) Remedy {
+	disk := "its own disk"
+	if e.on.Kubectl != nil {
+		disk = fmt.Sprintf("the volume that its PersistentVolumeClaim %s had", x.ID)
+	}
+	lost := fmt.Sprintf("%s has lost its disk, and may have forgotten promises and votes", x.ID)
+	switch {
+	case e.Configuration != nil && e.Quorum.Voting >= e.inForce().Lead():
+		return Remedy{"paxosctl member replace " + string(x.ID),
+			lost + ". This command admits its new disk now, instead of after --heal-after"}
+	case e.Configuration == nil && e.Quorum.Voting >= e.Quorum.Needed:
+		return Remedy{"", lost + ". Its new disk is admitted automatically once the cluster has version 2" +
+			e.quorumWithout()}
+	}
+	return Remedy{"", fmt.Sprintf("%s. Put back %s, not an older copy of it%s",
+		lost, disk, e.quorumWithout())}
+}
+
+// suggestRecovery suggests recover if the disks that may be intact cannot elect a leader.
+func (e *Explanation) suggestRecovery() {
+	needed, whole := e.Quorum.Needed, 0
+	if e.Configuration != nil {
+		needed = e.inForce().Lead()
+	}
+	for _, x := range e.Acceptors {
+		if slices.Contains(e.Quorum.Configured, x.ID) && (x.Health == nil || x.votes() || x.wrongList) {
+			whole++
+		}
+	}
+	switch {
+	case slices.ContainsFunc(e.Learners,
+		func(x Node) bool { return x.Health != nil && x.Health.Status == "left" }):
+		e.add("paxosctl recover", "a recovery was begun, and has not ended")
+	case whole < needed && !e.Quorum.Guessed && (e.formed.lost || e.formed.sentence == ""):
+		e.add("paxosctl recover",
+			"if the disks are gone for good: shows how to make a new cluster from the learners' state")
+	}
+}
+
+func DescribeSet(set *paxos.Set) string {
+	n, learners := len(set.Disks), len(set.Learners)
+	quorum := fmt.Sprintf("%d %s a quorum", set.Read, human.Plural(int(set.Read), "is", "are"))
+	if set.Read != set.Write {
+		quorum = fmt.Sprintf("%d to elect and read, %d to write", set.Read, set.Write)
+	}
+	return fmt.Sprintf("%d %s, %s, %d may fail; %d %s", n, human.Plural(n, "acceptor", "acceptors"), quorum,
+		n-set.Lead(),
+		learners, human.Plural(learners, "learner", "learners"))
+}
+
+func DescribeConfiguration(c *paxos.Configuration) string {
+	text := fmt.Sprintf("configuration %d: %s", c.Number, DescribeSet(&c.Set))
+	switch {
+	case c.At == 0:
+		return text + "; it cannot change before the cluster has version 2 (paxosctl version)"
+	case c.Since == 0:
+		return text + "; it has not begun: a leader needs a quorum of the old acceptors and of the new"
+	case !c.Complete():
+		return text + "; it is not complete: the learners have not saved the state yet"
+	}
+	return text
+}
+
+// ChangeComplete reports whether the last change of members is complete, and a write quorum of disks knows that. Only
+// then may the disks that left be deleted.
+func ChangeComplete(m client.Membership) bool {
+	now := m.Configuration
+	return now.Complete() && now.Count(func(disk paxos.StoreOf) bool {
+		return slices.ContainsFunc(m.Disks, func(d client.SeenDisk) bool { return d.StoreOf == disk && d.At >= now.At })
+	}) >= int(now.Write)
+}

@@ -1,0 +1,200 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/paxos"
+)
+
+// Rows passes the explanation to row as a table.
+func (e *Explanation) Rows(row func(...any)) {
+	row("writes: " + e.Writes.Sentence)
+	row("reads:  " + e.Reads.Sentence)
+	row("quorum: " + e.Quorum.summary())
+	row("leader: " + cmp.Or(string(e.Leader), "nobody"))
+	if c := e.Configuration; c != nil && c.Number > 0 {
+		row("members: " + DescribeConfiguration(c))
+	}
+	e.versionRows(row)
+	e.certificateRows(row, time.Now())
+	e.listRows(row)
+	e.strangerRows(row)
+	e.matrixRows(row)
+	row()
+	row("PROPOSER", "HEALTH", "PHASE", "BELIEVES IN", "BALLOT", "HEARS", "WHY")
+	for _, x := range e.Proposers {
+		if x.Health == nil {
+			row(x.ID, "silent", "-", "-", "-", "-", x.Why)
+			continue
+		}
+		row(x.ID, x.Health.Status, human.Dash(x.role.Phase), human.Dash(x.role.Leader), x.role.Ballot.Number,
+			fmt.Sprintf("%d of %d", x.answering(), len(e.Quorum.Configured)), human.Dash(x.Why))
+	}
+	row()
+	row("LEARNER", "HEALTH", "APPLIED", "WHY")
+	for _, x := range e.Learners {
+		row(x.ID, health(x), applied(x), human.Dash(x.Why))
+	}
+	row()
+	row("CLIENT", "HEALTH", "SENDS TO", "PENDING", "WHY")
+	for _, x := range e.Clients {
+		if x.Health == nil {
+			row(x.ID, "silent", "-", "-", x.Why)
+			continue
+		}
+		row(x.ID, x.Health.Status, cmp.Or(string(x.role.Leader), "whoever leads"), x.role.Pending, human.Dash(x.Why))
+	}
+	e.restoreRows(row)
+}
+
+func (q quorum) summary() string {
+	votes := fmt.Sprintf("%d %s", q.Voting, human.Plural(q.Voting, "votes", "vote"))
+	if q.Guessed {
+		return fmt.Sprintf("not known, since no proposer says who the acceptors are: at least %d of at least %d; %s", q.Needed, len(q.Configured), votes)
+	}
+	return fmt.Sprintf("%d of %d acceptors; %s, %d more may fail", q.Needed, len(q.Configured), votes, q.Tolerated)
+}
+
+func (e *Explanation) matrixRows(row func(...any)) {
+	row()
+	head := []any{"ACCEPTOR", "SAYS", "PROMISED"}
+	for _, proposer := range e.Proposers {
+		head = append(head, "SEEN BY "+string(proposer.ID))
+	}
+	row(append(head, "WHY")...)
+	for _, x := range e.Acceptors {
+		cells := []any{x.ID, health(x), "-"}
+		if x.Health != nil {
+			cells = []any{x.ID, x.selfReport(), x.role.Promise.Number}
+		}
+		for _, proposer := range e.Proposers {
+			cells = append(cells, x.seenBy(proposer))
+		}
+		row(append(cells, human.Dash(x.Why))...)
+	}
+}
+
+func (x Node) selfReport() string {
+	switch {
+	case x.votes() && x.full:
+		return "votes, disk full"
+	case x.extra && x.Health.Configuration != nil && !x.Health.Fit():
+		return x.role.Standing
+	case x.votes():
+		return "votes"
+	case x.extra:
+		return "no acceptor here"
+	case x.wrongList:
+		return "other list"
+	case x.lost:
+		return "lost disk"
+	case x.Cloned != "":
+		return "clone"
+	case x.Health.Status == "waiting":
+		return cmp.Or(x.role.Standing, "waiting")
+	}
+	return x.Health.Status
+}
+
+func (x Node) seenBy(proposer Node) string {
+	seen, told := x.SeenBy[proposer.ID]
+	if !told {
+		return "?"
+	}
+	return describeSeen(seen)
+}
+
+// recentMillis is how long a non-voting acceptor may be silent and still count as answering. It is rarely asked.
+const recentMillis = 3000
+
+func describeSeen(s client.Seen) string {
+	silence := fmt.Sprintf("silent for %v", silentFor(s.SilentMillis))
+	why := ""
+	switch {
+	case s.Stranger:
+		why = "another disk"
+	case s.Cloned != "":
+		why = "clone"
+	case s.Standing != "member":
+		why = s.Standing
+	}
+	switch {
+	case s.Answering && s.Full:
+		return "answers, disk full"
+	case s.Answering:
+		return "answers"
+	case !s.Heard:
+		return "never heard"
+	case why == "":
+		return silence
+	case s.SilentMillis < recentMillis:
+		return why
+	}
+	return why + ", " + silence
+}
+
+func silentFor(ms paxos.Number) time.Duration {
+	d := time.Duration(ms) * time.Millisecond
+	if d > time.Minute {
+		return d.Round(time.Second)
+	}
+	return d.Round(100 * time.Millisecond)
+}
+
+func health(x Node) string {
+	if x.Health == nil {
+		return "silent"
+	}
+	return x.Health.Status
+}
+
+func applied(x Node) string {
+	if x.Health == nil {
+		return "-"
+	}
+	return fmt.Sprint(x.role.Applied)
+}
+
+func (e *Explanation) restoreRows(row func(...any)) {
+	if len(e.Restore) == 0 {
+		return
+	}
+	row()
+	if e.Writes.Possible && e.Reads.Possible {
+		row("To restore all nodes:")
+	} else {
+		row("To restore service:")
+	}
+	for _, r := range e.Restore {
+		if r.Command == "" {
+			row("  " + r.Why)
+			continue
+		}
+		row("  "+r.Command, "# "+r.Why)
+	}
+}
+
+// ExpiryWarning is how long before its expiry a certificate is flagged.
+const ExpiryWarning = 30 * 24 * time.Hour
+
+// certificateRows lists certificates that expire soon, one row for each day.
+func (e *Explanation) certificateRows(row func(...any), now time.Time) {
+	byDay := map[string][]paxos.NodeID{}
+	for _, x := range slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients) {
+		if x.Health == nil || x.Health.CertificateEnds.IsZero() || x.Health.CertificateEnds.Sub(now) > ExpiryWarning {
+			continue
+		}
+		day := x.Health.CertificateEnds.UTC().Format(time.DateOnly)
+		byDay[day] = append(byDay[day], x.ID)
+	}
+	for _, day := range slices.Sorted(maps.Keys(byDay)) {
+		row("certificates: " + day + " is the last day for " + human.List(byDay[day]) +
+			"; see paxosctl certs renew --help")
+	}
+}

@@ -1,0 +1,205 @@
+package diagnose
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"paxos/internal/base/human"
+	"paxos/paxos"
+)
+
+// Platform describes how the nodes are run. With the zero value, no remedy has a command that starts a node.
+type Platform struct {
+	// State returns why a node's process does not run, or "".
+	State func(paxos.NodeID) string
+	// Start returns the command that starts nodes that are in a state, or "".
+	Start func(state string, ids []paxos.NodeID) string
+
+	// Endpoints are the addresses of the client services that the caller writes to. If none is known, any will do.
+	Endpoints []string
+
+	// Local is set for a cluster on this machine. It requires State and Restart.
+	Local   bool
+	Restart func([]paxos.NodeID) string
+	Heal    string // the command that ends cuts
+
+	// Kubectl returns a kubectl command line. It is set only on Kubernetes, and requires LostClaim.
+	Kubectl   func(args string) string
+	LostClaim func(state string) bool
+}
+
+// suggestRemedies lists remedies, the most urgent first.
+func (e *Explanation) suggestRemedies() {
+	e.suggestInspection()
+	if e.formed.init && len(silent(e.Acceptors)) == 0 {
+		e.add("paxosctl init", "initialises the cluster")
+	}
+	e.suggestLists()
+	e.suggestHeal()
+	lists := [][]Node{e.Acceptors, e.Proposers, e.Learners, e.Clients}
+	if e.formed.sentence != "" { // learners may have all that is left of the cluster
+		lists = [][]Node{e.Learners, e.Acceptors, e.Proposers, e.Clients}
+	}
+	for _, list := range lists {
+		stays := func(x Node) bool { return x.stopped || x.BrokenInvariant() != "" }
+		e.suggestStarts(slices.DeleteFunc(silent(list), stays))
+	}
+	switch {
+	case e.formed.init && len(silent(e.Acceptors)) > 0:
+		e.add("paxosctl init", "then: it initialises the cluster, for which all acceptors must answer")
+	case e.formed.sentence != "" && !e.formed.init && len(e.silentLearners()) > 0:
+		e.add("", fmt.Sprintf("start %s first, and ask again: a learner may have the only copy of the "+
+			"cluster's state, from which paxosctl recover makes a new cluster", human.List(e.silentLearners())))
+	case e.formed.sentence != "" && !e.formed.init && !e.formed.lost:
+		e.add("", "then ask again: a proposer and all acceptors must answer to tell whether the cluster is initialised")
+	}
+	for _, x := range e.Acceptors {
+		switch {
+		case x.wrongList, x.extra:
+		case e.on.Kubectl != nil && e.on.LostClaim(x.State):
+			e.add("", fmt.Sprintf("%s has lost its PersistentVolumeClaim: create the claim again. If a quorum of the "+
+				"other acceptors answers, an empty volume is admitted automatically; otherwise bind the old volume "+
+				"(docs/operate/members.md, Healing)", x.ID))
+		case x.lost:
+			e.Restore = append(e.Restore, e.lostDiskRemedy(x))
+		case x.Cloned != "":
+			e.add("", e.cloneRemedy(x))
+		case x.Health != nil && x.Field("damaged") != "" && e.Configuration != nil:
+			e.add("", fmt.Sprintf("%s will switch to an empty disk once a quorum of the others has answered "+
+				"for --heal-after: %s", x.ID, x.Why))
+		case x.Health != nil && x.Health.Status == "mute":
+			e.add("", fmt.Sprintf("%s does not vote until an operator has checked its disk: %s", x.ID, x.Why))
+		case x.full && (x.disk == nil || x.disk.Why == ""): // others say below what helps
+			e.add("paxosctl compact --keep 1", fmt.Sprintf("frees room on the disk of %s, after you delete unneeded "+
+				"keys; deletes and compaction are still accepted", x.ID))
+		}
+	}
+	for _, x := range slices.Concat(e.Acceptors, e.Learners) {
+		if x.disk != nil && x.disk.Full {
+			e.add("", fmt.Sprintf("%s has no room: %s", x.ID, describeDisk(x.disk)))
+		}
+	}
+	e.suggestForLearners()
+	e.suggestRecovery()
+	if e.service.Obstacles != nil && e.leader() != nil && len(e.Restore) == 0 {
+		e.add("", "check the network between the nodes, in both directions: "+e.service.Sentence())
+	}
+	if e.unanswered != nil {
+		e.add("", "bring all nodes to one version; the documentation of an incompatible release says how")
+	}
+}
+
+// snapshotsOnDisk is how many snapshots a learner's volume must hold: two that it keeps, and one that it writes.
+const snapshotsOnDisk = 3
+
+func (e *Explanation) suggestForLearners() {
+	if e.fullState != "" {
+		e.add("", e.fullState)
+	}
+	for _, x := range e.Learners {
+		if x.stopped && x.BrokenInvariant() == "" {
+			e.add("", fmt.Sprintf("remove the cause, and restart %s: %s: %s", x.ID.Machine(), x.ID, x.Why))
+		}
+		if x.role.Behind > 0 {
+			e.add("", fmt.Sprintf("%s lacks slots that the acceptors have truncated: it needs a snapshot from a "+
+				"running learner, or its own former directory", x.ID))
+		}
+		if d := x.disk; d != nil && !d.Full && d.Size > 0 && d.Size < snapshotsOnDisk*d.State {
+			e.add("", fmt.Sprintf("give %s a larger volume: it has %s, and snapshots need three times the state of %s",
+				x.ID, human.Bytes(d.Size), human.Bytes(d.State)))
+		}
+	}
+}
+
+func silent(list []Node) (found []Node) {
+	return slices.DeleteFunc(slices.Clone(list), func(x Node) bool { return x.Health != nil || x.extra })
+}
+
+func (e *Explanation) add(command, why string) {
+	e.Restore = append(e.Restore, Remedy{command, why})
+}
+
+// suggestStarts suggests how to start silent nodes.
+func (e *Explanation) suggestStarts(dead []Node) {
+	byCommand := e.on.groupByCommand(dead)
+	for _, command := range slices.Sorted(maps.Keys(byCommand)) {
+		why := reasons(byCommand[command])
+		switch at := slices.IndexFunc(e.Restore, func(r Remedy) bool { return r.Command == command }); {
+		case command == "" && e.on.Start == nil:
+			e.add("", "start "+why)
+		case command == "" && e.on.Kubectl != nil:
+			e.add("", "ready according to Kubernetes, but silent: do the NetworkPolicies let the API server's proxy "+
+				"reach them? "+why)
+		case command == "":
+			e.add("", "running, and no answer: "+why)
+		case at >= 0:
+			e.Restore[at].Why += "; " + why
+		default:
+			e.add(command, why)
+		}
+	}
+}
+
+// groupByCommand groups silent nodes by the command that starts them, "" for none.
+func (p Platform) groupByCommand(dead []Node) map[string][]Node {
+	kinds, byCommand := map[string][]Node{}, map[string][]Node{}
+	for i, x := range dead {
+		kind := x.State
+		if p.Kubectl != nil && x.State != "scaled to zero" {
+			kind = fmt.Sprint(i) // each has its own trouble
+		}
+		if p.Start == nil && !strings.Contains(x.Why, x.Address) {
+			x.Why = fmt.Sprintf("%s (at %s)", x.Why, x.Address)
+		}
+		kinds[kind] = append(kinds[kind], x)
+	}
+	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
+		list := kinds[kind]
+		var ids []paxos.NodeID
+		for _, x := range list {
+			ids = append(ids, x.ID)
+		}
+		command := ""
+		if p.Start != nil {
+			command = p.Start(list[0].State, ids)
+		}
+		byCommand[command] = append(byCommand[command], list...)
+	}
+	return byCommand
+}
+
+// cloneRemedy advises on a disk that was rolled back or copied. It can never vote again, because nobody knows what it
+// forgot.
+func (e *Explanation) cloneRemedy(x Node) string {
+	return fmt.Sprintf("%s's disk was rolled back or copied: %s. It may have forgotten what it promised or accepted, so its votes are refused. "+
+		"Start it with a new data directory. Keep the old directory until the other nodes have admitted the new "+
+		"one, and never start an acceptor on the old one again%s",
+		x.ID, x.Cloned, e.quorumWithout())
+}
+
+// quorumWithout says whether the other acceptors form a quorum.
+func (e *Explanation) quorumWithout() string {
+	switch {
+	case e.Quorum.Guessed:
+		return ""
+	case e.Quorum.Voting >= e.Quorum.Needed:
+		return fmt.Sprintf("; without it the others go on, and %d of them may fail", e.Quorum.Tolerated)
+	case e.Quorum.Voting+len(silent(e.Acceptors)) >= e.Quorum.Needed:
+		return "; without it the others may be a quorum once those that are silent answer"
+	}
+	return "; without it the others are not a quorum"
+}
+
+// suggestHeal names a cut of a local cluster.
+func (e *Explanation) suggestHeal() {
+	for _, x := range slices.Concat(e.Acceptors, e.Proposers, e.Learners, e.Clients) {
+		if x.Health != nil && len(x.Health.CutFrom) > 0 {
+			e.add(cmp.Or(e.on.Heal, "paxosctl local heal"),
+				fmt.Sprintf("ends the cut between %s and %s", x.ID, human.List(x.Health.CutFrom)))
+			return
+		}
+	}
+}

@@ -1,0 +1,300 @@
+package diagnose
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/paxos"
+)
+
+// NodeStatus is a node and its reported health.
+type NodeStatus struct {
+	Target
+	// Health is nil for a node that does not answer; Problem says why.
+	Health  *client.Health `json:"health"`
+	Problem string         `json:"problem,omitempty"`
+
+	Err error `json:"-"` // the error behind Problem
+}
+
+type Status struct {
+	Leader paxos.NodeID `json:"leader"`
+	Nodes  []NodeStatus `json:"nodes"`
+}
+
+// Examine calls ask for all nodes concurrently, and finds the leader in the answers.
+func Examine(nodes []Target, ask func(Target) NodeStatus) Status {
+	st := Status{Nodes: make([]NodeStatus, len(nodes))}
+	var asking sync.WaitGroup
+	for i, t := range nodes {
+		asking.Go(func() { st.Nodes[i] = ask(t) })
+	}
+	asking.Wait()
+	for i, n := range st.Nodes {
+		if why := st.stopped(n.ID); why != "" && n.Health == nil {
+			st.Nodes[i].Problem = why
+		}
+	}
+	st.FindLeader()
+	return st
+}
+
+// StatusOf returns a node's status, given the result of a request for its health.
+func StatusOf(t Target, h client.Health, err error) NodeStatus {
+	switch {
+	case err != nil:
+		return NodeStatus{Target: t, Problem: err.Error(), Err: err}
+	case h.Node != t.ID:
+		return NodeStatus{Target: t, Problem: fmt.Sprintf("%s answers there", h.Node)}
+	}
+	return NodeStatus{Target: t, Health: &h}
+}
+
+func DescribeFull(ids []paxos.NodeID) string {
+	return fmt.Sprintf("the %s of %s full: nothing can be written, only deleted and compacted",
+		human.Plural(len(ids), "disk", "disks"), human.List(ids)+human.Plural(len(ids), " is", " are"))
+}
+
+func (st Status) Silent(role paxos.RoleName) (ids []paxos.NodeID) {
+	for _, n := range st.Nodes {
+		if n.Health == nil && (role == "" || role == n.Role) {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+// FullDisks returns the acceptors with full disks, and a hint.
+func (st Status) FullDisks() (full []paxos.NodeID, hint string) {
+	hint = "delete unneeded keys with paxosctl del, then run paxosctl compact --keep 1"
+	for _, n := range st.Nodes {
+		if n.Full(st) {
+			full = append(full, n.ID)
+			if room := n.Disk(); room != nil && room.Why != "" {
+				hint = room.Why
+			}
+		}
+	}
+	return full, hint
+}
+
+// FullState returns why a learner's state is over its limit, or "".
+func (st Status) FullState() string {
+	for _, n := range st.Nodes {
+		if n.Health != nil && n.Disk() != nil && n.Disk().StateFull != "" {
+			return n.Disk().StateFull
+		}
+	}
+	return ""
+}
+
+// FullStateSentence says what a full state means for users.
+const FullStateSentence = "the state is over its limit: nothing can be written, only deleted and compacted"
+
+// stopped returns why a node has stopped for good, as another node of its machine says, or "".
+func (st Status) stopped(id paxos.NodeID) string {
+	for _, n := range st.Nodes {
+		if n.Health != nil && n.Health.Stopped[id] != "" {
+			return "it has stopped, while its machine runs: " + n.Health.Stopped[id]
+		}
+	}
+	return ""
+}
+
+func (n NodeStatus) Full(st Status) bool {
+	if n.Health == nil || n.Role != paxos.AcceptorRole {
+		return false
+	}
+	if room := n.Disk(); room != nil {
+		return room.Full
+	}
+	for _, other := range st.Nodes {
+		if other.ID == st.Leader && other.Health != nil {
+			return slices.ContainsFunc(other.proposerState().Acceptors, func(seen client.Seen) bool {
+				return seen.Node == n.ID && seen.Answering && seen.Full
+			})
+		}
+	}
+	return false
+}
+
+// Disk returns the node's report of its disk, or nil.
+func (n NodeStatus) Disk() *client.Disk { return n.Health.Disk }
+
+type proposerState struct {
+	Acceptors []client.Seen `json:"acceptors"` // of a proposer
+}
+
+func (n NodeStatus) proposerState() (state proposerState) {
+	if text, err := json.Marshal(n.Health.State); err == nil {
+		_ = json.Unmarshal(text, &state) // another kind of server may answer
+	}
+	return state
+}
+
+func (st *Status) FindLeader() {
+	var best paxos.Number
+	for _, n := range st.Nodes {
+		// A leader that was cut off may not have noticed yet: the higher ballot.
+		if n.Health != nil && Leads(*n.Health) && ballot(*n.Health) >= best {
+			st.Leader, best = n.ID, ballot(*n.Health)
+		}
+	}
+}
+
+func ballot(h client.Health) paxos.Number {
+	state, _ := h.State.(map[string]any)
+	b, _ := state["ballot"].(map[string]any)
+	n, _ := paxos.ParseUint(fmt.Sprint(b["number"]))
+	return paxos.Number(n)
+}
+
+// Field returns a field of the role's state, or "".
+func (n NodeStatus) Field(name string) string {
+	state, _ := n.Health.State.(map[string]any)
+	if v, ok := state[name]; ok && v != nil {
+		return fmt.Sprint(v)
+	}
+	return ""
+}
+
+func (n NodeStatus) Watermark() string {
+	return cmp.Or(n.Field("applied_watermark"), n.Field("chosen_watermark"), "-")
+}
+
+func (n NodeStatus) Summary() string {
+	// The obstacle of a machine stands once, in the row of its client service.
+	if n.Health.Why != "" && (!n.Health.Fit() || n.Role == paxos.ClientRole) {
+		return n.Health.Why
+	}
+	switch n.Role {
+	case paxos.ProposerRole:
+		if Leads(*n.Health) {
+			answer, need := "acceptors answer", "are"
+			if n.Field("acceptors_answering") == "1" {
+				answer = "acceptor answers"
+			}
+			if n.Field("acceptors_needed") == "1" {
+				need = "is"
+			}
+			in := ""
+			if c := n.Health.Configuration; c != nil && c.Number > 0 {
+				in = fmt.Sprintf(" in configuration %d", c.Number)
+			}
+			return fmt.Sprintf("leads with ballot %d%s; %s %s, %s %s needed", ballot(*n.Health), in,
+				n.Field("acceptors_answering"), answer, n.Field("acceptors_needed"), need)
+		}
+		return "follows " + cmp.Or(n.Field("leader"), "nobody")
+	case paxos.AcceptorRole:
+		return fmt.Sprintf("%s, %s slots accepted, highest %s", n.Field("standing"), n.Field("accepted"),
+			n.Field("highest"))
+	case paxos.ClientRole:
+		words := fmt.Sprintf("%s pending, sends to %s", n.Field("pending"), cmp.Or(n.Field("leader"), "whoever leads"))
+		for _, l := range n.Health.Listeners {
+			words += "; " + DescribeListener(l)
+		}
+		return words
+	}
+	return "applies"
+}
+
+func DescribeListener(l client.Listener) string {
+	switch {
+	case l.Error == "":
+		return l.API + " at " + l.Address
+	case PortTaken(l):
+		return fmt.Sprintf("no %s API: %s is taken", l.API, l.Address)
+	}
+	return fmt.Sprintf("no %s API: %s", l.API, l.Error)
+}
+
+func PortTaken(l client.Listener) bool { return strings.HasSuffix(l.Error, syscall.EADDRINUSE.Error()) }
+
+// NodeState holds the fields of a node's state that audit and restore read.
+type NodeState struct {
+	Standing string        `json:"standing"`
+	Store    paxos.StoreID `json:"store"`
+	Promise  paxos.Ballot  `json:"promise"`
+	Floor    paxos.Slot    `json:"floor"`
+	Highest  paxos.Slot    `json:"highest"`
+
+	Applied  paxos.Slot `json:"applied_watermark"`
+	LogFloor paxos.Slot `json:"log_floor"`
+	Snapshot paxos.Slot `json:"snapshot"`
+}
+
+func DecodeState[T any](state any, to *T) error {
+	text, err := json.Marshal(state)
+	if err == nil {
+		*to = *new(T)
+		err = json.Unmarshal(text, to)
+	}
+	if err != nil {
+		return fmt.Errorf("its state cannot be read: %w", err)
+	}
+	return nil
+}
+
+// AllBlank reports whether every node answers and none belongs to a cluster. A silent node may hold state, and then
+// init would be wrong advice.
+func AllBlank(nodes []Target, health func(Target) (client.Health, error)) bool {
+	hasAcceptor := slices.ContainsFunc(nodes, func(n Target) bool { return n.Role == paxos.AcceptorRole })
+	return hasAcceptor && !slices.ContainsFunc(nodes, func(n Target) bool {
+		h, err := health(n)
+		return err != nil || h.Status == "mute" || !(&NodeStatus{Health: &h}).ClusterID().IsZero()
+	})
+}
+
+// AnswerTimeout is how long a node may take to report its health.
+const AnswerTimeout = 2 * time.Second
+
+func Leads(h client.Health) bool {
+	state, _ := h.State.(map[string]any)
+	leading, _ := state["leading"].(bool)
+	return h.Role == paxos.ProposerRole && leading
+}
+
+// Newer returns the newer of two configurations. Either may be nil.
+func Newer(a, b *paxos.Configuration) *paxos.Configuration {
+	if a == nil || b != nil && b.At > a.At {
+		return b
+	}
+	return a
+}
+
+// ClusterID returns the cluster of a node or its disk, or zero if it is blank.
+func (n *NodeStatus) ClusterID() paxos.ClusterID {
+	if d := n.Health.Disk; n.Health.Cluster.IsZero() && d != nil && d.Cluster != nil {
+		return *d.Cluster
+	}
+	return n.Health.Cluster
+}
+
+func (n NodeStatus) HasSnapshot() bool {
+	var s NodeState
+	return DecodeState(n.Health.State, &s) == nil && s.Snapshot > 0
+}
+
+// Target is a node and its address.
+type Target struct {
+	ID      paxos.NodeID   `json:"node"`
+	Role    paxos.RoleName `json:"role"`
+	Address string         `json:"address"`
+	// Gossip is gossip's opinion, "" if no gossip knows the node.
+	Gossip string `json:"gossip,omitempty"`
+}
+
+var roleOrder = []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
+
+func (t Target) Compare(o Target) int {
+	return cmp.Or(cmp.Compare(slices.Index(roleOrder, t.Role), slices.Index(roleOrder, o.Role)),
+		cmp.Compare(len(t.ID), len(o.ID)), cmp.Compare(t.ID, o.ID))
+}

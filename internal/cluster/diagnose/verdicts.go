@@ -1,0 +1,163 @@
+package diagnose
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"paxos/internal/base/human"
+	"paxos/paxos"
+)
+
+func no(format string, args ...any) verdict {
+	return verdict{false, "NO: " + fmt.Sprintf(format, args...)}
+}
+
+// writes names the first obstacle to a write, if any.
+func (e *Explanation) writes() verdict {
+	leader := e.leader()
+	switch {
+	case e.formed.sentence != "":
+		return no("%s", e.formed.sentence)
+	case e.listConflict() != "":
+		return no("%s", e.listConflict())
+	case leader == nil && !e.hidden:
+		return no("%s", e.whyNoLeader())
+	case leader != nil && leader.answering() < e.Quorum.Needed:
+		return no("%s leads, but %s", leader.ID, e.describeShortfall(leader.answering()))
+	case e.fullAcceptors() != "":
+		return no("the disk of %s has little room left; only deletes and compaction are accepted", e.fullAcceptors())
+	case e.fullState != "":
+		return no("%s", FullStateSentence)
+	case len(ready(e.Learners)) == 0 && !e.hidden:
+		return no("no learner is ready, so writes cannot be confirmed%s", reasonsNotReady(e.Learners))
+	case len(ready(e.Clients)) == 0:
+		return no("no client service is ready%s", reasonsNotReady(e.Clients))
+	case e.unanswered != nil:
+		return no("nodes run different versions, and writes get no answer (%s): these versions may not work together",
+			strings.Join(e.unanswered, ", "))
+	case e.service.Refused:
+		return no("%s leads, but %s", e.Leader, e.service.Sentence())
+	}
+	yes := fmt.Sprintf("yes, through %s, which does not answer from here", e.Leader)
+	if leader != nil {
+		yes = fmt.Sprintf("yes, through %s (ballot %d)", leader.ID, leader.role.Ballot.Number)
+	}
+	if len(e.versions()) > 1 {
+		yes += ", if the different versions of the nodes work together"
+	}
+	if e.service.Obstacles != nil {
+		yes += "; but " + e.service.Sentence()
+	}
+	return verdict{true, yes}
+}
+
+// reads judges linearizable reads and, if they fail, stale reads.
+func (e *Explanation) reads() verdict {
+	stale := "; not even with --consistency stale"
+	if len(ready(e.Learners)) > 0 && len(ready(e.Clients)) > 0 {
+		stale = "; reads with --consistency stale work, from " + strings.Join(ready(e.Learners), ", ")
+	}
+	switch {
+	case e.formed.lost:
+		return no("%s%s", e.formed.sentence, stale)
+	case e.formed.sentence != "":
+		return no("%s", e.formed.sentence)
+	case len(ready(e.Learners)) == 0:
+		return no("no learner is ready%s", reasonsNotReady(e.Learners))
+	case len(ready(e.Clients)) == 0:
+		return no("no client service is ready%s", reasonsNotReady(e.Clients))
+	case e.Quorum.Voting < e.readQuorum() && e.readQuorum() != e.Quorum.Needed:
+		return no("%d acceptors vote, and a read needs %d%s", e.Quorum.Voting, e.readQuorum(), stale)
+	case e.Quorum.Voting < e.readQuorum():
+		return no("%s%s", e.describeShortfall(e.Quorum.Voting), stale)
+	case e.Quorum.Guessed:
+		return verdict{false, fmt.Sprintf("not known: %d %s, and no proposer reports the total number of acceptors%s",
+			e.Quorum.Voting,
+			human.Plural(e.Quorum.Voting, "acceptor votes", "acceptors vote"), stale)}
+	}
+	yes := "yes, linearizable, from " + strings.Join(ready(e.Learners), ", ")
+	if l := e.leader(); l == nil || l.answering() < e.Quorum.Needed {
+		// The last accepted slot must be chosen before a read.
+		yes += ", unless the last slot is still open: only a leader can finish it"
+	}
+	return verdict{true, yes}
+}
+
+func ready(list []Node) (ids []string) {
+	for _, x := range list {
+		if x.ready() {
+			ids = append(ids, string(x.ID))
+		}
+	}
+	return ids
+}
+
+func reasonsNotReady(list []Node) string {
+	useless := slices.DeleteFunc(slices.Clone(list), Node.ready)
+	if len(useless) == 0 {
+		return ": there is none"
+	}
+	return " (" + reasons(useless) + ")"
+}
+
+func reasons(list []Node) string {
+	var texts []string
+	for _, x := range list {
+		texts = append(texts, fmt.Sprintf("%s: %s", x.ID, x.Why))
+	}
+	return strings.Join(texts, "; ")
+}
+
+func (e *Explanation) describeShortfall(n int) string {
+	answer, need := human.Plural(n, "answers", "answer"), human.Plural(e.Quorum.Needed, "is", "are")
+	for _, x := range e.Acceptors {
+		if x.Health != nil && !x.votes() {
+			answer += " and may vote,"
+			break
+		}
+	}
+	if e.Quorum.Guessed {
+		return fmt.Sprintf("%d of the %d acceptors that are known %s and at least %d %s needed", n, len(e.Quorum.Configured), answer, e.Quorum.Needed, need)
+	}
+	return fmt.Sprintf("%d of %d acceptors %s and %d %s needed", n, len(e.Quorum.Configured), answer, e.Quorum.Needed, need)
+}
+
+func (e *Explanation) whyNoLeader() string {
+	hears, answer := 0, 0
+	var fresh []paxos.NodeID
+	for _, x := range e.Proposers {
+		if x.Health != nil {
+			answer++
+			hears = max(hears, x.answering())
+			if x.role.Fresh {
+				fresh = append(fresh, x.ID)
+			}
+		}
+	}
+	switch {
+	case answer == 0 && e.Quorum.Voting < e.Quorum.Needed:
+		return "no proposer answers, and " + e.describeShortfall(e.Quorum.Voting)
+	case answer == 0:
+		return "no proposer answers" + reasonsNotReady(e.Proposers)
+	case e.Quorum.Voting < e.Quorum.Needed:
+		return e.describeShortfall(e.Quorum.Voting)
+	case hears < e.Quorum.Needed && len(fresh) > 0:
+		return fmt.Sprintf("no proposer leads; %s %s only just begun to ask the acceptors, and one should be "+
+			"elected any moment", human.List(fresh), human.Plural(len(fresh), "has", "have"))
+	case hears < e.Quorum.Needed:
+		return fmt.Sprintf("%d acceptors vote, but no proposer reaches more than %d of them (a quorum is %d): check "+
+			"the network between them", e.Quorum.Voting, hears, e.Quorum.Needed)
+	}
+	return "no proposer leads, though a quorum of acceptors answers: one should be elected any moment"
+}
+
+func (e *Explanation) fullAcceptors() string {
+	var full []paxos.NodeID
+	for _, x := range e.Acceptors {
+		if x.full {
+			full = append(full, x.ID)
+		}
+	}
+	return human.List(full)
+}

@@ -1,0 +1,149 @@
+package kube
+
+import (
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httptrace"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"k8s.io/streaming/pkg/httpstream"
+	"k8s.io/streaming/pkg/httpstream/spdy"
+
+	"paxos/internal/security/certs"
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return value
+}
+
+// secrets makes an authority, and gives the files of client1 and of the operator ana.
+func secrets(t *testing.T) (node, operator map[string][]byte) {
+	dir := certs.Directory(t.TempDir())
+	must(dir.Init("paxos", time.Hour))
+	template := must(certs.ForNodes("paxos", []certs.Node{{Role: "client", ID: "client1"}}, certs.LocalHosts))
+	must(dir.Issue("node", template, time.Hour))
+	must(dir.Issue("ana", must(certs.ForOperator("paxos", "ana")), time.Hour))
+	files := func(name string) map[string][]byte {
+		return map[string][]byte{
+			"ca.crt":  must(os.ReadFile(dir.AuthorityFile())),
+			"tls.crt": must(os.ReadFile(dir.Certificate(name))),
+			"tls.key": must(os.ReadFile(dir.Key(name))),
+		}
+	}
+	return files("node"), files("ana")
+}
+
+// withTLS gives an API server whose client1 answers with the name of the operator who asks.
+func withTLS(t *testing.T, require string, node, operator map[string][]byte) *apiServer {
+	n := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.WriteString(w, certs.NamesIn(r.TLS.PeerCertificates[0], "paxos").Operator)
+	}))
+	n.TLS = must(operatorConfig(node))
+	n.TLS.ClientAuth, n.TLS.ClientCAs = tls.RequireAndVerifyClientCert, n.TLS.RootCAs
+	n.StartTLS()
+	t.Cleanup(n.Close)
+	object := func(data any) http.HandlerFunc {
+		return func(w http.ResponseWriter, _ *http.Request) {
+			_ = json.NewEncoder(w).Encode(map[string]any{"data": data})
+		}
+	}
+	s := newAPIServer(t)
+	s.more = map[string]http.HandlerFunc{
+		"configmaps/paxos-config":    object(map[string]string{"PAXOS_TLS_CERT": "file", "PAXOS_TLS_REQUIRE": require}),
+		"secrets/" + OperatorSecret:  object(operator),
+		"pods/client1-x/portforward": forwardTo(n.Listener.Addr().String()),
+	}
+	for _, at := range []string{"client1:http", "https:client1:http"} {
+		s.node(at, func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "proxy to "+at) })
+	}
+	return s
+}
+
+// forwardTo does what the kubelet does for a port-forward to port 6000.
+func forwardTo(address string) http.HandlerFunc {
+	pass := func(stream httpstream.Stream, replied <-chan struct{}) error {
+		if stream.Headers().Get("streamType") != "data" || stream.Headers().Get("port") != "6000" {
+			return nil
+		}
+		conn, err := net.Dial("tcp", address)
+		if err != nil {
+			return err
+		}
+		go func() { <-replied; _, _ = io.Copy(stream, conn); _ = stream.Close() }()
+		go func() { _, _ = io.Copy(conn, stream); _ = conn.Close() }()
+		return nil
+	}
+	return func(w http.ResponseWriter, r *http.Request) {
+		if _, err := httpstream.Handshake(r, w, []string{forwardProtocol}); err == nil {
+			spdy.NewResponseUpgrader().UpgradeResponse(w, r, pass)
+		}
+	}
+}
+
+func TestTheWayToNodesWithTLS(t *testing.T) {
+	node, operator := secrets(t)
+	foreign, _ := secrets(t)
+	for name, x := range map[string]struct {
+		node                         map[string][]byte
+		require, forbids, host, want string
+		arrives                      bool
+	}{
+		"a Service":              {node, "nodes", "", "client1:6000", "ana", true},
+		"a pod":                  {node, "all", "", "10.244.0.8:6000", "ana", true},
+		"during a move":          {node, "none", "", "client1:6000", "proxy to client1:http", true},
+		"no right to the Secret": {node, "all", "secrets", "client1:6000", "proxy to https:client1:http", true},
+		"no right to settings":   {node, "nodes", "configmaps", "client1:6000", "proxy to client1:http", true},
+		"no right to forward":    {node, "all", "portforward", "client1:6000", "pods/portforward", false},
+		"no pod":                 {node, "all", "", "acceptor2:4000", "scaled to zero", false},
+		"a pod that went":        {node, "all", "", "acceptor1:4000", "not found", false},
+		"another authority":      {foreign, "all", "", "client1:6000", "unknown authority", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := withTLS(t, x.require, x.node, operator)
+			s.forbids = x.forbids
+			c := s.open()
+			defer c.CloseIdleConnections()
+			if err := c.Secure(t.Context()); err != nil {
+				t.Fatal(err)
+			}
+			var arrived atomic.Bool
+			trace := &httptrace.ClientTrace{WroteHeaders: func() { arrived.Store(true) }}
+			ctx := httptrace.WithClientTrace(t.Context(), trace)
+			response, err := c.RoundTrip(must(http.NewRequestWithContext(ctx, "POST", "http://"+x.host+"/init", nil)))
+			var got string
+			if err != nil {
+				got = err.Error()
+			} else {
+				got = string(must(io.ReadAll(response.Body)))
+				_ = response.Body.Close()
+			}
+			if !strings.Contains(got, x.want) || arrived.Load() != x.arrives {
+				t.Errorf("got %q, arrived: %t; want %q, %t", got, arrived.Load(), x.want, x.arrives)
+			}
+		})
+	}
+}
+
+func TestADamagedSecretSaysHowToRenewIt(t *testing.T) {
+	for _, file := range []string{"ca.crt", "tls.crt", "tls.key"} {
+		node, operator := secrets(t)
+		delete(operator, file)
+		var e *Error
+		err := withTLS(t, "nodes", node, operator).open().Secure(t.Context())
+		if !errors.As(err, &e) || !strings.Contains(e.Hint, "--renew") {
+			t.Errorf("without %s: %v", file, err)
+		}
+	}
+}

@@ -1,0 +1,89 @@
+package local
+
+import (
+	"net"
+	"os/exec"
+	"slices"
+	"strings"
+	"testing"
+
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+func TestPortsOfFrontEnds(t *testing.T) {
+	for offset, want := range map[int]string{
+		0:     "2379/8500 22379/18500 22380/18501",
+		100:   "2479/8600 22479/18600 22480/18601",
+		43156: "45535/51656 65535/61656 /61657",
+	} {
+		c, err := New(Options{Dir: "x", PortOffset: offset, Clients: 3})
+		testutil.Must(t, err)
+		var got []string
+		for _, n := range c.Nodes() {
+			if n.Etcd+n.Consul != "" {
+				got = append(got, strings.ReplaceAll(n.Etcd+"/"+n.Consul, "127.0.0.1:", ""))
+			}
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("at offset %d: %s, not %s", offset, got, want)
+		}
+	}
+}
+
+func TestClustersShareNoPort(t *testing.T) {
+	for _, x := range []struct{ apart, clusters, clients int }{{20, 45, 2}, {100, 4, mostNodes}} {
+		have := map[string]bool{}
+		for i := range x.clusters {
+			o := Options{PortOffset: i * x.apart, Proposers: 8, Acceptors: 8, Clients: x.clients}
+			for _, n := range o.nodes() {
+				for _, address := range []string{n.Address, n.Gossip, n.Etcd, n.Consul} {
+					if have[address] {
+						t.Errorf("%+v: %s at offset %d has %s, which another has", x, n.ID, i*x.apart, address)
+					}
+					have[address] = address != ""
+				}
+			}
+		}
+	}
+}
+
+// The program of release 1 refuses flags that it does not know.
+func TestFrontEndsAreOpenedByVariables(t *testing.T) {
+	t.Setenv("PAXOS_ETCD_LISTEN", "127.0.0.1:1")
+	c, err := New(Options{Dir: "x"})
+	testutil.Must(t, err)
+	n, _ := c.Node("client2")
+	args := strings.Join(c.arguments(n), " ")
+	if strings.Contains(args, "--etcd") || strings.Contains(args, "--consul") {
+		t.Errorf("flags: %s", args)
+	}
+	env := (&exec.Cmd{Env: environment(n, nil)}).Environ()
+	for v, want := range map[string]bool{"PAXOS_ETCD_LISTEN=127.0.0.1:22379": true,
+		"PAXOS_CONSUL_LISTEN=127.0.0.1:18500": true, "PAXOS_ETCD_LISTEN=127.0.0.1:1": false} {
+		if slices.Contains(env, v) != want {
+			t.Errorf("%s: want %t", v, want)
+		}
+	}
+}
+
+func TestAnEmptyFlagClosesAFrontEnd(t *testing.T) {
+	c, err := New(Options{Dir: "x", Args: []string{"--etcd-listen="}})
+	testutil.Must(t, err)
+	testutil.Must(t, c.Check())
+	for _, n := range c.Nodes() {
+		if slices.Contains(c.arguments(n), "--etcd-listen=") != (n.Role == paxos.ClientRole) {
+			t.Errorf("%s: %q", n.ID, c.arguments(n))
+		}
+	}
+}
+
+func TestATakenPortOfAFrontEndStopsNoNode(t *testing.T) {
+	c := place(t, t.TempDir())
+	n, _ := c.Node("client1")
+	if l, err := net.Listen("tcp", n.Etcd); err == nil { // else another process has it, which does as well
+		defer func() { _ = l.Close() }()
+	}
+	testutil.Must(t, c.Start(n.ID))
+	testutil.Must(t, c.WaitAnswering(soon(t), nil, n.ID))
+}

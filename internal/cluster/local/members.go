@@ -1,0 +1,154 @@
+package local
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"slices"
+
+	"paxos/client"
+	"paxos/internal/cluster/diagnose"
+	"paxos/paxos"
+)
+
+// Post sends JSON to a node as the cluster's operator, and decodes the answer into to, unless that is nil.
+func (f *Faults) Post(ctx context.Context, id paxos.NodeID, path string, body, to any) error {
+	c, err := f.Cluster()
+	if err != nil {
+		return err
+	}
+	nodes, err := c.pick([]paxos.NodeID{id})
+	if err != nil {
+		return err
+	}
+	text, err := json.Marshal(body)
+	if err != nil {
+		return err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, c.base(nodes[0])+path, bytes.NewReader(text))
+	if err != nil {
+		return err
+	}
+	if f.Authorization != "" {
+		request.Header.Set("Authorization", f.Authorization)
+	}
+	if status, err := c.do(request, to); status != http.StatusNoContent {
+		return err
+	}
+	return nil
+}
+
+// loseDisk kills an acceptor, deletes its directory and starts it again. It refuses unless all acceptors vote, and at
+// least three: only then does a quorum of the others have everything that was chosen.
+func (c *Cluster) loseDisk(ctx context.Context, id paxos.NodeID) error {
+	_, m, err := c.membership(ctx)
+	if err != nil {
+		return err
+	}
+	now := m.Configuration
+	voting := now.Count(func(disk paxos.StoreOf) bool { return votes(m, disk.Acceptor) })
+	if !now.ListsAcceptor(id) || !now.Complete() || voting < len(now.Disks) || voting <= now.Lead() {
+		return fmt.Errorf("%s keeps its disk, because the other acceptors might not be a quorum", id)
+	}
+	if err := c.Kill(id); err != nil {
+		return err
+	}
+	if err := os.RemoveAll(c.DataDir(id)); err != nil {
+		return err
+	}
+	return c.startAndWait(ctx, []paxos.NodeID{id})
+}
+
+// votes reports whether an acceptor has just answered, with the disk that the configuration lists.
+func votes(m client.Membership, id paxos.NodeID) bool {
+	return slices.ContainsFunc(m.Disks, func(d client.SeenDisk) bool {
+		return d.Acceptor == id && d.Standing == paxos.Member && m.Configuration.Has(d.StoreOf)
+	})
+}
+
+// admitDisk makes an acceptor's present disk a member, as paxosctl member replace does.
+func (f *Faults) admitDisk(ctx context.Context, c *Cluster, id paxos.NodeID) error {
+	if err := c.startAndWait(ctx, []paxos.NodeID{id}); err != nil {
+		return err
+	}
+	return f.changeMembers(ctx, c, func(m client.Membership, change *client.MemberChange) bool {
+		change.Renew, change.Read, change.Write = []paxos.NodeID{id}, m.Configuration.Read, m.Configuration.Write
+		return votes(m, id)
+	})
+}
+
+func (f *Faults) addGuests(ctx context.Context, c *Cluster, ids []paxos.NodeID) error {
+	o, err := c.opts.With(ids...)
+	if err == nil {
+		c, err = New(o)
+	}
+	if err == nil {
+		err = c.startAndWait(ctx, ids)
+	}
+	if err != nil {
+		return err
+	}
+	return f.changeMembers(ctx, c, func(m client.Membership, change *client.MemberChange) bool {
+		change.Acceptors = paxos.Union(change.Acceptors, ids)
+		return !slices.ContainsFunc(ids, func(id paxos.NodeID) bool { return !votes(m, id) })
+	})
+}
+
+// removeGuests deletes the guests' disks, but only when the change that removes them is complete.
+func (f *Faults) removeGuests(ctx context.Context, c *Cluster, ids []paxos.NodeID) error {
+	err := f.changeMembers(ctx, c, func(m client.Membership, change *client.MemberChange) bool {
+		change.Acceptors = slices.DeleteFunc(change.Acceptors, func(id paxos.NodeID) bool {
+			return slices.Contains(ids, id)
+		})
+		return !slices.ContainsFunc(ids, m.Configuration.ListsAcceptor)
+	})
+	if err == nil {
+		err = c.Stop(ctx, ids...)
+	}
+	if err != nil {
+		return err
+	}
+	return c.Remove(ids...)
+}
+
+// changeMembers requests a change until it is complete. edit turns the present members into the wanted ones, and
+// reports whether they are reached.
+func (f *Faults) changeMembers(ctx context.Context, c *Cluster,
+	edit func(client.Membership, *client.MemberChange) bool) error {
+	return poll(ctx, askEvery, func() (bool, string, error) {
+		learner, m, err := c.membership(ctx)
+		if err != nil {
+			return false, err.Error(), nil
+		}
+		now := m.Configuration
+		change := client.MemberChange{Base: now.At, Acceptors: now.Acceptors(), Learners: now.Learners}
+		if reached := edit(m, &change); reached || !now.Complete() {
+			return reached && diagnose.ChangeComplete(m), "the change of members to be complete", nil
+		}
+		err = f.Post(ctx, learner, "/members", change, &m)
+		if p, ok := errors.AsType[*client.Problem](err); ok &&
+			(p.Status == http.StatusUnauthorized || p.Status == http.StatusForbidden) {
+			return false, "", err
+		}
+		return false, fmt.Sprintf("the change of members (%v)", err), nil
+	})
+}
+
+// membership returns the newest members that a running learner knows, and that learner.
+func (c *Cluster) membership(ctx context.Context) (learner paxos.NodeID, newest client.Membership, err error) {
+	for _, n := range c.inState(paxos.LearnerRole, Running) {
+		var m client.Membership
+		if c.get(ctx, n, "/members", &m) == nil &&
+			diagnose.Newer(newest.Configuration, m.Configuration) != newest.Configuration {
+			learner, newest = n.ID, m
+		}
+	}
+	if learner == "" {
+		err = errors.New("no learner reports the members")
+	}
+	return learner, newest, err
+}

@@ -1,0 +1,110 @@
+package keyfile_test
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+	"testing"
+
+	"paxos/internal/ctl/keyfile"
+	"paxos/test/support/testutil"
+)
+
+// describe reads a file, and returns its keys, or its error with the hint.
+func describe(text string, format keyfile.Format) string {
+	r, err := keyfile.NewReader(strings.NewReader(text), format)
+	var got []string
+	for err == nil {
+		var e keyfile.Entry
+		if e, err = r.Next(); err == nil {
+			got = append(got, fmt.Sprintf("%s=%s/%d/%v", e.Key, e.Value, e.Flags, e.IsName))
+		}
+	}
+	if wrong, ok := errors.AsType[*keyfile.Error](err); ok {
+		return "refused: " + wrong.Detail + "; " + wrong.Hint
+	} else if err != io.EOF {
+		return err.Error()
+	}
+	if w := r.Warning(); w != nil {
+		got = append(got, "warning: "+w.Hint)
+	}
+	return strings.Join(got, " ")
+}
+
+func TestReaderStoresWhatTheMakerMeantOrNamesTheFlag(t *testing.T) {
+	const foo, mixed = `"key":"Zm9v","value":"YmFy"`, `{"key":"a","flags":0,"value":"b25l"},{"key":"b","value":"dHdv"}`
+	for _, c := range []struct {
+		text   string
+		format keyfile.Format
+		want   string
+	}{
+		{`{"header":{},"kvs":[{` + foo + `}],"count":1}`, "", "^foo=bar/0/true$"},
+		{`{"header":{},"kvs":[{` + foo + `}],"more":true,"count":9}`, "", `refused.*"more":true.*--format etcd`},
+		{`{"keys":[{"key":"a","value":"1"}],"more":true}`, "", `refused.*"more":true`},
+		{`{"kvs":[{` + foo + `}]}` + "\n" + `{"kvs":[{` + foo + `}]}`, "", "refused.*something follows"},
+		{`{"kvs":[{` + foo + `}],"mo`, "", "refused.*cut off"},
+		{`{` + foo + `,"create_revision":2,"mod_revision":2,"version":1}`, "", "^foo=bar/0/true$"},
+		{`{` + foo + `,"create_revision":"2","mod_revision":"2"}`, "", "refused.*--format etcd"},
+		{`{` + foo + `}`, "", "refused.*--format etcd"},
+		{`{` + foo + `}`, keyfile.Etcd, "^foo=bar/0/true$"},
+		{`{` + foo + `}`, keyfile.JSONLines, "^Zm9v=YmFy/0/false$"},
+		{"key,value\nZm9v,YmFy\n", "", "refused.*base64-both"},
+		{`[{"key":"locks/a","flags":7,"value":"b25l"}]`, "", "^locks/a=one/7/true$"},
+		{`[` + mixed + `]`, "", "refused.*--format consul"},
+		{`[{"key":"b","value":"dHdv"},{"key":"a","flags":0,"value":"b25l"}]`, "", "refused.*--format consul"},
+		{`[` + mixed + `]`, keyfile.Consul, "^a=one/0/true b=two/0/true$"},
+		{`[{"key":"b","value":"dHdv"}]`, "", "refused.*--format consul"},
+		{`{"key":"b","value":"dHdv"}`, "", "refused.*--format consul"},
+		{`{"key":"b","value":"dHdv"}` + " \n", "", "^b=dHdv/0/false$"},
+		{"key,value\nb,dHdv\n", "", "refused.*--format csv"},
+		{`[{"key":"b","value":"AAEC/4CB"}]`, "", "refused.*--format consul"},
+		{`{"key":"b","value":"AAEC/4CB"}`, "", "^b=AAEC/4CB/0/false warning: --format consul"},
+		{`{"key":"YQ==","value":"b25l"}` + "\n" + `{"key":"YQAB","value":"dHdv"}`, "", "refused.*--format etcd"},
+		{`{"key":"name","mod_revision":2,"value":"test"}`, keyfile.JSONLines, "^name=test/0/false$"},
+		{`{"count":1,"header":{},"kvs":[{` + foo + `}]}`, "", "^foo=bar/0/true$"},
+		{`[{"key":"dir/","flags":0,"value":null}]`, "", "^dir/=/0/true$"},
+		{`[{"key":"name","value":"true"},{"key":"year","value":"2026"}]`, "", "^name=true/0/false year=2026/0/false$"},
+		{"key,value\r\na,\"1\r\n2\n3\"\r\n", "", "^a=1\r\n2\n3/0/false$"},
+		{strings.Repeat("\x00", 16) + "\xed\xda\x0c\xed\x02", "", "refused: it is an etcd snapshot"},
+	} {
+		if got := describe(c.text, c.format); !regexp.MustCompile(c.want).MatchString(got) {
+			t.Errorf("%q as %q: %q, want %q", c.text, c.format, got, c.want)
+		}
+	}
+}
+
+func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
+	const size = 3 << 20
+	files := testutil.ExtremeJSON(`{"key":"a","value":%s}`, `{"key":"a","value":"","other":%s}`, size)
+	files["commas"] = "key,value\n" + strings.Repeat(",", size)
+	files["quotes"] = "key,value\n\"" + strings.Repeat(`""`, size/2)
+	files["zeros"] = strings.Repeat("\x00", size)
+	for name, text := range files {
+		testutil.WantLittleMemory(t, name, len(text), func() {
+			if got := describe(text, ""); !strings.HasPrefix(got, "refused") {
+				t.Errorf("%s: %.100s", name, got)
+			}
+		})
+	}
+}
+
+func TestWriterLeavesNoFormulaAndNoControlCharacter(t *testing.T) {
+	values := []string{"x;=1+1;", "x\t=1+1", "x\n@SUM(A1)", `x; "+1`, "x|-1", "Zm9v", "a\u202eb", "a\u009b2J", "a\x7f"}
+	for _, format := range []keyfile.Format{keyfile.CSV, keyfile.JSONLines} {
+		for _, value := range values {
+			var b bytes.Buffer
+			w, err := keyfile.NewWriter(&b, format)
+			testutil.Must(t, err, w.Write(keyfile.Entry{Key: value, Value: value}), w.Flush())
+			formula := format == keyfile.CSV && regexp.MustCompile(`[;|\t\n][ "]*[=+@-]`).Match(b.Bytes())
+			if formula || strings.ContainsAny(b.String(), "\u202e\u009b\x7f") {
+				t.Errorf("%q is written as %q", value, &b)
+			}
+			if got := describe(b.String(), ""); got != value+"="+value+"/0/false" {
+				t.Errorf("%q comes back as %q", value, got)
+			}
+		}
+	}
+}

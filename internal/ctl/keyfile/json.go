@@ -1,0 +1,243 @@
+package keyfile
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+	"unicode/utf8"
+
+	"paxos/internal/base/jsonlines"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// jsonReader reads JSON: lines, an array, or the answer of a program that lists keys.
+type jsonReader struct {
+	objects jsonlines.Reader
+	before  int // lines before those that objects counts
+	// maker is Etcd, Consul or JSONLines. The caller, the frame of the list or the first key decides it for the file.
+	maker  Format
+	stated bool // the caller or the frame has decided
+	valued bool // one of etcd's had a value
+	last   int  // the line of the last object
+	asText bool // the caller has said JSONLines
+	marked bool // a line ends with textMark
+	// asWritten says that the file begins as a Writer writes it.
+	asWritten bool
+}
+
+// listed is the beginning of an answer that holds keys: of etcdctl get -w json, and of paxosctl get
+// -o json.
+var listed = regexp.MustCompile(`^\s*\{\s*(?:"count"\s*:\s*\d+\s*,\s*)?` +
+	`(?:"header"\s*:\s*\{[^{}]*\}\s*,\s*)?"(kvs|keys)"\s*:\s*\[`)
+
+func newJSONReader(body *bufio.Reader, given Format) *jsonReader {
+	r := &jsonReader{objects: jsonlines.Reader{In: body, Most: mostBytes, Noun: "key", Sized: true}}
+	head, _ := body.Peek(peeked)
+	r.asText, r.asWritten = given == JSONLines, bytes.HasPrefix(head, plainForms[0][0])
+	if at := listed.FindSubmatchIndex(head); at != nil {
+		if r.maker, r.stated = JSONLines, true; string(head[at[2]:at[3]]) == "kvs" {
+			r.maker = Etcd
+		}
+		r.before = bytes.Count(head[:at[1]], []byte("\n"))
+		_, _ = body.Discard(at[1])
+		r.objects.Inside = true
+	}
+	if !r.stated && (given == Etcd || given == Consul) {
+		r.maker, r.stated = given, true
+	}
+	return r
+}
+
+func (r *jsonReader) next() (Entry, error) {
+	for {
+		b, err := r.objects.Next()
+		line := r.before + r.objects.Line()
+		switch {
+		case errors.Is(err, io.EOF) && len(b) == 0:
+			return Entry{}, r.end(line)
+		case err != nil:
+			return Entry{}, r.cannotRead(line, err)
+		case len(bytes.TrimSpace(b)) == 0:
+			continue
+		}
+		r.marked = r.marked || bytes.HasSuffix(bytes.TrimRight(b, "\r"), []byte("}"+textMark))
+		b = bytes.TrimSuffix(bytes.TrimRight(b, jsonlines.Blanks), []byte(",")) // as in an array
+		r.last = line
+		e, err := r.entry(b)
+		if wrong, has := errors.AsType[*Error](err); has {
+			wrong.Line = line
+			return Entry{}, wrong
+		} else if err != nil {
+			return Entry{}, fault(line, `a key is written as {"key":"a","value":"1"}, or with value_base64`, "%v", err)
+		}
+		e.Line = line
+		return e, nil
+	}
+}
+
+// end returns io.EOF if the file is whole, and has no keys after the end of its list.
+func (r *jsonReader) end(line int) error {
+	if r.maker == Etcd && !r.valued && r.last > 0 {
+		return fault(r.last, "write the file again without --keys-only", "no key has a value")
+	}
+	if !r.objects.Inside {
+		return io.EOF
+	}
+	rest, err := io.ReadAll(io.LimitReader(r.objects.In, peeked))
+	if err != nil {
+		return err
+	}
+	var after struct{ More bool }
+	if json.Unmarshal(append([]byte(`{"list":[]`), rest...), &after) != nil {
+		return fault(line, "is the file complete? Import one dump at a time",
+			"the dump is cut off after its keys, or something follows it")
+	}
+	if after.More {
+		part := "jq '.keys' FILE extracts the keys that it has"
+		if r.maker == Etcd {
+			part = "jq '.kvs' FILE | paxosctl import --format etcd - imports the keys that it has"
+		}
+		return fault(line, "write the file again without --limit; "+part,
+			`the dump says "more":true, so some keys are missing`)
+	}
+	return io.EOF
+}
+
+func (r *jsonReader) cannotRead(line int, err error) error {
+	var size kv.SizeError
+	var form jsonlines.FormError
+	if errors.As(err, &size) || errors.As(err, &form) {
+		return fault(line, "is the file complete? Each key is a JSON object", "%v", err)
+	}
+	return err
+}
+
+// jsonEntry is a key as reads of the store write it; with flags, as consul kv export does; of etcdctl,
+// the key is base64 too. What says when a key was written, and its lease, is not imported.
+type jsonEntry struct {
+	Key         *string         `json:"key"`
+	KeyBase64   []byte          `json:"key_base64"`
+	Value       *string         `json:"value"`
+	ValueBase64 []byte          `json:"value_base64"`
+	Flags       *uint64         `json:"flags"`
+	Namespace   json.RawMessage `json:"namespace"`
+	Partition   json.RawMessage `json:"partition"`
+	Create      json.RawMessage `json:"create_revision"`
+	Mod         json.RawMessage `json:"mod_revision"`
+	Version     json.RawMessage `json:"version"`
+	Lease       json.RawMessage `json:"lease"`
+}
+
+// nullValue is how Consul's HTTP API writes an empty value.
+var nullValue = regexp.MustCompile(`"value"\s*:\s*null`)
+
+// plainForms are what stands before a key, between it and its value, and after that, as a Writer and most
+// programs write it.
+var plainForms = [][3][]byte{
+	{[]byte(`{"key":"`), []byte(`","value":"`), []byte(`"}`)},
+	{[]byte(`{"key": "`), []byte(`", "value": "`), []byte(`"}`)},
+}
+
+// plainEntry reads a line of a plain form without a decoder's reflection; ok is false if it may be
+// anything else.
+func plainEntry(b []byte) (e Entry, ok bool) {
+	special := func(r rune) bool { return r < ' ' || r == '"' || r == '\\' || r == utf8.RuneError }
+	for _, form := range plainForms {
+		rest, begins := bytes.CutPrefix(b, form[0])
+		rest, ends := bytes.CutSuffix(rest, form[2])
+		key, value, parted := bytes.Cut(rest, form[1])
+		if begins && ends && parted {
+			return Entry{Key: string(key), Value: string(value)}, !bytes.ContainsFunc(key, special) &&
+				!bytes.ContainsFunc(value, special)
+		}
+	}
+	return Entry{}, false
+}
+
+func (r *jsonReader) entry(b []byte) (e Entry, err error) {
+	if e, ok := plainEntry(b); ok && (r.maker == "" || r.maker == JSONLines) {
+		r.maker = JSONLines
+		return e, nil
+	}
+	var o jsonEntry
+	if err := paxos.StrictJSON(b, &o); err != nil {
+		if bytes.Contains(b, []byte(`"LockIndex"`)) {
+			return e, fault(0, "use what consul kv export writes", "this is an answer of Consul's HTTP API, not a dump")
+		}
+		return e, err
+	}
+	if err := r.checkMaker(&o); err != nil {
+		return e, err
+	}
+	foreign := r.maker != JSONLines
+	if r.maker == Consul && o.Value == nil && nullValue.Match(b) {
+		o.Value = new("")
+	}
+	switch {
+	case o.Key != nil && o.KeyBase64 != nil:
+		return e, errors.New("key and key_base64 exclude each other")
+	case o.Key == nil && o.KeyBase64 == nil:
+		return e, errors.New(`there is no field "key"`)
+	case o.Value != nil && o.ValueBase64 != nil:
+		return e, errors.New("value and value_base64 exclude each other")
+	case o.Value == nil && o.ValueBase64 == nil && r.maker != Etcd: // etcd leaves out what is empty
+		return e, fault(0, "for keys from etcd, which omits empty values, add --format etcd", "there is no value")
+	}
+	r.valued = r.valued || o.Value != nil
+	e = Entry{Key: string(o.KeyBase64), Value: string(o.ValueBase64), IsName: foreign, HasFlags: o.Flags != nil}
+	if o.Key != nil {
+		e.Key = *o.Key
+	}
+	if o.Flags != nil {
+		e.Flags = *o.Flags
+	}
+	if r.maker == Etcd && o.Key != nil {
+		if e.Key, err = fromBase64(e.Key); err != nil {
+			return e, fmt.Errorf("the key of etcd's dump: %w", err)
+		}
+	}
+	if o.Value != nil {
+		if e.Value = *o.Value; foreign {
+			e.Value, err = fromBase64(e.Value)
+		}
+	}
+	return e, err
+}
+
+// checkMaker refuses a key that looks like another program's than the keys before it.
+func (r *jsonReader) checkMaker(o *jsonEntry) error {
+	isNumber := func(field json.RawMessage) bool { return len(field) > 0 && field[0] != '"' }
+	maker := JSONLines
+	switch {
+	case o.Flags != nil:
+		maker = Consul
+	case !r.asText && (isNumber(o.Create) || isNumber(o.Mod)): // ours are strings
+		maker = Etcd
+	}
+	r.maker = cmp.Or(r.maker, maker)
+	if maker == r.maker || r.stated && (maker == JSONLines || r.maker == JSONLines && maker == Etcd) {
+		return nil
+	}
+	other := maker
+	if maker == JSONLines {
+		other = r.maker
+	}
+	return fault(0, fmt.Sprintf("--format %s decodes all of them; or import the two kinds separately", other),
+		"cannot tell which values are base64: only some entries look like an export from %s, which encodes its values",
+		other)
+}
+
+func fromBase64(text string) (string, error) {
+	b, err := base64.StdEncoding.DecodeString(text)
+	if err != nil {
+		return "", errors.New("invalid base64")
+	}
+	return string(b), nil
+}

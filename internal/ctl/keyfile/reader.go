@@ -1,0 +1,112 @@
+package keyfile
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"strings"
+
+	"paxos/internal/base/jsonlines"
+)
+
+// Reader reads a file of keys.
+type Reader struct {
+	format  Format
+	wide    bool
+	others  []string
+	entries interface{ next() (Entry, error) }
+	guessed bool // nobody has named the format
+	signs   base64Signs
+	warning *Error
+}
+
+// NewReader begins to read a file of that format; "" finds it out from the content. An *Error says
+// what is wrong with the file.
+func NewReader(in io.Reader, format Format) (*Reader, error) {
+	r := &Reader{format: format, guessed: format == ""}
+	body, wide, err := text(in)
+	if err != nil {
+		return nil, err
+	}
+	r.wide = wide
+	if r.format == "" {
+		r.format = formatOf(body)
+	}
+	if r.format != CSV {
+		r.entries = newJSONReader(body, format)
+		return r, nil
+	}
+	rows, err := newCSVReader(body, format == "")
+	if err != nil {
+		return nil, err
+	}
+	r.entries, r.others = rows, rows.others
+	return r, nil
+}
+
+// LeftOut names columns that have nothing to do with keys, and are not read.
+func (r *Reader) LeftOut() []string { return r.others }
+
+// Format is the file's format.
+func (r *Reader) Format() Format { return r.format }
+
+// Next gives the next key; the error is io.EOF when there is none.
+func (r *Reader) Next() (Entry, error) {
+	e, err := r.entries.next()
+	switch {
+	case errors.Is(err, io.EOF):
+		return Entry{}, r.end()
+	case err != nil:
+		return Entry{}, err
+	case e.Key == "":
+		return Entry{}, fault(e.Line, "delete the line, or give it a key", "the key is empty")
+	case r.wide && strings.Contains(e.Key+e.Value, "\ufffd"):
+		// The decoder puts this character where it can read nothing.
+		return Entry{}, fault(e.Line, "save the file as UTF-8", "the UTF-16 text has an invalid character")
+	}
+	if r.guessed && !e.IsName {
+		r.signs.add(&e)
+	}
+	return e, nil
+}
+
+// end returns io.EOF, or an error if the file may not have been meant as text. Earlier releases did not mark
+// their exports, so a file in that form gets only a warning if it seems to hold tokens or hashes.
+func (r *Reader) end() error {
+	doubt, maker := r.signs.doubt()
+	lines, isJSON := r.entries.(*jsonReader)
+	rows, _ := r.entries.(*csvReader)
+	const asText = " decodes them; --format csv stores them unchanged"
+	switch {
+	case doubt == nil, isJSON && (lines.stated || lines.marked), !isJSON && rows.hasEncoding():
+		return io.EOF
+	case isJSON && lines.asWritten && !r.signs.mostlyText():
+		r.warning = doubt
+		return io.EOF
+	case !isJSON && maker == Etcd:
+		doubt.Hint = "an encoding column with base64-both" + asText
+	case !isJSON:
+		doubt.Hint = "an encoding column with base64" + asText
+	}
+	return doubt
+}
+
+// Warning returns, after the last key, why the values may not have been meant as text; else nil.
+func (r *Reader) Warning() *Error { return r.warning }
+
+// formatOf tells the format by the first character.
+func formatOf(body *bufio.Reader) Format {
+	head, _ := body.Peek(peeked)
+	head = bytes.TrimLeft(head, jsonlines.Blanks)
+	if len(head) == 0 || head[0] == '{' || head[0] == '[' {
+		return JSONLines
+	}
+	return CSV
+}
+
+// mostBytes bounds what is read for one key: the largest value with every byte written as \u0000,
+// and its key.
+const mostBytes = 32 << 20
+
+var errTooLong = errors.New("a key and its value take more than 32 MiB in the file")

@@ -1,0 +1,171 @@
+package keyfile
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/base64"
+	"encoding/csv"
+	"encoding/json"
+	"io"
+	"regexp"
+	"strings"
+	"unicode/utf8"
+
+	"paxos/internal/base/plaintext"
+)
+
+// Writer writes a file of keys.
+type Writer struct {
+	out     *bufio.Writer
+	rows    *csv.Writer // nil of JSON Lines
+	hasLine bool        // of JSON Lines
+	signs   base64Signs
+	marked  bool // a line has textMark
+}
+
+// NewWriter begins a file. Flush must be called in the end.
+func NewWriter(out io.Writer, format Format) (*Writer, error) {
+	w := &Writer{out: bufio.NewWriterSize(out, 64<<10)}
+	if format != CSV {
+		return w, nil
+	}
+	// Excel takes a file without the mark for one of its own old encodings.
+	if _, err := w.out.WriteString("\ufeff"); err != nil {
+		return nil, err
+	}
+	w.rows = csv.NewWriter(w.out)
+	return w, w.rows.Write(columns)
+}
+
+// Write adds a key.
+func (w *Writer) Write(e Entry) error {
+	if w.rows != nil {
+		return w.rows.Write(row(e))
+	}
+	line := struct {
+		Key         *string `json:"key,omitempty"`
+		KeyBase64   []byte  `json:"key_base64,omitempty"`
+		Value       *string `json:"value,omitempty"`
+		ValueBase64 []byte  `json:"value_base64,omitempty"`
+	}{Key: &e.Key}
+	if !utf8.ValidString(e.Key) {
+		line.Key, line.KeyBase64 = nil, []byte(e.Key)
+	}
+	if utf8.ValidString(e.Value) {
+		line.Value = &e.Value
+	} else {
+		line.ValueBase64 = []byte(e.Value)
+	}
+	w.hasLine = true
+	text := jsonLine(line)
+	if !w.marked {
+		w.signs.add(&e)
+		if doubt, _ := w.signs.doubt(); doubt != nil && w.signs.mostlyText() {
+			text, w.marked = append(text[:len(text)-1], textMark+"\n"...), true
+		}
+	}
+	_, err := w.out.Write(text)
+	return err
+}
+
+// jsonLine returns the JSON of texts and bytes, with a line feed.
+func jsonLine(v any) []byte {
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false)
+	_ = enc.Encode(v) // these always have a form
+	return plaintext.JSON(b.Bytes())
+}
+
+// Flush writes what is not written yet. JSON Lines of no keys are one empty line: a file of no bytes is what a
+// program leaves that has failed, and a Reader refuses it.
+func (w *Writer) Flush() error {
+	if w.rows == nil && !w.hasLine {
+		w.hasLine = true
+		if err := w.out.WriteByte('\n'); err != nil {
+			return err
+		}
+	}
+	if w.rows != nil {
+		w.rows.Flush()
+		if err := w.rows.Error(); err != nil {
+			return err
+		}
+	}
+	return w.out.Flush()
+}
+
+// row is a key in the columns.
+func row(e Entry) []string {
+	switch {
+	case !utf8.ValidString(e.Key):
+		return []string{inBase64(e.Key), inBase64(e.Value), bothBase64}
+	case !utf8.ValidString(e.Value):
+		return []string{encoded(e.Key), inBase64(e.Value), asBase64}
+	case keeps(e.Key) && keeps(e.Value):
+		return []string{e.Key, e.Value, ""}
+	}
+	return []string{encoded(e.Key), encoded(e.Value), asJSON}
+}
+
+func inBase64(bytes string) string { return encoded(base64.StdEncoding.EncodeToString([]byte(bytes))) }
+
+// encoded is a cell in a row that has an encoding.
+func encoded(text string) string {
+	if keeps(text) && !strings.HasPrefix(text, `"`) {
+		return text
+	}
+	cell := strings.TrimSuffix(string(jsonLine(text)), "\n")
+	if splitFormula.MatchString(text) {
+		cell = escapeSeparators.Replace(cell)
+	}
+	return cell
+}
+
+// splitFormula finds what a spreadsheet takes for a formula if it splits cells at another separator than the comma.
+// Quotation marks do not help, because to that spreadsheet they stand within a cell. JSON escapes tabs and line feeds.
+var (
+	splitFormula     = regexp.MustCompile(`[;|\t\n][\s"]*[=+\-@]`)
+	escapeSeparators = strings.NewReplacer(";", `\u003b`, "|", `\u007c`)
+)
+
+// What spreadsheets change: a number whose digits they write in another way, a date, a time, a truth
+// value.
+var (
+	wholeNumber = regexp.MustCompile(`^(?:0|-?[1-9][0-9]{0,14})$`)
+	numberLike  = regexp.MustCompile(`(?i)^[\p{Sc}0-9\s.,:;/%()'’e+-]*(?:(?:jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)[a-z]{0,6})?[0-9\s.,:/-]*$`)
+	timeLike    = regexp.MustCompile(`(?i)^[0-9:.]+\s*[ap]\.?m?\.?$`)
+)
+
+// keeps reports whether a spreadsheet shows and saves a text as it is.
+func keeps(text string) bool {
+	if text == "" || wholeNumber.MatchString(text) {
+		return true
+	}
+	switch {
+	case strings.ContainsRune("=+-@", rune(text[0])), splitFormula.MatchString(text): // a formula
+		return false
+	case strings.EqualFold(text, "true"), strings.EqualFold(text, "false"):
+		return false
+	case strings.TrimSpace(text) != text:
+		return false
+	case strings.ContainsFunc(text, func(r rune) bool { return plaintext.IsControl(r) && r != '\n' && r != '\t' }):
+		return false
+	}
+	return !strings.ContainsAny(text, "0123456789") || !numberLike.MatchString(text) && !timeLike.MatchString(text)
+}
+
+// BeginsAsWritten reports whether a file begins as those of a Writer do. It reads no further than the first key.
+func BeginsAsWritten(in io.Reader) bool {
+	body := bufio.NewReader(in)
+	header := "\ufeff" + strings.Join(columns, ",") + "\n"
+	head, _ := body.Peek(len(header))
+	if string(head) == header || string(head) == "\n" {
+		return true
+	}
+	if !strings.HasPrefix(string(head), `{"key":"`) && !strings.HasPrefix(string(head), `{"key_base64":"`) {
+		return false
+	}
+	_, err := newJSONReader(body, JSONLines).next()
+	return err == nil
+}

@@ -1,0 +1,102 @@
+package backups
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// lockedBucket is a bucket as Amazon has it with Object Lock, and with a lifecycle rule that archives all objects.
+func lockedBucket(t *testing.T, names ...string) Place {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		refuse := func(status int, code string) {
+			w.WriteHeader(status)
+			fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
+		}
+		switch {
+		case r.Method == http.MethodPut && r.Header.Get("Content-Md5") == "":
+			refuse(http.StatusBadRequest, "InvalidRequest")
+		case r.Method == http.MethodPut:
+		case r.Method == http.MethodDelete:
+			t.Errorf("%s is removed", r.URL.Path)
+		case r.Method == http.MethodHead:
+			http.ServeContent(w, r, "", time.Now(), bytes.NewReader(make([]byte, 1000)))
+		case r.URL.Query().Has("list-type"):
+			fmt.Fprintf(w, "<ListBucketResult><Contents><Key>%s</Key></Contents></ListBucketResult>",
+				strings.Join(names, "</Key></Contents><Contents><Key>"))
+		default:
+			refuse(http.StatusForbidden, "InvalidObjectState")
+		}
+	}))
+	t.Cleanup(server.Close)
+	t.Setenv("AWS_ACCESS_KEY_ID", "id")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	place, err := At("s3://locked", S3{Endpoint: server.URL, Region: "us-east-1"})
+	testutil.Must(t, err)
+	return place
+}
+
+func TestPutSendsAChecksum(t *testing.T) {
+	place := lockedBucket(t, "other")
+	d, err := Begin(t.Context(), place)
+	testutil.Must(t, err)
+	defer d.Discard()
+	_, err = d.Write([]byte("a backup"))
+	_, sought := d.file.Seek(0, io.SeekStart)
+	testutil.Must(t, err, sought, place.put(t.Context(), "name", d))
+}
+
+func TestArchivedBackupIsListedAndKept(t *testing.T) {
+	cluster := paxos.ClusterID{1}
+	names := []string{nameOf(cluster, time.Unix(1, 0)), nameOf(cluster, time.Unix(2, 0))}
+	place := lockedBucket(t, names...)
+	list, err := Backups(t.Context(), place, cluster)
+	if err != nil || len(list) != 2 || list[0].Unread == nil || !strings.Contains(list[0].Unread.Error(), "archived") {
+		t.Errorf("%+v, %v", list, err)
+	}
+	if removed, err := Prune(t.Context(), place, cluster, 1, names[1]); err != nil || len(removed) > 0 {
+		t.Errorf("%v, %v", removed, err)
+	}
+}
+
+func TestSecretsRunNoProgram(t *testing.T) {
+	dir := t.TempDir()
+	file, ran := filepath.Join(dir, "credentials"), filepath.Join(dir, "ran")
+	testutil.Must(t, os.WriteFile(file, []byte("[default]\ncredential_process = touch "+ran+"\n"), 0o600))
+	for name, value := range map[string]string{"AWS_ACCESS_KEY_ID": "", "AWS_SECRET_ACCESS_KEY": "", "AWS_PROFILE": "",
+		"AWS_SHARED_CREDENTIALS_FILE": file} {
+		t.Setenv(name, value)
+	}
+	_, err := secrets()
+	if _, missing := os.Stat(ran); missing == nil || err == nil ||
+		!strings.Contains(err.Error(), "credential_process") {
+		t.Errorf("%v, and the program's file: %v", err, missing)
+	}
+}
+
+func TestAmazonsEndpointIsDualStackOnlyIfNamed(t *testing.T) {
+	t.Setenv("AWS_ACCESS_KEY_ID", "id")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	for endpoint, want := range map[string]string{
+		amazon: "backups.s3.eu-west-1.amazonaws.com",
+		"https://s3.dualstack.eu-west-1.amazonaws.com": "backups.s3.dualstack.eu-west-1.amazonaws.com",
+	} {
+		b, err := S3{Endpoint: endpoint, Region: "eu-west-1"}.bucket("backups", "")
+		testutil.Must(t, err)
+		// With the region given, signing a URL sends no request.
+		if u, err := b.PresignedGetObject(t.Context(), "backups", "a", time.Minute, nil); err != nil || u.Host != want {
+			t.Errorf("%s: %v, %v", endpoint, u, err)
+		}
+	}
+}

@@ -1,0 +1,106 @@
+package backups_test
+
+import (
+	"bytes"
+	"io"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"paxos/internal/disk/backups"
+	"paxos/internal/disk/snapshot"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+var (
+	cluster = paxos.ClusterID{1, 2, 3}
+	other   = paxos.ClusterID{9}
+	noon    = time.Date(2026, 12, 23, 12, 0, 0, 0, time.UTC)
+)
+
+// world is a place, with a way to it past the package.
+type world struct {
+	backups.Place
+	address string
+	write   func(t *testing.T, name string, content []byte)
+	read    func(t *testing.T, name string) []byte
+}
+
+// placeTests hold for directories and buckets alike.
+var placeTests = []struct {
+	name string
+	test func(t *testing.T, w world)
+}{
+	{"what is stored is there as it was", storesAndReads},
+	{"a draft that is given up leaves nothing", leavesNothing},
+	{"what is damaged on the way is not kept", noticesDamage},
+	{"old ones are removed", prunes},
+	{"the last good one is kept", keepsTheLastGoodOne},
+	{"what is not ours stays", leavesOthers},
+	{"several that prune leave one", prunesTogether},
+}
+
+func TestPlaces(t *testing.T) {
+	for _, x := range placeTests {
+		t.Run(x.name, func(t *testing.T) { x.test(t, inDirectory(t)) })
+	}
+}
+
+func inDirectory(t *testing.T) world {
+	dir := filepath.Join(t.TempDir(), "kept")
+	p, err := backups.At(dir, backups.S3{})
+	testutil.Must(t, err)
+	return world{p, dir, func(t *testing.T, name string, content []byte) {
+		testutil.Must(t, os.MkdirAll(dir, 0o700), os.WriteFile(filepath.Join(dir, name), content, 0o600))
+	}, func(t *testing.T, name string) []byte {
+		b, err := os.ReadFile(filepath.Join(dir, name))
+		testutil.Must(t, err)
+		return b
+	}}
+}
+
+// state is some bytes.
+type state []byte
+
+func (s state) WriteTo(w io.Writer) (int64, error) { return io.Copy(w, bytes.NewReader(s)) }
+
+// backupOf is the content of a backup of some size.
+func backupOf(t *testing.T, of paxos.ClusterID, slot paxos.Slot, size int) []byte {
+	t.Helper()
+	body := make([]byte, size)
+	dice := rand.New(rand.NewPCG(uint64(slot), uint64(size)))
+	for i := range body {
+		body[i] = byte(dice.Uint32())
+	}
+	var b bytes.Buffer
+	_, err := snapshot.Write(&b, snapshot.Header{Cluster: of, Slot: slot}, state(body))
+	testutil.Must(t, err)
+	return b.Bytes()
+}
+
+// stored stores a backup.
+func stored(t *testing.T, p backups.Place, of paxos.ClusterID, at time.Time, content []byte) backups.Entry {
+	t.Helper()
+	d, err := backups.Begin(t.Context(), p)
+	testutil.Must(t, err)
+	defer d.Discard()
+	_, err = d.Write(content)
+	testutil.Must(t, err)
+	e, err := d.Store(of, at)
+	testutil.Must(t, err)
+	return e
+}
+
+func names(t *testing.T, p backups.Place) []string {
+	t.Helper()
+	list, err := p.List(t.Context(), "")
+	testutil.Must(t, err)
+	all := []string{}
+	for _, e := range list {
+		all = append(all, e.Name)
+	}
+	return all
+}

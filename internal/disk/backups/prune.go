@@ -1,0 +1,164 @@
+package backups
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
+	"time"
+
+	"paxos/internal/disk/snapshot"
+	"paxos/paxos"
+)
+
+// Backup is a file that has a backup's name, and what its two ends say of it.
+type Backup struct {
+	Entry
+	Cluster paxos.ClusterID
+	Time    time.Time
+	Slot    paxos.Slot // the last one whose effects it has; 0 if it is not ours, or cannot be told
+	// Damage is what is wrong with it, nil if nothing is seen: what lies between the ends
+	// was read when it was stored, and is not now.
+	Damage error
+	// Unread says why the place refuses to let it be read, as it does for an archived object; nil if it was read.
+	Unread error
+}
+
+func (b *Backup) isGood() bool { return b.Damage == nil && b.Unread == nil }
+
+// Backups tells which backups are in a place, the oldest first; of one cluster, or of all
+// if it is the zero one. Files with other names are left out.
+func Backups(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, error) {
+	list, err := named(ctx, p, cluster)
+	if err != nil {
+		return nil, err
+	}
+	there := list[:0]
+	for _, b := range list {
+		err := b.look(ctx, p)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue // somebody has removed it since
+		}
+		if err != nil {
+			return nil, err
+		}
+		there = append(there, b)
+	}
+	return there, nil
+}
+
+// Newest gives the last good backup of a cluster, the zero one if there is none.
+func Newest(ctx context.Context, p Place, cluster paxos.ClusterID) (Backup, error) {
+	list, err := named(ctx, p, cluster)
+	if err != nil {
+		return Backup{}, err
+	}
+	for _, b := range slices.Backward(list) {
+		err := b.look(ctx, p)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return Backup{}, err
+		}
+		if err == nil && b.isGood() {
+			return b, nil
+		}
+	}
+	return Backup{}, nil
+}
+
+// named lists them by their names alone.
+func named(ctx context.Context, p Place, cluster paxos.ClusterID) ([]Backup, error) {
+	prefix := nameBegin
+	if !cluster.IsZero() {
+		prefix = ofCluster(cluster)
+	}
+	entries, err := p.List(ctx, prefix)
+	if err != nil {
+		return nil, err
+	}
+	var list []Backup
+	for _, e := range entries {
+		b := Backup{Entry: e}
+		id, at, _ := strings.Cut(strings.TrimSuffix(strings.TrimPrefix(e.Name, nameBegin), nameEnd), "-")
+		if b.Time, err = time.Parse(timeForm, at); err != nil || b.Cluster.UnmarshalText([]byte(id)) != nil {
+			continue
+		}
+		if nameOf(b.Cluster, b.Time) == e.Name {
+			list = append(list, b)
+		}
+	}
+	slices.SortStableFunc(list, func(a, b Backup) int { return a.Time.Compare(b.Time) })
+	return list, nil
+}
+
+// look reads the two ends. A refusal is no error: one file must not keep the others from being listed and removed.
+func (b *Backup) look(ctx context.Context, p Place) error {
+	err := b.readEnds(ctx, p)
+	if errors.Is(err, ErrRefused) {
+		b.Unread, err = err, nil
+	}
+	return err
+}
+
+func (b *Backup) readEnds(ctx context.Context, p Place) error {
+	f, err := p.Open(ctx, b.Name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	h, _, err := snapshot.Ends(f, f.Size, p.Address(b.Name))
+	var damage *snapshot.DamageError
+	var unknown *snapshot.UnknownError
+	switch {
+	case errors.As(err, &damage), errors.As(err, &unknown):
+		b.Damage = err
+	case err != nil:
+		return err
+	}
+	if h.Slot != 0 && h.Cluster != b.Cluster {
+		b.Damage = fmt.Errorf("%s: it is a backup of the cluster %s", p.Address(b.Name), h.Cluster)
+		return nil
+	}
+	b.Slot = h.Slot
+	return nil
+}
+
+// Prune removes the backups of a cluster that are older than the last keep good ones, and
+// tells which. Good is one that was stored just now and read back. Of the others those
+// count as good that are whole by their ends. Never removed are what cannot be read or does not begin as a
+// backup of that cluster, whatever it is called, and what is newer than the good one: so
+// several processes that prune one place always leave a good one. The zero cluster is an
+// error: it would mean the backups of all.
+func Prune(ctx context.Context, p Place, cluster paxos.ClusterID, keep int, good string) (removed []string, err error) {
+	if cluster.IsZero() {
+		return nil, errors.New("cannot remove backups without a cluster id")
+	}
+	list, err := named(ctx, p, cluster)
+	if err != nil {
+		return nil, err
+	}
+	kept, newer := 0, true
+	for _, b := range slices.Backward(list) {
+		if b.Name == good {
+			kept, newer = kept+1, false
+			continue
+		}
+		err := b.look(ctx, p)
+		switch {
+		case errors.Is(err, fs.ErrNotExist): // somebody else has removed it since
+		case err != nil:
+			return removed, err
+		case newer, kept < keep:
+			if b.isGood() {
+				kept++
+			}
+		case b.Slot != 0:
+			if err := p.Remove(ctx, b.Name); err != nil {
+				return removed, err
+			}
+			removed = append(removed, b.Name)
+		}
+	}
+	return removed, nil
+}

@@ -1,0 +1,144 @@
+package backups_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"paxos/internal/disk/backups"
+	"paxos/test/support/testutil"
+)
+
+func storesAndReads(t *testing.T, w world) {
+	content := backupOf(t, cluster, 7, 20<<20) // more than one part of an upload
+	d, err := backups.Begin(t.Context(), w)
+	testutil.Must(t, err)
+	_, err = d.Write([]byte("what a learner sent before it failed"))
+	testutil.Must(t, err, d.Restart())
+	_, err = d.Write(content)
+	testutil.Must(t, err)
+	e, err := d.Store(cluster, noon.Add(1500*time.Millisecond))
+	testutil.Must(t, err)
+	d.Discard()
+	want := backups.Entry{Name: "paxos-01020300000000000000000000000000-20261223T120001.500Z.backup",
+		Size: int64(len(content))}
+	if e != want || !bytes.Equal(w.read(t, e.Name), content) {
+		t.Errorf("%+v is stored, not %+v, or another content", e, want)
+	}
+	if got := names(t, w); !cmp.Equal(got, []string{want.Name}) {
+		t.Errorf("there are %q", got)
+	}
+	address := w.Address(e.Name)
+	if address != w.address+"/"+e.Name {
+		t.Errorf("its address is %s", address)
+	}
+	f, err := backups.Open(t.Context(), address, backups.S3{})
+	testutil.Must(t, err)
+	defer f.Close()
+	got, err := io.ReadAll(f.Reader)
+	testutil.Must(t, err)
+	part := make([]byte, 5)
+	_, err = f.ReadAt(part, 3)
+	testutil.Must(t, err)
+	if f.Size != e.Size || !bytes.Equal(got, content) || !bytes.Equal(part, content[3:8]) {
+		t.Errorf("it is opened with %d bytes, of which %d are read", f.Size, len(got))
+	}
+	if _, err := backups.Open(t.Context(), address+"s", backups.S3{}); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a backup that is not there: %v", err)
+	}
+	testutil.Must(t, w.Remove(t.Context(), "nothing"))
+}
+
+func leavesNothing(t *testing.T, w world) {
+	t.Setenv("TMPDIR", t.TempDir())
+	d, err := backups.Begin(t.Context(), w)
+	testutil.Must(t, err)
+	_, err = d.Write([]byte("half a backup"))
+	testutil.Must(t, err)
+	d.Discard()
+	left, err := os.ReadDir(os.TempDir())
+	testutil.Must(t, err)
+	if got := names(t, w); len(got)+len(left) > 0 {
+		t.Errorf("there are %q, and %v aside", got, left)
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	d, err = backups.Begin(ctx, w)
+	testutil.Must(t, err)
+	defer d.Discard()
+	_, err = d.Write(backupOf(t, cluster, 7, 100))
+	testutil.Must(t, err)
+	stop()
+	if _, err := d.Store(cluster, noon); !errors.Is(err, context.Canceled) {
+		t.Errorf("it is stored after it was given up: %v", err)
+	}
+}
+
+// liar is a place that gives back something else than was stored.
+type liar struct {
+	backups.Place
+	lie func(*backups.File)
+}
+
+// Open implements backups.Place.
+func (l liar) Open(ctx context.Context, name string) (*backups.File, error) {
+	f, err := l.Place.Open(ctx, name)
+	if err == nil {
+		l.lie(f)
+	}
+	return f, err
+}
+
+func noticesDamage(t *testing.T, w world) {
+	for what, lie := range map[string]func(*backups.File){
+		"cut off": func(f *backups.File) { f.Reader = io.LimitReader(f.Reader, 60) },
+		"something else": func(f *backups.File) {
+			f.Reader = io.MultiReader(io.LimitReader(f.Reader, 0), bytes.NewReader(make([]byte, f.Size)))
+		},
+	} {
+		d, err := backups.Begin(t.Context(), liar{w.Place, lie})
+		testutil.Must(t, err)
+		defer d.Discard()
+		_, err = d.Write(backupOf(t, cluster, 7, 100))
+		testutil.Must(t, err)
+		if _, err := d.Store(cluster, noon); err == nil || !strings.Contains(err.Error(), "damaged") {
+			t.Errorf("what is read back is %s: %v", what, err)
+		}
+		if got := names(t, w); len(got) > 0 {
+			t.Errorf("what is read back is %s, and it stays: %q", what, got)
+		}
+	}
+}
+
+func TestADirectoryIsMadeButNotWhatLeadsToIt(t *testing.T) {
+	p, err := backups.At(filepath.Join(t.TempDir(), "volume", "kept"), backups.S3{})
+	testutil.Must(t, err)
+	if _, err := backups.Begin(t.Context(), p); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("the volume is not mounted: %v", err)
+	}
+}
+
+func TestDraftsOfKilledProcessesAreRemoved(t *testing.T) {
+	w := inDirectory(t)
+	for _, name := range []string{"paxos-1.backup.partial", "paxos-2.backup.partial", "other.partial"} {
+		w.write(t, name, []byte("half"))
+		if name != "paxos-2.backup.partial" {
+			testutil.Must(t, os.Chtimes(w.Address(name), noon.AddDate(-5, 0, 0), noon.AddDate(-5, 0, 0)))
+		}
+	}
+	d, err := backups.Begin(t.Context(), w)
+	testutil.Must(t, err)
+	d.Discard()
+	if got := names(t, w); !slices.Equal(got, []string{"other.partial", "paxos-2.backup.partial"}) {
+		t.Errorf("%q are left", got)
+	}
+}

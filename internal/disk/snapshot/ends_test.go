@@ -1,0 +1,49 @@
+package snapshot_test
+
+import (
+	"bytes"
+	"errors"
+	"testing"
+
+	"paxos/internal/disk/snapshot"
+	"paxos/test/support/testutil"
+)
+
+func TestTheEndsOfAFileTellWhetherItIsCutOff(t *testing.T) {
+	for _, size := range []int{0, 3000} {
+		whole, digest := written(t, stateAt(7, size))
+		look := func(b []byte) (snapshot.Header, error) {
+			h, d, err := snapshot.Ends(bytes.NewReader(b), int64(len(b)), "file")
+			if err == nil && d != digest {
+				t.Errorf("the digest is %x, not %x", d, digest)
+			}
+			return h, err
+		}
+		h, err := look(whole)
+		testutil.Must(t, err)
+		if want := (snapshot.Header{Cluster: cluster, Config: stamp, Slot: 7}); h != want {
+			t.Errorf("it is the snapshot of %+v, not %+v", h, want)
+		}
+		for n := range whole {
+			var damage *snapshot.DamageError
+			h, err := look(whole[:n])
+			if !errors.As(err, &damage) || (h.Slot == 7) != (n >= 64) {
+				t.Fatalf("the first %d bytes: slot %d, %v", n, h.Slot, err)
+			}
+		}
+		for _, n := range []int{0, 20, len(whole) - 40, len(whole) - 1} {
+			damaged := bytes.Clone(whole)
+			damaged[n] ^= 4
+			if _, err := look(damaged); err == nil {
+				t.Errorf("byte %d is another one, and it is taken", n)
+			}
+		}
+		if _, err := look(append(bytes.Clone(whole), 0)); err == nil {
+			t.Error("something behind the end is taken")
+		}
+		var unknown *snapshot.UnknownError
+		if _, err := look(snapshot.WithVersion(whole, 2)); !errors.As(err, &unknown) {
+			t.Errorf("another version: %v", err)
+		}
+	}
+}

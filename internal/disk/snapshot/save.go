@@ -1,0 +1,108 @@
+package snapshot
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+	"time"
+
+	"paxos/internal/base/failpoint"
+	"paxos/internal/disk/wal"
+	"paxos/paxos"
+)
+
+// save makes a state durable: written aside, synced, read back, and only then
+// given its name. A state that is not newer than what is kept changes nothing,
+// and the answer is what is kept. Neither does one that the disk has no room for:
+// of a file that has no name yet nothing is lost.
+func (k *Keeper) save(m paxos.SaveSnapshot) ([]paxos.Message, error) {
+	h := Header{m.Cluster, m.Config, m.State.Applied() - 1}
+	if h.Slot == 0 || m.Cluster.IsZero() {
+		return nil, fmt.Errorf("cannot save a snapshot of slot %d of cluster %q", h.Slot, m.Cluster.String())
+	}
+	name := wholeName(h.Slot)
+	if err := checkHeader(name, h, k.opts.Cluster); err != nil {
+		return nil, err
+	}
+	if last, _ := k.slots(); h.Slot <= last {
+		return []paxos.Message{k.saved()}, nil
+	}
+	if err := k.raise(m.State); wal.NoSpace(err) {
+		return []paxos.Message{paxos.SnapshotSaved{NoRoom: true}}, nil
+	} else if err != nil {
+		return nil, err
+	}
+	begin := time.Now()
+	aside := strings.TrimSuffix(name, wholeSuffix) + asideSuffix
+	w, err := k.writeAside(aside, h, m.State)
+	if wal.NoSpace(err) {
+		k.stats.noRoom.Store(true)
+		return []paxos.Message{paxos.SnapshotSaved{NoRoom: true}}, k.remove([]string{aside})
+	}
+	if err != nil {
+		return nil, err
+	}
+	k.stats.noRoom.Store(false)
+	failpoint.Hit("snapshot-before-rename")
+	err = k.keep(aside, w, m.Cluster, func() { failpoint.Hit("snapshot-before-dir-sync") })
+	if err != nil {
+		return nil, err
+	}
+	failpoint.Hit("snapshot-after-dir-sync")
+	k.stats.took.Store(int64(time.Since(begin)))
+	k.stats.saved.Add(1)
+	return []paxos.Message{k.saved()}, k.prune()
+}
+
+func (k *Keeper) raise(state paxos.State) error {
+	if s, ok := state.(interface{ Version() paxos.Number }); ok && k.opts.Raise != nil {
+		return k.opts.Raise(s.Version())
+	}
+	return nil
+}
+
+// writeAside writes a state to a file of that name, syncs it, and reads it back.
+func (k *Keeper) writeAside(name string, h Header, state paxos.State) (which, error) {
+	if err := k.opts.FS.Remove(k.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return which{}, err
+	}
+	file, err := k.opts.FS.Create(k.path(name))
+	if err != nil {
+		return which{}, err
+	}
+	w, err := k.writeAll(file, name, h, state)
+	return w, errors.Join(err, file.Close())
+}
+
+func (k *Keeper) writeAll(file wal.File, name string, h Header, state paxos.State) (which, error) {
+	to := &syncedFile{file: file, sync: int64(k.opts.Sizes.Sync)}
+	s, err := newSink(to, h, k.opts.Sizes.Chunk)
+	if err != nil {
+		return which{}, err
+	}
+	s.breathe = func() error { return errors.Join(k.spare(s.at), k.breathe()) }
+	if _, err := state.WriteTo(s); err != nil {
+		return which{}, err
+	}
+	digest, err := s.finish()
+	if err != nil {
+		return which{}, err
+	}
+	failpoint.Hit("snapshot-before-sync")
+	err = file.Sync()
+	failpoint.Hit("snapshot-after-sync")
+	if err != nil {
+		return which{}, err
+	}
+	// Its digest is not computed again, which would take longer than all the rest:
+	// the chunks' checksums are those of what was written, all of them.
+	read, err := readAll(file, k.path(name), nil, func() error { return errors.Join(wal.Forget(file), k.breathe()) })
+	if err != nil {
+		return which{}, fmt.Errorf("reading it back: %w", err)
+	}
+	if read.head != h || read.digest != digest || read.heads != s.heads {
+		return which{}, fmt.Errorf("%s: the data read back differs from the data written", k.path(name))
+	}
+	return which{h.Slot, read.at, digest}, nil
+}

@@ -1,0 +1,81 @@
+package snapshot_test
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal/memfs"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+func TestASnapshotThatFindsNoRoomLeavesTheOthersAsTheyAre(t *testing.T) {
+	for what, sabotage := range map[string]func(*memfs.Disk, *int64){
+		"a write fails": func(d *memfs.Disk, _ *int64) {
+			d.Inject(func(op memfs.Op) *memfs.Fault {
+				if op.Kind == memfs.WriteOp {
+					return &memfs.Fault{Err: syscall.ENOSPC, Short: op.Size / 2}
+				}
+				return nil
+			})
+		},
+		"the last of the disk is for others": func(_ *memfs.Disk, room *int64) { *room = -1 },
+	} {
+		disk, room := memfs.NewWith(dir), int64(1<<30)
+		o := options(disk)
+		o.Room = func() (int64, error) { return room, nil }
+		k, _, err := snapshot.Open(o)
+		testutil.Must(t, err)
+		mustSave(t, k, stateAt(10, 100))
+		mustSave(t, k, stateAt(20, 100))
+		sabotage(disk, &room)
+		answers, err := k.Do(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(30, 3000)})
+		if err != nil || len(answers) != 1 || !answers[0].(paxos.SnapshotSaved).NoRoom || !k.Stats().NoRoom {
+			t.Fatalf("%s: %+v, %v", what, answers, err)
+		}
+		if s := k.Stats(); s.Last != 20 || s.Previous != 10 || len(disk.Files()) != 2 {
+			t.Errorf("%s: %+v, %q", what, s, disk.Files())
+		}
+		disk.Inject(nil)
+		room = 1 << 30
+		mustSave(t, k, stateAt(30, 3000))
+		if s := k.Stats(); s.Last != 30 || s.NoRoom {
+			t.Errorf("%s, and there is room again: %+v", what, s)
+		}
+	}
+}
+
+func TestOnlyALargeSnapshotLeavesRoomForOthers(t *testing.T) {
+	o := options(memfs.NewWith(dir))
+	o.Room = func() (int64, error) { return 100, nil }
+	k, _, err := snapshot.Open(o)
+	testutil.Must(t, err)
+	for size, noRoom := range map[int]bool{3 << 20: false, 8 << 20: true} {
+		answers, err := k.Do(paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(paxos.Slot(size), size)})
+		if err != nil || len(answers) != 1 || answers[0].(paxos.SnapshotSaved).NoRoom != noRoom {
+			t.Errorf("%d bytes: %+v, %v", size, answers, err)
+		}
+	}
+}
+
+func TestATransferThatFindsNoRoomIsThrownAway(t *testing.T) {
+	for _, kind := range []memfs.Kind{memfs.CreateOp, memfs.WriteOp} {
+		from, disk := giver(t, 500, 20), memfs.NewWith(dir)
+		to, _ := open(t, disk)
+		disk.Inject(func(op memfs.Op) *memfs.Fault {
+			if op.Kind == kind {
+				return &memfs.Fault{Err: syscall.ENOSPC}
+			}
+			return nil
+		})
+		if w, _ := mustWrite(t, to, part(t, from, 20, 0)); !strings.Contains(w.Damaged, "no space") || len(disk.Files()) > 0 {
+			t.Fatalf("%s: %+v, %q", kind, w, disk.Files())
+		}
+		disk.Inject(nil)
+		if w, _ := fetch(t, from, to, 20, 0, 9); !same(w.State, stateAt(20, 500)) {
+			t.Errorf("%s: %+v", kind, w)
+		}
+	}
+}

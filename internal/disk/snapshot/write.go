@@ -1,0 +1,116 @@
+package snapshot
+
+import (
+	"crypto/sha256"
+	"hash"
+	"hash/crc32"
+	"io"
+
+	"paxos/internal/base/failpoint"
+	"paxos/internal/disk/wal"
+	"paxos/paxos"
+)
+
+// syncBytes is how much is written between two syncs. One sync at the end of
+// everything would hold up all others of the same disk until it is done.
+const syncBytes = 4 << 20
+
+// syncedFile writes a file from its beginning, and syncs it on the way.
+type syncedFile struct {
+	file     wal.File
+	at       int64
+	unsynced int64
+	sync     int64 // how much may be unsynced
+}
+
+// Write implements io.Writer.
+func (f *syncedFile) Write(b []byte) (int, error) {
+	n, err := f.file.WriteAt(b, f.at)
+	if err != nil {
+		return n, err
+	}
+	f.at += int64(n)
+	if f.unsynced += int64(n); f.unsynced < f.sync {
+		return n, nil
+	}
+	f.unsynced = 0
+	if err := f.file.Sync(); err != nil {
+		return n, err
+	}
+	// The memory that it takes of the system is left to what comes next.
+	return n, wal.Forget(f.file)
+}
+
+// sink cuts what a state writes into chunks. It holds one chunk in memory.
+type sink struct {
+	to      io.Writer
+	at      int64
+	index   uint64
+	sum     hash.Hash
+	heads   uint32 // checksum of the heads of all chunks
+	chunk   []byte // room for its head, then the payload so far
+	breathe func() error
+}
+
+// newSink writes the header. A full chunk has so many bytes.
+func newSink(to io.Writer, h Header, chunk int) (*sink, error) {
+	s := &sink{
+		to:      to,
+		sum:     sha256.New(),
+		chunk:   make([]byte, chunkHeadBytes, chunkHeadBytes+chunk),
+		breathe: func() error { return nil },
+	}
+	return s, s.put(h.encode())
+}
+
+func (s *sink) put(b []byte) error {
+	if _, err := s.to.Write(b); err != nil {
+		return err
+	}
+	s.sum.Write(b)
+	s.at += int64(len(b))
+	return nil
+}
+
+// Write implements io.Writer.
+func (s *sink) Write(p []byte) (written int, err error) {
+	for len(p) > 0 {
+		n := min(len(p), cap(s.chunk)-len(s.chunk))
+		s.chunk = append(s.chunk, p[:n]...)
+		p, written = p[n:], written+n
+		if err := s.breathe(); err != nil {
+			return written, err
+		}
+		if len(s.chunk) == cap(s.chunk) {
+			if err := s.flush(); err != nil {
+				return written, err
+			}
+		}
+	}
+	return written, nil
+}
+
+func (s *sink) flush() error {
+	if len(s.chunk) == chunkHeadBytes {
+		return nil
+	}
+	seal(s.chunk, s.index)
+	s.heads = crc32.Update(s.heads, castagnoli, s.chunk[:chunkHeadBytes])
+	failpoint.Hit("snapshot-before-chunk")
+	if err := s.put(s.chunk); err != nil {
+		return err
+	}
+	failpoint.Hit("snapshot-after-chunk")
+	s.index++
+	s.chunk = s.chunk[:chunkHeadBytes]
+	return s.breathe()
+}
+
+// finish writes what is left, and the end.
+func (s *sink) finish() (paxos.Digest, error) {
+	if err := s.flush(); err != nil {
+		return paxos.Digest{}, err
+	}
+	digest := paxos.Digest(s.sum.Sum(nil))
+	return digest, s.put(encodeEnd(s.at, digest))
+}

@@ -1,0 +1,133 @@
+package consul
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+
+	"paxos/internal/base/plaintext"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+const (
+	jsonType = "application/json"
+	textType = "text/plain; charset=utf-8"
+)
+
+// answer is an HTTP response.
+type answer struct {
+	status      int
+	index       kv.Revision // for X-Consul-Index; 0 for none
+	contentType string
+	body        func(io.Writer) error // nil for none
+}
+
+func textAnswer(status int, text string) answer {
+	return answer{status: status, contentType: textType, body: func(w io.Writer) error {
+		_, err := io.WriteString(w, text)
+		return err
+	}}
+}
+
+func jsonAnswer(v any) answer {
+	return answer{status: http.StatusOK, contentType: jsonType, body: func(w io.Writer) error {
+		return writeJSON(w, "", v)
+	}}
+}
+
+func listAnswer[T any](list []T) answer { return framedListAnswer("[", list, "]") }
+
+// framedListAnswer encodes one item at a time, so that a long list is not in memory twice.
+func framedListAnswer[T any](before string, list []T, after string) answer {
+	return answer{status: http.StatusOK, contentType: jsonType, body: func(w io.Writer) error {
+		_, err := io.WriteString(w, before)
+		for i, comma := 0, ""; i < len(list) && err == nil; i, comma = i+1, "," {
+			err = writeJSON(w, comma, &list[i])
+		}
+		if err == nil {
+			_, err = io.WriteString(w, after)
+		}
+		return err
+	}}
+}
+
+func writeJSON(w io.Writer, before string, v any) error {
+	b, err := json.Marshal(v)
+	if err == nil {
+		_, err = w.Write(append([]byte(before), plaintext.JSON(b)...))
+	}
+	return err
+}
+
+func (a *answer) write(w http.ResponseWriter, knownLeader bool) {
+	h := w.Header()
+	h.Set("X-Content-Type-Options", "nosniff")
+	if a.contentType != "" {
+		h.Set("Content-Type", a.contentType)
+	}
+	if a.index != 0 { // in Consul's spelling, which Header.Set would change
+		h["X-Consul-Index"] = []string{strconv.FormatUint(uint64(a.index), 10)}
+		h["X-Consul-KnownLeader"] = []string{strconv.FormatBool(knownLeader)}
+		h["X-Consul-LastContact"] = []string{"0"}
+	}
+	w.WriteHeader(a.status)
+	if a.body != nil {
+		_ = a.body(w) // or the caller is gone, and the connection is closed
+	}
+}
+
+// refusal is an error with the status and the text of its answer.
+type refusal struct {
+	status int
+	text   string
+}
+
+func (r *refusal) Error() string { return r.text }
+
+func refuse(status int, format string, args ...any) error {
+	return &refusal{status, fmt.Sprintf(format, args...)}
+}
+
+func badRequest(format string, args ...any) error {
+	return refuse(http.StatusBadRequest, format, args...)
+}
+
+// answerOf gives an error as Consul would. The only status from 500 on is 500: some clients take the others for
+// success.
+func answerOf(err error) answer {
+	if r, is := errors.AsType[*refusal](err); is {
+		return textAnswer(r.status, err.Error())
+	}
+	e, ours := errors.AsType[*store.Error](err)
+	if !ours {
+		return textAnswer(http.StatusInternalServerError, err.Error())
+	}
+	status, text := http.StatusInternalServerError, e.Detail
+	switch e.Code {
+	case kv.FailUnauthenticated:
+		status, text = http.StatusForbidden, "Permission denied: "+text+"; send a token from paxosctl login as "+
+			"X-Consul-Token, a name and password by basic authentication, or a certificate"
+	case kv.FailDenied:
+		status, text = http.StatusForbidden, "Permission denied: "+text
+	case store.BadRequest, store.TooLarge, store.TooManyLogins, kv.FailTooLarge, kv.FailResult, kv.FailWork:
+		status = httpbase.Problem(e).Status
+	case kv.FailNoLease:
+		text = "invalid session: " + text
+	case store.Overloaded, store.NoQuorum, store.NotApplied, store.NotInitialised:
+		if e.Code == store.Overloaded || e.Reason == paxos.Overloaded {
+			status, text = http.StatusTooManyRequests, "Overloaded: "+text
+		} else {
+			text = "No cluster leader: " + text
+		}
+		text += "; nothing was changed"
+	case store.Unknown:
+		text += "; check whether the write took effect before you send it again"
+	}
+	return textAnswer(status, text)
+}

@@ -1,0 +1,352 @@
+package consul
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+	"golang.org/x/crypto/bcrypt"
+
+	"paxos/internal/frontend/edge"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+func TestAnswersHaveConsulsForm(t *testing.T) {
+	n := newNode(t)
+	n.put("config/db/host", "localhost")
+	n.put("config/empty", "")
+	n.put("page", "<script>")
+	for _, c := range []struct {
+		path        string
+		status      int
+		index, body string
+	}{
+		{"config/db/host", 200, "2",
+			`[{"LockIndex":0,"Key":"config/db/host","Flags":0,"Value":"bG9jYWxob3N0",` +
+				`"CreateIndex":2,"ModifyIndex":2}]`},
+		{"config/empty?stale&dc=a&token=b&pretty", 200, "3",
+			`[{"LockIndex":0,"Key":"config/empty","Flags":0,"Value":null,"CreateIndex":3,"ModifyIndex":3}]`},
+		{"page?raw&consistent", 200, "4", "<script>"},
+		{"config", 404, "4", ""},
+		{"none?recurse", 404, "4", ""},
+		{"none?keys", 404, "4", ""},
+		{"?keys", 200, "4", `["config/db/host","config/empty","page"]`},
+		{"?keys&separator=/", 200, "4", `["config/","page"]`},
+		{"config/?keys&seperator=/", 200, "4", `["config/db/","config/empty"]`},
+	} {
+		response, body := n.call("GET", "/v1/kv/"+c.path, "")
+		h := response.Header
+		if response.StatusCode != c.status || body != c.body || h.Get("X-Consul-Index") != c.index ||
+			h.Get("X-Consul-KnownLeader") != "true" || h.Get("X-Consul-LastContact") != "0" ||
+			h.Get("X-Content-Type-Options") != "nosniff" || strings.Contains(h.Get("Content-Type"), "html") {
+			t.Errorf("%s: got %d %v %s", c.path, response.StatusCode, h, body)
+		}
+	}
+	n.expect(200, `"127.0.0.1:3001"`, "GET", "/v1/status/leader", "")
+	n.expect(200, `["127.0.0.1:3001"]`, "GET", "/v1/status/peers", "")
+	n.Now.Store(&edge.Status{})
+	n.expect(200, `""`, "GET", "/v1/status/leader", "")
+	n.expect(200, `[]`, "GET", "/v1/status/peers", "")
+}
+
+func TestCheckAndSet(t *testing.T) {
+	n := newNode(t)
+	n.no(n.kv.CAS(&api.KVPair{Key: "k", ModifyIndex: 1}, nil))
+	n.yes(n.kv.CAS(&api.KVPair{Key: "k", Value: []byte("v"), Flags: 1<<64 - 1}, nil))
+	n.no(n.kv.CAS(&api.KVPair{Key: "k"}, nil))
+	first := n.get("k")
+	n.yes(n.kv.CAS(first, nil))
+	if again := n.get("k"); again.ModifyIndex != first.ModifyIndex || again.Flags != 1<<64-1 {
+		t.Errorf("the same value again made %+v of %+v", again, first)
+	}
+	n.put("k", "v")
+	plain := n.get("k")
+	if plain.ModifyIndex <= first.ModifyIndex || plain.Flags != 0 || n.annotations(kv.Lasting) > 0 {
+		t.Errorf("a put without flags made %+v of %+v", plain, first)
+	}
+	n.no(n.kv.CAS(first, nil))
+	n.no(n.kv.DeleteCAS(first, nil))
+	n.yes(n.kv.DeleteCAS(n.get("k"), nil))
+	n.yes(n.kv.DeleteCAS(first, nil))
+	if left := n.get("k"); left != nil {
+		t.Errorf("%+v is left", left)
+	}
+}
+
+func TestCountersLoseNoIncrement(t *testing.T) {
+	n := newNode(t)
+	n.put("count", "0")
+	var callers sync.WaitGroup
+	for range 8 {
+		callers.Go(func() {
+			for left := 25; left > 0; {
+				pair, _, err := n.kv.Get("count", nil)
+				done := false
+				if err == nil {
+					count, _ := strconv.Atoi(string(pair.Value))
+					pair.Value = []byte(strconv.Itoa(count + 1))
+					done, _, err = n.kv.CAS(pair, nil)
+				}
+				if err != nil {
+					t.Error(err)
+					return
+				} else if done {
+					left--
+				}
+			}
+		})
+	}
+	callers.Wait()
+	if got := string(n.get("count").Value); got != "200" {
+		t.Errorf("the count is %s", got)
+	}
+}
+
+func TestNamesAreThoseOfTheOtherAPIs(t *testing.T) {
+	n := newNode(t)
+	n.do(kv.Acquire{Name: "own", TTL: 60_000})
+	names := []string{"a//b/../ç ?", "elections/x", "locks/x", "locks0", "values/x"}
+	for _, name := range names {
+		n.write(kv.Op{Put: &kv.Put{Key: kv.FlatKey(name), Value: "theirs"}})
+		if pair := n.get(name); pair == nil || pair.Key != name || string(pair.Value) != "theirs" {
+			t.Errorf("%s is %+v", name, pair)
+		}
+		_, err := n.kv.Put(&api.KVPair{Key: name, Value: []byte("ours"), Flags: 7}, nil)
+		n.ok(err)
+		if got := onlyKey(n.write(rangeOf(keySpan(name))).Responses[0]); got.Value != "ours" {
+			t.Errorf("%s is stored as %+v", name, got)
+		}
+	}
+	id := n.session(api.SessionEntry{})
+	if got, _, err := n.kv.Keys("", "", nil); err != nil || !slices.Equal(got, names) {
+		t.Errorf("all keys are %q, %v", got, err)
+	}
+	n.expect(200, "true", "DELETE", "/v1/kv/locks?recurse=false", "")
+	n.expect(200, `"Key":"locks/x","Flags":7`, "GET", "/v1/kv/locks/?recurse", "")
+	n.expect(200, "true", "DELETE", "/v1/kv/?recurse", "")
+	n.expect(200, "[]", "GET", "/v1/kv/?keys", "")
+	n.expect(200, id, "GET", "/v1/session/list", "")
+	own := n.do(kv.Txn{Then: []kv.Op{rangeOf(kv.Locks.Span("own"))}}).Responses[0].Count
+	if own != 1 || n.annotations(kv.Lasting) != 0 {
+		t.Errorf("%d of the store's locks and %d annotations are left", own, n.annotations(kv.Lasting))
+	}
+}
+
+func TestAPutKeepsTheLeaseOfAnotherAPI(t *testing.T) {
+	n := newNode(t)
+	lease := n.do(kv.Grant{TTL: 60_000}).Lease.ID
+	n.write(kv.Op{Put: &kv.Put{Key: "k", Lease: lease}})
+	n.expect(200, "true", "PUT", "/v1/kv/k?flags=3", "v")
+	n.do(kv.Revoke{ID: lease})
+	n.expect(404, "", "GET", "/v1/kv/k", "")
+	n.write(kv.Op{Put: &kv.Put{Key: "k"}})
+	n.expect(200, `"Flags":0`, "GET", "/v1/kv/k", "")
+}
+
+func TestBlockingReadsWakeOnChanges(t *testing.T) {
+	n := newNode(t)
+	var pair *api.KVPair
+	var pairs api.KVPairs
+	get := func(o *api.QueryOptions) (meta *api.QueryMeta, err error) {
+		pair, meta, err = n.kv.Get("a/k", o)
+		return meta, err
+	}
+	list := func(o *api.QueryOptions) (meta *api.QueryMeta, err error) {
+		pairs, meta, err = n.kv.List("a/", o)
+		return meta, err
+	}
+	wait := n.block(get, 1)
+	n.put("a/other", "v")
+	n.put("a/k", "1")
+	index := wait()
+	if pair == nil || pair.ModifyIndex != index {
+		t.Fatalf("after the key was made: %+v at %d", pair, index)
+	}
+	n.put("b", "1")
+	n.put("b", "2")
+	n.do(kv.Compact{Revision: n.Store.Revision()})
+	wait = n.block(get, index)
+	n.put("a/k", "2")
+	if index = wait(); string(pair.Value) != "2" {
+		t.Fatalf("with a compacted index: %+v", pair)
+	}
+	wait = n.block(list, index)
+	n.put("b", "3")
+	n.expect(200, "true", "DELETE", "/v1/kv/a/k", "")
+	if after := wait(); after <= index || len(pairs) != 1 {
+		t.Fatalf("after a delete: %d keys at %d", len(pairs), after)
+	}
+	for _, old := range []uint64{index, 2} { // the delete is in the history; the history is compacted
+		n.expect(200, "a/other", "GET", fmt.Sprint("/v1/kv/a/?recurse&index=", old), "")
+		n.expect(404, "", "GET", fmt.Sprint("/v1/kv/a/k?index=", old), "")
+	}
+}
+
+func TestBlockingReadsEnd(t *testing.T) {
+	n := newNode(t)
+	n.put("a/k", "v")
+	n.put("b", "v")
+	for path, index := range map[string]string{
+		"a/k?index=2":                           "2",
+		"a/?recurse&index=2":                    "2",
+		"a/?keys&index=2":                       "2",
+		"none?index=3":                          "3",
+		"a/k?index=999":                         "2",
+		"a/?recurse&index=18446744073709551615": "3",
+	} {
+		begun := time.Now()
+		response, _ := n.call("GET", "/v1/kv/"+path+"&wait=50ms", "")
+		if got := response.Header.Get("X-Consul-Index"); got != index || time.Since(begun) < 50*time.Millisecond {
+			t.Errorf("%s: index %s after %v", path, got, time.Since(begun))
+		}
+	}
+	wait := n.block(func(o *api.QueryOptions) (*api.QueryMeta, error) {
+		_, meta, err := n.kv.Get("a/k", o)
+		return meta, err
+	}, 2)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	n.server.Shutdown(ctx)
+	if index := wait(); index != 2 || n.Store.Watching() != 0 {
+		t.Errorf("after the stop: index %d, %d watchers", index, n.Store.Watching())
+	}
+}
+
+func TestBadInputIsRefusedAndChangesNothing(t *testing.T) {
+	n := newNode(t)
+	for _, c := range []struct {
+		status                   int
+		text, method, path, body string
+	}{
+		{400, "Missing key name", "GET", "kv/", ""},
+		{400, "Missing key name", "PUT", "kv/?recurse", ""},
+		{400, "Missing key name", "DELETE", "kv", ""},
+		{400, "Invalid index", "GET", "kv/k?index=-1", ""},
+		{400, "Invalid wait time", "GET", "kv/k?wait=5", ""},
+		{400, "consistent or stale", "GET", "kv/k?stale&consistent", ""},
+		{400, "Conflicting flags", "PUT", "kv/k?cas=0&acquire=x", ""},
+		{400, "Conflicting flags", "DELETE", "kv/k?cas=0&recurse", ""},
+		{400, "Invalid cas", "PUT", "kv/k?cas=", ""},
+		{400, "Invalid flags", "PUT", "kv/k?flags=x", ""},
+		{400, "Invalid query", "PUT", "kv/k?cas=1;flags=2", ""},
+		{400, "Missing session", "PUT", "kv/k?acquire=", ""},
+		{500, "invalid session", "PUT", "kv/k?acquire=x", ""},
+		{500, "invalid session", "PUT", "kv/k?acquire=" + newSessionID(), ""},
+		{413, "524288", "PUT", "kv/k", strings.Repeat("v", valueBytes+1)},
+		{413, "4080", "PUT", "kv/" + strings.Repeat("k", 4081), ""},
+		{405, "GET, PUT, DELETE", "POST", "kv/k", "v"},
+		{404, "no catalog", "GET", "catalog/nodes", ""},
+		{400, "Failed to parse", "PUT", "txn", "{}"},
+		{400, "Failed to parse", "PUT", "txn", `[{"KV":{"Verb":"set","Key":"k","Value":"no base64"}}]`},
+		{400, "not a KV operation", "PUT", "txn", `[{"Node":{"Verb":"get"}}]`},
+		{400, "not a KV operation", "PUT", "txn", `[null]`},
+		{400, "operation 1: unknown KV verb", "PUT", "txn", `[{"KV":{"Verb":"set","Key":"k"}},{"KV":{"Verb":"x"}}]`},
+		{413, "too many operations", "PUT", "txn", "[" + strings.Repeat("{},", 128) + "{}]"},
+		{413, "Value too large", "PUT", "txn",
+			`[{"KV":{"Verb":"set","Key":"k","Value":"` + strings.Repeat("AAAA", valueBytes/3+1) + `"}}]`},
+		{400, "Invalid Session TTL", "PUT", "session/create", `{"TTL":"1ms"}`},
+		{400, "Invalid Session TTL", "PUT", "session/create", `{"TTL":"25h"}`},
+		{400, "Invalid Behavior", "PUT", "session/create", `{"Behavior":"keep"}`},
+		{400, "LockDelay", "PUT", "session/create", `{"LockDelay":"-1s"}`},
+		{400, "Request decode failed", "PUT", "session/create", `[`},
+		{400, "Missing session", "PUT", "session/renew/", ""},
+		{404, "not found", "PUT", "session/renew/" + newSessionID(), ""},
+		{400, "Invalid session", "PUT", "session/renew/x", ""},
+		{400, "Invalid session", "PUT", "session/destroy/x", ""},
+		{400, "Invalid session", "GET", "session/info/x", ""},
+	} {
+		n.expect(c.status, c.text, c.method, "/v1/"+c.path, c.body)
+	}
+	if revision := n.write().Revision; revision != 1 {
+		t.Errorf("the store is at revision %d", revision)
+	}
+	n.expect(200, "true", "PUT", "/v1/kv/values/"+strings.Repeat("k", 4073)+"?flags=1", strings.Repeat("v", valueBytes))
+}
+
+func TestABodyThatIsCutOrEndlessIsNotStored(t *testing.T) {
+	n := newNode(t)
+	for rest, want := range map[string]string{
+		"Content-Length: 10\r\n\r\nhalf": " 400 ",
+		"Transfer-Encoding: chunked\r\n\r\nffffff\r\n" + strings.Repeat("v", valueBytes+1): " 413 ",
+	} {
+		conn, err := net.DialTimeout("tcp", n.address, patience)
+		n.ok(err)
+		defer conn.Close()
+		n.ok(conn.SetDeadline(time.Now().Add(patience)))
+		_, err = io.WriteString(conn, "PUT /v1/kv/k HTTP/1.1\r\nHost: localhost\r\n"+rest)
+		n.ok(err)
+		n.ok(conn.(*net.TCPConn).CloseWrite())
+		if got, err := io.ReadAll(conn); !strings.Contains(string(got), want) {
+			t.Errorf("got %q, %v; want%s", got, err, want)
+		}
+	}
+	n.expect(404, "", "GET", "/v1/kv/k", "")
+}
+
+func TestFailuresOfTheClusterAre500(t *testing.T) {
+	for _, c := range []struct {
+		err       *store.Error
+		text, not string
+	}{
+		{store.Refused(paxos.NotLeading, 0, 0), "No cluster leader", "unknown"},
+		{store.Refused(paxos.DiskFull, 0, 0), "full", "leader"},
+		{&store.Error{Code: store.Unknown, Detail: "the outcome is unknown"}, "unknown", "nothing was changed"},
+	} {
+		a, text := answerOf(c.err), &strings.Builder{}
+		if err := a.body(text); err != nil || a.status != http.StatusInternalServerError ||
+			!strings.Contains(text.String(), c.text) || strings.Contains(text.String(), c.not) {
+			t.Errorf("%v: got %d %s", c.err, a.status, text)
+		}
+	}
+}
+
+func TestUsersHaveTheirRights(t *testing.T) {
+	n := newNode(t)
+	n.expect(200, "true", "PUT", "/v1/kv/secret", "v", "X-Consul-Token", "ignored")
+	held := n.session(api.SessionEntry{})
+	n.yes(n.kv.Acquire(&api.KVPair{Key: "secret", Session: held}, nil))
+	hash, err := bcrypt.GenerateFromPassword([]byte("password"), bcrypt.MinCost)
+	n.ok(err)
+	for _, command := range []any{
+		kv.AddUser{Name: kv.Root, Hash: string(hash)}, kv.GrantRole{User: kv.Root, Role: kv.Root},
+		kv.AddUser{Name: "app", Hash: string(hash)}, kv.AddRole{Name: "app"}, kv.GrantRole{User: "app", Role: "app"},
+		kv.GrantPermission{Role: "app", Permission: kv.Permission{Span: kv.Prefix("app/"), Access: kv.MayReadWrite}},
+		kv.EnableUsers{TokenKey: strings.Repeat("k", 32)},
+	} {
+		n.do(command)
+	}
+	n.expect(403, "X-Consul-Token", "GET", "/v1/kv/app/k", "")
+	n.expect(403, "Permission denied", "PUT", "/v1/session/create", "", "X-Consul-Token", "wrong")
+	n.expect(200, "3001", "GET", "/v1/status/leader", "")
+	login, err := n.Store.Login(t.Context(), store.Caller{}, store.Credentials{Name: "app", Password: "password"})
+	n.ok(err)
+	token := []string{"X-Consul-Token", login.Token}
+	n.expect(200, "true", "PUT", "/v1/kv/app/k?flags=1", "v", token...)
+	n.expect(200, "app/k", "GET", "/v1/kv/app/?recurse&index=999&wait=10ms&token="+login.Token, "")
+	n.expect(200, "app/k", "GET", "/v1/kv/app/k", "", "Authorization", "Bearer "+login.Token)
+	for _, refused := range []string{"GET kv/secret", "GET kv/?keys", "PUT kv/secret", "DELETE kv/?recurse",
+		"PUT session/renew/" + held, "PUT session/destroy/" + held} {
+		method, path, _ := strings.Cut(refused, " ")
+		n.expect(403, "Permission denied", method, "/v1/"+path, "", token...)
+	}
+	n.expect(403, "Permission denied", "PUT", "/v1/txn", `[{"KV":{"Verb":"check-not-exists","Key":"secret"}}]`,
+		token...)
+	app := n.clientWith(api.Config{HttpAuth: &api.HttpBasicAuth{Username: "app", Password: "password"}})
+	lock, err := app.LockKey("app/lock")
+	n.ok(err)
+	_, err = lock.Lock(nil)
+	n.ok(err)
+	n.ok(lock.Unlock())
+	n.expect(200, "true", "DELETE", "/v1/kv/app/?recurse", "", token...)
+}

@@ -1,0 +1,177 @@
+package consul
+
+import (
+	"context"
+	"io"
+	"net/http"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"paxos/internal/frontend/edge/edgetest"
+	"paxos/internal/store"
+	"paxos/internal/store/query"
+	"paxos/kv"
+)
+
+// patience bounds every wait of a test.
+const patience = 20 * time.Second
+
+// node is a front end over a store in memory, and Consul's own client of it.
+type node struct {
+	*edgetest.Node
+	t       *testing.T
+	server  *Server
+	address string
+	client  *api.Client
+	kv      *api.KV
+	source  query.Source
+	// afterRead is called once, after the next read and before its caller has the answer.
+	afterRead atomic.Pointer[func() error]
+}
+
+func newNode(t *testing.T) *node {
+	n := &node{Node: edgetest.New(t), t: t}
+	n.source, n.Store.Source = n.Store.Source, n
+	n.server = New(n.Parts)
+	n.server.LeastTTL = 500 * time.Millisecond
+	n.address = edgetest.Serve(t, n.server)
+	n.client = n.clientWith(api.Config{})
+	n.kv = n.client.KV()
+	return n
+}
+
+// Query implements query.Source.
+func (n *node) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+	a, err := n.source.Query(ctx, read, q)
+	if q.Kind == query.Read {
+		if after := n.afterRead.Swap(nil); after != nil {
+			err = (*after)()
+		}
+	}
+	return a, err
+}
+
+func (n *node) clientWith(c api.Config) *api.Client {
+	c.Address = n.address
+	client, err := api.NewClient(&c)
+	n.ok(err)
+	return client
+}
+
+func (n *node) ok(err error) {
+	n.t.Helper()
+	if err != nil {
+		n.t.Fatal(err)
+	}
+}
+
+// yes takes the results of a write that must succeed.
+func (n *node) yes(done bool, _ *api.WriteMeta, err error) {
+	n.t.Helper()
+	if !done || err != nil {
+		n.t.Fatalf("got %v, %v; want true", done, err)
+	}
+}
+
+// no takes the results of a write that must be answered with false.
+func (n *node) no(done bool, _ *api.WriteMeta, err error) {
+	n.t.Helper()
+	if done || err != nil {
+		n.t.Fatalf("got %v, %v; want false", done, err)
+	}
+}
+
+// call makes a request. The header is names and values in turn.
+func (n *node) call(method, path, body string, header ...string) (*http.Response, string) {
+	n.t.Helper()
+	r, err := http.NewRequest(method, "http://"+n.address+path, strings.NewReader(body))
+	n.ok(err)
+	for i := 0; i < len(header); i += 2 {
+		r.Header.Set(header[i], header[i+1])
+	}
+	response, err := (&http.Client{Timeout: patience}).Do(r)
+	n.ok(err)
+	defer response.Body.Close()
+	b, err := io.ReadAll(response.Body)
+	n.ok(err)
+	return response, string(b)
+}
+
+// expect makes a request whose answer must have a status, and a text in its body.
+func (n *node) expect(status int, text, method, path, body string, header ...string) {
+	n.t.Helper()
+	if response, got := n.call(method, path, body, header...); response.StatusCode != status ||
+		!strings.Contains(got, text) {
+		n.t.Errorf("%s %.80s: got %d %.300s; want %d %s", method, path, response.StatusCode, got, status, text)
+	}
+}
+
+func (n *node) put(key, value string) {
+	n.t.Helper()
+	_, err := n.kv.Put(&api.KVPair{Key: key, Value: []byte(value)}, nil)
+	n.ok(err)
+}
+
+func (n *node) get(key string) *api.KVPair {
+	n.t.Helper()
+	pair, _, err := n.kv.Get(key, nil)
+	n.ok(err)
+	return pair
+}
+
+func (n *node) session(options api.SessionEntry) string {
+	n.t.Helper()
+	id, _, err := n.client.Session().Create(&options, nil)
+	n.ok(err)
+	return id
+}
+
+// do gives the store a command, as another API would.
+func (n *node) do(command any) kv.Result {
+	n.t.Helper()
+	result, err := n.Store.Do(n.t.Context(), store.Caller{}, command)
+	n.ok(err)
+	return result
+}
+
+func (n *node) write(ops ...kv.Op) kv.Result { return n.do(kv.Flat{Txn: kv.Txn{Then: ops}}) }
+
+func (n *node) annotations(kind kv.Annotation) int {
+	return n.write(rangeOf(kind.Span(kv.Prefix("")))).Responses[0].Count
+}
+
+func (n *node) await(what string, holds func() bool) {
+	n.t.Helper()
+	for end := time.Now().Add(patience); !holds(); time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(end) {
+			n.t.Fatalf("it did not happen that %s", what)
+		}
+	}
+}
+
+// block begins a blocking read, returns when that waits, and gives what waits for its answer.
+func (n *node) block(read func(*api.QueryOptions) (*api.QueryMeta, error), index uint64) (wait func() uint64) {
+	n.t.Helper()
+	var meta *api.QueryMeta
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		meta, err = read((&api.QueryOptions{WaitIndex: index}).WithContext(n.t.Context()))
+		done <- err
+	}()
+	n.await("the read waits", func() bool { return n.Store.Watching() > 0 })
+	return func() uint64 {
+		n.t.Helper()
+		select {
+		case err := <-done:
+			n.ok(err)
+		case <-time.After(patience):
+			n.t.Fatal("the blocking read is not answered")
+		}
+		return meta.LastIndex
+	}
+}

@@ -1,0 +1,67 @@
+package consul
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/consul/api"
+
+	"paxos/internal/store"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+func TestAgentNamesItsNodeAndDatacenter(t *testing.T) {
+	newNode(t).expect(200, `{"Config":{"NodeName":"client1","Datacenter":"dc1"}}`, "GET", "/v1/agent/self", "")
+}
+
+func TestTransactionHas128Operations(t *testing.T) {
+	n := newNode(t)
+	session := n.session(api.SessionEntry{})
+	as := n.enableUsers()
+	for _, verb := range []string{"set", "lock", "unlock", "delete"} {
+		var operations []string
+		for i := range txnOperations {
+			operations = append(operations,
+				fmt.Sprintf(`{"KV":{"Verb":%q,"Key":"app/x%d","Flags":1,"Session":%q}}`, verb, i, session))
+		}
+		n.expect(200, `"Errors":null`, "PUT", "/v1/txn", "["+strings.Join(operations, ",")+"]", as("ann")...)
+	}
+}
+
+func TestLockDelayMayBeAFloat(t *testing.T) {
+	for text, want := range map[string]float64{"15.0": 15e9, "1.5e10": 15e9, "2.9": 2e9, "0.0": 0, "1e30": 60e9} {
+		var d lockDelay
+		if err := d.UnmarshalJSON([]byte(text)); err != nil || float64(d) != want {
+			t.Errorf("%s: %d, %v", text, d, err)
+		}
+	}
+}
+
+func TestOverloadIsToldAsOverload(t *testing.T) {
+	for _, err := range []error{store.ErrBodies, store.Refused(paxos.Overloaded, 0, 0)} {
+		a, text := answerOf(err), &strings.Builder{}
+		if a.body(text) != nil || a.status != http.StatusTooManyRequests ||
+			!strings.HasSuffix(text.String(), "nothing was changed") {
+			t.Errorf("%v: %d %s", err, a.status, text)
+		}
+	}
+}
+
+func TestDecodersRefuseExtremeInputWithLittleMemory(t *testing.T) {
+	n := newNode(t)
+	for path, forms := range map[string][2]string{
+		"/v1/txn":            {"%s", `[{"KV":{"Verb":"set","Key":"k","Value":%s}}]`},
+		"/v1/session/create": {`{"Name":%s}`, `{"Name":%s}`},
+	} {
+		for name, body := range testutil.ExtremeJSON(forms[0], forms[1], txnBytes-100) {
+			testutil.WantLittleMemory(t, path+" with "+name, len(body), func() {
+				if r, answer := n.call("PUT", path, body); r.StatusCode/100 != 4 {
+					t.Errorf("%s with %s: %d %.200s", path, name, r.StatusCode, answer)
+				}
+			})
+		}
+	}
+}

@@ -1,0 +1,257 @@
+package consul
+
+import (
+	"fmt"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/consul/api"
+
+	"paxos/internal/frontend/edge/edgetest"
+	"paxos/internal/store/flat"
+	"paxos/kv"
+)
+
+func TestASessionIsMadeShownRenewedAndDestroyed(t *testing.T) {
+	n := newNode(t)
+	sessions := n.client.Session()
+	id := n.session(api.SessionEntry{Name: "job", TTL: "30s", Node: "here", Checks: []string{"serfHealth"}})
+	n.session(api.SessionEntry{})
+	got, _, err := sessions.Renew(id, nil)
+	if err != nil || got.ID != id || got.Name != "job" || got.TTL != "30s" || got.LockDelay != 15*time.Second ||
+		got.Behavior != "release" || got.CreateIndex == 0 {
+		t.Fatalf("renewed %+v, %v", got, err)
+	}
+	all, _, err := sessions.List(nil)
+	n.ok(err)
+	here, _, err := sessions.Node("here", nil)
+	if err != nil || len(all) != 2 || len(here) != 1 {
+		t.Fatalf("%d sessions, %d of the node, %v", len(all), len(here), err)
+	}
+	wait := n.block(func(o *api.QueryOptions) (meta *api.QueryMeta, err error) {
+		got, meta, err = sessions.Info(id, o)
+		return meta, err
+	}, got.CreateIndex)
+	for range 2 {
+		n.expect(200, "true", "PUT", "/v1/session/destroy/"+id, "")
+	}
+	if wait(); got != nil {
+		t.Errorf("%+v is left", got)
+	}
+	n.expect(404, "not found", "PUT", "/v1/session/renew/"+id, "")
+}
+
+func TestLockDelayHasConsulsForms(t *testing.T) {
+	s := newNode(t).server
+	for body, want := range map[string]time.Duration{
+		`{"lockdelay":"2s"}`:       2 * time.Second,
+		`{"LockDelay":3}`:          3 * time.Second,
+		`{"LockDelay":4000000000}`: 4 * time.Second,
+		`{"LockDelay":0}`:          0,
+		`{"LockDelay":null}`:       15 * time.Second,
+		`{"LockDelay":"1h"}`:       time.Minute,
+	} {
+		if o, _, err := s.parseSession([]byte(body)); err != nil || time.Duration(o.LockDelay) != want {
+			t.Errorf("%s: got %v, %v", body, time.Duration(o.LockDelay), err)
+		}
+	}
+}
+
+func TestASessionIDReachesNoOtherLease(t *testing.T) {
+	n := newNode(t)
+	id := newSessionID()
+	n.do(kv.Grant{ID: leaseOf(id), TTL: 60_000})
+	n.expect(404, "not found", "PUT", "/v1/session/renew/"+id, "")
+	n.expect(500, "invalid session", "PUT", "/v1/kv/k?acquire="+id, "")
+	n.expect(200, "true", "PUT", "/v1/session/destroy/"+id, "")
+	if renewals := n.do(kv.KeepAlive{ID: leaseOf(id)}).Lease.Renewal; renewals != 1 {
+		t.Errorf("the lease has %d renewals", renewals)
+	}
+}
+
+func TestALockHasOneHolder(t *testing.T) {
+	n := newNode(t)
+	a := &api.KVPair{Key: "k", Value: []byte("a"), Session: n.session(api.SessionEntry{Behavior: "delete"})}
+	b := &api.KVPair{Key: "k", Value: []byte("b"), Session: n.session(api.SessionEntry{})}
+	is := func(value, session string, lockIndex uint64) {
+		t.Helper()
+		if p := n.get("k"); p == nil || string(p.Value) != value || p.Session != session || p.LockIndex != lockIndex {
+			t.Fatalf("got %+v; want %s, %q, %d", p, value, session, lockIndex)
+		}
+	}
+	n.no(n.kv.Release(a, nil))
+	n.yes(n.kv.Acquire(a, nil))
+	n.yes(n.kv.Acquire(a, nil))
+	n.no(n.kv.Acquire(b, nil))
+	n.no(n.kv.Release(b, nil))
+	n.put("k", "plain")
+	is("plain", a.Session, 1)
+	n.yes(n.kv.Release(a, nil))
+	n.expect(200, "true", "PUT", "/v1/session/destroy/"+a.Session, "")
+	is("a", "", 1)
+	n.yes(n.kv.Acquire(b, nil))
+	is("b", b.Session, 2)
+	n.expect(200, "true", "PUT", "/v1/session/destroy/"+b.Session, "")
+	is("b", "", 2)
+	for _, remove := range []func(){
+		func() {},
+		func() { n.expect(200, "true", "DELETE", "/v1/kv/k", "") },
+		func() { n.expect(200, "true", "DELETE", "/v1/kv/?recurse", "") },
+		func() { n.write(deleteOf(keySpan("k"))) },
+		func() { n.write(deleteOf(keySpan("k"))); n.put("k", "v") },
+	} { // none of them leaves a delay
+		remove()
+		n.yes(n.kv.Acquire(&api.KVPair{Key: "k", Session: n.session(api.SessionEntry{})}, nil))
+	}
+}
+
+func TestASessionEndsAfterTwiceItsTTLAndItsLocksAfterTheDelay(t *testing.T) {
+	for _, behavior := range []string{"release", "delete"} {
+		t.Run(behavior, func(t *testing.T) {
+			t.Parallel()
+			n := newNode(t)
+			next := &api.KVPair{Key: "k", Session: n.session(api.SessionEntry{})}
+			id := n.session(api.SessionEntry{TTL: "1s", LockDelay: time.Second, Behavior: behavior})
+			n.yes(n.kv.Acquire(&api.KVPair{Key: "k", Value: []byte("v"), Flags: 5, Session: id}, nil))
+			n.expect(200, "true", "PUT", "/v1/kv/k?flags=5", "plain")
+			pair := n.get("k")
+			held := pair.ModifyIndex
+			wait := n.block(func(o *api.QueryOptions) (meta *api.QueryMeta, err error) {
+				pair, meta, err = n.kv.Get("k", o)
+				return meta, err
+			}, held)
+			n.expect(200, id, "GET", "/v1/session/list?index=999&wait=300ms", "")
+			renewed := time.Now().Truncate(time.Millisecond)
+			n.expect(200, id, "PUT", "/v1/session/renew/"+id, "")
+			if index := wait(); index <= held || time.Since(renewed) < 2*time.Second {
+				t.Errorf("index %d after %v", index, time.Since(renewed))
+			}
+			if (pair == nil) != (behavior == "delete") ||
+				pair != nil && (pair.Session != "" || pair.Flags != 5 || pair.ModifyIndex <= held) {
+				t.Errorf("after the end: %+v", pair)
+			}
+			n.await("the next one gets the lock", func() bool {
+				got, _, err := n.kv.Acquire(next, nil)
+				n.ok(err)
+				return got
+			})
+			if time.Since(renewed) < 3*time.Second {
+				t.Errorf("the lock was free after %v", time.Since(renewed))
+			}
+		})
+	}
+}
+
+func TestAWriteSeesWhatChangedAfterItsRead(t *testing.T) {
+	n := newNode(t)
+	a, b, c := n.session(api.SessionEntry{}), n.session(api.SessionEntry{}), n.session(api.SessionEntry{})
+	parts := *n.Parts // of another client service: at the same one, the write would wait for the read that is held
+	parts.Store = flat.New(n.Store.Options)
+	other := &node{t: t, address: edgetest.Serve(t, New(&parts))}
+	meanwhile := func(path, body string) {
+		n.afterRead.Store(new(func() error {
+			other.expect(200, "true", "PUT", path, body)
+			return nil
+		}))
+	}
+	meanwhile("/v1/kv/k", "first")
+	n.expect(200, "false", "PUT", "/v1/kv/k?cas=0", "second")
+	path := fmt.Sprint("/v1/kv/k?cas=", n.get("k").ModifyIndex)
+	meanwhile("/v1/kv/k", "third")
+	n.expect(200, "false", "PUT", path, "fourth")
+	meanwhile("/v1/kv/k?acquire="+a, "")
+	n.expect(200, "false", "PUT", "/v1/kv/k?acquire="+b, "")
+	meanwhile("/v1/session/destroy/"+a, "")
+	n.expect(200, "false", "PUT", "/v1/kv/k?release="+a, "")
+	meanwhile("/v1/kv/k?acquire="+b, "")
+	n.expect(200, "true", "PUT", "/v1/kv/k?flags=9", "plain")
+	if pair := n.get("k"); pair.Session != b || pair.Flags != 9 || pair.LockIndex != 2 {
+		t.Errorf("got %+v", pair)
+	}
+	_, made := n.call("PUT", "/v1/session/create", `{"LockDelay":0}`) // it has no guard
+	n.expect(200, "true", "PUT", "/v1/kv/k?release="+b, "")
+	meanwhile("/v1/kv/k?acquire="+strings.Split(made, `"`)[3], "")
+	n.expect(200, "true", "PUT", "/v1/kv/k?flags=2", "plain")
+	if pair := n.get("k"); pair.Session == "" || pair.LockIndex != 3 {
+		t.Errorf("got %+v", pair)
+	}
+	meanwhile("/v1/session/destroy/"+c, "")
+	n.expect(500, "invalid session", "PUT", "/v1/kv/other?acquire="+c, "")
+	meanwhile("/v1/kv/tree/new", "")
+	n.expect(200, "tree/new", "PUT", "/v1/txn",
+		`[{"KV":{"Verb":"get-tree","Key":"tree/"}},{"KV":{"Verb":"delete-tree","Key":"tree/"}}]`)
+}
+
+// contend lets callers hold something in turn, and checks that no more than so many do at once.
+func contend(t *testing.T, most int32, hold func(inside func()) error) {
+	var holders atomic.Int32
+	var callers sync.WaitGroup
+	for range 5 {
+		callers.Go(func() {
+			if err := hold(func() {
+				if now := holders.Add(1); now > most {
+					t.Errorf("%d hold at once", now)
+				}
+				<-time.After(20 * time.Millisecond)
+				holders.Add(-1)
+			}); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	callers.Wait()
+}
+
+func TestConsulsLock(t *testing.T) {
+	t.Parallel()
+	n := newNode(t)
+	contend(t, 1, func(inside func()) error {
+		lock, err := n.client.LockKey("locks/leader")
+		if err == nil {
+			_, err = lock.Lock(nil)
+		}
+		if err != nil {
+			return err
+		}
+		inside()
+		return lock.Unlock()
+	})
+	lock, err := n.client.LockKey("locks/leader")
+	n.ok(err)
+	lost, err := lock.Lock(nil)
+	n.ok(err)
+	pair := n.get("locks/leader")
+	if pair.LockIndex != 6 {
+		t.Errorf("got %+v", pair)
+	}
+	n.expect(200, "true", "PUT", "/v1/session/destroy/"+pair.Session, "")
+	select {
+	case <-lost:
+	case <-time.After(patience):
+		t.Error("the holder is not told of its loss")
+	}
+	n.ok(lock.Unlock())
+	n.ok(lock.Destroy())
+}
+
+func TestConsulsSemaphore(t *testing.T) {
+	n := newNode(t)
+	contend(t, 2, func(inside func()) error {
+		semaphore, err := n.client.SemaphorePrefix("pool", 2)
+		if err == nil {
+			_, err = semaphore.Acquire(nil)
+		}
+		if err != nil {
+			return err
+		}
+		inside()
+		return semaphore.Release()
+	})
+	_, left := n.call("GET", "/v1/kv/pool?keys", "")
+	if strings.Count(left, "pool") != 1 || n.annotations(kv.Leased) > 0 {
+		t.Errorf("%s and %d guards are left", left, n.annotations(kv.Leased))
+	}
+}

@@ -1,0 +1,184 @@
+package edge
+
+import (
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"paxos/internal/http/httpbase"
+	"paxos/internal/security/certs"
+	"paxos/internal/store"
+)
+
+// Peer is the other side of a connection. It is the connection's RemoteAddr.
+type Peer struct {
+	Address string
+	Names   certs.Names // of its certificate
+	Secure  bool        // it came with TLS
+}
+
+// Network implements net.Addr.
+func (p *Peer) Network() string { return "tcp" }
+
+// String implements net.Addr.
+func (p *Peer) String() string { return p.Address }
+
+// Origin is what the connection tells of a caller.
+func (p *Peer) Origin() store.Caller {
+	return store.Caller{Address: p.Address, Operator: p.Names.Operator}
+}
+
+// Credentials are those of a request with this header Authorization, which may also be a bare token, or empty.
+func (p *Peer) Credentials(authorization string) store.Credentials {
+	return httpbase.Credentials(authorization, p.Address, p.Names)
+}
+
+type peerKey struct{}
+
+// PeerOf gives who makes a request of a server of NewHTTPServer.
+func PeerOf(r *http.Request) *Peer { return r.Context().Value(peerKey{}).(*Peer) }
+
+// Conn is a connection whose first bytes have come.
+type Conn struct {
+	net.Conn
+	Peer *Peer
+	// OnlyHTTP2 says that the connection begins with the preface of HTTP/2 (RFC 9113, section 3.4), and that its client
+	// did not offer HTTP/1.1. Clients of gRPC do that; browsers, curl and proxies offer both.
+	OnlyHTTP2 bool
+
+	first []byte // were read, and are to be read again
+}
+
+// RemoteAddr implements net.Conn: it gives Peer.
+func (c *Conn) RemoteAddr() net.Addr { return c.Peer }
+
+// Read implements io.Reader.
+func (c *Conn) Read(b []byte) (int, error) {
+	if len(c.first) == 0 {
+		return c.Conn.Read(b)
+	}
+	n := copy(b, c.first)
+	c.first = c.first[n:]
+	return n, nil
+}
+
+// Write implements io.Writer. It gives up on a caller who does not read, however large the answer is. One who waits
+// for a long time is no such caller.
+func (c *Conn) Write(b []byte) (n int, err error) {
+	for part := range slices.Chunk(b, httpbase.PartBytes) {
+		if err := c.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
+			return n, err
+		}
+		wrote, err := c.Conn.Write(part)
+		if n += wrote; err != nil {
+			return n, err
+		}
+	}
+	return n, nil
+}
+
+// Untimed returns the connection without the limit of Write.
+func (c *Conn) Untimed() net.Conn { return untimedConn{c} }
+
+type untimedConn struct{ *Conn }
+
+func (c untimedConn) Write(b []byte) (int, error) { return c.Conn.Conn.Write(b) }
+
+// acceptPause lies between a connection that could not be accepted and the next attempt.
+const acceptPause = 50 * time.Millisecond
+
+// Accept calls take for each connection, in a goroutine of its own, until the listener is closed. With TLS, it
+// prefers the given protocols to HTTP/1.1.
+func (p *Parts) Accept(l net.Listener, take func(*Conn), protocols ...string) {
+	l = httpbase.LimitConnections(l, p.Settings.MaxConnections)
+	defer l.Close()
+	for {
+		raw, err := l.Accept()
+		if errors.Is(err, net.ErrClosed) {
+			return
+		} else if err != nil {
+			p.Log.Printf("http: Accept error: %v", err)
+			select {
+			case <-time.After(acceptPause):
+				continue
+			case <-p.Store.Writes.Life.Done():
+				return
+			}
+		}
+		go func() {
+			if c, err := p.open(raw, protocols); err == nil {
+				take(c)
+			} else {
+				_ = raw.Close() // the other side was told by TLS, or has said nothing
+			}
+		}()
+	}
+}
+
+func (p *Parts) open(raw net.Conn, protocols []string) (*Conn, error) {
+	const preface = "PRI"
+	c := &Conn{Conn: raw, Peer: &Peer{Address: raw.RemoteAddr().String()}, first: make([]byte, len(preface))}
+	if err := raw.SetReadDeadline(time.Now().Add(firstTimeout)); err != nil {
+		return nil, err
+	}
+	if _, err := io.ReadFull(raw, c.first); err != nil {
+		return nil, err
+	}
+	offeredHTTP1 := false
+	if p.Identity != nil {
+		secure, names, err := p.Identity.Accept(raw, c.first, protocols...)
+		if err != nil {
+			return nil, err
+		}
+		if secure != nil {
+			c.Conn, c.Peer.Names, c.Peer.Secure, offeredHTTP1 = secure, names, true, secure.OfferedHTTP1
+			if _, err := io.ReadFull(secure, c.first); err != nil {
+				return nil, err
+			}
+		}
+	}
+	c.OnlyHTTP2 = string(c.first) == preface && !offeredHTTP1
+	return c, raw.SetReadDeadline(time.Time{})
+}
+
+// Queue is a listener whose connections are handed to it.
+type Queue struct {
+	conns  chan net.Conn
+	closed chan struct{}
+	once   sync.Once
+}
+
+// NewQueue makes an empty queue.
+func NewQueue() *Queue { return &Queue{conns: make(chan net.Conn), closed: make(chan struct{})} }
+
+// Put waits until the connection is accepted. It closes the connection if the queue is closed.
+func (q *Queue) Put(c net.Conn) {
+	select {
+	case q.conns <- c:
+	case <-q.closed:
+		_ = c.Close()
+	}
+}
+
+// Accept implements net.Listener.
+func (q *Queue) Accept() (net.Conn, error) {
+	select {
+	case c := <-q.conns:
+		return c, nil
+	case <-q.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+// Close implements net.Listener.
+func (q *Queue) Close() error {
+	q.once.Do(func() { close(q.closed) })
+	return nil
+}
+
+// Addr implements net.Listener.
+func (q *Queue) Addr() net.Addr { return &net.TCPAddr{} }

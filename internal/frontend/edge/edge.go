@@ -1,0 +1,135 @@
+// Package edge has what the front ends for other systems' programs share: what they are given of their node, and how
+// their connections come in, with TLS or without.
+//
+// It speaks no API itself: the packages etcd and consul below it do. They read and write through internal/store/flat.
+package edge
+
+import (
+	"cmp"
+	"context"
+	"log"
+	"net"
+	"net/http"
+	"slices"
+	"time"
+
+	"paxos/internal/base/metrics"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/node/config"
+	"paxos/internal/security/tlsnet"
+	"paxos/internal/store/flat"
+	"paxos/paxos"
+)
+
+// Parts are what a front end has of its client service.
+type Parts struct {
+	Settings *config.Settings
+	Store    *flat.Store
+	Status   func() *Status   // never waits; nobody may change what it gives
+	Identity *tlsnet.Identity // nil for no TLS
+	// RemoveMember takes a member that is away out of the list.
+	RemoveMember func(paxos.NodeID)
+	// Refuse says why an HTTP request is not answered, nil if it is: a page of another site makes it, say.
+	Refuse   func(*http.Request) error
+	Requests *metrics.Requests // nil for no measures
+	Metrics  http.Handler
+	Log      *log.Logger // for panics, and connections that fail
+}
+
+// Status is what a client service knows of its cluster. All but Cluster and Leader comes from gossip.
+type Status struct {
+	Cluster paxos.ClusterID
+	// Leader is the address of the proposer that leads, or "" if this node does not serve writes (rest.Judgement).
+	Leader    string
+	Ballot    paxos.Number // the number of the highest that this node has heard of
+	Proposers []string     // addresses
+	Members   []Member     // by id
+}
+
+// Member is a client service that answers etcd's API.
+type Member struct {
+	ID  paxos.NodeID
+	URL string
+	// Away says that it does not run now. It stays listed, so that clients use it again when it is back.
+	Away bool
+}
+
+// Server is a front end.
+type Server interface {
+	// Serve answers on a listener until Shutdown.
+	Serve(net.Listener)
+	// Shutdown lets requests finish until ctx ends, and then closes all connections.
+	Shutdown(ctx context.Context)
+}
+
+const (
+	// firstTimeout is how long a connection may take for its first bytes, and a request for its header.
+	firstTimeout = 5 * time.Second
+	// writeTimeout is how long a caller may take to read a part of an answer.
+	writeTimeout = 30 * time.Second
+	idleTimeout  = 12 * time.Minute // as over REST
+)
+
+// NewHTTPServer makes a server for connections of Accept. It answers refusals in plain text.
+func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
+	guarded := func(w http.ResponseWriter, r *http.Request) {
+		if !PeerOf(r).Secure && p.Settings.TLS.ForAll() {
+			http.Error(w, "this port is for TLS only: use https:// and the cluster's authority", http.StatusBadRequest)
+		} else if err := p.Refuse(r); err != nil {
+			problem := httpbase.Problem(err)
+			http.Error(w, problem.Detail+"; "+problem.Hint, problem.Status)
+		} else if r.ProtoMajor == 2 {
+			h.ServeHTTP(timedStream{w}, r)
+		} else {
+			h.ServeHTTP(w, r) // each Write is one chunk, which some clients take for one message
+		}
+	}
+	return &http.Server{
+		Handler:           http.HandlerFunc(guarded),
+		ReadHeaderTimeout: firstTimeout,
+		IdleTimeout:       idleTimeout,
+		MaxHeaderBytes:    httpbase.FewBytes,
+		ErrorLog:          p.Log,
+		ConnContext: func(ctx context.Context, c net.Conn) context.Context {
+			return context.WithValue(ctx, peerKey{}, c.RemoteAddr())
+		},
+	}
+}
+
+// timedStream gives up on a caller who does not read one stream of HTTP/2, while the connection goes on.
+type timedStream struct{ http.ResponseWriter }
+
+// Unwrap is for http.ResponseController.
+func (w timedStream) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// timed removes the deadline afterwards, because it would also end a stream that only waits.
+func (w timedStream) timed(write func() error) error {
+	control := http.NewResponseController(w.ResponseWriter)
+	return cmp.Or(control.SetWriteDeadline(time.Now().Add(writeTimeout)), write(),
+		control.SetWriteDeadline(time.Time{}))
+}
+
+func (w timedStream) Write(b []byte) (n int, _ error) {
+	for part := range slices.Chunk(b, httpbase.PartBytes) {
+		if err := w.timed(func() error {
+			wrote, err := w.ResponseWriter.Write(part)
+			n += wrote
+			return err
+		}); err != nil {
+			return n, err
+		}
+	}
+	return n, nil
+}
+
+// FlushError is for http.ResponseController.
+func (w timedStream) FlushError() error {
+	return w.timed(http.NewResponseController(w.ResponseWriter).Flush)
+}
+
+// ShutdownHTTP is Server.Shutdown for an HTTP server.
+func ShutdownHTTP(ctx context.Context, s *http.Server) {
+	if s.Shutdown(ctx) != nil {
+		_ = s.Close() // its error is that of listeners, which are closed already
+	}
+}

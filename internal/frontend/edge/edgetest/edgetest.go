@@ -1,0 +1,82 @@
+// Package edgetest gives tests the parts of a front end over a store in memory (storetest), without a cluster.
+package edgetest
+
+import (
+	"context"
+	"log"
+	"net"
+	"net/http"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"paxos/internal/frontend/edge"
+	"paxos/internal/store/flat"
+	"paxos/internal/store/logins"
+	"paxos/internal/store/query"
+	"paxos/internal/store/storetest"
+	"paxos/paxos"
+)
+
+// Node is a client service whose cluster is one state machine.
+type Node struct {
+	*edge.Parts
+	// Now is what Parts.Status gives.
+	Now atomic.Pointer[edge.Status]
+}
+
+// New makes a node with an empty store, which ends with the test.
+func New(t testing.TB) *Node {
+	writes, reader := storetest.New(t)
+	writes.ClusterVersion = func() paxos.Number { return paxos.Reads }
+	n := &Node{}
+	n.Now.Store(&edge.Status{
+		Cluster:   paxos.ClusterID{1},
+		Leader:    "127.0.0.1:3001",
+		Ballot:    1,
+		Proposers: []string{"127.0.0.1:3001"},
+		Members:   []edge.Member{{ID: writes.Settings.ID, URL: "http://127.0.0.1:2379"}},
+	})
+	n.Parts = &edge.Parts{
+		Settings: writes.Settings,
+		Store: flat.New(flat.Options{
+			Writes:  writes,
+			Source:  query.Learner{Reader: reader},
+			Logins:  logins.New(writes.Node, reader),
+			Version: writes.ClusterVersion,
+		}),
+		Status:  n.Now.Load,
+		Refuse:  func(*http.Request) error { return nil },
+		Metrics: http.NotFoundHandler(),
+		Log:     log.New(failing{t}, "", 0),
+	}
+	return n
+}
+
+// failing fails a test with whatever is written.
+type failing struct{ t testing.TB }
+
+func (f failing) Write(b []byte) (int, error) {
+	f.t.Errorf("%s", b)
+	return len(b), nil
+}
+
+// Serve serves on a free port of this machine until the test ends, and gives the address.
+func Serve(t testing.TB, s edge.Server) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		s.Serve(l)
+	}()
+	t.Cleanup(func() {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+		defer cancel()
+		s.Shutdown(ctx)
+		<-ended
+	})
+	return l.Addr().String()
+}

@@ -1,0 +1,143 @@
+package etcd
+
+import (
+	"context"
+	"net"
+	"runtime"
+	"sync/atomic"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"golang.org/x/sync/semaphore"
+	"google.golang.org/grpc/mem"
+	"google.golang.org/grpc/peer"
+	"google.golang.org/protobuf/proto"
+
+	"paxos/internal/frontend/edge"
+	"paxos/internal/store/flat"
+)
+
+// grpc-go takes one message of each call whether the client reads or not. So a connection counts the bytes that have
+// not left.
+const (
+	unsentBytes = 64 << 20 // of ranges, of streams, and of all other answers
+	// rangesAtOnce is how many ranges of one connection are read at a time, and so by how many unsentBytes may be
+	// exceeded.
+	rangesAtOnce = 8
+	// streamsAtOnce is the same for the streams that read a page of keys or events, or wait to send it.
+	streamsAtOnce = 16
+	roomPause     = 10 * time.Millisecond
+)
+
+// connection is one for gRPC. It is its own RemoteAddr, which is how a call finds it.
+type connection struct {
+	net.Conn
+	peer                    *edge.Peer // nil for the gateway's
+	reading, streaming      *semaphore.Weighted
+	ranges, streams, others unsent
+}
+
+func newConnection(c net.Conn, from *edge.Peer) *connection {
+	return &connection{Conn: c, peer: from, reading: semaphore.NewWeighted(rangesAtOnce),
+		streaming: semaphore.NewWeighted(streamsAtOnce)}
+}
+
+// connectionKey is the key of the connection in the context of a call that came through net/http.
+type connectionKey struct{}
+
+func connectionOf(ctx context.Context) *connection {
+	p, _ := peer.FromContext(ctx)
+	if c, ok := p.Addr.(*connection); ok {
+		return c
+	}
+	return ctx.Value(connectionKey{}).(*connection)
+}
+
+func (c *connection) RemoteAddr() net.Addr { return c }
+
+func (c *connection) Network() string { return c.Conn.RemoteAddr().Network() }
+
+func (c *connection) String() string { return c.Conn.RemoteAddr().String() }
+
+// answerRange reads a range, which may be of any size, when the client has taken enough of the earlier ones.
+func (c *connection) answerRange(ctx context.Context, read func() (any, error)) (any, error) {
+	waiting, cancel := context.WithTimeout(ctx, flat.Patience)
+	defer cancel()
+	if c.reading.Acquire(waiting, 1) != nil {
+		return nil, rpctypes.ErrGRPCRequestTooManyRequests
+	}
+	defer c.reading.Release(1)
+	if !c.ranges.awaitRoom(waiting) {
+		return nil, rpctypes.ErrGRPCRequestTooManyRequests
+	}
+	response, err := read()
+	if err != nil {
+		return nil, err
+	}
+	m := response.(proto.Message)
+	return c.ranges.encode(m, proto.Size(m))
+}
+
+// inTurn lets a stream read and send, when the client has taken enough of what its streams have sent. The streams of
+// the gateway are those of many clients, each of which has a time to read (edge.Parts.NewHTTPServer).
+func (c *connection) inTurn(ctx context.Context, send func() error) error {
+	if c.peer == nil {
+		return send()
+	}
+	if c.streaming.Acquire(ctx, 1) != nil {
+		return rpctypes.ErrGRPCTimeout
+	}
+	defer c.streaming.Release(1)
+	if !c.streams.awaitRoom(ctx) {
+		return rpctypes.ErrGRPCTimeout
+	}
+	return send()
+}
+
+// answerOther drops a large answer that the client has no room for. To the client its outcome is unknown.
+func (c *connection) answerOther(m proto.Message) (any, error) {
+	size := proto.Size(m)
+	if !mem.IsBelowBufferPoolingThreshold(size) && c.others.Load() > unsentBytes {
+		return nil, rpctypes.ErrGRPCTimeout
+	}
+	return c.others.encode(m, size)
+}
+
+// unsent counts the bytes of messages that grpc-go holds.
+type unsent struct{ atomic.Int64 }
+
+// awaitRoom reports whether there is room for more before ctx ends.
+func (u *unsent) awaitRoom(ctx context.Context) bool {
+	for u.Load() > unsentBytes {
+		select {
+		case <-time.After(roomPause):
+		case <-ctx.Done():
+			return false
+		}
+	}
+	return true
+}
+
+// charge is the bytes of one message. It is the mem.BufferPool to which grpc-go gives the message back.
+type charge struct {
+	mem.NopBufferPool
+	of    *unsent
+	bytes atomic.Int64
+}
+
+// Put implements mem.BufferPool. It may be called twice.
+func (c *charge) Put(*[]byte) { c.of.Add(-c.bytes.Swap(0)) }
+
+// encode takes a message whose size was just computed.
+func (u *unsent) encode(m proto.Message, size int) (mem.BufferSlice, error) {
+	b, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(make([]byte, 0, size), m)
+	if err != nil || mem.IsBelowBufferPoolingThreshold(size) { // such a buffer is never given back
+		return mem.BufferSlice{mem.SliceBuffer(b)}, err
+	}
+	c, held := &charge{of: u}, new(b)
+	c.bytes.Store(int64(size))
+	u.Add(int64(size))
+	// grpc-go drops a message without a word if its call is cancelled at the wrong moment.
+	runtime.AddCleanup(held, func(c *charge) { c.Put(nil) }, c)
+	return mem.BufferSlice{mem.NewBuffer(held, c)}, nil
+}

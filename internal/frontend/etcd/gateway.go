@@ -1,0 +1,159 @@
+package etcd
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	"github.com/grpc-ecosystem/grpc-gateway/v2/runtime"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/proto"
+
+	"paxos/internal/base/jsonlines"
+	"paxos/internal/frontend/edge"
+	"paxos/internal/store"
+	"paxos/kv"
+)
+
+const (
+	// gatewayBytes bounds the body of a request to the gateway: the largest message in base64, and as much again.
+	gatewayBytes = 3 * receivedBytes
+	// streamedBytes bounds one request on a stream of the gateway. The longest key and range end fit in base64.
+	streamedBytes = 256 << 10
+	// streamedItems bounds the lists of such a request, which are the filters of a watcher.
+	streamedItems = 16
+)
+
+var gatewayJSON = &runtime.JSONPb{
+	MarshalOptions:   protojson.MarshalOptions{UseProtoNames: true},
+	UnmarshalOptions: protojson.UnmarshalOptions{DiscardUnknown: true},
+}
+
+// streamedRequests has the paths whose body is a stream of requests, and the type of these.
+var streamedRequests = map[string]proto.Message{
+	"/v3/watch":           &pb.WatchRequest{},
+	"/v3/lease/keepalive": &pb.LeaseKeepAliveRequest{},
+}
+
+// serveGateway checks a body before the gateway decodes it.
+func (s *Server) serveGateway(gateway *runtime.ServeMux, w http.ResponseWriter, r *http.Request) {
+	_ = http.NewResponseController(w).EnableFullDuplex() // for streams; net/http's writers have it
+	body := s.NewBody(w, r)
+	ctx, cancel := context.WithCancelCause(r.Context())
+	defer cancel(nil)
+	var checked io.Reader
+	var err error
+	if request := streamedRequests[r.URL.Path]; request != nil {
+		checked, err = newRequestStream(r.Body, request, cancel)
+	} else {
+		checked, err = s.readUnary(r, body)
+	}
+	if _, streams := checked.(*requestStream); !streams { // the gateway may still be reading a stream
+		defer body.Close()
+	}
+	if err != nil {
+		runtime.HTTPError(ctx, gateway, gatewayJSON, w, r, err)
+		return
+	}
+	r = r.WithContext(ctx)
+	r.Body = io.NopCloser(checked)
+	gateway.ServeHTTP(w, r)
+}
+
+// readUnary reads a body that is one request. A large one must come from a user, if the store needs users.
+func (s *Server) readUnary(r *http.Request, body *edge.Body) (io.Reader, error) {
+	most := int64(gatewayBytes)
+	if isOpen(r.URL.Path) {
+		most = store.SmallBodyBytes // which take nothing of the users' budget
+	} else if peer := edge.PeerOf(r); body.MayBeLarge() {
+		proof := peer.Credentials(cmp.Or(r.Header.Get("Grpc-Metadata-Token"), r.Header.Get("Authorization")))
+		if call := s.store.NewCall(peer.Origin(), proof); !call.Next(r.Context()) {
+			return nil, errorOf(&call)
+		}
+	}
+	text, err := body.Read(most)
+	if err != nil {
+		return nil, statusOf(err)
+	}
+	err = jsonlines.CheckShape(text, s.Settings.MaxOperations)
+	if _, tooMany := errors.AsType[kv.SizeError](err); tooMany {
+		return nil, rpctypes.ErrGRPCTooManyOps
+	} else if err != nil {
+		return nil, status.Error(codes.InvalidArgument, err.Error())
+	}
+	return bytes.NewReader(text), nil
+}
+
+// isOpen reports whether a path answers callers who have not logged in.
+func isOpen(path string) bool { return path == "/v3/auth/authenticate" || path == "/v3/auth/status" }
+
+// requestStream passes on a stream of requests, each when it is whole and good. Otherwise it ends the call: the gateway
+// would only stop reading, and never answer.
+type requestStream struct {
+	source  io.LimitedReader
+	decoder *json.Decoder
+	request proto.Message // of the stream's type
+	unread  json.RawMessage
+	end     context.CancelCauseFunc
+}
+
+// newRequestStream reads the first request, so that a wrong one gets a status of its own.
+func newRequestStream(body io.Reader, request proto.Message, end context.CancelCauseFunc) (io.Reader, error) {
+	s := &requestStream{source: io.LimitedReader{R: body}, request: request.ProtoReflect().New().Interface(), end: end}
+	s.decoder = json.NewDecoder(&s.source)
+	if err := s.next(); err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (s *requestStream) next() error {
+	s.source.N = streamedBytes
+	err := s.decoder.Decode(&s.unread)
+	switch {
+	case err != nil && s.source.N == 0:
+		return rpctypes.ErrGRPCRequestTooLarge
+	case errors.Is(err, io.EOF):
+		return err
+	case err == nil:
+		err = jsonlines.CheckShape(s.unread, streamedItems)
+	}
+	if err == nil {
+		err = gatewayJSON.Unmarshal(s.unread, s.request)
+	}
+	if err != nil {
+		return status.Error(codes.InvalidArgument, fmt.Sprintf("%.200s", err))
+	}
+	return nil
+}
+
+func (s *requestStream) Read(b []byte) (int, error) {
+	if len(s.unread) == 0 {
+		if err := s.next(); err != nil {
+			if !errors.Is(err, io.EOF) {
+				s.end(err)
+			}
+			return 0, err
+		}
+	}
+	n := copy(b, s.unread)
+	s.unread = s.unread[n:]
+	return n, nil
+}
+
+// streamStatus returns the error that ends a stream of the gateway, which is that of a wrong request if there was one.
+func streamStatus(ctx context.Context, err error) *status.Status {
+	if wrong, ours := status.FromError(context.Cause(ctx)); ours && wrong != nil {
+		return wrong
+	}
+	return status.Convert(err)
+}

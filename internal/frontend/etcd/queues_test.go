@@ -1,0 +1,67 @@
+package etcd_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+
+	"paxos/test/support/testutil"
+)
+
+func (m *member) untilKeys(n int64) {
+	has := func() bool { return must(m.Range(m.ctx, everything())).Count == n }
+	testutil.Until(m.t, "the queue has its length", has)
+}
+
+func TestALockIsHeldByOneAfterTheOther(t *testing.T) {
+	m := newMember(t)
+	locks, leases := v3lockpb.NewLockClient(m.conn), pb.NewLeaseClient(m.conn)
+	wait := func(ctx context.Context, lease int64) <-chan error {
+		must(leases.LeaseGrant(m.ctx, &pb.LeaseGrantRequest{ID: lease, TTL: 100}))
+		got := make(chan error, 1)
+		go func() { got <- errorOf(locks.Lock(ctx, &v3lockpb.LockRequest{Name: []byte("locks"), Lease: lease})) }()
+		m.untilKeys(lease - 9)
+		return got
+	}
+	leaving, leave := context.WithCancel(m.ctx)
+	testutil.Must(t, <-wait(m.ctx, 10))
+	gone, expired, next := wait(leaving, 11), wait(m.ctx, 12), wait(m.ctx, 13)
+	leave()
+	must(leases.LeaseRevoke(m.ctx, &pb.LeaseRevokeRequest{ID: 12}))
+	if err := <-expired; <-gone == nil || err == nil || !strings.Contains(err.Error(), "session is expired") {
+		t.Errorf("one who has left holds the lock: %v", err)
+	}
+	if m.untilKeys(2); len(next) > 0 {
+		t.Fatal("two hold the lock")
+	}
+	must(locks.Unlock(m.ctx, &v3lockpb.UnlockRequest{Key: []byte("locks/a")}))
+	testutil.Must(t, <-next)
+}
+
+func TestAnObserverHearsOfEachLeaderAndValue(t *testing.T) {
+	m, name := newMember(t), []byte("e")
+	e := v3electionpb.NewElectionClient(m.conn)
+	if _, err := e.Leader(m.ctx, &v3electionpb.LeaderRequest{Name: name}); err == nil {
+		t.Error("somebody leads")
+	}
+	first := must(e.Campaign(m.ctx, &v3electionpb.CampaignRequest{Name: name, Value: []byte("1")})).Leader
+	observer := must(e.Observe(m.ctx, &v3electionpb.LeaderRequest{Name: name}))
+	got, second := string(must(observer.Recv()).Kv.Value), make(chan error, 1)
+	campaign := &v3electionpb.CampaignRequest{Name: name, Value: []byte("3")}
+	go func() { second <- errorOf(e.Campaign(m.ctx, campaign)) }()
+	m.untilKeys(2)
+	proclaim := &v3electionpb.ProclaimRequest{Leader: first, Value: []byte("2")}
+	must(e.Proclaim(m.ctx, proclaim))
+	must(e.Resign(m.ctx, &v3electionpb.ResignRequest{Leader: first}))
+	testutil.Must(t, <-second)
+	for range 2 {
+		got += string(must(observer.Recv()).Kv.Value)
+	}
+	if _, err := e.Proclaim(m.ctx, proclaim); got != "123" || err == nil {
+		t.Errorf("the observer heard %q, and the last leader may proclaim: %v", got, err)
+	}
+}

@@ -1,0 +1,203 @@
+// Package etcd answers etcd's v3 API: gRPC, and on the same port the JSON gateway, /health, /version and /metrics.
+// docs/guides/etcd.md says what is answered, and what differs from etcd.
+//
+// It keeps no keys and repeats no call: it turns a request into one of internal/store/flat, and the result or error
+// into what etcd would say. A member is a client service with this front end, and never an acceptor.
+package etcd
+
+import (
+	"context"
+	"io"
+	"math"
+	"net"
+	"net/http"
+	"sync"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
+	"go.etcd.io/etcd/server/v3/etcdserver/api/v3lock/v3lockpb"
+	"golang.org/x/sync/semaphore"
+	"google.golang.org/grpc"
+	_ "google.golang.org/grpc/encoding/gzip" // clients may compress their requests
+	"google.golang.org/grpc/grpclog"
+	"google.golang.org/grpc/health"
+	healthpb "google.golang.org/grpc/health/grpc_health_v1"
+	"google.golang.org/grpc/keepalive"
+
+	"paxos/internal/base/metrics"
+	"paxos/internal/base/tuning"
+	"paxos/internal/frontend/edge"
+	"paxos/internal/store"
+	"paxos/internal/store/flat"
+)
+
+// The release of etcd whose API this is. Clients turn features on by it.
+const (
+	version      = "3.7.4"
+	minorVersion = "3.7.0"
+)
+
+// Limits. Those of requests are etcd's defaults.
+const (
+	requestBytes  = 3 << 19 // 1.5 MiB
+	receivedBytes = requestBytes + 512<<10
+	txnOperations = 128
+	// leastPingGap allows every ping, as etcd does over TLS. Zero would stand for five minutes.
+	leastPingGap = time.Nanosecond
+	// mostStreams are the calls that one connection may have open. Further ones wait at the client.
+	mostStreams = 1 << 16
+	// Windows of HTTP/2. Fixed ones spare a connection the pings by which grpc-go would measure it.
+	streamWindow     = 256 << 10
+	connectionWindow = 4 << 20
+	// workers are goroutines that keep their grown stacks from call to call. They take calls in turn, so each
+	// one holds a stack of 16 KiB, and the collector shrinks those that wait for long. Other calls get new goroutines.
+	workers = 512
+)
+
+// What grpc-go and its gateway log is what callers did wrong, and they are told. It would go to stderr past the node's
+// log, and without a limit.
+func init() { grpclog.SetLoggerV2(grpclog.NewLoggerV2(io.Discard, io.Discard, io.Discard)) }
+
+// Server is the front end of one client service.
+type Server struct {
+	*edge.Parts
+	// ProgressEvery is how often a watcher with progress_notify is told the revision while nothing concerns it. Set it
+	// before Serve.
+	ProgressEvery time.Duration
+
+	store    *flat.Store
+	memberID uint64
+	grpc     *grpc.Server
+	// grpcOverHTTP has the same services for calls that come through http. grpc-go cannot stop these gracefully.
+	grpcOverHTTP *grpc.Server
+	health       *health.Server
+	http         *http.Server
+	gateway      *grpc.ClientConn // to grpc, within this process
+	routes       map[string]*metrics.Route
+
+	grpcConns, httpConns *edge.Queue
+	life                 context.Context // ends when Shutdown begins
+	stop                 context.CancelCauseFunc
+
+	mu  sync.Mutex
+	led context.Context // ends when nobody has led for a while
+}
+
+// New makes a server.
+func New(p *edge.Parts) (*Server, error) {
+	s := &Server{
+		Parts:         p,
+		ProgressEvery: store.ProgressEvery,
+		store:         p.Store,
+		memberID:      memberID(p.Settings.ID),
+		health:        health.NewServer(),
+		routes:        map[string]*metrics.Route{},
+		grpcConns:     edge.NewQueue(),
+		httpConns:     edge.NewQueue(),
+	}
+	s.life, s.stop = context.WithCancelCause(context.Background())
+	s.led = s.life
+	handler, err := s.newHTTPHandler()
+	if err != nil {
+		return nil, err
+	}
+	s.http = s.newHTTPServer(handler)
+	options := []grpc.ServerOption{
+		grpc.UnaryInterceptor(s.interceptUnary),
+		grpc.StreamInterceptor(s.interceptStream),
+		grpc.ForceServerCodecV2(newCodec(s.Settings.MaxOperations)),
+		grpc.MaxRecvMsgSize(receivedBytes),
+		grpc.MaxSendMsgSize(math.MaxInt32),
+		grpc.MaxConcurrentStreams(mostStreams),
+		grpc.KeepaliveEnforcementPolicy(keepalive.EnforcementPolicy{MinTime: leastPingGap, PermitWithoutStream: true}),
+		grpc.StaticStreamWindowSize(streamWindow),
+		grpc.StaticConnWindowSize(connectionWindow),
+	}
+	s.grpcOverHTTP = grpc.NewServer(options...)
+	s.grpc = grpc.NewServer(append(options, grpc.NumStreamWorkers(workers))...)
+	snapshotting := semaphore.NewWeighted(1)
+	s.register(s.grpc, snapshotting)
+	s.register(s.grpcOverHTTP, snapshotting)
+	for service, info := range s.grpc.GetServiceInfo() {
+		for _, method := range info.Methods {
+			path := "/" + service + "/" + method.Name
+			s.routes[path] = s.Requests.Route("GRPC", path)
+		}
+	}
+	return s, nil
+}
+
+func (s *Server) register(server *grpc.Server, snapshotting *semaphore.Weighted) {
+	pb.RegisterKVServer(server, &kvService{Server: s})
+	pb.RegisterWatchServer(server, &watchService{Server: s})
+	pb.RegisterLeaseServer(server, &leaseService{Server: s})
+	pb.RegisterClusterServer(server, &clusterService{Server: s})
+	pb.RegisterMaintenanceServer(server, &maintenanceService{Server: s, snapshotting: snapshotting})
+	pb.RegisterAuthServer(server, &authService{Server: s})
+	v3lockpb.RegisterLockServer(server, &lockService{Server: s})
+	v3electionpb.RegisterElectionServer(server, &electionService{Server: s})
+	healthpb.RegisterHealthServer(server, s.health)
+}
+
+// Serve implements edge.Server.
+func (s *Server) Serve(l net.Listener) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	defer context.AfterFunc(s.life, func() { _ = l.Close() })()
+	running.Go(s.followLeader)
+	// Both end only when their queues are closed.
+	running.Go(func() { _ = s.grpc.Serve(s.grpcConns) })
+	running.Go(func() { _ = s.http.Serve(s.httpConns) })
+	s.Accept(l, func(c *edge.Conn) {
+		switch {
+		case !c.OnlyHTTP2:
+			s.httpConns.Put(c)
+		case c.Peer.Secure || !s.Settings.TLS.ForAll():
+			s.grpcConns.Put(newConnection(c.Untimed(), c.Peer))
+		default:
+			_ = c.Close()
+		}
+	}, "h2")
+}
+
+// Shutdown implements edge.Server.
+func (s *Server) Shutdown(ctx context.Context) {
+	s.health.Shutdown()
+	s.stop(rpctypes.ErrGRPCStopped)
+	defer context.AfterFunc(ctx, s.grpc.Stop)()
+	var stopping sync.WaitGroup
+	stopping.Go(func() { edge.ShutdownHTTP(ctx, s.http) })
+	s.grpc.GracefulStop()
+	stopping.Wait()
+	s.grpcOverHTTP.Stop()
+	_ = s.gateway.Close() // it fails only if it is closed
+	_ = s.grpcConns.Close()
+	_ = s.httpConns.Close()
+}
+
+const lookEvery = 100 * time.Millisecond
+
+// followLeader tells the health service whether somebody leads, and ends the streams that require a leader after three
+// election timeouts without one.
+func (s *Server) followLeader() {
+	for s.life.Err() == nil {
+		led, end := context.WithCancelCause(s.life)
+		s.mu.Lock()
+		s.led = led
+		s.mu.Unlock()
+		for last := time.Now(); s.life.Err() == nil && time.Since(last) < 3*s.Settings.Election; {
+			serving := healthpb.HealthCheckResponse_NOT_SERVING
+			if s.Status().Leader != "" {
+				serving, last = healthpb.HealthCheckResponse_SERVING, time.Now()
+			}
+			s.health.SetServingStatus("", serving)
+			select {
+			case <-time.After(tuning.UntilNext(lookEvery)):
+			case <-s.life.Done():
+			}
+		}
+		end(rpctypes.ErrGRPCNoLeader)
+	}
+}

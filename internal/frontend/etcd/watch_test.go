@@ -1,0 +1,240 @@
+package etcd_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+
+	"paxos/internal/frontend/etcd"
+	"paxos/test/support/testutil"
+)
+
+type watchClient struct {
+	pb.Watch_WatchClient
+	t *testing.T
+}
+
+func (m *member) watch(ctx context.Context) watchClient {
+	return watchClient{must(pb.NewWatchClient(m.conn).Watch(ctx)), m.t}
+}
+
+func (w watchClient) create(r *pb.WatchCreateRequest) string {
+	testutil.Must(w.t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: r}}))
+	return w.next()
+}
+
+func (w watchClient) progress() string {
+	testutil.Must(w.t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{}}))
+	return w.next()
+}
+
+// next gives the next response in short.
+func (w watchClient) next() string {
+	r := must(w.Recv())
+	text := fmt.Sprintf("%d@%d", r.WatchId, r.Header.Revision)
+	for _, part := range []struct {
+		has  bool
+		text string
+	}{{r.Created, "created"}, {r.Canceled, "canceled"}, {r.Fragment, "fragment"},
+		{r.CancelReason != "", r.CancelReason}, {r.CompactRevision != 0, fmt.Sprint("compacted ", r.CompactRevision)}} {
+		if part.has {
+			text += " " + part.text
+		}
+	}
+	for _, e := range r.Events {
+		if text += fmt.Sprintf(" %v:%s", e.Type, e.Kv.Key); e.PrevKv != nil {
+			text += "<" + string(e.PrevKv.Value)
+		}
+	}
+	return text
+}
+
+func (w watchClient) expect(got, want string) {
+	w.t.Helper()
+	if got != want {
+		w.t.Fatalf("got %q, want %q", got, want)
+	}
+}
+
+func TestAWatchStreamToTheLetter(t *testing.T) {
+	m, k := newMember(t), []byte("locks/k")
+	w := m.watch(m.ctx)
+	w.expect(w.create(&pb.WatchCreateRequest{Key: k, PrevKv: true}), "0@1 created")
+	w.expect(w.create(&pb.WatchCreateRequest{Key: k, WatchId: 1,
+		Filters: []pb.WatchCreateRequest_FilterType{pb.WatchCreateRequest_NOPUT}}), "1@1 created")
+	w.expect(w.create(&pb.WatchCreateRequest{Key: k, WatchId: 1}),
+		"-1@1 created canceled mvcc: duplicate watch ID provided on the WatchStream")
+	w.expect(w.create(&pb.WatchCreateRequest{Key: k, RangeEnd: []byte("a")}),
+		"-1@1 created canceled mvcc: watcher range is empty")
+	w.expect(w.create(&pb.WatchCreateRequest{Key: k, StartRevision: -1}),
+		"-1@1 created canceled etcdserver: mvcc: required revision has been compacted")
+	m.put("locks/k", "1")
+	w.expect(w.next(), "0@2 PUT:locks/k")
+	m.put("locks/k", "2")
+	w.expect(w.next(), "0@3 PUT:locks/k<1")
+	m.put("other", "")
+	w.expect(w.progress(), "-1@4")
+	testutil.Must(t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CancelRequest{
+		CancelRequest: &pb.WatchCancelRequest{}}}))
+	w.expect(w.next(), "0@4 canceled")
+	must(m.DeleteRange(m.ctx, &pb.DeleteRangeRequest{Key: k}))
+	w.expect(w.next(), "1@5 DELETE:locks/k")
+	must(m.Compact(m.ctx, &pb.CompactionRequest{Revision: 3}))
+	w.expect(w.create(&pb.WatchCreateRequest{Key: k, StartRevision: 2}), "2@5 created")
+	w.expect(w.next(), "2@5 canceled compacted 3")
+	w.expect(w.create(&pb.WatchCreateRequest{Key: k, StartRevision: 3, PrevKv: true, WatchId: 9}), "9@5 created")
+	w.expect(w.next(), "9@5 PUT:locks/k DELETE:locks/k<2") // what was before the first is compacted
+	w.expect(w.create(&pb.WatchCreateRequest{Key: []byte("f"), StartRevision: 7}), "3@5 created")
+	testutil.Must(t, w.Send(&pb.WatchRequest{RequestUnion: &pb.WatchRequest_ProgressRequest{}}))
+	w.expect(w.create(&pb.WatchCreateRequest{}), "4@5 created") // and no progress before it
+	m.put("f", "")
+	m.put("f", "")
+	w.expect(w.next(), "3@7 PUT:f")
+}
+
+func TestAQuietWatcherIsToldTheRevision(t *testing.T) {
+	m := newMember(t, func(s *etcd.Server) { s.ProgressEvery = 20 * time.Millisecond })
+	w := m.watch(m.ctx)
+	w.create(&pb.WatchCreateRequest{Key: []byte("k")})
+	w.create(&pb.WatchCreateRequest{Key: []byte("k"), ProgressNotify: true})
+	m.put("other", "")
+	for got := w.next(); got != "1@2"; got = w.next() {
+		w.expect(got, "1@1")
+	}
+}
+
+func TestARevisionIsCutOnlyForWhoAsks(t *testing.T) {
+	m := newMember(t)
+	m.put("a", strings.Repeat("v", 1<<20))
+	m.put("b", strings.Repeat("v", 1<<20))
+	must(m.DeleteRange(m.ctx, &pb.DeleteRangeRequest{Key: []byte{0}, RangeEnd: []byte{0}}))
+	for fragment, want := range map[bool][]int{false: {2}, true: {1, 1}} {
+		w := m.watch(m.ctx)
+		w.create(&pb.WatchCreateRequest{RangeEnd: []byte{0}, StartRevision: 4, PrevKv: true, Fragment: fragment})
+		for i, events := range want {
+			if r := must(w.Recv()); len(r.Events) != events || r.Fragment != (i+1 < len(want)) {
+				t.Errorf("fragment %v: response %d has %d events", fragment, i, len(r.Events))
+			}
+		}
+	}
+}
+
+// liveBytes is what the test and its server hold.
+func liveBytes() int64 {
+	var stats runtime.MemStats
+	runtime.GC()
+	runtime.GC() // pools
+	runtime.ReadMemStats(&stats)
+	return int64(stats.HeapAlloc)
+}
+
+func TestTenThousandWatchersOnOneStreamCostNoGoroutines(t *testing.T) {
+	const watchers = 10_000
+	m := newMember(t)
+	w := m.watch(m.ctx)
+	w.create(&pb.WatchCreateRequest{Key: []byte("none")})
+	goroutines, before := runtime.NumGoroutine(), liveBytes()
+	for i := range watchers {
+		w.create(&pb.WatchCreateRequest{Key: fmt.Append(nil, "k", i)})
+	}
+	more, each := runtime.NumGoroutine()-goroutines, (liveBytes()-before)/watchers
+	t.Logf("%d goroutines more, %d bytes for each watcher", more, each)
+	if more > 10 || each > 1000 {
+		t.Error("that is too much")
+	}
+	m.put("k4711", "")
+	w.expect(w.next(), "4712@2 PUT:k4711")
+	w.expect(w.progress(), "-1@2")
+}
+
+// neverReading is a connection whose streams take 64 KiB, and no more until they are read.
+func (m *member) neverReading() *grpc.ClientConn {
+	return m.dial(grpc.WithStaticStreamWindowSize(64<<10), grpc.WithStaticConnWindowSize(1<<30))
+}
+
+func TestAWatcherThatNeverReadsHoldsLittleAndDelaysNobody(t *testing.T) {
+	m, value := newMember(t), strings.Repeat("v", 256<<10)
+	deaf, other := watchClient{must(pb.NewWatchClient(m.neverReading()).Watch(m.ctx)), t}, m.watch(m.ctx)
+	deaf.create(&pb.WatchCreateRequest{Key: []byte("k")})
+	other.create(&pb.WatchCreateRequest{Key: []byte("k")})
+	before := liveBytes()
+	for range 300 {
+		revision := m.put("k", value)
+		other.expect(other.next(), fmt.Sprintf("0@%d PUT:k", revision))
+		must(m.Compact(m.ctx, &pb.CompactionRequest{Revision: revision}))
+	}
+	held := (liveBytes() - before) >> 20
+	if t.Logf("%d MiB are held after 75 MiB of events", held); held > 16 {
+		t.Error("that is too much")
+	}
+	for !strings.Contains(deaf.next(), "canceled compacted 301") {
+	}
+}
+
+func TestAClientThatNeverReadsItsAnswersHoldsLittleAndDelaysNobody(t *testing.T) {
+	m := newMember(t)
+	m.put("k", strings.Repeat("v", 1<<20))
+	deaf, before := m.neverReading(), liveBytes()
+	for i := range 600 {
+		ask := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("z")[:i%2]}
+		testutil.Must(t, must(deaf.NewStream(m.ctx, &grpc.StreamDesc{}, pb.KV_Range_FullMethodName)).SendMsg(ask))
+	}
+	for err := error(nil); !errors.Is(err, rpctypes.ErrGRPCRequestTooManyRequests); {
+		testutil.Must(t, err)
+		must(m.Range(m.ctx, everything()))
+		_, err = pb.NewKVClient(deaf).Range(m.ctx, everything())
+	}
+	held := (liveBytes() - before) >> 20
+	if t.Logf("%d MiB are held of 600 MiB of answers", held); held > 200 {
+		t.Error("that is too much")
+	}
+	testutil.Must(t, deaf.Close())
+	testutil.Until(t, "the answers are freed", func() bool { return liveBytes()-before < 16<<20 })
+}
+
+func TestStreamsThatAreNeverReadHoldLittleAndDelayNobody(t *testing.T) {
+	m := newMember(t)
+	m.put("k", strings.Repeat("v", 1<<20))
+	deaf, before := m.neverReading(), liveBytes()
+	history := &pb.WatchCreateRequest{Key: []byte("k"), StartRevision: 2}
+	for range 300 {
+		must(pb.NewKVClient(deaf).RangeStream(m.ctx, everything()))
+		testutil.Must(t, must(pb.NewWatchClient(deaf).Watch(m.ctx)).Send(
+			&pb.WatchRequest{RequestUnion: &pb.WatchRequest_CreateRequest{CreateRequest: history}}))
+	}
+	testutil.Until(t, "the streams hold what they may", func() bool { return liveBytes()-before > 64<<20 })
+	for range 50 {
+		other := m.watch(m.ctx)
+		other.create(history)
+		other.expect(other.next(), "0@2 PUT:k")
+	}
+	held := (liveBytes() - before) >> 20
+	if t.Logf("%d MiB are held of 600 MiB of messages", held); held > 170 {
+		t.Error("that is too much")
+	}
+}
+
+func TestReadAnswersMakeRoomForMore(t *testing.T) {
+	m := newMember(t)
+	m.put("k", strings.Repeat("v", 1<<20))
+	for i := range 200 {
+		must(m.Range(m.ctx, &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("z")[:i%2]}))
+	}
+	// So do those that were given up.
+	deaf := m.neverReading()
+	for range 100 {
+		ctx, cancel := context.WithCancel(m.ctx)
+		stream := must(deaf.NewStream(ctx, &grpc.StreamDesc{}, pb.KV_Range_FullMethodName))
+		testutil.Must(t, stream.SendMsg(everything()), errorOf(stream.Header()))
+		cancel()
+	}
+	must(pb.NewKVClient(deaf).Range(m.ctx, everything()))
+}

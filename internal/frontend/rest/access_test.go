@@ -1,0 +1,317 @@
+package rest
+
+import (
+	"bufio"
+	"cmp"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/client/wire"
+	"paxos/internal/node/transport"
+	"paxos/internal/security/certs"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/support/authority"
+	"paxos/test/support/testutil"
+)
+
+const (
+	accessPage = "../../../docs/reference/access.md"
+	hidden     = "classified" // in keys and values that only the reader and root may learn of
+	password   = "open-sesame"
+)
+
+// guardedCluster has TLS and the users of docs/reference/access.md. Its nodes are asked with an operator's certificate.
+type guardedCluster struct {
+	*testCluster
+	authority *authority.Authority
+}
+
+func newGuardedCluster(t *testing.T, flags ...string) guardedCluster {
+	t.Helper()
+	w, a := newSecureCluster(t, append(flags, "--request-timeout=10s")...)
+	w.raise(t)
+	g := guardedCluster{w, a}
+	for _, name := range []string{"root", "reader", "writer"} {
+		g.must(t, "PUT /auth/users/"+name, `{"password":"`+password+`"}`)
+		g.must(t, "PUT /auth/roles/"+name, "")
+		g.must(t, "PUT /auth/users/"+name+"/roles/"+name, "")
+	}
+	g.must(t, "PUT /auth/roles/reader/permissions", `{"prefix":true,"access":"read"}`)
+	g.must(t, "PUT /auth/roles/writer/permissions", `{"key":"k","prefix":true,"access":"write"}`)
+	g.must(t, "POST /auth/enable", "")
+	return g
+}
+
+// must makes a request at the client service, and demands 200.
+func (g guardedCluster) must(t *testing.T, line, body string, headers ...string) []byte {
+	t.Helper()
+	method, path, _ := strings.Cut(line, " ")
+	r, b := g.client.call(t, method, path, []byte(body), headers...)
+	if r.StatusCode != http.StatusOK {
+		t.Fatalf("%s: %d %s", line, r.StatusCode, b)
+	}
+	return b
+}
+
+// readAccessTable gives the callers, and by route what each of them gets.
+func readAccessTable(t *testing.T) (callers []string, rows map[string][]string) {
+	page, err := os.ReadFile(accessPage)
+	testutil.Must(t, err)
+	rows = map[string][]string{}
+	route := regexp.MustCompile("`([A-Z]+ /[^`]*)`")
+	for line := range strings.Lines(string(page)) {
+		cells := strings.Split(strings.Trim(line, "| \n"), " | ")
+		if cells[0] == "routes" {
+			callers = cells[1:]
+		}
+		for _, found := range route.FindAllStringSubmatch(cells[0], -1) {
+			rows[found[1]] = cells[1:]
+		}
+	}
+	return callers, rows
+}
+
+// proofOf gives the TLS and the header Authorization with which a caller asks a node for a path.
+func (g guardedCluster) proofOf(t *testing.T, caller string, n *testNode, path string) (*tls.Config, string) {
+	a := g.authority
+	switch caller {
+	case "nobody":
+		return a.Client(), ""
+	case "wrong":
+		return a.Client(), client.Basic("guest", "wrong")
+	case "expired":
+		return a.Client(a.Issue(t, x509.Certificate{URIs: []*url.URL{certs.OperatorURI(authority.Cluster, "ann")},
+			NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(-time.Minute)})), ""
+	case "foreign":
+		node := certs.Node{Role: paxos.ProposerRole, ID: "proposer1"}
+		return a.Client(a.Issue(t, x509.Certificate{URIs: []*url.URL{node.URI("other")}})), ""
+	case "operator":
+		return a.Client(a.Operator(t, "ann")), ""
+	case "node":
+		role := paxos.AcceptorRole
+		for _, kind := range taken[roleOf(n.id)] {
+			if path == "/"+kind.String() && transport.Sends(role, kind) {
+				role = paxos.ClientRole
+			}
+		}
+		return a.Client(a.Node(t, certs.Node{Role: role, ID: paxos.NodeID(role) + "2"})), ""
+	}
+	return a.Client(), client.Basic(caller, password)
+}
+
+// routesOf gives the routes of a node as they are registered, its page, and its streams.
+func routesOf(n *testNode) []routeKey {
+	routes := []routeKey{{"GET", "/"}, {"STREAM", "/:message"}}
+	for _, route := range n.routes {
+		routes = append(routes, route.routeKey)
+	}
+	if s := n.server.streams; s != nil {
+		routes = append(routes, routeKey{"STREAM", s.Path})
+	}
+	return slices.DeleteFunc(routes, func(r routeKey) bool { // a profile takes a second: one is enough
+		return r.path == "/debug/pprof/profile" && (r.method == http.MethodHead || n.id != "acceptor1")
+	})
+}
+
+// accessRequest makes a request for a route. Outcome is the path of the outcome of a command of root.
+func accessRequest(t *testing.T, n *testNode, route routeKey, outcome string) *http.Request {
+	e, _ := exampleOf(n, route.method, route.path)
+	path := cmp.Or(map[string]string{
+		"/kv/*key":                "/kv/k",
+		"/outcome":                "/outcome?key=roots",
+		"/outcome/:key":           "/outcome/roots",
+		"/outcome/:key/:sequence": outcome,
+		"/view-logs":              "/view-logs?limit=10000",
+		"/:message":               streamPath(n.id),
+		"/debug/pprof/:profile":   "/debug/pprof/threadcreate",
+		"/debug/pprof/profile":    "/debug/pprof/profile?seconds=1",
+		"/debug/pprof/trace":      "/debug/pprof/trace?seconds=0.001",
+	}[route.path], strings.ReplaceAll(e.path, "#", rand.Text()), route.path)
+	r, err := http.NewRequest(route.method, n.url+path, strings.NewReader(e.body))
+	testutil.Must(t, err)
+	if route.path == "/" {
+		r.Header.Set("Accept", "text/html")
+	}
+	if route.method == "STREAM" {
+		if r.Method = http.MethodPost; route.path == "/kv" {
+			r.Method = http.MethodGet
+		}
+		protocols := map[string]string{"/kv": wire.ReadsProtocol, "/send": wire.Protocol,
+			"/:message": transport.Protocol}
+		r.Header.Set("Connection", "Upgrade")
+		r.Header.Set("Upgrade", protocols[route.path])
+		r.Header.Set(transport.HeaderFrom, "proposer1")
+		r.Header.Set(transport.HeaderTo, string(n.id))
+		r.Header.Set(transport.HeaderConfig, members.Stamp().String())
+	}
+	return r
+}
+
+// cellOf makes a request, and gives its cell of the table and the answer.
+func cellOf(t *testing.T, c *tls.Config, r *http.Request) (cell, answer string) {
+	conn, err := tls.Dial("tcp", r.URL.Host, c)
+	testutil.Must(t, err) // with TLS 1.3, a client hears only later that its certificate was refused
+	defer func() { _ = conn.Close() }()
+	testutil.Must(t, conn.SetDeadline(time.Now().Add(patience)))
+	_ = r.Write(conn) // the answer says why
+	response, err := http.ReadResponse(bufio.NewReader(conn), r)
+	if err != nil && strings.Contains(err.Error(), "tls: expired certificate") {
+		return "TLS", ""
+	}
+	testutil.Must(t, err)
+	var body []byte
+	if !strings.HasPrefix(response.Header.Get("Content-Type"), "text/event-stream") {
+		body, err = io.ReadAll(response.Body)
+		testutil.Must(t, err)
+	}
+	switch status := response.StatusCode; {
+	case status == http.StatusTooManyRequests:
+		cell = "401"
+	case status == http.StatusUnauthorized, status == http.StatusForbidden, status >= http.StatusInternalServerError:
+		cell = strconv.Itoa(status)
+	default:
+		cell = "yes"
+	}
+	return cell, fmt.Sprintf("%s %s %v", response.Status, body, response.Header)
+}
+
+// TestWhoGetsWhat holds docs/reference/access.md against the nodes.
+func TestWhoGetsWhat(t *testing.T) { bothWaysAlone(t, testWhoGetsWhat) }
+
+func testWhoGetsWhat(t *testing.T) {
+	g := newGuardedCluster(t, "--pprof")
+	g.must(t, "POST /send", `{"value":"`+hidden+`"}`)
+	g.must(t, "PUT /kv/k-"+hidden, hidden, "Idempotency-Key", "roots")
+	callers, rows := readAccessTable(t)
+	unused, cells := maps.Clone(rows), 0
+	for _, n := range g.all() {
+		for _, route := range routesOf(n) {
+			name := strings.Replace(route.method, "HEAD", "GET", 1) + " " + route.path
+			if delete(unused, name); len(rows[name]) != len(callers) {
+				t.Errorf("%s has no row for %s", accessPage, name)
+				continue
+			}
+			for i, caller := range callers {
+				got, answer := g.try(t, n, route, caller)
+				if cells++; got != rows[name][i] {
+					t.Errorf("%v at %s for %s: want %s, got %.200s", route, n.id, caller, rows[name][i], answer)
+				}
+				if strings.Contains(answer, hidden) &&
+					!slices.Contains([]string{"reader", "root", "operator"}, caller) {
+					t.Errorf("%v at %s tells %s what they may not read: %.200s", route, n.id, caller, answer)
+				}
+			}
+		}
+	}
+	if len(unused) > 0 {
+		t.Errorf("%s has rows for routes that no node has: %v", accessPage, unused)
+	}
+	t.Logf("%d routes and streams, %d callers, %d requests", len(rows), len(callers), cells)
+}
+
+// try asks a node for a route as a caller, and restores what that has changed.
+func (g guardedCluster) try(t *testing.T, n *testNode, route routeKey, caller string) (cell, answer string) {
+	var put client.Written
+	if route.path == "/kv/*key" || route.path == "/outcome/:key/:sequence" {
+		testutil.Must(t, json.Unmarshal(g.must(t, "PUT /kv/k", hidden), &put))
+	}
+	r := accessRequest(t, n, route, put.Outcome)
+	config, authorization := g.proofOf(t, caller, n, route.path)
+	if authorization != "" {
+		r.Header.Set("Authorization", authorization)
+	}
+	if strings.HasPrefix(route.path, "/debug/pprof/") {
+		profiling.Lock()
+		defer profiling.Unlock()
+	}
+	cell, answer = cellOf(t, config, r)
+	if route.path == "/auth/disable" && cell == "yes" {
+		g.must(t, "POST /auth/enable", "")
+		g.must(t, "GET /auth", "")
+	}
+	return cell, answer
+}
+
+func TestWritesOfNobodyStayOutOfTheLog(t *testing.T) {
+	bothWaysAlone(t, testWritesOfNobodyStayOutOfTheLog)
+}
+
+func testWritesOfNobodyStayOutOfTheLog(t *testing.T) {
+	g := newGuardedCluster(t)
+	nobody := g.client.as(g.authority.Client())
+	for i := range 3 {
+		r, b := nobody.call(t, http.MethodPut, "/kv/k", nil)
+		wantProblem(t, "a put", r, b, http.StatusUnauthorized)
+		if i > 0 && strings.Contains(string(b), `"outcome"`) { // the first one shows that users are needed
+			t.Errorf("put %d became a command: %s", i, b)
+		}
+	}
+}
+
+// The certificate of this cluster's client service is an operator's too.
+func TestNobodyBorrowsTheCertificateOfAClientService(t *testing.T) {
+	bothWaysAlone(t, testNobodyBorrowsTheCertificateOfAClientService)
+}
+
+func testNobodyBorrowsTheCertificateOfAClientService(t *testing.T) {
+	g := newGuardedCluster(t)
+	for _, path := range []string{"/kv/k", "/kv?prefix", "/watch?prefix"} {
+		r, b := g.client.as(g.authority.Client()).call(t, http.MethodGet, path, nil)
+		wantProblem(t, path, r, b, http.StatusUnauthorized)
+	}
+}
+
+func TestALearnerLimitsWrongPasswords(t *testing.T) {
+	bothWaysAlone(t, testALearnerLimitsWrongPasswords)
+}
+
+func testALearnerLimitsWrongPasswords(t *testing.T) {
+	g := newGuardedCluster(t)
+	guesser := g.learner.as(g.authority.Client())
+	testutil.Until(t, "a guess is not checked", func() bool {
+		r, _ := guesser.call(t, http.MethodPost, "/auth/login", nil, "Authorization", client.Basic("root", "wrong"))
+		return r.StatusCode == http.StatusTooManyRequests
+	})
+	testutil.Until(t, "nor one over internal/http/http1", func() bool {
+		r, _ := guesser.call(t, http.MethodGet, "/kv/k", nil, "Authorization", client.Basic("root", "wrong"))
+		return r.StatusCode == http.StatusTooManyRequests && r.Header.Get("Retry-After") != ""
+	})
+	g.must(t, "GET /auth", "", "Authorization", client.Basic("root", password)) // through the client service
+}
+
+func TestAListDropsALoginThatHasEnded(t *testing.T) {
+	bothWaysAlone(t, testAListDropsALoginThatHasEnded)
+}
+
+func testAListDropsALoginThatHasEnded(t *testing.T) {
+	g := newGuardedCluster(t)
+	const list = `{"commands":[{"value":"x"}]}`
+	g.must(t, "POST /kv", list)
+	// as another client service: nothing is forgotten
+	elsewhere := store.New(g.client.server.Node, g.client.server.parts.Learners)
+	root := store.Call{Caller: store.Caller{Identity: kv.Identity{User: kv.Root}}}
+	_, err := elsewhere.Do(t.Context(), root, kv.ChangePassword{Name: kv.Root})
+	testutil.Must(t, err)
+	for _, want := range []string{"unauthenticated", `"sent"`} {
+		if got := g.must(t, "POST /kv", list); !strings.Contains(string(got), want) {
+			t.Errorf("want %s, got %s", want, got)
+		}
+	}
+}

@@ -1,0 +1,111 @@
+package rest
+
+import (
+	"bytes"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/http1"
+	"paxos/internal/http/httpio"
+	"paxos/internal/security/auditlog"
+	"paxos/internal/security/certs"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// audit returns middleware that records a request in the audit log when its answer begins, so that a watch is in the
+// log while it is open. It omits commands, which internal/store records, and streams of messages or commands. Of a
+// stream of reads it records the opening.
+func (s *Server) audit(of class) gin.HandlerFunc {
+	return func(c *gin.Context) {
+		if s.Audit == nil || of != peers && s.isRelayed(httpio.Peer(c.Request.Context())) {
+			return
+		}
+		route := strings.TrimSuffix(c.FullPath(), "/*key")
+		httpio.BeforeAnswer(c, func() {
+			reads := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead || route == "/query"
+			opened := c.Writer.Status() == http.StatusSwitchingProtocols
+			if !reads && (opened || of == user && httpio.IsIdentified(c)) {
+				return
+			}
+			e := httpio.CallerOf(c).AuditEntry(c.Request.Method + " " + route)
+			if span, named := s.spanOf(c, route); named {
+				e.Keys = []auditlog.Key{auditlog.KeyOf(span)}
+			}
+			s.record(e, c.Writer.Status(), c.Writer.Header().Get(client.HeaderRevision))
+		})
+	}
+}
+
+// auditFastGet does the same for GET /kv/KEY over internal/http/http1.
+func (s *Server) auditFastGet(get http1.Handler) http1.Handler {
+	if s.Audit == nil {
+		return get
+	}
+	return func(r *http1.Request, a *http1.Answer) bool {
+		by, known := s.FastCaller(r)
+		if !known || !get(r, a) {
+			return false
+		}
+		if peer, _ := r.Peer.(certs.Names); !s.isRelayed(peer) {
+			e := by.AuditEntry("GET /kv")
+			key, _ := s.FastKey(r)
+			e.Keys = []auditlog.Key{auditlog.KeyOf(kv.Span{Key: key})}
+			_, revision, _ := bytes.Cut(a.Head, []byte(client.HeaderRevision+": "))
+			revision, _, _ = bytes.Cut(revision, []byte("\r"))
+			s.record(e, a.Status, string(revision))
+		}
+		return true
+	}
+}
+
+// isRelayed reports whether a client service asks this learner for a user. The client service records that.
+func (s *Server) isRelayed(peer certs.Names) bool {
+	return s.reads != nil && peer.HasRole(paxos.ClientRole)
+}
+
+func (s *Server) record(e auditlog.Entry, status int, revision string) {
+	switch {
+	case status < http.StatusBadRequest:
+		e.Verdict = auditlog.OK
+	case status == http.StatusUnauthorized, status == http.StatusTooManyRequests:
+		e.Verdict = auditlog.Unauthenticated
+	case status == http.StatusForbidden:
+		e.Verdict = auditlog.Denied
+	case status == http.StatusGatewayTimeout:
+		e.Verdict = auditlog.Unknown
+	default:
+		e.Verdict = auditlog.Failed
+	}
+	n, _ := strconv.ParseUint(revision, 10, 64) // 0 where the answer is of no state
+	e.Status, e.Revision = status, paxos.Number(n)
+	s.Audit.Record(e)
+}
+
+// spanOf returns the keys that a request names in its path or query.
+func (s *Server) spanOf(c *gin.Context, route string) (span kv.Span, named bool) {
+	switch route {
+	case "/kv":
+		span, err := s.PathSpan(c)
+		return span, err == nil
+	case "/watch":
+		w, err := s.ParseWatch(c)
+		return w.Span, err == nil
+	case "/read", "/get-values", "/send":
+		if key, given := c.GetQuery("key"); given {
+			return kv.Span{Key: key}, s.CheckKey(key) == nil
+		}
+		return kv.ValueSpan(), true
+	case "/lock/:name":
+		name, err := httpio.QueueName(c)
+		return kv.Locks.Span(name), err == nil
+	case "/election/:name":
+		name, err := httpio.QueueName(c)
+		return kv.Elections.Span(name), err == nil
+	}
+	return kv.Span{}, false
+}

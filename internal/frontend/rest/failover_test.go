@@ -1,0 +1,114 @@
+package rest
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+	"net/http"
+	"reflect"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"paxos/client"
+	"paxos/test/support/testutil"
+)
+
+// newTwoLearners returns a cluster with two learners, and the learner that its client service prefers.
+func newTwoLearners(t *testing.T, flags ...string) (w *testCluster, first *testNode) {
+	flags = append(flags, "--learners", "learner2")
+	w = newTestCluster(t, flags...)
+	second := w.startLearner(t, "learner2", flags...)
+	w.put(t, "a", "1")
+	if crc32.ChecksumIEEE([]byte(w.client.id))%2 == 1 {
+		return w, second
+	}
+	return w, w.learner
+}
+
+// awaitReadsAt returns when the client service reads at the learner.
+func (w *testCluster) awaitReadsAt(t *testing.T, learner *testNode) {
+	t.Helper()
+	testutil.Until(t, "reads go to "+string(learner.id), func() bool {
+		r, _ := w.client.call(t, http.MethodGet, "/kv/a", nil)
+		return r.StatusCode == http.StatusOK && r.Header.Get(client.HeaderLearner) == string(learner.id)
+	})
+}
+
+func TestFrozenLearnerIsAskedOnlyOnce(t *testing.T) { bothWays(t, testFrozenLearnerIsAskedOnlyOnce) }
+
+func testFrozenLearnerIsAskedOnlyOnce(t *testing.T) {
+	w, first := newTwoLearners(t, "--request-timeout=10s")
+	frozen, thaw := context.WithCancel(t.Context())
+	defer thaw()
+	var asked atomic.Int32
+	w.book.set(first.id, inFront(t, first, func(r *http.Request) (int, string) {
+		if r.URL.Path != "/kv/~" && r.Header.Get("Upgrade") == "" { // not a probe
+			asked.Add(1)
+		}
+		<-frozen.Done()
+		return 0, ""
+	}))
+	if status, b := w.client.get(t, "/kv/a?timeout=5s"); status != http.StatusOK {
+		t.Fatalf("the first read: %d %s", status, b)
+	}
+	for _, path := range []string{"/kv/a", "/kv/a?consistency=stale", "/kv/a?prefix", "/lease", "/lock/l?token=1"} {
+		if status, b := w.client.get(t, path); status != http.StatusOK || asked.Load() != 1 {
+			t.Fatalf("%s: %d %s; the frozen learner got %d requests", path, status, b, asked.Load())
+		}
+	}
+	if w.client.watch(t, "key=a"); asked.Load() != 1 {
+		t.Error("the frozen learner got a watch")
+	}
+	thaw()
+	w.awaitReadsAt(t, first)
+}
+
+// The learner's loop stands still. Its HTTP server goes on, so the connections stay open.
+func TestWatchAndLockWaitsLeaveAStuckLearner(t *testing.T) {
+	t.Parallel()
+	w, first := newTwoLearners(t)
+	holder := w.acquired(t, "/lock/l?timeout=10s", `{"ttl":"1h"}`, http.StatusOK)
+	w.awaitReadsAt(t, first)
+	watch := w.client.watch(t, "key=b&timeout=10s")
+	acquired := make(chan rawResponse, 1)
+	go func() {
+		acquired <- ask(t, w.client.address, requestText("POST /lock/l?timeout=60s", `{"ttl":"1h"}`))
+	}()
+	testutil.Until(t, "the watch and the wait are at learners", func() bool {
+		_, b := first.get(t, "/lock/l")
+		return strings.Contains(string(b), `"ahead":1`) && first.server.reader.Watches.Count() > 0
+	})
+	first.hold(t)
+	r, b := w.client.call(t, http.MethodDelete, fmt.Sprintf("/lock/l?token=%d&timeout=10s", holder.Token), nil)
+	decode[client.Placed](t, r.StatusCode, b, http.StatusOK)
+	watch.want(fmt.Sprintf("%d:put b=2;", w.put(t, "b?timeout=10s", "2").Revision))
+	if got := <-acquired; got.status != http.StatusOK {
+		t.Errorf("the lock: %d %s", got.status, got.body)
+	}
+}
+
+func TestGinReadsAKeyOverTheStream(t *testing.T) {
+	t.Parallel()
+	w := newTestCluster(t, "--fast-path=false", "--request-timeout=10s")
+	w.put(t, "a", "1")
+	w.openReads(t)
+	for _, path := range []string{"/kv/a", "/kv/none", "/kv?start=a"} {
+		before := w.learner.streamed(t)
+		streamed, got := w.client.call(t, http.MethodGet, path, nil)
+		if w.learner.streamed(t) == before {
+			t.Errorf("%s did not go over the stream", path)
+		}
+		requested, want := w.client.call(t, http.MethodGet, path, nil, "If-None-Match", `"999"`) // needs a request
+		for _, r := range []*http.Response{streamed, requested} {
+			for _, varies := range []string{"Date", client.HeaderAge, client.HeaderApplied, client.HeaderToken} {
+				r.Header.Del(varies)
+			}
+		}
+		if streamed.StatusCode != requested.StatusCode || string(got) != string(want) ||
+			!reflect.DeepEqual(streamed.Header, requested.Header) {
+			t.Errorf("%s over the stream: %v %s; by a request: %v %s",
+				path, streamed.Header, got, requested.Header, want)
+		}
+	}
+}

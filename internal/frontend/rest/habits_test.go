@@ -1,0 +1,378 @@
+package rest
+
+import (
+	"bufio"
+	"bytes"
+	"fmt"
+	"io"
+	"maps"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"paxos/internal/http/httpio"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// example is a request that a route answers alike each time; # is another number
+// each time.
+type example struct {
+	path, body string
+	status     int
+	ignores    bool // it reads no body
+	selects    bool // conditions are about a key, which this route writes or reads
+}
+
+// examples has one of every route, by "METHOD /path" as the router has it. What
+// answers GET answers HEAD.
+var examples = map[string]example{
+	"GET /health":                    {path: "/health", status: 200},
+	"GET /livez":                     {path: "/livez", status: 200},
+	"GET /readyz":                    {path: "/readyz", status: 200},
+	"GET /view-logs":                 {path: "/view-logs?limit=1", status: 200},
+	"GET /metrics":                   {path: "/metrics", status: 200},
+	"GET /openapi.yaml":              {path: "/openapi.yaml", status: 200},
+	"GET /gossip/nodes":              {path: "/gossip/nodes", status: 200},
+	"POST /gossip":                   {path: "/gossip", body: `{"join":[]}`, status: 400},
+	"GET /leader":                    {path: "/leader", status: 200},
+	"GET /highest":                   {path: "/highest", status: 200},
+	"GET /slots":                     {path: "/slots?limit=1", status: 200},
+	"GET /ui":                        {path: "/ui", status: 302},
+	"GET /ui/":                       {path: "/ui/", status: 200},
+	"GET /ui/static/*file":           {path: "/ui/static/main.js", status: 200},
+	"GET /ui/api/feed":               {path: "/ui/api/feed", status: 200},
+	"GET /ui/api/log":                {path: "/ui/api/log?limit=1", status: 200},
+	"GET /ui/api/slots/:slot":        {path: "/ui/api/slots/1", status: 200},
+	"GET /ui/api/nodes/:id":          {path: "/ui/api/nodes/none", status: 404},
+	"GET /ui/api/scenes":             {path: "/ui/api/scenes", status: 200},
+	"POST /ui/api/scenes/:name":      {path: "/ui/api/scenes/none", status: 404, ignores: true},
+	"POST /ui/api/next":              {path: "/ui/api/next", status: 204, ignores: true},
+	"POST /ui/api/faults":            {path: "/ui/api/faults", status: 403, ignores: true}, // the cluster is not local
+	"DELETE /ui/api/faults":          {path: "/ui/api/faults", status: 403, ignores: true},
+	"GET /kv":                        {path: "/kv?prefix", status: 200},
+	"GET /kv/*key":                   {path: "/kv/k", status: 200, selects: true},
+	"GET /read":                      {path: "/read?limit=1", status: 200},
+	"GET /lease":                     {path: "/lease", status: 200},
+	"GET /lease/:id":                 {path: "/lease/00000000000000ab", status: 404},
+	"GET /lock/:name":                {path: "/lock/free", status: 200},
+	"GET /election/:name":            {path: "/election/free", status: 200},
+	"GET /watch":                     {path: "/watch?prefix", status: 200},
+	"GET /get-values":                {path: "/get-values?limit=1", status: 200},
+	"GET /chosen":                    {path: "/chosen?limit=1", status: 200},
+	"GET /snapshot":                  {path: "/snapshot", status: 200},
+	"PUT /snapshot":                  {path: "/snapshot", body: "x", status: 409, ignores: true}, // a member takes none
+	"GET /outcome":                   {path: "/outcome?key=none", status: 200},
+	"POST /query":                    {path: "/query", body: readOfK, status: 200},
+	"GET /get-responses":             {path: "/get-responses?limit=1", status: 200},
+	"GET /outcome/:key":              {path: "/outcome/none", status: 200},
+	"GET /outcome/:key/:sequence":    {path: "/outcome/00000000000000ab/1", status: 200},
+	"DELETE /outcome/:key":           {path: "/outcome/burnt#", status: 200, ignores: true},
+	"DELETE /outcome/:key/:sequence": {path: "/outcome/00000000000000ab/1", status: 200, ignores: true},
+	"POST /send":                     {path: "/send", body: `{"value":"x"}`, status: 200},
+	"PUT /kv/*key":                   {path: "/kv/k", body: "x", status: 200, selects: true},
+	"DELETE /kv/*key":                {path: "/kv/none", status: 200, ignores: true, selects: true},
+	"POST /kv/*key":                  {path: "/kv/n", body: `{"increment":"1"}`, status: 200, selects: true},
+	"POST /kv":                       {path: "/kv", body: `{"commands":[{"value":"x"}]}`, status: 200},
+	"POST /txn":                      {path: "/txn", body: `{"then":[{"range":{"key":"k"}}]}`, status: 200},
+	"POST /version":                  {path: "/version", status: 409, ignores: true},
+	"GET /members":                   {path: "/members", status: 200},
+	"POST /members":                  {path: "/members", body: `{"acceptors":["a"],"learners":["l"]}`, status: 409},
+	"POST /retire":                   {path: "/retire", status: 409, ignores: true}, // it is the only proposer
+	"POST /witness":                  {path: "/witness", body: `{}`, status: 409},   // it names no cluster
+	"GET /recover":                   {path: "/recover", status: 409},
+	"POST /recover":                  {path: "/recover", body: `{"step":"none"}`, status: 400},
+	"POST /compact":                  {path: "/compact", body: `{"revision":"9000000"}`, status: 400},
+	"POST /lease":                    {path: "/lease", body: `{"ttl":"60s"}`, status: 200},
+	"POST /lease/:id/keepalive":      {path: "/lease/00000000000000ab/keepalive", status: 404, ignores: true},
+	"DELETE /lease/:id":              {path: "/lease/00000000000000ab", status: 404, ignores: true},
+	"GET /auth":                      {path: "/auth", status: 200},
+	"GET /auth/users":                {path: "/auth/users", status: 200},
+	"GET /auth/users/:name":          {path: "/auth/users/none", status: 404},
+	"GET /auth/roles":                {path: "/auth/roles", status: 200},
+	"GET /auth/roles/:name":          {path: "/auth/roles/none", status: 404},
+	// These need a newer version than that of the cluster.
+	"POST /auth/login":                     {path: "/auth/login", status: 200, ignores: true},
+	"POST /auth/enable":                    {path: "/auth/enable", status: 409, ignores: true},
+	"POST /auth/disable":                   {path: "/auth/disable", status: 409, ignores: true},
+	"PUT /auth/users/:name":                {path: "/auth/users/u", body: `{"no_password":true}`, status: 409},
+	"DELETE /auth/users/:name":             {path: "/auth/users/u", status: 409, ignores: true},
+	"PUT /auth/users/:name/password":       {path: "/auth/users/u/password", body: `{"no_password":true}`, status: 409},
+	"PUT /auth/users/:name/roles/:role":    {path: "/auth/users/u/roles/r", status: 409, ignores: true},
+	"DELETE /auth/users/:name/roles/:role": {path: "/auth/users/u/roles/r", status: 409, ignores: true},
+	"PUT /auth/roles/:name":                {path: "/auth/roles/r", status: 409, ignores: true},
+	"DELETE /auth/roles/:name":             {path: "/auth/roles/r", status: 409, ignores: true},
+	"PUT /auth/roles/:name/permissions": {path: "/auth/roles/r/permissions", body: `{"prefix":true,"access":"read"}`,
+		status: 409},
+	"DELETE /auth/roles/:name/permissions": {path: "/auth/roles/r/permissions?prefix", status: 409, ignores: true},
+	"POST /lock/:name":                     {path: "/lock/l#", body: `{"ttl":"60s"}`, status: 200},
+	"DELETE /lock/:name":                   {path: "/lock/free?token=1", status: 409, ignores: true},
+	"POST /election/:name":                 {path: "/election/e#", body: `{"ttl":"60s"}`, status: 200},
+	"PUT /election/:name":                  {path: "/election/free?token=1", body: "x", status: 409},
+	"DELETE /election/:name":               {path: "/election/free?token=1", status: 409, ignores: true},
+}
+
+// exampleOf gives the example of a route, of a message's from its kind: one that
+// is for another node changes nothing.
+func exampleOf(n *testNode, method, path string) (example, bool) {
+	if method == http.MethodPost {
+		for _, kind := range taken[roleOf(n.id)] {
+			if path == "/"+kind.String() {
+				body := `{"to":"other"}`
+				switch kind {
+				case paxos.KindPropose:
+					body = `{"to":"other","commands":[{"session":"0000000000000001","sequence":"1","body":"AQE="}]}`
+				case paxos.KindConfigured:
+					body = `{"to":"other","configuration":` + forgedConfiguration + `}`
+				case paxos.KindAccept:
+					body = `{"to":"other","proposals":[{"slot":"1"}]}`
+				}
+				return example{path: path, body: body, status: http.StatusMisdirectedRequest}, true
+			}
+		}
+	}
+	if method == http.MethodHead {
+		method = http.MethodGet
+	}
+	e, ok := examples[method+" "+path]
+	return e, ok
+}
+
+// habit is something that clients do, and what RFC 9110 wants then.
+type habit struct {
+	name    string
+	headers func(address string) []string
+	// want is the status of the answer; 0 if the habit says nothing here.
+	want func(method string, e example) int
+}
+
+func headerLines(text ...string) func(string) []string { return func(string) []string { return text } }
+
+func isWrite(method string) bool { return method != http.MethodGet && method != http.MethodHead }
+
+// asEver: the header is ignored.
+func asEver(_ string, e example) int { return e.status }
+
+func ofWrites(status int) func(string, example) int {
+	return func(method string, e example) int {
+		if isWrite(method) {
+			return status
+		}
+		return e.status
+	}
+}
+
+var habits = []habit{
+	{"nothing", headerLines(), asEver},
+	{"a foreign Upgrade (7.8)", headerLines("Connection: Upgrade, HTTP2-Settings", "Upgrade: h2c",
+		"HTTP2-Settings: AAMAAABkAAQAoAAAAAIAAAAA"), asEver},
+	{"an Upgrade to TLS (7.8)", headerLines("Connection: Upgrade", "Upgrade: TLS/1.2"), asEver},
+	{"a Range (14.2)", headerLines("Range: bytes=0-0"), asEver},
+	{"a part of a value (14.5)", headerLines("Content-Range: bytes 5-9/10"), func(method string, e example) int {
+		if method == http.MethodPut {
+			return http.StatusBadRequest
+		}
+		return e.status
+	}},
+	{"an unknown coding (15.5.16)", headerLines("Content-Encoding: br"), func(_ string, e example) int {
+		if e.body != "" {
+			return http.StatusUnsupportedMediaType
+		}
+		return e.status
+	}},
+	{"no coding", headerLines("Content-Encoding: identity"), asEver},
+	{"a character set, which changes no byte", headerLines("Content-Encoding: UTF-8"), asEver},
+	{"an unknown expectation (10.1.1)", headerLines("Expect: tea"),
+		func(string, example) int { return http.StatusExpectationFailed }},
+	{"a tag that is none of ours, not to match (13.1.2)", headerLines(`If-None-Match: "7-gzip", "x"`),
+		func(method string, e example) int {
+			if isWrite(method) && !e.selects {
+				return 0
+			}
+			return e.status
+		}},
+	{"a tag that is none of ours, to match (13.1.1)", headerLines(`If-Match: "7-gzip"`),
+		func(method string, e example) int {
+			switch {
+			case e.selects:
+				return http.StatusPreconditionFailed
+			case isWrite(method):
+				return 0
+			}
+			return e.status
+		}},
+	{"JSON refused (12.4.2)", headerLines("Accept: application/json;q=0, */*"), asEver},
+	{"a page of this very node", func(address string) []string { return []string{"Origin: http://" + address} },
+		asEver},
+	{"a page of another site", headerLines("Origin: http://site.example"), ofWrites(http.StatusForbidden)},
+	{"a page of another site, in a new browser", headerLines("Sec-Fetch-Site: cross-site"),
+		ofWrites(http.StatusForbidden)},
+	{"a page of another port", headerLines("Sec-Fetch-Site: same-site", "Origin: http://127.0.0.1:1"),
+		ofWrites(http.StatusForbidden)},
+	{"a page under a name that points here (7.4)", headerLines("Host: site.example:6001",
+		"Origin: http://site.example:6001"),
+		func(string, example) int { return http.StatusMisdirectedRequest }},
+	{"a name of this machine", headerLines("Host: client1:6000"), asEver},
+}
+
+var counter atomic.Int64
+
+// text is the request as bytes.
+func (e example) text(method, address string, headers []string) string {
+	b := fmt.Sprintf("%s %s HTTP/1.1\r\n", method, strings.Replace(e.path, "#", fmt.Sprint(counter.Add(1)), 1))
+	if !slices.ContainsFunc(headers, func(h string) bool { return strings.HasPrefix(h, "Host:") }) {
+		b += "Host: " + address + "\r\n"
+	}
+	for _, h := range headers {
+		b += h + "\r\n"
+	}
+	if isWrite(method) {
+		b += fmt.Sprintf("Content-Length: %d\r\n", len(e.body))
+		return b + "\r\n" + e.body
+	}
+	return b + "\r\n"
+}
+
+// answerOf sends bytes and reads the head of the answer; of a HEAD, it demands
+// that no more comes.
+func answerOf(t *testing.T, address, method, text string) (*http.Response, []byte) {
+	t.Helper()
+	conn, err := net.Dial("tcp", address)
+	testutil.Must(t, err)
+	defer func() { _ = conn.Close() }()
+	testutil.Must(t, conn.SetDeadline(time.Now().Add(patience)))
+	if _, err = io.WriteString(conn, text); err != nil {
+		t.Errorf("%.100q: it is not read: %v", text, err)
+	}
+	in := bufio.NewReader(conn)
+	r, err := http.ReadResponse(in, &http.Request{Method: method})
+	if err != nil {
+		t.Errorf("%.100q: %v", text, err)
+		return &http.Response{}, nil
+	}
+	if method == http.MethodHead {
+		testutil.Must(t, conn.(*net.TCPConn).CloseWrite())
+		rest, err := io.ReadAll(in)
+		testutil.Must(t, err)
+		return r, rest
+	}
+	if r.Header.Get("Content-Type") == "text/event-stream" {
+		return r, nil // it has no end
+	}
+	b, err := io.ReadAll(r.Body)
+	testutil.Must(t, err)
+	return r, b
+}
+
+// everyRoute calls try for each route of each role, in one order.
+func everyRoute(t *testing.T, w *testCluster, try func(n *testNode, method, path string, e example)) {
+	used := map[string]bool{}
+	for _, n := range w.all() {
+		for _, route := range n.routes {
+			e, ok := exampleOf(n, route.method, route.path)
+			if !ok {
+				t.Errorf("%s %s of a %s has no example", route.method, route.path, roleOf(n.id))
+				continue
+			}
+			used[route.method+" "+route.path] = true
+			try(n, route.method, route.path, e)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(examples)) {
+		if !used[name] {
+			t.Errorf("there is no route %s", name)
+		}
+	}
+}
+
+// TestEveryRouteHasGoodHabits checks what RFC 9110 requires of a server, at each route of each role.
+func TestEveryRouteHasGoodHabits(t *testing.T) { bothWaysAlone(t, testEveryRouteHasGoodHabits) }
+
+func testEveryRouteHasGoodHabits(t *testing.T) {
+	w := newTestCluster(t)
+	w.put(t, "k", "x")
+	everyRoute(t, w, func(n *testNode, method, path string, e example) {
+		for _, h := range habits {
+			want := h.want(method, e)
+			r, b := answerOf(t, n.address, method, e.text(method, n.address, h.headers(n.address)))
+			what := fmt.Sprintf("%s %s at %s with %s", method, path, n.id, h.name)
+			switch {
+			case want == 0 && r.StatusCode >= 500, want != 0 && r.StatusCode != want:
+				t.Errorf("%s: %d, want %d: %s", what, r.StatusCode, want, b)
+			case method == http.MethodHead && len(b) > 0:
+				t.Errorf("%s: a body of %d bytes", what, len(b))
+			}
+		}
+	})
+}
+
+// TestEveryRouteAnswersWhoSendsTooMuch, and looks for an answer only then, as
+// Python does; who waits to be told to continue need not send it.
+func TestEveryRouteAnswersWhoSendsTooMuch(t *testing.T) {
+	bothWaysAlone(t, testEveryRouteAnswersWhoSendsTooMuch)
+}
+
+func testEveryRouteAnswersWhoSendsTooMuch(t *testing.T) {
+	w := newTestCluster(t, "--max-value-bytes", "1000")
+	w.put(t, "k", "x")
+	large := bytes.Repeat([]byte(" "), httpio.MessageBytes+1<<20)
+	everyRoute(t, w, func(n *testNode, method, path string, e example) {
+		if method == http.MethodHead || path == "/watch" || path == "/ui/api/feed" {
+			return // as GET; and an answer without an end has nothing behind it
+		}
+		want := http.StatusRequestEntityTooLarge
+		if e.ignores || !isWrite(method) {
+			want = e.status
+		}
+		what := fmt.Sprintf("%s %s at %s", method, path, n.id)
+		head := fmt.Sprintf("%s %s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n", method,
+			strings.Replace(e.path, "#", "-large", 1), len(large))
+		if r, b := answerOf(t, n.address, method, head+"\r\n"+string(large)); r.StatusCode != want {
+			t.Errorf("%s: %d, want %d: %s", what, r.StatusCode, want, b)
+		}
+		if want != http.StatusRequestEntityTooLarge {
+			return
+		}
+		if r, b := answerOf(t, n.address, method, head+"Expect: 100-continue\r\n\r\n"); r.StatusCode != want {
+			t.Errorf("%s, who waits: %d, want %d: %s", what, r.StatusCode, want, b)
+		}
+	})
+}
+
+// TestEveryRouteTellsWhoWaitsToContinue, if it wants the body (10.1.1).
+func TestEveryRouteTellsWhoWaitsToContinue(t *testing.T) {
+	bothWays(t, testEveryRouteTellsWhoWaitsToContinue)
+}
+
+func testEveryRouteTellsWhoWaitsToContinue(t *testing.T) {
+	w := newTestCluster(t)
+	w.put(t, "k", "x")
+	everyRoute(t, w, func(n *testNode, method, path string, e example) {
+		if e.body == "" || !isWrite(method) {
+			return
+		}
+		conn, err := net.Dial("tcp", n.address)
+		testutil.Must(t, err)
+		defer func() { _ = conn.Close() }()
+		testutil.Must(t, conn.SetDeadline(time.Now().Add(patience)))
+		whole := e.text(method, "x", []string{"Expect: 100-continue"})
+		_, err = io.WriteString(conn, strings.TrimSuffix(whole, e.body))
+		testutil.Must(t, err)
+		in := bufio.NewReader(conn)
+		r, err := http.ReadResponse(in, nil)
+		testutil.Must(t, err)
+		if r.StatusCode == http.StatusContinue {
+			_, err = io.WriteString(conn, e.body)
+			testutil.Must(t, err)
+			r, err = http.ReadResponse(in, nil)
+			testutil.Must(t, err)
+		}
+		if r.StatusCode != e.status {
+			t.Errorf("%s %s at %s: %d, want %d", method, path, n.id, r.StatusCode, e.status)
+		}
+	})
+}

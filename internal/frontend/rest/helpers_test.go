@@ -1,0 +1,346 @@
+package rest
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/sirupsen/logrus"
+	"github.com/spf13/pflag"
+	"go.uber.org/goleak"
+
+	"paxos/acceptor"
+	"paxos/client"
+	"paxos/client/session"
+	"paxos/gossip"
+	"paxos/internal/base/metrics"
+	"paxos/internal/disk/wal"
+	"paxos/internal/disk/wal/memfs"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/node"
+	"paxos/internal/node/config"
+	"paxos/internal/node/transport"
+	"paxos/internal/security/auditlog"
+	"paxos/internal/store"
+	"paxos/internal/store/learners"
+	"paxos/internal/store/logins"
+	"paxos/kv"
+	"paxos/learner"
+	"paxos/paxos"
+	"paxos/proposer"
+	"paxos/test/support/testutil"
+)
+
+const patience = 20 * time.Second
+
+func TestMain(m *testing.M) {
+	setParallelDefault()
+	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) { os.Exit(code) }))
+}
+
+// addressBook is a transport.Resolver of fixed entries.
+type addressBook struct {
+	mu        sync.Mutex
+	addresses map[paxos.NodeID][]string
+	changed   chan struct{}
+}
+
+func newBook() *addressBook {
+	return &addressBook{addresses: map[paxos.NodeID][]string{}, changed: make(chan struct{})}
+}
+
+func (b *addressBook) set(id paxos.NodeID, addresses ...string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.addresses[id] = addresses
+	close(b.changed)
+	b.changed = make(chan struct{})
+}
+
+func (b *addressBook) Addresses(id paxos.NodeID) []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Clone(b.addresses[id])
+}
+
+// RoleOf goes by the name, for nodes that have an address.
+func (b *addressBook) RoleOf(id paxos.NodeID) paxos.RoleName {
+	if len(b.Addresses(id)) == 0 {
+		return ""
+	}
+	return roleOf(id)
+}
+
+func roleOf(id paxos.NodeID) paxos.RoleName {
+	return paxos.RoleName(strings.TrimRight(string(id), "0123456789"))
+}
+
+func (b *addressBook) Changed() <-chan struct{} {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.changed
+}
+
+var members = paxos.Seeds{Acceptors: []paxos.NodeID{"acceptor1"}, Learners: []paxos.NodeID{"learner1"}}
+
+func quiet() *logrus.Entry {
+	log := logrus.New()
+	log.SetOutput(io.Discard)
+	return logrus.NewEntry(log)
+}
+
+// testNode is a node in this process, put together as internal/service does it.
+type testNode struct {
+	id      paxos.NodeID
+	address string
+	url     string
+	web     *http.Client
+	server  *Server
+	routes  []routeInfo
+	loop    *node.Loop
+	hub     *transport.Hub
+	disk    *node.Disk // nil for roles without one
+	stop    func()
+}
+
+// makeRole gives the role and what serves it.
+func (n *testNode) makeRole(t testing.TB, s *config.Settings, p *Parts) paxos.Role {
+	t.Helper()
+	c := s.Seeds()
+	switch s.Role {
+	case paxos.AcceptorRole:
+		disk := memfs.New()
+		testutil.Must(t, disk.Mkdir("/data"))
+		d, found, err := node.OpenDisk(disk, "/data", s.ID, wal.Options{SegmentBytes: 1 << 20})
+		testutil.Must(t, err)
+		n.disk, p.Starts = d, d.Starts
+		p.Acceptor = acceptor.New(acceptor.Config{Node: s.ID, Seeds: c, FreshCluster: paxos.ClusterID{7},
+			FreshStore: 7, PageBytes: 1 << 20}, found.Identity)
+		return p.Acceptor
+	case paxos.ProposerRole:
+		p.Proposer = proposer.New(proposer.Config{Node: s.ID, Seeds: c, Start: 1, Seed: 1, TickMillis: 10,
+			ElectionTicks: 20, HeartbeatTicks: 5,
+			SurveyTicks: 5, ResendTicks: 20, Window: 4, MaxBatch: 100, MaxBatchBytes: 1 << 20, MaxWaiting: 1000,
+			MaxWaitingBytes: 1 << 20})
+		return p.Proposer
+	case paxos.LearnerRole:
+		p.Machine = kv.New()
+		p.Learner = learner.New(learner.Config{Node: s.ID, Seeds: c, PullTicks: 10, FinishTicks: 50,
+			BeatTicks: 20, ReportTicks: 100, PageBytes: 1 << 20, Members: p.Machine.Members,
+			WantsMembers: p.Machine.WantsMembers, Encode: kv.Encode,
+			Chores: func(paxos.LogTime) [][]byte { return nil }}, p.Machine)
+		return p.Learner
+	default:
+		p.Session = session.New(session.Config{Node: s.ID, Seeds: c,
+			Session: paxos.SessionID(s.ID[len(s.ID)-1] - '0'), Seed: 1, Open: kv.Encode(kv.Open{}), SurveyTicks: 10,
+			ResendTicks: 40, RetryTicks: 5, ProbeTicks: 10,
+			AbandonTicks: 1000, MaxPending: 1000, MaxBytes: 1 << 20})
+		return p.Session
+	}
+}
+
+// start makes a node and enters it into the book.
+func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *testNode {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	testutil.Must(t, err)
+	address := l.Addr().String()
+	set := pflag.NewFlagSet("", pflag.ContinueOnError)
+	s := config.Flags(set, roleOf(id))
+	flags = slices.Concat([]string{"--id", string(id), "--listen", address, "--gossip-listen", "127.0.0.1:0",
+		"--acceptors", "acceptor1", "--learners", "learner1", "--tick", "10ms"}, wayFlags(t), flags)
+	if s.HasDisk() {
+		flags = append(flags, "--data", "/data")
+	}
+	testutil.Must(t, set.Parse(flags))
+	testutil.Must(t, s.Check())
+	n := &testNode{id: id, address: address, url: "http://" + address, web: web,
+		hub: transport.NewHub(id, s.Seeds().Stamp(), book, quiet())}
+	measured := metrics.New(string(id), string(s.Role))
+	life, end := context.WithCancel(context.Background())
+	p := Parts{Node: &store.Node{Settings: s, Started: time.Now(), Life: life, ClusterVersion: n.hub.Version},
+		EndLife: end, Hub: n.hub, Log: quiet(), Version: "test", Metrics: measured.Handler(),
+		Measures: httpio.Measures{Requests: measured.Requests("requests", "Requests.", "seconds", "Their time.")},
+		Guard:    httpbase.NewGuard(s), Faults: &httpbase.Faults{Log: quiet()},
+		RaiseVersion: func(context.Context) (client.ClusterVersion, error) {
+			return client.ClusterVersion{Version: 1, Next: 2, Missing: []paxos.NodeID{"acceptor1"}}, nil
+		}}
+	if s.TLS.On() {
+		n.secure(t, s, &p)
+	}
+	if s.AuditLog != "" {
+		out, err := auditlog.Open(s.AuditLog)
+		testutil.Must(t, err)
+		p.Audit = auditlog.New(out, id, func(err error) { t.Error(err) })
+		t.Cleanup(func() { testutil.Must(t, p.Audit.Close()) })
+	}
+	p.Gossip, err = gossip.Start(gossip.Options{Node: id, Role: s.Role, Bind: "127.0.0.1:0", REST: address,
+		Label: "test", Fast: true})
+	testutil.Must(t, err)
+	opts := node.Options{Role: n.makeRole(t, s, &p), Network: n.hub, Tick: s.Tick, Now: time.Now,
+		Admit: store.Admit(s, func() *paxos.Configuration { return n.loop.Configuration() })}
+	if n.disk != nil {
+		opts.Store = n.disk
+	}
+	n.loop = node.New(opts)
+	p.Loop = n.loop
+	switch s.Role {
+	case paxos.LearnerRole:
+		p.Reader = store.NewReader(p.Node, p.Learner, p.Machine)
+		p.Logins = logins.New(p.Node, p.Reader)
+	case paxos.ClientRole:
+		p.Learners = learners.New(p.Node, n.hub, n.hub.Dialer, learners.Meters{})
+		p.Store, p.Logins = store.New(p.Node, p.Learners), logins.New(p.Node, p.Learners)
+	}
+	n.server = New(p)
+	n.routes = n.server.router.routes
+	n.hub.Handle(n.server.Take)
+	n.serve(t, l, p)
+	book.set(id, address)
+	return n
+}
+
+func (n *testNode) serve(t testing.TB, l net.Listener, p Parts) {
+	ctx, cancel := context.WithCancel(context.Background())
+	ended := make(chan error, 2)
+	go func() { ended <- n.server.Serve(l) }()
+	go func() { ended <- n.loop.Run(ctx) }()
+	n.stop = sync.OnceFunc(func() {
+		closing, done := context.WithTimeout(context.Background(), 300*time.Millisecond)
+		defer done()
+		n.server.Shutdown(closing, cancel)
+		if p.Learners != nil {
+			p.Learners.Close()
+		}
+		n.hub.Close()
+		for range 2 {
+			if err := <-ended; err != nil {
+				t.Errorf("%s: %v", n.id, err)
+			}
+		}
+		leaving, left := context.WithTimeout(context.Background(), 3*time.Second)
+		defer left()
+		_ = p.Gossip.Stop(leaving)
+		if n.disk != nil {
+			testutil.Must(t, n.disk.Close())
+		}
+	})
+	t.Cleanup(n.stop)
+}
+
+// testCluster is one node of each role that know each other, initialised, led.
+type testCluster struct {
+	acceptor, proposer, learner, client *testNode
+	book                                *addressBook
+}
+
+func newTestCluster(t testing.TB, flags ...string) *testCluster {
+	t.Helper()
+	b := newBook()
+	w := &testCluster{book: b, acceptor: start(t, b, "acceptor1", flags...),
+		proposer: start(t, b, "proposer1", flags...),
+		learner:  start(t, b, "learner1", flags...), client: start(t, b, "client1", flags...)}
+	status, body := w.acceptor.post(t, "/init?force", "")
+	if status != http.StatusOK {
+		t.Fatalf("/init says %d: %s", status, body)
+	}
+	for _, n := range w.all() {
+		testutil.Must(t, n.loop.Submit(context.Background(), paxos.Envelope{To: n.id, Message: paxos.Directory{
+			Proposers: []paxos.NodeID{"proposer1"}, Clients: []paxos.NodeID{"client1"}, Leader: "proposer1"}}))
+	}
+	testutil.Until(t, "proposer1 leads", func() bool {
+		var l client.Leader
+		_, body := w.proposer.get(t, "/leader")
+		return json.Unmarshal(body, &l) == nil && l.Leading
+	})
+	return w
+}
+
+func (w *testCluster) all() []*testNode {
+	return []*testNode{w.acceptor, w.proposer, w.learner, w.client}
+}
+
+var web = &http.Client{Transport: &http.Transport{DisableKeepAlives: true}, Timeout: patience}
+
+// call makes a request; headers are name, value, name, value.
+func (n *testNode) call(t testing.TB, method, path string, body []byte, headers ...string) (*http.Response, []byte) {
+	t.Helper()
+	r, err := http.NewRequest(method, n.url+path, bytes.NewReader(body))
+	testutil.Must(t, err)
+	for i := 0; i+1 < len(headers); i += 2 {
+		r.Header.Set(headers[i], headers[i+1])
+	}
+	response, err := n.web.Do(r)
+	if err != nil {
+		t.Fatalf("%s %s at %s: %v", method, path, n.id, err)
+	}
+	defer func() { _ = response.Body.Close() }()
+	b, err := io.ReadAll(response.Body)
+	testutil.Must(t, err)
+	return response, b
+}
+
+func (n *testNode) get(t testing.TB, path string) (int, []byte) {
+	t.Helper()
+	r, b := n.call(t, http.MethodGet, path, nil)
+	return r.StatusCode, b
+}
+
+func (n *testNode) post(t testing.TB, path, body string) (int, []byte) {
+	t.Helper()
+	r, b := n.call(t, http.MethodPost, path, []byte(body), "Content-Type", "application/json")
+	return r.StatusCode, b
+}
+
+// wantProblem demands a whole problem+json with this status and these words.
+func wantProblem(t testing.TB, what string, r *http.Response, b []byte, status int, words ...string) {
+	t.Helper()
+	fail := func(why string) { t.Errorf("%s: %s: %d %s", what, why, r.StatusCode, b) }
+	if r.StatusCode != status {
+		fail(fmt.Sprintf("the status is not %d", status))
+		return
+	}
+	if kind := r.Header.Get("Content-Type"); kind != "application/problem+json" {
+		fail("the content type is " + kind)
+	}
+	var p client.Problem
+	if err := paxos.StrictJSON(b, &p); err != nil {
+		fail(err.Error())
+	}
+	if !strings.HasPrefix(p.Type, "urn:paxos:") || p.Title != http.StatusText(status) || p.Status != status ||
+		p.Detail == "" {
+		fail("the problem is not whole")
+	}
+	if strings.Contains(p.Detail, "\n") || strings.Contains(p.Detail, "Go ") ||
+		strings.Contains(p.Detail, "goroutine") {
+		fail("the detail is no sentence for its reader")
+	}
+	for _, w := range words {
+		if !strings.Contains(string(b), w) {
+			fail(fmt.Sprintf("%q is not said", w))
+		}
+	}
+}
+
+// lives demands that a node still answers.
+func (n *testNode) lives(t testing.TB) {
+	t.Helper()
+	began := time.Now()
+	if status, b := n.get(t, "/health"); status != http.StatusOK {
+		t.Errorf("%s: /health says %d %s", n.id, status, b)
+	}
+	if took := time.Since(began); took > 2*time.Second {
+		t.Errorf("%s: /health took %v", n.id, took)
+	}
+}

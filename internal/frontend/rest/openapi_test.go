@@ -1,0 +1,271 @@
+package rest
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/goccy/go-yaml"
+
+	"paxos/client"
+	"paxos/internal/store"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// operation is what the description says of one method of one path.
+type operation struct {
+	roles    []string
+	query    []string // parameters
+	headers  []string
+	problems []string
+	secured  bool // it says what comes without a login
+}
+
+type object = map[string]any
+
+// described reads the description: operations by "METHOD /path".
+func described(t *testing.T) (all object, operations map[string]operation) {
+	t.Helper()
+	testutil.Must(t, yaml.Unmarshal(description, &all))
+	operations = map[string]operation{}
+	for path, methods := range all["paths"].(object) {
+		var shared []any
+		for method, what := range methods.(object) {
+			if method == "parameters" {
+				shared = what.([]any)
+			}
+		}
+		for method, what := range methods.(object) {
+			if method == "parameters" {
+				continue
+			}
+			said := what.(object)
+			o := operation{roles: texts(said["x-roles"]), problems: texts(said["x-problems"])}
+			_, demands := said["security"]
+			_, refuses := said["responses"].(object)["401"]
+			if o.secured = demands && refuses; demands != refuses {
+				t.Errorf("%s %s: a login, or 401, is missing", method, path)
+			}
+			own, _ := said["parameters"].([]any)
+			for _, p := range slices.Concat(shared, own) {
+				p := resolve(t, all, p)
+				switch name := p["name"].(string); p["in"] {
+				case "query":
+					o.query = append(o.query, name)
+				case "header":
+					o.headers = append(o.headers, name)
+				case "path":
+					if !strings.Contains(path, "{"+name+"}") {
+						t.Errorf("%s has no %s", path, name)
+					}
+				}
+			}
+			slices.Sort(o.query)
+			operations[strings.ToUpper(method)+" "+path] = o
+		}
+	}
+	return all, operations
+}
+
+func texts(list any) (out []string) {
+	items, _ := list.([]any)
+	for _, i := range items {
+		out = append(out, fmt.Sprint(i))
+	}
+	return out
+}
+
+// resolve follows a reference.
+func resolve(t *testing.T, all object, at any) object {
+	t.Helper()
+	n, ok := at.(object)
+	if !ok {
+		t.Fatalf("%v is no object", at)
+	}
+	ref, refers := n["$ref"].(string)
+	if !refers {
+		return n
+	}
+	var found any = all
+	for part := range strings.SplitSeq(strings.TrimPrefix(ref, "#/"), "/") {
+		if found, ok = found.(object)[part]; !ok {
+			t.Fatalf("%s refers to nothing", ref)
+		}
+	}
+	return resolve(t, all, found)
+}
+
+var routeParameter = regexp.MustCompile(`[:*]([a-z]+)`)
+
+// emptyHost is a machine that only has routes.
+type emptyHost struct{ Host }
+
+func (emptyHost) Metrics() http.Handler { return http.NotFoundHandler() }
+
+// routesOfMachines returns the routes that only machines have, and checks that they are described.
+func routesOfMachines(t *testing.T, operations map[string]operation) map[string][]string {
+	answered, r := map[string][]string{}, newRouter(nil)
+	(&Server{parts: Parts{Host: emptyHost{}}}).machineRoutes(groups{open: r.group(open)})
+	for _, route := range r.engine.Routes() {
+		name := http.MethodGet + " " + route.Path
+		if answered[name] = []string{"machine"}; !slices.Equal(operations[name].roles, answered[name]) {
+			t.Errorf("%s of a machine is not described", name)
+		}
+	}
+	return answered
+}
+
+// TestTheDescriptionIsTheRoutes: whatever a node answers is described, for its
+// role, with its parameters; and whatever is described is answered.
+func TestTheDescriptionIsTheRoutes(t *testing.T) { bothWays(t, testTheDescriptionIsTheRoutes) }
+
+func testTheDescriptionIsTheRoutes(t *testing.T) {
+	all, operations := described(t)
+	if all["openapi"] != "3.1.0" {
+		t.Errorf("it is of version %v", all["openapi"])
+	}
+	book := newBook()
+	answered := routesOfMachines(t, operations)
+	for _, id := range []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"} {
+		n := start(t, book, id)
+		for _, route := range n.routes {
+			name := route.method + " " + routeParameter.ReplaceAllString(route.path, "{$1}")
+			o, ok := operations[name]
+			if get := strings.Replace(name, http.MethodHead, http.MethodGet, 1); !ok && get != name {
+				o, ok = operations[get] // what is said of GET holds for HEAD
+			}
+			if !ok || !slices.Contains(o.roles, string(roleOf(id))) {
+				t.Errorf("%s of a %s is not described", name, roleOf(id))
+			}
+			answered[name] = append(answered[name], string(roleOf(id)))
+			of := route.class
+			if needs := of == user || of == admin || of == login || of == rootOperators; ok && needs != o.secured {
+				t.Errorf("%s of a %s: a login counts is %v, the description says %v",
+					name, roleOf(id), needs, o.secured)
+			}
+			takes := slices.Clone(route.parameters)
+			slices.Sort(takes)
+			if !slices.Equal(takes, o.query) {
+				t.Errorf("%s takes %q, the description says %q", name, takes, o.query)
+			}
+		}
+		r, b := n.call(t, http.MethodGet, "/openapi.yaml", nil)
+		if r.StatusCode != http.StatusOK || string(b) != string(description) ||
+			r.Header.Get("Content-Type") != "application/yaml" {
+			t.Errorf("%s answers %d, %d bytes of %s", id, r.StatusCode, len(b), r.Header.Get("Content-Type"))
+		}
+	}
+	for name, o := range operations {
+		for _, role := range o.roles {
+			if !slices.Contains(answered[name], role) {
+				t.Errorf("%s of a %s is described, and not answered", name, role)
+			}
+		}
+	}
+}
+
+// TestTheDescriptionRefersToWhatIsThere, and everything in it is referred to.
+func TestTheDescriptionRefersToWhatIsThere(t *testing.T) {
+	all, _ := described(t)
+	used := map[string]bool{}
+	var walk func(any)
+	walk = func(at any) {
+		switch at := at.(type) {
+		case object:
+			if ref, ok := at["$ref"].(string); ok {
+				used[ref] = true
+				resolve(t, all, at)
+			}
+			schemes, _ := at["security"].([]any)
+			for _, one := range schemes {
+				for name := range one.(object) {
+					used["#/components/securitySchemes/"+name] = true
+				}
+			}
+			for _, v := range at {
+				walk(v)
+			}
+		case []any:
+			for _, v := range at {
+				walk(v)
+			}
+		}
+	}
+	walk(all)
+	spare := []string{"PaxosChosen", "PaxosVoted", "Event", "Health", "PaxosSeeds"}
+	for kind, list := range all["components"].(object) {
+		for name := range list.(object) {
+			if !used["#/components/"+kind+"/"+name] && !slices.Contains(spare, name) {
+				t.Errorf("nothing refers to %s/%s", kind, name)
+			}
+		}
+	}
+}
+
+// raised finds the codes of errors: of the store, of its state machine, and those that are only HTTP's.
+var raised = map[string]*regexp.Regexp{
+	"../../store/errors.go":     regexp.MustCompile(`Code = "([a-z_-]+)"`),
+	"../../store/failures.go":   regexp.MustCompile(`failed\("([a-z_-]+)"`),
+	"../../../kv/operations.go": regexp.MustCompile(`Fail[A-Za-z]+ += "([a-z_-]+)"`),
+	"*.go":                      regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
+	"*/*.go":                    regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
+}
+
+// TestTheDescriptionNamesTheProblems: those that the code gives, and no others.
+func TestTheDescriptionNamesTheProblems(t *testing.T) {
+	_, operations := described(t)
+	named, given := map[string]bool{}, map[string]bool{}
+	for _, o := range operations {
+		for _, p := range o.problems {
+			named[p] = true
+		}
+	}
+	for pattern, code := range raised {
+		files, err := filepath.Glob(pattern)
+		testutil.Must(t, err)
+		for _, name := range files {
+			text, err := os.ReadFile(name)
+			testutil.Must(t, err)
+			for _, m := range code.FindAllStringSubmatch(string(text), -1) {
+				given[m[1]] = true
+			}
+		}
+	}
+	delete(given, string(store.Behind)) // it is given as not-applied-yet
+	// Of every endpoint, or of none in particular.
+	for _, p := range []string{"not-found", "wrong-method", "internal", "foreign-host", "foreign-origin",
+		"unknown-encoding", "needs-tls", "needs-certificate"} {
+		delete(given, p)
+	}
+	for p := range given {
+		if !named[p] {
+			t.Errorf("no endpoint is said to give %s", p)
+		}
+	}
+	for p := range named {
+		if !given[p] {
+			t.Errorf("%s is described, and never given", p)
+		}
+	}
+}
+
+// TestTheDescriptionNamesTheHeaders of requests that the store reads.
+func TestTheDescriptionNamesTheHeaders(t *testing.T) {
+	_, operations := described(t)
+	for name, headers := range map[string][]string{
+		"GET /kv/{key}": {"Accept", "If-Match", "If-None-Match", client.HeaderToken},
+		"PUT /kv/{key}": {"Idempotency-Key", "If-Match", "If-None-Match", client.HeaderFence},
+		"GET /watch":    {"Last-Event-ID", client.HeaderToken}, "POST /txn": {"Idempotency-Key", client.HeaderFence},
+		"POST /lock/{name}": {"Idempotency-Key"},
+	} {
+		if got := operations[name].headers; !slices.Equal(got, headers) {
+			t.Errorf("%s is said to read %q, not %q", name, got, headers)
+		}
+	}
+}

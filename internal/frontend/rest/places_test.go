@@ -1,0 +1,153 @@
+package rest
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+
+	"paxos/client"
+	"paxos/test/support/testutil"
+)
+
+// TestALockAskedForAgainIsHeldNowOrLost: under one Idempotency-Key the first answer
+// comes again, but nobody is told that he holds what another holds by now.
+func TestALockAskedForAgainIsHeldNowOrLost(t *testing.T) {
+	bothWays(t, testALockAskedForAgainIsHeldNowOrLost)
+}
+
+func testALockAskedForAgainIsHeldNowOrLost(t *testing.T) {
+	w := newTestCluster(t)
+	for _, root := range []string{"/lock/", "/election/"} {
+		ask := func() (*http.Response, []byte) {
+			return w.client.call(t, http.MethodPost, root+"l", []byte(`{"ttl":"1h","value":"me"}`), "Idempotency-Key",
+				"mine"+root[1:5])
+		}
+		r, b := ask()
+		first := decode[client.Placed](t, r.StatusCode, b, http.StatusOK)
+		r, b = ask()
+		if again := decode[client.Placed](t, r.StatusCode, b, http.StatusOK); !again.Held ||
+			again.Token != first.Token || again.Slot != first.Slot {
+			t.Errorf("%s: still held, and asked for again: %s", root, b)
+		}
+		proclaim := func() (*http.Response, []byte) {
+			return w.client.call(t, http.MethodPut, fmt.Sprintf("/election/l?token=%d", first.Token), []byte("new"),
+				"Idempotency-Key", "proclaimed")
+		}
+		if root == "/election/" {
+			r, b = proclaim()
+			decode[client.Placed](t, r.StatusCode, b, http.StatusOK)
+		}
+		r, b = w.client.call(t, http.MethodDelete, fmt.Sprintf("%sl?token=%d", root, first.Token), nil)
+		decode[client.Placed](t, r.StatusCode, b, http.StatusOK)
+		w.acquired(t, root+"l", `{"ttl":"1h","value":"you"}`, http.StatusOK)
+		r, b = ask()
+		wantProblem(t, root+": another holds it", r, b, http.StatusConflict, "urn:paxos:not-held", "is gone",
+			"request it again")
+		if root == "/election/" {
+			r, b = proclaim()
+			wantProblem(t, "another leads", r, b, http.StatusConflict, "urn:paxos:not-held", "is gone")
+		}
+	}
+}
+
+// TestAQueueKeepsTheOrderOfArrival: whatever the ids of the leases are, and they are
+// the keys under which the places are stored.
+func TestAQueueKeepsTheOrderOfArrival(t *testing.T) {
+	bothWaysAlone(t, testAQueueKeepsTheOrderOfArrival)
+}
+
+func testAQueueKeepsTheOrderOfArrival(t *testing.T) {
+	w := newTestCluster(t)
+	leases := []string{"00000000000000ff", "0000000000000001", "0000000000000010", "000000000000000f"}
+	for _, root := range []string{"/lock/", "/election/"} {
+		var tokens []uint64
+		for i, lease := range leases {
+			if root == "/lock/" {
+				status, b := w.client.post(t, "/lease", fmt.Sprintf(`{"ttl":"1h","lease":%q}`, lease))
+				decode[client.Leased](t, status, b, http.StatusOK)
+			}
+			status := http.StatusAccepted
+			if i == 0 {
+				status = http.StatusOK
+			}
+			got := w.acquired(t, root+"l?queue&timeout=500ms", fmt.Sprintf(`{"lease":%q}`, lease), status)
+			if got.Ahead != i {
+				t.Errorf("%s: %s came as number %d, and %d are ahead", root, lease, i, got.Ahead)
+			}
+			tokens = append(tokens, uint64(got.Token))
+		}
+		for i, lease := range leases {
+			for _, n := range w.both() {
+				status, b := n.get(t, root+"l")
+				if q := decode[client.Queue](t, status, b, http.StatusOK); q.Holder == nil ||
+					q.Holder.Lease.String() != lease || len(q.Queue) != len(leases)-1-i {
+					t.Errorf("%s: instead of %s holds at %s: %s", root, lease, n.id, b)
+				}
+			}
+			r, b := w.client.call(t, http.MethodDelete, fmt.Sprintf("%sl?token=%d", root, tokens[i]), nil)
+			decode[client.Placed](t, r.StatusCode, b, http.StatusOK)
+		}
+	}
+}
+
+// TestWhoPrefersItIsAnsweredAtOnceAndBriefly: a place is told as soon as it is taken,
+// and of a long queue only what concerns it.
+func TestWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
+	bothWaysAlone(t, testWhoPrefersItIsAnsweredAtOnceAndBriefly)
+}
+
+func testWhoPrefersItIsAnsweredAtOnceAndBriefly(t *testing.T) {
+	w := newTestCluster(t)
+	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
+	w.acquired(t, "/lock/l?queue&timeout=500ms", `{"ttl":"1h"}`, http.StatusAccepted)
+	r, b := w.client.call(t, http.MethodPost, "/lock/l?queue&timeout=50s", []byte(`{"ttl":"1h"}`), "Prefer",
+		"respond-async")
+	mine := decode[client.Placed](t, r.StatusCode, b, http.StatusAccepted)
+	for _, n := range w.both() {
+		testutil.Until(t, "the learner answers within the short timeout", func() bool {
+			r, b = n.call(t, http.MethodGet, fmt.Sprintf("/lock/l?token=%d&timeout=100ms", mine.Token), nil, "Prefer",
+				"return=minimal")
+			return r.StatusCode < http.StatusInternalServerError
+		})
+		if q := decode[client.Queue](t, r.StatusCode, b, http.StatusOK); q.Holder == nil || len(q.Queue) != 1 ||
+			q.Queue[0].Token != mine.Token || q.Queue[0].Ahead != 2 {
+			t.Errorf("at %s: %s", n.id, b)
+		}
+	}
+}
+
+// TestALeaseAskedForAgainIsToldAsItIsNow: granted or renewed under one Idempotency-Key,
+// it keeps its id, and neither the time that it had at first nor its life.
+func TestALeaseAskedForAgainIsToldAsItIsNow(t *testing.T) {
+	bothWays(t, testALeaseAskedForAgainIsToldAsItIsNow)
+}
+
+func testALeaseAskedForAgainIsToldAsItIsNow(t *testing.T) {
+	w := newTestCluster(t)
+	grant := func() (*http.Response, []byte) {
+		return w.client.call(t, http.MethodPost, "/lease", []byte(`{"ttl":"1h"}`), "Idempotency-Key", "granted")
+	}
+	r, b := grant()
+	first := decode[client.Leased](t, r.StatusCode, b, http.StatusOK)
+	renew := func() (*http.Response, []byte) {
+		return w.client.call(t, http.MethodPost, "/lease/"+first.ID.String()+"/keepalive", nil, "Idempotency-Key",
+			"renewed")
+	}
+	for what, again := range map[string]func() (*http.Response, []byte){"granted": grant, "renewed": renew} {
+		testutil.Until(t, what+" again, it has less time left", func() bool {
+			w.put(t, "k", "time goes by")
+			r, b := again()
+			l := decode[client.Leased](t, r.StatusCode, b, http.StatusOK)
+			if l.ID != first.ID || l.TTL != first.TTL {
+				t.Fatalf("%s again: %s, want lease %v", what, b, first.ID)
+			}
+			return l.Remaining < l.TTL
+		})
+	}
+	r, b = w.client.call(t, http.MethodDelete, "/lease/"+first.ID.String(), nil)
+	decode[client.Leased](t, r.StatusCode, b, http.StatusOK)
+	for what, again := range map[string]func() (*http.Response, []byte){"granted": grant, "renewed": renew} {
+		r, b := again()
+		wantProblem(t, what+" again after its end", r, b, http.StatusNotFound, "no-lease", "has ended")
+	}
+}

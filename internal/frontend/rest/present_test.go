@@ -1,0 +1,275 @@
+package rest
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+
+	"paxos/client"
+	"paxos/internal/store"
+	"paxos/internal/store/learners"
+	"paxos/internal/store/storetest"
+	"paxos/kv"
+	"paxos/test/support/testutil"
+)
+
+func TestAWatchBeginsWithThePresentKeys(t *testing.T) {
+	bothWays(t, testAWatchBeginsWithThePresentKeys)
+}
+
+func testAWatchBeginsWithThePresentKeys(t *testing.T) {
+	w := newTestCluster(t)
+	for _, n := range w.both() {
+		none := n.watch(t, "prefix=none/&initial")
+		now := w.put(t, "a/1", "x\ny").Revision
+		w.put(t, "b", "no")
+		all, one := n.watch(t, "prefix=a/&initial=true"), n.watch(t, "key=a/1&initial&prev&filter=put")
+		none.want(fmt.Sprintf("begin %d:", now-1), fmt.Sprintf("end %d:", now-1))
+		for _, watch := range []*seen{all, one} {
+			begin, err := watch.next()
+			testutil.Must(t, err)
+			if text := string(begin.Raw); !strings.HasPrefix(text, "id:\n") {
+				t.Errorf("a browser keeps the id that it has: %s", text)
+			}
+			watch.want(fmt.Sprintf("keys %d:put a/1=x\ny of %d;", now+1, now))
+			end, err := watch.next()
+			testutil.Must(t, err)
+			if got := told(t, end); got != fmt.Sprintf("end %d:", now+1) || end.ID != uint64(now+1) {
+				t.Errorf("the end is %s", end.Raw)
+			}
+		}
+		w.put(t, "a/1", "z")
+		last := w.put(t, "b", "no").Revision
+		all.want(fmt.Sprintf("%d:put a/1=z;", now+2))
+		one.want(fmt.Sprintf("%d:put a/1=z was x\ny;", now+2))
+		// Who has seen them goes on after that, as long as the history does.
+		id := fmt.Sprint(now + 1)
+		n.watch(t, "prefix=a/&initial", "Last-Event-ID", id).want(fmt.Sprintf("%d:put a/1=z;", now+2))
+		status, b := w.client.post(t, "/compact", fmt.Sprintf(`{"revision":"%d"}`, last))
+		decode[client.Compacted](t, status, b, http.StatusOK)
+		n.watch(t, "prefix=a/&initial", "Last-Event-ID", id).want(fmt.Sprintf("begin %d:", last),
+			fmt.Sprintf("keys %d:put a/1=z of %d;", last, now+2), fmt.Sprintf("end %d:", last))
+		status, b = w.client.post(t, "/txn", `{"then":[{"delete":{"key":"a/1"}}]}`)
+		decode[client.Written](t, status, b, http.StatusOK)
+	}
+}
+
+// changesTo gives a sink what a stream or the Go client told.
+func changesTo(to store.WatchSink, c client.Changes) error {
+	events, keys := make([]kv.Event, len(c.Events)), make([]kv.KeyValue, len(c.Events))
+	for i, e := range c.Events {
+		keys[i] = kv.KeyValue{Key: e.Key, Value: e.Text(), Mod: kv.Revision(e.Mod)}
+		events[i] = kv.Event{KV: keys[i], Type: kv.PutEvent}
+		if e.Type == "delete" {
+			events[i].Type = kv.DeleteEvent
+		}
+	}
+	if c.Present != "" {
+		return to.Present(store.Present{Part: store.PresentPart(c.Present), Revision: kv.Revision(c.Revision),
+			Keys: keys})
+	}
+	return to.Changes(events)
+}
+
+func (w *seen) mirror(to store.WatchSink) error {
+	for {
+		e, err := w.next()
+		if err == nil {
+			err = mirrorEvent(to, e)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func mirrorEvent(to store.WatchSink, e learners.Event) error {
+	_, data, _ := strings.Cut(string(e.Raw), "data: ")
+	switch e.Name {
+	case "": // a comment
+		return nil
+	case "present", "change":
+		var c client.Changes
+		if err := json.Unmarshal([]byte(data), &c); err != nil {
+			return err
+		}
+		return changesTo(to, c)
+	case "progress":
+		return to.Progress(kv.Revision(e.ID))
+	}
+	return &store.Error{Code: kv.FailCompacted, Detail: data}
+}
+
+// TestMirrorsEqualTheStoreAtEveryRevision, whichever way they watch, while keys are written, deleted and compacted.
+func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
+	bothWaysAlone(t, testMirrorsEqualTheStoreAtEveryRevision)
+}
+
+func testMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
+	w := newTestCluster(t)
+	seed := testutil.Seed(t)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
+	defer cancel()
+	s := w.client.server.writes.Store()
+	life, err := storetest.NewLife(ctx, s, seed)
+	testutil.Must(t, err)
+	c, err := client.New([]string{w.client.address})
+	testutil.Must(t, err)
+	defer c.Close()
+	ways := map[string]func(store.WatchSink) error{
+		"GET /watch at the learner": func(to store.WatchSink) error {
+			return w.learner.watch(t, "initial&prefix="+storetest.Mirrored).mirror(to)
+		},
+		"GET /watch at the client service": func(to store.WatchSink) error {
+			return w.client.watch(t, "initial&prefix="+storetest.Mirrored).mirror(to)
+		},
+		"the Go client": func(to store.WatchSink) error {
+			for changes, err := range c.Watch(ctx, client.Prefix(storetest.Mirrored), client.WatchInitial()) {
+				if errors.Is(err, client.ErrCompacted) {
+					return &store.Error{Code: kv.FailCompacted, Detail: err.Error()}
+				}
+				if err == nil {
+					err = changesTo(to, changes)
+				}
+				if err != nil {
+					return err
+				}
+			}
+			return nil
+		},
+	}
+	var running sync.WaitGroup
+	for name, way := range ways {
+		for i := range uint64(3) {
+			m := &storetest.Mirror{Life: life}
+			if i > 0 {
+				m.Slow = rand.New(rand.NewPCG(seed, i))
+			}
+			running.Go(func() {
+				err := way(m)
+				for store.IsCompacted(err) {
+					err = way(m)
+				}
+				if !errors.Is(err, storetest.ErrMirrored) {
+					t.Errorf("%s: %v", name, err)
+				}
+				t.Logf("%s: the present keys came %d times", name, m.Begun)
+			})
+		}
+	}
+	if err := life.Run(ctx, 500); err != nil {
+		t.Error(err)
+	}
+	running.Wait()
+}
+
+// hook is a mirror that calls a function after the first present keys.
+type hook struct {
+	*storetest.Mirror
+	then func()
+}
+
+func (h *hook) Present(p store.Present) error {
+	err := h.Mirror.Present(p)
+	if p.Part == store.PresentKeys && h.then != nil {
+		h.then()
+		h.then = nil
+	}
+	return err
+}
+
+// inFront gives the address of a server that answers some requests in a node's place, as a problem.
+func inFront(t *testing.T, n *testNode, refuses func(*http.Request) (status int, problem string)) string {
+	t.Helper()
+	target, err := url.Parse("http://" + n.address)
+	testutil.Must(t, err)
+	pass := httputil.NewSingleHostReverseProxy(target)
+	pass.FlushInterval = -1
+	server := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
+		status, problem := refuses(r)
+		if status == 0 {
+			pass.ServeHTTP(out, r)
+			return
+		}
+		out.Header().Set("Content-Type", "application/problem+json")
+		out.WriteHeader(status)
+		_, _ = fmt.Fprint(out, problem)
+	}))
+	t.Cleanup(func() { server.CloseClientConnections(); server.Close() })
+	return strings.TrimPrefix(server.URL, "http://")
+}
+
+// TestThePresentKeysOutliveALearner, though no other one answers at once: none is missing, and none comes twice.
+func TestThePresentKeysOutliveALearner(t *testing.T) { bothWays(t, testThePresentKeysOutliveALearner) }
+
+func testThePresentKeysOutliveALearner(t *testing.T) {
+	flags := []string{"--learners", "learner2"}
+	w := newTestCluster(t, flags...)
+	first, second := w.learner, w.startLearner(t, "learner2", flags...)
+	s := w.client.server.writes.Store()
+	life, err := storetest.NewLife(t.Context(), s, 0)
+	testutil.Must(t, err)
+	if r, _ := w.client.call(t, http.MethodGet, "/kv?prefix", nil); r.Header.Get(client.HeaderLearner) == "learner2" {
+		first, second = second, first
+	}
+	var refused atomic.Int32
+	later := inFront(t, second, func(r *http.Request) (int, string) {
+		if r.URL.Query().Has("page") && refused.Add(1) <= 3 {
+			return http.StatusServiceUnavailable, `{"type":"urn:paxos:stuck","status":503}`
+		}
+		return 0, ""
+	})
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	m := &hook{&storetest.Mirror{Life: life}, func() {
+		first.stop()
+		w.book.set(first.id)
+		w.book.set(second.id, later)
+		testutil.Must(t, life.Run(ctx, 10))
+	}}
+	// The mirror takes the present keys in the watch's own goroutine, so the learner stops between two pages.
+	_, err = w.client.server.parts.Learners.Follow(ctx, learners.Subscription{
+		Watch:      store.Watch{Span: kv.Prefix(storetest.Mirrored), Initial: true},
+		Parameters: url.Values{"prefix": {storetest.Mirrored}},
+		Present:    m.Present,
+		Write:      func(e learners.Event) error { return mirrorEvent(m, e) },
+	})
+	if !errors.Is(err, storetest.ErrMirrored) || m.Begun != 1 || refused.Load() < 4 {
+		t.Errorf("the present keys came %d times, after %d refusals, and the watch ended with %v",
+			m.Begun, refused.Load(),
+			err)
+	}
+}
+
+// TestLearnersOfTheLastReleaseServePresentKeys, though they refuse the parameter.
+func TestLearnersOfTheLastReleaseServePresentKeys(t *testing.T) {
+	bothWays(t, testLearnersOfTheLastReleaseServePresentKeys)
+}
+
+func testLearnersOfTheLastReleaseServePresentKeys(t *testing.T) {
+	w := newTestCluster(t)
+	now := w.put(t, "a", "x").Revision
+	w.book.set("learner1", inFront(t, w.learner, func(r *http.Request) (int, string) {
+		if r.URL.Query().Has("initial") {
+			return http.StatusBadRequest,
+				`{"type":"urn:paxos:bad-request","status":400,"detail":"unknown parameter \"initial\""}`
+		}
+		return 0, ""
+	}))
+	watch := w.client.watch(t, "prefix=&initial")
+	watch.want(fmt.Sprintf("begin %d:", now), fmt.Sprintf("keys %d:put a=x of %d;", now, now),
+		fmt.Sprintf("end %d:", now))
+	w.put(t, "a", "y")
+	watch.want(fmt.Sprintf("%d:put a=y;", now+1))
+	watch.stop()
+}

@@ -1,0 +1,99 @@
+package rest
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"paxos/client"
+	"paxos/internal/store"
+	"paxos/internal/store/query"
+	"paxos/kv"
+	"paxos/test/support/testutil"
+)
+
+// readOfK is the body of a query for the key k.
+var readOfK = string(query.Range(&kv.Range{Span: kv.Span{Key: "k"}}).Append(nil))
+
+func TestBadQueriesAreRefused(t *testing.T) { bothWays(t, testBadQueriesAreRefused) }
+
+func testBadQueriesAreRefused(t *testing.T) {
+	w := newTestCluster(t, "--request-timeout=10s")
+	put := query.Query{Kind: query.Read, Txn: kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}}}}
+	future := query.Range(&kv.Range{Span: kv.Span{Key: "k"}, Revision: 99})
+	for name, c := range map[string]struct {
+		path, body string
+		status     int
+		says       string
+	}{
+		"no body":           {"/query", "", 400, "malformed query"},
+		"JSON":              {"/query", `{"key":"k"}`, 400, "GET /kv"},
+		"an unknown kind":   {"/query", "\x7f" + readOfK[1:], 400, "kind"},
+		"more at the end":   {"/query", readOfK + "x", 400, "malformed query"},
+		"a parameter":       {"/query?limit=1", readOfK, 400, "limit"},
+		"no consistency":    {"/query?consistency=some", readOfK, 400, "consistency"},
+		"a write":           {"/query", string(put.Append(nil)), 403, "only the log changes keys"},
+		"a future revision": {"/query", string(future.Append(nil)), 400, "future"},
+	} {
+		r, b := w.learner.call(t, http.MethodPost, c.path, []byte(c.body))
+		wantProblem(t, name, r, b, c.status, c.says)
+	}
+	for n := range len(readOfK) {
+		r, b := w.learner.call(t, http.MethodPost, "/query", []byte(readOfK[:n]))
+		wantProblem(t, "a part of a query", r, b, http.StatusBadRequest)
+	}
+	if status, b := w.learner.get(t, "/kv/k"); status != http.StatusNotFound {
+		t.Errorf("a query has written: %d %s", status, b)
+	}
+}
+
+func TestAQueryNeedsTheRightsOfWhatItAsks(t *testing.T) {
+	bothWaysAlone(t, testAQueryNeedsTheRightsOfWhatItAsks)
+}
+
+func testAQueryNeedsTheRightsOfWhatItAsks(t *testing.T) {
+	g := newGuardedCluster(t)
+	g.must(t, "PUT /kv/k", hidden)
+	learner, k := g.learner.as(g.authority.Client()), kv.Span{Key: "k"}
+	for name, c := range map[string]struct {
+		q              *query.Query
+		reader, writer int
+	}{
+		"a key":          {query.Range(&kv.Range{Span: k}), 200, 403},
+		"its annotation": {query.Range(&kv.Range{Span: kv.Lasting.Span(k)}), 200, 403},
+		"its history":    {&query.Query{Kind: query.History, Span: k, Revision: 1}, 200, 403},
+		"all history":    {&query.Query{Kind: query.Feed, Revision: 1}, 200, 200},
+		"a checksum":     {&query.Query{Kind: query.Hash}, 403, 403},
+		"all users":      {&query.Query{Kind: query.Users}, 403, 403},
+		"all roles":      {&query.Query{Kind: query.Roles}, 403, 403},
+		"a user":         {&query.Query{Kind: query.User, Name: "writer"}, 403, 200},
+		"a role":         {&query.Query{Kind: query.Role, Name: "reader"}, 200, 403},
+	} {
+		r, b := learner.call(t, http.MethodPost, "/query", c.q.Append(nil))
+		wantProblem(t, name+" for nobody", r, b, http.StatusUnauthorized)
+		for user, want := range map[string]int{"root": 200, "reader": c.reader, "writer": c.writer} {
+			r, b := learner.call(t, http.MethodPost, "/query", c.q.Append(nil),
+				"Authorization", client.Basic(user, password))
+			if r.StatusCode != want || user == "writer" && strings.Contains(string(b), hidden) {
+				t.Errorf("%s for %s: want %d, got %d %q", name, user, want, r.StatusCode, b)
+			}
+		}
+	}
+}
+
+func TestOnlyAQueryHasASortOrAFilter(t *testing.T) { bothWays(t, testOnlyAQueryHasASortOrAFilter) }
+
+func testOnlyAQueryHasASortOrAFilter(t *testing.T) {
+	w := newTestCluster(t, "--request-timeout=10s")
+	w.raise(t)
+	for _, r := range []kv.Range{{Sort: kv.Sort{Descending: true}}, {Filter: kv.Filter{MinMod: 2}}} {
+		r.Span = kv.Prefix("")
+		_, streamed := w.client.server.writes.Store().CheckStreamed(store.Call{Timeout: patience},
+			kv.Encode(kv.Txn{Then: []kv.Op{{Range: &r}}}))
+		if streamed == nil || !strings.Contains(streamed.Error(), "a sort or a filter") {
+			t.Errorf("%+v: %v", r, streamed)
+		}
+		_, err := w.client.server.parts.Learners.Query(t.Context(), store.Read{}, query.Range(&r))
+		testutil.Must(t, err)
+	}
+}

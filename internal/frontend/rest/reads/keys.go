@@ -1,0 +1,198 @@
+package reads
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"unicode/utf8"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/http1"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// AsksStream reports whether a request asks for a stream of reads.
+func AsksStream(c *gin.Context) bool {
+	return c.FullPath() == "/kv" && c.Request.Method == http.MethodGet && httpio.AsksStream(c)
+}
+
+// GetKV answers GET /kv: one key raw, or a range as JSON. It opens a stream of reads too.
+func (s *Server) GetKV(c *gin.Context) error {
+	if AsksStream(c) {
+		return s.streams.Open(c)
+	}
+	span, err := s.PathSpan(c)
+	if err != nil {
+		return httpio.BadRequest(err, httpio.SpanHint)
+	}
+	if span.End != "" {
+		return s.keys(c, span)
+	}
+	return s.key(c, span.Key, httpio.WantsJSON(c))
+}
+
+// GetRead answers GET /read: a key, or the values in log order.
+func (s *Server) GetRead(c *gin.Context) error {
+	key, given := c.GetQuery("key")
+	if !given {
+		if err := httpio.Misplaced(c, httpio.KeyParameters, "key"); err != nil {
+			return err
+		}
+		return s.GetValues(c)
+	}
+	if err := s.CheckReadKey(c, key); err != nil {
+		return err
+	}
+	return s.key(c, key, true)
+}
+
+// key answers one key, as of ?revision= if that is given.
+func (s *Server) key(c *gin.Context, key string, asJSON bool) error {
+	ask, err := httpio.ParseKeyQuery(c)
+	if err != nil {
+		return err
+	}
+	view, fresh, err := s.state(c)
+	if err != nil {
+		return err
+	}
+	got, fail := view.Range(kv.Range{Span: kv.Span{Key: key}, Revision: ask.Revision})
+	if fail != nil {
+		return store.StateError(view, fail)
+	}
+	found := store.KeyRead{Key: key, Found: len(got.KVs) > 0}
+	if found.Found {
+		found.KV = got.KVs[0]
+	}
+	writeKey(httpio.Response{Context: c}, found, ask.Has, fresh, asJSON)
+	return nil
+}
+
+func writeKey(w httpio.ResponseWriter, k store.KeyRead, has *httpio.Preconditions, fresh client.Freshness,
+	asJSON bool) {
+	if k.Denied != nil {
+		httpio.WriteProblem(w, httpbase.Problem(k.Denied))
+		return
+	}
+	w.Header("Vary", "Accept")
+	if !k.Found {
+		httpio.WriteProblem(w, httpbase.NewProblem("no-such-key", http.StatusNotFound,
+			fmt.Sprintf("there is no key %q", httpio.Clip(k.Key)), ""))
+		return
+	}
+	now := httpio.Tag{Revision: k.KV.Mod, JSON: asJSON}
+	w.Header("ETag", now.String())
+	switch has.Status(now) {
+	case http.StatusNotModified:
+		w.WriteStatus(http.StatusNotModified)
+		return
+	case http.StatusPreconditionFailed:
+		httpio.WriteProblem(w, httpbase.NewProblem(string(store.ConditionFailed), http.StatusPreconditionFailed,
+			"the key's revision does not match If-Match",
+			"read the key without If-Match to get its current revision"))
+		return
+	}
+	if asJSON {
+		got := client.Got{KV: client.ShownKey(k.KV, false), Freshness: fresh}
+		w.Write(http.StatusOK, "application/json", append(httpio.AppendGot(w.Buffer(), got), '\n'))
+		return
+	}
+	w.Number(client.HeaderCreate, uint64(k.KV.Create))
+	w.Number(client.HeaderMod, uint64(k.KV.Mod))
+	w.Number(client.HeaderVersion, k.KV.Version)
+	if k.KV.Lease != 0 {
+		w.Header(client.HeaderLease, k.KV.Lease.String())
+	}
+	// A value is whatever somebody wrote: no browser shall guess what it is.
+	w.Header("X-Content-Type-Options", "nosniff")
+	kind := "application/octet-stream"
+	if utf8.ValidString(k.KV.Value) {
+		kind = "text/plain; charset=utf-8"
+	}
+	w.Write(http.StatusOK, kind, append(w.Buffer(), k.KV.Value...))
+}
+
+// FastGet answers GET /kv/KEY over internal/http/http1.
+func (s *Server) FastGet(r *http1.Request, a *http1.Answer) bool {
+	key, ok := s.FastKey(r)
+	if !ok {
+		return false
+	}
+	read, ok := s.FastRead(r)
+	if !ok {
+		return false
+	}
+	w := httpio.FastResponse{Answer: a}
+	got, source, err := s.reader.Key(context.Background(), read, key)
+	if store.IsUnauthenticated(err) { // perhaps another login helps
+		s.ForgetFastCaller(r)
+		return false
+	}
+	if err != nil {
+		if source.Learner != "" {
+			httpio.WriteSource(w, source)
+		}
+		httpio.WriteProblem(w, httpbase.Problem(err))
+		return true
+	}
+	writeKey(w, got, nil, httpio.WriteSource(w, source), httpio.NamesJSON(string(r.Header(http1.Accept))))
+	return true
+}
+
+// keysBytes is about the most that a page of keys has.
+const keysBytes = 8 << 20
+
+func (s *Server) keys(c *gin.Context, span kv.Span) error {
+	ask, err := httpio.ParseRange(c, span)
+	if err != nil {
+		return err
+	}
+	view, fresh, err := s.state(c)
+	if err != nil {
+		return err
+	}
+	keys, fail := readPage(view, ask)
+	if fail != nil {
+		return store.StateError(view, fail)
+	}
+	keys.Freshness = fresh
+	return httpio.Reply(c, http.StatusOK, keys)
+}
+
+func readPage(view kv.UserView, r httpio.RangeQuery) (client.Keys, *kv.Failure) {
+	ask := r.Range
+	ask.NoCount = r.Page.Count != 0 // the first page counted
+	if ask.CountOnly {
+		ask.Limit = 0
+	}
+	got, fail := view.Range(ask)
+	if fail != nil {
+		return client.Keys{}, fail
+	}
+	keys := client.Keys{Keys: make([]client.KV, 0, len(got.KVs)), Count: paxos.Number(got.Count), More: got.More}
+	if r.Page.Count != 0 {
+		keys.Count = paxos.Number(r.Page.Count)
+	}
+	size := 0
+	for i, one := range got.KVs {
+		if size += len(one.Key) + len(one.Value); size > keysBytes && i > 0 {
+			keys.More = true
+			break
+		}
+		keys.Keys = append(keys.Keys, client.ShownKey(one, r.KeysOnly))
+	}
+	if n := len(keys.Keys); keys.More && n > 0 {
+		next := httpio.Page{Revision: r.Revision, Count: uint64(keys.Count), Last: got.KVs[n-1].Key}
+		if next.Revision == 0 {
+			next.Revision = view.Revision()
+		}
+		keys.Page = next.String()
+	}
+	return keys, nil
+}

@@ -1,0 +1,53 @@
+package reads
+
+import (
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store/query"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// leastWorkingPeriod bounds how often a learner says that it still works on a query.
+const leastWorkingPeriod = 10 * time.Millisecond
+
+// PostQuery answers POST /query, by which client services read for the front ends of etcd and Consul.
+func (s *Server) PostQuery(c *gin.Context) error {
+	read, err := s.ParseRead(c)
+	if err != nil {
+		return err
+	}
+	body, err := httpio.ReadBody(c, httpio.MessageBytes)
+	if err != nil {
+		return err
+	}
+	q, err := query.ReadQuery(body)
+	if err == nil { // what is read has no limit but the number of operations
+		limits := kv.Limits{KeyBytes: len(body), ValueBytes: kv.MaxValue, Operations: s.Settings.MaxOperations}
+		err = limits.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(q.Txn)})
+	}
+	if err != nil {
+		return httpio.BadRequest(err, "this endpoint is for client services; programs read with GET /kv")
+	}
+	var b []byte
+	ctx, period := c.Request.Context(), max(s.Timeout(read.Timeout)*2/3, leastWorkingPeriod)
+	httpio.WhileWorking(c, period, func() { // a feed that only waits is answered before the first period ends
+		var a query.Answer
+		if a, err = (query.Learner{Reader: s.reader}).Query(ctx, read, q); err == nil {
+			b = a.Append(nil)
+		}
+	})
+	if err != nil {
+		return err
+	}
+	c.Header(client.HeaderLearner, string(s.Settings.ID))
+	c.Header("Content-Length", strconv.Itoa(len(b)))
+	httpio.WriteBody(c, http.StatusOK, "application/octet-stream", b)
+	return nil
+}

@@ -1,0 +1,284 @@
+package reads
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/client/wire"
+	"paxos/internal/base/logging"
+	"paxos/internal/frontend/rest/streams"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/internal/store/storetest"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// learner is a Server over a store in memory.
+type learner struct {
+	*Server
+	store *store.Store
+	http  *httptest.Server
+	stop  context.CancelFunc
+}
+
+func newLearner(t testing.TB) *learner {
+	t.Helper()
+	l := &learner{}
+	log, err := logging.New(io.Discard, "error", "json", "client1")
+	testutil.Must(t, err)
+	var life context.Context
+	life, l.stop = context.WithCancel(context.Background())
+	var reader *store.Reader
+	l.store, reader = storetest.New(t)
+	n := store.Node{Settings: l.store.Settings, Loop: l.store.Loop, Started: l.store.Started}
+	n.Life = life // it ends before the loop does
+	l.Server = New(&httpio.Endpoint{Node: &n, Log: log, PartTimeout: httpio.PartTimeout}, reader)
+	engine := httpio.NewEngine()
+	engine.Handle(http.MethodGet, "/kv", httpio.Handle(l.Streams().Open))
+	l.http = httptest.NewServer(engine)
+	t.Cleanup(func() {
+		l.stop()
+		l.http.Close()
+		l.Streams().Cut()
+	})
+	return l
+}
+
+// peer is the other end of a stream of reads.
+type peer struct {
+	*wire.Frames
+	io.ReadWriteCloser
+}
+
+func (l *learner) open(t testing.TB) peer {
+	t.Helper()
+	r, err := http.NewRequest(http.MethodGet, l.http.URL+"/kv", nil)
+	testutil.Must(t, err)
+	r.Header.Set("Connection", "Upgrade")
+	r.Header.Set("Upgrade", wire.ReadsProtocol)
+	response, err := (&http.Transport{}).RoundTrip(r)
+	testutil.Must(t, err)
+	conn, ok := response.Body.(io.ReadWriteCloser)
+	if !ok || response.StatusCode != http.StatusSwitchingProtocols ||
+		response.Header.Get(wire.HeaderFrom) != string(l.Settings.ID) ||
+		response.Header.Get(wire.HeaderWindow) != fmt.Sprint(streamWindow) {
+		t.Fatalf("%d %v", response.StatusCode, response.Header)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	return peer{wire.NewFrames(conn), conn}
+}
+
+func (c peer) ask(t testing.TB, frames []byte) {
+	t.Helper()
+	_, err := c.Write(frames)
+	testutil.Must(t, err)
+}
+
+// answer is the next one. Its bytes are good until the next call.
+func (c peer) answer(t testing.TB) wire.Answer {
+	t.Helper()
+	for {
+		kind, content, err := c.Next()
+		testutil.Must(t, err)
+		if kind == 0 {
+			continue
+		}
+		a, err := wire.ReadAnswer(content)
+		if err != nil || kind != wire.KindAnswer {
+			t.Fatalf("kind %d, %v", kind, err)
+		}
+		return a
+	}
+}
+
+func staleRead(id uint64, key string) []byte {
+	return wire.AppendRead(nil, wire.Read{ID: id, Timeout: time.Second, Freshness: wire.Stale}, key)
+}
+
+func TestWhatAStreamCannotAnswerIsLeftToRequests(t *testing.T) {
+	l := newLearner(t)
+	_, err := l.store.Put(t.Context(), store.Call{}, "large", make([]byte, httpio.FastBytes+1))
+	testutil.Must(t, err)
+	c := l.open(t)
+	for name, frame := range map[string][]byte{
+		"no key": staleRead(7, ""), "too long a key": staleRead(7, strings.Repeat("k", l.Settings.MaxKeyBytes+1)),
+		"a large value": staleRead(7, "large"),
+		"what a session has seen": wire.AppendRead(nil,
+			wire.Read{ID: 7, Timeout: time.Second, Freshness: wire.AfterSession, Seen: 1 << 40}, "k"),
+	} {
+		c.ask(t, frame)
+		if a := c.answer(t); a.ID != 7 || a.Status != 0 {
+			t.Errorf("%s: %+v", name, a)
+		}
+	}
+	c.ask(t, staleRead(8, "k"))
+	if a := c.answer(t); a.ID != 8 || a.Status != http.StatusNotFound ||
+		!bytes.Contains(a.Head, []byte("Paxos-Learner: "+l.Settings.ID+"\r\n")) {
+		t.Errorf("%+v", a)
+	}
+}
+
+func TestAFrameThatIsNoReadEndsItsStreamAndNoOther(t *testing.T) {
+	l := newLearner(t)
+	other := l.open(t)
+	for name, frame := range map[string][]byte{
+		"another kind":   wire.AppendWrite(nil, 1, time.Second, "", []byte("body")),
+		"half a read":    {0, 0, 0, 2, byte(wire.KindRead), 1},
+		"a long frame":   {0xff, 0xff, 0xff, 0xff, 1},
+		"no timeout":     wire.AppendRead(nil, wire.Read{ID: 1}, "k"),
+		"a long timeout": wire.AppendRead(nil, wire.Read{ID: 1, Timeout: store.MaxTimeout + time.Second}, "k"),
+	} {
+		c := l.open(t)
+		c.ask(t, frame)
+		for faults := 0; ; faults++ {
+			kind, _, err := c.Next()
+			if err != nil {
+				if faults != 1 {
+					t.Errorf("%s: %d frames came before the end", name, faults)
+				}
+				break
+			}
+			if kind != wire.KindFault {
+				t.Errorf("%s: a frame of kind %d came", name, kind)
+			}
+		}
+	}
+	other.ask(t, staleRead(1, "k"))
+	if a := other.answer(t); a.Status != http.StatusNotFound {
+		t.Errorf("the other stream: %+v", a)
+	}
+}
+
+func TestAClientThatDoesNotReadItsAnswersDelaysNobody(t *testing.T) {
+	l := newLearner(t)
+	_, err := l.store.Put(t.Context(), store.Call{}, "a", make([]byte, httpio.FastBytes))
+	testutil.Must(t, err)
+	deaf, wrote := l.open(t), make(chan struct{})
+	go func() {
+		defer close(wrote)
+		for id := uint64(0); ; id++ { // until the learner takes no more, or gives up
+			if _, err := deaf.Write(staleRead(id, "a")); err != nil {
+				return
+			}
+		}
+	}()
+	other := l.open(t)
+	for id := range uint64(50) {
+		other.ask(t, staleRead(id, "a"))
+		if a := other.answer(t); a.ID != id || a.Status != http.StatusOK || len(a.Body) != httpio.FastBytes {
+			t.Fatalf("read %d: status %d, %d bytes", a.ID, a.Status, len(a.Body))
+		}
+	}
+	testutil.Must(t, deaf.Close())
+	<-wrote
+}
+
+func TestReadsThatComeTogetherAskTheLoopOnce(t *testing.T) {
+	const reads = 300
+	l := newLearner(t)
+	c := l.open(t)
+	steps := &l.store.Loop.Counts().StepsOf[paxos.KindLocal]
+	before := steps.Load()
+	var all []byte
+	for id := range uint64(reads) {
+		all = wire.AppendRead(all, wire.Read{ID: id, Timeout: time.Second + time.Duration(id)*time.Microsecond}, "a")
+	}
+	c.ask(t, all)
+	for range reads {
+		if a := c.answer(t); a.Status != http.StatusNotFound {
+			t.Fatalf("%d %s", a.Status, a.Body)
+		}
+	}
+	if n := steps.Load() - before; n == 0 || n > reads/10 {
+		t.Errorf("the loop was asked %d times for %d reads", n, reads)
+	}
+}
+
+func TestNoMoreReadsAreInFlightThanTheWindowAllows(t *testing.T) {
+	l := newLearner(t)
+	c := l.open(t)
+	inFlight := func() int {
+		_, reads := l.Streams().Count()
+		return reads
+	}
+	held, release := make(chan struct{}), make(chan struct{})
+	go func() { _ = l.store.Loop.Inspect(t.Context(), func() { close(held); <-release }) }()
+	<-held
+	go func() {
+		var all []byte
+		for id := range uint64(2 * streamWindow) {
+			all = append(all, staleRead(id, "a")...)
+		}
+		_, _ = c.Write(all)
+	}()
+	for end := time.Now().Add(20 * time.Second); inFlight() < streamWindow; <-time.After(time.Millisecond) {
+		if time.Now().After(end) {
+			t.Fatalf("%d reads are in flight", inFlight())
+		}
+	}
+	close(release)
+	answered := map[uint64]bool{}
+	for range 2 * streamWindow {
+		if n := inFlight(); n > streamWindow {
+			t.Fatalf("%d reads are in flight", n)
+		}
+		answered[c.answer(t).ID] = true
+	}
+	if len(answered) != 2*streamWindow {
+		t.Errorf("%d of %d reads have an answer", len(answered), 2*streamWindow)
+	}
+}
+
+// A read that waits for the acceptors would hold up the client service, which can ask another learner.
+func TestALearnerThatStopsEndsItsStreamsAtOnce(t *testing.T) {
+	l := newLearner(t)
+	c := l.open(t)
+	c.ask(t, staleRead(1, "a"))
+	c.answer(t)
+	held, release := make(chan struct{}), make(chan struct{})
+	go func() { _ = l.store.Loop.Inspect(t.Context(), func() { close(held); <-release }) }()
+	<-held
+	defer close(release)
+	c.ask(t, staleRead(2, "a"))
+	l.stop()
+	for err := error(nil); err == nil; {
+		var kind wire.Kind
+		if kind, _, err = c.Next(); kind == wire.KindAnswer {
+			t.Error("an answer came from a loop that stands still")
+		}
+	}
+	near, far := net.Pipe()
+	defer func() { _, _ = near.Close(), far.Close() }()
+	err := l.Streams().Serve(streams.NewConn(near, nil), &httpio.StreamCaller{})
+	if err == nil || !strings.Contains(err.Error(), "is stopping") {
+		t.Errorf("another stream gave %v", err)
+	}
+}
+
+// Whatever bytes come, the stream ends, and nothing of it is left.
+func FuzzStream(f *testing.F) {
+	l := newLearner(f)
+	f.Add(staleRead(1, "key"))
+	f.Add(wire.AppendRead(wire.AppendBeat(nil), wire.Read{ID: 9, Timeout: time.Millisecond, JSON: true}, "k"))
+	f.Add([]byte{0, 0, 0, 1, 6})
+	f.Fuzz(func(t *testing.T, b []byte) {
+		here, there := net.Pipe()
+		go func() {
+			_, _ = there.Write(b)
+			_ = there.Close()
+		}()
+		_ = l.Streams().Serve(streams.NewConn(here, nil), &httpio.StreamCaller{}) // whatever it says of these bytes
+		if open, reads := l.Streams().Count(); open != 0 || reads != 0 {
+			t.Errorf("%d streams with %d reads are open", open, reads)
+		}
+	})
+}

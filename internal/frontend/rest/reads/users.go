@@ -1,0 +1,119 @@
+package reads
+
+import (
+	"fmt"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+func (s *Server) users(c *gin.Context) (*kv.Users, kv.UserView, error) {
+	view, _, err := s.state(c)
+	if err != nil {
+		return nil, view, err
+	}
+	users, fail := view.Users()
+	if fail != nil {
+		return nil, view, store.FailureError(fail)
+	}
+	return users, view, nil
+}
+
+// GetAuth answers GET /auth.
+func (s *Server) GetAuth(c *gin.Context) error {
+	view, _, err := s.state(c)
+	if err != nil {
+		return err
+	}
+	status := view.Status()
+	return httpio.Reply(c, http.StatusOK, client.Auth{Enabled: status.Enabled, Revision: paxos.Number(status.Revision),
+		User: status.User, Roles: status.Roles})
+}
+
+// GetUsers answers GET /auth/users.
+func (s *Server) GetUsers(c *gin.Context) error {
+	users, _, err := s.users(c)
+	if err != nil {
+		return err
+	}
+	return httpio.Reply(c, http.StatusOK, client.Users{Users: users.Names()})
+}
+
+// GetUser answers GET /auth/users/NAME. Everybody may ask about themselves.
+func (s *Server) GetUser(c *gin.Context) error {
+	name, err := httpio.UserName(c, "name")
+	if err != nil {
+		return err
+	}
+	view, _, err := s.state(c)
+	if err != nil {
+		return err
+	}
+	roles, found, fail := view.RolesOf(name)
+	switch {
+	case fail != nil:
+		return store.FailureError(fail)
+	case !found:
+		return store.FailureError(&kv.Failure{Code: kv.FailNoUser, Detail: fmt.Sprintf("there is no user %q", name)})
+	}
+	return httpio.Reply(c, http.StatusOK, client.User{Name: name, Roles: append([]string{}, roles...)})
+}
+
+// GetRoles answers GET /auth/roles.
+func (s *Server) GetRoles(c *gin.Context) error {
+	users, _, err := s.users(c)
+	if err != nil {
+		return err
+	}
+	return httpio.Reply(c, http.StatusOK, client.Roles{Roles: users.Roles()})
+}
+
+// GetRole answers GET /auth/roles/NAME. Everybody may ask about a role of their own.
+func (s *Server) GetRole(c *gin.Context) error {
+	name, err := httpio.UserName(c, "name")
+	if err != nil {
+		return err
+	}
+	view, _, err := s.state(c)
+	if err != nil {
+		return err
+	}
+	list, found, fail := view.PermissionsOf(name)
+	switch {
+	case fail != nil:
+		return store.FailureError(fail)
+	case !found:
+		return store.FailureError(&kv.Failure{Code: kv.FailNoRole, Detail: fmt.Sprintf("there is no role %q", name)})
+	}
+	role := client.Role{Name: name, Permissions: []client.Permission{}}
+	for _, p := range list {
+		role.Permissions = append(role.Permissions, httpio.ShownPermission(p))
+	}
+	return httpio.Reply(c, http.StatusOK, role)
+}
+
+// Root is middleware that admits only root, if the store needs users. It must follow Identify.
+func (s *Server) Root(c *gin.Context) {
+	users, err := s.reader.Users(c.Request.Context())
+	if err == nil {
+		err = checkRoot(c, users)
+	}
+	if err != nil {
+		httpio.Fail(c, err)
+	}
+}
+
+// checkRoot refuses who is not root among these users. Who gives a state away checks its users again: a learner that
+// was blank a moment ago may have all keys now.
+func checkRoot(c *gin.Context, users *kv.Users) error {
+	if who := httpio.CallerOf(c).Identity; !users.IsRoot(who) {
+		return store.FailureError(users.RootNeeded(who))
+	}
+	return nil
+}

@@ -1,0 +1,219 @@
+package rest
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+
+	"paxos/client"
+	"paxos/internal/http/httpio"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// export are the lines that paxosctl get -o ndjson writes of these keys.
+func (w *testCluster) export(t *testing.T, path string) (lines []string) {
+	t.Helper()
+	status, b := w.client.get(t, path)
+	for _, k := range decode[client.Keys](t, status, b, http.StatusOK).Keys {
+		line, err := httpio.CompactJSON(k)
+		testutil.Must(t, err)
+		lines = append(lines, strings.TrimSuffix(string(line), "\n"))
+	}
+	return lines
+}
+
+// postLines posts a body whose length is known, and gives the answers' kinds.
+func (w *testCluster) postLines(t *testing.T, path, body string, headers ...string) (list []oneAnswer, kinds string) {
+	t.Helper()
+	r, b := w.client.call(t, http.MethodPost, path, []byte(body), headers...)
+	if r.StatusCode != http.StatusOK {
+		t.Fatalf("%s of %.200q: %d %s", path, body, r.StatusCode, b)
+	}
+	for lines := bufio.NewScanner(bytes.NewReader(b)); lines.Scan(); {
+		var a oneAnswer
+		testutil.Must(t, paxos.StrictJSON(lines.Bytes(), &a))
+		list, kinds = append(list, a), kinds+a.kind()+" "
+	}
+	return list, kinds
+}
+
+var ndjson = []string{"Content-Type", "application/x-ndjson"}
+
+// exported is a store with text, bytes, an empty value and one that looks like
+// lines; its lines, and how often each kind of them is answered.
+func exported(t *testing.T, w *testCluster) (lines []string, want string) {
+	t.Helper()
+	for key, value := range map[string]string{"a": "1", "b/é \"q\"": "x },\r\n{ [y", "c": "\xff\x00", "d": ""} {
+		r, b := w.client.call(t, http.MethodPut, "/kv/"+escapedKey(key), []byte(value))
+		decode[client.Written](t, r.StatusCode, b, http.StatusOK)
+	}
+	return w.export(t, "/kv?prefix"), w.state(t)
+}
+
+func escapedKey(key string) string {
+	return strings.NewReplacer(" ", "%20", `"`, "%22", "é", "%C3%A9").Replace(key)
+}
+
+// state are keys and values alone.
+func (w *testCluster) state(t *testing.T) string {
+	t.Helper()
+	status, b := w.client.get(t, "/kv?prefix")
+	out := map[string]string{}
+	for _, k := range decode[client.Keys](t, status, b, http.StatusOK).Keys {
+		out[k.Key] = k.Text()
+	}
+	text, err := json.Marshal(out)
+	testutil.Must(t, err)
+	return string(text)
+}
+
+// TestAnExportCanBePostedBack, as people save it.
+func TestAnExportCanBePostedBack(t *testing.T) { bothWays(t, testAnExportCanBePostedBack) }
+
+func testAnExportCanBePostedBack(t *testing.T) {
+	w := newTestCluster(t)
+	lines, want := exported(t, w)
+	pretty := ""
+	for _, line := range lines {
+		var b bytes.Buffer
+		testutil.Must(t, json.Indent(&b, []byte(line), "", "  "))
+		pretty += b.String() + "\n"
+	}
+	for what, body := range map[string]string{
+		"as it is": strings.Join(lines, "\n") + "\n", "without the last line feed": strings.Join(lines, "\n"),
+		"with CR LF": strings.Join(lines, "\r\n") + "\r\n",
+		"with CR":    strings.Join(lines, "\r") + "\r", "without any": strings.Join(lines, ""),
+		"with commas": strings.Join(lines, ",\n") + ",\n",
+		"with a BOM":  "\xef\xbb\xbf" + strings.Join(lines, "\n"), "with empty rows": "\n" +
+			strings.Join(lines, "\n \n\r\n") + "\n\n",
+		"as an array": "[" + strings.Join(lines, ",") + "]", "as an array of lines": "\xef\xbb\xbf[\r\n  " +
+			strings.Join(lines, ",\r\n  ") + ",\r\n]\r\n",
+		"over several lines": pretty, "over several lines with CR LF": strings.ReplaceAll(pretty, "\n", "\r\n"),
+		"as an array over several lines": "[\n" + strings.ReplaceAll(pretty, "\n}\n", "\n},\n") + "]",
+	} {
+		for _, path := range []string{"/kv", "/kv?import"} {
+			r, b := w.client.call(t, http.MethodDelete, "/kv/?prefix&all", nil)
+			decode[client.Written](t, r.StatusCode, b, http.StatusOK)
+			if _, kinds := w.postLines(t, path, body, ndjson...); kinds != strings.Repeat("written ", len(lines)) {
+				t.Errorf("%s, %s: %s", path, what, kinds)
+			}
+			if got := w.state(t); got != want {
+				t.Errorf("%s, %s: the store is %s, not %s", path, what, got, want)
+			}
+		}
+	}
+}
+
+// TestLinesOfKeysAndValuesAreImported where the request says so. Without that they
+// are values of the log, and the answer says how to set keys.
+func TestLinesOfKeysAndValuesAreImported(t *testing.T) {
+	bothWays(t, testLinesOfKeysAndValuesAreImported)
+}
+
+func testLinesOfKeysAndValuesAreImported(t *testing.T) {
+	w := newTestCluster(t)
+	body := `{"key":"a","value":"1"}` + "\n" + `{"key":"b","value":null,"value_base64":"/w=="}`
+	for _, headers := range [][]string{ndjson, {"Content-Type", "application/x-www-form-urlencoded"}, nil} {
+		if _, kinds := w.postLines(t, "/kv?import&timeout=5s", body, headers...); kinds != "written written " {
+			t.Errorf("%v: %s", headers, kinds)
+		}
+	}
+	if got := w.state(t); got != `{"a":"1","b":"\ufffd"}` {
+		t.Errorf("the store is %s", got)
+	}
+	list, kinds := w.postLines(t, "/kv",
+		`{"key":"a","value":"2"}`+"\n"+`{"key":"c","value":"2"}`+"\n"+body[strings.IndexByte(body, '\n'):], ndjson...)
+	if kinds != "sent sent bad-request " || !strings.Contains(list[0].Hint, "/kv?import") || list[1].Hint != "" {
+		t.Errorf("%s: %+v", kinds, list)
+	}
+	if list, _ := w.postLines(t, "/send", `{"key":"d","value":"2"}`+"\n", ndjson...); list[0].Hint != "" {
+		t.Errorf("/send explains what it is for: %+v", list)
+	}
+	if _, b := w.client.get(t, "/kv/a"); string(b) != "1" {
+		t.Errorf("a value of the log changed a key: %s", b)
+	}
+}
+
+// TestWhatCannotBeImportedIsNamed, and the other lines are taken.
+func TestWhatCannotBeImportedIsNamed(t *testing.T) { bothWays(t, testWhatCannotBeImportedIsNamed) }
+
+func testWhatCannotBeImportedIsNamed(t *testing.T) {
+	w := newTestCluster(t)
+	revisions := `,"create_revision":"2","mod_revision":"2","version":"1"}`
+	for line, want := range map[string]string{
+		`{"key":"a","value":"1","lease":"0000000000000abc"` +
+			revisions: "first grant the lease again under its id",
+		`{"key":"values/00000000000000000001-000000","value":"1"` +
+			revisions: `post {\"value\":\"…\"}`,
+		`{"key":"locks/l/0000000000000abc","value":"","lease":"0000000000000abc"` +
+			revisions: "locks and elections are not imported",
+		`{"key":"elections/l/0000000000000abc","value":"","lease":"0000000000000abc"` +
+			revisions: "locks and elections are not imported",
+		`{"key":"a"` + revisions:                                   "without values cannot be written",
+		`{"key":"","value":"1"` + revisions:                        "a key is needed",
+		`{"key":"a","value":"1","value_base64":"MQ=="` + revisions: "exclude each other",
+	} {
+		for _, path := range []string{"/kv", "/kv?import"} {
+			list, kinds := w.postLines(t, path, line+"\n"+`{"key":"z","value":"1"`+revisions, ndjson...)
+			if !strings.HasSuffix(kinds, " written ") || list[0].Problem == nil {
+				t.Fatalf("%s %s: %s", path, line, kinds)
+			}
+			if said, _ := httpio.CompactJSON(list[0].Problem); !strings.Contains(string(said), want) {
+				t.Errorf("%s %s: %s does not say %s", path, line, said, want)
+			}
+		}
+	}
+	for body, want := range map[string]string{`{"value":"1"}`: "a key is needed",
+		`{"put":{"key":"a","value":"1"}}`: "put", `{"keys":[]}`: "jq -c '.keys[]'"} {
+		list, _ := w.postLines(t, "/kv?import", body)
+		if said, _ := httpio.CompactJSON(list[0].Problem); !strings.Contains(string(said), want) {
+			t.Errorf("%s: %s does not say %s", body, said, want)
+		}
+	}
+	if got := w.state(t); got != `{"z":"1"}` {
+		t.Errorf("the store is %s", got)
+	}
+}
+
+// TestABodyThatIsNoListOfCommandsEndsWhereItIsWrong, and says so.
+func TestABodyThatIsNoListOfCommandsEndsWhereItIsWrong(t *testing.T) {
+	bothWays(t, testABodyThatIsNoListOfCommandsEndsWhereItIsWrong)
+}
+
+func testABodyThatIsNoListOfCommandsEndsWhereItIsWrong(t *testing.T) {
+	w := newTestCluster(t)
+	one := `{"put":{"key":"a","value":"1"}}`
+	for body, want := range map[string][2]string{
+		"\xff\xfe{\x00":            {"bad-request ", "UTF-16"},
+		"[" + one + "," + one:      {"written written bad-request ", "the list of commands is not closed"},
+		"[" + one + `,{"put":`:     {"written bad-request ", "the last command is incomplete"},
+		"[" + one + `,"x"]`:        {"written bad-request ", `unexpected '\"': each command must`},
+		"[" + one + "]]":           {"written bad-request ", `unexpected ']': each command must`},
+		"{\n\"put\":":              {"bad-request ", "the last command is incomplete"},
+		one + one + "x\n" + one:    {"bad-request written ", "something follows"},
+		one + `{"putt":1}` + "\n":  {"bad-request ", "something follows"},
+		`{"put":` + "\n" + one:     {"bad-request written ", "ends too early"},
+		"[" + one + `,{"putt":1}]`: {"written bad-request ", "putt"},
+	} {
+		list, kinds := w.postLines(t, "/kv", body, ndjson...)
+		said := ""
+		for _, a := range list {
+			if a.Problem != nil {
+				b, err := httpio.CompactJSON(a.Problem)
+				testutil.Must(t, err)
+				said += string(b)
+			}
+		}
+		if kinds != want[0] || !strings.Contains(said, want[1]) {
+			t.Errorf("%q: %s%s", body, kinds, said)
+		}
+	}
+	r, b := w.client.call(t, http.MethodPost, "/kv", []byte(one+"\n"+one), "Content-Type",
+		"application/x-www-form-urlencoded")
+	wantProblem(t, "lines without their type", r, b, http.StatusBadRequest, "Content-Type: application/x-ndjson",
+		"--data-binary")
+}

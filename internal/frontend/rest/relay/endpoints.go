@@ -1,0 +1,257 @@
+package relay
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/client/wire"
+	"paxos/internal/http/http1"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/internal/store/learners"
+	"paxos/kv"
+)
+
+// Relay passes reads on to learners.
+type Relay struct {
+	*httpio.Endpoint
+	Learners *learners.Client
+}
+
+// GetKV passes on GET /kv.
+func (r *Relay) GetKV(c *gin.Context) error {
+	span, err := r.PathSpan(c)
+	if err != nil {
+		return httpio.BadRequest(err, httpio.SpanHint)
+	}
+	if span.End == "" {
+		return r.getKey(c, span.Key)
+	}
+	if _, err := httpio.ParseRange(c, span); err != nil {
+		return err
+	}
+	return r.passRead(c)
+}
+
+// getKey passes on a read of one key. It uses the same stream as FastGet, if that can carry the read.
+func (r *Relay) getKey(c *gin.Context, key string) error {
+	ask, err := httpio.ParseKeyQuery(c)
+	if err != nil {
+		return err
+	}
+	read, err := r.ParseRead(c)
+	if err != nil {
+		return err
+	}
+	q := question(c, c.Request.URL.EscapedPath(), c.Request.URL.Query(), read.Timeout)
+	conditional := q.Header["If-Match"] != nil || q.Header["If-None-Match"] != nil
+	if q.Method == http.MethodGet && ask.Revision == 0 && !conditional && read.Consistency != store.Bounded {
+		q.Key, q.Read = key, streamedRead(read, httpio.WantsJSON(c))
+	}
+	return r.ask(c, q)
+}
+
+func streamedRead(read store.Read, asJSON bool) *wire.Read {
+	return &wire.Read{Freshness: learners.Freshness(read.Consistency), JSON: asJSON, Seen: read.Seen}
+}
+
+// GetLeases passes on GET /lease.
+func (r *Relay) GetLeases(c *gin.Context) error { return r.passRead(c) }
+
+// passRead passes on a read of which only the freshness is left to check.
+func (r *Relay) passRead(c *gin.Context) error {
+	if _, err := r.ParseRead(c); err != nil {
+		return err
+	}
+	return r.pass(c)
+}
+
+// GetRead passes on GET /read.
+func (r *Relay) GetRead(c *gin.Context) (err error) {
+	if key, given := c.GetQuery("key"); given {
+		err = r.CheckReadKey(c, key)
+	} else if err = httpio.Misplaced(c, httpio.KeyParameters, "key"); err == nil {
+		_, err = httpio.ParseValues(c)
+	}
+	if err != nil {
+		return err
+	}
+	return r.pass(c)
+}
+
+// GetLease passes on GET /lease/ID.
+func (r *Relay) GetLease(c *gin.Context) error {
+	if _, err := httpio.LeaseID(c); err != nil {
+		return err
+	}
+	return r.passRead(c)
+}
+
+// GetQueue passes on GET /lock/NAME and /election/NAME.
+func (r *Relay) GetQueue(kv.Queue) httpio.Handler {
+	return func(c *gin.Context) error {
+		if _, err := httpio.QueueName(c); err != nil {
+			return err
+		}
+		token, err := httpio.Token(c, false)
+		if err != nil {
+			return err
+		}
+		if token != 0 {
+			return r.waitForPlace(c)
+		}
+		return r.passRead(c)
+	}
+}
+
+func (r *Relay) waitForPlace(c *gin.Context) error {
+	read, err := r.ParseRead(c)
+	if err != nil {
+		return err
+	}
+	got, err := r.Learners.AwaitPlace(c.Request.Context(), read, learnerHeader(c.Request), c.Request.URL)
+	if err == nil {
+		write(got, c)
+	}
+	return err
+}
+
+// GetWatch passes on GET /watch.
+func (r *Relay) GetWatch(c *gin.Context) error {
+	ask, err := r.ParseWatch(c)
+	if err != nil {
+		return err
+	}
+	read, err := r.ParseRead(c)
+	if err != nil {
+		return err
+	}
+	var events *httpio.EventStream // nil until the first event
+	out := func() *httpio.EventStream {
+		if events == nil {
+			events = httpio.BeginEvents(c)
+		}
+		return events
+	}
+	query := c.Request.URL.Query()
+	query.Del("initial") // learners of release 1 do not know it
+	s := learners.Subscription{Watch: ask, Read: read, Parameters: query, Token: c.GetHeader(client.HeaderToken),
+		Write:   func(e learners.Event) error { return out().Raw(e.Raw) },
+		Present: func(p store.Present) error { return out().Present(p) }}
+	s.Last, s.HasLast, _ = httpio.LastEventID(c) // ParseWatch has checked it
+	switch refusal, err := r.Learners.Follow(c.Request.Context(), s); {
+	case err == nil || events != nil:
+	case refusal == nil:
+		httpio.FailWatch(c, err)
+	case refusal.Status >= http.StatusInternalServerError && httpio.WantsEvents(c):
+		httpio.WriteUnavailable(c, refusal.Body)
+	default:
+		write(refusal, c)
+	}
+	return nil
+}
+
+// GetOutcomeOfKey answers GET /outcome/KEY.
+func (r *Relay) GetOutcomeOfKey(c *gin.Context) error {
+	key, err := httpio.CommandKey(c)
+	if err != nil {
+		return err
+	}
+	return r.outcome(c, url.Values{"key": {key}})
+}
+
+// GetOutcomeOfName answers GET /outcome/SESSION/SEQUENCE.
+func (r *Relay) GetOutcomeOfName(c *gin.Context) error {
+	name, err := httpio.CommandName(c.Param("key"), c.Param("sequence"))
+	if err != nil {
+		return err
+	}
+	return r.outcome(c, url.Values{"session": {name.Session.String()},
+		"sequence": {strconv.FormatUint(uint64(name.Sequence), 10)}})
+}
+
+func (r *Relay) outcome(c *gin.Context, query url.Values) error {
+	if _, err := r.ParseRead(c); err != nil {
+		return err
+	}
+	maps.Copy(query, c.Request.URL.Query())
+	return r.passTo(c, "/outcome", query)
+}
+
+// pass passes on a read as it is, but for its timeout.
+func (r *Relay) pass(c *gin.Context) error {
+	return r.passTo(c, c.Request.URL.EscapedPath(), c.Request.URL.Query())
+}
+
+func (r *Relay) passTo(c *gin.Context, path string, query url.Values) error {
+	timeout, err := r.ParseTimeout(c)
+	if err != nil {
+		return err
+	}
+	return r.ask(c, question(c, path, query, timeout))
+}
+
+// question returns the request that a learner gets in place of the user's.
+func question(c *gin.Context, path string, query url.Values, timeout time.Duration) learners.Question {
+	q := learners.Question{Method: http.MethodGet, Header: learnerHeader(c.Request),
+		Token: httpio.CallerOf(c).Token, Timeout: timeout, Path: learners.WithTimeout(path, query)}
+	if strings.HasPrefix(c.FullPath(), "/kv") {
+		q.Method = c.Request.Method // older learners take HEAD there alone
+	}
+	return q
+}
+
+func (r *Relay) ask(c *gin.Context, q learners.Question) error {
+	got, err := r.Learners.Ask(c.Request.Context(), q)
+	if err != nil {
+		return err
+	}
+	write(got, c)
+	return nil
+}
+
+// FastGet passes on GET /kv/KEY over internal/http/http1.
+func (r *Relay) FastGet(request *http1.Request, a *http1.Answer) bool {
+	key, ok := r.FastKey(request)
+	if !ok {
+		return false
+	}
+	read, ok := r.FastRead(request)
+	if !ok {
+		return false
+	}
+	accept := request.Header(http1.Accept)
+	q := learners.Question{Method: http.MethodGet, Timeout: r.Timeout(read.Timeout), Key: key,
+		Token: read.Caller.Token, Read: streamedRead(read, httpio.NamesJSON(string(accept)))}
+	q.Path = func(share time.Duration) string { // made only if a request is needed
+		path := string(request.Path) + "?consistency=" + string(read.Consistency)
+		if read.Seen != 0 {
+			path += "&session_token=" + httpbase.SessionToken(read.Seen)
+		}
+		return fmt.Sprintf("%s&timeout=%v", path, share)
+	}
+	if accept != nil {
+		q.Header = http.Header{"Accept": {string(accept)}}
+	}
+	got, err := r.Learners.Ask(context.Background(), q)
+	if err != nil {
+		httpio.WriteProblem(httpio.FastResponse{Answer: a}, httpbase.Problem(err))
+		return true
+	}
+	if got.Status == http.StatusUnauthorized {
+		got.Close()
+		r.ForgetFastCaller(request)
+		return false // the login has ended, or none seemed needed; gin logs in again
+	}
+	return writeFast(got, a)
+}

@@ -1,0 +1,43 @@
+package relay
+
+import (
+	"io"
+	"net/http/httptest"
+	"testing"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/internal/http/httpio"
+	"paxos/internal/security/tlsnet"
+	"paxos/internal/store"
+	"paxos/internal/store/learners"
+	"paxos/internal/store/query"
+	"paxos/internal/store/storetest"
+	"paxos/paxos"
+)
+
+// addressBook has one address for all nodes.
+type addressBook string
+
+func (b addressBook) Addresses(paxos.NodeID) []string { return []string{string(b)} }
+func (addressBook) Changed() <-chan struct{}          { return nil }
+
+func TestQueryWaitsForALearnerThatWorks(t *testing.T) {
+	const share = 800 * time.Millisecond
+	engine := httpio.NewEngine()
+	engine.POST("/query", func(c *gin.Context) {
+		_, _ = io.Copy(io.Discard, c.Request.Body)
+		httpio.WhileWorking(c, share/16, func() { <-time.After(2 * share) })
+		_, _ = c.Writer.Write((&query.Answer{Revision: 7}).Append(nil))
+	})
+	learner := httptest.NewServer(engine)
+	defer learner.Close()
+	s, _ := storetest.New(t)
+	s.Settings.Learners, s.Settings.RequestTimeout = []string{"learner1"}, time.Second
+	c := learners.New(s.Node, addressBook(learner.Listener.Addr().String()), tlsnet.Dialer{}, learners.Meters{})
+	defer c.Close()
+	if a, err := c.Query(t.Context(), store.Read{Timeout: share}, &query.Query{}); err != nil || a.Revision != 7 {
+		t.Errorf("%+v, %v", a, err)
+	}
+}

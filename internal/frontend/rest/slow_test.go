@@ -1,0 +1,151 @@
+package rest
+
+import (
+	"bufio"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// TestWhoStopsReadingIsHungUpOn: a reader that goes away without a word, or
+// never reads, must not hold a goroutine and its answer for ever.
+func TestWhoStopsReadingIsHungUpOn(t *testing.T) {
+	t.Parallel()
+	n := start(t, newBook(), "learner1")
+	testutil.Must(t, n.loop.Inspect(t.Context(), func() {
+		for slot := range paxos.Slot(8) {
+			apply(t, n, slot+1, strings.Repeat("x", 1<<20))
+		}
+	}))
+	n.server.PartTimeout = 100 * time.Millisecond
+	ended := make(chan string, 1)
+	routes := n.server.http.Handler
+	web := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer func() { ended <- r.URL.Path }()
+		routes.ServeHTTP(w, r)
+	}))
+	web.Config.ConnState = func(c net.Conn, state http.ConnState) {
+		if state == http.StateNew {
+			_ = c.(*net.TCPConn).SetWriteBuffer(4 << 10) // else the kernel takes it all
+		}
+	}
+	web.Start()
+	t.Cleanup(web.Close)
+	for _, path := range []string{"/get-values", "/view-logs?follow=1&since=0", "/view-logs?follow=1&format=text"} {
+		conn, err := net.Dial("tcp", web.Listener.Addr().String())
+		testutil.Must(t, err)
+		testutil.Must(t, conn.(*net.TCPConn).SetReadBuffer(4<<10))
+		_, err = fmt.Fprintf(conn, "GET %s HTTP/1.1\r\nHost: x\r\n\r\n", path)
+		testutil.Must(t, err)
+		stop := make(chan struct{})
+		talking := make(chan struct{})
+		go func() { // a message that this learner refuses is an event
+			defer close(talking)
+			for {
+				select {
+				case <-stop:
+					return
+				default:
+					_ = n.loop.Submit(t.Context(), paxos.Envelope{From: "proposer9", To: "learner9",
+						Message: paxos.Learn{}})
+				}
+			}
+		}()
+		select {
+		case <-ended:
+		case <-time.After(patience):
+			t.Errorf("%s: who never reads is waited for", path)
+		}
+		close(stop)
+		<-talking
+		testutil.Must(t, conn.Close())
+	}
+}
+
+// TestASlowReaderGetsItAll: slow is not silent.
+func TestASlowReaderGetsItAll(t *testing.T) {
+	t.Parallel()
+	rec := &slowWriter{ResponseRecorder: httptest.NewRecorder()}
+	n := start(t, newBook(), "learner1")
+	n.server.http.Handler.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/health", nil))
+	if rec.Code != http.StatusOK || len(rec.deadlines) < 2 {
+		t.Errorf("status %d, %d deadlines", rec.Code, len(rec.deadlines))
+	}
+	rec.deadlines = nil
+	large := make([]byte, 10*httpbase.PartBytes+1)
+	var written int
+	var err error
+	m := httpio.NewEngine()
+	m.Use(n.server.InParts)
+	m.Handle(http.MethodGet, "/", func(c *gin.Context) { written, err = c.Writer.Write(large) })
+	m.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/", nil))
+	if err != nil || written != len(large) || len(rec.deadlines) < 11 {
+		t.Errorf("%d of %d bytes, %v, with %d deadlines", written, len(large), err, len(rec.deadlines))
+	}
+}
+
+type slowWriter struct {
+	*httptest.ResponseRecorder
+	deadlines []time.Time
+}
+
+func (w *slowWriter) SetWriteDeadline(at time.Time) error {
+	w.deadlines = append(w.deadlines, at)
+	return nil
+}
+
+// TestWhoListensIsNotHungUpOn: the deadline for reading a request is none for
+// its answer.
+func TestWhoListensIsNotHungUpOn(t *testing.T) {
+	t.Parallel()
+	n := start(t, newBook(), "learner1")
+	server := httptest.NewUnstartedServer(n.server.http.Handler)
+	server.Config.ReadTimeout = 50 * time.Millisecond
+	server.Start()
+	t.Cleanup(server.Close)
+	for path, talk := range map[string]func(){
+		"/watch?prefix=&consistency=stale": func() {
+			testutil.Must(t, n.loop.Inspect(t.Context(), func() { apply(t, n, n.server.parts.Machine.Applied(), "x") }))
+		},
+		"/view-logs?follow=1&format=text": func() {
+			_ = n.loop.Submit(t.Context(), paxos.Envelope{From: "proposer9", To: "learner9", Message: paxos.Learn{}})
+		},
+	} {
+		response, err := http.Get(server.URL + path)
+		testutil.Must(t, err)
+		lines := bufio.NewScanner(response.Body)
+		for began := time.Now(); time.Since(began) < 300*time.Millisecond; {
+			talk()
+			if !lines.Scan() {
+				t.Errorf("%s ends after %v: %v", path, time.Since(began), lines.Err())
+				break
+			}
+		}
+		testutil.Must(t, response.Body.Close())
+	}
+}
+
+// TestIdleConnectionsOutliveThoseOfLoadBalancers: one that is closed first here gets
+// the balancer's next request, and its user a 502.
+func TestIdleConnectionsOutliveThoseOfLoadBalancers(t *testing.T) {
+	bothWays(t, testIdleConnectionsOutliveThoseOfLoadBalancers)
+}
+
+func testIdleConnectionsOutliveThoseOfLoadBalancers(t *testing.T) {
+	const kept = 10 * time.Minute
+	if got := start(t, newBook(), "client1").server.http.IdleTimeout; got <= kept || idleTimeout <= kept {
+		t.Errorf("connections may be idle for %v over net/http, and %v on the fast path, want more than %v", got,
+			idleTimeout, kept)
+	}
+}

@@ -1,0 +1,155 @@
+package streams
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"sync"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client/wire"
+	"paxos/internal/base/metrics"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+)
+
+// Options of a Server.
+type Options struct {
+	Protocol string // of the header Upgrade
+	Path     string // for the metrics
+	// Of one stream, how many questions may wait for their answers, and about how many
+	// bytes they may have. Then it is not read on. 0 bytes stand for no bound.
+	Window, Bytes int
+	Keep          bool // what a question holds stays good after Take
+	// Abrupt streams end at once when the node stops, and not when all is answered: whoever
+	// asked asks another node.
+	Abrupt bool
+	// Handle makes the handler of a new stream.
+	Handle func(*Stream) Handler
+}
+
+// Server has the open streams of one protocol.
+type Server struct {
+	Options
+	endpoint *httpio.Endpoint
+	Route    *metrics.Route // counts questions
+
+	mu      sync.Mutex
+	open    map[*Stream]bool
+	running sync.WaitGroup
+}
+
+// New makes a server.
+func New(e *httpio.Endpoint, o Options) *Server {
+	return &Server{Options: o, endpoint: e, Route: e.Measures.Requests.Route("STREAM", o.Path),
+		open: map[*Stream]bool{}}
+}
+
+// Stopping is the error of what comes to a node that stops.
+func Stopping(e *httpio.Endpoint) error {
+	return &store.Error{Code: store.Stopping, Detail: fmt.Sprintf("%s is stopping", e.Settings.ID),
+		Hint: "ask another node"}
+}
+
+// Open makes a request's connection a stream, and serves it until it ends.
+func (s *Server) Open(c *gin.Context) error {
+	if c.Request.Header.Get("Upgrade") != s.Protocol {
+		c.Header("Upgrade", s.Protocol)
+		return httpbase.NewProblem("wrong-protocol", http.StatusUpgradeRequired,
+			fmt.Sprintf("this endpoint's streams use %s", s.Protocol), "")
+	}
+	if s.endpoint.Life.Err() != nil {
+		return Stopping(s.endpoint)
+	}
+	c.Status(http.StatusSwitchingProtocols)
+	conn, buffered, err := c.Writer.Hijack()
+	if err != nil {
+		return err
+	}
+	answer := "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: " + s.Protocol + "\r\n" +
+		wire.HeaderFrom + ": " + string(s.endpoint.Settings.ID) + "\r\n" + wire.HeaderWindow + ": " +
+		strconv.Itoa(s.Window) + "\r\n\r\n"
+	early, _ := buffered.Reader.Peek(buffered.Reader.Buffered())
+	from := NewConn(conn, io.MultiReader(bytes.NewReader(bytes.Clone(early)), conn))
+	if _, err = from.Write([]byte(answer)); err == nil {
+		by := httpio.StreamCaller{Origin: httpio.CallerOf(c), Credentials: httpio.CredentialsOf(c.Request)}
+		err = s.Serve(from, &by)
+	}
+	_ = conn.Close()
+	s.endpoint.Log.WithField("peer", conn.RemoteAddr().String()).Debugf("a stream of %s ended: %v", s.Protocol, err)
+	return nil
+}
+
+// Serve serves a stream until it ends, and says why it did.
+func (s *Server) Serve(conn *Conn, by *httpio.StreamCaller) error {
+	stream := newStream(s, conn, by)
+	if !s.enter(stream) {
+		return Stopping(s.endpoint)
+	}
+	defer s.leave(stream)
+	return stream.run()
+}
+
+// Count gives the number of open streams, and of their questions that are not answered.
+func (s *Server) Count() (open, questions int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for stream := range s.open {
+		stream.mu.Lock()
+		questions += stream.open
+		stream.mu.Unlock()
+	}
+	return len(s.open), questions
+}
+
+func (s *Server) enter(stream *Stream) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.endpoint.Life.Err() != nil {
+		return false
+	}
+	s.open[stream] = true
+	s.running.Add(1)
+	return true
+}
+
+func (s *Server) leave(stream *Stream) {
+	s.mu.Lock()
+	delete(s.open, stream)
+	s.mu.Unlock()
+	s.running.Done()
+}
+
+// Wait waits, after the server's life has ended, until all streams have. Those that have
+// not when ctx ends must be cut.
+func (s *Server) Wait(ctx context.Context) error {
+	s.mu.Lock() // nobody enters any more
+	none := len(s.open) == 0
+	s.mu.Unlock()
+	if none {
+		return nil
+	}
+	over := make(chan struct{})
+	go func() { s.running.Wait(); close(over) }()
+	select {
+	case <-over:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// Cut ends all streams, and waits for them.
+func (s *Server) Cut() {
+	s.mu.Lock()
+	for stream := range s.open {
+		stream.cancel()
+	}
+	s.mu.Unlock()
+	s.running.Wait()
+}

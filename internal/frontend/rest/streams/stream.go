@@ -1,0 +1,248 @@
+package streams
+
+import (
+	"context"
+	"io"
+	"runtime"
+	"sync"
+	"time"
+
+	"paxos/client/wire"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+)
+
+// Handler answers the questions of one stream. Take and Flush are called by the goroutine
+// that reads, the others by the one that writes.
+type Handler interface {
+	// Take takes a question, and calls Stream.Begin for it. An error ends the stream.
+	Take(kind wire.Kind, content []byte) error
+	// Flush is called when all questions that came together were taken.
+	Flush()
+	// Answer appends the answers that are there since the last call, and calls Stream.End
+	// for them.
+	Answer(*Output)
+	// Overdue is called twice a second, and answers for a loop that does not.
+	Overdue(now time.Time)
+}
+
+// Output is what a stream writes next.
+type Output struct {
+	B    []byte
+	conn *Conn
+	err  error
+}
+
+// Part writes what there is if that has become much.
+func (o *Output) Part() {
+	if len(o.B) >= httpbase.PartBytes {
+		o.write()
+	}
+}
+
+func (o *Output) write() {
+	if len(o.B) > 0 && o.err == nil {
+		_, o.err = o.conn.Write(o.B)
+	}
+	o.B = o.B[:0]
+}
+
+// Stream is a connection with many questions.
+type Stream struct {
+	Now     time.Time // when the last questions came; for Take
+	Context context.Context
+	Caller  *httpio.StreamCaller
+	server  *Server
+	handler Handler
+	conn    *Conn
+	in      *wire.Frames
+	cancel  context.CancelFunc
+	ready   chan struct{} // there are answers
+	room    chan struct{} // something was answered
+
+	mu     sync.Mutex
+	open   int // questions that are not answered
+	bytes  int // of them
+	ending bool
+}
+
+func newStream(s *Server, conn *Conn, by *httpio.StreamCaller) *Stream {
+	st := &Stream{Caller: by, server: s, conn: conn, in: wire.NewFrames(conn), ready: make(chan struct{}, 1),
+		room: make(chan struct{}, 1)}
+	if s.Keep {
+		st.in = wire.NewKeptFrames(conn)
+	}
+	st.Context, st.cancel = context.WithCancel(context.Background())
+	st.handler = s.Handle(st)
+	return st
+}
+
+func notify(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}
+
+// Ready says that the handler has answers.
+func (s *Stream) Ready() { notify(s.ready) }
+
+// Begin counts a question in, of so many bytes.
+func (s *Stream) Begin(bytes int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.open++
+	s.bytes += bytes
+}
+
+// End counts answered questions out.
+func (s *Stream) End(questions, bytes int) {
+	s.mu.Lock()
+	s.open -= questions
+	s.bytes -= bytes
+	s.mu.Unlock()
+	notify(s.room)
+}
+
+// Stopping reports whether the node stops: it takes no more questions.
+func (s *Stream) Stopping() bool { return s.server.endpoint.Life.Err() != nil }
+
+// run serves the stream until it ends; the error says why. When the server's life ends, the
+// other side is told so, and has its last answers.
+func (s *Stream) run() error {
+	defer s.cancel()
+	stop := context.AfterFunc(s.Context, func() { _ = s.conn.Close() })
+	defer stop()
+	if s.server.Abrupt {
+		defer context.AfterFunc(s.server.endpoint.Life, s.cancel)()
+	}
+	wrote := make(chan error, 1)
+	go func() {
+		err := s.write()
+		wrote <- err
+		if err != nil {
+			s.cancel() // no answer makes room any more
+		}
+		_ = s.conn.SetReadDeadline(time.Unix(1, 0)) // who reads must not wait for ever
+		notify(s.room)
+	}()
+	err := s.read()
+	s.mu.Lock()
+	s.ending = true
+	s.mu.Unlock()
+	s.Ready()
+	if failed := <-wrote; failed != nil {
+		return failed
+	}
+	last := ""
+	if err != nil {
+		last = err.Error()
+	}
+	s.close(last)
+	return err
+}
+
+// lastFrameLimit bounds the time for the last frame.
+const lastFrameLimit = 200 * time.Millisecond
+
+// close says why the stream ends, if there is a reason, and waits a moment for the other side
+// to have read it: closing a connection with bytes unread takes back what was written.
+func (s *Stream) close(fault string) {
+	bare := s.conn.Conn // one deadline is for all of it
+	_ = bare.SetDeadline(time.Now().Add(lastFrameLimit))
+	if fault != "" {
+		if _, err := bare.Write(wire.AppendWords(nil, wire.KindFault, fault)); err != nil {
+			return
+		}
+	}
+	if half, ok := httpbase.Innermost(bare).(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
+		_, _ = io.Copy(io.Discard, bare)
+	}
+}
+
+// read takes questions until the other side ends (the error is then nil), or sends something
+// that cannot be read.
+func (s *Stream) read() error {
+	defer s.handler.Flush() // what came before that
+	for {
+		waits := s.in.Waits()
+		if waits {
+			s.handler.Flush()
+		}
+		kind, content, err := s.in.Next()
+		if waits {
+			s.Now = time.Now()
+		}
+		switch {
+		case err == io.EOF:
+			return nil
+		case err != nil:
+			return err
+		case kind == 0:
+			continue
+		}
+		if err := s.handler.Take(kind, content); err != nil {
+			return err
+		}
+		if err := s.makeRoom(); err != nil {
+			return err
+		}
+	}
+}
+
+// makeRoom waits while too many questions are open.
+func (s *Stream) makeRoom() error {
+	for {
+		s.mu.Lock()
+		full := s.open >= s.server.Window || s.server.Bytes > 0 && s.bytes >= s.server.Bytes
+		s.mu.Unlock()
+		if !full {
+			return nil
+		}
+		s.handler.Flush()
+		select {
+		case <-s.room:
+			s.Now = time.Now()
+		case <-s.Context.Done():
+			return s.Context.Err()
+		}
+	}
+}
+
+// keptBuffer is the most that a buffer keeps for the next answers.
+const keptBuffer = 1 << 20
+
+// write writes answers and beats until everything is answered that was read.
+func (s *Stream) write() error {
+	beat := time.NewTicker(wire.BeatEvery)
+	defer beat.Stop()
+	stopping := s.server.endpoint.Life.Done()
+	out := &Output{conn: s.conn}
+	for {
+		select {
+		case <-s.Context.Done():
+			return s.Context.Err()
+		case <-stopping:
+			stopping = nil
+			out.B = wire.AppendWords(out.B, wire.KindLeaving, Stopping(s.server.endpoint).Error())
+		case now := <-beat.C:
+			s.handler.Overdue(now)
+			out.B = wire.AppendBeat(out.B)
+		case <-s.ready:
+			runtime.Gosched() // the loop tells all answers of a turn, one by one
+		}
+		s.handler.Answer(out)
+		if out.write(); out.err != nil {
+			return out.err
+		}
+		s.mu.Lock()
+		over := s.ending && s.open == 0
+		s.mu.Unlock()
+		if over {
+			return nil
+		}
+		if cap(out.B) > keptBuffer {
+			out.B = nil
+		}
+	}
+}

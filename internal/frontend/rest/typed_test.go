@@ -1,0 +1,39 @@
+package rest
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/test/support/testutil"
+)
+
+// TestAClientServiceReadsAsALearnerDoes: what a front end without HTTP calls gives the same, whether
+// the state is in the same process or at a learner elsewhere.
+func TestAClientServiceReadsAsALearnerDoes(t *testing.T) {
+	bothWays(t, testAClientServiceReadsAsALearnerDoes)
+}
+
+func testAClientServiceReadsAsALearnerDoes(t *testing.T) {
+	w := newTestCluster(t)
+	s := w.client.server.writes.Store()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	lease, err := s.Lease(ctx, store.Call{}, kv.Grant{TTL: 60000})
+	testutil.Must(t, err)
+	for name, reads := range map[string]store.Reads{"at the learner": w.learner.server.reader,
+		"from the client service": s.Reads} {
+		read := store.Read{Timeout: 10 * time.Second}
+		if l, err := reads.Lease(ctx, read, lease.ID); err != nil || l.TTL != 60000 || l.Remaining == 0 {
+			t.Errorf("%s: Lease gave %+v, %v", name, l, err)
+		}
+		_, err = reads.Lease(ctx, read, 99)
+		var e *store.Error
+		if !errors.As(err, &e) || e.Code != store.NoLease {
+			t.Errorf("%s: a lease that is not there gave %v", name, err)
+		}
+	}
+}

@@ -1,0 +1,164 @@
+package rest
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"net/http"
+	"strings"
+	"testing"
+
+	"paxos/client"
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// raise gives a cluster the version that has users.
+func (w *testCluster) raise(t *testing.T) {
+	t.Helper()
+	raise := paxos.Command{Sequence: 1, Body: kv.Encode(kv.Raise{Version: paxos.FirstVersion + 1})}
+	learner := paxos.Header{Node: "learner1", Cluster: paxos.ClusterID{7}, Config: members.Stamp()}
+	testutil.Must(t, w.proposer.server.Take(learner.Envelope("proposer1",
+		paxos.Propose{Commands: []paxos.Command{raise}})))
+	testutil.Until(t, "the state has the version", func() bool {
+		version := make(chan paxos.Number, 1)
+		testutil.Must(t, w.learner.loop.Inspect(context.Background(),
+			func() { version <- w.learner.server.parts.Machine.Version() }))
+		return <-version > paxos.FirstVersion
+	})
+	for _, n := range w.all() {
+		n.hub.Raise(paxos.FirstVersion + 1)
+	}
+}
+
+// step is a request of one user, and its answer; lacks is what that must not say.
+type step struct {
+	login, line, body string
+	status            int
+	says, lacks       string
+}
+
+func (s step) text() string {
+	headers := []string{"Content-Type: application/json"}
+	if s.login != "" {
+		headers = append(headers, "Authorization: "+s.login)
+	}
+	if line, condition, has := strings.Cut(s.line, " If-Match: "); has {
+		s.line, headers = line, append(headers, "If-Match: "+condition)
+	}
+	if line, key, has := strings.Cut(s.line, " Key: "); has {
+		s.line, headers = line, append(headers, "Idempotency-Key: "+key)
+	}
+	return requestText(s.line, s.body, append(headers, "Connection: close")...)
+}
+
+// take makes the requests at one address, in their order.
+func take(t *testing.T, address string, steps ...step) {
+	t.Helper()
+	for _, s := range steps {
+		r := ask(t, address, s.text())
+		if s.status == http.StatusUnauthorized && strings.Contains(r.body, "the login has just expired") {
+			r = ask(t, address, s.text()) // the service had not heard of the change yet
+		}
+		if r.status != s.status || !strings.Contains(r.body, s.says) ||
+			s.lacks != "" && strings.Contains(r.body+r.head, s.lacks) {
+			t.Errorf("%s as %q: %d\n%s\n%s\nwant %d, with %q and without %q",
+				s.line, s.login, r.status, r.head, r.body, s.status, s.says, s.lacks)
+		}
+	}
+}
+
+func TestTheLifeOfUsers(t *testing.T) { bothWaysAlone(t, testTheLifeOfUsers) }
+
+func testTheLifeOfUsers(t *testing.T) {
+	w := newTestCluster(t, "--request-timeout=10s")
+	w.raise(t)
+	root, reader, writer := client.Basic("root", "secret"), client.Basic("reader", "read"),
+		client.Basic("writer", "write")
+	key, address := "mine", w.client.address
+	take(t, address,
+		step{"", "POST /auth/enable", "", 409, "root-needed", ""},
+		step{"", "PUT /auth/users/root", `{"password":"secret"}`, 200, "", ""},
+		step{"", "PUT /auth/users/root/roles/root", "", 200, "", ""},
+		step{"", "PUT /auth/users/reader", `{"password":"read"}`, 200, "", ""},
+		step{"", "PUT /auth/users/writer", `{"password":"write"}`, 200, "", ""},
+		step{"", "PUT /kv/a/1", "x", 200, "", ""},
+		step{root, "POST /auth/login", "", 200, `{"enabled":false}`, ""},
+		step{"", "POST /auth/enable", "", 200, "", ""},
+		step{"", "GET /kv/a/1", "", 401, "unauthenticated", ""},
+		step{"", "PUT /kv/a/1", "y", 401, "unauthenticated", ""},
+		step{"", "POST /auth/login", "", 401, "unauthenticated", ""},
+		step{root, "GET /kv/a/1", "", 200, "x", ""},
+		step{client.Basic("root", "wrong"), "GET /kv/a/1", "", 401, "wrong", ""},
+		step{reader, "GET /kv/a/1", "", 403, "permission-denied", ""},
+		step{reader, "GET /auth/users", "", 403, "permission-denied", ""},
+		step{reader, "GET /auth/users/reader", "", 200, `{"name":"reader","roles":[]}`, ""},
+		step{reader, "PUT /auth/users/reader/roles/root", "", 403, "permission-denied", ""},
+		// not hashed
+		step{reader, "PUT /auth/users/eve", `{"password":"x"}`, 403, "permission-denied", `"outcome"`},
+		step{root, "PUT /auth/roles/r", "", 200, "", ""},
+		step{root, "PUT /auth/roles/w", "", 200, "", ""},
+		step{root, "PUT /auth/roles/r/permissions", `{"key":"a/","prefix":true,"access":"read"}`, 200, "", ""},
+		step{root, "PUT /auth/roles/w/permissions", `{"key":"a/","prefix":true,"access":"write"}`, 200, "", ""},
+		step{root, "PUT /auth/users/reader/roles/r", "", 200, "", ""},
+		step{root, "PUT /auth/users/writer/roles/w", "", 200, "", ""},
+		step{reader, "GET /kv/a/1", "", 200, "x", ""},
+		step{reader, "PUT /kv/a/1", "y", 403, "permission-denied", ""},
+		step{writer, "PUT /kv/a/1 Key: " + key, "y", 200, `"revision"`, `"version"`},
+		step{writer, "PUT /kv/b", "y", 403, "permission-denied", ""},
+		step{writer, "GET /kv/a/1", "", 403, "permission-denied", "y\n"},
+		step{writer, "PUT /kv/a/1 If-Match: \"1\"", "z", 403, "permission-denied", `"current"`},
+		step{writer, "GET /watch?prefix=a/", "", 403, "permission-denied", ""},
+		step{writer, "GET /outcome/" + key, "", 200, "applied", ""},
+		step{reader, "GET /outcome/" + key, "", 403, "somebody else", ""},
+	)
+	take(t, address, step{bearer(t, w.client, reader), "GET /kv/a/1", "", 200, "y", ""},
+		step{"Bearer paxos_none", "GET /kv/a/1", "", 401, "unauthenticated", ""})
+	watchEnds(t, address, reader, step{root, "DELETE /auth/roles/r/permissions?key=a/&prefix", "", 200, "", ""})
+	take(t, address,
+		step{root, "DELETE /auth/users/root", "", 409, "root-needed", ""},
+		step{root, "PUT /auth/users/reader/password", `{"password":"other"}`, 200, "", ""},
+		step{reader, "GET /auth", "", 401, "unauthenticated", ""},
+		step{client.Basic("reader", "other"), "GET /auth", "", 200, `"user":"reader"`, ""},
+		step{reader, "POST /auth/disable", "", 401, "unauthenticated", ""},
+		step{root, "POST /auth/disable", "", 200, "", ""},
+		step{"", "GET /kv/a/1", "", 200, "y", ""},
+		step{"", "DELETE /auth/roles/r", "", 200, "", ""}, step{"", "DELETE /auth/roles/w", "", 200, "", ""},
+		step{"", "DELETE /auth/users/reader", "", 200, "", ""},
+		step{"", "DELETE /auth/users/writer", "", 200, "", ""},
+		step{"", "DELETE /auth/users/root", "", 200, "", ""},
+	)
+}
+
+// bearer logs in, and gives the header that the token is for.
+func bearer(t *testing.T, n *testNode, authorization string) string {
+	t.Helper()
+	r, b := n.call(t, http.MethodPost, "/auth/login?ttl=1m", nil, "Authorization", authorization)
+	var login client.Login
+	if err := json.Unmarshal(b, &login); err != nil || r.StatusCode != http.StatusOK || !login.Enabled {
+		t.Fatalf("a login: %d %s", r.StatusCode, b)
+	}
+	return "Bearer " + login.Token
+}
+
+// watchEnds demands that an open watch ends when the right is taken away.
+func watchEnds(t *testing.T, address, login string, revoke step) {
+	t.Helper()
+	r, err := http.NewRequest(http.MethodGet, "http://"+address+"/watch?prefix=a/", nil)
+	testutil.Must(t, err)
+	r.Header.Set("Authorization", login)
+	watch, err := web.Do(r)
+	testutil.Must(t, err)
+	defer func() { _ = watch.Body.Close() }()
+	if watch.StatusCode != http.StatusOK {
+		t.Fatalf("a watch: %s", watch.Status)
+	}
+	take(t, address, revoke)
+	lines := bufio.NewScanner(watch.Body)
+	for lines.Scan() { // until it ends; the client's own time to live would be an error
+	}
+	if err := lines.Err(); err != nil {
+		t.Errorf("the watch goes on without the right: %v", err)
+	}
+}

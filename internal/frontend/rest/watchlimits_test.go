@@ -1,0 +1,85 @@
+package rest
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/store"
+	"paxos/test/support/testutil"
+)
+
+// watches counts the watches and waits that are open at a node.
+func (n *testNode) watches() *store.WatchLimit {
+	if n.server.reader != nil {
+		return n.server.reader.Watches
+	}
+	return n.server.parts.Learners.Watches
+}
+
+func TestTooManyWatchesAreRefused(t *testing.T) { bothWaysAlone(t, testTooManyWatchesAreRefused) }
+
+func testTooManyWatchesAreRefused(t *testing.T) {
+	w := newTestCluster(t)
+	for _, n := range w.both() {
+		n.watches().Most = 2
+	}
+	for _, n := range w.both() {
+		list := []*seen{n.watch(t, "prefix=elsewhere/1/"), n.watch(t, "prefix=elsewhere/2/")}
+		for _, path := range []string{"/watch?prefix=&timeout=300ms", "/lock/l?token=7&timeout=300ms"} {
+			r, b := n.call(t, http.MethodGet, path, nil)
+			wantProblem(t, path+" at "+string(n.id), r, b, http.StatusServiceUnavailable, "urn:paxos:overloaded",
+				"watch or wait at another node")
+			if r.Header.Get("Retry-After") == "" {
+				t.Errorf("%s at %s does not say when to ask again", path, n.id)
+			}
+		}
+		wantBrowserToComeBack(t, n, "urn:paxos:overloaded")
+		if status, b := n.get(t, "/lock/l"); status != http.StatusOK {
+			t.Errorf("a read that does not wait: %d %s", status, b)
+		}
+		for _, watch := range list {
+			watch.stop()
+		}
+		testutil.Until(t, "all watches are closed",
+			func() bool { return w.learner.watches().Count()+w.client.watches().Count() == 0 })
+	}
+	w.learner.stop()
+	w.book.set("learner1")
+	wantBrowserToComeBack(t, w.client, "urn:paxos:no-learner")
+}
+
+// wantBrowserToComeBack demands the stream that httpio.FailWatch gives a browser.
+func wantBrowserToComeBack(t *testing.T, n *testNode, why string) {
+	t.Helper()
+	r, b := n.call(t, http.MethodGet, "/watch?prefix=&timeout=200ms", nil, "Accept", "text/event-stream")
+	if r.StatusCode != http.StatusOK || !strings.HasPrefix(string(b), "retry: 2000\nevent: unavailable\n") ||
+		!strings.Contains(string(b), why) {
+		t.Errorf("a browser at %s: %d %s", n.id, r.StatusCode, b)
+	}
+}
+
+func TestAWaitForALockEndsWithItsNode(t *testing.T) { bothWays(t, testAWaitForALockEndsWithItsNode) }
+
+func testAWaitForALockEndsWithItsNode(t *testing.T) {
+	w := newTestCluster(t)
+	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
+	next := w.acquired(t, "/lock/l?timeout=500ms&queue", `{"ttl":"1h"}`, http.StatusAccepted)
+	ended := make(chan time.Duration, 1)
+	go func() {
+		begun := time.Now()
+		status, b := w.learner.get(t, fmt.Sprintf("/lock/l?token=%d&timeout=15s", next.Token))
+		if q := decode[client.Queue](t, status, b, http.StatusOK); len(q.Queue) != 1 {
+			t.Errorf("%+v", q)
+		}
+		ended <- time.Since(begun)
+	}()
+	testutil.Until(t, "it waits", func() bool { return w.learner.watches().Count() == 1 })
+	w.learner.stop()
+	if took := <-ended; took > 10*time.Second {
+		t.Errorf("it outlived its node: %v", took)
+	}
+}

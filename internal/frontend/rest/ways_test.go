@@ -1,0 +1,65 @@
+package rest
+
+import (
+	"flag"
+	"slices"
+	"strings"
+	"testing"
+
+	"paxos/internal/base/raced"
+)
+
+// The names of the subtests for the two values of --fast-path. To run one way only, use -run '/^gin$'.
+const (
+	withFastPath = "fast-path"
+	ginAlone     = "gin"
+)
+
+// parallelTests replaces the default of -parallel, which is the number of processors: these tests mostly wait.
+const parallelTests = "4"
+
+// setParallelDefault runs before the command line is parsed. With the race detector the tests compute more than they
+// wait, so the default stays.
+func setParallelDefault() {
+	if !raced.On {
+		_ = flag.Set("test.parallel", parallelTests)
+	}
+}
+
+// bothWays runs a test with the fast path and without it, in parallel with each other and with other tests.
+func bothWays(t *testing.T, test func(*testing.T)) {
+	t.Parallel()
+	bothWaysAlone(t, test)
+}
+
+// bothWaysAlone is like bothWays, but no other test runs meanwhile. It is for tests that keep the processors so busy
+// that others would time out, and for tests that need an answer within 100 ms or so.
+func bothWaysAlone(t *testing.T, test func(*testing.T)) {
+	bothWaysInTurn(t, func(t *testing.T) {
+		t.Parallel()
+		test(t)
+	})
+}
+
+// bothWaysInTurn is like bothWaysAlone, but runs one way after the other. It is for tests that count goroutines.
+func bothWaysInTurn(t *testing.T, test func(*testing.T)) {
+	t.Run(withFastPath, test)
+	t.Run(ginAlone, test)
+}
+
+// wayFlags returns the flags for the nodes of a test: those of a subtest named ginAlone have no fast path.
+func wayFlags(t testing.TB) []string {
+	if slices.Contains(strings.Split(t.Name(), "/"), ginAlone) {
+		return []string{"--fast-path=false"}
+	}
+	return nil
+}
+
+func TestBothWaysDiffer(t *testing.T) {
+	bothWays(t, func(t *testing.T) {
+		got := start(t, newBook(), "learner1").ask(t, requestText("GET /kv/a?consistency=stale", ""))
+		if want := strings.HasSuffix(t.Name(), "/"+withFastPath); got.fast != want {
+			t.Errorf("the fast path answered: %v, want %v", got.fast, want)
+		}
+	})
+}

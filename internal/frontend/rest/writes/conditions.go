@@ -1,0 +1,115 @@
+package writes
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/kv"
+)
+
+// conditions reads the headers that say what must hold for a write of a key.
+func (s *Server) conditions(c *gin.Context, key string) (o store.Conditions, err error) {
+	if o.Fences, err = fences(c); err != nil {
+		return o, httpio.BadRequest(err, httpio.TagHint)
+	}
+	for _, header := range []string{"If-Match", "If-None-Match"} {
+		list, err := s.matching(c, key, header)
+		if err != nil {
+			return o, httpio.BadRequest(err, httpio.TagHint)
+		}
+		o.If = append(o.If, list...)
+	}
+	return o, nil
+}
+
+// fences reads If-Fence: a lock's name, percent-encoded, a colon, a token.
+func fences(c *gin.Context) (list []kv.Fence, err error) {
+	for _, line := range c.Request.Header.Values(client.HeaderFence) {
+		for text := range strings.SplitSeq(line, ",") {
+			text = strings.TrimSpace(text)
+			i := strings.LastIndexByte(text, ':')
+			if i < 1 {
+				return nil, fmt.Errorf("header %s: %.80q is not a lock's name, a colon and a token", client.HeaderFence,
+					text)
+			}
+			name, err := httpio.PathText(text[:i], "lock's name")
+			if err == nil {
+				err = checkLockName(name)
+			}
+			if err != nil {
+				return nil, fmt.Errorf("header %s: %w", client.HeaderFence, err)
+			}
+			token, err := strconv.ParseUint(text[i+1:], 10, 64)
+			if err != nil || token == 0 {
+				return nil, fmt.Errorf("header %s: %.40q is not a token", client.HeaderFence, text[i+1:])
+			}
+			list = append(list, kv.Fence{Lock: name, Token: kv.Revision(token)})
+		}
+	}
+	return list, nil
+}
+
+func checkLockName(name string) error {
+	if len(name) > kv.MaxNameBytes {
+		return kv.Oversize("a lock's name has at most %d bytes, and not %d", kv.MaxNameBytes, len(name))
+	}
+	return nil
+}
+
+// matching gives the conditions on a key's revision that If-Match or If-None-Match is for a write.
+// Whichever representation was read, it is the key that must be as it was.
+func (s *Server) matching(c *gin.Context, key, header string) ([]kv.Compare, error) {
+	list, any, err := httpio.Tags(c, header)
+	if err != nil || len(c.Request.Header.Values(header)) == 0 {
+		return nil, err
+	}
+	isNot := header == "If-None-Match"
+	compare := func(r kv.Relation, revision kv.Revision) kv.Compare {
+		return kv.Compare{Span: kv.Span{Key: key}, Target: kv.TargetMod, Relation: r, Number: uint64(revision)}
+	}
+	var revisions []kv.Revision
+	for _, t := range list {
+		revisions = append(revisions, t.Revision)
+	}
+	slices.Sort(revisions)
+	revisions = slices.Compact(revisions)
+	switch {
+	case any && isNot:
+		return []kv.Compare{compare(kv.Equal, 0)}, nil // it is not there
+	case any:
+		return []kv.Compare{compare(kv.NotEqual, 0)}, nil
+	case isNot:
+		var all []kv.Compare
+		for _, r := range revisions {
+			all = append(all, compare(kv.NotEqual, r))
+		}
+		return all, nil
+	case len(revisions) == 0:
+		return []kv.Compare{compare(kv.Less, 0)}, nil // never
+	case len(revisions) > 1:
+		return []kv.Compare{compare(kv.Equal, s.likeliest(c, key, revisions))}, nil
+	}
+	return []kv.Compare{compare(kv.Equal, revisions[0])}, nil
+}
+
+// likeliest gives the one of several revisions, in rising order, that the key has now; if it has
+// none of them, or that cannot be told, the last. A transaction demands all of its conditions, and
+// not one of several; but once a key has another revision, it never has this one again.
+func (s *Server) likeliest(c *gin.Context, key string, revisions []kv.Revision) kv.Revision {
+	last := revisions[len(revisions)-1]
+	call, err := s.ParseCall(c)
+	if err != nil {
+		return last // the write says so
+	}
+	if now := s.store.CurrentRevision(c.Request.Context(), call, key); slices.Contains(revisions, now) {
+		return now
+	}
+	return last
+}

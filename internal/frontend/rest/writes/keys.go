@@ -1,0 +1,281 @@
+package writes
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+func (s *Server) key(c *gin.Context) (string, error) {
+	key, err := s.PathKey(c)
+	if err == nil && key == "" {
+		err = client.ErrNoKey
+	}
+	return key, err
+}
+
+const putHint = "for example PUT /kv/config/color with the value as the body"
+
+// PutKV answers PUT /kv/KEY: it sets a key to the body, whatever bytes that has.
+func (s *Server) PutKV(c *gin.Context) error {
+	key, err := s.key(c)
+	put := &kv.Put{Key: key}
+	if err == nil {
+		err = readPutParameters(c, put)
+	}
+	if err != nil {
+		return httpio.BadRequest(err, putHint)
+	}
+	return s.change(c, key, func() (store.Write, error) {
+		value, err := s.value(c)
+		put.Value = string(value)
+		return store.Write{Op: kv.Op{Put: put}}, err
+	})
+}
+
+// change does a write of one key. Its conditions are read before its body.
+func (s *Server) change(c *gin.Context, key string, readBody func() (store.Write, error)) error {
+	conditions, err := s.conditions(c, key)
+	if err != nil {
+		return err
+	}
+	w, err := readBody()
+	if err != nil {
+		return err
+	}
+	call, err := s.ParseCall(c)
+	if err != nil {
+		return err
+	}
+	w.If, w.Fences = append(conditions.If, w.If...), conditions.Fences
+	done, err := s.store.Write(c.Request.Context(), call, w)
+	if err != nil {
+		return err
+	}
+	if w.Delete != nil {
+		return httpio.Reply(c, http.StatusOK, s.shownDelete(done))
+	}
+	writeWritten(httpio.Response{Context: c}, s.shownWrite(&w, done))
+	return nil
+}
+
+func (s *Server) value(c *gin.Context) ([]byte, error) {
+	most := s.Settings.MaxValueBytes
+	b, err := httpio.ReadBody(c, int64(most))
+	var e *store.Error
+	if errors.As(err, &e) && e.Code == store.TooLarge {
+		e.Detail = fmt.Sprintf("the value exceeds the limit of %d bytes", most)
+		if n := c.Request.ContentLength; n > 0 {
+			e.Detail = fmt.Sprintf("the value has %d bytes, at most %d are allowed", n, most)
+		}
+	}
+	return b, err
+}
+
+func readPutParameters(c *gin.Context, put *kv.Put) (err error) {
+	if put.KeepLease, err = httpio.Flag(c, "keep_lease"); err != nil {
+		return err
+	}
+	if put.Prev, err = httpio.Flag(c, "prev"); err != nil {
+		return err
+	}
+	text, given := c.GetQuery("lease")
+	switch {
+	case given && put.KeepLease:
+		return errors.New("parameters lease and keep_lease exclude each other")
+	case given:
+		if err := put.Lease.UnmarshalText([]byte(text)); err != nil {
+			return fmt.Errorf("parameter lease: %w", err)
+		}
+	}
+	return nil
+}
+
+// DeleteKV answers DELETE /kv/KEY: it removes a key, or a range of keys.
+func (s *Server) DeleteKV(c *gin.Context) error {
+	span, err := s.PathSpan(c)
+	var prev bool
+	if err == nil {
+		prev, err = httpio.Flag(c, "prev")
+	}
+	if err == nil && span.End != "" {
+		err = httpio.Unconditional(c, "If-Match", "If-None-Match")
+	}
+	if err == nil {
+		err = checkAll(c)
+	}
+	if err != nil {
+		return httpio.BadRequest(err,
+			"for example DELETE /kv/config/color, or /kv/config/?prefix, or /kv/?prefix&all for all keys")
+	}
+	return s.change(c, span.Key, func() (store.Write, error) {
+		return store.Write{Op: kv.Op{Delete: &kv.Delete{Span: span, Prev: prev}}}, nil
+	})
+}
+
+// checkAll refuses to delete all keys unless the request says all. The path /kv/$P?prefix is that
+// of all keys if the variable P is not set. What libraries make of an empty parameter, ?prefix=,
+// passes: the Go client says no more.
+func checkAll(c *gin.Context) error {
+	all, err := httpio.Flag(c, "all")
+	if err != nil {
+		return err
+	}
+	prefix, err := httpio.Flag(c, "prefix")
+	switch {
+	case err != nil:
+		return err
+	case all && !prefix:
+		return errors.New("parameter all requires prefix")
+	case all || !prefix || httpio.EscapedKey(c) != "":
+		return nil
+	case slices.Contains(strings.Split(c.Request.URL.RawQuery, "&"), "prefix="):
+		return nil
+	}
+	return errors.New("the prefix is empty and matches all keys: is a variable not set? Add &all to delete all keys")
+}
+
+const modifyHint = `to set the key to the body, use PUT (curl -X PUT); POST modifies the current value, ` +
+	`for example {"increment":"5"}, {"append":"item"}, or {"swap":{"old":"a","new":"b"}}`
+
+// PostKV answers POST /kv/KEY: it changes a key by what it is.
+func (s *Server) PostKV(c *gin.Context) error {
+	key, err := s.key(c)
+	if err != nil {
+		return httpio.BadRequest(err, modifyHint)
+	}
+	b, err := httpio.ReadBody(c, s.JSONBytes())
+	if err != nil {
+		return err
+	}
+	return s.change(c, key, func() (store.Write, error) {
+		w, err := s.readChange(key, b)
+		if err != nil {
+			err = httpio.BadRequest(err, modifyHint)
+		}
+		return w, err
+	})
+}
+
+// changeJSON is what is posted to a key.
+type changeJSON struct {
+	Increment *integer        `json:"increment"`
+	Append    json.RawMessage `json:"append"`
+	Swap      *swapJSON       `json:"swap"`
+}
+
+// integer is a number with a sign, in either form.
+type integer int64
+
+func (i *integer) UnmarshalJSON(b []byte) error {
+	n, err := client.ParseInt(b)
+	*i = integer(n)
+	return err
+}
+
+// swapJSON sets the new value if the old one is as said; null: if there is none.
+type swapJSON struct {
+	Old       json.RawMessage `json:"old"`
+	OldBase64 []byte          `json:"old_base64"`
+	New       *string         `json:"new"`
+	NewBase64 []byte          `json:"new_base64"`
+}
+
+func (s *Server) readChange(key string, b []byte) (w store.Write, err error) {
+	masked, items := maskItems(b)
+	var m changeJSON
+	if err := paxos.StrictJSON(masked, &m); err != nil {
+		return w, err
+	}
+	switch {
+	case count(m.Increment != nil, m.Append != nil, m.Swap != nil) != 1:
+		return w, errors.New("exactly one of increment, append and swap is needed")
+	case m.Increment != nil:
+		w.Increment = &kv.Increment{Key: key, By: int64(*m.Increment)}
+		return w, nil
+	case m.Append != nil:
+		item, err := items.of(m.Append)
+		w.Append = &kv.ListAppend{Key: key, Item: item, Limit: s.Settings.MaxValueBytes}
+		return w, err
+	}
+	put, old, err := m.Swap.read(key)
+	if err != nil {
+		return w, err
+	}
+	if n := max(len(put.Value), len(old.Value)); n > s.Settings.MaxValueBytes {
+		return w, kv.Oversize("the value has %d bytes, at most %d are allowed", n, s.Settings.MaxValueBytes)
+	}
+	w.Put, w.If = put, []kv.Compare{old}
+	return w, nil
+}
+
+func count(all ...bool) (n int) {
+	for _, is := range all {
+		if is {
+			n++
+		}
+	}
+	return n
+}
+
+// read gives the put and its condition. The lease stays what it is.
+func (w *swapJSON) read(key string) (*kv.Put, kv.Compare, error) {
+	old := kv.Compare{Span: kv.Span{Key: key}, Target: kv.TargetValue, Value: string(w.OldBase64)}
+	put := &kv.Put{Key: key, Value: string(w.NewBase64), KeepLease: true}
+	switch {
+	case (w.New != nil) == (w.NewBase64 != nil):
+		return nil, old, errors.New("swap: exactly one of new and new_base64 is needed")
+	case (w.Old != nil) == (w.OldBase64 != nil):
+		return nil, old, errors.New("swap: exactly one of old and old_base64 is needed; null means that the key is " +
+			"not there")
+	case w.New != nil:
+		put.Value = *w.New
+	}
+	switch {
+	case w.Old == nil:
+	case string(w.Old) == "null":
+		old.Target, put.KeepLease = kv.TargetVersion, false
+	default:
+		if err := json.Unmarshal(w.Old, &old.Value); err != nil || !utf8.ValidString(old.Value) {
+			return nil, old, errors.New("swap: old is a string or null")
+		}
+	}
+	return put, old, nil
+}
+
+// Compact answers POST /compact: it forgets history.
+func (s *Server) Compact(c *gin.Context) error {
+	const hint = `for example {"revision": "42"}`
+	var ask struct {
+		Revision *paxos.Number `json:"revision"`
+	}
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
+		return err
+	}
+	if ask.Revision == nil || *ask.Revision == 0 {
+		return httpio.BadRequest(errors.New(`field "revision" is missing`), hint)
+	}
+	call, err := s.unconditional(c, hint)
+	if err != nil {
+		return err
+	}
+	done, err := s.store.Do(c.Request.Context(), call, kv.Compact{Revision: kv.Revision(*ask.Revision)})
+	if err != nil {
+		return err
+	}
+	return httpio.Reply(c, http.StatusOK, client.Compacted{Revision: paxos.Number(done.Revision),
+		Compacted: *ask.Revision, Command: s.command(done.Command)})
+}

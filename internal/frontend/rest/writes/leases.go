@@ -1,0 +1,224 @@
+package writes
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+	"unicode/utf8"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// ttlJSON is a time to live in one of two forms.
+type ttlJSON struct {
+	TTL    duration      `json:"ttl"`
+	Millis *paxos.Number `json:"ttl_ms"`
+}
+
+// duration is a text such as "30s", or a number of seconds.
+type duration struct{ text string }
+
+func (d *duration) UnmarshalJSON(b []byte) error {
+	if err := json.Unmarshal(b, &d.text); err == nil {
+		return nil
+	}
+	n, err := strconv.ParseUint(string(b), 10, 32)
+	if err != nil {
+		return fmt.Errorf(`field "ttl": %.40s is not a duration`, b)
+	}
+	d.text = strconv.FormatUint(n, 10) + "s"
+	return nil
+}
+
+// read gives it in ms; 0 if nothing was said.
+func (t ttlJSON) read() (paxos.LogTime, error) {
+	ms := paxos.LogTime(0)
+	switch {
+	case t.TTL.text != "" && t.Millis != nil:
+		return 0, errors.New("ttl and ttl_ms exclude each other")
+	case t.TTL.text != "":
+		d, err := time.ParseDuration(t.TTL.text)
+		if err != nil || d < 0 {
+			return 0, fmt.Errorf("ttl: %.40q is not a duration", t.TTL.text)
+		}
+		ms = paxos.LogTime(d.Milliseconds())
+	case t.Millis != nil:
+		ms = paxos.LogTime(*t.Millis)
+	default:
+		return 0, nil
+	}
+	if ms < kv.MinTTL || ms > kv.MaxTTL {
+		return 0, fmt.Errorf("a time to live is from %d to %d ms, not %d", kv.MinTTL, kv.MaxTTL, ms)
+	}
+	return ms, nil
+}
+
+// PostLease answers POST /lease: it grants a lease.
+func (s *Server) PostLease(c *gin.Context) error {
+	const hint = `for example {"ttl":"30s"}`
+	var ask struct {
+		ttlJSON
+		Lease kv.LeaseID `json:"lease"`
+	}
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
+		return err
+	}
+	ttl, err := ask.read()
+	if err == nil && ttl == 0 {
+		err = errors.New(`field "ttl" is missing`)
+	}
+	if err != nil {
+		return httpio.BadRequest(err, hint)
+	}
+	return s.lease(c, kv.Grant{ID: ask.Lease, TTL: ttl}, hint)
+}
+
+// PostKeepAlive answers POST /lease/ID/keepalive.
+func (s *Server) PostKeepAlive(c *gin.Context) error {
+	id, err := httpio.LeaseID(c)
+	if err != nil {
+		return err
+	}
+	return s.lease(c, kv.KeepAlive{ID: id}, "")
+}
+
+// DeleteLease answers DELETE /lease/ID.
+func (s *Server) DeleteLease(c *gin.Context) error {
+	id, err := httpio.LeaseID(c)
+	if err != nil {
+		return err
+	}
+	return s.lease(c, kv.Revoke{ID: id}, "")
+}
+
+func (s *Server) lease(c *gin.Context, command any, hint string) error {
+	call, err := s.unconditional(c, hint)
+	if err != nil {
+		return err
+	}
+	done, err := s.store.Lease(c.Request.Context(), call, command)
+	if err != nil {
+		return err
+	}
+	return httpio.Reply(c, http.StatusOK, client.Leased{Lease: httpio.ShownLease(done.Lease),
+		Revision: paxos.Number(done.Revision),
+		Command:  s.command(done.Command)})
+}
+
+// PostQueue answers POST /lock/NAME and /election/NAME: it takes a place and waits until that holds. If it
+// does not in time, it leaves the queue, unless ?queue says to stay.
+func (s *Server) PostQueue(q kv.Queue) httpio.Handler {
+	return func(c *gin.Context) error {
+		name, err := httpio.QueueName(c)
+		if err != nil {
+			return err
+		}
+		const hint = `for example {"ttl":"10s","value":"who"}; all fields are optional`
+		ask, err := s.readAcquire(c, q, name)
+		if err != nil {
+			return httpio.BadRequest(err, hint)
+		}
+		call, err := s.unconditional(c, hint)
+		if err != nil {
+			return err
+		}
+		done, err := s.store.Acquire(c.Request.Context(), call, ask)
+		switch {
+		case c.Request.Context().Err() != nil && errors.Is(err, c.Request.Context().Err()):
+			s.Log.Debugf("the caller stopped waiting for %q: %v", name, err)
+			return nil
+		case err != nil:
+			return err
+		case done.Held:
+			return s.replyPlaced(c, http.StatusOK, done)
+		}
+		return s.replyPlaced(c, http.StatusAccepted, done)
+	}
+}
+
+func (s *Server) replyPlaced(c *gin.Context, status int, done store.PlaceResult) error {
+	return httpio.Reply(c, status, client.Placed{Place: httpio.ShownPlace(done.Place),
+		Revision: paxos.Number(done.Revision), Command: s.command(done.Command)})
+}
+
+func (s *Server) readAcquire(c *gin.Context, q kv.Queue, name string) (ask store.Acquire, err error) {
+	b, err := httpio.ReadBody(c, s.JSONBytes())
+	if err != nil {
+		return ask, err
+	}
+	var words struct {
+		ttlJSON
+		Lease kv.LeaseID `json:"lease"`
+		Value string     `json:"value"`
+	}
+	if len(b) > 0 {
+		if err := paxos.StrictJSON(b, &words); err != nil {
+			return ask, err
+		}
+	}
+	ask.Acquire = kv.Acquire{Queue: q, Name: name, Lease: words.Lease, Value: words.Value}
+	if ask.TTL, err = words.read(); err != nil {
+		return ask, err
+	}
+	ask.NoWait = httpio.Prefers(c, "respond-async")
+	ask.Stay, err = httpio.Flag(c, "queue")
+	return ask, err
+}
+
+// place reads which place a request names, and what every write has.
+func (s *Server) place(c *gin.Context) (name string, token kv.Revision, call store.Call, err error) {
+	if name, err = httpio.QueueName(c); err != nil {
+		return name, 0, call, err
+	}
+	if token, err = httpio.Token(c, true); err != nil {
+		return name, 0, call, err
+	}
+	call, err = s.unconditional(c, "")
+	return name, token, call, err
+}
+
+// DeleteQueue answers DELETE /lock/NAME and /election/NAME: it takes a place out of the queue.
+func (s *Server) DeleteQueue(q kv.Queue) httpio.Handler {
+	return func(c *gin.Context) error {
+		name, token, call, err := s.place(c)
+		if err != nil {
+			return err
+		}
+		done, err := s.store.Release(c.Request.Context(), call, kv.Release{Queue: q, Name: name, Token: token})
+		if err != nil {
+			return err
+		}
+		return s.replyPlaced(c, http.StatusOK, done)
+	}
+}
+
+// PutElection answers PUT /election/NAME: it changes the value of the leader.
+func (s *Server) PutElection(c *gin.Context) error {
+	name, token, call, err := s.place(c)
+	if err != nil {
+		return err
+	}
+	value, err := s.value(c)
+	if err == nil && !utf8.Valid(value) {
+		err = httpio.BadRequest(errors.New("the value is not UTF-8"), "a proclaimed value must be text")
+	}
+	if err != nil {
+		return err
+	}
+	done, err := s.store.Proclaim(c.Request.Context(), call,
+		kv.Proclaim{Queue: kv.Elections, Name: name, Token: token, Value: string(value)})
+	if err != nil {
+		return err
+	}
+	return s.replyPlaced(c, http.StatusOK, done)
+}

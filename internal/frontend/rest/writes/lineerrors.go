@@ -1,0 +1,66 @@
+package writes
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"unicode/utf8"
+
+	"paxos/client"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/store"
+)
+
+// Of thousands of lines one may be refused: its problem says which.
+
+// shownKeyRunes bounds what a problem repeats of a key, which may be refused because it is too long.
+const shownKeyRunes = 256
+
+// problem is what an error of the command is over REST. It names the line and its key.
+func (c *pendingCommand) problem(err error) *client.Problem {
+	p := *httpbase.Problem(err)
+	if c.record && p.Kind() == string(store.NoLease) {
+		p.Hint = goneLeaseHint
+	}
+	if c.line == 0 {
+		return &p
+	}
+	place := fmt.Sprintf("line %d", c.line)
+	switch {
+	case utf8.RuneCountInString(c.about) > shownKeyRunes:
+		place += fmt.Sprintf(", key %.*q…", shownKeyRunes, c.about)
+	case c.about != "":
+		place += fmt.Sprintf(", key %q", c.about)
+	}
+	p.Detail = place + ": " + p.Detail
+	return &p
+}
+
+// namedKey gives the key that the command changes; of a value for the log, its idempotency key.
+func (c *pendingCommand) namedKey() string {
+	if c.write == nil {
+		return c.Key
+	}
+	return c.write.Key()
+}
+
+// keyNamedIn gives the key that namedKey would give if the line were right, "" if none can be read.
+func keyNamedIn(line []byte) string {
+	type operation struct {
+		Key       string       `json:"key"`
+		KeyBase64 client.Bytes `json:"key_base64"`
+	}
+	var named struct {
+		operation
+		Put       operation `json:"put"`
+		Delete    operation `json:"delete"`
+		Increment operation `json:"increment"`
+	}
+	_ = json.Unmarshal(line, &named) // a field of a wrong type leaves the others readable
+	for _, op := range []operation{named.Put, named.Delete, named.Increment, named.operation} {
+		if key := cmp.Or(op.Key, string(op.KeyBase64)); key != "" {
+			return key
+		}
+	}
+	return ""
+}

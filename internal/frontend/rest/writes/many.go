@@ -1,0 +1,233 @@
+package writes
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/base/jsonlines"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// Many commands in one request, as a list or line by line. Each is a command of its own, with an
+// outcome of its own: a transaction is what takes effect as a whole.
+
+// commandJSON is one of many commands: a value for the log, or an operation on the store.
+type commandJSON struct {
+	Value     *string             `json:"value"`
+	Put       *client.PutOp       `json:"put"`
+	Delete    *client.DeleteOp    `json:"delete"`
+	Increment *client.IncrementOp `json:"increment"`
+	Key       string              `json:"key"` // the idempotency key
+}
+
+const commandHint = `for example {"put":{"key":"a","value":"1"}}, {"value":"teste123"}, ` +
+	`{"increment":{"key":"n","by":"1"}} or {"delete":{"key":"a"}}, each with its own "key" for safe resends`
+
+// pendingCommand is a command from when it is read until it is answered.
+type pendingCommand struct {
+	store.Pending
+	write  *store.Write // nil for a value of the log
+	err    error        // the command is wrong, and was not submitted
+	record bool         // the line is a key as a read gives it
+	hint   string       // said besides the answer
+	line   int          // of the request's body, from 1; 0 if it is not read line by line
+	about  string       // the key that the line names, "" if none
+}
+
+func (s *Server) newCommand(o commandJSON) (*pendingCommand, error) {
+	if given := count(o.Value != nil, o.Put != nil, o.Delete != nil, o.Increment != nil); given != 1 {
+		return nil, fmt.Errorf("exactly one of value, put, delete and increment is needed, not %d", given)
+	}
+	c := &pendingCommand{}
+	var body []byte
+	if o.Value != nil {
+		if len(*o.Value) > s.Settings.MaxValueBytes {
+			return nil, kv.Oversize("the value has %d bytes, at most %d are allowed", len(*o.Value),
+				s.Settings.MaxValueBytes)
+		}
+		body = kv.Append(*o.Value)
+	} else {
+		op, err := s.txnReader(nil).Operation(&client.Operation{Put: o.Put, Delete: o.Delete, Increment: o.Increment})
+		if err != nil {
+			return nil, err
+		}
+		c.write = &store.Write{Op: op}
+		body = kv.Encode(c.write.Txn())
+	}
+	var err error
+	c.Request, err = s.store.Check(store.Call{Key: o.Key}, body)
+	return c, err
+}
+
+func (s *Server) readCommand(b []byte) (*pendingCommand, error) {
+	o, plain := scanCommand(b)
+	if !plain {
+		o = commandJSON{}
+		if err := paxos.StrictJSON(b, &o); err != nil {
+			return nil, err
+		}
+	}
+	return s.newCommand(o)
+}
+
+// appendAnswer appends what became of a command that is settled: one of "sent", "written" and
+// "problem". It calls forget if the login was refused.
+func (c *pendingCommand) appendAnswer(s *Server, b []byte, forget func()) []byte {
+	o := httpio.JSONObject{B: b}
+	err := c.err
+	switch {
+	case err != nil:
+	case c.write == nil:
+		var sent store.SendResult
+		if sent, err = c.SendResult(); err == nil {
+			o.Field("sent")
+			o.B = httpio.AppendSent(o.B, s.shownSent(sent))
+		}
+	default:
+		var done store.WriteResult
+		if done, err = c.WriteResult(c.write); err == nil {
+			o.Field("written")
+			if c.write.Delete != nil {
+				o.JSON(s.shownDelete(done))
+			} else {
+				o.B = httpio.AppendWritten(o.B, s.shownWrite(c.write, done))
+			}
+		}
+	}
+	if err != nil {
+		if store.IsUnauthenticated(err) {
+			forget()
+		}
+		o.Field("problem")
+		o.JSON(c.problem(err))
+	} else {
+		o.TextIf("hint", c.hint)
+	}
+	return o.End()
+}
+
+// forgetOnce gives a function after which the caller's next request logs in anew.
+func (s *Server) forgetOnce(by store.Caller) func() {
+	return sync.OnceFunc(func() { s.Logins.ForgetCaller(by) })
+}
+
+// postList takes a list of commands, submits all of it at once, and answers when all of it is settled.
+// If one command is wrong in itself, so that it would be next time, nothing is submitted.
+func (s *Server) postList(c *gin.Context, b []byte, call store.Call) error {
+	commands, err := s.readList(b)
+	if err == nil {
+		err = unnamed(c)
+	}
+	if err != nil {
+		return httpio.BadRequest(err,
+			`for example {"commands":[{"put":{"key":"a","value":"1"}},{"value":"teste123"}]}; `+linesHint)
+	}
+	s.answerList(c.Request.Context(), httpio.Response{Context: c}, commands, call)
+	return nil
+}
+
+func (s *Server) answerList(ctx context.Context, w httpio.ResponseWriter, commands []*pendingCommand,
+	call store.Call) {
+	if !s.settle(ctx, commands, call) {
+		httpio.WriteProblem(w, httpbase.Problem(s.LoopError(context.DeadlineExceeded, paxos.KindPropose)))
+		return
+	}
+	forget := s.forgetOnce(call.Caller)
+	out, sep := append(w.Buffer(), `{"answers":`...), byte('[')
+	for _, c := range commands {
+		out, sep = c.appendAnswer(s, append(out, sep), forget), ','
+	}
+	w.Write(http.StatusOK, "application/json", append(out, "]}\n"...))
+}
+
+func (s *Server) readList(b []byte) ([]*pendingCommand, error) {
+	if err := s.checkShape(b, "too many commands, at most %d are allowed"); err != nil {
+		return nil, err
+	}
+	list, plain := scanCommands(b)
+	if !plain {
+		var ask struct {
+			Commands []commandJSON `json:"commands"`
+		}
+		if err := paxos.StrictJSON(b, &ask); err != nil {
+			return nil, err
+		}
+		list = ask.Commands
+	}
+	if len(list) == 0 {
+		return nil, fmt.Errorf("commands is empty; 1 to %d are needed", s.Settings.MaxOperations)
+	}
+	commands := make([]*pendingCommand, len(list))
+	for i, o := range list {
+		var err error
+		if commands[i], err = s.newCommand(o); err != nil {
+			return nil, fmt.Errorf("commands[%d]: %w", i, err)
+		}
+	}
+	return commands, nil
+}
+
+// unnamed refuses headers that are about one command.
+func unnamed(c *gin.Context) error {
+	return httpio.Unconditional(c, append([]string{"Idempotency-Key"}, httpio.ConditionHeaders...)...)
+}
+
+// settle submits commands and waits for all of them. It reports false if the loop is stuck, or nobody
+// listens any more: what became of the commands is not known then.
+func (s *Server) settle(ctx context.Context, commands []*pendingCommand, call store.Call) bool {
+	timeout := s.store.Timeout(call.Timeout)
+	var left atomic.Int64
+	left.Store(int64(len(commands)))
+	all := make(chan struct{})
+	soon, cancel := context.WithTimeout(ctx, timeout) // for handing over all of them
+	defer cancel()
+	for _, c := range commands {
+		s.store.Start(soon, &c.Pending, call, func() {
+			if left.Add(-1) == 0 {
+				close(all)
+			}
+		})
+	}
+	alarm := time.NewTimer(timeout + s.Settings.RequestTimeout)
+	defer alarm.Stop()
+	select {
+	case <-all:
+		return true
+	case <-alarm.C:
+	case <-ctx.Done():
+	}
+	return false
+}
+
+var listField = []byte(`"commands"`)
+
+// isList reports whether a body is a list of commands, and not a value.
+func isList(b []byte) bool {
+	if inside, ok := bytes.CutPrefix(bytes.TrimLeft(b, jsonlines.Blanks), []byte{'{'}); ok &&
+		bytes.HasPrefix(bytes.TrimLeft(inside, jsonlines.Blanks), listField) {
+		return true
+	}
+	if !bytes.Contains(b, listField) {
+		return false
+	}
+	var fields struct {
+		Commands json.RawMessage `json:"commands"`
+	}
+	return json.Unmarshal(b, &fields) == nil && fields.Commands != nil
+}
+
+var errHalf = errors.New("the last line is incomplete, and was not submitted")

@@ -1,0 +1,323 @@
+package writes
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/internal/base/jsonlines"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/kv"
+)
+
+const ndjson = "application/x-ndjson"
+
+// lineTimeout is how long the next line may take to come.
+const lineTimeout = 30 * time.Second
+
+func isNDJSON(c *gin.Context) bool {
+	kind, _, err := mime.ParseMediaType(c.Request.Header.Get("Content-Type"))
+	return err == nil && (kind == ndjson || kind == "application/ndjson")
+}
+
+// PostMany answers POST /kv: many commands, as a list or line by line; with ?import keys as a read gives
+// them, always line by line.
+func (s *Server) PostMany(c *gin.Context) error {
+	timeout, err := s.ParseTimeout(c)
+	if err != nil {
+		return err
+	}
+	if _, imported := c.GetQuery("import"); imported || isNDJSON(c) {
+		return s.postLines(c, timeout)
+	}
+	b, err := httpio.ReadBody(c, s.JSONBytes())
+	if err != nil {
+		var e *store.Error
+		if errors.As(err, &e) {
+			e.Hint += "; " + linesHint
+		}
+		return err
+	}
+	return s.postList(c, b, store.Call{Caller: httpio.CallerOf(c), Timeout: timeout})
+}
+
+// pendingLine is a line whose command is on its way.
+type pendingLine struct {
+	*pendingCommand
+	charge int64         // as store.ShareOfOne counts
+	over   chan struct{} // closed when it is settled
+}
+
+// ndjsonRequest is a request of commands line by line. They are read as they come, and answered in order
+// as they are settled, with a bounded number on their way. A sender who does not read the answers is not
+// read from either.
+type ndjsonRequest struct {
+	server   *Server
+	by       store.Caller
+	forget   func()        // see forgetOnce
+	timeout  time.Duration // of each command
+	control  *http.ResponseController
+	in       jsonlines.Reader
+	held     *store.Reservation // for the line that is being read
+	imported bool               // keys as a read gives them, and no commands
+	explain  bool               // say of the first value with a key that it went into the log
+
+	waiting  atomic.Int64  // the charge of lines that are not answered
+	answered chan struct{} // a line was
+	queue    chan pendingLine
+	gone     context.Context // nobody reads the answers any more
+}
+
+func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
+	if err := unnamed(c); err != nil {
+		return httpio.BadRequest(err, `with NDJSON, put each command's idempotency key into its field "key"`)
+	}
+	imported, err := httpio.Flag(c, "import")
+	if err != nil {
+		return httpio.BadRequest(err, "")
+	}
+	control := httpio.Controller(c)
+	if err := control.EnableFullDuplex(); err != nil {
+		return err
+	}
+	// A failure to read ends the request's own context, and the lines that were read are answered all the
+	// same.
+	gone, stop := context.WithCancel(context.WithoutCancel(c.Request.Context()))
+	defer stop()
+	held := s.Bodies.Reserve()
+	defer held.Release()
+	r := &ndjsonRequest{held: held, server: s, by: httpio.CallerOf(c), timeout: timeout, control: control,
+		imported: imported,
+		forget:   s.forgetOnce(httpio.CallerOf(c)),
+		explain:  c.FullPath() == "/kv",
+		in: jsonlines.Reader{In: bufio.NewReaderSize(held.Reader(c.Request.Body), 16<<10),
+			Most: int(s.JSONBytes()),
+			Noun: "command", Sized: c.Request.ContentLength >= 0},
+		answered: make(chan struct{}, 1), queue: make(chan pendingLine, store.MostOfOne), gone: gone}
+	// A node that stops takes no more lines, and answers those that it took.
+	defer context.AfterFunc(s.Life, r.stopReading)()
+	c.Header("Content-Type", ndjson)
+	c.Status(http.StatusOK)
+	c.Writer.Flush() // a sender may wait for it before it sends
+	wrote := make(chan struct{})
+	go func() {
+		defer close(wrote)
+		if !r.write(c.Writer) {
+			stop()
+			r.stopReading()
+		}
+	}()
+	r.read()
+	close(r.queue)
+	<-wrote
+	return nil
+}
+
+func (r *ndjsonRequest) stopReading() { _ = r.control.SetReadDeadline(time.Unix(1, 0)) }
+
+// read takes lines until there are no more.
+func (r *ndjsonRequest) read() {
+	for r.makeRoom() {
+		r.held.Release()
+		text, err := r.in.Next()
+		switch {
+		case err == nil && len(bytes.TrimSpace(text)) == 0: // an empty line is no command
+		case err == nil:
+			r.take(text)
+		case errors.Is(err, io.EOF) && len(text) == 0:
+			return
+		default:
+			r.refuse(r.endError(err), "")
+			return
+		}
+	}
+}
+
+func (r *ndjsonRequest) isFull() bool {
+	waiting := r.waiting.Load()
+	return waiting > 0 && waiting >= r.server.store.ShareOfOne()
+}
+
+// makeRoom waits until one more line may be on its way, and gives the next line its time to come. It
+// reports false if nobody reads the answers.
+func (r *ndjsonRequest) makeRoom() bool {
+	for r.isFull() {
+		select {
+		case <-r.answered:
+		case <-r.gone.Done():
+			return false
+		}
+	}
+	if r.server.Life.Err() == nil {
+		_ = r.control.SetReadDeadline(time.Now().Add(lineTimeout))
+	}
+	if r.server.Life.Err() != nil { // since then, perhaps
+		r.stopReading()
+	}
+	return r.gone.Err() == nil
+}
+
+// endError is the error of a body that ends where it should not.
+func (r *ndjsonRequest) endError(err error) error {
+	var size kv.SizeError
+	var form jsonlines.FormError
+	switch {
+	case r.server.Life.Err() != nil:
+		return &store.Error{Code: store.Stopping, Detail: fmt.Sprintf("%s is stopping; this line was not submitted",
+			r.server.Settings.ID),
+			Hint: "send this line and the following ones to another node"}
+	case errors.Is(err, store.ErrBodies):
+		return err
+	case errors.Is(err, io.EOF):
+		return httpio.BadRequest(errHalf, "end each line with a line feed")
+	case errors.As(err, &size), errors.As(err, &form):
+		return httpio.BadRequest(err, "the following lines were not read")
+	}
+	return httpio.BadRequest(fmt.Errorf("the rest of the body could not be read: %w", err),
+		fmt.Sprintf("the next line must arrive within %v", lineTimeout))
+}
+
+// take takes a line: one command or, if line feeds were lost, several. If one of them is wrong, none is
+// taken.
+func (r *ndjsonRequest) take(text []byte) {
+	c, err := r.server.readLine(text, r.imported)
+	switch {
+	case err == nil:
+		r.start(c)
+	case !r.holdsSeveral(text):
+		r.refuse(err, keyNamedIn(text))
+	default:
+		for one := range jsonlines.Objects(text) {
+			if c, err = r.server.readLine(one, r.imported); err != nil || !r.makeRoom() {
+				return
+			}
+			r.start(c)
+		}
+	}
+}
+
+// start submits the command of the present line.
+func (r *ndjsonRequest) start(c *pendingCommand) {
+	c.line, c.about = r.in.Line(), c.namedKey()
+	if r.explain && c.write == nil && c.Key != "" {
+		c.hint, r.explain = valueHint, false
+	}
+	one := pendingLine{c, c.Charge(), make(chan struct{})}
+	r.waiting.Add(one.charge)
+	r.server.store.Start(r.gone, &c.Pending, store.Call{Caller: r.by, Timeout: r.timeout}, func() { close(one.over) })
+	r.push(one)
+}
+
+// holdsSeveral reports whether a line is a row of commands, all of them good. It keeps none: they take far more memory
+// than their text.
+func (r *ndjsonRequest) holdsSeveral(text []byte) (holds bool) {
+	for one := range jsonlines.Objects(text) {
+		if len(one) == len(bytes.TrimSpace(text)) { // the line itself, which was refused
+			return false
+		}
+		if _, err := r.server.readLine(one, r.imported); err != nil {
+			return false
+		}
+		holds = true
+	}
+	return holds
+}
+
+// refuse answers a line that is no command; key is the one that it names, if any.
+func (r *ndjsonRequest) refuse(err error, key string) {
+	one := pendingLine{&pendingCommand{err: err, line: r.in.Line(), about: key}, 1, make(chan struct{})}
+	close(one.over)
+	r.waiting.Add(one.charge)
+	r.push(one)
+}
+
+func (r *ndjsonRequest) push(one pendingLine) {
+	select {
+	case r.queue <- one:
+	case <-r.gone.Done():
+	}
+}
+
+// ndjsonAnswers are answers that are written together.
+type ndjsonAnswers struct {
+	to     gin.ResponseWriter
+	b      []byte
+	failed bool // nobody reads them; it stays so
+}
+
+func (a *ndjsonAnswers) flush() bool {
+	if len(a.b) > 0 && !a.failed {
+		_, err := a.to.Write(a.b)
+		a.to.Flush()
+		a.b, a.failed = a.b[:0], err != nil
+	}
+	return !a.failed
+}
+
+// write answers the lines in order, and reports false if nobody reads the answers.
+func (r *ndjsonRequest) write(w gin.ResponseWriter) bool {
+	out := &ndjsonAnswers{to: w}
+	alarm := time.NewTimer(time.Hour)
+	defer alarm.Stop()
+	for {
+		one, more := r.next(out)
+		if !more {
+			return out.flush()
+		}
+		select {
+		case <-one.over:
+		default:
+			if !out.flush() {
+				return false
+			}
+			alarm.Reset(r.timeout + r.server.Settings.RequestTimeout)
+			select {
+			case <-one.over:
+			case <-alarm.C:
+				// The loop is stuck, and may still write to the command.
+				one.pendingCommand = &pendingCommand{Pending: r.server.store.Late(one.Key), line: one.line,
+					about: one.about}
+			case <-r.gone.Done():
+				return false
+			}
+		}
+		out.b = append(one.appendAnswer(r.server, out.b, r.forget), '\n')
+		r.waiting.Add(-one.charge)
+		select {
+		case r.answered <- struct{}{}:
+		default:
+		}
+		if len(out.b) > httpbase.PartBytes && !out.flush() {
+			return false
+		}
+	}
+}
+
+// next gives the next line. Before it waits for one, it writes what there is.
+func (r *ndjsonRequest) next(out *ndjsonAnswers) (one pendingLine, more bool) {
+	select {
+	case one, more = <-r.queue:
+		return one, more
+	default:
+	}
+	if !out.flush() {
+		return one, false
+	}
+	select {
+	case one, more = <-r.queue:
+		return one, more
+	case <-r.gone.Done():
+		return one, false
+	}
+}

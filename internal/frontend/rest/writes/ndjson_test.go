@@ -1,0 +1,90 @@
+package writes
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/paxos"
+)
+
+// unreadable is a connection whose other side is gone.
+type unreadable struct{ gin.ResponseWriter }
+
+func (unreadable) Write([]byte) (int, error) { return 0, errors.New("nobody reads") }
+func (unreadable) Flush()                    {}
+
+// Nothing makes room any more for a sender who waits for it.
+func TestLinesEndAtTheFirstAnswerThatNobodyReads(t *testing.T) {
+	r := &ndjsonRequest{server: newServer(t), timeout: time.Second, queue: make(chan pendingLine, 1),
+		answered: make(chan struct{}, 1), gone: t.Context()}
+	r.refuse(httpio.BadRequest(errors.New("no command"), ""), "")
+	if r.write(unreadable{}) {
+		t.Error("write reports that the answers are read")
+	}
+}
+
+func TestLinesAreBoundedByTheirSizeToo(t *testing.T) {
+	s := newServer(t)
+	for size, want := range map[int]int{1: store.MostOfOne, 100 << 10: 11, 1 << 20: 1} {
+		r := &ndjsonRequest{server: s, timeout: time.Second, queue: make(chan pendingLine, store.MostOfOne),
+			gone: t.Context()}
+		taken := 0
+		for ; !r.isFull(); taken++ { // nobody writes the answers
+			r.take([]byte(`{"put":{"key":"a","value":"` + strings.Repeat("v", size) + `"}}`))
+		}
+		if taken != want {
+			t.Errorf("%d lines of %d bytes are taken, not %d", taken, size, want)
+		}
+		close(r.queue)
+		for line := range r.queue {
+			<-line.over
+		}
+	}
+}
+
+// A line may be wrong in itself or refused by the store, however the lines are written.
+func TestARefusedLineIsNamedByNumberAndKey(t *testing.T) {
+	s := newServer(t)
+	good := `{"key":"a","value":"1"}` + "\n"
+	put := `{"put":{"key":"a","value":"x"}}` + "\n"
+	long := strings.Repeat("é", 5000)
+	for name, c := range map[string]struct{ path, body, want string }{
+		"a record without a value": {"/kv?import", good + "\n" + good + `{"key":"config/a"}`,
+			`line 4, key "config/a": the line has no value`},
+		"a field of a wrong type": {"/kv?import", good + `{"key":"config/a","value":7}`, `line 2, key "config/a": `},
+		"a lease that is gone": {"/kv?import", good + `{"key":"b","value":"1","lease":"0000000000000abc"}`,
+			`line 2, key "b": `},
+		"no JSON": {"/kv?import", good + "nonsense\n", "line 2: "},
+		"a key that is too long": {"/kv?import", `{"key":"` + long + `","value":"1"}`,
+			`line 1, key "` + long[:2*shownKeyRunes] + `"…: the key has 10000 bytes`},
+		"an increment of a text": {"/kv", put + `{"increment":{"key":"a","by":1}}`, `line 2, key "a": `},
+		"a put of nothing": {"/kv", put + put + `{"put":{"key":"b"}}`,
+			`line 3, key "b": put: exactly one of value`},
+		"an idempotency key again": {"/send", `{"value":"1","key":"k"}` + "\n" + `{"value":"2","key":"k"}`,
+			`line 2, key "k": this idempotency key was used`},
+		"half a line":               {"/kv", "[\n" + put + ",\n\n" + `{"put":`, "line 5: the last command is incomplete"},
+		"an object of several ones": {"/kv", "{\n\"value\":\n\"1\"}\n\n{\n\"delete\":{}}\n", "line 5: "},
+	} {
+		w := s.ask(http.MethodPost, c.path, c.body, "Content-Type", ndjson)
+		lines := strings.Split(strings.TrimSpace(w.body), "\n")
+		var last struct {
+			Problem client.Problem `json:"problem"`
+		}
+		if err := paxos.StrictJSON([]byte(lines[len(lines)-1]), &last); err != nil ||
+			!strings.HasPrefix(last.Problem.Detail, c.want) {
+			t.Errorf("%s: %s does not begin with %s (%v)", name, last.Problem.Detail, c.want, err)
+		}
+	}
+	w := s.ask(http.MethodPost, "/kv", `{"commands":[{"value":"3","key":"k"}]}`)
+	if strings.Contains(w.body, "line ") || !strings.Contains(w.body, "urn:paxos:key-reused") {
+		t.Errorf("a list has no lines: %s", w.body)
+	}
+}

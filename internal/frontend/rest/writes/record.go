@@ -1,0 +1,76 @@
+package writes
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"paxos/client"
+	"paxos/internal/http/httpio"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// record is a key as reads of the store write it, such as a line of paxosctl get --prefix KEY -o ndjson.
+// Posted back, it is a put of that key.
+type record struct {
+	Key         string        `json:"key"`
+	KeyBase64   client.Bytes  `json:"key_base64"`
+	Value       *string       `json:"value"`
+	ValueBase64 []byte        `json:"value_base64"`
+	Lease       *kv.LeaseID   `json:"lease"`
+	Create      *paxos.Number `json:"create_revision"`
+	Mod         *paxos.Number `json:"mod_revision"`
+	Version     *paxos.Number `json:"version"`
+	client.Freshness
+}
+
+const (
+	recordHint = `a line is a key as "paxosctl get --prefix KEY -o ndjson" writes it, for example ` +
+		`{"key":"a","value":"1"}, or with key_base64 and value_base64; ` +
+		`jq -c '.keys[]' converts an answer with "keys" to such lines`
+	linesHint = `lines need the header "Content-Type: application/x-ndjson", and exported keys also need ?import; ` +
+		`curl needs --data-binary, since -d removes the line feeds`
+	valueHint = `a value was added to the log, under "key" as its idempotency key; ` +
+		`to set keys of the store, post such lines to /kv?import`
+	goneLeaseHint = `the key's lease has ended: omit "lease" to keep the key permanently, ` +
+		`or first grant the lease again under its id, with POST /lease`
+	ownHint = `nothing was written for this line: values, locks and elections are not imported; ` +
+		`post {"value":"…"} to add a value to the log`
+)
+
+// isExported reports whether it is a read's: no command has these fields.
+func (r *record) isExported() bool { return r.Create != nil || r.Mod != nil || r.Version != nil }
+
+// readLine reads a line of /kv or /send. Imported: each line is a record.
+func (s *Server) readLine(b []byte, imported bool) (*pendingCommand, error) {
+	var wrong error
+	if !imported {
+		var c *pendingCommand
+		if c, wrong = s.readCommand(b); wrong == nil {
+			return c, nil
+		}
+	}
+	var r record
+	if err := paxos.StrictJSON(b, &r); !imported && (err != nil || !r.isExported()) {
+		return nil, httpio.BadRequest(wrong, commandHint)
+	} else if err != nil {
+		return nil, httpio.BadRequest(err, recordHint)
+	}
+	if r.Value == nil && r.ValueBase64 == nil {
+		return nil, httpio.BadRequest(errors.New("the line has no value; "+
+			"keys exported without values cannot be written"), recordHint)
+	}
+	c, err := s.newCommand(commandJSON{Put: &client.PutOp{Key: r.Key, KeyBase64: r.KeyBase64, Value: r.Value,
+		ValueBase64: r.ValueBase64, Lease: r.Lease}})
+	if err != nil {
+		hint := recordHint
+		if slices.ContainsFunc([]string{"values/", "locks/", "elections/"},
+			func(own string) bool { return strings.HasPrefix(r.Key, own) }) {
+			hint = ownHint
+		}
+		return nil, httpio.BadRequest(err, hint)
+	}
+	c.record = true
+	return c, nil
+}

@@ -1,0 +1,143 @@
+package writes
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// PostSend answers POST /send: it takes a value and answers when that is chosen and applied; with
+// ?wait=none it answers at once, with what to ask for later. It takes many commands too, and opens
+// streams of them.
+func (s *Server) PostSend(c *gin.Context) error {
+	if httpio.AsksStream(c) {
+		return s.streams.Open(c)
+	}
+	call, err := s.ParseCall(c)
+	if err != nil {
+		return err
+	}
+	wait, given := c.GetQuery("wait")
+	if given && wait != "none" {
+		return httpio.BadRequest(fmt.Errorf("parameter wait: %q is not none, the only allowed value", wait),
+			"omit it to wait for the outcome")
+	}
+	if isNDJSON(c) {
+		if given {
+			return httpio.BadRequest(errors.New("parameter wait: NDJSON requests always wait for the outcome"),
+				"omit the parameter")
+		}
+		return s.postLines(c, call.Timeout)
+	}
+	b, err := httpio.ReadBody(c, 6*int64(s.Settings.MaxValueBytes)+httpbase.FewBytes)
+	if err != nil {
+		return err
+	}
+	if isList(b) {
+		if given {
+			return httpio.BadRequest(errors.New("parameter wait: a list is answered only when all outcomes are known"),
+				"omit the parameter")
+		}
+		return s.postList(c, b, call)
+	}
+	ask, err := ReadSend(s.Endpoint, httpio.KeyHeader(c), b)
+	if err != nil {
+		return httpio.BadRequest(err, `for example {"value": "teste123"}`)
+	}
+	call.Key = ask.Key
+	sent, err := s.store.Send(c.Request.Context(), call, *ask.Value, given)
+	if err != nil {
+		return err
+	}
+	s.writeSent(httpio.Response{Context: c}, sent)
+	return nil
+}
+
+func (s *Server) writeSent(w httpio.ResponseWriter, sent store.SendResult) {
+	status := http.StatusOK
+	if sent.Pending {
+		status = http.StatusAccepted
+	}
+	w.Write(status, "application/json", append(httpio.AppendSent(w.Buffer(), s.shownSent(sent)), '\n'))
+}
+
+func (s *Server) shownSent(sent store.SendResult) client.Sent {
+	c := s.command(sent.Command)
+	out := client.Sent{Session: c.Session, Sequence: c.Sequence, Key: c.IdempotencyKey, Status: "applied", Slot: c.Slot,
+		Position: c.Position,
+		Client:   c.Client, Outcome: c.Outcome, Revision: paxos.Number(sent.Revision), SessionToken: c.SessionToken}
+	if sent.Pending {
+		out.Status, out.SessionToken = "pending", ""
+	}
+	return out
+}
+
+// SendJSON is what is posted to /send and to /propose.
+type SendJSON struct {
+	Value *string `json:"value"`
+	Key   string  `json:"key"`
+}
+
+// ReadSend reads and checks it; the header Idempotency-Key is another way to give the key.
+func ReadSend(e *httpio.Endpoint, header []string, b []byte) (ask SendJSON, err error) {
+	if err := paxos.StrictJSON(b, &ask); err != nil {
+		return ask, err
+	}
+	if ask.Value == nil {
+		return ask, errors.New(`field "value" is missing`)
+	}
+	if n, most := len(*ask.Value), e.Settings.MaxValueBytes; n > most {
+		return ask, kv.Oversize("the value has %d bytes, at most %d are allowed", n, most)
+	}
+	if ask.Key, err = httpio.IdempotencyKey(header, ask.Key); err != nil {
+		return ask, err
+	}
+	_, err = store.CheckCommand(paxos.Command{Session: 1, Sequence: 1, Key: ask.Key, Body: kv.Append(*ask.Value)},
+		e.Limits())
+	return ask, err
+}
+
+// DeleteOutcomeOfKey answers DELETE /outcome/KEY: it makes sure that nothing is ever applied under the
+// key, unless it was.
+func (s *Server) DeleteOutcomeOfKey(c *gin.Context) error {
+	key, err := httpio.CommandKey(c)
+	if err != nil {
+		return err
+	}
+	return s.burn(c, kv.BurnKey(key))
+}
+
+// DeleteOutcomeOfName does the same for a command's name.
+func (s *Server) DeleteOutcomeOfName(c *gin.Context) error {
+	name, err := httpio.CommandName(c.Param("key"), c.Param("sequence"))
+	if err != nil {
+		return err
+	}
+	return s.burn(c, kv.Burn(name))
+}
+
+func (s *Server) burn(c *gin.Context, command []byte) error {
+	timeout, err := s.ParseTimeout(c)
+	if err != nil {
+		return err
+	}
+	call := store.Call{Caller: httpio.CallerOf(c), Timeout: timeout}
+	found, err := s.store.Burn(c.Request.Context(), call, command)
+	if err != nil {
+		return err
+	}
+	out, err := httpio.ShownOutcome(store.OutcomeOf(found))
+	if err != nil {
+		return err
+	}
+	return httpio.Reply(c, http.StatusOK, out)
+}

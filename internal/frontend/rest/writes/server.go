@@ -1,0 +1,84 @@
+package writes
+
+import (
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/frontend/rest/streams"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// Server answers writes at a client service.
+type Server struct {
+	*httpio.Endpoint
+	store   *store.Store
+	streams *streams.Server
+}
+
+// New makes a server.
+func New(e *httpio.Endpoint, s *store.Store) *Server {
+	w := &Server{Endpoint: e, store: s}
+	w.streams = w.newStreams()
+	return w
+}
+
+// Store is the store that the server writes to.
+func (s *Server) Store() *store.Store { return s.store }
+
+// Streams are the streams of Go clients.
+func (s *Server) Streams() *streams.Server { return s.streams }
+
+func (s *Server) command(c store.Command) client.Command {
+	return httpio.ShownCommand(c, s.Settings.ID)
+}
+
+func (s *Server) shownWrite(w *store.Write, done store.WriteResult) client.Written {
+	out := client.Written{Revision: paxos.Number(done.Revision), Succeeded: true, Prev: shownPrev(done.Prev),
+		Command: s.command(done.Command)}
+	if done.Key != nil {
+		key := client.ShownKey(*done.Key, w.Increment == nil)
+		out.Key = &key
+	}
+	if w.Append != nil {
+		out.Count = paxos.Number(done.Count)
+	}
+	return out
+}
+
+func shownPrev(keys []kv.KeyValue) []client.KV {
+	if keys == nil {
+		return nil
+	}
+	return client.ShownKeys(keys, false)
+}
+
+// deleted is the answer to a delete: unlike other writes, it says 0 where nothing was.
+type deleted struct {
+	client.Written
+	Deleted paxos.Number `json:"deleted"`
+}
+
+func (s *Server) shownDelete(done store.WriteResult) deleted {
+	return deleted{client.Written{Revision: paxos.Number(done.Revision), Succeeded: true, Prev: shownPrev(done.Prev),
+		Command: s.command(done.Command)}, paxos.Number(done.Count)}
+}
+
+func writeWritten(w httpio.ResponseWriter, out client.Written) {
+	if out.Key != nil {
+		w.Header("ETag", httpio.Tag{Revision: kv.Revision(out.Key.Mod)}.String())
+	}
+	w.Write(http.StatusOK, "application/json", append(httpio.AppendWritten(w.Buffer(), out), '\n'))
+}
+
+// unconditional reads what a write has that is not about keys.
+func (s *Server) unconditional(c *gin.Context, hint string) (store.Call, error) {
+	if err := httpio.Unconditional(c, httpio.ConditionHeaders...); err != nil {
+		return store.Call{}, httpio.BadRequest(err, hint)
+	}
+	return s.ParseCall(c)
+}

@@ -1,0 +1,144 @@
+package writes
+
+import (
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"paxos/internal/base/logging"
+	"paxos/internal/http/http1"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/internal/store/storetest"
+	"paxos/kv"
+	"paxos/test/support/testutil"
+)
+
+// newServer makes a Server over a store in memory.
+func newServer(t testing.TB) *Server {
+	t.Helper()
+	s, _ := storetest.New(t)
+	log, err := logging.New(io.Discard, "error", "json", "client1")
+	testutil.Must(t, err)
+	return New(&httpio.Endpoint{Node: s.Node, Log: log, PartTimeout: httpio.PartTimeout}, s)
+}
+
+type answer struct {
+	status int
+	header http.Header
+	body   string
+}
+
+// ask makes a request over HTTP; headers are name, value, name, value.
+func (s *Server) ask(method, path, body string, headers ...string) answer {
+	engine := httpio.NewEngine()
+	for route, h := range map[string]httpio.Handler{
+		"POST /kv": s.PostMany, "POST /kv/*key": s.PostKV, "PUT /kv/*key": s.PutKV, "DELETE /kv/*key": s.DeleteKV,
+		"POST /send": s.PostSend, "POST /txn": s.PostTxn,
+	} {
+		method, path, _ := strings.Cut(route, " ")
+		engine.Handle(method, path, httpio.Handle(h))
+	}
+	server := httptest.NewServer(engine)
+	defer server.Close()
+	r, err := http.NewRequest(method, server.URL+path, strings.NewReader(body))
+	if err != nil {
+		panic(err)
+	}
+	for i := 0; i < len(headers); i += 2 {
+		r.Header.Set(headers[i], headers[i+1])
+	}
+	response, err := server.Client().Do(r)
+	if err != nil {
+		return answer{body: err.Error()}
+	}
+	defer func() { _ = response.Body.Close() }()
+	b, err := io.ReadAll(response.Body)
+	if err != nil {
+		return answer{body: err.Error()}
+	}
+	return answer{response.StatusCode, response.Header, string(b)}
+}
+
+// hold keeps the loop from its next turn until release is called.
+func (s *Server) hold(t testing.TB) (release func()) {
+	t.Helper()
+	held, free := make(chan struct{}), make(chan struct{})
+	go func() { _ = s.Loop.Inspect(t.Context(), func() { close(held); <-free }) }()
+	<-held
+	return sync.OnceFunc(func() { close(free) })
+}
+
+// fill submits small commands, of which nothing is settled while the loop is held, until only so
+// many more are admitted.
+func (s *Server) fill(t testing.TB, room int) {
+	t.Helper()
+	request, err := s.store.Check(store.Call{}, kv.Append("x"))
+	testutil.Must(t, err)
+	for range firstBound - room {
+		s.store.Start(t.Context(), &store.Pending{Request: request}, store.Call{Timeout: time.Minute}, func() {})
+	}
+}
+
+// firstBound is how many small commands a store that knows nothing of its cluster admits.
+const firstBound = 4096
+
+func TestAWriteWithoutRoomIsRefusedAtOnce(t *testing.T) {
+	s := newServer(t)
+	release := s.hold(t)
+	defer release()
+	s.fill(t, 0)
+	for request, body := range map[string]string{"PUT /kv/a": "1", "POST /send": `{"value":"x"}`,
+		"POST /txn": `{"then":[{"put":{"key":"a","value":"1"}}]}`, "DELETE /kv/a": ""} {
+		begun := time.Now()
+		method, path, _ := strings.Cut(request, " ")
+		got := s.ask(method, path, body)
+		if got.status != http.StatusServiceUnavailable || got.header.Get("Retry-After") != "1" ||
+			time.Since(begun) > time.Second || !strings.Contains(got.body, `"urn:paxos:not-applied"`) ||
+			!strings.Contains(got.body, "too many commands are waiting") {
+			t.Errorf("%s after %v: %+v", request, time.Since(begun), got)
+		}
+	}
+}
+
+// Of a list, only the commands that find no room are refused.
+func TestCommandsOfAListAreRefusedOneByOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newServer(t)
+		release := s.hold(t)
+		defer release()
+		s.fill(t, 2)
+		commands, err := s.readList([]byte(`{"commands":[{"value":"a"},{"value":"b"},{"value":"c"}]}`))
+		testutil.Must(t, err)
+		a, answered := &http1.Answer{}, make(chan struct{})
+		go func() {
+			defer close(answered)
+			s.answerList(t.Context(), httpio.FastResponse{Answer: a}, commands, store.Call{Timeout: time.Second})
+		}()
+		synctest.Wait() // all are submitted
+		release()
+		<-answered
+		body := string(a.Body)
+		if a.Status != http.StatusOK || strings.Count(body, `"sent"`) != 2 ||
+			!strings.Contains(body, `,{"problem":{"type":"urn:paxos:not-applied"`) {
+			t.Errorf("%d %s", a.Status, body)
+		}
+	})
+}
+
+// curl -d posts unless it is told -X PUT.
+func TestAValueThatIsPostedToAKeyIsToldOfPut(t *testing.T) {
+	s := newServer(t)
+	for _, value := range []string{"new", "5", `"text"`, "", `{"color":"red"}`} {
+		got := s.ask(http.MethodPost, "/kv/greeting", value, "Content-Type", "application/x-www-form-urlencoded")
+		if got.status != http.StatusBadRequest ||
+			!strings.Contains(got.body, "to set the key to the body, use PUT (curl -X PUT)") {
+			t.Errorf("%q: %+v", value, got)
+		}
+	}
+}

@@ -1,0 +1,203 @@
+package writes
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"sync"
+	"time"
+
+	"paxos/client/wire"
+	"paxos/internal/frontend/rest/streams"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/paxos"
+)
+
+// How much of one stream may be in flight: a share of what the session holds, so that no program has all
+// of it; and how many commands are handed over together.
+const (
+	streamWindow = 2048
+	streamBytes  = 32 << 20
+	mostTogether = 256
+)
+
+// newStreams serves the streams of Go clients: the commands of POST /send, /kv and /txn, without a request
+// for each.
+func (s *Server) newStreams() *streams.Server {
+	return streams.New(s.Endpoint, streams.Options{Protocol: wire.Protocol, Path: "/send", Window: streamWindow,
+		Bytes: streamBytes, Keep: true,
+		Handle: func(st *streams.Stream) streams.Handler {
+			return &commandStream{server: s, stream: st, open: map[uint64]*streamedCommand{}}
+		}})
+}
+
+// commandStream has the commands of one stream.
+type commandStream struct {
+	server   *Server
+	stream   *streams.Stream
+	together []store.Submission // that came together; the reader's own
+
+	mu      sync.Mutex
+	open    map[uint64]*streamedCommand // until their answers are written
+	settled []*streamedCommand          // whose answers are not written
+	spare   []*streamedCommand
+}
+
+// streamedCommand is a command from when it is read until its answer is written.
+type streamedCommand struct {
+	stream *commandStream
+	id     uint64
+	key    string
+	bytes  int
+	begun  time.Time
+	due    time.Time // a loop that has not answered by then is stuck
+
+	// Guarded by stream.mu until it is settled:
+	isSettled bool
+	late      bool // it was answered without the loop, which may still settle it
+	settled   paxos.Settled
+	err       error // of the loop
+	refusal   error // it was not submitted
+}
+
+var streamedCommands = sync.Pool{New: func() any { return &streamedCommand{} }}
+
+func (s *commandStream) Take(kind wire.Kind, content []byte) error {
+	if kind != wire.KindWrite {
+		return fmt.Errorf("%w: kind %d is not for a client service", wire.ErrFrame, kind)
+	}
+	w, err := wire.ReadWrite(content)
+	if err != nil {
+		return err
+	}
+	timeout := s.server.Timeout(w.Timeout)
+	c := streamedCommands.Get().(*streamedCommand)
+	*c = streamedCommand{stream: s, id: w.ID, key: string(w.Key), bytes: len(w.Body), begun: s.stream.Now,
+		due: s.stream.Now.Add(timeout + s.server.Settings.RequestTimeout)}
+	s.mu.Lock()
+	_, twice := s.open[c.id]
+	if !twice {
+		s.open[c.id] = c
+	}
+	s.mu.Unlock()
+	if twice {
+		return fmt.Errorf("%w: the id %d is already in flight", wire.ErrFrame, w.ID)
+	}
+	s.stream.Begin(c.bytes)
+	if s.stream.Stopping() {
+		c.settle(nil, nil, streams.Stopping(s.server.Endpoint))
+		return nil
+	}
+	by, err := s.stream.Caller.Caller(s.stream.Context, s.server.Logins, s.stream.Now)
+	if err != nil {
+		s.server.store.AuditRefusal(by, w.Body, err)
+		c.settle(nil, nil, err)
+		return nil
+	}
+	r, err := s.server.store.CheckStreamed(store.Call{Caller: by, Key: c.key, Timeout: timeout}, w.Body)
+	if err != nil {
+		c.settle(nil, nil, err)
+		return nil
+	}
+	s.together = append(s.together, store.Submission{Request: r, Ticks: s.server.Settings.TicksUntil(timeout),
+		Receiver: c})
+	if len(s.together) >= mostTogether {
+		s.Flush()
+	}
+	return nil
+}
+
+func (s *commandStream) Flush() {
+	if len(s.together) > 0 {
+		s.server.store.Submit(s.stream.Context, s.together)
+		clear(s.together)
+		s.together = s.together[:0]
+	}
+}
+
+func (c *streamedCommand) Settle(settled *paxos.Settled, err error) { c.settle(settled, err, nil) }
+
+func (c *streamedCommand) settle(settled *paxos.Settled, err, refusal error) {
+	s := c.stream
+	s.mu.Lock()
+	if c.isSettled {
+		s.mu.Unlock()
+		return
+	}
+	c.isSettled, c.err, c.refusal = true, err, refusal
+	if settled != nil {
+		c.settled = *settled
+	}
+	s.settled = append(s.settled, c)
+	s.mu.Unlock()
+	s.stream.Ready()
+}
+
+func (s *commandStream) Overdue(now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, c := range s.open {
+		if !c.isSettled && now.After(c.due) {
+			c.isSettled, c.late, c.err = true, true, context.DeadlineExceeded
+			s.settled = append(s.settled, c)
+		}
+	}
+}
+
+func (s *commandStream) Answer(out *streams.Output) {
+	s.mu.Lock()
+	settled := s.settled
+	s.settled = s.spare[:0]
+	s.mu.Unlock()
+	if len(settled) == 0 {
+		s.spare = settled
+		return
+	}
+	now, bytes := time.Now(), 0
+	for _, c := range settled {
+		c.append(out, now)
+		bytes += c.bytes
+	}
+	s.mu.Lock()
+	for _, c := range settled {
+		delete(s.open, c.id)
+	}
+	s.mu.Unlock()
+	s.stream.End(len(settled), bytes)
+	for i, c := range settled {
+		settled[i] = nil
+		if !c.late {
+			streamedCommands.Put(c)
+		}
+	}
+	s.spare = settled
+}
+
+func (c *streamedCommand) append(out *streams.Output, now time.Time) {
+	s := c.stream.server
+	err := c.refusal
+	if err == nil {
+		err = s.store.Outcome(&c.settled, c.err, c.key)
+	}
+	if err == nil {
+		o := &c.settled.Outcome
+		s.streams.Route.Answered(http.StatusOK, now.Sub(c.begun), false)
+		out.B = wire.AppendApplied(out.B, wire.Applied{ID: c.id, Slot: o.Slot, Position: o.Position,
+			Name: c.settled.Name, Result: o.Result})
+		return
+	}
+	by := c.stream.stream.Caller
+	if c.refusal == nil && store.IsUnauthenticated(err) && by.Credentials != (store.Credentials{}) {
+		by.Refuse()
+		err = store.LoginEnded()
+	}
+	problem := httpbase.Problem(err)
+	s.streams.Route.Answered(problem.Status, now.Sub(c.begun), false)
+	text, err := httpio.CompactJSON(problem)
+	if err != nil {
+		text = []byte(`{"type":"urn:paxos:internal","status":500,"detail":"the problem cannot be encoded as JSON"}`)
+	}
+	out.B = wire.AppendRefused(out.B, c.id, text)
+}

@@ -1,0 +1,83 @@
+package writes
+
+import (
+	"errors"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/base/jsonlines"
+	"paxos/internal/http/httpio"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+const txnHint = `for example {"if":[{"key":"a","version":"0"}],"then":[{"put":{"key":"a","value":"1"}}]}`
+
+// PostTxn answers POST /txn: it executes a transaction. What is wrong with one is said with the place
+// where it is wrong.
+func (s *Server) PostTxn(c *gin.Context) error {
+	b, err := httpio.ReadBody(c, s.JSONBytes())
+	if err != nil {
+		return err
+	}
+	txn, err := s.readTxn(b)
+	if err == nil {
+		err = httpio.Unconditional(c, "If-Match", "If-None-Match")
+	}
+	if err == nil {
+		var more []kv.Fence
+		more, err = fences(c)
+		txn.Fences = append(txn.Fences, more...)
+	}
+	if err != nil {
+		return httpio.BadRequest(err, txnHint)
+	}
+	call, err := s.ParseCall(c)
+	if err != nil {
+		return err
+	}
+	done, err := s.store.Do(c.Request.Context(), call, txn)
+	if err != nil {
+		return err
+	}
+	return httpio.Reply(c, http.StatusOK, client.Written{Revision: paxos.Number(done.Revision),
+		Succeeded: done.Succeeded,
+		Responses: client.ShownAnswers(done.Responses, client.Branch(txn, done.Succeeded)),
+		Command:   s.command(done.Command)})
+}
+
+func (s *Server) readTxn(b []byte) (kv.Txn, error) {
+	if ops, ok := s.scanPuts(b); ok {
+		return kv.Txn{Then: ops}, nil
+	}
+	return s.readAnyTxn(b)
+}
+
+func (s *Server) readAnyTxn(b []byte) (kv.Txn, error) {
+	masked, found := maskItems(b)
+	if err := s.checkShape(masked, "a transaction of more than %d operations and conditions"); err != nil {
+		return kv.Txn{}, err
+	}
+	var words client.Txn
+	if err := paxos.StrictJSON(masked, &words); err != nil {
+		return kv.Txn{}, err
+	}
+	return s.txnReader(found).Txn(&words)
+}
+
+// txnReader reads transactions of a body out of which items were taken.
+func (s *Server) txnReader(found items) *client.TxnReader {
+	return &client.TxnReader{KeyBytes: s.Settings.MaxKeyBytes, ValueBytes: s.Settings.MaxValueBytes, Item: found.of}
+}
+
+// checkShape refuses a body with more than --max-operations items in its lists, before it is decoded. The format of
+// the error takes that number.
+func (s *Server) checkShape(b []byte, format string) error {
+	err := jsonlines.CheckShape(b, s.Settings.MaxOperations)
+	if _, tooMany := errors.AsType[kv.SizeError](err); tooMany {
+		return kv.Oversize(format, s.Settings.MaxOperations)
+	}
+	return err
+}

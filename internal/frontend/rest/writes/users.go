@@ -1,0 +1,176 @@
+package writes
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+func (s *Server) changeUsers(c *gin.Context, command any) error {
+	call, err := s.unconditional(c, "")
+	if err != nil {
+		return err
+	}
+	if version := s.ClusterVersion(); version == paxos.FirstVersion { // whose learners would not know the command
+		return store.FailureError(&kv.Failure{Code: kv.FailVersion,
+			Detail: fmt.Sprintf("users need a cluster of version %d, and this one has version %d", version+1, version)})
+	}
+	done, err := s.store.Do(c.Request.Context(), call, s.KeepRootLogin(command))
+	if err != nil {
+		return err
+	}
+	s.Logins.ForgetChanged(command)
+	return httpio.Reply(c, http.StatusOK, client.UsersChanged{Command: s.command(done.Command)})
+}
+
+// EnableUsers answers POST /auth/enable.
+func (s *Server) EnableUsers(c *gin.Context) error { return s.changeUsers(c, store.EnableUsers()) }
+
+// DisableUsers answers POST /auth/disable.
+func (s *Server) DisableUsers(c *gin.Context) error { return s.changeUsers(c, kv.DisableUsers{}) }
+
+const passwordHint = `for example {"password": "…"}, or {"no_password": true} for a user with a certificate`
+
+// passwordHash reads a password, and gives what is kept of it.
+func passwordHash(c *gin.Context) (string, error) {
+	var ask struct {
+		Password   string `json:"password"`
+		NoPassword bool   `json:"no_password"`
+	}
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, passwordHint); err != nil {
+		return "", err
+	}
+	switch {
+	case ask.NoPassword == (ask.Password != ""):
+		return "", httpio.BadRequest(errors.New("exactly one of password and no_password is needed"), passwordHint)
+	case ask.NoPassword:
+		return "", nil
+	}
+	return store.HashPassword(c.Request.Context(), ask.Password)
+}
+
+// setPassword answers a request that brings a user's password.
+func (s *Server) setPassword(c *gin.Context, command func(name, hash string) any) error {
+	name, err := httpio.UserName(c, "name")
+	if err != nil {
+		return err
+	}
+	// The state machine would refuse who is not root, but only after the password has cost a hash.
+	if by := httpio.CallerOf(c); by.Token != "" {
+		login, _ := s.Logins.NewToken(c.Request.Context(), store.Credentials{Token: by.Token}, 0)
+		if login.User != "" && !login.Root {
+			denied := store.FailureError(kv.NotRoot(login.User))
+			s.store.AuditRefusal(by, kv.Encode(command(name, "")), denied)
+			return denied
+		}
+	}
+	hash, err := passwordHash(c)
+	if err != nil {
+		return err
+	}
+	return s.changeUsers(c, command(name, hash))
+}
+
+// PutUser answers PUT /auth/users/NAME.
+func (s *Server) PutUser(c *gin.Context) error {
+	return s.setPassword(c, func(name, hash string) any { return kv.AddUser{Name: name, Hash: hash} })
+}
+
+// PutPassword answers PUT /auth/users/NAME/password.
+func (s *Server) PutPassword(c *gin.Context) error {
+	return s.setPassword(c, func(name, hash string) any { return kv.ChangePassword{Name: name, Hash: hash} })
+}
+
+// named makes the handler of a change that needs a name alone.
+func (s *Server) named(command func(name string) any) httpio.Handler {
+	return func(c *gin.Context) error {
+		name, err := httpio.UserName(c, "name")
+		if err != nil {
+			return err
+		}
+		return s.changeUsers(c, command(name))
+	}
+}
+
+// DeleteUser answers DELETE /auth/users/NAME.
+func (s *Server) DeleteUser(c *gin.Context) error {
+	return s.named(func(name string) any { return kv.DeleteUser{Name: name} })(c)
+}
+
+// PutRole answers PUT /auth/roles/NAME.
+func (s *Server) PutRole(c *gin.Context) error {
+	return s.named(func(name string) any { return kv.AddRole{Name: name} })(c)
+}
+
+// DeleteRole answers DELETE /auth/roles/NAME.
+func (s *Server) DeleteRole(c *gin.Context) error {
+	return s.named(func(name string) any { return kv.DeleteRole{Name: name} })(c)
+}
+
+// ofUser makes the handler of a change of a user's roles.
+func (s *Server) ofUser(c *gin.Context, command func(user, role string) any) error {
+	user, err := httpio.UserName(c, "name")
+	if err != nil {
+		return err
+	}
+	role, err := httpio.UserName(c, "role")
+	if err != nil {
+		return err
+	}
+	return s.changeUsers(c, command(user, role))
+}
+
+// GrantRole answers PUT /auth/users/NAME/roles/ROLE.
+func (s *Server) GrantRole(c *gin.Context) error {
+	return s.ofUser(c, func(user, role string) any { return kv.GrantRole{User: user, Role: role} })
+}
+
+// RevokeRole answers DELETE /auth/users/NAME/roles/ROLE.
+func (s *Server) RevokeRole(c *gin.Context) error {
+	return s.ofUser(c, func(user, role string) any { return kv.RevokeRole{User: user, Role: role} })
+}
+
+const permissionHint = `for example {"key": "config/", "prefix": true, "access": "read"}`
+
+// GrantPermission answers PUT /auth/roles/NAME/permissions.
+func (s *Server) GrantPermission(c *gin.Context) error {
+	name, err := httpio.UserName(c, "name")
+	if err != nil {
+		return err
+	}
+	var ask client.Permission
+	if err := httpio.ReadJSON(c, httpbase.FewBytes+int64(12*s.Settings.MaxKeyBytes), &ask, permissionHint); err != nil {
+		return err
+	}
+	permission, err := httpio.ReadPermission(ask)
+	if err != nil {
+		return httpio.BadRequest(err, permissionHint)
+	}
+	return s.changeUsers(c, kv.GrantPermission{Role: name, Permission: permission})
+}
+
+// RevokePermission answers DELETE /auth/roles/NAME/permissions.
+func (s *Server) RevokePermission(c *gin.Context) error {
+	name, err := httpio.UserName(c, "name")
+	if err != nil {
+		return err
+	}
+	prefix, err := httpio.Flag(c, "prefix")
+	var span kv.Span
+	if err == nil {
+		span, err = httpio.ReadSpan(c.DefaultQuery("key", ""), c.DefaultQuery("end", ""), prefix)
+	}
+	if err != nil {
+		return httpio.BadRequest(err, "for example ?key=config/&prefix")
+	}
+	return s.changeUsers(c, kv.RevokePermission{Role: name, Span: span})
+}

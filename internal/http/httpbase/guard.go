@@ -1,0 +1,138 @@
+package httpbase
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"strings"
+
+	"paxos/internal/node/config"
+	"paxos/internal/store"
+)
+
+// crossOrigin refuses changes that a page of another site asks for.
+var crossOrigin = http.NewCrossOriginProtection()
+
+// Guard refuses requests from web pages of other sites, before an endpoint sees them. Anybody who reaches a node's port
+// may write, and any page can make a browser reach the ports of its machine. Programs send neither Origin nor
+// Sec-Fetch-Site, and are not affected.
+type Guard struct {
+	names [][]byte // allowed over loopback, besides the names that no page can have
+	any   bool
+}
+
+// localSuffixes are not looked up in the public DNS, so no page can have such a name:
+// those of RFC 6761, those of Services in a Kubernetes cluster, and .internal, which
+// ICANN keeps for private use. A container reaches its host's loopback as
+// host.docker.internal.
+var localSuffixes = [][]byte{[]byte(".localhost"), []byte(".test"), []byte(".svc"), []byte(".cluster.local"),
+	[]byte(".internal")}
+
+// NewGuard returns a guard that allows the names of --hosts, this node, its machine and its peers.
+func NewGuard(s *config.Settings) *Guard {
+	g := &Guard{}
+	add := func(name string) {
+		g.any = g.any || name == "*"
+		g.names = append(g.names, []byte(strings.TrimSuffix(name, ".")))
+	}
+	for _, name := range s.Hosts {
+		add(name)
+	}
+	addresses := []string{s.Listen, s.Advertise}
+	for _, peer := range s.Peers {
+		_, address, _ := strings.Cut(peer, "=")
+		addresses = append(addresses, address)
+	}
+	for _, address := range addresses {
+		if host, _, err := net.SplitHostPort(address); err == nil {
+			add(host)
+		}
+	}
+	if name, err := os.Hostname(); err == nil {
+		add(name)
+	}
+	return g
+}
+
+// AllowsHost reports whether a request over loopback may name this host, with or without a port. The owner of a public
+// domain can point it to 127.0.0.1 (DNS rebinding), and a browser then treats that owner's pages as ours. Nobody owns
+// an address, or a name without a dot.
+func (g *Guard) AllowsHost(host []byte) bool {
+	if len(host) == 0 || host[0] == '[' || g.any {
+		return true
+	}
+	if i := bytes.LastIndexByte(host, ':'); i >= 0 {
+		host = host[:i]
+	}
+	host = bytes.TrimSuffix(host, []byte{'.'})
+	last := host[bytes.LastIndexByte(host, '.')+1:]
+	if len(last) == len(host) || len(last) > 0 && last[0] >= '0' && last[0] <= '9' {
+		return true
+	}
+	for _, suffix := range localSuffixes {
+		if len(host) > len(suffix) && bytes.EqualFold(host[len(host)-len(suffix):], suffix) {
+			return true
+		}
+	}
+	for _, name := range g.names {
+		if bytes.EqualFold(host, name) {
+			return true
+		}
+	}
+	return false
+}
+
+// Refuse returns an error if a page of another site makes the request, or if a handler would misread its body.
+// With anyHost, the header Host is not checked.
+func (g *Guard) Refuse(r *http.Request, anyHost bool) error {
+	if OverLoopback(r) && !g.AllowsHost([]byte(r.Host)) && !anyHost {
+		return NewProblem("foreign-host", http.StatusMisdirectedRequest,
+			fmt.Sprintf("%.100q is not a name of this node", r.Host),
+			"use localhost or an IP address; if a proxy on this machine forwards its own name, "+
+				"add that name to --hosts (PAXOS_HOSTS)")
+	}
+	if err := crossOrigin.Check(r); err != nil {
+		return NewProblem("foreign-origin", http.StatusForbidden,
+			"a page of another site tried to make a change: "+originOf(r),
+			"nothing was changed; serve the page and this node under one name, through a proxy")
+	}
+	return refuseBody(r)
+}
+
+func refuseBody(r *http.Request) error {
+	if r.Method == http.MethodPut && len(r.Header.Values("Content-Range")) > 0 {
+		return store.Invalid(errors.New("header Content-Range: partial puts are not supported; "+
+			"the body would replace the whole value"), "nothing was changed; send the whole value")
+	}
+	if r.ContentLength != 0 {
+		for _, line := range r.Header.Values("Content-Encoding") {
+			for coding := range strings.SplitSeq(line, ",") {
+				coding = strings.TrimSpace(coding)
+				// Some programs name the character set here; it changes no byte.
+				if coding != "" && !strings.EqualFold(coding, "identity") && !strings.EqualFold(coding, "utf-8") {
+					return NewProblem("unknown-encoding", http.StatusUnsupportedMediaType,
+						fmt.Sprintf("header Content-Encoding: %.40q is not supported", coding),
+						"send the body without encoding or, to store the encoded bytes, omit the header")
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// originOf names the page's site, as far as the browser tells.
+func originOf(r *http.Request) string {
+	if origin := r.Header.Get("Origin"); origin != "" {
+		return fmt.Sprintf("Origin is %.100q, Host is %.100q", origin, r.Host)
+	}
+	return fmt.Sprintf("Sec-Fetch-Site is %.40q", r.Header.Get("Sec-Fetch-Site"))
+}
+
+// OverLoopback reports whether a request arrived at a loopback address.
+func OverLoopback(r *http.Request) bool {
+	tcp, ok := r.Context().Value(http.LocalAddrContextKey).(*net.TCPAddr)
+	return ok && tcp.IP.IsLoopback()
+}

@@ -1,0 +1,67 @@
+package httpbase
+
+import (
+	"errors"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/sirupsen/logrus"
+
+	"paxos/internal/node/config"
+)
+
+// TestHostsThatNoPageCanHaveAreOwn.
+func TestHostsThatNoPageCanHaveAreOwn(t *testing.T) {
+	h := NewGuard(&config.Settings{Listen: "127.0.0.1:6001", Advertise: "Node1.example.com:6001",
+		Peers: []string{"acceptor1=acceptor1.example.com:4001"}, Hosts: []string{"kv.example.com"}})
+	for host, own := range map[string]bool{
+		"": true, "localhost": true, "localhost:6001": true, "LOCALHOST.:6001": true, "a.localhost:1": true,
+		"127.0.0.1:6001": true, "[::1]:6001": true, "0.0.0.0": true,
+		"client1:6000": true, "client1.paxos.svc:6000": true, "client1.paxos.svc.cluster.local": true,
+		"host.docker.internal:6001": true, "kv.test:6001": true, "internal.site.example": false,
+		"my-internal.site":       false,
+		"node1.example.com:6001": true, "acceptor1.example.com": true, "KV.example.com.": true,
+		"site.example": false, "site.example:6001": false, "127.0.0.1.site.example": false,
+		"localhost.site.example:6001": false, "svc.example": false, "x.kv.example.com": false, "example.com": false,
+	} {
+		if h.AllowsHost([]byte(host)) != own {
+			t.Errorf("%q is taken for own: %t", host, !own)
+		}
+	}
+	if any := NewGuard(&config.Settings{Hosts: []string{"*"}}); !any.AllowsHost([]byte("site.example")) {
+		t.Error("* is not any")
+	}
+}
+
+// hearing takes what is logged.
+type hearing struct{ lines []string }
+
+func (h *hearing) Levels() []logrus.Level { return logrus.AllLevels }
+
+func (h *hearing) Fire(e *logrus.Entry) error {
+	h.lines = append(h.lines, e.Message)
+	return nil
+}
+
+// TestFaultsAreLoggedOnceInAWhile, each kind for itself.
+func TestFaultsAreLoggedOnceInAWhile(t *testing.T) {
+	log, heard := logrus.New(), &hearing{}
+	log.SetOutput(io.Discard)
+	log.AddHook(heard)
+	f := &Faults{Log: logrus.NewEntry(log)}
+	for range 3 {
+		f.AcceptFailed(errors.New("too many open files"))
+		f.Logger().Print("http: panic serving 127.0.0.1:1: as planted\ngoroutine 7")
+		f.Panicked("as planted")
+	}
+	if len(heard.lines) != 2 || !strings.Contains(heard.lines[0], "too many open files") ||
+		!strings.Contains(heard.lines[1], "as planted") {
+		t.Errorf("the log says %q", heard.lines)
+	}
+	f.failed.next = f.failed.next.Add(-faultEvery)
+	f.AcceptFailed(errors.New("again"))
+	if last := heard.lines[len(heard.lines)-1]; !strings.Contains(last, "again") || !strings.Contains(last, "2 more") {
+		t.Errorf("the log ends with %q", last)
+	}
+}

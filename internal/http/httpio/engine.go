@@ -1,0 +1,63 @@
+package httpio
+
+import (
+	"net/http"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/internal/http/ginmode"
+)
+
+// In its default mode gin prints to standard output, where the audit log may go.
+func init() {
+	gin.SetMode(gin.ReleaseMode)
+	ginmode.Restore()
+}
+
+// NewEngine returns a gin engine without routes or middleware.
+//
+// The engine matches a path as it was sent, and never cleans or redirects it: a key may contain slashes and dots.
+// Path parameters stay escaped, because gin would decode a plus sign as a space.
+//
+// Gin reuses a Context and its Writer for another request when the handlers have returned. Do not keep either, and
+// pass c.Request.Context(), not c, as a context.Context.
+func NewEngine() *gin.Engine {
+	engine := gin.New()
+	engine.UseEscapedPath = true
+	engine.UnescapePathValues = false
+	engine.RedirectTrailingSlash = false
+	engine.HandleMethodNotAllowed = true
+	_ = engine.SetTrustedProxies(nil) // fails only for an invalid address
+	return engine
+}
+
+// EscapedKey returns the parameter of the route /kv/*key as it was sent. Gin includes the slash before the parameter;
+// any further slash belongs to the key.
+func EscapedKey(c *gin.Context) string { return strings.TrimPrefix(c.Param("key"), "/") }
+
+// WriteBody answers with a body. Unlike c.Data, it replaces a Content-Type that is set already, and it leaves the
+// choice between Content-Length and chunks to its caller or to net/http.
+func WriteBody(c *gin.Context, status int, contentType string, body []byte) {
+	c.Header("Content-Type", contentType)
+	c.Status(status)
+	_, _ = c.Writer.Write(body) // an error means that the client is gone
+}
+
+// Controller returns a controller for the deadlines of a request's connection. It refers to the writer of net/http,
+// not to that of gin, so a late call from another goroutine cannot reach the connection of another request.
+func Controller(c *gin.Context) *http.ResponseController {
+	return http.NewResponseController(innermostWriter(c))
+}
+
+// innermostWriter returns net/http's own writer.
+func innermostWriter(c *gin.Context) http.ResponseWriter {
+	var w http.ResponseWriter = c.Writer
+	for {
+		wrapper, ok := w.(interface{ Unwrap() http.ResponseWriter })
+		if !ok {
+			return w
+		}
+		w = wrapper.Unwrap()
+	}
+}

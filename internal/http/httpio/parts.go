@@ -1,0 +1,193 @@
+package httpio
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"io"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/internal/http/httpbase"
+	"paxos/internal/store"
+)
+
+// PartTimeout limits the write of each part of an answer. A reader may be slow, and may follow a stream for days,
+// but it loses its connection if it stops reading.
+const PartTimeout = 10 * time.Second
+
+// partWriter writes an answer in such parts.
+type partWriter struct {
+	gin.ResponseWriter
+	control  *http.ResponseController
+	timeout  time.Duration
+	flushed  bool // it is a stream
+	request  *http.Request
+	body     countedBody
+	answered context.CancelFunc // of a HEAD: the header is the whole answer; else nil
+	before   func()             // see BeforeAnswer
+	held     *store.Reservation // for what ReadBody reads
+}
+
+// InParts is middleware that makes the following handlers answer in parts. The last deadline covers the bytes that
+// net/http still has to write; net/http removes it before the next request.
+func (e *Endpoint) InParts(c *gin.Context) {
+	w := &partWriter{ResponseWriter: c.Writer, control: Controller(c), timeout: e.PartTimeout, held: e.Bodies.Reserve()}
+	defer w.held.Release()
+	ctx := c.Request.Context()
+	if c.Request.Method == http.MethodHead {
+		ctx, w.answered = context.WithCancel(ctx)
+		defer w.answered()
+	}
+	w.request = c.Request.WithContext(ctx) // net/http looks at its own
+	if w.request.Body != nil {
+		w.body.ReadCloser, w.request.Body = w.request.Body, &w.body
+	}
+	c.Request, c.Writer = w.request, w
+	c.Next()
+	w.held.Release()
+	w.begin()
+	e.drain(w)
+}
+
+// begin sets the deadline of the next part. An error is that of a closed connection, to which
+// the next write fails.
+func (w *partWriter) begin() {
+	if before := w.before; before != nil {
+		w.before = nil
+		before()
+	}
+	_ = w.control.SetWriteDeadline(time.Now().Add(w.timeout))
+}
+
+// BeforeAnswer has call called once, when the status and the header of the answer are final.
+func BeforeAnswer(c *gin.Context, call func()) {
+	if w, ok := c.Writer.(*partWriter); ok {
+		w.before = call
+	}
+}
+
+func (w *partWriter) Write(b []byte) (written int, err error) {
+	w.setConnectionHeader()
+	for part := range slices.Chunk(b, httpbase.PartBytes) {
+		w.begin()
+		n, err := w.ResponseWriter.Write(part)
+		written += n
+		if err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
+
+// WriteString implements io.StringWriter. The method of gin's writer would bypass Write.
+func (w *partWriter) WriteString(s string) (int, error) { return w.Write([]byte(s)) }
+
+// Unwrap lets http.ResponseController reach the connection.
+func (w *partWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
+// Hijack implements http.Hijacker. It removes the deadline.
+func (w *partWriter) Hijack() (net.Conn, *bufio.ReadWriter, error) {
+	w.begin()
+	return w.ResponseWriter.Hijack()
+}
+
+func (w *partWriter) Flush() {
+	w.begin()
+	w.flushed = true
+	w.ResponseWriter.Flush()
+	if w.answered != nil {
+		w.answered()
+	}
+}
+
+// After an answer that came before the whole body, the rest of the body is read, up to these
+// limits. A connection that is closed with unread bytes is reset, and a client that reads the
+// answer only after it has sent everything never sees it.
+const (
+	drainBytes   = 64 << 20
+	drainTimeout = 5 * time.Second
+	// drainedByNetHTTP is how much of an unread body net/http reads itself.
+	drainedByNetHTTP = 256 << 10
+)
+
+// countedBody counts how much of a request's body was read.
+type countedBody struct {
+	io.ReadCloser
+	read  int64
+	ended bool
+}
+
+func (b *countedBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	b.read += int64(n)
+	b.ended = b.ended || err != nil
+	return n, err
+}
+
+// endsConnection reports whether so much of the body is unread that the connection must end
+// with the answer. A client that waits for "100 Continue" has sent nothing yet.
+func (b *countedBody) endsConnection(r *http.Request) bool {
+	switch {
+	case r.ContentLength == 0 || b.ended:
+		return false
+	case b.read == 0 && strings.EqualFold(r.Header.Get("Expect"), "100-continue"):
+		return false
+	}
+	return r.ContentLength < 0 || r.ContentLength-b.read > drainedByNetHTTP
+}
+
+// setConnectionHeader says, before the answer begins, whether it is the last one of the
+// connection.
+func (w *partWriter) setConnectionHeader() {
+	if !w.Written() && w.body.endsConnection(w.request) {
+		w.Header().Set("Connection", "close")
+	}
+}
+
+// drain reads the rest of the body after the answer.
+func (e *Endpoint) drain(w *partWriter) {
+	w.setConnectionHeader() // there may be an answer without a body
+	if w.Status() == http.StatusSwitchingProtocols || !w.body.endsConnection(w.request) {
+		return
+	}
+	w.ResponseWriter.Flush()
+	_ = w.control.SetReadDeadline(time.Now().Add(drainTimeout))
+	defer context.AfterFunc(e.Life, func() { _ = w.control.SetReadDeadline(time.Unix(1, 0)) })()
+	_, _ = io.CopyN(io.Discard, &w.body, drainBytes) // an error says that the client is gone
+}
+
+// slowBodyTimeout is how long the next part of a SlowBody may take to come.
+const slowBodyTimeout = 30 * time.Second
+
+// slowBody is a request's body that may take as long as it wants to, if it goes on.
+type slowBody struct {
+	endpoint *Endpoint
+	body     io.Reader
+	control  *http.ResponseController
+}
+
+// SlowBody gives the body of a request that may be too large to come within the time of others.
+func (e *Endpoint) SlowBody(c *gin.Context) io.Reader {
+	return &slowBody{e, c.Request.Body, Controller(c)}
+}
+
+func (b *slowBody) Read(p []byte) (int, error) {
+	if b.endpoint.Life.Err() != nil {
+		return 0, errors.New("the node is stopping")
+	}
+	_ = b.control.SetReadDeadline(time.Now().Add(slowBodyTimeout))
+	return b.body.Read(p)
+}
+
+// WithoutReadTimeout is middleware that removes the read deadline, which would cancel a long request.
+func WithoutReadTimeout(c *gin.Context) {
+	if w, ok := c.Writer.(*partWriter); ok {
+		_ = w.control.SetReadDeadline(time.Time{})
+	}
+}

@@ -1,0 +1,115 @@
+package httpio
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// BadRequest says what is wrong with a request, and what to do: 413 if it is its size.
+func BadRequest(err error, hint string) error { return store.Invalid(err, hint) }
+
+// Fail answers with an error, and calls no further handler.
+func Fail(c *gin.Context, err error) {
+	c.Abort()
+	if store.IsUnauthenticated(err) {
+		if ended := EndedLogin(c); ended != nil {
+			err = ended
+		}
+	}
+	var e *store.Error
+	if errors.As(err, &e) && e.Compacted != 0 {
+		c.Header(client.HeaderCompacted, numberText(uint64(e.Compacted)))
+	}
+	WriteProblem(Response{c}, httpbase.Problem(err))
+}
+
+// WriteProblem answers with a problem.
+func WriteProblem(w ResponseWriter, p *client.Problem) {
+	switch p.Status {
+	case http.StatusServiceUnavailable, http.StatusTooManyRequests:
+		w.Header("Retry-After", "1")
+	case http.StatusUnauthorized:
+		w.Header("WWW-Authenticate", `Basic realm="paxos", charset="UTF-8"`)
+	case http.StatusUpgradeRequired:
+		w.Header("Connection", "Upgrade") // it goes with the header Upgrade (RFC 9110, section 7.8)
+	}
+	writeJSON(w, p.Status, "application/problem+json", p)
+}
+
+// Reply answers in JSON. It returns nil, so that a handler can end with it.
+func Reply(c *gin.Context, status int, v any) error {
+	writeJSON(Response{c}, status, "application/json", v)
+	return nil
+}
+
+func writeJSON(w ResponseWriter, status int, kind string, v any) {
+	b, err := CompactJSON(v)
+	if err != nil {
+		w.Write(http.StatusInternalServerError, "text/plain", []byte(err.Error()))
+		return
+	}
+	w.Write(status, kind, b)
+}
+
+// CompactJSON gives JSON and a line feed. Nothing is escaped for the sake of HTML, so
+// that values come back as they went.
+func CompactJSON(v any) ([]byte, error) {
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false)
+	err := enc.Encode(v)
+	return client.ShownJSON(b.Bytes()), err
+}
+
+// announcedBytes bounds the room that is made for a body before it comes: some senders
+// announce one, and send none.
+const announcedBytes = 64 << 10
+
+// ReadBody reads the whole body, up to limit bytes. It counts in the node's store.BodyBudget until the request ends.
+func ReadBody(c *gin.Context, limit int64) ([]byte, error) {
+	tooLarge := BadRequest(kv.Oversize("the body is larger than %d bytes", limit), "")
+	if c.Request.ContentLength > limit { // then nobody need send it
+		return nil, tooLarge
+	}
+	var b bytes.Buffer
+	b.Grow(int(min(max(c.Request.ContentLength, 0), limit, announcedBytes)) + bytes.MinRead)
+	var body io.Reader = http.MaxBytesReader(c.Writer, c.Request.Body, limit)
+	if w, ok := c.Writer.(*partWriter); ok {
+		body = w.held.Reader(body)
+	}
+	_, err := b.ReadFrom(body)
+	var large *http.MaxBytesError
+	switch {
+	case errors.As(err, &large):
+		return nil, tooLarge
+	case errors.Is(err, store.ErrBodies):
+		return nil, err
+	case err != nil:
+		return nil, BadRequest(fmt.Errorf("the body could not be read: %w", err), "send it again")
+	}
+	return b.Bytes(), nil
+}
+
+// ReadJSON reads the body as JSON, strictly. The hint is for what is wrong with it.
+func ReadJSON(c *gin.Context, limit int64, into any, hint string) error {
+	b, err := ReadBody(c, limit)
+	if err != nil {
+		return err
+	}
+	if err := paxos.StrictJSON(b, into); err != nil {
+		return BadRequest(err, hint)
+	}
+	return nil
+}

@@ -1,0 +1,285 @@
+package config
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"paxos/internal/base/tuning"
+	"paxos/paxos"
+)
+
+// A client service listens on clientPort unless it is told otherwise. The port of each role is roleStep below that of
+// the next role, and gossip is gossipAbove the port.
+const (
+	clientPort  = 6001
+	roleStep    = 1000
+	gossipAbove = 10000
+)
+
+// heartbeatsPerTimeout is the least number of heartbeats in an election timeout.
+const heartbeatsPerTimeout = 4
+
+// portOf returns the port of a role, given the port of the client service.
+func portOf(role paxos.RoleName, client int) int {
+	roles := paxos.Roles()
+	return client - roleStep*(len(roles)-1-slices.Index(roles, role))
+}
+
+// Machine has the settings of a process that runs several roles (docs/operate/machines.md).
+type Machine struct {
+	Name        string
+	Machines    []string // NAME=HOST or NAME=HOST:PORT
+	Address     string
+	Bind        string
+	Roles       []string
+	LearnerData string
+	// Common has the flags that the machine's nodes share. Its Role is empty.
+	Common *Settings
+
+	// Check sets these.
+	Nodes []*Settings // in the order of paxos.Roles
+	Host  string      // at which others reach the machine
+	Ports map[paxos.RoleName]uint16
+	// Alone is true if the machine is the whole cluster, and knows of no other.
+	Alone bool
+
+	flags *pflag.FlagSet
+}
+
+// nodeFlags name one node, so a machine lacks them.
+var nodeFlags = []string{"id", "listen", "advertise"}
+
+// MachineFlags declares the flags of a machine on set: its own, and those of all roles that do not name one node.
+func MachineFlags(set *pflag.FlagSet) *Machine {
+	all := pflag.NewFlagSet("", pflag.ContinueOnError)
+	m := &Machine{Common: Flags(all, ""), flags: set}
+	set.StringVar(&m.Name, "machine", "", "this machine's name, which must never change (required)")
+	set.StringSliceVar(&m.Machines, "machines", nil, "the machines that the cluster begins with, as NAME=HOST, comma "+
+		"separated; HOST:PORT moves the client service from port 6001, and the other ports with it (required)")
+	set.StringVar(&m.Address, "address", "", "HOST or HOST:PORT at which others reach this machine "+
+		"(default: its entry in --machines)")
+	set.StringVar(&m.Bind, "bind", "", "host to listen on, such as 0.0.0.0 (default: the host of --address)")
+	set.StringSliceVar(&m.Roles, "roles", []string{"proposer", "acceptor", "learner", "client"}, "roles to run")
+	set.StringVar(&m.Common.Data, "data", "",
+		"data directory, on a real disk; acceptor and learner each get a directory in it (required for these roles)")
+	set.StringVar(&m.LearnerData, "learner-data", "", "the learner's data directory (default: learner in --data)")
+	m.Common.Acceptors, m.Common.Learners = nil, nil
+	set.StringSliceVar(&m.Common.Acceptors, "acceptors", nil,
+		"ids of the initial acceptors (default: NAME-acceptor for each of --machines)")
+	set.StringSliceVar(&m.Common.Learners, "learners", nil,
+		"ids of the initial learners (default: NAME-learner for each of --machines)")
+	m.Common.ID, m.Common.Listen = "", ""
+	all.VisitAll(func(f *pflag.Flag) {
+		if set.Lookup(f.Name) == nil && !slices.Contains(nodeFlags, f.Name) {
+			set.AddFlag(f)
+		}
+	})
+	set.Lookup("gossip-listen").Usage = "host:port for gossip, TCP and UDP; the port must be the same on " +
+		"all machines (default: --bind, and the client service's port + 10000)"
+	set.Lookup("gossip-advertise").Usage = "host:port that other nodes use for gossip (default: the host of " +
+		"--address, and the port of --gossip-listen)"
+	set.Lookup("heartbeat").DefValue = "a fourth of --election-timeout"
+	set.SortFlags = false
+	UseSplitList(set)
+	return m
+}
+
+// place is where a machine runs.
+type place struct {
+	name, host string
+	port       int // of the client service
+}
+
+func (p place) at(port int) string { return net.JoinHostPort(p.host, strconv.Itoa(port)) }
+
+// parsePlace reads HOST or HOST:PORT.
+func parsePlace(flag, name, address string) (p place, err error) {
+	address = usualForm(address, "")
+	p = place{name, strings.Trim(address, "[]"), clientPort}
+	if _, _, withPort := net.SplitHostPort(address); withPort == nil {
+		if p.host, p.port, err = hostPort(flag, address); err != nil {
+			return p, err
+		}
+	}
+	if least, most := 1-portOf(paxos.ProposerRole, 0), 65535-gossipAbove; p.port < least || p.port > most {
+		return p, fmt.Errorf("%s: the port of %q is not between %d and %d: the other roles listen below it, "+
+			"and gossip above", flag, address, least, most)
+	}
+	if ip := net.ParseIP(p.host); p.host == "" || ip != nil && ip.IsUnspecified() {
+		return p, fmt.Errorf("%s: others cannot connect to %q; --bind names the host to listen on", flag, address)
+	}
+	return p, cmp.Or(checkHost(flag, p.host), withoutZone(flag, p.host))
+}
+
+// parsePlaces reads --machines.
+func parsePlaces(entries []string) (all []place, err error) {
+	for _, entry := range entries {
+		name, address, ok := strings.Cut(entry, "=")
+		if name, address = trim(name), trim(address); !ok {
+			return nil, fmt.Errorf("--machines: %q is not NAME=HOST", entry)
+		}
+		if err := paxos.CheckMachine(name); err != nil {
+			return nil, fmt.Errorf("--machines: %w", err)
+		}
+		p, err := parsePlace("--machines", name, address)
+		if err != nil {
+			return nil, err
+		}
+		for _, other := range all {
+			if other.name == name {
+				return nil, fmt.Errorf("--machines: %s is named twice", name)
+			}
+			if other.at(other.port) == p.at(p.port) {
+				return nil, fmt.Errorf("--machines: %s and %s have the same address: on one host, give each "+
+					"its own port, such as %s=%s", other.name, name, name, p.at(p.port+1))
+			}
+		}
+		all = append(all, p)
+	}
+	return all, nil
+}
+
+// Endpoints checks a list in the form of --machines, and returns the addresses of its client services.
+func Endpoints(machines []string) (addresses []string, err error) {
+	all, err := parsePlaces(machines)
+	for _, p := range all {
+		addresses = append(addresses, p.at(p.port))
+	}
+	return addresses, err
+}
+
+// places returns this machine's place, and those of --machines.
+func (m *Machine) places() (own place, all []place, err error) {
+	if all, err = parsePlaces(m.Machines); err != nil {
+		return own, nil, err
+	}
+	if i := slices.IndexFunc(all, func(p place) bool { return p.name == m.Name }); i >= 0 {
+		own = all[i]
+	}
+	switch {
+	case len(all) == 0:
+		err = errors.New("--machines is required, such as m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3")
+	case m.Address != "":
+		own, err = parsePlace("--address", m.Name, ownAddress(m.Address))
+	case own.name != "":
+	case slices.ContainsFunc(all, func(p place) bool { return strings.EqualFold(p.name, m.Name) }):
+		err = fmt.Errorf("--machine: %s is in --machines only in another letter case: write both alike", m.Name)
+	default:
+		err = fmt.Errorf("--machine: %s is not in --machines (%s); a machine that joins later needs --address",
+			m.Name, strings.Join(m.Machines, ","))
+	}
+	return own, all, err
+}
+
+// Check derives the settings of the machine's nodes, and says what is wrong.
+func (m *Machine) Check() error {
+	if m.Name == "" {
+		return errors.New("--machine is required: this machine's name, such as m1")
+	}
+	if err := paxos.CheckMachine(m.Name); err != nil {
+		return fmt.Errorf("--machine: %w", err)
+	}
+	m.Bind = strings.Trim(m.Bind, "[]")
+	own, all, err := m.places()
+	if err = cmp.Or(err, m.checkRoles(), checkHost("--bind", m.Bind)); err != nil {
+		return err
+	}
+	m.complete(own, all)
+	m.Nodes, m.Host, m.Ports = nil, own.host, map[paxos.RoleName]uint16{}
+	for _, role := range paxos.Roles() {
+		if !slices.Contains(m.Roles, string(role)) {
+			continue
+		}
+		n := m.node(role, own)
+		if err := n.Check(); err != nil {
+			return err
+		}
+		m.Nodes, m.Ports[role] = append(m.Nodes, n), uint16(portOf(role, own.port))
+	}
+	return nil
+}
+
+func (m *Machine) checkRoles() error {
+	for _, role := range m.Roles {
+		if !slices.Contains(paxos.Roles(), paxos.RoleName(role)) {
+			return fmt.Errorf("--roles: %q is not proposer, acceptor, learner or client", role)
+		}
+	}
+	c := m.Common
+	switch {
+	case len(m.Roles) == 0:
+		return errors.New("--roles: at least one role is needed")
+	case c.TruncateLearners == 1:
+		return errors.New("--truncate-learners: 1 is not allowed on a machine, whose loss would take the only snapshot")
+	case c.EtcdListen+c.ConsulListen != "" && !slices.Contains(m.Roles, string(paxos.ClientRole)):
+		return errors.New("--etcd-listen and --consul-listen need the role client in --roles")
+	case m.LearnerData != "" && c.Data != "" && slices.Contains([]string{filepath.Clean(c.Data),
+		filepath.Join(c.Data, string(paxos.AcceptorRole))}, filepath.Clean(m.LearnerData)):
+		return fmt.Errorf("--learner-data: %s is already used; the learner needs its own directory", m.LearnerData)
+	}
+	return nil
+}
+
+// complete fills in the common settings that follow from --machines.
+func (m *Machine) complete(own place, all []place) {
+	c := m.Common
+	m.Alone = len(all) == 1 && all[0].name == m.Name && len(c.Join)+len(c.Acceptors)+len(c.Learners) == 0
+	c.GossipListen = usualForm(c.GossipListen, c.GossipListen)
+	_, gossipPort, _ := hostPort("--gossip-listen", c.GossipListen) // the node's own check reports a wrong one
+	var acceptors, learners []string
+	for _, p := range all {
+		acceptors = append(acceptors, string(paxos.NodeOf(p.name, paxos.AcceptorRole)))
+		learners = append(learners, string(paxos.NodeOf(p.name, paxos.LearnerRole)))
+		if p.name != m.Name {
+			c.Join = append(c.Join, p.at(cmp.Or(gossipPort, p.port+gossipAbove)))
+		}
+	}
+	if len(c.Acceptors) == 0 {
+		c.Acceptors = slices.Sorted(slices.Values(acceptors))
+	}
+	if len(c.Learners) == 0 {
+		c.Learners = slices.Sorted(slices.Values(learners))
+	}
+	m.Bind = cmp.Or(m.Bind, own.host)
+	c.GossipListen = cmp.Or(c.GossipListen, place{host: m.Bind}.at(own.port+gossipAbove))
+	if _, port, err := hostPort("--gossip-listen", c.GossipListen); err == nil {
+		c.GossipAdvertise = cmp.Or(c.GossipAdvertise, own.at(port))
+	}
+	if !m.flags.Changed("heartbeat") {
+		c.Heartbeat = max(c.Election/heartbeatsPerTimeout, c.Tick) // an idle machine wakes once for each
+	}
+	if !m.flags.Changed("disk-limit-bytes") {
+		// An acceptor keeps the log of up to three snapshots, and each is due after a fourth of the state.
+		c.DiskLimit = max(c.DiskLimit, c.StateBytes())
+	}
+}
+
+// node returns the settings of one of the machine's nodes.
+func (m *Machine) node(role paxos.RoleName, own place) *Settings {
+	n := *m.Common
+	port := portOf(role, own.port)
+	n.Role, n.ID, n.Data = role, paxos.NodeOf(m.Name, role), ""
+	n.Listen, n.Advertise = place{host: m.Bind}.at(port), own.at(port)
+	if n.HasDisk() && m.Common.Data != "" {
+		n.Data = filepath.Join(m.Common.Data, string(role))
+	}
+	if role == paxos.LearnerRole {
+		n.Data = cmp.Or(m.LearnerData, n.Data)
+	}
+	if role != paxos.ClientRole {
+		n.EtcdListen, n.EtcdAdvertise, n.ConsulListen = "", "", ""
+	}
+	return &n
+}
+
+// StateBytes returns the limit on a learner's state: --state-limit-bytes, or what the memory allows. It is 0 if neither
+// is known.
+func (s *Settings) StateBytes() int64 { return cmp.Or(s.StateLimit, tuning.StateRoom(tuning.Memory())) }

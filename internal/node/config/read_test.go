@@ -1,0 +1,214 @@
+package config_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+
+	"paxos/internal/node/config"
+	"paxos/paxos"
+)
+
+// readMachine reads m1's settings with these variables. said has the warnings and the error.
+func readMachine(t *testing.T, variables []string, args ...string) (m *config.Machine, said string, err error) {
+	t.Helper()
+	defaults := []string{"PAXOS_MACHINE=m1", "PAXOS_MACHINES=m1=10.0.0.1", "PAXOS_DATA=/nowhere/paxos"}
+	for _, variable := range slices.Concat(defaults, variables) {
+		name, value, _ := strings.Cut(variable, "=")
+		t.Setenv(name, value)
+	}
+	set := pflag.NewFlagSet("", pflag.ContinueOnError)
+	m = config.MachineFlags(set)
+	if err := set.Parse(args); err != nil {
+		return nil, err.Error(), err
+	}
+	warnings, err := m.Read(set)
+	if err != nil {
+		warnings = append(warnings, err.Error())
+	}
+	return m, strings.Join(warnings, "\n"), err
+}
+
+func TestListsAreReadWithAnySeparator(t *testing.T) {
+	const a, b, c = "m1=10.0.0.1", "m2=10.0.0.2", "m3=[fd00::3]"
+	for _, form := range []string{
+		"%s\n%s\n%s\n", "%s,\r\n%s,\r\n%s\r\n", "%s\r%s\r%s", "\n  %s\n\n  %s\n  %s", "%s %s\t%s", "%s; %s; %s;",
+		"\ufeff%s,\u00a0%s,%s", `"%s,%s,%s"`, "'%s %s %s'\r", `"%s","%s","%s"`, `["%s", "%s", "%s"]`, "[%s, %s, %s]",
+		"- %s\n- %s\n- %s", "%s,\\\n%s,\\\n%s", "# ours\n%s # first\n%s\n#m4=10.0.0.4\n%s", `"%s,%s,%s" # all`,
+	} {
+		list := fmt.Sprintf(form, a, b, c)
+		for _, args := range [][]string{nil, {"--machines", list}} {
+			m, said, err := readMachine(t, []string{"PAXOS_MACHINES=" + list}, args...)
+			if err != nil || said != "" || m.Alone || !slices.Equal(m.Machines, []string{a, b, c}) {
+				t.Errorf("%q, flags %q: got %+v: %s", list, args, m, said)
+			}
+		}
+	}
+	for list, want := range map[string]string{
+		"m1 = a, m2 =b": "m1=a m2=b", "[::1]": "[::1]", "[::1]:1,[::2]": "[::1]:1 [::2]",
+	} {
+		if got := strings.Join(config.SplitList(list), " "); got != want {
+			t.Errorf("%q is read as %q, want %q", list, got, want)
+		}
+	}
+}
+
+func TestListCutOffByAnEnvFileIsRefused(t *testing.T) {
+	for _, lines := range []string{
+		"PAXOS_MACHINES=m1=10.0.0.1\nm2=10.0.0.2", "PAXOS_MACHINES=m1=a.example,\nm2=b.example,",
+		"PAXOS_MACHINES=m1=10.0.0.1\nberlin=10.0.0.2:6002", `PAXOS_MACHINES="m1=10.0.0.1,`,
+	} {
+		t.Run(lines, func(t *testing.T) {
+			_, said, err := readMachine(t, strings.Split(lines, "\n"))
+			if err == nil || !strings.Contains(said, "one line") {
+				t.Errorf("error %v: %s", err, said)
+			}
+		})
+	}
+}
+
+func TestValuesAreReadWithoutWhatEnvFilesLeave(t *testing.T) {
+	for _, form := range []string{"%s\r", "%s\n", " %s \t", "\ufeff%s", `"%s"`, "'%s'\r", "“%s”"} {
+		var variables []string
+		for name, value := range map[string]string{"MACHINE": "m1", "DATA": "/nowhere/a b", "WINDOW": "7",
+			"TICK": "10ms", "PPROF": "Yes", "LOG_LEVEL": "DEBUG", "ROLES": "Acceptor", "AUDIT_LOG": "-",
+			"BIND": "[::]"} {
+			variables = append(variables, "PAXOS_"+name+"="+fmt.Sprintf(form, value))
+		}
+		m, said, err := readMachine(t, append(variables, "PAXOS_MAX_OPERATIONS=9 # few"))
+		if err != nil || said != "" {
+			t.Fatalf("%q: %s", form, said)
+		}
+		n := m.Nodes[0]
+		got := fmt.Sprintln(n.ID, n.Data, n.Window, n.Tick, n.Pprof, n.LogLevel, n.AuditLog, n.Listen, n.MaxOperations)
+		if want := "m1-acceptor /nowhere/a b/acceptor 7 10ms true debug - [::]:4001 9\n"; got != want {
+			t.Errorf("%q: got %q, want %q", form, got, want)
+		}
+	}
+}
+
+func TestDataDirectoryIsNeverAnEmptyOneBesideAStore(t *testing.T) {
+	for _, c := range []struct {
+		text       string
+		stores     []string
+		want, said string // want is "" for a refusal
+	}{
+		{"d\r", nil, "d", ""},
+		{"d\r", []string{"d"}, "d", ""},
+		{"d\r", []string{"d\r"}, "d\r", "rename the directory"},
+		{"d/\r", []string{"d/\r"}, "d/\r", "rename the directory"},
+		{`"a/d"`, []string{`"a/d"`}, `"a/d"`, "rename the directory"},
+		{"d\r", []string{"d", "d\r"}, "", "both"},
+		{"d", []string{"d", "d\r"}, "d", ""},
+		{"d", []string{"d\r"}, "", `"d\r" has`},
+		{"d/", []string{"d/\r"}, "", `"d/\r" has`},
+		{"a/d", []string{`"a/d"`}, "", "run mv"},
+		{"d # ours", []string{"d"}, "d", ""},
+		{"d #1", []string{"d #1"}, "d #1", "rename the directory"},
+		{"d #1", nil, "", "comment"},
+		{"$HOME/d", nil, "", "expanded"},
+		{"~/d", nil, "/nowhere/d", ""},
+	} {
+		t.Chdir(t.TempDir())
+		for _, dir := range c.stores {
+			if err := os.MkdirAll(filepath.Join(dir, "acceptor"), 0o700); err != nil {
+				t.Fatal(err)
+			}
+		}
+		m, said, err := readMachine(t, []string{"PAXOS_DATA=" + c.text, "HOME=/nowhere"})
+		if (err != nil) != (c.want == "") || err == nil && m.Common.Data != c.want ||
+			!strings.Contains(said, c.said) || c.said == "" && said != "" {
+			t.Errorf("%q with stores in %q: got %q, want %q: %s", c.text, c.stores, m.Common.Data, c.want, said)
+		}
+	}
+}
+
+func TestUnknownVariableIsNamedWithTheNearest(t *testing.T) {
+	for _, c := range []struct {
+		variable, nearest string
+		refused           bool
+	}{
+		{"PAXOS_DATA_DIR=secret", "PAXOS_DATA", false},
+		{"paxos_log_level=secret", "PAXOS_LOG_LEVEL", false},
+		{"\ufeffPAXOS_BIND=secret", "PAXOS_BIND", false},
+		{"export PAXOS_JOIN =secret", "PAXOS_JOIN", false},
+		{"PAXOS_MACHNIES=secret", "PAXOS_MACHINES", false},
+		{"PAXOS_ENDPOINT=secret", "PAXOS_ENDPOINTS", false},
+		{"PAXOS_LISTEN_PORT=6001", "PAXOS_LISTEN)", false},
+		{"PAXOS_LISTEN=secret", "PAXOS_BIND", false},
+		{"PAXOS_TLS=false", "PAXOS_TLS_CA", false},
+		{"PAXOS_TLS=true", "PAXOS_TLS_CA", true},
+		{"PAXOS_TLS_CERT_FILE=secret", "PAXOS_TLS_CERT", true},
+		{"PAXOS_TSL_KEY=secret", "PAXOS_TLS_KEY", true},
+		{"PAXOS_SSL_CERTIFICATE=secret", "PAXOS_TLS_CERT", true},
+		{"Paxos_Tls_Ca=secret", "PAXOS_TLS_CA", true},
+		{"PAXOS_GOSSIP_KEY=secret", "PAXOS_GOSSIP_KEY_FILE", true},
+	} {
+		t.Run(c.variable, func(t *testing.T) {
+			_, said, err := readMachine(t, []string{c.variable})
+			if (err != nil) != c.refused || !strings.Contains(said, c.nearest) || strings.Contains(said, "secret") {
+				t.Errorf("error %v: %s", err, said)
+			}
+		})
+	}
+}
+
+func TestVariablesOfKubernetesAndOfOurToolsAreKnown(t *testing.T) {
+	_, said, _ := readMachine(t, strings.Fields(`PAXOS_SERVICE_HOST=10.0.0.9 PAXOS_TLS_SERVICE_PORT=6000
+		PAXOS_CLIENT_SERVICE_PORT_HTTPS=6000 PAXOS_PORT=tcp://10.0.0.9:6000
+		PAXOS_GOSSIP_PORT_7946_UDP=udp://10.0.0.9:7946
+		PAXOS_PORT_6000_TCP_ADDR=10.0.0.9 PAXOS_PORT_6000_TCP_PORT=6000 PAXOS_PORT_6000_TCP_PROTO=tcp
+		PAXOS_ENDPOINTS=a PAXOS_FENCE=1 PAXOS_MAX_WAIT=1 PAXOS_TEST_DIR=a PAXOS_LONG=1 PAXOSIAN=1`))
+	if said != "" {
+		t.Error(said)
+	}
+}
+
+func TestNameThatResolvesToLoopbackIsRefusedAmongOtherHosts(t *testing.T) {
+	config.UseHosts(t, map[string]string{"m1": "127.0.1.1", "m2": "203.0.113.2", "near": "127.0.0.2"})
+	for _, c := range []struct {
+		flags, said string
+		refused     bool
+	}{
+		{"m1=m1,m2=m2", "m1 resolves to the loopback address 127.0.1.1", true},
+		{"m1=m1 --join 203.0.113.2", "/etc/hosts", true},
+		{"m1=m1,m2=m2 --bind 0.0.0.0", "/etc/hosts", false},
+		{"m1=m1,m2=unknown", "/etc/hosts", false},
+		{"m1=m1,m2=near", "/etc/hosts", false},
+		{"m1=127.0.0.1,m2=m2", "127.0.0.1 is a loopback address", false},
+		{"m1=m1,m2=m2 --address 203.0.113.1", "", false},
+		{"m1=127.0.0.1,m2=near", "", false},
+	} {
+		_, said, err := readMachine(t, nil, strings.Fields("--machines "+c.flags)...)
+		if (err != nil) != c.refused || !strings.Contains(said, c.said) || c.said == "" && said != "" {
+			t.Errorf("%s: error %v: %s", c.flags, err, said)
+		}
+	}
+	if _, err := parse(paxos.ProposerRole, "--listen=m1:3001", "--join=m2"); err == nil {
+		t.Error("a single node listens on loopback")
+	}
+}
+
+func TestAddressFromATemplateIsReadInBothFamilies(t *testing.T) {
+	for given, want := range map[string]string{
+		"fd00::1:6000": "[fd00::1]:6000", "[fd00::1]:6000": "[fd00::1]:6000", "[10.0.0.1]:6000": "10.0.0.1:6000",
+		"1:2:3:4:5:6:7:8:7000": "[1:2:3:4:5:6:7:8]:7000", "fd00::1:2": "", "fd00::1": "",
+	} {
+		s, err := parse(paxos.ClientRole, "--listen=:::6000", "--advertise="+given)
+		if (err != nil) != (want == "") || err == nil && s.Advertise != want {
+			t.Errorf("--advertise %s: got %q, want %q: %v", given, s.Advertise, want, err)
+		}
+	}
+	for given, want := range map[string]string{
+		"::1:7000": "[::1]:4000", "fd00::1:7000": "[fd00::1:7000]:3001", "[10.0.0.1]:7000": "10.0.0.1:4000",
+	} {
+		if m, said, err := readMachine(t, nil, "--address", given); err != nil || m.Nodes[0].Advertise != want {
+			t.Errorf("--address %s: got %+v, want %s: %s", given, m.Nodes, want, said)
+		}
+	}
+}

@@ -1,0 +1,63 @@
+package config
+
+import (
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"paxos/internal/security/certs"
+	"paxos/internal/security/tlsnet"
+)
+
+// TLS is what a node needs to speak with certificates. Without files it speaks without.
+type TLS struct {
+	tlsnet.Files
+	Require tlsnet.Requirement // "" without files
+}
+
+func (t *TLS) flags(set *pflag.FlagSet) {
+	set.StringVar(&t.Certificate, "tls-cert", "", "file with this node's certificate in PEM; with --tls-key and "+
+		"--tls-ca it turns TLS on, and all three are read again when they change")
+	set.StringVar(&t.Key, "tls-key", "", "file with the certificate's key in PEM")
+	set.StringVar(&t.Authorities, "tls-ca", "", "file with the trusted certificate authorities in PEM")
+	set.StringVar((*string)(&t.Require), "tls-require", "", "who must use TLS: all, nodes (but not users), or none "+
+		"(while a cluster moves to TLS); with certificates the default is all")
+}
+
+// On reports whether the node has a certificate.
+func (t *TLS) On() bool { return t.Certificate != "" }
+
+// ForNodes reports whether nodes and operators need certificates.
+func (t *TLS) ForNodes() bool { return t.On() && t.Require != tlsnet.RequireNone }
+
+// ForAll reports whether nobody may come without TLS.
+func (t *TLS) ForAll() bool { return t.On() && t.Require == tlsnet.RequireAll }
+
+// Owner is whom this node's certificate must name.
+func (s *Settings) Owner() tlsnet.Owner {
+	return tlsnet.Owner{Node: certs.Node{Role: s.Role, ID: s.ID}, Cluster: s.Name}
+}
+
+func (s *Settings) checkTLS() error {
+	t := &s.TLS
+	given := 0
+	for _, file := range []string{t.Certificate, t.Key, t.Authorities} {
+		if file != "" {
+			given++
+		}
+	}
+	switch {
+	case given == 0 && t.Require != "":
+		return fmt.Errorf("--tls-require: %q needs --tls-cert, --tls-key and --tls-ca", t.Require)
+	case given == 0:
+		return nil
+	case given < 3:
+		return fmt.Errorf("--tls-cert, --tls-key and --tls-ca: set all three or none, not %d",
+			given)
+	case t.Require == "":
+		t.Require = tlsnet.RequireAll
+	case t.Require != tlsnet.RequireAll && t.Require != tlsnet.RequireNodes && t.Require != tlsnet.RequireNone:
+		return fmt.Errorf("--tls-require: %q is not one of all, nodes, none", t.Require)
+	}
+	return t.Check(s.Owner())
+}

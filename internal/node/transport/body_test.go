@@ -1,0 +1,53 @@
+package transport
+
+import (
+	"bytes"
+	"testing"
+
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// TestABodyThatPeersShareIsUsedAgainOnlyAfterTheLast: its memory is for the next
+// one when nobody writes it any more.
+func TestABodyThatPeersShareIsUsedAgainOnlyAfterTheLast(t *testing.T) {
+	h := newHub(t, newTable())
+	list := batched(512)
+	queues := linkedTo(h, list)
+	sent := func() paxos.Digest { return list[0].Message.(paxos.Accept).Proposals[0].Value.Digest() }
+	read := func(all []byte) paxos.Digest {
+		b, err := readFrame(bytes.NewReader(all))
+		testutil.Must(t, err)
+		e, err := paxos.DecodeEnvelope(b)
+		testutil.Must(t, err)
+		return e.Message.(paxos.Accept).Proposals[0].Value.Digest()
+	}
+	h.Send(list)
+	first := sent()
+	queues[0].writeAll()
+	queues[1].writeAll()
+
+	rest, taken := queues[2].take(nil)
+	if !taken[0].isUncopied() {
+		t.Fatal("the body is copied, and nothing is tested")
+	}
+	var all []byte
+	_, err := writeFrames(nil, rest, taken, func(b []byte) error {
+		if all != nil { // the body is on its way
+			list = batched(400)
+			h.Send(list)
+			queues[0].writeAll()
+		}
+		all = append(all, b...)
+		return nil
+	})
+	testutil.Must(t, err)
+	if read(all) != first {
+		t.Error("the last peer gets what is another message's")
+	}
+	for _, o := range queues[1:] {
+		if second := takeFrames(o.sendQueue); read(second) != sent() {
+			t.Error("the next message is another one")
+		}
+	}
+}

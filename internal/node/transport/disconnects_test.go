@@ -1,0 +1,151 @@
+package transport
+
+import (
+	"net"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// downNodes collects the proposers that a hub called down.
+type downNodes struct {
+	mu  sync.Mutex
+	ids []paxos.NodeID
+}
+
+func (m *downNodes) note(id paxos.NodeID) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.ids = append(m.ids, id)
+}
+
+func (m *downNodes) all() []paxos.NodeID {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Clone(m.ids)
+}
+
+// watchedHub makes a hub that notes whom it calls down, with a stream to the peer.
+func watchedHub(t *testing.T, resolver *table, p *peer) (*Hub, *downNodes, *testStream) {
+	t.Helper()
+	h, m := newHub(t, resolver), &downNodes{}
+	h.OnProposerDown(m.note)
+	h.Send([]paxos.Envelope{heard(p.id, 1)})
+	s := p.stream(t)
+	testutil.Until(t, "the stream", func() bool { return h.connected(p.id) })
+	return h, m, s
+}
+
+// awaitProbes waits until the stream with a peer has ended, and the probes after it.
+func awaitProbes(t *testing.T, h *Hub, id paxos.NodeID) {
+	t.Helper()
+	testutil.Until(t, "the end of the stream", func() bool { return !h.connected(id) })
+	testutil.Until(t, "the end of the probes", func() bool {
+		h.disconnects.mu.Lock()
+		defer h.disconnects.mu.Unlock()
+		return h.disconnects.ended[id] == 0
+	})
+}
+
+func TestAProposerWhosePortIsClosedIsGone(t *testing.T) {
+	t.Parallel()
+	resolver := newTable()
+	p := newPeer(t, "proposer1", "1", "127.0.0.1:0")
+	resolver.set("proposer1", p.address())
+	_, m, s := watchedHub(t, resolver, p)
+	testutil.Must(t, p.listener.Close())
+	testutil.Must(t, s.Close())
+	testutil.Until(t, "it is found", func() bool { return slices.Equal(m.all(), []paxos.NodeID{"proposer1"}) })
+}
+
+func TestTheEndOfAnIncomingStreamIsLookedAfterToo(t *testing.T) {
+	n, m := newNode(t), &downNodes{}
+	n.hub.OnProposerDown(m.note)
+	closed, err := net.Listen("tcp", "127.0.0.1:0")
+	testutil.Must(t, err)
+	testutil.Must(t, closed.Close())
+	n.resolver.set("proposer9", closed.Addr().String())
+	testutil.Must(t, dial(t, n, "proposer9", "").Close())
+	testutil.Until(t, "it is found", func() bool { return slices.Equal(m.all(), []paxos.NodeID{"proposer9"}) })
+}
+
+// What has too much to do closes streams, and is there.
+func TestAProposerThatAcceptsAndHangsUpIsNotGone(t *testing.T) {
+	t.Parallel()
+	resolver := newTable()
+	p := newPeer(t, "proposer1", "1", "127.0.0.1:0")
+	resolver.set("proposer1", p.address())
+	h, m, s := watchedHub(t, resolver, p)
+	p.refuses.Store(true)
+	before := p.dials.Load()
+	testutil.Must(t, s.Close())
+	testutil.Until(t, "probes and tries", func() bool { return p.dials.Load() >= before+maxProbes })
+	awaitProbes(t, h, "proposer1")
+	if got := m.all(); len(got) > 0 {
+		t.Errorf("%v listens and hangs up, and is called down", got)
+	}
+}
+
+// A host that does not answer, or has no room for more that wait to be accepted,
+// refuses nothing: to connect takes until the time is up.
+func TestAProposerThatDoesNotAnswerIsNotGone(t *testing.T) {
+	if refusesConnection(t.Context(), fullListener(t)) {
+		t.Error("who has no room for more connections is called down")
+	}
+}
+
+func TestAProposerWithOneOpenAddressIsNotGone(t *testing.T) {
+	t.Parallel()
+	resolver := newTable()
+	p, other := newPeer(t, "proposer1", "1", "127.0.0.1:0"), newPeer(t, "proposer1", "2", "127.0.0.1:0")
+	other.refuses.Store(true)
+	resolver.set("proposer1", p.address(), other.address())
+	h, m, s := watchedHub(t, resolver, p)
+	testutil.Must(t, p.listener.Close())
+	testutil.Must(t, s.Close())
+	testutil.Until(t, "probes of the other address", func() bool { return other.dials.Load() >= maxProbes })
+	awaitProbes(t, h, "proposer1")
+	if got := m.all(); len(got) > 0 {
+		t.Errorf("%v listens at its second address, and is called down", got)
+	}
+}
+
+func TestAProposerWithAnotherStreamIsNotGoneUntilThatEnds(t *testing.T) {
+	n, m := newNode(t), &downNodes{}
+	n.hub.OnProposerDown(m.note)
+	p := newPeer(t, "proposer9", "1", "127.0.0.1:0")
+	n.resolver.set("proposer9", p.address())
+	first, second := dial(t, n, "proposer9", "1"), dial(t, n, "proposer9", "1")
+	testutil.Until(t, "both streams", func() bool { return n.incoming("proposer9") == 2 })
+	testutil.Must(t, p.listener.Close())
+	testutil.Must(t, first.Close())
+	testutil.Until(t, "one stream", func() bool { return n.incoming("proposer9") == 1 })
+	end := time.Now().Add(300 * time.Millisecond)
+	testutil.Until(t, "a while", func() bool { return time.Now().After(end) })
+	if got := m.all(); len(got) > 0 {
+		t.Errorf("%v has a stream, and is called down", got)
+	}
+	testutil.Must(t, second.Close())
+	testutil.Until(t, "it is found", func() bool { return len(m.all()) == 1 })
+}
+
+func TestNobodyLooksAfterOthersThanProposers(t *testing.T) {
+	t.Parallel()
+	resolver := newTable()
+	p := newPeer(t, "learner1", "1", "127.0.0.1:0")
+	resolver.set("learner1", p.address())
+	h, m, s := watchedHub(t, resolver, p)
+	p.refuses.Store(true)
+	testutil.Must(t, s.Close())
+	testutil.Must(t, p.listener.Close())
+	testutil.Until(t, "the end of the stream", func() bool { return !h.connected("learner1") })
+	end := time.Now().Add(300 * time.Millisecond)
+	testutil.Until(t, "a while", func() bool { return time.Now().After(end) })
+	if got := m.all(); len(got) > 0 {
+		t.Errorf("%v are called down, and nobody needs to know", got)
+	}
+}

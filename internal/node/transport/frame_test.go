@@ -1,0 +1,158 @@
+package transport
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"hash/crc32"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// flawed are bytes on a stream of proposer9 that end it.
+func flawed() map[string][]byte {
+	from := func(peer paxos.NodeID, m paxos.Message) []byte {
+		return framed(nil, paxos.Envelope{From: peer, To: "acceptor1", Message: m})
+	}
+	good := from("proposer9", paxos.Survey{Question: 1})
+	change := func(at int, to byte) []byte { b := bytes.Clone(good); b[at] = to; return b }
+	return map[string][]byte{
+		"text":                        []byte("GET / HTTP/1.1\r\n\r\n"),
+		"a frame too large":           {0xff, 0xff, 0xff, 0xff, 0, 0, 0, 0},
+		"a frame just too large":      {2, 0, 0, 1, 0, 0, 0, 0},
+		"a wrong checksum":            change(4, good[4]+1),
+		"a flipped message":           change(len(good)-1, good[len(good)-1]^1),
+		"a keepalive with a checksum": {0, 0, 0, 0, 1, 2, 3, 4},
+		"an unknown kind":             frameOf(append([]byte{paxos.FormatVersion, 250}, good[frameHeader+2:]...)),
+		"an unknown version":          frameOf(append([]byte{paxos.FormatVersion + 1}, good[frameHeader+1:]...)),
+		"a cut message":               frameOf(good[frameHeader : len(good)-1]),
+		"a message and more":          frameOf(append(bytes.Clone(good[frameHeader:]), 0)),
+		"another node's message":      from("proposer8", paxos.Survey{}),
+		"a kind that is not taken":    from("proposer9", paxos.Learn{}),
+		"a good one, then garbage":    append(bytes.Clone(good), "garbage that is long enough"...),
+		"half a frame, then no end":   good[:len(good)-2],
+	}
+}
+
+func frameOf(message []byte) []byte {
+	b := framed(nil, paxos.Envelope{Message: paxos.Init{}})[:frameHeader]
+	n := len(message)
+	copy(b, []byte{byte(n >> 24), byte(n >> 16), byte(n >> 8), byte(n)})
+	sum := crc32.Checksum(message, castagnoli)
+	copy(b[4:], []byte{byte(sum >> 24), byte(sum >> 16), byte(sum >> 8), byte(sum)})
+	return append(b, message...)
+}
+
+func TestAFlawedStreamEndsAndNoOtherDoes(t *testing.T) {
+	n := newNode(t)
+	healthy := dial(t, n, "proposer7", "")
+	for name, b := range flawed() {
+		s := dial(t, n, "proposer9", "")
+		_, err := s.Write(b)
+		testutil.Must(t, err)
+		if strings.HasPrefix(name, "half") {
+			continue // it is silent from here on, and ends as the silent do
+		}
+		for err == nil {
+			_, err = s.next()
+		}
+		if timeout, ok := err.(net.Error); ok && timeout.Timeout() {
+			t.Errorf("%s: the stream goes on", name)
+		}
+		healthy.survey(t, 5)
+	}
+}
+
+func TestTheLargestFrameIsRead(t *testing.T) {
+	if b, err := readFrame(bytes.NewReader(frameOf(make([]byte, MaxFrameBytes)))); err != nil ||
+		len(b) != MaxFrameBytes {
+		t.Errorf("%d bytes, %v", len(b), err)
+	}
+}
+
+// frameSeeds are streams, sound and flawed.
+func frameSeeds() (list [][]byte) {
+	var sound []byte
+	value := paxos.Value{Commands: []paxos.Command{{Session: 1, Sequence: 2, Body: []byte("x")}}}
+	for _, m := range []paxos.Message{
+		paxos.Survey{},
+		paxos.Prepare{First: 3},
+		paxos.Accept{Proposals: []paxos.Proposal{{Slot: 4, Value: value}}},
+		paxos.Learn{Votes: []paxos.Vote{{Slot: 5, Value: &value}}},
+		paxos.Propose{Commands: value.Commands},
+		paxos.SnapshotPart{Bytes: []byte("y")},
+	} {
+		list = append(list, framed(nil, paxos.Envelope{From: "proposer9", To: "acceptor1", Message: m}))
+		sound = appendKeepalive(append(sound, list[len(list)-1]...))
+	}
+	list = append(list, sound, appendKeepalive(nil), nil)
+	for _, b := range flawed() {
+		list = append(list, b)
+	}
+	return list
+}
+
+// FuzzFrames: what is read is what was framed, byte for byte.
+func FuzzFrames(f *testing.F) {
+	for _, b := range frameSeeds() {
+		f.Add(b)
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		in := bytes.NewReader(b)
+		var again []byte
+		for {
+			message, err := readFrame(in)
+			if err != nil {
+				break
+			}
+			if message == nil {
+				again = appendKeepalive(again)
+			} else {
+				again = append(again, frameOf(message)...)
+			}
+		}
+		if !bytes.HasPrefix(b, again) {
+			t.Fatalf("%x was read as %x", b, again)
+		}
+	})
+}
+
+// FuzzStreams: whatever comes over a stream, it ends with the connection, and
+// only whole messages of the peer itself were handed on.
+func FuzzStreams(f *testing.F) {
+	for _, b := range frameSeeds() {
+		f.Add(b)
+	}
+	f.Fuzz(func(t *testing.T, b []byte) {
+		near, far := net.Pipe()
+		var taken []byte
+		s := &stream{Connection: Connection{Conn: near, Peer: "proposer9"}, queue: newSendQueue(nil)}
+		s.in = bufio.NewReader(near)
+		s.handle = func(e paxos.Envelope) error {
+			if e.From != "proposer9" {
+				t.Errorf("a message from %q was taken", string(e.From))
+			}
+			taken = framed(taken, e)
+			return nil
+		}
+		ended := make(chan error, 1)
+		go func() { ended <- s.run(context.Background()) }()
+		go func() {
+			_, _ = far.Write(b)
+			_ = far.Close()
+		}()
+		select {
+		case <-ended:
+		case <-time.After(patience):
+			t.Fatal("the stream does not end")
+		}
+		if len(taken) > len(b) {
+			t.Fatalf("%d bytes came, and messages of %d were taken", len(b), len(taken))
+		}
+	})
+}

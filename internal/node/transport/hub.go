@@ -1,0 +1,287 @@
+package transport
+
+import (
+	"bufio"
+	"context"
+	"crypto/rand"
+	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"paxos/internal/security/tlsnet"
+	"paxos/paxos"
+)
+
+// Resolver says where nodes are. All methods may be called at once.
+type Resolver interface {
+	// Addresses gives the HTTP addresses to try for a node, the best first.
+	Addresses(paxos.NodeID) []string
+	// RoleOf gives a node's role, "" if it is not known.
+	RoleOf(paxos.NodeID) paxos.RoleName
+	// Changed gives a channel that is closed at the next change.
+	Changed() <-chan struct{}
+}
+
+// Hub has all streams of a node. It implements node.Network.
+type Hub struct {
+	Resolver // the requests of internal/frontend/rest go to the same addresses as streams
+	// Dialer connects to other nodes. It is set before the first Send.
+	Dialer tlsnet.Dialer
+
+	self   paxos.NodeID
+	start  string
+	config paxos.Stamp
+	log    *logrus.Entry
+	handle func(paxos.Envelope) error
+
+	machine   *Machine // nil if the process has one node
+	neighbour Neighbour
+
+	mu      sync.RWMutex
+	links   map[paxos.NodeID]*link
+	inbound map[paxos.NodeID][]*stream
+	ctx     context.Context
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	disconnects disconnects
+	versions    versions
+	cut         atomic.Pointer[[]paxos.NodeID]
+
+	sending   sync.Mutex
+	unflushed []*sendQueue // to which Send has added something
+
+	// Lost counts messages that were dropped; Opened counts streams.
+	Lost, Opened atomic.Uint64
+}
+
+// NewHub makes a hub for the node self with the acceptor configuration config.
+func NewHub(self paxos.NodeID, config paxos.Stamp, resolver Resolver, log *logrus.Entry) *Hub {
+	ctx, stop := context.WithCancel(context.Background())
+	return &Hub{Resolver: resolver, self: self, start: rand.Text(), config: config, log: log, ctx: ctx, stop: stop,
+		links: map[paxos.NodeID]*link{}, inbound: map[paxos.NodeID][]*stream{},
+		versions: versions{reads: map[paxos.NodeID]paxos.Number{}}}
+}
+
+// Handle sets the function that takes incoming messages, before the first Send. It may wait; an error from it ends the
+// stream.
+func (h *Hub) Handle(take func(paxos.Envelope) error) { h.handle = take }
+
+// minSharedBytes is the size from which on several peers share a message's encoded body.
+const minSharedBytes = 4 << 10
+
+// Send implements node.Network. It waits for no peer; each gets all of its messages in one write.
+func (h *Hub) Send(envelopes []paxos.Envelope) {
+	h.sending.Lock()
+	defer h.sending.Unlock()
+	var m queuedMessage
+	defer func() { m.shared.release() }()
+	for i := range envelopes {
+		m.envelope = envelopes[i]
+		if message := m.envelope.Message; i == 0 || !sameBody(envelopes[i-1].Message, message) {
+			m.shared.release()
+			m.size, m.shared = paxos.MessageSize(message), nil
+			if m.size >= minSharedBytes && i+1 < len(envelopes) && sameBody(message, envelopes[i+1].Message) {
+				m.shared = &sharedBody{}
+				m.shared.references.Store(1)
+			}
+		}
+		h.send(m)
+	}
+	for i, q := range h.unflushed {
+		q.flush()
+		h.unflushed[i] = nil
+	}
+	h.unflushed = h.unflushed[:0]
+}
+
+// enqueue adds a message to a queue, which Send flushes at its end.
+func (h *Hub) enqueue(q *sendQueue, m queuedMessage) {
+	if m.shared != nil {
+		m.shared.references.Add(1)
+	}
+	q.add(m)
+	if !slices.Contains(h.unflushed, q) {
+		h.unflushed = append(h.unflushed, q)
+	}
+}
+
+// pass hands a message to the peer of an open stream: in memory if possible.
+func (h *Hub) pass(s *stream, m queuedMessage) {
+	if s.offer == nil || !s.offer(m.envelope) {
+		h.enqueue(s.queue, m)
+	}
+}
+
+func (h *Hub) send(m queuedMessage) {
+	e := &m.envelope
+	if slices.Contains(h.CutFrom(), e.To) {
+		h.Lost.Add(1)
+		return
+	}
+	h.mu.RLock()
+	l := h.links[e.To]
+	in := h.inbound[e.To]
+	h.mu.RUnlock()
+	var own *stream
+	if l != nil {
+		own = l.open.Load()
+	}
+	switch {
+	case isForOneProcess(e.Message) && own == nil && len(in) > 0:
+		h.pass(in[len(in)-1], m)
+	case isForOneProcess(e.Message) && own != nil:
+		h.pass(own, m)
+	case own != nil || len(in) > 0:
+		// On Kubernetes two processes may run under one id for a while. Both get the answer, and the ballot tells
+		// which of them asked.
+		if own != nil {
+			h.pass(own, m)
+		}
+		for _, other := range in {
+			if own == nil || other.Start != own.Start {
+				h.pass(other, m)
+			}
+		}
+	case l != nil:
+		h.enqueue(l.queue, m)
+	case h.RoleOf(e.To) != "":
+		h.enqueue(h.link(e.To).queue, m)
+	default:
+		// The node is unknown, or asked over HTTP and has gone. A link for each of them would be too many.
+		h.Lost.Add(1)
+	}
+}
+
+// Cut makes the hub drop all messages to these nodes, and to no others. The streams stay open.
+func (h *Hub) Cut(nodes []paxos.NodeID) { h.cut.Store(&nodes) }
+
+// CutFrom returns the nodes of the last Cut.
+func (h *Hub) CutFrom() []paxos.NodeID {
+	if nodes := h.cut.Load(); nodes != nil {
+		return *nodes
+	}
+	return nil
+}
+
+// isForOneProcess tells which messages must reach one process only, if there are two under one id: each would answer
+// for itself, and the refusal of one says nothing about what the other does with its copy. One part of a snapshot is
+// enough, too.
+func isForOneProcess(m paxos.Message) bool {
+	switch m.(type) {
+	case paxos.Propose, paxos.Finish, paxos.Handover, paxos.SnapshotAsk:
+		return true
+	}
+	return false
+}
+
+// link gives the link to a node, and makes it when there is none.
+func (h *Hub) link(to paxos.NodeID) *link {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if l := h.links[to]; l != nil {
+		return l
+	}
+	l := &link{hub: h, to: to, queue: newSendQueue(&h.Lost)}
+	h.links[to] = l
+	if h.ctx.Err() == nil {
+		h.running.Go(func() { l.run(h.ctx) })
+	}
+	return l
+}
+
+// Start gives the name that tells this process from others under the same id.
+func (h *Hub) Start() string { return h.start }
+
+// Accept answers a request for a stream and serves the stream until it ends. The caller has checked the request's
+// headers.
+func (h *Hub) Accept(c Connection) {
+	answer := http.Response{StatusCode: http.StatusSwitchingProtocols, ProtoMajor: 1, ProtoMinor: 1,
+		Header: http.Header{"Connection": {"Upgrade"}, "Upgrade": {Protocol}, HeaderFrom: {string(h.self)},
+			HeaderStart: {h.start}}}
+	h.SetVersions(answer.Header)
+	h.Dialer.SetCluster(answer.Header)
+	h.tellLives(c.Peer, answer.Header)
+	if err := answer.Write(c.Conn); err != nil {
+		_ = c.Conn.Close()
+		return
+	}
+	in := bufio.NewReaderSize(c.Buffered, readBuffer)
+	s := &stream{Connection: c, in: in, queue: newSendQueue(&h.Lost), handle: h.handle}
+	s.offer = h.machine.offerTo(s)
+	h.mu.Lock()
+	if h.ctx.Err() != nil {
+		h.mu.Unlock()
+		_ = c.Conn.Close()
+		return
+	}
+	h.inbound[s.Peer] = append(h.inbound[s.Peer], s)
+	h.running.Add(1)
+	h.mu.Unlock()
+	h.Opened.Add(1)
+	defer h.running.Done()
+	err := s.run(h.ctx)
+	h.log.WithField("peer", string(s.Peer)).Debugf("incoming stream ended: %v", err)
+	h.removeInbound(s)
+	h.streamEnded(s.Peer)
+}
+
+func (h *Hub) removeInbound(s *stream) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	rest := slices.DeleteFunc(slices.Clone(h.inbound[s.Peer]), func(other *stream) bool { return other == s })
+	if len(rest) == 0 {
+		delete(h.inbound, s.Peer)
+		return
+	}
+	h.inbound[s.Peer] = rest
+}
+
+// Drain waits until what was sent to a node is written to its stream, or lost, or ctx ends. It is for a leader's
+// Handover when it stops.
+func (h *Hub) Drain(ctx context.Context, to paxos.NodeID) {
+	h.mu.RLock()
+	l := h.links[to]
+	h.mu.RUnlock()
+	if l == nil {
+		return
+	}
+	ticker := time.NewTicker(time.Millisecond)
+	defer ticker.Stop()
+	for !l.queue.empty() {
+		select {
+		case <-ctx.Done():
+			return
+		case <-ticker.C:
+		}
+	}
+}
+
+// Close ends all streams and waits for them.
+func (h *Hub) Close() {
+	h.mu.Lock()
+	h.stop()
+	h.mu.Unlock()
+	h.running.Wait()
+}
+
+// Streams gives the peers that have an open stream, sorted.
+func (h *Hub) Streams() []paxos.NodeID {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	var peers []paxos.NodeID
+	for id, l := range h.links {
+		if l.open.Load() != nil {
+			peers = append(peers, id)
+		}
+	}
+	for id := range h.inbound {
+		peers = append(peers, id)
+	}
+	slices.Sort(peers)
+	return slices.Compact(peers)
+}

@@ -1,0 +1,195 @@
+package transport
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"paxos/internal/security/certs"
+	"paxos/internal/security/tlsnet"
+	"paxos/paxos"
+)
+
+const (
+	dialTimeout = time.Second
+	minBackoff  = 20 * time.Millisecond
+	maxBackoff  = time.Second
+	readBuffer  = 64 << 10
+)
+
+// Protocol is what the header Upgrade of a request for a stream names. The headers below say who asks, which process
+// of that id it is, whom it wants, and its acceptor configuration. The answer has the first two.
+const (
+	Protocol     = "x-paxos/1"
+	HeaderFrom   = "Paxos-From"
+	HeaderStart  = "Paxos-Start"
+	HeaderTo     = "Paxos-To"
+	HeaderConfig = "Paxos-Config"
+)
+
+// endpoints are where streams to each role are opened.
+var endpoints = map[paxos.RoleName]string{
+	paxos.AcceptorRole: "/accept",
+	paxos.LearnerRole:  "/learn",
+	paxos.ProposerRole: "/propose",
+	paxos.ClientRole:   "/notify",
+}
+
+// link keeps one outgoing stream to a peer open, to the first of its addresses where the right node answers.
+type link struct {
+	hub   *Hub
+	to    paxos.NodeID
+	queue *sendQueue
+	open  atomic.Pointer[stream] // nil while there is no stream
+}
+
+// run connects again and again until ctx ends.
+func (l *link) run(ctx context.Context) {
+	log := l.hub.log.WithField("peer", string(l.to))
+	told := ""
+	pause := minBackoff
+	for try := 0; ctx.Err() == nil; try++ {
+		changed := l.hub.Changed()
+		addresses := l.hub.Addresses(l.to)
+		err := fmt.Errorf("no address is known")
+		if len(addresses) > 0 {
+			began := time.Now()
+			err = l.connect(ctx, addresses[try%len(addresses)])
+			if time.Since(began) > maxBackoff {
+				pause = minBackoff
+			}
+		}
+		if ctx.Err() != nil {
+			return
+		}
+		log.Debugf("no stream: %v", err)
+		if why := cmp.Or(wrongRelease(err), wrongCluster(err)); why != told && why != "" {
+			told = why
+			log.Warnf("cannot open a stream: %s", why)
+		}
+		// Queued messages are old when the next stream opens. A role that still needs an answer asks again.
+		l.queue.drop()
+		select {
+		case <-ctx.Done():
+		case <-changed:
+			pause = minBackoff
+		case <-time.After(pause/2 + rand.N(pause)): // #nosec G404 -- jitter needs no secret
+			pause = min(2*pause, maxBackoff)
+		}
+	}
+}
+
+// connect opens the stream and serves it until it ends.
+func (l *link) connect(ctx context.Context, address string) error {
+	role := l.hub.RoleOf(l.to)
+	if endpoints[role] == "" {
+		return fmt.Errorf("the peer's role is unknown")
+	}
+	s, err := l.dial(ctx, address, role)
+	if err != nil {
+		return err
+	}
+	l.hub.Opened.Add(1)
+	l.open.Store(s)
+	err = s.run(ctx)
+	l.open.Store(nil)
+	l.hub.streamEnded(l.to)
+	return err
+}
+
+// errOtherLeads ends a stream to the wrong one of two processes under one id: it says that its id leads, and does not
+// lead itself.
+var errOtherLeads = errors.New("another process with this id leads")
+
+// handle takes what the peer sends. It ends the stream, so that run tries the next address, if another process under
+// the peer's id leads.
+func (l *link) handle(e paxos.Envelope) error {
+	if err := l.hub.handle(e); err != nil {
+		return err
+	}
+	m, ok := e.Message.(paxos.Refused)
+	if ok && m.Reason == paxos.NotLeading && m.Leader == l.to && len(l.hub.Addresses(l.to)) > 1 {
+		return errOtherLeads
+	}
+	return nil
+}
+
+// dial opens a connection and makes it a stream.
+func (l *link) dial(ctx context.Context, address string, role paxos.RoleName) (*stream, error) {
+	conn, err := l.hub.Dialer.Dial(ctx, address, certs.Node{Role: role, ID: l.to})
+	if err != nil {
+		return nil, err
+	}
+	s := &stream{Connection: Connection{Conn: conn, Socket: conn, Peer: l.to}, queue: l.queue}
+	if _, secure := conn.(*tlsnet.Conn); secure {
+		s.Role = role
+	}
+	if err := l.upgrade(s, address, endpoints[role]); err != nil {
+		_ = conn.Close()
+		return nil, fmt.Errorf("%s: %w", address, err)
+	}
+	return s, nil
+}
+
+// upgrade sends the request for a stream and checks which node answers: another one may have got the address since.
+func (l *link) upgrade(s *stream, address, endpoint string) error {
+	if err := s.Conn.SetDeadline(time.Now().Add(dialTimeout)); err != nil {
+		return err
+	}
+	request, err := http.NewRequest(http.MethodPost, "http://"+address+endpoint, nil)
+	if err != nil {
+		return err
+	}
+	request.Header.Set("Connection", "Upgrade")
+	request.Header.Set("Upgrade", Protocol)
+	request.Header.Set(HeaderFrom, string(l.hub.self))
+	request.Header.Set(HeaderStart, l.hub.start)
+	request.Header.Set(HeaderTo, string(l.to))
+	request.Header.Set(HeaderConfig, l.hub.config.String())
+	l.hub.Dialer.SetCluster(request.Header)
+	l.hub.SetVersions(request.Header)
+	l.hub.tellLives(l.to, request.Header)
+	s.told = versionIn(request.Header, HeaderVersion)
+	if err := request.Write(s.Conn); err != nil {
+		return err
+	}
+	s.in = bufio.NewReaderSize(s.Conn, readBuffer)
+	response, err := http.ReadResponse(s.in, request)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = response.Body.Close() }()
+	cluster, err := l.hub.checkCluster(address, response.Header)
+	if err != nil {
+		return err
+	}
+	s.handle = l.hub.untilStranger(cluster, l.handle)
+	if response.StatusCode != http.StatusSwitchingProtocols {
+		if response.Header.Get(HeaderReads) != "" {
+			if err := l.hub.checkAnswer(l.to, response.Header); err != nil {
+				return err
+			}
+		}
+		text, _ := io.ReadAll(io.LimitReader(response.Body, 1024))
+		return fmt.Errorf("status %d: %s", response.StatusCode, text)
+	}
+	if from := response.Header.Get(HeaderFrom); from != string(l.to) {
+		return fmt.Errorf("reached %s instead of %s", from, l.to)
+	}
+	if err := l.hub.checkAnswer(l.to, response.Header); err != nil {
+		return err
+	}
+	if err := l.hub.HearLives(l.to, response.Header); err != nil {
+		return err
+	}
+	s.Start = response.Header.Get(HeaderStart)
+	s.offer = l.hub.machine.offerTo(s)
+	return s.Conn.SetDeadline(time.Time{})
+}

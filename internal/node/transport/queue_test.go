@@ -1,0 +1,289 @@
+package transport
+
+import (
+	"bytes"
+	"errors"
+	"io"
+	"net"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"paxos/internal/security/tlsnet"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// pair is a connection and its other end.
+func pair(t testing.TB) (near, far net.Conn) {
+	t.Helper()
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	testutil.Must(t, err)
+	defer func() { testutil.Must(t, l.Close()) }()
+	near, err = net.Dial("tcp", l.Addr().String())
+	testutil.Must(t, err)
+	far, err = l.Accept()
+	testutil.Must(t, err)
+	t.Cleanup(func() { _, _ = near.Close(), far.Close() })
+	return near, far
+}
+
+func sized(e paxos.Envelope) queuedMessage {
+	return queuedMessage{envelope: e, size: paxos.MessageSize(e.Message)}
+}
+
+// takeFrames gives the frames of all that waits.
+func takeFrames(o *sendQueue) (all []byte) {
+	rest, list := o.take(nil)
+	_, _ = writeFrames(nil, rest, list, func(b []byte) error { all = append(all, b...); return nil })
+	return all
+}
+
+// TestMuchIsWrittenInPartsThatFitTheBuffer: of what waits for a slow peer, no
+// second copy is made as a whole.
+func TestMuchIsWrittenInPartsThatFitTheBuffer(t *testing.T) {
+	var list []queuedMessage
+	for range 40 {
+		list = append(list, sized(paxos.Envelope{Message: paxos.SnapshotPart{Bytes: make([]byte, 100<<10)}}))
+	}
+	list = append(list, sized(paxos.Envelope{Message: paxos.SnapshotPart{Bytes: make([]byte, 3<<20)}}))
+	list = append(list, sized(heard("learner1", 7)))
+	var all []byte
+	var parts []int
+	buf, err := writeFrames(nil, appendKeepalive(nil), slices.Clone(list), func(b []byte) error {
+		all, parts = append(all, b...), append(parts, len(b))
+		return nil
+	})
+	testutil.Must(t, err)
+	in, n := bytes.NewReader(all), 0
+	for ; ; n++ {
+		if _, err := readFrame(in); err == io.EOF {
+			break
+		} else if err != nil {
+			t.Fatalf("after %d frames: %v", n, err)
+		}
+	}
+	if n != 1+len(list) || len(parts) != 15 || cap(buf) > 5<<20 {
+		t.Errorf("%d frames in parts of %d bytes, and a buffer for %d", n, parts, cap(buf))
+	}
+	wrong := errors.New("no")
+	if _, err := writeFrames(buf, nil, list, func([]byte) error { return wrong }); err != wrong {
+		t.Errorf("a write failed, and it says %v", err)
+	}
+}
+
+func TestLittleIsWrittenAtOnceAndNobodyIsWoken(t *testing.T) {
+	near, far := pair(t)
+	var lost atomic.Uint64
+	o := newSendQueue(&lost)
+	o.attach(tlsnet.DirectWriterOf(near))
+	<-o.wake // a new stream may find something that waits
+	e := heard("learner1", 7)
+	o.add(sized(e))
+	o.flush()
+	if len(o.wake) > 0 || !o.empty() {
+		t.Error("it waits for the stream's goroutine")
+	}
+	testutil.Must(t, far.SetReadDeadline(time.Now().Add(patience)))
+	message, err := readFrame(far)
+	testutil.Must(t, err)
+	if got, err := paxos.DecodeEnvelope(message); err != nil || got.Message != e.Message {
+		t.Errorf("%+v, %v", got, err)
+	}
+}
+
+// TestWhatAConnectionTakesInPartsArrivesWholeAndInOrder: some is written at
+// once, and the rest by the stream's goroutine, while more comes.
+func TestWhatAConnectionTakesInPartsArrivesWholeAndInOrder(t *testing.T) {
+	near, far := pair(t)
+	testutil.Must(t, near.(*net.TCPConn).SetWriteBuffer(16<<10))
+	var lost atomic.Uint64
+	o := newSendQueue(&lost)
+	p := &stream{Connection: Connection{Conn: near}, queue: o}
+	o.attach(tlsnet.DirectWriterOf(near))
+	wrote := make(chan error, 1)
+	go func() { wrote <- p.write(t.Context()) }()
+	const count = 4000
+	var body paxos.Value
+	body.Commands = []paxos.Command{{Body: bytes.Repeat([]byte("x"), 3000)}}
+	go func() {
+		for n := range count {
+			votes := []paxos.Vote{{Slot: paxos.Slot(n + 1), Value: &body}}
+			e := paxos.Envelope{From: "a", To: "b", Message: paxos.Learn{Votes: votes}}
+			o.add(sized(e))
+			o.flush()
+		}
+	}()
+	testutil.Must(t, far.SetReadDeadline(time.Now().Add(patience)))
+	for n := range count {
+		message, err := readFrame(far)
+		if err != nil {
+			t.Fatalf("message %d: %v; the writing: %v", n+1, err, len(wrote) > 0)
+		}
+		e, err := paxos.DecodeEnvelope(message)
+		testutil.Must(t, err)
+		if got := e.Message.(paxos.Learn).Votes[0].Slot; got != paxos.Slot(n+1) {
+			t.Fatalf("message %d comes where %d should", got, n+1)
+		}
+	}
+	if lost.Load() > 0 {
+		t.Errorf("%d messages were lost", lost.Load())
+	}
+	testutil.Until(t, "all is written", o.empty)
+}
+
+// TestNothingOvertakesWhatWasWrittenInPart, though the connection would take it.
+func TestNothingOvertakesWhatWasWrittenInPart(t *testing.T) {
+	near, far := pair(t)
+	var lost atomic.Uint64
+	o := newSendQueue(&lost)
+	o.attach(tlsnet.DirectWriterOf(near))
+	count := 0
+	send := func() {
+		count++
+		part := paxos.SnapshotPart{Slot: paxos.Slot(count), Bytes: make([]byte, 30<<10)}
+		e := paxos.Envelope{From: "a", To: "b", Message: part}
+		o.add(sized(e))
+		o.flush()
+	}
+	for len(o.partial) == 0 {
+		send()
+	}
+	testutil.Must(t, far.SetReadDeadline(time.Now().Add(patience)))
+	read := 0
+	next := func() {
+		message, err := readFrame(far)
+		testutil.Must(t, err)
+		e, err := paxos.DecodeEnvelope(message)
+		testutil.Must(t, err)
+		if read++; e.Message.(paxos.SnapshotPart).Slot != paxos.Slot(read) {
+			t.Fatalf("message %d comes where %d should", e.Message.(paxos.SnapshotPart).Slot, read)
+		}
+	}
+	for read < count-1 {
+		next()
+	}
+	send()
+	if len(o.messages) != 1 {
+		t.Error("a message overtakes part of another")
+	}
+	for range 2 {
+		b := takeFrames(o)
+		send()
+		if len(o.messages) != 1 {
+			t.Error("a message overtakes what was taken and is not written yet")
+		}
+		_, err := near.Write(b)
+		testutil.Must(t, err)
+	}
+	o.take(nil)
+	for read < count-1 {
+		next()
+	}
+}
+
+func TestAFullOutboxLosesWholeMessages(t *testing.T) {
+	var lost atomic.Uint64
+	o := newSendQueue(&lost)
+	e := heard("learner1", 7)
+	for range maxQueued + 10 {
+		o.add(sized(e))
+	}
+	if lost.Load() != 10 {
+		t.Errorf("%d of %d were lost, there is room for %d", lost.Load(), maxQueued+10, maxQueued)
+	}
+	o.drop()
+	large := paxos.Envelope{Message: paxos.SnapshotPart{Bytes: make([]byte, 20<<20)}}
+	for range 4 {
+		o.add(sized(large))
+	}
+	if lost.Load() != 11 || o.bytes > QueueBytes {
+		t.Errorf("%d were lost in all, and %d bytes wait", lost.Load(), o.bytes)
+	}
+	waiting := takeFrames(o)
+	for in, n := bytes.NewReader(waiting), 0; ; n++ {
+		if _, err := readFrame(in); err == io.EOF && n == 3 {
+			return
+		} else if err != nil {
+			t.Fatalf("after %d frames: %v", n, err)
+		}
+	}
+}
+
+func TestABeatIsSentWhenNothingElseWas(t *testing.T) {
+	var lost atomic.Uint64
+	o := newSendQueue(&lost)
+	e := heard("learner1", 7)
+	o.add(sized(e))
+	sent := takeFrames(o)
+	o.addKeepalive()
+	if b := takeFrames(o); len(sent) == 0 || len(b) > 0 {
+		t.Errorf("a keepalive of %d bytes is sent soon after a message of %d", len(b), len(sent))
+	}
+	o.addKeepalive()
+	if b := takeFrames(o); !bytes.Equal(b, appendKeepalive(nil)) {
+		t.Errorf("after a silence % x is sent", b)
+	}
+}
+
+// TestWhatSeveralPeersGetIsWhatOneWould: the body that they share is made once.
+func TestWhatSeveralPeersGetIsWhatOneWould(t *testing.T) {
+	resolver := newTable()
+	h := newHub(t, resolver)
+	ids := []paxos.NodeID{"learner1", "learner2"}
+	peers := map[paxos.NodeID]*testStream{}
+	for _, id := range ids {
+		p := newPeer(t, id, "s", "127.0.0.1:0")
+		resolver.set(id, p.address())
+		h.Send([]paxos.Envelope{heard(id, 1)})
+		peers[id] = p.stream(t)
+		wantHeard(t, peers[id], 1)
+	}
+	var sent []paxos.Envelope
+	say := func(m paxos.Message, to ...paxos.NodeID) {
+		for _, id := range to {
+			sent = append(sent, paxos.Envelope{From: "acceptor1", To: id, Message: m})
+		}
+	}
+	large := paxos.Value{Commands: []paxos.Command{{Body: make([]byte, minSharedBytes)}}}
+	votes, others := []paxos.Vote{{Slot: 4, Value: &large}}, []paxos.Vote{{Slot: 5, Value: &large}}
+	proposals := []paxos.Proposal{{Slot: 6, Value: large}}
+	say(paxos.Learn{Votes: votes}, ids...)
+	say(paxos.Learn{Votes: others}, ids...)
+	say(paxos.Learn{Votes: others, Store: 9}, ids...)
+	say(paxos.Accept{Proposals: proposals}, ids...)
+	say(paxos.Accept{Proposals: proposals, Chosen: 3}, ids...)
+	say(paxos.Accept{Proposals: proposals, Chosen: 3, Ballot: paxos.Ballot{Number: 2}}, ids[1], ids[0])
+	say(paxos.Heard{Count: 8}, ids...)
+	h.Send(sent)
+	for _, e := range sent {
+		got, err := peers[e.To].next()
+		testutil.Must(t, err)
+		if a, b := framed(nil, got), framed(nil, e); !bytes.Equal(a, b) {
+			t.Errorf("%s got %+v\nnot %+v", e.To, got, e)
+		}
+	}
+}
+
+// keeper is a connection that takes all, and has no room for it.
+type keeper struct{}
+
+func (keeper) WriteNow(b []byte) (int, bool) { return len(b), true }
+
+// TestWhatAConnectionKeepsIsFollowedByAWrite: without one it would wait for the next message.
+func TestWhatAConnectionKeepsIsFollowedByAWrite(t *testing.T) {
+	q := newSendQueue(new(atomic.Uint64))
+	q.attach(keeper{})
+	<-q.wake
+	q.add(queuedMessage{envelope: paxos.Envelope{From: "a", To: "b", Message: paxos.Highest{Question: 1}}})
+	q.flush()
+	select {
+	case <-q.wake:
+	default:
+		t.Error("the stream's goroutine is not woken")
+	}
+	if rest, messages := q.take(nil); !bytes.Equal(rest, appendKeepalive(nil)) || len(messages) > 0 {
+		t.Errorf("%d messages and %x are to be written, not a keepalive", len(messages), rest)
+	}
+}

@@ -1,0 +1,67 @@
+package transport
+
+import (
+	"errors"
+	"net/http"
+	"strings"
+	"testing"
+
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+func says(reads, cluster string) http.Header {
+	h := http.Header{}
+	if reads != "" {
+		h.Set(HeaderReads, reads)
+		h.Set(HeaderVersion, cluster)
+	}
+	return h
+}
+
+// A stream is refused as soon as one of both sides does not read the cluster's version.
+func TestStreamsAreRefusedToWhoDoesNotReadTheClustersVersion(t *testing.T) {
+	h := newHub(t, newTable())
+	if err := h.CheckVersions("old1", says("", "")); err != nil {
+		t.Errorf("before the version is raised: %v", err)
+	}
+	if err := h.CheckVersions("learner1", says("2", "2")); err != nil || h.Version() != 2 {
+		t.Errorf("a learner that says version 2: %v, version %d", err, h.Version())
+	}
+	err := h.CheckVersions("old1", says("", ""))
+	if !errors.As(err, new(*OlderError)) ||
+		!strings.Contains(err.Error(), "old1 reads up to version 1: it needs release 2") {
+		t.Errorf("an old node: %v", err)
+	}
+	err = h.CheckVersions("new1", says("9", "9"))
+	if !errors.As(err, new(*paxos.NewerError)) || !strings.Contains(err.Error(), "use release 9 or a later one") ||
+		h.Version() != 2 {
+		t.Errorf("a node of another age: %v, version %d", err, h.Version())
+	}
+	if err := h.Newer(); err != nil {
+		t.Errorf("a caller ends the node: %v", err)
+	}
+	if got := h.Reads(); len(got) != 0 {
+		t.Errorf("without streams, they read %v", got)
+	}
+}
+
+func TestAPeerIsToldOfTheVersionByANewStream(t *testing.T) {
+	t.Parallel()
+	resolver := newTable()
+	old := newPeer(t, "learner1", "s", "127.0.0.1:0")
+	resolver.set("learner1", old.address())
+	h := newHub(t, resolver)
+	h.Greet("learner1")
+	old.stream(t)
+	testutil.Until(t, "what it reads", func() bool { return h.Reads()["learner1"] == 1 && len(h.Streams()) == 1 })
+	h.Raise(1)
+	if old.dials.Load() != 1 || len(h.Streams()) != 1 {
+		t.Error("its stream ended, and it knew the version")
+	}
+	h.Raise(2)
+	old.stream(t)
+	testutil.Until(t, "the end of the streams to one that does not read it", func() bool {
+		return len(h.Streams()) == 0
+	})
+}

@@ -1,5 +1,0 @@
-// Package observe gathers the states, protocol events and health of all nodes into one feed, for the web page.
-//
-// It only reads routes that are open to everybody, and only while the feed has a subscriber. It serves no endpoint:
-// internal/rest/page does. It draws no conclusions of its own: internal/diagnose does.
-package observe

@@ -1,0 +1,85 @@
+package page
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/internal/cluster/local"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/paxos"
+)
+
+// The default and the limit of a fault's duration, in seconds.
+const (
+	defaultFaultSeconds = 30
+	maxFaultSeconds     = 300
+)
+
+// faultsFor returns the faults that a request may use, or an error unless it came over loopback to a local cluster.
+// The guard has refused foreign origins already.
+func (s *Server) faultsFor(c *gin.Context) (*local.Faults, error) {
+	r := c.Request
+	host, _, _ := net.SplitHostPort(r.RemoteAddr)
+	proxied := r.Header["X-Forwarded-For"] != nil || r.Header["Forwarded"] != nil
+	if s.Faults == nil || !httpbase.OverLoopback(r) || !net.ParseIP(host).IsLoopback() || proxied {
+		return nil, httpbase.NewProblem("not-local", http.StatusForbidden,
+			"faults are possible only in a local cluster, and only from its own machine",
+			"paxosctl local up starts such a cluster")
+	}
+	return &local.Faults{Dir: s.Faults.Dir, Authorization: c.GetString(authorizationKey)}, nil
+}
+
+// PostFault kills, pauses or cuts off nodes for a time.
+func (s *Server) PostFault(c *gin.Context) error {
+	faults, err := s.faultsFor(c)
+	if err != nil {
+		return err
+	}
+	const hint = `for example {"kind":"kill","node":"acceptor1","seconds":30}`
+	var ask struct {
+		Kind    local.FaultKind `json:"kind"`
+		Node    paxos.NodeID    `json:"node"`
+		Seconds int             `json:"seconds"`
+	}
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
+		return err
+	}
+	switch {
+	case !slices.Contains([]local.FaultKind{local.Kill, local.Pause, local.Cut}, ask.Kind):
+		return httpio.BadRequest(fmt.Errorf("kind: %.40q is not kill, pause or cut", ask.Kind), hint)
+	case ask.Seconds < 0 || ask.Seconds > maxFaultSeconds:
+		return httpio.BadRequest(fmt.Errorf("seconds: %d is not between 1 and %d", ask.Seconds, maxFaultSeconds), hint)
+	case ask.Node == s.Settings.ID && ask.Kind != local.Cut:
+		return httpio.BadRequest(fmt.Errorf("%s serves this page, and must run to end the fault", ask.Node),
+			"open the page of another client service")
+	}
+	until := time.Now().Add(time.Duration(cmp.Or(ask.Seconds, defaultFaultSeconds)) * time.Second)
+	fault, err := faults.Inject(s.Life, local.Fault{Kind: ask.Kind, Nodes: []paxos.NodeID{ask.Node}, Until: until})
+	if errors.As(err, new(*local.NotFoundError)) || errors.Is(err, local.ErrBadFault) {
+		return httpio.BadRequest(err, hint)
+	} else if err != nil {
+		return err
+	}
+	return httpio.Reply(c, http.StatusOK, fault)
+}
+
+// DeleteFaults ends all faults.
+func (s *Server) DeleteFaults(c *gin.Context) error {
+	faults, err := s.faultsFor(c)
+	if err != nil {
+		return err
+	}
+	healed, err := faults.Heal(s.Life, func(local.Fault) bool { return true })
+	if err != nil {
+		return err
+	}
+	return httpio.Reply(c, http.StatusOK, map[string]any{"healed": len(healed)})
+}

@@ -1,0 +1,162 @@
+package observe
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/cluster/diagnose"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// fakeNode is an acceptor that has one new event whenever it is asked.
+type fakeNode struct {
+	sync.Mutex
+	old      bool // it refuses the parameter newest
+	start    string
+	last     paxos.Number
+	requests int
+	since    []string
+}
+
+func (n *fakeNode) RoundTrip(r *http.Request) (*http.Response, error) {
+	n.Lock()
+	defer n.Unlock()
+	n.requests++
+	w := httptest.NewRecorder()
+	if n.old && r.URL.Query().Has("newest") {
+		w.WriteHeader(http.StatusBadRequest)
+	} else if r.URL.Path == "/view-logs" {
+		n.last++
+		n.since = append(n.since, r.URL.Query().Get("since"))
+		_ = json.NewEncoder(w).Encode(nodeLog{Node: "acceptor1", Start: n.start, Last: n.last,
+			Events: []client.Event{{Number: n.last, Kind: "accepted"}}})
+	}
+	return w.Result(), nil
+}
+
+func (n *fakeNode) do(f func()) { n.Lock(); defer n.Unlock(); f() }
+
+// requestsDuring lets time pass, and returns how often the node was asked meanwhile.
+func (n *fakeNode) requestsDuring(d time.Duration) (requests int) {
+	n.do(func() { n.requests = 0 })
+	<-time.After(d)
+	n.do(func() { requests = n.requests })
+	return requests
+}
+
+func newFeed() (*Feed, *fakeNode) {
+	n := &fakeNode{start: "first"}
+	targets := []diagnose.Target{{ID: "acceptor1", Role: paxos.AcceptorRole, Address: "node:1"}}
+	return NewFeed(&Source{Targets: func() []diagnose.Target { return targets }, HTTP: &http.Client{Transport: n},
+		Place: func() any { return "here" }}), n
+}
+
+func subscribe(t *testing.T, f *Feed) *Subscription {
+	s, err := f.Subscribe()
+	testutil.Must(t, err)
+	return s
+}
+
+func TestFeedGathersOnceForAllAndOnlyWhileSubscribed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, n := newFeed()
+		if got := n.requestsDuring(time.Minute); got != 0 {
+			t.Errorf("%d requests before the first subscriber", got)
+		}
+		all := []*Subscription{subscribe(t, f)}
+		one := n.requestsDuring(time.Minute)
+		for len(all) < MaxSubscribers {
+			all = append(all, subscribe(t, f))
+		}
+		if many := n.requestsDuring(time.Minute); one == 0 || many > one+5 {
+			t.Errorf("%d requests for one subscriber, %d for many", one, many)
+		}
+		if _, err := f.Subscribe(); !errors.Is(err, ErrFull) {
+			t.Errorf("one subscriber too many: %v", err)
+		}
+		for _, s := range all {
+			s.Close()
+		}
+		synctest.Wait()
+		if got := n.requestsDuring(time.Minute); got != 0 {
+			t.Errorf("%d requests after the last subscriber", got)
+		}
+	})
+}
+
+func TestFeedNumbersItsChangesAndResyncsAfterAGap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, _ := newFeed()
+		s := subscribe(t, f)
+		defer s.Close()
+		begun := time.Now()
+		for i := 1; i <= 100; i++ {
+			want := fmt.Sprintf("event: change\nid: %d\n", i)
+			if i == 1 {
+				want = "event: snapshot\nid: 1\n"
+			}
+			if got := string(<-s.Frames()); !strings.HasPrefix(got, want) {
+				t.Fatalf("got %.40q, want %q", got, want)
+			}
+		}
+		if took := time.Since(begun); took < 5*time.Second {
+			t.Errorf("100 updates in %v are more than 20 a second", took)
+		}
+		<-time.After(time.Hour)
+		got := string(<-s.Frames())
+		if !strings.HasPrefix(got, "event: resync\ndata: {}\n\nevent: snapshot\n") ||
+			strings.Count(got, `"accepted"`) != keptEvents {
+			t.Errorf("after a gap: %d events in %.60q", strings.Count(got, `"accepted"`), got)
+		}
+	})
+}
+
+func TestFeedReadsARestartedNodeFromItsFirstEvent(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, n := newFeed()
+		s := subscribe(t, f)
+		defer s.Close()
+		<-time.After(calmRound*4 + calmRound/4)
+		n.do(func() { n.start, n.last, n.since = "second", 0, nil })
+		<-time.After(2 * calmRound)
+		n.do(func() {
+			if got := fmt.Sprint(n.since); got != "[5 0 2]" {
+				t.Errorf("it was asked since %s", got)
+			}
+		})
+	})
+}
+
+func TestFeedShowsANodeOfAnOlderRelease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f, n := newFeed()
+		n.old = true
+		s := subscribe(t, f)
+		defer s.Close()
+		if got := string(<-s.Frames()); !strings.Contains(got, `"accepted"`) || strings.Contains(got, `"away"`) {
+			t.Errorf("got %s", got)
+		}
+	})
+}
+
+func TestSampleLeavesOutARestartedNode(t *testing.T) {
+	of := func(sum, count int) sums {
+		return parseSums(fmt.Appendf(nil, "#\npaxos_slot_commands_sum{node=\"a b\"} %d\npaxos_slot_commands_count %d\n",
+			sum, count))
+	}
+	before := totals{time.Unix(0, 0), map[paxos.NodeID]sums{"a": of(100, 10), "b": of(500, 50)}}
+	now := totals{time.Unix(2, 0), map[paxos.NodeID]sums{"a": of(140, 14), "b": of(3, 3), "c": of(9, 9)}}
+	if s := now.since(before); s.Commands != 20 || s.Slots != 2 || s.Sync != nil {
+		t.Errorf("got %+v", s)
+	}
+}

@@ -1,0 +1,177 @@
+package observe
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/cluster/diagnose"
+	"paxos/paxos"
+)
+
+// A round asks every node once, and publishes one change. Rounds slow down while events are skipped, because a busy
+// cluster has no time to spare.
+const (
+	calmRound      = 200 * time.Millisecond
+	busyRound      = 500 * time.Millisecond
+	eventsPerRound = 40 // of one node
+)
+
+// gathering is the state of one gathering, from the first subscriber to the last.
+type gathering struct {
+	*Source
+
+	mu      sync.Mutex
+	nodes   map[paxos.NodeID]*watched
+	pending Update
+
+	sentNodes []Node
+	sentPlace []byte
+}
+
+// watched is a node, and the position in its events.
+type watched struct {
+	Node
+	start  string // of its process; "" until it has answered
+	last   paxos.Number
+	asking bool
+}
+
+// gather publishes a change after each round, until ctx ends.
+func gather(ctx context.Context, source *Source, publish func(context.Context, Update)) {
+	defer source.HTTP.CloseIdleConnections()
+	g := &gathering{Source: source, nodes: map[paxos.NodeID]*watched{}}
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { g.examine(ctx) })
+	for round := calmRound; ctx.Err() == nil; {
+		targets := g.Targets()
+		for _, t := range targets {
+			if w := g.begin(t); w != nil {
+				running.Go(func() { g.poll(ctx, t, w) })
+			}
+		}
+		sleep(ctx, round/2) // a slower answer becomes part of a later change
+		change := g.take(targets)
+		publish(ctx, change)
+		if round = calmRound; change.Skipped != nil {
+			round = busyRound
+		}
+		sleep(ctx, round/2)
+	}
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// begin returns the record of a node that is to be asked, or nil if the previous question is still open.
+func (g *gathering) begin(t diagnose.Target) *watched {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	w := g.nodes[t.ID]
+	if w == nil {
+		w = &watched{Node: Node{ID: t.ID, Role: t.Role}}
+		g.nodes[t.ID] = w
+	}
+	if w.asking {
+		w.Away = cmp.Or(g.processState(t.ID), w.Away)
+		return nil
+	}
+	w.asking = true
+	return w
+}
+
+// nodeLog is the answer to GET /view-logs?newest.
+type nodeLog struct {
+	Node    paxos.NodeID   `json:"node"`
+	Start   string         `json:"start"`
+	State   roleState      `json:"state"`
+	Events  []client.Event `json:"events"`
+	Last    paxos.Number   `json:"last"`
+	Lost    paxos.Number   `json:"lost"`
+	Skipped map[string]int `json:"skipped"`
+}
+
+// newest returns a node's state, and its newest events after a number.
+func (g *gathering) newest(ctx context.Context, t diagnose.Target, since paxos.Number) (log nodeLog, err error) {
+	err = g.getJSON(ctx, t, fmt.Sprintf("/view-logs?newest&since=%d&limit=%d", since, eventsPerRound), &log)
+	if r, ok := errors.AsType[*refusal](err); ok && r.status == http.StatusBadRequest { // an older release
+		err = g.getJSON(ctx, t, fmt.Sprintf("/view-logs?limit=%d", eventsPerRound), &log)
+		log.Events = slices.DeleteFunc(log.Events, func(e client.Event) bool { return e.Number <= since })
+		log.Lost = log.Last - min(log.Last, since+paxos.Number(len(log.Events)))
+	}
+	return log, err
+}
+
+// poll asks a node for its state and its new events.
+func (g *gathering) poll(ctx context.Context, t diagnose.Target, w *watched) {
+	log, err := g.newest(ctx, t, w.last)
+	if err == nil && log.Start != w.start && w.last > 0 { // it has restarted, and counts from 1 again
+		log, err = g.newest(ctx, t, 0)
+	}
+	if err == nil && log.Node != t.ID {
+		err = fmt.Errorf("%s answers at its address", log.Node)
+	}
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	w.asking = false
+	if err != nil {
+		w.Away = cmp.Or(g.processState(t.ID), err.Error())
+		return
+	}
+	if w.start != "" { // the first answer skips the past
+		for kind, n := range log.Skipped {
+			g.pending.skip(t.ID, kind, n)
+		}
+		g.pending.skip(t.ID, unknownKind, int(log.Lost))
+	}
+	g.pending.Events = append(g.pending.Events, log.Events...)
+	w.Node, w.start, w.last = g.nodeOf(t, log.State), log.Start, log.Last
+}
+
+func (g *gathering) nodeOf(t diagnose.Target, s roleState) Node {
+	n := Node{ID: t.ID, Role: t.Role, Phase: s.Phase, Leader: s.Leader, Next: max(s.Next, s.Applied)}
+	if t.Role == paxos.AcceptorRole {
+		n.Phase, n.Next, s.Ballot = s.Standing, s.Highest+1, s.Promise
+		if s.Silent <= g.SilentTicks {
+			n.Leader = s.Led.Proposer
+		}
+	}
+	if !s.Ballot.IsZero() {
+		n.Ballot = s.Ballot.String()
+	}
+	return n
+}
+
+// take returns what has changed since the last call.
+func (g *gathering) take(targets []diagnose.Target) Update {
+	place := g.Place()
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	change := g.pending
+	g.pending = Update{}
+	SortEvents(change.Events)
+	nodes := make([]Node, len(targets))
+	for i, t := range targets {
+		nodes[i] = g.nodes[t.ID].Node
+	}
+	if !slices.Equal(nodes, g.sentNodes) {
+		change.Nodes, g.sentNodes = nodes, nodes
+	}
+	if text, _ := json.Marshal(place); !bytes.Equal(text, g.sentPlace) {
+		change.Place, g.sentPlace = place, text
+	}
+	return change
+}

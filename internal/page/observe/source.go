@@ -1,0 +1,143 @@
+package observe
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"sync"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/cluster/diagnose"
+	"paxos/paxos"
+)
+
+// maxAnswerBytes limits what is read of a node's answer.
+const maxAnswerBytes = 4 << 20
+
+// Source says which nodes there are, and how to reach them.
+type Source struct {
+	Targets func() []diagnose.Target
+	HTTP    *http.Client
+	// Client uses HTTP too. The diagnosis needs it while nodes run different versions.
+	Client   *client.Client
+	Platform diagnose.Platform
+	// Place returns further facts for the feed. They are sent whenever their JSON changes.
+	Place func() any
+	// SilentTicks is how long an acceptor may have heard nothing, and still counts as hearing heartbeats.
+	SilentTicks uint32
+}
+
+// refusal is a node's answer with another status than 200.
+type refusal struct {
+	node   paxos.NodeID
+	status int
+}
+
+func (r *refusal) Error() string { return fmt.Sprintf("%s answered with status %d", r.node, r.status) }
+
+// Get returns the body of a node's answer at path.
+func (s *Source) Get(ctx context.Context, t diagnose.Target, path string) ([]byte, error) {
+	if t.Address == "" {
+		return nil, fmt.Errorf("gossip has not found %s", t.ID)
+	}
+	ctx, cancel := context.WithTimeout(ctx, diagnose.AnswerTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+t.Address+path, nil)
+	if err != nil {
+		return nil, err
+	}
+	begun := time.Now()
+	response, err := s.HTTP.Do(request)
+	if err != nil {
+		return nil, client.NoAnswer(t.Address, time.Since(begun), err)
+	}
+	defer func() { _ = response.Body.Close() }()
+	if response.StatusCode != http.StatusOK {
+		return nil, &refusal{t.ID, response.StatusCode}
+	}
+	return io.ReadAll(io.LimitReader(response.Body, maxAnswerBytes))
+}
+
+func (s *Source) getJSON(ctx context.Context, t diagnose.Target, path string, into any) error {
+	body, err := s.Get(ctx, t, path)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(body, into)
+}
+
+// processState returns why a node's process does not run, or "" if it runs or that is unknown.
+func (s *Source) processState(id paxos.NodeID) string {
+	if s.Platform.State == nil {
+		return ""
+	}
+	return s.Platform.State(id)
+}
+
+// quickTimeout limits the wait for one node when a user waits for all.
+const quickTimeout = 700 * time.Millisecond
+
+// askAll returns the answers of the nodes that have one of the roles, in their order. It omits silent nodes.
+func askAll[T any](ctx context.Context, s *Source, path string, roles ...paxos.RoleName) []*T {
+	ctx, cancel := context.WithTimeout(ctx, quickTimeout)
+	defer cancel()
+	targets := s.Targets()
+	answers := make([]*T, len(targets))
+	var asking sync.WaitGroup
+	for i, t := range targets {
+		if slices.Contains(roles, t.Role) && s.processState(t.ID) == "" {
+			asking.Go(func() {
+				if answer := new(T); s.getJSON(ctx, t, path, answer) == nil {
+					answers[i] = answer
+				}
+			})
+		}
+	}
+	asking.Wait()
+	return slices.DeleteFunc(answers, func(answer *T) bool { return answer == nil })
+}
+
+// Log returns a range of slots at every acceptor and learner that answers.
+func (s *Source) Log(ctx context.Context, from paxos.Slot, limit int) []*Row {
+	path := fmt.Sprintf("/slots?from=%d&limit=%d", from, limit)
+	return askAll[Row](ctx, s, path, paxos.AcceptorRole, paxos.LearnerRole)
+}
+
+// Story returns the events about one slot that the nodes still keep, in the order of their clocks.
+func (s *Source) Story(ctx context.Context, slot paxos.Slot) []client.Event {
+	events := []client.Event{}
+	for _, log := range askAll[client.Log](ctx, s, fmt.Sprintf("/view-logs?slot=%d&limit=40", slot),
+		paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole) {
+		if log.Role == paxos.ProposerRole {
+			events = append(events, s.proposal(ctx, log)...)
+		}
+		events = append(events, log.Events...)
+	}
+	SortEvents(events)
+	return events
+}
+
+// proposal returns the Propose that a leader received just before it first sent an Accept of the log, if there is one.
+func (s *Source) proposal(ctx context.Context, log *client.Log) []client.Event {
+	targets := s.Targets()
+	at := slices.IndexFunc(targets, func(t diagnose.Target) bool { return t.ID == log.Node })
+	if at < 0 || len(log.Events) == 0 || log.Events[0].Kind != "accept" || log.Events[0].Number < 2 {
+		return nil
+	}
+	var before client.Log
+	path := fmt.Sprintf("/view-logs?since=%d&limit=1", log.Events[0].Number-2)
+	if s.getJSON(ctx, targets[at], path, &before) != nil {
+		return nil
+	}
+	return slices.DeleteFunc(before.Events, func(e client.Event) bool { return e.Kind != "propose" })
+}
+
+// SortEvents sorts events by time. The events of one turn keep their order.
+func SortEvents(events []client.Event) {
+	slices.SortStableFunc(events, func(a, b client.Event) int { return cmp.Compare(a.Time, b.Time) })
+}

@@ -1,0 +1,104 @@
+package observe
+
+import (
+	"paxos/client"
+	"paxos/internal/cluster/diagnose"
+	"paxos/paxos"
+)
+
+// Update is one message of the feed. A snapshot has every field. A change omits what has not changed, and its Events
+// and Samples are additions.
+type Update struct {
+	Nodes  []Node         `json:"nodes,omitempty"`
+	Events []client.Event `json:"events,omitempty"`
+	// Skipped counts the events that Events omits because there were too many, by node and kind.
+	Skipped   map[paxos.NodeID]map[string]int `json:"skipped,omitempty"`
+	Diagnosis *diagnose.Explanation           `json:"diagnosis,omitempty"`
+	Samples   []Sample                        `json:"samples,omitempty"`
+	// Place is the result of Source.Place.
+	Place any `json:"place,omitempty"`
+}
+
+// unknownKind stands in Update.Skipped for events that a node no longer had.
+const unknownKind = "unknown"
+
+func (u *Update) skip(node paxos.NodeID, kind string, n int) {
+	if n == 0 {
+		return
+	}
+	if u.Skipped == nil {
+		u.Skipped = map[paxos.NodeID]map[string]int{}
+	}
+	if u.Skipped[node] == nil {
+		u.Skipped[node] = map[string]int{}
+	}
+	u.Skipped[node][kind] += n
+}
+
+// Node is the state of a node. It keeps its last values while the node is away.
+type Node struct {
+	ID   paxos.NodeID   `json:"node"`
+	Role paxos.RoleName `json:"role"`
+	// Away says why the node does not answer, or is "".
+	Away string `json:"away,omitempty"`
+	// Phase is a proposer's phase, or an acceptor's standing.
+	Phase string `json:"phase,omitempty"`
+	// Ballot is a proposer's last ballot, or an acceptor's promise.
+	Ballot string `json:"ballot,omitempty"`
+	// Leader is the proposer that a node takes for the leader. For an acceptor, it is the sender of a recent heartbeat.
+	Leader paxos.NodeID `json:"leader,omitempty"`
+	// Next is the slot after the last one that the node has proposed, accepted or applied.
+	Next paxos.Slot `json:"next"`
+}
+
+// roleState has the fields of all roles' states from which a Node is made.
+type roleState struct {
+	Phase    string       `json:"phase"`
+	Standing string       `json:"standing"`
+	Ballot   paxos.Ballot `json:"ballot"`
+	Promise  paxos.Ballot `json:"promise"`
+	Led      paxos.Ballot `json:"led"`
+	Silent   uint32       `json:"silent_ticks"`
+	Leader   paxos.NodeID `json:"leader"`
+	Next     paxos.Slot   `json:"next_slot"`
+	Highest  paxos.Slot   `json:"highest"`
+	Applied  paxos.Slot   `json:"applied_watermark"`
+}
+
+// Sample has the rates per second and the mean latencies in milliseconds since the previous sample. A latency is nil
+// if nothing was measured.
+type Sample struct {
+	Time     int64    `json:"time"` // in Unix milliseconds
+	Commands float64  `json:"commands"`
+	Slots    float64  `json:"slots"`
+	Reads    float64  `json:"reads"`
+	Choose   *float64 `json:"choose_ms"`
+	Sync     *float64 `json:"sync_ms"`
+	Read     *float64 `json:"read_ms"`
+}
+
+// The default and the limit of the slots in a Row.
+const (
+	DefaultSlots = 100
+	MaxSlots     = 2000
+)
+
+// Row is the answer to GET /slots: a part of one acceptor's or learner's log, without the values.
+type Row struct {
+	Node paxos.NodeID   `json:"node"`
+	Role paxos.RoleName `json:"role"`
+	// Floor is the first slot that the node still keeps.
+	Floor paxos.Slot `json:"floor"`
+	// Highest is the last slot in which an acceptor has voted.
+	Highest paxos.Slot `json:"highest,omitempty"`
+	// Applied is a learner's applied watermark.
+	Applied paxos.Slot `json:"applied_watermark,omitempty"`
+	Slots   []Cell     `json:"slots"`
+}
+
+// Cell is an acceptor's vote, or a slot that a learner knows to be chosen.
+type Cell struct {
+	Slot   paxos.Slot `json:"slot"`
+	Ballot string     `json:"ballot"`
+	NoOp   bool       `json:"no_op,omitempty"`
+}

@@ -1,0 +1,167 @@
+package scene
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/cluster/local"
+	"paxos/paxos"
+)
+
+// names joins ids for a sentence in either language.
+func names(ids []paxos.NodeID) string {
+	return strings.ReplaceAll(strings.Trim(fmt.Sprint(ids), "[]"), " ", ", ")
+}
+
+// plain returns a ballot without the number of its configuration, as in 7.proposer1.
+func plain(ballot string) string { return ballot[strings.IndexByte(ballot, ':')+1:] }
+
+func one(id paxos.NodeID) []paxos.NodeID { return []paxos.NodeID{id} }
+
+func except(ids []paxos.NodeID, left ...paxos.NodeID) []paxos.NodeID {
+	return slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool { return slices.Contains(left, id) })
+}
+
+// inject applies a fault to a local cluster. from is the other side of a cut.
+func (p *play) inject(kind local.FaultKind, nodes []paxos.NodeID, from ...paxos.NodeID) {
+	if p.err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
+	defer cancel()
+	_, err := p.Faults.Inject(ctx,
+		local.Fault{Kind: kind, Nodes: nodes, From: from, Scene: p.name, Until: time.Now().Add(faultTTL)})
+	p.must(err)
+}
+
+// heal undoes the scene's faults of the given kinds.
+func (p *play) heal(kinds ...local.FaultKind) {
+	if p.err == nil {
+		_, err := p.Faults.Heal(p.ctx, func(f local.Fault) bool { return p.owns(f) && slices.Contains(kinds, f.Kind) })
+		p.must(err)
+	}
+}
+
+// scaleCommand returns the command that scales nodes, or "" if there is none.
+func (p *play) scaleCommand(ids []paxos.NodeID, replicas int) string {
+	if p.Kubectl == nil || len(ids) == 0 {
+		return ""
+	}
+	deployments := strings.ReplaceAll(names(ids), ",", "")
+	return p.Kubectl(fmt.Sprintf("scale deployment %s --replicas=%d", deployments, replicas))
+}
+
+// stop stops nodes gracefully, or asks the viewer to do so and waits.
+func (p *play) stop(ids ...paxos.NodeID) {
+	if p.Faults != nil {
+		p.inject(local.Stop, ids)
+		return
+	}
+	if p.err == nil {
+		p.stopped = append(p.stopped, ids...)
+	}
+	p.show(Step{Kind: Do, Command: p.scaleCommand(ids, 0), Text: text(
+		"Stop %s. The scene waits for you. If you leave it early, you must start the stopped nodes yourself.",
+		"Pare %s. A cena espera por você. Se sair antes do fim, você mesmo deve iniciar os nós parados.", names(ids))})
+	gone := p.until(humanTimeout, func() bool {
+		p.examine()
+		return !slices.ContainsFunc(ids, func(id paxos.NodeID) bool { _, answers := p.state(id); return answers })
+	})
+	p.check(gone, "%s did not stop within %v", names(ids), humanTimeout)
+}
+
+// restart starts the stopped nodes again, or asks the viewer to do so. It waits until the cluster is healthy.
+func (p *play) restart() {
+	if p.Faults != nil {
+		p.heal(local.Stop, local.Kill, local.Pause, local.Cut)
+		p.settle(stepTimeout)
+		return
+	}
+	p.show(Step{Kind: Do, Command: p.scaleCommand(p.stopped, 1),
+		Text: text("Start %s again. The scene waits for you.", "Inicie %s de novo. A cena espera por você.",
+			names(p.stopped))})
+	if p.settle(humanTimeout); p.err == nil {
+		p.stopped = nil
+	}
+}
+
+func (p *play) key(name string) string { return "scenes/" + p.name + "/" + name }
+
+// write performs a write at a client service, which must succeed.
+func (p *play) write(service paxos.NodeID,
+	do func(context.Context, *client.Client) (client.Written, error)) (w client.Written) {
+	if p.err == nil {
+		ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
+		defer cancel()
+		w, p.err = do(ctx, p.client(service))
+	}
+	return w
+}
+
+// put writes a key, and waits until the given learners have applied its slot.
+func (p *play) put(service paxos.NodeID, name, value string, learners []paxos.NodeID) paxos.Slot {
+	slot := p.write(service, func(ctx context.Context, c *client.Client) (client.Written, error) {
+		return c.Put(ctx, p.key(name), value, client.WithLease(p.lease))
+	}).Slot
+	p.awaitApplied(slot, learners)
+	return slot
+}
+
+// awaitApplied waits until the events show a quorum of votes for a slot, and that the learners applied it.
+func (p *play) awaitApplied(slot paxos.Slot, learners []paxos.NodeID) {
+	p.await(fmt.Sprintf("slot %d was chosen and applied", slot), func() bool {
+		about := p.seen.slot(slot)
+		return len(about.kind("accepted").nodes()) >= p.quorum() &&
+			len(about.kind("applied").at(learners...).nodes()) == len(learners)
+	})
+}
+
+// attempt is a write that may fail.
+type attempt struct {
+	client.Written
+	err error
+}
+
+// try begins a write that is not repeated once its outcome is unknown.
+func (p *play) try(service paxos.NodeID, name string, limit time.Duration) <-chan attempt {
+	result := make(chan attempt, 1)
+	if p.err != nil {
+		result <- attempt{err: p.err}
+		return result
+	}
+	c := p.client(service)
+	go func() {
+		ctx, cancel := context.WithTimeout(p.ctx, limit)
+		defer cancel()
+		w, err := c.Put(ctx, p.key(name), name, client.WithLease(p.lease), client.WithoutKey())
+		result <- attempt{w, err}
+	}()
+	return result
+}
+
+// read returns a key's value at a node, or "" if the key does not exist.
+func (p *play) read(node paxos.NodeID, name string, opts ...client.ReadOption) string {
+	if p.err != nil {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, stepTimeout)
+	defer cancel()
+	got, err := p.client(node).Get(ctx, p.key(name), opts...)
+	if !errors.Is(err, client.ErrNotFound) {
+		p.must(err)
+	}
+	return got.Text()
+}
+
+// checkLearners checks that the state of every learner has a value under a key.
+func (p *play) checkLearners(name, want string) {
+	for _, learner := range p.learners {
+		got := p.read(learner, name, client.Stale)
+		p.check(got == want, "%s has %q as %s, and not %q", learner, got, name, want)
+	}
+}

@@ -1,0 +1,260 @@
+package scene
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/cluster/local"
+	"paxos/internal/page/observe"
+	"paxos/paxos"
+)
+
+// cast is the cluster as settle last found it.
+type cast struct {
+	status                                   diagnose.Status
+	leader                                   paxos.NodeID
+	ballot                                   paxos.Ballot
+	config                                   *paxos.Configuration
+	followers, acceptors, learners, services []paxos.NodeID
+}
+
+func (c *cast) quorum() int { return int(c.config.Write) }
+
+// nodeState has the fields of the roles' states that scenes read.
+type nodeState struct {
+	Ballot    paxos.Ballot  `json:"ballot"`
+	Answering int           `json:"acceptors_answering"`
+	Led       paxos.Ballot  `json:"led"`
+	Store     paxos.StoreID `json:"store"`
+	Standing  string        `json:"standing"`
+}
+
+func (c *cast) state(id paxos.NodeID) (state nodeState, answers bool) {
+	for _, n := range c.status.Nodes {
+		if n.ID == id && n.Health != nil {
+			return state, diagnose.DecodeState(n.Health.State, &state) == nil
+		}
+	}
+	return state, false
+}
+
+// client returns the client for a node.
+func (p *play) client(id paxos.NodeID) *client.Client {
+	address := "unknown:1"
+	for _, n := range p.status.Nodes {
+		if n.ID == id {
+			address = cmp.Or(n.Address, address)
+		}
+	}
+	if p.clients[address] == nil {
+		c, err := p.Client(address)
+		if p.must(err); err != nil {
+			c, _ = client.New([]string{"unknown:1"}) // unused, since the scene has failed
+		}
+		p.clients[address] = c
+	}
+	return p.clients[address]
+}
+
+// examine asks all nodes for their health.
+func (p *play) examine() {
+	targets := p.Targets()
+	p.status.Nodes = nil
+	for _, t := range targets {
+		p.status.Nodes = append(p.status.Nodes, diagnose.NodeStatus{Target: t})
+	}
+	if len(targets) == 0 {
+		return
+	}
+	c := p.client(targets[0].ID)
+	ctx, cancel := context.WithTimeout(p.ctx, diagnose.AnswerTimeout)
+	defer cancel()
+	p.status = diagnose.Examine(targets, func(t diagnose.Target) diagnose.NodeStatus {
+		h, err := c.Health(ctx, t.Address)
+		return diagnose.StatusOf(t, h, err)
+	})
+}
+
+// settle waits until all nodes work and the leader hears all acceptors, and finds the cast.
+func (p *play) settle(limit time.Duration) {
+	why := ""
+	settled := p.until(limit, func() bool {
+		p.examine()
+		why = p.findCast()
+		return why == ""
+	})
+	p.check(settled, "the cluster is not healthy: %s; paxosctl explain says more", why)
+	p.mark()
+}
+
+// findCast sets the cast from the status, or returns what is wrong and keeps the previous cast.
+func (p *play) findCast() string {
+	c := cast{status: p.status, leader: p.status.Leader}
+	for _, n := range c.status.Nodes {
+		switch {
+		case n.Health == nil:
+			return string(n.ID) + " does not answer"
+		case n.Health.Status != "ok":
+			return string(n.ID) + " is " + n.Health.Status
+		case n.Role == paxos.ProposerRole && n.ID != c.leader:
+			c.followers = append(c.followers, n.ID)
+		case n.Role == paxos.ClientRole:
+			c.services = append(c.services, n.ID)
+		}
+		c.config = diagnose.Newer(c.config, n.Health.Configuration)
+	}
+	leader, leads := c.state(c.leader)
+	switch {
+	case !leads || c.config == nil || len(c.services) == 0:
+		return "no proposer leads"
+	case !c.config.Complete() || leader.Ballot.Config != c.config.Number:
+		return "the members are changing"
+	case leader.Answering < len(c.config.Disks):
+		return "the leader does not hear all acceptors"
+	}
+	c.ballot, c.acceptors, c.learners = leader.Ballot, c.config.Acceptors(), c.config.Learners
+	p.cast = c
+	return ""
+}
+
+// needs stops a scene for which the cluster is too small, and reports whether it may go on.
+func (p *play) needs(proposers, acceptors int) bool {
+	p.check(len(p.followers)+1 >= proposers && len(p.acceptors) >= acceptors,
+		"this scene needs %d proposers and %d acceptors", proposers, acceptors)
+	p.check(p.quorum() == len(p.acceptors)/2+1 && p.config.Read == p.config.Write,
+		"this scene needs quorums that are majorities")
+	return p.err == nil
+}
+
+// cursor is a position in the events of one process.
+type cursor struct {
+	start string
+	last  paxos.Number
+}
+
+// mark forgets the events so far.
+func (p *play) mark() {
+	p.fetch(func(cursor) client.Events { return client.Events{Limit: 1} })
+	p.seen = nil
+}
+
+// collect adds the new events of all nodes to p.seen.
+func (p *play) collect() {
+	p.fetch(func(at cursor) client.Events {
+		return client.Events{Since: uint64(at.last), FromStart: true, Limit: 10000}
+	})
+}
+
+func (p *play) fetch(which func(cursor) client.Events) {
+	if p.err != nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(p.ctx, diagnose.AnswerTimeout)
+	defer cancel()
+	c, logs := p.client(p.services[0]), make([]client.Log, len(p.status.Nodes))
+	var asking sync.WaitGroup
+	for i, n := range p.status.Nodes {
+		if p.away(n.ID) {
+			continue
+		}
+		at := p.cursors[n.ID]
+		asking.Go(func() {
+			log, err := c.Events(ctx, n.Address, which(at))
+			if err == nil && log.Start != at.start { // a new process counts from 1 again
+				log, err = c.Events(ctx, n.Address, which(cursor{}))
+			}
+			if err == nil {
+				logs[i] = log
+			}
+		})
+	}
+	asking.Wait()
+	for _, log := range logs {
+		if log.Node != "" {
+			p.cursors[log.Node] = cursor{log.Start, log.Last}
+			p.seen = append(p.seen, log.Events...)
+		}
+	}
+	const kept = 100000 // bounds the memory if others load the cluster
+	p.seen = p.seen[max(0, len(p.seen)-kept):]
+}
+
+// away reports whether a node is known not to answer, so that waiting for it would only hold up the scene.
+func (p *play) away(id paxos.NodeID) bool {
+	if p.Faults != nil {
+		return local.StatusIn(p.Faults.Dir, id) != local.Running
+	}
+	return slices.Contains(p.stopped, id)
+}
+
+// await collects events until happened returns true, and stops the scene if that takes too long.
+func (p *play) await(what string, happened func() bool) {
+	shown := p.until(stepTimeout, func() bool { p.collect(); return happened() })
+	p.check(shown, "the events do not show that %s", what)
+}
+
+// awaitEvent waits for the first event that find returns.
+func (p *play) awaitEvent(what string, find func() events) client.Event {
+	p.await(what, func() bool { return len(find()) > 0 })
+	return find().first()
+}
+
+// events is a list of events, with filters that leave it unchanged.
+type events []client.Event
+
+func (list events) where(keep func(client.Event) bool) events {
+	return slices.DeleteFunc(slices.Clone(list), func(e client.Event) bool { return !keep(e) })
+}
+
+func (list events) kind(kinds ...string) events {
+	return list.where(func(e client.Event) bool { return slices.Contains(kinds, e.Kind) })
+}
+
+func (list events) at(nodes ...paxos.NodeID) events {
+	return list.where(func(e client.Event) bool { return slices.Contains(nodes, e.Node) })
+}
+
+func (list events) ballot(ballot string) events {
+	return list.where(func(e client.Event) bool { return e.Ballot == ballot })
+}
+
+// slot returns the events of phase 2 and of learning for one slot.
+func (list events) slot(slot paxos.Slot) events {
+	return list.kind("accept", "accepted", "learn", "chosen", "applied", "notify").where(func(e client.Event) bool {
+		event := paxos.Event{Slot: e.Slot, Count: e.Count}
+		return event.Kind.UnmarshalText([]byte(e.Kind)) == nil && event.Concerns(slot)
+	})
+}
+
+// phase1 returns the events of one ballot's election.
+func (list events) phase1(ballot string) events {
+	return list.kind("campaign", "prepare", "promise", "elected").ballot(ballot)
+}
+
+func (list events) sorted() events {
+	sorted := slices.Clone(list)
+	observe.SortEvents(sorted)
+	return sorted
+}
+
+// first returns the earliest event, or the zero event.
+func (list events) first() (e client.Event) {
+	if len(list) > 0 {
+		e = list.sorted()[0]
+	}
+	return e
+}
+
+// nodes returns the nodes that recorded the events, sorted.
+func (list events) nodes() (ids []paxos.NodeID) {
+	for _, e := range list {
+		ids = append(ids, e.Node)
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids)
+}

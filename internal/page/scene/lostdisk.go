@@ -1,0 +1,56 @@
+package scene
+
+import (
+	"slices"
+
+	"paxos/internal/cluster/local"
+)
+
+var lostDiskScene = &Scene{
+	Name:  "lost-disk",
+	Title: text("A lost disk", "Um disco perdido"),
+	About: text("An acceptor returns with an empty disk. It is not trusted until the cluster has healed it.",
+		"Um acceptor volta com o disco vazio. Ninguém confia nele até que o cluster o recupere."),
+	Local:   true,
+	Deletes: true,
+	script:  lostDisk,
+}
+
+func lostDisk(p *play) {
+	if !p.needs(1, 3) {
+		return
+	}
+	victim, service := p.acceptors[len(p.acceptors)-1], p.services[0]
+	before, _ := p.state(victim)
+	p.ask(text("%s will lose its disk, and start again under the same name. May it vote?",
+		"%s vai perder o disco e iniciar de novo com o mesmo nome. Ele pode votar?", victim), 1,
+		text("Yes, it is still a member", "Sim, ele continua membro"),
+		text("No, it has forgotten its promises", "Não, ele esqueceu as suas promessas"))
+
+	p.settle(stepTimeout)
+	p.inject(local.LostDisk, one(victim))
+	p.mark()
+	slot := p.put(service, "without", "yes", p.learners)
+	voters := p.seen.slot(slot).kind("accepted").nodes()
+	p.examine()
+	empty, answers := p.state(victim)
+	p.check(answers && empty.Standing != "member" && !slices.Contains(voters, victim), "the empty disk votes")
+	p.say(text("No. %s runs, but it could break a promise that it forgot, and let two values be chosen. Votes count "+
+		"by disk, not by name, so only %s accepted slot %d.",
+		"Não. %s está rodando, mas poderia quebrar uma promessa esquecida e deixar dois valores serem escolhidos. Os "+
+			"votos contam por disco, não por nome, então só %s aceitaram o slot %d.", victim, names(voters), slot),
+		p.seen.slot(slot))
+
+	p.heal(local.LostDisk) // no mark: the cluster may have healed itself while the viewer was reading
+	configured := p.awaitEvent("the members changed", func() events { return p.seen.kind("configured") })
+	p.settle(stepTimeout)
+	after, _ := p.state(victim)
+	p.check(after.Store != before.Store, "%s has the id of its old disk", victim)
+	slot = p.put(service, "healed", "yes", p.learners)
+	p.awaitEvent("the new disk votes", func() events { return p.seen.slot(slot).kind("accepted").at(victim) })
+	p.say(text("The others chose a change of members in slot %d, which admits the new disk as a new voter. A cluster "+
+		"does this by itself after a minute. %s voted again in slot %d.",
+		"Os outros escolheram no slot %d uma mudança de membros, que admite o disco novo como um novo votante. Um "+
+			"cluster faz isso sozinho após um minuto. %s voltou a votar no slot %d.", configured.Slot, victim, slot),
+		p.seen.slot(slot))
+}

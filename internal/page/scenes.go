@@ -1,0 +1,118 @@
+package page
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/page/scene"
+)
+
+// keepaliveEvery keeps proxies from closing the stream of a scene that waits.
+const keepaliveEvery = 5 * time.Second
+
+// GetScenes lists the scenes.
+func (s *Server) GetScenes(c *gin.Context) error {
+	return httpio.Reply(c, http.StatusOK, map[string]any{"scenes": scene.All})
+}
+
+// PostScene plays a scene, and streams its steps as server-sent events. The scene ends when the request does.
+func (s *Server) PostScene(c *gin.Context) error {
+	sc, stage, err := s.stageFor(c)
+	if err != nil {
+		return err
+	}
+	if !s.playing.TryLock() {
+		return httpbase.NewProblem("scene-playing", http.StatusConflict, "another scene is playing",
+			"wait for its end, or close its page")
+	}
+	defer s.playing.Unlock()
+	ctx, cancel := context.WithCancel(c.Request.Context())
+	defer cancel()
+	defer context.AfterFunc(s.Life, cancel)()
+
+	steps := make(chan scene.Step)
+	stage.Show = func(ctx context.Context, step scene.Step) error { return s.show(ctx, stage, steps, step) }
+	go func() {
+		defer close(steps)
+		_ = sc.Play(ctx, stage) // the last step reports the error
+	}()
+	stream, keepalive := httpio.BeginEvents(c), time.NewTicker(keepaliveEvery)
+	defer keepalive.Stop()
+	for err = stream.Raw([]byte(": playing\n\n")); ; {
+		if err != nil {
+			cancel() // the page is gone; wait until the scene has cleaned up
+		}
+		select {
+		case <-keepalive.C:
+			err = stream.Raw([]byte(":\n\n"))
+		case step, open := <-steps:
+			if !open {
+				return nil
+			}
+			err = stream.Event("step", 0, step)
+		}
+	}
+}
+
+func (s *Server) stageFor(c *gin.Context) (*scene.Scene, *scene.Stage, error) {
+	sc := scene.Find(c.Param("name"))
+	if sc == nil {
+		return nil, nil, httpbase.NewProblem("not-found", http.StatusNotFound,
+			fmt.Sprintf("there is no scene %.40q", c.Param("name")), "GET /ui/api/scenes lists the scenes")
+	}
+	confirmed, err := httpio.Flag(c, "confirm")
+	if err != nil {
+		return nil, nil, err
+	}
+	faults, err := s.faultsFor(c)
+	if sc.Local && err != nil {
+		return nil, nil, err
+	}
+	if sc.Deletes && !confirmed {
+		return nil, nil, httpio.BadRequest(fmt.Errorf("the scene %s deletes an acceptor's disk", sc.Name),
+			"add ?confirm to play it")
+	}
+	login := c.GetString(authorizationKey)
+	stage := &scene.Stage{Targets: s.targets, Faults: faults, Life: s.Life,
+		Client: func(address string) (*client.Client, error) { return s.clientFor(address, login) }}
+	if onKubernetes() {
+		stage.Kubectl = kubectl
+	}
+	return sc, stage, nil
+}
+
+// show sends a step. In a local cluster it then waits for PostNext. Elsewhere that request could reach another client
+// service, so the page sets the pace by itself.
+func (s *Server) show(ctx context.Context, stage *scene.Stage, steps chan<- scene.Step, step scene.Step) error {
+	select {
+	case <-s.next: // left from an earlier step
+	default:
+	}
+	step.Waits = step.Waits && stage.Faults != nil
+	if steps <- step; !step.Waits {
+		return nil
+	}
+	select {
+	case <-s.next:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// PostNext continues the scene that waits.
+func (s *Server) PostNext(c *gin.Context) error {
+	select {
+	case s.next <- struct{}{}:
+	default:
+	}
+	c.Status(http.StatusNoContent)
+	return nil
+}

@@ -1,0 +1,186 @@
+package page
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"paxos/client"
+	"paxos/gossip"
+	"paxos/internal/base/human"
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/cluster/local"
+	"paxos/internal/http/httpio"
+	"paxos/internal/node/transport"
+	"paxos/internal/page/observe"
+	"paxos/internal/security/certs"
+	"paxos/paxos"
+)
+
+// Cluster is how a client service finds and reaches the other nodes.
+type Cluster struct {
+	Gossip *gossip.Gossip
+	Hub    *transport.Hub
+	Faults *local.Faults // nil unless the cluster is local
+}
+
+// Server has the handlers of the page.
+type Server struct {
+	*httpio.Endpoint
+	Cluster
+	source *observe.Source
+	feed   *observe.Feed
+
+	playing sync.Mutex    // is held while a scene plays
+	next    chan struct{} // continues that scene
+}
+
+// New returns a server. It does nothing until it gets a request.
+func New(e *httpio.Endpoint, c Cluster) *Server {
+	s := &Server{Endpoint: e, Cluster: c, next: make(chan struct{}, 1)}
+	nodes := &http.Transport{DialContext: s.dial, DisableCompression: true, MaxIdleConnsPerHost: 4,
+		IdleConnTimeout: 10 * time.Second}
+	s.source = &observe.Source{Targets: s.targets, Platform: s.platform(), Place: s.place,
+		HTTP:        &http.Client{Transport: c.Hub.Dialer.Bind(nodes), Timeout: time.Minute},
+		SilentTicks: uint32(e.Settings.Ticks(3 * e.Settings.Heartbeat))}
+	s.source.Client, _ = s.clientFor(e.Settings.Advertise, "") // the settings have checked the address
+	s.feed = observe.NewFeed(s.source)
+	return s
+}
+
+func (s *Server) clientFor(address, authorization string) (*client.Client, error) {
+	options := []client.Option{client.WithHTTPClient(s.source.HTTP)}
+	if authorization != "" {
+		options = append(options, client.WithAuthorization(authorization))
+	}
+	return client.New([]string{address}, options...)
+}
+
+// dial connects only to nodes of the cluster. With TLS, it checks that the certificate names the node.
+func (s *Server) dial(ctx context.Context, _, address string) (net.Conn, error) {
+	members := s.Gossip.Members()
+	for _, state := range []gossip.State{gossip.Alive, gossip.Suspect, gossip.Dead, gossip.Left} {
+		for _, m := range members {
+			if m.REST == address && m.State == state {
+				return s.Hub.Dialer.Dial(ctx, address, certs.Node{Role: m.Role, ID: m.ID})
+			}
+		}
+	}
+	return nil, fmt.Errorf("no node has the address %s", address)
+}
+
+// targets lists the nodes that gossip knows, except former members, and the nodes that should run.
+func (s *Server) targets() (list []diagnose.Target) {
+	config := s.Configuration()
+	for _, m := range s.Gossip.Members() {
+		stateless := m.Role == paxos.ProposerRole || m.Role == paxos.ClientRole
+		if m.State == gossip.Alive || stateless || config.ListsAcceptor(m.ID) || config.ListsLearner(m.ID) {
+			list = append(list, diagnose.Target{ID: m.ID, Role: m.Role, Address: m.REST, Gossip: string(m.State)})
+		}
+	}
+	add := func(role paxos.RoleName, ids ...paxos.NodeID) {
+		for _, id := range ids {
+			if !slices.ContainsFunc(list, func(t diagnose.Target) bool { return t.ID == id }) {
+				list = append(list, diagnose.Target{ID: id, Role: role})
+			}
+		}
+	}
+	add(paxos.AcceptorRole, config.Acceptors()...)
+	add(paxos.LearnerRole, config.Learners...)
+	if c := s.localCluster(); c != nil {
+		list = slices.DeleteFunc(list, func(t diagnose.Target) bool {
+			_, has := c.Node(t.ID)
+			return !has && t.Gossip != string(gossip.Alive) && t.Gossip != ""
+		})
+		for _, n := range c.Nodes() {
+			add(n.Role, n.ID)
+		}
+	}
+	slices.SortFunc(list, diagnose.Target.Compare)
+	return list
+}
+
+// localCluster returns the local cluster, or nil.
+func (s *Server) localCluster() *local.Cluster {
+	if s.Faults == nil {
+		return nil
+	}
+	c, _ := s.Faults.Cluster()
+	return c
+}
+
+func onKubernetes() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }
+
+// kubectl returns a command line for the nodes' namespace. A node does not know the name of its user's context.
+func kubectl(args string) string { return "kubectl -n paxos " + args }
+
+// platform tells the diagnosis how the nodes are run.
+func (s *Server) platform() (on diagnose.Platform) {
+	on.Endpoints = []string{s.Settings.Advertise} // the page writes through its own client service
+	switch {
+	case s.Faults != nil:
+		on.Local, on.State, on.Heal = true, s.processState, s.localCommand("heal", nil)
+		on.Start = func(state string, ids []paxos.NodeID) string {
+			verbs := map[string]string{string(local.Paused): "resume", string(local.Stopped): "start"}
+			if verbs[state] == "" {
+				return ""
+			}
+			return s.localCommand(verbs[state], ids)
+		}
+		on.Restart = func(ids []paxos.NodeID) string {
+			return s.localCommand("stop", ids) + " && " + s.localCommand("start", ids)
+		}
+	case onKubernetes():
+		on.Start = func(_ string, ids []paxos.NodeID) string {
+			return kubectl("scale deployment" + words(ids) + " --replicas=1")
+		}
+	}
+	return on
+}
+
+func (s *Server) processState(id paxos.NodeID) string {
+	if status := local.StatusIn(s.Faults.Dir, id); status != local.Running {
+		return string(status)
+	}
+	return ""
+}
+
+func (s *Server) localCommand(verb string, ids []paxos.NodeID) string {
+	if filepath.Base(s.Faults.Dir) != "paxos-data" {
+		verb += " --data " + human.Quote(s.Faults.Dir)
+	}
+	return "paxosctl local " + verb + words(ids)
+}
+
+// words returns the ids for a command line, each after a space.
+func words(ids []paxos.NodeID) (text string) {
+	for _, id := range ids {
+		text += " " + human.Quote(string(id))
+	}
+	return text
+}
+
+// place says where the page is served, and which faults are on.
+type place struct {
+	Node     paxos.NodeID  `json:"node"`
+	Platform string        `json:"platform"` // "local", "kubernetes" or "other"
+	Faults   []local.Fault `json:"faults"`
+}
+
+func (s *Server) place() any {
+	p := place{Node: s.Settings.ID, Platform: "other", Faults: []local.Fault{}}
+	switch {
+	case s.Faults != nil:
+		list, _ := s.Faults.List() // the node logs this error
+		p.Platform, p.Faults = "local", append(p.Faults, list...)
+	case onKubernetes():
+		p.Platform = "kubernetes"
+	}
+	return p
+}

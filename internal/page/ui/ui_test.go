@@ -1,0 +1,27 @@
+package ui
+
+import (
+	"bytes"
+	"compress/gzip"
+	"io/fs"
+	"testing"
+
+	"paxos/test/support/testutil"
+)
+
+func TestPageIsAtMost300KBCompressed(t *testing.T) {
+	var all bytes.Buffer
+	testutil.Must(t, fs.WalkDir(Files, ".", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() {
+			return err
+		}
+		content, err := Files.ReadFile(name)
+		w := gzip.NewWriter(&all)
+		_, _ = w.Write(content)
+		testutil.Must(t, err, w.Close())
+		return nil
+	}))
+	if t.Logf("%d bytes", all.Len()); all.Len() > 300_000 {
+		t.Error("the page is too large")
+	}
+}

@@ -1,0 +1,61 @@
+package tlsnet
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"time"
+
+	"paxos/internal/security/certs"
+)
+
+const (
+	handshakeTimeout = 5 * time.Second
+	// How long, and for how many bytes, somebody is listened to whose handshake failed. Closing a connection with bytes
+	// unread takes back what was written: the reason.
+	refusedTimeout = 200 * time.Millisecond
+	refusedBytes   = 64 << 10
+	// handshakeRecord begins each connection with TLS (RFC 8446, section 5.1), and no request of HTTP.
+	handshakeRecord = 22
+)
+
+// Accept secures a connection that came in, of which first was read already, if the other side asks for TLS; else it
+// gives nil, and the connection is to be used as it is. It says for whom the other side's certificate speaks.
+// More are protocols that it prefers to HTTP/1.1.
+func (i *Identity) Accept(c net.Conn, first []byte, more ...string) (*Conn, certs.Names, error) {
+	if len(first) == 0 || first[0] != handshakeRecord {
+		return nil, certs.Names{}, nil
+	}
+	below := newSocket(c, bytes.Clone(first))
+	config := i.current().server
+	secure := &Conn{below: below}
+	if len(more) > 0 {
+		config = config.Clone()
+		config.NextProtos = slices.Concat(more, config.NextProtos)
+		config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			secure.OfferedHTTP1 = slices.Contains(hello.SupportedProtos, "http/1.1")
+			return nil, nil
+		}
+	}
+	secure.Conn = tls.Server(below, config)
+	limited, cancel := context.WithTimeout(context.Background(), handshakeTimeout)
+	defer cancel()
+	if err := secure.HandshakeContext(limited); err != nil {
+		hearOut(c)
+		return nil, certs.Names{}, fmt.Errorf("TLS with %v: %w", c.RemoteAddr(), err)
+	}
+	return secure, namesOf(secure.ConnectionState(), i.owner.Cluster), nil
+}
+
+// hearOut reads what somebody still sends who was refused.
+func hearOut(c net.Conn) {
+	half, ok := c.(interface{ CloseWrite() error })
+	if !ok || half.CloseWrite() != nil || c.SetReadDeadline(time.Now().Add(refusedTimeout)) != nil {
+		return
+	}
+	_, _ = io.CopyN(io.Discard, c, refusedBytes)
+}

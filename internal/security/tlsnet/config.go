@@ -1,0 +1,79 @@
+package tlsnet
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+
+	"paxos/internal/security/certs"
+)
+
+var errOldVersion = errors.New("nodes and operators need TLS 1.3")
+
+// serverConfig is for connections that come in. Who brings no certificate is taken too.
+func (c *credentials) serverConfig(cluster string) *tls.Config {
+	return &tls.Config{
+		Certificates: []tls.Certificate{c.certificate},
+		MinVersion:   tls.VersionTLS12, // for programs of users
+		NextProtos:   []string{"http/1.1"},
+		ClientAuth:   tls.VerifyClientCertIfGiven,
+		ClientCAs:    c.authorities,
+		VerifyConnection: func(s tls.ConnectionState) error {
+			names := namesOf(s, cluster)
+			if s.Version < tls.VersionTLS13 && (names.Operator != "" || len(names.Nodes) > 0) {
+				return errOldVersion
+			}
+			return nil
+		},
+		DynamicRecordSizingDisabled: true, // each record is a write
+	}
+}
+
+// clientConfig is for a connection to a node, which must have a certificate that names it. Its address does not
+// matter: pods get others.
+func (c *credentials) clientConfig(cluster string, whom certs.Node) *tls.Config {
+	return &tls.Config{
+		Certificates:       []tls.Certificate{c.certificate},
+		MinVersion:         tls.VersionTLS13,
+		NextProtos:         []string{"http/1.1"},
+		InsecureSkipVerify: true, // #nosec G402 -- VerifyConnection checks the chain and the name
+		VerifyConnection: func(s tls.ConnectionState) error {
+			_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: c.authorities,
+				Intermediates: poolOf(s.PeerCertificates[1:]),
+				KeyUsages:     []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}})
+			if err != nil {
+				return err
+			}
+			if names := namesOf(s, cluster); !isNamed(names, whom) {
+				return fmt.Errorf("the peer's certificate is for %v, not for %s of the cluster %s", names.Nodes,
+					nameOf(whom), cluster)
+			}
+			return nil
+		},
+		DynamicRecordSizingDisabled: true,
+	}
+}
+
+func poolOf(list []*x509.Certificate) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, c := range list {
+		pool.AddCert(c)
+	}
+	return pool
+}
+
+// namesOf gives for whom the other side's certificate speaks.
+func namesOf(s tls.ConnectionState, cluster string) certs.Names {
+	if len(s.PeerCertificates) == 0 {
+		return certs.Names{}
+	}
+	return certs.NamesIn(s.PeerCertificates[0], cluster)
+}
+
+func nameOf(n certs.Node) string {
+	if n.ID == "" {
+		return "any " + string(n.Role)
+	}
+	return string(n.ID)
+}

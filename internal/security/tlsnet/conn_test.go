@@ -1,0 +1,116 @@
+package tlsnet
+
+import (
+	"bytes"
+	"io"
+	"net"
+	"syscall"
+	"testing"
+	"time"
+
+	"paxos/test/support/authority"
+	"paxos/test/support/testutil"
+)
+
+// pair gives both ends of a connection with TLS.
+func pair(t testing.TB) (dialled, accepted *Conn) {
+	t.Helper()
+	a := authority.New(t)
+	i := open(t, a, acceptor1, a.Node(t, acceptor1))
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	testutil.Must(t, err)
+	defer func() { _ = l.Close() }()
+	done := make(chan error)
+	go func() {
+		c, err := l.Accept()
+		if err == nil {
+			accepted, _, err = i.Accept(c, []byte{handshakeRecord}[:read(c)])
+		}
+		done <- err
+	}()
+	c, err := Dialer{Identity: i, Require: RequireAll}.Dial(t.Context(), l.Addr().String(), acceptor1)
+	testutil.Must(t, err, <-done)
+	t.Cleanup(func() { _ = c.Close(); _ = accepted.Close() })
+	return c.(*Conn), accepted
+}
+
+// read takes one byte, which is known.
+func read(c net.Conn) int {
+	n, _ := c.Read(make([]byte, 1))
+	return n
+}
+
+func TestWhatTheSystemDoesNotTakeLeavesWithTheNextWrite(t *testing.T) {
+	from, to := pair(t)
+	w := DirectWriterOf(from)
+	if w == nil {
+		t.Fatal("there is no direct writer")
+	}
+	var sent bytes.Buffer
+	part := make([]byte, 60<<10)
+	for round, kept := byte(0), false; !kept; round++ {
+		for i := range part {
+			part[i] = round + byte(i%251)
+		}
+		var n int
+		if n, kept = w.WriteNow(part); n != len(part) {
+			t.Fatalf("%d bytes were taken, of %d, after %d", n, len(part), sent.Len())
+		}
+		sent.Write(part)
+	}
+	if n, _ := w.WriteNow(part); n != 0 {
+		t.Errorf("%d bytes were taken while others are kept", n)
+	}
+	sent.WriteString("last")
+	got, size := make(chan []byte), sent.Len()
+	go func() {
+		b := make([]byte, size)
+		_, _ = io.ReadFull(to, b)
+		got <- b
+	}()
+	_, err := from.Write([]byte("last"))
+	testutil.Must(t, err)
+	if !bytes.Equal(<-got, sent.Bytes()) {
+		t.Error("something else came than what was sent")
+	}
+	if n, kept := w.WriteNow([]byte("more")); n != 4 || kept {
+		t.Errorf("after that %d bytes are taken, and kept: %t", n, kept)
+	}
+}
+
+func TestCloseWaitsForNobody(t *testing.T) {
+	from, _ := pair(t)
+	for w, kept := DirectWriterOf(from), false; !kept; {
+		_, kept = w.WriteNow(make([]byte, 60<<10))
+	}
+	begun := time.Now()
+	testutil.Must(t, from.Close())
+	if took := time.Since(begun); took > 2*time.Second {
+		t.Errorf("it took %v", took)
+	}
+}
+
+func TestARecordSurvivesSocketIOInParts(t *testing.T) {
+	from, to := pair(t)
+	from.SetSocketIO(nil, func(b []byte) int {
+		n, _ := from.below.Conn.Write(b[:len(b)/2])
+		return n
+	})
+	calls := 0
+	to.SetSocketIO(func(b []byte) (int, error) {
+		if calls++; calls%2 == 0 {
+			return 0, syscall.EAGAIN
+		}
+		return to.below.Conn.Read(b[:1])
+	}, nil)
+	_, err := from.Write([]byte("whole"))
+	testutil.Must(t, err, to.SetReadDeadline(time.Now().Add(time.Minute)))
+	got := make([]byte, 16)
+	n, err := to.Read(got)
+	for err == syscall.EAGAIN {
+		n, err = to.Read(got)
+	}
+	if string(got[:n]) != "whole" || calls < 2*n {
+		t.Errorf("%q after %d calls: %v", got[:n], calls, err)
+	}
+}

@@ -1,0 +1,71 @@
+package tlsnet
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"time"
+
+	"paxos/internal/security/certs"
+	"paxos/paxos"
+)
+
+// Requirement is who must use TLS: the values of --tls-require.
+type Requirement string
+
+// The requirements. Under RequireNodes users may come without TLS, and under RequireNone everybody may; nodes then
+// speak without it to nodes that lack it.
+const (
+	RequireAll   Requirement = "all"
+	RequireNodes Requirement = "nodes"
+	RequireNone  Requirement = "none"
+)
+
+// dialTimeout bounds each attempt to connect, and again the handshake.
+const dialTimeout = time.Second
+
+// Dialer opens connections to other nodes. The zero value does so without TLS.
+type Dialer struct {
+	Identity *Identity // of this node; nil for no TLS
+	Require  Requirement
+	// Cluster returns the cluster of this node, for HeaderCluster. It may be nil.
+	Cluster func() paxos.Lineage
+}
+
+// greeting is sent as the name of the server, which is not looked at. A node without TLS takes what it gets for lines
+// of HTTP: the length of this name, 10, ends the first one, and the node answers at once.
+const greeting = "paxos-node"
+
+// Dial connects to a node at an address. With TLS the certificate there must name the node whom, or, if that has no id,
+// any node of its role.
+func (d Dialer) Dial(ctx context.Context, address string, whom certs.Node) (net.Conn, error) {
+	c, err := dial(ctx, address)
+	if err != nil || d.Identity == nil {
+		return c, err
+	}
+	config := d.Identity.current().clientConfig(d.Identity.owner.Cluster, whom)
+	config.ServerName = greeting
+	below := newSocket(c, nil)
+	secure := &Conn{Conn: tls.Client(below, config), below: below}
+	limited, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	if err = secure.HandshakeContext(limited); err == nil {
+		return secure, nil
+	}
+	_ = c.Close()
+	var plain tls.RecordHeaderError
+	if d.Require == RequireNone && errors.As(err, &plain) {
+		return dial(ctx, address)
+	}
+	return nil, err
+}
+
+// To gives the DialContext of an http.Transport that asks this node, or any of this role.
+func (d Dialer) To(whom certs.Node) func(ctx context.Context, network, address string) (net.Conn, error) {
+	return func(ctx context.Context, _, address string) (net.Conn, error) { return d.Dial(ctx, address, whom) }
+}
+
+func dial(ctx context.Context, address string) (net.Conn, error) {
+	return (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address)
+}

@@ -1,0 +1,119 @@
+package tlsnet
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"time"
+
+	"paxos/internal/security/certs"
+)
+
+// Files are where a node's certificate, its key, and the authorities are whose certificates it takes: all in PEM.
+// Errors call them by the flags --tls-cert, --tls-key and --tls-ca.
+type Files struct{ Certificate, Key, Authorities string }
+
+// Owner is the node that must be named by its own certificate, and its cluster.
+type Owner struct {
+	certs.Node
+	Cluster string
+}
+
+// Check reports what is wrong with the files.
+func (f Files) Check(o Owner) error {
+	_, err := f.read(o)
+	return err
+}
+
+// credentials are what the files held when they were read.
+type credentials struct {
+	certificate tls.Certificate
+	authorities *x509.CertPool
+	server      *tls.Config
+	ends        time.Time
+}
+
+func (f Files) read(o Owner) (*credentials, error) {
+	chain, err := certs.Read(f.Certificate)
+	if err != nil {
+		return nil, fmt.Errorf("--tls-cert: %w", err)
+	}
+	c := &credentials{}
+	if c.certificate, err = certs.WithKey(chain, f.Key); err != nil {
+		return nil, fmt.Errorf("--tls-key: %w", err)
+	}
+	if c.authorities, err = certs.Pool(f.Authorities); err != nil {
+		return nil, fmt.Errorf("--tls-ca: %w", err)
+	}
+	if c.ends, err = c.verify(); err != nil {
+		return nil, fmt.Errorf("--tls-cert: %s cannot be verified with --tls-ca: %w", f.Certificate, err)
+	}
+	if names := certs.NamesIn(c.certificate.Leaf, o.Cluster); !isNamed(names, o.Node) {
+		return nil, fmt.Errorf("--tls-cert: %s does not name this node; it needs the URI %s", f.Certificate,
+			o.URI(o.Cluster))
+	}
+	c.server = c.serverConfig(o.Cluster)
+	return c, nil
+}
+
+// verify checks the node's own certificate as others will, but for the date: a node whose certificate has ended runs,
+// and takes the next one. It gives the time at which the first certificate of the chain ends.
+func (c *credentials) verify() (ends time.Time, err error) {
+	leaf := c.certificate.Leaf
+	at := time.Now()
+	if at.After(leaf.NotAfter) {
+		at = leaf.NotAfter
+	} else if at.Before(leaf.NotBefore) {
+		at = leaf.NotBefore
+	}
+	for _, usage := range []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth} {
+		chains, err := leaf.Verify(x509.VerifyOptions{Roots: c.authorities, CurrentTime: at,
+			Intermediates: intermediates(c.certificate.Certificate[1:]), KeyUsages: []x509.ExtKeyUsage{usage}})
+		if err != nil {
+			return ends, usageError(err, usage)
+		}
+		for _, chain := range chains {
+			if end := firstEnd(chain); end.After(ends) {
+				ends = end
+			}
+		}
+	}
+	return ends, nil
+}
+
+func usageError(err error, usage x509.ExtKeyUsage) error {
+	var invalid x509.CertificateInvalidError
+	if !errors.As(err, &invalid) || invalid.Reason != x509.IncompatibleUsage {
+		return err
+	}
+	return fmt.Errorf("a node's certificate must allow server and client use, but lacks %s: %w", usage, err)
+}
+
+func firstEnd(chain []*x509.Certificate) time.Time {
+	end := chain[0].NotAfter
+	for _, c := range chain {
+		if c.NotAfter.Before(end) {
+			end = c.NotAfter
+		}
+	}
+	return end
+}
+
+func intermediates(chain [][]byte) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, der := range chain {
+		if c, err := x509.ParseCertificate(der); err == nil {
+			pool.AddCert(c)
+		}
+	}
+	return pool
+}
+
+// isNamed reports whether names have this node. One without an id stands for any of its role.
+func isNamed(names certs.Names, n certs.Node) bool {
+	if n.ID == "" {
+		return names.HasRole(n.Role)
+	}
+	return names.RoleOf(n.ID) == n.Role
+}

@@ -1,0 +1,98 @@
+package release
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"paxos/test/support/testutil"
+)
+
+// Release is a commit that counts as released.
+type Release struct {
+	Commit  string
+	Version int // the highest cluster version that it reads
+}
+
+// All lists the releases, oldest first.
+var All = []Release{
+	{Commit: "0b28590", Version: 1},
+	{Commit: "d162f92", Version: 2},
+	{Commit: "28d65735", Version: 3},
+}
+
+// Last returns the newest release.
+func Last() Release { return All[len(All)-1] }
+
+// Programs are paxosctl and two programs of users, which are compiled with the Go client of the same tree.
+type Programs struct{ Ctl, User, Users string }
+
+// userPrograms are the directories of programs that use nothing newer than the first release.
+var userPrograms = []string{"test/release/testdata/program", "test/release/testdata/users"}
+
+// Run returns what a program prints. The program must succeed within ten minutes.
+func Run(t testing.TB, dir, name string, args ...string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+	defer cancel()
+	c := exec.CommandContext(ctx, name, args...)
+	c.Dir = dir
+	out, err := c.CombinedOutput()
+	if err != nil {
+		t.Fatalf("%s %q: %v\n%s", name, args, err, out)
+	}
+	return string(out)
+}
+
+// Root returns the directory of today's tree, for a test two directories below it.
+func Root(t testing.TB) string {
+	t.Helper()
+	root, err := filepath.Abs("../..")
+	testutil.Must(t, err)
+	return root
+}
+
+// Tree returns a temporary directory with the release's files and the users' programs. It needs the git history.
+func (r Release) Tree(t testing.TB) string {
+	t.Helper()
+	root, tree := Root(t), t.TempDir()
+	if err := exec.Command("git", "-C", root, "cat-file", "-e", r.Commit+"^{commit}").Run(); err != nil {
+		t.Fatalf("the commit of release %s is missing (%v): run git fetch --unshallow", r.Commit, err)
+	}
+	archive := filepath.Join(tree, "release.tar")
+	Run(t, root, "git", "archive", "-o", archive, r.Commit)
+	Run(t, tree, "tar", "xf", archive)
+	testutil.Must(t, os.Remove(archive))
+	for _, path := range userPrograms {
+		to := filepath.Join(tree, path)
+		testutil.Must(t, os.RemoveAll(to), os.CopyFS(to, os.DirFS(filepath.Join(root, path))))
+	}
+	return tree
+}
+
+// Build compiles the release's programs into dir. It uses the flags of the Dockerfile, so the build cache serves a tree
+// in any directory, and shares the libraries with the test of the image.
+func (r Release) Build(t testing.TB, dir string) Programs {
+	t.Helper()
+	return build(t, r.Tree(t), dir, "env", "CGO_ENABLED=0", "go", "build", "-trimpath", "-tags", "nomsgpack")
+}
+
+// BuildToday compiles today's programs into dir. It uses the flags of go test, which has compiled the packages already.
+func BuildToday(t testing.TB, dir string) Programs {
+	t.Helper()
+	testutil.DependOnProduct(t)
+	return build(t, Root(t), dir, "go", "build")
+}
+
+func build(t testing.TB, tree, dir string, command ...string) Programs {
+	t.Helper()
+	command = append(command, "-ldflags=-w", "-o", dir+"/", "./cmd/paxosctl") // -w halves the time of linking
+	for _, path := range userPrograms {
+		command = append(command, "./"+path)
+	}
+	Run(t, tree, command[0], command[1:]...)
+	return Programs{filepath.Join(dir, "paxosctl"), filepath.Join(dir, "program"), filepath.Join(dir, "users")}
+}

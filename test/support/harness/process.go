@@ -1,0 +1,147 @@
+package harness
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"paxos/internal/cluster/local"
+	"paxos/test/support/testutil"
+)
+
+// Process is a child process that can be restarted. It is killed when this process ends.
+type Process struct {
+	Log     string           // the file that its output is appended to
+	Command func() *exec.Cmd // called at each start
+
+	mu       sync.Mutex
+	process  *os.Process   // nil unless it is running
+	expected bool          // it may exit
+	gone     chan struct{} // closed when it has exited
+	state    *os.ProcessState
+}
+
+// Spawn runs cmd until the test ends. The test fails if cmd exits before. If the test fails, the log is printed.
+func Spawn(t testing.TB, name string, cmd *exec.Cmd) {
+	t.Helper()
+	p := &Process{Log: filepath.Join(t.TempDir(), name+".log"), Command: func() *exec.Cmd { return cmd }}
+	testutil.Must(t, p.Start(func(err error) { t.Error(err) }))
+	t.Cleanup(func() {
+		testutil.Must(t, p.End(syscall.SIGKILL))
+		if t.Failed() {
+			t.Logf("%s:\n%s", name, tail(p.Log))
+		}
+	})
+}
+
+// Start starts the process unless it is running. If it exits unexpectedly, report is called.
+func (p *Process) Start(report func(error)) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.process != nil {
+		return nil
+	}
+	log, err := os.OpenFile(p.Log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = log.Close() }()
+	cmd := p.Command()
+	cmd.Stdout, cmd.Stderr = log, log
+	if err := local.Spawn(cmd); err != nil {
+		return fmt.Errorf("%s: %w", p.name(), err)
+	}
+	gone := make(chan struct{})
+	p.process, p.expected, p.gone = cmd.Process, false, gone
+	go func() {
+		defer close(gone)
+		_ = cmd.Wait() // ProcessState has the result
+		p.mu.Lock()
+		p.state, p.process = cmd.ProcessState, nil
+		expected := p.expected
+		p.mu.Unlock()
+		if !expected {
+			report(fmt.Errorf("unexpected exit (%v): %s", cmd.ProcessState, p.LastLines()))
+		}
+	}()
+	return nil
+}
+
+// Signal sends a signal to the process if it is running. If exit is true, the process is expected to exit.
+func (p *Process) Signal(s syscall.Signal, exit bool) error {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.process == nil {
+		return nil
+	}
+	p.expected = p.expected || exit
+	if err := p.process.Signal(s); err != nil && !errors.Is(err, os.ErrProcessDone) {
+		return fmt.Errorf("%s: %w", p.name(), err)
+	}
+	return nil
+}
+
+// MayExit sets whether the process may exit on its own.
+func (p *Process) MayExit(may bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.expected = may
+}
+
+// Running reports whether the process exists, even if it is paused.
+func (p *Process) Running() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.process != nil
+}
+
+// Exits reports whether the process is gone within limit.
+func (p *Process) Exits(limit time.Duration) bool {
+	p.mu.Lock()
+	gone := p.gone
+	p.mu.Unlock()
+	if gone == nil {
+		return true // it never ran
+	}
+	select {
+	case <-gone:
+		return true
+	case <-time.After(limit):
+		return false
+	}
+}
+
+// ExitCode returns the exit code. Call it after Exits has returned true.
+func (p *Process) ExitCode() int { return p.state.ExitCode() }
+
+// End sends a signal, and waits for the process to exit.
+func (p *Process) End(s syscall.Signal) error {
+	if err := p.Signal(s, true); err != nil {
+		return err
+	}
+	return p.Wait()
+}
+
+// Wait waits for the process to exit, for as long as the kernel may take to kill it.
+func (p *Process) Wait() error {
+	const limit = 20 * time.Second
+	if !p.Exits(limit) {
+		return fmt.Errorf("%s is still running after %v", p.name(), limit)
+	}
+	return nil
+}
+
+// LastLines returns the name and the last five lines of the log, on one line.
+func (p *Process) LastLines() string {
+	lines := strings.Split(strings.TrimSpace(tail(p.Log)), "\n")
+	return p.name() + ": " + strings.Join(lines[max(0, len(lines)-5):], " | ")
+}
+
+func (p *Process) name() string { return strings.TrimSuffix(filepath.Base(p.Log), ".log") }

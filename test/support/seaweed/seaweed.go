@@ -1,0 +1,157 @@
+// Package seaweed runs SeaweedFS for tests: a store that speaks S3, with a disk, on free
+// ports of this machine. It knows nothing of the product.
+package seaweed
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
+)
+
+// Key and Secret are the credentials that every Server knows.
+const (
+	Key    = "test-key"
+	Secret = "test-secret"
+)
+
+// Server is one SeaweedFS. It has no bucket in the beginning.
+type Server struct {
+	Endpoint string // its URL
+
+	program, dir string
+	flags        []string
+	process      *exec.Cmd
+	life         io.Closer // the process lives no longer than this is open
+	ports        []string
+}
+
+// Start starts a server, and skips the test if there is no SeaweedFS. It ends with the
+// test.
+func Start(t testing.TB) *Server {
+	t.Helper()
+	program, err := exec.LookPath("weed")
+	if err != nil {
+		t.Skip("!!! there is no weed (SeaweedFS): buckets are NOT tested")
+	}
+	s := &Server{program: program, dir: t.TempDir()}
+	known := fmt.Sprintf(`{"identities":[{"name":"test","credentials":[{"accessKey":%q,"secretKey":%q}],"actions":["Admin"]}]}`, Key, Secret)
+	testutil.Must(t, os.WriteFile(filepath.Join(s.dir, "s3.json"), []byte(known), 0o600),
+		os.Mkdir(filepath.Join(s.dir, "data"), 0o700))
+	s.flags = []string{"server", "-dir=data", "-ip=127.0.0.1", "-ip.bind=127.0.0.1", "-filer", "-s3",
+		"-s3.config=s3.json", "-s3.port.iceberg=0",
+		"-filer.localSocket=filer.sock", "-s3.localSocket=s3.sock", "-master.volumeSizeLimitMB=64",
+		"-master.telemetry=false", "-master.peers=none"}
+	for _, name := range []string{"master.port", "master.port.grpc", "volume.port", "volume.port.grpc", "filer.port",
+		"filer.port.grpc", "s3.port.grpc", "s3.port"} {
+		address := ports.Free(t)
+		_, port, err := net.SplitHostPort(address)
+		testutil.Must(t, err)
+		s.flags, s.ports = append(s.flags, "-"+name+"="+port), append(s.ports, port)
+		s.Endpoint = "http://" + address
+	}
+	t.Cleanup(s.Stop)
+	s.Again(t)
+	return s
+}
+
+// Stop ends the process, as if the store were away. What it has stored stays.
+func (s *Server) Stop() {
+	if s.process == nil {
+		return
+	}
+	_ = s.life.Close()
+	_ = s.process.Wait()
+	s.process = nil
+	for _, port := range s.ports { // it leaves them wherever it is started
+		left, _ := filepath.Glob("/tmp/seaweedfs-*-" + port + ".sock")
+		for _, path := range left {
+			_ = os.Remove(path)
+		}
+	}
+}
+
+// Again starts the process again, and waits until it answers. The first write
+// takes a quarter of a minute: so long its master waits for volumes that it may not know.
+func (s *Server) Again(t testing.TB) {
+	t.Helper()
+	// The shell ends it when its standard input ends, however this process does.
+	s.process = exec.Command("sh",
+		append([]string{"-c", `"$@" </dev/null & read -r _; kill -9 $!`, "sh", s.program}, s.flags...)...)
+	s.process.Dir, s.process.Env = s.dir, []string{"HOME=" + s.dir, "PATH=" + os.Getenv("PATH")}
+	said := &bytes.Buffer{}
+	s.process.Stdout, s.process.Stderr = said, said
+	life, err := s.process.StdinPipe()
+	testutil.Must(t, err, s.process.Start())
+	s.life = life
+	t.Cleanup(func() {
+		if t.Failed() {
+			s.Stop()
+			t.Logf("SeaweedFS said:\n%s", said)
+		}
+	})
+	looks := time.NewTicker(10 * time.Millisecond)
+	defer looks.Stop()
+	for end := time.Now().Add(5 * testutil.Patience); !s.answers(); <-looks.C {
+		if time.Now().After(end) {
+			t.Fatal("SeaweedFS does not answer")
+		}
+	}
+}
+
+func (s *Server) answers() bool {
+	r, err := http.Get(s.Endpoint + "/status")
+	if err != nil {
+		return false
+	}
+	_ = r.Body.Close()
+	return r.StatusCode == http.StatusOK
+}
+
+// Client is a client of the server.
+func (s *Server) Client(t testing.TB) *minio.Client {
+	t.Helper()
+	c, err := minio.New(s.Endpoint[len("http://"):], &minio.Options{Creds: credentials.NewStaticV4(Key, Secret, "")})
+	testutil.Must(t, err)
+	return c
+}
+
+// Bucket makes an empty bucket.
+func (s *Server) Bucket(t testing.TB, name string) {
+	t.Helper()
+	testutil.Must(t, s.Client(t).MakeBucket(t.Context(), name, minio.MakeBucketOptions{}))
+}
+
+// Write puts an object into a bucket, or replaces it.
+func (s *Server) Write(t testing.TB, bucket, key string, content []byte) {
+	t.Helper()
+	_, err := s.Client(t).PutObject(t.Context(), bucket, key, bytes.NewReader(content), int64(len(content)),
+		minio.PutObjectOptions{})
+	testutil.Must(t, err)
+}
+
+// Environment gives this test the endpoint and the credentials, as a user's shell would,
+// and nothing else that tells who the user is.
+func (s *Server) Environment(t *testing.T) {
+	t.Helper()
+	for _, name := range []string{"AWS_ENDPOINT_URL_S3", "AWS_REGION", "AWS_DEFAULT_REGION", "AWS_SESSION_TOKEN",
+		"AWS_PROFILE", "AWS_SHARED_CREDENTIALS_FILE"} {
+		t.Setenv(name, "")
+	}
+	t.Setenv("HOME", t.TempDir())
+	t.Setenv("AWS_ENDPOINT_URL", s.Endpoint)
+	t.Setenv("AWS_ACCESS_KEY_ID", Key)
+	t.Setenv("AWS_SECRET_ACCESS_KEY", Secret)
+}

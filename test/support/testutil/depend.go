@@ -1,0 +1,46 @@
+package testutil
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// productDirs are the directories that the programs are built from.
+var productDirs = []string{
+	"acceptor", "audit", "client", "cmd", "gossip", "internal", "kv", "learner", "paxos", "proposer",
+}
+
+// DependOn makes go test drop the cached result of this package when a file below one of the directories changes.
+// The go command does not see what a compiler or a shell reads for a test, but it notes the size and time of every
+// entry of a directory that the test lists. Do not pass the repository's root: every git command changes it.
+func DependOn(t testing.TB, dirs ...string) {
+	t.Helper()
+	for _, dir := range dirs {
+		Must(t, filepath.WalkDir(dir, func(_ string, _ fs.DirEntry, err error) error { return err }))
+	}
+}
+
+// DependOnProduct is DependOn for a test that builds one of the programs.
+func DependOnProduct(t testing.TB) {
+	t.Helper()
+	root := ".."
+	for ; !exists(filepath.Join(root, "cmd", "node")); root = filepath.Join(root, "..") {
+		if strings.Count(root, "..") > maxDepth {
+			t.Fatal("this test runs outside the repository")
+		}
+	}
+	for _, dir := range productDirs {
+		DependOn(t, filepath.Join(root, dir))
+	}
+}
+
+// maxDepth bounds how far below the repository's root a test may be.
+const maxDepth = 8
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
+}

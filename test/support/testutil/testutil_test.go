@@ -1,0 +1,70 @@
+package testutil_test
+
+import (
+	"errors"
+	"fmt"
+	"runtime"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"paxos/test/support/testutil"
+)
+
+// ended is a test that notes why it ended.
+type ended struct {
+	testing.TB
+	why string
+}
+
+func (*ended) Helper() {}
+
+func (e *ended) Fatal(args ...any) { e.Fatalf("%s", fmt.Sprint(args...)) }
+
+func (e *ended) Fatalf(format string, args ...any) {
+	e.why = fmt.Sprintf(format, args...)
+	runtime.Goexit()
+}
+
+func why(test func(t testing.TB)) string {
+	var e ended
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		test(&e)
+	}()
+	<-done
+	return e.why
+}
+
+func TestMustEndsAtTheFirstError(t *testing.T) {
+	for want, errs := range map[string][]error{"": {nil, nil}, "one": {nil, errors.New("one"), errors.New("two")}} {
+		if got := why(func(t testing.TB) { testutil.Must(t, errs...) }); got != want {
+			t.Errorf("%v: it ended with %q", errs, got)
+		}
+	}
+}
+
+func TestUntilNamesWhatItWaitedFor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		begun := time.Now()
+		if got := why(func(t testing.TB) {
+			testutil.Until(t, "a second", func() bool { return time.Since(begun) >= time.Second })
+		}); got != "" || time.Since(begun) > 2*time.Second {
+			t.Errorf("it ended after %v with %q", time.Since(begun), got)
+		}
+		if got := why(func(t testing.TB) {
+			testutil.Until(t, "never",
+				func() bool { return false })
+		}); got != "never: not after 20s" {
+			t.Errorf("it ended with %q", got)
+		}
+	})
+}
+
+func TestASeedCanBeGivenAgain(t *testing.T) {
+	t.Setenv("PAXOS_SEED", "7")
+	if n := testutil.Seed(t); n != 7 {
+		t.Errorf("the seed is %d", n)
+	}
+}

@@ -1,0 +1,50 @@
+// Package users gives the cluster of a test or a benchmark a user who is not root, and makes the store need users. It
+// makes no certificates: internal/cluster/local and test/support/authority do.
+package users
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"paxos/client"
+)
+
+// The user, and the one role that the user has.
+const (
+	Name     = "ann"
+	Password = "the-password-of-ann"
+	Role     = "workers"
+)
+
+// Enable adds the user, who may read and write below the prefixes, and root. It waits until a new cluster has a
+// version with users.
+func Enable(ctx context.Context, c *client.Client, prefixes ...string) error {
+	addRoot := func() error {
+		_, err := c.AddUser(ctx, "root", "root's "+Password)
+		return err
+	}
+	err := addRoot()
+	for p := new(client.Problem); errors.As(err, &p) && p.Kind() == "old-version"; err = addRoot() {
+		select {
+		case <-ctx.Done():
+			return err
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+	check := func(_ client.UsersChanged, failed error) { err = errors.Join(err, failed) }
+	check(c.GrantRole(ctx, "root", "root"))
+	check(c.AddUser(ctx, Name, Password))
+	check(c.AddRole(ctx, Role))
+	check(c.GrantRole(ctx, Name, Role))
+	for _, prefix := range prefixes {
+		check(c.GrantPermission(ctx, Role, Below(prefix)))
+	}
+	check(c.EnableAuth(ctx))
+	return err
+}
+
+// Below is the permission to read and write all keys with a prefix.
+func Below(prefix string) client.Permission {
+	return client.Permission{Key: prefix, Prefix: true, Access: "readwrite"}
+}
