@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -9,6 +10,7 @@ import (
 
 	"paxos/acceptor"
 	"paxos/client/session"
+	"paxos/internal/base/tuning"
 	"paxos/internal/disk/wal"
 	"paxos/internal/node"
 	"paxos/internal/node/transport"
@@ -19,22 +21,19 @@ import (
 
 // Sizes and times that follow from the settings, or are nobody's to tune.
 const (
-	pageBytes       = 1 << 20
-	largeBytes      = 32 << 10 // above it a second telling costs more than to wait for the first
-	batchBytes      = 1 << 20
-	batchCommands   = 4096
-	waitingCommands = 2 * pendingCommands // all that one client service may have pending is half of it
-	waitingBytes    = 2 * transport.QueueBytes
-	resendAfter     = 200 * time.Millisecond
-	pullAfter       = 100 * time.Millisecond
-	finishAfter     = 500 * time.Millisecond
-	reportEvery     = 200 * time.Millisecond
-	sendAgainAfter  = 300 * time.Millisecond
-	retryAfter      = 30 * time.Millisecond
-	abandonAfter    = 10 * time.Minute
-	pendingCommands = 1 << 16
-	// with what commands take beside their bodies it may all wait for one proposer
-	pendingBytes     = transport.QueueBytes - 8<<20
+	pageBytes        = 1 << 20
+	largeBytes       = 32 << 10 // above it a second telling costs more than to wait for the first
+	batchBytes       = 1 << 20
+	batchCommands    = 4096
+	waitingCommands  = 2 * pendingCommands // all that one client service may have pending is half of it
+	resendAfter      = 200 * time.Millisecond
+	pullAfter        = 100 * time.Millisecond
+	finishAfter      = 500 * time.Millisecond
+	reportEvery      = 200 * time.Millisecond
+	sendAgainAfter   = 300 * time.Millisecond
+	retryAfter       = 30 * time.Millisecond
+	abandonAfter     = 10 * time.Minute
+	pendingCommands  = 1 << 16
 	touchAfter       = time.Hour // a session that nobody uses for a day of log time ends
 	keptOutcomes     = 4096
 	keptBytes        = 4 << 20
@@ -47,6 +46,13 @@ const (
 	logBytes         = 8 << 20
 	valueBytes       = 8 << 20 // that an acceptor holds in memory; the others it reads from its journal
 )
+
+// queueBytes bounds the commands that a client service pursues. A leader queues twice as much. A command stays in both
+// after its sender's timeout, so only this bound keeps an overloaded machine within its memory.
+func queueBytes() int {
+	const least, most = 8 << 20, transport.QueueBytes - 8<<20 // all of it fits into the queue of a stream
+	return int(min(max(cmp.Or(tuning.Memory()/32, most), least), most))
+}
 
 func random(b []byte) {
 	_, _ = rand.Read(b) // never fails (crypto/rand)
@@ -138,7 +144,7 @@ func (r *running) makeProposer() {
 		TellTicks: s.Ticks(reportSnapshots), Window: s.Window,
 		ProbeTicks: s.Ticks(s.Election / probesPerPeriod), Version: r.clusterVersion,
 		MaxBatch: batchCommands, MaxBatchBytes: max(batchBytes, s.MaxValueBytes),
-		MaxWaiting: waitingCommands, MaxWaitingBytes: waitingBytes,
+		MaxWaiting: waitingCommands, MaxWaitingBytes: 2 * queueBytes(),
 		Counting: kv.Commands, Frees: func(c paxos.Command) bool { return kv.Frees(c.Body) },
 	})
 	r.role, r.parts.Proposer = p, p
@@ -151,6 +157,7 @@ func (r *running) makeSession() {
 		ProbeTicks: s.Ticks(s.Election / probesPerPeriod), Version: r.clusterVersion,
 		SurveyTicks: s.Ticks(pullAfter), ResendTicks: s.Ticks(sendAgainAfter), RetryTicks: s.Ticks(retryAfter),
 		AbandonTicks: s.Ticks(abandonAfter), KeptOutcomes: keptOutcomes, KeptBytes: keptBytes, FreshTicks: s.Ticks(freshAfter), MaxPending: pendingCommands, MaxBytes: batchBytes,
-		Open: kv.Encode(kv.Open{}), Touch: kv.Encode(kv.Touch{}), TouchTicks: s.Ticks(touchAfter), PendingBytes: pendingBytes})
+		Open: kv.Encode(kv.Open{}), Touch: kv.Encode(kv.Touch{}), TouchTicks: s.Ticks(touchAfter),
+		PendingBytes: queueBytes()})
 	r.role, r.parts.Session = c, c
 }

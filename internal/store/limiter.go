@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"paxos/paxos"
 )
 
 // limiter bounds how many commands wait at a client service: as many as the
@@ -94,6 +96,15 @@ func (l *limiter) release(charge int64, settled bool) {
 		l.bound.Store(min(mostWaiting, max(leastBound, int64(l.best*l.soon.Seconds()))))
 	}
 	l.since, l.settled, l.peak = now, 0, 0
+}
+
+// CheckRoom refuses a large request while the limiter would refuse its command. Call it before decoding the request:
+// under overload, decoding requests only to refuse them would take the CPU that the admitted ones need.
+func (s *Store) CheckRoom(requestBytes int) error {
+	if requestBytes > SmallBodyBytes && s.limiter.waiting.Load() >= s.limiter.bound.Load() {
+		return Refused(paxos.Overloaded, 0, 0)
+	}
+	return nil
 }
 
 // ShareOfOne is the charge that one stream of commands may have waiting now: what

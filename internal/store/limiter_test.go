@@ -114,6 +114,17 @@ func TestALargeCommandLeavesRoomForSmallOnes(t *testing.T) {
 	}
 }
 
+func TestCheckRoomRefusesOnlyLargeRequestsAtAFullLimiter(t *testing.T) {
+	s := &Store{limiter: newLimiter(time.Second)}
+	if err := s.CheckRoom(1 << 20); err != nil {
+		t.Errorf("an idle store: %v", err)
+	}
+	s.limiter.admit(firstBound)
+	if large, small := s.CheckRoom(1<<20), s.CheckRoom(100); large == nil || small != nil {
+		t.Errorf("a full store answers a large request with %v, and a small one with %v", large, small)
+	}
+}
+
 func TestTheBoundFollowsWhatTheClusterSettles(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := newLimiter(1500 * time.Millisecond)

@@ -52,6 +52,10 @@ type dataShape struct {
 
 var hugeValue = strings.Repeat("v", 1<<20)
 
+var swapLarge = txnOf(1, func(int) string {
+	return fmt.Sprintf(`{"put":{"key":"k/0","value":%q,"prev":true}}`, hugeValue[:512<<10])
+})
+
 var dataShapes = []dataShape{
 	{name: "tiny keys", short: true, free: "k/", write: func(i int) write { return manyPuts(1000*i, 1000) }},
 	{name: "huge values", short: true, free: "k/", write: func(i int) write { return putOf(i, hugeValue) }},
@@ -82,9 +86,7 @@ var dataShapes = []dataShape{
 		return w
 	}},
 	{name: "large answers", writes: 500, free: "k/", write: func(i int) write {
-		w := txnOf(1, func(int) string {
-			return fmt.Sprintf(`{"put":{"key":"k/0","value":%q,"prev":true}}`, hugeValue[:512<<10])
-		})
+		w := swapLarge
 		w.idempotencyKey = fmt.Sprint(paxos.CallKeyPrefix, i)
 		return w
 	}},
