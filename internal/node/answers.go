@@ -2,13 +2,13 @@ package node
 
 import "paxos/paxos"
 
-// asked is a question from this process, and where its answer goes.
+// asked is a pending question: a message from a caller in this process, who waits for the role's answer.
 type asked struct {
 	id     paxos.NodeID
-	told   func(paxos.Envelope, error) // of Ask; nil for Do, which waits at
-	answer chan answer                 // room for one
-	// A Propose is answered command by command, as slots are chosen.
-	commands map[paxos.CommandName]bool // those without an answer yet
+	told   func(paxos.Envelope, error) // the callback of Ask; nil for Do
+	answer chan answer                 // Do waits on this channel; capacity 1
+	// The role answers a Propose in parts, as the slots of its commands are chosen.
+	commands map[paxos.CommandName]bool // the commands that have no answer yet
 	placed   []paxos.Placed
 }
 
@@ -17,13 +17,13 @@ type answer struct {
 	err      error
 }
 
-// told is an answer on its way to who asked.
+// told is an answer that deliver has yet to pass to its caller.
 type told struct {
 	asked    *asked
 	envelope paxos.Envelope
 }
 
-// tell ends the question.
+// tell completes the question with an answer or an error.
 func (a *asked) tell(e paxos.Envelope, err error) {
 	if a.told != nil {
 		a.told(e, err)
@@ -32,7 +32,7 @@ func (a *asked) tell(e paxos.Envelope, err error) {
 	a.answer <- answer{e, err}
 }
 
-// expect notes what a question still needs an answer for.
+// expect records the commands of a Propose, each of which needs an answer.
 func (a *asked) expect(m paxos.Message) {
 	propose, ok := m.(paxos.Propose)
 	if !ok {
@@ -44,9 +44,8 @@ func (a *asked) expect(m paxos.Message) {
 	}
 }
 
-// gather takes an answer and gives the one to hand on, once it is whole: all
-// that a Propose asked for is chosen, or something of it is not pursued. If
-// some of it is chosen and some is not, the whole is uncertain.
+// gather merges e into the answer so far, and reports whether the result is complete. The answer to a Propose is
+// complete when all its commands are chosen, or when any is refused. A refusal of only some commands is Uncertain.
 func (a *asked) gather(e paxos.Envelope) (paxos.Envelope, bool) {
 	switch m := e.Message.(type) {
 	case paxos.Proposed:
@@ -57,7 +56,7 @@ func (a *asked) gather(e paxos.Envelope) (paxos.Envelope, bool) {
 		e.Message = paxos.Proposed{Placed: a.placed}
 		return e, len(a.commands) == 0
 	case paxos.Refused:
-		// What it does not name is chosen, or under way.
+		// The commands that the refusal does not name are chosen or still pending.
 		for _, name := range m.Commands {
 			delete(a.commands, name)
 		}
@@ -67,7 +66,7 @@ func (a *asked) gather(e paxos.Envelope) (paxos.Envelope, bool) {
 	return e, true
 }
 
-// answered tells which messages have an answer addressed to their sender.
+// answered reports whether a role replies to the sender of m.
 func answered(m paxos.Message) bool {
 	switch m.(type) {
 	case paxos.Survey, paxos.Prepare, paxos.Accept, paxos.Heartbeat, paxos.Highest, paxos.CatchUp,

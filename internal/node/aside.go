@@ -6,8 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// BeginAnew puts aside all that an acceptor or a learner has in its directory, which nobody may have open. The disk is
-// blank then, or has the given identity if that is not nil.
+// BeginAnew sets aside the data files of an acceptor or a learner (see wal.PutAside). The directory must not be in use.
+// Afterwards the disk is blank, or has the identity id if id is not nil.
 func BeginAnew(fsys wal.FS, dir string, id *paxos.Identity) error {
 	if err := wal.PutAside(fsys, dir, snapshot.Endings()...); err != nil || id == nil {
 		return err

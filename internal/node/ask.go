@@ -8,7 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-// Submit hands an envelope to the loop; it waits while the inbox is full.
+// Submit queues an envelope for the loop. It blocks while the inbox is full.
 func (l *Loop) Submit(ctx context.Context, e paxos.Envelope) error {
 	return l.inbox.put(ctx, Item{Envelope: e})
 }
@@ -19,13 +19,12 @@ func (l *Loop) TrySubmit(e paxos.Envelope) error {
 	return err
 }
 
-// waiters are used again by Do, each with its channel.
+// waiters pools the questions of Do, together with their channels.
 var waiters = sync.Pool{New: func() any { return &asked{answer: make(chan answer, 1)} }}
 
-// Do hands a message to the loop as if from a node of its own, and waits for
-// the answer that the role addresses to that node; for a Propose, until all of
-// its commands have one. An envelope without a
-// Message means that the message was taken, and has no answer.
+// Do submits a message under a new local sender id, and waits for the role's answer to that id. For a Propose, it waits
+// until all commands are chosen or any is refused. If the message is of a kind that has no answer, Do returns an
+// envelope without a Message once the role has stepped it.
 func (l *Loop) Do(ctx context.Context, e paxos.Envelope) (paxos.Envelope, error) {
 	a := waiters.Get().(*asked)
 	if err := l.inbox.put(ctx, l.question(a, e)); err != nil {
@@ -39,32 +38,30 @@ func (l *Loop) Do(ctx context.Context, e paxos.Envelope) (paxos.Envelope, error)
 		waiters.Put(a)
 		return got.envelope, got.err
 	case <-ctx.Done():
-		// It may be answered still, so it is nobody's to use again.
+		// The loop may still answer a, so a must not return to the pool.
 		l.forget(a.id)
 		return paxos.Envelope{}, ctx.Err()
 	}
 }
 
-// Ask hands a message to the loop as if from a node of its own, like Do, and
-// does not wait for the answer: told is called once, in the loop's goroutine
-// after the turn that brought it (or that refused the message), and must not
-// wait. With an error the message was not taken, and told is never called. It is
-// for messages that the role answers in the end, as a session does with a
-// Submit: nobody takes the question back.
+// Ask is like Do, but does not wait for the answer. The loop calls told once, in its own goroutine, in the turn that
+// answers or refuses the message, or when it stops. told must not block. If Ask returns an error, the message was not
+// queued and told is never called. The question cannot be cancelled, so use Ask only for messages that the role
+// eventually answers, as a session answers a Submit.
 func (l *Loop) Ask(ctx context.Context, e paxos.Envelope, told func(paxos.Envelope, error)) error {
 	return l.inbox.put(ctx, l.question(&asked{told: told}, e))
 }
 
-// Question is what AskAll asks.
+// Question holds the arguments of one Ask, for AskAll and AskLater.
 type Question struct {
 	Envelope paxos.Envelope
 	Told     func(paxos.Envelope, error)
 }
 
-// AskAll is Ask for several, which come to the loop at once if there is room for
-// them. With an error the first taken ones were, and the others were not.
+// AskAll is like Ask for several questions, which it queues at once if they fit. If it returns an error, only
+// questions[:taken] were queued.
 func (l *Loop) AskAll(ctx context.Context, questions []Question) (taken int, err error) {
-	var few [64]Item // larger lists are rare, and may be allocated
+	var few [64]Item // avoids an allocation; longer lists are rare
 	items := few[:0]
 	for i := range questions {
 		items = append(items, l.question(&asked{told: questions[i].Told}, questions[i].Envelope))
@@ -72,23 +69,21 @@ func (l *Loop) AskAll(ctx context.Context, questions []Question) (taken int, err
 	return l.inbox.putAll(ctx, items)
 }
 
-// AskLater is AskAll for what is only known when its turn has come: gather is called
-// then, in the loop's goroutine, or when the loop has ended; each Told is called once.
-// It must not wait, and its answers must be of messages that have some. With an error
-// it is never called: ErrFull when there is no room.
+// AskLater is like AskAll for questions that are not known until their turn. The loop calls gather in its own
+// goroutine, in that turn or when it stops, and calls each Told once. gather must not block, and must return only
+// messages that the role answers. If AskLater returns an error, such as ErrFull, gather is never called.
 func (l *Loop) AskLater(gather func() []Question) error {
 	_, err := l.inbox.tryPut(Item{gather: gather}, false)
 	return err
 }
 
-// TryAsk is Ask for those who would rather hear ErrFull than wait for room.
+// TryAsk is like Ask, but returns ErrFull instead of blocking if the inbox is full.
 func (l *Loop) TryAsk(e paxos.Envelope, told func(paxos.Envelope, error)) error {
 	_, err := l.inbox.tryPut(l.question(&asked{told: told}, e), false)
 	return err
 }
 
-// question gives the asker an id that nobody had before, so that late answers
-// to others do not come to it.
+// question returns the item for e. It assigns a new sender id, so a late answer to another question cannot reach a.
 func (l *Loop) question(a *asked, e paxos.Envelope) Item {
 	var id [len(paxos.LocalPrefix) + 20]byte
 	a.id = paxos.NodeID(strconv.AppendUint(append(id[:0], paxos.LocalPrefix...), l.local.Add(1), 10))
@@ -97,14 +92,12 @@ func (l *Loop) question(a *asked, e paxos.Envelope) Item {
 	return Item{Envelope: e, asked: a}
 }
 
-// forget takes back a question whose asker no longer waits. Nobody may be
-// there to see it done, so it does not wait either.
+// forget cancels a question whose caller has stopped waiting. It does not block, because the loop may not be running.
 func (l *Loop) forget(id paxos.NodeID) {
 	l.inbox.force(Item{inspect: func() { delete(l.asking, id) }})
 }
 
-// Inspect calls look in the loop, between turns, and waits for it. What it
-// sees is durable.
+// Inspect calls look in the loop's goroutine at the end of a turn, and waits for it. look sees only durable state.
 func (l *Loop) Inspect(ctx context.Context, look func()) error {
 	seen := make(chan struct{})
 	if err := l.inbox.put(ctx, Item{inspect: func() { look(); close(seen) }}); err != nil {

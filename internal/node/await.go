@@ -8,8 +8,7 @@ type awaited struct {
 	done chan struct{}
 }
 
-// Await waits until ok, which is called in the loop after every turn, reports
-// true.
+// Await blocks until ok returns true. The loop calls ok in its own goroutine after every turn.
 func (l *Loop) Await(ctx context.Context, ok func() bool) error {
 	w := &awaited{ctx: ctx, ok: ok, done: make(chan struct{})}
 	if err := l.inbox.put(ctx, Item{inspect: func() { l.awaited = append(l.awaited, w) }}); err != nil {

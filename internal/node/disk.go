@@ -12,38 +12,36 @@ import (
 	"paxos/paxos"
 )
 
-// Disk is an acceptor's Store: the identity file and the journal in one data
-// directory.
+// Disk is an acceptor's Store. It consists of the identity file and the journal in one data directory.
 type Disk struct {
 	fs      wal.FS
 	dir     string
 	opts    wal.Options
 	starts  uint64
-	whose   wal.Stored // as the identity file has it; zero for a disk that is blank or mute
+	whose   wal.Stored // the content of the identity file; zero if the disk is blank or mute
 	journal *wal.Journal
-	shown   atomic.Pointer[wal.Journal] // for Stats, from any goroutine
+	shown   atomic.Pointer[wal.Journal] // the journal, for Stats, which any goroutine may call
 	places  places
-	opened  opened // until something else is kept
-	oldest  uint64 // segments before it were dropped
+	opened  opened // a cache for Value; Keep clears it
+	oldest  uint64 // the segments before this one have been dropped
 	failed  error
 	buf     []byte
 	turn    uint64
-	let     int64 // bytes of proposals that were let in during that turn
+	let     int64 // bytes of proposals that Admit has admitted in that turn
 }
 
-// Found is what OpenDisk found.
+// Found describes the data directory as OpenDisk read it.
 type Found struct {
 	Identity paxos.Identity
 	Records  []paxos.Record
-	// Mute says why the disk must not vote, "" if it may.
+	// Mute is the reason why the disk must not vote, or "" if it may vote.
 	Mute string
-	// Damaged says that the reason is damage. A disk that is whole and somebody else's is not damaged.
+	// Damaged is true if the reason is damage. An intact disk with another owner is mute but not damaged.
 	Damaged bool
 }
 
-// OpenDisk reads the data directory of an acceptor. Damage, or a directory
-// that is not what it should be, is no error: the acceptor lives, and does not
-// vote (Found.Mute). Errors are those after which the process must end.
+// OpenDisk reads the data directory of an acceptor. A damaged or foreign directory is not an error: the acceptor runs
+// but does not vote (see Found.Mute). If OpenDisk returns an error, the process must exit.
 func OpenDisk(fsys wal.FS, dir string, node paxos.NodeID, opts wal.Options) (*Disk, Found, error) {
 	var records []paxos.Record
 	d, found, err := OpenDiskInto(fsys, dir, node, opts, func(*Disk, paxos.Identity) func(paxos.Record) {
@@ -55,10 +53,9 @@ func OpenDisk(fsys wal.FS, dir string, node paxos.NodeID, opts wal.Options) (*Di
 	return d, found, err
 }
 
-// OpenDiskInto is OpenDisk for a journal that is larger than memory: it finds no
-// Records, but gives them one by one. Begin is called when the identity is known,
-// and gives who takes them; it is not called if there is no journal. If the disk
-// turns out to be mute, nothing that was taken counts.
+// OpenDiskInto is like OpenDisk for a journal that may not fit in memory. Instead of filling Found.Records, it passes
+// each record to the function that begin returns. It calls begin only if the directory holds this node's identity. If
+// the disk turns out to be mute, the caller must discard all the records.
 func OpenDiskInto(fsys wal.FS, dir string, node paxos.NodeID, opts wal.Options, begin func(*Disk, paxos.Identity) (take func(paxos.Record))) (*Disk, Found, error) {
 	d := &Disk{fs: fsys, dir: dir, opts: opts}
 	stored, found, err := wal.ReadIdentity(fsys, dir)
@@ -70,7 +67,7 @@ func OpenDiskInto(fsys wal.FS, dir string, node paxos.NodeID, opts wal.Options, 
 	}
 	state := Found{Identity: stored.Identity}
 	if stored.Node != node {
-		// Nothing of another node's disk is touched, its start count neither.
+		// Leave another node's disk untouched, including its start count.
 		state.Mute = fmt.Sprintf("the disk belongs to %s, this is %s", stored.Node, node)
 		return d, state, nil
 	}
@@ -86,7 +83,7 @@ func OpenDiskInto(fsys wal.FS, dir string, node paxos.NodeID, opts wal.Options, 
 	return d, state, nil
 }
 
-// blank is a directory without an identity; a journal in it has lost its own.
+// blank handles a directory without an identity. If the directory holds a journal, the identity file was lost.
 func (d *Disk) blank() (*Disk, Found, error) {
 	exists, err := wal.Exists(d.fs, d.dir)
 	if err != nil {
@@ -99,7 +96,7 @@ func (d *Disk) blank() (*Disk, Found, error) {
 	return d, Found{}, nil
 }
 
-// mute turns damage into a reason not to vote, and lets other errors pass.
+// mute turns damage or a foreign journal into a reason not to vote. It returns other errors unchanged.
 func (d *Disk) mute(state Found, err error) (*Disk, Found, error) {
 	if errors.As(err, new(*paxos.NewerError)) {
 		return nil, Found{}, err
@@ -114,8 +111,8 @@ func (d *Disk) mute(state Found, err error) (*Disk, Found, error) {
 	return nil, Found{}, err
 }
 
-// openJournal opens the journal of a disk that has an identity. Only a forming
-// or waiting disk may lack one: a crash came between the two.
+// openJournal opens the journal of a disk that has an identity. Only a forming or waiting disk may lack a journal,
+// because it may have crashed between writing the identity and creating the journal.
 func (d *Disk) openJournal(id paxos.Identity, take func(paxos.Record)) error {
 	opts := d.opts
 	opts.Create = id.Standing == paxos.Forming || id.Standing == paxos.Waiting
@@ -136,10 +133,9 @@ func (d *Disk) openJournal(id paxos.Identity, take func(paxos.Record)) error {
 	return err
 }
 
-// Keep implements Store. Records are durable in their order: an acceptor is who it
-// says before it says anything as such. All records behind the last identity are synced once. When
-// one of them is a FloorRecord, segments of which nothing is needed any more are
-// removed afterwards.
+// Keep implements Store. Records become durable in order, so an identity is on disk before any promise or vote made
+// under it. The records after the last identity share one sync. After syncing a FloorRecord, Keep removes the segments
+// that are no longer needed.
 func (d *Disk) Keep(records []paxos.Record) error {
 	if d.failed == nil {
 		d.failed = d.keep(records)
@@ -150,8 +146,8 @@ func (d *Disk) Keep(records []paxos.Record) error {
 func (d *Disk) keep(records []paxos.Record) error {
 	d.opened = opened{}
 	for len(records) > 0 {
-		// What was written before an identity may be what makes it true: a member whose log
-		// begins above slot 1 has that floor.
+		// Sync the records before an identity first, because the identity may depend on them: a member whose log begins
+		// above slot 1 needs its floor.
 		n := slices.IndexFunc(records, func(rec paxos.Record) bool { return rec.RecordKind() == paxos.IdentityKind })
 		if n < 0 {
 			return d.keepBatch(records)
@@ -210,7 +206,7 @@ func (d *Disk) keepIdentity(id paxos.Identity) error {
 	if d.journal != nil {
 		return nil
 	}
-	return d.openJournal(id, func(paxos.Record) {}) // which is new
+	return d.openJournal(id, func(paxos.Record) {}) // a new journal has no records to replay
 }
 
 func (d *Disk) write(whose wal.Stored) error {
@@ -221,8 +217,9 @@ func (d *Disk) write(whose wal.Stored) error {
 	return nil
 }
 
-// Raise notes that the cluster has this version, so that a release that does not read it leaves the disk alone. It is
-// called in the loop, like Keep. A blank disk says so once it is somebody's, and one that is mute is left as it is.
+// Raise records the cluster's version durably, so that a release that cannot read this version leaves the disk alone.
+// Like Keep, it runs in the loop's goroutine. It does nothing while the disk is blank or mute, so call it again once a
+// blank disk has an identity.
 func (d *Disk) Raise(version paxos.Number) error {
 	if d.failed != nil || version <= max(d.whose.Version, paxos.FirstVersion) || d.journal == nil {
 		return d.failed
@@ -230,17 +227,16 @@ func (d *Disk) Raise(version paxos.Number) error {
 	whose := d.whose
 	whose.Version = version
 	err := d.write(whose)
-	if !wal.NoSpace(err) { // then the old identity is as it was
+	if !wal.NoSpace(err) { // a full disk leaves the old identity intact, so it is not fatal
 		d.failed = err
 	}
 	return err
 }
 
-// Starts counts the starts of the acceptor with this disk; 0 while it is blank.
+// Starts returns how often the acceptor has started with this disk, or 0 while the disk is blank.
 func (d *Disk) Starts() uint64 { return d.starts }
 
-// Stats gives the journal's figures; the zero Stats while there is none. Any
-// goroutine may ask.
+// Stats returns the journal's statistics, or zero if there is no journal. Any goroutine may call it.
 func (d *Disk) Stats() wal.Stats {
 	if j := d.shown.Load(); j != nil {
 		return j.Stats()
@@ -248,7 +244,7 @@ func (d *Disk) Stats() wal.Stats {
 	return wal.Stats{}
 }
 
-// Close closes the journal. What was kept is durable already.
+// Close closes the journal. All records that Keep has stored are already durable.
 func (d *Disk) Close() error {
 	if d.journal == nil {
 		return nil

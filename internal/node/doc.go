@@ -1,9 +1,8 @@
-// Package node is the loop between a role and the world: receive, step,
-// persist, send. Everything that waits is stepped, appended to the journal
-// together, synced once, and only then does anything leave. That order is
-// written here and nowhere else; the simulator runs the same Turn.
+// Package node runs a role in a loop: receive, step, persist, send. Each turn steps all queued messages, appends their
+// records to the journal, syncs once, and only then sends. So no promise or vote leaves a node before it is durable.
+// Only Loop.Turn implements this order, and the simulator runs the same Turn.
 //
-// It decides nothing about Paxos (that is proposer, acceptor, learner,
-// client/session) and opens no socket (internal/node/transport has the streams
-// between nodes) and no file (internal/disk/wal does, through Disk).
+// The package makes no Paxos decisions: proposer, acceptor, learner and client/session do. It opens no socket:
+// internal/node/transport has the streams between nodes. It reaches files only through internal/disk/wal and
+// internal/disk/snapshot (see Disk and LearnerDisk). internal/node/assembly puts these parts together.
 package node

@@ -14,18 +14,18 @@ import (
 	"paxos/paxos"
 )
 
-// A learner that has seen a broken invariant leaves two files in its data directory. Its state may be the only right
+// A learner that has seen a broken invariant leaves two files in its data directory. Its state may be the only correct
 // one, and its snapshots lack the latest writes. After a restart it would replay a log that is known to be wrong.
 const (
-	evidenceFile = "broken.json"   // what it saw; the learner does not start while this file exists
-	stateFile    = "broken.backup" // its state at that moment, as a backup
+	evidenceFile = "broken.json"   // the violation; the learner does not start while this file exists
+	stateFile    = "broken.backup" // the learner's state at that moment, as a backup
 )
 
 const evidenceHint = "delete nothing, and see docs/operate/troubleshooting.md, A learner has seen a broken invariant"
 
-// KeepEvidence writes the two files. It returns broken, wrapped with the way out and with any failure to write.
+// KeepEvidence writes both files. It returns broken, wrapped with advice for the operator and with any write error.
 func (d *LearnerDisk) KeepEvidence(broken *learner.InvariantError, config paxos.Stamp, state paxos.State) error {
-	// The evidence comes first: it bars the restart, and it may fit on a disk that has no room for the state.
+	// Write the evidence first: it prevents a restart, and it may fit on a disk that has no room for the state.
 	err := d.writeFile(evidenceFile, func(w io.Writer) error { return json.NewEncoder(w).Encode(broken) })
 	if state.Applied() > 1 {
 		err = errors.Join(err, d.writeFile(stateFile, func(w io.Writer) error {
@@ -42,8 +42,8 @@ func (d *LearnerDisk) KeepEvidence(broken *learner.InvariantError, config paxos.
 	return fmt.Errorf("%w; its state and the evidence are in %s: %s", broken, d.dir, evidenceHint)
 }
 
-// writeFile writes a new file durably. It never replaces one, which would be earlier evidence. A file that a crash
-// has cut off is harmless: the evidence bars the restart anyway, and a backup has checksums.
+// writeFile writes a new file durably. It never replaces a file, which would destroy earlier evidence. A file that a
+// crash has cut short is harmless: partial evidence still prevents a restart, and a backup has checksums.
 func (d *LearnerDisk) writeFile(name string, write func(io.Writer) error) error {
 	f, err := d.fs.Create(filepath.Join(d.dir, name))
 	if err != nil {

@@ -7,26 +7,25 @@ import (
 	"paxos/paxos"
 )
 
-// inbox is what waits for the loop: a list that a turn takes as a whole, so that
-// an item costs no channel of its own.
+// inbox queues items for the loop. A turn takes the whole slice at once, which saves a channel operation per item.
 type inbox struct {
 	room int
-	wake chan struct{} // room for one: something came
+	wake chan struct{} // capacity 1; signals that items has become non-empty
 
 	mu     sync.Mutex
 	items  []Item
-	bytes  int // of the large messages among them
+	bytes  int // total size of the large messages in items
 	closed bool
-	freed  chan struct{} // closed when the list was taken; nil if nobody waits for it
+	freed  chan struct{} // closed by take and close; nil if no sender waits for room
 }
 
-// A loop that waits for its disk must not collect thousands of large messages meanwhile. Their senders wait instead.
+// While the loop waits for its disk, thousands of large messages must not pile up. Their senders block instead.
 const (
-	inboxBytes = 8 << 20                // as much as a leader has in flight
+	inboxBytes = 8 << 20                // equals a leader's limit on bytes in flight
 	largeBytes = inboxBytes / usualRoom // smaller messages are bounded by their number
 )
 
-// weight returns what an item counts towards inboxBytes.
+// weight returns the number of bytes that item counts towards inboxBytes.
 func weight(item *Item) int {
 	if n := paxos.MessageSize(item.Envelope.Message); n > largeBytes {
 		return n
@@ -36,7 +35,7 @@ func weight(item *Item) int {
 
 func newInbox(room int) inbox { return inbox{room: room, wake: make(chan struct{}, 1)} }
 
-// put waits while there is no room.
+// put queues item. It blocks while the inbox is full.
 func (in *inbox) put(ctx context.Context, item Item) error {
 	for {
 		freed, err := in.tryPut(item, true)
@@ -51,7 +50,7 @@ func (in *inbox) put(ctx context.Context, item Item) error {
 	}
 }
 
-// putAll puts what there is room for at once, and waits with the others.
+// putAll queues all items at once if they fit. Otherwise it queues them one by one, and blocks as put does.
 func (in *inbox) putAll(ctx context.Context, items []Item) (taken int, err error) {
 	bytes := 0
 	for i := range items {
@@ -72,8 +71,8 @@ func (in *inbox) putAll(ctx context.Context, items []Item) (taken int, err error
 	return len(items), nil
 }
 
-// tryPut gives ErrFull when there is no room, and, to one who would wait, what
-// is closed when there may be some.
+// tryPut queues item, or returns ErrFull if the inbox is full. If wait is set, ErrFull comes with a channel that is
+// closed when there may be room again.
 func (in *inbox) tryPut(item Item, wait bool) (freed chan struct{}, err error) {
 	bytes := weight(&item)
 	in.mu.Lock()
@@ -96,7 +95,7 @@ func (in *inbox) tryPut(item Item, wait bool) (freed chan struct{}, err error) {
 	return nil, nil
 }
 
-// force puts an item where there is no room either, if the loop still runs.
+// force queues item even if the inbox is full. It does nothing if the inbox is closed.
 func (in *inbox) force(item Item) {
 	in.mu.Lock()
 	if in.closed {
@@ -106,13 +105,13 @@ func (in *inbox) force(item Item) {
 	in.add(item)
 }
 
-// add needs the lock and gives it back.
+// add appends items and wakes the loop. The caller must hold in.mu, and add unlocks it.
 func (in *inbox) add(items ...Item) {
 	first := len(in.items) == 0 && len(items) > 0
 	in.items = append(in.items, items...)
 	in.mu.Unlock()
 	if !first {
-		return // whoever put the first one has woken the loop
+		return // the call that added the first item wakes the loop
 	}
 	select {
 	case in.wake <- struct{}{}:
@@ -120,8 +119,7 @@ func (in *inbox) add(items ...Item) {
 	}
 }
 
-// take gives all that waits, and keeps the list that was taken before, which
-// has been dealt with, for what comes.
+// take returns all queued items. It reuses before, the previous batch, so the caller must have finished with it.
 func (in *inbox) take(before []Item) []Item {
 	clear(before)
 	in.mu.Lock()
@@ -132,7 +130,7 @@ func (in *inbox) take(before []Item) []Item {
 	return taken
 }
 
-// free lets in those who wait for room.
+// free wakes the senders that wait for room.
 func (in *inbox) free() {
 	if in.freed != nil {
 		close(in.freed)
@@ -140,7 +138,7 @@ func (in *inbox) free() {
 	}
 }
 
-// close lets nothing in any more, and gives what waits.
+// close makes the inbox refuse new items, and returns the queued items.
 func (in *inbox) close() []Item {
 	in.mu.Lock()
 	defer in.mu.Unlock()

@@ -11,37 +11,34 @@ import (
 	"paxos/paxos"
 )
 
-// LearnerDisk is the data directory of a learner: the identity file, and the
-// snapshots, which its Keeper keeps.
+// LearnerDisk is the data directory of a learner: the identity file, and the snapshots that Keeper manages.
 type LearnerDisk struct {
 	Keeper *snapshot.Keeper
 
 	fs     wal.FS
 	dir    string
-	mu     sync.Mutex // the keeper and the service both bind it to a cluster
+	mu     sync.Mutex // guards stored: both the keeper and internal/node/assembly call Adopt
 	stored wal.Stored
 }
 
-// LearnerOptions say whose disk it should be, and how its snapshots are read.
+// LearnerOptions names the expected owner of the disk, and configures how its snapshots are read.
 type LearnerOptions struct {
 	Node  paxos.NodeID
 	Seeds paxos.Seeds
-	// FreshStore is random bits drawn for this start, used if the directory
-	// has no store yet.
+	// FreshStore is a random id, new at each start. It becomes the store id if the directory has none yet.
 	FreshStore paxos.StoreID
-	// Decode, Room and Sizes are those of snapshot.Options.
+	// Decode, Room and Sizes are passed on to snapshot.Options.
 	Decode func(io.Reader) (paxos.State, error)
 	Room   func() (int64, error)
 	Sizes  snapshot.Sizes
 }
 
-// keepDamaged is the way out for a learner whose identity is damaged.
+// keepDamaged is the advice to the operator of a learner whose identity is damaged.
 const keepDamaged = "start the learner with a new data directory, and keep the old one until the learner has " +
 	"caught up: the old snapshots may be the only copy, and paxosctl restore takes one as a backup"
 
-// OpenLearnerDisk reads the data directory of a learner. A disk of another
-// node, of other acceptors, or damaged, is refused: the error says what is
-// wrong in a sentence, and the process must end.
+// OpenLearnerDisk reads the data directory of a learner. It refuses a disk that is damaged, belongs to another node, or
+// was made for other acceptors. The error then explains the problem, and the process must exit.
 func OpenLearnerDisk(fsys wal.FS, dir string, opts LearnerOptions) (*LearnerDisk, snapshot.Found, error) {
 	d := &LearnerDisk{fs: fsys, dir: dir}
 	if err := d.identify(opts); err != nil {
@@ -58,7 +55,7 @@ func OpenLearnerDisk(fsys wal.FS, dir string, opts LearnerOptions) (*LearnerDisk
 	return d, found, nil
 }
 
-// identify reads who the disk is, or makes it somebody's.
+// identify reads and checks the disk's identity, or creates one for a blank disk. It also counts this start.
 func (d *LearnerDisk) identify(opts LearnerOptions) error {
 	stored, found, err := wal.ReadIdentity(d.fs, d.dir)
 	var damage *wal.DamageError
@@ -70,7 +67,7 @@ func (d *LearnerDisk) identify(opts LearnerOptions) error {
 	case found && stored.Node != opts.Node:
 		return fmt.Errorf("the disk in %s belongs to %s, this is %s", d.dir, stored.Node, opts.Node)
 	case found && stored.Cluster.IsZero():
-		stored.Config = opts.Seeds // it has learned nothing, so a list may still be corrected
+		stored.Config = opts.Seeds // the learner has learned nothing, so its seeds may still be corrected
 	case found && stored.Version < paxos.MembersVersion && stored.Config.Stamp() != opts.Seeds.Stamp():
 		return fmt.Errorf("the disk in %s was made for the acceptors %v, the configuration says %v",
 			d.dir, stored.Config.Acceptors, opts.Seeds.Acceptors)
@@ -86,7 +83,7 @@ func (d *LearnerDisk) identify(opts LearnerOptions) error {
 	return d.write(wal.Restart)
 }
 
-// checkBlank refuses a directory without an identity that is not empty.
+// checkBlank refuses a directory that has no identity but holds a journal or snapshots.
 func (d *LearnerDisk) checkBlank() error {
 	journal, err := wal.Exists(d.fs, d.dir)
 	var damage *wal.DamageError
@@ -110,8 +107,7 @@ func (d *LearnerDisk) write(how func(wal.FS, string, wal.Stored) error) error {
 	return nil
 }
 
-// Adopt binds the disk to a cluster, durably, the first time; afterwards it
-// refuses every other one. Any goroutine may call it.
+// Adopt durably binds an unbound disk to cluster. A bound disk refuses every other cluster. Any goroutine may call it.
 func (d *LearnerDisk) Adopt(cluster paxos.ClusterID) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -128,8 +124,8 @@ func (d *LearnerDisk) Adopt(cluster paxos.ClusterID) error {
 		"data directory", d.dir, d.stored.Cluster, cluster)
 }
 
-// Raise notes, durably, that the cluster has this version, so that a release that does not read it leaves the disk
-// alone. Any goroutine may call it; it is called before anything of that version is written.
+// Raise records the cluster's version durably, so that a release that cannot read this version leaves the disk alone.
+// Call it before writing any data of that version. Any goroutine may call it.
 func (d *LearnerDisk) Raise(version paxos.Number) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -145,7 +141,7 @@ func (d *LearnerDisk) Raise(version paxos.Number) error {
 	return err
 }
 
-// Leave notes, durably, that the learner has left its cluster for a recovery. Any goroutine may call it.
+// Leave records durably that the learner has left its cluster for a recovery. Any goroutine may call it.
 func (d *LearnerDisk) Leave() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -163,18 +159,18 @@ func (d *LearnerDisk) Left() bool {
 	return d.stored.Standing == paxos.Left
 }
 
-// Cluster is whose disk it is, zero if that is not known yet.
+// Cluster returns the cluster that the disk is bound to, or zero if it is not yet bound.
 func (d *LearnerDisk) Cluster() paxos.ClusterID {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.stored.Cluster
 }
 
-// Store is the identity of the disk itself.
+// Store returns the id of the disk itself.
 func (d *LearnerDisk) Store() paxos.StoreID { return d.stored.Store }
 
-// Starts counts the starts of the learner with this disk.
+// Starts returns how often the learner has started with this disk.
 func (d *LearnerDisk) Starts() uint64 { return d.stored.Starts }
 
-// Close lets go of the files. What was saved is durable already.
+// Close closes the files. All saved snapshots are already durable.
 func (d *LearnerDisk) Close() error { return d.Keeper.Close() }

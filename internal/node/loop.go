@@ -12,105 +12,101 @@ import (
 	"paxos/paxos"
 )
 
-// Store keeps records. When Keep returns nil, every one of them is durable. A
-// Store that failed once must fail for ever.
+// Store persists records. When Keep returns nil, all the records are durable. After one failure, Keep must always fail.
 type Store interface {
 	Keep(records []paxos.Record) error
 }
 
-// Network delivers envelopes, or loses them. Send must not wait for a peer and
-// must not keep the slice; what the envelopes point to is never changed again.
+// Network delivers envelopes, and may lose them. Send must not wait for a peer and must not retain the slice. It may
+// retain the messages, which are never modified afterwards.
 type Network interface {
 	Send(envelopes []paxos.Envelope)
 }
 
-// Keeper takes what a role addresses to paxos.Keeper, the part of its node that
-// keeps snapshots. Take must not wait; the answers come back by Submit, as
-// FromKeeper makes them.
+// Keeper receives the tasks that a role addresses to paxos.Keeper, the part of the node that stores snapshots. Take
+// must not block. The keeper wraps each answer with FromKeeper and passes it to Submit.
 type Keeper interface {
 	Take(task paxos.Message)
 }
 
-// FromKeeper is an answer of the keeper on its way into the loop of node.
+// FromKeeper returns the envelope that carries the keeper's answer to the loop of node.
 func FromKeeper(node paxos.NodeID, answer paxos.Message) paxos.Envelope {
 	return paxos.Envelope{From: paxos.Keeper, To: node, Message: answer}
 }
 
-// Options of a Loop.
+// Options configures a Loop.
 type Options struct {
 	Role    paxos.Role
 	Store   Store // nil for roles without a disk
 	Network Network
 	Keeper  Keeper        // nil for roles that keep no snapshots
-	Tick    time.Duration // between two ticks, in Run
-	// RestTicks lets a loop rest: while its role has no events, it wakes only once in so many ticks.
+	Tick    time.Duration // the interval at which Run ticks the role
+	// RestTicks lets an idle loop rest: while the role emits no events, the timer fires only every RestTicks ticks.
 	RestTicks int
-	// NeedsTicks, if not nil, reports whether the role must not rest although it has no events.
+	// NeedsTicks, if not nil, reports whether the role needs every tick although it emits no events.
 	NeedsTicks func() bool
-	// Admit, if not nil, looks at what comes from outside before the role
-	// does; its error is told to whoever asked.
+	// Admit, if not nil, checks each message before the role sees it. An error drops the message. If the message came
+	// from Do or Ask, the caller receives the error.
 	Admit func(paxos.Envelope) error
-	Now   func() time.Time // for the stamps of events
-	Meter Meter            // nil: nobody measures
-	Tap   Tap              // nil: nobody listens
-	// Room is how many items may wait, and of how many turns the events are
-	// kept; 0 means 4096.
+	Now   func() time.Time // for the timestamps of events, and for Idle
+	Meter Meter            // may be nil
+	Tap   Tap              // may be nil
+	// Room bounds the number of queued items, and the number of turns whose events are kept. Zero means 4096.
 	Room int
 }
 
-// Meter is told, in the loop, what each turn took and which events it brought.
-// It must neither wait nor allocate, and nothing may depend on it.
+// Meter observes the number of items and the events of each turn. Turned runs in the loop's goroutine and must not
+// block or allocate. The node's behaviour must not depend on it.
 type Meter interface {
 	Turned(at time.Time, items int, events []paxos.Event)
 }
 
-// usualRoom bounds what waits, and so what one turn takes, but for what is gathered.
+// usualRoom is the default Options.Room. It also bounds a turn, except that an AskLater item may hold many questions.
 const usualRoom = 4096
 
-// Errors of calls on a loop: it has ended; more waits already than it has room
-// for.
+// Calls on a Loop return ErrStopped once the loop has ended, and ErrFull if the inbox is full and the call cannot wait.
 var (
 	ErrStopped = errors.New("the node is stopping")
 	ErrFull    = errors.New("the node is overloaded")
 )
 
-// Item is something for the loop to do: a message to step or a look inside.
+// Item is a unit of work for the loop: a message to step, or a function to call.
 type Item struct {
 	Envelope paxos.Envelope
-	// inspect, if not nil, is called in the loop instead of a step.
+	// inspect, if not nil, replaces the step. The loop calls it at the end of the turn.
 	inspect func()
-	// asked, if not nil, gets the first answer to Envelope.
+	// asked, if not nil, receives the first complete answer to Envelope.
 	asked *asked
-	// gather, if not nil, gives the questions to step when the turn has come.
+	// gather, if not nil, returns the questions to step. The loop calls it when the turn reaches this item.
 	gather func() []Question
 }
 
-// Loop owns a role: all that happens to the role happens in its goroutine.
+// Loop owns a role. Only the loop's goroutine calls the role.
 type Loop struct {
 	opts          Options
 	inbox         inbox
 	done          chan struct{}
 	asking        map[paxos.NodeID]*asked
-	answers       []told // of the turn that is being delivered
+	answers       []told // the current turn's answers to local callers
 	sum           paxos.Effects
 	awaited       []*awaited
-	after         func() // nil, or what AfterTurns was given
+	after         func() // set by AfterTurns; may be nil
 	events        ring
 	local         atomic.Uint64
 	turned        atomic.Int64 // when the last turn ended, in Unix nanoseconds
 	counts        Counts
-	known         *paxos.Adoption // the role's, nil if it has none
+	known         *paxos.Adoption // the role's view of the configuration; may be nil
 	configuration atomic.Pointer[paxos.Configuration]
 }
 
-// Counts are what a loop has done since it began.
+// Counts holds a loop's totals since it was created.
 type Counts struct {
 	Turns, Steps, Looks, Records, Syncs, Sent, Rejected atomic.Uint64
-	// Of Steps and Sent, how many were of each kind.
+	// StepsOf and SentOf break Steps and Sent down by message kind.
 	StepsOf, SentOf [paxos.KindCount]atomic.Uint64
 }
 
-// New makes a loop; Run or Turn moves it.
+// New returns a loop. The caller drives it with Run or Turn.
 func New(opts Options) *Loop {
 	room := cmp.Or(opts.Room, usualRoom)
 	l := &Loop{opts: opts, events: newRing(room), inbox: newInbox(room), done: make(chan struct{}), asking: map[paxos.NodeID]*asked{}}
@@ -122,23 +118,20 @@ func New(opts Options) *Loop {
 	return l
 }
 
-// Configuration is the newest that the role knew at the end of its last turn, nil if it knew none. Any goroutine may
-// ask.
+// Configuration returns the newest configuration that the role knew at the end of its last turn, or nil if it knew
+// none. Any goroutine may call it.
 func (l *Loop) Configuration() *paxos.Configuration { return l.configuration.Load() }
 
-// AfterTurns makes the loop call look after every turn, with a state that is on
-// disk. It must be called before Run.
+// AfterTurns makes the loop call look after every turn, when the role's state is durable. Call it before Run.
 func (l *Loop) AfterTurns(look func()) { l.after = look }
 
-// Counts gives the loop's counters.
+// Counts returns the loop's counters.
 func (l *Loop) Counts() *Counts { return &l.counts }
 
-// Waiting is how many items wait for their turn. It is at most Options.Room,
-// but for those that take a question back.
+// Waiting returns the number of queued items. Only the cancellations of Do can raise it above Options.Room.
 func (l *Loop) Waiting() int { return l.inbox.waiting() }
 
-// stop lets nothing in any more, and tells everyone who still waits for an
-// answer that there will be none.
+// stop closes the inbox and fails every unanswered question with ErrStopped.
 func (l *Loop) stop() {
 	left := l.inbox.close()
 	close(l.done)
@@ -157,9 +150,8 @@ func (l *Loop) stop() {
 	}
 }
 
-// Turn steps a batch and then the given number of ticks, makes durable what
-// the role wants kept, and sends what it wants sent: in this order, always. An
-// error is final: nothing of this turn was sent, and the process must end.
+// Turn steps the batch and then the given number of ticks, persists the role's records, and sends the role's messages,
+// always in this order. An error is fatal: the turn has sent nothing, and the process must exit.
 func (l *Loop) Turn(batch []Item, ticks int) error {
 	sum := l.empty()
 	for i := range batch {
@@ -172,7 +164,7 @@ func (l *Loop) Turn(batch []Item, ticks int) error {
 			item := l.question(&asked{told: q.Told}, q.Envelope)
 			l.step(sum, &item)
 		}
-		clear(questions) // whoever gathers may use the list again, and it holds what was asked
+		clear(questions) // gather may reuse the slice, which would keep the messages in memory
 	}
 	for range ticks {
 		add(sum, l.opts.Role.Tick())
@@ -212,11 +204,10 @@ func (l *Loop) Turn(batch []Item, ticks int) error {
 	return nil
 }
 
-// keptEffects bounds the lists that are kept from turn to turn.
+// keptEffects is the largest capacity of a slice that the next turn reuses.
 const keptEffects = 4096
 
-// empty gives the sum of a turn that has only begun, in the lists of the last
-// one, which nobody else has kept.
+// empty resets l.sum for a new turn and returns it. Reusing the slices is safe because no callee retains them.
 func (l *Loop) empty() *paxos.Effects {
 	s := &l.sum
 	*s = paxos.Effects{Persist: reused(s.Persist), Send: reused(s.Send), Events: reused(s.Events)}
@@ -231,7 +222,6 @@ func reused[T any](list []T) []T {
 	return list[:0]
 }
 
-// add adds the effects of a step.
 func add(sum *paxos.Effects, e paxos.Effects) {
 	sum.Persist = append(sum.Persist, e.Persist...)
 	sum.Send = append(sum.Send, e.Send...)
@@ -243,7 +233,7 @@ func add(sum *paxos.Effects, e paxos.Effects) {
 
 func (l *Loop) step(sum *paxos.Effects, item *Item) {
 	if item.inspect != nil {
-		return // after the turn, when everything seen is also on disk
+		return // settle calls it at the end of the turn, when the state that it sees is durable
 	}
 	if err := l.check(item.Envelope); err != nil {
 		l.counts.Rejected.Add(1)
@@ -272,8 +262,8 @@ func (l *Loop) check(e paxos.Envelope) error {
 	return nil
 }
 
-// deliver hands tasks to the keeper, answers to those who asked here, and the
-// rest to the network: others wait for that, and so it goes first.
+// deliver passes tasks to the keeper, answers to local callers, and all other messages to the network. It serves the
+// network before the local callers, because other nodes are waiting.
 func (l *Loop) deliver(send []paxos.Envelope) {
 	out := send[:0]
 	for _, e := range send {
@@ -304,7 +294,7 @@ func (l *Loop) deliver(send []paxos.Envelope) {
 	l.answers = l.answers[:0]
 }
 
-// asker is who asked here under this id, nil if nobody did.
+// asker returns the pending local question with this id, or nil.
 func (l *Loop) asker(id paxos.NodeID) *asked {
 	if len(l.asking) == 0 || !strings.HasPrefix(string(id), paxos.LocalPrefix) {
 		return nil
@@ -312,15 +302,15 @@ func (l *Loop) asker(id paxos.NodeID) *asked {
 	return l.asking[id]
 }
 
-// settle ends the item: a look inside sees a state that is on disk, and who
-// asked for something that is never answered learns that it was taken.
+// settle completes an item once the turn's records are durable. It runs an inspection, or tells the local sender of a
+// message that has no answer that the role has stepped the message.
 func (l *Loop) settle(item *Item) {
 	switch {
 	case item.inspect != nil:
 		l.counts.Looks.Add(1)
 		item.inspect()
 	case item.asked != nil && !answered(item.Envelope.Message):
-		// One that was told already may have the next question by now.
+		// Look the question up by id: if item.asked was already answered, Do may have reused it for another question.
 		if a := l.asking[item.Envelope.From]; a != nil {
 			delete(l.asking, a.id)
 			a.tell(paxos.Envelope{}, nil)
@@ -328,8 +318,8 @@ func (l *Loop) settle(item *Item) {
 	}
 }
 
-// Idle is how long ago the last turn ended. A loop that turns, and the disk
-// it waits for, are alive, whatever a quorum does.
+// Idle returns the time since the last turn ended. A short time shows that the loop and its disk are alive, whether or
+// not a quorum is.
 func (l *Loop) Idle() time.Duration {
 	return l.opts.Now().Sub(time.Unix(0, l.turned.Load()))
 }

@@ -7,29 +7,27 @@ import (
 	"paxos/paxos"
 )
 
-// Stamped is an event with its number (from 1, without gaps) and its time.
+// Stamped is an event with its time and its number. Numbers start at 1 and have no gaps.
 type Stamped struct {
 	Number uint64
 	At     time.Time
 	paxos.Event
 }
 
-// ringEvents bounds how many events a ring keeps, besides the number of its
-// chunks; the last turn's events are kept in any case.
+// ringEvents bounds the events in a ring, in addition to the bound on chunks. The newest chunk is always kept.
 const ringEvents = 1 << 16
 
-// ring keeps the last events, without locks: one goroutine publishes a chunk a
-// turn, any number read. Nothing is formatted before somebody asks.
+// ring holds the most recent events without locks. One goroutine publishes at most one chunk per turn, and any number
+// of goroutines read. Events are formatted only on request.
 type ring struct {
 	chunks []atomic.Pointer[chunk]
 	head   atomic.Uint64 // chunks published
 
-	// The publisher's alone: the number of the last event, how many events are
-	// kept, and the first chunk that is.
+	// Only the publisher uses these: the last event's number, the count of kept events, and the oldest kept chunk.
 	last, kept, tail uint64
 }
 
-// chunk is never changed once it is published.
+// chunk holds the events of one turn. It is immutable once published.
 type chunk struct {
 	first  uint64
 	at     time.Time
@@ -53,7 +51,7 @@ func (r *ring) publish(at time.Time, events []paxos.Event) {
 	}
 }
 
-// drop counts a chunk that is no longer kept.
+// drop accounts for a chunk that has left the ring.
 func (r *ring) drop(c *chunk) {
 	if c != nil {
 		r.kept -= uint64(len(c.events))
@@ -61,8 +59,8 @@ func (r *ring) drop(c *chunk) {
 	}
 }
 
-// Events returns up to limit wanted events after the given number, in order: the last ones if latest is set, else the
-// first ones. last is the number from which to continue; lost counts the events that are no longer kept.
+// Events returns, in order, up to limit events that satisfy want and have a number above after: the newest if latest is
+// set, otherwise the oldest. Pass last as after to continue. lost counts the events that are no longer kept.
 func (l *Loop) Events(after uint64, limit int, latest bool,
 	want func(*paxos.Event) bool) (list []Stamped, last, lost uint64) {
 	chunks := l.events.after(after)
@@ -78,7 +76,7 @@ func (l *Loop) Events(after uint64, limit int, latest bool,
 			if number <= after || !want(e) {
 				continue
 			}
-			if len(list) == 2*limit { // only the last ones are needed
+			if len(list) == 2*limit { // only the newest limit events are needed
 				list = append(list[:0], list[limit:]...)
 			}
 			list = append(list, Stamped{number, chunks[i].at, *e})
@@ -93,14 +91,13 @@ func (l *Loop) Events(after uint64, limit int, latest bool,
 	return list, last, lost
 }
 
-// after gives the kept chunks that hold events after the number, the newest
-// first.
+// after returns the kept chunks that hold events with higher numbers than number, newest first.
 func (r *ring) after(number uint64) []*chunk {
 	head := r.head.Load()
 	var chunks []*chunk
 	for i := head; i > 0 && head-i < uint64(len(r.chunks)); i-- {
 		c := r.chunks[(i-1)%uint64(len(r.chunks))].Load()
-		// A chunk that the publisher put over an old one is newer than head.
+		// Stop at a chunk that is out of order: the publisher has overwritten the old chunk since we loaded head.
 		if c == nil || len(chunks) > 0 && c.first > chunks[len(chunks)-1].first {
 			break
 		}

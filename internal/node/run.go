@@ -5,8 +5,7 @@ import (
 	"runtime"
 )
 
-// Run moves the loop until ctx ends (the error is then nil) or until it must
-// not go on: a failed write or sync, or a broken invariant.
+// Run drives the loop. It returns nil when ctx ends, or an error if a write or sync fails or an invariant is broken.
 func (l *Loop) Run(ctx context.Context) error {
 	defer l.stop()
 	clock := newRestingClock(l.opts.Tick, max(1, l.opts.RestTicks))
@@ -21,7 +20,7 @@ func (l *Loop) Run(ctx context.Context) error {
 			ticks = clock.take()
 			clock.arm()
 		case <-l.inbox.wake:
-			// Other runnable goroutines probably have messages too. A turn for each would cost a sync each.
+			// Yield: other runnable goroutines probably have messages too, and each extra turn costs a sync.
 			runtime.Gosched()
 		}
 		batch = dropSuperseded(l.inbox.take(batch))
@@ -38,7 +37,7 @@ func (l *Loop) Run(ctx context.Context) error {
 	}
 }
 
-// turnBy makes a turn if there is anything to do, and ends the clock's rest if the role has work.
+// turnBy runs a turn if there are items or ticks, and ends the clock's rest if the role has work.
 func (l *Loop) turnBy(clock *restingClock, batch []Item, ticks int) error {
 	if len(batch) == 0 && ticks == 0 {
 		return nil

@@ -8,8 +8,7 @@ import (
 	"paxos/paxos"
 )
 
-// opened caches one batch of the journal: callers read neighbouring slots,
-// and a batch may have thousands.
+// opened caches one batch of the journal, because callers read neighbouring slots and a batch may hold thousands.
 type opened struct {
 	at     wal.Position
 	last   paxos.Slot

@@ -8,18 +8,15 @@ import (
 	"paxos/paxos"
 )
 
-// An acceptor may leave an Accept unanswered, as if it had been lost. It does so
-// where its journal has no room for the proposals, and its disk none for another
-// segment: a write that fails would end the process. What is left of the last
-// segment is for promises, and for the word that the log is truncated, which is
-// what makes room again.
+// An acceptor may leave an Accept unanswered, as if the message had been lost. It does so when the journal has no room
+// for the proposals and the disk has no room for another segment, because a failed write would end the process. The
+// rest of the last segment is reserved for promises, and for the FloorRecord that truncates the log and frees space.
 
-// reservedPart of the last segment is for what frees room: one in so many bytes.
+// 1/reservedPart of the last segment is reserved for the records that free space.
 const reservedPart = 8
 
-// Admit refuses proposals that the journal has no room for. It is called in the
-// loop, before the role sees the message; turn is the number of the loop's turn,
-// all of whose records are written at its end.
+// Admit refuses an Accept whose proposals do not fit in the journal. It runs in the loop's goroutine before the role
+// sees the message. turn numbers the loop's turns: records are written only when a turn ends, so Admit sums them.
 func (d *Disk) Admit(turn uint64, e paxos.Envelope) error {
 	m, ok := e.Message.(paxos.Accept)
 	if !ok || d.journal == nil {
@@ -37,7 +34,7 @@ func (d *Disk) Admit(turn uint64, e paxos.Envelope) error {
 		size += int64(m.Proposals[i].Value.Size())
 	}
 	size += size/64 + proposalBytes*int64(len(m.Proposals))
-	// Little ones may take half of the reserve: deletes are among them.
+	// Small proposals may use half of the reserve, because deletes are small.
 	reserve := cmp.Or(d.opts.SegmentBytes, wal.DefaultSegmentBytes) / reservedPart
 	if size < reserve/64 {
 		reserve /= 2
@@ -49,6 +46,6 @@ func (d *Disk) Admit(turn uint64, e paxos.Envelope) error {
 	return nil
 }
 
-// proposalBytes is more than a proposal takes in the journal besides its value:
-// the rest of a sector, if it is synced alone.
+// proposalBytes is an upper bound on a proposal's overhead in the journal. A proposal that is synced alone also uses up
+// the rest of its sector.
 const proposalBytes = 2 * wal.SectorBytes

@@ -2,11 +2,11 @@ package node
 
 import "paxos/paxos"
 
-// dropSuperseded removes from a batch each request for a page of the log that its sender has replaced by a later one.
-// To the protocol that is a lost message.
+// dropSuperseded removes from batch each request for a page of the log that its sender has replaced with a later
+// request. To the protocol, a dropped request is a lost message.
 //
-// A page may take longer to read than its asker waits before asking again. If each copy were answered, each turn would
-// be longer than the one before, and a learner that is far behind would stop all acceptors.
+// Reading a page may take longer than the sender waits before it asks again. If every copy were answered, each turn
+// would take longer than the previous turn, and a learner that is far behind would stall all acceptors.
 func dropSuperseded(batch []Item) []Item {
 	var last map[pageRequest]int
 	for i := range batch {
@@ -30,16 +30,16 @@ func dropSuperseded(batch []Item) []Item {
 	return kept
 }
 
-// pageRequest is what two requests have in common if one replaces the other.
+// pageRequest is the key of a request for a page. A request replaces earlier requests with the same key.
 type pageRequest struct {
 	from    paxos.NodeID
 	prepare paxos.Prepare // zero for a CatchUp
 }
 
-// pageRequestOf gives the request that an item is. A question of Ask has a sender of its own, so nothing replaces it.
+// pageRequestOf returns item's key if item requests a page. A local question has a unique sender and is never replaced.
 func pageRequestOf(item *Item) (_ pageRequest, is bool) {
 	switch m := item.Envelope.Message.(type) {
-	case paxos.CatchUp: // a learner takes only the answer to its last one
+	case paxos.CatchUp: // a learner uses only the answer to its latest CatchUp
 		return pageRequest{from: item.Envelope.From}, true
 	case paxos.Prepare: // a proposer may ask two disks of one acceptor for different pages
 		return pageRequest{item.Envelope.From, m}, true

@@ -2,15 +2,12 @@ package node
 
 import "paxos/paxos"
 
-// Tap is told what a turn made durable and what is about to leave: both, and
-// between the two, for just there all that a process will ever have done can be
-// told. Before the write a crash would leave in the telling what no disk has;
-// after the sending, what was heard might have been told by nobody. It is not
-// called for a turn that does neither.
+// Tap observes the records and messages of each turn that has any. The loop calls Turned after the sync and before
+// sending, the only point at which a trace stays true through a crash. A trace written before the sync could list
+// records that no disk holds. A trace written after sending could lack messages that a peer has received.
 //
-// sent has everything, what is for the keeper and for those who asked here too.
-// Turned must not keep the slices. Its error ends the process, as that of a
-// failed write does: nothing of the turn was sent.
+// sent includes the messages for the keeper and for local callers. Turned must not retain the slices. An error from
+// Turned ends the process, as a failed write does, and the turn sends nothing.
 type Tap interface {
 	Turned(records []paxos.Record, sent []paxos.Envelope) error
 }

@@ -6,11 +6,11 @@ import (
 	"paxos/internal/base/tuning"
 )
 
-// restAfter is how many ticks without an event make a loop rest.
+// restAfter is the number of ticks without an event after which a loop rests.
 const restAfter = 50
 
-// restingClock times the ticks of a loop. All loops of a process tick at the same moments. A loop
-// without work rests: it wakes for every rest-th tick only, and then takes the ticks that it has missed.
+// restingClock times the ticks of a loop. All loops of a process tick at the same moments. An idle loop rests: it wakes
+// only once every rest ticks, and then runs the ticks that it has missed.
 type restingClock struct {
 	period time.Duration
 	rest   int
@@ -24,7 +24,7 @@ func newRestingClock(period time.Duration, rest int) *restingClock {
 		timer: time.NewTimer(tuning.UntilNext(period))}
 }
 
-// step returns how many ticks lie between two wakings.
+// step returns the number of ticks between two wake-ups.
 func (c *restingClock) step() int {
 	if c.quiet >= restAfter {
 		return c.rest
@@ -34,8 +34,8 @@ func (c *restingClock) step() int {
 
 func (c *restingClock) isResting() bool { return c.step() > 1 }
 
-// take returns the ticks that are due. As with a time.Ticker, a loop that was held up loses ticks: its peers were
-// probably held up too, and must not seem silent.
+// take returns the number of ticks that are due. As with a time.Ticker, a loop that was delayed loses ticks: its peers
+// were probably delayed too, and must not appear silent.
 func (c *restingClock) take() int {
 	now := tuning.Periods(c.period)
 	ticks := int(min(now-c.last, int64(c.step())))
@@ -43,7 +43,7 @@ func (c *restingClock) take() int {
 	return ticks
 }
 
-// arm sets the timer, after it has fired.
+// arm sets the timer for the next wake-up.
 func (c *restingClock) arm() { c.timer.Reset(tuning.UntilNext(c.period * time.Duration(c.step()))) }
 
 // wake ends a rest.

@@ -6,10 +6,9 @@ import (
 	"paxos/paxos"
 )
 
-// places are where in the journal the value stands that was accepted last in each
-// slot. A segment without one holds promises, floors, and what was superseded; the
-// last floor, which is never in a segment that is dropped for it, repeats the
-// promise.
+// places maps each slot to the journal position of its last accepted value. A segment without such a value holds only
+// promises, floors and superseded values. Dropping it loses no promise, because the latest FloorRecord repeats the
+// promise, and a truncation never drops the segment that holds its own FloorRecord.
 type places map[paxos.Slot]wal.Position
 
 func (p *places) note(rec paxos.Record, at wal.Position) {
@@ -25,9 +24,8 @@ func (p *places) note(rec paxos.Record, at wal.Position) {
 	}
 }
 
-// drop forgets what is below floor, and removes the segments from the oldest on in
-// which nothing else stands. The record of the floor is synced; so the segment it
-// stands in, the last one, stays.
+// drop forgets the slots below floor, and removes the oldest segments up to the first that holds a remaining slot. The
+// caller has just synced the FloorRecord to the last segment, which always stays.
 func (d *Disk) drop(floor paxos.Slot) error {
 	failpoint.Hit("truncate-after-sync")
 	first := d.journal.Position().Segment
