@@ -9,7 +9,7 @@ import (
 	"paxos/paxos"
 )
 
-// strangerError says that a node of another cluster answers at a peer's address.
+// strangerError reports that a stranger, a node of another cluster, answers at a peer's address.
 type strangerError struct {
 	address    string
 	own, other paxos.ClusterID
@@ -20,7 +20,7 @@ func (e *strangerError) Error() string {
 		e.other, e.own)
 }
 
-// checkCluster returns the cluster that the answer to a request for a stream names, or a *strangerError.
+// checkCluster returns the cluster named in a handshake response. It returns a *strangerError for a stranger.
 func (h *Hub) checkCluster(address string, answer http.Header) (paxos.ClusterID, error) {
 	other, err := paxos.ParseLineage(answer.Get(tlsnet.HeaderCluster))
 	if own := h.Dialer.Lineage(); own.Excludes(other) {
@@ -29,7 +29,7 @@ func (h *Hub) checkCluster(address string, answer http.Header) (paxos.ClusterID,
 	return other.Cluster, err
 }
 
-// wrongCluster says why there is no stream, if a stranger answered, and "" if not.
+// wrongCluster returns the text of the *strangerError in err, or "" if there is none.
 func wrongCluster(err error) string {
 	if stranger, ok := errors.AsType[*strangerError](err); ok {
 		return stranger.Error()
@@ -37,9 +37,9 @@ func wrongCluster(err error) string {
 	return ""
 }
 
-// untilStranger wraps the handler of a stream, which then ends after the first message of an unknown cluster. The
-// stream may have opened before one side had a cluster, and must not stay with a stranger. When it opens again, the
-// headers decide. opened is the peer's cluster, as its header named it.
+// untilStranger wraps a stream's handler so that the stream ends after the first message from another cluster. The
+// stream may have opened before one side had a cluster, and must not stay connected to a stranger. When it reopens, the
+// handshake decides. opened is the cluster that the peer named in the handshake.
 func (h *Hub) untilStranger(opened paxos.ClusterID, handle func(paxos.Envelope) error) func(paxos.Envelope) error {
 	checked := opened
 	return func(e paxos.Envelope) error {

@@ -11,26 +11,26 @@ import (
 	"paxos/paxos"
 )
 
-// A proposer whose stream ended is dialled up to maxProbes times; the first pause is probePause, and each is twice the
-// one before. A process that is killed closes its streams and its port one after the other, so one probe is not enough.
+// When a proposer's stream ends, the hub probes the proposer up to maxProbes times. The pause starts at probePause and
+// doubles. One probe is not enough, because a killed process does not close its streams and its port at the same time.
 const (
 	maxProbes  = 4
 	probePause = 20 * time.Millisecond
 )
 
-// disconnects finds out whether proposers whose streams ended are down. Only a port that refuses connections says so: a
-// host that is cut off, down or overloaded does not answer, and may lead on.
+// disconnects detects whether a proposer whose stream has ended is down. Only a refused connection counts as evidence:
+// a host that is cut off, down or overloaded does not answer at all, and its proposer may still lead.
 type disconnects struct {
 	mu    sync.Mutex
-	ended map[paxos.NodeID]int // streams that ended since the probes began
-	down  func(paxos.NodeID)   // nil if it is of no use to this node
+	ended map[paxos.NodeID]int // per proposer, the streams that have ended since probing began
+	down  func(paxos.NodeID)   // set by OnProposerDown; nil disables probing
 }
 
-// OnProposerDown sets the function that is called when no process listens any more where a proposer was, before the
-// first Send. It may wait.
+// OnProposerDown sets the function that the hub calls when no process listens at a proposer's addresses any more. Call
+// it before the first Send. down may block.
 func (h *Hub) OnProposerDown(down func(paxos.NodeID)) { h.disconnects.down = down }
 
-// streamEnded begins to probe a proposer, unless that is being done. Its caller is a goroutine that Close waits for.
+// streamEnded starts probing a proposer, unless a probe is running. Call it only in a goroutine that Close waits for.
 func (h *Hub) streamEnded(peer paxos.NodeID) {
 	d := &h.disconnects
 	if d.down == nil || h.ctx.Err() != nil || h.RoleOf(peer) != paxos.ProposerRole {
@@ -46,7 +46,7 @@ func (h *Hub) streamEnded(peer paxos.NodeID) {
 	}
 }
 
-// probe begins again if another stream has ended meanwhile: it may have been the last one.
+// probe reports peer if it is down. It starts over if another stream ends meanwhile, which may have been the last.
 func (h *Hub) probe(peer paxos.NodeID) {
 	d := &h.disconnects
 	for down, ended := false, 0; !down; {
@@ -67,7 +67,7 @@ func (h *Hub) probe(peer paxos.NodeID) {
 	d.down(peer)
 }
 
-// isDown reports whether a node has no stream, and refuses connections at every address.
+// isDown reports whether a node has no stream and refuses connections at every address.
 func (h *Hub) isDown(peer paxos.NodeID) bool {
 	for n := range maxProbes {
 		if n > 0 && !h.pause(probePause<<(n-1)) {
@@ -83,7 +83,7 @@ func (h *Hub) isDown(peer paxos.NodeID) bool {
 	return false
 }
 
-// pause reports false if the hub closes meanwhile.
+// pause sleeps for d. It returns false if the hub closes first.
 func (h *Hub) pause(d time.Duration) bool {
 	select {
 	case <-time.After(d):

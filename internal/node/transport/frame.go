@@ -10,7 +10,7 @@ import (
 	"paxos/paxos"
 )
 
-// MaxFrameBytes bounds the message of a frame. The limits of internal/frontend/rest keep all messages far below it.
+// MaxFrameBytes bounds the message in a frame. The limits in internal/store keep all messages far below this size.
 const MaxFrameBytes = 32 << 20
 
 const frameHeader = 8 // bytes
@@ -19,7 +19,6 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 var errFrame = errors.New("malformed frame")
 
-// appendFrame appends e as a frame.
 func appendFrame(b []byte, e *paxos.Envelope) []byte {
 	start := len(b)
 	b = paxos.AppendBody(paxos.AppendHead(append(b, make([]byte, frameHeader)...), *e), e.Message)
@@ -35,14 +34,14 @@ func appendFrameHead(b []byte, e *paxos.Envelope, body []byte) []byte {
 	return b
 }
 
-// fillHeader writes the header of a frame that goes on with rest.
+// fillHeader writes the length and checksum at the start of frame. The message continues in rest, which may be nil.
 func fillHeader(frame, rest []byte) {
 	message := frame[frameHeader:]
 	binary.BigEndian.PutUint32(frame, uint32(len(message)+len(rest)))
 	binary.BigEndian.PutUint32(frame[4:], crc32.Update(crc32.Checksum(message, castagnoli), castagnoli, rest))
 }
 
-// sameBody reports whether two messages have the same encoded body. It knows those that go to several nodes.
+// sameBody reports whether a and b have the same encoded body. It detects only Accept and Learn, which are broadcast.
 func sameBody(a, b paxos.Message) bool {
 	switch a := a.(type) {
 	case paxos.Accept:
@@ -55,15 +54,15 @@ func sameBody(a, b paxos.Message) bool {
 	return false
 }
 
-// sameList reports whether two lists are one, in memory.
+// sameList reports whether a and b are the same non-empty slice in memory.
 func sameList[T any](a, b []T) bool {
 	return len(a) == len(b) && len(a) > 0 && &a[0] == &b[0]
 }
 
 func appendKeepalive(b []byte) []byte { return append(b, make([]byte, frameHeader)...) }
 
-// readFrame reads one frame and gives its message, nil for a keepalive. The message has its own memory, which decoded
-// envelopes share.
+// readFrame reads one frame and returns its message, or nil for a keepalive. Each message is newly allocated, because
+// the decoded envelope shares its memory.
 func readFrame(r io.Reader) ([]byte, error) {
 	var head [frameHeader]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {

@@ -16,20 +16,20 @@ import (
 	"paxos/paxos"
 )
 
-// Resolver says where nodes are. All methods may be called at once.
+// Resolver locates nodes. Its methods must be safe for concurrent use.
 type Resolver interface {
-	// Addresses gives the HTTP addresses to try for a node, the best first.
+	// Addresses returns the HTTP addresses to try for a node, best first.
 	Addresses(paxos.NodeID) []string
-	// RoleOf gives a node's role, "" if it is not known.
+	// RoleOf returns a node's role, or "" if the role is unknown.
 	RoleOf(paxos.NodeID) paxos.RoleName
-	// Changed gives a channel that is closed at the next change.
+	// Changed returns a channel that is closed at the next change.
 	Changed() <-chan struct{}
 }
 
-// Hub has all streams of a node. It implements node.Network.
+// Hub owns all streams of a node. It implements node.Network.
 type Hub struct {
-	Resolver // the requests of internal/frontend/rest go to the same addresses as streams
-	// Dialer connects to other nodes. It is set before the first Send.
+	Resolver // embedded, so that HTTP requests to other nodes use the same addresses as streams
+	// Dialer connects to other nodes. Set it before the first Send.
 	Dialer tlsnet.Dialer
 
 	self   paxos.NodeID
@@ -53,13 +53,13 @@ type Hub struct {
 	cut         atomic.Pointer[[]paxos.NodeID]
 
 	sending   sync.Mutex
-	unflushed []*sendQueue // to which Send has added something
+	unflushed []*sendQueue // the queues that the current Send has added to
 
-	// Lost counts messages that were dropped; Opened counts streams.
+	// Lost counts the messages that Send drops, not those discarded when a stream fails. Opened counts opened streams.
 	Lost, Opened atomic.Uint64
 }
 
-// NewHub makes a hub for the node self with the acceptor configuration config.
+// NewHub returns a hub for the node self, whose acceptor configuration is config.
 func NewHub(self paxos.NodeID, config paxos.Stamp, resolver Resolver, log *logrus.Entry) *Hub {
 	ctx, stop := context.WithCancel(context.Background())
 	return &Hub{Resolver: resolver, self: self, start: rand.Text(), config: config, log: log, ctx: ctx, stop: stop,
@@ -67,14 +67,14 @@ func NewHub(self paxos.NodeID, config paxos.Stamp, resolver Resolver, log *logru
 		versions: versions{reads: map[paxos.NodeID]paxos.Number{}}}
 }
 
-// Handle sets the function that takes incoming messages, before the first Send. It may wait; an error from it ends the
-// stream.
+// Handle sets the function that receives incoming messages. Call it before the first Send. take may block. If take
+// returns an error, the stream ends.
 func (h *Hub) Handle(take func(paxos.Envelope) error) { h.handle = take }
 
-// minSharedBytes is the size from which on several peers share a message's encoded body.
+// minSharedBytes is the smallest message whose body is encoded only once for several peers.
 const minSharedBytes = 4 << 10
 
-// Send implements node.Network. It waits for no peer; each gets all of its messages in one write.
+// Send implements node.Network. It never waits for a peer. It flushes each peer's queue once, to save writes.
 func (h *Hub) Send(envelopes []paxos.Envelope) {
 	h.sending.Lock()
 	defer h.sending.Unlock()
@@ -99,7 +99,7 @@ func (h *Hub) Send(envelopes []paxos.Envelope) {
 	h.unflushed = h.unflushed[:0]
 }
 
-// enqueue adds a message to a queue, which Send flushes at its end.
+// enqueue adds m to q, which Send flushes before it returns.
 func (h *Hub) enqueue(q *sendQueue, m queuedMessage) {
 	if m.shared != nil {
 		m.shared.references.Add(1)
@@ -110,7 +110,7 @@ func (h *Hub) enqueue(q *sendQueue, m queuedMessage) {
 	}
 }
 
-// pass hands a message to the peer of an open stream: in memory if possible.
+// pass sends m to the peer of an open stream, in memory if possible.
 func (h *Hub) pass(s *stream, m queuedMessage) {
 	if s.offer == nil || !s.offer(m.envelope) {
 		h.enqueue(s.queue, m)
@@ -137,8 +137,8 @@ func (h *Hub) send(m queuedMessage) {
 	case isForOneProcess(e.Message) && own != nil:
 		h.pass(own, m)
 	case own != nil || len(in) > 0:
-		// On Kubernetes two processes may run under one id for a while. Both get the answer, and the ballot tells
-		// which of them asked.
+		// On Kubernetes two processes may run under one id for a while. Both receive the answer, and the ballot shows
+		// which process asked.
 		if own != nil {
 			h.pass(own, m)
 		}
@@ -152,12 +152,12 @@ func (h *Hub) send(m queuedMessage) {
 	case h.RoleOf(e.To) != "":
 		h.enqueue(h.link(e.To).queue, m)
 	default:
-		// The node is unknown, or asked over HTTP and has gone. A link for each of them would be too many.
+		// The node is unknown, or asked over HTTP and has gone. Such nodes are too many to keep a link to each.
 		h.Lost.Add(1)
 	}
 }
 
-// Cut makes the hub drop all messages to these nodes, and to no others. The streams stay open.
+// Cut makes the hub drop all messages to these nodes. It replaces the previous list. The streams stay open.
 func (h *Hub) Cut(nodes []paxos.NodeID) { h.cut.Store(&nodes) }
 
 // CutFrom returns the nodes of the last Cut.
@@ -168,9 +168,8 @@ func (h *Hub) CutFrom() []paxos.NodeID {
 	return nil
 }
 
-// isForOneProcess tells which messages must reach one process only, if there are two under one id: each would answer
-// for itself, and the refusal of one says nothing about what the other does with its copy. One part of a snapshot is
-// enough, too.
+// isForOneProcess reports whether m must reach only one process if two run under the same id. Each would answer for
+// itself, and one's refusal says nothing about what the other does with its copy. A SnapshotAsk needs only one answer.
 func isForOneProcess(m paxos.Message) bool {
 	switch m.(type) {
 	case paxos.Propose, paxos.Finish, paxos.Handover, paxos.SnapshotAsk:
@@ -179,7 +178,7 @@ func isForOneProcess(m paxos.Message) bool {
 	return false
 }
 
-// link gives the link to a node, and makes it when there is none.
+// link returns the link to a node, and creates the link if necessary.
 func (h *Hub) link(to paxos.NodeID) *link {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -194,11 +193,10 @@ func (h *Hub) link(to paxos.NodeID) *link {
 	return l
 }
 
-// Start gives the name that tells this process from others under the same id.
+// Start returns the random name that distinguishes this process from others with the same node id.
 func (h *Hub) Start() string { return h.start }
 
-// Accept answers a request for a stream and serves the stream until it ends. The caller has checked the request's
-// headers.
+// Accept completes the handshake, and serves the stream until it ends. The caller must have checked the request.
 func (h *Hub) Accept(c Connection) {
 	answer := http.Response{StatusCode: http.StatusSwitchingProtocols, ProtoMajor: 1, ProtoMinor: 1,
 		Header: http.Header{"Connection": {"Upgrade"}, "Upgrade": {Protocol}, HeaderFrom: {string(h.self)},
@@ -241,8 +239,8 @@ func (h *Hub) removeInbound(s *stream) {
 	h.inbound[s.Peer] = rest
 }
 
-// Drain waits until what was sent to a node is written to its stream, or lost, or ctx ends. It is for a leader's
-// Handover when it stops.
+// Drain waits until the messages queued on the link to a node are written or lost, or until ctx ends. A leader that
+// stops calls Drain so that its Handover is sent.
 func (h *Hub) Drain(ctx context.Context, to paxos.NodeID) {
 	h.mu.RLock()
 	l := h.links[to]
@@ -261,7 +259,7 @@ func (h *Hub) Drain(ctx context.Context, to paxos.NodeID) {
 	}
 }
 
-// Close ends all streams and waits for them.
+// Close closes all streams and waits for their goroutines to exit.
 func (h *Hub) Close() {
 	h.mu.Lock()
 	h.stop()
@@ -269,7 +267,7 @@ func (h *Hub) Close() {
 	h.running.Wait()
 }
 
-// Streams gives the peers that have an open stream, sorted.
+// Streams returns the peers that have an open stream, sorted.
 func (h *Hub) Streams() []paxos.NodeID {
 	h.mu.RLock()
 	defer h.mu.RUnlock()

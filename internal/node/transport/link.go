@@ -24,8 +24,8 @@ const (
 	readBuffer  = 64 << 10
 )
 
-// Protocol is what the header Upgrade of a request for a stream names. The headers below say who asks, which process
-// of that id it is, whom it wants, and its acceptor configuration. The answer has the first two.
+// Protocol is the value of the Upgrade header in the handshake. The request's headers name the dialer's node id, its
+// process (Hub.Start), the node it wants, and its acceptor configuration. The response has the first two.
 const (
 	Protocol     = "x-paxos/1"
 	HeaderFrom   = "Paxos-From"
@@ -34,7 +34,7 @@ const (
 	HeaderConfig = "Paxos-Config"
 )
 
-// endpoints are where streams to each role are opened.
+// endpoints maps each role to the path at which it accepts streams.
 var endpoints = map[paxos.RoleName]string{
 	paxos.AcceptorRole: "/accept",
 	paxos.LearnerRole:  "/learn",
@@ -42,7 +42,7 @@ var endpoints = map[paxos.RoleName]string{
 	paxos.ClientRole:   "/notify",
 }
 
-// link keeps one outgoing stream to a peer open, to the first of its addresses where the right node answers.
+// link keeps one outgoing stream to a peer open. It tries the peer's addresses in turn until the right node answers.
 type link struct {
 	hub   *Hub
 	to    paxos.NodeID
@@ -50,7 +50,7 @@ type link struct {
 	open  atomic.Pointer[stream] // nil while there is no stream
 }
 
-// run connects again and again until ctx ends.
+// run connects, and reconnects with backoff, until ctx ends.
 func (l *link) run(ctx context.Context) {
 	log := l.hub.log.WithField("peer", string(l.to))
 	told := ""
@@ -74,7 +74,7 @@ func (l *link) run(ctx context.Context) {
 			told = why
 			log.Warnf("cannot open a stream: %s", why)
 		}
-		// Queued messages are old when the next stream opens. A role that still needs an answer asks again.
+		// Queued messages would be stale when the next stream opens. A role that still needs an answer asks again.
 		l.queue.drop()
 		select {
 		case <-ctx.Done():
@@ -104,12 +104,12 @@ func (l *link) connect(ctx context.Context, address string) error {
 	return err
 }
 
-// errOtherLeads ends a stream to the wrong one of two processes under one id: it says that its id leads, and does not
-// lead itself.
+// errOtherLeads ends a stream to the wrong one of two processes with the same id: the peer is not the leader, but names
+// its own id as the leader.
 var errOtherLeads = errors.New("another process with this id leads")
 
-// handle takes what the peer sends. It ends the stream, so that run tries the next address, if another process under
-// the peer's id leads.
+// handle passes on a message from the peer. If another process with the peer's id leads, handle ends the stream, so
+// that run tries the next address.
 func (l *link) handle(e paxos.Envelope) error {
 	if err := l.hub.handle(e); err != nil {
 		return err
@@ -121,7 +121,7 @@ func (l *link) handle(e paxos.Envelope) error {
 	return nil
 }
 
-// dial opens a connection and makes it a stream.
+// dial opens a connection and upgrades it to a stream.
 func (l *link) dial(ctx context.Context, address string, role paxos.RoleName) (*stream, error) {
 	conn, err := l.hub.Dialer.Dial(ctx, address, certs.Node{Role: role, ID: l.to})
 	if err != nil {
@@ -138,7 +138,7 @@ func (l *link) dial(ctx context.Context, address string, role paxos.RoleName) (*
 	return s, nil
 }
 
-// upgrade sends the request for a stream and checks which node answers: another one may have got the address since.
+// upgrade performs the dialer's handshake. It checks which node answers, because the address may have been reassigned.
 func (l *link) upgrade(s *stream, address, endpoint string) error {
 	if err := s.Conn.SetDeadline(time.Now().Add(dialTimeout)); err != nil {
 		return err

@@ -9,26 +9,26 @@ import (
 	"paxos/paxos"
 )
 
-// HeaderLife carries a paxos.Remembered, as JSON, when a stream opens between an acceptor and a node of another
-// machine. It says what the acceptor's machine has heard of the other machine's acceptor.
+// HeaderLife carries a paxos.Remembered, as JSON, in a handshake between an acceptor and a node of another machine.
+// With it the acceptor reports what its own machine has heard about the other machine's acceptor.
 const HeaderLife = "Paxos-Life"
 
-// Machine is what the hubs of one process share. The zero value is ready.
+// Machine holds the state that the hubs of one process share. The zero value is ready to use.
 //
-// Two of these hubs open a stream as usual, so it has the checks, the versions and the end of any stream. But they
-// hand their messages over in memory. Only a message that finds the receiver's inbox full takes the stream, which
-// bounds its queue and never makes the sender wait.
+// Two such hubs open an ordinary stream, which is checked, exchanges versions and ends like any other. But they pass
+// their messages in memory. A message uses the stream only if the receiver's inbox is full, and later messages may then
+// overtake it. The stream's queue is bounded and never blocks the sender.
 type Machine struct {
 	mu    sync.Mutex
 	hubs  map[paxos.NodeID]*Hub
 	lives paxos.Lives
 }
 
-// Neighbour has the functions by which a hub passes things to its own node. They are set before the first Send.
+// Neighbour holds the callbacks through which a hub reaches its own node. Set them before the first Send.
 type Neighbour struct {
-	// Offer takes a message from the same process if it can do so without waiting.
+	// Offer delivers a message from the same process if it can do so without blocking, and reports whether it did.
 	Offer func(paxos.Envelope) bool
-	// Remember passes on another machine's HeaderLife. It may wait. It is nil for roles that count no votes.
+	// Remember delivers another machine's HeaderLife. It may block. It is nil for roles that count no votes.
 	Remember func(paxos.Remembered) error
 }
 
@@ -43,7 +43,7 @@ func (m *Machine) Join(h *Hub, n Neighbour) {
 	m.hubs[h.self] = h
 }
 
-// Leave forgets h, whose Neighbour would keep all of a stopped node in memory.
+// Leave removes h. Otherwise h's Neighbour would keep the whole stopped node in memory.
 func (m *Machine) Leave(h *Hub) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -63,7 +63,7 @@ func (m *Machine) offerTo(s *stream) func(paxos.Envelope) bool {
 	return nil
 }
 
-// Hear notes the Life in a message that a node of this machine has received, if c lists the sender's disk.
+// Hear records the Life in a message that a node of this machine has received, if c lists the sender's disk.
 func (m *Machine) Hear(e paxos.Envelope, c *paxos.Configuration) {
 	store, life := paxos.LifeIn(e.Message)
 	if life.Starts == 0 || c == nil || !c.Lists(paxos.StoreOf{Acceptor: e.From, Store: store}) {

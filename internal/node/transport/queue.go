@@ -9,44 +9,43 @@ import (
 	"paxos/paxos"
 )
 
-// QueueBytes is about how much may wait for one peer, and maxQueued how many messages. More is lost.
+// The queue for one peer holds about QueueBytes bytes and at most maxQueued messages. Further messages are dropped.
 const (
 	QueueBytes = 64 << 20
 	maxQueued  = 8192
 )
 
-// maxImmediateBytes bounds what flush writes itself: the loop waits for it, with all that its turn sends to others.
+// maxImmediateBytes bounds what flush writes itself, because that write delays the loop and its messages to others.
 const maxImmediateBytes = 64 << 10
 
-// sendQueue holds the messages that wait for one peer. Either flush writes them at once, or the stream's own goroutine
-// takes them.
+// sendQueue holds the messages for one peer. Either flush writes them at once, or the stream's goroutine takes them.
 type sendQueue struct {
 	mu       sync.Mutex
 	messages []queuedMessage
-	bytes    int    // of messages
-	partial  []byte // the rest of frames that were written in part; it goes before messages
-	buf      []byte // of what flush writes
-	taken    bool   // the stream's goroutine has not written yet what it took
+	bytes    int    // total size of messages
+	partial  []byte // the remainder of a partial write, or a keepalive; it precedes messages
+	buf      []byte // reused by writeNow
+	taken    bool   // the stream's goroutine is still writing the result of take
 	active   bool   // something was written since the last addKeepalive
 	writer   tlsnet.DirectWriter
 	wake     chan struct{}
 	lost     *atomic.Uint64
 }
 
-// queuedMessage is encoded only when it is written: many may wait for a peer that is stuck, and be lost in the end.
+// queuedMessage is encoded only when it is written, because messages for a stalled peer pile up and may be dropped.
 type queuedMessage struct {
 	envelope paxos.Envelope
 	size     int
-	shared   *sharedBody // nil if nobody else gets the message
+	shared   *sharedBody // nil unless several peers share the body
 }
 
-// sharedBody is the encoded body of a message to several peers. The first that needs it encodes it, and the last one
-// gives the buffer back: a large one would be new pages each time. Messages that are lost release nothing, which leaves
-// the buffer to the collector.
+// sharedBody is the encoded body of a message to several peers. The first user encodes it, and the last returns the
+// buffer to the pool, because each new large buffer would need fresh pages. A dropped message does not release its
+// reference, so the garbage collector frees that buffer.
 type sharedBody struct {
 	once       sync.Once
 	buf        *[]byte
-	references atomic.Int32 // queued messages that have it, and Send
+	references atomic.Int32 // one per queued message, plus one for Send
 }
 
 var bodyBuffers = sync.Pool{New: func() any { return new([]byte) }}
@@ -65,7 +64,7 @@ func (s *sharedBody) release() {
 	}
 }
 
-// appendFrame appends the message's frame to b. It makes room for a large one at once, not by doubling.
+// appendFrame appends the message's frame to b. For a large message it grows b once, instead of repeatedly.
 func (m *queuedMessage) appendFrame(b []byte) []byte {
 	if m.size > maxImmediateBytes {
 		b = slices.Grow(b, m.size+1024)
@@ -85,7 +84,7 @@ func newSendQueue(lost *atomic.Uint64) *sendQueue {
 	return &sendQueue{wake: make(chan struct{}, 1), lost: lost}
 }
 
-// add adds a message, which the next flush sends.
+// add queues m for the next flush, or drops m if the queue is full.
 func (q *sendQueue) add(m queuedMessage) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -97,8 +96,8 @@ func (q *sendQueue) add(m queuedMessage) {
 	q.bytes += m.size
 }
 
-// flush writes what waits if it is little and the connection takes it without waiting. Else it wakes the stream's
-// goroutine, which costs more.
+// flush writes the queued messages itself if they are small and the connection accepts them without blocking. Otherwise
+// it wakes the stream's goroutine, which costs more.
 func (q *sendQueue) flush() {
 	q.mu.Lock()
 	if !q.taken && q.writer != nil && len(q.partial) == 0 && len(q.messages) > 0 && q.bytes <= maxImmediateBytes {
@@ -121,7 +120,7 @@ func (q *sendQueue) writeNow() {
 	n, kept := q.writer.WriteNow(q.buf)
 	q.partial = q.buf[n:]
 	if kept {
-		q.partial = appendKeepalive(q.partial) // what is kept leaves with it
+		q.partial = appendKeepalive(q.partial) // forces a Write, which sends the bytes that the writer has buffered
 	}
 }
 
@@ -142,8 +141,8 @@ func (q *sendQueue) addKeepalive() {
 	q.active = false
 }
 
-// take gives all that waits: the rest of frames, and the messages that go after it. Until the next take only its caller
-// writes. The queue uses the list spare for what comes.
+// take empties the queue. It returns the remainder of a partial write, and the messages that follow it. If it returns
+// anything, only its caller writes until the next take. The queue reuses spare for new messages.
 func (q *sendQueue) take(spare []queuedMessage) (partial []byte, messages []queuedMessage) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -154,13 +153,13 @@ func (q *sendQueue) take(spare []queuedMessage) (partial []byte, messages []queu
 	return partial, messages
 }
 
-// writeFrames writes what take gave, and clears the messages as it goes. It gives buf back for the next call: up to
-// QueueBytes may have waited, of which buf never holds much more than one write, or one frame.
+// writeFrames writes the results of take, and clears each message as it goes. It returns buf for reuse. Although up to
+// QueueBytes may be queued, buf never holds much more than maxWriteBytes or one frame.
 func writeFrames(buf, partial []byte, messages []queuedMessage, write func([]byte) error) ([]byte, error) {
 	buf = append(buf[:0], partial...)
 	for i := range messages {
 		m := messages[i]
-		messages[i] = queuedMessage{} // with the shared body, which nobody else may need
+		messages[i] = queuedMessage{} // let the garbage collector free the message and its shared body
 		var body []byte
 		if m.isUncopied() {
 			body = m.shared.encode(&m)
@@ -186,14 +185,14 @@ func writeFrames(buf, partial []byte, messages []queuedMessage, write func([]byt
 	return buf, nil
 }
 
-// empty reports whether everything was written, or lost.
+// empty reports whether all messages have been written or dropped.
 func (q *sendQueue) empty() bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	return len(q.partial)+len(q.messages) == 0 && !q.taken
 }
 
-// attach begins a stream; w may be nil.
+// attach connects the queue to a new stream. w may be nil.
 func (q *sendQueue) attach(w tlsnet.DirectWriter) {
 	q.mu.Lock()
 	q.writer = w
@@ -201,8 +200,7 @@ func (q *sendQueue) attach(w tlsnet.DirectWriter) {
 	q.wakeStream()
 }
 
-// detach ends the stream. It drops what waits: part of a frame may have been written, whose rest is of no use to
-// another stream.
+// detach disconnects the queue from its stream and drops its contents: a new stream cannot finish a half-written frame.
 func (q *sendQueue) detach() {
 	q.mu.Lock()
 	q.writer = nil

@@ -6,8 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// sent are the kinds of messages that nodes of each role send to others, as the roles' packages do; a test in sim
-// compares. Init is for operators.
+// sent lists the kinds of messages that each role sends to other nodes. A test in sim compares the list with what the
+// roles really send. Init is absent because only operators send it.
 var sent = map[paxos.RoleName][]paxos.Kind{
 	paxos.ProposerRole: {paxos.KindSurvey, paxos.KindPrepare, paxos.KindAccept, paxos.KindHeartbeat, paxos.KindHandover,
 		paxos.KindProposed, paxos.KindRefused, paxos.KindConfigured, paxos.KindLocate, paxos.KindRoute,

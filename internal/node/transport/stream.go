@@ -15,37 +15,36 @@ import (
 	"paxos/paxos"
 )
 
-// A stream ends if nothing comes for readTimeout, or if the peer does not take maxWriteBytes within writeTimeout. So a
-// peer that is stuck loses its stream, and delays no other.
+// A stream ends if nothing arrives for readTimeout, or if the peer does not accept maxWriteBytes within writeTimeout.
+// So a stalled peer loses its stream and delays no other peer.
 const (
 	keepaliveInterval = 500 * time.Millisecond
 	readTimeout       = 3 * time.Second
 	writeTimeout      = 2 * time.Second
 	maxWriteBytes     = 256 << 10
-	maxKeptBuffer     = 1 << 20 // a larger write buffer is left to the collector
+	maxKeptBuffer     = 1 << 20 // a larger write buffer is not reused
 )
 
-// Connection is a connection that becomes a stream.
+// Connection is a network connection that becomes a stream, together with the identity of its peer.
 type Connection struct {
 	Conn     net.Conn
-	Socket   net.Conn  // the innermost connection of Conn: small messages are written to it without waiting
-	Buffered io.Reader // Conn, and before it what was read of it already
+	Socket   net.Conn  // the innermost connection of Conn, for non-blocking writes of small messages
+	Buffered io.Reader // yields the bytes already buffered from Conn, then reads Conn
 	Peer     paxos.NodeID
-	Role     paxos.RoleName // of the peer, as its certificate says; "" without one
-	Start    string         // which process of that id it is
+	Role     paxos.RoleName // the role in the peer's certificate; "" without a certificate
+	Start    string         // the peer's Hub.Start, which identifies its process
 }
 
-// stream is one open stream.
 type stream struct {
 	Connection
-	told   paxos.Number // the cluster's version, as this side said when it opened the stream
+	told   paxos.Number // the cluster version that this node sent when it dialled
 	in     *bufio.Reader
 	queue  *sendQueue
 	handle func(paxos.Envelope) error
 	offer  func(paxos.Envelope) bool // nil unless the peer is in this process
 }
 
-// run reads and writes until one of them fails or ctx ends; it closes the connection. The error says what ended it.
+// run reads and writes until either fails or ctx ends. It then closes the connection and returns the cause.
 func (s *stream) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -66,7 +65,7 @@ func (s *stream) run(ctx context.Context) error {
 func (s *stream) read() error {
 	var deadline time.Time
 	for {
-		// Setting a deadline costs time, so it is not done for every message.
+		// Setting a deadline is costly, so renew it at most once per keepaliveInterval.
 		if now := time.Now(); deadline.Sub(now) < readTimeout-keepaliveInterval {
 			deadline = now.Add(readTimeout)
 			if err := s.Conn.SetReadDeadline(deadline); err != nil {
@@ -96,7 +95,7 @@ func (s *stream) read() error {
 	}
 }
 
-// write sends what the queue could not write at once, in few writes, and keepalives.
+// write sends keepalives, and the messages that flush could not write. It combines messages into few writes.
 func (s *stream) write(ctx context.Context) error {
 	keepalive := time.NewTimer(tuning.UntilNext(keepaliveInterval))
 	defer keepalive.Stop()
@@ -113,7 +112,7 @@ func (s *stream) write(ctx context.Context) error {
 		}
 		for {
 			rest, taken := s.queue.take(spare)
-			spare = taken // the queue has the list before it
+			spare = taken // the queue now owns the previous spare
 			if len(rest)+len(taken) == 0 {
 				break
 			}
@@ -129,7 +128,7 @@ func (s *stream) write(ctx context.Context) error {
 	}
 }
 
-// send writes b in parts, each with its own deadline: a peer that is slow and takes some is not stuck.
+// send writes b in parts, each with its own deadline, so that a slow peer that makes progress keeps its stream.
 func (s *stream) send(b []byte) error {
 	for part := range slices.Chunk(b, maxWriteBytes) {
 		if err := s.Conn.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
@@ -139,6 +138,6 @@ func (s *stream) send(b []byte) error {
 			return err
 		}
 	}
-	// An expired deadline would fail the queue's writer.
+	// Clear the deadline: once expired, it would make the queue's direct writes fail.
 	return s.Conn.SetWriteDeadline(time.Time{})
 }

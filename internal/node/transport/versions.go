@@ -11,42 +11,42 @@ import (
 	"paxos/paxos"
 )
 
-// Both sides of a stream say which cluster version they read, and which one the cluster has as far as they know. A node
-// that does not say so is of a release without versions.
+// In the handshake, each side states the newest cluster version that it can read, and the cluster's version as far as
+// it knows. A node that omits these headers runs a release that predates versions.
 const (
 	HeaderReads   = "Paxos-Reads"
 	HeaderVersion = "Paxos-Version"
 )
 
-// versions is what a node was told of versions.
+// versions holds what a node has learned about its cluster's version and its peers' releases.
 type versions struct {
 	mu      sync.Mutex
 	cluster paxos.Number
-	reads   map[paxos.NodeID]paxos.Number // as each said when its newest stream was opened
-	newer   error                         // of the first peer that was asked, and has a version above paxos.Reads
-	risen   func(paxos.Number) error      // nil if nobody wants to know
+	reads   map[paxos.NodeID]paxos.Number // each peer's HeaderReads in its latest handshake
+	newer   error                         // from the first dialled peer with a version above paxos.Reads
+	risen   func(paxos.Number) error      // set by OnRaise; may be nil
 }
 
-// OnRaise sets the function that is called when a peer tells of a higher version, before anything of that version can
-// come from it. If it fails, there is no stream. It is set before the first Send.
+// OnRaise sets the function that the hub calls when a peer reports a higher version, before any message of that version
+// can arrive from the peer. If risen fails, the stream does not open. Call OnRaise before the first Send.
 func (h *Hub) OnRaise(risen func(paxos.Number) error) { h.versions.risen = risen }
 
-// Version is the cluster's, as far as this node was told.
+// Version returns the cluster's version as far as this node knows.
 func (h *Hub) Version() paxos.Number {
 	h.versions.mu.Lock()
 	defer h.versions.mu.Unlock()
 	return max(h.versions.cluster, paxos.FirstVersion)
 }
 
-// Newer gives a *paxos.NewerError once a peer that this node dialled has answered with a version that it does not read.
-// What callers say does not count: anybody can call.
+// Newer returns a *paxos.NewerError once a dialled peer has reported a version that this node cannot read. Incoming
+// requests do not count, because anybody can send one.
 func (h *Hub) Newer() error {
 	h.versions.mu.Lock()
 	defer h.versions.mu.Unlock()
 	return h.versions.newer
 }
 
-// checkAnswer is CheckVersions for the answer of a peer that was dialled.
+// checkAnswer calls CheckVersions on the response of a dialled peer, and records the error for Newer.
 func (h *Hub) checkAnswer(peer paxos.NodeID, header http.Header) error {
 	err := h.CheckVersions(peer, header)
 	if errors.As(err, new(*paxos.NewerError)) {
@@ -57,8 +57,8 @@ func (h *Hub) checkAnswer(peer paxos.NodeID, header http.Header) error {
 	return err
 }
 
-// Reads gives the newest cluster version that each node reads which has a stream with this one. Of a node that is down,
-// nobody knows as which release it comes back.
+// Reads returns, for each peer with an open stream, the newest cluster version that the peer can read. It omits other
+// nodes, because a node that is down may come back with any release.
 func (h *Hub) Reads() map[paxos.NodeID]paxos.Number {
 	open := map[paxos.NodeID]paxos.Number{}
 	for _, id := range h.Streams() {
@@ -72,15 +72,15 @@ func (h *Hub) Reads() map[paxos.NodeID]paxos.Number {
 	return open
 }
 
-// Greet opens a stream to a node unless there is one, to hear what it reads.
+// Greet opens an outgoing stream to a node unless one exists, to learn which version the node can read.
 func (h *Hub) Greet(to paxos.NodeID) {
 	if h.RoleOf(to) != "" {
 		h.link(to)
 	}
 }
 
-// Raise makes the cluster's version known to this node, and to every peer that has not been told: its stream is opened
-// anew.
+// Raise records the cluster's version, and reopens each outgoing stream whose handshake stated a lower version, so that
+// the peer learns the new version.
 func (h *Hub) Raise(version paxos.Number) {
 	h.versions.mu.Lock()
 	h.versions.cluster = max(h.versions.cluster, version)
@@ -94,13 +94,13 @@ func (h *Hub) Raise(version paxos.Number) {
 	}
 }
 
-// SeedsMustAgree reports whether a peer that asks for a stream with this header needs this node's seeds. From the
-// version on in which the members can change, seeds may be out of date.
+// SeedsMustAgree reports whether a peer that requests a stream with this header must have the same seeds as this node.
+// From paxos.MembersVersion on, the members can change, so seeds may be out of date.
 func (h *Hub) SeedsMustAgree(header http.Header) bool {
 	return max(h.Version(), versionIn(header, HeaderVersion)) < paxos.MembersVersion
 }
 
-// wrongRelease says why there is no stream, if that is a matter of releases, and "" if not.
+// wrongRelease returns the text of the *paxos.NewerError or *OlderError in err, or "" if there is none.
 func wrongRelease(err error) string {
 	var newer *paxos.NewerError
 	var older *OlderError
@@ -113,14 +113,14 @@ func wrongRelease(err error) string {
 	return ""
 }
 
-// SetVersions says what this node reads and knows in the header of a stream.
+// SetVersions sets HeaderReads and HeaderVersion for a handshake.
 func (h *Hub) SetVersions(header http.Header) {
 	header.Set(HeaderReads, strconv.FormatUint(uint64(paxos.Reads), 10))
 	header.Set(HeaderVersion, strconv.FormatUint(uint64(h.Version()), 10))
 }
 
-// CheckVersions takes what a peer says in the header of a stream. The error says that one of both does not read the
-// cluster's version: there is to be no stream then.
+// CheckVersions records the versions in a peer's handshake. It returns an error if either side cannot read the
+// cluster's version, or if the OnRaise function fails. The stream must not open then.
 func (h *Hub) CheckVersions(peer paxos.NodeID, header http.Header) error {
 	reads, cluster := versionIn(header, HeaderReads), versionIn(header, HeaderVersion)
 	if cluster > paxos.Reads {
@@ -150,7 +150,7 @@ func versionIn(header http.Header, name string) paxos.Number {
 	return max(paxos.Number(n), paxos.FirstVersion)
 }
 
-// OlderError says that a peer does not read the cluster's version.
+// OlderError reports that a peer cannot read the cluster's version.
 type OlderError struct {
 	Peer           paxos.NodeID
 	Reads, Version paxos.Number
