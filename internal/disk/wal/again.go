@@ -1,20 +1,17 @@
 package wal
 
-// reader reads single batches again. Who asks for one mostly asks for the next one
-// too: so the segment stays open, and what was read of it beyond the batch is kept.
+// reader rereads single batches for Journal.Read. A caller usually asks for the following batch next, so reader keeps
+// the segment open and keeps the bytes that it read ahead.
 type reader struct {
 	scan
 	seg *segment
-	// synced is the last batch when the piece was begun: what was written later may
-	// be missing in it.
+	// synced is the last synced batch at the time piece was reset. Later batches may be missing from piece.
 	synced uint64
 }
 
-// Read hands the records of a batch to visit once more, in order; a payload is
-// valid during the call only. The position is one that Position or AtBatch gave, of
-// a segment that was not dropped since. Errors are a *DamageError or those of the
-// file system, and final as those of Sync: a disk that does not give back what it
-// holds is asked for nothing more.
+// Read calls visit for each record of one batch, in order. The payload is valid only during the call. The position must
+// come from Position or Options.AtBatch, and its segment must not have been dropped. Read returns a *DamageError or a
+// file system error. As with Sync, an error is final: a disk that cannot return its data is not used again.
 func (j *Journal) Read(at Position, visit func(kind byte, payload []byte)) error {
 	if j.err != nil {
 		return j.err

@@ -7,12 +7,12 @@ import (
 	"strings"
 )
 
-// AsideSuffix ends the names of files that a node has put aside. Nothing reads them; people may delete them.
+// AsideSuffix ends the names of files renamed by PutAside. Nothing reads these files, so an operator may delete them.
 const AsideSuffix = ".aside"
 
-// PutAside makes a data directory blank and deletes nothing. It renames the files with the given endings, then the
-// identity, then the journal. So a crash leaves a learner that can start, or an acceptor that is damaged, and never one
-// that has forgotten something and looks whole.
+// PutAside makes a data directory blank without deleting anything. It renames the files with the given endings, then
+// the identity, then the journal. With this order, a crash leaves a learner that can start or an acceptor that is
+// visibly damaged. It never leaves an acceptor that has lost data but looks intact.
 func PutAside(fsys FS, dir string, endings ...string) error {
 	names, err := fsys.ReadDir(dir)
 	if err != nil {

@@ -5,15 +5,14 @@ import (
 	"slices"
 )
 
-// A buffer that grew beyond this is not kept for the next batch.
+// keptBufferBytes is the capacity of the largest buffer that is reused for the next batch.
 const keptBufferBytes = 4 << 20
 
-// batch is what has been appended since the last Sync, already laid out in
-// sectors. Its number is given, and its tags are written, by seal.
+// batch holds the records appended since the last Sync, already laid out in sectors. seal writes its header and tags.
 type batch struct {
 	seed  uint32
-	buf   []byte // whole sectors; zero where nothing has been put
-	body  int    // bytes of body in use, the header's included
+	buf   []byte // whole sectors; unused bytes are zero
+	body  int    // bytes of the body in use, including the batch header
 	sum   uint32
 	count int // records
 	small [recordHeadBytes]byte
@@ -34,15 +33,14 @@ func (b *batch) reset() {
 	b.body, b.sum, b.count = batchHeaderBytes, b.seed, 0
 }
 
-// extend adds a sector of zeros. Tags too start as zeros, so that a batch that
-// was not sealed cannot pass for one that was.
+// extend adds a sector of zeros. The tag is zero too, so an unsealed batch cannot be mistaken for a sealed batch.
 func (b *batch) extend() {
 	n := len(b.buf)
 	b.buf = slices.Grow(b.buf, SectorBytes)[:n+SectorBytes]
 	clear(b.buf[n:])
 }
 
-// fits reports whether a record of n bytes keeps the batch within its bound.
+// fits reports whether a record with n bytes of payload keeps the batch within MaxBatchBytes.
 func (b *batch) fits(n int) bool {
 	return n <= MaxBatchBytes && sectorsFor(int64(b.body+recordHeadBytes+n+recordTailBytes))*SectorBytes <= MaxBatchBytes
 }
@@ -71,8 +69,7 @@ func (b *batch) put(p []byte) {
 	}
 }
 
-// seal makes the batch ready for the disk. It may be called again with another
-// number, as long as nothing of the batch was written.
+// seal writes the header and the tags. It may be called again with another number until the batch is first written.
 func (b *batch) seal(h batchHeader) batchHeader {
 	h.length = uint32(b.body - batchHeaderBytes)
 	h.sum = b.sum
@@ -83,12 +80,11 @@ func (b *batch) seal(h batchHeader) batchHeader {
 	return h
 }
 
-// pageBytes is what systems cache a file in.
+// pageBytes is the size of a page in the operating system's page cache.
 const pageBytes = 4096
 
-// padded is the batch, to be written at offset of a segment of this size, with
-// the zeros up to the end of its last page, which are there already: of a page
-// that is written whole, the system need not read the rest first.
+// padded returns the batch followed by zeros up to the end of its last page, for a write at offset in a segment of the
+// given size. The file already holds these zeros, but the kernel need not read a page that is overwritten in full.
 func (b *batch) padded(offset, size int64) []byte {
 	end := offset + int64(len(b.buf))
 	pad := min((end+pageBytes-1)/pageBytes*pageBytes, size) - end
@@ -97,14 +93,14 @@ func (b *batch) padded(offset, size int64) []byte {
 	return whole
 }
 
-// flaw is what is wrong within a batch's body, and at which byte of it.
+// flaw describes a defect in a batch's body. at is an offset in the body.
 type flaw struct {
 	at     int
 	reason string
 }
 
-// checkRecords walks over the records in a body (tags removed) and hands each
-// one to visit, unless that is nil, once its checksum has been found right.
+// checkRecords verifies a batch's body (without tags). If visit is not nil, checkRecords calls it for each record after
+// verifying that record's checksum.
 func checkRecords(h batchHeader, body []byte, seed uint32, visit func(at int, kind byte, payload []byte) error) (*flaw, error) {
 	at, end, sum := batchHeaderBytes, batchHeaderBytes+int(h.length), seed
 	for at < end {

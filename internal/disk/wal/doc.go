@@ -1,43 +1,70 @@
-// Package wal is the durable memory of an acceptor: the journal of what it has
-// promised and accepted, the identity of its disk, and the lock that keeps a
-// second process away from both. What Sync has returned nil for survives a
-// crash of the process, of the machine and of its power.
+// Package wal is an acceptor's stable storage: the journal of its promises and votes, the identity of its disk, and the
+// lock that keeps a second process out of its data directory. Once Sync returns nil, the appended records survive a
+// process crash, a machine crash and a power failure. Learners use the identity and the lock too.
 //
-// It is not the protocol, and knows none of its messages: a record is a kind
-// and some bytes, whose meaning belongs to the packages acceptor (the rules)
-// and paxos (the binary form). It is not a store of snapshots either: that is
-// internal/disk/snapshot. The loop that syncs before it sends is internal/node; the
-// disk of the simulator is the neighbour internal/disk/wal/memfs.
+// The package knows nothing of the protocol. A record is a kind and a payload, whose meaning belongs to the packages
+// acceptor (the rules) and paxos (the encoding). Snapshots are in internal/disk/snapshot, the loop that syncs before it
+// sends is in internal/node, and the simulator's disk is internal/disk/wal/memfs.
 //
-// # Format
+// # Journal format
 //
-// A journal is a directory of segments, numbered from 1. A segment is born
-// with its full size, all zeros behind a header sector that says which cluster
-// and which store it belongs to, its number and its size; it is never recycled.
-// One Sync writes one batch. A batch begins on a sector of 512 bytes and every
-// one of its sectors begins with a tag that is made of the batch's number and
-// is never zero; the other 504 bytes carry, one after the other, the header of
-// the batch, its records, and zeros.
+// Offsets are in bytes, integers are little-endian, and checksums are CRC32C. A journal is a directory of segments,
+// numbered from 1 and named %016x.wal. A segment is created at its full size, filled with zeros, and never reused:
 //
-//	segment = header sector, batch…, zero sector…
-//	batch   = number, oldest, newest, length, sum, previous, CRC | record… | zeros
-//	record  = length, kind, payload, CRC
+//	0                512                                  size
+//	+----------------+-------+-------+-----+--------------+
+//	| segment header | batch | batch | ... | zero sectors |
+//	+----------------+-------+-------+-----+--------------+
 //
-// All numbers are little-endian, all checksums CRC32C. The checksum of a record
-// runs over length, kind and payload of all records of its batch so far; the
-// last of them is the sum in the batch's header, whose own checksum ties it to
-// the batch's number, to the store, and to the batch before (previous). So a
-// batch cannot be taken for another, nor follow another than its own
-// predecessor. Oldest and newest are the segments that existed when the batch
-// was written: no file can go missing unnoticed.
+// The segment header is one sector. Its version is 1, and its CRC covers bytes 0 to 507:
+//
+//	0            8         12      16           32         40               48     56      508   512
+//	+------------+---------+-------+------------+----------+----------------+------+-------+-----+
+//	| "paxoswal" | version | zeros | cluster id | store id | segment number | size | zeros | CRC |
+//	+------------+---------+-------+------------+----------+----------------+------+-------+-----+
+//
+// One Sync writes one batch, in whole sectors of 512 bytes. Each sector starts with a tag that is never zero: the low
+// 32 bits of the batch number, then their complement.
+//
+//	0     8                   512   520                 1024
+//	+-----+-------------------+-----+-------------------+-----+
+//	| tag | 504 bytes of body | tag | 504 bytes of body | ... |
+//	+-----+-------------------+-----+-------------------+-----+
+//
+// The body is a header of 40 bytes, length bytes of records, and zeros up to the end of the last sector:
+//
+//	0        8        16       24       28    32         36    40                      40+length
+//	+--------+--------+--------+--------+-----+----------+-----+--------+--------+-----+-----------+
+//	| number | oldest | newest | length | sum | previous | CRC | record | record | ... | zeros     |
+//	+--------+--------+--------+--------+-----+----------+-----+--------+--------+-----+-----------+
+//
+// A record may span sectors:
+//
+//	0          4      5         5+n   9+n
+//	+----------+------+---------+-----+
+//	| length n | kind | payload | CRC |
+//	+----------+------+---------+-----+
+//
+// Batch and record checksums start from a seed, the checksum of the cluster id and the store id. A record's CRC covers
+// the length, kind and payload of every record in the batch so far, and sum repeats the last record's CRC. The header's
+// CRC covers bytes 0 to 35, and previous is the header CRC of the preceding batch. So a batch cannot be mistaken for
+// another batch, even another store's, and can follow only its own predecessor. The segments from oldest to newest
+// existed when the batch was written, so a missing file is detected.
 //
 // # Recovery
 //
-// Power can fail in the middle of a Sync, and then any subset of the batch's
-// sectors is on the disk: one is missing, that is, still zero. Such a batch is
-// torn. It was never acknowledged, can only be the last, and is removed. All
-// else that is not exactly as it was written is damage, the last batch
-// included, and makes Open fail with a *DamageError: an acceptor that forgot
-// something must not vote. The one assumption is that a sector is written
-// wholly or not at all; a disk that breaks it makes damage, not a wrong vote.
+// If power fails during a Sync, any subset of the batch's sectors may be on the disk. A batch with a sector that is
+// still zero is torn. A torn batch was never acknowledged and can only be the last batch, so Open removes it. Any other
+// difference from what was written is damage, even in the last batch. Open then returns a *DamageError, because an
+// acceptor that has forgotten a promise or a vote must not vote. The only assumption is that sector writes are atomic.
+// A disk that breaks this assumption causes a *DamageError, not a wrong vote.
+//
+// # Identity format
+//
+// The file "identity" is text of at most 1 MiB. The checksum in its last line covers the n bytes before that line:
+//
+//	0                                              n           n+7            n+15      n+16
+//	+----------------------------------------------+-----------+--------------+---------+
+//	| Stored as indented JSON, ending in a newline | "crc32c " | 8 hex digits | newline |
+//	+----------------------------------------------+-----------+--------------+---------+
 package wal

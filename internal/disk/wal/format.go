@@ -12,9 +12,9 @@ import (
 )
 
 const (
-	// SectorBytes is the unit in which a disk writes wholly or not at all.
+	// SectorBytes is the unit that a disk is assumed to write atomically.
 	SectorBytes = 512
-	// MaxBatchBytes bounds what may be appended between two Syncs, framing included.
+	// MaxBatchBytes limits the bytes appended between two Syncs, including framing.
 	MaxBatchBytes = 1 << 30
 
 	formatVersion    = 1
@@ -23,7 +23,7 @@ const (
 	batchHeaderBytes = 40
 	recordHeadBytes  = 5
 	recordTailBytes  = 4
-	// minSegmentBytes holds a header, a batch, a second one, and the link.
+	// minSegmentBytes has room for the header, two batches of one sector, and the link (see Journal.roll).
 	minSegmentBytes = 4 * SectorBytes
 )
 
@@ -41,7 +41,7 @@ const (
 
 func segmentName(number uint64) string { return fmt.Sprintf("%016x%s", number, segmentSuffix) }
 
-// segmentNumber reads a segment's name; 0 means that it is none.
+// segmentNumber returns the number in a segment's file name, or 0 if name is not a segment's name.
 func segmentNumber(name string) uint64 {
 	n, err := strconv.ParseUint(strings.TrimSuffix(name, segmentSuffix), 16, 64)
 	if err != nil || segmentName(n) != name {
@@ -50,21 +50,21 @@ func segmentNumber(name string) uint64 {
 	return n
 }
 
-// seed makes every checksum of a store differ from those of another.
+// seed returns the initial value of the batch and record checksums, so that they differ from store to store.
 func (b Binding) seed() uint32 {
 	sum := crc32.Update(0, castagnoli, b.Cluster[:])
 	return crc32.Update(sum, castagnoli, le.AppendUint64(nil, uint64(b.Store)))
 }
 
-// segmentHeader is the first sector of a segment. It says nothing of batches:
-// it is written before anyone knows which batch will be the segment's first.
+// segmentHeader is the first sector of a segment. It names no batch, because it is written before the segment's first
+// batch is known.
 type segmentHeader struct {
 	binding Binding
 	number  uint64
 	size    int64
 }
 
-// The header's checksum stands at the same place in all versions of the format.
+// segmentCRC is the offset of the header's checksum. It is the same in all versions of the format.
 const segmentCRC = SectorBytes - 4
 
 func (h segmentHeader) encode() []byte {
@@ -79,8 +79,8 @@ func (h segmentHeader) encode() []byte {
 	return b
 }
 
-// decodeSegmentHeader gives the header, or what is wrong with it; newer is true when it is whole, and a newer
-// release's.
+// decodeSegmentHeader returns the header, or the reason why it is invalid. newer reports that the header is intact but
+// has the format of a newer release.
 func decodeSegmentHeader(b []byte) (h segmentHeader, reason string, newer bool) {
 	switch {
 	case !bytes.Equal(b[:8], magic):
@@ -99,10 +99,9 @@ func decodeSegmentHeader(b []byte) (h segmentHeader, reason string, newer bool) 
 	return h, "", false
 }
 
-// A tag is the low half of the batch's number followed by its complement. Of
-// each byte and its complement at most one is zero: four bytes of a tag differ
-// from zero, so no flipped byte makes a written sector look unwritten. And two
-// tags that differ do so in at least two bytes: none turns one into another.
+// putTag writes a sector's tag: the low 32 bits of the batch number, then their complement. A byte and its complement
+// cannot both be zero, so at least four bytes are nonzero, and one corrupt byte cannot make a written sector look
+// unwritten. Different tags differ in at least two bytes, so one corrupt byte cannot turn a tag into another valid tag.
 func putTag(sector []byte, number uint64) {
 	le.PutUint32(sector, uint32(number))
 	le.PutUint32(sector[4:], ^uint32(number))
@@ -122,14 +121,14 @@ func isZero(b []byte) bool {
 	return bytes.Equal(b, zeros[:len(b)])
 }
 
-// batchHeader opens the body of a batch.
+// batchHeader is the start of a batch's body.
 type batchHeader struct {
-	number   uint64 // 1 for the first batch of a journal, then without gaps
-	oldest   uint64 // the segments from oldest to newest exist,
-	newest   uint64 // durably, at the time of writing
-	length   uint32 // of the records, in bytes of body
-	sum      uint32 // the checksum of the last record, or the seed
-	previous uint32 // crc of the batch before, 0 for the first
+	number   uint64 // 1 for a journal's first batch, then consecutive
+	oldest   uint64 // the first segment in use when the batch was written
+	newest   uint64 // the last segment that was durable at that time
+	length   uint32 // bytes of records in the body
+	sum      uint32 // the checksum of the last record, or the seed if there are no records
+	previous uint32 // crc of the previous batch, or 0 in the first batch
 	crc      uint32
 }
 
@@ -144,7 +143,7 @@ func (h *batchHeader) encode(b []byte, seed uint32) {
 	le.PutUint32(b[36:], h.crc)
 }
 
-// decodeBatchHeader reports whether the header's own checksum matches.
+// decodeBatchHeader returns the header and reports whether its checksum matches.
 func decodeBatchHeader(b []byte, seed uint32) (h batchHeader, ok bool) {
 	h = batchHeader{
 		number: le.Uint64(b), oldest: le.Uint64(b[8:]), newest: le.Uint64(b[16:]),
@@ -153,14 +152,14 @@ func decodeBatchHeader(b []byte, seed uint32) (h batchHeader, ok bool) {
 	return h, h.crc == crc32.Update(seed, castagnoli, b[:36])
 }
 
-// extent is the batch's size on disk in bytes: whole sectors.
+// extent returns the batch's size on disk in bytes, a multiple of SectorBytes.
 func (h *batchHeader) extent() int64 {
 	return sectorsFor(batchHeaderBytes+int64(h.length)) * SectorBytes
 }
 
 func sectorsFor(body int64) int64 { return (body + bodyBytes - 1) / bodyBytes }
 
-// placeOf gives the distance from a batch's beginning to a byte of its body.
+// placeOf converts an offset in a batch's body to an offset from the start of the batch on disk.
 func placeOf(at int) int64 {
 	return int64(at/bodyBytes)*SectorBytes + tagBytes + int64(at%bodyBytes)
 }

@@ -8,25 +8,22 @@ import (
 	"path/filepath"
 )
 
-// FS is the part of a file system that this package needs, so that a simulated
-// disk can stand in for a real one. Errors for a missing or an existing name
-// match fs.ErrNotExist and fs.ErrExist.
+// FS is the part of a file system that this package needs, so that a simulated disk can replace a real disk. Errors for
+// a missing or an existing name match fs.ErrNotExist and fs.ErrExist.
 //
-// A name made by Create, Rename or Mkdir, and one taken away by Remove, is
-// durable only after SyncDir of its directory.
+// The effect of Create, Rename, Mkdir or Remove on a directory is durable only after SyncDir of that directory.
 type FS interface {
-	// Create makes an empty file, open for reading and writing; the name must be free.
+	// Create creates an empty file, open for reading and writing. The name must not exist.
 	Create(name string) (File, error)
 	// Open opens an existing file for reading and writing.
 	Open(name string) (File, error)
-	// Rename gives a file another name in the same directory, atomically
-	// replacing what had that name.
+	// Rename renames a file within its directory, and atomically replaces any file that has the new name.
 	Rename(from, to string) error
-	// Remove takes a file's name away.
+	// Remove unlinks a file.
 	Remove(name string) error
-	// Mkdir makes one directory; its parent must exist.
+	// Mkdir creates one directory. Its parent must exist.
 	Mkdir(name string) error
-	// ReadDir lists the names in a directory, sorted.
+	// ReadDir returns the names in a directory, sorted.
 	ReadDir(dir string) ([]string, error)
 	// SyncDir makes the names in a directory durable.
 	SyncDir(dir string) error
@@ -37,17 +34,16 @@ type File interface {
 	io.ReaderAt
 	io.WriterAt
 	io.Closer
-	// Size is the file's length in bytes.
+	// Size returns the file's length in bytes.
 	Size() (int64, error)
-	// Sync makes content and size durable.
+	// Sync makes the file's content and size durable.
 	Sync() error
-	// SyncData makes content durable that was written within the size that
-	// the last Sync made durable. It spares the file system's own journal.
+	// SyncData makes writes durable if they lie within the size that the last Sync made durable. Unlike Sync, it avoids
+	// a write to the file system's own journal.
 	SyncData() error
 }
 
-// Forget drops a file's synced content from memory, where the file can do so:
-// what is read next comes from the disk.
+// Forget drops a file's synced content from the page cache, if f supports that, so that later reads come from the disk.
 func Forget(f File) error {
 	if f, ok := f.(interface{ Forget() error }); ok {
 		return f.Forget()
@@ -55,7 +51,7 @@ func Forget(f File) error {
 	return nil
 }
 
-// OS is the file system of the machine.
+// OS returns the operating system's file system.
 func OS() FS { return osFS{} }
 
 type osFS struct{}
@@ -117,7 +113,7 @@ func syncDir(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// makeDir makes a directory and all that lead to it, each durable in its parent.
+// makeDir creates dir and any missing parents, and makes each of them durable in its parent.
 func makeDir(dir string) error {
 	err := os.Mkdir(dir, 0o700)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -129,6 +125,6 @@ func makeDir(dir string) error {
 	if err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	// Also when it exists: whoever made it may have died before the sync.
+	// Sync even if dir existed: the process that created it may have died before its own sync.
 	return syncDir(filepath.Dir(dir))
 }

@@ -12,8 +12,7 @@ var unsafeFileSystems = map[uint32]string{
 	0x794c7630: "overlayfs",
 }
 
-// CheckFileSystem refuses, with an *UnsafeFileSystemError, a directory whose
-// files live in memory or in a container's own layer.
+// CheckFileSystem returns an *UnsafeFileSystemError if dir is in memory or in a container's writable layer.
 func CheckFileSystem(dir string) error {
 	var stat syscall.Statfs_t
 	if err := syscall.Statfs(dir, &stat); err != nil {
@@ -25,7 +24,7 @@ func CheckFileSystem(dir string) error {
 	return nil
 }
 
-// SpaceOf tells how full the file system is on which dir lies.
+// SpaceOf returns the used and free space of the file system that holds dir.
 func SpaceOf(dir string) (Space, error) {
 	var stat syscall.Statfs_t
 	if err := syscall.Statfs(dir, &stat); err != nil {
@@ -45,11 +44,10 @@ func sameFileSystem(a, b os.FileInfo) bool {
 // From posix_fadvise(2).
 const fadviseDontNeed = 4
 
-// Forget drops the file's synced content from memory, as far as the system can
-// do without it: what is read next comes from the disk.
+// Forget asks the kernel to drop the file's synced content from the page cache, so that later reads come from the disk.
 func (f osFile) Forget() error {
 	_, _, errno := syscall.Syscall6(syscall.SYS_FADVISE64, f.Fd(), 0, 0, fadviseDontNeed, 0, 0)
-	// It is advice: whoever takes none, or may not, leaves the file as it is.
+	// The call is only advice. If it is unsupported or forbidden, the file is unaffected.
 	switch errno {
 	case 0, syscall.EINVAL, syscall.ENOSYS, syscall.ESPIPE, syscall.EPERM, syscall.EACCES, syscall.EOPNOTSUPP:
 		return nil
@@ -63,7 +61,7 @@ func fdatasync(f *os.File) error {
 		if err == nil {
 			return nil
 		}
-		// An interrupted call has reported no loss; os.File.Sync goes on likewise.
+		// An interrupted call has not reported a lost write, so a retry is safe. os.File.Sync retries too.
 		if err != syscall.EINTR {
 			return &os.PathError{Op: "fdatasync", Path: f.Name(), Err: err}
 		}

@@ -4,10 +4,10 @@ package wal
 
 import "os"
 
-// CheckFileSystem allows every directory: only Linux tells the kinds apart.
+// CheckFileSystem accepts every directory. File system types are detected only on Linux.
 func CheckFileSystem(string) error { return nil }
 
-// SpaceOf tells nothing here: the zero Space.
+// SpaceOf returns the zero Space, which means unknown.
 func SpaceOf(string) (Space, error) { return Space{}, nil }
 
 func sameFileSystem(_, _ os.FileInfo) bool { return false }

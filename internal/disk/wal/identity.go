@@ -16,8 +16,8 @@ import (
 
 const (
 	identityName = "identity"
-	// IdentityFormat is the newest version of the identity file. Format 2 has a configuration, or a standing that
-	// comes with one. What format 1 can say is written as that.
+	// IdentityFormat is the newest format of the identity file. Format 2 adds the configuration and the standings
+	// Waiting and Left. An identity that needs none of these is written in format 1.
 	IdentityFormat = 2
 	// maxIdentityBytes is far above what any configuration needs.
 	maxIdentityBytes = 1 << 20
@@ -27,19 +27,18 @@ const (
 type Stored struct {
 	// Format is the file's version; WriteIdentity sets it.
 	Format uint32 `json:"format"`
-	// Starts counts the starts of the acceptor with this disk. A disk whose
-	// count went back is a copy, or was restored.
+	// Starts counts the node's starts with this disk. If the count goes back, the disk was copied or restored.
 	Starts uint64 `json:"starts,string"`
-	// Version is that of the cluster when this was written; 0 counts as the first.
+	// Version is the cluster's version when the file was written. 0 means paxos.FirstVersion.
 	Version paxos.Number `json:"-"`
 	paxos.Identity
 }
 
-// sign stands behind the node's id once the cluster's version was raised. Releases that know of no versions take all of
-// it for an id that is not theirs: they change nothing, and show it to people. The later ones read the version from it.
+// sign is appended to the node id once the cluster's version has been raised. A release that predates versions takes
+// the whole string for another node's id, so it changes nothing and prints it. Later releases parse the version.
 const sign = " in a cluster of version %d, which needs release %[1]d or a later one"
 
-// signed is the identity as the file has it.
+// signed returns the identity as it is written to the file.
 func (s Stored) signed() Stored {
 	if s.Version > paxos.FirstVersion {
 		s.Node += paxos.NodeID(fmt.Sprintf(sign, s.Version))
@@ -57,9 +56,9 @@ func (s Stored) unsigned() Stored {
 	return s
 }
 
-// ReadIdentity reads the identity in dir; found is false when there is none.
-// A file that is there and not exactly as it was written is a *DamageError, one of
-// a newer release a *paxos.NewerError. What was found is durable, name included.
+// ReadIdentity reads the identity file in dir; found is false if there is none. It returns a *DamageError if the file
+// is not exactly as it was written, and a *paxos.NewerError if the file needs a newer release. When ReadIdentity
+// returns an identity, the file and its name are durable.
 func ReadIdentity(fsys FS, dir string) (s Stored, found bool, err error) {
 	name := filepath.Join(dir, identityName)
 	text, err := readAll(fsys, name)
@@ -76,16 +75,15 @@ func ReadIdentity(fsys FS, dir string) (s Stored, found bool, err error) {
 	if s.Format > IdentityFormat || s.Version > paxos.Reads {
 		return Stored{}, false, &paxos.NewerError{What: "the data in " + dir, Version: s.Version}
 	}
-	// Whoever renamed it may have died before the sync.
+	// The process that renamed the file may have died before it synced the directory.
 	if err := fsys.SyncDir(dir); err != nil {
 		return Stored{}, false, err
 	}
 	return s, true, nil
 }
 
-// WriteIdentity replaces the identity in dir, durably when it returns nil. A
-// crash leaves either the old one or the new one. After an error, either may be
-// there and the caller must end.
+// WriteIdentity replaces the identity in dir atomically: a crash leaves the old or the new identity. If it returns nil,
+// the new identity is durable. After an error either identity may be on disk, and the caller must exit.
 func WriteIdentity(fsys FS, dir string, s Stored) error {
 	s.Format = formatOf(&s.Identity)
 	text, err := encodeIdentity(s)
@@ -109,8 +107,7 @@ func WriteIdentity(fsys FS, dir string, s Stored) error {
 	return fsys.SyncDir(dir)
 }
 
-// encodeIdentity gives JSON for people, and a last line with the CRC32C of all
-// that comes before it.
+// encodeIdentity returns indented JSON, followed by a line with the CRC32C of that JSON.
 func encodeIdentity(s Stored) ([]byte, error) {
 	text, err := json.MarshalIndent(s.signed(), "", "  ")
 	if err != nil {
@@ -124,9 +121,8 @@ func sumLine(text []byte) []byte {
 	return fmt.Appendf(nil, "crc32c %08x\n", crc32.Checksum(text, castagnoli))
 }
 
-// decodeIdentity gives the identity, or what is wrong with the text. It takes
-// only what encodeIdentity gives, byte for byte. Of what a newer release wrote it
-// gives Format or Version.
+// decodeIdentity returns the identity, or the reason why text is invalid. It accepts only the exact bytes that
+// encodeIdentity produces. For a file from a newer release, only Format or Version of the result is meaningful.
 func decodeIdentity(text []byte) (s Stored, reason string) {
 	cut := bytes.LastIndexByte(bytes.TrimSuffix(text, []byte{'\n'}), '\n') + 1
 	if !bytes.Equal(text[cut:], sumLine(text[:cut])) {

@@ -12,7 +12,7 @@ import (
 // maxFreeing limits the file descriptors that one drop holds.
 const maxFreeing = 512
 
-// Journal is an open journal. It belongs to one goroutine, but for Stats.
+// Journal is an open journal. Only Stats is safe for concurrent use.
 type Journal struct {
 	fs   FS
 	dir  string
@@ -20,8 +20,8 @@ type Journal struct {
 	opts Options
 
 	current *segment
-	behind  *segment // the one before it, nil at first: the system keeps it in memory for who is a little late
-	offset  int64    // in current: where the next batch goes
+	behind  *segment // the segment before current, or nil; it stays in the page cache for readers that lag slightly
+	offset  int64    // of the next batch in current
 	last    batchHeader
 	synced  Position
 	oldest  uint64 // the first segment that is kept
@@ -30,21 +30,20 @@ type Journal struct {
 	again   reader
 	freeing sync.WaitGroup // see free
 
-	coming    *preparation // nil until the segment after current is asked for
-	ready     *segment     // what came of it
-	comingErr error        // or why it did not
-	tryAt     int64        // offset at which another is tried, after one that found no room
+	coming    *preparation // nil until the segment after current is requested
+	ready     *segment     // the result of coming, if it succeeded
+	comingErr error        // the result of coming, if it failed
+	tryAt     int64        // after a preparation found no room, the offset in current at which to retry
 
-	err   error // the first failure; nothing is done after it
+	err   error // the first failure; no I/O starts after it
 	stats struct {
 		diskBytes, segments, writtenBytes, records, syncs, lastSync atomic.Int64
 		last                                                        atomic.Bool
 	}
 }
 
-// Append adds a record to the batch that the next Sync makes durable. It does
-// no I/O and copies the payload. A record that takes the batch beyond
-// MaxBatchBytes fails the journal, as Sync will say.
+// Append adds a record to the batch that the next Sync makes durable. It copies the payload and does no I/O. If the
+// record would take the batch over MaxBatchBytes, the journal fails, and Sync returns the error.
 func (j *Journal) Append(kind byte, payload []byte) {
 	if j.err != nil {
 		return
@@ -56,11 +55,9 @@ func (j *Journal) Append(kind byte, payload []byte) {
 	j.pending.append(kind, payload)
 }
 
-// Sync makes everything appended since the last Sync durable, as one batch:
-// after a crash either all of it is there or nothing. The first error is final:
-// nothing is known of what reached the disk, so the disk is never touched
-// again and every later call returns that error. The caller must end, having
-// told nobody what the lost batch says.
+// Sync makes all records appended since the last Sync durable as one batch: a crash keeps all of them or none. The
+// first error is final. Nobody knows what reached the disk, so the journal never uses the disk again, and every later
+// call returns the same error. The caller must exit without sending any message that depends on the batch.
 func (j *Journal) Sync() error {
 	if j.err != nil || j.pending.count == 0 {
 		return j.err
@@ -71,14 +68,12 @@ func (j *Journal) Sync() error {
 	return nil
 }
 
-// Position is where the last synced batch is kept; zero when there is none.
+// Position returns the position of the last synced batch, or the zero Position if there is none.
 func (j *Journal) Position() Position { return j.synced }
 
-// DropBefore removes all segments before the given one, which must not lie
-// behind the Position. It syncs whatever has been appended, together with the
-// word that these segments are gone: a crash at any moment leaves a journal
-// that replays either from the old beginning or from the new one. Errors are
-// final, as those of Sync.
+// DropBefore removes all segments before number, which must not exceed Position().Segment. It first syncs the appended
+// records in a batch whose header names the new oldest segment. So after a crash at any moment, the journal replays
+// from either the old or the new beginning. As with Sync, an I/O error is final.
 func (j *Journal) DropBefore(number uint64) error {
 	if j.err != nil || number <= j.oldest {
 		return j.err
@@ -92,7 +87,7 @@ func (j *Journal) DropBefore(number uint64) error {
 	if err := j.flush(); err != nil {
 		return j.fail(err)
 	}
-	// A file that is open takes its room on the disk, whatever its name.
+	// A removed file keeps its disk space for as long as it is open.
 	if j.again.seg != nil && j.again.seg.number < number {
 		j.again.close()
 	}
@@ -151,8 +146,7 @@ func (j *Journal) free(files []File) {
 	}
 }
 
-// Close lets go of the files and waits for the journal's goroutines. It does
-// not sync: what was appended since the last Sync is forgotten.
+// Close waits for the journal's goroutines and closes its files. It does not sync: unsynced records are discarded.
 func (j *Journal) Close() error {
 	_ = j.fail(ErrClosed)
 	if j.coming != nil && j.ready == nil && j.comingErr == nil {
@@ -174,7 +168,7 @@ func (j *Journal) closeFiles() error {
 	return errors.Join(errs[:]...)
 }
 
-// Stats may be called from any goroutine.
+// Stats returns the journal's counters. It may be called from any goroutine.
 func (j *Journal) Stats() Stats {
 	s := &j.stats
 	return Stats{
@@ -188,8 +182,8 @@ func (j *Journal) count(segments, bytes int64) {
 	j.stats.diskBytes.Add(bytes)
 }
 
-// fail makes err the answer to every later call, unless there is one already.
-// A preparation under way stops at its next step; nobody will use what it made.
+// fail records err as the result of every later call, unless the journal has already failed. A running preparation
+// stops at its next step, and its segment is not used.
 func (j *Journal) fail(err error) error {
 	if j.err == nil {
 		j.err = fmt.Errorf("journal %s: %w", j.dir, err)
@@ -200,11 +194,11 @@ func (j *Journal) fail(err error) error {
 	return j.err
 }
 
-// flush writes and syncs the pending batch, also when it is empty.
+// flush writes and syncs the pending batch, even if it is empty.
 func (j *Journal) flush() error {
 	j.poll()
 	if j.comingErr != nil {
-		// The first failed write or sync is the last, this one's too.
+		// Any failed write or sync is final, including a failure in a preparation.
 		return j.comingErr
 	}
 	begin := j.opts.Now()
@@ -224,15 +218,14 @@ func (j *Journal) flush() error {
 		j.opts.Synced(int(j.pending.count), took)
 	}
 	j.pending.reset()
-	// Not earlier: with a segment prepared only behind one that holds a
-	// batch, at most one empty segment is ever found at the end.
+	// Prepare the next segment only once current holds a batch, so that the journal ends in at most one empty segment.
 	if j.coming == nil {
 		j.prepareNext()
 	}
 	return nil
 }
 
-// write puts a batch at the end of the journal and makes it durable.
+// write appends a batch to the current segment and makes it durable.
 func (j *Journal) write(b *batch) error {
 	newest := j.current.number
 	if j.ready != nil {
@@ -253,12 +246,11 @@ func (j *Journal) write(b *batch) error {
 	return nil
 }
 
-// roll goes on to the next segment, which will have room for need bytes.
+// roll switches to the next segment, and ensures that it has room for need bytes.
 //
-// It leaves behind a batch that announces that segment. Mostly that is the
-// last one, written when the preparation had long ended; otherwise an empty
-// batch is written for it, the link, for which every segment keeps a sector
-// free. Without it, nobody would miss a last segment that was lost.
+// The last batch of the old segment must name the new segment as newest, or recovery could not detect the loss of the
+// new segment. Usually the last batch already does, because the preparation finished long before. Otherwise roll writes
+// an empty batch, the link, for which every segment reserves a sector.
 func (j *Journal) roll(need int64) error {
 	next, err := j.await(need)
 	if err != nil {
@@ -276,7 +268,7 @@ func (j *Journal) roll(need int64) error {
 	return nil
 }
 
-// await gives the next segment, with room for need bytes.
+// await returns the next segment, with room for need bytes. It waits for the preparation or creates the segment itself.
 func (j *Journal) await(need int64) (*segment, error) {
 	if j.coming != nil && j.ready == nil && j.comingErr == nil {
 		j.receive(<-j.coming.done)
@@ -287,7 +279,7 @@ func (j *Journal) await(need int64) (*segment, error) {
 	if j.ready != nil && need <= room(j.ready.size, SectorBytes) {
 		return j.ready, nil
 	}
-	// None was asked for yet, or the batch is larger than any plain segment.
+	// No segment was prepared, or the batch is too large for the prepared segment.
 	size := max(j.opts.SegmentBytes, SectorBytes+need+SectorBytes)
 	var never atomic.Bool
 	s, err := createSegment(j.fs, j.dir, j.header(j.current.number+1, size), &never)
@@ -303,7 +295,7 @@ func (j *Journal) await(need int64) (*segment, error) {
 	return s, nil
 }
 
-// poll looks whether the preparation has ended, without waiting for it.
+// poll receives the result of the preparation if it has finished. It does not wait.
 func (j *Journal) poll() {
 	if j.coming == nil {
 		return
@@ -315,8 +307,7 @@ func (j *Journal) poll() {
 	}
 }
 
-// receive takes over what a preparation came to. One that found no room is as if
-// it had not begun.
+// receive records the result of a preparation. If the disk had no room, the preparation is discarded and retried later.
 func (j *Journal) receive(p prepared) {
 	if errors.Is(p.err, errNoRoom) {
 		j.coming, j.tryAt = nil, j.offset+j.current.size/8

@@ -12,13 +12,11 @@ import (
 
 const lockName = "LOCK"
 
-// DirLock is the right to use a data directory. The kernel takes it back when
-// the process ends, however it ends.
+// DirLock is an exclusive lock on a data directory. The kernel releases it when the process exits for any reason.
 type DirLock struct{ file *os.File }
 
-// Lock takes a data directory for this process, making it when it is missing.
-// Who is the node's id, for the eyes of whoever comes second: a directory that
-// is held gives a *HeldError that names the holder's id, process and host.
+// Lock locks a data directory for this process, and creates the directory if it is missing. who is the node's id. If
+// the directory is already locked, Lock returns a *HeldError that names the holder's id, process and host.
 func Lock(dir string, who string) (*DirLock, error) {
 	if err := makeDir(filepath.Clean(dir)); err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", dir, err)
@@ -46,8 +44,8 @@ func take(f *os.File, dir, who string) error {
 	if err != nil {
 		host = "unknown"
 	}
-	// The file is never removed: a process waiting on the old one would not
-	// see the new. Its text is a courtesy; the lock is the kernel's.
+	// The file is never removed, or one process could lock the old file while another locks a new file. Its text is
+	// only for error messages; the lock itself is the flock.
 	line := fmt.Appendf(nil, "%s (process %d on host %s)\n", who, os.Getpid(), host)
 	if err := f.Truncate(0); err != nil {
 		return err
@@ -64,5 +62,5 @@ func holder(f *os.File) string {
 	return "another process"
 }
 
-// Unlock gives the directory back.
+// Unlock releases the lock.
 func (l *DirLock) Unlock() error { return l.file.Close() }

@@ -9,16 +9,15 @@ import (
 	"sync/atomic"
 )
 
-// Open reads the journal in dir and hands every record that was ever synced and
-// not dropped, in order, to replay; the payload is valid during the call only.
+// Open opens the journal in dir and calls replay, in order, for every record that was synced and not dropped. The
+// payload is valid only during the call.
 //
-// The whole journal is found sound before replay is called at all, and replay
-// has seen all of it before anything on disk is changed: an Open that fails
-// leaves the directory as it was. What Open has replayed is durable when it
-// returns, and not before.
+// Open verifies the whole journal before it calls replay, and replays all of it before it changes any file. So if
+// verification or replay fails, the directory is unchanged. The replayed records are known to be durable only once Open
+// has returned successfully.
 //
-// Errors are a *DamageError, a *ForeignError, a *paxos.NewerError, a *ReplayError with what replay
-// said, an *UnsafeFileSystemError, or those of the file system.
+// Open returns a *DamageError, a *ForeignError, a *paxos.NewerError, a *ReplayError that wraps replay's error, an
+// *UnsafeFileSystemError, or a file system error.
 func Open(fsys FS, dir string, bind Binding, opts Options, replay func(kind byte, payload []byte) error) (*Journal, error) {
 	opts, err := opts.complete()
 	if err != nil {
@@ -54,25 +53,24 @@ func Open(fsys FS, dir string, bind Binding, opts Options, replay func(kind byte
 	return j, nil
 }
 
-// Exists reports whether dir holds any segment of a journal: an acceptor that
-// finds one, but no identity beside it, has lost its identity.
+// Exists reports whether dir holds any journal segment. If so, an acceptor without an identity file has lost that file.
 func Exists(fsys FS, dir string) (bool, error) {
 	r := &recovery{fs: fsys, dir: dir, opts: Options{Create: true}}
 	err := r.list()
 	return len(r.segments) > 0, err
 }
 
-// recovery is what Open knows before there is a Journal.
+// recovery is the state of Open while it reads the directory.
 type recovery struct {
 	fs   FS
 	dir  string
 	bind Binding
 	opts Options
 
-	segments []uint64 // all that exist, ascending
-	temps    []string // what a crash left of segments in the making
-	run      []uint64 // the last of segments, without gaps
-	last     found    // its number is 0 when there is no batch
+	segments []uint64 // all segments in the directory, ascending
+	temps    []string // unfinished segments left by a crash
+	run      []uint64 // the longest suffix of segments without a gap
+	last     found    // the last complete batch; its number is 0 if there is none
 	torn     *place
 	oldest   uint64
 }
@@ -99,8 +97,7 @@ func (r *recovery) list() error {
 	return nil
 }
 
-// create makes the first segment. A crash before it is durable leaves a
-// directory without segments, as before.
+// create creates the first segment. A crash before the segment is durable leaves the directory without segments.
 func (r *recovery) create(j *Journal) error {
 	if err := r.clean(0); err != nil {
 		return err
@@ -115,8 +112,7 @@ func (r *recovery) create(j *Journal) error {
 	return nil
 }
 
-// recover reads everything twice: to know that it is sound and where it
-// begins and ends, and to replay it.
+// recover reads the journal twice. The first pass verifies it and finds its bounds; the second pass replays it.
 func (r *recovery) recover(to func(kind byte, payload []byte) error) error {
 	first := len(r.segments) - 1
 	for first > 0 && r.segments[first-1] == r.segments[first]-1 {
@@ -149,8 +145,8 @@ func (r *recovery) pass(run []uint64, visit func(*found) error) (*scan, error) {
 			return nil, err
 		}
 		if visit == nil {
-			// A process that died of a failed sync may have left in memory what the
-			// disk never got: a torn batch that seems to be zero, and comes back.
+			// After a failed sync, the page cache may hold data that never reached the disk. For example, a torn batch
+			// that an earlier process zeroed could look erased now and reappear later.
 			err = Forget(seg.file)
 		}
 		if err == nil {
@@ -164,9 +160,8 @@ func (r *recovery) pass(run []uint64, visit func(*found) error) (*scan, error) {
 	return s, nil
 }
 
-// complete checks that no segment is missing: the last batch says from which
-// to which they must be there. One more may have been prepared since, and
-// older ones may be what a crash left of a DropBefore.
+// complete checks that every segment from the last batch's oldest to its newest exists. One more segment may have been
+// prepared after that batch, and older segments may remain from a DropBefore that a crash interrupted.
 func (r *recovery) complete() error {
 	current, newest := uint64(1), uint64(1)
 	if r.last.number != 0 {
@@ -186,9 +181,9 @@ func (r *recovery) complete() error {
 	return nil
 }
 
-// settle makes true on disk what was read, and j ready to append.
+// settle makes the replayed journal durable, and prepares j for appending.
 func (r *recovery) settle(j *Journal) error {
-	// A name that a dead process made may not be durable yet.
+	// An earlier process may have died before it synced the directory.
 	if err := r.fs.SyncDir(r.dir); err != nil {
 		return err
 	}
@@ -211,7 +206,7 @@ func (r *recovery) settle(j *Journal) error {
 		case current + 1:
 			j.ready, j.coming = s, &preparation{done: make(chan prepared)}
 		default:
-			// It was synced before there was a current one.
+			// This segment was fully synced before the current segment came into use.
 			s.leave()
 			continue
 		}
@@ -219,15 +214,14 @@ func (r *recovery) settle(j *Journal) error {
 			return err
 		}
 	}
-	// Not earlier: the batch that announced the end of the oldest segments may
-	// have stood in memory only, left by a process that died before its sync.
+	// Clean up only after the syncs above. The batch that dropped the oldest segments may have existed only in the page
+	// cache, if its writer died before syncing it.
 	return r.clean(r.oldest)
 }
 
-// settleSegment syncs what was read from one of the last two segments: its last
-// batch, its empty end, and a torn batch's place, which is zero again before
-// anything is appended. The next batch has the torn one's number: a sector left
-// of the old one would count as its own.
+// settleSegment makes the current or the prepared segment durable as it was read: its last batch and the zeros after
+// that batch. It also erases a torn batch, which must happen before anything is appended. The next batch reuses the
+// torn batch's number, so a leftover sector would be mistaken for part of the new batch.
 func (r *recovery) settleSegment(s *segment) error {
 	if r.torn != nil && r.torn.segment.number == s.number {
 		var never atomic.Bool
@@ -243,11 +237,10 @@ func (r *recovery) settleSegment(s *segment) error {
 	if err := s.file.SyncData(); err != nil {
 		return err
 	}
-	return Forget(s.file) // as fill does
+	return Forget(s.file) // for the same reason as in fill
 }
 
-// clean removes what crashes have left: segments in the making, and those
-// before the oldest, whose end a batch had announced.
+// clean removes the leftovers of crashes: unfinished segments, and dropped segments before oldest.
 func (r *recovery) clean(oldest uint64) error {
 	names := r.temps
 	for _, number := range r.segments {
@@ -266,11 +259,9 @@ func (r *recovery) clean(oldest uint64) error {
 	return r.fs.SyncDir(r.dir)
 }
 
-// rewrite writes the last batch once more, as it is. The process that wrote it
-// may have died of a failed sync, after which the operating system takes the
-// pages for clean: what was read here may stand in memory only, if that was not
-// forgotten first, and another sync would not write it (Rebello et al., Can Applications Recover from fsync
-// Failures?, ATC'20).
+// rewrite writes the last batch again, unchanged. Its writer may have exited after a failed sync, and the kernel then
+// marks the unwritten pages clean. Unless Forget evicted these pages, the batch may exist only in the page cache, and
+// another sync would not write it (Rebello et al., Can Applications Recover from fsync Failures?, ATC'20).
 func rewrite(s *segment, from, to int64) error {
 	buf := make([]byte, min(to-from, int64(windowBytes)))
 	for from < to {

@@ -5,29 +5,27 @@ import (
 	"time"
 )
 
-// DefaultSegmentBytes is the size of a segment unless Options say otherwise.
+// DefaultSegmentBytes is the default for Options.SegmentBytes.
 const DefaultSegmentBytes = 16 << 20
 
-// Options of Open; the zero value is fit for an acceptor that is a member.
+// Options configures Open. The zero value suits an acceptor that is already a member.
 type Options struct {
-	// SegmentBytes is the size of new segments: a multiple of 512, at least
-	// 2048; 0 means DefaultSegmentBytes. Existing ones keep their size.
+	// SegmentBytes is the size of new segments: a multiple of 512, at least 2048. 0 means DefaultSegmentBytes. Existing
+	// segments keep their size.
 	SegmentBytes int64
-	// Create allows a directory without segments to become a new journal.
-	// Without it, finding none is damage.
+	// Create starts a new journal if the directory has no segments. Without Create, that is a *DamageError.
 	Create bool
 	// AllowUnsafeFS skips CheckFileSystem.
 	AllowUnsafeFS bool
-	// Inline prepares and frees segments within Sync and DropBefore instead of in goroutines,
-	// so that the same calls always make the same operations in the same order.
+	// Inline prepares and frees segments within Sync and DropBefore instead of in goroutines, so that the same calls
+	// always cause the same disk operations in the same order.
 	Inline bool
-	// Now is the clock by which Stats measures; nil means the machine's.
+	// Now is the clock that times syncs. nil means time.Now.
 	Now func() time.Time
-	// AtBatch, unless nil, is told during Open where the records that replay
-	// gets next are kept.
+	// AtBatch, if not nil, is called during Open with each batch's position, before the batch's records are replayed.
 	AtBatch func(Position)
-	// Synced, unless nil, is told of every Sync that wrote something how many
-	// records it made durable and how long that took. It must not wait.
+	// Synced, if not nil, is called after each Sync or DropBefore that wrote a batch, with the number of records made
+	// durable and the time taken. It must not block.
 	Synced func(records int, took time.Duration)
 }
 
@@ -44,20 +42,20 @@ func (o Options) complete() (Options, error) {
 	return o, nil
 }
 
-// Position is where a batch is kept. Segment and Batch only grow.
+// Position locates a batch. Segment and Batch never decrease from one batch to the next.
 type Position struct {
 	Segment uint64
 	Batch   uint64
 	Offset  int64 // of the batch in its segment, in bytes
 }
 
-// Stats is what a journal has done and holds.
+// Stats holds a journal's counters.
 type Stats struct {
-	DiskBytes    int64         // the size of all segments
-	Segments     int64         // their number, the prepared one included
-	WrittenBytes int64         // written by Sync since Open, framing included, zeros up to the end of a page not
-	Records      int64         // made durable since Open
-	Syncs        int64         // that wrote something, since Open
-	LastSync     time.Duration // how long the last of these took
+	DiskBytes    int64         // total size of the segments
+	Segments     int64         // number of segments, including the prepared segment
+	WrittenBytes int64         // bytes of batches written since Open, with framing but without page padding
+	Records      int64         // records made durable since Open
+	Syncs        int64         // batches synced since Open
+	LastSync     time.Duration // time taken to make the last batch durable
 	LastSegment  bool          // the disk has no room for another segment
 }

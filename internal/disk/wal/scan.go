@@ -2,15 +2,14 @@ package wal
 
 import "fmt"
 
-// scan is one pass over the segments of a journal, in order. It reports damage
-// and a torn end, and changes nothing.
+// scan is one pass over a journal's segments, in order. It detects damage and a torn last batch, and writes nothing.
 type scan struct {
 	seed  uint32
-	visit func(b *found) error // nil in a pass that only looks
+	visit func(b *found) error // nil in a pass that only verifies
 
-	next  uint64 // the number of the next batch; 0 while any will do
-	last  found  // the last whole batch; its number is 0 while there is none
-	torn  *place // where a torn batch begins
+	next  uint64 // the expected number of the next batch; 0 accepts any number
+	last  found  // the last complete batch; its number is 0 if there is none
+	torn  *place // the start of the torn batch, or nil
 	piece window
 	body  []byte
 }
@@ -21,7 +20,7 @@ type place struct {
 	offset  int64
 }
 
-// found is a whole batch and where it stands.
+// found is a complete batch and its place.
 type found struct {
 	place
 	batchHeader
@@ -32,7 +31,7 @@ func (f *found) position() Position {
 	return Position{Segment: f.segment.number, Batch: f.number, Offset: f.offset}
 }
 
-// read goes through one segment, whose file must be open.
+// read scans one segment, whose file must be open.
 func (s *scan) read(seg *segment) error {
 	s.piece.reset(seg)
 	for offset := int64(SectorBytes); offset < seg.size; {
@@ -67,7 +66,7 @@ func (s *scan) read(seg *segment) error {
 	return nil
 }
 
-// header decodes the header of the batch that should begin here.
+// header decodes and checks the header of the batch that is expected at offset.
 func (s *scan) header(seg *segment, offset int64, sector []byte) (batchHeader, error) {
 	h, ok := decodeBatchHeader(sector[tagBytes:], s.seed)
 	want := s.next
@@ -91,8 +90,7 @@ func (s *scan) header(seg *segment, offset int64, sector []byte) (batchHeader, e
 	return h, nil
 }
 
-// gather puts the body of a batch together from its sectors and reports whether
-// all were written.
+// gather assembles a batch's body from its sectors into s.body, and reports whether every sector was written.
 func (s *scan) gather(seg *segment, offset int64, h batchHeader) (whole bool, err error) {
 	s.body = s.body[:0]
 	whole = true
@@ -111,8 +109,8 @@ func (s *scan) gather(seg *segment, offset int64, h batchHeader) (whole bool, er
 	return whole, nil
 }
 
-// accept checks a batch of which every sector was written. It can only be as
-// it was written: a checksum that does not match is damage, in the last batch too.
+// accept verifies a batch that has all of its sectors. A crash cannot explain a checksum mismatch in such a batch, so a
+// mismatch is damage, even in the last batch.
 func (s *scan) accept(b found) error {
 	flaw, _ := checkRecords(b.batchHeader, b.body, s.seed, nil)
 	if flaw != nil {
@@ -125,9 +123,9 @@ func (s *scan) accept(b found) error {
 	return s.visit(&s.last)
 }
 
-// end looks at what follows the first sector that was never written. All of it
-// must be unwritten too, unless a batch was torn whose first sector is the one
-// that is missing: then its other sectors may stand anywhere behind.
+// end checks the rest of a segment, from the first unwritten sector after a batch. The rest must be zero too, unless
+// that sector is the missing first sector of a torn batch. Then the batch's length is unknown, and its other sectors
+// may be anywhere in the rest of the segment.
 func (s *scan) end(seg *segment, offset int64) error {
 	for at := offset; at < seg.size; at += SectorBytes {
 		sector, err := s.piece.sector(at)
@@ -155,7 +153,7 @@ func (s *scan) behindTorn(seg *segment, at int64) error {
 		s.next, s.torn.segment.name, s.torn.offset)
 }
 
-// replayTo hands the records of whole batches to the caller.
+// replayTo returns a scan visitor that passes each record of a batch to the callback to.
 func replayTo(seed uint32, opts Options, to func(kind byte, payload []byte) error) func(*found) error {
 	return func(b *found) error {
 		if opts.AtBatch != nil {
@@ -171,11 +169,11 @@ func replayTo(seed uint32, opts Options, to func(kind byte, payload []byte) erro
 	}
 }
 
-// window reads a segment in large pieces and hands out its sectors.
+// window buffers reads of a segment, windowBytes at a time.
 type window struct {
 	seg  *segment
 	buf  []byte
-	from int64 // in seg: where buf begins
+	from int64 // offset of buf in seg
 }
 
 const windowBytes = 256 << 10
@@ -184,7 +182,7 @@ func (w *window) reset(seg *segment) {
 	w.seg, w.buf = seg, w.buf[:0]
 }
 
-// sector gives the sector at an offset within the segment, valid until the next call.
+// sector returns the sector at offset in the segment. The result is valid until the next call.
 func (w *window) sector(offset int64) ([]byte, error) {
 	if offset < w.from || offset+SectorBytes > w.from+int64(len(w.buf)) {
 		n := min(w.seg.size-offset, windowBytes)

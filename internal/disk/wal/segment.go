@@ -10,7 +10,6 @@ import (
 	"paxos/paxos"
 )
 
-// segment is an open segment.
 type segment struct {
 	file   File
 	name   string
@@ -18,13 +17,12 @@ type segment struct {
 	size   int64
 }
 
-// room is what a batch may take of an empty segment of this size in bytes. The
-// last sector stays free for the link, see Journal.roll.
+// room returns the bytes available for a batch at offset in a segment of the given size. The last sector is reserved
+// for the link (see Journal.roll).
 func room(size, offset int64) int64 { return size - SectorBytes - offset }
 
-// leave closes a segment of which all is synced, so that no error matters. Only who
-// comes late asks for it: the memory that it takes of the system is better used for
-// what comes next.
+// leave closes a fully synced segment, so errors do not matter. It also drops the segment from the page cache: only
+// readers that lag far behind need it, and the memory is better used for newer data.
 func (s *segment) leave() {
 	if s != nil {
 		_ = Forget(s.file)
@@ -37,15 +35,14 @@ var (
 	errNoRoom  = errors.New("there is no room for another segment")
 )
 
-// createSegment makes a segment that is durable, name included, replacing an
-// empty one of the same number. Whatever happens, the name never stands for
-// less than a whole segment. A true stop ends it early, with errStopped. After
-// errNoRoom nothing is left of it, and it can be tried again.
+// createSegment creates a segment and makes its content and name durable. It replaces an empty segment with the same
+// number. The name never refers to an incomplete segment, even after a crash. If stop is set, createSegment returns
+// early with errStopped. After errNoRoom no file remains, and the caller may try again.
 func createSegment(fsys FS, dir string, h segmentHeader, stop *atomic.Bool) (*segment, error) {
 	s := &segment{name: filepath.Join(dir, segmentName(h.number)), number: h.number, size: h.size}
 	temp := s.name + tempSuffix
 	file, err := fsys.Create(temp)
-	if NoSpace(err) { // for another name, whatever is free for bytes
+	if NoSpace(err) { // no room for a new file, even if bytes are free
 		return nil, fmt.Errorf("making segment %s: %w: %w", s.name, errNoRoom, err)
 	}
 	if err != nil {
@@ -72,9 +69,8 @@ func createSegment(fsys FS, dir string, h segmentHeader, stop *atomic.Bool) (*se
 	return s, nil
 }
 
-// fill writes all of a segment. The zeros are written, not reserved: an extent
-// that is only reserved would make the file system change its own records, and
-// so make two writes of one, at the first use of every block.
+// fill writes a segment's header and zeros. It writes the zeros instead of reserving space, because the first write to
+// each reserved block also updates the file system's metadata, which turns one disk write into two.
 func fill(file File, h segmentHeader, stop *atomic.Bool) error {
 	if _, err := file.WriteAt(h.encode(), 0); err != nil {
 		return err
@@ -88,8 +84,8 @@ func fill(file File, h segmentHeader, stop *atomic.Bool) error {
 	if err := file.Sync(); err != nil {
 		return err
 	}
-	// Linux keeps what was written at once as one large folio, and writes all of
-	// it again for each sector that changes in it: 256 KiB for a batch of 512 B.
+	// Linux caches a large write as one large folio, and writes the whole folio back whenever one of its sectors
+	// changes: 256 KiB for a batch of 512 B.
 	return Forget(file)
 }
 
@@ -107,8 +103,7 @@ func zero(file File, from, to int64, stop *atomic.Bool) error {
 	return nil
 }
 
-// openSegment opens a segment of a known number and checks all that its header
-// and its size say.
+// openSegment opens the segment with the given number, and checks its header and its size.
 func openSegment(fsys FS, dir string, number uint64, bind Binding) (*segment, error) {
 	s := &segment{name: filepath.Join(dir, segmentName(number)), number: number}
 	file, err := fsys.Open(s.name)
@@ -157,8 +152,7 @@ func (s *segment) check(bind Binding) error {
 	return nil
 }
 
-// preparation is a segment on its way: made ahead, so that a roll need not
-// wait for the zeros to reach the disk.
+// preparation is a segment that is created ahead of time, so that roll need not wait for the zeros to reach the disk.
 type preparation struct {
 	done chan prepared
 	stop atomic.Bool

@@ -9,38 +9,34 @@ import (
 	"syscall"
 )
 
-// Space is how full a file system is, in bytes. Both are 0 where the system does
-// not tell.
+// Space is the usage of a file system, in bytes. The zero Space means that the usage is unknown.
 type Space struct {
 	Used int64
-	Free int64 // as far as this process may use it
-	// NoInodes says that no file can be created, however many bytes are free.
+	Free int64 // available to this process
+	// NoInodes reports that no file can be created, however many bytes are free.
 	NoInodes bool
 }
 
-// SpareBytes are left free by whoever could do without them: a journal that
-// prepares a segment, a keeper that writes a snapshot. On a disk that is full
-// nodes must still be able to start, and learners to write the small snapshots
-// that let acceptors truncate.
+// SpareBytes is the space that a journal leaves free when it prepares a segment ahead of time. A learner leaves part of
+// it free when it writes a snapshot. On a full disk, nodes must still be able to start, and learners must be able to
+// write the small snapshots that let acceptors truncate.
 const SpareBytes = 8 << 20
 
-// NoSpace reports whether an operation failed for want of room. Of a file that
-// nobody relies on yet nothing is lost by that: it can be removed, and made
-// again later.
+// NoSpace reports whether err means that the disk or the quota is full. Such an error loses no data if nothing relies
+// on the file yet: the caller can remove the file and create it again later.
 func NoSpace(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// Unfinished files end so: a start removes them.
+// spareName has the suffix of unfinished files, so that Restart removes it on a full disk.
 const spareName = "spare" + tempSuffix
 
-// KeepSpare leaves a little file in dir that Restart may remove when the disk is
-// full to its last byte. It is of no matter if that fails.
+// KeepSpare writes a small file in dir, which Restart can remove when the disk is completely full. It ignores errors.
 func KeepSpare(fsys FS, dir string) {
 	name := filepath.Join(dir, spareName)
 	f, err := fsys.Create(name)
 	if errors.Is(err, fs.ErrExist) {
-		f, err = fsys.Open(name) // which may be short: the disk was full when it was made
+		f, err = fsys.Open(name) // it may be short, if the disk was full when it was created
 	}
 	if err != nil {
 		return
@@ -51,9 +47,8 @@ func KeepSpare(fsys FS, dir string) {
 
 const spareFileBytes = 64 << 10
 
-// Restart replaces the identity in dir, as WriteIdentity does, for a process that
-// has only begun. On a full disk it removes what a dead process left unfinished
-// first.
+// Restart is WriteIdentity for a process that has just started. If the disk is full, Restart removes the spare file and
+// the unfinished files of earlier processes, and tries again.
 func Restart(fsys FS, dir string, s Stored) error {
 	err := WriteIdentity(fsys, dir, s)
 	if !NoSpace(err) {
@@ -74,8 +69,7 @@ func Restart(fsys FS, dir string, s Stored) error {
 	return WriteIdentity(fsys, dir, s)
 }
 
-// MountOf gives the directory at which the file system is mounted on which dir
-// lies, or dir itself where that cannot be told.
+// MountOf returns the mount point of the file system that holds dir, or dir itself if that cannot be determined.
 func MountOf(dir string) string {
 	at, err := filepath.Abs(dir)
 	if err != nil {
@@ -95,8 +89,8 @@ func MountOf(dir string) string {
 	return at
 }
 
-// roomy reports whether there is room for another segment, as far as the file
-// system tells. The journal goes on without one as long as the present one lasts.
+// roomy reports whether the disk has room for another segment and SpareBytes. It returns true if the free space is
+// unknown. Without room, the journal keeps working until the current segment is full.
 func (j *Journal) roomy() bool {
 	fsys, tells := j.fs.(interface {
 		SpaceOf(dir string) (Space, error)
@@ -108,7 +102,7 @@ func (j *Journal) roomy() bool {
 	return err != nil || space == Space{} || space.Free >= j.opts.SegmentBytes+SpareBytes && !space.NoInodes
 }
 
-// prepareNext has the next segment made, if there is room for it.
+// prepareNext starts the preparation of the next segment, if the disk has room for it.
 func (j *Journal) prepareNext() {
 	if !j.roomy() {
 		j.stats.last.Store(true)
@@ -118,9 +112,8 @@ func (j *Journal) prepareNext() {
 	}
 }
 
-// Room is how many bytes can be appended without any more room on the disk, about,
-// and whether there is none for another segment. It belongs to the journal's
-// goroutine.
+// Room returns roughly how many bytes can be appended without more disk space, and whether the disk lacks room for
+// another segment. Unlike Stats, it is not safe for concurrent use.
 func (j *Journal) Room() (bytes int64, last bool) {
 	return room(j.current.size, j.offset), j.stats.last.Load() && !j.roomy()
 }
