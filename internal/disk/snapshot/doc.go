@@ -1,39 +1,55 @@
-// Package snapshot keeps a learner's snapshots: it makes the state of the state
-// machine durable, finds the newest whole one again after a crash, hands parts
-// of it to other learners, and takes parts from them. What it has reported as
-// saved survives a crash of the process, of the machine and of its power.
+// Package snapshot stores a learner's snapshots. It makes the state machine's state durable, finds the newest intact
+// snapshot after a crash, and sends and receives snapshots in parts. A snapshot that it has reported as saved survives
+// a process crash, a machine crash and a power failure.
 //
-// It is not the state, and reads none of it: what a state writes and how it is
-// read back belongs to whoever made it (kv). It decides neither when a snapshot
-// is due nor from whom one is fetched: that is learner. It is reached through
-// messages that stay in the node (paxos/local.go), by way of internal/node;
-// files it knows only as internal/disk/wal shows them. The journal of an acceptor is
-// internal/disk/wal too.
+// The package does not interpret the state. The state machine (the store in kv, or a library user's) encodes and
+// decodes it. Package learner decides when to take a snapshot and where to fetch one. Its requests are node-local
+// messages (paxos/local.go), which internal/node delivers. Files are accessed through the FS of internal/disk/wal, the
+// package that also holds the acceptor's journal.
 //
-// # Form
+// # Format
 //
-// A snapshot of slot S holds the effects of every slot up to and including S.
+// A snapshot of slot S holds the effects of every slot up to and including S. Offsets are in bytes, integers are
+// little-endian, and checksums are CRC32C.
 //
-//	file   = header, chunk…, end
-//	header = magic, version, cluster, configuration stamp, slot, CRC   (64 bytes)
-//	chunk  = length, CRC, payload                    (payload: 1 to 2^20 bytes)
-//	end    = 2^32-1, CRC, bytes before the end, SHA-256 of them        (48 bytes)
+//	0        64                    size-48   size
+//	+--------+-------+-------+-----+---------+
+//	| header | chunk | chunk | ... | trailer |
+//	+--------+-------+-------+-----+---------+
 //
-// All numbers are little-endian, all checksums CRC32C. A chunk's runs over its
-// index (8 bytes, from 0), its length and its payload, so that no chunk can
-// stand for another. All chunks but the last are full. Nothing in a file tells
-// which learner wrote it: learners at the same slot write the same bytes, and a
-// transfer that one of them began can be ended by another. The digest of a
-// snapshot is the SHA-256 that its end bears; it is over the content, header
-// included, and thereby names cluster, configuration, slot and state.
+// The header's version is 1, and its CRC covers bytes 0 to 59. The two config fields are a paxos.Stamp:
+//
+//	0            8         12           28              36                 44     52      60    64
+//	+------------+---------+------------+---------------+------------------+------+-------+-----+
+//	| "paxossnp" | version | cluster id | config number | config acceptors | slot | zeros | CRC |
+//	+------------+---------+------------+---------------+------------------+------+-------+-----+
+//
+// A chunk holds 1 to 2^20 bytes of the state, and all chunks but the last are full. Its CRC covers its index (8 bytes,
+// from 0, not stored), its length and its payload, so a chunk is valid only in its own position:
+//
+//	0          4     8         8+n
+//	+----------+-----+---------+
+//	| length n | CRC | payload |
+//	+----------+-----+---------+
+//
+// The trailer's CRC covers its other three fields. The SHA-256 is the snapshot's digest. It covers all bytes before the
+// trailer, so it identifies the cluster, the configuration, the slot and the encoded state:
+//
+//	0            4     8         16        48
+//	+------------+-----+---------+---------+
+//	| 0xffffffff | CRC | size-48 | SHA-256 |
+//	+------------+-----+---------+---------+
+//
+// A file does not name the learner that wrote it. If the state machine encodes equal states as equal bytes, as the
+// store does, learners write identical files for a slot, and one learner can continue a transfer that another began. If
+// the bytes differ, for example because of map order, the transfer restarts from the beginning.
 //
 // # Files
 //
-//	SLOT.snapshot                   whole, synced, and read back since
-//	SLOT.snapshot.tmp               being written; removed at the next start
-//	SLOT.snapshot.damaged           found to be other than it was written
-//	SLOT-SIZE-DIGEST.incoming       from another learner, not whole yet; it outlives a restart
+//	SLOT.snapshot               complete, synced and read back; the newest two are kept
+//	SLOT.snapshot.tmp           being written; removed at the next start
+//	SLOT.snapshot.damaged       failed verification
+//	SLOT-SIZE-DIGEST.incoming   partly received from another learner; survives a restart
 //
-// The last two whole ones are kept. Write and Load have the same form, whatever it is
-// written to: a backup is a snapshot that no learner keeps.
+// SLOT and SIZE have 16 hex digits. Write and Load use the same format on any stream: a backup is a snapshot file.
 package snapshot

@@ -16,14 +16,14 @@ import (
 const (
 	formatVersion = 1
 	headerBytes   = 64
-	// The header's checksum stands at the same place in all versions.
+	// headerCRC is the offset of the header's checksum. It is the same in all versions of the format.
 	headerCRC      = headerBytes - 4
 	chunkHeadBytes = 8
-	// ChunkBytes is the payload of every chunk but the last.
+	// ChunkBytes is the payload size of every chunk but the last.
 	ChunkBytes = 1 << 20
 	endBytes   = 48
 	endMark    = 1<<32 - 1
-	// MaxBytes bounds a snapshot from elsewhere.
+	// MaxBytes limits the size of a snapshot received from another learner.
 	MaxBytes = 1 << 40
 )
 
@@ -33,8 +33,7 @@ var (
 	magic      = []byte("paxossnp")
 )
 
-// Header says of what a file is the snapshot: of the effects of every slot up to and
-// including Slot, in that cluster, under that configuration.
+// Header identifies a snapshot: the effects of all slots up to and including Slot, in Cluster, under Config.
 type Header struct {
 	Cluster paxos.ClusterID
 	Config  paxos.Stamp
@@ -53,8 +52,8 @@ func (h Header) encode() []byte {
 	return b
 }
 
-// decodeHeader gives the header or what is wrong with it; unknown is true when
-// it is whole, and of a version that is not known here.
+// decodeHeader returns the header, or the reason why it is invalid. unknown reports that the header is intact but has
+// an unknown format version.
 func decodeHeader(b []byte) (h Header, reason string, unknown bool) {
 	switch {
 	case le.Uint32(b[headerCRC:]) != crc32.Checksum(b[:headerCRC], castagnoli):
@@ -72,7 +71,7 @@ func decodeHeader(b []byte) (h Header, reason string, unknown bool) {
 	return h, "", false
 }
 
-// seal fills in the head of a chunk whose payload stands behind it.
+// seal fills in the length and the checksum of a chunk whose payload is already in place.
 func seal(chunk []byte, index uint64) {
 	le.PutUint32(chunk, uint32(len(chunk)-chunkHeadBytes))
 	le.PutUint32(chunk[4:], chunkSum(chunk[:4], chunk[chunkHeadBytes:], index))
@@ -85,7 +84,7 @@ func chunkSum(length, payload []byte, index uint64) uint32 {
 	return crc32.Update(sum, castagnoli, payload)
 }
 
-// encodeEnd gives the end of a file that has so many bytes before it.
+// encodeEnd returns the trailer. before is the number of bytes that precede it.
 func encodeEnd(before int64, digest paxos.Digest) []byte {
 	b := make([]byte, endBytes)
 	le.PutUint32(b, endMark)
@@ -108,7 +107,7 @@ const (
 
 func wholeName(slot paxos.Slot) string { return fmt.Sprintf("%016x%s", uint64(slot), wholeSuffix) }
 
-// wholeSlot reads a whole snapshot's name; 0 means that it is none.
+// wholeSlot returns the slot in a complete snapshot's file name, or 0 if name is not such a name.
 func wholeSlot(name string) paxos.Slot {
 	n, err := strconv.ParseUint(strings.TrimSuffix(name, wholeSuffix), 16, 64)
 	if err != nil || wholeName(paxos.Slot(n)) != name {
@@ -117,7 +116,7 @@ func wholeSlot(name string) paxos.Slot {
 	return paxos.Slot(n)
 }
 
-// which tells snapshots apart: two with the same words have the same bytes.
+// which identifies a snapshot file. Files with equal values have the same bytes.
 type which struct {
 	slot   paxos.Slot
 	size   int64
@@ -128,7 +127,7 @@ func (w which) incomingName() string {
 	return fmt.Sprintf("%016x-%016x-%s%s", uint64(w.slot), uint64(w.size), hex.EncodeToString(w.digest[:]), incomingSuffix)
 }
 
-// whichIncoming reads the name of a transfer under way.
+// whichIncoming parses the file name of an unfinished transfer.
 func whichIncoming(name string) (w which, ok bool) {
 	parts := strings.Split(strings.TrimSuffix(name, incomingSuffix), "-")
 	if len(parts) != 3 {
@@ -144,5 +143,5 @@ func whichIncoming(name string) (w which, ok bool) {
 	return w, w.incomingName() == name
 }
 
-// smallest is the size of a snapshot of nothing.
+// smallest is the size of a snapshot without chunks.
 const smallest = headerBytes + endBytes

@@ -15,69 +15,65 @@ import (
 	"paxos/paxos"
 )
 
-// Options of Open.
+// Options configures Open.
 type Options struct {
 	FS  wal.FS
-	Dir string // it must exist; it may hold other files as well
-	// Cluster is whose snapshots belong here; zero if the disk has never been
-	// used. Bind, unless nil, must then make durable whose it is, before the
-	// first one is kept.
+	Dir string // must exist, and may hold other files too
+	// Cluster is the cluster whose snapshots belong in Dir, or zero if the disk has never been used. If it is zero, the
+	// keeper calls Bind, if not nil, before it keeps the first snapshot. Bind must make the cluster id durable.
 	Cluster paxos.ClusterID
 	Bind    func(paxos.ClusterID) error
-	// Raise, unless nil, makes durable which version the cluster has, before a
-	// snapshot of that version is kept. It is called if states have a Version.
+	// Raise, if not nil, must make the cluster's version durable. The keeper calls it before it keeps a snapshot of a
+	// state that has a Version method.
 	Raise func(paxos.Number) error
-	// Decode reads what State.WriteTo wrote, and no byte more. Its error says
-	// that it does not understand it.
+	// Decode must read exactly the bytes that State.WriteTo wrote. An error means that it does not understand them.
 	Decode func(io.Reader) (paxos.State, error)
-	// Room, unless nil, is how many bytes may still be written to the disk.
+	// Room, if not nil, returns how many more bytes the keeper may write to the disk.
 	Room func() (int64, error)
-	// Sizes are how snapshots are written; the zero value is what learners have.
+	// Sizes controls how snapshots are written. Learners use the zero value.
 	Sizes Sizes
 }
 
-// Sizes are the bytes in a full chunk, at most ChunkBytes, and those between two
-// syncs; 0 is the usual. A snapshot of any chunks can be read. Others than the
-// usual are for tests of crashes, which must see many chunks in little time:
-// learners that differ in them would write different files of equal states.
+// Sizes holds the payload bytes of a full chunk, at most ChunkBytes, and the bytes written between two syncs. 0 selects
+// the default. Snapshots of any chunk size can be read. Other sizes are only for crash tests, which need many chunks in
+// little time: learners with different chunk sizes would write different files even for identical state bytes.
 type Sizes struct{ Chunk, Sync int }
 
 func (s Sizes) complete() Sizes {
 	return Sizes{cmp.Or(s.Chunk, ChunkBytes), cmp.Or(s.Sync, syncBytes)}
 }
 
-// Found is what Open found.
+// Found describes the snapshots that Open found.
 type Found struct {
-	// State is that of the newest whole snapshot, nil if there is none.
+	// State is the state in the newest intact snapshot, or nil if there is none.
 	State paxos.State
-	// Kept are the whole snapshots, as SnapshotSaved told of them; zero for none.
+	// Kept describes the intact snapshots. It is zero if there are none.
 	Kept paxos.SnapshotSaved
-	// Damaged says, a sentence for each, which snapshots had to be refused.
+	// Damaged has one message for each snapshot that was rejected.
 	Damaged []string
 }
 
-// Keeper keeps the snapshots of one learner in one directory. Do, and what it
-// does, belongs to one goroutine: Run's, if that runs.
+// Keeper manages the snapshots of one learner in one directory. Only one goroutine may call Do; while Run is running,
+// that is Run's goroutine.
 type Keeper struct {
 	opts     Options
-	kept     []which // whole ones, the newest first
+	kept     []which // complete snapshots, newest first
 	incoming *incoming
-	breathe  func() error // called between parts of what takes long
+	breathe  func() error // called between the steps of a long task; see Run
 	failed   error
 	queue    queue
 	stats    counts
 }
 
-// Open looks through the directory and takes up what it finds: the newest whole
-// snapshot is decoded, an older one verified, what is damaged set aside, and
-// what a crash left unfinished removed. Its errors are the disk's, or an
-// *UnknownError, or a *ForeignError: after each of them the node must end.
+// Open returns a Keeper for opts.Dir. It decodes the newest intact snapshot, verifies the previous snapshot, sets
+// damaged snapshots aside, and removes unfinished saves. It returns a file system error, an *UnknownError or a
+// *ForeignError. After any error the node must exit.
 func Open(opts Options) (*Keeper, Found, error) {
 	opts.Sizes = opts.Sizes.complete()
 	k := &Keeper{opts: opts, breathe: func() error { return nil }}
 	k.queue.wake = make(chan struct{}, 1)
 	var found Found
-	// A name that a dead process made may not be durable yet.
+	// An earlier process may have died before it synced the directory.
 	if err := opts.FS.SyncDir(opts.Dir); err != nil {
 		return nil, found, fmt.Errorf("snapshots: %w", err)
 	}
@@ -101,7 +97,7 @@ func Open(opts Options) (*Keeper, Found, error) {
 
 func (k *Keeper) path(name string) string { return filepath.Join(k.opts.Dir, name) }
 
-// clean removes what was being written, and takes up one incoming transfer.
+// clean removes unfinished saves, and all unfinished transfers except the newest, which can be resumed.
 func (k *Keeper) clean(names []string) error {
 	var remove []string
 	for _, name := range names {
@@ -114,7 +110,7 @@ func (k *Keeper) clean(names []string) error {
 				remove = append(remove, name)
 				continue
 			}
-			// Names are sorted: the last is that of the highest slot.
+			// names is sorted, so the last transfer has the highest slot.
 			if k.incoming != nil {
 				remove = append(remove, k.incoming.name())
 			}
@@ -136,9 +132,9 @@ func (k *Keeper) remove(names []string) error {
 	return k.opts.FS.SyncDir(k.opts.Dir)
 }
 
-// take verifies whole snapshots from the newest on, until two are found.
+// take verifies the complete snapshots, newest first, until it has found two that are intact.
 func (k *Keeper) take(names []string, found *Found) error {
-	var older []which // not looked at: there are two newer ones
+	var older []which // not verified, because two newer snapshots are intact
 	for i := len(names) - 1; i >= 0; i-- {
 		slot := wholeSlot(names[i])
 		if slot == 0 {
@@ -167,7 +163,7 @@ func (k *Keeper) take(names []string, found *Found) error {
 	return nil
 }
 
-// look verifies one file, and decodes it if that is asked for.
+// look verifies one file, and also returns its state if decode is set.
 func (k *Keeper) look(name string, slot paxos.Slot, decode bool) (w which, state paxos.State, err error) {
 	path := k.path(name)
 	file, err := k.opts.FS.Open(path)
@@ -196,8 +192,7 @@ func (k *Keeper) look(name string, slot paxos.Slot, decode bool) (w which, state
 	return w, state, err
 }
 
-// setAside keeps a damaged file for whoever wants to look at it, the newest one
-// only.
+// setAside renames a damaged snapshot so that an operator can inspect it, and removes older files that were set aside.
 func (k *Keeper) setAside(name string, names []string) error {
 	to := strings.TrimSuffix(name, wholeSuffix) + damagedSuffix
 	var remove []string
@@ -215,8 +210,7 @@ func (k *Keeper) setAside(name string, names []string) error {
 	return k.remove(remove)
 }
 
-// prune removes all whole snapshots but the newest two, and a transfer that
-// could only bring what is older.
+// prune removes all complete snapshots but the newest two, and any transfer that would not yield a newer snapshot.
 func (k *Keeper) prune() error {
 	if last, _ := k.slots(); k.incoming != nil && k.incoming.slot <= last {
 		if err := k.throwAway(); err != nil {
@@ -235,8 +229,7 @@ func (k *Keeper) prune() error {
 	return k.remove(names)
 }
 
-// keep gives a file that is whole, synced and verified its name; from then on
-// it is the newest.
+// keep durably renames a complete, synced and verified file to its final name, and records it as the newest snapshot.
 func (k *Keeper) keep(from string, w which, cluster paxos.ClusterID, renamed func()) error {
 	if k.opts.Cluster.IsZero() {
 		if k.opts.Bind != nil {
@@ -257,7 +250,7 @@ func (k *Keeper) keep(from string, w which, cluster paxos.ClusterID, renamed fun
 	return nil
 }
 
-// slots are those of the last two whole snapshots, 0 for none.
+// slots returns the slots of the two newest complete snapshots. 0 means none.
 func (k *Keeper) slots() (last, previous paxos.Slot) {
 	if len(k.kept) > 0 {
 		last = k.kept[0].slot
@@ -276,9 +269,8 @@ func (k *Keeper) saved() paxos.SnapshotSaved {
 	return s
 }
 
-// Do does one task and gives the answers, in order. The first failed write or
-// sync is final: nothing is known of the disk from then on, and the process
-// must end; every later call gives that error again.
+// Do runs one task and returns its replies, in order. The first error is final: after a failed write or sync the state
+// of the disk is unknown, so the process must exit. Every later call returns the same error.
 func (k *Keeper) Do(m paxos.Message) (answers []paxos.Message, err error) {
 	if k.failed != nil {
 		return nil, k.failed
@@ -301,7 +293,7 @@ func (k *Keeper) Do(m paxos.Message) (answers []paxos.Message, err error) {
 	return answers, nil
 }
 
-// Close lets go of the files; what was saved is durable already.
+// Close closes the file of an unfinished transfer. Saved snapshots are already durable.
 func (k *Keeper) Close() error {
 	if k.incoming == nil || k.incoming.file == nil {
 		return nil
@@ -311,11 +303,11 @@ func (k *Keeper) Close() error {
 	return err
 }
 
-// Exists reports whether dir holds any whole snapshot.
+// Exists reports whether dir holds any complete snapshot.
 func Exists(fsys wal.FS, dir string) (bool, error) {
 	names, err := fsys.ReadDir(dir)
 	return slices.ContainsFunc(names, func(name string) bool { return wholeSlot(name) != 0 }), err
 }
 
-// Endings are those of the names of all files that a Keeper takes up.
+// Endings returns the suffixes of the files that Open loads or resumes.
 func Endings() []string { return []string{wholeSuffix, incomingSuffix} }

@@ -9,22 +9,20 @@ import (
 	"paxos/paxos"
 )
 
-// maxReads is how many parts may wait to be read for others, who ask again. What
-// the learner itself asks for is never dropped: it has one snapshot saved, and
-// one part written, at a time.
+// maxReads limits the queued ReadParts. Further reads are dropped, and the other learners ask again. This learner's own
+// tasks are never dropped: it has at most one SaveSnapshot and one WritePart outstanding.
 const maxReads = 8
 
-// queue holds what waits to be done.
+// queue holds the tasks that wait for Run.
 type queue struct {
 	mu      sync.Mutex
-	tasks   []paxos.Message // all but ReadPart
+	tasks   []paxos.Message // all tasks except ReadPart
 	reads   []paxos.ReadPart
 	dropped atomic.Int64
-	wake    chan struct{} // room for one
+	wake    chan struct{} // capacity 1
 }
 
-// Take hands a task to the goroutine in Run. It never waits; a ReadPart for
-// which there is no room is lost, as a message may be.
+// Take queues a task for Run and never blocks. If too many reads are queued it drops a ReadPart, as the network might.
 func (k *Keeper) Take(m paxos.Message) {
 	q := &k.queue
 	q.mu.Lock()
@@ -42,7 +40,7 @@ func (k *Keeper) Take(m paxos.Message) {
 	}
 }
 
-// next gives the next task, reads first: they are short, and others wait.
+// next removes and returns the next task. Reads come first, because they are short and other learners wait for them.
 func (q *queue) next(readsOnly bool) (m paxos.Message, ok bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -59,9 +57,9 @@ func (q *queue) next(readsOnly bool) (m paxos.Message, ok bool) {
 	return m, true
 }
 
-// Run does what is taken until ctx ends (nil), or until the disk or answer
-// fails. While a snapshot is written or verified it gives way: it works at most
-// half of the time, and reads parts for others between two chunks.
+// Run executes queued tasks and passes their replies to answer. It returns nil when ctx is done, or the first error
+// from Do or answer. While it writes or verifies a snapshot, Run serves reads between chunks, and pauses for as long as
+// it has worked (up to longestPause), so that it works about half of the time.
 func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Message) error) error {
 	worked := time.Now()
 	k.breathe = func() error {
@@ -90,7 +88,7 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 	}
 }
 
-// serve does what waits, and tells the answers.
+// serve runs the queued tasks and passes their replies to answer.
 func (k *Keeper) serve(ctx context.Context, answer func(context.Context, paxos.Message) error, readsOnly bool) error {
 	for ctx.Err() == nil {
 		m, ok := k.queue.next(readsOnly)
@@ -110,13 +108,11 @@ func (k *Keeper) serve(ctx context.Context, answer func(context.Context, paxos.M
 	return ctx.Err()
 }
 
-// leastWork is done before a pause. On a busy machine one lasts as long as others
-// have the processor, whatever was asked for: with one after each chunk a
-// snapshot took as long as it took its log to grow by another.
+// leastWork is the minimum work between two pauses. On a busy machine even a short pause lasts as long as other threads
+// hold the CPU. With a pause after every chunk, a save would last until the next snapshot is due.
 const leastWork = 2 * time.Millisecond
 
-// longestPause is the most that a chunk is followed by. A disk that takes longer
-// for one is slow by itself.
+// longestPause limits a pause. A disk that needs longer than this for one chunk already slows the keeper enough.
 const longestPause = 100 * time.Millisecond
 
 func pause(ctx context.Context, d time.Duration) {
@@ -128,16 +124,16 @@ func pause(ctx context.Context, d time.Duration) {
 	}
 }
 
-// Stats is what a keeper has done and holds; any goroutine may ask.
+// Stats holds a keeper's counters.
 type Stats struct {
 	Last, Previous paxos.Slot
-	LastBytes      int64         // the size of the newest whole snapshot
-	DiskBytes      int64         // of all whole snapshots and the transfer under way
-	LastTook       time.Duration // how long the last save took, its pauses included
-	Saved, Taken   int64         // snapshots made here, and taken from elsewhere, since Open
-	PartsRead      int64         // for other learners, since Open
-	PartsDropped   int64         // for want of room in the queue, since Open
-	NoRoom         bool          // the disk had no room for the last one that was to be saved
+	LastBytes      int64         // size of the newest complete snapshot
+	DiskBytes      int64         // total size of the complete snapshots and the unfinished transfer
+	LastTook       time.Duration // duration of the last save, including pauses
+	Saved, Taken   int64         // snapshots saved here, and received from other learners, since Open
+	PartsRead      int64         // parts read for other learners since Open
+	PartsDropped   int64         // reads dropped from a full queue since Open
+	NoRoom         bool          // the last snapshot to be saved did not fit on the disk
 }
 
 type counts struct {
@@ -162,7 +158,7 @@ func (k *Keeper) count() {
 	k.stats.diskBytes.Store(size)
 }
 
-// Stats gives the figures.
+// Stats returns the keeper's counters. It may be called from any goroutine.
 func (k *Keeper) Stats() Stats {
 	s := &k.stats
 	return Stats{

@@ -14,23 +14,21 @@ import (
 	"paxos/paxos"
 )
 
-// source reads a snapshot from its beginning, chunk by chunk, and finds out whether
-// it is whole. It holds one chunk in memory.
+// source reads and verifies a snapshot from its beginning. It holds one chunk in memory.
 type source struct {
 	from   io.Reader
 	name   string
-	at     int64 // everything before it was found sound
+	at     int64 // all bytes before this offset are verified
 	index  uint64
 	head   Header
-	sum    hash.Hash // over everything before at; nil: the digest is believed
-	heads  uint32    // checksum of the heads of all chunks
+	sum    hash.Hash // of all bytes before at; if nil, the trailer's digest is not verified
+	heads  uint32    // checksum over the length and CRC of every chunk
 	digest paxos.Digest
-	err    error  // of the last call of next, for all later ones
-	buf    []byte // what was read behind at
-	rest   []byte // of the chunk that Read is giving
+	err    error  // the first error from next, which all later calls return
+	buf    []byte // bytes read from at onwards
+	rest   []byte // the part of the current payload that Read has not returned yet
 }
 
-// sourceOf reads a file of a disk.
 func sourceOf(file wal.File, name string, sum hash.Hash) (*source, error) {
 	size, err := file.Size()
 	if err != nil {
@@ -39,9 +37,8 @@ func sourceOf(file wal.File, name string, sum hash.Hash) (*source, error) {
 	return newSource(io.NewSectionReader(file, 0, size), name, sum)
 }
 
-// newSource reads the header; with a sum it compares the digest. Its errors, and those of next, are io.EOF behind
-// the last chunk of a sound file, a *DamageError, an *UnknownError, or the
-// reader's.
+// newSource reads the header. If sum is not nil, the source also verifies the digest. newSource and next return a
+// *DamageError, an *UnknownError or the reader's error. next returns io.EOF after the last chunk of an intact file.
 func newSource(from io.Reader, name string, sum hash.Hash) (*source, error) {
 	s := &source{from: from, name: name, sum: sum}
 	b, err := s.take(headerBytes)
@@ -67,8 +64,7 @@ func (s *source) damage(format string, args ...any) error {
 	return &DamageError{File: s.name, Offset: s.at, Reason: fmt.Sprintf(format, args...)}
 }
 
-// take gives the next n bytes, without going on. It is never asked for fewer than
-// before.
+// take returns the n bytes at s.at without advancing. n must not decrease until pass is called.
 func (s *source) take(n int) ([]byte, error) {
 	have := len(s.buf)
 	s.buf = slices.Grow(s.buf, n-have)[:n]
@@ -85,7 +81,7 @@ func (s *source) take(n int) ([]byte, error) {
 		Cut: true}
 }
 
-// pass goes on behind what was taken.
+// pass advances past the bytes that take returned.
 func (s *source) pass() {
 	if s.sum != nil {
 		s.sum.Write(s.buf)
@@ -94,7 +90,7 @@ func (s *source) pass() {
 	s.buf = s.buf[:0]
 }
 
-// next gives the next chunk's payload, which is valid until the next call.
+// next returns the next chunk's payload, which is valid until the next call.
 func (s *source) next() (payload []byte, err error) {
 	if s.err == nil {
 		payload, s.err = s.chunk()
@@ -127,7 +123,7 @@ func (s *source) chunk() ([]byte, error) {
 	return payload, nil
 }
 
-// end checks the end of the file; io.EOF says that all is sound.
+// end verifies the trailer, and that no data follows it. It returns io.EOF on success.
 func (s *source) end() error {
 	b, err := s.take(endBytes)
 	switch {
@@ -168,7 +164,7 @@ func (s *source) Read(p []byte) (int, error) {
 	return n, nil
 }
 
-// verify reads all of a file that is synced, and tells what it is.
+// verify reads a synced file in full, checks its checksums and its digest, and returns its header and identity.
 func verify(file wal.File, name string, breathe func() error) (Header, which, error) {
 	s, err := readAll(file, name, sha256.New(), breathe)
 	if err != nil {
@@ -177,7 +173,7 @@ func verify(file wal.File, name string, breathe func() error) (Header, which, er
 	return s.head, which{s.head.Slot, s.at, s.digest}, nil
 }
 
-// readAll reads from the disk, where that can be had; breathe is called after every
+// readAll reads a file to its end, from the disk instead of the page cache if possible. It calls breathe after each
 // chunk.
 func readAll(file wal.File, name string, sum hash.Hash, breathe func() error) (*source, error) {
 	if err := wal.Forget(file); err != nil {
@@ -201,7 +197,7 @@ func readAll(file wal.File, name string, sum hash.Hash, breathe func() error) (*
 	return s, nil
 }
 
-// load reads the state out of a file that was verified.
+// load decodes the state in a file that is already verified.
 func load(file wal.File, name string, decode func(io.Reader) (paxos.State, error)) (paxos.State, error) {
 	s, err := sourceOf(file, name, nil)
 	if err != nil {
@@ -210,15 +206,14 @@ func load(file wal.File, name string, decode func(io.Reader) (paxos.State, error
 	return s.state(decode)
 }
 
-// state reads the state and the end of the file. What is damaged is told before what
-// is not understood.
+// state decodes the state and reads the rest of the file. Damage takes precedence over an error from decode.
 func (s *source) state(decode func(io.Reader) (paxos.State, error)) (paxos.State, error) {
 	failed := &remembering{from: s}
 	state, err := decode(failed)
 	left, _ := io.Copy(io.Discard, failed)
 	switch {
 	case failed.err != nil:
-		return nil, failed.err // the disk's word, and not what the decoder made of it
+		return nil, failed.err // the original error, not the decoder's version of it
 	case err != nil:
 		return nil, &UnknownError{s.name, err.Error()}
 	case state.Applied() != s.head.Slot+1:
@@ -230,7 +225,7 @@ func (s *source) state(decode func(io.Reader) (paxos.State, error)) (paxos.State
 	return state, nil
 }
 
-// remembering keeps the first error of a reader that is not its end.
+// remembering is a reader that records its first error other than io.EOF.
 type remembering struct {
 	from io.Reader
 	err  error

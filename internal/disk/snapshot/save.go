@@ -12,10 +12,9 @@ import (
 	"paxos/paxos"
 )
 
-// save makes a state durable: written aside, synced, read back, and only then
-// given its name. A state that is not newer than what is kept changes nothing,
-// and the answer is what is kept. Neither does one that the disk has no room for:
-// of a file that has no name yet nothing is lost.
+// save makes a state durable. It writes a temporary file, syncs it, reads it back, and only then renames it. If the
+// state is not newer than the newest snapshot, save writes nothing and replies with the existing snapshots. If the disk
+// is full, save replies NoRoom. That error is not fatal, because nothing relies on the temporary file.
 func (k *Keeper) save(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	h := Header{m.Cluster, m.Config, m.State.Applied() - 1}
 	if h.Slot == 0 || m.Cluster.IsZero() {
@@ -62,7 +61,7 @@ func (k *Keeper) raise(state paxos.State) error {
 	return nil
 }
 
-// writeAside writes a state to a file of that name, syncs it, and reads it back.
+// writeAside writes a state to the named temporary file, syncs the file, and reads it back.
 func (k *Keeper) writeAside(name string, h Header, state paxos.State) (which, error) {
 	if err := k.opts.FS.Remove(k.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return which{}, err
@@ -95,8 +94,8 @@ func (k *Keeper) writeAll(file wal.File, name string, h Header, state paxos.Stat
 	if err != nil {
 		return which{}, err
 	}
-	// Its digest is not computed again, which would take longer than all the rest:
-	// the chunks' checksums are those of what was written, all of them.
+	// Do not recompute the digest, which would take longer than the rest of the save. It is enough that every chunk is
+	// intact and has the checksum that was written.
 	read, err := readAll(file, k.path(name), nil, func() error { return errors.Join(wal.Forget(file), k.breathe()) })
 	if err != nil {
 		return which{}, fmt.Errorf("reading it back: %w", err)

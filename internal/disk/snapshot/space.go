@@ -5,16 +5,15 @@ import (
 	"syscall"
 )
 
-// A large snapshot leaves mostSpared of the room (Options.Room), so that acceptors
-// on the same disk can go on meanwhile: more than a segment. One of smallBytes may
-// take all of it: on a full disk acceptors cannot truncate before it is written.
+// A large snapshot must leave mostSpared bytes of Options.Room free, which is more than a default journal segment, so
+// that acceptors on the same disk can keep working. A snapshot of up to smallBytes may use all of the room, because on
+// a full disk the acceptors cannot truncate until a snapshot is written.
 const (
 	mostSpared = 24 << 20
 	smallBytes = 4 << 20
 )
 
-// spare ends the writing of a snapshot, of which so much is written, that takes too
-// much of the disk.
+// spare returns ENOSPC if the snapshot being saved leaves too little room. written is its size so far, in bytes.
 func (k *Keeper) spare(written int64) error {
 	if k.opts.Room == nil {
 		return nil

@@ -7,10 +7,8 @@ import (
 	"paxos/paxos"
 )
 
-// Write writes a snapshot, of a state that says itself what it is in bytes, to anything:
-// a learner at that slot keeps the same bytes. It holds one chunk in memory. After an
-// error, the state's own among them, what was written is no whole snapshot, and is
-// refused as one that is cut off.
+// Write writes a snapshot of state to any writer, in the format of a learner's files, and returns its digest. It holds
+// one chunk in memory. After any error, even from state, the output is incomplete, and Load rejects it as truncated.
 func Write(to io.Writer, h Header, state io.WriterTo) (paxos.Digest, error) {
 	s, err := newSink(to, h, ChunkBytes)
 	if err != nil {
@@ -22,9 +20,9 @@ func Write(to io.Writer, h Header, state io.WriterTo) (paxos.Digest, error) {
 	return s.finish()
 }
 
-// Load reads a snapshot from anything, to its end: all checksums, and the state by way of
-// decode, whose error says that it does not understand it. The name is for errors, which
-// are a *DamageError, an *UnknownError, or the reader's.
+// Load reads a snapshot from any reader to its end, verifies the checksums and the digest, and decodes the state. An
+// error from decode means that it does not understand the state. name is used only in errors. Load returns a
+// *DamageError, an *UnknownError or the reader's error.
 func Load(from io.Reader, name string, decode func(io.Reader) (paxos.State, error)) (
 	Header, paxos.State, paxos.Digest, error) {
 	s, err := newSource(from, name, sha256.New())
@@ -35,8 +33,7 @@ func Load(from io.Reader, name string, decode func(io.Reader) (paxos.State, erro
 	return s.head, state, s.digest, err
 }
 
-// ReadHeader reads only of what the snapshot at the beginning of a stream is. Its errors
-// are those of Load.
+// ReadHeader reads only the header of the snapshot at the start of a stream. It returns the same errors as Load.
 func ReadHeader(from io.Reader, name string) (Header, error) {
 	s, err := newSource(from, name, nil)
 	if err != nil {

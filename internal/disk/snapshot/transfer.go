@@ -13,11 +13,11 @@ import (
 	"paxos/paxos"
 )
 
-// PartBytes is how much of a snapshot goes into one message.
+// PartBytes is the maximum number of snapshot bytes in one message.
 const PartBytes = 1 << 20
 
-// readPart serves a part of a whole snapshot. What is asked of one that is not
-// here (slot 0 is none) is answered with the beginning of the newest.
+// readPart reads a part of a complete snapshot for another learner. If the keeper has no snapshot of the requested slot
+// (0 never matches), readPart returns the first part of the newest snapshot.
 func (k *Keeper) readPart(m paxos.ReadPart) ([]paxos.Message, error) {
 	var part paxos.SnapshotPart
 	if len(k.kept) > 0 {
@@ -50,21 +50,19 @@ func (k *Keeper) readAt(name string, offset, n int64) ([]byte, error) {
 	return b, nil
 }
 
-// incoming is a snapshot on its way here. Its file is as long as it will be in
-// the end only when the last byte is written.
+// incoming is a snapshot being received. Its file reaches the full size only when the last byte is written.
 type incoming struct {
 	which
-	file     wal.File // nil until the first part after a start
-	next     int64    // everything before it is written
+	file     wal.File // nil after a restart, until the first part arrives
+	next     int64    // all bytes before this offset are written
 	unsynced int64
-	sync     int64 // how much may be unsynced
+	sync     int64 // bytes between two syncs
 }
 
 func (i *incoming) name() string { return i.incomingName() }
 
-// writePart takes the next part of a snapshot from elsewhere. One is under way
-// at a time; a part of another one begins that one. One that the disk has no room
-// for is thrown away.
+// writePart stores the next part of another learner's snapshot. There is one transfer at a time: a part with another
+// slot, size or digest starts a new transfer from offset 0. A transfer that fills the disk is discarded.
 func (k *Keeper) writePart(m paxos.WritePart) ([]paxos.Message, error) {
 	answers, err := k.takePart(m)
 	if wal.NoSpace(err) && k.incoming != nil {
@@ -103,7 +101,7 @@ func refused(m paxos.WritePart, why string) []paxos.Message {
 	return []paxos.Message{paxos.PartWritten{From: m.From, Slot: m.Part.Slot, Damaged: why}}
 }
 
-// refuse says why a snapshot is not taken, whatever its parts, "" if it may be.
+// refuse returns the reason to reject snapshot w regardless of its content, or "" if there is none.
 func (k *Keeper) refuse(w which) (string, error) {
 	last, _ := k.slots()
 	switch {
@@ -123,8 +121,8 @@ func (k *Keeper) refuse(w which) (string, error) {
 	return "", err
 }
 
-// begin makes w the snapshot under way: a new one from its first byte, one that
-// an earlier process began from where that was whole.
+// begin makes w the current transfer. A new transfer starts at offset 0. A transfer left by an earlier process resumes
+// after its last intact chunk.
 func (k *Keeper) begin(w which) error {
 	if k.incoming != nil && k.incoming.which != w {
 		if err := k.throwAway(); err != nil {
@@ -151,9 +149,9 @@ func (k *Keeper) begin(w which) error {
 	return k.incoming.resume(k.path(w.incomingName()), k.breathe)
 }
 
-// resume finds how far an earlier process came, and writes all of that again,
-// as it is: that process may have died of a failed sync, after which the system
-// takes for clean what stands in memory only (internal/disk/wal does the same).
+// resume finds the intact prefix that an earlier process received, and writes it again unchanged. That process may have
+// exited after a failed sync, and the kernel then marks pages clean that never reached the disk. Package
+// internal/disk/wal rewrites its last batch for the same reason.
 func (i *incoming) resume(name string, breathe func() error) error {
 	s, err := sourceOf(i.file, name, sha256.New())
 	for err == nil {
@@ -170,7 +168,7 @@ func (i *incoming) resume(name string, breathe func() error) error {
 	var damage *DamageError
 	var unknown *UnknownError
 	if errors.As(err, &damage) || errors.As(err, &unknown) {
-		return nil // from there on it is asked for anew
+		return nil // the rest is requested again
 	}
 	return err
 }
@@ -197,7 +195,7 @@ func (i *incoming) write(b []byte) error {
 	return i.file.Sync()
 }
 
-// throwAway removes what came of the transfer under way.
+// throwAway abandons the current transfer and removes its file.
 func (k *Keeper) throwAway() error {
 	name := k.incoming.name()
 	err := k.Close()
@@ -208,8 +206,7 @@ func (k *Keeper) throwAway() error {
 	return k.remove([]string{name})
 }
 
-// complete ends a transfer: what came is synced, verified and understood before
-// it gets the name of a whole snapshot.
+// complete finishes a transfer. It syncs, verifies and decodes the file, and only then gives it its final name.
 func (k *Keeper) complete(m paxos.WritePart) ([]paxos.Message, error) {
 	i := k.incoming
 	failpoint.Hit("transfer-before-sync")
@@ -241,7 +238,7 @@ func (k *Keeper) complete(m paxos.WritePart) ([]paxos.Message, error) {
 	return []paxos.Message{k.saved(), paxos.PartWritten{From: m.From, Slot: i.slot, State: state}}, nil
 }
 
-// examine verifies and decodes what came.
+// examine verifies and decodes a received file.
 func (k *Keeper) examine(i *incoming) (Header, paxos.State, error) {
 	name := k.path(i.name())
 	h, w, err := verify(i.file, name, k.breathe)
@@ -258,10 +255,9 @@ func (k *Keeper) examine(i *incoming) (Header, paxos.State, error) {
 	return h, state, err
 }
 
-// notWhole tells what is wrong with a snapshot from elsewhere from what is
-// wrong with the disk, or with this version: these are no reasons to refuse but
-// to end. One that is whole and not understood comes from learners that
-// understand more; to fetch it again and again would be to hide that.
+// notWhole returns the reason to reject a received snapshot if it is damaged or foreign, and "" otherwise. A disk error
+// or an *UnknownError must stop the process instead. An intact snapshot that this release cannot read comes from a
+// newer release, and fetching it again and again would hide the problem.
 func notWhole(err error) string {
 	var damage *DamageError
 	var foreign *ForeignError

@@ -11,19 +11,18 @@ import (
 	"paxos/paxos"
 )
 
-// syncBytes is how much is written between two syncs. One sync at the end of
-// everything would hold up all others of the same disk until it is done.
+// syncBytes is the default number of bytes between two syncs. A single large sync at the end would delay all other
+// syncs on the same disk until it finished.
 const syncBytes = 4 << 20
 
-// syncedFile writes a file from its beginning, and syncs it on the way.
+// syncedFile writes a file sequentially and syncs it at intervals.
 type syncedFile struct {
 	file     wal.File
 	at       int64
 	unsynced int64
-	sync     int64 // how much may be unsynced
+	sync     int64 // bytes between two syncs
 }
 
-// Write implements io.Writer.
 func (f *syncedFile) Write(b []byte) (int, error) {
 	n, err := f.file.WriteAt(b, f.at)
 	if err != nil {
@@ -37,22 +36,22 @@ func (f *syncedFile) Write(b []byte) (int, error) {
 	if err := f.file.Sync(); err != nil {
 		return n, err
 	}
-	// The memory that it takes of the system is left to what comes next.
+	// Free the page cache for newer data.
 	return n, wal.Forget(f.file)
 }
 
-// sink cuts what a state writes into chunks. It holds one chunk in memory.
+// sink splits the bytes of a state into chunks. It holds one chunk in memory.
 type sink struct {
 	to      io.Writer
 	at      int64
 	index   uint64
 	sum     hash.Hash
-	heads   uint32 // checksum of the heads of all chunks
-	chunk   []byte // room for its head, then the payload so far
+	heads   uint32 // checksum over the length and CRC of every chunk
+	chunk   []byte // room for the length and CRC, then the payload so far
 	breathe func() error
 }
 
-// newSink writes the header. A full chunk has so many bytes.
+// newSink writes the header. chunk is the payload size of a full chunk, in bytes.
 func newSink(to io.Writer, h Header, chunk int) (*sink, error) {
 	s := &sink{
 		to:      to,
@@ -72,7 +71,6 @@ func (s *sink) put(b []byte) error {
 	return nil
 }
 
-// Write implements io.Writer.
 func (s *sink) Write(p []byte) (written int, err error) {
 	for len(p) > 0 {
 		n := min(len(p), cap(s.chunk)-len(s.chunk))
@@ -106,7 +104,7 @@ func (s *sink) flush() error {
 	return s.breathe()
 }
 
-// finish writes what is left, and the end.
+// finish writes the last chunk and the trailer, and returns the digest.
 func (s *sink) finish() (paxos.Digest, error) {
 	if err := s.flush(); err != nil {
 		return paxos.Digest{}, err
