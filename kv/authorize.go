@@ -131,7 +131,7 @@ func (m *Machine) identifyCommand(o *operation) {
 		m.known.caller, m.known.refusal = m.users.identify(o.who)
 	}
 	m.caller, m.refusal = m.known.caller, m.known.refusal
-	m.caller.owners = m.version >= paxos.OwnersVersion
+	m.caller.owners = m.Version() >= paxos.OwnersVersion
 }
 
 // knownCaller is what identify gave last: commands of one user come in a row.

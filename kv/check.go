@@ -54,7 +54,7 @@ func (l Limits) checkOther(c paxos.Command) error {
 	if err != nil {
 		return err
 	}
-	if c.Session == 0 && !maintains(o) {
+	if c.Session == 0 && !(&operation{other: o}).traits().Idempotent {
 		return errors.New("a command without a session; only the learners' maintenance commands may have none")
 	}
 	switch o.(type) {

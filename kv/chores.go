@@ -1,6 +1,9 @@
 package kv
 
-import "paxos/paxos"
+import (
+	"paxos/internal/rsm"
+	"paxos/paxos"
+)
 
 // History is how much of it is kept, and up to an eighth more; 0 keeps all.
 // Revisions counts them, Bytes is about the memory that compaction could free.
@@ -8,9 +11,6 @@ type History struct {
 	Revisions uint64
 	Bytes     int
 }
-
-// mostChores is how many commands Chores gives at once.
-const mostChores = 256
 
 // Chores gives the bodies of commands that maintain the state, for learners to
 // propose without a session: the end of leases that are due and of sessions
@@ -21,24 +21,17 @@ func (m *Machine) Chores(now paxos.LogTime, keep History) [][]byte {
 	var bodies [][]byte
 	if revision := m.compactable(keep); revision > m.compacted {
 		bodies = append(bodies, Encode(Compact{Revision: revision, Kept: true}))
-	} else if m.version >= paxos.LimitVersion && m.sweeping() {
+	} else if m.Version() >= paxos.LimitVersion && m.sweeping() {
 		bodies = append(bodies, Encode(Compact{Kept: true})) // an idle cluster has no other slots that sweep
 	}
 	m.leaseTable.due.Scan(func(l *lease) bool {
-		if l.due > now || len(bodies) == mostChores {
+		if l.due > now || len(bodies) == rsm.MostChores {
 			return false
 		}
 		bodies = append(bodies, Encode(Expire{l.id, l.renewal, l.due}))
 		return true
 	})
-	m.used.Scan(func(s *session) bool {
-		if s.used > now || now-s.used < sessionLife || len(bodies) == mostChores {
-			return false
-		}
-		bodies = append(bodies, Encode(ExpireSession{s.id, s.used}))
-		return true
-	})
-	return bodies
+	return m.log.AppendChores(bodies, now)
 }
 
 // compactable gives the revision to compact to, 0 if there is no need.

@@ -2,39 +2,33 @@ package kv
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math"
 	"unicode/utf8"
 
 	"paxos/internal/base/codec"
+	"paxos/internal/rsm"
 	"paxos/paxos"
 )
 
 // The binary form of a command's body: a version, an operation, its operands.
-// Numbers are in logs on disks: never reuse one.
+// Numbers are in logs on disks: never reuse one. Package rsm has 4, 5, 15 and 17 to 19, and rsm/custom those from 64 on.
 const (
-	bodyVersion = 1
+	bodyVersion = rsm.BodyVersion
 
-	opAppend        = 1
-	opBurn          = 2
-	opBurnKey       = 3
-	opOpen          = 4
-	opExpireSession = 5
-	opTxn           = 6
-	opGrant         = 7
-	opKeepAlive     = 8
-	opRevoke        = 9
-	opExpire        = 10
-	opCompact       = 11
-	opAcquire       = 12
-	opRelease       = 13
-	opProclaim      = 14
-	opTouch         = 15
-	opBundle        = 16
-	opConfigure     = 17
-	opHold          = 18
-	opRaise         = 19
+	opAppend    = 1
+	opBurn      = 2
+	opBurnKey   = 3
+	opTxn       = 6
+	opGrant     = 7
+	opKeepAlive = 8
+	opRevoke    = 9
+	opExpire    = 10
+	opCompact   = 11
+	opAcquire   = 12
+	opRelease   = 13
+	opProclaim  = 14
+	opBundle    = 16
 
 	opAs               = 20 // before the command that a user gives
 	opEnableUsers      = 21
@@ -59,30 +53,19 @@ const (
 
 // ErrUnknownCommand is wrapped by the error of a command that this version
 // does not know. Who applies such a command must stop.
-var ErrUnknownCommand = errors.New("unknown command")
+var ErrUnknownCommand = rsm.ErrUnknownCommand
 
-// Open opens the session of its command. Commands of a session that is not
-// open have no effect.
-type Open struct{}
-
-// Touch does nothing, and so keeps its session open.
-type Touch struct{}
-
-// ExpireSession closes a session whose last use was at Used, if that is a day
-// of log time ago; else it does nothing. Learners propose it; it has no
-// session of its own.
-type ExpireSession struct {
-	Session paxos.SessionID
-	Used    paxos.LogTime
-}
-
-// Raise makes Version the version of the cluster (paxos.Reads), if that is the next one; else it does nothing. Learners
-// propose it when all nodes read that version.
-type Raise struct {
-	Version paxos.Number
-	// IfEmpty: only if nothing was ever stored.
-	IfEmpty bool
-}
+// These commands are the same for every state machine.
+type (
+	// Open opens the session of its command. The commands of a session that is not open have no effect.
+	Open = rsm.Open
+	// Touch does nothing but keep its session open.
+	Touch = rsm.Touch
+	// ExpireSession closes Session if its last use was at Used, and a day of log time has passed. Learners propose it.
+	ExpireSession = rsm.ExpireSession
+	// Raise makes Version the cluster's version, if it is the next one; with IfEmpty, only if nothing was ever stored.
+	Raise = rsm.Raise
+)
 
 // What only functions make: commands that are older than the others, with
 // operands that are not delimited.
@@ -117,13 +100,8 @@ func Burn(name paxos.CommandName) []byte {
 func Encode(command any) []byte {
 	b := []byte{bodyVersion, 0}
 	switch c := command.(type) {
-	case Open:
-		b[1] = opOpen
-	case Touch:
-		b[1] = opTouch
-	case ExpireSession:
-		b[1] = opExpireSession
-		b = codec.PutUint(codec.PutID(b, c.Session), c.Used)
+	case Open, Touch, ExpireSession, Raise, paxos.Configure, paxos.Hold:
+		return rsm.Encode(c)
 	case Txn:
 		b = AppendTxn(make([]byte, 0, c.room()), c)
 	case Flat:
@@ -159,15 +137,6 @@ func Encode(command any) []byte {
 		b[1] = opProclaim
 		b = codec.PutUint(codec.PutBytes(append(b, byte(c.Queue)), c.Name), c.Token)
 		b = codec.PutBytes(b, c.Value)
-	case Raise:
-		b[1] = opRaise
-		b = codec.PutBool(codec.PutUint(b, c.Version), c.IfEmpty)
-	case paxos.Configure:
-		b[1] = opConfigure
-		b = c.Append(b)
-	case paxos.Hold:
-		b[1] = opHold
-		b = c.Append(b)
 	case Limit:
 		b[1] = opLimit
 		b = c.append(b)
@@ -187,7 +156,7 @@ func decode(body []byte) (any, error) { return decodeWithin(body, math.MaxInt) }
 // decodeWithin is like decode, but refuses a transaction of more than most operations and conditions.
 func decodeWithin(body []byte, most int) (any, error) {
 	if len(body) < 2 || body[0] != bodyVersion {
-		return nil, fmt.Errorf("%w: a body of %d bytes that does not begin with version %d", ErrUnknownCommand, len(body), bodyVersion)
+		return rsm.Decode(body) // which says what is wrong
 	}
 	op, rest := body[1], body[2:]
 	switch op {
@@ -215,13 +184,10 @@ func decodeWithin(body []byte, most int) (any, error) {
 		return nil, tooManyOperations(most)
 	}
 	if c == nil {
-		return nil, fmt.Errorf("%w: operation %d", ErrUnknownCommand, op)
+		return rsm.Decode(body)
 	}
 	if err := r.End(ErrFormat); err != nil {
 		return nil, fmt.Errorf("%w: operation %d: %w", ErrUnknownCommand, op, err)
-	}
-	if raise, ok := c.(Raise); ok && raise.Version > paxos.Reads {
-		return nil, &paxos.NewerError{What: "the log from here on", Version: raise.Version}
 	}
 	return c, nil
 }
@@ -229,12 +195,6 @@ func decodeWithin(body []byte, most int) (any, error) {
 func readOperands(op byte, t *txnReader) any {
 	r := t.Reader
 	switch op {
-	case opOpen:
-		return Open{}
-	case opTouch:
-		return Touch{}
-	case opExpireSession:
-		return ExpireSession{paxos.SessionID(r.ID("session")), paxos.LogTime(r.Uint("time of use"))}
 	case opTxn:
 		return t.txn(1)
 	case opFlat:
@@ -266,14 +226,8 @@ func readOperands(op byte, t *txnReader) any {
 	case opProclaim:
 		return Proclaim{Queue(r.Enum(int(Elections), "queue")), r.String("name"), Revision(r.Uint("token")),
 			r.String("value")}
-	case opConfigure:
-		return paxos.ReadConfigure(r)
-	case opHold:
-		return paxos.ReadHold(r)
 	case opLimit:
 		return readLimit(r)
-	case opRaise:
-		return Raise{paxos.Number(r.Uint("version")), r.Bool("if empty")}
 	}
 	if c := readUserCommand(op, r); c != nil {
 		return c

@@ -112,10 +112,11 @@ func (c *Counter) record(b []byte) (used int, err error) {
 
 func (c *Counter) header(r *codec.Reader, form byte) error {
 	view := newView()
-	counts, err := (&loading{View: &view}).readHeader(r, form)
-	c.begun, c.leases, c.changes = true, counts[0], counts[1]
-	c.found = Contents{Slot: view.next - 1, Revision: view.revision, Compacted: view.compacted,
-		Leases: counts[0], Sessions: counts[2], IdempotencyKeys: counts[4]}
+	v := &loading{View: &view}
+	err := v.readHeader(r, form)
+	c.begun, c.leases, c.changes = true, v.leaseRecords, v.changeRecords
+	c.found = Contents{Slot: v.Applied() - 1, Revision: v.revision, Compacted: v.compacted,
+		Leases: v.leaseRecords, Sessions: v.header.Sessions, IdempotencyKeys: v.header.Keys}
 	return err
 }
 

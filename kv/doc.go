@@ -1,8 +1,8 @@
 // Package kv is the replicated state machine: what the log's commands do. It
 // is etcd's model: keys with revisions and versions, transactions, leases,
 // a history that is read and watched until it is compacted; and on top of that
-// locks and elections, which are keys too, and the log of values. Its session
-// table makes a command take effect once, however often it was sent.
+// locks and elections, which are keys too, and the log of values. It is an
+// application of package rsm, which makes a command take effect once.
 //
 // It is not the log and decides nothing about it: learner applies chosen
 // entries to it, in slot order. It reads no clock; time is the log's. It knows
@@ -14,6 +14,6 @@
 // View costs nothing and may be read anywhere.
 //
 // Where to begin: operations.go has the words, machine.go applies, txn.go is
-// the engine, store.go the keys and their history, sessions.go the table,
+// the engine, store.go the keys and their history,
 // flat.go what the front ends of etcd and Consul see, limit.go how large it may grow.
 package kv

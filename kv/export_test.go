@@ -3,6 +3,8 @@ package kv
 import (
 	"bytes"
 
+	"paxos/internal/base/codec"
+	"paxos/internal/rsm"
 	"paxos/paxos"
 )
 
@@ -26,13 +28,13 @@ func Rewrite(body []byte) ([]byte, error) {
 // RememberKeys sets how many idempotency keys of either class, of how many
 // bytes, a machine remembers.
 func (m *Machine) RememberKeys(chosenKeys, drawnKeys, bytes int) {
-	m.most.keys = [classes]holding{{chosenKeys, bytes}, {drawnKeys, bytes}}
+	m.layer.Bounds.Keys = [...]rsm.Holding{{Keys: chosenKeys, Bytes: bytes}, {Keys: drawnKeys, Bytes: bytes}}
 }
 
 // Remember sets how many bytes of results of a session, and how many sessions,
 // a machine remembers.
 func (m *Machine) Remember(results, sessions int) {
-	m.most.results, m.most.sessions = results, sessions
+	m.layer.Bounds.Results, m.layer.Bounds.Sessions = results, sessions
 }
 
 // Swept is how many changes only readers of the past still need.
@@ -52,21 +54,25 @@ func Plain(body []byte) (puts []Put, read, ok bool) {
 
 // ForgetMarks makes states equal that differ only in how many bytes of log led
 // to them.
-func (m *Machine) ForgetMarks() { m.freshBytes, m.view = 0, nil }
+func (m *Machine) ForgetMarks() {
+	h := m.log.Header()
+	h.FreshBytes, m.view = 0, nil
+	m.log.SetHeader(&h, &codec.Reader{})
+}
 
 // ShareHashes makes idempotency keys have one of n hashes, a power of two, until
 // the end of the test. No other test may run beside it.
 func ShareHashes(t interface{ Cleanup(func()) }, n uint32) {
-	own := hashBits
-	t.Cleanup(func() { hashBits = own })
-	hashBits = n - 1
+	own := rsm.HashMask
+	t.Cleanup(func() { rsm.HashMask = own })
+	rsm.HashMask = n - 1
 }
 
 // Past is all keys and what they were, as it is in a snapshot.
 func (m *Machine) Past() []byte {
 	var b bytes.Buffer
-	s := &sink{w: &b}
+	s := rsm.NewRecordWriter(&b, "")
 	m.View().writeHistory(s)
-	s.flush()
+	_, _ = s.Flush() // a buffer takes all
 	return b.Bytes()
 }

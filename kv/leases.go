@@ -126,7 +126,7 @@ func (v *View) grant(id LeaseID, ttl paxos.LogTime, acquired bool) (*lease, *Fai
 			id = v.lastLease
 		}
 	}
-	l := &lease{id: id, ttl: ttl, due: v.time + ttl, acquired: acquired}
+	l := &lease{id: id, ttl: ttl, due: v.Time() + ttl, acquired: acquired}
 	v.setLease(l)
 	return l, nil
 }
@@ -137,7 +137,7 @@ func (v *View) keepAlive(id LeaseID) (*lease, *Failure) {
 		return nil, noLease(id)
 	}
 	renewed := *l
-	renewed.due = v.time + l.ttl
+	renewed.due = v.Time() + l.ttl
 	renewed.renewal++
 	v.setLease(&renewed)
 	return &renewed, nil
@@ -178,7 +178,7 @@ func (v *View) end(l *lease) {
 // expire ends a lease unless it was renewed since, or is another of that id.
 func (v *View) expire(e Expire) {
 	l := v.lease(e.ID)
-	if l != nil && l.renewal == e.Renewal && l.due == e.Due && l.due <= v.time {
+	if l != nil && l.renewal == e.Renewal && l.due == e.Due && l.due <= v.Time() {
 		v.end(l)
 	}
 }

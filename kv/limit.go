@@ -79,10 +79,14 @@ func (q *quota) dropLimits(drop func(Limit) bool) {
 	q.limits = slices.DeleteFunc(slices.Clone(q.limits), drop)
 }
 
+func (v *View) dropLimitsOfFormerMembers() {
+	v.dropLimits(func(l Limit) bool { return !v.mayLimit(l.Learner) })
+}
+
 // mayLimit reports whether a learner's Limit would take effect.
 func (v *View) mayLimit(learner paxos.NodeID) bool {
-	c := v.members.Configuration
-	return v.version >= paxos.LimitVersion && c != nil && c.ListsLearner(learner)
+	c := v.Members().Configuration
+	return v.Version() >= paxos.LimitVersion && c != nil && c.ListsLearner(learner)
 }
 
 // Announce returns the command by which a learner states its limit, or nil if there is no need.

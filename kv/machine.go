@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"paxos/internal/rsm"
 	"paxos/paxos"
 )
 
@@ -21,11 +22,8 @@ type state = View
 // state. Only one goroutine may use it.
 type Machine struct {
 	state
-	options Options
-	due     bool
-	view    *View // of the present state, nil if nobody asked yet
-
-	most bounds
+	layer *rsm.Machine // applies the log to state.log, and calls application
+	view  *View        // of the present state, nil if nobody asked yet
 
 	// Used again in each Apply.
 	operations []operation
@@ -34,8 +32,9 @@ type Machine struct {
 	buffer     []byte
 	results    []byte // of a bundle
 	answer     answer
-	compacting bool     // the slot has a Compact
-	burnt      *keyNote // by the command that is applied
+	compacting bool         // the slot has a Compact
+	burnt      *rsm.KeyNote // by the command that is applied
+	trailEnd   uint32       // of the changes, when the slot began
 
 	// Of the command that is applied: who gives it, and why they may give none.
 	caller      caller
@@ -44,130 +43,93 @@ type Machine struct {
 	ownedResult []byte
 }
 
-// What one Apply does of work that can wait, besides a share for each command.
-const (
-	sweepAtOnce = 256
-	dropAtOnce  = 256
-)
+// sweepAtOnce is how many compacted changes a slot frees, besides a share for each command.
+const sweepAtOnce = 256
 
-// New makes the state before the first slot.
+// New returns the state before the first slot.
 func New(options ...Options) *Machine {
-	m := &Machine{state: newView(), most: allBounds}
-	for _, o := range options {
-		m.options = o
+	var o Options
+	if len(options) > 0 {
+		o = options[len(options)-1]
 	}
-	if m.options.SnapshotBytes <= 0 {
-		m.options.SnapshotBytes = 256 << 20
-	}
-	if m.options.SnapshotSlots == 0 {
-		m.options.SnapshotSlots = 100_000
-	}
+	m := &Machine{state: newView()}
+	m.layer = rsm.New(&m.log, application{m}, rsm.Options(o))
 	return m
 }
 
-// Apply implements learner.Machine: it applies one slot and gives an outcome
-// for each of its commands. Whether every command is readable is found out
-// before anything of its slot takes effect; if one is not, the error wraps
-// ErrUnknownCommand and nothing has changed.
+// Apply implements learner.Machine: it applies one slot, and returns an outcome for each command. If a command cannot
+// be read, the error wraps ErrUnknownCommand, and nothing has changed.
 func (m *Machine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
-	commands := entry.Value.Commands
-	operations := m.operations[:0]
-	m.puts, m.parts = m.puts[:0], m.parts[:0]
-	defer func() { clear(m.puts); clear(m.parts) }() // they are pieces of messages
+	outcomes, err := m.layer.Apply(entry)
+	clear(m.operations) // these three refer to the entry's memory
+	clear(m.puts)
+	clear(m.parts)
+	return outcomes, err
+}
+
+// application implements rsm.Application. It keeps those methods out of the API of Machine.
+type application struct{ *Machine }
+
+func (m application) Decode(commands []paxos.Command, traits []rsm.Traits) error {
+	m.operations, m.puts, m.parts = m.operations[:0], m.puts[:0], m.parts[:0]
 	for i := range commands {
 		o, err := m.readOperation(&commands[i])
 		if err != nil {
-			return nil, err
+			return err
 		}
-		operations = append(operations, o)
+		m.operations, traits[i] = append(m.operations, o), o.traits()
 	}
-	m.operations = operations
-	defer clear(operations)
+	return nil
+}
+
+func (o *operation) traits() rsm.Traits {
+	switch c := o.other.(type) {
+	case Expire, Limit:
+		return rsm.Traits{Idempotent: true}
+	case Compact:
+		return rsm.Traits{Idempotent: c.Kept}
+	}
+	traits := rsm.TraitsOf(o.other)
+	traits.Parts = len(o.parts)
+	for i := range o.parts {
+		traits.PartKeys = traits.PartKeys.With(string(o.parts[i].key))
+	}
+	return traits
+}
+
+func (m application) BeginSlot(entry *paxos.Entry) {
 	m.view = nil
-	m.next = entry.Slot + 1
-	// A value that was proposed again may bear an older stamp than its
-	// neighbours; the log's time does not go back.
-	m.time = max(m.time, entry.Value.Time)
 	m.sweep(sweepAtOnce + 2*len(m.parts))
-	m.drop(m.time, dropAtOnce+2*(len(commands)+len(m.parts)), m.mostKeys(drawn))
-	m.due = false
 	if entry.Value.Began != 0 {
-		m.setMembers(m.members.Begin(entry.Value.Began, m.position()))
+		m.dropLimitsOfFormerMembers()
 	}
-	end := m.changes.end
-	outcomes := make([]paxos.Outcome, len(commands))
-	for i := range commands {
-		outcomes[i] = m.applyOnce(paxos.Outcome{Session: commands[i].Session, Sequence: commands[i].Sequence,
-			Slot: entry.Slot, Position: uint32(i)}, &commands[i], &operations[i])
-	}
-	m.sweepAfter(int(m.changes.end - end))
-	m.judge()
-	m.mark(entry)
-	return outcomes, nil
+	m.trailEnd = m.changes.end
 }
 
-// A snapshot is as large as the state, whatever the log since the last one is.
-// That of a large state is due only after a part of its size, so that learners
-// write a few times what the log has. An acceptor that cannot hold that much
-// asks for earlier snapshots.
-const (
-	logPart   = 4 // the log is at least a fourth of the state
-	mostTimes = 2 // or, before paxos.MachinesVersion, as many times SnapshotBytes
-)
-
-// snapshotAfter is how many bytes of log make a snapshot due. It is a function
-// of the state, and so the same at all learners.
-func (m *Machine) snapshotAfter() uint64 {
-	least := uint64(m.options.SnapshotBytes)
-	after := max(least, uint64(m.storedBytes())/logPart)
-	if m.version < paxos.MachinesVersion {
-		return min(after, mostTimes*least)
-	}
-	return after
-}
-
-// mark counts towards the next snapshot. That one is due at certain slots,
-// whatever came before, brings learners together again that had other options,
-// or other rules: only states of equal slots can be compared.
-func (m *Machine) mark(entry paxos.Entry) {
-	m.freshBytes += uint64(entry.Value.Size())
-	m.due = m.due || m.freshBytes >= m.snapshotAfter() || uint64(entry.Slot)%m.options.SnapshotSlots == 0
-	if m.due {
-		m.freshBytes = 0
-	}
-}
-
-// applyOnce lets the command take effect unless the table says that it did, or
-// must not. at is its outcome if it does, without the result.
-func (m *Machine) applyOnce(at paxos.Outcome, c *paxos.Command, o *operation) paxos.Outcome {
+func (m application) Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome {
+	o := &m.operations[at.Position]
 	if c.Session == 0 {
-		if !maintains(o.other) {
-			at.Verdict = paxos.Expired
-			return at
-		}
 		at.Result = bytes.Clone(m.execute(at, o.other))
 		return at
 	}
-	if first, known := m.seen(c.Name()); known {
-		return first
-	}
-	if verdict, refused := m.refused(c, o); refused {
-		at.Verdict = verdict
-		return at
-	}
-	slot := at.Slot
 	m.identifyCommand(o)
 	if o.parts != nil {
 		at.Result = m.bundle(at, o.parts)
-	} else {
-		at = m.once(at, c.Key, o.body, o)
-		at.Result = bytes.Clone(at.Result)
+		return at
 	}
-	m.note(c, at, slot, m.time)
-	m.drop(m.time, 0, m.mostKeys(drawn)) // not before: one that is forgotten may be in the same bundle again
-	m.bind(c.Session)
+	at = m.once(at, c.Key, o.body, o)
+	at.Result = bytes.Clone(at.Result)
 	return at
 }
+
+func (m application) EndSlot() {
+	m.sweepAfter(int(m.changes.end - m.trailEnd))
+	m.judge()
+}
+
+func (m application) IsEmpty() bool    { return m.Empty() }
+func (m application) StoredBytes() int { return m.storedBytes() }
+func (m application) LimitBytes() int  { return m.Limit().Bytes }
 
 // once lets a command take effect unless its key, if it has one, says that it did,
 // or must not. The result is good until the next one.
@@ -177,7 +139,7 @@ func (m *Machine) once(at paxos.Outcome, key string, body []byte, o *operation) 
 		return at
 	}
 	if key != "" {
-		if first, known := m.first(key, body, at); known {
+		if first, known := m.log.Repeat(key, body, at); known {
 			noted, _ := m.state.Outcome(key) // first has no owner if the bodies differ, and that is a secret too
 			if fail := m.caller.mayKnow(noted); fail != nil {
 				first = at
@@ -205,7 +167,7 @@ func (m *Machine) once(at paxos.Outcome, key string, body []byte, o *operation) 
 	}
 	at.Result = m.owned(at.Result)
 	if key != "" {
-		m.noteKeys(&keyNote{key: key, body: o.digest(body), outcome: at, used: m.time}, m.burnt)
+		m.noteKeys(&rsm.KeyNote{Key: key, Body: o.digest(body), Outcome: at}, m.burnt)
 	} else if m.burnt != nil {
 		m.noteKeys(nil, m.burnt)
 	}
@@ -218,28 +180,19 @@ func (m *Machine) failed(fail *Failure) []byte {
 	return m.owned(EncodeResult(Result{Revision: m.revision, Failure: fail}))
 }
 
-// maintains reports whether learners may propose the command without a
-// session: applied twice it does what it does once.
-func maintains(o any) bool {
-	switch c := o.(type) {
-	case Expire, ExpireSession, Raise, Limit, paxos.Configure, paxos.Hold:
-		return true
-	case Compact:
-		return c.Kept
-	}
-	return false
-}
-
 // execute gives the result in its binary form, which is good until the next one.
 func (m *Machine) execute(at paxos.Outcome, o any) []byte {
 	switch o := o.(type) {
 	case burnKey:
-		if _, known := m.Outcome(string(o)); !known {
+		var burnt *rsm.KeyNote
+		stands, known := m.Outcome(string(o))
+		if !known {
 			if fail := m.crowded(string(o)); fail != nil {
 				return EncodeResult(Result{Revision: m.revision, Failure: fail})
 			}
+			stands = paxos.Outcome{Verdict: paxos.Burnt, Slot: at.Slot, Position: at.Position}
+			burnt = &rsm.KeyNote{Key: string(o), Outcome: stands}
 		}
-		stands, burnt := m.burnKey(string(o), at, m.time)
 		if fail := m.caller.mayKnow(stands); fail != nil {
 			return EncodeResult(Result{Revision: m.revision, Failure: fail})
 		}
@@ -250,7 +203,7 @@ func (m *Machine) execute(at paxos.Outcome, o any) []byte {
 		if name.Session == at.Session && name.Sequence == at.Sequence {
 			return paxos.AppendOutcome(nil, at) // it finds that it took effect
 		}
-		return paxos.AppendOutcome(nil, m.burn(name, at, m.time))
+		return paxos.AppendOutcome(nil, m.layer.Burn(name, at))
 	}
 	res := m.perform(at, o)
 	switch o.(type) {
@@ -288,22 +241,17 @@ func (m *Machine) perform(at paxos.Outcome, o any) Result {
 		m.end(l)
 	case Expire:
 		m.expire(o)
-	case ExpireSession:
-		m.close(o, m.time)
 	case Compact:
-		if o.Kept && o.Revision == m.revision+1 && m.version >= paxos.OwnersVersion {
+		if o.Kept && o.Revision == m.revision+1 && m.Version() >= paxos.OwnersVersion {
 			m.revision++ // a revision without changes: see Machine.ForgetLast
 		}
 		m.compacting = true
 		return Result{Failure: m.compact(o)}
 	case userCommand:
 		return Result{Failure: m.changeUsers(o)}
-	case Raise:
-		if o.Version == m.version+1 && (!o.IfEmpty || m.Empty()) {
-			m.version = o.Version
-		}
-	case paxos.Configure, paxos.Hold:
-		m.changeMembers(at, o)
+	case ExpireSession, Raise, paxos.Configure, paxos.Hold:
+		m.layer.Perform(o, at)
+		m.dropLimitsOfFormerMembers()
 	case Limit:
 		m.setLimit(at, o)
 	case Acquire:
@@ -356,25 +304,12 @@ func (m *Machine) Restore(s paxos.State) error {
 	if !ok {
 		return fmt.Errorf("kv: a state of type %T", s)
 	}
-	m.state, m.view, m.due = v.thaw(), nil, false
+	m.state, m.view = v.thaw(), nil
+	m.layer.Restored()
 	return nil
 }
 
 // SnapshotDue reports whether the last Apply was one after which a snapshot is
 // to be taken. Learners with equal Options agree on that, whatever state they
 // were restored from.
-func (m *Machine) SnapshotDue() bool { return m.due }
-
-// OutcomeOf tells what became of the named command. A verdict of Confirmed
-// says that its client needed no answer any more, and that it was forgotten;
-// Expired says that its session is not open: not yet, or not any more, and then
-// it is forgotten whether it took effect.
-func (v *View) OutcomeOf(name paxos.CommandName) (o paxos.Outcome, known bool) {
-	if o, known = v.seen(name); known {
-		return o, true
-	}
-	if s := v.session(name.Session); s == nil || !s.open {
-		return paxos.Outcome{Session: name.Session, Sequence: name.Sequence, Verdict: paxos.Expired}, true
-	}
-	return paxos.Outcome{}, false
-}
+func (m *Machine) SnapshotDue() bool { return m.layer.SnapshotDue() }

@@ -6,13 +6,11 @@ package kv
 // From paxos.LimitVersion on, these numbers decide which commands are refused. They must be the same at all learners,
 // so they are not taken from the runtime, and changing one needs a new cluster version.
 const (
-	changeHeap     = 80  // a change and its step in the trail, without its text
-	presentHeap    = 52  // an entry in the tree of keys
-	markHeap       = 68  // an entry in the tree of marks
-	attachmentHeap = 52  // an entry in the tree of leased keys
-	leaseHeap      = 88  // a lease and its entries in two trees
-	sessionHeap    = 320 // a session, its entries in two trees, and the root of its notes
-	noteHeap       = 184 // an entry in a session's tree of notes, without its result
+	changeHeap     = 80 // a change and its step in the trail, without its text
+	presentHeap    = 52 // an entry in the tree of keys
+	markHeap       = 68 // an entry in the tree of marks
+	attachmentHeap = 52 // an entry in the tree of leased keys
+	leaseHeap      = 88 // a lease and its entries in two trees
 
 	// deletionHeap is how much a key grows when it is deleted, until the deletion is compacted.
 	deletionHeap = changeHeap + markHeap - presentHeap
@@ -63,17 +61,6 @@ func (s *store) dataHeap() int {
 // in advance.
 func (s *store) charged() int { return s.dataHeap() + deletionHeap*s.keys.Len() }
 
-// padded adds the room that is left over on a ledger's pages, or after results, to their bytes. unpadded is its
-// inverse.
-func padded(bytes int) int { return bytes + bytes/4 }
-
-func unpadded(heap int) int { return heap - heap/5 }
-
-// sessionsHeap returns the bytes of all sessions and their notes.
-func (t *table) sessionsHeap() int {
-	return sessionHeap*t.sessions.Len() + noteHeap*t.notes + padded(t.noteBytes-noteRoom*t.notes)
-}
-
 // Sizes are about how much the state holds.
 type Sizes struct {
 	Keys            int
@@ -89,27 +76,24 @@ type Sizes struct {
 
 // Sizes takes no time: the numbers are kept along the way.
 func (v *View) Sizes() Sizes {
+	table := v.log.Header()
 	return Sizes{
 		Keys:            v.keys.Len(),
 		Revisions:       uint64(v.revision - max(v.compacted, 1)),
 		HistoryBytes:    v.historyHeap(),
-		StateBytes:      v.dataHeap() + v.sessionsHeap() + padded(v.keyed[chosen].bytes+v.keyed[drawn].bytes),
+		StateBytes:      v.dataHeap() + v.log.HeapBytes(),
 		ChargedBytes:    v.charged(),
-		StoredBytes:     v.storedBytes(),
-		Sessions:        v.sessions.Len(),
-		IdempotencyKeys: v.keyed[chosen].count + v.keyed[drawn].count,
+		StoredBytes:     v.storedBytes() + v.log.StoredBytes(),
+		Sessions:        table.Sessions,
+		IdempotencyKeys: table.Keys,
 		Leases:          v.leases.Len(),
 	}
 }
 
-// What a session and a lease count in storedBytes.
-const (
-	sessionRoom = 128
-	leaseRoom   = 128
-)
+// leaseRoom is what a lease counts in storedBytes.
+const leaseRoom = 128
 
-// storedBytes estimates the size of a snapshot. It decides when one is due, so all releases must compute it alike.
+// storedBytes estimates the store's part of a snapshot. It decides when one is due, so all releases must agree on it.
 func (v *View) storedBytes() int {
-	return v.oldUsage.stored + v.keyUsage.stored + v.noteBytes + v.keyed[chosen].bytes + v.keyed[drawn].bytes +
-		sessionRoom*v.sessions.Len() + leaseRoom*v.leases.Len()
+	return v.oldUsage.stored + v.keyUsage.stored + leaseRoom*v.leases.Len()
 }

@@ -3,24 +3,14 @@ package kv
 import (
 	"bytes"
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
-	"math"
 	"slices"
 
 	"paxos/internal/base/codec"
+	"paxos/internal/rsm"
 	"paxos/paxos"
 )
-
-// form reads the mark of a state.
-func (s *source) form() (byte, error) {
-	mark := make([]byte, markBytes)
-	if err := s.take(mark); err != nil {
-		return 0, err
-	}
-	return readMark(mark)
-}
 
 // readMark gives the form of a state.
 func readMark(mark []byte) (byte, error) {
@@ -38,49 +28,36 @@ func readMark(mark []byte) (byte, error) {
 // takes, WriteTo gives back byte for byte. Its error is r's, or wraps
 // ErrFormat.
 func Read(r io.Reader) (*View, error) {
-	s := &source{r: r}
-	form, err := s.form()
+	in, mark := rsm.NewRecordReader(r), make([]byte, markBytes)
+	if err := in.ReadFull(mark); err != nil {
+		return nil, err
+	}
+	form, err := readMark(mark)
 	if err != nil {
 		return nil, err
 	}
 	view := newView()
 	v := &loading{View: &view}
-	rec, err := s.record()
-	if err != nil {
-		return nil, err
-	}
-	counts, err := v.readHeader(rec, form)
-	if err != nil {
-		return nil, err
-	}
-	if err := rec.End(ErrFormat); err != nil {
-		return nil, err
-	}
-	records := append(counts[:], v.roleRecords, v.userRecords)
-	for i, read := range []func(*codec.Reader){v.readLease, v.readChange, v.readSession, v.readNote, v.readKey,
-		v.readRole, v.readUser} {
-		for range records[i] {
-			if rec, err = s.record(); err != nil {
-				return nil, err
-			}
-			read(rec)
-			if err := rec.End(ErrFormat); err != nil {
-				return nil, err
-			}
-		}
-		if i == 1 {
-			if err := v.endOfHistory(); err != nil {
-				return nil, err
-			}
-		}
-	}
-	if len(s.b) == 0 {
-		err = s.more()
-	}
+	header, err := in.Next()
 	if err == nil {
-		return nil, fmt.Errorf("%w: bytes after the state", ErrFormat)
+		err = cmp.Or(v.readHeader(header, form), header.End(ErrFormat))
 	}
-	if !errors.Is(err, io.EOF) {
+	for _, read := range []func() error{
+		func() error { return in.Each(v.leaseRecords, v.readLease) },
+		func() error { return in.Each(v.changeRecords, v.readChange) },
+		v.endOfHistory,
+		func() error { return v.log.ReadTable(in, &v.header) },
+		func() error { return in.Each(v.roleRecords, v.readRole) },
+		func() error { return in.Each(v.userRecords, v.readUser) },
+	} {
+		if err == nil {
+			err = read()
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := in.End(); err != nil {
 		return nil, err
 	}
 	return v.View, nil
@@ -101,50 +78,40 @@ type loading struct {
 	before    *change // the last change that was read
 	steps     []step  // what is to be in the trail, by key
 	lastSwept Revision
-	lastNoted paxos.SessionID
-	lastKeyed *keyNote
-	// How many records of roles and of users there are.
-	roleRecords, userRecords int
+	header    rsm.Header
+	// How many records of each kind there are.
+	leaseRecords, changeRecords, roleRecords, userRecords int
 }
 
-func (v *loading) readVersion(r *codec.Reader) error {
-	v.version = paxos.Number(r.Uint("version of the cluster"))
-	switch {
-	case v.version > paxos.Reads:
-		return &paxos.NewerError{What: "the state", Version: v.version}
-	case v.version <= paxos.FirstVersion:
-		r.Fail("a version that does not match the format")
-	}
-	return nil
-}
-
-func (v *loading) readHeader(r *codec.Reader, form byte) (counts [5]int, err error) {
-	if form > firstForm {
-		if err := v.readVersion(r); err != nil {
-			return counts, err
+func (v *loading) readHeader(r *codec.Reader, form byte) error {
+	h := &v.header
+	if h.Version = paxos.FirstVersion; form > firstForm {
+		if h.Version = paxos.Number(r.Uint("version of the cluster")); h.Version > paxos.Reads {
+			return &paxos.NewerError{What: "the state", Version: h.Version}
+		}
+		if h.Version <= paxos.FirstVersion {
+			r.Fail("a version that does not match the format")
 		}
 		v.readUsersHead(r)
 	}
-	v.next, v.time = paxos.Slot(r.Uint("applied")), paxos.LogTime(r.Uint("time"))
-	v.horizons = [classes]paxos.Slot{paxos.Slot(r.Uint("horizon")), paxos.Slot(r.Uint("horizon of drawn keys"))}
+	h.Applied, h.Time = paxos.Slot(r.Uint("applied")), paxos.LogTime(r.Uint("time"))
+	h.Horizons = [...]paxos.Slot{paxos.Slot(r.Uint("horizon")), paxos.Slot(r.Uint("horizon of drawn keys"))}
 	v.revision, v.compacted = Revision(r.Uint("revision")), Revision(r.Uint("compacted"))
 	v.lastLease = LeaseID(r.Uint("last lease"))
-	v.freshBytes = r.Uint("bytes since the last snapshot")
+	h.FreshBytes = r.Uint("bytes since the last snapshot")
 	limits := r.Int("limits")
-	for i := range counts {
-		counts[i] = r.Int("count")
+	for _, count := range []*int{&v.leaseRecords, &v.changeRecords, &h.Sessions, &h.Notes, &h.Keys} {
+		*count = r.Int("count")
 	}
 	if form > firstForm {
-		v.members = paxos.ReadMembers(r)
+		h.Members = paxos.ReadMembers(r)
 	}
+	v.log.SetHeader(h, r)
 	v.readLimits(r, limits)
-	if c := v.members.Configuration; c != nil && c.At >= v.next {
-		r.Fail("a configuration from the future")
-	}
-	if v.next == 0 || v.revision == 0 || v.compacted > v.revision {
+	if v.revision == 0 || v.compacted > v.revision {
 		r.Fail("a header that contradicts itself")
 	}
-	return counts, nil
+	return nil
 }
 
 func (v *loading) readLease(r *codec.Reader) {
@@ -267,66 +234,4 @@ func (v *loading) endOfHistory() error {
 	}
 	v.steps = nil
 	return r.End(ErrFormat)
-}
-
-func (v *loading) readSession(r *codec.Reader) {
-	s := v.newSession(paxos.SessionID(r.ID("session")))
-	s.open, s.since, s.confirmed = r.Bool("open"), paxos.Slot(r.Uint("since")), paxos.Sequence(r.Uint("confirmed"))
-	s.used, s.slot = paxos.LogTime(r.Uint("last use")), paxos.Slot(r.Uint("last slot"))
-	if last, _, ok := v.sessions.Max(); ok && last >= s.id {
-		r.Fail("sessions are not in order")
-		return
-	}
-	if s.slot >= v.next || s.used > v.time {
-		r.Fail("a session from the future")
-	}
-	v.sessions.Set(s.id, s)
-	v.used.Set(s)
-}
-
-// readOutcome takes the rest of the record.
-func readOutcome(r *codec.Reader) paxos.Outcome {
-	o, err := paxos.DecodeOutcome(bytes.Clone(r.Rest()))
-	if err != nil {
-		r.Fail(err.Error())
-	}
-	return o
-}
-
-func (v *loading) readNote(r *codec.Reader) {
-	n := readOutcome(r)
-	s := v.session(n.Session)
-	if s == nil || n.Sequence < s.confirmed {
-		r.Fail("a note that is confirmed or has no session")
-		return
-	}
-	if last, _, ok := s.notes.Max(); ok && last >= n.Sequence || n.Session < v.lastNoted {
-		r.Fail("notes are not in order")
-		return
-	}
-	v.lastNoted = n.Session
-	v.setNote(s, n)
-}
-
-func (v *loading) readKey(r *codec.Reader) {
-	size := r.Len()
-	k := readKeyNote(r)
-	if r.Failed() {
-		return
-	}
-	if size > math.MaxInt32 {
-		r.Fail("idempotency key size")
-		return
-	}
-	if last := v.lastKeyed; last != nil && !k.follows(last) {
-		r.Fail("idempotency keys are not in order")
-	}
-	v.lastKeyed = &keyNote{key: k.key, outcome: k.outcome}
-	if l := &v.keyed[classOf(k.key)]; !r.Failed() {
-		if _, known := l.find(k.key); known || k.used > v.time || k.outcome.Slot >= v.next {
-			r.Fail("an idempotency key twice, or from the future")
-			return
-		}
-		l.add(&k)
-	}
 }

@@ -1,16 +1,16 @@
 package kv
 
 import (
-	"errors"
 	"fmt"
 
 	"paxos/internal/base/codec"
+	"paxos/internal/rsm"
 	"paxos/paxos"
 )
 
 // ErrFormat is wrapped by every error of decoding a result or a state, and by
 // those of a command's operands.
-var ErrFormat = errors.New("malformed binary form")
+var ErrFormat = rsm.ErrFormat
 
 const resultVersion = 1
 

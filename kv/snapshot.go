@@ -4,15 +4,16 @@ import (
 	"io"
 
 	"paxos/internal/base/codec"
+	"paxos/internal/rsm"
 	"paxos/paxos"
 )
 
-// A state in its binary form is a mark and a sequence of records, each with
-// its length before it: a header, which counts the others, and what it counts.
-// Whatever can be computed from them is not written. The mark ends with the
-// number of the form. While the cluster has its first version, form 3 is
-// written; then form 4, whose header begins with the cluster's version and what is
-// said of users and ends with the members, and which has the records of roles and users at its end.
+// The binary form of a state is a mark, followed by records (see rsm.RecordWriter). It omits whatever can be computed.
+//
+//	| "kv" | form | header | leases… | changes… | the table of package rsm | roles… | users… |
+//
+// The header counts the other records. A cluster of the first version writes form 3, which has no roles and no users.
+// Later versions write form 4, whose header begins with the version and the users' settings, and ends with the members.
 // From paxos.LimitVersion on, the learners' limits may follow the members.
 const (
 	snapshotMark = "kv"
@@ -23,7 +24,7 @@ const (
 )
 
 func (v *View) form() byte {
-	if v.version == paxos.FirstVersion {
+	if v.Version() == paxos.FirstVersion {
 		return firstForm
 	}
 	return lastForm
@@ -36,92 +37,39 @@ const (
 	changeSwept   // no watcher needs it, but readers do
 )
 
-// sink writes records.
-type sink struct {
-	w   io.Writer
-	b   []byte // not written yet
-	rec []byte
-	n   int64
-	err error
-}
-
-// record ends the record that is in rec.
-func (s *sink) record() {
-	s.b = codec.PutBytes(s.b, s.rec)
-	s.rec = s.rec[:0]
-	if len(s.b) >= mostBuffered {
-		s.flush()
-	}
-}
-
-func (s *sink) flush() {
-	if s.err == nil {
-		var n int
-		n, s.err = s.w.Write(s.b)
-		s.n += int64(n)
-	}
-	s.b = s.b[:0]
-}
-
-// ok goes on with a walk unless a write has failed.
-func (s *sink) ok() bool { return s.err == nil }
-
 // WriteTo implements io.WriterTo and paxos.State: it writes the whole state.
 // Equal states give equal bytes. Its error is the writer's.
 func (v *View) WriteTo(w io.Writer) (int64, error) {
-	s := &sink{w: w, b: append([]byte(snapshotMark), v.form())}
-	v.writeHeader(s)
+	out := rsm.NewRecordWriter(w, snapshotMark+string(v.form()))
+	out.Write(v.appendHeader(out.Buffer()))
 	v.leases.Scan(func(l *lease) bool {
-		s.rec = codec.PutUint(codec.PutUint(codec.PutUint(codec.PutID(s.rec, l.id), l.ttl), l.due), l.renewal)
-		s.rec = codec.PutBool(s.rec, l.acquired)
-		s.record()
-		return s.ok()
+		b := codec.PutUint(codec.PutUint(codec.PutUint(codec.PutID(out.Buffer(), l.id), l.ttl), l.due), l.renewal)
+		return out.Write(codec.PutBool(b, l.acquired))
 	})
-	v.writeHistory(s)
-	v.sessions.Scan(func(_ paxos.SessionID, e *session) bool {
-		s.rec = codec.PutUint(codec.PutUint(codec.PutBool(codec.PutID(s.rec, e.id), e.open), e.since), e.confirmed)
-		s.rec = codec.PutUint(codec.PutUint(s.rec, e.used), e.slot)
-		s.record()
-		return s.ok()
-	})
-	v.sessions.Scan(func(_ paxos.SessionID, e *session) bool {
-		e.notes.Scan(func(_ paxos.Sequence, o paxos.Outcome) bool {
-			s.rec = paxos.AppendOutcome(s.rec, o)
-			s.record()
-			return s.ok()
-		})
-		return s.ok()
-	})
-	for class := range v.keyed {
-		l := &v.keyed[class]
-		for n := l.first; n != l.end && s.ok(); n = l.after(n) {
-			s.rec = append(s.rec, l.record(n)...)
-			s.record()
-		}
-	}
+	v.writeHistory(out)
+	v.log.WriteTable(out)
 	if v.form() > firstForm {
-		v.users.write(s)
+		v.users.write(out)
 	}
-	s.flush()
-	return s.n, s.err
+	return out.Flush()
 }
 
-func (v *View) writeHeader(s *sink) {
+func (v *View) appendHeader(b []byte) []byte {
+	h := v.log.Header()
 	if v.form() > firstForm {
-		s.rec = v.users.putHead(codec.PutUint(s.rec, v.version))
+		b = v.users.putHead(codec.PutUint(b, h.Version))
 	}
-	for _, n := range []uint64{uint64(v.next), uint64(v.time), uint64(v.horizons[chosen]), uint64(v.horizons[drawn]), uint64(v.revision), uint64(v.compacted),
-		uint64(v.lastLease), v.freshBytes, uint64(len(v.limits))} {
-		s.rec = codec.PutUint(s.rec, n)
+	for _, n := range []uint64{uint64(h.Applied), uint64(h.Time), uint64(h.Horizons[0]), uint64(h.Horizons[1]),
+		uint64(v.revision), uint64(v.compacted), uint64(v.lastLease), h.FreshBytes} {
+		b = codec.PutUint(b, n)
 	}
-	for _, n := range []int{v.leases.Len(), v.keys.Len() + v.old, v.sessions.Len(), v.notes, v.keyed[chosen].count + v.keyed[drawn].count} {
-		s.rec = codec.PutUint(s.rec, n)
+	for _, n := range []int{len(v.limits), v.leases.Len(), v.keys.Len() + v.old, h.Sessions, h.Notes, h.Keys} {
+		b = codec.PutUint(b, n)
 	}
-	s.rec = v.appendLimits(v.members.Append(s.rec))
-	s.record()
+	return v.appendLimits(h.Members.Append(b))
 }
 
-func (v *View) writeHistory(s *sink) {
+func (v *View) writeHistory(w *rsm.RecordWriter) {
 	var before *change
 	v.eachChange(func(c *change) bool {
 		flags := byte(0)
@@ -135,20 +83,19 @@ func (v *View) writeHistory(s *sink) {
 		if swept {
 			flags |= changeSwept
 		}
-		s.rec = append(s.rec, flags)
+		b := append(w.Buffer(), flags)
 		if flags&changeSameKey == 0 {
-			s.rec = codec.PutBytes(s.rec, c.key())
+			b = codec.PutBytes(b, c.key())
 		}
-		s.rec = codec.PutUint(s.rec, c.mod)
+		b = codec.PutUint(b, c.mod)
 		if !swept {
-			s.rec = codec.PutUint(s.rec, c.sub)
+			b = codec.PutUint(b, c.sub)
 		}
 		if !c.deleted() {
-			s.rec = codec.PutUint(codec.PutUint(codec.PutBytes(s.rec, c.value()), c.create), c.version)
-			s.rec = codec.PutID(s.rec, c.lease)
+			b = codec.PutUint(codec.PutUint(codec.PutBytes(b, c.value()), c.create), c.version)
+			b = codec.PutID(b, c.lease)
 		}
-		s.record()
 		before = c
-		return s.ok()
+		return w.Write(b)
 	})
 }

@@ -3,12 +3,12 @@ package kv
 import (
 	"math"
 
-	"paxos/paxos"
+	"paxos/internal/rsm"
 )
 
 // Ahead is by how much the numbers of a new cluster exceed those of its state if the clock is of no use. It is four
 // months at 100,000 writes a second.
-const Ahead = 1 << 40
+const Ahead = rsm.Ahead
 
 // Successor gives the state with which a new cluster goes on from this one (docs/design/protocol.md, Initialisation).
 // All keys stay as they are, with their revisions. The members do not: the new cluster has its own.
@@ -18,20 +18,11 @@ const Ahead = 1 << 40
 // are compacted, so its watchers are told; tokens of locks still only grow; and no lease id comes again.
 func (v *View) Successor(now uint64) *View {
 	next := v.thaw()
-	next.next = skipTo(next.next, now)
-	next.revision = skipTo(next.revision, now)
+	next.log.Succeed(now)
+	next.revision = rsm.SkipTo(next.revision, now)
 	next.compacted = next.revision
-	next.lastLease = skipTo(next.lastLease, now)
-	next.freshBytes, next.members = 0, paxos.Members{}
+	next.lastLease = rsm.SkipTo(next.lastLease, now)
 	next.quota = quota{}
 	next.sweep(math.MaxInt)
 	return next.freeze()
-}
-
-// skipTo gives now, unless the clock is behind the number.
-func skipTo[N ~uint64](n N, now uint64) N {
-	if now > uint64(n) {
-		return N(now)
-	}
-	return n + Ahead
 }

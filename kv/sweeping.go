@@ -12,7 +12,7 @@ func (m *Machine) sweepAfter(made int) {
 		n += sweepWithCompact
 	}
 	m.compacting = false
-	if m.version >= paxos.LimitVersion {
+	if m.Version() >= paxos.LimitVersion {
 		m.sweep(n)
 	}
 }
@@ -26,7 +26,7 @@ func (m *Machine) Sweeping() bool { return m.sweeping() }
 // later one. So the command makes a revision without changes, and compacts up to it. Learners propose it while they
 // have no room for a snapshot. It needs paxos.OwnersVersion.
 func (m *Machine) ForgetLast() []byte {
-	if m.version < paxos.OwnersVersion || m.compacted < m.revision || m.old == 0 || m.sweeping() {
+	if m.Version() < paxos.OwnersVersion || m.compacted < m.revision || m.old == 0 || m.sweeping() {
 		return nil
 	}
 	return Encode(Compact{Revision: m.revision + 1, Kept: true})

@@ -9,10 +9,10 @@ import (
 
 // changeUsers applies a command to a copy of the users, which takes their place if it did what it says.
 func (v *View) changeUsers(c userCommand) *Failure {
-	if v.version == paxos.FirstVersion { // whose states have none
+	if v.Version() == paxos.FirstVersion { // whose states have none
 		return failure(FailVersion, "users need a cluster of version %d, and this one has version %d",
 			paxos.FirstVersion+1,
-			v.version)
+			v.Version())
 	}
 	next := *v.users
 	next.users, next.roles = head(v.users.users).Copy(), head(v.users.roles).Copy()

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"paxos/internal/base/codec"
+	"paxos/internal/rsm"
 )
 
 // putHead appends what of the users stands in the header of a state.
@@ -13,17 +14,13 @@ func (u *Users) putHead(b []byte) []byte {
 }
 
 // write writes a record for each role, and one for each user.
-func (u *Users) write(s *sink) {
+func (u *Users) write(w *rsm.RecordWriter) {
 	u.roles.Scan(func(name string, r *role) bool {
-		s.rec = codec.PutList(codec.PutBytes(s.rec, name), r.permissions, putPermission)
-		s.record()
-		return s.ok()
+		return w.Write(codec.PutList(codec.PutBytes(w.Buffer(), name), r.permissions, putPermission))
 	})
 	u.users.Scan(func(name string, one *user) bool {
-		s.rec = codec.PutUint(codec.PutBytes(codec.PutBytes(s.rec, name), one.hash), one.generation)
-		s.rec = codec.PutList(s.rec, one.roles, codec.PutBytes[string])
-		s.record()
-		return s.ok()
+		b := codec.PutUint(codec.PutBytes(codec.PutBytes(w.Buffer(), name), one.hash), one.generation)
+		return w.Write(codec.PutList(b, one.roles, codec.PutBytes[string]))
 	})
 }
 

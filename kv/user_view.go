@@ -15,7 +15,7 @@ type UserView struct {
 // As gives the state as somebody may see it. It fails if users are enabled and this is none.
 func (v *View) As(who Identity) (UserView, *Failure) {
 	c, fail := v.users.identify(who)
-	c.owners = v.version >= paxos.OwnersVersion
+	c.owners = v.Version() >= paxos.OwnersVersion
 	return UserView{v, c}, fail
 }
 

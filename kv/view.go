@@ -3,6 +3,7 @@ package kv
 import (
 	"fmt"
 
+	"paxos/internal/rsm"
 	"paxos/paxos"
 )
 
@@ -10,25 +11,19 @@ import (
 // read it while the Machine goes on. (The Machine's own, inside it, is the one
 // that does change.)
 type View struct {
-	next    paxos.Slot // every slot below it is applied
-	time    paxos.LogTime
-	version paxos.Number // of the cluster
-	members paxos.Members
+	log rsm.State // sessions, members, version and log time
 	store
-	table
 	quota
 	users *Users
-
-	freshBytes uint64 // of what was applied since the last slot after which a snapshot was due
 }
 
 func newView() View {
-	return View{next: 1, version: paxos.FirstVersion, store: newStore(), table: newTable(), users: newUsers()}
+	return View{log: rsm.NewState(), store: newStore(), users: newUsers()}
 }
 
 func (v *View) freeze() *View {
 	f := *v
-	f.store, f.table = v.store.freeze(), v.table.freeze()
+	f.store, f.log = v.store.freeze(), v.log.Freeze()
 	return &f
 }
 
@@ -39,14 +34,9 @@ func (v *View) thaw() View {
 	t := *v
 	t.keys, t.marks = head(v.keys), head(v.marks)
 	t.leases, t.due, t.attached = head(v.leases), head(v.due), head(v.attached)
-	t.sessions, t.used = head(v.sessions), head(v.used)
-	f := t.freeze()
-	f.changes.thaw()
-	for class := range f.keyed {
-		f.keyed[class].thaw()
-	}
-	f.era++ // the sessions that it shares with v are not its own
-	return *f
+	t.store, t.log = t.store.freeze(), v.log.Thaw()
+	t.changes.thaw()
+	return t
 }
 
 // head gives a tree to copy in place of one that nobody may write to.
@@ -56,13 +46,13 @@ func head[T any](tree *T) *T {
 }
 
 // Applied is the applied watermark: every slot below it is applied.
-func (v *View) Applied() paxos.Slot { return v.next }
+func (v *View) Applied() paxos.Slot { return v.log.Applied() }
 
 // Time is the time of the log, in milliseconds.
-func (v *View) Time() paxos.LogTime { return v.time }
+func (v *View) Time() paxos.LogTime { return v.log.Time() }
 
 // Version is that of the cluster: which forms may be used (paxos.Reads).
-func (v *View) Version() paxos.Number { return v.version }
+func (v *View) Version() paxos.Number { return v.log.Version() }
 
 // Empty reports whether nothing was ever stored.
 func (v *View) Empty() bool { return v.revision == 1 }

@@ -1,4 +1,4 @@
-package kv
+package rsm
 
 import (
 	"cmp"
@@ -10,29 +10,25 @@ import (
 	"paxos/paxos"
 )
 
-// ledger is the idempotency keys of a class, and what each stands for, in the
-// order in which they were noted: the first is forgotten first. Under load there
-// are half a million of them, and a collector has to look at whatever has
-// pointers; so a note is the bytes that it has in a snapshot, on pages.
+// ledger holds the idempotency keys of one class with their outcomes, oldest first. Under load there are half a million
+// of them. To spare the garbage collector, the notes are stored without pointers: on pages, in their snapshot form.
 //
-// A copy of a ledger shares its pages, and sees only what is between its own
-// bounds. The machine writes beyond those.
+// A frozen copy shares the pages, and sees only the notes between its own first and end. The original appends beyond.
 type ledger struct {
-	// Notes have numbers, which go around. Where a page ended early, some are left out.
+	// Note numbers wrap around. A page that ends early skips its remaining numbers.
 	first, end uint32
 	base       uint32 // the number at which the first page begins
 	pages      []*page
-	held       int    // pages that are dropped, and that the list still holds
+	held       int    // dropped pages that the array behind pages still references
 	text       []byte // of the last page
 	count      int
 	bytes      int // the size of all notes
-	// places leads from a key's hash to the last note that has it. A copy has none,
-	// and looks through all hashes.
+	// places maps a key's hash to the newest note with that hash. A frozen copy has no map, and scans the hashes.
 	places map[uint32]uint32
 }
 
-// A page ends when it is full, or has so much text. A large note is then the last
-// one on its page, whose memory is free as soon as that is forgotten.
+// A page ends at pageSize notes or pageText bytes. So a large note is the last one on its page, and its memory is freed
+// as soon as it is forgotten.
 const (
 	pageSize = 128
 	pageText = 64 << 10 // bytes
@@ -41,71 +37,68 @@ const (
 type page struct {
 	hashes [pageSize]uint32
 	notes  [pageSize]noted
-	// Set when there is a page after it: its text, and how many notes it has.
+	// text and used, the number of notes, are set when the next page begins.
 	text []byte
 	used uint32
 }
 
-// noted is what is asked of a note when it is forgotten, and where it is.
+// noted locates a note, and holds the fields that are needed to forget it.
 type noted struct {
 	slot paxos.Slot
 	used paxos.LogTime
 	size uint32
 	end  uint32 // of its text, on its page
-	back uint32 // so many numbers before it there was one of the same hash; 0: never
+	back uint32 // the distance to the previous note with the same hash, or 0
 }
 
-// keyNote is a note that was read, or is to be made.
-type keyNote struct {
-	key     string
-	body    digest // of the first one's; zero if burnt before any came
+// KeyNote is the outcome of the first command with an idempotency key.
+type KeyNote struct {
+	Key     string
+	Body    BodyDigest // zero if the key was burnt before any command came
+	Outcome paxos.Outcome
 	used    paxos.LogTime
-	outcome paxos.Outcome
 }
 
-// keyNoteRoom is what a note takes, about, besides what it holds.
+// keyNoteRoom estimates the bytes of a note without its key and result.
 const keyNoteRoom = 128
 
-func (k *keyNote) size() int { return keyNoteRoom + len(k.key) + len(k.outcome.Result) }
+func (k *KeyNote) size() int { return keyNoteRoom + len(k.Key) + len(k.Outcome.Result) }
 
-// follows reports whether this note may be the next one after another in a snapshot:
-// they are in it by class, and as they were noted. One command may note many keys.
-func (k *keyNote) follows(other *keyNote) bool {
-	a, b := &other.outcome, &k.outcome
-	return cmp.Or(cmp.Compare(classOf(other.key), classOf(k.key)), cmp.Compare(a.Slot, b.Slot), cmp.Compare(a.Position, b.Position)) <= 0
+// follows reports whether k may follow other in a snapshot. One command may record many keys at one position.
+func (k *KeyNote) follows(other *KeyNote) bool {
+	a, b := &other.Outcome, &k.Outcome
+	return cmp.Or(cmp.Compare(classOf(other.Key), classOf(k.Key)), cmp.Compare(a.Slot, b.Slot),
+		cmp.Compare(a.Position, b.Position)) <= 0
 }
 
-// append gives the note's record in a snapshot.
-func (k *keyNote) append(b []byte) []byte {
-	b = codec.PutUint(append(codec.PutBytes(b, k.key), k.body[:]...), k.used)
-	return paxos.AppendOutcome(b, k.outcome)
+// append appends the note's snapshot form.
+func (k *KeyNote) append(b []byte) []byte {
+	b = codec.PutUint(append(codec.PutBytes(b, k.Key), k.Body[:]...), k.used)
+	return paxos.AppendOutcome(b, k.Outcome)
 }
 
-func readKeyNote(r *codec.Reader) (k keyNote) {
-	k.key = r.String("idempotency key")
-	r.Fixed(k.body[:], "digest")
+func readKeyNote(r *codec.Reader) (k KeyNote) {
+	k.Key = r.String("idempotency key")
+	r.Fixed(k.Body[:], "digest")
 	k.used = paxos.LogTime(r.Uint("time of use"))
-	k.outcome = readOutcome(r)
+	k.Outcome = readOutcome(r)
 	return k
 }
 
 var hashSeed = maphash.MakeSeed()
 
-// hashBits are fewer in tests: few keys share a hash otherwise.
-var hashBits uint32 = math.MaxUint32
+// HashMask selects the bits of a key's hash. Tests reduce it, so that keys collide.
+var HashMask uint32 = math.MaxUint32
 
-func hashOf(key string) uint32 { return uint32(maphash.String(hashSeed, key)) & hashBits }
+func hashOf(key string) uint32 { return uint32(maphash.String(hashSeed, key)) & HashMask }
 
-// newLedger begins shortly before the numbers go around, so that this happens in
-// tests too.
+// newLedger starts shortly before the numbers wrap around, so that tests cover that too.
 func newLedger() ledger {
 	const begin = math.MaxUint32 - 3*pageSize + 1
 	return ledger{first: begin, end: begin, base: begin, places: map[uint32]uint32{}}
 }
 
-func (l *ledger) holding() holding { return holding{l.count, l.bytes} }
-
-// at gives a note's page, and its place there.
+// at returns a note's page, and its index there.
 func (l *ledger) at(number uint32) (p *page, place uint32) {
 	n := number - l.base
 	return l.pages[n/pageSize], n % pageSize
@@ -116,7 +109,7 @@ func (l *ledger) note(number uint32) *noted {
 	return &p.notes[i]
 }
 
-// after gives the number of the next note, or the end.
+// after returns the number of the next note, or l.end.
 func (l *ledger) after(number uint32) uint32 {
 	if p, i := l.at(number); p != l.pages[len(l.pages)-1] && i+1 == p.used {
 		return number - i + pageSize
@@ -124,7 +117,7 @@ func (l *ledger) after(number uint32) uint32 {
 	return number + 1
 }
 
-// record gives a note as it is in a snapshot.
+// record returns a note in its snapshot form.
 func (l *ledger) record(number uint32) []byte {
 	p, i := l.at(number)
 	text := l.text
@@ -143,7 +136,7 @@ func (l *ledger) key(number uint32) []byte {
 	return r.Bytes("idempotency key")
 }
 
-// find gives the number of a key's note.
+// find returns the number of a key's note.
 func (l *ledger) find(key string) (number uint32, known bool) {
 	if l.places == nil {
 		return l.search(key)
@@ -157,8 +150,7 @@ func (l *ledger) find(key string) (number uint32, known bool) {
 	return number, known
 }
 
-// search begins with the last notes, of which most questions are. It takes about
-// a millisecond for half a million, and there may be twice as many.
+// search scans the newest pages first, because most queries are for recent keys. Half a million take a millisecond.
 func (l *ledger) search(key string) (number uint32, known bool) {
 	hash := hashOf(key)
 	for n := len(l.pages) - 1; n >= 0; n-- {
@@ -179,26 +171,26 @@ func (l *ledger) search(key string) (number uint32, known bool) {
 	return 0, false
 }
 
-// read gives a note in memory of its own.
-func (l *ledger) read(number uint32) keyNote {
+// read returns a copy of a note.
+func (l *ledger) read(number uint32) KeyNote {
 	r := codec.NewReader(l.record(number))
 	k := readKeyNote(&r)
 	if err := r.Err(ErrFormat); err != nil {
-		panic(err) // it was written here
+		panic(err) // add wrote it
 	}
 	return k
 }
 
-// add takes a note of a key that has none.
-func (l *ledger) add(k *keyNote) {
+// add appends the note of a key that has none.
+func (l *ledger) add(k *KeyNote) {
 	if int(l.end-l.base) == len(l.pages)*pageSize || len(l.text) >= pageText {
 		l.turn()
 	}
-	hash := hashOf(k.key)
+	hash := hashOf(k.Key)
 	l.text = k.append(l.text)
 	p, i := l.at(l.end)
 	p.hashes[i] = hash
-	p.notes[i] = noted{slot: k.outcome.Slot, used: k.used, size: uint32(k.size()), end: uint32(len(l.text))}
+	p.notes[i] = noted{slot: k.Outcome.Slot, used: k.used, size: uint32(k.size()), end: uint32(len(l.text))}
 	if last, shared := l.places[hash]; shared {
 		p.notes[i].back = l.end - last
 	}
@@ -208,7 +200,7 @@ func (l *ledger) add(k *keyNote) {
 	l.bytes += k.size()
 }
 
-// turn begins a new page, which will mostly hold as much as the last one.
+// turn begins a new page, with room for about as much text as the last one had.
 func (l *ledger) turn() {
 	room := 0
 	if n := len(l.pages); n > 0 {
@@ -225,7 +217,7 @@ func (l *ledger) drop() {
 	p, i := l.at(l.first)
 	l.count--
 	l.bytes -= int(p.notes[i].size)
-	if l.places[p.hashes[i]] == l.first { // else a later one has the hash
+	if l.places[p.hashes[i]] == l.first { // otherwise a newer note has the same hash
 		delete(l.places, p.hashes[i])
 	}
 	l.first = l.after(l.first)
@@ -246,11 +238,11 @@ func (l *ledger) freeze() ledger {
 	return f
 }
 
-// thaw makes a ledger one to go on from, beside others of the same beginning.
+// thaw makes a frozen copy writable, by copying what other copies might append to.
 func (l *ledger) thaw() {
 	l.pages, l.held, l.text = slices.Clone(l.pages), 0, slices.Clone(l.text)
 	if last := len(l.pages) - 1; last >= 0 {
-		own, n := new(page), l.end-l.base-uint32(last)*pageSize // whose machine may write beyond the end while this is read
+		own, n := new(page), l.end-l.base-uint32(last)*pageSize // the original may be appending beyond n
 		copy(own.hashes[:n], l.pages[last].hashes[:])
 		copy(own.notes[:n], l.pages[last].notes[:])
 		l.pages[last] = own

@@ -1,0 +1,130 @@
+package rsm
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"paxos/internal/base/codec"
+	"paxos/paxos"
+)
+
+// The body of a command begins with BodyVersion and the number of its operation. The layer has the numbers below, and
+// its applications have the others. Logs on disk contain these numbers, so none may be reused.
+const (
+	BodyVersion = 1
+
+	opOpen          = 4
+	opExpireSession = 5
+	opTouch         = 15
+	opConfigure     = 17
+	opHold          = 18
+	opRaise         = 19
+)
+
+var (
+	// ErrUnknownCommand is wrapped by the error for a command that this release cannot read. The learner must stop.
+	ErrUnknownCommand = errors.New("unknown command")
+	// ErrFormat is wrapped by the errors for malformed states, results and operands.
+	ErrFormat = errors.New("malformed binary form")
+)
+
+// Open opens the session of its command. The commands of a session that is not open have no effect.
+type Open struct{}
+
+// Touch does nothing but keep its session open.
+type Touch struct{}
+
+// ExpireSession closes a session if its last use was at Used, and a day of log time has passed. Learners propose it.
+type ExpireSession struct {
+	Session paxos.SessionID
+	Used    paxos.LogTime
+}
+
+// Raise makes Version the cluster's version, if it is the next one. Learners propose it when all nodes read Version.
+type Raise struct {
+	Version paxos.Number
+	// IfEmpty makes the command do nothing if a user has ever changed the state.
+	IfEmpty bool
+}
+
+// Encode returns the body of an Open, Touch, ExpireSession, Raise, paxos.Configure or paxos.Hold, or else nil.
+func Encode(command any) []byte {
+	switch c := command.(type) {
+	case Open:
+		return []byte{BodyVersion, opOpen}
+	case Touch:
+		return []byte{BodyVersion, opTouch}
+	case ExpireSession:
+		return codec.PutUint(codec.PutID([]byte{BodyVersion, opExpireSession}, c.Session), c.Used)
+	case Raise:
+		return codec.PutBool(codec.PutUint([]byte{BodyVersion, opRaise}, c.Version), c.IfEmpty)
+	case paxos.Configure:
+		return c.Append([]byte{BodyVersion, opConfigure})
+	case paxos.Hold:
+		return c.Append([]byte{BodyVersion, opHold})
+	}
+	return nil
+}
+
+// Decode is the strict inverse of Encode.
+func Decode(body []byte) (command any, err error) {
+	if len(body) < 2 || body[0] != BodyVersion {
+		return nil, fmt.Errorf("%w: a body of %d bytes that does not begin with version %d", ErrUnknownCommand,
+			len(body), BodyVersion)
+	}
+	r := codec.NewReader(body[2:])
+	switch body[1] {
+	case opOpen:
+		command = Open{}
+	case opTouch:
+		command = Touch{}
+	case opExpireSession:
+		command = ExpireSession{paxos.SessionID(r.ID("session")), paxos.LogTime(r.Uint("time of use"))}
+	case opRaise:
+		command = Raise{paxos.Number(r.Uint("version")), r.Bool("if empty")}
+	case opConfigure:
+		command = paxos.ReadConfigure(&r)
+	case opHold:
+		command = paxos.ReadHold(&r)
+	default:
+		return nil, fmt.Errorf("%w: operation %d", ErrUnknownCommand, body[1])
+	}
+	if err := r.End(ErrFormat); err != nil {
+		return nil, fmt.Errorf("%w: operation %d: %w", ErrUnknownCommand, body[1], err)
+	}
+	if raise, ok := command.(Raise); ok && raise.Version > paxos.Reads {
+		return nil, &paxos.NewerError{What: "the log from here on", Version: raise.Version}
+	}
+	return command, nil
+}
+
+// Raises reports whether body is that of a Raise.
+func Raises(body []byte) bool { return len(body) > 1 && body[1] == opRaise }
+
+// TraitsOf returns the traits of one of the layer's commands, or zero.
+func TraitsOf(command any) Traits {
+	switch command.(type) {
+	case Open:
+		return Traits{Opens: true}
+	case ExpireSession, Raise, paxos.Configure, paxos.Hold:
+		return Traits{Idempotent: true}
+	}
+	return Traits{}
+}
+
+// Rules let the nodes that have no state machine handle an application's commands and states.
+type Rules struct {
+	// Count returns how many commands of users a body holds.
+	Count paxos.Counting
+	// Frees reports whether a command is accepted while disks are full.
+	Frees func(body []byte) bool
+	// Raises reports whether a command raises the cluster's version.
+	Raises func(body []byte) bool
+	// Check returns an error for a command that the machine could not read, or that is too large.
+	Check func(paxos.Command) error
+	// Nothing is an idempotent command that leaves the users' data as it is.
+	Nothing []byte
+	// ReadState is the inverse of WriteTo of the machine's states.
+	ReadState func(io.Reader) (paxos.State, error)
+}

@@ -1,0 +1,129 @@
+package rsm
+
+import (
+	"crypto/sha256"
+	"encoding/binary"
+	"hash/crc32"
+	"strings"
+
+	"paxos/paxos"
+)
+
+// There are two classes of idempotency keys. The table never forgets a key that a user chose before its time: when it
+// is full, it refuses new keys. It may forget a key that a client library drew for one call.
+const (
+	chosen = iota
+	drawn
+	classes
+)
+
+func classOf(key string) int {
+	if strings.HasPrefix(key, paxos.CallKeyPrefix) {
+		return drawn
+	}
+	return chosen
+}
+
+// ClassSet is a set of classes of idempotency keys.
+type ClassSet [classes]bool
+
+// With returns the set with the class of key, unless key is empty.
+func (set ClassSet) With(key string) ClassSet {
+	if key != "" {
+		set[classOf(key)] = true
+	}
+	return set
+}
+
+// keyLife is how long the keys of each class are remembered, in milliseconds of log time.
+var keyLife = [classes]paxos.LogTime{chosen: 24 * 60 * 60 * 1000, drawn: 10 * 60 * 1000}
+
+// BodyDigest identifies the body with which a key was first used. It is the body's SHA-256 or its Checksum.
+type BodyDigest [sha256.Size]byte
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// Checksum returns a digest that takes a tenth of the time of SHA-256, but can be forged.
+func Checksum(body []byte) (d BodyDigest) {
+	binary.BigEndian.PutUint32(d[:], crc32.Checksum(body, castagnoli))
+	binary.BigEndian.PutUint64(d[4:], uint64(len(body)))
+	return d
+}
+
+func (d BodyDigest) matches(body []byte) bool { return d == Checksum(body) || d == sha256.Sum256(body) }
+
+// Outcome returns the outcome of the command with this idempotency key. If none is known, one may still come.
+func (t *table) Outcome(key string) (o paxos.Outcome, known bool) {
+	l := &t.keyed[classOf(key)]
+	number, known := l.find(key)
+	if !known {
+		return paxos.Outcome{}, false
+	}
+	return l.read(number).Outcome, true
+}
+
+// Repeat returns the answer to the command at at, if its key was used before: the first outcome under the new name, or
+// the verdict KeyReused if the body differs.
+func (t *table) Repeat(key string, body []byte, at paxos.Outcome) (_ paxos.Outcome, known bool) {
+	l := &t.keyed[classOf(key)]
+	number, known := l.find(key)
+	if !known {
+		return paxos.Outcome{}, false
+	}
+	k := l.read(number)
+	if k.Outcome.Verdict != paxos.Burnt && !k.Body.matches(body) {
+		at.Verdict = paxos.KeyReused
+		at.Slot, at.Position = k.Outcome.Slot, k.Outcome.Position
+		return at, true
+	}
+	first := k.Outcome
+	first.Session, first.Sequence = at.Session, at.Sequence
+	return first, true
+}
+
+// Remember records the outcome of a key that has none. A user's key needs room (see Crowding).
+func (m *Machine) Remember(k KeyNote) {
+	k.used = m.time
+	m.keyed[classOf(k.Key)].add(&k)
+}
+
+// drop forgets up to n expired keys of each class, and the oldest drawn keys until the others fit into most.
+func (t *table) drop(now paxos.LogTime, n int, most Holding) {
+	for class := range classes {
+		l := &t.keyed[class]
+		for left := n; l.count > 0; {
+			over := class == drawn && (l.count > most.Keys || l.bytes > most.Bytes)
+			if left == 0 && !over {
+				break
+			}
+			first := l.note(l.first)
+			if !over {
+				if now-first.used <= keyLife[class] {
+					break
+				}
+				left--
+			}
+			t.horizons[class] = max(t.horizons[class], first.slot+1)
+			l.drop()
+		}
+	}
+}
+
+// Crowding describes a table that has no room for another key of a user.
+type Crowding struct {
+	Holding
+	ByLimit bool // the bound follows from Application.LimitBytes
+}
+
+// Crowding returns nil if the table has room for key. Otherwise the application must refuse the command: to forget
+// another key early would let that key's command take effect twice.
+func (m *Machine) Crowding(key string) *Crowding {
+	if key == "" || classOf(key) != chosen {
+		return nil
+	}
+	l, most := &m.keyed[chosen], m.mostKeys(chosen)
+	if l.count < most.Keys && l.bytes < most.Bytes {
+		return nil
+	}
+	return &Crowding{Holding{l.count, l.bytes}, l.count < most.Keys && most.Bytes < m.Bounds.Keys[chosen].Bytes}
+}

@@ -1,0 +1,159 @@
+package rsm
+
+import (
+	"cmp"
+	"slices"
+
+	"paxos/paxos"
+)
+
+// Application is the state machine below a Machine. For each slot the Machine calls Decode, BeginSlot, Execute for
+// each command that is new, and EndSlot.
+type Application interface {
+	// Decode reads the commands of a slot, and describes each in the same element of traits. It must not change the
+	// state, so that a slot with an unknown command has no effect at all.
+	Decode(commands []paxos.Command, traits []Traits) error
+	BeginSlot(*paxos.Entry)
+	// Execute applies the command at at.Position, and returns at with the result, which it must not change later. It
+	// passes the layer's own commands to Machine.Perform.
+	Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome
+	EndSlot()
+
+	// IsEmpty reports whether no user has ever changed the state.
+	IsEmpty() bool
+	// StoredBytes estimates the size of the application's part of a snapshot, and LimitBytes returns the limit on the
+	// state's memory, or 0. Both must depend on the log alone.
+	StoredBytes() int
+	LimitBytes() int
+}
+
+// Traits are what the layer must know of a command.
+type Traits struct {
+	Opens      bool     // it is an Open
+	Idempotent bool     // a second copy changes nothing, so learners may propose it without a session
+	Parts      int      // of a bundle: the commands of several users under one name
+	PartKeys   ClassSet // of the idempotency keys of those parts
+}
+
+// Options say when snapshots are due. All learners need the same, or they take their snapshots at different slots.
+type Options struct {
+	SnapshotBytes int    // of log between two snapshots, and more for a large state; default 256 MiB
+	SnapshotSlots uint64 // default 100,000
+}
+
+// Machine applies the log to an Application. Only one goroutine may use it.
+type Machine struct {
+	*State
+	Bounds  Bounds
+	app     Application
+	options Options
+	due     bool
+	traits  []Traits // reused for each slot
+}
+
+// New returns a machine that changes state and app. To restore a snapshot, overwrite *state and call Restored.
+func New(state *State, app Application, o Options) *Machine {
+	o = Options{cmp.Or(max(o.SnapshotBytes, 0), 256<<20), cmp.Or(o.SnapshotSlots, 100_000)}
+	return &Machine{State: state, Bounds: usualBounds, app: app, options: o}
+}
+
+// Restored tells the machine that its state was replaced.
+func (m *Machine) Restored() { m.due = false }
+
+// SnapshotDue reports whether to take a snapshot after the last Apply. Learners with equal Options agree on that,
+// whichever snapshot they were restored from.
+func (m *Machine) SnapshotDue() bool { return m.due }
+
+// dropAtOnce is how many expired idempotency keys a slot forgets, besides two for each of its commands.
+const dropAtOnce = 256
+
+// Apply applies one slot, and returns an outcome for each command. After an error nothing has changed.
+func (m *Machine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
+	commands := entry.Value.Commands
+	m.traits = slices.Grow(m.traits[:0], len(commands))[:len(commands)]
+	clear(m.traits)
+	if err := m.app.Decode(commands, m.traits); err != nil {
+		return nil, err
+	}
+	// A value that was proposed again may have an older timestamp than the slot before it.
+	m.next, m.time, m.due = entry.Slot+1, max(m.time, entry.Value.Time), false
+	work := len(commands)
+	for i := range m.traits {
+		work += m.traits[i].Parts
+	}
+	m.drop(m.time, dropAtOnce+2*work, m.mostKeys(drawn))
+	if entry.Value.Began != 0 {
+		m.setMembers(m.members.Begin(entry.Value.Began, m.position()))
+	}
+	m.app.BeginSlot(&entry)
+	outcomes := make([]paxos.Outcome, len(commands))
+	for i := range commands {
+		c := &commands[i]
+		at := paxos.Outcome{Session: c.Session, Sequence: c.Sequence, Slot: entry.Slot, Position: uint32(i)}
+		outcomes[i] = m.applyOnce(c, at, &m.traits[i])
+	}
+	m.app.EndSlot()
+	m.countTowardsSnapshot(&entry)
+	return outcomes, nil
+}
+
+// applyOnce executes a command, unless the table shows that an earlier copy was executed, or might have been.
+func (m *Machine) applyOnce(c *paxos.Command, at paxos.Outcome, traits *Traits) paxos.Outcome {
+	if c.Session == 0 {
+		if !traits.Idempotent {
+			at.Verdict = paxos.Expired
+			return at
+		}
+		return m.app.Execute(c, at)
+	}
+	if first, known := m.seen(c.Name()); known {
+		return first
+	}
+	if verdict, refused := m.refused(c, traits); refused {
+		at.Verdict = verdict
+		return at
+	}
+	outcome := m.app.Execute(c, at)
+	m.note(c, outcome, at.Slot, m.time)
+	m.drop(m.time, 0, m.mostKeys(drawn)) // not earlier: a forgotten key might come again in the same bundle
+	m.bound(c.Session)
+	return outcome
+}
+
+// Perform applies one of the layer's own commands. It ignores any other value.
+func (m *Machine) Perform(command any, at paxos.Outcome) {
+	switch c := command.(type) {
+	case ExpireSession:
+		m.expire(c, m.time)
+	case Raise:
+		if c.Version == m.version+1 && (!c.IfEmpty || m.app.IsEmpty()) {
+			m.version = c.Version
+		}
+	case paxos.Configure, paxos.Hold:
+		// Only learners send commands without a session. A user who may write must not be able to add a member.
+		if at.Session == 0 && m.version >= paxos.MembersVersion {
+			m.setMembers(ChangeMembers(m.members, c, m.position(), m.version))
+		}
+	}
+}
+
+// A snapshot is as large as the state, however short the log since the last one. So the snapshot of a large state is
+// due only after a log of 1/logPart of its size. An acceptor that cannot hold so much asks for earlier snapshots.
+const (
+	logPart   = 4
+	mostTimes = 2 // before paxos.MachinesVersion, the log is at most so many times SnapshotBytes
+)
+
+// countTowardsSnapshot decides whether a snapshot is due. One is also due at fixed slots, so that learners that had
+// other options meet again: only states of the same slot can be compared.
+func (m *Machine) countTowardsSnapshot(entry *paxos.Entry) {
+	least := uint64(m.options.SnapshotBytes)
+	after := max(least, uint64(m.app.StoredBytes()+m.StoredBytes())/logPart)
+	if m.version < paxos.MachinesVersion {
+		after = min(after, mostTimes*least)
+	}
+	m.freshBytes += uint64(entry.Value.Size())
+	if m.due = m.due || m.freshBytes >= after || uint64(entry.Slot)%m.options.SnapshotSlots == 0; m.due {
+		m.freshBytes = 0
+	}
+}

@@ -1,0 +1,47 @@
+package rsm
+
+import "paxos/paxos"
+
+// WantsMembers reports whether the first configuration may be written to the log, and is not there yet.
+func (s *State) WantsMembers() bool {
+	return s.version >= paxos.MembersVersion && s.members.Configuration == nil
+}
+
+// MayHeal reports whether a change of members would wait for enough snapshots. Before paxos.MachinesVersion it waits
+// for two, which are too few for five machines.
+func (s *State) MayHeal() bool {
+	c := s.members.Configuration
+	return s.version >= paxos.MachinesVersion || c == nil || c.Copies() <= 2
+}
+
+// ChangeMembers applies a paxos.Configure or a paxos.Hold to the members of a cluster with the given version. It also
+// reports whether a snapshot is due.
+func ChangeMembers(m paxos.Members, command any, at paxos.Position, version paxos.Number) (paxos.Members, bool) {
+	switch c := command.(type) {
+	case paxos.Configure:
+		return m.Configure(&c, at)
+	case paxos.Hold:
+		if m.Configuration != nil && version >= paxos.MachinesVersion {
+			return m.HoldCopies(c, at, m.Configuration.Copies())
+		}
+		return m.Hold(c, at)
+	}
+	return m, false
+}
+
+func (m *Machine) setMembers(members paxos.Members, snapshotDue bool) {
+	m.members, m.due = members, m.due || snapshotDue
+}
+
+// position returns the position of the slot that is being applied.
+func (s *State) position() paxos.Position { return paxos.Position{Slot: s.next - 1, Time: s.time} }
+
+// Recover gives the members in set to a state that has just succeeded (see Succeed). Their configuration is complete
+// from its first slot on. It replaces old, which may be nil, and the clusters in instead.
+func (s *State) Recover(old *paxos.Configuration, set paxos.Set, instead []paxos.ClusterID) {
+	c := &paxos.Configuration{At: s.next - 1, Time: s.time, Set: set, Since: s.next, Instead: instead}
+	if old != nil {
+		c.Number, c.Instead = old.Number+1, paxos.InsteadOf(instead, old.Instead)
+	}
+	s.version, s.members = max(s.version, paxos.MembersVersion), paxos.Members{Configuration: c}
+}

@@ -1,0 +1,157 @@
+package rsm
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"paxos/internal/base/codec"
+)
+
+// BufferBytes is how much a RecordWriter or RecordReader buffers.
+const BufferBytes = 64 << 10
+
+// RecordWriter writes the records of a snapshot. Each is preceded by its length, as a varint.
+type RecordWriter struct {
+	w       io.Writer
+	pending []byte
+	record  []byte
+	written int64
+	err     error
+}
+
+// NewRecordWriter returns a writer whose output begins with mark, which names the format.
+func NewRecordWriter(w io.Writer, mark string) *RecordWriter {
+	return &RecordWriter{w: w, pending: []byte(mark)}
+}
+
+// Buffer returns an empty slice to build the next record in.
+func (w *RecordWriter) Buffer() []byte { return w.record[:0] }
+
+// Write writes a record that was appended to Buffer. It reports whether all writes have succeeded so far.
+func (w *RecordWriter) Write(record []byte) bool {
+	w.record, w.pending = record, codec.PutBytes(w.pending, record)
+	if len(w.pending) >= BufferBytes {
+		_, _ = w.Flush() // the error is kept
+	}
+	return w.err == nil
+}
+
+// Flush writes the buffered records. It returns the bytes written in all, and the first error.
+func (w *RecordWriter) Flush() (int64, error) {
+	if w.err == nil {
+		var n int
+		n, w.err = w.w.Write(w.pending)
+		w.written += int64(n)
+	}
+	w.pending = w.pending[:0]
+	return w.written, w.err
+}
+
+// RecordReader reads what a RecordWriter wrote. Its errors are those of the underlying reader, or wrap ErrFormat.
+type RecordReader struct {
+	r     io.Reader
+	b     []byte // read from r, and not consumed yet
+	space []byte
+	rec   []byte
+}
+
+// NewRecordReader returns a reader of r.
+func NewRecordReader(r io.Reader) *RecordReader { return &RecordReader{r: r} }
+
+// more refills s.b. It returns io.EOF only at the end.
+func (s *RecordReader) more() error {
+	if s.space == nil {
+		s.space = make([]byte, BufferBytes)
+	}
+	for range 100 {
+		n, err := s.r.Read(s.space)
+		if n > 0 {
+			s.b = s.space[:n]
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return io.ErrNoProgress
+}
+
+// ReadFull fills p with bytes that are not in a record. Its error is never io.EOF.
+func (s *RecordReader) ReadFull(p []byte) error {
+	for len(p) > 0 {
+		if len(s.b) == 0 {
+			if err := s.more(); errors.Is(err, io.EOF) {
+				return fmt.Errorf("%w: the state ends early", ErrFormat)
+			} else if err != nil {
+				return err
+			}
+		}
+		n := copy(p, s.b)
+		p, s.b = p[n:], s.b[n:]
+	}
+	return nil
+}
+
+// Next returns the next record, which is valid until the next call. It allocates only for bytes that have arrived,
+// whatever the length says.
+func (s *RecordReader) Next() (*codec.Reader, error) {
+	var size []byte
+	for len(size) == 0 || size[len(size)-1] >= 0x80 && len(size) < binary.MaxVarintLen64 {
+		var one [1]byte
+		if err := s.ReadFull(one[:]); err != nil {
+			return nil, err
+		}
+		size = append(size, one[0])
+	}
+	r := codec.NewReader(size)
+	left := r.Int("length of a record")
+	if err := r.End(ErrFormat); err != nil {
+		return nil, err
+	}
+	s.rec = s.rec[:0]
+	for left > 0 {
+		n := min(left, BufferBytes)
+		at := len(s.rec)
+		s.rec = append(s.rec, make([]byte, n)...)
+		if err := s.ReadFull(s.rec[at:]); err != nil {
+			return nil, err
+		}
+		left -= n
+	}
+	r = codec.NewReader(s.rec)
+	return &r, nil
+}
+
+// Each calls read for each of the next n records, which read must consume entirely.
+func (s *RecordReader) Each(n int, read func(*codec.Reader)) error {
+	for range n {
+		record, err := s.Next()
+		if err != nil {
+			return err
+		}
+		read(record)
+		if err := record.End(ErrFormat); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// End returns an error unless all bytes are consumed.
+func (s *RecordReader) End() (err error) {
+	if len(s.b) == 0 {
+		err = s.more()
+	}
+	if err == nil {
+		return fmt.Errorf("%w: bytes after the state", ErrFormat)
+	} else if errors.Is(err, io.EOF) {
+		return nil
+	}
+	return err
+}
+
+// Rest returns a reader of all bytes that are not consumed yet.
+func (s *RecordReader) Rest() io.Reader { return io.MultiReader(bytes.NewReader(s.b), s.r) }

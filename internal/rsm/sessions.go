@@ -1,0 +1,255 @@
+package rsm
+
+import (
+	"cmp"
+
+	"github.com/tidwall/btree"
+
+	"paxos/paxos"
+)
+
+// sessionLife is how long an unused session stays open, in milliseconds of log time.
+const sessionLife = 24 * 60 * 60 * 1000
+
+// table makes a retried command take effect once (docs/design/protocol.md, Exactly once). For each open session it
+// holds the outcomes of the applied commands that the client has not confirmed. A single counter would not do: with
+// pipelining and failover, command 6 may be chosen before command 5. The table also holds the idempotency keys.
+//
+// The table must forget old entries, and a late copy of a forgotten command would take effect again. Horizons prevent
+// that. Every command carries an admission watermark, which is at most the slot of its first copy. When the table
+// forgets an entry, it raises a horizon above the last slot that used the entry. It then refuses every command that
+// was admitted below the horizon and might belong to a forgotten entry. A command that is admitted later under a
+// forgotten key counts as new: the key's life is over. Drawn keys are forgotten early, so they have their own horizon.
+// Sessions share the horizon of chosen keys.
+type table struct {
+	sessions *btree.Map[paxos.SessionID, *session]
+	used     *btree.BTreeG[*session] // the least recently used first
+	keyed    [classes]ledger
+	horizons [classes]paxos.Slot
+
+	notes     int // outcomes in all sessions
+	noteBytes int // the sum of their noteSize
+
+	// era grows at each freeze. No frozen state shares a session of the current era.
+	era uint64
+}
+
+// session is copied on write: only a table of the same era may change it.
+type session struct {
+	era uint64
+	id  paxos.SessionID
+	// open is false for a session that only holds burnt names.
+	open bool
+	// since is the horizon at which the session was opened. A command admitted below it may belong to an earlier,
+	// forgotten session with the same id.
+	since     paxos.Slot
+	confirmed paxos.Sequence // the client needs no outcome below it
+	used      paxos.LogTime  // when the session was last used
+	slot      paxos.Slot     // where it was last used
+	results   int            // bytes of the results in notes
+	notes     *btree.Map[paxos.Sequence, paxos.Outcome]
+}
+
+// noteDegree is small, because the first write after a freeze copies whole nodes of the tree.
+const noteDegree = 8
+
+// noteRoom estimates the bytes of a note in a snapshot, without its result.
+const noteRoom = 48
+
+func noteSize(o *paxos.Outcome) int { return noteRoom + len(o.Result) }
+
+func newTable() table {
+	less := func(a, b *session) bool {
+		return cmp.Or(cmp.Compare(a.used, b.used), cmp.Compare(a.slot, b.slot), cmp.Compare(a.id, b.id)) < 0
+	}
+	return table{
+		sessions: btree.NewMap[paxos.SessionID, *session](0),
+		used:     btree.NewBTreeGOptions(less, btree.Options{NoLocks: true}),
+		keyed:    [classes]ledger{newLedger(), newLedger()},
+	}
+}
+
+func (t *table) freeze() table {
+	f := *t
+	f.sessions, f.used = t.sessions.Copy(), t.used.Copy()
+	for class := range f.keyed {
+		f.keyed[class] = t.keyed[class].freeze()
+	}
+	t.era++
+	return f
+}
+
+// session returns a session for reading, or nil.
+func (t *table) session(id paxos.SessionID) *session {
+	s, _ := t.sessions.Get(id)
+	return s
+}
+
+// own returns s, or a copy that replaces s if s is shared. The caller may change all but used and slot.
+func (t *table) own(s *session) *session {
+	if s.era == t.era {
+		return s
+	}
+	c := *s
+	c.era, c.notes = t.era, head(s.notes).Copy()
+	t.sessions.Set(c.id, &c)
+	t.used.Set(&c)
+	return &c
+}
+
+// use marks a session as used, and returns it for writing. It creates the session if necessary.
+func (t *table) use(id paxos.SessionID, now paxos.LogTime, slot paxos.Slot) *session {
+	s := t.session(id)
+	switch {
+	case s == nil:
+		s = t.newSession(id)
+		t.sessions.Set(id, s)
+	case s.used == now && s.slot == slot:
+		return t.own(s)
+	default:
+		s = t.own(s)
+		t.used.Delete(s)
+	}
+	s.used, s.slot = now, slot
+	t.used.Set(s)
+	return s
+}
+
+func (t *table) newSession(id paxos.SessionID) *session {
+	return &session{era: t.era, id: id, notes: btree.NewMap[paxos.Sequence, paxos.Outcome](noteDegree)}
+}
+
+// seen returns the outcome of an earlier command with this name.
+func (t *table) seen(name paxos.CommandName) (paxos.Outcome, bool) {
+	s := t.session(name.Session)
+	if s == nil {
+		return paxos.Outcome{}, false
+	}
+	if o, ok := s.notes.Get(name.Sequence); ok {
+		return o, true
+	}
+	if name.Sequence < s.confirmed {
+		return paxos.Outcome{Session: name.Session, Sequence: name.Sequence, Verdict: paxos.Confirmed}, true
+	}
+	return paxos.Outcome{}, false
+}
+
+// OutcomeOf returns the outcome of the named command. The verdict Confirmed means that its client needed the outcome
+// no longer. Expired means that its session is not open; if it once was, the command may have taken effect.
+func (t *table) OutcomeOf(name paxos.CommandName) (o paxos.Outcome, known bool) {
+	if o, known = t.seen(name); known {
+		return o, true
+	}
+	if s := t.session(name.Session); s == nil || !s.open {
+		return paxos.Outcome{Session: name.Session, Sequence: name.Sequence, Verdict: paxos.Expired}, true
+	}
+	return paxos.Outcome{}, false
+}
+
+// refused reports whether an unseen command must not take effect, because the table may have forgotten its first
+// copy. A refusal is not recorded. A bundle is refused as a whole.
+func (t *table) refused(c *paxos.Command, traits *Traits) (v paxos.Verdict, refused bool) {
+	s := t.session(c.Session)
+	switch {
+	case traits.Opens && (s == nil || !s.open):
+		return paxos.Late, c.Admitted < t.horizons[chosen]
+	case s == nil || !s.open || c.Admitted < s.since:
+		return paxos.Expired, true
+	}
+	keys := traits.PartKeys.With(c.Key)
+	for class, horizon := range t.horizons {
+		if keys[class] && c.Admitted < horizon {
+			return paxos.Late, true
+		}
+	}
+	return 0, false
+}
+
+// note records an outcome under the command's name. slot is that of this copy, and may be later than the outcome's.
+func (t *table) note(c *paxos.Command, o paxos.Outcome, slot paxos.Slot, now paxos.LogTime) {
+	s := t.use(c.Session, now, slot)
+	if !s.open {
+		s.open, s.since = true, t.horizons[chosen]
+	}
+	t.setNote(s, o)
+	if c.Confirmed > s.confirmed {
+		s.confirmed = c.Confirmed
+		t.forget(s, s.confirmed)
+	}
+}
+
+// setNote records an outcome in a session that the table owns.
+func (t *table) setNote(s *session, o paxos.Outcome) {
+	if old, replaced := s.notes.Set(o.Sequence, o); replaced {
+		t.account(s, &old, -1)
+	}
+	t.account(s, &o, 1)
+}
+
+// account adds a note to the totals, or subtracts it if sign is -1.
+func (t *table) account(s *session, o *paxos.Outcome, sign int) {
+	t.notes += sign
+	t.noteBytes += sign * noteSize(o)
+	s.results += sign * len(o.Result)
+}
+
+// forget drops the notes below a sequence number from a session that the table owns.
+func (t *table) forget(s *session, below paxos.Sequence) {
+	for {
+		first, _, ok := s.notes.Min()
+		if !ok || first >= below {
+			return
+		}
+		_, o, _ := s.notes.PopMin()
+		t.account(s, &o, -1)
+	}
+}
+
+// Burn makes sure that the named command takes no effect after the command at at. It returns the final outcome: that
+// of an earlier copy, or Burnt. If the session is not open, an earlier copy may be forgotten, so the verdict is Expired.
+func (m *Machine) Burn(name paxos.CommandName, at paxos.Outcome) paxos.Outcome {
+	if first, ok := m.seen(name); ok {
+		return first
+	}
+	burnt := paxos.Outcome{Session: name.Session, Sequence: name.Sequence, Verdict: paxos.Burnt, Slot: at.Slot,
+		Position: at.Position}
+	s := m.use(name.Session, m.time, at.Slot)
+	if !s.open {
+		burnt.Verdict = paxos.Expired
+	}
+	m.setNote(s, burnt)
+	return burnt
+}
+
+// MostChores is how many commands a learner proposes at once to maintain the state.
+const MostChores = 256
+
+// AppendChores appends an ExpireSession for each session that is due at log time now, until bodies has MostChores.
+func (t *table) AppendChores(bodies [][]byte, now paxos.LogTime) [][]byte {
+	t.used.Scan(func(s *session) bool {
+		if s.used > now || now-s.used < sessionLife || len(bodies) == MostChores {
+			return false
+		}
+		bodies = append(bodies, Encode(ExpireSession{s.id, s.used}))
+		return true
+	})
+	return bodies
+}
+
+func (t *table) expire(e ExpireSession, now paxos.LogTime) {
+	if s := t.session(e.Session); s != nil && s.used == e.Used && now-s.used >= sessionLife {
+		t.close(s)
+	}
+}
+
+// close forgets a session, and raises the horizon above its last slot.
+func (t *table) close(s *session) {
+	t.horizons[chosen] = max(t.horizons[chosen], s.slot+1)
+	t.sessions.Delete(s.id)
+	t.used.Delete(s)
+	s.notes.Scan(func(_ paxos.Sequence, o paxos.Outcome) bool {
+		t.notes--
+		t.noteBytes -= noteSize(&o)
+		return true
+	})
+}

@@ -1,0 +1,74 @@
+package rsm
+
+import "paxos/paxos"
+
+// State is the layer's part of the replicated state. Only a Machine changes it. A frozen State never changes, and any
+// goroutine may read it.
+type State struct {
+	next       paxos.Slot // the applied watermark
+	time       paxos.LogTime
+	version    paxos.Number
+	members    paxos.Members
+	freshBytes uint64 // applied since a snapshot was last due
+	table
+}
+
+// NewState returns the state before the first slot.
+func NewState() State { return State{next: 1, version: paxos.FirstVersion, table: newTable()} }
+
+// Applied returns the applied watermark: every slot below it is applied.
+func (s *State) Applied() paxos.Slot { return s.next }
+
+// Time returns the log time, in milliseconds.
+func (s *State) Time() paxos.LogTime { return s.time }
+
+// Version returns the cluster's version, which says which formats may be used (see paxos.Reads).
+func (s *State) Version() paxos.Number { return s.version }
+
+// Members returns the cluster's members, as the log has them so far.
+func (s *State) Members() paxos.Members { return s.members }
+
+// Freeze returns an immutable copy, in constant time. Only the owner of s may call it.
+func (s *State) Freeze() State {
+	frozen := *s
+	frozen.table = s.table.freeze()
+	return frozen
+}
+
+// Thaw returns a copy of a frozen state that a Machine may change. It writes nothing to s, so several goroutines may
+// thaw and read s at once.
+func (s *State) Thaw() State {
+	own := *s
+	own.sessions, own.used = head(s.sessions), head(s.used)
+	own = own.Freeze()
+	for class := range own.keyed {
+		own.keyed[class].thaw()
+	}
+	own.era++ // the sessions are still shared with s
+	return own
+}
+
+// head returns a shallow copy of a tree. Copying a tree marks the original, so a shared tree is copied via its head.
+func head[T any](tree *T) *T {
+	h := *tree
+	return &h
+}
+
+// Ahead is how far a new cluster's numbers exceed those of its state if the clock is behind. It is four months at
+// 100,000 writes a second.
+const Ahead = 1 << 40
+
+// SkipTo returns the number at which a new cluster continues: now, the Unix time in microseconds. No cluster uses a
+// million numbers in a second, so the result exceeds every number that a lost cluster has issued.
+func SkipTo[N ~uint64](n N, now uint64) N {
+	if now > uint64(n) {
+		return N(now)
+	}
+	return n + Ahead
+}
+
+// Succeed turns a thawed state into the first state of a new cluster (docs/design/protocol.md, Initialisation). The
+// new cluster has its own members, and its slots begin at SkipTo.
+func (s *State) Succeed(now uint64) {
+	s.next, s.freshBytes, s.members = SkipTo(s.next, now), 0, paxos.Members{}
+}
