@@ -37,7 +37,7 @@ func (c *Client) streamTo(b *budget, at int) *calls.Stream {
 	}
 	opening := address.Open()
 	if opening == nil {
-		return nil
+		return address.Stream()
 	}
 	limit := time.NewTimer(time.Until(b.until))
 	defer limit.Stop()

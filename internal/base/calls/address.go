@@ -51,12 +51,12 @@ type Address struct {
 // Stream gives the open stream, or nil.
 func (a *Address) Stream() *Stream { return a.stream.Load() }
 
-// Open begins to open a stream, unless that is under way, and gives a channel that is closed when
-// the attempt is over; nil if it is too early for another one.
+// Open begins to open a stream, unless that is under way. It returns a channel that is closed when the attempt is
+// over, or nil if a stream is open or it is too early for another attempt.
 func (a *Address) Open() <-chan struct{} {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.opening != nil || time.Now().Before(a.retry) {
+	if a.opening != nil || a.Stream() != nil || time.Now().Before(a.retry) {
 		return a.opening
 	}
 	over := make(chan struct{})

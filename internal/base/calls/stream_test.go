@@ -172,3 +172,12 @@ func TestAFullWindowRefusesOrLetsWait(t *testing.T) {
 		}
 	})
 }
+
+// A caller may ask for a stream just after another caller's has opened. Close would miss a replaced stream.
+func TestOpenKeepsAnOpenStream(t *testing.T) {
+	withStream(t, 0, func(t *testing.T, _ *node, s *Stream, _ func(bool) <-chan error) {
+		if s.Address.Open() != nil || s.Address.Stream() != s {
+			t.Error("a second stream is opened")
+		}
+	})
+}
