@@ -9,6 +9,7 @@ import (
 
 	"paxos/acceptor"
 	"paxos/client/session"
+	"paxos/kv"
 	"paxos/learner"
 	"paxos/paxos"
 	"paxos/proposer"
@@ -140,10 +141,45 @@ func expect(s *Stage, rest string) error {
 		if err != nil {
 			return err
 		}
-		if c, ok := s.umpire.chosen[paxos.Slot(n)]; ok {
-			return check(ValueText(c.value))
+		if value, ok := s.judge.Chosen(paxos.Slot(n)); ok {
+			return check(ValueText(value))
 		}
 		return check("open")
 	}
 	return fmt.Errorf("%q cannot be expected", what)
+}
+
+// accepted is what an acceptor's disk holds: by slot, the last accepted entry;
+// and the slot below which all was truncated.
+func (a *actor) accepted() (held map[paxos.Slot]paxos.Entry, floor paxos.Slot) {
+	held = map[paxos.Slot]paxos.Entry{}
+	for _, rec := range a.disk {
+		switch r := rec.(type) {
+		case paxos.AcceptedRecord:
+			for _, p := range r.Proposals {
+				held[p.Slot] = paxos.Entry{Slot: p.Slot, Ballot: r.Ballot, Value: p.Value}
+			}
+		case paxos.FloorRecord:
+			floor = max(floor, r.Floor)
+		}
+	}
+	return held, floor
+}
+
+// log is what a learner applied, in slot order.
+func (a *actor) log() []paxos.Entry {
+	l, ok := a.role.(*learner.Learner)
+	if !ok {
+		return nil
+	}
+	return l.Chosen(1, 1<<40)
+}
+
+// values is a learner's state: what was appended.
+func (a *actor) values() []kv.Value {
+	if a.machine == nil {
+		return nil
+	}
+	list, _ := a.machine.Values(0, 0, 1<<30)
+	return list
 }

@@ -175,7 +175,7 @@ func wipe(s *Stage, rest string) error {
 		if a.role != nil || a.kind != paxos.AcceptorRole {
 			return fmt.Errorf("%s: an acceptor that is down is needed", a.id)
 		}
-		a.disk, a.identity, a.starts = nil, paxos.Identity{}, 0
+		a.disk, a.identity, a.starts, a.putBack = nil, paxos.Identity{}, 0, false
 		return nil
 	})
 }
@@ -199,6 +199,7 @@ func putBack(s *Stage, rest string) error {
 		}
 		s.say(string(a.id)+" is given", fmt.Sprintf("an old copy of its disk: %d records, and it had %d", len(a.saved.disk), len(a.disk)))
 		a.disk, a.identity, a.starts = slices.Clone(a.saved.disk), a.saved.identity, a.saved.starts
+		a.putBack = true
 		return nil
 	})
 }
@@ -231,7 +232,7 @@ func truncate(s *Stage, rest string) error {
 			return fmt.Errorf("%s: an acceptor that is down is needed", a.id)
 		}
 		for slot := paxos.Slot(1); slot < paxos.Slot(floor); slot++ {
-			if _, ok := s.umpire.chosen[slot]; !ok {
+			if _, ok := s.judge.Chosen(slot); !ok {
 				return fmt.Errorf("slot %d is not chosen: no acceptor would truncate it", slot)
 			}
 		}

@@ -7,6 +7,6 @@
 // here nothing is left to chance, so that each scene tells one story. It is
 // not the loop either (internal/node), but does what the loop does, in the
 // same order: check the header, step, flush, persist, send. The rules that
-// act on it are proposer, acceptor, learner, kv and client/session. An umpire
+// act on it are proposer, acceptor, learner, kv and client/session. An audit.Judge
 // watches every step and fails the scene when an invariant does not hold.
 package scenes

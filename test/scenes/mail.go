@@ -81,7 +81,7 @@ func (s *Stage) Deliver(f filter) {
 			s.arrive(id, wave[id])
 		}
 	}
-	s.umpire.object("the nodes do not stop talking")
+	s.object("the nodes do not stop talking")
 }
 
 func (s *Stage) arrive(id paxos.NodeID, inbox []*letter) {
@@ -128,7 +128,7 @@ func (s *Stage) wire(e paxos.Envelope) paxos.Envelope {
 	}
 	got, err := paxos.DecodeEnvelope(paxos.AppendEnvelope(nil, e))
 	if err != nil {
-		s.umpire.object("%s sends what cannot be read: %v", e.From, err)
+		s.object("%s sends what cannot be read: %v", e.From, err)
 	}
 	return got
 }

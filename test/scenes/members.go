@@ -39,7 +39,7 @@ func (s *Stage) keepMembers(a *actor, cfg *learner.Config) {
 func (s *Stage) saveSnapshot(e paxos.Envelope) {
 	m, ok := e.Message.(paxos.SaveSnapshot)
 	if !ok {
-		s.umpire.object("%s wants a %T, and the stage keeps no snapshots", e.From, e.Message)
+		s.object("%s wants a %T, and the stage keeps no snapshots", e.From, e.Message)
 		return
 	}
 	a := s.actor(e.From)

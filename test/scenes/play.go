@@ -34,10 +34,9 @@ func Play(scene string) (string, []Failure) {
 		if err != nil {
 			failures = append(failures, Failure{i + 1, err.Error()})
 		}
-		for _, o := range stage.umpire.objections {
+		for _, o := range stage.takeObjections() {
 			failures = append(failures, Failure{i + 1, "broken invariant: " + o})
 		}
-		stage.umpire.objections = nil
 	}
 	return out.String(), failures
 }

@@ -7,6 +7,7 @@ import (
 	"unicode/utf8"
 
 	"paxos/acceptor"
+	"paxos/audit"
 	"paxos/client/session"
 	"paxos/kv"
 	"paxos/learner"
@@ -34,8 +35,8 @@ type Stage struct {
 	quiet  map[string]bool
 	mute   bool
 	names  names
-	umpire *umpire
-	lines  []string
+	verdicts
+	lines []string
 	// answers are what the user was told last, by value.
 	answers map[string]string
 	// changing says that the cluster has a version in which the members can change.
@@ -50,12 +51,14 @@ type actor struct {
 	id       paxos.NodeID
 	kind     paxos.RoleName
 	role     paxos.Role // nil: it is down
+	process  uint64     // the judge's number for this start
 	identity paxos.Identity
 	disk     []paxos.Record
 	machine  *kv.Machine // a learner's
 	elected  bool        // a proposer's last attempt succeeded
 	starts   uint64      // of an acceptor with this disk
 	saved    *actor      // a copy of its disk
+	putBack  bool        // that copy has replaced its disk
 	snapshot paxos.Slot  // a learner's last one
 	trip     string      // "before" or "after": it crashes at its next writing
 }
@@ -64,7 +67,8 @@ type actor struct {
 func NewStage() *Stage {
 	return &Stage{
 		cuts: map[link]bool{}, quiet: map[string]bool{}, answers: map[string]string{},
-		sizes: sizes{page: 1 << 20, window: 64, batch: 64}, umpire: newUmpire(),
+		sizes:    sizes{page: 1 << 20, window: 64, batch: 64},
+		verdicts: verdicts{proposed: map[paxos.CommandName]bool{}, denied: map[paxos.CommandName]bool{}},
 	}
 }
 
@@ -80,7 +84,7 @@ func (s *Stage) Cast(acceptors, proposers, learners, clients int) {
 	add(paxos.LearnerRole, learners)
 	add(paxos.ClientRole, clients)
 	s.config = paxos.Seeds{Acceptors: s.ids(paxos.AcceptorRole), Learners: s.ids(paxos.LearnerRole)}
-	s.umpire.config = s.config
+	s.judge = audit.NewWith(s.config, audit.Options{Live: true})
 	for _, a := range s.actors {
 		s.start(a)
 	}
@@ -113,6 +117,8 @@ func (s *Stage) draw() uint64 {
 // start makes a node's role from what it kept: an acceptor's disk, and for all
 // others nothing.
 func (s *Stage) start(a *actor) {
+	a.process++
+	s.judge.Began(a.id, a.process)
 	switch a.kind {
 	case paxos.AcceptorRole:
 		cfg := acceptor.Config{Node: a.id, Seeds: s.config, PageBytes: s.sizes.page,
@@ -124,10 +130,13 @@ func (s *Stage) start(a *actor) {
 		a.starts++
 		s.runs++
 		cfg.Starts, cfg.Run = paxos.Number(a.starts), paxos.StartID(s.runs)
+		if !a.putBack { // the judge would object to the fault itself, and not to what the nodes make of it
+			s.judge.Found(a.id, a.process, a.identity, a.disk, "")
+		}
 		role := acceptor.New(cfg, a.identity)
 		for _, rec := range a.disk {
 			if err := role.Restore(rec); err != nil {
-				s.umpire.object("%s cannot read its disk: %v", a.id, err)
+				s.object("%s cannot read its disk: %v", a.id, err)
 			}
 		}
 		a.role = role
@@ -144,7 +153,8 @@ func (s *Stage) start(a *actor) {
 		if s.changing {
 			s.keepMembers(a, &cfg)
 		}
-		a.role = learner.New(cfg, a.machine)
+		s.judge.Installed(a.id, a.process, a.machine.Applied())
+		a.role = learner.New(cfg, judgedMachine{a.machine, s.judge, a})
 	case paxos.ClientRole:
 		n := s.draw()
 		a.role = session.New(session.Config{Node: a.id, Seeds: s.config, Session: paxos.SessionID(n), Seed: n,
@@ -196,7 +206,7 @@ func (s *Stage) turn(a *actor, inbox []*letter, tick bool) {
 			s.sayEvent(a, event)
 		}
 		if e.Broken != nil {
-			s.umpire.object("%s stops: %v", a.id, e.Broken)
+			s.object("%s stops: %v", a.id, e.Broken)
 		}
 	}
 	for _, l := range inbox {
@@ -206,7 +216,6 @@ func (s *Stage) turn(a *actor, inbox []*letter, tick bool) {
 			s.say(string(a.id)+" turns it away", s.headerText(err))
 			continue
 		}
-		s.umpire.delivered(l.Envelope)
 		take(a.role.Step(l.Envelope))
 	}
 	if tick {
@@ -224,15 +233,14 @@ func (s *Stage) turn(a *actor, inbox []*letter, tick bool) {
 		s.Crash(a, "after writing, before it speaks")
 		return
 	}
+	s.judgeSent(a, send)
 	for _, e := range send {
-		s.umpire.sends(a, e)
 		s.mail = append(s.mail, &letter{Envelope: s.wire(e)})
 	}
-	s.umpire.compare(s.actors)
 }
 
 func (s *Stage) write(a *actor, rec paxos.Record) {
-	s.umpire.writes(a, rec)
+	s.judge.Wrote(a.id, a.process, []paxos.Record{rec})
 	if id, ok := rec.(paxos.IdentityRecord); ok {
 		a.identity = id.Identity
 	} else {

@@ -1,0 +1,71 @@
+package scenes
+
+import (
+	"fmt"
+
+	"paxos/audit"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// verdicts are the objections of the stage's audit.Judge, and those that a judge cannot make.
+type verdicts struct {
+	judge    *audit.Judge
+	reported int // of the judge's objections
+	own      []string
+	proposed map[paxos.CommandName]bool // an Accept has left for the command
+	denied   map[paxos.CommandName]bool // its user was told "not applied"
+}
+
+func (v *verdicts) object(format string, args ...any) {
+	v.own = append(v.own, fmt.Sprintf(format, args...))
+}
+
+// takeObjections returns the objections since its last call.
+func (v *verdicts) takeObjections() (list []string) {
+	if list, v.own = v.own, nil; v.judge != nil {
+		for _, o := range v.judge.Objections()[v.reported:] {
+			list, v.reported = append(list, o.String()), v.reported+1
+		}
+	}
+	return list
+}
+
+// judgeSent judges what a node sends in one turn. It also checks that "not applied" is the truth.
+func (v *verdicts) judgeSent(a *actor, sent []paxos.Envelope) {
+	v.judge.Said(a.id, a.process, sent)
+	mark := func(set map[paxos.CommandName]bool, name paxos.CommandName) {
+		if set[name] = true; v.proposed[name] && v.denied[name] {
+			v.object("command %d is proposed, and its user is told that it was not applied", name.Sequence)
+		}
+	}
+	for _, e := range sent {
+		switch m := e.Message.(type) {
+		case paxos.Accept:
+			for _, p := range m.Proposals {
+				for _, c := range p.Value.Commands {
+					mark(v.proposed, c.Name())
+				}
+			}
+		case paxos.Settled:
+			if m.Fate == paxos.FateNotApplied && m.Name.Sequence > 0 {
+				mark(v.denied, m.Name)
+			}
+		}
+	}
+}
+
+// judgedMachine tells the judge what a learner applies.
+type judgedMachine struct {
+	*kv.Machine
+	judge *audit.Judge
+	owner *actor
+}
+
+func (m judgedMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
+	outcomes, err := m.Machine.Apply(e)
+	if err == nil {
+		m.judge.Applied(m.owner.id, m.owner.process, e, outcomes)
+	}
+	return outcomes, err
+}
