@@ -137,6 +137,14 @@ func (a *Acceptor) Missed() bool {
 	return a.Silenced() || a.identity.Standing > paxos.Mute && !a.Outside()
 }
 
+// Joining reports whether the change of members that admits this disk is incomplete. Until it completes, a new leader
+// also needs a quorum of the previous disks, so this one does not yet replace the one that was lost.
+func (a *Acceptor) Joining() bool {
+	before := a.known.Configuration.Before
+	return a.identity.Standing == paxos.Member && before != nil &&
+		paxos.StoreIn(before.Disks, a.cfg.Node) != a.identity.Store
+}
+
 // Discardable reports whether a recovery may move this disk aside. A damaged disk may always be moved. An undamaged
 // disk must stay if it is a member, or if it is mute (barred from voting, for example as another node's disk).
 func (a *Acceptor) Discardable() bool {

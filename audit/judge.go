@@ -20,6 +20,8 @@ type Options struct {
 	// Absent are acceptors of which nothing is told, though they may have voted.
 	// What would be wrong without their votes only is not objected to.
 	Absent []paxos.NodeID
+	// UnequalSnapshots says that equal states may write different snapshots, so only checkpoints are compared.
+	UnequalSnapshots bool
 }
 
 // Judge sees what the processes of one cluster do and says what must never

@@ -55,7 +55,9 @@ func (j *Judge) said(p *process, e *paxos.Envelope) {
 	case paxos.StateIs:
 		j.saidState(p, m.Slot, m.Digest)
 	case paxos.SnapshotPart:
-		j.saidState(p, m.Slot, m.Digest)
+		if !j.options.UnequalSnapshots {
+			j.saidState(p, m.Slot, m.Digest)
+		}
 	default:
 		j.saidAcceptor(p, e)
 	}

@@ -7,17 +7,6 @@ import (
 	"paxos/paxos"
 )
 
-// Stranger is a process of another cluster that a node has met within the last 30 s. The node ignores it.
-type Stranger struct {
-	// Name is the id of its node, or the name of its machine.
-	Name    paxos.NodeID    `json:"name"`
-	Cluster paxos.ClusterID `json:"cluster"`
-	// Gossip is its gossip host:port.
-	Gossip string `json:"gossip"`
-	// Seed reports whether the node tries to join that address: its settings name it, or a member had it.
-	Seed bool `json:"seed,omitempty"`
-}
-
 // BindNodes makes the calls that take a node's address, such as [Client.Snapshot], name a cluster. A node of another
 // cluster then refuses them with [ErrConflict]. Pass [Members.Lineage] before you use the members' addresses: a
 // stranger may have taken over that of a dead member. The zero Lineage removes the binding.

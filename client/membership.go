@@ -8,46 +8,6 @@ import (
 	"paxos/paxos"
 )
 
-// Membership lists the acceptors and learners, as one learner sees them (docs/design/membership.md).
-type Membership struct {
-	Cluster paxos.ClusterID `json:"cluster"`
-	// Configuration is the one in the learner's state, or the initial one if the log has none yet.
-	Configuration *paxos.Configuration `json:"configuration"`
-	// Holders are the learners that have saved a state with this configuration, while a change is incomplete.
-	Holders []paxos.NodeID `json:"holders"`
-	// Disks are the acceptors' disks that just answered, members or not.
-	Disks []SeenDisk `json:"disks"`
-	// Running are the learners that gossip shows, members or not.
-	Running []paxos.NodeID `json:"running_learners"`
-	// Warning describes a risk in the quorum sizes, or is empty.
-	Warning string `json:"warning,omitempty"`
-}
-
-// SeenDisk is what an acceptor reports about its disk.
-type SeenDisk struct {
-	paxos.StoreOf
-	Standing paxos.Standing `json:"standing"`
-	Why      string         `json:"why,omitempty"`
-	// At is the slot of the configuration on the disk.
-	At paxos.Slot `json:"at"`
-}
-
-// MemberChange lists all members of the next configuration.
-type MemberChange struct {
-	// Base is the At of the configuration to change. The change is refused if that configuration is
-	// no longer current. 0 skips the check.
-	Base      paxos.Slot     `json:"base,omitempty"`
-	Acceptors []paxos.NodeID `json:"acceptors"`
-	Learners  []paxos.NodeID `json:"learners"`
-	// Renew lists the current acceptors whose new disks replace their old ones.
-	Renew []paxos.NodeID `json:"renew,omitempty"`
-	// Read and Write are the quorum sizes; 0 means more than half.
-	Read  uint32 `json:"read,omitempty"`
-	Write uint32 `json:"write,omitempty"`
-	// AtOnce allows a change that keeps too few acceptors to complete without the new ones.
-	AtOnce bool `json:"at_once,omitempty"`
-}
-
 // Membership returns the membership as the learner at address sees it.
 func (c *Client) Membership(ctx context.Context, address string) (m Membership, err error) {
 	return m, c.callNode(ctx, address, request{method: http.MethodGet, path: "/members", idempotent: true}, nil, &m)
@@ -67,16 +27,6 @@ func (c *Client) Retire(ctx context.Context, address string) error {
 	return c.callNode(ctx, address, req, nil, &struct{}{})
 }
 
-// RecoveryStep is a step of paxosctl recover at one acceptor or learner. It cannot be undone.
-type RecoveryStep struct {
-	// Step is "leave" or "join". With "leave", the node stops taking part in its cluster. With
-	// "join", a node that is not a member sets its files aside and joins Cluster; an acceptor takes
-	// the store id Store.
-	Step    string          `json:"step"`
-	Cluster paxos.ClusterID `json:"cluster,omitzero"`
-	Store   paxos.StoreID   `json:"store,omitzero"`
-}
-
 // Recover performs a recovery step at the node at address.
 func (c *Client) Recover(ctx context.Context, address string, step RecoveryStep) error {
 	return c.callNode(ctx, address, request{method: http.MethodPost, path: "/recover", write: true}, step, &struct{}{})
@@ -88,7 +38,7 @@ func (c *Client) LeftState(ctx context.Context, address string) (*Snapshot, erro
 	if err != nil {
 		return nil, err
 	}
-	return n.openSnapshot(ctx, "/recover")
+	return n.openSnapshot(ctx, "/recover", nil)
 }
 
 // Voted returns a page of the values that the acceptor at address has accepted, starting at slot from.

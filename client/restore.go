@@ -11,15 +11,6 @@ import (
 	"paxos/paxos"
 )
 
-// Installed is the result of [Client.Install]: the state is on the learner's disk.
-type Installed struct {
-	Learner paxos.NodeID    `json:"learner"`
-	Cluster paxos.ClusterID `json:"cluster"`
-	// Slot is the last slot applied to the state. Digest is the snapshot's digest.
-	Slot   paxos.Slot   `json:"slot"`
-	Digest paxos.Digest `json:"digest"`
-}
-
 // Install gives the learner at address the initial state of a new cluster. write must write the
 // state in the format of a learner's snapshot file. Install returns [ErrConflict] if the learner
 // already belongs to a cluster. After any other error the state may have been installed, and it is

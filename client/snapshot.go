@@ -43,8 +43,14 @@ func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOptio
 	defer cancel()
 	// A linearizable read makes the learner catch up.
 	latest, err := n.Count(soon, One("a"), opts...)
-	if p, ok := errors.AsType[*Problem](err); ok && p.Status == http.StatusForbidden {
+	query := url.Values{}
+	switch p, _ := errors.AsType[*Problem](err); {
+	case p != nil && p.Status == http.StatusForbidden:
 		p.Detail = "a backup needs the role root"
+	case p != nil && p.Kind() == "not-found": // a program's own state machine has no keys
+		if err = nil; readOptions(opts).consistency != Stale {
+			query.Set("latest", "true")
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -58,7 +64,7 @@ func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOptio
 	if err := n.call(soon, req, &header); err != nil {
 		return nil, err
 	}
-	s, err := n.openSnapshot(ctx, "/snapshot")
+	s, err := n.openSnapshot(ctx, "/snapshot", query)
 	if err != nil {
 		return nil, err
 	}
@@ -70,12 +76,12 @@ func (c *Client) Snapshot(ctx context.Context, address string, opts ...ReadOptio
 	return s, nil
 }
 
-func (c *Client) openSnapshot(ctx context.Context, path string) (*Snapshot, error) {
+func (c *Client) openSnapshot(ctx context.Context, path string, query url.Values) (*Snapshot, error) {
 	base := c.addresses[0]
 	ctx, cancel := context.WithCancel(ctx)
 	start := time.Now()
 	late := time.AfterFunc(silenceLimit, cancel)
-	req := &request{method: http.MethodGet, path: path}
+	req := &request{method: http.MethodGet, path: path, query: query}
 	response, err := c.send(ctx, base, req, 0)
 	late.Stop()
 	if err != nil {

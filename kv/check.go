@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"paxos/internal/base/codec"
 	"paxos/paxos"
 )
 
@@ -71,13 +72,10 @@ func (l Limits) checkOther(c paxos.Command) error {
 }
 
 // SizeError says what is too large.
-type SizeError string
+type SizeError = codec.SizeError
 
-// Error implements error.
-func (e SizeError) Error() string { return string(e) }
-
-// Oversize makes a SizeError.
-func Oversize(format string, args ...any) error { return SizeError(fmt.Sprintf(format, args...)) }
+// Oversize returns a SizeError.
+func Oversize(format string, args ...any) error { return codec.Oversize(format, args...) }
 
 func tooManyOperations(most int) error {
 	return Oversize("a transaction of more than %d operations and conditions", most)

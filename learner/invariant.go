@@ -43,3 +43,18 @@ func (l *Learner) failTwoValues(slot paxos.Slot, first paxos.Digest, second prop
 	}
 	l.out.Broken = broken
 }
+
+// MachineError reports that a program's own state machine has failed. The log and the snapshots are not affected, so
+// only the learner stops, and it may start again.
+type MachineError struct {
+	Slot   paxos.Slot
+	Method string // such as "Apply"
+	Err    error  // what the method returned, or its panic with the stack
+}
+
+func (e *MachineError) Error() string {
+	return fmt.Sprintf("the state machine's %s failed at slot %d: %v", e.Method, e.Slot, e.Err)
+}
+
+// Unwrap returns Err.
+func (e *MachineError) Unwrap() error { return e.Err }

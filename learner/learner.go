@@ -68,6 +68,9 @@ type Config struct {
 	HealTicks int
 	// MayHeal, if not nil, reports whether the state allows that now.
 	MayHeal func() bool
+	// Checkpoint, if set, returns a slot and a digest of the state after it, or zero. Learners then compare these, and
+	// not the digests of their snapshots. It is for a machine whose equal states may write different bytes.
+	Checkpoint func() paxos.StateIs
 	// Cluster is the cluster recorded on the disk, if any. Left is true if the learner has left it.
 	Cluster paxos.ClusterID
 	Left    bool

@@ -4,12 +4,14 @@ import (
 	"maps"
 	"slices"
 
+	"fmt"
+
 	"paxos/paxos"
 )
 
 // A snapshot is the learner's state on disk. It lets the acceptors truncate the log. All learners take their regular
 // snapshots at the same slots and write the same bytes. So any learner can continue another's transfer, and different
-// digests reveal a faulty learner. The node's paxos.Keeper does the disk I/O.
+// digests reveal a faulty learner (but see Config.Checkpoint). The node's paxos.Keeper does the disk I/O.
 
 const (
 	partTimeout    = 200  // ticks until another learner is asked for a missing part
@@ -55,7 +57,7 @@ type digestSet struct {
 
 func newSnapshots(cfg Config) snapshots {
 	s := snapshots{kept: cfg.Kept, digests: map[paxos.Slot]*digestSet{}}
-	if cfg.Kept.Slot > 0 {
+	if cfg.Kept.Slot > 0 && cfg.Checkpoint == nil {
 		s.digests[cfg.Kept.Slot] = &digestSet{byLearner: map[paxos.NodeID]paxos.Digest{cfg.Node: cfg.Kept.Digest}}
 	}
 	return s
@@ -155,7 +157,9 @@ func (l *Learner) handleSaved(m paxos.SnapshotSaved) {
 	if m.Slot > s.kept.Slot {
 		s.kept, s.noRoom, s.retryAt = m, false, 0
 		l.emit(paxos.Event{Kind: paxos.EventSnapshot, Slot: m.Slot})
-		l.noteDigest(l.cfg.Node, paxos.StateIs{Slot: m.Slot, Digest: m.Digest})
+		if l.cfg.Checkpoint == nil {
+			l.noteDigest(l.cfg.Node, paxos.StateIs{Slot: m.Slot, Digest: m.Digest})
+		}
 		l.report()
 	}
 	l.finishInstall(m)
@@ -171,11 +175,18 @@ func (l *Learner) report() {
 	acceptors := l.known.Configuration.ListedAcceptors()
 	l.sendAll(acceptors, paxos.Kept{Store: l.cfg.Store, Last: kept.Slot, Previous: kept.Previous,
 		Full: l.snapshots.full})
-	if kept.Slot == 0 {
-		return
+	own := paxos.StateIs{Slot: kept.Slot, Digest: kept.Digest}
+	if l.cfg.Checkpoint != nil {
+		if own = l.cfg.Checkpoint(); own.Slot > 0 {
+			l.noteDigest(l.cfg.Node, own)
+		}
 	}
-	l.sendAll(l.otherLearners(), paxos.StateIs{Slot: kept.Slot, Digest: kept.Digest})
-	l.proposeHold()
+	if own.Slot > 0 {
+		l.sendAll(l.otherLearners(), own)
+	}
+	if kept.Slot > 0 {
+		l.proposeHold()
+	}
 }
 
 func (l *Learner) tickSnapshots() {
@@ -279,7 +290,7 @@ func (l *Learner) restore(from paxos.NodeID, state paxos.State) {
 		return
 	}
 	if err := l.machine.Restore(state); err != nil {
-		l.fatalf("cannot restore the snapshot of slot %d: %v", state.Applied()-1, err)
+		l.out.Broken = fmt.Errorf("cannot restore the snapshot of slot %d: %w", state.Applied()-1, err)
 		return
 	}
 	l.next = state.Applied()

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"paxos/acceptor"
+	"paxos/internal/rsm"
 	"paxos/paxos"
 	"paxos/proposer"
 )
@@ -245,12 +246,7 @@ func (m *membersMachine) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
 		m.members, _ = m.members.Begin(e.Value.Began, at)
 	}
 	for _, c := range e.Value.Commands {
-		switch c := m.commands[string(c.Body)].(type) {
-		case paxos.Configure:
-			m.members, _ = m.members.Configure(&c, at)
-		case paxos.Hold:
-			m.members, _ = m.members.Hold(c, at)
-		}
+		m.members, _ = rsm.ChangeMembers(m.members, m.commands[string(c.Body)], at, paxos.MembersVersion)
 	}
 	return m.applied.Apply(e)
 }

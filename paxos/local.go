@@ -63,7 +63,7 @@ const (
 type State interface {
 	// Applied returns the first slot that is not in the state.
 	Applied() Slot
-	// WriteTo writes the whole state; equal states give equal bytes.
+	// WriteTo writes the whole state. Equal states write equal bytes, unless learner.Config.Checkpoint is set.
 	WriteTo(w io.Writer) (int64, error)
 }
 

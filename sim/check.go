@@ -6,16 +6,20 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"paxos/internal/node"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
 // observed is a learner's machine; what it applies is judged.
 type observed struct {
-	*kv.Machine
+	node.Machine
 	w *World
 	p *process
 }
+
+// store returns the machine of a world without a Program.
+func (o *observed) store() *kv.Machine { return o.Machine.(storeMachine).Machine }
 
 // Apply implements learner.Machine.
 func (o *observed) Apply(e paxos.Entry) ([]paxos.Outcome, error) {
@@ -192,7 +196,7 @@ func (l *leases) confirms(w *World, o *observed, e *paxos.Entry, outcomes []paxo
 
 // ended looks at a lease after a command that would end it.
 func (l *leases) ended(w *World, o *observed, id kv.LeaseID, slot paxos.Slot, now paxos.LogTime) {
-	if _, lives := o.Machine.Lease(id); lives {
+	if _, lives := o.store().Lease(id); lives {
 		return
 	}
 	if slot > l.last {
@@ -211,7 +215,7 @@ func (l *leases) ended(w *World, o *observed, id kv.LeaseID, slot paxos.Slot, no
 
 // keepHistory keeps a call for porcupine, if it is about a register.
 func (w *World) keepHistory(c *call) {
-	if c.kind > read || c.maxAge > 0 || c.fate == refused || c.kind == read && c.fate != done {
+	if c.kind > read || w.scenario.Program != nil || c.maxAge > 0 || c.fate == refused || c.kind == read && c.fate != done {
 		return
 	}
 	if c.body == nil && c.kind != read {

@@ -10,7 +10,7 @@ import (
 	"paxos/internal/disk/wal"
 	"paxos/internal/disk/wal/memfs"
 	"paxos/internal/node"
-	"paxos/kv"
+	"paxos/internal/rsm"
 	"paxos/learner"
 	"paxos/paxos"
 	"paxos/proposer"
@@ -208,7 +208,7 @@ func (w *World) beginAcceptor(p *process) error {
 func (w *World) beginLearner(p *process) error {
 	h := p.host
 	disk, found, err := node.OpenLearnerDisk(h.disk, dir, node.LearnerOptions{Node: h.id, Seeds: h.seeds,
-		FreshStore: paxos.StoreID(w.draw()), Decode: kv.ReadState,
+		FreshStore: paxos.StoreID(w.draw()), Decode: w.rules.ReadState,
 		Sizes: snapshot.Sizes{Chunk: w.scenario.ChunkBytes, Sync: 4 * w.scenario.ChunkBytes}})
 	if err != nil {
 		return err
@@ -218,9 +218,8 @@ func (w *World) beginLearner(p *process) error {
 			w.object("snapshot", h.id, 0, "nothing was done to its disk, and a snapshot is damaged: %s", what)
 		}
 	}
-	machine := kv.New(kv.Options{SnapshotSlots: w.scenario.SnapshotSlots})
 	p.learning, p.bound = disk, !disk.Cluster().IsZero()
-	p.machine = &observed{Machine: machine, w: w, p: p}
+	p.machine = &observed{Machine: w.newMachine(), w: w, p: p}
 	if found.State != nil {
 		if err := p.machine.Restore(found.State); err != nil {
 			return err
@@ -232,24 +231,21 @@ func (w *World) beginLearner(p *process) error {
 }
 
 func (w *World) learnerConfig(p *process, found snapshot.Found) learner.Config {
-	return learner.Config{Node: p.host.id, Counting: kv.Commands, Seeds: p.host.seeds,
-		PullTicks: 2, FollowTicks: w.scenario.probeTicks(),
-		FinishTicks: 5, BeatTicks: 3, PageBytes: w.scenario.PageBytes,
-		Store: p.learning.Store(), Kept: found.Kept, ReportTicks: 10, ChoreTicks: 3, TickMillis: tickMillis, LogBytes: w.scenario.LogBytes,
-		Question: paxos.Number(w.draw() >> 1), Nothing: kv.Encode(kv.Compact{Kept: true}), Sweeping: p.machine.Sweeping, Chores: func(now paxos.LogTime) [][]byte { return p.machine.Chores(now, keptHistory) }}
+	return node.Connect(learner.Config{Node: p.host.id, Seeds: p.host.seeds,
+		PullTicks: 2, FollowTicks: w.scenario.probeTicks(), FinishTicks: 5, BeatTicks: 3, ReportTicks: 10, ChoreTicks: 3,
+		TickMillis: tickMillis, PageBytes: w.scenario.PageBytes, LogBytes: w.scenario.LogBytes,
+		Store: p.learning.Store(), Kept: found.Kept, Question: paxos.Number(w.draw() >> 1),
+	}, p.machine.Machine, w.rules, func() *rsm.Raise { return w.raise(p) })
 }
-
-// keptHistory makes learners compact soon.
-var keptHistory = kv.History{Revisions: 200, Bytes: 1 << 16}
 
 func (w *World) proposerConfig(id paxos.NodeID) proposer.Config {
 	s := w.scenario
-	return proposer.Config{Node: id, Counting: kv.Commands, Seeds: w.config, TellTicks: tellTicks,
+	return proposer.Config{Node: id, Counting: w.rules.Count, Seeds: w.config, TellTicks: tellTicks,
 		Start: paxos.StartID(w.draw()), Seed: w.draw(), TickMillis: tickMillis,
 		ElectionTicks: s.ElectionTicks, HeartbeatTicks: s.HeartbeatTicks, SurveyTicks: max(1, s.ElectionTicks/4), ResendTicks: 2,
 		ProbeTicks: s.probeTicks(), Version: routesVersion,
 		Window: s.Window, MaxBatch: s.Batch, MaxBatchBytes: 1 << 16, MaxWaiting: 64, MaxWaitingBytes: 1 << 16,
-		Frees: func(c paxos.Command) bool { return kv.Frees(c.Body) }}
+		Frees: func(c paxos.Command) bool { return w.rules.Frees(c.Body) }}
 }
 
 func routesVersion() paxos.Number { return paxos.RoutesVersion }
@@ -263,10 +259,10 @@ func (s *Scenario) probeTicks() int {
 }
 
 func (w *World) sessionConfig(id paxos.NodeID) session.Config {
-	return session.Config{Node: id, Counting: kv.Commands, Seeds: w.config, Session: paxos.SessionID(w.draw()),
+	return session.Config{Node: id, Counting: w.rules.Count, Seeds: w.config, Session: paxos.SessionID(w.draw()),
 		Seed: w.draw(), SurveyTicks: 2, ResendTicks: 3, ProbeTicks: w.scenario.probeTicks(), Version: routesVersion,
-		RetryTicks: 2, AbandonTicks: 300, KeptOutcomes: 8, MaxPending: 64, MaxBytes: 1 << 12, Open: kv.Encode(kv.Open{}), Touch: kv.Encode(kv.Touch{}),
-		TouchTicks: 200, PendingBytes: 1 << 16}
+		RetryTicks: 2, AbandonTicks: 300, KeptOutcomes: 8, MaxPending: 64, MaxBytes: 1 << 12,
+		Open: rsm.Encode(rsm.Open{}), Touch: rsm.Encode(rsm.Touch{}), TouchTicks: 200, PendingBytes: 1 << 16}
 }
 
 // end ends a process: what it was about to say is not said.

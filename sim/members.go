@@ -11,7 +11,7 @@ import (
 	"paxos/audit"
 	"paxos/internal/disk/wal"
 	"paxos/internal/node"
-	"paxos/kv"
+	"paxos/internal/rsm"
 	"paxos/learner"
 	"paxos/paxos"
 )
@@ -89,7 +89,7 @@ func (s *Scenario) drawMembers() {
 
 // changes is what a world knows of its members. No node knows as much.
 type changes struct {
-	truth *kv.Machine // of all that is chosen
+	truth node.Machine // of all that is chosen
 	// proposed are all changes that anybody proposed. Those with the present At as their base may still take effect.
 	proposed    []paxos.Configure
 	healing     []paxos.Configure // those of them that no operator asked for
@@ -134,7 +134,9 @@ func (w *World) addSpares() {
 	if m.Recovered {
 		w.joinRecovered()
 	}
-	w.changes.truth = kv.New()
+	if w.changes.truth = w.newMachine(); w.scenario.Program != nil {
+		w.changes.truth = newCustom(&w.applied, rsm.Options{})
+	}
 	if w.past != nil {
 		_ = w.changes.truth.Restore(w.past.state) // which is a kv.View
 	}
@@ -152,24 +154,21 @@ func (w *World) wakeSpares() {
 	}
 }
 
-// withMembers lets a learner raise the version, and take part in changes.
+// raise returns the command by which a learner raises the version now, or nil.
+func (w *World) raise(p *process) *rsm.Raise {
+	if m := w.scenario.Members; m != nil && w.now >= m.Raise && p.machine.Version() < w.scenario.version() {
+		return &rsm.Raise{Version: p.machine.Version() + 1}
+	}
+	return nil
+}
+
+// withMembers lets a learner take part in changes, and lets the world see them.
 func (w *World) withMembers(p *process, cfg learner.Config) learner.Config {
 	m, machine := w.scenario.Members, p.machine
 	if m == nil {
 		return cfg
 	}
-	raising := func() bool { return w.now >= m.Raise && machine.Version() < w.scenario.version() }
-	p.members = map[paxos.StoreOf]int{}
-	chores := cfg.Chores
-	cfg.Chores = func(now paxos.LogTime) [][]byte {
-		if raising() {
-			return append(chores(now), kv.Encode(kv.Raise{Version: machine.Version() + 1}))
-		}
-		return chores(now)
-	}
-	cfg.Members, cfg.HealTicks, cfg.Cluster = machine.Members, m.HealTicks, p.learning.Cluster()
-	cfg.MayHeal = machine.MayHeal
-	cfg.WantsMembers = func() bool { return machine.WantsMembers() || raising() }
+	p.members, cfg.HealTicks, cfg.Cluster = map[paxos.StoreOf]int{}, m.HealTicks, p.learning.Cluster()
 	if own := p.host.machine; own != nil {
 		cfg.Full = func() bool { return own.full && machine.Version() >= paxos.MachinesVersion }
 	}
@@ -177,7 +176,7 @@ func (w *World) withMembers(p *process, cfg learner.Config) learner.Config {
 		if change, ok := command.(paxos.Configure); ok {
 			w.proposed(p, change)
 		}
-		return kv.Encode(command)
+		return rsm.Encode(command)
 	}
 	return cfg
 }
@@ -355,7 +354,7 @@ func (p *process) hearsMembers() {
 	}
 }
 
-var configureHead = kv.Encode(paxos.Configure{})[:2]
+var configureHead = rsm.Encode(paxos.Configure{})[:2]
 
 // checkForm demands that nothing of version 2 is sent while nodes may run that do not read it.
 func (w *World) checkForm(p *process, e *paxos.Envelope) {

@@ -6,7 +6,7 @@ import (
 	"runtime/debug"
 
 	"paxos/audit"
-	"paxos/kv"
+	"paxos/internal/node"
 	"paxos/paxos"
 )
 
@@ -64,6 +64,8 @@ type Result struct {
 	Objections []audit.Objection // nil: nothing was wrong
 	// At is the event after which the first of them was found.
 	At int64
+	// Steps are the chosen commands of a Program.
+	Steps []Step
 }
 
 // Run runs a scenario to its end, or until something is wrong. Who passes a
@@ -109,7 +111,10 @@ func (w *World) result() Result {
 	if c.Changes = seen.Changes; w.scenario.Members == nil {
 		c.Fixed = 1
 	}
-	return Result{Counts: *c, Objections: w.objects, At: c.Events}
+	if w.scenario.Program != nil {
+		w.members() // applies the chosen log
+	}
+	return Result{Counts: *c, Objections: w.objects, At: c.Events, Steps: w.applied.steps}
 }
 
 // heal is the second phase: a core works again, and everything else, but full
@@ -271,7 +276,10 @@ func (w *World) converged() bool {
 // applies the chosen log alone, without a crash or a snapshot but that from which
 // the log goes on.
 func (w *World) checkStates() {
-	reference := kv.New(kv.Options{SnapshotSlots: w.scenario.SnapshotSlots})
+	if w.scenario.Program != nil {
+		return // equal states of a Program need not write equal bytes
+	}
+	reference := w.newMachine()
 	if w.past != nil {
 		if err := reference.Restore(w.past.state); err != nil {
 			w.object("state", "", 0, "the state before the log cannot be taken: %v", err)
@@ -295,9 +303,9 @@ func (w *World) checkStates() {
 	}
 }
 
-func (w *World) stateOf(m *kv.Machine) (digest [sha256.Size]byte) {
+func (w *World) stateOf(m node.Machine) (digest [sha256.Size]byte) {
 	hash := sha256.New()
-	if _, err := m.View().WriteTo(hash); err != nil {
+	if _, err := m.Freeze().WriteTo(hash); err != nil {
 		w.object("state", "", m.Applied()-1, "a state cannot be written: %v", err)
 	}
 	return [sha256.Size]byte(hash.Sum(nil))

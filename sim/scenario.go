@@ -67,6 +67,8 @@ type Scenario struct {
 	Healing int   `json:"healing"`
 
 	Faults []Fault `json:"faults"`
+	// Program, if not nil, replaces the store.
+	Program *Program `json:"-"`
 }
 
 // Network is how messages travel. Probabilities are in millionths.

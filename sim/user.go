@@ -65,6 +65,7 @@ const (
 	grant
 	keepAlive
 	burnt
+	own // a command of a Program
 	callKinds
 )
 
@@ -81,7 +82,8 @@ func (u *user) id() paxos.NodeID { return paxos.NodeID(fmt.Sprint("user", u.numb
 
 // String tells a call in a conversation.
 func (c *call) String() string {
-	what := [callKinds]string{"puts", "swaps", "removes", "reads", "appends", "grants", "keeps alive", "burns, then appends"}[c.kind]
+	what := [callKinds]string{"puts", "swaps", "removes", "reads", "appends", "grants",
+		"keeps alive", "burns, then appends", "proposes"}[c.kind]
 	switch c.kind {
 	case put:
 		what += fmt.Sprintf(" %s=%.12s", c.key, c.value)
@@ -123,6 +125,8 @@ func (u *user) begin() {
 	c := &call{user: u.number, number: u.last, begun: w.now, key: fmt.Sprint("k", w.dice.IntN(keys)), value: fmt.Sprintf("%d.%d", u.number, u.last) + strings.Repeat("-", w.scenario.Bulk)}
 	u.call = c
 	switch roll := w.dice.IntN(100); {
+	case w.scenario.Program != nil:
+		u.callProgram(c, roll)
 	case roll < 30 || u.reader:
 		c.kind, c.maxAge = read, w.scenario.maxAge(c.number)
 	case roll < 60:
@@ -290,10 +294,9 @@ func (u *user) reads(m paxos.ReadIs) {
 		w.checkAge(c, u.by, m.Since)
 		w.counts.Bounded++
 	}
-	if found, ok := u.by.machine.View().Get(c.key); ok {
+	if w.scenario.Program == nil {
+		found, _ := u.by.machine.store().Get(c.key)
 		c.value = found.Value
-	} else {
-		c.value = ""
 	}
 	if u.seen == nil {
 		u.seen = map[string]string{}
@@ -356,7 +359,7 @@ func (u *user) settled(m paxos.Settled) {
 			w.counts.Conditional++
 		}
 		result, err := kv.DecodeResult(m.Outcome.Result)
-		if err != nil {
+		if err != nil && c.kind != own {
 			w.object("result", u.by.host.id, m.Outcome.Slot, "the result of %s cannot be read: %v", c.idempotencyKey(), err)
 		}
 		if c.swaps = result.Succeeded; c.kind == put {

@@ -9,6 +9,7 @@ import (
 
 	"paxos/acceptor"
 	"paxos/audit"
+	"paxos/internal/rsm"
 	"paxos/paxos"
 )
 
@@ -47,6 +48,8 @@ type World struct {
 	calls   map[string]*call   // by their idempotency keys
 	bundles map[string][]*call // by their bodies
 	history []*call
+	applied recorder // the chosen commands of a Program
+	rules   rsm.Rules
 	leases  leases
 	acked   []acknowledged
 	highest paxos.Slot   // that anybody proposed a value for
@@ -75,7 +78,7 @@ type link struct {
 // newWorld makes the hosts, all with empty disks, and plans the faults.
 func newWorld(s *Scenario, trace io.Writer) *World {
 	w := &World{
-		scenario: s, config: s.Seeds(), dice: rand.New(rand.NewPCG(s.Seed, 0xd1ce)),
+		scenario: s, rules: s.rules(), config: s.Seeds(), dice: rand.New(rand.NewPCG(s.Seed, 0xd1ce)),
 		byID: map[paxos.NodeID][]*host{}, bits: map[paxos.StoreOf]uint64{},
 		calls: map[string]*call{}, bundles: map[string][]*call{}, leases: newLeases(), trace: trace,
 	}
@@ -84,7 +87,7 @@ func newWorld(s *Scenario, trace io.Writer) *World {
 		w.past = newPast(s.Seed)
 		w.acked = []acknowledged{{0, w.past.state.Applied() - 1}} // no read may miss what the cluster begins with
 	}
-	w.judge = audit.NewWith(w.config, audit.Options{Live: true, Snapshots: heldBy})
+	w.judge = audit.NewWith(w.config, audit.Options{Live: true, Snapshots: heldBy, UnequalSnapshots: s.Program != nil})
 	for _, role := range []struct {
 		name paxos.RoleName
 		n    int

@@ -12,6 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/cluster/local"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
 	"paxos/paxos"
@@ -68,7 +69,7 @@ func (s *Server) PostFault(c *gin.Context) error {
 	} else if err != nil {
 		return err
 	}
-	return httpio.Reply(c, http.StatusOK, fault)
+	return storeio.Reply(c, http.StatusOK, fault)
 }
 
 // DeleteFaults ends all faults.
@@ -81,5 +82,5 @@ func (s *Server) DeleteFaults(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return httpio.Reply(c, http.StatusOK, map[string]any{"healed": len(healed)})
+	return storeio.Reply(c, http.StatusOK, map[string]any{"healed": len(healed)})
 }

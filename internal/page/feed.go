@@ -6,17 +6,19 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/client/api"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
+	"paxos/internal/node/serve"
 	"paxos/internal/page/observe"
-	"paxos/internal/store"
 	"paxos/paxos"
 )
 
 // GetFeed streams the feed as server-sent events.
 func (s *Server) GetFeed(c *gin.Context) error {
 	if c.Request.Method == http.MethodHead {
-		httpio.BeginEvents(c)
+		storeio.BeginEvents(c)
 		return nil
 	}
 	subscription, err := s.feed.Subscribe()
@@ -26,7 +28,7 @@ func (s *Server) GetFeed(c *gin.Context) error {
 			"close some, or use another client service")
 	}
 	defer subscription.Close()
-	stream := httpio.BeginEvents(c)
+	stream := storeio.BeginEvents(c)
 	for {
 		select {
 		case <-c.Request.Context().Done():
@@ -47,12 +49,12 @@ func (s *Server) GetLog(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	limit, err := httpio.Limit(c, observe.DefaultSlots, observe.MaxSlots)
+	limit, err := httpio.Limit(c, api.DefaultSlots, api.MaxSlots)
 	if err != nil {
 		return err
 	}
 	rows := s.source.Log(c.Request.Context(), paxos.Slot(from), limit)
-	return httpio.Reply(c, http.StatusOK, map[string]any{"rows": rows})
+	return storeio.Reply(c, http.StatusOK, map[string]any{"rows": rows})
 }
 
 // GetSlot returns the events of all nodes about one slot.
@@ -62,7 +64,7 @@ func (s *Server) GetSlot(c *gin.Context) error {
 		return httpio.BadRequest(fmt.Errorf("%.40q is not a slot", c.Param("slot")), "slots count from 1")
 	}
 	events := s.source.Story(c.Request.Context(), paxos.Slot(slot))
-	return httpio.Reply(c, http.StatusOK, map[string]any{"events": events})
+	return storeio.Reply(c, http.StatusOK, map[string]any{"events": events})
 }
 
 // GetNode passes on a node's /view-logs, because a browser can often reach only the client services.
@@ -73,7 +75,7 @@ func (s *Server) GetNode(c *gin.Context) error {
 		}
 		body, err := s.source.Get(c.Request.Context(), t, "/view-logs")
 		if err != nil {
-			return httpbase.NewProblem(string(store.NoAnswer), http.StatusBadGateway, err.Error(),
+			return httpbase.NewProblem(string(serve.NoAnswer), http.StatusBadGateway, err.Error(),
 				"paxosctl explain says what helps")
 		}
 		httpio.WriteBody(c, http.StatusOK, "application/json", body)

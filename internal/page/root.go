@@ -6,8 +6,10 @@ import (
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -22,12 +24,12 @@ func (s *Server) Root(c *gin.Context) {
 	// Until a learner tells the version, a client service assumes the first one, which has no users.
 	isLearner := func(id paxos.NodeID) bool { return s.Hub.RoleOf(id) == paxos.LearnerRole }
 	if s.Hub.Version() == paxos.FirstVersion && !slices.ContainsFunc(s.Hub.Streams(), isLearner) {
-		httpio.Fail(c, httpbase.NewProblem(string(store.NotApplied), http.StatusServiceUnavailable,
+		httpio.Fail(c, httpbase.NewProblem(string(serve.NotApplied), http.StatusServiceUnavailable,
 			"no learner has told this client service yet whether users are needed",
 			"try again; paxosctl explain says what helps"))
 		return
 	}
-	login, err := s.Logins.NewToken(c.Request.Context(), httpio.CredentialsOf(c.Request), 0)
+	login, err := s.Logins.NewToken(c.Request.Context(), storeio.CredentialsOf(c.Request), 0)
 	switch {
 	case err != nil:
 		httpio.Fail(c, err)

@@ -9,6 +9,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
 	"paxos/internal/page/scene"
@@ -19,7 +20,7 @@ const keepaliveEvery = 5 * time.Second
 
 // GetScenes lists the scenes.
 func (s *Server) GetScenes(c *gin.Context) error {
-	return httpio.Reply(c, http.StatusOK, map[string]any{"scenes": scene.All})
+	return storeio.Reply(c, http.StatusOK, map[string]any{"scenes": scene.All})
 }
 
 // PostScene plays a scene, and streams its steps as server-sent events. The scene ends when the request does.
@@ -43,7 +44,7 @@ func (s *Server) PostScene(c *gin.Context) error {
 		defer close(steps)
 		_ = sc.Play(ctx, stage) // the last step reports the error
 	}()
-	stream, keepalive := httpio.BeginEvents(c), time.NewTicker(keepaliveEvery)
+	stream, keepalive := storeio.BeginEvents(c), time.NewTicker(keepaliveEvery)
 	defer keepalive.Stop()
 	for err = stream.Raw([]byte(": playing\n\n")); ; {
 		if err != nil {

@@ -16,7 +16,7 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/local"
-	"paxos/internal/http/httpio"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/node/transport"
 	"paxos/internal/page/observe"
 	"paxos/internal/security/certs"
@@ -32,7 +32,7 @@ type Cluster struct {
 
 // Server has the handlers of the page.
 type Server struct {
-	*httpio.Endpoint
+	*storeio.Endpoint
 	Cluster
 	source *observe.Source
 	feed   *observe.Feed
@@ -42,7 +42,7 @@ type Server struct {
 }
 
 // New returns a server. It does nothing until it gets a request.
-func New(e *httpio.Endpoint, c Cluster) *Server {
+func New(e *storeio.Endpoint, c Cluster) *Server {
 	s := &Server{Endpoint: e, Cluster: c, next: make(chan struct{}, 1)}
 	nodes := &http.Transport{DialContext: s.dial, DisableCompression: true, MaxIdleConnsPerHost: 4,
 		IdleConnTimeout: 10 * time.Second}

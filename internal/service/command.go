@@ -12,12 +12,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/internal/base/tuning"
+	"paxos/internal/node/assembly"
 	"paxos/internal/node/config"
 	"paxos/paxos"
 )
 
 // ErrUsage is wrapped by errors that mean a wrong flag or value: exit code 2.
-var ErrUsage = errors.New("usage")
+var ErrUsage = assembly.ErrUsage
 
 var about = map[paxos.RoleName]string{
 	paxos.ProposerRole: "A proposer leads the cluster, or stands by to lead it.",

@@ -11,38 +11,38 @@ import (
 )
 
 // findFaults finds the record of faults, if this node belongs to a local cluster.
-func (r *running) findFaults() {
-	if dir := os.Getenv(local.DirVariable); dir != "" && r.settings.Local {
-		r.parts.LocalFaults = &local.Faults{Dir: dir}
-		r.applyCuts() // before the first message
+func (n *storeNode) findFaults() {
+	if dir := os.Getenv(local.DirVariable); dir != "" && n.Settings.Local {
+		n.LocalFaults = &local.Faults{Dir: dir}
+		n.applyCuts() // before the first message
 	}
 }
 
 // applyCuts reads the faults, and returns when the next one ends: the zero time if none is on.
-func (r *running) applyCuts() (next time.Time) {
-	faults, err := r.parts.LocalFaults.List()
+func (n *storeNode) applyCuts() (next time.Time) {
+	faults, err := n.LocalFaults.List()
 	if err != nil {
-		r.log.WithError(err).Warn("cannot read the faults of the local cluster")
+		n.Log.WithError(err).Warn("cannot read the faults of the local cluster")
 	}
 	var cut []paxos.NodeID
 	for _, f := range faults {
 		if time.Now().Before(f.Until) {
-			cut = paxos.Union(cut, f.CutFrom(r.settings.ID))
-		} else if r.settings.Role != paxos.ClientRole {
+			cut = paxos.Union(cut, f.CutFrom(n.Settings.ID))
+		} else if n.Settings.Role != paxos.ClientRole {
 			continue
 		}
 		if next.IsZero() || f.Until.Before(next) {
 			next = f.Until
 		}
 	}
-	r.parts.Hub.Cut(cut)
+	n.Hub.Cut(cut)
 	return next
 }
 
 // followFaults applies the cuts of a local cluster whenever they change. A client service also undoes the faults whose
 // time is over, so that they end even if the process that made them has died.
-func (r *running) followFaults(ctx context.Context) {
-	if r.parts.LocalFaults == nil {
+func (n *storeNode) followFaults(ctx context.Context) {
+	if n.LocalFaults == nil {
 		return
 	}
 	changed := make(chan os.Signal, 1)
@@ -50,7 +50,7 @@ func (r *running) followFaults(ctx context.Context) {
 	defer signal.Stop(changed)
 	for {
 		var due <-chan time.Time
-		if next := r.applyCuts(); !next.IsZero() {
+		if next := n.applyCuts(); !next.IsZero() {
 			due = time.After(max(time.Until(next), 100*time.Millisecond))
 		}
 		select {
@@ -58,15 +58,15 @@ func (r *running) followFaults(ctx context.Context) {
 			return
 		case <-changed:
 		case <-due:
-			if r.settings.Role == paxos.ClientRole {
-				go r.healExpired(ctx) // it may wait for this node to apply a change of the cuts
+			if n.Settings.Role == paxos.ClientRole {
+				go n.healExpired(ctx) // it may wait for this node to apply a change of the cuts
 			}
 		}
 	}
 }
 
-func (r *running) healExpired(ctx context.Context) {
-	if err := r.parts.LocalFaults.HealExpired(ctx); err != nil && ctx.Err() == nil {
-		r.log.WithError(err).Warn("cannot end a fault; paxosctl local heal tries again")
+func (n *storeNode) healExpired(ctx context.Context) {
+	if err := n.LocalFaults.HealExpired(ctx); err != nil && ctx.Err() == nil {
+		n.Log.WithError(err).Warn("cannot end a fault; paxosctl local heal tries again")
 	}
 }

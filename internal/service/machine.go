@@ -1,239 +1,103 @@
 package service
 
 import (
+	"bytes"
+
 	"cmp"
-	"context"
-	"errors"
-	"fmt"
-	"io"
-	"net/http"
-	"path/filepath"
-	"sync"
-	"sync/atomic"
-	"syscall"
 
-	"github.com/sirupsen/logrus"
-
-	"paxos/gossip"
-	"paxos/internal/base/logging"
-	"paxos/internal/base/metrics"
-	"paxos/internal/cluster/local"
-	"paxos/internal/disk/wal"
-	"paxos/internal/frontend/rest"
-	"paxos/internal/node/config"
-	"paxos/internal/node/transport"
-	"paxos/internal/store"
+	"paxos/internal/base/failpoint"
+	"paxos/internal/base/tuning"
+	"paxos/internal/node"
+	"paxos/kv"
 	"paxos/paxos"
 )
 
-// machine is a process with up to one node of each role (docs/operate/machines.md). Each node has its own loop, port
-// and directory, and starts anew by itself. They share gossip, and pass their messages in memory.
-type machine struct {
-	settings *config.Machine
-	log      *logrus.Entry
-	gossip   *gossip.Gossip
-	hubs     transport.Machine
-	metrics  http.Handler
-	reader   atomic.Pointer[store.Reader] // of the learner, while it runs
-
-	mu      sync.Mutex
-	serving map[paxos.RoleName]servingNode
-	stopped string // why the learner has stopped for good, or ""
+// storeMachine is the store's state machine, with this learner's limits on its history and its size. It implements
+// node.Machine.
+type storeMachine struct {
+	*kv.Machine
+	node    *storeNode
+	history kv.History // how much of it to keep
+	limit   stateLimit
 }
 
-// servingNode is a node that has started, and does not stop yet.
-type servingNode struct {
-	*running
-	server *rest.Server
+func (n *storeNode) NewMachine() node.Machine {
+	s := n.Settings
+	n.machine = &storeMachine{
+		Machine: kv.New(kv.Options{SnapshotBytes: s.SnapshotBytes, SnapshotSlots: s.SnapshotSlots}),
+		node:    n,
+		history: kv.History{Revisions: s.HistoryRevisions, Bytes: s.HistoryBytes},
+	}
+	n.machine.limit.own = kv.Limit{Learner: s.ID, Bytes: int(s.StateBytes())}
+	n.machine.limit.earlier = kv.Limit{Learner: s.ID, Bytes: int(cmp.Or(s.StateLimit, tuning.Memory()/2))}
+	return n.machine
 }
 
-// stopOrder lets the proposer hand over and the client service end its requests while the others still work.
-var stopOrder = []paxos.RoleName{paxos.ProposerRole, paxos.ClientRole, paxos.LearnerRole, paxos.AcceptorRole}
+func (m *storeMachine) Full() bool { return m.limit.judge(m.Machine, m.node.Log) }
 
-// RunMachine runs a machine until ctx ends (nil) or until it must not go on.
-func RunMachine(ctx context.Context, s *config.Machine, log io.Writer) error {
-	common := *s.Nodes[0]
-	common.ID = paxos.NodeID(s.Name)
-	entry, err := logging.New(log, common.LogLevel, common.LogFormat, common.ID)
-	if err != nil {
-		return err
+// Chores returns the commands that maintain the state, state this learner's limit, and make room on a full disk.
+func (m *storeMachine) Chores(now paxos.LogTime) [][]byte {
+	bodies := m.Machine.Chores(now, m.limit.history(m.Machine, m.history))
+	if limit := m.Announce(m.limit.own); limit != nil {
+		bodies = append(bodies, limit)
 	}
-	if dir := s.Common.Data; dir != "" {
-		lock, err := takeMachineDirectory(ctx, filepath.Clean(dir), &common, entry)
-		if err != nil {
-			return withCause(err, dir)
-		}
-		defer func() { _ = lock.Unlock() }()
+	if forget := m.ForgetLast(); forget != nil && (m.node.LearnerDisk.Keeper.Stats().NoRoom || m.limit.isFull()) {
+		bodies = append(bodies, forget)
 	}
-	m := &machine{settings: s, log: entry, serving: map[paxos.RoleName]servingNode{}}
-	m.metrics = metrics.Machine(m.metricSets)
-	m.gossip, err = startGossip(&common, entry, machineGossipOptions(s, entry))
-	if err != nil {
-		return err
-	}
-	err = m.run(ctx)
-	stopGossip(m.gossip, leaveLimit)
-	if err == nil {
-		entry.Info(local.ToldToStop) // after all else
-	}
-	return err
+	return proposing(bodies)
 }
 
-// takeMachineDirectory locks --data. It refuses the directory of a single node: the machine would not use its files,
-// and would look like one that has lost its disks.
-func takeMachineDirectory(ctx context.Context, dir string, s *config.Settings,
-	log *logrus.Entry) (*wal.DirLock, error) {
-	lock, err := lockDirectory(ctx, dir, s, log)
-	if err != nil {
-		return nil, err
+// Apply lets a test end the process before or after a chore is applied. Package kv is pure, and has no failpoints.
+func (m *storeMachine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
+	if !failpoint.Asked() {
+		return m.Machine.Apply(entry)
 	}
-	stored, found, err := wal.ReadIdentity(wal.OS(), dir)
-	if err == nil && !found {
-		return lock, nil
+	var bodies [][]byte
+	for _, c := range entry.Value.Commands {
+		bodies = append(bodies, c.Body)
 	}
-	_ = lock.Unlock()
-	return nil, fmt.Errorf("%w: --data: %s is the directory of a single node (%s), and was not changed: give the "+
-		"machine a new directory, and add it with paxosctl member add",
-		ErrUsage, dir, cmp.Or(string(stored.Node), fmt.Sprint(err)))
+	expires, compacts := chores(bodies)
+	if expires {
+		failpoint.Hit("expire-before-apply")
+	}
+	if compacts {
+		failpoint.Hit("compact-before-apply")
+	}
+	outcomes, err := m.Machine.Apply(entry)
+	if expires {
+		failpoint.Hit("expire-after-apply")
+	}
+	if compacts {
+		failpoint.Hit("compact-after-apply")
+	}
+	return outcomes, err
 }
 
-// run runs all nodes until ctx ends or one of them fails, and then stops them in order.
-func (m *machine) run(ctx context.Context) error {
-	ctx, fail := context.WithCancel(ctx)
-	defer fail()
-	stops := map[paxos.RoleName]func() error{}
-	for _, s := range m.settings.Nodes {
-		own, stop := context.WithCancel(context.Background())
-		ended := make(chan error, 1)
-		stops[s.Role] = func() error { stop(); return <-ended }
-		go func() {
-			err := m.runNode(own, s)
-			if ended <- err; err != nil {
-				fail()
-			}
-		}()
+// proposing is passed what a learner is about to propose.
+func proposing(bodies [][]byte) [][]byte {
+	if !failpoint.Asked() {
+		return bodies
 	}
-	var reporting sync.WaitGroup
-	defer reporting.Wait()
-	reporting.Go(func() { tellSystemd(ctx, rest.HostHealth{Host: m}, m.log) })
-	if m.settings.Alone {
-		m.log.Warn("this cluster has one machine, and survives no lost disk: use it for development only")
-		m.initialiseAlone(ctx)
+	expires, compacts := chores(bodies)
+	if expires {
+		failpoint.Hit("expire-before-propose")
 	}
-	<-ctx.Done()
-	var first error
-	for _, role := range stopOrder {
-		if stop := stops[role]; stop != nil {
-			first = cmp.Or(first, stop())
-		}
+	if compacts {
+		failpoint.Hit("compact-before-propose")
 	}
-	return first
+	return bodies
 }
 
-// runNode runs one node. Its error ends the process.
-func (m *machine) runNode(ctx context.Context, s *config.Settings) error {
-	log := m.log.WithField("node", string(s.ID))
-	err := runNode(ctx, s, log, m)
-	if _, alone := errors.AsType[learnerError](err); alone && len(m.settings.Nodes) > 1 {
-		log.WithError(err).Error("the learner has stopped; the machine's other nodes continue")
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		m.stopped = err.Error()
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w", s.ID, err)
-	}
-	return nil
-}
+// What the bodies of these commands begin with.
+var (
+	expireHead  = kv.Encode(kv.Expire{ID: 1})[:2]
+	compactHead = kv.Encode(kv.Compact{Revision: 1})[:2]
+)
 
-// learnerError stops a machine's learner, but not its other nodes: the learner has found a broken invariant, or refuses
-// its directory. That would happen again at every start, and perhaps on all machines, so it must not take a vote away.
-type learnerError struct{ error }
-
-func (e learnerError) Unwrap() error { return e.error }
-
-// ofLearnerAlone marks err as a learnerError, if this node is the learner of a machine. An error of the disk
-// itself ends the process, at the start as at any later time.
-func (r *running) ofLearnerAlone(err error) error {
-	if err == nil || r.machine == nil || r.settings.Role != paxos.LearnerRole {
-		return err
+func chores(bodies [][]byte) (expires, compacts bool) {
+	for _, b := range bodies {
+		expires = expires || bytes.HasPrefix(b, expireHead)
+		compacts = compacts || bytes.HasPrefix(b, compactHead)
 	}
-	if errors.Is(err, syscall.EIO) || wal.NoSpace(err) {
-		return err
-	}
-	return learnerError{err}
-}
-
-// enter connects a node to its neighbours, before it serves. The node calls leave when it has stopped.
-func (m *machine) enter(r *running, server *rest.Server) (leave func()) {
-	role, neighbour := r.settings.Role, transport.Neighbour{Offer: server.Offer}
-	if role == paxos.ProposerRole || role == paxos.LearnerRole {
-		neighbour.Remember = func(heard paxos.Remembered) error {
-			return r.parts.Loop.Submit(r.parts.Life, paxos.Envelope{To: r.settings.ID, Message: heard})
-		}
-	}
-	m.hubs.Join(r.parts.Hub, neighbour)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.serving[role] = (servingNode{r, server}); role == paxos.LearnerRole {
-		m.reader.Store(r.parts.Reader)
-	}
-	return func() {
-		m.hubs.Leave(r.parts.Hub)
-		m.mu.Lock()
-		defer m.mu.Unlock()
-		if delete(m.serving, role); role == paxos.LearnerRole {
-			m.reader.Store(nil)
-		}
-	}
-}
-
-// hearingLives wraps admit, so that the machine remembers what its nodes hear of the acceptors' disks.
-func (r *running) hearingLives(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
-	return func(e paxos.Envelope) error {
-		err := admit(e)
-		if err == nil {
-			r.machine.hubs.Hear(e, r.configuration())
-		}
-		return err
-	}
-}
-
-// node returns the node of a role, if it serves.
-func (m *machine) node(role paxos.RoleName) (n servingNode, serves bool) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	n, serves = m.serving[role]
-	return n, serves
-}
-
-// Nodes implements rest.Host.
-func (m *machine) Nodes() []rest.HostNode {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	var list []rest.HostNode
-	for _, s := range m.settings.Nodes {
-		n := rest.HostNode{ID: s.ID, Role: s.Role, Server: m.serving[s.Role].server}
-		if s.Role == paxos.LearnerRole {
-			n.Stopped = m.stopped
-		}
-		list = append(list, n)
-	}
-	return list
-}
-
-// IsAlone implements rest.Host.
-func (m *machine) IsAlone() bool { return m.settings.Alone }
-
-// Metrics implements rest.Host.
-func (m *machine) Metrics() http.Handler { return m.metrics }
-
-func (m *machine) metricSets() (sets []*metrics.Set) {
-	for _, role := range paxos.Roles() {
-		if n, serves := m.node(role); serves {
-			sets = append(sets, n.measured.set)
-		}
-	}
-	return sets
+	return expires, compacts
 }

@@ -1,376 +1,56 @@
-// Package service puts a node together: settings, disk, role, loop, gossip and
-// HTTP, in the order in which they must start and stop. The programs in cmd/
-// are a few lines around it.
-//
-// It holds no rule of Paxos and no endpoint.
+// Package service runs the store: it is the assembly.Application whose state machine is kv, and whose users come by
+// REST, etcd's API and Consul's. It also has what belongs to a whole process: flags, signals, exit codes and systemd.
+// The programs in cmd/ are a few lines around it.
 package service
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"io"
-	"net"
-	"sync/atomic"
-	"time"
+	"sync"
 
-	"github.com/sirupsen/logrus"
-	"golang.org/x/sync/errgroup"
+	"github.com/gin-gonic/gin"
 
-	"paxos/audit"
-	"paxos/gossip"
 	"paxos/internal/base/logging"
-	"paxos/internal/base/metrics"
 	"paxos/internal/cluster/local"
-	"paxos/internal/disk/wal"
-	"paxos/internal/frontend/rest"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/node"
+	"paxos/internal/http/ginmode"
+	"paxos/internal/node/assembly"
 	"paxos/internal/node/config"
-	"paxos/internal/node/transport"
-	"paxos/internal/security/auditlog"
-	"paxos/internal/security/tlsnet"
-	"paxos/internal/store"
-	"paxos/internal/store/flat"
+	"paxos/internal/node/routes"
 	"paxos/paxos"
 )
 
-// How long a stopping node takes at most for each part.
-const (
-	drainLimit    = time.Second
-	requestsLimit = 2 * time.Second
-	leaveLimit    = 500 * time.Millisecond
-	// unbindLimit is for a node that starts anew. Gossip has its port until it has said goodbye, which may take longer
-	// than leaveLimit, and the next life needs that port.
-	unbindLimit = 10 * time.Second
-)
-
-// running is a node on its way up, at work, or on its way down.
-type running struct {
-	settings *config.Settings
-	machine  *machine // nil if the process has one node
-	log      *logrus.Entry
-	lock     *wal.DirLock
-	disk     *node.Disk
-	learner  *learning
-	space    space
-	parts    rest.Parts
-	role     paxos.Role
-	measured *measured
-	flat     *flat.Store // of a client service
-	gossip   *gossip.Gossip
-	earlier  *gossip.Gossip                  // of the node's previous life; nil in the first
-	cluster  atomic.Pointer[paxos.ClusterID] // the role's; nil until it has one
-	book     *book
-	listener net.Listener
-	edges    edges
-	trace    *audit.Writer // nil unless a test asks for it
-	restarts chan *restart // room for one
-}
-
-func newRunning(s *config.Settings, log *logrus.Entry) *running {
-	return &running{settings: s, log: log, restarts: make(chan *restart, 1),
-		parts: rest.Parts{Node: &store.Node{Settings: s}}}
+// In its default mode gin prints to standard output, where the audit log may go.
+func init() {
+	gin.SetMode(gin.ReleaseMode)
+	ginmode.Restore()
 }
 
 // Run runs a node until ctx ends (nil) or until it must not go on.
 func Run(ctx context.Context, s *config.Settings, log io.Writer) error {
-	entry, err := logging.New(log, s.LogLevel, s.LogFormat, s.ID)
+	return runProcess(s, s.ID, log, func(o assembly.Options) error { return assembly.Run(ctx, s, o) })
+}
+
+// RunMachine is Run for a machine.
+func RunMachine(ctx context.Context, s *config.Machine, log io.Writer) error {
+	return runProcess(s.Nodes[0], paxos.NodeID(s.Name), log, func(o assembly.Options) error {
+		m := assembly.NewMachine(s, o)
+		var reporting sync.WaitGroup
+		defer reporting.Wait()
+		ctx, stop := context.WithCancel(ctx)
+		defer stop()
+		reporting.Go(func() { tellSystemd(ctx, routes.HostHealth{Host: m}, o.Log) })
+		return m.Run(ctx)
+	})
+}
+
+func runProcess(s *config.Settings, name paxos.NodeID, out io.Writer, run func(assembly.Options) error) error {
+	log, err := logging.New(out, s.LogLevel, s.LogFormat, name)
 	if err != nil {
 		return err
 	}
-	if err = runNode(ctx, s, entry, nil); err == nil {
-		entry.Info(local.ToldToStop) // after all else
+	err = run(assembly.Options{Application: new(process).begin, Log: log, Version: Version(), Batches: &batches})
+	if err == nil {
+		log.Info(local.ToldToStop) // after all else
 	}
 	return err
-}
-
-// runNode runs a node, and starts it anew whenever it asks for that.
-func runNode(ctx context.Context, s *config.Settings, log *logrus.Entry, m *machine) error {
-	var earlier *gossip.Gossip
-	for {
-		r := newRunning(s, log)
-		r.machine, r.earlier = m, earlier
-		err := r.run(ctx)
-		earlier = r.gossip
-		if _, again := errors.AsType[*restart](err); !again {
-			return withCause(err, s.Data)
-		}
-		if ctx.Err() != nil {
-			return nil
-		}
-	}
-}
-
-// run runs one life of the node. A *restart asks for another one.
-func (r *running) run(ctx context.Context) (err error) {
-	s := r.settings
-	defer r.unlock()
-	defer func() {
-		r.close()
-		if again, ok := errors.AsType[*restart](err); ok {
-			err = cmp.Or(r.prepareRestart(again), err)
-		}
-	}()
-	// The disk first: a second process on it says who holds it, and not that
-	// its address is taken.
-	if err := r.build(ctx); err != nil {
-		return err
-	}
-	if r.listener, err = net.Listen("tcp", s.Listen); err != nil {
-		return fmt.Errorf("--listen: %w", err)
-	}
-	r.listenForEdges()
-	if err := r.join(); err != nil {
-		return err
-	}
-	r.log.Infof("%s listens on %s, gossips on %s", s.ID, s.Listen, s.GossipListen)
-	return r.serve(ctx)
-}
-
-// build makes the role and the loop around it.
-func (r *running) build(ctx context.Context) error {
-	newSet := metrics.New
-	if r.machine != nil {
-		newSet = metrics.NewOfMachine
-	}
-	r.measured = measure(r.settings, newSet)
-	r.measured.shared = r.machine != nil
-	if err := r.beginTrace(); err != nil {
-		return err
-	}
-	if err := r.openAuditLog(); err != nil {
-		return err
-	}
-	if err := r.makeRole(ctx); err != nil {
-		return err
-	}
-	fixed, err := r.settings.Addresses()
-	if err != nil {
-		return err
-	}
-	r.book = newBook(r.settings, fixed, r.configuration)
-	hub := transport.NewHub(r.settings.ID, r.settings.Seeds().Stamp(), r.book, r.log)
-	if err := r.secure(hub); err != nil {
-		return err
-	}
-	hub.Dialer.Cluster = r.lineage
-	opts := node.Options{Role: r.role, Network: hub, Tick: r.settings.Tick,
-		Admit: r.atHome(store.Admit(r.settings, r.configuration)),
-		Now:   time.Now, Meter: r.measured}
-	if r.disk != nil {
-		opts.Store, opts.Admit = r.disk, r.withRoom(opts.Admit)
-	}
-	if r.learner != nil {
-		opts.Keeper, opts.Admit = r.learner.disk.Keeper, r.learner.own(opts.Admit)
-	}
-	if r.machine != nil {
-		opts.Admit, r.parts.Host = r.hearingLives(opts.Admit), r.machine
-	}
-	if opts.RestTicks = r.settings.Ticks(r.settings.Heartbeat); r.parts.Proposer != nil {
-		opts.NeedsTicks = r.parts.Proposer.MissesLeader
-	} else if r.parts.Learner != nil {
-		opts.NeedsTicks = r.parts.Learner.HasWaitingReads
-	}
-	if r.trace != nil {
-		opts.Tap = r.trace
-	}
-	r.parts.Loop = node.New(opts)
-	r.parts.Hub, r.parts.Log, r.parts.Version = hub, r.log, Version()
-	r.parts.Leave, r.parts.Join = r.leave, r.joinRecovered
-	r.measured.faults.Log = r.log
-	r.parts.Guard, r.parts.Faults = httpbase.NewGuard(r.settings), &r.measured.faults
-	r.showMetrics()
-	r.parts.Metrics, r.parts.Measures = r.measured.set.Handler(), r.measured.server
-	return nil
-}
-
-func (r *running) secure(hub *transport.Hub) (err error) {
-	s := r.settings
-	if !s.TLS.On() {
-		return nil
-	}
-	r.parts.Identity, err = tlsnet.Open(s.TLS.Files, s.Owner(), func(err error) {
-		r.log.Warnf("keeping the current certificate, because the new files cannot be used: %v", err)
-	})
-	hub.Dialer = tlsnet.Dialer{Identity: r.parts.Identity, Require: s.TLS.Require}
-	return err
-}
-
-func (r *running) openAuditLog() error {
-	if r.settings.AuditLog == "" {
-		return nil
-	}
-	out, err := auditlog.Open(r.settings.AuditLog)
-	if err != nil {
-		return fmt.Errorf("%w: --audit-log: %w", ErrUsage, err)
-	}
-	r.parts.Audit = auditlog.New(out, r.settings.ID, func(err error) {
-		r.log.WithError(err).Error("the audit log is losing lines")
-	})
-	return nil
-}
-
-// join starts gossip, unless the machine has; from then on others may find this node.
-func (r *running) join() (err error) {
-	s := r.settings
-	if r.machine != nil {
-		r.gossip = r.machine.gossip
-	} else {
-		r.gossip, err = startGossip(s, r.log, r.gossipOptions())
-	}
-	if err != nil {
-		return err
-	}
-	r.parts.Gossip = r.gossip
-	r.book.use(r.gossip)
-	r.noteCluster()
-	if r.cluster.Load() != nil || !r.gossip.Lineage().IsZero() {
-		r.gossip.AwaitSeeds() // so that strangers there are known before the first message or read
-	}
-	return nil
-}
-
-// serve runs the parts until one of them ends, then stops the others in order:
-// first no leadership, then no new requests, then the loop, then the streams.
-func (r *running) serve(ctx context.Context) error {
-	r.makeStore()
-	r.findFaults()
-	defer r.parts.EndLife()
-	server := rest.New(r.parts)
-	edges, err := r.makeEdges(server)
-	if err != nil {
-		return err
-	}
-	r.parts.Hub.Handle(server.Take)
-	r.parts.Hub.OnRaise(func(version paxos.Number) error { return r.raiseDisk(ctx, version) })
-	r.hearOfTheGone()
-	if r.machine != nil {
-		defer r.machine.enter(r, server)()
-	}
-	loopCtx, stopLoop := context.WithCancel(context.Background())
-	defer stopLoop()
-	group, groupCtx := errgroup.WithContext(ctx)
-	group.Go(func() error { return r.ofLearnerAlone(r.keepEvidence(r.parts.Loop.Run(loopCtx))) })
-	group.Go(func() error { return server.Serve(r.listener) })
-	group.Go(func() error { r.watch(groupCtx); return nil })
-	group.Go(func() error { r.followFaults(groupCtx); return nil })
-	group.Go(func() error { return r.keepVersion(groupCtx) })
-	group.Go(func() error { return r.followMembers(groupCtx) })
-	group.Go(func() error { return r.awaitRestart(groupCtx) })
-	r.keepCluster(groupCtx, group)
-	for _, run := range edges {
-		group.Go(func() error { run(groupCtx); return nil })
-	}
-	if r.machine == nil {
-		group.Go(func() error { tellSystemd(groupCtx, server, r.log); return nil })
-	}
-	if r.disk != nil {
-		group.Go(func() error { return r.watchSpace(groupCtx) })
-	}
-	if r.learner != nil {
-		group.Go(func() error { return r.keepSnapshots(loopCtx) })
-		group.Go(func() error { return r.bindDisk(groupCtx) })
-		group.Go(func() error { return r.ofLearnerAlone(r.refuseOthers(groupCtx)) })
-		group.Go(func() error { r.tellTime(groupCtx, server.Clock); return nil })
-	}
-	group.Go(func() error {
-		<-groupCtx.Done()
-		r.log.Info("stopping")
-		r.handOver()
-		stopping, cancel := context.WithTimeout(context.Background(), requestsLimit)
-		defer cancel()
-		edgesStopped := r.edges.shutdown(stopping)
-		server.Shutdown(stopping, func() { edgesStopped(); stopLoop() })
-		if r.parts.Learners != nil {
-			r.parts.Learners.Close()
-		}
-		r.parts.Hub.Close()
-		return nil
-	})
-	err = group.Wait()
-	if _, again := errors.AsType[*restart](err); again {
-		return err
-	}
-	if err != nil && !errors.Is(err, context.Canceled) {
-		r.log.WithError(err).Error("the node ends")
-		return err
-	}
-	return nil
-}
-
-// handOver lets a leader finish what it began and ask another proposer to
-// stand (docs/design/protocol.md, Elections).
-func (r *running) handOver() {
-	p := r.parts.Proposer
-	if p == nil {
-		return
-	}
-	var successor paxos.NodeID
-	for _, id := range r.gossip.Of(paxos.ProposerRole) {
-		if id != r.settings.ID {
-			successor = id
-		}
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), drainLimit+500*time.Millisecond)
-	defer cancel()
-	ticks := r.settings.Ticks(drainLimit)
-	stop := func() { p.Stop(successor, ticks) }
-	if r.parts.Loop.Inspect(ctx, stop) != nil {
-		return
-	}
-	if err := r.parts.Loop.Await(ctx, p.Stopped); err != nil {
-		r.log.Warnf("leadership was not handed over: %v", err)
-		return
-	}
-	r.parts.Hub.Drain(ctx, successor)
-}
-
-// hearOfTheGone tells those who have a use for it that nobody listens any more
-// where a proposer was.
-func (r *running) hearOfTheGone() {
-	if r.settings.Role != paxos.AcceptorRole && r.settings.Role != paxos.ClientRole {
-		return
-	}
-	r.parts.Hub.OnProposerDown(func(id paxos.NodeID) {
-		_ = r.parts.Loop.Submit(context.Background(), paxos.Envelope{To: r.settings.ID, Message: paxos.Gone{Node: id}}) // or the loop has ended
-	})
-}
-
-// stopGossip stops the node's own gossip. That of a machine outlives its nodes.
-func (r *running) stopGossip(limit time.Duration) {
-	if r.gossip != nil && r.machine == nil {
-		stopGossip(r.gossip, limit)
-	}
-}
-
-func (r *running) close() {
-	r.stopGossip(leaveLimit)
-	r.edges.close()
-	if r.listener != nil {
-		_ = r.listener.Close()
-	}
-	if r.disk != nil {
-		if err := r.disk.Close(); err != nil {
-			r.log.WithError(err).Warn("closing the journal")
-		}
-	}
-	if r.learner != nil {
-		if err := r.learner.disk.Close(); err != nil {
-			r.log.WithError(err).Warn("closing the snapshots")
-		}
-	}
-	if err := r.parts.Audit.Close(); err != nil {
-		r.log.WithError(err).Warn("closing the audit log")
-	}
-	if err := r.trace.Close(); err != nil {
-		r.log.WithError(err).Warn("closing the trace")
-	}
-}
-
-func (r *running) unlock() {
-	if r.lock != nil {
-		_ = r.lock.Unlock()
-	}
 }

@@ -3,9 +3,17 @@ package service
 import (
 	"context"
 	"slices"
-	"time"
 
+	"fmt"
+	"sync"
+	"sync/atomic"
+
+	"paxos/client"
 	"paxos/gossip"
+	"paxos/internal/frontend/rest"
+	"paxos/internal/node/assembly"
+	"paxos/internal/node/routes"
+	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/learners"
@@ -13,43 +21,98 @@ import (
 	"paxos/paxos"
 )
 
-// makeStore builds the parts that the front ends share: a learner's reader, or a client service's store and its client
-// of the learners.
-func (r *running) makeStore() {
-	p := &r.parts
-	p.Started, p.Node.ClusterVersion = time.Now(), p.Hub.Version
-	p.Life, p.EndLife = context.WithCancel(context.Background())
-	switch r.settings.Role {
-	case paxos.LearnerRole:
-		p.Reader = store.NewReader(p.Node, p.Learner, p.Machine)
-		p.Reader.Asked, p.Logins = p.Measures.Asked, logins.New(p.Node, p.Reader)
-		p.Reader.Misplaced = r.misplaced
-	case paxos.ClientRole:
-		p.Learners = learners.New(p.Node, p.Hub, p.Hub.Dialer, r.measured.learners)
-		p.Learners.IsDead = r.isDead
-		if r.machine != nil {
-			p.Learners.Own = r.machine.reader.Load
+// process holds what the store's nodes in one process share.
+type process struct {
+	reader atomic.Pointer[store.Reader] // of the learner, while it runs
+}
+
+// storeNode is the store's part of one life of a node. It implements assembly.Service.
+type storeNode struct {
+	rest.Parts
+	process *process
+	machine *storeMachine // of a learner
+	flat    *flat.Store   // of a client service
+	meters  learners.Meters
+	edges   edges
+}
+
+// begin is an assembly.Application.
+func (p *process) begin(parts *routes.Parts) (assembly.Service, error) {
+	s := parts.Settings
+	parts.Rules = store.Rules(store.LimitsOf(s))
+	n := &storeNode{process: p, Parts: rest.Parts{Parts: parts, Shared: &store.Node{Node: parts.Node}}}
+	if s.AuditLog != "" {
+		out, err := auditlog.Open(s.AuditLog)
+		if err != nil {
+			return nil, fmt.Errorf("%w: --audit-log: %w", ErrUsage, err)
 		}
-		p.Store, p.Logins = store.New(p.Node, p.Learners), logins.New(p.Node, p.Learners)
-		r.flat = flat.New(flat.Options{Writes: p.Store, Source: p.Learners, Logins: p.Logins, Version: p.Hub.Version})
+		n.Shared.Audit = auditlog.New(out, s.ID, func(err error) {
+			n.Log.WithError(err).Error("the audit log is losing lines")
+		})
+	}
+	return n, nil
+}
+
+// Start builds the parts that the front ends share: a learner's reader, or a client service's store and its client of
+// the learners.
+func (n *storeNode) Start() (routes.Frontend, error) {
+	switch n.Settings.Role {
+	case paxos.LearnerRole:
+		n.Reader = store.NewReader(n.Shared, n.machine.Machine)
+		n.Reader.Asked, n.Logins = n.Measures.Asked, logins.New(n.Shared, n.Reader)
+		n.process.reader.Store(n.Reader)
+	case paxos.ClientRole:
+		n.Learners = learners.New(n.Shared, n.Hub, n.Hub.Dialer, n.meters)
+		n.Learners.IsDead = n.isDead
+		if n.Host != nil {
+			n.Learners.Own = n.process.reader.Load
+		}
+		n.Store, n.Logins = store.New(n.Shared, n.Learners), logins.New(n.Shared, n.Learners)
+		n.flat = flat.New(flat.Options{Writes: n.Store, Source: n.Learners, Logins: n.Logins, Version: n.Hub.Version})
+	}
+	n.Describe = n.describe
+	n.findFaults()
+	n.listenForEdges()
+	return rest.New(n.Parts), n.makeEdges()
+}
+
+func (n *storeNode) describe(h *client.Health) {
+	if h.Listeners = n.edges.listeners; n.machine != nil && h.Disk != nil {
+		h.Disk.State, h.Disk.StateFull = paxos.Number(n.machine.limit.stored.Load()), n.machine.limit.why()
+	}
+}
+
+func (n *storeNode) Run(ctx context.Context, server *routes.Server) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	for _, run := range n.edges.tasks {
+		running.Go(func() { run(ctx, server) })
+	}
+	if n.Host == nil {
+		running.Go(func() { tellSystemd(ctx, server, n.Log) })
+	}
+	n.followFaults(ctx)
+}
+
+// HoldsRaise holds a raise that would stop all writes, and end the way back.
+func (n *storeNode) HoldsRaise(version paxos.Number) bool {
+	return version == paxos.LimitVersion && n.machine.limit.outgrown.Load()
+}
+
+func (n *storeNode) Close() {
+	n.process.reader.CompareAndSwap(n.Reader, nil)
+	n.edges.close()
+	if n.Learners != nil {
+		n.Learners.Close()
+	}
+	if err := n.Shared.Audit.Close(); err != nil {
+		n.Log.WithError(err).Warn("closing the audit log")
 	}
 }
 
 // isDead reports whether gossip calls a node dead.
-func (r *running) isDead(id paxos.NodeID) bool {
-	g := r.book.gossip.Load()
-	return g != nil && slices.ContainsFunc(g.Members(), func(m gossip.Member) bool {
+func (n *storeNode) isDead(id paxos.NodeID) bool {
+	return slices.ContainsFunc(n.Gossip.Members(), func(m gossip.Member) bool {
 		return m.ID == id && m.State == gossip.Dead
 	})
-}
-
-// watching returns the number of open watches and waits for locks.
-func (r *running) watching() float64 {
-	switch {
-	case r.parts.Reader != nil:
-		return float64(r.parts.Reader.Watches.Count())
-	case r.flat != nil:
-		return float64(r.parts.Learners.Watches.Count() + r.flat.Watching())
-	}
-	return 0
 }

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"testing"
 
-	"paxos/internal/frontend/rest"
+	"paxos/internal/node/routes"
 )
 
 type fixedHealth struct {
@@ -15,12 +15,12 @@ type fixedHealth struct {
 
 func (h fixedHealth) CheckLive() error                 { return h.live }
 func (h fixedHealth) CheckReady(context.Context) error { return h.ready }
-func (h fixedHealth) Judge(context.Context) rest.Judgement {
-	return rest.Judgement{Obstacle: h.obstacle}
+func (h fixedHealth) Judge(context.Context) routes.Judgement {
+	return routes.Judgement{Obstacle: h.obstacle}
 }
 
 func TestOnlyAStuckNodeMissesTheWatchdog(t *testing.T) {
-	alone := rest.Judgement{Obstacle: "alone"}.Err().Error()
+	alone := routes.Judgement{Obstacle: "alone"}.Err().Error()
 	for want, h := range map[string]fixedHealth{
 		"STATUS=stuck":                               {live: errors.New("stuck")},
 		"WATCHDOG=1\nSTATUS=far; behind":             {ready: errors.New("far\nbehind")},

@@ -1,16 +1,9 @@
 package service
 
 import (
-	"context"
-	"io"
 	"reflect"
 	"testing"
 
-	"github.com/sirupsen/logrus"
-	"github.com/spf13/pflag"
-
-	"paxos/internal/base/metrics"
-	"paxos/internal/node/config"
 	"paxos/paxos"
 )
 
@@ -18,26 +11,10 @@ import (
 // read where the role keeps it: what the node says of it proves nothing.
 func wired(t *testing.T, role paxos.RoleName, flags ...string) reflect.Value {
 	t.Helper()
-	set := pflag.NewFlagSet(string(role), pflag.ContinueOnError)
-	s := config.Flags(set, role)
-	if s.HasDisk() {
-		flags = append([]string{"--data", t.TempDir(), "--allow-unsafe-filesystem"}, flags...)
-	}
-	if err := set.Parse(flags); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Check(); err != nil {
-		t.Fatal(err)
-	}
-	log := logrus.New()
-	log.SetOutput(io.Discard)
-	r := newRunning(s, logrus.NewEntry(log))
-	r.measured = measure(s, metrics.New)
-	defer r.close()
-	if err := r.makeRole(context.Background()); err != nil {
-		t.Fatal(err)
-	}
-	return reflect.ValueOf(r.role).Elem().FieldByName("cfg")
+	n := builtWithDefaults(t, role, flags...)
+	roles := map[paxos.RoleName]any{paxos.AcceptorRole: n.Acceptor, paxos.ProposerRole: n.Proposer,
+		paxos.LearnerRole: n.Learner, paxos.ClientRole: n.Session}
+	return reflect.ValueOf(roles[role]).Elem().FieldByName("cfg")
 }
 
 // TestWhatIsRandomDiffersFromStartToStart: two processes under one id, or one before
@@ -49,7 +26,7 @@ func TestWhatIsRandomDiffersFromStartToStart(t *testing.T) {
 		paxos.LearnerRole:  {"Store", "Question"},
 		paxos.ClientRole:   {"Session", "Seed"},
 	}
-	for _, role := range allRoles {
+	for _, role := range paxos.Roles() {
 		first, second := wired(t, role), wired(t, role)
 		for _, field := range random[role] {
 			a, b := first.FieldByName(field), second.FieldByName(field)

@@ -3,6 +3,7 @@ package store
 import (
 	"errors"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/security/auditlog"
 	"paxos/kv"
 	"paxos/paxos"
@@ -35,11 +36,11 @@ type auditReceiver struct {
 
 func (r *auditReceiver) Settle(settled *paxos.Settled, err error) {
 	e := r.entry
-	switch refusal := fateError(settled, ""); {
+	switch refusal := serve.FateError(settled, ""); {
 	case err != nil:
 		e.Verdict = auditlog.Unknown
 	case settled.Fate == paxos.FatePending, settled.Fate == paxos.FateUnknown:
-		e.Verdict, e.Outcome = auditlog.Unknown, Command{CommandName: settled.Name}.OutcomePath()
+		e.Verdict, e.Outcome = auditlog.Unknown, serve.Command{CommandName: settled.Name}.OutcomePath()
 	case refusal != nil:
 		setFailure(&e, refusal.Code)
 	default:
@@ -58,7 +59,7 @@ func setResult(e *auditlog.Entry, encoded []byte) {
 	e.Revision = paxos.Number(result.Revision)
 	switch {
 	case result.Failure != nil:
-		setFailure(e, Code(result.Failure.Code))
+		setFailure(e, serve.Code(result.Failure.Code))
 	case result.Lease != nil:
 		e.Subject = result.Lease.ID.String()
 	case !result.Succeeded:
@@ -66,7 +67,7 @@ func setResult(e *auditlog.Entry, encoded []byte) {
 	}
 }
 
-func setFailure(e *auditlog.Entry, code Code) {
+func setFailure(e *auditlog.Entry, code serve.Code) {
 	switch code {
 	case kv.FailUnauthenticated, TooManyLogins:
 		e.Verdict = auditlog.Unauthenticated
@@ -79,12 +80,12 @@ func setFailure(e *auditlog.Entry, code Code) {
 
 // AuditRequest records what a front end did for a caller, and what became of it.
 func (s *Store) AuditRequest(e auditlog.Entry, err error) {
-	switch refusal, ours := errors.AsType[*Error](err); {
+	switch refusal, ours := errors.AsType[*serve.Error](err); {
 	case err == nil:
 		e.Verdict = auditlog.OK
 	case !ours:
 		e.Verdict = auditlog.Failed
-	case refusal.Code != Unknown:
+	case refusal.Code != serve.Unknown:
 		setFailure(&e, refusal.Code)
 	default:
 		if e.Verdict = auditlog.Unknown; refusal.Command != nil {
@@ -96,7 +97,7 @@ func (s *Store) AuditRequest(e auditlog.Entry, err error) {
 
 // AuditRefusal records a command that is not submitted, because of who its caller is.
 func (s *Store) AuditRefusal(by Caller, body []byte, err error) {
-	if refusal, ok := errors.AsType[*Error](err); ok && s.Audit != nil {
+	if refusal, ok := errors.AsType[*serve.Error](err); ok && s.Audit != nil {
 		e := CommandEntry(by, body)
 		setFailure(&e, refusal.Code)
 		s.Audit.Record(e)

@@ -13,6 +13,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 	"golang.org/x/sync/semaphore"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/security/tokens"
 	"paxos/kv"
 	"paxos/paxos"
@@ -63,7 +64,7 @@ var hashing = semaphore.NewWeighted(1)
 // HashPassword gives what is kept of a password.
 func HashPassword(ctx context.Context, password string) (string, error) {
 	if password == "" || len(password) > MostPasswordBytes {
-		return "", Invalid(fmt.Errorf("a password must have 1 to %d bytes, but this one has %d", MostPasswordBytes,
+		return "", serve.Invalid(fmt.Errorf("a password must have 1 to %d bytes, but this one has %d", MostPasswordBytes,
 			len(password)), "")
 	}
 	if err := hashing.Acquire(ctx, 1); err != nil {
@@ -140,7 +141,7 @@ func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (L
 		return login, nil
 	}
 	view, _, err := r.state(ctx, Read{Timeout: catchUpLimit})
-	if e, ok := errors.AsType[*Error](err); ok && refusal != nil && (e.Code == NotAppliedYet || e.Code == Behind) {
+	if e, ok := errors.AsType[*serve.Error](err); ok && refusal != nil && (e.Code == serve.NotAppliedYet || e.Code == serve.Behind) {
 		return Login{}, err
 	}
 	if err != nil || view.Users() == users {
@@ -199,22 +200,22 @@ func prove(ctx context.Context, users *kv.Users, c Credentials) (kv.Identity, er
 
 // IsUnauthenticated reports whether an error says that nobody is logged in, or not any more. Nothing was changed then.
 func IsUnauthenticated(err error) bool {
-	var e *Error
+	var e *serve.Error
 	return errors.As(err, &e) && e.Code == kv.FailUnauthenticated
 }
 
-func unauthenticated(detail string) *Error {
-	return failed(kv.FailUnauthenticated, detail, hints[kv.FailUnauthenticated])
+func unauthenticated(detail string) *serve.Error {
+	return serve.NewError(kv.FailUnauthenticated, detail, hints[kv.FailUnauthenticated])
 }
 
 // LoginEnded is the error of a call whose login was remembered and is not good any more. The next one logs in anew.
-func LoginEnded() *Error {
-	return failed(NotApplied, "the login has just expired", "nothing was changed; send it again")
+func LoginEnded() *serve.Error {
+	return serve.NewError(serve.NotApplied, "the login has just expired", "nothing was changed; send it again")
 }
 
 // TooManyPasswords is the error of a password that was not checked.
-func TooManyPasswords() *Error {
-	return failed(TooManyLogins, "too many recent passwords were wrong, or are waiting to be checked",
+func TooManyPasswords() *serve.Error {
+	return serve.NewError(TooManyLogins, "too many recent passwords were wrong, or are waiting to be checked",
 		"try again in a few seconds; tokens and certificates are still accepted")
 }
 

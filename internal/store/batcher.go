@@ -3,13 +3,13 @@ package store
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"paxos/internal/node"
+	"paxos/internal/node/serve"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -31,18 +31,21 @@ type Receiver interface {
 func (s *Submission) size() int { return len(s.Key) + len(s.Body) + 8 }
 
 // batcher hands submissions to the loop, and bundles puts that come together into one command (kv.Bundle).
-type batcher struct{ *gatherer[Submission] }
+type batcher struct {
+	*serve.Gatherer[Submission]
+	node *Node
+}
 
 // bundleBytes is about the most that a bundle has: a larger one saves little more, and delays its first answers.
 const bundleBytes = 64 << 10
 
 func newBatcher(n *Node) *batcher {
-	b := new(batcher)
-	b.gatherer = newGatherer(n, b.appendQuestions, refuseSubmission)
+	b := &batcher{node: n}
+	b.Gatherer = serve.NewGatherer(n.Node, b.appendQuestions, serve.RefuseSubmit)
 	return b
 }
 
-// submit hands submissions to the loop (see gatherer.add). Those that it does not take are settled as not applied.
+// submit hands submissions to the loop (see serve.Gatherer.Add). Those that it does not take are settled as not applied.
 func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Submission) {
 	if log := b.node.Audit; log != nil {
 		for i := range list {
@@ -51,15 +54,7 @@ func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Sub
 			}
 		}
 	}
-	b.add(ctx, timeout, len(list), list...)
-}
-
-func refuseSubmission(q node.Question, err error) {
-	refused := overloaded
-	if errors.Is(err, node.ErrStopped) {
-		refused.Reason = paxos.Stopping
-	}
-	q.Told(paxos.Envelope{Message: refused}, nil)
+	b.Add(ctx, timeout, len(list), list...)
 }
 
 // appendQuestions appends the questions that submissions are to the loop.
@@ -68,9 +63,9 @@ func (b *batcher) appendQuestions(to []node.Question, list []Submission) []node.
 	most := min(bundleBytes, b.node.Settings.MaxValueBytes)
 	for len(list) > 0 {
 		n := bundleLength(list, most)
-		b.countUnanswered(n)
+		b.CountUnanswered(n)
 		ask, told := b.newQuestion(list[:n])
-		to = append(to, node.Question{Envelope: b.node.envelope(ask), Told: told})
+		to = append(to, node.Question{Envelope: b.node.Envelope(ask), Told: told})
 		list = list[n:]
 	}
 	return to
@@ -142,7 +137,7 @@ func withUser(who kv.Identity, body []byte) []byte {
 
 // answer takes the loop's answer, once.
 func (q *question) answer(e paxos.Envelope, err error) {
-	q.batcher.countUnanswered(-len(q.receivers))
+	q.batcher.CountUnanswered(-len(q.receivers))
 	q.batcher = nil
 	settled, _ := e.Message.(paxos.Settled)
 	next := 0

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
@@ -99,7 +100,7 @@ func TestCommandsThatComeTogetherAreOneCommandWithAnAnswerEach(t *testing.T) {
 	fates := submitTogether(t, s, list)
 	bundles := map[paxos.Sequence][]int{}
 	for i, f := range fates {
-		want := map[int]store.Code{3: store.KeyReused, 4: kv.FailDuplicateKey, 9: store.KeyReused}[i]
+		want := map[int]serve.Code{3: serve.KeyReused, 4: kv.FailDuplicateKey, 9: serve.KeyReused}[i]
 		if got := code(s.Outcome(&f.settled, f.err, list[i].key)); got != want {
 			t.Errorf("command %d has the error %q, not %q", i, got, want)
 		}
@@ -186,8 +187,8 @@ func TestACommandWithoutRoomIsRefusedAndNotApplied(t *testing.T) {
 	}
 	begun := time.Now()
 	_, err = s.Put(t.Context(), store.Call{}, "b", nil)
-	var e *store.Error
-	if !errors.As(err, &e) || e.Code != store.NotApplied || e.Detail != "too many commands are waiting" ||
+	var e *serve.Error
+	if !errors.As(err, &e) || e.Code != serve.NotApplied || e.Detail != "too many commands are waiting" ||
 		time.Since(begun) > time.Second {
 		t.Errorf("after %v the error is %#v", time.Since(begun), err)
 	}

@@ -1,93 +1,29 @@
 package store
 
 import (
-	"fmt"
-	"strings"
-
+	"paxos/internal/node/serve"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
-// fateError is the error that a command's fate is, nil if it is applied or pursued.
-func fateError(settled *paxos.Settled, key string) *Error {
-	switch settled.Fate {
-	case paxos.FatePending:
-		return nil
-	case paxos.FateNotApplied:
-		e := Refused(settled.Reason, settled.Answering, settled.Needed)
-		if key != "" && !strings.HasPrefix(key, paxos.CallKeyPrefix) {
-			// An earlier request may have brought the same key; this node knows nothing of it.
-			e.Hint += "; if it was sent before with this key, that copy may be applied: see " +
-				Command{CommandName: settled.Name, Key: key}.OutcomePath()
-		}
-		return e
-	}
-	e := verdictError(settled)
-	if e != nil {
-		e.Command = &Command{CommandName: settled.Name, Key: key}
-	}
-	return e
+// The store adds these codes, and those of the state machine's failures (kv.FailCompacted and the others).
+const (
+	ConditionFailed serve.Code = "condition-failed"
+	NoLease         serve.Code = kv.FailNoLease
+	NotHeld         serve.Code = kv.FailNotHeld
+	TooManyLogins   serve.Code = "too-many-logins"
+)
+
+// CurrentOf returns the present key of an error with the code ConditionFailed, or nil.
+func CurrentOf(e *serve.Error) *kv.KeyValue {
+	current, _ := e.Extra.(*kv.KeyValue)
+	return current
 }
 
-func verdictError(settled *paxos.Settled) *Error {
-	if settled.Fate == paxos.FateUnknown {
-		return failed(Unknown, "the outcome is unknown: the command may be chosen later, or never",
-			"look up the outcome, or DELETE it to cancel the command if it is not yet applied; "+
-				"a resend with the same Idempotency-Key is safe")
-	}
-	switch settled.Outcome.Verdict {
-	case paxos.Applied:
-		return nil
-	case paxos.KeyReused:
-		return failed(KeyReused, "this idempotency key was used for something else", "use a new key for every write")
-	case paxos.Expired:
-		return failed(SessionExpired,
-			"the command is older than the results that the store remembers; it was not applied now",
-			"an earlier copy may have taken effect: check what it should have written before you send it again")
-	case paxos.Late:
-		return failed(Late, "the command arrived too late for its key to be checked; it was not applied now",
-			"it had no effect; send it again (with the same key, if it had one)")
-	case paxos.Burnt:
-		return failed(Burnt, "this key was burnt: no command with it will ever be applied", "use a new key")
-	}
-	return failed(Confirmed, "this command was settled earlier, and its result is no longer stored", "")
-}
-
-// Refused says why a command was refused for certain.
-func Refused(reason paxos.Reason, answering, needed int) *Error {
-	e := failed(NotApplied, "", "it was not applied; send it again")
-	e.Reason = reason
-	switch reason {
-	case paxos.NoQuorum:
-		e.Detail = fmt.Sprintf("no quorum: %d acceptors answer, %d are needed", answering, needed)
-		e.Hint = "it was not applied; start acceptors, then send it again"
-		e.Answering, e.Needed = &answering, &needed
-	case paxos.NoCluster:
-		e.Detail = fmt.Sprintf("no quorum of acceptors has said yet which cluster this is: %d of them answered, %d "+
-			"are needed", answering, needed)
-		e.Hint = "it was not applied; initialise a new cluster once (paxosctl init, on Kubernetes scripts/run.sh); " +
-			"in an existing cluster, start acceptors"
-		e.Answering, e.Needed = &answering, &needed
-	case paxos.Overloaded:
-		e.Detail = "too many commands are waiting"
-	case paxos.Stopping:
-		e.Detail = "the leader is stopping"
-	case paxos.NotLeading, paxos.SteppedDown, paxos.Preempted:
-		e.Detail = "no proposer leads at the moment"
-	case paxos.DiskFull:
-		return failed(DiskFull, "an acceptor's disk is almost full or, before cluster version 4, the state is over "+
-			"--state-limit-bytes; it was not applied",
-			`paxosctl explain, or "disk" in the nodes' /health, names the cause and the remedy; `+
-				`deletes and compaction are still accepted`)
-	case paxos.NoLearner:
-		e.Detail = "no learner has reported to this client service yet"
-		e.Hint = "it was not applied; start a learner, or wait for one that was just started: it loads its snapshot " +
-			"first; see /gossip/nodes for a list of the nodes"
-	default:
-		e.Detail = "no proposer answered"
-		e.Hint = "it was not applied; see /gossip/nodes for a list of the nodes"
-	}
-	return e
+// CompactedOf returns where the history begins, of an error with the code kv.FailCompacted. Otherwise it returns 0.
+func CompactedOf(e *serve.Error) kv.Revision {
+	compacted, _ := e.Extra.(kv.Revision)
+	return compacted
 }
 
 const nothingChanged = "nothing was changed"
@@ -123,10 +59,10 @@ var hints = map[string]string{
 }
 
 // FailureError is the error that a failure of the state machine is.
-func FailureError(f *kv.Failure) *Error {
+func FailureError(f *kv.Failure) *serve.Error {
 	hint, known := hints[f.Code]
 	if !known {
-		return failed("not-done", f.Detail, nothingChanged)
+		return serve.NewError("not-done", f.Detail, nothingChanged)
 	}
-	return failed(Code(f.Code), f.Detail, hint)
+	return serve.NewError(serve.Code(f.Code), f.Detail, hint)
 }

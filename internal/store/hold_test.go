@@ -11,6 +11,7 @@ import (
 	"paxos/internal/base/calls"
 	"paxos/internal/node"
 	"paxos/internal/node/config"
+	"paxos/internal/node/serve"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -53,7 +54,7 @@ func newSlowBatcher(t *testing.T, unanswered int) *slowBatcher {
 	ctx, stop := context.WithCancel(t.Context())
 	go func() { _ = loop.Run(ctx) }()
 	settings := &config.Settings{ID: "client1", MaxValueBytes: 1 << 20, RequestTimeout: time.Second}
-	s.batcher, s.stop = newBatcher(&Node{Settings: settings, Loop: loop}), stop
+	s.batcher, s.stop = newBatcher(&Node{Node: &serve.Node{Settings: settings, Loop: loop}}), stop
 	first := make([]Submission, unanswered)
 	for i := range first {
 		first[i] = submissionOf(true, &told{})
@@ -94,11 +95,11 @@ func (s *slowBatcher) want(sizes ...int) {
 func TestPutsWaitForEachOtherWhileMoreAreUnanswered(t *testing.T) {
 	for name, play := range map[string]func(*slowBatcher){
 		"until they are as many": func(s *slowBatcher) {
-			s.put(holdFrom - 3)
-			s.want(holdFrom)
+			s.put(serve.HoldFrom - 3)
+			s.want(serve.HoldFrom)
 		},
 		"until the time is over": func(s *slowBatcher) {
-			advanceClock(calls.Hold(holdFrom) - 1)
+			advanceClock(calls.Hold(serve.HoldFrom) - 1)
 			s.put(1)
 			s.want()
 			advanceClock(1)
@@ -114,13 +115,13 @@ func TestPutsWaitForEachOtherWhileMoreAreUnanswered(t *testing.T) {
 		"with commands that are not bundled": func(s *slowBatcher) {
 			s.submit(s.t.Context(), time.Second, submissionOf(false, &told{}))
 			s.want()
-			advanceClock(calls.Hold(holdFrom))
+			advanceClock(calls.Hold(serve.HoldFrom))
 			s.want(3, 1)
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				s := newSlowBatcher(t, holdFrom)
+				s := newSlowBatcher(t, serve.HoldFrom)
 				s.put(3)
 				s.want()
 				play(s)
@@ -131,7 +132,7 @@ func TestPutsWaitForEachOtherWhileMoreAreUnanswered(t *testing.T) {
 
 func TestAPutDoesNotWaitBehindFewOthers(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSlowBatcher(t, holdFrom-1)
+		s := newSlowBatcher(t, serve.HoldFrom-1)
 		s.put(1)
 		s.want(1)
 	})
@@ -139,18 +140,18 @@ func TestAPutDoesNotWaitBehindFewOthers(t *testing.T) {
 
 func TestManyPutsDoNotWaitBehindMore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSlowBatcher(t, 4*holdMost)
-		s.put(holdMost)
-		s.want(holdMost)
+		s := newSlowBatcher(t, 4*serve.HoldMost)
+		s.put(serve.HoldMost)
+		s.want(serve.HoldMost)
 	})
 }
 
 func TestAPutThatWaitsWhenTheLoopStopsIsRefused(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, got := newSlowBatcher(t, holdFrom), &told{}
+		s, got := newSlowBatcher(t, serve.HoldFrom), &told{}
 		s.submit(t.Context(), time.Second, submissionOf(true, got))
 		s.stop()
-		advanceClock(calls.Hold(holdFrom))
+		advanceClock(calls.Hold(serve.HoldFrom))
 		synctest.Wait()
 		if got.times != 1 || got.settled.Fate != paxos.FateNotApplied || got.settled.Reason != paxos.Stopping {
 			t.Errorf("it was told %+v", got)
@@ -160,7 +161,7 @@ func TestAPutThatWaitsWhenTheLoopStopsIsRefused(t *testing.T) {
 
 func TestACommandThatTheLoopDoesNotTakeIsNotHeldWithPuts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, got := newSlowBatcher(t, holdFrom), &told{}
+		s, got := newSlowBatcher(t, serve.HoldFrom), &told{}
 		s.put(1)
 		s.stop()
 		synctest.Wait()
@@ -173,12 +174,12 @@ func TestACommandThatTheLoopDoesNotTakeIsNotHeldWithPuts(t *testing.T) {
 
 func TestFullBatchesOfReadsWaitForEachOtherButNotForARoundTrip(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newSlowBatcher(t, holdMost)
+		s := newSlowBatcher(t, serve.HoldMost)
 		defer s.stop()
-		s.holdsAll = true
-		s.put(2 * holdMost)
+		s.HoldsAll = true
+		s.put(2 * serve.HoldMost)
 		s.want()
-		advanceClock(calls.Hold(holdMost))
-		s.want(2 * holdMost)
+		advanceClock(calls.Hold(serve.HoldMost))
+		s.want(2 * serve.HoldMost)
 	})
 }

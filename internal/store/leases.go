@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"paxos/internal/node/serve"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -21,7 +22,7 @@ type Lease struct {
 // LeaseResult is what a command about a lease gave.
 type LeaseResult struct {
 	Lease
-	Command  Command
+	Command  serve.Command
 	Revision kv.Revision
 }
 
@@ -46,16 +47,16 @@ func (s *Store) Lease(ctx context.Context, call Call, command any) (LeaseResult,
 	}
 	// Under a key this may be an old outcome, which does not tell what is left now.
 	now, err := s.Reads.Lease(ctx, Read{Caller: call.Caller, Timeout: time.Until(end)}, out.ID)
-	var e *Error
+	var e *serve.Error
 	switch {
 	case err == nil:
 		out.Remaining = now.Remaining
 		return out, nil
 	case errors.As(err, &e) && e.Code == NoLease:
-		e = failed(NoLease, fmt.Sprintf("lease %v has ended", out.ID),
+		e = serve.NewError(NoLease, fmt.Sprintf("lease %v has ended", out.ID),
 			"grant a new lease; a request with the same Idempotency-Key gets this answer again")
 	default:
-		e = failed(Unknown, fmt.Sprintf("lease %v was granted or renewed, "+
+		e = serve.NewError(serve.Unknown, fmt.Sprintf("lease %v was granted or renewed, "+
 			"but no learner reported its remaining time before the timeout", out.ID),
 			"send it again with the same Idempotency-Key, or see /lease/"+out.ID.String())
 	}

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paxos/internal/node/serve"
 	"paxos/paxos"
 )
 
@@ -101,8 +102,8 @@ func (l *limiter) release(charge int64, settled bool) {
 // CheckRoom refuses a large request while the limiter would refuse its command. Call it before decoding the request:
 // under overload, decoding requests only to refuse them would take the CPU that the admitted ones need.
 func (s *Store) CheckRoom(requestBytes int) error {
-	if requestBytes > SmallBodyBytes && s.limiter.waiting.Load() >= s.limiter.bound.Load() {
-		return Refused(paxos.Overloaded, 0, 0)
+	if requestBytes > serve.SmallBodyBytes && s.limiter.waiting.Load() >= s.limiter.bound.Load() {
+		return serve.Refused(paxos.Overloaded, 0, 0)
 	}
 	return nil
 }

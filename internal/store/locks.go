@@ -7,6 +7,7 @@ import (
 	"net/url"
 	"time"
 
+	"paxos/internal/node/serve"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -26,7 +27,7 @@ type Place struct {
 // PlaceResult is what a command about a place gave.
 type PlaceResult struct {
 	Place
-	Command  Command
+	Command  serve.Command
 	Revision kv.Revision
 }
 
@@ -96,22 +97,22 @@ func placeResult(a *CommandResult, err error) (PlaceResult, error) {
 	case a.Failure != nil:
 		return PlaceResult{}, a.failure()
 	case a.Place == nil:
-		return PlaceResult{}, failed(Internal, "the state machine returned no place in the queue", "")
+		return PlaceResult{}, serve.NewError(serve.Internal, "the state machine returned no place in the queue", "")
 	}
 	return PlaceResult{Place: Place{*a.Place, a.Place.Ahead == 0}, Command: a.Command, Revision: a.Revision}, nil
 }
 
 // lost is the error of a place that is gone.
-func lost(name string) *Error {
-	return failed(NotHeld, fmt.Sprintf("the place in the queue of %q is gone: its lease has ended, or it was released",
+func lost(name string) *serve.Error {
+	return serve.NewError(NotHeld, fmt.Sprintf("the place in the queue of %q is gone: its lease has ended, or it was released",
 		name),
 		"request it again with a new Idempotency-Key; the same key gets this answer again")
 }
 
 // unsure is the error of a place that was the first once, if no learner says whether
 // it still is.
-func unsure(q kv.Queue, name string) *Error {
-	return failed(Unknown, fmt.Sprintf("%q was acquired, but no learner confirmed in time that it is still held", name),
+func unsure(q kv.Queue, name string) *serve.Error {
+	return serve.NewError(serve.Unknown, fmt.Sprintf("%q was acquired, but no learner confirmed in time that it is still held", name),
 		"send it again with the same Idempotency-Key, or see "+QueuePath(q, name))
 }
 
@@ -121,10 +122,10 @@ func (s *Store) leave(ctx context.Context, by Caller, ask kv.Acquire, place Plac
 	hint := "the request left the queue; wait longer with ?timeout=, or stay in it with ?queue"
 	release := kv.Release{Queue: ask.Queue, Name: ask.Name, Token: place.Token}
 	settled, err := s.submit(ctx, Request{Body: kv.Encode(release), by: by}, s.Settings.RequestTimeout, false)
-	if err != nil || fateError(&settled, "") != nil {
+	if err != nil || serve.FateError(&settled, "") != nil {
 		hint = "the request may still be in the queue; its place ends with its lease"
 	}
-	return failed(NotHeld, fmt.Sprintf("%q is held by another caller, %d are ahead", ask.Name, place.Ahead), hint)
+	return serve.NewError(NotHeld, fmt.Sprintf("%q is held by another caller, %d are ahead", ask.Name, place.Ahead), hint)
 }
 
 // abandon does the same for a user who is gone.
@@ -132,7 +133,7 @@ func (s *Store) abandon(by Caller, release kv.Release) error {
 	request := Request{Body: kv.Encode(release), by: by}
 	settled, err := s.submit(context.Background(), request, s.Settings.RequestTimeout, true)
 	if err == nil && settled.Fate == paxos.FateNotApplied {
-		err = fateError(&settled, "")
+		err = serve.FateError(&settled, "")
 	}
 	if err != nil {
 		return fmt.Errorf("request %d stays in the queue of %q until its lease ends: %w", release.Token, release.Name,

@@ -55,10 +55,10 @@ func (r *Reader) Start(ctx context.Context, l *Lookup) {
 		l.ask.MaxAge = math.MaxInt64 // it only wants to be told
 	}
 	if l.ask.MaxAge == 0 {
-		r.linearizable.add(ctx, l.Read.Timeout, l.reads(), l)
+		r.linearizable.Add(ctx, l.Read.Timeout, l.reads(), l)
 		return
 	}
-	e := r.envelope(l.ask)
+	e := r.Envelope(l.ask)
 	err := r.Loop.TryAsk(e, l.told)
 	if errors.Is(err, node.ErrFull) {
 		limited, cancel := context.WithTimeout(ctx, l.Read.Timeout)
@@ -82,9 +82,9 @@ func (r *Reader) appendQuestions(to []node.Question, list []*Lookup) []node.Ques
 			ask.At, ask.Reads = max(ask.At, list[n].ask.At), ask.Reads+list[n].reads()
 		}
 		run, reads := slices.Clone(list[:n]), ask.Reads
-		r.linearizable.countUnanswered(reads)
-		to = append(to, node.Question{Envelope: r.envelope(ask), Told: func(e paxos.Envelope, err error) {
-			r.linearizable.countUnanswered(-reads)
+		r.linearizable.CountUnanswered(reads)
+		to = append(to, node.Question{Envelope: r.Envelope(ask), Told: func(e paxos.Envelope, err error) {
+			r.linearizable.CountUnanswered(-reads)
 			for _, l := range run {
 				l.answer(e, err)
 			}
@@ -134,7 +134,7 @@ func (l *Lookup) Finish() error {
 	if l.is.Since != 0 {
 		l.Source.Age = max(0, r.Clock()-l.is.Since) / int64(time.Millisecond)
 	}
-	if err := r.readError(l.is, l.err, l.behind); err != nil {
+	if err := r.ReadError(l.is, l.err, l.behind); err != nil {
 		return err
 	}
 	if l.fail != nil {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
@@ -46,8 +47,8 @@ func TestACommandForWhichTheLoopHasNoRoomIsRefusedAndCountsNoMore(t *testing.T) 
 			return err
 		},
 	} {
-		var e *store.Error
-		if err := write(); !errors.As(err, &e) || e.Code != store.NotApplied ||
+		var e *serve.Error
+		if err := write(); !errors.As(err, &e) || e.Code != serve.NotApplied ||
 			e.Detail != "too many commands are waiting" {
 			t.Errorf("%s gave %#v", name, err)
 		}

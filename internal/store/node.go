@@ -1,156 +1,44 @@
 package store
 
 import (
-	"context"
-	"errors"
-	"fmt"
 	"sync/atomic"
-	"time"
 
-	"paxos/internal/node"
 	"paxos/internal/node/config"
+	"paxos/internal/node/serve"
+	"paxos/internal/rsm"
 	"paxos/internal/security/auditlog"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
-// MaxTimeout is the longest that a user may wait for an answer.
-const MaxTimeout = 60 * time.Second
-
-// Node is what Store and Reader know of the node that they are in.
+// Node is what the store's parts in one node share.
 type Node struct {
-	Settings *config.Settings
-	Loop     *node.Loop
-	Started  time.Time
-	Life     context.Context // ends when the node begins to stop
-	Audit    *auditlog.Log   // nil for none
-	// ClusterVersion gives the cluster's version, as far as this node was told; nil stands for the first one.
-	ClusterVersion func() paxos.Number
+	*serve.Node
+	Audit *auditlog.Log // nil for none
 	// UsersSeen is set while the store seems to need users. Callers without a login are then checked at a learner
 	// first, so that they cannot fill the log with commands that are refused.
 	UsersSeen atomic.Bool
-	Bodies    BodyBudget
-
-	version atomic.Uint64 // the last result of ClusterVersion, which never falls, and takes a lock
-}
-
-// Clock is this process's monotonic clock in nanoseconds, never 0: the one of
-// paxos.AskRead and paxos.Clock.
-func (n *Node) Clock() int64 { return int64(time.Since(n.Started)) + 1 }
-
-// Configuration is the newest that the node knows. Until it knows one, it is made of the seeds, without store ids.
-func (n *Node) Configuration() *paxos.Configuration {
-	if c := n.Loop.Configuration(); c != nil {
-		return c
-	}
-	return n.Settings.Seeds().Unformed()
 }
 
 // Limits are what the store takes, as the settings and the cluster's version say.
 func (n *Node) Limits() kv.Limits {
 	limits := LimitsOf(n.Settings)
-	limits.AnyKeys = n.hasVersion(paxos.FirstVersion + 1)
+	limits.AnyKeys = n.HasVersion(paxos.FirstVersion + 1)
 	return limits
 }
 
-// hasVersion reports whether the node knows that the cluster has at least this version.
-func (n *Node) hasVersion(version paxos.Number) bool {
-	if n.version.Load() >= uint64(version) {
-		return true
-	}
-	if n.ClusterVersion == nil {
-		return false
-	}
-	now := n.ClusterVersion()
-	n.version.Store(uint64(now))
-	return now >= version
-}
-
-// LimitsOf gives the limits that settings set.
+// LimitsOf returns the limits in s.
 func LimitsOf(s *config.Settings) kv.Limits {
 	return kv.Limits{KeyBytes: s.MaxKeyBytes, ValueBytes: s.MaxValueBytes, Operations: s.MaxOperations}
 }
 
-// Timeout is how long a caller waits; 0 stands for the node's own.
-func (n *Node) Timeout(d time.Duration) time.Duration {
-	if d == 0 {
-		return min(n.Settings.RequestTimeout, MaxTimeout)
+// Rules returns the rules for the store's commands and states.
+func Rules(limits kv.Limits) rsm.Rules {
+	limits.AnyKeys = true // a client service sends such keys only when the cluster's version allows them
+	check := func(c paxos.Command) error {
+		_, err := CheckCommand(c, limits)
+		return err
 	}
-	return d
-}
-
-// whileRunning is a context for what may wait for long: it ends when the node begins to stop.
-func (n *Node) whileRunning(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(n.Life, cancel)
-	return ctx, func() { stop(); cancel() }
-}
-
-// Sleep waits for d, and reports false if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
-}
-
-// envelope addresses a message to the node's own role.
-func (n *Node) envelope(m paxos.Message) paxos.Envelope {
-	return paxos.Envelope{To: n.Settings.ID, Message: m}
-}
-
-// ErrIdle is wrapped by the error of Inspect when the loop does not respond.
-var ErrIdle = errors.New("the node's main loop is not responding")
-
-// Inspect calls look in the loop, between two turns, and waits for it.
-func (n *Node) Inspect(ctx context.Context, look func()) error {
-	ctx, cancel := context.WithTimeout(ctx, n.Settings.RequestTimeout)
-	defer cancel()
-	if err := n.Loop.Inspect(ctx, look); err != nil {
-		return fmt.Errorf("%w: %w", ErrIdle, err)
-	}
-	return nil
-}
-
-// Stuck is the error of a loop that gave no answer.
-func (n *Node) Stuck(err error) *Error {
-	return failed(Stuck, fmt.Sprintf("%s did not answer: its loop has not turned for %v (%v)", n.Settings.ID,
-		n.Loop.Idle().Round(time.Millisecond), err),
-		"the disk may be stuck: see /livez")
-}
-
-// LoopError says why the loop gave no answer to a message of this kind.
-func (n *Node) LoopError(err error, kind paxos.Kind) *Error {
-	var header *paxos.HeaderError
-	late := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
-	switch {
-	case errors.As(err, &header) && header.Field == "to":
-		return failed(WrongNode, err.Error(), "see /gossip/nodes for that node's address")
-	case errors.As(err, &header) && header.Field == "cluster" && header.Got == "" && header.Want == "":
-		return failed(NotInitialised, fmt.Sprintf("%s does not know yet which cluster it belongs to", n.Settings.ID),
-			"nothing was changed; if this persists, /health says why (a new cluster needs paxosctl init)")
-	case errors.As(err, &header) && header.Field == "cluster":
-		return failed(WrongCluster, err.Error(),
-			`omit "cluster", or take it from /health; a cluster that is not initialised yet needs paxosctl init`)
-	case errors.As(err, &header):
-		return failed(WrongConfiguration, err.Error(), "all nodes need the same --acceptors")
-	case errors.Is(err, ErrIdle):
-		stuck := n.Stuck(err)
-		stuck.Hint = "nothing was changed; " + stuck.Hint
-		return stuck
-	case kind == paxos.KindPropose && (late || errors.Is(err, node.ErrStopped)):
-		// The command was taken, perhaps: a node that stops cannot know what became of it.
-		return failed(Unknown, "the command was submitted, but is not known to be chosen: its outcome is unknown",
-			"send it again with the same session and sequence, or the same key")
-	case late:
-		return failed(NoAnswer, fmt.Sprintf("%s gave no answer in time", n.Settings.ID),
-			"send it again, or wait longer with ?timeout=")
-	case errors.Is(err, node.ErrStopped):
-		return failed(Stopping, err.Error(), "ask another node")
-	}
-	return Invalid(err, "")
+	return rsm.Rules{Count: kv.Commands, Frees: kv.Frees, Raises: kv.Raises, Check: check,
+		Nothing: kv.Encode(kv.Compact{Kept: true}), ReadState: kv.ReadState}
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"paxos/internal/node/serve"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -13,7 +14,7 @@ type Outcome struct {
 	// Status is the verdict of the state machine, or that the command "failed", that a bundle had its effect
 	// "partly", or NotSeen.
 	Status   string
-	Command  Command
+	Command  serve.Command
 	Revision kv.Revision // of the store after it, if it was applied alone
 	Result   *kv.Result  // of that too; nil if it is not known here
 }
@@ -21,7 +22,7 @@ type Outcome struct {
 // OutcomeOf says what an outcome means.
 func OutcomeOf(o paxos.Outcome) Outcome {
 	name := paxos.CommandName{Session: o.Session, Sequence: o.Sequence}
-	out := Outcome{Status: o.Verdict.String(), Command: Command{CommandName: name, Slot: o.Slot, Position: o.Position}}
+	out := Outcome{Status: o.Verdict.String(), Command: serve.Command{CommandName: name, Slot: o.Slot, Position: o.Position}}
 	if o.Verdict != paxos.Applied {
 		return out
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"paxos/internal/node/serve"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -22,7 +23,7 @@ type Pending struct {
 func (s *Store) Start(ctx context.Context, p *Pending, call Call, over func()) {
 	p.store, p.over, p.by = s, over, call.Caller
 	if !s.limiter.admit(p.Charge()) {
-		p.settled = overloaded
+		p.settled = serve.OverloadedFate
 		over()
 		return
 	}
@@ -62,12 +63,12 @@ var streamed = map[byte]bool{kv.Append("")[1]: true, kv.AppendTxn(nil, kv.Txn{})
 
 // CheckStreamed makes a request of a command that a program encoded itself.
 func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
-	if call.Timeout < time.Millisecond || call.Timeout > MaxTimeout {
-		return Request{}, Invalid(fmt.Errorf("a timeout of %v is not between 1ms and %v", call.Timeout, MaxTimeout),
+	if call.Timeout < time.Millisecond || call.Timeout > serve.MaxTimeout {
+		return Request{}, serve.Invalid(fmt.Errorf("a timeout of %v is not between 1ms and %v", call.Timeout, serve.MaxTimeout),
 			"0 selects the client service's default")
 	}
 	if len(body) > 1 && !streamed[body[1]] {
-		return Request{}, Invalid(fmt.Errorf("operation %d cannot be sent on a stream", body[1]),
+		return Request{}, serve.Invalid(fmt.Errorf("operation %d cannot be sent on a stream", body[1]),
 			"streams carry transactions and values for the log; docs/reference/api.md shows their form")
 	}
 	limits := s.Limits()
@@ -78,7 +79,7 @@ func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
 // Submit hands the loop commands of CheckStreamed, which come together. The limiter
 // does not count them: a stream has a bound of its own.
 func (s *Store) Submit(ctx context.Context, list []Submission) {
-	s.batcher.submit(ctx, MaxTimeout, list...)
+	s.batcher.submit(ctx, serve.MaxTimeout, list...)
 }
 
 // Outcome says what became of such a command: an error, or nil if it had its effect.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"paxos/internal/node/serve"
 	"paxos/kv"
 )
 
@@ -73,7 +74,7 @@ func tellPresent(ctx context.Context, span kv.Span, read func(context.Context, k
 
 // IsCompacted reports whether an error says that the history does not reach back so far.
 func IsCompacted(err error) bool {
-	var e *Error
+	var e *serve.Error
 	return errors.As(err, &e) && e.Code == kv.FailCompacted
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"paxos/internal/node"
+	"paxos/internal/node/serve"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -29,23 +30,23 @@ func TestEachCommandOfABundleWithoutResultsIsToldWhatIsCertain(t *testing.T) {
 	for _, c := range []struct {
 		answer paxos.Message
 		err    error
-		want   Code
-	}{{unknown, nil, Unknown}, {refused, nil, NotApplied}, {late, nil, Late}, {applied, nil, Unknown},
-		{nil, node.ErrStopped, Unknown}} {
+		want   serve.Code
+	}{{unknown, nil, serve.Unknown}, {refused, nil, serve.NotApplied}, {late, nil, serve.Late}, {applied, nil, serve.Unknown},
+		{nil, node.ErrStopped, serve.Unknown}} {
 		receivers := make([]told, 3)
 		list := make([]Submission, len(receivers))
 		for i := range list {
 			list[i] = Submission{Request: Request{Body: kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k"}}}})},
 				Receiver: &receivers[i]}
 		}
-		submit, answer := newBatcher(nil).newQuestion(list)
+		submit, answer := newBatcher(&Node{}).newQuestion(list)
 		if kv.Commands(submit.Body) != len(list) {
 			t.Fatalf("%d commands are in the bundle", kv.Commands(submit.Body))
 		}
 		answer(paxos.Envelope{Message: c.answer}, c.err)
 		for i, r := range receivers {
-			err := (&Store{Node: &Node{}}).Outcome(&r.settled, r.err, "")
-			e, ok := err.(*Error)
+			err := (&Store{Node: &Node{Node: &serve.Node{}}}).Outcome(&r.settled, r.err, "")
+			e, ok := err.(*serve.Error)
 			if !ok || r.times != 1 || e.Code != c.want {
 				t.Errorf("%+v, %v: command %d was told %d times: %#v", c.answer, c.err, i, r.times, err)
 			}
@@ -61,7 +62,7 @@ func TestAHintDoesNotInviteToWriteTwice(t *testing.T) {
 		paxos.Late: "it had no effect; send it again (with the same key, if it had one)",
 	} {
 		settled := paxos.Settled{Fate: paxos.FateKnown, Outcome: paxos.Outcome{Verdict: verdict}}
-		if e := fateError(&settled, "k"); e == nil || e.Hint != want {
+		if e := serve.FateError(&settled, "k"); e == nil || e.Hint != want {
 			t.Errorf("%v: %+v", verdict, e)
 		}
 	}

@@ -54,7 +54,7 @@ func (r *Reader) Places(ctx context.Context, read Read, q PlaceQuery) ([]kv.Plac
 	if q.Token == 0 || q.settled(places) {
 		return places, source, nil
 	}
-	ctx, cancel := r.whileRunning(ctx)
+	ctx, cancel := r.WhileRunning(ctx)
 	defer cancel()
 	ctx, cancelWait := context.WithDeadline(ctx, end)
 	defer cancelWait()

@@ -3,43 +3,37 @@ package store
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
 
-	"paxos/internal/node"
+	"paxos/internal/node/serve"
 	"paxos/kv"
-	"paxos/learner"
 	"paxos/paxos"
 )
 
 // Reader reads from the state of a learner.
 type Reader struct {
 	*Node
-	Learner *learner.Learner // nil in a store without learners
-	Machine *kv.Machine      // touched in the loop only
+	Machine *kv.Machine // touched in the loop only
 	Watches *WatchLimit
 	// Asked, if not nil, is told how long each linearizable read waited for the
 	// acceptors, and whether they answered.
 	Asked func(took time.Duration, answered bool)
 	// LogTime estimates the time of the log, in the loop.
 	LogTime func() paxos.LogTime
-	// Misplaced, if not nil, returns why the learner's directory seems to be another cluster's, or "". It is called in
-	// the loop, and only until a quorum of acceptors has confirmed the learner's cluster.
-	Misplaced func() string
 
 	groups watchGroups
 	users  atomic.Pointer[kv.Users] // nil before the first turn
 
-	linearizable *gatherer[*Lookup]
+	linearizable *serve.Gatherer[*Lookup]
 }
 
 // NewReader makes a reader; the loop must not run yet.
-func NewReader(n *Node, l *learner.Learner, m *kv.Machine) *Reader {
-	r := &Reader{Node: n, Learner: l, Machine: m, Watches: &WatchLimit{Most: MostWatches}, LogTime: l.LogTime}
-	r.linearizable = newGatherer(n, r.appendQuestions, refuseLookups)
-	r.linearizable.holdsAll = true
+func NewReader(n *Node, m *kv.Machine) *Reader {
+	r := &Reader{Node: n, Machine: m, Watches: &WatchLimit{Most: MostWatches}, LogTime: n.Learner.LogTime}
+	r.linearizable = serve.NewGatherer(n.Node, r.appendQuestions, refuseLookups)
+	r.linearizable.HoldsAll = true
 	n.Loop.AfterTurns(func() {
 		if users := m.Users(); users != r.users.Load() {
 			r.users.Store(users)
@@ -47,31 +41,6 @@ func NewReader(n *Node, l *learner.Learner, m *kv.Machine) *Reader {
 		r.groups.publish(m)
 	})
 	return r
-}
-
-// Behind says why this learner's state is of no use, "" if it is of use. It must be
-// called in the loop.
-func (r *Reader) Behind() string {
-	switch {
-	case r.Learner == nil:
-		return ""
-	case r.Learner.Outside():
-		return fmt.Sprintf("%s is not a member of the cluster, and receives no updates: paxosctl member list says why",
-			r.Settings.ID)
-	case r.Misplaced != nil && !r.Learner.Known().Done():
-		return r.Misplaced()
-	case r.Learner.Behind() == 0:
-		return ""
-	}
-	return fmt.Sprintf("%s has applied the slots below %d, but the acceptors have truncated those below %d: "+
-		"it waits for another learner's snapshot",
-		r.Settings.ID, r.Learner.Applied(), r.Learner.Behind())
-}
-
-// BehindError is the error of a read at a learner that is Behind.
-func BehindError(why string) *Error {
-	return failed(Behind, why,
-		"ask another learner; if all give this answer, restore the directory of a learner that had a snapshot")
 }
 
 // State gives a state that is as fresh as asked for. It is frozen: a long answer
@@ -121,7 +90,7 @@ func (r *Reader) lookUp(ctx context.Context, read Read, keys []KeyRead) (Lookup,
 	}
 	if err != nil { // the loop may still write to it
 		w.report(time.Since(w.Begun), false)
-		return Lookup{}, r.readError(paxos.ReadIs{}, err, "")
+		return Lookup{}, r.ReadError(paxos.ReadIs{}, err, "")
 	}
 	err = w.Finish()
 	got := w.Lookup
@@ -146,7 +115,7 @@ func (r *Reader) Applied(ctx context.Context, by Caller) (kv.UserView, error) {
 		return kv.UserView{}, r.Stuck(err)
 	}
 	if now.behind != "" {
-		return kv.UserView{}, BehindError(now.behind)
+		return kv.UserView{}, serve.BehindError(now.behind)
 	}
 	return viewAs(now.view, by)
 }
@@ -165,41 +134,20 @@ func (r *Reader) AwaitSlot(ctx context.Context, slot paxos.Slot, timeout time.Du
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	if err := r.Loop.Await(ctx, func() bool { return r.Machine.Applied() > slot }); err != nil {
-		return failed(NotAppliedYet, fmt.Sprintf("slot %d is not applied at %s yet", slot, r.Settings.ID),
+		return serve.NewError(serve.NotAppliedYet, fmt.Sprintf("slot %d is not applied at %s yet", slot, r.Settings.ID),
 			"try again, or wait longer with ?timeout=")
 	}
 	return nil
 }
 
-// readError says why a read has no answer, nil if it has one.
-func (r *Reader) readError(is paxos.ReadIs, err error, behind string) error {
-	switch {
-	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, node.ErrFull):
-		return r.Stuck(err)
-	case err != nil:
-		return r.LoopError(err, paxos.KindLocal)
-	case behind != "" && (is.Ready || is.Missing != 0):
-		return BehindError(behind) // that tells more than that a slot is missing
-	case is.Ready:
-		return nil
-	case is.Missing != 0:
-		return failed(NotAppliedYet, fmt.Sprintf("slot %d is not applied at %s yet", is.Missing, r.Settings.ID),
-			"ask again, wait longer with ?timeout=, or take an older answer with ?consistency=stale")
-	}
-	e := failed(NoQuorum, fmt.Sprintf("no quorum: %d acceptors answered, %d are needed", is.Answering, is.Needed),
-		"start acceptors, or take an older answer with ?consistency=stale")
-	e.Answering, e.Needed = &is.Answering, &is.Needed
-	return e
-}
-
 // StateError is the error of a failure to read from a state.
-func StateError(view kv.UserView, f *kv.Failure) *Error { return historyError(view, f) }
+func StateError(view kv.UserView, f *kv.Failure) *serve.Error { return historyError(view, f) }
 
 // historyError is that of a view, whoever looks at it.
-func historyError(view interface{ Compacted() kv.Revision }, f *kv.Failure) *Error {
+func historyError(view interface{ Compacted() kv.Revision }, f *kv.Failure) *serve.Error {
 	e := FailureError(f)
 	if f.Code == kv.FailCompacted {
-		e.Compacted = view.Compacted()
+		e.Extra = view.Compacted()
 	}
 	return e
 }
@@ -218,7 +166,7 @@ func (r *Reader) LeaseFrom(ctx context.Context, read Read, id kv.LeaseID) (Lease
 	}
 	l, found := view.Lease(id)
 	if !found {
-		return Lease{}, source, failed(NoLease, fmt.Sprintf("there is no lease %v", id), "it has ended, or never was")
+		return Lease{}, source, serve.NewError(NoLease, fmt.Sprintf("there is no lease %v", id), "it has ended, or never was")
 	}
 	lease, err := r.WithRemaining(ctx, l)
 	lease.KeysHidden = view.MayReadLease(id) != nil

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"paxos/internal/node/serve"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -59,7 +60,7 @@ type Request struct {
 // CheckCommand says what is wrong with a command: it makes no sense, or is too
 // large. bundles tells whether it may be part of a kv.Bundle.
 func CheckCommand(c paxos.Command, limits kv.Limits) (bundles bool, err error) {
-	if most := limits.ValueBytes + bodyMargin; len(c.Body) > most {
+	if most := limits.ValueBytes + serve.BodyMargin; len(c.Body) > most {
 		return false, kv.Oversize("the command's body has %d bytes, at most %d are allowed", len(c.Body), most)
 	}
 	if len(c.Key) > paxos.MaxKeyBytes {
@@ -84,10 +85,10 @@ func check(call Call, body []byte, limits kv.Limits) (Request, error) {
 	if !limits.AnyKeys {
 		limits.AnyKeys = true
 		if _, other := CheckCommand(command, limits); other == nil {
-			return Request{}, Invalid(errBinaryKey, "nothing was changed; paxosctl version says what is missing")
+			return Request{}, serve.Invalid(errBinaryKey, "nothing was changed; paxosctl version says what is missing")
 		}
 	}
-	return Request{}, Invalid(err, "")
+	return Request{}, serve.Invalid(err, "")
 }
 
 // newRequest encodes and checks a command. A single valid put is accepted by its fields. Any other command is parsed
@@ -98,7 +99,7 @@ func newRequest(call Call, command any, limits kv.Limits) (Request, error) {
 	if flat, is := command.(kv.Flat); is {
 		t, valueBytes = flat.Txn, limits.FlatValueBytes()
 	}
-	if p := OnlyPut(t); p != nil && call.Key == "" && len(body) <= limits.ValueBytes+bodyMargin &&
+	if p := OnlyPut(t); p != nil && call.Key == "" && len(body) <= limits.ValueBytes+serve.BodyMargin &&
 		limits.AnyKeys && p.Key != "" && len(p.Key) <= limits.KeyBytes && !kv.Reserved(p.Key) &&
 		len(p.Value) <= valueBytes && !(p.KeepValue && p.Value != "") && !(p.KeepLease && p.Lease != 0) {
 		return Request{Body: body, bundles: plain && *p == kv.Put{Key: p.Key, Value: p.Value}, by: call.Caller}, nil
@@ -113,9 +114,6 @@ func OnlyPut(t kv.Txn) *kv.Put {
 	}
 	return t.Then[0].Put
 }
-
-// overloaded is the fate of a command for which there was no room.
-var overloaded = paxos.Settled{Fate: paxos.FateNotApplied, Reason: paxos.Overloaded}
 
 // result is what became of a command.
 type result struct {
@@ -135,7 +133,7 @@ var commandWaiters = sync.Pool{New: func() any {
 func (s *Store) submit(ctx context.Context, r Request, timeout time.Duration, noWait bool) (paxos.Settled, error) {
 	charge := Charge(len(r.Body))
 	if !s.limiter.admit(charge) {
-		return overloaded, nil
+		return serve.OverloadedFate, nil
 	}
 	w := commandWaiters.Get().(*commandWaiter)
 	w.alarm.Reset(timeout + s.Settings.RequestTimeout)
@@ -153,7 +151,7 @@ func (s *Store) submit(ctx context.Context, r Request, timeout time.Duration, no
 
 func (s *Store) submission(r Request, timeout time.Duration, noWait bool, to Receiver) Submission {
 	if noWait {
-		timeout = MaxTimeout
+		timeout = serve.MaxTimeout
 	}
 	return Submission{Request: r, Ticks: s.Settings.TicksUntil(timeout), NoWait: noWait, Receiver: to}
 }
@@ -161,7 +159,7 @@ func (s *Store) submission(r Request, timeout time.Duration, noWait bool, to Rec
 // CommandResult is a command that took its place in the log, and what it gave.
 type CommandResult struct {
 	kv.Result
-	Command Command
+	Command serve.Command
 }
 
 // Do submits a command of kv.Encode and waits for its result. It fails if the state machine refuses the command.
@@ -184,7 +182,7 @@ func (s *Store) try(ctx context.Context, call Call, command any, limits kv.Limit
 	if err != nil {
 		return CommandResult{}, err
 	}
-	if t, flat := command.(kv.Flat); flat && call.Key == "" && t.MayBundle() && s.hasVersion(paxos.MachinesVersion) {
+	if t, flat := command.(kv.Flat); flat && call.Key == "" && t.MayBundle() && s.HasVersion(paxos.MachinesVersion) {
 		r.bundles = true
 		if a, err := s.await(ctx, r, call); err != nil || a.Failure == nil || a.Failure.Code != kv.FailResult {
 			return a, err
@@ -204,12 +202,12 @@ func (s *Store) commandResult(settled *paxos.Settled, err error, key string) (Co
 	if err != nil {
 		return CommandResult{}, s.LoopError(err, paxos.KindPropose)
 	}
-	if e := fateError(settled, key); e != nil {
+	if e := serve.FateError(settled, key); e != nil {
 		return CommandResult{}, e
 	}
 	result, err := kv.DecodeResult(settled.Outcome.Result)
 	if err != nil {
-		return CommandResult{}, failed(Internal, err.Error(), "")
+		return CommandResult{}, serve.NewError(serve.Internal, err.Error(), "")
 	}
 	if result.Failure != nil && result.Failure.Code == kv.FailUnauthenticated {
 		s.UsersSeen.Store(true)
@@ -217,15 +215,15 @@ func (s *Store) commandResult(settled *paxos.Settled, err error, key string) (Co
 	return CommandResult{result, commandOf(settled, key)}, nil
 }
 
-func commandOf(settled *paxos.Settled, key string) Command {
-	return Command{CommandName: settled.Name, Key: key, Slot: settled.Outcome.Slot, Position: settled.Outcome.Position}
+func commandOf(settled *paxos.Settled, key string) serve.Command {
+	return serve.Command{CommandName: settled.Name, Key: key, Slot: settled.Outcome.Slot, Position: settled.Outcome.Position}
 }
 
 // failure is the error of a command that is in the log and changed nothing.
 func (a *CommandResult) failure() error { return a.about(FailureError(a.Failure)) }
 
 // about says which command an error is about.
-func (a *CommandResult) about(e *Error) error {
+func (a *CommandResult) about(e *serve.Error) error {
 	e.Command = &a.Command
 	return e
 }

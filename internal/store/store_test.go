@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxos/internal/base/codec"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
@@ -15,13 +16,13 @@ import (
 )
 
 // code is the code of an error, "" if it is nil.
-func code(err error) store.Code {
-	var e *store.Error
+func code(err error) serve.Code {
+	var e *serve.Error
 	if errors.As(err, &e) {
 		return e.Code
 	}
 	if err != nil {
-		return store.Code(err.Error())
+		return serve.Code(err.Error())
 	}
 	return ""
 }
@@ -86,12 +87,12 @@ func TestErrorsSayWhatIsWrong(t *testing.T) {
 	for _, c := range []struct {
 		what string
 		err  error
-		want store.Code
+		want serve.Code
 	}{
 		{"a first put", put("a", absent), ""},
 		{"a put that wants no key there", put("a", absent), store.ConditionFailed},
-		{"a put without a key", put(""), store.BadRequest},
-		{"a key that is too long", put(string(make([]byte, 1<<16))), store.TooLarge},
+		{"a put without a key", put(""), serve.BadRequest},
+		{"a key that is too long", put(string(make([]byte, 1<<16))), serve.TooLarge},
 		{"a lease that is not there", lease(kv.KeepAlive{ID: 7}), store.NoLease},
 		{"a past that was compacted", past(), kv.FailCompacted},
 	} {
@@ -181,7 +182,7 @@ func TestAValueIsSentOnceUnderItsKey(t *testing.T) {
 	} else if _, _, count, _ := view.Values(0, 0, 1); count != 1 {
 		t.Errorf("there are %d values", count)
 	}
-	if _, err := s.Send(t.Context(), store.Call{Key: "k"}, "other", false); code(err) != store.KeyReused {
+	if _, err := s.Send(t.Context(), store.Call{Key: "k"}, "other", false); code(err) != serve.KeyReused {
 		t.Errorf("another value under the same key gave %v", err)
 	}
 }

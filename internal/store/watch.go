@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"paxos/internal/node/serve"
 	"paxos/kv"
 )
 
@@ -98,7 +99,7 @@ func (w *Watcher) begin(ctx context.Context, read Read) (err error) {
 			return err
 		}
 		if now := w.view.Revision(); w.From > now+1 {
-			return failed(kv.FailFuture, fmt.Sprintf("the store is at revision %d and has not reached %d", now,
+			return serve.NewError(kv.FailFuture, fmt.Sprintf("the store is at revision %d and has not reached %d", now,
 				w.From-1), resyncHint)
 		}
 	}
@@ -138,7 +139,7 @@ func (w *Watcher) Close() {
 // Follow tells changes until ctx ends, the node stops or the sink fails. When the history does not reach
 // back to From any more, the error has the code kv.FailCompacted; with Initial, only if it never does.
 func (w *Watcher) Follow(ctx context.Context, to WatchSink) error {
-	ctx, cancel := w.reader.whileRunning(ctx)
+	ctx, cancel := w.reader.WhileRunning(ctx)
 	defer cancel()
 	defer w.group.enter(w.Span)()
 	for {

@@ -5,6 +5,8 @@ import (
 	"runtime/debug"
 	"runtime/metrics"
 	"sync"
+
+	"paxos/internal/node/serve"
 )
 
 // MostWatches is how many watches and waits for places a node has at a time, if it
@@ -33,7 +35,7 @@ func (s *WatchLimit) Open() error {
 		why = "this node has too little memory left for more watches and waits for locks"
 	}
 	if why != "" {
-		return failed(Overloaded, why, "watch or wait at another node, or let many readers share one watch of a prefix")
+		return serve.NewError(serve.Overloaded, why, "watch or wait at another node, or let many readers share one watch of a prefix")
 	}
 	s.open++
 	return nil

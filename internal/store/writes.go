@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 
+	"paxos/internal/node/serve"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -22,7 +23,7 @@ type Write struct {
 
 // WriteResult is a write that had its effect.
 type WriteResult struct {
-	Command  Command
+	Command  serve.Command
 	Revision kv.Revision
 	// Key is the key as it is now, unless it was deleted. Its writer knows the
 	// value, which it has only after an increment.
@@ -126,10 +127,10 @@ func (w *Write) readsBefore() bool {
 }
 
 func (a *CommandResult) conditionFailed(read []kv.Response) error {
-	e := failed(ConditionFailed, "the key is not as the request demands",
+	e := serve.NewError(ConditionFailed, "the key is not as the request demands",
 		"nothing was changed; the field current shows the key, if it exists")
 	if len(read) > 0 && len(read[0].KVs) > 0 {
-		e.Current = &read[0].KVs[0]
+		e.Extra = &read[0].KVs[0]
 	}
 	return a.about(e)
 }
@@ -147,7 +148,7 @@ func (s *Store) CurrentRevision(ctx context.Context, call Call, key string) kv.R
 
 // SendResult is a value that was added to the log of values, or is on its way there.
 type SendResult struct {
-	Command  Command
+	Command  serve.Command
 	Pending  bool        // it was not waited for
 	Revision kv.Revision // unless it is Pending
 }
@@ -185,7 +186,7 @@ func (s *Store) Burn(ctx context.Context, call Call, body []byte) (paxos.Outcome
 	if err != nil {
 		return paxos.Outcome{}, s.LoopError(err, paxos.KindPropose)
 	}
-	if e := fateError(&settled, ""); e != nil {
+	if e := serve.FateError(&settled, ""); e != nil {
 		if settled.Fate == paxos.FateNotApplied {
 			e.Hint = "nothing was burnt, and the command may still be applied; DELETE it again when there is a quorum"
 		}
@@ -198,5 +199,5 @@ func (s *Store) Burn(ctx context.Context, call Call, body []byte) (paxos.Outcome
 	if a, bad := s.commandResult(&settled, nil, ""); bad == nil && a.Failure != nil {
 		return found, a.failure() // there was no room for it
 	}
-	return found, failed(Internal, err.Error(), "")
+	return found, serve.NewError(serve.Internal, err.Error(), "")
 }

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/store"
+	"paxos/internal/node/serve"
 )
 
 var (
@@ -211,7 +211,7 @@ func TestEveryProblemIsDocumented(t *testing.T) {
 			}
 		}
 	}
-	delete(given, string(store.Behind)) // httpbase.Problem returns not-applied-yet for it
+	delete(given, string(serve.Behind)) // httpbase.Problem returns not-applied-yet for it
 	for kind := range given {
 		if !listed[kind] {
 			t.Errorf("docs/reference/api.md does not list urn:paxos:%s", kind)

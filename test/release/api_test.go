@@ -56,6 +56,11 @@ func listing(t *testing.T, root string) []string {
 	t.Helper()
 	s := surface{t, map[string]bool{}, map[string]bool{}}
 	s.add(filepath.Join(root, "client"), "client", func(string) bool { return true })
+	if _, err := os.Stat(filepath.Join(root, "client", "api")); err == nil {
+		s.add(filepath.Join(root, "client", "api"), "client", func(typ string) bool {
+			return s.lines["client type "+typ+" api."+typ] // an alias has the fields and methods of its type
+		})
+	}
 	named := maps.Clone(s.used) // what these name in turn is their own affair
 	for _, name := range []string{"kv", "paxos"} {
 		s.add(filepath.Join(root, name), name, func(typ string) bool { return named[name+"."+typ] })

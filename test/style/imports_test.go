@@ -13,11 +13,14 @@ import (
 var tiers = [][]string{
 	{"internal/base/codec", "internal/base/newfile", "internal/base/plaintext"},
 	{"paxos"},
+	{"internal/rsm"},
 	{"proposer", "acceptor", "learner", "kv", "client/session", "client/wire"},
+	{"client/api", "internal/rsm/custom"},
 	{"internal/base/calls", "internal/security/certs", "internal/security/tokens", "internal/security/auditlog"},
 	{"internal/security/tlsnet"},
-	{"gossip", "client", "internal/disk/wal", "internal/base/failpoint", "internal/base/logging", "internal/base/metrics", "internal/http/http1",
-		"internal/base/quantile", "internal/base/raced", "internal/base/tuning", "internal/base/jsonlines", "internal/http/ginmode"},
+	{"gossip", "client", "internal/disk/wal", "internal/base/failpoint", "internal/base/logging",
+		"internal/base/metrics", "internal/http/http1", "internal/base/quantile", "internal/base/raced",
+		"internal/base/tuning", "internal/base/jsonlines", "internal/http/ginmode"},
 	// Both stand on wal.FS: the keeper of snapshots, and a disk for tests.
 	{"internal/disk/snapshot", "internal/disk/wal/memfs"},
 	// The judge of what nodes wrote and said: it shares the words of package
@@ -27,17 +30,28 @@ var tiers = [][]string{
 	// Below the front ends, which may show a diagnosis too.
 	{"internal/cluster/diagnose"},
 	{"internal/ctl/plans", "internal/page/observe", "internal/page/ui"},
+	// The node's runtime knows nothing of keys.
 	{"internal/node", "internal/node/config", "internal/node/transport", "internal/disk/backups"},
+	{"internal/node/serve"},
+	{"internal/http/httpbase"},
+	{"internal/http/httpio"},
+	{"internal/node/routes"},
+	{"internal/node/assembly"},
+	{"replica"},
+	// The store and its front ends.
 	{"internal/store", "internal/ctl/keyfile", "internal/cluster/local"},
 	{"internal/page/scene"},
-	{"internal/store/logins", "internal/store/query", "internal/http/httpbase"},
+	{"internal/store/logins", "internal/store/query"},
+	{"internal/store/storehttp"},
 	{"internal/store/flat", "internal/store/learners"},
-	{"internal/store/storetest", "internal/http/httpio"},
+	{"internal/store/storetest", "internal/frontend/rest/storeio"},
 	{"internal/frontend/rest/streams", "internal/frontend/edge"},
 	{"internal/frontend/etcd", "internal/frontend/consul", "internal/frontend/edge/edgetest"},
 	{"internal/frontend/rest/reads", "internal/frontend/rest/relay", "internal/frontend/rest/writes", "internal/page"},
 	{"sim/topology", "model/members"},
 	{"internal/frontend/rest", "sim", "model"},
+	{"replica/replicatest"},
+	{"examples/counter", "examples/vehicles", "examples/banks"},
 	// Above rest and below the programs: what the four programs and paxosctl
 	// share, so that a local cluster runs the very code of the programs.
 	{"internal/service", "internal/cluster/kube"},
@@ -49,12 +63,12 @@ var tiers = [][]string{
 	{"cmd/proposer", "cmd/acceptor", "cmd/learner", "cmd/client", "cmd/node", "cmd/paxosctl"},
 	{"test/support/testutil"},
 	{"test/support/ports", "test/support/authority", "test/support/users"},
-	{"test/support/seaweed", "test/style", "test/support/history", "test/support/late", "test/support/markdown", "test/release", "test/scenes",
-		"test/support/netns", "test/crash", "test/mutants", "test/chaos/lossfs"},
+	{"test/support/seaweed", "test/style", "test/support/history", "test/support/late", "test/support/markdown",
+		"test/release", "test/scenes", "test/support/netns", "test/crash", "test/mutants", "test/chaos/lossfs"},
 	{"test/support/harness"},
 	{"test/chaos", "test/partial"},
 	{"test/integration", "test/scripts", "test/docs", "test/e2e", "test/kubernetes",
-		"test/browser"},
+		"test/browser", "test/replica"},
 	// What proves, run by hand: a main each over one of the packages above.
 	{"cmd/sim", "cmd/model", "cmd/crash", "cmd/chaos", "cmd/mutants", "cmd/figures", "cmd/bench"},
 	// The bench is a module of its own: nothing of ours may import it.
@@ -72,7 +86,8 @@ var tiers = [][]string{
 }
 
 // pure are the protocol's rooms: same input, same output.
-var pure = []string{"internal/base/codec", "paxos", "proposer", "acceptor", "learner", "kv", "client/session"}
+var pure = []string{"internal/base/codec", "paxos", "internal/rsm", "proposer", "acceptor", "learner", "kv",
+	"client/session"}
 
 // pureImports is all of the standard library that they may use. hash/maphash
 // hashes with a random seed, so that nobody can choose keys that share a hash: it
@@ -82,31 +97,34 @@ var pureImports = []string{"bytes", "cmp", "crypto/sha256", "encoding", "encodin
 	"hash/crc32", "hash/maphash", "io", "maps", "math", "reflect", "slices", "sort", "strconv", "strings", "unicode/utf8"}
 
 // pureShared are the packages of the house that every pure room may import.
-var pureShared = []string{"paxos/internal/base/codec", "paxos/paxos"}
+var pureShared = []string{"paxos/internal/base/codec", "paxos/paxos", "paxos/internal/rsm"}
 
-// pureLibraries are what a pure room may import besides: kv keeps its state in
-// copy-on-write trees, so that freezing it takes no time; they too give the
-// same output for the same input.
-var pureLibraries = map[string]string{"github.com/tidwall/btree": "kv"}
+// pureLibraries are what a pure room may import besides. States are kept in copy-on-write trees, so that freezing
+// them takes no time.
+var pureLibraries = map[string][]string{"github.com/tidwall/btree": {"kv", "internal/rsm"}}
 
 // owners are the libraries that only certain packages may know.
 var owners = map[string][]string{
 	"github.com/hashicorp/memberlist": {"gossip"},
 	"github.com/hashicorp/consul/":    {"internal/frontend/consul"},
-	"github.com/gin-gonic/": {"internal/frontend/rest", "internal/http/httpio", "internal/frontend/rest/reads", "internal/frontend/rest/relay",
-		"internal/frontend/rest/streams", "internal/frontend/rest/writes", "internal/page"},
-	"github.com/sirupsen/logrus": {"internal/base/logging", "internal/node/transport", "internal/http/httpbase", "internal/frontend/rest",
-		"internal/http/httpio", "internal/frontend/rest/reads", "internal/frontend/rest/writes", "internal/service"},
+	"github.com/gin-gonic/": {"internal/node/routes", "internal/http/httpio", "internal/frontend/rest",
+		"internal/frontend/rest/reads", "internal/frontend/rest/relay", "internal/frontend/rest/storeio",
+		"internal/frontend/rest/streams", "internal/frontend/rest/writes", "internal/page", "internal/service",
+		"replica"},
+	"github.com/sirupsen/logrus": {"internal/base/logging", "internal/node/transport", "internal/node/routes",
+		"internal/node/assembly", "internal/http/httpbase", "internal/http/httpio", "internal/frontend/rest",
+		"internal/frontend/rest/reads", "internal/frontend/rest/writes", "internal/service"},
 	"github.com/prometheus/":     {"internal/base/metrics", "test/manifests"},
 	"github.com/spf13/cobra":     append([]string{"internal/service", "cmd/paxosctl", "packaging"}, commandLine...),
-	"github.com/tidwall/btree":   {"kv"},
+	"github.com/tidwall/btree":   {"kv", "internal/rsm"},
 	"github.com/hanwen/go-fuse/": {"test/chaos/lossfs"},
 	"github.com/minio/":          {"internal/disk/backups", "test/support/seaweed"},
 	"go.etcd.io/":                {"test/foreign", "internal/frontend/etcd", "test/etcd", "bench/peers/etcd"},
 	"sigs.k8s.io/kind/":          {"test/e2e", "test/manifests"},
 	"k8s.io/":                    {"test/foreign", "internal/cluster/kube", "test/e2e", "test/manifests", "test/kubernetes"},
 	// it would let a node write what no journal knows of
-	"paxos/internal/base/newfile": append([]string{"internal/security/certs", "internal/service"}, commandLine...),
+	"paxos/internal/base/newfile": append([]string{"internal/security/certs", "internal/node/assembly"},
+		commandLine...),
 }
 
 // commandLine lists the packages of paxosctl that may use cobra and open files.
@@ -144,7 +162,7 @@ func TestPureRoomsImportOnlyPureThings(t *testing.T) {
 		}
 		for _, path := range imports(s) {
 			if !slices.Contains(pureShared, path) && !slices.Contains(pureImports, path) &&
-				pureLibraries[path] != s.pkg {
+				!slices.Contains(pureLibraries[path], s.pkg) {
 				t.Errorf("%s is in a pure room and imports %s", s.path, path)
 			}
 		}

@@ -15,7 +15,7 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/kv"
+	"paxos/internal/base/codec"
 )
 
 // Blanks are what may stand between the parts of a JSON text.
@@ -122,7 +122,7 @@ func (r *Reader) line() ([]byte, error) {
 			r.feeds++
 		}
 		if len(whole)+len(part) > r.Most {
-			return nil, kv.Oversize("a line has more than %d bytes", r.Most)
+			return nil, codec.Oversize("a line has more than %d bytes", r.Most)
 		}
 		if whole == nil && err == nil {
 			return part[:len(part)-1], nil
@@ -172,7 +172,7 @@ func (r *Reader) rest() ([]byte, error) {
 		case err != nil:
 			return nil, err
 		case len(whole) >= r.Most:
-			return nil, kv.Oversize("a %s has more than %d bytes", r.Noun, r.Most)
+			return nil, codec.Oversize("a %s has more than %d bytes", r.Noun, r.Most)
 		case escaped:
 			escaped = false
 		case inText:

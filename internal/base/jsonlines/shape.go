@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
-	"paxos/kv"
+	"paxos/internal/base/codec"
 )
 
 // No request has objects with more fields than mostFields, or values nested deeper than mostDepth.
@@ -13,7 +13,7 @@ const (
 	mostDepth  = 64
 )
 
-// CheckShape refuses a JSON text whose lists have more than most items in all, with a kv.SizeError. It also refuses an
+// CheckShape refuses a JSON text whose lists have more than most items in all, with a codec.SizeError. It also refuses an
 // object with very many fields, and very deep nesting. Call it before decoding: an item such as {} has 3 bytes, and
 // takes a hundred times as much when it is decoded. It allocates nothing, and leaves the syntax to the decoder.
 func CheckShape(text []byte, most int) error {
@@ -29,7 +29,7 @@ func CheckShape(text []byte, most int) error {
 			items++
 		}
 		if items > most {
-			return kv.Oversize("the lists have more than %d items in all", most)
+			return codec.Oversize("the lists have more than %d items in all", most)
 		}
 		switch listBegins = c == '['; c {
 		case '"':

@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"paxos/internal/base/codec"
 	"paxos/internal/base/jsonlines"
-	"paxos/kv"
 )
 
 func TestCheckShapeCountsTheItemsOfAllLists(t *testing.T) {
@@ -17,7 +17,7 @@ func TestCheckShapeCountsTheItemsOfAllLists(t *testing.T) {
 		if err := jsonlines.CheckShape([]byte(text), items); err != nil {
 			t.Errorf("%s has %d items: %v", text, items, err)
 		}
-		if _, tooMany := errors.AsType[kv.SizeError](jsonlines.CheckShape([]byte(text), items-1)); !tooMany {
+		if _, tooMany := errors.AsType[codec.SizeError](jsonlines.CheckShape([]byte(text), items-1)); !tooMany {
 			t.Errorf("%s passes with a limit of %d", text, items-1)
 		}
 	}

@@ -118,3 +118,11 @@ func (g *Group) take() []prometheus.Metric {
 	}
 	return list
 }
+
+// Bool returns 1 for true, and 0 for false.
+func Bool(is bool) float64 {
+	if is {
+		return 1
+	}
+	return 0
+}

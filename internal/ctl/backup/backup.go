@@ -24,7 +24,6 @@ import (
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
 	"paxos/paxos"
 )
 
@@ -122,6 +121,11 @@ func (b *backupCmd) toFile(cmd *cobra.Command, path string) error {
 	}
 	s.File = path
 	return b.Print(s, func(row func(...any)) {
+		if s.Commands != nil {
+			row("FILE", "COMMANDS", "SLOT", "SIZE", "TIME", "DIGEST")
+			row(human.Cell(s.File), *s.Commands, s.Slot, human.Bytes(s.Bytes), s.took(), s.Digest)
+			return
+		}
 		row("FILE", "KEYS", "REVISION", "SLOT", "SIZE", "TIME", "DIGEST")
 		row(human.Cell(s.File), s.Keys, s.Revision, s.Slot, human.Bytes(s.Bytes), s.took(), s.Digest)
 	})
@@ -140,6 +144,8 @@ type Summary struct {
 	Elections int             `json:"elections"`
 	Leases    int             `json:"leases"`
 	Sessions  int             `json:"sessions"`
+	// Commands is set only for a program's own state machine: how many it has applied.
+	Commands *paxos.Number `json:"commands,omitempty"`
 	// IdempotencyKeys counts the remembered keys.
 	IdempotencyKeys int          `json:"idempotency_keys"`
 	Bytes           paxos.Number `json:"bytes"`
@@ -152,10 +158,11 @@ type Summary struct {
 
 func (s Summary) took() time.Duration { return time.Duration(s.Millis) * time.Millisecond }
 
-func summaryOf(h snapshot.Header, c kv.Contents, digest paxos.Digest, bytes int64) Summary {
+func summaryOf(h snapshot.Header, c stateContents, digest paxos.Digest, bytes int64) Summary {
 	return Summary{
 		Cluster:         h.Cluster,
 		Slot:            h.Slot,
+		Commands:        c.commands,
 		Revision:        paxos.Number(c.Revision),
 		Compacted:       paxos.Number(c.Compacted),
 		Keys:            c.Keys,
@@ -279,7 +286,7 @@ func (b *backupCmd) backUpFrom(ctx context.Context, p *cli.Cluster, learner stri
 		return Summary{}, unnamed.Because(client.ErrUnavailable) // another one may know
 	}
 	h := snapshot.Header{Cluster: state.Cluster, Config: state.Config, Slot: state.Applied - 1}
-	counter := &kv.Counter{}
+	counter := &stateCounter{}
 	limit := rate.NewLimiter(rate.Inf, 0)
 	if b.rate > 0 {
 		limit = rate.NewLimiter(rate.Limit(b.rate*1e6), maxBurst)
@@ -307,7 +314,7 @@ type throttledState struct {
 	*cli.Printer
 	ctx     context.Context
 	state   io.WriterTo
-	counter *kv.Counter
+	counter *stateCounter
 	limit   *rate.Limiter
 	bytes   int64
 	told    time.Time

@@ -62,8 +62,10 @@ leases. It skips sent values, locks and elections. Other keys stay. Repeat the c
 		if err != nil {
 			return err
 		}
-		if written {
-			return r.Run(cmd, b.name, b.state)
+		if view, hasKeys := b.state.(*kv.View); written && hasKeys {
+			return r.Run(cmd, b.name, view)
+		} else if written {
+			return exit.Usagef("--prefix: the backup is of a program's own state machine, and has no keys")
 		}
 		return (&restoreCmd{env}).createCluster(cmd, b)
 	}
@@ -72,7 +74,7 @@ leases. It skips sent values, locks and elections. Other keys stay. Repeat the c
 
 type loadedBackup struct {
 	name   string
-	state  *kv.View
+	state  paxos.State
 	digest paxos.Digest
 	bytes  int64
 }
@@ -84,9 +86,9 @@ func (l *loader) loadBackup(ctx context.Context, name string) (*loadedBackup, er
 	}
 	defer func() { _ = from.Close() }()
 	size := &countedWriter{Writer: io.Discard}
-	_, state, digest, err := snapshot.Load(io.TeeReader(from, size), name, kv.ReadState)
+	_, state, digest, err := snapshot.Load(io.TeeReader(from, size), name, readState)
 	if err != nil {
 		return nil, readError(name, size.bytes, err)
 	}
-	return &loadedBackup{name, state.(*kv.View), digest, size.bytes}, nil
+	return &loadedBackup{name, state, digest, size.bytes}, nil
 }

@@ -46,11 +46,18 @@ func (r *restoreCmd) createCluster(cmd *cobra.Command, b *loadedBackup) error {
 	if err != nil {
 		return err
 	}
-	plan, err := plans.NewRestore(cli.Examine(ctx, p, list).Nodes, b.digest)
+	nodes := cli.Examine(ctx, p, list).Nodes
+	_, hasKeys := b.state.(*kv.View)
+	for _, n := range nodes {
+		if n.Health != nil && n.Health.Custom == hasKeys {
+			return exit.Usagef("%s runs another state machine than the backup's: one is the key-value store", n.ID)
+		}
+	}
+	plan, err := plans.NewRestore(nodes, b.digest)
 	if err != nil {
 		return err
 	}
-	next := b.state.Successor(plans.RestoredAt(plan.Cluster))
+	next := successor(b.state, plans.RestoredAt(plan.Cluster))
 	out := RestoreResult{Cluster: plan.Cluster, Slot: next.Applied() - 1}
 	if !plan.Begun {
 		if err := r.refuseOlder(ctx, p, plan); err != nil {
@@ -69,10 +76,10 @@ func (r *restoreCmd) createCluster(cmd *cobra.Command, b *loadedBackup) error {
 	out.Already = made.Progress == "already"
 	r.Changed("the cluster %s was restored from %s", plan.Cluster, b.name)
 	latest, err := p.AwaitReads(ctx)
-	if errors.Is(err, client.ErrDenied) {
+	if view, ok := next.(*kv.View); ok && errors.Is(err, client.ErrDenied) {
 		r.Tell("the cluster has the users of the backup, and needs a login; a root without a password needs TLS")
-		all, _ := next.Range(kv.Range{Span: kv.Prefix(""), CountOnly: true}) // the present cannot be compacted
-		latest.Count, latest.Revision, err = paxos.Number(all.Count), paxos.Number(next.Revision()), nil
+		all, _ := view.Range(kv.Range{Span: kv.Prefix(""), CountOnly: true}) // the present cannot be compacted
+		latest.Count, latest.Revision, err = paxos.Number(all.Count), paxos.Number(view.Revision()), nil
 	}
 	if err != nil {
 		return err
@@ -116,7 +123,7 @@ func tooOld(id paxos.NodeID) error {
 
 // installState installs the state on the plan's learners concurrently. Those that fail fetch it from the others later.
 func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plans.Restore, b *loadedBackup,
-	next *kv.View) ([]paxos.NodeID,
+	next firstState) ([]paxos.NodeID,
 	error) {
 	header := snapshot.Header{Cluster: plan.Cluster, Config: plan.Config.Stamp(), Slot: next.Applied() - 1}
 	type answer struct {
@@ -199,7 +206,7 @@ func (r *restoreCmd) showProgress(written *atomic.Int64, about int64) (over func
 	return func() { close(ended); <-told }
 }
 
-func (r *restoreCmd) begin(ctx context.Context, p *cli.Cluster, plan plans.Restore, next *kv.View) (client.Initialised,
+func (r *restoreCmd) begin(ctx context.Context, p *cli.Cluster, plan plans.Restore, next firstState) (client.Initialised,
 	error) {
 	if r.Timeout == 0 {
 		var cancel context.CancelFunc

@@ -15,7 +15,6 @@ import (
 	"paxos/internal/ctl/exit"
 	"paxos/internal/disk/backups"
 	"paxos/internal/disk/snapshot"
-	"paxos/kv"
 	"paxos/paxos"
 )
 
@@ -32,8 +31,8 @@ damaged, cut off, or from a newer release. Exit code 2: the file is not a backup
 	l := &loader{Printer: pr}
 	s3Flag(cmd, &l.s3)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		err := l.readBackup(cmd.Context(), args[0], func(r io.Reader, _ *kv.Counter) (paxos.State, error) {
-			return kv.Read(r)
+		err := l.readBackup(cmd.Context(), args[0], func(r io.Reader, _ *stateCounter) (paxos.State, error) {
+			return readState(r)
 		})
 		if err == nil && pr.Format != "json" {
 			pr.Note("the backup is whole")
@@ -55,7 +54,7 @@ func showBackup(pr *cli.Printer) *cobra.Command {
 	l := &loader{Printer: pr}
 	s3Flag(cmd, &l.s3)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		return l.readBackup(cmd.Context(), args[0], func(r io.Reader, passed *kv.Counter) (paxos.State, error) {
+		return l.readBackup(cmd.Context(), args[0], func(r io.Reader, passed *stateCounter) (paxos.State, error) {
 			if _, err := io.Copy(io.Discard, r); err != nil {
 				return nil, err
 			}
@@ -67,7 +66,7 @@ func showBackup(pr *cli.Printer) *cobra.Command {
 }
 
 // countedState is a paxos.State that keeps only counts.
-type countedState kv.Contents
+type countedState stateContents
 
 func (c countedState) Applied() paxos.Slot { return c.Slot + 1 }
 
@@ -80,14 +79,14 @@ type showResult struct {
 }
 
 func (l *loader) readBackup(ctx context.Context, path string,
-	decode func(io.Reader, *kv.Counter) (paxos.State, error)) error {
+	decode func(io.Reader, *stateCounter) (paxos.State, error)) error {
 	from, err := l.openSource(ctx, path)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = from.Close() }()
 	shown := showResult{Modified: from.modified}
-	var counter kv.Counter
+	var counter stateCounter
 	size := &countedWriter{Writer: io.Discard}
 	h, _, digest, err := snapshot.Load(io.TeeReader(from, size), path, func(r io.Reader) (paxos.State, error) {
 		return decode(io.TeeReader(r, &counter), &counter)
@@ -151,6 +150,9 @@ func (l *loader) printBackup(s showResult) error {
 		modified := "-"
 		if s.Modified != nil {
 			modified = s.Modified.Format(time.DateTime + " UTC")
+		}
+		if s.Commands != nil {
+			row("commands", *s.Commands)
 		}
 		for _, line := range []struct {
 			name  string

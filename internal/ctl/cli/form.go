@@ -85,13 +85,18 @@ func withRecoverHint(err error) error {
 	return err
 }
 
-// AwaitReads waits until a new cluster answers a read.
+// AwaitReads waits until a new cluster answers a read. If it has no keys, AwaitReads waits until it serves.
 func (p *Cluster) AwaitReads(ctx context.Context) (client.Keys, error) {
 	ctx, cancel := context.WithTimeout(ctx, FormTimeout)
 	defer cancel()
 	for {
 		soon, stop := context.WithTimeout(ctx, diagnose.AnswerTimeout)
 		latest, err := p.Count(soon, client.Prefix(""))
+		if problem, ok := errors.AsType[*client.Problem](err); ok && problem.Kind() == "not-found" {
+			if h, _ := p.Health(soon, p.Endpoints[0]); h.Custom && h.Serving != nil && *h.Serving {
+				err = nil
+			}
+		}
 		stop()
 		if err == nil || errors.Is(err, client.ErrDenied) {
 			return latest, err

@@ -128,6 +128,10 @@ func (r *recoverCmd) makePlan(ctx context.Context, onto, without []paxos.NodeID)
 	}
 	var heard []client.SeenDisk
 	for _, n := range st.Nodes {
+		if n.Health != nil && n.Health.Custom {
+			return exit.Errorf(exit.Usage, "save its state with paxosctl backup --stale, start all replicas with new "+
+				"directories, and run paxosctl restore", "only its own program can apply the log of %s", n.ID)
+		}
 		if n.Role == paxos.LearnerRole && n.Health != nil {
 			m, _ := r.place.Membership(soon, n.Address) // one that knows no cluster hears nobody
 			heard = append(heard, m.Disks...)

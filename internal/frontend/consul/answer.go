@@ -9,8 +9,9 @@ import (
 	"strconv"
 
 	"paxos/internal/base/plaintext"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -104,7 +105,7 @@ func answerOf(err error) answer {
 	if r, is := errors.AsType[*refusal](err); is {
 		return textAnswer(r.status, err.Error())
 	}
-	e, ours := errors.AsType[*store.Error](err)
+	e, ours := errors.AsType[*serve.Error](err)
 	if !ours {
 		return textAnswer(http.StatusInternalServerError, err.Error())
 	}
@@ -115,18 +116,18 @@ func answerOf(err error) answer {
 			"X-Consul-Token, a name and password by basic authentication, or a certificate"
 	case kv.FailDenied:
 		status, text = http.StatusForbidden, "Permission denied: "+text
-	case store.BadRequest, store.TooLarge, store.TooManyLogins, kv.FailTooLarge, kv.FailResult, kv.FailWork:
-		status = httpbase.Problem(e).Status
+	case serve.BadRequest, serve.TooLarge, store.TooManyLogins, kv.FailTooLarge, kv.FailResult, kv.FailWork:
+		status = storehttp.Problem(e).Status
 	case kv.FailNoLease:
 		text = "invalid session: " + text
-	case store.Overloaded, store.NoQuorum, store.NotApplied, store.NotInitialised:
-		if e.Code == store.Overloaded || e.Reason == paxos.Overloaded {
+	case serve.Overloaded, serve.NoQuorum, serve.NotApplied, serve.NotInitialised:
+		if e.Code == serve.Overloaded || e.Reason == paxos.Overloaded {
 			status, text = http.StatusTooManyRequests, "Overloaded: "+text
 		} else {
 			text = "No cluster leader: " + text
 		}
 		text += "; nothing was changed"
-	case store.Unknown:
+	case serve.Unknown:
 		text += "; check whether the write took effect before you send it again"
 	}
 	return textAnswer(status, text)

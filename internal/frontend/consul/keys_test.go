@@ -17,6 +17,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"paxos/internal/frontend/edge"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -296,12 +297,12 @@ func TestABodyThatIsCutOrEndlessIsNotStored(t *testing.T) {
 
 func TestFailuresOfTheClusterAre500(t *testing.T) {
 	for _, c := range []struct {
-		err       *store.Error
+		err       *serve.Error
 		text, not string
 	}{
-		{store.Refused(paxos.NotLeading, 0, 0), "No cluster leader", "unknown"},
-		{store.Refused(paxos.DiskFull, 0, 0), "full", "leader"},
-		{&store.Error{Code: store.Unknown, Detail: "the outcome is unknown"}, "unknown", "nothing was changed"},
+		{serve.Refused(paxos.NotLeading, 0, 0), "No cluster leader", "unknown"},
+		{serve.Refused(paxos.DiskFull, 0, 0), "full", "leader"},
+		{&serve.Error{Code: serve.Unknown, Detail: "the outcome is unknown"}, "unknown", "nothing was changed"},
 	} {
 		a, text := answerOf(c.err), &strings.Builder{}
 		if err := a.body(text); err != nil || a.status != http.StatusInternalServerError ||

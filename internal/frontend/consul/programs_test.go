@@ -8,7 +8,7 @@ import (
 
 	"github.com/hashicorp/consul/api"
 
-	"paxos/internal/store"
+	"paxos/internal/node/serve"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
@@ -41,7 +41,7 @@ func TestLockDelayMayBeAFloat(t *testing.T) {
 }
 
 func TestOverloadIsToldAsOverload(t *testing.T) {
-	for _, err := range []error{store.ErrBodies, store.Refused(paxos.Overloaded, 0, 0)} {
+	for _, err := range []error{serve.ErrBodies, serve.Refused(paxos.Overloaded, 0, 0)} {
 		a, text := answerOf(err), &strings.Builder{}
 		if a.body(text) != nil || a.status != http.StatusTooManyRequests ||
 			!strings.HasSuffix(text.String(), "nothing was changed") {

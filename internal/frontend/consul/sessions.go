@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/kv"
@@ -40,7 +41,7 @@ func (s *Server) createSession(ctx context.Context, r *request) (answer, error) 
 }
 
 func notOwner(by store.Caller) error {
-	return &store.Error{Code: kv.FailDenied, Detail: fmt.Sprintf("the session is another user's, or user %q may not "+
+	return &serve.Error{Code: kv.FailDenied, Detail: fmt.Sprintf("the session is another user's, or user %q may not "+
 		"write all keys that it holds", by.User)}
 }
 

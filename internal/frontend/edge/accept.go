@@ -12,6 +12,7 @@ import (
 	"paxos/internal/http/httpbase"
 	"paxos/internal/security/certs"
 	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
 )
 
 // Peer is the other side of a connection. It is the connection's RemoteAddr.
@@ -34,7 +35,7 @@ func (p *Peer) Origin() store.Caller {
 
 // Credentials are those of a request with this header Authorization, which may also be a bare token, or empty.
 func (p *Peer) Credentials(authorization string) store.Credentials {
-	return httpbase.Credentials(authorization, p.Address, p.Names)
+	return storehttp.Credentials(authorization, p.Address, p.Names)
 }
 
 type peerKey struct{}

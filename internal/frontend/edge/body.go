@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"paxos/internal/store"
+	"paxos/internal/node/serve"
 	"paxos/kv"
 )
 
@@ -24,7 +24,7 @@ const (
 type Body struct {
 	w     http.ResponseWriter
 	r     *http.Request
-	held  *store.Reservation
+	held  *serve.Reservation
 	begun bool
 	whole bool
 }
@@ -36,16 +36,16 @@ func (p *Parts) NewBody(w http.ResponseWriter, r *http.Request) *Body {
 
 // MayBeLarge reports whether the caller should be identified before the body is read.
 func (b *Body) MayBeLarge() bool {
-	return b.r.ContentLength < 0 || b.r.ContentLength > store.SmallBodyBytes
+	return b.r.ContentLength < 0 || b.r.ContentLength > serve.SmallBodyBytes
 }
 
-// Read returns the whole body. The error is a *store.Error: the body has more than most bytes, does not arrive in time,
-// or does not fit into the node's store.BodyBudget.
+// Read returns the whole body. The error is a *serve.Error: the body has more than most bytes, does not arrive in time,
+// or does not fit into the node's serve.BodyBudget.
 func (b *Body) Read(most int64) ([]byte, error) {
 	if b.whole {
 		return nil, nil
 	}
-	tooLarge := store.Invalid(kv.Oversize("Request body too large: at most %d bytes are allowed", most), "")
+	tooLarge := serve.Invalid(kv.Oversize("Request body too large: at most %d bytes are allowed", most), "")
 	if b.r.ContentLength > most {
 		return nil, tooLarge
 	}
@@ -54,12 +54,12 @@ func (b *Body) Read(most int64) ([]byte, error) {
 	b.begun = true
 	body, err := io.ReadAll(b.held.Reader(io.LimitReader(b.r.Body, most+1)))
 	switch {
-	case errors.Is(err, store.ErrBodies):
+	case errors.Is(err, serve.ErrBodies):
 		return nil, err
 	case err != nil:
 		b.whole = true // nothing more will come
 		b.w.Header().Set("Connection", "close")
-		return nil, store.Invalid(fmt.Errorf("the request body is incomplete: it must arrive within %v: %w",
+		return nil, serve.Invalid(fmt.Errorf("the request body is incomplete: it must arrive within %v: %w",
 			bodyTimeout, err), "")
 	case int64(len(body)) > most:
 		return nil, tooLarge

@@ -18,6 +18,7 @@ import (
 	"paxos/internal/node/config"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store/flat"
+	"paxos/internal/store/storehttp"
 	"paxos/paxos"
 )
 
@@ -76,7 +77,7 @@ func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 		if !PeerOf(r).Secure && p.Settings.TLS.ForAll() {
 			http.Error(w, "this port is for TLS only: use https:// and the cluster's authority", http.StatusBadRequest)
 		} else if err := p.Refuse(r); err != nil {
-			problem := httpbase.Problem(err)
+			problem := storehttp.Problem(err)
 			http.Error(w, problem.Detail+"; "+problem.Hint, problem.Status)
 		} else if r.ProtoMajor == 2 {
 			h.ServeHTTP(timedStream{w}, r)

@@ -9,13 +9,14 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
 )
 
 // statuses are etcd's errors for the store's. Clients know them by their texts.
-var statuses = map[store.Code]error{
+var statuses = map[serve.Code]error{
 	kv.FailCompacted:       rpctypes.ErrGRPCCompacted,
 	kv.FailFuture:          rpctypes.ErrGRPCFutureRev,
 	kv.FailNoLease:         rpctypes.ErrGRPCLeaseNotFound,
@@ -33,31 +34,31 @@ var statuses = map[store.Code]error{
 	kv.FailRoleExists:      rpctypes.ErrGRPCRoleAlreadyExist,
 	kv.FailNotGranted:      rpctypes.ErrGRPCPermissionNotGranted,
 	kv.FailRootNeeded:      rpctypes.ErrGRPCInvalidAuthMgmt,
-	store.TooLarge:         rpctypes.ErrGRPCRequestTooLarge,
-	store.Overloaded:       rpctypes.ErrGRPCRequestTooManyRequests,
-	store.NotApplied:       rpctypes.ErrGRPCNoLeader,
-	store.NotInitialised:   rpctypes.ErrGRPCNoLeader,
-	store.Stopping:         rpctypes.ErrGRPCStopped,
+	serve.TooLarge:         rpctypes.ErrGRPCRequestTooLarge,
+	serve.Overloaded:       rpctypes.ErrGRPCRequestTooManyRequests,
+	serve.NotApplied:       rpctypes.ErrGRPCNoLeader,
+	serve.NotInitialised:   rpctypes.ErrGRPCNoLeader,
+	serve.Stopping:         rpctypes.ErrGRPCStopped,
 }
 
 // statusOf gives an error as etcd would. It never has the codes Canceled and DeadlineExceeded: clientv3 would repeat
 // a write after these.
 func statusOf(err error) error {
-	e, ours := errors.AsType[*store.Error](err)
+	e, ours := errors.AsType[*serve.Error](err)
 	switch {
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return rpctypes.ErrGRPCTimeout
 	case !ours:
 		return err
-	case e.Code == store.NotApplied && e.Reason == paxos.Overloaded:
+	case e.Code == serve.NotApplied && e.Reason == paxos.Overloaded:
 		return rpctypes.ErrGRPCRequestTooManyRequests
-	case e.Code == store.DiskFull:
+	case e.Code == serve.DiskFull:
 		return noSpace(e.Detail)
 	case statuses[e.Code] != nil:
 		return statuses[e.Code]
 	}
 	switch e.Code {
-	case store.BadRequest:
+	case serve.BadRequest:
 		return status.Error(codes.InvalidArgument, e.Detail)
 	case kv.FailUsers:
 		return status.Error(codes.ResourceExhausted, e.Detail)
@@ -65,7 +66,7 @@ func statusOf(err error) error {
 		return status.Error(codes.FailedPrecondition, e.Detail+"; "+e.Hint)
 	case kv.FailVersion, store.TooManyLogins: // clients try again only after this code
 		return status.Error(codes.Unavailable, e.Detail)
-	case store.Internal:
+	case serve.Internal:
 		return status.Error(codes.Internal, e.Detail)
 	}
 	return rpctypes.ErrGRPCTimeout

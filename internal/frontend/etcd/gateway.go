@@ -20,7 +20,7 @@ import (
 
 	"paxos/internal/base/jsonlines"
 	"paxos/internal/frontend/edge"
-	"paxos/internal/store"
+	"paxos/internal/node/serve"
 	"paxos/kv"
 )
 
@@ -73,7 +73,7 @@ func (s *Server) serveGateway(gateway *runtime.ServeMux, w http.ResponseWriter, 
 func (s *Server) readUnary(r *http.Request, body *edge.Body) (io.Reader, error) {
 	most := int64(gatewayBytes)
 	if isOpen(r.URL.Path) {
-		most = store.SmallBodyBytes // which take nothing of the users' budget
+		most = serve.SmallBodyBytes // which take nothing of the users' budget
 	} else if peer := edge.PeerOf(r); body.MayBeLarge() {
 		proof := peer.Credentials(cmp.Or(r.Header.Get("Grpc-Metadata-Token"), r.Header.Get("Authorization")))
 		if call := s.store.NewCall(peer.Origin(), proof); !call.Next(r.Context()) {

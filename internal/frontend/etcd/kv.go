@@ -47,7 +47,7 @@ func (s *Server) ask(ctx context.Context, fresh flat.Freshness, q *query.Query) 
 	return a, errorOf(&call)
 }
 
-// write is like txn for a request that may be large. It counts in the node's store.BodyBudget while it waits.
+// write is like txn for a request that may be large. It counts in the node's serve.BodyBudget while it waits.
 func (s *Server) write(ctx context.Context, request proto.Message, fresh flat.Freshness, t kv.Txn) (kv.Result, error) {
 	size, held := proto.Size(request), s.store.Writes.Bodies.Reserve()
 	if size > requestBytes {

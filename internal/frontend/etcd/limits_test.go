@@ -12,7 +12,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"paxos/internal/store"
+	"paxos/internal/node/serve"
 	"paxos/test/support/testutil"
 )
 
@@ -74,7 +74,7 @@ func TestGatewayIdentifiesBeforeItReads(t *testing.T) {
 	enableUsers(m.ctx, pb.NewAuthClient(m.conn))
 	m.request("POST", "/v3/kv/range", `{"key":"aw=="}`) // by which the member hears of the users
 	body := `{"key":"aw==","value":"` + strings.Repeat("A", 1<<20) + `"}`
-	testutil.Must(t, m.Store.Writes.Bodies.Reserve().Add(store.MostBodyBytes)) // reading would say "too many requests"
+	testutil.Must(t, m.Store.Writes.Bodies.Reserve().Add(serve.MostBodyBytes)) // reading would say "too many requests"
 	if _, answer := m.request("POST", "/v3/kv/put", body); !strings.Contains(answer, "user name is empty") {
 		t.Error(answer)
 	}

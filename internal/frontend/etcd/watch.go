@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/kv"
@@ -190,8 +191,8 @@ func (w *watchStream) cancel(one *watcher, r *pb.WatchResponse) error {
 
 func (w *watchStream) deliver(d *flat.Delivery) error {
 	one := w.watchers[d.Watcher.ID]
-	if e, ok := errors.AsType[*store.Error](d.Err); ok && e.Code == kv.FailCompacted {
-		return w.cancel(one, &pb.WatchResponse{CompactRevision: int64(e.Compacted)})
+	if e, ok := errors.AsType[*serve.Error](d.Err); ok && e.Code == kv.FailCompacted {
+		return w.cancel(one, &pb.WatchResponse{CompactRevision: int64(store.CompactedOf(e))})
 	} else if d.Err != nil {
 		return w.cancel(one, &pb.WatchResponse{CancelReason: statusOf(d.Err).Error()})
 	}

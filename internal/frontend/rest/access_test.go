@@ -118,21 +118,21 @@ func (g guardedCluster) proofOf(t *testing.T, caller string, n *testNode, path s
 
 // routesOf gives the routes of a node as they are registered, its page, and its streams.
 func routesOf(n *testNode) []routeKey {
-	routes := []routeKey{{"GET", "/"}, {"STREAM", "/:message"}}
+	routes := []routeKey{{Method: "GET", Path: "/"}, {Method: "STREAM", Path: "/:message"}}
 	for _, route := range n.routes {
-		routes = append(routes, route.routeKey)
+		routes = append(routes, route.Key)
 	}
 	if s := n.server.streams; s != nil {
-		routes = append(routes, routeKey{"STREAM", s.Path})
+		routes = append(routes, routeKey{Method: "STREAM", Path: s.Path})
 	}
 	return slices.DeleteFunc(routes, func(r routeKey) bool { // a profile takes a second: one is enough
-		return r.path == "/debug/pprof/profile" && (r.method == http.MethodHead || n.id != "acceptor1")
+		return r.Path == "/debug/pprof/profile" && (r.Method == http.MethodHead || n.id != "acceptor1")
 	})
 }
 
 // accessRequest makes a request for a route. Outcome is the path of the outcome of a command of root.
 func accessRequest(t *testing.T, n *testNode, route routeKey, outcome string) *http.Request {
-	e, _ := exampleOf(n, route.method, route.path)
+	e, _ := exampleOf(n, route.Method, route.Path)
 	path := cmp.Or(map[string]string{
 		"/kv/*key":                "/kv/k",
 		"/outcome":                "/outcome?key=roots",
@@ -143,20 +143,20 @@ func accessRequest(t *testing.T, n *testNode, route routeKey, outcome string) *h
 		"/debug/pprof/:profile":   "/debug/pprof/threadcreate",
 		"/debug/pprof/profile":    "/debug/pprof/profile?seconds=1",
 		"/debug/pprof/trace":      "/debug/pprof/trace?seconds=0.001",
-	}[route.path], strings.ReplaceAll(e.path, "#", rand.Text()), route.path)
-	r, err := http.NewRequest(route.method, n.url+path, strings.NewReader(e.body))
+	}[route.Path], strings.ReplaceAll(e.path, "#", rand.Text()), route.Path)
+	r, err := http.NewRequest(route.Method, n.url+path, strings.NewReader(e.body))
 	testutil.Must(t, err)
-	if route.path == "/" {
+	if route.Path == "/" {
 		r.Header.Set("Accept", "text/html")
 	}
-	if route.method == "STREAM" {
-		if r.Method = http.MethodPost; route.path == "/kv" {
+	if route.Method == "STREAM" {
+		if r.Method = http.MethodPost; route.Path == "/kv" {
 			r.Method = http.MethodGet
 		}
 		protocols := map[string]string{"/kv": wire.ReadsProtocol, "/send": wire.Protocol,
 			"/:message": transport.Protocol}
 		r.Header.Set("Connection", "Upgrade")
-		r.Header.Set("Upgrade", protocols[route.path])
+		r.Header.Set("Upgrade", protocols[route.Path])
 		r.Header.Set(transport.HeaderFrom, "proposer1")
 		r.Header.Set(transport.HeaderTo, string(n.id))
 		r.Header.Set(transport.HeaderConfig, members.Stamp().String())
@@ -203,7 +203,7 @@ func testWhoGetsWhat(t *testing.T) {
 	unused, cells := maps.Clone(rows), 0
 	for _, n := range g.all() {
 		for _, route := range routesOf(n) {
-			name := strings.Replace(route.method, "HEAD", "GET", 1) + " " + route.path
+			name := strings.Replace(route.Method, "HEAD", "GET", 1) + " " + route.Path
 			if delete(unused, name); len(rows[name]) != len(callers) {
 				t.Errorf("%s has no row for %s", accessPage, name)
 				continue
@@ -229,20 +229,20 @@ func testWhoGetsWhat(t *testing.T) {
 // try asks a node for a route as a caller, and restores what that has changed.
 func (g guardedCluster) try(t *testing.T, n *testNode, route routeKey, caller string) (cell, answer string) {
 	var put client.Written
-	if route.path == "/kv/*key" || route.path == "/outcome/:key/:sequence" {
+	if route.Path == "/kv/*key" || route.Path == "/outcome/:key/:sequence" {
 		testutil.Must(t, json.Unmarshal(g.must(t, "PUT /kv/k", hidden), &put))
 	}
 	r := accessRequest(t, n, route, put.Outcome)
-	config, authorization := g.proofOf(t, caller, n, route.path)
+	config, authorization := g.proofOf(t, caller, n, route.Path)
 	if authorization != "" {
 		r.Header.Set("Authorization", authorization)
 	}
-	if strings.HasPrefix(route.path, "/debug/pprof/") {
+	if strings.HasPrefix(route.Path, "/debug/pprof/") {
 		profiling.Lock()
 		defer profiling.Unlock()
 	}
 	cell, answer = cellOf(t, config, r)
-	if route.path == "/auth/disable" && cell == "yes" {
+	if route.Path == "/auth/disable" && cell == "yes" {
 		g.must(t, "POST /auth/enable", "")
 		g.must(t, "GET /auth", "")
 	}

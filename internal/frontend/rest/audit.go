@@ -9,8 +9,10 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
 	"paxos/internal/http/httpio"
+	"paxos/internal/node/routes"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/security/certs"
 	"paxos/kv"
@@ -20,19 +22,19 @@ import (
 // audit returns middleware that records a request in the audit log when its answer begins, so that a watch is in the
 // log while it is open. It omits commands, which internal/store records, and streams of messages or commands. Of a
 // stream of reads it records the opening.
-func (s *Server) audit(of class) gin.HandlerFunc {
+func (s *Server) audit(of routes.Class) gin.HandlerFunc {
 	return func(c *gin.Context) {
-		if s.Audit == nil || of != peers && s.isRelayed(httpio.Peer(c.Request.Context())) {
+		if s.Node.Audit == nil || of != routes.Peers && s.isRelayed(httpio.Peer(c.Request.Context())) {
 			return
 		}
 		route := strings.TrimSuffix(c.FullPath(), "/*key")
 		httpio.BeforeAnswer(c, func() {
 			reads := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead || route == "/query"
 			opened := c.Writer.Status() == http.StatusSwitchingProtocols
-			if !reads && (opened || of == user && httpio.IsIdentified(c)) {
+			if !reads && (opened || of == routes.User && storeio.IsIdentified(c)) {
 				return
 			}
-			e := httpio.CallerOf(c).AuditEntry(c.Request.Method + " " + route)
+			e := storeio.CallerOf(c).AuditEntry(c.Request.Method + " " + route)
 			if span, named := s.spanOf(c, route); named {
 				e.Keys = []auditlog.Key{auditlog.KeyOf(span)}
 			}
@@ -43,7 +45,7 @@ func (s *Server) audit(of class) gin.HandlerFunc {
 
 // auditFastGet does the same for GET /kv/KEY over internal/http/http1.
 func (s *Server) auditFastGet(get http1.Handler) http1.Handler {
-	if s.Audit == nil {
+	if s.Node.Audit == nil {
 		return get
 	}
 	return func(r *http1.Request, a *http1.Answer) bool {
@@ -83,7 +85,7 @@ func (s *Server) record(e auditlog.Entry, status int, revision string) {
 	}
 	n, _ := strconv.ParseUint(revision, 10, 64) // 0 where the answer is of no state
 	e.Status, e.Revision = status, paxos.Number(n)
-	s.Audit.Record(e)
+	s.Node.Audit.Record(e)
 }
 
 // spanOf returns the keys that a request names in its path or query.
@@ -101,10 +103,10 @@ func (s *Server) spanOf(c *gin.Context, route string) (span kv.Span, named bool)
 		}
 		return kv.ValueSpan(), true
 	case "/lock/:name":
-		name, err := httpio.QueueName(c)
+		name, err := storeio.QueueName(c)
 		return kv.Locks.Span(name), err == nil
 	case "/election/:name":
-		name, err := httpio.QueueName(c)
+		name, err := storeio.QueueName(c)
 		return kv.Elections.Span(name), err == nil
 	}
 	return kv.Span{}, false

@@ -98,8 +98,10 @@ func testTheAuditLogSaysWhoDidWhat(t *testing.T) {
 	defer program.Close()
 	_, err = program.Put(t.Context(), "k2", hidden)
 	testutil.Must(t, err)
+	service.call(t, http.MethodGet, "/kv/k2", nil, "Authorization", reader, "X-Requested-With", "the page")
 	g.client.watch(t, "prefix=k") // it stays open
-	wantAudit(t, file, g.client, append(want, "writer put k2 ok 7", "root test GET /watch k* ok 0")...)
+	wantAudit(t, file, g.client, append(want, "writer put k2 ok 7", "reader GET /kv k2 ok 7",
+		"root test GET /watch k* ok 0")...)
 
 	g.learner.as(g.authority.Client()).call(t, http.MethodGet, "/snapshot", nil, "Authorization", reader)
 	stream, err := http.NewRequest(http.MethodGet, g.learner.url+"/kv", nil)

@@ -179,13 +179,13 @@ func testEveryEndpointRefusesWhatItDoesNotKnow(t *testing.T) {
 	for _, n := range w.all() {
 		paths := map[string]bool{}
 		for _, route := range n.routes {
-			path := concrete(route.path)
+			path := concrete(route.Path)
 			paths[path] = true
-			if path == "/metrics" || route.method == http.MethodHead {
+			if path == "/metrics" || route.Method == http.MethodHead {
 				continue
 			}
-			r, b := n.call(t, route.method, path+"?nonsense=1", nil)
-			wantProblem(t, route.method+" "+path+"?nonsense=1", r, b, http.StatusBadRequest,
+			r, b := n.call(t, route.Method, path+"?nonsense=1", nil)
+			wantProblem(t, route.Method+" "+path+"?nonsense=1", r, b, http.StatusBadRequest,
 				`unknown parameter \"nonsense\"`)
 		}
 		for path := range paths {

@@ -8,10 +8,10 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/node/config"
 	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
 	"paxos/kv"
 )
 
@@ -61,11 +61,11 @@ func testBadReadsAreRefused(t *testing.T) {
 		"no page":            {"GET", "/kv/?prefix&page=", "", nil, 400, "not a valid page"},
 		"another page":       {"GET", "/kv/?prefix&page=AQIDYQ%3D%3D", "", nil, 400, "not a valid page"},
 		"a page of a count": {"GET", "/kv/?prefix&count_only&page=" +
-			httpio.Page{Revision: 2, Count: 2, Last: "k"}.String(), "", nil, 400, "a count has no pages"},
-		"a page of elsewhere": {"GET", "/kv/z?prefix&page=" + httpio.Page{Revision: 2, Count: 2, Last: "k"}.String(),
+			storeio.Page{Revision: 2, Count: 2, Last: "k"}.String(), "", nil, 400, "a count has no pages"},
+		"a page of elsewhere": {"GET", "/kv/z?prefix&page=" + storeio.Page{Revision: 2, Count: 2, Last: "k"}.String(),
 			"", nil, 400, "another range"},
 		"a page of another": {"GET", "/kv/?prefix&revision=1&page=" +
-			httpio.Page{Revision: 2, Count: 2, Last: "k"}.String(), "", nil, 400, "belongs to revision 2, not 1"},
+			storeio.Page{Revision: 2, Count: 2, Last: "k"}.String(), "", nil, 400, "belongs to revision 2, not 1"},
 		"no consistency":      {"GET", "/kv/k?consistency=", "", nil, 400, "is not linearizable"},
 		"another consistency": {"GET", "/kv/k?consistency=quorum", "", nil, 400, "is not linearizable"},
 		"bounded by nothing":  {"GET", "/kv/k?consistency=bounded", "", nil, 400, "must be used together"},
@@ -283,7 +283,7 @@ func testOnlyLearnersMaintainTheState(t *testing.T) {
 
 func TestWhatIsTooMuchIsRefusedForCertain(t *testing.T) {
 	for code, status := range map[string]int{kv.FailKeys: http.StatusInsufficientStorage, kv.FailWork: http.StatusRequestEntityTooLarge} {
-		if p := httpbase.Problem(store.FailureError(&kv.Failure{Code: code, Detail: "so much"})); p.Status != status ||
+		if p := storehttp.Problem(store.FailureError(&kv.Failure{Code: code, Detail: "so much"})); p.Status != status ||
 			p.Kind() != code || p.Hint == "" || p.Detail != "so much" {
 			t.Errorf("%s: %+v", code, p)
 		}

@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/store/storehttp"
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -40,7 +40,7 @@ func testAReadIsAsFreshAsItSays(t *testing.T) {
 			}
 		}
 		r, b := n.getInTime(t, "/kv/k?consistency=session&timeout=100ms", client.HeaderToken,
-			httpbase.SessionToken(1000))
+			storehttp.SessionToken(1000))
 		wantProblem(t, "what nobody has seen", r, b, http.StatusGatewayTimeout, "urn:paxos:not-applied-yet",
 			"slot 1000")
 	}

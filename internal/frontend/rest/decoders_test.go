@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/store"
+	"paxos/internal/node/serve"
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -52,7 +52,7 @@ func TestBodiesOfAllRequestsShareABudget(t *testing.T) {
 	t.Parallel()
 	w := newTestCluster(t, "--request-timeout=10s")
 	others, large := w.client.server.Bodies.Reserve(), make([]byte, 1<<20)
-	testutil.Must(t, others.Add(store.MostBodyBytes))
+	testutil.Must(t, others.Add(serve.MostBodyBytes))
 	r, b := w.client.call(t, http.MethodPut, "/kv/a", large)
 	wantProblem(t, "a large body", r, b, http.StatusServiceUnavailable, "urn:paxos:overloaded")
 	line := `{"key":"a","value":"` + strings.Repeat("v", 1<<20) + `"}`
@@ -66,5 +66,5 @@ func TestBodiesOfAllRequestsShareABudget(t *testing.T) {
 			t.Fatalf("%d %s", r.StatusCode, b)
 		}
 	}
-	testutil.Until(t, "all is released", func() bool { return others.Add(store.MostBodyBytes) == nil })
+	testutil.Until(t, "all is released", func() bool { return others.Add(serve.MostBodyBytes) == nil })
 }

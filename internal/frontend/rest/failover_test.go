@@ -77,7 +77,7 @@ func TestWatchAndLockWaitsLeaveAStuckLearner(t *testing.T) {
 	}()
 	testutil.Until(t, "the watch and the wait are at learners", func() bool {
 		_, b := first.get(t, "/lock/l")
-		return strings.Contains(string(b), `"ahead":1`) && first.server.reader.Watches.Count() > 0
+		return strings.Contains(string(b), `"ahead":1`) && first.server.parts.Reader.Watches.Count() > 0
 	})
 	first.hold(t)
 	r, b := w.client.call(t, http.MethodDelete, fmt.Sprintf("/lock/l?token=%d&timeout=10s", holder.Token), nil)

@@ -11,6 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"paxos/client"
+	"paxos/internal/node/routes"
 	"paxos/paxos"
 )
 
@@ -154,7 +155,7 @@ func TestEdgeCasesCoverEveryFastRoute(t *testing.T) {
 func (c edgeCase) reaches(route routeKey) bool {
 	words := strings.Fields(c.text)
 	path, _, _ := strings.Cut(words[1], "?")
-	return words[0] == route.method && matches(route.path, path)
+	return words[0] == route.Method && routes.Matches(route.Path, path)
 }
 
 func compareEdges(t *testing.T, on, off *testCluster, cases []edgeCase) {

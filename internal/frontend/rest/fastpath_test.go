@@ -83,9 +83,9 @@ func ask(t testing.TB, address, text string) rawResponse {
 // ask sends bytes to a node, and notes who answered: a connection that is not handed over never reaches gin.
 func (n *testNode) ask(t testing.TB, text string) rawResponse {
 	t.Helper()
-	before := n.server.fast.HandedOver()
+	before := n.routed.Fast.HandedOver()
 	r := ask(t, n.address, text)
-	r.fast = n.server.fast.HandedOver() == before
+	r.fast = n.routed.Fast.HandedOver() == before
 	return r
 }
 
@@ -96,7 +96,7 @@ type comparison struct {
 }
 
 func newComparison(t testing.TB, n *testNode) *comparison {
-	server := httptest.NewServer(n.server.router.engine)
+	server := httptest.NewServer(n.routed.Router.Engine)
 	t.Cleanup(server.Close)
 	return &comparison{n, server}
 }

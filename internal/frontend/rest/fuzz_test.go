@@ -75,7 +75,7 @@ func FuzzBodies(f *testing.F) {
 			r.Header.Set("Content-Type", httpio.BinaryForm)
 		}
 		got := httptest.NewRecorder()
-		e.n.server.http.Handler.ServeHTTP(got, r)
+		e.n.routed.HTTP.Handler.ServeHTTP(got, r)
 		judgeAnswer(t, e, got.Result())
 		if e.n.loop.Inspect(context.Background(), func() {}) != nil {
 			t.Fatalf("after %q at %s the node has stopped", body, e.path)

@@ -273,13 +273,13 @@ func everyRoute(t *testing.T, w *testCluster, try func(n *testNode, method, path
 	used := map[string]bool{}
 	for _, n := range w.all() {
 		for _, route := range n.routes {
-			e, ok := exampleOf(n, route.method, route.path)
+			e, ok := exampleOf(n, route.Method, route.Path)
 			if !ok {
-				t.Errorf("%s %s of a %s has no example", route.method, route.path, roleOf(n.id))
+				t.Errorf("%s %s of a %s has no example", route.Method, route.Path, roleOf(n.id))
 				continue
 			}
-			used[route.method+" "+route.path] = true
-			try(n, route.method, route.path, e)
+			used[route.Method+" "+route.Path] = true
+			try(n, route.Method, route.Path, e)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(examples)) {

@@ -30,7 +30,10 @@ import (
 	"paxos/internal/http/httpio"
 	"paxos/internal/node"
 	"paxos/internal/node/config"
+	"paxos/internal/node/routes"
+	"paxos/internal/node/serve"
 	"paxos/internal/node/transport"
+	"paxos/internal/rsm"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
 	"paxos/internal/store/learners"
@@ -100,6 +103,8 @@ func quiet() *logrus.Entry {
 	return logrus.NewEntry(log)
 }
 
+type routeKey = routes.Key
+
 // testNode is a node in this process, put together as internal/service does it.
 type testNode struct {
 	id      paxos.NodeID
@@ -107,15 +112,22 @@ type testNode struct {
 	url     string
 	web     *http.Client
 	server  *Server
-	routes  []routeInfo
+	routed  *routes.Server
+	routes  []routes.Route
 	loop    *node.Loop
 	hub     *transport.Hub
 	disk    *node.Disk // nil for roles without one
 	stop    func()
 }
 
+// plainMachine is a store without chores and limits.
+type plainMachine struct{ *kv.Machine }
+
+func (plainMachine) Chores(paxos.LogTime) [][]byte { return nil }
+func (plainMachine) Full() bool                    { return false }
+
 // makeRole gives the role and what serves it.
-func (n *testNode) makeRole(t testing.TB, s *config.Settings, p *Parts) paxos.Role {
+func (n *testNode) makeRole(t testing.TB, s *config.Settings, p *routes.Parts) paxos.Role {
 	t.Helper()
 	c := s.Seeds()
 	switch s.Role {
@@ -135,11 +147,10 @@ func (n *testNode) makeRole(t testing.TB, s *config.Settings, p *Parts) paxos.Ro
 			MaxWaitingBytes: 1 << 20})
 		return p.Proposer
 	case paxos.LearnerRole:
-		p.Machine = kv.New()
-		p.Learner = learner.New(learner.Config{Node: s.ID, Seeds: c, PullTicks: 10, FinishTicks: 50,
-			BeatTicks: 20, ReportTicks: 100, PageBytes: 1 << 20, Members: p.Machine.Members,
-			WantsMembers: p.Machine.WantsMembers, Encode: kv.Encode,
-			Chores: func(paxos.LogTime) [][]byte { return nil }}, p.Machine)
+		m := plainMachine{kv.New()}
+		c := learner.Config{Node: s.ID, Seeds: c, PullTicks: 10, FinishTicks: 50, BeatTicks: 20, ReportTicks: 100,
+			PageBytes: 1 << 20}
+		p.Machine, p.Learner = m, learner.New(node.Connect(c, m, p.Rules, func() *rsm.Raise { return nil }), m)
 		return p.Learner
 	default:
 		p.Session = session.New(session.Config{Node: s.ID, Seeds: c,
@@ -169,10 +180,13 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 		hub: transport.NewHub(id, s.Seeds().Stamp(), book, quiet())}
 	measured := metrics.New(string(id), string(s.Role))
 	life, end := context.WithCancel(context.Background())
-	p := Parts{Node: &store.Node{Settings: s, Started: time.Now(), Life: life, ClusterVersion: n.hub.Version},
-		EndLife: end, Hub: n.hub, Log: quiet(), Version: "test", Metrics: measured.Handler(),
-		Measures: httpio.Measures{Requests: measured.Requests("requests", "Requests.", "seconds", "Their time.")},
-		Guard:    httpbase.NewGuard(s), Faults: &httpbase.Faults{Log: quiet()},
+	endpoint := &httpio.Endpoint{Log: quiet(), PartTimeout: httpio.PartTimeout,
+		Node:     &serve.Node{Settings: s, Started: time.Now(), Life: life, ClusterVersion: n.hub.Version},
+		Measures: httpio.Measures{Requests: measured.Requests("requests", "Requests.", "seconds", "Their time.")}}
+	p := Parts{Shared: &store.Node{Node: endpoint.Node}}
+	p.Parts = &routes.Parts{Endpoint: endpoint, Rules: store.Rules(store.LimitsOf(s)),
+		EndLife: end, Hub: n.hub, Version: "test", MetricsHandler: measured.Handler(),
+		Guard: httpbase.NewGuard(s), Faults: &httpbase.Faults{Log: quiet()},
 		RaiseVersion: func(context.Context) (client.ClusterVersion, error) {
 			return client.ClusterVersion{Version: 1, Next: 2, Missing: []paxos.NodeID{"acceptor1"}}, nil
 		}}
@@ -182,14 +196,14 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	if s.AuditLog != "" {
 		out, err := auditlog.Open(s.AuditLog)
 		testutil.Must(t, err)
-		p.Audit = auditlog.New(out, id, func(err error) { t.Error(err) })
-		t.Cleanup(func() { testutil.Must(t, p.Audit.Close()) })
+		p.Shared.Audit = auditlog.New(out, id, func(err error) { t.Error(err) })
+		t.Cleanup(func() { testutil.Must(t, p.Shared.Audit.Close()) })
 	}
 	p.Gossip, err = gossip.Start(gossip.Options{Node: id, Role: s.Role, Bind: "127.0.0.1:0", REST: address,
 		Label: "test", Fast: true})
 	testutil.Must(t, err)
-	opts := node.Options{Role: n.makeRole(t, s, &p), Network: n.hub, Tick: s.Tick, Now: time.Now,
-		Admit: store.Admit(s, func() *paxos.Configuration { return n.loop.Configuration() })}
+	opts := node.Options{Role: n.makeRole(t, s, p.Parts), Network: n.hub, Tick: s.Tick, Now: time.Now,
+		Admit: serve.Admit(s, p.Rules, func() *paxos.Configuration { return n.loop.Configuration() })}
 	if n.disk != nil {
 		opts.Store = n.disk
 	}
@@ -197,15 +211,16 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	p.Loop = n.loop
 	switch s.Role {
 	case paxos.LearnerRole:
-		p.Reader = store.NewReader(p.Node, p.Learner, p.Machine)
-		p.Logins = logins.New(p.Node, p.Reader)
+		p.Reader = store.NewReader(p.Shared, p.Machine.(plainMachine).Machine)
+		p.Logins = logins.New(p.Shared, p.Reader)
 	case paxos.ClientRole:
-		p.Learners = learners.New(p.Node, n.hub, n.hub.Dialer, learners.Meters{})
-		p.Store, p.Logins = store.New(p.Node, p.Learners), logins.New(p.Node, p.Learners)
+		p.Learners = learners.New(p.Shared, n.hub, n.hub.Dialer, learners.Meters{})
+		p.Store, p.Logins = store.New(p.Shared, p.Learners), logins.New(p.Shared, p.Learners)
 	}
 	n.server = New(p)
-	n.routes = n.server.router.routes
-	n.hub.Handle(n.server.Take)
+	n.routed = routes.New(p.Parts, n.server)
+	n.routes = n.routed.Router.Routes
+	n.hub.Handle(n.routed.Take)
 	n.serve(t, l, p)
 	book.set(id, address)
 	return n
@@ -214,12 +229,12 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 func (n *testNode) serve(t testing.TB, l net.Listener, p Parts) {
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 2)
-	go func() { ended <- n.server.Serve(l) }()
+	go func() { ended <- n.routed.Serve(l) }()
 	go func() { ended <- n.loop.Run(ctx) }()
 	n.stop = sync.OnceFunc(func() {
 		closing, done := context.WithTimeout(context.Background(), 300*time.Millisecond)
 		defer done()
-		n.server.Shutdown(closing, cancel)
+		n.routed.Shutdown(closing, cancel)
 		if p.Learners != nil {
 			p.Learners.Close()
 		}

@@ -112,10 +112,24 @@ func testALearnerThatLagsCallsNoChangeDone(t *testing.T) {
 	testutil.Until(t, "the first configuration is in the log", func() bool { return w.members(t).Configuration.At > 0 })
 	ahead := paxos.Header{Node: "acceptor2", Cluster: paxos.ClusterID{7}, Config: members.Stamp(), At: 9000}
 	const anyQuestion = 1 << 63
-	testutil.Must(t, w.learner.server.Take(ahead.Envelope("learner1",
+	testutil.Must(t, w.learner.routed.Take(ahead.Envelope("learner1",
 		paxos.Surveyed{Question: anyQuestion, Standing: paxos.Waiting, Store: 9})))
 	r, b := w.learner.call(t, http.MethodPost, "/members",
 		[]byte(`{"acceptors":["acceptor1"],"learners":["learner1"]}`))
 	wantProblem(t, "the members that it knows", r, b, http.StatusServiceUnavailable, "has not applied the change yet",
 		"try again")
+}
+
+func TestInitWaitsForTheListedLearners(t *testing.T) {
+	bothWays(t, func(t *testing.T) {
+		n := start(t, newBook(), "acceptor1")
+		r, b := n.call(t, http.MethodPost, "/init", nil)
+		wantProblem(t, "without its learner", r, b, http.StatusServiceUnavailable, "learner1", "paxosctl recover")
+		if status, b := n.post(t, "/init?force", ""); status != http.StatusOK || !strings.Contains(string(b), "done") {
+			t.Errorf("by force: %d %s", status, b)
+		}
+		if status, b := n.post(t, "/init", ""); status != http.StatusOK || !strings.Contains(string(b), "already") {
+			t.Errorf("once more: %d %s", status, b)
+		}
+	})
 }

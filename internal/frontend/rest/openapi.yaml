@@ -1488,12 +1488,14 @@ paths:
       summary: The whole state, in the binary form of the state machine
       x-roles: [learner]
       security: [{}, {basic: []}, {bearer: []}]
+      parameters:
+        - {name: latest, in: query, allowEmptyValue: true, description: include every write that was acknowledged before, schema: {type: boolean}}
       responses:
         "200": {$ref: '#/components/responses/snapshot'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
-      x-problems: [bad-request, permission-denied, stuck, too-many-logins, unauthenticated]
+      x-problems: [bad-request, no-quorum, not-applied-yet, permission-denied, stuck, too-many-logins, unauthenticated]
     put:
       summary: Give a learner without a state the one with which its cluster begins; the body is a learner's snapshot file
       x-roles: [learner]

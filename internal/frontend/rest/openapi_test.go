@@ -13,7 +13,9 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"paxos/client"
-	"paxos/internal/store"
+	"paxos/internal/http/httpio"
+	"paxos/internal/node/routes"
+	"paxos/internal/node/serve"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
@@ -104,15 +106,19 @@ func resolve(t *testing.T, all object, at any) object {
 var routeParameter = regexp.MustCompile(`[:*]([a-z]+)`)
 
 // emptyHost is a machine that only has routes.
-type emptyHost struct{ Host }
+type emptyHost struct{ routes.Host }
 
 func (emptyHost) Metrics() http.Handler { return http.NotFoundHandler() }
 
 // routesOfMachines returns the routes that only machines have, and checks that they are described.
 func routesOfMachines(t *testing.T, operations map[string]operation) map[string][]string {
-	answered, r := map[string][]string{}, newRouter(nil)
-	(&Server{parts: Parts{Host: emptyHost{}}}).machineRoutes(groups{open: r.group(open)})
-	for _, route := range r.engine.Routes() {
+	p := *start(t, newBook(), "proposer1").server.parts.Parts
+	p.Host, p.Endpoint = emptyHost{}, &httpio.Endpoint{Node: p.Node}
+	answered := map[string][]string{}
+	for _, route := range routes.New(&p, nil).Router.Routes {
+		if !strings.HasPrefix(route.Path, "/machine/") {
+			continue
+		}
 		name := http.MethodGet + " " + route.Path
 		if answered[name] = []string{"machine"}; !slices.Equal(operations[name].roles, answered[name]) {
 			t.Errorf("%s of a machine is not described", name)
@@ -135,7 +141,7 @@ func testTheDescriptionIsTheRoutes(t *testing.T) {
 	for _, id := range []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"} {
 		n := start(t, book, id)
 		for _, route := range n.routes {
-			name := route.method + " " + routeParameter.ReplaceAllString(route.path, "{$1}")
+			name := route.Method + " " + routeParameter.ReplaceAllString(route.Path, "{$1}")
 			o, ok := operations[name]
 			if get := strings.Replace(name, http.MethodHead, http.MethodGet, 1); !ok && get != name {
 				o, ok = operations[get] // what is said of GET holds for HEAD
@@ -144,12 +150,13 @@ func testTheDescriptionIsTheRoutes(t *testing.T) {
 				t.Errorf("%s of a %s is not described", name, roleOf(id))
 			}
 			answered[name] = append(answered[name], string(roleOf(id)))
-			of := route.class
-			if needs := of == user || of == admin || of == login || of == rootOperators; ok && needs != o.secured {
+			of := route.Class
+			if needs := of == routes.User || of == routes.Admin || of == routes.Login ||
+				of == routes.RootOperators; ok && needs != o.secured {
 				t.Errorf("%s of a %s: a login counts is %v, the description says %v",
 					name, roleOf(id), needs, o.secured)
 			}
-			takes := slices.Clone(route.parameters)
+			takes := slices.Clone(route.Parameters)
 			slices.Sort(takes)
 			if !slices.Equal(takes, o.query) {
 				t.Errorf("%s takes %q, the description says %q", name, takes, o.query)
@@ -210,11 +217,13 @@ func TestTheDescriptionRefersToWhatIsThere(t *testing.T) {
 
 // raised finds the codes of errors: of the store, of its state machine, and those that are only HTTP's.
 var raised = map[string]*regexp.Regexp{
-	"../../store/errors.go":     regexp.MustCompile(`Code = "([a-z_-]+)"`),
-	"../../store/failures.go":   regexp.MustCompile(`failed\("([a-z_-]+)"`),
-	"../../../kv/operations.go": regexp.MustCompile(`Fail[A-Za-z]+ += "([a-z_-]+)"`),
-	"*.go":                      regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
-	"*/*.go":                    regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
+	"../../node/serve/errors.go": regexp.MustCompile(`Code = "([a-z_-]+)"`),
+	"../../store/failures.go":    regexp.MustCompile(`(?:NewError\(|Code = )"([a-z_-]+)"`),
+	"../../node/routes/*.go":     regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
+	"../../page/*.go":            regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
+	"../../../kv/operations.go":  regexp.MustCompile(`Fail[A-Za-z]+ += "([a-z_-]+)"`),
+	"*.go":                       regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
+	"*/*.go":                     regexp.MustCompile(`NewProblem\("([a-z_-]+)"`),
 }
 
 // TestTheDescriptionNamesTheProblems: those that the code gives, and no others.
@@ -237,7 +246,7 @@ func TestTheDescriptionNamesTheProblems(t *testing.T) {
 			}
 		}
 	}
-	delete(given, string(store.Behind)) // it is given as not-applied-yet
+	delete(given, string(serve.Behind)) // it is given as not-applied-yet
 	// Of every endpoint, or of none in particular.
 	for _, p := range []string{"not-found", "wrong-method", "internal", "foreign-host", "foreign-origin",
 		"unknown-encoding", "needs-tls", "needs-certificate"} {

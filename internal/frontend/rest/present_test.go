@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"paxos/client"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/learners"
 	"paxos/internal/store/storetest"
@@ -107,7 +108,7 @@ func mirrorEvent(to store.WatchSink, e learners.Event) error {
 	case "progress":
 		return to.Progress(kv.Revision(e.ID))
 	}
-	return &store.Error{Code: kv.FailCompacted, Detail: data}
+	return &serve.Error{Code: kv.FailCompacted, Detail: data}
 }
 
 // TestMirrorsEqualTheStoreAtEveryRevision, whichever way they watch, while keys are written, deleted and compacted.
@@ -136,7 +137,7 @@ func testMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
 		"the Go client": func(to store.WatchSink) error {
 			for changes, err := range c.Watch(ctx, client.Prefix(storetest.Mirrored), client.WatchInitial()) {
 				if errors.Is(err, client.ErrCompacted) {
-					return &store.Error{Code: kv.FailCompacted, Detail: err.Error()}
+					return &serve.Error{Code: kv.FailCompacted, Detail: err.Error()}
 				}
 				if err == nil {
 					err = changesTo(to, changes)

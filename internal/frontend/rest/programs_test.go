@@ -12,8 +12,8 @@ import (
 
 	"paxos/client"
 	"paxos/client/wire"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/frontend/rest/streams"
-	"paxos/internal/http/httpio"
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -275,7 +275,7 @@ func testAFullStreamEndsWithItsProgram(t *testing.T) {
 	w := newTestCluster(t)
 	near, far := net.Pipe()
 	ended := make(chan error, 1)
-	go func() { ended <- w.client.server.streams.Serve(streams.NewConn(near, nil), &httpio.StreamCaller{}) }()
+	go func() { ended <- w.client.server.streams.Serve(streams.NewConn(near, nil), &storeio.StreamCaller{}) }()
 	body := kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "k", Value: "v"}},
 		{Range: &kv.Range{Span: kv.Span{Key: "k"}}}}})
 	_, err := far.Write(wire.AppendWrite(nil, 1, time.Second, "", body))
@@ -341,8 +341,9 @@ func testAProgramThatBeatsOnAfterAFaultIsLeft(t *testing.T) {
 	w := newTestCluster(t)
 	near, far := pair(t)
 	ended := make(chan error, 1)
-	go func() { ended <- w.client.server.streams.Serve(streams.NewConn(near, nil), &httpio.StreamCaller{}) }()
+	go func() { ended <- w.client.server.streams.Serve(streams.NewConn(near, nil), &storeio.StreamCaller{}) }()
 	go func() { _, _ = io.Copy(io.Discard, far) }()
+	const lastTimeout = 200 * time.Millisecond   // that a stream has for its last frame
 	<-time.After(wire.BeatEvery - lastTimeout/2) // the next sign of life would be given time anew
 	_, err := far.Write([]byte{0, 0, 0, 1, 99})
 	testutil.Must(t, err)

@@ -128,7 +128,7 @@ func testALockIsHeldByOneAtATime(t *testing.T) {
 		testutil.Until(t, "three are in the queue", func() bool {
 			var queue []kv.Place
 			testutil.Must(t, w.learner.loop.Inspect(t.Context(),
-				func() { queue = w.learner.server.parts.Machine.Queue(q, "a b") }))
+				func() { queue = w.learner.server.parts.Reader.Machine.Queue(q, "a b") }))
 			return len(queue) == 3
 		})
 		r, b = w.client.call(t, http.MethodDelete, fmt.Sprintf("%sa%%20b?token=%d", root, first.Token), nil)
@@ -189,7 +189,7 @@ func testWhoGoesAwayLeavesTheQueue(t *testing.T) {
 	w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	length := func() (n int) {
 		testutil.Must(t, w.learner.loop.Inspect(t.Context(),
-			func() { n = len(w.learner.server.parts.Machine.Queue(kv.Locks, "l")) }))
+			func() { n = len(w.learner.server.parts.Reader.Machine.Queue(kv.Locks, "l")) }))
 		return n
 	}
 	wait := func(path string) context.CancelFunc {
@@ -227,7 +227,7 @@ func testWhoComesAgainUnderAKeyFindsThePlace(t *testing.T) {
 	first := w.acquired(t, "/lock/l", `{"ttl":"1h"}`, http.StatusOK)
 	queue := func() (places []kv.Place) {
 		testutil.Must(t, w.learner.loop.Inspect(t.Context(),
-			func() { places = w.learner.server.parts.Machine.Queue(kv.Locks, "l") }))
+			func() { places = w.learner.server.parts.Reader.Machine.Queue(kv.Locks, "l") }))
 		return places
 	}
 	ctx, away := context.WithCancel(t.Context())
@@ -245,7 +245,7 @@ func testWhoComesAgainUnderAKeyFindsThePlace(t *testing.T) {
 	token := queue()[1].Token
 	away()
 	<-ended
-	testutil.Until(t, "nobody is served", func() bool { return w.learner.server.reader.Watches.Count() == 0 })
+	testutil.Until(t, "nobody is served", func() bool { return w.learner.server.parts.Reader.Watches.Count() == 0 })
 	for range 3 { // whoever leaves has left by then
 		w.put(t, "k", "x")
 	}
@@ -273,7 +273,7 @@ func testALeaseThatEndsInTheQueue(t *testing.T) {
 	testutil.Until(t, "it waits", func() bool {
 		var n int
 		testutil.Must(t, w.learner.loop.Inspect(t.Context(),
-			func() { n = len(w.learner.server.parts.Machine.Queue(kv.Locks, "l")) }))
+			func() { n = len(w.learner.server.parts.Reader.Machine.Queue(kv.Locks, "l")) }))
 		return n == 2
 	})
 	began := time.Now()

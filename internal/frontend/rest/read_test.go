@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/http/httpio"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -159,7 +159,7 @@ func testALargeAnswerThatBreaksOffIsNotTakenForAWhole(t *testing.T) {
 // be called in the loop.
 func apply(t testing.TB, learner *testNode, slot paxos.Slot, value string) {
 	t.Helper()
-	applyTo(t, learner.server.parts.Machine, slot, value)
+	applyTo(t, learner.server.parts.Reader.Machine, slot, value)
 }
 
 func applyTo(t testing.TB, m *kv.Machine, slot paxos.Slot, value string) {
@@ -201,7 +201,7 @@ func testLargeValuesComeInPages(t *testing.T) {
 		}
 		path = fmt.Sprintf("/read?timeout=20s&from=%d&position=%d", page.Next.Slot, page.Next.Position)
 	}
-	if 6*valuesBytes+httpio.ValuesMost*100 > 64<<20 { // six bytes each, escaped, and what is around the values
+	if 6*valuesBytes+storeio.ValuesMost*100 > 64<<20 { // six bytes each, escaped, and what is around the values
 		t.Error("a page may be larger than what is passed on")
 	}
 	if most := valuesBytes / size; pages != (values+most-1)/most {

@@ -73,7 +73,7 @@ func TestAReadOverTheStreamIsAnsweredAsARequestIs(t *testing.T) {
 	w.openReads(t)
 	requesting := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, r *http.Request) {
 		r.Header.Set("If-None-Match", `"999"`)
-		w.client.server.router.engine.ServeHTTP(out, r)
+		w.client.routed.Router.Engine.ServeHTTP(out, r)
 	}))
 	defer requesting.Close()
 	both := &comparison{w.client, requesting}

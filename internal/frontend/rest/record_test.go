@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/http/httpio"
+	"paxos/internal/store/storehttp"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
@@ -19,7 +19,7 @@ func (w *testCluster) export(t *testing.T, path string) (lines []string) {
 	t.Helper()
 	status, b := w.client.get(t, path)
 	for _, k := range decode[client.Keys](t, status, b, http.StatusOK).Keys {
-		line, err := httpio.CompactJSON(k)
+		line, err := storehttp.CompactJSON(k)
 		testutil.Must(t, err)
 		lines = append(lines, strings.TrimSuffix(string(line), "\n"))
 	}
@@ -162,7 +162,7 @@ func testWhatCannotBeImportedIsNamed(t *testing.T) {
 			if !strings.HasSuffix(kinds, " written ") || list[0].Problem == nil {
 				t.Fatalf("%s %s: %s", path, line, kinds)
 			}
-			if said, _ := httpio.CompactJSON(list[0].Problem); !strings.Contains(string(said), want) {
+			if said, _ := storehttp.CompactJSON(list[0].Problem); !strings.Contains(string(said), want) {
 				t.Errorf("%s %s: %s does not say %s", path, line, said, want)
 			}
 		}
@@ -170,7 +170,7 @@ func testWhatCannotBeImportedIsNamed(t *testing.T) {
 	for body, want := range map[string]string{`{"value":"1"}`: "a key is needed",
 		`{"put":{"key":"a","value":"1"}}`: "put", `{"keys":[]}`: "jq -c '.keys[]'"} {
 		list, _ := w.postLines(t, "/kv?import", body)
-		if said, _ := httpio.CompactJSON(list[0].Problem); !strings.Contains(string(said), want) {
+		if said, _ := storehttp.CompactJSON(list[0].Problem); !strings.Contains(string(said), want) {
 			t.Errorf("%s: %s does not say %s", body, said, want)
 		}
 	}
@@ -203,7 +203,7 @@ func testABodyThatIsNoListOfCommandsEndsWhereItIsWrong(t *testing.T) {
 		said := ""
 		for _, a := range list {
 			if a.Problem != nil {
-				b, err := httpio.CompactJSON(a.Problem)
+				b, err := storehttp.CompactJSON(a.Problem)
 				testutil.Must(t, err)
 				said += string(b)
 			}

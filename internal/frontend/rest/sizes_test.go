@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"math/rand/v2"
+
 	"paxos/client"
 	"paxos/internal/http/httpio"
 	"paxos/internal/node/config"
@@ -17,7 +19,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// commandMargin is what a command may have besides one value (see store.Admit).
+// commandMargin is what a command may have besides one value (see serve.Admit).
 const commandMargin = 1<<20 - 1024
 
 // largest is the largest command that is let in with this limit of values: a
@@ -50,7 +52,7 @@ func largest(limit int) paxos.Command {
 
 // command appends a value; nobody waits for it.
 func command(value string) paxos.Command {
-	return paxos.Command{Session: newSession(), Sequence: 1, Body: kv.Append(value)}
+	return paxos.Command{Session: paxos.SessionID(rand.Uint64() | 1), Sequence: 1, Body: kv.Append(value)}
 }
 
 // TestWhatIsLetInCanBeToldToEverybody: a value that was chosen and does not
@@ -188,8 +190,8 @@ func leaderless(t testing.TB, m paxos.Message) bool {
 // envelope is a message to the proposer with a whole header.
 func (w *testCluster) envelope(t testing.TB, m paxos.Message) paxos.Envelope {
 	t.Helper()
-	h, err := w.acceptor.server.header(t.Context())
-	testutil.Must(t, err)
+	var h paxos.Header
+	testutil.Must(t, w.acceptor.loop.Inspect(t.Context(), func() { h = w.acceptor.server.parts.Acceptor.Header() }))
 	return paxos.Envelope{To: "proposer1", Cluster: h.Cluster, Config: h.Config, Message: m}
 }
 

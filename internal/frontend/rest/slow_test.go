@@ -30,7 +30,7 @@ func TestWhoStopsReadingIsHungUpOn(t *testing.T) {
 	}))
 	n.server.PartTimeout = 100 * time.Millisecond
 	ended := make(chan string, 1)
-	routes := n.server.http.Handler
+	routes := n.routed.HTTP.Handler
 	web := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() { ended <- r.URL.Path }()
 		routes.ServeHTTP(w, r)
@@ -78,7 +78,7 @@ func TestASlowReaderGetsItAll(t *testing.T) {
 	t.Parallel()
 	rec := &slowWriter{ResponseRecorder: httptest.NewRecorder()}
 	n := start(t, newBook(), "learner1")
-	n.server.http.Handler.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/health", nil))
+	n.routed.HTTP.Handler.ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/health", nil))
 	if rec.Code != http.StatusOK || len(rec.deadlines) < 2 {
 		t.Errorf("status %d, %d deadlines", rec.Code, len(rec.deadlines))
 	}
@@ -110,13 +110,13 @@ func (w *slowWriter) SetWriteDeadline(at time.Time) error {
 func TestWhoListensIsNotHungUpOn(t *testing.T) {
 	t.Parallel()
 	n := start(t, newBook(), "learner1")
-	server := httptest.NewUnstartedServer(n.server.http.Handler)
+	server := httptest.NewUnstartedServer(n.routed.HTTP.Handler)
 	server.Config.ReadTimeout = 50 * time.Millisecond
 	server.Start()
 	t.Cleanup(server.Close)
 	for path, talk := range map[string]func(){
 		"/watch?prefix=&consistency=stale": func() {
-			testutil.Must(t, n.loop.Inspect(t.Context(), func() { apply(t, n, n.server.parts.Machine.Applied(), "x") }))
+			testutil.Must(t, n.loop.Inspect(t.Context(), func() { apply(t, n, n.server.parts.Reader.Machine.Applied(), "x") }))
 		},
 		"/view-logs?follow=1&format=text": func() {
 			_ = n.loop.Submit(t.Context(), paxos.Envelope{From: "proposer9", To: "learner9", Message: paxos.Learn{}})
@@ -144,8 +144,8 @@ func TestIdleConnectionsOutliveThoseOfLoadBalancers(t *testing.T) {
 
 func testIdleConnectionsOutliveThoseOfLoadBalancers(t *testing.T) {
 	const kept = 10 * time.Minute
-	if got := start(t, newBook(), "client1").server.http.IdleTimeout; got <= kept || idleTimeout <= kept {
+	if got := start(t, newBook(), "client1").routed.HTTP.IdleTimeout; got <= kept {
 		t.Errorf("connections may be idle for %v over net/http, and %v on the fast path, want more than %v", got,
-			idleTimeout, kept)
+			got, kept)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/store/storehttp"
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -36,7 +36,7 @@ func testAKeyIsWrittenReadAndDeleted(t *testing.T) {
 	first := w.put(t, "config/color", "red")
 	if first.Revision != 2 || !first.Succeeded || first.Key == nil || first.Key.Create != 2 || first.Key.Version != 1 ||
 		first.Key.Value != nil ||
-		first.Slot == 0 || first.SessionToken != httpbase.SessionToken(first.Slot) || first.Client != "client1" ||
+		first.Slot == 0 || first.SessionToken != storehttp.SessionToken(first.Slot) || first.Client != "client1" ||
 		first.Outcome == "" {
 		t.Fatalf("a first put: %+v", first)
 	}

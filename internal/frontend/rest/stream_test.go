@@ -112,7 +112,7 @@ func TestAStreamTakesWhatTheRoleTakes(t *testing.T) {
 	for _, n := range w.all() {
 		for _, m := range every {
 			e := paxos.Envelope{From: "proposer9", To: "nobody", Message: m}
-			if err := n.server.Take(e); (err == nil) != slices.Contains(taken[roleOf(n.id)], m.Kind()) {
+			if err := n.routed.Take(e); (err == nil) != slices.Contains(taken[roleOf(n.id)], m.Kind()) {
 				t.Errorf("%s takes %T: %v", n.id, m, err)
 			}
 		}
@@ -133,7 +133,7 @@ func testMessagesOnAStreamThatAreForOthersAreRejectedAndTheStreamGoesOn(t *testi
 	} {
 		e := s.h.Envelope("acceptor1", paxos.Highest{Question: 3})
 		change(&e)
-		testutil.Must(t, w.acceptor.server.Take(e)) // an error would end the stream
+		testutil.Must(t, w.acceptor.routed.Take(e)) // an error would end the stream
 	}
 	if got := s.ask(t, "acceptor1", paxos.Highest{Question: 4}).(paxos.HighestIs); got.Question != 4 {
 		t.Errorf("the answer is %+v", got)

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/http/httpbase"
 	"paxos/internal/node"
-	"paxos/internal/store"
+	"paxos/internal/node/serve"
+	"paxos/internal/store/storehttp"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
@@ -28,18 +28,18 @@ func testAStuckLoopIsSaidToBeStuck(t *testing.T) {
 		go func() { _ = n.loop.Inspect(context.Background(), func() { close(held); <-release }) }()
 		<-held
 		for _, route := range n.routes {
-			switch route.path {
+			switch route.Path {
 			case "/livez", "/metrics", "/gossip/nodes", "/gossip", "/openapi.yaml", "/configured", "/retire":
 				continue // they do not ask the loop, or refuse before
 			}
-			if route.method == http.MethodHead || strings.HasPrefix(route.path, "/ui") {
+			if route.Method == http.MethodHead || strings.HasPrefix(route.Path, "/ui") {
 				continue // like GET; and the page shows a stuck node as away
 			}
-			if roleOf(id) == paxos.ClientRole && (route.path == "/auth/login" || route.method == http.MethodGet &&
-				(route.path == "/read" || strings.HasPrefix(route.path, "/outcome"))) {
+			if roleOf(id) == paxos.ClientRole && (route.Path == "/auth/login" || route.Method == http.MethodGet &&
+				(route.Path == "/read" || strings.HasPrefix(route.Path, "/outcome"))) {
 				continue // a learner answers these
 			}
-			path := concrete(route.path)
+			path := concrete(route.Path)
 			body := map[string]string{"/propose": `{"value":"x"}`, "/send": `{"value":"x"}`,
 				"/accept": `{"proposals":[{"slot":"1"}]}`, "/kv/k": `{"increment":"1"}`,
 				"/kv":    `{"commands":[{"value":"x"}]}`,
@@ -49,20 +49,20 @@ func testAStuckLoopIsSaidToBeStuck(t *testing.T) {
 					`","store":"0000000000000001"}`,
 				"/auth/users/x/password":    `{"no_password":true}`,
 				"/auth/roles/x/permissions": `{"key":"k","access":"read"}`}[path]
-			if body == "" && route.method == http.MethodPost {
+			if body == "" && route.Method == http.MethodPost {
 				body = "{}"
 			}
 			path += map[string]string{"DELETE /auth/roles/x/permissions": "?prefix", "/watch": "?prefix",
 				"/kv": "?prefix", "DELETE /lock/x": "?token=1",
 				"DELETE /election/x": "?token=1",
-				"PUT /election/x":    "?token=1"}[strings.TrimPrefix(route.method+" "+path, "GET ")]
+				"PUT /election/x":    "?token=1"}[strings.TrimPrefix(route.Method+" "+path, "GET ")]
 			if roleOf(id) == paxos.ClientRole {
 				n.hub.Raise(paxos.FirstVersion + 1) // else it refuses to change users, and asks nobody
 			}
 			began := time.Now()
-			r, b := n.call(t, route.method, path, []byte(body))
+			r, b := n.call(t, route.Method, path, []byte(body))
 			status := http.StatusServiceUnavailable // of a client service's read, since it knows no learner
-			if roleOf(id) == paxos.ClientRole && route.method != http.MethodGet && !isMessage(route.path) {
+			if roleOf(id) == paxos.ClientRole && route.Method != http.MethodGet && !isMessage(route.Path) {
 				status = http.StatusGatewayTimeout // the command may have been taken
 			}
 			if path == "/outcome" {
@@ -72,10 +72,10 @@ func testAStuckLoopIsSaidToBeStuck(t *testing.T) {
 			knowsUsers := path == "/auth/login" && r.StatusCode == http.StatusOK &&
 				strings.TrimSpace(string(b)) == `{"enabled":false}`
 			if !knowsUsers {
-				wantProblem(t, fmt.Sprintf("%s %s at %s", route.method, path, id), r, b, status)
+				wantProblem(t, fmt.Sprintf("%s %s at %s", route.Method, path, id), r, b, status)
 			}
 			if took := time.Since(began); took > 2*time.Second {
-				t.Errorf("%s %s at %s took %v", route.method, path, id, took)
+				t.Errorf("%s %s at %s took %v", route.Method, path, id, took)
 			}
 		}
 		if status, b := n.get(t, "/livez"); status != http.StatusOK {
@@ -109,16 +109,16 @@ func TestWhoeverStopsDoesNotCallACommandNotApplied(t *testing.T) {
 func testWhoeverStopsDoesNotCallACommandNotApplied(t *testing.T) {
 	n := start(t, newBook(), "client1")
 	for _, err := range []error{node.ErrStopped, context.DeadlineExceeded, context.Canceled} {
-		if p := httpbase.Problem(n.server.LoopError(err, paxos.KindPropose)); p.Status != http.StatusGatewayTimeout ||
+		if p := storehttp.Problem(n.server.LoopError(err, paxos.KindPropose)); p.Status != http.StatusGatewayTimeout ||
 			p.Type != "urn:paxos:unknown" {
 			t.Errorf("%v: a command that was taken is said to be %+v", err, p)
 		}
 	}
-	if p := httpbase.Problem(n.server.LoopError(node.ErrStopped,
+	if p := storehttp.Problem(n.server.LoopError(node.ErrStopped,
 		paxos.KindPrepare)); p.Status != http.StatusServiceUnavailable {
 		t.Errorf("a question to a node that stops: %+v", p)
 	}
-	if p := httpbase.Problem(n.server.LoopError(fmt.Errorf("%w: %w", store.ErrIdle, context.DeadlineExceeded),
+	if p := storehttp.Problem(n.server.LoopError(fmt.Errorf("%w: %w", serve.ErrIdle, context.DeadlineExceeded),
 		paxos.KindPropose)); p.Status != http.StatusServiceUnavailable {
 		t.Errorf("a command that was never taken: %+v", p)
 	}

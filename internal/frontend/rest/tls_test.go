@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"paxos/internal/node/config"
+	"paxos/internal/node/routes"
 	"paxos/internal/security/certs"
 	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
@@ -103,21 +104,21 @@ func testRoutesAnswerWhomTheirClassNames(t *testing.T) {
 		for _, n := range w.all() {
 			asked := n.as(c)
 			for _, route := range n.routes {
-				if route.method == http.MethodHead || strings.Contains(route.path, "/profile") ||
-					strings.Contains(route.path, "/trace") {
+				if route.Method == http.MethodHead || strings.Contains(route.Path, "/profile") ||
+					strings.Contains(route.Path, "/trace") {
 					continue
 				}
-				of := route.class
-				guarded := of == peers || of == operators || of == rootOperators
+				of := route.Class
+				guarded := of == routes.Peers || of == routes.Operators || of == routes.RootOperators
 				if known && !guarded { // it may wait for long
 					continue
 				}
-				r, b := asked.call(t, route.method, concrete(route.path)+"?nonsense", nil)
+				r, b := asked.call(t, route.Method, concrete(route.Path)+"?nonsense", nil)
 				refused := strings.Contains(string(b), "urn:paxos:needs-certificate")
-				may := !guarded || who == "an operator" || known && of == peers
+				may := !guarded || who == "an operator" || known && of == routes.Peers
 				if refused == may || refused && r.StatusCode != http.StatusForbidden {
 					t.Errorf("%s asks %s for %s %s (class %d): %d %s",
-						who, n.id, route.method, route.path, of, r.StatusCode, b)
+						who, n.id, route.Method, route.Path, of, r.StatusCode, b)
 				}
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/test/support/testutil"
@@ -24,14 +25,14 @@ func testAClientServiceReadsAsALearnerDoes(t *testing.T) {
 	defer cancel()
 	lease, err := s.Lease(ctx, store.Call{}, kv.Grant{TTL: 60000})
 	testutil.Must(t, err)
-	for name, reads := range map[string]store.Reads{"at the learner": w.learner.server.reader,
+	for name, reads := range map[string]store.Reads{"at the learner": w.learner.server.parts.Reader,
 		"from the client service": s.Reads} {
 		read := store.Read{Timeout: 10 * time.Second}
 		if l, err := reads.Lease(ctx, read, lease.ID); err != nil || l.TTL != 60000 || l.Remaining == 0 {
 			t.Errorf("%s: Lease gave %+v, %v", name, l, err)
 		}
 		_, err = reads.Lease(ctx, read, 99)
-		var e *store.Error
+		var e *serve.Error
 		if !errors.As(err, &e) || e.Code != store.NoLease {
 			t.Errorf("%s: a lease that is not there gave %v", name, err)
 		}

@@ -19,12 +19,12 @@ func (w *testCluster) raise(t *testing.T) {
 	t.Helper()
 	raise := paxos.Command{Sequence: 1, Body: kv.Encode(kv.Raise{Version: paxos.FirstVersion + 1})}
 	learner := paxos.Header{Node: "learner1", Cluster: paxos.ClusterID{7}, Config: members.Stamp()}
-	testutil.Must(t, w.proposer.server.Take(learner.Envelope("proposer1",
+	testutil.Must(t, w.proposer.routed.Take(learner.Envelope("proposer1",
 		paxos.Propose{Commands: []paxos.Command{raise}})))
 	testutil.Until(t, "the state has the version", func() bool {
 		version := make(chan paxos.Number, 1)
 		testutil.Must(t, w.learner.loop.Inspect(context.Background(),
-			func() { version <- w.learner.server.parts.Machine.Version() }))
+			func() { version <- w.learner.server.parts.Reader.Machine.Version() }))
 		return <-version > paxos.FirstVersion
 	})
 	for _, n := range w.all() {

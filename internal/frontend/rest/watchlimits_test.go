@@ -14,8 +14,8 @@ import (
 
 // watches counts the watches and waits that are open at a node.
 func (n *testNode) watches() *store.WatchLimit {
-	if n.server.reader != nil {
-		return n.server.reader.Watches
+	if n.server.parts.Reader != nil {
+		return n.server.parts.Reader.Watches
 	}
 	return n.server.parts.Learners.Watches
 }
@@ -52,7 +52,7 @@ func testTooManyWatchesAreRefused(t *testing.T) {
 	wantBrowserToComeBack(t, w.client, "urn:paxos:no-learner")
 }
 
-// wantBrowserToComeBack demands the stream that httpio.FailWatch gives a browser.
+// wantBrowserToComeBack demands the stream that storeio.FailWatch gives a browser.
 func wantBrowserToComeBack(t *testing.T, n *testNode, why string) {
 	t.Helper()
 	r, b := n.call(t, http.MethodGet, "/watch?prefix=&timeout=200ms", nil, "Accept", "text/event-stream")

@@ -1,7 +1,7 @@
 // Package ginmode hides the environment variable GIN_MODE while package gin is initialized. Gin panics then if it does
 // not know the value, so a variable that is meant for another program would end ours before main begins.
 //
-// It does not set gin's mode; package httpio does, and then calls Restore.
+// It does not set gin's mode; package service does, and then calls Restore.
 //
 // Among the packages whose imports are initialized, Go takes the one with the first import path (The Go Programming
 // Language Specification, "Program initialization"). This package needs only os and sorts before text/template, which

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"paxos/internal/node/config"
-	"paxos/internal/store"
+	"paxos/internal/node/serve"
 )
 
 // crossOrigin refuses changes that a page of another site asks for.
@@ -104,7 +104,7 @@ func (g *Guard) Refuse(r *http.Request, anyHost bool) error {
 
 func refuseBody(r *http.Request) error {
 	if r.Method == http.MethodPut && len(r.Header.Values("Content-Range")) > 0 {
-		return store.Invalid(errors.New("header Content-Range: partial puts are not supported; "+
+		return serve.Invalid(errors.New("header Content-Range: partial puts are not supported; "+
 			"the body would replace the whole value"), "nothing was changed; send the whole value")
 	}
 	if r.ContentLength != 0 {

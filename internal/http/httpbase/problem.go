@@ -4,72 +4,79 @@ import (
 	"errors"
 	"net/http"
 
-	"paxos/client"
-	"paxos/internal/store"
-	"paxos/kv"
+	"bytes"
+	"encoding/json"
+	"strings"
+
+	"paxos/internal/node/serve"
+	"paxos/paxos"
 )
 
-// NewProblem returns a problem that concerns HTTP or needs its own status. Other errors are a store.Error.
-func NewProblem(kind string, status int, detail, hint string) *client.Problem {
-	return &client.Problem{Type: "urn:paxos:" + kind, Title: http.StatusText(status), Status: status, Detail: detail,
+// ProblemDetails is the answer to a request that failed (RFC 9457). client.Problem decodes it, and documents it.
+type ProblemDetails struct {
+	Type      string           `json:"type"`
+	Title     string           `json:"title"`
+	Status    int              `json:"status"`
+	Detail    string           `json:"detail"`
+	Hint      string           `json:"hint,omitempty"`
+	Leader    paxos.NodeID     `json:"leader,omitempty"`
+	Address   string           `json:"address,omitempty"`
+	Answering *int             `json:"acceptors_answering,omitempty"`
+	Needed    *int             `json:"acceptors_needed,omitempty"`
+	Session   *paxos.SessionID `json:"session,omitempty"`
+	Sequence  *paxos.Sequence  `json:"sequence,omitempty"`
+	Key       string           `json:"key,omitempty"`
+	Outcome   string           `json:"outcome,omitempty"`
+	Current   json.RawMessage  `json:"current,omitempty"`
+}
+
+// Error implements error.
+func (p *ProblemDetails) Error() string {
+	if p.Hint != "" {
+		return p.Detail + " (" + p.Hint + ")"
+	}
+	return p.Detail
+}
+
+// Kind returns Type without its prefix.
+func (p *ProblemDetails) Kind() string { return strings.TrimPrefix(p.Type, "urn:paxos:") }
+
+// NewProblem returns a problem that concerns HTTP or needs its own status. Other errors are a serve.Error.
+func NewProblem(kind string, status int, detail, hint string) *ProblemDetails {
+	return &ProblemDetails{Type: "urn:paxos:" + kind, Title: http.StatusText(status), Status: status, Detail: detail,
 		Hint: hint}
 }
 
-// statuses are the HTTP statuses of errors. Other failures of the state machine have 422.
-var statuses = map[store.Code]int{
-	store.BadRequest:         http.StatusBadRequest,
-	kv.FailFuture:            http.StatusBadRequest,
-	kv.FailDuplicateKey:      http.StatusBadRequest,
-	store.NoLease:            http.StatusNotFound,
-	kv.FailNoKey:             http.StatusNotFound,
-	kv.FailUnauthenticated:   http.StatusUnauthorized,
-	kv.FailDenied:            http.StatusForbidden,
-	kv.FailNoUser:            http.StatusNotFound,
-	kv.FailNoRole:            http.StatusNotFound,
-	kv.FailNotGranted:        http.StatusNotFound,
-	store.Burnt:              http.StatusConflict,
-	store.Confirmed:          http.StatusConflict,
-	store.Late:               http.StatusConflict,
-	store.NotHeld:            http.StatusConflict,
-	store.SessionExpired:     http.StatusConflict,
-	store.WrongCluster:       http.StatusConflict,
-	store.WrongConfiguration: http.StatusConflict,
-	kv.FailLeaseExists:       http.StatusConflict,
-	kv.FailUserExists:        http.StatusConflict,
-	kv.FailRoleExists:        http.StatusConflict,
-	kv.FailLockedOut:         http.StatusConflict,
-	kv.FailRootNeeded:        http.StatusConflict,
-	kv.FailVersion:           http.StatusConflict,
-	kv.FailNotADirectory:     http.StatusConflict,
-	kv.FailCompacted:         http.StatusGone,
-	store.ConditionFailed:    http.StatusPreconditionFailed,
-	kv.FailFenced:            http.StatusPreconditionFailed,
-	store.TooLarge:           http.StatusRequestEntityTooLarge,
-	kv.FailResult:            http.StatusRequestEntityTooLarge,
-	kv.FailTooLarge:          http.StatusRequestEntityTooLarge,
-	kv.FailWork:              http.StatusRequestEntityTooLarge,
-	store.WrongNode:          http.StatusMisdirectedRequest,
-	store.TooManyLogins:      http.StatusTooManyRequests,
-	store.Internal:           http.StatusInternalServerError,
-	store.Behind:             http.StatusServiceUnavailable,
-	store.NoLearner:          http.StatusServiceUnavailable,
-	store.NoQuorum:           http.StatusServiceUnavailable,
-	store.NotApplied:         http.StatusServiceUnavailable,
-	store.NotInitialised:     http.StatusServiceUnavailable,
-	store.Overloaded:         http.StatusServiceUnavailable,
-	store.Stopping:           http.StatusServiceUnavailable,
-	store.Stuck:              http.StatusServiceUnavailable,
-	store.NoAnswer:           http.StatusGatewayTimeout,
-	store.NotAppliedYet:      http.StatusGatewayTimeout,
-	store.Unknown:            http.StatusGatewayTimeout,
-	store.DiskFull:           http.StatusInsufficientStorage,
-	kv.FailKeys:              http.StatusInsufficientStorage,
+// statuses are the HTTP statuses of errors. Any other code has 422.
+var statuses = map[serve.Code]int{
+	serve.BadRequest:         http.StatusBadRequest,
+	serve.Burnt:              http.StatusConflict,
+	serve.Confirmed:          http.StatusConflict,
+	serve.Late:               http.StatusConflict,
+	serve.SessionExpired:     http.StatusConflict,
+	serve.WrongCluster:       http.StatusConflict,
+	serve.WrongConfiguration: http.StatusConflict,
+	serve.TooLarge:           http.StatusRequestEntityTooLarge,
+	serve.WrongNode:          http.StatusMisdirectedRequest,
+	serve.Internal:           http.StatusInternalServerError,
+	serve.Behind:             http.StatusServiceUnavailable,
+	serve.NoLearner:          http.StatusServiceUnavailable,
+	serve.NoQuorum:           http.StatusServiceUnavailable,
+	serve.NotApplied:         http.StatusServiceUnavailable,
+	serve.NotInitialised:     http.StatusServiceUnavailable,
+	serve.Overloaded:         http.StatusServiceUnavailable,
+	serve.Stopping:           http.StatusServiceUnavailable,
+	serve.Stuck:              http.StatusServiceUnavailable,
+	serve.NoAnswer:           http.StatusGatewayTimeout,
+	serve.NotAppliedYet:      http.StatusGatewayTimeout,
+	serve.Unknown:            http.StatusGatewayTimeout,
+	serve.DiskFull:           http.StatusInsufficientStorage,
 }
 
 // Problem converts an error to its form over HTTP.
-func Problem(err error) *client.Problem {
-	var p *client.Problem
-	var e *store.Error
+func Problem(err error) *ProblemDetails {
+	var p *ProblemDetails
+	var e *serve.Error
 	switch {
 	case errors.As(err, &p):
 		return p
@@ -77,8 +84,8 @@ func Problem(err error) *client.Problem {
 		return NewProblem("internal", http.StatusInternalServerError, err.Error(), "")
 	}
 	code, status := e.Code, statuses[e.Code]
-	if code == store.Behind {
-		code = store.NotAppliedYet
+	if code == serve.Behind {
+		code = serve.NotAppliedYet
 	}
 	if status == 0 {
 		status = http.StatusUnprocessableEntity
@@ -88,9 +95,14 @@ func Problem(err error) *client.Problem {
 	if c := e.Command; c != nil {
 		p.Session, p.Sequence, p.Key, p.Outcome = &c.Session, &c.Sequence, c.Key, c.OutcomePath()
 	}
-	if e.Current != nil {
-		current := client.ShownKey(*e.Current, false)
-		p.Current = &current
-	}
 	return p
+}
+
+// EncodeJSON returns compact JSON and a line feed. It escapes nothing for HTML, so values come back as they were sent.
+func EncodeJSON(v any) ([]byte, error) {
+	var b bytes.Buffer
+	enc := json.NewEncoder(&b)
+	enc.SetEscapeHTML(false)
+	err := enc.Encode(v)
+	return b.Bytes(), err
 }

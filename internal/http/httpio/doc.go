@@ -1,6 +1,3 @@
-// Package httpio reads the parameters, headers and paths of REST requests, and
-// writes answers and problems. It has no endpoint and asks no node.
-//
-// Its neighbours: the endpoints in internal/frontend/rest and its other packages use it;
-// internal/store checks and does what was asked, and names what went wrong.
+// Package httpio reads the parameters and bodies of requests to gin, and writes answers and problems. It has no
+// endpoint, and does not know the store: package storeio adds that.
 package httpio

@@ -6,20 +6,18 @@ import (
 	"github.com/gin-gonic/gin"
 	"github.com/sirupsen/logrus"
 
-	"paxos/internal/store"
-	"paxos/internal/store/logins"
+	"paxos/internal/node/serve"
 )
 
 // Endpoint is what every endpoint of a node has.
 type Endpoint struct {
-	*store.Node
+	*serve.Node
 	Log         *logrus.Entry
-	Logins      *logins.Cache // nil where nobody asks for keys
 	Measures    Measures
 	PartTimeout time.Duration // for each part of an answer; see Parts
 }
 
-// Handler answers a request, or returns a store.Error or a client.Problem that says why it does not.
+// Handler answers a request, or returns a serve.Error or httpbase.ProblemDetails that says why it does not.
 type Handler func(*gin.Context) error
 
 // Handle adapts h to gin. If h returns an error, the error is the answer, and no further handler runs.

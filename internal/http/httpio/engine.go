@@ -2,17 +2,24 @@ package httpio
 
 import (
 	"net/http"
-	"strings"
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/http/ginmode"
+	"sync"
 )
 
-// In its default mode gin prints to standard output, where the audit log may go.
-func init() {
-	gin.SetMode(gin.ReleaseMode)
-	ginmode.Restore()
+var modeMutex sync.Mutex
+
+// Quietly calls build, which makes an engine and its routes. In its default mode gin prints them to standard output,
+// where the audit log may go. The mode is global, and may be that of a host program, so Quietly restores it.
+func Quietly(build func()) {
+	modeMutex.Lock()
+	defer modeMutex.Unlock()
+	if gin.IsDebugging() {
+		gin.SetMode(gin.ReleaseMode)
+		defer gin.SetMode(gin.DebugMode)
+	}
+	build()
 }
 
 // NewEngine returns a gin engine without routes or middleware.
@@ -31,10 +38,6 @@ func NewEngine() *gin.Engine {
 	_ = engine.SetTrustedProxies(nil) // fails only for an invalid address
 	return engine
 }
-
-// EscapedKey returns the parameter of the route /kv/*key as it was sent. Gin includes the slash before the parameter;
-// any further slash belongs to the key.
-func EscapedKey(c *gin.Context) string { return strings.TrimPrefix(c.Param("key"), "/") }
 
 // WriteBody answers with a body. Unlike c.Data, it replaces a Content-Type that is set already, and it leaves the
 // choice between Content-Length and chunks to its caller or to net/http.

@@ -1,12 +1,9 @@
 package httpio
 
 import (
-	"fmt"
 	"io"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -14,26 +11,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/http/httpbase"
-	"paxos/internal/store"
+	"paxos/internal/node/serve"
 )
-
-// Gin reads GIN_MODE before main begins, so this test starts its own binary again.
-func TestGinModeIsReleaseWhateverTheEnvironmentSays(t *testing.T) {
-	const child = "PAXOS_TEST_GIN_MODE"
-	if os.Getenv(child) != "" {
-		NewEngine().GET("/", func(*gin.Context) {})
-		fmt.Println(gin.Mode(), os.Getenv("GIN_MODE"))
-		return
-	}
-	for _, value := range []string{"", "debug", "production"} {
-		cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$")
-		cmd.Env = append(os.Environ(), child+"=1", "GIN_MODE="+value)
-		out, err := cmd.CombinedOutput()
-		if want := "release " + value + "\nPASS\n"; err != nil || !strings.HasPrefix(string(out), want) {
-			t.Errorf("GIN_MODE=%s: %v, output %q, want %q", value, err, out, want)
-		}
-	}
-}
 
 func TestEngineTrustsNoProxy(t *testing.T) {
 	engine := NewEngine()
@@ -49,7 +28,7 @@ func TestEngineTrustsNoProxy(t *testing.T) {
 func TestProblemReplacesTheContentType(t *testing.T) {
 	engine := NewEngine()
 	engine.GET("/", Handle(func(c *gin.Context) error {
-		BeginEvents(c)
+		c.Header("Content-Type", "text/event-stream")
 		return io.EOF
 	}))
 	w := httptest.NewRecorder()
@@ -87,7 +66,7 @@ func TestControllerStaysWithItsConnection(t *testing.T) {
 }
 
 func TestStringsAreWrittenInParts(t *testing.T) {
-	e := &Endpoint{Node: &store.Node{Life: t.Context()}}
+	e := &Endpoint{Node: &serve.Node{Life: t.Context()}}
 	engine := NewEngine()
 	engine.GET("/", e.InParts, func(c *gin.Context) {
 		_, _ = c.Writer.WriteString(strings.Repeat("x", 4*httpbase.PartBytes))
@@ -95,5 +74,14 @@ func TestStringsAreWrittenInParts(t *testing.T) {
 	var w deadlineRecorder
 	if engine.ServeHTTP(&w, httptest.NewRequest(http.MethodGet, "/", nil)); w.deadlines < 4 {
 		t.Errorf("4 parts have %d deadlines", w.deadlines)
+	}
+}
+
+func TestQuietlyLeavesTheModeOfGinAsItWas(t *testing.T) {
+	defer gin.SetMode(gin.Mode())
+	gin.SetMode(gin.DebugMode)
+	var within string
+	if Quietly(func() { within = gin.Mode() }); within != gin.ReleaseMode || !gin.IsDebugging() {
+		t.Errorf("the mode is %s within, and %s afterwards", within, gin.Mode())
 	}
 }

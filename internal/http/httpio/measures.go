@@ -31,7 +31,7 @@ func Timed(metricOf func(*gin.Context) *metrics.Route) gin.HandlerFunc {
 	return func(c *gin.Context) {
 		begun := time.Now()
 		c.Next()
-		w, _ := c.Writer.(*partWriter)
+		w, _ := partWriterOf(c)
 		status := c.Writer.Status()
 		stream := status == http.StatusSwitchingProtocols || w != nil && w.flushed
 		metricOf(c).Answered(status, time.Since(begun), stream)

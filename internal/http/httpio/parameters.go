@@ -1,7 +1,6 @@
 package httpio
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"net/url"
@@ -10,9 +9,7 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
-	"paxos/internal/store"
-	"paxos/kv"
+	"paxos/internal/node/serve"
 	"paxos/paxos"
 )
 
@@ -89,27 +86,18 @@ func (e *Endpoint) ParseTimeout(c *gin.Context) (time.Duration, error) {
 	if !given {
 		return e.Timeout(0), nil
 	}
-	return parseTimeout(text)
+	return TimeoutOf(text)
 }
 
-func parseTimeout(text string) (time.Duration, error) {
+// TimeoutOf parses the value of ?timeout=.
+func TimeoutOf(text string) (time.Duration, error) {
 	d, err := time.ParseDuration(text)
-	if err != nil || d < time.Millisecond || d > store.MaxTimeout {
+	if err != nil || d < time.Millisecond || d > serve.MaxTimeout {
 		return 0, BadRequest(fmt.Errorf("parameter timeout: "+
-			"%q is not a duration from 1ms to %v", text, store.MaxTimeout),
+			"%q is not a duration from 1ms to %v", text, serve.MaxTimeout),
 			"for example 500ms or 2s")
 	}
 	return d, nil
-}
-
-// Token reads ?token=, which names a place in a queue.
-func Token(c *gin.Context, needed bool) (kv.Revision, error) {
-	n, err := Number(c, "token", 0)
-	_, given := c.GetQuery("token")
-	if err == nil && n == 0 && (needed || given) {
-		err = BadRequest(errors.New("parameter token is needed; tokens begin at 1"), "use the token that POST returned")
-	}
-	return kv.Revision(n), err
 }
 
 // Unconditional refuses headers where they have no meaning: a writer relies on them.
@@ -120,37 +108,4 @@ func Unconditional(c *gin.Context, names ...string) error {
 		}
 	}
 	return nil
-}
-
-// ConditionHeaders are those that only writes of keys take.
-var ConditionHeaders = []string{"If-Match", "If-None-Match", client.HeaderFence}
-
-// ParseCall reads what every write has.
-func (e *Endpoint) ParseCall(c *gin.Context) (store.Call, error) {
-	timeout, err := e.ParseTimeout(c)
-	if err != nil {
-		return store.Call{}, err
-	}
-	key, err := IdempotencyKey(KeyHeader(c), "")
-	if err != nil {
-		return store.Call{}, BadRequest(err, "")
-	}
-	return store.Call{Caller: CallerOf(c), Key: key, Timeout: timeout}, nil
-}
-
-// KeyHeader gives the header Idempotency-Key.
-func KeyHeader(c *gin.Context) []string { return c.Request.Header.Values("Idempotency-Key") }
-
-// IdempotencyKey is what the header says, or a field of the body. An empty key, or two
-// of them, are a mistake of a sender who relies on it.
-func IdempotencyKey(header []string, field string) (string, error) {
-	switch {
-	case len(header) == 0:
-		return field, nil
-	case len(header) > 1 || header[0] == "":
-		return "", errors.New("the Idempotency-Key header is empty, or there is more than one")
-	case field != "" && field != header[0]:
-		return "", errors.New(`the Idempotency-Key header differs from the field "key"`)
-	}
-	return header[0], nil
 }

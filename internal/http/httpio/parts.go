@@ -14,7 +14,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/http/httpbase"
-	"paxos/internal/store"
+	"paxos/internal/node/serve"
 )
 
 // PartTimeout limits the write of each part of an answer. A reader may be slow, and may follow a stream for days,
@@ -29,9 +29,10 @@ type partWriter struct {
 	flushed  bool // it is a stream
 	request  *http.Request
 	body     countedBody
-	answered context.CancelFunc // of a HEAD: the header is the whole answer; else nil
-	before   func()             // see BeforeAnswer
-	held     *store.Reservation // for what ReadBody reads
+	answered context.CancelFunc              // of a HEAD: the header is the whole answer; else nil
+	before   func()                          // see BeforeAnswer
+	refine   func(*gin.Context, error) error // see RefineErrors
+	held     *serve.Reservation              // for what ReadBody reads
 }
 
 // InParts is middleware that makes the following handlers answer in parts. The last deadline covers the bytes that
@@ -55,6 +56,20 @@ func (e *Endpoint) InParts(c *gin.Context) {
 	e.drain(w)
 }
 
+// partWriterOf returns the writer of InParts, even if later middleware has wrapped it.
+func partWriterOf(c *gin.Context) (*partWriter, bool) {
+	for w := http.ResponseWriter(c.Writer); ; {
+		if parts, ok := w.(*partWriter); ok {
+			return parts, true
+		}
+		wrapper, ok := w.(interface{ Unwrap() http.ResponseWriter })
+		if !ok {
+			return nil, false
+		}
+		w = wrapper.Unwrap()
+	}
+}
+
 // begin sets the deadline of the next part. An error is that of a closed connection, to which
 // the next write fails.
 func (w *partWriter) begin() {
@@ -67,8 +82,15 @@ func (w *partWriter) begin() {
 
 // BeforeAnswer has call called once, when the status and the header of the answer are final.
 func BeforeAnswer(c *gin.Context, call func()) {
-	if w, ok := c.Writer.(*partWriter); ok {
+	if w, ok := partWriterOf(c); ok {
 		w.before = call
+	}
+}
+
+// RefineErrors makes Fail answer with refine's result instead of its own error.
+func RefineErrors(c *gin.Context, refine func(*gin.Context, error) error) {
+	if w, ok := partWriterOf(c); ok {
+		w.refine = refine
 	}
 }
 
@@ -187,7 +209,7 @@ func (b *slowBody) Read(p []byte) (int, error) {
 
 // WithoutReadTimeout is middleware that removes the read deadline, which would cancel a long request.
 func WithoutReadTimeout(c *gin.Context) {
-	if w, ok := c.Writer.(*partWriter); ok {
+	if w, ok := partWriterOf(c); ok {
 		_ = w.control.SetReadDeadline(time.Time{})
 	}
 }

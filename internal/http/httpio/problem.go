@@ -2,7 +2,6 @@ package httpio
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -10,33 +9,27 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/internal/base/codec"
+	"paxos/internal/base/plaintext"
 	"paxos/internal/http/httpbase"
-	"paxos/internal/store"
-	"paxos/kv"
+	"paxos/internal/node/serve"
 	"paxos/paxos"
 )
 
 // BadRequest says what is wrong with a request, and what to do: 413 if it is its size.
-func BadRequest(err error, hint string) error { return store.Invalid(err, hint) }
+func BadRequest(err error, hint string) error { return serve.Invalid(err, hint) }
 
 // Fail answers with an error, and calls no further handler.
 func Fail(c *gin.Context, err error) {
 	c.Abort()
-	if store.IsUnauthenticated(err) {
-		if ended := EndedLogin(c); ended != nil {
-			err = ended
-		}
-	}
-	var e *store.Error
-	if errors.As(err, &e) && e.Compacted != 0 {
-		c.Header(client.HeaderCompacted, numberText(uint64(e.Compacted)))
+	if w, ok := partWriterOf(c); ok && w.refine != nil {
+		err = w.refine(c, err)
 	}
 	WriteProblem(Response{c}, httpbase.Problem(err))
 }
 
 // WriteProblem answers with a problem.
-func WriteProblem(w ResponseWriter, p *client.Problem) {
+func WriteProblem(w ResponseWriter, p *httpbase.ProblemDetails) {
 	switch p.Status {
 	case http.StatusServiceUnavailable, http.StatusTooManyRequests:
 		w.Header("Retry-After", "1")
@@ -55,38 +48,28 @@ func Reply(c *gin.Context, status int, v any) error {
 }
 
 func writeJSON(w ResponseWriter, status int, kind string, v any) {
-	b, err := CompactJSON(v)
+	b, err := httpbase.EncodeJSON(v)
 	if err != nil {
 		w.Write(http.StatusInternalServerError, "text/plain", []byte(err.Error()))
 		return
 	}
-	w.Write(status, kind, b)
-}
-
-// CompactJSON gives JSON and a line feed. Nothing is escaped for the sake of HTML, so
-// that values come back as they went.
-func CompactJSON(v any) ([]byte, error) {
-	var b bytes.Buffer
-	enc := json.NewEncoder(&b)
-	enc.SetEscapeHTML(false)
-	err := enc.Encode(v)
-	return client.ShownJSON(b.Bytes()), err
+	w.Write(status, kind, plaintext.JSON(b))
 }
 
 // announcedBytes bounds the room that is made for a body before it comes: some senders
 // announce one, and send none.
 const announcedBytes = 64 << 10
 
-// ReadBody reads the whole body, up to limit bytes. It counts in the node's store.BodyBudget until the request ends.
+// ReadBody reads the whole body, up to limit bytes. It counts in the node's serve.BodyBudget until the request ends.
 func ReadBody(c *gin.Context, limit int64) ([]byte, error) {
-	tooLarge := BadRequest(kv.Oversize("the body is larger than %d bytes", limit), "")
+	tooLarge := BadRequest(codec.Oversize("the body is larger than %d bytes", limit), "")
 	if c.Request.ContentLength > limit { // then nobody need send it
 		return nil, tooLarge
 	}
 	var b bytes.Buffer
 	b.Grow(int(min(max(c.Request.ContentLength, 0), limit, announcedBytes)) + bytes.MinRead)
 	var body io.Reader = http.MaxBytesReader(c.Writer, c.Request.Body, limit)
-	if w, ok := c.Writer.(*partWriter); ok {
+	if w, ok := partWriterOf(c); ok {
 		body = w.held.Reader(body)
 	}
 	_, err := b.ReadFrom(body)
@@ -94,7 +77,7 @@ func ReadBody(c *gin.Context, limit int64) ([]byte, error) {
 	switch {
 	case errors.As(err, &large):
 		return nil, tooLarge
-	case errors.Is(err, store.ErrBodies):
+	case errors.Is(err, serve.ErrBodies):
 		return nil, err
 	case err != nil:
 		return nil, BadRequest(fmt.Errorf("the body could not be read: %w", err), "send it again")

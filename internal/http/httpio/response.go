@@ -22,7 +22,7 @@ type ResponseWriter interface {
 type Response struct{ *gin.Context }
 
 // Number implements ResponseWriter.
-func (r Response) Number(name string, n uint64) { r.Header(name, numberText(n)) }
+func (r Response) Number(name string, n uint64) { r.Header(name, strconv.FormatUint(n, 10)) }
 
 // Buffer implements ResponseWriter.
 func (r Response) Buffer() []byte { return make([]byte, 0, 512) }

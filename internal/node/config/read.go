@@ -64,6 +64,16 @@ func (m *Machine) Read(set *pflag.FlagSet) (warnings []string, err error) {
 	return r.warnings, err
 }
 
+// ReadFlags is Read for a program that must not depend on its environment.
+func (m *Machine) ReadFlags(set *pflag.FlagSet) (warnings []string, err error) {
+	var r reader
+	set.Visit(func(f *pflag.Flag) { err = cmp.Or(err, r.readFlag(set, f)) })
+	if err = cmp.Or(err, m.Check()); err == nil {
+		err = r.checkLoopback(m.Nodes[0], "--address")
+	}
+	return r.warnings, err
+}
+
 // reader collects the warnings of one Read.
 type reader struct{ warnings []string }
 

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/client/api"
 	"paxos/internal/cluster/diagnose"
 	"paxos/paxos"
 )
@@ -103,9 +104,9 @@ func askAll[T any](ctx context.Context, s *Source, path string, roles ...paxos.R
 }
 
 // Log returns a range of slots at every acceptor and learner that answers.
-func (s *Source) Log(ctx context.Context, from paxos.Slot, limit int) []*Row {
+func (s *Source) Log(ctx context.Context, from paxos.Slot, limit int) []*api.Row {
 	path := fmt.Sprintf("/slots?from=%d&limit=%d", from, limit)
-	return askAll[Row](ctx, s, path, paxos.AcceptorRole, paxos.LearnerRole)
+	return askAll[api.Row](ctx, s, path, paxos.AcceptorRole, paxos.LearnerRole)
 }
 
 // Story returns the events about one slot that the nodes still keep, in the order of their clocks.

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/kv"
@@ -119,7 +120,7 @@ func (f *feed) run(ctx context.Context) {
 			f.fail(err)
 			return
 		case !f.store.pause(ctx):
-			f.fail(&store.Error{Code: store.Stopping, Detail: "the node is stopping"})
+			f.fail(&serve.Error{Code: serve.Stopping, Detail: "the node is stopping"})
 			return
 		}
 	}

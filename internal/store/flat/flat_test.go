@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"paxos/internal/frontend/edge/edgetest"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
@@ -266,7 +267,7 @@ type flaky struct {
 
 func (f *flaky) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
 	if f.last, f.failures = read, f.failures-1; f.failures >= 0 {
-		return query.Answer{}, &store.Error{Code: store.NoLearner}
+		return query.Answer{}, &serve.Error{Code: serve.NoLearner}
 	}
 	return f.Source.Query(ctx, read, q)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/kv"
 )
@@ -38,7 +39,7 @@ func (s *Store) Renew(ctx context.Context, by store.Caller, ids []kv.LeaseID) (k
 	case <-r.done:
 		return r.result, r.err
 	case <-ctx.Done():
-		return kv.Result{}, &store.Error{Code: store.Unknown, Detail: "the caller stopped waiting for the renewal"}
+		return kv.Result{}, &serve.Error{Code: serve.Unknown, Detail: "the caller stopped waiting for the renewal"}
 	}
 }
 

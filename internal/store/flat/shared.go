@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 )
@@ -56,7 +57,7 @@ func (s *Store) ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 	case <-read.done:
 		return read.answer, read.err
 	case <-ctx.Done():
-		return query.Answer{}, &store.Error{Code: store.NoAnswer, Detail: "no learner answered in time"}
+		return query.Answer{}, &serve.Error{Code: serve.NoAnswer, Detail: "no learner answered in time"}
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
 	"paxos/internal/store/logins"
@@ -43,7 +44,7 @@ type Options struct {
 }
 
 // Store serves the callers of one client service. Its methods may be called concurrently. Their errors are
-// *store.Error.
+// *serve.Error.
 type Store struct {
 	Options
 	limits kv.Limits
@@ -82,8 +83,8 @@ func raise(n *atomic.Uint64, to uint64) {
 }
 
 // CodeOf gives the code of an error, "" if it has none.
-func CodeOf(err error) store.Code {
-	if e, ok := errors.AsType[*store.Error](err); ok {
+func CodeOf(err error) serve.Code {
+	if e, ok := errors.AsType[*serve.Error](err); ok {
 		return e.Code
 	}
 	return ""
@@ -96,15 +97,15 @@ func patience(ctx context.Context) time.Duration {
 	if !has {
 		return Patience
 	}
-	return min((max(time.Until(deadline), 0)/Patience+1)*Patience, store.MaxTimeout)
+	return min((max(time.Until(deadline), 0)/Patience+1)*Patience, serve.MaxTimeout)
 }
 
 // retry calls try until it succeeds, fails for good, or the time is over. Try gets the time that is left.
-func (s *Store) retry(ctx context.Context, passing func(*store.Error) bool, try func(left time.Duration) error) error {
+func (s *Store) retry(ctx context.Context, passing func(*serve.Error) bool, try func(left time.Duration) error) error {
 	return s.retryFor(ctx, patience(ctx), passing, try)
 }
 
-func (s *Store) retryFor(ctx context.Context, left time.Duration, passing func(*store.Error) bool,
+func (s *Store) retryFor(ctx context.Context, left time.Duration, passing func(*serve.Error) bool,
 	try func(left time.Duration) error) error {
 	for end := time.Now().Add(left); ; left = time.Until(end) {
 		err := s.tooOld()
@@ -114,7 +115,7 @@ func (s *Store) retryFor(ctx context.Context, left time.Duration, passing func(*
 		if err == nil {
 			return nil
 		}
-		e, ok := errors.AsType[*store.Error](err)
+		e, ok := errors.AsType[*serve.Error](err)
 		if !ok || e.Code != kv.FailVersion && !passing(e) || time.Until(end) < 2*retryPause || !s.pause(ctx) {
 			return s.orStopping(err)
 		}
@@ -127,7 +128,7 @@ func (s *Store) tooOld() error {
 	if s.Version() >= version {
 		return nil
 	}
-	return &store.Error{Code: kv.FailVersion, Detail: fmt.Sprintf("this API needs a cluster of version %d, "+
+	return &serve.Error{Code: kv.FailVersion, Detail: fmt.Sprintf("this API needs a cluster of version %d, "+
 		"but %s has not seen that version; see paxosctl status and paxosctl version", version, s.Writes.Settings.ID)}
 }
 
@@ -146,25 +147,25 @@ func (s *Store) pause(ctx context.Context) bool {
 
 // orStopping tells a caller who could not be served that the node stops, if it does.
 func (s *Store) orStopping(err error) error {
-	if e, ok := errors.AsType[*store.Error](err); ok && s.Writes.Life.Err() != nil && (mayPass(e) || isRefusal(e)) {
-		return &store.Error{Code: store.Stopping, Detail: fmt.Sprintf("%s is stopping", s.Writes.Settings.ID)}
+	if e, ok := errors.AsType[*serve.Error](err); ok && s.Writes.Life.Err() != nil && (mayPass(e) || isRefusal(e)) {
+		return &serve.Error{Code: serve.Stopping, Detail: fmt.Sprintf("%s is stopping", s.Writes.Settings.ID)}
 	}
 	return err
 }
 
 // mayPass reports whether a read that failed may succeed in a moment.
-func mayPass(e *store.Error) bool {
+func mayPass(e *serve.Error) bool {
 	switch e.Code {
-	case store.NoLearner, store.NoQuorum, store.NotAppliedYet, store.Behind, store.NoAnswer, store.Stuck,
-		store.NotInitialised, store.Stopping:
+	case serve.NoLearner, serve.NoQuorum, serve.NotAppliedYet, serve.Behind, serve.NoAnswer, serve.Stuck,
+		serve.NotInitialised, serve.Stopping:
 		return true
 	}
 	return false
 }
 
 // isRefusal reports whether a command certainly has no effect, and may have one in a moment.
-func isRefusal(e *store.Error) bool {
-	return e.Code == store.NotApplied || e.Code == store.NotInitialised
+func isRefusal(e *serve.Error) bool {
+	return e.Code == serve.NotApplied || e.Code == serve.NotInitialised
 }
 
 // Freshness says how new the state must be that a query is answered from.
@@ -205,7 +206,7 @@ func entryOf(by store.Caller, q *query.Query, revision kv.Revision) auditlog.Ent
 func (s *Store) askAlone(ctx context.Context, how asking, q *query.Query) (a query.Answer, _ error) {
 	// A silent learner must not take all the time, and a large answer may need more than the first attempt has.
 	timeout := s.Writes.Timeout(0)
-	passing := func(e *store.Error) bool { return mayPass(e) || e.Code == store.Overloaded }
+	passing := func(e *serve.Error) bool { return mayPass(e) || e.Code == serve.Overloaded }
 	err := s.retryFor(ctx, how.patience, passing, func(left time.Duration) (err error) {
 		read := store.Read{Caller: how.by, Timeout: min(timeout, left)}
 		if how.fresh == Serializable {
@@ -243,7 +244,7 @@ func (s *Store) Do(ctx context.Context, by store.Caller, command any) (kv.Result
 	})
 	s.see(done.Command.Slot, done.Revision)
 	switch {
-	case err != nil && CodeOf(err) == store.DiskFull:
+	case err != nil && CodeOf(err) == serve.DiskFull:
 		s.fullAt.Store(time.Now().UnixNano())
 	case err == nil && s.fullAt.Load() != 0 && !kv.Frees(kv.Encode(command)):
 		s.ForgetFull()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/kv"
@@ -101,7 +102,7 @@ func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watc
 		return nil, 0, err
 	}
 	if s.feed != nil && s.feed.who != by.Identity {
-		return nil, 0, &store.Error{Code: kv.FailUnauthenticated, Detail: "users were enabled or disabled during the " +
+		return nil, 0, &serve.Error{Code: kv.FailUnauthenticated, Detail: "users were enabled or disabled during the " +
 			"watch"}
 	}
 	if err := s.store.countWatchers(1); err != nil {
@@ -127,7 +128,7 @@ func (s *Store) countWatchers(n int) error {
 	s.feeds.mu.Lock()
 	defer s.feeds.mu.Unlock()
 	if s.feeds.count+n > MostWatchers {
-		return &store.Error{Code: store.Overloaded,
+		return &serve.Error{Code: serve.Overloaded,
 			Detail: fmt.Sprintf("this node has reached its limit of %d watchers", MostWatchers)}
 	}
 	s.feeds.count += n

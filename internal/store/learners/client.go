@@ -23,6 +23,7 @@ import (
 	"paxos/client/wire"
 	"paxos/internal/base/metrics"
 	"paxos/internal/base/tuning"
+	"paxos/internal/node/serve"
 	"paxos/internal/security/certs"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
@@ -182,7 +183,7 @@ type failures struct {
 func (f *failures) result() (*Answer, error) {
 	switch {
 	case f.full:
-		return nil, &store.Error{Code: store.Overloaded,
+		return nil, &serve.Error{Code: serve.Overloaded,
 			Detail: "too many reads are waiting at this node",
 			Hint:   "nothing was changed; try again in a second, or ask another client service or a learner"}
 	case f.refusal != nil:
@@ -199,7 +200,7 @@ func noLearner(why string) error {
 	if strings.Contains(why, " gave no answer within ") {
 		hint = "nothing was changed; the learner is running, but is still catching up or is busy: try again"
 	}
-	return &store.Error{Code: store.NoLearner, Detail: why, Hint: hint}
+	return &serve.Error{Code: serve.NoLearner, Detail: why, Hint: hint}
 }
 
 // silence describes why a learner did not answer.

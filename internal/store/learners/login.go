@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -26,10 +27,10 @@ func (c *Client) Login(ctx context.Context, proof store.Credentials, ttl time.Du
 	case proof.Token != "":
 		request.Header.Set("Authorization", "Bearer "+proof.Token)
 	case proof.Certificate != "":
-		request.Header.Set(httpbase.HeaderCertificate, url.PathEscape(proof.Certificate))
+		request.Header.Set(storehttp.HeaderCertificate, url.PathEscape(proof.Certificate))
 	case proof.HasPassword():
 		request.SetBasicAuth(proof.Name, proof.Password)
-		timeout = min(passwordTimeouts*timeout, store.MaxTimeout)
+		timeout = min(passwordTimeouts*timeout, serve.MaxTimeout)
 	}
 	ask := Question{Method: http.MethodPost, Header: request.Header, Timeout: timeout, login: true,
 		Path: WithTimeout("/auth/login", url.Values{"ttl": {ttl.String()}})}

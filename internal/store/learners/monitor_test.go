@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
@@ -68,9 +69,9 @@ func newMachineClient(t *testing.T) (c *Client, near, far *fakeLearner) {
 // mustQuery gives a query so much time that it waits in vain for a frozen learner, unless a probe moves it.
 func mustQuery(t *testing.T, c *Client) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), store.MaxTimeout/3)
+	ctx, cancel := context.WithTimeout(t.Context(), serve.MaxTimeout/3)
 	defer cancel()
-	_, err := c.Query(ctx, store.Read{Timeout: store.MaxTimeout}, &query.Query{})
+	_, err := c.Query(ctx, store.Read{Timeout: serve.MaxTimeout}, &query.Query{})
 	testutil.Must(t, err)
 }
 

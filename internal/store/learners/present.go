@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
 	"paxos/kv"
 )
 
@@ -54,8 +55,8 @@ func (w *watch) readPresent(ctx context.Context, ask kv.Range) (kv.RangeResult, 
 			w.pages.read.Timeout = max(time.Until(w.end), time.Millisecond)
 		}
 		page, err := w.readPage(ctx, ask.Limit)
-		final := err == nil || httpbase.Problem(err).Status < http.StatusInternalServerError
-		if final || !w.begun && time.Now().Add(pause).After(w.end) || !store.Sleep(ctx, pause) {
+		final := err == nil || storehttp.Problem(err).Status < http.StatusInternalServerError
+		if final || !w.begun && time.Now().Add(pause).After(w.end) || !serve.Sleep(ctx, pause) {
 			return page, err
 		}
 		if w.tellSilence(); w.err != nil {

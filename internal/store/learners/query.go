@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"paxos/client/wire"
-	"paxos/internal/http/httpbase"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
+	"paxos/internal/store/storehttp"
 )
 
 // queriesAtOnce limits concurrent query requests, because each may return a large answer. Further queries wait.
@@ -61,7 +61,7 @@ func call(own *store.Reader, q *Question, at attempt) *Answer {
 	read.Timeout = at.share
 	got := &Answer{Status: http.StatusOK, Close: func() {}, call: &callResult{}}
 	if got.call.answer, got.call.err = (query.Learner{Reader: own}).Query(at.term, read, q.query); got.call.err != nil {
-		got.Status = httpbase.Problem(got.call.err).Status
+		got.Status = storehttp.Problem(got.call.err).Status
 	}
 	return got
 }

@@ -14,8 +14,9 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -27,7 +28,7 @@ func parameters(r store.Read) url.Values {
 		query.Set("max_age", r.MaxAge.String())
 	}
 	if r.Seen != 0 {
-		query.Set("session_token", httpbase.SessionToken(r.Seen))
+		query.Set("session_token", storehttp.SessionToken(r.Seen))
 	}
 	return query
 }
@@ -35,7 +36,7 @@ func parameters(r store.Read) url.Values {
 // WithTimeout returns a Question.Path that sets the parameter timeout in query.
 func WithTimeout(path string, query url.Values) func(time.Duration) string {
 	return func(share time.Duration) string {
-		query.Set("timeout", min(share, store.MaxTimeout).String())
+		query.Set("timeout", min(share, serve.MaxTimeout).String())
 		return path + "?" + query.Encode()
 	}
 }
@@ -65,10 +66,10 @@ func (a *Answer) decode(into any) error {
 	if err := json.Unmarshal(a.Body, &p); err != nil {
 		return fmt.Errorf("a learner answered %d", a.Status)
 	}
-	e := &store.Error{Code: store.Code(p.Kind()), Detail: p.Detail, Hint: p.Hint, Answering: p.Answering,
+	e := &serve.Error{Code: serve.Code(p.Kind()), Detail: p.Detail, Hint: p.Hint, Answering: p.Answering,
 		Needed: p.Needed}
 	if n, err := strconv.ParseUint(a.Header.Get(client.HeaderCompacted), 10, 64); err == nil {
-		e.Compacted = kv.Revision(n)
+		e.Extra = kv.Revision(n)
 	}
 	return e
 }
@@ -84,7 +85,7 @@ func (c *Client) Place(ctx context.Context, read store.Read, q kv.Queue, place s
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.Life, cancel)()
-	ask := Question{Method: http.MethodGet, Header: http.Header{"Prefer": {httpbase.Minimal}}, Token: read.Caller.Token,
+	ask := Question{Method: http.MethodGet, Header: http.Header{"Prefer": {storehttp.Minimal}}, Token: read.Caller.Token,
 		Path: WithTimeout(store.QueuePath(q, place.Name), query), waits: true}
 	err := c.persist(ctx, read.Timeout, func(share time.Duration) (done bool, err error) {
 		var queue client.Queue
@@ -116,7 +117,7 @@ func (c *Client) Lease(ctx context.Context, read store.Read, id kv.LeaseID) (out
 		var lease client.Lease
 		err := c.get(ctx, Question{Method: http.MethodGet, Token: read.Caller.Token, Timeout: share, waits: true,
 			Path: WithTimeout("/lease/"+id.String(), parameters(read))}, &lease)
-		var e *store.Error
+		var e *serve.Error
 		if errors.As(err, &e) && e.Code == store.NoLease {
 			gone, err = err, nil
 		}
@@ -145,7 +146,7 @@ func (c *Client) persist(ctx context.Context, timeout time.Duration,
 			continue
 		}
 		last = err
-		if !store.Sleep(ctx, min(pause, time.Until(end))) {
+		if !serve.Sleep(ctx, min(pause, time.Until(end))) {
 			break
 		}
 		pause = min(2*pause, mostPause/2)

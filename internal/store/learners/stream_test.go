@@ -11,10 +11,11 @@ import (
 	"time"
 
 	"paxos/client/wire"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/node/serve"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
+	"paxos/internal/store/storehttp"
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
 )
@@ -60,8 +61,8 @@ func TestAReadForWhichThereIsNoRoomIsRefused(t *testing.T) {
 	// The place of a read that was given up is taken until its answer comes.
 	_, _ = at.read(&Question{Read: &wire.Read{}, Key: "a"}, time.Millisecond)
 	_, err := c.Ask(t.Context(), Question{Timeout: time.Second, Read: &wire.Read{}, Key: "a"})
-	var e *store.Error
-	if !errors.As(err, &e) || e.Code != store.Overloaded {
+	var e *serve.Error
+	if !errors.As(err, &e) || e.Code != serve.Overloaded {
 		t.Errorf("ask gave %v", err)
 	}
 }
@@ -77,7 +78,7 @@ func TestQueryThatFindsNoRoomIsOverload(t *testing.T) {
 	defer c.Close()
 	c.querying.TryAcquire(queriesAtOnce)
 	_, err := c.Query(t.Context(), store.Read{Timeout: time.Millisecond}, &query.Query{})
-	if httpbase.Problem(err).Kind() != string(store.Overloaded) {
+	if storehttp.Problem(err).Kind() != string(serve.Overloaded) {
 		t.Error(err)
 	}
 }

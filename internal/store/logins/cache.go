@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"paxos/internal/base/codec"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/kv"
 )
@@ -19,7 +20,7 @@ const (
 	// disabledFor is how long the answer is kept that the store needs no users.
 	disabledFor = time.Second
 	// renewBefore is how long before its token ends a login is made anew, so that no request outlives the token.
-	renewBefore = 2 * store.MaxTimeout
+	renewBefore = 2 * serve.MaxTimeout
 	// queueLimit is how long a password waits for those before it.
 	queueLimit = 10 * time.Second
 	mostLogins = 10_000

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/test/support/testutil"
@@ -29,7 +30,7 @@ func (a *fakeAuthority) Login(ctx context.Context, c store.Credentials, _ time.D
 	case a.disabled || ctx.Err() != nil:
 		return store.Login{}, ctx.Err()
 	case c.Password != right:
-		return store.Login{}, &store.Error{Code: kv.FailUnauthenticated}
+		return store.Login{}, &serve.Error{Code: kv.FailUnauthenticated}
 	}
 	return store.Login{Identity: kv.Identity{User: c.Name}, Until: time.Now().Add(store.DefaultTTL)}, nil
 }
@@ -37,7 +38,7 @@ func (a *fakeAuthority) Login(ctx context.Context, c store.Credentials, _ time.D
 func withCache(t *testing.T, test func(*testing.T, *Cache, *fakeAuthority)) {
 	synctest.Test(t, func(t *testing.T) {
 		a := &fakeAuthority{}
-		test(t, New(&store.Node{}, a), a)
+		test(t, New(&store.Node{Node: &serve.Node{}}, a), a)
 	})
 }
 
@@ -88,7 +89,7 @@ func TestGuessesLockOutOnlyTheirNameAndHost(t *testing.T) {
 func TestALoginIsRenewedWhileOthersGuess(t *testing.T) {
 	withCache(t, func(t *testing.T, c *Cache, a *fakeAuthority) {
 		testutil.Must(t, try(c, "ann", right, here))
-		<-time.After(store.DefaultTTL - store.MaxTimeout)
+		<-time.After(store.DefaultTTL - serve.MaxTimeout)
 		thousand(func(i int) { _ = try(c, "ann", "x", fmt.Sprint(i)) })
 		before := a.asked.Load()
 		testutil.Must(t, try(c, "ann", right, here))

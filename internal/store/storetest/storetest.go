@@ -11,6 +11,7 @@ import (
 
 	"paxos/internal/node"
 	"paxos/internal/node/config"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -31,8 +32,8 @@ func New(t testing.TB) (*store.Store, *store.Reader) {
 	}
 	loop := node.New(node.Options{Role: role, Network: nowhere{}, Tick: settings.Tick, Now: time.Now})
 	ctx, cancel := context.WithCancel(context.Background())
-	n := &store.Node{Settings: settings, Loop: loop, Started: time.Now(), Life: ctx}
-	reader := store.NewReader(n, nil, role.machine)
+	n := &store.Node{Node: &serve.Node{Settings: settings, Loop: loop, Started: time.Now(), Life: ctx}}
+	reader := store.NewReader(n, role.machine)
 	reader.LogTime = logTime
 	ended := make(chan error, 1)
 	go func() { ended <- loop.Run(ctx) }()

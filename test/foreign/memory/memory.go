@@ -23,6 +23,7 @@ import (
 	"paxos/internal/frontend/edge"
 	"paxos/internal/frontend/edge/edgetest"
 	"paxos/internal/frontend/etcd"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
@@ -96,7 +97,7 @@ func (c *Cluster) status() *edge.Status {
 // Query implements query.Source.
 func (c *Cluster) Query(ctx context.Context, r store.Read, q *query.Query) (query.Answer, error) {
 	if r.Consistency != store.Session && c.status().Leader == "" {
-		return query.Answer{}, &store.Error{Code: store.NoQuorum, Detail: "no majority of the members runs"}
+		return query.Answer{}, &serve.Error{Code: serve.NoQuorum, Detail: "no majority of the members runs"}
 	}
 	return c.node.Store.Source.Query(ctx, r, q)
 }

@@ -9,10 +9,12 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -29,7 +31,7 @@ func (s *Server) GetKV(c *gin.Context) error {
 	}
 	span, err := s.PathSpan(c)
 	if err != nil {
-		return httpio.BadRequest(err, httpio.SpanHint)
+		return httpio.BadRequest(err, storeio.SpanHint)
 	}
 	if span.End != "" {
 		return s.keys(c, span)
@@ -41,7 +43,7 @@ func (s *Server) GetKV(c *gin.Context) error {
 func (s *Server) GetRead(c *gin.Context) error {
 	key, given := c.GetQuery("key")
 	if !given {
-		if err := httpio.Misplaced(c, httpio.KeyParameters, "key"); err != nil {
+		if err := httpio.Misplaced(c, storeio.KeyParameters, "key"); err != nil {
 			return err
 		}
 		return s.GetValues(c)
@@ -54,7 +56,7 @@ func (s *Server) GetRead(c *gin.Context) error {
 
 // key answers one key, as of ?revision= if that is given.
 func (s *Server) key(c *gin.Context, key string, asJSON bool) error {
-	ask, err := httpio.ParseKeyQuery(c)
+	ask, err := storeio.ParseKeyQuery(c)
 	if err != nil {
 		return err
 	}
@@ -74,19 +76,19 @@ func (s *Server) key(c *gin.Context, key string, asJSON bool) error {
 	return nil
 }
 
-func writeKey(w httpio.ResponseWriter, k store.KeyRead, has *httpio.Preconditions, fresh client.Freshness,
+func writeKey(w httpio.ResponseWriter, k store.KeyRead, has *storeio.Preconditions, fresh client.Freshness,
 	asJSON bool) {
 	if k.Denied != nil {
-		httpio.WriteProblem(w, httpbase.Problem(k.Denied))
+		httpio.WriteProblem(w, storehttp.Problem(k.Denied))
 		return
 	}
 	w.Header("Vary", "Accept")
 	if !k.Found {
 		httpio.WriteProblem(w, httpbase.NewProblem("no-such-key", http.StatusNotFound,
-			fmt.Sprintf("there is no key %q", httpio.Clip(k.Key)), ""))
+			fmt.Sprintf("there is no key %q", storeio.Clip(k.Key)), ""))
 		return
 	}
-	now := httpio.Tag{Revision: k.KV.Mod, JSON: asJSON}
+	now := storeio.Tag{Revision: k.KV.Mod, JSON: asJSON}
 	w.Header("ETag", now.String())
 	switch has.Status(now) {
 	case http.StatusNotModified:
@@ -100,7 +102,7 @@ func writeKey(w httpio.ResponseWriter, k store.KeyRead, has *httpio.Precondition
 	}
 	if asJSON {
 		got := client.Got{KV: client.ShownKey(k.KV, false), Freshness: fresh}
-		w.Write(http.StatusOK, "application/json", append(httpio.AppendGot(w.Buffer(), got), '\n'))
+		w.Write(http.StatusOK, "application/json", append(storeio.AppendGot(w.Buffer(), got), '\n'))
 		return
 	}
 	w.Number(client.HeaderCreate, uint64(k.KV.Create))
@@ -136,12 +138,12 @@ func (s *Server) FastGet(r *http1.Request, a *http1.Answer) bool {
 	}
 	if err != nil {
 		if source.Learner != "" {
-			httpio.WriteSource(w, source)
+			storeio.WriteSource(w, source)
 		}
-		httpio.WriteProblem(w, httpbase.Problem(err))
+		httpio.WriteProblem(w, storehttp.Problem(err))
 		return true
 	}
-	writeKey(w, got, nil, httpio.WriteSource(w, source), httpio.NamesJSON(string(r.Header(http1.Accept))))
+	writeKey(w, got, nil, storeio.WriteSource(w, source), httpio.NamesJSON(string(r.Header(http1.Accept))))
 	return true
 }
 
@@ -149,7 +151,7 @@ func (s *Server) FastGet(r *http1.Request, a *http1.Answer) bool {
 const keysBytes = 8 << 20
 
 func (s *Server) keys(c *gin.Context, span kv.Span) error {
-	ask, err := httpio.ParseRange(c, span)
+	ask, err := storeio.ParseRange(c, span)
 	if err != nil {
 		return err
 	}
@@ -162,10 +164,10 @@ func (s *Server) keys(c *gin.Context, span kv.Span) error {
 		return store.StateError(view, fail)
 	}
 	keys.Freshness = fresh
-	return httpio.Reply(c, http.StatusOK, keys)
+	return storeio.Reply(c, http.StatusOK, keys)
 }
 
-func readPage(view kv.UserView, r httpio.RangeQuery) (client.Keys, *kv.Failure) {
+func readPage(view kv.UserView, r storeio.RangeQuery) (client.Keys, *kv.Failure) {
 	ask := r.Range
 	ask.NoCount = r.Page.Count != 0 // the first page counted
 	if ask.CountOnly {
@@ -188,7 +190,7 @@ func readPage(view kv.UserView, r httpio.RangeQuery) (client.Keys, *kv.Failure) 
 		keys.Keys = append(keys.Keys, client.ShownKey(one, r.KeysOnly))
 	}
 	if n := len(keys.Keys); keys.More && n > 0 {
-		next := httpio.Page{Revision: r.Revision, Count: uint64(keys.Count), Last: got.KVs[n-1].Key}
+		next := storeio.Page{Revision: r.Revision, Count: uint64(keys.Count), Last: got.KVs[n-1].Key}
 		if next.Revision == 0 {
 			next.Revision = view.Revision()
 		}

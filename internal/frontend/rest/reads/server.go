@@ -1,32 +1,25 @@
 package reads
 
 import (
-	"sync"
-
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/http/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
-	"paxos/paxos"
 )
 
 // Server answers reads at a learner.
 type Server struct {
-	*httpio.Endpoint
-	// DiskCluster, if not nil, tells the cluster of the learner's disk, zero if it has none yet.
-	DiskCluster func() paxos.ClusterID
-
+	*storeio.Endpoint
 	reader  *store.Reader
 	streams *streams.Server
-
-	installing sync.Mutex // a state is being taken
 }
 
 // New makes a server.
-func New(e *httpio.Endpoint, r *store.Reader) *Server {
+func New(e *storeio.Endpoint, r *store.Reader) *Server {
 	s := &Server{Endpoint: e, reader: r}
 	s.streams = s.newStreams()
 	return s
@@ -38,7 +31,7 @@ func (s *Server) Streams() *streams.Server { return s.streams }
 // answer begins the answer of a read: it says of which state it is, or fails.
 func answer(c *gin.Context, source store.Source, err error) (freshness client.Freshness, _ error) {
 	if source.Learner != "" {
-		freshness = httpio.WriteSource(httpio.Response{Context: c}, source)
+		freshness = storeio.WriteSource(httpio.Response{Context: c}, source)
 	}
 	return freshness, err
 }

@@ -8,12 +8,15 @@ import (
 
 	"paxos/client"
 	"paxos/client/wire"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/http/http1"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
+	"paxos/internal/store/storehttp"
 )
 
 // Of one stream of a client service, how many reads may be in flight, and how many share one
@@ -117,8 +120,8 @@ func (s *readStream) Take(kind wire.Kind, content []byte) error {
 	if err != nil {
 		return err
 	}
-	if r.Timeout < time.Millisecond || r.Timeout > store.MaxTimeout {
-		return fmt.Errorf("%w: a timeout of %v is not between 1ms and %v", wire.ErrFrame, r.Timeout, store.MaxTimeout)
+	if r.Timeout < time.Millisecond || r.Timeout > serve.MaxTimeout {
+		return fmt.Errorf("%w: a timeout of %v is not between 1ms and %v", wire.ErrFrame, r.Timeout, serve.MaxTimeout)
 	}
 	key := string(r.Key)
 	g := s.group(by, r)
@@ -186,14 +189,14 @@ func (s *readStream) Answer(out *streams.Output) {
 }
 
 func (s *readStream) answer(out *streams.Output, g *readGroup) {
-	var problem *client.Problem
+	var problem *httpbase.ProblemDetails
 	var fresh client.Freshness
 	a := &s.scratch
 	a.Head = a.Head[:0]
 	if err := g.Finish(); err != nil {
-		problem = httpbase.Problem(err)
+		problem = storehttp.Problem(err)
 	} else {
-		fresh = httpio.WriteSource(httpio.FastResponse{Answer: a}, g.Source)
+		fresh = storeio.WriteSource(httpio.FastResponse{Answer: a}, g.Source)
 	}
 	s.source = append(s.source[:0], a.Head...)
 	for i, r := range g.reads {

@@ -14,8 +14,10 @@ import (
 
 	"paxos/client/wire"
 	"paxos/internal/base/logging"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/http/httpio"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
@@ -39,9 +41,10 @@ func newLearner(t testing.TB) *learner {
 	life, l.stop = context.WithCancel(context.Background())
 	var reader *store.Reader
 	l.store, reader = storetest.New(t)
-	n := store.Node{Settings: l.store.Settings, Loop: l.store.Loop, Started: l.store.Started}
+	n := store.Node{Node: &serve.Node{Settings: l.store.Settings, Loop: l.store.Loop, Started: l.store.Started}}
 	n.Life = life // it ends before the loop does
-	l.Server = New(&httpio.Endpoint{Node: &n, Log: log, PartTimeout: httpio.PartTimeout}, reader)
+	base := &httpio.Endpoint{Node: n.Node, Log: log, PartTimeout: httpio.PartTimeout}
+	l.Server = New(&storeio.Endpoint{Endpoint: base, Node: &n}, reader)
 	engine := httpio.NewEngine()
 	engine.Handle(http.MethodGet, "/kv", httpio.Handle(l.Streams().Open))
 	l.http = httptest.NewServer(engine)
@@ -135,7 +138,7 @@ func TestAFrameThatIsNoReadEndsItsStreamAndNoOther(t *testing.T) {
 		"half a read":    {0, 0, 0, 2, byte(wire.KindRead), 1},
 		"a long frame":   {0xff, 0xff, 0xff, 0xff, 1},
 		"no timeout":     wire.AppendRead(nil, wire.Read{ID: 1}, "k"),
-		"a long timeout": wire.AppendRead(nil, wire.Read{ID: 1, Timeout: store.MaxTimeout + time.Second}, "k"),
+		"a long timeout": wire.AppendRead(nil, wire.Read{ID: 1, Timeout: serve.MaxTimeout + time.Second}, "k"),
 	} {
 		c := l.open(t)
 		c.ask(t, frame)
@@ -258,7 +261,7 @@ func TestALearnerThatStopsEndsItsStreamsAtOnce(t *testing.T) {
 	}
 	near, far := net.Pipe()
 	defer func() { _, _ = near.Close(), far.Close() }()
-	err := l.Streams().Serve(streams.NewConn(near, nil), &httpio.StreamCaller{})
+	err := l.Streams().Serve(streams.NewConn(near, nil), &storeio.StreamCaller{})
 	if err == nil || !strings.Contains(err.Error(), "is stopping") {
 		t.Errorf("another stream gave %v", err)
 	}
@@ -276,7 +279,7 @@ func FuzzStream(f *testing.F) {
 			_, _ = there.Write(b)
 			_ = there.Close()
 		}()
-		_ = l.Streams().Serve(streams.NewConn(here, nil), &httpio.StreamCaller{}) // whatever it says of these bytes
+		_ = l.Streams().Serve(streams.NewConn(here, nil), &storeio.StreamCaller{}) // whatever it says of these bytes
 		if open, reads := l.Streams().Count(); open != 0 || reads != 0 {
 			t.Errorf("%d streams with %d reads are open", open, reads)
 		}

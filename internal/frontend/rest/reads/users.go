@@ -7,6 +7,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
@@ -32,7 +33,7 @@ func (s *Server) GetAuth(c *gin.Context) error {
 		return err
 	}
 	status := view.Status()
-	return httpio.Reply(c, http.StatusOK, client.Auth{Enabled: status.Enabled, Revision: paxos.Number(status.Revision),
+	return storeio.Reply(c, http.StatusOK, client.Auth{Enabled: status.Enabled, Revision: paxos.Number(status.Revision),
 		User: status.User, Roles: status.Roles})
 }
 
@@ -42,12 +43,12 @@ func (s *Server) GetUsers(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return httpio.Reply(c, http.StatusOK, client.Users{Users: users.Names()})
+	return storeio.Reply(c, http.StatusOK, client.Users{Users: users.Names()})
 }
 
 // GetUser answers GET /auth/users/NAME. Everybody may ask about themselves.
 func (s *Server) GetUser(c *gin.Context) error {
-	name, err := httpio.UserName(c, "name")
+	name, err := storeio.UserName(c, "name")
 	if err != nil {
 		return err
 	}
@@ -62,7 +63,7 @@ func (s *Server) GetUser(c *gin.Context) error {
 	case !found:
 		return store.FailureError(&kv.Failure{Code: kv.FailNoUser, Detail: fmt.Sprintf("there is no user %q", name)})
 	}
-	return httpio.Reply(c, http.StatusOK, client.User{Name: name, Roles: append([]string{}, roles...)})
+	return storeio.Reply(c, http.StatusOK, client.User{Name: name, Roles: append([]string{}, roles...)})
 }
 
 // GetRoles answers GET /auth/roles.
@@ -71,12 +72,12 @@ func (s *Server) GetRoles(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return httpio.Reply(c, http.StatusOK, client.Roles{Roles: users.Roles()})
+	return storeio.Reply(c, http.StatusOK, client.Roles{Roles: users.Roles()})
 }
 
 // GetRole answers GET /auth/roles/NAME. Everybody may ask about a role of their own.
 func (s *Server) GetRole(c *gin.Context) error {
-	name, err := httpio.UserName(c, "name")
+	name, err := storeio.UserName(c, "name")
 	if err != nil {
 		return err
 	}
@@ -93,26 +94,26 @@ func (s *Server) GetRole(c *gin.Context) error {
 	}
 	role := client.Role{Name: name, Permissions: []client.Permission{}}
 	for _, p := range list {
-		role.Permissions = append(role.Permissions, httpio.ShownPermission(p))
+		role.Permissions = append(role.Permissions, storeio.ShownPermission(p))
 	}
-	return httpio.Reply(c, http.StatusOK, role)
+	return storeio.Reply(c, http.StatusOK, role)
 }
 
 // Root is middleware that admits only root, if the store needs users. It must follow Identify.
 func (s *Server) Root(c *gin.Context) {
 	users, err := s.reader.Users(c.Request.Context())
 	if err == nil {
-		err = checkRoot(c, users)
+		err = CheckRoot(c, users)
 	}
 	if err != nil {
 		httpio.Fail(c, err)
 	}
 }
 
-// checkRoot refuses who is not root among these users. Who gives a state away checks its users again: a learner that
+// CheckRoot refuses who is not root among these users. Who gives a state away checks its users again: a learner that
 // was blank a moment ago may have all keys now.
-func checkRoot(c *gin.Context, users *kv.Users) error {
-	if who := httpio.CallerOf(c).Identity; !users.IsRoot(who) {
+func CheckRoot(c *gin.Context, users *kv.Users) error {
+	if who := storeio.CallerOf(c).Identity; !users.IsRoot(who) {
 		return store.FailureError(users.RootNeeded(who))
 	}
 	return nil

@@ -6,7 +6,8 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
-	"paxos/internal/http/httpio"
+	"paxos/internal/frontend/rest/storeio"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -14,7 +15,7 @@ import (
 
 // watchSink writes what a watch tells.
 type watchSink struct {
-	*httpio.EventStream
+	*storeio.EventStream
 	learner paxos.NodeID
 }
 
@@ -37,16 +38,16 @@ func (s *Server) GetWatch(c *gin.Context) error {
 		_, err = answer(c, w.Source, err)
 	}
 	if err != nil {
-		httpio.FailWatch(c, err)
+		storeio.FailWatch(c, err)
 		return nil
 	}
 	defer w.Close()
-	sink := watchSink{httpio.BeginEvents(c), s.Settings.ID}
+	sink := watchSink{storeio.BeginEvents(c), s.Settings.ID}
 	err = w.Follow(c.Request.Context(), sink)
-	var e *store.Error
+	var e *serve.Error
 	if store.IsCompacted(err) && errors.As(err, &e) {
 		err = sink.Event("resync", 0, client.Resync{Revision: paxos.Number(w.From),
-			Compacted: paxos.Number(e.Compacted), Hint: ask.ResyncHint()})
+			Compacted: paxos.Number(store.CompactedOf(e)), Hint: ask.ResyncHint()})
 	}
 	if err != nil {
 		c.Abort() // the reader is gone, or does not read

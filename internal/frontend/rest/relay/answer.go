@@ -9,6 +9,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
@@ -41,7 +42,7 @@ func learnerHeader(r *http.Request) http.Header {
 func write(a *learners.Answer, c *gin.Context) {
 	defer a.Close()
 	if a.Status == http.StatusUnauthorized {
-		if ended := httpio.EndedLogin(c); ended != nil {
+		if ended := storeio.EndedLogin(c); ended != nil {
 			httpio.Fail(c, ended)
 			return
 		}

@@ -14,17 +14,18 @@ import (
 
 	"paxos/client"
 	"paxos/client/wire"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
-	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
 	"paxos/internal/store"
 	"paxos/internal/store/learners"
+	"paxos/internal/store/storehttp"
 	"paxos/kv"
 )
 
 // Relay passes reads on to learners.
 type Relay struct {
-	*httpio.Endpoint
+	*storeio.Endpoint
 	Learners *learners.Client
 }
 
@@ -32,12 +33,12 @@ type Relay struct {
 func (r *Relay) GetKV(c *gin.Context) error {
 	span, err := r.PathSpan(c)
 	if err != nil {
-		return httpio.BadRequest(err, httpio.SpanHint)
+		return httpio.BadRequest(err, storeio.SpanHint)
 	}
 	if span.End == "" {
 		return r.getKey(c, span.Key)
 	}
-	if _, err := httpio.ParseRange(c, span); err != nil {
+	if _, err := storeio.ParseRange(c, span); err != nil {
 		return err
 	}
 	return r.passRead(c)
@@ -45,7 +46,7 @@ func (r *Relay) GetKV(c *gin.Context) error {
 
 // getKey passes on a read of one key. It uses the same stream as FastGet, if that can carry the read.
 func (r *Relay) getKey(c *gin.Context, key string) error {
-	ask, err := httpio.ParseKeyQuery(c)
+	ask, err := storeio.ParseKeyQuery(c)
 	if err != nil {
 		return err
 	}
@@ -80,8 +81,8 @@ func (r *Relay) passRead(c *gin.Context) error {
 func (r *Relay) GetRead(c *gin.Context) (err error) {
 	if key, given := c.GetQuery("key"); given {
 		err = r.CheckReadKey(c, key)
-	} else if err = httpio.Misplaced(c, httpio.KeyParameters, "key"); err == nil {
-		_, err = httpio.ParseValues(c)
+	} else if err = httpio.Misplaced(c, storeio.KeyParameters, "key"); err == nil {
+		_, err = storeio.ParseValues(c)
 	}
 	if err != nil {
 		return err
@@ -91,7 +92,7 @@ func (r *Relay) GetRead(c *gin.Context) (err error) {
 
 // GetLease passes on GET /lease/ID.
 func (r *Relay) GetLease(c *gin.Context) error {
-	if _, err := httpio.LeaseID(c); err != nil {
+	if _, err := storeio.LeaseID(c); err != nil {
 		return err
 	}
 	return r.passRead(c)
@@ -100,10 +101,10 @@ func (r *Relay) GetLease(c *gin.Context) error {
 // GetQueue passes on GET /lock/NAME and /election/NAME.
 func (r *Relay) GetQueue(kv.Queue) httpio.Handler {
 	return func(c *gin.Context) error {
-		if _, err := httpio.QueueName(c); err != nil {
+		if _, err := storeio.QueueName(c); err != nil {
 			return err
 		}
-		token, err := httpio.Token(c, false)
+		token, err := storeio.Token(c, false)
 		if err != nil {
 			return err
 		}
@@ -136,10 +137,10 @@ func (r *Relay) GetWatch(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	var events *httpio.EventStream // nil until the first event
-	out := func() *httpio.EventStream {
+	var events *storeio.EventStream // nil until the first event
+	out := func() *storeio.EventStream {
 		if events == nil {
-			events = httpio.BeginEvents(c)
+			events = storeio.BeginEvents(c)
 		}
 		return events
 	}
@@ -148,13 +149,13 @@ func (r *Relay) GetWatch(c *gin.Context) error {
 	s := learners.Subscription{Watch: ask, Read: read, Parameters: query, Token: c.GetHeader(client.HeaderToken),
 		Write:   func(e learners.Event) error { return out().Raw(e.Raw) },
 		Present: func(p store.Present) error { return out().Present(p) }}
-	s.Last, s.HasLast, _ = httpio.LastEventID(c) // ParseWatch has checked it
+	s.Last, s.HasLast, _ = storeio.LastEventID(c) // ParseWatch has checked it
 	switch refusal, err := r.Learners.Follow(c.Request.Context(), s); {
 	case err == nil || events != nil:
 	case refusal == nil:
-		httpio.FailWatch(c, err)
-	case refusal.Status >= http.StatusInternalServerError && httpio.WantsEvents(c):
-		httpio.WriteUnavailable(c, refusal.Body)
+		storeio.FailWatch(c, err)
+	case refusal.Status >= http.StatusInternalServerError && storeio.WantsEvents(c):
+		storeio.WriteUnavailable(c, refusal.Body)
 	default:
 		write(refusal, c)
 	}
@@ -163,7 +164,7 @@ func (r *Relay) GetWatch(c *gin.Context) error {
 
 // GetOutcomeOfKey answers GET /outcome/KEY.
 func (r *Relay) GetOutcomeOfKey(c *gin.Context) error {
-	key, err := httpio.CommandKey(c)
+	key, err := storeio.CommandKey(c)
 	if err != nil {
 		return err
 	}
@@ -172,7 +173,7 @@ func (r *Relay) GetOutcomeOfKey(c *gin.Context) error {
 
 // GetOutcomeOfName answers GET /outcome/SESSION/SEQUENCE.
 func (r *Relay) GetOutcomeOfName(c *gin.Context) error {
-	name, err := httpio.CommandName(c.Param("key"), c.Param("sequence"))
+	name, err := storeio.CommandName(c.Param("key"), c.Param("sequence"))
 	if err != nil {
 		return err
 	}
@@ -204,7 +205,7 @@ func (r *Relay) passTo(c *gin.Context, path string, query url.Values) error {
 // question returns the request that a learner gets in place of the user's.
 func question(c *gin.Context, path string, query url.Values, timeout time.Duration) learners.Question {
 	q := learners.Question{Method: http.MethodGet, Header: learnerHeader(c.Request),
-		Token: httpio.CallerOf(c).Token, Timeout: timeout, Path: learners.WithTimeout(path, query)}
+		Token: storeio.CallerOf(c).Token, Timeout: timeout, Path: learners.WithTimeout(path, query)}
 	if strings.HasPrefix(c.FullPath(), "/kv") {
 		q.Method = c.Request.Method // older learners take HEAD there alone
 	}
@@ -236,7 +237,7 @@ func (r *Relay) FastGet(request *http1.Request, a *http1.Answer) bool {
 	q.Path = func(share time.Duration) string { // made only if a request is needed
 		path := string(request.Path) + "?consistency=" + string(read.Consistency)
 		if read.Seen != 0 {
-			path += "&session_token=" + httpbase.SessionToken(read.Seen)
+			path += "&session_token=" + storehttp.SessionToken(read.Seen)
 		}
 		return fmt.Sprintf("%s&timeout=%v", path, share)
 	}
@@ -245,7 +246,7 @@ func (r *Relay) FastGet(request *http1.Request, a *http1.Answer) bool {
 	}
 	got, err := r.Learners.Ask(context.Background(), q)
 	if err != nil {
-		httpio.WriteProblem(httpio.FastResponse{Answer: a}, httpbase.Problem(err))
+		httpio.WriteProblem(httpio.FastResponse{Answer: a}, storehttp.Problem(err))
 		return true
 	}
 	if got.Status == http.StatusUnauthorized {

@@ -3,7 +3,7 @@ package relay
 import (
 	"github.com/gin-gonic/gin"
 
-	"paxos/internal/http/httpio"
+	"paxos/internal/frontend/rest/storeio"
 )
 
 // GetAuth passes on GET /auth.
@@ -22,7 +22,7 @@ func (r *Relay) GetUser(c *gin.Context) error { return r.passNamed(c) }
 func (r *Relay) GetRole(c *gin.Context) error { return r.passNamed(c) }
 
 func (r *Relay) passNamed(c *gin.Context) error {
-	if _, err := httpio.UserName(c, "name"); err != nil {
+	if _, err := storeio.UserName(c, "name"); err != nil {
 		return err
 	}
 	return r.passRead(c)

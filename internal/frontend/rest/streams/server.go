@@ -13,9 +13,9 @@ import (
 
 	"paxos/client/wire"
 	"paxos/internal/base/metrics"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
-	"paxos/internal/store"
+	"paxos/internal/node/serve"
 )
 
 // Options of a Server.
@@ -36,7 +36,7 @@ type Options struct {
 // Server has the open streams of one protocol.
 type Server struct {
 	Options
-	endpoint *httpio.Endpoint
+	endpoint *storeio.Endpoint
 	Route    *metrics.Route // counts questions
 
 	mu      sync.Mutex
@@ -45,14 +45,14 @@ type Server struct {
 }
 
 // New makes a server.
-func New(e *httpio.Endpoint, o Options) *Server {
+func New(e *storeio.Endpoint, o Options) *Server {
 	return &Server{Options: o, endpoint: e, Route: e.Measures.Requests.Route("STREAM", o.Path),
 		open: map[*Stream]bool{}}
 }
 
 // Stopping is the error of what comes to a node that stops.
-func Stopping(e *httpio.Endpoint) error {
-	return &store.Error{Code: store.Stopping, Detail: fmt.Sprintf("%s is stopping", e.Settings.ID),
+func Stopping(e *storeio.Endpoint) error {
+	return &serve.Error{Code: serve.Stopping, Detail: fmt.Sprintf("%s is stopping", e.Settings.ID),
 		Hint: "ask another node"}
 }
 
@@ -77,7 +77,7 @@ func (s *Server) Open(c *gin.Context) error {
 	early, _ := buffered.Reader.Peek(buffered.Reader.Buffered())
 	from := NewConn(conn, io.MultiReader(bytes.NewReader(bytes.Clone(early)), conn))
 	if _, err = from.Write([]byte(answer)); err == nil {
-		by := httpio.StreamCaller{Origin: httpio.CallerOf(c), Credentials: httpio.CredentialsOf(c.Request)}
+		by := storeio.StreamCaller{Origin: storeio.CallerOf(c), Credentials: storeio.CredentialsOf(c.Request)}
 		err = s.Serve(from, &by)
 	}
 	_ = conn.Close()
@@ -86,7 +86,7 @@ func (s *Server) Open(c *gin.Context) error {
 }
 
 // Serve serves a stream until it ends, and says why it did.
-func (s *Server) Serve(conn *Conn, by *httpio.StreamCaller) error {
+func (s *Server) Serve(conn *Conn, by *storeio.StreamCaller) error {
 	stream := newStream(s, conn, by)
 	if !s.enter(stream) {
 		return Stopping(s.endpoint)

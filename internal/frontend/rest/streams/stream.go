@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"paxos/client/wire"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
 )
 
 // Handler answers the questions of one stream. Take and Flush are called by the goroutine
@@ -51,7 +51,7 @@ func (o *Output) write() {
 type Stream struct {
 	Now     time.Time // when the last questions came; for Take
 	Context context.Context
-	Caller  *httpio.StreamCaller
+	Caller  *storeio.StreamCaller
 	server  *Server
 	handler Handler
 	conn    *Conn
@@ -66,7 +66,7 @@ type Stream struct {
 	ending bool
 }
 
-func newStream(s *Server, conn *Conn, by *httpio.StreamCaller) *Stream {
+func newStream(s *Server, conn *Conn, by *storeio.StreamCaller) *Stream {
 	st := &Stream{Caller: by, server: s, conn: conn, in: wire.NewFrames(conn), ready: make(chan struct{}, 1),
 		room: make(chan struct{}, 1)}
 	if s.Keep {

@@ -9,6 +9,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpio"
 	"paxos/internal/store"
 	"paxos/kv"
@@ -17,12 +18,12 @@ import (
 // conditions reads the headers that say what must hold for a write of a key.
 func (s *Server) conditions(c *gin.Context, key string) (o store.Conditions, err error) {
 	if o.Fences, err = fences(c); err != nil {
-		return o, httpio.BadRequest(err, httpio.TagHint)
+		return o, httpio.BadRequest(err, storeio.TagHint)
 	}
 	for _, header := range []string{"If-Match", "If-None-Match"} {
 		list, err := s.matching(c, key, header)
 		if err != nil {
-			return o, httpio.BadRequest(err, httpio.TagHint)
+			return o, httpio.BadRequest(err, storeio.TagHint)
 		}
 		o.If = append(o.If, list...)
 	}
@@ -39,7 +40,7 @@ func fences(c *gin.Context) (list []kv.Fence, err error) {
 				return nil, fmt.Errorf("header %s: %.80q is not a lock's name, a colon and a token", client.HeaderFence,
 					text)
 			}
-			name, err := httpio.PathText(text[:i], "lock's name")
+			name, err := storeio.PathText(text[:i], "lock's name")
 			if err == nil {
 				err = checkLockName(name)
 			}
@@ -66,7 +67,7 @@ func checkLockName(name string) error {
 // matching gives the conditions on a key's revision that If-Match or If-None-Match is for a write.
 // Whichever representation was read, it is the key that must be as it was.
 func (s *Server) matching(c *gin.Context, key, header string) ([]kv.Compare, error) {
-	list, any, err := httpio.Tags(c, header)
+	list, any, err := storeio.Tags(c, header)
 	if err != nil || len(c.Request.Header.Values(header)) == 0 {
 		return nil, err
 	}

@@ -4,10 +4,11 @@ import (
 	"bytes"
 	"context"
 
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
-	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
 )
 
 // The endpoints over internal/http/http1. Each reads what the endpoint of the same name reads, and gives up
@@ -30,7 +31,7 @@ func (s *Server) FastPut(r *http1.Request, a *http1.Answer) bool {
 // FastPost answers POST /kv/KEY.
 func (s *Server) FastPost(r *http1.Request, a *http1.Answer) bool {
 	key, ok := s.FastKey(r)
-	if !ok || !httpio.IsJSON(r) {
+	if !ok || !storeio.IsJSON(r) {
 		return false
 	}
 	call, ok := s.FastCall(r)
@@ -53,7 +54,7 @@ func (s *Server) answerWrite(r *http1.Request, a *http1.Answer, w *store.Write, 
 		return false
 	}
 	if err != nil {
-		httpio.WriteProblem(out, httpbase.Problem(err))
+		httpio.WriteProblem(out, storehttp.Problem(err))
 	} else {
 		writeWritten(out, s.shownWrite(w, done))
 	}
@@ -63,7 +64,7 @@ func (s *Server) answerWrite(r *http1.Request, a *http1.Answer, w *store.Write, 
 // FastSend answers POST /send, of a value that is waited for, or of a list.
 func (s *Server) FastSend(r *http1.Request, a *http1.Answer) bool {
 	call, ok := s.FastCall(r)
-	if !ok || !httpio.IsJSON(r) {
+	if !ok || !storeio.IsJSON(r) {
 		return false
 	}
 	if isList(r.Body) {
@@ -80,7 +81,7 @@ func (s *Server) FastSend(r *http1.Request, a *http1.Answer) bool {
 		return false
 	}
 	if err != nil {
-		httpio.WriteProblem(w, httpbase.Problem(err))
+		httpio.WriteProblem(w, storehttp.Problem(err))
 	} else {
 		s.writeSent(w, sent)
 	}
@@ -90,7 +91,7 @@ func (s *Server) FastSend(r *http1.Request, a *http1.Answer) bool {
 // readValue reads {"value":"…"}, without a decoder if there is nothing else in it.
 func (s *Server) readValue(call *store.Call, b []byte) (string, bool) {
 	if text, ok := bytes.CutPrefix(b, []byte(`{"value":"`)); ok {
-		if text, ok = bytes.CutSuffix(text, []byte(`"}`)); ok && httpio.IsPlainText(text) {
+		if text, ok = bytes.CutSuffix(text, []byte(`"}`)); ok && storeio.IsPlainText(text) {
 			return string(text), len(text) <= s.Settings.MaxValueBytes
 		}
 	}
@@ -109,7 +110,7 @@ func (s *Server) readValue(call *store.Call, b []byte) (string, bool) {
 // FastMany answers POST /kv with a list of commands.
 func (s *Server) FastMany(r *http1.Request, a *http1.Answer) bool {
 	call, ok := s.FastCall(r)
-	if !ok || !httpio.IsJSON(r) || r.Header(http1.IdempotencyKey) != nil {
+	if !ok || !storeio.IsJSON(r) || r.Header(http1.IdempotencyKey) != nil {
 		return false
 	}
 	commands, err := s.readList(r.Body)

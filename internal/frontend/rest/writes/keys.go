@@ -12,8 +12,10 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -66,7 +68,7 @@ func (s *Server) change(c *gin.Context, key string, readBody func() (store.Write
 		return err
 	}
 	if w.Delete != nil {
-		return httpio.Reply(c, http.StatusOK, s.shownDelete(done))
+		return storeio.Reply(c, http.StatusOK, s.shownDelete(done))
 	}
 	writeWritten(httpio.Response{Context: c}, s.shownWrite(&w, done))
 	return nil
@@ -75,8 +77,8 @@ func (s *Server) change(c *gin.Context, key string, readBody func() (store.Write
 func (s *Server) value(c *gin.Context) ([]byte, error) {
 	most := s.Settings.MaxValueBytes
 	b, err := httpio.ReadBody(c, int64(most))
-	var e *store.Error
-	if errors.As(err, &e) && e.Code == store.TooLarge {
+	var e *serve.Error
+	if errors.As(err, &e) && e.Code == serve.TooLarge {
 		e.Detail = fmt.Sprintf("the value exceeds the limit of %d bytes", most)
 		if n := c.Request.ContentLength; n > 0 {
 			e.Detail = fmt.Sprintf("the value has %d bytes, at most %d are allowed", n, most)
@@ -140,7 +142,7 @@ func checkAll(c *gin.Context) error {
 		return err
 	case all && !prefix:
 		return errors.New("parameter all requires prefix")
-	case all || !prefix || httpio.EscapedKey(c) != "":
+	case all || !prefix || storeio.EscapedKey(c) != "":
 		return nil
 	case slices.Contains(strings.Split(c.Request.URL.RawQuery, "&"), "prefix="):
 		return nil
@@ -276,6 +278,6 @@ func (s *Server) Compact(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return httpio.Reply(c, http.StatusOK, client.Compacted{Revision: paxos.Number(done.Revision),
+	return storeio.Reply(c, http.StatusOK, client.Compacted{Revision: paxos.Number(done.Revision),
 		Compacted: *ask.Revision, Command: s.command(done.Command)})
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
 	"paxos/internal/store"
@@ -85,7 +86,7 @@ func (s *Server) PostLease(c *gin.Context) error {
 
 // PostKeepAlive answers POST /lease/ID/keepalive.
 func (s *Server) PostKeepAlive(c *gin.Context) error {
-	id, err := httpio.LeaseID(c)
+	id, err := storeio.LeaseID(c)
 	if err != nil {
 		return err
 	}
@@ -94,7 +95,7 @@ func (s *Server) PostKeepAlive(c *gin.Context) error {
 
 // DeleteLease answers DELETE /lease/ID.
 func (s *Server) DeleteLease(c *gin.Context) error {
-	id, err := httpio.LeaseID(c)
+	id, err := storeio.LeaseID(c)
 	if err != nil {
 		return err
 	}
@@ -110,7 +111,7 @@ func (s *Server) lease(c *gin.Context, command any, hint string) error {
 	if err != nil {
 		return err
 	}
-	return httpio.Reply(c, http.StatusOK, client.Leased{Lease: httpio.ShownLease(done.Lease),
+	return storeio.Reply(c, http.StatusOK, client.Leased{Lease: storeio.ShownLease(done.Lease),
 		Revision: paxos.Number(done.Revision),
 		Command:  s.command(done.Command)})
 }
@@ -119,7 +120,7 @@ func (s *Server) lease(c *gin.Context, command any, hint string) error {
 // does not in time, it leaves the queue, unless ?queue says to stay.
 func (s *Server) PostQueue(q kv.Queue) httpio.Handler {
 	return func(c *gin.Context) error {
-		name, err := httpio.QueueName(c)
+		name, err := storeio.QueueName(c)
 		if err != nil {
 			return err
 		}
@@ -147,7 +148,7 @@ func (s *Server) PostQueue(q kv.Queue) httpio.Handler {
 }
 
 func (s *Server) replyPlaced(c *gin.Context, status int, done store.PlaceResult) error {
-	return httpio.Reply(c, status, client.Placed{Place: httpio.ShownPlace(done.Place),
+	return storeio.Reply(c, status, client.Placed{Place: storeio.ShownPlace(done.Place),
 		Revision: paxos.Number(done.Revision), Command: s.command(done.Command)})
 }
 
@@ -177,10 +178,10 @@ func (s *Server) readAcquire(c *gin.Context, q kv.Queue, name string) (ask store
 
 // place reads which place a request names, and what every write has.
 func (s *Server) place(c *gin.Context) (name string, token kv.Revision, call store.Call, err error) {
-	if name, err = httpio.QueueName(c); err != nil {
+	if name, err = storeio.QueueName(c); err != nil {
 		return name, 0, call, err
 	}
-	if token, err = httpio.Token(c, true); err != nil {
+	if token, err = storeio.Token(c, true); err != nil {
 		return name, 0, call, err
 	}
 	call, err = s.unconditional(c, "")

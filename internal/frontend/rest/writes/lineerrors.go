@@ -9,6 +9,7 @@ import (
 	"paxos/client"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
 )
 
 // Of thousands of lines one may be refused: its problem says which.
@@ -17,8 +18,8 @@ import (
 const shownKeyRunes = 256
 
 // problem is what an error of the command is over REST. It names the line and its key.
-func (c *pendingCommand) problem(err error) *client.Problem {
-	p := *httpbase.Problem(err)
+func (c *pendingCommand) problem(err error) *httpbase.ProblemDetails {
+	p := *storehttp.Problem(err)
 	if c.record && p.Kind() == string(store.NoLease) {
 		p.Hint = goneLeaseHint
 	}

@@ -15,9 +15,10 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/jsonlines"
-	"paxos/internal/http/httpbase"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -87,7 +88,7 @@ func (s *Server) readCommand(b []byte) (*pendingCommand, error) {
 // appendAnswer appends what became of a command that is settled: one of "sent", "written" and
 // "problem". It calls forget if the login was refused.
 func (c *pendingCommand) appendAnswer(s *Server, b []byte, forget func()) []byte {
-	o := httpio.JSONObject{B: b}
+	o := storeio.JSONObject{B: b}
 	err := c.err
 	switch {
 	case err != nil:
@@ -95,7 +96,7 @@ func (c *pendingCommand) appendAnswer(s *Server, b []byte, forget func()) []byte
 		var sent store.SendResult
 		if sent, err = c.SendResult(); err == nil {
 			o.Field("sent")
-			o.B = httpio.AppendSent(o.B, s.shownSent(sent))
+			o.B = storeio.AppendSent(o.B, s.shownSent(sent))
 		}
 	default:
 		var done store.WriteResult
@@ -104,7 +105,7 @@ func (c *pendingCommand) appendAnswer(s *Server, b []byte, forget func()) []byte
 			if c.write.Delete != nil {
 				o.JSON(s.shownDelete(done))
 			} else {
-				o.B = httpio.AppendWritten(o.B, s.shownWrite(c.write, done))
+				o.B = storeio.AppendWritten(o.B, s.shownWrite(c.write, done))
 			}
 		}
 	}
@@ -143,7 +144,7 @@ func (s *Server) postList(c *gin.Context, b []byte, call store.Call) error {
 func (s *Server) answerList(ctx context.Context, w httpio.ResponseWriter, commands []*pendingCommand,
 	call store.Call) {
 	if !s.settle(ctx, commands, call) {
-		httpio.WriteProblem(w, httpbase.Problem(s.LoopError(context.DeadlineExceeded, paxos.KindPropose)))
+		httpio.WriteProblem(w, storehttp.Problem(s.LoopError(context.DeadlineExceeded, paxos.KindPropose)))
 		return
 	}
 	forget := s.forgetOnce(call.Caller)
@@ -183,7 +184,7 @@ func (s *Server) readList(b []byte) ([]*pendingCommand, error) {
 
 // unnamed refuses headers that are about one command.
 func unnamed(c *gin.Context) error {
-	return httpio.Unconditional(c, append([]string{"Idempotency-Key"}, httpio.ConditionHeaders...)...)
+	return httpio.Unconditional(c, append([]string{"Idempotency-Key"}, storeio.ConditionHeaders...)...)
 }
 
 // settle submits commands and waits for all of them. It reports false if the loop is stuck, or nobody

@@ -15,8 +15,10 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/base/jsonlines"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/kv"
 )
@@ -43,13 +45,13 @@ func (s *Server) PostMany(c *gin.Context) error {
 	}
 	b, err := httpio.ReadBody(c, s.JSONBytes())
 	if err != nil {
-		var e *store.Error
+		var e *serve.Error
 		if errors.As(err, &e) {
 			e.Hint += "; " + linesHint
 		}
 		return err
 	}
-	return s.postList(c, b, store.Call{Caller: httpio.CallerOf(c), Timeout: timeout})
+	return s.postList(c, b, store.Call{Caller: storeio.CallerOf(c), Timeout: timeout})
 }
 
 // pendingLine is a line whose command is on its way.
@@ -69,7 +71,7 @@ type ndjsonRequest struct {
 	timeout  time.Duration // of each command
 	control  *http.ResponseController
 	in       jsonlines.Reader
-	held     *store.Reservation // for the line that is being read
+	held     *serve.Reservation // for the line that is being read
 	imported bool               // keys as a read gives them, and no commands
 	explain  bool               // say of the first value with a key that it went into the log
 
@@ -97,9 +99,9 @@ func (s *Server) postLines(c *gin.Context, timeout time.Duration) error {
 	defer stop()
 	held := s.Bodies.Reserve()
 	defer held.Release()
-	r := &ndjsonRequest{held: held, server: s, by: httpio.CallerOf(c), timeout: timeout, control: control,
+	r := &ndjsonRequest{held: held, server: s, by: storeio.CallerOf(c), timeout: timeout, control: control,
 		imported: imported,
-		forget:   s.forgetOnce(httpio.CallerOf(c)),
+		forget:   s.forgetOnce(storeio.CallerOf(c)),
 		explain:  c.FullPath() == "/kv",
 		in: jsonlines.Reader{In: bufio.NewReaderSize(held.Reader(c.Request.Body), 16<<10),
 			Most: int(s.JSONBytes()),
@@ -174,10 +176,10 @@ func (r *ndjsonRequest) endError(err error) error {
 	var form jsonlines.FormError
 	switch {
 	case r.server.Life.Err() != nil:
-		return &store.Error{Code: store.Stopping, Detail: fmt.Sprintf("%s is stopping; this line was not submitted",
+		return &serve.Error{Code: serve.Stopping, Detail: fmt.Sprintf("%s is stopping; this line was not submitted",
 			r.server.Settings.ID),
 			Hint: "send this line and the following ones to another node"}
-	case errors.Is(err, store.ErrBodies):
+	case errors.Is(err, serve.ErrBodies):
 		return err
 	case errors.Is(err, io.EOF):
 		return httpio.BadRequest(errHalf, "end each line with a line feed")

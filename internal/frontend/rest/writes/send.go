@@ -8,6 +8,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
 	"paxos/internal/store"
@@ -49,7 +50,7 @@ func (s *Server) PostSend(c *gin.Context) error {
 		}
 		return s.postList(c, b, call)
 	}
-	ask, err := ReadSend(s.Endpoint, httpio.KeyHeader(c), b)
+	ask, err := ReadSend(s.Endpoint, storeio.KeyHeader(c), b)
 	if err != nil {
 		return httpio.BadRequest(err, `for example {"value": "teste123"}`)
 	}
@@ -67,7 +68,7 @@ func (s *Server) writeSent(w httpio.ResponseWriter, sent store.SendResult) {
 	if sent.Pending {
 		status = http.StatusAccepted
 	}
-	w.Write(status, "application/json", append(httpio.AppendSent(w.Buffer(), s.shownSent(sent)), '\n'))
+	w.Write(status, "application/json", append(storeio.AppendSent(w.Buffer(), s.shownSent(sent)), '\n'))
 }
 
 func (s *Server) shownSent(sent store.SendResult) client.Sent {
@@ -88,7 +89,7 @@ type SendJSON struct {
 }
 
 // ReadSend reads and checks it; the header Idempotency-Key is another way to give the key.
-func ReadSend(e *httpio.Endpoint, header []string, b []byte) (ask SendJSON, err error) {
+func ReadSend(e *storeio.Endpoint, header []string, b []byte) (ask SendJSON, err error) {
 	if err := paxos.StrictJSON(b, &ask); err != nil {
 		return ask, err
 	}
@@ -98,18 +99,18 @@ func ReadSend(e *httpio.Endpoint, header []string, b []byte) (ask SendJSON, err 
 	if n, most := len(*ask.Value), e.Settings.MaxValueBytes; n > most {
 		return ask, kv.Oversize("the value has %d bytes, at most %d are allowed", n, most)
 	}
-	if ask.Key, err = httpio.IdempotencyKey(header, ask.Key); err != nil {
+	if ask.Key, err = storeio.IdempotencyKey(header, ask.Key); err != nil {
 		return ask, err
 	}
 	_, err = store.CheckCommand(paxos.Command{Session: 1, Sequence: 1, Key: ask.Key, Body: kv.Append(*ask.Value)},
-		e.Limits())
+		e.Node.Limits())
 	return ask, err
 }
 
 // DeleteOutcomeOfKey answers DELETE /outcome/KEY: it makes sure that nothing is ever applied under the
 // key, unless it was.
 func (s *Server) DeleteOutcomeOfKey(c *gin.Context) error {
-	key, err := httpio.CommandKey(c)
+	key, err := storeio.CommandKey(c)
 	if err != nil {
 		return err
 	}
@@ -118,7 +119,7 @@ func (s *Server) DeleteOutcomeOfKey(c *gin.Context) error {
 
 // DeleteOutcomeOfName does the same for a command's name.
 func (s *Server) DeleteOutcomeOfName(c *gin.Context) error {
-	name, err := httpio.CommandName(c.Param("key"), c.Param("sequence"))
+	name, err := storeio.CommandName(c.Param("key"), c.Param("sequence"))
 	if err != nil {
 		return err
 	}
@@ -130,14 +131,14 @@ func (s *Server) burn(c *gin.Context, command []byte) error {
 	if err != nil {
 		return err
 	}
-	call := store.Call{Caller: httpio.CallerOf(c), Timeout: timeout}
+	call := store.Call{Caller: storeio.CallerOf(c), Timeout: timeout}
 	found, err := s.store.Burn(c.Request.Context(), call, command)
 	if err != nil {
 		return err
 	}
-	out, err := httpio.ShownOutcome(store.OutcomeOf(found))
+	out, err := storeio.ShownOutcome(store.OutcomeOf(found))
 	if err != nil {
 		return err
 	}
-	return httpio.Reply(c, http.StatusOK, out)
+	return storeio.Reply(c, http.StatusOK, out)
 }

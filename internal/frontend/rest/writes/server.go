@@ -6,8 +6,10 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/http/httpio"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/kv"
 	"paxos/paxos"
@@ -15,13 +17,13 @@ import (
 
 // Server answers writes at a client service.
 type Server struct {
-	*httpio.Endpoint
+	*storeio.Endpoint
 	store   *store.Store
 	streams *streams.Server
 }
 
 // New makes a server.
-func New(e *httpio.Endpoint, s *store.Store) *Server {
+func New(e *storeio.Endpoint, s *store.Store) *Server {
 	w := &Server{Endpoint: e, store: s}
 	w.streams = w.newStreams()
 	return w
@@ -33,8 +35,8 @@ func (s *Server) Store() *store.Store { return s.store }
 // Streams are the streams of Go clients.
 func (s *Server) Streams() *streams.Server { return s.streams }
 
-func (s *Server) command(c store.Command) client.Command {
-	return httpio.ShownCommand(c, s.Settings.ID)
+func (s *Server) command(c serve.Command) client.Command {
+	return storeio.ShownCommand(c, s.Settings.ID)
 }
 
 func (s *Server) shownWrite(w *store.Write, done store.WriteResult) client.Written {
@@ -70,14 +72,14 @@ func (s *Server) shownDelete(done store.WriteResult) deleted {
 
 func writeWritten(w httpio.ResponseWriter, out client.Written) {
 	if out.Key != nil {
-		w.Header("ETag", httpio.Tag{Revision: kv.Revision(out.Key.Mod)}.String())
+		w.Header("ETag", storeio.Tag{Revision: kv.Revision(out.Key.Mod)}.String())
 	}
-	w.Write(http.StatusOK, "application/json", append(httpio.AppendWritten(w.Buffer(), out), '\n'))
+	w.Write(http.StatusOK, "application/json", append(storeio.AppendWritten(w.Buffer(), out), '\n'))
 }
 
 // unconditional reads what a write has that is not about keys.
 func (s *Server) unconditional(c *gin.Context, hint string) (store.Call, error) {
-	if err := httpio.Unconditional(c, httpio.ConditionHeaders...); err != nil {
+	if err := httpio.Unconditional(c, storeio.ConditionHeaders...); err != nil {
 		return store.Call{}, httpio.BadRequest(err, hint)
 	}
 	return s.ParseCall(c)

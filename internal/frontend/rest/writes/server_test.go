@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paxos/internal/base/logging"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
 	"paxos/internal/http/httpio"
 	"paxos/internal/store"
@@ -25,7 +26,8 @@ func newServer(t testing.TB) *Server {
 	s, _ := storetest.New(t)
 	log, err := logging.New(io.Discard, "error", "json", "client1")
 	testutil.Must(t, err)
-	return New(&httpio.Endpoint{Node: s.Node, Log: log, PartTimeout: httpio.PartTimeout}, s)
+	base := &httpio.Endpoint{Node: s.Node.Node, Log: log, PartTimeout: httpio.PartTimeout}
+	return New(&storeio.Endpoint{Endpoint: base, Node: s.Node}, s)
 }
 
 type answer struct {

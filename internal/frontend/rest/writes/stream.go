@@ -9,9 +9,8 @@ import (
 
 	"paxos/client/wire"
 	"paxos/internal/frontend/rest/streams"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
 	"paxos/paxos"
 )
 
@@ -193,9 +192,9 @@ func (c *streamedCommand) append(out *streams.Output, now time.Time) {
 		by.Refuse()
 		err = store.LoginEnded()
 	}
-	problem := httpbase.Problem(err)
+	problem := storehttp.Problem(err)
 	s.streams.Route.Answered(problem.Status, now.Sub(c.begun), false)
-	text, err := httpio.CompactJSON(problem)
+	text, err := storehttp.CompactJSON(problem)
 	if err != nil {
 		text = []byte(`{"type":"urn:paxos:internal","status":500,"detail":"the problem cannot be encoded as JSON"}`)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/jsonlines"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpio"
 	"paxos/kv"
 	"paxos/paxos"
@@ -45,7 +46,7 @@ func (s *Server) PostTxn(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	return httpio.Reply(c, http.StatusOK, client.Written{Revision: paxos.Number(done.Revision),
+	return storeio.Reply(c, http.StatusOK, client.Written{Revision: paxos.Number(done.Revision),
 		Succeeded: done.Succeeded,
 		Responses: client.ShownAnswers(done.Responses, client.Branch(txn, done.Succeeded)),
 		Command:   s.command(done.Command)})

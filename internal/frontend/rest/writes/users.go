@@ -8,6 +8,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
 	"paxos/internal/store"
@@ -24,12 +25,12 @@ func (s *Server) changeUsers(c *gin.Context, command any) error {
 		return store.FailureError(&kv.Failure{Code: kv.FailVersion,
 			Detail: fmt.Sprintf("users need a cluster of version %d, and this one has version %d", version+1, version)})
 	}
-	done, err := s.store.Do(c.Request.Context(), call, s.KeepRootLogin(command))
+	done, err := s.store.Do(c.Request.Context(), call, s.Node.KeepRootLogin(command))
 	if err != nil {
 		return err
 	}
 	s.Logins.ForgetChanged(command)
-	return httpio.Reply(c, http.StatusOK, client.UsersChanged{Command: s.command(done.Command)})
+	return storeio.Reply(c, http.StatusOK, client.UsersChanged{Command: s.command(done.Command)})
 }
 
 // EnableUsers answers POST /auth/enable.
@@ -60,12 +61,12 @@ func passwordHash(c *gin.Context) (string, error) {
 
 // setPassword answers a request that brings a user's password.
 func (s *Server) setPassword(c *gin.Context, command func(name, hash string) any) error {
-	name, err := httpio.UserName(c, "name")
+	name, err := storeio.UserName(c, "name")
 	if err != nil {
 		return err
 	}
 	// The state machine would refuse who is not root, but only after the password has cost a hash.
-	if by := httpio.CallerOf(c); by.Token != "" {
+	if by := storeio.CallerOf(c); by.Token != "" {
 		login, _ := s.Logins.NewToken(c.Request.Context(), store.Credentials{Token: by.Token}, 0)
 		if login.User != "" && !login.Root {
 			denied := store.FailureError(kv.NotRoot(login.User))
@@ -93,7 +94,7 @@ func (s *Server) PutPassword(c *gin.Context) error {
 // named makes the handler of a change that needs a name alone.
 func (s *Server) named(command func(name string) any) httpio.Handler {
 	return func(c *gin.Context) error {
-		name, err := httpio.UserName(c, "name")
+		name, err := storeio.UserName(c, "name")
 		if err != nil {
 			return err
 		}
@@ -118,11 +119,11 @@ func (s *Server) DeleteRole(c *gin.Context) error {
 
 // ofUser makes the handler of a change of a user's roles.
 func (s *Server) ofUser(c *gin.Context, command func(user, role string) any) error {
-	user, err := httpio.UserName(c, "name")
+	user, err := storeio.UserName(c, "name")
 	if err != nil {
 		return err
 	}
-	role, err := httpio.UserName(c, "role")
+	role, err := storeio.UserName(c, "role")
 	if err != nil {
 		return err
 	}
@@ -143,7 +144,7 @@ const permissionHint = `for example {"key": "config/", "prefix": true, "access":
 
 // GrantPermission answers PUT /auth/roles/NAME/permissions.
 func (s *Server) GrantPermission(c *gin.Context) error {
-	name, err := httpio.UserName(c, "name")
+	name, err := storeio.UserName(c, "name")
 	if err != nil {
 		return err
 	}
@@ -151,7 +152,7 @@ func (s *Server) GrantPermission(c *gin.Context) error {
 	if err := httpio.ReadJSON(c, httpbase.FewBytes+int64(12*s.Settings.MaxKeyBytes), &ask, permissionHint); err != nil {
 		return err
 	}
-	permission, err := httpio.ReadPermission(ask)
+	permission, err := storeio.ReadPermission(ask)
 	if err != nil {
 		return httpio.BadRequest(err, permissionHint)
 	}
@@ -160,14 +161,14 @@ func (s *Server) GrantPermission(c *gin.Context) error {
 
 // RevokePermission answers DELETE /auth/roles/NAME/permissions.
 func (s *Server) RevokePermission(c *gin.Context) error {
-	name, err := httpio.UserName(c, "name")
+	name, err := storeio.UserName(c, "name")
 	if err != nil {
 		return err
 	}
 	prefix, err := httpio.Flag(c, "prefix")
 	var span kv.Span
 	if err == nil {
-		span, err = httpio.ReadSpan(c.DefaultQuery("key", ""), c.DefaultQuery("end", ""), prefix)
+		span, err = storeio.ReadSpan(c.DefaultQuery("key", ""), c.DefaultQuery("end", ""), prefix)
 	}
 	if err != nil {
 		return httpio.BadRequest(err, "for example ?key=config/&prefix")

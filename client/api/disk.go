@@ -1,0 +1,25 @@
+package api
+
+import "paxos/paxos"
+
+// Disk is a node's disk usage, in bytes.
+type Disk struct {
+	// Full reports that little space is left. A full acceptor accepts only commands that free
+	// space. A full learner cannot write its next snapshot.
+	Full bool `json:"full"`
+	// Used, Size and Free describe whichever fills up first: the file system, or the journal with
+	// its limit --disk-limit-bytes.
+	Used paxos.Number `json:"used"`
+	Size paxos.Number `json:"size"`
+	Free paxos.Number `json:"free"`
+	// Path is the node's data directory. Why says what is full and how to fix it, or is empty.
+	Path string `json:"path"`
+	Why  string `json:"why,omitempty"`
+	// Cluster is the cluster recorded on a learner's disk, even before the acceptors confirm it. It
+	// is nil if there is none.
+	Cluster *paxos.ClusterID `json:"cluster,omitempty"`
+	// State is the size of a learner's state, and about that of a snapshot.
+	State paxos.Number `json:"state_bytes,omitempty"`
+	// StateFull says why a learner's state is over its limit, or is empty. Only deletes and compaction are accepted.
+	StateFull string `json:"state_full,omitempty"`
+}

@@ -1,0 +1,144 @@
+package storeio
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/http1"
+	"paxos/internal/http/httpio"
+	"paxos/internal/security/certs"
+	"paxos/internal/store"
+	"paxos/internal/store/logins"
+	"paxos/internal/store/storehttp"
+	"paxos/paxos"
+)
+
+// CredentialsOf are those of a request over net/http.
+func CredentialsOf(r *http.Request) store.Credentials {
+	peer := httpio.Peer(r.Context())
+	name, err := url.PathUnescape(r.Header.Get(storehttp.HeaderCertificate))
+	if err == nil && name != "" && peer.HasRole(paxos.ClientRole) {
+		return store.Credentials{Certificate: name}
+	}
+	said := r.Header.Values(client.HeaderAuthorization)
+	if len(said) == 0 {
+		said = r.Header.Values("Authorization")
+	}
+	return storehttp.Credentials(strings.Join(said, ", "), r.RemoteAddr, peer)
+}
+
+type callerKey struct{}
+
+// caller is who makes a request, as Identify found out.
+type caller struct {
+	store.Caller
+	logins    *logins.Cache
+	proof     store.Credentials
+	unchecked bool // the proof was not checked for this request
+}
+
+// Identify is middleware that authenticates the caller. The following handlers get the result from CallerOf.
+func (e *Endpoint) Identify(c *gin.Context) {
+	one := caller{logins: e.Logins, proof: CredentialsOf(c.Request)}
+	login, remembered := e.Logins.Known(one.proof)
+	if !remembered {
+		var err error
+		if login, err = e.Logins.Login(c.Request.Context(), one.proof); err != nil {
+			httpio.Fail(c, err)
+			return
+		}
+	}
+	one.Caller, one.unchecked = origin(c.Request).As(login), remembered || login.User == ""
+	setCaller(c, one)
+}
+
+func setCaller(c *gin.Context, one caller) {
+	c.Request = c.Request.WithContext(context.WithValue(c.Request.Context(), callerKey{}, one))
+}
+
+// EndedLogin is the error of a request that was refused for its login, if that was remembered: another one may be good.
+// It is nil if nothing better can come of the same request.
+func EndedLogin(c *gin.Context) error {
+	one, found := c.Request.Context().Value(callerKey{}).(caller)
+	if !found || !one.unchecked || one.proof == (store.Credentials{}) {
+		return nil
+	}
+	one.logins.Forget(one.proof)
+	return store.LoginEnded()
+}
+
+// origin is what the connection of a request tells of its caller.
+func origin(r *http.Request) store.Caller {
+	return store.Caller{Address: r.RemoteAddr, Operator: httpio.Peer(r.Context()).Operator}
+}
+
+// IsIdentified reports whether Identify has let a request pass.
+func IsIdentified(c *gin.Context) bool { return c.Request.Context().Value(callerKey{}) != nil }
+
+// CallerOf is who makes a request.
+func CallerOf(c *gin.Context) store.Caller {
+	one, found := c.Request.Context().Value(callerKey{}).(caller)
+	if !found {
+		return origin(c.Request)
+	}
+	return one.Caller
+}
+
+// ForgetFastCaller has the next request with the same credentials log in anew.
+func (e *Endpoint) ForgetFastCaller(r *http1.Request) { e.Logins.Forget(fastCredentials(r)) }
+
+func fastCredentials(r *http1.Request) store.Credentials {
+	peer, _ := r.Peer.(certs.Names)
+	return storehttp.Credentials(string(r.Header(http1.Authorization)), r.RemoteAddr, peer)
+}
+
+// FastCaller is who makes a request of internal/http/http1. It reports false if that is not known yet.
+func (e *Endpoint) FastCaller(r *http1.Request) (store.Caller, bool) {
+	peer, _ := r.Peer.(certs.Names)
+	login, known := e.Logins.Known(fastCredentials(r))
+	return store.Caller{Address: r.RemoteAddr, Operator: peer.Operator}.As(login), known
+}
+
+// RefuseFastGuess answers 429 if a request's password is not checked now, and reports whether it did. A storm of
+// guesses costs several times as much over net/http, which gets it only if there is an audit log.
+func (e *Endpoint) RefuseFastGuess(r *http1.Request, a *http1.Answer) bool {
+	if e.Node.Audit != nil || !e.Logins.Refuses(fastCredentials(r)) {
+		return false
+	}
+	httpio.WriteProblem(httpio.FastResponse{Answer: a}, storehttp.Problem(store.TooManyPasswords()))
+	return true
+}
+
+// StreamCaller is who opened a stream. It logs in again when the login ends, or is refused. One goroutine may call it,
+// and any may refuse.
+type StreamCaller struct {
+	Origin      store.Caller
+	Credentials store.Credentials
+	login       store.Login
+	refused     atomic.Bool
+}
+
+// Caller gives who asks on the stream at about this time.
+func (s *StreamCaller) Caller(ctx context.Context, cache *logins.Cache, now time.Time) (store.Caller, error) {
+	if s.refused.CompareAndSwap(true, false) {
+		cache.Forget(s.Credentials)
+		s.login = store.Login{}
+	}
+	if !now.Before(s.login.Until) {
+		var err error
+		if s.login, err = cache.Login(ctx, s.Credentials); err != nil {
+			return s.Origin.As(store.Login{}), err
+		}
+	}
+	return s.Origin.As(s.login), nil
+}
+
+// Refuse says that a login was refused, though it had not ended.
+func (s *StreamCaller) Refuse() { s.refused.Store(true) }

@@ -1,0 +1,198 @@
+package storeio
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
+	"paxos/kv"
+)
+
+// EventStream writes server-sent events.
+type EventStream struct {
+	Wrote time.Time // the last event, or the beginning
+	to    gin.ResponseWriter
+	out   *bufio.Writer // from the first byte of an event until send; else nil
+}
+
+// BeginEvents begins an answer of events.
+func BeginEvents(c *gin.Context) *EventStream {
+	c.Header("Content-Type", "text/event-stream")
+	c.Header("Cache-Control", "no-cache")
+	c.Header("X-Accel-Buffering", "no") // what nginx would keep back
+	c.Status(http.StatusOK)
+	return &EventStream{to: c.Writer}
+}
+
+// retryMillis is after how many ms a browser asks again.
+const retryMillis = 2000
+
+// FailWatch says why there is no watch. A browser's EventSource gives up for good at every
+// status but 200, and shows its page no body. If what is wrong may pass, it gets a stream
+// that says so, ends, and tells it to come back.
+func FailWatch(c *gin.Context, err error) {
+	p := storehttp.Problem(err)
+	if p.Status >= http.StatusInternalServerError && WantsEvents(c) {
+		if b, err := storehttp.CompactJSON(p); err == nil {
+			WriteUnavailable(c, b)
+			return
+		}
+	}
+	httpio.Fail(c, err)
+}
+
+// WriteUnavailable writes such a stream; the problem is in JSON.
+func WriteUnavailable(c *gin.Context, problem []byte) {
+	BeginEvents(c)
+	problem = bytes.ReplaceAll(bytes.TrimSpace(problem), []byte("\n"), nil)
+	_, _ = fmt.Fprintf(c.Writer, "retry: %d\nevent: unavailable\ndata: %s\n\n", retryMillis, problem)
+	c.Writer.Flush()
+}
+
+// WantsEvents reports whether a reader takes events and no problems: a program that takes
+// application/problem+json too gets the status.
+func WantsEvents(c *gin.Context) bool {
+	accepted := strings.ToLower(strings.Join(c.Request.Header.Values("Accept"), ","))
+	return strings.Contains(accepted, "text/event-stream") && !strings.Contains(accepted, "application/problem+json")
+}
+
+// eventBuffers are for streams that write. While it has nothing to write, a stream keeps
+// none: thousands wait for hours.
+var eventBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 64<<10) }}
+
+func (s *EventStream) begin() {
+	s.Wrote = time.Now()
+	if s.out == nil {
+		s.out = eventBuffers.Get().(*bufio.Writer)
+		s.out.Reset(s.to)
+	}
+}
+
+// send writes everything since begin.
+func (s *EventStream) send() error {
+	if err := s.out.Flush(); err != nil {
+		return err // the buffer remembers it, and is not used again
+	}
+	s.out.Reset(nil)
+	eventBuffers.Put(s.out)
+	s.out = nil
+	s.to.Flush()
+	return nil
+}
+
+// Raw writes whole events as they are.
+func (s *EventStream) Raw(b []byte) error {
+	s.begin()
+	if _, err := s.out.Write(b); err != nil {
+		return err
+	}
+	return s.send()
+}
+
+// Event writes an event with data in JSON; id is 0 for none.
+func (s *EventStream) Event(name string, id kv.Revision, data any) error {
+	b, err := json.Marshal(data)
+	if err != nil {
+		return err
+	}
+	s.begin()
+	s.head(name, id)
+	_, _ = fmt.Fprintf(s.out, "%s\n\n", b)
+	return s.send()
+}
+
+// head begins an event. A buffer remembers a failed write until send.
+func (s *EventStream) head(name string, id kv.Revision) {
+	_, _ = fmt.Fprintf(s.out, "event: %s\n", name)
+	if id != 0 {
+		_, _ = fmt.Fprintf(s.out, "id: %d\n", id)
+	}
+	_, _ = s.out.WriteString("data: ")
+}
+
+// Changes implements store.WatchSink: an event for each revision.
+func (s *EventStream) Changes(events []kv.Event) error {
+	s.begin()
+	for len(events) > 0 {
+		n := 1
+		for n < len(events) && events[n].KV.Mod == events[0].KV.Mod {
+			n++
+		}
+		if err := s.change(events[:n]); err != nil {
+			return err
+		}
+		events = events[n:]
+	}
+	return s.send()
+}
+
+// change writes the changes of one revision.
+func (s *EventStream) change(list []kv.Event) error {
+	revision := list[0].KV.Mod
+	s.head("change", revision)
+	_, _ = fmt.Fprintf(s.out, `{"revision":"%d",`, revision)
+	return s.events(list)
+}
+
+// Present implements store.WatchSink: an event for each part, of the form of a change. Only the last one has an
+// id. The first one takes back the id that a browser has, or it would go on from there though not all keys came.
+func (s *EventStream) Present(p store.Present) error {
+	s.begin()
+	id := kv.Revision(0)
+	switch p.Part {
+	case store.PresentBegin:
+		_, _ = s.out.WriteString("id:\n")
+	case store.PresentEnd:
+		id = p.Revision
+	}
+	s.head("present", id)
+	_, _ = fmt.Fprintf(s.out, `{"revision":"%d","present":"%s",`, p.Revision, p.Part)
+	events := make([]kv.Event, len(p.Keys))
+	for i, k := range p.Keys {
+		events[i] = kv.Event{Type: kv.PutEvent, KV: k}
+	}
+	if err := s.events(events); err != nil {
+		return err
+	}
+	return s.send()
+}
+
+// events ends an event with its list, and writes that one by one: a deleted prefix may be so large that memory has
+// no room for it twice.
+func (s *EventStream) events(list []kv.Event) error {
+	_, _ = s.out.WriteString(`"events":[`)
+	enc := json.NewEncoder(oneLine{s.out})
+	enc.SetEscapeHTML(false)
+	for i, e := range list {
+		if i > 0 {
+			_ = s.out.WriteByte(',')
+		}
+		if err := enc.Encode(ShownEvent(e)); err != nil {
+			return err
+		}
+	}
+	_, err := s.out.WriteString("]}\n\n")
+	return err
+}
+
+// oneLine takes a whole value from a json.Encoder. It leaves out the line end, and what client.ShownJSON does.
+type oneLine struct{ io.Writer }
+
+func (o oneLine) Write(b []byte) (int, error) {
+	if _, err := o.Writer.Write(client.ShownJSON(bytes.TrimSuffix(b, []byte{'\n'}))); err != nil {
+		return 0, err
+	}
+	return len(b), nil
+}

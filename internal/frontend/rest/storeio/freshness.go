@@ -1,0 +1,98 @@
+package storeio
+
+import (
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
+	"paxos/paxos"
+)
+
+// ReadParameters are those of all reads of the store.
+var ReadParameters = []string{"consistency", "max_age", "session_token", "timeout"}
+
+// ParseRead reads how fresh a read must be, and how long it may take.
+func (e *Endpoint) ParseRead(c *gin.Context) (r store.Read, err error) {
+	r.Caller = CallerOf(c)
+	if r.Timeout, err = e.ParseTimeout(c); err != nil {
+		return r, err
+	}
+	r.Consistency = store.Consistency(c.DefaultQuery("consistency", string(store.Linearizable)))
+	switch r.Consistency {
+	case store.Linearizable, store.Bounded, store.Session, store.Stale:
+	default:
+		return r, httpio.BadRequest(fmt.Errorf("parameter consistency: %q is not linearizable, bounded, session or stale",
+			r.Consistency),
+			"the default is linearizable")
+	}
+	age, aged := c.GetQuery("max_age")
+	switch {
+	case aged != (r.Consistency == store.Bounded):
+		return r, httpio.BadRequest(errors.New("consistency=bounded and max_age=… must be used together"),
+			"for example ?consistency=bounded&max_age=500ms")
+	case aged:
+		d, err := time.ParseDuration(age)
+		if err != nil || d < time.Millisecond || d > 24*time.Hour {
+			return r, httpio.BadRequest(fmt.Errorf("parameter max_age: %q is not a duration from 1ms to 24h", age),
+				"for example 500ms or 2s")
+		}
+		r.MaxAge = d
+	}
+	token, err := sessionToken(c)
+	if err != nil {
+		return r, httpio.BadRequest(err, "send the token exactly as it was returned")
+	}
+	// A client library may send its token along with every read.
+	if r.Consistency == store.Session {
+		r.Seen = token
+	}
+	return r, nil
+}
+
+// sessionToken reads what the reader has seen, 0 if it says nothing.
+func sessionToken(c *gin.Context) (paxos.Slot, error) {
+	text, given := c.GetQuery("session_token")
+	header := c.Request.Header.Values(client.HeaderToken)
+	switch {
+	case len(header) > 1 || len(header) == 1 && given && header[0] != text:
+		return 0, errors.New("there is more than one session token")
+	case len(header) == 1:
+		text = header[0]
+	case !given:
+		return 0, nil
+	}
+	return parseToken(text)
+}
+
+func parseToken(text string) (paxos.Slot, error) {
+	n, err := strconv.ParseUint(text, 16, 64)
+	if err != nil || storehttp.SessionToken(paxos.Slot(n)) != text {
+		return 0, fmt.Errorf("%.40q is not a session token", text)
+	}
+	return paxos.Slot(n), nil
+}
+
+// WriteSource says in the headers of an answer of which state it is.
+func WriteSource(w httpio.ResponseWriter, s store.Source) client.Freshness {
+	f := client.Freshness{Consistency: string(s.Consistency), Learner: s.Learner, Revision: paxos.Number(s.Revision),
+		Applied:      s.Applied,
+		SessionToken: storehttp.SessionToken(s.Applied - 1)}
+	if s.Age >= 0 {
+		f.Age = &s.Age
+		w.Number(client.HeaderAge, uint64(s.Age))
+	}
+	w.Number(client.HeaderRevision, uint64(f.Revision))
+	w.Number(client.HeaderApplied, uint64(f.Applied))
+	w.Header(client.HeaderConsistency, f.Consistency)
+	w.Header(client.HeaderLearner, string(f.Learner))
+	w.Header(client.HeaderToken, f.SessionToken)
+	w.Header("Cache-Control", "no-cache") // a kept answer would be an old one
+	return f
+}

@@ -1,0 +1,202 @@
+package storeio
+
+import (
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/httpio"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// A page of keys: how many by default and at most.
+const (
+	keysDefault = 1000
+	keysMost    = 10000
+)
+
+// RangeParameters are those of GET /kv.
+var RangeParameters = slices.Concat([]string{"prefix", "end", "limit", "page", "keys_only", "count_only", "revision"},
+	ReadParameters)
+
+// Page says where a range goes on: as of the revision of its first page, after the last
+// key. Count is how many keys the whole range has.
+type Page struct {
+	Revision kv.Revision
+	Count    uint64
+	Last     string
+}
+
+const pageVersion = 1
+
+var errPage = errors.New("parameter page: not a valid page token")
+
+// String is the page as an answer says it.
+func (p Page) String() string {
+	b := binary.AppendUvarint([]byte{pageVersion}, uint64(p.Revision))
+	b = append(binary.AppendUvarint(b, p.Count), p.Last...)
+	return base64.RawURLEncoding.EncodeToString(b)
+}
+
+// parsePage takes only what String gives.
+func parsePage(text string) (p Page, err error) {
+	b, err := base64.RawURLEncoding.Strict().DecodeString(text)
+	if err != nil || len(b) < 4 || b[0] != pageVersion {
+		return p, errPage
+	}
+	b = b[1:]
+	revision, n := binary.Uvarint(b)
+	if n <= 0 {
+		return p, errPage
+	}
+	count, m := binary.Uvarint(b[n:])
+	if m <= 0 {
+		return p, errPage
+	}
+	p = Page{kv.Revision(revision), count, string(b[n+m:])}
+	if revision == 0 || p.String() != text {
+		return Page{}, errPage
+	}
+	return p, nil
+}
+
+// RangeQuery is a request for one page of a range. Its Limit is that of the page.
+type RangeQuery struct {
+	kv.Range
+	Page Page
+}
+
+// ParseRange reads the parameters of a range.
+func ParseRange(c *gin.Context, span kv.Span) (r RangeQuery, err error) {
+	r.Span = span
+	if r.Limit, err = httpio.Limit(c, keysDefault, keysMost); err != nil {
+		return r, err
+	}
+	revision, err := httpio.Number(c, "revision", 0)
+	if err != nil {
+		return r, err
+	}
+	r.Revision = kv.Revision(revision)
+	if r.KeysOnly, err = httpio.Flag(c, "keys_only"); err != nil {
+		return r, httpio.BadRequest(err, "")
+	}
+	if r.CountOnly, err = httpio.Flag(c, "count_only"); err != nil {
+		return r, httpio.BadRequest(err, "")
+	}
+	text, paged := c.GetQuery("page")
+	if !paged {
+		return r, nil
+	}
+	r.Page, err = parsePage(text)
+	last := r.Page.Last
+	switch {
+	case err != nil:
+	case r.CountOnly:
+		err = errors.New("parameter page: a count has no pages")
+	case revision != 0 && r.Revision != r.Page.Revision:
+		err = fmt.Errorf("parameter page: it belongs to revision %d, not %d", r.Page.Revision, revision)
+	case last < span.Key || span.End != "\x00" && last >= span.End:
+		err = errors.New("parameter page: it belongs to another range")
+	}
+	if err != nil {
+		return r, httpio.BadRequest(err, "repeat the first request, and add &page= with the page from the last answer")
+	}
+	r.Revision, r.Key = r.Page.Revision, last+"\x00"
+	return r, nil
+}
+
+// KeyParameters are those of GET /read that are about a key.
+var KeyParameters = []string{"key", "consistency", "max_age", "session_token", "revision"}
+
+// CheckReadKey says what is wrong with a read of a key by ?key=.
+func (e *Endpoint) CheckReadKey(c *gin.Context, key string) error {
+	for _, name := range ValueParameters {
+		if _, given := c.GetQuery(name); given && name != "timeout" {
+			return httpio.BadRequest(fmt.Errorf("parameter %s reads values in log order, and cannot be combined with key",
+				name), "")
+		}
+	}
+	err := e.CheckKey(key)
+	if key == "" {
+		err = client.ErrNoKey
+	}
+	if err != nil {
+		return httpio.BadRequest(err, "")
+	}
+	return nil
+}
+
+// KeyQuery is a request for one key.
+type KeyQuery struct {
+	Revision kv.Revision
+	Has      *Preconditions // nil for none
+}
+
+// ParseKeyQuery reads the parameters and headers of a read of one key.
+func ParseKeyQuery(c *gin.Context) (q KeyQuery, err error) {
+	for _, name := range []string{"limit", "page", "keys_only", "count_only"} {
+		if _, given := c.GetQuery(name); given && c.FullPath() != "/read" {
+			return q, httpio.BadRequest(fmt.Errorf("parameter %s applies only to a range", name),
+				"add ?prefix or ?end= to read one")
+		}
+	}
+	revision, err := httpio.Number(c, "revision", 0)
+	if err != nil {
+		return q, err
+	}
+	q.Revision = kv.Revision(revision)
+	has, err := parsePreconditions(c)
+	if err != nil {
+		return q, httpio.BadRequest(err, TagHint)
+	}
+	q.Has = &has
+	return q, nil
+}
+
+// ValueParameters are those of a read of values in log order.
+var ValueParameters = []string{"from", "position", "limit", "slot", "timeout"}
+
+// Limits of a page of values, log entries or responses.
+const (
+	ValuesDefault = 100
+	ValuesMost    = 10000
+)
+
+// ValuesQuery is a request for values in log order.
+type ValuesQuery struct {
+	From     paxos.Slot
+	Position uint32
+	Limit    int
+	Slot     paxos.Slot // wait for this one; 0 for none
+}
+
+// ParseValues reads the parameters of such a request.
+func ParseValues(c *gin.Context) (q ValuesQuery, err error) {
+	from, err := httpio.Number(c, "from", 1)
+	if err != nil {
+		return q, err
+	}
+	position, err := httpio.Number(c, "position", 0)
+	if err != nil {
+		return q, err
+	}
+	if q.Limit, err = httpio.Limit(c, ValuesDefault, ValuesMost); err != nil {
+		return q, err
+	}
+	slot, err := httpio.Number(c, "slot", 0)
+	switch {
+	case err != nil:
+	case position > 1<<32-1:
+		err = httpio.BadRequest(fmt.Errorf("parameter position: %d is too large", position), "")
+	case slot > 1<<62:
+		err = httpio.BadRequest(fmt.Errorf("parameter slot: %d is too large", slot), "")
+	}
+	q.From, q.Position, q.Slot = paxos.Slot(from), uint32(position), paxos.Slot(slot)
+	return q, err
+}

@@ -1,0 +1,86 @@
+package storeio
+
+import (
+	"paxos/client"
+	"paxos/internal/node/serve"
+	"paxos/internal/store"
+	"paxos/internal/store/storehttp"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// ShownEvent is a change as watches tell it; of a deletion only the key and the revision
+// are known.
+func ShownEvent(e kv.Event) client.KeyEvent {
+	out := client.KeyEvent{Type: "put"}
+	if e.Type == kv.DeleteEvent {
+		out.Type = "delete"
+	}
+	out.KV = client.ShownKey(e.KV, e.Type == kv.DeleteEvent)
+	if e.Prev != nil {
+		prev := client.ShownKey(*e.Prev, false)
+		out.Prev = &prev
+	}
+	return out
+}
+
+// ShownPlace is a place in a queue.
+func ShownPlace(p store.Place) client.Place {
+	return client.Place{Name: p.Name, Key: p.Key, Held: p.Held, Token: paxos.Number(p.Token), Lease: p.Lease,
+		Value: p.Value, Ahead: p.Ahead}
+}
+
+// ShownLease is a lease.
+func ShownLease(l store.Lease) client.Lease {
+	return client.Lease{ID: l.ID, TTL: int64(l.TTL), Remaining: int64(l.Remaining), Keys: l.Keys,
+		KeysHidden: l.KeysHidden}.Shown()
+}
+
+// ShownCommand says where a command is in the log; node is the client service that sent it.
+func ShownCommand(c serve.Command, node paxos.NodeID) client.Command {
+	return client.Command{Slot: c.Slot, Position: c.Position, Session: c.Session, Sequence: c.Sequence,
+		IdempotencyKey: c.Key,
+		Outcome:        c.OutcomePath(), Client: node, SessionToken: storehttp.SessionToken(c.Slot)}
+}
+
+// ShownOutcome is what became of a command, and what it gave.
+func ShownOutcome(o store.Outcome) (out client.Outcome, err error) {
+	c := o.Command
+	out = client.Outcome{Status: o.Status, Slot: c.Slot, Position: c.Position, Session: c.Session, Sequence: c.Sequence,
+		Revision: paxos.Number(o.Revision)}
+	if o.Result != nil {
+		out.Result, err = storehttp.CompactJSON(shownResult(*o.Result))
+	}
+	return out, err
+}
+
+// shownResult is what a Written, a Leased, a Placed or a Problem says besides the names of
+// the command.
+func shownResult(r kv.Result) any {
+	switch {
+	case r.Failure != nil:
+		return storehttp.Problem(store.FailureError(r.Failure))
+	case r.Place != nil:
+		return ShownPlace(store.Place{Place: *r.Place, Held: r.Place.Ahead == 0})
+	case r.Lease != nil:
+		return ShownLease(store.Lease{LeaseInfo: *r.Lease, Remaining: r.Lease.TTL})
+	}
+	return struct {
+		Revision  paxos.Number      `json:"revision"`
+		Succeeded bool              `json:"succeeded"`
+		Responses []client.OpAnswer `json:"responses,omitempty"`
+	}{paxos.Number(r.Revision), r.Succeeded, withoutEmpty(client.ShownAnswers(r.Responses, nil))}
+}
+
+// withoutEmpty leaves empty values out: what a write reads for its answer are keys without
+// values, and which operations asked for them is not kept.
+func withoutEmpty(answers []client.OpAnswer) []client.OpAnswer {
+	for i := range answers {
+		for j := range answers[i].Keys {
+			if v := answers[i].Keys[j].Value; v != nil && *v == "" {
+				answers[i].Keys[j].Value = nil
+			}
+		}
+	}
+	return answers
+}

@@ -1,0 +1,40 @@
+package storeio
+
+import (
+	"testing"
+
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// Puts that were bundled share a name: its outcome has no revision, and tells whether all of them
+// had their effect.
+func TestTheOutcomeOfABundleTellsWhetherAllOfItWasApplied(t *testing.T) {
+	put := func(key, name string) kv.Part {
+		return kv.Part{Key: name, Body: kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: key, Value: "1"}}}})}
+	}
+	machine := kv.New()
+	apply := func(sequence paxos.Sequence, body []byte) paxos.Outcome {
+		outcomes, err := machine.Apply(paxos.Entry{Slot: machine.Applied(), Value: paxos.Value{Time: 1,
+			Commands: []paxos.Command{{Session: 1, Sequence: sequence, Body: body}}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return outcomes[0]
+	}
+	apply(1, kv.Encode(kv.Open{}))
+	for i, c := range []struct {
+		bundle kv.Bundle
+		want   string
+	}{
+		{kv.Bundle{put("a", ""), put("b", "n")}, "applied"},
+		{kv.Bundle{put("a", ""), put("other", "n")}, "partly"}, // the name n was used for something else
+	} {
+		o := apply(paxos.Sequence(i+2), kv.AppendBundle(nil, c.bundle))
+		out, err := ShownOutcome(store.OutcomeOf(o))
+		if err != nil || out.Status != c.want || out.Revision != 0 || out.Slot != o.Slot || out.Result != nil {
+			t.Errorf("%+v, %v; it is %s", out, err, c.want)
+		}
+	}
+}

@@ -1,0 +1,113 @@
+package storeio
+
+import (
+	"errors"
+	"fmt"
+	"iter"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/kv"
+)
+
+// Tag is an entity tag of a key. A key has one revision and two representations: its value,
+// and JSON. Their tags differ, since a browser's cache takes what has the same tag for the
+// same bytes. That of the value is the revision; that of JSON has a zero in front, which
+// nodes and programs that read a number in it take for the same.
+type Tag struct {
+	Revision kv.Revision
+	JSON     bool
+}
+
+// String is the tag as a header has it.
+func (t Tag) String() string {
+	zero := ""
+	if t.JSON {
+		zero = "0"
+	}
+	return `"` + zero + numberText(uint64(t.Revision)) + `"`
+}
+
+// TagHint shows the form of conditions.
+const TagHint = `a tag is quoted as in the header ETag, for example "7", and * matches any tag; a fence is LOCK:TOKEN`
+
+// Tags reads a header of entity tags; any is its star. Tags that no key has are left out:
+// they match nothing (RFC 9110, section 13.1). Caches and proxies that compress send such.
+// W/ is ignored, which they add to ours.
+func Tags(c *gin.Context, name string) (list []Tag, any bool, err error) {
+	known := 0
+	for _, line := range c.Request.Header.Values(name) {
+		for text := range members(line) {
+			if text == "*" {
+				any = true
+				continue
+			}
+			known++
+			bare, opened := strings.CutPrefix(strings.TrimPrefix(text, "W/"), `"`)
+			bare, closed := strings.CutSuffix(bare, `"`)
+			if !opened || !closed {
+				return nil, false, fmt.Errorf("header %s: %.40q is not a key's tag", name, text)
+			}
+			if n, err := strconv.ParseUint(bare, 10, 63); err == nil {
+				list = append(list, Tag{kv.Revision(n), len(bare) > 1 && bare[0] == '0'})
+			}
+		}
+	}
+	if any && known > 0 {
+		return nil, false, fmt.Errorf("header %s: * cannot be combined with tags", name)
+	}
+	return list, any, nil
+}
+
+// members gives the members of a list of entity tags. A comma between quotes is part of a
+// tag (RFC 9110, section 8.8.3).
+func members(line string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		begin, quoted := 0, false
+		for i, c := range []byte(line + ",") {
+			switch {
+			case c == '"':
+				quoted = !quoted
+			case c == ',' && (!quoted || i == len(line)):
+				if !yield(strings.TrimSpace(line[begin:i])) {
+					return
+				}
+				begin = i + 1
+			}
+		}
+	}
+}
+
+// Preconditions are what a reader of one key says it has.
+type Preconditions struct {
+	match, noneMatch       []Tag
+	matchAny, noneMatchAny bool
+	matched                bool // If-Match is there
+}
+
+func parsePreconditions(c *gin.Context) (p Preconditions, err error) {
+	var noneErr error
+	p.matched = len(c.Request.Header.Values("If-Match")) > 0
+	p.match, p.matchAny, err = Tags(c, "If-Match")
+	p.noneMatch, p.noneMatchAny, noneErr = Tags(c, "If-None-Match")
+	return p, errors.Join(err, noneErr)
+}
+
+// Status is what a read of a key that is there is answered with (RFC 9110, section 13.2.2).
+func (p *Preconditions) Status(now Tag) int {
+	if p == nil {
+		return http.StatusOK
+	}
+	same := func(t Tag) bool { return t.Revision == now.Revision }
+	switch {
+	case p.matched && !p.matchAny && !slices.ContainsFunc(p.match, same):
+		return http.StatusPreconditionFailed
+	case p.noneMatchAny || slices.Contains(p.noneMatch, now):
+		return http.StatusNotModified
+	}
+	return http.StatusOK
+}

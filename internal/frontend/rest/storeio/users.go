@@ -1,0 +1,112 @@
+package storeio
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+func shownLogin(l store.Login) client.Login {
+	if l.User == "" {
+		return client.Login{}
+	}
+	return client.Login{Enabled: true, User: l.User, Generation: paxos.Number(l.Generation), Root: l.Root,
+		Token:   l.Token,
+		Expires: l.Until.UTC()}
+}
+
+// parseTTL reads for how long a login is to be good; 0 stands for the usual time.
+func parseTTL(c *gin.Context) (time.Duration, error) {
+	text := c.DefaultQuery("ttl", "0s")
+	ttl, err := time.ParseDuration(text)
+	if err != nil || ttl < 0 || ttl > store.MostTTL {
+		return 0, httpio.BadRequest(fmt.Errorf("parameter ttl: %.40q is not a duration from 0s to %v", text, store.MostTTL),
+			"for example 12h")
+	}
+	return ttl, nil
+}
+
+// UserName reads the name of a user or a role in the path.
+func UserName(c *gin.Context, parameter string) (string, error) {
+	name, err := PathText(c.Param(parameter), parameter)
+	if err == nil {
+		err = kv.CheckUserName(name)
+	}
+	if err != nil {
+		return "", httpio.BadRequest(err, "")
+	}
+	return name, nil
+}
+
+// ShownPermission is a permission as JSON.
+func ShownPermission(p kv.Permission) client.Permission {
+	out := client.Permission{Key: p.Key, End: p.End, Access: p.Access.String()}
+	if p.End != "" && kv.Prefix(p.Key) == p.Span {
+		out.End, out.Prefix = "", true
+	}
+	if p.Span == kv.Prefix("") {
+		out = client.Permission{Prefix: true, Access: out.Access}
+	}
+	out.KeyBase64, out.EndBase64 = client.BinaryKey(out.Key), client.BinaryKey(out.End)
+	return out
+}
+
+// ReadSpan gives the span that a key, and an end or a prefix mean.
+func ReadSpan(key, end string, prefix bool) (kv.Span, error) {
+	switch {
+	case prefix && end != "":
+		return kv.Span{}, fmt.Errorf("end and prefix exclude each other")
+	case prefix:
+		return kv.Prefix(key), nil
+	case key == "":
+		return kv.Span{}, fmt.Errorf("a key is needed, or prefix for all keys")
+	}
+	return kv.Span{Key: key, End: end}, nil
+}
+
+// ReadPermission reads a permission in JSON.
+func ReadPermission(p client.Permission) (kv.Permission, error) {
+	key, wrongKey := client.ReadKey("key", p.Key, p.KeyBase64)
+	end, wrongEnd := client.ReadKey("end", p.End, p.EndBase64)
+	span, err := ReadSpan(key, end, p.Prefix)
+	if err = cmp.Or(wrongKey, wrongEnd, err); err != nil {
+		return kv.Permission{}, err
+	}
+	for _, access := range []kv.Access{kv.MayRead, kv.MayWrite, kv.MayReadWrite} {
+		if access.String() == p.Access {
+			return kv.Permission{Span: span, Access: access}, nil
+		}
+	}
+	return kv.Permission{}, fmt.Errorf("access %.40q is not read, write or readwrite", p.Access)
+}
+
+// PostLogin answers POST /auth/login: who somebody is, and a token that says so.
+func (e *Endpoint) PostLogin(c *gin.Context) error {
+	ttl, err := parseTTL(c)
+	if err != nil {
+		return err
+	}
+	proof := CredentialsOf(c.Request)
+	// A client service asks for many users, and limits each of them itself. Without certificates, a learner cannot
+	// tell it from others.
+	if e.Settings.Role == paxos.LearnerRole &&
+		(!e.Settings.TLS.ForNodes() || httpio.Peer(c.Request.Context()).HasRole(paxos.ClientRole)) {
+		proof.Host = ""
+	}
+	login, err := e.Logins.NewToken(c.Request.Context(), proof, ttl)
+	if err != nil {
+		return err
+	}
+	setCaller(c, caller{Caller: origin(c.Request).As(login)})
+	c.Header("Cache-Control", "no-store")
+	return Reply(c, http.StatusOK, shownLogin(login))
+}

@@ -1,0 +1,70 @@
+package assembly
+
+import (
+	"cmp"
+	"slices"
+	"sync/atomic"
+
+	"paxos/gossip"
+	"paxos/internal/node/config"
+	"paxos/paxos"
+)
+
+// book is where nodes are: the fixed addresses of --peers, and what gossip
+// found. It implements transport.Resolver.
+type book struct {
+	seeds  *paxos.Configuration
+	known  func() *paxos.Configuration
+	fixed  map[paxos.NodeID]string
+	gossip atomic.Pointer[gossip.Gossip]
+	never  chan struct{}
+}
+
+func newBook(s *config.Settings, fixed map[paxos.NodeID]string, known func() *paxos.Configuration) *book {
+	return &book{seeds: s.Seeds().Unformed(), known: known, fixed: fixed, never: make(chan struct{})}
+}
+
+func (b *book) use(g *gossip.Gossip) { b.gossip.Store(g) }
+
+// Addresses returns fixed addresses first. A process among strangers must not ask the nodes that gossip finds.
+func (b *book) Addresses(id paxos.NodeID) []string {
+	var list []string
+	if fixed, ok := b.fixed[id]; ok {
+		list = append(list, fixed)
+	}
+	if g := b.gossip.Load(); g != nil && !g.AmongStrangers() {
+		for _, address := range g.Addresses(id) {
+			if !slices.Contains(list, address) {
+				list = append(list, address)
+			}
+		}
+	}
+	return list
+}
+
+// RoleOf asks the configuration, or the seeds until one is known, and then gossip.
+func (b *book) RoleOf(id paxos.NodeID) paxos.RoleName {
+	c := cmp.Or(b.known(), b.seeds)
+	switch {
+	case slices.Contains(c.ListedAcceptors(), id):
+		return paxos.AcceptorRole
+	case c.ListsLearner(id):
+		return paxos.LearnerRole
+	}
+	if g := b.gossip.Load(); g != nil {
+		for _, role := range paxos.Roles() {
+			if slices.Contains(g.Of(role), id) {
+				return role
+			}
+		}
+	}
+	return ""
+}
+
+// Changed gives a channel that is closed at gossip's next change.
+func (b *book) Changed() <-chan struct{} {
+	if g := b.gossip.Load(); g != nil {
+		return g.Changed()
+	}
+	return b.never
+}

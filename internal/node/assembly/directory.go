@@ -1,0 +1,52 @@
+package assembly
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"paxos/internal/disk/wal"
+	"paxos/internal/node/config"
+)
+
+const lockEvery = 100 * time.Millisecond
+
+// takeDirectory makes the data directory this process's own and gives its name.
+func (r *running) takeDirectory(ctx context.Context) (string, error) {
+	s := r.settings
+	dir := filepath.Clean(s.Data)
+	var err error
+	if r.lock, err = lockDirectory(ctx, dir, s, r.Log); err != nil {
+		return "", err
+	}
+	if s.AllowUnsafe {
+		return dir, nil
+	}
+	return dir, wal.CheckFileSystem(dir)
+}
+
+// lockDirectory takes the lock. One that another process holds may be on its way
+// to be free: on Kubernetes the successor of a deleted pod starts while the old
+// one ends.
+func lockDirectory(ctx context.Context, dir string, s *config.Settings, log *logrus.Entry) (*wal.DirLock, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.LockWait)
+	defer cancel()
+	ticker := time.NewTicker(lockEvery)
+	defer ticker.Stop()
+	for told := false; ; told = true {
+		lock, err := wal.Lock(dir, string(s.ID))
+		if !errors.As(err, new(*wal.HeldError)) || ctx.Err() != nil {
+			return lock, err
+		}
+		if !told {
+			log.Warnf("waiting at most %v for the data directory: %v", s.LockWait, err)
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+		}
+	}
+}

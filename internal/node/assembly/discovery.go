@@ -1,0 +1,101 @@
+package assembly
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"paxos/gossip"
+	"paxos/internal/base/tuning"
+	"paxos/internal/node/config"
+	"paxos/paxos"
+	"paxos/proposer"
+)
+
+// startGossip starts the gossip of a process. o says who that is, and s has the other options.
+func startGossip(s *config.Settings, log *logrus.Entry, o gossip.Options) (*gossip.Gossip, error) {
+	if s.AdvertisesWildcard() {
+		log.Warnf("this node advertises %s, which works only on this machine: set --advertise HOST:PORT", s.Advertise)
+	}
+	if s.TLS.On() && s.GossipKeyFile == "" {
+		log.Warn("TLS does not cover gossip: without --gossip-key-file anybody who reaches its port may join")
+	}
+	o.Bind, o.Advertise, o.Label, o.Seeds = s.GossipListen, s.GossipAdvertise, s.Name, s.Join
+	o.KeyFile, o.Log, o.Fast = s.GossipKeyFile, log, s.Local
+	g, err := gossip.Start(o)
+	if err != nil {
+		return nil, fmt.Errorf("gossip: %w", err)
+	}
+	return g, nil
+}
+
+func stopGossip(g *gossip.Gossip, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	_ = g.Stop(ctx) // the others notice in any case
+}
+
+// leaderEvery is how often a proposer updates its claim to lead in gossip.
+const leaderEvery = 100 * time.Millisecond
+
+// watch tells the role whom discovery has found, and others who leads.
+func (r *running) watch(ctx context.Context) {
+	var last string
+	for ctx.Err() == nil {
+		changed := r.gossip.Changed()
+		g := r.gossip
+		d := paxos.Directory{Proposers: g.Of(paxos.ProposerRole), Acceptors: g.Of(paxos.AcceptorRole),
+			Learners: g.Of(paxos.LearnerRole), Clients: g.Of(paxos.ClientRole), Leader: g.Leader().Leader}
+		r.greetIfTwin(d)
+		if now := fmt.Sprint(d); now != last {
+			last = now
+			_ = r.parts.Loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: d})
+		}
+		for same := true; same; {
+			var look <-chan time.Time
+			if r.tellLeader(ctx); r.parts.Proposer != nil {
+				look = time.After(tuning.UntilNext(leaderEvery))
+			}
+			select {
+			case <-changed:
+				same = false
+			case <-look:
+			case <-ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+func (r *running) tellLeader(ctx context.Context) {
+	p := r.parts.Proposer
+	if p == nil {
+		return
+	}
+	var st proposer.Status
+	if r.parts.Loop.Inspect(ctx, func() { st = p.Status() }) != nil {
+		return
+	}
+	hint := gossip.Hint{}
+	if st.Leading {
+		hint = gossip.Hint{Leader: r.settings.ID, Ballot: st.Ballot}
+	}
+	r.gossip.SetLeader(hint)
+}
+
+// greetIfTwin opens streams of this process's own to all other nodes, if two acceptors run under its id. They dial
+// only one of the two, which may be the one without the disk, and answer over every stream that is opened to them.
+// Client services and blank acceptors count no votes, but they adopt no cluster until enough disks have answered.
+func (r *running) greetIfTwin(d paxos.Directory) {
+	if r.settings.Role != paxos.AcceptorRole || len(r.gossip.Addresses(r.settings.ID)) < 2 {
+		return
+	}
+	for _, id := range slices.Concat(d.Proposers, d.Learners, d.Clients, d.Acceptors) {
+		if id != r.settings.ID {
+			r.parts.Hub.Greet(id)
+		}
+	}
+}

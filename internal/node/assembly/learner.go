@@ -1,0 +1,171 @@
+package assembly
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"paxos/internal/base/tuning"
+	"paxos/internal/disk/wal"
+	"paxos/internal/node"
+	"paxos/learner"
+	"paxos/paxos"
+)
+
+// learning is what only a learner's node has.
+type learning struct {
+	disk   *node.LearnerDisk
+	config paxos.Seeds
+	heard  paxos.Adoption // what acceptors of another cluster state; of the loop
+	others chan error     // room for one: a quorum of them does
+
+	versions versions
+}
+
+func (r *running) makeLearner(ctx context.Context) error {
+	s := r.settings
+	dir, err := r.takeDirectory(ctx)
+	if err != nil {
+		return err
+	}
+	if err := node.CheckEvidence(wal.OS(), dir, s.ID); err != nil {
+		return err
+	}
+	disk, found, err := node.OpenLearnerDisk(wal.OS(), dir, node.LearnerOptions{
+		Node: s.ID, Seeds: s.Seeds(), FreshStore: paxos.StoreID(random64()), Decode: r.parts.Rules.ReadState,
+		Room: func() (int64, error) { return roomIn(dir) },
+	})
+	if err != nil {
+		return err
+	}
+	r.learner = &learning{disk: disk, config: s.Seeds(), others: make(chan error, 1)}
+	r.learner.versions.seen = map[paxos.NodeID]time.Time{}
+	for _, what := range found.Damaged {
+		r.Log.Warnf("a snapshot was refused and set aside: %s", what)
+	}
+	machine := r.service.NewMachine()
+	if found.State != nil {
+		if err := machine.Restore(found.State); err != nil {
+			return fmt.Errorf("the snapshot of slot %d in %s: %w", found.Kept.Slot, dir, err)
+		}
+		r.Log.Infof("resuming from the snapshot of slot %d", found.Kept.Slot)
+	}
+	config := node.Connect(learner.Config{
+		Node: s.ID, Seeds: s.Seeds(), Question: paxos.Number(random64() >> 1),
+		Store: disk.Store(), Kept: found.Kept, Cluster: disk.Cluster(), Left: disk.Left(),
+		PullTicks: s.Ticks(pullAfter), FollowTicks: s.Ticks(pullAfter), FinishTicks: s.Ticks(finishAfter),
+		BeatTicks: s.Ticks(reportEvery), ReportTicks: s.Ticks(reportSnapshots), ChoreTicks: s.Ticks(choresEvery),
+		HealTicks: healTicks(s), TickMillis: uint64(s.Tick.Milliseconds()), PageBytes: pageBytes, LogBytes: logBytes,
+	}, machine, r.parts.Rules, r.learner.versions.proposed.Load)
+	l := learner.New(config, r.trace.Machine(machine))
+	r.role, r.parts.Learner, r.parts.Machine, r.parts.Starts, r.parts.Disk = l, l, machine, disk.Starts, r.showDisk
+	r.parts.LearnerDisk, r.parts.Misplaced = disk, r.misplaced
+	r.parts.ClusterVersion, r.parts.RaiseVersion = r.learner.clusterVersion, r.raiseNow
+	r.keepSpare()
+	return nil
+}
+
+// roomIn is how much a learner may write to the disk: the last of it is for others.
+func roomIn(dir string) (int64, error) {
+	space, err := wal.SpaceOf(dir)
+	if err == nil && space == (wal.Space{}) {
+		return math.MaxInt64, nil // nobody tells
+	}
+	return space.Free - wal.SpareBytes/4, err
+}
+
+// own keeps messages of other clusters from a learner whose disk belongs to one:
+// having no identity of its own, the role would adopt whatever the acceptors
+// state, and go on in another log than the one its state is of. It is called in
+// the loop.
+func (l *learning) own(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
+	return func(e paxos.Envelope) error {
+		cluster := l.disk.Cluster()
+		if m, ok := e.Message.(paxos.InstallState); ok && !cluster.IsZero() && m.Cluster != cluster {
+			return &paxos.HeaderError{Field: "cluster", Got: m.Cluster.String(), Want: cluster.String()}
+		}
+		if cluster.IsZero() || e.Cluster.IsZero() || e.Cluster == cluster || e.Message.Kind() == paxos.KindLocal {
+			return admit(e)
+		}
+		if m, ok := e.Message.(paxos.Configured); ok && m.Configuration.Replaces(cluster) {
+			return admit(e)
+		}
+		// After a recovery, nodes of both clusters run side by side for a while. That is nobody's mistake.
+		m, ok := e.Message.(paxos.Surveyed)
+		if ok && !l.heard.Done() && l.heard.Hear(l.config, e.From, e.Cluster, m) &&
+			!l.heard.Configuration.Replaces(cluster) {
+			l.others <- l.disk.Adopt(e.Cluster)
+		}
+		return &paxos.HeaderError{Field: "cluster", Got: e.Cluster.String(), Want: cluster.String()}
+	}
+}
+
+// bindDisk makes the disk one of the cluster that the learner adopts.
+func (r *running) bindDisk(ctx context.Context) error {
+	var cluster paxos.ClusterID
+	adopted := func() bool {
+		cluster = r.role.Header().Cluster
+		return !cluster.IsZero()
+	}
+	if r.parts.Loop.Await(ctx, adopted) != nil {
+		return nil // the node is stopping
+	}
+	return r.learner.disk.Adopt(cluster)
+}
+
+// refuseOthers ends the node if a quorum of the acceptors is of another cluster
+// than its disk.
+func (r *running) refuseOthers(ctx context.Context) error {
+	select {
+	case err := <-r.learner.others:
+		return err
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+// keepSnapshots lets the keeper work as long as the loop does.
+func (r *running) keepSnapshots(ctx context.Context) error {
+	return r.learner.disk.Keeper.Run(ctx, func(ctx context.Context, answer paxos.Message) error {
+		err := r.parts.Loop.Submit(ctx, node.FromKeeper(r.settings.ID, answer))
+		if errors.Is(err, node.ErrStopped) {
+			return nil // nobody is there to hear it; the disk has it
+		}
+		return err
+	})
+}
+
+// tellTime tells a learner the time by the clock by which reads are stamped,
+// until the loop or ctx ends.
+func (r *running) tellTime(ctx context.Context, clock func() int64) {
+	_ = every(ctx, clockEvery, func() error {
+		return r.parts.Loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: paxos.Clock{At: clock()}})
+	})
+}
+
+const clockEvery = 200 * time.Millisecond
+
+// every calls do at once and then again and again, until ctx ends or do fails.
+func every(ctx context.Context, period time.Duration, do func() error) error {
+	return everyOr(ctx, period, nil, do)
+}
+
+// everyOr is like every, and also calls do when now receives.
+func everyOr(ctx context.Context, period time.Duration, now <-chan struct{}, do func() error) error {
+	timer := time.NewTimer(period)
+	defer timer.Stop()
+	for {
+		if err := do(); err != nil {
+			return err
+		}
+		timer.Reset(tuning.UntilNext(period))
+		select {
+		case <-timer.C:
+		case <-now:
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}

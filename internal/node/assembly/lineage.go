@@ -1,0 +1,202 @@
+package assembly
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/sirupsen/logrus"
+	"golang.org/x/sync/errgroup"
+
+	"paxos/gossip"
+	"paxos/internal/disk/wal"
+	"paxos/internal/node/config"
+	"paxos/paxos"
+)
+
+// clusterOnDisk returns the cluster of a node's directory. It returns zero if the directory is blank, damaged or
+// another node's; the node reports that when it opens the directory.
+func clusterOnDisk(s *config.Settings) paxos.ClusterID {
+	stored, _, err := wal.ReadIdentity(wal.OS(), s.Data)
+	if err != nil || stored.Node != s.ID || stored.Standing == paxos.Forming {
+		return paxos.ClusterID{}
+	}
+	return stored.Cluster
+}
+
+// withDirectories adds to o what the directories of a process's nodes say of their cluster. If they belong to
+// different clusters, the seeds decide.
+func withDirectories(o gossip.Options, nodes []*config.Settings, log *logrus.Entry) gossip.Options {
+	for _, s := range nodes {
+		if !s.HasDisk() {
+			continue
+		}
+		cluster, addresses, moved := recall(s, log)
+		o.Moved = o.Moved || moved
+		if o.Lineage.Excludes(cluster) {
+			log.Warnf("%s belongs to cluster %s, but this machine's other directory to cluster %s", s.Data,
+				cluster.Cluster, o.Lineage.Cluster)
+			o.Lineage, o.Remembered = paxos.Lineage{}, nil
+			break
+		}
+		o.Lineage, o.Remembered = cmp.Or(o.Lineage, cluster), append(o.Remembered, addresses...)
+	}
+	return o
+}
+
+// gossipOptions returns the options of a process with one node. A node that starts anew stays among the same
+// processes, whatever has become of its directory.
+func (r *running) gossipOptions() gossip.Options {
+	s := r.settings
+	o := withDirectories(gossip.Options{Node: s.ID, Role: s.Role, REST: s.Advertise}, []*config.Settings{s}, r.Log)
+	if r.earlier == nil {
+		return o
+	}
+	before := r.earlier.Lineage()
+	o.Lineage.Cluster = cmp.Or(o.Lineage.Cluster, before.Cluster)
+	o.Lineage.Origin = cmp.Or(before.Origin, o.Lineage.Origin)
+	return o
+}
+
+// machineGossipOptions returns the options of a machine.
+func machineGossipOptions(s *config.Machine, log *logrus.Entry) gossip.Options {
+	o := gossip.Options{Node: paxos.NodeID(s.Name), REST: s.Host, Ports: s.Ports}
+	for _, id := range s.Common.Acceptors {
+		if name := paxos.NodeID(id).Machine(); name != "" {
+			o.SeedNames = append(o.SeedNames, paxos.NodeID(name))
+		}
+	}
+	return withDirectories(o, s.Nodes, log)
+}
+
+// lineage returns the cluster that this node names in its requests, and expects in those of others: its own, or else
+// the cluster that its process has joined. Any goroutine may call it.
+func (r *running) lineage() paxos.Lineage {
+	var l paxos.Lineage
+	if g := r.book.gossip.Load(); g != nil {
+		l = g.Lineage()
+	}
+	if own := r.cluster.Load(); own != nil {
+		l = paxos.Lineage{Cluster: *own, Origin: cmp.Or(l.Origin, *own)}
+	}
+	return l
+}
+
+// roleCluster returns the cluster that the role has adopted or has on its disk, or zero. It must be called in the
+// loop, or before the loop runs.
+func (r *running) roleCluster() paxos.ClusterID {
+	if a := r.parts.Acceptor; a != nil {
+		// A disk that is forming, or that is mute, has no cluster that others could rely on.
+		if known := a.Known(); !known.Done() && a.Status().Standing != paxos.Waiting {
+			return paxos.ClusterID{}
+		}
+	}
+	if id := r.role.Header().Cluster; !id.IsZero() || r.learner == nil {
+		return id
+	}
+	return r.learner.disk.Cluster()
+}
+
+// noteCluster takes the cluster of the node's disk. It must be called before the loop runs.
+func (r *running) noteCluster() {
+	id := r.roleCluster()
+	if id.IsZero() {
+		return
+	}
+	r.cluster.Store(&id)
+	// At the first start, withDirectories has judged all directories of the process together.
+	if r.earlier != nil {
+		r.gossip.SetCluster(id)
+	}
+}
+
+// publishCluster publishes each cluster that the role adopts, until ctx ends.
+func (r *running) publishCluster(ctx context.Context) {
+	for {
+		var id paxos.ClusterID
+		last := r.cluster.Load()
+		changed := func() bool {
+			id = r.roleCluster()
+			return !id.IsZero() && (last == nil || id != *last)
+		}
+		if r.parts.Loop.Await(ctx, changed) != nil {
+			return
+		}
+		r.cluster.Store(&id)
+		r.gossip.SetCluster(id)
+	}
+}
+
+// atHome wraps admit, so that a process among strangers hears no node. Its directory's cluster may still reach it,
+// and it would then take the writes that users send to another cluster's address.
+func (r *running) atHome(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
+	return func(e paxos.Envelope) error {
+		if e.From != "" && !e.From.IsLocal() && r.gossip.AmongStrangers() {
+			return &paxos.HeaderError{Field: "cluster", Got: e.Cluster.String(),
+				Want: r.gossip.Around().Cluster.String()}
+		}
+		return admit(e)
+	}
+}
+
+// misplaced returns why a learner's directory seems to be another cluster's, or "". The learner then answers no read,
+// because the users at this address expect the data of the cluster around it.
+func (r *running) misplaced() string {
+	id := r.learner.disk.Cluster()
+	if id.IsZero() {
+		return ""
+	}
+	around := r.gossip.Around()
+	if !around.Excludes(paxos.Lineage{Cluster: id, Origin: id}) {
+		return ""
+	}
+	return fmt.Sprintf("the directory of %s belongs to cluster %s, but its seeds belong to cluster %s: check --data, "+
+		"--machines and --join", r.settings.ID, id, around.Cluster)
+}
+
+// keepCluster starts the goroutines that bind the node to its cluster, and that remember the members.
+func (r *running) keepCluster(ctx context.Context, group *errgroup.Group) {
+	group.Go(func() error { r.publishCluster(ctx); return nil })
+	if r.settings.HasDisk() {
+		group.Go(func() error { r.rememberPeers(ctx); return nil })
+	}
+	if r.machine != nil {
+		group.Go(func() error { return r.refuseOldCluster(ctx) })
+	}
+}
+
+// oldClusterGrace is how long a machine waits before it believes that its cluster is too old. A cluster that has just
+// been initialised or restarted reaches its version within that time.
+const oldClusterGrace = 3 * time.Second
+
+// refuseOldCluster ends a machine that has joined a cluster of single nodes below paxos.MachinesVersion. Nodes of an
+// older release cannot find the machine, so writes would stop if its proposer led.
+func (r *running) refuseOldCluster(ctx context.Context) error {
+	hub, since := r.parts.Hub, time.Time{}
+	return every(ctx, versionEvery, func() error {
+		c := r.configuration()
+		if c == nil || hub.Version() >= paxos.MachinesVersion ||
+			slices.ContainsFunc(c.ListedAcceptors(), func(id paxos.NodeID) bool { return id.Machine() != "" }) {
+			return nil
+		}
+		// Only a learner knows the version for certain.
+		for _, id := range c.ListedLearners() {
+			if id != r.settings.ID {
+				hub.Greet(id)
+			}
+		}
+		switch {
+		case !slices.ContainsFunc(hub.Streams(), c.ListsLearner):
+			since = time.Time{}
+		case since.IsZero():
+			since = time.Now()
+		case time.Since(since) > oldClusterGrace:
+			return fmt.Errorf("the cluster has version %d, and a machine can join only from version %d on: upgrade "+
+				"all nodes, run paxosctl version --raise, and start this machine again", hub.Version(),
+				paxos.MachinesVersion)
+		}
+		return nil
+	})
+}

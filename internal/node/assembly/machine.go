@@ -1,0 +1,239 @@
+package assembly
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"path/filepath"
+	"sync"
+	"syscall"
+
+	"github.com/sirupsen/logrus"
+
+	"paxos/gossip"
+	"paxos/internal/base/metrics"
+	"paxos/internal/disk/wal"
+	"paxos/internal/node/config"
+	"paxos/internal/node/routes"
+	"paxos/internal/node/transport"
+	"paxos/learner"
+	"paxos/paxos"
+)
+
+// Machine is a process with up to one node of each role (docs/operate/machines.md). Each node has its own loop, port
+// and directory, and starts anew by itself. They share gossip, and pass their messages in memory.
+type Machine struct {
+	// OnLearnerStop, if set before Run, is told why the learner has stopped while the other nodes continue.
+	OnLearnerStop func(error)
+
+	options  Options
+	settings *config.Machine
+	gossip   *gossip.Gossip
+	hubs     transport.Machine
+	metrics  http.Handler
+
+	mu      sync.Mutex
+	serving map[paxos.RoleName]servingNode
+	stopped string // why the learner has stopped for good, or ""
+}
+
+// servingNode is a node that has started, and does not stop yet.
+type servingNode struct {
+	*running
+	server *routes.Server
+}
+
+// stopOrder lets the proposer hand over and the client service end its requests while the others still work.
+var stopOrder = []paxos.RoleName{paxos.ProposerRole, paxos.ClientRole, paxos.LearnerRole, paxos.AcceptorRole}
+
+// NewMachine returns a machine that does not run yet. s must be checked.
+func NewMachine(s *config.Machine, o Options) *Machine {
+	m := &Machine{settings: s, options: o, serving: map[paxos.RoleName]servingNode{}}
+	m.metrics = metrics.Machine(m.metricSets)
+	return m
+}
+
+// Run runs the machine until ctx ends, and then returns nil, or until the machine must not go on.
+func (m *Machine) Run(ctx context.Context) (err error) {
+	s, log := m.settings, m.options.Log
+	common := *s.Nodes[0]
+	common.ID = paxos.NodeID(s.Name)
+	if dir := s.Common.Data; dir != "" {
+		lock, err := takeMachineDirectory(ctx, filepath.Clean(dir), &common, log)
+		if err != nil {
+			return withCause(err, dir)
+		}
+		defer func() { _ = lock.Unlock() }()
+	}
+	if m.gossip, err = startGossip(&common, log, machineGossipOptions(s, log)); err != nil {
+		return err
+	}
+	defer stopGossip(m.gossip, leaveLimit)
+	return m.runNodes(ctx)
+}
+
+// takeMachineDirectory locks --data. It refuses the directory of a single node: the machine would not use its files,
+// and would look like one that has lost its disks.
+func takeMachineDirectory(ctx context.Context, dir string, s *config.Settings,
+	log *logrus.Entry) (*wal.DirLock, error) {
+	lock, err := lockDirectory(ctx, dir, s, log)
+	if err != nil {
+		return nil, err
+	}
+	stored, found, err := wal.ReadIdentity(wal.OS(), dir)
+	if err == nil && !found {
+		return lock, nil
+	}
+	_ = lock.Unlock()
+	return nil, fmt.Errorf("%w: --data: %s is the directory of a single node (%s), and was not changed: give the "+
+		"machine a new directory, and add it with paxosctl member add",
+		ErrUsage, dir, cmp.Or(string(stored.Node), fmt.Sprint(err)))
+}
+
+// runNodes runs all nodes until ctx ends or one of them fails, and then stops them in order.
+func (m *Machine) runNodes(ctx context.Context) error {
+	ctx, fail := context.WithCancel(ctx)
+	defer fail()
+	stops := map[paxos.RoleName]func() error{}
+	for _, s := range m.settings.Nodes {
+		own, stop := context.WithCancel(context.Background())
+		ended := make(chan error, 1)
+		stops[s.Role] = func() error { stop(); return <-ended }
+		go func() {
+			err := m.runNode(own, s)
+			if ended <- err; err != nil {
+				fail()
+			}
+		}()
+	}
+	if m.settings.Alone {
+		m.options.Log.Warn("this cluster has one machine, and survives no lost disk: use it for development only")
+		m.initialiseAlone(ctx)
+	}
+	<-ctx.Done()
+	var first error
+	for _, role := range stopOrder {
+		if stop := stops[role]; stop != nil {
+			first = cmp.Or(first, stop())
+		}
+	}
+	return first
+}
+
+// runNode runs one node. Its error ends the process.
+func (m *Machine) runNode(ctx context.Context, s *config.Settings) error {
+	o := m.options
+	o.Log = o.Log.WithField("node", string(s.ID))
+	err := runNode(ctx, s, o, m)
+	if _, alone := errors.AsType[learnerError](err); alone && len(m.settings.Nodes) > 1 {
+		o.Log.WithError(err).Error("the learner has stopped; the machine's other nodes continue")
+		if m.OnLearnerStop != nil {
+			defer m.OnLearnerStop(err)
+		}
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.stopped = err.Error()
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", s.ID, err)
+	}
+	return nil
+}
+
+// learnerError stops a machine's learner, but not its other nodes: the learner has found a broken invariant, or refuses
+// its directory. That would happen again at every start, and perhaps on all machines, so it must not take a vote away.
+type learnerError struct{ error }
+
+func (e learnerError) Unwrap() error { return e.error }
+
+// ofLearnerAlone marks err as a learnerError, if this node is the learner of a machine. An error of the disk
+// itself ends the process, at the start as at any later time.
+func (r *running) ofLearnerAlone(err error) error {
+	if err == nil || r.machine == nil || r.settings.Role != paxos.LearnerRole {
+		return err
+	}
+	if (errors.Is(err, syscall.EIO) || wal.NoSpace(err)) && !errors.As(err, new(*learner.MachineError)) {
+		return err
+	}
+	return learnerError{err}
+}
+
+// ofMachineAlone is ofLearnerAlone for an error of the keeper, which is the disk's unless the state machine caused it.
+func (r *running) ofMachineAlone(err error) error {
+	if errors.As(err, new(*learner.MachineError)) && r.machine != nil {
+		return learnerError{err}
+	}
+	return err
+}
+
+// enter connects a node to its neighbours, before it serves. The node calls leave when it has stopped.
+func (m *Machine) enter(r *running, server *routes.Server) (leave func()) {
+	role, neighbour := r.settings.Role, transport.Neighbour{Offer: server.Offer}
+	if role == paxos.ProposerRole || role == paxos.LearnerRole {
+		neighbour.Remember = func(heard paxos.Remembered) error {
+			return r.parts.Loop.Submit(r.parts.Life, paxos.Envelope{To: r.settings.ID, Message: heard})
+		}
+	}
+	m.hubs.Join(r.parts.Hub, neighbour)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.serving[role] = servingNode{r, server}
+	return func() {
+		m.hubs.Leave(r.parts.Hub)
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		delete(m.serving, role)
+	}
+}
+
+// hearingLives wraps admit, so that the machine remembers what its nodes hear of the acceptors' disks.
+func (r *running) hearingLives(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
+	return func(e paxos.Envelope) error {
+		err := admit(e)
+		if err == nil {
+			r.machine.hubs.Hear(e, r.configuration())
+		}
+		return err
+	}
+}
+
+// node returns the node of a role, if it serves.
+func (m *Machine) node(role paxos.RoleName) (n servingNode, serves bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	n, serves = m.serving[role]
+	return n, serves
+}
+
+// Nodes implements routes.Host.
+func (m *Machine) Nodes() []routes.HostNode {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var list []routes.HostNode
+	for _, s := range m.settings.Nodes {
+		n := routes.HostNode{ID: s.ID, Role: s.Role, Server: m.serving[s.Role].server}
+		if s.Role == paxos.LearnerRole {
+			n.Stopped = m.stopped
+		}
+		list = append(list, n)
+	}
+	return list
+}
+
+// IsAlone implements routes.Host.
+func (m *Machine) IsAlone() bool { return m.settings.Alone }
+
+// Metrics implements routes.Host.
+func (m *Machine) Metrics() http.Handler { return m.metrics }
+
+func (m *Machine) metricSets() (sets []*metrics.Set) {
+	for _, role := range paxos.Roles() {
+		if n, serves := m.node(role); serves {
+			sets = append(sets, n.measured.set)
+		}
+	}
+	return sets
+}

@@ -1,0 +1,120 @@
+package assembly
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+
+	"paxos/internal/disk/wal"
+	"paxos/internal/node"
+	"paxos/internal/node/config"
+	"paxos/paxos"
+)
+
+// restart is the error by which a node asks to start anew, in the same process.
+type restart struct {
+	why string
+	// anew says that its files are put aside first. The disk then has this identity, or is blank if that is nil.
+	anew     bool
+	identity *paxos.Identity
+}
+
+func (r *restart) Error() string { return "the node restarts: " + r.why }
+
+func healTicks(s *config.Settings) int {
+	if s.HealAfter == 0 {
+		return 0
+	}
+	return s.Ticks(s.HealAfter)
+}
+
+// configuration is the newest that the node knows, nil if it knows none.
+func (r *running) configuration() *paxos.Configuration { return r.parts.Loop.Configuration() }
+
+// followMembers logs each configuration, and does what the role cannot do itself when its part in the cluster changes.
+func (r *running) followMembers(ctx context.Context) error {
+	known := r.role.(interface{ Known() *paxos.Adoption }).Known()
+	var last *paxos.Configuration
+	for {
+		var now *paxos.Configuration
+		var replacedBy paxos.ClusterID
+		var blank, left bool
+		wasLeft := r.learner != nil && r.learner.disk.Left()
+		if r.parts.Loop.Await(ctx, func() bool {
+			now, replacedBy = known.Configuration, known.ReplacedBy
+			blank = r.parts.Acceptor != nil && r.parts.Acceptor.MayBeginBlank()
+			left = r.parts.Learner != nil && r.parts.Learner.Left() && !wasLeft && !r.learner.disk.Cluster().IsZero()
+			return now != last || !replacedBy.IsZero() || blank || left
+		}) != nil {
+			return nil // the node is stopping
+		}
+		switch id := r.settings.ID; {
+		case blank:
+			return &restart{why: "its disk is damaged, and the cluster has run without it for --heal-after",
+				anew: true}
+		case !replacedBy.IsZero():
+			return &restart{why: fmt.Sprintf("cluster %s has replaced this node's cluster", replacedBy)}
+		case left:
+			r.Log.Warn("this learner has left its cluster, which is being recovered")
+			if err := r.learner.disk.Leave(); err != nil {
+				return err
+			}
+		case r.learner != nil && last != nil && last.ListsLearner(id) && !now.ListsLearner(id):
+			return &restart{why: "it is no longer a member, and its watchers must move to another node"}
+		case now.At > 0:
+			r.Log.Infof("configuration %d of slot %d: acceptors %v, learners %v, complete: %v",
+				now.Number, now.At, now.Acceptors(), now.Learners, now.Complete())
+		}
+		last = now
+	}
+}
+
+func (r *running) awaitRestart(ctx context.Context) error {
+	select {
+	case again := <-r.restarts:
+		return again
+	case <-ctx.Done():
+		return nil
+	}
+}
+
+// prepareRestart is called when all files are closed, and the directory is still locked.
+func (r *running) prepareRestart(again *restart) error {
+	r.Log.Warn(again.Error())
+	r.stopGossip(unbindLimit)
+	if !again.anew {
+		return nil
+	}
+	dir := filepath.Clean(r.settings.Data)
+	if err := node.BeginAnew(wal.OS(), dir, again.identity); err != nil {
+		return fmt.Errorf("the files in %s cannot be moved aside: %w", dir, err)
+	}
+	r.Log.Warnf("the old files were renamed to %s: "+
+		"keep them until paxosctl member list shows this node as a member again",
+		filepath.Join(dir, "*"+wal.AsideSuffix))
+	return nil
+}
+
+// leave makes the node leave its cluster for a recovery. That is durable when it returns nil.
+func (r *running) leave(ctx context.Context) error {
+	if _, err := r.parts.Loop.Do(ctx, paxos.Envelope{To: r.settings.ID, Message: paxos.Leave{}}); err != nil ||
+		r.learner == nil {
+		return err
+	}
+	return r.learner.disk.Leave()
+}
+
+// joinRecovered has the node start anew, with a disk of a recovered cluster. Learners tell an acceptor that it is
+// listed.
+func (r *running) joinRecovered(cluster paxos.ClusterID, store paxos.StoreID) {
+	id := &paxos.Identity{Standing: paxos.Waiting, Cluster: cluster, Node: r.settings.ID, Store: store,
+		Config: r.settings.Seeds()}
+	if r.learner != nil {
+		id.Standing = paxos.Member
+	}
+	select {
+	case r.restarts <- &restart{why: fmt.Sprintf("it joins the recovered cluster %s", cluster), anew: true,
+		identity: id}:
+	default: // it is starting anew already; who asked finds that it has not joined
+	}
+}

@@ -1,0 +1,240 @@
+package assembly
+
+import (
+	"time"
+
+	"paxos/internal/base/metrics"
+	"paxos/internal/base/tuning"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/node/config"
+	"paxos/paxos"
+)
+
+// measured is what is measured as it happens: in the loop, where it is told the
+// events of each turn, at the journal and at the edge. It formats and allocates
+// nothing there.
+type measured struct {
+	set      *metrics.Set
+	turns    *metrics.Histogram
+	watch    eventMeter // nil for none
+	syncTook *metrics.Histogram
+	syncSize *metrics.Histogram
+	server   httpio.Measures
+	faults   httpbase.Faults
+	each     bool // the items of a turn are a batch
+	shared   bool // the process has other nodes
+}
+
+// eventMeter measures the times between the events of a role, which has no clock:
+// the loop stamps each turn once.
+type eventMeter interface {
+	event(at time.Time, e *paxos.Event)
+}
+
+func (m *measured) Turned(at time.Time, items int, events []paxos.Event) {
+	if items > 0 { // else it was a tick
+		m.turns.Observe(items)
+	}
+	if m.watch == nil {
+		return
+	}
+	together := 0
+	for i := range events {
+		m.watch.event(at, &events[i])
+		switch events[i].Kind {
+		case paxos.EventChosen, paxos.EventApplied:
+			m.server.Batches.Add(events[i].Count)
+		case paxos.EventPropose:
+			together += events[i].Count // a bundle is one item, and many commands
+		}
+	}
+	if m.each {
+		m.server.Batches.Add(max(items, together))
+	}
+}
+
+func (m *measured) synced() func(records int, took time.Duration) {
+	return func(records int, took time.Duration) {
+		m.syncTook.Took(took)
+		m.syncSize.Observe(records)
+		if m.shared {
+			tuning.CountBlocked(took)
+		}
+	}
+}
+
+func measure(s *config.Settings, newSet func(node, role string) *metrics.Set,
+	batches *tuning.BatchMeter) *measured {
+	set := newSet(string(s.ID), string(s.Role))
+	m := &measured{set: set, turns: set.Histogram("paxos_turn_messages", "Messages and queries handled, synced and "+
+		"sent in one turn of the loop. Bundled commands count as one.", metrics.Many)}
+	m.server.Batches = batches
+	m.server.Requests = set.Requests("paxos_http_requests_total",
+		"Requests by route (none if unknown) and status class; streams between nodes (1xx) count when they end.",
+		"paxos_http_request_seconds", "How long requests took, by route; watches and other streams are left out.")
+	m.faults.Panics = set.Count("paxos_http_panics_total",
+		"Requests left unanswered because of a bug; the first one is logged.")
+	m.faults.Accepts = set.Count("paxos_accept_failures_total",
+		"Connections that could not be accepted, mostly for too many open files.")
+	switch s.Role {
+	case paxos.ProposerRole:
+		m.watch = measureLeading(set)
+	case paxos.AcceptorRole:
+		m.watch = measureVoting(set)
+		m.syncTook = set.Histogram("paxos_journal_sync_seconds", "How long it took to write a batch to the journal and to make it durable (fsync).", metrics.Quick)
+		m.syncSize = set.Histogram("paxos_journal_sync_records", "Records that share one sync.", metrics.Many)
+	case paxos.LearnerRole:
+		m.watch = measureLearning(set)
+		m.server.Read = set.Histogram("paxos_quorum_read_seconds", "How long answered linearizable reads waited for "+
+			"the acceptors and for their slot to be applied.", metrics.Slow)
+		outcomes := set.Counts("paxos_quorum_reads_total", "Linearizable reads by outcome: answered, or refused (no "+
+			"quorum, slot not applied in time, reader gone).", "outcome", "answered", "refused")
+		m.server.ReadAnswered, m.server.ReadRefused = outcomes[0], outcomes[1]
+	case paxos.ClientRole:
+		m.watch, m.each = measureSending(set), true
+	}
+	return m
+}
+
+// byReason are counters by reason; those that are not asked for are nil.
+type byReason [paxos.UnknownConfiguration + 1]*metrics.Count
+
+func countReasons(set *metrics.Set, name, help string, reasons ...paxos.Reason) (list byReason) {
+	words := make([]string, len(reasons))
+	for i, r := range reasons {
+		words[i] = r.String()
+	}
+	for i, c := range set.Counts(name, help, "reason", words...) {
+		list[reasons[i]] = c
+	}
+	return list
+}
+
+// leading measures a proposer.
+type leading struct {
+	stood, won     *metrics.Count
+	down, refused  byReason
+	phase1, phase2 *metrics.Histogram
+	commands       *metrics.Histogram
+
+	campaign time.Time
+	slots    [flightSlots]proposed // by slot, modulo their number
+}
+
+// flightSlots is more than a leader proposes before the first of them is chosen
+// (config.Settings.Window, and what it proposes again).
+const flightSlots = 2048
+
+// proposed is when an Accept for a slot first left in this lead.
+type proposed struct {
+	slot paxos.Slot
+	at   time.Time
+}
+
+func measureLeading(set *metrics.Set) *leading {
+	return &leading{
+		stood: set.Count("paxos_elections_stood_total", "Campaigns started by sending Prepare with a new ballot."),
+		won:   set.Count("paxos_elections_won_total", "Elections that it won."),
+		down: countReasons(set, "paxos_stepped_down_total",
+			"Times it stopped campaigning or leading, by reason; preempted means another proposer's higher ballot.",
+			paxos.Preempted, paxos.NoQuorum, paxos.TooFar, paxos.Stopping),
+		refused: countReasons(set, "paxos_commands_refused_total", "Commands that it refused, by reason.",
+			paxos.NotLeading, paxos.NoQuorum, paxos.Overloaded, paxos.Stopping, paxos.SteppedDown, paxos.DiskFull),
+		phase1: set.Histogram("paxos_phase1_seconds",
+			"Time from a ballot's first Prepare until a quorum had promised, in elections that it won.", metrics.Quick),
+		phase2: set.Histogram("paxos_phase2_seconds",
+			"Time from a slot's first Accept until a quorum had accepted it.", metrics.Quick),
+		commands: set.Histogram("paxos_slot_commands",
+			"Commands per chosen slot; a no-op has none. The count is slots, the sum is commands.", metrics.Many),
+	}
+}
+
+func (l *leading) event(at time.Time, e *paxos.Event) {
+	switch e.Kind {
+	case paxos.EventCampaign:
+		l.stood.Add(1)
+		l.campaign = at
+	case paxos.EventElected:
+		l.won.Add(1)
+		l.phase1.Took(at.Sub(l.campaign))
+		l.slots = [flightSlots]proposed{} // what an earlier lead proposed is another proposal
+	case paxos.EventSteppedDown:
+		l.down[e.Reason].Add(1)
+	case paxos.EventRefused:
+		l.refused[e.Reason].Add(e.Count)
+	case paxos.EventAccept:
+		for slot := e.Slot; slot < e.Slot+paxos.Slot(e.Count); slot++ {
+			if p := &l.slots[slot%flightSlots]; p.slot != slot {
+				*p = proposed{slot, at}
+			}
+		}
+	case paxos.EventChosen:
+		l.commands.Observe(e.Count)
+		if p := &l.slots[e.Slot%flightSlots]; p.slot == e.Slot {
+			l.phase2.Took(at.Sub(p.at))
+		}
+	}
+}
+
+// voting measures an acceptor.
+type voting struct {
+	nacks       byReason
+	truncations *metrics.Count
+}
+
+func measureVoting(set *metrics.Set) *voting {
+	return &voting{
+		nacks: countReasons(set, "paxos_nacks_total", "Refusals by reason: preempted (a duel or an old leader), "+
+			"not-member (it does not vote), two-values (a broken invariant).",
+			paxos.Preempted, paxos.BelowFloor, paxos.TooFar, paxos.NotMember, paxos.TwoValues,
+			paxos.UnknownConfiguration),
+		truncations: set.Count("paxos_truncations_total", "How often the log was truncated."),
+	}
+}
+
+func (v *voting) event(_ time.Time, e *paxos.Event) {
+	switch e.Kind {
+	case paxos.EventNack:
+		v.nacks[e.Reason].Add(1)
+	case paxos.EventTruncated:
+		v.truncations.Add(1)
+	}
+}
+
+// learningMeter measures a learner.
+type learningMeter struct{ commands, questions, caughtUp *metrics.Count }
+
+func measureLearning(set *metrics.Set) *learningMeter {
+	return &learningMeter{
+		commands: set.Count("paxos_commands_applied_total", "Commands in applied slots, duplicates included."),
+		questions: set.Count("paxos_quorum_read_questions_total",
+			"Queries to the acceptors for reads; waiting reads share one."),
+		caughtUp: set.Count("paxos_catch_up_slots_total", "Missing slots received from other learners."),
+	}
+}
+
+func (l *learningMeter) event(_ time.Time, e *paxos.Event) {
+	switch e.Kind {
+	case paxos.EventApplied:
+		l.commands.Add(e.Count)
+	case paxos.EventRead:
+		l.questions.Add(1)
+	case paxos.EventCatchUp:
+		l.caughtUp.Add(e.Count)
+	}
+}
+
+// sending measures a client service.
+type sending struct{ proposed *metrics.Count }
+
+func measureSending(set *metrics.Set) *sending {
+	return &sending{set.Count("paxos_commands_proposed_total", "Commands sent to proposers, including resends and "+
+		"commands that open sessions. A value far above paxos_sends_total means many resends.")}
+}
+
+func (s *sending) event(_ time.Time, e *paxos.Event) {
+	if e.Kind == paxos.EventPropose {
+		s.proposed.Add(e.Count)
+	}
+}

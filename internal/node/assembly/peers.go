@@ -1,0 +1,163 @@
+package assembly
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/sirupsen/logrus"
+
+	"paxos/gossip"
+	"paxos/internal/base/newfile"
+	"paxos/internal/base/tuning"
+	"paxos/internal/node/config"
+	"paxos/paxos"
+)
+
+const (
+	// peersName is a file in the directory of an acceptor or a learner. Older releases ignore it.
+	peersName = "peers.json"
+	// peersEvery is how often a node compares that file with its configuration. Changes of gossip count at once.
+	peersEvery = time.Second
+)
+
+// peersFile is what a node remembers of gossip, so that it finds its cluster when its seeds are gone. It is only a
+// hint: a node also starts without it, and a stranger at one of its addresses is refused.
+type peersFile struct {
+	// Origin is that of the node's paxos.Lineage.
+	Origin paxos.ClusterID `json:"origin"`
+	// Address is the node's ownAddress.
+	Address string `json:"address"`
+	// Members has the gossip address at which each acceptor and learner of another process was last alive.
+	Members map[paxos.NodeID]string `json:"members"`
+}
+
+// ownAddress returns the address that a node advertises. It resolves a host name to its lowest IP address, because two
+// clusters may use the same names for different hosts.
+func ownAddress(s *config.Settings) string {
+	host, port, err := net.SplitHostPort(s.Advertise)
+	if err != nil {
+		return s.Advertise
+	}
+	ips, err := net.LookupHost(host) // #nosec G704 -- the operator names this host, never a request
+	if err != nil {
+		return s.Advertise
+	}
+	return net.JoinHostPort(slices.Min(ips), port)
+}
+
+// readPeers returns the peersFile of a node, or the zero value if it has none that can be read.
+func readPeers(s *config.Settings) (f peersFile, err error) {
+	text, err := os.ReadFile(filepath.Join(s.Data, peersName)) // #nosec G703 -- the operator names the directory
+	if errors.Is(err, fs.ErrNotExist) {
+		return f, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &f)
+	}
+	if err != nil {
+		return peersFile{}, err
+	}
+	return f, nil
+}
+
+func (f peersFile) write(dir string) error {
+	text, _ := json.MarshalIndent(f, "", "  ") // strings always encode
+	out, err := newfile.Create(filepath.Join(dir, peersName), 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = out.Write(append(text, '\n'))
+	return out.Finish(err)
+}
+
+// isMoved reports whether f was written at another address than here. The directory may then be that of another
+// cluster, and its addresses would make this node serve that cluster's data here.
+func (f peersFile) isMoved(here string) bool { return f.Address != "" && f.Address != here }
+
+func (f peersFile) addresses() []string { return slices.Compact(slices.Sorted(maps.Values(f.Members))) }
+
+// currentMembers returns the addresses of the acceptors and learners that are alive in other processes. It adds the
+// last address of the other nodes that c lists, or of all other nodes in f if c is nil.
+func (f peersFile) currentMembers(c *paxos.Configuration, g *gossip.Gossip) (members map[paxos.NodeID]string,
+	anyAlive bool) {
+	members = map[paxos.NodeID]string{}
+	for id, address := range f.Members {
+		if c == nil || c.ListsLearner(id) || slices.Contains(c.ListedAcceptors(), id) {
+			members[id] = address
+		}
+	}
+	for _, m := range g.Members() {
+		hasDisk := m.Role == paxos.AcceptorRole || m.Role == paxos.LearnerRole
+		if hasDisk && m.State == gossip.Alive && m.Gossip != g.Address() {
+			members[m.ID], anyAlive = m.Gossip, true
+		}
+	}
+	return members, anyAlive
+}
+
+// rememberPeers keeps the node's peersFile and gossip's remembered addresses current, until ctx ends.
+func (r *running) rememberPeers(ctx context.Context) {
+	stored, _ := readPeers(r.settings) // recall has logged the error
+	here := ownAddress(r.settings)
+	for failing := false; ; {
+		changed := r.gossip.Changed()
+		err := r.updatePeers(&stored, here)
+		if err != nil && !failing {
+			r.Log.Warnf("cannot save the members' addresses, retrying: %v", err)
+		}
+		failing = err != nil
+		select {
+		case <-changed:
+		case <-time.After(tuning.UntilNext(peersEvery)):
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// updatePeers writes the peersFile if it differs from stored, and then updates stored.
+func (r *running) updatePeers(stored *peersFile, here string) error {
+	s, process := r.settings, r.gossip.Lineage()
+	if own := r.cluster.Load(); own == nil || *own != process.Cluster || r.gossip.AmongStrangers() {
+		return nil // the disk is blank, or belongs to another cluster than its machine or its seeds
+	}
+	members, anyAlive := stored.currentMembers(r.configuration(), r.gossip)
+	next := peersFile{Origin: process.Origin, Address: here, Members: members}
+	if stored.isMoved(here) && !anyAlive || reflect.DeepEqual(next, *stored) {
+		return nil
+	}
+	r.gossip.Remember(next.addresses())
+	if err := next.write(s.Data); err != nil {
+		return err
+	}
+	*stored = next
+	return nil
+}
+
+// recall returns what a node's directory says of its cluster and of the addresses of the members, and whether it has
+// moved.
+func recall(s *config.Settings, log *logrus.Entry) (cluster paxos.Lineage, addresses []string, moved bool) {
+	f, err := readPeers(s)
+	if err != nil {
+		log.Warnf("ignoring %s: %v", filepath.Join(s.Data, peersName), err)
+	}
+	if id := clusterOnDisk(s); !id.IsZero() {
+		cluster = paxos.Lineage{Cluster: id, Origin: cmp.Or(f.Origin, id)}
+	}
+	if f.isMoved(ownAddress(s)) {
+		log.Infof("%s was last used at %s: only the seeds are tried, not the addresses in its %s", s.Data, f.Address,
+			peersName)
+		return cluster, nil, true
+	}
+	return cluster, f.addresses(), false
+}

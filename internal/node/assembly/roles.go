@@ -1,0 +1,164 @@
+package assembly
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"fmt"
+	"time"
+
+	"paxos/acceptor"
+	"paxos/client/session"
+	"paxos/internal/base/tuning"
+	"paxos/internal/disk/wal"
+	"paxos/internal/node"
+	"paxos/internal/node/transport"
+	"paxos/internal/rsm"
+	"paxos/paxos"
+	"paxos/proposer"
+)
+
+// Sizes and times that follow from the settings, or are nobody's to tune.
+const (
+	pageBytes        = 1 << 20
+	largeBytes       = 32 << 10 // above it a second telling costs more than to wait for the first
+	batchBytes       = 1 << 20
+	batchCommands    = 4096
+	waitingCommands  = 2 * pendingCommands // all that one client service may have pending is half of it
+	resendAfter      = 200 * time.Millisecond
+	pullAfter        = 100 * time.Millisecond
+	finishAfter      = 500 * time.Millisecond
+	reportEvery      = 200 * time.Millisecond
+	sendAgainAfter   = 300 * time.Millisecond
+	retryAfter       = 30 * time.Millisecond
+	abandonAfter     = 10 * time.Minute
+	pendingCommands  = 1 << 16
+	touchAfter       = time.Hour // a session that nobody uses for a day of log time ends
+	keptOutcomes     = 4096
+	keptBytes        = 4 << 20
+	freshAfter       = 5 * time.Second // a million keys later, the first of them may be forgotten
+	surveysPerPeriod = 4
+	probesPerPeriod  = 2
+	truncateSlots    = 1 // learners' snapshots are far apart as it is
+	reportSnapshots  = time.Second
+	choresEvery      = 100 * time.Millisecond
+	logBytes         = 8 << 20
+	valueBytes       = 8 << 20 // that an acceptor holds in memory; the others it reads from its journal
+)
+
+// queueBytes bounds the commands that a client service pursues. A leader queues twice as much. A command stays in both
+// after its sender's timeout, so only this bound keeps an overloaded machine within its memory.
+func queueBytes() int {
+	const least, most = 8 << 20, transport.QueueBytes - 8<<20 // all of it fits into the queue of a stream
+	return int(min(max(cmp.Or(tuning.Memory()/32, most), least), most))
+}
+
+func random(b []byte) {
+	_, _ = rand.Read(b) // never fails (crypto/rand)
+}
+
+func random64() uint64 {
+	var b [8]byte
+	for {
+		random(b[:])
+		if n := binary.BigEndian.Uint64(b[:]); n != 0 {
+			return n
+		}
+	}
+}
+
+func (r *running) makeRole(ctx context.Context) error {
+	switch r.settings.Role {
+	case paxos.AcceptorRole:
+		return r.makeAcceptor(ctx)
+	case paxos.ProposerRole:
+		r.makeProposer()
+	case paxos.LearnerRole:
+		return r.ofLearnerAlone(r.makeLearner(ctx))
+	case paxos.ClientRole:
+		r.makeSession()
+	default:
+		return fmt.Errorf("there is no role %q", r.settings.Role)
+	}
+	return nil
+}
+
+func (r *running) makeAcceptor(ctx context.Context) error {
+	s := r.settings
+	dir, err := r.takeDirectory(ctx)
+	if err != nil {
+		return err
+	}
+	config := acceptor.Config{
+		Node: s.ID, Seeds: s.Seeds(), FreshStore: paxos.StoreID(random64()), Run: paxos.StartID(random64()),
+		PageBytes: pageBytes, LargeBytes: largeBytes, KeepBytes: valueBytes,
+		Snapshots: s.TruncateLearners, TruncateSlots: truncateSlots,
+		TellTicks: s.Ticks(reportSnapshots), HealTicks: healTicks(s),
+	}
+	random(config.FreshCluster[:])
+	var recovery *acceptor.Recovery
+	var traced []paxos.Record
+	begin := func(disk *node.Disk, id paxos.Identity) func(paxos.Record) {
+		config.Shelf, config.Starts = disk, paxos.Number(disk.Starts())
+		recovery = acceptor.NewRecovery(config, id)
+		return func(rec paxos.Record) {
+			recovery.Take(rec)
+			if r.trace != nil {
+				traced = append(traced, rec)
+			}
+		}
+	}
+	disk, found, err := node.OpenDiskInto(wal.OS(), dir, s.ID, wal.Options{SegmentBytes: s.SegmentBytes, AllowUnsafeFS: s.AllowUnsafe,
+		Synced: r.measured.synced()}, begin)
+	if err != nil {
+		return err
+	}
+	r.disk = disk
+	if recovery == nil {
+		begin(disk, found.Identity)
+	}
+	if found.Mute != "" {
+		traced = nil
+	}
+	if err := r.trace.Found(found.Identity, traced, found.Mute); err != nil {
+		return err
+	}
+	a := recovery.Acceptor(found.Mute, found.Damaged)
+	if why := a.Why(); why != "" {
+		r.Log.Warnf("this acceptor does not vote: %s", why)
+	}
+	r.role, r.parts.Acceptor, r.parts.Starts, r.parts.Disk = a, a, disk.Starts, r.showDisk
+	return nil
+}
+
+// clusterVersion may be called once the hub exists, which is before the loop runs.
+func (r *running) clusterVersion() paxos.Number { return r.parts.Hub.Version() }
+
+func (r *running) makeProposer() {
+	s := r.settings
+	p := proposer.New(proposer.Config{
+		Node: s.ID, Seeds: s.Seeds(), Start: paxos.StartID(random64()), Seed: random64(),
+		TickMillis: uint64(s.Tick.Milliseconds()), ElectionTicks: s.Ticks(s.Election), HeartbeatTicks: s.Ticks(s.Heartbeat),
+		SurveyTicks: s.Ticks(s.Election / surveysPerPeriod), ResendTicks: s.Ticks(resendAfter),
+		TellTicks: s.Ticks(reportSnapshots), Window: s.Window,
+		ProbeTicks: s.Ticks(s.Election / probesPerPeriod), Version: r.clusterVersion,
+		MaxBatch: batchCommands, MaxBatchBytes: max(batchBytes, s.MaxValueBytes),
+		MaxWaiting: waitingCommands, MaxWaitingBytes: 2 * queueBytes(),
+		Counting: r.parts.Rules.Count, Frees: func(c paxos.Command) bool { return r.parts.Rules.Frees(c.Body) },
+	})
+	r.role, r.parts.Proposer = p, p
+}
+
+func (r *running) makeSession() {
+	s := r.settings
+	c := session.New(session.Config{Node: s.ID,
+		Counting: r.parts.Rules.Count, Seeds: s.Seeds(),
+		Session: paxos.SessionID(random64()), Seed: random64(),
+		ProbeTicks: s.Ticks(s.Election / probesPerPeriod), Version: r.clusterVersion,
+		SurveyTicks: s.Ticks(pullAfter), ResendTicks: s.Ticks(sendAgainAfter), RetryTicks: s.Ticks(retryAfter),
+		AbandonTicks: s.Ticks(abandonAfter), KeptOutcomes: keptOutcomes, KeptBytes: keptBytes, FreshTicks: s.Ticks(freshAfter), MaxPending: pendingCommands, MaxBytes: batchBytes,
+		Open: rsm.Encode(rsm.Open{}), Touch: rsm.Encode(rsm.Touch{}), TouchTicks: s.Ticks(touchAfter),
+		PendingBytes: queueBytes()})
+	r.role, r.parts.Session = c, c
+}

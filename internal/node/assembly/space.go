@@ -1,0 +1,240 @@
+package assembly
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"sync/atomic"
+	"time"
+
+	"paxos/client/api"
+	"paxos/internal/disk/wal"
+	"paxos/internal/node"
+	"paxos/paxos"
+)
+
+// How full a disk is, in percent, from which on only what frees room is taken,
+// and below which everything is again; and how often one looks.
+const (
+	fullPercent = 90
+	roomPercent = 85
+	spaceEvery  = 200 * time.Millisecond
+)
+
+// An acceptor needs some room, not a share of the disk: of a large file system
+// only the last endBytes count, as if it ended there. So it is full when less than
+// a tenth of that is free: 256 MiB, or a tenth of the file system if that is less.
+const endBytes = 2560 << 20
+
+// A log that takes this part of a disk which is this full, in percent, is truncated
+// before the disk is full.
+const (
+	earlyPercent = 70
+	logPercent   = 25
+	// usualSegments has a journal of which nothing can be truncated: the one that
+	// is written, those before and after it.
+	usualSegments = 3
+)
+
+// diskEnd is one of the two ends that a journal can come to.
+type diskEnd struct {
+	used, size int64 // as they are judged; a size of 0 is not known, and never full
+	files      bool  // it is the file system's; else --disk-limit-bytes
+}
+
+func (m diskEnd) percent() float64 { return float64(m.used) / float64(max(m.size, 1)) * 100 }
+
+// nearest gives the end that is nearer: the journal's limit, which bounds the
+// memory as well, since an acceptor holds in it what it has not truncated, or that
+// of the file system.
+func nearest(journal, limit int64, files wal.Space) diskEnd {
+	m := diskEnd{used: journal, size: limit}
+	whole := min(files.Used+files.Free, endBytes)
+	if end := (diskEnd{max(0, whole-files.Free), whole, true}); whole > 0 && (limit == 0 || end.percent() > m.percent()) {
+		return end
+	}
+	return m
+}
+
+// space is what is known of the room on an acceptor's disk.
+type space struct {
+	full       atomic.Bool
+	used, size atomic.Int64 // as they were judged last
+	shown      atomic.Pointer[api.Disk]
+	short      chan struct{} // asks watchSpace to look now
+}
+
+// ratio is how much of the room was used, from 0 to 1.
+func (s *space) ratio() float64 { return float64(s.used.Load()) / float64(max(s.size.Load(), 1)) }
+
+// judge reports whether the disk is full now; between the two marks it is what
+// it was. Without room for another segment it is full in any case.
+func (s *space) judge(m diskEnd, last bool) bool {
+	s.used.Store(m.used)
+	s.size.Store(m.size)
+	switch percent := m.percent(); {
+	case last, m.size > 0 && percent >= fullPercent:
+		s.full.Store(true)
+	case m.size <= 0 || percent < roomPercent:
+		s.full.Store(false)
+	}
+	return s.full.Load()
+}
+
+// truncatable reports whether the log is what takes the room, so that learners'
+// snapshots would make some.
+func truncatable(m diskEnd, full bool, journal wal.Stats, segment int64) bool {
+	if journal.DiskBytes <= usualSegments*segment {
+		return false
+	}
+	return full || m.percent() >= earlyPercent && float64(journal.DiskBytes) >= float64(m.size)*logPercent/100
+}
+
+// withRoom lets in what admit does, unless the journal has no room for it. A fast disk can fill its last segment
+// between two looks of watchSpace, and a slot that no acceptor has room for would block the deletes behind it. So the
+// last segment is reported at once.
+func (r *running) withRoom(admit func(paxos.Envelope) error) func(paxos.Envelope) error {
+	r.space.short = make(chan struct{}, 1)
+	return func(e paxos.Envelope) error {
+		if err := admit(e); err != nil {
+			return err
+		}
+		if _, accept := e.Message.(paxos.Accept); accept && !r.space.full.Load() && r.disk.Stats().LastSegment {
+			select {
+			case r.space.short <- struct{}{}:
+			default:
+			}
+		}
+		return r.disk.Admit(r.parts.Loop.Counts().Turns.Load(), e)
+	}
+}
+
+// keepSpare leaves a reserve for the next start, which a full disk must not prevent.
+func (r *running) keepSpare() { wal.KeepSpare(wal.OS(), filepath.Clean(r.settings.Data)) }
+
+func (r *running) lookAtSpace() (paxos.DiskSpace, error) {
+	dir, journal := filepath.Clean(r.settings.Data), r.disk.Stats()
+	files, err := wal.SpaceOf(dir)
+	if err != nil {
+		return paxos.DiskSpace{}, err
+	}
+	m := nearest(journal.DiskBytes, r.settings.DiskLimit, files)
+	last := journal.LastSegment && files != (wal.Space{}) &&
+		(files.NoInodes || files.Free < r.settings.SegmentBytes+wal.SpareBytes)
+	m.files = m.files || last
+	full := r.space.judge(m, last)
+	truncate := truncatable(m, full, journal, r.settings.SegmentBytes)
+	shown := roomOf(dir, files.Used, files.Free)
+	shown.Full = full
+	if !m.files {
+		free := max(0, m.size-m.used)
+		shown.Used, shown.Size, shown.Free = paxos.Number(m.used), paxos.Number(m.size), paxos.Number(free)
+	}
+	if full && files.NoInodes {
+		shown.Why = whyNoFile(dir)
+	} else if full {
+		shown.Why = whyFull(m, shown, journal.DiskBytes, truncate)
+	}
+	r.space.shown.Store(shown)
+	return paxos.DiskSpace{Full: full, Truncate: truncate}, nil
+}
+
+// roomOf describes a file system with so many bytes used and free.
+func roomOf(dir string, used, free int64) *api.Disk {
+	return &api.Disk{Path: dir, Used: paxos.Number(used), Size: paxos.Number(used + free), Free: paxos.Number(free)}
+}
+
+// whyNoFile names the cause and the way out where a file system has no inodes left.
+func whyNoFile(dir string) string {
+	return fmt.Sprintf("the file system at %s, which holds %s, has no inodes left, so no file can be created (df -i "+
+		"shows them): remove other programs' files; deleting keys does not help", wal.MountOf(dir), dir)
+}
+
+// withCause adds to an error of a full disk that inodes have run out, if they have.
+func withCause(err error, dir string) error {
+	if wal.NoSpace(err) {
+		// dir may be missing, so its parents are asked too.
+		for at := filepath.Clean(dir); at != filepath.Dir(at) || at == "."; at = filepath.Dir(at) {
+			if files, unknown := wal.SpaceOf(at); files.NoInodes {
+				return fmt.Errorf("%w: %s", err, whyNoFile(at))
+			} else if unknown == nil || at == "." {
+				break
+			}
+		}
+	}
+	return err
+}
+
+// whyFull says in a sentence what is full, and the way out. Deletes free nothing
+// where the log is short: then other files take the room.
+func whyFull(m diskEnd, d *api.Disk, journal int64, truncate bool) string {
+	what := fmt.Sprintf("the journal in %s has %d of the %d bytes that --disk-limit-bytes allows", d.Path, d.Used, d.Size)
+	if m.files {
+		what = fmt.Sprintf("the file system at %s, which holds %s, "+
+			"has %d of %d bytes free", wal.MountOf(d.Path), d.Path, d.Free, d.Size)
+	}
+	switch {
+	case truncate:
+		return what + "; the log is truncated automatically, within seconds, when enough learners have newer " +
+			"snapshots: check that learners run and have room, " +
+			"and delete keys and compact if their snapshots are too large"
+	case m.files:
+		return fmt.Sprintf("%s, and the journal uses %d bytes: remove other files, "+
+			"or give the acceptor a larger disk; deleting keys does not help", what, journal)
+	}
+	return what + ": raise the limit"
+}
+
+// watchSpace tells the acceptor whether its disk is full, as soon as that changes.
+func (r *running) watchSpace(ctx context.Context) error {
+	var told paxos.DiskSpace
+	spare := false
+	err := everyOr(ctx, spaceEvery, r.space.short, func() error {
+		if !spare && r.disk.Stats().Segments > 0 { // until then the directory stays blank
+			r.keepSpare()
+			spare = true
+		}
+		now, err := r.lookAtSpace()
+		if err != nil || now == told {
+			return err
+		}
+		if now.Full != told.Full {
+			if now.Full {
+				r.Log.Warnf("the disk is full: %s", r.space.shown.Load().Why)
+			} else {
+				r.Log.Warn("the disk has room again")
+			}
+		}
+		told = now
+		return r.parts.Loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: now})
+	})
+	if errors.Is(err, node.ErrStopped) || ctx.Err() != nil {
+		return nil
+	}
+	return err
+}
+
+// showDisk is what /health tells of the node's disk, nil if it has none.
+func (r *running) showDisk() *api.Disk {
+	if r.learner == nil {
+		return r.space.shown.Load()
+	}
+	dir := filepath.Clean(r.settings.Data)
+	files, err := wal.SpaceOf(dir)
+	if err != nil {
+		return nil
+	}
+	d := roomOf(dir, files.Used, files.Free)
+	if cluster := r.learner.disk.Cluster(); !cluster.IsZero() {
+		d.Cluster = &cluster
+	}
+	if d.Full = r.learner.disk.Keeper.Stats().NoRoom; d.Full && files.NoInodes {
+		d.Why = whyNoFile(dir)
+	} else if d.Full {
+		d.Why = fmt.Sprintf("the file system at %s, which holds %s, has %d of %d bytes free, which is too little for "+
+			"a snapshot, and acceptors cannot truncate without one: delete keys and compact, remove other files, "+
+			"or give the learner a larger disk", wal.MountOf(dir), dir, d.Free, d.Size)
+	}
+	return d
+}

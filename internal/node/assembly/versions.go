@@ -1,0 +1,223 @@
+package assembly
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"paxos/client/api"
+	"paxos/internal/base/tuning"
+	"paxos/internal/disk/wal"
+	"paxos/internal/rsm"
+	"paxos/paxos"
+)
+
+const (
+	versionEvery = time.Second
+	// firstVersionEvery is the same while nothing is stored: what comes first finds the newest version then.
+	firstVersionEvery = 100 * time.Millisecond
+	// heardWithin is how long a node that has gone still counts.
+	heardWithin = time.Minute
+)
+
+// versions is what a learner knows of the cluster's version, and when it raises it.
+type versions struct {
+	proposed atomic.Pointer[rsm.Raise] // what the loop is to propose, nil for nothing
+
+	mu    sync.Mutex
+	seen  map[paxos.NodeID]time.Time // proposers and client services
+	since time.Time                  // from then on all nodes have read the next version; zero if they do not
+	asked int                        // requests that wait for the version to be raised
+	now   api.ClusterVersion
+}
+
+// keepVersion tells the disk and the other nodes which version the cluster has. A learner raises it as well.
+// It fails if this release does not read that version.
+func (r *running) keepVersion(ctx context.Context) error {
+	timer := time.NewTimer(0)
+	defer timer.Stop()
+	for {
+		select {
+		case <-timer.C:
+		case <-ctx.Done():
+			return nil
+		}
+		first, err := r.lookAtVersion(ctx)
+		if err != nil {
+			return err
+		}
+		if first {
+			timer.Reset(firstVersionEvery)
+		} else {
+			timer.Reset(tuning.UntilNext(versionEvery))
+		}
+	}
+}
+
+// lookAtVersion reports whether the version is to be raised at once.
+func (r *running) lookAtVersion(ctx context.Context) (first bool, err error) {
+	if err := r.parts.Hub.Newer(); err != nil {
+		return false, err
+	}
+	if c := r.configuration(); c != nil && c.At > 0 {
+		r.parts.Hub.Raise(paxos.MembersVersion)
+	}
+	version := r.parts.Hub.Version()
+	if r.learner != nil {
+		empty := false
+		if r.parts.Loop.Inspect(ctx, func() {
+			version, empty = r.parts.Machine.Version(), r.parts.Machine.Empty()
+		}) != nil {
+			return false, nil // the node is stopping
+		}
+		r.parts.Hub.Raise(version)
+		r.raise(version, empty, time.Now())
+		first = (empty || r.needsMachinesVersion()) && version < paxos.Reads
+	}
+	return first, r.raiseDisk(ctx, version)
+}
+
+// needsMachinesVersion reports whether this node's machine votes in a cluster below paxos.MachinesVersion.
+// No release of such a version runs machines, so there is no way back to wait for, and machines need the newer rules.
+func (r *running) needsMachinesVersion() bool {
+	c := r.configuration()
+	return r.machine != nil && r.parts.Hub.Version() < paxos.MachinesVersion && c != nil &&
+		paxos.StoreIn(c.Disks, r.settings.ID.Neighbour(paxos.AcceptorRole)) != 0
+}
+
+// raiseDisk makes the cluster's version durable, where there is a disk with room.
+func (r *running) raiseDisk(ctx context.Context, version paxos.Number) (err error) {
+	switch {
+	case r.disk != nil:
+		var raised error // the loop may still set it after this function has returned
+		if r.parts.Loop.Inspect(ctx, func() { raised = r.disk.Raise(version) }) != nil {
+			return nil // the node is stopping
+		}
+		err = raised
+	case r.learner != nil:
+		err = r.learner.disk.Raise(version)
+	}
+	if wal.NoSpace(err) {
+		return nil // it is tried again
+	}
+	return err
+}
+
+// raise has the next version proposed while all nodes have read it for --raise-after. A store that is empty is raised
+// at once, because nobody needs a way back.
+func (r *running) raise(version paxos.Number, empty bool, now time.Time) {
+	v := &r.learner.versions
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	missing := r.missing(version+1, now)
+	if version == paxos.Reads {
+		v.now = api.ClusterVersion{Version: version, Missing: []paxos.NodeID{}}
+		v.proposed.Store(nil)
+		return
+	}
+	v.now = api.ClusterVersion{Version: version, Next: version + 1, Missing: missing}
+	switch {
+	case len(missing) > 0:
+		v.since = time.Time{}
+		v.proposed.Store(nil)
+		return
+	case v.since.IsZero():
+		v.since = now
+	}
+	after := r.settings.RaiseAfter
+	if r.service.HoldsRaise(version + 1) {
+		after = 0
+	}
+	left := after - now.Sub(v.since)
+	switch {
+	case v.asked > 0, after > 0 && (left <= 0 || r.needsMachinesVersion()):
+		v.proposed.Store(&rsm.Raise{Version: version + 1})
+	case after > 0 && empty:
+		v.proposed.Store(&rsm.Raise{Version: version + 1, IfEmpty: true})
+	default:
+		v.proposed.Store(nil)
+	}
+	if after > 0 {
+		v.now.RaisedIn = max(left, time.Second).Seconds()
+	}
+}
+
+func (l *learning) clusterVersion() *api.ClusterVersion {
+	l.versions.mu.Lock()
+	defer l.versions.mu.Unlock()
+	now := l.versions.now
+	return &now
+}
+
+// raiseNow raises the version to the highest that all nodes read, without waiting for --raise-after. If a node does not
+// read the next version, the result names it, and nothing is proposed.
+func (r *running) raiseNow(ctx context.Context) (api.ClusterVersion, error) {
+	for {
+		now, err := r.raiseOneStep(ctx)
+		if err != nil || len(now.Missing) > 0 || now.Version == paxos.Reads {
+			return now, err
+		}
+		if r.raise(now.Version, false, time.Now()); len(r.learner.clusterVersion().Missing) > 0 {
+			return now, nil
+		}
+	}
+}
+
+// raiseOneStep has the next version proposed, until it is the cluster's or ctx ends.
+func (r *running) raiseOneStep(ctx context.Context) (api.ClusterVersion, error) {
+	v := &r.learner.versions
+	v.mu.Lock()
+	now := v.now
+	if now.Next == 0 || len(now.Missing) > 0 {
+		v.mu.Unlock()
+		return now, nil
+	}
+	v.asked++
+	v.proposed.Store(&rsm.Raise{Version: now.Next})
+	v.mu.Unlock()
+	err := r.parts.Loop.Await(ctx, func() bool { return r.parts.Machine.Version() >= now.Next })
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.asked--; v.asked == 0 {
+		v.proposed.Store(nil)
+	}
+	if err != nil {
+		return now, err
+	}
+	return api.ClusterVersion{Version: now.Next, Missing: []paxos.NodeID{}}, nil
+}
+
+// missing lists the nodes that do not read a version, or have not said so. It is called with the versions' mu.
+func (r *running) missing(version paxos.Number, now time.Time) []paxos.NodeID {
+	missing := []paxos.NodeID{}
+	v := &r.learner.versions
+	for _, role := range []paxos.RoleName{paxos.ProposerRole, paxos.ClientRole} {
+		for _, id := range r.gossip.Of(role) {
+			v.seen[id] = now
+		}
+	}
+	c := cmp.Or(r.configuration(), r.settings.Seeds().Unformed())
+	nodes := slices.Concat(c.ListedAcceptors(), c.ListedLearners())
+	for id, at := range v.seen {
+		if now.Sub(at) > heardWithin {
+			delete(v.seen, id)
+			continue
+		}
+		nodes = append(nodes, id)
+	}
+	reads := r.parts.Hub.Reads()
+	reads[r.settings.ID] = paxos.Reads
+	for _, id := range nodes {
+		if reads[id] < version {
+			missing = append(missing, id)
+		}
+		if id != r.settings.ID {
+			r.parts.Hub.Greet(id)
+		}
+	}
+	slices.Sort(missing)
+	return missing
+}

@@ -1,0 +1,85 @@
+package routes
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/node/transport"
+	"paxos/internal/security/certs"
+	"paxos/paxos"
+)
+
+// Class says who may use a route. Each class has a route group, whose middleware enforces it.
+type Class int
+
+// The classes of routes.
+const (
+	Open          Class = iota // anybody: the route reveals no key, value or secret
+	Login                      // anybody, to prove who they are
+	User                       // callers with the right to the data, if the state machine needs users
+	Admin                      // root, if the state machine needs users
+	Peers                      // nodes and operators, if nodes need certificates
+	Operators                  // operators, if nodes need certificates
+	RootOperators              // callers who belong to both Operators and Admin
+)
+
+// PeersOnly is middleware that admits only nodes and operators, if nodes need certificates.
+func (s *Parts) PeersOnly(c *gin.Context) {
+	peer := httpio.Peer(c.Request.Context())
+	if s.Settings.TLS.ForNodes() && peer.Operator == "" && len(peer.Nodes) == 0 {
+		httpio.Fail(c, needsCertificate("this endpoint is only for nodes and operators"))
+	}
+}
+
+// operatorsOnly is like PeersOnly, but refuses nodes too: a client service must not be able to change the members.
+func (s *Server) operatorsOnly(c *gin.Context) {
+	if s.Settings.TLS.ForNodes() && httpio.Peer(c.Request.Context()).Operator == "" {
+		httpio.Fail(c, needsCertificate("this endpoint is only for operators"))
+	}
+}
+
+func needsCertificate(detail string) error {
+	return httpbase.NewProblem("needs-certificate", http.StatusForbidden, detail,
+		"use an operator's certificate of this cluster, with the URI paxos:CLUSTER/operator/NAME")
+}
+
+// secure is the hook of the fast listener: it gives certs.Names for each connection with TLS.
+func (s *Server) secure(nc net.Conn, first []byte) (net.Conn, any, error) {
+	c, names, err := s.parts.Identity.Accept(nc, first)
+	switch {
+	case err != nil:
+		s.parts.Faults.HandshakeFailed(err)
+		return nil, nil, err
+	case c == nil:
+		return nil, nil, nil
+	}
+	return c, names, nil
+}
+
+// checkSender refuses a message that its sender's certificate does not allow. Operators may send all.
+func (s *Server) checkSender(peer certs.Names, e paxos.Envelope) error {
+	if len(peer.Nodes) == 0 || peer.Operator != "" {
+		return nil
+	}
+	for _, n := range peer.Nodes {
+		if (e.From == "" || e.From == n.ID) && transport.Sends(n.Role, e.Message.Kind()) {
+			return nil
+		}
+	}
+	return needsCertificate(fmt.Sprintf("the certificate is for %v: it does not allow sending %s as node %s",
+		peer.Nodes, e.Message.Kind(), e.From))
+}
+
+// streamRole gives the role that the certificate of a node has which asks for a stream, and "" if it needs none.
+func (s *Server) streamRole(peer certs.Names, id paxos.NodeID) (paxos.RoleName, error) {
+	role := peer.RoleOf(id)
+	if role == "" && (s.Settings.TLS.ForNodes() || len(peer.Nodes) > 0) {
+		return "", needsCertificate(fmt.Sprintf("the certificate does not name %s, the sender of this stream", id))
+	}
+	return role, nil
+}

@@ -1,0 +1,135 @@
+package routes
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"paxos/acceptor"
+	"paxos/client/api"
+	"paxos/internal/node/serve"
+	"paxos/paxos"
+)
+
+// An acceptor cannot tell from its disk that the others do not count its votes: the disk may be an older copy, or
+// belong to another cluster. So it asks the learners and proposers, and is not ready while one of them refuses it.
+const (
+	countLimit = time.Second // for the nodes of one role to answer
+	// The acceptor asks after countSoon until it is counted and while it is refused, and else after countLater.
+	countSoon  = 250 * time.Millisecond
+	countLater = 5 * time.Second
+)
+
+// voteCount is what the others have said of an acceptor's disk.
+type voteCount struct {
+	// confirmed says that a learner has heard this process, or that the disk became a member while it ran.
+	confirmed bool
+	refusal   string // why the votes do not count, and the remedy; "" if they do
+}
+
+// proposerHealth is the part of a proposer's /health that tells how it sees the acceptors.
+type proposerHealth struct {
+	Cluster paxos.ClusterID `json:"cluster"`
+	State   struct {
+		Acceptors []api.Seen `json:"acceptors"`
+	} `json:"state"`
+}
+
+// followCount keeps s.count of an acceptor current until ctx ends.
+func (s *Server) followCount(ctx context.Context) {
+	for {
+		var own acceptor.Status
+		if s.Loop.Inspect(ctx, func() { own = s.parts.Acceptor.Status() }) != nil {
+			return
+		}
+		now := voteCount{confirmed: true}
+		if own.Standing == paxos.Member {
+			now = s.askCount(ctx, &own)
+		}
+		before := s.count.Load()
+		now.confirmed = now.confirmed || before.confirmed
+		if s.count.Store(&now); now.refusal != before.refusal && now.refusal != "" {
+			s.Log.Warnf("this acceptor's votes do not count: %s", now.refusal)
+		}
+		wait := countLater
+		if now.refusal != "" || !now.confirmed && time.Since(s.Started) < clusterTimeout {
+			wait = countSoon
+		}
+		if !serve.Sleep(ctx, wait) {
+			return
+		}
+	}
+}
+
+// askCount asks the learners first: GET /members makes them survey the acceptors, so they have heard this process.
+func (s *Server) askCount(ctx context.Context, own *acceptor.Status) voteCount {
+	known := s.parts.Gossip.Of
+	soon, cancel := context.WithTimeout(ctx, countLimit)
+	defer cancel()
+	learners := getFromAll[api.Membership](soon, s, paxos.LearnerRole, known(paxos.LearnerRole), "/members")
+	soon, cancel = context.WithTimeout(ctx, countLimit)
+	defer cancel()
+	proposers := getFromAll[proposerHealth](soon, s, paxos.ProposerRole, known(paxos.ProposerRole), "/health")
+	count := judgeCount(s.Settings.ID, own, learners, proposers)
+	if len(learners)+len(proposers) == 0 {
+		count.refusal = amongStrangers(own.Cluster, s.strangers())
+	}
+	return count
+}
+
+// amongStrangers returns why the votes of an acceptor that finds no learner or proposer do not count, if its seeds
+// belong to another cluster. Otherwise it returns "".
+func amongStrangers(own paxos.ClusterID, strangers []api.Stranger) string {
+	at := slices.IndexFunc(strangers, func(s api.Stranger) bool { return s.Seed })
+	if at < 0 {
+		return ""
+	}
+	return fmt.Sprintf("this disk is a member of cluster %s, but only nodes of cluster %s answer, such as %s at %s; "+
+		"check --join, or start it with its own disk or with a new data directory, and keep this disk", own,
+		strangers[at].Cluster, strangers[at].Name, strangers[at].Gossip)
+}
+
+// judgeCount draws the conclusion from the answers, of which those of silent nodes are nil.
+func judgeCount(id paxos.NodeID, own *acceptor.Status, learners []*api.Membership,
+	proposers []*proposerHealth) (count voteCount) {
+	var clusters []paxos.ClusterID
+	copied := ""
+	for _, m := range learners {
+		if m == nil {
+			continue
+		}
+		if clusters = append(clusters, m.Cluster); m.Cluster != own.Cluster {
+			continue
+		}
+		count.confirmed = count.confirmed || m.Configuration != nil && m.Configuration.At == 0 // it surveys nobody
+		for _, d := range m.Disks {
+			if d.Acceptor == id && d.Store == own.Store {
+				if count.confirmed = true; d.Standing == paxos.Mute {
+					copied = d.Why
+				}
+			}
+		}
+	}
+	for _, p := range proposers {
+		if p == nil || p.Cluster.IsZero() {
+			continue
+		}
+		clusters = append(clusters, p.Cluster)
+		for _, seen := range p.State.Acceptors {
+			if p.Cluster == own.Cluster && seen.Node == id && seen.Cloned != "" {
+				copied = seen.Cloned
+			}
+		}
+	}
+	switch {
+	case copied != "":
+		count.refusal = fmt.Sprintf("its disk was rolled back or copied (%s); start it with a new data directory, "+
+			"and keep the old one until the other nodes have admitted the new one", copied)
+	case len(clusters) > 0 && !slices.Contains(clusters, own.Cluster):
+		count.refusal = fmt.Sprintf("this disk is a member of cluster %s, but the learners and proposers belong to "+
+			"cluster %s; start it with its own disk or with a new data directory, and keep this disk", own.Cluster,
+			clusters[0])
+	}
+	return count
+}

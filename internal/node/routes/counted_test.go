@@ -1,0 +1,45 @@
+package routes
+
+import (
+	"strings"
+	"testing"
+
+	"paxos/acceptor"
+	"paxos/client/api"
+	"paxos/paxos"
+)
+
+func TestJudgeCountBelievesWhoeverRefusesTheDisk(t *testing.T) {
+	ours, other := paxos.ClusterID{1}, paxos.ClusterID{2}
+	learner := func(cluster paxos.ClusterID, standing paxos.Standing) *api.Membership {
+		disk := api.SeenDisk{StoreOf: paxos.StoreOf{Acceptor: "acceptor1", Store: 7}, Standing: standing,
+			Why: "went back"}
+		return &api.Membership{Cluster: cluster, Configuration: &paxos.Configuration{At: 2},
+			Disks: []api.SeenDisk{disk}}
+	}
+	proposer := func(cluster paxos.ClusterID, cloned string) *proposerHealth {
+		p := &proposerHealth{Cluster: cluster}
+		p.State.Acceptors = []api.Seen{{Node: "acceptor2", Cloned: "another"}, {Node: "acceptor1", Cloned: cloned}}
+		return p
+	}
+	for name, c := range map[string]struct {
+		learner   *api.Membership
+		proposer  *proposerHealth
+		confirmed bool
+		refusal   string
+	}{
+		"nobody answers":            {},
+		"all is well":               {learner(ours, paxos.Member), proposer(ours, ""), true, ""},
+		"a learner refuses":         {learner(ours, paxos.Mute), proposer(ours, ""), true, "went back"},
+		"only a proposer refuses":   {learner(ours, paxos.Member), proposer(ours, "two of it"), true, "two of it"},
+		"another cluster":           {learner(other, paxos.Member), proposer(other, ""), false, other.String()},
+		"a proposer is out of date": {learner(ours, paxos.Member), proposer(other, "two of it"), true, ""},
+	} {
+		got := judgeCount("acceptor1", &acceptor.Status{Cluster: ours, Store: 7}, []*api.Membership{c.learner},
+			[]*proposerHealth{c.proposer})
+		if got.confirmed != c.confirmed || !strings.Contains(got.refusal, c.refusal) ||
+			(got.refusal == "") != (c.refusal == "") {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
+}

@@ -1,0 +1,127 @@
+package routes
+
+import (
+	"bufio"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client/api"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/paxos"
+)
+
+// GET /chosen returns so many entries by default, and at most.
+const (
+	usualEntries = 100
+	mostEntries  = 10000
+)
+
+// getChosen answers GET /chosen: entries of the log, for people. Learners ask over their
+// streams.
+func (s *Server) getChosen(c *gin.Context) error {
+	from, err := httpio.Number(c, "from", 1)
+	if err != nil {
+		return err
+	}
+	limit, err := httpio.Limit(c, usualEntries, mostEntries)
+	if err != nil {
+		return err
+	}
+	var got paxos.Envelope
+	var floor paxos.Slot
+	var check func(*gin.Context) error
+	if err := s.Look(c, func() {
+		l := s.Learner
+		floor, check = l.Floor(), s.frontend.ExportCheck()
+		entries := l.Chosen(max(paxos.Slot(from), floor), httpio.MessageBytes/2) // from 0 starts at the floor
+		got = l.Header().Envelope("", paxos.Chosen{First: paxos.Slot(from), Watermark: l.Applied(), Floor: floor,
+			Entries: entries[:min(len(entries), limit)]})
+	}); err != nil {
+		return err
+	}
+	if err := check(c); err != nil {
+		return err
+	}
+	if paxos.Slot(from) < floor && from != 0 {
+		return httpbase.NewProblem("truncated", http.StatusGone,
+			fmt.Sprintf("%s keeps the log from slot %d on", s.Settings.ID, floor),
+			"/snapshot has the effects of earlier slots")
+	}
+	if c.Request.Header.Get("Accept") == httpio.BinaryForm {
+		httpio.WriteBody(c, http.StatusOK, httpio.BinaryForm, paxos.AppendEnvelope(nil, got))
+		return nil
+	}
+	text, err := paxos.EncodeJSON(got)
+	if err != nil {
+		return err
+	}
+	httpio.WriteBody(c, http.StatusOK, "application/json", append(text, '\n'))
+	return nil
+}
+
+// getSnapshot answers GET /snapshot with the whole state, in the state machine's binary form. The digest comes last,
+// because the state is written as it is encoded. With ?latest the learner first catches up, as for a linearizable read.
+func (s *Server) getSnapshot(c *gin.Context) error {
+	latest, err := httpio.Flag(c, "latest")
+	if err != nil {
+		return httpio.BadRequest(err, "")
+	}
+	if latest {
+		if err := s.AwaitRead(c.Request.Context(), s.Timeout(0)); err != nil {
+			return err
+		}
+	}
+	return s.writeState(c, s.frontend.ExportCheck)
+}
+
+// getLeftState answers GET /recover: the same of a learner that has left its cluster. Nobody can log in to that one.
+func (s *Server) getLeftState(c *gin.Context) error {
+	return s.writeState(c, func() func(*gin.Context) error {
+		left := s.Learner.Left()
+		return func(*gin.Context) error {
+			if left {
+				return nil
+			}
+			return httpbase.NewProblem("not-left", http.StatusConflict, "this learner has not left its cluster",
+				"paxosctl recover shows what a recovery would do; paxosctl backup saves the state")
+		}
+	})
+}
+
+// writeState answers with the state, unless the result of newCheck refuses. It calls newCheck in the loop.
+func (s *Server) writeState(c *gin.Context, newCheck func() func(*gin.Context) error) error {
+	var check func(*gin.Context) error
+	var view paxos.State
+	var cluster paxos.ClusterID
+	if err := s.Look(c, func() {
+		view, cluster, check = s.parts.Machine.Freeze(), s.Learner.Header().Cluster, newCheck()
+	}); err != nil {
+		return err
+	}
+	if err := check(c); err != nil {
+		return err
+	}
+	if cluster.IsZero() && s.parts.LearnerDisk != nil {
+		cluster = s.parts.LearnerDisk.Cluster() // no quorum has confirmed it since the start
+	}
+	c.Header("Content-Type", "application/octet-stream")
+	c.Header("Trailer", api.HeaderDigest)
+	c.Header(api.HeaderApplied, strconv.FormatUint(uint64(view.Applied()), 10))
+	c.Header(api.HeaderCluster, cluster.String())
+	c.Status(http.StatusOK)
+	digest := sha256.New()
+	out := bufio.NewWriterSize(c.Writer, httpbase.PartBytes)
+	if _, err := view.WriteTo(io.MultiWriter(out, digest)); err != nil || out.Flush() != nil {
+		c.Abort() // the reader is gone: it gets no digest, and takes no part for the whole
+		return nil
+	}
+	c.Header(api.HeaderDigest, hex.EncodeToString(digest.Sum(nil)))
+	return nil
+}

@@ -1,0 +1,63 @@
+package routes
+
+import (
+	"context"
+	"errors"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client/api"
+	"paxos/internal/http/http1"
+)
+
+// Frontend adds to a node's HTTP what the users of its state machine need.
+type Frontend interface {
+	// Prepare is middleware that runs before every route.
+	Prepare(*gin.Context)
+	// Guards returns a class's middleware, to run before and after the check of certificates.
+	Guards(Class) (before, after []gin.HandlerFunc)
+	AddRoutes(Groups)
+	// FastRouter returns the function that selects the handlers of the fast path, or nil.
+	FastRouter(*Router) func(*http1.Request) http1.Handler
+	// AnswerUnrouted may answer a request that has no route. Otherwise it returns the beginning of a hint, or "".
+	AnswerUnrouted(*gin.Context) (hint string, answered bool)
+
+	// ReadValue turns the body of POST /propose, in the form {"value": …}, into a key and a command.
+	ReadValue(c *gin.Context, body []byte) (key string, command []byte, err error)
+	// ExportCheck is called in a learner's loop. Its result refuses callers who may not see the state of that moment.
+	ExportCheck() func(*gin.Context) error
+	AddHealth(*api.Health)
+
+	// WaitForStreams waits until the users' streams have ended, and CutStreams ends them.
+	WaitForStreams(context.Context) error
+	CutStreams()
+}
+
+// noFrontend is the Frontend of a state machine that has no routes and no users. Only certificates protect its state.
+type noFrontend struct{ *Parts }
+
+func (noFrontend) Prepare(*gin.Context) {}
+
+func (f noFrontend) Guards(of Class) (before, after []gin.HandlerFunc) {
+	if of == Admin {
+		after = append(after, f.PeersOnly)
+	}
+	return nil, after
+}
+
+func (noFrontend) ReadValue(*gin.Context, []byte) (string, []byte, error) {
+	return "", nil, errors.New(`this cluster has a state machine of its own, which takes no "value"`)
+}
+
+func (noFrontend) AnswerUnrouted(*gin.Context) (string, bool) {
+	return "this cluster has a state machine of its own, and no keys; ", false
+}
+
+func (noFrontend) AddRoutes(Groups)                                      {}
+func (noFrontend) FastRouter(*Router) func(*http1.Request) http1.Handler { return nil }
+func (noFrontend) ExportCheck() func(*gin.Context) error {
+	return func(*gin.Context) error { return nil }
+}
+func (noFrontend) AddHealth(h *api.Health)              { h.Custom = true }
+func (noFrontend) WaitForStreams(context.Context) error { return nil }
+func (noFrontend) CutStreams()                          {}

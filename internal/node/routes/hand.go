@@ -1,0 +1,280 @@
+package routes
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/acceptor"
+	"paxos/internal/base/jsonlines"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/security/certs"
+	"paxos/paxos"
+)
+
+// A message in a request comes from a person, who may break the rules that nodes keep. This file gathers what package
+// acceptor needs to judge such a message. Messages on streams do not pass here.
+
+// testimonyTimeout is how long a node waits for an acceptor's testimony, unless others have settled the matter.
+const testimonyTimeout = 2 * time.Second
+
+// deliver passes a message from a person to the loop, if that is safe, and returns the answer.
+//
+// The loop replaces the sender's name, and roles count votes, promises and reports only from members. So most kinds
+// of message can do no harm. The cases below are the kinds that a role believes whoever sends them.
+func (s *Server) deliver(ctx context.Context, e paxos.Envelope) (none paxos.Envelope, err error) {
+	switch m := e.Message.(type) {
+	case paxos.Prepare:
+		err = s.admit(ctx, e, func() error { return s.parts.Acceptor.CheckPrepare(m.Ballot) })
+	case paxos.Accept:
+		return s.deliverAccept(ctx, e, m)
+	case paxos.Learn:
+		err = s.checkLearn(ctx, e, m)
+	case paxos.Heartbeat:
+		m.Chosen = 0 // the next leader would skip the slots below it
+		e.Message = m
+	case paxos.Proposed, paxos.Refused: // a false refusal would make a client report "not applied"
+		return none, s.admit(ctx, e, func() error { return nil })
+	}
+	if err != nil {
+		return none, err
+	}
+	got, err := s.Loop.Do(ctx, e)
+	if err != nil {
+		return none, s.LoopError(err, e.Message.Kind())
+	}
+	return got, nil
+}
+
+// admit applies the loop's own checks to e without delivering it. If e passes, admit calls check in the loop.
+func (s *Server) admit(ctx context.Context, e paxos.Envelope, check func() error) error {
+	var refused, broken error
+	if err := s.Inspect(ctx, func() {
+		if refused = s.Loop.Check(e); refused == nil {
+			broken = check()
+		}
+	}); err != nil {
+		return s.LoopError(err, e.Message.Kind())
+	}
+	if refused != nil {
+		return s.LoopError(refused, e.Message.Kind())
+	}
+	return teach(broken)
+}
+
+// deliverAccept passes an Accept to the acceptor only if the testimony shows that it keeps a proposer's rules.
+func (s *Server) deliverAccept(ctx context.Context, e paxos.Envelope, m paxos.Accept) (got paxos.Envelope, err error) {
+	var nack paxos.Envelope
+	var voters *paxos.Configuration
+	if err := s.admit(ctx, e, func() error {
+		a := s.parts.Acceptor
+		if refusal, refuses := a.Refusal(m); refuses {
+			nack = a.Header().Envelope("", refusal)
+			return nil
+		}
+		voters = a.Known().Configuration.Of(m.Ballot.Config)
+		return nil
+	}); err != nil {
+		return got, err
+	}
+	switch refusal, refuses := nack.Message.(paxos.Nack); {
+	case !refuses:
+		if err := s.try(ctx, e.Cluster, m, voters); err != nil {
+			return got, teach(err)
+		}
+	case refusal.Reason != paxos.Preempted:
+		return nack, nil
+	default:
+		// A promise never falls, so the acceptor will refuse the ballot itself, and show that in its events.
+	}
+	m.Chosen = 0 // it is only a hint, and the trial has not proved it
+	e.Message = m
+	if got, err = s.Loop.Do(ctx, e); err != nil {
+		return got, s.LoopError(err, paxos.KindAccept)
+	}
+	return got, nil
+}
+
+// try runs the trial of an Accept. It reserves the slots last, so that a refused value does not use up the ballot.
+func (s *Server) try(ctx context.Context, cluster paxos.ClusterID, m paxos.Accept, voters *paxos.Configuration) error {
+	trial := acceptor.NewTrial(m, voters)
+	q := witnessQuestion{cluster, trial.Question}
+	if err := s.hear(ctx, voters.Acceptors(), q, trial.Judge); err != nil {
+		return err
+	}
+	q.Reserve = true
+	return s.hear(ctx, voters.Acceptors(), q, trial.JudgeReserved)
+}
+
+// checkLearn refuses votes that their acceptor does not confirm. The learner counts even confirmed votes only when
+// that acceptor sends them.
+func (s *Server) checkLearn(ctx context.Context, e paxos.Envelope, m paxos.Learn) error {
+	var named []paxos.NodeID
+	if err := s.admit(ctx, e, func() error {
+		if c := s.Learner.Known().Configuration; c != nil {
+			for _, disk := range c.ListedDisks() {
+				if disk.Store == m.Store {
+					named = append(named, disk.Acceptor)
+				}
+			}
+		}
+		return nil
+	}); err != nil {
+		return err
+	}
+	q := witnessQuestion{e.Cluster, acceptor.QuestionOf(m.Votes)}
+	return teach(s.hear(ctx, named, q, func(heard []acceptor.Testimony) error {
+		if i := slices.IndexFunc(heard, func(w acceptor.Testimony) bool { return w.Disk.Store == m.Store }); i >= 0 {
+			return acceptor.CheckVotes(m.Votes, heard[i])
+		}
+		return acceptor.CheckVotes(m.Votes, acceptor.Testimony{Disk: paxos.StoreOf{Store: m.Store}})
+	}))
+}
+
+// hear asks acceptors for their testimony. It returns nil as soon as judge does, and otherwise judge's last error.
+func (s *Server) hear(ctx context.Context, ids []paxos.NodeID, q witnessQuestion,
+	judge func([]acceptor.Testimony) error) error {
+	ctx, cancel := context.WithTimeout(ctx, testimonyTimeout)
+	defer cancel()
+	answers := make(chan acceptor.Testimony, len(ids))
+	for _, id := range ids {
+		go func() { answers <- s.testimonyOf(ctx, id, q) }()
+	}
+	var heard []acceptor.Testimony
+	err := judge(heard)
+	for err != nil && len(heard) < len(ids) {
+		heard = append(heard, <-answers)
+		err = judge(heard)
+	}
+	return err
+}
+
+// testimonyOf returns an acceptor's answer to q, or the zero Testimony if there is none when ctx ends.
+func (s *Server) testimonyOf(ctx context.Context, id paxos.NodeID, q witnessQuestion) acceptor.Testimony {
+	if id == s.Settings.ID {
+		answer, _ := s.testify(ctx, q) // zero after an error
+		return answer
+	}
+	for _, address := range s.parts.Hub.Addresses(id) {
+		var answer acceptor.Testimony
+		if s.postTo(ctx, certs.Node{Role: paxos.AcceptorRole, ID: id}, address+"/witness", q, &answer) == nil {
+			return answer
+		}
+	}
+	return acceptor.Testimony{}
+}
+
+// postTo posts q to another node, and decodes the answer.
+func (s *Server) postTo(ctx context.Context, n certs.Node, target string, q witnessQuestion, answer any) error {
+	body, err := json.Marshal(q)
+	if err != nil {
+		return err
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+target, bytes.NewReader(body))
+	if err != nil {
+		return err
+	}
+	return s.askNode(n, request, answer)
+}
+
+// witnessQuestion is the body of POST /witness.
+type witnessQuestion struct {
+	Cluster paxos.ClusterID `json:"cluster"`
+	acceptor.Question
+}
+
+// witnessRoute adds POST /witness, where another node asks for this acceptor's testimony.
+func (s *Server) witnessRoute(g Group, path string) {
+	s.witness = acceptor.NewWitness(s.parts.Acceptor)
+	g.POST(path, func(c *gin.Context) error {
+		b, err := httpio.ReadBody(c, httpio.MessageBytes)
+		if err != nil {
+			return err
+		}
+		var q witnessQuestion
+		if err = jsonlines.CheckShape(b, messageItems); err == nil {
+			err = paxos.StrictJSON(b, &q)
+		}
+		if err != nil {
+			return httpio.BadRequest(err, "docs/reference/api.md shows the fields")
+		}
+		answer, err := s.testify(c.Request.Context(), q)
+		if err != nil {
+			return err
+		}
+		return httpio.Reply(c, http.StatusOK, answer)
+	})
+}
+
+func (s *Server) testify(ctx context.Context, q witnessQuestion) (acceptor.Testimony, error) {
+	var answer acceptor.Testimony
+	var own paxos.ClusterID
+	if err := s.Inspect(ctx, func() {
+		if own = s.role.Header().Cluster; own == q.Cluster {
+			answer = s.witness.Testify(q.Question)
+		}
+	}); err != nil {
+		return acceptor.Testimony{}, s.Stuck(err) // answer may still be written to
+	}
+	if own != q.Cluster {
+		return answer, s.LoopError(&paxos.HeaderError{Field: "cluster", Got: q.Cluster.String(), Want: own.String()},
+			paxos.KindLocal)
+	}
+	return answer, nil
+}
+
+// teach turns a violation into a 409 whose hint states the rule. It returns other errors, and nil, as they are.
+func teach(err error) error {
+	if v, ok := errors.AsType[*acceptor.Violation](err); ok {
+		return httpbase.NewProblem("broken-rule", http.StatusConflict, v.Rule+": "+v.Detail, unchanged+v.Lesson)
+	}
+	return err
+}
+
+// checkContent refuses what no node would put into m, and what would mislead or stop the nodes that get it later.
+func (s *Server) checkContent(m paxos.Message) error {
+	switch m := m.(type) {
+	case paxos.Prepare:
+		return checkName("proposer", m.Ballot.Proposer)
+	case paxos.Heartbeat:
+		return checkName("proposer", m.Ballot.Proposer)
+	case paxos.Propose:
+		return s.checkCommands(m.Commands)
+	case paxos.Accept:
+		for _, p := range m.Proposals {
+			if err := s.checkCommands(p.Value.Commands); err != nil {
+				return err
+			}
+		}
+		return checkName("proposer", m.Ballot.Proposer)
+	}
+	return nil
+}
+
+func (s *Server) checkCommands(commands []paxos.Command) error {
+	for _, c := range commands {
+		if c.Session != 0 && s.parts.Rules.Raises(c.Body) { // nodes of an older release would stop
+			return errors.New("only learners raise the cluster version; ask one at POST /version")
+		}
+		if err := checkName("client", c.Client); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkName refuses the name of a part of a node. Messages for that name would reach the part, which expects none.
+func checkName(field string, id paxos.NodeID) error {
+	if id.IsLocal() {
+		return fmt.Errorf("%q is %q, but names that begin with %q are reserved", field, id, paxos.LocalPrefix)
+	}
+	return nil
+}

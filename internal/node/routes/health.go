@@ -1,0 +1,278 @@
+package routes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client/api"
+	"paxos/internal/base/codec"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/node/serve"
+	"paxos/paxos"
+)
+
+// state gives the role's inner state. It must be called in the loop.
+func (s *Server) state() any {
+	switch p := s.parts; {
+	case p.Acceptor != nil:
+		return p.Acceptor.Status()
+	case p.Proposer != nil:
+		return p.Proposer.Status()
+	case p.Learner != nil:
+		return p.Learner.Status()
+	default:
+		return p.Session.Status()
+	}
+}
+
+const noCluster = "no quorum of acceptors has said yet which cluster this is"
+
+func (s *Server) getHealth(c *gin.Context) error {
+	h := api.Health{Node: s.Settings.ID, Role: s.Settings.Role, Status: "ok", Version: s.parts.Version,
+		Start:   s.parts.Hub.Start(),
+		Started: s.Started.UTC().Format(time.RFC3339), Uptime: time.Since(s.Started).Seconds(),
+		Acceptors: s.Settings.Seeds().Acceptors, Learners: s.Settings.Seeds().Learners,
+		CutFrom: s.parts.Hub.CutFrom(), Stopped: s.stoppedNeighbours(), Strangers: s.strangers()}
+	err := s.Look(c, func() {
+		h.State, h.Cluster = s.state(), s.role.Header().Cluster
+		if h.Configuration = s.Loop.Configuration(); h.Configuration != nil && h.Configuration.At > 0 {
+			h.Acceptors, h.Learners = h.Configuration.Acceptors(), h.Configuration.Learners
+		}
+		if s.parts.Starts != nil {
+			h.Starts = paxos.Number(s.parts.Starts())
+		}
+		if a := s.parts.Acceptor; a != nil {
+			h.Why = a.Why()
+			switch {
+			case a.Silenced():
+				h.Status = "mute"
+			case a.Status().Standing == paxos.Left:
+				h.Status = "left"
+			case h.Why != "":
+				h.Status = "waiting"
+			case s.count.Load().refusal != "":
+				h.Status, h.Why = "mute", s.count.Load().refusal
+			}
+		} else if l := s.Learner; l != nil && l.Left() {
+			h.Status, h.Why = "left", "it has left its cluster for a recovery: paxosctl recover continues the recovery"
+		} else if h.Cluster.IsZero() {
+			h.Status, h.Why = "waiting", noCluster
+		} else if h.Why = s.Behind(); h.Why != "" {
+			h.Status = "waiting"
+		}
+	})
+	if err != nil {
+		return err
+	}
+	s.addJudgement(c.Request.Context(), &h)
+	if s.parts.Disk != nil {
+		h.Disk = s.parts.Disk()
+	}
+	if s.parts.Identity != nil {
+		h.CertificateEnds = s.parts.Identity.Ends()
+	}
+	if s.parts.ClusterVersion != nil {
+		h.ClusterVersion = s.parts.ClusterVersion()
+	}
+	s.frontend.AddHealth(&h)
+	return httpio.Reply(c, http.StatusOK, h)
+}
+
+// addJudgement says in h whether writes are served. A single proposer, acceptor or learner takes no writes from users,
+// so its status stays that of its role.
+func (s *Server) addJudgement(ctx context.Context, h *api.Health) {
+	j := s.Judge(ctx)
+	if j.Partial {
+		return
+	}
+	h.Serving, h.Leader = new(j.Obstacle == ""), j.Leader
+	if j.Obstacle != "" && h.Status == "ok" && (s.parts.Host != nil || s.parts.Session != nil) {
+		h.Status, h.Why = "unavailable", j.Obstacle
+	}
+}
+
+// postVersion raises the cluster's version without waiting for --raise-after. The answer comes when it is raised.
+func (s *Server) postVersion(c *gin.Context) error {
+	if h, err := s.header(c.Request.Context()); err != nil || h.Cluster.IsZero() {
+		return s.LoopError(cmp.Or[error](err, &paxos.HeaderError{Field: "cluster"}), paxos.KindSurvey)
+	}
+	timeout, err := s.ParseTimeout(c)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(c.Request.Context(), timeout)
+	defer cancel()
+	v, err := s.parts.RaiseVersion(ctx)
+	switch {
+	case err != nil:
+		return &serve.Error{Code: serve.Unknown,
+			Detail: fmt.Sprintf("the cluster does not have version %d yet, "+
+				"but the raise may still take effect", v.Next),
+			Hint: "do not downgrade to an older release before GET /health says which version the cluster has"}
+	case len(v.Missing) > 0:
+		return httpbase.NewProblem("wrong-release", http.StatusConflict,
+			fmt.Sprintf("version %d needs all nodes, but %v do not support it or have not reported yet",
+				v.Next, v.Missing),
+			"upgrade them first, or wait a few seconds")
+	}
+	return httpio.Reply(c, http.StatusOK, v)
+}
+
+func replyOK(c *gin.Context) error {
+	httpio.WriteBody(c, http.StatusOK, "text/plain; charset=utf-8", []byte("ok\n"))
+	return nil
+}
+
+// getLivez says that the loop and the disk move. It never depends on a quorum.
+func (s *Server) getLivez(c *gin.Context) error {
+	if err := s.CheckLive(); err != nil {
+		return err
+	}
+	return replyOK(c)
+}
+
+// CheckLive returns an error if the node's loop is stuck.
+func (s *Server) CheckLive() error {
+	if s.Loop.Idle() > stuckAfter {
+		stuck := s.Stuck(errors.New("stuck"))
+		stuck.Hint = "the disk may be stuck"
+		return stuck
+	}
+	return nil
+}
+
+// A node is ready when the next one may be stopped. It becomes so once in its life, and a lost quorum does not take it
+// back: readiness says nothing about others.
+const (
+	clusterTimeout = 5 * time.Second        // after which no word of a cluster means that there is none yet
+	catchUpEvery   = 100 * time.Millisecond // at the most
+)
+
+// getReadyz says that the node can take its part, or waits to be initialised: an acceptor whose votes count or will,
+// a learner that has caught up once with what was chosen when it asked, a client service to which a learner has
+// reported. A node that is no member is ready: nobody misses it.
+func (s *Server) getReadyz(c *gin.Context) error {
+	if err := s.CheckReady(c.Request.Context()); err != nil {
+		return err
+	}
+	return replyOK(c)
+}
+
+// CheckReady returns why the node is not ready, or nil.
+func (s *Server) CheckReady(ctx context.Context) error {
+	mute, behind, begins := "", "", ""
+	if err := s.Inspect(ctx, func() {
+		if l := s.Learner; l != nil && l.Outside() {
+			return
+		}
+		if a := s.parts.Acceptor; a != nil && a.Missed() {
+			mute = a.Why()
+		} else if a != nil {
+			mute = s.count.Load().refusal
+		}
+		behind, begins = s.Behind(), s.whyNotReady()
+	}); err != nil {
+		return s.Stuck(err)
+	}
+	switch {
+	case behind != "":
+		e := serve.BehindError(behind)
+		e.Hint = "if no learner has a snapshot, restore the directory of a learner that had one"
+		return e
+	case mute != "":
+		return httpbase.NewProblem("mute", http.StatusServiceUnavailable, mute,
+			"this acceptor does not vote; the cluster works while a quorum of the others is left")
+	case begins != "":
+		return httpbase.NewProblem("starting", http.StatusServiceUnavailable, begins,
+			"it already answers some requests; see /health")
+	}
+	return nil
+}
+
+// whyNotReady says what a node still needs to take its part for the first time, "" if nothing. It must be called in the
+// loop.
+func (s *Server) whyNotReady() string {
+	// A blank disk may stand in for a lost one: it is not ready before it could have heard of its cluster.
+	blank := s.parts.Acceptor != nil && s.parts.Acceptor.Status().Standing == paxos.Blank
+	switch {
+	case !s.count.Load().confirmed && time.Since(s.Started) <= clusterTimeout:
+		return fmt.Sprintf("%s has just started and does not know yet whether its votes count", s.Settings.ID)
+	case s.parts.Acceptor != nil && s.parts.Acceptor.Joining():
+		return fmt.Sprintf("%s is joining, and the change of members is not complete yet", s.Settings.ID)
+	case s.Learner == nil && s.parts.Session == nil && !blank || s.ready.Load():
+		return ""
+	case blank || s.role.Header().Cluster.IsZero():
+		if time.Since(s.Started) > clusterTimeout {
+			return ""
+		}
+		return fmt.Sprintf("%s has just started and does not know yet whether there is a cluster", s.Settings.ID)
+	case s.Learner != nil:
+		return fmt.Sprintf("%s has just started and is catching up: it has applied the slots below %d", s.Settings.ID,
+			s.Learner.Applied())
+	case len(s.parts.Session.Learners()) == 0:
+		return fmt.Sprintf("%s has just started and no learner has reported to it yet", s.Settings.ID)
+	}
+	s.ready.Store(true)
+	return ""
+}
+
+// catchUp asks a learner's acceptors, as a linearizable read does, until everything that was chosen at one moment after
+// the start is applied.
+func (s *Server) catchUp(ctx context.Context) {
+	known := func() bool { return !s.role.Header().Cluster.IsZero() }
+	if s.Learner == nil || s.Loop.Await(ctx, known) != nil {
+		return
+	}
+	ticker := time.NewTicker(catchUpEvery)
+	defer ticker.Stop()
+	for {
+		if s.AwaitRead(ctx, s.Settings.RequestTimeout) == nil {
+			s.ready.Store(true)
+			return
+		}
+		select {
+		case <-ticker.C:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+func (s *Server) getGossip(c *gin.Context) error {
+	g := s.parts.Gossip
+	return httpio.Reply(c, http.StatusOK, map[string]any{"node": s.Settings.ID, "members": g.Members(),
+		"leader": g.Leader(), "streams": s.parts.Hub.Streams(), "lineage": s.parts.Hub.Dialer.Lineage()})
+}
+
+// joinedAtOnce is how many addresses one POST /gossip may have.
+const joinedAtOnce = 64
+
+func (s *Server) postGossip(c *gin.Context) error {
+	const hint = `for example {"join": ["127.0.0.1:14001"]}`
+	var ask struct {
+		Join []string `json:"join"`
+	}
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
+		return err
+	}
+	switch n := len(ask.Join); {
+	case n == 0:
+		return httpio.BadRequest(fmt.Errorf("join lists no address; 1 to %d are needed", joinedAtOnce), hint)
+	case n > joinedAtOnce:
+		return httpio.BadRequest(codec.Oversize("join lists %d addresses, at most %d are allowed", n, joinedAtOnce),
+			hint)
+	}
+	n, err := s.parts.Gossip.Join(ask.Join)
+	if err != nil {
+		return httpbase.NewProblem(string(serve.NoAnswer), http.StatusBadGateway, err.Error(),
+			"an address is the host:port of gossip; a local node gossips on its REST port + 10000")
+	}
+	return httpio.Reply(c, http.StatusOK, map[string]any{"joined": n})
+}

@@ -1,0 +1,127 @@
+package routes
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"errors"
+
+	"paxos/client/api"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/node"
+	"paxos/internal/node/serve"
+	"paxos/paxos"
+)
+
+// learnersEvery is how often POST /init asks the learners again, until all answer or its timeout is over.
+const learnersEvery = 50 * time.Millisecond
+
+// initRoute adds POST /init. Blank acceptors do not show that there never was a cluster: its disks may be lost, and the
+// learners' snapshots its only copy. So the route asks the learners before it passes the message on.
+func (s *Server) initRoute(g Group, path string) {
+	pass := s.message(paxos.KindInit)
+	g.POST(path, func(c *gin.Context) error {
+		force, err := httpio.Flag(c, "force")
+		if err != nil {
+			return httpio.BadRequest(err, "")
+		}
+		timeout, err := s.ParseTimeout(c)
+		if err != nil {
+			return err
+		}
+		if !httpio.AsksStream(c) {
+			if err := s.checkInit(c.Request.Context(), timeout, force); err != nil {
+				return err
+			}
+		}
+		return pass(c)
+	}, "force", "timeout")
+	g.router.messages = append(g.router.messages, paxos.KindInit)
+}
+
+// checkInit returns why a blank acceptor must not create a cluster, or nil.
+func (s *Server) checkInit(ctx context.Context, timeout time.Duration, force bool) error {
+	blank := false
+	if err := s.Inspect(ctx, func() {
+		blank = s.parts.Acceptor.Status().Standing == paxos.Blank && !s.parts.Acceptor.Silenced()
+	}); err != nil {
+		return s.Stuck(err)
+	}
+	if !blank {
+		return nil
+	}
+	return s.checkLearnersBlank(ctx, timeout, force)
+}
+
+// Init does at an acceptor what paxosctl init does. It waits for all other acceptors and learners until ctx ends.
+func (s *Server) Init(ctx context.Context) error {
+	for waitsFor := "the acceptors have not all answered"; ; {
+		err := s.checkInit(ctx, s.Settings.RequestTimeout, false)
+		var got paxos.Envelope
+		if err == nil {
+			own, _ := s.header(ctx) // Do fails too
+			got, err = s.Loop.Do(ctx, own.Envelope(own.Node, paxos.Init{}))
+		}
+		switch made, answered := got.Message.(paxos.Initialised); {
+		case errors.As(err, new(*httpbase.ProblemDetails)), errors.Is(err, node.ErrStopped):
+			return err
+		case answered && made.Progress == paxos.InitRefused:
+			return errors.New(made.Why)
+		case answered && made.Progress != paxos.InitForming:
+			return nil
+		case err != nil && ctx.Err() == nil:
+			waitsFor = err.Error()
+		}
+		if !serve.Sleep(ctx, learnersEvery) {
+			return fmt.Errorf("%s: %w", waitsFor, ctx.Err())
+		}
+	}
+}
+
+// checkLearnersBlank fails if the disk of a listed learner belongs to a cluster. Unless force is set, it also fails if
+// a listed learner does not answer.
+func (s *Server) checkLearnersBlank(ctx context.Context, timeout time.Duration, force bool) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	var silent []string
+	ids := s.Settings.Seeds().Learners
+	answers := getFromAll[api.Health](ctx, s, paxos.LearnerRole, ids, "/health")
+	// Gossip may not have found the learners yet.
+	for !force && slices.Contains(answers, nil) && serve.Sleep(ctx, learnersEvery) {
+		for i, h := range getFromAll[api.Health](ctx, s, paxos.LearnerRole, ids, "/health") {
+			answers[i] = cmp.Or(h, answers[i])
+		}
+	}
+	for i, h := range answers {
+		switch {
+		case h == nil:
+			silent = append(silent, string(ids[i]))
+		case h.Disk != nil && h.Disk.Cluster != nil && s.isBlank(ctx):
+			return httpbase.NewProblem(string(serve.WrongCluster), http.StatusConflict,
+				fmt.Sprintf("%s has the state of cluster %s, perhaps its only copy", ids[i], h.Disk.Cluster),
+				unchanged+"paxosctl recover builds a cluster from that state")
+		}
+	}
+	if len(silent) == 0 || force {
+		return nil
+	}
+	return &serve.Error{Code: serve.NoLearner,
+		Detail: fmt.Sprintf("no answer from %s: a learner may have the only copy of an earlier cluster's state",
+			strings.Join(silent, ", ")),
+		Hint: unchanged + "start all learners first: if they have a state, " +
+			"paxosctl recover builds a cluster from it; if they never ran, ?force initialises without them"}
+}
+
+// isBlank reports whether this acceptor is still blank. Another request may have made the cluster meanwhile.
+func (s *Server) isBlank(ctx context.Context) bool {
+	h, err := s.header(context.WithoutCancel(ctx))
+	return err != nil || h.Cluster.IsZero()
+}

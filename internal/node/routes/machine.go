@@ -1,0 +1,117 @@
+package routes
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/paxos"
+)
+
+// Host is the machine that a node runs on (docs/operate/machines.md).
+type Host interface {
+	// Nodes returns all nodes of the machine, running or not.
+	Nodes() []HostNode
+	// Metrics shows the process and all its nodes.
+	Metrics() http.Handler
+	// IsAlone reports whether the machine would initialise a new cluster if it were started on an empty directory.
+	IsAlone() bool
+}
+
+// HostNode is one node of a machine.
+type HostNode struct {
+	ID      paxos.NodeID
+	Role    paxos.RoleName
+	Server  *Server // nil while the node starts, and after it has stopped
+	Stopped string  // why it has stopped for good, or ""
+}
+
+// machineRoutes adds the routes that every port of a machine has.
+func (s *Server) machineRoutes(g Groups) {
+	g.Open.GET("/machine/livez", s.getMachineLivez)
+	g.Open.GET("/machine/readyz", s.getMachineReadyz)
+	g.Open.Mount("/machine/metrics", gin.WrapH(s.parts.Host.Metrics()))
+}
+
+func (s *Server) getMachineLivez(c *gin.Context) error {
+	if err := (HostHealth{s.parts.Host}).CheckLive(); err != nil {
+		return err
+	}
+	return replyOK(c)
+}
+
+// headerAllow is a header and not a parameter, because older releases refuse unknown parameters, and one chart must be
+// able to probe them too.
+const headerAllow = "Paxos-Allow"
+
+// getMachineReadyz says that all nodes are ready, and that the machine serves writes. With headerAllow, machines
+// that wait together for init are ready too, because Helm runs init only when they are.
+func (s *Server) getMachineReadyz(c *gin.Context) error {
+	allow := c.GetHeader(headerAllow)
+	lenient := allow != ""
+	if lenient && allow != "uninitialised" {
+		return httpio.BadRequest(fmt.Errorf("%s: %.40q is unknown", headerAllow, allow),
+			"the only value is uninitialised")
+	}
+	ctx, host := c.Request.Context(), HostHealth{s.parts.Host}
+	if err := host.CheckReady(ctx); err != nil {
+		return err
+	}
+	if err := host.Judge(ctx).Err(); err != nil && (!lenient || !host.awaitsInit(ctx)) {
+		return err
+	}
+	return replyOK(c)
+}
+
+// HostHealth checks all nodes of a machine.
+type HostHealth struct{ Host }
+
+// CheckLive returns an error if a running loop is stuck. A learner that loads its snapshot, or has stopped, is not
+// stuck: a restart would not help it, and would interrupt the acceptor.
+func (h HostHealth) CheckLive() error {
+	for _, n := range h.Nodes() {
+		if n.Server == nil {
+			continue
+		}
+		if err := n.Server.CheckLive(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// CheckReady returns nil if each node is ready for its own part. Judge says whether they have a quorum.
+func (h HostHealth) CheckReady(ctx context.Context) error {
+	for _, n := range h.Nodes() {
+		switch {
+		case n.Stopped != "":
+			return httpbase.NewProblem("stopped", http.StatusServiceUnavailable,
+				fmt.Sprintf("%s has stopped: %s", n.ID, n.Stopped),
+				"the machine's other nodes continue; remove the cause, and restart the machine")
+		case n.Server == nil:
+			return httpbase.NewProblem("starting", http.StatusServiceUnavailable,
+				fmt.Sprintf("%s is reading its data directory", n.ID), "the machine's other nodes may already answer")
+		}
+		if err := n.Server.CheckReady(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stoppedNeighbours returns why nodes of this machine have stopped, or nil.
+func (s *Server) stoppedNeighbours() (stopped map[paxos.NodeID]string) {
+	if s.parts.Host == nil {
+		return nil
+	}
+	for _, n := range s.parts.Host.Nodes() {
+		if n.Stopped != "" {
+			stopped = map[paxos.NodeID]string{n.ID: n.Stopped} // only a learner stops alone
+		}
+	}
+	return stopped
+}

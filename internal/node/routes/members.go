@@ -1,0 +1,275 @@
+package routes
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client/api"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/node/serve"
+	"paxos/learner"
+	"paxos/paxos"
+)
+
+const (
+	surveyLimit = 500 * time.Millisecond // for all acceptors to answer
+	retireLimit = time.Second            // for a leader to finish what it began
+	membersHint = `for example {"acceptors": ["acceptor1", "acceptor2", "acceptor4"], "learners": ["learner1"]}`
+	unchanged   = "nothing was changed; "
+)
+
+// survey has the learner ask all acceptors, and waits for them for a moment. It gives the number of the question.
+func (s *Server) survey(c *gin.Context) (question paxos.Number, err error) {
+	l, known := s.Learner, false
+	if err := s.Look(c, func() { question, known = l.Survey(), l.Known().Done() }); err != nil {
+		return 0, err
+	}
+	if !known {
+		return 0, s.LoopError(&paxos.HeaderError{Field: "cluster"}, paxos.KindSurvey)
+	}
+	ctx, cancel := context.WithTimeout(c.Request.Context(), surveyLimit)
+	defer cancel()
+	_ = s.Loop.Await(ctx, func() bool { return l.Answered(question) }) // who is silent is left out
+	return question, nil
+}
+
+func (s *Server) getMembers(c *gin.Context) error {
+	question, err := s.survey(c)
+	if err != nil {
+		return err
+	}
+	return s.replyMembers(c, question)
+}
+
+func (s *Server) replyMembers(c *gin.Context, question paxos.Number) error {
+	m := api.Membership{Holders: []paxos.NodeID{}, Running: []paxos.NodeID{}, Disks: []api.SeenDisk{}}
+	if err := s.Look(c, func() {
+		known, own := s.Learner.Known(), s.parts.Machine.Members()
+		if m.Cluster, m.Configuration = known.Cluster, known.Configuration; own.Configuration != nil &&
+			own.Configuration.At == known.At() {
+			m.Holders = append(m.Holders, own.Holders...)
+		}
+		m.Running = append(m.Running, s.Learner.Running()...)
+		for _, d := range s.Learner.Disks(question) {
+			m.Disks = append(m.Disks, api.SeenDisk(d))
+		}
+	}); err != nil {
+		return err
+	}
+	m.Warning = sizesWarning(&m.Configuration.Set)
+	return httpio.Reply(c, http.StatusOK, m)
+}
+
+// sizesWarning says what quorums of other sizes than more than half give up.
+func sizesWarning(set *paxos.Set) string {
+	n := len(set.Disks)
+	loss := fmt.Sprintf("if more than %d of the disks are lost for good, only paxosctl recover helps", n-set.Lead())
+	switch {
+	case set.Lead() == n/2+1:
+		return ""
+	case set.Read > set.Write:
+		return fmt.Sprintf("writes need %d of %d acceptors while the leader stays; elections, linearizable reads, "+
+			"changes of members and healing need %d; %s", set.Write, n, set.Read, loss)
+	}
+	return fmt.Sprintf("writes, a change of members and healing need %d of %d acceptors; %s", set.Write, n, loss)
+}
+
+// postMembers brings a change of members into the log. The answer comes when it is there.
+func (s *Server) postMembers(c *gin.Context) error {
+	var ask api.MemberChange
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, membersHint); err != nil {
+		return err
+	}
+	timeout, err := s.ParseTimeout(c)
+	if err != nil {
+		return err
+	}
+	question, err := s.survey(c)
+	if err != nil {
+		return err
+	}
+	var change paxos.Configure
+	var refusal error
+	done := false
+	if err := s.Look(c, func() { change, done, refusal = s.plan(&ask, question) }); err != nil {
+		return err
+	}
+	if refusal == nil && !done {
+		refusal = s.propose(c.Request.Context(), &change, timeout)
+	}
+	if refusal != nil {
+		return membersProblem(refusal)
+	}
+	return s.replyMembers(c, question)
+}
+
+// plan must be called in the loop. A change that is done is no error, whatever its base: its answer may have been lost.
+func (s *Server) plan(ask *api.MemberChange, question paxos.Number) (change paxos.Configure, done bool, err error) {
+	if why := s.Behind(); why != "" {
+		return change, false, serve.BehindError(why)
+	}
+	for _, d := range s.Learner.Disks(question) {
+		if d.At >= s.Learner.Applied() {
+			return change, false, &serve.Error{Code: serve.NotApplied, Hint: unchanged +
+				"try again, or ask another learner",
+				Detail: "the members have changed, and this learner has not applied the change yet"}
+		}
+	}
+	if err := s.checkMachines(ask); err != nil {
+		return change, false, err
+	}
+	change, err = s.Learner.Plan(&learner.Wanted{Acceptors: ask.Acceptors, Learners: ask.Learners,
+		Renew: ask.Renew, Read: ask.Read, Write: ask.Write, AtOnce: ask.AtOnce}, question)
+	switch {
+	case errors.Is(err, learner.ErrUnsound) || errors.Is(err, learner.ErrNotInLog):
+		return change, false, err
+	case change.Equal(&s.parts.Machine.Members().Configuration.Set):
+		return change, true, nil
+	case ask.Base != 0 && ask.Base != change.Base:
+		return change, false, paxos.ErrOtherBase
+	}
+	return change, false, err
+}
+
+// checkMachines refuses a change that is unsafe because of machines. It must be called in the loop.
+func (s *Server) checkMachines(ask *api.MemberChange) error {
+	own := s.parts.Settings.ID.Machine()
+	isOther := func(id paxos.NodeID) bool { return id.Machine() != own }
+	grows := slices.ContainsFunc(slices.Concat(ask.Acceptors, ask.Learners), isOther)
+	if grows && s.parts.Host != nil && s.parts.Host.IsAlone() {
+		return httpbase.NewProblem("machine-alone", http.StatusConflict,
+			own+" initialises itself on an empty directory, so after a lost disk it would begin a second cluster",
+			unchanged+"from now on start "+own+" with --join and a new machine's gossip address, such as HOST:16001")
+	}
+	if id := s.firstMachine(ask); id != "" && s.parts.Machine.Version() < paxos.MachinesVersion {
+		return httpbase.NewProblem("wrong-release", http.StatusConflict,
+			fmt.Sprintf("%s runs on a machine, and machines need cluster version %d", id, paxos.MachinesVersion),
+			unchanged+"paxosctl version says what is missing")
+	}
+	return nil
+}
+
+// firstMachine returns a wanted member that runs on a machine, or "". Older releases cannot find such a node.
+func (s *Server) firstMachine(ask *api.MemberChange) paxos.NodeID {
+	for _, m := range s.parts.Gossip.Members() {
+		if m.Machine != "" && (slices.Contains(ask.Acceptors, m.ID) || slices.Contains(ask.Learners, m.ID)) {
+			return m.ID
+		}
+	}
+	return ""
+}
+
+// propose proposes a change until the configuration is another one.
+func (s *Server) propose(ctx context.Context, change *paxos.Configure, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	outcome := make(chan error, 1)
+	err := s.Loop.Await(ctx, func() bool {
+		now := s.parts.Machine.Members().Configuration
+		switch {
+		case now.At == change.Base:
+			s.Learner.Change(*change) // which waits between two copies
+			return false
+		case !now.Equal(&change.Set):
+			outcome <- paxos.ErrOtherBase
+		default:
+			outcome <- nil
+		}
+		return true
+	})
+	if err != nil {
+		return &serve.Error{Code: serve.Unknown, Detail: "the change is not in the log yet, but may still take effect",
+			Hint: "request the same change again: it takes effect only once"}
+	}
+	return <-outcome
+}
+
+func membersProblem(err error) error {
+	const status = http.StatusConflict
+	switch {
+	case errors.Is(err, learner.ErrUnsound):
+		return httpio.BadRequest(err, membersHint)
+	case errors.Is(err, learner.ErrNotInLog):
+		return httpbase.NewProblem("not-in-log", status, err.Error(),
+			unchanged+"changing members needs cluster version 2: see paxosctl version")
+	case errors.Is(err, learner.ErrNoAnswer):
+		return httpbase.NewProblem("too-few-answer", status, err.Error(),
+			unchanged+"paxosctl member list shows the members")
+	case errors.Is(err, learner.ErrTooSudden):
+		return httpbase.NewProblem("too-sudden", status, err.Error(),
+			unchanged+`take smaller steps, as paxosctl member does, or accept the risk with "at_once"`)
+	case errors.Is(err, paxos.ErrIncomplete):
+		return httpbase.NewProblem("change-under-way", status, err.Error(),
+			unchanged+"wait until the current change is complete; a permanently dead learner can be replaced meanwhile")
+	case errors.Is(err, paxos.ErrOtherBase):
+		return httpbase.NewProblem("other-base", status, err.Error(), unchanged+"check GET /members, and try again")
+	}
+	return err
+}
+
+// postRetire lets a proposer hand over, and stand no more.
+func (s *Server) postRetire(c *gin.Context) error {
+	var successor paxos.NodeID
+	for _, id := range s.parts.Gossip.Of(paxos.ProposerRole) {
+		if id != s.Settings.ID {
+			successor = cmp.Or(successor, id)
+		}
+	}
+	if successor == "" {
+		return httpbase.NewProblem("last-proposer", http.StatusConflict, "no other proposer is running",
+			unchanged+"start one first")
+	}
+	p := s.parts.Proposer
+	if err := s.Look(c, func() { p.Stop(successor, s.Settings.Ticks(retireLimit)) }); err != nil {
+		return err
+	}
+	if err := s.Loop.Await(c.Request.Context(), p.Stopped); err != nil {
+		return s.Stuck(err)
+	}
+	return httpio.Reply(c, http.StatusOK, map[string]any{"node": s.Settings.ID})
+}
+
+func (s *Server) postRecover(c *gin.Context) error {
+	const hint = "paxosctl recover runs these steps in order"
+	var ask api.RecoveryStep
+	if err := httpio.ReadJSON(c, httpbase.FewBytes, &ask, hint); err != nil {
+		return err
+	}
+	switch {
+	case ask.Step == "leave":
+		if err := s.parts.Leave(c.Request.Context()); err != nil {
+			return s.Stuck(err)
+		}
+	case ask.Step != "join":
+		return httpio.BadRequest(fmt.Errorf(`step %q is neither "leave" nor "join"`, ask.Step), hint)
+	case ask.Cluster.IsZero() || ask.Store == 0:
+		return httpio.BadRequest(errors.New(`"join" needs "cluster" and "store"`), hint)
+	default:
+		left := false
+		if err := s.Look(c, func() { left = s.takesNoPart() }); err != nil {
+			return err
+		}
+		if !left {
+			return httpbase.NewProblem("not-left", http.StatusConflict,
+				fmt.Sprintf("%s has not left its cluster", s.Settings.ID), unchanged+hint)
+		}
+		s.parts.Join(ask.Cluster, ask.Store)
+	}
+	return httpio.Reply(c, http.StatusOK, map[string]any{"node": s.Settings.ID})
+}
+
+// takesNoPart reports whether the node's disk may be put aside. It must be called in the loop.
+func (s *Server) takesNoPart() bool {
+	if l := s.Learner; l != nil {
+		return l.Left()
+	}
+	return s.parts.Acceptor.Discardable()
+}

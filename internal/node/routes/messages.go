@@ -1,0 +1,246 @@
+package routes
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/internal/base/jsonlines"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/node/serve"
+	"paxos/internal/node/transport"
+	"paxos/paxos"
+)
+
+// Take submits a message from a stream to the loop. It refuses a kind of message that has no route at this role.
+func (s *Server) Take(e paxos.Envelope) error {
+	if !slices.Contains(s.Router.messages, e.Message.Kind()) {
+		return fmt.Errorf("%s does not accept %s", s.Settings.ID, e.Message.Kind())
+	}
+	return s.Loop.Submit(context.Background(), e)
+}
+
+// Offer is Take for a node in the same process. It never waits, and reports whether the loop took the message.
+func (s *Server) Offer(e paxos.Envelope) bool {
+	return slices.Contains(s.Router.messages, e.Message.Kind()) && s.Loop.TrySubmit(e) == nil
+}
+
+// messageRoute adds the route of a kind of message, and lets streams carry that kind too. The path is the kind's name.
+func (s *Server) messageRoute(g Group, path string, kind paxos.Kind) {
+	g.POST(path, s.message(kind), "timeout")
+	g.router.messages = append(g.router.messages, kind)
+}
+
+// message returns the handler of a message's route. It accepts JSON, the binary form, and the upgrade to a stream.
+func (s *Server) message(kind paxos.Kind) httpio.Handler {
+	return func(c *gin.Context) error {
+		if httpio.AsksStream(c) {
+			return s.openStream(c)
+		}
+		binary := strings.HasPrefix(c.Request.Header.Get("Content-Type"), httpio.BinaryForm)
+		b, err := httpio.ReadBody(c, httpio.MessageBytes)
+		if err != nil {
+			return err
+		}
+		m := postedMessage{kind: kind, binary: binary}
+		if err := s.readMessage(c, &m, b); errors.Is(err, serve.ErrIdle) {
+			return s.LoopError(err, kind)
+		} else if err != nil {
+			return httpio.BadRequest(err, "docs/reference/api.md shows the message's fields")
+		}
+		if err := s.checkSender(httpio.Peer(c.Request.Context()), m.Envelope); err != nil {
+			return err
+		}
+		return s.ask(c, m)
+	}
+}
+
+// messageItems bounds the items in all lists of a message in JSON. Nodes use the binary form.
+const messageItems = 1 << 14
+
+// postedMessage is one that came by a request.
+type postedMessage struct {
+	paxos.Envelope
+	kind   paxos.Kind
+	binary bool
+	value  bool // a Propose of {"value": …}, without a session of its own
+}
+
+// readMessage reads either form. A person may leave the header's fields out; what is there is checked by the loop, like
+// every peer's.
+func (s *Server) readMessage(c *gin.Context, m *postedMessage, b []byte) (err error) {
+	if m.binary {
+		m.Envelope, err = paxos.DecodeEnvelope(b)
+		if err == nil && m.Message.Kind() != m.kind {
+			err = fmt.Errorf("this endpoint takes %q, not %q", m.kind.String(), m.Message.Kind().String())
+		}
+	} else {
+		err = s.readJSON(c, m, b)
+	}
+	if err != nil {
+		return err
+	}
+	switch m := m.Message.(type) { // that nobody would answer
+	case paxos.Propose:
+		if len(m.Commands) == 0 {
+			return errors.New(`nothing is proposed; "value" or "commands" is needed`)
+		}
+	case paxos.Accept:
+		if len(m.Proposals) == 0 {
+			return errors.New(`there is nothing to accept; "proposals" is needed`)
+		}
+	}
+	return s.checkContent(m.Message)
+}
+
+func (s *Server) readJSON(c *gin.Context, m *postedMessage, b []byte) (err error) {
+	if err := jsonlines.CheckShape(b, messageItems); err != nil {
+		return err
+	}
+	switch {
+	case m.kind == paxos.KindInit && len(strings.TrimSpace(string(b))) == 0:
+		m.Message = paxos.Init{}
+	case m.kind == paxos.KindPropose:
+		err = s.readProposal(c, m, b)
+	default:
+		m.Envelope, err = paxos.DecodeJSON(m.kind, b)
+	}
+	if err != nil {
+		return err
+	}
+	own, err := s.header(c.Request.Context())
+	if err != nil {
+		return err
+	}
+	if m.To == "" {
+		m.To = own.Node
+	}
+	if m.Cluster.IsZero() {
+		m.Cluster = own.Cluster
+	}
+	if m.Config.IsZero() {
+		m.Config = own.Config
+	}
+	return nil
+}
+
+func (s *Server) header(ctx context.Context) (paxos.Header, error) {
+	var h paxos.Header
+	if err := s.Inspect(ctx, func() { h = s.role.Header() }); err != nil {
+		return paxos.Header{}, err // h may still be written to
+	}
+	return h, nil
+}
+
+// ask gives the loop a message, and answers with what the role addresses to the sender.
+func (s *Server) ask(c *gin.Context, m postedMessage) error {
+	timeout, err := s.ParseTimeout(c)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(c.Request.Context(), timeout)
+	defer cancel()
+	got, err := s.deliver(ctx, m.Envelope)
+	if err != nil {
+		return err
+	}
+	if got.Message == nil {
+		c.Status(http.StatusNoContent)
+		return nil
+	}
+	if refused, ok := got.Message.(paxos.Refused); ok && !m.binary {
+		return s.refusal(refused)
+	}
+	if placed, ok := got.Message.(paxos.Proposed); ok && m.value {
+		got.Message = withoutOpening(placed)
+	}
+	status := statusOf(got.Message)
+	if status == http.StatusServiceUnavailable {
+		c.Header("Retry-After", "1")
+	}
+	if m.binary || httpio.Quality(c.Request.Header.Get("Accept"), httpio.BinaryForm) > 0 {
+		httpio.WriteBody(c, status, httpio.BinaryForm, paxos.AppendEnvelope(nil, got))
+		return nil
+	}
+	text, err := paxos.EncodeJSON(got)
+	if err != nil {
+		return err
+	}
+	httpio.WriteBody(c, status, "application/json", append(text, '\n'))
+	return nil
+}
+
+// statusOf gives refusals that are messages the status of a refusal.
+func statusOf(m paxos.Message) int {
+	switch m := m.(type) {
+	case paxos.Nack:
+		return http.StatusConflict
+	case paxos.Initialised:
+		switch m.Progress {
+		case paxos.InitForming:
+			return http.StatusAccepted
+		case paxos.InitRefused:
+			return http.StatusConflict
+		}
+	case paxos.Refused:
+		switch {
+		case m.Uncertain:
+			return http.StatusGatewayTimeout
+		case m.Reason == paxos.NotLeading:
+			return http.StatusMisdirectedRequest
+		}
+		return http.StatusServiceUnavailable
+	}
+	return http.StatusOK
+}
+
+// openStream opens a stream: the same messages, without a request for each.
+func (s *Server) openStream(c *gin.Context) error {
+	header := c.Request.Header
+	peer := paxos.NodeID(header.Get(transport.HeaderFrom))
+	switch {
+	case header.Get("Upgrade") != transport.Protocol:
+		c.Header("Upgrade", transport.Protocol)
+		return httpbase.NewProblem("wrong-protocol", http.StatusUpgradeRequired,
+			fmt.Sprintf("this endpoint's streams use %s", transport.Protocol), "")
+	case paxos.CheckNodeID(peer) != nil:
+		return httpio.BadRequest(fmt.Errorf("header %s: %w", transport.HeaderFrom, paxos.CheckNodeID(peer)), "")
+	case strings.HasPrefix(string(peer), paxos.LocalPrefix):
+		return httpio.BadRequest(fmt.Errorf("header %s: no node is called %s", transport.HeaderFrom, peer), "")
+	case header.Get(transport.HeaderTo) != string(s.Settings.ID):
+		return &serve.Error{Code: serve.WrongNode, Detail: fmt.Sprintf("this is %s, not %s", s.Settings.ID,
+			header.Get(transport.HeaderTo))}
+	case header.Get(transport.HeaderConfig) != s.stamp.String() && s.parts.Hub.SeedsMustAgree(header):
+		return &serve.Error{Code: serve.WrongConfiguration, Hint: "all nodes need the same --acceptors",
+			Detail: fmt.Sprintf("this node's acceptor configuration is %s, the sender's is %s", s.stamp,
+				header.Get(transport.HeaderConfig))}
+	}
+	role, err := s.streamRole(httpio.Peer(c.Request.Context()), peer)
+	if err != nil {
+		return err
+	}
+	s.parts.Hub.SetVersions(c.Writer.Header())
+	if err := s.parts.Hub.CheckVersions(peer, header); err != nil {
+		return httpbase.NewProblem("wrong-release", http.StatusConflict, err.Error(), "docs/operate/upgrade.md")
+	}
+	if role == "" || role == paxos.AcceptorRole {
+		if err := s.parts.Hub.HearLives(peer, header); err != nil {
+			return httpio.BadRequest(err, "")
+		}
+	}
+	c.Status(http.StatusSwitchingProtocols)
+	conn, buffered, err := c.Writer.Hijack()
+	if err != nil {
+		return err
+	}
+	s.parts.Hub.Accept(transport.Connection{Conn: conn, Socket: httpbase.Innermost(conn), Buffered: buffered.Reader,
+		Peer: peer, Role: role,
+		Start: header.Get(transport.HeaderStart)})
+	return nil
+}

@@ -1,0 +1,129 @@
+package routes
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client/api"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/node/serve"
+	"paxos/internal/rsm"
+	"paxos/paxos"
+)
+
+func (s *Server) getLeader(c *gin.Context) error {
+	var l api.Leader
+	if err := s.Look(c, func() {
+		st := s.parts.Proposer.Status()
+		l = api.Leader{Node: s.Settings.ID, Leading: st.Leading, Leader: st.Leader, Ballot: st.Ballot,
+			Phase:  st.Phase.String(),
+			Chosen: st.Chosen, Answering: st.Answering, Needed: st.Needed}
+		for _, a := range st.Acceptors {
+			l.Acceptors = append(l.Acceptors, api.Seen(a))
+		}
+	}); err != nil {
+		return err
+	}
+	l.Address = s.address(l.Leader)
+	return httpio.Reply(c, http.StatusOK, l)
+}
+
+func (s *Server) address(id paxos.NodeID) string {
+	if id != "" {
+		if list := s.parts.Hub.Addresses(id); len(list) > 0 {
+			return list[0]
+		}
+	}
+	return ""
+}
+
+// readProposal reads what a person or a program posts to /propose: commands, or simply
+// {"value": "…"} with an optional "key".
+func (s *Server) readProposal(c *gin.Context, m *postedMessage, b []byte) error {
+	var form struct{ Value json.RawMessage }
+	_ = json.Unmarshal(b, &form) // the strict decoder of either form names what is wrong
+	if m.value = form.Value != nil; m.value {
+		key, command, err := s.frontend.ReadValue(c, b)
+		if err != nil {
+			return err
+		}
+		// Commands of a session that is not open have no effect.
+		session := newSession()
+		m.Message = paxos.Propose{Commands: []paxos.Command{
+			{Session: session, Sequence: 1, Body: rsm.Encode(rsm.Open{})},
+			{Session: session, Sequence: valueSequence, Key: key, Body: command}}}
+	} else {
+		var err error
+		if m.Envelope, err = paxos.DecodeJSON(paxos.KindPropose, b); err != nil {
+			return err
+		}
+	}
+	// What has no admission watermark is admitted here and now.
+	var chosen paxos.Slot
+	if err := s.Inspect(c.Request.Context(), func() { chosen = s.parts.Proposer.Status().Chosen }); err != nil {
+		return err
+	}
+	commands := m.Message.(paxos.Propose).Commands
+	for i := range commands {
+		if commands[i].Admitted == 0 {
+			commands[i].Admitted = chosen
+		}
+	}
+	return nil
+}
+
+// valueSequence is the value's place in the session that is opened for it.
+const valueSequence = 2
+
+// withoutOpening leaves of an answer to {"value": …} what is about the value.
+func withoutOpening(m paxos.Proposed) paxos.Proposed {
+	return paxos.Proposed{Placed: slices.DeleteFunc(slices.Clone(m.Placed),
+		func(p paxos.Placed) bool { return p.Sequence != valueSequence })}
+}
+
+func newSession() paxos.SessionID {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // never fails (crypto/rand)
+	return paxos.SessionID(binary.BigEndian.Uint64(b[:]))
+}
+
+// refusal tells a person why a proposer does not pursue a command.
+func (s *Server) refusal(m paxos.Refused) error {
+	switch {
+	case m.Uncertain:
+		return &serve.Error{Code: serve.Unknown,
+			Detail: "the proposer stopped leading before the command was chosen: its outcome is unknown",
+			Hint:   "send it again with the same session and sequence, or the same key"}
+	case m.Reason != paxos.NotLeading:
+		return serve.Refused(m.Reason, int(m.Answering), int(m.Needed))
+	}
+	p := httpbase.NewProblem("not-leading", http.StatusMisdirectedRequest,
+		fmt.Sprintf("%s does not lead", s.Settings.ID),
+		"ask a client service; it finds the leader")
+	if m.Leader != "" {
+		p.Leader, p.Address = m.Leader, s.address(m.Leader)
+		p.Hint = fmt.Sprintf("send it to %s at %s", p.Leader, p.Address)
+	}
+	return p
+}
+
+// getHighest asks the quorum read's question in the way of people.
+func (s *Server) getHighest(c *gin.Context) error {
+	own, err := s.header(c.Request.Context())
+	if err != nil {
+		return s.LoopError(err, paxos.KindHighest)
+	}
+	if own.Cluster.IsZero() {
+		return httpbase.NewProblem(string(serve.NotInitialised), http.StatusConflict,
+			"this acceptor belongs to no cluster yet", "paxosctl init")
+	}
+	return s.ask(c, postedMessage{Envelope: paxos.Envelope{To: own.Node, Cluster: own.Cluster, Config: own.Config,
+		Message: paxos.Highest{}}})
+}

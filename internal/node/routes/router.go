@@ -1,0 +1,126 @@
+package routes
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/internal/base/metrics"
+	"paxos/internal/http/httpio"
+	"paxos/paxos"
+)
+
+// Router is a gin engine, and what gin does not record about its routes.
+type Router struct {
+	Engine   *gin.Engine
+	Routes   []Route      // in the order of registration
+	messages []paxos.Kind // that have a route
+
+	requests *metrics.Requests
+	metrics  map[Key]*metrics.Route
+	unrouted *metrics.Route // counts the requests that reach no route
+}
+
+// Key identifies a route. The path is a pattern, as gin.Context.FullPath returns it.
+type Key struct{ Method, Path string }
+
+// Route describes a route.
+type Route struct {
+	Key
+	Class      Class
+	Parameters []string // of the query
+}
+
+// NewRouter returns a router without routes or middleware. Requests may be nil.
+func NewRouter(requests *metrics.Requests) *Router {
+	return &Router{
+		Engine:   httpio.NewEngine(),
+		requests: requests,
+		metrics:  map[Key]*metrics.Route{},
+		unrouted: requests.Route(httpio.NoRoute, httpio.NoRoute),
+	}
+}
+
+func (r *Router) metricOf(c *gin.Context) *metrics.Route {
+	if metric, ok := r.metrics[Key{c.Request.Method, c.FullPath()}]; ok {
+		return metric
+	}
+	return r.unrouted
+}
+
+// Metric returns the metric of a route.
+func (r *Router) Metric(key Key) *metrics.Route { return r.metrics[key] }
+
+// Has reports whether a route matches a method and an escaped path.
+func (r *Router) Has(method, path string) bool {
+	return slices.ContainsFunc(r.Routes, func(route Route) bool {
+		return route.Method == method && Matches(route.Path, path)
+	})
+}
+
+// Matches reports whether a path matches a pattern, in which :name stands for one segment that is not empty, and *name
+// for the rest.
+func Matches(pattern, path string) bool {
+	segments := strings.Split(path, "/")
+	for i, want := range strings.Split(pattern, "/") {
+		switch {
+		case strings.HasPrefix(want, "*"):
+			return i < len(segments)
+		case i >= len(segments), want != segments[i] && (!strings.HasPrefix(want, ":") || segments[i] == ""):
+			return false
+		}
+	}
+	return len(segments) == strings.Count(pattern, "/")+1
+}
+
+// Group is the gin route group of one class. Its methods GET, POST, PUT and DELETE take a handler that returns an
+// error, and the names of the route's query parameters. The route refuses any other parameter.
+type Group struct {
+	router *Router
+	class  Class
+	routes *gin.RouterGroup
+}
+
+// Group returns a group whose middleware runs after the middleware that the engine has now.
+func (r *Router) Group(of Class, middleware ...gin.HandlerFunc) Group {
+	return Group{router: r, class: of, routes: r.Engine.Group("/", middleware...)}
+}
+
+// GET adds a route for GET, and one for HEAD (RFC 9110, section 9.1), whose body net/http discards.
+func (g Group) GET(path string, h httpio.Handler, parameters ...string) {
+	g.handle(http.MethodGet, path, h, parameters)
+	g.handle(http.MethodHead, path, h, parameters)
+}
+
+// POST adds a route for POST.
+func (g Group) POST(path string, h httpio.Handler, parameters ...string) {
+	g.handle(http.MethodPost, path, h, parameters)
+}
+
+// PUT adds a route for PUT.
+func (g Group) PUT(path string, h httpio.Handler, parameters ...string) {
+	g.handle(http.MethodPut, path, h, parameters)
+}
+
+// DELETE adds a route for DELETE.
+func (g Group) DELETE(path string, h httpio.Handler, parameters ...string) {
+	g.handle(http.MethodDelete, path, h, parameters)
+}
+
+// Mount adds routes for GET and HEAD whose handlers come from another package. It does not check their parameters.
+func (g Group) Mount(path string, handlers ...gin.HandlerFunc) {
+	g.add(Key{http.MethodGet, path}, nil, handlers...)
+	g.add(Key{http.MethodHead, path}, nil, handlers...)
+}
+
+func (g Group) handle(method, path string, h httpio.Handler, parameters []string) {
+	g.add(Key{method, path}, parameters, httpio.Known(parameters...), httpio.Handle(h))
+}
+
+func (g Group) add(key Key, parameters []string, handlers ...gin.HandlerFunc) {
+	g.routes.Handle(key.Method, key.Path, handlers...)
+	g.router.Routes = append(g.router.Routes, Route{Key: key, Class: g.class, Parameters: parameters})
+	g.router.metrics[key] = g.router.requests.Route(key.Method, key.Path)
+}

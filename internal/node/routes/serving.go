@@ -1,0 +1,123 @@
+package routes
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"time"
+
+	"paxos/internal/http/httpbase"
+	"paxos/paxos"
+	"paxos/proposer"
+)
+
+// Judgement says whether a process serves writes. Every sign of health comes from it: /health, /machine/readyz, the
+// reports to systemd, and the status in etcd's and Consul's APIs. It rests on the protocol's messages, never on gossip.
+// A full disk is not an obstacle, because users must get through to delete.
+type Judgement struct {
+	Obstacle string       // why writes fail, or ""
+	Leader   paxos.NodeID // "" if there is an obstacle
+	// Partial is set if the process has only a learner. A learner hears no leader, so it may miss an obstacle.
+	Partial bool
+}
+
+const (
+	// judgeTimeout is how long a loop may take to answer. It is less than the timeouts of probes and of paxosctl.
+	judgeTimeout = time.Second
+	// silentElections is how many election timeouts an acceptor may hear no leader. An ordinary failover takes fewer.
+	silentElections = 5
+)
+
+// judges lists the roles by how much of a write they see. The first one that a machine has judges for it.
+var judges = []paxos.RoleName{paxos.ClientRole, paxos.AcceptorRole, paxos.ProposerRole, paxos.LearnerRole}
+
+// Judge returns the judgement of this node's process. It must not be called in a loop.
+func (s *Server) Judge(ctx context.Context) Judgement {
+	if s.parts.Host != nil {
+		return HostHealth{s.parts.Host}.Judge(ctx)
+	}
+	return s.judgeRole(ctx)
+}
+
+// Judge returns the machine's judgement.
+func (h HostHealth) Judge(ctx context.Context) Judgement {
+	n := slices.MinFunc(h.Nodes(), func(a, b HostNode) int {
+		return slices.Index(judges, a.Role) - slices.Index(judges, b.Role)
+	})
+	if n.Server == nil {
+		return Judgement{Obstacle: fmt.Sprintf("%s does not run yet", n.ID)}
+	}
+	return n.Server.judgeRole(ctx)
+}
+
+func (s *Server) judgeRole(ctx context.Context) Judgement {
+	ctx, cancel := context.WithTimeout(ctx, judgeTimeout)
+	defer cancel()
+	judged := make(chan Judgement, 1)
+	if s.Loop.Inspect(ctx, func() { judged <- s.judgeInLoop() }) != nil {
+		return Judgement{Obstacle: fmt.Sprintf("the loop of %s does not respond", s.Settings.ID)}
+	}
+	return <-judged
+}
+
+func (s *Server) judgeInLoop() Judgement {
+	var leader paxos.NodeID
+	switch p := s.parts; {
+	case s.role.Header().Cluster.IsZero():
+		return Judgement{Obstacle: noCluster + s.strangerAtSeed()}
+	case p.Session != nil:
+		contact := p.Session.Status().Contact
+		if !contact.OK() {
+			return Judgement{Obstacle: contact.Why()}
+		}
+		return Judgement{Leader: contact.Leader}
+	case p.Learner != nil:
+		return Judgement{Partial: true}
+	case p.Proposer != nil:
+		leader = p.Proposer.Status().Leader
+	default:
+		// A leader that loses its quorum stops its heartbeats.
+		if a := p.Acceptor.Status(); int(a.Silent) < s.Settings.Ticks(silentElections*s.Settings.Election) {
+			leader = a.Led.Proposer
+		}
+	}
+	if leader == "" {
+		return Judgement{Obstacle: fmt.Sprintf("%s hears of no leader", s.Settings.ID)}
+	}
+	return Judgement{Leader: leader}
+}
+
+// Err returns the obstacle as a problem, or nil.
+func (j Judgement) Err() error {
+	if j.Obstacle == "" {
+		return nil
+	}
+	return httpbase.NewProblem("unavailable", http.StatusServiceUnavailable, "writes fail here: "+j.Obstacle,
+		"paxosctl explain says what helps; a new cluster needs paxosctl init")
+}
+
+// awaitsInit reports whether the machine's proposer hears a majority of the first acceptors, and none of them belongs
+// to a cluster. The machine's own empty disk would not show that: it may stand in for a lost one.
+func (h HostHealth) awaitsInit(ctx context.Context) bool {
+	nodes := h.Nodes()
+	i := slices.IndexFunc(nodes, func(n HostNode) bool { return n.Role == paxos.ProposerRole && n.Server != nil })
+	if i < 0 {
+		return false
+	}
+	s, found := nodes[i].Server, make(chan proposer.Status, 1)
+	if s.Inspect(ctx, func() { found <- s.parts.Proposer.Status() }) != nil {
+		return false
+	}
+	status, blank := <-found, 0
+	for _, seen := range status.Acceptors {
+		switch {
+		case !seen.Heard:
+		case seen.Standing != paxos.Blank.String() && seen.Standing != paxos.Forming.String():
+			return false
+		case seen.SilentMillis < paxos.Number((silentElections * s.Settings.Election).Milliseconds()):
+			blank++
+		}
+	}
+	return status.Cluster.IsZero() && blank >= status.Needed
+}

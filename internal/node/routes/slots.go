@@ -1,0 +1,54 @@
+package routes
+
+import (
+	"net/http"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client/api"
+	"paxos/internal/http/httpio"
+	"paxos/paxos"
+)
+
+// getSlots shows what an acceptor has accepted, or a learner knows to be chosen, in a range of slots. It reveals no
+// value.
+func (s *Server) getSlots(c *gin.Context) error {
+	from, err := httpio.Number(c, "from", 1)
+	if err != nil {
+		return err
+	}
+	limit, err := httpio.Limit(c, api.DefaultSlots, api.MaxSlots)
+	if err != nil {
+		return err
+	}
+	row := api.Row{Node: s.Settings.ID, Role: s.Settings.Role, Slots: []api.Cell{}}
+	if err := s.Look(c, func() {
+		cellOf := s.acceptorCell
+		if l := s.Learner; l != nil {
+			cellOf, row.Floor, row.Applied = s.learnerCell, l.Floor(), l.Applied()
+		} else {
+			status := s.parts.Acceptor.Status()
+			row.Floor, row.Highest = status.Floor, status.Highest
+		}
+		for i := range paxos.Slot(limit) {
+			if cell, ok := cellOf(paxos.Slot(from) + i); ok {
+				row.Slots = append(row.Slots, cell)
+			}
+		}
+	}); err != nil {
+		return err
+	}
+	return httpio.Reply(c, http.StatusOK, row)
+}
+
+func (s *Server) acceptorCell(slot paxos.Slot) (api.Cell, bool) {
+	ballot := s.parts.Acceptor.Vote(slot)
+	return api.Cell{Slot: slot, Ballot: ballot.String()}, !ballot.IsZero()
+}
+
+func (s *Server) learnerCell(slot paxos.Slot) (api.Cell, bool) {
+	l := s.Learner
+	entry, chosen := l.Peek(slot)
+	noOp := slot < l.Applied() && len(entry.Value.Commands) == 0
+	return api.Cell{Slot: slot, Ballot: entry.Ballot.String(), NoOp: noOp}, chosen
+}

@@ -1,0 +1,86 @@
+package serve
+
+import (
+	"errors"
+	"net/url"
+	"strconv"
+
+	"paxos/internal/base/codec"
+	"paxos/paxos"
+)
+
+// Code says what went wrong, for programs. Over REST it ends the problem's type.
+type Code string
+
+// These codes do not depend on the state machine, which may add its own.
+const (
+	BadRequest         Code = "bad-request"
+	Behind             Code = "behind" // a learner lacks slots that no acceptor has any more
+	Burnt              Code = "burnt"
+	Confirmed          Code = "confirmed"
+	DiskFull           Code = "disk-full"
+	Internal           Code = "internal"
+	KeyReused          Code = "key-reused"
+	Late               Code = "late"
+	NoAnswer           Code = "no-answer"
+	NoLearner          Code = "no-learner"
+	NoQuorum           Code = "no-quorum"
+	NotApplied         Code = "not-applied"     // and never will be
+	NotAppliedYet      Code = "not-applied-yet" // a learner lacks a slot
+	NotInitialised     Code = "not-initialised"
+	Overloaded         Code = "overloaded"
+	SessionExpired     Code = "session_expired"
+	Stopping           Code = "stopping"
+	Stuck              Code = "stuck"
+	TooLarge           Code = "too-large"
+	Unknown            Code = "unknown" // whether the command takes effect
+	WrongCluster       Code = "wrong-cluster"
+	WrongConfiguration Code = "wrong-configuration"
+	WrongNode          Code = "wrong-node"
+)
+
+// Error is why a call was refused, had no effect, or has no certain outcome.
+type Error struct {
+	Code   Code
+	Detail string // a sentence
+	Hint   string // what to do; it may name endpoints and parameters of REST
+
+	Command           *Command     // the command that it is about, if it may be in the log
+	Reason            paxos.Reason // of NotApplied
+	Answering, Needed *int         // of NoQuorum and the like: acceptors
+	Extra             any          // for the application that made the error
+}
+
+// Error implements error.
+func (e *Error) Error() string { return e.Detail }
+
+// NewError returns an Error.
+func NewError(code Code, detail, hint string) *Error {
+	return &Error{Code: code, Detail: detail, Hint: hint}
+}
+
+// Invalid says what is wrong with a request: its size, or something else.
+func Invalid(err error, hint string) *Error {
+	var e *Error
+	if size := codec.SizeError(""); errors.As(err, &size) || errors.As(err, &e) && e.Code == TooLarge {
+		return NewError(TooLarge, err.Error(), "send less in one request")
+	}
+	return NewError(BadRequest, err.Error(), hint)
+}
+
+// Command names a command that was submitted, and says where it is in the log.
+type Command struct {
+	paxos.CommandName
+	Key      string // its idempotency key, "" for none
+	Slot     paxos.Slot
+	Position uint32
+}
+
+// OutcomePath is where to ask over REST what became of the command.
+func (c Command) OutcomePath() string {
+	if c.Key != "" {
+		return "/outcome/" + url.PathEscape(c.Key)
+	}
+	b := codec.AppendHex(append(make([]byte, 0, 48), "/outcome/"...), uint64(c.Session))
+	return string(strconv.AppendUint(append(b, '/'), uint64(c.Sequence), 10))
+}

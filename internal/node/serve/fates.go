@@ -1,0 +1,90 @@
+package serve
+
+import (
+	"fmt"
+	"strings"
+
+	"paxos/paxos"
+)
+
+// FateError returns the error for a command's fate, or nil if the command is applied or still pursued.
+func FateError(settled *paxos.Settled, key string) *Error {
+	switch settled.Fate {
+	case paxos.FatePending:
+		return nil
+	case paxos.FateNotApplied:
+		e := Refused(settled.Reason, settled.Answering, settled.Needed)
+		if key != "" && !strings.HasPrefix(key, paxos.CallKeyPrefix) {
+			// An earlier request may have brought the same key; this node knows nothing of it.
+			e.Hint += "; if it was sent before with this key, that copy may be applied: see " +
+				Command{CommandName: settled.Name, Key: key}.OutcomePath()
+		}
+		return e
+	}
+	e := verdictError(settled)
+	if e != nil {
+		e.Command = &Command{CommandName: settled.Name, Key: key}
+	}
+	return e
+}
+
+func verdictError(settled *paxos.Settled) *Error {
+	if settled.Fate == paxos.FateUnknown {
+		return NewError(Unknown, "the outcome is unknown: the command may be chosen later, or never",
+			"look up the outcome, or DELETE it to cancel the command if it is not yet applied; "+
+				"a resend with the same Idempotency-Key is safe")
+	}
+	switch settled.Outcome.Verdict {
+	case paxos.Applied:
+		return nil
+	case paxos.KeyReused:
+		return NewError(KeyReused, "this idempotency key was used for something else", "use a new key for every write")
+	case paxos.Expired:
+		return NewError(SessionExpired,
+			"the command is older than the results that the store remembers; it was not applied now",
+			"an earlier copy may have taken effect: check what it should have written before you send it again")
+	case paxos.Late:
+		return NewError(Late, "the command arrived too late for its key to be checked; it was not applied now",
+			"it had no effect; send it again (with the same key, if it had one)")
+	case paxos.Burnt:
+		return NewError(Burnt, "this key was burnt: no command with it will ever be applied", "use a new key")
+	}
+	return NewError(Confirmed, "this command was settled earlier, and its result is no longer stored", "")
+}
+
+// Refused says why a command was refused for certain.
+func Refused(reason paxos.Reason, answering, needed int) *Error {
+	e := NewError(NotApplied, "", "it was not applied; send it again")
+	e.Reason = reason
+	switch reason {
+	case paxos.NoQuorum:
+		e.Detail = fmt.Sprintf("no quorum: %d acceptors answer, %d are needed", answering, needed)
+		e.Hint = "it was not applied; start acceptors, then send it again"
+		e.Answering, e.Needed = &answering, &needed
+	case paxos.NoCluster:
+		e.Detail = fmt.Sprintf("no quorum of acceptors has said yet which cluster this is: %d of them answered, %d "+
+			"are needed", answering, needed)
+		e.Hint = "it was not applied; initialise a new cluster once (paxosctl init, on Kubernetes scripts/run.sh); " +
+			"in an existing cluster, start acceptors"
+		e.Answering, e.Needed = &answering, &needed
+	case paxos.Overloaded:
+		e.Detail = "too many commands are waiting"
+	case paxos.Stopping:
+		e.Detail = "the leader is stopping"
+	case paxos.NotLeading, paxos.SteppedDown, paxos.Preempted:
+		e.Detail = "no proposer leads at the moment"
+	case paxos.DiskFull:
+		return NewError(DiskFull, "an acceptor's disk is almost full or, before cluster version 4, the state is over "+
+			"--state-limit-bytes; it was not applied",
+			`paxosctl explain, or "disk" in the nodes' /health, names the cause and the remedy; `+
+				`deletes and compaction are still accepted`)
+	case paxos.NoLearner:
+		e.Detail = "no learner has reported to this client service yet"
+		e.Hint = "it was not applied; start a learner, or wait for one that was just started: it loads its snapshot " +
+			"first; see /gossip/nodes for a list of the nodes"
+	default:
+		e.Detail = "no proposer answered"
+		e.Hint = "it was not applied; see /gossip/nodes for a list of the nodes"
+	}
+	return e
+}

@@ -1,0 +1,150 @@
+package serve
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"errors"
+
+	"paxos/internal/base/calls"
+	"paxos/internal/node"
+	"paxos/paxos"
+)
+
+// Requests are held back only while at least HoldFrom are unanswered, and only fewer than HoldMost of them.
+const (
+	HoldFrom = 8
+	HoldMost = 64
+)
+
+// Gatherer collects requests until the loop's next turn. A slot, or a query to the acceptors, costs about the same
+// for one request as for a hundred. So while many requests are unanswered, it holds a few back until more have come,
+// for calls.Hold at most.
+type Gatherer[T any] struct {
+	node *Node
+	// questions appends the loop's questions for a list of requests. It must call CountUnanswered for the requests,
+	// and again when they are answered.
+	questions func(to []node.Question, list []T) []node.Question
+	// refuse answers a question that the loop did not take.
+	refuse func(node.Question, error)
+	// HoldsAll holds any number of requests back while HoldMost are unanswered. It is for reads: they arrive in
+	// batches of that size, and one query serves any number of them.
+	HoldsAll bool
+
+	take  func() []node.Question // taken, made once
+	spare []T                    // the list of the last turn
+	asked []node.Question        // the loop's own
+
+	mu         sync.Mutex
+	next       []T
+	queued     int         // requests in next; an element may stand for several
+	scheduled  bool        // the loop will take next in its next turn
+	late       *time.Timer // runs while next is held back
+	unanswered int         // requests that the loop has taken
+}
+
+// NewGatherer returns a gatherer. See its fields for questions and refuse.
+func NewGatherer[T any](n *Node, questions func([]node.Question, []T) []node.Question,
+	refuse func(node.Question, error)) *Gatherer[T] {
+	g := &Gatherer[T]{node: n, questions: questions, refuse: refuse}
+	g.take, g.late = g.taken, time.AfterFunc(time.Hour, g.stopHolding)
+	g.late.Stop()
+	return g
+}
+
+// Queued returns how many requests wait for the loop's next turn.
+func (g *Gatherer[T]) Queued() int {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.queued
+}
+
+// shouldHold reports whether so many requests should wait for more.
+func (g *Gatherer[T]) shouldHold(requests int) bool {
+	if g.HoldsAll && g.unanswered >= HoldMost {
+		return true
+	}
+	return g.unanswered >= HoldFrom && requests < min(g.unanswered, HoldMost)
+}
+
+// schedule asks the loop to take next, and reports whether it will. It is called with mu.
+func (g *Gatherer[T]) schedule() bool {
+	g.scheduled = g.scheduled || g.node.Loop.AskLater(g.take) == nil
+	return g.scheduled
+}
+
+// stopHolding hands the loop the requests whose time is over.
+func (g *Gatherer[T]) stopHolding() {
+	var list []T
+	g.mu.Lock()
+	if len(g.next) > 0 && !g.schedule() {
+		list, g.next, g.queued = g.next, nil, 0
+	}
+	g.mu.Unlock()
+	if list != nil {
+		g.askOrRefuse(context.Background(), g.node.Settings.RequestTimeout, list)
+	}
+}
+
+// CountUnanswered adds to the unanswered requests, and releases the held ones if they need not wait any more.
+func (g *Gatherer[T]) CountUnanswered(requests int) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.unanswered += requests; len(g.next) > 0 && !g.shouldHold(g.queued) {
+		g.schedule() // or stopHolding does
+	}
+}
+
+// Add hands the loop a list that stands for so many requests. A list of several elements is not held back. While the
+// loop has no room, Add waits for timeout at most; a request that was held waits for RequestTimeout.
+func (g *Gatherer[T]) Add(ctx context.Context, timeout time.Duration, requests int, list ...T) {
+	g.mu.Lock()
+	hold := !g.scheduled && len(list) == 1 && g.shouldHold(g.queued+requests)
+	if hold && len(g.next) == 0 {
+		g.late.Reset(calls.Hold(g.unanswered))
+	}
+	if hold || g.schedule() {
+		g.next, g.queued = append(g.next, list...), g.queued+requests
+		g.mu.Unlock()
+		return
+	}
+	g.mu.Unlock()
+	g.askOrRefuse(ctx, timeout, append([]T(nil), list...)) // the copy keeps list on the caller's stack
+}
+
+// askOrRefuse waits until the loop has room for requests, and refuses those for which it has none in time.
+func (g *Gatherer[T]) askOrRefuse(ctx context.Context, timeout time.Duration, list []T) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	questions := g.questions(nil, list)
+	taken, err := g.node.Loop.AskAll(ctx, questions)
+	for _, q := range questions[taken:] {
+		g.refuse(q, err)
+	}
+}
+
+// taken returns the questions for what was collected. Only the loop calls it.
+func (g *Gatherer[T]) taken() []node.Question {
+	g.mu.Lock()
+	list := g.next
+	g.next, g.queued, g.scheduled = g.spare[:0], 0, false
+	g.late.Stop()
+	g.mu.Unlock()
+	g.asked = g.questions(g.asked[:0], list)
+	clear(list)
+	g.spare = list
+	return g.asked
+}
+
+// OverloadedFate is the fate of a command for which there was no room.
+var OverloadedFate = paxos.Settled{Fate: paxos.FateNotApplied, Reason: paxos.Overloaded}
+
+// RefuseSubmit answers a paxos.Submit that the loop did not take.
+func RefuseSubmit(q node.Question, err error) {
+	refused := OverloadedFate
+	if errors.Is(err, node.ErrStopped) {
+		refused.Reason = paxos.Stopping
+	}
+	q.Told(paxos.Envelope{Message: refused}, nil)
+}

@@ -1,0 +1,140 @@
+package custom
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"paxos/internal/base/codec"
+	"paxos/internal/rsm"
+	"paxos/paxos"
+)
+
+// This application adds two commands to those of package rsm. Lengths and counts are varints.
+//
+//	bundle: | version | 64 | count | count × (length | command) |
+//	check:  | version | 65 |
+//
+// The result of a bundle has one part for each command: | Status | length | result |.
+const (
+	opBundle = 64
+	opCheck  = 65
+)
+
+// check makes every learner take a checkpoint (see Machine.Checkpoint). Learners propose it.
+var check = []byte{rsm.BodyVersion, opCheck}
+
+const (
+	// MaxParts is the most commands in a bundle.
+	MaxParts = 1024
+	// MaxResultBytes is the size of the largest result that reaches its caller.
+	MaxResultBytes = 4 << 20
+	// fullResultBytes is the size from which a bundle's result takes no further part, so that it fits into a message.
+	fullResultBytes = 512 << 10
+)
+
+// Status says what became of one command of a bundle.
+type Status byte
+
+// A bundle with an idempotency key has one command, so it is never Deferred.
+const (
+	Applied      Status = iota
+	ResultLost          // it was applied, but its result is larger than MaxResultBytes
+	Deferred            // it was not applied, because the results before it were large; send it again
+	NoRoomForKey        // it was not applied, because too many idempotency keys are remembered
+)
+
+// Bundle returns the body of a command that applies commands in order.
+func Bundle(commands ...[]byte) []byte {
+	size := 8
+	for _, c := range commands {
+		size += 4 + len(c)
+	}
+	return codec.PutList(append(make([]byte, 0, size), rsm.BodyVersion, opBundle), commands, codec.PutBytes[[]byte])
+}
+
+func isBundle(body []byte) bool {
+	return len(body) > 2 && body[0] == rsm.BodyVersion && body[1] == opBundle
+}
+
+// eachCommand calls f for each command of a bundle.
+func eachCommand(body []byte, f func(command []byte)) error {
+	r := codec.NewReader(body[2:])
+	n := r.Length(1, "commands")
+	if n == 0 || n > MaxParts {
+		r.Fail("the number of commands")
+	}
+	for ; n > 0 && !r.Failed(); n-- {
+		if command := r.Bytes("command"); !r.Failed() {
+			f(command)
+		}
+	}
+	return r.End(rsm.ErrUnknownCommand)
+}
+
+func appendResult(b []byte, status Status, result []byte) []byte {
+	return codec.PutBytes(append(b, byte(status)), result)
+}
+
+// EachResult calls f for each part of a bundle's result. The parts share the memory of results.
+func EachResult(results []byte, f func(Status, []byte)) error {
+	r := codec.NewReader(results)
+	for r.Len() > 0 && !r.Failed() {
+		if status, result := Status(r.Enum(int(NoRoomForKey), "status")), r.Bytes("result"); !r.Failed() {
+			f(status, result)
+		}
+	}
+	return r.End(rsm.ErrFormat)
+}
+
+// decode returns one of the layer's commands, or nil for a valid bundle or check.
+func decode(c *paxos.Command, maxBytes int) (command any, traits rsm.Traits, err error) {
+	switch {
+	case string(c.Body) == string(check):
+		return nil, rsm.Traits{Idempotent: true}, nil
+	case !isBundle(c.Body):
+		command, err = rsm.Decode(c.Body)
+		return command, rsm.TraitsOf(command), err
+	}
+	largest := 0
+	err = eachCommand(c.Body, func(command []byte) { traits.Parts, largest = traits.Parts+1, max(largest, len(command)) })
+	if err == nil && largest > maxBytes {
+		err = TooLarge(largest, maxBytes)
+	}
+	return nil, traits, err
+}
+
+// TooLarge returns the error for a command that exceeds the limit.
+func TooLarge(bytes, limit int) error {
+	return codec.Oversize("the command has %d bytes, and --max-value-bytes allows %d", bytes, limit)
+}
+
+// Rules returns the rules for a cluster whose commands have at most maxBytes.
+func Rules(maxBytes int) rsm.Rules {
+	return rsm.Rules{
+		Count: func(body []byte) int {
+			if !isBundle(body) {
+				return 1
+			}
+			r := codec.NewReader(body[2:])
+			return r.Length(1, "commands")
+		},
+		Check: func(c paxos.Command) error {
+			_, traits, err := decode(&c, maxBytes)
+			if err == nil && c.Key != "" && traits.Parts != 1 {
+				return errors.New("an idempotency key needs a bundle of one command")
+			}
+			return err
+		},
+		Frees:   func(body []byte) bool { return !isBundle(body) }, // nobody knows what a user's command does
+		Raises:  rsm.Raises,
+		Nothing: check,
+		ReadState: func(r io.Reader) (paxos.State, error) {
+			s, err := Read(r)
+			if err != nil {
+				return nil, fmt.Errorf("the state of a program's own machine: %w", err)
+			}
+			return s, nil
+		},
+	}
+}

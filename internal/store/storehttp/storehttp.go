@@ -1,0 +1,106 @@
+// Package storehttp has what all of the store's HTTP ports share beyond httpbase: credentials, session tokens, and the
+// statuses of the store's errors. It has no endpoint and does not import gin.
+package storehttp
+
+import (
+	"encoding/base64"
+	"errors"
+	"net"
+	"net/http"
+	"strings"
+
+	"paxos/client"
+	"paxos/internal/base/codec"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/node/serve"
+	"paxos/internal/security/certs"
+	"paxos/internal/store"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+const (
+	// HeaderCertificate tells a learner whose certificate a client service has verified.
+	HeaderCertificate = "Paxos-Certificate"
+	// Minimal, in the header Prefer (RFC 7240), asks for only the holder of a queue and the requested place. A learner
+	// that does not know it returns the whole queue.
+	Minimal = "return=minimal"
+)
+
+// SessionToken formats the last slot that a caller has seen as 16 hexadecimal digits, so that tokens sort like slots.
+func SessionToken(slot paxos.Slot) string {
+	return string(codec.AppendHex(make([]byte, 0, 16), uint64(slot)))
+}
+
+// Credentials returns a request's proof of identity. As in etcd, the header Authorization takes precedence over a
+// certificate. An unknown scheme proves nothing, and is harmless while the store needs no users.
+func Credentials(authorization, address string, peer certs.Names) store.Credentials {
+	scheme, text, _ := strings.Cut(authorization, " ")
+	text = strings.TrimSpace(text)
+	switch {
+	case authorization == "" && peer.Operator != "":
+		return store.Credentials{Certificate: kv.Root}
+	case authorization == "":
+		return store.Credentials{Certificate: peer.User}
+	case strings.EqualFold(scheme, "Basic"):
+		if b, err := base64.StdEncoding.DecodeString(text); err == nil {
+			if name, password, ok := strings.Cut(string(b), ":"); ok {
+				host, _, _ := net.SplitHostPort(address)
+				return store.Credentials{Name: name, Password: password, Host: host}
+			}
+		}
+	case strings.EqualFold(scheme, "Bearer"):
+		return store.Credentials{Token: text}
+	}
+	return store.Credentials{Token: authorization}
+}
+
+var statuses = map[serve.Code]int{
+	kv.FailFuture:          http.StatusBadRequest,
+	kv.FailDuplicateKey:    http.StatusBadRequest,
+	store.NoLease:          http.StatusNotFound,
+	kv.FailNoKey:           http.StatusNotFound,
+	kv.FailUnauthenticated: http.StatusUnauthorized,
+	kv.FailDenied:          http.StatusForbidden,
+	kv.FailNoUser:          http.StatusNotFound,
+	kv.FailNoRole:          http.StatusNotFound,
+	kv.FailNotGranted:      http.StatusNotFound,
+	store.NotHeld:          http.StatusConflict,
+	kv.FailLeaseExists:     http.StatusConflict,
+	kv.FailUserExists:      http.StatusConflict,
+	kv.FailRoleExists:      http.StatusConflict,
+	kv.FailLockedOut:       http.StatusConflict,
+	kv.FailRootNeeded:      http.StatusConflict,
+	kv.FailVersion:         http.StatusConflict,
+	kv.FailNotADirectory:   http.StatusConflict,
+	kv.FailCompacted:       http.StatusGone,
+	store.ConditionFailed:  http.StatusPreconditionFailed,
+	kv.FailFenced:          http.StatusPreconditionFailed,
+	kv.FailResult:          http.StatusRequestEntityTooLarge,
+	kv.FailTooLarge:        http.StatusRequestEntityTooLarge,
+	kv.FailWork:            http.StatusRequestEntityTooLarge,
+	store.TooManyLogins:    http.StatusTooManyRequests,
+	kv.FailKeys:            http.StatusInsufficientStorage,
+}
+
+// Problem is httpbase.Problem for the store's errors too.
+func Problem(err error) *httpbase.ProblemDetails {
+	p := httpbase.Problem(err)
+	e, ok := errors.AsType[*serve.Error](err)
+	if !ok {
+		return p
+	}
+	if status := statuses[e.Code]; status != 0 {
+		p.Status, p.Title = status, http.StatusText(status)
+	}
+	if current := store.CurrentOf(e); current != nil {
+		p.Current, _ = CompactJSON(client.ShownKey(*current, false)) // a key always encodes
+	}
+	return p
+}
+
+// CompactJSON encodes an answer, which may hold keys that are not UTF-8.
+func CompactJSON(v any) ([]byte, error) {
+	b, err := httpbase.EncodeJSON(v)
+	return client.ShownJSON(b), err
+}
