@@ -140,9 +140,9 @@ func (a *Acceptor) Missed() bool {
 // Joining reports whether the change of members that admits this disk is incomplete. Until it completes, a new leader
 // also needs a quorum of the previous disks, so this one does not yet replace the one that was lost.
 func (a *Acceptor) Joining() bool {
-	before := a.known.Configuration.Before
-	return a.identity.Standing == paxos.Member && before != nil &&
-		paxos.StoreIn(before.Disks, a.cfg.Node) != a.identity.Store
+	c := a.known.Configuration
+	return a.identity.Standing == paxos.Member && c != nil && !c.Complete() &&
+		paxos.StoreIn(c.Before.Disks, a.cfg.Node) != a.identity.Store
 }
 
 // Discardable reports whether a recovery may move this disk aside. A damaged disk may always be moved. An undamaged

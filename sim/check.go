@@ -215,7 +215,8 @@ func (l *leases) ended(w *World, o *observed, id kv.LeaseID, slot paxos.Slot, no
 
 // keepHistory keeps a call for porcupine, if it is about a register.
 func (w *World) keepHistory(c *call) {
-	if c.kind > read || w.scenario.Program != nil || c.maxAge > 0 || c.fate == refused || c.kind == read && c.fate != done {
+	if c.kind > read || w.scenario.Program != nil || c.maxAge > 0 || c.fate == refused || c.kind == read &&
+		c.fate != done {
 		return
 	}
 	if c.body == nil && c.kind != read {

@@ -232,7 +232,8 @@ func (w *World) beginLearner(p *process) error {
 
 func (w *World) learnerConfig(p *process, found snapshot.Found) learner.Config {
 	return node.Connect(learner.Config{Node: p.host.id, Seeds: p.host.seeds,
-		PullTicks: 2, FollowTicks: w.scenario.probeTicks(), FinishTicks: 5, BeatTicks: 3, ReportTicks: 10, ChoreTicks: 3,
+		PullTicks: 2, FollowTicks: w.scenario.probeTicks(), FinishTicks: 5, BeatTicks: 3, ReportTicks: 10,
+		ChoreTicks: 3,
 		TickMillis: tickMillis, PageBytes: w.scenario.PageBytes, LogBytes: w.scenario.LogBytes,
 		Store: p.learning.Store(), Kept: found.Kept, Question: paxos.Number(w.draw() >> 1),
 	}, p.machine.Machine, w.rules, func() *rsm.Raise { return w.raise(p) })

@@ -6,7 +6,8 @@ import (
 	"paxos/paxos"
 )
 
-// Bounds limit the table. All learners need the same, or equal logs would not give equal states. Only tests change them.
+// Bounds limit the table. All learners need the same, or equal logs would not give equal states. Only tests change
+// them.
 type Bounds struct {
 	Keys     [classes]Holding // of users' keys, and of drawn keys
 	Results  int              // bytes in the notes of one session

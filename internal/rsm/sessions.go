@@ -206,7 +206,8 @@ func (t *table) forget(s *session, below paxos.Sequence) {
 }
 
 // Burn makes sure that the named command takes no effect after the command at at. It returns the final outcome: that
-// of an earlier copy, or Burnt. If the session is not open, an earlier copy may be forgotten, so the verdict is Expired.
+// of an earlier copy, or Burnt. If the session is not open, an earlier copy may be forgotten, so the verdict is
+// Expired.
 func (m *Machine) Burn(name paxos.CommandName, at paxos.Outcome) paxos.Outcome {
 	if first, ok := m.seen(name); ok {
 		return first

@@ -97,7 +97,9 @@ func decode(c *paxos.Command, maxBytes int) (command any, traits rsm.Traits, err
 		return command, rsm.TraitsOf(command), err
 	}
 	largest := 0
-	err = eachCommand(c.Body, func(command []byte) { traits.Parts, largest = traits.Parts+1, max(largest, len(command)) })
+	err = eachCommand(c.Body, func(command []byte) {
+		traits.Parts, largest = traits.Parts+1, max(largest, len(command))
+	})
 	if err == nil && largest > maxBytes {
 		err = TooLarge(largest, maxBytes)
 	}

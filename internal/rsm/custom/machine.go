@@ -36,9 +36,10 @@ type (
 // Machine implements node.Machine over a user's state machine. Only one goroutine may use it.
 type Machine struct {
 	*rsm.Machine
-	state State // without data, which is in the user's machine
-	guard *Guard
-	layer []any // for each command of the slot: the layer's command, or nil
+	state   State // without data, which is in the user's machine
+	guard   *Guard
+	scratch []byte // for the results of a bundle
+	layer   []any  // for each command of the slot: the layer's command, or nil
 
 	checkpoint paxos.StateIs
 	unchecked  bool          // results may have changed since the checkpoint
@@ -166,6 +167,7 @@ func (m application) Execute(c *paxos.Command, at paxos.Outcome) paxos.Outcome {
 
 func (m *Machine) applyBundle(body []byte, slot paxos.Slot) (results []byte) {
 	timed, isTimed := m.guard.machine.(timedApplier)
+	results = m.scratch[:0]
 	// The log keeps body for other learners, and the user's machine may change or keep what it gets.
 	_ = eachCommand(bytes.Clone(body), func(command []byte) { // Decode has checked it
 		var result []byte
@@ -188,7 +190,8 @@ func (m *Machine) applyBundle(body []byte, slot paxos.Slot) (results []byte) {
 	hash.Write(m.state.results[:])
 	hash.Write(results)
 	m.state.results, m.unchecked = paxos.Digest(hash.Sum(m.state.results[:0])), true
-	return results
+	m.scratch = results
+	return bytes.Clone(results)
 }
 
 func (application) BeginSlot(*paxos.Entry) {}

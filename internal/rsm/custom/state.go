@@ -76,7 +76,8 @@ func ReadHeader(r io.Reader) (h rsm.Header, commands uint64, err error) {
 func readStart(in *rsm.RecordReader) (s *State, h rsm.Header, err error) {
 	s, mark := &State{State: rsm.NewState()}, make([]byte, len(Mark))
 	if err = in.ReadFull(mark); err == nil && string(mark) != Mark {
-		err = fmt.Errorf("%w: it begins with %q, not %q (the key-value store's begins with \"kv\")", rsm.ErrFormat, mark,
+		err = fmt.Errorf("%w: it begins with %q, not %q (the key-value store's begins with \"kv\")", rsm.ErrFormat,
+			mark,
 			Mark)
 	}
 	if err == nil {

@@ -1,0 +1,66 @@
+package replica
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"paxos/internal/node/config"
+)
+
+// Config says who a replica is. Name, Members and Dir are required. No environment variable changes it.
+type Config struct {
+	// Name identifies this replica, and must never change.
+	Name string
+	// Members lists the replicas that the cluster began with, as NAME=HOST or NAME=HOST:PORT, separated by commas. It
+	// is the same at all replicas, and stays so when members change. A replica listens on PORT (default 6001), on the
+	// three ports 1000, 2000 and 3000 below it, and gossips 10000 above it.
+	Members string
+	// Dir is the data directory, on a real disk. Open creates it.
+	Dir string
+
+	// Address is the HOST or HOST:PORT of a replica that is not in Members. paxosctl member add makes it a member.
+	Address string
+	// TLSCert, TLSKey and TLSAuthority are PEM files, as paxosctl certs writes them for a machine. With them only nodes
+	// and operators of the cluster can send messages or read the state. GossipKey is a file that protects gossip.
+	TLSCert, TLSKey, TLSAuthority, GossipKey string
+	// Log receives warnings and errors. The default is standard error.
+	Log io.Writer
+	// Flags are further settings of a machine, such as "--heal-after=10s" (docs/reference/settings.md).
+	Flags []string
+}
+
+// storeFlags are the flags of a machine that would do nothing here, or would break the replica.
+var storeFlags = []string{"etcd-listen", "etcd-advertise", "consul-listen", "audit-log", "pprof", "tuning", "roles",
+	"history-revisions", "history-bytes", "state-limit-bytes", "max-key-bytes", "max-operations"}
+
+// fieldNames translates an error about a flag into one about the field that stands for it.
+var fieldNames = strings.NewReplacer("--machines", "Config.Members", "--machine", "Config.Name",
+	"--data", "Config.Dir", "--address", "Config.Address", "--tls-cert", "Config.TLSCert", "--tls-key", "Config.TLSKey",
+	"--tls-ca", "Config.TLSAuthority")
+
+// settings returns the checked settings of the machine that the replica is, and warnings for the log.
+func (c *Config) settings() (m *config.Machine, warnings []string, err error) {
+	set := pflag.NewFlagSet("", pflag.ContinueOnError)
+	set.SetOutput(io.Discard)
+	m = config.MachineFlags(set)
+	flags := []string{"--log-level=warn", "--tuning=none", "--machine=" + c.Name, "--machines=" + c.Members,
+		"--data=" + c.Dir, "--address=" + c.Address, "--tls-cert=" + c.TLSCert, "--tls-key=" + c.TLSKey,
+		"--tls-ca=" + c.TLSAuthority, "--gossip-key-file=" + c.GossipKey}
+	for _, flag := range c.Flags {
+		if name, _, _ := strings.Cut(strings.TrimLeft(flag, "-"), "="); slices.Contains(storeFlags, name) {
+			return nil, nil, fmt.Errorf("Config.Flags: --%s is a setting of the key-value store", name)
+		}
+	}
+	if err := set.Parse(append(flags, c.Flags...)); err != nil || set.NArg() > 0 {
+		return nil, nil, fmt.Errorf("Config.Flags: %w", cmp.Or(err, fmt.Errorf("%q is not a flag", set.Arg(0))))
+	}
+	if warnings, err = m.ReadFlags(set); err != nil {
+		err = fmt.Errorf("%s", fieldNames.Replace(err.Error()))
+	}
+	return m, warnings, err
+}

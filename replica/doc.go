@@ -1,0 +1,54 @@
+// Package replica replicates a state machine of your own with Multi-Paxos. Write the three methods of [StateMachine],
+// and call [Open] in each of three or five processes:
+//
+//	config := replica.Config{Name: "m1", Members: "m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3", Dir: dir}
+//	r, err := replica.Open(config, machine)
+//	err = r.Init(ctx)                      // once for the cluster
+//	result, err := r.Propose(ctx, command) // at any replica; applied once
+//	err = r.Read(ctx, func() { … })        // linearizable, at any replica
+//	err = r.Close()
+//
+// A replica is the same assembly as a machine of the key-value store, with the same journal, snapshots, gossip, TLS and
+// routes, so paxosctl operates it. It never exits, handles no signal and does not tune the runtime.
+// docs/guides/replica.md is the guide, and package replicatest tests a machine.
+package replica
+
+import (
+	"io"
+	"time"
+)
+
+// StateMachine is the state that is replicated. A replica calls one of its methods at a time, and none during
+// [Replica.Read]. Your program must not change the state in any other way.
+//
+// If a method panics or returns an error, the replica stops applying and reports a [MachineError]. It still votes, and
+// loses no data. Mend the code and open the replica again.
+type StateMachine interface {
+	// Apply applies a command, and returns its result. It must be deterministic: all replicas must get the same state
+	// and result, whatever their clocks, random numbers and map orders. It may keep command, and reuse result's memory.
+	Apply(command []byte) (result []byte)
+	// Snapshot writes the whole state. Equal states need not write equal bytes.
+	Snapshot(io.Writer) error
+	// Restore replaces the whole state with one that Snapshot wrote, at this replica or another.
+	Restore(io.Reader) error
+}
+
+// TimedApplier is a StateMachine that needs to know where or when a command is applied.
+type TimedApplier interface {
+	// ApplyAt is called instead of Apply. Several commands may share a slot. logTime is the same at all replicas, and
+	// never goes back. It counts from the cluster's start, and stands still while the cluster has no leader.
+	ApplyAt(slot uint64, logTime time.Duration, command []byte) (result []byte)
+}
+
+// Freezer is a StateMachine whose snapshots do not pause Apply. Without it, a replica copies each snapshot into memory.
+type Freezer interface {
+	// Freeze quickly returns a view of the state that later commands do not change. The view's WriteTo must write what
+	// Snapshot would. It is called at most once, while Apply goes on.
+	Freeze() io.WriterTo
+}
+
+// Digester is a StateMachine whose replicas compare their states. Without it, they compare only the results.
+type Digester interface {
+	// Digest returns equal bytes for equal states. It is called at most about once a second.
+	Digest() []byte
+}

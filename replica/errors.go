@@ -1,0 +1,33 @@
+package replica
+
+import (
+	"errors"
+
+	"paxos/learner"
+)
+
+// Every error of Propose and ProposeOnce matches exactly one of these two with [errors.Is].
+var (
+	// ErrNotApplied means that this call has had no effect, and never will. It is safe to propose the command again.
+	ErrNotApplied = errors.New("not applied")
+	// ErrUnknown means that the command may have been applied, or may be applied later. To retry safely, use
+	// [Replica.ProposeOnce] from the first attempt on.
+	ErrUnknown = errors.New("unknown whether applied")
+)
+
+// An error may also match one of these, or the error of its context.
+var (
+	// ErrClosed means that the replica is closed.
+	ErrClosed = errors.New("the replica is closed")
+	// ErrTooLarge means that a command, a key or a result exceeds its limit. Retrying does not help.
+	ErrTooLarge = errors.New("too large")
+	// ErrKeyReused means that the idempotency key was used for another command.
+	ErrKeyReused = errors.New("the idempotency key was used for another command")
+	// ErrDiverged means that this replica's results or digest differ from those of the others, or that it has seen
+	// another violation of consensus. It has stopped applying, and has kept its state as evidence.
+	ErrDiverged = errors.New("the replica has diverged")
+)
+
+// MachineError reports that a method of the StateMachine has panicked or returned an error. Its fields are Method, Slot
+// and Err.
+type MachineError = learner.MachineError

@@ -1,0 +1,172 @@
+package replica
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/bits"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"paxos/internal/node"
+	"paxos/internal/node/serve"
+	"paxos/internal/rsm/custom"
+	"paxos/paxos"
+)
+
+// Propose has a command applied once at every replica, and returns its result. It works at any replica, and waits
+// through elections until ctx ends, but no longer than a minute. Its error matches [ErrNotApplied] or [ErrUnknown].
+// A command may have 1 MiB, or what --max-value-bytes allows, and a result 4 MiB.
+func (r *Replica) Propose(ctx context.Context, command []byte) (result []byte, err error) {
+	return r.ProposeOnce(ctx, "", command)
+}
+
+// ProposeOnce is Propose under an idempotency key, which is UTF-8 of up to 256 bytes. For 24 hours of log time, calls
+// with the same key and command, at any replica, apply it once and return the same result. An error says nothing about
+// earlier calls with the key.
+func (r *Replica) ProposeOnce(ctx context.Context, key string, command []byte) (result []byte, err error) {
+	switch {
+	case len(command) > r.settings.MaxValueBytes:
+		return nil, notApplied(fmt.Errorf("%w: %w", ErrTooLarge,
+			custom.TooLarge(len(command), r.settings.MaxValueBytes)))
+	case len(key) > paxos.MaxKeyBytes:
+		return nil, notApplied(fmt.Errorf("%w: a key has at most %d bytes", ErrTooLarge, paxos.MaxKeyBytes))
+	case !utf8.ValidString(key):
+		return nil, notApplied(errors.New("the idempotency key is not UTF-8"))
+	case ctx.Err() != nil:
+		return nil, notApplied(ctx.Err())
+	}
+	p, _ := r.spares.Get().(*proposal)
+	if p == nil {
+		p = &proposal{answered: make(chan answer, 1)}
+	}
+	p.key, p.command = key, append(p.command[:0], command...)
+	for deadline := deadlineOf(ctx); ; {
+		client, err := r.await(ctx, &r.client)
+		if err != nil {
+			return nil, notApplied(err)
+		}
+		p.ticks = r.ticksBefore(deadline)
+		client.proposals.Add(ctx, r.settings.RequestTimeout, 1, p)
+		var a answer
+		select {
+		case a = <-p.answered:
+		case <-ctx.Done():
+			return nil, unknown(ctx.Err())
+		}
+		switch {
+		case a.err == errDeferred:
+		case !a.retry:
+			r.spares.Put(p) // not on the other paths, where the loop may still have it
+			return bytes.Clone(a.result), a.err
+		case time.Until(deadline) < lastAttempt:
+			return nil, a.err
+		default:
+			if err := r.pause(ctx); err != nil {
+				return nil, fmt.Errorf("%w: %w", a.err, err)
+			}
+		}
+	}
+}
+
+// lastAttempt is the least time for which another attempt is worth turning "not applied" into "unknown".
+const lastAttempt = 250 * time.Millisecond
+
+// ticksBefore returns how long the session may pursue a command. That ends shortly before the deadline, so that the
+// caller can still hear "not applied". It is rounded down to four bits, because only equal waits share a bundle.
+func (r *Replica) ticksBefore(deadline time.Time) int {
+	ticks := r.settings.Ticks(time.Until(deadline) - lastAttempt/2)
+	dropped := max(bits.Len(uint(ticks))-4, 0)
+	return ticks >> dropped << dropped
+}
+
+func notApplied(cause error) error { return fmt.Errorf("replica: %w: %w", ErrNotApplied, cause) }
+
+func unknown(cause error) error { return fmt.Errorf("replica: %w: %w", ErrUnknown, cause) }
+
+// proposal is a command on its way to the client service's loop.
+type proposal struct {
+	key      string
+	command  []byte
+	ticks    int
+	answered chan answer // once for each attempt
+}
+
+type answer struct {
+	result []byte // shares the memory of a message
+	err    error
+	retry  bool // the command was not applied, and another attempt may succeed
+}
+
+// bundleBytes is about the size of the largest bundle. A larger one saves little more, and delays its first answers.
+const bundleBytes = 64 << 10
+
+// appendBundles turns the proposals of one turn into few commands. A bundle needs one name, one note in its session and
+// one place in each message, however many proposals it holds.
+func (s *service) appendBundles(to []node.Question, list []*proposal) []node.Question {
+	slices.SortStableFunc(list, func(a, b *proposal) int { return cmp.Compare(a.ticks, b.ticks) })
+	buffer := make([][]byte, 0, len(list))
+	for len(list) > 0 {
+		first := list[0]
+		commands, size := append(buffer, first.command), len(first.command)
+		for _, p := range list[1:min(len(list), custom.MaxParts)] {
+			if size += len(p.command); size > bundleBytes || p.ticks != first.ticks || p.key != "" || first.key != "" {
+				break
+			}
+			commands = append(commands, p.command)
+		}
+		bundled := slices.Clone(list[:len(commands)])
+		list = list[len(commands):]
+		s.proposals.CountUnanswered(len(bundled))
+		submit := paxos.Submit{Key: first.key, Body: custom.Bundle(commands...), Ticks: first.ticks}
+		to = append(to, node.Question{Envelope: s.Envelope(submit), Told: func(e paxos.Envelope, err error) {
+			s.proposals.CountUnanswered(-len(bundled))
+			answerAll(bundled, e, err)
+		}})
+	}
+	return to
+}
+
+// errDeferred makes ProposeOnce try again at once.
+var errDeferred = errors.New("deferred")
+
+// partErrors are the errors for the statuses of a bundle's parts.
+var partErrors = [...]error{
+	custom.ResultLost: unknown(fmt.Errorf("%w: the command was applied, but its result has more than %d bytes",
+		ErrTooLarge, custom.MaxResultBytes)),
+	custom.Deferred:     errDeferred,
+	custom.NoRoomForKey: notApplied(errors.New("too many idempotency keys are remembered; each is kept for 24 h")),
+}
+
+// answerAll gives each proposal of a bundle its part of the session's answer. It runs in the loop.
+func answerAll(bundled []*proposal, e paxos.Envelope, err error) {
+	settled, _ := e.Message.(paxos.Settled)
+	var rest answer
+	switch failure := serve.FateError(&settled, ""); {
+	case err != nil:
+		rest.err = unknown(fmt.Errorf("%w: %w", ErrClosed, err))
+	case failure == nil:
+		err := custom.EachResult(settled.Outcome.Result, func(status custom.Status, result []byte) {
+			if len(bundled) > 0 {
+				bundled[0].answered <- answer{result: result, err: partErrors[status]}
+				bundled = bundled[1:]
+			}
+		})
+		if len(bundled) == 0 {
+			return
+		}
+		rest.err = unknown(cmp.Or(err, errors.New("the answer lacks its result")))
+	case settled.Fate == paxos.FateNotApplied:
+		rest = answer{err: notApplied(errors.New(failure.Detail)), retry: true}
+	case failure.Code == serve.KeyReused:
+		rest.err = notApplied(ErrKeyReused)
+	default:
+		rest.err = unknown(errors.New(failure.Detail))
+	}
+	for _, p := range bundled {
+		p.answered <- rest
+	}
+}

@@ -1,0 +1,209 @@
+package replica_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/gin-gonic/gin"
+	"go.uber.org/goleak"
+
+	"paxos/replica"
+	"paxos/replica/replicatest"
+	"paxos/test/support/testutil"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+func TestProposeAppliesEachCommandOnce(t *testing.T) {
+	t.Parallel()
+	c := replicatest.NewCluster(t, 3, newCounts)
+	var callers sync.WaitGroup
+	var seen sync.Map
+	for n := range 60 {
+		callers.Go(func() {
+			for range 20 {
+				result, err := c.Replicas[n%3].Propose(within(t, patience), []byte("a"))
+				if _, twice := seen.LoadOrStore(string(result), true); err != nil || twice {
+					t.Errorf("the result is %q, %v", result, err)
+				}
+			}
+		})
+	}
+	callers.Wait()
+	for i := range 3 {
+		wantCount(t, c, i, "a", 1200)
+	}
+}
+
+func TestReadSeesEveryAcknowledgedCommand(t *testing.T) {
+	t.Parallel()
+	c := replicatest.NewCluster(t, 3, newCounts)
+	for n := range 100 {
+		propose(t, c.Replicas[n%3], "a")
+		wantCount(t, c, (n+1)%3, "a", n+1)
+	}
+}
+
+func TestOpenOfOneNeedsNoInitAndKeepsItsState(t *testing.T) {
+	t.Parallel()
+	c := replicatest.NewCluster(t, 1, newCounts, "--snapshot-slots=5")
+	c.LoseDisk(0)
+	for n := range 3 {
+		c.Start(0)
+		for range 7 {
+			propose(t, c.Replicas[0], "")
+		}
+		wantCount(t, c, 0, "", 7*(n+1))
+		testutil.Must(t, c.Replicas[0].Close(), c.Replicas[0].Close())
+	}
+	_, err := c.Replicas[0].Propose(t.Context(), nil)
+	if !errors.Is(err, replica.ErrClosed) || !errors.Is(err, replica.ErrNotApplied) {
+		t.Errorf("Propose after Close: %v", err)
+	}
+	if err := c.Replicas[0].Read(t.Context(), func() { t.Error("it reads") }); !errors.Is(err, replica.ErrClosed) {
+		t.Errorf("Read after Close: %v", err)
+	}
+}
+
+func TestProposeOnceAppliesAKeyOnce(t *testing.T) {
+	t.Parallel()
+	c := replicatest.NewCluster(t, 3, newCounts)
+	for _, r := range c.Replicas {
+		if result, err := r.ProposeOnce(within(t, patience), "key", []byte("a")); err != nil || string(result) != "1" {
+			t.Errorf("the result is %q, %v", result, err)
+		}
+	}
+	_, err := c.Replicas[0].ProposeOnce(within(t, patience), "key", []byte("b"))
+	if !errors.Is(err, replica.ErrKeyReused) || !errors.Is(err, replica.ErrNotApplied) {
+		t.Errorf("another command under the key: %v", err)
+	}
+	wantCount(t, c, 1, "a", 1)
+	wantCount(t, c, 1, "b", 0)
+}
+
+func TestProposeKeepsItsLimits(t *testing.T) {
+	t.Parallel()
+	sizes := map[string]int{"large": 400 << 10, "huge": 4<<20 + 1}
+	c := replicatest.NewCluster(t, 1, withHook(0, func(name string) []byte { return make([]byte, sizes[name]) }))
+	r := c.Replicas[0]
+	propose(t, r, strings.Repeat("x", 1<<20))
+	_, err := r.Propose(t.Context(), make([]byte, 1<<20+1))
+	if !errors.Is(err, replica.ErrTooLarge) || !errors.Is(err, replica.ErrNotApplied) {
+		t.Errorf("a command over the limit: %v", err)
+	}
+	_, err = r.Propose(within(t, patience), []byte("huge"))
+	if !errors.Is(err, replica.ErrTooLarge) || !errors.Is(err, replica.ErrUnknown) {
+		t.Errorf("a result over the limit: %v", err)
+	}
+	var callers sync.WaitGroup
+	for range 40 { // together their results would not fit into a message
+		callers.Go(func() {
+			if result, err := r.Propose(within(t, patience), []byte("large")); err != nil ||
+				len(result) != sizes["large"] {
+				t.Errorf("a result of %d bytes, %v", len(result), err)
+			}
+		})
+	}
+	callers.Wait()
+	wantCount(t, c, 0, "large", 40)
+}
+
+func TestWithoutAQuorumCallsSayWhatIsCertain(t *testing.T) {
+	t.Parallel()
+	c := replicatest.NewCluster(t, 3, newCounts)
+	r := c.Replicas[0]
+	c.Stop(1)
+	c.Stop(2)
+	testutil.Until(t, "a command is certainly not applied", func() bool {
+		_, err := r.Propose(within(t, time.Second), []byte(fmt.Sprint(time.Now())))
+		if errors.Is(err, replica.ErrNotApplied) == errors.Is(err, replica.ErrUnknown) {
+			t.Fatalf("without a quorum: %v", err)
+		}
+		return errors.Is(err, replica.ErrNotApplied) && strings.Contains(err.Error(), "no quorum")
+	})
+	err := r.Read(within(t, 2*time.Second), func() { t.Error("it reads") })
+	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no quorum") {
+		t.Errorf("a read: %v", err)
+	}
+	if r.Check(t.Context()) == nil {
+		t.Error("Check finds nothing wrong")
+	}
+	c.Start(2)
+	if got := propose(t, r, "a"); got != "1" {
+		t.Errorf("the result is %q", got)
+	}
+}
+
+// The snapshots of the three differ in every part, and each has several.
+func TestSnapshotsInMapOrderReachALostDisk(t *testing.T) {
+	t.Parallel()
+	padded := func() *counts { return &counts{byName: map[string]int{}, pad: 64 << 10} }
+	c := replicatest.NewCluster(t, 3, padded, "--snapshot-slots=16", "--heal-after=1s")
+	for n := range 100 {
+		propose(t, c.Replicas[0], fmt.Sprint(n%40))
+	}
+	c.LoseDisk(2)
+	c.Start(2)
+	wantCount(t, c, 2, "0", 3)
+	testutil.Until(t, "the new disk votes", func() bool { return c.Replicas[2].Check(t.Context()) == nil })
+	c.Stop(0)
+	if got := propose(t, c.Replicas[2], "39"); got != "3" {
+		t.Errorf("the result is %q", got)
+	}
+	testutil.Must(t, c.Replicas[1].Err(), c.Replicas[2].Err())
+}
+
+func TestOpenNamesWhatIsWrong(t *testing.T) {
+	t.Parallel()
+	c := replicatest.NewCluster(t, 1, newCounts)
+	taken, err := net.Listen("tcp", "127.0.0.1:0")
+	testutil.Must(t, err)
+	defer func() { _ = taken.Close() }()
+	for want, change := range map[string]func(*replica.Config){
+		"Config.Name is required":             func(c *replica.Config) { c.Name = "" },
+		"Config.Name: m9 is not in Config.Me": func(c *replica.Config) { c.Name = "m9" },
+		`Config.Members: "m1" is not NAME=`:   func(c *replica.Config) { c.Members = "m1" },
+		"Config.Dir is required":              func(c *replica.Config) { c.Dir = "" },
+		"Config.TLSCert, Config.TLSKey and":   func(c *replica.Config) { c.TLSKey = "key" },
+		"unknown flag: --nonsense":            func(c *replica.Config) { c.Flags = []string{"--nonsense"} },
+		"a setting of the key-value store":    func(c *replica.Config) { c.Flags = []string{"--etcd-listen=:1"} },
+		`"local" is not a flag`:               func(c *replica.Config) { c.Flags = []string{"local"} },
+		c.Configs[0].Dir:                      func(*replica.Config) {},
+		"address already in use":              func(c *replica.Config) { c.Dir = t.TempDir() },
+	} {
+		config := c.Configs[0]
+		change(&config)
+		if r, err := replica.Open(config, newCounts()); r != nil || err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+	propose(t, c.Replicas[0], "a")
+}
+
+func TestOpenLeavesTheProcessAsItWas(t *testing.T) {
+	t.Setenv("PAXOS_MAX_VALUE_BYTES", "1")
+	var printed bytes.Buffer
+	before := gin.DefaultWriter
+	defer func() { gin.DefaultWriter = before }()
+	defer gin.SetMode(gin.Mode())
+	gin.SetMode(gin.DebugMode)
+	gin.DefaultWriter = &printed
+	c := replicatest.NewCluster(t, 1, newCounts)
+	propose(t, c.Replicas[0], "more than a byte")
+	c.Stop(0)
+	if _, pattern := http.DefaultServeMux.Handler(httptest.NewRequest("GET", "/debug/pprof/", nil)); pattern != "" {
+		t.Errorf("the default mux has %s", pattern)
+	}
+	if !gin.IsDebugging() || printed.Len() > 0 {
+		t.Errorf("gin is in mode %s, and has printed %q", gin.Mode(), &printed)
+	}
+}
