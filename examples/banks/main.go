@@ -1,0 +1,96 @@
+// Command banks moves money between two banks with two-phase commit, and stops the coordinator after it has told only
+// the first bank to commit. With -coordinators 1 the second bank stays locked. With -coordinators 3 another coordinator
+// finds the decision in the replicated ledger, and finishes (Gray and Lamport, Consensus on Transaction Commit, 2006).
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"log"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"paxos/replica"
+)
+
+func main() {
+	n := flag.Int("coordinators", 1, "how many coordinators there are: 1, 3 or 5")
+	port := flag.Int("port", 7001, "the port of the first coordinator, on 127.0.0.1")
+	flag.Parse()
+	if *n < 1 {
+		log.Fatal("-coordinators must be at least 1")
+	}
+	if err := run(*n, *port); err != nil {
+		log.Fatal(err)
+	}
+}
+
+// run plays the story with n coordinators in this process, on temporary directories.
+func run(n, port int) error {
+	dir, err := os.MkdirTemp("", "banks")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.RemoveAll(dir) }()
+	var members []string
+	for i := range n {
+		members = append(members, fmt.Sprintf("m%d=127.0.0.1:%d", i+1, port+i))
+	}
+	var coordinators []*coordinator
+	for i := range n {
+		name, c := fmt.Sprint("m", i+1), &coordinator{ledger: ledger{}}
+		c.Replica, err = replica.Open(replica.Config{Name: name, Members: strings.Join(members, ","),
+			Dir: filepath.Join(dir, name), Log: io.Discard, Flags: []string{"--allow-unsafe-filesystem"}}, c.ledger)
+		if err != nil {
+			return err
+		}
+		defer func() { _ = c.Close() }()
+		coordinators = append(coordinators, c)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	if err := coordinators[0].Init(ctx); err != nil {
+		return err
+	}
+	return play(ctx, os.Stdout, coordinators, 10*patience)
+}
+
+// play tells the story to w. It waits for the second bank no longer than limit.
+func play(ctx context.Context, w io.Writer, coordinators []*coordinator, limit time.Duration) error {
+	north, south := newBank("north", 100), newBank("south", 0)
+	say := func(event string) { _, _ = fmt.Fprintf(w, "%s: %v, %v\n", event, north, south) }
+	for _, c := range coordinators {
+		c.from, c.to = north, south
+	}
+	first := coordinators[0]
+	decision, err := first.prepare(ctx, "rent", 30)
+	if err != nil {
+		return err
+	}
+	say("both banks have voted")
+	if decision, err = first.record(ctx, decision, "rent"); err != nil {
+		return err
+	}
+	north.finish("rent", decision)
+	err = first.Close()
+	say("the coordinator dies after telling north")
+
+	waiting, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for _, c := range coordinators[1:] {
+		go c.finishOrphans(waiting)
+	}
+	for tick := time.Tick(patience / 10); south.isLocked(); <-tick {
+		if waiting.Err() != nil {
+			say("nobody knows the decision")
+			return errors.Join(err, ctx.Err())
+		}
+	}
+	say("another coordinator has finished")
+	return err
+}

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/replica/replicatest"
+)
+
+func newLedger() ledger { return ledger{} }
+
+func newCoordinators(t *testing.T, n int) (list []*coordinator) {
+	c := replicatest.NewCluster(t, n, newLedger)
+	for i, r := range c.Replicas {
+		list = append(list, &coordinator{Replica: r, ledger: c.Machines[i]})
+	}
+	return list
+}
+
+func TestTransferNeedsAReplicatedCoordinator(t *testing.T) {
+	for _, c := range []struct {
+		coordinators int
+		limit        time.Duration
+		ending       string
+	}{
+		{1, 3 * patience, "nobody knows the decision: north has 70, south has 0 and is locked\n"},
+		{3, time.Minute, "another coordinator has finished: north has 70, south has 30\n"},
+	} {
+		t.Run(fmt.Sprint(c.coordinators), func(t *testing.T) {
+			t.Parallel()
+			var story strings.Builder
+			err := play(t.Context(), &story, newCoordinators(t, c.coordinators), c.limit)
+			if err != nil || !strings.HasSuffix(story.String(), c.ending) {
+				t.Errorf("%v\n%s", err, &story)
+			}
+		})
+	}
+}
+
+func TestSlowCoordinatorObeysTheFirstDecision(t *testing.T) {
+	c := newCoordinators(t, 1)[0]
+	c.from, c.to = newBank("north", 100), newBank("south", 0)
+	decision, err := c.prepare(t.Context(), "rent", 30)
+	if _, abortErr := c.record(t.Context(), abort, "rent"); err != nil || abortErr != nil || decision != commit {
+		t.Fatal(decision, err, abortErr)
+	}
+	err = c.finish(t.Context(), "rent", decision)
+	if got := fmt.Sprint(c.from, ", ", c.to); err != nil || got != "north has 100, south has 0" {
+		t.Error(got, err)
+	}
+}
+
+func TestLedgerSurvivesSimulation(t *testing.T) {
+	replicatest.Simulate(t, replicatest.Simulation[ledger]{New: newLedger, Seeds: 3,
+		Command: func(r *rand.Rand) []byte {
+			return fmt.Appendf(nil, "%s t%d", []string{begin, commit, abort, end}[r.IntN(4)], r.IntN(3))
+		}})
+}

@@ -1,0 +1,154 @@
+//go:build full
+
+package replica
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"slices"
+
+	"paxos/test/support/harness"
+	"paxos/test/support/netns"
+	"paxos/test/support/testutil"
+)
+
+// buildCounter builds examples/counter in a module of its own, as docs/guides/replica.md says. The module
+// begins with our own requirements, because go mod tidy would need the network.
+func buildCounter(t *testing.T) string {
+	testutil.DependOnProduct(t)
+	root, err := filepath.Abs("../..")
+	source, sourceErr := os.ReadFile(root + "/examples/counter/main.go")
+	sums, sumsErr := os.ReadFile(root + "/go.sum")
+	ours, oursErr := os.ReadFile(root + "/go.mod")
+	testutil.Must(t, err, sourceErr, sumsErr, oursErr)
+	if lines := strings.Count(string(source), "\n"); lines > 80 {
+		t.Errorf("the counter has %d lines, and the docs promise 80", lines)
+	}
+	dir := t.TempDir()
+	module := fmt.Appendf(nil, "module visits%s\nrequire paxos v0.0.0\n\nreplace paxos => %q\n",
+		strings.TrimPrefix(string(ours), "module paxos"), root)
+	testutil.Must(t, os.WriteFile(dir+"/go.mod", module, 0o600), os.WriteFile(dir+"/go.sum", sums, 0o600),
+		os.WriteFile(dir+"/main.go", source, 0o600))
+	build := exec.CommandContext(t.Context(), "go", "build", harness.NoDebugInfo)
+	build.Dir = dir
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	return dir + "/visits"
+}
+
+var members = []string{"m1", "m2", "m3"}
+
+// cluster is three counters, a spare host m4, and the host of an operator.
+type cluster struct {
+	*netns.World
+	t                 *testing.T
+	counter, paxosctl string
+	dir               string
+	flags             func(name string) []string // further ones, or nil
+	ctlFlags          []string
+	http              *http.Client
+	running           map[string]*exec.Cmd
+}
+
+func newCluster(t *testing.T, counter, paxosctl string) *cluster {
+	w, err := netns.NewFree("pxrep", "m1", "m2", "m3", "m4", "operator")
+	testutil.Must(t, err)
+	c := &cluster{World: w, t: t, counter: counter, paxosctl: paxosctl, dir: harness.Dir(t),
+		http: &http.Client{Transport: &http.Transport{DialContext: w.Dial}}, running: map[string]*exec.Cmd{}}
+	t.Cleanup(func() {
+		for name := range c.running {
+			c.kill(name)
+		}
+		testutil.Must(t, w.Close())
+	})
+	return c
+}
+
+func (c *cluster) list(names ...string) string {
+	var list []string
+	for _, name := range names {
+		list = append(list, fmt.Sprintf("%s=%v", name, c.Address(name)))
+	}
+	return strings.Join(list, ",")
+}
+
+// start starts a counter, with further flags of its own.
+func (c *cluster) start(name string, own ...string) {
+	args := append(own, "-name", name, "-members", c.list(members...), "-dir", filepath.Join(c.dir, name), "-listen",
+		":8080", "--", "--snapshot-slots=200", "--heal-after=1s", "--segment-bytes=1048576")
+	if !slices.Contains(members, name) {
+		args = append(args, "--address="+c.Address(name).String())
+	}
+	if args = append(args, harness.DiskFlags(c.dir)...); c.flags != nil {
+		args = append(args, c.flags(name)...)
+	}
+	log, err := os.OpenFile(filepath.Join(c.dir, name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
+	testutil.Must(c.t, err)
+	cmd := c.Command(context.Background(), name, c.counter, args...)
+	cmd.Stderr, c.running[name] = log, cmd
+	testutil.Must(c.t, cmd.Start(), log.Close())
+}
+
+func (c *cluster) kill(name string) {
+	_ = c.running[name].Process.Kill()
+	_ = c.running[name].Wait()
+	delete(c.running, name)
+}
+
+func (c *cluster) loseDisk(name string) {
+	c.kill(name)
+	testutil.Must(c.t, os.RemoveAll(filepath.Join(c.dir, name)))
+}
+
+// call returns the body of a 200. Any other answer is an error with its text.
+func (c *cluster) call(method, url string) (string, error) {
+	ctx, cancel := context.WithTimeout(c.t.Context(), 7*time.Second)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, method, url, nil)
+	if err != nil {
+		return "", err
+	}
+	response, err := c.http.Do(request)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = response.Body.Close() }()
+	body, err := io.ReadAll(response.Body)
+	if response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s: %s", response.Status, body)
+	}
+	return strings.TrimSpace(string(body)), err
+}
+
+func countURL(name string) string { return "http://" + name + ":8080/count/home" }
+
+// awaitCount waits until a replica reads the given count.
+func (c *cluster) awaitCount(name, want string) {
+	c.t.Helper()
+	testutil.Until(c.t, name+" counts "+want, func() bool {
+		got, err := c.call(http.MethodGet, countURL(name))
+		return err == nil && got == want
+	})
+}
+
+// ctl runs paxosctl against m1, and demands that it succeed and print want.
+func (c *cluster) ctl(want string, args ...string) {
+	c.t.Helper()
+	cmd := c.Command(c.t.Context(), "operator", c.paxosctl, append(args, c.ctlFlags...)...)
+	cmd.Dir, cmd.Env = c.dir, append(os.Environ(), fmt.Sprintf("PAXOS_ENDPOINTS=%v:6001", c.Address("m1")))
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), want) {
+		c.t.Fatalf("paxosctl %v: %v; want %q in:\n%s", args, err, want, out)
+	} else {
+		c.t.Logf("paxosctl %v:\n%s", args, out)
+	}
+}

@@ -1,0 +1,93 @@
+//go:build full
+
+package replica
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+
+	"paxos/test/support/testutil"
+)
+
+// testOperation runs the commands of docs/guides/replica.md against counters with TLS.
+func testOperation(t *testing.T, c *cluster) {
+	c.useTLS()
+	for _, name := range members {
+		c.start(name)
+	}
+	c.awaitStart()
+	c.ctl("", "init")
+	c.awaitCount("m3", "0")
+	for range 5 {
+		_, err := c.call(http.MethodPost, countURL("m2"))
+		testutil.Must(t, err)
+	}
+	c.ctl("m3-learner", "status")
+	c.ctl("m3-acceptor", "member", "list")
+	c.ctl("yes", "explain")
+	for path, want := range map[string]string{"6001/machine/metrics": "paxos_slow_calls_total",
+		"4001/view-logs": "m1-acceptor", "5001/snapshot": "needs-certificate"} {
+		if body, err := c.call(http.MethodGet, "https://"+c.Address("m1").String()+":"+path); !strings.Contains(body,
+			want) {
+			t.Errorf("%s lacks %q: %v\n%.2000s", path, want, err, body)
+		}
+	}
+
+	c.start("m4")
+	c.awaitStart()
+	c.ctl("", "member", "replace", "m3=m4")
+	c.kill("m3")
+	c.kill("m2")
+	if count, err := c.call(http.MethodPost, countURL("m4")); count != "6" {
+		t.Fatalf("m1 and m4 count %q: %v", count, err)
+	}
+
+	c.ctl("counter.backup  6 ", "backup", "counter.backup")
+	c.start("m2")
+	c.start("m3")
+	for name := range c.running {
+		c.loseDisk(name)
+	}
+	for _, name := range members {
+		c.start(name)
+	}
+	c.awaitStart()
+	c.ctl("", "restore", "counter.backup")
+	c.awaitCount("m2", "6")
+}
+
+// useTLS makes certificates. The tests' own client trusts their authority, and has none of its own.
+func (c *cluster) useTLS() {
+	c.ctl("", "certs", "init")
+	c.ctl("", "certs", "machine", c.list("m1", "m2", "m3", "m4"))
+	c.ctl("", "certs", "operator", "alice")
+	dir := c.dir + "/certs/"
+	authority, err := os.ReadFile(dir + "ca.crt")
+	key := base64.StdEncoding.AppendEncode(nil, bytes.Repeat([]byte{7}, 32))
+	testutil.Must(c.t, err, os.WriteFile(dir+"gossip.key", key, 0o600))
+	files := func(name string) []string {
+		return []string{"--tls-ca=" + dir + "ca.crt", "--tls-cert=" + dir + name + ".crt",
+			"--tls-key=" + dir + name + ".key"}
+	}
+	c.ctlFlags = files("operator.alice")
+	c.flags = func(name string) []string { return append(files(name), "--gossip-key-file="+dir+"gossip.key") }
+	trusted := x509.NewCertPool()
+	trusted.AppendCertsFromPEM(authority)
+	c.http.Transport.(*http.Transport).TLSClientConfig = &tls.Config{RootCAs: trusted}
+}
+
+// awaitStart waits until m1 has found all counters that run.
+func (c *cluster) awaitStart() {
+	for name := range c.running {
+		testutil.Until(c.t, "m1 knows "+name, func() bool {
+			body, _ := c.call(http.MethodGet, "https://"+c.Address("m1").String()+":6001/gossip/nodes")
+			return strings.Contains(body, name+"-learner") && strings.Contains(body, name+"-acceptor")
+		})
+	}
+}
