@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"paxos/bench/counter"
 	"paxos/bench/peers"
 	"paxos/bench/peers/etcd"
 	"paxos/bench/report"
@@ -38,15 +39,21 @@ func (k *kit) own(ctx context.Context) (string, error) {
 
 // build builds a program of ours once, and gives its path.
 func (k *kit) build(ctx context.Context, program string) (string, error) {
+	return k.buildIn(ctx, k.root, "./cmd/"+program)
+}
+
+// buildIn builds a package of the module in dir once, and returns the program's path.
+func (k *kit) buildIn(ctx context.Context, dir, pkg string) (string, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
+	program := filepath.Base(pkg)
 	path := filepath.Join(k.bin, program)
 	if k.built[path] {
 		return path, nil
 	}
 	k.say("building %s", program)
-	cmd := exec.CommandContext(ctx, "go", "build", "-tags", "nomsgpack", "-o", path, "./cmd/"+program)
-	cmd.Dir = k.root
+	cmd := exec.CommandContext(ctx, "go", "build", "-tags", "nomsgpack", "-o", path, pkg)
+	cmd.Dir = dir
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &said, &said
 	if err := cmd.Run(); err != nil {
@@ -59,6 +66,10 @@ func (k *kit) build(ctx context.Context, program string) (string, error) {
 // make makes a system by its name; a variant of ours stands behind a slash.
 func (k *kit) make(ctx context.Context, name string) (system.System, error) {
 	kind, variant, _ := strings.Cut(name, "/")
+	if variant == counter.Variant {
+		program, err := k.buildIn(ctx, filepath.Join(k.root, "bench"), counter.Package)
+		return counter.New(kind, program), err
+	}
 	if kind == "paxos" {
 		return k.ours(ctx, variant)
 	}

@@ -180,7 +180,8 @@ func matrix() []report.Row {
 
 // allRows returns every row, the demanded ones first.
 func allRows() []report.Row {
-	plans := slices.Concat(fastPathPlans(), pagePlans(), securePlans(), etcdPlans(), machinePlans())
+	plans := slices.Concat(fastPathPlans(), pagePlans(), securePlans(), etcdPlans(), machinePlans(),
+		counterPlans())
 	return slices.Concat(demanded(), rowsOf(plans), matrix())
 }
 

@@ -26,7 +26,7 @@ var specials = map[load.Op]func(b *bench, ctx context.Context, sys system.System
 	failover: (*bench).failover, silence: (*bench).failover, memory: (*bench).memory, logLength: (*bench).logLength, overload: (*bench).overload,
 	watch: (*bench).watch, recoverAcceptor: (*bench).recovery, recoverLearner: (*bench).recovery,
 	endurance: (*bench).endurance, backup: (*bench).backup, wholeRange: (*bench).wholeRange,
-	idle: (*bench).idle,
+	idle: (*bench).idle, count: (*bench).count,
 }
 
 // Failover is measured with a write every 5 ms, whatever became of those before:

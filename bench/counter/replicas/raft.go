@@ -1,0 +1,84 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+)
+
+// raftMember is also its raft.FSM. hashicorp/raft takes commands only at the leader.
+type raftMember struct {
+	raft   *raft.Raft
+	mu     sync.Mutex
+	counts counts
+}
+
+// openRaft uses the library's usual store, and its largest batches.
+func openRaft(p place) (member, error) {
+	const cachedLogs, connections = 4096, 3
+	address := p.addresses[p.number]
+	config := raft.DefaultConfig()
+	config.LocalID, config.LogLevel = raft.ServerID(address), "error"
+	config.MaxAppendEntries, config.BatchApplyCh = 1024, true
+	snapshots, snapshotsErr := raft.NewFileSnapshotStore(p.dir, 2, os.Stderr)
+	store, storeErr := raftboltdb.New(raftboltdb.Options{Path: filepath.Join(p.dir, "raft.db")})
+	logs, logsErr := raft.NewLogCache(cachedLogs, store)
+	transport, err := raft.NewTCPTransport(address, nil, connections, 10*time.Second, os.Stderr)
+	if err = errors.Join(snapshotsErr, storeErr, logsErr, err); err != nil {
+		return nil, err
+	}
+	m := &raftMember{counts: counts{}}
+	if m.raft, err = raft.NewRaft(config, m, logs, store, snapshots, transport); err != nil {
+		return nil, err
+	}
+	var all raft.Configuration
+	for _, a := range p.addresses {
+		all.Servers = append(all.Servers, raft.Server{ID: raft.ServerID(a), Address: raft.ServerAddress(a)})
+	}
+	return m, m.raft.BootstrapCluster(all).Error()
+}
+
+func (m *raftMember) increment(context.Context) error { return m.raft.Apply(page, 0).Error() }
+
+func (m *raftMember) count(context.Context) (int, error) {
+	err := m.raft.Barrier(0).Error()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.counts[string(page)], err
+}
+
+func (m *raftMember) leads(context.Context) bool { return m.raft.State() == raft.Leader }
+
+func (m *raftMember) Apply(l *raft.Log) any {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.counts.Apply(l.Data)
+}
+
+func (m *raftMember) Snapshot() (raft.FSMSnapshot, error) {
+	var s raftSnapshot
+	return &s, m.counts.Snapshot(&s)
+}
+
+func (m *raftMember) Restore(r io.ReadCloser) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.counts.Restore(r)
+}
+
+type raftSnapshot struct{ bytes.Buffer }
+
+func (s *raftSnapshot) Persist(sink raft.SnapshotSink) error {
+	_, err := s.WriteTo(sink)
+	return errors.Join(err, sink.Close())
+}
+
+func (*raftSnapshot) Release() {}
