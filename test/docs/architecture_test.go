@@ -2,13 +2,10 @@ package docs
 
 import (
 	"fmt"
-	"go/parser"
-	"go/token"
+	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 )
@@ -92,37 +89,24 @@ func wrongSteps(t *testing.T, files, functions [][]string) (wrong []string) {
 	return wrong
 }
 
-// wrongOrder says which packages do not exist, or import one that is not before them.
-func wrongOrder(t *testing.T, packages []string) (wrong []string) {
-	t.Helper()
-	for i, pkg := range packages {
-		files, err := filepath.Glob(filepath.Join(root, filepath.FromSlash(pkg), "*.go"))
-		if err != nil || len(files) == 0 {
-			wrong = append(wrong, fmt.Sprintf("there is no package %s (%v)", pkg, err))
+// wrongFolders says which folders do not exist, and which of internal are not among them.
+func wrongFolders(folders []string) (wrong []string) {
+	for _, folder := range folders {
+		if _, err := os.Stat(filepath.Join(root, folder)); err != nil {
+			wrong = append(wrong, "there is no "+folder)
 		}
-		for _, file := range files {
-			if strings.HasSuffix(file, "_test.go") {
-				continue
-			}
-			f, err := parser.ParseFile(token.NewFileSet(), file, nil, parser.ImportsOnly)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, spec := range f.Imports {
-				name, _ := strconv.Unquote(spec.Path.Value)
-				other, ours := strings.CutPrefix(name, "paxos/")
-				if ours && !slices.Contains(packages[:i], other) {
-					wrong = append(wrong, fmt.Sprintf("%s imports %s, which the table does not have before it",
-						path.Join(pkg, filepath.Base(file)), other))
-				}
-			}
+	}
+	all, _ := fs.Glob(os.DirFS(root), "internal/*")
+	for _, folder := range all {
+		if !slices.Contains(folders, folder) {
+			wrong = append(wrong, "the table lacks "+folder)
 		}
 	}
 	return wrong
 }
 
-// TestTheArchitectureIsThatOfTheCode: its tables name files, functions and packages that exist, few
-// files each, and packages in the order of their imports.
+// TestTheArchitectureIsThatOfTheCode: its tables name files, functions and folders that exist, and few
+// files each.
 func TestTheArchitectureIsThatOfTheCode(t *testing.T) {
 	walks, lists := 0, 0
 	for _, table := range tables(pages(t, architecturePage)[0]) {
@@ -131,15 +115,15 @@ func TestTheArchitectureIsThatOfTheCode(t *testing.T) {
 		if functions, both := table.column("function"); found && both {
 			wrong, walks = wrongSteps(t, files, functions), walks+1
 		}
-		if packages, found := table.column("package"); found {
-			wrong, lists = append(wrong, wrongOrder(t, slices.Concat(packages...))...), lists+1
+		if folders, found := table.column("folder"); found {
+			wrong, lists = append(wrong, wrongFolders(slices.Concat(folders...))...), lists+1
 		}
 		for _, w := range wrong {
 			t.Errorf("%s: %s", architecturePage, w)
 		}
 	}
 	if walks != 4 || lists != 1 {
-		t.Errorf("%s has %d tables of functions and %d of packages, not 4 and 1", architecturePage, walks, lists)
+		t.Errorf("%s has %d tables of functions and %d of folders, not 4 and 1", architecturePage, walks, lists)
 	}
 }
 
@@ -164,10 +148,8 @@ func TestAWrongArchitectureIsSeen(t *testing.T) {
 	if few, got := wrongSteps(t, many[1:], none), wrongSteps(t, many, none); len(few) != 0 || len(got) != 1 {
 		t.Errorf("of %d files: %q; of one less: %q", len(many), got, few)
 	}
-	for packages, right := range map[string]bool{"internal/base/codec paxos": true, "paxos internal/base/codec": false,
-		"paxos": false, "internal/base/codec paxos nowhere": false} {
-		if got := wrongOrder(t, strings.Fields(packages)); (len(got) == 0) != right {
-			t.Errorf("%s: %q", packages, got)
-		}
+	if got := wrongFolders([]string{"nowhere"}); !slices.Contains(got, "there is no nowhere") ||
+		!slices.Contains(got, "the table lacks internal/node") {
+		t.Errorf("of a wrong folder: %q", got)
 	}
 }

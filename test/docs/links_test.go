@@ -18,7 +18,7 @@ var (
 	linkPattern  = regexp.MustCompile(`\[([^\]]*)\]\(([^)\s]+)\)`)
 	scenePattern = regexp.MustCompile(`(?i)^scene (\d\d)$`)
 	typePattern  = regexp.MustCompile(`urn:paxos:([a-z_-]+)`)
-	raisePattern = regexp.MustCompile(`\b(?:NewProblem\(|Code += |Fail\w+ += |failed\()"([a-z_-]+)"`)
+	raisePattern = regexp.MustCompile(`\b(?:NewProblem\(|NewError\(|Code += |Fail\w+ += |failed\()"([a-z_-]+)"`)
 )
 
 const (
@@ -202,7 +202,8 @@ func TestEveryProblemIsDocumented(t *testing.T) {
 			listed[typePattern.FindStringSubmatch(line)[1]] = true
 		}
 	}
-	sources := []string{"internal/http/httpbase/*.go", "internal/frontend/rest/*.go", "internal/frontend/rest/*/*.go", "internal/store/*.go",
+	sources := []string{"internal/http/*/*.go", "internal/node/*/*.go", "internal/frontend/rest/*.go",
+		"internal/frontend/rest/*/*.go", "internal/store/*.go", "internal/store/storehttp/*.go", "internal/page/*.go",
 		"kv/*.go"}
 	for _, p := range pages(t, sources...) {
 		for _, m := range raisePattern.FindAllStringSubmatch(strings.Join(p.lines, "\n"), -1) {
