@@ -12,7 +12,8 @@ import (
 )
 
 // The binary form of a command's body: a version, an operation, its operands.
-// Numbers are in logs on disks: never reuse one. Package rsm has 4, 5, 15 and 17 to 19, and rsm/custom those from 64 on.
+// Numbers are in logs on disks: never reuse one. Package rsm has 4, 5, 15 and 17 to 19, and rsm/custom those from 64
+// on.
 const (
 	bodyVersion = rsm.BodyVersion
 

@@ -12,8 +12,8 @@ func (v *View) WantsMembers() bool { return v.log.WantsMembers() }
 // paxos.MachinesVersion it waits for two, which are too few for five machines.
 func (v *View) MayHeal() bool { return v.log.MayHeal() }
 
-// Recovered returns the state with which a new cluster takes the place of this one's, and of those in instead. It is the
-// Successor, with a configuration that is complete from its first slot on.
+// Recovered returns the state with which a new cluster takes the place of this one's, and of those in instead. It is
+// the Successor, with a configuration that is complete from its first slot on.
 func (v *View) Recovered(now uint64, set paxos.Set, instead []paxos.ClusterID) *View {
 	next := *v.Successor(now)
 	next.log.Recover(v.Members().Configuration, set, instead)

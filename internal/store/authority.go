@@ -64,7 +64,8 @@ var hashing = semaphore.NewWeighted(1)
 // HashPassword gives what is kept of a password.
 func HashPassword(ctx context.Context, password string) (string, error) {
 	if password == "" || len(password) > MostPasswordBytes {
-		return "", serve.Invalid(fmt.Errorf("a password must have 1 to %d bytes, but this one has %d", MostPasswordBytes,
+		return "", serve.Invalid(fmt.Errorf("a password must have 1 to %d bytes, but this one has %d",
+			MostPasswordBytes,
 			len(password)), "")
 	}
 	if err := hashing.Acquire(ctx, 1); err != nil {
@@ -141,7 +142,8 @@ func (r *Reader) Login(ctx context.Context, c Credentials, ttl time.Duration) (L
 		return login, nil
 	}
 	view, _, err := r.state(ctx, Read{Timeout: catchUpLimit})
-	if e, ok := errors.AsType[*serve.Error](err); ok && refusal != nil && (e.Code == serve.NotAppliedYet || e.Code == serve.Behind) {
+	if e, ok := errors.AsType[*serve.Error](err); ok && refusal != nil &&
+		(e.Code == serve.NotAppliedYet || e.Code == serve.Behind) {
 		return Login{}, err
 	}
 	if err != nil || view.Users() == users {

@@ -45,7 +45,8 @@ func newBatcher(n *Node) *batcher {
 	return b
 }
 
-// submit hands submissions to the loop (see serve.Gatherer.Add). Those that it does not take are settled as not applied.
+// submit hands submissions to the loop (see serve.Gatherer.Add). Those that it does not take are settled as not
+// applied.
 func (b *batcher) submit(ctx context.Context, timeout time.Duration, list ...Submission) {
 	if log := b.node.Audit; log != nil {
 		for i := range list {

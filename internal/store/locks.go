@@ -104,15 +104,17 @@ func placeResult(a *CommandResult, err error) (PlaceResult, error) {
 
 // lost is the error of a place that is gone.
 func lost(name string) *serve.Error {
-	return serve.NewError(NotHeld, fmt.Sprintf("the place in the queue of %q is gone: its lease has ended, or it was released",
-		name),
+	return serve.NewError(NotHeld,
+		fmt.Sprintf("the place in the queue of %q is gone: its lease has ended, or it was released",
+			name),
 		"request it again with a new Idempotency-Key; the same key gets this answer again")
 }
 
 // unsure is the error of a place that was the first once, if no learner says whether
 // it still is.
 func unsure(q kv.Queue, name string) *serve.Error {
-	return serve.NewError(serve.Unknown, fmt.Sprintf("%q was acquired, but no learner confirmed in time that it is still held", name),
+	return serve.NewError(serve.Unknown,
+		fmt.Sprintf("%q was acquired, but no learner confirmed in time that it is still held", name),
 		"send it again with the same Idempotency-Key, or see "+QueuePath(q, name))
 }
 
@@ -125,7 +127,8 @@ func (s *Store) leave(ctx context.Context, by Caller, ask kv.Acquire, place Plac
 	if err != nil || serve.FateError(&settled, "") != nil {
 		hint = "the request may still be in the queue; its place ends with its lease"
 	}
-	return serve.NewError(NotHeld, fmt.Sprintf("%q is held by another caller, %d are ahead", ask.Name, place.Ahead), hint)
+	return serve.NewError(NotHeld, fmt.Sprintf("%q is held by another caller, %d are ahead", ask.Name, place.Ahead),
+		hint)
 }
 
 // abandon does the same for a user who is gone.

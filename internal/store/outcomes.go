@@ -22,7 +22,8 @@ type Outcome struct {
 // OutcomeOf says what an outcome means.
 func OutcomeOf(o paxos.Outcome) Outcome {
 	name := paxos.CommandName{Session: o.Session, Sequence: o.Sequence}
-	out := Outcome{Status: o.Verdict.String(), Command: serve.Command{CommandName: name, Slot: o.Slot, Position: o.Position}}
+	out := Outcome{Status: o.Verdict.String(),
+		Command: serve.Command{CommandName: name, Slot: o.Slot, Position: o.Position}}
 	if o.Verdict != paxos.Applied {
 		return out
 	}

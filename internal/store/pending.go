@@ -64,7 +64,8 @@ var streamed = map[byte]bool{kv.Append("")[1]: true, kv.AppendTxn(nil, kv.Txn{})
 // CheckStreamed makes a request of a command that a program encoded itself.
 func (s *Store) CheckStreamed(call Call, body []byte) (Request, error) {
 	if call.Timeout < time.Millisecond || call.Timeout > serve.MaxTimeout {
-		return Request{}, serve.Invalid(fmt.Errorf("a timeout of %v is not between 1ms and %v", call.Timeout, serve.MaxTimeout),
+		return Request{}, serve.Invalid(fmt.Errorf("a timeout of %v is not between 1ms and %v", call.Timeout,
+			serve.MaxTimeout),
 			"0 selects the client service's default")
 	}
 	if len(body) > 1 && !streamed[body[1]] {

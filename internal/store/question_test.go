@@ -31,7 +31,8 @@ func TestEachCommandOfABundleWithoutResultsIsToldWhatIsCertain(t *testing.T) {
 		answer paxos.Message
 		err    error
 		want   serve.Code
-	}{{unknown, nil, serve.Unknown}, {refused, nil, serve.NotApplied}, {late, nil, serve.Late}, {applied, nil, serve.Unknown},
+	}{{unknown, nil, serve.Unknown}, {refused, nil, serve.NotApplied}, {late, nil, serve.Late},
+		{applied, nil, serve.Unknown},
 		{nil, node.ErrStopped, serve.Unknown}} {
 		receivers := make([]told, 3)
 		list := make([]Submission, len(receivers))

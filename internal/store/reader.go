@@ -166,7 +166,8 @@ func (r *Reader) LeaseFrom(ctx context.Context, read Read, id kv.LeaseID) (Lease
 	}
 	l, found := view.Lease(id)
 	if !found {
-		return Lease{}, source, serve.NewError(NoLease, fmt.Sprintf("there is no lease %v", id), "it has ended, or never was")
+		return Lease{}, source, serve.NewError(NoLease, fmt.Sprintf("there is no lease %v", id),
+			"it has ended, or never was")
 	}
 	lease, err := r.WithRemaining(ctx, l)
 	lease.KeysHidden = view.MayReadLease(id) != nil

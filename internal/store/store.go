@@ -216,7 +216,8 @@ func (s *Store) commandResult(settled *paxos.Settled, err error, key string) (Co
 }
 
 func commandOf(settled *paxos.Settled, key string) serve.Command {
-	return serve.Command{CommandName: settled.Name, Key: key, Slot: settled.Outcome.Slot, Position: settled.Outcome.Position}
+	return serve.Command{CommandName: settled.Name, Key: key, Slot: settled.Outcome.Slot,
+		Position: settled.Outcome.Position}
 }
 
 // failure is the error of a command that is in the log and changed nothing.

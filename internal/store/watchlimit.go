@@ -35,7 +35,8 @@ func (s *WatchLimit) Open() error {
 		why = "this node has too little memory left for more watches and waits for locks"
 	}
 	if why != "" {
-		return serve.NewError(serve.Overloaded, why, "watch or wait at another node, or let many readers share one watch of a prefix")
+		return serve.NewError(serve.Overloaded, why,
+			"watch or wait at another node, or let many readers share one watch of a prefix")
 	}
 	s.open++
 	return nil

@@ -32,7 +32,8 @@ func thePage(w *world) {
 	}
 	ctx := w.t.Context()
 	address := lines(w.t, exec.CommandContext(ctx, tool(w.t), "ui", "--context", kubectx, "--no-browser"))()
-	seen := lines(w.t, exec.CommandContext(ctx, "node", "../../internal/page/ui/test/kubernetes.js", address, "acceptor1"))
+	seen := lines(w.t, exec.CommandContext(ctx, "node", "../../internal/page/ui/test/kubernetes.js", address,
+		"acceptor1"))
 	w.t.Log(seen())
 	w.scale(0, "acceptor1")
 	w.t.Log(seen())

@@ -10,11 +10,12 @@ import (
 	"time"
 )
 
-// stopLimit is how long a node takes to stop at most, as internal/service says:
+// stopLimit is how long a node takes to stop at most, as package assembly says:
 // to hand over, to end requests, to say goodbye. The constants are read from the
 // source, for they are nobody else's.
 func stopLimit() (time.Duration, error) {
-	file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(repository, "internal/service/service.go"), nil, parser.SkipObjectResolution)
+	source := filepath.Join(repository, "internal/node/assembly/node.go")
+	file, err := parser.ParseFile(token.NewFileSet(), source, nil, parser.SkipObjectResolution)
 	if err != nil {
 		return 0, err
 	}
@@ -35,7 +36,7 @@ func stopLimit() (time.Duration, error) {
 	sum := 500 * time.Millisecond
 	for _, name := range []string{"drainLimit", "requestsLimit", "leaveLimit"} {
 		if found[name] == 0 {
-			return 0, fmt.Errorf("internal/service has no constant %s any more", name)
+			return 0, fmt.Errorf("package assembly has no constant %s any more", name)
 		}
 		sum += found[name]
 	}

@@ -35,10 +35,10 @@ var whom = []line{
 	{"proposer", "learner", false, "proposer.Proposer.Flush proposer.Proposer.refuse"},
 	{"acceptor", "acceptor", true, "acceptor.Acceptor.sendInitRequests acceptor.Acceptor.askStanding " +
 		"acceptor.Acceptor.initialise acceptor.Acceptor.surveyOthers"},
-	{"acceptor", "learner", true, "acceptor.Acceptor.Flush internal/service.running.greetIfTwin"},
+	{"acceptor", "learner", true, "acceptor.Acceptor.Flush internal/node/assembly.running.greetIfTwin"},
 	{"acceptor", "proposer", true, "acceptor.Acceptor.handleSurvey acceptor.Acceptor.handlePrepare " +
 		"acceptor.Acceptor.handleAccept acceptor.Acceptor.handleHeartbeat acceptor.Acceptor.nack " +
-		"internal/service.running.greetIfTwin"},
+		"internal/node/assembly.running.greetIfTwin"},
 	{"acceptor", "client", false, "acceptor.Acceptor.handleSurvey"},
 	{"learner", "acceptor", true, "learner.Learner.Tick learner.Learner.requestPage learner.Learner.sendQuery " +
 		"learner.Learner.report learner.Learner.Survey learner.Learner.announce"},

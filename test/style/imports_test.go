@@ -75,7 +75,8 @@ var tiers = [][]string{
 	{"bench/wire", "bench/peers/dragonboat/command"},
 	{"bench/system"},
 	{"bench/load", "bench/report", "bench/peers/members", "bench/peers/dragonboat/member"},
-	{"bench/peers/etcd", "bench/peers/dragonboat", "bench/peers/nats", "bench/peers/rqlite"},
+	{"bench/peers/etcd", "bench/peers/dragonboat", "bench/peers/nats", "bench/peers/rqlite", "bench/counter"},
+	{"bench/counter/replicas"},
 	{"bench/peers"},
 	{"bench/run"},
 	{"bench"},
@@ -121,7 +122,8 @@ var owners = map[string][]string{
 	"github.com/minio/":          {"internal/disk/backups", "test/support/seaweed"},
 	"go.etcd.io/":                {"test/foreign", "internal/frontend/etcd", "test/etcd", "bench/peers/etcd"},
 	"sigs.k8s.io/kind/":          {"test/e2e", "test/manifests"},
-	"k8s.io/":                    {"test/foreign", "internal/cluster/kube", "test/e2e", "test/manifests", "test/kubernetes"},
+	"k8s.io/": {"test/foreign", "internal/cluster/kube", "test/e2e", "test/manifests",
+		"test/kubernetes"},
 	// it would let a node write what no journal knows of
 	"paxos/internal/base/newfile": append([]string{"internal/security/certs", "internal/node/assembly"},
 		commandLine...),
@@ -212,8 +214,9 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 	proof := []string{"audit", "internal/base/figures", "cmd/sim", "cmd/figures"}
 	// Backups are no node's data either, and may lie on any file system. Nor are certificates:
 	// paxosctl makes them, and nodes only read them. The audit log is never read.
-	allowed := append(proof, "internal/disk/wal", "internal/cluster/local", "internal/disk/backups", "internal/base/newfile",
-		"internal/security/certs", "internal/security/auditlog", "packaging",
+	allowed := append(proof, "internal/disk/wal", "internal/cluster/local", "internal/disk/backups",
+		"internal/base/newfile",
+		"internal/security/certs", "internal/security/auditlog", "packaging", "examples/banks",
 		"internal/frontend/etcd") // makes a snapshot for etcd in a temporary file
 	allowed = append(allowed, commandLine...)
 	for _, s := range sources(t) {
@@ -236,7 +239,8 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 // TestOnlyTheKeepersOfDisksNameTheFileSystem: who holds a wal.FS can write what
 // no journal and no snapshot knows of.
 func TestOnlyTheKeepersOfDisksNameTheFileSystem(t *testing.T) {
-	allowed := []string{"internal/disk/wal/memfs", "internal/disk/snapshot", "internal/node", "test/crash", "test/chaos/lossfs"}
+	allowed := []string{"internal/disk/wal/memfs", "internal/disk/snapshot", "internal/node", "test/crash",
+		"test/chaos/lossfs"}
 	for _, s := range sources(t) {
 		if s.test || slices.Contains(allowed, s.pkg) {
 			continue

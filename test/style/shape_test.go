@@ -58,8 +58,9 @@ func TestInternalPackagesHaveFewFiles(t *testing.T) {
 }
 
 // orderly are the packages whose size is limited.
-var orderly = []string{"internal/frontend/rest/", "internal/store/", "internal/node/transport/", "internal/http/http1/",
-	"internal/base/tuning/", "internal/frontend/edge/"}
+var orderly = []string{"internal/frontend/rest/", "internal/store/", "internal/node/transport/",
+	"internal/node/routes/", "internal/node/assembly/", "internal/http/http1/", "internal/base/tuning/",
+	"internal/frontend/edge/"}
 
 func TestAFunctionFitsAScreenAndAFileAnAfternoon(t *testing.T) {
 	for _, s := range sources(t) {

@@ -13,8 +13,8 @@ const (
 	mostDepth  = 64
 )
 
-// CheckShape refuses a JSON text whose lists have more than most items in all, with a codec.SizeError. It also refuses an
-// object with very many fields, and very deep nesting. Call it before decoding: an item such as {} has 3 bytes, and
+// CheckShape refuses a JSON text whose lists have more than most items in all, with a codec.SizeError. It also refuses
+// an object with very many fields, and very deep nesting. Call it before decoding: an item such as {} has 3 bytes, and
 // takes a hundred times as much when it is decoded. It allocates nothing, and leaves the syntax to the decoder.
 func CheckShape(text []byte, most int) error {
 	const inList = -1

@@ -206,7 +206,8 @@ func (r *restoreCmd) showProgress(written *atomic.Int64, about int64) (over func
 	return func() { close(ended); <-told }
 }
 
-func (r *restoreCmd) begin(ctx context.Context, p *cli.Cluster, plan plans.Restore, next firstState) (client.Initialised,
+func (r *restoreCmd) begin(ctx context.Context, p *cli.Cluster, plan plans.Restore,
+	next firstState) (client.Initialised,
 	error) {
 	if r.Timeout == 0 {
 		var cancel context.CancelFunc

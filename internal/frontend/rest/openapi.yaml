@@ -2135,6 +2135,7 @@ components:
         serving: {type: boolean, description: whether the process reaches a leader with a quorum}
         leader: {type: string, description: the leader that it reaches}
         version: {type: string}
+        custom: {type: boolean, description: whether the node replicates a program's own state machine}
         start: {type: string}
         started: {type: string}
         uptime_seconds: {type: number}

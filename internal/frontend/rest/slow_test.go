@@ -116,7 +116,9 @@ func TestWhoListensIsNotHungUpOn(t *testing.T) {
 	t.Cleanup(server.Close)
 	for path, talk := range map[string]func(){
 		"/watch?prefix=&consistency=stale": func() {
-			testutil.Must(t, n.loop.Inspect(t.Context(), func() { apply(t, n, n.server.parts.Reader.Machine.Applied(), "x") }))
+			testutil.Must(t, n.loop.Inspect(t.Context(), func() {
+				apply(t, n, n.server.parts.Reader.Machine.Applied(), "x")
+			}))
 		},
 		"/view-logs?follow=1&format=text": func() {
 			_ = n.loop.Submit(t.Context(), paxos.Envelope{From: "proposer9", To: "learner9", Message: paxos.Learn{}})

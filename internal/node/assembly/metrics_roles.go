@@ -60,7 +60,9 @@ func (r *running) acceptorMetrics(g *metrics.Group) {
 	a := r.parts.Acceptor
 	var st acceptor.Status
 	g.First(func() { st = a.Status() })
-	g.Gauge("paxos_voting", "1 if this acceptor votes; if not, /health says why.", func() float64 { return metrics.Bool(st.Standing == paxos.Member && !a.Silenced()) })
+	g.Gauge("paxos_voting", "1 if this acceptor votes; if not, /health says why.", func() float64 {
+		return metrics.Bool(st.Standing == paxos.Member && !a.Silenced())
+	})
 	g.Gauge("paxos_outside", outside, func() float64 { return metrics.Bool(a.Outside()) })
 	g.Gauge("paxos_promise_ballot_number", "Number of the highest ballot that it promised.", func() float64 { return float64(st.Promise.Number) })
 	g.Gauge("paxos_accepted_slots", "Slots whose accepted value it holds: the log that is not truncated yet.", func() float64 { return float64(st.Accepted) })
@@ -115,8 +117,11 @@ func (r *running) clientMetrics(g *metrics.Group) {
 	var fates session.Fates
 	var learners []session.LearnerHeard
 	g.First(func() { st, fates, learners = s.Status(), s.Fates(), s.Learners() })
-	g.Gauge("paxos_leader_known", leaderKnown, func() float64 { return metrics.Bool(st.Leader != "" || r.leaderHint() != "") })
-	g.Gauge("paxos_session_open", "1 while this client service has an open session: users' commands can be sent.", func() float64 { return metrics.Bool(st.Open) })
+	g.Gauge("paxos_leader_known", leaderKnown, func() float64 {
+		return metrics.Bool(st.Leader != "" || r.leaderHint() != "")
+	})
+	g.Gauge("paxos_session_open", "1 while this client service has an open session: users' commands can be sent.",
+		func() float64 { return metrics.Bool(st.Open) })
 	g.Gauge("paxos_commands_pending",
 		"Commands whose outcome is not known yet; bundled puts count as one.",
 		func() float64 { return float64(st.Pending) })

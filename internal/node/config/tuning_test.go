@@ -182,7 +182,8 @@ func TestTheTuningTable(t *testing.T) {
 		return
 	}
 	if diff := cmp.Diff(want, have); diff != "" {
-		t.Errorf("%s (go test ./internal/node/config -run TestTheTuningTable -rewrite writes it anew): %s", tuningPage, diff)
+		t.Errorf("%s (go test ./internal/node/config -run TestTheTuningTable -rewrite writes it anew): %s", tuningPage,
+			diff)
 	}
 }
 

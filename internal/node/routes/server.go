@@ -26,8 +26,8 @@ import (
 	"paxos/proposer"
 )
 
-// Parts are what a server serves. Exactly one role is set (a learner in serve.Node). Only the loop may touch the role and
-// Machine.
+// Parts are what a server serves. Exactly one role is set (a learner in serve.Node). Only the loop may touch the role
+// and Machine.
 type Parts struct {
 	*httpio.Endpoint
 	EndLife        func() // ends Life

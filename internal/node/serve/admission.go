@@ -55,7 +55,8 @@ func Admit(s *config.Settings, rules rsm.Rules, known func() *paxos.Configuratio
 			}
 			most := s.MaxValueBytes + postedMargin
 			if n := (paxos.Value{Commands: m.Commands}).Size(); byHand && n > most {
-				return codec.Oversize("the commands have %d bytes in all, at most %d are allowed in one request", n, most)
+				return codec.Oversize("the commands have %d bytes in all, at most %d are allowed in one request", n,
+					most)
 			}
 			c := known()
 			return a.commands(m.Commands, c != nil && c.ListsLearner(e.From))

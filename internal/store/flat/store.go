@@ -2,8 +2,8 @@
 // read goes back behind what this node has told anybody, renewals of leases share commands, and watchers share one
 // feed of events.
 //
-// It knows neither API. The front ends in internal/frontend/edge turn names into keys (kv.FlatKey) and call it; it writes
-// through internal/store, and asks learners through a query.Source.
+// It knows neither API. The front ends in internal/frontend/edge turn names into keys (kv.FlatKey) and call it; it
+// writes through internal/store, and asks learners through a query.Source.
 package flat
 
 import (

@@ -2,8 +2,8 @@
 // everything else by HTTP requests. If a learner fails, it asks another (choice.go): a read changes nothing, so it is
 // safe to repeat.
 //
-// It serves no endpoint. internal/store and internal/store/flat read through it, internal/frontend/rest/relay passes its answers
-// on unchanged, and internal/frontend/rest/reads answers at the learner.
+// It serves no endpoint. internal/store and internal/store/flat read through it, internal/frontend/rest/relay passes
+// its answers on unchanged, and internal/frontend/rest/reads answers at the learner.
 package learners
 
 import (

@@ -85,8 +85,9 @@ func (c *Client) Place(ctx context.Context, read store.Read, q kv.Queue, place s
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.Life, cancel)()
-	ask := Question{Method: http.MethodGet, Header: http.Header{"Prefer": {storehttp.Minimal}}, Token: read.Caller.Token,
-		Path: WithTimeout(store.QueuePath(q, place.Name), query), waits: true}
+	ask := Question{Method: http.MethodGet, Header: http.Header{"Prefer": {storehttp.Minimal}},
+		Token: read.Caller.Token,
+		Path:  WithTimeout(store.QueuePath(q, place.Name), query), waits: true}
 	err := c.persist(ctx, read.Timeout, func(share time.Duration) (done bool, err error) {
 		var queue client.Queue
 		ask.Timeout = share

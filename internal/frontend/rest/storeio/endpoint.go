@@ -1,5 +1,5 @@
-// Package storeio reads the keys, callers and options of the store's REST requests, and writes its answers. It builds on
-// httpio, has no endpoint, and asks no node.
+// Package storeio reads the keys, callers and options of the store's REST requests, and writes its answers. It builds
+// on httpio, has no endpoint, and asks no node.
 package storeio
 
 import (

@@ -28,8 +28,9 @@ func (e *Endpoint) ParseRead(c *gin.Context) (r store.Read, err error) {
 	switch r.Consistency {
 	case store.Linearizable, store.Bounded, store.Session, store.Stale:
 	default:
-		return r, httpio.BadRequest(fmt.Errorf("parameter consistency: %q is not linearizable, bounded, session or stale",
-			r.Consistency),
+		return r, httpio.BadRequest(
+			fmt.Errorf("parameter consistency: %q is not linearizable, bounded, session or stale",
+				r.Consistency),
 			"the default is linearizable")
 	}
 	age, aged := c.GetQuery("max_age")

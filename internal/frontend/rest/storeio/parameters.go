@@ -21,7 +21,8 @@ func Token(c *gin.Context, needed bool) (kv.Revision, error) {
 	n, err := httpio.Number(c, "token", 0)
 	_, given := c.GetQuery("token")
 	if err == nil && n == 0 && (needed || given) {
-		err = httpio.BadRequest(errors.New("parameter token is needed; tokens begin at 1"), "use the token that POST returned")
+		err = httpio.BadRequest(errors.New("parameter token is needed; tokens begin at 1"),
+			"use the token that POST returned")
 	}
 	return kv.Revision(n), err
 }

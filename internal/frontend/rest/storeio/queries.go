@@ -118,8 +118,9 @@ var KeyParameters = []string{"key", "consistency", "max_age", "session_token", "
 func (e *Endpoint) CheckReadKey(c *gin.Context, key string) error {
 	for _, name := range ValueParameters {
 		if _, given := c.GetQuery(name); given && name != "timeout" {
-			return httpio.BadRequest(fmt.Errorf("parameter %s reads values in log order, and cannot be combined with key",
-				name), "")
+			return httpio.BadRequest(
+				fmt.Errorf("parameter %s reads values in log order, and cannot be combined with key",
+					name), "")
 		}
 	}
 	err := e.CheckKey(key)

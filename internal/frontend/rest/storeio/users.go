@@ -29,7 +29,8 @@ func parseTTL(c *gin.Context) (time.Duration, error) {
 	text := c.DefaultQuery("ttl", "0s")
 	ttl, err := time.ParseDuration(text)
 	if err != nil || ttl < 0 || ttl > store.MostTTL {
-		return 0, httpio.BadRequest(fmt.Errorf("parameter ttl: %.40q is not a duration from 0s to %v", text, store.MostTTL),
+		return 0, httpio.BadRequest(fmt.Errorf("parameter ttl: %.40q is not a duration from 0s to %v", text,
+			store.MostTTL),
 			"for example 12h")
 	}
 	return ttl, nil
