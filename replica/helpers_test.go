@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"strconv"
 	"strings"
@@ -112,11 +111,6 @@ func awaitFailure(t *testing.T, r *replica.Replica) error {
 		t.Fatal("the replica has not failed")
 	}
 	return r.Err()
-}
-
-// endpoint returns the address of replica i's client service.
-func endpoint(c *cluster, i int) string {
-	return strings.TrimPrefix(strings.Split(c.Configs[i].Members, ",")[i], fmt.Sprintf("m%d=", i+1))
 }
 
 // logBuffer is a log that a test reads while a replica writes it.
