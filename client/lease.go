@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"time"
 
+	"paxos/internal/base/sleep"
 	"paxos/kv"
 )
 
@@ -80,7 +81,7 @@ func (c *Client) renewLoop(ctx context.Context, lease kv.LeaseID, ttl time.Durat
 	for {
 		// Log time may run slightly faster than our clock.
 		end := since.Add(ttl - ttl/10)
-		if !sleep(ctx, time.Until(since.Add(renewAfter(ttl)))) {
+		if !sleep.For(ctx, time.Until(since.Add(renewAfter(ttl)))) {
 			return nil
 		}
 		start := time.Now()
@@ -101,17 +102,5 @@ func (c *Client) renewLoop(ctx context.Context, lease kv.LeaseID, ttl time.Durat
 		default:
 			return fmt.Errorf("%w: %w", errLost, err)
 		}
-	}
-}
-
-// sleep waits for d and reports whether ctx is still active.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"time"
 
+	"paxos/internal/base/sleep"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -197,7 +198,7 @@ var guardEvery = 10 * time.Second
 // guard periodically checks that h still holds the lock. It ignores failed reads, because renewLoop
 // detects an outage. If the lease ended too, it reports that as the cause.
 func (h *holding) guard(path string, every time.Duration) {
-	for sleep(h.ctx, every) {
+	for sleep.For(h.ctx, every) {
 		one, done := context.WithTimeout(h.ctx, tryLimit)
 		var q Queue
 		err := h.c.retry(one, h.c.readRequest(path, nil), &q)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"paxos/internal/base/sleep"
 	"paxos/paxos"
 )
 
@@ -83,7 +84,7 @@ func finalError(unknown, last error) error {
 // sleepJitter waits for between half of pause and pause, and reports whether ctx is still active.
 func sleepJitter(ctx context.Context, pause time.Duration) bool {
 	// The jitter keeps many callers from retrying at the same time.
-	return sleep(ctx, pause/2+rand.N(pause/2+1)) // #nosec G404 -- jitter needs no secret
+	return sleep.For(ctx, pause/2+rand.N(pause/2+1)) // #nosec G404 -- jitter needs no secret
 }
 
 type tokenCache struct {

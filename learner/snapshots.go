@@ -1,10 +1,9 @@
 package learner
 
 import (
+	"fmt"
 	"maps"
 	"slices"
-
-	"fmt"
 
 	"paxos/paxos"
 )
@@ -53,6 +52,7 @@ type fetch struct {
 type digestSet struct {
 	byLearner map[paxos.NodeID]paxos.Digest
 	since     int
+	disputed  bool // checkpoints differ, and none has a majority yet
 }
 
 func newSnapshots(cfg Config) snapshots {
@@ -312,7 +312,9 @@ func (l *Learner) noteDigest(id paxos.NodeID, m paxos.StateIs) {
 		s = &digestSet{byLearner: map[paxos.NodeID]paxos.Digest{}, since: l.tick}
 		all[m.Slot] = s
 		if len(all) > maxDigestSlots {
-			delete(all, slices.Min(slices.Collect(maps.Keys(all))))
+			// A dispute must last until it times out, however fast new checkpoints come. The new set is none.
+			slots := slices.Sorted(maps.Keys(all))
+			delete(all, slots[slices.IndexFunc(slots, func(at paxos.Slot) bool { return !all[at].disputed })])
 		}
 	}
 	s.byLearner[id] = m.Digest
@@ -336,7 +338,12 @@ func (l *Learner) compareDigests(slot paxos.Slot, timedOut bool) {
 		count[d]++
 	}
 	n := max(len(l.known.Configuration.ListedLearners()), len(s.byLearner))
-	if len(count) == 1 || count[own] > n/2 {
+	agreed := count[own] > n/2
+	if l.cfg.Checkpoint != nil { // a checkpoint covers all results before it, so it settles earlier disputes
+		s.disputed = !agreed && len(count) > 1
+		maps.DeleteFunc(l.snapshots.digests, func(at paxos.Slot, _ *digestSet) bool { return agreed && at < slot })
+	}
+	if len(count) == 1 || agreed {
 		return
 	}
 	for d, same := range count {

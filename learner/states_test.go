@@ -67,3 +67,25 @@ func TestOnlyTheLastStatesAreRemembered(t *testing.T) {
 		t.Error("slot 99 is remembered")
 	}
 }
+
+func TestCheckpointDisputeLastsUntilAMajoritySettlesIt(t *testing.T) {
+	own, other := paxos.Digest{1}, paxos.Digest{2}
+	for _, settled := range []bool{false, true} {
+		cfg, checkpoint := config, paxos.StateIs{Digest: own}
+		cfg.Learners = []paxos.NodeID{"l1", "l2", "l3"}
+		d := newFixtureWith(t, &machine{}, func(l *learner.Config) {
+			withDisk(l)
+			l.Seeds, l.Checkpoint = cfg, func() paxos.StateIs { return checkpoint }
+		})
+		for i := 0; i < 35 && d.broken == nil; i++ { // many more checkpoints than are kept
+			checkpoint.Slot++
+			if d.from("l2", paxos.StateIs{Slot: checkpoint.Slot, Digest: other}); settled && i > 0 {
+				d.from("l3", checkpoint)
+			}
+			d.tick(100)
+		}
+		if (d.broken == nil) != settled {
+			t.Errorf("l3 agrees: %v; the learner ends with: %v", settled, d.broken)
+		}
+	}
+}

@@ -32,7 +32,7 @@ type Command struct {
 const MaxKeyBytes = 256
 
 // CallKeyPrefix marks the idempotency keys that a client library generates for a single call.
-// Package kv remembers fewer of them, and for only 10 minutes of log time instead of 24 hours.
+// Package rsm remembers fewer of them, and for only 10 minutes of log time instead of 24 hours.
 const CallKeyPrefix = "call-"
 
 // CommandName identifies a command without its body.

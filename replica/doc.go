@@ -19,7 +19,7 @@ import (
 )
 
 // StateMachine is the state that is replicated. A replica calls one of its methods at a time, and none during
-// [Replica.Read]. Your program must not change the state in any other way.
+// [Replica.Read]. Your program must not change the state in any other way, and no method may call the replica.
 //
 // If a method panics or returns an error, the replica stops applying and reports a [MachineError]. It still votes, and
 // loses no data. Mend the code and open the replica again.
@@ -42,13 +42,14 @@ type TimedApplier interface {
 
 // Freezer is a StateMachine whose snapshots do not pause Apply. Without it, a replica copies each snapshot into memory.
 type Freezer interface {
-	// Freeze quickly returns a view of the state that later commands do not change. The view's WriteTo must write what
-	// Snapshot would. It is called at most once, while Apply goes on.
+	// Freeze quickly returns a view of the state that neither Apply nor Restore changes. The view's WriteTo must
+	// write what Snapshot would. It is called at most once, while the other methods go on.
 	Freeze() io.WriterTo
 }
 
 // Digester is a StateMachine whose replicas compare their states. Without it, they compare only the results.
 type Digester interface {
-	// Digest returns equal bytes for equal states. It is called at most about once a second.
+	// Digest returns equal bytes for equal states. It is called at most about once a second. All replicas must
+	// compute it in the same way: to add or change it, stop them all.
 	Digest() []byte
 }

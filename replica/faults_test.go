@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"context"
+	"fmt"
+
 	"paxos/replica"
 	"paxos/replica/replicatest"
 	"paxos/test/support/testutil"
@@ -64,7 +67,7 @@ type unsaved struct{ *counts }
 
 func (u unsaved) Snapshot(w io.Writer) error {
 	if len(u.byName) > 0 && u.hook != nil {
-		return errors.New("no encoder")
+		return fmt.Errorf("no encoder: %w", context.Canceled) // which must not pass for a plain stop
 	}
 	return u.counts.Snapshot(w)
 }

@@ -24,7 +24,7 @@ func (r *Replica) Propose(ctx context.Context, command []byte) (result []byte, e
 	return r.ProposeOnce(ctx, "", command)
 }
 
-// ProposeOnce is Propose under an idempotency key, which is UTF-8 of up to 256 bytes. For 24 hours of log time, calls
+// ProposeOnce is Propose under an idempotency key, which is UTF-8 of up to 255 bytes. For 24 hours of log time, calls
 // with the same key and command, at any replica, apply it once and return the same result. An error says nothing about
 // earlier calls with the key.
 func (r *Replica) ProposeOnce(ctx context.Context, key string, command []byte) (result []byte, err error) {
@@ -32,12 +32,15 @@ func (r *Replica) ProposeOnce(ctx context.Context, key string, command []byte) (
 	case len(command) > r.settings.MaxValueBytes:
 		return nil, notApplied(fmt.Errorf("%w: %w", ErrTooLarge,
 			custom.TooLarge(len(command), r.settings.MaxValueBytes)))
-	case len(key) > paxos.MaxKeyBytes:
-		return nil, notApplied(fmt.Errorf("%w: a key has at most %d bytes", ErrTooLarge, paxos.MaxKeyBytes))
+	case len(key) > maxKeyBytes:
+		return nil, notApplied(fmt.Errorf("%w: a key has at most %d bytes", ErrTooLarge, maxKeyBytes))
 	case !utf8.ValidString(key):
 		return nil, notApplied(errors.New("the idempotency key is not UTF-8"))
 	case ctx.Err() != nil:
 		return nil, notApplied(ctx.Err())
+	}
+	if key != "" {
+		key = keyPrefix + key
 	}
 	p, _ := r.spares.Get().(*proposal)
 	if p == nil {
@@ -71,6 +74,12 @@ func (r *Replica) ProposeOnce(ctx context.Context, key string, command []byte) (
 		}
 	}
 }
+
+// keyPrefix keeps a user's key from beginning with paxos.CallKeyPrefix, which would shorten its life.
+const (
+	keyPrefix   = "k"
+	maxKeyBytes = paxos.MaxKeyBytes - len(keyPrefix)
+)
 
 // lastAttempt is the least time for which another attempt is worth turning "not applied" into "unknown".
 const lastAttempt = 250 * time.Millisecond

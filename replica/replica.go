@@ -6,12 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"paxos/internal/base/logging"
+	"paxos/internal/base/sleep"
+	"paxos/internal/http/httpbase"
 	"paxos/internal/node/assembly"
 	"paxos/internal/node/config"
 	"paxos/internal/node/routes"
@@ -77,7 +80,8 @@ func open(c *Config, machine StateMachine) (*Replica, error) {
 	}); err != nil {
 		return nil, err
 	}
-	r.host = assembly.NewMachine(s, assembly.Options{Application: r.newService, Log: log, Version: "library"})
+	r.host = assembly.NewMachine(s, assembly.Options{Application: r.newService, Log: log, Version: "library",
+		Custom: true})
 	r.host.OnLearnerStop = func(err error) {
 		if errors.As(err, new(*learner.InvariantError)) {
 			err = fmt.Errorf("%w: %w", ErrDiverged, err)
@@ -89,7 +93,7 @@ func open(c *Config, machine StateMachine) (*Replica, error) {
 		if r.Err() != nil {
 			return nil, r.Close()
 		}
-		serve.Sleep(r.closed, time.Millisecond)
+		sleep.For(r.closed, time.Millisecond)
 	}
 	return r, nil
 }
@@ -109,14 +113,17 @@ func (r *Replica) start() {
 }
 
 // Init creates the cluster, as paxosctl init does, and waits until it serves. Call it once, at any replica, when all
-// Members run. Calling it again does no harm while the cluster exists. Never call it at each start: if all disks were
+// Members run. Calling it again on the same disk does no harm. Never call it at each start: if all disks were
 // lost, it would hide the loss behind an empty cluster. A cluster of one needs no Init.
 func (r *Replica) Init(ctx context.Context) error {
 	acceptor, err := r.await(ctx, &r.acceptor)
 	if err == nil {
 		err = acceptor.server.Init(ctx)
 	}
-	if err != nil {
+	if problem, ok := errors.AsType[*httpbase.ProblemDetails](err); ok && problem.Status == http.StatusConflict {
+		return errors.New("replica: init: this replica's disk is empty, but another has the state of a cluster; " +
+			"open it without Init, and it joins that cluster")
+	} else if err != nil {
 		return fmt.Errorf("replica: init: %w", err)
 	}
 	for err = r.Check(ctx); err != nil && r.Err() == nil && r.pause(ctx) == nil; {
@@ -133,11 +140,13 @@ func (r *Replica) Check(ctx context.Context) error {
 }
 
 // Read calls f when this replica has applied every command that was acknowledged, at any replica, before the call. No
-// method of the state machine runs during f, so f should be quick. Calls of f may overlap, so f must only read. After
-// an error f was not called. Read waits until ctx ends, but no longer than a minute.
+// method of the state machine runs during f, so f should be quick. Calls of f may overlap, so f must only read. It
+// must not call the replica. After an error f was not called. Read waits until ctx ends, but no longer than a minute.
 func (r *Replica) Read(ctx context.Context, f func()) error {
-	var last error // why the previous attempt failed
-	for deadline := deadlineOf(ctx); ; {
+	deadline := deadlineOf(ctx)
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	for last := error(nil); ; { // last is why the previous attempt failed
 		n, err := r.await(ctx, &r.learner)
 		if err != nil {
 			return fmt.Errorf("replica: read: %w", errors.Join(last, err))
@@ -151,8 +160,8 @@ func (r *Replica) Read(ctx context.Context, f func()) error {
 		if last == nil || ctx.Err() == nil {
 			last = err
 		}
-		if err := cmp.Or(r.Err(), r.pause(ctx)); err != nil || time.Now().After(deadline) {
-			return fmt.Errorf("replica: read: %v: %w", last, cmp.Or(err, context.DeadlineExceeded))
+		if err := cmp.Or(r.Err(), r.pause(ctx)); err != nil {
+			return fmt.Errorf("replica: read: %v: %w", last, err)
 		}
 	}
 }
@@ -183,7 +192,7 @@ func (r *Replica) await(ctx context.Context, node *atomic.Pointer[service]) (*se
 
 // pause waits before another attempt. It returns an error if there must be none.
 func (r *Replica) pause(ctx context.Context) error {
-	serve.Sleep(ctx, retryEvery)
+	sleep.For(ctx, retryEvery)
 	return cmp.Or(context.Cause(r.closed), ctx.Err())
 }
 

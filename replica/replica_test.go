@@ -16,6 +16,9 @@ import (
 	"github.com/gin-gonic/gin"
 	"go.uber.org/goleak"
 
+	"os"
+
+	"paxos/internal/node/transport"
 	"paxos/replica"
 	"paxos/replica/replicatest"
 	"paxos/test/support/testutil"
@@ -168,7 +171,10 @@ func TestOpenNamesWhatIsWrong(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	testutil.Must(t, err)
 	defer func() { _ = taken.Close() }()
+	ofStore := t.TempDir()
+	testutil.Must(t, os.Mkdir(ofStore+"/acceptor", 0o700))
 	for want, change := range map[string]func(*replica.Config){
+		"belongs to the key-value store":      func(c *replica.Config) { c.Dir = ofStore },
 		"Config.Name is required":             func(c *replica.Config) { c.Name = "" },
 		"Config.Name: m9 is not in Config.Me": func(c *replica.Config) { c.Name = "m9" },
 		`Config.Members: "m1" is not NAME=`:   func(c *replica.Config) { c.Members = "m1" },
@@ -205,5 +211,20 @@ func TestOpenLeavesTheProcessAsItWas(t *testing.T) {
 	}
 	if !gin.IsDebugging() || printed.Len() > 0 {
 		t.Errorf("gin is in mode %s, and has printed %q", gin.Mode(), &printed)
+	}
+}
+
+// A node of the store must not become a peer: its commands would stop all learners.
+func TestStreamsOfTheStoreAreRefused(t *testing.T) {
+	t.Parallel()
+	c := replicatest.NewCluster(t, 1, newCounts)
+	_, address, _ := strings.Cut(c.Configs[0].Members, "=")
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+address+"/notify", nil)
+	testutil.Must(t, err)
+	request.Header, request.Close = http.Header{"Connection": {"Upgrade"}, "Upgrade": {transport.Protocol}}, true
+	response, err := http.DefaultClient.Do(request)
+	testutil.Must(t, err)
+	if testutil.Must(t, response.Body.Close()); response.StatusCode != http.StatusUpgradeRequired {
+		t.Errorf("the answer is %s", response.Status)
 	}
 }

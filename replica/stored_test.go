@@ -3,9 +3,8 @@ package replica_test
 import (
 	"flag"
 	"os"
-	"testing"
-
 	"path/filepath"
+	"testing"
 
 	"paxos/replica/replicatest"
 	"paxos/test/support/testutil"

@@ -36,6 +36,7 @@ func main() {
 	flag.StringVar(&config.Dir, "dir", "counter-data", "the data directory")
 	listen := flag.String("listen", "127.0.0.1:8080", "the address of the HTTP API")
 	create := flag.Bool("init", false, "create the cluster: only once, at one replica")
+	flag.StringVar(&config.Address, "address", "", "this replica's HOST, if it joins later")
 	flag.Parse()
 	config.Flags = flag.Args() // further settings, after --
 
@@ -54,9 +55,7 @@ func main() {
 		err = r.Read(ctx, func() { count = fmt.Append(nil, pages[req.PathValue("page")]) })
 		return count, err
 	})
-	go func() { log.Fatal((&http.Server{Addr: *listen, ReadHeaderTimeout: time.Minute}).ListenAndServe()) }()
-	<-r.Failed()
-	log.Fatal(r.Close())
+	log.Fatal((&http.Server{Addr: *listen, ReadHeaderTimeout: time.Minute}).ListenAndServe())
 }
 
 // handle gives a call five seconds. The text of a proposal's error says "not applied" or "unknown".

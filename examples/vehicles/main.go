@@ -30,9 +30,7 @@ func main() {
 		log.Fatal(err)
 	}
 	server := &http.Server{Addr: *listen, Handler: newAPI(r, f), ReadHeaderTimeout: time.Minute}
-	go func() { log.Fatal(server.ListenAndServe()) }()
-	<-r.Failed()
-	log.Fatal(r.Close())
+	log.Fatal(server.ListenAndServe())
 }
 
 func newAPI(r *replica.Replica, f *fleet) http.Handler {

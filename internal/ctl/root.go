@@ -246,20 +246,6 @@ func node(env *cli.Env) *cobra.Command {
 // Streams are the standard streams of a command line.
 type Streams = cli.Streams
 
-// The exit codes that Run returns.
-const (
-	ExitOK          = exit.OK
-	ExitError       = exit.Failure
-	ExitUsage       = exit.Usage
-	ExitNotFound    = exit.NotFound
-	ExitConflict    = exit.Conflict
-	ExitUnavailable = exit.Unavailable
-	ExitUnknown     = exit.Unknown
-	ExitDenied      = exit.Denied
-	ExitNoProgram   = exit.NoProgram
-	ExitInterrupted = exit.Interrupted
-)
-
 func newEnv(s Streams) *cli.Env {
 	return cli.NewEnv(s, Commands)
 }

@@ -1,14 +1,13 @@
 package service
 
 import (
+	"errors"
 	"io"
 	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/spf13/pflag"
-
-	"errors"
 
 	"paxos/internal/base/logging"
 	"paxos/internal/node/assembly"

@@ -14,12 +14,12 @@ import (
 
 	"paxos/client"
 	"paxos/gossip"
+	"paxos/internal/base/sleep"
 	"paxos/internal/base/tuning"
 	"paxos/internal/frontend/consul"
 	"paxos/internal/frontend/edge"
 	"paxos/internal/frontend/etcd"
 	"paxos/internal/node/routes"
-	"paxos/internal/node/serve"
 	"paxos/paxos"
 )
 
@@ -101,7 +101,7 @@ const judgeEvery = 100 * time.Millisecond
 
 // followJudgement keeps the leader in the status of the front ends.
 func (n *storeNode) followJudgement(ctx context.Context, server *routes.Server) {
-	for pause := n.Settings.Tick; serve.Sleep(ctx, tuning.UntilNext(pause)); {
+	for pause := n.Settings.Tick; sleep.For(ctx, tuning.UntilNext(pause)); {
 		leader := server.Judge(ctx).Leader
 		if pause = judgeEvery; leader == "" {
 			pause = n.Settings.Tick

@@ -2,8 +2,8 @@ package service
 
 import (
 	"bytes"
-
 	"cmp"
+	"slices"
 
 	"paxos/internal/base/failpoint"
 	"paxos/internal/base/tuning"
@@ -44,7 +44,8 @@ func (m *storeMachine) Chores(now paxos.LogTime) [][]byte {
 	if forget := m.ForgetLast(); forget != nil && (m.node.LearnerDisk.Keeper.Stats().NoRoom || m.limit.isFull()) {
 		bodies = append(bodies, forget)
 	}
-	return proposing(bodies)
+	hitForChores(bodies, "before-propose")
+	return bodies
 }
 
 // Apply lets a test end the process before or after a chore is applied. Package kv is pure, and has no failpoints.
@@ -56,48 +57,18 @@ func (m *storeMachine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	for _, c := range entry.Value.Commands {
 		bodies = append(bodies, c.Body)
 	}
-	expires, compacts := chores(bodies)
-	if expires {
-		failpoint.Hit("expire-before-apply")
-	}
-	if compacts {
-		failpoint.Hit("compact-before-apply")
-	}
-	outcomes, err := m.Machine.Apply(entry)
-	if expires {
-		failpoint.Hit("expire-after-apply")
-	}
-	if compacts {
-		failpoint.Hit("compact-after-apply")
-	}
-	return outcomes, err
+	hitForChores(bodies, "before-apply")
+	defer hitForChores(bodies, "after-apply")
+	return m.Machine.Apply(entry)
 }
 
-// proposing is passed what a learner is about to propose.
-func proposing(bodies [][]byte) [][]byte {
-	if !failpoint.Asked() {
-		return bodies
+// hitForChores hits the failpoints of a step, if bodies has the end of a lease or a compaction.
+func hitForChores(bodies [][]byte, step string) {
+	hit := func(name string, chore any) {
+		if slices.ContainsFunc(bodies, func(b []byte) bool { return bytes.HasPrefix(b, kv.Encode(chore)[:2]) }) {
+			failpoint.Hit(name + step)
+		}
 	}
-	expires, compacts := chores(bodies)
-	if expires {
-		failpoint.Hit("expire-before-propose")
-	}
-	if compacts {
-		failpoint.Hit("compact-before-propose")
-	}
-	return bodies
-}
-
-// What the bodies of these commands begin with.
-var (
-	expireHead  = kv.Encode(kv.Expire{ID: 1})[:2]
-	compactHead = kv.Encode(kv.Compact{Revision: 1})[:2]
-)
-
-func chores(bodies [][]byte) (expires, compacts bool) {
-	for _, b := range bodies {
-		expires = expires || bytes.HasPrefix(b, expireHead)
-		compacts = compacts || bytes.HasPrefix(b, compactHead)
-	}
-	return expires, compacts
+	hit("expire-", kv.Expire{ID: 1})
+	hit("compact-", kv.Compact{Revision: 1})
 }

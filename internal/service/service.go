@@ -6,10 +6,13 @@ package service
 import (
 	"context"
 	"io"
+	"os"
 	"sync"
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/audit"
+	"paxos/internal/base/failpoint"
 	"paxos/internal/base/logging"
 	"paxos/internal/cluster/local"
 	"paxos/internal/http/ginmode"
@@ -23,6 +26,7 @@ import (
 func init() {
 	gin.SetMode(gin.ReleaseMode)
 	ginmode.Restore()
+	failpoint.Enable()
 }
 
 // Run runs a node until ctx ends (nil) or until it must not go on.
@@ -48,7 +52,8 @@ func runProcess(s *config.Settings, name paxos.NodeID, out io.Writer, run func(a
 	if err != nil {
 		return err
 	}
-	err = run(assembly.Options{Application: new(process).begin, Log: log, Version: Version(), Batches: &batches})
+	err = run(assembly.Options{Application: new(process).begin, Log: log, Version: Version(), Batches: &batches,
+		TraceDir: os.Getenv(audit.TraceVariable)})
 	if err == nil {
 		log.Info(local.ToldToStop) // after all else
 	}

@@ -2,9 +2,8 @@ package service
 
 import (
 	"context"
-	"slices"
-
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 

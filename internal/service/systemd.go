@@ -11,8 +11,8 @@ import (
 	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/sirupsen/logrus"
 
+	"paxos/internal/base/sleep"
 	"paxos/internal/node/routes"
-	"paxos/internal/node/serve"
 )
 
 // health is what the probes of a node or of a machine check.
@@ -39,7 +39,7 @@ func tellSystemd(ctx context.Context, h health, log *logrus.Entry) {
 	if err != nil {
 		log.WithError(err).Warn("cannot read the interval of systemd's watchdog")
 	}
-	for pause, warned := reportWhileStarting, false; serve.Sleep(ctx, pause); {
+	for pause, warned := reportWhileStarting, false; sleep.For(ctx, pause); {
 		state, ready := systemdState(ctx, h)
 		if ready {
 			pause = min(cmp.Or(watchdog/reportsPerWatchdog, reportWhileReady), reportWhileReady)

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-
 	"time"
 
 	"paxos/internal/rsm/custom"

@@ -14,7 +14,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/cluster/local"
-	"paxos/internal/ctl"
+	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 	"paxos/test/support/users"
 )
@@ -204,8 +204,8 @@ func TestMachineRecoversWithoutTheOtherTwo(t *testing.T) {
 	c.equalStores()
 	c.do("local kill m2 m3")
 	c.play([]drill{
-		{"recover --without m2,m3", ctl.ExitUnavailable, "--onto"},
-		{"recover " + flags, ctl.ExitOK, "do not restart m1"},
+		{"recover --without m2,m3", exit.Unavailable, "--onto"},
+		{"recover " + flags, exit.OK, "do not restart m1"},
 	})
 	if r := c.recover(flags); !strings.Contains(r.Missing, "may have applied more") {
 		t.Errorf("the recovery has no doubt: %s", r.Missing)
@@ -213,7 +213,7 @@ func TestMachineRecoversWithoutTheOtherTwo(t *testing.T) {
 	c.awaitMachines("m1")
 	c.putNew(written, 5)
 	c.lose("m2-acceptor", "m2-learner", "m3-acceptor", "m3-learner")
-	c.play([]drill{{"member add m2 m3", ctl.ExitOK, ""}})
+	c.play([]drill{{"member add m2 m3", exit.OK, ""}})
 	c.awaitMachines("m1", "m2", "m3")
 	c.hasAll(written)
 	c.equalStores()
@@ -236,13 +236,13 @@ func TestMachinesOverTheStateLimitTakeOnlyDeletes(t *testing.T) {
 		}
 	}
 	awaitPuts(http.StatusInsufficientStorage)
-	c.play([]drill{{"explain", ctl.ExitUnavailable, "--state-limit-bytes allows 1000000"}})
+	c.play([]drill{{"explain", exit.Unavailable, "--state-limit-bytes allows 1000000"}})
 	c.awaitAnswer("m2-client", "/kv/large/0", http.StatusOK, "vvv")
 	if status := c.call(http.MethodDelete, "m2-client", "/kv/large/?prefix", ""); status != http.StatusOK {
 		t.Fatalf("a full state refuses a delete: status %d", status)
 	}
 	awaitPuts(http.StatusOK) // the learners compact history that exceeds half of the limit
-	c.play([]drill{{"explain", ctl.ExitOK, "writes: yes"}})
+	c.play([]drill{{"explain", exit.OK, "writes: yes"}})
 }
 
 // damageLearner restarts a machine with a directory that its learner refuses, and waits until the learner has stopped.
@@ -261,9 +261,9 @@ func TestMachineVotesWhileItsLearnerRefusesItsDirectory(t *testing.T) {
 	c.damageLearner("m1-learner")
 	c.awaitAnswer("m1-acceptor", "/machine/livez", http.StatusOK, "")
 	c.play([]drill{
-		{"explain", ctl.ExitOK, "it has stopped, while its machine runs"},
-		{"explain", ctl.ExitOK, "is damaged"},
-		{"explain", ctl.ExitOK, "remove the cause, and restart m1"},
+		{"explain", exit.OK, "it has stopped, while its machine runs"},
+		{"explain", exit.OK, "is damaged"},
+		{"explain", exit.OK, "remove the cause, and restart m1"},
 	})
 	c.do("local kill m2")
 	c.serves("m1-client", "with m1's vote and m3's learner")

@@ -14,7 +14,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/cluster/local"
-	"paxos/internal/ctl"
+	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 )
 
@@ -238,10 +238,10 @@ func TestChangesThatWouldHarmAreRefused(t *testing.T) {
 	t.Parallel()
 	c := startWithMembers(t)
 	c.play([]drill{
-		{"member replace acceptor1=acceptor2", ctl.ExitConflict, "is a member already"},
-		{"member remove proposer1 proposer2 proposer3", ctl.ExitConflict, "no proposer would be left"},
+		{"member replace acceptor1=acceptor2", exit.Conflict, "is a member already"},
+		{"member remove proposer1 proposer2 proposer3", exit.Conflict, "no proposer would be left"},
 		{"member remove proposer1 proposer2", 0, "proposer2 no longer leads"},
-		{"member remove proposer3", ctl.ExitConflict, "no proposer would be left"},
+		{"member remove proposer3", exit.Conflict, "no proposer would be left"},
 		{"put a 1", 0, ""},
 	})
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/ctl"
+	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 )
 
@@ -65,7 +65,7 @@ func TestAllDisksAreLostAndNothingIsMissing(t *testing.T) {
 	c := startWithMembers(t)
 	written := truth{}
 	c.putNew(written, 100)
-	c.play([]drill{{"recover --accept-loss", ctl.ExitConflict, "needs no recovery"}})
+	c.play([]drill{{"recover --accept-loss", exit.Conflict, "needs no recovery"}})
 	for range 2 { // a recovered cluster can be recovered
 		c.lose(c.IDs(paxos.AcceptorRole)...)
 		r := c.recover("")
@@ -125,7 +125,7 @@ func TestRecoverTakesFromARemainingDiskWhatNoLearnerHas(t *testing.T) {
 	c.must(c.Kill(c.IDs(paxos.LearnerRole)...))
 	c.lose("acceptor1", "acceptor2")
 	c.must(c.Start("learner1"))
-	c.play([]drill{{"recover --accept-loss", ctl.ExitUnavailable, "--without learner2"}})
+	c.play([]drill{{"recover --accept-loss", exit.Unavailable, "--without learner2"}})
 	if r := c.recover("--without learner2"); c.missingOf(written, r) > 0 || r.Revision != 1 {
 		t.Errorf("%d slots came from the disk, and it vouches for revision %d", r.FromDisks, r.Revision)
 	}

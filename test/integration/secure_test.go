@@ -15,7 +15,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/cluster/local"
-	"paxos/internal/ctl"
+	"paxos/internal/ctl/exit"
 	"paxos/paxos"
 	"paxos/test/support/users"
 )
@@ -71,26 +71,26 @@ func TestTheDrillsWithTLSAndUsers(t *testing.T) {
 	c.must(os.WriteFile(filepath.Join(c.Dir(), "password"), []byte(users.Password), 0o600))
 	const asUser = " --password-file password --user " + users.Name
 	c.play([]drill{
-		{"put ann/color green" + asUser, ctl.ExitOK, ""},
-		{"put color green" + asUser, ctl.ExitDenied, "may not write"},
-		{"local kill leader", ctl.ExitOK, "proposer"},
-		{"send first --key 1" + asUser, ctl.ExitOK, ""},
-		{"local kill acceptor1 acceptor2", ctl.ExitOK, ""},
-		{"explain", ctl.ExitUnavailable, "1 of 3 acceptors answers"},
-		{"send second --key 2" + asUser, ctl.ExitUnavailable, ""},
-		{"local start", ctl.ExitOK, "acceptor2"},
-		{"local pause leader learner1", ctl.ExitOK, ""},
-		{"send second --key 2" + asUser, ctl.ExitOK, ""},
-		{"local resume", ctl.ExitOK, "learner1"},
-		{"local down", ctl.ExitOK, ""},
-		{"local up --detach", ctl.ExitOK, "leads"},
-		{"get ann/color" + asUser, ctl.ExitOK, "green"},
-		{"read" + asUser, ctl.ExitOK, "second"},
-		{"backup a.backup" + asUser, ctl.ExitDenied, ""},
-		{"backup a.backup", ctl.ExitOK, ""},
-		{"status", ctl.ExitOK, "leads with ballot"},
-		{"explain", ctl.ExitOK, "writes: yes"},
-		{"audit", ctl.ExitOK, "objections: none"},
+		{"put ann/color green" + asUser, exit.OK, ""},
+		{"put color green" + asUser, exit.Denied, "may not write"},
+		{"local kill leader", exit.OK, "proposer"},
+		{"send first --key 1" + asUser, exit.OK, ""},
+		{"local kill acceptor1 acceptor2", exit.OK, ""},
+		{"explain", exit.Unavailable, "1 of 3 acceptors answers"},
+		{"send second --key 2" + asUser, exit.Unavailable, ""},
+		{"local start", exit.OK, "acceptor2"},
+		{"local pause leader learner1", exit.OK, ""},
+		{"send second --key 2" + asUser, exit.OK, ""},
+		{"local resume", exit.OK, "learner1"},
+		{"local down", exit.OK, ""},
+		{"local up --detach", exit.OK, "leads"},
+		{"get ann/color" + asUser, exit.OK, "green"},
+		{"read" + asUser, exit.OK, "second"},
+		{"backup a.backup" + asUser, exit.Denied, ""},
+		{"backup a.backup", exit.OK, ""},
+		{"status", exit.OK, "leads with ballot"},
+		{"explain", exit.OK, "writes: yes"},
+		{"audit", exit.OK, "objections: none"},
 	})
 }
 
@@ -100,7 +100,7 @@ func TestALocalClusterWithUsersAndNoTLSComesUpAgain(t *testing.T) {
 	c := bootExactly(t, local.Options{})
 	c.enableUsers()
 	c.must(c.Kill())
-	c.play([]drill{{"local up --detach", ctl.ExitOK, "leads"}})
+	c.play([]drill{{"local up --detach", exit.OK, "leads"}})
 }
 
 func TestANodeWithTLSAndNoGossipKeyWarns(t *testing.T) {

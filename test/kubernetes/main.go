@@ -16,6 +16,8 @@ import (
 	"os/signal"
 	"syscall"
 	"time"
+
+	"paxos/internal/base/sleep"
 )
 
 var errUsage = errors.New("this program is run by scripts/kubernetes-on-paxos.sh, see its --help")
@@ -57,22 +59,13 @@ func run(ctx context.Context, args []string) error {
 	return errUsage
 }
 
-// pause waits for d, and reports whether ctx still lives.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-	return ctx.Err() == nil
-}
-
 // patience is how long a request may fail, or a watch lag, before the run fails.
 const patience = 90 * time.Second
 
 // retry calls try until it succeeds. After patience it returns the last error.
 func retry(ctx context.Context, try func() error) error {
 	for begin := time.Now(); ; {
-		if err := try(); err == nil || time.Since(begin) > patience || !pause(ctx, 250*time.Millisecond) {
+		if err := try(); err == nil || time.Since(begin) > patience || !sleep.For(ctx, 250*time.Millisecond) {
 			return err
 		}
 	}

@@ -17,6 +17,8 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
+
+	"paxos/internal/base/sleep"
 )
 
 const kills = 3
@@ -166,7 +168,7 @@ func (s *soak) churn(ctx context.Context) error {
 	defer cancel()
 	every := func(interval time.Duration, do func(context.Context) error) {
 		group.Go(func() (err error) {
-			for err == nil && pause(running, interval) {
+			for err == nil && sleep.For(running, interval) {
 				err = do(ctx)
 			}
 			return err
@@ -178,7 +180,7 @@ func (s *soak) churn(ctx context.Context) error {
 	every(min(s.length/6, time.Minute), s.listAll)
 	for i := range kills {
 		group.Go(func() error {
-			if !pause(ctx, s.length*time.Duration(i+1)/(kills+1)) {
+			if !sleep.For(ctx, s.length*time.Duration(i+1)/(kills+1)) {
 				return ctx.Err()
 			}
 			return s.kill(ctx, fmt.Sprintf("learner%d", 1+i%2))
@@ -204,7 +206,7 @@ func (s *soak) kill(ctx context.Context, learner string) error {
 	}
 	down := min(s.length/12, 75*time.Second) // in a long run a list falls into this time
 	log.Printf("killed %s; they start again in %s", strings.Join(names, " and "), down)
-	pause(ctx, down)
+	sleep.For(ctx, down)
 	_, err = local("start")
 	return err
 }

@@ -12,6 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/dynamic"
+
+	"paxos/internal/base/sleep"
 )
 
 // ledger holds the acknowledged writes of one resource.
@@ -116,7 +118,7 @@ func (w *writer) write(ctx context.Context, request func(repeated bool) (change,
 			w.ledger.record(c, repeats, time.Since(begin))
 			return nil
 		}
-		if contradicts(err) || time.Since(begin) > patience || !pause(ctx, 250*time.Millisecond) {
+		if contradicts(err) || time.Since(begin) > patience || !sleep.For(ctx, 250*time.Millisecond) {
 			return fmt.Errorf("attempt %d to write %s of %s: %w", repeats+1, c.name, w.id.Resource, err)
 		}
 	}

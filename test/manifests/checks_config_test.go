@@ -6,11 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/spf13/pflag"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-
-	"github.com/spf13/pflag"
 
 	"paxos/internal/node/config"
 	"paxos/paxos"

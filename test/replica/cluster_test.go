@@ -10,11 +10,10 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
-
-	"slices"
 
 	"paxos/test/support/harness"
 	"paxos/test/support/netns"

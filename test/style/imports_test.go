@@ -11,7 +11,7 @@ import (
 // tiers (model: Go's own go/build/deps_test.go). A package that is not listed
 // fails the test, so that its place is chosen and not found.
 var tiers = [][]string{
-	{"internal/base/codec", "internal/base/newfile", "internal/base/plaintext"},
+	{"internal/base/codec", "internal/base/newfile", "internal/base/plaintext", "internal/base/sleep"},
 	{"paxos"},
 	{"internal/rsm"},
 	{"proposer", "acceptor", "learner", "kv", "client/session", "client/wire"},

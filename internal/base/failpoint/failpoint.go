@@ -41,18 +41,17 @@ type point struct {
 	hits  atomic.Int64
 }
 
-// points is nil when nothing was asked for; it never changes.
-var points = fromEnvironment()
+// points is nil when nothing was asked for.
+var points map[string]*point
 
-// fromEnvironment ends the process, as any wrong setting does (exit 2), when
-// the variable is not understood: a test must not run without its crash.
-func fromEnvironment() map[string]*point {
-	list, err := parse(os.Getenv(Variable))
-	if err != nil {
+// Enable reads Variable, before any call of Hit. Only our own programs call it, and never package replica. It ends the
+// process if the variable is not understood: a test must not run without its crash.
+func Enable() {
+	var err error
+	if points, err = parse(os.Getenv(Variable)); err != nil {
 		fmt.Fprintf(os.Stderr, "%s: %v\n", Variable, err)
 		os.Exit(2)
 	}
-	return list
 }
 
 func parse(text string) (map[string]*point, error) {

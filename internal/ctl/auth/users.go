@@ -17,12 +17,7 @@ import (
 func changeCommand(env *cli.Env, cmd *cobra.Command, done string,
 	change func(ctx context.Context, p *cli.Cluster, args []string) (client.UsersChanged, error)) *cobra.Command {
 	env.StoreFlags(cmd, cli.RetryUsage)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
+	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, args []string) error {
 		changed, err := change(ctx, p, args)
 		if err != nil {
 			return env.WriteError(err)
@@ -37,25 +32,20 @@ func changeCommand(env *cli.Env, cmd *cobra.Command, done string,
 		}
 		env.Note(done, words...)
 		return nil
-	}
+	})
 	return cmd
 }
 
 func showCommand(env *cli.Env, cmd *cobra.Command,
 	show func(ctx context.Context, p *cli.Cluster, args []string) (any, func(row func(...any)), error)) *cobra.Command {
 	env.StoreFlags(cmd, cli.RetryUsage)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
+	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, args []string) error {
 		shown, table, err := show(ctx, p, args)
 		if err != nil {
 			return err
 		}
 		return env.Print(shown, table)
-	}
+	})
 	return cmd
 }
 

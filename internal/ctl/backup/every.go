@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/internal/base/human"
+	"paxos/internal/base/sleep"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/disk/backups"
@@ -31,7 +32,7 @@ func (k *schedule) runPeriodically(cmd *cobra.Command) error {
 		wait = times.afterFailure()
 		k.reportRetry(cmd, err, wait)
 	}
-	for sleep(ctx, wait) {
+	for sleep.For(ctx, wait) {
 		begun := time.Now()
 		s, err := k.once(cmd)
 		switch {
@@ -55,18 +56,6 @@ func (k *schedule) runPeriodically(cmd *cobra.Command) error {
 		wait = times.afterBackup(time.Since(begun))
 	}
 	return none
-}
-
-// sleep reports whether d passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
 }
 
 type timetable struct {

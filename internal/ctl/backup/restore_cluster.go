@@ -50,7 +50,10 @@ func (r *restoreCmd) createCluster(cmd *cobra.Command, b *loadedBackup) error {
 	_, hasKeys := b.state.(*kv.View)
 	for _, n := range nodes {
 		if n.Health != nil && n.Health.Custom == hasKeys {
-			return exit.Usagef("%s runs another state machine than the backup's: one is the key-value store", n.ID)
+			kinds := map[bool]string{true: "the key-value store", false: "a program's own state machine"}
+			return exit.Errorf(exit.Usage, "nothing was changed", "the backup is of %s, but %s runs %s", kinds[hasKeys],
+				n.ID,
+				kinds[!hasKeys])
 		}
 	}
 	plan, err := plans.NewRestore(nodes, b.digest)

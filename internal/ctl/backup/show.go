@@ -152,7 +152,7 @@ func (l *loader) printBackup(s showResult) error {
 			modified = s.Modified.Format(time.DateTime + " UTC")
 		}
 		if s.Commands != nil {
-			row("commands", *s.Commands)
+			row("commands of a program's own state machine", *s.Commands)
 		}
 		for _, line := range []struct {
 			name  string

@@ -288,3 +288,15 @@ func ask(ctx context.Context, p *Cluster, t diagnose.Target) diagnose.NodeStatus
 	}
 	return status
 }
+
+// Connected returns the RunE of a command that has nothing to check before it connects.
+func (env *Env) Connected(run func(context.Context, *Cluster, []string) error) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, args []string) error {
+		ctx, p, leave, err := env.Connect(cmd)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		return run(ctx, p, args)
+	}
+}

@@ -29,12 +29,7 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 	env.ProposersFlag(cmd)
 	env.AcceptorsFlag(cmd)
 	env.RemoteFlags(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
+	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		looking, found := context.WithTimeout(ctx, diagnose.AnswerTimeout)
 		list, err := env.Nodes(looking, p)
 		found()
@@ -59,7 +54,7 @@ is unreachable. Exit code 2: the API server denies access to the nodes.`,
 			return checkCanStop(env, e, *canStop)
 		}
 		return nil
-	}
+	})
 	return cmd
 }
 

@@ -27,12 +27,7 @@ func Status(env *cli.Env) *cobra.Command {
 	env.ProposersFlag(cmd)
 	env.AcceptorsFlag(cmd)
 	env.RemoteFlags(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
+	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		list, err := env.Nodes(ctx, p)
 		if err != nil {
 			return err
@@ -45,7 +40,7 @@ func Status(env *cli.Env) *cobra.Command {
 			return err
 		}
 		return checkUsable(env, st)
-	}
+	})
 	return cmd
 }
 
@@ -169,12 +164,7 @@ func Leader(env *cli.Env) *cobra.Command {
 	}
 	env.ProposersFlag(cmd)
 	env.RemoteFlags(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
+	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		looking, found := context.WithTimeout(ctx, diagnose.AnswerTimeout)
 		list, err := env.AddressesOf(looking, p, paxos.ProposerRole)
 		found()
@@ -197,7 +187,7 @@ func Leader(env *cli.Env) *cobra.Command {
 			row("LEADER", "ADDRESS", "BALLOT", "CHOSEN", "ACCEPTORS", "NEEDED")
 			row(l.Leader, human.Dash(l.Address), l.Ballot.Number, l.Chosen, l.Answering, l.Needed)
 		})
-	}
+	})
 	return cmd
 }
 
@@ -211,12 +201,7 @@ func Members(env *cli.Env) *cobra.Command {
 	env.ProposersFlag(cmd)
 	env.AcceptorsFlag(cmd)
 	env.RemoteFlags(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
+	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		m, err := env.Gossip(ctx, p)
 		if err != nil {
 			return err
@@ -228,6 +213,6 @@ func Members(env *cli.Env) *cobra.Command {
 					human.Dash(strings.Join(n.Others, ",")))
 			}
 		})
-	}
+	})
 	return cmd
 }

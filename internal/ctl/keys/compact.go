@@ -1,6 +1,8 @@
 package keys
 
 import (
+	"context"
+
 	"github.com/spf13/cobra"
 
 	"paxos/client"
@@ -26,14 +28,10 @@ already compacted to that revision.`,
 		}
 		return cli.ExactArgs("REVISION")(cmd, args)
 	}
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
+	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, args []string) error {
 		var revision uint64
 		if len(args) == 1 {
+			var err error
 			if revision, err = paxos.ParseUint(args[0]); err != nil || revision == 0 {
 				return exit.Usagef("REVISION %q is not a positive number", args[0])
 			}
@@ -58,7 +56,7 @@ already compacted to that revision.`,
 		}
 		env.Changed("the history below revision %d is forgotten", revision)
 		return printCompacted(env, c)
-	}
+	})
 	return cmd
 }
 

@@ -158,12 +158,7 @@ func leaseList(env *cli.Env) *cobra.Command {
 		Example: "  paxosctl lease list\n  paxosctl lease list -o json",
 	}
 	env.StoreFlags(cmd, cli.RetryUsage)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
+	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		l, err := p.Leases(ctx)
 		if err != nil {
 			return err
@@ -174,7 +169,7 @@ func leaseList(env *cli.Env) *cobra.Command {
 				row(id)
 			}
 		})
-	}
+	})
 	return cmd
 }
 

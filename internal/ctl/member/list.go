@@ -2,6 +2,7 @@ package member
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 
@@ -31,12 +32,7 @@ view.`,
 		Example: "  paxosctl member list\n  paxosctl member list -o json | jq .configuration",
 	}
 	env.RemoteFlags(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
+	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		c := &memberChange{Env: env, place: p}
 		if err := c.discover(ctx); err != nil {
 			return err
@@ -59,7 +55,7 @@ view.`,
 					row(r.Node, r.Role, r.Is, disk, human.Dash(r.Why))
 				}
 			})
-	}
+	})
 	return cmd
 }
 

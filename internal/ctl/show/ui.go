@@ -18,7 +18,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"paxos/client"
 	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
 )
 
 // UI returns the command that opens the web page.
@@ -32,12 +34,7 @@ your certificate, if you have one.`,
 	}
 	noBrowser := cmd.Flags().Bool("no-browser", false, "only print the address")
 	env.RemoteFlags(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
+	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
 		service, err := findService(ctx, p)
 		if err != nil {
 			return err
@@ -68,7 +65,7 @@ your certificate, if you have one.`,
 			page := `<!doctype html><meta http-equiv="refresh" content="0; url=` + address + `">`
 			return errors.Join(os.WriteFile(file, []byte(page), 0o600), open(address, file))
 		})
-	}
+	})
 	return cmd
 }
 
@@ -76,10 +73,13 @@ your certificate, if you have one.`,
 func findService(ctx context.Context, p *cli.Cluster) (service *url.URL, err error) {
 	for _, address := range p.Endpoints {
 		asking, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
-		_, err = p.Health(asking, address)
+		var h client.Health
+		h, err = p.Health(asking, address)
 		cancel()
 		switch {
 		case err != nil:
+		case h.Custom:
+			return nil, exit.Usagef("%s replicates a program's own state machine, and has no web page", h.Node)
 		case strings.Contains(address, "://"):
 			return url.Parse(address)
 		case p.Secure:

@@ -25,6 +25,7 @@ func realOptions(dir string) snapshot.Options {
 
 // live takes the snapshot of slot 30 from elsewhere and saves that of slot 40.
 func live(dir string) error {
+	failpoint.Enable()
 	source, err := os.MkdirTemp("", "paxos-test-")
 	if err != nil {
 		return err

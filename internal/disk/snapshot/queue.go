@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paxos/internal/base/sleep"
 	"paxos/paxos"
 )
 
@@ -67,7 +68,7 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 			return err
 		}
 		if took := time.Since(worked); took >= leastWork {
-			pause(ctx, took)
+			sleep.For(ctx, min(took, longestPause))
 			worked = time.Now()
 		}
 		return ctx.Err()
@@ -114,15 +115,6 @@ const leastWork = 2 * time.Millisecond
 
 // longestPause limits a pause. A disk that needs longer than this for one chunk already slows the keeper enough.
 const longestPause = 100 * time.Millisecond
-
-func pause(ctx context.Context, d time.Duration) {
-	timer := time.NewTimer(min(d, longestPause))
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-ctx.Done():
-	}
-}
 
 // Stats holds a keeper's counters.
 type Stats struct {

@@ -3,12 +3,11 @@ package rest
 import (
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
 	"testing"
-
-	"math/rand/v2"
 
 	"paxos/client"
 	"paxos/internal/http/httpio"

@@ -1,11 +1,10 @@
 package httpbase
 
 import (
-	"errors"
-	"net/http"
-
 	"bytes"
 	"encoding/json"
+	"errors"
+	"net/http"
 	"strings"
 
 	"paxos/internal/node/serve"

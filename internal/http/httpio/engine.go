@@ -2,10 +2,9 @@ package httpio
 
 import (
 	"net/http"
+	"sync"
 
 	"github.com/gin-gonic/gin"
-
-	"sync"
 )
 
 var modeMutex sync.Mutex

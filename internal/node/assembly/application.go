@@ -28,6 +28,10 @@ type Options struct {
 	Log         *logrus.Entry
 	Version     string             // of the program
 	Batches     *tuning.BatchMeter // may be nil
+	TraceDir    string             // where nodes write their traces, or ""
+	// Custom is true for a program's own state machine. Its nodes and the store's share no stream and no directory:
+	// one command of the wrong kind in the log would stop all learners for good.
+	Custom bool
 }
 
 // Application is called at the beginning of each life of each node. It must set p.Rules. The assembly sets the other

@@ -3,13 +3,17 @@ package assembly
 import (
 	"context"
 	"errors"
+	"fmt"
+	"os"
 	"path/filepath"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
+	"paxos/internal/base/newfile"
 	"paxos/internal/disk/wal"
 	"paxos/internal/node/config"
+	"paxos/paxos"
 )
 
 const lockEvery = 100 * time.Millisecond
@@ -49,4 +53,22 @@ func lockDirectory(ctx context.Context, dir string, s *config.Settings, log *log
 		case <-ctx.Done():
 		}
 	}
+}
+
+// customMark is an empty file in the directory of a machine that replicates a program's own state machine.
+const customMark = "replica"
+
+// claimDirectory refuses a machine's directory that the other kind of program has used, and marks a new one.
+func claimDirectory(dir string, custom bool) error {
+	has := func(name string) bool { _, err := os.Stat(filepath.Join(dir, name)); return err == nil }
+	switch marked := has(customMark); {
+	case marked == custom:
+		return nil
+	case marked:
+		return fmt.Errorf("%w: --data: %s belongs to a program that uses package replica, and was not changed",
+			ErrUsage, dir)
+	case has(string(paxos.AcceptorRole)) || has(string(paxos.LearnerRole)):
+		return fmt.Errorf("%s belongs to the key-value store (it has no file %q), and was not changed", dir, customMark)
+	}
+	return newfile.Write(filepath.Join(dir, customMark), nil, 0o600)
 }

@@ -66,6 +66,9 @@ func (m *Machine) Run(ctx context.Context) (err error) {
 			return withCause(err, dir)
 		}
 		defer func() { _ = lock.Unlock() }()
+		if err := claimDirectory(dir, m.options.Custom); err != nil {
+			return err
+		}
 	}
 	if m.gossip, err = startGossip(&common, log, machineGossipOptions(s, log)); err != nil {
 		return err

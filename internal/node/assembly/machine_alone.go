@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"paxos/internal/node/serve"
+	"paxos/internal/base/sleep"
 	"paxos/paxos"
 )
 
@@ -13,7 +13,7 @@ const initialiseEvery = 20 * time.Millisecond
 // initialiseAlone initialises a cluster of one machine, if both of its directories are empty. It returns when nothing
 // is left to do, or when ctx ends.
 func (m *Machine) initialiseAlone(ctx context.Context) {
-	for serve.Sleep(ctx, initialiseEvery) {
+	for sleep.For(ctx, initialiseEvery) {
 		acceptor, hasAcceptor := m.node(paxos.AcceptorRole)
 		learner, hasLearner := m.node(paxos.LearnerRole)
 		if !hasAcceptor || !hasLearner {

@@ -23,6 +23,7 @@ import (
 	"paxos/internal/node/serve"
 	"paxos/internal/node/transport"
 	"paxos/internal/security/tlsnet"
+	"paxos/learner"
 	"paxos/paxos"
 )
 
@@ -136,7 +137,9 @@ func (r *running) build(ctx context.Context) (err error) {
 	if err := r.secure(hub); err != nil {
 		return err
 	}
-	hub.Dialer.Cluster = r.lineage
+	if hub.Dialer.Cluster = r.lineage; r.Custom {
+		hub.Protocol = "x-paxos-replica/1"
+	}
 	opts := node.Options{Role: r.role, Network: hub, Tick: r.settings.Tick,
 		Admit: r.atHome(serve.Admit(r.settings, r.parts.Rules, r.configuration)),
 		Now:   time.Now, Meter: r.measured}
@@ -251,7 +254,7 @@ func (r *running) serve(ctx context.Context) error {
 	if _, again := errors.AsType[*restart](err); again {
 		return err
 	}
-	if err != nil && !errors.Is(err, context.Canceled) {
+	if errors.As(err, new(*learner.MachineError)) || err != nil && !errors.Is(err, context.Canceled) {
 		r.Log.WithError(err).Error("the node ends")
 		return err
 	}

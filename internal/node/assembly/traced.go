@@ -2,7 +2,6 @@ package assembly
 
 import (
 	"fmt"
-	"os"
 	"time"
 
 	"paxos/audit"
@@ -12,7 +11,7 @@ import (
 // asks for it by audit.TraceVariable. Like failpoints it is no setting: nobody
 // who runs a cluster wants a second log as large as the first.
 func (r *running) beginTrace() error {
-	dir := os.Getenv(audit.TraceVariable)
+	dir := r.TraceDir
 	if dir == "" {
 		return nil
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"paxos/client/api"
+	"paxos/internal/base/sleep"
 	"paxos/internal/base/tuning"
 	"paxos/internal/disk/wal"
 	"paxos/internal/rsm"
@@ -37,24 +38,16 @@ type versions struct {
 // keepVersion tells the disk and the other nodes which version the cluster has. A learner raises it as well.
 // It fails if this release does not read that version.
 func (r *running) keepVersion(ctx context.Context) error {
-	timer := time.NewTimer(0)
-	defer timer.Stop()
-	for {
-		select {
-		case <-timer.C:
-		case <-ctx.Done():
-			return nil
-		}
+	for pause := time.Duration(0); sleep.For(ctx, pause); {
 		first, err := r.lookAtVersion(ctx)
 		if err != nil {
 			return err
 		}
-		if first {
-			timer.Reset(firstVersionEvery)
-		} else {
-			timer.Reset(tuning.UntilNext(versionEvery))
+		if pause = tuning.UntilNext(versionEvery); first {
+			pause = firstVersionEvery
 		}
 	}
+	return nil
 }
 
 // lookAtVersion reports whether the version is to be raised at once.

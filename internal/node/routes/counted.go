@@ -8,7 +8,7 @@ import (
 
 	"paxos/acceptor"
 	"paxos/client/api"
-	"paxos/internal/node/serve"
+	"paxos/internal/base/sleep"
 	"paxos/paxos"
 )
 
@@ -56,7 +56,7 @@ func (s *Server) followCount(ctx context.Context) {
 		if now.refusal != "" || !now.confirmed && time.Since(s.Started) < clusterTimeout {
 			wait = countSoon
 		}
-		if !serve.Sleep(ctx, wait) {
+		if !sleep.For(ctx, wait) {
 			return
 		}
 	}

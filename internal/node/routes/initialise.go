@@ -3,6 +3,7 @@ package routes
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -11,9 +12,8 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"errors"
-
 	"paxos/client/api"
+	"paxos/internal/base/sleep"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
 	"paxos/internal/node"
@@ -63,7 +63,12 @@ func (s *Server) checkInit(ctx context.Context, timeout time.Duration, force boo
 
 // Init does at an acceptor what paxosctl init does. It waits for all other acceptors and learners until ctx ends.
 func (s *Server) Init(ctx context.Context) error {
+	report := time.Now().Add(clusterTimeout)
 	for waitsFor := "the acceptors have not all answered"; ; {
+		if time.Now().After(report) {
+			s.Log.Warnf("init waits: %s; all members must run, and have the same list of members", waitsFor)
+			report = time.Now().Add(time.Minute)
+		}
 		err := s.checkInit(ctx, s.Settings.RequestTimeout, false)
 		var got paxos.Envelope
 		if err == nil {
@@ -80,7 +85,7 @@ func (s *Server) Init(ctx context.Context) error {
 		case err != nil && ctx.Err() == nil:
 			waitsFor = err.Error()
 		}
-		if !serve.Sleep(ctx, learnersEvery) {
+		if !sleep.For(ctx, learnersEvery) {
 			return fmt.Errorf("%s: %w", waitsFor, ctx.Err())
 		}
 	}
@@ -95,7 +100,7 @@ func (s *Server) checkLearnersBlank(ctx context.Context, timeout time.Duration, 
 	ids := s.Settings.Seeds().Learners
 	answers := getFromAll[api.Health](ctx, s, paxos.LearnerRole, ids, "/health")
 	// Gossip may not have found the learners yet.
-	for !force && slices.Contains(answers, nil) && serve.Sleep(ctx, learnersEvery) {
+	for !force && slices.Contains(answers, nil) && sleep.For(ctx, learnersEvery) {
 		for i, h := range getFromAll[api.Health](ctx, s, paxos.LearnerRole, ids, "/health") {
 			answers[i] = cmp.Or(h, answers[i])
 		}

@@ -31,10 +31,12 @@ func (s *Server) Offer(e paxos.Envelope) bool {
 	return slices.Contains(s.Router.messages, e.Message.Kind()) && s.Loop.TrySubmit(e) == nil
 }
 
-// messageRoute adds the route of a kind of message, and lets streams carry that kind too. The path is the kind's name.
-func (s *Server) messageRoute(g Group, path string, kind paxos.Kind) {
-	g.POST(path, s.message(kind), "timeout")
-	g.router.messages = append(g.router.messages, kind)
+// messageRoutes adds a route for each kind of message: /prepare for paxos.KindPrepare, /catch-up for paxos.KindCatchUp.
+func (s *Server) messageRoutes(g Group, kinds ...paxos.Kind) {
+	for _, kind := range kinds {
+		g.POST("/"+kind.String(), s.message(kind), "timeout")
+	}
+	g.router.messages = append(g.router.messages, kinds...)
 }
 
 // message returns the handler of a message's route. It accepts JSON, the binary form, and the upgrade to a stream.
@@ -202,13 +204,13 @@ func statusOf(m paxos.Message) int {
 
 // openStream opens a stream: the same messages, without a request for each.
 func (s *Server) openStream(c *gin.Context) error {
-	header := c.Request.Header
+	header, protocol := c.Request.Header, s.parts.Hub.Protocol
 	peer := paxos.NodeID(header.Get(transport.HeaderFrom))
 	switch {
-	case header.Get("Upgrade") != transport.Protocol:
-		c.Header("Upgrade", transport.Protocol)
+	case header.Get("Upgrade") != protocol:
+		c.Header("Upgrade", protocol)
 		return httpbase.NewProblem("wrong-protocol", http.StatusUpgradeRequired,
-			fmt.Sprintf("this endpoint's streams use %s", transport.Protocol), "")
+			fmt.Sprintf("this endpoint's streams use %s", protocol), "")
 	case paxos.CheckNodeID(peer) != nil:
 		return httpio.BadRequest(fmt.Errorf("header %s: %w", transport.HeaderFrom, paxos.CheckNodeID(peer)), "")
 	case strings.HasPrefix(string(peer), paxos.LocalPrefix):

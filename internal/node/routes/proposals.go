@@ -24,10 +24,7 @@ func (s *Server) getLeader(c *gin.Context) error {
 		st := s.parts.Proposer.Status()
 		l = api.Leader{Node: s.Settings.ID, Leading: st.Leading, Leader: st.Leader, Ballot: st.Ballot,
 			Phase:  st.Phase.String(),
-			Chosen: st.Chosen, Answering: st.Answering, Needed: st.Needed}
-		for _, a := range st.Acceptors {
-			l.Acceptors = append(l.Acceptors, api.Seen(a))
-		}
+			Chosen: st.Chosen, Answering: st.Answering, Needed: st.Needed, Acceptors: st.Acceptors}
 	}); err != nil {
 		return err
 	}

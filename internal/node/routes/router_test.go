@@ -6,10 +6,9 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gin-gonic/gin"
-
-	"time"
 
 	"paxos/internal/http/httpio"
 	"paxos/internal/node/config"

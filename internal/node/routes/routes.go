@@ -56,42 +56,22 @@ func (s *Server) nodeRoutes(g Groups) {
 }
 
 func (s *Server) proposerRoutes(g Groups) {
-	s.messageRoute(g.Peer, "/propose", paxos.KindPropose)
-	s.messageRoute(g.Peer, "/promise", paxos.KindPromise)
-	s.messageRoute(g.Peer, "/accepted", paxos.KindAccepted)
-	s.messageRoute(g.Peer, "/nack", paxos.KindNack)
-	s.messageRoute(g.Peer, "/finish", paxos.KindFinish)
-	s.messageRoute(g.Peer, "/handover", paxos.KindHandover)
-	s.messageRoute(g.Peer, "/surveyed", paxos.KindSurveyed)
-	s.messageRoute(g.Peer, "/heard", paxos.KindHeard)
-	s.messageRoute(g.Peer, "/configured", paxos.KindConfigured)
-	s.messageRoute(g.Peer, "/locate", paxos.KindLocate)
-	s.messageRoute(g.Peer, "/route", paxos.KindRoute)
+	s.messageRoutes(g.Peer, paxos.KindPropose, paxos.KindPromise, paxos.KindAccepted, paxos.KindNack,
+		paxos.KindFinish, paxos.KindHandover, paxos.KindSurveyed, paxos.KindHeard, paxos.KindConfigured,
+		paxos.KindLocate, paxos.KindRoute)
 	// A proposer forwards commands, so it gets the leader's answers too.
-	s.messageRoute(g.Peer, "/proposed", paxos.KindProposed)
-	s.messageRoute(g.Peer, "/refused", paxos.KindRefused)
+	s.messageRoutes(g.Peer, paxos.KindProposed, paxos.KindRefused)
 
 	g.Open.GET("/leader", s.getLeader)
 	g.Operator.POST("/retire", s.postRetire)
 }
 
 func (s *Server) acceptorRoutes(g Groups) {
-	s.messageRoute(g.Peer, "/prepare", paxos.KindPrepare)
-	s.messageRoute(g.Peer, "/accept", paxos.KindAccept)
-	s.initRoute(g.Peer, "/init")
-	s.messageRoute(g.Peer, "/survey", paxos.KindSurvey)
-	s.messageRoute(g.Peer, "/heartbeat", paxos.KindHeartbeat)
-	s.messageRoute(g.Peer, "/highest", paxos.KindHighest)
-	s.messageRoute(g.Peer, "/catch-up", paxos.KindCatchUp)
-	s.messageRoute(g.Peer, "/initialised", paxos.KindInitialised)
-	s.messageRoute(g.Peer, "/form", paxos.KindForm)
-	s.messageRoute(g.Peer, "/formed", paxos.KindFormed)
-	s.messageRoute(g.Peer, "/enroll", paxos.KindEnroll)
-	s.messageRoute(g.Peer, "/kept", paxos.KindKept)
-	s.messageRoute(g.Peer, "/begin", paxos.KindBegin)
-	s.messageRoute(g.Peer, "/surveyed", paxos.KindSurveyed)
-	s.messageRoute(g.Peer, "/configured", paxos.KindConfigured)
+	s.messageRoutes(g.Peer, paxos.KindPrepare, paxos.KindAccept, paxos.KindSurvey, paxos.KindHeartbeat,
+		paxos.KindHighest, paxos.KindCatchUp, paxos.KindInitialised, paxos.KindForm, paxos.KindFormed,
+		paxos.KindEnroll, paxos.KindKept, paxos.KindBegin, paxos.KindSurveyed, paxos.KindConfigured)
 
+	s.initRoute(g.Peer, "/init")
 	s.witnessRoute(g.Peer, "/witness")
 	g.Open.GET("/highest", s.getHighest, "timeout")
 	g.Open.GET("/slots", s.getSlots, "from", "limit")
@@ -99,20 +79,11 @@ func (s *Server) acceptorRoutes(g Groups) {
 }
 
 func (s *Server) learnerRoutes(g Groups) {
-	s.messageRoute(g.Peer, "/learn", paxos.KindLearn)
-	s.messageRoute(g.Peer, "/catch-up", paxos.KindCatchUp)
-	s.messageRoute(g.Peer, "/voted", paxos.KindVoted)
-	s.messageRoute(g.Peer, "/chosen", paxos.KindChosen)
-	s.messageRoute(g.Peer, "/surveyed", paxos.KindSurveyed)
-	s.messageRoute(g.Peer, "/nack", paxos.KindNack)
-	s.messageRoute(g.Peer, "/highest-is", paxos.KindHighestIs)
-	s.messageRoute(g.Peer, "/state-is", paxos.KindStateIs)
-	s.messageRoute(g.Peer, "/snapshot-ask", paxos.KindSnapshotAsk)
-	s.messageRoute(g.Peer, "/snapshot-part", paxos.KindSnapshotPart)
-	s.messageRoute(g.Peer, "/configured", paxos.KindConfigured)
+	s.messageRoutes(g.Peer, paxos.KindLearn, paxos.KindCatchUp, paxos.KindVoted, paxos.KindChosen,
+		paxos.KindSurveyed, paxos.KindNack, paxos.KindHighestIs, paxos.KindStateIs, paxos.KindSnapshotAsk,
+		paxos.KindSnapshotPart, paxos.KindConfigured)
 	// A learner proposes the commands that maintain the state, so it gets a proposer's answers too.
-	s.messageRoute(g.Peer, "/proposed", paxos.KindProposed)
-	s.messageRoute(g.Peer, "/refused", paxos.KindRefused)
+	s.messageRoutes(g.Peer, paxos.KindProposed, paxos.KindRefused)
 
 	g.Admin.GET("/chosen", s.getChosen, "from", "limit")
 	g.Admin.GET("/snapshot", s.getSnapshot, "latest")
@@ -126,10 +97,6 @@ func (s *Server) learnerRoutes(g Groups) {
 }
 
 func (s *Server) clientRoutes(g Groups) {
-	s.messageRoute(g.Peer, "/notify", paxos.KindNotify)
-	s.messageRoute(g.Peer, "/route", paxos.KindRoute)
-	s.messageRoute(g.Peer, "/proposed", paxos.KindProposed)
-	s.messageRoute(g.Peer, "/refused", paxos.KindRefused)
-	s.messageRoute(g.Peer, "/surveyed", paxos.KindSurveyed)
-	s.messageRoute(g.Peer, "/configured", paxos.KindConfigured)
+	s.messageRoutes(g.Peer, paxos.KindNotify, paxos.KindRoute, paxos.KindProposed, paxos.KindRefused,
+		paxos.KindSurveyed, paxos.KindConfigured)
 }

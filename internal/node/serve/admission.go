@@ -34,17 +34,15 @@ const (
 	BodyMargin = postedMargin - 1024
 )
 
-// admission is what is let into the log.
-type admission struct {
-	check func(paxos.Command) error
-}
+// admission is rsm.Rules.Check.
+type admission func(paxos.Command) error
 
 // Admit keeps out of the log what the state machine cannot read, and what is
 // too large. The loop asks it about what comes from outside, over a stream or
 // by POST. Commands without a session are for learners alone, who propose them
 // over their streams; known gives the configuration that lists them.
 func Admit(s *config.Settings, rules rsm.Rules, known func() *paxos.Configuration) func(paxos.Envelope) error {
-	a := admission{rules.Check}
+	a := admission(rules.Check)
 	return func(e paxos.Envelope) error {
 		byHand := strings.HasPrefix(string(e.From), paxos.LocalPrefix)
 		switch m := e.Message.(type) {
@@ -81,7 +79,7 @@ func refuseIf(forged bool) error {
 
 func (a admission) commands(commands []paxos.Command, mayLackSession bool) error {
 	for _, c := range commands {
-		if err := a.check(c); err != nil {
+		if err := a(c); err != nil {
 			return err
 		}
 		if c.Session == 0 && !mayLackSession {

@@ -2,10 +2,9 @@ package serve
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"time"
-
-	"errors"
 
 	"paxos/internal/base/calls"
 	"paxos/internal/node"

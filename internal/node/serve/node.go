@@ -74,18 +74,6 @@ func (n *Node) WhileRunning(ctx context.Context) (context.Context, context.Cance
 	return ctx, func() { stop(); cancel() }
 }
 
-// Sleep waits for d, and reports false if ctx ends first.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-ctx.Done():
-		return false
-	case <-timer.C:
-		return true
-	}
-}
-
 // Envelope addresses a message to the node's own role.
 func (n *Node) Envelope(m paxos.Message) paxos.Envelope {
 	return paxos.Envelope{To: n.Settings.ID, Message: m}

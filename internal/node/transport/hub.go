@@ -31,6 +31,8 @@ type Hub struct {
 	Resolver // embedded, so that HTTP requests to other nodes use the same addresses as streams
 	// Dialer connects to other nodes. Set it before the first Send.
 	Dialer tlsnet.Dialer
+	// Protocol is the header Upgrade of its streams. Nodes with different ones do not connect.
+	Protocol string
 
 	self   paxos.NodeID
 	start  string
@@ -63,7 +65,7 @@ type Hub struct {
 func NewHub(self paxos.NodeID, config paxos.Stamp, resolver Resolver, log *logrus.Entry) *Hub {
 	ctx, stop := context.WithCancel(context.Background())
 	return &Hub{Resolver: resolver, self: self, start: rand.Text(), config: config, log: log, ctx: ctx, stop: stop,
-		links: map[paxos.NodeID]*link{}, inbound: map[paxos.NodeID][]*stream{},
+		Protocol: Protocol, links: map[paxos.NodeID]*link{}, inbound: map[paxos.NodeID][]*stream{},
 		versions: versions{reads: map[paxos.NodeID]paxos.Number{}}}
 }
 
@@ -199,7 +201,7 @@ func (h *Hub) Start() string { return h.start }
 // Accept completes the handshake, and serves the stream until it ends. The caller must have checked the request.
 func (h *Hub) Accept(c Connection) {
 	answer := http.Response{StatusCode: http.StatusSwitchingProtocols, ProtoMajor: 1, ProtoMinor: 1,
-		Header: http.Header{"Connection": {"Upgrade"}, "Upgrade": {Protocol}, HeaderFrom: {string(h.self)},
+		Header: http.Header{"Connection": {"Upgrade"}, "Upgrade": {h.Protocol}, HeaderFrom: {string(h.self)},
 			HeaderStart: {h.start}}}
 	h.SetVersions(answer.Header)
 	h.Dialer.SetCluster(answer.Header)

@@ -148,7 +148,7 @@ func (l *link) upgrade(s *stream, address, endpoint string) error {
 		return err
 	}
 	request.Header.Set("Connection", "Upgrade")
-	request.Header.Set("Upgrade", Protocol)
+	request.Header.Set("Upgrade", l.hub.Protocol)
 	request.Header.Set(HeaderFrom, string(l.hub.self))
 	request.Header.Set(HeaderStart, l.hub.start)
 	request.Header.Set(HeaderTo, string(l.to))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/paxos"
 )
@@ -34,7 +35,7 @@ func (g *gathering) examine(ctx context.Context) {
 		g.mu.Lock()
 		g.pending.Diagnosis, g.pending.Samples = &e, append(g.pending.Samples, samples...)
 		g.mu.Unlock()
-		sleep(ctx, examineEvery)
+		sleep.For(ctx, examineEvery)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/paxos"
 )
@@ -59,20 +60,13 @@ func gather(ctx context.Context, source *Source, publish func(context.Context, U
 				running.Go(func() { g.poll(ctx, t, w) })
 			}
 		}
-		sleep(ctx, round/2) // a slower answer becomes part of a later change
+		sleep.For(ctx, round/2) // a slower answer becomes part of a later change
 		change := g.take(targets)
 		publish(ctx, change)
 		if round = calmRound; change.Skipped != nil {
 			round = busyRound
 		}
-		sleep(ctx, round/2)
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
+		sleep.For(ctx, round/2)
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/node/serve"
+	"paxos/internal/base/sleep"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
 	"paxos/kv"
@@ -56,7 +56,7 @@ func (w *watch) readPresent(ctx context.Context, ask kv.Range) (kv.RangeResult, 
 		}
 		page, err := w.readPage(ctx, ask.Limit)
 		final := err == nil || storehttp.Problem(err).Status < http.StatusInternalServerError
-		if final || !w.begun && time.Now().Add(pause).After(w.end) || !serve.Sleep(ctx, pause) {
+		if final || !w.begun && time.Now().Add(pause).After(w.end) || !sleep.For(ctx, pause) {
 			return page, err
 		}
 		if w.tellSilence(); w.err != nil {

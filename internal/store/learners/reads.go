@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/sleep"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
@@ -147,7 +148,7 @@ func (c *Client) persist(ctx context.Context, timeout time.Duration,
 			continue
 		}
 		last = err
-		if !serve.Sleep(ctx, min(pause, time.Until(end))) {
+		if !sleep.For(ctx, min(pause, time.Until(end))) {
 			break
 		}
 		pause = min(2*pause, mostPause/2)

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/node/serve"
+	"paxos/internal/base/sleep"
 	"paxos/internal/store"
 	"paxos/paxos"
 )
@@ -145,7 +145,7 @@ func (w *watch) follow(ctx context.Context) (failure error) {
 			return w.err
 		case ctx.Err() == nil && !w.begun && time.Now().Add(pause).After(w.end):
 			return cmp.Or(failure, noLearner("no learner began the watch"))
-		case !serve.Sleep(ctx, pause):
+		case !sleep.For(ctx, pause):
 			return nil
 		}
 		w.tellSilence()
