@@ -52,7 +52,7 @@ type fetch struct {
 type digestSet struct {
 	byLearner map[paxos.NodeID]paxos.Digest
 	since     int
-	disputed  bool // checkpoints differ, and none has a majority yet
+	disputed  bool // checkpoints differ, and no more than half of the learners share this one's
 }
 
 func newSnapshots(cfg Config) snapshots {

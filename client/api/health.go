@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"paxos/paxos"
-	"paxos/proposer"
 )
 
 // Leader is a proposer's view of the leadership.
@@ -24,7 +23,26 @@ type Leader struct {
 }
 
 // Seen is one acceptor as a proposer sees it.
-type Seen = proposer.Seen
+type Seen struct {
+	Node paxos.NodeID `json:"node"`
+	// Answering reports whether it answers and may vote.
+	Answering bool `json:"answering"`
+	// Heard reports whether it has ever answered, and SilentMillis how long ago it last did.
+	Heard        bool         `json:"heard"`
+	SilentMillis paxos.Number `json:"silent_ms"`
+	// Standing ("blank", "forming", "member" or "mute"), Why and Promise come from its last answer
+	// to a survey, and are empty if there was none. A leader sends no surveys.
+	Standing string       `json:"standing"`
+	Why      string       `json:"why"`
+	Promise  paxos.Ballot `json:"promise"`
+	// Stranger reports that its disk is not the one with which it became a member.
+	Stranger bool `json:"stranger"`
+	// Cloned is empty unless its disk was rolled back or copied. It then says why the acceptor's
+	// messages are permanently refused.
+	Cloned string `json:"cloned"`
+	// Full reports that its disk was almost full at its last answer to a heartbeat. Only a leader sets it.
+	Full bool `json:"disk_full"`
+}
 
 // Health is what a node of any role reports about itself.
 type Health struct {

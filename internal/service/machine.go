@@ -44,7 +44,7 @@ func (m *storeMachine) Chores(now paxos.LogTime) [][]byte {
 	if forget := m.ForgetLast(); forget != nil && (m.node.LearnerDisk.Keeper.Stats().NoRoom || m.limit.isFull()) {
 		bodies = append(bodies, forget)
 	}
-	hitForChores(bodies, "before-propose")
+	hitForChores(bodies, "expire-before-propose", "compact-before-propose")
 	return bodies
 }
 
@@ -57,18 +57,18 @@ func (m *storeMachine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	for _, c := range entry.Value.Commands {
 		bodies = append(bodies, c.Body)
 	}
-	hitForChores(bodies, "before-apply")
-	defer hitForChores(bodies, "after-apply")
+	hitForChores(bodies, "expire-before-apply", "compact-before-apply")
+	defer hitForChores(bodies, "expire-after-apply", "compact-after-apply")
 	return m.Machine.Apply(entry)
 }
 
-// hitForChores hits the failpoints of a step, if bodies has the end of a lease or a compaction.
-func hitForChores(bodies [][]byte, step string) {
+// hitForChores hits one failpoint if bodies has the end of a lease, and the other if it has a compaction.
+func hitForChores(bodies [][]byte, onExpire, onCompact string) {
 	hit := func(name string, chore any) {
 		if slices.ContainsFunc(bodies, func(b []byte) bool { return bytes.HasPrefix(b, kv.Encode(chore)[:2]) }) {
-			failpoint.Hit(name + step)
+			failpoint.Hit(name)
 		}
 	}
-	hit("expire-", kv.Expire{ID: 1})
-	hit("compact-", kv.Compact{Revision: 1})
+	hit(onExpire, kv.Expire{ID: 1})
+	hit(onCompact, kv.Compact{Revision: 1})
 }

@@ -17,6 +17,7 @@ const child = "PAXOS_TEST_FAILPOINT_CHILD"
 
 func TestMain(m *testing.M) {
 	if name := os.Getenv(child); name != "" {
+		Enable()
 		for range 3 {
 			Hit(name)
 			_, _ = os.Stdout.WriteString("x")
@@ -69,7 +70,7 @@ func TestAWrongVariableEndsTheProcess(t *testing.T) {
 
 // A name that nobody hits would make a test pass that never crashes.
 func TestEveryNameIsHitSomewhereAndEveryHitHasItsName(t *testing.T) {
-	call := regexp.MustCompile(`failpoint\.Hit\("([^"]*)"\)`)
+	call := regexp.MustCompile(`"([a-z]+-(?:before|after)-[a-z-]+)"`)
 	var hit []string
 	for _, dir := range []string{"../../disk/snapshot", "../../node", "../../service"} {
 		files, err := filepath.Glob(filepath.Join(dir, "*.go"))

@@ -58,7 +58,7 @@ func (l startLists) differ() bool { return len(l.holders) > 1 && l.blank > 0 }
 func (l startLists) String() string {
 	var parts []string
 	for _, list := range slices.Sorted(maps.Keys(l.holders)) {
-		ids := l.holders[list]
+		ids := diagnose.Sorted(l.holders[list])
 		parts = append(parts, fmt.Sprintf("%s %s [%s]", human.List(ids), human.Plural(len(ids), "has", "have"), list))
 	}
 	return "the lists of acceptors differ between nodes: " + strings.Join(parts, "; ")

@@ -24,7 +24,10 @@ func (s *Server) getLeader(c *gin.Context) error {
 		st := s.parts.Proposer.Status()
 		l = api.Leader{Node: s.Settings.ID, Leading: st.Leading, Leader: st.Leader, Ballot: st.Ballot,
 			Phase:  st.Phase.String(),
-			Chosen: st.Chosen, Answering: st.Answering, Needed: st.Needed, Acceptors: st.Acceptors}
+			Chosen: st.Chosen, Answering: st.Answering, Needed: st.Needed}
+		for _, a := range st.Acceptors {
+			l.Acceptors = append(l.Acceptors, api.Seen(a))
+		}
 	}); err != nil {
 		return err
 	}
