@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"sync"
 
+	"sync/atomic"
+
 	"paxos/paxos"
 )
 
@@ -98,12 +100,23 @@ func (l *Loop) forget(id paxos.NodeID) {
 }
 
 // Inspect calls look in the loop's goroutine at the end of a turn, and waits for it. look sees only durable state.
+// After an error it has not run and never will, so it may write the caller's variables.
 func (l *Loop) Inspect(ctx context.Context, look func()) error {
 	seen := make(chan struct{})
-	if err := l.inbox.put(ctx, Item{inspect: func() { look(); close(seen) }}); err != nil {
+	var taken atomic.Bool // by the loop, or by the caller who gives up
+	if err := l.inbox.put(ctx, Item{inspect: func() {
+		if !taken.Swap(true) {
+			defer close(seen)
+			look()
+		}
+	}}); err != nil {
 		return err
 	}
-	return l.wait(ctx, seen)
+	if err := l.wait(ctx, seen); err != nil && !taken.Swap(true) {
+		return err
+	}
+	<-seen
+	return nil
 }
 
 func (l *Loop) wait(ctx context.Context, seen chan struct{}) error {

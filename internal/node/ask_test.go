@@ -208,3 +208,12 @@ func TestAStoppedLoopAnswersNobody(t *testing.T) {
 		}
 	}
 }
+
+func TestInspectDoesNotLookAfterItHasFailed(t *testing.T) {
+	l := newLoop(&puppet{step: promising}, &world{})
+	soon, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+	defer cancel()
+	wantError(t, l.Inspect(soon, func() { t.Error("it looks") }), context.DeadlineExceeded) // the loop does not run yet
+	_, _ = run(t, l)
+	testutil.Must(t, l.Inspect(within(t), func() {}))
+}
