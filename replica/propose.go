@@ -150,7 +150,7 @@ var partErrors = [...]error{
 	custom.NoRoomForKey: notApplied(errors.New("too many idempotency keys are remembered; each is kept for 24 h")),
 }
 
-// answerAll gives each proposal of a bundle its part of the session's answer. It runs in the loop.
+// answerAll sends each proposal of a bundle its part of the session's answer. It runs in the loop.
 func answerAll(bundled []*proposal, e paxos.Envelope, err error) {
 	settled, _ := e.Message.(paxos.Settled)
 	var rest answer

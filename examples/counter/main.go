@@ -58,7 +58,7 @@ func main() {
 	log.Fatal((&http.Server{Addr: *listen, ReadHeaderTimeout: time.Minute}).ListenAndServe())
 }
 
-// handle gives a call five seconds. The text of a proposal's error says "not applied" or "unknown".
+// handle limits a call to five seconds. The text of a proposal's error says "not applied" or "unknown".
 func handle(pattern string, call func(context.Context, *http.Request) ([]byte, error)) {
 	http.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) {
 		ctx, cancel := context.WithTimeout(req.Context(), 5*time.Second)

@@ -65,7 +65,8 @@ func (m *storeMachine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 // hitForChores hits one failpoint if bodies has the end of a lease, and the other if it has a compaction.
 func hitForChores(bodies [][]byte, onExpire, onCompact string) {
 	hit := func(name string, chore any) {
-		if slices.ContainsFunc(bodies, func(b []byte) bool { return bytes.HasPrefix(b, kv.Encode(chore)[:2]) }) {
+		isChore := func(b []byte) bool { return bytes.HasPrefix(b, kv.Encode(chore)[:2]) }
+		if failpoint.Asked() && slices.ContainsFunc(bodies, isChore) {
 			failpoint.Hit(name)
 		}
 	}

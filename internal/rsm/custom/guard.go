@@ -45,7 +45,7 @@ func NewGuard(machine StateMachine, onSlow func(method string, slot paxos.Slot))
 	return g, err
 }
 
-// handTo gives the user's machine to m, in its initial state. After a failure, m's first call fails.
+// handTo passes the user's machine to m, in its initial state. After a failure, m's first call fails.
 func (g *Guard) handTo(m *Machine) {
 	_ = g.call("Restore", 0, func() error {
 		used := g.owner != nil

@@ -43,7 +43,7 @@ func (e *Endpoint) ParseCall(c *gin.Context) (store.Call, error) {
 	return store.Call{Caller: CallerOf(c), Key: key, Timeout: timeout}, nil
 }
 
-// KeyHeader gives the header Idempotency-Key.
+// KeyHeader returns the header Idempotency-Key.
 func KeyHeader(c *gin.Context) []string { return c.Request.Header.Values("Idempotency-Key") }
 
 // IdempotencyKey is what the header says, or a field of the body. An empty key, or two
