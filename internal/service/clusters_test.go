@@ -6,12 +6,15 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
+	"net"
 	"net/http"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/spf13/pflag"
 
@@ -175,6 +178,40 @@ func TestClustersStayApartAfterAWrongAddressBeforeInit(t *testing.T) {
 	s.until(4, "", "init")
 	s.serves("of-b", 3, 4, 5)
 	s.serves("of-a", 0, 1, 2)
+}
+
+// A client service has no disk, so only its seeds can tell it that the learner at a fixed address is a stranger.
+func TestClustersStayApartAfterAWrongPeerWhileTheSeedsAreSlow(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.cluster("of-a", 0)
+	s.cluster("of-b", 1)
+	runAt(t, paxos.ClientRole, s.client(2), "--listen", s.client(2), "--gossip-listen", s.gossip(2), "--local",
+		"--join", slowProxy(t, s.gossip(0)), "--acceptors", "m1-acceptor", "--learners", "m1-learner",
+		"--peers", "m1-learner="+s.learner(1))
+	s.serves("of-a", 2)
+}
+
+// slowProxy returns an address that passes each connection on to target after half a second.
+func slowProxy(t *testing.T, target string) string {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	testutil.Must(t, err)
+	t.Cleanup(func() { listener.Close() })
+	pass := func(in net.Conn) {
+		defer in.Close()
+		time.Sleep(500 * time.Millisecond)
+		if out, err := net.Dial("tcp", target); err == nil {
+			defer out.Close()
+			go func() { _, _ = io.Copy(out, in) }()
+			_, _ = io.Copy(in, out)
+		}
+	}
+	go func() {
+		for in, err := listener.Accept(); err == nil; in, err = listener.Accept() {
+			go pass(in)
+		}
+	}()
+	return listener.Addr().String()
 }
 
 func TestClustersStayApartOnASwappedDirectory(t *testing.T) {

@@ -196,8 +196,9 @@ func (r *running) join() (err error) {
 	r.parts.Gossip = r.gossip
 	r.book.use(r.gossip)
 	r.noteCluster()
-	if r.cluster.Load() != nil || !r.gossip.Lineage().IsZero() {
-		r.gossip.AwaitSeeds() // so that strangers there are known before the first message or read
+	// A directory or a fixed address may be another cluster's, and only the seeds can tell.
+	if !r.lineage().IsZero() || len(r.book.fixed) > 0 {
+		r.gossip.AwaitSeeds()
 	}
 	return nil
 }
