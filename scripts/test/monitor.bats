@@ -55,15 +55,16 @@ setup() {
   need_nodes
   # In a group of its own: a shell's background job ignores interrupts.
   set -m
-  "$MONITOR" --interval 60 >/dev/null 2>"$BATS_TEST_TMPDIR/said" &
+  # Without descriptor 3, for which bats would wait forever if this test failed.
+  "$MONITOR" --interval 5 --learners --last 1 >/dev/null 2>"$BATS_TEST_TMPDIR/said" 3>&- &
   local pid=$! status=0
   # It says so when it has looked once and waits for more: from then on its
   # own trap, and no default of the shell, decides how an interrupt ends it.
-  for _ in {1..100}; do
+  for _ in {1..1200}; do
     [[ ! -s $BATS_TEST_TMPDIR/said ]] || break
     sleep 0.1
   done
-  [[ -s $BATS_TEST_TMPDIR/said ]]
+  [[ -s $BATS_TEST_TMPDIR/said ]] || { kill -KILL "$pid"; return 1; }
   kill -INT "$pid"
   wait "$pid" || status=$?
   ((status == 130)) || { echo "exit code $status"; return 1; }

@@ -263,7 +263,7 @@ func TestBats(t *testing.T) {
 		t.Fatal("no test needs nodes")
 	}
 	cmd := exec.Command(tool, files...)
-	cmd.Env = append(os.Environ(), addresses(cluster(t))...)
+	cmd.Env = slices.Concat(os.Environ(), addresses(cluster(t)), []string{"BATS_TEST_TIMEOUT=240"}) // seconds
 	// With a cluster there is no reason to skip anything.
 	if out, err := cmd.CombinedOutput(); err != nil || bytes.Contains(out, []byte("# skip")) {
 		t.Errorf("%v\n%s", err, out)
