@@ -51,8 +51,7 @@ func (e *keyedError) Unwrap() error { return e.error }
 // Pass it to [Client.Outcome] or [Client.Burn]. The cluster remembers a key that the Client
 // generated for 10 minutes of log time (see [paxos.CallKeyPrefix]).
 func KeyOf(err error) string {
-	var e *keyedError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*keyedError](err); ok {
 		return e.key
 	}
 	return ""
@@ -60,8 +59,7 @@ func KeyOf(err error) string {
 
 // cause returns the text of err without its class.
 func cause(err error) string {
-	var e *callError
-	if errors.As(err, &e) {
+	if e, ok := errors.AsType[*callError](err); ok {
 		return e.cause.Error()
 	}
 	return err.Error()

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"paxos/internal/base/human"
 	"paxos/paxos"
 )
 
@@ -116,7 +117,7 @@ func (c *Client) LeaderAmong(ctx context.Context, addresses []string) (Leader, e
 				best = r.leader
 			}
 			seen = append(seen, fmt.Sprintf("%s hears %s of %d needed",
-				r.leader.Node, plural(r.leader.Answering, "acceptor"), r.leader.Needed))
+				r.leader.Node, human.Count(r.leader.Answering, "acceptor"), r.leader.Needed))
 		}
 	}
 	if best.Leading {

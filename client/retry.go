@@ -55,8 +55,7 @@ func (c *Client) retryLoop(ctx context.Context, req *request, answer any) error 
 
 // retryable reports whether repeating the request is safe and may succeed.
 func (req *request) retryable(err error) bool {
-	var p *Problem
-	if errors.As(err, &p) && (p.Kind() == "disk-full" || p.Kind() == "too-many-keys") {
+	if p, ok := errors.AsType[*Problem](err); ok && (p.Kind() == "disk-full" || p.Kind() == "too-many-keys") {
 		return false // lasts until data is deleted or idempotency keys expire
 	}
 	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrUnknown) && req.idempotent
@@ -70,8 +69,7 @@ func finalError(unknown, last error) error {
 	if unknown == nil || errors.Is(last, ErrUnknown) {
 		return last
 	}
-	var p *Problem
-	if errors.As(last, &p) && !errors.Is(last, ErrUnavailable) && !errors.Is(last, ErrDenied) {
+	if p, ok := errors.AsType[*Problem](last); ok && !errors.Is(last, ErrUnavailable) && !errors.Is(last, ErrDenied) {
 		switch p.Kind() {
 		case "", "bad-request", "too-large", "not-found", "wrong-method", "session_expired", "late", "too-many-keys":
 		default:

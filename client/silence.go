@@ -45,8 +45,7 @@ func NoAnswer(address string, waited time.Duration, err error) *Silence {
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		why = "does not answer: it closed the connection"
 	default:
-		var whole *url.Error
-		if errors.As(err, &whole) {
+		if whole, ok := errors.AsType[*url.Error](err); ok {
 			err = whole.Err
 		}
 		why = "does not answer: " + err.Error()

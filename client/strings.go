@@ -6,6 +6,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"paxos/internal/base/human"
 )
 
 // The String methods print one line and quote every text, so that data cannot be mistaken for
@@ -33,13 +35,6 @@ func joinStrings[T fmt.Stringer](list []T) string {
 	return strings.Join(texts, ", ")
 }
 
-func plural[N ~int | ~uint64](n N, word string) string {
-	if n == 1 {
-		return "1 " + word
-	}
-	return fmt.Sprintf("%d %ss", n, word)
-}
-
 // String returns the key, its value, its revision and its version.
 func (k KV) String() string {
 	if k.Value == nil && k.ValueBase64 == nil {
@@ -56,7 +51,7 @@ func (g Got) String() string { return g.KV.String() }
 
 func (k Keys) String() string {
 	return strings.TrimSuffix(fmt.Sprintf("%d of %s, at revision %d: %s",
-		len(k.Keys), plural(k.Count, "key"), k.Revision, joinStrings(k.Keys)), ": ")
+		len(k.Keys), human.Count(k.Count, "key"), k.Revision, joinStrings(k.Keys)), ": ")
 }
 
 func (w Written) String() string {
@@ -65,7 +60,7 @@ func (w Written) String() string {
 	case w.Key != nil:
 		text = fmt.Sprintf("%v, slot %d", *w.Key, w.Slot)
 	case w.Deleted != 0:
-		text = fmt.Sprintf("%s deleted at revision %d, slot %d", plural(w.Deleted, "key"), w.Revision, w.Slot)
+		text = fmt.Sprintf("%s deleted at revision %d, slot %d", human.Count(w.Deleted, "key"), w.Revision, w.Slot)
 	}
 	if len(w.Prev) > 0 {
 		text += "; before: " + joinStrings(w.Prev)
@@ -91,7 +86,7 @@ func (l Lease) String() string {
 func (l Leased) String() string { return l.Lease.String() }
 
 func (l Leases) String() string {
-	return strings.TrimSuffix(plural(len(l.Leases), "lease")+": "+joinStrings(l.Leases), ": ")
+	return strings.TrimSuffix(human.Count(len(l.Leases), "lease")+": "+joinStrings(l.Leases), ": ")
 }
 
 func (p Place) String() string {

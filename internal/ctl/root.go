@@ -45,14 +45,13 @@ func Main(line []string, s Streams) int {
 // Run runs a command line, whose first word is the program's name, and returns the exit code.
 func Run(ctx context.Context, line []string, s Streams) int {
 	name := strings.TrimSuffix(filepath.Base(line[0]), ".exe")
-	env, args := newEnv(s), line[1:]
+	env, args := cli.NewEnv(s, Commands), line[1:]
 	env.Kube.Plugin = name == Plugin
 	root := newRoot(env)
 	strict(root)
 	root.SetArgs(verbFirst(args))
 	cmd, err := root.ExecuteContextC(ctx)
 	err = env.CheckOutput(err)
-	var own *exit.Error
 	switch {
 	case err == nil:
 		return exit.OK
@@ -60,7 +59,7 @@ func Run(ctx context.Context, line []string, s Streams) int {
 		return cli.ExitCode(err) // the child has reported its failure
 	case ctx.Err() != nil && !errors.Is(err, service.ErrUsage):
 		err = interrupted(err)
-	case !env.Started && !errors.As(err, &own):
+	case !env.Started && !errors.As(err, new(*exit.Error)):
 		// Cobra could not parse the command line.
 		err = exit.Errorf(exit.Usage, cmp.Or(cli.EquivalentCommand(args), "see --help"), "%w", err)
 	}
@@ -115,8 +114,7 @@ func badFlag(cmd *cobra.Command, err error) error {
 			return exit.Errorf(exit.Usage, hint, "%w", err)
 		}
 	}
-	var value *pflag.InvalidValueError
-	if errors.As(err, &value) {
+	if value, ok := errors.AsType[*pflag.InvalidValueError](err); ok {
 		kinds := map[string]string{"uint64": "whole number", "int": "whole number", "duration": "duration, such as 500ms or 10s"}
 		if kind := kinds[value.GetFlag().Value.Type()]; kind != "" {
 			return exit.Usagef("--%s %q is not a %s", value.GetFlag().Name, value.GetValue(), kind)
@@ -245,7 +243,3 @@ func node(env *cli.Env) *cobra.Command {
 
 // Streams are the standard streams of a command line.
 type Streams = cli.Streams
-
-func newEnv(s Streams) *cli.Env {
-	return cli.NewEnv(s, Commands)
-}

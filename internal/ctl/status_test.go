@@ -7,6 +7,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/cluster/diagnose"
+	"paxos/internal/ctl/cli"
 	"paxos/paxos"
 )
 
@@ -76,7 +77,7 @@ func TestStatusOfAClusterWithoutClientServices(t *testing.T) {
 }
 
 func TestPrintedCommandLinesNameTheDirectory(t *testing.T) {
-	a := newEnv(Streams{})
+	a := cli.NewEnv(Streams{}, Commands)
 	a.Data, a.DataGiven = "it's mine", true
 	for text, want := range map[string]string{
 		"see paxosctl status, or paxosctl local status": `see paxosctl status --data 'it'\''s mine', or paxosctl local status --data 'it'\''s mine'`,

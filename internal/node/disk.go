@@ -101,10 +101,8 @@ func (d *Disk) mute(state Found, err error) (*Disk, Found, error) {
 	if errors.As(err, new(*paxos.NewerError)) {
 		return nil, Found{}, err
 	}
-	var damage *wal.DamageError
 	var foreign *wal.ForeignError
-	var replay *wal.ReplayError
-	if errors.As(err, &damage) || errors.As(err, &foreign) || errors.As(err, &replay) {
+	if errors.As(err, new(*wal.DamageError)) || errors.As(err, &foreign) || errors.As(err, new(*wal.ReplayError)) {
 		state.Mute, state.Damaged = err.Error(), foreign == nil
 		return d, state, nil
 	}

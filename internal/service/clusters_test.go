@@ -18,6 +18,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"paxos/internal/base/sleep"
 	"paxos/internal/ctl"
 	"paxos/internal/node/config"
 	"paxos/internal/service"
@@ -199,7 +200,7 @@ func slowProxy(t *testing.T, target string) string {
 	t.Cleanup(func() { listener.Close() })
 	pass := func(in net.Conn) {
 		defer in.Close()
-		time.Sleep(500 * time.Millisecond)
+		sleep.For(t.Context(), 500*time.Millisecond)
 		if out, err := net.Dial("tcp", target); err == nil {
 			defer out.Close()
 			go func() { _, _ = io.Copy(out, in) }()

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/sleep"
 	"paxos/paxos"
 )
 
@@ -21,7 +22,7 @@ type shown struct {
 // readBounded reads from states that may be old while others write, and judges how
 // old they are: by the revision of the store, so it does not matter which key is read.
 func readBounded(ctx context.Context, u *user) {
-	for ; ctx.Err() == nil; rest(ctx, 5*time.Millisecond) {
+	for ; ctx.Err() == nil; sleep.For(ctx, 5*time.Millisecond) {
 		maxAge := []time.Duration{20 * time.Millisecond, 200 * time.Millisecond, 2 * time.Second}[u.dice.IntN(3)]
 		path := "/kv/registers?prefix&limit=1&timeout=1s&consistency=bounded&max_age=" + maxAge.String()
 		nodes, call := u.readers(), u.r.now()

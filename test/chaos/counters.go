@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/sleep"
 	"paxos/paxos"
 )
 
@@ -61,7 +62,7 @@ func useCounters(ctx context.Context, u *user) {
 		if u.dice.IntN(4) != 0 {
 			u.increment(key, fmt.Sprintf("increment-%d-%d", u.id, n))
 		} else if _, ok := u.read(u.reader(), key); !ok {
-			rest(ctx, 20*time.Millisecond)
+			sleep.For(ctx, 20*time.Millisecond)
 		}
 	}
 }
@@ -98,7 +99,7 @@ func (u *user) increment(key, name string) {
 		}
 		doubt = doubt || f == unknown
 		timeout = "1s"
-		rest(context.Background(), 20*time.Millisecond)
+		sleep.For(context.Background(), 20*time.Millisecond)
 	}
 	u.r.note(u.id, call, in, told{fate: unknown})
 }

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"paxos/internal/base/sleep"
 	"paxos/internal/disk/wal"
 	"paxos/internal/disk/wal/memfs"
 	"paxos/paxos"
@@ -172,7 +173,7 @@ func (n *nemesis) power(ctx context.Context, all bool, pick func(int) int) error
 	for _, h := range slow {
 		h.disk.Slow(n.between(time.Millisecond, 30*time.Millisecond))
 	}
-	rest(ctx, n.between(300*time.Millisecond, 1500*time.Millisecond))
+	sleep.For(ctx, n.between(300*time.Millisecond, 1500*time.Millisecond))
 	hit, whom := n.c.of(paxos.AcceptorRole), "all acceptors"
 	if all {
 		hit, whom = n.c.all(), "all nodes"

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"paxos/internal/base/sleep"
 )
 
 // listUsers append items to lists, each once, and read whole lists,
@@ -33,7 +35,7 @@ func useLists(ctx context.Context, u *user) {
 			_, ok = u.read(u.reader(), key)
 		}
 		if !ok {
-			rest(ctx, 20*time.Millisecond)
+			sleep.For(ctx, 20*time.Millisecond)
 		}
 	}
 }

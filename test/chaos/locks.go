@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/sleep"
 	"paxos/paxos"
 )
 
@@ -49,7 +50,7 @@ func (d *door) lock() string { return fmt.Sprintf("%s-%d", d.name, d.held.Load()
 
 // read reads what the holders of the lock wrote. It is a read of its history.
 func (d *door) read(ctx context.Context, u *user) {
-	for ; ctx.Err() == nil; rest(ctx, 20*time.Millisecond) {
+	for ; ctx.Err() == nil; sleep.For(ctx, 20*time.Millisecond) {
 		u.read(u.reader(), d.lock())
 	}
 }
@@ -69,7 +70,7 @@ func (d *door) holdAndRelease(ctx context.Context, u *user) {
 		cancel()
 		if err != nil {
 			u.r.count("not acquired by the Go client")
-			rest(ctx, 20*time.Millisecond)
+			sleep.For(ctx, 20*time.Millisecond)
 			continue
 		}
 		d.held.Add(1)
@@ -125,7 +126,7 @@ func (d *door) holdAndSleep(ctx context.Context, u *user) {
 		var place client.Placed
 		if !u.into(a, &place) {
 			u.r.count("not acquired over HTTP")
-			rest(ctx, 20*time.Millisecond)
+			sleep.For(ctx, 20*time.Millisecond)
 			continue
 		}
 		if !place.Held || place.Token == 0 {
@@ -144,7 +145,7 @@ func (d *door) holdAndSleep(ctx context.Context, u *user) {
 			u.write(asked{key: lock, kind: "release", token: token})
 		case 1:
 			// Its lease ends about now: whether this is in time, nobody knows.
-			rest(ctx, shortest-100*time.Millisecond+time.Duration(u.dice.IntN(400))*time.Millisecond)
+			sleep.For(ctx, shortest-100*time.Millisecond+time.Duration(u.dice.IntN(400))*time.Millisecond)
 			write(1)
 		default:
 			u.oversleep(lock, place, func() fate { return write(1) })
@@ -155,7 +156,7 @@ func (d *door) holdAndSleep(ctx context.Context, u *user) {
 // oversleep waits until the lock is no more this holder's, and lets it write as
 // if it were.
 func (u *user) oversleep(lock string, mine client.Placed, write func() fate) {
-	for began := time.Now(); ; rest(context.Background(), 50*time.Millisecond) {
+	for began := time.Now(); ; sleep.For(context.Background(), 50*time.Millisecond) {
 		if time.Since(began) > 30*time.Second {
 			u.report.Errorf("the lock %q is held with token %d for 30 s, and its lease was granted for %v",
 				lock, mine.Token, shortest)

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
 )
@@ -90,7 +91,7 @@ func (m *mistake) play(ctx context.Context, way mistakeWay, length time.Duration
 	}
 	m.c.report.Logf("%s: %s of the cluster with %s", way.name, local.ProcessOf(m.touched[0].ID), m.own.mark)
 	m.count(way.name, "a process by mistake")
-	rest(ctx, length)
+	sleep.For(ctx, length)
 	err := m.other.awaitService(ctx, m.touched...)
 	if err == nil && !m.breaksOwn {
 		err = m.own.awaitService(ctx, m.touched...)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/anishathalye/porcupine"
 
+	"paxos/internal/base/sleep"
 	"paxos/paxos"
 	"paxos/test/support/history"
 )
@@ -71,7 +72,7 @@ func newRecorder(r *report) *recorder {
 // of each they are given up for fresh ones, so that no key's history is long.
 func (r *recorder) draw(dice *rand.Rand, name string, keys, perKey int) string {
 	if r.pause > 0 {
-		rest(context.Background(), r.pause)
+		sleep.For(context.Background(), r.pause)
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

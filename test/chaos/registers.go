@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"paxos/internal/base/sleep"
 )
 
 // registerUsers put, swap and read single keys, linearizably, each write sent
@@ -50,7 +52,7 @@ func useRegisters(ctx context.Context, u *user) {
 		}
 		if !ok {
 			delete(seen, key)
-			rest(ctx, 20*time.Millisecond)
+			sleep.For(ctx, 20*time.Millisecond)
 		}
 	}
 }

@@ -20,6 +20,7 @@ import (
 
 	// The program that is built is all of the product: a test's result that is
 	// kept from an earlier run must not outlive a change of any of it.
+	"paxos/internal/base/sleep"
 	_ "paxos/internal/ctl"
 	"paxos/paxos"
 	"paxos/test/chaos/lossfs"
@@ -270,7 +271,7 @@ func (r *run) watch(ctx context.Context, all []*workload) (wait func()) {
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		told := time.Now()
-		for ; ctx.Err() == nil; rest(ctx, 250*time.Millisecond) {
+		for ; ctx.Err() == nil; sleep.For(ctx, 250*time.Millisecond) {
 			if time.Since(told) > 9*time.Second {
 				told = time.Now()
 				r.report.Logf("%d operations so far", answered(all))

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/sleep"
 	"paxos/paxos"
 )
 
@@ -235,7 +236,7 @@ func (o *operator) twin(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rest(ctx, healAfter+time.Duration(o.dice.Int64N(int64(2*healAfter))))
+	sleep.For(ctx, healAfter+time.Duration(o.dice.Int64N(int64(2*healAfter))))
 	o.members[id] = second
 	return o.change(ctx, change)
 }
@@ -252,7 +253,7 @@ func (o *operator) wakeOldDisks(ctx context.Context) error {
 			return err
 		}
 		if old.role == paxos.LearnerRole {
-			rest(ctx, time.Second)
+			sleep.For(ctx, time.Second)
 		} else if err := o.awaitStatus(ctx, n, "left"); err != nil {
 			return err
 		}

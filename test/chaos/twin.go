@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"paxos/internal/base/sleep"
 	"paxos/paxos"
 	"paxos/test/support/harness"
 )
@@ -62,7 +63,7 @@ func (c *cluster) probe(ctx context.Context, n *node) {
 	for ctx.Err() == nil {
 		c.serves(n)
 		c.checkMark(n, stalePath, c.ask(n, http.MethodGet, stalePath, "", nil))
-		rest(ctx, 200*time.Millisecond)
+		sleep.For(ctx, 200*time.Millisecond)
 	}
 }
 

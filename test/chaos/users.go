@@ -24,14 +24,6 @@ import (
 	"paxos/test/support/harness"
 )
 
-// rest waits a little, as a user does whose request came to nothing.
-func rest(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
-}
-
 // user is one of those who work at the same time.
 type user struct {
 	*cluster

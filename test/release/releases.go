@@ -47,18 +47,10 @@ func Run(t testing.TB, dir, name string, args ...string) string {
 	return string(out)
 }
 
-// Root returns the directory of today's tree, for a test two directories below it.
-func Root(t testing.TB) string {
-	t.Helper()
-	root, err := filepath.Abs("../..")
-	testutil.Must(t, err)
-	return root
-}
-
 // Tree returns a temporary directory with the release's files and the users' programs. It needs the git history.
 func (r Release) Tree(t testing.TB) string {
 	t.Helper()
-	root, tree := Root(t), t.TempDir()
+	root, tree := testutil.Root(t), t.TempDir()
 	if err := exec.Command("git", "-C", root, "cat-file", "-e", r.Commit+"^{commit}").Run(); err != nil {
 		t.Fatalf("the commit of release %s is missing (%v): run git fetch --unshallow", r.Commit, err)
 	}
@@ -84,7 +76,7 @@ func (r Release) Build(t testing.TB, dir string) Programs {
 func BuildToday(t testing.TB, dir string) Programs {
 	t.Helper()
 	testutil.DependOnProduct(t)
-	return build(t, Root(t), dir, "go", "build")
+	return build(t, testutil.Root(t), dir, "go", "build")
 }
 
 func build(t testing.TB, tree, dir string, command ...string) Programs {

@@ -9,6 +9,7 @@ import (
 
 	"paxos/acceptor"
 	"paxos/client/session"
+	"paxos/internal/base/human"
 	"paxos/kv"
 	"paxos/learner"
 	"paxos/paxos"
@@ -127,7 +128,7 @@ func expect(s *Stage, rest string) error {
 		if len(s.leaders()) == 0 {
 			return check("nobody")
 		}
-		return check(joinIDs(s.leaders()))
+		return check(human.List(s.leaders()))
 	case "log":
 		return s.each(of, func(a *actor) error { return check(strings.Join(a.logTexts(), ", ")) })
 	case "values":

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"paxos/internal/base/codec"
+	"paxos/internal/base/human"
 	"paxos/kv"
 	"paxos/learner"
 	"paxos/paxos"
@@ -113,7 +114,7 @@ func membersBodyText(body []byte) string {
 	operands := body[min(2, len(body)):]
 	r := codec.NewReader(operands)
 	if c := paxos.ReadConfigure(&r); bytes.Equal(body, kv.Encode(c)) {
-		return "configure " + strings.ReplaceAll(joinIDs(c.Acceptors()), ", ", "/")
+		return "configure " + strings.ReplaceAll(human.List(c.Acceptors()), ", ", "/")
 	}
 	r = codec.NewReader(operands)
 	if h := paxos.ReadHold(&r); bytes.Equal(body, kv.Encode(h)) {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"paxos/internal/base/human"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -264,7 +265,7 @@ func (s *Stage) initText(m paxos.Message) string {
 	case paxos.Initialised:
 		text := fmt.Sprintf("initialised: %v, %s", m.Progress, s.names.cluster(m.Cluster))
 		if len(m.Waiting) > 0 {
-			text += fmt.Sprintf("; waiting for %s", joinIDs(m.Waiting))
+			text += fmt.Sprintf("; waiting for %s", human.List(m.Waiting))
 		}
 		return text + s.why(m.Why)
 	case paxos.Begin:
@@ -305,8 +306,7 @@ func (s *Stage) why(text string) string {
 }
 
 func (s *Stage) headerText(err error) string {
-	var wrong *paxos.HeaderError
-	if errors.As(err, &wrong) && wrong.Field == "cluster" {
+	if wrong, ok := errors.AsType[*paxos.HeaderError](err); ok && wrong.Field == "cluster" {
 		return "it is of another cluster, or of none"
 	}
 	return err.Error()

@@ -109,14 +109,6 @@ func slotsText(slots []paxos.Slot) string {
 	return "slots " + strings.Join(parts, ", ")
 }
 
-func joinIDs(ids []paxos.NodeID) string {
-	parts := make([]string, len(ids))
-	for i, id := range ids {
-		parts[i] = string(id)
-	}
-	return strings.Join(parts, ", ")
-}
-
 // joinTexts joins what is not empty.
 func joinTexts(a, b string) string {
 	if a == "" {

@@ -11,9 +11,10 @@ import (
 // tiers (model: Go's own go/build/deps_test.go). A package that is not listed
 // fails the test, so that its place is chosen and not found.
 var tiers = [][]string{
-	{"internal/base/codec", "internal/base/newfile", "internal/base/plaintext", "internal/base/sleep"},
+	{"internal/base/codec", "internal/base/newfile", "internal/base/plaintext", "internal/base/random",
+		"internal/base/sleep"},
 	{"paxos"},
-	{"internal/rsm"},
+	{"internal/rsm", "internal/base/human"},
 	{"proposer", "acceptor", "learner", "kv", "client/session", "client/wire"},
 	{"client/api", "internal/rsm/custom"},
 	{"internal/base/calls", "internal/security/certs", "internal/security/tokens", "internal/security/auditlog"},
@@ -26,7 +27,7 @@ var tiers = [][]string{
 	// The judge of what nodes wrote and said: it shares the words of package
 	// paxos with those it judges, and nothing else.
 	{"audit", "internal/base/figures"},
-	{"internal/base/human", "internal/ctl/exit"},
+	{"internal/ctl/exit"},
 	// Below the front ends, which may show a diagnosis too.
 	{"internal/cluster/diagnose"},
 	{"internal/ctl/plans", "internal/page/observe", "internal/page/ui"},

@@ -1,3 +1,4 @@
+// Package human formats numbers, lists and users' text for tables, sentences and shells. It does no I/O.
 package human
 
 import (
@@ -11,11 +12,8 @@ import (
 	"paxos/paxos"
 )
 
-func Count(n int, word string) string {
-	if n == 1 {
-		return "1 " + word
-	}
-	return fmt.Sprintf("%d %ss", n, word)
+func Count[N ~int | ~uint64](n N, word string) string {
+	return fmt.Sprint(n, " ", Plural(int(n), word, word+"s"))
 }
 
 func OptionalCell(text string) string {

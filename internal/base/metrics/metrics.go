@@ -8,6 +8,7 @@
 package metrics
 
 import (
+	"maps"
 	"net/http"
 	"time"
 
@@ -81,9 +82,7 @@ func (s *Set) Info(name, help string, words map[string]string) {
 func (s *Set) with(words map[string]string) prometheus.Labels {
 	labels := prometheus.Labels{}
 	for _, list := range []map[string]string{s.labels, words} {
-		for name, value := range list {
-			labels[name] = value
-		}
+		maps.Copy(labels, list)
 	}
 	return labels
 }

@@ -119,8 +119,7 @@ func (c *Cluster) unreachable(err error) error {
 
 // cause is an error of the network without the request that it was about.
 func cause(err error) string {
-	var whole *url.Error
-	if errors.As(err, &whole) {
+	if whole, ok := errors.AsType[*url.Error](err); ok {
 		err = whole.Err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {

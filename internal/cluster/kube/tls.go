@@ -67,8 +67,7 @@ func (c *Cluster) Secure(ctx context.Context) error {
 
 // unlessHidden drops the error of an object that is missing, or that the user may not read.
 func unlessHidden(err error) error {
-	var e *Error
-	if errors.As(err, &e) && (e.Kind == NotDeployed || e.Kind == Forbidden) {
+	if e, ok := errors.AsType[*Error](err); ok && (e.Kind == NotDeployed || e.Kind == Forbidden) {
 		return nil
 	}
 	return err

@@ -158,8 +158,7 @@ func (c *Cluster) cannotPass(u *url.URL) *Error {
 // silence of the node.
 func (c *Cluster) denied(request *http.Request, err error) (*http.Response, error) {
 	closeBody(request)
-	var known *Error
-	if errors.As(err, &known) && known.Kind == Forbidden {
+	if known, ok := errors.AsType[*Error](err); ok && known.Kind == Forbidden {
 		return refusal(request, http.StatusForbidden, known), nil
 	}
 	return nil, err

@@ -133,8 +133,7 @@ func (c *Cluster) checkPorts(n Node) error {
 
 // inner is what the system said, without the layers that repeat the address.
 func inner(err error) error {
-	var number syscall.Errno
-	if errors.As(err, &number) {
+	if number, ok := errors.AsType[syscall.Errno](err); ok {
 		return number
 	}
 	return err

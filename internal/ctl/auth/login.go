@@ -2,6 +2,7 @@ package auth
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -44,32 +45,29 @@ addresses, or some of them, use the token until it expires or the password chang
 		if cmp.Or(env.Login.User, config.Variable("PAXOS_USER")) == "" {
 			return exit.Usagef("%s: USER is missing", cmd.CommandPath())
 		}
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		l, err := p.Login(ctx, ttl)
-		if err != nil {
-			return err
-		}
-		if !l.Enabled {
-			env.Note("the store needs no users: nobody has to log in")
-			return nil
-		}
-		list, err := cli.ReadTokens()
-		if err != nil {
-			return err
-		}
-		list[p.TokenKey()] = l
-		if err := list.Save(); err != nil {
-			return fmt.Errorf("the token cannot be kept: %w", err)
-		}
-		shown := l
-		shown.Token = "" // it is secret
-		return env.Print(shown, func(row func(...any)) {
-			row("USER", "UNTIL")
-			row(human.Cell(l.User), l.Expires.Local().Format(time.DateTime))
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			l, err := p.Login(ctx, ttl)
+			if err != nil {
+				return err
+			}
+			if !l.Enabled {
+				env.Note("the store needs no users: nobody has to log in")
+				return nil
+			}
+			list, err := cli.ReadTokens()
+			if err != nil {
+				return err
+			}
+			list[p.TokenKey()] = l
+			if err := list.Save(); err != nil {
+				return fmt.Errorf("the token cannot be kept: %w", err)
+			}
+			shown := l
+			shown.Token = "" // it is secret
+			return env.Print(shown, func(row func(...any)) {
+				row("USER", "UNTIL")
+				row(human.Cell(l.User), l.Expires.Local().Format(time.DateTime))
+			})
 		})
 	}
 	return cmd

@@ -87,18 +87,15 @@ func (b *backupCmd) toOutput(cmd *cobra.Command) error {
 	case cli.IsTerminal(b.Out):
 		return exit.Usagef("refusing to write a binary backup to a terminal: name a file, or redirect standard output")
 	}
-	ctx, p, leave, err := b.Connect(cmd)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	s, err := b.backUp(ctx, p, b.Out)
-	if err != nil {
-		return err
-	}
-	b.Note("%d keys at revision %d, slot %d; %s in %v; digest %s",
-		s.Keys, s.Revision, s.Slot, human.Bytes(s.Bytes), s.took(), s.Digest)
-	return nil
+	return b.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+		s, err := b.backUp(ctx, p, b.Out)
+		if err != nil {
+			return err
+		}
+		b.Note("%d keys at revision %d, slot %d; %s in %v; digest %s",
+			s.Keys, s.Revision, s.Slot, human.Bytes(s.Bytes), s.took(), s.Digest)
+		return nil
+	})
 }
 
 func (b *backupCmd) toFile(cmd *cobra.Command, path string) error {
@@ -107,27 +104,24 @@ func (b *backupCmd) toFile(cmd *cobra.Command, path string) error {
 		return err
 	}
 	defer file.Abort()
-	ctx, p, leave, err := b.Connect(cmd)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	s, err := b.backUp(ctx, p, file)
-	if err != nil {
-		return err
-	}
-	if err := file.commit(); err != nil {
-		return err
-	}
-	s.File = path
-	return b.Print(s, func(row func(...any)) {
-		if s.Commands != nil {
-			row("FILE", "COMMANDS", "SLOT", "SIZE", "TIME", "DIGEST")
-			row(human.Cell(s.File), *s.Commands, s.Slot, human.Bytes(s.Bytes), s.took(), s.Digest)
-			return
+	return b.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+		s, err := b.backUp(ctx, p, file)
+		if err != nil {
+			return err
 		}
-		row("FILE", "KEYS", "REVISION", "SLOT", "SIZE", "TIME", "DIGEST")
-		row(human.Cell(s.File), s.Keys, s.Revision, s.Slot, human.Bytes(s.Bytes), s.took(), s.Digest)
+		if err := file.commit(); err != nil {
+			return err
+		}
+		s.File = path
+		return b.Print(s, func(row func(...any)) {
+			if s.Commands != nil {
+				row("FILE", "COMMANDS", "SLOT", "SIZE", "TIME", "DIGEST")
+				row(human.Cell(s.File), *s.Commands, s.Slot, human.Bytes(s.Bytes), s.took(), s.Digest)
+				return
+			}
+			row("FILE", "KEYS", "REVISION", "SLOT", "SIZE", "TIME", "DIGEST")
+			row(human.Cell(s.File), s.Keys, s.Revision, s.Slot, human.Bytes(s.Bytes), s.took(), s.Digest)
+		})
 	})
 }
 
@@ -253,18 +247,16 @@ func (b *backupCmd) furthestFirst(ctx context.Context, p *cli.Cluster, learners 
 // backupError adds a hint for a missing quorum or an incomplete transfer.
 func backupError(err error) error {
 	if cli.LacksQuorum(err) {
-		sentence, _ := cli.Describe(err)
 		hint := "start acceptors, or use --stale to copy the most advanced learner's state: the last writes may be " +
 			"missing"
-		return (&exit.Error{Code: exit.Unavailable, Hint: hint, Err: errors.New(sentence)}).Because(err)
+		return (&exit.Error{Code: exit.Unavailable, Hint: hint, Err: errors.New(cli.Sentence(err))}).Because(err)
 	}
 	if !errors.Is(err, client.ErrUnavailable) || errors.As(err, new(*client.Silence)) ||
 		errors.As(err, new(*client.Problem)) || errors.As(err, new(*exit.Error)) {
 		return err
 	}
-	sentence, _ := cli.Describe(err)
 	again := "repeat the backup; paxosctl explain shows what is missing"
-	return (&exit.Error{Code: exit.Unavailable, Hint: again, Err: errors.New(sentence)}).Because(err)
+	return (&exit.Error{Code: exit.Unavailable, Hint: again, Err: errors.New(cli.Sentence(err))}).Because(err)
 }
 
 func (b *backupCmd) backUpFrom(ctx context.Context, p *cli.Cluster, learner string, out *countedWriter) (Summary,

@@ -59,7 +59,7 @@ func TestNodesThatCannotRestoreAreNamed(t *testing.T) {
 	c, err := client.New([]string{old.URL})
 	testutil.Must(t, err)
 	defer c.Close()
-	r := &restoreCmd{cli.NewEnv(cli.Streams{Out: io.Discard, Err: io.Discard}, nil)}
+	r := &restoreCmd{Env: cli.NewEnv(cli.Streams{Out: io.Discard, Err: io.Discard}, nil)}
 	at := func(id paxos.NodeID) []diagnose.NodeStatus {
 		return []diagnose.NodeStatus{{Target: diagnose.Target{ID: id, Address: old.URL}}}
 	}

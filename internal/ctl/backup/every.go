@@ -20,7 +20,7 @@ import (
 func (k *schedule) runPeriodically(cmd *cobra.Command) error {
 	ctx, times := cmd.Context(), timetable{every: k.every}
 	made, none := false, error(nil) // none is the exit status while no backup was made
-	wait, err := k.due(cmd)
+	wait, err := cli.FromCluster(k.Env, cmd, k.due)
 	if ctx.Err() != nil {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (k *schedule) runPeriodically(cmd *cobra.Command) error {
 	}
 	for sleep.For(ctx, wait) {
 		begun := time.Now()
-		s, err := k.once(cmd)
+		s, err := cli.FromCluster(k.Env, cmd, k.once)
 		switch {
 		case ctx.Err() != nil:
 			return none
@@ -86,12 +86,7 @@ func (t *timetable) afterBackup(took time.Duration) time.Duration {
 
 // due checks cluster and place, and returns the time until the newest backup is one period old. So frequent restarts do
 // not displace older backups.
-func (k *schedule) due(cmd *cobra.Command) (time.Duration, error) {
-	ctx, p, leave, err := k.Connect(cmd)
-	if err != nil {
-		return 0, err
-	}
-	defer leave()
+func (k *schedule) due(ctx context.Context, p *cli.Cluster) (time.Duration, error) {
 	place, err := backups.At(k.to, k.s3)
 	if err != nil {
 		return 0, placeError(err)

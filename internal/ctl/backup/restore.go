@@ -17,6 +17,7 @@ import (
 
 type restoreCmd struct {
 	*cli.Env
+	backup *loadedBackup
 }
 
 func Restore(env *cli.Env) *cobra.Command {
@@ -67,7 +68,7 @@ leases. It skips sent values, locks and elections. Other keys stay. Repeat the c
 		} else if written {
 			return exit.Usagef("--prefix: the backup is of a program's own state machine, and has no keys")
 		}
-		return (&restoreCmd{env}).createCluster(cmd, b)
+		return env.WithCluster(cmd, (&restoreCmd{env, b}).createCluster)
 	}
 	return cmd
 }

@@ -10,8 +10,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/spf13/cobra"
-
 	"paxos/client"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
@@ -35,13 +33,8 @@ type RestoreResult struct {
 
 // createCluster installs the state on the learners. Once enough have saved it, the acceptors form a cluster whose log
 // continues from it.
-func (r *restoreCmd) createCluster(cmd *cobra.Command, b *loadedBackup) error {
-	begun := time.Now()
-	ctx, p, leave, err := r.Connect(cmd)
-	if err != nil {
-		return err
-	}
-	defer leave()
+func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
+	b, begun := r.backup, time.Now()
 	list, err := r.Nodes(ctx, p)
 	if err != nil {
 		return err
@@ -52,8 +45,7 @@ func (r *restoreCmd) createCluster(cmd *cobra.Command, b *loadedBackup) error {
 		if n.Health != nil && n.Health.Custom == hasKeys {
 			kinds := map[bool]string{true: "the key-value store", false: "a program's own state machine"}
 			return exit.Errorf(exit.Usage, "nothing was changed", "the backup is of %s, but %s runs %s", kinds[hasKeys],
-				n.ID,
-				kinds[!hasKeys])
+				n.ID, kinds[!hasKeys])
 		}
 	}
 	plan, err := plans.NewRestore(nodes, b.digest)
@@ -126,8 +118,7 @@ func tooOld(id paxos.NodeID) error {
 
 // installState installs the state on the plan's learners concurrently. Those that fail fetch it from the others later.
 func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plans.Restore, b *loadedBackup,
-	next firstState) ([]paxos.NodeID,
-	error) {
+	next firstState) ([]paxos.NodeID, error) {
 	header := snapshot.Header{Cluster: plan.Cluster, Config: plan.Config.Stamp(), Slot: next.Applied() - 1}
 	type answer struct {
 		id  paxos.NodeID
@@ -158,8 +149,7 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 		case lacksEndpoint(a.err):
 			a.err = tooOld(a.id)
 		}
-		sentence, _ := cli.Describe(a.err)
-		r.Note("%s did not take the state: %s", a.id, sentence)
+		r.Note("%s did not take the state: %s", a.id, cli.Sentence(a.err))
 		last = a.err
 	}
 	slices.Sort(have)
@@ -210,8 +200,7 @@ func (r *restoreCmd) showProgress(written *atomic.Int64, about int64) (over func
 }
 
 func (r *restoreCmd) begin(ctx context.Context, p *cli.Cluster, plan plans.Restore,
-	next firstState) (client.Initialised,
-	error) {
+	next firstState) (client.Initialised, error) {
 	if r.Timeout == 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, cli.FormTimeout)

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -94,7 +95,7 @@ func (k *schedule) run(cmd *cobra.Command) error {
 	if k.every > 0 {
 		return k.runPeriodically(cmd)
 	}
-	s, err := k.once(cmd)
+	s, err := cli.FromCluster(k.Env, cmd, k.once)
 	if err != nil {
 		return err
 	}
@@ -113,12 +114,7 @@ type storedBackup struct {
 }
 
 // once makes and stores one backup, and prunes older ones.
-func (k *schedule) once(cmd *cobra.Command) (storedBackup, error) {
-	ctx, p, leave, err := k.Connect(cmd)
-	if err != nil {
-		return storedBackup{}, err
-	}
-	defer leave()
+func (k *schedule) once(ctx context.Context, p *cli.Cluster) (storedBackup, error) {
 	place, err := backups.At(k.to, k.s3) // each time: credentials change
 	if err != nil {
 		return storedBackup{}, placeError(err)

@@ -91,8 +91,7 @@ func (b *run) measure(ctx context.Context) error {
 	}
 	last := b.lastError()
 	if last != nil {
-		sentence, _ := cli.Describe(last)
-		b.Note("the last error: %s", sentence)
+		b.Note("the last error: %s", cli.Sentence(last))
 	}
 	switch {
 	case ctx.Err() != nil || b.count > 0:
@@ -106,9 +105,8 @@ func (b *run) measure(ctx context.Context) error {
 }
 
 func benchFailed(because error, format string, args ...any) error {
-	sentence, _ := cli.Describe(because)
 	f := &exit.Error{Code: cli.ExitCode(because), Hint: "paxosctl explain says why",
-		Err: fmt.Errorf("%s: %s", fmt.Sprintf(format, args...), sentence)}
+		Err: fmt.Errorf("%s: %s", fmt.Sprintf(format, args...), cli.Sentence(because))}
 	return f.Because(because)
 }
 
@@ -232,9 +230,8 @@ func (b *run) clean(ctx context.Context) error {
 		}
 	}
 	if err := g.Wait(); err != nil {
-		sentence, _ := cli.Describe(err)
 		return exit.Errorf(cli.ExitCode(err), "paxosctl del --prefix "+human.Quote(b.root)+" deletes it",
-			"what was written below %s is not all deleted: %s", b.root, sentence)
+			"what was written below %s is not all deleted: %s", b.root, cli.Sentence(err))
 	}
 	return nil
 }

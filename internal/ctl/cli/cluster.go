@@ -30,18 +30,25 @@ type Cluster struct {
 	authorization  string          // the header's value, or ""
 }
 
-// Connect finds the cluster. ctx ends at --timeout, and the caller must call leave.
-func (env *Env) Connect(cmd *cobra.Command) (ctx context.Context, p *Cluster, leave func(), err error) {
+// FromCluster finds the cluster, and returns the result of ask. The context of ask ends at --timeout.
+func FromCluster[T any](env *Env, cmd *cobra.Command, ask func(context.Context, *Cluster) (T, error)) (T, error) {
 	ctx, cancel := env.CommandContext(cmd)
-	if p, err = env.FindCluster(ctx); err != nil {
-		cancel()
-		return nil, nil, nil, err
+	defer cancel()
+	p, err := env.FindCluster(ctx)
+	if err != nil {
+		return *new(T), err
 	}
-	heard := func() {}
+	defer func() { cancel(); p.Close() }()
 	if cmd.Annotations["tries"] != "" {
-		heard = env.WarnIfSlow()
+		defer env.WarnIfSlow()()
 	}
-	return ctx, p, func() { heard(); cancel(); p.Close() }, nil
+	return ask(ctx, p)
+}
+
+// WithCluster is FromCluster without a result.
+func (env *Env) WithCluster(cmd *cobra.Command, run func(context.Context, *Cluster) error) error {
+	_, err := FromCluster(env, cmd, func(ctx context.Context, p *Cluster) (any, error) { return nil, run(ctx, p) })
+	return err
 }
 
 // FindCluster finds the cluster from the flags, the environment and the local directory.
@@ -292,11 +299,6 @@ func ask(ctx context.Context, p *Cluster, t diagnose.Target) diagnose.NodeStatus
 // Connected returns the RunE of a command that has nothing to check before it connects.
 func (env *Env) Connected(run func(context.Context, *Cluster, []string) error) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		return run(ctx, p, args)
+		return env.WithCluster(cmd, func(ctx context.Context, p *Cluster) error { return run(ctx, p, args) })
 	}
 }

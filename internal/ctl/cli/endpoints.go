@@ -84,12 +84,10 @@ func (e endpoints) checkPrefixes(ctx context.Context, c *client.Client) error {
 
 // foreign reports whether a proxy, not a node, refused /health. A proxy may forward only some paths.
 func foreign(err error, prefix string) bool {
-	var problem *client.Problem
-	if errors.As(err, &problem) {
+	if problem, ok := errors.AsType[*client.Problem](err); ok {
 		return problem.Kind() == ""
 	}
 	// Under /kv a node shows the key "health".
-	var syntax *json.SyntaxError
 	var kind *json.UnmarshalTypeError
-	return (errors.As(err, &syntax) || errors.As(err, &kind)) && path.Base(prefix) != "kv"
+	return (errors.As(err, new(*json.SyntaxError)) || errors.As(err, &kind)) && path.Base(prefix) != "kv"
 }

@@ -44,6 +44,12 @@ func ExitCode(err error) int {
 // NoAnswerHint is the hint when no service answered.
 const NoAnswerHint = "nothing was changed; is the cluster there? See --endpoints, and paxosctl local status"
 
+// Sentence is Describe without the hint.
+func Sentence(err error) string {
+	sentence, _ := Describe(err)
+	return sentence
+}
+
 // Describe returns an error as a sentence, and a hint or "".
 func Describe(err error) (sentence, hint string) {
 	var own *exit.Error

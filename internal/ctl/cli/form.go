@@ -45,8 +45,7 @@ func (env *Env) Form(ctx context.Context, acceptors []string, later string,
 		case errors.Is(err, client.ErrConflict), errors.Is(err, client.ErrBadRequest), errors.Is(err, client.ErrNotFound):
 			return made, withRecoverHint(err)
 		case err != nil:
-			sentence, _ := Describe(err)
-			pending += " (" + sentence + ")"
+			pending += " (" + Sentence(err) + ")"
 		case made.Progress != "forming":
 			return made, nil
 		default:

@@ -246,8 +246,7 @@ func (env *Env) scaleHint(err error) string {
 	if line := env.StartCommand(p, down); line != "" {
 		return "nothing was changed; " + line
 	}
-	var e *kube.Error
-	if errors.As(err, &e) && e.Hint != "" {
+	if e, ok := errors.AsType[*kube.Error](err); ok && e.Hint != "" {
 		return "nothing was changed; " + strings.TrimPrefix(e.Hint, "nothing was changed; ")
 	}
 	return "nothing was changed; " + p.Kube.Kubectl("get pods") + " shows which nodes run"

@@ -132,11 +132,10 @@ func (env *Env) WithOutcomeHint(err error, name string) error {
 	if !errors.Is(err, client.ErrUnknown) {
 		return err
 	}
-	var p *client.Problem
-	if errors.As(err, &p) && name == "" && p.Session != nil && p.Sequence != nil {
+	if p, ok := errors.AsType[*client.Problem](err); ok && name == "" && p.Session != nil && p.Sequence != nil {
 		name = fmt.Sprintf("%v/%d", *p.Session, *p.Sequence)
 	}
-	sentence, _ := Describe(err)
+	sentence := Sentence(err)
 	if name == "" {
 		return (&exit.Error{Code: exit.Unknown, Hint: "look for the value with paxosctl read; next time use --key, " +
 			"which makes a send safe to repeat", Err: errors.New(sentence)}).Because(err)
@@ -186,10 +185,9 @@ func withCurrentValue(err error) error {
 	if !errors.As(err, &p) || !errors.Is(err, client.ErrConflict) || p.Current == nil && p.Kind() != "condition-failed" {
 		return err
 	}
-	sentence, _ := Describe(err)
 	hint := "nothing was changed; the key does not exist, or the lock in --fence is not held with that token"
 	if p.Current != nil {
 		hint = fmt.Sprintf("nothing was changed; it is %s, at revision %d", ShortValue(*p.Current), p.Current.Mod)
 	}
-	return (&exit.Error{Code: exit.Conflict, Hint: hint, Err: errors.New(sentence)}).Because(err)
+	return (&exit.Error{Code: exit.Conflict, Hint: hint, Err: errors.New(Sentence(err))}).Because(err)
 }

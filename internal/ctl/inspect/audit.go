@@ -54,12 +54,9 @@ a quorum have traces.`,
 		case d.watch < 0:
 			return exit.Usagef("--watch %v is negative", d.watch)
 		}
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		return d.auditCluster(ctx, p)
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			return d.auditCluster(ctx, p)
+		})
 	}
 	return cmd
 }

@@ -59,15 +59,12 @@ func Logs(env *cli.Env) *cobra.Command {
 		if cmd.Flags().Changed("since") && !cmd.Flags().Changed("limit") {
 			l.limit = maxEvents
 		}
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		if l.follow {
-			return l.followAll(ctx, p, args)
-		}
-		return l.once(ctx, p, args)
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			if l.follow {
+				return l.followAll(ctx, p, args)
+			}
+			return l.once(ctx, p, args)
+		})
 	}
 	return cmd
 }
@@ -110,8 +107,7 @@ func (l *logsCmd) once(ctx context.Context, p *cli.Cluster, args []string) error
 	for _, t := range list {
 		log, err := p.Events(ctx, t.Address, l.query())
 		if err != nil {
-			sentence, _ := cli.Describe(err)
-			l.Note("%s does not answer: %s", t.ID, sentence)
+			l.Note("%s does not answer: %s", t.ID, cli.Sentence(err))
 			silent, last = silent+1, err
 			continue
 		}

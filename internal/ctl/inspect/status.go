@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/internal/base/human"
+	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/cluster/local"
 	"paxos/internal/ctl/cli"
@@ -52,12 +53,8 @@ const settleLimit = 2 * time.Second
 func examineSettled(ctx context.Context, p *cli.Cluster, list []diagnose.Target) diagnose.Status {
 	for end := time.Now().Add(settleLimit); ; {
 		st := cli.Examine(ctx, p, list)
-		if st.Leader == "" || len(st.Silent("")) > 0 || !st.Service(nil).Refused || time.Now().After(end) {
-			return st
-		}
-		select {
-		case <-time.After(settleLimit / 20):
-		case <-ctx.Done():
+		if st.Leader == "" || len(st.Silent("")) > 0 || !st.Service(nil).Refused || time.Now().After(end) ||
+			!sleep.For(ctx, settleLimit/20) {
 			return st
 		}
 	}
@@ -173,12 +170,11 @@ func Leader(env *cli.Env) *cobra.Command {
 		}
 		l, err := p.LeaderAmong(ctx, list)
 		if err != nil && l.Node != "" {
-			sentence, _ := cli.Describe(err)
 			hint := "one may be elected any moment; paxosctl status shows more"
 			if l.Answering < l.Needed {
 				hint = "start acceptors; paxosctl status lists the nodes"
 			}
-			return exit.Errorf(exit.Unavailable, hint, "%s", sentence)
+			return exit.Errorf(exit.Unavailable, hint, "%s", cli.Sentence(err))
 		}
 		if err != nil {
 			return err

@@ -111,9 +111,7 @@ func (r *jsonReader) end(line int) error {
 }
 
 func (r *jsonReader) cannotRead(line int, err error) error {
-	var size kv.SizeError
-	var form jsonlines.FormError
-	if errors.As(err, &size) || errors.As(err, &form) {
+	if errors.As(err, new(kv.SizeError)) || errors.As(err, new(jsonlines.FormError)) {
 		return fault(line, "is the file complete? Each key is a JSON object", "%v", err)
 	}
 	return err

@@ -44,12 +44,10 @@ func programOf(cmd *cobra.Command, args []string, names ...string) (words, progr
 }
 
 func noProgram(name string, err error) error {
-	var search *exec.Error
-	if errors.As(err, &search) {
+	if search, ok := errors.AsType[*exec.Error](err); ok {
 		err = search.Err
 	}
-	var look *fs.PathError
-	if errors.As(err, &look) {
+	if look, ok := errors.AsType[*fs.PathError](err); ok {
 		err = look.Err // the name is said already
 	}
 	return exit.Errorf(exit.NoProgram, "", "%s cannot be run: %w", name, err)

@@ -61,24 +61,21 @@ learner has.`,
 		if g.keysOnly {
 			opts = append(opts, client.KeysOnly())
 		}
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		many := g.Many()
-		if many && !cmd.Flags().Changed("output") {
-			env.Format = "table"
-		}
-		switch {
-		case g.count:
-			return g.printCount(p.Count(ctx, g.Span(args[0]), opts...))
-		case many:
-			return g.printRange(ctx, p, g.Span(args[0]), opts)
-		case g.keysOnly || g.limit != 0:
-			return exit.Usagef("--keys-only and --limit require --prefix, --end or --from-key")
-		}
-		return g.printOne(args[0])(p.Get(ctx, args[0], opts...))
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			many := g.Many()
+			if many && !cmd.Flags().Changed("output") {
+				env.Format = "table"
+			}
+			switch {
+			case g.count:
+				return g.printCount(p.Count(ctx, g.Span(args[0]), opts...))
+			case many:
+				return g.printRange(ctx, p, g.Span(args[0]), opts)
+			case g.keysOnly || g.limit != 0:
+				return exit.Usagef("--keys-only and --limit require --prefix, --end or --from-key")
+			}
+			return g.printOne(args[0])(p.Get(ctx, args[0], opts...))
+		})
 	}
 	return cmd
 }

@@ -63,17 +63,14 @@ func leaseGrant(env *cli.Env) *cobra.Command {
 		if key != "" {
 			opts = append(opts, client.Key(key))
 		}
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		l, err := p.Grant(ctx, ttl, opts...)
-		if err != nil {
-			return env.WriteError(err)
-		}
-		env.Changed("the lease %v is granted", l.ID)
-		return printLease(env, l, l.Lease)
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			l, err := p.Grant(ctx, ttl, opts...)
+			if err != nil {
+				return env.WriteError(err)
+			}
+			env.Changed("the lease %v is granted", l.ID)
+			return printLease(env, l, l.Lease)
+		})
 	}
 	return cmd
 }
@@ -93,12 +90,9 @@ func leaseVerb(env *cli.Env, cmd *cobra.Command,
 		if err != nil {
 			return err
 		}
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		return env.WriteError(do(ctx, p, id))
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			return env.WriteError(do(ctx, p, id))
+		})
 	}
 	return cmd
 }

@@ -52,25 +52,22 @@ COMMAND may outlive its lock, so it should write with --fence or the header If-F
 		if err != nil {
 			return err
 		}
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		if show {
-			queue, err := p.LockQueue(ctx, words[0])
-			return printQueue(env, queue, err)
-		}
-		take := p.Lock
-		if try {
-			take = p.TryLock
-		}
-		l, err := take(ctx, words[0], client.TTL(time.Duration(ttl)), client.Owner(ownerOr(owner)))
-		if err != nil {
-			return env.WriteError(err)
-		}
-		environment := append(lockEnvironment(l.Place()), "PAXOS_LOCK="+words[0], "PAXOS_FENCE="+fenceOf(l.Place()))
-		return hold(cmd.Context(), env, l, l.Unlock, program, environment)
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			if show {
+				queue, err := p.LockQueue(ctx, words[0])
+				return printQueue(env, queue, err)
+			}
+			take := p.Lock
+			if try {
+				take = p.TryLock
+			}
+			l, err := take(ctx, words[0], client.TTL(time.Duration(ttl)), client.Owner(ownerOr(owner)))
+			if err != nil {
+				return env.WriteError(err)
+			}
+			environment := append(lockEnvironment(l.Place()), "PAXOS_LOCK="+words[0], "PAXOS_FENCE="+fenceOf(l.Place()))
+			return hold(cmd.Context(), env, l, l.Unlock, program, environment)
+		})
 	}
 	return cmd
 }
@@ -97,7 +94,7 @@ func hold(ctx context.Context, env *cli.Env, h holding, letGo func(context.Conte
 		}
 	}
 	if lost.Err() != nil {
-		sentence, _ := cli.Describe(context.Cause(lost))
+		sentence := cli.Sentence(context.Cause(lost))
 		if errors.Is(context.Cause(lost), client.ErrUnknown) {
 			sentence = "its lease could not be renewed in time"
 		}
@@ -109,7 +106,7 @@ func hold(ctx context.Context, env *cli.Env, h holding, letGo func(context.Conte
 	after, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
 	defer cancel()
 	if err := letGo(after); err != nil {
-		sentence, _ := cli.Describe(err)
+		sentence := cli.Sentence(err)
 		env.Note("%q was not released, and ends with its lease: %s", h.Place().Name, sentence)
 		if ended == nil {
 			return (&exit.Error{Code: cli.ExitCode(err), Err: errors.New(sentence)}).Because(err)
@@ -171,25 +168,22 @@ PAXOS_ELECTION, PAXOS_TOKEN and PAXOS_LEASE. Without COMMAND it leads until inte
 		if len(program) > 0 && len(names) == 1 {
 			return exit.Usagef("%s: --leader and --observe run no command", cmd.CommandPath())
 		}
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		e := p.Election(words[0])
-		switch {
-		case leader:
-			place, err := e.Leader(ctx)
-			return printLeader(env, place, err)
-		case observe:
-			return printLeaders(ctx, env, e)
-		}
-		l, err := e.Campaign(ctx, words[1], client.TTL(time.Duration(ttl)))
-		if err != nil {
-			return env.WriteError(err)
-		}
-		return hold(cmd.Context(), env, l, l.Resign, program,
-			append(lockEnvironment(l.Place()), "PAXOS_ELECTION="+words[0]))
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			e := p.Election(words[0])
+			switch {
+			case leader:
+				place, err := e.Leader(ctx)
+				return printLeader(env, place, err)
+			case observe:
+				return printLeaders(ctx, env, e)
+			}
+			l, err := e.Campaign(ctx, words[1], client.TTL(time.Duration(ttl)))
+			if err != nil {
+				return env.WriteError(err)
+			}
+			return hold(cmd.Context(), env, l, l.Resign, program,
+				append(lockEnvironment(l.Place()), "PAXOS_ELECTION="+words[0]))
+		})
 	}
 	return cmd
 }
@@ -197,7 +191,7 @@ PAXOS_ELECTION, PAXOS_TOKEN and PAXOS_LEASE. Without COMMAND it leads until inte
 func printLeader(env *cli.Env, p client.Place, err error) error {
 	switch {
 	case errors.Is(err, client.ErrNotFound):
-		sentence, _ := cli.Describe(err)
+		sentence := cli.Sentence(err)
 		return exit.Errorf(exit.NotFound, "to become a candidate, run paxosctl elect NAME VALUE", "%s", sentence)
 	case err != nil:
 		return err

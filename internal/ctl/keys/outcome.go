@@ -134,13 +134,9 @@ func askOutcome(env *cli.Env, cmd *cobra.Command, name string, isKey bool,
 	if name == "" {
 		return client.Outcome{}, exit.Usagef("%s: the key is empty", cmd.CommandPath())
 	}
-	ctx, p, leave, err := env.Connect(cmd)
-	if err != nil {
-		return client.Outcome{}, err
-	}
-	defer leave()
-	o, err := do(cli.ParseCommand(name, isKey), ctx, p)
-	return o, err
+	return cli.FromCluster(env, cmd, func(ctx context.Context, p *cli.Cluster) (client.Outcome, error) {
+		return do(cli.ParseCommand(name, isKey), ctx, p)
+	})
 }
 
 func printOutcome(env *cli.Env, o client.Outcome) error {

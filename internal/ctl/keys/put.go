@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"strconv"
@@ -51,17 +52,14 @@ On success it is on the disks of a quorum of acceptors. Exit code 4: a condition
 		if prev {
 			opts = append(opts, client.WithPrev())
 		}
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		w, err := p.Put(ctx, args[0], value, opts...)
-		if err != nil {
-			return env.WriteError(err)
-		}
-		recordWrite(env, "is set", w)
-		return printWritten(env, w)
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			w, err := p.Put(ctx, args[0], value, opts...)
+			if err != nil {
+				return env.WriteError(err)
+			}
+			recordWrite(env, "is set", w)
+			return printWritten(env, w)
+		})
 	}
 	return cmd
 }
@@ -93,20 +91,18 @@ func Del(env *cli.Env) *cobra.Command {
 		if prev {
 			opts = append(opts, client.WithPrev())
 		}
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		w, err := p.DeleteRange(ctx, s.Span(args[0]), opts...)
-		if err != nil {
-			return env.WriteError(err)
-		}
-		recordWrite(env, fmt.Sprintf("%d %s deleted", w.Deleted, human.Plural(int(w.Deleted), "key is", "keys are")), w)
-		return env.Print(deletion{w, w.Deleted}, func(row func(...any)) {
-			row("DELETED", "REVISION", "SLOT")
-			row(w.Deleted, w.Revision, w.Slot)
-			beforeRows(row, w.Prev)
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			w, err := p.DeleteRange(ctx, s.Span(args[0]), opts...)
+			if err != nil {
+				return env.WriteError(err)
+			}
+			keys := human.Plural(int(w.Deleted), "key is", "keys are")
+			recordWrite(env, fmt.Sprintf("%d %s deleted", w.Deleted, keys), w)
+			return env.Print(deletion{w, w.Deleted}, func(row func(...any)) {
+				row("DELETED", "REVISION", "SLOT")
+				row(w.Deleted, w.Revision, w.Slot)
+				beforeRows(row, w.Prev)
+			})
 		})
 	}
 	return cmd
@@ -141,22 +137,19 @@ func CAS(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		var w client.Written
-		if missing {
-			w, err = p.Create(ctx, args[0], args[1], opts...)
-		} else {
-			w, err = p.Swap(ctx, args[0], args[1], args[2], opts...)
-		}
-		if err != nil {
-			return env.WriteError(err)
-		}
-		recordWrite(env, "is set", w)
-		return printWritten(env, w)
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			var w client.Written
+			if missing {
+				w, err = p.Create(ctx, args[0], args[1], opts...)
+			} else {
+				w, err = p.Swap(ctx, args[0], args[1], args[2], opts...)
+			}
+			if err != nil {
+				return env.WriteError(err)
+			}
+			recordWrite(env, "is set", w)
+			return printWritten(env, w)
+		})
 	}
 	return cmd
 }

@@ -40,21 +40,18 @@ func Read(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		switch {
-		case r.all:
-			return printAll(ctx, env, p, from)
-		case r.slot != 0:
-			page, err := p.ReadSlot(ctx, paxos.Slot(r.slot))
-			return printPage(env, page, err)
-		default:
-			page, err := p.Read(ctx, from, r.limit)
-			return printPage(env, page, err)
-		}
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			switch {
+			case r.all:
+				return printAll(ctx, env, p, from)
+			case r.slot != 0:
+				page, err := p.ReadSlot(ctx, paxos.Slot(r.slot))
+				return printPage(env, page, err)
+			default:
+				page, err := p.Read(ctx, from, r.limit)
+				return printPage(env, page, err)
+			}
+		})
 	}
 	return cmd
 }

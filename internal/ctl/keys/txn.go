@@ -48,17 +48,14 @@ The relations are =, !=, < and >. Put text with spaces in double quotes.`,
 		if err != nil {
 			return err
 		}
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		w, err := p.TxnJSON(ctx, txn, opts...)
-		if err != nil {
-			return env.WriteError(err)
-		}
-		recordWrite(env, fmt.Sprintf("the transaction was executed (succeeded: %v)", w.Succeeded), w)
-		return printTxn(env, w)
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			w, err := p.TxnJSON(ctx, txn, opts...)
+			if err != nil {
+				return env.WriteError(err)
+			}
+			recordWrite(env, fmt.Sprintf("the transaction was executed (succeeded: %v)", w.Succeeded), w)
+			return printTxn(env, w)
+		})
 	}
 	return cmd
 }

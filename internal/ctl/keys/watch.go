@@ -90,13 +90,10 @@ with its exit code. With COMMAND, falling behind a compaction is always exit cod
 		case w.limit < 0:
 			return exit.Usagef("--limit %d is negative", w.limit)
 		}
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		span := client.KeySpan{Key: words[0], Prefix: !w.key && w.end == "", End: w.end}
-		return w.follow(ctx, p, span, program)
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			span := client.KeySpan{Key: words[0], Prefix: !w.key && w.end == "", End: w.end}
+			return w.follow(ctx, p, span, program)
+		})
 	}
 	return cmd
 }
@@ -144,8 +141,7 @@ func (w *watcher) noteWaiting(p *cli.Cluster) {
 	case w.why == nil:
 		w.Note("waiting for %s to answer", strings.Join(p.Endpoints, ", "))
 	default:
-		sentence, _ := cli.Describe(w.why)
-		w.Note("waiting for %s to answer: %s", strings.Join(p.Endpoints, ", "), sentence)
+		w.Note("waiting for %s to answer: %s", strings.Join(p.Endpoints, ", "), cli.Sentence(w.why))
 	}
 }
 
@@ -202,12 +198,11 @@ func (w *watcher) follow(ctx context.Context, p *cli.Cluster, span client.KeySpa
 }
 
 func (w *watcher) errCompacted(err error) error {
-	sentence, _ := cli.Describe(err)
 	hint := "read the keys with paxosctl get -o json, then watch --from that revision + 1"
 	if w.first {
 		hint = "watch fewer keys, or keep more history: --history-revisions and --history-bytes of the learners"
 	}
-	return (&exit.Error{Code: exit.NotFound, Hint: hint, Err: errors.New(sentence)}).Because(err)
+	return (&exit.Error{Code: exit.NotFound, Hint: hint, Err: errors.New(cli.Sentence(err))}).Because(err)
 }
 
 // present reports where the initial keys begin and end. With a program, a second begin is an error, because the program

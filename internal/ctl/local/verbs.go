@@ -196,8 +196,7 @@ func findLeader(ctx context.Context, dir *cli.LocalDir, c *local.Cluster) (paxos
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 	id, err := c.WaitLeader(ctx)
-	var late *local.LateError
-	if errors.As(err, &late) {
+	if late, ok := errors.AsType[*local.LateError](err); ok {
 		return "",
 			exit.Errorf(exit.Unavailable, dir.LocalCommand("status", nil), "nobody leads: waited for %s", late.Pending)
 	}

@@ -56,28 +56,25 @@ func changeCommand(env *cli.Env, cmd *cobra.Command,
 		"change in one step; losing the new nodes meanwhile may require paxosctl recover")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		env.Timeout = cmp.Or(env.Timeout, changeTimeout)
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		c := &memberChange{Env: env, place: p, steps: []memberStep{}}
-		if c.Warn = env.Note; p.Local != nil {
-			c.AddCommand = func(id paxos.NodeID) string { return env.LocalCommand("add", []paxos.NodeID{id}) }
-		}
-		if err := c.discover(ctx); err != nil {
-			return err
-		}
-		now := c.Now.Configuration
-		want := client.MemberChange{Acceptors: now.Acceptors(), Learners: slices.Clone(now.Learners),
-			Read: now.Read, Write: now.Write, AtOnce: atOnce}
-		if err := edit(c, &want, args); err != nil {
-			return err
-		}
-		if len(want.Acceptors) != len(now.Disks) {
-			want.Read, want.Write = 0, 0
-		}
-		return c.run(ctx, want)
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			c := &memberChange{Env: env, place: p, steps: []memberStep{}}
+			if c.Warn = env.Note; p.Local != nil {
+				c.AddCommand = func(id paxos.NodeID) string { return env.LocalCommand("add", []paxos.NodeID{id}) }
+			}
+			if err := c.discover(ctx); err != nil {
+				return err
+			}
+			now := c.Now.Configuration
+			want := client.MemberChange{Acceptors: now.Acceptors(), Learners: slices.Clone(now.Learners),
+				Read: now.Read, Write: now.Write, AtOnce: atOnce}
+			if err := edit(c, &want, args); err != nil {
+				return err
+			}
+			if len(want.Acceptors) != len(now.Disks) {
+				want.Read, want.Write = 0, 0
+			}
+			return c.run(ctx, want)
+		})
 	}
 	return cmd
 }

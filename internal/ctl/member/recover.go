@@ -3,8 +3,6 @@ package member
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -17,6 +15,8 @@ import (
 	"paxos/client"
 	"paxos/internal/base/human"
 	"paxos/internal/base/newfile"
+	"paxos/internal/base/random"
+	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
@@ -69,31 +69,28 @@ refuses to run while enough disks answer to elect a leader. If it is interrupted
 		"learners, or their machines, to abandon, with any writes that only they have")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		env.Timeout = cmp.Or(env.Timeout, 30*time.Minute)
-		ctx, p, leave, err := env.Connect(cmd)
-		if err != nil {
-			return err
-		}
-		defer leave()
-		r := &recoverCmd{Env: env, place: p}
-		if err := r.planWithRetry(ctx, cli.NodeIDs(onto), cli.NodeIDs(without)); err != nil {
-			return err
-		}
-		if !accept {
-			return env.Print(r.plan, r.planRows)
-		}
-		out, err := r.run(ctx)
-		if err != nil {
-			return err
-		}
-		return env.Print(out, func(row func(...any)) {
-			row(fmt.Sprintf("cluster %s takes the place of %s", out.Cluster, r.plan.Cluster))
-			row(fmt.Sprintf("it has %d keys, and is complete up to slot %d and revision %d", out.Keys, out.Slot,
-				out.Revision))
-			if out.FromDisks > 0 {
-				row(fmt.Sprintf("%d more slots come from the remaining disks; these slots may include "+
-					"unacknowledged writes, and may lack acknowledged writes", out.FromDisks))
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			r := &recoverCmd{Env: env, place: p}
+			if err := r.planWithRetry(ctx, cli.NodeIDs(onto), cli.NodeIDs(without)); err != nil {
+				return err
 			}
-			row("may be missing: " + out.Missing)
+			if !accept {
+				return env.Print(r.plan, r.planRows)
+			}
+			out, err := r.run(ctx)
+			if err != nil {
+				return err
+			}
+			return env.Print(out, func(row func(...any)) {
+				row(fmt.Sprintf("cluster %s takes the place of %s", out.Cluster, r.plan.Cluster))
+				row(fmt.Sprintf("it has %d keys, and is complete up to slot %d and revision %d", out.Keys, out.Slot,
+					out.Revision))
+				if out.FromDisks > 0 {
+					row(fmt.Sprintf("%d more slots come from the remaining disks; these slots may include "+
+						"unacknowledged writes, and may lack acknowledged writes", out.FromDisks))
+				}
+				row("may be missing: " + out.Missing)
+			})
 		})
 	}
 	return cmd
@@ -104,13 +101,8 @@ refuses to run while enough disks answer to elect a leader. If it is interrupted
 func (r *recoverCmd) planWithRetry(ctx context.Context, onto, without []paxos.NodeID) error {
 	for begun := time.Now(); ; {
 		err := r.makePlan(ctx, onto, without)
-		if err == nil || time.Since(begun) > diagnose.AnswerTimeout {
+		if err == nil || time.Since(begun) > diagnose.AnswerTimeout || !sleep.For(ctx, 10*pollInterval) {
 			return err
-		}
-		select {
-		case <-ctx.Done():
-			return err
-		case <-time.After(10 * pollInterval):
 		}
 	}
 }
@@ -176,10 +168,10 @@ func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
 		return nil, errUnfinished(err)
 	}
 	out.Keys = state.Sizes().Keys
-	_, _ = rand.Read(out.Cluster[:]) // never fails
+	random.Fill(out.Cluster[:])
 	var disks []paxos.StoreOf
 	for _, id := range r.plan.Acceptors {
-		disks = append(disks, paxos.StoreOf{Acceptor: id, Store: randomStoreID()})
+		disks = append(disks, paxos.StoreOf{Acceptor: id, Store: paxos.StoreID(random.ID())})
 	}
 	instead := []paxos.ClusterID{r.plan.Cluster}
 	if c := r.plan.Configuration; c != nil {
@@ -207,15 +199,8 @@ func (r *recoverCmd) run(ctx context.Context) (*recoverResult, error) {
 }
 
 func errUnfinished(err error) error {
-	sentence, _ := cli.Describe(err)
 	return exit.Errorf(exit.Unknown, "repeat the command to resume", "the recovery is not finished: %s",
-		sentence)
-}
-
-func randomStoreID() paxos.StoreID {
-	var b [8]byte
-	_, _ = rand.Read(b[:]) // never fails
-	return paxos.StoreID(binary.BigEndian.Uint64(b[:]) | 1)
+		cli.Sentence(err))
 }
 
 // leaveAll must run first, or writes would be acknowledged after the state was fetched.
@@ -316,7 +301,7 @@ func (r *recoverCmd) installState(ctx context.Context, cluster paxos.ClusterID, 
 		Slot: state.Applied() - 1}
 	others := slices.DeleteFunc(slices.Clone(p.Learners), func(id paxos.NodeID) bool { return id == p.Source })
 	for _, id := range append(others, p.Source) {
-		if err := r.join(ctx, id, cluster, randomStoreID()); err != nil {
+		if err := r.join(ctx, id, cluster, paxos.StoreID(random.ID())); err != nil {
 			return err
 		}
 		if _, err := r.place.Install(ctx, p.Nodes[id].Address, func(w io.Writer) error {

@@ -80,30 +80,27 @@ func (t *terminal) play(cmd *cobra.Command, name string) error {
 	if s == nil {
 		return exit.Errorf(exit.Usage, "paxosctl scene lists them", "there is no scene %q", name)
 	}
-	ctx, p, leave, err := t.Connect(cmd)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	if _, err := t.Gossip(ctx, p); err != nil {
-		return err
-	}
-	stage := t.stage(ctx, p)
-	if s.Local && stage.Faults == nil {
-		return exit.Usagef("%w", scene.ErrNeedsLocal)
-	}
-	t.listen()
-	if s.Deletes && !t.yes {
-		if t.lines == nil {
-			return exit.Errorf(exit.Usage, "add --yes to play it", "the scene %s deletes an acceptor's disk", name)
+	return t.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+		if _, err := t.Gossip(ctx, p); err != nil {
+			return err
 		}
-		question := scene.Text{EN: "This scene deletes an acceptor's disk. Type yes to go on: ",
-			PT: "Esta cena apaga o disco de um acceptor. Digite sim para continuar: "}
-		if answer, err := t.prompt(ctx, question); err != nil || answer != "yes" && answer != "sim" {
-			return errors.Join(err, errors.New("nothing was changed"))
+		stage := t.stage(ctx, p)
+		if s.Local && stage.Faults == nil {
+			return exit.Usagef("%w", scene.ErrNeedsLocal)
 		}
-	}
-	return s.Play(ctx, stage)
+		t.listen()
+		if s.Deletes && !t.yes {
+			if t.lines == nil {
+				return exit.Errorf(exit.Usage, "add --yes to play it", "the scene %s deletes an acceptor's disk", name)
+			}
+			question := scene.Text{EN: "This scene deletes an acceptor's disk. Type yes to go on: ",
+				PT: "Esta cena apaga o disco de um acceptor. Digite sim para continuar: "}
+			if answer, err := t.prompt(ctx, question); err != nil || answer != "yes" && answer != "sim" {
+				return errors.Join(err, errors.New("nothing was changed"))
+			}
+		}
+		return s.Play(ctx, stage)
+	})
 }
 
 func (t *terminal) stage(ctx context.Context, p *cli.Cluster) *scene.Stage {

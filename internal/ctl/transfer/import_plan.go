@@ -198,8 +198,7 @@ func (f *importCmd) blocks(p *importPlan) iter.Seq2[block, error] {
 }
 
 func cannotImport(err error) error {
-	var wrong *keyfile.Error
-	if errors.As(err, &wrong) {
+	if wrong, ok := errors.AsType[*keyfile.Error](err); ok {
 		return exit.Errorf(exit.Usage, wrong.Hint, "%w; nothing was imported", err)
 	}
 	return err
@@ -265,8 +264,7 @@ func importable(e keyfile.Entry) error {
 }
 
 func lineError(e keyfile.Entry, err error) error {
-	sentence, _ := cli.Describe(err)
 	return (&exit.Error{Code: exit.Usage,
 		Hint: "delete the line; --prefix imports some of the keys, --to-prefix imports them under other names",
-		Err:  fmt.Errorf("line %d: %s; nothing was imported", e.Line, sentence)}).Because(err)
+		Err:  fmt.Errorf("line %d: %s; nothing was imported", e.Line, cli.Sentence(err))}).Because(err)
 }

@@ -28,12 +28,11 @@ func (w *importWriter) again() string {
 }
 
 func (w *importWriter) stopped(ctx context.Context, err error) error {
-	var own *exit.Error
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	done := w.written + w.before
 	switch {
-	case errors.As(err, &own):
+	case errors.As(err, new(*exit.Error)):
 		return err
 	case ctx.Err() != nil:
 		w.Tell("%d of %d keys are written, perhaps some more; %s", done, w.plan.keys, w.again())
@@ -46,7 +45,7 @@ func (w *importWriter) stopped(ctx context.Context, err error) error {
 	case (code == exit.Usage || code == exit.Denied) && done > 0:
 		code = exit.Failure
 	}
-	sentence, _ := cli.Describe(err)
+	sentence := cli.Sentence(err)
 	if done > 0 {
 		sentence = fmt.Sprintf("%d of %d keys are written, then: %s", done, w.plan.keys, sentence)
 	}

@@ -86,10 +86,9 @@ func (w *importWriter) run(ctx context.Context) error {
 	if err := w.mark(ctx, "end"); err != nil {
 		// The import is done. If the mark was applied, to repeat the import would write every key again.
 		shown.end()
-		sentence, _ := cli.Describe(err)
 		w.Tell("all keys are written, and there is nothing to repeat. "+
 			"The cluster may not have recorded that the import ended (%s): "+
-			"to write the same keys again within %d hours, use --anew", sentence, HoursRemembered)
+			"to write the same keys again within %d hours, use --anew", cli.Sentence(err), HoursRemembered)
 	}
 	return nil
 }

@@ -2,6 +2,7 @@ package transfer
 
 import (
 	"cmp"
+	"context"
 	"iter"
 	"time"
 
@@ -43,30 +44,27 @@ func (r *PrefixRestore) Run(cmd *cobra.Command, name string, state *kv.View) err
 	if err != nil {
 		return err
 	}
-	ctx, p, leave, err := r.Connect(cmd)
-	if err != nil {
-		return err
-	}
-	defer leave()
-	r.Timeout = cmp.Or(r.Timeout, importTimeout)
-	w := &importWriter{importCmd: f, to: p, plan: plan, begun: begun}
-	if err = w.tryLimits(ctx); err == nil {
-		err = w.run(ctx)
-	}
-	if err != nil {
-		return w.stopped(cmd.Context(), err)
-	}
-	done := w.result()
-	f.tellBefore(done)
-	out.Keys, out.Last = done.Keys, done.Revision
-	r.Changed("%s of %s are written", human.Count(out.Keys, "key"), name)
-	if out.Leased > 0 {
-		r.Note("%s had a lease in the backup, and stay until somebody deletes them", human.Count(out.Leased, "key"))
-	}
-	out.Millis = paxos.Number(max(time.Since(begun).Milliseconds(), 1))
-	return r.Print(out, func(row func(...any)) {
-		row("KEYS", "LEFT OUT", "REVISION", "TIME")
-		row(out.Keys, out.Left, out.Last, time.Duration(out.Millis)*time.Millisecond)
+	return r.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+		r.Timeout = cmp.Or(r.Timeout, importTimeout)
+		w := &importWriter{importCmd: f, to: p, plan: plan, begun: begun}
+		if err = w.tryLimits(ctx); err == nil {
+			err = w.run(ctx)
+		}
+		if err != nil {
+			return w.stopped(cmd.Context(), err)
+		}
+		done := w.result()
+		f.tellBefore(done)
+		out.Keys, out.Last = done.Keys, done.Revision
+		r.Changed("%s of %s are written", human.Count(out.Keys, "key"), name)
+		if out.Leased > 0 {
+			r.Note("%s had a lease in the backup, and stay until somebody deletes them", human.Count(out.Leased, "key"))
+		}
+		out.Millis = paxos.Number(max(time.Since(begun).Milliseconds(), 1))
+		return r.Print(out, func(row func(...any)) {
+			row("KEYS", "LEFT OUT", "REVISION", "TIME")
+			row(out.Keys, out.Left, out.Last, time.Duration(out.Millis)*time.Millisecond)
+		})
 	})
 }
 

@@ -108,10 +108,8 @@ func (b *Backup) readEnds(ctx context.Context, p Place) error {
 	}
 	defer f.Close()
 	h, _, err := snapshot.Ends(f, f.Size, p.Address(b.Name))
-	var damage *snapshot.DamageError
-	var unknown *snapshot.UnknownError
 	switch {
-	case errors.As(err, &damage), errors.As(err, &unknown):
+	case errors.As(err, new(*snapshot.DamageError)), errors.As(err, new(*snapshot.UnknownError)):
 		b.Damage = err
 	case err != nil:
 		return err

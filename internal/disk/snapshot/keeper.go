@@ -145,8 +145,7 @@ func (k *Keeper) take(names []string, found *Found) error {
 			continue
 		}
 		w, state, err := k.look(names[i], slot, len(k.kept) == 0)
-		var damage *DamageError
-		if errors.As(err, &damage) {
+		if damage, ok := errors.AsType[*DamageError](err); ok {
 			found.Damaged = append(found.Damaged, damage.Error())
 			err = k.setAside(names[i], names)
 		} else if err == nil {

@@ -165,9 +165,7 @@ func (i *incoming) resume(name string, breathe func() error) error {
 	if errors.Is(err, io.EOF) {
 		return i.again(s.at)
 	}
-	var damage *DamageError
-	var unknown *UnknownError
-	if errors.As(err, &damage) || errors.As(err, &unknown) {
+	if errors.As(err, new(*DamageError)) || errors.As(err, new(*UnknownError)) {
 		return nil // the rest is requested again
 	}
 	return err
@@ -259,9 +257,7 @@ func (k *Keeper) examine(i *incoming) (Header, paxos.State, error) {
 // or an *UnknownError must stop the process instead. An intact snapshot that this release cannot read comes from a
 // newer release, and fetching it again and again would hide the problem.
 func notWhole(err error) string {
-	var damage *DamageError
-	var foreign *ForeignError
-	if errors.As(err, &damage) || errors.As(err, &foreign) {
+	if errors.As(err, new(*DamageError)) || errors.As(err, new(*ForeignError)) {
 		return err.Error()
 	}
 	return ""

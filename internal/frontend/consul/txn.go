@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paxos/internal/base/jsonlines"
+	"paxos/internal/base/sleep"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
@@ -172,9 +173,7 @@ func (s *Server) execute(ctx context.Context, r *request, fresh flat.Freshness,
 		if !errors.Is(err, errConflict) || time.Now().After(end) {
 			return done, err
 		}
-		select {
-		case <-time.After(rand.N(pause)): // #nosec G404 -- it only spreads load
-		case <-ctx.Done():
+		if !sleep.For(ctx, rand.N(pause)) { // #nosec G404 -- it only spreads load
 			return outcome{}, err
 		}
 	}

@@ -5,10 +5,10 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
 	"sync"
 	"time"
 
+	"paxos/internal/base/sleep"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/security/certs"
 	"paxos/internal/store"
@@ -69,17 +69,8 @@ func (c *Conn) Read(b []byte) (int, error) {
 
 // Write implements io.Writer. It gives up on a caller who does not read, however large the answer is. One who waits
 // for a long time is no such caller.
-func (c *Conn) Write(b []byte) (n int, err error) {
-	for part := range slices.Chunk(b, httpbase.PartBytes) {
-		if err := c.SetWriteDeadline(time.Now().Add(writeTimeout)); err != nil {
-			return n, err
-		}
-		wrote, err := c.Conn.Write(part)
-		if n += wrote; err != nil {
-			return n, err
-		}
-	}
-	return n, nil
+func (c *Conn) Write(b []byte) (int, error) {
+	return httpbase.WriteWithin(c.Conn, b, httpbase.PartBytes, writeTimeout)
 }
 
 // Untimed returns the connection without the limit of Write.
@@ -103,12 +94,10 @@ func (p *Parts) Accept(l net.Listener, take func(*Conn), protocols ...string) {
 			return
 		} else if err != nil {
 			p.Log.Printf("http: Accept error: %v", err)
-			select {
-			case <-time.After(acceptPause):
-				continue
-			case <-p.Store.Writes.Life.Done():
+			if !sleep.For(p.Store.Writes.Life, acceptPause) {
 				return
 			}
+			continue
 		}
 		go func() {
 			if c, err := p.open(raw, protocols); err == nil {

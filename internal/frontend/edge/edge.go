@@ -10,7 +10,6 @@ import (
 	"log"
 	"net"
 	"net/http"
-	"slices"
 	"time"
 
 	"paxos/internal/base/metrics"
@@ -110,17 +109,11 @@ func (w timedStream) timed(write func() error) error {
 		control.SetWriteDeadline(time.Time{}))
 }
 
-func (w timedStream) Write(b []byte) (n int, _ error) {
-	for part := range slices.Chunk(b, httpbase.PartBytes) {
-		if err := w.timed(func() error {
-			wrote, err := w.ResponseWriter.Write(part)
-			n += wrote
-			return err
-		}); err != nil {
-			return n, err
-		}
-	}
-	return n, nil
+func (w timedStream) Write(b []byte) (int, error) {
+	return httpbase.WriteInParts(b, httpbase.PartBytes, func(part []byte) (n int, err error) {
+		err = w.timed(func() error { n, err = w.ResponseWriter.Write(part); return err })
+		return n, err
+	})
 }
 
 // FlushError is for http.ResponseController.

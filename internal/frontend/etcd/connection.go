@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc/peer"
 	"google.golang.org/protobuf/proto"
 
+	"paxos/internal/base/sleep"
 	"paxos/internal/frontend/edge"
 	"paxos/internal/store/flat"
 )
@@ -109,9 +110,7 @@ type unsent struct{ atomic.Int64 }
 // awaitRoom reports whether there is room for more before ctx ends.
 func (u *unsent) awaitRoom(ctx context.Context) bool {
 	for u.Load() > unsentBytes {
-		select {
-		case <-time.After(roomPause):
-		case <-ctx.Done():
+		if !sleep.For(ctx, roomPause) {
 			return false
 		}
 	}

@@ -95,8 +95,7 @@ func (s *Server) newGateway() (_ *runtime.ServeMux, err error) {
 	mux := runtime.NewServeMux(
 		runtime.WithMarshalerOption(runtime.MIMEWildcard, gatewayJSON),
 		runtime.WithStreamErrorHandler(streamStatus),
-		runtime.WithIncomingHeaderMatcher(passHeader),
-		runtime.WithMetadata(describePeer))
+		runtime.WithIncomingHeaderMatcher(passHeader), runtime.WithMetadata(describePeer))
 	for _, register := range []func(context.Context, *runtime.ServeMux, *grpc.ClientConn) error{
 		gw.RegisterKVHandler, gw.RegisterWatchHandler, gw.RegisterLeaseHandler, gw.RegisterClusterHandler,
 		gw.RegisterMaintenanceHandler, gw.RegisterAuthHandler, lockgw.RegisterLockHandler,

@@ -27,6 +27,7 @@ import (
 	"google.golang.org/grpc/keepalive"
 
 	"paxos/internal/base/metrics"
+	"paxos/internal/base/sleep"
 	"paxos/internal/base/tuning"
 	"paxos/internal/frontend/edge"
 	"paxos/internal/store"
@@ -193,10 +194,7 @@ func (s *Server) followLeader() {
 				serving, last = healthpb.HealthCheckResponse_SERVING, time.Now()
 			}
 			s.health.SetServingStatus("", serving)
-			select {
-			case <-time.After(tuning.UntilNext(lookEvery)):
-			case <-s.life.Done():
-			}
+			sleep.For(s.life, tuning.UntilNext(lookEvery))
 		}
 		end(rpctypes.ErrGRPCNoLeader)
 	}

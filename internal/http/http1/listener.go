@@ -240,10 +240,3 @@ func (l *Listener) Abort() {
 
 // HandedOver counts how often a connection was handed over to net/http.
 func (l *Listener) HandedOver() uint64 { return l.handedOver.Load() }
-
-// OpenConnections counts the connections that are served here.
-func (l *Listener) OpenConnections() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.conns)
-}

@@ -128,7 +128,7 @@ func TestWhatIsNotHotArrivesAtNetHTTPByteForByte(t *testing.T) {
 		if _, err := io.ReadFull(u, first[:6]); err != nil || string(first[:6]) != "answer" {
 			t.Errorf("what was handed over answers %q, %v", first[:6], err)
 		}
-		for end := time.Now().Add(patience); listener.OpenConnections() > 0; time.Sleep(time.Millisecond) {
+		for end := time.Now().Add(patience); listener.openConnections() > 0; time.Sleep(time.Millisecond) {
 			if time.Now().After(end) {
 				t.Fatal("the connection is still served here")
 			}
@@ -287,7 +287,7 @@ func TestWhoeverStopsReadingIsHungUpOn(t *testing.T) {
 		_, err := io.ReadFull(u.in, some)
 		testutil.Must(t, err)
 		synctest.Wait()
-		for ; s.listener.OpenConnections() > 0; time.Sleep(time.Second) {
+		for ; s.listener.openConnections() > 0; time.Sleep(time.Second) {
 		}
 		if took := time.Since(begun); took < 7*time.Second || took > 11*time.Second {
 			t.Errorf("it was waited for %v", took)
@@ -326,4 +326,10 @@ func TestAListenerThatFailsForAWhileIsTriedAgain(t *testing.T) {
 			t.Errorf("it says %v", err)
 		}
 	})
+}
+
+func (l *Listener) openConnections() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.conns)
 }

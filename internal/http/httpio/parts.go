@@ -7,7 +7,6 @@ import (
 	"io"
 	"net"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -94,17 +93,12 @@ func RefineErrors(c *gin.Context, refine func(*gin.Context, error) error) {
 	}
 }
 
-func (w *partWriter) Write(b []byte) (written int, err error) {
+func (w *partWriter) Write(b []byte) (int, error) {
 	w.setConnectionHeader()
-	for part := range slices.Chunk(b, httpbase.PartBytes) {
+	return httpbase.WriteInParts(b, httpbase.PartBytes, func(part []byte) (int, error) {
 		w.begin()
-		n, err := w.ResponseWriter.Write(part)
-		written += n
-		if err != nil {
-			return written, err
-		}
-	}
-	return written, nil
+		return w.ResponseWriter.Write(part)
+	})
 }
 
 // WriteString implements io.StringWriter. The method of gin's writer would bypass Write.

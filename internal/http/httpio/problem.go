@@ -73,9 +73,8 @@ func ReadBody(c *gin.Context, limit int64) ([]byte, error) {
 		body = w.held.Reader(body)
 	}
 	_, err := b.ReadFrom(body)
-	var large *http.MaxBytesError
 	switch {
-	case errors.As(err, &large):
+	case errors.As(err, new(*http.MaxBytesError)):
 		return nil, tooLarge
 	case errors.Is(err, serve.ErrBodies):
 		return nil, err

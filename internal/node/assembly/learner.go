@@ -7,6 +7,7 @@ import (
 	"math"
 	"time"
 
+	"paxos/internal/base/random"
 	"paxos/internal/base/tuning"
 	"paxos/internal/disk/wal"
 	"paxos/internal/node"
@@ -34,7 +35,7 @@ func (r *running) makeLearner(ctx context.Context) error {
 		return err
 	}
 	disk, found, err := node.OpenLearnerDisk(wal.OS(), dir, node.LearnerOptions{
-		Node: s.ID, Seeds: s.Seeds(), FreshStore: paxos.StoreID(random64()), Decode: r.parts.Rules.ReadState,
+		Node: s.ID, Seeds: s.Seeds(), FreshStore: paxos.StoreID(random.ID()), Decode: r.parts.Rules.ReadState,
 		Room: func() (int64, error) { return roomIn(dir) },
 	})
 	if err != nil {
@@ -53,7 +54,7 @@ func (r *running) makeLearner(ctx context.Context) error {
 		r.Log.Infof("resuming from the snapshot of slot %d", found.Kept.Slot)
 	}
 	config := node.Connect(learner.Config{
-		Node: s.ID, Seeds: s.Seeds(), Question: paxos.Number(random64() >> 1),
+		Node: s.ID, Seeds: s.Seeds(), Question: paxos.Number(random.ID() >> 1),
 		Store: disk.Store(), Kept: found.Kept, Cluster: disk.Cluster(), Left: disk.Left(),
 		PullTicks: s.Ticks(pullAfter), FollowTicks: s.Ticks(pullAfter), FinishTicks: s.Ticks(finishAfter),
 		BeatTicks: s.Ticks(reportEvery), ReportTicks: s.Ticks(reportSnapshots), ChoreTicks: s.Ticks(choresEvery),

@@ -3,13 +3,12 @@ package assembly
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
-	"encoding/binary"
 	"fmt"
 	"time"
 
 	"paxos/acceptor"
 	"paxos/client/session"
+	"paxos/internal/base/random"
 	"paxos/internal/base/tuning"
 	"paxos/internal/disk/wal"
 	"paxos/internal/node"
@@ -54,20 +53,6 @@ func queueBytes() int {
 	return int(min(max(cmp.Or(tuning.Memory()/32, most), least), most))
 }
 
-func random(b []byte) {
-	_, _ = rand.Read(b) // never fails (crypto/rand)
-}
-
-func random64() uint64 {
-	var b [8]byte
-	for {
-		random(b[:])
-		if n := binary.BigEndian.Uint64(b[:]); n != 0 {
-			return n
-		}
-	}
-}
-
 func (r *running) makeRole(ctx context.Context) error {
 	switch r.settings.Role {
 	case paxos.AcceptorRole:
@@ -91,12 +76,12 @@ func (r *running) makeAcceptor(ctx context.Context) error {
 		return err
 	}
 	config := acceptor.Config{
-		Node: s.ID, Seeds: s.Seeds(), FreshStore: paxos.StoreID(random64()), Run: paxos.StartID(random64()),
+		Node: s.ID, Seeds: s.Seeds(), FreshStore: paxos.StoreID(random.ID()), Run: paxos.StartID(random.ID()),
 		PageBytes: pageBytes, LargeBytes: largeBytes, KeepBytes: valueBytes,
 		Snapshots: s.TruncateLearners, TruncateSlots: truncateSlots,
 		TellTicks: s.Ticks(reportSnapshots), HealTicks: healTicks(s),
 	}
-	random(config.FreshCluster[:])
+	random.Fill(config.FreshCluster[:])
 	var recovery *acceptor.Recovery
 	var traced []paxos.Record
 	begin := func(disk *node.Disk, id paxos.Identity) func(paxos.Record) {
@@ -138,7 +123,7 @@ func (r *running) clusterVersion() paxos.Number { return r.parts.Hub.Version() }
 func (r *running) makeProposer() {
 	s := r.settings
 	p := proposer.New(proposer.Config{
-		Node: s.ID, Seeds: s.Seeds(), Start: paxos.StartID(random64()), Seed: random64(),
+		Node: s.ID, Seeds: s.Seeds(), Start: paxos.StartID(random.ID()), Seed: random.ID(),
 		TickMillis: uint64(s.Tick.Milliseconds()), ElectionTicks: s.Ticks(s.Election), HeartbeatTicks: s.Ticks(s.Heartbeat),
 		SurveyTicks: s.Ticks(s.Election / surveysPerPeriod), ResendTicks: s.Ticks(resendAfter),
 		TellTicks: s.Ticks(reportSnapshots), Window: s.Window,
@@ -154,7 +139,7 @@ func (r *running) makeSession() {
 	s := r.settings
 	c := session.New(session.Config{Node: s.ID,
 		Counting: r.parts.Rules.Count, Seeds: s.Seeds(),
-		Session: paxos.SessionID(random64()), Seed: random64(),
+		Session: paxos.SessionID(random.ID()), Seed: random.ID(),
 		ProbeTicks: s.Ticks(s.Election / probesPerPeriod), Version: r.clusterVersion,
 		SurveyTicks: s.Ticks(pullAfter), ResendTicks: s.Ticks(sendAgainAfter), RetryTicks: s.Ticks(retryAfter),
 		AbandonTicks: s.Ticks(abandonAfter), KeptOutcomes: keptOutcomes, KeptBytes: keptBytes, FreshTicks: s.Ticks(freshAfter), MaxPending: pendingCommands, MaxBytes: batchBytes,

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"paxos/audit"
+	"paxos/internal/base/random"
 )
 
 // beginTrace begins the trace of this process, if a test of real processes
@@ -16,7 +17,7 @@ func (r *running) beginTrace() error {
 		return nil
 	}
 	w, err := audit.Create(dir,
-		audit.Start{Node: r.settings.ID, Process: random64(), Seeds: r.settings.Seeds(), Started: time.Now()})
+		audit.Start{Node: r.settings.ID, Process: random.ID(), Seeds: r.settings.Seeds(), Started: time.Now()})
 	if err != nil {
 		return fmt.Errorf("%s: %w", audit.TraceVariable, err)
 	}

@@ -1,9 +1,7 @@
 package routes
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -165,24 +163,11 @@ func (s *Server) testimonyOf(ctx context.Context, id paxos.NodeID, q witnessQues
 	}
 	for _, address := range s.parts.Hub.Addresses(id) {
 		var answer acceptor.Testimony
-		if s.postTo(ctx, certs.Node{Role: paxos.AcceptorRole, ID: id}, address+"/witness", q, &answer) == nil {
+		if s.askNode(ctx, certs.Node{Role: paxos.AcceptorRole, ID: id}, address+"/witness", q, &answer) == nil {
 			return answer
 		}
 	}
 	return acceptor.Testimony{}
-}
-
-// postTo posts q to another node, and decodes the answer.
-func (s *Server) postTo(ctx context.Context, n certs.Node, target string, q witnessQuestion, answer any) error {
-	body, err := json.Marshal(q)
-	if err != nil {
-		return err
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+target, bytes.NewReader(body))
-	if err != nil {
-		return err
-	}
-	return s.askNode(n, request, answer)
 }
 
 // witnessQuestion is the body of POST /witness.

@@ -43,8 +43,7 @@ func (s *Server) putSnapshot(c *gin.Context) error {
 			own.Node, own.Config), "all nodes need the same --acceptors")
 	}
 	got, err := s.Loop.Do(c.Request.Context(), paxos.Envelope{To: own.Node, Message: give})
-	var other *paxos.HeaderError
-	if errors.As(err, &other) {
+	if other, ok := errors.AsType[*paxos.HeaderError](err); ok {
 		return notBlank(other.Error()) // its disk does, though no acceptor says so
 	}
 	if err != nil {

@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -13,17 +14,18 @@ import (
 	"paxos/paxos"
 )
 
-// getFrom asks another node for the JSON at an open route.
-func (s *Server) getFrom(ctx context.Context, n certs.Node, address, path string, into any) error {
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+address+path, nil)
+// askNode asks another node of this cluster, and decodes the JSON of its answer. target is host:port/path. It posts
+// question as JSON, or sends a GET if question is nil.
+func (s *Server) askNode(ctx context.Context, n certs.Node, target string, question, into any) error {
+	method, body := http.MethodGet, []byte(nil)
+	if question != nil {
+		method = http.MethodPost
+		body, _ = json.Marshal(question) // the questions of nodes always encode
+	}
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+target, bytes.NewReader(body))
 	if err != nil {
 		return err
 	}
-	return s.askNode(n, request, into)
-}
-
-// askNode sends a request to another node of this cluster, and decodes the JSON of its answer.
-func (s *Server) askNode(n certs.Node, request *http.Request, into any) error {
 	s.parts.Hub.Dialer.SetCluster(request.Header)
 	asker := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: s.parts.Hub.Dialer.To(n)}}
 	response, err := asker.Do(request)
@@ -45,7 +47,7 @@ func getFromAll[T any](ctx context.Context, s *Server, role paxos.RoleName, ids 
 	for i, id := range ids {
 		asking.Go(func() {
 			for _, address := range s.parts.Hub.Addresses(id) {
-				if answer := new(T); s.getFrom(ctx, certs.Node{Role: role, ID: id}, address, path, answer) == nil {
+				if answer := new(T); s.askNode(ctx, certs.Node{Role: role, ID: id}, address+path, nil, answer) == nil {
 					answers[i] = answer
 					return
 				}

@@ -1,8 +1,6 @@
 package routes
 
 import (
-	"crypto/rand"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -11,6 +9,7 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/api"
+	"paxos/internal/base/random"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
 	"paxos/internal/node/serve"
@@ -55,7 +54,7 @@ func (s *Server) readProposal(c *gin.Context, m *postedMessage, b []byte) error 
 			return err
 		}
 		// Commands of a session that is not open have no effect.
-		session := newSession()
+		session := paxos.SessionID(random.ID())
 		m.Message = paxos.Propose{Commands: []paxos.Command{
 			{Session: session, Sequence: 1, Body: rsm.Encode(rsm.Open{})},
 			{Session: session, Sequence: valueSequence, Key: key, Body: command}}}
@@ -86,12 +85,6 @@ const valueSequence = 2
 func withoutOpening(m paxos.Proposed) paxos.Proposed {
 	return paxos.Proposed{Placed: slices.DeleteFunc(slices.Clone(m.Placed),
 		func(p paxos.Placed) bool { return p.Sequence != valueSequence })}
-}
-
-func newSession() paxos.SessionID {
-	var b [8]byte
-	_, _ = rand.Read(b[:]) // never fails (crypto/rand)
-	return paxos.SessionID(binary.BigEndian.Uint64(b[:]))
 }
 
 // refusal tells a person why a proposer does not pursue a command.

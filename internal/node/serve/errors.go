@@ -62,7 +62,7 @@ func NewError(code Code, detail, hint string) *Error {
 // Invalid says what is wrong with a request: its size, or something else.
 func Invalid(err error, hint string) *Error {
 	var e *Error
-	if size := codec.SizeError(""); errors.As(err, &size) || errors.As(err, &e) && e.Code == TooLarge {
+	if errors.As(err, new(codec.SizeError)) || errors.As(err, &e) && e.Code == TooLarge {
 		return NewError(TooLarge, err.Error(), "send less in one request")
 	}
 	return NewError(BadRequest, err.Error(), hint)

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"paxos/internal/base/sleep"
 	"paxos/paxos"
 )
 
@@ -70,7 +71,7 @@ func (h *Hub) probe(peer paxos.NodeID) {
 // isDown reports whether a node has no stream and refuses connections at every address.
 func (h *Hub) isDown(peer paxos.NodeID) bool {
 	for n := range maxProbes {
-		if n > 0 && !h.pause(probePause<<(n-1)) {
+		if n > 0 && !sleep.For(h.ctx, probePause<<(n-1)) {
 			return false
 		}
 		if h.connected(peer) {
@@ -81,16 +82,6 @@ func (h *Hub) isDown(peer paxos.NodeID) bool {
 		}
 	}
 	return false
-}
-
-// pause sleeps for d. It returns false if the hub closes first.
-func (h *Hub) pause(d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-h.ctx.Done():
-		return false
-	}
 }
 
 // connected reports whether any stream with a node is open.

@@ -9,14 +9,10 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/human"
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
 )
-
-// names joins ids for a sentence in either language.
-func names(ids []paxos.NodeID) string {
-	return strings.ReplaceAll(strings.Trim(fmt.Sprint(ids), "[]"), " ", ", ")
-}
 
 // plain returns a ballot without the number of its configuration, as in 7.proposer1.
 func plain(ballot string) string { return ballot[strings.IndexByte(ballot, ':')+1:] }
@@ -52,7 +48,7 @@ func (p *play) scaleCommand(ids []paxos.NodeID, replicas int) string {
 	if p.Kubectl == nil || len(ids) == 0 {
 		return ""
 	}
-	deployments := strings.ReplaceAll(names(ids), ",", "")
+	deployments := strings.ReplaceAll(human.List(ids), ",", "")
 	return p.Kubectl(fmt.Sprintf("scale deployment %s --replicas=%d", deployments, replicas))
 }
 
@@ -67,12 +63,13 @@ func (p *play) stop(ids ...paxos.NodeID) {
 	}
 	p.show(Step{Kind: Do, Command: p.scaleCommand(ids, 0), Text: text(
 		"Stop %s. The scene waits for you. If you leave it early, you must start the stopped nodes yourself.",
-		"Pare %s. A cena espera por você. Se sair antes do fim, você mesmo deve iniciar os nós parados.", names(ids))})
+		"Pare %s. A cena espera por você. Se sair antes do fim, você mesmo deve iniciar os nós parados.",
+		human.List(ids))})
 	gone := p.until(humanTimeout, func() bool {
 		p.examine()
 		return !slices.ContainsFunc(ids, func(id paxos.NodeID) bool { _, answers := p.state(id); return answers })
 	})
-	p.check(gone, "%s did not stop within %v", names(ids), humanTimeout)
+	p.check(gone, "%s did not stop within %v", human.List(ids), humanTimeout)
 }
 
 // restart starts the stopped nodes again, or asks the viewer to do so. It waits until the cluster is healthy.
@@ -84,7 +81,7 @@ func (p *play) restart() {
 	}
 	p.show(Step{Kind: Do, Command: p.scaleCommand(p.stopped, 1),
 		Text: text("Start %s again. The scene waits for you.", "Inicie %s de novo. A cena espera por você.",
-			names(p.stopped))})
+			human.List(p.stopped))})
 	if p.settle(humanTimeout); p.err == nil {
 		p.stopped = nil
 	}

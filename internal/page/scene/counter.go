@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"paxos/client"
+	"paxos/internal/base/human"
 	"paxos/paxos"
 )
 
@@ -28,7 +29,7 @@ func counter(p *play) {
 	start := p.put(p.services[0], "visits", "0", p.learners)
 	p.say(text("We count the visits of a page. Each learner (%s) keeps its own copy of the counter, which starts at 0.",
 		"Contamos as visitas de uma página. Cada learner (%s) guarda a sua cópia do contador, que começa em 0.",
-		names(p.learners)), p.seen.slot(start))
+		human.List(p.learners)), p.seen.slot(start))
 
 	p.mark()
 	var slots []paxos.Slot

@@ -3,6 +3,7 @@ package scene
 import (
 	"slices"
 
+	"paxos/internal/base/human"
 	"paxos/internal/cluster/local"
 )
 
@@ -38,7 +39,8 @@ func lostDisk(p *play) {
 	p.say(text("No. %s runs, but it could break a promise that it forgot, and let two values be chosen. Votes count "+
 		"by disk, not by name, so only %s accepted slot %d.",
 		"Não. %s está rodando, mas poderia quebrar uma promessa esquecida e deixar dois valores serem escolhidos. Os "+
-			"votos contam por disco, não por nome, então só %s aceitaram o slot %d.", victim, names(voters), slot),
+			"votos contam por disco, não por nome, então só %s aceitaram o slot %d.",
+		victim, human.List(voters), slot),
 		p.seen.slot(slot))
 
 	p.heal(local.LostDisk) // no mark: the cluster may have healed itself while the viewer was reading

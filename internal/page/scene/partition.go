@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"paxos/client"
+	"paxos/internal/base/human"
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
 )
@@ -24,7 +25,7 @@ func partition(p *play) {
 		p.inject(local.Guests, guests)
 		p.settle(stepTimeout)
 		p.say(text("For this scene, %s have joined. Of five acceptors, three are a quorum.",
-			"Para esta cena, %s entraram. De cinco acceptors, três formam um quórum.", names(guests)))
+			"Para esta cena, %s entraram. De cinco acceptors, três formam um quórum.", human.List(guests)))
 	}
 	p.check(len(p.acceptors) == 5 && len(p.learners) > 1 && len(p.services) > 1,
 		"this scene needs three or five acceptors, two learners and two client services")
@@ -45,7 +46,7 @@ func partition(p *play) {
 	old := p.ballot.String()
 	p.say(text("%s accepted slot %d under ballot %s, but two votes choose nothing. The user got 504, and %s stepped "+
 		"down.", "%s aceitaram o slot %d com o ballot %s, mas dois votos não escolhem nada. O usuário recebeu 504, e "+
-		"%s renunciou.", names(p.acceptors[:2]), slot, plain(old), p.leader),
+		"%s renunciou.", human.List(p.acceptors[:2]), slot, plain(old), p.leader),
 		p.seen.slot(slot).ballot(old), p.seen.kind("stepped-down").at(p.leader))
 
 	elected := p.awaitEvent("the majority elected a leader", func() events { return p.seen.kind("elected") })

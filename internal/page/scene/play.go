@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/local"
 	"paxos/kv"
 	"paxos/paxos"
@@ -97,13 +98,8 @@ func (p *play) begin(s *Scene) {
 func (p *play) owns(f local.Fault) bool { return f.Scene == p.name }
 
 func (p *play) renewFaults(ctx context.Context) {
-	for p.Faults != nil {
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(faultTTL / 3):
-			_ = p.Faults.Extend(p.owns, time.Now().Add(faultTTL)) // at worst a fault ends early, and a check fails
-		}
+	for p.Faults != nil && sleep.For(ctx, faultTTL/3) {
+		_ = p.Faults.Extend(p.owns, time.Now().Add(faultTTL)) // at worst a fault ends early, and a check fails
 	}
 }
 
@@ -143,10 +139,8 @@ func (p *play) until(limit time.Duration, done func() bool) bool {
 		if done() {
 			return true
 		}
-		select {
-		case <-p.ctx.Done():
+		if !sleep.For(p.ctx, pollEvery) {
 			p.must(context.Cause(p.ctx))
-		case <-time.After(pollEvery):
 		}
 	}
 	return false

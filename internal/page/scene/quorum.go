@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/human"
 	"paxos/paxos"
 )
 
@@ -27,16 +28,16 @@ func quorum(p *play) {
 	}
 	spare, last, service := p.acceptors[p.quorum():], p.acceptors[p.quorum()-1], p.services[0]
 	p.ask(text("There are %d acceptors, and we will stop %s. Will writes still succeed?",
-		"Há %d acceptors, e vamos parar %s. As escritas ainda vão funcionar?", len(p.acceptors), names(spare)), 0,
+		"Há %d acceptors, e vamos parar %s. As escritas ainda vão funcionar?", len(p.acceptors), human.List(spare)), 0,
 		text("Yes", "Sim"), text("No", "Não"))
 	p.stop(spare...)
 	p.mark()
 	slot := p.put(service, "enough", "yes", p.learners)
 	voters := p.seen.slot(slot).kind("accepted").nodes()
-	p.check(len(voters) == p.quorum(), "%s voted, though %s should be stopped", names(voters), names(spare))
+	p.check(len(voters) == p.quorum(), "%s voted, though %s should be stopped", human.List(voters), human.List(spare))
 	p.say(text("Yes. %s accepted slot %d, and %d of %d are a quorum.",
-		"Sim. %s aceitaram o slot %d, e %d de %d formam um quórum.", names(voters), slot, p.quorum(), len(p.acceptors)),
-		p.seen.slot(slot))
+		"Sim. %s aceitaram o slot %d, e %d de %d formam um quórum.", human.List(voters), slot, p.quorum(),
+		len(p.acceptors)), p.seen.slot(slot))
 	p.ask(text("Now we stop %s too. What happens to a write?",
 		"Agora paramos também %s. O que acontece a uma escrita?", last), 1,
 		text("The remaining acceptors choose it", "Os acceptors restantes a escolhem"),

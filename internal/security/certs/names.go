@@ -86,11 +86,6 @@ func (n Node) URI(cluster string) *url.URL { return uriOf(cluster, string(n.Role
 // OperatorURI names an operator in a certificate.
 func OperatorURI(cluster, name string) *url.URL { return uriOf(cluster, operatorRole, name) }
 
-// IsNode reports whether the certificate speaks for the node with this id.
-func (n Names) IsNode(id paxos.NodeID) bool {
-	return slices.ContainsFunc(n.Nodes, func(one Node) bool { return one.ID == id })
-}
-
 // HasRole reports whether the certificate speaks for a node of this role.
 func (n Names) HasRole(role paxos.RoleName) bool {
 	return slices.ContainsFunc(n.Nodes, func(one Node) bool { return one.Role == role })

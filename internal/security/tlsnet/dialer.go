@@ -54,8 +54,7 @@ func (d Dialer) Dial(ctx context.Context, address string, whom certs.Node) (net.
 		return secure, nil
 	}
 	_ = c.Close()
-	var plain tls.RecordHeaderError
-	if d.Require == RequireNone && errors.As(err, &plain) {
+	if d.Require == RequireNone && errors.As(err, new(tls.RecordHeaderError)) {
 		return dial(ctx, address)
 	}
 	return nil, err

@@ -121,7 +121,7 @@ func TestNodesKnowEachOtherByTheirCertificates(t *testing.T) {
 		c, err := dialled(d, s.Addr().String(), whom)
 		testutil.Must(t, err)
 		defer func() { _ = c.Close() }()
-		if got := <-s.came; !got.secure || !got.names.IsNode("learner1") || got.names.IsNode("acceptor1") {
+		if got := <-s.came; !got.secure || len(got.names.Nodes) != 1 || got.names.Nodes[0].ID != "learner1" {
 			t.Errorf("%+v came", got)
 		}
 	}

@@ -8,13 +8,12 @@ package flat
 
 import (
 	"context"
-	"crypto/rand"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
 
+	"paxos/internal/base/random"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
@@ -330,11 +329,7 @@ func (c *Call) Next(ctx context.Context) bool {
 
 // NewLeaseID returns a random id from 2^62 to 2^63. etcd's clients see a large positive number, which they cannot take
 // for a TTL or meet in another cluster, and the store's own ids never count so far.
-func NewLeaseID() kv.LeaseID {
-	var b [8]byte
-	_, _ = rand.Read(b[:]) // it never fails
-	return kv.LeaseID(binary.BigEndian.Uint64(b[:])>>2 | 1<<62)
-}
+func NewLeaseID() kv.LeaseID { return kv.LeaseID(random.ID()>>2 | 1<<62) }
 
 // Login checks credentials, and gives a new token. The login has no user if the store needs none.
 func (s *Store) Login(ctx context.Context, origin store.Caller, proof store.Credentials) (login store.Login, _ error) {

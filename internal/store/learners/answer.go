@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/httptrace"
 	"net/textproto"
@@ -81,9 +82,7 @@ func (c *Client) begin(ctx context.Context, q *Question, url string) (*Answer, e
 	if err != nil {
 		return nil, err
 	}
-	for name, values := range q.Header {
-		request.Header[name] = values
-	}
+	maps.Copy(request.Header, q.Header)
 	// Even the empty token is sent, which stands for nobody. Otherwise the learner would use the client service's
 	// certificate, which may also be an operator's.
 	if request.Header.Get("Authorization") == "" {

@@ -119,8 +119,7 @@ func (c *Client) Lease(ctx context.Context, read store.Read, id kv.LeaseID) (out
 		var lease client.Lease
 		err := c.get(ctx, Question{Method: http.MethodGet, Token: read.Caller.Token, Timeout: share, waits: true,
 			Path: WithTimeout("/lease/"+id.String(), parameters(read))}, &lease)
-		var e *serve.Error
-		if errors.As(err, &e) && e.Code == store.NoLease {
+		if e, ok := errors.AsType[*serve.Error](err); ok && e.Code == store.NoLease {
 			gone, err = err, nil
 		}
 		out = store.Lease{LeaseInfo: kv.LeaseInfo{ID: lease.ID, TTL: paxos.LogTime(lease.TTL), Keys: lease.Keys},

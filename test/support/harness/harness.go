@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/base/sleep"
 	"paxos/internal/disk/wal"
 	"paxos/test/support/testutil"
 )
@@ -73,10 +74,8 @@ func Until(ctx context.Context, limit time.Duration, what string, ok func() bool
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for !ok() {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 20*time.Millisecond) {
 			return fmt.Errorf("%s: not within %v: %w", what, limit, context.Cause(ctx))
-		case <-time.After(20 * time.Millisecond):
 		}
 	}
 	return nil

@@ -2,7 +2,7 @@ package testutil
 
 import (
 	"io/fs"
-	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -26,21 +26,16 @@ func DependOn(t testing.TB, dirs ...string) {
 // DependOnProduct is DependOn for a test that builds one of the programs.
 func DependOnProduct(t testing.TB) {
 	t.Helper()
-	root := ".."
-	for ; !exists(filepath.Join(root, "cmd", "node")); root = filepath.Join(root, "..") {
-		if strings.Count(root, "..") > maxDepth {
-			t.Fatal("this test runs outside the repository")
-		}
-	}
+	root := Root(t)
 	for _, dir := range productDirs {
 		DependOn(t, filepath.Join(root, dir))
 	}
 }
 
-// maxDepth bounds how far below the repository's root a test may be.
-const maxDepth = 8
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
+// Root returns the directory of the repository.
+func Root(t testing.TB) string {
+	t.Helper()
+	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "paxos").Output()
+	Must(t, err)
+	return strings.TrimSpace(string(root))
 }

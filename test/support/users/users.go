@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/base/sleep"
 )
 
 // The user, and the one role that the user has.
@@ -26,10 +27,8 @@ func Enable(ctx context.Context, c *client.Client, prefixes ...string) error {
 	}
 	err := addRoot()
 	for p := new(client.Problem); errors.As(err, &p) && p.Kind() == "old-version"; err = addRoot() {
-		select {
-		case <-ctx.Done():
+		if !sleep.For(ctx, 50*time.Millisecond) {
 			return err
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 	check := func(_ client.UsersChanged, failed error) { err = errors.Join(err, failed) }

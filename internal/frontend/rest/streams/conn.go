@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"paxos/client/wire"
+	"paxos/internal/http/httpbase"
 )
 
 // partBytes is the most that is written under one deadline.
@@ -43,16 +44,6 @@ func (c *Conn) Read(b []byte) (int, error) {
 }
 
 // Write implements io.Writer.
-func (c *Conn) Write(b []byte) (n int, err error) {
-	for n < len(b) {
-		if err := c.SetWriteDeadline(time.Now().Add(wire.WriteLimit)); err != nil {
-			return n, err
-		}
-		wrote, err := c.Conn.Write(b[n:min(len(b), n+partBytes)])
-		n += wrote
-		if err != nil {
-			return n, err
-		}
-	}
-	return n, nil
+func (c *Conn) Write(b []byte) (int, error) {
+	return httpbase.WriteWithin(c.Conn, b, partBytes, wire.WriteLimit)
 }

@@ -77,8 +77,7 @@ func (s *Server) change(c *gin.Context, key string, readBody func() (store.Write
 func (s *Server) value(c *gin.Context) ([]byte, error) {
 	most := s.Settings.MaxValueBytes
 	b, err := httpio.ReadBody(c, int64(most))
-	var e *serve.Error
-	if errors.As(err, &e) && e.Code == serve.TooLarge {
+	if e, ok := errors.AsType[*serve.Error](err); ok && e.Code == serve.TooLarge {
 		e.Detail = fmt.Sprintf("the value exceeds the limit of %d bytes", most)
 		if n := c.Request.ContentLength; n > 0 {
 			e.Detail = fmt.Sprintf("the value has %d bytes, at most %d are allowed", n, most)

@@ -45,8 +45,7 @@ func (s *Server) PostMany(c *gin.Context) error {
 	}
 	b, err := httpio.ReadBody(c, s.JSONBytes())
 	if err != nil {
-		var e *serve.Error
-		if errors.As(err, &e) {
+		if e, ok := errors.AsType[*serve.Error](err); ok {
 			e.Hint += "; " + linesHint
 		}
 		return err
@@ -172,8 +171,6 @@ func (r *ndjsonRequest) makeRoom() bool {
 
 // endError is the error of a body that ends where it should not.
 func (r *ndjsonRequest) endError(err error) error {
-	var size kv.SizeError
-	var form jsonlines.FormError
 	switch {
 	case r.server.Life.Err() != nil:
 		return &serve.Error{Code: serve.Stopping, Detail: fmt.Sprintf("%s is stopping; this line was not submitted",
@@ -183,7 +180,7 @@ func (r *ndjsonRequest) endError(err error) error {
 		return err
 	case errors.Is(err, io.EOF):
 		return httpio.BadRequest(errHalf, "end each line with a line feed")
-	case errors.As(err, &size), errors.As(err, &form):
+	case errors.As(err, new(kv.SizeError)), errors.As(err, new(jsonlines.FormError)):
 		return httpio.BadRequest(err, "the following lines were not read")
 	}
 	return httpio.BadRequest(fmt.Errorf("the rest of the body could not be read: %w", err),
