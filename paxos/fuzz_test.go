@@ -49,6 +49,9 @@ func FuzzDecodeRecord(f *testing.F) {
 			f.Add(byte(like.RecordKind()), paxos.AppendRecord(nil, filled(newDice(seed), like)))
 		}
 	}
+	const floorWithoutPosition = 3
+	floor := paxos.AppendRecord(nil, paxos.FloorRecord{Floor: 7})
+	f.Add(byte(floorWithoutPosition), floor[:len(floor)-1])
 	f.Fuzz(func(t *testing.T, kind byte, b []byte) {
 		rec, err := paxos.DecodeRecord(paxos.RecordKind(kind), b)
 		if err != nil {
@@ -56,6 +59,9 @@ func FuzzDecodeRecord(f *testing.F) {
 				t.Fatalf("neither an ErrFormat nor a NewerError: %v", err)
 			}
 			return
+		}
+		if kind == floorWithoutPosition { // it is read as today's floor, at position 0
+			kind, b = byte(paxos.FloorKind), append(bytes.Clone(b), 0)
 		}
 		if rec.RecordKind() != paxos.RecordKind(kind) {
 			t.Fatalf("kind %d was read as %d", kind, rec.RecordKind())
