@@ -61,11 +61,20 @@ func Build(ctx context.Context, root, overlay, program, to string) error {
 
 // Root finds the top of the repository from a directory within.
 func Root(dir string) (string, error) {
-	list := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "paxos")
-	list.Dir = dir
-	root, err := list.Output()
+	dir, err := filepath.Abs(dir)
 	if err != nil {
-		return "", fmt.Errorf("no repository of this program here or above: run it within (%w)", err)
+		return "", err
 	}
-	return string(bytes.TrimSpace(root)), nil
+	for {
+		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+			if _, err := os.Stat(filepath.Join(dir, "test", "mutants")); err == nil {
+				return dir, nil
+			}
+		}
+		parent := filepath.Dir(dir)
+		if parent == dir {
+			return "", fmt.Errorf("no repository of this program here or above: run it within")
+		}
+		dir = parent
+	}
 }
