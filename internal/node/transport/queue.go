@@ -1,19 +1,27 @@
 package transport
 
 import (
+	"cmp"
 	"slices"
 	"sync"
 	"sync/atomic"
 
+	"paxos/internal/base/tuning"
 	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )
 
-// The queue for one peer holds about QueueBytes bytes and at most maxQueued messages. Further messages are dropped.
+// The queue for one peer holds at most QueueBytes bytes and maxQueued messages. Further messages are dropped.
 const (
 	QueueBytes = 64 << 20
 	maxQueued  = 8192
 )
+
+// queueLimit returns the bytes that one queue may hold in a process with so much memory, 0 if that is unknown. Slow
+// peers fill several queues at once, so a small machine cannot afford QueueBytes for each.
+func queueLimit(memory int64) int {
+	return int(min(max(cmp.Or(memory/16, QueueBytes), 16<<20), QueueBytes))
+}
 
 // maxImmediateBytes bounds what flush writes itself, because that write delays the loop and its messages to others.
 const maxImmediateBytes = 64 << 10
@@ -23,6 +31,7 @@ type sendQueue struct {
 	mu       sync.Mutex
 	messages []queuedMessage
 	bytes    int    // total size of messages
+	limit    int    // of bytes; only a single message may exceed it
 	partial  []byte // the remainder of a partial write, or a keepalive; it precedes messages
 	buf      []byte // reused by writeNow
 	taken    bool   // the stream's goroutine is still writing the result of take
@@ -81,14 +90,14 @@ func (m *queuedMessage) appendFrame(b []byte) []byte {
 func (m *queuedMessage) isUncopied() bool { return m.shared != nil && m.size > maxImmediateBytes }
 
 func newSendQueue(lost *atomic.Uint64) *sendQueue {
-	return &sendQueue{wake: make(chan struct{}, 1), lost: lost}
+	return &sendQueue{limit: queueLimit(tuning.Memory()), wake: make(chan struct{}, 1), lost: lost}
 }
 
 // add queues m for the next flush, or drops m if the queue is full.
 func (q *sendQueue) add(m queuedMessage) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if len(q.messages) >= maxQueued || q.bytes+m.size > QueueBytes {
+	if len(q.messages) >= maxQueued || len(q.messages) > 0 && q.bytes+m.size > q.limit {
 		q.lost.Add(1)
 		return
 	}

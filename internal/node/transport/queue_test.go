@@ -194,6 +194,7 @@ func TestAFullOutboxLosesWholeMessages(t *testing.T) {
 		t.Errorf("%d of %d were lost, there is room for %d", lost.Load(), maxQueued+10, maxQueued)
 	}
 	o.drop()
+	o.limit = QueueBytes
 	large := paxos.Envelope{Message: paxos.SnapshotPart{Bytes: make([]byte, 20<<20)}}
 	for range 4 {
 		o.add(sized(large))
@@ -285,5 +286,20 @@ func TestWhatAConnectionKeepsIsFollowedByAWrite(t *testing.T) {
 	}
 	if rest, messages := q.take(nil); !bytes.Equal(rest, appendKeepalive(nil)) || len(messages) > 0 {
 		t.Errorf("%d messages and %x are to be written, not a keepalive", len(messages), rest)
+	}
+}
+
+func TestQueueOfASmallMachineIsSmallButTakesAnyOneMessage(t *testing.T) {
+	var lost atomic.Uint64
+	q := newSendQueue(&lost)
+	q.limit = queueLimit(256 << 20)
+	for range 2 {
+		q.add(sized(paxos.Envelope{Message: paxos.SnapshotPart{Bytes: make([]byte, 20<<20)}}))
+	}
+	if len(q.messages) != 1 || lost.Load() != 1 {
+		t.Errorf("%d messages wait, and %d were lost", len(q.messages), lost.Load())
+	}
+	if unknown, large := queueLimit(0), queueLimit(8<<30); unknown != QueueBytes || large != QueueBytes {
+		t.Errorf("the limits are %d and %d", unknown, large)
 	}
 }
