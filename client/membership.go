@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"net/http"
+	"net/url"
+	"time"
 
 	"paxos/paxos"
 )
@@ -24,6 +26,16 @@ func (c *Client) ChangeMembers(ctx context.Context, address string, change Membe
 // until it restarts.
 func (c *Client) Retire(ctx context.Context, address string) error {
 	req := request{method: http.MethodPost, path: "/retire", write: true, idempotent: true}
+	return c.callNode(ctx, address, req, nil, &struct{}{})
+}
+
+// Hold keeps the proposer at address from leading for a time, of at most 30 minutes. It returns when the proposer no
+// longer leads. A length of 0 ends the hold.
+func (c *Client) Hold(ctx context.Context, address string, length time.Duration) error {
+	req := request{method: http.MethodDelete, path: "/hold", write: true, idempotent: true}
+	if length > 0 {
+		req.method, req.query = http.MethodPost, url.Values{"for": {length.String()}}
+	}
 	return c.callNode(ctx, address, req, nil, &struct{}{})
 }
 

@@ -46,7 +46,7 @@ func (p *Proposer) handlePropose(from paxos.NodeID, m paxos.Propose) {
 	}
 	var why paxos.Reason
 	switch leads := p.phase == Leading || p.moving != nil; {
-	case p.stopping != nil:
+	case p.stopping != nil && (leads || !p.isHeld()):
 		why = paxos.Stopping
 	case !leads && p.answering() < p.needed() && (!p.fresh() || p.followingSince > 0):
 		// A proposer that has just started does not yet know how many acceptors answer.

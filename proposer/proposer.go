@@ -198,7 +198,9 @@ func (p *Proposer) Flush() paxos.Effects {
 
 // Tick advances time by one tick.
 func (p *Proposer) Tick() paxos.Effects {
-	p.tick++
+	if p.tick++; p.heldTicks() == 0 {
+		p.Release()
+	}
 	p.tickRoutes()
 	switch {
 	case p.phase == Leading:

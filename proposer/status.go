@@ -27,6 +27,8 @@ type Status struct {
 	MovedMillis paxos.Number `json:"moved_ms,omitempty"`
 	// Retired means that Stop was called: the proposer will not campaign again.
 	Retired bool `json:"retired,omitempty"`
+	// HeldMillis is how long a Hold still keeps the proposer from campaigning.
+	HeldMillis paxos.Number `json:"held_ms,omitempty"`
 }
 
 func (p *Proposer) Status() Status {
@@ -34,7 +36,8 @@ func (p *Proposer) Status() Status {
 		Phase: p.phase, Leading: p.phase == Leading, Cluster: p.adopt.Cluster, Ballot: p.ballot, Leader: p.leader(),
 		Chosen: p.chosen, Next: p.next, InFlight: len(p.inflight), Waiting: p.queue.len(),
 		Answering: p.answering(), Needed: p.needed(), Fresh: p.phase != Leading && p.fresh(),
-		Acceptors: p.acceptors(), Configuration: p.adopt.Configuration, Retired: p.stopping != nil,
+		Acceptors: p.acceptors(), Configuration: p.adopt.Configuration, Retired: p.stopping != nil && !p.isHeld(),
+		HeldMillis:  paxos.Number(p.heldTicks()) * paxos.Number(p.cfg.TickMillis),
 		MovedMillis: paxos.Number(p.moveTicks) * paxos.Number(p.cfg.TickMillis),
 	}
 }

@@ -7,11 +7,12 @@ import (
 	"paxos/paxos"
 )
 
-// shutdown is the state of a proposer after Stop.
+// shutdown is the state of a proposer after Stop or Hold.
 type shutdown struct {
 	ticks     int // left for draining
 	successor paxos.NodeID
 	done      bool
+	until     int // the tick at which a Hold ends; 0 after Stop
 }
 
 // stepDown returns a candidate or leader to Following. Queued commands are refused as not applied.
@@ -79,7 +80,40 @@ func (p *Proposer) Stop(successor paxos.NodeID, ticks int) paxos.Effects {
 	if p.stopping == nil {
 		p.stopping = &shutdown{ticks: ticks, successor: successor}
 	}
+	p.stopping.until = 0
 	return p.effects()
+}
+
+// Hold is a Stop without a successor that ends after ticks, so that a person can be the only proposer. A leader has up
+// to drainTicks to finish its pending commands. Another Hold replaces the time. Hold does not undo a Stop.
+func (p *Proposer) Hold(ticks, drainTicks int) {
+	switch {
+	case p.stopping == nil:
+		p.stopping = &shutdown{ticks: drainTicks, until: p.tick + max(ticks, 1)}
+	case p.isHeld():
+		p.stopping.until = p.tick + max(ticks, 1)
+	}
+	if p.phase == Preparing && p.moving == nil {
+		p.stepDown(paxos.Stopping)
+	}
+	p.backoff, p.recheck = -1, 0
+}
+
+// Release ends a Hold.
+func (p *Proposer) Release() {
+	if p.isHeld() {
+		p.stopping = nil
+	}
+}
+
+func (p *Proposer) isHeld() bool { return p.stopping != nil && p.stopping.until != 0 }
+
+// heldTicks returns how long a Hold still lasts.
+func (p *Proposer) heldTicks() int {
+	if !p.isHeld() {
+		return 0
+	}
+	return max(p.stopping.until-p.tick, 0)
 }
 
 // Stopped reports whether the shutdown that Stop began is complete.

@@ -93,6 +93,7 @@ type roleState struct {
 	Answering int           `json:"acceptors_answering"`
 	Needed    int           `json:"acceptors_needed"`
 	Fresh     bool          `json:"fresh"`
+	Held      paxos.Number  `json:"held_ms"`
 	Acceptors []client.Seen `json:"acceptors"`
 
 	Standing string       `json:"standing"`

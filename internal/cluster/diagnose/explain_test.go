@@ -2,6 +2,7 @@ package diagnose
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -47,5 +48,16 @@ func TestExplainJudgesWritesAndReads(t *testing.T) {
 		if bare.Writes != e.Writes || bare.FirstCommand() != "" || len(bare.Restore) != len(e.Restore) {
 			t.Errorf("without %q and a platform: %+v, %+v", c.silent, bare.Writes, bare.Restore)
 		}
+	}
+}
+
+func TestExplainNamesAHold(t *testing.T) {
+	st := statusWithout("")
+	st.Nodes[0].Health.State = map[string]any{"acceptors_answering": 3, "held_ms": "5000"}
+	st.Leader = ""
+	e := Explain(t.Context(), nil, st, Platform{})
+	if said := fmt.Sprint(e.Writes, e.Restore); !strings.Contains(said, "are held") ||
+		!strings.Contains(said, "DELETE /hold") {
+		t.Errorf("it says %s", said)
 	}
 }

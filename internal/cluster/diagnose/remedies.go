@@ -39,6 +39,7 @@ func (e *Explanation) suggestRemedies() {
 	}
 	e.suggestLists()
 	e.suggestHeal()
+	e.suggestRelease()
 	lists := [][]Node{e.Acceptors, e.Proposers, e.Learners, e.Clients}
 	if e.formed.sentence != "" { // learners may have all that is left of the cluster
 		lists = [][]Node{e.Learners, e.Acceptors, e.Proposers, e.Clients}
@@ -200,6 +201,16 @@ func (e *Explanation) suggestHeal() {
 			e.add(cmp.Or(e.on.Heal, "paxosctl local heal"),
 				fmt.Sprintf("ends the cut between %s and %s", x.ID, human.List(x.Health.CutFrom)))
 			return
+		}
+	}
+}
+
+// suggestRelease names the proposers that POST /hold keeps from leading.
+func (e *Explanation) suggestRelease() {
+	for _, x := range e.Proposers {
+		if x.role.Held > 0 {
+			e.add("", fmt.Sprintf("%s is held, and does not campaign for another %d s: DELETE /hold at %s ends that",
+				x.ID, x.role.Held/1000+1, x.Address))
 		}
 	}
 }

@@ -124,7 +124,7 @@ func (e *Explanation) describeShortfall(n int) string {
 }
 
 func (e *Explanation) whyNoLeader() string {
-	hears, answer := 0, 0
+	hears, answer, held := 0, 0, 0
 	var fresh []paxos.NodeID
 	for _, x := range e.Proposers {
 		if x.Health != nil {
@@ -132,6 +132,9 @@ func (e *Explanation) whyNoLeader() string {
 			hears = max(hears, x.answering())
 			if x.role.Fresh {
 				fresh = append(fresh, x.ID)
+			}
+			if x.role.Held > 0 {
+				held++
 			}
 		}
 	}
@@ -142,6 +145,8 @@ func (e *Explanation) whyNoLeader() string {
 		return "no proposer answers" + reasonsNotReady(e.Proposers)
 	case e.Quorum.Voting < e.Quorum.Needed:
 		return e.describeShortfall(e.Quorum.Voting)
+	case held == answer:
+		return "no proposer leads: all that answer are held (POST /hold)"
 	case hears < e.Quorum.Needed && len(fresh) > 0:
 		return fmt.Sprintf("no proposer leads; %s %s only just begun to ask the acceptors, and one should be "+
 			"elected any moment", human.List(fresh), human.Plural(len(fresh), "has", "have"))

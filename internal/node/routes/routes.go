@@ -63,6 +63,8 @@ func (s *Server) proposerRoutes(g Groups) {
 	s.messageRoutes(g.Peer, paxos.KindProposed, paxos.KindRefused)
 
 	g.Open.GET("/leader", s.getLeader)
+	g.Peer.POST("/hold", s.postHold, "for")
+	g.Peer.DELETE("/hold", s.deleteHold)
 	g.Operator.POST("/retire", s.postRetire)
 }
 

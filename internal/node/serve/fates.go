@@ -73,6 +73,7 @@ func Refused(reason paxos.Reason, answering, needed int) *Error {
 		e.Detail = "the leader is stopping"
 	case paxos.NotLeading, paxos.SteppedDown, paxos.Preempted:
 		e.Detail = "no proposer leads at the moment"
+		e.Hint = "it was not applied; send it again. If this lasts, paxosctl explain says why: proposers may be held"
 	case paxos.DiskFull:
 		return NewError(DiskFull, "an acceptor's disk is almost full or, before cluster version 4, the state is over "+
 			"--state-limit-bytes; it was not applied",
