@@ -1,6 +1,7 @@
 package acceptor
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -44,9 +45,13 @@ const (
 	RuleTime       = "log-time"
 	RuleOwnSession = "own-session"
 	RuleVote       = "true-vote"
+	RulePromise    = "keep-promise"
 )
 
 var lessons = map[string]string{
+	RulePromise: "an acceptor that has promised a ballot refuses all lower ones, so that what it reported stays " +
+		"true (Paxos Made Simple, section 2.2, P1a). Begin again with a higher ballot. If a node has overtaken " +
+		"you, POST /hold to all proposers first",
 	RuleOwnBallot: "no two proposers may share a ballot, or it could propose two values for a slot. Nodes draw " +
 		`a random "start"; choose one that begins with eight zeros, such as "0000000000000001"`,
 	RuleBallotSize: "a promise lasts for ever, and later leaders need higher ballots. Choose a number just above " +
@@ -74,6 +79,11 @@ var lessons = map[string]string{
 
 func violation(rule, format string, args ...any) error {
 	return &Violation{Rule: rule, Detail: fmt.Sprintf(format, args...), Lesson: lessons[rule]}
+}
+
+// Preemption returns the *Violation that explains a Nack with the reason paxos.Preempted.
+func Preemption(acceptor paxos.NodeID, m paxos.Nack) error {
+	return violation(RulePromise, "%s has promised ballot %v, which is above %v", acceptor, m.Promise, m.Ballot)
 }
 
 // CheckPrepare returns a *Violation if promising a ballot from a person could keep later leaders from being elected.
@@ -235,8 +245,8 @@ func (t *Trial) judgeProposal(i int, heard []Testimony) error {
 		return violation(RulePrepare, "ballot %v has overtaken ballot %v in slot %d at %s",
 			objector.Votes[i].Ballot, b, slot, objector.Disk.Acceptor)
 	case agreeing < int(t.voters.Read):
-		return violation(RuleValue, "%s has accepted another value for slot %d under ballot %v, with digest %v",
-			objector.Disk.Acceptor, slot, objector.Votes[i].Ballot, objector.Votes[i].Digest)
+		return violation(RuleValue, "%s has accepted another value for slot %d under ballot %v",
+			objector.Disk.Acceptor, slot, objector.Votes[i].Ballot)
 	case adopted.IsZero():
 		return t.judgeNewValue(t.accept.Proposals[i], heard)
 	}
@@ -275,9 +285,8 @@ func CheckVotes(votes []paxos.Vote, w Testimony) error {
 		if i >= len(w.Votes) || v.Ballot.IsZero() || w.Votes[i].Ballot.Less(v.Ballot) ||
 			w.Votes[i].Digest != v.Digest ||
 			v.Value != nil && v.Value.Digest() != v.Digest {
-			return violation(RuleVote,
-				"the acceptor with store %v does not confirm the vote for slot %d under ballot %v",
-				w.Disk.Store, v.Slot, v.Ballot)
+			return violation(RuleVote, "%s does not confirm the vote for slot %d under ballot %v",
+				cmp.Or(string(w.Disk.Acceptor), "the acceptor"), v.Slot, v.Ballot)
 		}
 	}
 	return nil

@@ -153,3 +153,13 @@ func (a *Acceptor) Discardable() bool {
 
 // Vote returns the ballot under which a slot was last accepted, or the zero ballot.
 func (a *Acceptor) Vote(slot paxos.Slot) paxos.Ballot { return a.accepted[slot].ballot }
+
+// Peek returns the vote in a slot, and whether there is one whose value is in memory or small enough to read quickly.
+func (a *Acceptor) Peek(slot paxos.Slot) (paxos.Entry, bool) {
+	const quickBytes = 32 << 10
+	v, voted := a.accepted[slot]
+	if !voted || v.value == nil && v.size > quickBytes {
+		return paxos.Entry{}, false
+	}
+	return paxos.Entry{Slot: slot, Ballot: v.ballot, Value: a.load(slot, &v)}, true
+}

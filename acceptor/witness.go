@@ -1,6 +1,10 @@
 package acceptor
 
-import "paxos/paxos"
+import (
+	"slices"
+
+	"paxos/paxos"
+)
 
 // maxReservations bounds the memory of a Witness.
 const maxReservations = 1 << 16
@@ -35,6 +39,8 @@ type Testimony struct {
 	Floor   paxos.Slot    `json:"floor"`
 	Highest paxos.Slot    `json:"highest"`
 	Time    paxos.LogTime `json:"time"`
+	// Free is the first slot above all that nodes have proposed here. Votes by hand do not move it.
+	Free paxos.Slot `json:"free"`
 	// Votes has the last vote in each slot of the question, in order. It is zero for a slot without a vote.
 	Votes []Cast `json:"votes"`
 	// Reserved is set if all slots of the question are now reserved for its values.
@@ -74,7 +80,8 @@ func (w *Witness) Testify(q Question) Testimony {
 	if !a.canVote() {
 		return Testimony{}
 	}
-	t := Testimony{Disk: a.identity.Disk(), Promise: a.promise, Floor: a.floor, Highest: a.highest, Time: a.time}
+	t := Testimony{Disk: a.identity.Disk(), Promise: a.promise, Floor: a.floor, Highest: a.highest, Time: a.time,
+		Free: a.freeSlot()}
 	for _, s := range q.Slots {
 		v := a.accepted[s.Slot]
 		t.Votes = append(t.Votes, Cast{v.ballot, v.digest})
@@ -100,4 +107,15 @@ func (w *Witness) reserve(q Question) bool {
 		w.reserved[reservation{q.Ballot, s.Slot}] = s.Digest
 	}
 	return true
+}
+
+// freeSlot returns Testimony.Free.
+func (a *Acceptor) freeSlot() paxos.Slot {
+	free := max(a.chosen, a.floor, 1)
+	for _, slot := range slices.Backward(a.slots) {
+		if slot < free || a.accepted[slot].ballot.Start >= handIDs {
+			return max(free, slot+1)
+		}
+	}
+	return free
 }

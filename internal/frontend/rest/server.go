@@ -3,6 +3,7 @@ package rest
 import (
 	"context"
 	"net/http"
+	"strings"
 
 	"github.com/gin-gonic/gin"
 
@@ -106,6 +107,11 @@ func (s *Server) ReadValue(c *gin.Context, body []byte) (key string, command []b
 		return "", nil, err
 	}
 	return ask.Key, kv.Append(*ask.Value), nil
+}
+
+// ValueOf implements routes.Frontend.
+func (s *Server) ValueOf(command []byte) (text string, ok bool) {
+	return strings.CutPrefix(string(command), string(kv.Append("")))
 }
 
 // ExportCheck implements routes.Frontend.

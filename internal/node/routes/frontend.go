@@ -24,6 +24,8 @@ type Frontend interface {
 
 	// ReadValue turns the body of POST /propose, in the form {"value": …}, into a key and a command.
 	ReadValue(c *gin.Context, body []byte) (key string, command []byte, err error)
+	// ValueOf is the inverse of ReadValue. ok is false for any other command.
+	ValueOf(command []byte) (text string, ok bool)
 	// ExportCheck is called in a learner's loop. Its result refuses callers who may not see the state of that moment.
 	ExportCheck() func(*gin.Context) error
 	AddHealth(*api.Health)
@@ -53,6 +55,7 @@ func (noFrontend) AnswerUnrouted(*gin.Context) (string, bool) {
 	return "this cluster has a state machine of its own, and no keys; ", false
 }
 
+func (noFrontend) ValueOf([]byte) (string, bool)                         { return "", false }
 func (noFrontend) AddRoutes(Groups)                                      {}
 func (noFrontend) FastRouter(*Router) func(*http1.Request) http1.Handler { return nil }
 func (noFrontend) ExportCheck() func(*gin.Context) error {

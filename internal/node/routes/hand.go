@@ -133,7 +133,7 @@ func (s *Server) checkLearn(ctx context.Context, e paxos.Envelope, m paxos.Learn
 		if i := slices.IndexFunc(heard, func(w acceptor.Testimony) bool { return w.Disk.Store == m.Store }); i >= 0 {
 			return acceptor.CheckVotes(m.Votes, heard[i])
 		}
-		return acceptor.CheckVotes(m.Votes, acceptor.Testimony{Disk: paxos.StoreOf{Store: m.Store}})
+		return acceptor.CheckVotes(m.Votes, acceptor.Testimony{})
 	}))
 }
 

@@ -72,6 +72,7 @@ type postedMessage struct {
 	kind   paxos.Kind
 	binary bool
 	value  bool // a Propose of {"value": …}, without a session of its own
+	short  bool // its ballot is a plain number, and it gets a short answer
 }
 
 // readMessage reads either form. A person may leave the header's fields out; what is there is checked by the loop, like
@@ -110,6 +111,10 @@ func (s *Server) readJSON(c *gin.Context, m *postedMessage, b []byte) (err error
 		m.Message = paxos.Init{}
 	case m.kind == paxos.KindPropose:
 		err = s.readProposal(c, m, b)
+	case m.kind == paxos.KindPrepare, m.kind == paxos.KindAccept, m.kind == paxos.KindLearn:
+		if b, err = s.expand(c, m, b); err == nil {
+			m.Envelope, err = paxos.DecodeJSON(m.kind, b)
+		}
 	default:
 		m.Envelope, err = paxos.DecodeJSON(m.kind, b)
 	}
@@ -151,6 +156,9 @@ func (s *Server) ask(c *gin.Context, m postedMessage) error {
 	got, err := s.deliver(ctx, m.Envelope)
 	if err != nil {
 		return err
+	}
+	if m.short {
+		return s.answerShort(ctx, c, m.Message, got.Message)
 	}
 	if got.Message == nil {
 		c.Status(http.StatusNoContent)
