@@ -62,6 +62,10 @@ func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
 	m.line(ExitUsage, "scene lost-disk", "--yes")
 	before := m.line(ExitOK, "export -").out
 	for _, s := range scene.All {
+		if s.Interactive {
+			m.line(ExitUsage, "scene "+s.Name, "web page")
+			continue
+		}
 		var step scene.Step
 		events := 0
 		played := m.line(ExitOK, "scene --yes -o json "+s.Name)
@@ -73,7 +77,7 @@ func TestEveryScenePlaysInATerminalWithTLSAndUsers(t *testing.T) {
 			}
 			events += len(step.Events)
 		}
-		if step.Kind != scene.Done || events == 0 {
+		if step.Kind != scene.Done || step.Number != step.Of || events == 0 {
 			t.Errorf("%s ends with %+v after %d events", s.Name, step, events)
 		}
 	}

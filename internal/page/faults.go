@@ -38,7 +38,7 @@ func (s *Server) faultsFor(c *gin.Context) (*local.Faults, error) {
 	return &local.Faults{Dir: s.Faults.Dir, Authorization: c.GetString(authorizationKey)}, nil
 }
 
-// PostFault kills, pauses or cuts off nodes for a time.
+// PostFault kills, pauses or cuts off a node or a machine for a time.
 func (s *Server) PostFault(c *gin.Context) error {
 	faults, err := s.faultsFor(c)
 	if err != nil {
@@ -58,12 +58,17 @@ func (s *Server) PostFault(c *gin.Context) error {
 		return httpio.BadRequest(fmt.Errorf("kind: %.40q is not kill, pause or cut", ask.Kind), hint)
 	case ask.Seconds < 0 || ask.Seconds > maxFaultSeconds:
 		return httpio.BadRequest(fmt.Errorf("seconds: %d is not between 1 and %d", ask.Seconds, maxFaultSeconds), hint)
-	case ask.Node == s.Settings.ID && ask.Kind != local.Cut:
-		return httpio.BadRequest(fmt.Errorf("%s serves this page, and must run to end the fault", ask.Node),
+	case local.ProcessOf(ask.Node) == local.ProcessOf(s.Settings.ID) && ask.Kind != local.Cut:
+		return httpio.BadRequest(fmt.Errorf("%s serves this page, and must run to end the fault",
+			local.ProcessOf(ask.Node)),
 			"open the page of another client service")
 	}
 	until := time.Now().Add(time.Duration(cmp.Or(ask.Seconds, defaultFaultSeconds)) * time.Second)
-	fault, err := faults.Inject(s.Life, local.Fault{Kind: ask.Kind, Nodes: []paxos.NodeID{ask.Node}, Until: until})
+	nodes := []paxos.NodeID{ask.Node}
+	if ask.Node.Machine() == "" { // it may name a machine
+		nodes = local.NodesOf(ask.Node)
+	}
+	fault, err := faults.Inject(s.Life, local.Fault{Kind: ask.Kind, Nodes: nodes, Until: until})
 	if errors.As(err, new(*local.NotFoundError)) || errors.Is(err, local.ErrBadFault) {
 		return httpio.BadRequest(err, hint)
 	} else if err != nil {

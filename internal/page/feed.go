@@ -3,10 +3,12 @@ package page
 import (
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/gin-gonic/gin"
 
 	"paxos/client/api"
+	"paxos/internal/cluster/diagnose"
 	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
@@ -14,6 +16,9 @@ import (
 	"paxos/internal/page/observe"
 	"paxos/paxos"
 )
+
+// aliveEvery lets a page tell a quiet cluster from a frozen client service.
+const aliveEvery = time.Second
 
 // GetFeed streams the feed as server-sent events.
 func (s *Server) GetFeed(c *gin.Context) error {
@@ -28,9 +33,14 @@ func (s *Server) GetFeed(c *gin.Context) error {
 			"close some, or use another client service")
 	}
 	defer subscription.Close()
-	stream := storeio.BeginEvents(c)
+	stream, alive := storeio.BeginEvents(c), time.NewTicker(aliveEvery)
+	defer alive.Stop()
 	for {
 		select {
+		case <-alive.C:
+			if stream.Raw([]byte("event: alive\ndata: {}\n\n")) != nil {
+				return nil
+			}
 		case <-c.Request.Context().Done():
 			return nil
 		case <-s.Life.Done():
@@ -45,16 +55,21 @@ func (s *Server) GetFeed(c *gin.Context) error {
 
 // GetLog returns a range of slots at all acceptors and learners.
 func (s *Server) GetLog(c *gin.Context) error {
-	from, err := httpio.Number(c, "from", 1)
+	from, limit, err := slotRange(c, api.DefaultSlots, api.MaxSlots)
 	if err != nil {
 		return err
 	}
-	limit, err := httpio.Limit(c, api.DefaultSlots, api.MaxSlots)
-	if err != nil {
-		return err
-	}
-	rows := s.source.Log(c.Request.Context(), paxos.Slot(from), limit)
+	rows := s.source.Log(c.Request.Context(), from, limit)
 	return storeio.Reply(c, http.StatusOK, map[string]any{"rows": rows})
+}
+
+// slotRange parses the parameters from and limit.
+func slotRange(c *gin.Context, defaultLimit, maxLimit uint64) (from paxos.Slot, limit int, err error) {
+	first, err := httpio.Number(c, "from", 1)
+	if err == nil {
+		limit, err = httpio.Limit(c, defaultLimit, maxLimit)
+	}
+	return paxos.Slot(first), limit, err
 }
 
 // GetSlot returns the events of all nodes about one slot.
@@ -69,18 +84,26 @@ func (s *Server) GetSlot(c *gin.Context) error {
 
 // GetNode passes on a node's /view-logs, because a browser can often reach only the client services.
 func (s *Server) GetNode(c *gin.Context) error {
-	for _, t := range s.targets() {
-		if string(t.ID) != c.Param("id") {
-			continue
-		}
-		body, err := s.source.Get(c.Request.Context(), t, "/view-logs")
-		if err != nil {
-			return httpbase.NewProblem(string(serve.NoAnswer), http.StatusBadGateway, err.Error(),
-				"paxosctl explain says what helps")
-		}
-		httpio.WriteBody(c, http.StatusOK, "application/json", body)
-		return nil
+	t, err := s.target(c.Param("id"))
+	if err != nil {
+		return err
 	}
-	return httpbase.NewProblem("not-found", http.StatusNotFound, fmt.Sprintf("there is no node %.64q", c.Param("id")),
+	body, err := s.source.Get(c.Request.Context(), t, "/view-logs")
+	if err != nil {
+		return httpbase.NewProblem(string(serve.NoAnswer), http.StatusBadGateway, err.Error(),
+			"paxosctl explain says what helps")
+	}
+	httpio.WriteBody(c, http.StatusOK, "application/json", body)
+	return nil
+}
+
+// target returns the node of a name.
+func (s *Server) target(name string) (none diagnose.Target, _ error) {
+	for _, t := range s.targets() {
+		if string(t.ID) == name {
+			return t, nil
+		}
+	}
+	return none, httpbase.NewProblem("not-found", http.StatusNotFound, fmt.Sprintf("there is no node %.64q", name),
 		"GET /gossip/nodes lists the nodes")
 }

@@ -2,6 +2,7 @@ package page
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"time"
@@ -18,9 +19,17 @@ import (
 // keepaliveEvery keeps proxies from closing the stream of a scene that waits.
 const keepaliveEvery = 5 * time.Second
 
-// GetScenes lists the scenes.
+// GetScenes lists the scenes, and says why some cannot play here.
 func (s *Server) GetScenes(c *gin.Context) error {
-	return storeio.Reply(c, http.StatusOK, map[string]any{"scenes": scene.All})
+	type listed struct {
+		*scene.Scene
+		Obstacle scene.Text `json:"obstacle,omitzero"`
+	}
+	var list []listed
+	for _, sc := range scene.All {
+		list = append(list, listed{sc, sc.Obstacle(s.stage(c))})
+	}
+	return storeio.Reply(c, http.StatusOK, map[string]any{"scenes": list})
 }
 
 // PostScene plays a scene, and streams its steps as server-sent events. The scene ends when the request does.
@@ -29,11 +38,10 @@ func (s *Server) PostScene(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	if !s.playing.TryLock() {
-		return httpbase.NewProblem("scene-playing", http.StatusConflict, "another scene is playing",
-			"wait for its end, or close its page")
+	if !s.isPlaying.CompareAndSwap(false, true) {
+		return scenePlaying()
 	}
-	defer s.playing.Unlock()
+	defer s.isPlaying.Store(false)
 	ctx, cancel := context.WithCancel(c.Request.Context())
 	defer cancel()
 	defer context.AfterFunc(s.Life, cancel)()
@@ -62,31 +70,47 @@ func (s *Server) PostScene(c *gin.Context) error {
 	}
 }
 
+func scenePlaying() error {
+	return httpbase.NewProblem("scene-playing", http.StatusConflict, "another scene is playing",
+		"wait for its end, or close its page")
+}
+
 func (s *Server) stageFor(c *gin.Context) (*scene.Scene, *scene.Stage, error) {
 	sc := scene.Find(c.Param("name"))
-	if sc == nil {
+	if sc == nil || sc.Interactive {
 		return nil, nil, httpbase.NewProblem("not-found", http.StatusNotFound,
-			fmt.Sprintf("there is no scene %.40q", c.Param("name")), "GET /ui/api/scenes lists the scenes")
+			fmt.Sprintf("there is no scene %.40q with a script", c.Param("name")),
+			"GET /ui/api/scenes lists the scenes")
 	}
 	confirmed, err := httpio.Flag(c, "confirm")
 	if err != nil {
 		return nil, nil, err
 	}
-	faults, err := s.faultsFor(c)
-	if sc.Local && err != nil {
+	if _, err := s.faultsFor(c); sc.Local && err != nil {
 		return nil, nil, err
+	}
+	stage := s.stage(c)
+	if why := sc.Obstacle(stage).EN; why != "" {
+		return nil, nil, httpio.BadRequest(errors.New(why), "")
 	}
 	if sc.Deletes && !confirmed {
 		return nil, nil, httpio.BadRequest(fmt.Errorf("the scene %s deletes an acceptor's disk", sc.Name),
 			"add ?confirm to play it")
 	}
+	return sc, stage, nil
+}
+
+// stage returns the cluster as a request may use it.
+func (s *Server) stage(c *gin.Context) *scene.Stage {
+	faults, _ := s.faultsFor(c) // nil after an error
 	login := c.GetString(authorizationKey)
-	stage := &scene.Stage{Targets: s.targets, Faults: faults, Life: s.Life,
-		Client: func(address string) (*client.Client, error) { return s.clientFor(address, login) }}
+	stage := &scene.Stage{Targets: s.targets, Faults: faults, Life: s.Life, Home: s.Settings.ID,
+		IsSecure: s.Settings.TLS.On(),
+		Client:   func(address string) (*client.Client, error) { return s.clientFor(address, login) }}
 	if onKubernetes() {
 		stage.Kubectl = kubectl
 	}
-	return sc, stage, nil
+	return stage
 }
 
 // show sends a step. In a local cluster it then waits for PostNext. Elsewhere that request could reach another client

@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -8,7 +9,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
+	"strconv"
+	"strings"
+	"sync/atomic"
 	"time"
 
 	"paxos/client"
@@ -37,8 +40,8 @@ type Server struct {
 	source *observe.Source
 	feed   *observe.Feed
 
-	playing sync.Mutex    // is held while a scene plays
-	next    chan struct{} // continues that scene
+	isPlaying atomic.Bool   // a scene
+	next      chan struct{} // continues that scene
 }
 
 // New returns a server. It does nothing until it gets a request.
@@ -118,7 +121,28 @@ func (s *Server) localCluster() *local.Cluster {
 func onKubernetes() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }
 
 // kubectl returns a command line for the nodes' namespace. A node does not know the name of its user's context.
-func kubectl(args string) string { return "kubectl -n paxos " + args }
+func kubectl(args string) string {
+	return "kubectl -n " + human.Quote(cmp.Or(os.Getenv("POD_NAMESPACE"), "paxos")) + " " + args
+}
+
+// startOnKubernetes returns the command that starts silent nodes. A single node is a Deployment. A machine is a pod of
+// a StatefulSet, and is named after the set and its ordinal, which counts from 1.
+func startOnKubernetes(ids []paxos.NodeID, all []diagnose.Target) string {
+	if ids[0].Machine() == "" {
+		return kubectl("scale deployment" + words(ids) + " --replicas=1")
+	}
+	set, replicas := "", 0
+	for _, t := range all {
+		at := strings.LastIndexByte(t.ID.Machine(), '-')
+		if ordinal, err := strconv.Atoi(t.ID.Machine()[at+1:]); err == nil && at > 0 {
+			set, replicas = t.ID.Machine()[:at], max(replicas, ordinal)
+		}
+	}
+	if set == "" {
+		return ""
+	}
+	return kubectl(fmt.Sprintf("scale statefulset %s --replicas=%d", human.Quote(set), replicas))
+}
 
 // platform tells the diagnosis how the nodes are run.
 func (s *Server) platform() (on diagnose.Platform) {
@@ -137,9 +161,7 @@ func (s *Server) platform() (on diagnose.Platform) {
 			return s.localCommand("stop", ids) + " && " + s.localCommand("start", ids)
 		}
 	case onKubernetes():
-		on.Start = func(_ string, ids []paxos.NodeID) string {
-			return kubectl("scale deployment" + words(ids) + " --replicas=1")
-		}
+		on.Start = func(_ string, ids []paxos.NodeID) string { return startOnKubernetes(ids, s.targets()) }
 	}
 	return on
 }
@@ -158,10 +180,10 @@ func (s *Server) localCommand(verb string, ids []paxos.NodeID) string {
 	return "paxosctl local " + verb + words(ids)
 }
 
-// words returns the ids for a command line, each after a space.
+// words returns the names of the nodes' processes for a command line, each after a space.
 func words(ids []paxos.NodeID) (text string) {
 	for _, id := range ids {
-		text += " " + human.Quote(string(id))
+		text += " " + human.Quote(string(local.ProcessOf(id)))
 	}
 	return text
 }
@@ -171,16 +193,24 @@ type place struct {
 	Node     paxos.NodeID  `json:"node"`
 	Platform string        `json:"platform"` // "local", "kubernetes" or "other"
 	Faults   []local.Fault `json:"faults"`
+	Kubectl  string        `json:"kubectl,omitempty"` // the beginning of a command line
+	// Services has the addresses of the client services, by id.
+	Services map[paxos.NodeID]string `json:"services"`
 }
 
 func (s *Server) place() any {
-	p := place{Node: s.Settings.ID, Platform: "other", Faults: []local.Fault{}}
+	p := place{Node: s.Settings.ID, Platform: "other", Faults: []local.Fault{}, Services: map[paxos.NodeID]string{}}
+	for _, m := range s.Gossip.Members() {
+		if m.Role == paxos.ClientRole && m.State == gossip.Alive {
+			p.Services[m.ID] = m.REST
+		}
+	}
 	switch {
 	case s.Faults != nil:
 		list, _ := s.Faults.List() // the node logs this error
 		p.Platform, p.Faults = "local", append(p.Faults, list...)
 	case onKubernetes():
-		p.Platform = "kubernetes"
+		p.Platform, p.Kubectl = "kubernetes", kubectl("")
 	}
 	return p
 }

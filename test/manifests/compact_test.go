@@ -44,6 +44,7 @@ func machineIn(t *testing.T, r *rendered, pod, ip string) *config.Machine {
 		env[v.Name] = strings.ReplaceAll(v.Value, "$(POD_IP)", ip)
 	}
 	delete(env, "POD_IP")
+	delete(env, "POD_NAMESPACE")
 	env["PAXOS_MACHINE"] = pod
 	for name, value := range env {
 		flag := strings.ToLower(strings.ReplaceAll(strings.TrimPrefix(name, "PAXOS_"), "_", "-"))

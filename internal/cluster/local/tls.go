@@ -69,8 +69,8 @@ func (c *Cluster) base(n Node) string {
 	return "http://" + n.Address
 }
 
-// asker is for one request: with TLS it has the certificates as they are now.
-func (c *Cluster) asker() (*http.Client, error) {
+// NewHTTPClient returns a client for one request. With TLS it has the operator's certificate as it is now.
+func (c *Cluster) NewHTTPClient() (*http.Client, error) {
 	files, secure := c.TLS()
 	if !secure {
 		return c.http, nil

@@ -173,7 +173,7 @@ func (c *Cluster) get(ctx context.Context, n Node, path string, to any) error {
 }
 
 func (c *Cluster) do(request *http.Request, to any) (status int, err error) {
-	asker, err := c.asker()
+	asker, err := c.NewHTTPClient()
 	if err != nil {
 		return 0, err
 	}

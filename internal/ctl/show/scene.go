@@ -70,7 +70,13 @@ func (t *terminal) list() error {
 	return t.Print(scene.All, func(row func(...any)) {
 		row("SCENE", "NEEDS", "STORY")
 		for _, s := range scene.All {
-			row(s.Name, map[bool]string{true: "a local cluster", false: "-"}[s.Local], t.pick(s.About))
+			needs := "-"
+			if s.Local {
+				needs = "a local cluster"
+			} else if s.Interactive {
+				needs = "the web page"
+			}
+			row(s.Name, needs, t.pick(s.About))
 		}
 	})
 }
@@ -80,13 +86,17 @@ func (t *terminal) play(cmd *cobra.Command, name string) error {
 	if s == nil {
 		return exit.Errorf(exit.Usage, "paxosctl scene lists them", "there is no scene %q", name)
 	}
+	if s.Interactive {
+		return exit.Errorf(exit.Usage, "paxosctl ui opens it; docs/guides/by-hand.md makes the same moves with curl",
+			"the scene %s is played on the web page", name)
+	}
 	return t.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
 		if _, err := t.Gossip(ctx, p); err != nil {
 			return err
 		}
 		stage := t.stage(ctx, p)
-		if s.Local && stage.Faults == nil {
-			return exit.Usagef("%w", scene.ErrNeedsLocal)
+		if why := t.pick(s.Obstacle(stage)); why != "" {
+			return exit.Usagef("%s", strings.TrimSuffix(why, "."))
 		}
 		t.listen()
 		if s.Deletes && !t.yes {
@@ -157,7 +167,7 @@ func (t *terminal) show(ctx context.Context, step scene.Step) error {
 		return t.PrintJSON(step, "")
 	}
 	if step.Kind != scene.Failed { // that is reported like any error
-		fmt.Fprintf(t.Out, "\n%s\n", wrap(t.pick(step.Text)))
+		fmt.Fprintf(t.Out, "\n%s\n", wrap(fmt.Sprintf("(%d/%d) %s", step.Number, step.Of, t.pick(step.Text))))
 	}
 	if step.Command != "" {
 		fmt.Fprintf(t.Out, "\n    %s\n", step.Command)

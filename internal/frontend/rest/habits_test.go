@@ -42,6 +42,11 @@ var examples = map[string]example{
 	"GET /leader":                    {path: "/leader", status: 200},
 	"GET /highest":                   {path: "/highest", status: 200},
 	"GET /slots":                     {path: "/slots?limit=1", status: 200},
+	"GET /labels":                    {path: "/labels?limit=1", status: 200},
+	"GET /ui/api/values":             {path: "/ui/api/values?limit=16", status: 200},
+	"POST /ui/api/hand/:id/:message": {path: "/ui/api/hand/none/hold", status: 404, ignores: true},
+	"POST /hold":                     {path: "/hold?for=0s", status: 400, ignores: true}, // a hold would stop writes
+	"DELETE /hold":                   {path: "/hold", status: 200, ignores: true},
 	"GET /ui":                        {path: "/ui", status: 302},
 	"GET /ui/":                       {path: "/ui/", status: 200},
 	"GET /ui/static/*file":           {path: "/ui/static/main.js", status: 200},

@@ -25,7 +25,7 @@ paths:
       responses:
         "200":
           description: "it was done"
-          content: {application/json: {schema: {$ref: '#/components/schemas/PaxosAccepted'}}}
+          content: {application/json: {schema: {anyOf: [{$ref: '#/components/schemas/PaxosAccepted'}, {$ref: '#/components/schemas/ShortAnswer'}]}}}
         "409":
           description: "a refusal that is a message, or a rule that the sender has broken"
           content:
@@ -692,6 +692,23 @@ paths:
         "204": {description: "it was taken, and has no answer"}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, no-answer, not-initialised, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
+  /hold:
+    post:
+      summary: Keeps the proposer from leading for a time
+      x-roles: [proposer]
+      parameters:
+        - {name: for, in: query, schema: {type: string, default: 10m}, description: "from 1s to 30m"}
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, stuck]
+    delete:
+      summary: Ends a hold
+      x-roles: [proposer]
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, stuck]
   /init:
     post:
       summary: The message of this name, by hand; or, with Upgrade, a stream of messages
@@ -923,6 +940,17 @@ paths:
         "403": {$ref: '#/components/responses/Denied'}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, burnt, condition-failed, confirmed, disk-full, fenced, key-reused, late, not-a-list, not-a-number, not-applied, overflow, permission-denied, result-too-large, session_expired, stopping, stuck, too-large, too-many-keys, too-many-logins, too-much-work, unauthenticated, unknown, value-too-large]
+  /labels:
+    get:
+      summary: The first command of the vote in each of up to 16 slots, with the beginning of its value
+      x-roles: [acceptor]
+      parameters:
+        - {$ref: '#/components/parameters/from'}
+        - {$ref: '#/components/parameters/limit'}
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, stuck]
   /leader:
     get:
       summary: Who leads, as this proposer sees it
@@ -941,6 +969,9 @@ paths:
         - {$ref: '#/components/parameters/timeout'}
       requestBody: {$ref: '#/components/requestBodies/PaxosLearn'}
       responses:
+        "200":
+          description: "the answer to the short form"
+          content: {application/json: {schema: {$ref: '#/components/schemas/ShortAnswer'}}}
         "204": {description: "it was taken, and has no answer"}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, broken-rule, no-answer, not-initialised, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
@@ -1309,7 +1340,7 @@ paths:
       responses:
         "200":
           description: "it was done"
-          content: {application/json: {schema: {$ref: '#/components/schemas/PaxosPromise'}}}
+          content: {application/json: {schema: {anyOf: [{$ref: '#/components/schemas/PaxosPromise'}, {$ref: '#/components/schemas/ShortAnswer'}]}}}
         "409":
           description: "a refusal that is a message, or a rule that the sender has broken"
           content:
@@ -1625,7 +1656,7 @@ paths:
       summary: The states and events of all nodes, as server-sent events
       x-roles: [client]
       responses:
-        "200": {description: "snapshot, change and resync", content: {text/event-stream: {schema: {type: string}}}}
+        "200": {description: "snapshot, change, alive and resync", content: {text/event-stream: {schema: {type: string}}}}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, too-many-pages]
   /ui/api/log:
@@ -1659,6 +1690,35 @@ paths:
         "200": {$ref: '#/components/responses/object'}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, no-answer]
+  /ui/api/values:
+    get:
+      summary: GET /labels of all acceptors, as far as the caller may read the keys
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/from'}
+        - {$ref: '#/components/parameters/limit'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-learner, too-many-logins, unauthenticated]
+  /ui/api/hand/{id}/{message}:
+    post:
+      summary: Passes a move by hand on to a node, and returns its answer and a command line for curl
+      x-roles: [client]
+      parameters:
+        - {name: id, in: path, required: true, schema: {type: string}}
+        - {name: message, in: path, required: true, schema: {type: string, enum: [hold, release, prepare, accept]}}
+      requestBody: {content: {application/json: {schema: {$ref: '#/components/schemas/ShortMessage'}}}}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200": {$ref: '#/components/responses/object'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, change-under-way, no-answer, not-local, permission-denied, scene-playing, too-large, too-many-logins, unauthenticated]
   /ui/api/scenes:
     get:
       summary: The scenes
@@ -1888,8 +1948,8 @@ components:
     PaxosNack: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosNack'}}, application/x-paxos: {}}}
     PaxosInit: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosInit'}}, application/x-paxos: {}}}
     PaxosSurvey: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosSurvey'}}, application/x-paxos: {}}}
-    PaxosPrepare: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosPrepare'}}, application/x-paxos: {}}}
-    PaxosAccept: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosAccept'}}, application/x-paxos: {}}}
+    PaxosPrepare: {content: {application/json: {schema: {anyOf: [{$ref: '#/components/schemas/PaxosPrepare'}, {$ref: '#/components/schemas/ShortMessage'}]}}, application/x-paxos: {}}}
+    PaxosAccept: {content: {application/json: {schema: {anyOf: [{$ref: '#/components/schemas/PaxosAccept'}, {$ref: '#/components/schemas/ShortMessage'}]}}, application/x-paxos: {}}}
     PaxosHeartbeat: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosHeartbeat'}}, application/x-paxos: {}}}
     PaxosHighest: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosHighest'}}, application/x-paxos: {}}}
     PaxosCatchUp: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosCatchUp'}}, application/x-paxos: {}}}
@@ -1899,7 +1959,7 @@ components:
     PaxosFormed: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosFormed'}}, application/x-paxos: {}}}
     PaxosEnroll: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosEnroll'}}, application/x-paxos: {}}}
     PaxosKept: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosKept'}}, application/x-paxos: {}}}
-    PaxosLearn: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosLearn'}}, application/x-paxos: {}}}
+    PaxosLearn: {content: {application/json: {schema: {anyOf: [{$ref: '#/components/schemas/PaxosLearn'}, {$ref: '#/components/schemas/ShortMessage'}]}}, application/x-paxos: {}}}
     PaxosVoted: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosVoted'}}, application/x-paxos: {}}}
     PaxosChosen: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosChosen'}}, application/x-paxos: {}}}
     PaxosHighestIs: {content: {application/json: {schema: {$ref: '#/components/schemas/PaxosHighestIs'}}, application/x-paxos: {}}}
@@ -2363,6 +2423,32 @@ components:
         count: {$ref: '#/components/schemas/Number'}
         consistency: {type: string}
         learner: {type: string}
+    ShortMessage:
+      type: object
+      required: [ballot]
+      properties:
+        ballot: {type: [integer, string]}
+        proposer: {type: string, default: you}
+        slot: {type: [integer, string], description: "default: the first slot that no node has proposed"}
+        value: {type: string, description: "for /accept and /learn"}
+        acceptor: {type: string, description: "for /learn"}
+    ShortAnswer:
+      type: object
+      properties:
+        message: {type: string, enum: [promise, accepted, counted]}
+        from: {type: string}
+        ballot: {type: string}
+        slot: {$ref: '#/components/schemas/Number'}
+        entries:
+          type: array
+          items:
+            type: object
+            properties:
+              slot: {$ref: '#/components/schemas/Number'}
+              ballot: {type: string}
+              value: {type: [string, "null"]}
+        more: {type: boolean}
+        chosen: {type: boolean}
     PaxosAccept:
       type: object
       properties:

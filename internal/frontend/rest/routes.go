@@ -28,6 +28,8 @@ func (s *Server) AddRoutes(g routes.Groups) {
 		g.Peer.Mount("/debug/pprof/:profile", httpio.WithoutReadTimeout, gin.WrapF(pprof.Index))
 	}
 	switch s.Settings.Role {
+	case paxos.AcceptorRole:
+		g.Peer.GET("/labels", page.GetLabels(s.parts.Endpoint, s.parts.Acceptor), "from", "limit")
 	case paxos.LearnerRole:
 		readRoutes(g, s.reads)
 		g.User.GET("/get-values", s.reads.GetValues, storeio.ValueParameters...)
@@ -50,6 +52,8 @@ func pageRoutes(g routes.Groups, p *page.Server) {
 	g.Open.GET("/ui/api/slots/:slot", p.GetSlot)
 	g.Open.GET("/ui/api/nodes/:id", p.GetNode)
 	g.Open.GET("/ui/api/scenes", p.GetScenes)
+	g.User.GET("/ui/api/values", p.GetValues, "from", "limit")
+	g.RootOperator.POST("/ui/api/hand/:id/:message", p.PostHand)
 	g.RootOperator.POST("/ui/api/scenes/:name", p.PostScene, "confirm")
 	g.RootOperator.POST("/ui/api/next", p.PostNext)
 	g.RootOperator.POST("/ui/api/faults", p.PostFault)

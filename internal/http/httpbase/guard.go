@@ -97,7 +97,8 @@ func (g *Guard) Refuse(r *http.Request, anyHost bool) error {
 	if err := crossOrigin.Check(r); err != nil {
 		return NewProblem("foreign-origin", http.StatusForbidden,
 			"a page of another site tried to make a change: "+originOf(r),
-			"nothing was changed; serve the page and this node under one name, through a proxy")
+			"nothing was changed; serve the page and this node under one name, through a proxy that passes on the "+
+				"header Host (nginx: proxy_set_header Host $http_host;)")
 	}
 	return refuseBody(r)
 }

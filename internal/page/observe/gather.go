@@ -132,14 +132,22 @@ func (g *gathering) poll(ctx context.Context, t diagnose.Target, w *watched) {
 		g.pending.skip(t.ID, unknownKind, int(log.Lost))
 	}
 	g.pending.Events = append(g.pending.Events, log.Events...)
-	w.Node, w.start, w.last = g.nodeOf(t, log.State), log.Start, log.Last
+	w.Node, w.start, w.last = nodeOf(t, log.State, g.SilentTicks), log.Start, log.Last
 }
 
-func (g *gathering) nodeOf(t diagnose.Target, s roleState) Node {
-	n := Node{ID: t.ID, Role: t.Role, Phase: s.Phase, Leader: s.Leader, Next: max(s.Next, s.Applied)}
+// NodeOf returns the state in a node's /view-logs.
+func NodeOf(t diagnose.Target, log client.Log) Node {
+	var state roleState
+	_ = diagnose.DecodeState(log.State, &state) // what cannot be read stays zero
+	return nodeOf(t, state, 0)
+}
+
+// nodeOf converts a role's state. silentTicks is Source.SilentTicks.
+func nodeOf(t diagnose.Target, s roleState, silentTicks uint32) Node {
+	n := Node{ID: t.ID, Role: t.Role, Phase: s.Phase, Leader: s.Leader, Next: max(s.Next, s.Applied), Held: s.Held > 0}
 	if t.Role == paxos.AcceptorRole {
 		n.Phase, n.Next, s.Ballot = s.Standing, s.Highest+1, s.Promise
-		if s.Silent <= g.SilentTicks {
+		if s.Silent <= silentTicks {
 			n.Leader = s.Led.Proposer
 		}
 	}

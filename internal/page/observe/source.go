@@ -109,6 +109,20 @@ func (s *Source) Log(ctx context.Context, from paxos.Slot, limit int) []*api.Row
 	return askAll[api.Row](ctx, s, path, paxos.AcceptorRole, paxos.LearnerRole)
 }
 
+// Labels returns the labels of a range of slots, once for each ballot under which an acceptor has voted there.
+func (s *Source) Labels(ctx context.Context, from paxos.Slot, limit int) []Label {
+	all := []Label{}
+	for _, answer := range askAll[Labels](ctx, s, fmt.Sprintf("/labels?from=%d&limit=%d", from, limit),
+		paxos.AcceptorRole) {
+		for _, l := range answer.Labels {
+			if !slices.ContainsFunc(all, func(old Label) bool { return old.Slot == l.Slot && old.Ballot == l.Ballot }) {
+				all = append(all, l)
+			}
+		}
+	}
+	return all
+}
+
 // Story returns the events about one slot that the nodes still keep, in the order of their clocks.
 func (s *Source) Story(ctx context.Context, slot paxos.Slot) []client.Event {
 	events := []client.Event{}

@@ -49,6 +49,8 @@ type Node struct {
 	Leader paxos.NodeID `json:"leader,omitempty"`
 	// Next is the slot after the last one that the node has proposed, accepted or applied.
 	Next paxos.Slot `json:"next"`
+	// Held is set for a proposer that POST /hold keeps from campaigning.
+	Held bool `json:"held,omitempty"`
 }
 
 // roleState has the fields of all roles' states from which a Node is made.
@@ -63,6 +65,7 @@ type roleState struct {
 	Next     paxos.Slot   `json:"next_slot"`
 	Highest  paxos.Slot   `json:"highest"`
 	Applied  paxos.Slot   `json:"applied_watermark"`
+	Held     paxos.Number `json:"held_ms"`
 }
 
 // Sample has the rates per second and the mean latencies in milliseconds since the previous sample. A latency is nil
@@ -75,4 +78,22 @@ type Sample struct {
 	Choose   *float64 `json:"choose_ms"`
 	Sync     *float64 `json:"sync_ms"`
 	Read     *float64 `json:"read_ms"`
+}
+
+// Label names the value of a vote.
+type Label struct {
+	Slot   paxos.Slot `json:"slot"`
+	Ballot string     `json:"ballot"`
+	// Verb, Key, End and Value are those of a kv.Gist. Verb may also be "no-op", or "hidden" for lack of rights.
+	Verb  string `json:"verb"`
+	Key   []byte `json:"key_base64,omitempty"`
+	End   []byte `json:"end_base64,omitempty"`
+	Value []byte `json:"value_base64,omitempty"`
+	Cut   bool   `json:"cut,omitempty"`  // Value is only the beginning
+	More  int    `json:"more,omitempty"` // further commands in the slot
+}
+
+// Labels is the answer to a request for labels.
+type Labels struct {
+	Labels []Label `json:"labels"`
 }

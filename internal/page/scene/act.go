@@ -14,13 +14,23 @@ import (
 	"paxos/paxos"
 )
 
-// plain returns a ballot without the number of its configuration, as in 7.proposer1.
-func plain(ballot string) string { return ballot[strings.IndexByte(ballot, ':')+1:] }
-
 func one(id paxos.NodeID) []paxos.NodeID { return []paxos.NodeID{id} }
 
 func except(ids []paxos.NodeID, left ...paxos.NodeID) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool { return slices.Contains(left, id) })
+}
+
+// processes returns the names of the nodes' processes: their machines, or else their own ids.
+func processes(ids ...paxos.NodeID) (names []paxos.NodeID) {
+	for _, id := range ids {
+		names = append(names, local.ProcessOf(id))
+	}
+	return names
+}
+
+// apart returns the nodes that share no process with the others.
+func apart(ids []paxos.NodeID, others ...paxos.NodeID) []paxos.NodeID {
+	return except(ids, local.NodesOf(others...)...)
 }
 
 // inject applies a fault to a local cluster. from is the other side of a cut.
@@ -63,8 +73,7 @@ func (p *play) stop(ids ...paxos.NodeID) {
 	}
 	p.show(Step{Kind: Do, Command: p.scaleCommand(ids, 0), Text: text(
 		"Stop %s. The scene waits for you. If you leave it early, you must start the stopped nodes yourself.",
-		"Pare %s. A cena espera por você. Se sair antes do fim, você mesmo deve iniciar os nós parados.",
-		human.List(ids))})
+		"Pare %s. A cena espera por você. Se sair antes do fim, você mesmo deve iniciar os nós parados.", ids)})
 	gone := p.until(humanTimeout, func() bool {
 		p.examine()
 		return !slices.ContainsFunc(ids, func(id paxos.NodeID) bool { _, answers := p.state(id); return answers })
@@ -74,14 +83,16 @@ func (p *play) stop(ids ...paxos.NodeID) {
 
 // restart starts the stopped nodes again, or asks the viewer to do so. It waits until the cluster is healthy.
 func (p *play) restart() {
+	p.must(p.holds.release(p.ctx))
 	if p.Faults != nil {
 		p.heal(local.Stop, local.Kill, local.Pause, local.Cut)
 		p.settle(stepTimeout)
 		return
 	}
-	p.show(Step{Kind: Do, Command: p.scaleCommand(p.stopped, 1),
-		Text: text("Start %s again. The scene waits for you.", "Inicie %s de novo. A cena espera por você.",
-			human.List(p.stopped))})
+	if len(p.stopped) > 0 {
+		p.show(Step{Kind: Do, Command: p.scaleCommand(p.stopped, 1), Text: text(
+			"Start %s again. The scene waits for you.", "Inicie %s de novo. A cena espera por você.", p.stopped)})
+	}
 	if p.settle(humanTimeout); p.err == nil {
 		p.stopped = nil
 	}
@@ -118,6 +129,12 @@ func (p *play) awaitApplied(slot paxos.Slot, learners []paxos.NodeID) {
 	})
 }
 
+// written returns the events of the only write since the last mark, from its Propose on.
+func (p *play) written(slot paxos.Slot) events {
+	about := p.seen.slot(slot)
+	return append(p.seen.kind("propose").at(about.kind("accept").nodes()...).last(1), about...)
+}
+
 // attempt is a write that may fail.
 type attempt struct {
 	client.Written
@@ -125,7 +142,7 @@ type attempt struct {
 }
 
 // try begins a write that is not repeated once its outcome is unknown.
-func (p *play) try(service paxos.NodeID, name string, limit time.Duration) <-chan attempt {
+func (p *play) try(service paxos.NodeID, name, value string, limit time.Duration) <-chan attempt {
 	result := make(chan attempt, 1)
 	if p.err != nil {
 		result <- attempt{err: p.err}
@@ -135,7 +152,7 @@ func (p *play) try(service paxos.NodeID, name string, limit time.Duration) <-cha
 	go func() {
 		ctx, cancel := context.WithTimeout(p.ctx, limit)
 		defer cancel()
-		w, err := c.Put(ctx, p.key(name), name, client.WithLease(p.lease), client.WithoutKey())
+		w, err := c.Put(ctx, p.key(name), value, client.WithLease(p.lease), client.WithoutKey())
 		result <- attempt{w, err}
 	}()
 	return result

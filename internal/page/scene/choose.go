@@ -1,42 +1,41 @@
 package scene
 
-import "paxos/internal/base/human"
-
 var chooseScene = &Scene{
 	Name:  "choose",
 	Title: text("Choosing a value", "Escolher um valor"),
 	About: text("One value goes through both phases. The next one needs no phase 1.",
 		"Um valor passa pelas duas fases. O seguinte dispensa a fase 1."),
-	script: choose,
+	steps:     7,
+	proposers: 2,
+	acceptors: 3,
+	script:    choose,
 }
 
 func choose(p *play) {
-	if !p.needs(2, 3) {
-		return
-	}
 	old := p.leader
-	p.say(text("%s leads, so it finished phase 1 long ago. To see both phases, we stop it and watch its successor.",
-		"%s lidera, portanto terminou a fase 1 há muito. Para ver as duas fases, vamos pará-lo e observar o sucessor.",
-		old))
+	p.say(text("%s leads, so it finished phase 1 long ago. To see both phases, we make it give up, and watch its "+
+		"successor.",
+		"%s lidera, portanto terminou a fase 1 há muito. Para ver as duas fases, vamos fazê-lo desistir e "+
+			"observar o sucessor.", old))
 	p.ask(text("A proposer that wants to lead asks the %d acceptors for promises. How many does it need?",
 		"Um proposer que quer liderar pede promessas aos %d acceptors. De quantas precisa?", len(p.acceptors)), 1,
 		text("One", "Uma"), text("A majority", "Da maioria"), text("All of them", "De todas"))
 
 	p.mark()
-	p.stop(old)
+	p.hold(old)
 	elected := p.awaitEvent("another proposer was elected", func() events { return p.seen.kind("elected") })
 	promises := func() events { return p.seen.kind("promise").ballot(elected.Ballot).at(p.acceptors...) }
 	p.await("a quorum promised", func() bool { return len(promises().nodes()) >= p.quorum() })
 	p.say(text("Phase 1: %s sent Prepare with ballot %s. %s promised to refuse lower ballots, so it now leads.",
 		"Fase 1: %s enviou Prepare com o ballot %s. %s prometeram recusar ballots menores, e agora ele lidera.",
-		elected.Node, plain(elected.Ballot), human.List(promises().nodes())), p.seen.phase1(elected.Ballot))
+		elected.Node, number(elected.Ballot), promises().nodes()), p.seen.phase1(elected.Ballot))
 
 	p.mark()
 	first := p.put(p.services[0], "first", "red", p.learners)
 	p.check(len(p.seen.slot(first).kind("chosen").ballot(elected.Ballot)) > 0, "the leader changed meanwhile")
 	p.say(text("Phase 2: %s sent Accept for “red” in slot %d. Once %d acceptors had it on disk, it was chosen.",
 		"Fase 2: %s enviou Accept com “red” no slot %d. Quando %d acceptors o tinham em disco, foi escolhido.",
-		elected.Node, first, p.quorum()), p.seen.slot(first))
+		elected.Node, first, p.quorum()), p.written(first))
 	p.ask(text("Now we write “blue”. Must the leader send Prepare again?",
 		"Agora escrevemos “blue”. O líder precisa enviar Prepare de novo?"), 1,
 		text("Yes, once for each slot", "Sim, uma vez por slot"),
@@ -47,6 +46,6 @@ func choose(p *play) {
 	p.check(len(p.seen.kind("campaign", "prepare")) == 0, "there was a phase 1 before the second value")
 	p.say(text("“blue” was chosen in slot %d without a Prepare. That is Multi-Paxos: one round trip for each write.",
 		"“blue” foi escolhido no slot %d sem Prepare. Isso é Multi-Paxos: uma ida e volta por escrita.", second),
-		p.seen.slot(second))
+		p.written(second))
 	p.restart()
 }

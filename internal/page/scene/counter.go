@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"paxos/client"
-	"paxos/internal/base/human"
 	"paxos/paxos"
 )
 
@@ -15,6 +14,7 @@ var counterScene = &Scene{
 	Title: text("A replicated counter", "Um contador replicado"),
 	About: text("The same commands in the same order give the same state. A resent increment counts once.",
 		"Os mesmos comandos na mesma ordem dão o mesmo estado. Um incremento reenviado conta uma vez."),
+	steps:  5,
 	script: counter,
 }
 
@@ -27,9 +27,10 @@ func counter(p *play) {
 			}).Slot
 	}
 	start := p.put(p.services[0], "visits", "0", p.learners)
-	p.say(text("We count the visits of a page. Each learner (%s) keeps its own copy of the counter, which starts at 0.",
-		"Contamos as visitas de uma página. Cada learner (%s) guarda a sua cópia do contador, que começa em 0.",
-		human.List(p.learners)), p.seen.slot(start))
+	p.next.Counts = map[paxos.Slot]int{start: 0}
+	p.say(text("We count the visits of a page. Each learner keeps its own copy of the counter, which starts at 0.",
+		"Contamos as visitas de uma página. Cada learner guarda a sua cópia do contador, que começa em 0."),
+		p.seen.slot(start))
 
 	p.mark()
 	var slots []paxos.Slot
@@ -37,7 +38,8 @@ func counter(p *play) {
 	for n := range visits {
 		slots = append(slots, visit(n, n))
 		p.awaitApplied(slots[n], p.learners)
-		evidence = append(evidence, p.seen.slot(slots[n]).kind("applied", "notify").at(p.learners...)...)
+		evidence = append(evidence, p.seen.slot(slots[n]).kind("accept", "accepted", "learn", "chosen", "applied")...)
+		p.next.Counts[slots[n]] = n + 1
 	}
 	for _, learner := range p.learners {
 		var order []paxos.Slot
@@ -47,9 +49,9 @@ func counter(p *play) {
 		p.check(slices.Equal(order, slots) && slices.IsSorted(order), "%s applied %v, not %v", learner, order, slots)
 	}
 	p.checkLearners("visits", fmt.Sprint(visits))
-	p.say(text("The log holds commands, not results: “add 1” in the slots %v. Every learner applied them in that "+
+	p.say(text("The log holds commands, not results: “add 1” in the slots %s. Every learner applied them in that "+
 		"order, so every copy is %d.",
-		"O log guarda comandos, não resultados: “some 1” nos slots %v. Cada learner os aplicou nessa ordem, então "+
+		"O log guarda comandos, não resultados: “some 1” nos slots %s. Cada learner os aplicou nessa ordem, então "+
 			"todas as cópias valem %d.", slots, visits), evidence)
 	p.ask(text("The last visitor got no answer, and sends the same request again. What is the counter afterwards?",
 		"O último visitante não recebeu resposta e reenvia o mesmo pedido. Quanto vale o contador depois?"), 0,
@@ -57,11 +59,13 @@ func counter(p *play) {
 
 	p.mark()
 	again := visit(visits-1, visits)
-	p.await("the copy was applied", func() bool { return len(p.seen.kind("applied").nodes()) == len(p.learners) })
+	copied := p.awaitEvent("the copy was applied", func() events { return p.seen.kind("applied") }).Slot
+	p.awaitApplied(copied, p.learners)
 	p.check(again == slots[visits-1], "the copy was answered with slot %d", again)
 	p.checkLearners("visits", fmt.Sprint(visits))
-	p.say(text("Still %d. The copy entered the log, but it carries the same idempotency key. So each learner skipped "+
-		"it, and repeated the answer of slot %d.",
-		"Ainda %d. A cópia entrou no log, mas leva a mesma chave de idempotência. Por isso cada learner a ignorou e "+
-			"repetiu a resposta do slot %d.", visits, again), p.seen.slot(p.seen.kind("applied").first().Slot))
+	p.say(text("Still %d. The copy got a slot too, but it carries the same id as the first request, its idempotency "+
+		"key. So each learner skipped it, and repeated the answer of slot %d.",
+		"Ainda %d. A cópia também ganhou um slot, mas leva o mesmo id do primeiro pedido, a sua chave de "+
+			"idempotência. Por isso cada learner a ignorou e repetiu a resposta do slot %d.", visits, again),
+		p.written(copied))
 }

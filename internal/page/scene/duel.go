@@ -1,6 +1,8 @@
 package scene
 
 import (
+	"slices"
+
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
 )
@@ -10,21 +12,21 @@ var duelScene = &Scene{
 	Title: text("A duel", "Um duelo"),
 	About: text("Two candidates campaign at once and split the vote. Chance ends the duel.",
 		"Dois candidatos concorrem ao mesmo tempo e dividem os votos. O acaso encerra o duelo."),
-	Local:  true,
-	script: duel,
+	Local:     true,
+	steps:     5,
+	proposers: 3,
+	acceptors: 3,
+	script:    duel,
 }
 
 func duel(p *play) {
-	if !p.needs(3, 3) {
-		return
-	}
 	rivals := p.followers[:2]
 	for i, rival := range rivals {
 		p.inject(local.Cut, one(rival), except(p.acceptors, p.acceptors[i])...)
 	}
-	p.inject(local.Kill, append(one(p.leader), p.followers[2:]...))
-	p.say(text("Duels are rare, so we arrange one. The leader is dead, %s reaches only %s, and %s only %s.",
-		"Duelos são raros, então preparamos um. O líder morreu, %s só alcança %s, e %s só alcança %s.",
+	p.hold(slices.Concat(p.followers[2:], one(p.leader))...)
+	p.say(text("Duels are rare, so we arrange one. The leader has given up, %s reaches only %s, and %s only %s.",
+		"Duelos são raros, então preparamos um. O líder desistiu, %s só alcança %s, e %s só alcança %s.",
 		rivals[0], p.acceptors[0], rivals[1], p.acceptors[1]))
 	p.ask(text("Both will campaign at the same moment. Who will lead?",
 		"Os dois vão se candidatar no mesmo instante. Quem vai liderar?"), 2,
@@ -42,12 +44,10 @@ func duel(p *play) {
 			len(p.seen.kind("stepped-down").at(rivals...).nodes()) == 2
 	})
 	p.check(len(p.seen.kind("elected")) == 0, "a candidate was elected without a quorum")
-	campaigns := p.seen.kind("campaign")
-	p.say(text("Neither. The ballots %s and %s each got one promise, and %d are needed. Both candidates gave up. "+
-		"Nothing is chosen meanwhile, but nothing goes wrong.",
-		"Nenhum. Os ballots %s e %s receberam uma promessa cada, e são precisas %d. Os dois desistiram. Nada é "+
-			"escolhido nesse tempo, mas nada dá errado.",
-		plain(campaigns.at(rivals[0]).first().Ballot), plain(campaigns.at(rivals[1]).first().Ballot), p.quorum()),
+	p.say(text("Neither. Each candidate got one promise, and %d are needed, so both gave up. Nothing is chosen "+
+		"meanwhile, but nothing goes wrong.",
+		"Nenhum. Cada candidato recebeu uma promessa, e são precisas %d, então os dois desistiram. Nada é escolhido "+
+			"nesse tempo, mas nada dá errado.", p.quorum()),
 		p.seen.kind("campaign", "prepare", "promise", "stepped-down"))
 
 	p.mark()
@@ -59,7 +59,7 @@ func duel(p *play) {
 		"quorum first, and leads with ballot %s.",
 		"A rede voltou. Cada derrota dobra o intervalo da espera aleatória de um candidato (%s). %s obteve um quórum "+
 			"primeiro e lidera com o ballot %s.",
-		waits(backoffs), elected.Node, plain(elected.Ballot)),
+		waits(backoffs), elected.Node, number(elected.Ballot)),
 		backoffs, p.seen.phase1(elected.Ballot))
 	p.restart()
 }

@@ -2,7 +2,6 @@ package scene
 
 import (
 	"fmt"
-	"strings"
 	"time"
 
 	"paxos/client"
@@ -15,17 +14,18 @@ var electionScene = &Scene{
 	Title: text("The leader dies", "O líder morre"),
 	About: text("Heartbeats stop, timeouts differ, and a new leader finishes what the old one left half done.",
 		"Os heartbeats param, as esperas diferem, e um novo líder termina o que o antigo deixou pela metade."),
-	Local:  true,
-	script: election,
+	Local:     true,
+	steps:     6,
+	proposers: 3,
+	acceptors: 3,
+	script:    election,
 }
 
 // attempts is how often a scene tries to get a write to a leader that is cut off, before that leader steps down.
 const attempts = 5
 
 func election(p *play) {
-	if !p.needs(3, 3) {
-		return
-	}
+	p.leadAway()
 	for _, id := range p.acceptors {
 		state, _ := p.state(id)
 		p.check(state.Led == p.ballot, "%s does not hear the leader", id)
@@ -33,7 +33,7 @@ func election(p *play) {
 	p.say(text("%s leads with ballot %s. It sends heartbeats to the acceptors, and while they hear them, no other "+
 		"proposer campaigns.",
 		"%s lidera com o ballot %s. Ele envia heartbeats aos acceptors e, enquanto eles os ouvem, nenhum outro "+
-			"proposer se candidata.", p.leader, plain(p.ballot.String())))
+			"proposer se candidata.", p.leader, number(p.ballot.String())))
 	p.ask(text("The leader will die in the middle of a write that only one acceptor has. A new leader hears of that "+
 		"value. What must it do?",
 		"O líder vai morrer no meio de uma escrita que só um acceptor tem. Um novo líder fica sabendo desse valor. "+
@@ -41,15 +41,19 @@ func election(p *play) {
 		text("Discard it", "Descartá-lo"), text("Propose it again", "Propô-lo de novo"),
 		text("Wait for the old leader", "Esperar pelo líder antigo"))
 
-	witness, slot := p.acceptors[0], paxos.Slot(0)
+	witness, slot := p.acceptors[0], paxos.Slot(0) // on machines, the witness is at home
 	for try := 0; slot == 0 && p.err == nil; try++ {
 		p.check(try < attempts, "the leader stepped down each time before the write reached it")
 		p.restart()
+		p.leadAway()
 		slot = p.dieHalfway(witness)
 	}
 	old, elected := p.ballot.String(), p.seen.kind("elected").first()
-	p.say(text("%s sent Accept for slot %d, but only %s received it. Then the leader died without a word.",
-		"%s enviou Accept para o slot %d, mas só %s o recebeu. Depois o líder morreu sem aviso.",
+	p.label(slot, old, "red")
+	p.say(text("%s sent Accept for “red” in slot %d. We have cut some links, so only %s received it. Then the leader "+
+		"died without a word.",
+		"%s enviou Accept com “red” no slot %d. Cortamos algumas ligações, e só %s o recebeu. Depois o líder morreu "+
+			"sem aviso.",
 		p.leader, slot, witness), p.seen.slot(slot).ballot(old))
 
 	backoffs := p.seen.kind("backoff").at(p.followers...)
@@ -58,14 +62,14 @@ func election(p *play) {
 		"campaign together. %s won, with the higher ballot %s.",
 		"Os heartbeats pararam. Um proposer que nota isso espera um tempo aleatório (%s), para que raramente se "+
 			"candidatem juntos. %s venceu, com o ballot maior %s.",
-		waits(backoffs), elected.Node, plain(elected.Ballot)),
+		waits(backoffs), elected.Node, number(elected.Ballot)),
 		backoffs, p.seen.phase1(elected.Ballot))
 
 	finished := p.seen.slot(slot).where(func(e client.Event) bool { return e.Ballot != old })
 	p.check(len(finished.kind("chosen")) > 0, "slot %d was not chosen under a new ballot", slot)
-	p.say(text("The promise of %s reported the value. It might have been chosen, so %s proposed it again in slot "+
+	p.say(text("The promise of %s reported “red”. That might have been chosen, so %s proposed it again in slot "+
 		"%d. The user's write succeeded, once.",
-		"A promessa de %s informou o valor. Ele podia ter sido escolhido, então %s o propôs de novo no slot %d. A "+
+		"A promessa de %s informou “red”. Ele podia ter sido escolhido, então %s o propôs de novo no slot %d. A "+
 			"escrita do usuário teve sucesso, uma única vez.", witness, elected.Node, slot), finished)
 	p.restart()
 }
@@ -73,9 +77,11 @@ func election(p *play) {
 // dieHalfway kills the leader while only the witness has its last value. It returns the slot in which that value was
 // then chosen, or 0 if the write came too late.
 func (p *play) dieHalfway(witness paxos.NodeID) paxos.Slot {
-	p.inject(local.Cut, p.acceptors[p.quorum():], p.followers...) // so that the next quorum includes the witness
+	if spare := apart(p.acceptors, p.leader)[p.quorum():]; len(spare) > 0 {
+		p.inject(local.Cut, spare, p.followers...) // so that the next quorum includes the witness
+	}
 	p.inject(local.Cut, one(p.leader), except(p.acceptors, witness)...)
-	write := p.try(p.services[0], "half-done", stepTimeout)
+	write := p.try(p.services[0], "half-done", "red", stepTimeout)
 	votes := func() events { return p.seen.kind("accepted").at(witness).ballot(p.ballot.String()) }
 	p.until(time.Second, func() bool { p.collect(); return len(votes()) > 0 })
 	p.inject(local.Pause, one(p.leader)) // a killed process would close its port, and shorten the timeouts
@@ -84,16 +90,15 @@ func (p *play) dieHalfway(witness paxos.NodeID) paxos.Slot {
 	if result.err != nil || len(votes().slot(result.Slot)) == 0 {
 		return 0
 	}
-	p.awaitApplied(result.Slot, p.learners)
+	p.awaitApplied(result.Slot, apart(p.learners, p.leader))
 	p.awaitEvent("a proposer was elected", func() events { return p.seen.kind("elected") })
 	return result.Slot
 }
 
 // waits describes backoff events.
-func waits(backoffs events) string {
-	var list []string
+func waits(backoffs events) (list []string) {
 	for _, id := range backoffs.nodes() {
-		list = append(list, fmt.Sprintf("%s: %d ms", id, backoffs.at(id).first().Count))
+		list = append(list, fmt.Sprintf("%s %d ms", id, backoffs.at(id).first().Count))
 	}
-	return strings.Join(list, ", ")
+	return list
 }

@@ -14,7 +14,7 @@ import (
 	"paxos/paxos"
 )
 
-// cast is the cluster as settle last found it.
+// cast is the cluster as settle last found it. The nodes in the process of Stage.Home come first in their lists.
 type cast struct {
 	status                                   diagnose.Status
 	leader                                   paxos.NodeID
@@ -43,14 +43,18 @@ func (c *cast) state(id paxos.NodeID) (state nodeState, answers bool) {
 	return state, false
 }
 
-// client returns the client for a node.
-func (p *play) client(id paxos.NodeID) *client.Client {
-	address := "unknown:1"
-	for _, n := range p.status.Nodes {
-		if n.ID == id {
-			address = cmp.Or(n.Address, address)
+func (c *cast) address(id paxos.NodeID) string {
+	for _, n := range c.status.Nodes {
+		if n.ID == id && n.Address != "" {
+			return n.Address
 		}
 	}
+	return "unknown:1"
+}
+
+// client returns the client for a node.
+func (p *play) client(id paxos.NodeID) *client.Client {
+	address := p.address(id)
 	if p.clients[address] == nil {
 		c, err := p.Client(address)
 		if p.must(err); err != nil {
@@ -118,17 +122,12 @@ func (p *play) findCast() string {
 		return "the leader does not hear all acceptors"
 	}
 	c.ballot, c.acceptors, c.learners = leader.Ballot, c.config.Acceptors(), c.config.Learners
+	for _, list := range []*[]paxos.NodeID{&c.acceptors, &c.learners, &c.services} {
+		others := apart(*list, cmp.Or(p.Home, c.services[0]))
+		*list = append(except(*list, others...), others...)
+	}
 	p.cast = c
 	return ""
-}
-
-// needs stops a scene for which the cluster is too small, and reports whether it may go on.
-func (p *play) needs(proposers, acceptors int) bool {
-	p.check(len(p.followers)+1 >= proposers && len(p.acceptors) >= acceptors,
-		"this scene needs %d proposers and %d acceptors", proposers, acceptors)
-	p.check(p.quorum() == len(p.acceptors)/2+1 && p.config.Read == p.config.Write,
-		"this scene needs quorums that are majorities")
-	return p.err == nil
 }
 
 // cursor is a position in the events of one process.
@@ -137,10 +136,14 @@ type cursor struct {
 	last  paxos.Number
 }
 
-// mark forgets the events so far.
+// mark notes the nodes' states, and forgets the events so far except the last votes.
 func (p *play) mark() {
-	p.fetch(func(cursor) client.Events { return client.Events{Limit: 1} })
-	p.seen = nil
+	p.votes = slices.Concat(p.votes, p.seen.kind("accepted")).last(maxEarlier / 2)
+	p.marked = map[paxos.NodeID]observe.Node{}
+	for _, log := range p.fetch(func(cursor) client.Events { return client.Events{Limit: 1} }) {
+		p.marked[log.Node] = observe.NodeOf(diagnose.Target{ID: log.Node, Role: log.Role}, log)
+	}
+	p.seen, p.told = nil, nil
 }
 
 // collect adds the new events of all nodes to p.seen.
@@ -150,9 +153,10 @@ func (p *play) collect() {
 	})
 }
 
-func (p *play) fetch(which func(cursor) client.Events) {
+// fetch adds events to p.seen, and returns the answer of each node: the zero Log if there is none.
+func (p *play) fetch(which func(cursor) client.Events) []client.Log {
 	if p.err != nil {
-		return
+		return nil
 	}
 	ctx, cancel := context.WithTimeout(p.ctx, diagnose.AnswerTimeout)
 	defer cancel()
@@ -181,7 +185,8 @@ func (p *play) fetch(which func(cursor) client.Events) {
 		}
 	}
 	const kept = 100000 // bounds the memory if others load the cluster
-	p.seen = p.seen[max(0, len(p.seen)-kept):]
+	p.seen = p.seen.last(kept)
+	return logs
 }
 
 // away reports whether a node is known not to answer, so that waiting for it would only hold up the scene.
@@ -241,6 +246,9 @@ func (list events) sorted() events {
 	observe.SortEvents(sorted)
 	return sorted
 }
+
+// last returns at most n events from the end of the list.
+func (list events) last(n int) events { return list[max(0, len(list)-n):] }
 
 // first returns the earliest event, or the zero event.
 func (list events) first() (e client.Event) {

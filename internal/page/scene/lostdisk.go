@@ -3,7 +3,6 @@ package scene
 import (
 	"slices"
 
-	"paxos/internal/base/human"
 	"paxos/internal/cluster/local"
 )
 
@@ -12,15 +11,15 @@ var lostDiskScene = &Scene{
 	Title: text("A lost disk", "Um disco perdido"),
 	About: text("An acceptor returns with an empty disk. It is not trusted until the cluster has healed it.",
 		"Um acceptor volta com o disco vazio. Ninguém confia nele até que o cluster o recupere."),
-	Local:   true,
-	Deletes: true,
-	script:  lostDisk,
+	Local:     true,
+	Deletes:   true,
+	steps:     4,
+	proposers: 1,
+	acceptors: 3,
+	script:    lostDisk,
 }
 
 func lostDisk(p *play) {
-	if !p.needs(1, 3) {
-		return
-	}
 	victim, service := p.acceptors[len(p.acceptors)-1], p.services[0]
 	before, _ := p.state(victim)
 	p.ask(text("%s will lose its disk, and start again under the same name. May it vote?",
@@ -29,9 +28,10 @@ func lostDisk(p *play) {
 		text("No, it has forgotten its promises", "Não, ele esqueceu as suas promessas"))
 
 	p.settle(stepTimeout)
+	p.leadAtHome()
 	p.inject(local.LostDisk, one(victim))
 	p.mark()
-	slot := p.put(service, "without", "yes", p.learners)
+	slot := p.put(service, "without", "red", p.learners)
 	voters := p.seen.slot(slot).kind("accepted").nodes()
 	p.examine()
 	empty, answers := p.state(victim)
@@ -40,7 +40,7 @@ func lostDisk(p *play) {
 		"by disk, not by name, so only %s accepted slot %d.",
 		"Não. %s está rodando, mas poderia quebrar uma promessa esquecida e deixar dois valores serem escolhidos. Os "+
 			"votos contam por disco, não por nome, então só %s aceitaram o slot %d.",
-		victim, human.List(voters), slot),
+		victim, voters, slot),
 		p.seen.slot(slot))
 
 	p.heal(local.LostDisk) // no mark: the cluster may have healed itself while the viewer was reading
@@ -48,7 +48,7 @@ func lostDisk(p *play) {
 	p.settle(stepTimeout)
 	after, _ := p.state(victim)
 	p.check(after.Store != before.Store, "%s has the id of its old disk", victim)
-	slot = p.put(service, "healed", "yes", p.learners)
+	slot = p.put(service, "healed", "blue", p.learners)
 	p.awaitEvent("the new disk votes", func() events { return p.seen.slot(slot).kind("accepted").at(victim) })
 	p.say(text("The others chose a change of members in slot %d, which admits the new disk as a new voter. A cluster "+
 		"does this by itself after a minute. %s voted again in slot %d.",

@@ -13,6 +13,7 @@ import (
 	"paxos/client"
 	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/local"
+	"paxos/internal/page/observe"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -24,7 +25,8 @@ const (
 	pollEvery    = 40 * time.Millisecond
 	// A scene renews its faults. If its process dies, they end after faultTTL.
 	faultTTL    = 15 * time.Second
-	maxEvidence = 80 // events of a step
+	maxEvidence = 80  // events of a step
+	maxEarlier  = 200 // events of a Moment
 )
 
 // play is one performance of a scene. Its first error is kept in err, and makes all further methods do nothing. So a
@@ -38,25 +40,29 @@ type play struct {
 	cast
 	clients map[string]*client.Client // by address
 	cursors map[paxos.NodeID]cursor
-	seen    events // since the last mark
+	marked  map[paxos.NodeID]observe.Node // the states at the last mark
+	seen    events                        // since the last mark
+	told    events                        // those of seen that steps have shown
+	votes   events                        // the last ones before the mark
+
+	next  Step // what is known of the next step
+	holds holds
 
 	lease   kv.LeaseID     // of all keys that the scene writes
 	stopped []paxos.NodeID // by the viewer
 }
 
-// ErrNeedsLocal means that a scene cannot play because the cluster is not local.
-var ErrNeedsLocal = errors.New("this scene needs a local cluster: paxosctl local up starts one")
-
-// Play plays the scene, and restores the cluster. Its last step reports the result.
+// Play plays a scene that is not Interactive, and restores the cluster. Its last step reports the result.
 func (s *Scene) Play(ctx context.Context, stage *Stage) error {
-	if s.Local && stage.Faults == nil {
-		return ErrNeedsLocal
+	if why := s.Obstacle(stage).EN; why != "" {
+		return errors.New(why)
 	}
 	limited, cancel := context.WithTimeoutCause(ctx, sceneTimeout,
 		fmt.Errorf("a scene may take at most %v", sceneTimeout))
 	defer cancel()
 	p := &play{Stage: stage, ctx: limited, name: s.Name + "-" + strings.ToLower(rand.Text()[:6]),
-		clients: map[string]*client.Client{}, cursors: map[paxos.NodeID]cursor{}}
+		clients: map[string]*client.Client{}, cursors: map[paxos.NodeID]cursor{}, next: Step{Number: 1, Of: s.steps}}
+	p.holds.send = map[paxos.NodeID]func(context.Context, time.Duration) error{}
 	var renewing sync.WaitGroup
 	renewing.Go(func() { p.renewFaults(limited) })
 	if p.begin(s); p.err == nil {
@@ -65,12 +71,13 @@ func (s *Scene) Play(ctx context.Context, stage *Stage) error {
 	cancel()
 	renewing.Wait()
 	err := errors.Join(p.err, p.cleanUp())
-	last := Step{Kind: Done, Text: text("The end. All faults are undone, and the scene's keys are deleted.",
-		"Fim. Todas as falhas foram desfeitas, e as chaves da cena foram apagadas.")}
+	last := Step{Kind: Done, Text: text("The end. The cluster is whole, and what the scene wrote is deleted.",
+		"Fim. O cluster está inteiro, e o que a cena escreveu foi apagado.")}
 	if err != nil {
 		last = Step{Kind: Failed, Text: text("The scene stopped: %v", "A cena parou: %v", err),
 			Command: p.scaleCommand(p.stopped, 1)}
 	}
+	last.Number, last.Of = p.next.Number, s.steps
 	return errors.Join(err, stage.Show(ctx, last))
 }
 
@@ -82,9 +89,12 @@ func (p *play) begin(s *Scene) {
 		p.check(len(on) == 0, "a fault is on; paxosctl local heal ends it")
 	}
 	p.settle(5 * time.Second)
-	onMachines := slices.ContainsFunc(p.acceptors, func(id paxos.NodeID) bool { return id.Machine() != "" })
-	p.check(!onMachines || !s.Local && !s.stops,
-		"this scene breaks single nodes, and this cluster has machines: paxosctl local up starts ten single nodes")
+	if p.err == nil && s.acceptors > 0 {
+		p.check(len(p.acceptors) >= s.acceptors && len(p.followers)+1 >= s.proposers,
+			"this scene needs %d proposers and %d acceptors that are members", s.proposers, s.acceptors)
+		p.check(p.quorum() == len(p.acceptors)/2+1 && p.config.Read == p.config.Write,
+			"this scene needs quorums that are majorities")
+	}
 	if p.err != nil {
 		return
 	}
@@ -98,8 +108,11 @@ func (p *play) begin(s *Scene) {
 func (p *play) owns(f local.Fault) bool { return f.Scene == p.name }
 
 func (p *play) renewFaults(ctx context.Context) {
-	for p.Faults != nil && sleep.For(ctx, faultTTL/3) {
-		_ = p.Faults.Extend(p.owns, time.Now().Add(faultTTL)) // at worst a fault ends early, and a check fails
+	for sleep.For(ctx, faultTTL/3) {
+		if p.Faults != nil {
+			_ = p.Faults.Extend(p.owns, time.Now().Add(faultTTL)) // at worst a fault ends early, and a check fails
+		}
+		p.holds.renew(ctx)
 	}
 }
 
@@ -108,6 +121,7 @@ func (p *play) cleanUp() (err error) {
 	if p.Faults != nil && p.Life.Err() == nil { // a node that is stopping must not start others
 		_, err = p.Faults.Heal(p.Life, p.owns)
 	}
+	err = errors.Join(err, p.holds.release(p.Life))
 	if p.lease != 0 && len(p.stopped) == 0 {
 		ctx, cancel := context.WithTimeout(p.Life, stepTimeout)
 		defer cancel()
@@ -146,16 +160,49 @@ func (p *play) until(limit time.Duration, done func() bool) bool {
 	return false
 }
 
+// show presents a step, with what the script has put into p.next.
 func (p *play) show(step Step) {
+	step.Number, step.Of, step.Labels, step.Counts, step.Hides = p.next.Number, p.next.Of, p.next.Labels, p.next.Counts,
+		p.next.Hides
 	if p.err == nil {
 		p.must(p.Show(p.ctx, step))
+	}
+	if p.err == nil && step.Kind != Do {
+		p.next.Number++
 	}
 }
 
 // say tells what happened, with the events that show it.
 func (p *play) say(t Text, evidence ...events) {
-	all := slices.Concat(evidence...).sorted()
-	p.show(Step{Kind: Say, Text: t, Events: all[:min(len(all), maxEvidence)], Waits: true})
+	step := Step{Kind: Say, Text: t, Waits: true}
+	if all := slices.Concat(evidence...).sorted(); len(all) > 0 && p.err == nil {
+		step.Events = all[:min(len(all), maxEvidence)]
+		step.Before = p.before(step.Events)
+		p.told = append(p.told, step.Events...)
+	}
+	p.show(step)
+}
+
+// before returns the moment before some events. The viewer has seen the events of earlier steps, so they count as past
+// whatever their time.
+func (p *play) before(evidence events) *Moment {
+	earlier := slices.Concat(p.votes, p.seen).where(func(e client.Event) bool {
+		return (e.Time < evidence[0].Time || slices.Contains(p.told, e)) && !slices.Contains(evidence, e)
+	})
+	m := &Moment{Events: earlier.sorted().last(maxEarlier), Quorum: p.quorum()}
+	for _, t := range p.status.Nodes {
+		n := p.marked[t.ID]
+		if n.ID, n.Role, n.Held = t.ID, t.Role, p.holds.has(t.ID); p.away(t.ID) {
+			n.Away = string(local.Stopped)
+		}
+		m.Nodes = append(m.Nodes, n)
+	}
+	return m
+}
+
+// label names the value of a vote for the following steps.
+func (p *play) label(slot paxos.Slot, ballot, value string) {
+	p.next.Labels = append(p.next.Labels, observe.Label{Slot: slot, Ballot: ballot, Verb: "put", Value: []byte(value)})
 }
 
 // ask asks what will happen next. answer is the index of the right option.

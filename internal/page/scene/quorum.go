@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/base/human"
 	"paxos/paxos"
 )
 
@@ -15,46 +14,52 @@ var quorumScene = &Scene{
 	Title: text("Losing the quorum", "Perder o quórum"),
 	About: text("One acceptor stops, then another, and both return. What 503 and 504 mean.",
 		"Um acceptor para, depois outro, e os dois voltam. O que 503 e 504 significam."),
-	stops:  true,
-	script: quorum,
+	stops:     true,
+	steps:     7,
+	proposers: 1,
+	acceptors: 3,
+	script:    quorum,
 }
 
 // doomedTimeout is the deadline of a write that cannot be chosen.
 const doomedTimeout = 1500 * time.Millisecond
 
 func quorum(p *play) {
-	if !p.needs(1, 3) {
-		return
-	}
+	p.leadAtHome()
 	spare, last, service := p.acceptors[p.quorum():], p.acceptors[p.quorum()-1], p.services[0]
 	p.ask(text("There are %d acceptors, and we will stop %s. Will writes still succeed?",
-		"Há %d acceptors, e vamos parar %s. As escritas ainda vão funcionar?", len(p.acceptors), human.List(spare)), 0,
+		"Há %d acceptors, e vamos parar %s. As escritas ainda vão funcionar?", len(p.acceptors),
+		processes(spare...)), 0,
 		text("Yes", "Sim"), text("No", "Não"))
 	p.stop(spare...)
 	p.mark()
-	slot := p.put(service, "enough", "yes", p.learners)
+	slot := p.put(service, "enough", "red", apart(p.learners, spare...))
 	voters := p.seen.slot(slot).kind("accepted").nodes()
-	p.check(len(voters) == p.quorum(), "%s voted, though %s should be stopped", human.List(voters), human.List(spare))
+	p.check(len(voters) == p.quorum(), "%s voted, though %s should be stopped", voters, spare)
 	p.say(text("Yes. %s accepted slot %d, and %d of %d are a quorum.",
-		"Sim. %s aceitaram o slot %d, e %d de %d formam um quórum.", human.List(voters), slot, p.quorum(),
+		"Sim. %s aceitaram o slot %d, e %d de %d formam um quórum.", voters, slot, p.quorum(),
 		len(p.acceptors)), p.seen.slot(slot))
 	p.ask(text("Now we stop %s too. What happens to a write?",
-		"Agora paramos também %s. O que acontece a uma escrita?", last), 1,
+		"Agora paramos também %s. O que acontece a uma escrita?", processes(last)), 1,
 		text("The remaining acceptors choose it", "Os acceptors restantes a escolhem"),
 		text("It gets an error", "Ela recebe um erro"))
 
 	p.mark()
 	p.stop(last)
-	early := <-p.try(service, "early", doomedTimeout)
+	early := <-p.try(service, "early", "blue", doomedTimeout)
 	p.check(early.err != nil, "a write succeeded without a quorum")
 	p.awaitEvent("the leader stepped down", func() events { return p.seen.kind("stepped-down") })
 	unknown := errors.Is(early.err, client.ErrUnknown)
 	if unknown {
-		p.say(text("The answer is 504, unknown. The leader had already sent Accept, so an acceptor may have the "+
-			"value. It is not chosen now, but a later leader may find it and finish it.",
-			"A resposta é 504, desconhecido. O líder já tinha enviado Accept, então um acceptor pode ter o valor. Ele "+
-				"não foi escolhido agora, mas um líder futuro pode encontrá-lo e concluí-lo."),
+		p.say(text("“blue” gets the HTTP status 504: unknown. The leader had already sent Accept, so an acceptor "+
+			"may have the value. It is not chosen now, but a later leader may find it and finish it.",
+			"“blue” recebe o status HTTP 504: desconhecido. O líder já enviou Accept, então um acceptor pode ter o "+
+				"valor. Ele não foi escolhido agora, mas um líder futuro pode encontrá-lo e concluí-lo."),
 			p.seen.kind("accept", "accepted", "stepped-down"))
+	} else {
+		p.say(text("The write got an error. The leader had already noticed that it has no quorum, and stepped down.",
+			"A escrita recebeu um erro. O líder já tinha notado que não tem quórum, e renunciou."),
+			p.seen.kind("stepped-down"))
 	}
 	p.mark()
 	late := p.refusedWrite(service)
@@ -68,7 +73,7 @@ func quorum(p *play) {
 		refusals[:min(len(refusals), 4)])
 
 	p.restart()
-	slot = p.put(service, "healed", "yes", p.learners)
+	slot = p.put(service, "healed", "green", p.learners)
 	p.check(p.read(service, late) == "", "the write that got 503 took effect")
 	p.say(afterQuorum(unknown, p.read(service, "early") != ""), p.seen.slot(slot))
 }
@@ -79,7 +84,7 @@ func (p *play) refusedWrite(service paxos.NodeID) (name string) {
 	var err error
 	for try := 0; try < attempts && !errors.Is(err, client.ErrUnavailable); try++ {
 		name = fmt.Sprint("late", try)
-		err = (<-p.try(service, name, doomedTimeout/3)).err
+		err = (<-p.try(service, name, "yellow", doomedTimeout/3)).err
 		p.check(err != nil, "a write succeeded without a leader")
 	}
 	p.check(errors.Is(err, client.ErrUnavailable), "a write without a leader ended with: %v", err)

@@ -79,6 +79,7 @@ spec:
             - configMapRef: {name: paxos-config}
           env:
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+            - {name: POD_NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: PAXOS_MACHINE, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: PAXOS_ADDRESS, value: "[$(POD_IP)]:6000"} # the brackets are for IPv6, and do no harm to IPv4
             - {name: PAXOS_BIND, value: 0.0.0.0}

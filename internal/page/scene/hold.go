@@ -1,0 +1,84 @@
+package scene
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"paxos/paxos"
+)
+
+// holds has the proposers that a scene keeps from leading. Unlike a fault, a hold stops no process, and works on any
+// platform.
+type holds struct {
+	mu   sync.Mutex
+	send map[paxos.NodeID]func(ctx context.Context, length time.Duration) error
+}
+
+func (h *holds) has(id paxos.NodeID) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.send[id] != nil
+}
+
+func (h *holds) renew(ctx context.Context) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for _, send := range h.send {
+		_ = send(ctx, faultTTL) // at worst a hold ends early, and a check fails
+	}
+}
+
+func (h *holds) release(ctx context.Context) (err error) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for id, send := range h.send {
+		if failed := send(ctx, 0); failed != nil {
+			err = errors.Join(err, failed)
+		} else {
+			delete(h.send, id)
+		}
+	}
+	return err
+}
+
+// hold keeps proposers from leading until restart.
+func (p *play) hold(ids ...paxos.NodeID) {
+	p.holds.mu.Lock()
+	defer p.holds.mu.Unlock()
+	for _, id := range ids {
+		if p.err != nil {
+			return
+		}
+		c, address := p.client(id), p.address(id)
+		p.holds.send[id] = func(ctx context.Context, length time.Duration) error {
+			ctx, cancel := context.WithTimeout(ctx, faultTTL)
+			defer cancel()
+			return c.Hold(ctx, address, length)
+		}
+		p.must(p.holds.send[id](p.ctx, faultTTL))
+	}
+}
+
+// leadAt makes one of the proposers the leader, unless one of them is.
+func (p *play) leadAt(proposers ...paxos.NodeID) {
+	if p.err != nil || slices.Contains(proposers, p.leader) {
+		return
+	}
+	p.mark()
+	p.hold(append(except(p.followers, proposers...), p.leader)...)
+	p.awaitEvent("another proposer was elected", func() events { return p.seen.kind("elected").at(proposers...) })
+	p.restart()
+}
+
+// leadAtHome moves the leadership to the machine of the first client service, if the cluster has machines.
+func (p *play) leadAtHome() {
+	if proposer := p.services[0].Neighbour(paxos.ProposerRole); proposer != "" {
+		p.leadAt(proposer)
+	}
+}
+
+// leadAway moves the leadership off the machine of the first client service, so that a scene may kill the leader.
+func (p *play) leadAway() { p.leadAt(apart(append(one(p.leader), p.followers...), p.services[0])...) }

@@ -1,0 +1,57 @@
+package scene
+
+var problemScene = &Scene{
+	Name:  "problem",
+	Title: text("The problem", "O problema"),
+	About: text("Begin here. Why copies must agree, and the roles and words of Paxos, one at a time.",
+		"Comece aqui. Por que as cópias precisam concordar, e os papéis e as palavras do Paxos, um de cada vez."),
+	steps:     9,
+	proposers: 1,
+	acceptors: 3,
+	script:    problem,
+}
+
+func problem(p *play) {
+	p.next.Hides = []string{"acceptor", "quorum", "proposer", "ballot", "slot", "client"}
+	introduce := func(t Text, evidence ...events) {
+		p.next.Hides = p.next.Hides[1:]
+		p.say(t, evidence...)
+	}
+	p.say(text("Data on one machine is lost with it, so we keep copies, called learners. Now one user writes “red” "+
+		"while another writes “blue”. Every copy must take them in the same order, though machines crash and messages "+
+		"get lost. Paxos solves that problem, which is called consensus.",
+		"Dados numa só máquina se perdem com ela, então guardamos cópias, chamadas learners. Agora um usuário escreve "+
+			"“red” enquanto outro escreve “blue”. Toda cópia deve recebê-los na mesma ordem, embora máquinas caiam e "+
+			"mensagens se percam. O Paxos resolve esse problema, chamado consenso."))
+	introduce(text("The copies do not decide. Acceptors do, by voting on which value comes next. An acceptor writes "+
+		"its vote to disk before it tells anybody, so a crash does not make it forget.",
+		"As cópias não decidem. Quem decide são os acceptors, votando em qual valor vem a seguir. Um acceptor grava o "+
+			"voto em disco antes de contá-lo a alguém, e assim uma queda não o faz esquecer."))
+	p.ask(text("There are %d acceptors, and any of them may be down. How many votes should decide?",
+		"Há %d acceptors, e qualquer um pode estar fora do ar. Quantos votos devem decidir?", len(p.acceptors)), 1,
+		text("One", "Um"), text("More than half", "Mais da metade"), text("All", "Todos"))
+	introduce(text("With one, two acceptors could decide differently. With all, one crash would stop everything. So a "+
+		"value is chosen by more than half: a quorum, here %d of %d. Any two quorums share an acceptor, which "+
+		"remembers what the first one did.",
+		"Com um, dois acceptors poderiam decidir coisas diferentes. Com todos, uma queda pararia tudo. Então um valor "+
+			"é escolhido por mais da metade: um quórum, aqui %d de %d. Dois quóruns quaisquer têm um acceptor em "+
+			"comum, que lembra o que o primeiro fez.", p.quorum(), len(p.acceptors)))
+	introduce(text("A proposer asks the acceptors to vote for a value. If several did so at once, they would split "+
+		"the vote. So one leads, now %s, and the others stand by in case it dies.",
+		"Um proposer pede aos acceptors que votem num valor. Se vários fizessem isso ao mesmo tempo, dividiriam os "+
+			"votos. Então um lidera, agora %s, e os outros ficam de reserva caso ele morra.", p.leader))
+	introduce(text("An old leader may not know that it was replaced. So each attempt to lead has a higher number, its "+
+		"ballot. The acceptors have promised ballot %d, and refuse whoever comes with a lower one.",
+		"Um líder antigo pode não saber que foi substituído. Por isso cada tentativa de liderar tem um número maior, "+
+			"o seu ballot. Os acceptors prometeram o ballot %d, e recusam quem vier com um menor.", p.ballot.Number))
+	introduce(text("One decision is not enough, so there is a row of them: slot 1, slot 2, and so on. That row is the "+
+		"log. Each learner applies the chosen values slot by slot, so all copies stay equal.",
+		"Uma decisão não basta, então há uma fila delas: slot 1, slot 2, e assim por diante. Essa fila é o log. Cada "+
+			"learner aplica os valores escolhidos slot a slot, e assim todas as cópias ficam iguais."))
+	p.mark()
+	slot := p.put(p.services[0], "colour", "red", p.learners)
+	introduce(text("Users talk to a client service, which finds the leader. We have just sent “red”. Watch it get a "+
+		"quorum of votes in slot %d, and reach every copy.",
+		"Os usuários falam com um serviço de cliente, que encontra o líder. Acabamos de enviar “red”. Veja-o obter um "+
+			"quórum de votos no slot %d e chegar a todas as cópias.", slot), p.written(slot))
+}
