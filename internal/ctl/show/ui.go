@@ -14,11 +14,14 @@ import (
 	"path/filepath"
 	"runtime"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"paxos/client"
+	"paxos/internal/base/sleep"
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
 )
@@ -28,14 +31,15 @@ func UI(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "ui", Short: "Opens the cluster's web page in a browser.", Args: cli.ExactArgs(),
 		Long: `It prints the page's address. With Kubernetes or TLS, which a browser cannot reach by itself, it
-forwards the page at a secret address on 127.0.0.1 until Ctrl-C. The page then has the rights of
-your certificate, if you have one.`,
+forwards the page at a secret address on 127.0.0.1 until Ctrl-C, and moves to another client service
+when its own stops answering. The page then has the rights of your certificate, if you have one.`,
 		Example: "  paxosctl ui\n  paxosctl ui --kube\n  paxosctl ui --no-browser",
 	}
 	noBrowser := cmd.Flags().Bool("no-browser", false, "only print the address")
+	always := cmd.Flags().Bool("forward", false, "forward the page even if a browser can reach the cluster")
 	env.RemoteFlags(cmd)
 	cmd.RunE = env.Connected(func(ctx context.Context, p *cli.Cluster, _ []string) error {
-		service, err := findService(ctx, p)
+		service, err := findService(ctx, p, p.Endpoints)
 		if err != nil {
 			return err
 		}
@@ -45,7 +49,7 @@ your certificate, if you have one.`,
 			}
 			return env.Print(map[string]string{"url": address}, func(row func(...any)) { row(address) })
 		}
-		if p.Kube == nil && !p.Secure {
+		if p.Kube == nil && !p.Secure && !*always {
 			address := service.JoinPath("ui/").String()
 			return open(address, address)
 		}
@@ -53,13 +57,19 @@ your certificate, if you have one.`,
 		if err != nil {
 			return err
 		}
+		var current atomic.Pointer[url.URL]
+		current.Store(service)
+		following, stop := context.WithCancel(cmd.Context())
+		var follower sync.WaitGroup
+		follower.Go(func() { followServices(following, env, p, &current) })
+		defer func() { stop(); follower.Wait() }()
 		// The browser gets a private file that leads to the secret address, because ps shows a command line to anybody.
 		dir, err := os.MkdirTemp("", "paxos-ui-")
 		if err != nil {
 			return err
 		}
 		defer func() { _ = os.RemoveAll(dir) }()
-		return forward(cmd.Context(), service, transport, func(address string) error {
+		return forward(cmd.Context(), current.Load, transport, func(address string) error {
 			defer env.Note("forwarding to %s until Ctrl-C", p.Location())
 			file := filepath.Join(dir, "open.html")
 			page := `<!doctype html><meta http-equiv="refresh" content="0; url=` + address + `">`
@@ -69,9 +79,22 @@ your certificate, if you have one.`,
 	return cmd
 }
 
+// followServices replaces the current client service when it stops answering, until ctx ends. It stays with one that
+// answers, because a scene lives in one service.
+func followServices(ctx context.Context, env *cli.Env, p *cli.Cluster, current *atomic.Pointer[url.URL]) {
+	for sleep.For(ctx, time.Second) {
+		old := current.Load()
+		service, err := findService(ctx, p, append([]string{old.String()}, p.Endpoints...))
+		if err == nil && *service != *old {
+			current.Store(service)
+			env.Note("%s does not answer: forwarding to %s now", old.Host, service.Host)
+		}
+	}
+}
+
 // findService returns the URL of the first client service that answers.
-func findService(ctx context.Context, p *cli.Cluster) (service *url.URL, err error) {
-	for _, address := range p.Endpoints {
+func findService(ctx context.Context, p *cli.Cluster, addresses []string) (service *url.URL, err error) {
+	for _, address := range addresses {
 		asking, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 		var h client.Health
 		h, err = p.Health(asking, address)
@@ -93,7 +116,8 @@ func findService(ctx context.Context, p *cli.Cluster) (service *url.URL, err err
 
 // forward serves a client service below a random path on loopback until ctx ends. The path keeps other users of this
 // machine, and other sites, from using the transport's credentials.
-func forward(ctx context.Context, service *url.URL, transport http.RoundTripper, ready func(string) error) error {
+func forward(ctx context.Context, service func() *url.URL, transport http.RoundTripper,
+	ready func(string) error) error {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return err
@@ -101,7 +125,7 @@ func forward(ctx context.Context, service *url.URL, transport http.RoundTripper,
 	prefix := "/" + strings.ToLower(rand.Text())
 	proxy := &httputil.ReverseProxy{Transport: transport, FlushInterval: -1,
 		Rewrite: func(r *httputil.ProxyRequest) {
-			r.SetURL(service)
+			r.SetURL(service())
 			r.Out.Header.Del("Origin") // checked below; it names this proxy, not the node
 		},
 		ErrorHandler: func(w http.ResponseWriter, _ *http.Request, err error) {

@@ -21,7 +21,8 @@ func TestForwardServesOnlyItsSecretPathToItsOwnPage(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	ready, done := make(chan string, 1), make(chan error)
 	go func() {
-		done <- forward(ctx, service, node.Client().Transport, func(page string) error { ready <- page; return nil })
+		done <- forward(ctx, func() *url.URL { return service }, node.Client().Transport,
+			func(page string) error { ready <- page; return nil })
 	}()
 	base := strings.TrimSuffix(<-ready, "/ui/")
 	for _, c := range []struct {
