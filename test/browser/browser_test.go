@@ -20,7 +20,17 @@ func TestPageShowsEveryView(t *testing.T) { t.Parallel(); run(t, "views.test.js"
 
 func TestPageTellsTheTruthUnderFaults(t *testing.T) { t.Parallel(); run(t, "faults.test.js") }
 
-func run(t *testing.T, file string) {
+func TestPagePlaysEveryScene(t *testing.T) { inBothShapes(t, "scenes.test.js") }
+
+func TestPageEditsKeysThroughOutages(t *testing.T) { inBothShapes(t, "editing.test.js") }
+
+func inBothShapes(t *testing.T, file string) {
+	t.Parallel()
+	t.Run("nodes", func(t *testing.T) { t.Parallel(); run(t, file) })
+	t.Run("machines", func(t *testing.T) { t.Parallel(); run(t, file, "ON_MACHINES=1") })
+}
+
+func run(t *testing.T, file string, env ...string) {
 	for _, program := range []string{"node", "chromium"} {
 		if _, err := exec.LookPath(program); err != nil {
 			t.Skip(err)
@@ -33,7 +43,7 @@ func run(t *testing.T, file string) {
 	offset, dir := ports.Offset(t), harness.Dir(t)
 	cmd := exec.CommandContext(t.Context(), "node", "--test-reporter=spec", filepath.Join("test", file))
 	cmd.Dir = source
-	cmd.Env = append(os.Environ(), "PAXOSCTL="+harness.Program(t, dir), "PAXOS_TEST_DIR="+dir,
+	cmd.Env = append(append(os.Environ(), env...), "PAXOSCTL="+harness.Program(t, dir), "PAXOS_TEST_DIR="+dir,
 		"PAXOS_PORT_OFFSET="+strconv.Itoa(offset))
 	out, err := cmd.CombinedOutput()
 	t.Logf("%s", out)

@@ -1,12 +1,14 @@
 // The frame of the page: navigation, preferences, banners, and the view that the address names.
+import { staleReads } from './lib/api.js';
 import { cluster, connect } from './lib/feed.js';
 import { keepFocus } from './lib/focus.js';
 import { html, render, useEffect } from './lib/html.js';
 import { language, t } from './lib/i18n.js';
 import { identify, login, logOut } from './lib/login.js';
-import { route } from './lib/route.js';
+import { leaving, route, unlessUnsaved, unsaved } from './lib/route.js';
 import { theme, useStore } from './lib/store.js';
-import { Banners } from './parts/banners.js';
+import { FaultBanner, OldBanner } from './parts/banners.js';
+import { Confirm } from './parts/basics.js';
 import { ClusterView } from './views/cluster.js';
 import { HealthView } from './views/health.js';
 import { KeysView } from './views/keys.js';
@@ -41,7 +43,8 @@ function Preferences() {
   const dark = useStore(theme) === 'dark';
   const other = language.value === 'en' ? 'pt' : 'en';
   return html`<div class="preferences">
-    ${user && html`<button class="quiet" onClick=${logOut}>${t('logout')} <bdi>${user}</bdi></button>`}
+    ${user && html`<button class="quiet" onClick=${() => unlessUnsaved(logOut)}>
+      ${t('logout')} <bdi>${user}</bdi></button>`}
     <button class="quiet" lang=${other} onClick=${() => language.set(other)}>
       ${{ en: 'English', pt: 'Português' }[other]}</button>
     <button class="quiet" onClick=${() => theme.set(dark ? 'light' : 'dark')}>
@@ -49,30 +52,48 @@ function Preferences() {
   </div>`;
 }
 
+/** Asks before an unsaved edit is dropped. */
+function Leaving() {
+  const leave = useStore(leaving);
+  /** @param {boolean} yes */
+  const answer = (yes) => {
+    leaving.set(null);
+    if (!yes) return;
+    unsaved.set(false);
+    leave?.();
+  };
+  return leave && html`<${Confirm} title=${t('unsaved')} action=${t('unsaved.drop')} keep=${t('unsaved.keep')}
+    onAnswer=${answer}>${t('unsaved.about')}<//>`;
+}
+
 function App() {
   const { view, item, query } = useStore(route);
   const { needed } = useStore(login);
-  const connecting = useStore(cluster).nodes.length === 0;
+  const { nodes, status } = useStore(cluster);
   const name = /** @type {ViewName} */ (Object.hasOwn(views, view) ? view : 'cluster');
   const ofStore = storeViews.includes(name);
   useEffect(() => {
     document.documentElement.lang = language.value;
     document.title = `${t(`nav.${name}`)} · Paxos`;
   }, [name, useStore(language)]);
-  const View = ofStore && needed ? LoginForm : views[name];
+  const old = useStore(staleReads) && ofStore || status !== 'live';
+  const isEditing = useStore(unsaved); // an expired login must not take the text away
+  const View = ofStore && needed && !isEditing ? LoginForm : views[name];
   return html`<header class="top">
       <a class="brand" href="#/cluster"><img src="static/icon.svg" alt="" width="22" height="22" />Paxos</a>
       <${Tabs} names=${tabs} current=${ofStore ? 'keys' : name} label=${t('nav')} />
       <${Preferences} />
     </header>
-    <main>
+    <main class="${old ? 'old' : ''} ${name === 'scenes' && item ? 'wide' : ''}">
+      <${OldBanner} ofStore=${ofStore} />
       ${ofStore && html`<header class="headline row">
         <h1>${t('nav.store')}</h1><${Tabs} names=${storeViews} current=${name} label=${t('nav.store')} />
       </header>`}
-      ${connecting ? html`<p class="empty" role="status">${t('feed.connecting')}</p>`
+      ${nodes.length === 0 ? html`<p class="empty" role="status">${t('feed.connecting')}</p>`
         : html`<${View} item=${item} query=${query} />`}
     </main>
-    <aside class="banners" aria-label=${t('banners')}><${Banners} /></aside>`;
+    <aside class="banners" aria-label=${t('banners')}><${FaultBanner} /></aside>
+    <${Leaving} />`;
 }
 
 /** @param {string} name */

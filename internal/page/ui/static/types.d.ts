@@ -10,6 +10,7 @@ interface NodeState {
   ballot?: string;
   leader?: string;
   next: string;
+  held?: boolean;
 }
 
 interface ProtocolEvent {
@@ -42,6 +43,8 @@ interface Place {
   node: string;
   platform: 'local' | 'kubernetes' | 'other';
   faults: Fault[];
+  kubectl?: string;
+  services: Record<string, string>;
 }
 
 interface Sample {
@@ -126,14 +129,39 @@ interface Scene {
   about: Bilingual;
   local: boolean;
   deletes: boolean;
+  interactive?: boolean;
+  obstacle?: Bilingual;
+}
+
+interface Label {
+  slot: string;
+  ballot: string;
+  verb: string;
+  key_base64?: string;
+  value_base64?: string;
+  cut?: boolean;
+  more?: number;
+}
+
+/** The nodes' states at some time, and the events since then. */
+interface Moment {
+  nodes: NodeState[];
+  events: ProtocolEvent[];
+  quorum: number;
 }
 
 interface Step {
   kind: 'say' | 'ask' | 'do' | 'done' | 'failed';
   text: Bilingual;
+  number: number;
+  of: number;
   options?: Bilingual[];
   answer: number;
   command?: string;
   events?: ProtocolEvent[];
+  before?: Moment;
+  labels?: Label[];
+  counts?: Record<string, number>;
+  hides?: string[];
   waits: boolean;
 }

@@ -1,5 +1,6 @@
 // A real local cluster and a real browser, for the tests and the recording. test/browser sets the variables.
-import { execFile, execFileSync } from 'node:child_process';
+import assert from 'node:assert/strict';
+import { execFile, execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
@@ -12,6 +13,16 @@ import { chromium } from 'playwright-core';
 const program = process.env.PAXOSCTL ?? 'paxosctl';
 const offset = Number(process.env.PAXOS_PORT_OFFSET ?? 300);
 const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
+
+/** Whether the cluster has three machines instead of ten nodes. */
+export const onMachines = Boolean(process.env.ON_MACHINES);
+
+/**
+ * Returns the id of the nth node of a role.
+ * @param {string} role
+ * @param {number} n
+ */
+export const node = (role, n) => (onMachines ? `m${n}-${role}` : `${role}${n}`);
 
 /** @param {number} port as it is without an offset */
 export const at = (port) => `http://127.0.0.1:${port + offset}`;
@@ -51,16 +62,18 @@ export async function eventually(check) {
 
 export const launch = () => chromium.launch({
   executablePath: process.env.CHROMIUM ?? execFileSync('sh', ['-c', 'command -v chromium']).toString().trim(),
-  args: ['--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update'],
+  args: ['--disable-gpu', '--disable-quic', '--disable-background-networking', '--disable-component-update',
+    '--host-resolver-rules=MAP paxos.test 127.0.0.1'], // a name for plain HTTP that is not a secure context
 });
 
-/** Starts ten nodes and Chromium. */
+/** Starts a cluster and Chromium. */
 export async function start() {
   const dir = mkdtempSync(join(process.env.PAXOS_TEST_DIR ?? tmpdir(), 'paxos-page-'));
+  const env = { ...process.env, PAXOS_DATA: dir };
   /** @param {string[]} args */
-  const ctl = async (...args) =>
-    (await promisify(execFile)(program, args, { env: { ...process.env, PAXOS_DATA: dir } })).stdout;
-  await ctl('local', 'up', '-d', '--allow-unsafe-filesystem', '--port-offset', String(offset), '--timeout', '5m');
+  const ctl = async (...args) => (await promisify(execFile)(program, args, { env })).stdout;
+  await ctl('local', 'up', '-d', '--allow-unsafe-filesystem', '--port-offset', String(offset), '--timeout', '5m',
+    ...onMachines ? ['--machines', '3'] : []);
   const browser = await launch();
   /**
    * What went wrong in any page: exceptions, violations of the policy, and dialogs that a script opened.
@@ -70,12 +83,26 @@ export async function start() {
   return {
     ctl,
     faults,
+    /** @param {string[]} args */
+    launch: (...args) => spawn(program, args, { env, stdio: ['ignore', 'pipe', 'ignore'] }),
+    /** Waits until all nodes are healthy, and no scene has left a key or a member. */
+    whole: () => eventually(async () => {
+      /** @type {{health: string}[]} */
+      const nodes = JSON.parse(await ctl('local', 'status', '-o', 'json'));
+      assert.deepEqual(nodes.map((n) => n.health), Array(onMachines ? 12 : 10).fill('ok'));
+      assert.equal((await api('/kv/scenes/?prefix&count_only')).count, '0');
+      assert.equal((await api('/members', { port: 5001 })).configuration.disks.length, 3);
+    }),
     /**
      * @param {string} address of a view, or a whole URL
      * @param {import('playwright-core').BrowserContextOptions} [options]
+     * @param {Page} [beside] a window whose connections the new one shares
      */
-    async open(address, options = {}) {
-      const page = await browser.newPage({ viewport: { width: 1240, height: 860 }, locale: 'en-US', ...options });
+    async open(address, options = {}, beside = undefined) {
+      const context = beside?.context()
+        ?? await browser.newContext({ viewport: { width: 1240, height: 860 }, locale: 'en-US', ...options });
+      const page = await context.newPage();
+      if (!beside) page.on('close', () => context.close().catch(() => {})); // the browser may be closing
       page.setDefaultTimeout(60000);
       page.on('pageerror', (error) => faults.push(String(error.stack)));
       page.on('dialog', (dialog) => faults.push(`a dialog: ${dialog.message()}`));
@@ -92,18 +119,26 @@ export async function start() {
 }
 
 /**
- * Returns what axe-core finds serious in a page, and whether the page is wider than its window. If PAXOS_SCREENSHOTS
- * names a directory, it saves a picture there.
+ * Saves a picture of a page, if PAXOS_SCREENSHOTS names a directory.
+ * @param {Page} page
+ * @param {string} name
+ */
+export async function photograph(page, name) {
+  const dir = process.env.PAXOS_SCREENSHOTS;
+  if (!dir) return;
+  mkdirSync(dir, { recursive: true });
+  await page.waitForTimeout(500); // for transitions
+  await page.screenshot({ path: join(dir, `${onMachines ? 'machines-' : ''}${name}.png`), fullPage: true });
+}
+
+/**
+ * Photographs a page. It returns what axe-core finds serious there, and whether the page is wider than its window.
  * @param {Page} page
  * @param {string} name
  * @returns {Promise<string[]>}
  */
 export async function inspect(page, name) {
-  const dir = process.env.PAXOS_SCREENSHOTS;
-  if (dir) {
-    mkdirSync(dir, { recursive: true });
-    await page.screenshot({ path: join(dir, `${name}.png`), fullPage: true });
-  }
+  await photograph(page, name);
   if (!await page.evaluate(() => 'axe' in window)) await page.evaluate(axe);
   return page.evaluate(async () => {
     /** @type {import('axe-core').AxeResults} */

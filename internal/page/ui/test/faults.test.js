@@ -1,4 +1,4 @@
-// The page while nodes fail: what it shows must be true. Each scene, to its end.
+// The page while nodes fail: what it shows must be true.
 import assert from 'node:assert/strict';
 import { createServer, request } from 'node:http';
 import { after, afterEach, test } from 'node:test';
@@ -11,12 +11,7 @@ afterEach(() => assert.deepEqual(cluster.faults.splice(0), []));
 /** @returns {Promise<{node: string, process: string, health: string, leads?: boolean}[]>} */
 const status = async () => JSON.parse(await cluster.ctl('local', 'status', '-o', 'json'));
 
-/** Waits until the cluster has its ten healthy nodes, and no key of a scene. */
-const whole = () => eventually(async () => {
-  assert.deepEqual((await status()).map((n) => n.health), Array(10).fill('ok'));
-  assert.equal((await api('/kv/scenes/?prefix&count_only')).count, '0');
-  assert.equal((await api('/members', { port: 5001 })).configuration.disks.length, 3);
-});
+const { whole } = cluster;
 
 test('the leader is killed from the page, another is elected, and the fault ends', async () => {
   const leader = await eventually(async () => (await status()).find((n) => n.leads)?.node ?? assert.fail('no leader'));
@@ -46,7 +41,7 @@ test('a fault ends by itself, even if the service that made it is killed, and th
   await page.getByText('client1 does not answer').waitFor();
   await eventually(async () => assert.equal((await status()).find((n) => n.node === 'acceptor2')?.process, 'running'));
   await cluster.ctl('local', 'start', 'client1');
-  await page.locator('.banner').waitFor({ state: 'detached' });
+  await page.locator('.age').waitFor({ state: 'detached' });
   const { slot } = await put('after', 'the restart');
   await page.locator('.quorum', { hasText: `Slot ${slot}` }).waitFor();
   await page.close();
@@ -205,32 +200,4 @@ test('the log is paused, and steps back to before a write', async () => {
   await page.getByRole('button', { name: 'Go live' }).click();
   await eventually(async () => assert.equal(await applied.count(), 2));
   await page.close();
-});
-
-for (const scene of ['choose', 'counter', 'election', 'duel', 'quorum', 'partition', 'lost-disk']) {
-  test(`the scene ${scene} plays to its end`, async () => {
-    const page = await cluster.open(`scenes/${scene}`);
-    await page.getByRole('button', { name: 'Play' }).click();
-    if (scene === 'lost-disk') await page.getByRole('button', { name: 'Delete and play' }).click();
-    for (let n = 1; ; n++) {
-      const step = page.locator('[data-step]', { hasText: `Step ${n}` });
-      const kind = await step.getAttribute('data-step');
-      assert.notEqual(kind, 'failed', await step.innerText());
-      if (kind === 'done') break;
-      if (kind === 'ask') await step.locator('.options button').first().click();
-      if (scene === 'election' && n > 1) assert.deepEqual(await inspect(page, `${scene}-${n}`), []);
-      await step.getByRole('button', { name: /^(Next|Try it)$/ }).click();
-    }
-    await whole();
-    await page.close();
-  });
-}
-
-test('a scene whose page is closed restores the cluster', async () => {
-  const page = await cluster.open('scenes/duel');
-  await page.getByRole('button', { name: 'Play' }).click();
-  await page.getByText('Killed: proposer').waitFor();
-  await page.close();
-  await whole();
-  assert.equal(await cluster.ctl('local', 'heal', '-o', 'json').then(JSON.parse).then((faults) => faults.length), 0);
 });

@@ -169,6 +169,12 @@ test('a reader of one prefix logs in, and sees and may do no more', async () => 
   await page.goto(`${at(6001)}/ui/#/keys?key=secret/plan`);
   await page.getByText('You may not do that').waitFor();
   assert.doesNotMatch(await page.locator('main').innerText(), /hidden/);
+  await page.goto(`${at(6001)}/ui/#/cluster`);
+  const root = { Authorization: `Basic ${Buffer.from('root:secret').toString('base64')}` };
+  for (const [key, word] of [['config/color', 'teal'], ['secret/plan', 'hidden']]) {
+    await api(`/kv/${key}?timeout=30s`, { method: 'PUT', body: 'teal', headers: root });
+    await page.locator('[data-node=learner1] .chip', { hasText: word }).waitFor();
+  }
   await page.goto(`${at(6001)}/ui/#/cluster/acceptor1`);
   await page.getByText('chosen watermark').waitFor();
   assert.equal(await page.getByRole('button', { name: 'Kill' }).count(), 0);

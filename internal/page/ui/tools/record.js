@@ -26,11 +26,11 @@ try {
   });
   await screen.send('Page.startScreencast', { format: 'png' });
   await sleep(600);
-  await put('before', 'the election');
+  await put('colour', 'blue');
   await sleep(3000);
   await cluster.ctl('local', 'kill', 'leader');
   await sleep(3000);
-  await put('after', 'the election');
+  await put('colour', 'red');
   await sleep(3200);
   await screen.send('Page.stopScreencast');
 

@@ -29,7 +29,9 @@ const files = {
   'uplot.js': `${module('uplot/dist/uPlot.iife.min.js')}export default uPlot;\n`,
   'uplot.d.ts': "export { default } from 'uplot';\n",
   'uplot.css': read('node_modules/uplot/dist/uPlot.min.css'),
-  'licences.txt': ['preact', 'htm', 'uplot'].map(licence).join('\n\n'),
+  'diff.js': `${module('diff/dist/diff.min.js')}\nexport const { diffWordsWithSpace } = globalThis.Diff;\n`,
+  'diff.d.ts': "export { diffWordsWithSpace } from 'diff';\n",
+  'licences.txt': ['preact', 'htm', 'uplot', 'diff'].map(licence).join('\n\n'),
 };
 
 for (const [name, content] of Object.entries(files)) {

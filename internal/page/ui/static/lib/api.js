@@ -11,6 +11,12 @@ token.subscribe((value) => sessionStorage.setItem('paxos-token', value));
 /** Counts the answers with the status 401. */
 export const refusals = new Store(0);
 
+/** Whether reads of the store take one learner's state, which needs no quorum and may be old. */
+export const staleReads = new Store(false);
+
+/** Every request except a stream ends after this time. A browser might otherwise send a queued one much later. */
+const deadlineMillis = 10000;
+
 /** Problem is a refusal of the API (RFC 9457), or has the status 0 if no answer came. */
 export class Problem extends Error {
   /**
@@ -22,22 +28,34 @@ export class Problem extends Error {
     this.status = status;
     this.kind = body.type?.replace('urn:paxos:', '') ?? '';
     this.hint = body.hint ?? '';
+    /** The idempotency key of a write whose outcome is unknown, or "". */
+    this.unknownWrite = '';
   }
 }
 
-/** @typedef {{method?: string, body?: unknown, signal?: AbortSignal, authorization?: string}} Options */
+/**
+ * @typedef {object} Options
+ * @property {string} [method]
+ * @property {unknown} [body]
+ * @property {AbortSignal} [signal]
+ * @property {string} [authorization]
+ * @property {string} [key] for idempotency
+ * @property {boolean} [keepalive] lets the request outlive the page
+ */
 
 /**
  * @param {string} path without a leading slash
  * @param {Options} options
  */
-async function request(path, { method = 'GET', body, signal, authorization }) {
+async function request(path, { method = 'GET', body, authorization, key, ...options }) {
   /** @type {Record<string, string>} */
   const headers = { Accept: 'application/json, application/problem+json', 'X-Requested-With': 'page' };
   const credentials = authorization ?? (token.value && `Bearer ${token.value}`);
   // Kubernetes' API server would consume the header Authorization.
   if (credentials) headers['Paxos-Authorization'] = credentials;
-  const response = await fetch(base + path, { method, headers, signal, cache: 'no-store', body: JSON.stringify(body) })
+  if (key) headers['Idempotency-Key'] = key;
+  const response = await fetch(base + path,
+    { ...options, method, headers, cache: 'no-store', body: JSON.stringify(body) })
     .catch(() => { throw new Problem(0, {}); });
   if (response.ok) return response;
   if (response.status === 401 && !authorization && !path.startsWith('auth')) refusals.set(refusals.value + 1);
@@ -51,8 +69,45 @@ async function request(path, { method = 'GET', body, signal, authorization }) {
  * @returns {Promise<any>}
  */
 export async function call(path, options = {}) {
-  const response = await request(path, options);
-  return response.status === 204 ? null : response.json();
+  const signal = AbortSignal.any([AbortSignal.timeout(deadlineMillis), ...options.signal ? [options.signal] : []]);
+  const response = await request(path, { ...options, signal });
+  return response.status === 204 ? null : response.json().catch(() => { throw new Problem(0, {}); });
+}
+
+/**
+ * Reads from the store.
+ * @param {string} path
+ * @param {AbortSignal} signal
+ */
+export const readStore = (path, signal) =>
+  call(staleReads.value ? `${path}${path.includes('?') ? '&' : '?'}consistency=stale` : path, { signal });
+
+/** Returns a new idempotency key. crypto.randomUUID would need HTTPS. */
+export const newKey = () => `page-${crypto.getRandomValues(new BigUint64Array(2)).join('-')}`;
+
+/**
+ * Posts a write under an idempotency key, by which it can be looked up or cancelled.
+ * @param {string} path
+ * @param {unknown} body
+ */
+export async function write(path, body, key = newKey()) {
+  try {
+    return await call(`${path}?timeout=5s`, { method: 'POST', body, key });
+  } catch (error) {
+    if (error instanceof Problem && [0, 502, 504].includes(error.status)) error.unknownWrite = key;
+    throw error;
+  }
+}
+
+/**
+ * Returns what became of a write. The method DELETE first cancels the write, unless it has taken effect.
+ * @param {string} key
+ * @param {'GET' | 'DELETE'} method
+ * @returns {Promise<'applied' | 'failed' | 'burnt' | 'not-seen'>}
+ */
+export async function outcome(key, method) {
+  const { status, result } = await call(`outcome/${key}?timeout=5s`, { method });
+  return result?.succeeded === false ? 'failed' : status;
 }
 
 /**

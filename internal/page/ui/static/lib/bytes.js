@@ -53,3 +53,13 @@ export function prefixEnd(prefix) {
   const stem = prefix.replace(/\xff+$/, '');
   return stem ? stem.slice(0, -1) + String.fromCharCode(stem.charCodeAt(stem.length - 1) + 1) : '\0';
 }
+
+/**
+ * Returns the line end that a text uses throughout, or undefined if it has stray carriage returns. A text area knows
+ * only newlines, so it could not keep those.
+ * @param {string} text
+ */
+export function lineEndOf(text) {
+  if (!text.includes('\r')) return '\n';
+  return /\r(?!\n)|(?<!\r)\n/.test(text) ? undefined : '\r\n';
+}

@@ -1,15 +1,17 @@
 // The live state of the cluster, from GET /ui/api/feed. The page reads the feed only while it is visible.
-import { sleep, stream, visible } from './api.js';
+import { sleep, staleReads, stream, visible } from './api.js';
 import { Store } from './store.js';
 
 const keptEvents = 20000;
 const keptSamples = 300;
-/** The feed has a diagnosis every few seconds, so a longer silence means a lost connection. */
-const silenceMillis = 10000;
+/** The feed has an event every second, so a longer silence means a lost connection. */
+const silenceMillis = 5000;
 
 /**
  * @typedef {object} Cluster
  * @property {'connecting' | 'live' | 'lost'} status
+ * @property {number} heard when the feed was last live
+ * @property {number} readable when reads last worked, or 0
  * @property {NodeState[]} nodes
  * @property {Recorded[]} events the recording
  * @property {Sample[]} samples
@@ -18,20 +20,27 @@ const silenceMillis = 10000;
  * @property {Place} [place]
  */
 
-export const cluster = new Store(
-  /** @type {Cluster} */ ({ status: 'connecting', nodes: [], events: [], samples: [], skipped: 0 }));
+export const cluster = new Store(/** @type {Cluster} */ (
+  { status: 'connecting', heard: 0, readable: 0, nodes: [], events: [], samples: [], skipped: 0 }));
 
 /** The newest change, for the animation. */
 export const changes = new Store(/** @type {Update} */ ({}));
 
 /**
- * The roles of all nodes that the page has seen, including those that have left.
+ * The roles of all nodes that the page has seen, including those that have left, and of the players of the scene
+ * "you".
  * @type {Map<string, Role>}
  */
-export const roles = new Map();
+export const roles = new Map([['you', 'proposer'], ['rival', 'proposer']]);
 
 /** @param {Role} role */
 export const nodesOf = (role) => cluster.value.nodes.filter((n) => n.role === role);
+
+/**
+ * Returns the name of a node's machine, or "".
+ * @param {string} node
+ */
+export const machineOf = (node) => /^(.+)-(client|proposer|acceptor|learner)$/.exec(node)?.[1] ?? '';
 
 /**
  * Returns how many acceptors vote. One that the leader does not hear does not count, however healthy it is.
@@ -60,7 +69,9 @@ function applied(state, { events = [], samples = [], skipped = {}, ...replaced }
   return {
     ...state,
     ...replaced,
+    diagnosis: replaced.diagnosis ?? (snapshot ? undefined : state.diagnosis),
     status: 'live',
+    readable: replaced.diagnosis?.reads.possible ? Date.now() : state.readable,
     events: added.length ? kept.concat(added).slice(-keptEvents) : kept,
     samples: samples.length === 0 ? state.samples
       : state.samples.concat(samples.filter((s) => s.time > (state.samples.at(-1)?.time ?? 0))).slice(-keptSamples),
@@ -79,12 +90,16 @@ async function follow() {
     for await (const { name, id, data } of stream('ui/api/feed', { signal: stop.signal })) {
       clearTimeout(timer);
       timer = setTimeout(abort, silenceMillis);
-      if (name === 'resync') continue; // a snapshot follows
+      if (name !== 'snapshot' && name !== 'change') {
+        if (cluster.value.status === 'live') cluster.value.heard = Date.now(); // nothing has to be drawn again
+        continue;
+      }
       if (name === 'change' && id !== last + 1) return;
       last = id;
       const update = /** @type {Update} */ (JSON.parse(data));
       for (const n of update.nodes ?? []) roles.set(n.node, n.role);
-      cluster.set(applied(cluster.value, update, name === 'snapshot'));
+      if (update.diagnosis?.reads.possible && !cluster.value.diagnosis?.reads.possible) staleReads.set(false);
+      cluster.set({ ...applied(cluster.value, update, name === 'snapshot'), heard: Date.now() });
       if (name === 'change') changes.set(update);
     }
   } finally {
@@ -97,9 +112,7 @@ export async function connect() {
   for (;;) {
     await visible();
     await follow().catch(() => {}); // the status tells the user
-    if (!document.hidden) {
-      cluster.set({ ...cluster.value, status: 'lost' });
-      await sleep(1000);
-    }
+    cluster.set({ ...cluster.value, status: document.hidden ? 'connecting' : 'lost' });
+    if (!document.hidden) await sleep(1000);
   }
 }

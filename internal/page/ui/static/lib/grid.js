@@ -1,5 +1,5 @@
 // The cells of the log view: what each acceptor and learner has in each slot, now or at a recorded moment.
-import { ballotNumber, slotsOf } from './story.js';
+import { ballotNumber, concerns } from './story.js';
 
 /** @typedef {'empty' | 'accepted' | 'chosen' | 'applied' | 'no-op' | 'gap' | 'truncated' | 'unknown'} CellState */
 /** @typedef {{state: CellState, ballot?: string}} Cell */
@@ -24,7 +24,7 @@ export function rewound(row, recording, position) {
   const later = own.filter((e) => e.position > position);
   const slots = row.slots.flatMap((cell) => {
     /** @param {ProtocolEvent} e */
-    const sets = (e) => slotsOf(e)[0] <= Number(cell.slot) && Number(cell.slot) <= slotsOf(e)[1];
+    const sets = (e) => concerns(e, Number(cell.slot));
     if (!later.some(sets)) return [cell];
     const before = own.findLast((e) => e.position <= position && sets(e));
     return before ? [{ ...cell, ballot: before.ballot ?? '' }] : [];

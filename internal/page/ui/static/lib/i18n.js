@@ -33,6 +33,12 @@ export function size(n) {
   return `${count(Number(n) / 1024 ** power, 1)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB'][power]}`;
 }
 
+/** @param {number} millis */
+export function duration(millis) {
+  const seconds = Math.max(0, Math.round(millis / 1000));
+  return seconds < 120 ? `${seconds} s` : `${count(seconds / 60)} min`;
+}
+
 /**
  * Lists words, and shortens three or more ids of one role: acceptor1, 2 and 3.
  * @param {string[]} ids

@@ -1,6 +1,12 @@
 // Reading and changing keys. All keys and values here are bytes, as in bytes.js.
-import { call, Problem } from './api.js';
+import { Problem, readStore, write } from './api.js';
 import { base64, bytesOf, escaped, prefixEnd, textOf } from './bytes.js';
+
+/** Front ends keep their own data in keys with this prefix, such as Consul's flags and locks (kv/annotations.go). */
+const annotations = '\0\xff\x02';
+
+/** @param {string} key */
+export const isAnnotation = (key) => key.startsWith(annotations);
 
 /** @param {KeyValue} kv */
 export const keyOf = (kv) => bytesOf(kv.key, kv.key_base64);
@@ -38,7 +44,7 @@ export function fromParameter(query, name) {
  * @returns {Promise<{keys: KeyValue[], more: boolean, count: string, revision: string}>}
  */
 export const range = (start, end, options, signal) =>
-  call(`kv?start=${escaped(start || '\0')}&end=${escaped(end)}&${options}`, { signal });
+  readStore(`kv?start=${escaped(start || '\0')}&end=${escaped(end)}&${options}`, signal);
 
 /** @typedef {{key: string, folder: boolean, kv: KeyValue}} Entry */
 
@@ -46,14 +52,18 @@ const entriesPerPage = 100;
 const requestsPerPage = 25;
 
 /**
- * Lists the keys and folders below a prefix, from the key start on. It jumps over the contents of large folders.
- * With a search text, it lists the keys that contain it instead. next is where the following page starts, or "".
+ * Lists the keys and folders below a prefix, from the key start on. It jumps over annotations and the contents of
+ * large folders. With a search text, it lists the keys that contain it instead.
+ * next is where the following page starts, or "".
  * @param {{prefix: string, start: string, search: string}} what
  * @param {AbortSignal} signal
  */
 export async function browse({ prefix, start, search }, signal) {
   const end = prefixEnd(prefix);
-  const { count, revision } = await range(prefix, end, 'count_only', signal);
+  if (isAnnotation(prefix)) return { entries: [], next: '', count: 0 };
+  /** @param {string} first */
+  const countBelow = async (first) => Number((await range(first, prefixEnd(first), 'count_only', signal)).count);
+  const count = await countBelow(prefix) - (annotations.startsWith(prefix) ? await countBelow(annotations) : 0);
   /** @type {Entry[]} */
   const entries = [];
   let next = start > prefix ? start : prefix;
@@ -61,34 +71,48 @@ export async function browse({ prefix, start, search }, signal) {
     const page = await range(next, end, `keys_only&limit=${search ? 10000 : 2 * entriesPerPage}`, signal);
     for (const kv of page.keys) {
       const key = keyOf(kv);
-      if (key < next) continue; // in the last folder
-      if (entries.length === entriesPerPage) return { entries, next: key, count, revision };
+      if (isAnnotation(key)) next = prefixEnd(annotations);
+      if (key < next) continue; // in the last folder, or an annotation
+      if (entries.length === entriesPerPage) return { entries, next: key, count };
       const slash = search ? -1 : key.indexOf('/', prefix.length);
       const entry = { key: slash < 0 ? key : key.slice(0, slash + 1), folder: slash >= 0, kv };
       if (key.includes(search, prefix.length)) entries.push(entry);
       next = entry.folder ? prefixEnd(entry.key) : `${key}\0`;
     }
-    if (!page.more || end !== '\0' && next >= end) return { entries, next: '', count, revision };
+    if (!page.more || end !== '\0' && next >= end) return { entries, next: '', count };
   }
-  return { entries, next, count, revision };
+  return { entries, next, count };
 }
 
 /**
- * Returns a key as it is, or as it was at a revision. kv is undefined if the key does not exist.
+ * Returns a key as it is, or as it was at a revision, or undefined if it does not exist.
  * @param {string} key
  * @param {AbortSignal} signal
  * @param {bigint} [revision]
- * @returns {Promise<{kv?: KeyValue, revision: string}>}
+ * @returns {Promise<KeyValue | undefined>}
  */
 export async function read(key, signal, revision) {
-  const at = revision ? `&revision=${revision}` : '';
   try {
-    const kv = await call(`read?key=${escaped(key)}${at}`, { signal });
-    return { kv, revision: kv.revision };
+    return await readStore(`read?key=${escaped(key)}${revision ? `&revision=${revision}` : ''}`, signal);
   } catch (error) {
-    if (!(error instanceof Problem && error.kind === 'no-such-key')) throw error;
-    return { revision: '' };
+    if (error instanceof Problem && error.kind === 'no-such-key') return undefined;
+    throw error;
   }
+}
+
+/**
+ * Returns the flags and the lock's session that Consul's API shows for a key, as internal/frontend/consul/entry.go
+ * finds them.
+ * @param {KeyValue} kv
+ * @param {AbortSignal} signal
+ * @returns {Promise<{flags?: string, session?: string}>}
+ */
+export async function consulFields(kv, signal) {
+  const extras = await read(`${annotations}a${keyOf(kv)}`, signal);
+  if (!extras || BigInt(extras.mod_revision) < BigInt(kv.create_revision)) return {};
+  // JSON.parse would round flags above 2^53.
+  const [flags, session] = [/"flags":(\d+)/, /"session":"([^"]*)"/].map((field) => field.exec(valueOf(extras))?.[1]);
+  return { flags, session: extras.lease && session };
 }
 
 /**
@@ -102,7 +126,7 @@ export async function history(kv, limit, signal) {
   const versions = [];
   for (let last = kv; last.version !== '1' && versions.length < limit; versions.push(last)) {
     try {
-      const { kv: before } = await read(keyOf(kv), signal, BigInt(last.mod_revision) - 1n);
+      const before = await read(keyOf(kv), signal, BigInt(last.mod_revision) - 1n);
       if (!before) break;
       last = before;
     } catch (error) {
@@ -119,12 +143,13 @@ export async function history(kv, limit, signal) {
  * @param {string} key
  * @param {string} revision
  * @param {string} [value]
+ * @param {string} [idempotencyKey]
  * @returns {Promise<boolean>}
  */
-export async function change(key, revision, value) {
+export async function change(key, revision, value, idempotencyKey) {
   const named = { key_base64: base64(key) };
   const operation = value === undefined ? { delete: named }
     : { put: { ...named, value_base64: base64(value), keep_lease: revision !== '0' } };
   const body = { if: [{ ...named, mod_revision: revision }], then: [operation] };
-  return (await call('txn?timeout=5s', { method: 'POST', body })).succeeded;
+  return (await write('txn', body, idempotencyKey)).succeeded;
 }

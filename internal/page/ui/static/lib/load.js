@@ -1,7 +1,23 @@
 // Hooks that load data, and load it again when it changes.
-import { sleep, stream, token, visible } from './api.js';
-import { useEffect, useState } from './html.js';
+import { sleep, staleReads, token, visible } from './api.js';
+import { cluster, nodesOf } from './feed.js';
+import { useEffect, useRef, useState } from './html.js';
 import { useStore } from './store.js';
+
+/**
+ * Loaded is neither data nor an error while it loads for the first time. After a failure, it keeps the old data.
+ * @template T
+ * @typedef {{data?: T, time?: number, error?: unknown}} Loaded
+ */
+
+/**
+ * Waits until something is true, but no longer than millis.
+ * @param {() => boolean} happened
+ * @param {number} millis
+ */
+async function until(happened, millis) {
+  for (const end = Date.now() + millis; !happened() && Date.now() < end;) await sleep(100);
+}
 
 /**
  * Calls load when one of the inputs changes, after a failure, and each time that again resolves.
@@ -9,10 +25,10 @@ import { useStore } from './store.js';
  * @param {(signal: AbortSignal) => Promise<T>} load
  * @param {unknown[]} inputs
  * @param {(data: T, signal: AbortSignal) => Promise<unknown>} [again]
- * @returns {{data?: T, error?: unknown}} neither, while it loads for the first time
+ * @returns {Loaded<T>}
  */
 export function useLoad(load, inputs, again) {
-  const [state, setState] = useState(/** @type {{data?: T, error?: unknown}} */ ({}));
+  const [state, setState] = useState(/** @type {Loaded<T>} */ ({}));
   const login = useStore(token);
   useEffect(() => {
     const stop = new AbortController();
@@ -22,13 +38,14 @@ export function useLoad(load, inputs, again) {
       while (!signal.aborted) {
         try {
           const data = await load(signal);
-          if (!signal.aborted) setState({ data });
+          if (!signal.aborted) setState({ data, time: Date.now() });
           if (!again) return;
           await again(data, signal);
           await visible();
         } catch (error) {
-          if (!signal.aborted) setState((last) => ({ data: last.data, error }));
-          await sleep(2000);
+          if (!signal.aborted) setState((last) => ({ ...last, error }));
+          const stale = staleReads.value;
+          await until(() => staleReads.value !== stale, 2000);
         }
       }
     })();
@@ -37,32 +54,27 @@ export function useLoad(load, inputs, again) {
   return state;
 }
 
+/** Returns a text that changes whenever a read of the store might get another answer. */
+const storeVersion = () => String([nodesOf('learner').map((n) => n.next), staleReads.value, cluster.value.status,
+  cluster.value.diagnosis?.reads.possible]);
+
 /**
- * Returns an argument `again` for useLoad that waits for the next change of some keys. It closes the watch at the first
- * change, so that a busy prefix costs two reloads a second, and not a stream of all its values.
- * @param {string} query of GET /watch
+ * Is useLoad for the store. It loads again when the feed shows that the log has grown, and rests longer after a slow
+ * load. A watch would need another stream, and a browser has only six connections for all its windows.
+ * @template T
+ * @param {(signal: AbortSignal) => Promise<T>} load
+ * @param {unknown[]} inputs
  */
-export const onChange = (query) =>
-  /**
-   * @param {{revision: string}} data
-   * @param {AbortSignal} signal
-   */
-  async (data, signal) => {
-    await sleep(500);
-    if (document.hidden) return; // a browser has only six connections for all its tabs
-    const stop = new AbortController();
-    document.addEventListener('visibilitychange', () => stop.abort(), { signal: stop.signal });
-    const options = { signal: AbortSignal.any([signal, stop.signal]) };
-    try {
-      for await (const event of stream(`watch?${query}&from=${BigInt(data.revision) + 1n}`, options)) {
-        if (event.name !== 'progress') return;
-      }
-    } catch (error) {
-      if (!stop.signal.aborted) throw error;
-    } finally {
-      stop.abort();
-    }
-  };
+export function useLive(load, inputs) {
+  const last = useRef({ version: '', began: 0 });
+  return useLoad((signal) => {
+    last.current = { version: storeVersion(), began: performance.now() };
+    return load(signal);
+  }, inputs, async (_, signal) => {
+    await sleep(Math.min(Math.max(500, 4 * (performance.now() - last.current.began)), 5000));
+    await until(() => signal.aborted || storeVersion() !== last.current.version, 5000);
+  });
+}
 
 /** Returns the state of an action that the user starts, and a function that runs it. */
 export function useAction() {

@@ -27,6 +27,10 @@ export class Store {
   }
 }
 
+/** The time in milliseconds, once a second. */
+export const clock = new Store(Date.now());
+setInterval(() => clock.set(Date.now()), 1000);
+
 /**
  * Returns a store's value, and renders the component again when it changes.
  * @template T

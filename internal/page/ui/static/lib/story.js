@@ -2,7 +2,7 @@
 import { roles } from './feed.js';
 import { listNodes, term } from './i18n.js';
 
-/** @typedef {{kind: string, from: string, to: string}} Message */
+/** @typedef {{kind: string, from: string, to: string, slot?: string, ballot?: string}} Message */
 
 /**
  * A beat is one step of the protocol: events of one kind, and the messages that they stand for.
@@ -38,16 +38,23 @@ export const isShown = (e) => order.includes(e.kind) &&
 const lateMillis = 1000;
 
 /**
+ * Returns an event's peer. A message by hand has no sender, but its ballot has a name.
+ * @param {ProtocolEvent} e
+ */
+const peerOf = ({ peer, ballot }) => (peer?.startsWith('local-') ? ballot?.split('.')[1] : peer);
+
+/**
  * Learners do not record single votes. So a vote is drawn only to the learners that counted its quorum.
  * @param {ProtocolEvent} e
  * @param {ProtocolEvent[]} counts the events "chosen" of learners
  * @returns {Message[]}
  */
-function messagesOf({ kind, node, peer, ballot }, counts) {
+function messagesOf(e, counts) {
+  const { kind, node, slot, ballot } = e;
   if (!witnesses[kind]) return [];
-  const peers = kind === 'learn' ? counts.filter((c) => c.ballot === ballot).map((c) => c.node) : [peer ?? ''];
-  return peers.filter((other) => roles.has(other))
-    .map((other) => (witnesses[kind][1] === 'in' ? { kind, from: other, to: node } : { kind, from: node, to: other }));
+  const peers = kind === 'learn' ? counts.filter((c) => c.ballot === ballot).map((c) => c.node) : [peerOf(e) ?? ''];
+  return peers.filter((other) => roles.has(other)).map((other) =>
+    ({ kind, slot, ballot, ...witnesses[kind][1] === 'in' ? { from: other, to: node } : { from: node, to: other } }));
 }
 
 /**
@@ -83,8 +90,8 @@ export const summary = (events) =>
 export const ballotNumber = (ballot) => Number(/(\d+)\./.exec(ballot ?? '')?.[1] ?? 0);
 
 /**
- * Returns the beats of a few events: ballot by ballot, and by cause within a ballot. The nodes' clocks may differ, so
- * time only orders the events of one beat.
+ * Returns the beats of a few events: ballot by ballot, then slot by slot, and then by cause. The nodes' clocks may
+ * differ, so time only orders the events of one beat.
  * @param {ProtocolEvent[]} events
  */
 export function story(events) {
@@ -109,7 +116,18 @@ export function story(events) {
     const near = cause ? shown.slice(at).find((o) => o.ballot) : shown.slice(0, at + 1).findLast((o) => o.ballot);
     return ballotNumber((near ?? shown.find((o) => o.ballot))?.ballot);
   };
-  const sorted = shown.toSorted((a, b) => round(a) - round(b) || order.indexOf(a.kind) - order.indexOf(b.kind));
+  const results = shown.filter((e) => e.kind === 'chosen' || e.kind === 'applied').map((e) => Number(e.slot));
+  /**
+   * A message about several slots belongs to the first one whose result is shown.
+   * @param {ProtocolEvent} e
+   */
+  const place = (e) => {
+    if (order.indexOf(e.kind) < order.indexOf('accept')) return 0;
+    const own = results.filter((slot) => concerns(e, slot) || e.kind === 'catch-up');
+    return Math.min(...own, Number.MAX_SAFE_INTEGER);
+  };
+  const sorted = shown.toSorted((a, b) =>
+    round(a) - round(b) || place(a) - place(b) || order.indexOf(a.kind) - order.indexOf(b.kind));
   return [sorted.filter((e) => !isLate(e)), sorted.filter(isLate)]
     .flatMap((part) => beatsOf(part, part.filter(isCount)));
 }
@@ -123,11 +141,11 @@ export function sentence({ kind, events, messages }) {
   const distinct = (words) => listNodes([...new Set(words.filter((word) => word !== undefined))].sort());
   return term('beat', kind, {
     nodes: distinct(events.map((e) => e.node)),
-    from: distinct(messages.map((m) => m.from)) || distinct(events.map((e) => e.peer)),
-    to: distinct(messages.map((m) => m.to)) || distinct(events.map((e) => e.peer)),
-    ballot: distinct(events.map((e) => e.ballot?.replace(/^\d+:/, ''))),
+    from: distinct(messages.map((m) => m.from)) || distinct(events.map(peerOf)),
+    to: distinct(messages.map((m) => m.to)) || distinct(events.map(peerOf)),
+    ballot: distinct(events.map((e) => e.ballot && String(ballotNumber(e.ballot)))),
     slot: distinct(events.map((e) => e.slot)),
-    reason: distinct(events.map((e) => e.reason)),
+    reason: distinct(events.map((e) => e.reason && term('reason', e.reason))),
     waits: distinct(events.map((e) => `${e.node} ${e.count ?? 0} ms`)),
   });
 }
@@ -140,3 +158,10 @@ export function slotsOf(e) {
   const first = Number(e.slot ?? 0);
   return [first, ['accept', 'accepted', 'learn'].includes(e.kind) ? first + (e.count ?? 1) - 1 : first];
 }
+
+/**
+ * Reports whether an event is about a slot.
+ * @param {ProtocolEvent} e
+ * @param {number} slot
+ */
+export const concerns = (e, slot) => slotsOf(e)[0] <= slot && slot <= slotsOf(e)[1];

@@ -1,7 +1,9 @@
 // Draws the links between the nodes, and the messages that travel on them, on a canvas behind the nodes.
+import { tints } from './labels.js';
 import { colour, shapes } from './shapes.js';
 
 /** @typedef {import('./story.js').Message} Message */
+/** @typedef {Message & {start: number, millis: number, end: number}} Flight it stays at an end below 1 */
 /** @typedef {{x: number, y: number}} Point */
 /** @typedef {{from: string, to: string, cut: boolean}} Link */
 
@@ -22,7 +24,7 @@ function along([a, b, c, d], s) {
 export class Traffic {
   /** @type {Link[]} */
   #links = [];
-  /** @type {(Message & {start: number, millis: number})[]} */
+  /** @type {Flight[]} */
   #flights = [];
   /** @type {Map<string, {box: DOMRect, lane: number}>} */
   #places = new Map();
@@ -30,6 +32,12 @@ export class Traffic {
   #colours = {};
   #upright = false;
   #frame = 0;
+
+  /**
+   * Returns what a message carries. It is called for each drawing, because a label may come later than its message.
+   * @type {(message: Message) => {word: string, tint?: string} | undefined}
+   */
+  cargo = () => undefined;
 
   /** @param {HTMLCanvasElement} canvas its parent has the elements with data-node and data-lane */
   constructor(canvas) {
@@ -45,15 +53,15 @@ export class Traffic {
     const parent = /** @type {HTMLElement} */ (this.canvas.parentElement);
     const frame = parent.getBoundingClientRect();
     this.#links = links;
-    this.#upright = getComputedStyle(parent).flexDirection === 'column';
+    this.#upright = getComputedStyle(parent).getPropertyValue('--upright') === '1';
     this.#places.clear();
     for (const element of parent.querySelectorAll('[data-node]')) {
       const { x, y, width, height } = element.getBoundingClientRect();
       this.#places.set(element.getAttribute('data-node') ?? '',
         { box: new DOMRect(x - frame.x, y - frame.y, width, height), lane: Number(element.getAttribute('data-lane')) });
     }
-    this.#colours = Object.fromEntries(['edge', 'card', ...Object.values(shapes).map((s) => s.colour)]
-      .map((name) => [name, colour(name)]));
+    this.#colours = Object.fromEntries(['edge', 'card', 'text', ...Object.values(shapes).map((s) => s.colour),
+      ...tints.flatMap((tint) => [tint, `${tint}-tint`])].map((name) => [name, colour(name)]));
     this.canvas.width = frame.width * devicePixelRatio;
     this.canvas.height = frame.height * devicePixelRatio;
     this.#draw();
@@ -63,10 +71,11 @@ export class Traffic {
    * @param {Message[]} messages
    * @param {number} delay
    * @param {number} millis how long each travels
+   * @param {number} [end] how far, from 0 to 1
    */
-  send(messages, delay, millis) {
+  send(messages, delay, millis, end = 1) {
     if (this.#flights.length > maxFlights) return;
-    this.#flights.push(...messages.map((m) => ({ ...m, start: performance.now() + delay, millis })));
+    this.#flights.push(...messages.map((m) => ({ ...m, start: performance.now() + delay, millis, end })));
     this.#frame ||= requestAnimationFrame(() => this.#draw());
   }
 
@@ -130,35 +139,68 @@ export class Traffic {
       pen.globalAlpha = cut ? 0.8 : 0.55;
       if (curve) this.#stroke(curve, cut ? 'bad' : 'edge', cut ? [2, 6] : []);
     }
-    this.#flights = this.#flights.filter((f) => now < f.start + f.millis);
-    for (const flight of this.#flights) {
-      if (now >= flight.start) this.#drawFlight(flight, (now - flight.start) / flight.millis);
-    }
-    this.#frame = this.#flights.length && requestAnimationFrame(() => this.#draw());
+    this.#flights = this.#flights.filter((f) => f.end < 1 || now < f.start + f.millis);
+    const started = this.#flights.filter((f) => now >= f.start);
+    for (const flight of started) this.#drawTrail(flight, Math.min(1, (now - flight.start) / flight.millis));
+    for (const flight of started) this.#drawMessage(flight, Math.min(1, (now - flight.start) / flight.millis));
+    const moves = this.#flights.some((f) => now < f.start + f.millis);
+    this.#frame = moves ? requestAnimationFrame(() => this.#draw()) : 0;
   }
 
   /**
-   * @param {Message} message
+   * @param {Flight} flight
    * @param {number} progress from 0 to 1
    */
-  #drawFlight({ kind, from, to }, progress) {
+  #drawTrail({ kind, from, to, end }, progress) {
+    const curve = this.#curve(from, to);
+    this.pen.lineWidth = 1.5;
+    this.pen.globalAlpha = reducedMotion.matches || end < 1 ? 0.6 : 0.6 * Math.sin(Math.PI * progress);
+    if (curve && kind !== 'heartbeat') this.#stroke(curve, shapes[kind].colour);
+  }
+
+  /**
+   * @param {Flight} flight
+   * @param {number} progress from 0 to 1
+   */
+  #drawMessage(flight, progress) {
     const { pen } = this;
-    const [curve, shape] = [this.#curve(from, to), shapes[kind]];
-    if (!curve || kind === 'heartbeat' && reducedMotion.matches) return;
-    pen.lineWidth = 1.5;
-    pen.globalAlpha = reducedMotion.matches ? 0.6 : 0.6 * Math.sin(Math.PI * progress);
-    if (kind !== 'heartbeat') this.#stroke(curve, shape.colour);
-    pen.globalAlpha = 1;
-    // Without motion, the shape stands near its receiver.
-    const { x, y } = along(curve, reducedMotion.matches ? 0.75 : progress * progress * (3 - 2 * progress));
-    const path = new Path2D(shape.path);
+    const [curve, shape] = [this.#curve(flight.from, flight.to), shapes[flight.kind]];
+    if (!curve || flight.kind === 'heartbeat' && reducedMotion.matches) return;
+    // Without motion, the message stands on its way.
+    const eased = flight.end * progress * progress * (3 - 2 * progress);
+    const { x, y } = along(curve, reducedMotion.matches ? Math.min(flight.end, 0.5) : eased);
     pen.save();
+    pen.globalAlpha = 1;
     pen.translate(x, y);
+    const cargo = this.cargo(flight);
+    if (cargo) this.#drawCargo(cargo);
+    const path = new Path2D(shape.path);
     pen.lineWidth = 2;
     pen.strokeStyle = this.#colours[shape.colour];
     pen.fillStyle = this.#colours[shape.filled ? shape.colour : 'card'];
     pen.fill(path);
     pen.stroke(path);
     pen.restore();
+  }
+
+  /**
+   * Draws a word in a pill, and moves the origin to the place in it that is left for the message's shape.
+   * @param {{word: string, tint?: string}} cargo
+   */
+  #drawCargo({ word, tint }) {
+    const { pen } = this;
+    pen.font = '600 12px Inter, system-ui, sans-serif';
+    const width = pen.measureText(word).width + 32;
+    pen.beginPath();
+    pen.roundRect(-width / 2, -11, width, 22, 11);
+    pen.lineWidth = 1.5;
+    pen.fillStyle = this.#colours[tint ? `${tint}-tint` : 'card'];
+    pen.strokeStyle = this.#colours[tint ?? 'edge'];
+    pen.fill();
+    pen.stroke();
+    pen.fillStyle = this.#colours.text;
+    pen.textBaseline = 'middle';
+    pen.fillText(word, 23 - width / 2, 1);
+    pen.translate(12 - width / 2, 0);
   }
 }

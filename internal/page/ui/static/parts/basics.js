@@ -1,5 +1,4 @@
 // Small components that every view uses.
-import { Problem } from '../lib/api.js';
 import { html, useEffect, useRef, useState } from '../lib/html.js';
 import { t } from '../lib/i18n.js';
 import { shapes } from '../lib/shapes.js';
@@ -25,31 +24,6 @@ export const ShapeIcon = ({ kind }) =>
   html`<svg class="icon" viewBox="-8 -8 16 16" aria-hidden="true">${shapes[kind] &&
     html`<${Shape} kind=${kind} />`}</svg>`;
 
-/**
- * Says why a request failed, and what to do. The outcome of a write without an answer is unknown.
- * @param {{error: unknown, write?: boolean}} props
- */
-export function Failure({ error, write }) {
-  if (!error) return null;
-  const problem = error instanceof Problem ? error : new Problem(0, {});
-  const unknown = write && [0, 502, 504].includes(problem.status);
-  return html`<div class="notice bad" role="alert">
-    <strong>${t(unknown ? 'failure.unknown' : problem.status === 403 ? 'failure.denied' : 'failure.title')}</strong>
-    ${problem.kind ? html`<p lang="en"><bdi>${problem.message}</bdi>. ${problem.hint}</p>`
-      : html`<p>${t('failure.silent')}</p>`}
-    ${problem.status > 500 && html`<a href="#/health">${t('failure.health')}</a>`}
-  </div>`;
-}
-
-/**
- * Shows the result of useLoad: a failure, that it is loading, or the data.
- * @template T
- * @param {{data?: T, error?: unknown}} state
- * @param {(data: T) => Children} show
- */
-export const loaded = ({ data, error }, show) => html`<${Failure} error=${error} />
-  ${data ? show(data) : !error && html`<p class="empty" role="status">${t('loading')}</p>`}`;
-
 /** @param {{line: string}} props */
 export function Command({ line }) {
   const [copied, setCopied] = useState('');
@@ -61,9 +35,9 @@ export function Command({ line }) {
 
 /**
  * Asks before something that cannot be undone.
- * @param {{title: string, action: string, children: Children, onAnswer: (yes: boolean) => void}} props
+ * @param {{title: string, action: string, keep?: string, children: Children, onAnswer: (yes: boolean) => void}} props
  */
-export function Confirm({ title, action, children, onAnswer }) {
+export function Confirm({ title, action, keep = t('cancel'), children, onAnswer }) {
   const dialog = useRef(/** @type {HTMLDialogElement | null} */ (null));
   useEffect(() => dialog.current?.showModal(), []);
   return html`<dialog ref=${dialog} aria-label=${title}
@@ -71,7 +45,7 @@ export function Confirm({ title, action, children, onAnswer }) {
     <h2>${title}</h2>
     <p>${children}</p>
     <div class="actions">
-      <button onClick=${() => dialog.current?.close()}>${t('cancel')}</button>
+      <button onClick=${() => dialog.current?.close()}>${keep}</button>
       <button class="danger" onClick=${() => dialog.current?.close('yes')}>${action}</button>
     </div>
   </dialog>`;

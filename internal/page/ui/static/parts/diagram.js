@@ -5,7 +5,7 @@ import { count, t, term } from '../lib/i18n.js';
 import { shapes } from '../lib/shapes.js';
 import { ballotNumber, sentence } from '../lib/story.js';
 import { Shape } from './basics.js';
-import { lanes } from './picture.js';
+import { lanes } from './boxes.js';
 
 /** @typedef {import('../lib/story.js').Beat} Beat */
 
@@ -47,7 +47,7 @@ function BeatRow({ beat, y, x, start }) {
 export function Diagram({ beats }) {
   const [labelWidth, columnWidth] = narrow.matches ? [88, 33] : [200, 96];
   /** @param {string} node */
-  const name = (node) => (narrow.matches ? node.replace(/^([a-z])[a-z]+/, (_, c) => c.toUpperCase()) : node);
+  const name = (node) => (!narrow.matches ? node : `${roles.get(node)?.[0].toUpperCase()}${/\d*(?=\D*$)/.exec(node)}`);
   /** @param {string} node */
   const lane = (node) => lanes.indexOf(roles.get(node) ?? 'client');
   const nodes = [...new Set(beats.flatMap((b) =>

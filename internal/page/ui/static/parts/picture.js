@@ -1,27 +1,34 @@
-// The picture of the cluster: nodes in their lanes, and their messages, live or as a slow replay.
-import { changes, cluster, nodesOf } from '../lib/feed.js';
+// The picture of the cluster: the nodes and their messages, live or as a slow replay.
+import { changes, cluster, machineOf, nodesOf } from '../lib/feed.js';
+import { liveFrame, replayFrame } from '../lib/frame.js';
 import { html, useEffect, useLayoutEffect, useRef, useState } from '../lib/html.js';
 import { count, t, term } from '../lib/i18n.js';
+import { fetchLabels, labels, valueIn } from '../lib/labels.js';
+import { login } from '../lib/login.js';
 import { theme, useStore } from '../lib/store.js';
-import { ballotNumber, sentence, slotsOf, summary } from '../lib/story.js';
+import { ballotNumber, sentence, summary } from '../lib/story.js';
 import { Traffic } from '../lib/traffic.js';
-import { ShapeIcon, Status } from './basics.js';
+import { ShapeIcon } from './basics.js';
+import { Boxes, Chip, lanes } from './boxes.js';
+import { Controls, usePlayback } from './playback.js';
 
+/** @typedef {import('../lib/frame.js').Frame} Frame */
+/** @typedef {import('../lib/frame.js').Replay} Replay */
 /** @typedef {import('../lib/story.js').Beat} Beat */
+/** @typedef {import('../lib/story.js').Message} Message */
 
-/** @type {Role[]} */
-export const lanes = ['client', 'proposer', 'acceptor', 'learner'];
-
-const beatMillis = 1300;
 const heartbeatMillis = 1100;
 
-/** @param {Fault[]} faults */
-const linksOf = (faults) => lanes.slice(1).flatMap((role, i) =>
-  nodesOf(lanes[i]).flatMap(({ node: from }) => nodesOf(role).map(({ node: to }) => ({
+/**
+ * @param {NodeState[]} nodes
+ * @param {Fault[]} faults
+ */
+const linksOf = (nodes, faults) => nodes.flatMap(({ node: from, role }) =>
+  nodes.filter((n) => n.role === lanes[lanes.indexOf(role) + 1]).map(({ node: to }) => ({
     from,
     to,
     cut: faults.some((f) => [[from, to], [to, from]].some(([a, b]) => f.nodes.includes(a) && f.from?.includes(b))),
-  }))));
+  })));
 
 /**
  * Sends the messages of the feed's changes. Under load, each change sends a few of each kind, which makes a flow.
@@ -35,88 +42,38 @@ function animate(traffic) {
     });
   });
   const timer = setInterval(() => {
-    const hearing = cluster.value.status === 'live' ? nodesOf('acceptor').filter((n) => n.leader && !n.away) : [];
+    const leaders = cluster.value.status === 'live' ? nodesOf('proposer').filter((n) => n.phase === 'leading') : [];
+    const hearing = nodesOf('acceptor').filter((n) => !n.away && leaders.some((leader) => leader.node === n.leader));
     traffic.send(hearing.map((n) => ({ kind: 'heartbeat', from: n.leader ?? '', to: n.node })), 0, heartbeatMillis);
   }, heartbeatMillis);
   return () => {
     unsubscribe();
     clearInterval(timer);
-    traffic.clear();
   };
 }
 
 /**
- * Plays beats one after another, or else the live messages. It returns the index of the beat that plays, or -1.
- * @param {Traffic | undefined} traffic
- * @param {Beat[] | undefined} beats
+ * Returns what a message carries: a ballot in phase 1, and otherwise a value.
+ * @param {Message} message
+ * @param {Frame} frame
+ * @param {string | undefined} proposed the ballot under which the frame's slot is or will be proposed
  */
-function useReplay(traffic, beats) {
-  const [played, setPlayed] = useState({ beats, index: 0 });
-  const index = played.beats === beats ? played.index : 0;
-  const beat = beats?.[index];
-  useEffect(() => {
-    if (!traffic) return undefined;
-    if (!beat) return animate(traffic);
-    traffic.send(beat.messages, 0, beatMillis - 100);
-    const timer = setTimeout(() => setPlayed({ beats, index: index + 1 }), beatMillis);
-    return () => clearTimeout(timer);
-  }, [traffic, beats, beat]);
-  return beat ? index : -1;
+function cargoOf({ kind, from, slot, ballot }, frame, proposed) {
+  if (kind === 'prepare' || kind === 'promise') {
+    const vote = frame.votes.get(from);
+    const reports = Number(slot) <= frame.slot && ballotNumber(vote) < ballotNumber(ballot);
+    const name = reports ? valueIn(frame.slot, vote) : undefined;
+    return { word: `${ballotNumber(ballot)}${name ? `: ${name.word}` : ''}`, tint: name?.tint };
+  }
+  if (['heartbeat', 'nack', 'refused'].includes(kind) || Number(slot) > frame.slot) return undefined;
+  return valueIn(frame.slot, ballot ?? proposed, frame.chosen && !ballot);
 }
 
 /**
- * Returns what to say below a node's name.
- * @param {NodeState} n
+ * Returns a ref for a canvas, and the Traffic that draws on it.
+ * @param {NodeState[]} nodes
  */
-function details(n) {
-  const last = count(Math.max(0, Number(n.next) - 1));
-  const away = n.away && (['paused', 'stopped'].includes(n.away) ? n.away : 'silent');
-  if (away) return html`<${Status} tone="bad">${term('away', away)}<//>`;
-  if (n.role === 'proposer') return term('phase', n.phase ?? '', { ballot: ballotNumber(n.ballot) });
-  if (n.role === 'learner') return t('node.applied', { slot: last });
-  if (n.role === 'client') return n.leader ? t('node.sends', { leader: n.leader }) : t('node.ready');
-  if (n.phase !== 'member') return html`<${Status} tone="warn">${t('node.mute')}<//>`;
-  return t('node.promised', { ballot: ballotNumber(n.ballot) });
-}
-
-/** @param {{n: NodeState, selected: boolean, beat?: Beat, inert?: boolean}} props */
-function NodeCard({ n, selected, beat, inert }) {
-  const cut = !n.away && cluster.value.place?.faults.some((f) => f.kind === 'cut' && f.nodes.includes(n.node));
-  const leads = n.phase === 'leading' && !n.away;
-  const acts = beat?.messages.length === 0 && beat.events.some((e) => e.node === n.node);
-  const address = inert ? undefined : `#/cluster/${selected ? '' : n.node}`;
-  return html`<li><a href=${address} aria-current=${selected} title=${n.away}
-    class="node ${n.away ? 'away' : ''} ${cut ? 'cut' : ''} ${leads ? 'leads' : ''} ${acts ? 'acts' : ''}"
-    data-node=${n.node} data-lane=${lanes.indexOf(n.role)}>
-    <strong>${leads && html`<i aria-hidden="true">★</i>`}${n.node}</strong>
-    <small>${details(n)}</small>
-    ${cut && html`<span class="tag">${t('node.cut')}</span>`}
-  </a></li>`;
-}
-
-/**
- * The votes for the newest slot of some events.
- * @param {{events: ProtocolEvent[], needed: number}} props
- */
-function Quorum({ events, needed }) {
-  const newest = events.findLast((e) => e.kind === 'accept' || e.kind === 'accepted');
-  if (!newest) return null;
-  const slot = slotsOf(newest)[1];
-  const about = events.filter((e) => e.ballot === newest.ballot && slotsOf(e)[0] <= slot && slot <= slotsOf(e)[1]);
-  const voted = nodesOf('acceptor').map((n) => about.some((e) => e.kind === 'accepted' && e.node === n.node));
-  const votes = voted.filter(Boolean).length;
-  const chosen = votes >= needed || about.some((e) => e.kind === 'chosen');
-  return html`<p class="quorum ${chosen ? 'chosen' : ''}">
-    ${t('slot', { slot: count(slot) })}
-    <span aria-hidden="true">${voted.map((yes) => html`<i class=${yes ? 'voted' : ''} />`)}</span>
-    ${t(chosen ? 'quorum.chosen' : 'quorum.votes', { votes, needed })}
-  </p>`;
-}
-
-/** @param {{selected?: string, replay?: Beat[], inert?: boolean}} props inert: the nodes are no links */
-export function Picture({ selected, replay, inert }) {
-  const { nodes, events, place, diagnosis, samples } = useStore(cluster);
-  const colours = useStore(theme);
+function useTraffic(nodes) {
   const canvas = useRef(/** @type {HTMLCanvasElement | null} */ (null));
   const [traffic, setTraffic] = useState(/** @type {Traffic | undefined} */ (undefined));
   useEffect(() => {
@@ -126,27 +83,84 @@ export function Picture({ selected, replay, inert }) {
     setTraffic(made);
     return () => observer.disconnect();
   }, []);
-  useLayoutEffect(() => traffic?.layOut(linksOf(place?.faults ?? [])), [traffic, nodes, place, colours]);
-  const index = useReplay(traffic, replay);
-  const beat = replay?.[index];
-  const shown = replay && beat ? replay.slice(0, index + 1).flatMap((b) => b.events) : events.slice(-400);
-  const rate = samples.at(-1)?.commands ?? 0;
+  const { place } = cluster.value;
+  useLayoutEffect(() => traffic?.layOut(linksOf(nodes, place?.faults ?? [])),
+    [traffic, JSON.stringify(nodes), place, useStore(theme), useStore(labels)]);
+  return { canvas, traffic };
+}
+
+/**
+ * Returns where messages stand in a paused replay: on the side on which they are furthest apart.
+ * @param {Message[]} messages
+ */
+const restOf = (messages) =>
+  (new Set(messages.map((m) => m.from)).size > new Set(messages.map((m) => m.to)).size ? 0.42 : 0.58);
+
+/** @param {{frame: Frame}} props */
+function Quorum({ frame: { nodes, slot, ballot, voters, chosen, needed } }) {
+  return html`<p class="quorum ${chosen ? 'chosen' : ''}">
+    ${t('slot', { slot: count(slot) })} <${Chip} name=${valueIn(slot, ballot, chosen)} />
+    <span class="dots" aria-hidden="true">${nodes.filter((n) => n.role === 'acceptor').map((n) =>
+      html`<i class=${voters.includes(n.node) ? 'voted' : ''} />`)}</span>
+    ${t(chosen ? 'quorum.chosen' : 'quorum.votes', { votes: voters.length, needed })}
+  </p>`;
+}
+
+/** @param {{beat?: Beat, replay?: Replay, inert?: boolean}} props */
+function Caption({ beat, replay, inert }) {
+  if (beat) {
+    return html`<p class="caption" data-events=${beat.events.map((e) => `${e.node}/${e.number}`).join(' ')}>
+      <${ShapeIcon} kind=${beat.kind} /> ${sentence(beat)}</p>`;
+  }
+  const rate = cluster.value.samples.at(-1)?.commands ?? 0;
   const live = rate >= 1 ? t('picture.rate', { rate: count(rate) }) : t(inert ? 'picture.inert' : 'picture.live');
+  return html`<p class="caption soft">
+    ${replay ? t('replay.before') : cluster.value.status === 'live' ? live : t('picture.old')}</p>`;
+}
+
+/**
+ * @param {object} props
+ * @param {Replay} [props.replay]
+ * @param {() => void} [props.onEnd] ends the replay. Without it, the last frame stays
+ * @param {NodeState[]} [props.cast] the nodes to show live, by default all
+ * @param {number} [props.slot] the slot to show live, by default the newest
+ * @param {string[]} [props.hides] as in a Look, like the following ones
+ * @param {Record<string, number>} [props.counts]
+ * @param {string} [props.selected]
+ * @param {boolean} [props.inert]
+ */
+export function Picture({ replay, onEnd, cast, slot, hides = [], ...look }) {
+  const { nodes: all, events, diagnosis } = useStore(cluster);
+  const playback = usePlayback(replay, onEnd);
+  const { played, playing, arrived, millis } = playback;
+  const beat = replay?.beats[played - 1];
+  const quorum = diagnosis?.quorum.needed ?? Infinity;
+  const frame = replay ? replayFrame(replay, played)
+    : liveFrame({ nodes: cast ?? all, events: events.slice(-400), quorum }, slot);
+  const nodes = frame.nodes.filter((n) => !hides.includes(n.role));
+  const { canvas, traffic } = useTraffic(nodes);
+
+  const proposed = replay?.beats.slice(played).find((b) => b.kind === 'accept')?.events[0].ballot ?? frame.ballot;
+  if (traffic) traffic.cargo = (message) => cargoOf(message, frame, proposed);
+  useEffect(() => void fetchLabels(frame.slot), [frame.slot, String([...frame.votes]), useStore(login)]);
+  useEffect(() => {
+    traffic?.clear();
+    if (traffic && !replay) return animate(traffic);
+    if (!beat || arrived) return undefined;
+    return traffic?.send(beat.messages, 0, playing ? millis - 100 : 400, playing ? 1 : restOf(beat.messages));
+  }, [traffic, replay, beat, playing, arrived]);
+
+  const acting = beat?.messages.length === 0 ? beat.events.map((e) => e.node) : [];
+  const byMachine = nodes.every((n) => machineOf(n.node));
   return html`<figure class="picture card">
-    <div class="lanes">
+    <div class="lanes ${byMachine ? 'machines' : ''}">
+      <${Boxes} nodes=${nodes} look=${{ ...look, frame, hides, acting, byMachine }} />
       <canvas ref=${canvas} aria-hidden="true" />
-      ${lanes.map((role) => html`<div class="lane" role="group" aria-labelledby="lane-${role}">
-        <h2 id="lane-${role}">${t(`lane.${role}`)}</h2>
-        <ul>${nodesOf(role).map((n) =>
-          html`<${NodeCard} key=${n.node} n=${n} selected=${n.node === selected} beat=${beat} inert=${inert} />`)}</ul>
-      </div>`)}
     </div>
     <figcaption>
-      ${beat ? html`<p class="caption">
-        <span class="tag">${t('replay', { step: index + 1, steps: replay?.length })}</span>
-        <${ShapeIcon} kind=${beat.kind} /> ${sentence(beat)}</p>`
-        : html`<p class="caption soft">${live}</p>`}
-      <${Quorum} events=${shown} needed=${diagnosis?.quorum.needed ?? Infinity} />
+      <${Caption} beat=${beat} replay=${replay} inert=${look.inert} />
+      ${frame.slot > 0 && (replay || diagnosis) && !hides.includes('slot') && html`<${Quorum} frame=${frame} />`}
+      ${replay && html`<${Controls} playback=${playback} onEnd=${onEnd} />`}
     </figcaption>
   </figure>`;
 }

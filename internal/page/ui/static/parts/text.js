@@ -1,34 +1,35 @@
 // Shows what users stored. It stays text, is cut to a length, and cannot change the direction of its neighbours.
-import { hex, textOf, toArray } from '../lib/bytes.js';
+import { hex, lineEndOf, textOf, toArray } from '../lib/bytes.js';
 import { html } from '../lib/html.js';
 import { size, t } from '../lib/i18n.js';
+
+export const maxEditedBytes = 64 << 10;
 
 /** Control characters other than tab and newline, and the marks that set a direction. */
 const invisible = /((?![\t\n])[\p{Cc}\p{Bidi_Control}\u2028\u2029\ufeff])/u;
 
-/**
- * Returns the first characters of some bytes, or undefined if the bytes are not text.
- * @param {string} bytes
- * @param {number} limit
- */
-function beginning(bytes, limit) {
-  const text = textOf(bytes);
-  if (text === undefined) return undefined;
-  const parts = text.slice(0, limit).toWellFormed().split(invisible).map((part, i) =>
-    (i % 2 ? html`<span class="escape">U+${part.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}
-      </span>` : part));
-  return { parts, cut: text.length > limit };
-}
+/** @param {string} character */
+const escape = (character) => html`<span class="escape">${character === ' ' ? '␣'
+  : `U+${character.charCodeAt(0).toString(16).toUpperCase().padStart(4, '0')}`}</span>`;
 
 /**
- * A key, a name or a short form of a value.
+ * Returns a text with its invisible characters spelled out.
+ * @param {string} text
+ */
+export const spelled = (text) => text.toWellFormed().split(invisible).map((part, i) => (i % 2 ? escape(part) : part));
+
+/**
+ * A key, a name or a short form of a value. White space at its ends is spelled out.
  * @param {{bytes: string, limit?: number}} props
  */
 export function Inline({ bytes, limit = 120 }) {
-  const text = beginning(bytes, limit);
-  const parts = text?.parts ?? [...bytes.slice(0, 32)].map((byte) =>
-    (/[ -~]/.test(byte) ? byte : html`<span class="escape">${hex(byte)}</span>`));
-  const cut = text?.cut ?? bytes.length > 32;
+  const text = textOf(bytes);
+  const cut = text === undefined ? bytes.length > 32 : text.length > limit;
+  const [, start = '', middle = '', end = ''] = /^(\s*)(.*?)(\s*)$/s.exec(text?.slice(0, limit) ?? '') ?? [];
+  const parts = text === undefined
+    ? [...bytes.slice(0, 32)].map((byte) =>
+      (/[!-~]/.test(byte) ? byte : html`<span class="escape">${hex(byte)}</span>`))
+    : [[...start].map(escape), spelled(middle), cut ? end : [...end].map(escape)];
   return html`<bdi class="stored">${parts}</bdi>${cut && html`<span class="soft">… ${size(bytes.length)}</span>`}`;
 }
 
@@ -40,15 +41,20 @@ function download(bytes) {
 }
 
 /**
- * A value: text, or bytes in hexadecimal.
+ * A value: text, or bytes in hexadecimal. It shows as much text as the editor takes.
  * @param {{bytes: string}} props
  */
 export function Value({ bytes }) {
-  const text = beginning(bytes, 4000);
-  const cut = text?.cut ?? bytes.length > 256;
+  const text = textOf(bytes);
+  const limit = bytes.length > maxEditedBytes ? 4000 : Infinity;
+  const cut = text === undefined ? bytes.length > 256 : text.length > limit;
+  const crlf = text !== undefined && lineEndOf(text) === '\r\n';
+  const kind = text === undefined ? 'value.binary' : crlf ? 'value.crlf' : 'value.text';
   return html`<pre class="value" tabindex="0" role="group" aria-label=${t('key.value')}><bdi class="stored">${
-    text?.parts ?? [...bytes.slice(0, 256)].map(hex).join(' ')}</bdi></pre>
-    <p class="soft">${t(text ? 'value.text' : 'value.binary', { size: size(bytes.length) })} ${cut && t('value.cut')}
-      ${(cut || !text) && html` <button class="quiet" onClick=${() => download(bytes)}>${t('value.download')}</button>`}
+    text === undefined ? [...bytes.slice(0, 256)].map(hex).join(' ')
+      : spelled((crlf ? text.replaceAll('\r\n', '\n') : text).slice(0, limit))}</bdi></pre>
+    <p class="soft">${t(kind, { size: size(bytes.length) })} ${cut && t('value.cut')}
+      ${(cut || text === undefined) &&
+        html` <button class="quiet" onClick=${() => download(bytes)}>${t('value.download')}</button>`}
     </p>`;
 }

@@ -1,5 +1,5 @@
 // The view Cluster: the picture, a box that sends a value, and what happened last.
-import { call, sleep } from '../lib/api.js';
+import { call, sleep, write } from '../lib/api.js';
 import { cluster, nodesOf, quorumOf } from '../lib/feed.js';
 import { html, useState } from '../lib/html.js';
 import { count, t } from '../lib/i18n.js';
@@ -7,15 +7,19 @@ import { useAction } from '../lib/load.js';
 import { login } from '../lib/login.js';
 import { useStore } from '../lib/store.js';
 import { ballotNumber, sentence, story } from '../lib/story.js';
-import { Failure, ShapeIcon, Status, submitted } from '../parts/basics.js';
+import { ShapeIcon, Status, submitted } from '../parts/basics.js';
+import { Failure } from '../parts/failure.js';
 import { Legend, Picture } from '../parts/picture.js';
 import { LoginForm } from './login.js';
 import { NodePanel } from './node.js';
 
-/** @typedef {import('../lib/story.js').Beat} Beat */
+/** @typedef {import('../lib/frame.js').Replay} Replay */
 
 function Headline() {
-  const { diagnosis } = useStore(cluster);
+  const { diagnosis, status } = useStore(cluster);
+  if (status !== 'live') {
+    return html`<header class="headline"><h1>${t('cluster.unknown')}</h1><p>${t('health.unknownWhy')}</p></header>`;
+  }
   const leader = nodesOf('proposer').filter((n) => n.phase === 'leading' && !n.away)
     .sort((a, b) => ballotNumber(b.ballot) - ballotNumber(a.ballot))[0];
   const tone = !diagnosis?.writes.possible ? 'bad' : diagnosis.quorum.tolerated ? 'good' : 'warn';
@@ -27,18 +31,25 @@ function Headline() {
   </header>`;
 }
 
-/** @param {{onReplay: (beats: Beat[]) => void}} props */
+/** @param {{onReplay: (replay: Replay) => void}} props */
 function SendBox({ onReplay }) {
   const action = useAction();
-  const [sent, setSent] = useState(/** @type {{slot: string, beats: Beat[]} | null} */ (null));
+  const [sent, setSent] = useState(/** @type {{slot: string, replay: Replay} | null} */ (null));
   /** @param {Record<string, string>} fields */
   const send = ({ value }) => action.run(async () => {
     setSent(null);
-    const { slot } = await call('send', { method: 'POST', body: { value } });
+    const { nodes } = cluster.value;
+    const { slot } = await write('send', { value });
     await sleep(100); // for the nodes that were not needed for the answer
-    const beats = story((await call(`ui/api/slots/${slot}`).catch(() => ({ events: [] }))).events);
-    setSent({ slot, beats });
-    onReplay(beats);
+    const { events } = await call(`ui/api/slots/${slot}`).catch(() => ({ events: [] }));
+    // A leader's first slot comes with its election, which the boxes may show already.
+    const isPast = (/** @type {ProtocolEvent} */ e) => ['campaign', 'prepare', 'promise', 'elected'].includes(e.kind) &&
+      nodes.some((n) => n.phase === 'leading' && n.ballot === e.ballot);
+    const beats = story(events.filter((/** @type {ProtocolEvent} */ e) => !isPast(e)));
+    const quorum = cluster.value.diagnosis?.quorum.needed ?? (nodesOf('acceptor').length >> 1) + 1;
+    const replay = { before: { nodes, events: [], quorum }, beats };
+    setSent({ slot, replay });
+    if (beats.length) onReplay(replay);
   });
   return html`<section class="card">
     <h2>${t('send.title')}</h2>
@@ -46,12 +57,12 @@ function SendBox({ onReplay }) {
       <input name="value" required autocomplete="off" aria-label=${t('key.value')} placeholder="teste123" />
       <button class="primary" disabled=${action.busy}>${t('send')}</button>
     </form>
-    <${Failure} error=${action.error} write />
+    <${Failure} error=${action.error} />
     <p class="soft" role="status">
       ${sent ? t('send.chosen', { slot: count(sent.slot) }) : !action.error && t('send.about')}
     </p>
     ${sent && html`<div class="actions">
-      <button onClick=${() => onReplay([...sent.beats])}>${t('replay.again')}</button>
+      <button onClick=${() => onReplay({ ...sent.replay })}>${t('send.again')}</button>
       <a href="#/log/${sent.slot}">${t('send.story')}</a>
     </div>`}
   </section>`;
@@ -74,10 +85,10 @@ function Recent() {
 
 /** @param {{item: string}} props */
 export function ClusterView({ item }) {
-  const [replay, setReplay] = useState(/** @type {Beat[] | undefined} */ (undefined));
+  const [replay, setReplay] = useState(/** @type {Replay | undefined} */ (undefined));
   const { needed } = useStore(login);
   return html`<${Headline} />
-    <${Picture} selected=${item} replay=${replay} />
+    <${Picture} selected=${item} replay=${item ? undefined : replay} onEnd=${() => setReplay(undefined)} />
     <${Legend} />
     ${item ? html`<${NodePanel} key=${item} id=${item} />` : html`<div class="columns">
       ${needed ? html`<${LoginForm} />` : html`<${SendBox} onReplay=${setReplay} />`}

@@ -67,13 +67,16 @@ function nodeRow({ node, role, why, health }) {
 }
 
 export function HealthView() {
-  const { diagnosis: d, samples } = useStore(cluster);
+  const { diagnosis: d, samples, status } = useStore(cluster);
   /** @param {Exclude<keyof Sample, 'time'>[]} fields */
   const series = (...fields) => fields.map((field) => ({ field, label: t(`chart.${field}`) }));
   const columns = [t('health.node'), t('health.state'), t('health.lag'), t('health.diskColumn'), t('health.version'),
     t('health.certificate')];
   return html`<header class="headline"><h1>${t('nav.health')}</h1><p class="soft">${t('health.about')}</p></header>
-    ${!d ? html`<p class="empty" role="status">${t('loading')}</p>` : html`<${Verdicts} d=${d} />
+    ${!d ? html`<p class="empty" role="status">${t('loading')}</p>` : html`
+      ${status === 'live' ? html`<${Verdicts} d=${d} />` : html`<section class="card">
+        <h2><${Status} tone="warn">${t('health.unknown')}<//></h2><p class="soft">${t('health.unknownWhy')}</p>
+      </section>`}
       ${d.restore.length > 0 && html`<section class="card"><h2>${t('health.remedies')}</h2>
         ${d.restore.map((r) => html`<p lang="en">${r.why}</p>${r.command && html`<${Command} line=${r.command} />`}`)}
       </section>`}

@@ -1,15 +1,17 @@
 // The view Keys: browsing and searching by prefix.
-import { bytesOf, escaped, textOf, utf8 } from '../lib/bytes.js';
+import { bytesOf, textOf, utf8 } from '../lib/bytes.js';
 import { html } from '../lib/html.js';
 import { count, t } from '../lib/i18n.js';
 import { browse, fromParameter, toParameter } from '../lib/keys.js';
-import { onChange, useLoad } from '../lib/load.js';
+import { useLive } from '../lib/load.js';
 import { login } from '../lib/login.js';
 import { link } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
-import { loaded, submitted } from '../parts/basics.js';
+import { submitted } from '../parts/basics.js';
+import { loaded } from '../parts/failure.js';
 import { Inline } from '../parts/text.js';
-import { KeyPanel, NewKey } from './key.js';
+import { NewKey } from './editor.js';
+import { KeyPanel } from './key.js';
 
 /** @typedef {{prefix: string, start: string, search: string}} Listing */
 
@@ -35,8 +37,7 @@ function Crumbs({ prefix }) {
 /** @param {{listing: Listing, selected: string}} props */
 function KeyList({ listing, selected }) {
   const { prefix, start, search } = listing;
-  const state = useLoad((signal) => browse(listing, signal), [prefix, start, search],
-    onChange(`prefix=${escaped(prefix)}`));
+  const state = useLive((signal) => browse(listing, signal), [prefix, start, search]);
   return loaded(state, ({ entries, next, count: total }) => html`
     <p class="soft">${t('keys.count', { n: count(total) })}</p>
     ${entries.length === 0 && html`<p class="empty">${t(search ? 'keys.noMatch' : 'keys.none')}</p>`}

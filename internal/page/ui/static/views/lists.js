@@ -1,12 +1,13 @@
 // The lists beside the keys: leases, locks with their queues, and the values of /send.
-import { call, sleep } from '../lib/api.js';
+import { call, readStore, sleep } from '../lib/api.js';
 import { prefixEnd, utf8 } from '../lib/bytes.js';
 import { html } from '../lib/html.js';
 import { count, t } from '../lib/i18n.js';
 import { keyOf, range, valueOf } from '../lib/keys.js';
-import { onChange, useLoad } from '../lib/load.js';
+import { useLive, useLoad } from '../lib/load.js';
 import { link } from '../lib/route.js';
-import { Command, loaded, Status, Table } from '../parts/basics.js';
+import { Command, Status, Table } from '../parts/basics.js';
+import { loaded } from '../parts/failure.js';
 import { Inline } from '../parts/text.js';
 
 const pageSize = 50;
@@ -35,10 +36,10 @@ export function LeasesView({ query }) {
   const skip = Math.max(0, Number(query.get('skip')) || 0);
   const state = useLoad(async (signal) => {
     /** @type {string[]} */
-    const ids = (await call('lease', { signal })).leases;
+    const ids = (await readStore('lease', signal)).leases;
     // A lease may end between the two requests.
     const found = await Promise.all(ids.slice(skip, skip + pageSize)
-      .map((id) => call(`lease/${id}`, { signal }).catch(() => [])));
+      .map((id) => readStore(`lease/${id}`, signal).catch(() => [])));
     return { leases: /** @type {Lease[]} */ (found.flat()), more: ids.length > skip + pageSize };
   }, [skip], () => sleep(2000));
   return html`<section class="card">${loaded(state, ({ leases, more }) => html`
@@ -54,8 +55,7 @@ export function LeasesView({ query }) {
  * @param {{prefix: 'locks/' | 'elections/', line: string}} props
  */
 function Queues({ prefix, line }) {
-  const state = useLoad((signal) => range(prefix, prefixEnd(prefix), 'limit=1000', signal), [prefix],
-    onChange(`prefix=${prefix}`));
+  const state = useLive((signal) => range(prefix, prefixEnd(prefix), 'limit=1000', signal), [prefix]);
   const title = t(`queue.${prefix}`);
   return html`<section class="card"><h2>${title}</h2>${loaded(state, ({ keys, more }) => {
     const queues = [...Map.groupBy(keys, (kv) => keyOf(kv).slice(prefix.length).replace(/\/[^/]*$/, ''))];

@@ -8,7 +8,8 @@ import { useLoad } from '../lib/load.js';
 import { link } from '../lib/route.js';
 import { useStore } from '../lib/store.js';
 import { ballotNumber, sentence, slotsOf, story } from '../lib/story.js';
-import { loaded, submitted } from '../parts/basics.js';
+import { submitted } from '../parts/basics.js';
+import { loaded } from '../parts/failure.js';
 import { Diagram } from '../parts/diagram.js';
 
 /** @typedef {import('../lib/grid.js').Cell} Cell */
@@ -53,6 +54,7 @@ function Controls({ steps, at, onMove }) {
   /** @param {number} to */
   const move = (to) => onMove(steps[Math.max(0, Math.min(steps.length - 1, to))].position);
   const beats = at < 0 ? [] : story([steps[at]]);
+  const isLive = useStore(cluster).status === 'live';
   return html`<div class="row controls">
       <button class="primary" disabled=${!steps.length} onClick=${() => (at < 0 ? move(index) : onMove(0))}>
         ${t(at < 0 ? 'log.pause' : 'log.resume')}</button>
@@ -61,7 +63,7 @@ function Controls({ steps, at, onMove }) {
       <input type="range" min="0" max=${Math.max(0, steps.length - 1)} value=${index} disabled=${!steps.length}
         aria-label=${t('log.recording')} onInput=${(/** @type {any} */ e) => move(e.currentTarget.valueAsNumber)} />
     </div>
-    <p class="soft" role="status">${at < 0 ? t('log.live')
+    <p class="soft" role="status">${at < 0 ? t(isLive ? 'log.live' : 'picture.old')
       : `${steps[at].time.slice(11, 23)} UTC · ${beats.map(sentence)}`}</p>`;
 }
 
@@ -87,12 +89,12 @@ function useRows(from, columns) {
   wanted.current = from;
   return useLoad(async (signal) => {
     const asked = wanted.current;
-    if (!columns) return undefined;
+    if (!columns) return { from: 0, rows: [] };
     const { rows } = await call(`ui/api/log?from=${asked}&limit=${columns}`, { signal });
     return { from: asked, rows: /** @type {Row[]} */ (rows) };
   }, [columns], async (last) => {
     await sleep(250);
-    if (last?.from === wanted.current) await sleep(250);
+    if (last.from === wanted.current) await sleep(250);
   });
 }
 
@@ -123,7 +125,7 @@ export function LogView({ item, query }) {
   const from = Math.max(1, at < 0 && parseInt(query.get('from') ?? '', 10) || shown - columns + 1);
 
   const state = useRows(from, columns);
-  const first = state.data?.from ?? from; // of the rows that are shown
+  const first = state.data?.from || from; // of the rows that are shown
   const otherMembers = state.data?.rows.some((row) => row.slots.some(({ ballot }) =>
     diagnosis?.configuration && (/^(\d+):/.exec(ballot)?.[1] ?? '0') !== diagnosis.configuration.number));
   /** @param {number} slot */

@@ -4,7 +4,8 @@ import { html } from '../lib/html.js';
 import { t } from '../lib/i18n.js';
 import { useAction } from '../lib/load.js';
 import { logIn } from '../lib/login.js';
-import { Failure, submitted } from '../parts/basics.js';
+import { submitted } from '../parts/basics.js';
+import { Failure } from '../parts/failure.js';
 
 export function LoginForm() {
   const action = useAction();

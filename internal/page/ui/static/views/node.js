@@ -1,28 +1,34 @@
 // One node: its state, its /view-logs, and the ways to break it.
 import { call, sleep } from '../lib/api.js';
-import { cluster } from '../lib/feed.js';
+import { cluster, machineOf } from '../lib/feed.js';
 import { html, useEffect } from '../lib/html.js';
 import { t, term } from '../lib/i18n.js';
 import { useAction, useLoad } from '../lib/load.js';
 import { login } from '../lib/login.js';
 import { useStore } from '../lib/store.js';
-import { Command, Failure, loaded, Table } from '../parts/basics.js';
+import { Command, Table } from '../parts/basics.js';
+import { Failure, loaded } from '../parts/failure.js';
 
 /** @param {{n: NodeState}} props */
 function Faults({ n }) {
   const { place } = useStore(cluster);
   const { root } = useStore(login);
   const action = useAction();
+  const machine = machineOf(n.node);
   if (place?.platform === 'kubernetes') {
-    return html`<${Command} line="kubectl -n paxos scale deployment ${n.node} --replicas=${n.away ? 1 : 0}" />`;
+    const verb = machine ? `delete pod ${machine}` : `scale deployment ${n.node} --replicas=${n.away ? 1 : 0}`;
+    return !(machine && n.away) && html`<${Command} line="${place.kubectl}${verb}" />`;
   }
   if (place?.platform !== 'local' || !root || n.away) return null;
+  const unit = machine || n.node;
+  const serves = unit === (machineOf(place.node) || place.node);
   /** @param {string} kind */
-  const inject = (kind) => action.run(() => call('ui/api/faults', { method: 'POST', body: { kind, node: n.node } }));
+  const inject = (kind) => action.run(() => call('ui/api/faults', { method: 'POST', body: { kind, node: unit } }));
   return html`<div class="actions">
-      ${(n.node === place.node ? ['cut'] : ['kill', 'pause', 'cut']).map((kind) =>
-        html`<button disabled=${action.busy} onClick=${() => inject(kind)}>${term('break', kind)}</button>`)}
-      <span class="soft">${t('break.about')}</span>
+      ${(serves ? ['cut'] : ['kill', 'pause', 'cut']).map((kind) => html`
+        <button disabled=${action.busy} onClick=${() => inject(kind)}>${term('break', kind)} ${machine}</button>`)}
+      <span class="soft">${machine && t('break.machine', { machine })} ${t('break.about')}
+        ${serves && ` ${t('break.serves', { unit })}`}</span>
     </div>
     <${Failure} error=${action.error} />`;
 }

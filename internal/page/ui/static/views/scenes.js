@@ -1,15 +1,19 @@
 // The view Scenes: the list, and the player, which shows the steps that the client service streams.
 import { call, stream } from '../lib/api.js';
-import { cluster } from '../lib/feed.js';
+import { replayFrame } from '../lib/frame.js';
 import { html, useEffect, useMemo, useRef, useState } from '../lib/html.js';
 import { language, t } from '../lib/i18n.js';
+import { remember } from '../lib/labels.js';
 import { useAction, useLoad } from '../lib/load.js';
 import { login } from '../lib/login.js';
 import { useStore } from '../lib/store.js';
 import { story } from '../lib/story.js';
-import { Command, Confirm, Failure, loaded, Status } from '../parts/basics.js';
+import { Command, Confirm, Status } from '../parts/basics.js';
+import { Failure, loaded } from '../parts/failure.js';
 import { Diagram } from '../parts/diagram.js';
 import { Picture } from '../parts/picture.js';
+import { Sketch } from '../parts/sketch.js';
+import { Game } from './you.js';
 
 /** @param {Bilingual} text */
 const say = (text) => text[language.value];
@@ -32,6 +36,7 @@ function useSteps(scene) {
         for await (const { data } of stream(`ui/api/scenes/${scene.name}?confirm`,
           { method: 'POST', signal: stop.signal })) {
           steps = [...steps, JSON.parse(data)];
+          remember(steps.at(-1)?.labels ?? []);
           setState({ steps });
         }
         if (!isLast(steps.at(-1))) throw new Error('the stream ended early');
@@ -58,15 +63,21 @@ function Question({ step, onNext }) {
     </div>`;
 }
 
-/** @param {{scene: Scene, following?: Scene}} props */
-function Player({ scene, following }) {
+/** @param {{scene: Scene, following?: Scene, heading: unknown}} props */
+function Player({ scene, following, heading }) {
   const { steps, error } = useSteps(scene);
   const [passed, setPassed] = useState(0);
-  const [replays, setReplays] = useState(0);
+  const [drawn, setDrawn] = useState(false);
   let index = passed;
   while (steps[index]?.kind === 'do' && steps[index + 1]) index++; // its command has had its effect
   const step = steps[index];
-  const beats = useMemo(() => story(step?.events ?? []), [step, replays]);
+  const replay = useMemo(() => {
+    const beats = story(step?.events ?? []);
+    return step?.before && beats.length ? { before: step.before, beats } : undefined;
+  }, [step]);
+  // The live picture keeps to the slot of the story. The newest one may be that of the scene's own lease.
+  const slot = useRef(0);
+  if (replay || isLast(step)) slot.current = replay ? replayFrame(replay, replay.beats.length).slot : 0;
   const sentence = useRef(/** @type {HTMLElement | null} */ (null));
   useEffect(() => sentence.current?.focus({ preventScroll: true }), [step]);
   const action = useAction();
@@ -74,61 +85,74 @@ function Player({ scene, following }) {
     if (step.waits) await call('ui/api/next', { method: 'POST' });
     setPassed(index + 1);
   });
-  return html`<section class="card step" data-step=${step?.kind}>
-      <span class="tag">${t('scene.step', { n: index + 1 })}</span>
-      ${step ? html`<p class="sentence" tabindex="-1" ref=${sentence}>${say(step.text)}</p>`
-        : !error && html`<p class="sentence soft" role="status">${t('scene.working')}</p>`}
-      ${step?.command && html`<${Command} line=${step.command} />`}
-      <${Failure} error=${error ?? action.error} />
-      ${step?.kind === 'ask' && html`<${Question} key=${index} step=${step} onNext=${next} />`}
-      <div class="actions">
-        ${step?.kind === 'say' && html`<button class="primary" onClick=${next}>${t('scene.next')}</button>`}
-        ${beats.length > 0 && html`<button onClick=${() => setReplays(replays + 1)}>${t('replay.again')}</button>`}
-        ${step?.kind === 'done' && following && html`<a class="button primary" href="#/scenes/${following.name}">
-          ${t('scene.following', { title: say(following.title) })}</a>`}
-      </div>
-    </section>
-    <${Picture} replay=${beats} inert />
-    ${beats.length > 0 &&
-      html`<section class="card"><h2>${t('scene.evidence')}</h2><${Diagram} beats=${beats} /></section>`}`;
+  const { hides, counts } = step ?? steps.at(-1) ?? {};
+  return html`<div class="stage">
+      <section class="card step" data-step=${step?.kind}>
+        ${heading}
+        ${step && html`<p><span class="tag">${t('scene.step', { n: step.number, of: step.of })}</span></p>`}
+        ${step ? html`<p class="sentence" tabindex="-1" ref=${sentence}>${say(step.text)}</p>`
+          : !error && html`<p class="sentence soft" role="status">${t('scene.working')}</p>`}
+        <${Sketch} hides=${step?.hides} />
+        ${step?.command && html`<${Command} line=${step.command} />`}
+        <${Failure} error=${error ?? action.error} />
+        ${step?.kind === 'ask' && html`<${Question} key=${index} step=${step} onNext=${next} />`}
+        <div class="actions">
+          ${step?.kind === 'say' && html`<button class="primary" onClick=${next}>${t('scene.next')}</button>`}
+          ${replay && html`<button class="quiet" aria-expanded=${drawn} onClick=${() => setDrawn(!drawn)}>
+            ${t('diagram')}</button>`}
+          ${step?.kind === 'done' && following && html`<a class="button primary" href="#/scenes/${following.name}">
+            ${t('scene.following', { title: say(following.title) })}</a>`}
+        </div>
+      </section>
+      <${Picture} replay=${replay} slot=${slot.current} hides=${hides} counts=${counts} inert />
+    </div>
+    ${replay && drawn &&
+      html`<section class="card"><h2>${t('scene.evidence')}</h2><${Diagram} beats=${replay.beats} /></section>`}`;
 }
 
 /** @param {{scene: Scene, following?: Scene}} props */
 function Stage({ scene, following }) {
-  const { place } = useStore(cluster);
   const { root } = useStore(login);
   const [state, setState] = useState(/** @type {'ready' | 'asking' | 'playing'} */ ('ready'));
-  const lacks = scene.local && place?.platform !== 'local' ? t('scene.needsLocal') : !root && t('scene.needsRoot');
-  return html`<header class="headline row">
-      <h1>${say(scene.title)}</h1>
-      <a class="end" href="#/scenes">${t(state === 'playing' ? 'scene.leave' : 'scene.all')}</a>
-    </header>
-    ${state === 'playing' ? html`<${Player} scene=${scene} following=${following} />` : html`<section class="card step">
+  const lacks = scene.obstacle ? say(scene.obstacle) : !root && t('scene.needsRoot');
+  const heading = html`<header>
+    <a href="#/scenes"><small>← ${t(state === 'playing' ? 'scene.leave' : 'scene.all')}</small></a>
+    <h1>${say(scene.title)}</h1>
+  </header>`;
+  if (state === 'playing') {
+    return html`<${scene.interactive ? Game : Player} scene=${scene} following=${following} heading=${heading} />`;
+  }
+  return html`<div class="stage">
+      <section class="card step">
+        ${heading}
         <p class="sentence">${say(scene.about)}</p>
+        ${scene.interactive && html`<p class="soft">${t('you.warning')}</p>`}
         ${lacks ? html`<p class="notice warn">${lacks}</p>` : html`<div class="actions">
           <button class="primary" onClick=${() => setState(scene.deletes ? 'asking' : 'playing')}>
             ${t('scene.play')}</button>
-          <span class="soft">${t('scene.terminal')} <code>paxosctl scene ${scene.name}</code></span>
+          ${!scene.interactive &&
+            html`<span class="soft">${t('scene.terminal')} <code>paxosctl scene ${scene.name}</code></span>`}
         </div>`}
       </section>
-      <${Picture} />`}
+      <${Picture} slot=${0} inert />
+    </div>
     ${state === 'asking' && html`<${Confirm} title=${t('scene.deletes')} action=${t('scene.delete')}
       onAnswer=${(/** @type {boolean} */ yes) => setState(yes ? 'playing' : 'ready')}>${t('scene.deletesAbout')}<//>`}`;
 }
 
 /** @param {{item: string}} props */
 export function ScenesView({ item }) {
-  const { place } = useStore(cluster);
   const state = useLoad((signal) => call('ui/api/scenes', { signal }), []);
   return loaded(state, (/** @type {{scenes: Scene[]}} */ { scenes }) => {
     const at = scenes.findIndex((s) => s.name === item);
-    if (at >= 0) return html`<${Stage} key=${item} scene=${scenes[at]} following=${scenes[at + 1]} />`;
+    const following = scenes.slice(at + 1).find((s) => !s.obstacle);
+    if (at >= 0) return html`<${Stage} key=${item} scene=${scenes[at]} following=${following} />`;
     return html`<header class="headline"><h1>${t('nav.scenes')}</h1><p class="soft">${t('scene.about')}</p></header>
       <ol class="scenes">${scenes.map((s, i) => html`<li><a class="card" href="#/scenes/${s.name}">
         <span class="number" aria-hidden="true">${i + 1}</span>
         <h2>${say(s.title)}</h2>
         <p class="soft">${say(s.about)}</p>
-        ${s.local && place?.platform !== 'local' && html`<span class="tag">${t('scene.local')}</span>`}
+        ${s.obstacle && html`<p class="notice warn">${say(s.obstacle)}</p>`}
       </a></li>`)}</ol>`;
   });
 }

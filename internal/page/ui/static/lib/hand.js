@@ -1,0 +1,141 @@
+// The moves of the scene "you": messages by hand, in the short form of docs/guides/by-hand.md.
+import { call } from './api.js';
+import { nodesOf } from './feed.js';
+import { ballotNumber } from './story.js';
+
+/** @typedef {{slot: string, ballot: string, value: string | null}} Entry */
+
+/**
+ * One node's answer, and the command line that sends the same request.
+ * @typedef {object} Reply
+ * @property {string} node
+ * @property {string} [command]
+ * @property {number} status 0 if the node did not answer
+ * @property {{slot?: string, entries?: Entry[], detail?: string, hint?: string}} answer
+ */
+
+/**
+ * @typedef {object} Message
+ * @property {'you' | 'rival'} who
+ * @property {'hold' | 'prepare' | 'accept'} kind
+ * @property {string} ballot
+ * @property {string} [slot]
+ * @property {string} [value]
+ * @property {boolean} [isAdopted] the value is from a promise, in place of the sender's own
+ */
+
+/** @typedef {Message & {replies: Reply[]}} Move */
+
+/**
+ * @param {string} node
+ * @param {string} kind
+ * @param {import('./api.js').Options} [options]
+ */
+const post = (node, kind, options) => call(`ui/api/hand/${node}/${kind}`, { method: 'POST', ...options });
+
+/** The server's hold lasts 90 s. A hidden tab's timers fire at least once a minute. */
+const renewMillis = 20000;
+
+/**
+ * Holds all proposers until release is called or the page is closed. held is the first move.
+ * @returns {{held: Promise<Move>, release: () => void}}
+ */
+export function holdProposers() {
+  // The leader comes last, or another proposer would take over first.
+  const proposers = nodesOf('proposer')
+    .toSorted((a, b) => Number(a.phase === 'leading') - Number(b.phase === 'leading'));
+  const hold = async () => {
+    /** @type {Reply[]} */
+    const replies = [];
+    for (const { node, away } of proposers) {
+      const reply = await post(node, 'hold').catch((error) => (away ? null : Promise.reject(error)));
+      if (reply) replies.push({ node, ...reply });
+    }
+    return /** @type {Move} */ ({ who: 'you', kind: 'hold', ballot: '', replies });
+  };
+  const held = hold();
+  let last = held.catch(() => {}); // the caller shows the error
+  // A hold that was refused is not renewed. If a renewal fails, a later move shows the effect.
+  const timer = setInterval(() => { last = held.then(hold).catch(() => {}); }, renewMillis);
+  // If this fails, the hold ends by itself.
+  const releaseNow = () => proposers.forEach(({ node }) => post(node, 'release', { keepalive: true }).catch(() => {}));
+  addEventListener('pagehide', releaseNow);
+  return {
+    held,
+    release() {
+      clearInterval(timer);
+      removeEventListener('pagehide', releaseNow);
+      last.then(releaseNow);
+    },
+  };
+}
+
+/**
+ * Sends a message to acceptors, one after another.
+ * @param {Message} message
+ * @param {string[]} acceptors
+ * @returns {Promise<Move>}
+ */
+export async function send(message, acceptors) {
+  const { who, kind, ballot, value } = message;
+  /** @type {Reply[]} */
+  const replies = [];
+  let { slot } = message;
+  for (const node of acceptors) {
+    const body = {
+      ballot: Number(ballot),
+      proposer: who === 'you' ? undefined : who,
+      slot: slot && Number(slot),
+      value: kind === 'accept' ? value : undefined,
+    };
+    const reply = await post(node, kind, { body }).catch((error) => ({ status: 0, answer: { detail: error.message } }));
+    replies.push({ node, ...reply });
+    slot ??= reply.answer.slot;
+  }
+  return { ...message, slot, replies };
+}
+
+/** @param {Move} move */
+export const granted = (move) => move.replies.filter((reply) => reply.status === 200);
+
+/**
+ * Returns the vote that a promise reports for the slot of its move.
+ * @param {Move} move
+ * @param {Reply} reply
+ */
+export const reported = (move, reply) => reply.answer.entries?.find((entry) => entry.slot === move.slot);
+
+/**
+ * Returns the value that a quorum has accepted under one ballot, if there is one.
+ * @param {Move[]} moves of one slot
+ * @param {number} needed
+ */
+export function chosenValue(moves, needed) {
+  const ballots = Map.groupBy(moves.filter((m) => m.kind === 'accept' && granted(m).length), (m) => m.ballot + m.who);
+  return [...ballots.values()]
+    .find((own) => new Set(own.flatMap(granted).map((r) => r.node)).size >= needed)?.[0].value;
+}
+
+/** Returns a round number above all promises. */
+export const freeBallot = () =>
+  String(10 * Math.floor(Math.max(0, ...nodesOf('acceptor').map((n) => ballotNumber(n.ballot))) / 10) + 10);
+
+/**
+ * Returns the rival's next message. The rival keeps the rules: after a quorum of promises it proposes the reported
+ * value with the highest ballot, and its own only if there is none.
+ * @param {Move[]} moves of one slot
+ * @param {string} wish
+ * @param {number} needed
+ * @returns {Omit<Message, 'slot'>}
+ */
+export function rivalMessage(moves, wish, needed) {
+  const last = moves.findLast((m) => m.who === 'rival');
+  if (last?.kind !== 'prepare' || granted(last).length < needed) {
+    const used = moves.filter((m) => granted(m).length).map((m) => Number(m.ballot) + 10);
+    return { who: 'rival', kind: 'prepare', ballot: String(Math.max(Number(freeBallot()), ...used)) };
+  }
+  const votes = granted(last).flatMap((reply) => reported(last, reply) ?? [])
+    .sort((a, b) => ballotNumber(a.ballot) - ballotNumber(b.ballot));
+  const value = votes.at(-1)?.value ?? wish;
+  return { who: 'rival', kind: 'accept', ballot: last.ballot, value, isAdopted: value !== wish };
+}

@@ -1,0 +1,63 @@
+// What went wrong with a request, and what the user can do about it.
+import { outcome, Problem, staleReads } from '../lib/api.js';
+import { html, useState } from '../lib/html.js';
+import { duration, t, term } from '../lib/i18n.js';
+import { useAction } from '../lib/load.js';
+import { clock, useStore } from '../lib/store.js';
+
+/** @typedef {import('../vendor/preact.js').ComponentChildren} Children */
+
+/**
+ * Offers to look up or cancel a write whose outcome is unknown.
+ * @param {{idempotencyKey: string}} props
+ */
+function Unknown({ idempotencyKey }) {
+  const action = useAction();
+  const [status, setStatus] = useState('');
+  /** @param {'GET' | 'DELETE'} method */
+  const ask = (method) => action.run(async () => setStatus(await outcome(idempotencyKey, method)));
+  if (status && status !== 'not-seen') return html`<p class="notice warn" role="alert">${term('outcome', status)}</p>`;
+  return html`<div class="notice bad" role="alert">
+    <strong>${t('failure.unknown')}</strong>
+    <p>${t(action.error ? 'outcome.silent' : status ? 'outcome.not-seen' : 'outcome.about')}
+      ${' '}<a href="#/health">${t('failure.health')}</a></p>
+    <div class="actions">
+      <button type="button" disabled=${action.busy} onClick=${() => ask('GET')}>${t('outcome.ask')}</button>
+      <button type="button" disabled=${action.busy} onClick=${() => ask('DELETE')}>${t('outcome.cancel')}</button>
+    </div>
+  </div>`;
+}
+
+/** @param {{error: unknown, children?: Children}} props */
+export function Failure({ error, children }) {
+  if (!error) return null;
+  const problem = error instanceof Problem ? error : new Problem(0, {});
+  if (problem.unknownWrite) {
+    return html`<${Unknown} key=${problem.unknownWrite} idempotencyKey=${problem.unknownWrite} />`;
+  }
+  return html`<div class="notice bad" role="alert">
+    <strong>${t(problem.kind === 'permission-denied' ? 'failure.denied' : 'failure.title')}</strong>
+    ${problem.kind ? html`<p lang="en"><bdi>${problem.message}</bdi>. ${problem.hint}</p>`
+      : html`<p>${t('failure.silent')}</p>`}
+    <div class="actions">${children}${problem.status > 500 && html`<a href="#/health">${t('failure.health')}</a>`}</div>
+  </div>`;
+}
+
+/** @param {{time: number}} props */
+export const Age = ({ time }) => html`<b>${t('old.age', { age: duration(useStore(clock) - time) })}</b>`;
+
+/**
+ * Shows the result of useLoad: a failure, that it is loading, or the data. Old data is grey, below its age.
+ * @template T
+ * @param {import('../lib/load.js').Loaded<T>} state
+ * @param {(data: T) => Children} show
+ */
+export function loaded({ data, time = 0, error }, show) {
+  const lacksQuorum = error instanceof Problem && ['no-quorum', 'not-applied-yet'].includes(error.kind);
+  return html`<${Failure} error=${error}>
+      ${lacksQuorum && html`<button onClick=${() => staleReads.set(true)}>${t('stale.offer')}</button>`}
+    <//>
+    ${data && error && html`<p><${Age} time=${time} /></p>`}
+    ${data ? html`<div class="loaded ${error ? 'old' : ''}">${show(data)}</div>`
+      : !error && html`<p class="empty" role="status">${t('loading')}</p>`}`;
+}

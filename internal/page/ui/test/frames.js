@@ -1,0 +1,105 @@
+// Steps through a replay, and compares every frame with the events that were played so far.
+import assert from 'node:assert/strict';
+
+/** @typedef {import('./cluster.js').Page} Page */
+
+/** @param {string | undefined} ballot */
+const numberOf = (ballot) => Number(ballot?.replace(/^\d+:/, '').split('.')[0] ?? 0);
+
+/**
+ * @typedef {object} Shown
+ * @property {string} position
+ * @property {string[]} events of the beat, as NODE/NUMBER
+ * @property {number} slot
+ * @property {boolean} chosen
+ * @property {number} dots
+ * @property {Record<string, {says: string, value: string}>} boxes
+ */
+
+/**
+ * Returns what the picture shows.
+ * @param {Page} page
+ * @returns {Promise<Shown>}
+ */
+const readFrame = (page) => page.evaluate(() => {
+  /** @type {(selector: string, within?: ParentNode) => string} */
+  const text = (selector, within = document) => within.querySelector(selector)?.textContent?.trim() ?? '';
+  return {
+    position: text('.playback .tag'),
+    events: document.querySelector('.caption')?.getAttribute('data-events')?.split(' ') ?? [],
+    slot: Number(/Slot ([\d,]+)/.exec(text('.quorum'))?.[1].replaceAll(',', '') ?? 0),
+    chosen: text('.quorum').endsWith('chosen'),
+    dots: document.querySelectorAll('.quorum i.voted').length,
+    boxes: Object.fromEntries([...document.querySelectorAll('[data-node]')].map((box) =>
+      [box.getAttribute('data-node'), { says: text('small', box), value: text('.chip', box) }])),
+  };
+});
+
+/**
+ * @param {Shown} frame
+ * @param {Moment} before
+ * @param {ProtocolEvent[]} past
+ */
+function checkFrame(frame, before, past) {
+  const { slot, chosen, dots, boxes } = frame;
+  const votes = past.filter((e) => e.kind === 'accepted' && e.node.includes('acceptor')
+    && Number(e.slot) <= slot && slot < Number(e.slot) + (e.count ?? 1));
+  const most = Math.max(0, ...votes.map(({ ballot }) =>
+    new Set(votes.filter((e) => e.ballot === ballot).map((e) => e.node)).size));
+  assert.equal(chosen, most >= before.quorum, `slot ${slot} has ${most} votes`);
+  for (const { node, role, ballot, next, phase } of before.nodes) {
+    const { says, value } = boxes[node];
+    /** @param {string[]} kinds */
+    const own = (...kinds) => past.filter((e) => e.node === node && kinds.includes(e.kind));
+    if (role === 'acceptor') assert.equal(value !== '', votes.some((e) => e.node === node), `the vote of ${node}`);
+    if (/stopped|does not vote/.test(says)) continue;
+    if (role === 'acceptor') {
+      const promised = Math.max(numberOf(ballot), ...own('promise', 'accepted').map((e) => numberOf(e.ballot)));
+      assert.equal(says, `promised ballot ${promised}`, node);
+    } else if (role === 'learner') {
+      const applied = Math.max(Number(next) - 1, ...own('applied').map((e) => Number(e.slot)));
+      assert.match(says.replace(',', ''), new RegExp(`^applied slot ${applied}(?!\\d)`), node);
+      if (slot && applied >= slot) assert.ok(dots >= before.quorum, `${node} applied slot ${slot} with ${dots} votes`);
+      assert.equal(value !== '', slot > 0 && applied >= slot, `the value of ${node}`);
+    } else if (role === 'proposer') {
+      const last = own('campaign', 'elected', 'stepped-down').at(-1)?.kind;
+      assert.equal(says.startsWith('leads'), last ? last === 'elected' : phase === 'leading', `${node}: ${says}`);
+    }
+  }
+}
+
+/**
+ * Checks all frames of the replay that has just begun, and leaves it at its last one.
+ * @param {Page} page
+ * @param {Moment} before
+ * @param {ProtocolEvent[]} events
+ * @param {(played: ProtocolEvent[]) => Promise<unknown>} [look] is called in each frame, with the events of its beat
+ */
+export async function checkReplay(page, before, events, look) {
+  /** @param {number} button Pause, Back or Step */
+  const press = (button) => page.evaluate(async (i) => {
+    const control = /** @type {HTMLButtonElement} */ (document.querySelectorAll('.playback button')[i]);
+    const pressed = !control.disabled && (i > 0 || control.innerText === 'Pause');
+    if (pressed) control.click();
+    await new Promise((resolve) => setTimeout(resolve));
+    return pressed;
+  }, button);
+  await page.locator('.playback').waitFor();
+  await press(0);
+  while (await press(1));
+  const past = [...before.events];
+  do {
+    const frame = await readFrame(page);
+    const beat = events.filter((e) => frame.events.includes(`${e.node}/${e.number}`));
+    past.push(...beat);
+    try {
+      checkFrame(frame, before, past);
+    } catch (error) {
+      assert.fail(`${frame.position}: ${error}\n${JSON.stringify({ frame, before, events })}`);
+    }
+    await look?.(beat);
+  } while (await press(2));
+  const changes = events.filter((e) => ['applied', 'elected'].includes(e.kind)
+    || ['promise', 'accepted'].includes(e.kind) && e.node.includes('acceptor'));
+  assert.deepEqual(changes.filter((e) => !past.includes(e)), [], 'events that were never played');
+}

@@ -1,0 +1,233 @@
+// Every scene to its end, frame by frame, on ten nodes or three machines.
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { after, afterEach, test } from 'node:test';
+import { api, eventually, inspect, node, onMachines, photograph, put, start } from './cluster.js';
+import { checkReplay } from './frames.js';
+
+/** @typedef {import('./cluster.js').Page} Page */
+
+const cluster = await start();
+after(cluster.stop);
+afterEach(() => assert.deepEqual(cluster.faults.splice(0), []));
+
+const laptop = { viewport: { width: 1366, height: 768 } };
+
+/**
+ * Starts a scene. The page keeps a copy of the scene's stream in window.told.
+ * @param {string} scene
+ */
+async function play(scene) {
+  const page = await cluster.open(`scenes/${scene}`, laptop);
+  await page.evaluate(() => {
+    const [original, kept] = [fetch, Object.assign(window, { told: '' })];
+    window.fetch = async (...args) => {
+      const response = await original(...args);
+      if (String(args[0]).includes('?confirm')) {
+        response.clone().body?.pipeThrough(new TextDecoderStream())
+          .pipeTo(new WritableStream({ write: (text) => { kept.told += text; } })).catch(() => {}); // it may be cut
+      }
+      return response;
+    };
+  });
+  await page.getByRole('button', { name: 'Play' }).click();
+  if (scene === 'lost-disk') await page.getByRole('button', { name: 'Delete and play' }).click();
+  return page;
+}
+
+/**
+ * Checks that the page fits its window and has no raw list, in both languages, and that it is accessible.
+ * @param {Page} page
+ * @param {string} name
+ */
+async function checkLooks(page, name) {
+  assert.deepEqual(await inspect(page, `${name}-en`), [], name);
+  for (const other of ['Português', 'English']) {
+    assert.ok(await page.evaluate(() => document.documentElement.scrollHeight <= innerHeight), `${name} is too tall`);
+    assert.doesNotMatch(await page.locator('.step, .picture').allInnerTexts().then(String), /[[\]{}]|%!|undefined|NaN/);
+    if (other === 'English') assert.deepEqual(await inspect(page, `${name}-pt`), [], name);
+    await page.getByRole('button', { name: other }).dispatchEvent('click');
+  }
+}
+
+/**
+ * What some steps must show in their last frame: the values of the learners, and any further text.
+ * @type {Record<string, [string, RegExp?]>}
+ */
+const shown = {
+  'problem-8': ['red'],
+  'choose-4': ['red'],
+  'choose-6': ['blue'],
+  'counter-2': ['+1', /count: 3/],
+  'counter-4': ['+1', /count: 3/],
+  'election-3': ['', /red[^]*votes: 1, needed: 2/],
+  'election-5': ['red'],
+  'partition-3': ['', /red[^]*votes: \d, needed/],
+  'partition-4': ['blue'],
+  'quorum-2': ['red'],
+  'lost-disk-3': ['blue'],
+};
+
+for (const scene of ['problem', 'choose', 'counter', 'election', 'duel', 'quorum', 'partition', 'lost-disk']) {
+  test(`the scene ${scene} plays to its end, and every frame is true`, async () => {
+    await cluster.whole();
+    const page = await play(scene);
+    try {
+      for (let n = 1; ; n++) {
+        const card = page.locator('[data-step]', { hasText: `Step ${n} of` });
+        assert.notEqual(await card.getAttribute('data-step'), 'failed', await card.innerText());
+        const told = await page.evaluate(() => /** @type {any} */ (window).told);
+        /** @type {Step} */
+        const step = JSON.parse(told.match(/(?<=^data: ).*/gm)[n - 1]);
+        assert.equal(step.kind === 'done', n === step.of, `step ${n} of ${step.of} is of the kind ${step.kind}`);
+        if (step.before && step.events) {
+          await checkReplay(page, step.before, step.events, async ([first]) => (
+            ['promise', 'accept', 'learn'].includes(first?.kind) && photograph(page, `${scene}-${n}-${first.kind}`)));
+        }
+        if (`${scene}-${n}` in shown) await checkValues(page, ...shown[`${scene}-${n}`]);
+        if (step.kind === 'ask') await card.locator('.options button').first().click();
+        await checkLooks(page, `${scene}-${n}`);
+        if (step.kind === 'done') break;
+        await card.getByRole('button', { name: /^(Next|Continue)$/ }).click();
+      }
+    } finally {
+      await page.close();
+    }
+    await cluster.whole();
+  });
+}
+
+/**
+ * @param {Page} page
+ * @param {string} learned
+ * @param {RegExp} [more]
+ */
+const checkValues = (page, learned, more = /./) => eventually(async () => {
+  assert.equal(String([...new Set(await page.locator('[data-node*=learner] .chip').allInnerTexts())]), learned);
+  assert.match(await page.locator('.picture').innerText(), more);
+});
+
+test('the first scene brings in one role at a time', async () => {
+  const page = await play('problem');
+  for (const [i, lanes] of [1, 2, 2, 2, 3].entries()) {
+    await page.getByText(`Step ${i + 1} of`).waitFor();
+    assert.equal(await page.locator('.lanes h2').count(), lanes);
+    assert.doesNotMatch(await page.locator('main').innerText(), /ballot|slot/i);
+    await page.getByRole('button', { name: /^(Next|Continue)$/ }).click();
+  }
+  await page.close();
+  await cluster.whole();
+});
+
+test('a scene whose page is closed restores the cluster', async () => {
+  const page = await play('duel');
+  await page.getByText('Duels are rare').waitFor();
+  await page.close();
+  await cluster.whole();
+  await eventually(() => put('after', 'the duel'));
+  assert.equal(await cluster.ctl('local', 'heal', '-o', 'json').then(JSON.parse).then((faults) => faults.length), 0);
+});
+
+/**
+ * Makes a move, and returns its entry in the list.
+ * @param {Page} page
+ * @param {string | RegExp} button
+ * @param {number[]} [acceptors]
+ */
+async function move(page, button, acceptors) {
+  for (const n of acceptors ? [1, 2, 3] : []) {
+    await page.getByRole('checkbox', { name: node('acceptor', n) }).setChecked(Boolean(acceptors?.includes(n)));
+  }
+  const before = await page.locator('.moves li').count();
+  await page.getByRole('button', { name: button, exact: true }).click();
+  await page.locator('.moves li').nth(before).waitFor();
+  return page.locator('.moves li').first();
+}
+
+// It follows the scenes above, so the cluster has history, and its members have changed.
+test('you choose blue, every broken rule is named, and the rival must adopt blue', async (t) => {
+  // The last scene may still be cleaning up.
+  await eventually(() => api(`/ui/api/hand/${node('proposer', 1)}/hold`, { port: 6001, method: 'POST' }));
+  const page = await play('you');
+  t.after(() => page.close());
+  const nasty = '<img src=x>\'$(id)';
+  /** @type {(made: import('playwright-core').Locator) => Promise<string | null>} */
+  const rule = (made) => made.locator('[data-rule]').first().getAttribute('data-rule');
+  await page.getByText('The proposers are held').waitFor();
+  assert.equal(await rule(await move(page, 'Send Accept', [1])), 'prepare-first');
+  assert.match(await (await move(page, 'Send Prepare', [1, 2])).innerText(), /promises, and has no vote/);
+  await move(page, 'Send Accept', [2]);
+  await checkValues(page, '', /blue[^]*votes: 1, needed: 2/);
+  await checkLooks(page, 'you-1');
+  await page.getByLabel('Value').fill('green');
+  assert.equal(await rule(await move(page, 'Send Accept', [1])), 'one-value');
+
+  assert.match(await (await move(page, /rival send Prepare/)).innerText(), /reports its vote of ballot \d+: blue/);
+  await checkLooks(page, 'you-2');
+  assert.equal(await rule(await move(page, 'Send Accept', [2])), 'keep-promise');
+  assert.match(await (await move(page, /rival send Accept/)).innerText(), /Accept, ballot \d+\s*blue[^]*adopt/);
+  await checkValues(page, 'blue', /chosen/);
+  await page.getByLabel('Ballot').fill('900');
+  await move(page, 'Send Prepare', [1, 2, 3]);
+  assert.equal(await rule(await move(page, 'Send Accept', [1])), 'value-rule');
+  await checkLooks(page, 'you-3');
+
+  await page.getByRole('button', { name: 'Next slot' }).click();
+  await page.getByLabel('Value').fill(nasty);
+  const line = await (await move(page, 'Send Accept', [1])).locator('code').innerText();
+  const answer = execFileSync('bash', ['-c', line]).toString();
+  assert.match(answer, /"message":"accepted"/, 'the curl line is the same move');
+  await move(page, 'Send Accept', [3]);
+  await checkValues(page, '<img src=x>\'$…');
+  assert.equal(await page.locator('main img').count(), 0);
+  await page.evaluate(() => { // lets the five minutes after the next move pass at once
+    const real = setTimeout;
+    Object.assign(window, { setTimeout: (/** @type {any} */ f, ms = 0) => real(f, ms === 5 * 60 * 1000 ? 0 : ms) });
+  });
+  await page.getByRole('button', { name: 'Send Prepare', exact: true }).click();
+  await page.getByRole('button', { name: 'Play again' }).waitFor();
+  await eventually(() => put('after', 'the game'));
+  assert.deepEqual((await api('/read')).values.map((/** @type {any} */ v) => v.value), ['blue', nasty]);
+});
+
+test('a sent value is replayed truly, and the picture goes live again', async () => {
+  const page = await cluster.open('cluster');
+  await page.getByText('3 of 3 acceptors vote').waitFor();
+  const { slot } = await put('before', 'yellow');
+  await checkValues(page, 'yellow', new RegExp(`Slot ${slot}`));
+  await page.getByLabel('Value').fill('green');
+  await page.keyboard.press('Enter');
+  await page.getByRole('button', { name: 'Pause' }).click();
+  assert.equal(await page.locator('[data-node] .chip').count(), 0);
+  await page.getByLabel('Speed').selectOption('2');
+  await page.getByRole('button', { name: 'Play on' }).click();
+  await page.locator('.playback').waitFor({ state: 'detached' });
+  await checkValues(page, 'green', /Live/);
+
+  // The first write of a leader does not replay the election, which the boxes already show.
+  for (const move of ['hold', 'release']) {
+    for (const n of [1, 2, 3]) await api(`/ui/api/hand/${node('proposer', n)}/${move}`, { port: 6001, method: 'POST' });
+    await page.getByRole('heading', { name: move === 'hold' ? 'Nobody leads' : 'leads with' }).waitFor();
+  }
+  await page.getByLabel('Value').fill('red');
+  await page.keyboard.press('Enter');
+  await page.getByRole('button', { name: 'Pause' }).click();
+  for (const step = page.getByRole('button', { name: 'Step' }); await step.isEnabled(); await step.click()) {
+    assert.doesNotMatch(await page.locator('.picture').innerText(), /campaigns/);
+  }
+  await page.close();
+});
+
+test('no two boxes or names overlap on a phone', async () => {
+  const page = await cluster.open('cluster', { viewport: { width: 360, height: 740 } });
+  await page.getByText('3 of 3 acceptors vote').waitFor();
+  assert.equal(await page.locator('.machine').count(), onMachines ? 3 : 0);
+  assert.deepEqual(await inspect(page, 'phone'), []);
+  const boxes = await page.$$eval('[data-node]', (all) =>
+    all.map((box) => ({ spills: box.scrollWidth > box.clientWidth, ...box.getBoundingClientRect().toJSON() })));
+  for (const [i, a] of boxes.entries()) {
+    assert.ok(!a.spills && boxes.slice(0, i).every((b) =>
+      a.left >= b.right || b.left >= a.right || a.top >= b.bottom || b.top >= a.bottom), JSON.stringify(a));
+  }
+  await page.close();
+});
