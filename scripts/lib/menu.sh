@@ -1,44 +1,88 @@
 # shellcheck shell=bash
 # The menu: a loop that ends with q or with the input, and with nothing else.
 
+# editing_start configures readline for ask. It does nothing if the input is not a terminal.
+editing_start() {
+  local binding name IFS=$'\n'
+  [[ -t 0 ]] || return 0
+  # The user's bindings are meant for shell commands, and could alter a value.
+  INPUTRC=/dev/null
+  set -o emacs
+  # What users type is data: no key completes, expands or runs it.
+  for name in $(bind -l); do
+    case $name in *complet* | *expan* | *execute*) bind -u "$name" ;; esac
+  done
+  local -a bindings=(
+    '"\t": self-insert'
+    # Bytes above 127 are text in the C locale too.
+    'set input-meta on' 'set output-meta on' 'set convert-meta off'
+    # read would return only the first line of a bracketed paste, and drop the others.
+    'set enable-bracketed-paste off'
+    # Terminals differ in what they send for Home and End.
+    '"\e[1~": beginning-of-line' '"\e[7~": beginning-of-line' '"\e[4~": end-of-line' '"\e[8~": end-of-line'
+    '"\e[3~": delete-char' '"\e[1;5D": backward-word' '"\e[1;5C": forward-word'
+    # Other special keys insert nothing.
+    '"\e[": skip-csi-sequence'
+  )
+  for binding in "${bindings[@]}"; do bind "$binding"; done
+}
+
 # ask TEXT [ARGUMENT…] prints the sentence and reads LINE; it fails at the end
 # of the input. A last line without a newline is a line.
 ask() {
+  local screen
   text "$@"
-  printf '%s' "$REPLY"
   LINE=''
-  if ! IFS= read -r LINE && [[ -z $LINE ]]; then
+  if [[ -t 0 ]]; then
+    # Readline shows the prompt and the line on stderr, which may be redirected.
+    for screen in 2 1 0; do [[ ! -t $screen ]] || break; done
+    IFS= read -e -r -p "$REPLY" LINE 2>&"$screen" && return 0
     printf '\n'
     return 1
   fi
-  # A terminal shows what was typed; for a file of answers, the prompts stay
-  # one to a line.
-  [[ -t 0 ]] || printf '\n'
+  printf '%s' "$REPLY"
+  IFS= read -r LINE || [[ -n $LINE ]] || { printf '\n'; return 1; }
+  # Nothing echoes a file of answers, so end the prompt's line here.
+  printf '\n'
 }
 
-# ask_value reads LINE as a value: the empty one too, and what was pasted as a
-# whole. It fails when nothing is to be sent.
+# ask_value reads VALUE, which may be empty or a paste of several lines. It
+# fails when nothing is to be sent.
 ask_value() {
-  local more lines=1 LC_ALL=C
+  local line lines=1
   ask menu.value || return 1
   VALUE=$LINE
-  if [[ -t 0 ]]; then
-    # Lines that are there at once were pasted: they must not be taken for
-    # answers to the menu.
-    while IFS= read -r -t 0.05 more; do
-      VALUE+=$'\n'$more
+  if [[ -t 0 ]] && read_paste; then
+    VALUE+=$'\n'$REPLY
+    # The terminal has echoed only the first line.
+    local -a pasted
+    mapfile -t pasted <<<"$REPLY"
+    for line in "${pasted[@]}"; do
+      json_show "$line"
+      printf '%s\n' "$REPLY"
       lines=$((lines + 1))
-      ((${#more} < 4095)) || LINE=$more
     done
-    if ((${#LINE} >= 4095)); then
-      say value.cut
-      return 1
-    fi
-    if ((lines > 1)); then
-      agreed send.pasted "$lines" || return 1
-    fi
+    agreed send.pasted "$lines" || return 1
   fi
   [[ -n $VALUE ]] || agreed send.empty
+}
+
+# read_paste sets REPLY to the input that follows a line without a pause, less its
+# final newline, and fails if there is none. Such input was pasted: it must not be
+# taken for answers to the menu.
+read_paste() {
+  local LC_ALL=C chunk paste=''
+  # -N reads bytes, not lines: the terminal then cuts no long line, and does not
+  # hold back a last line that has no newline.
+  while :; do
+    chunk=''
+    IFS= read -r -s -N 1024 -t 0.05 chunk || [[ -n $chunk ]] || break
+    paste+=$chunk
+  done
+  # Under readline the terminal does not translate the CR that ends a line.
+  paste=${paste//$'\r'/$'\n'}
+  REPLY=${paste%$'\n'}
+  [[ -n $paste ]]
 }
 
 # agreed TEXT [ARGUMENT…] asks, and succeeds when the answer is yes.
@@ -78,6 +122,7 @@ choose_node() {
 
 menu() {
   local choice CHOSEN VALUE KEY_NAME IFS=' '
+  editing_start
   while :; do
     say menu "$CLIENT"
     ask menu.choose || break

@@ -152,21 +152,71 @@ list_nodes() {
   done
 }
 
+# show_status NAME summarises a client service's /health.
 show_status() {
-  local key value
   get "$1" /health || return
-  text status.address
-  padded 22 "$REPLY"
-  text status.line "$REPLY" "${BASE[$1]}"
+  field .node "$1"
+  say status.node "$REPLY" "${BASE[$1]#http://}"
+  show_serving
+  show_contact
+  fields .state.pending .state.unknown
+  say status.commands "${F[@]}"
+  show_health_command "$1"
+}
+
+# show_serving prints the node's own judgement. The status "ok" alone is not a
+# yes: older releases report it without a leader too.
+show_serving() {
+  local status=${JSON[.status]-} serving=${JSON[.serving]-} why
+  json_plain "${JSON[.why]:-${status:--}}"
+  why=$REPLY
+  if [[ $serving == false || ${status:-ok} != ok ]]; then
+    text status.serving.no "$why"
+    paint 31 "$REPLY"
+  elif [[ $serving != true ]]; then
+    text status.serving.unknown
+  elif [[ ${JSON[.state.contact.full]-} == true ]]; then
+    text status.serving.full
+    paint 33 "$REPLY"
+  else
+    text status.serving.yes
+    paint 32 "$REPLY"
+  fi
   printf '%s\n' "$REPLY"
-  # Whatever the node says of itself, in its own words and its own order.
-  for key in "${JSON_KEYS[@]}"; do
-    field "$key"
-    value=$REPLY
-    key=${key#.}
-    json_show "${key#state.}"
-    say status.line "$REPLY" "$value"
-  done
+}
+
+# show_contact prints the leader that the client service reaches. The field
+# state.leader is only the last leader that it knew, which may be gone.
+show_contact() {
+  fields .state.contact.leader .state.contact.via .state.leader
+  if [[ ${F[0]} != - && ${F[1]} != - ]]; then
+    say status.leader.via "${F[0]}" "${F[1]}"
+  elif [[ ${F[0]} != - ]]; then
+    say status.leader "${F[0]}"
+  elif [[ ${F[2]} != - ]]; then
+    say status.leader.last "${F[2]}"
+  else
+    say status.leader.none
+  fi
+}
+
+# show_health_command NAME prints how to get all of the node's /health. The script's
+# own proxy and forwarded ports end with it, so it names kubectl in their place.
+show_health_command() {
+  local url=${BASE[$1]}/health command
+  if [[ -n $PROXY && $url == "$PROXY"/* ]]; then
+    printf -v command 'kubectl --context %q get --raw %q' "$CONTEXT" "/${url#http://*/}"
+    say status.raw "$command"
+  elif [[ -n $_FORWARD_DIR && -e $_FORWARD_DIR/$1 ]]; then
+    printf -v command 'kubectl --context %q -n %q port-forward service/%s 8080:http' "$CONTEXT" "$NAMESPACE" "$1"
+    say status.raw.forward "$SCHEME://127.0.0.1:8080/health" "$command"
+  elif [[ $url == https:* ]]; then
+    # curl would need the user's certificates, whose paths are not known here.
+    say status.raw "$url"
+  else
+    printf -v command 'curl -s %q' "$url"
+    say status.raw "$command"
+  fi
 }
 
 # find_leader sets LEADER to the proposer that says that it leads, of several

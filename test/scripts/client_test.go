@@ -144,7 +144,8 @@ func TestChoices(t *testing.T) {
 	s.run(t, "1").want(t, 0, "client1", "client2")
 	s.run(t, "send", "reported").want(t, 0)
 	s.run(t, "4").want(t, 0, "LEARNER", "applied")
-	s.run(t, "--client=client2", "status").want(t, 0, "client2", "session")
+	s.run(t, "--client=client2", "status").want(t, 0, "Client service client2 at ", "that it can serve",
+		"Leader: proposer")
 	s.run(t, "6").want(t, 0, string(leader)+" leads at 127.0.0.1:")
 	s.run(t, "8").want(t, 0, "acceptor3", "standing=member", "10 of 10 nodes answer")
 	s.run(t, "--key", "k1", "7", "direct").want(t, 0, "Chosen at slot ", "k1")

@@ -26,6 +26,8 @@ func TestKubernetesByProxy(t *testing.T) {
 	s.run(t, "--kube", "send", "on kubernetes").want(t, 0, "Applied at slot", "Kubernetes: context kind-paxos, namespace paxos, by the API server (kubectl proxy)\n")
 	s.run(t, "--kube", "read").want(t, 0, `"on kubernetes"`)
 	s.run(t, "--kube", "system").want(t, 0, "10 of 10 nodes answer")
+	s.run(t, "--kube", "status").want(t, 0,
+		"kubectl --context kind-paxos get --raw /api/v1/namespaces/paxos/services/client1:http/proxy/health\n")
 	s.run(t, "--context", "kind-paxos", "get", "none").want(t, 3)
 	k.ended(t)
 	k.zero["acceptor1"], k.zero["client1"] = true, true
@@ -116,6 +118,7 @@ func TestKubernetesByForward(t *testing.T) {
 	k.noProxy = true
 	s := script{name: "paxos-client.sh", env: k.env()}
 	s.run(t, "--kube", "send", "forwarded").want(t, 0, "by kubectl port-forward\n", "Applied at slot")
+	s.run(t, "--kube", "status").want(t, 0, "http://127.0.0.1:8080/health", "port-forward service/client1 8080:http\n")
 	k.ended(t)
 	k.zero["client2"] = true
 	s.run(t, "--kube", "clients").want(t, 0, "127.0.0.1:0 unreachable")
