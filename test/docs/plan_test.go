@@ -59,11 +59,12 @@ const firstCommand = "go run ./cmd/paxosctl local up"
 // tour lists the pages in the order in which they are played. The manual has
 // independent examples, so nodes that one of its blocks stops are started again.
 var tour = []string{
-	readme, tourPage, protocolPage, storePage, backupPage, apiPage, manual, "docs/*.md", "docs/*/*.md",
+	readme, tourPage, byHandPage, protocolPage, storePage, backupPage, apiPage, manual, "docs/*.md", "docs/*/*.md",
 }
 
 const (
 	tourPage   = "docs/guides/tour.md"
+	byHandPage = "docs/guides/by-hand.md"
 	storePage  = "docs/guides/store.md"
 	backupPage = "docs/operate/backup.md"
 	manual     = "docs/reference/cli.md"
@@ -141,6 +142,8 @@ var plan = []expectation{
 	{page: apiPage, line: "curl -s -N '127.0.0.1:6001/watch?key=config/color&initial'", exit: 143, endless: true,
 		contains: []string{`"present":"begin"`}},
 	{page: apiPage, line: "curl -s 127.0.0.1:6001/kv/config/color", contains: []string{"blue"}},
+	{page: apiPage, line: "curl -s -X DELETE 127.0.0.1:3001/hold 127.0.0.1:3002/hold 127.0.0.1:3003/hold",
+		after: "paxosctl send released"}, // later lines need a leader
 	{page: apiPage, line: "curl -s 127.0.0.1:3001/openapi.yaml", contains: []string{"openapi: 3.1.0\n"}},
 	{page: apiPage, line: "curl -s 127.0.0.1:4001/livez", contains: []string{"ok\n"}},
 	{page: apiPage, line: "curl -s 127.0.0.1:4001/readyz", contains: []string{"ok\n"}},
@@ -219,7 +222,7 @@ var plan = []expectation{
 	{page: manual, line: "paxosctl recover --accept-loss --without learner2 --onto acceptor1,acceptor4,acceptor5",
 		exit: 4},
 	{page: manual, line: "paxosctl local cut leader acceptor1", after: "paxosctl local heal"},
-	{page: manual, line: "paxosctl scene election", contains: []string{"All faults are undone"}},
+	{page: manual, line: "paxosctl scene election", contains: []string{"The cluster is whole"}},
 	{page: manual, line: "paxosctl scene quorum --kube --lang pt", elsewhere: needsKubernetes},
 	{page: manual, line: "paxosctl ui", elsewhere: "it would open a browser"},
 	{page: manual, line: "paxosctl ui --kube", elsewhere: needsKubernetes},

@@ -25,6 +25,7 @@ var drills = []struct {
 }{
 	{"from nothing", fromNothing, true, 6 * time.Minute},
 	{"script and monitor", scriptAndMonitor, false, time.Minute},
+	{"by hand", byHand, false, time.Minute},
 	{"the tool", theTool, false, time.Minute},
 	{"the page", thePage, false, 2 * time.Minute},
 	{"one acceptor", oneAcceptor, false, time.Minute},

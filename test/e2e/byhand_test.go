@@ -1,0 +1,24 @@
+//go:build full
+
+package e2e
+
+import (
+	"fmt"
+	"strings"
+
+	"paxos/paxos"
+	"paxos/test/support/harness"
+)
+
+// byHand plays docs/guides/by-hand.md at the NodePorts.
+func byHand(w *world) {
+	nodes := map[paxos.RoleName][]paxos.NodeID{
+		paxos.ProposerRole: {"proposer1", "proposer2", "proposer3"},
+		paxos.AcceptorRole: {"acceptor1", "acceptor2", "acceptor3"},
+		paxos.LearnerRole:  {"learner1", "learner2"},
+		paxos.ClientRole:   {"client1", "client2"},
+	}
+	address := func(id paxos.NodeID) string { return strings.TrimPrefix(url(id), "http://") }
+	kubectl := fmt.Sprintf("kubectl --kubeconfig %q --context %s", kubeconfig, kubectx)
+	harness.ByHand{Root: root, Nodes: nodes, Address: address, Kubectl: kubectl}.Play(w.t)
+}

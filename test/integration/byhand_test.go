@@ -1,0 +1,75 @@
+//go:build full
+
+package integration
+
+import (
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+
+	"paxos/internal/cluster/local"
+	"paxos/paxos"
+	"paxos/test/support/harness"
+	"paxos/test/support/testutil"
+)
+
+func TestByHandGuideWorksAfterHistoryAndChangedMembers(t *testing.T) {
+	inBothShapes(t, func(t *testing.T, c *cluster) {
+		c.awaitVersion(paxos.Reads)
+		c.do("send before")
+		lines := []string{"local add acceptor4", "member replace acceptor1=acceptor4", "local remove acceptor1"}
+		if c.leader().Machine() != "" {
+			lines = []string{"local add m4", "member replace m1=m4", "local remove m1"}
+		}
+		for _, line := range lines {
+			c.do(line)
+		}
+		s := newStudent(c, 1)
+		s.restart(c.leader(), s.write)
+		nodes := map[paxos.RoleName][]paxos.NodeID{}
+		for _, role := range paxos.Roles() {
+			nodes[role] = c.IDs(role)
+		}
+		at := func(id paxos.NodeID) string { return c.At(id, "") }
+		harness.ByHand{Root: "../..", Nodes: nodes, Address: at}.Play(t)
+		s.checkAll()
+		var got []string
+		all, _ := c.Values(nodes[paxos.LearnerRole][0])
+		for _, v := range all {
+			got = append(got, v.Value)
+		}
+		if want := []string{"before", "blue", "after blue"}; !slices.Equal(got, want) {
+			t.Errorf("the log has %q, want %q", got, want)
+		}
+	})
+}
+
+func TestByHandMistakesAreNamed(t *testing.T) {
+	t.Parallel()
+	c := bootExactly(t, local.Options{})
+	for _, x := range []struct {
+		to               paxos.NodeID
+		path, body, want string
+	}{
+		{"proposer1", "/hold?for=1h", ``, "from 1s to 30m"},
+		{"acceptor1", "/prepare", `{"ballot":"one"}`, `ballot`},
+		{"acceptor1", "/prepare", `{"ballot":1,"proposer":"João"}`, `field \"proposer\"`},
+		{"acceptor1", "/prepare", `{"ballot":-1}`, `ballot`},
+		{"acceptor1", "/prepare", `{"ballot":100,"slot":0}`, "slots count from 1"},
+		{"acceptor1", "/prepare", `{"ballot":100,"value":"blue"}`, `value`},
+		{"acceptor1", "/accept", `{"value":"blue"}`, `\"ballot\" is missing`},
+		{"acceptor1", "/accept", `{"ballot":100}`, `\"value\" is missing`},
+		{"acceptor1", "/accept", `{"ballot":100,"value":7}`, "a string is needed"},
+		{"learner1", "/learn", `{"ballot":100,"value":"blue"}`, "acceptor3"},
+	} {
+		r, err := c.HTTP.Post(c.At(x.to, x.path), "", strings.NewReader(x.body))
+		c.must(err)
+		body, err := io.ReadAll(r.Body)
+		testutil.Must(t, err, r.Body.Close())
+		if r.StatusCode != http.StatusBadRequest || !strings.Contains(string(body), x.want) {
+			t.Errorf("%s %s: %d %s, want 400 with %s", x.path, x.body, r.StatusCode, body, x.want)
+		}
+	}
+}
