@@ -180,6 +180,8 @@ func environment(r *rendered, d *appsv1.Deployment) (map[string]string, error) {
 			switch {
 			case path == "status.podIP":
 				value = "10.2.0.1"
+			case path == "metadata.namespace":
+				value = d.Namespace
 			case isLabel:
 				value = d.Spec.Template.Labels[strings.TrimSuffix(label, "']")]
 			default:
