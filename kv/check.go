@@ -180,6 +180,19 @@ func ttl(t paxos.LogTime) error {
 	return nil
 }
 
+func (l Limits) expiry(p *Put) error {
+	switch {
+	case p.TTL == 0:
+		return nil
+	case p.Lease != 0 || p.KeepLease:
+		return errors.New("a put cannot have both a time to live and a lease")
+	case l.NoExpiry:
+		return fmt.Errorf("a put with a time to live needs a cluster of version %d, but this node has not seen "+
+			"that version; see paxosctl version", paxos.ExpiryVersion)
+	}
+	return ttl(p.TTL)
+}
+
 // MaxNameBytes bounds the name of a lock or an election.
 const MaxNameBytes = 512
 
@@ -272,7 +285,7 @@ func (l Limits) op(o *Op, left *int) error {
 		if o.Put.KeepValue && o.Put.Value != "" || o.Put.KeepLease && o.Put.Lease != 0 {
 			return errors.New("a put cannot both keep and set its value or lease")
 		}
-		return errors.Join(l.writable(o.Put.Key), l.value(o.Put.Value))
+		return errors.Join(l.writable(o.Put.Key), l.value(o.Put.Value), l.expiry(o.Put))
 	case o.Delete != nil:
 		return l.span(o.Delete.Span)
 	case o.Range != nil:

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 
 	"paxos/internal/base/codec"
+	"paxos/paxos"
 )
 
 // The kinds of an Op in a body. Never reuse one.
@@ -16,6 +17,7 @@ const (
 	kindTxn       = 6
 	kindPage      = 7 // a Range with NoCount
 	kindSelection = 8 // a Range with a Sort or a Filter
+	kindExpiring  = 9 // a Put with a TTL
 )
 
 // AppendTxn appends what Encode gives of a transaction.
@@ -110,9 +112,7 @@ func readCompare(r *codec.Reader) Compare {
 func putOp(b []byte, o Op) []byte {
 	switch {
 	case o.Put != nil:
-		b = codec.PutBytes(codec.PutBytes(append(b, kindPut), o.Put.Key), o.Put.Value)
-		b = codec.PutBool(codec.PutBool(codec.PutID(b, o.Put.Lease), o.Put.KeepValue), o.Put.KeepLease)
-		return codec.PutBool(b, o.Put.Prev)
+		return putPut(b, o.Put)
 	case o.Delete != nil:
 		return codec.PutBool(putSpan(append(b, kindDelete), o.Delete.Span), o.Delete.Prev)
 	case o.Range != nil:
@@ -130,10 +130,9 @@ func putOp(b []byte, o Op) []byte {
 
 func (t *txnReader) op(depth int) Op {
 	r := t.Reader
-	switch kind := r.Enum(kindSelection, "operation"); kind {
-	case kindPut:
-		return Op{Put: &Put{r.String("key"), r.String("value"), LeaseID(r.ID("lease")),
-			r.Bool("keep value"), r.Bool("keep lease"), r.Bool("prev")}}
+	switch kind := r.Enum(kindExpiring, "operation"); kind {
+	case kindPut, kindExpiring:
+		return Op{Put: readPut(r, kind)}
 	case kindDelete:
 		return Op{Delete: &Delete{readSpan(r), r.Bool("prev")}}
 	case kindRange, kindPage, kindSelection:
@@ -149,6 +148,30 @@ func (t *txnReader) op(depth int) Op {
 	}
 	r.Fail("an operation without content")
 	return Op{}
+}
+
+func putPut(b []byte, p *Put) []byte {
+	kind := byte(kindPut)
+	if p.TTL != 0 {
+		kind = kindExpiring
+	}
+	b = codec.PutBytes(codec.PutBytes(append(b, kind), p.Key), p.Value)
+	b = codec.PutBool(codec.PutBool(codec.PutBool(codec.PutID(b, p.Lease), p.KeepValue), p.KeepLease), p.Prev)
+	if kind == kindExpiring {
+		b = codec.PutUint(b, p.TTL)
+	}
+	return b
+}
+
+func readPut(r *codec.Reader, kind byte) *Put {
+	p := &Put{Key: r.String("key"), Value: r.String("value"), Lease: LeaseID(r.ID("lease")),
+		KeepValue: r.Bool("keep value"), KeepLease: r.Bool("keep lease"), Prev: r.Bool("prev")}
+	if kind == kindExpiring {
+		if p.TTL = paxos.LogTime(r.Uint("time to live")); p.TTL == 0 {
+			r.Fail("time to live")
+		}
+	}
+	return p
 }
 
 func putRange(b []byte, r *Range) []byte {

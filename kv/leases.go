@@ -11,12 +11,21 @@ import (
 
 // lease is never altered once it is made.
 type lease struct {
-	id       LeaseID
-	ttl      paxos.LogTime
-	due      paxos.LogTime
-	renewal  uint64
-	acquired bool // Acquire granted it
+	id      LeaseID
+	ttl     paxos.LogTime
+	due     paxos.LogTime
+	renewal uint64
+	origin  leaseOrigin
 }
+
+// leaseOrigin is the command that granted a lease. Numbers are in snapshots.
+type leaseOrigin byte
+
+const (
+	byGrant   leaseOrigin = iota
+	byAcquire             // the lease ends when a Release leaves it without keys
+	byPut                 // the lease ends when any command leaves it without keys
+)
 
 // attachment is a key that goes when its lease ends.
 type attachment struct {
@@ -29,6 +38,7 @@ type leaseTable struct {
 	due       *btree.BTreeG[*lease]     // by due time and id
 	attached  *btree.BTreeG[attachment] // by lease and key
 	lastLease LeaseID                   // the last one that the store chose
+	loosened  []LeaseID                 // leases byPut that lost a key in the running command; nil between commands
 }
 
 func newLeaseTable() leaseTable {
@@ -42,7 +52,7 @@ func newLeaseTable() leaseTable {
 }
 
 func (t *leaseTable) freeze() leaseTable {
-	return leaseTable{t.leases.Copy(), t.due.Copy(), t.attached.Copy(), t.lastLease}
+	return leaseTable{leases: t.leases.Copy(), due: t.due.Copy(), attached: t.attached.Copy(), lastLease: t.lastLease}
 }
 
 func (t *leaseTable) lease(id LeaseID) *lease {
@@ -64,7 +74,22 @@ func (t *leaseTable) dropLease(l *lease) {
 
 func (t *leaseTable) attach(id LeaseID, key string) { t.attached.Set(attachment{id, key}) }
 
-func (t *leaseTable) detach(id LeaseID, key string) { t.attached.Delete(attachment{id, key}) }
+func (t *leaseTable) detach(id LeaseID, key string) {
+	t.attached.Delete(attachment{id, key})
+	if l := t.lease(id); l != nil && l.origin == byPut {
+		t.loosened = append(t.loosened, id)
+	}
+}
+
+// dropLoosened ends the loosened leases that have no key. Until the command ends, an undo may attach the keys again.
+func (t *leaseTable) dropLoosened() {
+	for _, id := range t.loosened {
+		if _, used := t.firstAttached(id, ""); !used && t.lease(id) != nil {
+			t.dropLease(t.lease(id))
+		}
+	}
+	t.loosened = nil
+}
 
 func (t *leaseTable) attachedTo(id LeaseID) (keys []string) {
 	t.attached.Ascend(attachment{lease: id}, func(a attachment) bool {
@@ -113,7 +138,7 @@ func (v *View) Leases() []LeaseID {
 }
 
 // grant makes a lease; id 0 lets the store choose the next one that is free.
-func (v *View) grant(id LeaseID, ttl paxos.LogTime, acquired bool) (*lease, *Failure) {
+func (v *View) grant(id LeaseID, ttl paxos.LogTime, origin leaseOrigin) (*lease, *Failure) {
 	if ttl < MinTTL || ttl > MaxTTL {
 		return nil, failure(FailTTL, "a lease's time to live is from %d to %d ms, not %d", MinTTL, MaxTTL, ttl)
 	}
@@ -126,7 +151,7 @@ func (v *View) grant(id LeaseID, ttl paxos.LogTime, acquired bool) (*lease, *Fai
 			id = v.lastLease
 		}
 	}
-	l := &lease{id: id, ttl: ttl, due: v.Time() + ttl, acquired: acquired}
+	l := &lease{id: id, ttl: ttl, due: v.Time() + ttl, origin: origin}
 	v.setLease(l)
 	return l, nil
 }

@@ -230,7 +230,7 @@ func (m *Machine) perform(at paxos.Outcome, o any) Result {
 	case Renew:
 		return m.renew(o)
 	case Grant:
-		return leaseResult(m.grant(o.ID, o.TTL, false))
+		return leaseResult(m.grant(o.ID, o.TTL, byGrant))
 	case KeepAlive:
 		return leaseResult(m.keepAlive(o.ID))
 	case Revoke:

@@ -70,6 +70,9 @@ type Put struct {
 	KeepValue bool
 	KeepLease bool
 	Prev      bool // give the key as it was before
+	// TTL, in place of Lease, attaches the key to a new lease, which also ends as soon as it has no key. It needs
+	// paxos.ExpiryVersion.
+	TTL paxos.LogTime
 }
 
 // Delete removes the keys of a span.
@@ -340,6 +343,8 @@ type Limits struct {
 	ListBytes int
 	// AnyKeys admits keys that are not UTF-8. They need a cluster of version 2.
 	AnyKeys bool
+	// NoExpiry refuses a Put with a TTL, as a cluster before paxos.ExpiryVersion must.
+	NoExpiry bool
 }
 
 // Bounds that hold for every log, whatever the Limits at admission were.

@@ -113,7 +113,7 @@ func (v *View) acquire(a Acquire) Result {
 	l := v.lease(a.Lease)
 	if l == nil {
 		var fail *Failure
-		if l, fail = v.grant(a.Lease, a.TTL, true); fail != nil {
+		if l, fail = v.grant(a.Lease, a.TTL, byAcquire); fail != nil {
 			return Result{Failure: fail}
 		}
 	}
@@ -172,7 +172,7 @@ func (v *View) release(r Release) Result {
 		return Result{Failure: failure(FailNotHeld, "nobody is in the queue of %q with token %d", r.Name, r.Token)}
 	}
 	v.remove(c)
-	if l := v.lease(c.lease); l != nil && l.acquired && len(v.attachedTo(l.id)) == 0 {
+	if l := v.lease(c.lease); l != nil && l.origin == byAcquire && len(v.attachedTo(l.id)) == 0 {
 		v.dropLease(l)
 	}
 	place := placeOf(r.Name, c, ahead)

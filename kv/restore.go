@@ -116,7 +116,8 @@ func (v *loading) readHeader(r *codec.Reader, form byte) error {
 
 func (v *loading) readLease(r *codec.Reader) {
 	l := &lease{id: LeaseID(r.ID("lease")), ttl: paxos.LogTime(r.Uint("time to live")),
-		due: paxos.LogTime(r.Uint("due time")), renewal: r.Uint("renewal"), acquired: r.Bool("acquired")}
+		due: paxos.LogTime(r.Uint("due time")), renewal: r.Uint("renewal"),
+		origin: leaseOrigin(r.Enum(int(byPut), "origin"))}
 	last, _ := v.leases.Max()
 	if l.id == 0 || last != nil && last.id >= l.id {
 		r.Fail("leases are not in order")

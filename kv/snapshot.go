@@ -44,7 +44,7 @@ func (v *View) WriteTo(w io.Writer) (int64, error) {
 	out.Write(v.appendHeader(out.Buffer()))
 	v.leases.Scan(func(l *lease) bool {
 		b := codec.PutUint(codec.PutUint(codec.PutUint(codec.PutID(out.Buffer(), l.id), l.ttl), l.due), l.renewal)
-		return out.Write(codec.PutBool(b, l.acquired))
+		return out.Write(append(b, byte(l.origin)))
 	})
 	v.writeHistory(out)
 	v.log.WriteTable(out)

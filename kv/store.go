@@ -194,6 +194,7 @@ func (s *store) forget(c *change) {
 
 // finish ends a command: what it changed becomes one revision.
 func (s *store) finish() {
+	s.dropLoosened()
 	if s.sub > 0 {
 		s.revision++
 		s.sub = 0

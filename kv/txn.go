@@ -212,6 +212,13 @@ func (w *work) doPut(p *Put) (Response, *Failure) {
 		}
 		res.KVs = []KeyValue{old.keyValue()}
 	}
+	if p.TTL != 0 {
+		l, fail := w.grant(0, p.TTL, byPut)
+		if fail != nil {
+			return Response{}, fail
+		}
+		lease = l.id
+	}
 	if p.KeepValue {
 		w.put(again(old), lease)
 	} else {

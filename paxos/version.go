@@ -21,6 +21,8 @@ const (
 	// LimitVersion puts the learners' limits on the state's size into the log (kv.Limit), so that the state machine
 	// enforces them. It also frees compacted history as fast as new history is made.
 	LimitVersion Number = 4
+	// ExpiryVersion lets a put grant the lease of its key (kv.Put.TTL).
+	ExpiryVersion Number = 4
 	// Reads is the newest version that this program can read. It is also the number of this release.
 	Reads Number = 4
 )

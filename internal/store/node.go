@@ -24,6 +24,7 @@ type Node struct {
 func (n *Node) Limits() kv.Limits {
 	limits := LimitsOf(n.Settings)
 	limits.AnyKeys = n.HasVersion(paxos.FirstVersion + 1)
+	limits.NoExpiry = !n.HasVersion(paxos.ExpiryVersion)
 	return limits
 }
 

@@ -100,7 +100,7 @@ func newRequest(call Call, command any, limits kv.Limits) (Request, error) {
 		t, valueBytes = flat.Txn, limits.FlatValueBytes()
 	}
 	if p := OnlyPut(t); p != nil && call.Key == "" && len(body) <= limits.ValueBytes+serve.BodyMargin &&
-		limits.AnyKeys && p.Key != "" && len(p.Key) <= limits.KeyBytes && !kv.Reserved(p.Key) &&
+		limits.AnyKeys && p.TTL == 0 && p.Key != "" && len(p.Key) <= limits.KeyBytes && !kv.Reserved(p.Key) &&
 		len(p.Value) <= valueBytes && !(p.KeepValue && p.Value != "") && !(p.KeepLease && p.Lease != 0) {
 		return Request{Body: body, bundles: plain && *p == kv.Put{Key: p.Key, Value: p.Value}, by: call.Caller}, nil
 	}
