@@ -5,13 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"slices"
-	"time"
 
 	"paxos/internal/base/jsonlines"
-	"paxos/internal/base/sleep"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
@@ -155,28 +152,17 @@ func (s *Server) putTxn(ctx context.Context, r *request) (answer, error) {
 	return a, nil
 }
 
-// errConflict says that what an attempt has read was changed before it wrote. The attempt has no effect.
-var errConflict = errors.New("other writers keep changing these keys; nothing was changed, send it again")
-
-// mostConflictPause bounds the pause between two attempts, which grows by a millisecond with each.
-const mostConflictPause = 50 * time.Millisecond
-
 // execute applies all operations or none. It repeats only an attempt that certainly had no effect.
 func (s *Server) execute(ctx context.Context, r *request, fresh flat.Freshness,
-	operations []operation) (outcome, error) {
-	end := time.Now().Add(flat.Patience)
-	for pause := time.Millisecond; ; pause = min(pause+time.Millisecond, mostConflictPause) {
-		done, err := s.attempt(ctx, r.by, fresh, operations)
-		if r.asked.Revision = paxos.Number(done.revision); len(done.failures) > 0 {
-			r.asked.Reason = string(store.ConditionFailed)
-		}
-		if !errors.Is(err, errConflict) || time.Now().After(end) {
-			return done, err
-		}
-		if !sleep.For(ctx, rand.N(pause)) { // #nosec G404 -- it only spreads load
-			return outcome{}, err
-		}
+	operations []operation) (done outcome, _ error) {
+	err := flat.RetryConflicts(ctx, func() (err error) {
+		done, err = s.attempt(ctx, r.by, fresh, operations)
+		return err
+	})
+	if r.asked.Revision = paxos.Number(done.revision); len(done.failures) > 0 {
+		r.asked.Reason = string(store.ConditionFailed)
 	}
+	return done, err
 }
 
 // attempt reads what the operations need, plays them on a draft, and writes its changes if what was read still holds.
@@ -210,7 +196,7 @@ func (s *Server) attempt(ctx context.Context, by store.Caller, fresh flat.Freshn
 	if err != nil {
 		return outcome{}, err
 	} else if !written.Succeeded {
-		return outcome{}, errConflict
+		return outcome{}, flat.ErrConflict
 	}
 	d.revision = index(written.Revision)
 	if done, err = d.play(written.Responses); err != nil {

@@ -107,7 +107,7 @@ func (s *Store) retry(ctx context.Context, passing func(*serve.Error) bool, try 
 func (s *Store) retryFor(ctx context.Context, left time.Duration, passing func(*serve.Error) bool,
 	try func(left time.Duration) error) error {
 	for end := time.Now().Add(left); ; left = time.Until(end) {
-		err := s.tooOld()
+		err := s.TooOld()
 		if err == nil {
 			err = try(left)
 		}
@@ -121,9 +121,9 @@ func (s *Store) retryFor(ctx context.Context, left time.Duration, passing func(*
 	}
 }
 
-// tooOld fails while the cluster may have nodes that would not know what is sent. A node that has just started does
+// TooOld fails while the cluster may have nodes that would not know what is sent. A node that has just started does
 // not know better for a moment.
-func (s *Store) tooOld() error {
+func (s *Store) TooOld() error {
 	if s.Version() >= version {
 		return nil
 	}
