@@ -10,6 +10,8 @@ type Annotation byte
 const (
 	// Lasting outlives its lease: when that ends, it is put again without one, if its subject is still there.
 	Lasting Annotation = 'a'
+	// Catalog holds the registry of services. Its subjects exist only to carry the rights.
+	Catalog Annotation = 'c'
 	// Leased goes with its lease, like any key.
 	Leased Annotation = 'l'
 	// Public has any text for its subject. Every user may read it, and write it in a Flat transaction.

@@ -26,6 +26,13 @@ data:
   # What etcd's clients find in the member list, with components/etcd.
   PAXOS_ETCD_ADVERTISE: http://etcd.paxos.svc:2379
 
+  # Service discovery (docs/guides/services.md). DNS and health checks also need rules in the network policies.
+  PAXOS_DNS_LISTEN: ""
+  PAXOS_CHECK_NETWORKS: ""
+  PAXOS_CATALOG_USER: ""
+  PAXOS_CATALOG_PASSWORD_FILE: ""
+  PAXOS_CATALOG_ONE_NODE: "false"
+
   # TLS: files that are mounted into every pod, and who must use it. Where an overlay
   # leaves these empty, the deploy script fills them in (its option --tls).
   PAXOS_TLS_CERT: ""

@@ -11,8 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
 
 	"paxos/client"
 	"paxos/internal/ctl/exit"
@@ -74,8 +72,6 @@ func (env *Env) authorization(p *Cluster) (authorization string, err error) {
 	return tokenFor(p)
 }
 
-const passwordFileBytes = 1 << 10
-
 // Password reads the first line of file, or prompts if file is "".
 func (env *Env) Password(ctx context.Context, flag, file, what string) (string, error) {
 	var in io.Reader
@@ -92,13 +88,10 @@ func (env *Env) Password(ctx context.Context, flag, file, what string) (string, 
 		defer func() { _ = f.Close() }()
 		in = f
 	}
-	// Editors and shells of Windows begin a file with a byte order mark, and may write UTF-16.
-	text, err := io.ReadAll(transform.NewReader(io.LimitReader(in, passwordFileBytes),
-		unicode.BOMOverride(transform.Nop)))
+	line, err := config.ReadPassword(in)
 	if err != nil {
 		return "", exit.Usagef("%s: %w", flag, err)
 	}
-	line, _, _ := strings.Cut(strings.ReplaceAll(string(text), "\r", "\n"), "\n")
 	if line == "" {
 		return "", exit.Usagef("%s: the first line of %s is empty, and must be the %s", flag, file, what)
 	}

@@ -12,7 +12,7 @@ import (
 
 // addresses completes the addresses that follow from others and checks all of them.
 func (s *Settings) addresses() error {
-	for _, address := range []*string{&s.Listen, &s.GossipListen, &s.EtcdListen, &s.ConsulListen} {
+	for _, address := range []*string{&s.Listen, &s.GossipListen, &s.EtcdListen, &s.ConsulListen, &s.DNSListen} {
 		*address = usualForm(*address, *address) // listening fails if that is the wrong reading
 	}
 	s.Advertise = usualForm(s.Advertise, s.Listen)

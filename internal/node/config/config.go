@@ -38,6 +38,8 @@ type Settings struct {
 	EtcdListen    string
 	EtcdAdvertise string
 	ConsulListen  string
+	DNSListen     string
+	Catalog       Catalog
 
 	Acceptors []string
 	Learners  []string

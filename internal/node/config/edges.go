@@ -24,17 +24,21 @@ func (s *Settings) edgeFlags(set *pflag.FlagSet) {
 	set.StringVar(&s.EtcdAdvertise, "etcd-advertise", "",
 		"URL that etcd clients see in the member list (default: the host of --advertise, the port of --etcd-listen)")
 	set.StringVar(&s.ConsulListen, "consul-listen", "",
-		"host:port for Consul's KV API, usually port 8500 (default: none)")
+		"host:port for Consul's API, usually port 8500 (default: none)")
+	set.StringVar(&s.DNSListen, "dns-listen", "",
+		"host:port for DNS about registered services, over UDP and TCP, usually port 8600 (default: none)")
+	s.Catalog.flags(set)
 }
 
 func (s *Settings) checkEdges() error {
-	for _, a := range [][2]string{{"--etcd-listen", s.EtcdListen}, {"--consul-listen", s.ConsulListen}} {
+	for _, a := range [][2]string{{"--etcd-listen", s.EtcdListen}, {"--consul-listen", s.ConsulListen},
+		{"--dns-listen", s.DNSListen}} {
 		if _, _, err := hostPort(a[0], a[1]); a[1] != "" && err != nil {
 			return err
 		}
 	}
-	if s.EtcdAdvertise == "" {
-		return nil
+	if err := s.Catalog.check(s.TLS.On()); err != nil || s.EtcdAdvertise == "" {
+		return err
 	}
 	u, err := url.Parse(s.EtcdAdvertise)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.Port() == "" ||

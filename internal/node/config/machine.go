@@ -219,8 +219,8 @@ func (m *Machine) checkRoles() error {
 		return errors.New("--roles: at least one role is needed")
 	case c.TruncateLearners == 1:
 		return errors.New("--truncate-learners: 1 is not allowed on a machine, whose loss would take the only snapshot")
-	case c.EtcdListen+c.ConsulListen != "" && !slices.Contains(m.Roles, string(paxos.ClientRole)):
-		return errors.New("--etcd-listen and --consul-listen need the role client in --roles")
+	case c.EtcdListen+c.ConsulListen+c.DNSListen != "" && !slices.Contains(m.Roles, string(paxos.ClientRole)):
+		return errors.New("--etcd-listen, --consul-listen and --dns-listen need the role client in --roles")
 	case m.LearnerData != "" && c.Data != "" && slices.Contains([]string{filepath.Clean(c.Data),
 		filepath.Join(c.Data, string(paxos.AcceptorRole))}, filepath.Clean(m.LearnerData)):
 		return fmt.Errorf("--learner-data: %s is already used; the learner needs its own directory", m.LearnerData)
@@ -275,7 +275,7 @@ func (m *Machine) node(role paxos.RoleName, own place) *Settings {
 		n.Data = cmp.Or(m.LearnerData, n.Data)
 	}
 	if role != paxos.ClientRole {
-		n.EtcdListen, n.EtcdAdvertise, n.ConsulListen = "", "", ""
+		n.EtcdListen, n.EtcdAdvertise, n.ConsulListen, n.DNSListen = "", "", "", ""
 	}
 	return &n
 }

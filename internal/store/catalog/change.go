@@ -1,0 +1,195 @@
+package catalog
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"paxos/internal/node/serve"
+	"paxos/internal/store"
+	"paxos/internal/store/flat"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// ttlGrace is how much longer than its TTL a report lasts. Vault reports just before the deadline.
+const ttlGrace = time.Second
+
+// lookup finds an instance by a pointer. If guess is the key that it points to, that saves a read.
+type lookup struct{ pointer, guess string }
+
+// load returns an instance as it is in one state, or nil.
+func (r *Registry) load(ctx context.Context, by Caller, fresh flat.Freshness, l lookup) (*Instance, error) {
+	for {
+		reads := []kv.Op{rangeOf(kv.Span{Key: l.pointer})}
+		if l.guess != "" {
+			reads = append(reads, rangeOf(kv.Span{Key: l.guess}), rangeOf(kv.Prefix(l.guess+"/")))
+		}
+		found, err := r.Store.Txn(ctx, by.Caller, fresh, kv.Txn{Then: reads})
+		if err != nil || len(found.Responses[0].KVs) == 0 {
+			return nil, err
+		}
+		if key := found.Responses[0].KVs[0].Value; key != l.guess {
+			l.guess = key
+			continue
+		}
+		if list := NewTable(keysOf(found.Responses[1:])).Sorted(); len(list) == 1 {
+			return list[0], nil
+		}
+		return nil, fmt.Errorf("the catalog's key %q points to %q, which is missing or unreadable", l.pointer, l.guess)
+	}
+}
+
+func keysOf(responses []kv.Response) (keys []kv.KeyValue) {
+	for _, response := range responses {
+		keys = append(keys, response.KVs...)
+	}
+	return keys
+}
+
+func rangeOf(s kv.Span) kv.Op { return kv.Op{Range: &kv.Range{Span: s}} }
+
+// change replaces an instance by what edit returns, unless that is its argument. Nil stands for no instance. Edit is
+// called again if the instance has changed meanwhile.
+func (r *Registry) change(ctx context.Context, by Caller, l lookup, edit func(*Instance) (*Instance, error)) error {
+	return flat.RetryConflicts(ctx, func() error {
+		old, err := r.load(ctx, by, flat.Linearizable, l)
+		if err != nil {
+			return err
+		}
+		now, err := edit(old)
+		if err != nil || now == old {
+			return err
+		}
+		if now != nil {
+			if err := now.validate(); err != nil {
+				return serve.Invalid(err, "")
+			}
+		}
+		return r.commit(ctx, by.Caller, old, now)
+	})
+}
+
+// commit replaces old by now in one transaction, if old is unchanged and the conditions hold. It grants the leases that
+// now needs, and revokes those that are not needed afterwards.
+func (r *Registry) commit(ctx context.Context, by store.Caller, old, now *Instance, conditions ...kv.Compare) error {
+	if err := r.grantLeases(ctx, by, now); err != nil {
+		return err
+	}
+	t := transition(old, now)
+	if len(t.Then) == 0 && by.User == "" {
+		return nil
+	} else if len(t.Then) == 0 { // this changes nothing, but needs the right to write
+		t.Then = []kv.Op{{Delete: &kv.Delete{Span: kv.Span{Key: Span(old.Name).Key}}}}
+	}
+	t.If = append(t.If, conditions...)
+	result, err := r.Store.Do(ctx, by, kv.Flat{Txn: t})
+	if err != nil {
+		return err
+	}
+	if result.Succeeded {
+		r.mirror.wake()
+		r.revokeLeases(ctx, by, old, now)
+		return nil
+	}
+	r.revokeLeases(ctx, by, now, old)
+	for _, taken := range keysOf(result.Responses) {
+		at := slices.IndexFunc(now.Checks, func(c Check) bool { return taken.Key == checkPointer(now.Node.Name, c.ID) })
+		if at >= 0 && taken.Value != now.key() {
+			return serve.Invalid(fmt.Errorf("field CheckID: another service on node %s has the check %.100q",
+				now.Node.Name, now.Checks[at].ID), "")
+		}
+	}
+	return flat.ErrConflict
+}
+
+func (r *Registry) grantLeases(ctx context.Context, by store.Caller, i *Instance) error {
+	for at := 0; i != nil && at < len(i.Checks); at++ {
+		if ttl, result := i.Checks[at].TTL, &i.Results[at]; ttl != 0 && result.Reported != "" && result.lease == 0 {
+			result.lease = flat.NewLeaseID()
+			grant := kv.Grant{ID: result.lease, TTL: paxos.LogTime((ttl + ttlGrace).Milliseconds())}
+			if _, err := r.Store.Do(ctx, by, grant); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// revokeLeases revokes the leases of TTL checks that former has and kept lacks.
+func (r *Registry) revokeLeases(ctx context.Context, by store.Caller, former, kept *Instance) {
+	for at := 0; former != nil && at < len(former.Checks); at++ {
+		lease := former.Results[at].lease
+		if former.Checks[at].TTL != 0 && lease != 0 &&
+			(kept == nil || !slices.ContainsFunc(kept.Results, func(r Result) bool { return r.lease == lease })) {
+			_, _ = r.Store.Do(ctx, by, kv.Revoke{ID: lease}) // if this fails, the lease expires
+		}
+	}
+}
+
+// record is the content of a key. The zero value is a key that must not exist.
+type record struct {
+	value string
+	lease kv.LeaseID
+}
+
+// records returns all keys of an instance.
+func (i *Instance) records() map[string]record {
+	if i == nil {
+		return nil
+	}
+	key := i.key()
+	all := map[string]record{key: {encode(i.Definition), i.Lease}, servicePointer(i.Node.Name, i.ID): {key, i.Lease}}
+	for at, c := range i.Checks {
+		var result record
+		if i.Results[at].Reported != "" {
+			if result = (record{encode(i.Results[at]), i.Lease}); c.TTL != 0 {
+				result.lease = i.Results[at].lease
+			}
+		}
+		all[resultKey(key, c.ID)], all[checkPointer(i.Node.Name, c.ID)] = result, record{key, i.Lease}
+	}
+	return all
+}
+
+func encode(v any) string {
+	b, _ := json.Marshal(v) // it is given only structs of numbers and texts
+	return string(b)
+}
+
+// transition returns the transaction that replaces old by now. It writes in the order of the keys, so that a Table gets
+// a definition before its results. If it fails, it reads the pointers that it would have added.
+func transition(old, now *Instance) (t kv.Txn) {
+	if old != nil {
+		t.If = append(t.If, modIs(old.key(), old.Mod))
+		for at, c := range old.Checks {
+			t.If = append(t.If, modIs(resultKey(old.key(), c.ID), old.Results[at].mod))
+		}
+	}
+	before, changes := old.records(), map[string]record{}
+	for key := range before {
+		changes[key] = record{}
+	}
+	maps.Copy(changes, now.records())
+	for _, key := range slices.Sorted(maps.Keys(changes)) {
+		was, had := before[key]
+		switch is := changes[key]; {
+		case had && is == was:
+		case is == record{}:
+			t.Then = append(t.Then, kv.Op{Delete: &kv.Delete{Span: kv.Span{Key: key}}})
+		default:
+			t.Then = append(t.Then, kv.Op{Put: &kv.Put{Key: key, Value: is.value, Lease: is.lease}})
+		}
+		if kind, _, _ := kv.AnnotationOf(key); kind == kv.Public && !had {
+			t.If, t.Else = append(t.If, modIs(key, 0)), append(t.Else, rangeOf(kv.Span{Key: key}))
+		}
+	}
+	return t
+}
+
+func modIs(key string, mod kv.Revision) kv.Compare {
+	return kv.Compare{Span: kv.Span{Key: key}, Target: kv.TargetMod, Relation: kv.Equal, Number: uint64(mod)}
+}

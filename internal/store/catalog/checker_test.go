@@ -1,0 +1,207 @@
+package catalog
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"paxos/kv"
+	"paxos/test/support/testutil"
+)
+
+// TestAddressRule opens no socket.
+func TestAddressRule(t *testing.T) {
+	s := newSite(t)
+	s.IsOwn = func(to netip.AddrPort) bool { return to == netip.MustParseAddrPort("10.0.0.1:80") }
+	const always, unlisted = "metadata address", "--check-networks"
+	for networks, cases := range map[string]map[string]string{
+		"": {"10.0.0.7": unlisted},
+		"0.0.0.0/0 ::/0": {
+			"10.0.0.7": "", "2001:db8::7": "", "10.0.0.1": "store itself", "::ffff:10.0.0.1": "store itself",
+			"127.0.0.1": unlisted, "::1": unlisted, "::ffff:127.0.0.1": unlisted, "64:ff9b::7f00:1": unlisted,
+			"169.254.169.254": always, "::ffff:169.254.169.254": always, "64:ff9b::a9fe:a9fe": always,
+			"fe80::1%eth0": always, "fd00:ec2::254": always, "100.100.100.200": always, "168.63.129.16": always,
+			"0.0.0.0": always, "0.1.2.3": always, "::": always, "224.0.0.1": always, "ff02::1": always,
+		},
+		"127.0.0.1/32 169.254.0.0/16": {"127.0.0.1": "", "127.0.0.2": unlisted, "169.254.169.254": always},
+		"127.0.0.1/1":                 {"127.0.0.1": unlisted},
+	} {
+		s.Settings.Catalog.Networks = nil
+		for network := range strings.FieldsSeq(networks) {
+			s.Settings.Catalog.Networks = append(s.Settings.Catalog.Networks, netip.MustParsePrefix(network))
+		}
+		for ip, want := range cases {
+			err := s.refuseAddress(netip.AddrPortFrom(netip.MustParseAddr(ip), 80))
+			if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+				t.Errorf("%s with %q: got %v, want %q", ip, networks, err, want)
+			}
+		}
+	}
+}
+
+func TestProbeResults(t *testing.T) {
+	s := newSite(t)
+	handler := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_, password, _ := r.BasicAuth()
+		switch {
+		case r.URL.Path == "/moved":
+			http.Redirect(w, r, "/", http.StatusFound)
+		case r.URL.Path == "/busy":
+			http.Error(w, "a secret", http.StatusTooManyRequests)
+		case r.URL.Path == "/slow":
+			<-r.Context().Done()
+		case r.URL.Path == "/exact" && r.Method+r.Host+r.Header.Get("X-Why")+password != "HEADwebhealthpw":
+			w.WriteHeader(http.StatusBadRequest)
+		}
+	})
+	plain, secure, closed := httptest.NewServer(handler), httptest.NewTLSServer(handler), httptest.NewServer(nil)
+	defer plain.Close()
+	defer secure.Close()
+	closed.Close()
+	address := plain.Listener.Addr().String()
+	for _, c := range []struct {
+		Check
+		status Status
+		output string
+	}{
+		{Check{HTTP: plain.URL}, Passing, "HTTP status 200"},
+		{Check{HTTP: plain.URL + "/moved"}, Critical, "HTTP status 302"},
+		{Check{HTTP: plain.URL + "/busy"}, Warning, "HTTP status 429"},
+		{Check{HTTP: plain.URL + "/slow", Timeout: 50 * time.Millisecond}, Critical, "timeout"},
+		{Check{HTTP: "http://ann:pw@" + address + "/exact", Method: "HEAD",
+			Header: map[string][]string{"host": {"web"}, "x-why": {"health"}}}, Passing, "HTTP status 200"},
+		{Check{HTTP: secure.URL}, Critical, "the TLS certificate was not accepted"},
+		{Check{HTTP: secure.URL, TLSSkipVerify: true}, Passing, "HTTP status 200"},
+		{Check{TCP: address}, Passing, "connected"},
+		{Check{TCP: closed.Listener.Addr().String()}, Critical, "connection refused"},
+	} {
+		if got, reached := s.probe(t.Context(), c.Check); got.Reported != c.status || got.Output != c.output || !reached {
+			t.Errorf("%+v: got %+v, reached %v", c, got, reached)
+		}
+	}
+	s.Settings.Catalog.Networks = nil
+	byName := Check{TCP: strings.Replace(address, "127.0.0.1", "localhost", 1)}
+	if got, reached := s.probe(t.Context(), byName); reached || !strings.Contains(got.Output, "--check-networks") {
+		t.Errorf("a name leads around the rule: %+v", got)
+	}
+}
+
+func (s *site) awaitStatus(id string, want Status) {
+	s.t.Helper()
+	testutil.Until(s.t, id+" is "+string(want), func() bool { return s.find(id).Results[0].Reported == want })
+}
+
+func (s *site) checker() (id string) {
+	for _, k := range s.keys(kv.Span{Key: checkerKey}) {
+		id = k.Value
+	}
+	return id
+}
+
+func TestCheckerWritesOnlyChangesAndHandsOver(t *testing.T) {
+	t.Parallel()
+	var failing atomic.Bool
+	var probes atomic.Int64
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if probes.Add(1); failing.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}
+	}))
+	defer server.Close()
+	s := newSite(t)
+	stopFirst := start(t, s.Registry)
+	s.register("web", "a", Check{ID: "http", HTTP: server.URL, Interval: time.Second})
+	s.awaitStatus("a", Passing)
+	mod := s.find("a").Results[0].mod
+
+	options, settings := s.Options, *s.Settings
+	settings.ID, options.Settings = "client2", &settings
+	start(t, New(options))
+	stopFirst()
+	seen := probes.Load()
+	testutil.Until(t, "client2 probes", func() bool { return s.checker() == "client2" && probes.Load() > seen+1 })
+	if s.find("a").Results[0].mod != mod {
+		t.Error("an unchanged status was written")
+	}
+	failing.Store(true)
+	s.awaitStatus("a", Critical)
+	testutil.Must(t, s.Deregister(t.Context(), host7, "a"))
+	testutil.Until(t, "the checker gives up its key", func() bool { return s.checker() == "" })
+	s.wantNothingLeft()
+}
+
+func TestCheckerRemovesOnlyWhatStaysCritical(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	closed := httptest.NewServer(nil)
+	closed.Close()
+	s.register("web", "living", Check{ID: "1", TTL: time.Hour, RemoveAfter: 1, Initial: Warning})
+	s.register("web", "lasting", Check{ID: "2", TTL: time.Hour})
+	s.register("web", "patient", Check{ID: "3", TTL: time.Hour, RemoveAfter: time.Hour})
+	s.register("web", "resting", Check{ID: "4", TTL: time.Hour, RemoveAfter: 1})
+	testutil.Must(t, s.SetMaintenance(t.Context(), host7, "resting", "why"))
+	s.register("web", "silent", Check{ID: "5", TTL: time.Hour, RemoveAfter: 300 * time.Millisecond})
+	s.register("web", "closed", Check{ID: "6", TCP: closed.Listener.Addr().String(), Interval: time.Hour, RemoveAfter: 1})
+	start(t, s.Registry)
+	testutil.Until(t, "two are removed", func() bool { return s.find("silent") == nil && s.find("closed") == nil })
+	if list := NewTable(s.keys(Span(""))).Sorted(); len(list) != 4 {
+		t.Errorf("%d instances are left", len(list))
+	}
+}
+
+func TestRecoveryBetweenTwoLooksRestartsTheCount(t *testing.T) {
+	s := newSite(t)
+	s.register("web", "a", Check{ID: "beat", TTL: time.Hour, RemoveAfter: time.Hour})
+	table, checker := NewTable(s.keys(Span(""))), &term{}
+	since := func() time.Time {
+		checker.observe(table.checked)
+		i := table.Sorted()[0]
+		return checker.checks[checkVersion{i.key(), i.Mod, 0}].criticalSince
+	}
+	report := func(status Status, output string) {
+		testutil.Must(t, s.Report(t.Context(), host7, "beat", status, output))
+		table.apply(&s.keys(Span(""))[1])
+	}
+	first := since()
+	if report(Critical, "another output"); since() != first {
+		t.Error("a further failure restarts the count")
+	}
+	report(Passing, "")
+	if report(Critical, ""); !since().After(first) {
+		t.Error("the count goes on")
+	}
+}
+
+func TestCheckerThatReachesNobodyRemovesNothingAndYields(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.timing.leastRemoval = 0
+	for _, target := range []string{"127.0.0.2:9", "127.0.0.3:9"} {
+		s.register("web", target, Check{ID: target, TCP: target, Interval: time.Second, RemoveAfter: 1})
+	}
+	s.Settings.Catalog.Networks = nil // so the dialer connects to nothing
+	var yielded atomic.Bool
+	s.Warnf = func(string, ...any) { yielded.Store(true) }
+	start(t, s.Registry)
+	testutil.Until(t, "the checker yields", yielded.Load)
+	if list := NewTable(s.keys(Span(""))).Sorted(); len(list) != 2 || s.checker() != "" {
+		t.Errorf("%d instances are left, and the checker is %q", len(list), s.checker())
+	}
+}
+
+func TestFormerCheckerChangesNothing(t *testing.T) {
+	s := newSite(t)
+	server := httptest.NewServer(nil)
+	defer server.Close()
+	s.register("web", "a", Check{ID: "http", HTTP: server.URL, Interval: time.Second, RemoveAfter: 1})
+	former, before := &term{Registry: s.Registry, holds: modIs(checkerKey, 1)}, s.Store.Revision()
+	former.startJob(t.Context(), s.find("a"), 0, &checkState{criticalSince: time.Now().Add(-time.Hour)}, false)
+	testutil.Must(t, former.jobs.Wait())
+	if s.Store.Revision() != before {
+		t.Errorf("the instance is now %+v", s.find("a"))
+	}
+}

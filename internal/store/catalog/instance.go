@@ -1,0 +1,197 @@
+package catalog
+
+import (
+	"cmp"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"paxos/kv"
+)
+
+// Status is the health of a check or an instance.
+type Status string
+
+// The statuses.
+const (
+	Passing  Status = "passing"
+	Warning  Status = "warning"
+	Critical Status = "critical"
+)
+
+// Node is the host from which an instance was registered.
+type Node struct {
+	Name    string `json:"name"`
+	Address string `json:"address,omitempty"` // an IP address or a host name; "" for the one node of all callers
+}
+
+// NodeOf returns the node of a caller at host:port. A caller on loopback is on the host of this client service.
+func (r *Registry) NodeOf(caller string) Node {
+	if r.Settings.Catalog.OneNode {
+		return Node{Name: "shared"}
+	}
+	host, _, _ := net.SplitHostPort(caller)
+	if ip, _ := netip.ParseAddr(host); ip.IsLoopback() && !r.Settings.AdvertisesWildcard() {
+		host, _, _ = net.SplitHostPort(r.Settings.Advertise)
+	}
+	prefix := ""
+	if ip, err := netip.ParseAddr(host); err == nil {
+		prefix, host = "ip-", ip.Unmap().WithZone("").String()
+	}
+	return Node{Name: prefix + nodeLetters.Replace(strings.ToLower(host)), Address: host}
+}
+
+var nodeLetters = strings.NewReplacer(".", "-", ":", "-")
+
+// Definition is what was registered of an instance. Its JSON is on disks.
+type Definition struct {
+	Node              Node                `json:"node"`
+	Name              string              `json:"name"` // of the service
+	ID                string              `json:"id"`   // unique on the node
+	Address           string              `json:"address,omitempty"`
+	Port              int                 `json:"port,omitempty"`
+	Tags              []string            `json:"tags,omitempty"`
+	Meta              map[string]string   `json:"meta,omitempty"`
+	Weights           Weights             `json:"weights"`
+	TaggedAddresses   map[string]Endpoint `json:"taggedAddresses,omitempty"`
+	EnableTagOverride bool                `json:"enableTagOverride,omitempty"`
+	Checks            []Check             `json:"checks,omitempty"`
+	Maintenance       string              `json:"maintenance,omitempty"` // the reason, or "" if it is in service
+}
+
+// Weights are the weights of an instance in SRV records, by its status.
+type Weights struct {
+	Passing int `json:"passing"`
+	Warning int `json:"warning"`
+}
+
+// Endpoint is a further address of an instance.
+type Endpoint struct {
+	Address string `json:"address"`
+	Port    int    `json:"port"`
+}
+
+// Check is a health check. It has a TTL, within which the instance must report, or it is a probe by HTTP or TCP.
+type Check struct {
+	ID    string `json:"id"` // unique on the node
+	Name  string `json:"name"`
+	Notes string `json:"notes,omitempty"`
+	// Initial is the status of a new check. "" stands for Critical.
+	Initial Status `json:"-"`
+	// RemoveAfter is how long the check may be critical before the checker removes the instance. 0 is for ever.
+	RemoveAfter time.Duration `json:"removeAfter,omitempty"`
+	TTL         time.Duration `json:"ttl,omitempty"`
+
+	HTTP          string              `json:"http,omitempty"`
+	TCP           string              `json:"tcp,omitempty"`
+	Interval      time.Duration       `json:"interval,omitempty"`
+	Timeout       time.Duration       `json:"timeout,omitempty"`
+	Method        string              `json:"method,omitempty"`
+	Header        map[string][]string `json:"header,omitempty"`
+	TLSServerName string              `json:"tlsServerName,omitempty"`
+	TLSSkipVerify bool                `json:"tlsSkipVerify,omitempty"`
+}
+
+func (c Check) isProbe() bool { return c.HTTP != "" || c.TCP != "" }
+
+func (c Check) needsChecker() bool { return c.isProbe() || c.RemoveAfter != 0 }
+
+// Kind returns "ttl", "http" or "tcp".
+func (c Check) Kind() string {
+	switch {
+	case c.HTTP != "":
+		return "http"
+	case c.TCP != "":
+		return "tcp"
+	}
+	return "ttl"
+}
+
+// Result is the state of a check. Its JSON is on disks. The zero value is a check without a key, which is critical.
+type Result struct {
+	Reported Status `json:"status"`
+	Output   string `json:"output,omitempty"`
+
+	mod   kv.Revision
+	lease kv.LeaseID
+	// lastWell is the last revision at which a Table has seen the check set to another status than Critical.
+	lastWell kv.Revision
+}
+
+// Status returns the status of the check.
+func (r Result) Status() Status { return cmp.Or(r.Reported, Critical) }
+
+// Instance is one registration of a service, with the state of its checks. An instance that a Table or a Registry has
+// returned never changes.
+type Instance struct {
+	Definition
+	Results []Result // in the order of Checks
+	// Lease ends the registration when it ends. It is 0 for a registration that lasts.
+	Lease       kv.LeaseID
+	Create, Mod kv.Revision // of the definition
+}
+
+// Status returns the worst status of the instance's checks. An instance in maintenance is critical.
+func (i *Instance) Status() Status {
+	worst := Passing
+	for _, r := range i.Results {
+		if worst != Critical && r.Status() != Passing {
+			worst = r.Status()
+		}
+	}
+	if i.Maintenance != "" {
+		return Critical
+	}
+	return worst
+}
+
+// Host returns the instance's address, or else that of its node.
+func (i *Instance) Host() string { return cmp.Or(i.Address, i.Node.Address) }
+
+// HasTag reports whether the instance has a tag, ignoring case.
+func (i *Instance) HasTag(tag string) bool {
+	return slices.ContainsFunc(i.Tags, func(own string) bool { return strings.EqualFold(own, tag) })
+}
+
+// findCheck returns the index of a check, or -1.
+func (i *Instance) findCheck(id string) int {
+	return slices.IndexFunc(i.Checks, func(c Check) bool { return c.ID == id })
+}
+
+// clone returns a copy whose checks and results may be changed.
+func (i *Instance) clone() *Instance {
+	c := *i
+	c.Checks, c.Results = slices.Clone(i.Checks), slices.Clone(i.Results)
+	return &c
+}
+
+// setCheck adds a check, or replaces the one of its ID. A replaced check keeps its status.
+func (i *Instance) setCheck(c Check) {
+	at := i.findCheck(c.ID)
+	if at < 0 {
+		i.Checks, i.Results = append(i.Checks, c), append(i.Results, Result{})
+		if c.Initial != Critical {
+			i.Results[len(i.Results)-1].Reported = c.Initial
+		}
+		return
+	}
+	if i.Checks[at].TTL != c.TTL {
+		i.Results[at].lease = 0
+	}
+	i.Checks[at] = c
+}
+
+func (i *Instance) removeCheck(at int) {
+	i.Checks, i.Results = slices.Delete(i.Checks, at, at+1), slices.Delete(i.Results, at, at+1)
+}
+
+// keepOnly removes the checks whose IDs are not in the list.
+func (i *Instance) keepOnly(list []Check) {
+	for at := len(i.Checks) - 1; at >= 0; at-- {
+		if !slices.ContainsFunc(list, func(c Check) bool { return c.ID == i.Checks[at].ID }) {
+			i.removeCheck(at)
+		}
+	}
+}

@@ -1,0 +1,72 @@
+// Package catalog is the registry of services: instances, their health checks, and the checker that probes them.
+//
+// It answers no request: Consul's API, REST and DNS translate theirs into calls of a Registry. It adds no command to
+// the state machine, but keeps these annotations through internal/store/flat:
+//
+//	kind        subject                        value                   lease
+//	kv.Catalog  _catalog/s/NAME/NODE/ID        Definition              Instance.Lease
+//	kv.Catalog  _catalog/s/NAME/NODE/ID/CHECK  Result                  its own for a TTL check, else Instance.Lease
+//	kv.Catalog  _catalog/checker               the checker's id        its own
+//	kv.Public   catalog/NODE/s/ID              key of the Definition   Instance.Lease
+//	kv.Public   catalog/NODE/c/CHECK           key of the Definition   Instance.Lease
+//
+// Segments are escaped as in a URL, and NAME is in lower case. The public annotations are pointers: they find an
+// instance by one of its IDs, and keep these unique on a node.
+package catalog
+
+import (
+	"net/url"
+	"strings"
+
+	"paxos/kv"
+)
+
+// Prefix begins the subjects of the catalog. The catalog's own user needs the right to read and write it.
+const Prefix = "_catalog/"
+
+var (
+	servicesKey = kv.Catalog.Key(Prefix + "s/")
+	checkerKey  = kv.Catalog.Key(Prefix + "checker")
+)
+
+// subject returns the prefix whose rights are those of a service, or of all services if name is "".
+func subject(name string) string {
+	if name == "" {
+		return Prefix + "s/"
+	}
+	return Prefix + "s/" + nameSegment(name) + "/"
+}
+
+// Span returns the keys of a service, or of all services if name is "".
+func Span(name string) kv.Span { return kv.Catalog.Span(kv.Prefix(subject(name))) }
+
+func nameSegment(name string) string { return url.PathEscape(strings.ToLower(name)) }
+
+func (d *Definition) key() string {
+	return kv.Catalog.Key(subject(d.Name) + url.PathEscape(d.Node.Name) + "/" + url.PathEscape(d.ID))
+}
+
+func resultKey(definitionKey, checkID string) string {
+	return definitionKey + "/" + url.PathEscape(checkID)
+}
+
+func servicePointer(node, id string) string { return pointer(node, "s", id) }
+
+func checkPointer(node, id string) string { return pointer(node, "c", id) }
+
+func pointer(node, kind, id string) string {
+	return kv.Public.Key("catalog/" + url.PathEscape(node) + "/" + kind + "/" + url.PathEscape(id))
+}
+
+// splitKey returns the service's segment and the definition's key of a key in Span(""), or "" and "" for another key.
+func splitKey(key string) (segment, definitionKey string) {
+	rest, ours := strings.CutPrefix(key, servicesKey)
+	segment, _, _ = strings.Cut(rest, "/")
+	switch depth := strings.Count(rest, "/"); {
+	case ours && depth == 2:
+		return segment, key
+	case ours && depth == 3:
+		return segment, key[:strings.LastIndexByte(key, '/')]
+	}
+	return "", ""
+}

@@ -1,0 +1,125 @@
+package catalog
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"paxos/internal/store"
+	"paxos/internal/store/flat"
+	"paxos/kv"
+)
+
+const (
+	// emptyPause lies between two reads of an empty catalog. A watch would bring every write of the store to this
+	// client service, although nobody uses the catalog.
+	emptyPause = time.Second
+	// refusedPause lies between two logins of the catalog's user that are refused.
+	refusedPause = 5 * time.Second
+)
+
+// mirror is a copy of the whole catalog. It stays as it is while the store cannot be reached.
+type mirror struct {
+	changed chan struct{} // has a value after this client service has changed the catalog
+	mu      sync.RWMutex
+	table   *Table // nil before the first read, and while the catalog's user is refused
+}
+
+func (m *mirror) wake() {
+	select {
+	case m.changed <- struct{}{}:
+	default:
+	}
+}
+
+func (m *mirror) set(t *Table) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.table = t
+}
+
+// Look calls read with the copy of the catalog, which needs no quorum and may be old. It reports false if there is no
+// copy. Read must not keep the table, and the copy does not advance until it returns.
+func (r *Registry) Look(read func(*Table)) bool {
+	r.mirror.mu.RLock()
+	defer r.mirror.mu.RUnlock()
+	if r.mirror.table != nil {
+		read(r.mirror.table)
+	}
+	return r.mirror.table != nil
+}
+
+// Run keeps the copy of the catalog, and takes turns as the checker, until ctx ends.
+func (r *Registry) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	defer running.Wait()
+	running.Go(func() { r.runChecker(ctx) })
+	for warned := false; ctx.Err() == nil; {
+		pause, err := emptyPause, r.follow(ctx)
+		refused := store.IsUnauthenticated(err) || flat.CodeOf(err) == kv.FailDenied
+		if refused {
+			pause = refusedPause
+			r.mirror.set(nil)
+		}
+		if refused && !warned && (r.User != store.Credentials{} || r.Settings.DNSListen != "") {
+			r.Warnf("DNS and health checks are off: %v; they need a --catalog-user who may read and write %s",
+				err, Prefix)
+		}
+		warned = refused
+		select {
+		case <-time.After(pause):
+		case <-r.mirror.changed:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// asUser calls do as the catalog's user.
+func (r *Registry) asUser(ctx context.Context, audited bool, do func(store.Caller) error) error {
+	call := r.Store.NewCall(store.Caller{Unaudited: !audited}, r.User)
+	for call.Next(ctx) {
+		call.Err = do(call.By)
+	}
+	return call.Err
+}
+
+// follow reads the catalog. If that is not empty, follow applies its changes until the watch fails. It returns only the
+// error of the read.
+func (r *Registry) follow(ctx context.Context) error {
+	span := kv.Catalog.Span(kv.Prefix(Prefix))
+	return r.asUser(ctx, false, func(by store.Caller) error {
+		found, err := r.Store.Txn(ctx, by, flat.Serializable, kv.Txn{Then: []kv.Op{rangeOf(span)}})
+		if err != nil {
+			return err
+		}
+		table := NewTable(found.Responses[0].KVs)
+		if r.mirror.set(table); len(found.Responses[0].KVs) > 0 {
+			r.watch(ctx, by, table, flat.Watch{Span: span, From: found.Revision + 1})
+		}
+		return nil
+	})
+}
+
+// watch returns when the login has ended, the history is compacted, or no learner answers. A new read mends all three.
+func (r *Registry) watch(ctx context.Context, by store.Caller, table *Table, w flat.Watch) {
+	set := r.Store.NewWatchSet()
+	defer set.Close()
+	_, _, err := set.Add(ctx, by, w)
+	for err == nil && ctx.Err() == nil {
+		var d flat.Delivery
+		if d, err = set.Next(ctx); d.Err != nil {
+			return
+		}
+		r.mirror.mu.Lock()
+		for i := range d.Events {
+			table.apply(&d.Events[i].KV)
+		}
+		r.mirror.mu.Unlock()
+		if d.Watcher == nil && err == nil {
+			select {
+			case <-set.Ready():
+			case <-ctx.Done():
+			}
+		}
+	}
+}

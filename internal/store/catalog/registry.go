@@ -1,0 +1,274 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"paxos/internal/node/config"
+	"paxos/internal/node/serve"
+	"paxos/internal/store"
+	"paxos/internal/store/flat"
+	"paxos/kv"
+)
+
+// Options are the parts of a client service that a Registry uses.
+type Options struct {
+	Settings *config.Settings
+	Store    *flat.Store
+	// User proves who the copy and the checker are, if the store has users. It is zero without --catalog-user.
+	User store.Credentials
+	// IsOwn reports whether an address is a port of the cluster.
+	IsOwn func(netip.AddrPort) bool
+	Warnf func(format string, args ...any)
+}
+
+// Registry is the catalog at one client service. Its methods may be called concurrently.
+type Registry struct {
+	Options
+	timing timing
+	mirror mirror
+	missed sync.Map // of kv.LeaseID to the time.Time until which renewLate tries
+}
+
+// New returns a registry. It has no copy and no checker until Run.
+func New(o Options) *Registry {
+	return &Registry{Options: o, timing: realTiming, mirror: mirror{changed: make(chan struct{}, 1)}}
+}
+
+// ErrUnknown is wrapped by the error of an ID that the node does not have.
+var ErrUnknown = errors.New("unknown")
+
+// Caller is who changes the instances of a node.
+type Caller struct {
+	store.Caller
+	Node Node
+}
+
+func (c Caller) unknown(what, id string) error {
+	return fmt.Errorf("%w %s ID %.100q on node %s", ErrUnknown, what, id, c.Node.Name)
+}
+
+// Registration is an instance to register. An empty ID stands for Name, and zero Weights for 1 and 1.
+type Registration struct {
+	Definition
+	Lease kv.LeaseID
+	// ReplaceChecks removes the checks that the definition lacks. As in Consul, it also ends a maintenance.
+	ReplaceChecks bool
+}
+
+// Register adds an instance to the caller's node, or replaces the one of its ID. Existing checks keep their status.
+// If nothing differs, nothing is written.
+func (r *Registry) Register(ctx context.Context, by Caller, given Registration) (now *Instance, _ error) {
+	d := given.Definition
+	d.Node, d.ID, d.Weights = by.Node, cmp.Or(d.ID, d.Name), cmp.Or(d.Weights, Weights{1, 1})
+	err := d.validate()
+	for i, c := range d.Checks {
+		if slices.ContainsFunc(d.Checks[:i], func(other Check) bool { return other.ID == c.ID }) {
+			err = cmp.Or(err, fmt.Errorf("field CheckID: two checks have the ID %.100q", c.ID))
+		}
+		err = cmp.Or(err, r.admit(by, &c))
+	}
+	if err != nil {
+		return nil, serve.Invalid(err, "")
+	}
+	edit := func(old *Instance) (*Instance, error) {
+		now = &Instance{Definition: d, Lease: given.Lease}
+		if now.Checks = nil; old != nil {
+			now.Checks, now.Results = slices.Clone(old.Checks), slices.Clone(old.Results)
+		}
+		if given.ReplaceChecks {
+			now.keepOnly(d.Checks)
+		} else if old != nil {
+			now.Maintenance = old.Maintenance
+		}
+		for _, c := range d.Checks {
+			now.setCheck(c)
+		}
+		return now, nil
+	}
+	err = r.change(ctx, by, lookup{servicePointer(by.Node.Name, d.ID), d.key()}, edit)
+	return now, err
+}
+
+// admit returns an error unless the check is valid, and a checker would run it.
+func (r *Registry) admit(by Caller, c *Check) error {
+	if err := c.validate(); err != nil {
+		return err
+	}
+	if c.needsChecker() && by.User != "" && r.User == (store.Credentials{}) {
+		return errors.New("fields HTTP, TCP and DeregisterCriticalServiceAfter need the checker, which is off: " +
+			"the store has users, and this client service has no --catalog-user")
+	}
+	if !c.isProbe() {
+		return nil
+	}
+	host, port, err := c.target()
+	if err != nil {
+		return err
+	}
+	if ip, notIP := netip.ParseAddr(host); notIP == nil {
+		err = r.refuseAddress(netip.AddrPortFrom(ip, port))
+	} else if len(r.Settings.Catalog.Networks) == 0 {
+		err = refusal("--check-networks is empty, so the store probes nothing")
+	}
+	if err != nil {
+		return fmt.Errorf("field %s: %w", strings.ToUpper(c.Kind()), err)
+	}
+	return nil
+}
+
+// changeService calls edit with a copy of the instance of an ID.
+func (r *Registry) changeService(ctx context.Context, by Caller, id string, edit func(*Instance) *Instance) error {
+	if err := validName("ServiceID", id); err != nil {
+		return serve.Invalid(err, "")
+	}
+	return r.change(ctx, by, lookup{pointer: servicePointer(by.Node.Name, id)}, func(old *Instance) (*Instance, error) {
+		if old == nil {
+			return nil, by.unknown("service", id)
+		}
+		return edit(old.clone()), nil
+	})
+}
+
+// Deregister removes an instance and its checks.
+func (r *Registry) Deregister(ctx context.Context, by Caller, id string) error {
+	return r.changeService(ctx, by, id, func(*Instance) *Instance { return nil })
+}
+
+// DeregisterNode removes the instances of a node, one after the other.
+func (r *Registry) DeregisterNode(ctx context.Context, by Caller) error {
+	pointers := &kv.Range{Span: kv.Prefix(servicePointer(by.Node.Name, "")), KeysOnly: true}
+	found, err := r.Store.Txn(ctx, by.Caller, flat.Linearizable, kv.Txn{Then: []kv.Op{{Range: pointers}}})
+	for i := 0; err == nil && i < len(found.Responses[0].KVs); i++ {
+		remove := func(*Instance) (*Instance, error) { return nil, nil }
+		err = r.change(ctx, by, lookup{pointer: found.Responses[0].KVs[i].Key}, remove)
+	}
+	return err
+}
+
+// SetMaintenance takes an instance out of service for a reason, or puts it back if the reason is "". An instance that
+// is out of service keeps its first reason.
+func (r *Registry) SetMaintenance(ctx context.Context, by Caller, id, reason string) error {
+	return r.changeService(ctx, by, id, func(i *Instance) *Instance {
+		if reason == "" || i.Maintenance == "" {
+			i.Maintenance = clip(reason)
+		}
+		return i
+	})
+}
+
+// clip cuts a text to mostOutputBytes of UTF-8.
+func clip(text string) string {
+	text = strings.ToValidUTF8(text, "\uFFFD")
+	return strings.ToValidUTF8(text[:min(len(text), mostOutputBytes)], "")
+}
+
+// AddCheck adds a check to an instance, or replaces the one of its ID.
+func (r *Registry) AddCheck(ctx context.Context, by Caller, serviceID string, c Check) error {
+	if err := r.admit(by, &c); err != nil {
+		return serve.Invalid(err, "")
+	}
+	return r.changeService(ctx, by, serviceID, func(i *Instance) *Instance {
+		i.setCheck(c)
+		return i
+	})
+}
+
+// changeCheck calls edit with the instance that has a check, and the check's index.
+func (r *Registry) changeCheck(ctx context.Context, by Caller, id string,
+	edit func(old *Instance, at int) (*Instance, error)) error {
+	if err := validName("CheckID", id); err != nil {
+		return serve.Invalid(err, "")
+	}
+	return r.change(ctx, by, lookup{pointer: checkPointer(by.Node.Name, id)}, func(old *Instance) (*Instance, error) {
+		if old == nil || old.findCheck(id) < 0 {
+			return nil, by.unknown("check", id)
+		}
+		return edit(old, old.findCheck(id))
+	})
+}
+
+// RemoveCheck removes a check from its instance.
+func (r *Registry) RemoveCheck(ctx context.Context, by Caller, id string) error {
+	return r.changeCheck(ctx, by, id, func(old *Instance, at int) (*Instance, error) {
+		now := old.clone()
+		now.removeCheck(at)
+		return now, nil
+	})
+}
+
+// Report sets the status of a TTL check, and restarts its time. A report like the last one changes no key.
+func (r *Registry) Report(ctx context.Context, by Caller, id string, status Status, output string) error {
+	if err := status.Validate(); err != nil {
+		return serve.Invalid(err, "")
+	}
+	received, output := time.Now(), clip(output)
+	err := r.changeCheck(ctx, by, id, func(old *Instance, at int) (*Instance, error) {
+		was := old.Results[at]
+		if old.Checks[at].TTL == 0 {
+			return nil, serve.Invalid(fmt.Errorf("check %.100q has no TTL: the checker sets its status", id), "")
+		}
+		if was.lease != 0 {
+			if err := r.renew(ctx, by.Caller, was.lease); err != nil || was.Reported == status && was.Output == output {
+				return old, err
+			}
+		}
+		now := old.clone()
+		now.Results[at].Reported, now.Results[at].Output = status, output
+		return now, nil
+	})
+	if isOutage(err) || ctx.Err() != nil {
+		go r.renewLate(by, id, status, received)
+	}
+	return err
+}
+
+func isOutage(err error) bool {
+	return slices.Contains([]serve.Code{serve.NoQuorum, serve.NoAnswer, serve.NotApplied, serve.NotAppliedYet,
+		serve.Unknown}, flat.CodeOf(err))
+}
+
+// renew returns flat.ErrConflict if the lease has ended.
+func (r *Registry) renew(ctx context.Context, by store.Caller, lease kv.LeaseID) error {
+	result, err := r.Store.Renew(ctx, by, []kv.LeaseID{lease})
+	switch {
+	case err != nil:
+		return err
+	case result.Responses[0].More:
+		return serve.NewError(kv.FailDenied, fmt.Sprintf("user %q may not write this service", by.User), "")
+	case result.Responses[0].Count == 0:
+		return flat.ErrConflict
+	}
+	return nil
+}
+
+// renewLate makes a report count that came during an outage and changes no status. It tries to renew the lease until
+// the report is as old as the TTL. Otherwise, what was left of the lease might end before the next report.
+func (r *Registry) renewLate(by Caller, id string, status Status, received time.Time) {
+	ctx := r.Store.Writes.Life
+	by.Unaudited = true
+	i, err := r.load(ctx, by, flat.Serializable, lookup{pointer: checkPointer(by.Node.Name, id)})
+	if err != nil || i == nil || i.findCheck(id) < 0 {
+		return // the caller has been told that the report failed
+	}
+	result, until := i.Results[i.findCheck(id)], received.Add(i.Checks[i.findCheck(id)].TTL)
+	if result.Reported != status || result.lease == 0 {
+		return
+	}
+	if _, running := r.missed.Swap(result.lease, until); running {
+		return
+	}
+	for isOutage(r.renew(ctx, by.Caller, result.lease)) && ctx.Err() == nil {
+		if last, _ := r.missed.Load(result.lease); time.Now().After(last.(time.Time)) {
+			break
+		}
+	}
+	r.missed.Delete(result.lease)
+}

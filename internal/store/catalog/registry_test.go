@@ -1,0 +1,261 @@
+package catalog
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"golang.org/x/crypto/bcrypt"
+
+	"paxos/internal/node/serve"
+	"paxos/internal/store"
+	"paxos/internal/store/flat"
+	"paxos/internal/store/logins"
+	"paxos/internal/store/query"
+	"paxos/internal/store/storetest"
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// site is a registry over a store in memory, whose checks may connect to loopback.
+type site struct {
+	*Registry
+	t      *testing.T
+	source query.Source
+	// noQuorum makes linearizable reads fail.
+	noQuorum atomic.Bool
+}
+
+var host7 = Caller{Node: Node{"ip-10-0-0-7", "10.0.0.7"}}
+
+func newSite(t *testing.T) *site {
+	writes, reader := storetest.New(t)
+	writes.ClusterVersion = func() paxos.Number { return paxos.Reads }
+	writes.Settings.Catalog.Networks = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
+	s := &site{t: t, source: query.Learner{Reader: reader}}
+	s.Registry = New(Options{
+		Settings: writes.Settings,
+		Store: flat.New(flat.Options{Writes: writes, Source: s, Logins: logins.New(writes.Node, reader),
+			Version: writes.ClusterVersion}),
+		IsOwn: func(netip.AddrPort) bool { return false },
+		Warnf: t.Logf,
+	})
+	s.timing = timing{10 * time.Millisecond, 10 * time.Second, 100 * time.Millisecond, time.Hour}
+	return s
+}
+
+// Query implements query.Source.
+func (s *site) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+	if s.noQuorum.Load() && read.Consistency != store.Session {
+		return query.Answer{}, serve.NewError(serve.NoQuorum, "no quorum", "")
+	}
+	return s.source.Query(ctx, read, q)
+}
+
+// start runs a registry until the test ends, or stop is called.
+func start(t *testing.T, r *Registry) (stop func()) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { r.Run(ctx) })
+	stop = func() { cancel(); running.Wait() }
+	t.Cleanup(stop)
+	return stop
+}
+
+func (s *site) register(name, id string, checks ...Check) {
+	s.t.Helper()
+	_, err := s.Register(s.t.Context(), host7, Registration{Definition: Definition{Name: name, ID: id, Checks: checks}})
+	testutil.Must(s.t, err)
+}
+
+// find returns the instance of an ID, or nil.
+func (s *site) find(id string) *Instance {
+	s.t.Helper()
+	i, err := s.load(s.t.Context(), host7, flat.Serializable, lookup{pointer: servicePointer(host7.Node.Name, id)})
+	testutil.Must(s.t, err)
+	return i
+}
+
+func (s *site) ask(q *query.Query) query.Answer {
+	s.t.Helper()
+	a, err := s.Store.Ask(s.t.Context(), store.Caller{}, flat.Serializable, q)
+	testutil.Must(s.t, err)
+	return a
+}
+
+func (s *site) keys(span kv.Span) []kv.KeyValue {
+	return s.ask(query.Range(&kv.Range{Span: span})).Responses[0].KVs
+}
+
+func (s *site) wantNothingLeft() {
+	s.t.Helper()
+	keys := append(s.keys(kv.Catalog.Span(kv.Prefix(""))), s.keys(kv.Public.Span(kv.Prefix("")))...)
+	if leases := s.ask(&query.Query{Kind: query.Leases}).Leases; len(keys)+len(leases) > 0 {
+		s.t.Errorf("these keys and leases are left: %+v, %+v", keys, leases)
+	}
+}
+
+func (s *site) do(command any) kv.Result {
+	s.t.Helper()
+	result, err := s.Store.Do(s.t.Context(), store.Caller{}, command)
+	testutil.Must(s.t, err)
+	return result
+}
+
+func TestReportThatChangesNothingOnlyRenews(t *testing.T) {
+	s := newSite(t)
+	s.register("web", "a", Check{ID: "beat", TTL: time.Hour})
+	testutil.Must(t, s.Report(t.Context(), host7, "beat", Passing, "fine"))
+	before := s.Store.Revision()
+	testutil.Must(t, s.Report(t.Context(), host7, "beat", Passing, "fine"))
+	s.register("web", "a", Check{ID: "beat", TTL: time.Hour})
+	if renewals := s.renewals("a"); s.Store.Revision() != before || renewals != 1 {
+		t.Errorf("the revision went from %d to %d, with %d renewals", before, s.Store.Revision(), renewals)
+	}
+}
+
+func (s *site) renewals(id string) uint64 {
+	return s.ask(&query.Query{Kind: query.Lease, Lease: s.find(id).Results[0].lease}).Leases[0].Renewal
+}
+
+func TestReportWithoutAQuorumStillRenews(t *testing.T) {
+	s := newSite(t)
+	s.register("web", "a", Check{ID: "beat", TTL: time.Hour, Initial: Passing})
+	s.noQuorum.Store(true)
+	s.renewLate(host7, "beat", Critical, time.Now())
+	if s.renewals("a") != 0 {
+		t.Fatal("a report of a failure has kept the check passing")
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer cancel()
+	if s.Report(ctx, host7, "beat", Passing, "") == nil {
+		t.Fatal("the report succeeds")
+	}
+	testutil.Until(t, "the lease is renewed", func() bool { return s.renewals("a") == 1 })
+}
+
+func TestCheckTurnsCriticalAfterItsTTL(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.register("web", "a", Check{ID: "beat", TTL: time.Hour, Initial: Passing})
+	s.register("web", "a", Check{ID: "beat", TTL: time.Second})
+	if s.find("a").Status() != Passing {
+		t.Error("registering again has lost the status")
+	}
+	testutil.Until(t, "the check is critical", func() bool { return s.find("a").Status() == Critical })
+	testutil.Must(t, s.Report(t.Context(), host7, "beat", Warning, strings.Repeat("é", 5000)))
+	if r := s.find("a").Results[0]; r.Status() != Warning || r.Output != strings.Repeat("é", mostOutputBytes/2) {
+		t.Errorf("the check is %s, with %d bytes of output", r.Status(), len(r.Output))
+	}
+}
+
+func TestConcurrentChangesLeaveNothingBehind(t *testing.T) {
+	s := newSite(t)
+	var running sync.WaitGroup
+	for _, name := range []string{"web", "Web", "a/b", "a%2Fb"} {
+		running.Go(func() {
+			d := Definition{Name: name, ID: "same/id", Checks: []Check{{ID: name, TTL: time.Hour, Initial: Passing}}}
+			for i := range 20 {
+				_, err := s.Register(t.Context(), host7, Registration{Definition: d, ReplaceChecks: i%3 == 0})
+				for _, err := range []error{err, s.Report(t.Context(), host7, name, Warning, ""),
+					s.RemoveCheck(t.Context(), host7, "web")} {
+					if err != nil && !errors.Is(err, ErrUnknown) {
+						t.Error(err)
+					}
+				}
+			}
+		})
+	}
+	running.Wait()
+	if list := NewTable(s.keys(Span(""))).Sorted(); len(list) != 1 {
+		t.Fatalf("one ID has %d instances", len(list))
+	}
+	testutil.Must(t, s.DeregisterNode(t.Context(), host7))
+	s.wantNothingLeft()
+}
+
+func TestRegistrationEndsWithItsLease(t *testing.T) {
+	s := newSite(t)
+	start(t, s.Registry)
+	lease := s.do(kv.Grant{TTL: 60_000}).Lease.ID
+	_, err := s.Register(t.Context(), host7, Registration{Definition: Definition{Name: "web"}, Lease: lease})
+	testutil.Must(t, err, s.AddCheck(t.Context(), host7, "web", Check{ID: "beat", TTL: time.Hour}),
+		s.SetMaintenance(t.Context(), host7, "web", "why"))
+	s.awaitCopy(1)
+	s.do(kv.Revoke{ID: lease})
+	s.awaitCopy(0)
+	s.wantNothingLeft()
+}
+
+func (s *site) awaitCopy(instances int) {
+	s.t.Helper()
+	testutil.Until(s.t, "the copy has the instances", func() (has bool) {
+		s.Look(func(t *Table) { has = len(t.Sorted()) == instances && len(t.nodes) == min(instances, 1) })
+		return has
+	})
+}
+
+func TestNodeOfACaller(t *testing.T) {
+	s := newSite(t)
+	for _, c := range []struct {
+		advertise, caller string
+		want              Node
+	}{
+		{"10.0.0.1:6001", "10.0.0.7:999", host7.Node},
+		{"10.0.0.1:6001", "[::ffff:10.0.0.7]:999", host7.Node},
+		{"10.0.0.1:6001", "[fe80::7%eth0]:999", Node{"ip-fe80--7", "fe80::7"}},
+		{"10.0.0.7:6001", "[::1]:999", host7.Node},
+		{"m1.example:6001", "127.0.0.1:999", Node{"m1-example", "m1.example"}},
+		{"0.0.0.0:6001", "127.0.0.1:999", Node{"ip-127-0-0-1", "127.0.0.1"}},
+	} {
+		if s.Settings.Advertise = c.advertise; s.NodeOf(c.caller) != c.want {
+			t.Errorf("%+v: got %+v", c, s.NodeOf(c.caller))
+		}
+	}
+	s.Settings.Catalog.OneNode = true
+	_, err := s.Register(t.Context(), Caller{Node: s.NodeOf("10.0.0.7:1")}, Registration{Definition: Definition{Name: "a"}})
+	if err == nil || !strings.Contains(err.Error(), "field Address is missing") {
+		t.Errorf("on one node, a registration without an address returns %v", err)
+	}
+}
+
+func TestCopyAndCheckerActAsTheCatalogsUser(t *testing.T) {
+	t.Parallel()
+	s := newSite(t)
+	s.register("web", "a", Check{ID: "beat", TTL: time.Hour})
+	start(t, s.Registry)
+	s.awaitCopy(1)
+	hash, err := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
+	testutil.Must(t, err)
+	for _, name := range []string{kv.Root, "catalog"} {
+		s.do(kv.AddUser{Name: name, Hash: string(hash)})
+		s.do(kv.AddRole{Name: name})
+		s.do(kv.GrantRole{User: name, Role: name})
+	}
+	s.do(kv.GrantPermission{Role: "catalog", Permission: kv.Permission{Span: kv.Prefix(Prefix), Access: kv.MayReadWrite}})
+	s.do(kv.EnableUsers{TokenKey: strings.Repeat("k", kv.TokenKeyBytes)})
+	testutil.Until(t, "a registry without a user drops its copy", func() bool { return !s.Look(func(*Table) {}) })
+
+	options := s.Options
+	options.User = store.Credentials{Name: "catalog", Password: "secret"}
+	other := &site{Registry: New(options), t: t}
+	other.timing = s.timing
+	start(t, other.Registry)
+	other.awaitCopy(1)
+	add := func(r *Registry) error {
+		return other.asUser(t.Context(), false, func(by store.Caller) error {
+			return r.AddCheck(t.Context(), Caller{by, host7.Node}, "a", Check{ID: "b", TTL: time.Hour, RemoveAfter: 1})
+		})
+	}
+	if err := add(s.Registry); err == nil || !strings.Contains(err.Error(), "--catalog-user") {
+		t.Errorf("without a checker, a check that needs one returns %v", err)
+	}
+	testutil.Must(t, add(other.Registry))
+	other.awaitCopy(0)
+}

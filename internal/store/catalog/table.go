@@ -1,0 +1,140 @@
+package catalog
+
+import (
+	"cmp"
+	"encoding/json"
+	"iter"
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"paxos/kv"
+)
+
+// Table holds the instances of some keys of the catalog. It skips keys that it cannot read: only a user who may write
+// all keys can make those.
+type Table struct {
+	services map[string]map[string]*Instance // by the service's segment, and by key
+	checked  map[string]*Instance            // those that need the checker, by key
+	nodes    map[string]nodeUse              // by name
+	checker  kv.KeyValue                     // zero if there is no checker
+}
+
+type nodeUse struct {
+	Node
+	instances int
+}
+
+// NewTable returns the table of keys that are in their order.
+func NewTable(keys []kv.KeyValue) *Table {
+	t := &Table{
+		services: map[string]map[string]*Instance{},
+		checked:  map[string]*Instance{},
+		nodes:    map[string]nodeUse{},
+	}
+	for i := range keys {
+		t.apply(&keys[i])
+	}
+	return t
+}
+
+// Sorted returns all instances, sorted by node and ID.
+func (t *Table) Sorted() (list []*Instance) {
+	for _, instances := range t.services {
+		list = slices.AppendSeq(list, maps.Values(instances))
+	}
+	slices.SortFunc(list, func(a, b *Instance) int {
+		return cmp.Or(strings.Compare(a.Node.Name, b.Node.Name), strings.Compare(a.ID, b.ID))
+	})
+	return list
+}
+
+// Service returns the instances of a service, in any order.
+func (t *Table) Service(name string) iter.Seq[*Instance] {
+	return maps.Values(t.services[nameSegment(name)])
+}
+
+// Node returns a node that has instances.
+func (t *Table) Node(name string) (n Node, found bool) {
+	use, found := t.nodes[name]
+	return use.Node, found
+}
+
+// apply takes a key as a read or an event has it. A deleted key has the version 0.
+func (t *Table) apply(k *kv.KeyValue) {
+	segment, key := splitKey(k.Key)
+	old := t.services[segment][key]
+	switch {
+	case k.Key == checkerKey && k.Version == 0:
+		t.checker = kv.KeyValue{}
+	case k.Key == checkerKey:
+		t.checker = *k
+	case k.Key == key:
+		t.replace(segment, key, readDefinition(k, old))
+	case old != nil:
+		id, _ := url.PathUnescape(k.Key[len(key)+1:]) // "" is no check's ID
+		if at := old.findCheck(id); at >= 0 {
+			now := *old
+			now.Results = slices.Clone(old.Results)
+			now.Results[at] = readResult(k, old.Results[at].lastWell)
+			t.replace(segment, key, &now)
+		}
+	}
+}
+
+// readDefinition returns the instance of a key, with the results that it had before, or nil.
+func readDefinition(k *kv.KeyValue, old *Instance) *Instance {
+	i := &Instance{Lease: k.Lease, Create: k.Create, Mod: k.Mod}
+	if k.Version == 0 || json.Unmarshal([]byte(k.Value), &i.Definition) != nil {
+		return nil
+	}
+	i.Results = make([]Result, len(i.Checks))
+	for at := 0; old != nil && at < len(i.Checks); at++ {
+		if was := old.findCheck(i.Checks[at].ID); was >= 0 {
+			i.Results[at] = old.Results[was]
+		}
+	}
+	return i
+}
+
+func readResult(k *kv.KeyValue, lastWell kv.Revision) Result {
+	r := Result{lastWell: lastWell}
+	if k.Version == 0 {
+		return r
+	}
+	if r.mod, r.lease = k.Mod, k.Lease; json.Unmarshal([]byte(k.Value), &r) == nil && r.Status() != Critical {
+		r.lastWell = k.Mod
+	}
+	return r
+}
+
+// replace sets the instance of a key, or removes it if now is nil.
+func (t *Table) replace(segment, key string, now *Instance) {
+	if now != nil {
+		t.countOn(now.Node, 1)
+	}
+	if old := t.services[segment][key]; old != nil {
+		t.countOn(old.Node, -1)
+	}
+	delete(t.checked, key)
+	if now == nil {
+		if delete(t.services[segment], key); len(t.services[segment]) == 0 {
+			delete(t.services, segment)
+		}
+		return
+	}
+	if t.services[segment] == nil {
+		t.services[segment] = map[string]*Instance{}
+	}
+	t.services[segment][key] = now
+	if slices.ContainsFunc(now.Checks, Check.needsChecker) {
+		t.checked[key] = now
+	}
+}
+
+func (t *Table) countOn(n Node, more int) {
+	if t.nodes[n.Name] = (nodeUse{n, t.nodes[n.Name].instances + more}); t.nodes[n.Name].instances == 0 {
+		delete(t.nodes, n.Name)
+	}
+}

@@ -1,0 +1,146 @@
+package catalog
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"net"
+	"net/http"
+	"net/netip"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"golang.org/x/net/http/httpguts"
+
+	"paxos/kv"
+)
+
+// Limits.
+const (
+	// MostBytes bounds the JSON of a Definition.
+	MostBytes       = 64 << 10
+	mostChecks      = 16
+	mostOutputBytes = 4 << 10
+	mostNameBytes   = 256 // three escaped names fit into a key of 4 KiB
+	leastPeriod     = time.Second
+	mostPeriod      = 30 * 24 * time.Hour
+)
+
+// MaintenancePrefix and an instance's ID are the ID of the check that shows its maintenance.
+const MaintenancePrefix = "_service_maintenance:"
+
+// validate returns an error that names the first wrong field.
+func (d *Definition) validate() error {
+	if err := cmp.Or(validName("Name", d.Name), validName("ID", d.ID), d.validAddress(),
+		inRange("Port", d.Port, 0), inRange("Weights.Passing", d.Weights.Passing, 1),
+		inRange("Weights.Warning", d.Weights.Warning, 0)); err != nil {
+		return err
+	}
+	if len(d.Checks) > mostChecks {
+		return fmt.Errorf("field Checks: a service may have %d checks, not %d", mostChecks, len(d.Checks))
+	}
+	if n := len(encode(d)); n > MostBytes {
+		return kv.Oversize("the service and its checks take %d bytes, at most %d are allowed", n, MostBytes)
+	}
+	return nil
+}
+
+func validName(field, name string) error {
+	if name == "" {
+		return fmt.Errorf("field %s is missing", field)
+	}
+	if len(name) > mostNameBytes || !utf8.ValidString(name) {
+		return fmt.Errorf("field %s: %.40q is not UTF-8 of at most %d bytes", field, name, mostNameBytes)
+	}
+	return nil
+}
+
+func inRange(field string, n, least int) error {
+	if n < least || n > math.MaxUint16 {
+		return fmt.Errorf("field %s: %d is not from %d to 65535", field, n, least)
+	}
+	return nil
+}
+
+var hostNameForm = regexp.MustCompile(`^([\w-]{1,63}\.)*[\w-]*[A-Za-z_-][\w-]*\.?$`)
+
+// validAddress accepts what a DNS record can hold.
+func (d *Definition) validAddress() error {
+	ip, err := netip.ParseAddr(d.Address)
+	switch {
+	case d.Address == "" && d.Node.Address == "":
+		return errors.New("field Address is missing: with --catalog-one-node, the caller's address is not used")
+	case d.Address == "", err == nil && !ip.IsUnspecified() && ip.Zone() == "":
+		return nil
+	case len(d.Address) < 254 && hostNameForm.MatchString(d.Address) &&
+		!slices.ContainsFunc(strings.Split(d.Address, "."), func(label string) bool { return len(label) > 63 }):
+		return nil
+	}
+	return fmt.Errorf("field Address: %.60q is not an IP address or a host name that others can connect to, "+
+		"without a port", d.Address)
+}
+
+// Validate returns an error unless s is one of the three statuses.
+func (s Status) Validate() error {
+	if s != Passing && s != Warning && s != Critical {
+		return fmt.Errorf("field Status: %.40q is not passing, warning or critical", s)
+	}
+	return nil
+}
+
+func (c *Check) validate() error {
+	if err := cmp.Or(validName("CheckID", c.ID), cmp.Or(c.Initial, Critical).Validate(), validPeriod("TTL", c.TTL),
+		validPeriod("Interval", c.Interval)); err != nil {
+		return err
+	}
+	switch {
+	case strings.HasPrefix(c.ID, MaintenancePrefix):
+		return fmt.Errorf("field CheckID: IDs that begin with %s are reserved", MaintenancePrefix)
+	case (c.TTL != 0) == c.isProbe() || c.HTTP != "" && c.TCP != "":
+		return errors.New("a check needs exactly one of the fields TTL, HTTP and TCP")
+	case c.isProbe() != (c.Interval != 0):
+		return errors.New("field Interval is needed with HTTP or TCP, and not allowed with TTL")
+	case c.Method != "" && c.Method != http.MethodGet && c.Method != http.MethodHead:
+		return fmt.Errorf("field Method: %.40q is not GET or HEAD", c.Method)
+	}
+	for name, values := range c.Header {
+		if !httpguts.ValidHeaderFieldName(name) || !httpguts.ValidHeaderFieldValue(strings.Join(values, "")) {
+			return fmt.Errorf("field Header: %.40q or its value is not valid in HTTP", name)
+		}
+	}
+	return nil
+}
+
+func validPeriod(field string, d time.Duration) error {
+	if d != 0 && (d < leastPeriod || d > mostPeriod) {
+		return fmt.Errorf("field %s: %v is not from %v to %v", field, d, leastPeriod, mostPeriod)
+	}
+	return nil
+}
+
+// target returns the host and port that a probe connects to.
+func (c *Check) target() (host string, port uint16, _ error) {
+	host, text, _ := net.SplitHostPort(c.TCP) // both are "" after an error
+	wrong := fmt.Errorf("field TCP: %.100q is not host:port", c.TCP)
+	if c.HTTP != "" {
+		wrong = fmt.Errorf("field HTTP: %.100q is not a URL such as http://10.0.0.7:8080/health", c.HTTP)
+		u, err := url.Parse(c.HTTP)
+		if err != nil || defaultPorts[u.Scheme] == "" {
+			return "", 0, wrong
+		}
+		host, text = u.Hostname(), cmp.Or(u.Port(), defaultPorts[u.Scheme])
+	}
+	number, err := strconv.ParseUint(text, 10, 16)
+	if err != nil || number == 0 || host == "" {
+		return "", 0, wrong
+	}
+	return host, uint16(number), nil
+}
+
+var defaultPorts = map[string]string{"http": "80", "https": "443"}
