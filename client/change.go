@@ -96,14 +96,14 @@ func (c *Client) change(ctx context.Context, ch *change, opts []WriteOption) (Wr
 }
 
 // streamable reports whether the options can go over a stream. Invalid options go by HTTP, so that
-// the service reports the error.
+// the service reports the error. So does a TTL, which an older service must refuse by name.
 func (w *writing) streamable() bool {
 	for _, f := range w.fences {
 		if f.Lock == "" || f.Token == 0 || !utf8.ValidString(f.Lock) {
 			return false
 		}
 	}
-	return (!w.leased || !w.keep) && isHeaderSafe(w.key)
+	return w.ttl == nil && (!w.leased || !w.keep) && isHeaderSafe(w.key)
 }
 
 func isHeaderSafe(text string) bool {

@@ -16,7 +16,7 @@ import (
 )
 
 // WriteOption configures a write of the store. See [Key], [WithoutKey], [WithLease], [KeepLease],
-// [WithPrev], [IfRevision], [IfExists], [IfMissing] and [Fenced].
+// [WithTTL], [WithPrev], [IfRevision], [IfExists], [IfMissing] and [Fenced].
 type WriteOption interface{ write(*writing) }
 
 // writing holds the options of a write.
@@ -28,6 +28,7 @@ type writing struct {
 	lease  kv.LeaseID
 	leased bool // WithLease was given
 	keep   bool
+	ttl    *time.Duration
 	prev   bool
 	match  matchKind
 	mod    uint64 // for matchRevision
@@ -60,6 +61,10 @@ func WithLease(lease kv.LeaseID) WriteOption {
 
 // KeepLease makes a put keep the key's current lease.
 func KeepLease() WriteOption { return writeOption(func(w *writing) { w.keep = true }) }
+
+// WithTTL makes a put's key expire after ttl, from 1 s to a year. A later put replaces that time, or removes it unless
+// it has WithTTL or [KeepLease]. The cluster must have version 4.
+func WithTTL(ttl time.Duration) WriteOption { return writeOption(func(w *writing) { w.ttl = &ttl }) }
 
 // WithPrev makes a put or a delete return the previous keys and values in [Written.Prev].
 func WithPrev() WriteOption { return writeOption(func(w *writing) { w.prev = true }) }
@@ -139,6 +144,9 @@ func (w *writing) addTo(req *request) {
 	}
 	if w.keep {
 		req.query.Set("keep_lease", "")
+	}
+	if w.ttl != nil {
+		req.query.Set("ttl", w.ttl.String())
 	}
 	if w.prev {
 		req.query.Set("prev", "")

@@ -94,9 +94,9 @@ type Health struct {
 // Fit reports whether the node can take its part, whatever the state of the others. A fit acceptor votes.
 func (h *Health) Fit() bool { return h.Status == "ok" || h.Status == "unavailable" }
 
-// Listener is a port for etcd's or Consul's API.
+// Listener is a port for etcd's or Consul's API, or for DNS.
 type Listener struct {
-	API     string `json:"api"` // "etcd" or "consul"
+	API     string `json:"api"` // "etcd", "consul" or "dns"
 	Address string `json:"address"`
 	// Error says why the port could not be opened, or is empty.
 	Error string `json:"error,omitempty"`

@@ -3,7 +3,9 @@ package service
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"slices"
@@ -26,11 +28,13 @@ import (
 // edges are the front ends of a client service for programs written for etcd and Consul.
 type edges struct {
 	etcd, consul net.Listener // nil for none
+	dnsTCP       net.Listener
+	dnsUDP       net.PacketConn // is open if dnsTCP is
 	etcdURL      string
 	status       atomic.Pointer[edge.Status]
 	looking      sync.Mutex   // held while the next status is made
 	leader       paxos.NodeID // by the last judgement; guarded by looking
-	servers      []edge.Server
+	shutdowns    []func(context.Context)
 	listeners    []client.Listener
 	tasks        []func(context.Context, *routes.Server) // run beside the loop
 }
@@ -44,6 +48,11 @@ func (n *storeNode) listenForEdges() {
 		}
 		told := client.Listener{API: api, Address: address}
 		l, err := net.Listen("tcp", address)
+		if err == nil && api == "dns" {
+			if n.edges.dnsUDP, err = net.ListenPacket("udp", l.Addr().String()); err != nil {
+				err, l = errors.Join(err, l.Close()), nil
+			}
+		}
 		if err != nil {
 			told.Error = err.Error()
 			n.Log.Warnf("--%s-listen: this node continues without that API: %v", api, err)
@@ -55,6 +64,7 @@ func (n *storeNode) listenForEdges() {
 		return l
 	}
 	n.edges.etcd, n.edges.consul = listen("etcd", n.Settings.EtcdListen), listen("consul", n.Settings.ConsulListen)
+	n.edges.dnsTCP = listen("dns", n.Settings.DNSListen)
 	if l := n.edges.etcd; l != nil {
 		n.edges.etcdURL = n.Settings.EtcdURL(l.Addr().(*net.TCPAddr))
 	}
@@ -62,6 +72,11 @@ func (n *storeNode) listenForEdges() {
 
 // makeEdges makes a server for each listener.
 func (n *storeNode) makeEdges() error {
+	if n.edges.consul != nil || n.edges.dnsTCP != nil { // nothing else needs the copy or the checker
+		s := newCatalogServer()
+		n.edges.shutdowns = append(n.edges.shutdowns, s.Shutdown)
+		n.edges.tasks = append(n.edges.tasks, func(context.Context, *routes.Server) { n.serveCatalog(s) })
+	}
 	if n.edges.etcd == nil && n.edges.consul == nil {
 		return nil
 	}
@@ -70,6 +85,7 @@ func (n *storeNode) makeEdges() error {
 	parts := &edge.Parts{
 		Settings:     n.Settings,
 		Store:        n.flat,
+		Catalog:      n.Catalog,
 		Status:       n.edges.status.Load,
 		Identity:     n.Identity,
 		RemoveMember: n.removeEtcdMember,
@@ -79,7 +95,7 @@ func (n *storeNode) makeEdges() error {
 		Log:          n.Faults.Logger(),
 	}
 	serve := func(s edge.Server, l net.Listener) {
-		n.edges.servers = append(n.edges.servers, s)
+		n.edges.shutdowns = append(n.edges.shutdowns, s.Shutdown)
 		n.edges.tasks = append(n.edges.tasks, func(context.Context, *routes.Server) { s.Serve(l) })
 	}
 	if l := n.edges.etcd; l != nil {
@@ -182,14 +198,14 @@ func (n *storeNode) lookAtCluster(cluster paxos.ClusterID) {
 // Shutdown begins to stop the front ends for etcd and Consul.
 func (n *storeNode) Shutdown(ctx context.Context) (wait func()) {
 	var stopping sync.WaitGroup
-	for _, s := range n.edges.servers {
-		stopping.Go(func() { s.Shutdown(ctx) })
+	for _, shutdown := range n.edges.shutdowns {
+		stopping.Go(func() { shutdown(ctx) })
 	}
 	return stopping.Wait
 }
 
 func (e *edges) close() {
-	for _, l := range []net.Listener{e.etcd, e.consul} {
+	for _, l := range []io.Closer{e.etcd, e.consul, e.dnsTCP, e.dnsUDP} {
 		if l != nil {
 			_ = l.Close() // mostly its server has closed it
 		}

@@ -54,7 +54,7 @@ func (p *process) begin(parts *routes.Parts) (assembly.Service, error) {
 
 // Start builds the parts that the front ends share: a learner's reader, or a client service's store and its client of
 // the learners.
-func (n *storeNode) Start() (routes.Frontend, error) {
+func (n *storeNode) Start() (_ routes.Frontend, err error) {
 	switch n.Settings.Role {
 	case paxos.LearnerRole:
 		n.Reader = store.NewReader(n.Shared, n.machine.Machine)
@@ -68,6 +68,9 @@ func (n *storeNode) Start() (routes.Frontend, error) {
 		}
 		n.Store, n.Logins = store.New(n.Shared, n.Learners), logins.New(n.Shared, n.Learners)
 		n.flat = flat.New(flat.Options{Writes: n.Store, Source: n.Learners, Logins: n.Logins, Version: n.Hub.Version})
+		if n.Catalog, err = n.newCatalog(); err != nil {
+			return nil, err
+		}
 	}
 	n.Describe = n.describe
 	n.findFaults()

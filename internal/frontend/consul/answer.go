@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"strconv"
 
+	"paxos/internal/store/catalog"
+
 	"paxos/internal/base/plaintext"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -104,6 +106,9 @@ func badRequest(format string, args ...any) error {
 func answerOf(err error) answer {
 	if r, is := errors.AsType[*refusal](err); is {
 		return textAnswer(r.status, err.Error())
+	}
+	if errors.Is(err, catalog.ErrUnknown) {
+		return textAnswer(http.StatusNotFound, err.Error())
 	}
 	e, ours := errors.AsType[*serve.Error](err)
 	if !ours {

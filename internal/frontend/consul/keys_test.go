@@ -247,7 +247,7 @@ func TestBadInputIsRefusedAndChangesNothing(t *testing.T) {
 		{413, "524288", "PUT", "kv/k", strings.Repeat("v", valueBytes+1)},
 		{413, "4080", "PUT", "kv/" + strings.Repeat("k", 4081), ""},
 		{405, "GET, PUT, DELETE", "POST", "kv/k", "v"},
-		{404, "no catalog", "GET", "catalog/nodes", ""},
+		{404, "but not this one", "GET", "event/list", ""},
 		{400, "Failed to parse", "PUT", "txn", "{}"},
 		{400, "Failed to parse", "PUT", "txn", `[{"KV":{"Verb":"set","Key":"k","Value":"no base64"}}]`},
 		{400, "not a KV operation", "PUT", "txn", `[{"Node":{"Verb":"get"}}]`},

@@ -1,8 +1,8 @@
-// Package consul answers Consul's HTTP API for keys: /v1/kv, /v1/txn, /v1/session, /v1/status and /v1/agent/self.
-// docs/guides/consul.md says what is answered, and what differs from Consul.
+// Package consul answers Consul's HTTP API for keys, sessions and services. docs/guides/consul.md and services.md say
+// what is answered, and what differs from Consul.
 //
-// It is no Consul agent: it has no catalog, no health checks and no DNS. It keeps nothing itself, but reads and writes
-// through internal/store/flat. A session here is always Consul's, and never one of the log.
+// It is not a Consul agent, and keeps nothing itself: it reads and writes through internal/store/flat and
+// internal/store/catalog. A session here is always Consul's, and never one of the log.
 package consul
 
 import (
@@ -30,7 +30,7 @@ const (
 	mostTTL       = 24 * time.Hour
 )
 
-// datacenter is the name that Consul has by default. The parameter dc is ignored.
+// datacenter is the name that Consul has by default. Only the routes of services look at the parameter dc.
 const datacenter = "dc1"
 
 // Server is the front end of one client service.
@@ -63,10 +63,7 @@ func New(p *edge.Parts) *Server {
 	s := &Server{Parts: p, LeastTTL: leastTTL, conns: edge.NewQueue()}
 	s.life, s.stop = context.WithCancel(context.Background())
 	s.http = p.NewHTTPServer(http.HandlerFunc(s.serveHTTP))
-	add := func(pattern, verb string, handle handler, bodyBytes int64) {
-		method, path, _ := strings.Cut(pattern, " ")
-		s.routes = append(s.routes, route{method, path, verb, handle, bodyBytes, p.Requests.Route(method, path)})
-	}
+	add := s.addRoute
 	add("GET /v1/kv/*", "get", s.getKeys, otherBytes)
 	add("PUT /v1/kv/*", "put", s.putKey, valueBytes)
 	add("DELETE /v1/kv/*", "delete", s.deleteKeys, otherBytes)
@@ -80,7 +77,14 @@ func New(p *edge.Parts) *Server {
 	add("GET /v1/status/leader", "", s.getLeader, otherBytes)
 	add("GET /v1/status/peers", "", s.getPeers, otherBytes)
 	add("GET /v1/agent/self", "", s.getAgent, otherBytes)
+	s.addAgentRoutes()
+	s.addCatalogRoutes()
 	return s
+}
+
+func (s *Server) addRoute(pattern, verb string, handle handler, bodyBytes int64) {
+	method, path, _ := strings.Cut(pattern, " ")
+	s.routes = append(s.routes, route{method, path, verb, handle, bodyBytes, s.Requests.Route(method, path)})
 }
 
 // Serve implements edge.Server.
@@ -111,16 +115,17 @@ func (r *route) match(path string) (name string, matches bool) {
 // find gives the route of a request. If there is none, it gives one that refuses the request.
 func (s *Server) find(header http.Header, r *http.Request) (_ *route, name string) {
 	var allowed []string
+	method := methodOf(r)
 	for i := range s.routes {
 		name, matches := s.routes[i].match(r.URL.Path)
-		if matches && s.routes[i].method == r.Method {
+		if matches && s.routes[i].method == method {
 			return &s.routes[i], name
 		} else if matches {
 			allowed = append(allowed, s.routes[i].method)
 		}
 	}
-	err := refuse(http.StatusNotFound, "this port answers Consul's /v1/kv, /v1/txn, /v1/session and /v1/status, "+
-		"and has no catalog or health checks; the store's own REST API, which paxosctl uses, is at %s",
+	err := refuse(http.StatusNotFound, "this port answers Consul's routes for keys, sessions, services and checks, "+
+		"but not this one; the store's own REST API, which paxosctl uses, is at %s",
 		s.Settings.Advertise)
 	if len(allowed) > 0 {
 		header.Set("Allow", strings.Join(allowed, ", "))
@@ -182,7 +187,7 @@ func (s *Server) audit(route *route, r *request, a *answer, err error) {
 	case route.path == "/v1/kv/*" && e.Keys == nil && s.checkName(r.name, true) == nil:
 		key := auditlog.Key{Key: r.name, Prefix: r.query.Has("recurse") || r.query.Has("keys")}
 		e.Keys = []auditlog.Key{key}
-	case isSessionID(r.name):
+	case isSessionID(r.name), e.Subject == "" && route.path != "/v1/kv/*" && !strings.HasPrefix(route.verb, "session"):
 		e.Subject = r.name
 	}
 	s.Store.Writes.AuditRequest(e, err)

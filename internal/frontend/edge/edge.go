@@ -12,6 +12,8 @@ import (
 	"net/http"
 	"time"
 
+	"paxos/internal/store/catalog"
+
 	"paxos/internal/base/metrics"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/node/config"
@@ -25,6 +27,7 @@ import (
 type Parts struct {
 	Settings *config.Settings
 	Store    *flat.Store
+	Catalog  *catalog.Registry
 	Status   func() *Status   // never waits; nobody may change what it gives
 	Identity *tlsnet.Identity // nil for no TLS
 	// RemoveMember takes a member that is away out of the list.

@@ -15,6 +15,9 @@ import (
 	"testing"
 	"time"
 
+	"paxos/internal/store/catalog"
+	"paxos/internal/store/flat"
+
 	"github.com/sirupsen/logrus"
 	"github.com/spf13/pflag"
 	"go.uber.org/goleak"
@@ -216,6 +219,8 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	case paxos.ClientRole:
 		p.Learners = learners.New(p.Shared, n.hub, n.hub.Dialer, learners.Meters{})
 		p.Store, p.Logins = store.New(p.Shared, p.Learners), logins.New(p.Shared, p.Learners)
+		p.Catalog = catalog.New(catalog.Options{Settings: s,
+			Store: flat.New(flat.Options{Writes: p.Store, Source: p.Learners, Logins: p.Logins, Version: n.hub.Version})})
 	}
 	n.server = New(p)
 	n.routed = routes.New(p.Parts, n.server)

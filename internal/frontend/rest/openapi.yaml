@@ -883,6 +883,7 @@ paths:
       parameters:
         - {$ref: '#/components/parameters/lease'}
         - {$ref: '#/components/parameters/keep_lease'}
+        - {name: ttl, in: query, schema: {type: string}, example: 30s, description: "delete the key after this time, unless it is put again"}
         - {$ref: '#/components/parameters/prev'}
         - {$ref: '#/components/parameters/timeout'}
         - {$ref: '#/components/parameters/IdempotencyKey'}
@@ -975,6 +976,44 @@ paths:
         "204": {description: "it was taken, and has no answer"}
         default: {$ref: '#/components/responses/Problem'}
       x-problems: [bad-request, broken-rule, no-answer, not-initialised, stopping, stuck, too-large, wrong-cluster, wrong-configuration, wrong-node, wrong-protocol, wrong-release]
+  /services:
+    get:
+      summary: List the instances of services, with their health
+      x-roles: [client]
+      parameters:
+        - {name: name, in: query, schema: {type: string}, description: "only this service"}
+        - {name: after, in: query, schema: {type: string}, description: "first wait for a change after this revision, for at most half of the timeout"}
+        - {$ref: '#/components/parameters/consistency'}
+        - {$ref: '#/components/parameters/max_age'}
+        - {$ref: '#/components/parameters/session_token'}
+        - {$ref: '#/components/parameters/timeout'}
+        - {$ref: '#/components/parameters/SessionToken'}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Services'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, no-answer, no-learner, no-quorum, not-applied-yet, permission-denied, stopping, stuck, too-many-logins, unauthenticated]
+    post:
+      summary: Register an instance of a service until a lease ends
+      x-roles: [client]
+      parameters:
+        - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: '#/components/schemas/Registration'}}}
+      security: [{}, {basic: []}, {bearer: []}]
+      responses:
+        "200":
+          description: "it was done"
+          content: {application/json: {schema: {$ref: '#/components/schemas/Instance'}}}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Denied'}
+        default: {$ref: '#/components/responses/Problem'}
+      x-problems: [bad-request, disk-full, no-answer, no-learner, no-lease, no-quorum, not-applied, permission-denied, stopping, stuck, too-large, too-many-logins, unauthenticated, unknown]
   /lease:
     get:
       summary: List leases
@@ -2346,6 +2385,42 @@ components:
         outcome: {type: string}
         client: {type: string}
         session_token: {type: string}
+    Registration:
+      type: object
+      required: [name, lease]
+      properties:
+        name: {type: string}
+        id: {type: string}
+        address: {type: string}
+        port: {type: integer}
+        tags: {type: array, items: {type: string}}
+        meta: {type: object, additionalProperties: {type: string}}
+        lease: {$ref: '#/components/schemas/LeaseID'}
+    Instance:
+      type: object
+      properties:
+        name: {type: string}
+        id: {type: string}
+        address: {type: string}
+        port: {type: integer}
+        tags: {type: array, items: {type: string}}
+        meta: {type: object, additionalProperties: {type: string}}
+        lease: {$ref: '#/components/schemas/LeaseID'}
+        node: {type: string}
+        status: {type: string, enum: [passing, warning, critical]}
+        maintenance: {type: string}
+        checks: {type: array, items: {$ref: '#/components/schemas/HealthCheck'}}
+    HealthCheck:
+      type: object
+      properties:
+        id: {type: string}
+        status: {type: string, enum: [passing, warning, critical]}
+        output: {type: string}
+    Services:
+      type: object
+      properties:
+        revision: {$ref: '#/components/schemas/Number'}
+        instances: {type: array, items: {$ref: '#/components/schemas/Instance'}}
     Leases:
       type: object
       properties:

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"paxos/paxos"
+
 	"paxos/client"
 	"paxos/kv"
 	"paxos/test/support/testutil"
@@ -22,6 +24,42 @@ func testATimeToLiveMayBeANumberOfSeconds(t *testing.T) {
 	status, b := w.client.post(t, "/lease", `{"ttl":60}`)
 	if l := decode[client.Leased](t, status, b, http.StatusOK); l.TTL != 60000 {
 		t.Errorf("%s", b)
+	}
+}
+
+func TestPutWithTTLHasOneLease(t *testing.T) { bothWays(t, testPutWithTTLHasOneLease) }
+
+func testPutWithTTLHasOneLease(t *testing.T) {
+	w := newTestCluster(t)
+	r, b := w.client.call(t, http.MethodPut, "/kv/k?ttl=1h", nil)
+	if r.StatusCode != http.StatusBadRequest || !strings.Contains(string(b), "needs a cluster of version 4") {
+		t.Fatalf("before the version is raised: %d %s", r.StatusCode, b)
+	}
+	for version := paxos.FirstVersion + 1; version <= paxos.ExpiryVersion; version++ {
+		w.raiseTo(t, version)
+	}
+	for _, query := range []string{"ttl=", "ttl=soon", "ttl=-1s", "ttl=0", "ttl=999ms", "ttl=1h&keep_lease"} {
+		r, b := w.client.call(t, http.MethodPut, "/kv/k?"+query, nil)
+		if r.StatusCode != http.StatusBadRequest || !strings.Contains(string(b), "ttl") {
+			t.Errorf("%s: %d %s", query, r.StatusCode, b)
+		}
+	}
+	c, err := client.New([]string{w.client.address})
+	testutil.Must(t, err)
+	defer c.Close()
+	first, err := c.Put(t.Context(), "k", "v", client.WithTTL(time.Hour), client.Key("once"))
+	testutil.Must(t, err)
+	again, err := c.Put(t.Context(), "k", "v", client.WithTTL(time.Hour), client.Key("once"))
+	if err != nil || *again.Key.Lease != *first.Key.Lease {
+		t.Fatalf("the retry returns %+v, %v", again, err)
+	}
+	w.put(t, "k?ttl=60", "v")
+	all, err := c.Leases(t.Context())
+	if err != nil || len(all.Leases) != 1 {
+		t.Fatalf("the leases are %+v, %v", all, err)
+	}
+	if l, err := c.Lease(t.Context(), all.Leases[0]); err != nil || l.TTL != 60000 {
+		t.Errorf("the lease is %+v, %v", l, err)
 	}
 }
 

@@ -38,6 +38,8 @@ func (s *Server) AddRoutes(g routes.Groups) {
 		g.User.POST("/query", s.reads.PostQuery, storeio.ReadParameters...)
 	case paxos.ClientRole:
 		storeRoutes(g, s.writes, s.relay, s.getResponses)
+		g.User.GET("/services", s.services.Get, append([]string{"name", "after"}, storeio.ReadParameters...)...)
+		g.User.POST("/services", s.services.Post, "timeout")
 		pageRoutes(g, s.page)
 	}
 }
@@ -70,7 +72,7 @@ func storeRoutes(g routes.Groups, w *writes.Server, reads *relay.Relay, getRespo
 	g.User.DELETE("/outcome/:key", w.DeleteOutcomeOfKey, "timeout")
 	g.User.DELETE("/outcome/:key/:sequence", w.DeleteOutcomeOfName, "timeout")
 
-	g.User.PUT("/kv/*key", w.PutKV, "lease", "keep_lease", "prev", "timeout")
+	g.User.PUT("/kv/*key", w.PutKV, "lease", "keep_lease", "ttl", "prev", "timeout")
 	g.User.DELETE("/kv/*key", w.DeleteKV, "prefix", "end", "all", "prev", "timeout")
 	g.User.POST("/kv/*key", w.PostKV, "timeout")
 	g.User.POST("/kv", w.PostMany, "import", "timeout")

@@ -5,6 +5,9 @@ import (
 	"net/http"
 	"strings"
 
+	"paxos/internal/frontend/rest/services"
+	"paxos/internal/store/catalog"
+
 	"github.com/gin-gonic/gin"
 
 	"paxos/client"
@@ -28,10 +31,11 @@ import (
 type Parts struct {
 	*routes.Parts
 	Shared   *store.Node
-	Reader   *store.Reader    // of a learner
-	Store    *store.Store     // of a client service
-	Learners *learners.Client // of a client service
-	Logins   *logins.Cache    // of both
+	Reader   *store.Reader     // of a learner
+	Store    *store.Store      // of a client service
+	Learners *learners.Client  // of a client service
+	Catalog  *catalog.Registry // of a client service
+	Logins   *logins.Cache     // of both
 	// LocalFaults is nil unless the node belongs to a local cluster.
 	LocalFaults *local.Faults
 	// Describe, if not nil, adds the store's part to the node's health.
@@ -46,9 +50,10 @@ type Server struct {
 	reads   *reads.Server // of a learner
 
 	// Of a client service:
-	writes *writes.Server
-	relay  *relay.Relay
-	page   *page.Server
+	writes   *writes.Server
+	relay    *relay.Relay
+	page     *page.Server
+	services *services.Server
 }
 
 // New returns the store's front end for one node.
@@ -62,6 +67,7 @@ func New(p Parts) *Server {
 		s.relay = &relay.Relay{Endpoint: s.Endpoint, Learners: p.Learners}
 		s.writes = writes.New(s.Endpoint, p.Store)
 		s.streams = s.writes.Streams()
+		s.services = &services.Server{Endpoint: s.Endpoint, Catalog: p.Catalog}
 		s.page = page.New(s.Endpoint, page.Cluster{Gossip: p.Gossip, Hub: p.Hub, Faults: p.LocalFaults})
 	}
 	return s

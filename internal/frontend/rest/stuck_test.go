@@ -44,7 +44,7 @@ func testAStuckLoopIsSaidToBeStuck(t *testing.T) {
 				"/accept": `{"proposals":[{"slot":"1"}]}`, "/kv/k": `{"increment":"1"}`,
 				"/kv":    `{"commands":[{"value":"x"}]}`,
 				"/lease": `{"ttl":"10s"}`, "/compact": `{"revision":"1"}`, "/auth/users/x": `{"no_password":true}`,
-				"/query": readOfK,
+				"/query": readOfK, "/services": `{"name":"web","lease":"00000000000000ab"}`,
 				"/recover": `{"step":"join","cluster":"` + strings.Repeat("ab", 16) +
 					`","store":"0000000000000001"}`,
 				"/auth/users/x/password":    `{"no_password":true}`,

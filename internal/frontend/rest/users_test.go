@@ -15,9 +15,12 @@ import (
 )
 
 // raise gives a cluster the version that has users.
-func (w *testCluster) raise(t *testing.T) {
+func (w *testCluster) raise(t *testing.T) { w.raiseTo(t, paxos.FirstVersion+1) }
+
+// raiseTo raises the cluster to its next version.
+func (w *testCluster) raiseTo(t *testing.T, next paxos.Number) {
 	t.Helper()
-	raise := paxos.Command{Sequence: 1, Body: kv.Encode(kv.Raise{Version: paxos.FirstVersion + 1})}
+	raise := paxos.Command{Sequence: paxos.Sequence(next), Body: kv.Encode(kv.Raise{Version: next})}
 	learner := paxos.Header{Node: "learner1", Cluster: paxos.ClusterID{7}, Config: members.Stamp()}
 	testutil.Must(t, w.proposer.routed.Take(learner.Envelope("proposer1",
 		paxos.Propose{Commands: []paxos.Command{raise}})))
@@ -25,10 +28,10 @@ func (w *testCluster) raise(t *testing.T) {
 		version := make(chan paxos.Number, 1)
 		testutil.Must(t, w.learner.loop.Inspect(context.Background(),
 			func() { version <- w.learner.server.parts.Reader.Machine.Version() }))
-		return <-version > paxos.FirstVersion
+		return <-version >= next
 	})
 	for _, n := range w.all() {
-		n.hub.Raise(paxos.FirstVersion + 1)
+		n.hub.Raise(next)
 	}
 }
 

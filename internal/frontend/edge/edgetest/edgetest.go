@@ -6,9 +6,12 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"net/netip"
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"paxos/internal/store/catalog"
 
 	"paxos/internal/frontend/edge"
 	"paxos/internal/store/flat"
@@ -50,6 +53,12 @@ func New(t testing.TB) *Node {
 		Metrics: http.NotFoundHandler(),
 		Log:     log.New(failing{t}, "", 0),
 	}
+	n.Catalog = catalog.New(catalog.Options{
+		Settings: n.Settings,
+		Store:    n.Store,
+		IsOwn:    func(netip.AddrPort) bool { return false },
+		Warnf:    t.Logf,
+	})
 	return n
 }
 

@@ -94,9 +94,13 @@ func readPutParameters(c *gin.Context, put *kv.Put) (err error) {
 		return err
 	}
 	text, given := c.GetQuery("lease")
+	ttl, expires := c.GetQuery("ttl")
 	switch {
-	case given && put.KeepLease:
-		return errors.New("parameters lease and keep_lease exclude each other")
+	case count(given, put.KeepLease, expires) > 1:
+		return errors.New("parameters ttl, lease and keep_lease exclude each other")
+	case expires:
+		put.TTL, err = parseTTL(ttl)
+		return err
 	case given:
 		if err := put.Lease.UnmarshalText([]byte(text)); err != nil {
 			return fmt.Errorf("parameter lease: %w", err)

@@ -33,33 +33,41 @@ func (d *duration) UnmarshalJSON(b []byte) error {
 	if err := json.Unmarshal(b, &d.text); err == nil {
 		return nil
 	}
-	n, err := strconv.ParseUint(string(b), 10, 32)
-	if err != nil {
+	if _, err := strconv.ParseUint(string(b), 10, 32); err != nil {
 		return fmt.Errorf(`field "ttl": %.40s is not a duration`, b)
 	}
-	d.text = strconv.FormatUint(n, 10) + "s"
+	d.text = string(b)
 	return nil
 }
 
 // read gives it in ms; 0 if nothing was said.
 func (t ttlJSON) read() (paxos.LogTime, error) {
-	ms := paxos.LogTime(0)
 	switch {
 	case t.TTL.text != "" && t.Millis != nil:
 		return 0, errors.New("ttl and ttl_ms exclude each other")
 	case t.TTL.text != "":
-		d, err := time.ParseDuration(t.TTL.text)
-		if err != nil || d < 0 {
-			return 0, fmt.Errorf("ttl: %.40q is not a duration", t.TTL.text)
-		}
-		ms = paxos.LogTime(d.Milliseconds())
+		return parseTTL(t.TTL.text)
 	case t.Millis != nil:
-		ms = paxos.LogTime(*t.Millis)
-	default:
-		return 0, nil
+		return checkTTL(paxos.LogTime(*t.Millis))
 	}
+	return 0, nil
+}
+
+// parseTTL parses a duration, or a number of seconds.
+func parseTTL(text string) (paxos.LogTime, error) {
+	if seconds, err := strconv.ParseUint(text, 10, 32); err == nil {
+		return checkTTL(paxos.LogTime(seconds * 1000))
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil || d < 0 {
+		return 0, fmt.Errorf("ttl: %.40q is not a duration", text)
+	}
+	return checkTTL(paxos.LogTime(d.Milliseconds()))
+}
+
+func checkTTL(ms paxos.LogTime) (paxos.LogTime, error) {
 	if ms < kv.MinTTL || ms > kv.MaxTTL {
-		return 0, fmt.Errorf("a time to live is from %d to %d ms, not %d", kv.MinTTL, kv.MaxTTL, ms)
+		return 0, fmt.Errorf("ttl: a time to live is from %d to %d ms, not %d", kv.MinTTL, kv.MaxTTL, ms)
 	}
 	return ms, nil
 }

@@ -1,0 +1,134 @@
+package consul
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"paxos/internal/store/catalog"
+)
+
+// fields maps the names of a JSON object to pointers that take their values. Nil ignores a field.
+type fields map[string]any
+
+// foldName lets a name be written in any case, and with underscores, as Consul does.
+func foldName(name string) string { return strings.ToLower(strings.ReplaceAll(name, "_", "")) }
+
+// decode reads an object. Clients send fields that they do not use, so an unknown one may be empty. One with a value is
+// refused, because ignoring it would change what the caller has asked for.
+func (f fields) decode(b []byte) error {
+	var object map[string]json.RawMessage
+	if err := json.Unmarshal(b, &object); err != nil {
+		return fmt.Errorf("%.40q is not a JSON object", b)
+	}
+	known := map[string]string{}
+	for name := range f {
+		known[foldName(name)] = name
+	}
+	for _, given := range slices.Sorted(maps.Keys(object)) {
+		name, value := known[foldName(given)], object[given]
+		switch {
+		case string(value) == "null", name == "" && isEmptyJSON(value), name != "" && f[name] == nil:
+		case name == "":
+			return fmt.Errorf("field %.40q is unknown or not supported: there is no Connect, and a check has a TTL, "+
+				"or connects by HTTP or TCP", given)
+		default:
+			err := json.Unmarshal(value, f[name])
+			if _, wrongType := errors.AsType[*json.UnmarshalTypeError](err); wrongType {
+				err = fmt.Errorf("%.40q is not %s", value, expected[reflect.TypeOf(f[name]).Elem().Kind()])
+			}
+			if err != nil {
+				return fmt.Errorf("field %s: %w", name, err)
+			}
+		}
+	}
+	return nil
+}
+
+var expected = map[reflect.Kind]string{
+	reflect.String: "a string",
+	reflect.Int:    "a whole number",
+	reflect.Bool:   "true or false",
+	reflect.Slice:  "a list with the right kind of items",
+	reflect.Map:    "an object with the right kind of values",
+	reflect.Struct: "an object with the right kind of values",
+}
+
+func isEmptyJSON(value []byte) bool {
+	var compact bytes.Buffer
+	return json.Compact(&compact, value) == nil &&
+		slices.Contains([]string{`""`, "0", "false", "[]", "{}"}, compact.String())
+}
+
+// duration is a text such as "10s", or a number of nanoseconds.
+type duration time.Duration
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (d *duration) UnmarshalJSON(b []byte) error {
+	text, err := strconv.Unquote(string(b))
+	if err != nil {
+		text = string(b) + "ns"
+	} else if text == "" {
+		return nil
+	}
+	parsed, err := time.ParseDuration(text)
+	if *d = duration(parsed); err != nil || parsed < 0 {
+		return fmt.Errorf(`%.40q is not a duration such as "10s"`, strings.Trim(string(b), `"`))
+	}
+	return nil
+}
+
+// checkBody is a check as it is registered.
+type checkBody struct {
+	catalog.Check
+	serviceID string
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (c *checkBody) UnmarshalJSON(b []byte) error {
+	return fields{
+		"ID": &c.ID, "CheckID": &c.ID, "Name": &c.Name, "Notes": &c.Notes, "ServiceID": &c.serviceID,
+		"Status": &c.Initial, "DeregisterCriticalServiceAfter": (*duration)(&c.RemoveAfter),
+		"TTL": (*duration)(&c.TTL), "HTTP": &c.HTTP, "TCP": &c.TCP,
+		"Interval": (*duration)(&c.Interval), "Timeout": (*duration)(&c.Timeout),
+		"Method": &c.Method, "Header": &c.Header, "TLSServerName": &c.TLSServerName, "TLSSkipVerify": &c.TLSSkipVerify,
+		"DisableRedirects": nil, "Token": nil, "Namespace": nil, "Partition": nil,
+	}.decode(b)
+}
+
+// parseService returns the definition in the body of a registration.
+func parseService(b []byte) (d catalog.Definition, _ error) {
+	var first checkBody
+	var checks []checkBody
+	err := fields{
+		"Name": &d.Name, "ID": &d.ID, "Address": &d.Address, "Port": &d.Port, "Tags": &d.Tags, "Meta": &d.Meta,
+		"Weights": &d.Weights, "TaggedAddresses": &d.TaggedAddresses, "EnableTagOverride": &d.EnableTagOverride,
+		"Check": &first, "Checks": &checks,
+		"Token": nil, "Namespace": nil, "Partition": nil, "Locality": nil,
+	}.decode(b)
+	if d.ID == "" {
+		d.ID = d.Name
+	}
+	checks = slices.DeleteFunc(slices.Insert(checks, 0, first), func(c checkBody) bool {
+		return reflect.ValueOf(c).IsZero()
+	})
+	for i, c := range checks {
+		if c.ID == "" && len(checks) > 1 {
+			c.ID = fmt.Sprintf("service:%s:%d", d.ID, i+1)
+		} else if c.ID == "" {
+			c.ID = "service:" + d.ID
+		}
+		if c.Name == "" {
+			c.Name = fmt.Sprintf("Service '%s' check", d.Name)
+		}
+		d.Checks = append(d.Checks, c.Check)
+	}
+	return d, err
+}

@@ -1,0 +1,144 @@
+package dns
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+
+	"paxos/internal/frontend/edge/edgetest"
+	"paxos/internal/store/catalog"
+	"paxos/test/support/testutil"
+)
+
+// zone is a server over a store in memory.
+type zone struct {
+	*edgetest.Node
+	t         *testing.T
+	ctx       context.Context
+	running   sync.WaitGroup
+	addresses map[string]string // by network
+}
+
+func newZone(t *testing.T) *zone {
+	tcp, errTCP := net.Listen("tcp", "127.0.0.1:0")
+	udp, errUDP := net.ListenPacket("udp", "127.0.0.1:0")
+	testutil.Must(t, errTCP, errUDP)
+	z := &zone{Node: edgetest.New(t), t: t, ctx: t.Context()}
+	z.addresses = map[string]string{"tcp": tcp.Addr().String(), "udp": udp.LocalAddr().String()}
+	z.running.Go(func() { (&Server{z.Catalog, z.Log}).Serve(z.ctx, tcp, udp) })
+	t.Cleanup(z.running.Wait)
+	return z
+}
+
+func (z *zone) register(d catalog.Definition) {
+	by := catalog.Caller{Node: z.Catalog.NodeOf("10.0.0.7:1")}
+	_, err := z.Catalog.Register(z.ctx, by, catalog.Registration{Definition: d})
+	testutil.Must(z.t, err)
+}
+
+// load gives the server a copy of what is registered.
+func (z *zone) load() {
+	z.running.Go(func() { z.Catalog.Run(z.ctx) })
+	testutil.Until(z.t, "the copy is loaded", func() bool { return z.Catalog.Look(func(*catalog.Table) {}) })
+}
+
+// ask sends a question of the form "TYPE NAME", with EDNS unless size is 0.
+func (z *zone) ask(network, question string, size uint16) *dns.Msg {
+	kind, name, _ := strings.Cut(question, " ")
+	query := new(dns.Msg).SetQuestion(name+".", dns.StringToType[kind])
+	if size != 0 {
+		query.SetEdns0(size, false)
+	}
+	r, _, err := (&dns.Client{Net: network, Timeout: 20 * time.Second}).Exchange(query, z.addresses[network])
+	testutil.Must(z.t, err)
+	return r
+}
+
+// summary has the code, and the data of all records in sorted order.
+func summary(r *dns.Msg) string {
+	var data []string
+	for _, record := range slices.Concat(r.Answer, r.Extra) {
+		data = append(data, strings.TrimPrefix(record.String(), record.Header().String()))
+	}
+	if slices.Sort(data); len(r.Ns) > 0 {
+		data = append(data, dns.TypeToString[r.Ns[0].Header().Rrtype])
+	}
+	return strings.Join(append([]string{dns.RcodeToString[r.Rcode]}, data...), ", ")
+}
+
+func TestNamesAndTheirRecords(t *testing.T) {
+	z := newZone(t)
+	check := func(id string, s catalog.Status) []catalog.Check {
+		return []catalog.Check{{ID: id, TTL: time.Hour, Initial: s}}
+	}
+	for _, d := range []catalog.Definition{
+		{Name: "Web", ID: "1", Port: 81, Tags: []string{"blue", "v1.2"}},
+		{Name: "web", ID: "2", Port: 82, Address: "2001:db8::2", Tags: []string{"Slow"},
+			Weights: catalog.Weights{Passing: 9, Warning: 3}, Checks: check("2", catalog.Warning)},
+		{Name: "web", ID: "3", Port: 83, Address: "10.0.0.3", Tags: []string{"down"}, Checks: check("3", catalog.Critical)},
+		{Name: "web", ID: "4", Port: 84, Address: "web.example", Tags: []string{"named"}},
+		{Name: "web", ID: "5", Port: 85},
+		{Name: "a b;c.d"},
+	} {
+		z.register(d)
+	}
+	if got := summary(z.ask("udp", "A web.service.consul", 0)); got != "SERVFAIL" {
+		t.Errorf("before the copy is loaded: %s", got)
+	}
+	z.load()
+	const six = "20010db8000000000000000000000002.addr.dc1.consul"
+	for question, want := range map[string]string{
+		"A wEB.service.Consul":           "NOERROR, 10.0.0.7",
+		"AAAA web.service.dc1.consul":    "NOERROR, 2001:db8::2",
+		"A v1.2.web.service.consul":      "NOERROR, 10.0.0.7",
+		"SRV blue.web.service.consul":    "NOERROR, 1 1 81 0a000007.addr.dc1.consul., 10.0.0.7",
+		"SRV _web._slow.consul":          "NOERROR, 1 3 82 " + six + "., 2001:db8::2",
+		"SRV _web._named.service.consul": "NOERROR, 1 1 84 web.example.",
+		"A named.web.service.consul":     "NOERROR, web.example.",
+		"AAAA " + six:                    "NOERROR, 2001:db8::2",
+		"A ip-10-0-0-7.node.consul":      "NOERROR, 10.0.0.7",
+		`A a\032b\;c\.d.service.consul`:  "NOERROR, 10.0.0.7",
+		"AAAA blue.web.service.consul":   "NOERROR, SOA",
+		"TXT web.service.consul":         "NOERROR, SOA",
+		"A service.consul":               "NOERROR, SOA",
+		"A down.web.service.consul":      "NXDOMAIN, SOA",
+		"A web.service.dc2.consul":       "NXDOMAIN, SOA",
+		"A ip-10-0-0-8.node.consul":      "NXDOMAIN, SOA",
+		"A 0a0000.addr.consul":           "NXDOMAIN, SOA",
+		"A example.org":                  "REFUSED",
+	} {
+		for network := range z.addresses {
+			if got := summary(z.ask(network, question, 0)); got != want {
+				t.Errorf("%s over %s: got %q, want %q", question, network, got, want)
+			}
+		}
+	}
+	if r := z.ask("udp", "SRV _web._tcp.service.consul", 0); len(r.Answer) != 4 || len(r.Extra) != 2 {
+		t.Errorf("all instances: %s", summary(r))
+	}
+}
+
+func TestLargeAnswersAreTruncatedAndShuffled(t *testing.T) {
+	z := newZone(t)
+	for i := range 600 {
+		z.register(catalog.Definition{Name: "web", ID: fmt.Sprint(i), Address: fmt.Sprintf("10.1.%d.%d", i/256, i%256)})
+	}
+	z.load()
+	first := map[string]bool{}
+	for size, records := range map[uint16]int{0: 29, 1232: 74, 8192: 509, 65535: 509} {
+		r := z.ask("udp", "A web.service.consul", size)
+		if first[r.Answer[0].String()] = true; !r.Truncated || len(r.Answer) != records {
+			t.Errorf("with room for %d bytes: %d records, truncated %v", size, len(r.Answer), r.Truncated)
+		}
+	}
+	if r := z.ask("tcp", "SRV web.service.consul", 0); r.Truncated || len(r.Answer) != 600 || len(first) == 1 {
+		t.Errorf("over TCP: %d records, truncated %v; the first records were %v", len(r.Answer), r.Truncated, first)
+	}
+}

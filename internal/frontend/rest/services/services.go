@@ -1,0 +1,119 @@
+// Package services has the REST routes of service discovery, which paxosctl and the web page use.
+//
+// It registers only instances that live as long as a lease. Health checks are registered through Consul's API.
+package services
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	"paxos/internal/store/query"
+
+	"github.com/gin-gonic/gin"
+
+	"paxos/client"
+	"paxos/internal/frontend/rest/storeio"
+	"paxos/internal/http/httpio"
+	"paxos/internal/store"
+	"paxos/internal/store/catalog"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// Server has the handlers of a client service.
+type Server struct {
+	*storeio.Endpoint
+	Catalog *catalog.Registry
+}
+
+const registerHint = `for example {"name":"web","port":8080,"lease":"0000000000000001"}; POST /lease grants a lease`
+
+// Post answers POST /services: it registers an instance on the caller's node until a lease ends.
+func (s *Server) Post(c *gin.Context) error {
+	var given client.Registration
+	if err := httpio.ReadJSON(c, catalog.MostBytes, &given, registerHint); err != nil {
+		return err
+	}
+	if err := httpio.Unconditional(c, storeio.ConditionHeaders...); err != nil {
+		return httpio.BadRequest(err, registerHint)
+	}
+	if given.Lease == 0 {
+		return httpio.BadRequest(errors.New(`field "lease" is missing`), registerHint)
+	}
+	timeout, err := s.ParseTimeout(c)
+	if err != nil {
+		return err
+	}
+	if err := s.Catalog.Store.TooOld(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(c.Request.Context(), s.Timeout(timeout))
+	defer cancel()
+	by := catalog.Caller{Caller: storeio.CallerOf(c), Node: s.Catalog.NodeOf(c.Request.RemoteAddr)}
+	d := catalog.Definition{Name: given.Name, ID: given.ID, Address: given.Address, Port: given.Port, Tags: given.Tags,
+		Meta: given.Meta}
+	i, err := s.Catalog.Register(ctx, by, catalog.Registration{Definition: d, Lease: given.Lease})
+	if err != nil {
+		return err
+	}
+	return storeio.Reply(c, http.StatusOK, shown(i))
+}
+
+// Get answers GET /services: it lists the instances of one service or of all. With the parameter after, it first waits
+// for a change after that revision, for at most half of the timeout.
+func (s *Server) Get(c *gin.Context) error {
+	read, err := s.ParseRead(c)
+	if err != nil {
+		return err
+	}
+	after, err := strconv.ParseUint(c.DefaultQuery("after", "0"), 10, 63)
+	if err != nil {
+		return httpio.BadRequest(fmt.Errorf("parameter after: %.40q is not a revision", c.Query("after")), "")
+	}
+	ctx, span := c.Request.Context(), catalog.Span(c.Query("name"))
+	if after != 0 {
+		read.Timeout = s.Timeout(read.Timeout) / 2
+		s.await(ctx, read, kv.Revision(after), span)
+	}
+	found, err := s.Catalog.Store.Source.Query(ctx, read, query.Range(&kv.Range{Span: span}))
+	if err != nil {
+		return err
+	}
+	list := client.Services{Revision: paxos.Number(found.Revision), Instances: []client.Instance{}}
+	for _, i := range catalog.NewTable(found.Responses[0].KVs).Sorted() {
+		list.Instances = append(list.Instances, shown(i))
+	}
+	slices.SortStableFunc(list.Instances, func(a, b client.Instance) int { return strings.Compare(a.Name, b.Name) })
+	c.Header("Cache-Control", "no-cache")
+	return storeio.Reply(c, http.StatusOK, list)
+}
+
+// await returns when the span has changed after a revision, the read's time is over, or the node stops. It leaves
+// errors to the read that follows.
+func (s *Server) await(ctx context.Context, read store.Read, after kv.Revision, span kv.Span) {
+	ctx, cancel := context.WithTimeout(ctx, read.Timeout)
+	defer cancel()
+	defer context.AfterFunc(s.Life, cancel)()
+	read.Caller.Unaudited = true // the middleware records the request
+	_, _ = s.Catalog.Store.Await(ctx, read.Caller, after+1, span)
+}
+
+func shown(i *catalog.Instance) client.Instance {
+	out := client.Instance{
+		Registration: client.Registration{Name: i.Name, ID: i.ID, Address: i.Host(), Port: i.Port, Tags: i.Tags,
+			Meta: i.Meta, Lease: i.Lease},
+		Node:        i.Node.Name,
+		Status:      string(i.Status()),
+		Maintenance: i.Maintenance,
+	}
+	for at, c := range i.Checks {
+		out.Checks = append(out.Checks,
+			client.HealthCheck{ID: c.ID, Status: string(i.Results[at].Status()), Output: i.Results[at].Output})
+	}
+	return out
+}
