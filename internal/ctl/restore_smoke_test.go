@@ -151,6 +151,8 @@ func TestABackupBecomesANewCluster(t *testing.T) {
 	testutil.Must(t, err)
 	_, err = old.TryLock(ctx, "l", client.OnLease(long.ID), client.Owner("me"))
 	testutil.Must(t, err)
+	service, err := old.Register(ctx, client.Registration{Name: "web", Port: 80, Lease: long.ID})
+	testutil.Must(t, err)
 	want := holds(t, old)
 	_, err = old.Put(ctx, "ends", "1", client.WithLease(short.ID))
 	testutil.Must(t, err)
@@ -187,6 +189,9 @@ func TestABackupBecomesANewCluster(t *testing.T) {
 	}
 	if w, err := c.Put(ctx, "once", "1", client.Key("my-key")); err != nil || w.Revision != first.Revision {
 		t.Errorf("a command of before is repeated: %+v, %v; its first answer was %+v", w, err, first)
+	}
+	if list, err := c.Services(ctx, "", 0); err != nil || !cmp.Equal(list.Instances, []client.Instance{service}) {
+		t.Errorf("the services are %+v, %v", list, err)
 	}
 	lockGoesOn(t, c, long.ID, want.Lock.Holder.Token, lost.Revision)
 	m.restoresKeys(c, backup)

@@ -151,7 +151,8 @@ and --kube is the default.`,
 
 	cmd.AddGroup(&cobra.Group{ID: "local", Title: "A cluster on this machine:"},
 		&cobra.Group{ID: "show", Title: "See it:"}, &cobra.Group{ID: "values", Title: "Values:"},
-		&cobra.Group{ID: "keys", Title: "Keys:"}, &cobra.Group{ID: "leases", Title: "Leases, locks, elections:"},
+		&cobra.Group{ID: "keys", Title: "Keys:"},
+		&cobra.Group{ID: "leases", Title: "Leases, locks, elections, services:"},
 		&cobra.Group{ID: "nodes", Title: "Nodes:"}, &cobra.Group{ID: "security", Title: "Who may do what:"})
 	for group, verbs := range map[string][]*cobra.Command{
 		"local":  {local.Command(&env.LocalDir)},
@@ -160,7 +161,7 @@ and --kube is the default.`,
 		"keys": {keys.Put(env), keys.Get(env), keys.Del(env), keys.CAS(env), keys.Incr(env), keys.Append(env),
 			keys.Txn(env), keys.Watch(env), keys.Compact(env),
 			transfer.Export(env), transfer.Import(env)},
-		"leases": {keys.Lease(env), keys.Lock(env), keys.Elect(env)},
+		"leases": {keys.Lease(env), keys.Lock(env), keys.Elect(env), keys.Service(env)},
 		"nodes": {member.Init(env), backup.Restore(env), inspect.Status(env), inspect.Explain(env), inspect.Leader(env),
 			inspect.Members(env), member.Command(env),
 			member.Recover(env), inspect.Logs(env),

@@ -100,7 +100,8 @@ func allUsed(t *testing.T, used map[int]bool, these func(page string) bool) {
 func (c *cluster) provide() {
 	c.t.Helper()
 	for name, text := range map[string]string{
-		"backup.sh": "#!/bin/sh\n", "scheduler": "#!/bin/sh\n", "logo.png": "\x89PNG\r\n",
+		"backup.sh": "#!/bin/sh\n", "scheduler": "#!/bin/sh\n", "server": "#!/bin/sh\n",
+		"logo.png":      "\x89PNG\r\n",
 		"secret":        "open sesame\n",
 		"transfer.json": `{"then":[{"put":{"key":"transferred","value":"1"}}]}`,
 	} {

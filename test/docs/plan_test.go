@@ -38,7 +38,7 @@ func (c *cluster) change(line string) string {
 	})
 	line = strings.ReplaceAll(line, "/var/tmp/paxos", c.dir+"/other")
 	line = strings.ReplaceAll(line, "/etc/paxos", c.dir+"/etc")
-	line = strings.ReplaceAll(line, "--port-offset 100", fmt.Sprintf("--port-offset %d%s", c.other, c.unsafe))
+	line = strings.ReplaceAll(line, "--port-offset 200", fmt.Sprintf("--port-offset %d%s", c.other, c.unsafe))
 	if !strings.Contains(line, "--port-offset") {
 		line = strings.ReplaceAll(line, "local up", fmt.Sprintf("local up --port-offset %d%s", c.offset, c.unsafe))
 	}
@@ -202,7 +202,7 @@ var plan = []expectation{
 	{page: manual, line: "paxosctl bench mixed --for 1m --size 4096 --keys 100", elsewhere: fillsTheHistory},
 	{page: manual, line: "paxosctl bench put --for 5s -o json | jq '.operations[] | {per_second, p99_ms}'", elsewhere: fillsTheHistory},
 	{page: manual, line: `curl -s -X POST $(paxosctl leader -o json | jq -r .address)/propose -d '{"value":"x"}'`, contains: []string{`"placed":`}},
-	{page: manual, line: "paxosctl local up --detach --data /var/tmp/paxos --port-offset 100", contains: []string{" leads"},
+	{page: manual, line: "paxosctl local up --detach --data /var/tmp/paxos --port-offset 200", contains: []string{" leads"},
 		after: "paxosctl local down --data /var/tmp/paxos && paxosctl local down"}, // what follows -- wants nodes that do not run
 	{page: manual, line: "paxosctl member add acceptor4 acceptor5", elsewhere: changesMembers},
 	{page: manual, line: "paxosctl member add learner3", elsewhere: changesMembers},
@@ -247,6 +247,8 @@ var plan = []expectation{
 	{page: manual, line: "paxosctl watch config/ --initial", endless: true},
 	{page: manual, line: `paxosctl watch config/ -- sh -c 'echo "$PAXOS_WATCH_KEY is now $(cat)"'`, endless: true},
 	{page: manual, line: "paxosctl elect scheduler --observe", endless: true},
+	{page: manual, line: "paxosctl service watch web", endless: true,
+		before: "paxosctl service run web --port 8080 --ttl 1h -- sh -c 'kill -9 $PPID' || true"},
 	{page: manual, line: "paxosctl read --slot 42", exit: 5},       // there is no such slot yet
 	{page: manual, line: "paxosctl restore paxos.backup", exit: 4}, // the cluster is there
 	{page: manual, line: "gunzip <paxos.backup.gz | paxosctl restore -", exit: 4},

@@ -53,9 +53,9 @@ type Node struct {
 	Address string
 	// Gossip is the host:port where it gossips, over TCP and UDP.
 	Gossip string
-	// Etcd and Consul are the host:port where a client service is told to answer these APIs, else "". Its health says
+	// Etcd, Consul and DNS are the host:port where a client service is told to answer these, else "". Its health says
 	// whether it does.
-	Etcd, Consul string
+	Etcd, Consul, DNS string
 }
 
 const (
@@ -141,6 +141,9 @@ func (o Options) node(role, number int) Node {
 	}
 	if n.Role == paxos.ClientRole {
 		n.Etcd, n.Consul = etcdPorts.address(number, o.PortOffset), consulPorts.address(number, o.PortOffset)
+		if n.DNS = dnsPorts.address(number, o.PortOffset); number == 1 && o.PortOffset == 0 {
+			n.DNS = net.JoinHostPort(host, usualDNSPort)
+		}
 	}
 	return n
 }
@@ -151,6 +154,11 @@ type frontPorts struct{ first, second int }
 // These end in 9 and 0, and the other ports of up to eight nodes a role do not: at offsets that are multiples of 10,
 // they take no port without which a node of another cluster cannot start.
 var etcdPorts, consulPorts = frontPorts{2379, 22379}, frontPorts{8500, 18500}
+
+// usualDNSPort moves with no offset, because it is only 100 above Consul's port.
+const usualDNSPort = "8600"
+
+var dnsPorts = frontPorts{20600, 21600}
 
 // address is that of the client service of this number, "" if the offset leaves it no port.
 func (p frontPorts) address(number, offset int) string {

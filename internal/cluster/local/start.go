@@ -218,7 +218,9 @@ func environment(n Node, argv []string) []string {
 	env := slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "PAXOS_PEERS=") })
 	if n.Role == paxos.ClientRole {
 		// Not flags: an older program refuses those that it does not know, and ignores such variables.
-		env = append(env, config.EnvName("etcd-listen")+"="+n.Etcd, config.EnvName("consul-listen")+"="+n.Consul)
+		env = append(env, config.EnvName("etcd-listen")+"="+n.Etcd, config.EnvName("consul-listen")+"="+n.Consul,
+			config.EnvName("dns-listen")+"="+n.DNS)
+		env = slices.Insert(env, 0, config.EnvName("check-networks")+"=127.0.0.0/8,::1") // the user's own comes later
 	}
 	return tuning.Environment(env, argv)
 }

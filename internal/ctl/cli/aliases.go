@@ -48,6 +48,8 @@ var foreignVerbs = []struct{ theirs, ours string }{
 	{"create", "paxosctl put --if-missing"},
 	{"info", "paxosctl status"},
 	{"campaign", "paxosctl elect"},
+	{"services register", "paxosctl service run"},
+	{"catalog", "paxosctl service list"},
 	{"session", "paxosctl lease"},
 	{"lease timetolive", "paxosctl lease info"},
 	{"lease keepalive", "paxosctl lease keep-alive"},

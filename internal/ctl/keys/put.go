@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -18,21 +19,24 @@ import (
 func Put(env *cli.Env) *cobra.Command {
 	var d writeFlags
 	var lease leaseFlag
+	var ttl ttlFlag
 	var keep, prev bool
 	cmd := &cobra.Command{
 		Use: "put KEY VALUE|-", Short: "Sets a key to a value.", Args: cli.ExactArgs("KEY", "VALUE"),
 		Long: `VALUE is any bytes; - reads standard input. The write is retried until --timeout and applied once.
 On success it is on the disks of a quorum of acceptors. Exit code 4: a condition did not hold.`,
 		Example: "  paxosctl put config/color green\n  paxosctl put config/logo - <logo.png\n  paxosctl put --if-missing owner \"$HOSTNAME\"\n" +
+			"  paxosctl put --ttl 30s sessions/ana active\n" +
 			"  paxosctl put --lease 00000000000000ab workers/7 ready\n  paxosctl put --if-match 12 config/color blue",
 		ValidArgsFunction: completeKeys(env, 1),
 	}
 	d.flags(cmd, true)
 	cmd.Flags().Var(&lease, "lease", "attach the key to this lease: it is deleted when the lease ends")
+	cmd.Flags().Var(&ttl, "ttl", "delete the key after this time, at least 1s, unless it is put again")
 	cmd.Flags().BoolVar(&keep, "keep-lease", false, "leave the key attached to its lease (default: detach it)")
 	cmd.Flags().BoolVar(&prev, "prev", false, "show the key as it was before")
 	_ = cmd.RegisterFlagCompletionFunc("lease", completeLeases(env))
-	cli.Exclusive(cmd, "lease", "keep-lease")
+	cli.Exclusive(cmd, "lease", "keep-lease", "ttl")
 	env.StoreFlags(cmd, cli.RetryUsage)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		value, err := readValue(cmd.Context(), env, args[1])
@@ -45,6 +49,9 @@ On success it is on the disks of a quorum of acceptors. Exit code 4: a condition
 		}
 		if lease.id != 0 {
 			opts = append(opts, client.WithLease(lease.id))
+		}
+		if cmd.Flags().Changed("ttl") {
+			opts = append(opts, client.WithTTL(time.Duration(ttl)))
 		}
 		if keep {
 			opts = append(opts, client.KeepLease())

@@ -86,7 +86,12 @@ func (l *leaseFlag) Type() string { return "lease" }
 
 type ttlFlag time.Duration
 
-func (t *ttlFlag) String() string { return time.Duration(*t).String() }
+func (t *ttlFlag) String() string {
+	if *t == 0 {
+		return "0" // the help shows no such default
+	}
+	return time.Duration(*t).String()
+}
 
 func (t *ttlFlag) Set(text string) error {
 	d, err := parseTTL(text)

@@ -27,7 +27,8 @@ func Command(dir *cli.LocalDir) *cobra.Command {
 stay in --data DIR. "local up --machines 3" runs three processes instead, each with all four roles.
 
 client1 serves etcd's API at port 2379 and Consul's at 8500, client2 at 22379 and 18500, client3 at
-22380 and 18501, and so on. If such a port is taken, the node runs without that API.`,
+22380 and 18501, and so on. DNS is at port 8600, or 20600 plus --port-offset; client2 has 21600.
+If such a port is taken, the node runs without that API. Health checks may connect to loopback.`,
 		Example: "  paxosctl local up --detach\n  paxosctl local kill acceptor1\n  paxosctl local start acceptor1\n  paxosctl local down",
 	}, localUp(dir), localDown(dir), localStatus(dir),
 		localVerb(dir, verb{name: "stop", short: "Stops nodes gracefully.", leader: true, do: (*local.Cluster).Stop}),
@@ -67,7 +68,7 @@ type NodeRow struct {
 	Full bool   `json:"full,omitempty"`
 	Why  string `json:"why,omitempty"`
 	Log  string `json:"log"`
-	// Listeners are a client service's ports for etcd and Consul.
+	// Listeners are a client service's ports for etcd, Consul and DNS.
 	Listeners []client.Listener `json:"listeners,omitempty"`
 }
 
@@ -129,10 +130,10 @@ func queryRows(ctx context.Context, c *local.Cluster, ids []paxos.NodeID) []Node
 
 func printRows(dir *cli.LocalDir, list []NodeRow) error {
 	return dir.Print(list, func(line func(...any)) {
-		line("NODE", "ROLE", "ADDRESS", "PROCESS", "PID", "ETCD", "CONSUL", "STATE")
+		line("NODE", "ROLE", "ADDRESS", "PROCESS", "PID", "ETCD", "CONSUL", "DNS", "STATE")
 		for _, r := range list {
 			line(r.Node, r.Role, r.Address, r.Process, human.Dash(r.PID), r.Listener("etcd"), r.Listener("consul"),
-				r.state())
+				r.Listener("dns"), r.state())
 		}
 	})
 }
@@ -164,7 +165,7 @@ func (r NodeRow) Listener(api string) string {
 		case l.API != api:
 		case l.Error != "":
 			return "none"
-		case strings.HasPrefix(r.Address, "https://"):
+		case strings.HasPrefix(r.Address, "https://") && api != "dns":
 			return "https://" + l.Address
 		default:
 			return l.Address

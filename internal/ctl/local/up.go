@@ -48,7 +48,7 @@ Flags after -- go to every node (see "paxosctl node proposer --help"). They are 
 --" clears them.`,
 		Example: `  paxosctl local up
   paxosctl local up --machines 3
-  paxosctl local up --detach --data /var/tmp/paxos --port-offset 100
+  paxosctl local up --detach --data /var/tmp/paxos --port-offset 200
   paxosctl local up --detach -- --log-level debug`,
 	}
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
@@ -254,9 +254,9 @@ func (u *upCmd) start() error {
 		return err
 	case port.Cluster != "":
 		return exit.Errorf(exit.Failure, "paxosctl local down --data "+human.Quote(port.Cluster)+
-			" stops it; or choose other ports, such as those of --port-offset 100", "%w", err)
+			" stops it; or choose other ports, such as those of --port-offset 200", "%w", err)
 	case port.Taken():
-		return exit.Errorf(exit.Failure, "stop that process, or choose other ports, such as those of --port-offset 100",
+		return exit.Errorf(exit.Failure, "stop that process, or choose other ports, such as those of --port-offset 200",
 			"%w", err)
 	case errors.Is(err, syscall.EADDRNOTAVAIL):
 		return exit.Errorf(exit.Failure, "the nodes speak IPv4 with each other: give the loopback interface its "+

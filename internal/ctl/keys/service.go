@@ -1,0 +1,191 @@
+package keys
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/internal/base/sleep"
+	"paxos/internal/ctl/cli"
+	"paxos/internal/ctl/exit"
+)
+
+// Service returns the commands of service discovery.
+func Service(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "service", Short: "Registers a program as a service, and shows services with their health.",
+		Long:    "DNS and Consul's API show the same services.",
+		Example: "  paxosctl service run web --port 8080 -- ./server\n  paxosctl service list",
+	}
+	return cli.Group(cmd, serviceRun(env), serviceList(env), serviceWatch(env))
+}
+
+// registrar keeps one instance registered.
+type registrar struct {
+	*cli.Env
+	client.Registration
+	ttl ttlFlag
+}
+
+func serviceRun(env *cli.Env) *cobra.Command {
+	r := &registrar{Env: env, ttl: ttlFlag(10 * time.Second)}
+	cmd := &cobra.Command{
+		Use: "run NAME --port PORT [-- COMMAND...]", Short: "Keeps a service registered while a command runs.",
+		Long: `paxosctl exits with COMMAND's exit code. Without COMMAND, the service is registered until paxosctl
+is interrupted. COMMAND goes on while the store cannot be reached. If paxosctl is killed, the
+registration ends after --ttl.
+
+` + killedHelp,
+		Example: "  paxosctl service run web --port 8080 --tag blue -- ./server",
+		Args:    cobra.ArbitraryArgs,
+	}
+	cmd.Flags().IntVar(&r.Port, "port", 0, "port at which the service answers")
+	cmd.Flags().StringVar(&r.Address, "address", "",
+		"IP address or host name of the service (default: this host, as the store sees it)")
+	cmd.Flags().StringVar(&r.ID, "id", "", "name of this instance, unique on its host (default: NAME-PORT)")
+	cmd.Flags().StringSliceVar(&r.Tags, "tag", nil, "tags of this instance")
+	cmd.Flags().Var(&r.ttl, "ttl", "how long the registration outlives a killed paxosctl, at least 1s")
+	env.StoreFlags(cmd, "how long to try the first registration (default 10s)")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		words, program, err := programOf(cmd, args, "NAME")
+		if err != nil {
+			return err
+		}
+		if r.Port < 1 || r.Port > 65535 {
+			return exit.Usagef("--port is needed, from 1 to 65535")
+		}
+		r.Name, r.ID = words[0], cmp.Or(r.ID, fmt.Sprintf("%s-%d", words[0], r.Port))
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			i, err := r.renew(ctx, p)
+			if err != nil {
+				r.deregister(ctx, p)
+				return err
+			}
+			env.Note("%s is registered at %s", human.Cell(i.Name), endpointOf(i))
+			return r.run(cmd.Context(), p, program)
+		})
+	}
+	return cmd
+}
+
+// renew renews the lease, or grants a new one, and registers the instance. It registers each time, because another
+// process with the same ID may have taken the registration along.
+func (r *registrar) renew(ctx context.Context, p *cli.Cluster) (i client.Instance, err error) {
+	if r.Lease != 0 {
+		_, err = p.KeepAlive(ctx, r.Lease)
+	}
+	if r.Lease == 0 || errors.Is(err, client.ErrNotFound) {
+		var granted client.Leased
+		granted, err = p.Grant(ctx, time.Duration(r.ttl))
+		r.Lease = granted.ID
+	}
+	if err != nil {
+		return i, err
+	}
+	return p.Register(ctx, r.Registration)
+}
+
+// run returns when the program has ended. After an interrupt it deregisters first, so that callers leave before the
+// program stops.
+func (r *registrar) run(ctx context.Context, p *cli.Cluster, program []string) error {
+	registered, leave := context.WithCancel(ctx)
+	running, stop := context.WithCancel(context.WithoutCancel(ctx))
+	go func() {
+		defer stop()
+		r.keep(registered, p)
+		r.deregister(ctx, p)
+	}()
+	defer func() { leave(); <-running.Done() }()
+	if len(program) == 0 {
+		<-ctx.Done()
+		return nil
+	}
+	return runProgram(running, r.Env, program, r.In)
+}
+
+// keep renews the registration three times in each TTL, until ctx ends.
+func (r *registrar) keep(ctx context.Context, p *cli.Cluster) {
+	failing := false
+	for pause := time.Duration(r.ttl) / 3; sleep.For(ctx, pause); {
+		_, err := r.renew(ctx, p)
+		switch {
+		case ctx.Err() != nil:
+		case err != nil && !failing:
+			r.Note("the registration is not renewed, and paxosctl keeps trying: %s", cli.Sentence(err))
+		case err == nil && failing:
+			r.Note("the registration is renewed again")
+		}
+		if failing, pause = err != nil, time.Duration(r.ttl)/3; failing {
+			pause /= 10
+		}
+	}
+}
+
+func (r *registrar) deregister(ctx context.Context, p *cli.Cluster) {
+	if r.Lease == 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), grace)
+	defer cancel()
+	if _, err := p.Revoke(ctx, r.Lease); err != nil && !errors.Is(err, client.ErrNotFound) {
+		r.Note("the registration may last until its lease ends: %s", cli.Sentence(err))
+	}
+}
+
+func endpointOf(i client.Instance) string { return net.JoinHostPort(i.Address, strconv.Itoa(i.Port)) }
+
+// whyUnwell returns the reason of a maintenance, or names the first check with the instance's status.
+func whyUnwell(i client.Instance) string {
+	if i.Maintenance != "" {
+		return "maintenance: " + i.Maintenance
+	}
+	for _, c := range i.Checks {
+		if c.Status == i.Status && c.Status != "passing" {
+			return fmt.Sprintf("%s: %.100s", c.ID, cmp.Or(c.Output, "no report"))
+		}
+	}
+	return ""
+}
+
+func optionalName(args []string) string { return strings.Join(args, "") }
+
+func serviceList(env *cli.Env) *cobra.Command {
+	var fresh cli.Freshness
+	cmd := &cobra.Command{
+		Use: "list [NAME]", Short: "Shows the instances of a service, or of all services.",
+		Example: "  paxosctl service list\n  paxosctl service list web -o json",
+		Args:    cobra.MaximumNArgs(1),
+	}
+	fresh.AddFlags(cmd)
+	env.StoreFlags(cmd, cli.RetryUsage)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		option, err := fresh.Option()
+		if err != nil {
+			return err
+		}
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			list, err := p.Services(ctx, optionalName(args), 0, option)
+			if err != nil {
+				return err
+			}
+			return env.Print(list, func(row func(...any)) {
+				row("SERVICE", "ID", "NODE", "ADDRESS", "TAGS", "STATUS", "WHY")
+				for _, i := range list.Instances {
+					row(human.Cell(i.Name), human.Cell(i.ID), human.Cell(i.Node), human.Cell(endpointOf(i)),
+						human.OptionalCell(strings.Join(i.Tags, ",")), human.Cell(i.Status),
+						human.OptionalCell(whyUnwell(i)))
+				}
+			})
+		})
+	}
+	return cmd
+}

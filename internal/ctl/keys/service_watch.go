@@ -1,0 +1,105 @@
+package keys
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/internal/ctl/cli"
+)
+
+// serviceWait is the time for one read that waits for a change.
+const serviceWait = 30 * time.Second
+
+func serviceWatch(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "watch [NAME]", Short: "Shows the instances of a service, or of all services, and then their changes.",
+		Long: `Each line has an instance's status: passing, warning, critical or gone. Changes that follow each other
+quickly may be shown as one. -o json prints one line for each.`,
+		Example: "  paxosctl service watch web",
+		Args:    cobra.MaximumNArgs(1),
+	}
+	env.StoreFlags(cmd, "how long to try the first read (default 10s)")
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		return env.WithCluster(cmd, func(ctx context.Context, p *cli.Cluster) error {
+			w := serviceWatcher{Env: env, cluster: p, name: optionalName(args)}
+			if err := w.showChanges(ctx); err != nil {
+				return err
+			}
+			return w.follow(cmd.Context())
+		})
+	}
+	return cmd
+}
+
+type serviceWatcher struct {
+	*cli.Env
+	cluster  *cli.Cluster
+	name     string
+	revision uint64
+	shown    map[string]client.Instance // by name, node and ID
+}
+
+// follow shows changes until ctx ends. It outlasts an outage, and says when one begins and ends.
+func (w *serviceWatcher) follow(ctx context.Context) error {
+	for failing := false; ; {
+		attempt, cancel := context.WithTimeout(ctx, serviceWait)
+		err := w.showChanges(attempt)
+		cancel()
+		switch {
+		case ctx.Err() != nil:
+			return nil
+		case err != nil && !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrUnknown):
+			return err
+		case err != nil && !failing:
+			w.Note("the store does not answer, so what is shown may be old: %s", cli.Sentence(err))
+		case err == nil && failing:
+			w.Note("the store answers again")
+		}
+		failing = err != nil
+	}
+}
+
+func (w *serviceWatcher) showChanges(ctx context.Context) error {
+	list, err := w.cluster.Services(ctx, w.name, w.revision)
+	if err != nil {
+		return err
+	}
+	before := w.shown
+	w.revision, w.shown = uint64(list.Revision), map[string]client.Instance{}
+	var changed []client.Instance
+	for _, i := range list.Instances {
+		key := fmt.Sprintf("%q %q %q", i.Name, i.Node, i.ID)
+		if w.shown[key] = i; !reflect.DeepEqual(before[key], i) {
+			changed = append(changed, i)
+		}
+		delete(before, key)
+	}
+	for _, key := range slices.Sorted(maps.Keys(before)) {
+		changed = append(changed, client.Instance{Registration: before[key].Registration, Node: before[key].Node,
+			Status: "gone"})
+	}
+	for _, i := range changed {
+		if err := w.show(i); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (w *serviceWatcher) show(i client.Instance) error {
+	if w.Format == "json" {
+		return w.PrintJSON(i, "")
+	}
+	_, err := fmt.Fprintf(w.Out, "%-8s  %s  %s  %s  %s\n", human.Cell(i.Status), human.Cell(i.Name), human.Cell(i.ID),
+		human.Cell(endpointOf(i)), human.OptionalCell(whyUnwell(i)))
+	return err
+}
