@@ -12,14 +12,14 @@ import { Confirm } from './parts/basics.js';
 import { ClusterView } from './views/cluster.js';
 import { HealthView } from './views/health.js';
 import { KeysView } from './views/keys.js';
-import { LeasesView, LocksView, ValuesView } from './views/lists.js';
+import { LeasesView, LocksView, ServicesView, ValuesView } from './views/lists.js';
 import { LogView } from './views/log.js';
 import { LoginForm } from './views/login.js';
 import { ScenesView } from './views/scenes.js';
 
 const views = {
   cluster: ClusterView, log: LogView, health: HealthView, scenes: ScenesView,
-  keys: KeysView, leases: LeasesView, locks: LocksView, values: ValuesView,
+  keys: KeysView, leases: LeasesView, locks: LocksView, services: ServicesView, values: ValuesView,
 };
 
 /** @typedef {keyof typeof views} ViewName */
@@ -31,7 +31,7 @@ const tabs = ['cluster', 'log', 'keys', 'health', 'scenes'];
  * The views below the tab Keys. They need a login if the store has users.
  * @type {ViewName[]}
  */
-const storeViews = ['keys', 'leases', 'locks', 'values'];
+const storeViews = ['keys', 'leases', 'locks', 'services', 'values'];
 
 /** @param {{names: ViewName[], current: ViewName, label: string}} props */
 const Tabs = ({ names, current, label }) => html`<nav class="tabs" aria-label=${label}>

@@ -14,11 +14,28 @@ afterEach(() => assert.deepEqual(cluster.faults.splice(0), []));
 const post = (path, body) => api(`${path}${path.includes('?') ? '&' : '?'}timeout=30s`,
   { method: 'POST', body: JSON.stringify(body), headers: { Prefer: 'respond-async' } });
 
+/**
+ * Registers an instance through Consul's API, with a check that has a status and an output.
+ * @param {string} name
+ * @param {string} status
+ * @param {string} output
+ */
+async function register(name, status, output) {
+  const service = { Name: name, Port: 8080, Tags: [output], Check: { CheckID: status, TTL: '1h' } };
+  const report = { Status: status, Output: output };
+  for (const [path, body] of Object.entries({ 'service/register': service, [`check/update/${status}`]: report })) {
+    const answer = await fetch(`${at(8500)}/v1/agent/${path}`, { method: 'PUT', body: JSON.stringify(body) });
+    assert.equal(answer.status, 200, await answer.text());
+  }
+}
+
 test('every view is accessible in both themes and on a phone', async () => {
   for (const value of ['red', 'green', 'blue']) await put('config/color', value);
   await put('config/db/host', 'db.internal');
   await put('config/greeting', 'olá');
   for (const value of ['Ana', 'Bia']) await post('/lock/printer?queue', { ttl: '1h', value });
+  await register('web', 'passing', 'blue');
+  await register('db', 'critical', 'disk full');
   const { slot } = await post('/send', { value: 'teste123' });
   const views = {
     cluster: ['cluster', 'leads with ballot'],
@@ -27,6 +44,7 @@ test('every view is accessible in both themes and on a phone', async () => {
     keys: ['keys?prefix=config/&key=config/color', 'green'],
     leases: ['leases', 'locks/printer/'],
     locks: ['locks', 'Bia'],
+    services: ['services', '1 of 2 instances are passing'],
     values: ['values', 'teste123'],
     health: ['health', 'Writes work'],
     scenes: ['scenes', 'A lost disk'],
@@ -88,9 +106,10 @@ test('users\' text stays text', async () => {
   await api('/kv/text/%ff%00', { method: 'PUT', body: new Uint8Array([0, 255, 60]) });
   await post(`/lock/${encodeURIComponent(nasty)}`, { ttl: '1h', value: huge.slice(0, 1000000) });
   await post('/send', { value: huge });
+  await register(nasty, 'warning', nasty);
   const page = await cluster.open('cluster');
   const key = encodeURIComponent(`text/${nasty}`);
-  for (const [i, address] of [`keys?prefix=text/&key=${key}`, 'locks', 'leases', 'values'].entries()) {
+  for (const [i, address] of [`keys?prefix=text/&key=${key}`, 'locks', 'leases', 'services', 'values'].entries()) {
     await page.goto(`${at(6001)}/ui/#/${address}`);
     await page.getByText('<img src=x onerror=alert(1)><b id=x>U+202Egnp.exe').first().waitFor();
     assert.equal(await page.locator('main img, #x').count(), 0, address);

@@ -1,4 +1,4 @@
-// The lists beside the keys: leases, locks with their queues, and the values of /send.
+// The lists beside the keys: leases, locks with their queues, services, and the values of /send.
 import { call, readStore, sleep } from '../lib/api.js';
 import { prefixEnd, utf8 } from '../lib/bytes.js';
 import { html } from '../lib/html.js';
@@ -77,6 +77,50 @@ function Queues({ prefix, line }) {
 
 export const LocksView = () => html`<${Queues} prefix="locks/" line="paxosctl lock deploy -- sleep 60" />
   <${Queues} prefix="elections/" line="paxosctl elect mayor Ana" />`;
+
+/**
+ * @typedef {{id: string, status: string, output?: string}} Check
+ * @typedef {{name: string, id: string, address: string, port: number, tags?: string[], status: keyof typeof tones,
+ *   maintenance?: string, checks?: Check[]}} Instance
+ */
+
+const tones = { critical: 'bad', warning: 'warn', passing: 'good' };
+
+/** @param {{text: string}} props */
+const Text = ({ text }) => html`<${Inline} bytes=${utf8(text)} />`;
+
+/** @param {Instance} instance */
+const instanceRow = ({ name, id, address, port, tags = [], status, maintenance, checks = [] }) => html`<tr>
+  <td class="wrap"><a href=${link('services', { name })}><${Text} text=${name} /></a></td>
+  <td class="wrap"><${Text} text=${id} /></td>
+  <td class="wrap"><code>${address.includes(':') ? `[${address}]` : address}:${port}</code></td>
+  <td class="wrap">${tags.slice(0, 5).map((tag) => html`<div><${Text} text=${tag} /></div>`)}</td>
+  <td class="wrap">
+    <${Status} tone=${tones[status]}>${t(`service.${status}`)}<//>
+    ${maintenance && html`<div class="soft">${t('service.maintenance')} <${Text} text=${maintenance} /></div>`}
+    ${checks.filter((c) => c.status !== 'passing').map((c) => html`<div class="soft">
+      <${Text} text=${c.id} />: ${c.output ? html`<${Text} text=${c.output} />` : t('service.silent')}</div>`)}
+  </td>
+</tr>`;
+
+/** @param {{query: URLSearchParams}} props */
+export function ServicesView({ query }) {
+  const name = query.get('name') ?? '';
+  const skip = Math.max(0, Number(query.get('skip')) || 0);
+  const state = useLive((signal) => readStore(`services?${new URLSearchParams({ name })}`, signal), [name]);
+  return html`<section class="card">${loaded(state, (/** @type {{instances: Instance[]}} */ { instances }) => {
+    if (instances.length === 0) {
+      return html`<${Empty} text=${t('service.none')} line="paxosctl service run web --port 8080 -- sleep 60" />`;
+    }
+    const passing = instances.filter((i) => i.status === 'passing').length;
+    return html`<p class="soft">${t('service.count', { passing: count(passing), n: count(instances.length) })}</p>
+      <${Table} label=${t('nav.services')}
+        columns=${[t('service.name'), 'ID', t('service.address'), 'Tags', t('nav.health')]}>
+        ${instances.slice(skip, skip + pageSize).map(instanceRow)}<//>
+      ${instances.length > skip + pageSize &&
+        html`<a href=${link('services', { name, skip: String(skip + pageSize) })}>${t('keys.next')}</a>`}`;
+  })}</section>`;
+}
 
 /** @param {{query: URLSearchParams}} props */
 export function ValuesView({ query }) {
