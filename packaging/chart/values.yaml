@@ -48,6 +48,15 @@ consul:
   enabled: false
   port: 8500
 
+# DNS about registered services, at the Service "dns" (docs/guides/services.md). With users, DNS and health checks also
+# need settings.PAXOS_CATALOG_USER.
+dns:
+  enabled: false
+  port: 8600
+
+# Ranges that HTTP and TCP health checks may connect to, such as that of the pods. The network policy allows them too.
+checkNetworks: []
+
 backup:
   enabled: false
   schedule: "17 * * * *"

@@ -13,6 +13,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -104,6 +105,21 @@ func TestChartOfFiveMachinesKeepsAQuorumOfThree(t *testing.T) {
 	}
 }
 
+func TestChartOpensDNSAndLetsChecksOut(t *testing.T) {
+	r := chart(t, "dns.enabled=true,checkNetworks={10.244.0.0/16,fd00::/64}")
+	if s := machineIn(t, r, "m-1", "10.1.2.3").Common; s.DNSListen == "" || len(s.Catalog.Networks) != 2 {
+		t.Errorf("a pod has the settings %+v", s)
+	}
+	objects := copiesByName(r)
+	if service := objects["Service dns"].(*corev1.Service); !service.Spec.PublishNotReadyAddresses {
+		t.Error("the Service has no endpoints without a quorum")
+	}
+	policy := objects["NetworkPolicy machine"].(*networkingv1.NetworkPolicy).Spec
+	if len(policy.Ingress[0].Ports) != 3 || policy.Egress[1].To[0].IPBlock.CIDR != "10.244.0.0/16" {
+		t.Errorf("the policy is %+v", policy)
+	}
+}
+
 func TestChartsPodsAreRestrictedAndLackTheAuthoritysKey(t *testing.T) {
 	const all = "tls.enabled=true,users.enabled=true,etcd.enabled=true,backup.enabled=true,monitoring.enabled=true"
 	for _, values := range []string{all, all + ",backup.bucketSecret=bucket", all + ",renderOnly=true"} {
@@ -121,10 +137,11 @@ func TestChartsPodsAreRestrictedAndLackTheAuthoritysKey(t *testing.T) {
 
 func TestChartRefusesWrongValues(t *testing.T) {
 	for values, says := range map[string]string{
-		"machines=4":        "machines",
-		"replicas=3":        "replicas",
-		"storage.size=much": "size",
-		"uid=0":             "uid",
+		"machines=4":               "machines",
+		"replicas=3":               "replicas",
+		"storage.size=much":        "size",
+		"checkNetworks={10.0.0.1}": "checkNetworks",
+		"uid=0":                    "uid",
 		"dnsEgress[0].to[0].ipBlock.cidr=10.0.0.10/32": "ports",
 		"users.enabled=true":                           "needs tls.enabled",
 		"settings.PAXOS_MACHINES=a=b":                  "is set by the chart",

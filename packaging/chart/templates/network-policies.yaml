@@ -16,9 +16,16 @@ spec:
         - {port: {{ $port }}, protocol: TCP}
         {{- end }}
         {{- end }}
+        {{- if (.Values.dns).enabled }}
+        - {port: dns, protocol: TCP}
+        - {port: dns-udp, protocol: UDP}
+        {{- end }}
     - from: [{podSelector: {matchLabels: {role: machine}}}]
   egress:
     - to: [{podSelector: {matchLabels: {role: machine}}}]
+    {{- range .Values.checkNetworks }}
+    - to: [{ipBlock: {cidr: {{ quote . }}}}]
+    {{- end }}
 ---
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -32,6 +32,21 @@ spec:
     {{- end }}
 {{- end }}
 {{- end }}
+{{- if (.Values.dns).enabled }}
+---
+# DNS also answers without a quorum, when no machine is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: dns
+  labels: { {{- include "paxos.labels" . }}, app.kubernetes.io/component: client}
+spec:
+  publishNotReadyAddresses: true
+  selector: {app.kubernetes.io/name: paxos, app.kubernetes.io/component: machine}
+  ports:
+    - {name: dns, port: {{ .Values.dns.port }}, targetPort: dns, protocol: TCP, appProtocol: tcp}
+    - {name: dns-udp, port: {{ .Values.dns.port }}, targetPort: dns-udp, protocol: UDP}
+{{- end }}
 {{- range $i := until (int .Values.machines) }}
 {{- range $role, $port := dict "proposer" 3000 "acceptor" 4000 "learner" 5000 "client" 6000 }}
 ---

@@ -75,6 +75,10 @@ spec:
             {{- if .Values.consul.enabled }}
             - {name: consul, containerPort: 8500, protocol: TCP}
             {{- end }}
+            {{- if (.Values.dns).enabled }}
+            - {name: dns, containerPort: 8600, protocol: TCP}
+            - {name: dns-udp, containerPort: 8600, protocol: UDP}
+            {{- end }}
           envFrom:
             - configMapRef: {name: paxos-config}
           env:
@@ -95,6 +99,12 @@ spec:
             {{- end }}
             {{- if .Values.consul.enabled }}
             - {name: PAXOS_CONSUL_LISTEN, value: "0.0.0.0:8500"}
+            {{- end }}
+            {{- if (.Values.dns).enabled }}
+            - {name: PAXOS_DNS_LISTEN, value: "0.0.0.0:8600"}
+            {{- end }}
+            {{- with .Values.checkNetworks }}
+            - {name: PAXOS_CHECK_NETWORKS, value: {{ join "," . | quote }}}
             {{- end }}
           resources: {{ toJson .Values.resources }}
           startupProbe:
