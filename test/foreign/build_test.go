@@ -16,7 +16,7 @@ import (
 )
 
 // cacheDir gives a directory that outlives the tests, so that what is built there is built once.
-func cacheDir(t *testing.T, name string) string {
+func cacheDir(t testing.TB, name string) string {
 	t.Helper()
 	dir, err := os.UserCacheDir()
 	dir = filepath.Join(dir, "paxos-foreign", name)
@@ -25,7 +25,7 @@ func cacheDir(t *testing.T, name string) string {
 }
 
 // output runs a program that must succeed.
-func output(t *testing.T, program string, args ...string) string {
+func output(t testing.TB, program string, args ...string) string {
 	t.Helper()
 	var complaints bytes.Buffer
 	cmd := exec.CommandContext(t.Context(), program, args...)
@@ -47,7 +47,7 @@ var mainPackages = map[string]string{
 var built = map[string]string{}
 
 // program builds paxosctl or one of mainPackages, once, and returns its path.
-func program(t *testing.T, name string) string {
+func program(t testing.TB, name string) string {
 	t.Helper()
 	switch dir := cacheDir(t, "bin"); {
 	case built[name] != "":
@@ -96,7 +96,7 @@ func (m module) prepare(t *testing.T) (dir, modFile string) {
 	return dir, modFile
 }
 
-func readFile(t *testing.T, path string) []byte {
+func readFile(t testing.TB, path string) []byte {
 	t.Helper()
 	content, err := os.ReadFile(path)
 	testutil.Must(t, err)

@@ -20,7 +20,7 @@ import (
 // patience is how long a test waits for a process.
 const patience = 2 * time.Minute
 
-func patient(t *testing.T) context.Context {
+func patient(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	t.Cleanup(cancel)
 	return ctx
@@ -28,7 +28,7 @@ func patient(t *testing.T) context.Context {
 
 // startCluster starts a local cluster, which ends with the test. It fails unless the client services themselves have
 // the ports of their front ends: no test may write to a stranger who has one.
-func startCluster(t *testing.T, o local.Options) *local.Cluster {
+func startCluster(t testing.TB, o local.Options) *local.Cluster {
 	t.Helper()
 	o.Dir, o.Program, o.Attached = harness.Dir(t), []string{program(t, "paxosctl"), "node"}, true
 	c := harness.New(t, o)
@@ -40,7 +40,7 @@ func startCluster(t *testing.T, o local.Options) *local.Cluster {
 	return c.Cluster
 }
 
-func requireListeners(t *testing.T, c *local.Cluster, id paxos.NodeID, etcd, consul string) {
+func requireListeners(t testing.TB, c *local.Cluster, id paxos.NodeID, etcd, consul string) {
 	t.Helper()
 	health, err := c.Health(patient(t), id)
 	testutil.Must(t, err)

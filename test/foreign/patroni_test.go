@@ -2,6 +2,7 @@ package foreign
 
 import (
 	"context"
+	"fmt"
 	"net"
 	"os"
 	"os/exec"
@@ -28,10 +29,11 @@ func patroni(t *testing.T, cluster *local.Cluster) {
 		"role grant-permission patroni --prefix readwrite /service/", "auth enable"} {
 		output(t, program(t, "etcdctl"), append(strings.Fields(command), "--endpoints", clients[0].Etcd)...)
 	}
-	hosts := clients[0].Etcd + "," + clients[1].Etcd
-	primary := startPatroni(t, "first", hosts)
+	store := fmt.Sprintf("etcd3: {hosts: %q, use_proxies: true, username: patroni, password: patroni-password}",
+		clients[0].Etcd+","+clients[1].Etcd)
+	primary := startPatroni(t, "first", store)
 	primary.await(t, "create table marks (name text); insert into marks values ('before')", "")
-	replica := startPatroni(t, "second", hosts)
+	replica := startPatroni(t, "second", store)
 	replica.await(t, "select count(*), pg_is_in_recovery() from marks", "1|t")
 
 	failOver(t, cluster, "client1")
@@ -52,7 +54,7 @@ type postgres struct {
 	dir, port string
 }
 
-func startPatroni(t *testing.T, name, hosts string) *postgres {
+func startPatroni(t *testing.T, name, store string) *postgres {
 	programs, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
 	if len(programs) == 0 {
 		t.Fatal("there is no PostgreSQL: docs/design/testing.md says how to install it")
@@ -61,7 +63,7 @@ func startPatroni(t *testing.T, name, hosts string) *postgres {
 	writeFile(t, dir, "patroni.yml", `
 scope: demo
 name: %[1]s
-etcd3: {hosts: %[2]q, use_proxies: true, username: patroni, password: patroni-password}
+%[2]s
 restapi: {listen: %[3]q, connect_address: %[3]q}
 watchdog: {mode: "off"}
 bootstrap:
@@ -73,7 +75,7 @@ postgresql:
   bin_dir: %[6]s
   parameters: {unix_socket_directories: ""}
   authentication: {superuser: {username: postgres}, replication: {username: replicator}}
-`, name, hosts, ports.Free(t), address, dir, programs[0])
+`, name, store, ports.Free(t), address, dir, programs[0])
 	cmd := installed(context.Background(), t, dir, "patroni", "patroni.yml")
 	dropRoot(t, cmd)
 	_, port, err := net.SplitHostPort(address)

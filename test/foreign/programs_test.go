@@ -34,7 +34,7 @@ func TestPrograms(t *testing.T) {
 
 // installed returns a command that runs in dir. Its update check is off, and it gets no variable of the user that
 // could name another address.
-func installed(ctx context.Context, t *testing.T, dir, name string, args ...string) *exec.Cmd {
+func installed(ctx context.Context, t testing.TB, dir, name string, args ...string) *exec.Cmd {
 	t.Helper()
 	if _, err := exec.LookPath(name); err != nil {
 		t.Fatalf("%v: docs/design/testing.md says how to install it", err)
@@ -59,7 +59,7 @@ type daemon struct {
 	cmd *exec.Cmd
 }
 
-func startDaemon(t *testing.T, cmd *exec.Cmd) *daemon {
+func startDaemon(t testing.TB, cmd *exec.Cmd) *daemon {
 	t.Helper()
 	d := &daemon{cmd: cmd}
 	d.Log, d.Command = filepath.Join(t.TempDir(), "log"), func() *exec.Cmd { return cmd }
@@ -97,7 +97,7 @@ func (d *daemon) wantSuccess(t *testing.T) {
 }
 
 // eventually waits longer than testutil.Until, and asks less often: these programs take seconds for a step.
-func eventually(t *testing.T, what string, holds func() bool) {
+func eventually(t testing.TB, what string, holds func() bool) {
 	t.Helper()
 	for ctx := patient(t); !holds(); time.Sleep(200 * time.Millisecond) {
 		if ctx.Err() != nil {
@@ -115,7 +115,7 @@ func failOver(t *testing.T, cluster *local.Cluster, others ...paxos.NodeID) {
 	testutil.Must(t, err)
 }
 
-func writeFile(t *testing.T, dir, name, format string, args ...any) {
+func writeFile(t testing.TB, dir, name, format string, args ...any) {
 	t.Helper()
 	testutil.Must(t, os.WriteFile(filepath.Join(dir, name), fmt.Appendf(nil, format, args...), 0o644))
 }

@@ -35,23 +35,15 @@ func vaultOnEtcd(t *testing.T, cluster *local.Cluster) {
 }
 
 func vaultOnConsul(t *testing.T, cluster *local.Cluster) {
-	storage := fmt.Sprintf(`storage "consul" {
-  address              = %q
-  disable_registration = "true"
-}`, cluster.Of(paxos.ClientRole)[0].Consul)
+	storage := fmt.Sprintf(`storage "consul" { address = %q }`, cluster.Of(paxos.ClientRole)[0].Consul)
 	vaultThroughFailover(t, storage, func() { failOver(t, cluster) })
 }
 
 // vaultThroughFailover writes a secret before the fault and one after it. Then the standby takes over and reads both.
 func vaultThroughFailover(t *testing.T, storage string, fault func()) {
 	active, standby := startVault(t, storage), startVault(t, storage)
-	var secrets struct {
-		Keys  []string
-		Token string `json:"root_token"`
-	}
-	active.call(t, "PUT sys/init", `{"secret_shares":1,"secret_threshold":1}`, &secrets)
-	active.token, standby.token = secrets.Token, secrets.Token
-	unseal := fmt.Sprintf(`{"key":%q}`, secrets.Keys[0])
+	unseal := active.initialise(t)
+	standby.token = active.token
 	active.call(t, "PUT sys/unseal", unseal, nil)
 	active.call(t, "POST sys/mounts/kv", `{"type":"kv"}`, nil)
 	standby.call(t, "PUT sys/unseal", unseal, nil)
@@ -87,6 +79,17 @@ disable_mlock = true
 `, storage, address, peer)
 	cmd := installed(context.Background(), t, dir, "vault", "server", "-config=vault.hcl")
 	return &vault{daemon: startDaemon(t, cmd), address: address}
+}
+
+// initialise sets the token, and returns the body that unseals.
+func (v *vault) initialise(t *testing.T) (unseal string) {
+	var secrets struct {
+		Keys  []string
+		Token string `json:"root_token"`
+	}
+	v.call(t, "PUT sys/init", `{"secret_shares":1,"secret_threshold":1}`, &secrets)
+	v.token = secrets.Token
+	return fmt.Sprintf(`{"key":%q}`, secrets.Keys[0])
 }
 
 // call repeats a request, "METHOD PATH", until it succeeds.

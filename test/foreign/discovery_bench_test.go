@@ -1,0 +1,193 @@
+package foreign
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+	"golang.org/x/sync/errgroup"
+
+	"paxos/internal/cluster/local"
+	"paxos/paxos"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
+)
+
+const (
+	benchServices = 1000
+	perService    = 10
+	benchReaders  = 1000
+	benchRounds   = 5
+)
+
+// fleet is three machines, or three Consul servers.
+type fleet []server
+
+// BenchmarkDiscovery measures three machines beside three Consul servers, in turns and through the same client. It
+// prints the medians of the rounds, and of their ratios. Run it with -benchtime 1x.
+func BenchmarkDiscovery(b *testing.B) {
+	cluster := startCluster(b, local.Options{PortOffset: ports.Offset(b), Machines: 3})
+	var ours fleet
+	for _, n := range cluster.Of(paxos.ClientRole) {
+		ours = append(ours, server{agent(n.Consul), n.DNS, cluster.State(n.ID).PID})
+	}
+	theirs := fleet(startConsul(b, 3))
+	ours.fill(b, 0, benchServices)
+	theirs.fill(b, 0, benchServices)
+
+	rows := []string{"ms from a registration to its reader", "ms of CPU for it", "ms to all readers of one service",
+		"ms of CPU for that", "DNS answers a second"}
+	figures := make([][3][]float64, len(rows)) // ours, theirs, and the ratio
+	for range benchRounds {
+		here, there := ours.measure(b), theirs.measure(b)
+		for i := range rows {
+			for side, figure := range []float64{here[i], there[i], here[i] / there[i]} {
+				figures[i][side] = append(figures[i][side], figure)
+			}
+		}
+	}
+	for i, row := range rows {
+		fmt.Printf("%-40s ours %8.2f  Consul %8.2f  ratio %.2f (%.2f to %.2f)\n", row, median(figures[i][0]),
+			median(figures[i][1]), median(figures[i][2]), slices.Min(figures[i][2]), slices.Max(figures[i][2]))
+	}
+	small := ours.readCost(b)
+	ours.fill(b, benchServices, 10*benchServices)
+	large := ours.readCost(b)
+	fmt.Printf("ms of CPU for a read of one service: %.3f, and %.3f among ten times the instances; ratio %.2f\n",
+		small, large, large/small)
+}
+
+func median(list []float64) float64 { return slices.Sorted(slices.Values(list))[len(list)/2] }
+
+// register registers an instance with a passing TTL check.
+func (f fleet) register(ctx context.Context, service, instance int) error {
+	_, err := f[instance%len(f)].do(ctx, "PUT agent/service/register", fmt.Sprintf(`{"Name":"s%d","ID":"s%[1]d-%d",
+		"Address":"10.0.0.%d","Port":80,"Tags":["a"],"Check":{"TTL":"24h","Status":"passing"}}`,
+		service, instance, instance%250+1))
+	return err
+}
+
+func (f fleet) fill(b *testing.B, from, to int) {
+	var group errgroup.Group
+	group.SetLimit(48)
+	for i := from * perService; i < to*perService; i++ {
+		group.Go(func() error { return f.register(b.Context(), i/perService, i%perService) })
+	}
+	testutil.Must(b, group.Wait())
+}
+
+// cpuMillis returns the CPU time that the servers have used.
+func (f fleet) cpuMillis(b *testing.B) (sum float64) {
+	const millisPerTick = 10
+	for _, s := range f {
+		_, stat, _ := strings.Cut(string(readFile(b, fmt.Sprintf("/proc/%d/stat", s.pid))), ") ")
+		for _, field := range strings.Fields(stat)[11:13] {
+			ticks, err := strconv.ParseFloat(field, 64)
+			testutil.Must(b, err)
+			sum += ticks * millisPerTick
+		}
+	}
+	return sum
+}
+
+func (f fleet) measure(b *testing.B) []float64 {
+	return slices.Concat(f.changeCost(b, benchServices, 200), f.changeCost(b, 1, 10), []float64{f.dnsRate(b)})
+}
+
+// changeCost spreads the blocking readers over some services, and registers new instances of these one after the other.
+// It returns the median time until all readers of the service have the instance, and the servers' CPU time for each.
+func (f fleet) changeCost(b *testing.B, services, changes int) []float64 {
+	ctx, stop := context.WithCancel(b.Context())
+	var reading, waiting sync.WaitGroup
+	var awaited atomic.Pointer[string]
+	awaited.Store(new(`"ID"`))
+	waiting.Add(benchReaders)
+	for reader := range benchReaders {
+		reading.Go(func() { f[reader%len(f)].follow(ctx, b, reader%services, &awaited, waiting.Done) })
+	}
+	waiting.Wait()
+	<-time.After(time.Second) // until all readers block
+	var times []float64
+	before := f.cpuMillis(b)
+	for i := range changes {
+		awaited.Store(new(fmt.Sprintf(`"s%d-%d"`, i%services, perService+i)))
+		waiting.Add(benchReaders / services)
+		begun := time.Now()
+		testutil.Must(b, f.register(ctx, i%services, perService+i))
+		waiting.Wait()
+		times = append(times, time.Since(begun).Seconds()*1000)
+		<-time.After(time.Since(begun)) // until they block again
+	}
+	cpu := f.cpuMillis(b) - before
+	stop()
+	reading.Wait()
+	for i := range changes {
+		instance := perService + i
+		f[instance%len(f)].must(b, fmt.Sprintf("PUT agent/service/deregister/s%d-%d", i%services, instance), "")
+	}
+	return []float64{median(times), cpu / float64(changes)}
+}
+
+// follow makes blocking reads of a service. It calls found once for each awaited text that an answer has.
+func (s server) follow(ctx context.Context, b *testing.B, service int, awaited *atomic.Pointer[string], found func()) {
+	var last *string
+	for index := "0"; ; {
+		response, text, err := s.request(ctx, fmt.Sprintf("GET health/service/s%d?passing&index=%s", service, index), "")
+		if ctx.Err() != nil {
+			return
+		} else if err != nil || response.StatusCode != 200 {
+			b.Errorf("a blocking read fails: %v %s", err, text)
+			return
+		}
+		if index = response.Header.Get("X-Consul-Index"); awaited.Load() != last && strings.Contains(text, *awaited.Load()) {
+			last = awaited.Load()
+			found()
+		}
+	}
+}
+
+func (f fleet) dnsRate(b *testing.B) float64 {
+	const callers, seconds = 12, 3
+	var answers atomic.Int64
+	var group errgroup.Group
+	end := time.Now().Add(seconds * time.Second)
+	for caller := range callers {
+		conn, err := dns.Dial("udp", f[caller%len(f)].dns)
+		testutil.Must(b, err)
+		defer conn.Close()
+		group.Go(func() error {
+			for c := new(dns.Client); time.Now().Before(end); answers.Add(1) {
+				name := fmt.Sprintf("s%d.service.consul.", rand.IntN(benchServices))
+				reply, _, err := c.ExchangeWithConn(new(dns.Msg).SetQuestion(name, dns.TypeA).SetEdns0(1232, false), conn)
+				if err != nil || len(reply.Answer) < perService {
+					return fmt.Errorf("%s: %v, %v", name, reply, err)
+				}
+			}
+			return nil
+		})
+	}
+	testutil.Must(b, group.Wait())
+	return float64(answers.Load()) / seconds
+}
+
+// readCost returns the median of the servers' CPU time for a read of one service.
+func (f fleet) readCost(b *testing.B) float64 {
+	const reads = 3000
+	var costs []float64
+	for range benchRounds {
+		before := f.cpuMillis(b)
+		for i := range reads {
+			f[i%len(f)].must(b, fmt.Sprint("GET health/service/s", i%benchServices), "")
+		}
+		costs = append(costs, (f.cpuMillis(b)-before)/reads)
+	}
+	return median(costs)
+}
