@@ -43,6 +43,8 @@ type HealthCheck struct {
 type Services struct {
 	Revision  paxos.Number `json:"revision"`
 	Instances []Instance   `json:"instances"` // sorted by name, node and ID
+	// Warning says why the client service that answers cannot run health checks, or is empty.
+	Warning string `json:"warning,omitempty"`
 }
 
 // Register registers an instance until its lease ends, in place of any instance with its ID on this host. Keep the

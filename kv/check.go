@@ -188,7 +188,7 @@ func (l Limits) expiry(p *Put) error {
 		return errors.New("a put cannot have both a time to live and a lease")
 	case l.NoExpiry:
 		return fmt.Errorf("a put with a time to live needs a cluster of version %d, but this node has not seen "+
-			"that version; see paxosctl version", paxos.ExpiryVersion)
+			"that version; see paxosctl version, and its flag --raise", paxos.ExpiryVersion)
 	}
 	return ttl(p.TTL)
 }

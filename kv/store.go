@@ -164,6 +164,7 @@ func (s *store) undo() {
 			}
 		}
 	}
+	s.dropLoosened()
 }
 
 // retire makes a key's change one of the past.

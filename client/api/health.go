@@ -83,6 +83,8 @@ type Health struct {
 	ClusterVersion *ClusterVersion `json:"cluster_version,omitempty"`
 	// Listeners are a client service's configured ports for other APIs.
 	Listeners []Listener `json:"listeners,omitempty"`
+	// Discovery says why DNS or the health checks of services do not work at a client service, or is empty.
+	Discovery string `json:"discovery,omitempty"`
 	// CutFrom lists the nodes to which this node sends no messages, because of paxosctl local cut.
 	CutFrom []paxos.NodeID `json:"cut_from,omitempty"`
 	// Stopped says why other nodes of this node's machine have stopped for good.

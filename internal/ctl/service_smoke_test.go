@@ -5,6 +5,8 @@ package ctl
 import (
 	"bufio"
 	"fmt"
+	"net/http"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -12,6 +14,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"paxos/paxos"
 
 	"paxos/test/support/testutil"
 )
@@ -55,7 +59,7 @@ func TestServiceRunRegistersAProgramWhileItLives(t *testing.T) {
 		run, prints := m.background("service", "run", "web", fmt.Sprint("--port=8", port), "--ttl=2s", "--tag=\x1b[2J",
 			"--", "sh", "-c", "echo started; exec sleep 300")
 		prints("started")
-		instance := fmt.Sprintf("web web-8%d 127.0.0.1:8%[1]d -", port)
+		instance := fmt.Sprintf("web web-8%d 127.0.0.1:8%[1]d", port)
 		shown("passing " + instance)
 		if got := m.must(ExitOK, "service", "list", "WEB"); !strings.Contains(got.out, `"\x1b[2J"`) {
 			t.Errorf("the tag is not shown as text: %v", got)
@@ -64,7 +68,29 @@ func TestServiceRunRegistersAProgramWhileItLives(t *testing.T) {
 		shown("gone " + instance)
 	}
 
+	cluster, err := m.cluster()
+	testutil.Must(t, err)
+	consul := "http://" + cluster.Of(paxos.ClientRole)[0].Consul + "/v1/agent/service/register"
+	request, err := http.NewRequest(http.MethodPut, consul, strings.NewReader(`{"Name":"db"}`))
+	testutil.Must(t, err)
+	response, err := http.DefaultClient.Do(request)
+	testutil.Must(t, err)
+	testutil.Must(t, response.Body.Close())
+	shown("passing db db 127.0.0.1:0")
+	if got := m.must(ExitOK, "export", "-"); strings.Contains(got.out, "key_base64") {
+		t.Errorf("an export has the catalog: %v", got)
+	}
+
 	m.must(ExitUsage, "put", "--ttl=10ms", "k", "v")
 	m.must(ExitOK, "put", "--ttl=1", "k", "v")
 	m.until(ExitNotFound, "get", "k")
+
+	testutil.Must(t, os.WriteFile(filepath.Join(m.dir, "secret"), []byte("open sesame"), 0o600))
+	m.must(ExitOK, "user", "add", "root", "--new-password-file", "secret")
+	m.must(ExitOK, "role", "add", "root")
+	m.must(ExitOK, "user", "grant", "root", "root")
+	m.must(ExitOK, "auth", "enable")
+	testutil.Until(t, "explain says that DNS is off", func() bool {
+		return strings.Contains(m.run("explain").out, "--catalog-user")
+	})
 }

@@ -11,7 +11,10 @@ import (
 	"os"
 	"slices"
 	"strconv"
-	"sync"
+
+	"paxos/client"
+	"paxos/gossip"
+	"paxos/internal/node/routes"
 
 	"paxos/internal/frontend/dns"
 	"paxos/internal/http/httpbase"
@@ -22,16 +25,18 @@ import (
 
 // newCatalog returns the registry of a client service.
 func (n *storeNode) newCatalog() (*catalog.Registry, error) {
-	user, err := catalogUser(&n.Settings.Catalog)
+	user, err := catalogUser(&n.Settings.Catalog, n.Settings.TLS.On())
 	if err != nil {
 		return nil, fmt.Errorf("%w: --catalog-password-file: %w", ErrUsage, err)
 	}
 	return catalog.New(catalog.Options{Settings: n.Settings, Store: n.flat, User: user, IsOwn: n.isOwnPort,
-		Warnf: n.Log.Warnf}), nil
+		Address: n.Gossip.Address, Log: n.Log}), nil
 }
 
-func catalogUser(s *config.Catalog) (store.Credentials, error) {
-	if s.PasswordFile == "" { // over TLS, learners believe a client service that names a user
+func catalogUser(s *config.Catalog, hasTLS bool) (store.Credentials, error) {
+	if s.PasswordFile == "" && s.User != "" && !hasTLS {
+		return store.Credentials{}, errors.New("--catalog-user needs it, unless the nodes have TLS")
+	} else if s.PasswordFile == "" { // over TLS, learners believe a client service that names a user
 		return store.Credentials{Certificate: s.User}, nil
 	}
 	text, err := os.ReadFile(s.PasswordFile)
@@ -45,14 +50,18 @@ func catalogUser(s *config.Catalog) (store.Credentials, error) {
 	return store.Credentials{Name: s.User, Password: password}, err
 }
 
-// isOwnPort reports whether an address joins a host and a port of the cluster. Gossip does not tell the ports for
-// Consul and DNS, so those of this node stand for all.
 func (n *storeNode) isOwnPort(to netip.AddrPort) bool {
+	return isPortOf(n.Gossip.Members(), n.edges.listeners, to)
+}
+
+// isPortOf reports whether an address joins a host and a port of the cluster. Gossip does not tell the ports for Consul
+// and DNS, so this node's listeners stand for all.
+func isPortOf(members []gossip.Member, listeners []client.Listener, to netip.AddrPort) bool {
 	var addresses []string
-	for _, l := range n.edges.listeners {
+	for _, l := range listeners {
 		addresses = append(addresses, l.Address)
 	}
-	for _, m := range n.Gossip.Members() {
+	for _, m := range members {
 		addresses = append(addresses, m.REST, m.Gossip)
 		if u, err := url.Parse(m.Etcd); err == nil {
 			addresses = append(addresses, u.Host)
@@ -73,37 +82,24 @@ func (n *storeNode) isOwnPort(to netip.AddrPort) bool {
 	})
 }
 
-// catalogServer runs the copy of the catalog, the checker and DNS. It stops before the loop, so that a checker can give
-// up its key.
-type catalogServer struct {
-	life context.Context
-	stop context.CancelFunc
-	done chan struct{}
-}
-
-func newCatalogServer() *catalogServer {
-	s := &catalogServer{done: make(chan struct{})}
-	s.life, s.stop = context.WithCancel(context.Background())
-	return s
-}
-
-func (n *storeNode) serveCatalog(s *catalogServer) {
-	defer close(s.done)
-	var running sync.WaitGroup
-	defer running.Wait()
-	if e := &n.edges; e.dnsTCP != nil {
+// addCatalogTask runs the copy of the catalog, the checker and DNS. The loop waits for them when the node stops, so
+// that a checker can give up its key.
+func (n *storeNode) addCatalogTask() {
+	e, done := &n.edges, make(chan struct{})
+	e.shutdowns = append(e.shutdowns, func(ctx context.Context) {
+		select {
+		case <-done:
+		case <-ctx.Done():
+		}
+	})
+	e.tasks = append(e.tasks, func(ctx context.Context, _ *routes.Server) {
+		defer close(done)
+		n.Catalog.Run(ctx)
+	})
+	if e.dnsTCP != nil {
 		server := &dns.Server{Catalog: n.Catalog, Log: n.Faults.Logger()}
-		tcp := httpbase.LimitConnections(e.dnsTCP, n.Settings.MaxConnections)
-		running.Go(func() { server.Serve(s.life, tcp, e.dnsUDP) })
-	}
-	n.Catalog.Run(s.life)
-}
-
-// Shutdown returns when the server has stopped, or ctx ends.
-func (s *catalogServer) Shutdown(ctx context.Context) {
-	s.stop()
-	select {
-	case <-s.done:
-	case <-ctx.Done():
+		e.tasks = append(e.tasks, func(ctx context.Context, _ *routes.Server) {
+			server.Serve(ctx, httpbase.LimitConnections(e.dnsTCP, n.Settings.MaxConnections), e.dnsUDP)
+		})
 	}
 }

@@ -73,9 +73,7 @@ func (n *storeNode) listenForEdges() {
 // makeEdges makes a server for each listener.
 func (n *storeNode) makeEdges() error {
 	if n.edges.consul != nil || n.edges.dnsTCP != nil { // nothing else needs the copy or the checker
-		s := newCatalogServer()
-		n.edges.shutdowns = append(n.edges.shutdowns, s.Shutdown)
-		n.edges.tasks = append(n.edges.tasks, func(context.Context, *routes.Server) { n.serveCatalog(s) })
+		n.addCatalogTask()
 	}
 	if n.edges.etcd == nil && n.edges.consul == nil {
 		return nil

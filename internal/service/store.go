@@ -79,6 +79,9 @@ func (n *storeNode) Start() (_ routes.Frontend, err error) {
 }
 
 func (n *storeNode) describe(h *client.Health) {
+	if n.Catalog != nil && n.Catalog.Trouble() != nil {
+		h.Discovery = fmt.Sprint(n.Catalog.Trouble())
+	}
 	if h.Listeners = n.edges.listeners; n.machine != nil && h.Disk != nil {
 		h.Disk.State, h.Disk.StateFull = paxos.Number(n.machine.limit.stored.Load()), n.machine.limit.why()
 	}

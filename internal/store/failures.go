@@ -1,6 +1,9 @@
 package store
 
 import (
+	"strconv"
+	"strings"
+
 	"paxos/internal/node/serve"
 	"paxos/kv"
 	"paxos/paxos"
@@ -64,5 +67,8 @@ func FailureError(f *kv.Failure) *serve.Error {
 	if !known {
 		return serve.NewError("not-done", f.Detail, nothingChanged)
 	}
-	return serve.NewError(serve.Code(f.Code), f.Detail, hint)
+	// Rights are granted on the subjects of the catalog's keys.
+	return serve.NewError(serve.Code(f.Code), strings.Replace(f.Detail, quotedCatalog, `"`, 1), hint)
 }
+
+var quotedCatalog = strings.TrimSuffix(strconv.Quote(kv.Catalog.Key("")), `"`)

@@ -25,6 +25,11 @@ func (e *Explanation) Rows(row func(...any)) {
 	e.certificateRows(row, time.Now())
 	e.listRows(row)
 	e.strangerRows(row)
+	for _, n := range e.Clients {
+		if n.Health != nil && n.Health.Discovery != "" {
+			row(fmt.Sprintf("discovery: at %s, %s", n.ID, n.Health.Discovery))
+		}
+	}
 	e.matrixRows(row)
 	row()
 	row("PROPOSER", "HEALTH", "PHASE", "BELIEVES IN", "BALLOT", "HEARS", "WHY")

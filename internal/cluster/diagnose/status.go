@@ -201,6 +201,9 @@ func (n NodeStatus) Summary() string {
 		for _, l := range n.Health.Listeners {
 			words += "; " + DescribeListener(l)
 		}
+		if n.Health.Discovery != "" {
+			words += "; service discovery has trouble, which paxosctl explain names"
+		}
 		return words
 	}
 	return "applies"

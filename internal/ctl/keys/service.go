@@ -42,9 +42,7 @@ func serviceRun(env *cli.Env) *cobra.Command {
 		Use: "run NAME --port PORT [-- COMMAND...]", Short: "Keeps a service registered while a command runs.",
 		Long: `paxosctl exits with COMMAND's exit code. Without COMMAND, the service is registered until paxosctl
 is interrupted. COMMAND goes on while the store cannot be reached. If paxosctl is killed, the
-registration ends after --ttl.
-
-` + killedHelp,
+registration ends after --ttl, and on Linux COMMAND is killed too.`,
 		Example: "  paxosctl service run web --port 8080 --tag blue -- ./server",
 		Args:    cobra.ArbitraryArgs,
 	}
@@ -150,7 +148,7 @@ func whyUnwell(i client.Instance) string {
 	}
 	for _, c := range i.Checks {
 		if c.Status == i.Status && c.Status != "passing" {
-			return fmt.Sprintf("%s: %.100s", c.ID, cmp.Or(c.Output, "no report"))
+			return fmt.Sprintf("%s: %.100s", c.ID, cmp.Or(c.Output, "no recent result"))
 		}
 	}
 	return ""
@@ -176,6 +174,9 @@ func serviceList(env *cli.Env) *cobra.Command {
 			list, err := p.Services(ctx, optionalName(args), 0, option)
 			if err != nil {
 				return err
+			}
+			if list.Warning != "" {
+				env.Note("the health shown may be old: %s", list.Warning)
 			}
 			return env.Print(list, func(row func(...any)) {
 				row("SERVICE", "ID", "NODE", "ADDRESS", "TAGS", "STATUS", "WHY")

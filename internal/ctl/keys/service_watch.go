@@ -7,6 +7,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -99,7 +100,8 @@ func (w *serviceWatcher) show(i client.Instance) error {
 	if w.Format == "json" {
 		return w.PrintJSON(i, "")
 	}
-	_, err := fmt.Fprintf(w.Out, "%-8s  %s  %s  %s  %s\n", human.Cell(i.Status), human.Cell(i.Name), human.Cell(i.ID),
+	line := fmt.Sprintf("%-8s  %s  %s  %s  %s", human.Cell(i.Status), human.Cell(i.Name), human.Cell(i.ID),
 		human.Cell(endpointOf(i)), human.OptionalCell(whyUnwell(i)))
+	_, err := fmt.Fprintln(w.Out, strings.TrimSpace(line))
 	return err
 }

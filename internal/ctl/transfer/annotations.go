@@ -4,6 +4,8 @@ import (
 	"iter"
 	"strings"
 
+	"paxos/internal/store/catalog"
+
 	"paxos/internal/ctl/keyfile"
 	"paxos/kv"
 )
@@ -34,10 +36,11 @@ func isAnnotation(key string) bool {
 }
 
 // copiedAlone reports whether a key is copied like any other. A lasting annotation is copied with its subject. A leased
-// annotation is never copied, because its session would not exist.
+// annotation is never copied, because its session would not exist. Nor is the catalog of services, which describes
+// running programs.
 func copiedAlone(key string, leased bool, prefix string) bool {
 	return !isAnnotation(key) || isAnnotation(prefix) ||
-		prefix == "" && !leased && !strings.HasPrefix(key, LastingPrefix)
+		prefix == "" && !leased && !strings.HasPrefix(key, LastingPrefix) && !catalog.HasKey(key)
 }
 
 // annotations maps subjects to their lasting annotations.

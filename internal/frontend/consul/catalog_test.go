@@ -7,6 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
+
 	"github.com/hashicorp/consul/api"
 
 	"paxos/internal/store"
@@ -117,6 +120,7 @@ func TestBadRegistrationsNameTheField(t *testing.T) {
 		`"check":{"ttl":"soon"}`:             "field TTL",
 		`"check":{"ttl":10}`:                 "field TTL",
 		`"check":{"ttl":"1s","status":"ok"}`: "field Status",
+		`"check":{"ttl":"1s","timeout":5}`:   "field Timeout",
 		`"check":{"name":"n"}`:               "one of the fields TTL, HTTP and TCP",
 		`"check":{"args":["sh"]}`:            `field "args"`,
 		`"check":{"tcp":"10.0.0.7:80"}`:      "field Interval",
@@ -179,6 +183,13 @@ func TestRightsOfTheCatalog(t *testing.T) {
 		root := store.Caller{Identity: kv.Identity{User: kv.Root}}
 		_, err := n.Store.Do(t.Context(), root, kv.GrantPermission{Role: role, Permission: p})
 		n.ok(err)
+	}
+	n.expect(403, `all keys from "_catalog/s/db/"`, "GET", "/v1/health/service/db", "", as("ann")...)
+	n.expect(403, "", "PUT", registerPath, `{"name":"db","check":{"ttl":"1h","status":"passing"}}`, as("reader")...)
+	leases, err := n.Store.Ask(t.Context(), store.Caller{Identity: kv.Identity{User: kv.Root}}, flat.Linearizable,
+		&query.Query{Kind: query.Leases})
+	if err != nil || len(leases.Leases) != 1 {
+		t.Errorf("a refused registration leaves the leases %+v, %v", leases.Leases, err)
 	}
 	const same = `{"name":"web","id":"a","port":80,"meta":{"id":"a"}}`
 	for _, c := range []struct{ request, body, allowed string }{

@@ -37,8 +37,8 @@ func (f fields) decode(b []byte) error {
 		switch {
 		case string(value) == "null", name == "" && isEmptyJSON(value), name != "" && f[name] == nil:
 		case name == "":
-			return fmt.Errorf("field %.40q is unknown or not supported: there is no Connect, and a check has a TTL, "+
-				"or connects by HTTP or TCP", given)
+			return fmt.Errorf("field %.40q is unknown or not supported; there are %s", given,
+				strings.Join(slices.Sorted(maps.Keys(f)), ", "))
 		default:
 			err := json.Unmarshal(value, f[name])
 			if _, wrongType := errors.AsType[*json.UnmarshalTypeError](err); wrongType {
@@ -54,7 +54,7 @@ func (f fields) decode(b []byte) error {
 
 var expected = map[reflect.Kind]string{
 	reflect.String: "a string",
-	reflect.Int:    "a whole number",
+	reflect.Int:    "a whole number without quotes",
 	reflect.Bool:   "true or false",
 	reflect.Slice:  "a list with the right kind of items",
 	reflect.Map:    "an object with the right kind of values",
@@ -79,7 +79,8 @@ func (d *duration) UnmarshalJSON(b []byte) error {
 		return nil
 	}
 	parsed, err := time.ParseDuration(text)
-	if *d = duration(parsed); err != nil || parsed < 0 {
+	// Whoever writes a small number means seconds.
+	if *d = duration(parsed); err != nil || parsed != 0 && parsed < time.Millisecond {
 		return fmt.Errorf(`%.40q is not a duration such as "10s"`, strings.Trim(string(b), `"`))
 	}
 	return nil

@@ -84,7 +84,7 @@ func (r *reply) resolve(t *catalog.Table, labels []string) bool {
 	name, isService := cutLast(labels, "service")
 	n := len(name)
 	switch {
-	case n == 0, len(labels) == 1 && (name[0] == "node" || name[0] == "addr"), n == 1 && name[0] == "_tcp":
+	case n == 0, len(labels) == 1 && (name[0] == "node" || name[0] == "addr"), n == 1 && strings.HasPrefix(name[0], "_"):
 		return true // or a resolver would deny all names below it (RFC 8020)
 	case n == 2 && strings.HasPrefix(name[0], "_") && strings.HasPrefix(name[1], "_"): // RFC 2782
 		if name[1] == "_tcp" {
@@ -92,7 +92,8 @@ func (r *reply) resolve(t *catalog.Table, labels []string) bool {
 		}
 		return r.addService(t, name[0][1:], name[1][1:])
 	case isService:
-		return r.addService(t, name[n-1], strings.Join(name[:n-1], "."))
+		// Both a tag and a name may have dots.
+		return r.addService(t, name[n-1], strings.Join(name[:n-1], ".")) || r.addService(t, strings.Join(name, "."), "")
 	case n == 2 && name[1] == "node":
 		node, _ := t.Node(name[0])
 		if node.Address != "" {

@@ -86,6 +86,7 @@ func TestNamesAndTheirRecords(t *testing.T) {
 		{Name: "web", ID: "4", Port: 84, Address: "web.example", Tags: []string{"named"}},
 		{Name: "web", ID: "5", Port: 85},
 		{Name: "a b;c.d"},
+		{Name: "my.db"},
 	} {
 		z.register(d)
 	}
@@ -107,6 +108,8 @@ func TestNamesAndTheirRecords(t *testing.T) {
 		`A a\032b\;c\.d.service.consul`:  "NOERROR, 10.0.0.7",
 		"AAAA blue.web.service.consul":   "NOERROR, SOA",
 		"TXT web.service.consul":         "NOERROR, SOA",
+		"A my.db.service.consul":         "NOERROR, 10.0.0.7",
+		"A _blue.service.consul":         "NOERROR, SOA",
 		"A service.consul":               "NOERROR, SOA",
 		"A down.web.service.consul":      "NXDOMAIN, SOA",
 		"A web.service.dc2.consul":       "NXDOMAIN, SOA",

@@ -2244,6 +2244,7 @@ components:
         configuration: {$ref: '#/components/schemas/Configuration'}
         strangers: {type: array, items: {type: object}, description: the processes of other clusters that it has met lately}
         cut_from: {type: array, items: {type: string}, description: the nodes from which paxosctl local cut separates it}
+        discovery: {type: string, description: why DNS or the health checks of services do not work here}
         listeners:
           type: array
           description: the ports that a client service was told to open for other APIs
@@ -2421,6 +2422,7 @@ components:
       properties:
         revision: {$ref: '#/components/schemas/Number'}
         instances: {type: array, items: {$ref: '#/components/schemas/Instance'}}
+        warning: {type: string, description: why this client service cannot run health checks}
     Leases:
       type: object
       properties:

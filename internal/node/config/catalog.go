@@ -33,7 +33,7 @@ func (c *Catalog) flags(set *pflag.FlagSet) {
 		"register all services on one node, not by their callers' addresses; for callers behind NAT")
 }
 
-func (c *Catalog) check(hasTLS bool) error {
+func (c *Catalog) check() error {
 	c.Networks = nil
 	for _, text := range c.networks {
 		network, err := netip.ParsePrefix(text)
@@ -50,8 +50,6 @@ func (c *Catalog) check(hasTLS bool) error {
 		return errors.New("--catalog-user: a name has no colon; put the password into --catalog-password-file")
 	case c.User == "" && c.PasswordFile != "":
 		return errors.New("--catalog-password-file needs --catalog-user")
-	case c.User != "" && c.PasswordFile == "" && !hasTLS:
-		return errors.New("--catalog-user needs --catalog-password-file, unless the nodes have TLS")
 	}
 	return nil
 }

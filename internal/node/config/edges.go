@@ -37,7 +37,7 @@ func (s *Settings) checkEdges() error {
 			return err
 		}
 	}
-	if err := s.Catalog.check(s.TLS.On()); err != nil || s.EtcdAdvertise == "" {
+	if err := s.Catalog.check(); err != nil || s.EtcdAdvertise == "" {
 		return err
 	}
 	u, err := url.Parse(s.EtcdAdvertise)

@@ -18,7 +18,6 @@ func TestWrongAddressesOfFrontEnds(t *testing.T) {
 		"--consul-listen=127.0.0.256:8500":    `--consul-listen: "127.0.0.256" is not an IP address`,
 		"--dns-listen=8600":                   `--dns-listen: "8600" is not host:port`,
 		"--check-networks=10.0.0.1,10/8":      `--check-networks: "10/8" is not an IP address or a range`,
-		"--catalog-user=dns":                  "needs --catalog-password-file",
 		"--catalog-user=dns:secret":           "a name has no colon",
 		"--catalog-password-file=f":           "needs --catalog-user",
 		"--etcd-advertise=etcd:2379":          noURL,

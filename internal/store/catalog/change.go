@@ -76,9 +76,20 @@ func (r *Registry) change(ctx context.Context, by Caller, l lookup, edit func(*I
 // commit replaces old by now in one transaction, if old is unchanged and the conditions hold. It grants the leases that
 // now needs, and revokes those that are not needed afterwards.
 func (r *Registry) commit(ctx context.Context, by store.Caller, old, now *Instance, conditions ...kv.Compare) error {
-	if err := r.grantLeases(ctx, by, now); err != nil {
-		return err
+	err := r.grantLeases(ctx, by, now)
+	if err == nil {
+		err = r.replace(ctx, by, old, now, conditions)
 	}
+	if err == nil {
+		r.mirror.wake()
+		r.revokeLeases(ctx, by, old, now)
+	} else if !isOutage(err) && ctx.Err() == nil && r.Store.Writes.Life.Err() == nil { // it certainly has no effect
+		r.revokeLeases(ctx, by, now, old)
+	}
+	return err
+}
+
+func (r *Registry) replace(ctx context.Context, by store.Caller, old, now *Instance, conditions []kv.Compare) error {
 	t := transition(old, now)
 	if len(t.Then) == 0 && by.User == "" {
 		return nil
@@ -87,15 +98,9 @@ func (r *Registry) commit(ctx context.Context, by store.Caller, old, now *Instan
 	}
 	t.If = append(t.If, conditions...)
 	result, err := r.Store.Do(ctx, by, kv.Flat{Txn: t})
-	if err != nil {
+	if err != nil || result.Succeeded {
 		return err
 	}
-	if result.Succeeded {
-		r.mirror.wake()
-		r.revokeLeases(ctx, by, old, now)
-		return nil
-	}
-	r.revokeLeases(ctx, by, now, old)
 	for _, taken := range keysOf(result.Responses) {
 		at := slices.IndexFunc(now.Checks, func(c Check) bool { return taken.Key == checkPointer(now.Node.Name, c.ID) })
 		if at >= 0 && taken.Value != now.key() {

@@ -1,12 +1,17 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"golang.org/x/sync/errgroup"
 
@@ -17,7 +22,8 @@ import (
 	"paxos/paxos"
 )
 
-// mostProbes is how many probes and removals run at once.
+// mostProbes is how many probes and removals run at once. Half of that is for hosts that did not answer last time, so
+// that their timeouts delay no other probe.
 const mostProbes = 256
 
 // timing has the checker's durations, which tests shorten.
@@ -34,20 +40,24 @@ var errCutOff = errors.New("it reaches none of the hosts that it probes")
 
 // runChecker competes for the checker's key while there is something to check. So an unused catalog writes nothing.
 func (r *Registry) runChecker(ctx context.Context) {
+	var yieldUntil time.Time // or until there is more to check, which the checker might reach
+	var yieldedWith int
 	for pause := r.timing.tick; sleep.For(ctx, pause); {
 		var holder kv.KeyValue
-		var needed bool
-		r.Look(func(t *Table) { holder, needed = t.checker, len(t.checked) > 0 })
+		var checked int
+		r.Look(func(t *Table) { holder, checked = t.checker, len(t.checked) })
 		// This client service may have held the key before a restart or an outage.
-		if pause = emptyPause; !needed || holder.Lease != 0 && holder.Value != string(r.Settings.ID) {
-			continue
-		}
-		if err := r.serveTerm(ctx, holder); errors.Is(err, errCutOff) {
-			pause = r.timing.yield
-			r.Warnf("%s leaves the health checks to other client services for %v: %v", r.Settings.ID, pause, err)
-		} else if flat.CodeOf(err) == kv.FailDenied {
-			pause = r.timing.yield
-			r.Warnf("health checks are off: %v; --catalog-user must be allowed to write %s", err, Prefix)
+		if pause = emptyPause; checked == 0 || holder.Lease != 0 && holder.Value != string(r.Settings.ID) {
+			r.setTrouble(&r.checkerTrouble, nil)
+		} else if checked > yieldedWith || time.Now().After(yieldUntil) {
+			err := r.serveTerm(ctx, holder)
+			if errors.Is(err, errCutOff) {
+				yieldUntil, yieldedWith = time.Now().Add(r.timing.yield), checked
+				r.setTrouble(&r.checkerTrouble, fmt.Errorf("the checker has stepped back: %w", err))
+			} else if flat.CodeOf(err) == kv.FailDenied {
+				pause = refusedPause
+				r.setTrouble(&r.checkerTrouble, fmt.Errorf("%w: %w", errNoUser, err))
+			}
 		}
 	}
 }
@@ -57,7 +67,10 @@ type term struct {
 	*Registry
 	holds  kv.Compare // while this term has the key
 	checks map[checkVersion]*checkState
-	jobs   errgroup.Group
+	jobs   sync.WaitGroup
+	// A job needs a place among all, and one among the slow if its host did not answer last time.
+	all, slow *semaphore.Weighted
+	lastReach atomic.Pointer[time.Time] // when a probe last got an answer
 }
 
 // checkVersion names a check of one version of a definition.
@@ -74,12 +87,19 @@ type checkState struct {
 	criticalSince time.Time
 	lastWell      kv.Revision
 
-	busy, probed, reached atomic.Bool // shared with the check's job
+	busy, unreached atomic.Bool // shared with the check's job
+}
+
+func (r *Registry) newTerm(elected kv.Revision) *term {
+	t := &term{Registry: r, holds: modIs(checkerKey, elected), all: semaphore.NewWeighted(mostProbes),
+		slow: semaphore.NewWeighted(mostProbes / 2)}
+	t.lastReach.Store(&time.Time{})
+	return t
 }
 
 // serveTerm takes the key from its holder, and checks until the key may be lost or is not needed.
 func (r *Registry) serveTerm(ctx context.Context, holder kv.KeyValue) error {
-	t, lease, granted := &term{Registry: r}, flat.NewLeaseID(), time.Now()
+	lease, granted := flat.NewLeaseID(), time.Now()
 	if _, err := r.submit(ctx, kv.Grant{ID: lease, TTL: paxos.LogTime(r.timing.lease.Milliseconds())}); err != nil {
 		return err
 	}
@@ -94,12 +114,14 @@ func (r *Registry) serveTerm(ctx context.Context, holder kv.KeyValue) error {
 	if err != nil || !taken.Succeeded {
 		return err
 	}
-	t.holds = modIs(checkerKey, taken.Revision)
-	t.jobs.SetLimit(mostProbes)
+	r.setTrouble(&r.checkerTrouble, nil)
+	r.Log.Infof("%s is the checker of services", r.Settings.ID)
+	t := r.newTerm(taken.Revision)
+	defer t.jobs.Wait()
 	group, held := errgroup.WithContext(ctx)
 	group.Go(func() error { return t.keepLease(held, lease, granted) })
 	group.Go(func() error { return t.run(held) })
-	return errors.Join(group.Wait(), t.jobs.Wait())
+	return group.Wait()
 }
 
 func (r *Registry) submit(ctx context.Context, command any) (result kv.Result, _ error) {
@@ -137,12 +159,12 @@ func (t *term) run(ctx context.Context) error {
 			return errTermOver
 		}
 		t.observe(instances)
-		doubted, cutOff := t.judgeReach()
+		several, cutOff := t.judgeReach()
 		if cutOff {
 			return errCutOff
 		}
 		for version, state := range t.checks {
-			t.startJob(ctx, instances[version.key], version.at, state, doubted)
+			t.startJob(ctx, instances[version.key], version.at, state, several)
 		}
 		if !sleep.For(ctx, t.timing.tick) {
 			return errTermOver
@@ -172,48 +194,66 @@ func (t *term) observe(instances map[string]*Instance) {
 	t.checks = checks
 }
 
-// judgeReach reports whether the checker probes several hosts and has reached none, and whether it has also tried all.
+// judgeReach reports whether the checker probes several hosts, and whether the last probes have reached none of them.
 // Then the fault is more likely its own than that of all hosts.
-func (t *term) judgeReach() (doubted, cutOff bool) {
-	hosts, triedAll := map[string]bool{}, true
+func (t *term) judgeReach() (several, cutOff bool) {
+	first, cutOff := "", true
 	for _, state := range t.checks {
-		if state.reached.Load() {
-			return false, false
-		} else if state.host != "" {
-			hosts[state.host], triedAll = true, triedAll && state.probed.Load()
+		if state.host != "" {
+			first = cmp.Or(first, state.host)
+			several, cutOff = several || state.host != first, cutOff && state.unreached.Load()
 		}
 	}
-	return len(hosts) > 1, len(hosts) > 1 && triedAll
+	return several, several && cutOff
 }
 
-// startJob starts a removal or a probe if one is due. If its write fails, it is due again.
-func (t *term) startJob(ctx context.Context, i *Instance, at int, state *checkState, doubted bool) {
+// startJob starts a probe or a removal if one is due. A probed instance is removed only after one more probe, and if
+// there are several hosts, only if one of them has answered lately.
+func (t *term) startJob(ctx context.Context, i *Instance, at int, state *checkState, several bool) {
 	c, now := i.Checks[at], time.Now()
-	overdue := c.RemoveAfter != 0 && !state.criticalSince.IsZero() && i.Maintenance == "" &&
-		now.Sub(state.criticalSince) >= max(c.RemoveAfter, t.timing.leastRemoval) &&
-		!(doubted && slices.ContainsFunc(i.Checks, Check.isProbe))
-	due := c.isProbe() && now.After(state.nextProbe)
-	if !overdue && !due || ctx.Err() != nil || !state.busy.CompareAndSwap(false, true) {
+	removeAfter := max(c.RemoveAfter, t.timing.leastRemoval)
+	overdue := c.RemoveAfter != 0 && i.Maintenance == "" && !state.criticalSince.IsZero() &&
+		now.Sub(state.criticalSince) >= removeAfter
+	if now.Before(state.nextProbe) || !c.isProbe() && !overdue || !state.busy.CompareAndSwap(false, true) {
 		return
 	}
-	state.nextProbe = now.Add(c.Interval - t.timing.tick/2)
-	t.jobs.Go(func() error {
+	if state.nextProbe = now.Add(c.Interval - t.timing.tick/2); c.RemoveAfter != 0 && c.Interval > removeAfter {
+		state.nextProbe = now.Add(removeAfter)
+	}
+	places := []*semaphore.Weighted{t.all}
+	if state.unreached.Load() {
+		places = []*semaphore.Weighted{t.slow, t.all}
+	}
+	t.jobs.Go(func() {
 		defer state.busy.Store(false)
-		// A probed instance is removed only right after a failed probe, because its interval may be the longer time.
-		if c.isProbe() && t.probeAndRecord(ctx, i, at, state) != Critical || !overdue {
-			return nil
+		for _, place := range places {
+			if place.Acquire(ctx, 1) != nil {
+				return
+			}
+			defer place.Release(1)
 		}
-		_ = t.asUser(ctx, true, func(by store.Caller) error { return t.commit(ctx, by, i, nil, t.holds) })
-		return nil
+		if c.isProbe() && t.probeAndRecord(ctx, i, at, state) != Critical || !overdue {
+			return
+		}
+		if !several || !slices.ContainsFunc(i.Checks, Check.isProbe) ||
+			time.Since(*t.lastReach.Load()) < t.timing.leastRemoval {
+			// If this fails, the removal is due again.
+			_ = t.asUser(ctx, true, func(by store.Caller) error { return t.commit(ctx, by, i, nil, t.holds) })
+		}
 	})
 }
 
-// probeAndRecord writes the result of a probe if its status is new, and returns that status.
+// probeAndRecord writes the result of a probe if its status is new, and returns that status. It returns "" if the
+// term has ended the probe.
 func (t *term) probeAndRecord(ctx context.Context, i *Instance, at int, state *checkState) Status {
 	result, reached := t.probe(ctx, i.Checks[at])
-	state.reached.Store(reached)
-	state.probed.Store(true)
-	if ctx.Err() == nil && result.Reported != i.Results[at].Reported {
+	if ctx.Err() != nil {
+		return ""
+	}
+	if state.unreached.Store(!reached); reached {
+		t.lastReach.Store(new(time.Now()))
+	}
+	if result.Reported != i.Results[at].Reported {
 		put := kv.Op{Put: &kv.Put{Key: resultKey(i.key(), i.Checks[at].ID), Value: encode(result), Lease: i.Lease}}
 		unchanged := []kv.Compare{t.holds, modIs(i.key(), i.Mod)}
 		_, _ = t.submit(ctx, kv.Flat{Txn: kv.Txn{If: unchanged, Then: []kv.Op{put}}}) // or the next probe writes

@@ -1,6 +1,8 @@
 package catalog
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"net/netip"
@@ -8,6 +10,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"paxos/internal/store/flat"
 
 	"paxos/kv"
 	"paxos/test/support/testutil"
@@ -180,28 +184,79 @@ func TestCheckerThatReachesNobodyRemovesNothingAndYields(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	s.timing.leastRemoval = 0
+	var running atomic.Bool
+	s.IsOwn = func(netip.AddrPort) bool { return running.Load() } // then the dialer connects to nothing
 	for _, target := range []string{"127.0.0.2:9", "127.0.0.3:9"} {
 		s.register("web", target, Check{ID: target, TCP: target, Interval: time.Second, RemoveAfter: 1})
 	}
-	s.Settings.Catalog.Networks = nil // so the dialer connects to nothing
-	var yielded atomic.Bool
-	s.Warnf = func(string, ...any) { yielded.Store(true) }
+	running.Store(true)
 	start(t, s.Registry)
-	testutil.Until(t, "the checker yields", yielded.Load)
+	testutil.Until(t, "the checker yields", func() bool { return errors.Is(s.Trouble(), errCutOff) })
 	if list := NewTable(s.keys(Span(""))).Sorted(); len(list) != 2 || s.checker() != "" {
 		t.Errorf("%d instances are left, and the checker is %q", len(list), s.checker())
 	}
+	s.register("web", "new", Check{ID: "new", TCP: "localhost:9", Interval: time.Second})
+	s.awaitStatus("new", Critical)
 }
 
-func TestFormerCheckerChangesNothing(t *testing.T) {
+func TestRemovalNeedsTheKeyAWholeProbeAndALateAnswer(t *testing.T) {
+	s := newSite(t)
+	server := httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
+	s.register("web", "a", Check{ID: "http", HTTP: server.URL, Interval: time.Second, RemoveAfter: 1})
+	elected := s.do(kv.Flat{Txn: kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: checkerKey}}}}}).Revision
+	removes := func(ctx context.Context, checker *term, several bool) bool {
+		for range 2 { // the first job may write a status
+			if i := s.find("a"); i != nil {
+				checker.startJob(ctx, i, 0, &checkState{criticalSince: time.Now().Add(-time.Hour)}, several)
+				checker.jobs.Wait()
+			}
+		}
+		return s.find("a") == nil
+	}
+	if removes(t.Context(), s.newTerm(elected-1), false) || s.Store.Revision() != elected {
+		t.Fatal("a former checker has changed the instance")
+	}
+	s.IsOwn = func(netip.AddrPort) bool { return true } // the dialer connects to nothing
+	checker := s.newTerm(elected)
+	checker.lastReach.Store(new(time.Now().Add(-time.Hour)))
+	if removes(t.Context(), checker, true) {
+		t.Fatal("a checker that has reached nobody for long has removed the instance")
+	}
+	ending, end := context.WithCancel(t.Context())
+	s.IsOwn = func(netip.AddrPort) bool { end(); return true }
+	if removes(ending, checker, false) {
+		t.Fatal("a probe that was cut short has removed the instance")
+	}
+	s.IsOwn = func(netip.AddrPort) bool { return false }
+	if s.timing.leastRemoval = time.Minute; !removes(t.Context(), checker, true) {
+		t.Error("the instance stays")
+	}
+}
+
+func TestSilentHostsLeaveRoomForOtherProbes(t *testing.T) {
 	s := newSite(t)
 	server := httptest.NewServer(nil)
 	defer server.Close()
-	s.register("web", "a", Check{ID: "http", HTTP: server.URL, Interval: time.Second, RemoveAfter: 1})
-	former, before := &term{Registry: s.Registry, holds: modIs(checkerKey, 1)}, s.Store.Revision()
-	former.startJob(t.Context(), s.find("a"), 0, &checkState{criticalSince: time.Now().Add(-time.Hour)}, false)
-	testutil.Must(t, former.jobs.Wait())
-	if s.Store.Revision() != before {
-		t.Errorf("the instance is now %+v", s.find("a"))
+	s.register("web", "a", Check{ID: "tcp", TCP: server.Listener.Addr().String(), Interval: time.Second})
+	checker, silent, answering := s.newTerm(1), &checkState{}, &checkState{}
+	testutil.Must(t, checker.slow.Acquire(t.Context(), mostProbes/2), checker.all.Acquire(t.Context(), mostProbes/2))
+	silent.unreached.Store(true)
+	checker.startJob(t.Context(), s.find("a"), 0, silent, false)
+	checker.startJob(t.Context(), s.find("a"), 0, answering, false)
+	testutil.Until(t, "the host that answers is probed", func() bool { return !answering.busy.Load() })
+	if !silent.busy.Load() {
+		t.Error("a silent host has taken a place of the others")
+	}
+	t.Cleanup(checker.jobs.Wait)
+}
+
+func TestTermEndsWhenItsLeaseIsNotRenewed(t *testing.T) {
+	s := newSite(t)
+	s.timing.lease = 40 * time.Millisecond
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	if err := s.newTerm(1).keepLease(ctx, flat.NewLeaseID(), time.Now()); err == nil {
+		t.Error("the term goes on")
 	}
 }

@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"cmp"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
@@ -24,23 +23,20 @@ const (
 // Node is the host from which an instance was registered.
 type Node struct {
 	Name    string `json:"name"`
-	Address string `json:"address,omitempty"` // an IP address or a host name; "" for the one node of all callers
+	Address string `json:"address,omitempty"` // "" for the one node of all callers
 }
 
-// NodeOf returns the node of a caller at host:port. A caller on loopback is on the host of this client service.
+// NodeOf returns the node of a caller at IP:port. A caller on loopback is on the host of this client service.
 func (r *Registry) NodeOf(caller string) Node {
 	if r.Settings.Catalog.OneNode {
 		return Node{Name: "shared"}
 	}
-	host, _, _ := net.SplitHostPort(caller)
-	if ip, _ := netip.ParseAddr(host); ip.IsLoopback() && !r.Settings.AdvertisesWildcard() {
-		host, _, _ = net.SplitHostPort(r.Settings.Advertise)
+	from, _ := netip.ParseAddrPort(caller) // both are the addresses of sockets
+	if from.Addr().IsLoopback() {
+		from, _ = netip.ParseAddrPort(r.Address())
 	}
-	prefix := ""
-	if ip, err := netip.ParseAddr(host); err == nil {
-		prefix, host = "ip-", ip.Unmap().WithZone("").String()
-	}
-	return Node{Name: prefix + nodeLetters.Replace(strings.ToLower(host)), Address: host}
+	ip := from.Addr().Unmap().WithZone("").String()
+	return Node{Name: "ip-" + nodeLetters.Replace(ip), Address: ip}
 }
 
 var nodeLetters = strings.NewReplacer(".", "-", ":", "-")

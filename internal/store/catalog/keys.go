@@ -11,7 +11,8 @@
 //	kv.Public   catalog/NODE/c/CHECK           key of the Definition   Instance.Lease
 //
 // Segments are escaped as in a URL, and NAME is in lower case. The public annotations are pointers: they find an
-// instance by one of its IDs, and keep these unique on a node.
+// instance by one of its IDs, and keep these unique on a node. When Instance.Lease ends, the result of a TTL check
+// stays until its own lease ends, and counts for nothing.
 package catalog
 
 import (
@@ -26,6 +27,7 @@ const Prefix = "_catalog/"
 
 var (
 	servicesKey = kv.Catalog.Key(Prefix + "s/")
+	pointersKey = kv.Public.Key("catalog/")
 	checkerKey  = kv.Catalog.Key(Prefix + "checker")
 )
 
@@ -39,6 +41,11 @@ func subject(name string) string {
 
 // Span returns the keys of a service, or of all services if name is "".
 func Span(name string) kv.Span { return kv.Catalog.Span(kv.Prefix(subject(name))) }
+
+// HasKey reports whether a key belongs to the catalog.
+func HasKey(key string) bool {
+	return strings.HasPrefix(key, kv.Catalog.Key("")) || strings.HasPrefix(key, pointersKey)
+}
 
 func nameSegment(name string) string { return url.PathEscape(strings.ToLower(name)) }
 
@@ -55,7 +62,7 @@ func servicePointer(node, id string) string { return pointer(node, "s", id) }
 func checkPointer(node, id string) string { return pointer(node, "c", id) }
 
 func pointer(node, kind, id string) string {
-	return kv.Public.Key("catalog/" + url.PathEscape(node) + "/" + kind + "/" + url.PathEscape(id))
+	return pointersKey + url.PathEscape(node) + "/" + kind + "/" + url.PathEscape(id)
 }
 
 // splitKey returns the service's segment and the definition's key of a key in Span(""), or "" and "" for another key.

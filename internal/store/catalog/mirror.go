@@ -1,8 +1,12 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"paxos/internal/store"
@@ -32,10 +36,11 @@ func (m *mirror) wake() {
 	}
 }
 
-func (m *mirror) set(t *Table) {
+func (m *mirror) set(t *Table) (old *Table) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.table = t
+	old, m.table = m.table, t
+	return old
 }
 
 // Look calls read with the copy of the catalog, which needs no quorum and may be old. It reports false if there is no
@@ -54,23 +59,42 @@ func (r *Registry) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { r.runChecker(ctx) })
-	for warned := false; ctx.Err() == nil; {
+	for ctx.Err() == nil {
 		pause, err := emptyPause, r.follow(ctx)
-		refused := store.IsUnauthenticated(err) || flat.CodeOf(err) == kv.FailDenied
-		if refused {
+		switch code := flat.CodeOf(err); {
+		case code == kv.FailUnauthenticated || code == kv.FailDenied:
+			pause, err = refusedPause, fmt.Errorf("%w: %w", errNoUser, err)
+			// A store with users whose programs need only keys has no trouble.
+			if had := r.mirror.set(nil); had != nil && len(had.checked) > 0 || r.Settings.DNSListen != "" ||
+				r.User != (store.Credentials{}) {
+				r.setTrouble(&r.copyTrouble, err)
+			}
+		case code == kv.FailResult:
 			pause = refusedPause
-			r.mirror.set(nil)
+			r.setTrouble(&r.copyTrouble, fmt.Errorf("DNS and health checks cannot read the catalog: %w", err))
 		}
-		if refused && !warned && (r.User != store.Credentials{} || r.Settings.DNSListen != "") {
-			r.Warnf("DNS and health checks are off: %v; they need a --catalog-user who may read and write %s",
-				err, Prefix)
-		}
-		warned = refused
 		select {
 		case <-time.After(pause):
 		case <-r.mirror.changed:
 		case <-ctx.Done():
 		}
+	}
+}
+
+var errNoUser = errors.New("DNS or health checks are off, because they need a --catalog-user who may read and write " +
+	"the prefix " + Prefix)
+
+// Trouble returns why DNS or the checker do not work at this client service, or nil. An outage is not such a reason.
+func (r *Registry) Trouble() error {
+	return *cmp.Or(r.copyTrouble.Load(), r.checkerTrouble.Load(), new(error))
+}
+
+// setTrouble logs when a trouble begins or ends.
+func (r *Registry) setTrouble(trouble *atomic.Pointer[error], err error) {
+	if err != nil && trouble.Swap(&err) == nil {
+		r.Log.Warnf("%v", err)
+	} else if err == nil && trouble.Swap(nil) != nil {
+		r.Log.Infof("the trouble with DNS or health checks is over")
 	}
 }
 
@@ -92,6 +116,7 @@ func (r *Registry) follow(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		r.setTrouble(&r.copyTrouble, nil)
 		table := NewTable(found.Responses[0].KVs)
 		if r.mirror.set(table); len(found.Responses[0].KVs) > 0 {
 			r.watch(ctx, by, table, flat.Watch{Span: span, From: found.Revision + 1})

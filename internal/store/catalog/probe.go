@@ -93,6 +93,7 @@ func probeHTTP(ctx context.Context, c Check, conn net.Conn) Result {
 	for name, values := range c.Header {
 		request.Header[http.CanonicalHeaderKey(name)] = values
 	}
+	request.Header.Set("User-Agent", "Paxos health check") // a probe cannot pass for a client that may change by GET
 	request.Host = request.Header.Get("Host")
 	if password, has := request.URL.User.Password(); has {
 		request.SetBasicAuth(request.URL.User.Username(), password)
@@ -133,6 +134,8 @@ func failure(err error) Result {
 		result.Output = "connection refused"
 	case errors.As(err, new(*tls.CertificateVerificationError)):
 		result.Output = "the TLS certificate was not accepted"
+	case errors.As(err, new(tls.RecordHeaderError)):
+		result.Output = "the server does not speak TLS"
 	}
 	return result
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"paxos/internal/node/config"
@@ -26,15 +27,21 @@ type Options struct {
 	User store.Credentials
 	// IsOwn reports whether an address is a port of the cluster.
 	IsOwn func(netip.AddrPort) bool
-	Warnf func(format string, args ...any)
+	// Address returns this host's IP:port in gossip.
+	Address func() string
+	Log     interface {
+		Infof(format string, args ...any)
+		Warnf(format string, args ...any)
+	}
 }
 
 // Registry is the catalog at one client service. Its methods may be called concurrently.
 type Registry struct {
 	Options
-	timing timing
-	mirror mirror
-	missed sync.Map // of kv.LeaseID to the time.Time until which renewLate tries
+	timing                      timing
+	mirror                      mirror
+	copyTrouble, checkerTrouble atomic.Pointer[error]
+	missed                      sync.Map // of kv.LeaseID to the time.Time until which renewLate tries
 }
 
 // New returns a registry. It has no copy and no checker until Run.
@@ -79,6 +86,11 @@ func (r *Registry) Register(ctx context.Context, by Caller, given Registration) 
 		return nil, serve.Invalid(err, "")
 	}
 	edit := func(old *Instance) (*Instance, error) {
+		if old != nil && old.Lease != 0 && given.Lease != 0 && old.Lease != given.Lease &&
+			(old.Port != d.Port || old.Address != d.Address) {
+			return nil, serve.Invalid(fmt.Errorf("field ID: a running instance with another address or port has the "+
+				"ID %.100q on this host", d.ID), "choose another ID, or wait until its lease has ended")
+		}
 		now = &Instance{Definition: d, Lease: given.Lease}
 		if now.Checks = nil; old != nil {
 			now.Checks, now.Results = slices.Clone(old.Checks), slices.Clone(old.Results)
@@ -102,9 +114,8 @@ func (r *Registry) admit(by Caller, c *Check) error {
 	if err := c.validate(); err != nil {
 		return err
 	}
-	if c.needsChecker() && by.User != "" && r.User == (store.Credentials{}) {
-		return errors.New("fields HTTP, TCP and DeregisterCriticalServiceAfter need the checker, which is off: " +
-			"the store has users, and this client service has no --catalog-user")
+	if c.needsChecker() && by.User != "" && (r.User == store.Credentials{} || errors.Is(r.Trouble(), errNoUser)) {
+		return fmt.Errorf("fields HTTP, TCP and DeregisterCriticalServiceAfter are refused: %w", errNoUser)
 	}
 	if !c.isProbe() {
 		return nil
@@ -189,7 +200,7 @@ func (r *Registry) changeCheck(ctx context.Context, by Caller, id string,
 	}
 	return r.change(ctx, by, lookup{pointer: checkPointer(by.Node.Name, id)}, func(old *Instance) (*Instance, error) {
 		if old == nil || old.findCheck(id) < 0 {
-			return nil, by.unknown("check", id)
+			return nil, fmt.Errorf("%w; by default it is service:SERVICE-ID", by.unknown("check", id))
 		}
 		return edit(old, old.findCheck(id))
 	})

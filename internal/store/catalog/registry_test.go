@@ -44,7 +44,7 @@ func newSite(t *testing.T) *site {
 		Store: flat.New(flat.Options{Writes: writes, Source: s, Logins: logins.New(writes.Node, reader),
 			Version: writes.ClusterVersion}),
 		IsOwn: func(netip.AddrPort) bool { return false },
-		Warnf: t.Logf,
+		Log:   storetest.Log{TB: t},
 	})
 	s.timing = timing{10 * time.Millisecond, 10 * time.Second, 100 * time.Millisecond, time.Hour}
 	return s
@@ -188,6 +188,12 @@ func TestRegistrationEndsWithItsLease(t *testing.T) {
 	testutil.Must(t, err, s.AddCheck(t.Context(), host7, "web", Check{ID: "beat", TTL: time.Hour}),
 		s.SetMaintenance(t.Context(), host7, "web", "why"))
 	s.awaitCopy(1)
+	other := s.do(kv.Grant{TTL: 60_000}).Lease.ID
+	_, err = s.Register(t.Context(), host7, Registration{Definition: Definition{Name: "web", Port: 1}, Lease: other})
+	if flat.CodeOf(err) != serve.BadRequest {
+		t.Errorf("another program takes the ID: %v", err)
+	}
+	s.do(kv.Revoke{ID: other})
 	s.do(kv.Revoke{ID: lease})
 	s.awaitCopy(0)
 	s.wantNothingLeft()
@@ -203,23 +209,20 @@ func (s *site) awaitCopy(instances int) {
 
 func TestNodeOfACaller(t *testing.T) {
 	s := newSite(t)
-	for _, c := range []struct {
-		advertise, caller string
-		want              Node
-	}{
-		{"10.0.0.1:6001", "10.0.0.7:999", host7.Node},
-		{"10.0.0.1:6001", "[::ffff:10.0.0.7]:999", host7.Node},
-		{"10.0.0.1:6001", "[fe80::7%eth0]:999", Node{"ip-fe80--7", "fe80::7"}},
-		{"10.0.0.7:6001", "[::1]:999", host7.Node},
-		{"m1.example:6001", "127.0.0.1:999", Node{"m1-example", "m1.example"}},
-		{"0.0.0.0:6001", "127.0.0.1:999", Node{"ip-127-0-0-1", "127.0.0.1"}},
+	s.Address = func() string { return "10.0.0.7:16001" }
+	for caller, want := range map[string]Node{
+		"10.0.0.7:999":          host7.Node,
+		"[::ffff:10.0.0.7]:999": host7.Node,
+		"[::1]:999":             host7.Node,
+		"[fe80::7%eth0]:999":    {"ip-fe80--7", "fe80::7"},
 	} {
-		if s.Settings.Advertise = c.advertise; s.NodeOf(c.caller) != c.want {
-			t.Errorf("%+v: got %+v", c, s.NodeOf(c.caller))
+		if got := s.NodeOf(caller); got != want {
+			t.Errorf("%s: got %+v", caller, got)
 		}
 	}
 	s.Settings.Catalog.OneNode = true
-	_, err := s.Register(t.Context(), Caller{Node: s.NodeOf("10.0.0.7:1")}, Registration{Definition: Definition{Name: "a"}})
+	by := Caller{Node: s.NodeOf("10.0.0.7:1")}
+	_, err := s.Register(t.Context(), by, Registration{Definition: Definition{Name: "a"}})
 	if err == nil || !strings.Contains(err.Error(), "field Address is missing") {
 		t.Errorf("on one node, a registration without an address returns %v", err)
 	}
@@ -229,6 +232,7 @@ func TestCopyAndCheckerActAsTheCatalogsUser(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	s.register("web", "a", Check{ID: "beat", TTL: time.Hour})
+	s.Settings.DNSListen = ":8600" // nothing opens it
 	start(t, s.Registry)
 	s.awaitCopy(1)
 	hash, err := bcrypt.GenerateFromPassword([]byte("secret"), bcrypt.MinCost)
@@ -241,6 +245,7 @@ func TestCopyAndCheckerActAsTheCatalogsUser(t *testing.T) {
 	s.do(kv.GrantPermission{Role: "catalog", Permission: kv.Permission{Span: kv.Prefix(Prefix), Access: kv.MayReadWrite}})
 	s.do(kv.EnableUsers{TokenKey: strings.Repeat("k", kv.TokenKeyBytes)})
 	testutil.Until(t, "a registry without a user drops its copy", func() bool { return !s.Look(func(*Table) {}) })
+	testutil.Until(t, "it says so", func() bool { return errors.Is(s.Trouble(), errNoUser) })
 
 	options := s.Options
 	options.User = store.Credentials{Name: "catalog", Password: "secret"}

@@ -75,7 +75,7 @@ func (d *Definition) validAddress() error {
 	ip, err := netip.ParseAddr(d.Address)
 	switch {
 	case d.Address == "" && d.Node.Address == "":
-		return errors.New("field Address is missing: with --catalog-one-node, the caller's address is not used")
+		return errors.New("field Address is missing, which --catalog-one-node needs; for paxosctl, use --address")
 	case d.Address == "", err == nil && !ip.IsUnspecified() && ip.Zone() == "":
 		return nil
 	case len(d.Address) < 254 && hostNameForm.MatchString(d.Address) &&
@@ -119,7 +119,7 @@ func (c *Check) validate() error {
 
 func validPeriod(field string, d time.Duration) error {
 	if d != 0 && (d < leastPeriod || d > mostPeriod) {
-		return fmt.Errorf("field %s: %v is not from %v to %v", field, d, leastPeriod, mostPeriod)
+		return fmt.Errorf("field %s: %v is not from 1s to 30 days", field, d)
 	}
 	return nil
 }

@@ -46,6 +46,15 @@ func New(t testing.TB) (*store.Store, *store.Reader) {
 	return store.New(n, reader), reader
 }
 
+// Log writes a node's log into that of a test.
+type Log struct{ testing.TB }
+
+// Infof logs a line.
+func (l Log) Infof(format string, args ...any) { l.Logf(format, args...) }
+
+// Warnf logs a line.
+func (l Log) Warnf(format string, args ...any) { l.Logf(format, args...) }
+
 func logTime() paxos.LogTime { return paxos.LogTime(time.Now().UnixMilli()) }
 
 // role is a cluster of one that keeps nothing.

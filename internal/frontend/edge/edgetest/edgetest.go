@@ -57,7 +57,8 @@ func New(t testing.TB) *Node {
 		Settings: n.Settings,
 		Store:    n.Store,
 		IsOwn:    func(netip.AddrPort) bool { return false },
-		Warnf:    t.Logf,
+		Address:  func() string { return "127.0.0.1:16001" },
+		Log:      storetest.Log{TB: t},
 	})
 	return n
 }

@@ -89,6 +89,9 @@ func (s *Server) Get(c *gin.Context) error {
 		list.Instances = append(list.Instances, shown(i))
 	}
 	slices.SortStableFunc(list.Instances, func(a, b client.Instance) int { return strings.Compare(a.Name, b.Name) })
+	if err := s.Catalog.Trouble(); err != nil {
+		list.Warning = err.Error()
+	}
 	c.Header("Cache-Control", "no-cache")
 	return storeio.Reply(c, http.StatusOK, list)
 }

@@ -67,7 +67,8 @@ func parseTTL(text string) (paxos.LogTime, error) {
 
 func checkTTL(ms paxos.LogTime) (paxos.LogTime, error) {
 	if ms < kv.MinTTL || ms > kv.MaxTTL {
-		return 0, fmt.Errorf("ttl: a time to live is from %d to %d ms, not %d", kv.MinTTL, kv.MaxTTL, ms)
+		return 0, fmt.Errorf("ttl: a time to live is from %d to %d ms (1s to 365 days), not %d", kv.MinTTL,
+			kv.MaxTTL, ms)
 	}
 	return ms, nil
 }

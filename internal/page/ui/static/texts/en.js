@@ -273,7 +273,7 @@ export default {
   'service.warning': 'warning',
   'service.critical': 'critical',
   'service.maintenance': 'In maintenance:',
-  'service.silent': 'no report',
+  'service.silent': 'no recent result',
   'values.none': 'No value has been sent yet. Use the box in the view Cluster, or:',
   'values.count': 'Values of /send, in log order: {n}.',
 

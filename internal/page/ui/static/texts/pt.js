@@ -275,7 +275,7 @@ export default {
   'service.warning': 'em alerta',
   'service.critical': 'crítica',
   'service.maintenance': 'Em manutenção:',
-  'service.silent': 'sem relato',
+  'service.silent': 'sem resultado recente',
   'values.none': 'Nenhum valor foi enviado ainda. Use a caixa da vista Cluster, ou:',
   'values.count': 'Valores de /send, na ordem do log: {n}.',
 

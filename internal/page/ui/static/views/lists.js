@@ -82,6 +82,7 @@ export const LocksView = () => html`<${Queues} prefix="locks/" line="paxosctl lo
  * @typedef {{id: string, status: string, output?: string}} Check
  * @typedef {{name: string, id: string, address: string, port: number, tags?: string[], status: keyof typeof tones,
  *   maintenance?: string, checks?: Check[]}} Instance
+ * @typedef {{instances: Instance[], warning?: string}} Services
  */
 
 const tones = { critical: 'bad', warning: 'warn', passing: 'good' };
@@ -108,12 +109,13 @@ export function ServicesView({ query }) {
   const name = query.get('name') ?? '';
   const skip = Math.max(0, Number(query.get('skip')) || 0);
   const state = useLive((signal) => readStore(`services?${new URLSearchParams({ name })}`, signal), [name]);
-  return html`<section class="card">${loaded(state, (/** @type {{instances: Instance[]}} */ { instances }) => {
+  return html`<section class="card">${loaded(state, (/** @type {Services} */ { instances, warning }) => {
     if (instances.length === 0) {
       return html`<${Empty} text=${t('service.none')} line="paxosctl service run web --port 8080 -- sleep 60" />`;
     }
     const passing = instances.filter((i) => i.status === 'passing').length;
     return html`<p class="soft">${t('service.count', { passing: count(passing), n: count(instances.length) })}</p>
+      ${warning && html`<p><${Status} tone="warn">${warning}<//></p>`}
       <${Table} label=${t('nav.services')}
         columns=${[t('service.name'), 'ID', t('service.address'), 'Tags', t('nav.health')]}>
         ${instances.slice(skip, skip + pageSize).map(instanceRow)}<//>
