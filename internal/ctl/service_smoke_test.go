@@ -88,7 +88,7 @@ func TestServiceRunRegistersAProgramWhileItLives(t *testing.T) {
 	testutil.Must(t, os.WriteFile(filepath.Join(m.dir, "secret"), []byte("open sesame"), 0o600))
 	m.must(ExitOK, "user", "add", "root", "--new-password-file", "secret")
 	m.must(ExitOK, "role", "add", "root")
-	m.must(ExitOK, "user", "grant", "root", "root")
+	m.must(ExitOK, "user", "grant-role", "root", "root")
 	m.must(ExitOK, "auth", "enable")
 	testutil.Until(t, "explain says that DNS is off", func() bool {
 		return strings.Contains(m.run("explain").out, "--catalog-user")

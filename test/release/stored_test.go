@@ -218,6 +218,7 @@ func (m *mixed) fill() {
 	m.t.Helper()
 	m.write(ballast)
 	m.write(written)
+	m.write([]string{`PUT /kv/expires/replaced?ttl=8760h - 1`, `PUT /kv/expires/kept?ttl=8760h - 1`})
 	m.proposeOwners(3)
 	m.proposeConditional(5, "conditional/in a snapshot")
 	m.proposeFlat(1, "in a snapshot")
@@ -232,7 +233,7 @@ func (m *mixed) fill() {
 	m.changeLimit()
 	m.begin()
 	m.write([]string{`POST /compact - {"revision":"165"}`, `DELETE /kv/many/0 - `, `PUT /kv/colour last-1 blue`,
-		`POST /send order-3 {"value":"three pears"}`,
+		`POST /send order-3 {"value":"three pears"}`, `PUT /kv/expires/replaced?ttl=8000h - 2`,
 		`PUT /auth/users/ann - {"no_password":true}`, `PUT /auth/users/ann/roles/dir - `})
 	m.proposeOwners(4)
 	m.proposeConditional(6, journalKey)

@@ -32,7 +32,7 @@ On success it is on the disks of a quorum of acceptors. Exit code 4: a condition
 	}
 	d.flags(cmd, true)
 	cmd.Flags().Var(&lease, "lease", "attach the key to this lease: it is deleted when the lease ends")
-	cmd.Flags().Var(&ttl, "ttl", "delete the key after this time, at least 1s, unless it is put again")
+	cmd.Flags().Var(&ttl, "ttl", "delete the key after this time, at least 1s")
 	cmd.Flags().BoolVar(&keep, "keep-lease", false, "leave the key attached to its lease (default: detach it)")
 	cmd.Flags().BoolVar(&prev, "prev", false, "show the key as it was before")
 	_ = cmd.RegisterFlagCompletionFunc("lease", completeLeases(env))

@@ -22,9 +22,9 @@ import (
 // Service returns the commands of service discovery.
 func Service(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "service", Short: "Registers a program as a service, and shows services with their health.",
-		Long:    "DNS and Consul's API show the same services.",
-		Example: "  paxosctl service run web --port 8080 -- ./server\n  paxosctl service list",
+		Use: "service", Short: "Registers services, and shows their health.",
+		Long:    "DNS and Consul's API show them too.",
+		Example: "  paxosctl service list",
 	}
 	return cli.Group(cmd, serviceRun(env), serviceList(env), serviceWatch(env))
 }
@@ -40,18 +40,16 @@ func serviceRun(env *cli.Env) *cobra.Command {
 	r := &registrar{Env: env, ttl: ttlFlag(10 * time.Second)}
 	cmd := &cobra.Command{
 		Use: "run NAME --port PORT [-- COMMAND...]", Short: "Keeps a service registered while a command runs.",
-		Long: `paxosctl exits with COMMAND's exit code. Without COMMAND, the service is registered until paxosctl
-is interrupted. COMMAND goes on while the store cannot be reached. If paxosctl is killed, the
-registration ends after --ttl, and on Linux COMMAND is killed too.`,
+		Long: `paxosctl exits with COMMAND's exit code, or without COMMAND runs until interrupted. COMMAND
+outlives an outage of the store.`,
 		Example: "  paxosctl service run web --port 8080 --tag blue -- ./server",
 		Args:    cobra.ArbitraryArgs,
 	}
-	cmd.Flags().IntVar(&r.Port, "port", 0, "port at which the service answers")
-	cmd.Flags().StringVar(&r.Address, "address", "",
-		"IP address or host name of the service (default: this host, as the store sees it)")
-	cmd.Flags().StringVar(&r.ID, "id", "", "name of this instance, unique on its host (default: NAME-PORT)")
-	cmd.Flags().StringSliceVar(&r.Tags, "tag", nil, "tags of this instance")
-	cmd.Flags().Var(&r.ttl, "ttl", "how long the registration outlives a killed paxosctl, at least 1s")
+	cmd.Flags().IntVar(&r.Port, "port", 0, "the service's port")
+	cmd.Flags().StringVar(&r.Address, "address", "", "its IP address or host name (default: this host)")
+	cmd.Flags().StringVar(&r.ID, "id", "", "unique on this host (default: NAME-PORT)")
+	cmd.Flags().StringSliceVar(&r.Tags, "tag", nil, "its tags")
+	cmd.Flags().Var(&r.ttl, "ttl", "how long the registration outlives a killed paxosctl")
 	env.StoreFlags(cmd, "how long to try the first registration (default 10s)")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		words, program, err := programOf(cmd, args, "NAME")
@@ -159,8 +157,8 @@ func optionalName(args []string) string { return strings.Join(args, "") }
 func serviceList(env *cli.Env) *cobra.Command {
 	var fresh cli.Freshness
 	cmd := &cobra.Command{
-		Use: "list [NAME]", Short: "Shows the instances of a service, or of all services.",
-		Example: "  paxosctl service list\n  paxosctl service list web -o json",
+		Use: "list [NAME]", Short: "Shows the instances of one or all services.",
+		Example: "  paxosctl service list web",
 		Args:    cobra.MaximumNArgs(1),
 	}
 	fresh.AddFlags(cmd)

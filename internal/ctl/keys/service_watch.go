@@ -22,9 +22,8 @@ const serviceWait = 30 * time.Second
 
 func serviceWatch(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "watch [NAME]", Short: "Shows the instances of a service, or of all services, and then their changes.",
-		Long: `Each line has an instance's status: passing, warning, critical or gone. Changes that follow each other
-quickly may be shown as one. -o json prints one line for each.`,
+		Use: "watch [NAME]", Short: "Shows instances, and then their changes.",
+		Long:    "A status is passing, warning, critical or gone. Quick changes may be shown as one.",
 		Example: "  paxosctl service watch web",
 		Args:    cobra.MaximumNArgs(1),
 	}

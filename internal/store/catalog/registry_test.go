@@ -10,6 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"golang.org/x/crypto/bcrypt"
 
 	"paxos/internal/node/serve"
@@ -205,6 +207,40 @@ func (s *site) awaitCopy(instances int) {
 		s.Look(func(t *Table) { has = len(t.Sorted()) == instances && len(t.nodes) == min(instances, 1) })
 		return has
 	})
+}
+
+// TestStoredForm holds the keys and values that are on users' disks. They must never change.
+func TestStoredForm(t *testing.T) {
+	s := newSite(t)
+	probe := Check{ID: "c/1", Name: "n", Notes: "x", Initial: Warning, RemoveAfter: time.Minute, HTTP: "https://localhost/",
+		Interval: time.Second, Timeout: time.Second, Method: "HEAD", Header: map[string][]string{"A": {"b"}},
+		TLSServerName: "web", TLSSkipVerify: true}
+	_, err := s.Register(t.Context(), host7, Registration{Definition: Definition{Name: "Web", ID: "a/1", Address: "web",
+		Port: 80, Tags: []string{"t"}, Meta: map[string]string{"k": "v"}, EnableTagOverride: true,
+		TaggedAddresses: map[string]Endpoint{"wan": {"far", 81}},
+		Checks:          []Check{probe, {ID: "2", TCP: "localhost:1", Interval: time.Second}, {ID: "3", TTL: time.Second}}}})
+	testutil.Must(t, err, s.SetMaintenance(t.Context(), host7, "a/1", "why"))
+	const key = "\x00\xff\x02c_catalog/s/web/ip-10-0-0-7/a%2F1"
+	want := map[string]string{
+		key: `{"node":{"name":"ip-10-0-0-7","address":"10.0.0.7"},"name":"Web","id":"a/1","address":"web","port":80,` +
+			`"tags":["t"],"meta":{"k":"v"},"weights":{"passing":1,"warning":1},` +
+			`"taggedAddresses":{"wan":{"address":"far","port":81}},"enableTagOverride":true,"checks":[` +
+			`{"id":"c/1","name":"n","notes":"x","removeAfter":60000000000,"http":"https://localhost/",` +
+			`"interval":1000000000,"timeout":1000000000,"method":"HEAD","header":{"A":["b"]},"tlsServerName":"web",` +
+			`"tlsSkipVerify":true},{"id":"2","name":"","tcp":"localhost:1","interval":1000000000},` +
+			`{"id":"3","name":"","ttl":1000000000}],"maintenance":"why"}`,
+		key + "/c%2F1": `{"status":"warning"}`,
+	}
+	for _, pointer := range []string{"s/a%2F1", "c/c%2F1", "c/2", "c/3"} {
+		want["\x00\xff\x02pcatalog/ip-10-0-0-7/"+pointer] = key
+	}
+	got := map[string]string{}
+	for _, k := range s.keys(kv.Span{Key: kv.Catalog.Key(""), End: "\x01"}) {
+		got[k.Key] = k.Value
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
 }
 
 func TestNodeOfACaller(t *testing.T) {
