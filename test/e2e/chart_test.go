@@ -89,13 +89,28 @@ func (r *reader) refusesUnsafeChanges() {
 func (r *reader) installsAgain() {
 	r.wantText(r.follow("Install again, with TLS and users"), "green")
 	// The machines of this upgrade get ready only if it keeps the keys.
-	r.enter(helmUpgrade + " --reset-then-reuse-values --wait --set etcd.enabled=true,consul.enabled=true")
+	r.enter(helmUpgrade + " --reset-then-reuse-values --wait --set etcd.enabled=true,consul.enabled=true," +
+		"dns.enabled=true,checkNetworks={10.244.0.0/16},settings.PAXOS_CATALOG_USER=root")
+	r.findsAService()
 	r.wantText(r.enter("paxosctl auth status --kube"), "true")
 	const etcd = "/api/v1/namespaces/paxos/services/https:etcd:etcd/proxy"
 	r.wantText(r.kubectl("get", "--raw", etcd+"/version"), "etcdserver")
 	r.enter("helm test paxos -n paxos")
 	r.kubectl("create", "job", "--from=cronjob/backup", "backup-now")
 	r.kubectl("wait", "--for=condition=complete", "--timeout=55s", "job/backup-now")
+}
+
+// findsAService asks the Service dns from the cluster's node. DNS acts as a user who has no password.
+func (r *reader) findsAService() {
+	r.try("paxosctl service run web --port 80 --address 10.1.2.3 --ttl 5m --kube -- sh -c 'kill -9 $PPID'")
+	address := r.kubectl("get", "service", "dns", "-o", "jsonpath={.spec.clusterIP}").stdout
+	const query = `id\0\0\0\1\0\0\0\0\0\0\3web\7service\6consul\0\0\1\0\1` // for the A records
+	ask := fmt.Sprintf(`exec 3<>/dev/udp/%s/8600; printf '%s' >&3; timeout 2 dd bs=512 count=1 status=none <&3 |
+		tail -c 4 | od -An -tu1`, address, query)
+	r.within(10*time.Second, "DNS has the service", func() bool {
+		answer := r.run(scriptLimit, "", "docker", "exec", name+"-control-plane", "bash", "-c", ask)
+		return strings.Join(strings.Fields(answer.stdout), ".") == "10.1.2.3"
+	})
 }
 
 // neverInitialisesOverData installs on one old volume and two empty ones, which would be a quorum.

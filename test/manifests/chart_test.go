@@ -107,7 +107,8 @@ func TestChartOfFiveMachinesKeepsAQuorumOfThree(t *testing.T) {
 
 func TestChartOpensDNSAndLetsChecksOut(t *testing.T) {
 	r := chart(t, "dns.enabled=true,checkNetworks={10.244.0.0/16,fd00::/64}")
-	if s := machineIn(t, r, "m-1", "10.1.2.3").Common; s.DNSListen == "" || len(s.Catalog.Networks) != 2 {
+	nodes := machineIn(t, r, "m-1", "10.1.2.3").Nodes
+	if s := nodes[len(nodes)-1]; s.DNSListen == "" || len(s.Catalog.Networks) != 2 {
 		t.Errorf("a pod has the settings %+v", s)
 	}
 	objects := copiesByName(r)

@@ -29,6 +29,7 @@ spec:
           - {path: /lease, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /lock, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /election, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
+          - {path: /services, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /outcome, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /auth, pathType: Prefix, backend: {service: {name: client, port: {name: http}}}}
           - {path: /health, pathType: Exact, backend: {service: {name: client, port: {name: http}}}}
