@@ -42,18 +42,17 @@ func TestNoAnswerLeavesARealAcceptorBeforeItsSync(t *testing.T) {
 	initialise(t, p.address)
 	const alone, together = 60, 150
 	interview(t, p.address, alone, together)
-	// The first to call something is the acceptor's own process; threads that end
-	// before are of the program before it began anew.
+	// The first lines may be of threads that ended when the program executed itself again. The thread of the last sync
+	// lives, and Linux takes its id for the process.
 	text, err := os.ReadFile(file)
 	testutil.Must(t, err)
-	first := ""
+	thread := ""
 	for line := range strings.Lines(string(text)) {
-		if !strings.Contains(line, "+++") && !strings.Contains(line, "<... ") {
-			first, _, _ = strings.Cut(line, " ")
-			break
+		if strings.Contains(line, "sync(") {
+			thread, _, _ = strings.Cut(line, " ")
 		}
 	}
-	pid, err := strconv.Atoi(first)
+	pid, err := strconv.Atoi(thread)
 	testutil.Must(t, err)
 	testutil.Must(t, syscall.Kill(pid, syscall.SIGTERM))
 	if code := p.exitCode(t); code != 0 {
