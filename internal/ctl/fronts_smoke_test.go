@@ -28,7 +28,7 @@ func TestLocalUpShowsFrontEndsAndGoesOnWithoutATakenPort(t *testing.T) {
 	got := m.must(ExitOK, "local", "up", "--detach", "--port-offset", m.offset, "--allow-unsafe-filesystem")
 	_, row, _ := strings.Cut(got.out, "\nclient1 ")
 	row, _, _ = strings.Cut(row, "\n")
-	want := " none " + first.Consul + " ok; no etcd API: " + first.Etcd + " is taken"
+	want := " none " + first.Consul + " " + first.DNS + " ok; no etcd API: " + first.Etcd + " is taken"
 	if !strings.HasSuffix(strings.Join(strings.Fields(row), " "), want) || !strings.Contains(got.err, "not client1") {
 		t.Errorf("want %q: %v", want, got)
 	}
