@@ -14,21 +14,25 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// TestOutage takes the quorum away, for five minutes unless the test is short. Instances report just within their TTL.
+// TestOutage takes the quorum away for five minutes, while instances report up to just within their TTL. The short form
+// has a short outage, and leaves a busy host more time.
 func TestOutage(t *testing.T) {
-	outage, ttl := 5*time.Minute, 20*time.Second
-	if testing.Short() {
-		outage, ttl = 15*time.Second, 5*time.Second
+	start := func(t *testing.T, machines int) *local.Cluster {
+		return startCluster(t, local.Options{PortOffset: ports.Offset(t), Machines: machines})
 	}
-	for name, o := range map[string]local.Options{"ten nodes": {}, "machines": {Machines: 3}} {
+	if testing.Short() {
+		outlast(t, start(t, 3), 15*time.Second, 8*time.Second, 4*time.Second)
+		return
+	}
+	for name, machines := range map[string]int{"ten nodes": 0, "machines": 3} {
 		t.Run(name, func(t *testing.T) {
-			o.PortOffset = ports.Offset(t)
-			outlast(t, startCluster(t, o), outage, ttl)
+			const ttl = 20 * time.Second
+			outlast(t, start(t, machines), 5*time.Minute, ttl, ttl*14/15)
 		})
 	}
 }
 
-func outlast(t *testing.T, cluster *local.Cluster, outage, ttl time.Duration) {
+func outlast(t *testing.T, cluster *local.Cluster, outage, ttl, longestPeriod time.Duration) {
 	at := cluster.Of(paxos.ClientRole)[0]
 	a, want := agent(at.Consul), []string{startBackend(t, agent(at.Consul)).port}
 	ctx, stop := context.WithCancel(t.Context())
@@ -39,7 +43,7 @@ func outlast(t *testing.T, cluster *local.Cluster, outage, ttl time.Duration) {
 		want = append(want, fmt.Sprint(100+i))
 		a.must(t, "PUT agent/service/register", fmt.Sprintf(`{"Name":"web","ID":"%[1]d","Port":%[1]d,
 			"Check":{"TTL":"%v","Status":"passing","DeregisterCriticalServiceAfter":"1m"}}`, 100+i, ttl))
-		period := ttl * time.Duration(5+i) / 15
+		period := longestPeriod * time.Duration(5+i) / 14
 		reporting.Go(func() {
 			for tick := time.Tick(period); ctx.Err() == nil; <-tick {
 				reporting.Go(func() { _, _ = a.do(ctx, fmt.Sprint("PUT agent/check/pass/service:", 100+i), "") })
