@@ -140,14 +140,16 @@ func (f fleet) changeCost(b *testing.B, services, changes int) []float64 {
 func (s server) follow(ctx context.Context, b *testing.B, service int, awaited *atomic.Pointer[string], found func()) {
 	var last *string
 	for index := "0"; ; {
-		response, text, err := s.request(ctx, fmt.Sprintf("GET health/service/s%d?passing&index=%s", service, index), "")
+		line := fmt.Sprintf("GET health/service/s%d?passing&index=%s", service, index)
+		response, text, err := s.request(ctx, line, "")
 		if ctx.Err() != nil {
 			return
 		} else if err != nil || response.StatusCode != 200 {
 			b.Errorf("a blocking read fails: %v %s", err, text)
 			return
 		}
-		if index = response.Header.Get("X-Consul-Index"); awaited.Load() != last && strings.Contains(text, *awaited.Load()) {
+		index = response.Header.Get("X-Consul-Index")
+		if awaited.Load() != last && strings.Contains(text, *awaited.Load()) {
 			last = awaited.Load()
 			found()
 		}
@@ -166,7 +168,8 @@ func (f fleet) dnsRate(b *testing.B) float64 {
 		group.Go(func() error {
 			for c := new(dns.Client); time.Now().Before(end); answers.Add(1) {
 				name := fmt.Sprintf("s%d.service.consul.", rand.IntN(benchServices))
-				reply, _, err := c.ExchangeWithConn(new(dns.Msg).SetQuestion(name, dns.TypeA).SetEdns0(1232, false), conn)
+				query := new(dns.Msg).SetQuestion(name, dns.TypeA).SetEdns0(1232, false)
+				reply, _, err := c.ExchangeWithConn(query, conn)
 				if err != nil || len(reply.Answer) < perService {
 					return fmt.Errorf("%s: %v, %v", name, reply, err)
 				}

@@ -84,7 +84,8 @@ func (r *reply) resolve(t *catalog.Table, labels []string) bool {
 	name, isService := cutLast(labels, "service")
 	n := len(name)
 	switch {
-	case n == 0, len(labels) == 1 && (name[0] == "node" || name[0] == "addr"), n == 1 && strings.HasPrefix(name[0], "_"):
+	case n == 0, len(labels) == 1 && (name[0] == "node" || name[0] == "addr"),
+		n == 1 && strings.HasPrefix(name[0], "_"):
 		return true // or a resolver would deny all names below it (RFC 8020)
 	case n == 2 && strings.HasPrefix(name[0], "_") && strings.HasPrefix(name[1], "_"): // RFC 2782
 		if name[1] == "_tcp" {

@@ -220,7 +220,8 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 		p.Learners = learners.New(p.Shared, n.hub, n.hub.Dialer, learners.Meters{})
 		p.Store, p.Logins = store.New(p.Shared, p.Learners), logins.New(p.Shared, p.Learners)
 		p.Catalog = catalog.New(catalog.Options{Settings: s, Address: func() string { return address },
-			Store: flat.New(flat.Options{Writes: p.Store, Source: p.Learners, Logins: p.Logins, Version: n.hub.Version})})
+			Store: flat.New(flat.Options{Writes: p.Store, Source: p.Learners, Logins: p.Logins,
+				Version: n.hub.Version})})
 	}
 	n.server = New(p)
 	n.routed = routes.New(p.Parts, n.server)

@@ -83,7 +83,7 @@ type checkVersion struct {
 type checkState struct {
 	host      string // that a probe connects to; "" for a TTL check
 	nextProbe time.Time
-	// criticalSince is when the checker first saw the check critical, after the revision lastWell. It is zero otherwise.
+	// criticalSince is when the checker first saw the check critical, after the revision lastWell, or else zero.
 	criticalSince time.Time
 	lastWell      kv.Revision
 

@@ -83,7 +83,8 @@ func TestProbeResults(t *testing.T) {
 		{Check{TCP: address}, Passing, "connected"},
 		{Check{TCP: closed.Listener.Addr().String()}, Critical, "connection refused"},
 	} {
-		if got, reached := s.probe(t.Context(), c.Check); got.Reported != c.status || got.Output != c.output || !reached {
+		got, reached := s.probe(t.Context(), c.Check)
+		if got.Reported != c.status || got.Output != c.output || !reached {
 			t.Errorf("%+v: got %+v, reached %v", c, got, reached)
 		}
 	}
@@ -149,7 +150,8 @@ func TestCheckerRemovesOnlyWhatStaysCritical(t *testing.T) {
 	s.register("web", "resting", Check{ID: "4", TTL: time.Hour, RemoveAfter: 1})
 	testutil.Must(t, s.SetMaintenance(t.Context(), host7, "resting", "why"))
 	s.register("web", "silent", Check{ID: "5", TTL: time.Hour, RemoveAfter: 300 * time.Millisecond})
-	s.register("web", "closed", Check{ID: "6", TCP: closed.Listener.Addr().String(), Interval: time.Hour, RemoveAfter: 1})
+	s.register("web", "closed",
+		Check{ID: "6", TCP: closed.Listener.Addr().String(), Interval: time.Hour, RemoveAfter: 1})
 	start(t, s.Registry)
 	testutil.Until(t, "two are removed", func() bool { return s.find("silent") == nil && s.find("closed") == nil })
 	if list := NewTable(s.keys(Span(""))).Sorted(); len(list) != 4 {

@@ -212,13 +212,15 @@ func (s *site) awaitCopy(instances int) {
 // TestStoredForm holds the keys and values that are on users' disks. They must never change.
 func TestStoredForm(t *testing.T) {
 	s := newSite(t)
-	probe := Check{ID: "c/1", Name: "n", Notes: "x", Initial: Warning, RemoveAfter: time.Minute, HTTP: "https://localhost/",
+	probe := Check{ID: "c/1", Name: "n", Notes: "x", Initial: Warning, RemoveAfter: time.Minute,
+		HTTP:     "https://localhost/",
 		Interval: time.Second, Timeout: time.Second, Method: "HEAD", Header: map[string][]string{"A": {"b"}},
 		TLSServerName: "web", TLSSkipVerify: true}
 	_, err := s.Register(t.Context(), host7, Registration{Definition: Definition{Name: "Web", ID: "a/1", Address: "web",
 		Port: 80, Tags: []string{"t"}, Meta: map[string]string{"k": "v"}, EnableTagOverride: true,
 		TaggedAddresses: map[string]Endpoint{"wan": {"far", 81}},
-		Checks:          []Check{probe, {ID: "2", TCP: "localhost:1", Interval: time.Second}, {ID: "3", TTL: time.Second}}}})
+		Checks: []Check{probe, {ID: "2", TCP: "localhost:1", Interval: time.Second},
+			{ID: "3", TTL: time.Second}}}})
 	testutil.Must(t, err, s.SetMaintenance(t.Context(), host7, "a/1", "why"))
 	const key = "\x00\xff\x02c_catalog/s/web/ip-10-0-0-7/a%2F1"
 	want := map[string]string{
@@ -278,7 +280,8 @@ func TestCopyAndCheckerActAsTheCatalogsUser(t *testing.T) {
 		s.do(kv.AddRole{Name: name})
 		s.do(kv.GrantRole{User: name, Role: name})
 	}
-	s.do(kv.GrantPermission{Role: "catalog", Permission: kv.Permission{Span: kv.Prefix(Prefix), Access: kv.MayReadWrite}})
+	s.do(kv.GrantPermission{Role: "catalog",
+		Permission: kv.Permission{Span: kv.Prefix(Prefix), Access: kv.MayReadWrite}})
 	s.do(kv.EnableUsers{TokenKey: strings.Repeat("k", kv.TokenKeyBytes)})
 	testutil.Until(t, "a registry without a user drops its copy", func() bool { return !s.Look(func(*Table) {}) })
 	testutil.Until(t, "it says so", func() bool { return errors.Is(s.Trouble(), errNoUser) })
