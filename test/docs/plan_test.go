@@ -204,7 +204,8 @@ var plan = []expectation{
 	{page: manual, line: `curl -s -X POST $(paxosctl leader -o json | jq -r .address)/propose -d '{"value":"x"}'`, contains: []string{`"placed":`}},
 	{page: manual, line: "paxosctl local up --detach --data /var/tmp/paxos --port-offset 200",
 		contains: []string{" leads"},
-		after:    "paxosctl local down --data /var/tmp/paxos && paxosctl local down"}, // what follows -- wants nodes that do not run
+		// what follows -- wants nodes that do not run
+		after: "paxosctl local down --data /var/tmp/paxos && paxosctl local down"},
 	{page: manual, line: "paxosctl member add acceptor4 acceptor5", elsewhere: changesMembers},
 	{page: manual, line: "paxosctl member add learner3", elsewhere: changesMembers},
 	{page: manual, line: "paxosctl member remove acceptor1", elsewhere: changesMembers},
