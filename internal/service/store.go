@@ -79,8 +79,10 @@ func (n *storeNode) Start() (_ routes.Frontend, err error) {
 }
 
 func (n *storeNode) describe(h *client.Health) {
-	if n.Catalog != nil && n.Catalog.Trouble() != nil {
-		h.Discovery = fmt.Sprint(n.Catalog.Trouble())
+	if n.Catalog != nil {
+		if err := n.Catalog.Trouble(); err != nil {
+			h.Discovery = err.Error()
+		}
 	}
 	if h.Listeners = n.edges.listeners; n.machine != nil && h.Disk != nil {
 		h.Disk.State, h.Disk.StateFull = paxos.Number(n.machine.limit.stored.Load()), n.machine.limit.why()

@@ -43,7 +43,7 @@ func (z *zone) register(d catalog.Definition) {
 	testutil.Must(z.t, err)
 }
 
-// load gives the server a copy of what is registered.
+// load starts the registry, and waits until it has a copy of the catalog.
 func (z *zone) load() {
 	z.running.Go(func() { z.Catalog.Run(z.ctx) })
 	testutil.Until(z.t, "the copy is loaded", func() bool { return z.Catalog.Look(func(*catalog.Table) {}) })

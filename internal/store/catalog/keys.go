@@ -22,7 +22,7 @@ import (
 	"paxos/kv"
 )
 
-// Prefix begins the subjects of the catalog. The catalog's own user needs the right to read and write it.
+// Prefix begins the subjects of the catalog. The user of --catalog-user needs the right to read and write it.
 const Prefix = "_catalog/"
 
 var (
