@@ -3,6 +3,7 @@ package rest
 import (
 	"bytes"
 	"net/http"
+	"sync"
 	"testing"
 
 	"paxos/internal/disk/snapshot"
@@ -56,4 +57,16 @@ func testAStateIsRefusedWithItsCause(t *testing.T) {
 	}
 	r, b = w.acceptor.call(t, http.MethodPost, "/begin", nil)
 	wantProblem(t, "an empty beginning", r, b, http.StatusBadRequest, "the body is empty")
+}
+
+func TestInstallWaitsForTheInstallBeforeIt(t *testing.T) {
+	blank, good := start(t, newBook(), "learner1"), snapshotOf(t, members.Stamp())
+	var repeated sync.WaitGroup
+	for range 16 {
+		repeated.Go(func() {
+			r, b := blank.call(t, http.MethodPut, "/snapshot", good)
+			wantProblem(t, "beside others", r, b, http.StatusConflict, "keeps no snapshots")
+		})
+	}
+	repeated.Wait()
 }

@@ -1,6 +1,7 @@
 package routes
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -19,11 +20,14 @@ const installHint = "nothing was changed; paxosctl restore builds a new cluster 
 // putSnapshot answers PUT /snapshot: a learner that has no state yet, and no other cluster,
 // goes on from the state in the body, which has the form of a learner's snapshot file. The
 // answer comes when the state is on its disk.
+//
+// A request waits for the one before it, also if that one's caller is gone: a restore that is repeated at once then
+// finds the state saved.
 func (s *Server) putSnapshot(c *gin.Context) error {
-	if !s.installing.TryLock() {
-		return notBlank("this learner is already installing another state")
+	if err := s.installing.Acquire(c.Request.Context(), 1); err != nil {
+		return s.LoopError(err, paxos.KindLocal)
 	}
-	defer s.installing.Unlock()
+	defer s.installing.Release(1)
 	var own paxos.Header
 	var applied paxos.Slot
 	if err := s.Look(c, func() { own, applied = s.Learner.Header(), s.Learner.Applied() }); err != nil {
@@ -42,7 +46,7 @@ func (s *Server) putSnapshot(c *gin.Context) error {
 		return httpio.BadRequest(fmt.Errorf("the state is for the acceptor configuration %s, and %s has %s", h.Config,
 			own.Node, own.Config), "all nodes need the same --acceptors")
 	}
-	got, err := s.Loop.Do(c.Request.Context(), paxos.Envelope{To: own.Node, Message: give})
+	got, err := s.Loop.Do(context.WithoutCancel(c.Request.Context()), paxos.Envelope{To: own.Node, Message: give})
 	if other, ok := errors.AsType[*paxos.HeaderError](err); ok {
 		return notBlank(other.Error()) // its disk does, though no acceptor says so
 	}

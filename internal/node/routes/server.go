@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"golang.org/x/sync/semaphore"
+
 	"paxos/acceptor"
 	"paxos/client/api"
 	"paxos/client/session"
@@ -73,7 +75,7 @@ type Server struct {
 	ready      atomic.Bool               // a learner or client service could take its part once
 	count      atomic.Pointer[voteCount] // of an acceptor
 	witness    *acceptor.Witness         // of an acceptor
-	installing sync.Mutex                // held while a learner receives a state
+	installing *semaphore.Weighted       // held while a learner receives and saves a state
 }
 
 // HTTP limits that are nobody's to tune.
@@ -91,7 +93,8 @@ func New(p *Parts, frontend Frontend) *Server {
 	if frontend == nil {
 		frontend = noFrontend{p}
 	}
-	s := &Server{Endpoint: p.Endpoint, parts: p, frontend: frontend, stamp: p.Settings.Seeds().Stamp()}
+	s := &Server{Endpoint: p.Endpoint, parts: p, frontend: frontend, stamp: p.Settings.Seeds().Stamp(),
+		installing: semaphore.NewWeighted(1)}
 	s.count.Store(&voteCount{confirmed: p.Acceptor == nil || p.Acceptor.Status().Standing != paxos.Member})
 	switch {
 	case p.Acceptor != nil:
