@@ -110,6 +110,8 @@ export async function start() {
       await page.goto(address.startsWith('http') ? address : `${at(6001)}/ui/#/${address}`);
       return page;
     },
+    /** Closes the windows of a failed test, which would slow down the next ones. */
+    closeWindows: () => Promise.all(browser.contexts().map((context) => context.close())),
     async stop() {
       await browser.close();
       await ctl('local', 'down');

@@ -5,6 +5,7 @@ import { api, at, eventually, inspect, put, start } from './cluster.js';
 
 const cluster = await start();
 after(cluster.stop);
+afterEach(cluster.closeWindows);
 afterEach(() => assert.deepEqual(cluster.faults.splice(0), []));
 
 /**
