@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"maps"
-	"strconv"
 	"sync"
 	"testing"
 	"time"
@@ -16,7 +15,6 @@ import (
 type store struct {
 	mu      sync.Mutex
 	keys    map[string]string
-	counter int
 	writes  int
 	forget  int           // every so-many-th acknowledged write is not kept
 	refuse  int           // every so-many-th write is refused
@@ -48,7 +46,7 @@ func (u *fakeUser) Put(ctx context.Context, key string, value []byte) error {
 	return nil
 }
 
-func (u *fakeUser) Get(ctx context.Context, key string, stale bool) ([]byte, error) {
+func (u *fakeUser) Get(ctx context.Context, key string) ([]byte, error) {
 	if u.s.late > 0 {
 		_ = Wait(ctx, u.s.late)
 	}
@@ -58,24 +56,11 @@ func (u *fakeUser) Get(ctx context.Context, key string, stale bool) ([]byte, err
 	if u.s.old != nil {
 		from = u.s.old
 	}
-	if key == counterKey {
-		return []byte(strconv.Itoa(u.s.counter)), nil
-	}
 	value, ok := from[key]
 	if !ok {
 		return nil, system.ErrMissing
 	}
 	return []byte(value), nil
-}
-
-func (u *fakeUser) Increment(context.Context, string) error {
-	u.s.mu.Lock()
-	defer u.s.mu.Unlock()
-	u.s.writes++
-	if u.s.forget == 0 || u.s.writes%u.s.forget != 0 {
-		u.s.counter++
-	}
-	return nil
 }
 
 func (u *fakeUser) PutAll(ctx context.Context, keys []string, values [][]byte) error {

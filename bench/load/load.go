@@ -20,12 +20,9 @@ type Op string
 
 // What users can ask for.
 const (
-	Put      Op = "put"
-	Get      Op = "get"       // linearizable
-	StaleGet Op = "stale-get" // of what a server has in memory
-	Mixed    Op = "mixed"     // 95 % linearizable gets, 5 % puts
-	Incr     Op = "incr"      // all users, one key
-	Batch    Op = "batch"     // BatchSize puts in one request; each counts
+	Put   Op = "put"
+	Get   Op = "get"   // linearizable
+	Batch Op = "batch" // BatchSize puts in one request; each counts
 
 	ConditionalPut Op = "conditional-put" // see system.ConditionalPutter
 )
@@ -137,12 +134,10 @@ func NewCrowd(spec Spec, way system.Way) (*Crowd, error) {
 		}
 		c.workers = append(c.workers, newWorker(i, user, c))
 	}
-	// While a load is mixed, writer and reader of a worker ask in turn. Otherwise
-	// the next worker's user reads, if there is one, who has nothing to do any more
-	// by then.
+	// The next worker's user reads back, and has nothing else to do by then.
 	for i, w := range c.workers {
 		w.reader = c.workers[(i+1)%len(c.workers)].user
-		if spec.Op == Mixed || spec.Users == 1 {
+		if spec.Users == 1 {
 			var err error
 			if w.reader, err = way.User(i + 1); err != nil {
 				return nil, fmt.Errorf("user %d: %w", i+1, err)
@@ -278,9 +273,6 @@ func Wait(ctx context.Context, d time.Duration) error {
 // Check reads back what was acknowledged. It gives how many keys it looked at;
 // an error names what is missing or older than it may be.
 func (c *Crowd) Check(ctx context.Context) (int, error) {
-	if c.spec.Op == Incr {
-		return 1, c.checkCounter(ctx)
-	}
 	var looked atomic.Int64
 	most := max((c.spec.Sample+len(c.workers)-1)/len(c.workers), 1)
 	err := c.all(func(w *worker) error {
@@ -289,16 +281,4 @@ func (c *Crowd) Check(ctx context.Context) (int, error) {
 		return err
 	})
 	return int(looked.Load()), err
-}
-
-// Again changes how long the next Run is.
-func (c *Crowd) Again(interval time.Duration, intervals int) *Crowd {
-	c.spec.Interval, c.spec.Intervals = interval, intervals
-	return c
-}
-
-// Pace changes how many operations a second the next Run begins.
-func (c *Crowd) Pace(rate float64) *Crowd {
-	c.spec.Rate = rate
-	return c
 }

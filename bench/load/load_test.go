@@ -10,7 +10,7 @@ import (
 )
 
 func TestWhatWasAcknowledgedIsFoundAgain(t *testing.T) {
-	for _, op := range []Op{Put, Get, StaleGet, Mixed, Incr, Batch} {
+	for _, op := range []Op{Put, Get, Batch} {
 		c := crowd(t, &store{}, op)
 		if err := c.Fill(t.Context()); err != nil {
 			t.Fatal(err)
@@ -26,7 +26,7 @@ func TestWhatWasAcknowledgedIsFoundAgain(t *testing.T) {
 }
 
 func TestAForgottenWriteIsFound(t *testing.T) {
-	for _, op := range []Op{Put, Incr, Batch} {
+	for _, op := range []Op{Put, Batch} {
 		s := &store{forget: 50}
 		c := crowd(t, s, op)
 		if _, err := c.Run(t.Context(), Moments{}); err != nil {
@@ -38,21 +38,18 @@ func TestAForgottenWriteIsFound(t *testing.T) {
 	}
 }
 
-func TestAReadThatIsBehindIsFoundIfItMayNotBe(t *testing.T) {
-	for op, wrong := range map[Op]bool{Mixed: true, StaleGet: false} {
-		s := &store{}
-		c := crowd(t, s, op)
-		if err := c.Fill(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		s.remember()
-		if err := c.Fill(t.Context()); err != nil {
-			t.Fatal(err)
-		}
-		o, err := c.Run(t.Context(), Moments{})
-		if errors.Is(err, ErrOld) != wrong || o.Errors["wrong value"] > 0 != wrong {
-			t.Errorf("%s: all reads are behind: %v, %v", op, o.Errors, err)
-		}
+func TestAReadThatIsBehindIsFound(t *testing.T) {
+	s := &store{}
+	c := crowd(t, s, Get)
+	if err := c.Fill(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	s.remember()
+	if err := c.Fill(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	if o, err := c.Run(t.Context(), Moments{}); !errors.Is(err, ErrOld) || o.Errors["wrong value"] == 0 {
+		t.Errorf("all reads are behind: %v, %v", o.Errors, err)
 	}
 }
 
@@ -155,26 +152,25 @@ func TestWhoHangsIsCounted(t *testing.T) {
 // TestAWrongValueIsFoundInTheWarmUpToo, and by a witness where all others only
 // read.
 func TestAWrongValueIsFoundInTheWarmUpToo(t *testing.T) {
-	for _, op := range []Op{Get, Mixed} {
-		synctest.Test(t, func(t *testing.T) {
-			s := &store{keys: map[string]string{}, late: 10 * time.Millisecond}
-			c, err := NewCrowd(Spec{Op: op, Users: 3, Size: 100, Keys: 10, Warmup: 3 * time.Second, Interval: time.Second, Intervals: 1, Sample: 10}, s)
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := c.Fill(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-			if _, err := c.Run(t.Context(), Moments{}); err != nil {
-				t.Fatal(err)
-			}
-			time.AfterFunc(time.Second, s.remember)
-			time.AfterFunc(2*time.Second, s.catchUp)
-			if _, err := c.Run(t.Context(), Moments{}); !errors.Is(err, ErrOld) {
-				t.Errorf("%s: for a second reads were old, and nobody saw it: %v", op, err)
-			}
-		})
-	}
+	synctest.Test(t, func(t *testing.T) {
+		s := &store{keys: map[string]string{}, late: 10 * time.Millisecond}
+		c, err := NewCrowd(Spec{Op: Get, Users: 3, Size: 100, Keys: 10, Warmup: 3 * time.Second,
+			Interval: time.Second, Intervals: 1, Sample: 10}, s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := c.Fill(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := c.Run(t.Context(), Moments{}); err != nil {
+			t.Fatal(err)
+		}
+		time.AfterFunc(time.Second, s.remember)
+		time.AfterFunc(2*time.Second, s.catchUp)
+		if _, err := c.Run(t.Context(), Moments{}); !errors.Is(err, ErrOld) {
+			t.Errorf("for a second reads were old, and nobody saw it: %v", err)
+		}
+	})
 }
 
 // TestAPacedLoadCountsItsDelay: where all users are busy, what should have begun

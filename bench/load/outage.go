@@ -49,7 +49,7 @@ func (o *Outage) Longest(from, to time.Time) time.Duration {
 func (c *Crowd) Survivors(ctx context.Context) error {
 	for _, w := range c.workers {
 		one, cancel := context.WithTimeout(ctx, time.Second)
-		_, err := w.user.Get(one, key(w.id, 0), false)
+		_, err := w.user.Get(one, key(w.id, 0))
 		cancel()
 		if err == nil || errors.Is(err, system.ErrMissing) {
 			for _, other := range c.workers {

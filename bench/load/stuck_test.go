@@ -16,13 +16,13 @@ type stuck struct {
 	times *int
 }
 
-func (s *stuck) Get(ctx context.Context, key string, stale bool) ([]byte, error) {
+func (s *stuck) Get(ctx context.Context, key string) ([]byte, error) {
 	if *s.times > 0 {
 		*s.times--
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	return s.User.Get(ctx, key, stale)
+	return s.User.Get(ctx, key)
 }
 
 // TestAReadThatIsNeverAnsweredIsTriedAgain: a server that is stopped answers nobody.

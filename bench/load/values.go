@@ -61,7 +61,7 @@ func mix(a, b uint64) uint64 {
 }
 
 // key is a worker's key of that number; it suits every peer's rules for names.
-func key(worker, n int) string { return "bench/" + strconv.Itoa(worker) + "/" + strconv.Itoa(n) }
+func key(worker, n int) string { return Prefix + strconv.Itoa(worker) + "/" + strconv.Itoa(n) }
 
-// counterKey is the one key that everybody increments.
-const counterKey = "bench/counter"
+// Prefix begins the keys of all workers.
+const Prefix = "bench/"

@@ -15,7 +15,7 @@ import (
 )
 
 // watchedKey is the key that one user writes and the others watch.
-const watchedKey = "bench/watched"
+const watchedKey = "watched"
 
 // Watched is a fan-out: one user writes at a rate, the others are told.
 type Watched struct {
@@ -42,9 +42,16 @@ const settle = 5 * time.Second
 // long after their writes began. An event that is missing, or comes twice, is an
 // error.
 func (s Watched) Run(ctx context.Context, way system.Way, at Moments) (Outcome, error) {
-	eyes, ok := way.(system.Watcher)
-	if !ok {
-		return Outcome{}, fmt.Errorf("watching: %w", system.ErrNot)
+	eyes := make([]system.Watcher, s.Watchers)
+	for i := range eyes {
+		user, err := way.User(i)
+		if err != nil {
+			return Outcome{}, err
+		}
+		var ok bool
+		if eyes[i], ok = user.(system.Watcher); !ok {
+			return Outcome{}, fmt.Errorf("watching: %w", system.ErrNot)
+		}
 	}
 	writer, err := way.User(0)
 	if err != nil {
@@ -67,7 +74,8 @@ func (s Watched) Run(ctx context.Context, way system.Way, at Moments) (Outcome, 
 	for i := range list {
 		running.Go(func() {
 			w := &list[i]
-			ended <- eyes.Watch(watching, watchedKey, func() { ready <- struct{}{} }, func(value []byte) { w.see(value, counted, last) })
+			ended <- eyes[i].Watch(watching, watchedKey, func() { ready <- struct{}{} },
+				func(value []byte) { w.see(value, counted, last) })
 		})
 	}
 	for range list {

@@ -23,7 +23,8 @@ type board struct {
 func (b *board) User(int) (system.User, error) { return &boardUser{b: b}, nil }
 func (b *board) Close() error                  { return nil }
 
-func (b *board) Watch(ctx context.Context, _ string, ready func(), told func([]byte)) error {
+func (u *boardUser) Watch(ctx context.Context, _ string, ready func(), told func([]byte)) error {
+	b := u.b
 	events := make(chan string, 1000)
 	b.mu.Lock()
 	b.watchers = append(b.watchers, events)

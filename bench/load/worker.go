@@ -34,8 +34,6 @@ type worker struct {
 	doubt map[int]uint64
 	seq   uint64
 	seen  int64 // of a witness: how often it read what it had written
-	added int64 // increments that were acknowledged
-	asked int64 // increments that were sent
 
 	wrong          error // the first answer that cannot be
 	value, scratch []byte
@@ -113,23 +111,11 @@ func (w *worker) count(begun, ended time.Time, n int64, err error) {
 // one does one operation and gives for how many it counts.
 func (w *worker) one(ctx context.Context) (int, error) {
 	n := rand.IntN(len(w.keys))
-	switch op := w.crowd.spec.Op; op {
+	switch w.crowd.spec.Op {
 	case Put, ConditionalPut:
 		return 1, w.put(ctx, n)
-	case Get, StaleGet:
-		return 1, w.get(ctx, n, op == StaleGet)
-	case Mixed:
-		if rand.IntN(100) < 5 {
-			return 1, w.put(ctx, n)
-		}
-		return 1, w.getBy(ctx, w.reader, n, false)
-	case Incr:
-		w.asked++
-		err := w.user.Increment(ctx, counterKey)
-		if err == nil {
-			w.added++
-		}
-		return 1, err
+	case Get:
+		return 1, w.getBy(ctx, w.user, n)
 	case Batch:
 		return BatchSize, w.batch(ctx, rand.IntN(len(w.keys)-BatchSize+1), BatchSize)
 	}
@@ -188,20 +174,15 @@ func (w *worker) batch(ctx context.Context, from, many int) error {
 // ErrOld means that a read gave something else than it may.
 var ErrOld = errors.New("a read gave the wrong value")
 
-// get reads a key. Nobody else writes it, so what a linearizable read may give is
-// known; a stale one may give any value that was ever sent.
-func (w *worker) get(ctx context.Context, n int, stale bool) error {
-	return w.getBy(ctx, w.user, n, stale)
-}
-
-func (w *worker) getBy(ctx context.Context, user system.User, n int, stale bool) error {
+// getBy reads a key. Nobody else writes it, so the values that a read may return are known.
+func (w *worker) getBy(ctx context.Context, user system.User, n int) error {
 	least := w.keys[n].acked
 	if seq, has := w.doubt[n]; has {
 		least = min(least, seq)
 	}
-	value, err := user.Get(ctx, w.keys[n].name, stale)
+	value, err := user.Get(ctx, w.keys[n].name)
 	switch {
-	case errors.Is(err, system.ErrMissing) && (least == 0 || stale):
+	case errors.Is(err, system.ErrMissing) && least == 0:
 		return nil
 	case errors.Is(err, system.ErrMissing):
 		return fmt.Errorf("%w: %s is missing, but its value %d was acknowledged", ErrOld, w.keys[n].name, least)
@@ -212,7 +193,7 @@ func (w *worker) getBy(ctx context.Context, user system.User, n int, stale bool)
 	switch {
 	case !ok:
 		return fmt.Errorf("%w: %s has a value that was never sent: %.60q", ErrOld, w.keys[n].name, value)
-	case seq > w.keys[n].sent, !stale && seq < least:
+	case seq > w.keys[n].sent, seq < least:
 		return fmt.Errorf("%w: %s has the value %d; %d was acknowledged last, %d sent last", ErrOld, w.keys[n].name, seq, least, w.keys[n].sent)
 	}
 	return nil

@@ -10,10 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"paxos/bench/peers/dragonboat"
 	"paxos/bench/peers/etcd"
-	"paxos/bench/peers/nats"
-	"paxos/bench/peers/rqlite"
 	"paxos/bench/system"
 )
 
@@ -27,13 +24,7 @@ type peer struct {
 var all = []peer{
 	{"etcd", etcd.Package, etcd.New},
 	{"etcd-tuned", etcd.Package, etcd.NewTuned},
-	{"dragonboat", dragonboat.Package, dragonboat.New},
-	{"nats", nats.Package, nats.New},
-	{rqliteName, rqlite.Package, rqlite.New},
 }
-
-// rqliteName is the peer whose server needs a C compiler.
-const rqliteName = "rqlite"
 
 // Names are those that New knows.
 func Names() []string {
@@ -71,9 +62,6 @@ func Build(ctx context.Context, module, dir, name string) error {
 	build := exec.CommandContext(ctx, "go", "build", "-o", p.program(dir), p.server)
 	build.Dir = module
 	build.Env = append(os.Environ(), "GOWORK=off")
-	if p.name == rqliteName {
-		build.Env = append(build.Env, "CGO_ENABLED=1") // what is missing is then said
-	}
 	var said bytes.Buffer
 	build.Stdout, build.Stderr = &said, &said
 	if err := build.Run(); err != nil {

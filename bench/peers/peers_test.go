@@ -17,16 +17,11 @@ import (
 )
 
 const (
-	quorum  = 2
-	page    = 4096 // the least that a synced write dirties
-	patient = 30 * time.Second
+	quorum   = 2
+	page     = 4096 // the least that a synced write dirties
+	protocol = "grpc"
+	patient  = 30 * time.Second
 )
-
-// ways are all ways to each peer; the first one is used where one is enough.
-var ways = map[string][]string{
-	"etcd": {"grpc", "grpc-all", "http"}, "etcd-tuned": {"grpc-all"},
-	"dragonboat": {"http"}, "nats": {"native"}, "rqlite": {"http"},
-}
 
 // started builds a peer and starts it on a real disk.
 func started(t *testing.T, name string) system.System {
@@ -63,7 +58,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func user(t *testing.T, c system.System, protocol string, n int) system.User {
+func user(t *testing.T, c system.System, n int) system.User {
 	t.Helper()
 	w, err := c.Way(protocol)
 	testutil.Must(t, err)
@@ -83,18 +78,13 @@ func TestEveryPeerIsUsedSyncedAndOutlivesItsLeader(t *testing.T) {
 	for _, name := range Names() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel() // they wait more than they work
-			if len(ways[name]) == 0 {
-				t.Fatalf("no way to %s is tested", name)
-			}
 			c := started(t, name)
 			if got := c.Name(); got != name {
 				t.Errorf("%s is called %s", name, got)
 			}
-			for _, w := range ways[name] {
-				use(t, c, w)
-			}
-			synced(t, c, ways[name][0])
-			outlives(t, c, ways[name][0])
+			use(t, c)
+			synced(t, c)
+			outlives(t, c)
 			processes := c.Processes()
 			testutil.Must(t, c.Stop())
 			testutil.Must(t, c.Stop())
@@ -112,27 +102,24 @@ func TestEveryPeerIsUsedSyncedAndOutlivesItsLeader(t *testing.T) {
 
 func gives(t *testing.T, u system.User, key, want string) {
 	t.Helper()
-	got, err := u.Get(limited(t), key, false)
+	got, err := u.Get(limited(t), key)
 	if err != nil || string(got) != want {
 		t.Errorf("%s is %.60q, %v; it was written as %.60q", key, got, err, want)
 	}
 }
 
 // use does once what the bench does.
-func use(t *testing.T, c system.System, protocol string) {
+func use(t *testing.T, c system.System) {
 	t.Helper()
-	one, other := user(t, c, protocol, 0), user(t, c, protocol, 1)
-	for _, stale := range []bool{false, true} {
-		if got, err := one.Get(limited(t), protocol+"/missing", stale); !errors.Is(err, system.ErrMissing) {
-			t.Errorf("%s: a key that nobody wrote gives %q, %v", protocol, got, err)
-		}
+	one, other := user(t, c, 0), user(t, c, 1)
+	if got, err := one.Get(limited(t), "missing"); !errors.Is(err, system.ErrMissing) {
+		t.Errorf("a key that nobody wrote is %q, %v", got, err)
 	}
 	for i, size := range []int{1, 256, 16 << 10} {
 		key, value := protocol+"/key/"+strconv.Itoa(i), strings.Repeat("v", size)
 		testutil.Must(t, one.Put(limited(t), key, []byte("before")))
 		testutil.Must(t, one.Put(limited(t), key, []byte(value)))
 		gives(t, other, key, value)
-		stale(t, other, key, value)
 	}
 	var keys []string
 	var values [][]byte
@@ -144,40 +131,18 @@ func use(t *testing.T, c system.System, protocol string) {
 	for i, key := range keys {
 		gives(t, other, key, string(values[i]))
 	}
-	counter := protocol + "/counter"
-	for _, u := range []system.User{one, other, one} {
-		testutil.Must(t, u.Increment(limited(t), counter))
+	if keys, count, err := one.(system.Pager).Page(limited(t), protocol+"/batch/", 10); keys != 10 || count != 64 {
+		t.Errorf("a page has %d of %d keys: %v", keys, count, err)
 	}
-	gives(t, one, counter, "3")
-	watch(t, c, protocol)
+	lease, err := one.(system.Leaser).Grant(limited(t), time.Minute)
+	testutil.Must(t, err, other.(system.Leaser).Renew(limited(t), lease))
+	watch(t, c)
 }
 
-// stale reads until a read of any age gives what was written.
-func stale(t *testing.T, u system.User, key, want string) {
+func watch(t *testing.T, c system.System) {
 	t.Helper()
-	ctx := limited(t)
-	for ; ; time.Sleep(10 * time.Millisecond) {
-		got, err := u.Get(ctx, key, true)
-		if err == nil && string(got) == want {
-			return
-		}
-		if ctx.Err() != nil {
-			t.Fatalf("%s stays %.60q, %v for stale reads", key, got, err)
-		}
-	}
-}
-
-func watch(t *testing.T, c system.System, protocol string) {
-	t.Helper()
-	way, err := c.Way(protocol)
-	testutil.Must(t, err)
-	defer func() { testutil.Must(t, way.Close()) }()
-	w, can := way.(system.Watcher)
-	if !can {
-		return
-	}
-	u, err := way.User(0)
-	testutil.Must(t, err)
+	u := user(t, c, 0)
+	w := u.(system.Watcher)
 	ctx, cancel := context.WithCancel(limited(t))
 	defer cancel()
 	ready, values := make(chan struct{}), make(chan string, 10)
@@ -211,10 +176,10 @@ func watch(t *testing.T, c system.System, protocol string) {
 
 // synced writes one key after another: each must have gone to the disks of a
 // quorum on its own. Without syncs, many would share a page.
-func synced(t *testing.T, c system.System, protocol string) {
+func synced(t *testing.T, c system.System) {
 	t.Helper()
 	const writes = 50
-	u := user(t, c, protocol, 0)
+	u := user(t, c, 0)
 	before := written(t, c)
 	for i := range writes {
 		testutil.Must(t, u.Put(limited(t), "synced/"+strconv.Itoa(i), []byte("value")))
@@ -244,9 +209,9 @@ func written(t *testing.T, c system.System) int {
 
 // outlives kills the leader: another one must take writes, and what was
 // acknowledged must be there.
-func outlives(t *testing.T, c system.System, protocol string) {
+func outlives(t *testing.T, c system.System) {
 	t.Helper()
-	u := user(t, c, protocol, 0)
+	u := user(t, c, 0)
 	testutil.Must(t, u.Put(limited(t), "before", []byte("acknowledged")))
 	killed, err := c.LoseLeader(limited(t), false)
 	testutil.Must(t, err)

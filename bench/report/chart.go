@@ -1,6 +1,7 @@
 package report
 
 import (
+	"errors"
 	"fmt"
 	"html"
 	"slices"
@@ -8,9 +9,6 @@ import (
 
 	"paxos/internal/base/figures"
 )
-
-// MachinesTitle begins the description of every row of machines. The chart says it only once.
-const MachinesTitle = "three machines: "
 
 // The chart has no background. Each colour has a contrast of about 4 to both white and black.
 const (
@@ -34,7 +32,7 @@ func Chart(list []Comparison) (string, error) {
 		return !c.Ours.HasMachines() || len(c.Ratios()) == 0
 	})
 	if len(list) == 0 {
-		return "", fmt.Errorf("no row %q has been measured", "machines-*")
+		return "", errors.New("no row of machines has been measured")
 	}
 	const title = "Three machines against etcd's three members, with etcd's client on both"
 	width, height := 2*panelWidth, headingHeight+(len(list)+1)/2*panelHeight
@@ -44,7 +42,7 @@ func Chart(list []Comparison) (string, error) {
 		width, height, textColour)
 	fmt.Fprintf(&b, "<title>%s</title>\n", title)
 	fmt.Fprintf(&b, `<text y="17" font-size="16" font-weight="bold">%s</text>`+"\n", title)
-	b.WriteString(`<text y="36">Shorter is better. Bars are medians of all runs; ` +
+	b.WriteString(`<text y="36">Shorter is better, except for rates. Bars are medians; ` +
 		"a factor is the median of the ratios of pairs of runs.</text>\n")
 	for i, c := range list {
 		fmt.Fprintf(&b, `<g transform="translate(%d %d)">`+"\n", i%2*panelWidth, headingHeight+i/2*panelHeight)
@@ -58,8 +56,7 @@ func Chart(list []Comparison) (string, error) {
 // writePanel draws one row. Its bars begin at zero, and the longer one has the full width.
 func writePanel(b *strings.Builder, c Comparison) {
 	ours, peer, _ := c.Sides()
-	fmt.Fprintf(b, `<text y="12" font-weight="bold">%s</text>`+"\n",
-		html.EscapeString(strings.TrimPrefix(c.What, MachinesTitle)))
+	fmt.Fprintf(b, `<text y="12" font-weight="bold">%s</text>`+"\n", html.EscapeString(c.What))
 	for i, bar := range []struct {
 		name, colour, note string
 		value              float64
@@ -73,14 +70,6 @@ func writePanel(b *strings.Builder, c Comparison) {
 		fmt.Fprintf(b, `<text x="%.1f" y="%d">%s</text>`+"\n", barLeft+length+6, y+12,
 			html.EscapeString(figure(bar.value)+" "+c.Figure.unit()+bar.note))
 	}
-}
-
-// unit returns the words that follow a value of f.
-func (f Figure) unit() string {
-	if name, unit, ok := strings.Cut(string(f), ", "); ok {
-		return unit + " " + strings.Fields(name)[0]
-	}
-	return string(f)
 }
 
 // WriteChart draws the chart of a file of results into the file image.

@@ -14,7 +14,7 @@ func onMachines(f Figure) Comparison {
 	etcd := Result{Cell: Cell{System: "etcd" + OnMachines}, P50: 24,
 		Machines: []MachineResult{{P50: 24}, {P50: 15, Leader: true}, {P50: 23}}}
 	return Comparison{
-		Row:   Row{What: MachinesTitle + "a < b", Ours: ours.Cell, Peers: []Cell{etcd.Cell}, Figure: f, AtLeast: 1},
+		Row:   Row{What: "a < b", Ours: ours.Cell, Peers: []Cell{etcd.Cell}, Figure: f, AtLeast: 1},
 		Pairs: []Pair{{Ours: ours, Peers: []Result{etcd}}},
 	}
 }
@@ -55,7 +55,7 @@ func TestChartDrawsMeasuredRowsOfMachinesToScale(t *testing.T) {
 	if len(image.Bars) != 2 || image.Bars[0].Width != barWidth/2 || image.Bars[1].Width != barWidth {
 		t.Errorf("bars: %v", image.Bars)
 	}
-	if got := strings.Join(image.Texts, "|"); got != "a < b|ours|12.0 ms p50 (0.50 ×)|etcd|24.0 ms p50" {
+	if got := strings.Join(image.Texts, "|"); got != "a < b|ours|12.0 ms (0.50 ×)|etcd|24.0 ms" {
 		t.Errorf("texts: %s", got)
 	}
 }

@@ -16,10 +16,11 @@ import (
 // Cell is one thing that is measured: a system under one load.
 type Cell struct {
 	System   string `json:"system"`   // "paxos", "etcd", …
-	Protocol string `json:"protocol"` // "http", "grpc", "stream", …
+	Protocol string `json:"protocol"` // "http", "grpc", …
 	Op       string `json:"op"`
 	Users    int    `json:"users"`
 	Size     int    `json:"size"`               // bytes of a value
+	Keys     int    `json:"keys,omitempty"`     // of a large store
 	Delay    int    `json:"delay_ms,omitempty"` // between two machines, one way
 }
 
@@ -36,32 +37,24 @@ func (c Cell) operation() string {
 	return fmt.Sprintf("%s (%d ms links)", c.Op, c.Delay)
 }
 
-// Result is what came of a cell once. Figures that the cell has not are 0, syncs
-// that nobody counts are absent.
+// Result is what came of a cell once. Figures that the cell has not are 0.
 type Result struct {
 	Cell
-	Rate      float64   `json:"ops_per_second"`            // the median of the intervals
-	Intervals []float64 `json:"intervals,omitempty"`       // ops/s of each
-	P50       float64   `json:"p50_ms"`                    // milliseconds, as all the next
-	P99       float64   `json:"p99_ms"`                    //
-	P999      float64   `json:"p999_ms"`                   //
-	Longest   float64   `json:"max_ms"`                    //
-	CPU       float64   `json:"cpu_s_per_1000_ops"`        // of all server processes
-	Loader    float64   `json:"loader_cpu_s_per_1000_ops"` // of the bench itself
-	// Roles are µs of processor time per operation, of each kind of server; nil if
-	// all servers do the same.
-	Roles map[string]float64 `json:"cpu_us_per_op_of,omitempty"`
-	// Where is µs of processor time per operation, of each kind of work and then of
-	// each kind of server: only results that were kept have it.
-	Where   map[string]map[string]float64 `json:"cpu_us_per_op_in,omitempty"`
-	Syncs   *float64                      `json:"syncs_per_op,omitempty"` // of all servers, by their own count
-	Written float64                       `json:"bytes_written_per_op"`   // of all servers
-	Memory  int64                         `json:"memory_bytes"`           // resident, all servers, at the end
-	Peak    int64                         `json:"memory_peak_bytes"`      // the most of each server, added up
-	Outage  float64                       `json:"outage_ms,omitempty"`    // without a successful write
-	Ops     int64                         `json:"ops"`
-	Errors  map[string]int64              `json:"errors,omitempty"`
-	Checked int                           `json:"keys_read_back"`
+	Rate      float64          `json:"ops_per_second"`            // the median of the intervals
+	Intervals []float64        `json:"intervals,omitempty"`       // ops/s of each
+	P50       float64          `json:"p50_ms"`                    // milliseconds, as all the next
+	P99       float64          `json:"p99_ms"`                    //
+	P999      float64          `json:"p999_ms"`                   //
+	Longest   float64          `json:"max_ms"`                    //
+	CPU       float64          `json:"cpu_s_per_1000_ops"`        // of all server processes
+	Loader    float64          `json:"loader_cpu_s_per_1000_ops"` // of the bench itself
+	Written   float64          `json:"bytes_written_per_op"`      // of all servers
+	Memory    int64            `json:"memory_bytes"`              // resident, all servers, at the end
+	Peak      int64            `json:"memory_peak_bytes"`         // the most of each server, added up
+	Outage    float64          `json:"outage_ms,omitempty"`       // without a successful write
+	Ops       int64            `json:"ops"`
+	Errors    map[string]int64 `json:"errors,omitempty"`
+	Checked   int              `json:"keys_read_back"`
 	// PSS is the bytes of all servers, with shared pages divided among their processes. Under load on machines it is
 	// the highest sample, otherwise the value at the end.
 	PSS int64 `json:"memory_pss_bytes,omitempty"`
@@ -72,7 +65,7 @@ type Result struct {
 	// Failed says why the result does not count; "" if it does.
 	Failed string `json:"failed,omitempty"`
 	// More are figures that only this kind of cell has.
-	More map[string]float64 `json:"more,omitempty"`
+	More map[Figure]float64 `json:"more,omitempty"`
 }
 
 // Figure is a figure's name, of those that rows compare.
@@ -80,19 +73,32 @@ type Figure string
 
 // The figures of rows.
 const (
-	Rate   Figure = "ops/s"
-	P50    Figure = "p50, ms"
-	P99    Figure = "p99, ms"
-	CPU    Figure = "CPU s per 1,000"
-	Outage Figure = "ms without a write"
-	Memory Figure = "MiB"
-
-	PSS      Figure = "PSS, MiB"
-	CPUPerOp Figure = "µs of CPU"
+	Rate     Figure = "a second"
+	P50      Figure = "ms"
+	Outage   Figure = "ms without a write"
+	PSS      Figure = "MiB"
+	CPUPerOp Figure = "µs"
 	IdleCPU  Figure = "% of a core"
 	// LeaderP50 is a peer's p50 at its leader's machine, but ours at the slowest machine.
-	LeaderP50 Figure = "p50 against the leader, ms"
+	LeaderP50 Figure = "leader, ms"
+
+	// The figures of a large store are in Result.More.
+	FillCPU     Figure = "fill, s"
+	FillWritten Figure = "written, MiB"
+	Anonymous   Figure = "anonymous, MiB"
+	PageP50     Figure = "page, ms"
+	WatchCPU    Figure = "watchers, s of CPU"
+	LeaseCPU    Figure = "leases, s of CPU"
+	Start       Figure = "start, s"
 )
+
+// unit returns the words that follow a value of f: its name, or the part after the comma.
+func (f Figure) unit() string {
+	if _, unit, named := strings.Cut(string(f), ", "); named {
+		return unit
+	}
+	return string(f)
+}
 
 // Lower says that less of it is better.
 func (f Figure) Lower() bool { return f != Rate }
@@ -104,14 +110,8 @@ func (f Figure) Of(r Result) float64 {
 		return r.Rate
 	case P50:
 		return r.P50
-	case P99:
-		return r.P99
-	case CPU:
-		return r.CPU
 	case Outage:
 		return r.Outage
-	case Memory:
-		return float64(r.Memory) / (1 << 20)
 	case PSS:
 		return float64(r.PSS) / (1 << 20)
 	case CPUPerOp:
@@ -124,7 +124,7 @@ func (f Figure) Of(r Result) float64 {
 		}
 		return r.leaderP50()
 	}
-	return math.NaN()
+	return r.More[f]
 }
 
 // Row compares one of our cells with a peer's, or with the best of several.

@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-func result(system string, rate, p99 float64) Result {
-	return Result{Cell: Cell{System: system, Protocol: "http", Op: "put", Users: 1, Size: 256}, Rate: rate, P99: p99}
+func result(system string, rate, p50 float64) Result {
+	return Result{Cell: Cell{System: system, Protocol: "http", Op: "put", Users: 1, Size: 256}, Rate: rate, P50: p50}
 }
 
 func TestAMedianIsTheMiddle(t *testing.T) {
@@ -47,7 +47,7 @@ func TestRatiosAreThoseOfPairs(t *testing.T) {
 	if c.Verdict() != "holds" {
 		t.Errorf("2 of 2 is %q", c.Verdict())
 	}
-	c.Figure = P99
+	c.Figure = P50
 	if got := c.Ratios(); got[0] != 10 || got[1] != 10 || got[2] != 15 {
 		t.Errorf("of what is better if it is less, the least counts: %v", got)
 	}
@@ -66,7 +66,7 @@ func TestAVerdictKnowsWhatIsBetter(t *testing.T) {
 		want             string
 	}{
 		{Rate, 2.9, 3, 4, "missed"}, {Rate, 3, 3, 4, "holds"}, {Rate, 4, 3, 4, "stretch"}, {Rate, 9, 0, 0, "for information"},
-		{P99, 0.6, 0.5, 0.3, "missed"}, {P99, 0.5, 0.5, 0.3, "holds"}, {P99, 0.3, 0.5, 0.3, "stretch"},
+		{P50, 0.6, 0.5, 0.3, "missed"}, {P50, 0.5, 0.5, 0.3, "holds"}, {P50, 0.3, 0.5, 0.3, "stretch"},
 	} {
 		c := Comparison{Row: Row{Figure: v.figure, AtLeast: v.atLeast, Stretch: v.stretch},
 			Pairs: []Pair{{Ours: result("paxos", v.ratio, v.ratio), Peers: []Result{result("a", 1, 1)}}}}
@@ -120,7 +120,7 @@ func TestAPagesBlocksAreMadeAnew(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, want := range []string{"# A\n", "between\n", "behind\n",
-		"| puts of all | ops/s | 30,000 | 10,000 (etcd http) | **3.00 ×** (2.90–3.10) |\n",
+		"| puts of all | a second | 30,000 | 10,000 | 3.00 × | 2.90–3.10 |\n",
 		"\n- `go run ./cmd/bench`, 2026-01-02 03:04:05 UTC, commit `abc1234`, on 2 cores, 8 GiB of memory, ext4, " +
 			"linux, go1\n"} {
 		if !strings.Contains(text, want) {

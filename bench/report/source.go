@@ -141,9 +141,10 @@ func (f *File) Put(c Comparison) {
 
 // Write writes it, whole or not at all.
 func (f File) Write(path string) error {
-	text, err := json.MarshalIndent(f, "", " ")
+	text, err := json.Marshal(f)
 	if err != nil {
 		return err
 	}
+	text = bytes.ReplaceAll(text, []byte(`{"row":`), []byte("\n"+`{"row":`)) // one line for each row
 	return figures.ReplaceFile(path, append(text, '\n'))
 }

@@ -46,19 +46,23 @@ func demanded(list []Comparison) []Comparison {
 // rowTable returns a page's table of results. Only Text shows the bounds of the rows.
 func rowTable(list []Comparison) string {
 	var b strings.Builder
-	b.WriteString("| load | figure | ours | best peer | ratio, median (lowest–highest) |\n")
-	b.WriteString("| --- | --- | ---: | ---: | ---: |\n")
+	b.WriteString("| load | unit | ours | peer | ratio | lowest–highest |\n")
+	b.WriteString("| --- | --- | ---: | ---: | ---: | ---: |\n")
 	for _, c := range demanded(list) {
-		ours, peer, name := c.Sides()
+		ours, peer, _ := c.Sides()
 		ratios := c.Ratios()
-		fmt.Fprintf(&b, "| %s | %s | %s | %s (%s) | **%s** (%s) |\n",
-			c.What, c.Figure, figure(ours), figure(peer), name, times(Median(ratios)), span(ratios))
+		median := times(Median(ratios))
+		if c.lost() {
+			median = "**" + median + "**"
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s | %s | %s | %s |\n",
+			c.What, c.Figure.unit(), figure(ours), figure(peer), median, span(ratios))
 	}
 	return b.String()
 }
 
-// Before names the build of this store that the rows "before-…" compare with.
-const Before = "paxos/before"
+// lost reports whether the peer is better.
+func (c Comparison) lost() bool { return Median(c.Ratios()) > 1 == c.Figure.Lower() }
 
 // sources is a page's list of the commands and machines that gave the demanded
 // rows, each once. It names the rows if there are several.
@@ -138,7 +142,7 @@ func Summaries(list []Comparison) []Summary {
 	return all
 }
 
-var columns = []string{"system", "protocol", "operation", "users", "bytes", "ops/s", "p50 ms", "p99 ms", "p99.9 ms", "CPU s/1,000", "loader CPU s/1,000", "syncs/op", "written/op",
+var columns = []string{"system", "protocol", "operation", "users", "bytes", "ops/s", "p50 ms", "p99 ms", "p99.9 ms", "CPU s/1,000", "loader CPU s/1,000", "written/op",
 	"MiB", "peak MiB", "errors", "turns"}
 
 func (s Summary) median(of func(Result) float64) float64 {
@@ -150,15 +154,6 @@ func (s Summary) median(of func(Result) float64) float64 {
 }
 
 func (s Summary) cells() []string {
-	syncs := "not counted"
-	if len(s.results) > 0 && s.results[0].Syncs != nil {
-		syncs = figure(s.median(func(r Result) float64 {
-			if r.Syncs == nil {
-				return math.NaN()
-			}
-			return *r.Syncs
-		}))
-	}
 	errors := int64(0)
 	for _, r := range s.results {
 		for _, n := range r.Errors {
@@ -179,7 +174,7 @@ func (s Summary) cells() []string {
 	return []string{s.System, s.Protocol, s.operation(), strconv.Itoa(s.Users), strconv.Itoa(s.Size),
 		of(func(r Result) float64 { return r.Rate }),
 		of(func(r Result) float64 { return r.P50 }), of(func(r Result) float64 { return r.P99 }), of(func(r Result) float64 { return r.P999 }),
-		of(func(r Result) float64 { return r.CPU }), of(func(r Result) float64 { return r.Loader }), syncs, of(func(r Result) float64 { return r.Written }),
+		of(func(r Result) float64 { return r.CPU }), of(func(r Result) float64 { return r.Loader }), of(func(r Result) float64 { return r.Written }),
 		of(func(r Result) float64 { return float64(r.Memory) / mib }),
 		of(func(r Result) float64 { return float64(r.Peak) / mib }), figures.Grouped(errors), turns}
 }
@@ -205,14 +200,22 @@ func times(f float64) string {
 	if math.IsNaN(f) {
 		return "–"
 	}
-	return strconv.FormatFloat(f, 'f', 2, 64) + " ×"
+	return ratio(f) + " ×"
 }
 
 func span(list []float64) string {
 	if len(list) == 0 {
 		return "–"
 	}
-	return strconv.FormatFloat(slices.Min(list), 'f', 2, 64) + "–" + strconv.FormatFloat(slices.Max(list), 'f', 2, 64)
+	return ratio(slices.Min(list)) + "–" + ratio(slices.Max(list))
+}
+
+// ratio returns two decimals, or more if they would be zeros.
+func ratio(f float64) string {
+	if f > 0 && f < 0.01 {
+		return strconv.FormatFloat(f, 'f', 4, 64)
+	}
+	return strconv.FormatFloat(f, 'f', 2, 64)
 }
 
 func goal(c Comparison, f float64) string {

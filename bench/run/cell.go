@@ -31,6 +31,8 @@ type settings struct {
 const (
 	// mostErrors is the part of operations that may go wrong.
 	mostErrors = 0.001
+	// leastPace is the part of a given rate that a system must reach.
+	leastPace = 0.9
 	// filled is how many keys there are at least where it is read.
 	filled = 16 << 10
 )
@@ -56,10 +58,6 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 			do = special
 		} else if c.HasMachines() {
 			do = (*bench).loadedMachines
-		} else if c.System == wrongPasswords {
-			do = (*bench).amidWrongPasswords
-		} else if openPages[c.System] > 0 {
-			do = (*bench).whileWatched
 		}
 		err = do(b, ctx, sys, &r)
 	}
@@ -76,6 +74,9 @@ func (b *bench) measure(ctx context.Context, c report.Cell) (report.Result, erro
 	}
 	if len(r.More) > 0 {
 		b.say("%s: %v", c, r.More)
+	}
+	if load.Op(c.Op) == large {
+		return r, nil
 	}
 	if r.Idle > 0 {
 		b.say("%s: %.2f %% of a core", c, r.Idle)
@@ -107,13 +108,14 @@ func (s settings) spec(c report.Cell) load.Spec {
 			spec.Keys = min(s.keys, fullLoadKeys)
 		}
 	}
-	if reads(spec.Op) {
+	switch spec.Op {
+	case load.Get:
 		spec.Keys = min(spec.Keys, max(filled/c.Users, 1))
+	case pacedPut:
+		spec.Op, spec.Rate = load.Put, pacedRate
 	}
 	return spec
 }
-
-func reads(op load.Op) bool { return op == load.Get || op == load.StaleGet || op == load.Mixed }
 
 // loaded drives the load against a system that runs.
 func (b *bench) loaded(ctx context.Context, sys system.System, r *report.Result) error {
@@ -127,15 +129,15 @@ func (b *bench) loaded(ctx context.Context, sys system.System, r *report.Result)
 	if err != nil {
 		return err
 	}
-	if reads(spec.Op) {
+	if spec.Op == load.Get {
 		b.status("%s: writing what will be read", r.Cell)
 		if err := crowd.Fill(ctx); err != nil {
 			return fmt.Errorf("writing what is to be read: %w", err)
 		}
 	}
-	scale := &scale{ctx: ctx, sys: sys, pids: sys.Processes()}
+	scale := &scale{pids: sys.Processes()}
 	b.status("%s: measuring", r.Cell)
-	profiles := b.profiling(ctx, sys, r.Cell)
+	profiles := b.profiling(ctx, sys, r.Cell, b.warmup)
 	o, err := crowd.Run(ctx, load.Moments{Begin: scale.begin, End: scale.end})
 	if err = cmp.Or(err, profiles()); err != nil {
 		return err
@@ -147,6 +149,9 @@ func (b *bench) loaded(ctx context.Context, sys system.System, r *report.Result)
 	}
 	if o.Failed() > mostErrors {
 		return fmt.Errorf("%.2f %% of all operations went wrong, more than %.1f %%: %v", 100*o.Failed(), 100*mostErrors, o.Errors)
+	}
+	if o.Rate() < leastPace*spec.Rate {
+		return fmt.Errorf("%.0f operations a second succeeded, not %.0f", o.Rate(), spec.Rate)
 	}
 	if o.Ops == 0 {
 		return errors.New("no operation succeeded")
@@ -172,45 +177,19 @@ func fill(r *report.Result, o load.Outcome, s *scale) {
 	ops := float64(o.Ops)
 	r.CPU = (s.after.CPU - s.before.CPU) / ops * 1000
 	r.Loader = (s.loaderAfter.CPU - s.loaderBefore.CPU) / ops * 1000
-	for role, spent := range s.rolesAfter {
-		if r.Roles == nil {
-			r.Roles = map[string]float64{}
-		}
-		r.Roles[role] = (spent - s.rolesBefore[role]) / ops * 1e6
-	}
 	r.Written = float64(s.after.Written-s.before.Written) / ops
-	if syncs, ok := s.syncs(); ok {
-		n := syncs / (ops / o.Seconds)
-		r.Syncs = &n
-	}
 }
 
 // scale weighs the servers, and the bench itself, at the borders of what is
 // counted.
 type scale struct {
-	ctx  context.Context
-	sys  system.System
 	pids []int
 
 	before, after             system.Weight
-	rolesBefore, rolesAfter   map[string]float64 // seconds
 	loaderBefore, loaderAfter system.Weight
-	syncsBefore, syncsAfter   counted
-	first                     chan counted
 }
 
-// counted is how many syncs there had been at a moment.
-type counted struct {
-	syncs int64
-	at    time.Time
-	err   error
-}
-
-// begin asks the servers for their own counts in the background: while they are
-// under load an answer may take as long as what is counted.
 func (s *scale) begin() error {
-	s.first = make(chan counted, 1)
-	go func() { s.first <- s.count() }()
 	err := system.ResetPeak(s.pids)
 	if err == nil {
 		s.loaderBefore, err = system.Weigh([]int{os.Getpid()})
@@ -218,58 +197,13 @@ func (s *scale) begin() error {
 	if err == nil {
 		s.before, err = system.Weigh(s.pids)
 	}
-	if err == nil {
-		s.rolesBefore, err = s.roles()
-	}
 	return err
-}
-
-// roles is the processor time of each kind of server, nil if all are of one.
-func (s *scale) roles() (map[string]float64, error) {
-	roled, ok := s.sys.(system.Roled)
-	if !ok {
-		return nil, nil
-	}
-	spent := map[string]float64{}
-	for role, pids := range roled.Roles() {
-		w, err := system.Weigh(pids)
-		if err != nil {
-			return nil, err
-		}
-		spent[role] = w.CPU
-	}
-	return spent, nil
 }
 
 func (s *scale) end() (err error) {
 	if s.after, err = system.Weigh(s.pids); err != nil {
 		return fmt.Errorf("a server is gone: %w", err)
 	}
-	if s.rolesAfter, err = s.roles(); err != nil {
-		return err
-	}
-	if s.loaderAfter, err = system.Weigh([]int{os.Getpid()}); err != nil {
-		return err
-	}
-	s.syncsAfter = s.count()
-	s.syncsBefore = <-s.first
-	return nil
-}
-
-func (s *scale) count() counted {
-	counting, ok := s.sys.(system.Counting)
-	if !ok {
-		return counted{err: system.ErrNot}
-	}
-	c, err := counting.Counters(s.ctx)
-	return counted{c.Syncs, time.Now(), err}
-}
-
-// syncs is how many there were in a second; false if nobody counts them.
-func (s *scale) syncs() (float64, bool) {
-	spent := s.syncsAfter.at.Sub(s.syncsBefore.at).Seconds()
-	if s.syncsBefore.err != nil || s.syncsAfter.err != nil || spent <= 0 {
-		return 0, false
-	}
-	return float64(s.syncsAfter.syncs-s.syncsBefore.syncs) / spent, true
+	s.loaderAfter, err = system.Weigh([]int{os.Getpid()})
+	return err
 }

@@ -20,13 +20,14 @@ import (
 
 const usage = `usage: bench [-rows NAMES] [-pairs N] [flags]
 
-Starts our ten processes and a peer's cluster in turn, on empty directories and
-never two at once, drives the same load against each, reads back what was
-acknowledged, and compares the two pair by pair. Every write is synced on a
-quorum before it is answered, on either side.
+Starts our cluster and a peer's in turn, on empty directories and never two at
+once, drives the same load against each, reads back what was acknowledged, and
+compares the two pair by pair. Every write is synced on a quorum before it is
+answered, on either side.
 
-The rows machines-* start three machines instead, each in a network namespace
-with its own callers. They need root, iproute2 and /dev/net/tun.
+Most rows start three machines, each in a network namespace with its own
+callers. They need root, iproute2 and /dev/net/tun. The rows values-* and keys-*
+need 12 GiB of memory and 20 GiB of disk.
 
 Times are durations such as 2s or 500ms. Results go to stdout as text, and into
 files with -json, -table and -chart; progress goes to stderr.
@@ -108,10 +109,11 @@ func parse(args []string, stdout, stderr io.Writer) (o *options, code int, ok bo
 	o = &options{}
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	flags.StringVar(&o.rowNames, "rows", "demanded", "the rows to measure, separated by commas; patterns such as puts-*; demanded (about 35 minutes), or all (hours)")
+	flags.StringVar(&o.rowNames, "rows", "demanded",
+		"the rows to measure, separated by commas: names, patterns such as put-*, demanded (about an hour), or all")
 	flags.BoolVar(&o.list, "list", false, "list the rows that -rows means, and end")
-	flags.IntVar(&o.pairs, "pairs", 5, "how often each row with a demand is measured; the others are measured once")
-	flags.StringVar(&o.only, "only", "", "only these systems, separated by commas, and their variants: paxos, paxos/before, "+strings.Join(peers.Names(), ", ")+"; ratios need both sides, so it cannot replace a row of -json")
+	flags.IntVar(&o.pairs, "pairs", 3, "how often each row with a demand is measured; the others are measured once")
+	flags.StringVar(&o.only, "only", "", "only these systems, separated by commas, and their variants: paxos, "+strings.Join(peers.Names(), ", ")+"; ratios need both sides, so it cannot replace a row of -json")
 	flags.StringVar(&o.dir, "dir", ".", "a directory on a real disk, for the data of all servers")
 	flags.DurationVar(&o.warmup, "warmup", 2*time.Second, "load that is not counted")
 	flags.DurationVar(&o.interval, "interval", 3*time.Second, "how long a counted interval is")
@@ -123,7 +125,7 @@ func parse(args []string, stdout, stderr io.Writer) (o *options, code int, ok bo
 	flags.StringVar(&o.page, "table", "",
 		"measure nothing; write the tables of this page anew from the file of -json, e.g. docs/design/performance.md")
 	flags.StringVar(&o.chart, "chart", "",
-		"measure nothing; draw the rows machines-* of the file of -json into this SVG file")
+		"measure nothing; draw the rows of machines in the file of -json into this SVG file")
 	flags.StringVar(&o.profile, "profile", "", "a directory for CPU profiles of our processes over the counted time; costs some speed")
 	flags.StringVar(&o.node, "node", "", "a program to run as our nodes, instead of the one that is built from this tree")
 	flags.StringVar(&o.root, "root", cmp.Or(os.Getenv("PAXOS_BENCH_ROOT"), "."), "the top of the repository, to build programs from; the default is what cmd/bench says in PAXOS_BENCH_ROOT")

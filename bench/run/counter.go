@@ -13,23 +13,6 @@ import (
 // count is increments by callers inside the servers. Its "protocol" says where they are: at the leader, or anywhere.
 const count load.Op = "count"
 
-func counterPlans() []plan {
-	const (
-		anywhere = "dragonboat/counter anywhere"
-		atLeader = "raft/counter leader, dragonboat/counter leader"
-		size     = len("home")
-	)
-	return []plan{
-		{name: "counter-512", what: "a counter of your own: 512 callers inside the three processes", op: count,
-			users: 512, size: size, ours: "paxos/counter anywhere", peers: atLeader + ", " + anywhere, atLeast: 1.5,
-			stretch: 3},
-		{name: "counter-1-leader", what: "a counter of your own: 1 caller at the leader", op: count, users: 1,
-			size: size, ours: "paxos/counter leader", peers: atLeader, figure: report.P50, atLeast: 1},
-		{name: "counter-1-follower", what: "a counter of your own: 1 caller at a follower", op: count, users: 1,
-			size: size, ours: "paxos/counter anywhere", peers: anywhere, figure: report.P50, atLeast: 1},
-	}
-}
-
 // count measures a counter.Cluster, and demands that it has counted every acknowledged increment once.
 func (b *bench) count(ctx context.Context, sys system.System, r *report.Result) error {
 	c, atLeader := sys.(*counter.Cluster), r.Protocol == "leader"
@@ -37,7 +20,7 @@ func (b *bench) count(ctx context.Context, sys system.System, r *report.Result) 
 	if err != nil {
 		return err
 	}
-	scale := &scale{ctx: ctx, sys: sys, pids: sys.Processes()}
+	scale := &scale{pids: sys.Processes()}
 	if err := scale.begin(); err != nil {
 		return err
 	}

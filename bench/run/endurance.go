@@ -19,9 +19,8 @@ const (
 	stretch      = 10 * time.Second
 	// longest is how many writes it must come to, however long a slow machine takes,
 	// and flat which part of the rate of a tenth of that there must be then.
-	longest        = 10_000_000
-	flat           = 0.8
-	flatOnMachines = 0.9
+	longest = 10_000_000
+	flat    = 0.9
 )
 
 // endurance keeps a system under full load and looks whether it stays as fast as
@@ -48,7 +47,7 @@ func (b *bench) endurance(ctx context.Context, sys system.System, r *report.Resu
 		return err
 	}
 	b.status("%s: for %v, and until there are %d", r.Cell, enduranceFor, longest)
-	scale := &scale{ctx: ctx, sys: sys, pids: sys.Processes()}
+	scale := &scale{pids: sys.Processes()}
 	o, err := crowd.Run(ctx, load.Moments{Begin: scale.begin, End: scale.end})
 	if err != nil {
 		return err
@@ -68,8 +67,8 @@ func (b *bench) endurance(ctx context.Context, sys system.System, r *report.Resu
 }
 
 // atLengths is the rate around the time when the log came to so many writes.
-func atLengths(rates []float64) map[string]float64 {
-	more := map[string]float64{}
+func atLengths(rates []float64) map[report.Figure]float64 {
+	more := map[report.Figure]float64{}
 	written, mark := 0.0, 100_000.0
 	for i, rate := range rates {
 		for written += rate * stretch.Seconds(); written >= mark; mark *= 10 {
@@ -87,16 +86,14 @@ func around(rates []float64, i int) float64 {
 	return near[len(near)/2]
 }
 
-func atLength(writes float64) string { return fmt.Sprintf("ops/s at %.0f", writes) }
+func atLength(writes float64) report.Figure {
+	return report.Figure(fmt.Sprintf("ops/s at %.0f", writes))
+}
 
 // endured says what is wrong with a long run; last is the rate at its end.
 func endured(r *report.Result, last float64, elections int64, failed float64) error {
 	then, long := r.More[atLength(longest)]
 	then = min(then, last)
-	least := flat
-	if r.HasMachines() {
-		least = flatOnMachines
-	}
 	switch {
 	case elections > 0:
 		return fmt.Errorf("%d elections were stood in, and nobody had died", elections)
@@ -104,7 +101,7 @@ func endured(r *report.Result, last float64, elections int64, failed float64) er
 		return fmt.Errorf("%.2f %% of all operations went wrong: %v", 100*failed, r.Errors)
 	case !long:
 		return fmt.Errorf("only %d writes in %v; the log was to have %d", r.Ops, 2*enduranceFor, longest)
-	case then < least*r.More[atLength(longest/10)]:
+	case then < flat*r.More[atLength(longest/10)]:
 		return fmt.Errorf("it is not flat: %.0f ops/s at %d writes or at the end, %.0f at a tenth of that", then, longest, r.More[atLength(longest/10)])
 	}
 	return nil

@@ -106,13 +106,6 @@ func (k *kit) peer(ctx context.Context, name string) error {
 	return err
 }
 
-// learnerShare is so small that learners are what limits reads, and not the
-// machine, which the readers need too.
-const learnerShare = 0.2
-
-// never is more bytes, or slots, than a measurement writes.
-const never = 1 << 40
-
 func (k *kit) ours(ctx context.Context, variant string) (system.System, error) {
 	path, err := k.own(ctx)
 	if err != nil {
@@ -124,26 +117,8 @@ func (k *kit) ours(ctx context.Context, variant string) (system.System, error) {
 	}
 	switch variant {
 	case "":
-	case etcdAPI:
-		return etcd.Facing(o), nil
-	case "before":
-		if o.Program, err = k.before(ctx); err != nil {
-			return nil, err
-		}
-		o.Args = nil
-	case "no-snapshots":
-		o.Args = append(o.Args, fmt.Sprintf("--snapshot-bytes=%d", int64(never)), fmt.Sprintf("--snapshot-slots=%d", int64(never)))
 	case "no-fast-path":
 		o.Args = append(o.Args, "--fast-path=false")
-	case "1-page", "20-pages": // see whileWatched
-	case "tls":
-		o.TLS = true
-	case "users", "wrong-passwords":
-		o.TLS, o.Users = true, true
-	case "1-learner":
-		o.Learners, o.Share = 1, learnerShare
-	case "3-learners":
-		o.Learners, o.Share = 3, learnerShare
 	default:
 		return nil, fmt.Errorf("there is no variant %q of paxos", variant)
 	}

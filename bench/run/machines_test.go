@@ -25,20 +25,10 @@ func TestFillMachinesNeverPoolsCallers(t *testing.T) {
 }
 
 func TestTurnsAlternate(t *testing.T) {
-	row := plan{peers: grpc}.row()
+	row := plan{ours: "paxos http", peers: "etcd grpc"}.row()
 	for pair, first := range []string{"paxos", "etcd", "paxos"} {
 		if cells := turns(row, pair); len(cells) != 2 || cells[0].System != first {
 			t.Errorf("pair %d: %v", pair, cells)
 		}
-	}
-}
-
-func TestEnduranceOfMachinesMustBeFlatter(t *testing.T) {
-	r := &report.Result{More: map[string]float64{atLength(longest / 10): 100, atLength(longest): 100}}
-	if err := endured(r, 85, 0, 0); err != nil {
-		t.Errorf("ten processes: %v", err)
-	}
-	if r.System = "paxos" + report.OnMachines; endured(r, 85, 0, 0) == nil {
-		t.Error("machines pass with 0.85 of their rate")
 	}
 }

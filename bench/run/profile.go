@@ -14,10 +14,9 @@ import (
 	"paxos/bench/system"
 )
 
-// profiling takes CPU profiles during the counted time, of the servers and of the
-// bench itself, if they are asked for and the system gives them. What it returns
-// waits for them.
-func (b *bench) profiling(ctx context.Context, sys system.System, c report.Cell) (wait func() error) {
+// profiling takes CPU profiles of the servers and of the bench itself, if they are asked for and the system has them.
+// They begin after a delay, and last as long as the counted time.
+func (b *bench) profiling(ctx context.Context, sys system.System, c report.Cell, after time.Duration) (wait func() error) {
 	p, ok := sys.(system.Profiled)
 	if b.profile == "" || !ok {
 		return func() error { return nil }
@@ -26,7 +25,7 @@ func (b *bench) profiling(ctx context.Context, sys system.System, c report.Cell)
 		strings.ReplaceAll(fmt.Sprintf("%s-%s-%s-%d-%d", c.System, c.Protocol, c.Op, c.Users, c.Size), "/", "-"))
 	seconds := max(int((b.interval * time.Duration(b.intervals)).Seconds()), 1)
 	done := make(chan error, 1)
-	timer := time.AfterFunc(b.warmup, func() {
+	timer := time.AfterFunc(after, func() {
 		err := os.RemoveAll(dir) // of an earlier run
 		if err == nil {
 			var stop func() error

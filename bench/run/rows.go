@@ -8,18 +8,20 @@ import (
 	"strings"
 
 	"paxos/bench/load"
+	"paxos/bench/peers/members"
 	"paxos/bench/report"
 )
 
-// plan is a row in short: what both sides do is the same.
+// plan is a row in short. Both sides have the same load.
 type plan struct {
 	name, what string
-	ours       string // "system protocol", "paxos http" if it is ""
-	peers      string // the same of each, with commas; "" for none
+	ours       string // "system protocol"
+	peers      string // the same of each peer, with commas; "" for none
 	op         load.Op
 	users      int
-	size       int           // bytes of a value, usual if it is 0
-	figure     report.Figure // report.Rate if it is ""
+	size       int           // bytes of a value; 0 stands for usual
+	keys       int           // of the operation large
+	figure     report.Figure // "" stands for report.Rate
 	delay      int           // ms between two machines, one way
 
 	atLeast, stretch float64
@@ -28,10 +30,10 @@ type plan struct {
 func (p plan) row() report.Row {
 	r := report.Row{Name: p.name, What: p.what, Figure: cmp.Or(p.figure, report.Rate), AtLeast: p.atLeast,
 		Stretch: p.stretch}
-	for i, one := range strings.Split(cmp.Or(p.ours, "paxos http")+", "+p.peers, ", ") {
+	for i, one := range strings.Split(p.ours+", "+p.peers, ", ") {
 		system, protocol, _ := strings.Cut(one, " ")
 		cell := report.Cell{System: system, Protocol: protocol, Op: string(p.op), Users: p.users,
-			Size: cmp.Or(p.size, usual), Delay: p.delay}
+			Size: cmp.Or(p.size, usual), Keys: p.keys, Delay: p.delay}
 		if i == 0 {
 			r.Ours = cell
 		} else if system != "" {
@@ -41,164 +43,113 @@ func (p plan) row() report.Row {
 	return r
 }
 
-func rowsOf(plans []plan) (rows []report.Row) {
-	for _, p := range plans {
+const (
+	usual     = 256 // bytes of a value
+	linkDelay = 5   // ms one way
+	fullLoad  = 510 // callers, 170 on each machine
+	// probes are enough users for a write every 5 ms, if each waits for a second.
+	probes = 256
+
+	ourMachines   = "paxos" + report.OnMachines + " grpc"
+	etcdMachines  = "etcd" + report.OnMachines + " grpc"
+	tunedMachines = "etcd-tuned" + report.OnMachines + " grpc"
+)
+
+// smallPlans are loads on a store that is nearly empty.
+func smallPlans() []plan {
+	return []plan{
+		{name: "put-latency", what: "a put over 5 ms links, at the slowest machine", op: load.Put,
+			users: members.Size, delay: linkDelay, figure: report.P50, atLeast: 0.6, stretch: 0.52},
+		{name: "put-latency-leader", what: "the same put, against a caller at etcd's leader", op: load.Put,
+			users: members.Size, delay: linkDelay, figure: report.LeaderP50, atLeast: 1.1, stretch: 1},
+		{name: "get-latency", what: "a get over 5 ms links, at the slowest machine", op: load.Get,
+			users: members.Size, delay: linkDelay, figure: report.P50, atLeast: 0.57, stretch: 0.52},
+		{name: "put-rate", what: "puts of 510 callers", op: load.Put, users: fullLoad, atLeast: 2},
+		{name: "get-rate", what: "gets of 510 callers", op: load.Get, users: fullLoad, atLeast: 1.25},
+		{name: "put-cpu", what: "servers' CPU for a put", op: load.Put, users: fullLoad, figure: report.CPUPerOp,
+			atLeast: 0.35, stretch: 0.25},
+		{name: "conditional-cpu", what: "servers' CPU for a conditional put", op: load.ConditionalPut,
+			users: fullLoad, figure: report.CPUPerOp, atLeast: 0.35, stretch: 0.25},
+		{name: "idle-cpu", what: "servers' CPU when idle", op: idle, users: members.Size, figure: report.IdleCPU,
+			atLeast: 1.25, stretch: 1},
+		{name: "put-memory", what: "memory during 5,000 puts a second", op: pacedPut, users: fullLoad,
+			figure: report.PSS, atLeast: 1.5, stretch: 1},
+		{name: "leader-killed", what: "the leader's machine is killed", op: failover, users: probes,
+			peers: tunedMachines, figure: report.Outage, atLeast: 0.3, stretch: 0.1},
+		{name: "leader-silent", what: "the leader's machine is silent", op: silence, users: probes,
+			peers: tunedMachines, figure: report.Outage, atLeast: 0.8, stretch: 0.5},
+	}
+}
+
+// largePlans are the figures of two large stores. Each store is filled once for all its rows.
+func largePlans() (plans []plan) {
+	add := func(store plan, rows ...plan) {
+		for _, p := range rows {
+			p.name, p.what = store.name+"-"+p.name, store.what+": "+p.what
+			p.op, p.users, p.keys, p.size = large, fillers, store.keys, store.size
+			plans = append(plans, p)
+		}
+	}
+	add(plan{name: "values", what: "200,000 × 10 KB", keys: 200_000, size: 10_000},
+		plan{name: "fill", what: "servers' CPU to fill it", figure: report.FillCPU, atLeast: 0.7, stretch: 0.5},
+		plan{name: "written", what: "written at a machine", figure: report.FillWritten, atLeast: 1},
+		plan{name: "memory", what: "anonymous memory at a machine", figure: report.Anonymous, atLeast: 1},
+		plan{name: "start", what: "start after all are killed", figure: report.Start, atLeast: 1, stretch: 0.5})
+	add(plan{name: "keys", what: "3,000,000 × 256 B", keys: 3_000_000},
+		plan{name: "page", what: "500 keys with the count of all", figure: report.PageP50, atLeast: 0.1},
+		plan{name: "fill", what: "servers' CPU to fill it", figure: report.FillCPU, atLeast: 0.55},
+		plan{name: "written", what: "written at a machine", figure: report.FillWritten, atLeast: 1},
+		plan{name: "memory", what: "anonymous memory at a machine", figure: report.Anonymous, atLeast: 0.65,
+			stretch: 0.55},
+		plan{name: "start", what: "start after all are killed", figure: report.Start, atLeast: 0.2, stretch: 0.1},
+		plan{name: "watchers", what: "1,000 watchers of 200 puts", figure: report.WatchCPU, atLeast: 0.8,
+			stretch: 0.5},
+		plan{name: "leases", what: "5,000 leases, renewed five times", figure: report.LeaseCPU, atLeast: 0.8,
+			stretch: 0.5})
+	return plans
+}
+
+// otherPlans do not use etcd's client on both sides.
+func otherPlans() []plan {
+	return []plan{
+		{name: "rest-puts", what: "ten processes: puts of 512 callers over REST, against etcd's gRPC", op: load.Put,
+			users: 512, ours: "paxos http", peers: "etcd grpc", atLeast: 3, stretch: 4.5},
+		{name: "rest-fast-path", what: "the same puts, against ours with gin alone", op: load.Put, users: 512,
+			ours: "paxos http", peers: "paxos/no-fast-path http", atLeast: 1},
+		{name: "counter", what: "a counter of your own, 512 callers, against the best Raft library", op: count,
+			users: 512, size: len("home"), ours: "paxos/counter anywhere", atLeast: 1.5, stretch: 3,
+			peers: "raft/counter leader, dragonboat/counter leader, dragonboat/counter anywhere"},
+		{name: "endurance", what: fmt.Sprintf("puts for %v and until there are %d: flat, and no elections",
+			enduranceFor, longest), op: endurance, users: fullLoad, ours: ourMachines},
+	}
+}
+
+// allRows returns every row, in the order of the page.
+func allRows() (rows []report.Row) {
+	for _, p := range slices.Concat(smallPlans(), largePlans()) {
+		p.ours, p.peers = ourMachines, cmp.Or(p.peers, etcdMachines)
+		rows = append(rows, p.row())
+	}
+	for _, p := range otherPlans() {
 		rows = append(rows, p.row())
 	}
 	return rows
 }
 
-const (
-	usual = 256 // bytes of a value
-	// durable are the peers that sync before they answer and are in the race for
-	// the best.
-	durable = "dragonboat http, nats native"
-	grpc    = "etcd grpc"
-	// probes are enough users for a write every 5 ms, if each waits for a second.
-	probes = 256
-)
-
-// demanded are the rows that must hold.
-func demanded() []report.Row {
-	return rowsOf([]plan{
-		{name: "puts-rest-512-etcd-rest", what: "puts over REST, 512 clients, against etcd's REST", op: load.Put,
-			users: 512, peers: "etcd http", atLeast: 5, stretch: 7},
-		{name: "puts-rest-512", what: "puts over REST (ours), 512 clients, against etcd gRPC", op: load.Put,
-			users: 512, peers: grpc, atLeast: 3, stretch: 4.5},
-		{name: "puts-rest-512-best", what: "puts over REST, 512 clients, against the best durable peer", op: load.Put,
-			users: 512, peers: durable, atLeast: 1.2, stretch: 1.8},
-		{name: "puts-rest-128-best", what: "puts over REST, 128 clients, against the best durable peer", op: load.Put,
-			users: 128, peers: durable, atLeast: 1.2, stretch: 1.8},
-		{name: "puts-stream-512-best",
-			what: "puts through the Go client's stream, 512 callers, against the best durable peer",
-			ours: "paxos stream", op: load.Put, users: 512, peers: durable, atLeast: 3, stretch: 4.5},
-		{name: "puts-1-p50", what: "puts, 1 client, p50 against etcd gRPC", op: load.Put, users: 1, peers: grpc,
-			figure: report.P50, atLeast: 0.8, stretch: 0.6},
-		{name: "puts-512-p99", what: "p99 at 512 clients against etcd gRPC", op: load.Put, users: 512, peers: grpc,
-			figure: report.P99, atLeast: 0.5, stretch: 0.3},
-		{name: "puts-512-cpu", what: "CPU seconds per 1,000 puts at 512 against etcd gRPC", op: load.Put, users: 512,
-			peers: grpc, figure: report.CPU, atLeast: 0.4, stretch: 0.25},
-		{name: "gets-512", what: "linearizable gets, 512 clients, against etcd gRPC linearizable", op: load.Get,
-			users: 512, peers: grpc, atLeast: 2, stretch: 3},
-		{name: "batches-64", what: "batches of 64 puts in one request, 64 clients, against etcd transactions of 64",
-			op: load.Batch, users: 64, peers: grpc, atLeast: 3, stretch: 5},
-		{name: "failover",
-			what: "time without a successful write after the leader's kill -9, against etcd tuned to short heartbeats",
-			op:   failover, users: probes, peers: "etcd-tuned grpc-all", figure: report.Outage, atLeast: 1,
-			stretch: 0.5},
-		{name: "failover-defaults", what: "the same, against etcd at its defaults", op: failover, users: probes,
-			peers: "etcd grpc-all", figure: report.Outage, atLeast: 1},
-		{name: "learners",
-			what: fmt.Sprintf("linearizable gets at the learners, 3 against 1, each held to %g of a core",
-				learnerShare),
-			ours: "paxos/3-learners learner", op: load.Get, users: 512, peers: "paxos/1-learner learner", atLeast: 2,
-			stretch: 2.5},
-		{name: "memory", what: "memory of all processes at 10^6 keys of 256 B, against etcd's three", op: memory,
-			users: 64, peers: grpc, figure: report.Memory, atLeast: 1, stretch: 0.7},
-	})
-}
-
-// fastPathPlans compare ours with itself under --fast-path=false.
-func fastPathPlans() []plan {
-	const ginAlone = "paxos/no-fast-path http"
-	return []plan{
-		{name: "fast-path-puts", what: "puts over REST, 512 clients, against ours with gin alone", op: load.Put,
-			users: 512, peers: ginAlone, atLeast: 1},
-		{name: "fast-path-gets", what: "linearizable gets, 512 clients, against ours with gin alone", op: load.Get,
-			users: 512, peers: ginAlone, atLeast: 1},
-	}
-}
-
-// matrix are the rest: one pair each, for information.
-func matrix() []report.Row {
-	var plans []plan
-	add := func(p plan) { plans = append(plans, p) }
-	all := "etcd grpc, etcd http, dragonboat http, nats native, rqlite http"
-	for _, users := range []int{1, 16, 128, 512} {
-		add(plan{name: fmt.Sprintf("all-put-%d", users), what: fmt.Sprintf("puts, %d clients, all systems", users),
-			op: load.Put, users: users, peers: all})
-		add(plan{name: fmt.Sprintf("all-get-%d", users),
-			what: fmt.Sprintf("linearizable gets, %d clients, all systems", users), op: load.Get, users: users,
-			peers: all})
-	}
-	for _, users := range []int{1, 16, 128, 512} {
-		for _, op := range []load.Op{load.StaleGet, load.Mixed, load.Incr} {
-			add(plan{name: fmt.Sprintf("%s-%d", op, users), what: fmt.Sprintf("%s, %d clients", op, users), op: op,
-				users: users, peers: "etcd grpc, dragonboat http"})
-		}
-		for _, kib := range []int{1, 16} {
-			for _, op := range []load.Op{load.Put, load.Get, load.StaleGet, load.Mixed} {
-				add(plan{name: fmt.Sprintf("%s-%d-%dk", op, users, kib), what: fmt.Sprintf("%s of %d KiB, %d clients",
-					op, kib, users),
-					op: op, users: users, size: kib << 10, peers: "etcd grpc, dragonboat http, nats native"})
-			}
-		}
-	}
-	done := map[report.Cell]bool{}
-	for _, r := range demanded() {
-		c := r.Ours
-		if c.Protocol = "http"; c.System != "paxos" || done[c] {
-			continue // the naive program had neither a stream nor reads of learners
-		}
-		done[c] = true
-		add(plan{name: fmt.Sprintf("before-%s-%d", c.Op, c.Users),
-			what: fmt.Sprintf("%s, %d clients, against ours before anything was made faster (%s)",
-				c.Op, c.Users, naive),
-			op: load.Op(c.Op), users: c.Users, peers: report.Before + " http", figure: r.Figure})
-	}
-	plans = append(plans, []plan{
-		{name: "gets-learner-512", what: "linearizable gets asked of the learners directly, 512 clients",
-			ours: "paxos learner", op: load.Get, users: 512, peers: grpc},
-		{name: "stream-put-16", what: "puts through the Go client, 16 callers", ours: "paxos stream", op: load.Put,
-			users: 16, peers: grpc},
-		{name: "log-length", what: "puts at growing lengths of the log, 128 clients", op: logLength, users: 128,
-			peers: grpc},
-		{name: "snapshots", what: "batches of 64 puts, 64 clients, against ours without snapshots", op: load.Batch,
-			users: 64, peers: "paxos/no-snapshots http"},
-		{name: "endurance",
-			what: fmt.Sprintf("puts for %v and until there are %d, 512 clients: flat, and no elections",
-				enduranceFor, longest), op: endurance, users: 512},
-	}...)
-	for _, watchers := range []int{1, 16, 128, 512} {
-		add(plan{name: fmt.Sprintf("watch-%d", watchers),
-			what: fmt.Sprintf("%d writes a second to a key that %d watch: how late they are told", watchRate, watchers),
-			op:   watch, users: watchers, peers: grpc, figure: report.P50})
-	}
-	return rowsOf(append(plans, []plan{
-		{name: "silence",
-			what: "time without a successful write after the leader is stopped, with its connections open",
-			op:   silence, users: probes, peers: "etcd-tuned grpc-all, etcd grpc-all, dragonboat http",
-			figure: report.Outage},
-		{name: "recovery-acceptor", what: "an acceptor is killed and started again under load", op: recoverAcceptor,
-			users: 64},
-		{name: "recovery-learner", what: "a learner is killed and started again under load", op: recoverLearner,
-			users: 64},
-		{name: "overload", what: "ten times as many clients as are needed", op: overload, users: 512},
-		{name: "backup", what: "puts while one backup after the other is taken of 10^6 keys", op: backup, users: 512},
-	}...))
-}
-
-// allRows returns every row, the demanded ones first.
-func allRows() []report.Row {
-	plans := slices.Concat(fastPathPlans(), pagePlans(), securePlans(), etcdPlans(), machinePlans(),
-		counterPlans())
-	return slices.Concat(demanded(), rowsOf(plans), matrix())
-}
-
-// pick gives the rows whose names match one of the patterns, in the order of the
-// plan; "demanded" and "all" stand for many.
+// pick returns the rows whose names match one of the patterns. "all" stands for every row, and "demanded" for the rows
+// that have a bound.
 func pick(patterns string) ([]report.Row, error) {
 	all := allRows()
 	want := map[string]bool{}
 	for p := range strings.SplitSeq(patterns, ",") {
 		p = strings.TrimSpace(p)
 		found := false
-		for i, r := range all {
+		for _, r := range all {
 			ok, err := path.Match(p, r.Name)
 			if err != nil {
 				return nil, fmt.Errorf("-rows %q: %w", p, err)
 			}
-			if ok || p == "all" || p == "demanded" && i < len(demanded()) {
+			if ok || p == "all" || p == "demanded" && r.AtLeast != 0 {
 				want[r.Name], found = true, true
 			}
 		}

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -26,38 +27,30 @@ func TestACellOfOursAndOfAPeerIsMeasured(t *testing.T) {
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	file := filepath.Join(dir, "bench.json")
 	var out, progress bytes.Buffer
-	code := Command(t.Context(), []string{"-root", here, "-rows", "all-put-16", "-only", "paxos,etcd", "-dir", dir, "-json", file,
+	code := Command(t.Context(), []string{"-root", here, "-rows", "rest-puts", "-pairs", "1", "-dir", dir, "-json", file,
 		"-warmup", "100ms", "-interval", "100ms", "-intervals", "2"}, &out, &progress)
 	if code != 0 {
 		t.Fatalf("exit %d\n%s\n%s", code, &progress, &out)
 	}
 	f, err := report.Read(file)
-	if err != nil || len(f.Rows) != 1 || len(f.Rows[0].Pairs) != 1 {
+	if err != nil || len(f.Rows) != 1 || len(f.Rows[0].Pairs) != 1 || len(f.Rows[0].Pairs[0].Peers) != 1 {
 		t.Fatalf("%+v, %v", f, err)
 	}
 	p := f.Rows[0].Pairs[0]
-	measured := 0
 	for _, r := range append(p.Peers, p.Ours) {
-		if r.Failed == leftOut {
-			continue
-		}
-		measured++
-		if r.Failed != "" || r.Rate <= 0 || r.P50 <= 0 || r.P99 < r.P50 || r.CPU <= 0 || r.Written <= 0 || r.Memory < 10<<20 || r.Peak < r.Memory || r.Checked < 16 || r.Syncs == nil || *r.Syncs <= 0 {
+		if r.Failed != "" || r.Rate <= 0 || r.P50 <= 0 || r.P99 < r.P50 || r.CPU <= 0 || r.Written <= 0 || r.Memory < 10<<20 || r.Peak < r.Memory || r.Checked < 16 {
 			text, _ := json.Marshal(r)
 			t.Errorf("%s", text)
 		}
 	}
-	if measured != 3 {
-		t.Errorf("%d cells were measured, not ours and etcd's two", measured)
-	}
-	if code := Command(t.Context(), []string{"-root", here, "-rows", "all-put-16", "-only", "paxos", "-dir", dir, "-json", file}, &out, &progress); code != 2 || !strings.Contains(progress.String(), "another file") {
+	if code := Command(t.Context(), []string{"-root", here, "-rows", "rest-puts", "-only", "paxos", "-dir", dir, "-json", file}, &out, &progress); code != 2 || !strings.Contains(progress.String(), "another file") {
 		t.Errorf("a row without its peers takes the place of one with them: exit %d", code)
 	}
 	left, err := filepath.Glob(filepath.Join(dir, "bench-data-*"))
 	if err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v, %v", left, err)
 	}
-	if !strings.Contains(out.String(), "all-put-16") {
+	if !strings.Contains(out.String(), "rest-puts") {
 		t.Errorf("the table says nothing of the row:\n%s", &out)
 	}
 }
@@ -92,7 +85,7 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 		names[r.Name] = true
 		for _, c := range append([]report.Cell{r.Ours}, r.Peers...) {
 			kind, _, _ := strings.Cut(c.System, "/")
-			if kind != "paxos" && !known(kind) && c.System != "raft/counter" {
+			if kind != "paxos" && !slices.Contains(peers.Names(), kind) && !strings.HasSuffix(c.System, "/counter") {
 				t.Errorf("row %q: there is no system %q", r.Name, c.System)
 			}
 			if c.Users < 1 || c.Size < 1 {
@@ -100,22 +93,19 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 			}
 		}
 	}
-	for name, want := range map[string]bool{"paxos": true, "paxos/before": true, "etcd-tuned": true, "etcd/x": false,
+	for name, want := range map[string]bool{"paxos": true, "paxos/no-fast-path": true, "etcd-tuned": true, "etcd/x": false,
 		"x": false} {
 		if measurable(name) != want {
 			t.Errorf("%s can be measured: %v", name, !want)
 		}
 	}
-	if some, err := pick("puts-*, failover"); err != nil || len(some) < 5 || len(some) >= len(rows) {
+	if some, err := pick("put-*, leader-killed"); err != nil || len(some) < 5 || len(some) >= len(rows) {
 		t.Errorf("a pattern means %d of %d rows, %v", len(some), len(rows), err)
 	}
 }
 
-func known(name string) bool {
-	for _, n := range peers.Names() {
-		if n == name {
-			return true
-		}
+func TestPageHasAtMost25Rows(t *testing.T) {
+	if rows, err := pick("demanded"); err != nil || len(rows) > 25 {
+		t.Errorf("%d rows, %v", len(rows), err)
 	}
-	return false
 }

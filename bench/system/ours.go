@@ -2,17 +2,13 @@ package system
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
-	"paxos/client"
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
 	"paxos/test/support/ports"
@@ -23,19 +19,11 @@ import (
 type Ours struct {
 	// Program is the path of the program "node".
 	Program string
-	// Learners is 0 for the usual number.
-	Learners int
-	// Share is how many cores each learner may use; 0: as many as it gets.
-	Share float64
 	// Args are flags for all nodes: for profiles, not for speed.
 	Args []string
-	// TLS is for all connections, and encrypts gossip too. With Users besides, all work as a user who is not root.
-	TLS, Users bool
 
-	cluster  *local.Cluster
-	release  []func() error
-	access   access
-	operator *http.Client // nil without TLS
+	cluster *local.Cluster
+	release func() error // frees the ports
 }
 
 // Name implements System.
@@ -57,10 +45,10 @@ func (o *Ours) Start(ctx context.Context, dir string) error {
 	if err != nil {
 		return err
 	}
-	o.release = append(o.release, release)
+	o.release = release
 	// Attached: whatever becomes of the bench, nothing of this stays behind.
 	o.cluster, err = local.New(local.Options{Dir: dir, Program: []string{o.Program}, Attached: true,
-		PortOffset: offset, Learners: o.Learners, Args: o.Args, TLS: o.TLS})
+		PortOffset: offset, Args: o.Args})
 	if err != nil {
 		return err
 	}
@@ -77,29 +65,16 @@ func (o *Ours) Start(ctx context.Context, dir string) error {
 		return err
 	}
 	o.cluster.WaitVersion(ctx) // as paxosctl does, before anything is stored
-	if err := o.secure(ctx); err != nil {
-		return err
-	}
 	way, err := o.Way("http")
 	if err != nil {
 		return err
 	}
 	defer func() { _ = way.Close() }()
-	if err := FirstWrite(ctx, way); err != nil || o.Share == 0 {
-		return err
-	}
-	for _, n := range o.cluster.Of(paxos.LearnerRole) {
-		release, err := Share(o.cluster.State(n.ID).PID, o.Share)
-		if err != nil {
-			return fmt.Errorf("%s: %w", n.ID, err)
-		}
-		o.release = append(o.release, release)
-	}
-	return nil
+	return firstWrite(ctx, way)
 }
 
-// FirstWrite writes until a write succeeds.
-func FirstWrite(ctx context.Context, way Way) error {
+// firstWrite writes until a write succeeds.
+func firstWrite(ctx context.Context, way Way) error {
 	ticker := time.NewTicker(50 * time.Millisecond)
 	defer ticker.Stop()
 	user, err := way.User(0)
@@ -119,20 +94,16 @@ func FirstWrite(ctx context.Context, way Way) error {
 }
 
 // Processes implements System.
-func (o *Ours) Processes() []int { return slices.Concat(slices.Collect(maps.Values(o.Roles()))...) }
-
-// Roles implements Roled.
-func (o *Ours) Roles() map[string][]int {
+func (o *Ours) Processes() (pids []int) {
 	if o.cluster == nil {
 		return nil
 	}
-	roles := map[string][]int{}
 	for _, n := range o.cluster.Nodes() {
 		if pid := o.cluster.State(n.ID).PID; pid > 0 {
-			roles[string(n.Role)] = append(roles[string(n.Role)], pid)
+			pids = append(pids, pid)
 		}
 	}
-	return roles
+	return pids
 }
 
 // Stop implements System.
@@ -142,10 +113,7 @@ func (o *Ours) Stop() error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), stopPatience)
 	defer cancel()
-	err := o.cluster.Stop(ctx)
-	for _, release := range o.release {
-		err = errors.Join(err, release())
-	}
+	err := errors.Join(o.cluster.Stop(ctx), o.release())
 	o.cluster, o.release = nil, nil
 	return err
 }
@@ -163,72 +131,16 @@ func (o *Ours) LoseLeader(ctx context.Context, silently bool) (int, error) {
 	return pid, o.cluster.Kill(id)
 }
 
-// Way implements System: "http" is the client services over REST, "learner" the
-// same with reads asked of the learners directly.
+// Way implements System. Its only protocol is "http": the client services, over REST.
 func (o *Ours) Way(protocol string) (Way, error) {
-	writes, reads := o.addresses(paxos.ClientRole), o.addresses(paxos.ClientRole)
-	switch protocol {
-	case "http":
-	case "learner":
-		reads = o.addresses(paxos.LearnerRole)
-	case "stream":
-		return newClientWay(writes, o.access.options()...)
-	default:
+	if protocol != "http" {
 		return nil, fmt.Errorf("paxos over %q: %w", protocol, ErrNot)
 	}
-	return &restWay{writes: writes, reads: reads, access: o.access}, nil
-}
-
-func (o *Ours) addresses(role paxos.RoleName) []string {
-	var list []string
-	for _, n := range o.cluster.Of(role) {
-		list = append(list, n.Address)
+	way := &restWay{}
+	for _, n := range o.cluster.Of(paxos.ClientRole) {
+		way.addresses = append(way.addresses, n.Address)
 	}
-	return list
-}
-
-// FeedURL returns the URL of the web page's feed at the first client service.
-func (o *Ours) FeedURL() string { return "http://" + o.addresses(paxos.ClientRole)[0] + "/ui/api/feed" }
-
-// EtcdAddresses are where the client services answer etcd's API.
-func (o *Ours) EtcdAddresses(ctx context.Context) (list []string, _ error) {
-	for _, address := range o.addresses(paxos.ClientRole) {
-		text, err := o.fetch(ctx, address, "/health")
-		if err != nil {
-			return nil, err
-		}
-		var h client.Health
-		if err := json.Unmarshal([]byte(text), &h); err != nil {
-			return nil, err
-		}
-		i := slices.IndexFunc(h.Listeners, func(l client.Listener) bool { return l.API == "etcd" && l.Error == "" })
-		if i >= 0 {
-			list = append(list, h.Listeners[i].Address)
-		}
-	}
-	if len(list) == 0 {
-		return nil, errors.New("no client service answers etcd's API; /health says why")
-	}
-	return list, nil
-}
-
-// syncCounter is the metric of nodes that have a journal.
-const syncCounter = "paxos_journal_sync_seconds_count"
-
-// Counters implements Counting.
-func (o *Ours) Counters(ctx context.Context) (c Counters, err error) {
-	for _, address := range slices.Concat(o.addresses(paxos.AcceptorRole), o.addresses(paxos.LearnerRole)) {
-		text, err := o.fetch(ctx, address, "/metrics")
-		if err != nil {
-			return c, err
-		}
-		n, err := Metric(text, syncCounter)
-		if err != nil && strings.Contains(text, syncCounter) {
-			return c, fmt.Errorf("%s: %w", address, err)
-		}
-		c.Syncs += int64(n)
-	}
-	return c, nil
+	return way, nil
 }
 
 // Metric adds up the samples of a name in a page of metrics, whatever their
@@ -258,15 +170,13 @@ func Metric(page, name string) (sum float64, err error) {
 
 var plain = &http.Client{Transport: &http.Transport{DisableKeepAlives: true, Proxy: nil}}
 
-// Fetch gets a page, which must have status 200.
-func Fetch(ctx context.Context, url string) (string, error) { return fetch(ctx, plain, url) }
-
-func fetch(ctx context.Context, with *http.Client, url string) (string, error) {
+// fetch gets a page, which must have status 200.
+func fetch(ctx context.Context, url string) (string, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
 		return "", err
 	}
-	response, err := with.Do(request)
+	response, err := plain.Do(request)
 	if err != nil {
 		return "", err
 	}

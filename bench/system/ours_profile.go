@@ -19,7 +19,7 @@ func (o *Ours) Profile(ctx context.Context, dir string, seconds int) error {
 	var running sync.WaitGroup
 	for i, n := range nodes {
 		running.Go(func() {
-			text, err := o.fetch(ctx, n.Address, fmt.Sprintf("/debug/pprof/profile?seconds=%d", seconds))
+			text, err := fetch(ctx, fmt.Sprintf("http://%s/debug/pprof/profile?seconds=%d", n.Address, seconds))
 			if err == nil {
 				err = os.WriteFile(filepath.Join(dir, string(n.ID)+".pprof"), []byte(text), 0o644)
 			}

@@ -14,7 +14,7 @@ import (
 
 // System is a cluster of one kind, started anew for each turn.
 type System interface {
-	// Name is "paxos", "etcd", "dragonboat", "nats" or "rqlite".
+	// Name is "paxos" or "etcd", for example.
 	Name() string
 	// Start starts real processes with their data below dir, which is empty, and
 	// returns when a write has succeeded.
@@ -26,15 +26,9 @@ type System interface {
 	// LoseLeader takes away whoever leads, without a warning: killed, or silently,
 	// stopped with all its connections open.
 	LoseLeader(ctx context.Context, silently bool) (pid int, err error)
-	// Way is how users reach it: "http", "grpc", "stream", "native". One that it
+	// Way is how users reach it: "http" or "grpc". One that it
 	// does not have is ErrNot.
 	Way(protocol string) (Way, error)
-}
-
-// Roled is a system whose servers do different things.
-type Roled interface {
-	// Roles are the processes of each kind, of those in Processes.
-	Roles() map[string][]int
 }
 
 // Way makes users. It may be shared by many goroutines.
@@ -50,24 +44,35 @@ type Way interface {
 // gives is valid until the user's next call.
 type User interface {
 	Put(ctx context.Context, key string, value []byte) error
-	// Get is linearizable unless stale. A key that is not there is ErrMissing.
-	Get(ctx context.Context, key string, stale bool) ([]byte, error)
-	Increment(ctx context.Context, key string) error
+	// Get is linearizable. A key that is not there is ErrMissing.
+	Get(ctx context.Context, key string) ([]byte, error)
 	// PutAll is one request, atomic where the system can.
 	PutAll(ctx context.Context, keys []string, values [][]byte) error
 }
 
-// Watcher is a way, or a user, that can be told of changes.
+// Watcher is a user that can be told of changes.
 type Watcher interface {
 	// Watch calls told with every value that is written to key from now on, until
 	// ctx ends. It calls ready once nothing that is written later can be missed.
 	Watch(ctx context.Context, key string, ready func(), told func(value []byte)) error
 }
 
-// Ranger is a user that can read many keys in one request.
-type Ranger interface {
-	// Range reads all keys with a prefix and their values, linearizably, and gives their number.
-	Range(ctx context.Context, prefix string) (keys int, err error)
+// Pager is a user that can list keys as Kubernetes does.
+type Pager interface {
+	// Page reads the first keys of a prefix with their values. It returns their number, and how many the prefix has.
+	Page(ctx context.Context, prefix string, limit int) (keys, count int, err error)
+}
+
+// Leaser is a user that has leases.
+type Leaser interface {
+	Grant(ctx context.Context, ttl time.Duration) (id int64, err error)
+	Renew(ctx context.Context, id int64) error
+}
+
+// Restarter is a system that can lose all its servers.
+type Restarter interface {
+	// KillAndRestart kills all servers, starts them again, and returns when a write has succeeded.
+	KillAndRestart(ctx context.Context) error
 }
 
 // ConditionalPutter is a user that can write as Kubernetes does.
@@ -82,23 +87,6 @@ type Networked interface {
 	LeaderMachine(ctx context.Context) (int, error)
 	// Delay returns a quantile of the time that packets between machines have taken so far, one way.
 	Delay(q float64) time.Duration
-}
-
-// BackedUp is a system of which backups can be taken while it works.
-type BackedUp interface {
-	// Backup lets the program write one to a file, and waits for it.
-	Backup(ctx context.Context, program, file string) error
-}
-
-// Counters are what a system counts itself and the kernel does not tell. A
-// system that has them implements Counting.
-type Counters struct {
-	Syncs int64 // of all processes, since they were started
-}
-
-// Counting is a system that counts its own syncs.
-type Counting interface {
-	Counters(ctx context.Context) (Counters, error)
 }
 
 // Electing is a system that counts its elections.

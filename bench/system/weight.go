@@ -13,11 +13,12 @@ import (
 // Weight is what processes have taken from the machine. Times and bytes are since
 // their start, and grow; memory is as of now.
 type Weight struct {
-	CPU     float64 // seconds, user and system, all threads
-	Written int64   // bytes that went to disks
-	Memory  int64   // bytes that are resident
-	Owned   int64   // the same, with a page that several processes share divided among them (PSS)
-	Peak    int64   // the most that were, of each process, since ResetPeak
+	CPU       float64 // seconds, user and system, all threads
+	Written   int64   // bytes that went to disks
+	Memory    int64   // bytes that are resident
+	Owned     int64   // the same, with a page that several processes share divided among them (PSS)
+	Anonymous int64   // the resident bytes that are not pages of files
+	Peak      int64   // the most that were, of each process, since ResetPeak
 }
 
 // Weigh adds up processes.
@@ -32,6 +33,7 @@ func Weigh(pids []int) (Weight, error) {
 		sum.Written += w.Written
 		sum.Memory += w.Memory
 		sum.Owned += w.Owned
+		sum.Anonymous += w.Anonymous
 		sum.Peak += w.Peak
 	}
 	return sum, nil
@@ -52,6 +54,9 @@ func weigh(pid int) (w Weight, err error) {
 		return w, err
 	}
 	if w.Owned, err = number(pid, "smaps_rollup", "Pss:", 1024); err != nil {
+		return w, err
+	}
+	if w.Anonymous, err = number(pid, "status", "RssAnon:", 1024); err != nil {
 		return w, err
 	}
 	w.Peak, err = number(pid, "status", "VmHWM:", 1024)

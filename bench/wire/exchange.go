@@ -1,11 +1,9 @@
 package wire
 
 import (
-	"crypto/tls"
 	"io"
 	"net"
 	"syscall"
-	"time"
 	"unsafe"
 )
 
@@ -38,37 +36,6 @@ func newExchange(conn net.Conn) (*exchange, error) {
 	var err error
 	e.raw, err = has.SyscallConn()
 	return e, err
-}
-
-// secure gives an exchange with TLS, whose records are sent as e sends requests.
-func (e *exchange) secure(config *tls.Config, until time.Time) (*exchange, error) {
-	if err := e.SetDeadline(until); err != nil {
-		return nil, err
-	}
-	below := &records{exchange: e}
-	conn := tls.Client(below, config)
-	if err := conn.Handshake(); err != nil {
-		return nil, err
-	}
-	below.established = true
-	return newExchange(conn)
-}
-
-// records is the connection below TLS. After the handshake, the next Read sends what was written.
-type records struct {
-	*exchange
-	established bool
-	buffer      []byte
-}
-
-// Write implements io.Writer.
-func (r *records) Write(p []byte) (int, error) {
-	if !r.established {
-		return r.Conn.Write(p)
-	}
-	r.buffer = append(append(r.buffer[:0], r.out...), p...)
-	r.ask(r.buffer)
-	return len(p), nil
 }
 
 // ask takes a request, which the next Read sends.

@@ -11,7 +11,6 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -25,10 +24,6 @@ import (
 type Conn struct {
 	// Limit is the most that a request may take.
 	Limit time.Duration
-	// TLS is nil for none.
-	TLS *tls.Config
-	// Header goes with every request: "" or lines that end with CRLF.
-	Header string
 
 	address string
 	conn    *exchange
@@ -114,7 +109,7 @@ func (c *Conn) do(ctx context.Context, method, target, header string, body []byt
 	out := append(c.out[:0], method...)
 	out = append(append(append(out, ' '), target...), " HTTP/1.1\r\nHost: "...)
 	out = append(append(out, c.address...), "\r\n"...)
-	out = append(append(out, c.Header...), header...)
+	out = append(out, header...)
 	if body != nil || method != "GET" {
 		out = append(strconv.AppendInt(append(out, "Content-Length: "...), int64(len(body)), 10), "\r\n"...)
 	}
@@ -145,9 +140,6 @@ func (c *Conn) ready(ctx context.Context) error {
 			return err
 		}
 		conn, err := newExchange(dialled)
-		if err == nil && c.TLS != nil {
-			conn, err = conn.secure(c.TLS, until)
-		}
 		if err != nil {
 			return errors.Join(err, dialled.Close())
 		}

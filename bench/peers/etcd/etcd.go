@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -136,37 +137,9 @@ func dial(network *members.Network, endpoints ...string) (*clientv3.Client, erro
 
 // Way implements system.System.
 func (c *cluster) Way(protocol string) (system.Way, error) {
-	switch protocol {
-	case "grpc":
-		return inTurn(members.From(c.grpc, c.Leader)) // no member passes writes on
-	case "grpc-all":
-		return newCalls(nil, connections, [][]string{c.grpc})
-	case "http":
-		return &members.Askers{Addresses: members.From(c.http, c.Leader),
-			As: func(a *members.Asker) system.User { return &poster{asker: a} }}, nil
+	if protocol != "grpc" {
+		return nil, fmt.Errorf("etcd has no way %q: %w", protocol, system.ErrNot)
 	}
-	return nil, fmt.Errorf("etcd has no way %q: %w", protocol, system.ErrNot)
-}
-
-// counted are the metrics of etcd that count syncs, with how many each stands
-// for: a commit of bbolt syncs its pages first and then where they begin.
-var counted = map[string]int64{"etcd_disk_wal_fsync_duration_seconds_count": 1,
-	"etcd_disk_backend_commit_duration_seconds_count": 2}
-
-// Counters implements system.Counting: the journal's syncs and the store's.
-func (c *cluster) Counters(ctx context.Context) (counters system.Counters, err error) {
-	for _, address := range c.http {
-		page, err := system.Fetch(ctx, "http://"+address+"/metrics")
-		if err != nil {
-			return counters, err
-		}
-		for name, each := range counted {
-			n, err := system.Metric(page, name)
-			if err != nil {
-				return counters, err
-			}
-			counters.Syncs += each * int64(n)
-		}
-	}
-	return counters, nil
+	// All ask the leader, so that no member passes writes on.
+	return newCalls(nil, connections, slices.Concat(c.grpc[c.Leader:], c.grpc[:c.Leader]))
 }

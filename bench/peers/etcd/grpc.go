@@ -3,8 +3,7 @@ package etcd
 import (
 	"context"
 	"errors"
-	"slices"
-	"strconv"
+	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 
@@ -15,23 +14,16 @@ import (
 // calls is the way over gRPC: etcd's own client, some connections to the leader,
 // shared by all users. After an error a user goes to the next member.
 type calls struct {
-	clients [][]*clientv3.Client // of each group of members, the leader's first
+	clients [][]*clientv3.Client // of each member, the leader's first
 }
 
-// inTurn is the way for throughput: all ask the first member, and the next one only after an error.
-func inTurn(addresses []string) (*calls, error) { return newCalls(nil, connections, apart(addresses)) }
-
-// apart returns a group for each address.
-func apart(addresses []string) [][]string { return slices.Collect(slices.Chunk(addresses, 1)) }
-
-// newCalls makes count connections to each group of members; those of one group are
-// equal, and etcd's client leaves out the dead ones by itself.
-func newCalls(network *members.Network, count int, groups [][]string) (*calls, error) {
+// newCalls makes count connections to each member.
+func newCalls(network *members.Network, count int, addresses []string) (*calls, error) {
 	w := &calls{}
-	for _, group := range groups {
+	for _, address := range addresses {
 		var shared []*clientv3.Client
 		for range count {
-			client, err := dial(network, group...) // connects when it is first asked
+			client, err := dial(network, address) // connects when it is first asked
 			if err != nil {
 				return nil, errors.Join(err, w.Close())
 			}
@@ -57,8 +49,8 @@ func (w *calls) Close() error {
 func (w *calls) User(n int) (system.User, error) { return &caller{way: w, number: n}, nil }
 
 // Watch implements system.Watcher.
-func (w *calls) Watch(ctx context.Context, key string, ready func(), told func([]byte)) error {
-	events := w.clients[0][0].Watch(clientv3.WithRequireLeader(ctx), key, clientv3.WithCreatedNotify())
+func (u *caller) Watch(ctx context.Context, key string, ready func(), told func([]byte)) error {
+	events := u.client().Watch(clientv3.WithRequireLeader(ctx), key, clientv3.WithCreatedNotify())
 	for e := range events {
 		if err := e.Err(); err != nil {
 			return err
@@ -75,10 +67,9 @@ func (w *calls) Watch(ctx context.Context, key string, ready func(), told func([
 
 // caller is a user over gRPC.
 type caller struct {
-	way     *calls
-	number  int
-	member  int
-	counter string // a key that this user has incremented
+	way    *calls
+	number int
+	member int
 	// revisions has the mod revision of each key, as PutIfUnchanged last saw it.
 	revisions map[string]int64
 }
@@ -129,39 +120,38 @@ func (u *caller) PutIfUnchanged(ctx context.Context, key string, value []byte) e
 var errChanged = errors.New("the key has another mod revision")
 
 // Get implements system.User.
-func (u *caller) Get(ctx context.Context, key string, stale bool) ([]byte, error) {
-	var how []clientv3.OpOption
-	if stale {
-		how = append(how, clientv3.WithSerializable())
-	}
-	answer, err := u.client().Get(ctx, key, how...)
+func (u *caller) Get(ctx context.Context, key string) ([]byte, error) {
+	answer, err := u.client().Get(ctx, key)
 	if err != nil {
 		return nil, u.judge(err)
 	}
 	if len(answer.Kvs) == 0 {
 		return nil, system.ErrMissing
 	}
-	if key == u.counter {
-		return strconv.AppendInt(nil, answer.Kvs[0].Version, 10), nil
-	}
 	return answer.Kvs[0].Value, nil
 }
 
-// Range implements system.Ranger.
-func (u *caller) Range(ctx context.Context, prefix string) (keys int, _ error) {
-	answer, err := u.client().Get(ctx, prefix, clientv3.WithPrefix())
+// Page implements system.Pager.
+func (u *caller) Page(ctx context.Context, prefix string, limit int) (keys, count int, _ error) {
+	answer, err := u.client().Get(ctx, prefix, clientv3.WithPrefix(), clientv3.WithLimit(int64(limit)))
+	if err != nil {
+		return 0, 0, u.judge(err)
+	}
+	return len(answer.Kvs), int(answer.Count), nil
+}
+
+// Grant implements system.Leaser.
+func (u *caller) Grant(ctx context.Context, ttl time.Duration) (int64, error) {
+	answer, err := u.client().Grant(ctx, int64(ttl.Seconds()))
 	if err != nil {
 		return 0, u.judge(err)
 	}
-	return len(answer.Kvs), nil
+	return int64(answer.ID), nil
 }
 
-// Increment implements system.User. etcd has no increments, but it counts how
-// often a key was written: its version. A loop of compare and swap, which is what
-// a number in the value takes, does 60 a second with 64 users here.
-func (u *caller) Increment(ctx context.Context, key string) error {
-	u.counter = key
-	_, err := u.client().Put(ctx, key, "")
+// Renew implements system.Leaser.
+func (u *caller) Renew(ctx context.Context, id int64) error {
+	_, err := u.client().KeepAliveOnce(ctx, clientv3.LeaseID(id))
 	return u.judge(err)
 }
 

@@ -35,7 +35,7 @@ const (
 
 // networked is an etcd cluster with each member on a machine of a members.Network.
 type networked struct {
-	*members.Cluster // of etcd; its Counters are left out, because ours has none to compare
+	*members.Cluster // of etcd
 	etcd             *cluster
 	delay            time.Duration
 }
@@ -116,12 +116,7 @@ func (m *machines) first(ctx context.Context) error {
 		}
 	}
 	for _, address := range m.Network.Addresses(grpcPort) {
-		c, err := dial(m.Network, address)
-		if err != nil {
-			return err
-		}
-		_, err = c.Put(ctx, "first", "first")
-		if err = errors.Join(err, c.Close()); err != nil {
+		if err := putAt(ctx, m.Network, address); err != nil {
 			return err
 		}
 	}
@@ -219,7 +214,7 @@ func atMachines(network *members.Network, protocol string) (system.Way, error) {
 	if protocol != "grpc" {
 		return nil, fmt.Errorf("machines have no way %q: %w", protocol, system.ErrNot)
 	}
-	w, err := newCalls(network, connections/members.Size, apart(network.Addresses(grpcPort)))
+	w, err := newCalls(network, connections/members.Size, network.Addresses(grpcPort))
 	return machineCalls{w}, err
 }
 

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"strconv"
 	"time"
-
-	"paxos/bench/system"
 )
 
 // Size is how many members a peer's cluster has.
@@ -53,16 +51,6 @@ func (c *Cluster) Stop() (err error) {
 		err, c.Network = c.Network.Close(), nil
 	}
 	return errors.Join(err, c.Group.Stop())
-}
-
-// With lets one user of a way do something, and closes the way.
-func With(way system.Way, do func(system.User) error) error {
-	defer func() { _ = way.Close() }()
-	u, err := way.User(0)
-	if err != nil {
-		return err
-	}
-	return do(u)
 }
 
 // Run starts a member with each of these lists of arguments, and returns when the

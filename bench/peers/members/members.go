@@ -46,7 +46,7 @@ type Group struct {
 }
 
 type member struct {
-	name    string
+	Program
 	log     string
 	process *exec.Cmd
 	ended   chan struct{} // closed when it was waited for
@@ -68,7 +68,7 @@ func (g *Group) Start(dir string, programs ...Program) error {
 
 func start(dir string, p Program) (*member, error) {
 	path := filepath.Join(dir, p.Name+".log")
-	log, err := os.Create(path)
+	log, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +78,7 @@ func start(dir string, p Program) (*member, error) {
 	if err := local.Spawn(c); err != nil {
 		return nil, err
 	}
-	m := &member{p.Name, path, c, make(chan struct{})}
+	m := &member{p, path, c, make(chan struct{})}
 	go func() {
 		_ = c.Wait() // how it ended is in its log
 		close(m.ended)
@@ -112,7 +112,7 @@ func (g *Group) Processes() []int {
 // until Stop.
 func (g *Group) Lose(name string, silently bool) (int, error) {
 	g.mu.Lock()
-	i := slices.IndexFunc(g.running, func(m *member) bool { return m.name == name })
+	i := slices.IndexFunc(g.running, func(m *member) bool { return m.Name == name })
 	if i < 0 || g.running[i].over() {
 		g.mu.Unlock()
 		return 0, fmt.Errorf("there is no running member %q to kill", name)
@@ -129,6 +129,26 @@ func (g *Group) Lose(name string, silently bool) (int, error) {
 	return m.process.Process.Pid, nil
 }
 
+// Restart kills all members at once, and starts them again.
+func (g *Group) Restart() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, m := range g.running {
+		if err := m.process.Process.Kill(); err != nil {
+			return fmt.Errorf("killing %s: %w", m.Name, err)
+		}
+	}
+	for i, m := range g.running {
+		<-m.ended
+		again, err := start(filepath.Dir(m.log), m.Program)
+		if err != nil {
+			return fmt.Errorf("starting %s: %w", m.Name, err)
+		}
+		g.running[i] = again
+	}
+	return nil
+}
+
 // Stop ends all members: with SIGTERM, and after a while with SIGKILL.
 func (g *Group) Stop() error {
 	g.mu.Lock()
@@ -137,7 +157,7 @@ func (g *Group) Stop() error {
 	for _, m := range g.running {
 		for _, sig := range []os.Signal{syscall.SIGTERM, syscall.SIGCONT} {
 			if err := m.process.Process.Signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
-				problems = append(problems, fmt.Errorf("stopping %s: %w", m.name, err))
+				problems = append(problems, fmt.Errorf("stopping %s: %w", m.Name, err))
 			}
 		}
 	}
@@ -151,7 +171,7 @@ func (g *Group) Stop() error {
 			late.Reset(0) // for all that are left too
 		}
 		if err := m.process.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
-			problems = append(problems, fmt.Errorf("killing %s: %w", m.name, err))
+			problems = append(problems, fmt.Errorf("killing %s: %w", m.Name, err))
 		}
 		<-m.ended
 	}
@@ -189,7 +209,7 @@ func (g *Group) ended() (string, bool) {
 	defer g.mu.Unlock()
 	for _, m := range g.running {
 		if m.over() {
-			return m.name, true
+			return m.Name, true
 		}
 	}
 	return "", false

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,7 +13,6 @@ import (
 
 	"go.uber.org/goleak"
 
-	"paxos/bench/system"
 	"paxos/test/support/testutil"
 )
 
@@ -173,36 +170,5 @@ func TestAddressesAreDifferent(t *testing.T) {
 	}
 	if len(seen) != 20 || seen["127.0.0.1:0"] {
 		t.Errorf("the addresses are %v", addresses)
-	}
-}
-
-func TestAnAskerGoesToTheNextMemberAfterAnError(t *testing.T) {
-	serve := func(status int) (address string, asked *int) {
-		asked = new(int)
-		s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			*asked++
-			w.WriteHeader(status)
-		}))
-		t.Cleanup(s.Close)
-		return strings.TrimPrefix(s.URL, "http://"), asked
-	}
-	bad, ofBad := serve(http.StatusServiceUnavailable)
-	good, ofGood := serve(http.StatusNotFound)
-	var a *Asker
-	all := Askers{Addresses: From([]string{good, bad}, 1), As: func(made *Asker) system.User { a = made; return nil }}
-	defer func() { testutil.Must(t, all.Close()) }()
-	_, err := all.User(0)
-	testutil.Must(t, err)
-	if _, err := a.Do(t.Context(), "GET", "/", "", nil); err == nil {
-		t.Error("503 is no error")
-	}
-	for range 2 {
-		answer, err := a.Do(t.Context(), "GET", "/", "", nil)
-		if err != nil || answer.Status != http.StatusNotFound {
-			t.Errorf("the next member answers %d, %v", answer.Status, err)
-		}
-	}
-	if *ofBad != 1 || *ofGood != 2 {
-		t.Errorf("the first was asked %d times, the second %d times", *ofBad, *ofGood)
 	}
 }

@@ -27,8 +27,7 @@ import (
 	"paxos/paxos"
 )
 
-// defaultRate is in MB a second. On two shared cores it costs under a tenth of the writes (go run ./cmd/bench -rows
-// backup).
+// defaultRate is in MB a second. On two shared cores it costs under a tenth of the writes.
 const defaultRate = 10
 
 type backupCmd struct {
