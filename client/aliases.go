@@ -12,6 +12,7 @@ type (
 	Health         = api.Health
 	Installed      = api.Installed
 	Leader         = api.Leader
+	Limits         = api.Limits
 	Listener       = api.Listener
 	MemberChange   = api.MemberChange
 	Membership     = api.Membership

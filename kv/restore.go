@@ -155,7 +155,7 @@ func (v *loading) readChange(r *codec.Reader) {
 	if same && (before == nil || before.mod >= c.mod) || !same && before != nil && before.key() >= c.key() {
 		r.Fail("changes are not in order")
 	}
-	if c.mod < 2 || c.mod > v.revision || !deleted && (c.version == 0 || c.create == 0 || c.create > c.mod || c.version-1 > uint64(c.mod-c.create)) {
+	if c.mod > v.revision || deleted != c.deleted() || !c.isConsistent() {
 		r.Fail("a change that contradicts itself")
 	}
 	if same && !r.Failed() && !before.leadsTo(c) {
@@ -168,6 +168,11 @@ func (v *loading) readChange(r *codec.Reader) {
 		return
 	}
 	v.addChange(r, c, swept, same)
+}
+
+// isConsistent reports whether a store can have made a change of these revisions and this version.
+func (c *change) isConsistent() bool {
+	return c.mod >= 2 && (c.deleted() || c.create != 0 && c.create <= c.mod && c.version-1 <= uint64(c.mod-c.create))
 }
 
 // leadsTo reports whether a key's next change may be this one.
@@ -207,16 +212,19 @@ func (v *loading) endOfKey(r *codec.Reader) {
 		return
 	}
 	v.keys.Set(presentOf(c))
-	v.keyUsage.add(c)
+	if v.addKey(c); c.lease != 0 && v.lease(c.lease) == nil {
+		r.Fail("a key's lease is missing")
+	}
+}
+
+// addKey accounts for a change that was loaded into the tree of keys.
+func (s *store) addKey(c *change) {
+	s.keyUsage.add(c)
 	if isValue(c.key()) {
-		v.values++
+		s.values++
 	}
 	if c.lease != 0 {
-		if v.lease(c.lease) == nil {
-			r.Fail("a key's lease is missing")
-			return
-		}
-		v.attach(c.lease, c.key())
+		s.attach(c.lease, c.key())
 	}
 }
 

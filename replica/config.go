@@ -37,7 +37,8 @@ type Config struct {
 // storeFlags are the flags of a machine that would do nothing here, or would break the replica.
 var storeFlags = []string{"etcd-listen", "etcd-advertise", "consul-listen", "audit-log", "pprof", "tuning", "roles",
 	"history-revisions", "history-bytes", "state-limit-bytes", "max-key-bytes", "max-operations",
-	"dns-listen", "check-networks", "catalog-user", "catalog-password-file", "catalog-one-node"}
+	"dns-listen", "check-networks", "catalog-user", "catalog-password-file", "catalog-one-node",
+	"etcd-tls-cert", "etcd-tls-key", "etcd-tls-ca"}
 
 // fieldNames translates an error about a flag into one about the field that stands for it.
 var fieldNames = strings.NewReplacer("--machines", "Config.Members", "--machine", "Config.Name",

@@ -79,6 +79,10 @@ type Health struct {
 	State   any          `json:"state"`
 	// CertificateEnds is when the node's certificate or its authority expires. It is zero without TLS.
 	CertificateEnds time.Time `json:"certificate_ends,omitzero"`
+	// NeedsCertificate reports whether the node refuses keys to callers without a certificate.
+	NeedsCertificate bool `json:"needs_certificate,omitempty"`
+	// Limits are omitted by older releases, and for a program's own state machine.
+	Limits *Limits `json:"limits,omitempty"`
 	// ClusterVersion is set only by learners.
 	ClusterVersion *ClusterVersion `json:"cluster_version,omitempty"`
 	// Listeners are a client service's configured ports for other APIs.
@@ -95,6 +99,15 @@ type Health struct {
 
 // Fit reports whether the node can take its part, whatever the state of the others. A fit acceptor votes.
 func (h *Health) Fit() bool { return h.Status == "ok" || h.Status == "unavailable" }
+
+// Limits are a node's limits on the store's data.
+type Limits struct {
+	KeyBytes   paxos.Number `json:"key_bytes"`
+	ValueBytes paxos.Number `json:"value_bytes"`
+	// StateBytes is the limit on the state, and UsedBytes what counts towards it. Only learners set them.
+	StateBytes paxos.Number `json:"state_bytes,omitempty"`
+	UsedBytes  paxos.Number `json:"used_bytes,omitempty"`
+}
 
 // Listener is a port for etcd's or Consul's API, or for DNS.
 type Listener struct {

@@ -14,6 +14,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paxos/internal/security/tlsnet"
+
 	"paxos/client"
 	"paxos/gossip"
 	"paxos/internal/base/sleep"
@@ -86,6 +88,7 @@ func (n *storeNode) makeEdges() error {
 		Catalog:      n.Catalog,
 		Status:       n.edges.status.Load,
 		Identity:     n.Identity,
+		Limits:       n.Learners.Limits,
 		RemoveMember: n.removeEtcdMember,
 		Refuse:       func(q *http.Request) error { return n.Guard.Refuse(q, false) },
 		Requests:     n.Measures.Requests,
@@ -97,7 +100,7 @@ func (n *storeNode) makeEdges() error {
 		n.edges.tasks = append(n.edges.tasks, func(context.Context, *routes.Server) { s.Serve(l) })
 	}
 	if l := n.edges.etcd; l != nil {
-		s, err := etcd.New(parts)
+		s, err := n.newEtcd(*parts)
 		if err != nil {
 			return fmt.Errorf("--etcd-listen: %w", err)
 		}
@@ -108,6 +111,23 @@ func (n *storeNode) makeEdges() error {
 	}
 	n.edges.tasks = append(n.edges.tasks, n.followCluster, n.followJudgement)
 	return nil
+}
+
+// newEtcd returns the front end for etcd, with the certificates of its own if it has any.
+func (n *storeNode) newEtcd(parts edge.Parts) (_ *etcd.Server, err error) {
+	if files := n.Settings.EtcdTLS; files.Certificate != "" {
+		parts.OwnTLS = true
+		parts.Identity, err = tlsnet.Open(files, tlsnet.Owner{}, func(err error) {
+			n.Log.Warnf("keeping the etcd port's certificate, because the new files cannot be used: %v", err)
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	if n.Host != nil {
+		parts.Metrics = n.Host.Metrics()
+	}
+	return etcd.New(&parts)
 }
 
 // judgeEvery is how often the front ends of a serving node get its judgement. Otherwise they get it at every tick.

@@ -30,6 +30,7 @@ func (n *storeNode) NewMachine() node.Machine {
 	}
 	n.machine.limit.own = kv.Limit{Learner: s.ID, Bytes: int(s.StateBytes())}
 	n.machine.limit.earlier = kv.Limit{Learner: s.ID, Bytes: int(cmp.Or(s.StateLimit, tuning.Memory()/2))}
+	n.machine.limit.most.Store(s.StateBytes())
 	return n.machine
 }
 

@@ -23,10 +23,11 @@ type stateLimit struct {
 	own kv.Limit
 	// earlier is the limit before paxos.LimitVersion. It counts Sizes.StoredBytes, as release 3 does, so that an
 	// upgrade stops no write.
-	earlier  kv.Limit
-	stored   atomic.Int64           // about the size of a snapshot, as judge last saw it
-	cause    atomic.Pointer[string] // nil unless the state is full
-	outgrown atomic.Bool            // the state would be full from paxos.LimitVersion on
+	earlier    kv.Limit
+	stored     atomic.Int64           // about the size of a snapshot, as judge last saw it
+	used, most atomic.Int64           // the size that counts, and the limit in force, at the same moment
+	cause      atomic.Pointer[string] // nil unless the state is full
+	outgrown   atomic.Bool            // the state would be full from paxos.LimitVersion on
 }
 
 func (l *stateLimit) isFull() bool { return l.cause.Load() != nil }
@@ -78,6 +79,8 @@ func (l *stateLimit) judge(machine *kv.Machine, log *logrus.Entry) bool {
 		byLeader = version >= paxos.MachinesVersion && limit.Exceeded(size, was)
 		l.noteOutgrown(sizes.ChargedBytes, log)
 	}
+	l.used.Store(int64(size))
+	l.most.Store(int64(limit.Bytes))
 	if !byLeader && !machine.Full() {
 		if l.cause.Store(nil); was {
 			log.Warn("the state has room again")

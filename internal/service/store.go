@@ -84,8 +84,13 @@ func (n *storeNode) describe(h *client.Health) {
 			h.Discovery = err.Error()
 		}
 	}
-	if h.Listeners = n.edges.listeners; n.machine != nil && h.Disk != nil {
-		h.Disk.State, h.Disk.StateFull = paxos.Number(n.machine.limit.stored.Load()), n.machine.limit.why()
+	h.Listeners = n.edges.listeners
+	h.Limits = &client.Limits{KeyBytes: paxos.Number(n.Settings.MaxKeyBytes),
+		ValueBytes: paxos.Number(n.Settings.MaxValueBytes)}
+	if n.machine != nil && h.Disk != nil {
+		limit := &n.machine.limit
+		h.Disk.State, h.Disk.StateFull = paxos.Number(limit.stored.Load()), limit.why()
+		h.Limits.StateBytes, h.Limits.UsedBytes = paxos.Number(limit.most.Load()), paxos.Number(limit.used.Load())
 	}
 }
 

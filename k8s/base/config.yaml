@@ -25,6 +25,10 @@ data:
 
   # What etcd's clients find in the member list, with components/etcd.
   PAXOS_ETCD_ADVERTISE: http://etcd.paxos.svc:2379
+  # A certificate and an authority for the etcd port alone: files that you mount (docs/guides/from-etcd.md).
+  PAXOS_ETCD_TLS_CERT: ""
+  PAXOS_ETCD_TLS_KEY: ""
+  PAXOS_ETCD_TLS_CA: ""
 
   # Service discovery (docs/guides/services.md). DNS and health checks also need rules in the network policies.
   PAXOS_DNS_LISTEN: ""

@@ -38,7 +38,7 @@ type Options struct {
 	Until      time.Time     // after which no more operations are waited for; zero: no limit
 	Secure     bool          // with TLS and a gossip key, as a user who is not root
 	Members    bool          // the members change all the time; not with Release
-	Machines   bool          // three machines in place of ten nodes; not with Release, Members or Guest
+	Machines   bool          // three machines in place of ten nodes; not with Release or Members
 	Mistakes   bool          // with a second cluster; not with Release, Secure, Members, Guest or cuts
 	Guest      Guest         // works in place of the users; not with Release, Secure or Members
 	Tell       func(format string, args ...any)

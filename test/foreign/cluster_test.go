@@ -64,12 +64,7 @@ func connect(t *testing.T, endpoints ...string) *clientv3.Client {
 // startEtcd starts a real etcd on a data directory, and gives its address. It ends with the test.
 func startEtcd(t *testing.T, data string) string {
 	t.Helper()
-	address, peer := ports.Free(t), "http://"+ports.Free(t)
-	cmd := exec.Command(program(t, "etcd"), "--name", "client1", "--data-dir", data, "--unsafe-no-fsync",
-		"--listen-client-urls", "http://"+address, "--advertise-client-urls", "http://"+address,
-		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "client1="+peer)
-	cmd.Env = []string{}
-	harness.Spawn(t, "etcd", cmd)
+	address, _ := startRelease(t, program(t, "etcd"), data, "--unsafe-no-fsync")
 	c, ctx := connect(t, address), patient(t)
 	for ; ; time.Sleep(50 * time.Millisecond) { // it tells the version of its storage a moment after it answers
 		status, err := c.Status(ctx, address)
@@ -80,4 +75,14 @@ func startEtcd(t *testing.T, data string) string {
 			return address
 		}
 	}
+}
+
+// startRelease starts any etcd, and returns its address and a function that stops it cleanly.
+func startRelease(t *testing.T, path, data string, flags ...string) (address string, stop func()) {
+	address, peer := ports.Free(t), "http://"+ports.Free(t)
+	cmd := exec.Command(path, append(flags, "--name", "client1", "--data-dir", data,
+		"--listen-client-urls", "http://"+address, "--advertise-client-urls", "http://"+address,
+		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "client1="+peer)...)
+	cmd.Env = []string{}
+	return address, startDaemon(t, cmd).stop
 }

@@ -34,18 +34,24 @@ func TestRobustness(t *testing.T) {
 	// etcd's 200 ms suit one fault in a run. Here they would leave so many writes of unknown fate that no checker ends.
 	traffic.RequestTimeout = 10 * time.Second
 	type scenario struct {
-		name    string
-		traffic traffic.Traffic
-		faults  []string
+		name     string
+		traffic  traffic.Traffic
+		faults   []string
+		machines bool
 	}
 	scenarios, phase := []scenario{
-		{"EtcdPutDeleteLease", compacting{traffic.EtcdPutDeleteLease}, []string{"kill", "pause", "cut"}},
-		{"EtcdPut", compacting{traffic.EtcdPut}, chaos.Faults},
-		{"Kubernetes", traffic.Kubernetes, chaos.Faults},
-		{"KubernetesCreateDelete", traffic.KubernetesCreateDelete, []string{"kill", "stop", "cut"}},
+		{"EtcdPutDeleteLease", compacting{traffic.EtcdPutDeleteLease}, []string{"kill", "pause", "cut"}, false},
+		{"EtcdPut", compacting{traffic.EtcdPut}, chaos.Faults, false},
+		{"Kubernetes", traffic.Kubernetes, chaos.Faults, false},
+		{"KubernetesCreateDelete", traffic.KubernetesCreateDelete, []string{"kill", "stop", "cut"}, false},
 	}, 10*time.Second
 	if testing.Short() {
-		scenarios, phase = []scenario{{"Kubernetes", traffic.Kubernetes, []string{"kill", "pause"}}}, 6*time.Second
+		scenarios = []scenario{{"Kubernetes", traffic.Kubernetes, []string{"kill", "pause"}, false}}
+		phase = 6 * time.Second
+	} else {
+		for _, s := range scenarios {
+			scenarios = append(scenarios, scenario{"machines/" + s.name, s.traffic, s.faults, true})
+		}
 	}
 	for _, s := range scenarios {
 		t.Run(s.name, func(t *testing.T) {
@@ -55,13 +61,14 @@ func TestRobustness(t *testing.T) {
 				t.Fatalf("of the faults %q only %q are possible here: %v", s.faults, possible, why)
 			}
 			result, err := chaos.Run(t.Context(), chaos.Options{
-				Program: program(t, "paxosctl"),
-				Dir:     dir,
-				Seed:    testutil.Seed(t),
-				Phase:   phase,
-				Faults:  s.faults,
-				Guest:   &guest{t: t, traffic: s.traffic, log: zaptest.NewLogger(t, zaptest.Level(zap.ErrorLevel))},
-				Tell:    t.Logf,
+				Program:  program(t, "paxosctl"),
+				Dir:      dir,
+				Seed:     testutil.Seed(t),
+				Phase:    phase,
+				Faults:   s.faults,
+				Machines: s.machines,
+				Guest:    &guest{t: t, traffic: s.traffic, log: zaptest.NewLogger(t, zaptest.Level(zap.ErrorLevel))},
+				Tell:     t.Logf,
 			})
 			if err != nil || len(result.Wrong) > 0 {
 				t.Fatalf("%v %q", err, result.Wrong)

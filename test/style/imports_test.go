@@ -23,7 +23,7 @@ var tiers = [][]string{
 		"internal/base/metrics", "internal/http/http1", "internal/base/quantile", "internal/base/raced",
 		"internal/base/tuning", "internal/base/jsonlines", "internal/http/ginmode"},
 	// Both stand on wal.FS: the keeper of snapshots, and a disk for tests.
-	{"internal/disk/snapshot", "internal/disk/wal/memfs"},
+	{"internal/disk/snapshot", "internal/disk/wal/memfs", "internal/disk/etcddb"},
 	// The judge of what nodes wrote and said: it shares the words of package
 	// paxos with those it judges, and nothing else.
 	{"audit", "internal/base/figures"},
@@ -74,10 +74,10 @@ var tiers = [][]string{
 	// What proves, run by hand: a main each over one of the packages above.
 	{"cmd/sim", "cmd/model", "cmd/crash", "cmd/chaos", "cmd/mutants", "cmd/figures", "cmd/bench"},
 	// The bench is a module of its own: nothing of ours may import it.
-	{"bench/wire", "bench/peers/dragonboat/command"},
+	{"bench/wire"},
 	{"bench/system"},
-	{"bench/load", "bench/report", "bench/peers/members", "bench/peers/dragonboat/member"},
-	{"bench/peers/etcd", "bench/peers/dragonboat", "bench/peers/nats", "bench/peers/rqlite", "bench/counter"},
+	{"bench/load", "bench/report", "bench/peers/members"},
+	{"bench/peers/etcd", "bench/counter"},
 	{"bench/counter/replicas"},
 	{"bench/peers"},
 	{"bench/run"},
@@ -124,8 +124,9 @@ var owners = map[string][]string{
 	"github.com/tidwall/btree":   {"kv", "internal/rsm"},
 	"github.com/hanwen/go-fuse/": {"test/chaos/lossfs"},
 	"github.com/minio/":          {"internal/disk/backups", "test/support/seaweed"},
-	"go.etcd.io/":                {"test/foreign", "internal/frontend/etcd", "test/etcd", "bench/peers/etcd"},
-	"sigs.k8s.io/kind/":          {"test/e2e", "test/manifests"},
+	"go.etcd.io/": {"test/foreign", "internal/frontend/etcd", "test/etcd", "bench/peers/etcd",
+		"internal/disk/etcddb"},
+	"sigs.k8s.io/kind/": {"test/e2e", "test/manifests"},
 	"k8s.io/": {"test/foreign", "internal/cluster/kube", "test/e2e", "test/manifests",
 		"test/kubernetes"},
 	// it would let a node write what no journal knows of

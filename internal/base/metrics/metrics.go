@@ -9,12 +9,10 @@ package metrics
 
 import (
 	"maps"
-	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
-	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
 // Set is what one node shows.
@@ -34,26 +32,20 @@ func New(node, role string) *Set {
 
 // NewOfMachine is New for a node that shares its process. Machine shows the runtime and the process.
 func NewOfMachine(node, role string) *Set {
-	s := &Set{registry: prometheus.NewRegistry(), labels: prometheus.Labels{"node": node, "role": role}}
+	s := NewUnlabelled()
+	s.labels = prometheus.Labels{"node": node, "role": role}
+	return s
+}
+
+// NewUnlabelled returns a set whose metrics bear no labels of a node: those under another system's names.
+func NewUnlabelled() *Set {
+	s := &Set{registry: prometheus.NewRegistry()}
 	s.direct = s.Group(nil)
 	return s
 }
 
 func showProcess(r *prometheus.Registry) {
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
-}
-
-// Machine answers a scrape with the Go runtime, the process, and the sets of the nodes that run at that moment.
-func Machine(sets func() []*Set) http.Handler {
-	process := prometheus.NewRegistry()
-	showProcess(process)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		all := prometheus.Gatherers{process}
-		for _, s := range sets() {
-			all = append(all, s.registry)
-		}
-		promhttp.HandlerFor(all, promhttp.HandlerOpts{}).ServeHTTP(w, r)
-	})
 }
 
 // Counter shows a number that only grows; read is called from any goroutine.
@@ -149,10 +141,10 @@ func (s *Set) Histogram(name, help string, bounds []float64) *Histogram {
 	return &Histogram{h}
 }
 
-// Handler answers a scrape. What the set shows must be complete by then.
-func (s *Set) Handler() http.Handler {
+// Handler returns the page of the set. What the set shows must be complete by then.
+func (s *Set) Handler() *Page {
 	for _, g := range s.groups {
 		s.registry.MustRegister(g)
 	}
-	return promhttp.HandlerFor(s.registry, promhttp.HandlerOpts{})
+	return &Page{s.registry}
 }

@@ -40,6 +40,7 @@ func (e *Explanation) suggestRemedies() {
 	e.suggestLists()
 	e.suggestHeal()
 	e.suggestRelease()
+	e.suggestCertificates()
 	lists := [][]Node{e.Acceptors, e.Proposers, e.Learners, e.Clients}
 	if e.formed.sentence != "" { // learners may have all that is left of the cluster
 		lists = [][]Node{e.Learners, e.Acceptors, e.Proposers, e.Clients}
@@ -212,5 +213,19 @@ func (e *Explanation) suggestRelease() {
 			e.add("", fmt.Sprintf("%s is held, and does not campaign for another %d s: DELETE /hold at %s ends that",
 				x.ID, x.role.Held/1000+1, x.Address))
 		}
+	}
+}
+
+// suggestCertificates names the nodes that give away the keys which other nodes refuse.
+func (e *Explanation) suggestCertificates() {
+	nodes := map[bool][]paxos.NodeID{}
+	for _, x := range slices.Concat(e.Learners, e.Clients) {
+		if x.Health != nil {
+			nodes[x.Health.NeedsCertificate] = append(nodes[x.Health.NeedsCertificate], x.ID)
+		}
+	}
+	if len(nodes[true]) > 0 && len(nodes[false]) > 0 {
+		e.add("", fmt.Sprintf("callers need a certificate at %s, but not at %s: start all nodes with "+
+			"--tls-require certificates", human.List(nodes[true]), human.List(nodes[false])))
 	}
 }

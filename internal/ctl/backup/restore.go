@@ -1,9 +1,13 @@
 package backup
 
 import (
+	"bufio"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+
+	"paxos/internal/disk/etcddb"
 
 	"github.com/spf13/cobra"
 
@@ -24,19 +28,19 @@ func Restore(env *cli.Env) *cobra.Command {
 	r := &transfer.PrefixRestore{Env: env}
 	var all bool
 	cmd := &cobra.Command{
-		Use: "restore FILE|-", Short: "Makes a new cluster from a backup, or restores selected keys.",
+		Use: "restore FILE|-", Short: "Makes a new cluster from a backup or etcd's snapshot, or restores selected keys.",
 		Args: cli.ExactArgs("FILE|-"),
 		Long: `All nodes must run and be blank: started with new directories and not initialised (paxosctl local up
 --blank). The new cluster has everything in the backup. Its revisions start far above the backup's,
 and older history is compacted, so that old watchers notice. The whole file is checked first. Repeat
-the command to resume an interrupted restore. Repeating a finished restore only sends the state to
-learners that have none.
+the command to resume, or to send the state to learners that have none.
 
 --prefix writes the matching keys into an existing cluster as paxosctl import does, without their
 leases. It skips sent values, locks and elections. Other keys stay. Repeat the command within
 ` + fmt.Sprint(transfer.HoursRemembered) + ` hours to resume.`,
 		Example: `  paxosctl restore paxos.backup
   paxosctl restore s3://company-backups/paxos/NAME
+  paxosctl restore etcd-snapshot.db
   gunzip <paxos.backup.gz | paxosctl restore -
   paxosctl restore paxos.backup --prefix config/
   paxosctl restore paxos.backup --prefix config/ --from config/m`,
@@ -78,6 +82,7 @@ type loadedBackup struct {
 	state  paxos.State
 	digest paxos.Digest
 	bytes  int64
+	etcd   *etcddb.Database // nil unless the file is etcd's
 }
 
 func (l *loader) loadBackup(ctx context.Context, name string) (*loadedBackup, error) {
@@ -86,10 +91,18 @@ func (l *loader) loadBackup(ctx context.Context, name string) (*loadedBackup, er
 		return nil, err
 	}
 	defer func() { _ = from.Close() }()
+	whole := bufio.NewReader(from)
+	head, err := whole.Peek(etcddb.HeadBytes)
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	if etcddb.IsDatabase(head) {
+		return l.loadEtcd(ctx, name, from, whole)
+	}
 	size := &countedWriter{Writer: io.Discard}
-	_, state, digest, err := snapshot.Load(io.TeeReader(from, size), name, readState)
+	_, state, digest, err := snapshot.Load(io.TeeReader(whole, size), name, readState)
 	if err != nil {
 		return nil, readError(name, size.bytes, err)
 	}
-	return &loadedBackup{name, state, digest, size.bytes}, nil
+	return &loadedBackup{name: name, state: state, digest: digest, bytes: size.bytes}, nil
 }

@@ -52,6 +52,11 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 	if err != nil {
 		return err
 	}
+	if b.etcd != nil && !plan.Begun {
+		if err := r.refuseMisfits(nodes); err != nil {
+			return err
+		}
+	}
 	next := successor(b.state, plans.RestoredAt(plan.Cluster))
 	out := RestoreResult{Cluster: plan.Cluster, Slot: next.Applied() - 1}
 	if !plan.Begun {
@@ -126,8 +131,6 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 	}
 	answers := make(chan answer, len(plan.Learners))
 	var written atomic.Int64
-	over := r.showProgress(&written, b.bytes*int64(len(plan.Learners)))
-	defer over()
 	for _, n := range plan.Learners {
 		go func() {
 			_, err := p.Install(ctx, n.Address, func(w io.Writer) error {
@@ -139,8 +142,16 @@ func (r *restoreCmd) installState(ctx context.Context, p *cli.Cluster, plan plan
 	}
 	var have []paxos.NodeID
 	var last error
-	for range plan.Learners {
-		a := <-answers
+	for left, slow := len(plan.Learners), time.Tick(cli.SlowAfter); left > 0; {
+		var a answer
+		select {
+		case a = <-answers:
+			left--
+		case <-slow:
+			progress(&r.Printer, "the learners were given %s of about %s", human.Bytes(paxos.Number(written.Load())),
+				human.Bytes(paxos.Number(b.bytes)*paxos.Number(len(plan.Learners))))
+			continue
+		}
 		switch {
 		case a.err == nil:
 			have = append(have, a.id)
@@ -177,26 +188,11 @@ func (w sumWriter) Write(b []byte) (int, error) {
 	return n, err
 }
 
-func (r *restoreCmd) showProgress(written *atomic.Int64, about int64) (over func()) {
-	if !cli.IsTerminal(r.Err) || r.Format == "json" {
-		return func() {}
+// progress prints a line, unless the output is for a program.
+func progress(pr *cli.Printer, format string, args ...any) {
+	if pr.Format != "json" {
+		pr.Note(format, args...)
 	}
-	ended, told := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(told)
-		ticker := time.NewTicker(cli.SlowAfter)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-ended:
-				return
-			case <-ticker.C:
-				r.Note("the learners were given %s of about %s",
-					human.Bytes(paxos.Number(written.Load())), human.Bytes(paxos.Number(about)))
-			}
-		}
-	}()
-	return func() { close(ended); <-told }
 }
 
 func (r *restoreCmd) begin(ctx context.Context, p *cli.Cluster, plan plans.Restore,

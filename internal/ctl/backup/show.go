@@ -111,14 +111,18 @@ var foreignFiles = []struct {
 	{0, "\x28\xb5\x2f\xfd", "it is compressed with zstd: unzstd it first"},
 	{0, "\xfd7zXZ\x00", "it is compressed with xz: unxz it first"},
 	{0, "PK\x03\x04", "it is a zip archive: unzip it first"},
-	{16, "\xed\xda\x0c\xed", "it is a snapshot of etcd"},
+	{16, "\xed\xda\x0c\xed", "it is a snapshot of etcd, which only paxosctl restore reads"},
+}
+
+func sourceName(path string) string {
+	if path == "-" {
+		return "standard input"
+	}
+	return human.Cell(path)
 }
 
 func readError(path string, size int64, err error) error {
-	name := human.Cell(path)
-	if path == "-" {
-		name = "standard input"
-	}
+	name := sourceName(path)
 	var damage *snapshot.DamageError
 	var unknown *snapshot.UnknownError
 	switch {

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"paxos/internal/security/tlsnet"
+
 	"paxos/internal/base/sleep"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/security/certs"
@@ -120,7 +122,8 @@ func (p *Parts) open(raw net.Conn, protocols []string) (*Conn, error) {
 	}
 	offeredHTTP1 := false
 	if p.Identity != nil {
-		secure, names, err := p.Identity.Accept(raw, c.first, protocols...)
+		terms := tlsnet.Terms{Protocols: protocols, NeedsCertificate: p.Settings.TLS.NeedsCertificate()}
+		secure, names, err := p.Identity.Accept(raw, c.first, terms)
 		if err != nil {
 			return nil, err
 		}

@@ -12,6 +12,8 @@ import (
 	"net/http"
 	"time"
 
+	"paxos/client"
+
 	"paxos/internal/store/catalog"
 
 	"paxos/internal/base/metrics"
@@ -30,14 +32,21 @@ type Parts struct {
 	Catalog  *catalog.Registry
 	Status   func() *Status   // never waits; nobody may change what it gives
 	Identity *tlsnet.Identity // nil for no TLS
+	// OwnTLS says that Identity is the port's own, and not the node's.
+	OwnTLS bool
+	// Limits asks a learner for its limits.
+	Limits func(context.Context) (client.Limits, error)
 	// RemoveMember takes a member that is away out of the list.
 	RemoveMember func(paxos.NodeID)
 	// Refuse says why an HTTP request is not answered, nil if it is: a page of another site makes it, say.
 	Refuse   func(*http.Request) error
 	Requests *metrics.Requests // nil for no measures
-	Metrics  http.Handler
-	Log      *log.Logger // for panics, and connections that fail
+	Metrics  *metrics.Page     // of the whole process
+	Log      *log.Logger       // for panics, and connections that fail
 }
+
+// NeedsTLS reports whether the port refuses connections without TLS.
+func (p *Parts) NeedsTLS() bool { return p.OwnTLS || p.Settings.TLS.ForAll() }
 
 // Status is what a client service knows of its cluster. All but Cluster and Leader comes from gossip.
 type Status struct {
@@ -76,8 +85,8 @@ const (
 // NewHTTPServer makes a server for connections of Accept. It answers refusals in plain text.
 func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 	guarded := func(w http.ResponseWriter, r *http.Request) {
-		if !PeerOf(r).Secure && p.Settings.TLS.ForAll() {
-			http.Error(w, "this port is for TLS only: use https:// and the cluster's authority", http.StatusBadRequest)
+		if !PeerOf(r).Secure && p.NeedsTLS() {
+			http.Error(w, "this port is for TLS only: use https://, and the authority of its certificate", http.StatusBadRequest)
 		} else if err := p.Refuse(r); err != nil {
 			problem := storehttp.Problem(err)
 			http.Error(w, problem.Detail+"; "+problem.Hint, problem.Status)

@@ -16,20 +16,23 @@ import (
 type codec struct {
 	encoding.CodecV2
 	mostOperations int
+	meters         *meters
 }
 
-func newCodec(mostOperations int) codec {
-	return codec{encoding.GetCodecV2(protocodec.Name), mostOperations}
+func newCodec(mostOperations int, m *meters) codec {
+	return codec{encoding.GetCodecV2(protocodec.Name), mostOperations, m}
 }
 
 func (c codec) Marshal(v any) (mem.BufferSlice, error) {
 	if encoded, is := v.(mem.BufferSlice); is {
+		c.meters.sent.Add(encoded.Len())
 		return encoded, nil
 	}
 	return c.CodecV2.Marshal(v)
 }
 
 func (c codec) Unmarshal(data mem.BufferSlice, v any) error {
+	c.meters.received.Add(data.Len())
 	txn, is := v.(*pb.TxnRequest)
 	if !is {
 		return c.CodecV2.Unmarshal(data, v)

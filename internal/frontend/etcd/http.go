@@ -35,7 +35,7 @@ func (s *Server) newHTTPHandler() (http.Handler, error) {
 			s.serveGateway(gateway, w, r)
 		})
 	}
-	mux.Handle("GET /metrics", s.Metrics)
+	mux.Handle("GET /metrics", s.meters.page)
 	s.addHealthRoutes(mux)
 	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, http.StatusOK, struct {

@@ -2,7 +2,6 @@ package etcd
 
 import (
 	"context"
-	"net/http"
 	"runtime/debug"
 	"time"
 	"unicode/utf8"
@@ -43,22 +42,26 @@ func (s *Server) admit(ctx context.Context) (needsLeader bool, _ error) {
 	return needsLeader, nil
 }
 
+// begin counts a call, and returns the time for finish.
+func (s *Server) begin(method string) time.Time {
+	s.methods[method].Start()
+	return time.Now()
+}
+
 // finish is deferred by each call. It counts the call, and keeps a panic from ending the node.
 func (s *Server) finish(method string, begun time.Time, stream bool, err *error) {
 	if cause := recover(); cause != nil {
 		s.Log.Printf("http: panic serving %s: %v\n%s", method, cause, debug.Stack())
 		*err = status.Error(codes.Internal, "internal error; see this node's log")
 	}
-	code := http.StatusOK
-	if *err != nil {
-		code = runtime.HTTPStatusFromCode(status.Code(*err))
-	}
-	s.routes[method].Answered(code, time.Since(begun), stream)
+	meter, code, took := s.methods[method], status.Code(*err), time.Since(begun)
+	meter.End(code.String(), took)
+	meter.route.Answered(runtime.HTTPStatusFromCode(code), took, stream)
 }
 
 func (s *Server) interceptUnary(ctx context.Context, request any, info *grpc.UnaryServerInfo,
 	handle grpc.UnaryHandler) (_ any, err error) {
-	defer s.finish(info.FullMethod, time.Now(), false, &err)
+	defer s.finish(info.FullMethod, s.begin(info.FullMethod), false, &err)
 	if _, err := s.admit(ctx); err != nil {
 		return nil, err
 	}
@@ -93,7 +96,7 @@ func (b boundStream) SendMsg(v any) error {
 
 func (s *Server) interceptStream(service any, stream grpc.ServerStream, info *grpc.StreamServerInfo,
 	handle grpc.StreamHandler) (err error) {
-	defer s.finish(info.FullMethod, time.Now(), true, &err)
+	defer s.finish(info.FullMethod, s.begin(info.FullMethod), true, &err)
 	needsLeader, err := s.admit(stream.Context())
 	if err != nil {
 		return err

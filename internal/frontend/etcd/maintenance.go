@@ -32,12 +32,14 @@ func (s *maintenanceService) Status(ctx context.Context, _ *pb.StatusRequest) (*
 		return nil, err
 	}
 	header, size := s.header(a.Revision), int64(max(a.Number, leastSize))
+	limits, _ := s.limits(ctx) // without them the quota is 0, as at etcd 3.5
 	out := &pb.StatusResponse{
 		Header:           header,
 		Version:          version,
 		StorageVersion:   minorVersion,
 		DbSize:           size,
 		DbSizeInUse:      size,
+		DbSizeQuota:      int64(limits.StateBytes),
 		Leader:           s.leaderID(),
 		RaftTerm:         header.RaftTerm,
 		RaftIndex:        uint64(a.Applied - 1),

@@ -26,7 +26,6 @@ import (
 	healthpb "google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/keepalive"
 
-	"paxos/internal/base/metrics"
 	"paxos/internal/base/sleep"
 	"paxos/internal/base/tuning"
 	"paxos/internal/frontend/edge"
@@ -76,7 +75,8 @@ type Server struct {
 	health       *health.Server
 	http         *http.Server
 	gateway      *grpc.ClientConn // to grpc, within this process
-	routes       map[string]*metrics.Route
+	meters       meters
+	methods      map[string]methodMeter // by path
 
 	grpcConns, httpConns *edge.Queue
 	life                 context.Context // ends when Shutdown begins
@@ -94,12 +94,11 @@ func New(p *edge.Parts) (*Server, error) {
 		store:         p.Store,
 		memberID:      memberID(p.Settings.ID),
 		health:        health.NewServer(),
-		routes:        map[string]*metrics.Route{},
 		grpcConns:     edge.NewQueue(),
 		httpConns:     edge.NewQueue(),
 	}
 	s.life, s.stop = context.WithCancelCause(context.Background())
-	s.led = s.life
+	s.led, s.meters = s.life, s.newMeters()
 	handler, err := s.newHTTPHandler()
 	if err != nil {
 		return nil, err
@@ -108,7 +107,7 @@ func New(p *edge.Parts) (*Server, error) {
 	options := []grpc.ServerOption{
 		grpc.UnaryInterceptor(s.interceptUnary),
 		grpc.StreamInterceptor(s.interceptStream),
-		grpc.ForceServerCodecV2(newCodec(s.Settings.MaxOperations)),
+		grpc.ForceServerCodecV2(newCodec(s.Settings.MaxOperations, &s.meters)),
 		grpc.MaxRecvMsgSize(receivedBytes),
 		grpc.MaxSendMsgSize(math.MaxInt32),
 		grpc.MaxConcurrentStreams(mostStreams),
@@ -121,12 +120,7 @@ func New(p *edge.Parts) (*Server, error) {
 	snapshotting := semaphore.NewWeighted(1)
 	s.register(s.grpc, snapshotting)
 	s.register(s.grpcOverHTTP, snapshotting)
-	for service, info := range s.grpc.GetServiceInfo() {
-		for _, method := range info.Methods {
-			path := "/" + service + "/" + method.Name
-			s.routes[path] = s.Requests.Route("GRPC", path)
-		}
-	}
+	s.methods = s.methodMeters(s.grpc)
 	return s, nil
 }
 
@@ -155,7 +149,7 @@ func (s *Server) Serve(l net.Listener) {
 		switch {
 		case !c.OnlyHTTP2:
 			s.httpConns.Put(c)
-		case c.Peer.Secure || !s.Settings.TLS.ForAll():
+		case c.Peer.Secure || !s.NeedsTLS():
 			s.grpcConns.Put(newConnection(c.Untimed(), c.Peer))
 		default:
 			_ = c.Close()
@@ -183,6 +177,7 @@ const lookEvery = 100 * time.Millisecond
 // followLeader tells the health service whether somebody leads, and ends the streams that require a leader after three
 // election timeouts without one.
 func (s *Server) followLeader() {
+	var leader string // the last one
 	for s.life.Err() == nil {
 		led, end := context.WithCancelCause(s.life)
 		s.mu.Lock()
@@ -190,8 +185,11 @@ func (s *Server) followLeader() {
 		s.mu.Unlock()
 		for last := time.Now(); s.life.Err() == nil && time.Since(last) < 3*s.Settings.Election; {
 			serving := healthpb.HealthCheckResponse_NOT_SERVING
-			if s.Status().Leader != "" {
-				serving, last = healthpb.HealthCheckResponse_SERVING, time.Now()
+			if now := s.Status().Leader; now != "" {
+				if now != leader {
+					s.meters.leaderChanges.Add(1)
+				}
+				serving, last, leader = healthpb.HealthCheckResponse_SERVING, time.Now(), now
 			}
 			s.health.SetServingStatus("", serving)
 			sleep.For(s.life, tuning.UntilNext(lookEvery))

@@ -315,3 +315,31 @@ func testAListDropsALoginThatHasEnded(t *testing.T) {
 		}
 	}
 }
+
+// The store has no users here, so only the missing certificate stands between a caller and the keys.
+func TestNoRouteGivesKeysWithoutACertificate(t *testing.T) { bothWaysAlone(t, testNoRouteGivesKeys) }
+
+func testNoRouteGivesKeys(t *testing.T) {
+	w, a := newSecureCluster(t, "--tls-require=certificates", "--request-timeout=10s")
+	w.raise(t)
+	g := guardedCluster{w, a}
+	g.must(t, "POST /send", `{"value":"`+hidden+`"}`)
+	g.must(t, "PUT /kv/k-"+hidden, hidden)
+	_, rows := readAccessTable(t)
+	for _, n := range g.all() {
+		for _, route := range routesOf(n) {
+			want := "403"
+			if rows[strings.Replace(route.Method, "HEAD", "GET", 1)+" "+route.Path][0] == "yes" {
+				want = "yes"
+			}
+			for _, caller := range []string{"nobody", "root", "foreign"} {
+				if got, answer := g.try(t, n, route, caller); got != want || strings.Contains(answer, hidden) {
+					t.Errorf("%v at %s for %s: want %s, got %.200s", route, n.id, caller, want, answer)
+				}
+			}
+		}
+	}
+	if status, b := g.client.as(a.Client(a.User(t, "ann"))).get(t, "/kv/k"); status != http.StatusOK {
+		t.Errorf("with a certificate: %d %s", status, b)
+	}
+}

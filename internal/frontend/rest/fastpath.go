@@ -4,6 +4,8 @@ import (
 	"net/http"
 	"time"
 
+	"paxos/internal/security/certs"
+
 	"paxos/internal/base/metrics"
 	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
@@ -40,9 +42,9 @@ func (s *Server) FastRouter(router *routes.Router) func(*http1.Request) http1.Ha
 		}
 	}
 	return func(r *http1.Request) http1.Handler {
-		switch {
-		case r.Peer == nil && s.Settings.TLS.ForAll():
-			return nil // guard refuses it
+		switch names, _ := r.Peer.(certs.Names); {
+		case r.Peer == nil && s.Settings.TLS.ForAll(), names.IsZero() && s.Settings.TLS.NeedsCertificate():
+			return nil // gin's middleware refuses it
 		case storeio.IsKey(r.Path):
 			return byMethod[r.Method]
 		case r.Method == http.MethodPost:

@@ -2240,6 +2240,8 @@ components:
         uptime_seconds: {type: number}
         disk_starts: {$ref: '#/components/schemas/Number'}
         certificate_ends: {type: string, format: date-time}
+        needs_certificate: {type: boolean, description: whether keys are refused to callers without a certificate}
+        limits: {type: object, description: "key_bytes and value_bytes; at a learner also state_bytes and used_bytes"}
         cluster_version: {$ref: '#/components/schemas/ClusterVersion'}
         configuration: {$ref: '#/components/schemas/Configuration'}
         strangers: {type: array, items: {type: object}, description: the processes of other clusters that it has met lately}
@@ -2251,7 +2253,7 @@ components:
           items:
             type: object
             properties:
-              api: {type: string, enum: [etcd, consul]}
+              api: {type: string, enum: [etcd, consul, dns]}
               address: {type: string}
               error: {type: string, description: why the node goes on without it}
         state: {}

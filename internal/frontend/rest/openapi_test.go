@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"paxos/internal/base/metrics"
+
 	"github.com/goccy/go-yaml"
 
 	"paxos/client"
@@ -108,7 +110,7 @@ var routeParameter = regexp.MustCompile(`[:*]([a-z]+)`)
 // emptyHost is a machine that only has routes.
 type emptyHost struct{ routes.Host }
 
-func (emptyHost) Metrics() http.Handler { return http.NotFoundHandler() }
+func (emptyHost) Metrics() *metrics.Page { return metrics.NewUnlabelled().Handler() }
 
 // routesOfMachines returns the routes that only machines have, and checks that they are described.
 func routesOfMachines(t *testing.T, operations map[string]operation) map[string][]string {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
 	"path/filepath"
 	"sync"
 	"syscall"
@@ -32,7 +31,7 @@ type Machine struct {
 	settings *config.Machine
 	gossip   *gossip.Gossip
 	hubs     transport.Machine
-	metrics  http.Handler
+	metrics  *metrics.Page
 
 	mu      sync.Mutex
 	serving map[paxos.RoleName]servingNode
@@ -230,7 +229,7 @@ func (m *Machine) Nodes() []routes.HostNode {
 func (m *Machine) IsAlone() bool { return m.settings.Alone }
 
 // Metrics implements routes.Host.
-func (m *Machine) Metrics() http.Handler { return m.metrics }
+func (m *Machine) Metrics() *metrics.Page { return m.metrics }
 
 func (m *Machine) metricSets() (sets []*metrics.Set) {
 	for _, role := range paxos.Roles() {

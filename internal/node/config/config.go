@@ -12,6 +12,8 @@ import (
 	"strings"
 	"time"
 
+	"paxos/internal/security/tlsnet"
+
 	"github.com/spf13/pflag"
 
 	"paxos/internal/base/tuning"
@@ -37,6 +39,7 @@ type Settings struct {
 	// Of client services.
 	EtcdListen    string
 	EtcdAdvertise string
+	EtcdTLS       tlsnet.Files // zero if the port shares TLS with the node
 	ConsulListen  string
 	DNSListen     string
 	Catalog       Catalog
@@ -211,7 +214,10 @@ func (s *Settings) Check() error {
 	if err := s.diskRanges(); err != nil {
 		return err
 	}
-	return s.checkTLS()
+	if err := s.checkTLS(); err != nil {
+		return err
+	}
+	return s.checkEdgeTLS()
 }
 
 // place checks that the id stands in no list of another role: ids alone tell voters and learners from other nodes. One

@@ -1,10 +1,13 @@
 package config
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/url"
 	"strconv"
+
+	"paxos/internal/security/tlsnet"
 
 	"github.com/spf13/pflag"
 
@@ -23,6 +26,11 @@ func (s *Settings) edgeFlags(set *pflag.FlagSet) {
 		"host:port for etcd's v3 API, usually port 2379 (default: none)")
 	set.StringVar(&s.EtcdAdvertise, "etcd-advertise", "",
 		"URL that etcd clients see in the member list (default: the host of --advertise, the port of --etcd-listen)")
+	set.StringVar(&s.EtcdTLS.Certificate, "etcd-tls-cert", "",
+		"file with a certificate for the etcd port alone, as etcd's --cert-file (default: the node's TLS)")
+	set.StringVar(&s.EtcdTLS.Key, "etcd-tls-key", "", "file with that certificate's key, as etcd's --key-file")
+	set.StringVar(&s.EtcdTLS.Authorities, "etcd-tls-ca", "", "file with authorities, as etcd's --trusted-ca-file: "+
+		"callers of the etcd port need a certificate of these; needs --tls-require certificates")
 	set.StringVar(&s.ConsulListen, "consul-listen", "",
 		"host:port for Consul's API, usually port 8500 (default: none)")
 	set.StringVar(&s.DNSListen, "dns-listen", "",
@@ -53,6 +61,27 @@ func (s *Settings) checkEdges() error {
 	return err
 }
 
+// checkEdgeTLS refuses settings under which one port would give away the keys that another port guards.
+func (s *Settings) checkEdgeTLS() error {
+	switch own := s.EtcdTLS; {
+	case s.TLS.NeedsCertificate() && s.DNSListen != "":
+		return errors.New("--dns-listen: DNS tells anybody about services, and --tls-require certificates forbids " +
+			"that; leave one of them out")
+	case own == tlsnet.Files{}:
+		return nil
+	case own.Certificate == "" || own.Key == "":
+		return errors.New("--etcd-tls-cert and --etcd-tls-key: set both, and --etcd-tls-ca only with them")
+	case s.EtcdListen == "":
+		return errors.New("--etcd-tls-cert needs --etcd-listen")
+	case own.Authorities != "" && !s.TLS.NeedsCertificate():
+		return errors.New("--etcd-tls-ca: the other ports would give the keys to callers without a certificate; " +
+			"start all nodes of all roles with TLS (paxosctl certs) and --tls-require certificates")
+	case own.Authorities == "" && s.TLS.NeedsCertificate():
+		return errors.New("--tls-require certificates needs --etcd-tls-ca, to check the callers of the etcd port")
+	}
+	return s.EtcdTLS.Check(tlsnet.Owner{})
+}
+
 // EtcdURL is where etcd's clients reach this node, if it listens for them at this address.
 func (s *Settings) EtcdURL(listening *net.TCPAddr) string {
 	if s.EtcdAdvertise != "" {
@@ -63,7 +92,7 @@ func (s *Settings) EtcdURL(listening *net.TCPAddr) string {
 		host = listening.IP.String()
 	}
 	u := url.URL{Scheme: "http", Host: net.JoinHostPort(host, strconv.Itoa(listening.Port))}
-	if s.TLS.On() {
+	if s.TLS.On() || s.EtcdTLS.Certificate != "" {
 		u.Scheme = "https"
 	}
 	return u.String()

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"paxos/internal/security/tlsnet"
+
 	"github.com/spf13/pflag"
 
 	"paxos/internal/base/tuning"
@@ -276,6 +278,7 @@ func (m *Machine) node(role paxos.RoleName, own place) *Settings {
 	}
 	if role != paxos.ClientRole {
 		n.EtcdListen, n.EtcdAdvertise, n.ConsulListen, n.DNSListen = "", "", "", ""
+		n.EtcdTLS = tlsnet.Files{}
 	}
 	return &n
 }

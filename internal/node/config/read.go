@@ -17,8 +17,9 @@ import (
 // How the text of a flag is read depends on what it names.
 var (
 	directoryFlags = []string{"data", "learner-data"}
-	fileFlags      = []string{"tls-cert", "tls-key", "tls-ca", "gossip-key-file", "audit-log"}
-	keywordFlags   = []string{"log-level", "log-format", "tls-require", "roles", "tuning"} // in any letter case
+	fileFlags      = []string{"tls-cert", "tls-key", "tls-ca", "gossip-key-file", "audit-log",
+		"etcd-tls-cert", "etcd-tls-key", "etcd-tls-ca"}
+	keywordFlags = []string{"log-level", "log-format", "tls-require", "roles", "tuning"} // in any letter case
 )
 
 // switches are the words for a bool that YAML and systemd have, and Go lacks.

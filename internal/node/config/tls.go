@@ -20,8 +20,9 @@ func (t *TLS) flags(set *pflag.FlagSet) {
 		"--tls-ca it turns TLS on, and all three are read again when they change")
 	set.StringVar(&t.Key, "tls-key", "", "file with the certificate's key in PEM")
 	set.StringVar(&t.Authorities, "tls-ca", "", "file with the trusted certificate authorities in PEM")
-	set.StringVar((*string)(&t.Require), "tls-require", "", "who must use TLS: all, nodes (but not users), or none "+
-		"(while a cluster moves to TLS); with certificates the default is all")
+	set.StringVar((*string)(&t.Require), "tls-require", "", "who must use TLS: all (the default with --tls-cert), "+
+		"nodes (but not users), or none (while a cluster moves to TLS); certificates is all, and gives keys only to "+
+		"callers with a certificate")
 }
 
 // On reports whether the node has a certificate.
@@ -31,7 +32,10 @@ func (t *TLS) On() bool { return t.Certificate != "" }
 func (t *TLS) ForNodes() bool { return t.On() && t.Require != tlsnet.RequireNone }
 
 // ForAll reports whether nobody may come without TLS.
-func (t *TLS) ForAll() bool { return t.On() && t.Require == tlsnet.RequireAll }
+func (t *TLS) ForAll() bool { return t.On() && t.Require == tlsnet.RequireAll || t.NeedsCertificate() }
+
+// NeedsCertificate reports whether only callers with a certificate get keys.
+func (t *TLS) NeedsCertificate() bool { return t.On() && t.Require == tlsnet.RequireCertificates }
 
 // Owner is whom this node's certificate must name.
 func (s *Settings) Owner() tlsnet.Owner {
@@ -56,8 +60,8 @@ func (s *Settings) checkTLS() error {
 			given)
 	case t.Require == "":
 		t.Require = tlsnet.RequireAll
-	case t.Require != tlsnet.RequireAll && t.Require != tlsnet.RequireNodes && t.Require != tlsnet.RequireNone:
-		return fmt.Errorf("--tls-require: %q is not one of all, nodes, none", t.Require)
+	case !t.ForAll() && t.Require != tlsnet.RequireNodes && t.Require != tlsnet.RequireNone:
+		return fmt.Errorf("--tls-require: %q is not one of certificates, all, nodes, none", t.Require)
 	}
 	return t.Check(s.Owner())
 }

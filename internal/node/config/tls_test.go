@@ -15,15 +15,15 @@ func TestTLSNeedsFilesThatCanBeUsed(t *testing.T) {
 	a.Write(t, dir, a.Node(t, certs.Node{Role: paxos.ClientRole, ID: "client1"}))
 	flags := authority.Flags(dir)
 	for want, more := range map[string][]string{
-		"":                                      {},
-		"all":                                   {"--tls-require=all"},
-		"nodes":                                 {"--tls-require=nodes"},
-		"none":                                  {"--tls-require=none"},
-		`"some" is not one of all, nodes, none`: {"--tls-require=some"},
-		"--tls-cert: open":                      {"--tls-cert=missing"},
-		"--tls-key: open":                       {"--tls-key=missing"},
-		"--tls-ca: open":                        {"--tls-ca=missing"},
-		"cannot be read as a key":               {"--tls-key=" + filepath.Join(dir, "ca.pem")},
+		"":      {},
+		"all":   {"--tls-require=all"},
+		"nodes": {"--tls-require=nodes"},
+		"none":  {"--tls-require=none"},
+		`"some" is not one of certificates, all, nodes, none`: {"--tls-require=some"},
+		"--tls-cert: open":                         {"--tls-cert=missing"},
+		"--tls-key: open":                          {"--tls-key=missing"},
+		"--tls-ca: open":                           {"--tls-ca=missing"},
+		"cannot be read as a key":                  {"--tls-key=" + filepath.Join(dir, "ca.pem")},
 		"needs the URI paxos:paxos/client/client2": {"--id=client2"},
 		"needs the URI paxos:other/client/client1": {"--cluster-name=other"},
 	} {

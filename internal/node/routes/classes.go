@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/http"
 
+	"paxos/internal/security/tlsnet"
+
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/http/httpbase"
@@ -28,6 +30,15 @@ const (
 	RootOperators              // callers who belong to both Operators and Admin
 )
 
+// certifiedOnly is middleware that refuses callers without a certificate, if the settings say so.
+func (s *Server) certifiedOnly(c *gin.Context) {
+	if s.Settings.TLS.NeedsCertificate() && httpio.Peer(c.Request.Context()).IsZero() {
+		httpio.Fail(c, httpbase.NewProblem("needs-certificate", http.StatusForbidden,
+			"this cluster serves only callers with a certificate",
+			"use an operator's certificate, or one from paxosctl certs user"))
+	}
+}
+
 // PeersOnly is middleware that admits only nodes and operators, if nodes need certificates.
 func (s *Parts) PeersOnly(c *gin.Context) {
 	peer := httpio.Peer(c.Request.Context())
@@ -50,7 +61,7 @@ func needsCertificate(detail string) error {
 
 // secure is the hook of the fast listener: it gives certs.Names for each connection with TLS.
 func (s *Server) secure(nc net.Conn, first []byte) (net.Conn, any, error) {
-	c, names, err := s.parts.Identity.Accept(nc, first)
+	c, names, err := s.parts.Identity.Accept(nc, first, tlsnet.Terms{})
 	switch {
 	case err != nil:
 		s.parts.Faults.HandshakeFailed(err)

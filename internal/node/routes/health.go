@@ -76,7 +76,7 @@ func (s *Server) getHealth(c *gin.Context) error {
 		h.Disk = s.parts.Disk()
 	}
 	if s.parts.Identity != nil {
-		h.CertificateEnds = s.parts.Identity.Ends()
+		h.CertificateEnds, h.NeedsCertificate = s.parts.Identity.Ends(), s.Settings.TLS.NeedsCertificate()
 	}
 	if s.parts.ClusterVersion != nil {
 		h.ClusterVersion = s.parts.ClusterVersion()

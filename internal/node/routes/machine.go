@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/http"
 
+	"paxos/internal/base/metrics"
+
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/http/httpbase"
@@ -17,7 +19,7 @@ type Host interface {
 	// Nodes returns all nodes of the machine, running or not.
 	Nodes() []HostNode
 	// Metrics shows the process and all its nodes.
-	Metrics() http.Handler
+	Metrics() *metrics.Page
 	// IsAlone reports whether the machine would initialise a new cluster if it were started on an empty directory.
 	IsAlone() bool
 }

@@ -24,9 +24,9 @@ func (s *Server) routes() *Router {
 		before, after := s.frontend.Guards(of)
 		return r.Group(of, slices.Concat(before, certificates, after)...)
 	}
-	g := Groups{Open: group(Open), Login: group(Login), User: group(User), Admin: group(Admin),
-		Peer: group(Peers, s.parts.PeersOnly), Operator: group(Operators, s.operatorsOnly),
-		RootOperator: group(RootOperators, s.operatorsOnly)}
+	g := Groups{Open: group(Open), Login: group(Login, s.certifiedOnly), User: group(User, s.certifiedOnly),
+		Admin: group(Admin, s.certifiedOnly), Peer: group(Peers, s.parts.PeersOnly),
+		Operator: group(Operators, s.operatorsOnly), RootOperator: group(RootOperators, s.operatorsOnly)}
 	s.nodeRoutes(g)
 	if s.parts.Host != nil {
 		s.machineRoutes(g)

@@ -38,7 +38,7 @@ type Parts struct {
 	Gossip         *gossip.Gossip
 	Version        string
 	Metrics        *metrics.Set
-	MetricsHandler http.Handler // of Metrics, once it is complete
+	MetricsHandler *metrics.Page // of Metrics, once it is complete
 	Guard          *httpbase.Guard
 	Faults         *httpbase.Faults
 	Host           Host // nil if the process has one node

@@ -86,6 +86,9 @@ func (n Node) URI(cluster string) *url.URL { return uriOf(cluster, string(n.Role
 // OperatorURI names an operator in a certificate.
 func OperatorURI(cluster, name string) *url.URL { return uriOf(cluster, operatorRole, name) }
 
+// IsZero reports whether there is no certificate, or it speaks for nobody.
+func (n Names) IsZero() bool { return len(n.Nodes) == 0 && n.Operator == "" && n.User == "" }
+
 // HasRole reports whether the certificate speaks for a node of this role.
 func (n Names) HasRole(role paxos.RoleName) bool {
 	return slices.ContainsFunc(n.Nodes, func(one Node) bool { return one.Role == role })

@@ -23,19 +23,27 @@ const (
 	handshakeRecord = 22
 )
 
+// Terms are what a port asks of a connection, and offers to it.
+type Terms struct {
+	Protocols        []string // that the port prefers to HTTP/1.1
+	NeedsCertificate bool     // the handshake fails without one
+}
+
 // Accept secures a connection that came in, of which first was read already, if the other side asks for TLS; else it
 // gives nil, and the connection is to be used as it is. It says for whom the other side's certificate speaks.
-// More are protocols that it prefers to HTTP/1.1.
-func (i *Identity) Accept(c net.Conn, first []byte, more ...string) (*Conn, certs.Names, error) {
+func (i *Identity) Accept(c net.Conn, first []byte, terms Terms) (*Conn, certs.Names, error) {
 	if len(first) == 0 || first[0] != handshakeRecord {
 		return nil, certs.Names{}, nil
 	}
 	below := newSocket(c, bytes.Clone(first))
 	config := i.current().server
 	secure := &Conn{below: below}
-	if len(more) > 0 {
+	if len(terms.Protocols) > 0 || terms.NeedsCertificate {
 		config = config.Clone()
-		config.NextProtos = slices.Concat(more, config.NextProtos)
+		config.NextProtos = slices.Concat(terms.Protocols, config.NextProtos)
+		if terms.NeedsCertificate {
+			config.ClientAuth = tls.RequireAndVerifyClientCert
+		}
 		config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			secure.OfferedHTTP1 = slices.Contains(hello.SupportedProtos, "http/1.1")
 			return nil, nil
@@ -48,7 +56,11 @@ func (i *Identity) Accept(c net.Conn, first []byte, more ...string) (*Conn, cert
 		hearOut(c)
 		return nil, certs.Names{}, fmt.Errorf("TLS with %v: %w", c.RemoteAddr(), err)
 	}
-	return secure, namesOf(secure.ConnectionState(), i.owner.Cluster), nil
+	names := namesOf(secure.ConnectionState(), i.owner.Cluster)
+	if terms.NeedsCertificate && names.IsZero() && i.owner.isNode() {
+		return nil, names, fmt.Errorf("TLS with %v: its certificate names nobody of this cluster", c.RemoteAddr())
+	}
+	return secure, names, nil
 }
 
 // hearOut reads what somebody still sends who was refused.

@@ -13,11 +13,15 @@ var errOldVersion = errors.New("nodes and operators need TLS 1.3")
 
 // serverConfig is for connections that come in. Who brings no certificate is taken too.
 func (c *credentials) serverConfig(cluster string) *tls.Config {
+	ask := tls.VerifyClientCertIfGiven
+	if c.authorities == nil { // crypto/tls would trust those of the system
+		ask = tls.NoClientCert
+	}
 	return &tls.Config{
 		Certificates: []tls.Certificate{c.certificate},
 		MinVersion:   tls.VersionTLS12, // for programs of users
 		NextProtos:   []string{"http/1.1"},
-		ClientAuth:   tls.VerifyClientCertIfGiven,
+		ClientAuth:   ask,
 		ClientCAs:    c.authorities,
 		VerifyConnection: func(s tls.ConnectionState) error {
 			names := namesOf(s, cluster)

@@ -24,7 +24,7 @@ func pair(t testing.TB) (dialled, accepted *Conn) {
 	go func() {
 		c, err := l.Accept()
 		if err == nil {
-			accepted, _, err = i.Accept(c, []byte{handshakeRecord}[:read(c)])
+			accepted, _, err = i.Accept(c, []byte{handshakeRecord}[:read(c)], Terms{})
 		}
 		done <- err
 	}()

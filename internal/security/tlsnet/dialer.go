@@ -14,12 +14,13 @@ import (
 // Requirement is who must use TLS: the values of --tls-require.
 type Requirement string
 
-// The requirements. Under RequireNodes users may come without TLS, and under RequireNone everybody may; nodes then
-// speak without it to nodes that lack it.
+// The requirements. RequireCertificates is RequireAll, and only callers with a certificate get keys. Under RequireNodes
+// users may come without TLS, and under RequireNone everybody may; nodes then speak without it to nodes that lack it.
 const (
-	RequireAll   Requirement = "all"
-	RequireNodes Requirement = "nodes"
-	RequireNone  Requirement = "none"
+	RequireCertificates Requirement = "certificates"
+	RequireAll          Requirement = "all"
+	RequireNodes        Requirement = "nodes"
+	RequireNone         Requirement = "none"
 )
 
 // dialTimeout bounds each attempt to connect, and again the handshake.

@@ -11,14 +11,18 @@ import (
 )
 
 // Files are where a node's certificate, its key, and the authorities are whose certificates it takes: all in PEM.
-// Errors call them by the flags --tls-cert, --tls-key and --tls-ca.
+// Errors call them by their flags.
 type Files struct{ Certificate, Key, Authorities string }
 
-// Owner is the node that must be named by its own certificate, and its cluster.
+// Owner is the node that must be named by its own certificate, and its cluster. The zero value stands for the etcd
+// port with files of its own: its certificate may be any, it may lack authorities, and its callers are never more than
+// users.
 type Owner struct {
 	certs.Node
 	Cluster string
 }
+
+func (o Owner) isNode() bool { return o != Owner{} }
 
 // Check reports what is wrong with the files.
 func (f Files) Check(o Owner) error {
@@ -35,16 +39,25 @@ type credentials struct {
 }
 
 func (f Files) read(o Owner) (*credentials, error) {
+	flag := "--tls"
+	if !o.isNode() {
+		flag = "--etcd-tls"
+	}
 	chain, err := certs.Read(f.Certificate)
 	if err != nil {
-		return nil, fmt.Errorf("--tls-cert: %w", err)
+		return nil, fmt.Errorf("%s-cert: %w", flag, err)
 	}
 	c := &credentials{}
 	if c.certificate, err = certs.WithKey(chain, f.Key); err != nil {
-		return nil, fmt.Errorf("--tls-key: %w", err)
+		return nil, fmt.Errorf("%s-key: %w", flag, err)
 	}
-	if c.authorities, err = certs.Pool(f.Authorities); err != nil {
-		return nil, fmt.Errorf("--tls-ca: %w", err)
+	if f.Authorities != "" || o.isNode() {
+		if c.authorities, err = certs.Pool(f.Authorities); err != nil {
+			return nil, fmt.Errorf("%s-ca: %w", flag, err)
+		}
+	}
+	if c.server = c.serverConfig(o.Cluster); !o.isNode() {
+		return c, nil
 	}
 	if c.ends, err = c.verify(); err != nil {
 		return nil, fmt.Errorf("--tls-cert: %s cannot be verified with --tls-ca: %w", f.Certificate, err)
@@ -53,7 +66,6 @@ func (f Files) read(o Owner) (*credentials, error) {
 		return nil, fmt.Errorf("--tls-cert: %s does not name this node; it needs the URI %s", f.Certificate,
 			o.URI(o.Cluster))
 	}
-	c.server = c.serverConfig(o.Cluster)
 	return c, nil
 }
 

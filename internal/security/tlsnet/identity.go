@@ -67,6 +67,9 @@ func (i *Identity) look() {
 func (f Files) states() []os.FileInfo {
 	var states []os.FileInfo
 	for _, name := range []string{f.Certificate, f.Key, f.Authorities} {
+		if name == "" {
+			continue
+		}
 		state, err := os.Stat(name)
 		if err != nil {
 			return nil

@@ -82,7 +82,7 @@ func (s *server) answer(i *Identity, c net.Conn) {
 	if err != nil {
 		return
 	}
-	secure, names, err := i.Accept(c, first[:n])
+	secure, names, err := i.Accept(c, first[:n], Terms{})
 	s.came <- result{names, secure != nil, err}
 	switch {
 	case err != nil:

@@ -165,3 +165,15 @@ func (c *Client) AwaitPlace(ctx context.Context, read store.Read, header http.He
 	return c.Ask(ctx, Question{Method: http.MethodGet, Header: header, Token: read.Caller.Token, waits: true,
 		Timeout: read.Timeout - min(read.Timeout/5, time.Second), Path: WithTimeout(to.EscapedPath(), to.Query())})
 }
+
+// Limits returns a learner's limits, which need no user. They are zero at older releases.
+func (c *Client) Limits(ctx context.Context) (client.Limits, error) {
+	got, err := c.Ask(ctx, Question{Method: http.MethodGet, Timeout: c.Timeout(0),
+		Path: func(time.Duration) string { return "/health" }})
+	if err != nil {
+		return client.Limits{}, err
+	}
+	var health struct{ Limits client.Limits }
+	err = got.decode(&health)
+	return health.Limits, err
+}

@@ -90,7 +90,7 @@ func (a *Answer) fill(view kv.UserView, q *Query) (fail *kv.Failure) {
 	page := kv.EventPage{Limit: eventsAtOnce, Bytes: eventBytes, Prev: q.Prev}
 	switch q.Kind {
 	case Status:
-		if a.Number = uint64(view.Sizes().StateBytes); q.Span != (kv.Span{}) {
+		if a.Number = uint64(view.Sizes().ChargedBytes); q.Span != (kv.Span{}) {
 			fail = view.May(kv.MayRead, q.Span)
 		}
 	case Read:

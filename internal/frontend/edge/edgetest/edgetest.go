@@ -11,6 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"paxos/client"
+	"paxos/internal/base/metrics"
+
 	"paxos/internal/store/catalog"
 
 	"paxos/internal/frontend/edge"
@@ -20,6 +23,9 @@ import (
 	"paxos/internal/store/storetest"
 	"paxos/paxos"
 )
+
+// StateLimit is what Parts.Limits returns as the limit on the state. Nothing enforces it.
+const StateLimit = 1 << 30
 
 // Node is a client service whose cluster is one state machine.
 type Node struct {
@@ -50,7 +56,8 @@ func New(t testing.TB) *Node {
 		}),
 		Status:  n.Now.Load,
 		Refuse:  func(*http.Request) error { return nil },
-		Metrics: http.NotFoundHandler(),
+		Metrics: metrics.NewUnlabelled().Handler(),
+		Limits:  func(context.Context) (client.Limits, error) { return client.Limits{StateBytes: StateLimit}, nil },
 		Log:     log.New(failing{t}, "", 0),
 	}
 	n.Catalog = catalog.New(catalog.Options{

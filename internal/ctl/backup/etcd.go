@@ -1,0 +1,137 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"time"
+
+	"paxos/internal/ctl/cli"
+
+	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/internal/cluster/diagnose"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/disk/etcddb"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// loadEtcd reads a snapshot of etcd, or a member's database. whole reads the source from its beginning.
+func (l *loader) loadEtcd(ctx context.Context, name string, from source, whole io.Reader) (*loadedBackup, error) {
+	file, isFile := from.ReadCloser.(*os.File)
+	if !isFile || from.modified == nil { // bbolt maps its file
+		var err error
+		if file, err = os.CreateTemp("", "paxos-etcd-"); err == nil {
+			defer func() { _, _ = file.Close(), os.Remove(file.Name()) }()
+			_, err = io.Copy(file, whole)
+		}
+		if err != nil {
+			return nil, exit.Errorf(exit.Failure, "name a file, or set TMPDIR to a directory with room",
+				"copying %s to a temporary file: %w", sourceName(name), err)
+		}
+	}
+	slow := time.Tick(cli.SlowAfter)
+	db, err := etcddb.Read(ctx, file, func(checked, size int64, changes int) {
+		select {
+		case <-slow:
+			progress(l.Printer, "%s of %s checked, %s read", human.Bytes(paxos.Number(checked)),
+				human.Bytes(paxos.Number(size)), human.Count(changes, "change"))
+		default:
+		}
+	})
+	if err != nil {
+		return nil, etcdError(sourceName(name), err)
+	}
+	sizes := db.State.Sizes()
+	l.Note("%s is from etcd at revision %d: %s, %s and %s", sourceName(name), db.State.Revision(),
+		human.Count(sizes.Keys, "key"), human.Count(sizes.Leases, "lease"),
+		human.Count(len(db.State.Users().Names()), "user"))
+	for _, note := range db.Notes {
+		l.Tell("%s", note)
+	}
+	return &loadedBackup{name: name, state: db.State, digest: db.Digest, bytes: int64(sizes.StoredBytes), etcd: db}, nil
+}
+
+func etcdError(name string, err error) error {
+	const hint = "nothing was changed; take another snapshot with etcdctl snapshot save"
+	damage, damaged := errors.AsType[*etcddb.DamageError](err)
+	switch {
+	case errors.Is(err, etcddb.ErrInUse):
+		return exit.Errorf(exit.Conflict, "nothing was changed; use etcdctl snapshot save, or stop that member",
+			"%s: %w", name, err)
+	case errors.Is(err, etcddb.ErrForeign):
+		return exit.Errorf(exit.Usage, "name a backup, or a snapshot of etcd", "%s is not a backup: %w", name, err)
+	case damaged && damage.Cut:
+		return exit.Errorf(exit.Failure, hint, "%s is cut off: %s, before etcd's database does", name, damage.Reason)
+	case damaged:
+		return exit.Errorf(exit.Failure, hint, "%s is damaged: %s", name, damage.Reason)
+	}
+	return err
+}
+
+// refuseMisfits lists all that the nodes could not hold or change afterwards.
+func (r *restoreCmd) refuseMisfits(nodes []diagnose.NodeStatus) error {
+	var limits []client.Limits
+	for _, n := range nodes {
+		if n.Health != nil && n.Health.Limits == nil {
+			return tooOld(n.ID)
+		} else if n.Health != nil {
+			limits = append(limits, *n.Health.Limits)
+		}
+	}
+	db := r.backup.etcd
+	list := slices.Concat(oversized(db.State, lowest(limits)), db.Misfits)
+	if len(list) == 0 {
+		return nil
+	}
+	for _, misfit := range list {
+		r.Tell("%s", misfit)
+	}
+	return exit.Errorf(exit.Conflict, "nothing was changed; start the nodes with higher limits, or change these in "+
+		"etcd and take another snapshot", "%s of %s %s not fit; the first is %s", human.Count(len(list), "part"),
+		sourceName(r.backup.name), human.Plural(len(list), "does", "do"), list[0])
+}
+
+// lowest returns the lowest of each limit. 0 stands for none.
+func lowest(list []client.Limits) (all client.Limits) {
+	lower := func(a, b paxos.Number) paxos.Number {
+		if a == 0 || b == 0 {
+			return max(a, b)
+		}
+		return min(a, b)
+	}
+	for _, l := range list {
+		all = client.Limits{KeyBytes: lower(all.KeyBytes, l.KeyBytes), ValueBytes: lower(all.ValueBytes, l.ValueBytes),
+			StateBytes: lower(all.StateBytes, l.StateBytes)}
+	}
+	return all
+}
+
+// oversized returns a sentence for the state and for each key that exceeds a limit.
+func oversized(state *kv.View, limits client.Limits) (list []string) {
+	if size := paxos.Number(state.Sizes().ChargedBytes); limits.StateBytes > 0 && size > limits.StateBytes {
+		list = append(list, fmt.Sprintf("the state: it needs %d bytes, and --state-limit-bytes allows %d", size,
+			limits.StateBytes))
+	}
+	mostValue := kv.Limits{ValueBytes: int(limits.ValueBytes)}.FlatValueBytes()
+	page := kv.Range{Span: kv.Prefix(""), Limit: 1000, NoCount: true}
+	for more := true; more; {
+		found, _ := state.Range(page) // the present revision is never compacted
+		for _, k := range found.KVs {
+			if name := kv.FlatName(k.Key); len(k.Key) > int(limits.KeyBytes) {
+				list = append(list, fmt.Sprintf("key %.100q: it has %d bytes, and --max-key-bytes allows %d", name,
+					len(k.Key), limits.KeyBytes))
+			} else if len(k.Value) > mostValue {
+				list = append(list, fmt.Sprintf("key %.100q: its value has %d bytes, and --max-value-bytes allows %d "+
+					"through etcd's API", name, len(k.Value), mostValue))
+			}
+			page.Key = k.Key + "\x00"
+		}
+		more = found.More
+	}
+	return list
+}

@@ -1,0 +1,44 @@
+// Package etcddb reads and writes the database of etcd 3.4 to 3.7: a member's file member/snap/db, or a snapshot, which
+// is that file followed by its SHA-256. It is a bbolt database with these buckets, among others:
+//
+//	key         revision (8 bytes) | "_" | place in it (8) | "t" if it is a deletion   mvccpb.KeyValue
+//	lease       id (8)                                                                 leasepb.Lease
+//	authUsers   name                                                                   authpb.User
+//	authRoles   name                                                                   authpb.Role
+//	auth        "authEnabled"                                                          0 or 1
+//	meta        "finishedCompactRev", "scheduledCompactRev"                            a revision, as in key
+//
+// Numbers are big-endian. paxosctl restore reads such a file, and the front end for etcd writes one.
+package etcddb
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"paxos/kv"
+)
+
+// The names of buckets, and of keys in them.
+const (
+	keyBucket, leaseBucket, metaBucket, alarmBucket = "key", "lease", "meta", "alarm"
+	authBucket, usersBucket, rolesBucket            = "auth", "authUsers", "authRoles"
+
+	authEnabled, finishedCompact, scheduledCompact = "authEnabled", "finishedCompactRev", "scheduledCompactRev"
+)
+
+const (
+	revisionBytes = 17
+	second        = 1000 // in log time
+
+	// HeadBytes is how much of a file IsDatabase needs.
+	HeadBytes = 20
+)
+
+// IsDatabase reports whether a file that begins with head has bbolt's magic number.
+func IsDatabase(head []byte) bool {
+	return len(head) >= HeadBytes && bytes.Equal(head[HeadBytes-4:HeadBytes], []byte("\xed\xda\x0c\xed"))
+}
+
+func revisionKey(revision kv.Revision, place uint64) []byte {
+	return binary.BigEndian.AppendUint64(append(binary.BigEndian.AppendUint64(nil, uint64(revision)), '_'), place)
+}

@@ -1,0 +1,89 @@
+package etcddb
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/lease/leasepb"
+	"google.golang.org/protobuf/proto"
+
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// readLeases gives each lease its full time to live, or that of its last checkpoint, as a start of etcd does.
+func (r *reader) readLeases() error {
+	const mostTTL = kv.MaxTTL / second
+	logTime := func(seconds int64) paxos.LogTime { return paxos.LogTime(min(max(seconds, 1), mostTTL) * second) }
+	shortened := 0
+	err := r.each(leaseBucket, func(key, value []byte) error {
+		var l leasepb.Lease
+		if err := proto.Unmarshal(value, &l); err != nil {
+			return err
+		}
+		if l.ID == 0 || len(key) != 8 || binary.BigEndian.Uint64(key) != uint64(l.ID) {
+			return fmt.Errorf("it holds the lease %016x", uint64(l.ID))
+		}
+		if l.TTL > mostTTL {
+			shortened++
+		}
+		return r.importer.Grant(kv.LeaseID(l.ID), logTime(l.TTL), logTime(cmp.Or(l.RemainingTTL, l.TTL)))
+	})
+	if shortened > 0 {
+		r.note("leases whose time to live is cut to a year: %d", shortened)
+	}
+	return err
+}
+
+// readKeys replays the changes in the order of their revisions. The store's revision is that of the last change, or of
+// a compaction that has removed it.
+func (r *reader) readKeys() error {
+	r.revision = 1
+	for _, name := range []string{finishedCompact, scheduledCompact} {
+		if value := r.get(metaBucket, name); len(value) >= revisionBytes {
+			r.revision = max(r.revision, kv.Revision(binary.BigEndian.Uint64(value)))
+		}
+	}
+	return r.each(keyBucket, r.readChange)
+}
+
+func (r *reader) readChange(key, value []byte) error {
+	r.changes++
+	r.progress(r.size, r.size, r.changes)
+	if len(key) < revisionBytes || key[8] != '_' {
+		return errors.New("it is not a revision")
+	}
+	revision, mark := kv.Revision(binary.BigEndian.Uint64(key)), string(key[revisionBytes:])
+	if revision > r.revision+1 { // only a compaction leaves gaps
+		return fmt.Errorf("revision %d is missing before it", r.revision+1)
+	}
+	r.revision = max(r.revision, revision)
+	var k mvccpb.KeyValue
+	if err := proto.Unmarshal(value, &k); err != nil {
+		return err
+	}
+	switch name := kv.FlatKey(string(k.Key)); {
+	case name != "" && mark == "t":
+		r.importer.Delete(name)
+		return nil
+	case name != "" && mark == "" && kv.Revision(k.ModRevision) == revision:
+		return r.importer.Put(kv.KeyValue{Key: name, Value: string(k.Value), Create: kv.Revision(k.CreateRevision),
+			Mod: revision, Version: uint64(k.Version), Lease: kv.LeaseID(k.Lease)})
+	}
+	return fmt.Errorf("it is not a change of revision %d", revision)
+}
+
+func (r *reader) readAlarms() error {
+	return r.each(alarmBucket, func(key, _ []byte) error {
+		var a pb.AlarmMember
+		err := proto.Unmarshal(key, &a)
+		if a.Alarm == pb.AlarmType_CORRUPT {
+			r.note("etcd has the alarm CORRUPT for its member %x: do not use a file from that member", a.MemberID)
+		}
+		return err
+	})
+}

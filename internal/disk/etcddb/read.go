@@ -1,0 +1,190 @@
+package etcddb
+
+import (
+	"bytes"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"runtime/debug"
+	"time"
+
+	"go.etcd.io/bbolt"
+	bolterrors "go.etcd.io/bbolt/errors"
+
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// Database is the content of a file of etcd.
+type Database struct {
+	State  *kv.View     // at etcd's revision, and without the Misfits
+	Digest paxos.Digest // of the file without its checksum
+	// Misfits are the users and roles that the store cannot have, each in a sentence.
+	Misfits []string
+	// Notes say what was changed to fit, and what the file may lack.
+	Notes []string
+}
+
+// DamageError says why a file is not a whole database.
+type DamageError struct {
+	Cut    bool // its end is missing
+	Reason string
+}
+
+func (e *DamageError) Error() string { return e.Reason }
+
+func damage(format string, args ...any) error {
+	return &DamageError{Reason: fmt.Sprintf(format, args...)}
+}
+
+// ErrInUse is returned for the database of a running member, and ErrForeign for a bbolt file of another program.
+var (
+	ErrInUse   = errors.New("a running etcd holds this file")
+	ErrForeign = errors.New("it is a bbolt database without etcd's buckets")
+)
+
+const (
+	sectorBytes = 512 // a database is a multiple of it, so the checksum of a snapshot shows in the size
+	lockTimeout = 100 * time.Millisecond
+)
+
+// Progress is told how many bytes of a file are checked, and then how many changes of keys are read.
+type Progress func(checked, size int64, changes int)
+
+// Read reads a database, which must not change meanwhile. Equal files give equal states.
+// It returns a *DamageError, ErrInUse, ErrForeign, or the error of the disk or of ctx.
+func Read(ctx context.Context, file *os.File, progress Progress) (_ *Database, err error) {
+	// bbolt maps the file, and trusts its offsets.
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		if cause := recover(); cause != nil {
+			err = damage("its pages contradict each other (%v)", cause)
+		}
+	}()
+	info, err := file.Stat()
+	if err != nil {
+		return nil, err
+	}
+	db, err := bbolt.Open(file.Name(), 0, &bbolt.Options{ReadOnly: true, Timeout: lockTimeout})
+	if err != nil {
+		return nil, openError(err, info.Size())
+	}
+	defer func() { _ = db.Close() }()
+	r := &reader{ctx: ctx, file: file, size: info.Size(), progress: progress, importer: kv.NewImporter()}
+	return &r.Database, db.View(r.read)
+}
+
+func openError(err error, size int64) error {
+	const leastBytes = 4 * 4096 // two meta pages, the free list and the root
+	switch _, ofDisk := errors.AsType[*os.PathError](err); {
+	case ofDisk:
+		return err
+	case errors.Is(err, bolterrors.ErrTimeout):
+		return ErrInUse
+	case size < leastBytes:
+		return &DamageError{Cut: true, Reason: fmt.Sprintf("the file ends at byte %d", size)}
+	}
+	return damage("its first pages cannot be read (%v)", err)
+}
+
+// reader is one Read.
+type reader struct {
+	Database
+	ctx      context.Context
+	file     *os.File
+	size     int64
+	progress Progress
+	tx       *bbolt.Tx
+	importer *kv.Importer
+	revision kv.Revision
+	changes  int
+}
+
+func (r *reader) note(format string, args ...any) {
+	r.Notes = append(r.Notes, fmt.Sprintf(format, args...))
+}
+
+func (r *reader) read(tx *bbolt.Tx) error {
+	r.tx = tx
+	for _, step := range []func() error{r.verify, r.readLeases, r.readKeys, r.readUsers, r.readAlarms} {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	var orphans int
+	if r.State, orphans = r.importer.Finish(r.revision); orphans > 0 {
+		r.note("keys whose lease is not in the file: %d. As in etcd, they stay until somebody deletes them", orphans)
+	}
+	return nil
+}
+
+// verify checks the file's size, and its checksum if it has one.
+func (r *reader) verify() (err error) {
+	extra := r.size % sectorBytes
+	if r.size < r.tx.Size() || extra != 0 && extra != sha256.Size {
+		return &DamageError{Cut: true, Reason: fmt.Sprintf("the file ends at byte %d", r.size)}
+	}
+	if r.Digest, err = r.hash(""); err != nil {
+		return err
+	}
+	stated := make([]byte, extra)
+	if _, err := r.file.ReadAt(stated, r.size-extra); err != nil {
+		return err
+	}
+	switch {
+	case extra > 0 && !bytes.Equal(stated, r.Digest[:]):
+		return damage("its content does not match the checksum at its end")
+	case r.tx.Bucket([]byte(keyBucket)) == nil || r.tx.Bucket([]byte(metaBucket)) == nil:
+		return ErrForeign
+	case extra == 0:
+		r.note("a member's own file has no checksum, and lacks the newest writes unless the member was up to date " +
+			"and stopped cleanly; etcdctl snapshot save is safer")
+	}
+	return nil
+}
+
+// hash returns the SHA-256 of prefix and the database.
+func (r *reader) hash(prefix string) (paxos.Digest, error) {
+	const partBytes = 64 << 20
+	sum, end := sha256.New(), r.size-r.size%sectorBytes
+	sum.Write([]byte(prefix))
+	for at := int64(0); at < end; at += partBytes {
+		if _, err := io.Copy(sum, io.NewSectionReader(r.file, at, min(partBytes, end-at))); err != nil {
+			return paxos.Digest{}, err
+		}
+		if r.progress(min(at+partBytes, r.size), r.size, r.changes); r.ctx.Err() != nil {
+			return paxos.Digest{}, r.ctx.Err()
+		}
+	}
+	return paxos.Digest(sum.Sum(nil)), nil
+}
+
+// get returns the value of a key in a bucket, or nil.
+func (r *reader) get(bucket, key string) []byte {
+	if b := r.tx.Bucket([]byte(bucket)); b != nil {
+		return b.Get([]byte(key))
+	}
+	return nil
+}
+
+// each calls read for the records of a bucket, which may be missing.
+func (r *reader) each(bucket string, read func(key, value []byte) error) error {
+	b := r.tx.Bucket([]byte(bucket))
+	if b == nil {
+		return nil
+	}
+	var last []byte
+	return b.ForEach(func(key, value []byte) error {
+		if bytes.Compare(last, key) >= 0 {
+			return damage("the records of the bucket %q are not in order", bucket)
+		}
+		last = key
+		if err := read(key, value); err != nil && r.ctx.Err() == nil {
+			return damage("record %.40x of the bucket %q: %v", key, bucket, err)
+		}
+		return r.ctx.Err()
+	})
+}

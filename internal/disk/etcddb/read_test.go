@@ -1,0 +1,190 @@
+package etcddb
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"go.etcd.io/bbolt"
+	"go.etcd.io/etcd/api/v3/authpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"go.etcd.io/etcd/server/v3/lease/leasepb"
+
+	"paxos/kv"
+	"paxos/test/support/testutil"
+)
+
+func key(name string, create, mod, version, lease int64) *mvccpb.KeyValue {
+	return &mvccpb.KeyValue{Key: []byte(name), Value: fmt.Append(nil, mod), CreateRevision: create, ModRevision: mod,
+		Version: version, Lease: lease}
+}
+
+// database returns the bytes of a database that is compacted at revision 5, after change has added to it.
+func database(t *testing.T, change func(*bbolt.Tx) error) []byte {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "db")
+	w, err := Create(path)
+	testutil.Must(t, err)
+	testutil.Must(t, w.Add([]*mvccpb.KeyValue{key("a", 2, 3, 2, 0), key("locks/x", 4, 4, 1, 7), key("gone", 5, 5, 1, 7)},
+		[]*leasepb.Lease{{ID: 7, TTL: 60}, {ID: -1, TTL: 90, RemainingTTL: 30}}))
+	testutil.Must(t, w.Finish(5, "3.7.0"), w.db.Update(change))
+	var size int64
+	testutil.Must(t, w.db.View(func(tx *bbolt.Tx) error { size = tx.Size(); return nil }), w.Close())
+	content, err := os.ReadFile(path)
+	testutil.Must(t, err)
+	return content[:size]
+}
+
+func unchanged(*bbolt.Tx) error { return nil }
+
+func withChecksum(db []byte) []byte {
+	sum := sha256.Sum256(db)
+	return slices.Concat(db, sum[:])
+}
+
+func read(t *testing.T, content []byte) (*Database, error) {
+	t.Helper()
+	path := filepath.Join(t.TempDir(), "db")
+	testutil.Must(t, os.WriteFile(path, content, 0o600))
+	file, err := os.Open(path)
+	testutil.Must(t, err)
+	defer file.Close()
+	return Read(t.Context(), file, func(int64, int64, int) {})
+}
+
+// saved returns the bytes of the first state of a new cluster, which must be readable.
+func saved(t *testing.T, db *Database) []byte {
+	t.Helper()
+	var b bytes.Buffer
+	_, err := db.State.Successor(1 << 50).WriteTo(&b)
+	testutil.Must(t, err)
+	_, err = kv.Read(bytes.NewReader(b.Bytes()))
+	testutil.Must(t, err)
+	return b.Bytes()
+}
+
+func TestReadKeepsTheLastChangeOfEachKey(t *testing.T) {
+	db, err := read(t, withChecksum(database(t, func(tx *bbolt.Tx) error {
+		return errors.Join(putMessage(tx, keyBucket, revisionKey(6, 0), key("a", 2, 6, 3, 0)),
+			putMessage(tx, keyBucket, append(revisionKey(7, 0), 't'), &mvccpb.KeyValue{Key: []byte("gone")}))
+	})))
+	testutil.Must(t, err)
+	all, _ := db.State.Range(kv.Range{Span: kv.Prefix("")})
+	want := []kv.KeyValue{{Key: "a", Value: "6", Create: 2, Mod: 6, Version: 3},
+		{Key: kv.FlatKey("locks/x"), Value: "4", Create: 4, Mod: 4, Version: 1, Lease: 7}}
+	if diff := cmp.Diff(want, all.KVs); diff != "" || db.State.Revision() != 7 || len(db.Notes) > 0 {
+		t.Errorf("revision %d, notes %q: %s", db.State.Revision(), db.Notes, diff)
+	}
+	if l, _ := db.State.Lease(7); l.TTL != 60_000 || l.Due != 60_000 || len(l.Keys) != 1 {
+		t.Errorf("the lease with a key: %+v", l)
+	}
+	if l, _ := db.State.Lease(1<<64 - 1); l.TTL != 90_000 || l.Due != 30_000 {
+		t.Errorf("the lease with a checkpoint: %+v", l)
+	}
+	saved(t, db)
+}
+
+func TestReadNamesWhatDoesNotFit(t *testing.T) {
+	permission := func(kind authpb.Permission_Type, key, end string) *authpb.Permission {
+		return &authpb.Permission{PermType: kind, Key: []byte(key), RangeEnd: []byte(end)}
+	}
+	content := database(t, func(tx *bbolt.Tx) error {
+		return errors.Join(
+			putMessage(tx, keyBucket, revisionKey(6, 0), key("orphan", 6, 6, 1, 8)),
+			putMessage(tx, leaseBucket, binary.BigEndian.AppendUint64(nil, 9), &leasepb.Lease{ID: 9, TTL: 9e9}),
+			putMessage(tx, rolesBucket, []byte("r"), &authpb.Role{KeyPermission: []*authpb.Permission{
+				permission(authpb.Permission_READ, "a", "b"), permission(authpb.Permission_WRITE, "a", "b"),
+				permission(authpb.Permission_READ, "z", "a")}}),
+			putMessage(tx, usersBucket, []byte("root"), &authpb.User{Password: []byte("h"), Roles: []string{"root"}}),
+			putMessage(tx, usersBucket, []byte("system:ann"), &authpb.User{Roles: []string{"r"}}),
+			tx.Bucket([]byte(authBucket)).Put([]byte(authEnabled), []byte{1}))
+	})
+	db, err := read(t, content)
+	testutil.Must(t, err)
+	for _, want := range []string{"no checksum", "cut to a year: 1", "not in the file: 1", `from "z" to "a"`} {
+		if !strings.Contains(strings.Join(db.Notes, "\n"), want) {
+			t.Errorf("no note says %q: %q", want, db.Notes)
+		}
+	}
+	if len(db.Misfits) != 1 || !strings.HasPrefix(db.Misfits[0], `user "system:ann"`) {
+		t.Errorf("misfits: %q", db.Misfits)
+	}
+	users := db.State.Users()
+	list, _ := users.PermissionsOf("r")
+	if _, hash, _ := users.Login("root"); !users.Enabled() || hash != "h" || users.TokenKey() == string(db.Digest[:]) ||
+		!slices.Equal(list, []kv.Permission{{Span: kv.Span{Key: "a", End: "b"}, Access: kv.MayReadWrite}}) {
+		t.Errorf("enabled: %v, hash %q, permissions %v", users.Enabled(), hash, list)
+	}
+	if again, err := read(t, content); err != nil || !bytes.Equal(saved(t, db), saved(t, again)) {
+		t.Errorf("a second reading has another state: %v", err)
+	}
+}
+
+func TestReadRefusesASnapshotThatIsCutOrChanged(t *testing.T) {
+	whole := withChecksum(database(t, unchanged))
+	for size := HeadBytes; size < len(whole); size += 508 {
+		_, err := read(t, whole[:size])
+		if damage, ok := errors.AsType[*DamageError](err); (!ok || !damage.Cut) && size != len(whole)-sha256.Size {
+			t.Errorf("%d of %d bytes: %v", size, len(whole), err)
+		}
+	}
+	for at := 0; at < len(whole); at += 211 {
+		changed := bytes.Clone(whole)
+		changed[at] ^= 4
+		if _, err := read(t, changed); !errors.As(err, new(*DamageError)) {
+			t.Errorf("a changed bit in byte %d: %v", at, err)
+		}
+	}
+}
+
+// A member's file has no checksum, so a changed value goes unnoticed. But nothing may crash, or yield a broken state.
+func TestReadSurvivesDamageWithoutAChecksum(t *testing.T) {
+	whole := database(t, func(tx *bbolt.Tx) (err error) {
+		for n := int64(6); n < 300 && err == nil; n++ {
+			err = putMessage(tx, keyBucket, revisionKey(kv.Revision(n), 0), key(fmt.Sprint(n), n, n, 1, 7))
+		}
+		return err
+	})
+	dice, refused := rand.New(rand.NewPCG(1, 2)), 0
+	for range 300 {
+		changed := bytes.Clone(whole)
+		changed[dice.IntN(len(whole)/4096)*4096+dice.IntN(1<<dice.IntN(13))] ^= 1 << dice.IntN(8)
+		if db, err := read(t, changed); err == nil {
+			saved(t, db)
+		} else if refused++; !errors.As(err, new(*DamageError)) && !errors.Is(err, ErrForeign) {
+			t.Error(err)
+		}
+	}
+	if refused < 30 {
+		t.Errorf("only %d files were refused", refused)
+	}
+	gap := database(t, func(tx *bbolt.Tx) error { return putMessage(tx, keyBucket, revisionKey(7, 0), key("b", 7, 7, 1, 0)) })
+	if _, err := read(t, gap); err == nil || !strings.Contains(err.Error(), "revision 6 is missing") {
+		t.Errorf("a lost revision: %v", err)
+	}
+}
+
+func TestReadRefusesTheFileOfARunningOrForeignProgram(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "db")
+	w, err := Create(path)
+	testutil.Must(t, err)
+	file, err := os.Open(path)
+	testutil.Must(t, err)
+	defer file.Close()
+	if _, err := Read(t.Context(), file, nil); !errors.Is(err, ErrInUse) {
+		t.Errorf("while it is open: %v", err)
+	}
+	testutil.Must(t, w.Close())
+	if _, err := Read(t.Context(), file, func(int64, int64, int) {}); !errors.Is(err, ErrForeign) {
+		t.Errorf("without buckets: %v", err)
+	}
+}

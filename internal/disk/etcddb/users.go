@@ -1,0 +1,86 @@
+package etcddb
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+
+	"go.etcd.io/etcd/api/v3/authpb"
+	"google.golang.org/protobuf/proto"
+
+	"paxos/kv"
+)
+
+var accesses = map[authpb.Permission_Type]kv.Access{
+	authpb.Permission_READ:      kv.MayRead,
+	authpb.Permission_WRITE:     kv.MayWrite,
+	authpb.Permission_READWRITE: kv.MayReadWrite,
+}
+
+func (r *reader) readUsers() error {
+	if err := cmp.Or(r.each(rolesBucket, r.readRole), r.each(usersBucket, r.readUser)); err != nil {
+		return err
+	}
+	if !bytes.Equal(r.get(authBucket, authEnabled), []byte{1}) {
+		return nil
+	}
+	// A repeated restore must install the same state, so the key is not drawn. Like the key in a backup, it is known to
+	// whoever has the file, but not to someone who has only the file's checksum.
+	key, err := r.hash("the key of tokens")
+	if err == nil {
+		r.changeUsers("authentication", kv.EnableUsers{TokenKey: string(key[:])})
+	}
+	return err
+}
+
+// changeUsers applies commands until one fails, and records that as a misfit of the subject.
+func (r *reader) changeUsers(subject string, commands ...any) {
+	for _, command := range commands {
+		if err := r.importer.ChangeUsers(command); err != nil {
+			r.Misfits = append(r.Misfits, fmt.Sprintf("%s: %v", subject, err))
+			return
+		}
+	}
+}
+
+// readRole leaves out empty ranges, which older releases of etcd accept. etcd may list a range twice, and then allows
+// both accesses.
+func (r *reader) readRole(name, value []byte) error {
+	var role authpb.Role
+	if err := proto.Unmarshal(value, &role); err != nil {
+		return err
+	}
+	commands, allowed := []any{kv.AddRole{Name: string(name)}}, map[kv.Span]kv.Access{}
+	for _, p := range role.KeyPermission {
+		access, known := accesses[p.PermType]
+		span := kv.FlatSpan(kv.Span{Key: string(p.Key), End: string(p.RangeEnd)})
+		if !known || span.End != "" && span.End != "\x00" && span.End <= span.Key {
+			r.note("role %q loses its permission from %.60q to %.60q, which allows nothing", name, p.Key, p.RangeEnd)
+			continue
+		}
+		allowed[span] |= access
+		commands = append(commands,
+			kv.GrantPermission{Role: string(name), Permission: kv.Permission{Span: span, Access: allowed[span]}})
+	}
+	r.changeUsers(fmt.Sprintf("role %.60q", name), commands...)
+	return nil
+}
+
+// readUser keeps the hash of the password, which is bcrypt's in both stores.
+func (r *reader) readUser(name, value []byte) error {
+	var user authpb.User
+	if err := proto.Unmarshal(value, &user); err != nil {
+		return err
+	}
+	if user.Options.GetNoPassword() {
+		user.Password = nil
+	}
+	commands := []any{kv.AddUser{Name: string(name), Hash: string(user.Password)}}
+	for _, role := range user.Roles {
+		if role == kv.Root || r.get(rolesBucket, role) != nil {
+			commands = append(commands, kv.GrantRole{User: string(name), Role: role})
+		}
+	}
+	r.changeUsers(fmt.Sprintf("user %.60q", name), commands...)
+	return nil
+}

@@ -1,0 +1,96 @@
+package etcd_test
+
+import (
+	"crypto/tls"
+	"errors"
+	"net/http"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+
+	"paxos/internal/frontend/etcd"
+	"paxos/internal/security/tlsnet"
+	"paxos/test/support/authority"
+)
+
+// newMemberWithOwnTLS returns a member whose port has a certificate of a, and needs one if certified is set.
+func newMemberWithOwnTLS(t *testing.T, a *authority.Authority, certified bool) *member {
+	dir := t.TempDir()
+	a.Write(t, dir, a.User(t, "etcd"))
+	files := tlsnet.Files{Certificate: filepath.Join(dir, "cert.pem"), Key: filepath.Join(dir, "key.pem")}
+	return newMember(t, func(s *etcd.Server) {
+		if certified {
+			files.Authorities = filepath.Join(dir, "ca.pem")
+			s.Settings.TLS.Certificate, s.Settings.TLS.Require = "the node's", tlsnet.RequireCertificates
+		}
+		s.OwnTLS, s.Identity = true, must(tlsnet.Open(files, tlsnet.Owner{}, func(err error) { t.Error(err) }))
+	})
+}
+
+// ways counts in how many of four ways a caller can read: gRPC and JSON, each with HTTP/2 offered and with HTTP/1.1 too.
+func (m *member) ways(config *tls.Config) (open int) {
+	for _, both := range []bool{false, true} {
+		own := config.Clone()
+		if both {
+			own.NextProtos = []string{"http/1.1", "h2"}
+		}
+		conn := m.dial(grpc.WithTransportCredentials(credentials.NewTLS(own)))
+		if _, err := pb.NewKVClient(conn).Range(m.ctx, everything()); err == nil {
+			open++
+		}
+		web := &http.Transport{TLSClientConfig: config.Clone(), ForceAttemptHTTP2: both}
+		answer, err := (&http.Client{Transport: web}).Post("https://"+m.address+"/v3/kv/range", "",
+			strings.NewReader(`{"key":"aw=="}`))
+		if err == nil && answer.Body.Close() == nil && answer.StatusCode == http.StatusOK {
+			open++
+		}
+		web.CloseIdleConnections()
+	}
+	return open
+}
+
+func TestOwnAuthorityAdmitsOnlyItsCertificates(t *testing.T) {
+	a := authority.New(t)
+	m := newMemberWithOwnTLS(t, a, true)
+	for name, c := range map[string]struct {
+		config *tls.Config
+		ways   int
+	}{
+		"no certificate":    {a.Client(), 0},
+		"another authority": {a.Client(authority.New(t).Operator(t, "olga")), 0},
+		"a client":          {a.Client(a.User(t, "kube-apiserver-etcd-client")), 4},
+		"no common name":    {a.Client(a.User(t, "")), 4},
+	} {
+		if got := m.ways(c.config); got != c.ways {
+			t.Errorf("%s: %d ways are open, not %d", name, got, c.ways)
+		}
+	}
+	if _, err := m.Range(m.ctx, everything()); err == nil {
+		t.Error("gRPC works without TLS")
+	}
+	as := func(c tls.Certificate) *grpc.ClientConn {
+		return m.dial(grpc.WithTransportCredentials(credentials.NewTLS(a.Client(c))))
+	}
+	enableUsers(m.ctx, pb.NewAuthClient(as(a.User(t, "root"))))
+	must(pb.NewKVClient(as(a.User(t, "root"))).Range(m.ctx, everything()))
+	_, err := pb.NewKVClient(as(a.Operator(t, "olga"))).Range(m.ctx, everything())
+	if !errors.Is(err, rpctypes.ErrGRPCUserEmpty) {
+		t.Errorf("the port's authority has made an operator: %v", err)
+	}
+}
+
+func TestOwnCertificateAloneAsksForNone(t *testing.T) {
+	a := authority.New(t)
+	m := newMemberWithOwnTLS(t, a, false)
+	if got := m.ways(a.Client()); got != 4 {
+		t.Errorf("%d ways are open", got)
+	}
+	if code, _ := m.request("GET", "/version", ""); code != http.StatusBadRequest {
+		t.Errorf("HTTP without TLS: %d", code)
+	}
+}

@@ -1,0 +1,87 @@
+package etcd
+
+import (
+	"context"
+	"net/http"
+	"sync/atomic"
+
+	"google.golang.org/grpc"
+
+	"paxos/client"
+	"paxos/internal/base/metrics"
+)
+
+// aliases are the metrics of the process that mean the same as one of etcd's. Only a machine has a journal.
+var aliases = map[string]string{
+	"paxos_journal_sync_seconds": "etcd_disk_wal_fsync_duration_seconds",
+	"paxos_commands_pending":     "etcd_server_proposals_pending",
+}
+
+// meters count what etcd's alerts and dashboard ask for (docs/guides/from-etcd.md).
+type meters struct {
+	page                          http.Handler
+	calls                         *metrics.Calls
+	leaderChanges, received, sent *metrics.Count
+}
+
+// methodMeter counts the calls of one method, under our names and under etcd's.
+type methodMeter struct {
+	*metrics.Method
+	route *metrics.Route
+}
+
+func (s *Server) newMeters() meters {
+	set := metrics.NewUnlabelled()
+	set.Gauge("etcd_server_has_leader", "1 while this member reaches a leader with a quorum.",
+		func() float64 { return metrics.Bool(s.Status().Leader != "") })
+	set.Gauge("etcd_server_is_leader", "1 while Status names this member as the leader.",
+		func() float64 { return metrics.Bool(s.leaderID() == s.memberID) })
+	s.addSizes(set)
+	m := meters{
+		calls:         set.Calls(),
+		leaderChanges: set.Count("etcd_server_leader_changes_seen_total", "New leaders that this member has seen."),
+		received:      set.Count("etcd_network_client_grpc_received_bytes_total", "Bytes of messages from clients."),
+		sent:          set.Count("etcd_network_client_grpc_sent_bytes_total", "Bytes of messages to clients."),
+	}
+	m.page = s.Metrics.With(set.Handler(), aliases)
+	return m
+}
+
+// addSizes shows the state's size and its limit, unless no learner tells them.
+func (s *Server) addSizes(set *metrics.Set) {
+	var last atomic.Pointer[client.Limits]
+	sizes := set.Group(func(read func()) error {
+		limits, err := s.limits(s.life)
+		if err == nil && limits.StateBytes > 0 {
+			last.Store(&limits)
+			read()
+		}
+		return err
+	})
+	used := func() float64 { return float64(max(last.Load().UsedBytes, leastSize)) }
+	sizes.Gauge("etcd_mvcc_db_total_size_in_bytes", "Bytes of the state that count towards its limit.", used)
+	sizes.Gauge("etcd_mvcc_db_total_size_in_use_in_bytes", "The same, because the state has no fragments.", used)
+	sizes.Gauge("etcd_server_quota_backend_bytes", "The limit on the state.",
+		func() float64 { return float64(last.Load().StateBytes) })
+}
+
+// limits asks a learner for its limits, but not for long.
+func (s *Server) limits(ctx context.Context) (client.Limits, error) {
+	ctx, cancel := context.WithTimeout(ctx, probeLimit)
+	defer cancel()
+	return s.Limits(ctx)
+}
+
+// methodMeters returns a meter for each method of a server, by its path.
+func (s *Server) methodMeters(server *grpc.Server) map[string]methodMeter {
+	kinds := map[[2]bool]string{{}: "unary", {true, false}: "client_stream", {false, true}: "server_stream",
+		{true, true}: "bidi_stream"}
+	all := map[string]methodMeter{}
+	for service, info := range server.GetServiceInfo() {
+		for _, m := range info.Methods {
+			path, kind := "/"+service+"/"+m.Name, kinds[[2]bool{m.IsClientStream, m.IsServerStream}]
+			all[path] = methodMeter{s.meters.calls.Method(kind, service, m.Name), s.Requests.Route("GRPC", path)}
+		}
+	}
+	return all
+}

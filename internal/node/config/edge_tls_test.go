@@ -1,0 +1,46 @@
+package config
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+
+	"paxos/internal/security/certs"
+	"paxos/paxos"
+	"paxos/test/support/authority"
+	"paxos/test/support/testutil"
+)
+
+func TestEtcdsAuthorityNeedsCertificatesAtEveryPort(t *testing.T) {
+	a, theirs, dir, theirDir := authority.New(t), authority.New(t), t.TempDir(), t.TempDir()
+	a.Write(t, dir, a.Node(t, certs.Node{Role: paxos.ClientRole, ID: "client1"}))
+	theirs.Write(t, theirDir, theirs.User(t, "etcd"))
+	node, strict := authority.Flags(dir), []string{"--tls-require=certificates"}
+	own := []string{"--etcd-listen=127.0.0.1:2379", "--etcd-tls-cert", filepath.Join(theirDir, "cert.pem"),
+		"--etcd-tls-key", filepath.Join(theirDir, "key.pem")}
+	ca := []string{"--etcd-tls-ca", filepath.Join(theirDir, "ca.pem")}
+	for _, c := range []struct {
+		args []string
+		want string
+	}{
+		{own, ""},
+		{slices.Concat(own, ca, node, strict), ""},
+		{slices.Concat(own, ca), "the other ports would give the keys"},
+		{slices.Concat(own, ca, node), "the other ports would give the keys"},
+		{slices.Concat(own, node, strict), "needs --etcd-tls-ca"},
+		{slices.Concat(node, strict, []string{"--dns-listen=127.0.0.1:8600"}), "DNS tells anybody"},
+		{slices.Concat(ca, node, strict), "set both"},
+		{own[1:], "needs --etcd-listen"},
+		{slices.Concat(own, []string{"--etcd-tls-key", filepath.Join(dir, "key.pem")}), "--etcd-tls-key: "},
+	} {
+		set := pflag.NewFlagSet("", pflag.ContinueOnError)
+		s := Flags(set, paxos.ClientRole)
+		testutil.Must(t, set.Parse(append(c.args, "--id=client1")))
+		if err := s.Check(); (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%v: want %q, got %v", c.args, c.want, err)
+		}
+	}
+}

@@ -1,0 +1,266 @@
+package foreign
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.etcd.io/etcd/client/v3/snapshot"
+	"go.uber.org/zap"
+
+	"paxos/internal/cluster/local"
+	"paxos/paxos"
+	"paxos/test/support/harness"
+	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
+)
+
+// TestMoveIn restores what real etcds have stored, and asks both sides the same.
+func TestMoveIn(t *testing.T) {
+	old, err := exec.LookPath("etcd")
+	if err != nil || !strings.Contains(output(t, old, "--version"), "etcd Version: 3.4.") {
+		t.Fatalf("this test needs etcd 3.4 in PATH (docs/design/testing.md): %v", err)
+	}
+	for _, c := range []struct {
+		name, program string
+		machines      int
+		ofMember      bool
+	}{
+		{"a snapshot of 3.4 onto machines", old, 3, false},
+		{"a snapshot of 3.7 onto ten nodes", program(t, "etcd"), 0, false},
+		{"a member of 3.4 onto ten nodes", old, 0, true},
+		{"a member of 3.7 onto machines", program(t, "etcd"), 3, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			data := filepath.Join(harness.Dir(t), "etcd")
+			address, stop := startRelease(t, c.program, data)
+			m := &move{t: t, ctx: patient(t), dice: rand.New(rand.NewPCG(testutil.Seed(t), 0))}
+			revision := m.fill(connect(t, address))
+			want, file := m.answers(address), filepath.Join(data, "member", "snap", "db")
+			if !c.ofMember {
+				file = save(t, configOf(address, "root"))
+			}
+			stop()
+			cluster := startBlank(t, local.Options{Machines: c.machines})
+			t.Log(output(t, program(t, "paxosctl"), "restore", file, "--data", cluster.Dir()))
+			ours := cluster.Of(paxos.ClientRole)[0].Etcd
+			if diff := cmp.Diff(want, m.answers(ours)); diff != "" {
+				t.Error(diff)
+			}
+			m.goesOn(ours, revision)
+			t.Logf("%d answers are equal", len(want))
+		})
+	}
+}
+
+func startBlank(t *testing.T, o local.Options) *local.Cluster {
+	o.Dir, o.Program, o.Attached = harness.Dir(t), []string{program(t, "paxosctl"), "node"}, true
+	o.PortOffset = ports.Offset(t)
+	c := harness.New(t, o)
+	testutil.Must(t, c.Start(), c.WaitAnswering(patient(t), nil))
+	for _, n := range c.Of(paxos.ClientRole) {
+		requireListeners(t, c.Cluster, n.ID, n.Etcd, n.Consul)
+	}
+	return c.Cluster
+}
+
+func configOf(address, user string) clientv3.Config {
+	return clientv3.Config{Endpoints: []string{address}, Username: user, Password: passwordOf(user), Logger: zap.NewNop()}
+}
+
+func passwordOf(user string) string { return strings.Repeat(user, 2) }
+
+func save(t *testing.T, config clientv3.Config) string {
+	file := filepath.Join(t.TempDir(), "snapshot.db")
+	_, err := snapshot.SaveWithVersion(patient(t), zap.NewNop(), config, file)
+	testutil.Must(t, err)
+	return file
+}
+
+// move is one store that moves.
+type move struct {
+	t      *testing.T
+	ctx    context.Context
+	dice   *rand.Rand
+	leases []clientv3.LeaseID // also those that were revoked
+}
+
+// Some prefixes are those of the store's own keys.
+var (
+	prefixes = []string{"/registry/pods/", "a", "locks/", "values/", "elections.\xff", "\x00\xff\x02", "\xff"}
+	people   = []string{"ann", "bob", "çé", "root"}
+)
+
+func (m *move) must(_ any, err error) {
+	m.t.Helper()
+	testutil.Must(m.t, err)
+}
+
+func (m *move) key() string { return fmt.Sprint(pick(m.dice, prefixes...), m.dice.IntN(40)) }
+
+// fill makes random changes, enables users, and returns the last revision.
+func (m *move) fill(c *clientv3.Client) int64 {
+	for range 3000 {
+		err := m.change(c)
+		if !errors.Is(err, rpctypes.ErrLeaseNotFound) && !errors.Is(err, rpctypes.ErrCompacted) {
+			testutil.Must(m.t, err)
+		}
+	}
+	m.must(c.Put(m.ctx, "last", ""))
+	last, err := c.Delete(m.ctx, "last") // so that no key has the last revision
+	testutil.Must(m.t, err)
+	m.must(c.UserAddWithOptions(m.ctx, "certified", "", &clientv3.UserAddOptions{NoPassword: true}))
+	for _, name := range people {
+		m.must(c.UserAdd(m.ctx, name, passwordOf(name)))
+		m.must(c.RoleAdd(m.ctx, name))
+		m.must(c.UserGrantRole(m.ctx, name, name))
+		for _, i := range m.dice.Perm(len(prefixes))[:3] {
+			if access := clientv3.PermissionType(m.dice.IntN(3)); name != "root" {
+				m.must(c.RoleGrantPermission(m.ctx, name, prefixes[i], clientv3.GetPrefixRangeEnd(prefixes[i]), access))
+			}
+		}
+	}
+	m.must(c.UserGrantRole(m.ctx, "ann", "bob"))
+	m.must(c.AuthEnable(m.ctx))
+	return last.Header.Revision
+}
+
+func (m *move) change(c *clientv3.Client) (err error) {
+	value := strings.Repeat(string([]byte{byte(m.dice.IntN(256))}), m.dice.IntN(1<<m.dice.IntN(14)))
+	switch n := m.dice.IntN(100); {
+	case n < 2 || len(m.leases) == 0:
+		var l *clientv3.LeaseGrantResponse
+		if l, err = c.Grant(m.ctx, 600+m.dice.Int64N(6000)); err == nil {
+			m.leases = append(m.leases, l.ID)
+		}
+	case n < 3:
+		_, err = c.Revoke(m.ctx, pick(m.dice, m.leases...))
+	case n < 4:
+		var now *clientv3.GetResponse
+		if now, err = c.Get(m.ctx, "none"); err == nil {
+			_, err = c.Compact(m.ctx, max(1, now.Header.Revision-m.dice.Int64N(50)))
+		}
+	case n < 6:
+		_, err = c.Delete(m.ctx, m.key(), clientv3.WithPrefix())
+	case n < 20:
+		_, err = c.Txn(m.ctx).Then(clientv3.OpDelete(m.key()), clientv3.OpPut(m.key()+"x", value)).Commit()
+	case n < 45:
+		_, err = c.Put(m.ctx, m.key(), value, clientv3.WithLease(pick(m.dice, m.leases...)))
+	default:
+		_, err = c.Put(m.ctx, m.key(), value)
+	}
+	return err
+}
+
+func (m *move) login(config clientv3.Config) (*clientv3.Client, error) {
+	c, err := clientv3.New(config)
+	if err == nil {
+		m.t.Cleanup(func() { _ = c.Close() })
+	}
+	return c, err
+}
+
+// answers returns what each user is told of the ranges, and root of leases and users.
+func (m *move) answers(address string) (list []string) {
+	add := func(question string, answer any, err error) { list = append(list, fmt.Sprint(question, answer, err)) }
+	var root *clientv3.Client
+	for _, name := range people {
+		wrong := configOf(address, name)
+		wrong.Password += "!"
+		_, err := m.login(wrong)
+		add("a wrong password of "+name, nil, err)
+		c, err := m.login(configOf(address, name))
+		testutil.Must(m.t, err)
+		for _, prefix := range append(slices.Clone(prefixes), "") {
+			got, err := c.Get(m.ctx, prefix, clientv3.WithPrefix())
+			if add(fmt.Sprintf("%s reads %q", name, prefix), nil, err); err == nil {
+				for _, k := range got.Kvs {
+					add("", fmt.Sprintf("%q %q %d %d %d %x", k.Key, k.Value, k.CreateRevision, k.ModRevision, k.Version,
+						k.Lease), nil)
+				}
+			}
+		}
+		root = c
+	}
+	for _, name := range append(slices.Clone(people), "certified") {
+		user, err := root.UserGet(m.ctx, name)
+		testutil.Must(m.t, err)
+		add("the roles of "+name, user.Roles, nil)
+		if role, err := root.RoleGet(m.ctx, name); err == nil && name != "root" {
+			add("the role "+name, role.Perm, nil)
+		}
+	}
+	for _, id := range m.leases {
+		l, err := root.TimeToLive(m.ctx, id, clientv3.WithAttachedKeys())
+		testutil.Must(m.t, err)
+		slices.SortFunc(l.Keys, slices.Compare)
+		add(fmt.Sprint("lease ", id), fmt.Sprintf("%d %v %q", l.GrantedTTL, l.TTL > 0, l.Keys), nil)
+	}
+	_, err := connect(m.t, address).Get(m.ctx, "a")
+	add("nobody reads", nil, err)
+	return list
+}
+
+// goesOn checks that the revision grows, that old watchers are told, and that leases still take their keys along.
+func (m *move) goesOn(address string, revision int64) {
+	c, err := m.login(configOf(address, "root"))
+	testutil.Must(m.t, err)
+	if put, err := c.Put(m.ctx, "next", ""); err != nil || put.Header.Revision <= revision {
+		m.t.Errorf("after revision %d: %v, %v", revision, put, err)
+	}
+	if told := <-c.Watch(m.ctx, "", clientv3.WithPrefix(), clientv3.WithRev(revision+1)); told.CompactRevision == 0 {
+		m.t.Errorf("a watcher from before the move is told %+v", told)
+	}
+	leases, err := c.Leases(m.ctx)
+	testutil.Must(m.t, err)
+	for _, l := range leases.Leases {
+		m.must(c.Revoke(m.ctx, l.ID))
+	}
+	all, err := c.Get(m.ctx, "", clientv3.WithPrefix())
+	testutil.Must(m.t, err)
+	for _, k := range all.Kvs {
+		if k.Lease != 0 {
+			m.t.Errorf("%q has outlived its lease", k.Key)
+		}
+	}
+}
+
+func TestMoveInListsWhatDoesNotFit(t *testing.T) {
+	data := filepath.Join(harness.Dir(t), "etcd")
+	address := startEtcd(t, data)
+	m, c := &move{t: t, ctx: patient(t)}, connect(t, address)
+	m.must(c.Put(m.ctx, strings.Repeat("k", 5000), ""))
+	m.must(c.Put(m.ctx, "large", strings.Repeat("v", 1<<20+1<<18)))
+	m.must(c.UserAdd(m.ctx, "system:ann", "secret"))
+	file := save(t, configOf(address, ""))
+	cut := filepath.Join(t.TempDir(), "cut.db")
+	testutil.Must(t, os.WriteFile(cut, readFile(t, file)[:1<<20], 0o600))
+	cluster := startBlank(t, local.Options{Args: []string{"--max-value-bytes=100000", "--state-limit-bytes=1048576"}})
+	for file, want := range map[string][]string{
+		file: {"exit status 4", "--max-key-bytes allows 4096", `key "large"`, `user "system:ann"`, "--state-limit-bytes"},
+		cut:  {"exit status 1", "cut.db is cut off"},
+		filepath.Join(data, "member", "snap", "db"): {"exit status 4", "a running etcd"},
+	} {
+		out, err := exec.Command(program(t, "paxosctl"), "restore", file, "--data", cluster.Dir()).CombinedOutput()
+		for _, words := range want {
+			if !strings.Contains(fmt.Sprint(string(out), err), words) {
+				t.Errorf("restore %s does not say %q: %s, %v", file, words, out, err)
+			}
+		}
+	}
+	for _, n := range cluster.Of(paxos.LearnerRole) {
+		if h, err := cluster.Health(m.ctx, n.ID); err != nil || h.Disk.Cluster != nil {
+			t.Errorf("%s is not blank: %+v, %v", n.ID, h, err)
+		}
+	}
+}
