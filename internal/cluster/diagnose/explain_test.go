@@ -61,3 +61,11 @@ func TestExplainNamesAHold(t *testing.T) {
 		t.Errorf("it says %s", said)
 	}
 }
+
+func TestExplainNamesNodesThatAskForNoCertificate(t *testing.T) {
+	st := statusWithout("")
+	st.Nodes[5].Health.NeedsCertificate = true
+	if said := fmt.Sprint(Explain(t.Context(), nil, st, Platform{}).Restore); !strings.Contains(said, "at u, but not at p, a") {
+		t.Errorf("it says %s", said)
+	}
+}

@@ -216,16 +216,27 @@ func (e *Explanation) suggestRelease() {
 	}
 }
 
-// suggestCertificates names the nodes that give away the keys which other nodes refuse.
 func (e *Explanation) suggestCertificates() {
+	var nodes []NodeStatus
+	for _, n := range slices.Concat(e.Proposers, e.Acceptors, e.Learners, e.Clients) {
+		nodes = append(nodes, n.NodeStatus)
+	}
+	if remedy := OpenNodes(nodes); remedy != "" {
+		e.add("", remedy)
+	}
+}
+
+// OpenNodes names the nodes that give away the keys which other nodes refuse, or returns "".
+func OpenNodes(list []NodeStatus) string {
 	nodes := map[bool][]paxos.NodeID{}
-	for _, x := range slices.Concat(e.Learners, e.Clients) {
-		if x.Health != nil {
-			nodes[x.Health.NeedsCertificate] = append(nodes[x.Health.NeedsCertificate], x.ID)
+	for _, n := range list {
+		if n.Health != nil {
+			nodes[n.Health.NeedsCertificate] = append(nodes[n.Health.NeedsCertificate], n.ID)
 		}
 	}
-	if len(nodes[true]) > 0 && len(nodes[false]) > 0 {
-		e.add("", fmt.Sprintf("callers need a certificate at %s, but not at %s: start all nodes with "+
-			"--tls-require certificates", human.List(nodes[true]), human.List(nodes[false])))
+	if len(nodes[true]) == 0 || len(nodes[false]) == 0 {
+		return ""
 	}
+	return fmt.Sprintf("callers need a certificate at %s, but not at %s: start all nodes with --tls-require "+
+		"certificates", human.List(nodes[true]), human.List(nodes[false]))
 }

@@ -9,11 +9,10 @@ import (
 	"slices"
 	"time"
 
-	"paxos/internal/ctl/cli"
-
 	"paxos/client"
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
+	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/disk/etcddb"
 	"paxos/kv"
@@ -82,6 +81,9 @@ func (r *restoreCmd) refuseMisfits(nodes []diagnose.NodeStatus) error {
 		} else if n.Health != nil {
 			limits = append(limits, *n.Health.Limits)
 		}
+	}
+	if open := diagnose.OpenNodes(nodes); open != "" {
+		return exit.Errorf(exit.Conflict, "nothing was changed", "%s", open)
 	}
 	db := r.backup.etcd
 	list := slices.Concat(oversized(db.State, lowest(limits)), db.Misfits)

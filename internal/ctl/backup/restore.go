@@ -7,13 +7,12 @@ import (
 	"fmt"
 	"io"
 
-	"paxos/internal/disk/etcddb"
-
 	"github.com/spf13/cobra"
 
 	"paxos/internal/ctl/cli"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/ctl/transfer"
+	"paxos/internal/disk/etcddb"
 	"paxos/internal/disk/snapshot"
 	"paxos/kv"
 	"paxos/paxos"

@@ -62,6 +62,9 @@ func (r *reader) readChange(key, value []byte) error {
 		return fmt.Errorf("revision %d is missing before it", r.revision+1)
 	}
 	r.revision = max(r.revision, revision)
+	if len(value) == 0 && mark == "" { // from etcdutl snapshot restore --bump-revision
+		return nil
+	}
 	var k mvccpb.KeyValue
 	if err := proto.Unmarshal(value, &k); err != nil {
 		return err
@@ -82,7 +85,8 @@ func (r *reader) readAlarms() error {
 		var a pb.AlarmMember
 		err := proto.Unmarshal(key, &a)
 		if a.Alarm == pb.AlarmType_CORRUPT {
-			r.note("etcd has the alarm CORRUPT for its member %x: do not use a file from that member", a.MemberID)
+			r.Misfits = append(r.Misfits, fmt.Sprintf("the alarm CORRUPT of etcd's member %x: run etcdctl alarm disarm, "+
+				"and take the snapshot from another member", a.MemberID))
 		}
 		return err
 	})

@@ -16,8 +16,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"go.etcd.io/bbolt"
 	"go.etcd.io/etcd/api/v3/authpb"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
+	"google.golang.org/protobuf/proto"
 
 	"paxos/kv"
 	"paxos/test/support/testutil"
@@ -36,7 +38,7 @@ func database(t *testing.T, change func(*bbolt.Tx) error) []byte {
 	testutil.Must(t, err)
 	testutil.Must(t, w.Add([]*mvccpb.KeyValue{key("a", 2, 3, 2, 0), key("locks/x", 4, 4, 1, 7), key("gone", 5, 5, 1, 7)},
 		[]*leasepb.Lease{{ID: 7, TTL: 60}, {ID: -1, TTL: 90, RemainingTTL: 30}}))
-	testutil.Must(t, w.Finish(5, "3.7.0"), w.db.Update(change))
+	testutil.Must(t, w.Finish(5), w.db.Update(change))
 	var size int64
 	testutil.Must(t, w.db.View(func(tx *bbolt.Tx) error { size = tx.Size(); return nil }), w.Close())
 	content, err := os.ReadFile(path)
@@ -93,10 +95,23 @@ func TestReadKeepsTheLastChangeOfEachKey(t *testing.T) {
 	saved(t, db)
 }
 
+func TestReadTakesABumpedRevision(t *testing.T) {
+	bumped := revisionKey(1_000_005, 0)
+	db, err := read(t, database(t, func(tx *bbolt.Tx) error {
+		return errors.Join(tx.Bucket([]byte(keyBucket)).Put(bumped, nil),
+			tx.Bucket([]byte(metaBucket)).Put([]byte(scheduledCompact), bumped))
+	}))
+	if err != nil || db.State.Revision() != 1_000_005 || db.State.Sizes().Keys != 3 {
+		t.Fatalf("%+v, %v", db, err)
+	}
+}
+
 func TestReadNamesWhatDoesNotFit(t *testing.T) {
 	permission := func(kind authpb.Permission_Type, key, end string) *authpb.Permission {
 		return &authpb.Permission{PermType: kind, Key: []byte(key), RangeEnd: []byte(end)}
 	}
+	corrupt, err := proto.Marshal(&pb.AlarmMember{MemberID: 1, Alarm: pb.AlarmType_CORRUPT})
+	testutil.Must(t, err)
 	content := database(t, func(tx *bbolt.Tx) error {
 		return errors.Join(
 			putMessage(tx, keyBucket, revisionKey(6, 0), key("orphan", 6, 6, 1, 8)),
@@ -106,6 +121,7 @@ func TestReadNamesWhatDoesNotFit(t *testing.T) {
 				permission(authpb.Permission_READ, "z", "a")}}),
 			putMessage(tx, usersBucket, []byte("root"), &authpb.User{Password: []byte("h"), Roles: []string{"root"}}),
 			putMessage(tx, usersBucket, []byte("system:ann"), &authpb.User{Roles: []string{"r"}}),
+			tx.Bucket([]byte(alarmBucket)).Put(corrupt, nil),
 			tx.Bucket([]byte(authBucket)).Put([]byte(authEnabled), []byte{1}))
 	})
 	db, err := read(t, content)
@@ -115,7 +131,8 @@ func TestReadNamesWhatDoesNotFit(t *testing.T) {
 			t.Errorf("no note says %q: %q", want, db.Notes)
 		}
 	}
-	if len(db.Misfits) != 1 || !strings.HasPrefix(db.Misfits[0], `user "system:ann"`) {
+	if all := strings.Join(db.Misfits, "\n"); len(db.Misfits) != 2 || !strings.Contains(all, `user "system:ann"`) ||
+		!strings.Contains(all, "CORRUPT") {
 		t.Errorf("misfits: %q", db.Misfits)
 	}
 	users := db.State.Users()

@@ -59,8 +59,9 @@ func putMessage(tx *bbolt.Tx, name string, key []byte, m proto.Message) error {
 	return bucket.Put(key, value)
 }
 
-// Finish completes the database at a revision, in the format of a release of etcd such as "3.7.0".
-func (w *Writer) Finish(revision kv.Revision, release string) error {
+// Finish completes the database at a revision. It names no version, as with etcd 3.5: later releases upgrade such a
+// database, but each refuses one that names a newer version than its own.
+func (w *Writer) Finish(revision kv.Revision) error {
 	return w.db.Update(func(tx *bbolt.Tx) error {
 		for _, name := range buckets {
 			if _, err := tx.CreateBucketIfNotExists([]byte(name)); err != nil {
@@ -73,7 +74,6 @@ func (w *Writer) Finish(revision kv.Revision, release string) error {
 			meta.Put([]byte("consistent_index"), one),
 			meta.Put([]byte("term"), one),
 			meta.Put([]byte("confState"), []byte(`{"auto_leave":false}`)),
-			meta.Put([]byte("storageVersion"), []byte(release)),
 			meta.Put([]byte(scheduledCompact), compacted),
 			meta.Put([]byte(finishedCompact), compacted),
 		)

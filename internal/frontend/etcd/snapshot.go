@@ -8,13 +8,12 @@ import (
 	"os"
 	"path/filepath"
 
-	"paxos/internal/disk/etcddb"
-
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"paxos/internal/disk/etcddb"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/query"
 	"paxos/kv"
@@ -64,7 +63,7 @@ func (s *maintenanceService) fillSnapshot(ctx context.Context, db *etcddb.Writer
 		if err := db.Add(keyValues(p.KVs), leases); err != nil || !p.last {
 			return err
 		}
-		return db.Finish(p.revision, minorVersion)
+		return db.Finish(p.revision)
 	})
 }
 
