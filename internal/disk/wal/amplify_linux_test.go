@@ -83,3 +83,33 @@ func TestABatchMakesTheSystemReadNothing(t *testing.T) {
 	}
 	testutil.Must(t, j.Close())
 }
+
+func TestLargeBatchesAreWrittenOnce(t *testing.T) {
+	dir, err := os.MkdirTemp(".", "bench-data-")
+	testutil.Must(t, err)
+	defer func() { testutil.Must(t, os.RemoveAll(dir)) }()
+	opts := wal.Options{Create: true, AllowUnsafeFS: true, SegmentBytes: 2 << 20, Inline: true}
+	read := 0
+	open := func() *wal.Journal {
+		j, err := wal.Open(wal.OS(), filepath.Join(dir, "journal"), bind, opts, func(byte, []byte) error {
+			read++
+			return nil
+		})
+		testutil.Must(t, err)
+		return j
+	}
+	const batches, size = 100, 300 << 10
+	j, before := open(), writtenBytes(t)
+	for range batches {
+		j.Append(1, body(1, size))
+		testutil.Must(t, j.Sync())
+	}
+	if written := writtenBytes(t) - before; written > batches*size*3/2 {
+		t.Errorf("%d bytes made the system write %d", batches*size, written)
+	}
+	opts.Create = false
+	testutil.Must(t, j.Close(), open().Close())
+	if read != batches {
+		t.Errorf("%d of %d records were read back", read, batches)
+	}
+}

@@ -3,10 +3,14 @@ package wal
 import (
 	"hash/crc32"
 	"slices"
+	"sync"
 )
 
-// keptBufferBytes is the capacity of the largest buffer that is reused for the next batch.
-const keptBufferBytes = 4 << 20
+// keptBufferBytes is the capacity of the largest buffer that a batch keeps. A larger one waits in largeBuffers, from
+// which the collector takes it when the load is over.
+const keptBufferBytes = 1 << 20
+
+var largeBuffers sync.Pool // of *[]byte
 
 // batch holds the records appended since the last Sync, already laid out in sectors. seal writes its header and tags.
 type batch struct {
@@ -26,6 +30,7 @@ func newBatch(seed uint32) *batch {
 
 func (b *batch) reset() {
 	if cap(b.buf) > keptBufferBytes {
+		largeBuffers.Put(new(b.buf))
 		b.buf = nil
 	}
 	b.buf = b.buf[:0]
@@ -45,7 +50,26 @@ func (b *batch) fits(n int) bool {
 	return n <= MaxBatchBytes && sectorsFor(int64(b.body+recordHeadBytes+n+recordTailBytes))*SectorBytes <= MaxBatchBytes
 }
 
+// grow makes room for n more bytes of the body, and for the padding after them.
+func (b *batch) grow(n int) {
+	need := int(sectorsFor(int64(b.body+n)))*SectorBytes + pageBytes
+	if need <= cap(b.buf) {
+		return
+	}
+	var room []byte
+	if need > keptBufferBytes {
+		if pooled, ok := largeBuffers.Get().(*[]byte); ok {
+			room = *pooled
+		}
+	}
+	if cap(room) < need {
+		room = make([]byte, 0, max(need, 2*cap(b.buf)))
+	}
+	b.buf = append(room[:0], b.buf...)
+}
+
 func (b *batch) append(kind byte, payload []byte) {
+	b.grow(recordHeadBytes + len(payload) + recordTailBytes)
 	le.PutUint32(b.small[:], uint32(len(payload)))
 	b.small[4] = kind
 	b.sum = crc32.Update(b.sum, castagnoli, b.small[:])

@@ -39,7 +39,7 @@ type File interface {
 	// Sync makes the file's content and size durable.
 	Sync() error
 	// SyncData makes writes durable if they lie within the size that the last Sync made durable. Unlike Sync, it avoids
-	// a write to the file system's own journal.
+	// a write to the file system's own journal, unless the blocks were only reserved.
 	SyncData() error
 }
 
@@ -49,6 +49,22 @@ func Forget(f File) error {
 		return f.Forget()
 	}
 	return nil
+}
+
+// ForgetBefore is Forget for the bytes before an offset. It keeps what the kernel has read ahead.
+func ForgetBefore(f File, offset int64) error {
+	if f, ok := f.(interface{ ForgetBefore(offset int64) error }); ok {
+		return f.ForgetBefore(offset)
+	}
+	return Forget(f)
+}
+
+// reserve extends a file to size with blocks that read as zeros, if f supports that.
+func reserve(f File, size int64) error {
+	if f, ok := f.(interface{ Reserve(size int64) error }); ok {
+		return f.Reserve(size)
+	}
+	return errors.ErrUnsupported
 }
 
 // OS returns the operating system's file system.

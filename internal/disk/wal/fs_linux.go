@@ -45,8 +45,11 @@ func sameFileSystem(a, b os.FileInfo) bool {
 const fadviseDontNeed = 4
 
 // Forget asks the kernel to drop the file's synced content from the page cache, so that later reads come from the disk.
-func (f osFile) Forget() error {
-	_, _, errno := syscall.Syscall6(syscall.SYS_FADVISE64, f.Fd(), 0, 0, fadviseDontNeed, 0, 0)
+func (f osFile) Forget() error { return f.ForgetBefore(0) }
+
+// ForgetBefore is Forget for the bytes before an offset; 0 stands for the end.
+func (f osFile) ForgetBefore(offset int64) error {
+	_, _, errno := syscall.Syscall6(syscall.SYS_FADVISE64, f.Fd(), 0, uintptr(offset), fadviseDontNeed, 0, 0)
 	// The call is only advice. If it is unsupported or forbidden, the file is unaffected.
 	switch errno {
 	case 0, syscall.EINVAL, syscall.ENOSYS, syscall.ESPIPE, syscall.EPERM, syscall.EACCES, syscall.EOPNOTSUPP:
@@ -54,6 +57,9 @@ func (f osFile) Forget() error {
 	}
 	return &os.PathError{Op: "fadvise", Path: f.Name(), Err: errno}
 }
+
+// Reserve allocates the blocks of the first size bytes.
+func (f osFile) Reserve(size int64) error { return syscall.Fallocate(int(f.Fd()), 0, 0, size) }
 
 func fdatasync(f *os.File) error {
 	for {

@@ -19,16 +19,17 @@ type Journal struct {
 	bind Binding
 	opts Options
 
-	current *segment
-	behind  *segment // the segment before current, or nil; it stays in the page cache for readers that lag slightly
-	offset  int64    // of the next batch in current
-	last    batchHeader
-	synced  Position
-	oldest  uint64 // the first segment that is kept
-	pending *batch
-	link    *batch // always empty, see roll
-	again   reader
-	freeing sync.WaitGroup // see free
+	current   *segment
+	behind    *segment // the segment before current, or nil; it stays in the page cache for readers that lag slightly
+	offset    int64    // of the next batch in current
+	last      batchHeader
+	synced    Position
+	oldest    uint64 // the first segment that is kept
+	pending   *batch
+	link      *batch // always empty, see roll
+	meanBatch int    // the bytes of recent batches, as a moving average
+	again     reader
+	freeing   sync.WaitGroup // see free
 
 	coming    *preparation // nil until the segment after current is requested
 	ready     *segment     // the result of coming, if it succeeded
@@ -241,6 +242,7 @@ func (j *Journal) write(b *batch) error {
 	j.last = h
 	j.synced = Position{Segment: j.current.number, Batch: h.number, Offset: j.offset}
 	j.offset += int64(len(b.buf))
+	j.meanBatch += (len(b.buf) - j.meanBatch) / 16
 	j.stats.writtenBytes.Add(int64(len(b.buf)))
 	j.stats.syncs.Add(1)
 	return nil
@@ -282,7 +284,7 @@ func (j *Journal) await(need int64) (*segment, error) {
 	// No segment was prepared, or the batch is too large for the prepared segment.
 	size := max(j.opts.SegmentBytes, SectorBytes+need+SectorBytes)
 	var never atomic.Bool
-	s, err := createSegment(j.fs, j.dir, j.header(j.current.number+1, size), &never)
+	s, err := createSegment(j.fs, j.dir, j.plan(j.current.number+1, size), &never)
 	if err != nil {
 		return nil, err
 	}
@@ -319,6 +321,6 @@ func (j *Journal) receive(p prepared) {
 	}
 }
 
-func (j *Journal) header(number uint64, size int64) segmentHeader {
-	return segmentHeader{binding: j.bind, number: number, size: size}
+func (j *Journal) plan(number uint64, size int64) segmentPlan {
+	return segmentPlan{segmentHeader{binding: j.bind, number: number, size: size}, j.meanBatch >= largeBatchBytes}
 }

@@ -103,7 +103,7 @@ func (r *recovery) create(j *Journal) error {
 		return err
 	}
 	var never atomic.Bool
-	s, err := createSegment(r.fs, r.dir, j.header(1, r.opts.SegmentBytes), &never)
+	s, err := createSegment(r.fs, r.dir, j.plan(1, r.opts.SegmentBytes), &never)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,9 @@
 package wal
 
-import "fmt"
+import (
+	"fmt"
+	"slices"
+)
 
 // scan is one pass over a journal's segments, in order. It detects damage and a torn last batch, and writes nothing.
 type scan struct {
@@ -92,7 +95,7 @@ func (s *scan) header(seg *segment, offset int64, sector []byte) (batchHeader, e
 
 // gather assembles a batch's body from its sectors into s.body, and reports whether every sector was written.
 func (s *scan) gather(seg *segment, offset int64, h batchHeader) (whole bool, err error) {
-	s.body = s.body[:0]
+	s.body = slices.Grow(s.body[:0], int(h.extent()))
 	whole = true
 	for at := offset; at < offset+h.extent(); at += SectorBytes {
 		sector, err := s.piece.sector(at)

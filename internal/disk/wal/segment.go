@@ -35,10 +35,19 @@ var (
 	errNoRoom  = errors.New("there is no room for another segment")
 )
 
+// segmentPlan describes a segment that is to be made.
+type segmentPlan struct {
+	segmentHeader
+	forLargeBatches bool
+}
+
+// largeBatchBytes is the mean size of batches from which a segment is reserved, and not filled with zeros.
+const largeBatchBytes = 64 << 10
+
 // createSegment creates a segment and makes its content and name durable. It replaces an empty segment with the same
 // number. The name never refers to an incomplete segment, even after a crash. If stop is set, createSegment returns
 // early with errStopped. After errNoRoom no file remains, and the caller may try again.
-func createSegment(fsys FS, dir string, h segmentHeader, stop *atomic.Bool) (*segment, error) {
+func createSegment(fsys FS, dir string, h segmentPlan, stop *atomic.Bool) (*segment, error) {
 	s := &segment{name: filepath.Join(dir, segmentName(h.number)), number: h.number, size: h.size}
 	temp := s.name + tempSuffix
 	file, err := fsys.Create(temp)
@@ -69,14 +78,17 @@ func createSegment(fsys FS, dir string, h segmentHeader, stop *atomic.Bool) (*se
 	return s, nil
 }
 
-// fill writes a segment's header and zeros. It writes the zeros instead of reserving space, because the first write to
-// each reserved block also updates the file system's metadata, which turns one disk write into two.
-func fill(file File, h segmentHeader, stop *atomic.Bool) error {
+// fill writes a segment's header and zeros. For small batches it writes the zeros instead of reserving space, because
+// the first write to each reserved block also updates the file system's metadata, which turns one disk write into two.
+// For large batches that costs less than to write every byte twice.
+func fill(file File, h segmentPlan, stop *atomic.Bool) error {
 	if _, err := file.WriteAt(h.encode(), 0); err != nil {
 		return err
 	}
-	if err := zero(file, SectorBytes, h.size, stop); err != nil {
-		return err
+	if !h.forLargeBatches || reserve(file, h.size) != nil {
+		if err := zero(file, SectorBytes, h.size, stop); err != nil {
+			return err
+		}
 	}
 	if stop.Load() {
 		return errStopped
@@ -163,7 +175,7 @@ type prepared struct {
 	err     error
 }
 
-func prepare(fsys FS, dir string, h segmentHeader, inline bool, made func(error)) *preparation {
+func prepare(fsys FS, dir string, h segmentPlan, inline bool, made func(error)) *preparation {
 	p := &preparation{done: make(chan prepared, 1)}
 	run := func() {
 		s, err := createSegment(fsys, dir, h, &p.stop)

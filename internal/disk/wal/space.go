@@ -107,7 +107,7 @@ func (j *Journal) prepareNext() {
 	if !j.roomy() {
 		j.stats.last.Store(true)
 	} else if j.offset >= j.tryAt {
-		h := j.header(j.current.number+1, j.opts.SegmentBytes)
+		h := j.plan(j.current.number+1, j.opts.SegmentBytes)
 		j.coming = prepare(j.fs, j.dir, h, j.opts.Inline, func(err error) { j.stats.last.Store(errors.Is(err, errNoRoom)) })
 	}
 }
