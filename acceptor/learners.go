@@ -12,10 +12,28 @@ func (a *Acceptor) queueVote(vote paxos.Vote, voters *paxos.Configuration) {
 	if a.neighbour != "" {
 		a.wholeVotes = append(a.wholeVotes, vote)
 	}
-	if !voters.Tells(a.cfg.Node, vote.Slot, a.cfg.LargeBytes > 0 && vote.Value.Size() > a.cfg.LargeBytes) {
+	if !voters.Tells(a.cfg.Node, vote.Slot, a.isLarge(vote)) {
 		vote.Value = nil
 	}
 	a.votes = append(a.votes, vote)
+}
+
+func (a *Acceptor) isLarge(v paxos.Vote) bool {
+	return a.cfg.LargeBytes > 0 && valueSize(&v) > a.cfg.LargeBytes
+}
+
+// withoutLarge returns a message for a learner that gets large values from the acceptor on its own machine.
+func (a *Acceptor) withoutLarge(m paxos.Learn) paxos.Learn {
+	if !slices.ContainsFunc(m.Votes, a.isLarge) {
+		return m
+	}
+	m.Votes = slices.Clone(m.Votes)
+	for i := range m.Votes {
+		if a.isLarge(m.Votes[i]) {
+			m.Votes[i].Value = nil
+		}
+	}
+	return m
 }
 
 // sendVotes sends the queued votes to every learner, in Learn messages of up to PageBytes.
@@ -27,7 +45,11 @@ func (a *Acceptor) sendVotes() {
 	for len(a.votes) > 0 {
 		m := a.takeLearn(&a.votes)
 		for _, learner := range learners {
-			if learner != a.neighbour {
+			switch {
+			case learner == a.neighbour:
+			case a.known.Configuration.HasVoterBeside(learner):
+				a.send(learner, a.withoutLarge(m))
+			default:
 				a.send(learner, m)
 			}
 		}

@@ -9,7 +9,7 @@ import (
 )
 
 // newAmongMachines returns the acceptor of m1, among five machines.
-func newAmongMachines() *acceptor.Acceptor {
+func newAmongMachines(changes ...func(*acceptor.Config)) *acceptor.Acceptor {
 	id := paxos.Identity{Standing: paxos.Member, Cluster: cluster, Node: "m1-acceptor", Store: 1}
 	for i := 1; i <= 5; i++ {
 		own := paxos.NodeOf(fmt.Sprint("m", i), paxos.AcceptorRole)
@@ -19,11 +19,14 @@ func newAmongMachines() *acceptor.Acceptor {
 	}
 	cfg := configOf(id.Node)
 	cfg.Seeds, cfg.Snapshots, cfg.TellTicks = id.Config, 2, 10
+	for _, change := range changes {
+		change(&cfg)
+	}
 	return acceptor.New(cfg, id)
 }
 
-func TestOwnLearnerGetsEveryValue(t *testing.T) {
-	a := newAmongMachines()
+// valuesSent lets an acceptor vote in five slots, and returns how many of the values each learner gets.
+func valuesSent(a *acceptor.Acceptor) map[paxos.NodeID]int {
 	step(a, "p1", accept(ballot(1, "p1"), at(1, "a"), at(2, "b"), at(3, "c"), at(4, "d"), at(5, "e")))
 	values := map[paxos.NodeID]int{}
 	for _, e := range a.Flush().Send {
@@ -33,7 +36,19 @@ func TestOwnLearnerGetsEveryValue(t *testing.T) {
 			}
 		}
 	}
+	return values
+}
+
+func TestOwnLearnerGetsEveryValue(t *testing.T) {
+	values := valuesSent(newAmongMachines())
 	if len(values) != 5 || values["m1-learner"] != 5 || values["m2-learner"] != 3 {
+		t.Errorf("of five values the learners got %v", values)
+	}
+}
+
+func TestLargeValuesStayOnTheirMachine(t *testing.T) {
+	values := valuesSent(newAmongMachines(func(c *acceptor.Config) { c.LargeBytes = 1 }))
+	if len(values) != 1 || values["m1-learner"] != 5 {
 		t.Errorf("of five values the learners got %v", values)
 	}
 }

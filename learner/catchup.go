@@ -37,14 +37,22 @@ func (l *Learner) pull() {
 	}
 }
 
-// The acceptors take turns to send large values. An acceptor whose value is late is marked slow, and the learner
+// sendsLarge reports whether a voter is the one that sends a large value of the next slot to this learner.
+func (l *Learner) sendsLarge(voters *paxos.Configuration, id paxos.NodeID) bool {
+	if voters.HasVoterBeside(l.cfg.Node) {
+		return id == l.cfg.Node.Neighbour(paxos.AcceptorRole)
+	}
+	return voters.Tells(id, l.next, true)
+}
+
+// Only one acceptor sends a large value. An acceptor whose value is late is marked slow, and the learner
 // stops waiting for its values. slowPenalty is how many votes that acceptor must send, on time or not, to clear the
 // mark. So a dead acceptor delays the learner only once, and a slow acceptor delays it rarely.
 const slowPenalty = 24
 
 // requestValue asks a voter for the value of the next slot, if the slot is chosen but only its digest has arrived.
 // A large value is sent by only one acceptor. If mayWait is true and that acceptor is not marked slow, the learner
-// waits instead of asking. If mayWait is false, as in Tick, the learner marks that acceptor slow and asks at once.
+// waits instead of asking. If mayWait is false, after a tick, the learner marks that acceptor slow and asks at once.
 func (l *Learner) requestValue(mayWait bool) {
 	t := l.open[l.next]
 	if t == nil || t.chosen == nil || l.valueAsked == l.next {
@@ -58,7 +66,7 @@ func (l *Learner) requestValue(mayWait bool) {
 		return // pull will get it from another learner
 	}
 	for _, disk := range voters.Disks {
-		if id := disk.Acceptor; voters.Tells(id, l.next, true) {
+		if id := disk.Acceptor; l.sendsLarge(voters, id) {
 			if mayWait && l.slow[id] == 0 {
 				return
 			}
@@ -73,6 +81,15 @@ func (l *Learner) requestValue(mayWait bool) {
 			l.requestPage(disk.Acceptor, l.next)
 			return
 		}
+	}
+}
+
+// tickValue ends the wait for a value. The acceptor on the same machine is often just the last one to vote, so the
+// learner waits for it until the second tick.
+func (l *Learner) tickValue() {
+	if t := l.open[l.next]; t != nil && t.chosen != nil {
+		l.requestValue(l.valueLate != l.next && l.known.Configuration.HasVoterBeside(l.cfg.Node))
+		l.valueLate = l.next
 	}
 }
 

@@ -112,6 +112,7 @@ type Learner struct {
 	answered   bool       // a requested page has arrived since then
 	peer       int        // rotates through the other learners
 	valueAsked paxos.Slot // the last slot whose value requestValue asked for
+	valueLate  paxos.Slot // the last slot that was chosen at a tick, but had no value
 	truncated  paxos.Slot // an acceptor has truncated the slots below this one; only snapshots cover them
 
 	following following
@@ -277,7 +278,7 @@ func (l *Learner) Tick() paxos.Effects {
 		return l.drain()
 	}
 	l.stalled++
-	l.requestValue(false)
+	l.tickValue()
 	if l.shouldPull() {
 		l.pull()
 	}

@@ -100,20 +100,26 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 // queued, replacing any snapshot already queued. The new snapshot must not be skipped: if writes then stopped, no
 // further snapshot would be due, and the acceptors could not truncate the latest slots until writes resumed.
 func (l *Learner) saveSnapshot() {
+	if m, ok := l.Snapshot(); ok {
+		l.snapshots.forceNext, l.snapshots.queued = false, &m
+		l.saveQueued()
+	}
+}
+
+// Snapshot freezes the current state for the keeper. It reports false if the learner cannot take a snapshot now.
+func (l *Learner) Snapshot() (paxos.SaveSnapshot, bool) {
 	if l.cfg.Store == 0 || !l.known.Done() {
-		return
+		return paxos.SaveSnapshot{}, false
 	}
 	// All learners must write the same header, so it uses the configuration in the state.
 	c := l.appliedMembers().Configuration
 	if c == nil {
 		if c = l.known.Configuration; c.Number > 0 {
 			// The state is still in configuration 0, which a learner that joined later does not know.
-			return // the learner will take a snapshot at a later slot
+			return paxos.SaveSnapshot{}, false // the learner will take a snapshot at a later slot
 		}
 	}
-	l.snapshots.forceNext = false
-	l.snapshots.queued = &paxos.SaveSnapshot{Cluster: l.known.Cluster, Config: c.Stamp(), State: l.machine.Freeze()}
-	l.saveQueued()
+	return paxos.SaveSnapshot{Cluster: l.known.Cluster, Config: c.Stamp(), State: l.machine.Freeze()}, true
 }
 
 // saveInTurn is saveSnapshot for a regular snapshot. All learners take it at the same slot. On machines it would then

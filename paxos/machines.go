@@ -46,13 +46,17 @@ func (id NodeID) Neighbour(role RoleName) NodeID {
 	return ""
 }
 
+// HasVoterBeside reports whether a learner shares its machine with an acceptor of the set.
+func (s *Set) HasVoterBeside(learner NodeID) bool {
+	return StoreIn(s.Disks, learner.Neighbour(AcceptorRole)) != 0
+}
+
 // Copies returns how many learners must have a slot in a snapshot before the acceptors may forget the slot. That is
 // two, or one for a sole learner. If a learner shares a machine with an acceptor, the f failures that leave a quorum
 // can also destroy f learners, so f + 1 copies are needed.
 func (s *Set) Copies() int {
 	copies := 2
-	besideVoter := func(id NodeID) bool { return StoreIn(s.Disks, id.Neighbour(AcceptorRole)) != 0 }
-	if slices.ContainsFunc(s.Learners, besideVoter) {
+	if slices.ContainsFunc(s.Learners, s.HasVoterBeside) {
 		copies = max(copies, len(s.Disks)-s.Lead()+1)
 	}
 	return min(copies, len(s.Learners))

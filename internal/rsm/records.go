@@ -56,6 +56,7 @@ type RecordReader struct {
 	b     []byte // read from r, and not consumed yet
 	space []byte
 	rec   []byte
+	next  codec.Reader // what Next returns
 }
 
 // NewRecordReader returns a reader of r.
@@ -98,18 +99,13 @@ func (s *RecordReader) ReadFull(p []byte) error {
 // Next returns the next record, which is valid until the next call. It allocates only for bytes that have arrived,
 // whatever the length says.
 func (s *RecordReader) Next() (*codec.Reader, error) {
-	var size []byte
-	for len(size) == 0 || size[len(size)-1] >= 0x80 && len(size) < binary.MaxVarintLen64 {
-		var one [1]byte
-		if err := s.ReadFull(one[:]); err != nil {
-			return nil, err
-		}
-		size = append(size, one[0])
-	}
-	r := codec.NewReader(size)
-	left := r.Int("length of a record")
-	if err := r.End(ErrFormat); err != nil {
+	left, err := s.length()
+	if err != nil {
 		return nil, err
+	}
+	if left <= len(s.b) {
+		s.next, s.b = codec.NewReader(s.b[:left]), s.b[left:]
+		return &s.next, nil
 	}
 	s.rec = s.rec[:0]
 	for left > 0 {
@@ -121,8 +117,22 @@ func (s *RecordReader) Next() (*codec.Reader, error) {
 		}
 		left -= n
 	}
-	r = codec.NewReader(s.rec)
-	return &r, nil
+	s.next = codec.NewReader(s.rec)
+	return &s.next, nil
+}
+
+// length reads the length of a record.
+func (s *RecordReader) length() (int, error) {
+	var size [binary.MaxVarintLen64]byte
+	n := 0
+	for ; n == 0 || size[n-1] >= 0x80 && n < len(size); n++ {
+		if err := s.ReadFull(size[n : n+1]); err != nil {
+			return 0, err
+		}
+	}
+	r := codec.NewReader(size[:n])
+	length := r.Int("length of a record")
+	return length, r.End(ErrFormat)
 }
 
 // Each calls read for each of the next n records, which read must consume entirely.

@@ -158,6 +158,11 @@ func TestALearnerRefusesADiskThatIsNotItsOwn(t *testing.T) {
 	testutil.Must(t, c.learner.end())
 	stored, _, err := wal.ReadIdentity(wal.OS(), c.learnerDir)
 	testutil.Must(t, err)
+	last, err := filepath.Glob(filepath.Join(c.learnerDir, "*.snapshot"))
+	testutil.Must(t, err)
+	for _, name := range last { // it would tell of the other cluster before the acceptors do
+		testutil.Must(t, os.Remove(name))
+	}
 	for want, change := range map[string]func(*wal.Stored){
 		"belongs to learner2, this is learner1":              func(s *wal.Stored) { s.Node = "learner2" },
 		"was made for the acceptors [acceptor7]":             func(s *wal.Stored) { s.Config.Acceptors = []paxos.NodeID{"acceptor7"} },

@@ -95,6 +95,20 @@ func TestRecoverSaysWhatRestartedLearnersHaveLost(t *testing.T) {
 	c.putNew(written, 1)
 }
 
+func TestLearnersThatWereStoppedKeepTheNewestWrites(t *testing.T) {
+	t.Parallel()
+	c := startWithMembers(t)
+	written := truth{}
+	c.putNew(written, 50)
+	c.equalStores()
+	c.must(c.Stop(soon(t), c.IDs(paxos.LearnerRole)...))
+	c.lose(c.IDs(paxos.AcceptorRole)...)
+	c.must(c.Start(c.IDs(paxos.LearnerRole)...))
+	if missing := c.missingOf(written, c.recover("")); missing > 0 {
+		t.Errorf("%d keys are missing", missing)
+	}
+}
+
 func TestRecoveredClusterHealsALostDisk(t *testing.T) {
 	t.Parallel()
 	c := startWithMembers(t, "--heal-after", "1s")

@@ -34,13 +34,20 @@ type Options struct {
 	Sizes Sizes
 }
 
-// Sizes holds the payload bytes of a full chunk, at most ChunkBytes, and the bytes written between two syncs. 0 selects
-// the default. Snapshots of any chunk size can be read. Other sizes are only for crash tests, which need many chunks in
-// little time: learners with different chunk sizes would write different files even for identical state bytes.
-type Sizes struct{ Chunk, Sync int }
+// Sizes are in bytes; 0 selects the default. Snapshots of any chunk size can be read. Other sizes are only for tests:
+// learners with different chunk sizes would write different files even for identical state bytes.
+type Sizes struct {
+	Chunk    int // the payload of a full chunk, at most ChunkBytes
+	Sync     int // written between two syncs
+	Previous int // of the largest previous snapshot that Open verifies
+}
+
+// Verifying a previous snapshot above previousBytes would double the time of a start. Such a file stays on the disk in
+// case the newest one is damaged, but it is not reported, so the acceptors do not count it for truncation.
+const previousBytes = 128 << 20
 
 func (s Sizes) complete() Sizes {
-	return Sizes{cmp.Or(s.Chunk, ChunkBytes), cmp.Or(s.Sync, syncBytes)}
+	return Sizes{cmp.Or(s.Chunk, ChunkBytes), cmp.Or(s.Sync, syncBytes), cmp.Or(s.Previous, previousBytes)}
 }
 
 // Found describes the snapshots that Open found.
@@ -57,7 +64,8 @@ type Found struct {
 // that is Run's goroutine.
 type Keeper struct {
 	opts     Options
-	kept     []which // complete snapshots, newest first
+	kept     []which    // complete snapshots, newest first
+	unread   paxos.Slot // the one of them that was not verified, or 0
 	incoming *incoming
 	breathe  func() error // called between the steps of a long task; see Run
 	failed   error
@@ -65,9 +73,9 @@ type Keeper struct {
 	stats    counts
 }
 
-// Open returns a Keeper for opts.Dir. It decodes the newest intact snapshot, verifies the previous snapshot, sets
-// damaged snapshots aside, and removes unfinished saves. It returns a file system error, an *UnknownError or a
-// *ForeignError. After any error the node must exit.
+// Open returns a Keeper for opts.Dir. It decodes the newest intact snapshot, verifies the previous one unless it is
+// large, sets damaged snapshots aside, and removes unfinished saves. It returns a file system error, an *UnknownError
+// or a *ForeignError. After any error the node must exit.
 func Open(opts Options) (*Keeper, Found, error) {
 	opts.Sizes = opts.Sizes.complete()
 	k := &Keeper{opts: opts, breathe: func() error { return nil }}
@@ -170,25 +178,39 @@ func (k *Keeper) look(name string, slot paxos.Slot, decode bool) (w which, state
 		return w, nil, err
 	}
 	defer func() { _ = file.Close() }()
-	h, w, err := verify(file, path, k.breathe)
-	if err != nil {
+	if w.size, err = file.Size(); err != nil {
 		return w, nil, err
 	}
-	if h.Slot != slot {
+	if err := wal.Forget(file); err != nil { // what counts is on the disk
+		return w, nil, err
+	}
+	h, digest, err := Ends(file, w.size, path)
+	switch {
+	case err != nil:
+		return w, nil, cmp.Or(firstDamage(file, path), err)
+	case h.Slot != slot:
 		return w, nil, &DamageError{File: path,
 			Reason: fmt.Sprintf("it holds slot %d, but its name says otherwise", h.Slot)}
-	}
-	if k.opts.Cluster.IsZero() {
+	case k.opts.Cluster.IsZero():
 		return w, nil, &ForeignError{path, h.Cluster.String(), "none yet"}
 	}
-	if err := checkHeader(path, h, k.opts.Cluster); err != nil {
-		return w, nil, err
+	w.slot, w.digest = slot, digest
+	switch err = checkHeader(path, h, k.opts.Cluster); {
+	case err != nil:
+	case decode:
+		_, state, _, err = Load(&uncachedFile{file: file, size: w.size}, path, k.opts.Decode)
+	case w.size <= int64(k.opts.Sizes.Previous):
+		_, _, err = verify(file, path, k.breathe)
+	default:
+		k.unread = slot
 	}
-	if !decode {
-		return w, nil, nil
-	}
-	state, err = load(file, path, k.opts.Decode)
 	return w, state, err
+}
+
+// firstDamage returns the error of reading a file from its beginning, which names the place better than Ends does.
+func firstDamage(file wal.File, path string) error {
+	_, err := readAll(file, path, nil, func() error { return nil })
+	return err
 }
 
 // setAside renames a damaged snapshot so that an operator can inspect it, and removes older files that were set aside.
@@ -249,12 +271,12 @@ func (k *Keeper) keep(from string, w which, cluster paxos.ClusterID, renamed fun
 	return nil
 }
 
-// slots returns the slots of the two newest complete snapshots. 0 means none.
+// slots returns the slots of the two newest complete snapshots. 0 means none, or one that was not verified.
 func (k *Keeper) slots() (last, previous paxos.Slot) {
 	if len(k.kept) > 0 {
 		last = k.kept[0].slot
 	}
-	if len(k.kept) > 1 {
+	if len(k.kept) > 1 && k.kept[1].slot != k.unread {
 		previous = k.kept[1].slot
 	}
 	return last, previous

@@ -44,3 +44,20 @@ func TestASnapshotTakesLittleOfTheSystemsMemory(t *testing.T) {
 		t.Errorf("up to %d bytes are held", most)
 	}
 }
+
+func TestALargePreviousIsKeptButNotCounted(t *testing.T) {
+	disk := memfs.NewWith(dir)
+	k, _ := open(t, disk)
+	mustSave(t, k, stateAt(10, 600))
+	mustSave(t, k, stateAt(20, 600))
+	opts := options(disk)
+	opts.Sizes.Previous = 500
+	k, found, err := snapshot.Open(opts)
+	if err != nil || found.Kept.Slot != 20 || found.Kept.Previous != 0 || len(disk.Files()) != 2 {
+		t.Fatalf("found %+v, files %q, error %v", found, disk.Files(), err)
+	}
+	mustSave(t, k, stateAt(30, 600))
+	if stats := k.Stats(); stats.Last != 30 || stats.Previous != 20 {
+		t.Errorf("after the next save: %+v", stats)
+	}
+}

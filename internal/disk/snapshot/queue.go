@@ -2,6 +2,7 @@ package snapshot
 
 import (
 	"context"
+	"errors"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -87,6 +88,19 @@ func (k *Keeper) Run(ctx context.Context, answer func(context.Context, paxos.Mes
 		case <-k.queue.wake:
 		}
 	}
+}
+
+// SaveLast saves a state after Run has returned, without pauses. If ctx ends first, it returns the error of ctx.
+func (k *Keeper) SaveLast(ctx context.Context, m paxos.SaveSnapshot) (paxos.SnapshotSaved, error) {
+	if errors.Is(k.failed, context.Canceled) { // the end of Run has interrupted a task, and the disk has not failed
+		k.failed = nil
+	}
+	k.breathe = ctx.Err
+	answers, err := k.Do(m)
+	if err != nil {
+		return paxos.SnapshotSaved{}, err
+	}
+	return answers[0].(paxos.SnapshotSaved), nil
 }
 
 // serve runs the queued tasks and passes their replies to answer.

@@ -235,6 +235,21 @@ func TestAKeeperIsStoppedInTheMiddleOfASave(t *testing.T) {
 	if _, found := open(t, disk); found.State != nil || len(disk.Files()) != 0 {
 		t.Fatalf("found %+v, files %q", found, disk.Files())
 	}
+	last := paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(12, 600)}
+	if saved, err := k.SaveLast(t.Context(), last); err != nil || saved.Slot != 12 {
+		t.Errorf("the last snapshot: %+v, %v", saved, err)
+	}
+}
+
+func TestALastSnapshotThatIsLateLeavesNothing(t *testing.T) {
+	disk := memfs.NewWith(dir)
+	k, _ := open(t, disk)
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	_, err := k.SaveLast(ctx, paxos.SaveSnapshot{Cluster: cluster, Config: stamp, State: stateAt(12, 600)})
+	if !errors.Is(err, context.DeadlineExceeded) || len(disk.Files()) != 0 {
+		t.Errorf("error %v, files %q", err, disk.Files())
+	}
 }
 
 func TestAnUnknownTaskEndsTheKeeper(t *testing.T) {

@@ -34,7 +34,7 @@ func sourceOf(file wal.File, name string, sum hash.Hash) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newSource(io.NewSectionReader(file, 0, size), name, sum)
+	return newSource(&uncachedFile{file: file, size: size}, name, sum)
 }
 
 // newSource reads the header. If sum is not nil, the source also verifies the digest. newSource and next return a
@@ -163,6 +163,27 @@ func (s *source) Read(p []byte) (int, error) {
 	s.rest = s.rest[n:]
 	return n, nil
 }
+
+// uncachedFile reads a file from its beginning. It drops what it has read from the page cache, so that a large file
+// reuses a few pages instead of taking as much memory as the state does.
+type uncachedFile struct {
+	file     wal.File
+	at, size int64
+}
+
+func (f *uncachedFile) Read(b []byte) (int, error) {
+	if f.at == f.size {
+		return 0, io.EOF
+	}
+	n, err := f.file.ReadAt(b[:min(int64(len(b)), f.size-f.at)], f.at)
+	before, piece := f.at, f.size/forgetPieces+1
+	if f.at += int64(n); err == nil && before/piece != f.at/piece {
+		err = wal.ForgetBefore(f.file, f.at)
+	}
+	return n, err
+}
+
+const forgetPieces = 256
 
 // verify reads a synced file in full, checks its checksums and its digest, and returns its header and identity.
 func verify(file wal.File, name string, breathe func() error) (Header, which, error) {

@@ -1,6 +1,8 @@
 package snapshot
 
 import (
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -38,6 +40,9 @@ func (k *Keeper) save(m paxos.SaveSnapshot) ([]paxos.Message, error) {
 	if wal.NoSpace(err) {
 		k.stats.noRoom.Store(true)
 		return []paxos.Message{paxos.SnapshotSaved{NoRoom: true}}, k.remove([]string{aside})
+	}
+	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
+		return nil, cmp.Or(k.remove([]string{aside}), err)
 	}
 	if err != nil {
 		return nil, err
@@ -96,7 +101,7 @@ func (k *Keeper) writeAll(file wal.File, name string, h Header, state paxos.Stat
 	}
 	// Do not recompute the digest, which would take longer than the rest of the save. It is enough that every chunk is
 	// intact and has the checksum that was written.
-	read, err := readAll(file, k.path(name), nil, func() error { return errors.Join(wal.Forget(file), k.breathe()) })
+	read, err := readAll(file, k.path(name), nil, k.breathe)
 	if err != nil {
 		return which{}, fmt.Errorf("reading it back: %w", err)
 	}

@@ -1,6 +1,7 @@
 package assembly
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -136,6 +137,36 @@ func (r *running) keepSnapshots(ctx context.Context) error {
 		}
 		return err
 	})
+}
+
+// lastSnapshotLimit is half of the 20 s that systemd and Kubernetes give a node to stop.
+const lastSnapshotLimit = 10 * time.Second
+
+// usualSaveRate is in bytes a second, for a process that has not saved a snapshot yet.
+const usualSaveRate = 256 << 20
+
+// saveLast takes a snapshot when the learner is stopped. The next start then has nothing to replay, and the newest
+// writes outlive a loss of the acceptors. The log has them too, so a failure loses nothing. The loop must have ended.
+func (r *running) saveLast() {
+	keeper, l := r.learner.disk.Keeper, r.parts.Learner
+	stats := keeper.Stats()
+	// A regular snapshot pauses for half of its time.
+	takes := cmp.Or(stats.LastTook/2, time.Duration(stats.LastBytes/usualSaveRate)*time.Second)
+	if r.Custom || l.Left() || l.Applied() <= stats.Last+1 || takes > lastSnapshotLimit {
+		return
+	}
+	m, ok := l.Snapshot()
+	if !ok {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), lastSnapshotLimit)
+	defer cancel()
+	switch saved, err := keeper.SaveLast(ctx, m); {
+	case err != nil:
+		r.Log.Warnf("no last snapshot was saved, so the next start replays the log: %v", err)
+	case !saved.NoRoom:
+		r.Log.Infof("saved a last snapshot, of slot %d", saved.Slot)
+	}
 }
 
 // tellTime tells a learner the time by the clock by which reads are stamped,

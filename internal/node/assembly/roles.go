@@ -42,8 +42,8 @@ const (
 	truncateSlots    = 1 // learners' snapshots are far apart as it is
 	reportSnapshots  = time.Second
 	choresEvery      = 100 * time.Millisecond
-	logBytes         = 8 << 20
-	valueBytes       = 8 << 20 // that an acceptor holds in memory; the others it reads from its journal
+	logBytes         = 4 << 20
+	valueBytes       = 4 << 20 // that an acceptor holds in memory; the others it reads from its journal
 )
 
 // queueBytes bounds the commands that a client service pursues. A leader queues twice as much. A command stays in both
