@@ -81,7 +81,9 @@ func isBundle(body []byte) bool {
 type part struct {
 	key, body []byte
 	plain
-	conditional any // a Flat, or nil if the part is plain
+	update      update
+	isUpdate    bool
+	conditional any // a Flat; nil if the part is plain, or an update that need not be decoded yet
 }
 
 // readConditional returns the part's conditional put, or nil if it is none.
@@ -102,6 +104,11 @@ func eachPart(r *codec.Reader, room []plainPut, f func(p part, puts []plainPut) 
 		p := part{key: r.Bytes("idempotency key"), body: r.Bytes("command")}
 		var ok bool
 		if p.plain, room, ok = readPlain(p.body, room); !ok {
+			p.update, ok = readUpdate(p.body)
+			ok = ok && len(p.key) == 0
+			p.isUpdate = ok
+		}
+		if !ok {
 			p.conditional = p.readConditional()
 		}
 		if !ok && p.conditional == nil || len(p.key) > paxos.MaxKeyBytes || !utf8.Valid(p.key) {
@@ -133,6 +140,9 @@ func (l Limits) checkBundle(body []byte) error {
 	var room [1]plainPut
 	r := codec.NewReader(body[2:])
 	eachPart(&r, room[:0], func(p part, puts []plainPut) []plainPut {
+		if p.isUpdate && !l.admits(&p.update) {
+			p.conditional = p.readConditional()
+		}
 		if p.conditional != nil {
 			flat := l
 			flat.Operations *= FlatOperations
@@ -160,6 +170,11 @@ func (m *Machine) bundle(at paxos.Outcome, parts []part) []byte {
 	b := append(m.results[:0], bundleVersion)
 	for i := range parts {
 		p := &parts[i]
+		if p.isUpdate && m.caller.roles == nil && m.allows(&p.update) {
+			p.puts = p.update.put[:]
+		} else if p.isUpdate {
+			p.conditional = p.readConditional()
+		}
 		o := m.once(at, string(p.key), p.body,
 			&operation{plain: p.plain, other: p.conditional, part: true, room: MaxResult - len(b)})
 		b = codec.PutUint(codec.PutUint(append(b, byte(o.Verdict)), o.Slot), o.Position)

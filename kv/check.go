@@ -48,7 +48,11 @@ func (l Limits) checkOther(c paxos.Command) error {
 		}
 		return l.orDefaults().checkBundle(c.Body)
 	}
-	if l = l.orDefaults(); len(c.Body) > 1 && c.Body[1] == opFlat {
+	l = l.orDefaults()
+	if u, ok := readUpdate(c.Body); ok && c.Session != 0 && l.admits(&u) {
+		return nil
+	}
+	if len(c.Body) > 1 && c.Body[1] == opFlat {
 		l.Operations *= FlatOperations
 	}
 	o, err := decodeWithin(c.Body, l.Operations)

@@ -34,15 +34,20 @@ func putFence(b []byte, f Fence) []byte { return codec.PutUint(codec.PutBytes(b,
 
 func readFence(r *codec.Reader) Fence { return Fence{r.String("lock"), Revision(r.Uint("token"))} }
 
-// room is about how long the binary form of a transaction of puts is.
+// room is about how long the binary form of a transaction of puts and ranges is.
 func (t *Txn) room() int {
 	n := 16
-	for _, op := range t.Then {
-		switch {
-		case op.Put != nil:
-			n += 24 + len(op.Put.Key) + len(op.Put.Value)
-		case op.Range != nil:
-			n += 16 + len(op.Range.Key) + len(op.Range.End)
+	for i := range t.If {
+		n += 16 + len(t.If[i].Key)
+	}
+	for _, ops := range [][]Op{t.Then, t.Else} {
+		for _, op := range ops {
+			switch {
+			case op.Put != nil:
+				n += 24 + len(op.Put.Key) + len(op.Put.Value)
+			case op.Range != nil:
+				n += 16 + len(op.Range.Key) + len(op.Range.End)
+			}
 		}
 	}
 	return n

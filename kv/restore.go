@@ -75,12 +75,26 @@ func ReadState(r io.Reader) (paxos.State, error) {
 // loading is a state that is being read, and what its records are checked by.
 type loading struct {
 	*View
-	before    *change // the last change that was read
-	steps     []step  // what is to be in the trail, by key
+	before    *change      // the last change that was read
+	steps     []loadedStep // what is to be in the trail, by key
 	lastSwept Revision
 	header    rsm.Header
 	// How many records of each kind there are.
 	leaseRecords, changeRecords, roleRecords, userRecords int
+}
+
+// loadedStep repeats the order of its change, so that sorting millions of steps need not wait for memory.
+type loadedStep struct {
+	mod Revision
+	sub uint32
+	step
+}
+
+func (a loadedStep) compare(b loadedStep) int {
+	if a.mod != b.mod {
+		return cmp.Compare(a.mod, b.mod)
+	}
+	return cmp.Compare(a.sub, b.sub)
 }
 
 func (v *loading) readHeader(r *codec.Reader, form byte) error {
@@ -197,7 +211,10 @@ func (v *loading) addChange(r *codec.Reader, c *change, swept, same bool) {
 	if swept {
 		v.lastSwept = max(v.lastSwept, c.mod)
 	} else {
-		v.steps = append(v.steps, step{c, old})
+		if n := len(v.steps); n == cap(v.steps) { // the count in the header may be false, so it only bounds the room
+			v.steps = slices.Grow(v.steps, min(7*n+64, v.changeRecords-n))
+		}
+		v.steps = append(v.steps, loadedStep{c.mod, c.sub, step{c, old}})
 	}
 }
 
@@ -211,7 +228,7 @@ func (v *loading) endOfKey(r *codec.Reader) {
 		v.bury(c)
 		return
 	}
-	v.keys.Set(presentOf(c))
+	v.keys.Load(presentOf(c))
 	if v.addKey(c); c.lease != 0 && v.lease(c.lease) == nil {
 		r.Fail("a key's lease is missing")
 	}
@@ -231,7 +248,7 @@ func (s *store) addKey(c *change) {
 func (v *loading) endOfHistory() error {
 	r := &codec.Reader{}
 	v.endOfKey(r)
-	slices.SortFunc(v.steps, func(a, b step) int { return cmp.Or(cmp.Compare(a.mod, b.mod), cmp.Compare(a.sub, b.sub)) })
+	slices.SortFunc(v.steps, loadedStep.compare)
 	for i, s := range v.steps {
 		if i > 0 && s.mod == v.steps[i-1].mod && s.sub == v.steps[i-1].sub {
 			r.Fail("two changes at one position of a revision")

@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -267,10 +268,23 @@ func (s *Store) Txn(ctx context.Context, by store.Caller, fresh Freshness, t kv.
 		a, err := s.Ask(ctx, by, fresh, &query.Query{Kind: query.Read, Txn: kv.Flat{Txn: t}})
 		return kv.Result{Revision: a.Revision, Succeeded: a.Succeeded, Responses: a.Responses}, err
 	}
-	if p := store.OnlyPut(t); p != nil && !p.Prev && len(p.Value) <= s.limits.ValueBytes {
+	if p := store.OnlyPut(t); p != nil && !p.Prev && len(p.Value) <= s.limits.ValueBytes || s.isPlain(&t) {
 		return s.Do(ctx, by, t)
 	}
 	return s.Do(ctx, by, kv.Flat{Txn: t})
+}
+
+// isPlain reports whether a transaction only sets names, within the limits of a kv.Txn. Learners apply such a one
+// without decoding it.
+func (s *Store) isPlain(t *kv.Txn) bool {
+	return len(t.Fences)+len(t.If)+len(t.Else) == 0 && len(t.Then) <= s.limits.Operations &&
+		!slices.ContainsFunc(t.Then, func(o kv.Op) bool {
+			if o.Put == nil || *o.Put != (kv.Put{Key: o.Put.Key, Value: o.Put.Value}) {
+				return true
+			}
+			_, _, isAnnotation := kv.AnnotationOf(o.Put.Key)
+			return isAnnotation || len(o.Put.Value) > s.limits.ValueBytes
+		})
 }
 
 // IsFull reports whether this node's last write was refused for lack of room, a minute ago at most.

@@ -1,0 +1,58 @@
+package kv
+
+import "paxos/internal/base/codec"
+
+// update is the conditional put by which Kubernetes creates and changes every object: if a key has a mod revision, put
+// it, or else perhaps read it. When the condition holds, an update is applied as a plain put, without being decoded.
+// TestUpdateIsLikeAnyFlat holds that both ways have the same effect.
+type update struct {
+	put [1]plainPut
+	mod Revision
+}
+
+// updateOperations is how many conditions and operations an update has at most.
+const updateOperations = 3
+
+// readUpdate reads the body of an update; ok is false if it is anything else, which may be malformed.
+func readUpdate(body []byte) (u update, ok bool) {
+	r := codec.NewReader(body)
+	skip := func(bytes ...byte) bool {
+		for _, b := range bytes {
+			if !r.Skip(b) {
+				return false
+			}
+		}
+		return true
+	}
+	if !skip(bodyVersion, opFlat, 0, 1) { // no fences, one condition
+		return u, false
+	}
+	key := r.Bytes("key")
+	if !skip(0, byte(TargetMod), byte(Equal)) { // no end of a range
+		return u, false
+	}
+	if u.mod = Revision(r.Uint("mod revision")); !skip(1) { // one operation
+		return u, false
+	}
+	if u.put[0], ok = readPlainPut(&r); !ok || string(u.put[0].key) != string(key) {
+		return u, false
+	}
+	if !skip(0) { // else
+		ok = skip(1, kindRange) && string(r.Bytes("key")) == string(key) && skip(0, 0, 0, 0, 0) // and nothing else
+	}
+	return u, ok && r.End(ErrFormat) == nil
+}
+
+// admits reports whether an update is within the limits. If not, the check of a Flat says what is wrong.
+func (l Limits) admits(u *update) bool {
+	l.AnyKeys, l.ValueBytes = true, l.FlatValueBytes()
+	return l.Operations*FlatOperations >= updateOperations && l.plain(u.put[:]) == nil
+}
+
+// allows reports whether the condition of an update holds.
+func (s *store) allows(u *update) bool {
+	if c := s.get(string(u.put[0].key)); c != nil {
+		return c.mod == u.mod
+	}
+	return u.mod == 0
+}
