@@ -130,13 +130,21 @@ func (c *charge) Put(*[]byte) { c.of.Add(-c.bytes.Swap(0)) }
 // encode takes a message whose size was just computed.
 func (u *unsent) encode(m proto.Message, size int) (mem.BufferSlice, error) {
 	b, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(make([]byte, 0, size), m)
-	if err != nil || mem.IsBelowBufferPoolingThreshold(size) { // such a buffer is never given back
-		return mem.BufferSlice{mem.SliceBuffer(b)}, err
+	if err != nil {
+		return nil, err
+	}
+	return u.hold(b), nil
+}
+
+// hold counts an encoded message until grpc-go has sent it.
+func (u *unsent) hold(b []byte) mem.BufferSlice {
+	if mem.IsBelowBufferPoolingThreshold(len(b)) { // such a buffer is never given back
+		return mem.BufferSlice{mem.SliceBuffer(b)}
 	}
 	c, held := &charge{of: u}, new(b)
-	c.bytes.Store(int64(size))
-	u.Add(int64(size))
+	c.bytes.Store(int64(len(b)))
+	u.Add(int64(len(b)))
 	// grpc-go drops a message without a word if its call is cancelled at the wrong moment.
 	runtime.AddCleanup(held, func(c *charge) { c.Put(nil) }, c)
-	return mem.BufferSlice{mem.NewBuffer(held, c)}, nil
+	return mem.BufferSlice{mem.NewBuffer(held, c)}
 }

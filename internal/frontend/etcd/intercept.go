@@ -84,9 +84,12 @@ type boundStream struct {
 
 func (b boundStream) Context() context.Context { return b.ctx }
 
-// SendMsg implements grpc.ServerStream. It counts the message as unsent.
+// SendMsg implements grpc.ServerStream. It counts the message as unsent, unless its sender has encoded it.
 func (b boundStream) SendMsg(v any) error {
-	m := v.(proto.Message)
+	m, is := v.(proto.Message)
+	if !is {
+		return b.ServerStream.SendMsg(v)
+	}
 	encoded, err := connectionOf(b.ctx).streams.encode(m, proto.Size(m))
 	if err != nil {
 		return err

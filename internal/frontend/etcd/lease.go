@@ -53,16 +53,22 @@ func (s *leaseService) LeaseRevoke(ctx context.Context, r *pb.LeaseRevokeRequest
 
 func (s *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) error {
 	ctx := stream.Context()
-	requests, ended := receive(ctx, stream.Recv, renewalsAtOnce)
-	for {
+	// Most streams have one request, and need no room to read ahead.
+	requests, ended := receive(ctx, stream.Recv, 0)
+	for answered := false; ; answered = true {
 		select {
 		case <-ctx.Done():
 			return rpctypes.ErrGRPCTimeout
 		case first, open := <-requests:
-			if !open && errors.Is(*ended, io.EOF) {
+			if !open && ctx.Err() != nil {
+				return rpctypes.ErrGRPCTimeout
+			} else if !open && errors.Is(*ended, io.EOF) {
 				return nil
 			} else if !open {
 				return *ended
+			}
+			if answered && cap(requests) == 0 {
+				requests = readAhead(ctx, requests, renewalsAtOnce)
 			}
 			ids := []kv.LeaseID{kv.LeaseID(first.ID)}
 			for range len(requests) {
@@ -73,6 +79,17 @@ func (s *leaseService) LeaseKeepAlive(stream pb.Lease_LeaseKeepAliveServer) erro
 			}
 		}
 	}
+}
+
+// readAhead passes the items of a channel on to one with room, which it closes after the last item or when ctx ends.
+func readAhead[T any](ctx context.Context, from <-chan *T, room int) <-chan *T {
+	ahead, _ := receive(ctx, func() (*T, error) {
+		if item, open := <-from; open {
+			return item, nil
+		}
+		return nil, io.EOF
+	}, room)
+	return ahead
 }
 
 func (s *leaseService) renew(stream pb.Lease_LeaseKeepAliveServer, ids []kv.LeaseID) error {

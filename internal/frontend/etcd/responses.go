@@ -25,14 +25,18 @@ func memberID(id paxos.NodeID) uint64 {
 	return max(h.Sum64(), 1)
 }
 
-func (s *Server) header(revision kv.Revision) *pb.ResponseHeader {
+// headerFields are those of a pb.ResponseHeader, in the order of their numbers.
+type headerFields [4]uint64
+
+func (s *Server) headerFields(revision kv.Revision) headerFields {
 	now := s.Status()
-	return &pb.ResponseHeader{
-		ClusterId: max(binary.BigEndian.Uint64(now.Cluster[:]), 1),
-		MemberId:  s.memberID,
-		Revision:  int64(revision),
-		RaftTerm:  max(uint64(now.Ballot), 1),
-	}
+	return headerFields{max(binary.BigEndian.Uint64(now.Cluster[:]), 1), s.memberID, uint64(revision),
+		max(uint64(now.Ballot), 1)}
+}
+
+func (s *Server) header(revision kv.Revision) *pb.ResponseHeader {
+	h := s.headerFields(revision)
+	return &pb.ResponseHeader{ClusterId: h[0], MemberId: h[1], Revision: int64(h[2]), RaftTerm: h[3]}
 }
 
 func setKeyValue(to *mvccpb.KeyValue, from *kv.KeyValue) *mvccpb.KeyValue {

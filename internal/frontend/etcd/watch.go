@@ -8,11 +8,9 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-	"go.etcd.io/etcd/api/v3/mvccpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
-	"google.golang.org/protobuf/proto"
 
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -25,6 +23,8 @@ const (
 	noWatcher = -1
 	// fewEvents is how far a watcher may be behind and still count as one that keeps up.
 	fewEvents = 8
+	// A stream takes its requests again after so many deliveries or bytes, or after one read of the history.
+	turnDeliveries, turnBytes = 64, 32 << 10
 )
 
 type watchService struct {
@@ -37,9 +37,11 @@ type watchService struct {
 type watchStream struct {
 	*Server
 	stream   pb.Watch_WatchServer
+	conn     *connection
 	set      *flat.WatchSet
 	watchers map[int64]*watcher
 	nextID   int64
+	sent     int         // bytes of events in this turn
 	admitted bool        // the stream's credentials were good once
 	told     kv.Revision // the highest that was in a header; no progress is lower
 	asked    kv.Revision // progress is asked for, of this revision at least; 0 if none is
@@ -62,7 +64,8 @@ var alwaysReady = func() <-chan struct{} {
 
 func (s *watchService) Watch(stream pb.Watch_WatchServer) error {
 	ctx, c := stream.Context(), connectionOf(stream.Context())
-	w := &watchStream{Server: s.Server, stream: stream, set: s.store.NewWatchSet(), watchers: map[int64]*watcher{}}
+	w := &watchStream{Server: s.Server, stream: stream, conn: c, set: s.store.NewWatchSet(),
+		watchers: map[int64]*watcher{}}
 	defer w.set.Close()
 	requests, ended := receive(ctx, stream.Recv, 0)
 	ticker := time.NewTicker(s.ProgressEvery)
@@ -95,16 +98,22 @@ func (s *watchService) Watch(stream pb.Watch_WatchServer) error {
 	}
 }
 
-// sendNext sends one delivery or, if there is none, progress that was asked for. It gives what tells of more.
+// sendNext sends some deliveries and, if there are no more, progress that was asked for. It returns what tells of more.
 func (w *watchStream) sendNext(ctx context.Context) (ready <-chan struct{}, _ error) {
-	d, err := w.set.Next(ctx)
-	switch {
-	case err != nil:
-		return nil, reopen(statusOf(err))
-	case d.Watcher != nil:
-		return alwaysReady, w.deliver(&d)
+	w.sent = 0
+	for n := 0; n < turnDeliveries && w.sent < turnBytes; n++ {
+		d, err := w.set.Next(ctx)
+		switch {
+		case err != nil:
+			return nil, reopen(statusOf(err))
+		case d.Watcher == nil:
+			return w.set.Ready(), w.answerProgress()
+		}
+		if err := w.deliver(&d); err != nil || d.FromHistory {
+			return alwaysReady, err
+		}
 	}
-	return w.set.Ready(), w.answerProgress()
+	return alwaysReady, nil
 }
 
 // reopen gives the error after which clients open the stream anew, with a new token, and go on where they were.
@@ -196,15 +205,17 @@ func (w *watchStream) deliver(d *flat.Delivery) error {
 	} else if d.Err != nil {
 		return w.cancel(one, &pb.WatchResponse{CancelReason: statusOf(d.Err).Error()})
 	}
-	events := one.eventsOf(d.Events)
+	events := slices.DeleteFunc(d.Events, func(e kv.Event) bool {
+		return e.Type == kv.DeleteEvent && one.noDelete || e.Type == kv.PutEvent && one.noPut
+	})
 	// As from etcd, a watcher that keeps up gets a response for each revision.
-	for len(events) > 0 && len(events) <= fewEvents && events[0].Kv.ModRevision > int64(one.begun) {
-		first := events[0].Kv.ModRevision
-		n := slices.IndexFunc(events, func(e *mvccpb.Event) bool { return e.Kv.ModRevision != first })
+	for len(events) > 0 && len(events) <= fewEvents && events[0].KV.Mod > one.begun {
+		first := events[0].KV.Mod
+		n := slices.IndexFunc(events, func(e kv.Event) bool { return e.KV.Mod != first })
 		if n < 0 {
-			return w.sendEvents(one, kv.Revision(first), events)
+			return w.sendEvents(one, first, events)
 		}
-		if err := w.sendEvents(one, kv.Revision(first), events[:n]); err != nil {
+		if err := w.sendEvents(one, first, events[:n]); err != nil {
 			return err
 		}
 		events = events[n:]
@@ -213,50 +224,28 @@ func (w *watchStream) deliver(d *flat.Delivery) error {
 }
 
 // sendEvents sends one response, or fragments of it.
-func (w *watchStream) sendEvents(one *watcher, revision kv.Revision, events []*mvccpb.Event) error {
+func (w *watchStream) sendEvents(one *watcher, revision kv.Revision, events []kv.Event) error {
 	for len(events) > 0 {
 		n := len(events)
 		if one.fragment {
-			n = fitting(events)
+			n = fitting(events, one.Prev)
 		}
-		r := &pb.WatchResponse{WatchId: one.ID, Events: events[:n], Fragment: n < len(events)}
-		if err := w.send(revision, r); err != nil {
+		r := eventResponse{header: w.headerFields(revision), watchID: one.ID, fragment: n < len(events),
+			prev: one.Prev, events: events[:n]}
+		encoded := r.encode()
+		events, one.quiet, w.told, w.sent = events[n:], false, max(w.told, revision), w.sent+len(encoded)
+		if err := w.stream.SendMsg(w.conn.streams.hold(encoded)); err != nil {
 			return err
 		}
-		events, one.quiet = events[n:], false
 	}
 	return nil
 }
 
-// eventsOf converts the events that pass the watcher's filters.
-func (w *watcher) eventsOf(list []kv.Event) []*mvccpb.Event {
-	type room struct {
-		event mvccpb.Event
-		kv    mvccpb.KeyValue
-	}
-	all, out := make([]room, len(list)), make([]*mvccpb.Event, 0, len(list))
-	for i := range list {
-		from, to := &list[i], &all[i].event
-		if from.Type == kv.DeleteEvent {
-			to.Type = mvccpb.Event_DELETE
-		}
-		if from.Type == kv.DeleteEvent && w.noDelete || from.Type == kv.PutEvent && w.noPut {
-			continue
-		}
-		if to.Kv = setKeyValue(&all[i].kv, &from.KV); w.Prev && from.Prev != nil {
-			to.PrevKv = setKeyValue(&mvccpb.KeyValue{}, from.Prev)
-		}
-		out = append(out, to)
-	}
-	return out
-}
-
 // fitting is how many of the first events fit into a fragment, at least one.
-func fitting(events []*mvccpb.Event) int {
-	const framing = 8 // bytes around an event, at most
+func fitting(events []kv.Event, prev bool) int {
 	size := 0
-	for i, e := range events {
-		if size += framing + proto.Size(e); size > requestBytes && i > 0 {
+	for i := range events {
+		if size += framingBytes + eventSize(&events[i], prev); size > requestBytes && i > 0 {
 			return i
 		}
 	}

@@ -69,7 +69,8 @@ type WatchSet struct {
 	feed     *feed // nil before the first watcher
 	ready    chan struct{}
 	watchers map[*Watcher]bool
-	batches  []batch // room for Next
+	batches  []batch     // room for Next
+	events   [1]kv.Event // the same, for the usual delivery
 
 	// The feed's mu guards the rest.
 	queue  []*Watcher
@@ -167,9 +168,10 @@ func (s *WatchSet) Close() {
 
 // Delivery is the next events of a watcher, or why it cannot go on.
 type Delivery struct {
-	Watcher  *Watcher
-	Events   []kv.Event  // of whole revisions; there may be none
-	Revision kv.Revision // up to which the watcher has all events with these
+	Watcher     *Watcher
+	Events      []kv.Event  // of whole revisions; there may be none. They are the caller's until its next Next
+	Revision    kv.Revision // up to which the watcher has all events with these
+	FromHistory bool        // a learner was asked
 	// Err has the code kv.FailCompacted or kv.FailDenied. Remove the watcher then.
 	Err error
 }
@@ -179,6 +181,7 @@ func (s *WatchSet) Next(ctx context.Context) (Delivery, error) {
 	if s.feed == nil {
 		return Delivery{}, nil
 	}
+	clear(s.events[:])
 	s.feed.mu.Lock()
 	w, by, err := s.pop(), s.feed.by, s.feed.err
 	switch {
@@ -191,7 +194,7 @@ func (s *WatchSet) Next(ctx context.Context) (Delivery, error) {
 	}
 	from := w.next
 	s.batches, w.next = s.feed.since(s.batches[:0], from, deliveryBytes)
-	d := Delivery{Watcher: w, Revision: w.next - 1}
+	d := Delivery{Watcher: w, Events: s.events[:0], Revision: w.next - 1}
 	if w.next > s.feed.revision {
 		w.state = idle
 		s.behind--
@@ -238,7 +241,7 @@ func (s *WatchSet) readHistory(ctx context.Context, by store.Caller, w *Watcher)
 	defer s.feed.mu.Unlock()
 	w.next, w.users = a.Next, a.Users
 	s.queue = append(s.queue, w)
-	return Delivery{Watcher: w, Events: a.Events, Revision: a.Next - 1}, nil
+	return Delivery{Watcher: w, Events: a.Events, Revision: a.Next - 1, FromHistory: true}, nil
 }
 
 // Progress gives a revision up to which all watchers have all their events, if that is at least the given one.

@@ -1,0 +1,43 @@
+package etcd
+
+import (
+	"bytes"
+	"testing"
+
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+	"go.etcd.io/etcd/api/v3/mvccpb"
+	"google.golang.org/protobuf/proto"
+	"pgregory.net/rapid"
+
+	"paxos/kv"
+)
+
+func TestEventsAreEncodedAsByProtobuf(t *testing.T) {
+	keyValues := rapid.Custom(func(t *rapid.T) kv.KeyValue {
+		return kv.KeyValue{Key: rapid.StringN(1, 300, -1).Draw(t, "key"), Value: rapid.String().Draw(t, "value"),
+			Create: kv.Revision(rapid.Uint64().Draw(t, "create")), Mod: kv.Revision(rapid.Uint64().Draw(t, "mod")),
+			Version: rapid.Uint64().Draw(t, "version"), Lease: kv.LeaseID(rapid.Uint64().Draw(t, "lease"))}
+	})
+	rapid.Check(t, func(t *rapid.T) {
+		r := eventResponse{header: rapid.Make[headerFields]().Draw(t, "header"), watchID: rapid.Int64().Draw(t, "id"),
+			fragment: rapid.Bool().Draw(t, "fragment"), prev: rapid.Bool().Draw(t, "prev")}
+		h := r.header
+		message := &pb.WatchResponse{WatchId: r.watchID, Fragment: r.fragment,
+			Header: &pb.ResponseHeader{ClusterId: h[0], MemberId: h[1], Revision: int64(h[2]), RaftTerm: h[3]}}
+		for _, k := range rapid.SliceOfN(keyValues, 1, 4).Draw(t, "events") {
+			ours := kv.Event{Type: kv.PutEvent, KV: k, Prev: rapid.Ptr(keyValues, true).Draw(t, "previous")}
+			theirs := &mvccpb.Event{Kv: setKeyValue(&mvccpb.KeyValue{}, &k)}
+			if rapid.Bool().Draw(t, "deleted") {
+				ours.Type, theirs.Type = kv.DeleteEvent, mvccpb.Event_DELETE
+			}
+			if r.prev && ours.Prev != nil {
+				theirs.PrevKv = setKeyValue(&mvccpb.KeyValue{}, ours.Prev)
+			}
+			r.events, message.Events = append(r.events, ours), append(message.Events, theirs)
+		}
+		want, err := proto.Marshal(message)
+		if got := r.encode(); err != nil || !bytes.Equal(got, want) {
+			t.Fatalf("got %x, want %x (%v)", got, want, err)
+		}
+	})
+}
