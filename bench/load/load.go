@@ -12,7 +12,6 @@ import (
 
 	"paxos/bench/system"
 	"paxos/internal/base/quantile"
-	"paxos/internal/base/tuning"
 )
 
 // Op is what users ask for.
@@ -209,9 +208,9 @@ func (c *Crowd) Run(ctx context.Context, at Moments) (Outcome, error) {
 	if c.spec.Rate > 0 {
 		c.pace = newPace(c.spec.Rate, time.Now())
 	}
-	if !c.spec.Interrupting && tuning.HasDefaultPolicy(os.Getpid()) { // a policy of whoever runs the bench stays
-		if tuning.SetBatchPolicy(os.Getpid(), true) == nil {
-			defer func() { _ = tuning.SetBatchPolicy(os.Getpid(), false) }()
+	if !c.spec.Interrupting && hasDefaultPolicy(os.Getpid()) { // a policy of whoever runs the bench stays
+		if setBatchPolicy(os.Getpid(), true) == nil {
+			defer func() { _ = setBatchPolicy(os.Getpid(), false) }()
 		}
 	}
 	var running sync.WaitGroup

@@ -39,7 +39,7 @@ func Command(role paxos.RoleName) *cobra.Command {
 		if err := readSettings(cmd, settings.Read); err != nil {
 			return err
 		}
-		tuning.Start(settings.Tuning, &batches)
+		tuning.Start(settings.Tuning)
 		return Run(cmd.Context(), settings, os.Stderr)
 	}
 	return cmd
@@ -55,7 +55,7 @@ func MachineCommand() *cobra.Command {
 		if err := readSettings(cmd, settings.Read); err != nil {
 			return err
 		}
-		tuning.Start(settings.Common.Tuning, &batches)
+		tuning.Start(settings.Common.Tuning)
 		return RunMachine(cmd.Context(), settings, os.Stderr)
 	}
 	return cmd
@@ -87,9 +87,6 @@ func becomeServer() {
 	signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE)
 	debug.SetTraceback("crash")
 }
-
-// batches are those of this process: Start needs them before the node is there.
-var batches tuning.BatchMeter
 
 // Main runs the program of a role and ends the process: 0 after SIGTERM or
 // SIGINT, 1 when the node had to end, 2 for a wrong flag or value.

@@ -14,8 +14,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"paxos/internal/security/tlsnet"
-
 	"paxos/client"
 	"paxos/gossip"
 	"paxos/internal/base/sleep"
@@ -24,6 +22,7 @@ import (
 	"paxos/internal/frontend/edge"
 	"paxos/internal/frontend/etcd"
 	"paxos/internal/node/routes"
+	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )
 

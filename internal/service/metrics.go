@@ -16,8 +16,7 @@ func (n *storeNode) AddMetrics(g *metrics.Group) {
 		n.machineMetrics(g)
 		set.Gauge("paxos_watchers", watchers, n.watching)
 	case paxos.ClientRole:
-		n.meters.Batches = n.Measures.Batches
-		n.meters.Served = set.OpenCounts("paxos_reads_served_total",
+		n.served = set.OpenCounts("paxos_reads_served_total",
 			"Reads that were passed on, by the learner that answered.", "learner", s.Learners...)
 		set.Gauge("paxos_watchers", watchers, n.watching)
 	}

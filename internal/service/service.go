@@ -52,7 +52,7 @@ func runProcess(s *config.Settings, name paxos.NodeID, out io.Writer, run func(a
 	if err != nil {
 		return err
 	}
-	err = run(assembly.Options{Application: new(process).begin, Log: log, Version: Version(), Batches: &batches,
+	err = run(assembly.Options{Application: new(process).begin, Log: log, Version: Version(),
 		TraceDir: os.Getenv(audit.TraceVariable)})
 	if err == nil {
 		log.Info(local.ToldToStop) // after all else

@@ -9,6 +9,7 @@ import (
 
 	"paxos/client"
 	"paxos/gossip"
+	"paxos/internal/base/metrics"
 	"paxos/internal/frontend/rest"
 	"paxos/internal/node/assembly"
 	"paxos/internal/node/routes"
@@ -29,9 +30,9 @@ type process struct {
 type storeNode struct {
 	rest.Parts
 	process *process
-	machine *storeMachine // of a learner
-	flat    *flat.Store   // of a client service
-	meters  learners.Meters
+	machine *storeMachine       // of a learner
+	flat    *flat.Store         // of a client service
+	served  *metrics.OpenCounts // reads, by the learner that answered
 	edges   edges
 }
 
@@ -61,7 +62,7 @@ func (n *storeNode) Start() (_ routes.Frontend, err error) {
 		n.Reader.Asked, n.Logins = n.Measures.Asked, logins.New(n.Shared, n.Reader)
 		n.process.reader.Store(n.Reader)
 	case paxos.ClientRole:
-		n.Learners = learners.New(n.Shared, n.Hub, n.Hub.Dialer, n.meters)
+		n.Learners = learners.New(n.Shared, n.Hub, n.Hub.Dialer, n.served)
 		n.Learners.IsDead = n.isDead
 		if n.Host != nil {
 			n.Learners.Own = n.process.reader.Load

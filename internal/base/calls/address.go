@@ -33,8 +33,7 @@ type Address struct {
 	LongestPause time.Duration
 	// Window is how many questions may be in flight; one more is refused with ErrFull. 0: as many as
 	// the node says, and one more waits for room.
-	Window  int
-	Written func(questions int) // called for each write; nil for nobody
+	Window int
 	// Spares is for the user's calls. A pool for all addresses would let a test in a bubble of
 	// testing/synctest wait on a channel from outside, and stop its time.
 	Spares sync.Pool

@@ -96,13 +96,10 @@ func (s *Stream) write() {
 
 // flush writes what is queued. It is called with mu, which is unlocked meanwhile.
 func (s *Stream) flush() {
-	frames, length := s.frames, s.length
+	frames := s.frames
 	s.frames, s.length, s.urgent = s.spare[:0], 0, false
 	s.left, s.writing = s.calls.last, true
 	s.mu.Unlock()
-	if s.Address.Written != nil {
-		s.Address.Written(length)
-	}
 	for rest := frames; len(rest) > 0; {
 		s.wrote.Store(true)
 		n, err := s.conn.Write(rest[:min(len(rest), writeBytes)])

@@ -6,17 +6,13 @@ import (
 	"time"
 )
 
-// By default Go collects when the heap has doubled. A busy client service with a small heap would then collect many
-// times a second, and a learner with a large state would hold its size in garbage. So the room for garbage follows
-// the cost of a collection, which is the bytes that it scans for pointers. An acceptor's values have no pointers and
-// get little room; the stacks of many requests get much. A large heap may always grow by minPercent.
+// By default Go collects when the heap has doubled, so a learner would hold the size of its state in garbage. A heap
+// may grow by garbageBytes, but by no less than minPercent and no more than Go's default.
 const (
-	roomPerScanned = 4
-	minRoom        = 6 << 20
-	maxRoom        = 24 << 20
-	minPercent     = 50
-	maxPercent     = 1600
-	percentStep    = 20 // percent by which the percentage must differ to be set
+	garbageBytes = 24 << 20
+	minPercent   = 50
+	maxPercent   = 100
+	percentStep  = 20 // percent by which the percentage must differ to be set
 )
 
 // After a load a node would keep the heap that the load needed: at rest Go collects
@@ -26,7 +22,7 @@ const (
 	restBytes   = 1 << 20 // that may be allocated between two looks at rest
 	restLooks   = 4       // in a row, before a node counts as at rest
 	returnBytes = 16 << 20
-	returnPart  = 8 // of what is live
+	returnPart  = 32 // of what is live
 	returnPause = 10 * time.Second
 	pauseBytes  = 64 << 20 // of what is live, for which the pause is one returnPause longer
 )
@@ -34,18 +30,16 @@ const (
 // heapSizes are in bytes.
 type heapSizes struct {
 	live      uint64 // at the last collection
-	scanned   uint64 // by a collection: stacks, globals, and heap objects with pointers
 	allocated uint64 // since the process started
 	held      uint64 // live, garbage, and free but not returned to the machine
 }
 
 func readHeap() heapSizes {
 	s := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"},
-		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"},
-		{Name: "/gc/scan/total:bytes"}}
+		{Name: "/memory/classes/heap/objects:bytes"}, {Name: "/memory/classes/heap/free:bytes"}}
 	metrics.Read(s)
 	n := func(i int) uint64 { return s[i].Value.Uint64() }
-	return heapSizes{live: n(0), allocated: n(1), held: n(2) + n(3), scanned: n(4)}
+	return heapSizes{live: n(0), allocated: n(1), held: n(2) + n(3)}
 }
 
 // heapTuner adapts how often the collector runs.
@@ -70,8 +64,7 @@ func (t *heapTuner) look() {
 }
 
 func percentFor(h heapSizes) int {
-	room := min(max(roomPerScanned*h.scanned, minRoom), maxRoom)
-	return int(min(max(room*100/max(h.live, 1), minPercent), maxPercent))
+	return int(min(max(garbageBytes*100/max(h.live, 1), minPercent), maxPercent))
 }
 
 // setPercent stops the world for a moment, and so not for a small difference.

@@ -8,16 +8,10 @@ import (
 	"time"
 )
 
-func TestTheCollectorRunsLessOftenWhereLittleIsLive(t *testing.T) {
-	for _, c := range []struct {
-		live, scanned uint64 // MiB
-		want          int
-	}{
-		{0, 0, maxPercent}, {1, 8, maxPercent}, {8, 1, 75}, {8, 4, 200}, {8, 8, 300},
-		{32, 1, minPercent}, {32, 16, 75}, {1024, 512, minPercent},
-	} {
-		if got := percentFor(heapSizes{live: c.live << 20, scanned: c.scanned << 20}); got != c.want {
-			t.Errorf("%d MiB live, %d MiB scanned: got %d %%, want %d %%", c.live, c.scanned, got, c.want)
+func TestALargeHeapKeepsLessGarbage(t *testing.T) {
+	for live, want := range map[uint64]int{0: maxPercent, 8: maxPercent, 32: 75, 1024: minPercent} {
+		if got := percentFor(heapSizes{live: live << 20}); got != want {
+			t.Errorf("%d MiB live: got %d %%, want %d %%", live, got, want)
 		}
 	}
 }
@@ -58,7 +52,7 @@ func TestANodeReturnsMemoryOnceAfterEachLoad(t *testing.T) {
 
 func TestMemoryIsReturnedOnlyIfItIsWorthACollection(t *testing.T) {
 	h := heapTuner{looksAtRest: restLooks}
-	for live, worth := range map[uint64]uint64{0: returnBytes, 64 << 20: returnBytes, 800 << 20: 100 << 20} {
+	for live, worth := range map[uint64]uint64{0: returnBytes, 64 << 20: returnBytes, 800 << 20: 25 << 20} {
 		sizes := heapSizes{live: live, held: live + worth}
 		less := h.shouldReturn(time.Now(), sizes)
 		sizes.held++

@@ -14,7 +14,7 @@ const startHelper = "PAXOS_TEST_START"
 
 func TestOnlyWhatIsNamedIsAdapted(t *testing.T) {
 	if names := os.Getenv(startHelper); names != "" {
-		Start(strings.Split(names, ","), new(BatchMeter))
+		Start(strings.Split(names, ","))
 		fmt.Printf("it has %d processors\n", runtime.GOMAXPROCS(0))
 		return
 	}
@@ -40,7 +40,7 @@ func TestOnlyWhatIsNamedIsAdapted(t *testing.T) {
 func TestTheOperatorsGOGCIsKept(t *testing.T) {
 	for value, want := range map[string]int{"": 1, "50": 0} {
 		t.Setenv("GOGC", value)
-		if got := len(tuners([]string{Collector}, nil)); got != want {
+		if got := len(tuners([]string{Collector})); got != want {
 			t.Errorf("GOGC=%s: %d tuners", value, got)
 		}
 	}

@@ -8,11 +8,10 @@ import (
 	"sync"
 	"time"
 
-	"paxos/internal/security/tlsnet"
-
 	"paxos/internal/base/sleep"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/security/certs"
+	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
 )

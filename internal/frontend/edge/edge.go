@@ -13,13 +13,11 @@ import (
 	"time"
 
 	"paxos/client"
-
-	"paxos/internal/store/catalog"
-
 	"paxos/internal/base/metrics"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/node/config"
 	"paxos/internal/security/tlsnet"
+	"paxos/internal/store/catalog"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/storehttp"
 	"paxos/paxos"

@@ -4,12 +4,11 @@ import (
 	"net/http"
 	"time"
 
-	"paxos/internal/security/certs"
-
 	"paxos/internal/base/metrics"
 	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
 	"paxos/internal/node/routes"
+	"paxos/internal/security/certs"
 )
 
 // fastRoutes returns the handlers of the fast path. Each one stands in for a gin route: it gives the same answer, or

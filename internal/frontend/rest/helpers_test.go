@@ -15,9 +15,6 @@ import (
 	"testing"
 	"time"
 
-	"paxos/internal/store/catalog"
-	"paxos/internal/store/flat"
-
 	"github.com/sirupsen/logrus"
 	"github.com/spf13/pflag"
 	"go.uber.org/goleak"
@@ -39,6 +36,8 @@ import (
 	"paxos/internal/rsm"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
+	"paxos/internal/store/catalog"
+	"paxos/internal/store/flat"
 	"paxos/internal/store/learners"
 	"paxos/internal/store/logins"
 	"paxos/kv"
@@ -217,7 +216,7 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 		p.Reader = store.NewReader(p.Shared, p.Machine.(plainMachine).Machine)
 		p.Logins = logins.New(p.Shared, p.Reader)
 	case paxos.ClientRole:
-		p.Learners = learners.New(p.Shared, n.hub, n.hub.Dialer, learners.Meters{})
+		p.Learners = learners.New(p.Shared, n.hub, n.hub.Dialer, nil)
 		p.Store, p.Logins = store.New(p.Shared, p.Learners), logins.New(p.Shared, p.Learners)
 		p.Catalog = catalog.New(catalog.Options{Settings: s, Address: func() string { return address },
 			Store: flat.New(flat.Options{Writes: p.Store, Source: p.Learners, Logins: p.Logins,

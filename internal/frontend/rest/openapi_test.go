@@ -10,11 +10,10 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/base/metrics"
-
 	"github.com/goccy/go-yaml"
 
 	"paxos/client"
+	"paxos/internal/base/metrics"
 	"paxos/internal/http/httpio"
 	"paxos/internal/node/routes"
 	"paxos/internal/node/serve"

@@ -7,7 +7,6 @@ import (
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/base/metrics"
-	"paxos/internal/base/tuning"
 )
 
 // Measures are what a server measures; what is nil it does not.
@@ -17,8 +16,6 @@ type Measures struct {
 	// were answered or refused.
 	Read                      *metrics.Histogram
 	ReadAnswered, ReadRefused *metrics.Count
-	// Batches counts how many reads go together, nil if nobody asks.
-	Batches *tuning.BatchMeter
 }
 
 // NoRoute is the method and the route in the metrics of a request that reaches no route. Its own path would let

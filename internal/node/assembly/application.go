@@ -13,7 +13,6 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"paxos/internal/base/metrics"
-	"paxos/internal/base/tuning"
 	"paxos/internal/node"
 	"paxos/internal/node/routes"
 	"paxos/paxos"
@@ -26,9 +25,8 @@ var ErrUsage = errors.New("usage")
 type Options struct {
 	Application Application
 	Log         *logrus.Entry
-	Version     string             // of the program
-	Batches     *tuning.BatchMeter // may be nil
-	TraceDir    string             // where nodes write their traces, or ""
+	Version     string // of the program
+	TraceDir    string // where nodes write their traces, or ""
 	// Custom is true for a program's own state machine. Its nodes and the store's share no stream and no directory:
 	// one command of the wrong kind in the log would stop all learners for good.
 	Custom bool

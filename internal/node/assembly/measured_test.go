@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"paxos/internal/base/metrics"
-	"paxos/internal/base/tuning"
 	"paxos/internal/node"
 	"paxos/internal/node/config"
 	"paxos/kv"
@@ -38,7 +37,7 @@ func measuredRole(t testing.TB, role paxos.RoleName) measuredNode {
 	if err := s.Check(); err != nil {
 		t.Fatal(err)
 	}
-	return measuredNode{measure(s, metrics.New, nil), s}
+	return measuredNode{measure(s, metrics.New), s}
 }
 
 // everything is a turn in which everything happens, for each reason.
@@ -89,22 +88,6 @@ next:
 			}
 		}
 		t.Errorf("it does not say %s:\n%s", want, text)
-	}
-}
-
-// TestABundleIsABatch: a client service that gets a hundred puts as one is as busy as
-// one that gets each alone.
-func TestABundleIsABatch(t *testing.T) {
-	var batches tuning.BatchMeter
-	m := measure(&config.Settings{ID: "client1", Role: paxos.ClientRole}, metrics.New, &batches)
-	batches.TakeMean() // of other tests
-	m.Turned(time.Now(), 1, []paxos.Event{{Kind: paxos.EventPropose, Count: 60}, {Kind: paxos.EventPropose, Count: 40}})
-	if got := batches.TakeMean(); got != 100 {
-		t.Errorf("a hundred puts are a batch of %v", got)
-	}
-	m.Turned(time.Now(), 7, nil)
-	if got := batches.TakeMean(); got != 7 {
-		t.Errorf("seven reads are a batch of %v", got)
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"paxos/gossip"
 	"paxos/internal/base/metrics"
-	"paxos/internal/base/tuning"
 	"paxos/internal/node"
 	"paxos/paxos"
 )
@@ -56,10 +55,6 @@ func (r *running) showMetrics() {
 func (r *running) loopMetrics(set *metrics.Set) {
 	loop := r.parts.Loop
 	counts := loop.Counts()
-	set.Gauge("paxos_in_batches",
-		"1 while this process runs under SCHED_BATCH because of high load. Acceptors never do.", func() float64 {
-			return metrics.Bool(tuning.HasBatchPolicy())
-		})
 	set.Counter("paxos_loop_turns_total", "Turns of the loop.", func() float64 { return float64(counts.Turns.Load()) })
 	set.Gauge("paxos_loop_idle_seconds", "Time since the loop's last turn ended, normally milliseconds. Above a "+
 		"second the loop is stuck, usually on its disk.",
@@ -167,7 +162,7 @@ func (r *running) snapshotMetrics(set *metrics.Set) {
 	set.Gauge("paxos_disk_bytes", "Bytes of this node on its disk.", func() float64 { return float64(stats().DiskBytes) })
 	set.Gauge("paxos_snapshot_slot", "Slot of the last snapshot on disk, 0 for none.", func() float64 { return float64(stats().Last) })
 	set.Gauge("paxos_snapshot_previous_slot",
-		"Slot of the second newest snapshot, 0 for none. Acceptors keep the log from the learners' lowest value.",
+		"Slot of the second newest snapshot, 0 if none is verified. Acceptors keep the log from the lowest of these.",
 		func() float64 { return float64(stats().Previous) })
 	set.Gauge("paxos_snapshot_every_slots",
 		"The most slots between two snapshots.", func() float64 { return float64(r.settings.SnapshotSlots) })

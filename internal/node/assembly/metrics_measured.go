@@ -22,7 +22,6 @@ type measured struct {
 	syncSize *metrics.Histogram
 	server   httpio.Measures
 	faults   httpbase.Faults
-	each     bool // the items of a turn are a batch
 	shared   bool // the process has other nodes
 }
 
@@ -39,18 +38,8 @@ func (m *measured) Turned(at time.Time, items int, events []paxos.Event) {
 	if m.watch == nil {
 		return
 	}
-	together := 0
 	for i := range events {
 		m.watch.event(at, &events[i])
-		switch events[i].Kind {
-		case paxos.EventChosen, paxos.EventApplied:
-			m.server.Batches.Add(events[i].Count)
-		case paxos.EventPropose:
-			together += events[i].Count // a bundle is one item, and many commands
-		}
-	}
-	if m.each {
-		m.server.Batches.Add(max(items, together))
 	}
 }
 
@@ -64,12 +53,10 @@ func (m *measured) synced() func(records int, took time.Duration) {
 	}
 }
 
-func measure(s *config.Settings, newSet func(node, role string) *metrics.Set,
-	batches *tuning.BatchMeter) *measured {
+func measure(s *config.Settings, newSet func(node, role string) *metrics.Set) *measured {
 	set := newSet(string(s.ID), string(s.Role))
 	m := &measured{set: set, turns: set.Histogram("paxos_turn_messages", "Messages and queries handled, synced and "+
 		"sent in one turn of the loop. Bundled commands count as one.", metrics.Many)}
-	m.server.Batches = batches
 	m.server.Requests = set.Requests("paxos_http_requests_total",
 		"Requests by route (none if unknown) and status class; streams between nodes (1xx) count when they end.",
 		"paxos_http_request_seconds", "How long requests took, by route; watches and other streams are left out.")
@@ -92,7 +79,7 @@ func measure(s *config.Settings, newSet func(node, role string) *metrics.Set,
 			"quorum, slot not applied in time, reader gone).", "outcome", "answered", "refused")
 		m.server.ReadAnswered, m.server.ReadRefused = outcomes[0], outcomes[1]
 	case paxos.ClientRole:
-		m.watch, m.each = measureSending(set), true
+		m.watch = measureSending(set)
 	}
 	return m
 }

@@ -116,7 +116,7 @@ func (r *running) build(ctx context.Context) (err error) {
 	if r.machine != nil {
 		newSet, r.parts.Host = metrics.NewOfMachine, r.machine
 	}
-	r.measured = measure(r.settings, newSet, r.Batches)
+	r.measured = measure(r.settings, newSet)
 	r.measured.shared = r.machine != nil
 	r.parts.Metrics, r.parts.Measures = r.measured.set, r.measured.server
 	if err := r.beginTrace(); err != nil {
@@ -258,6 +258,9 @@ func (r *running) serve(ctx context.Context) error {
 	if errors.As(err, new(*learner.MachineError)) || err != nil && !errors.Is(err, context.Canceled) {
 		r.Log.WithError(err).Error("the node ends")
 		return err
+	}
+	if r.learner != nil {
+		r.saveLast()
 	}
 	return nil
 }

@@ -12,11 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"paxos/internal/security/tlsnet"
-
 	"github.com/spf13/pflag"
 
 	"paxos/internal/base/tuning"
+	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )
 

@@ -7,10 +7,9 @@ import (
 	"net/url"
 	"strconv"
 
-	"paxos/internal/security/tlsnet"
-
 	"github.com/spf13/pflag"
 
+	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )
 

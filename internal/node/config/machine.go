@@ -10,11 +10,10 @@ import (
 	"strconv"
 	"strings"
 
-	"paxos/internal/security/tlsnet"
-
 	"github.com/spf13/pflag"
 
 	"paxos/internal/base/tuning"
+	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )
 

@@ -5,14 +5,13 @@ import (
 	"net"
 	"net/http"
 
-	"paxos/internal/security/tlsnet"
-
 	"github.com/gin-gonic/gin"
 
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
 	"paxos/internal/node/transport"
 	"paxos/internal/security/certs"
+	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )
 

@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"net/http"
 
-	"paxos/internal/base/metrics"
-
 	"github.com/gin-gonic/gin"
 
+	"paxos/internal/base/metrics"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
 	"paxos/paxos"

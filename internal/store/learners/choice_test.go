@@ -24,7 +24,7 @@ func newClientAt(t *testing.T, id paxos.NodeID, address string) *Client {
 	s, _ := storetest.New(t)
 	s.Settings.ID, s.Settings.Learners = id, []string{"m1-learner", "m2-learner", "m3-learner"}
 	book := fixedBook{id: address, "m1-learner": "a:1", "m2-learner": "b:2", "m3-learner": "b:3"}
-	c := New(s.Node, book, tlsnet.Dialer{}, Meters{})
+	c := New(s.Node, book, tlsnet.Dialer{}, nil)
 	t.Cleanup(c.Close)
 	return c
 }

@@ -22,7 +22,6 @@ import (
 	"paxos/client"
 	"paxos/client/wire"
 	"paxos/internal/base/metrics"
-	"paxos/internal/base/tuning"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/certs"
 	"paxos/internal/security/tlsnet"
@@ -43,12 +42,6 @@ type Book interface {
 	Changed() <-chan struct{} // is closed and replaced when an address changes
 }
 
-// Meters are a client's metrics. Each may be nil.
-type Meters struct {
-	Served  *metrics.OpenCounts // answers, by learner
-	Batches *tuning.BatchMeter  // reads that are written together
-}
-
 // Client asks learners. Its methods may be called concurrently.
 type Client struct {
 	*store.Node
@@ -58,7 +51,7 @@ type Client struct {
 	// IsDead reports whether gossip calls a node dead. The book must signal each change. IsDead may be nil.
 	IsDead func(paxos.NodeID) bool
 
-	meters   Meters
+	served   *metrics.OpenCounts // answers, by learner; may be nil
 	book     Book
 	dialer   tlsnet.Dialer
 	requests *http.Transport
@@ -72,12 +65,12 @@ type Client struct {
 }
 
 // New returns a client. It connects when it is first used.
-func New(n *store.Node, book Book, dialer tlsnet.Dialer, m Meters) *Client {
+func New(n *store.Node, book Book, dialer tlsnet.Dialer, served *metrics.OpenCounts) *Client {
 	dial := dialer.To(certs.Node{Role: paxos.LearnerRole})
 	c := &Client{
 		Node:    n,
 		Watches: &store.WatchLimit{Most: store.MostWatches},
-		meters:  m,
+		served:  served,
 		book:    book,
 		dialer:  dialer,
 		requests: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second,
@@ -142,7 +135,7 @@ func (c *Client) Ask(ctx context.Context, q Question) (*Answer, error) {
 		switch {
 		case condition == working:
 			if !q.watch && !q.waits && !q.login {
-				c.meters.Served.Of(string(l.id)).Add(1)
+				c.served.Of(string(l.id)).Add(1)
 			}
 			got.from = l
 			return got, nil

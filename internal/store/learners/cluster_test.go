@@ -34,7 +34,7 @@ func TestLearnerOfAnotherClusterNeverAnswers(t *testing.T) {
 	s.Settings.Learners, s.ClusterVersion = []string{"learner1"}, func() paxos.Number { return paxos.Reads }
 	s.Settings.RequestTimeout = 10 * time.Second
 	c := New(s.Node, fixedBook{"learner1": stranger.address},
-		tlsnet.Dialer{Cluster: func() paxos.Lineage { return ours }}, Meters{})
+		tlsnet.Dialer{Cluster: func() paxos.Lineage { return ours }}, nil)
 	defer c.Close()
 	ctx, read := t.Context(), store.Read{Timeout: 2 * time.Second}
 	errs := map[string]error{}

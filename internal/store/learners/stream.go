@@ -25,7 +25,6 @@ func (c *Client) streamTo(address string) calls.Address {
 		Protocol:     wire.ReadsProtocol,
 		Window:       streamWindow,
 		LongestPause: time.Second,
-		Written:      c.meters.Batches.Add,
 	}
 }
 

@@ -74,7 +74,7 @@ func TestQueryThatFindsNoRoomIsOverload(t *testing.T) {
 	defer learner.Close()
 	s, _ := storetest.New(t)
 	s.Settings.Learners = []string{"learner1"}
-	c := New(s.Node, fixedBook{"learner1": learner.Listener.Addr().String()}, tlsnet.Dialer{}, Meters{})
+	c := New(s.Node, fixedBook{"learner1": learner.Listener.Addr().String()}, tlsnet.Dialer{}, nil)
 	defer c.Close()
 	c.querying.TryAcquire(queriesAtOnce)
 	_, err := c.Query(t.Context(), store.Read{Timeout: time.Millisecond}, &query.Query{})
@@ -87,7 +87,7 @@ func TestQueryCallsTheOwnLearnerOnlyIfItIsAMember(t *testing.T) {
 	for member, want := range map[string]bool{"m1-learner": true, "learner1": false} {
 		s, reader := storetest.New(t)
 		s.Settings.ID, s.Settings.Learners = "m1-client", []string{member}
-		c := New(s.Node, book{}, tlsnet.Dialer{}, Meters{})
+		c := New(s.Node, book{}, tlsnet.Dialer{}, nil)
 		c.Own = func() *store.Reader { return reader }
 		if got := c.ownReader(c.ranking().learners[0]) != nil; got != want {
 			t.Errorf("with the member %s, the own learner is called: %t", member, got)

@@ -13,10 +13,8 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/metrics"
-
-	"paxos/internal/store/catalog"
-
 	"paxos/internal/frontend/edge"
+	"paxos/internal/store/catalog"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/logins"
 	"paxos/internal/store/query"

@@ -160,7 +160,6 @@ func (s *readStream) callerOf(token []byte) (store.Caller, error) {
 func (s *readStream) Flush() {
 	for i, g := range s.groups {
 		s.groups[i] = nil
-		s.server.Measures.Batches.Add(len(g.reads))
 		s.server.reader.Start(s.stream.Context, &g.Lookup)
 	}
 	s.groups = s.groups[:0]

@@ -35,7 +35,7 @@ func TestQueryWaitsForALearnerThatWorks(t *testing.T) {
 	defer learner.Close()
 	s, _ := storetest.New(t)
 	s.Settings.Learners, s.Settings.RequestTimeout = []string{"learner1"}, time.Second
-	c := learners.New(s.Node, addressBook(learner.Listener.Addr().String()), tlsnet.Dialer{}, learners.Meters{})
+	c := learners.New(s.Node, addressBook(learner.Listener.Addr().String()), tlsnet.Dialer{}, nil)
 	defer c.Close()
 	if a, err := c.Query(t.Context(), store.Read{Timeout: share}, &query.Query{}); err != nil || a.Revision != 7 {
 		t.Errorf("%+v, %v", a, err)

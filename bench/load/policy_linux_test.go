@@ -1,12 +1,10 @@
-package tuning
+package load
 
 import (
 	"io"
 	"os"
 	"os/exec"
 	"runtime"
-	"strconv"
-	"strings"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -47,14 +45,11 @@ func thread() (end func()) {
 
 func TestAllThreadsTakeThePolicy(t *testing.T) {
 	defer thread()()
-	if err := SetBatchPolicy(os.Getpid(), true); err != nil {
+	if err := setBatchPolicy(os.Getpid(), true); err != nil {
 		t.Skip(err) // some containers may not
 	}
-	if HasDefaultPolicy(os.Getpid()) {
+	if hasDefaultPolicy(os.Getpid()) {
 		t.Error("it has the default policy")
-	}
-	if len(tuners([]string{Scheduling}, nil)) != 0 {
-		t.Error("a policy that the process was started with would be changed")
 	}
 	for range 4 {
 		defer thread()() // begun later
@@ -62,10 +57,10 @@ func TestAllThreadsTakeThePolicy(t *testing.T) {
 	if got := policies(t); got[defaultPolicy] != 0 || got[batchPolicy] < 5 {
 		t.Errorf("with SCHED_BATCH: %v", got)
 	}
-	if err := SetBatchPolicy(os.Getpid(), false); err != nil {
+	if err := setBatchPolicy(os.Getpid(), false); err != nil {
 		t.Fatal(err)
 	}
-	if !HasDefaultPolicy(os.Getpid()) {
+	if !hasDefaultPolicy(os.Getpid()) {
 		t.Error("it lacks the default policy")
 	}
 	if got := policies(t); got[batchPolicy] != 0 || got[defaultPolicy] < 5 {
@@ -89,14 +84,14 @@ func TestAnotherPolicyIsKept(t *testing.T) {
 	}
 	pid := sleeper.Process.Pid
 	defer func() { _, _ = sleeper.Process.Kill(), sleeper.Wait() }()
-	if !HasDefaultPolicy(pid) {
+	if !hasDefaultPolicy(pid) {
 		t.Error("it begins with another one")
 	}
 	if err := unix.SchedSetAttr(pid, &unix.SchedAttr{Size: unix.SizeofSchedAttr, Policy: unix.SCHED_IDLE}, 0); err != nil {
 		t.Fatal(err)
 	}
 	for _, on := range []bool{true, false} {
-		if err := SetBatchPolicy(pid, on); err != nil {
+		if err := setBatchPolicy(pid, on); err != nil {
 			t.Error(err)
 		}
 		if attr, err := unix.SchedGetAttr(pid, 0); err != nil || attr.Policy != unix.SCHED_IDLE {
@@ -106,38 +101,7 @@ func TestAnotherPolicyIsKept(t *testing.T) {
 }
 
 func TestAProcessThatIsGoneCannotBeChanged(t *testing.T) {
-	if SetBatchPolicy(1<<30, true) == nil {
+	if setBatchPolicy(1<<30, true) == nil {
 		t.Error("there is no such process")
-	}
-}
-
-// TestAProcessYieldsWithAllItsThreads is played by a process of its own: nobody may take a
-// nice value back.
-func TestAProcessYieldsWithAllItsThreads(t *testing.T) {
-	if os.Getenv("YIELDING") == "" {
-		child := exec.Command(os.Args[0], "-test.run", t.Name()+"$", "-test.v")
-		child.Env = append(os.Environ(), "YIELDING=1")
-		if out, err := child.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- PASS") {
-			t.Errorf("%v: %s", err, out)
-		}
-		return
-	}
-	defer thread()()
-	if err := Yield(); err != nil {
-		t.Fatal(err)
-	}
-	defer thread()()
-	threads, err := os.ReadDir("/proc/self/task")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, e := range threads {
-		id, err := strconv.Atoi(e.Name())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got, err := unix.Getpriority(unix.PRIO_PROCESS, id); err == nil && got > 10 {
-			t.Errorf("thread %d has the nice value %d", id, 20-got)
-		}
 	}
 }

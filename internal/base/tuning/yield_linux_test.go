@@ -1,0 +1,55 @@
+package tuning
+
+import (
+	"os"
+	"os/exec"
+	"runtime"
+	"strconv"
+	"strings"
+	"testing"
+
+	"golang.org/x/sys/unix"
+)
+
+// TestAProcessYieldsWithAllItsThreads is played by a process of its own: nobody may take a
+// nice value back.
+func TestAProcessYieldsWithAllItsThreads(t *testing.T) {
+	if os.Getenv("YIELDING") == "" {
+		child := exec.Command(os.Args[0], "-test.run", t.Name()+"$", "-test.v")
+		child.Env = append(os.Environ(), "YIELDING=1")
+		if out, err := child.CombinedOutput(); err != nil || !strings.Contains(string(out), "--- PASS") {
+			t.Errorf("%v: %s", err, out)
+		}
+		return
+	}
+	defer thread()()
+	if err := Yield(); err != nil {
+		t.Fatal(err)
+	}
+	defer thread()()
+	threads, err := os.ReadDir("/proc/self/task")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, e := range threads {
+		id, err := strconv.Atoi(e.Name())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := unix.Getpriority(unix.PRIO_PROCESS, id); err == nil && got > 10 {
+			t.Errorf("thread %d has the nice value %d", id, 20-got)
+		}
+	}
+}
+
+// thread has a thread of its own until it is told to end.
+func thread() (end func()) {
+	begun, ends := make(chan struct{}), make(chan struct{})
+	go func() {
+		runtime.LockOSThread()
+		close(begun)
+		<-ends
+	}()
+	<-begun
+	return func() { close(ends) }
+}

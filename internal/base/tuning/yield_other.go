@@ -1,0 +1,8 @@
+//go:build !linux
+
+package tuning
+
+import "errors"
+
+// Yield always fails.
+func Yield() error { return errors.ErrUnsupported }
