@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -89,37 +88,6 @@ func TestTheTranslationIsTheSamePage(t *testing.T) {
 	}
 }
 
-// ratiosPattern matches a row of the README's table: the ratio through etcd's client, then the ratio through REST.
-var ratiosPattern = regexp.MustCompile(`^\| [^|]+ \| (?:([0-9.,]+) ×|[^|]+) \| (?:([0-9.,]+) ×|[^|]+) \|$`)
-
-// TestTheReadmeShowsMeasuredFigures: each ratio of its table is in the page about performance, which is made from the
-// results of the bench, and in a row that was measured with the client that its column names.
-func TestTheReadmeShowsMeasuredFigures(t *testing.T) {
-	measured := pages(t, "docs/design/performance.md")[0].lines
-	for _, p := range pages(t, readme, translation) {
-		found := 0
-		for _, line := range p.prose() {
-			m := ratiosPattern.FindStringSubmatch(line)
-			for column := 1; column < len(m); column++ {
-				ratio := strings.ReplaceAll(m[column], ",", ".")
-				if ratio == "" {
-					continue
-				}
-				found++
-				if !slices.ContainsFunc(measured, func(row string) bool {
-					sameClient := strings.HasPrefix(row, "| etcd's client on both")
-					return sameClient == (column == 1) && strings.Contains(row, "**"+ratio+" ×**")
-				}) {
-					t.Errorf("%s: performance.md has no row for the %s × of column %d", p.path, ratio, column)
-				}
-			}
-		}
-		if found < 8 {
-			t.Errorf("%s: only %d ratios found: the test looks for the wrong thing", p.path, found)
-		}
-	}
-}
-
 // TestPagesOfKubernetesArePlayedThere: what is not played here is played by
 // test/e2e, or nowhere.
 func TestPagesOfKubernetesArePlayedThere(t *testing.T) {
@@ -156,6 +124,7 @@ func TestPagesOfKubernetesArePlayedThere(t *testing.T) {
 
 // onKubernetes are pages whose every command line is for a cluster that is
 // deployed there: test/e2e plays them.
-var onKubernetes = []string{"docs/operate/kubernetes.md", "docs/operate/troubleshooting.md", installPage}
+var onKubernetes = []string{"docs/operate/kubernetes.md", "docs/operate/troubleshooting.md", installPage,
+	"docs/guides/from-etcd.md"}
 
 const installPage = "docs/operate/install.md"

@@ -16,10 +16,10 @@ const installPage = "docs/operate/install.md"
 // pageVersions are the releases that installPage names. Both are built from the last commit.
 var pageVersions = []string{"1.0.0", "1.0.1"}
 
-// reader follows installPage, in a directory that has only the files of the releases.
+// reader follows a page, at first installPage, in a directory that has only the files of the releases.
 type reader struct {
 	*world
-	dir string
+	page, dir string
 	// changes are pairs of a word of the page and what the reader puts in its place.
 	changes []string
 }
@@ -27,7 +27,7 @@ type reader struct {
 // newReader returns a reader who has unpacked the archive, and so has paxosctl.
 func (w *world) newReader() *reader {
 	w.t.Helper()
-	r := &reader{world: w, dir: w.t.TempDir(), changes: []string{"amd64", runtime.GOARCH}}
+	r := &reader{world: w, page: installPage, dir: w.t.TempDir(), changes: []string{"amd64", runtime.GOARCH}}
 	for _, version := range pageVersions {
 		dist := filepath.Join(w.releases, version)
 		if _, err := os.Stat(dist); err != nil {
@@ -42,11 +42,11 @@ func (w *world) newReader() *reader {
 // follow runs the commands below a heading, and returns the last result.
 func (r *reader) follow(heading string) (last process) {
 	r.t.Helper()
-	text, err := os.ReadFile(filepath.Join(root, installPage))
+	text, err := os.ReadFile(filepath.Join(root, r.page))
 	r.must(err)
 	commands := markdown.CommandsUnder(string(text), heading)
 	if len(commands) == 0 {
-		r.t.Fatalf("%s has no commands under %q", installPage, heading)
+		r.t.Fatalf("%s has no commands under %q", r.page, heading)
 	}
 	for _, line := range commands {
 		last = r.enter(line)
