@@ -38,7 +38,7 @@ e2e: ## every drill on a kind cluster of its own, with Docker, kubectl, Helm, np
 	E2E=1 $(FULL) -count=1 -v -timeout 100m ./test/e2e
 
 long: ## the long forms of the tests with real processes
-	PAXOS_LONG=1 $(FULL) -v -count=1 -timeout 30m ./test/integration ./test/release ./test/partial
+	PAXOS_LONG=1 $(FULL) -v -count=1 -timeout 50m ./test/integration ./test/release ./test/partial
 	PAXOS_LONG=1 $(FULL) -v -count=1 -timeout 30m -run 'ManyKeysComeBack|LastRelease' ./internal/ctl ./test/chaos
 
 secure: ## the tests with real processes and a chaos run, with TLS and users

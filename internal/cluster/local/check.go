@@ -1,6 +1,7 @@
 package local
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -9,6 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"paxos/internal/node/config"
+	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )
 
@@ -54,9 +56,18 @@ func (c *Cluster) checkProcess(n Node) error {
 		return err
 	}
 	if c.opts.TLS { // the certificates may not be made yet
-		own.settings.TLS = config.TLS{}
+		own.settings.TLS, own.settings.EtcdTLS = config.TLS{}, tlsnet.Files{}
+	}
+	if n.Role == paxos.ClientRole || n.ID.Machine() != "" { // see environment
+		own.settings.EtcdListen = cmp.Or(own.settings.EtcdListen, n.Etcd)
 	}
 	return check()
+}
+
+// requiresCertificates reports whether the flags of the nodes have --tls-require certificates, which forbids DNS.
+func requiresCertificates(args []string) bool {
+	given := everyFlag()
+	return parse(given, args) == nil && strings.EqualFold(given.Lookup("tls-require").Value.String(), "certificates")
 }
 
 func newFlagSet() *pflag.FlagSet {

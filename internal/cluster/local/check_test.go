@@ -35,6 +35,16 @@ func TestFlagsForAllNodesAreCheckedBeforeTheyAreKept(t *testing.T) {
 	}
 }
 
+func TestALocalClusterCanRequireCertificates(t *testing.T) {
+	c, err := New(Options{Dir: t.TempDir(), TLS: true,
+		Args: strings.Fields("--tls-require certificates --etcd-tls-cert c --etcd-tls-key k --etcd-tls-ca a")})
+	testutil.Must(t, err)
+	testutil.Must(t, c.Check())
+	if n, _ := c.Node("client1"); n.DNS != "" || n.Etcd == "" {
+		t.Errorf("its ports are %+v", n)
+	}
+}
+
 func TestANodeIsGivenTheFlagsThatItHas(t *testing.T) {
 	c, err := New(Options{Dir: "/d", Args: []string{"--log-level", "debug", "--snapshot-slots=9", "--segment-bytes", "4096"},
 		AcceptorArgs: []string{"--allow-unsafe-filesystem", "--disk-limit-bytes", "65536"}})

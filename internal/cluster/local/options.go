@@ -144,6 +144,9 @@ func (o Options) node(role, number int) Node {
 		if n.DNS = dnsPorts.address(number, o.PortOffset); number == 1 && o.PortOffset == 0 {
 			n.DNS = net.JoinHostPort(host, usualDNSPort)
 		}
+		if requiresCertificates(o.Args) {
+			n.DNS = ""
+		}
 	}
 	return n
 }

@@ -128,8 +128,8 @@ func oversized(state *kv.View, limits client.Limits) (list []string) {
 				list = append(list, fmt.Sprintf("key %.100q: it has %d bytes, and --max-key-bytes allows %d", name,
 					len(k.Key), limits.KeyBytes))
 			} else if len(k.Value) > mostValue {
-				list = append(list, fmt.Sprintf("key %.100q: its value has %d bytes, and --max-value-bytes allows %d "+
-					"through etcd's API", name, len(k.Value), mostValue))
+				list = append(list, fmt.Sprintf("key %.100q: its value has %d bytes, and etcd's API allows %d, "+
+					"which is 1.5 × --max-value-bytes", name, len(k.Value), mostValue))
 			}
 			page.Key = k.Key + "\x00"
 		}

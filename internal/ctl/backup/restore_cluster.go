@@ -77,7 +77,7 @@ func (r *restoreCmd) createCluster(ctx context.Context, p *cli.Cluster) error {
 	r.Changed("the cluster %s was restored from %s", plan.Cluster, b.name)
 	latest, err := p.AwaitReads(ctx)
 	if view, ok := next.(*kv.View); ok && errors.Is(err, client.ErrDenied) {
-		r.Tell("the cluster has the users of the backup, and needs a login; a root without a password needs TLS")
+		r.Tell("the cluster has the users of the backup, and needs a login; if root has no password, it needs TLS")
 		all, _ := view.Range(kv.Range{Span: kv.Prefix(""), CountOnly: true}) // the present cannot be compacted
 		latest.Count, latest.Revision, err = paxos.Number(all.Count), paxos.Number(view.Revision()), nil
 	}

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -121,6 +123,8 @@ func sourceName(path string) string {
 	return human.Cell(path)
 }
 
+const whoWrites = "paxosctl backup writes one; restore also reads the file of etcdctl snapshot save"
+
 func readError(path string, size int64, err error) error {
 	name := sourceName(path)
 	var damage *snapshot.DamageError
@@ -138,9 +142,9 @@ func readError(path string, size int64, err error) error {
 				what = f.what
 			}
 		}
-		return exit.Errorf(exit.Usage, "paxosctl backup writes one", "%s is not a backup: %s", name, what)
+		return exit.Errorf(exit.Usage, whoWrites, "%s is not a backup: %s", name, what)
 	case size == 0:
-		return exit.Errorf(exit.Usage, "paxosctl backup writes one", "%s is empty", name)
+		return exit.Errorf(exit.Usage, whoWrites, "%s is empty", name)
 	case damage.Cut:
 		return exit.Errorf(exit.Failure, "take another backup", "%s is cut off: %s, before the backup does",
 			name, damage.Reason)
@@ -193,6 +197,11 @@ func (l *loader) openSource(ctx context.Context, name string) (source, error) {
 			return source{}, placeError(err)
 		}
 		return source{ReadCloser: file}, nil
+	}
+	db := filepath.Join(name, "member", "snap", "db")
+	if _, err := os.Stat(db); err == nil {
+		return source{}, exit.Errorf(exit.Usage, "stop that member, and name "+human.Quote(db),
+			"%s is a data directory of etcd", human.Cell(name))
 	}
 	file, info, err := cli.OpenFile(name)
 	if err != nil {

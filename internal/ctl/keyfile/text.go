@@ -48,8 +48,8 @@ func text(in io.Reader) (r *bufio.Reader, wide bool, err error) {
 		}
 	}
 	if len(head) > boltMagicAt && bytes.HasPrefix(head[boltMagicAt:], []byte(boltMagic)) {
-		return nil, false, fault(0, "restore it with etcdutl, start etcd, and import what etcdctl get --prefix '' -w "+
-			"json writes", "it is an etcd snapshot or another bbolt database")
+		return nil, false, fault(0, "paxosctl restore reads etcd's snapshots; with --prefix, into an existing cluster",
+			"it is an etcd snapshot or another bbolt database")
 	}
 	if wideText := utf16Of(head); wideText != nil {
 		r, wide = bufio.NewReaderSize(transform.NewReader(r, wideText.NewDecoder()), peeked), true

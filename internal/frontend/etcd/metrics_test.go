@@ -35,6 +35,6 @@ func TestMetricsHaveEtcdsNames(t *testing.T) {
 	}
 	m.Now.Store(&edge.Status{})
 	shows("etcd_server_has_leader 0")
-	m.Now.Store(&edge.Status{Leader: "127.0.0.1:3002"})
+	m.Now.Store(&edge.Status{Leader: "127.0.0.1:3002", Ballot: 99})
 	shows("etcd_server_has_leader 1", "etcd_server_leader_changes_seen_total 2")
 }

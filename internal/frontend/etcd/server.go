@@ -31,6 +31,7 @@ import (
 	"paxos/internal/frontend/edge"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
+	"paxos/paxos"
 )
 
 // The release of etcd whose API this is. Clients turn features on by it.
@@ -177,7 +178,7 @@ const lookEvery = 100 * time.Millisecond
 // followLeader tells the health service whether somebody leads, and ends the streams that require a leader after three
 // election timeouts without one.
 func (s *Server) followLeader() {
-	var leader string // the last one
+	counted := ^paxos.Number(0) // the last leader's ballot; the leader's address may change twice in one hand-over
 	for s.life.Err() == nil {
 		led, end := context.WithCancelCause(s.life)
 		s.mu.Lock()
@@ -185,11 +186,11 @@ func (s *Server) followLeader() {
 		s.mu.Unlock()
 		for last := time.Now(); s.life.Err() == nil && time.Since(last) < 3*s.Settings.Election; {
 			serving := healthpb.HealthCheckResponse_NOT_SERVING
-			if now := s.Status().Leader; now != "" {
-				if now != leader {
+			if now := s.Status(); now.Leader != "" {
+				if now.Ballot != counted {
 					s.meters.leaderChanges.Add(1)
 				}
-				serving, last, leader = healthpb.HealthCheckResponse_SERVING, time.Now(), now
+				serving, last, counted = healthpb.HealthCheckResponse_SERVING, time.Now(), now.Ballot
 			}
 			s.health.SetServingStatus("", serving)
 			sleep.For(s.life, tuning.UntilNext(lookEvery))

@@ -57,6 +57,7 @@ func (f Files) read(o Owner) (*credentials, error) {
 		}
 	}
 	if c.server = c.serverConfig(o.Cluster); !o.isNode() {
+		c.ends = chain[0].NotAfter
 		return c, nil
 	}
 	if c.ends, err = c.verify(); err != nil {

@@ -1,6 +1,7 @@
 package tlsnet
 
 import (
+	"fmt"
 	"os"
 	"sync"
 	"time"
@@ -52,6 +53,9 @@ func (i *Identity) look() {
 		return
 	}
 	read, err := i.files.read(i.owner)
+	if err == nil && !i.owner.isNode() && time.Now().After(read.ends) {
+		err = fmt.Errorf("--etcd-tls-cert: %s has expired", i.files.Certificate)
+	}
 	if err != nil {
 		i.states = nil
 		if text := err.Error(); text != i.told {

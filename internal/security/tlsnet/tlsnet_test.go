@@ -289,6 +289,21 @@ func TestFilesAreReadAgainWhenTheyChange(t *testing.T) {
 	})
 }
 
+func TestEtcdsPortKeepsItsCertificateOverAnExpiredOne(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		a, told := authority.New(t), ""
+		a.Write(t, dir, a.User(t, "etcd"))
+		i, err := Open(filesIn(dir), Owner{}, func(err error) { told = err.Error() })
+		testutil.Must(t, err)
+		a.Write(t, dir, a.Issue(t, x509.Certificate{NotAfter: time.Now()}))
+		<-time.After(lookEvery)
+		if time.Now().After(i.Ends()) || !strings.Contains(told, "has expired") {
+			t.Errorf("it ends at %v, and the log has %q", i.Ends(), told)
+		}
+	})
+}
+
 func TestWhatIsWrongWithFilesIsSaid(t *testing.T) {
 	a, other := authority.New(t), authority.New(t)
 	owner := Owner{acceptor1, authority.Cluster}
