@@ -142,8 +142,8 @@ func Summaries(list []Comparison) []Summary {
 	return all
 }
 
-var columns = []string{"system", "protocol", "operation", "users", "bytes", "ops/s", "p50 ms", "p99 ms", "p99.9 ms", "CPU s/1,000", "loader CPU s/1,000", "written/op",
-	"MiB", "peak MiB", "errors", "turns"}
+var columns = []string{"system", "protocol", "operation", "users", "bytes", "ops/s", "p50 ms", "p99 ms", "p99.9 ms",
+	"CPU s/1,000", "loader CPU s/1,000", "written/op", "MiB", "peak MiB", "errors", "turns"}
 
 func (s Summary) median(of func(Result) float64) float64 {
 	var list []float64
@@ -174,7 +174,8 @@ func (s Summary) cells() []string {
 	return []string{s.System, s.Protocol, s.operation(), strconv.Itoa(s.Users), strconv.Itoa(s.Size),
 		of(func(r Result) float64 { return r.Rate }),
 		of(func(r Result) float64 { return r.P50 }), of(func(r Result) float64 { return r.P99 }), of(func(r Result) float64 { return r.P999 }),
-		of(func(r Result) float64 { return r.CPU }), of(func(r Result) float64 { return r.Loader }), of(func(r Result) float64 { return r.Written }),
+		of(func(r Result) float64 { return r.CPU }), of(func(r Result) float64 { return r.Loader }),
+		of(func(r Result) float64 { return r.Written }),
 		of(func(r Result) float64 { return float64(r.Memory) / mib }),
 		of(func(r Result) float64 { return float64(r.Peak) / mib }), figures.Grouped(errors), turns}
 }

@@ -17,8 +17,8 @@ func TestThePageNamesTheVersionsThatAreMeasured(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for peer, module := range map[string]string{"etcd": "go.etcd.io/etcd/server/v3", "dragonboat": "github.com/lni/dragonboat/v4",
-		"hashicorp/raft": "github.com/hashicorp/raft"} {
+	for peer, module := range map[string]string{"etcd": "go.etcd.io/etcd/server/v3",
+		"dragonboat": "github.com/lni/dragonboat/v4", "hashicorp/raft": "github.com/hashicorp/raft"} {
 		found := regexp.MustCompile(`(?m)^\s+` + regexp.QuoteMeta(module) + ` v([0-9.]+)`).FindSubmatch(mod)
 		if found == nil {
 			t.Errorf("go.mod has no %s", module)

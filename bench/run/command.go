@@ -113,7 +113,8 @@ func parse(args []string, stdout, stderr io.Writer) (o *options, code int, ok bo
 		"the rows to measure, separated by commas: names, patterns such as put-*, demanded (about an hour), or all")
 	flags.BoolVar(&o.list, "list", false, "list the rows that -rows means, and end")
 	flags.IntVar(&o.pairs, "pairs", 3, "how often each row with a demand is measured; the others are measured once")
-	flags.StringVar(&o.only, "only", "", "only these systems, separated by commas, and their variants: paxos, "+strings.Join(peers.Names(), ", ")+"; ratios need both sides, so it cannot replace a row of -json")
+	flags.StringVar(&o.only, "only", "", "only these systems, separated by commas, and their variants: paxos, "+
+		strings.Join(peers.Names(), ", ")+"; ratios need both sides, so it cannot replace a row of -json")
 	flags.StringVar(&o.dir, "dir", ".", "a directory on a real disk, for the data of all servers")
 	flags.DurationVar(&o.warmup, "warmup", 2*time.Second, "load that is not counted")
 	flags.DurationVar(&o.interval, "interval", 3*time.Second, "how long a counted interval is")

@@ -156,7 +156,8 @@ func (l *largeRun) readPages(ctx context.Context) error {
 
 func (l *largeRun) watch(ctx context.Context) error {
 	const long = watchedPuts / watchRate * time.Second
-	_, err := load.Watched{Watchers: watchers, Rate: watchRate, Size: usual, Counted: long}.Run(ctx, l.way, load.Moments{})
+	watched := load.Watched{Watchers: watchers, Rate: watchRate, Size: usual, Counted: long}
+	_, err := watched.Run(ctx, l.way, load.Moments{})
 	return err
 }
 

@@ -16,7 +16,8 @@ import (
 
 // profiling takes CPU profiles of the servers and of the bench itself, if they are asked for and the system has them.
 // They begin after a delay, and last as long as the counted time.
-func (b *bench) profiling(ctx context.Context, sys system.System, c report.Cell, after time.Duration) (wait func() error) {
+func (b *bench) profiling(ctx context.Context, sys system.System, c report.Cell,
+	after time.Duration) (wait func() error) {
 	p, ok := sys.(system.Profiled)
 	if b.profile == "" || !ok {
 		return func() error { return nil }

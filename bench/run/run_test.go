@@ -27,8 +27,8 @@ func TestACellOfOursAndOfAPeerIsMeasured(t *testing.T) {
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	file := filepath.Join(dir, "bench.json")
 	var out, progress bytes.Buffer
-	code := Command(t.Context(), []string{"-root", here, "-rows", "rest-puts", "-pairs", "1", "-dir", dir, "-json", file,
-		"-warmup", "100ms", "-interval", "100ms", "-intervals", "2"}, &out, &progress)
+	code := Command(t.Context(), []string{"-root", here, "-rows", "rest-puts", "-pairs", "1", "-dir", dir,
+		"-json", file, "-warmup", "100ms", "-interval", "100ms", "-intervals", "2"}, &out, &progress)
 	if code != 0 {
 		t.Fatalf("exit %d\n%s\n%s", code, &progress, &out)
 	}
@@ -38,12 +38,15 @@ func TestACellOfOursAndOfAPeerIsMeasured(t *testing.T) {
 	}
 	p := f.Rows[0].Pairs[0]
 	for _, r := range append(p.Peers, p.Ours) {
-		if r.Failed != "" || r.Rate <= 0 || r.P50 <= 0 || r.P99 < r.P50 || r.CPU <= 0 || r.Written <= 0 || r.Memory < 10<<20 || r.Peak < r.Memory || r.Checked < 16 {
+		if r.Failed != "" || r.Rate <= 0 || r.P50 <= 0 || r.P99 < r.P50 || r.CPU <= 0 || r.Written <= 0 ||
+			r.Memory < 10<<20 || r.Peak < r.Memory || r.Checked < 16 {
 			text, _ := json.Marshal(r)
 			t.Errorf("%s", text)
 		}
 	}
-	if code := Command(t.Context(), []string{"-root", here, "-rows", "rest-puts", "-only", "paxos", "-dir", dir, "-json", file}, &out, &progress); code != 2 || !strings.Contains(progress.String(), "another file") {
+	alone := []string{"-root", here, "-rows", "rest-puts", "-only", "paxos", "-dir", dir, "-json", file}
+	if code := Command(t.Context(), alone, &out, &progress); code != 2 ||
+		!strings.Contains(progress.String(), "another file") {
 		t.Errorf("a row without its peers takes the place of one with them: exit %d", code)
 	}
 	left, err := filepath.Glob(filepath.Join(dir, "bench-data-*"))
@@ -93,8 +96,8 @@ func TestEveryRowCanBeMeasured(t *testing.T) {
 			}
 		}
 	}
-	for name, want := range map[string]bool{"paxos": true, "paxos/no-fast-path": true, "etcd-tuned": true, "etcd/x": false,
-		"x": false} {
+	for name, want := range map[string]bool{"paxos": true, "paxos/no-fast-path": true, "etcd-tuned": true,
+		"etcd/x": false, "x": false} {
 		if measurable(name) != want {
 			t.Errorf("%s can be measured: %v", name, !want)
 		}

@@ -24,8 +24,8 @@ const workload = `
   "names": {"plural": "ballots", "kind": "Ballot"}, "versions": [{"name": "v1", "served": true, "storage": true,
   "schema": {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": true}}}]}}`
 
-// fromEtcd: by the commands of fromEtcdPage, the kind cluster moves from its etcd onto three machines, and back. Objects
-// keep their resourceVersion, pods keep running, and a rollout completes while the leader's machine is killed.
+// fromEtcd: by the commands of fromEtcdPage, the kind cluster moves from its etcd onto three machines, and back.
+// Objects keep their resourceVersion, pods keep running, and a rollout completes while the leader's machine is killed.
 func fromEtcd(w *world) {
 	w.up()
 	r := w.newReader()
@@ -72,7 +72,7 @@ func fromEtcd(w *world) {
 }
 
 func (r *reader) deployWorkload() {
-	image := r.enter(`ssh control-plane crictl images | awk '/pause/ { print $1 ":" $2; exit }'`).stdout
+	image := r.enter(`ssh control-plane grep sandbox_image /etc/containerd/config.toml | cut -d '"' -f 2`).stdout
 	r.enter("k create namespace moving && k apply -f - <<'END'\n" + fmt.Sprintf(workload, strings.TrimSpace(image)) +
 		"\nEND")
 	r.enter("k wait --for condition=established crd ballots.example.org && k rollout status deployment web")
@@ -93,8 +93,9 @@ func (r *reader) awaitPods() {
 
 // objects lists the workload's objects with their versions, and the containers of its pods.
 func (r *reader) objects() string {
-	return r.enter("k get secrets,configmaps,deployments,replicasets,pods,ballots,crds,clusterroles -o custom-columns=" +
-		":.kind,:.metadata.name,:.metadata.resourceVersion,:.status.containerStatuses[0].containerID").stdout
+	return r.enter("k get secrets,configmaps,deployments,replicasets,pods,ballots,crds,clusterroles " +
+		"-o custom-columns=:.kind,:.metadata.name,:.metadata.resourceVersion," +
+		":.status.containerStatuses[0].containerID").stdout
 }
 
 // keeps waits for the API server, and compares its objects with an earlier list.

@@ -75,7 +75,8 @@ func startBlank(t *testing.T, o local.Options) *local.Cluster {
 }
 
 func configOf(address, user string) clientv3.Config {
-	return clientv3.Config{Endpoints: []string{address}, Username: user, Password: passwordOf(user), Logger: zap.NewNop()}
+	return clientv3.Config{Endpoints: []string{address}, Username: user, Password: passwordOf(user),
+		Logger: zap.NewNop()}
 }
 
 func passwordOf(user string) string { return strings.Repeat(user, 2) }

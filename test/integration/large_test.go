@@ -36,7 +36,8 @@ func TestMachineWithALargeState(t *testing.T) {
 	}
 	for _, size := range sizes {
 		t.Run(fmt.Sprint(size>>20, " MiB"), func(t *testing.T) {
-			c := bootExactly(t, local.Options{Machines: 1, Args: append(args, "--state-limit-bytes", fmt.Sprint(4*size))})
+			flags := append(args, "--state-limit-bytes", fmt.Sprint(4*size))
+			c := bootExactly(t, local.Options{Machines: 1, Args: flags})
 			c.awaitVersion(paxos.MachinesVersion)
 			(&largeMachine{cluster: c, size: size, to: c.store()}).try()
 		})

@@ -65,7 +65,8 @@ func TestExplainNamesAHold(t *testing.T) {
 func TestExplainNamesNodesThatAskForNoCertificate(t *testing.T) {
 	st := statusWithout("")
 	st.Nodes[5].Health.NeedsCertificate = true
-	if said := fmt.Sprint(Explain(t.Context(), nil, st, Platform{}).Restore); !strings.Contains(said, "at u, but not at p, a") {
+	said := fmt.Sprint(Explain(t.Context(), nil, st, Platform{}).Restore)
+	if !strings.Contains(said, "at u, but not at p, a") {
 		t.Errorf("it says %s", said)
 	}
 }

@@ -27,8 +27,8 @@ func Restore(env *cli.Env) *cobra.Command {
 	r := &transfer.PrefixRestore{Env: env}
 	var all bool
 	cmd := &cobra.Command{
-		Use: "restore FILE|-", Short: "Makes a new cluster from a backup or etcd's snapshot, or restores selected keys.",
-		Args: cli.ExactArgs("FILE|-"),
+		Use: "restore FILE|-", Args: cli.ExactArgs("FILE|-"),
+		Short: "Makes a new cluster from a backup or etcd's snapshot, or restores selected keys.",
 		Long: `All nodes must run and be blank: started with new directories and not initialised (paxosctl local up
 --blank). The new cluster has everything in the backup. Its revisions start far above the backup's,
 and older history is compacted, so that old watchers notice. The whole file is checked first. Repeat

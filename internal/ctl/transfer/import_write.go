@@ -111,7 +111,7 @@ func (w *importWriter) tryLimits(ctx context.Context) error {
 		if errors.Is(err, client.ErrBadRequest) && e.Line > 0 {
 			return lineError(e, err)
 		} else if errors.Is(err, client.ErrBadRequest) {
-			return exit.Errorf(exit.Usage, "raise --max-key-bytes or --max-value-bytes, or choose a --prefix without it",
+			return exit.Errorf(exit.Usage, "raise --max-key-bytes or --max-value-bytes, or choose another --prefix",
 				"key %.100q: %s; nothing was written", key, cli.Sentence(err))
 		}
 		if err != nil && !lacksRight(err) { // sizes are checked before rights, and to write is enough

@@ -36,8 +36,8 @@ func database(t *testing.T, change func(*bbolt.Tx) error) []byte {
 	path := filepath.Join(t.TempDir(), "db")
 	w, err := Create(path)
 	testutil.Must(t, err)
-	testutil.Must(t, w.Add([]*mvccpb.KeyValue{key("a", 2, 3, 2, 0), key("locks/x", 4, 4, 1, 7), key("gone", 5, 5, 1, 7)},
-		[]*leasepb.Lease{{ID: 7, TTL: 60}, {ID: -1, TTL: 90, RemainingTTL: 30}}))
+	keys := []*mvccpb.KeyValue{key("a", 2, 3, 2, 0), key("locks/x", 4, 4, 1, 7), key("gone", 5, 5, 1, 7)}
+	testutil.Must(t, w.Add(keys, []*leasepb.Lease{{ID: 7, TTL: 60}, {ID: -1, TTL: 90, RemainingTTL: 30}}))
 	testutil.Must(t, w.Finish(5), w.db.Update(change))
 	var size int64
 	testutil.Must(t, w.db.View(func(tx *bbolt.Tx) error { size = tx.Size(); return nil }), w.Close())
@@ -184,7 +184,9 @@ func TestReadSurvivesDamageWithoutAChecksum(t *testing.T) {
 	if refused < 30 {
 		t.Errorf("only %d files were refused", refused)
 	}
-	gap := database(t, func(tx *bbolt.Tx) error { return putMessage(tx, keyBucket, revisionKey(7, 0), key("b", 7, 7, 1, 0)) })
+	gap := database(t, func(tx *bbolt.Tx) error {
+		return putMessage(tx, keyBucket, revisionKey(7, 0), key("b", 7, 7, 1, 0))
+	})
 	if _, err := read(t, gap); err == nil || !strings.Contains(err.Error(), "revision 6 is missing") {
 		t.Errorf("a lost revision: %v", err)
 	}

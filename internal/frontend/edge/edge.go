@@ -84,7 +84,8 @@ const (
 func (p *Parts) NewHTTPServer(h http.Handler) *http.Server {
 	guarded := func(w http.ResponseWriter, r *http.Request) {
 		if !PeerOf(r).Secure && p.NeedsTLS() {
-			http.Error(w, "this port is for TLS only: use https://, and the authority of its certificate", http.StatusBadRequest)
+			http.Error(w, "this port is for TLS only: use https://, and the authority of its certificate",
+				http.StatusBadRequest)
 		} else if err := p.Refuse(r); err != nil {
 			problem := storehttp.Problem(err)
 			http.Error(w, problem.Detail+"; "+problem.Hint, problem.Status)

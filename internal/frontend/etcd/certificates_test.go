@@ -32,7 +32,7 @@ func newMemberWithOwnTLS(t *testing.T, a *authority.Authority, certified bool) *
 	})
 }
 
-// ways counts in how many of four ways a caller can read: gRPC and JSON, each with HTTP/2 offered and with HTTP/1.1 too.
+// ways counts in how many of four ways a caller can read: gRPC and JSON, each with and without HTTP/1.1 on offer.
 func (m *member) ways(config *tls.Config) (open int) {
 	for _, both := range []bool{false, true} {
 		own := config.Clone()
