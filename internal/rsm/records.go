@@ -125,10 +125,11 @@ func (s *RecordReader) Next() (*codec.Reader, error) {
 func (s *RecordReader) length() (int, error) {
 	var size [binary.MaxVarintLen64]byte
 	n := 0
-	for ; n == 0 || size[n-1] >= 0x80 && n < len(size); n++ {
+	for more := true; more && n < len(size); n++ {
 		if err := s.ReadFull(size[n : n+1]); err != nil {
 			return 0, err
 		}
+		more = size[n] >= 0x80
 	}
 	r := codec.NewReader(size[:n])
 	length := r.Int("length of a record")
