@@ -1,6 +1,5 @@
 #!/usr/bin/env bash
-# Runs every fuzz target in turn, including those of the bench module, and counts
-# the executions.
+# Runs every fuzz target in turn, and counts the executions.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 usage="usage: scripts/fuzz.sh [TIME] [-sums FILE]
@@ -37,14 +36,10 @@ time=${time:-10s}
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 
-# targets prints of each its module, its package there, and its name.
+# targets prints the package and the name of each target.
 targets() {
   grep -rl --include='*_test.go' '^func Fuzz' . | sort | while read -r file; do
-    module=. package=$(dirname "$file")
-    if [[ $file == ./bench/* ]]; then
-      module=bench package=./${package#./bench/}
-    fi
-    sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' "$file" | sed "s|^|$module $package |"
+    sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' "$file" | sed "s|^|$(dirname "$file") |"
   done
 }
 
@@ -57,11 +52,12 @@ over() {
 # Of the tree that is fuzzed, and not of the one that is there when it is over.
 [[ -z $sums ]] || commit=$(go run ./cmd/figures commit)
 begun=$SECONDS total=0 counts=() failed=()
-while read -r module package target <&3; do
+while read -r package target <&3; do
   echo "== $package $target"
   # Left to itself go spends most of the time on making the inputs small that it
   # keeps for itself, up to a minute on each.
-  if ! (cd "$module" && go test "$package" -timeout 0 -run '^$' -fuzz "^${target}\$" -fuzztime "$time" -fuzzminimizetime 10x) 2>&1 | tee "$log" && ! over; then
+  if ! go test "$package" -timeout 0 -run '^$' -fuzz "^${target}\$" -fuzztime "$time" -fuzzminimizetime 10x 2>&1 |
+    tee "$log" && ! over; then
     echo "$target failed: its executions are not counted" >&2
     failed+=("$target")
     continue

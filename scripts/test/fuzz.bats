@@ -34,7 +34,6 @@ GO
   [[ $(wc -l <"$STATE") == "$n" ]]
   [[ $output == *"$((250 * n)) executions of $n targets"* ]]
   grep -q -- '-fuzz ^FuzzSegments\$ -fuzztime 5s' "$STATE"
-  grep -q -- '^bench test ./peers/dragonboat/command .*-fuzz ^FuzzNext\$' "$STATE"
   [[ $(jq -r '.legs[0].commit' "$sums") == abc1234 ]]
   [[ $(jq -r '.legs[0].sums["executions"], .legs[0].sums["executions of FuzzSegments"], .legs[0].command' "$sums" | tr '\n' ' ') == "$((250 * n)) 250 scripts/fuzz.sh 5s " ]]
   run "$SCRIPTS/fuzz.sh" -sums "$sums" 100x

@@ -161,9 +161,9 @@ setup() {
   deployed
   voting
   echo bbbbbbbbbbbb >"$WORLD/image"
-  # Each takes a second to become ready; there are five.
+  # Each takes two seconds to become ready; there are five.
   : >"$WORLD/slow"
-  run -0 "$DEPLOY" --timeout 3
+  run -0 "$DEPLOY" --timeout 9
   said '5 objects are new or changed'
 }
 

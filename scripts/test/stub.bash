@@ -136,6 +136,7 @@ kubectl_deployments() {
     if has "$WORLD/slow" "$file"; then
       printf '%s|%s|1|2|2|1|1|\n' "$file" "${file%%[0-9]*}"
       : >"$WORLD/slow"
+      sleep 1
     else
       printf '%s|%s|1|1|1|1|1|1\n' "$file" "${file%%[0-9]*}"
     fi
