@@ -197,6 +197,7 @@ var plan = []expectation{
 	{page: manual, line: "paxosctl backup list s3://company-backups/paxos -o json | jq -r '.[-1].file'",
 		elsewhere: needsABucket},
 	{page: manual, line: "paxosctl restore s3://company-backups/paxos/NAME", elsewhere: needsABucket},
+	{page: manual, line: "paxosctl restore etcd-snapshot.db", elsewhere: "it needs an etcd: test/foreign runs it"},
 	{page: manual, line: "paxosctl bench", elsewhere: fillsTheHistory},
 	{page: manual, line: "paxosctl bench get --clients 256 --consistency stale", elsewhere: fillsTheHistory},
 	{page: manual, line: "paxosctl bench mixed --for 1m --size 4096 --keys 100", elsewhere: fillsTheHistory},
