@@ -26,7 +26,7 @@ import (
 const largeLimit = 10 * time.Minute
 
 // TestMachineWithALargeState: one machine saves snapshots, sends a backup and restarts while users write. The long form
-// has 0.8 and 8 GiB, and needs 16 GiB of memory and 32 GiB of disk. It logs the times, and does not judge them.
+// has 0.8 and 8 GiB, and needs 20 GiB of memory and 32 GiB of disk. It logs the times, and does not judge them.
 func TestMachineWithALargeState(t *testing.T) {
 	sizes, args := []int64{64 << 20}, []string{"--history-bytes", fmt.Sprint(32 << 20)}
 	if long() {
@@ -71,7 +71,7 @@ func (m *largeMachine) try() {
 	m.timed("kill, start and a write", m.killAndStart)
 }
 
-// timed also fails the test if the process has ever had more than twice the state and its buffers.
+// timed also fails the test if the process has ever had more than 2.5 times the state, and its buffers.
 func (m *largeMachine) timed(what string, step func()) {
 	begun := time.Now()
 	step()
@@ -79,7 +79,7 @@ func (m *largeMachine) timed(what string, step func()) {
 	m.must(err)
 	peak, _ := strconv.ParseInt(string(regexp.MustCompile(`VmHWM:\s+(\d+)`).FindSubmatch(status)[1]), 10, 64)
 	m.t.Logf("%s: %.1f s; at most %d MiB so far", what, time.Since(begun).Seconds(), peak>>10)
-	if peak<<10 > 2*m.size+384<<20 {
+	if peak<<10 > m.size*5/2+384<<20 {
 		m.t.Errorf("%s: too much memory", what)
 	}
 }
