@@ -29,12 +29,18 @@ const (
 // BatchSize is how many puts a batch has.
 const BatchSize = 64
 
+// fillBytes bounds the values in a batch of Fill. etcd cuts its log after a number of requests, so with a few very
+// large ones it would keep all of them in memory, and replay them at a start.
+const fillBytes = 100_000
+
 // Spec is a load.
 type Spec struct {
 	Op    Op
 	Users int
 	Size  int // bytes of a value
 	Keys  int // of each user
+	// Pods names the keys as Kubernetes does: they are long, begin alike, and arrive in no order.
+	Pods bool
 	// Groups is how many groups of users are also counted apart; user n is in group n mod Groups. It may be 0.
 	Groups int
 	// Warmup is not counted; then come that many intervals of Interval.

@@ -43,8 +43,12 @@ type worker struct {
 
 func newWorker(id int, user system.User, c *Crowd) *worker {
 	w := &worker{id: id, user: user, crowd: c, doubt: map[int]uint64{}}
+	name := key
+	if c.spec.Pods {
+		name = podKey
+	}
 	for n := range c.spec.Keys {
-		w.keys = append(w.keys, known{name: key(id, n)})
+		w.keys = append(w.keys, known{name: name(id, n)})
 	}
 	return w
 }
@@ -209,7 +213,7 @@ func (w *worker) scratchFor() []byte {
 // fill writes every key, in batches where the system has them.
 func (w *worker) fill(ctx context.Context) error {
 	for from := 0; from < len(w.keys); {
-		many := min(BatchSize, len(w.keys)-from)
+		many := min(BatchSize, max(1, fillBytes/w.crowd.values.size), len(w.keys)-from)
 		err := w.patiently(ctx, func(ctx context.Context) error { return w.batch(ctx, from, many) })
 		if errors.Is(err, system.ErrNot) {
 			many = 1

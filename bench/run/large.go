@@ -17,7 +17,7 @@ import (
 const large load.Op = "large"
 
 const (
-	fillers = 25 // users who fill the store, in transactions of load.BatchSize puts
+	fillers = 25 // users who fill the store, in transactions
 
 	pageKeys, pages = 500, 5
 
@@ -49,7 +49,7 @@ func (b *bench) large(ctx context.Context, sys system.System, r *report.Result) 
 	}
 	defer func() { _ = l.way.Close() }()
 	l.crowd, err = load.NewCrowd(load.Spec{Op: load.Batch, Users: r.Users, Size: r.Size, Keys: r.Keys / r.Users,
-		Interval: time.Second, Intervals: 1, Sample: b.sample}, l.way)
+		Pods: true, Interval: time.Second, Intervals: 1, Sample: b.sample}, l.way)
 	if err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func (l *largeRun) readPages(ctx context.Context) error {
 			return err
 		}
 		begun := time.Now()
-		keys, count, err := user.(system.Pager).Page(ctx, load.Prefix, pageKeys)
+		keys, count, err := user.(system.Pager).Page(ctx, load.PodPrefix, pageKeys)
 		if took = append(took, ms(time.Since(begun))); err != nil {
 			return err
 		}
