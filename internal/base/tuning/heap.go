@@ -3,6 +3,7 @@ package tuning
 import (
 	"runtime/debug"
 	"runtime/metrics"
+	"sync/atomic"
 	"time"
 )
 
@@ -26,6 +27,13 @@ const (
 	returnPause = 10 * time.Second
 	pauseBytes  = 64 << 20 // of what is live, for which the pause is one returnPause longer
 )
+
+// released is set by NoteRelease.
+var released atomic.Bool
+
+// NoteRelease says that much memory may just have become garbage, which the tuner cannot see without a collection. The
+// node then collects again as soon as it is at rest.
+func NoteRelease() { released.Store(true) }
 
 // heapSizes are in bytes.
 type heapSizes struct {
@@ -55,7 +63,8 @@ type heapTuner struct {
 func (t *heapTuner) look() {
 	h := readHeap()
 	t.countRest(h.allocated)
-	if now := time.Now(); t.shouldReturn(now, h) {
+	if now := time.Now(); t.shouldReturn(now, h) || t.looksAtRest >= restLooks && released.Load() {
+		released.Store(false)
 		debug.FreeOSMemory()
 		t.returned, t.returnedAt = true, now
 		h = readHeap()

@@ -92,3 +92,19 @@ func TestWhatANodeHoldsAtRestIsReturned(t *testing.T) {
 		t.Errorf("%d bytes were held, and %d are", held, got)
 	}
 }
+
+func TestWhatIsReleasedAtRestIsReturned(t *testing.T) {
+	for range 64 {
+		garbage = append(garbage, make([]byte, 1<<20))
+	}
+	runtime.GC()
+	h := heapTuner{percent: minPercent, looksAtRest: restLooks, returned: true, allocated: readHeap().allocated}
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
+	held := readHeap().held
+	garbage = nil
+	NoteRelease()
+	h.look()
+	if got := readHeap().held; got+48<<20 > held || released.Load() {
+		t.Errorf("%d bytes were held, and %d are; another collection is due: %v", held, got, released.Load())
+	}
+}

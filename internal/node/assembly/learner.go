@@ -131,6 +131,9 @@ func (r *running) refuseOthers(ctx context.Context) error {
 // keepSnapshots lets the keeper work as long as the loop does.
 func (r *running) keepSnapshots(ctx context.Context) error {
 	return r.learner.disk.Keeper.Run(ctx, func(ctx context.Context, answer paxos.Message) error {
+		if _, saved := answer.(paxos.SnapshotSaved); saved {
+			tuning.NoteRelease() // of all that was changed since the state was frozen
+		}
 		err := r.parts.Loop.Submit(ctx, node.FromKeeper(r.settings.ID, answer))
 		if errors.Is(err, node.ErrStopped) {
 			return nil // nobody is there to hear it; the disk has it
