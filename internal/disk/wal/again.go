@@ -59,9 +59,7 @@ func (r *reader) one(at Position, visit func(kind byte, payload []byte)) error {
 	if flaw != nil {
 		return damage(r.seg.name, at.Offset+placeOf(flaw.at), "batch %d: %s", at.Batch, flaw.reason)
 	}
-	if cap(r.body) > keptBufferBytes {
-		r.body = nil
-	}
+	r.body = releaseLarge(r.body)
 	return nil
 }
 

@@ -6,11 +6,30 @@ import (
 	"sync"
 )
 
-// keptBufferBytes is the capacity of the largest buffer that a batch keeps. A larger one waits in largeBuffers, from
+// keptBufferBytes is the capacity of the largest buffer that a journal keeps. A larger one waits in largeBuffers, from
 // which the collector takes it when the load is over.
 const keptBufferBytes = 1 << 20
 
 var largeBuffers sync.Pool // of *[]byte
+
+// takeBuffer returns an empty buffer for at least need bytes. If it has to make one, that has room for at least wanted.
+func takeBuffer(need, wanted int) []byte {
+	if need > keptBufferBytes {
+		if pooled, ok := largeBuffers.Get().(*[]byte); ok && cap(*pooled) >= need {
+			return (*pooled)[:0]
+		}
+	}
+	return make([]byte, 0, max(need, wanted))
+}
+
+// releaseLarge empties a buffer, and gives it up if it is large.
+func releaseLarge(b []byte) []byte {
+	if cap(b) > keptBufferBytes {
+		largeBuffers.Put(new(b))
+		return nil
+	}
+	return b[:0]
+}
 
 // batch holds the records appended since the last Sync, already laid out in sectors. seal writes its header and tags.
 type batch struct {
@@ -29,11 +48,7 @@ func newBatch(seed uint32) *batch {
 }
 
 func (b *batch) reset() {
-	if cap(b.buf) > keptBufferBytes {
-		largeBuffers.Put(new(b.buf))
-		b.buf = nil
-	}
-	b.buf = b.buf[:0]
+	b.buf = releaseLarge(b.buf)
 	b.extend()
 	b.body, b.sum, b.count = batchHeaderBytes, b.seed, 0
 }
@@ -53,19 +68,9 @@ func (b *batch) fits(n int) bool {
 // grow makes room for n more bytes of the body, and for the padding after them.
 func (b *batch) grow(n int) {
 	need := int(sectorsFor(int64(b.body+n)))*SectorBytes + pageBytes
-	if need <= cap(b.buf) {
-		return
+	if need > cap(b.buf) {
+		b.buf = append(takeBuffer(need, 2*cap(b.buf)), b.buf...)
 	}
-	var room []byte
-	if need > keptBufferBytes {
-		if pooled, ok := largeBuffers.Get().(*[]byte); ok {
-			room = *pooled
-		}
-	}
-	if cap(room) < need {
-		room = make([]byte, 0, max(need, 2*cap(b.buf)))
-	}
-	b.buf = append(room[:0], b.buf...)
 }
 
 func (b *batch) append(kind byte, payload []byte) {

@@ -2,7 +2,6 @@ package wal
 
 import (
 	"fmt"
-	"slices"
 )
 
 // scan is one pass over a journal's segments, in order. It detects damage and a torn last batch, and writes nothing.
@@ -95,7 +94,9 @@ func (s *scan) header(seg *segment, offset int64, sector []byte) (batchHeader, e
 
 // gather assembles a batch's body from its sectors into s.body, and reports whether every sector was written.
 func (s *scan) gather(seg *segment, offset int64, h batchHeader) (whole bool, err error) {
-	s.body = slices.Grow(s.body[:0], int(h.extent()))
+	if s.body = s.body[:0]; cap(s.body) < int(h.extent()) {
+		s.body = takeBuffer(int(h.extent()), 2*cap(s.body))
+	}
 	whole = true
 	for at := offset; at < offset+h.extent(); at += SectorBytes {
 		sector, err := s.piece.sector(at)
