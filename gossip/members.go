@@ -58,11 +58,12 @@ func appendUnique(list []string, text string) []string {
 // does not define the set of acceptors: the configuration does.
 func (g *Gossip) Of(role paxos.RoleName) []paxos.NodeID {
 	var ids []paxos.NodeID
-	for _, p := range g.table.sorted() {
+	g.table.each(func(p *process) {
 		if p.meta.Role == role && p.state.live() {
 			ids = append(ids, p.meta.ID)
 		}
-	}
+	})
+	slices.Sort(ids)
 	return slices.Compact(ids)
 }
 

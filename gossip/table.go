@@ -236,24 +236,30 @@ func (t *processTable) alone() bool {
 	return true
 }
 
-// sorted returns a copy of each process with readable metadata for each of its nodes, sorted by role and id. It
-// omits strangers. Within one id, live processes come first, then newer ones.
-func (t *processTable) sorted() []process {
+// each calls f with a copy of each process with readable metadata, once for each of its nodes. It omits strangers.
+// The copy is valid only during the call, and f must not use the table.
+func (t *processTable) each(f func(*process)) {
 	t.mu.Lock()
-	var all []process
+	defer t.mu.Unlock()
+	var row process
 	for _, p := range t.processes {
 		if p.unreadable || t.isStranger(p) {
 			continue
 		}
 		for _, n := range p.meta.nodes() {
-			row := *p
+			row = *p
 			if row.meta = n; p.meta.isMachine() {
 				row.machine = string(p.meta.ID)
 			}
-			all = append(all, row)
+			f(&row)
 		}
 	}
-	t.mu.Unlock()
+}
+
+// sorted returns the rows of each, sorted by role and id. Within one id, live processes come first, then newer ones.
+func (t *processTable) sorted() []process {
+	var all []process
+	t.each(func(p *process) { all = append(all, *p) })
 	slices.SortFunc(all, func(p, q process) int {
 		return cmp.Or(
 			cmp.Compare(p.meta.Role, q.meta.Role),
