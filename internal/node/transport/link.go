@@ -21,7 +21,7 @@ const (
 	dialTimeout = time.Second
 	minBackoff  = 20 * time.Millisecond
 	maxBackoff  = time.Second
-	readBuffer  = 64 << 10
+	readBuffer  = 16 << 10 // a machine has about 60 streams; the rest of a larger frame is read past the buffer
 )
 
 // Protocol is the value of the Upgrade header in the handshake. The request's headers name the dialer's node id, its
