@@ -151,15 +151,23 @@ type lazy func() string
 
 func (l lazy) Error() string { return l() }
 
+// mayMiss objects unless a truncation may drop the atoms before gone, of n. They must precede the last floor, and hold
+// no slot's last vote at or above that floor.
 func (a *acceptorOwner) mayMiss(gone, n int) error {
-	floor, at := paxos.Slot(0), 0
+	floor, at, lastVote := paxos.Slot(0), 0, map[paxos.Slot]int{}
 	for i, atom := range a.atoms[:n] {
 		for _, rec := range atom.records {
-			if f, ok := rec.(paxos.FloorRecord); ok {
-				floor, at = f.Floor, i
+			switch rec := rec.(type) {
+			case paxos.FloorRecord:
+				floor, at = rec.Floor, i
+			case paxos.AcceptedRecord:
+				for _, p := range rec.Proposals {
+					lastVote[p.Slot] = i
+				}
 			}
 		}
 	}
+	isNeeded := func(p paxos.Proposal) bool { return p.Slot >= floor && lastVote[p.Slot] < gone }
 	for i, atom := range a.atoms[:gone] {
 		if i < a.gone || atom.identity != nil {
 			continue
@@ -168,7 +176,7 @@ func (a *acceptorOwner) mayMiss(gone, n int) error {
 			return objection("the records of thing %d are missing, and the last floor is thing %d", i, at)
 		}
 		for _, rec := range atom.records {
-			if acc, ok := rec.(paxos.AcceptedRecord); ok && slices.ContainsFunc(acc.Proposals, func(p paxos.Proposal) bool { return p.Slot >= floor }) {
+			if acc, ok := rec.(paxos.AcceptedRecord); ok && slices.ContainsFunc(acc.Proposals, isNeeded) {
 				return objection("votes at or above floor %d are missing: %+v", floor, acc)
 			}
 		}
