@@ -1,8 +1,6 @@
 package wal
 
-import (
-	"fmt"
-)
+import "fmt"
 
 // scan is one pass over a journal's segments, in order. It detects damage and a torn last batch, and writes nothing.
 type scan struct {
