@@ -69,6 +69,27 @@ func TestABatchIsReadAgain(t *testing.T) {
 	}
 }
 
+// Batches above 1 MiB share their buffers, between journals and between reading and writing.
+func TestLargeBatchesAreReadAgainBetweenWrites(t *testing.T) {
+	j, _ := mustOpen(t, memfs.NewWith(dir), small(true))
+	want := map[wal.Position][]string{}
+	check := func() {
+		for at, records := range want {
+			got, err := again(j, at)
+			testutil.Must(t, err)
+			same(t, got, records)
+		}
+	}
+	for _, size := range []int{1500 << 10, 1100 << 10, 300, 2 << 20, 0} {
+		pending := body(size, size)
+		check()
+		j.Append(1, pending)
+		check()
+		records := append([]string{record(1, pending)}, put(t, j, 100)...)
+		want[j.Position()] = records
+	}
+}
+
 // What has changed on the disk since it was written is not given as what it was.
 func TestAChangedBatchIsNotReadAgain(t *testing.T) {
 	disk := memfs.NewWith(dir)
