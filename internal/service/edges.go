@@ -122,6 +122,7 @@ func (n *storeNode) newEtcd(parts edge.Parts) (_ *etcd.Server, err error) {
 		if err != nil {
 			return nil, err
 		}
+		n.EdgeIdentity = parts.Identity
 		if time.Now().After(parts.Identity.Ends()) { // the other ports work, and a new file needs no restart
 			n.Log.Warnf("--etcd-tls-cert: %s has expired, so etcd's clients cannot connect", files.Certificate)
 		}

@@ -10,6 +10,7 @@ import (
 	"paxos/gossip"
 	"paxos/internal/base/metrics"
 	"paxos/internal/node"
+	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )
 
@@ -124,12 +125,15 @@ func (r *running) configurationMetrics(set *metrics.Set) {
 
 func (r *running) securityMetrics(set *metrics.Set) {
 	set.Gauge("paxos_certificate_left_seconds",
-		"Time until this node's certificate or its authority expires. +Inf without TLS.", func() float64 {
-			if r.parts.Identity == nil {
-				return math.Inf(1)
-			}
-			return time.Until(r.parts.Identity.Ends()).Seconds()
-		})
+		"Time until this node's certificate, its authority, or the etcd port's certificate expires. +Inf without TLS.",
+		func() float64 { return min(secondsLeft(r.parts.Identity), secondsLeft(r.parts.EdgeIdentity)) })
+}
+
+func secondsLeft(identity *tlsnet.Identity) float64 {
+	if identity == nil {
+		return math.Inf(1)
+	}
+	return time.Until(identity.Ends()).Seconds()
 }
 
 const leaderKnown = "1 if this node knows the leader. A proposer learns it from the acceptors, other nodes from " +

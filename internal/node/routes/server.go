@@ -35,6 +35,7 @@ type Parts struct {
 	EndLife        func() // ends Life
 	Hub            *transport.Hub
 	Identity       *tlsnet.Identity // nil for no TLS
+	EdgeIdentity   *tlsnet.Identity // of a front end with a certificate of its own; nil for none
 	Gossip         *gossip.Gossip
 	Version        string
 	Metrics        *metrics.Set
