@@ -131,7 +131,7 @@ func (r *running) refuseOthers(ctx context.Context) error {
 // keepSnapshots lets the keeper work as long as the loop does.
 func (r *running) keepSnapshots(ctx context.Context) error {
 	return r.learner.disk.Keeper.Run(ctx, func(ctx context.Context, answer paxos.Message) error {
-		if _, saved := answer.(paxos.SnapshotSaved); saved {
+		if saved, ok := answer.(paxos.SnapshotSaved); ok && !saved.NoRoom {
 			tuning.NoteRelease() // of all that was changed since the state was frozen
 		}
 		err := r.parts.Loop.Submit(ctx, node.FromKeeper(r.settings.ID, answer))
