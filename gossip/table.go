@@ -62,7 +62,7 @@ type process struct {
 	unreadable bool // its metadata could not be decoded, so meta is empty
 	state      State
 	gone       time.Time // when it became dead or left
-	machine    string    // set only by sorted, in the copies of a machine
+	machine    string    // set only by each, in the copies of a machine
 }
 
 // processTable holds all known processes. memberlist's callbacks use it while they hold

@@ -16,7 +16,8 @@ import (
 func TestCertificateMetricFollowsTheEtcdPort(t *testing.T) {
 	a, dir := authority.New(t), t.TempDir()
 	issue := func(valid time.Duration) {
-		a.Write(t, dir, a.Issue(t, x509.Certificate{NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(valid)}))
+		now := time.Now()
+		a.Write(t, dir, a.Issue(t, x509.Certificate{NotBefore: now.Add(-time.Hour), NotAfter: now.Add(valid)}))
 	}
 	issue(10 * time.Minute)
 	n := runInside(t, paxos.ClientRole, "--etcd-listen", "127.0.0.1:0",
