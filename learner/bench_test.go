@@ -39,13 +39,13 @@ func BenchmarkASlot(b *testing.B) {
 	for i := range v.Commands {
 		v.Commands[i] = paxos.Command{Session: 1, Sequence: 1 << 20, Client: []paxos.NodeID{"c1", "c2"}[i/32], Body: make([]byte, 320)}
 	}
-	digest := v.Digest()
+	digest, members := v.Digest(), config.Unformed()
 	b.ReportAllocs()
 	for b.Loop() {
 		slot := m.next
 		for _, s := range stores {
 			vote := paxos.Vote{Slot: slot, Ballot: ballot(1), Digest: digest}
-			if config.Unformed().Tells(s.Acceptor, slot, false) {
+			if members.Tells(s.Acceptor, slot, false) {
 				vote.Value = &v
 			}
 			step(s.Acceptor, paxos.Learn{Store: s.Store, Life: life, Votes: []paxos.Vote{vote}})
