@@ -33,6 +33,7 @@ while (($# > 0)); do
   shift
 done
 time=${time:-10s}
+module=$(go list -m)
 log=$(mktemp)
 trap 'rm -f "$log"' EXIT
 
@@ -41,6 +42,13 @@ targets() {
   grep -rl --include='*_test.go' '^func Fuzz' . | sort | while read -r file; do
     sed -n 's/^func \(Fuzz[A-Za-z0-9_]*\)(.*/\1/p' "$file" | sed "s|^|$(dirname "$file") |"
   done
+}
+
+# fuzz runs a target as go test -fuzz does, but counts coverage only in this module. With counters in all libraries, most
+# of an execution's time goes into comparing them. Without a limit, minimizing takes up to a minute for each new input.
+fuzz() {
+  go test "$1" -v -timeout 0 -run '^$' -gcflags="$module/...=-d=libfuzzer" -args -test.fuzz "^$2\$" \
+    -test.fuzztime "$time" -test.fuzzminimizetime 10x -test.fuzzcachedir "$(go env GOCACHE)/fuzz/$module/$1"
 }
 
 # over tells whether a target only ran out of its time in the middle of an
@@ -54,10 +62,7 @@ over() {
 begun=$SECONDS total=0 counts=() failed=()
 while read -r package target <&3; do
   echo "== $package $target"
-  # Left to itself go spends most of the time on making the inputs small that it
-  # keeps for itself, up to a minute on each.
-  if ! go test "$package" -timeout 0 -run '^$' -fuzz "^${target}\$" -fuzztime "$time" -fuzzminimizetime 10x 2>&1 |
-    tee "$log" && ! over; then
+  if ! fuzz "$package" "$target" 2>&1 | tee "$log" && ! over; then
     echo "$target failed: its executions are not counted" >&2
     failed+=("$target")
     continue

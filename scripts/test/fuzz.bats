@@ -33,7 +33,7 @@ GO
   [[ $status == 0 ]] || { echo "$output"; return 1; }
   [[ $(wc -l <"$STATE") == "$n" ]]
   [[ $output == *"$((250 * n)) executions of $n targets"* ]]
-  grep -q -- '-fuzz ^FuzzSegments\$ -fuzztime 5s' "$STATE"
+  grep -q -- '-test.fuzz ^FuzzSegments\$ -test.fuzztime 5s' "$STATE"
   [[ $(jq -r '.legs[0].commit' "$sums") == abc1234 ]]
   [[ $(jq -r '.legs[0].sums["executions"], .legs[0].sums["executions of FuzzSegments"], .legs[0].command' "$sums" | tr '\n' ' ') == "$((250 * n)) 250 scripts/fuzz.sh 5s " ]]
   run "$SCRIPTS/fuzz.sh" -sums "$sums" 100x
@@ -43,7 +43,7 @@ GO
 @test "without -sums it counts and keeps nothing" {
   run "$SCRIPTS/fuzz.sh"
   [[ $status == 0 && $output == *"executions of $n targets"* ]]
-  grep -q -- '-fuzztime 10s' "$STATE"
+  grep -q -- '-test.fuzztime 10s' "$STATE"
   [[ ! -e $sums ]]
 }
 
