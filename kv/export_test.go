@@ -2,14 +2,19 @@ package kv
 
 import (
 	"bytes"
+	"slices"
 
 	"paxos/internal/base/codec"
 	"paxos/internal/rsm"
 	"paxos/paxos"
 )
 
-// Rewrite decodes a body and encodes it again.
+// Rewrite decodes a body and encodes it again. The bytes that name its user stay as they are.
 func Rewrite(body []byte) ([]byte, error) {
+	if who, command := withoutUser(body); who.User != "" {
+		again, err := Rewrite(command)
+		return slices.Concat(body[:len(body)-len(command)], again), err
+	}
 	o, err := decode(body)
 	if err != nil {
 		return nil, err
