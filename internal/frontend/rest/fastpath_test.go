@@ -3,6 +3,7 @@ package rest
 import (
 	"bufio"
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -12,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -59,7 +61,10 @@ func ask(t testing.TB, address, text string) rawResponse {
 		return rawResponse{body: "no answer"}
 	}
 	b, err := io.ReadAll(r.Body)
-	testutil.Must(t, err)
+	// net/http closes after a malformed request without reading the rest, so a reset may end the answer.
+	if !r.Close || r.StatusCode != http.StatusBadRequest || !errors.Is(err, syscall.ECONNRESET) {
+		testutil.Must(t, err)
+	}
 	if n := r.ContentLength; n >= 0 && n != int64(len(b)) && r.StatusCode != http.StatusNotModified {
 		t.Errorf("%q: %d bytes are said, %d come", text, n, len(b))
 	}
@@ -135,6 +140,7 @@ func FuzzBothEdges(f *testing.F) {
 			"Content-Type: application/x-ndjson"),
 		requestText("POST /send", `{"value":"half a line"}`, "Content-Type: Application/X-NDJSON"),
 		"GET /kv/a HTTP/1.0\r\n\r\n",
+		"GET /kv/a HTTP/1.1\r\nno colon\r\nHost: " + strings.Repeat("x", 5000) + "\r\n\r\n",
 		"PUT /kv/a HTTP/1.1\r\nHost: x\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nab",
 		"GET /kv/a HTTP/1.1\nHost: x\n\n"} {
 		f.Add([]byte(text))
