@@ -48,6 +48,16 @@ func TestClustersShareNoPort(t *testing.T) {
 	}
 }
 
+// The page lists the nodes whenever it asks them something, within its time limit for their answers.
+func TestListingNodesParsesTheFlagsOnce(t *testing.T) {
+	o := Options{Machines: 3}
+	parsing := testing.AllocsPerRun(1, func() { requiresCertificates(o.Args) })
+	listing := testing.AllocsPerRun(1, func() { o.nodes() })
+	if listing > 10*parsing {
+		t.Errorf("listing the nodes takes %.0f allocations, and parsing the flags %.0f", listing, parsing)
+	}
+}
+
 // The program of release 1 refuses flags that it does not know.
 func TestFrontEndsAreOpenedByVariables(t *testing.T) {
 	t.Setenv("PAXOS_ETCD_LISTEN", "127.0.0.1:1")

@@ -130,6 +130,11 @@ func (o Options) nodes() (list []Node) {
 			}
 		}
 	}
+	if requiresCertificates(o.Args) {
+		for i := range list {
+			list[i].DNS = ""
+		}
+	}
 	return list
 }
 
@@ -143,9 +148,6 @@ func (o Options) node(role, number int) Node {
 		n.Etcd, n.Consul = etcdPorts.address(number, o.PortOffset), consulPorts.address(number, o.PortOffset)
 		if n.DNS = dnsPorts.address(number, o.PortOffset); number == 1 && o.PortOffset == 0 {
 			n.DNS = net.JoinHostPort(host, usualDNSPort)
-		}
-		if requiresCertificates(o.Args) {
-			n.DNS = ""
 		}
 	}
 	return n
