@@ -195,6 +195,7 @@ test('a sent value is replayed truly, and the picture goes live again', async ()
   await page.getByText('3 of 3 acceptors vote').waitFor();
   const { slot } = await put('before', 'yellow');
   await checkValues(page, 'yellow', new RegExp(`Slot ${slot}`));
+  await page.route('**/ui/api/slots/*', (r) => r.fulfill({ json: { events: [] } }), { times: 1 }); // all were slow
   await page.getByLabel('Value').fill('green');
   await page.keyboard.press('Enter');
   await page.getByRole('button', { name: 'Pause' }).click();

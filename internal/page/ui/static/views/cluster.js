@@ -31,6 +31,20 @@ function Headline() {
   </header>`;
 }
 
+/**
+ * Returns the events of a slot that was just chosen. The answer omits slow nodes, so an empty one is not final.
+ * @param {string} slot
+ * @returns {Promise<ProtocolEvent[]>}
+ */
+async function eventsOf(slot) {
+  for (let tries = 0; tries < 3; tries++) {
+    await sleep(100); // for the nodes that were not needed to choose it
+    const { events } = await call(`ui/api/slots/${slot}`).catch(() => ({ events: [] }));
+    if (events.length) return events;
+  }
+  return [];
+}
+
 /** @param {{onReplay: (replay: Replay) => void}} props */
 function SendBox({ onReplay }) {
   const action = useAction();
@@ -40,12 +54,11 @@ function SendBox({ onReplay }) {
     setSent(null);
     const { nodes } = cluster.value;
     const { slot } = await write('send', { value });
-    await sleep(100); // for the nodes that were not needed for the answer
-    const { events } = await call(`ui/api/slots/${slot}`).catch(() => ({ events: [] }));
+    const events = await eventsOf(slot);
     // A leader's first slot comes with its election, which the boxes may show already.
     const isPast = (/** @type {ProtocolEvent} */ e) => ['campaign', 'prepare', 'promise', 'elected'].includes(e.kind) &&
       nodes.some((n) => n.phase === 'leading' && n.ballot === e.ballot);
-    const beats = story(events.filter((/** @type {ProtocolEvent} */ e) => !isPast(e)));
+    const beats = story(events.filter((e) => !isPast(e)));
     const quorum = cluster.value.diagnosis?.quorum.needed ?? (nodesOf('acceptor').length >> 1) + 1;
     const replay = { before: { nodes, events: [], quorum }, beats };
     setSent({ slot, replay });
@@ -62,7 +75,8 @@ function SendBox({ onReplay }) {
       ${sent ? t('send.chosen', { slot: count(sent.slot) }) : !action.error && t('send.about')}
     </p>
     ${sent && html`<div class="actions">
-      <button onClick=${() => onReplay({ ...sent.replay })}>${t('send.again')}</button>
+      ${sent.replay.beats.length > 0 &&
+        html`<button onClick=${() => onReplay({ ...sent.replay })}>${t('send.again')}</button>`}
       <a href="#/log/${sent.slot}">${t('send.story')}</a>
     </div>`}
   </section>`;
