@@ -229,8 +229,14 @@ func TestClustersStayApartOnASwappedDirectory(t *testing.T) {
 		a[0].dir: {s.list(0, 1, 2), "--learner-data", filepath.Join(b[0].dir, "learner")},
 	} {
 		wrong := s.start("m1", dir, flags...)
-		untilAnswer(t, s.learner(0), "/kv/whose?consistency=stale", http.StatusServiceUnavailable,
-			"but its seeds belong to cluster")
+		// If only the learner's directory is wrong, the learner soon hears the acceptors, and then it ends.
+		testutil.Until(t, "the learner refuses reads or has ended, and names both clusters", func() bool {
+			code, body, err := get(s.learner(0), "/kv/whose?consistency=stale")
+			if err != nil {
+				return dir == a[0].dir && strings.Contains(wrong.log.String(), "the acceptors to cluster")
+			}
+			return code == http.StatusServiceUnavailable && bytes.Contains(body, []byte("its seeds belong to cluster"))
+		})
 		s.neverOther("of-a", 0)
 		testutil.Must(t, wrong.stop())
 	}
