@@ -78,15 +78,17 @@ func TestAlertsOfEtcd(t *testing.T) {
 	settles("up 1, members 1, leader 1")
 	testutil.Must(t, cluster.Start("m2-client", "m3-client"))
 	settles("up 3")
-	var err error
-	for n := 0; err == nil; n++ {
-		_, err = c.Put(ctx, fmt.Sprint("k", n), value)
-	}
-	if !errors.Is(err, rpctypes.ErrNoSpace) {
-		t.Fatal(err)
+	// A first refusal may end within moments, so only a lasting one means that the keys fill the state.
+	for n, taken := 0, time.Now(); time.Since(taken) < 2*time.Second; n++ {
+		if _, err := c.Put(ctx, fmt.Sprint("k", n), value); errors.Is(err, rpctypes.ErrNoSpace) {
+			time.Sleep(100 * time.Millisecond)
+		} else {
+			testutil.Must(t, err)
+			taken = time.Now()
+		}
 	}
 	settles("up 3, full 3")
-	_, err = c.Delete(ctx, "k", clientv3.WithPrefix())
+	_, err := c.Delete(ctx, "k", clientv3.WithPrefix())
 	testutil.Must(t, err)
 	settles("up 3")
 	page := fetch("http://" + cluster.Of(paxos.ClientRole)[0].Etcd + "/metrics")
