@@ -183,14 +183,17 @@ func TestAClientThatNeverReadsItsAnswersHoldsLittleAndDelaysNobody(t *testing.T)
 	m := newMember(t)
 	m.put("k", strings.Repeat("v", 1<<20))
 	deaf, before := m.neverReading(), liveBytes()
+	// These calls have no deadline. grpc-go's timer for one refers to the whole connection, and Go may keep a stopped
+	// timer until it would have fired.
+	ctx := t.Context()
 	for i := range 600 {
 		ask := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("z")[:i%2]}
-		testutil.Must(t, must(deaf.NewStream(m.ctx, &grpc.StreamDesc{}, pb.KV_Range_FullMethodName)).SendMsg(ask))
+		testutil.Must(t, must(deaf.NewStream(ctx, &grpc.StreamDesc{}, pb.KV_Range_FullMethodName)).SendMsg(ask))
 	}
 	for err := error(nil); !errors.Is(err, rpctypes.ErrGRPCRequestTooManyRequests); {
 		testutil.Must(t, err)
 		must(m.Range(m.ctx, everything()))
-		_, err = pb.NewKVClient(deaf).Range(m.ctx, everything())
+		_, err = pb.NewKVClient(deaf).Range(ctx, everything())
 	}
 	held := (liveBytes() - before) >> 20
 	if t.Logf("%d MiB are held of 600 MiB of answers", held); held > 200 {
