@@ -78,15 +78,17 @@ func TestAlertsOfEtcd(t *testing.T) {
 	settles("up 1, members 1, leader 1")
 	testutil.Must(t, cluster.Start("m2-client", "m3-client"))
 	settles("up 3")
-	// A first refusal may end within moments, so only a lasting one means that the keys fill the state.
-	for n, taken := 0, time.Now(); time.Since(taken) < 2*time.Second; n++ {
-		if _, err := c.Put(ctx, fmt.Sprint("k", n), value); errors.Is(err, rpctypes.ErrNoSpace) {
-			time.Sleep(100 * time.Millisecond)
-		} else {
+	// A refusal may end when the history is compacted. One that lasts means that the keys fill the state.
+	keys, taken := 0, time.Now()
+	eventually(t, "the keys fill the state", func() bool {
+		for ; ; keys, taken = keys+1, time.Now() {
+			_, err := c.Put(ctx, fmt.Sprint("k", keys), value)
+			if errors.Is(err, rpctypes.ErrNoSpace) {
+				return time.Since(taken) > 2*time.Second
+			}
 			testutil.Must(t, err)
-			taken = time.Now()
 		}
-	}
+	})
 	settles("up 3, full 3")
 	_, err := c.Delete(ctx, "k", clientv3.WithPrefix())
 	testutil.Must(t, err)
