@@ -219,6 +219,17 @@ test('a sent value is replayed truly, and the picture goes live again', async ()
   await page.close();
 });
 
+test('a sent value without events offers the log, and no replay', async () => {
+  const page = await cluster.open('cluster');
+  await page.getByText('3 of 3 acceptors vote').waitFor();
+  await page.route('**/ui/api/slots/*', (r) => r.fulfill({ json: { events: [] } }));
+  await page.getByLabel('Value').fill('grey');
+  await page.keyboard.press('Enter');
+  await page.getByRole('link', { name: 'See it in the log' }).waitFor();
+  assert.equal(await page.getByRole('button', { name: /^(Watch it again|Pause)$/ }).count(), 0);
+  await page.close();
+});
+
 test('no two boxes or names overlap on a phone', async () => {
   const page = await cluster.open('cluster', { viewport: { width: 360, height: 740 } });
   await page.getByText('3 of 3 acceptors vote').waitFor();
