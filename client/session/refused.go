@@ -22,6 +22,9 @@ func (s *Session) retryLater(sequences []paxos.Sequence) {
 // refused handles a proposer's refusal of one attempt. Unless the refusal is marked Uncertain, that
 // copy never takes effect.
 func (s *Session) refused(from paxos.NodeID, m paxos.Refused) {
+	if from == s.directory.Leader && m.Leader != from {
+		s.directory.Leader = "" // gossip may take seconds to withdraw the claim
+	}
 	switch {
 	case m.Reason == paxos.Stopping:
 		s.avoid(from)

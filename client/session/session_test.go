@@ -94,6 +94,22 @@ func TestWhoeverDidNotAnswerIsNotAskedAgainAtOnce(t *testing.T) {
 	}
 }
 
+// A deposed leader that reaches no acceptor cannot name its successor, and gossip may name it for seconds more.
+func TestARefusalOutweighsGossipAboutTheLeader(t *testing.T) {
+	d := newDesk(t)
+	d.submit("u1", "x", 1000)
+	d.flush()
+	for range 20 {
+		a := d.propose()
+		if a.to != "p1" {
+			return
+		}
+		d.refuse(a, paxos.NoQuorum, false, "")
+		d.tick(resendTicks - 1)
+	}
+	t.Error("only the deposed leader is asked")
+}
+
 func TestTheOutcomeSettlesACommandOnce(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "x", 100)
