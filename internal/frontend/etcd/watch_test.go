@@ -185,7 +185,8 @@ func TestAClientThatNeverReadsItsAnswersHoldsLittleAndDelaysNobody(t *testing.T)
 	deaf, before := m.neverReading(), liveBytes()
 	// These calls have no deadline. grpc-go's timer for one refers to the whole connection, and Go may keep a stopped
 	// timer until it would have fired.
-	ctx := t.Context()
+	ctx, cancel := context.WithCancel(t.Context())
+	defer context.AfterFunc(m.ctx, cancel)()
 	for i := range 600 {
 		ask := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("z")[:i%2]}
 		testutil.Must(t, must(deaf.NewStream(ctx, &grpc.StreamDesc{}, pb.KV_Range_FullMethodName)).SendMsg(ask))
