@@ -28,6 +28,8 @@ func (s *Session) refused(from paxos.NodeID, m paxos.Refused) {
 	switch {
 	case m.Reason == paxos.Stopping:
 		s.avoid(from)
+	case m.Leader == from && (m.Reason == paxos.Overloaded || m.Reason == paxos.DiskFull):
+		s.leader = from
 	case from == s.leader || m.Leader != "":
 		s.leader = ""
 		if m.Leader != from {

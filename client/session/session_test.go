@@ -110,6 +110,20 @@ func TestARefusalOutweighsGossipAboutTheLeader(t *testing.T) {
 	t.Error("only the deposed leader is asked")
 }
 
+func TestABusyLeaderIsAskedAgainWhateverGossipSays(t *testing.T) {
+	for _, why := range []paxos.Reason{paxos.Overloaded, paxos.DiskFull} {
+		d := newDesk(t)
+		d.submit("u1", "x", 1000)
+		d.flush()
+		d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2", "p3"}, Leader: "p2"})
+		d.refuse(d.propose(), why, false, "p1")
+		d.tick(resendTicks - 1)
+		if a := d.propose(); a.to != "p1" {
+			t.Errorf("after %v from the leader, %s is asked", why, a.to)
+		}
+	}
+}
+
 func TestTheOutcomeSettlesACommandOnce(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "x", 100)
