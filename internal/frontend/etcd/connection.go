@@ -98,10 +98,19 @@ func (c *connection) inTurn(ctx context.Context, send func() error) error {
 // answerOther drops a large answer that the client has no room for. To the client its outcome is unknown.
 func (c *connection) answerOther(m proto.Message) (any, error) {
 	size := proto.Size(m)
-	if !mem.IsBelowBufferPoolingThreshold(size) && c.others.Load() > unsentBytes {
+	if mem.IsBelowBufferPoolingThreshold(size) {
+		return c.others.encode(m, size)
+	}
+	// Any number of calls may be here at once, so each counts its answer before it allocates it.
+	if !c.others.reserve(size) {
 		return nil, rpctypes.ErrGRPCTimeout
 	}
-	return c.others.encode(m, size)
+	b, err := marshal(m, size)
+	if err != nil {
+		c.others.Add(-int64(size))
+		return nil, err
+	}
+	return c.others.holdReserved(b), nil
 }
 
 // unsent counts the bytes of messages that grpc-go holds.
@@ -117,6 +126,16 @@ func (u *unsent) awaitRoom(ctx context.Context) bool {
 	return true
 }
 
+// reserve counts size bytes if there is room for more, and reports whether there was.
+func (u *unsent) reserve(size int) bool {
+	for held := u.Load(); held <= unsentBytes; held = u.Load() {
+		if u.CompareAndSwap(held, held+int64(size)) {
+			return true
+		}
+	}
+	return false
+}
+
 // charge is the bytes of one message. It is the mem.BufferPool to which grpc-go gives the message back.
 type charge struct {
 	mem.NopBufferPool
@@ -127,9 +146,14 @@ type charge struct {
 // Put implements mem.BufferPool. It may be called twice.
 func (c *charge) Put(*[]byte) { c.of.Add(-c.bytes.Swap(0)) }
 
-// encode takes a message whose size was just computed.
+// marshal encodes a message whose size was just computed.
+func marshal(m proto.Message, size int) ([]byte, error) {
+	return proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(make([]byte, 0, size), m)
+}
+
+// encode marshals a message and holds it.
 func (u *unsent) encode(m proto.Message, size int) (mem.BufferSlice, error) {
-	b, err := proto.MarshalOptions{UseCachedSize: true}.MarshalAppend(make([]byte, 0, size), m)
+	b, err := marshal(m, size)
 	if err != nil {
 		return nil, err
 	}
@@ -141,9 +165,14 @@ func (u *unsent) hold(b []byte) mem.BufferSlice {
 	if mem.IsBelowBufferPoolingThreshold(len(b)) { // such a buffer is never given back
 		return mem.BufferSlice{mem.SliceBuffer(b)}
 	}
+	u.Add(int64(len(b)))
+	return u.holdReserved(b)
+}
+
+// holdReserved is like hold for a large message that is counted already.
+func (u *unsent) holdReserved(b []byte) mem.BufferSlice {
 	c, held := &charge{of: u}, new(b)
 	c.bytes.Store(int64(len(b)))
-	u.Add(int64(len(b)))
 	// grpc-go drops a message without a word if its call is cancelled at the wrong moment.
 	runtime.AddCleanup(held, func(c *charge) { c.Put(nil) }, c)
 	return mem.BufferSlice{mem.NewBuffer(held, c)}
