@@ -182,17 +182,22 @@ func (s *electionService) Leader(ctx context.Context,
 func (s *electionService) Observe(r *v3electionpb.LeaderRequest, stream v3electionpb.Election_ObserveServer) error {
 	ctx, told := stream.Context(), int64(0)
 	for at := kv.Revision(0); ; {
-		now, err := s.leaderAt(ctx, r.Name, at)
+		var from kv.Revision
+		err := connectionOf(ctx).inTurn(ctx, func() error {
+			now, err := s.leaderAt(ctx, r.Name, at)
+			if err != nil {
+				return err
+			}
+			from = kv.Revision(now.Header.Revision) + 1
+			if now.Kv == nil || now.Kv.ModRevision == told {
+				return nil
+			}
+			told = now.Kv.ModRevision
+			return stream.Send(now)
+		})
 		if err != nil {
 			return err
 		}
-		if now.Kv != nil && now.Kv.ModRevision != told {
-			if err := stream.Send(now); err != nil {
-				return err
-			}
-			told = now.Kv.ModRevision
-		}
-		from := kv.Revision(now.Header.Revision) + 1
 		call := s.newCall(ctx)
 		for call.Next(ctx) {
 			at, call.Err = s.store.Await(ctx, call.By, from, queueSpan(r.Name))

@@ -65,3 +65,21 @@ func TestAnObserverHearsOfEachLeaderAndValue(t *testing.T) {
 		t.Errorf("the observer heard %q, and the last leader may proclaim: %v", got, err)
 	}
 }
+
+func TestObserversThatAreNeverReadHoldLittle(t *testing.T) {
+	m, ask := newMember(t), &v3electionpb.LeaderRequest{Name: []byte("e")}
+	e := v3electionpb.NewElectionClient(m.conn)
+	must(e.Campaign(m.ctx, &v3electionpb.CampaignRequest{Name: ask.Name, Value: make([]byte, 512<<10)}))
+	deaf, before := v3electionpb.NewElectionClient(m.neverReading()), liveBytes()
+	for range 600 {
+		must(deaf.Observe(m.ctx, ask))
+	}
+	testutil.Until(t, "the observers hold what they may", func() bool { return liveBytes()-before > 64<<20 })
+	for range 50 {
+		must(must(e.Observe(m.ctx, ask)).Recv())
+	}
+	held := (liveBytes() - before) >> 20
+	if t.Logf("%d MiB are held of 300 MiB of messages", held); held > 170 {
+		t.Error("that is too much")
+	}
+}
