@@ -7,9 +7,13 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"paxos/client"
+	"paxos/internal/base/sleep"
 	"paxos/internal/http/httpio"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -157,6 +161,43 @@ func testAProposerThatDoesNotLeadSaysWhoDoes(t *testing.T) {
 	if m, ok := e.Message.(paxos.Refused); !ok || r.StatusCode != http.StatusMisdirectedRequest ||
 		m.Reason != paxos.NotLeading || m.Leader != "proposer1" {
 		t.Errorf("in the binary form: %d %+v", r.StatusCode, e.Message)
+	}
+}
+
+// The node fills in the cluster in one turn of its loop and checks it in a later one. With many callers and long turns,
+// some callers are between the two when it finds its cluster.
+func TestProposeWithoutClusterIsNeverCalledForeign(t *testing.T) {
+	w := newTestCluster(t)
+	for range 5 {
+		proposeWhileClusterIsFound(t, w)
+	}
+}
+
+func proposeWhileClusterIsFound(t *testing.T, w *testCluster) {
+	book := newBook()
+	other := start(t, book, "proposer2")
+	defer other.stop()
+	var refused atomic.Int64
+	var callers sync.WaitGroup
+	for range 16 {
+		callers.Go(func() {
+			for until := time.Now().Add(patience); time.Now().Before(until); refused.Add(1) {
+				status, b := other.post(t, "/propose", `{"value":"x"}`)
+				if status == http.StatusConflict {
+					t.Errorf("%d %s", status, b)
+				}
+				if !strings.Contains(string(b), "not-initialised") {
+					return
+				}
+			}
+			t.Error("proposer2 does not find its cluster")
+		})
+	}
+	defer callers.Wait()
+	testutil.Until(t, "the callers are under way", func() bool { return refused.Load() > 16 })
+	book.set(w.acceptor.id, w.acceptor.address)
+	for range 50 {
+		testutil.Must(t, other.loop.Inspect(t.Context(), func() { sleep.For(t.Context(), 5*time.Millisecond) }))
 	}
 }
 

@@ -31,7 +31,7 @@ func (s *Server) checkCluster(c *gin.Context) error {
 	case own.Cluster == sender.Cluster, !own.Excludes(sender) && !s.Router.servesData(c):
 		return nil
 	case own.IsZero():
-		return s.LoopError(&paxos.HeaderError{Field: "cluster"}, paxos.KindSurvey)
+		return s.NoCluster()
 	}
 	s.parts.Hub.Dialer.SetCluster(c.Writer.Header())
 	return &serve.Error{Code: serve.WrongCluster,

@@ -154,6 +154,10 @@ func (s *Server) ask(c *gin.Context, m postedMessage) error {
 	ctx, cancel := context.WithTimeout(c.Request.Context(), timeout)
 	defer cancel()
 	got, err := s.deliver(ctx, m.Envelope)
+	readWithoutCluster := !m.binary && m.Cluster.IsZero()
+	if e, ok := errors.AsType[*serve.Error](err); ok && e.Code == serve.WrongCluster && readWithoutCluster {
+		return s.NoCluster() // the node has found its cluster since readJSON looked
+	}
 	if err != nil {
 		return err
 	}

@@ -99,6 +99,12 @@ func (n *Node) Stuck(err error) *Error {
 		"the disk may be stuck: see /livez")
 }
 
+// NoCluster is the error of a message that arrived before the node had found its cluster.
+func (n *Node) NoCluster() *Error {
+	return NewError(NotInitialised, fmt.Sprintf("%s does not know yet which cluster it belongs to", n.Settings.ID),
+		"nothing was changed; if this persists, /health says why (a new cluster needs paxosctl init)")
+}
+
 // LoopError says why the loop gave no answer to a message of this kind.
 func (n *Node) LoopError(err error, kind paxos.Kind) *Error {
 	var header *paxos.HeaderError
@@ -107,8 +113,7 @@ func (n *Node) LoopError(err error, kind paxos.Kind) *Error {
 	case errors.As(err, &header) && header.Field == "to":
 		return NewError(WrongNode, err.Error(), "see /gossip/nodes for that node's address")
 	case errors.As(err, &header) && header.Field == "cluster" && header.Got == "" && header.Want == "":
-		return NewError(NotInitialised, fmt.Sprintf("%s does not know yet which cluster it belongs to", n.Settings.ID),
-			"nothing was changed; if this persists, /health says why (a new cluster needs paxosctl init)")
+		return n.NoCluster()
 	case errors.As(err, &header) && header.Field == "cluster":
 		return NewError(WrongCluster, err.Error(),
 			`omit "cluster", or take it from /health; a cluster that is not initialised yet needs paxosctl init`)
