@@ -291,7 +291,7 @@ func TestAnInterruptedBackupLeavesNothing(t *testing.T) {
 		}
 		w.Header().Set(client.HeaderApplied, "2")
 		w.Header().Set(client.HeaderCluster, l.cluster.String())
-		_, _ = w.Write(l.state[:2000])
+		_, _ = w.Write(l.state[:64<<10]) // one whole read, so that the next one ends without bytes
 		_ = http.NewResponseController(w).Flush()
 		cancel()
 		<-r.Context().Done()
@@ -302,9 +302,11 @@ func TestAnInterruptedBackupLeavesNothing(t *testing.T) {
 	if got.code != ExitInterrupted || left(t) != "" {
 		t.Errorf("%v; there are %q", got, left(t))
 	}
-	got = run(t.Context(), nil, "backup", "b", "--endpoints", clusterWith(t, l), "--rate", "1", "--timeout", "500ms")
-	if got.code != ExitUnavailable || !strings.Contains(got.err, "--timeout is too short") || left(t) != "" {
-		t.Errorf("%v; there are %q", got, left(t))
+	for slow, cluster := range map[string]string{"rate": clusterWith(t, l), "learner": known} {
+		got = run(t.Context(), nil, "backup", "b", "--endpoints", cluster, "--rate", "1", "--timeout", "1s")
+		if got.code != ExitUnavailable || !strings.Contains(got.err, "--timeout is too short") || left(t) != "" {
+			t.Errorf("with a slow %s: %v; there are %q", slow, got, left(t))
+		}
 	}
 }
 

@@ -315,7 +315,16 @@ type throttledState struct {
 const maxBurst = 128 << 10
 
 func (s *throttledState) WriteTo(w io.Writer) (int64, error) {
-	return s.state.WriteTo(io.MultiWriter(s, w))
+	n, err := s.state.WriteTo(io.MultiWriter(s, w))
+	if errors.Is(err, client.ErrUnavailable) && errors.Is(s.ctx.Err(), context.DeadlineExceeded) {
+		return n, s.timeoutError()
+	}
+	return n, err
+}
+
+func (s *throttledState) timeoutError() error {
+	return exit.Errorf(exit.Unavailable, "raise --timeout or --rate",
+		"--timeout is too short: only %s of the state were copied", human.Bytes(paxos.Number(s.bytes)))
 }
 
 func (s *throttledState) Write(b []byte) (int, error) {
@@ -326,8 +335,7 @@ func (s *throttledState) Write(b []byte) (int, error) {
 	}
 	for part := range slices.Chunk(b, maxBurst) {
 		if s.limit.WaitN(s.ctx, len(part)) != nil { // fails early if the deadline is too near
-			return 0, exit.Errorf(exit.Unavailable, "raise --timeout or --rate",
-				"--timeout is too short: only %s of the state were copied", human.Bytes(paxos.Number(s.bytes)))
+			return 0, s.timeoutError()
 		}
 	}
 	return s.counter.Write(b)
