@@ -6,20 +6,27 @@ import (
 	"paxos/paxos"
 )
 
-// A deposed leader that reaches no acceptor cannot name its successor, and gossip may name it for seconds more.
-func TestARefusalOutweighsGossipAboutTheLeader(t *testing.T) {
+// askedAfterRefusals has p1 refuse a command 20 times. It returns the first other proposer that is asked, or else p1.
+func askedAfterRefusals(t *testing.T, why paxos.Reason, leader paxos.NodeID) paxos.NodeID {
 	d := newDesk(t)
 	d.submit("u1", "x", 1000)
 	d.flush()
 	for range 20 {
 		a := d.propose()
 		if a.to != "p1" {
-			return
+			return a.to
 		}
-		d.refuse(a, paxos.NoQuorum, false, "")
+		d.refuse(a, why, false, leader)
 		d.tick(resendTicks - 1)
 	}
-	t.Error("only the deposed leader is asked")
+	return "p1"
+}
+
+// A deposed leader that reaches no acceptor cannot name its successor, and gossip may name it for seconds more.
+func TestARefusalOutweighsGossipAboutTheLeader(t *testing.T) {
+	if askedAfterRefusals(t, paxos.NoQuorum, "") == "p1" {
+		t.Error("only the deposed leader is asked")
+	}
 }
 
 func TestABusyLeaderIsAskedAgainWhateverGossipSays(t *testing.T) {
@@ -38,16 +45,8 @@ func TestABusyLeaderIsAskedAgainWhateverGossipSays(t *testing.T) {
 
 // Of two processes under one id, the one that does not lead names its own id.
 func TestAProposerThatNamesItselfIsAskedAgain(t *testing.T) {
-	d := newDesk(t)
-	d.submit("u1", "x", 1000)
-	d.flush()
-	for range 20 {
-		a := d.propose()
-		if a.to != "p1" {
-			t.Fatalf("%s is asked", a.to)
-		}
-		d.refuse(a, paxos.NotLeading, false, "p1")
-		d.tick(resendTicks - 1)
+	if asked := askedAfterRefusals(t, paxos.NotLeading, "p1"); asked != "p1" {
+		t.Errorf("%s is asked", asked)
 	}
 }
 

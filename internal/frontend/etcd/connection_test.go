@@ -2,11 +2,13 @@ package etcd
 
 import (
 	"context"
+	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/mvccpb"
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
@@ -45,4 +47,12 @@ func TestUnsentLimitHoldsForConcurrentAnswers(t *testing.T) {
 			t.Errorf("%d bytes are counted after all have left", c.others.Load())
 		}
 	})
+}
+
+func TestUnsentBytesExcludeAnAnswerThatCannotBeEncoded(t *testing.T) {
+	c, notUTF8 := newConnection(nil, nil), strings.Repeat("\xff", 4<<10)
+	_, err := c.answerOther(&pb.AuthUserListResponse{Users: []string{notUTF8}})
+	if err == nil || c.others.Load() != 0 {
+		t.Errorf("%d bytes are counted after the error %v", c.others.Load(), err)
+	}
 }

@@ -164,9 +164,18 @@ func testAProposerThatDoesNotLeadSaysWhoDoes(t *testing.T) {
 	}
 }
 
+func TestBinaryMessageWithoutClusterIsRefused(t *testing.T) {
+	w := newTestCluster(t)
+	e := w.envelope(t, paxos.Propose{Commands: []paxos.Command{command("x")}})
+	e.To, e.Cluster = w.proposer.id, paxos.ClusterID{}
+	r, b := w.proposer.call(t, http.MethodPost, "/propose", paxos.AppendEnvelope(nil, e), "Content-Type",
+		httpio.BinaryForm)
+	wantProblem(t, "the node fills in only JSON", r, b, http.StatusConflict, "wrong-cluster")
+}
+
 // The node fills in the cluster in one turn of its loop and checks it in a later one. With many callers and long turns,
 // some callers are between the two when it finds its cluster.
-func TestProposeWithoutClusterIsNeverCalledForeign(t *testing.T) {
+func TestProposeWithoutClusterNeverGetsWrongCluster(t *testing.T) {
 	w := newTestCluster(t)
 	for range 5 {
 		proposeWhileClusterIsFound(t, w)
