@@ -50,6 +50,18 @@ func TestAProposerThatNamesItselfIsAskedAgain(t *testing.T) {
 	}
 }
 
+func TestAProposerThatNamesItselfYieldsToGossip(t *testing.T) {
+	d := newDesk(t)
+	d.submit("u1", "x", 1000)
+	d.flush()
+	d.from("c1", paxos.Directory{Proposers: []paxos.NodeID{"p1", "p2", "p3"}, Leader: "p2"})
+	d.refuse(d.propose(), paxos.NotLeading, false, "p1")
+	d.tick(resendTicks - 1)
+	if a := d.propose(); a.to != "p2" {
+		t.Errorf("%s is asked, not the leader that gossip names", a.to)
+	}
+}
+
 func TestAProposerThatForwardsARefusalIsNotTakenForTheLeader(t *testing.T) {
 	d := newDesk(t)
 	d.submit("u1", "x", 1000)
