@@ -23,9 +23,12 @@ var releaseTree = flag.String("release", "", "write testdata/api.txt anew, from 
 
 const golden = "testdata/api.txt"
 
+// public lists the packages that users import.
+var public = []string{"client", "replica", "replica/replicatest"}
+
 // TestTheGoClientHasWhatTheLastReleaseHad: each function, method, field with its tag,
-// constant and variable of package client, and of the types of kv and paxos that it
-// names, is there with the same type. More may be.
+// constant and variable of the public packages, and of the types of kv and paxos that they
+// name, is there with the same type. More may be.
 func TestTheGoClientHasWhatTheLastReleaseHad(t *testing.T) {
 	if *releaseTree != "" {
 		testutil.Must(t, os.WriteFile(golden, []byte(strings.Join(listing(t, *releaseTree), "\n")+"\n"), 0o644))
@@ -51,11 +54,13 @@ type surface struct {
 	used  map[string]bool // kv.Type and paxos.Type that were named
 }
 
-// listing is sorted. Of kv and paxos it has the types that client names.
+// listing is sorted. Of kv and paxos it has the types that the public packages name.
 func listing(t *testing.T, root string) []string {
 	t.Helper()
 	s := surface{t, map[string]bool{}, map[string]bool{}}
-	s.add(filepath.Join(root, "client"), "client", func(string) bool { return true })
+	for _, name := range public {
+		s.add(filepath.Join(root, name), name, func(string) bool { return true })
+	}
 	if _, err := os.Stat(filepath.Join(root, "client", "api")); err == nil {
 		s.add(filepath.Join(root, "client", "api"), "client", func(typ string) bool {
 			return s.lines["client type "+typ+" api."+typ] // an alias has the fields and methods of its type
@@ -98,7 +103,7 @@ func (s *surface) function(name string, d *ast.FuncDecl, wanted func(string) boo
 	}
 	signature := strings.TrimPrefix(s.text(d.Type), "func")
 	if d.Recv == nil {
-		if name == "client" {
+		if slices.Contains(public, name) {
 			s.lines[name+" func "+d.Name.Name+signature] = true
 		}
 		return
@@ -113,7 +118,7 @@ func (s *surface) spec(name string, kind token.Token, spec ast.Spec, wanted func
 	switch spec := spec.(type) {
 	case *ast.ValueSpec:
 		for i, n := range spec.Names {
-			if !n.IsExported() || name != "client" {
+			if !n.IsExported() || !slices.Contains(public, name) {
 				continue
 			}
 			line := name + " " + kind.String() + " " + n.Name

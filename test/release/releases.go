@@ -22,6 +22,7 @@ var All = []Release{
 	{Commit: "0b28590", Version: 1},
 	{Commit: "d162f92", Version: 2},
 	{Commit: "28d65735", Version: 3},
+	{Commit: "e74d8247", Version: 4},
 }
 
 // Last returns the newest release.
