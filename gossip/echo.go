@@ -2,12 +2,9 @@ package gossip
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"net"
 	"time"
-
-	"github.com/hashicorp/memberlist"
 )
 
 // memberlist's events do not tell suspect from alive, or left from dead: memberlist never updates Node.State in Members
@@ -28,33 +25,17 @@ const (
 
 var errEcho = errors.New("echoed state is not merged")
 
-// transport extends memberlist's transport: dials end with ctx, and echoName dials an echoConn.
-type transport struct {
-	*memberlist.NetTransport
-	ctx   context.Context
-	label string
-}
-
-func (t transport) DialTimeout(addr string, timeout time.Duration) (net.Conn, error) {
-	return t.DialAddressTimeout(memberlist.Address{Addr: addr}, timeout)
-}
-
-func (t transport) DialAddressTimeout(a memberlist.Address, timeout time.Duration) (net.Conn, error) {
-	if a.Name == echoName {
-		m := &echoConn{}
-		if t.label != "" {
-			m.skip = 2 + len(t.label) // a request begins with the label, but a response does not
-		}
-		return m, nil
-	}
-	d := net.Dialer{Timeout: timeout}
-	return d.DialContext(t.ctx, "tcp", a.Addr)
-}
-
 // echoConn reads back what is written to it. It is not safe for concurrent use.
 type echoConn struct {
 	buf  bytes.Buffer
 	skip int
+}
+
+func newEchoConn(label string) *echoConn {
+	if label == "" {
+		return &echoConn{}
+	}
+	return &echoConn{skip: 2 + len(label)} // a request begins with the label, but a response does not
 }
 
 func (m *echoConn) Write(b []byte) (int, error) {

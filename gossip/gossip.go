@@ -7,14 +7,13 @@ import (
 	"errors"
 	"fmt"
 	"log"
-	"net"
-	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
+	"paxos/internal/base/network"
 	"paxos/paxos"
 )
 
@@ -44,7 +43,7 @@ type Gossip struct {
 	// joinMu keeps refreshStates from running during a joinOne.
 	joinMu sync.RWMutex
 
-	announceMu sync.Mutex // orders the updates of memberlist's copy of our metadata
+	announcing chan struct{} // capacity 1; orders the updates of memberlist's copy of our metadata
 
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -69,12 +68,15 @@ func start(o Options) (*Gossip, error) {
 	if o.RejoinInterval == 0 {
 		o.RejoinInterval = defaultRejoin
 	}
+	if o.Network == nil {
+		o.Network = network.New(network.OS())
+	}
 	if err := o.check(); err != nil {
 		return nil, err
 	}
 	config := o.memberlistConfig()
 	g := &Gossip{
-		options: o, log: newAsyncLog(o.Log), metaChanged: make(chan struct{}, 1),
+		options: o, log: newAsyncLog(o.Log), metaChanged: make(chan struct{}, 1), announcing: make(chan struct{}, 1),
 		logDone: make(chan struct{}), stopped: make(chan struct{}), tried: make(chan struct{}),
 	}
 	if o.KeyFile != "" {
@@ -100,24 +102,11 @@ func start(o Options) (*Gossip, error) {
 }
 
 func (g *Gossip) open(config *memberlist.Config) error {
-	sockets, err := listen(g.options, g.log)
+	sockets, err := listen(g.ctx, g.options, g.log)
 	if err != nil {
 		return err
 	}
-	g.port = sockets.GetAutoBindPort()
-	// Shutdown may block unless memberlist is running, so do not wait for it.
-	abandon := func() { go func() { _ = sockets.Shutdown() }() }
-	ip, port, err := advertised(g.options, g.port)
-	if err != nil {
-		abandon()
-		return err
-	}
-	publicIP, publicPort, err := sockets.FinalAdvertiseAddr(ip, port)
-	if err != nil {
-		abandon()
-		return fmt.Errorf("no address to advertise: %w", err)
-	}
-	g.address = net.JoinHostPort(publicIP.String(), strconv.Itoa(publicPort))
+	g.port, g.address = sockets.port(), sockets.public.String()
 
 	// memberlist refuses a known name at a new address until the old process has long been dead. So
 	// every start gets a new name, and the metadata carries the node's id.
@@ -128,13 +117,12 @@ func (g *Gossip) open(config *memberlist.Config) error {
 	g.table = newProcessTable(config.Name, g.address, g.options.metadata(time.Now()))
 	g.delegate = &delegate{table: g.table, log: g.log, refresh: make(chan struct{}, 1),
 		rejoin: make(chan struct{}, 1)}
-	config.Transport = transport{sockets, g.ctx, config.Label}
+	config.Transport = sockets
 	config.BindPort = g.port
-	config.AdvertiseAddr, config.AdvertisePort = ip, port
 	config.Logger = logger(g.log)
 	config.Delegate, config.Events, config.Merge, config.Alive = g.delegate, g.delegate, g.delegate, g.delegate
 	if g.list, err = memberlist.Create(config); err != nil {
-		abandon()
+		_ = sockets.Shutdown()
 		return err
 	}
 	return nil
@@ -188,8 +176,8 @@ func (g *Gossip) publish() {
 
 // announce passes our metadata to memberlist if it has changed, and returns the cluster that it names.
 func (g *Gossip) announce() paxos.Lineage {
-	g.announceMu.Lock()
-	defer g.announceMu.Unlock()
+	g.announcing <- struct{}{}
+	defer func() { <-g.announcing }()
 	own := g.table.ownMetadata()
 	if own != *g.delegate.announced.Load() && g.ctx.Err() == nil {
 		// UpdateNode queues the update at once. The timeout only bounds the wait for delivery,

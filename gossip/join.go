@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -189,25 +190,32 @@ func (g *Gossip) joinOne(address string) joinResult {
 
 // resolve returns the sorted, distinct addresses of the hosts, and an error for each host that failed.
 func (g *Gossip) resolve(hosts []string) (addresses []string, failed []error) {
-	for _, host := range hosts {
-		name, port, err := g.split(host)
-		if err != nil {
-			failed = append(failed, err)
-			continue
-		}
-		ctx, cancel := context.WithTimeout(g.ctx, lookupTimeout)
-		ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", name)
-		cancel()
-		if err != nil {
-			failed = append(failed, fmt.Errorf("%q: %w", host, err))
-			continue
-		}
-		for _, ip := range ips {
-			addresses = append(addresses, net.JoinHostPort(ip.Unmap().String(), port))
-		}
+	ctx, cancel := context.WithTimeout(g.ctx, lookupTimeout)
+	defer cancel()
+	found, failed := make([][]string, len(hosts)), make([]error, len(hosts))
+	var resolving sync.WaitGroup
+	for i, host := range hosts {
+		resolving.Go(func() { found[i], failed[i] = g.resolveOne(ctx, host) })
 	}
+	resolving.Wait()
+	addresses = slices.Concat(found...)
 	slices.Sort(addresses)
-	return slices.Compact(addresses), failed
+	return slices.Compact(addresses), slices.DeleteFunc(failed, func(err error) bool { return err == nil })
+}
+
+func (g *Gossip) resolveOne(ctx context.Context, host string) (addresses []string, err error) {
+	name, port, err := g.split(host)
+	if err != nil {
+		return nil, err
+	}
+	ips, err := g.options.Network.Resolve(ctx, name)
+	if err != nil {
+		return nil, fmt.Errorf("%q: %w", host, err)
+	}
+	for _, ip := range ips {
+		addresses = append(addresses, net.JoinHostPort(ip.String(), port))
+	}
+	return addresses, nil
 }
 
 func (g *Gossip) split(host string) (name, port string, err error) {

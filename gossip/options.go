@@ -1,16 +1,12 @@
 package gossip
 
 import (
-	"context"
 	"fmt"
-	"net"
-	"net/netip"
-	"slices"
-	"strconv"
 	"time"
 
 	"github.com/hashicorp/memberlist"
 
+	"paxos/internal/base/network"
 	"paxos/paxos"
 )
 
@@ -19,7 +15,7 @@ const DefaultPort = 7946
 
 const (
 	defaultRejoin = 10 * time.Second
-	lookupTimeout = 2 * time.Second // for one DNS lookup
+	lookupTimeout = 2 * time.Second // for the names of all seeds; a slower answer serves the next round
 	streamTimeout = 2 * time.Second // for one state exchange
 )
 
@@ -63,6 +59,8 @@ type Options struct {
 	Log Log
 	// Fast detects failures sooner. Use it for nodes on one machine.
 	Fast bool
+	// Network has the sockets and the resolver; nil stands for the operating system's.
+	Network *network.Network
 }
 
 func (o Options) metadata(now time.Time) metadata {
@@ -110,81 +108,4 @@ func (o Options) memberlistConfig() *memberlist.Config {
 	c.Label = o.Label
 	c.EnableCompression = false // our packets are too small to gain from it
 	return c
-}
-
-// listen opens the sockets. TCP and UDP need the same port, and a port that the system chose for
-// TCP may be in use for UDP, so listen tries up to ten ports.
-func listen(o Options, n *asyncLog) (*memberlist.NetTransport, error) {
-	bind := o.Bind
-	if bind == "" {
-		bind = net.JoinHostPort("0.0.0.0", strconv.Itoa(DefaultPort))
-	}
-	ip, port, err := splitIP(bind)
-	if err != nil {
-		return nil, fmt.Errorf("bind address: %w", err)
-	}
-	if ip.IsUnspecified() && ip.Is6() && o.Advertise == "" {
-		return nil, fmt.Errorf("bind address %s requires an advertised address", bind)
-	}
-	config := &memberlist.NetTransportConfig{BindAddrs: []string{ip.String()}, BindPort: port, Logger: logger(n)}
-	for try := 1; ; try++ {
-		t, err := memberlist.NewNetTransport(config)
-		if err == nil || port != 0 || try == 10 {
-			return t, err
-		}
-	}
-}
-
-// advertised returns the IP and port to advertise. An empty IP means the bound one.
-func advertised(o Options, bound int) (string, int, error) {
-	if o.Advertise == "" {
-		return "", bound, nil
-	}
-	ip, port, err := splitIP(o.Advertise)
-	if err != nil {
-		return "", 0, fmt.Errorf("advertised address: %w", err)
-	}
-	if ip.IsUnspecified() {
-		return "", 0, fmt.Errorf("advertised address %s: the host must be one that other nodes can reach", o.Advertise)
-	}
-	if port == 0 {
-		port = bound
-	}
-	return ip.String(), port, nil
-}
-
-// splitIP parses host:port and resolves the host. memberlist would treat a name, or an address with
-// a zone, as "all addresses".
-func splitIP(address string) (netip.Addr, int, error) {
-	ip, port, err := lookupIP(address)
-	if err == nil && ip.Zone() != "" {
-		return netip.Addr{}, 0, fmt.Errorf("%q: the address must not have a zone (%%%s)", address, ip.Zone())
-	}
-	return ip, port, err
-}
-
-func lookupIP(address string) (netip.Addr, int, error) {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return netip.Addr{}, 0, fmt.Errorf("%q is not host:port", address)
-	}
-	n, err := strconv.ParseUint(port, 10, 16)
-	if err != nil {
-		return netip.Addr{}, 0, fmt.Errorf("%q: the port must be from 0 to 65535", address)
-	}
-	if host == "" {
-		return netip.IPv4Unspecified(), int(n), nil
-	}
-	if ip, err := netip.ParseAddr(host); err == nil {
-		return ip.Unmap(), int(n), nil
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
-	defer cancel()
-	ips, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-	if err != nil {
-		return netip.Addr{}, 0, fmt.Errorf("%q: %w", address, err)
-	}
-	// Prefer IPv4, so that "localhost" means the same on every machine.
-	at := max(0, slices.IndexFunc(ips, func(ip netip.Addr) bool { return ip.Unmap().Is4() }))
-	return ips[at].Unmap(), int(n), nil
 }

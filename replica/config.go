@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"paxos/internal/base/network"
 	"paxos/internal/node/config"
 )
 
@@ -46,7 +47,7 @@ var fieldNames = strings.NewReplacer("--machines", "Config.Members", "--machine"
 	"--tls-ca", "Config.TLSAuthority")
 
 // settings returns the checked settings of the machine that the replica is, and warnings for the log.
-func (c *Config) settings() (m *config.Machine, warnings []string, err error) {
+func (c *Config) settings(n *network.Network) (m *config.Machine, warnings []string, err error) {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	set.SetOutput(io.Discard)
 	m = config.MachineFlags(set)
@@ -61,7 +62,7 @@ func (c *Config) settings() (m *config.Machine, warnings []string, err error) {
 	if err := set.Parse(append(flags, c.Flags...)); err != nil || set.NArg() > 0 {
 		return nil, nil, fmt.Errorf("Config.Flags: %w", cmp.Or(err, fmt.Errorf("%q is not a flag", set.Arg(0))))
 	}
-	if warnings, err = m.ReadFlags(set); err != nil {
+	if warnings, err = m.ReadFlags(set, n); err != nil {
 		err = fmt.Errorf("%s", fieldNames.Replace(err.Error()))
 	}
 	return m, warnings, err

@@ -46,20 +46,24 @@ type Replica struct {
 const retryEvery = 10 * time.Millisecond
 
 // Open starts a replica. machine must be new: Open restores its state from Dir, and the replica then catches up. Open
-// does not wait for the other replicas.
-func Open(c Config, machine StateMachine) (*Replica, error) {
+// does not wait for the other replicas. If the replica's own host name does not resolve yet, Open waits for it, for a
+// minute at most.
+func Open(c Config, machine StateMachine) (*Replica, error) { return OpenIn(assembly.OS(), c, machine) }
+
+// OpenIn is Open on a simulated network and disk. Only the packages of this module can build one.
+func OpenIn(env assembly.Environment, c Config, machine StateMachine) (*Replica, error) {
 	if machine == nil {
 		return nil, errors.New("replica: the state machine is nil")
 	}
-	r, err := open(&c, machine)
+	r, err := open(env, &c, machine)
 	if err != nil {
 		return nil, fmt.Errorf("replica: %w", err)
 	}
 	return r, nil
 }
 
-func open(c *Config, machine StateMachine) (*Replica, error) {
-	s, warnings, err := c.settings()
+func open(env assembly.Environment, c *Config, machine StateMachine) (*Replica, error) {
+	s, warnings, err := c.settings(env.Network)
 	if err != nil {
 		return nil, err
 	}
@@ -80,8 +84,8 @@ func open(c *Config, machine StateMachine) (*Replica, error) {
 	}); err != nil {
 		return nil, err
 	}
-	r.host = assembly.NewMachine(s, assembly.Options{Application: r.newService, Log: log, Version: "library",
-		Custom: true})
+	r.host = assembly.NewMachine(s, assembly.Options{Environment: env, Application: r.newService, Log: log,
+		Version: "library", Custom: true})
 	r.host.OnLearnerStop = func(err error) {
 		if errors.As(err, new(*learner.InvariantError)) {
 			err = fmt.Errorf("%w: %w", ErrDiverged, err)

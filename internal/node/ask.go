@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"strconv"
-	"sync"
 
 	"sync/atomic"
 
@@ -21,23 +20,20 @@ func (l *Loop) TrySubmit(e paxos.Envelope) error {
 	return err
 }
 
-// waiters pools the questions of Do, together with their channels.
-var waiters = sync.Pool{New: func() any { return &asked{answer: make(chan answer, 1)} }}
-
 // Do submits a message under a new local sender id, and waits for the role's answer to that id. For a Propose, it waits
 // until all commands are chosen or any is refused. If the message is of a kind that has no answer, Do returns an
 // envelope without a Message once the role has stepped it.
 func (l *Loop) Do(ctx context.Context, e paxos.Envelope) (paxos.Envelope, error) {
-	a := waiters.Get().(*asked)
+	a := l.waiters.Get().(*asked)
 	if err := l.inbox.put(ctx, l.question(a, e)); err != nil {
 		a.commands, a.placed = nil, nil
-		waiters.Put(a)
+		l.waiters.Put(a)
 		return paxos.Envelope{}, err
 	}
 	select {
 	case got := <-a.answer:
 		a.commands, a.placed = nil, nil
-		waiters.Put(a)
+		l.waiters.Put(a)
 		return got.envelope, got.err
 	case <-ctx.Done():
 		// The loop may still answer a, so a must not return to the pool.

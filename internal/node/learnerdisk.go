@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
+	"sync/atomic"
 
 	"paxos/internal/disk/snapshot"
 	"paxos/internal/disk/wal"
@@ -15,10 +15,10 @@ import (
 type LearnerDisk struct {
 	Keeper *snapshot.Keeper
 
-	fs     wal.FS
-	dir    string
-	mu     sync.Mutex // guards stored: both the keeper and internal/node/assembly call Adopt
-	stored wal.Stored
+	fs      wal.FS
+	dir     string
+	stored  atomic.Pointer[wal.Stored] // the durable identity; its readers never wait for the disk
+	writing chan struct{}              // capacity 1; held while the identity changes
 }
 
 // LearnerOptions names the expected owner of the disk, and configures how its snapshots are read.
@@ -40,12 +40,12 @@ const keepDamaged = "start the learner with a new data directory, and keep the o
 // OpenLearnerDisk reads the data directory of a learner. It refuses a disk that is damaged, belongs to another node, or
 // was made for other acceptors. The error then explains the problem, and the process must exit.
 func OpenLearnerDisk(fsys wal.FS, dir string, opts LearnerOptions) (*LearnerDisk, snapshot.Found, error) {
-	d := &LearnerDisk{fs: fsys, dir: dir}
+	d := &LearnerDisk{fs: fsys, dir: dir, writing: make(chan struct{}, 1)}
 	if err := d.identify(opts); err != nil {
 		return nil, snapshot.Found{}, err
 	}
 	keeper, found, err := snapshot.Open(snapshot.Options{
-		FS: fsys, Dir: dir, Cluster: d.stored.Cluster, Bind: d.Adopt, Raise: d.Raise,
+		FS: fsys, Dir: dir, Cluster: d.Cluster(), Bind: d.Adopt, Raise: d.Raise,
 		Decode: opts.Decode, Room: opts.Room, Sizes: opts.Sizes,
 	})
 	if err != nil {
@@ -79,8 +79,7 @@ func (d *LearnerDisk) identify(opts LearnerOptions) error {
 		stored.Identity = paxos.Identity{Node: opts.Node, Store: opts.FreshStore, Config: opts.Seeds}
 	}
 	stored.Starts++
-	d.stored = stored
-	return d.write(wal.Restart)
+	return d.write(wal.Restart, stored)
 }
 
 // checkBlank refuses a directory that has no identity but holds a journal or snapshots.
@@ -100,77 +99,71 @@ func (d *LearnerDisk) checkBlank() error {
 	return err
 }
 
-func (d *LearnerDisk) write(how func(wal.FS, string, wal.Stored) error) error {
-	if err := how(d.fs, d.dir, d.stored); err != nil {
+func (d *LearnerDisk) write(how func(wal.FS, string, wal.Stored) error, stored wal.Stored) error {
+	if err := how(d.fs, d.dir, stored); err != nil {
 		return fmt.Errorf("identity in %s: %w", d.dir, err)
 	}
+	d.stored.Store(&stored)
 	return nil
+}
+
+// edit returns a copy of the identity. Nobody else changes the identity until the caller calls done.
+func (d *LearnerDisk) edit() (stored wal.Stored, done func()) {
+	d.writing <- struct{}{}
+	return *d.stored.Load(), func() { <-d.writing }
 }
 
 // Adopt durably binds an unbound disk to cluster. A bound disk refuses every other cluster. Any goroutine may call it.
 func (d *LearnerDisk) Adopt(cluster paxos.ClusterID) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	switch d.stored.Cluster {
+	stored, done := d.edit()
+	defer done()
+	switch stored.Cluster {
 	case cluster:
 		return nil
 	case paxos.ClusterID{}:
-		d.stored.Cluster, d.stored.Standing = cluster, paxos.Member
-		return d.write(wal.WriteIdentity)
+		stored.Cluster, stored.Standing = cluster, paxos.Member
+		return d.write(wal.WriteIdentity, stored)
 	}
 	return fmt.Errorf("the disk in %s belongs to cluster %s, the acceptors to cluster %s. Keep it: it may be the "+
 		"only copy of its cluster's state. To get that state back, start all acceptors with new data directories, "+
 		"then the learners, and run paxosctl recover. To join the acceptors' cluster, start this learner with a new "+
-		"data directory", d.dir, d.stored.Cluster, cluster)
+		"data directory", d.dir, stored.Cluster, cluster)
 }
 
 // Raise records the cluster's version durably, so that a release that cannot read this version leaves the disk alone.
 // Call it before writing any data of that version. Any goroutine may call it.
 func (d *LearnerDisk) Raise(version paxos.Number) error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if version <= max(d.stored.Version, paxos.FirstVersion) {
+	stored, done := d.edit()
+	defer done()
+	if version <= max(stored.Version, paxos.FirstVersion) {
 		return nil
 	}
-	before := d.stored.Version
-	d.stored.Version = version
-	err := d.write(wal.WriteIdentity)
-	if err != nil {
-		d.stored.Version = before
-	}
-	return err
+	stored.Version = version
+	return d.write(wal.WriteIdentity, stored)
 }
 
 // Leave records durably that the learner has left its cluster for a recovery. Any goroutine may call it.
 func (d *LearnerDisk) Leave() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.stored.Standing == paxos.Left || d.stored.Cluster.IsZero() {
+	stored, done := d.edit()
+	defer done()
+	if stored.Standing == paxos.Left || stored.Cluster.IsZero() {
 		return nil
 	}
-	d.stored.Standing = paxos.Left
-	return d.write(wal.WriteIdentity)
+	stored.Standing = paxos.Left
+	return d.write(wal.WriteIdentity, stored)
 }
 
 // Left reports whether the learner has left its cluster.
-func (d *LearnerDisk) Left() bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.stored.Standing == paxos.Left
-}
+func (d *LearnerDisk) Left() bool { return d.stored.Load().Standing == paxos.Left }
 
 // Cluster returns the cluster that the disk is bound to, or zero if it is not yet bound.
-func (d *LearnerDisk) Cluster() paxos.ClusterID {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.stored.Cluster
-}
+func (d *LearnerDisk) Cluster() paxos.ClusterID { return d.stored.Load().Cluster }
 
 // Store returns the id of the disk itself.
-func (d *LearnerDisk) Store() paxos.StoreID { return d.stored.Store }
+func (d *LearnerDisk) Store() paxos.StoreID { return d.stored.Load().Store }
 
 // Starts returns how often the learner has started with this disk.
-func (d *LearnerDisk) Starts() uint64 { return d.stored.Starts }
+func (d *LearnerDisk) Starts() uint64 { return d.stored.Load().Starts }
 
 // Close closes the files. All saved snapshots are already durable.
 func (d *LearnerDisk) Close() error { return d.Keeper.Close() }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -87,7 +88,8 @@ type Loop struct {
 	inbox         inbox
 	done          chan struct{}
 	asking        map[paxos.NodeID]*asked
-	answers       []told // the current turn's answers to local callers
+	waiters       sync.Pool // of *asked, for Do
+	answers       []told    // the current turn's answers to local callers
 	sum           paxos.Effects
 	awaited       []*awaited
 	after         func() // set by AfterTurns; may be nil
@@ -110,6 +112,7 @@ type Counts struct {
 func New(opts Options) *Loop {
 	room := cmp.Or(opts.Room, usualRoom)
 	l := &Loop{opts: opts, events: newRing(room), inbox: newInbox(room), done: make(chan struct{}), asking: map[paxos.NodeID]*asked{}}
+	l.waiters.New = func() any { return &asked{answer: make(chan answer, 1)} }
 	l.turned.Store(opts.Now().UnixNano())
 	if role, ok := opts.Role.(interface{ Known() *paxos.Adoption }); ok {
 		l.known = role.Known()

@@ -9,11 +9,11 @@ import (
 	"net/netip"
 	"net/url"
 	"os"
-	"slices"
 	"strconv"
 
 	"paxos/client"
 	"paxos/gossip"
+	"paxos/internal/base/network"
 	"paxos/internal/node/routes"
 
 	"paxos/internal/frontend/dns"
@@ -30,7 +30,7 @@ func (n *storeNode) newCatalog() (*catalog.Registry, error) {
 		return nil, fmt.Errorf("%w: --catalog-password-file: %w", ErrUsage, err)
 	}
 	return catalog.New(catalog.Options{Settings: n.Settings, Store: n.flat, User: user, IsOwn: n.isOwnPort,
-		Address: n.Gossip.Address, Log: n.Log}), nil
+		Address: n.Gossip.Address, Network: n.Hub.Dialer.Network, Log: n.Log}), nil
 }
 
 func catalogUser(s *config.Catalog, hasTLS bool) (store.Credentials, error) {
@@ -51,12 +51,12 @@ func catalogUser(s *config.Catalog, hasTLS bool) (store.Credentials, error) {
 }
 
 func (n *storeNode) isOwnPort(to netip.AddrPort) bool {
-	return isPortOf(n.Gossip.Members(), n.edges.listeners, to)
+	return isPortOf(n.Hub.Dialer.Network.System, n.Gossip.Members(), n.edges.listeners, to)
 }
 
 // isPortOf reports whether an address joins a host and a port of the cluster. Gossip does not tell the ports for Consul
 // and DNS, so this node's listeners stand for all.
-func isPortOf(members []gossip.Member, listeners []client.Listener, to netip.AddrPort) bool {
+func isPortOf(system network.System, members []gossip.Member, listeners []client.Listener, to netip.AddrPort) bool {
 	var addresses []string
 	for _, l := range listeners {
 		addresses = append(addresses, l.Address)
@@ -75,11 +75,8 @@ func isPortOf(members []gossip.Member, listeners []client.Listener, to netip.Add
 	if !ownPort || ownHost {
 		return ownPort
 	}
-	local, err := net.InterfaceAddrs()
-	return err != nil || slices.ContainsFunc(local, func(a net.Addr) bool {
-		network, is := a.(*net.IPNet)
-		return is && network.IP.Equal(to.Addr().AsSlice())
-	})
+	ownHost, err := system.IsOwn(to.Addr())
+	return ownHost || err != nil
 }
 
 // addCatalogTask runs the copy of the catalog, the checker and DNS. The loop waits for them when the node stops, so

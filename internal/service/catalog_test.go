@@ -6,6 +6,7 @@ import (
 
 	"paxos/client"
 	"paxos/gossip"
+	"paxos/internal/base/network"
 )
 
 func TestOwnPortsAreThoseOfGossipAndOfTheListeners(t *testing.T) {
@@ -15,7 +16,7 @@ func TestOwnPortsAreThoseOfGossipAndOfTheListeners(t *testing.T) {
 		"192.0.2.2:4001": true, "192.0.2.2:7946": true, "192.0.2.2:2379": true, "192.0.2.2:8500": true,
 		"127.0.0.5:8500": true, "192.0.2.2:8080": false, "127.0.0.1:8080": false, "198.51.100.7:8500": false,
 	} {
-		if isPortOf(members, listeners, netip.MustParseAddrPort(address)) != want {
+		if isPortOf(network.OS(), members, listeners, netip.MustParseAddrPort(address)) != want {
 			t.Errorf("%s: want %v", address, want)
 		}
 	}

@@ -20,6 +20,7 @@ import (
 
 	"paxos/internal/base/sleep"
 	"paxos/internal/ctl"
+	"paxos/internal/node/assembly"
 	"paxos/internal/node/config"
 	"paxos/internal/service"
 	"paxos/paxos"
@@ -63,7 +64,7 @@ func (s site) start(name, dir string, flags ...string) host {
 	ctx, cancel := context.WithCancel(context.Background())
 	h := host{dir: dir, log: &output{}, ended: make(chan struct{})}
 	var err error
-	go func() { err = service.RunMachine(ctx, m, h.log); close(h.ended) }()
+	go func() { err = service.RunMachine(ctx, m, assembly.OS(), h.log); close(h.ended) }()
 	h.stop = sync.OnceValue(func() error { cancel(); <-h.ended; return err })
 	s.t.Cleanup(func() {
 		if _ = h.stop(); s.t.Failed() {

@@ -36,11 +36,12 @@ func Command(role paxos.RoleName) *cobra.Command {
 	settings := config.Flags(cmd.Flags(), role)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		becomeServer()
-		if err := readSettings(cmd, settings.Read); err != nil {
+		env := assembly.OS()
+		if err := readSettings(cmd, env.Network, settings.Read); err != nil {
 			return err
 		}
 		tuning.Start(settings.Tuning)
-		return Run(cmd.Context(), settings, os.Stderr)
+		return Run(cmd.Context(), settings, env, os.Stderr)
 	}
 	return cmd
 }
@@ -52,11 +53,12 @@ func MachineCommand() *cobra.Command {
 	settings := config.MachineFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		becomeServer()
-		if err := readSettings(cmd, settings.Read); err != nil {
+		env := assembly.OS()
+		if err := readSettings(cmd, env.Network, settings.Read); err != nil {
 			return err
 		}
 		tuning.Start(settings.Common.Tuning)
-		return RunMachine(cmd.Context(), settings, os.Stderr)
+		return RunMachine(cmd.Context(), settings, env, os.Stderr)
 	}
 	return cmd
 }

@@ -40,7 +40,7 @@ func builtWithDefaults(t *testing.T, role paxos.RoleName, more ...string) (n *st
 		n = service.(*storeNode)
 		return unstarted{n}, err
 	}
-	if err := assembly.Run(t.Context(), settings, assembly.Options{Application: begin, Log: log}); err != errBuilt {
+	if err := assembly.Run(t.Context(), settings, assembly.Options{Environment: assembly.OS(), Application: begin, Log: log}); err != errBuilt {
 		t.Fatal(err)
 	}
 	return n

@@ -3,7 +3,6 @@ package service
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -48,11 +47,12 @@ func (n *storeNode) listenForEdges() {
 			return nil
 		}
 		told := client.Listener{API: api, Address: address}
-		l, err := net.Listen("tcp", address)
-		if err == nil && api == "dns" {
-			if n.edges.dnsUDP, err = net.ListenPacket("udp", l.Addr().String()); err != nil {
-				err, l = errors.Join(err, l.Close()), nil
-			}
+		var l net.Listener
+		var err error
+		if api == "dns" {
+			l, n.edges.dnsUDP, err = n.Hub.Dialer.Network.ListenBoth(n.Life, address)
+		} else {
+			l, err = n.Hub.Dialer.Network.Listen(n.Life, address)
 		}
 		if err != nil {
 			told.Error = err.Error()

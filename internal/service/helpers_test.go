@@ -20,6 +20,7 @@ import (
 	"go.uber.org/goleak"
 
 	"paxos/client"
+	"paxos/internal/node/assembly"
 	"paxos/internal/node/config"
 	"paxos/internal/service"
 	"paxos/paxos"
@@ -185,7 +186,7 @@ func runAt(t testing.TB, role paxos.RoleName, address string, flags ...string) *
 	ctx, stop := context.WithCancel(context.Background())
 	n := &inside{address: address, stop: stop, ended: make(chan error, 1)}
 	s := settingsOf(t, role, flags...)
-	go func() { n.ended <- service.Run(ctx, s, &n.log) }()
+	go func() { n.ended <- service.Run(ctx, s, assembly.OS(), &n.log) }()
 	t.Cleanup(func() {
 		if err := n.end(); err != nil && !errors.Is(err, errEnded) {
 			t.Errorf("%s: %v", s.ID, err)

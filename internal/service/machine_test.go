@@ -15,6 +15,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"paxos/internal/node/assembly"
 	"paxos/internal/node/config"
 	"paxos/internal/service"
 	"paxos/test/support/ports"
@@ -31,7 +32,7 @@ func runAlone(t *testing.T, dir string, log *output) (address string, end func()
 		"--allow-unsafe-filesystem"}), m.Check())
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	go func() { ended <- service.RunMachine(ctx, m, log) }()
+	go func() { ended <- service.RunMachine(ctx, m, assembly.OS(), log) }()
 	end = sync.OnceValue(func() error { stop(); return <-ended })
 	t.Cleanup(func() { _ = end() })
 	return address, end

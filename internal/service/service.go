@@ -30,13 +30,15 @@ func init() {
 }
 
 // Run runs a node until ctx ends (nil) or until it must not go on.
-func Run(ctx context.Context, s *config.Settings, log io.Writer) error {
-	return runProcess(s, s.ID, log, func(o assembly.Options) error { return assembly.Run(ctx, s, o) })
+func Run(ctx context.Context, s *config.Settings, env assembly.Environment, log io.Writer) error {
+	return runProcess(s, env, log, func(o assembly.Options) error { return assembly.Run(ctx, s, o) })
 }
 
 // RunMachine is Run for a machine.
-func RunMachine(ctx context.Context, s *config.Machine, log io.Writer) error {
-	return runProcess(s.Nodes[0], paxos.NodeID(s.Name), log, func(o assembly.Options) error {
+func RunMachine(ctx context.Context, s *config.Machine, env assembly.Environment, log io.Writer) error {
+	common := *s.Common
+	common.ID = paxos.NodeID(s.Name)
+	return runProcess(&common, env, log, func(o assembly.Options) error {
 		m := assembly.NewMachine(s, o)
 		var reporting sync.WaitGroup
 		defer reporting.Wait()
@@ -47,12 +49,12 @@ func RunMachine(ctx context.Context, s *config.Machine, log io.Writer) error {
 	})
 }
 
-func runProcess(s *config.Settings, name paxos.NodeID, out io.Writer, run func(assembly.Options) error) error {
-	log, err := logging.New(out, s.LogLevel, s.LogFormat, name)
+func runProcess(s *config.Settings, env assembly.Environment, out io.Writer, run func(assembly.Options) error) error {
+	log, err := logging.New(out, s.LogLevel, s.LogFormat, s.ID)
 	if err != nil {
 		return err
 	}
-	err = run(assembly.Options{Application: new(process).begin, Log: log, Version: Version(),
+	err = run(assembly.Options{Environment: env, Application: new(process).begin, Log: log, Version: Version(),
 		TraceDir: os.Getenv(audit.TraceVariable)})
 	if err == nil {
 		log.Info(local.ToldToStop) // after all else

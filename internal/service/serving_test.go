@@ -17,6 +17,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"paxos/internal/node/assembly"
 	"paxos/internal/node/config"
 	"paxos/internal/service"
 	"paxos/test/support/ports"
@@ -70,7 +71,7 @@ func (c *trio) start(names ...string) (stop func()) {
 		m := config.MachineFlags(set)
 		testutil.Must(c.t, set.Parse(args), m.Check())
 		running.Go(func() {
-			if err := service.RunMachine(ctx, m, &output{}); err != nil {
+			if err := service.RunMachine(ctx, m, assembly.OS(), &output{}); err != nil {
 				c.t.Errorf("%s: %v", name, err)
 			}
 		})

@@ -9,12 +9,14 @@ import (
 	"github.com/spf13/pflag"
 
 	"paxos/internal/base/logging"
+	"paxos/internal/base/network"
 	"paxos/paxos"
 )
 
 // readSettings completes the flags from the environment, checks them, and logs the warnings.
-func readSettings(cmd *cobra.Command, read func(*pflag.FlagSet) ([]string, error)) error {
-	warnings, err := read(cmd.Flags())
+func readSettings(cmd *cobra.Command, n *network.Network,
+	read func(*pflag.FlagSet, *network.Network) ([]string, error)) error {
+	warnings, err := read(cmd.Flags(), n)
 	logWarnings(os.Stderr, cmd.Flags(), warnings)
 	if err != nil {
 		return fmt.Errorf("%w: %v", ErrUsage, err)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math"
 	"slices"
-	"sync"
 	"time"
 
 	"paxos/internal/node"
@@ -159,8 +158,8 @@ type lookupWaiter struct {
 	Lookup
 }
 
-var lookupWaiters = sync.Pool{New: func() any {
+func newLookupWaiter() any {
 	w := &lookupWaiter{waiter: newWaiter(false)}
 	w.Done = func() { w.given <- true }
 	return w
-}}
+}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,6 +28,7 @@ type Reader struct {
 	users  atomic.Pointer[kv.Users] // nil before the first turn
 
 	linearizable *serve.Gatherer[*Lookup]
+	waiters      sync.Pool // of *lookupWaiter
 }
 
 // NewReader makes a reader; the loop must not run yet.
@@ -34,6 +36,7 @@ func NewReader(n *Node, m *kv.Machine) *Reader {
 	r := &Reader{Node: n, Machine: m, Watches: &WatchLimit{Most: MostWatches}, LogTime: n.Learner.LogTime}
 	r.linearizable = serve.NewGatherer(n.Node, r.appendQuestions, refuseLookups)
 	r.linearizable.HoldsAll = true
+	r.waiters.New = newLookupWaiter
 	n.Loop.AfterTurns(func() {
 		if users := m.Users(); users != r.users.Load() {
 			r.users.Store(users)
@@ -80,7 +83,7 @@ func (r *Reader) lookUp(ctx context.Context, read Read, keys []KeyRead) (Lookup,
 			return Lookup{}, err
 		}
 	}
-	w := lookupWaiters.Get().(*lookupWaiter)
+	w := r.waiters.Get().(*lookupWaiter)
 	w.Read, w.Keys = read, keys
 	w.alarm.Reset(read.Timeout + r.Settings.RequestTimeout)
 	r.Start(ctx, &w.Lookup)
@@ -99,7 +102,7 @@ func (r *Reader) lookUp(ctx context.Context, read Read, keys []KeyRead) (Lookup,
 	}
 	if free {
 		w.Reset()
-		lookupWaiters.Put(w)
+		r.waiters.Put(w)
 	}
 	return got, err
 }

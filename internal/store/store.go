@@ -42,11 +42,13 @@ type Store struct {
 	Reads   Reads // of learners
 	limiter *limiter
 	batcher *batcher
+	waiters sync.Pool // of *commandWaiter
 }
 
 // New makes a store over a loop in which a client service's session is.
 func New(n *Node, reads Reads) *Store {
-	return &Store{Node: n, Reads: reads, limiter: newLimiter(n.Settings.RequestTimeout), batcher: newBatcher(n)}
+	return &Store{Node: n, Reads: reads, limiter: newLimiter(n.Settings.RequestTimeout), batcher: newBatcher(n),
+		waiters: sync.Pool{New: newCommandWaiter}}
 }
 
 // Request is a command that was checked, and may be submitted.
@@ -125,9 +127,7 @@ type commandWaiter struct{ waiter[result] }
 
 func (w *commandWaiter) Settle(s *paxos.Settled, err error) { w.given <- result{*s, err} }
 
-var commandWaiters = sync.Pool{New: func() any {
-	return &commandWaiter{newWaiter(result{err: context.DeadlineExceeded})}
-}}
+func newCommandWaiter() any { return &commandWaiter{newWaiter(result{err: context.DeadlineExceeded})} }
 
 // submit submits a command and waits for its fate; with noWait only for its name.
 func (s *Store) submit(ctx context.Context, r Request, timeout time.Duration, noWait bool) (paxos.Settled, error) {
@@ -135,12 +135,12 @@ func (s *Store) submit(ctx context.Context, r Request, timeout time.Duration, no
 	if !s.limiter.admit(charge) {
 		return serve.OverloadedFate, nil
 	}
-	w := commandWaiters.Get().(*commandWaiter)
+	w := s.waiters.Get().(*commandWaiter)
 	w.alarm.Reset(timeout + s.Settings.RequestTimeout)
 	s.batcher.submit(ctx, timeout, s.submission(r, timeout, noWait, w))
 	got, free, err := w.wait(ctx)
 	if free {
-		commandWaiters.Put(w)
+		s.waiters.Put(w)
 	}
 	if err == nil {
 		err = got.err

@@ -13,7 +13,7 @@ import (
 var tiers = [][]string{
 	{"internal/base/codec", "internal/base/newfile", "internal/base/plaintext", "internal/base/random",
 		"internal/base/sleep"},
-	{"paxos"},
+	{"paxos", "internal/base/network"},
 	{"internal/rsm", "internal/base/human"},
 	{"proposer", "acceptor", "learner", "kv", "client/session", "client/wire"},
 	{"client/api", "internal/rsm/custom"},
@@ -64,11 +64,11 @@ var tiers = [][]string{
 	{"internal/ctl"},
 	{"cmd/proposer", "cmd/acceptor", "cmd/learner", "cmd/client", "cmd/node", "cmd/paxosctl"},
 	{"test/support/testutil"},
-	{"test/support/ports", "test/support/authority", "test/support/users"},
+	{"test/support/memnet", "test/support/ports", "test/support/authority", "test/support/users"},
 	{"test/support/seaweed", "test/style", "test/support/history", "test/support/late", "test/support/markdown",
 		"test/release", "test/scenes", "test/support/netns", "test/crash", "test/mutants", "test/chaos/lossfs"},
-	{"test/support/harness"},
-	{"test/chaos", "test/partial"},
+	{"test/support/harness", "test/support/testcluster"},
+	{"test/chaos", "test/partial", "test/cluster"},
 	{"test/integration", "test/scripts", "test/docs", "test/e2e", "test/kubernetes",
 		"test/browser", "test/replica"},
 	// What proves, run by hand: a main each over one of the packages above.
@@ -111,7 +111,8 @@ var owners = map[string][]string{
 	"github.com/hashicorp/memberlist": {"gossip"},
 	"github.com/hashicorp/consul/":    {"internal/frontend/consul"},
 	"github.com/hashicorp/go-bexpr":   {"internal/frontend/consul"},
-	"github.com/miekg/dns":            {"internal/frontend/dns", "test/foreign"},
+	"github.com/miekg/dns": {"internal/frontend/dns", "test/foreign", "test/support/testcluster",
+		"test/cluster"},
 	"github.com/gin-gonic/": {"internal/node/routes", "internal/http/httpio", "internal/frontend/rest",
 		"internal/frontend/rest/reads", "internal/frontend/rest/relay", "internal/frontend/rest/storeio",
 		"internal/frontend/rest/streams", "internal/frontend/rest/writes", "internal/page", "internal/service",
@@ -125,13 +126,12 @@ var owners = map[string][]string{
 	"github.com/hanwen/go-fuse/": {"test/chaos/lossfs"},
 	"github.com/minio/":          {"internal/disk/backups", "test/support/seaweed"},
 	"go.etcd.io/": {"test/foreign", "internal/frontend/etcd", "test/etcd", "bench/peers/etcd",
-		"internal/disk/etcddb"},
+		"internal/disk/etcddb", "test/cluster"},
 	"sigs.k8s.io/kind/": {"test/e2e", "test/manifests"},
 	"k8s.io/": {"test/foreign", "internal/cluster/kube", "test/e2e", "test/manifests",
 		"test/kubernetes"},
 	// it would let a node write what no journal knows of
-	"paxos/internal/base/newfile": append([]string{"internal/security/certs", "internal/node/assembly"},
-		commandLine...),
+	"paxos/internal/base/newfile": append([]string{"internal/security/certs"}, commandLine...),
 }
 
 // commandLine lists the packages of paxosctl that may use cobra and open files.
@@ -245,7 +245,7 @@ func TestOnlyTheJournalAndTheSnapshotsKnowFiles(t *testing.T) {
 // no journal and no snapshot knows of.
 func TestOnlyTheKeepersOfDisksNameTheFileSystem(t *testing.T) {
 	allowed := []string{"internal/disk/wal/memfs", "internal/disk/snapshot", "internal/node", "test/crash",
-		"test/chaos/lossfs"}
+		"test/chaos/lossfs", "test/support/testcluster"}
 	for _, s := range sources(t) {
 		if s.test || slices.Contains(allowed, s.pkg) {
 			continue

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"paxos/internal/node/assembly"
 	"paxos/internal/node/config"
 	"paxos/internal/service"
 	"paxos/paxos"
@@ -50,7 +51,7 @@ func start(t testing.TB, role paxos.RoleName, gossip string, flags ...string) *n
 	testutil.Must(t, s.Check())
 	ctx, cancel := context.WithCancel(context.Background())
 	log, ended := &output{}, make(chan error, 1)
-	go func() { ended <- service.Run(ctx, s, log) }()
+	go func() { ended <- service.Run(ctx, s, assembly.OS(), log) }()
 	n.stop = sync.OnceFunc(func() {
 		cancel()
 		if err := <-ended; err != nil {

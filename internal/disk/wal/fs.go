@@ -29,6 +29,16 @@ type FS interface {
 	SyncDir(dir string) error
 }
 
+// Volume is an FS with what a process needs besides to own a directory on it. The functions of the same names
+// describe the methods.
+type Volume interface {
+	FS
+	Lock(dir, who string) (Unlocker, error)
+	CheckFileSystem(dir string) error
+	SpaceOf(dir string) (Space, error)
+	MountOf(dir string) string
+}
+
 // File is an open file of an FS.
 type File interface {
 	io.ReaderAt
@@ -68,7 +78,7 @@ func reserve(f File, size int64) error {
 }
 
 // OS returns the operating system's file system.
-func OS() FS { return osFS{} }
+func OS() Volume { return osFS{} }
 
 type osFS struct{}
 
@@ -91,6 +101,10 @@ func (osFS) SyncDir(dir string) error { return syncDir(dir) }
 func (osFS) CheckFileSystem(dir string) error { return CheckFileSystem(dir) }
 
 func (osFS) SpaceOf(dir string) (Space, error) { return SpaceOf(dir) }
+
+func (osFS) MountOf(dir string) string { return MountOf(dir) }
+
+func (osFS) Lock(dir, who string) (Unlocker, error) { return Lock(dir, who) }
 
 func (osFS) ReadDir(dir string) ([]string, error) {
 	entries, err := os.ReadDir(dir)

@@ -61,7 +61,7 @@ func (s Stored) unsigned() Stored {
 // returns an identity, the file and its name are durable.
 func ReadIdentity(fsys FS, dir string) (s Stored, found bool, err error) {
 	name := filepath.Join(dir, identityName)
-	text, err := readAll(fsys, name)
+	text, err := ReadFile(fsys, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return Stored{}, false, nil
 	}
@@ -93,7 +93,11 @@ func WriteIdentity(fsys FS, dir string, s Stored) error {
 	if _, reason := decodeIdentity(text); reason != "" {
 		return fmt.Errorf("this identity could not be read back: %s", reason)
 	}
-	name := filepath.Join(dir, identityName)
+	return WriteFile(fsys, filepath.Join(dir, identityName), text)
+}
+
+// WriteFile replaces a small file atomically and durably.
+func WriteFile(fsys FS, name string, text []byte) error {
 	temp := name + tempSuffix
 	if err := fsys.Remove(temp); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -104,7 +108,7 @@ func WriteIdentity(fsys FS, dir string, s Stored) error {
 	if err := fsys.Rename(temp, name); err != nil {
 		return err
 	}
-	return fsys.SyncDir(dir)
+	return fsys.SyncDir(filepath.Dir(name))
 }
 
 // encodeIdentity returns indented JSON, followed by a line with the CRC32C of that JSON.
@@ -160,7 +164,8 @@ func formatOf(id *paxos.Identity) uint32 {
 	return 2
 }
 
-func readAll(fsys FS, name string) ([]byte, error) {
+// ReadFile returns the content of a small file. A file that is larger than any identity counts as damaged.
+func ReadFile(fsys FS, name string) ([]byte, error) {
 	f, err := fsys.Open(name)
 	if err != nil {
 		return nil, err

@@ -12,12 +12,15 @@ import (
 
 const lockName = "LOCK"
 
-// DirLock is an exclusive lock on a data directory. The kernel releases it when the process exits for any reason.
-type DirLock struct{ file *os.File }
+// Unlocker is an exclusive lock on a data directory.
+type Unlocker interface{ Unlock() error }
+
+// dirLock is the operating system's lock, which the kernel releases when the process exits for any reason.
+type dirLock struct{ file *os.File }
 
 // Lock locks a data directory for this process, and creates the directory if it is missing. who is the node's id. If
 // the directory is already locked, Lock returns a *HeldError that names the holder's id, process and host.
-func Lock(dir string, who string) (*DirLock, error) {
+func Lock(dir string, who string) (Unlocker, error) {
 	if err := makeDir(filepath.Clean(dir)); err != nil {
 		return nil, fmt.Errorf("data directory %s: %w", dir, err)
 	}
@@ -29,7 +32,7 @@ func Lock(dir string, who string) (*DirLock, error) {
 		_ = f.Close()
 		return nil, err
 	}
-	return &DirLock{f}, nil
+	return &dirLock{f}, nil
 }
 
 func take(f *os.File, dir, who string) error {
@@ -63,4 +66,4 @@ func holder(f *os.File) string {
 }
 
 // Unlock releases the lock.
-func (l *DirLock) Unlock() error { return l.file.Close() }
+func (l *dirLock) Unlock() error { return l.file.Close() }

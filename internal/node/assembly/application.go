@@ -23,6 +23,7 @@ var ErrUsage = errors.New("usage")
 
 // Options are the same for all nodes of a process.
 type Options struct {
+	Environment
 	Application Application
 	Log         *logrus.Entry
 	Version     string // of the program

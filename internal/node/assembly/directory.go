@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
-	"paxos/internal/base/newfile"
 	"paxos/internal/disk/wal"
 	"paxos/internal/node/config"
 	"paxos/paxos"
@@ -23,30 +20,30 @@ func (r *running) takeDirectory(ctx context.Context) (string, error) {
 	s := r.settings
 	dir := filepath.Clean(s.Data)
 	var err error
-	if r.lock, err = lockDirectory(ctx, dir, s, r.Log); err != nil {
+	if r.lock, err = r.lockDirectory(ctx, dir, s); err != nil {
 		return "", err
 	}
 	if s.AllowUnsafe {
 		return dir, nil
 	}
-	return dir, wal.CheckFileSystem(dir)
+	return dir, r.Disk.CheckFileSystem(dir)
 }
 
 // lockDirectory takes the lock. One that another process holds may be on its way
 // to be free: on Kubernetes the successor of a deleted pod starts while the old
 // one ends.
-func lockDirectory(ctx context.Context, dir string, s *config.Settings, log *logrus.Entry) (*wal.DirLock, error) {
+func (o Options) lockDirectory(ctx context.Context, dir string, s *config.Settings) (wal.Unlocker, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.LockWait)
 	defer cancel()
 	ticker := time.NewTicker(lockEvery)
 	defer ticker.Stop()
 	for told := false; ; told = true {
-		lock, err := wal.Lock(dir, string(s.ID))
+		lock, err := o.Disk.Lock(dir, string(s.ID))
 		if !errors.As(err, new(*wal.HeldError)) || ctx.Err() != nil {
 			return lock, err
 		}
 		if !told {
-			log.Warnf("waiting at most %v for the data directory: %v", s.LockWait, err)
+			o.Log.Warnf("waiting at most %v for the data directory: %v", s.LockWait, err)
 		}
 		select {
 		case <-ticker.C:
@@ -59,8 +56,12 @@ func lockDirectory(ctx context.Context, dir string, s *config.Settings, log *log
 const customMark = "replica"
 
 // claimDirectory refuses a machine's directory that the other kind of program has used, and marks a new one.
-func claimDirectory(dir string, custom bool) error {
-	has := func(name string) bool { _, err := os.Stat(filepath.Join(dir, name)); return err == nil }
+func (e Environment) claimDirectory(dir string, custom bool) error {
+	names, err := e.Disk.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	has := func(name string) bool { return slices.Contains(names, name) }
 	switch marked := has(customMark); {
 	case marked == custom:
 		return nil
@@ -70,5 +71,5 @@ func claimDirectory(dir string, custom bool) error {
 	case has(string(paxos.AcceptorRole)) || has(string(paxos.LearnerRole)):
 		return fmt.Errorf("%s belongs to the key-value store (it has no file %q), and was not changed", dir, customMark)
 	}
-	return newfile.Write(filepath.Join(dir, customMark), nil, 0o600)
+	return wal.WriteFile(e.Disk, filepath.Join(dir, customMark), nil)
 }

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"paxos/gossip"
 	"paxos/internal/base/tuning"
 	"paxos/internal/node/config"
@@ -15,27 +13,22 @@ import (
 	"paxos/proposer"
 )
 
-// startGossip starts the gossip of a process. o says who that is, and s has the other options.
-func startGossip(s *config.Settings, log *logrus.Entry, o gossip.Options) (*gossip.Gossip, error) {
+// startGossip starts the gossip of a process. who says which process that is, and s has the other options.
+func (o Options) startGossip(s *config.Settings, who gossip.Options) (*gossip.Gossip, error) {
 	if s.AdvertisesWildcard() {
-		log.Warnf("this node advertises %s, which works only on this machine: set --advertise HOST:PORT", s.Advertise)
+		o.Log.Warnf("this node advertises %s, which works only on this machine: set --advertise HOST:PORT", s.Advertise)
 	}
 	if s.TLS.On() && s.GossipKeyFile == "" {
-		log.Warn("TLS does not cover gossip: without --gossip-key-file anybody who reaches its port may join")
+		o.Log.Warn("TLS does not cover gossip: without --gossip-key-file anybody who reaches its port may join")
 	}
-	o.Bind, o.Advertise, o.Label, o.Seeds = s.GossipListen, s.GossipAdvertise, s.Name, s.Join
-	o.KeyFile, o.Log, o.Fast = s.GossipKeyFile, log, s.Local
-	g, err := gossip.Start(o)
-	if err != nil {
-		return nil, fmt.Errorf("gossip: %w", err)
-	}
-	return g, nil
+	who.Bind, who.Advertise, who.Label, who.Seeds = s.GossipListen, s.GossipAdvertise, s.Name, s.Join
+	who.KeyFile, who.Log, who.Fast, who.Network = s.GossipKeyFile, o.Log, s.Local, o.Network
+	return gossip.Start(who)
 }
 
-func stopGossip(g *gossip.Gossip, limit time.Duration) {
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
-	_ = g.Stop(ctx) // the others notice in any case
+// stopGossip returns when gossip's port is free, which takes a second at most.
+func stopGossip(g *gossip.Gossip) {
+	_ = g.Stop(context.Background()) // the others notice even without a goodbye
 }
 
 // leaderEvery is how often a proposer updates its claim to lead in gossip.

@@ -32,12 +32,12 @@ func (r *running) makeLearner(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := node.CheckEvidence(wal.OS(), dir, s.ID); err != nil {
+	if err := node.CheckEvidence(r.Disk, dir, s.ID); err != nil {
 		return err
 	}
-	disk, found, err := node.OpenLearnerDisk(wal.OS(), dir, node.LearnerOptions{
+	disk, found, err := node.OpenLearnerDisk(r.Disk, dir, node.LearnerOptions{
 		Node: s.ID, Seeds: s.Seeds(), FreshStore: paxos.StoreID(random.ID()), Decode: r.parts.Rules.ReadState,
-		Room: func() (int64, error) { return roomIn(dir) },
+		Room: func() (int64, error) { return r.roomIn(dir) },
 	})
 	if err != nil {
 		return err
@@ -70,8 +70,8 @@ func (r *running) makeLearner(ctx context.Context) error {
 }
 
 // roomIn is how much a learner may write to the disk: the last of it is for others.
-func roomIn(dir string) (int64, error) {
-	space, err := wal.SpaceOf(dir)
+func (r *running) roomIn(dir string) (int64, error) {
+	space, err := r.Disk.SpaceOf(dir)
 	if err == nil && space == (wal.Space{}) {
 		return math.MaxInt64, nil // nobody tells
 	}

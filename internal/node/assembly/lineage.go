@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/sirupsen/logrus"
 	"golang.org/x/sync/errgroup"
 
 	"paxos/gossip"
@@ -18,39 +17,39 @@ import (
 
 // clusterOnDisk returns the cluster of a node's directory. It returns zero if the directory is blank, damaged or
 // another node's; the node reports that when it opens the directory.
-func clusterOnDisk(s *config.Settings) paxos.ClusterID {
-	stored, _, err := wal.ReadIdentity(wal.OS(), s.Data)
+func (e Environment) clusterOnDisk(s *config.Settings) paxos.ClusterID {
+	stored, _, err := wal.ReadIdentity(e.Disk, s.Data)
 	if err != nil || stored.Node != s.ID || stored.Standing == paxos.Forming {
 		return paxos.ClusterID{}
 	}
 	return stored.Cluster
 }
 
-// withDirectories adds to o what the directories of a process's nodes say of their cluster. If they belong to
+// withDirectories adds to who what the directories of a process's nodes say of their cluster. If they belong to
 // different clusters, the seeds decide.
-func withDirectories(o gossip.Options, nodes []*config.Settings, log *logrus.Entry) gossip.Options {
+func (o Options) withDirectories(ctx context.Context, who gossip.Options, nodes []*config.Settings) gossip.Options {
 	for _, s := range nodes {
 		if !s.HasDisk() {
 			continue
 		}
-		cluster, addresses, moved := recall(s, log)
-		o.Moved = o.Moved || moved
-		if o.Lineage.Excludes(cluster) {
-			log.Warnf("%s belongs to cluster %s, but this machine's other directory to cluster %s", s.Data,
-				cluster.Cluster, o.Lineage.Cluster)
-			o.Lineage, o.Remembered = paxos.Lineage{}, nil
+		cluster, addresses, moved := o.recall(ctx, s)
+		who.Moved = who.Moved || moved
+		if who.Lineage.Excludes(cluster) {
+			o.Log.Warnf("%s belongs to cluster %s, but this machine's other directory to cluster %s", s.Data,
+				cluster.Cluster, who.Lineage.Cluster)
+			who.Lineage, who.Remembered = paxos.Lineage{}, nil
 			break
 		}
-		o.Lineage, o.Remembered = cmp.Or(o.Lineage, cluster), append(o.Remembered, addresses...)
+		who.Lineage, who.Remembered = cmp.Or(who.Lineage, cluster), append(who.Remembered, addresses...)
 	}
-	return o
+	return who
 }
 
 // gossipOptions returns the options of a process with one node. A node that starts anew stays among the same
 // processes, whatever has become of its directory.
-func (r *running) gossipOptions() gossip.Options {
+func (r *running) gossipOptions(ctx context.Context) gossip.Options {
 	s := r.settings
-	o := withDirectories(gossip.Options{Node: s.ID, Role: s.Role, REST: s.Advertise}, []*config.Settings{s}, r.Log)
+	o := r.withDirectories(ctx, gossip.Options{Node: s.ID, Role: s.Role, REST: s.Advertise}, []*config.Settings{s})
 	if r.earlier == nil {
 		return o
 	}
@@ -61,14 +60,14 @@ func (r *running) gossipOptions() gossip.Options {
 }
 
 // machineGossipOptions returns the options of a machine.
-func machineGossipOptions(s *config.Machine, log *logrus.Entry) gossip.Options {
-	o := gossip.Options{Node: paxos.NodeID(s.Name), REST: s.Host, Ports: s.Ports}
+func (o Options) machineGossipOptions(ctx context.Context, s *config.Machine) gossip.Options {
+	who := gossip.Options{Node: paxos.NodeID(s.Name), REST: s.Host, Ports: s.Ports}
 	for _, id := range s.Common.Acceptors {
 		if name := paxos.NodeID(id).Machine(); name != "" {
-			o.SeedNames = append(o.SeedNames, paxos.NodeID(name))
+			who.SeedNames = append(who.SeedNames, paxos.NodeID(name))
 		}
 	}
-	return withDirectories(o, s.Nodes, log)
+	return o.withDirectories(ctx, who, s.Nodes)
 }
 
 // lineage returns the cluster that this node names in its requests, and expects in those of others: its own, or else

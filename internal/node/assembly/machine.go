@@ -9,8 +9,6 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/sirupsen/logrus"
-
 	"paxos/gossip"
 	"paxos/internal/base/metrics"
 	"paxos/internal/disk/wal"
@@ -56,35 +54,38 @@ func NewMachine(s *config.Machine, o Options) *Machine {
 
 // Run runs the machine until ctx ends, and then returns nil, or until the machine must not go on.
 func (m *Machine) Run(ctx context.Context) (err error) {
-	s, log := m.settings, m.options.Log
+	s, o := m.settings, m.options
+	defer o.Network.EndLookups()
 	common := *s.Nodes[0]
 	common.ID = paxos.NodeID(s.Name)
 	if dir := s.Common.Data; dir != "" {
-		lock, err := takeMachineDirectory(ctx, filepath.Clean(dir), &common, log)
+		lock, err := o.takeMachineDirectory(ctx, filepath.Clean(dir), &common)
 		if err != nil {
-			return withCause(err, dir)
+			return o.withCause(err, dir)
 		}
 		defer func() { _ = lock.Unlock() }()
-		if err := claimDirectory(dir, m.options.Custom); err != nil {
+		if err := o.claimDirectory(dir, o.Custom); err != nil {
 			return err
 		}
 	}
-	if m.gossip, err = startGossip(&common, log, machineGossipOptions(s, log)); err != nil {
+	if err := o.awaitOwnNames(ctx, &common); err != nil || ctx.Err() != nil {
 		return err
 	}
-	defer stopGossip(m.gossip, leaveLimit)
+	if m.gossip, err = o.startGossip(&common, o.machineGossipOptions(ctx, s)); err != nil {
+		return err
+	}
+	defer stopGossip(m.gossip)
 	return m.runNodes(ctx)
 }
 
 // takeMachineDirectory locks --data. It refuses the directory of a single node: the machine would not use its files,
 // and would look like one that has lost its disks.
-func takeMachineDirectory(ctx context.Context, dir string, s *config.Settings,
-	log *logrus.Entry) (*wal.DirLock, error) {
-	lock, err := lockDirectory(ctx, dir, s, log)
+func (o Options) takeMachineDirectory(ctx context.Context, dir string, s *config.Settings) (wal.Unlocker, error) {
+	lock, err := o.lockDirectory(ctx, dir, s)
 	if err != nil {
 		return nil, err
 	}
-	stored, found, err := wal.ReadIdentity(wal.OS(), dir)
+	stored, found, err := wal.ReadIdentity(o.Disk, dir)
 	if err == nil && !found {
 		return lock, nil
 	}

@@ -81,12 +81,11 @@ func (r *running) awaitRestart(ctx context.Context) error {
 // prepareRestart is called when all files are closed, and the directory is still locked.
 func (r *running) prepareRestart(again *restart) error {
 	r.Log.Warn(again.Error())
-	r.stopGossip(unbindLimit)
 	if !again.anew {
 		return nil
 	}
 	dir := filepath.Clean(r.settings.Data)
-	if err := node.BeginAnew(wal.OS(), dir, again.identity); err != nil {
+	if err := node.BeginAnew(r.Disk, dir, again.identity); err != nil {
 		return fmt.Errorf("the files in %s cannot be moved aside: %w", dir, err)
 	}
 	r.Log.Warnf("the old files were renamed to %s: "+

@@ -31,10 +31,6 @@ import (
 const (
 	drainLimit    = time.Second
 	requestsLimit = 2 * time.Second
-	leaveLimit    = 500 * time.Millisecond
-	// unbindLimit is for a node that starts anew. Gossip has its port until it has said goodbye, which may take longer
-	// than leaveLimit, and the next life needs that port.
-	unbindLimit = 10 * time.Second
 )
 
 // running is a node on its way up, at work, or on its way down.
@@ -43,7 +39,7 @@ type running struct {
 	settings *config.Settings
 	machine  *Machine // nil if the process has one node
 	service  Service
-	lock     *wal.DirLock
+	lock     wal.Unlocker
 	disk     *node.Disk
 	learner  *learning
 	space    space
@@ -65,8 +61,15 @@ func newRunning(s *config.Settings, o Options) *running {
 		parts: &routes.Parts{Endpoint: endpoint, Version: o.Version}}
 }
 
-// Run runs a single node until ctx ends, and then returns nil, or until the node must not go on.
-func Run(ctx context.Context, s *config.Settings, o Options) error { return runNode(ctx, s, o, nil) }
+// Run runs a single node until ctx ends, and then returns nil, or until the node must not go on. When it returns, the
+// node's ports and files are closed.
+func Run(ctx context.Context, s *config.Settings, o Options) error {
+	defer o.Network.EndLookups()
+	if err := o.awaitOwnNames(ctx, s); err != nil || ctx.Err() != nil {
+		return err
+	}
+	return runNode(ctx, s, o, nil)
+}
 
 // runNode runs a node, and starts it anew whenever it asks for that.
 func runNode(ctx context.Context, s *config.Settings, o Options, m *Machine) error {
@@ -77,7 +80,7 @@ func runNode(ctx context.Context, s *config.Settings, o Options, m *Machine) err
 		err := r.run(ctx)
 		earlier = r.gossip
 		if _, again := errors.AsType[*restart](err); !again {
-			return withCause(err, s.Data)
+			return o.withCause(err, s.Data)
 		}
 		if ctx.Err() != nil {
 			return nil
@@ -100,10 +103,10 @@ func (r *running) run(ctx context.Context) (err error) {
 	if err := r.build(ctx); err != nil {
 		return err
 	}
-	if r.listener, err = net.Listen("tcp", s.Listen); err != nil {
+	if r.listener, err = r.Network.Listen(context.WithoutCancel(ctx), s.Listen); err != nil {
 		return fmt.Errorf("--listen: %w", err)
 	}
-	if err := r.join(); err != nil {
+	if err := r.join(ctx); err != nil {
 		return err
 	}
 	r.Log.Infof("%s listens on %s, gossips on %s", s.ID, s.Listen, s.GossipListen)
@@ -137,6 +140,7 @@ func (r *running) build(ctx context.Context) (err error) {
 	if err := r.secure(hub); err != nil {
 		return err
 	}
+	hub.Dialer.Network = r.Network
 	if hub.Dialer.Cluster = r.lineage; r.Custom {
 		hub.Protocol = "x-paxos-replica/1"
 	}
@@ -183,12 +187,12 @@ func (r *running) secure(hub *transport.Hub) (err error) {
 }
 
 // join starts gossip, unless the machine has; from then on others may find this node.
-func (r *running) join() (err error) {
+func (r *running) join(ctx context.Context) (err error) {
 	s := r.settings
 	if r.machine != nil {
 		r.gossip = r.machine.gossip
 	} else {
-		r.gossip, err = startGossip(s, r.Log, r.gossipOptions())
+		r.gossip, err = r.startGossip(s, r.gossipOptions(ctx))
 	}
 	if err != nil {
 		return err
@@ -303,15 +307,10 @@ func (r *running) hearOfTheGone() {
 	})
 }
 
-// stopGossip stops the node's own gossip. That of a machine outlives its nodes.
-func (r *running) stopGossip(limit time.Duration) {
-	if r.gossip != nil && r.machine == nil {
-		stopGossip(r.gossip, limit)
-	}
-}
-
 func (r *running) close() {
-	r.stopGossip(leaveLimit)
+	if r.gossip != nil && r.machine == nil { // a machine's gossip outlives its nodes
+		stopGossip(r.gossip)
+	}
 	if r.listener != nil {
 		_ = r.listener.Close()
 	}

@@ -8,17 +8,15 @@ import (
 	"io/fs"
 	"maps"
 	"net"
-	"os"
+	"net/netip"
 	"path/filepath"
 	"reflect"
 	"slices"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"paxos/gossip"
-	"paxos/internal/base/newfile"
 	"paxos/internal/base/tuning"
+	"paxos/internal/disk/wal"
 	"paxos/internal/node/config"
 	"paxos/paxos"
 )
@@ -43,21 +41,19 @@ type peersFile struct {
 
 // ownAddress returns the address that a node advertises. It resolves a host name to its lowest IP address, because two
 // clusters may use the same names for different hosts.
-func ownAddress(s *config.Settings) string {
-	host, port, err := net.SplitHostPort(s.Advertise)
-	if err != nil {
+func (e Environment) ownAddress(ctx context.Context, s *config.Settings) string {
+	host, port, _ := net.SplitHostPort(s.Advertise) // the settings are checked
+	ips, err := e.Network.Resolve(ctx, host)
+	if err != nil || host == "" || net.ParseIP(host) != nil {
 		return s.Advertise
 	}
-	ips, err := net.LookupHost(host) // #nosec G704 -- the operator names this host, never a request
-	if err != nil {
-		return s.Advertise
-	}
-	return net.JoinHostPort(slices.Min(ips), port)
+	lowest := slices.MinFunc(ips, func(a, b netip.Addr) int { return cmp.Compare(a.String(), b.String()) })
+	return net.JoinHostPort(lowest.String(), port)
 }
 
 // readPeers returns the peersFile of a node, or the zero value if it has none that can be read.
-func readPeers(s *config.Settings) (f peersFile, err error) {
-	text, err := os.ReadFile(filepath.Join(s.Data, peersName)) // #nosec G703 -- the operator names the directory
+func (e Environment) readPeers(s *config.Settings) (f peersFile, err error) {
+	text, err := wal.ReadFile(e.Disk, filepath.Join(s.Data, peersName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return f, nil
 	}
@@ -70,14 +66,9 @@ func readPeers(s *config.Settings) (f peersFile, err error) {
 	return f, nil
 }
 
-func (f peersFile) write(dir string) error {
+func (e Environment) writePeers(s *config.Settings, f peersFile) error {
 	text, _ := json.MarshalIndent(f, "", "  ") // strings always encode
-	out, err := newfile.Create(filepath.Join(dir, peersName), 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = out.Write(append(text, '\n'))
-	return out.Finish(err)
+	return wal.WriteFile(e.Disk, filepath.Join(s.Data, peersName), append(text, '\n'))
 }
 
 // isMoved reports whether f was written at another address than here. The directory may then be that of another
@@ -107,9 +98,9 @@ func (f peersFile) currentMembers(c *paxos.Configuration, g *gossip.Gossip) (mem
 
 // rememberPeers keeps the node's peersFile and gossip's remembered addresses current, until ctx ends.
 func (r *running) rememberPeers(ctx context.Context) {
-	stored, _ := readPeers(r.settings) // recall has logged the error
-	here := ownAddress(r.settings)
-	for failing := false; ; {
+	stored, _ := r.readPeers(r.settings) // recall has logged the error
+	here := r.ownAddress(ctx, r.settings)
+	for failing := false; ctx.Err() == nil; {
 		changed := r.gossip.Changed()
 		err := r.updatePeers(&stored, here)
 		if err != nil && !failing {
@@ -137,7 +128,7 @@ func (r *running) updatePeers(stored *peersFile, here string) error {
 		return nil
 	}
 	r.gossip.Remember(next.addresses())
-	if err := next.write(s.Data); err != nil {
+	if err := r.writePeers(s, next); err != nil {
 		return err
 	}
 	*stored = next
@@ -146,16 +137,16 @@ func (r *running) updatePeers(stored *peersFile, here string) error {
 
 // recall returns what a node's directory says of its cluster and of the addresses of the members, and whether it has
 // moved.
-func recall(s *config.Settings, log *logrus.Entry) (cluster paxos.Lineage, addresses []string, moved bool) {
-	f, err := readPeers(s)
+func (o Options) recall(ctx context.Context, s *config.Settings) (cluster paxos.Lineage, addresses []string, moved bool) {
+	f, err := o.readPeers(s)
 	if err != nil {
-		log.Warnf("ignoring %s: %v", filepath.Join(s.Data, peersName), err)
+		o.Log.Warnf("ignoring %s: %v", filepath.Join(s.Data, peersName), err)
 	}
-	if id := clusterOnDisk(s); !id.IsZero() {
+	if id := o.clusterOnDisk(s); !id.IsZero() {
 		cluster = paxos.Lineage{Cluster: id, Origin: cmp.Or(f.Origin, id)}
 	}
-	if f.isMoved(ownAddress(s)) {
-		log.Infof("%s was last used at %s: only the seeds are tried, not the addresses in its %s", s.Data, f.Address,
+	if f.isMoved(o.ownAddress(ctx, s)) {
+		o.Log.Infof("%s was last used at %s: only the seeds are tried, not the addresses in its %s", s.Data, f.Address,
 			peersName)
 		return cluster, nil, true
 	}

@@ -94,7 +94,7 @@ func (r *running) makeAcceptor(ctx context.Context) error {
 			}
 		}
 	}
-	disk, found, err := node.OpenDiskInto(wal.OS(), dir, s.ID, wal.Options{SegmentBytes: s.SegmentBytes, AllowUnsafeFS: s.AllowUnsafe,
+	disk, found, err := node.OpenDiskInto(r.Disk, dir, s.ID, wal.Options{SegmentBytes: s.SegmentBytes, AllowUnsafeFS: s.AllowUnsafe,
 		Synced: r.measured.synced()}, begin)
 	if err != nil {
 		return err

@@ -111,11 +111,11 @@ func (r *running) withRoom(admit func(paxos.Envelope) error) func(paxos.Envelope
 }
 
 // keepSpare leaves a reserve for the next start, which a full disk must not prevent.
-func (r *running) keepSpare() { wal.KeepSpare(wal.OS(), filepath.Clean(r.settings.Data)) }
+func (r *running) keepSpare() { wal.KeepSpare(r.Disk, filepath.Clean(r.settings.Data)) }
 
 func (r *running) lookAtSpace() (paxos.DiskSpace, error) {
 	dir, journal := filepath.Clean(r.settings.Data), r.disk.Stats()
-	files, err := wal.SpaceOf(dir)
+	files, err := r.Disk.SpaceOf(dir)
 	if err != nil {
 		return paxos.DiskSpace{}, err
 	}
@@ -132,9 +132,9 @@ func (r *running) lookAtSpace() (paxos.DiskSpace, error) {
 		shown.Used, shown.Size, shown.Free = paxos.Number(m.used), paxos.Number(m.size), paxos.Number(free)
 	}
 	if full && files.NoInodes {
-		shown.Why = whyNoFile(dir)
+		shown.Why = r.whyNoFile(dir)
 	} else if full {
-		shown.Why = whyFull(m, shown, journal.DiskBytes, truncate)
+		shown.Why = r.whyFull(m, shown, journal.DiskBytes, truncate)
 	}
 	r.space.shown.Store(shown)
 	return paxos.DiskSpace{Full: full, Truncate: truncate}, nil
@@ -146,18 +146,18 @@ func roomOf(dir string, used, free int64) *api.Disk {
 }
 
 // whyNoFile names the cause and the way out where a file system has no inodes left.
-func whyNoFile(dir string) string {
+func (e Environment) whyNoFile(dir string) string {
 	return fmt.Sprintf("the file system at %s, which holds %s, has no inodes left, so no file can be created (df -i "+
-		"shows them): remove other programs' files; deleting keys does not help", wal.MountOf(dir), dir)
+		"shows them): remove other programs' files; deleting keys does not help", e.Disk.MountOf(dir), dir)
 }
 
 // withCause adds to an error of a full disk that inodes have run out, if they have.
-func withCause(err error, dir string) error {
+func (e Environment) withCause(err error, dir string) error {
 	if wal.NoSpace(err) {
 		// dir may be missing, so its parents are asked too.
 		for at := filepath.Clean(dir); at != filepath.Dir(at) || at == "."; at = filepath.Dir(at) {
-			if files, unknown := wal.SpaceOf(at); files.NoInodes {
-				return fmt.Errorf("%w: %s", err, whyNoFile(at))
+			if files, unknown := e.Disk.SpaceOf(at); files.NoInodes {
+				return fmt.Errorf("%w: %s", err, e.whyNoFile(at))
 			} else if unknown == nil || at == "." {
 				break
 			}
@@ -168,11 +168,11 @@ func withCause(err error, dir string) error {
 
 // whyFull says in a sentence what is full, and the way out. Deletes free nothing
 // where the log is short: then other files take the room.
-func whyFull(m diskEnd, d *api.Disk, journal int64, truncate bool) string {
+func (e Environment) whyFull(m diskEnd, d *api.Disk, journal int64, truncate bool) string {
 	what := fmt.Sprintf("the journal in %s has %d of the %d bytes that --disk-limit-bytes allows", d.Path, d.Used, d.Size)
 	if m.files {
 		what = fmt.Sprintf("the file system at %s, which holds %s, "+
-			"has %d of %d bytes free", wal.MountOf(d.Path), d.Path, d.Free, d.Size)
+			"has %d of %d bytes free", e.Disk.MountOf(d.Path), d.Path, d.Free, d.Size)
 	}
 	switch {
 	case truncate:
@@ -221,7 +221,7 @@ func (r *running) showDisk() *api.Disk {
 		return r.space.shown.Load()
 	}
 	dir := filepath.Clean(r.settings.Data)
-	files, err := wal.SpaceOf(dir)
+	files, err := r.Disk.SpaceOf(dir)
 	if err != nil {
 		return nil
 	}
@@ -230,11 +230,11 @@ func (r *running) showDisk() *api.Disk {
 		d.Cluster = &cluster
 	}
 	if d.Full = r.learner.disk.Keeper.Stats().NoRoom; d.Full && files.NoInodes {
-		d.Why = whyNoFile(dir)
+		d.Why = r.whyNoFile(dir)
 	} else if d.Full {
 		d.Why = fmt.Sprintf("the file system at %s, which holds %s, has %d of %d bytes free, which is too little for "+
 			"a snapshot, and acceptors cannot truncate without one: delete keys and compact, remove other files, "+
-			"or give the learner a larger disk", wal.MountOf(dir), dir, d.Free, d.Size)
+			"or give the learner a larger disk", r.Disk.MountOf(dir), dir, d.Free, d.Size)
 	}
 	return d
 }

@@ -68,7 +68,8 @@ func TestAFullDiskIsNamedWithTheWayOut(t *testing.T) {
 		{false, true, "check that learners run", "file system"},
 		{false, false, "raise the limit", "delete"},
 	} {
-		if why := whyFull(diskEnd{files: c.files}, d, 7, c.truncate); !strings.Contains(why, c.says) || strings.Contains(why, c.not) || !strings.Contains(why, d.Path) {
+		why := OS().whyFull(diskEnd{files: c.files}, d, 7, c.truncate)
+		if !strings.Contains(why, c.says) || strings.Contains(why, c.not) || !strings.Contains(why, d.Path) {
 			t.Errorf("%+v: %s", c, why)
 		}
 	}

@@ -28,7 +28,7 @@ func parse(role paxos.RoleName, args ...string) (*config.Settings, error) {
 	if err := set.Parse(args); err != nil {
 		return nil, err
 	}
-	_, err := s.Read(set)
+	_, err := s.Read(set, hostNetwork())
 	return s, err
 }
 

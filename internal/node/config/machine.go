@@ -169,7 +169,7 @@ func (m *Machine) places() (own place, all []place, err error) {
 	case len(all) == 0:
 		err = errors.New("--machines is required, such as m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3")
 	case m.Address != "":
-		own, err = parsePlace("--address", m.Name, ownAddress(m.Address))
+		own, err = parsePlace("--address", m.Name, m.Address)
 	case own.name != "":
 	case slices.ContainsFunc(all, func(p place) bool { return strings.EqualFold(p.name, m.Name) }):
 		err = fmt.Errorf("--machine: %s is in --machines only in another letter case: write both alike", m.Name)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"paxos/internal/base/network"
 	"paxos/paxos"
 )
 
@@ -32,8 +33,8 @@ func EnvName(flag string) string {
 
 // Read completes the parsed flags from the environment, and checks the result against this host. set must be the one
 // that Flags was given. The warnings are for the log.
-func (s *Settings) Read(set *pflag.FlagSet) (warnings []string, err error) {
-	var r reader
+func (s *Settings) Read(set *pflag.FlagSet, n *network.Network) (warnings []string, err error) {
+	r := reader{network: n}
 	if err := r.readFlags(set); err != nil {
 		return r.warnings, err
 	}
@@ -47,8 +48,8 @@ func (s *Settings) Read(set *pflag.FlagSet) (warnings []string, err error) {
 }
 
 // Read is Settings.Read for a machine.
-func (m *Machine) Read(set *pflag.FlagSet) (warnings []string, err error) {
-	var r reader
+func (m *Machine) Read(set *pflag.FlagSet, n *network.Network) (warnings []string, err error) {
+	r := reader{network: n}
 	listGiven := set.Changed("machines")
 	if err := r.readFlags(set); err != nil {
 		return r.warnings, err
@@ -66,8 +67,8 @@ func (m *Machine) Read(set *pflag.FlagSet) (warnings []string, err error) {
 }
 
 // ReadFlags is Read for a program that must not depend on its environment.
-func (m *Machine) ReadFlags(set *pflag.FlagSet) (warnings []string, err error) {
-	var r reader
+func (m *Machine) ReadFlags(set *pflag.FlagSet, n *network.Network) (warnings []string, err error) {
+	r := reader{network: n}
 	set.Visit(func(f *pflag.Flag) { err = cmp.Or(err, r.readFlag(set, f)) })
 	if err = cmp.Or(err, m.Check()); err == nil {
 		err = r.checkLoopback(m.Nodes[0], "--address")
@@ -76,7 +77,10 @@ func (m *Machine) ReadFlags(set *pflag.FlagSet) (warnings []string, err error) {
 }
 
 // reader collects the warnings of one Read.
-type reader struct{ warnings []string }
+type reader struct {
+	network  *network.Network
+	warnings []string
+}
 
 func (r *reader) warnf(format string, args ...any) {
 	r.warnings = append(r.warnings, fmt.Sprintf(format, args...))
@@ -104,6 +108,8 @@ func (r *reader) readFlag(set *pflag.FlagSet, f *pflag.Flag) error {
 		value = in.Text
 	case f.Value.Type() == "bool":
 		value = cmp.Or(switches[strings.ToLower(value)], value)
+	case f.Name == "address":
+		value = r.ownAddress(value)
 	case slices.Contains(fileFlags, f.Name):
 		value = in.File()
 	case slices.Contains(directoryFlags, f.Name):

@@ -2,6 +2,7 @@ package config_test
 
 import (
 	"fmt"
+	"net/netip"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,9 +11,20 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"paxos/internal/base/network"
 	"paxos/internal/node/config"
 	"paxos/paxos"
+	"paxos/test/support/memnet"
 )
+
+// hostNetwork returns the network of a host whose own name m1 resolves as on Debian.
+func hostNetwork() *network.Network {
+	n := memnet.New()
+	for name, ip := range map[string]string{"m1": "127.0.1.1", "m2": "203.0.113.2", "near": "127.0.0.2"} {
+		n.SetName(name, netip.MustParseAddr(ip))
+	}
+	return network.New(n.Start(netip.MustParseAddr("203.0.113.1")))
+}
 
 // readMachine reads m1's settings with these variables. said has the warnings and the error.
 func readMachine(t *testing.T, variables []string, args ...string) (m *config.Machine, said string, err error) {
@@ -27,7 +39,7 @@ func readMachine(t *testing.T, variables []string, args ...string) (m *config.Ma
 	if err := set.Parse(args); err != nil {
 		return nil, err.Error(), err
 	}
-	warnings, err := m.Read(set)
+	warnings, err := m.Read(set, hostNetwork())
 	if err != nil {
 		warnings = append(warnings, err.Error())
 	}
@@ -170,7 +182,6 @@ func TestVariablesOfKubernetesAndOfOurToolsAreKnown(t *testing.T) {
 }
 
 func TestNameThatResolvesToLoopbackIsRefusedAmongOtherHosts(t *testing.T) {
-	config.UseHosts(t, map[string]string{"m1": "127.0.1.1", "m2": "203.0.113.2", "near": "127.0.0.2"})
 	for _, c := range []struct {
 		flags, said string
 		refused     bool

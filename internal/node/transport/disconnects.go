@@ -1,9 +1,7 @@
 package transport
 
 import (
-	"context"
 	"errors"
-	"net"
 	"sync"
 	"syscall"
 	"time"
@@ -96,15 +94,15 @@ func (h *Hub) connected(peer paxos.NodeID) bool {
 func (h *Hub) refuses(peer paxos.NodeID) bool {
 	addresses := h.Addresses(peer)
 	for _, address := range addresses {
-		if !refusesConnection(h.ctx, address) {
+		if !h.refusesConnection(address) {
 			return false
 		}
 	}
 	return len(addresses) > 0
 }
 
-func refusesConnection(ctx context.Context, address string) bool {
-	conn, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address)
+func (h *Hub) refusesConnection(address string) bool {
+	conn, err := h.Dialer.Connect(h.ctx, address)
 	if err == nil {
 		_ = conn.Close()
 	}

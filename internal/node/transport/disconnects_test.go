@@ -93,7 +93,7 @@ func TestAProposerThatAcceptsAndHangsUpIsNotGone(t *testing.T) {
 // A host that does not answer, or has no room for more that wait to be accepted,
 // refuses nothing: to connect takes until the time is up.
 func TestAProposerThatDoesNotAnswerIsNotGone(t *testing.T) {
-	if refusesConnection(t.Context(), fullListener(t)) {
+	if (&Hub{ctx: t.Context()}).refusesConnection(fullListener(t)) {
 		t.Error("who has no room for more connections is called down")
 	}
 }

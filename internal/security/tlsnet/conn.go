@@ -21,6 +21,8 @@ func DirectWriterOf(c net.Conn) DirectWriter {
 		if c.below.direct != nil {
 			return c
 		}
+	case DirectWriter:
+		return c
 	default:
 		if w := newNonBlockingWriter(c); w != nil {
 			return w

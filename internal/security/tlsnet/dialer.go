@@ -7,6 +7,7 @@ import (
 	"net"
 	"time"
 
+	"paxos/internal/base/network"
 	"paxos/internal/security/certs"
 	"paxos/paxos"
 )
@@ -28,7 +29,8 @@ const dialTimeout = time.Second
 
 // Dialer opens connections to other nodes. The zero value does so without TLS.
 type Dialer struct {
-	Identity *Identity // of this node; nil for no TLS
+	Network  *network.Network // nil for the operating system's
+	Identity *Identity        // of this node; nil for no TLS
 	Require  Requirement
 	// Cluster returns the cluster of this node, for HeaderCluster. It may be nil.
 	Cluster func() paxos.Lineage
@@ -41,7 +43,7 @@ const greeting = "paxos-node"
 // Dial connects to a node at an address. With TLS the certificate there must name the node whom, or, if that has no id,
 // any node of its role.
 func (d Dialer) Dial(ctx context.Context, address string, whom certs.Node) (net.Conn, error) {
-	c, err := dial(ctx, address)
+	c, err := d.Connect(ctx, address)
 	if err != nil || d.Identity == nil {
 		return c, err
 	}
@@ -56,7 +58,7 @@ func (d Dialer) Dial(ctx context.Context, address string, whom certs.Node) (net.
 	}
 	_ = c.Close()
 	if d.Require == RequireNone && errors.As(err, new(tls.RecordHeaderError)) {
-		return dial(ctx, address)
+		return d.Connect(ctx, address)
 	}
 	return nil, err
 }
@@ -66,6 +68,10 @@ func (d Dialer) To(whom certs.Node) func(ctx context.Context, network, address s
 	return func(ctx context.Context, _, address string) (net.Conn, error) { return d.Dial(ctx, address, whom) }
 }
 
-func dial(ctx context.Context, address string) (net.Conn, error) {
-	return (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", address)
+// Connect opens a TCP connection, without TLS.
+func (d Dialer) Connect(ctx context.Context, address string) (net.Conn, error) {
+	if d.Network == nil {
+		d.Network = network.New(network.OS())
+	}
+	return d.Network.Dial(ctx, address, dialTimeout)
 }

@@ -64,16 +64,7 @@ func (r *Registry) refuseAddress(to netip.AddrPort) error {
 func (r *Registry) probe(ctx context.Context, c Check) (result Result, reached bool) {
 	ctx, cancel := context.WithTimeout(ctx, min(cmp.Or(c.Timeout, defaultTimeout), mostTimeout))
 	defer cancel()
-	// Control sees each address after it is resolved, so a name cannot lead around the rule.
-	dialer := net.Dialer{Control: func(_, address string, _ syscall.RawConn) error {
-		to, err := netip.ParseAddrPort(address)
-		return cmp.Or(err, r.refuseAddress(to))
-	}}
-	host, port, err := c.target()
-	var conn net.Conn
-	if err == nil {
-		conn, err = dialer.DialContext(ctx, "tcp", net.JoinHostPort(host, fmt.Sprint(port)))
-	}
+	conn, err := r.dial(ctx, c)
 	if err != nil {
 		return failure(err), errors.Is(err, syscall.ECONNREFUSED)
 	}
@@ -82,6 +73,24 @@ func (r *Registry) probe(ctx context.Context, c Check) (result Result, reached b
 		return Result{Reported: Passing, Output: "connected"}, true
 	}
 	return probeHTTP(ctx, c, conn), true
+}
+
+// dial connects to the target of a check. It judges the resolved addresses, so a name cannot lead around the rule.
+func (r *Registry) dial(ctx context.Context, c Check) (net.Conn, error) {
+	host, port, err := c.target()
+	if err != nil {
+		return nil, err
+	}
+	to, err := r.Network.ResolveAddress(ctx, net.JoinHostPort(host, fmt.Sprint(port)))
+	to = slices.DeleteFunc(to, func(address netip.AddrPort) bool {
+		refused := r.refuseAddress(address)
+		err = cmp.Or(err, refused)
+		return refused != nil
+	})
+	if len(to) == 0 {
+		return nil, err
+	}
+	return r.Network.DialAny(ctx, to)
 }
 
 // probeHTTP makes one request on conn. A bare transport follows no redirect and uses no proxy.

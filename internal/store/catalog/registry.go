@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"paxos/internal/base/network"
 	"paxos/internal/node/config"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -23,6 +24,7 @@ import (
 type Options struct {
 	Settings *config.Settings
 	Store    *flat.Store
+	Network  *network.Network // for probes
 	// User proves who the copy and the checker are, if the store has users. It is zero without --catalog-user.
 	User store.Credentials
 	// IsOwn reports whether an address is a port of the cluster.

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
+	"paxos/internal/base/network"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
@@ -42,6 +43,7 @@ func newSite(t *testing.T) *site {
 	writes.Settings.Catalog.Networks = []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}
 	s := &site{t: t, source: query.Learner{Reader: reader}}
 	s.Registry = New(Options{
+		Network:  network.New(network.OS()),
 		Settings: writes.Settings,
 		Store: flat.New(flat.Options{Writes: writes, Source: s, Logins: logins.New(writes.Node, reader),
 			Version: writes.ClusterVersion}),

@@ -13,6 +13,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/metrics"
+	"paxos/internal/base/network"
 	"paxos/internal/frontend/edge"
 	"paxos/internal/store/catalog"
 	"paxos/internal/store/flat"
@@ -59,6 +60,7 @@ func New(t testing.TB) *Node {
 		Log:     log.New(failing{t}, "", 0),
 	}
 	n.Catalog = catalog.New(catalog.Options{
+		Network:  network.New(network.OS()),
 		Settings: n.Settings,
 		Store:    n.Store,
 		IsOwn:    func(netip.AddrPort) bool { return false },

@@ -1,0 +1,51 @@
+package assembly
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"paxos/internal/base/network"
+	"paxos/internal/base/sleep"
+	"paxos/internal/disk/wal"
+	"paxos/internal/node/config"
+)
+
+// Environment is what the nodes of one process get from their host. They reach sockets, the resolver and their data
+// directories in no other way, so a test can run a whole cluster in memory.
+type Environment struct {
+	Network *network.Network
+	Disk    wal.Volume
+}
+
+// OS returns the operating system's environment.
+func OS() Environment { return Environment{Network: network.New(network.OS()), Disk: wal.OS()} }
+
+// A new pod or host may start before its name is published, and resolvers remember a missing name for up to 30 s.
+const (
+	ownNameLimit = time.Minute
+	ownNameRetry = 500 * time.Millisecond
+)
+
+// awaitOwnNames waits until the addresses that a process needs to start resolve. It returns nil if ctx ends first.
+func (o Options) awaitOwnNames(ctx context.Context, s *config.Settings) error {
+	limited, cancel := context.WithTimeout(ctx, ownNameLimit)
+	defer cancel()
+	for _, address := range []string{s.Listen, s.GossipListen, s.GossipAdvertise} {
+		for first := error(nil); address != "" && ctx.Err() == nil; sleep.For(limited, ownNameRetry) {
+			_, err := o.Network.ResolveAddress(limited, address)
+			if err == nil {
+				break
+			}
+			if first == nil {
+				first = err
+				o.Log.Warnf("waiting at most %v for this node's own address %s: %v", ownNameLimit, address, err)
+			}
+			if limited.Err() != nil && ctx.Err() == nil {
+				return fmt.Errorf("this node's own address %s did not resolve within %v: %w; correct the name, or "+
+					"use an IP address", address, ownNameLimit, first)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,173 @@
+// Package memnet is a network in memory, with TCP, UDP and a resolver, for tests in a testing/synctest bubble. Each
+// direction between two hosts has a delay and a bandwidth, and can be cut.
+//
+// It is not a TCP stack: it has no congestion control, and loses bytes only to a cut. A cut is silent, and a sender
+// behind it backs off as Linux does.
+package memnet
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"paxos/internal/base/sleep"
+)
+
+// baseDelay is the one-way delay of a link without faults. Within one host there is none.
+const baseDelay = 200 * time.Microsecond
+
+// Link describes one direction between two hosts. The zero value has no faults.
+type Link struct {
+	Cut       bool
+	Delay     time.Duration
+	Bandwidth int // bits a second, shared by all connections; 0 means no limit
+}
+
+type link struct {
+	Link
+	busyUntil time.Time // when the bytes that have entered the link will have left the sender
+	sent      int
+}
+
+// Net is a network. It is safe for concurrent use.
+type Net struct {
+	mu          sync.Mutex // guards all of the network, and is never held across a wait
+	listeners   map[netip.AddrPort]*listener
+	packetConns map[netip.AddrPort]*packetConn
+	links       map[[2]netip.Addr]*link
+	blocked     map[netip.AddrPort]bool
+	off         map[netip.Addr]bool // hosts without power
+	lastPort    uint16
+
+	names       map[string][]netip.Addr
+	lookupDelay time.Duration
+}
+
+// New returns a network without faults.
+func New() *Net {
+	return &Net{
+		listeners:   map[netip.AddrPort]*listener{},
+		packetConns: map[netip.AddrPort]*packetConn{},
+		links:       map[[2]netip.Addr]*link{},
+		blocked:     map[netip.AddrPort]bool{},
+		off:         map[netip.Addr]bool{},
+		names:       map[string][]netip.Addr{},
+	}
+}
+
+func (n *Net) locked(f func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	f()
+}
+
+// SetLink sets the faults of one direction.
+func (n *Net) SetLink(from, to netip.Addr, l Link) { n.locked(func() { n.link(from, to).Link = l }) }
+
+// Block drops all traffic between a port and other hosts, as a firewall does.
+func (n *Net) Block(port netip.AddrPort) { n.locked(func() { n.blocked[port] = true }) }
+
+// Heal undoes every SetLink and Block.
+func (n *Net) Heal() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	clear(n.blocked)
+	for _, l := range n.links {
+		l.Link = Link{}
+	}
+}
+
+// Sent returns how many bytes have entered one direction.
+func (n *Net) Sent(from, to netip.Addr) (bytes int) {
+	n.locked(func() { bytes = n.link(from, to).sent })
+	return bytes
+}
+
+// SetName sets the addresses of a host name. Without addresses the name is unknown.
+func (n *Net) SetName(name string, ips ...netip.Addr) { n.locked(func() { n.names[name] = ips }) }
+
+// SetLookupDelay sets how long each lookup takes. It is 5 s where the first of two DNS servers is silent.
+func (n *Net) SetLookupDelay(d time.Duration) { n.locked(func() { n.lookupDelay = d }) }
+
+func (n *Net) lookUp(ctx context.Context, name string) (ips []netip.Addr, err error) {
+	var delay time.Duration
+	n.locked(func() { delay = n.lookupDelay })
+	if !sleep.For(ctx, delay) {
+		return nil, &net.DNSError{Name: name, Err: "i/o timeout", UnwrapErr: ctx.Err(), IsTimeout: true}
+	}
+	if n.locked(func() { ips = slices.Clone(n.names[name]) }); len(ips) == 0 {
+		return nil, &net.DNSError{Name: name, Err: "no such host", IsNotFound: true}
+	}
+	return ips, nil
+}
+
+func (n *Net) link(from, to netip.Addr) *link {
+	key := [2]netip.Addr{from, to}
+	if n.links[key] == nil {
+		n.links[key] = &link{}
+	}
+	return n.links[key]
+}
+
+// drops reports whether a packet is lost.
+func (n *Net) drops(from, to netip.AddrPort) bool {
+	a, b := from.Addr(), to.Addr()
+	return a != b && (n.link(a, b).Cut || n.off[a] || n.off[b] || n.blocked[from] || n.blocked[to])
+}
+
+// transmit puts bytes on a link behind those that are already on it. It returns when they have left, and when they
+// arrive.
+func (n *Net) transmit(from, to netip.Addr, bytes int) (left, arrives time.Time) {
+	if left = time.Now(); from == to {
+		return left, left
+	}
+	l := n.link(from, to)
+	if l.sent += bytes; l.Bandwidth > 0 {
+		left = left.Add(max(0, l.busyUntil.Sub(left)) + time.Duration(bytes*8)*time.Second/time.Duration(l.Bandwidth))
+		l.busyUntil = left
+	}
+	return left, left.Add(baseDelay + l.Delay)
+}
+
+// alarm calls a function, with the network locked, at the time that was last set.
+type alarm struct {
+	timer *time.Timer
+	at    time.Time
+}
+
+func (a *alarm) set(n *Net, at time.Time, f func()) {
+	if a.timer == nil {
+		a.timer = time.AfterFunc(time.Until(at), func() { n.locked(f) })
+	} else if !at.Equal(a.at) {
+		a.timer.Reset(time.Until(at))
+	}
+	a.at = at
+}
+
+// waiters are the goroutines that wait to read, or to write, one socket.
+type waiters struct {
+	sync.Cond
+	deadline time.Time
+	alarm    alarm
+}
+
+func (w *waiters) expired() bool { return !w.deadline.IsZero() && !time.Now().Before(w.deadline) }
+
+// wait waits for a Broadcast or the deadline.
+func (w *waiters) wait(n *Net) {
+	if !w.deadline.IsZero() {
+		w.alarm.set(n, w.deadline, w.Broadcast)
+	}
+	w.Wait()
+}
+
+func (w *waiters) setDeadline(t time.Time) error {
+	w.L.Lock()
+	defer w.L.Unlock()
+	w.deadline = t
+	w.Broadcast()
+	return nil
+}
