@@ -196,3 +196,28 @@ func (d *Disk) Put(name string, content []byte) error {
 	dir.view[base], dir.durable[base] = n, n
 	return nil
 }
+
+// Used returns the total size of all files in bytes.
+func (d *Disk) Used() (bytes int64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.root.eachFile("/", func(_ string, file *node) { bytes += int64(len(file.content.view)) })
+	return bytes
+}
+
+// Graft durably replaces a directory with a copy of the same directory on another disk. If the other disk lacks the
+// directory, Graft removes it.
+func (d *Disk) Graft(name string, from *Disk) error {
+	copied, missing := from.Clone().walk(name)
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	parent, base, err := d.find(name)
+	if err != nil {
+		return pathError("graft", name, err)
+	}
+	if parent.view[base], parent.durable[base] = copied, copied; missing != nil {
+		delete(parent.view, base)
+		delete(parent.durable, base)
+	}
+	return nil
+}

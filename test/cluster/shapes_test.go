@@ -1,0 +1,55 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+
+	"github.com/miekg/dns"
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
+	"paxos/paxos"
+	"paxos/test/support/testcluster"
+	"paxos/test/support/testutil"
+)
+
+// onBothShapes runs a test on ten nodes and on three machines.
+func onBothShapes(t *testing.T, o testcluster.Options, test func(*testing.T, *testcluster.Cluster)) {
+	t.Run("ten nodes", func(t *testing.T) { testcluster.Run(t, o, test) })
+	o.Machines = 3
+	t.Run("three machines", func(t *testing.T) { testcluster.Run(t, o, test) })
+}
+
+func TestFrontEndsShareOneStore(t *testing.T) {
+	onBothShapes(t, testcluster.Options{TLS: true}, func(t *testing.T, c *testcluster.Cluster) {
+		first, second := c.With(paxos.ClientRole)[0], c.With(paxos.ClientRole)[1]
+		_, err := pb.NewKVClient(first.Etcd()).Put(t.Context(), &pb.PutRequest{Key: []byte("k"), Value: []byte("v")})
+		testutil.Must(t, err, first.Consul("PUT /v1/agent/service/register", `{"Name":"web","Port":80}`).Err())
+		if rest, consul := second.Get("k"), second.Consul("GET /v1/kv/k?raw", ""); rest.Body != "v" || consul.Body != "v" {
+			t.Errorf("REST answers %v, and Consul's API %v", rest, consul)
+		}
+		c.Sleep(time.Second)
+		if answer, err := second.DNS("web.service.consul", dns.TypeA); err != nil || len(answer.Answer) != 1 {
+			t.Errorf("DNS answers %v, %v", answer, err)
+		}
+	})
+}
+
+func TestWritesSurviveTheEndOfAllProcesses(t *testing.T) {
+	onBothShapes(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
+		at := c.With(paxos.ClientRole)[0]
+		for name, end := range map[string]func(*testcluster.Host){
+			"stop": (*testcluster.Host).Stop, "kill": (*testcluster.Host).Kill, "power": (*testcluster.Host).PowerOff,
+		} {
+			testutil.Must(t, at.Put("k", name).Err())
+			for _, h := range c.Hosts {
+				end(h)
+				h.SetDiskDelay(5 * time.Millisecond)
+			}
+			c.Start()
+			c.Sleep(5 * time.Second)
+			if got := at.Get("k"); got.Body != name {
+				t.Errorf("after %s: %v", name, got)
+			}
+		}
+	})
+}

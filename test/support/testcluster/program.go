@@ -1,0 +1,124 @@
+package testcluster
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"paxos/internal/node/assembly"
+	"paxos/internal/node/config"
+	"paxos/internal/security/certs"
+	"paxos/internal/service"
+	"paxos/paxos"
+	"paxos/replica"
+	"paxos/test/support/authority"
+	"paxos/test/support/testutil"
+)
+
+// The ports of every host, besides those of Port.
+const (
+	GossipPort = 16001
+	EtcdPort   = 2379
+	ConsulPort = 8500
+	DNSPort    = 8600
+)
+
+// Port returns the HTTP port of a role.
+func Port(role paxos.RoleName) int { return 3001 + 1000*slices.Index(paxos.Roles(), role) }
+
+// HostName returns the name or the IP address by which others refer to the host.
+func (h *Host) HostName() string {
+	if h.cluster.options.Names {
+		return h.Name + ".test"
+	}
+	return h.IP.String()
+}
+
+// Address returns the host:port of one of the host's ports.
+func (h *Host) Address(port int) string { return net.JoinHostPort(h.HostName(), strconv.Itoa(port)) }
+
+// program returns the function that runs the host's process until ctx ends.
+func (h *Host) program(env assembly.Environment, l *life) func(ctx context.Context) error {
+	c, set := h.cluster, pflag.NewFlagSet("", pflag.ContinueOnError)
+	if h.Role != "" {
+		s := config.Flags(set, h.Role)
+		testutil.Must(c.t, set.Parse(h.arguments(set)), s.Check())
+		return func(ctx context.Context) error { return service.Run(ctx, s, env, l) }
+	}
+	s := config.MachineFlags(set)
+	if c.options.StateMachine == nil {
+		testutil.Must(c.t, set.Parse(h.arguments(set)), s.Check())
+		return func(ctx context.Context) error { return service.RunMachine(ctx, s, env, l) }
+	}
+	settings, machine := replica.Config{Flags: h.arguments(set), Log: l}, c.options.StateMachine(h.Name)
+	return func(ctx context.Context) error {
+		r, err := replica.OpenIn(env, settings, machine)
+		if err == nil {
+			l.replica.Store(r)
+			<-ctx.Done()
+			_ = r.Close() // a replica outlives its failure, so the test asks Replica.Err
+		}
+		return err
+	}
+}
+
+// arguments returns the flags of the host that set has. Of several with one name, the last counts.
+func (h *Host) arguments(set *pflag.FlagSet) (args []string) {
+	seen := map[string]bool{}
+	for _, flag := range slices.Backward(slices.Concat(h.defaultFlags(), h.cluster.options.Flags, h.Flags)) {
+		name, _, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
+		if !seen[name] && (set.Lookup(name) != nil || !config.IsFlag(name)) {
+			args, seen[name] = append(args, flag), true
+		}
+	}
+	return args
+}
+
+func (h *Host) defaultFlags() []string {
+	c := h.cluster
+	// A segment is filled with zeros when it is made, which would cost a start a second at the default size.
+	flags := []string{"--data=" + dataDir, "--segment-bytes=262144", "--log-format=text", "--log-level=info"}
+	if c.options.StateMachine == nil {
+		flags = append(flags, "--etcd-listen="+h.Address(EtcdPort), "--consul-listen="+h.Address(ConsulPort),
+			"--dns-listen="+h.Address(DNSPort))
+	}
+	if c.Authority != nil {
+		flags = append(flags, h.issueCertificate()...)
+	}
+	list := func(name string, role paxos.RoleName, entry func(*Host) string) string {
+		var entries []string
+		for _, other := range c.founders {
+			if role == "" || other.Has(role) {
+				entries = append(entries, entry(other))
+			}
+		}
+		return fmt.Sprintf("--%s=%s", name, strings.Join(entries, ","))
+	}
+	if h.Role == "" {
+		return append(flags, "--machine="+h.Name, "--address="+h.HostName(),
+			list("machines", "", func(m *Host) string { return m.Name + "=" + m.HostName() }))
+	}
+	return append(flags, "--id="+h.Name, "--listen="+h.Address(Port(h.Role)), "--gossip-listen="+h.Address(GossipPort),
+		list("join", "", func(n *Host) string { return n.Address(GossipPort) }),
+		list("acceptors", paxos.AcceptorRole, func(n *Host) string { return string(n.ID(paxos.AcceptorRole)) }),
+		list("learners", paxos.LearnerRole, func(n *Host) string { return string(n.ID(paxos.LearnerRole)) }))
+}
+
+// issueCertificate returns the flags that name a new certificate for the host.
+func (h *Host) issueCertificate() (flags []string) {
+	c, nodes := h.cluster, certs.OfMachine(h.Name)
+	if h.Role != "" {
+		nodes = []certs.Node{{Role: h.Role, ID: h.ID(h.Role)}}
+	}
+	dir := c.t.TempDir()
+	c.Authority.Write(c.t, dir, c.Authority.Node(c.t, nodes...))
+	for pair := range slices.Chunk(authority.Flags(dir), 2) {
+		flags = append(flags, strings.Join(pair, "="))
+	}
+	return flags
+}
