@@ -5,7 +5,6 @@ package service_test
 import (
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -15,12 +14,9 @@ import (
 // TestTheRealProgram builds one of the four, which are the same but for a word.
 func TestTheRealProgram(t *testing.T) {
 	t.Parallel()
-	program := filepath.Join(t.TempDir(), "acceptor")
 	testutil.DependOn(t, "../../cmd/acceptor")
-	build := exec.Command("go", "build", "-o", program, "paxos/cmd/acceptor")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	program, err := testutil.Builder{}.Build("paxos/cmd/acceptor", t.TempDir())
+	testutil.Must(t, err)
 	for name, c := range map[string]struct {
 		args []string
 		env  string

@@ -15,6 +15,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
+// noDebugInfo is a build flag that halves the time of linking, and recompiles nothing.
+const noDebugInfo = "-ldflags=-w"
+
 // cacheDir gives a directory that outlives the tests, so that what is built there is built once.
 func cacheDir(t testing.TB, name string) string {
 	t.Helper()
@@ -54,7 +57,7 @@ func program(t testing.TB, name string) string {
 	case name == "paxosctl":
 		built[name] = harness.Program(t, dir, "-C", "../..") // with the libraries of its own go.mod
 	default:
-		output(t, "go", "build", harness.NoDebugInfo, "-o", filepath.Join(dir, name), mainPackages[name])
+		output(t, "go", "build", noDebugInfo, "-o", filepath.Join(dir, name), mainPackages[name])
 		built[name] = filepath.Join(dir, name)
 	}
 	return built[name]

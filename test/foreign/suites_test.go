@@ -13,8 +13,6 @@ import (
 	"testing"
 
 	"golang.org/x/sync/errgroup"
-
-	"paxos/test/support/harness"
 )
 
 var only = flag.String("only", "", "of the foreign suites, run only the tests that this expression matches")
@@ -141,7 +139,7 @@ func (s suite) leftOut(t *testing.T) (tests []string) {
 func (s suite) jobs(t *testing.T, leftOut []string) (jobs []*job) {
 	dir, modFile := s.module.prepare(t)
 	bin := cacheDir(t, "bin")
-	build := []string{"test", "-c", "-vet=off", harness.NoDebugInfo, "-mod=mod", "-modfile", modFile, "-o", bin + "/"}
+	build := []string{"test", "-c", "-vet=off", noDebugInfo, "-mod=mod", "-modfile", modFile, "-o", bin + "/"}
 	for _, p := range s.packages {
 		build = append(build, path.Join(s.module.path, p))
 	}

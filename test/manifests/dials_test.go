@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -17,6 +16,7 @@ import (
 	"paxos/internal/disk/wal"
 	"paxos/paxos"
 	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // unseen are lines of the table that a short life does not show in the logs.
@@ -70,12 +70,8 @@ func complete(seen map[string]int) bool {
 func town(t *testing.T) *local.Cluster {
 	t.Helper()
 	dir := t.TempDir()
-	program := filepath.Join(dir, "paxosctl")
-	build := exec.Command("go", "build", "-o", program, "./cmd/paxosctl")
-	build.Dir = repository
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	program, err := testutil.Builder{Module: repository}.Build("./cmd/paxosctl", dir)
+	testutil.Must(t, err)
 	offset := ports.Offset(t)
 	o := local.Options{Dir: filepath.Join(dir, "town"), Program: []string{program, "node"}, Attached: true, PortOffset: offset,
 		Args: []string{"--log-level", "debug", "--log-format", "json"}}

@@ -70,22 +70,23 @@ func (r Release) Tree(t testing.TB) string {
 // in any directory, and shares the libraries with the test of the image.
 func (r Release) Build(t testing.TB, dir string) Programs {
 	t.Helper()
-	return build(t, r.Tree(t), dir, "env", "CGO_ENABLED=0", "go", "build", "-trimpath", "-tags", "nomsgpack")
+	return build(t, dir, testutil.Builder{Module: r.Tree(t), Env: []string{"CGO_ENABLED=0"},
+		Flags: []string{"-trimpath", "-tags", "nomsgpack"}})
 }
 
 // BuildToday compiles today's programs into dir. It uses the flags of go test, which has compiled the packages already.
 func BuildToday(t testing.TB, dir string) Programs {
 	t.Helper()
 	testutil.DependOnProduct(t)
-	return build(t, testutil.Root(t), dir, "go", "build")
+	return build(t, dir, testutil.Builder{Module: testutil.Root(t)})
 }
 
-func build(t testing.TB, tree, dir string, command ...string) Programs {
+func build(t testing.TB, dir string, b testutil.Builder) Programs {
 	t.Helper()
-	command = append(command, "-ldflags=-w", "-o", dir+"/", "./cmd/paxosctl") // -w halves the time of linking
-	for _, path := range userPrograms {
-		command = append(command, "./"+path)
+	one := func(pkg string) string {
+		path, err := b.Build("./"+pkg, dir)
+		testutil.Must(t, err)
+		return path
 	}
-	Run(t, tree, command[0], command[1:]...)
-	return Programs{filepath.Join(dir, "paxosctl"), filepath.Join(dir, "program"), filepath.Join(dir, "users")}
+	return Programs{one("cmd/paxosctl"), one(userPrograms[0]), one(userPrograms[1])}
 }

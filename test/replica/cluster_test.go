@@ -37,12 +37,9 @@ func buildCounter(t *testing.T) string {
 		strings.TrimPrefix(string(ours), "module paxos"), root)
 	testutil.Must(t, os.WriteFile(dir+"/go.mod", module, 0o600), os.WriteFile(dir+"/go.sum", sums, 0o600),
 		os.WriteFile(dir+"/main.go", source, 0o600))
-	build := exec.CommandContext(t.Context(), "go", "build", harness.NoDebugInfo)
-	build.Dir = dir
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	return dir + "/visits"
+	program, err := testutil.Builder{Module: dir}.Build("visits", dir)
+	testutil.Must(t, err)
+	return program
 }
 
 var members = []string{"m1", "m2", "m3"}

@@ -10,9 +10,6 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"slices"
 	"testing"
 	"time"
 
@@ -21,17 +18,9 @@ import (
 	"paxos/test/support/testutil"
 )
 
-// NoDebugInfo is a build flag that halves the time of linking, and recompiles nothing.
-const NoDebugInfo = "-ldflags=-w"
-
 // Build compiles paxosctl into dir with the given build flags, and returns its path.
 func Build(dir string, flags ...string) (string, error) {
-	path := filepath.Join(dir, "paxosctl")
-	args := slices.Concat([]string{"build"}, flags, []string{NoDebugInfo, "-o", path, "paxos/cmd/paxosctl"})
-	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build paxosctl: %w\n%s", err, out)
-	}
-	return path, nil
+	return testutil.Builder{Flags: flags}.Build("paxos/cmd/paxosctl", dir)
 }
 
 // Program is Build for a test. If PAXOS_TEST_PROGRAM is set, it returns that program instead.
