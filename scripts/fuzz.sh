@@ -47,7 +47,7 @@ targets() {
 # fuzz runs a target as go test -fuzz does, but counts coverage only in this module. With counters in all libraries, most
 # of an execution's time goes into comparing them. Without a limit, minimizing takes up to a minute for each new input.
 fuzz() {
-  go test "$1" -v -timeout 0 -run '^$' -gcflags="$module/...=-d=libfuzzer" -args -test.fuzz "^$2\$" \
+  go test "$1" -v -vet=off -timeout 0 -run '^$' -gcflags="$module/...=-d=libfuzzer" -args -test.fuzz "^$2\$" \
     -test.fuzztime "$time" -test.fuzzminimizetime 10x -test.fuzzcachedir "$(go env GOCACHE)/fuzz/$module/$1"
 }
 

@@ -18,7 +18,7 @@ func TestBatsWithStubs(t *testing.T) {
 	if err != nil {
 		t.Skip("bats is not installed")
 	}
-	testutil.DependOn(t, "../../scripts", "../../k8s")
+	testutil.DependOn(t, "../../scripts", "../../k8s", "../../.ci")
 	files, err := filepath.Glob("../../scripts/test/*.bats")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("there are no tests (%v)", err)
