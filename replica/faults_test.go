@@ -54,7 +54,7 @@ func TestSlowApplyCostsNoVoteAndIsReported(t *testing.T) {
 	defer close(release)
 	c.Stop(2)
 	for range 5 {
-		propose(t, c.Replicas[0], "a")
+		propose(t, c.Replicas[1], "a") // the quorum needs the vote of replica 0
 	}
 	testutil.Until(t, "the call is reported", func() bool { return log.has("the state machine's Apply at slot ") })
 	if err := c.Replicas[0].Read(within(t, time.Second), func() { t.Error("it reads") }); err == nil {

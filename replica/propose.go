@@ -20,6 +20,9 @@ import (
 // Propose has a command applied once at every replica, and returns its result. It works at any replica, and waits
 // through elections until ctx ends, but no longer than a minute. Its error matches [ErrNotApplied] or [ErrUnknown].
 // A command may have 1 MiB, or what --max-value-bytes allows, and a result 4 MiB.
+//
+// The result is that of this replica's state machine. If the machine is seconds late, it may be the result on which a
+// majority of the replicas agree. If it has stopped applying, the agreement of all replicas in reach is enough.
 func (r *Replica) Propose(ctx context.Context, command []byte) (result []byte, err error) {
 	return r.ProposeOnce(ctx, "", command)
 }

@@ -28,7 +28,7 @@ func (s *Session) rename(p *pending) bool {
 	p.renamed = true // only once: if the new name is burnt too, that is deliberate
 	s.last++
 	p.command.Session, p.command.Sequence, p.command.Admitted = s.session, s.last, 0
-	p.open, p.copies = p.open[:0], 0
+	p.open, p.copies, p.reports = p.open[:0], 0, nil
 	s.pending[s.last] = p
 	s.due.add(p.deadline, s.last)
 	s.unsent = append(s.unsent, s.last)

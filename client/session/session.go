@@ -29,6 +29,10 @@ type Config struct {
 	// open. Touch is the body of the command that keeps it alive after TouchTicks without a
 	// command.
 	Open, Touch []byte
+	// OwnLearner, if set, is the learner whose results users get while it applies commands. OwnLearnerStopped must
+	// then be set too, and reports whether that learner has stopped for good.
+	OwnLearner        paxos.NodeID
+	OwnLearnerStopped func() bool
 
 	TouchTicks   int
 	SurveyTicks  int // between surveys of the acceptors, until the cluster is known
@@ -101,6 +105,7 @@ type pending struct {
 	open    []paxos.Number
 	refusal paxos.Refused // the last one, to explain a 503
 	renamed bool
+	reports []Report // the first of each learner, until acceptsOutcome accepts one
 }
 
 // New returns a session that does not know its cluster yet.
@@ -334,10 +339,12 @@ func (s *Session) notify(from paxos.NodeID, m paxos.Notify) {
 		if o.Verdict == paxos.Expired && o.Session == s.session {
 			s.reopen()
 		}
-		if p.copies > 0 {
+		if p.copies > 0 && len(p.reports) == 0 {
 			s.delays.Note(s.tick - p.firstSent)
 		}
-		s.settle(o.Sequence, p, paxos.Settled{Fate: paxos.FateKnown, Outcome: o})
+		if s.acceptsOutcome(p, from, o) {
+			s.settle(o.Sequence, p, paxos.Settled{Fate: paxos.FateKnown, Outcome: o})
+		}
 	}
 	if n := len(s.reports); n > 2*keptReports {
 		s.reports = s.reports[:copy(s.reports, s.reports[n-keptReports:])]

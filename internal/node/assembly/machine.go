@@ -146,6 +146,13 @@ func (m *Machine) runNode(ctx context.Context, s *config.Settings) error {
 	return nil
 }
 
+// learnerStopped reports whether the learner has stopped while the other nodes continue.
+func (m *Machine) learnerStopped() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.stopped != ""
+}
+
 // learnerError stops a machine's learner, but not its other nodes: the learner has found a broken invariant, or refuses
 // its directory. That would happen again at every start, and perhaps on all machines, so it must not take a vote away.
 type learnerError struct{ error }

@@ -137,7 +137,11 @@ func (r *running) makeProposer() {
 
 func (r *running) makeSession() {
 	s := r.settings
-	c := session.New(session.Config{Node: s.ID,
+	var own paxos.NodeID
+	if r.Custom {
+		own = s.ID.Neighbour(paxos.LearnerRole)
+	}
+	c := session.New(session.Config{Node: s.ID, OwnLearner: own, OwnLearnerStopped: r.machine.learnerStopped,
 		Counting: r.parts.Rules.Count, Seeds: s.Seeds(),
 		Session: paxos.SessionID(random.ID()), Seed: random.ID(),
 		ProbeTicks: s.Ticks(s.Election / probesPerPeriod), Version: r.clusterVersion,

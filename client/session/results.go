@@ -1,0 +1,47 @@
+package session
+
+import (
+	"bytes"
+	"slices"
+
+	"paxos/paxos"
+)
+
+// acceptsOutcome reports whether the user may get the outcome that a learner reports. Without Config.OwnLearner, any
+// learner's will do. Otherwise one state machine may be broken, and faster than the others, so the user gets
+//   - the outcome of the own learner, or
+//   - that of a majority of the learners, if the own learner does not apply commands or is long overdue, or
+//   - that of all learners in reach, if the own learner does not apply commands.
+//
+// Until then the command stays pending and is resent. Learners report the first outcome again for each copy, so even
+// a learner that skipped the command by a snapshot reports it.
+func (s *Session) acceptsOutcome(p *pending, from paxos.NodeID, o paxos.Outcome) bool {
+	own, members := s.cfg.OwnLearner, s.adopt.Configuration
+	if own == "" || from == own || p.user == "" {
+		return true
+	}
+	p.proposer = "" // it got the command chosen, so do not avoid it
+	if !slices.ContainsFunc(p.reports, func(r Report) bool { return r.Learner == from }) {
+		p.reports = append(p.reports, Report{from, o})
+	}
+	applying := members.ListsLearner(own) && !s.cfg.OwnLearnerStopped()
+	if applying && s.isRecent(min(s.learners[own].tick, p.admitted)) {
+		return false
+	}
+	learners, agreeing, unanimous := members.ListedLearners(), 0, true
+	for _, id := range learners {
+		if p.hasReport(id, o) {
+			agreeing++
+		} else if id != own && s.isRecent(s.learners[id].tick) {
+			unanimous = false
+		}
+	}
+	return 2*agreeing > len(learners) || unanimous && !applying
+}
+
+// hasReport reports whether a learner has reported the verdict and the result of o.
+func (p *pending) hasReport(learner paxos.NodeID, o paxos.Outcome) bool {
+	return slices.ContainsFunc(p.reports, func(r Report) bool {
+		return r.Learner == learner && r.Outcome.Verdict == o.Verdict && bytes.Equal(r.Outcome.Result, o.Result)
+	})
+}
