@@ -80,6 +80,9 @@ type Acceptor struct {
 	// began is the position at which this process started.
 	position, began paxos.Number
 
+	history  paxos.History
+	progress progress
+
 	// Hints, which a restart may lose.
 	chosen      paxos.Slot   // all slots below it are chosen
 	leader      paxos.Ballot // of the last leader or candidate heard from
@@ -196,7 +199,7 @@ func (a *Acceptor) handlePrepare(from paxos.NodeID, m paxos.Prepare) {
 	entries, next, more := a.page(m.First)
 	a.send(from, paxos.Promise{
 		Ballot: m.Ballot, Store: a.identity.Store, Life: a.life(), First: m.First, Next: next, More: more,
-		Floor: a.floor, Chosen: a.chosen, Time: a.time, Entries: entries,
+		Floor: a.floor, Chosen: a.chosen, Time: a.time, Entries: entries, History: a.recentHistory(from),
 	})
 	a.emit(paxos.Event{Kind: paxos.EventPromise, Peer: from, Ballot: m.Ballot, Slot: m.First, Count: len(entries)})
 }
@@ -259,6 +262,7 @@ func (a *Acceptor) handleAccept(from paxos.NodeID, m paxos.Accept) {
 		a.queueVote(paxos.Vote{Slot: p.Slot, Ballot: m.Ballot, Digest: digest, Value: &m.Proposals[i].Value}, voters)
 	}
 	a.raiseChosen(m.Chosen)
+	a.noteProgress(m.Ballot, m.Chosen)
 	if len(fresh) > 0 || a.promise.Less(m.Ballot) {
 		a.promise = m.Ballot
 		a.persist(paxos.AcceptedRecord{Ballot: m.Ballot, Chosen: m.Chosen, Proposals: fresh})
@@ -277,7 +281,7 @@ func (a *Acceptor) put(p paxos.Proposal, ballot paxos.Ballot, digest paxos.Diges
 		a.slots = slices.Insert(a.slots, i, p.Slot)
 	}
 	a.cache.remove(&old)
-	v := acceptedValue{ballot: ballot, digest: digest, size: p.Value.Size(), value: &p.Value}
+	v := acceptedValue{ballot: ballot, digest: digest, author: p.Value.Author, size: p.Value.Size(), value: &p.Value}
 	a.accepted[p.Slot] = v
 	a.cache.add(p.Slot, &v)
 	a.highest = max(a.highest, p.Slot)
@@ -296,6 +300,7 @@ func (a *Acceptor) handleHeartbeat(from paxos.NodeID, m paxos.Heartbeat) {
 	}
 	a.noteLeader(m.Ballot)
 	a.raiseChosen(m.Chosen)
+	a.noteProgress(m.Ballot, m.Chosen)
 	a.send(from, paxos.Heard{Ballot: m.Ballot, Store: a.identity.Store, Life: a.life(), Count: m.Count,
 		Full: a.space.Full || a.tick < a.fullUntil})
 }

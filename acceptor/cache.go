@@ -17,6 +17,7 @@ type Shelf interface {
 type acceptedValue struct {
 	ballot paxos.Ballot
 	digest paxos.Digest
+	author paxos.Number
 	size   int          // of the value, in bytes
 	value  *paxos.Value // nil once evicted
 }

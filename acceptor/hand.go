@@ -266,6 +266,9 @@ func (t *Trial) judgeNewValue(p paxos.Proposal, heard []Testimony) error {
 		return violation(RuleTime, "the value for slot %d has time %d, and the log time is %d",
 			p.Slot, p.Value.Time, now)
 	}
+	if p.Value.Author != 0 {
+		return violation(RuleOwnSession, "the new value for slot %d has an author, which only a leader may set", p.Slot)
+	}
 	for _, c := range p.Value.Commands {
 		switch {
 		case c.Session == 0:

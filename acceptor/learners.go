@@ -87,8 +87,15 @@ func (a *Acceptor) handleHighest(from paxos.NodeID, m paxos.Highest) {
 		a.nack(from, paxos.Ballot{}, 0, paxos.NotMember)
 		return
 	}
-	a.send(from, paxos.HighestIs{Question: m.Question, Store: a.identity.Store, Life: a.life(),
-		Slot: max(a.highest, a.floor-1), Bound: a.promise.Config})
+	reply := paxos.HighestIs{Question: m.Question, Store: a.identity.Store, Life: a.life(),
+		Slot: max(a.highest, a.floor-1), Bound: a.promise.Config}
+	if !from.IsLocal() {
+		if m.Keep && a.known.Configuration.ListsLearner(from) {
+			a.keepHistory(m.History)
+		}
+		reply.History, reply.Contradicts = a.history.For(m.History.End()), a.contradicts(m.History)
+	}
+	a.send(from, reply)
 }
 
 // handleCatchUp sends a learner one page of votes. An acceptor that cannot vote refuses. As an exception, one that has

@@ -24,6 +24,9 @@ func (a *Acceptor) Restore(rec paxos.Record) error {
 			a.put(p, rec.Ballot, p.Value.Digest())
 		}
 		a.raiseChosen(rec.Chosen)
+		a.noteProgress(rec.Ballot, rec.Chosen)
+	case paxos.HistoryRecord:
+		a.history = rec.History
 	case paxos.FloorRecord:
 		if rec.Position == 0 {
 			rec.Position = a.position + 1
@@ -37,6 +40,9 @@ func (a *Acceptor) Restore(rec paxos.Record) error {
 		a.promise = rec.Promise
 		a.truncate(rec.Floor, rec.Time)
 		a.position = rec.Position - 1
+		if rec.History != nil {
+			a.history = *rec.History
+		}
 	default:
 		return fmt.Errorf("a record of kind %d does not belong in an acceptor's journal", rec.RecordKind())
 	}

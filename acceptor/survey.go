@@ -44,7 +44,7 @@ func (a *Acceptor) answerSurvey(from paxos.NodeID, m paxos.Survey) {
 	a.send(from, paxos.Surveyed{
 		Question: m.Question, Standing: a.standing(), Why: a.Why(), Store: a.identity.Store, Life: a.life(),
 		Stores: stores, Promise: a.promise, Led: a.leader, Silent: silent, Chosen: a.chosen, Floor: a.floor,
-		Configuration: a.identity.Configuration,
+		Configuration: a.identity.Configuration, History: a.recentHistory(from),
 	})
 }
 

@@ -65,7 +65,8 @@ func (a *Acceptor) raiseFloor() {
 }
 
 func (a *Acceptor) persistFloor() {
-	a.persist(paxos.FloorRecord{Floor: a.floor, Time: a.time, Promise: a.promise, Position: a.position + 1})
+	a.persist(paxos.FloorRecord{Floor: a.floor, Time: a.time, Promise: a.promise, Position: a.position + 1,
+		History: a.history.For(0)})
 	a.emit(paxos.Event{Kind: paxos.EventTruncated, Slot: a.floor})
 }
 

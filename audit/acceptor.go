@@ -100,8 +100,19 @@ func (j *Judge) wrote(p *process, a *acceptor, r paxos.Record) {
 		} else {
 			j.wroteFloor(p, a, r.Floor)
 		}
+	case paxos.HistoryRecord:
+		j.wroteHistory(p, &r.History)
 	default:
 		j.object(Identity, p, 0, "writes a record of unknown kind %d", r.RecordKind())
+	}
+}
+
+// wroteHistory checks that each era of a history begins with a chosen value of its author.
+func (j *Judge) wroteHistory(p *process, h *paxos.History) {
+	for _, era := range h.Eras {
+		if value, chosen := j.Chosen(era.First); chosen && value.Author != era.Author {
+			j.object(AppliedChosen, p, era.First, "keeps a history with another value than the chosen one")
+		}
 	}
 }
 

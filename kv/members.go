@@ -19,3 +19,6 @@ func (v *View) Recovered(now uint64, set paxos.Set, instead []paxos.ClusterID) *
 	next.log.Recover(v.Members().Configuration, set, instead)
 	return &next
 }
+
+// Eras returns the eras of the applied slots (see paxos.History).
+func (v *View) Eras() []paxos.Era { return v.log.Eras() }

@@ -118,7 +118,7 @@ func (v *loading) readHeader(r *codec.Reader, form byte) error {
 		*count = r.Int("count")
 	}
 	if form > firstForm {
-		h.Members = paxos.ReadMembers(r)
+		h.ReadLists(r)
 	}
 	v.log.SetHeader(h, r)
 	v.readLimits(r, limits)

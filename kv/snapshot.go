@@ -66,7 +66,7 @@ func (v *View) appendHeader(b []byte) []byte {
 	for _, n := range []int{len(v.limits), v.leases.Len(), v.keys.Len() + v.old, h.Sessions, h.Notes, h.Keys} {
 		b = codec.PutUint(b, n)
 	}
-	return v.appendLimits(h.Members.Append(b))
+	return v.appendLimits(h.AppendLists(b))
 }
 
 func (v *View) writeHistory(w *rsm.RecordWriter) {

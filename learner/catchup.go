@@ -117,6 +117,9 @@ func (l *Learner) handleVoted(from paxos.NodeID, m paxos.Voted) {
 	}
 	// If two disks of one acceptor are listed, both answer the same request.
 	c, disk := l.known.Configuration, paxos.StoreOf{Acceptor: from, Store: m.Store}
+	if !l.trusts(l.vouching.histories[disk]) {
+		return
+	}
 	twoDisks := len(c.ListedDisks()) > len(c.ListedAcceptors())
 	expected := l.matchRequest(from, m.First)
 	if expected || twoDisks {
@@ -136,8 +139,11 @@ func (l *Learner) handleVoted(from paxos.NodeID, m paxos.Voted) {
 
 // handleChosen applies a page of chosen entries from another listed learner.
 func (l *Learner) handleChosen(from paxos.NodeID, m paxos.Chosen) {
-	if !l.isLearner(from) || !l.matchRequest(from, m.First) {
+	if !l.isLearner(from) || !l.matchRequest(from, m.First) || !l.trusts(m.History) {
 		return
+	}
+	if m.History.End() > l.vouching.peer.End() {
+		l.vouching.peer = m.History
 	}
 	if m.Watermark > 0 {
 		l.horizon = max(l.horizon, m.Watermark-1)
@@ -170,8 +176,16 @@ func (l *Learner) handleChosen(from paxos.NodeID, m paxos.Chosen) {
 	}
 }
 
+// handleCatchUp sends a page of entries. Another learner gets an empty page until the history is vouched for.
 func (l *Learner) handleCatchUp(from paxos.NodeID, m paxos.CatchUp) {
-	l.send(from, paxos.Chosen{First: m.First, Watermark: l.next, Floor: l.log.floor, Entries: l.Chosen(m.First, l.cfg.PageBytes)})
+	reply := paxos.Chosen{First: m.First}
+	if from.IsLocal() || l.isVouched() {
+		reply.Watermark, reply.Floor, reply.Entries = l.next, l.log.floor, l.Chosen(m.First, l.cfg.PageBytes)
+		if !from.IsLocal() {
+			reply.History = l.history().For(m.First)
+		}
+	}
+	l.send(from, reply)
 }
 
 // Chosen returns the applied entries from slot first on, up to the given size; the first entry always fits.

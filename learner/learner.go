@@ -71,6 +71,8 @@ type Config struct {
 	// Checkpoint, if set, returns a slot and a digest of the state after it, or zero. Learners then compare these, and
 	// not the digests of their snapshots. It is for a machine whose equal states may write different bytes.
 	Checkpoint func() paxos.StateIs
+	// Eras, if set, returns the eras of the machine's state (see paxos.History).
+	Eras func() []paxos.Era
 	// Cluster is the cluster recorded on the disk, if any. Left is true if the learner has left it.
 	Cluster paxos.ClusterID
 	Left    bool
@@ -116,6 +118,7 @@ type Learner struct {
 	truncated  paxos.Slot // an acceptor has truncated the slots below this one; only snapshots cover them
 
 	following following
+	vouching  vouching
 	snapshots snapshots
 	reads     reads
 	chores    chores
@@ -130,7 +133,7 @@ func New(cfg Config, machine Machine) *Learner {
 		cfg: cfg, stamp: cfg.Seeds.Stamp(), machine: machine, next: next, horizon: next - 1, log: log{floor: next},
 		open: map[paxos.Slot]*tally{}, late: map[paxos.Slot]*tally{}, outcomes: map[paxos.NodeID][]paxos.Outcome{},
 		pulls: map[paxos.NodeID]paxos.Slot{}, slow: map[paxos.NodeID]int{},
-		snapshots: newSnapshots(cfg), reads: reads{number: cfg.Question},
+		snapshots: newSnapshots(cfg), reads: reads{number: cfg.Question}, vouching: newVouching(cfg),
 		members: members{left: cfg.Left, disks: map[paxos.StoreOf]*diskReport{}},
 	}
 }
@@ -186,7 +189,7 @@ func (l *Learner) Step(e paxos.Envelope) paxos.Effects {
 // advance applies chosen slots in order, each exactly once. It stops at the first slot that is not known to be chosen,
 // or whose value has not arrived. The votes are counted in count.go.
 func (l *Learner) advance() {
-	for l.out.Broken == nil {
+	for l.out.Broken == nil && l.vouching.checked {
 		t := l.open[l.next]
 		if t == nil || t.chosen == nil {
 			return
@@ -247,9 +250,11 @@ func (l *Learner) Flush() paxos.Effects {
 		l.announce()
 	}
 	l.follow()
-	for _, client := range slices.Sorted(maps.Keys(l.outcomes)) {
-		l.notify(client, l.outcomes[client])
-		delete(l.outcomes, client)
+	if len(l.outcomes) > 0 && l.isVouched() {
+		for _, client := range slices.Sorted(maps.Keys(l.outcomes)) {
+			l.notify(client, l.outcomes[client])
+			delete(l.outcomes, client)
+		}
 	}
 	l.startQuery()
 	return l.drain()
@@ -273,7 +278,7 @@ func (l *Learner) notify(client paxos.NodeID, outcomes []paxos.Outcome) {
 func (l *Learner) Tick() paxos.Effects {
 	l.tick++
 	l.tickMembers()
-	if !l.listed() {
+	if !l.listed() || !l.vouching.checked {
 		l.tickReads()
 		return l.drain()
 	}
@@ -285,7 +290,7 @@ func (l *Learner) Tick() paxos.Effects {
 	if l.stalled%l.cfg.FinishTicks == 0 && l.horizon >= l.next {
 		l.requestFinish()
 	}
-	if l.tick%l.cfg.BeatTicks == 0 {
+	if l.tickVouching() && l.tick%l.cfg.BeatTicks == 0 {
 		l.sendAll(l.peers.Clients, paxos.Notify{Applied: l.next})
 	}
 	l.tickReads()

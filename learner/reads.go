@@ -1,6 +1,7 @@
 package learner
 
 import (
+	"fmt"
 	"math"
 	"slices"
 
@@ -61,10 +62,11 @@ type reader struct {
 type query struct {
 	number     paxos.Number
 	readers    []reader
-	started    int64 // clock time at or before the first send
-	sentTick   int   // of the latest send
-	timeout    int   // ticks from sentTick to the next send
-	finishTick int   // when the quorum replied, or Finish was last requested
+	applied    paxos.Slot // the applied watermark at the first send
+	started    int64      // clock time at or before the first send
+	sentTick   int        // of the latest send
+	timeout    int        // ticks from sentTick to the next send
+	finishTick int        // when the quorum replied, or Finish was last requested
 
 	replies map[paxos.StoreOf]paxos.Number // the configuration number of each disk's promise
 	highest paxos.Slot
@@ -107,11 +109,12 @@ func (l *Learner) handleAskRead(from paxos.NodeID, m paxos.AskRead) {
 func (l *Learner) startQuery() {
 	r := &l.reads
 	measuresAge := len(r.inflight) == 0 && r.idle >= idleQuery && r.clock != 0
-	if len(r.inflight) >= maxQueries || len(r.queued) == 0 && !measuresAge || !l.listed() {
+	if len(r.inflight) >= maxQueries || !l.listed() || len(r.queued) == 0 && !measuresAge && !l.needsVouching() {
 		return
 	}
 	r.number++
-	q := &query{number: r.number, started: r.clock, readers: r.queued, replies: map[paxos.StoreOf]paxos.Number{}}
+	q := &query{number: r.number, started: r.clock, readers: r.queued, applied: l.next,
+		replies: map[paxos.StoreOf]paxos.Number{}}
 	r.inflight = append(r.inflight, q)
 	if len(r.queued) > 0 {
 		l.emit(paxos.Event{Kind: paxos.EventRead, Count: len(r.queued)})
@@ -121,14 +124,17 @@ func (l *Learner) startQuery() {
 }
 
 func (l *Learner) sendQuery(q *query) {
-	to := l.reads.quorum
+	to, vouched := l.reads.quorum, l.isVouched()
+	if l.vouching.checked {
+		l.vouching.offered = l.history().Last()
+	}
 	q.sentTick, q.timeout = l.tick, quorumRetry
-	if n := q.countReads(); len(to) == 0 || n > 0 && n < minQuorumReads {
+	if n := q.countReads(); len(to) == 0 || n > 0 && n < minQuorumReads || !vouched {
 		to, q.timeout = l.known.Configuration.ListedDisks(), queryRetry
 	}
 	for _, disk := range to {
-		if !q.answeredBy(disk) {
-			l.send(disk.Acceptor, paxos.Highest{Question: q.number})
+		if !q.answeredBy(disk) || !vouched || l.isAhead(q) {
+			l.send(disk.Acceptor, l.newHighest(disk, q.number, vouched))
 		}
 	}
 }
@@ -160,10 +166,12 @@ func (q *query) hasQuorum(c *paxos.Configuration) bool {
 func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
 	r := &l.reads
 	last := slices.IndexFunc(r.inflight, func(q *query) bool { return q.number == m.Question })
-	if !l.checkVoter(from, m.Store, m.Life) || last < 0 {
+	disk, counts := paxos.StoreOf{Acceptor: from, Store: m.Store}, l.checkVoter(from, m.Store, m.Life)
+	l.noteHistory(disk, m, counts)
+	if !counts || l.objects(disk) || !l.trusts(m.History) {
 		return
 	}
-	c, disk := l.known.Configuration, paxos.StoreOf{Acceptor: from, Store: m.Store}
+	c := l.known.Configuration
 	for _, q := range r.inflight[:last+1] {
 		if q.number == m.Question || !q.answeredBy(disk) { // an earlier query keeps its own reply, which is not higher
 			q.replies[disk] = m.Bound
@@ -172,6 +180,12 @@ func (l *Learner) handleHighestIs(from paxos.NodeID, m paxos.HighestIs) {
 	}
 	r.inflight = slices.DeleteFunc(r.inflight, func(q *query) bool {
 		answered := len(q.replies) > 0 && q.hasQuorum(c)
+		if answered && l.isAhead(q) {
+			if c.Count(q.answeredBy) == len(c.Disks) {
+				l.failHistory(fmt.Sprintf("the log of all acceptors ends at slot %d", q.highest))
+			}
+			return false
+		}
 		if answered {
 			l.noteAnswered(q)
 		}
@@ -204,12 +218,18 @@ func (l *Learner) noteAnswered(q *query) {
 	r.replies = 0
 }
 
-// releaseReads allows the reads whose slot is applied.
+// releaseReads allows the reads whose slot is applied, if the history is vouched for.
 func (l *Learner) releaseReads() {
 	r := &l.reads
 	r.answered = slices.DeleteFunc(r.answered, func(q query) bool {
-		if q.highest >= l.next {
+		if q.highest >= l.next || !l.isVouched() {
 			return false
+		}
+		for disk := range q.replies {
+			if l.objects(disk) { // to slots that were applied after its reply
+				r.queued = append(r.queued, q.readers...)
+				return true
+			}
 		}
 		r.freshAt = max(r.freshAt, q.started)
 		for _, reader := range q.readers {

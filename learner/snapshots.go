@@ -71,6 +71,7 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 		}
 	case paxos.PartRead:
 		if from == paxos.Keeper {
+			m.Part.History = l.history().For(0)
 			l.send(m.To, m.Part)
 		}
 	case paxos.PartWritten:
@@ -80,13 +81,13 @@ func (l *Learner) stepSnapshots(from paxos.NodeID, m paxos.Message) {
 	case paxos.InstallState:
 		l.handleInstallState(from, m)
 	case paxos.SnapshotAsk:
-		if l.cfg.Store != 0 && l.isLearner(from) {
+		if l.cfg.Store != 0 && l.isLearner(from) && l.vouching.checked {
 			l.send(paxos.Keeper, paxos.ReadPart{To: from, Ask: m})
 		}
 	case paxos.SnapshotPart:
 		l.handlePart(from, m)
 	case paxos.StateIs:
-		if l.isLearner(from) && from != l.cfg.Node && m.Slot > 0 {
+		if l.isLearner(from) && from != l.cfg.Node && m.Slot > 0 && l.vouching.checked {
 			l.noteDigest(from, m)
 		}
 	case paxos.Nack:
@@ -253,13 +254,13 @@ func (l *Learner) requestPart() {
 	l.send(f.from, paxos.SnapshotAsk{Slot: f.slot, Offset: f.offset})
 }
 
-// handlePart passes a requested part to the keeper, if its snapshot is ahead of this learner's state.
+// handlePart passes a requested part to the keeper, if its snapshot is ahead of this learner's state, and continues it.
 func (l *Learner) handlePart(from paxos.NodeID, m paxos.SnapshotPart) {
 	f := l.snapshots.fetch
 	if f == nil || f.writing || from != f.from {
 		return
 	}
-	if m.Slot < l.next {
+	if m.Slot < l.next || !l.trusts(m.History) {
 		// The sender has no useful snapshot. pull will start over if needed.
 		l.snapshots.fetch = nil
 		return

@@ -26,6 +26,8 @@ type Status struct {
 	// CaughtUp is true if the learner has applied all chosen slots at least once since it started.
 	CaughtUp bool `json:"caught_up,omitempty"`
 	Left     bool `json:"left,omitempty"`
+	// Doubt is the result of Learner.Doubt.
+	Doubt string `json:"history_in_doubt,omitempty"`
 	// Fetched is the progress of a snapshot download, in percent.
 	Fetched int `json:"fetched_percent,omitempty"`
 }
@@ -39,7 +41,13 @@ func (l *Learner) Status() Status {
 		CaughtUp: l.reads.freshAt > 0, Configuration: cmp.Or(l.known.Configuration, l.appliedMembers().Configuration),
 	}
 	if l.known.Done() {
-		s.Clones = l.lives.Clones(l.known.Configuration.ListedDisks())
+		c := l.known.Configuration
+		s.Doubt, s.Clones = l.Doubt(), l.lives.Clones(c.ListedDisks())
+		for _, disk := range c.ListedDisks() {
+			if l.objects(disk) && s.Doubt == "" && l.lives.Why(disk.Acceptor, disk.Store) == "" {
+				s.Clones = append(s.Clones, paxos.Clone{Node: disk.Acceptor, Why: paxos.OtherHistory})
+			}
+		}
 	}
 	if f := l.snapshots.fetch; f != nil && f.size > 0 {
 		s.Fetched = int(100 * float64(f.offset) / float64(f.size))

@@ -99,13 +99,25 @@ func readCommand(r *reader) Command {
 
 const minCommandSize = 14 // encoded bytes
 
-func (v Value) append(to []byte) []byte {
-	return appendCommands(codec.PutUint(codec.PutOptional(to, v.Began), v.Time), v.Commands)
+func (v Value) append(to []byte) []byte { return appendCommands(v.appendHead(to), v.Commands) }
+
+// appendHead appends everything but the commands.
+func (v Value) appendHead(to []byte) []byte {
+	if v.Author != 0 {
+		to = codec.PutID(codec.PutMark(to), v.Author)
+	}
+	return codec.PutUint(codec.PutOptional(to, v.Began), v.Time)
 }
 
 func readValue(r *reader) Value {
+	var author Number
+	if r.Mark() {
+		if author = Number(r.ID("author")); author == 0 {
+			r.Fail("author")
+		}
+	}
 	began := Number(r.Optional("configuration that began"))
-	return Value{LogTime(r.Uint("log time")), codec.ReadList(r, minCommandSize, "commands", readCommand), began}
+	return Value{LogTime(r.Uint("log time")), codec.ReadList(r, minCommandSize, "commands", readCommand), began, author}
 }
 
 func (p Proposal) append(to []byte) []byte { return p.Value.append(codec.PutUint(to, p.Slot)) }

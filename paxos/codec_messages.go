@@ -107,13 +107,15 @@ var decoders = map[Kind]func(*reader) Message{
 	KindSurveyed: func(r *reader) Message {
 		return Surveyed{Number(r.Uint("question")), Standing(r.Enum(len(standings)-1, "standing")), r.Text("why"),
 			StoreID(r.ID("store")), readLife(r), codec.ReadList(r, 9, "stores", readStore),
-			readBallot(r), readBallot(r), r.Uint32("silence"), readSlot(r), readSlot(r), readOptionalConfiguration(r)}
+			readBallot(r), readBallot(r), r.Uint32("silence"), readSlot(r), readSlot(r), readOptionalConfiguration(r),
+			readHistory(r)}
 	},
 	KindConfigured: func(r *reader) Message { return Configured{readConfiguration(r)} },
 	KindPrepare:    func(r *reader) Message { return Prepare{readBallot(r), readSlot(r)} },
 	KindPromise: func(r *reader) Message {
 		return Promise{readBallot(r), StoreID(r.ID("store")), readLife(r), readSlot(r), readSlot(r), r.Bool("more"),
-			readSlot(r), readSlot(r), LogTime(r.Uint("log time")), codec.ReadList(r, 13, "entries", readEntry)}
+			readSlot(r), readSlot(r), LogTime(r.Uint("log time")), codec.ReadList(r, 13, "entries", readEntry),
+			readHistory(r)}
 	},
 	KindAccept: func(r *reader) Message {
 		return Accept{readBallot(r), readSlot(r), codec.ReadList(r, 3, "proposals", readProposal)}
@@ -130,17 +132,21 @@ var decoders = map[Kind]func(*reader) Message{
 	KindHeard: func(r *reader) Message {
 		return Heard{readBallot(r), StoreID(r.ID("store")), readLife(r), Number(r.Uint("count")), r.Bool("full")}
 	},
-	KindHighest: func(r *reader) Message { return Highest{Number(r.Uint("question"))} },
+	KindHighest: func(r *reader) Message {
+		return Highest{Number(r.Uint("question")), readHistory(r), readFlag(r, "keep")}
+	},
 	KindHighestIs: func(r *reader) Message {
+		contradicts := readFlag(r, "contradicts")
 		return HighestIs{Number(r.Uint("question")), StoreID(r.ID("store")), readLife(r), readSlot(r),
-			Number(r.Optional("configuration of the promise"))}
+			Number(r.Optional("configuration of the promise")), contradicts, readHistory(r)}
 	},
 	KindLearn: func(r *reader) Message {
 		return Learn{StoreID(r.ID("store")), readLife(r), codec.ReadList(r, minVoteSize, "votes", readVote)}
 	},
 	KindCatchUp: func(r *reader) Message { return CatchUp{readSlot(r)} },
 	KindChosen: func(r *reader) Message {
-		return Chosen{readSlot(r), readSlot(r), readSlot(r), codec.ReadList(r, 13, "entries", readEntry)}
+		return Chosen{readSlot(r), readSlot(r), readSlot(r), codec.ReadList(r, 13, "entries", readEntry),
+			readHistory(r)}
 	},
 	KindVoted: func(r *reader) Message {
 		return Voted{StoreID(r.ID("store")), readLife(r), readSlot(r), readSlot(r), r.Bool("more"), readSlot(r),
@@ -153,7 +159,7 @@ var decoders = map[Kind]func(*reader) Message{
 	KindSnapshotAsk: func(r *reader) Message { return SnapshotAsk{readSlot(r), Number(r.Uint("offset"))} },
 	KindSnapshotPart: func(r *reader) Message {
 		return SnapshotPart{readSlot(r), Number(r.Uint("size")), readDigest(r),
-			Number(r.Uint("offset")), r.Bytes("part")}
+			Number(r.Uint("offset")), r.Bytes("part"), readHistory(r)}
 	},
 	KindFinish: func(r *reader) Message { return Finish{readSlot(r), readSlot(r)} },
 	KindPropose: func(r *reader) Message {
@@ -247,7 +253,8 @@ func (m Surveyed) append(b []byte) []byte {
 	b = m.Life.append(codec.PutID(codec.PutBytes(b, m.Why), m.Store))
 	b = codec.PutList(b, m.Stores, putStore)
 	b = m.Led.append(m.Promise.append(b))
-	return m.Configuration.appendOptional(putSlot(putSlot(codec.PutUint(b, m.Silent), m.Chosen), m.Floor))
+	b = putSlot(putSlot(codec.PutUint(b, m.Silent), m.Chosen), m.Floor)
+	return m.History.append(m.Configuration.appendOptional(b))
 }
 
 func (m Configured) append(b []byte) []byte { return m.Configuration.append(b) }
@@ -258,7 +265,7 @@ func (m Promise) append(b []byte) []byte {
 	b = m.Life.append(codec.PutID(m.Ballot.append(b), m.Store))
 	b = codec.PutBool(putSlot(putSlot(b, m.First), m.Next), m.More)
 	b = codec.PutUint(putSlot(putSlot(b, m.Floor), m.Chosen), m.Time)
-	return codec.PutList(b, m.Entries, func(b []byte, e Entry) []byte { return e.append(b) })
+	return m.History.append(codec.PutList(b, m.Entries, func(b []byte, e Entry) []byte { return e.append(b) }))
 }
 
 func (m Accept) append(b []byte) []byte {
@@ -283,11 +290,13 @@ func (m Heard) append(b []byte) []byte {
 	return codec.PutBool(codec.PutUint(m.Life.append(codec.PutID(m.Ballot.append(b), m.Store)), m.Count), m.Full)
 }
 
-func (m Highest) append(b []byte) []byte { return codec.PutUint(b, m.Question) }
+func (m Highest) append(b []byte) []byte {
+	return putFlag(m.History.append(codec.PutUint(b, m.Question)), m.Keep)
+}
 
 func (m HighestIs) append(b []byte) []byte {
-	b = m.Life.append(codec.PutID(codec.PutUint(b, m.Question), m.Store))
-	return codec.PutOptional(putSlot(b, m.Slot), m.Bound)
+	b = m.Life.append(codec.PutID(codec.PutUint(putFlag(b, m.Contradicts), m.Question), m.Store))
+	return m.History.append(codec.PutOptional(putSlot(b, m.Slot), m.Bound))
 }
 
 func putVote(b []byte, v Vote) []byte { return v.append(b) }
@@ -300,7 +309,7 @@ func (m CatchUp) append(b []byte) []byte { return putSlot(b, m.First) }
 
 func (m Chosen) append(b []byte) []byte {
 	b = putSlot(putSlot(putSlot(b, m.First), m.Watermark), m.Floor)
-	return codec.PutList(b, m.Entries, func(b []byte, e Entry) []byte { return e.append(b) })
+	return m.History.append(codec.PutList(b, m.Entries, func(b []byte, e Entry) []byte { return e.append(b) }))
 }
 
 func (m Voted) append(b []byte) []byte {
@@ -362,5 +371,5 @@ func (m SnapshotAsk) append(b []byte) []byte { return codec.PutUint(putSlot(b, m
 
 func (m SnapshotPart) append(b []byte) []byte {
 	b = append(codec.PutUint(putSlot(b, m.Slot), m.Size), m.Digest[:]...)
-	return codec.PutBytes(codec.PutUint(b, m.Offset), m.Bytes)
+	return m.History.append(codec.PutBytes(codec.PutUint(b, m.Offset), m.Bytes))
 }

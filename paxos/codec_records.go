@@ -20,7 +20,10 @@ func DecodeRecord(kind RecordKind, b []byte) (Record, error) {
 	case AcceptedKind:
 		rec = AcceptedRecord{readBallot(r), readSlot(r), codec.ReadList(r, 3, "proposals", readProposal)}
 	case FloorKind:
-		rec = FloorRecord{readSlot(r), LogTime(r.Uint("log time")), readBallot(r), Number(r.Uint("position"))}
+		rec = FloorRecord{readSlot(r), LogTime(r.Uint("log time")), readBallot(r), Number(r.Uint("position")),
+			readHistory(r)}
+	case HistoryKind:
+		rec = HistoryRecord{History{readSlot(r), readEras(r)}}
 	case floorWithoutPosition:
 		rec = FloorRecord{Floor: readSlot(r), Time: LogTime(r.Uint("log time")), Promise: readBallot(r)}
 	case IdentityKind:
@@ -43,7 +46,11 @@ func (a AcceptedRecord) append(b []byte) []byte {
 }
 
 func (f FloorRecord) append(b []byte) []byte {
-	return codec.PutUint(f.Promise.append(codec.PutUint(putSlot(b, f.Floor), f.Time)), f.Position)
+	return f.History.append(codec.PutUint(f.Promise.append(codec.PutUint(putSlot(b, f.Floor), f.Time)), f.Position))
+}
+
+func (h HistoryRecord) append(b []byte) []byte {
+	return AppendEras(putSlot(b, h.History.Next), h.History.Eras)
 }
 
 func (i IdentityRecord) append(b []byte) []byte {

@@ -70,7 +70,9 @@ func TestAppendingLeavesWhatWasThereBefore(t *testing.T) {
 }
 
 // lacksOptional reports whether cut is an optional field. The bytes before it are then valid in version 1.
-func lacksOptional(cut []byte) bool { return bytes.HasPrefix(cut, []byte{0x80, 0}) }
+func lacksOptional(cut []byte) bool {
+	return bytes.HasPrefix(cut, []byte{0x80, 0}) || bytes.HasPrefix(cut, []byte{0x81, 0})
+}
 
 func TestAMessageThatEndsEarlyOrLateIsRefused(t *testing.T) {
 	for _, like := range every {
@@ -124,7 +126,7 @@ func TestUnknownVersionsAndKindsAreRefusedAndNamed(t *testing.T) {
 	if _, err := paxos.DecodeRecord(0, nil); !errors.Is(err, paxos.ErrFormat) {
 		t.Errorf("record kind 0: %v", err)
 	}
-	for _, kind := range []paxos.RecordKind{6, 255} {
+	for _, kind := range []paxos.RecordKind{7, 255} {
 		if _, err := paxos.DecodeRecord(kind, nil); !errors.As(err, new(*paxos.NewerError)) {
 			t.Errorf("record kind %d: %v", kind, err)
 		}

@@ -11,7 +11,7 @@ type Envelope struct {
 	Message Message
 }
 
-// Record is what an acceptor stores: a PromisedRecord, AcceptedRecord, FloorRecord or IdentityRecord.
+// Record is what an acceptor stores: a PromisedRecord, AcceptedRecord, FloorRecord, HistoryRecord or IdentityRecord.
 type Record interface {
 	RecordKind() RecordKind
 	append(b []byte) []byte
@@ -29,6 +29,7 @@ const (
 	// IdentityKind is stored in its own file, not in the journal.
 	IdentityKind RecordKind = 4
 	FloorKind    RecordKind = 5
+	HistoryKind  RecordKind = 6
 )
 
 // PromisedRecord stores a promise.
@@ -50,7 +51,11 @@ type FloorRecord struct {
 	Time     LogTime
 	Promise  Ballot
 	Position Number
+	History  *History // repeated like the promise; nil if the acceptor has none
 }
+
+// HistoryRecord stores the history that the acceptor vouches for.
+type HistoryRecord struct{ History History }
 
 // IdentityRecord stores the acceptor's identity. It is made durable before the other records and
 // messages of the same Effects.
@@ -61,6 +66,8 @@ func (PromisedRecord) RecordKind() RecordKind { return PromisedKind }
 func (AcceptedRecord) RecordKind() RecordKind { return AcceptedKind }
 
 func (FloorRecord) RecordKind() RecordKind { return FloorKind }
+
+func (HistoryRecord) RecordKind() RecordKind { return HistoryKind }
 
 func (IdentityRecord) RecordKind() RecordKind { return IdentityKind }
 

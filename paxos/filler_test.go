@@ -24,7 +24,8 @@ var every = []paxos.Message{
 }
 
 // everyRecord has one record of each kind.
-var everyRecord = []paxos.Record{paxos.PromisedRecord{}, paxos.AcceptedRecord{}, paxos.FloorRecord{}, paxos.IdentityRecord{}}
+var everyRecord = []paxos.Record{paxos.PromisedRecord{}, paxos.AcceptedRecord{}, paxos.FloorRecord{},
+	paxos.IdentityRecord{}, paxos.HistoryRecord{}}
 
 // source supplies random numbers: paxos.Dice for fixed seeds, or rapid for inputs that shrink.
 type source interface{ Below(n int) int }
@@ -39,10 +40,16 @@ type firstVersion struct{ source }
 // secondSource is a source that omits the fields added after cluster version 2.
 type secondSource struct{ source }
 
+// fourthSource is a source that omits the fields added after cluster version 4.
+type fourthSource struct{ source }
+
 var (
 	secondVersion = []string{"Ballot.Config", "Value.Began", "Surveyed.Configuration", "HighestIs.Bound",
 		"Identity.Configuration"}
-	laterVersions  = []string{"Kept.Full", "Propose.Forward"}
+	laterVersions = []string{"Kept.Full", "Propose.Forward"}
+	fifthVersion  = []string{"Value.Author", "Surveyed.History", "Promise.History",
+		"Highest.History", "Highest.Keep", "HighestIs.History", "HighestIs.Contradicts", "Chosen.History",
+		"SnapshotPart.History", "FloorRecord.History"}
 	firstEnumSizes = map[reflect.Type]int{reflect.TypeFor[paxos.Standing](): 4, reflect.TypeFor[paxos.Reason](): 15}
 )
 
@@ -113,8 +120,10 @@ func fill(l source, v reflect.Value) {
 			name := v.Type().Name() + "." + v.Type().Field(i).Name
 			_, first := l.(firstVersion)
 			_, second := l.(secondSource)
+			_, fourth := l.(fourthSource)
 			if first && slices.Contains(secondVersion, name) ||
-				(first || second) && slices.Contains(laterVersions, name) {
+				(first || second) && slices.Contains(laterVersions, name) ||
+				(first || second || fourth) && slices.Contains(fifthVersion, name) {
 				continue
 			}
 			fill(l, v.Field(i))

@@ -32,6 +32,8 @@ type Surveyed struct {
 	Floor  Slot `json:"floor"`
 	// Configuration is the disk's newest configuration, and supersedes Stores. It is nil until the log has one.
 	Configuration *Configuration `json:"configuration,omitempty"`
+	// History is the end of the acceptor's history.
+	History *History `json:"history,omitempty"`
 }
 
 // Configured announces a configuration from the log.
@@ -63,6 +65,8 @@ type Promise struct {
 	Chosen  Slot    `json:"chosen"`
 	Time    LogTime `json:"time"`
 	Entries []Entry `json:"entries"`
+	// History is the end of the acceptor's history.
+	History *History `json:"history,omitempty"`
 }
 
 // Accept is phase 2a for several slots under one ballot. Chosen is the leader's chosen watermark: all slots below it
@@ -114,6 +118,9 @@ type Heard struct {
 // Quorum Reads, HotStorage'19, section 3).
 type Highest struct {
 	Question Number `json:"question"`
+	// History is the end of the learner's history. If Keep is set it is the whole, and the acceptor is to store it.
+	History *History `json:"history,omitempty"`
+	Keep    bool     `json:"keep,omitempty"`
 }
 
 // HighestIs answers Highest. Only an acceptor that may vote answers.
@@ -124,6 +131,9 @@ type HighestIs struct {
 	Slot     Slot    `json:"slot"`
 	// Bound is the configuration number of the acceptor's promise.
 	Bound Number `json:"bound,omitempty"`
+	// History is the acceptor's. Contradicts means that it has voted for a chosen value that the learner's lacks.
+	Contradicts bool     `json:"contradicts,omitempty"`
+	History     *History `json:"history,omitempty"`
 }
 
 // Learn sends an acceptor's new votes to a learner.
@@ -145,6 +155,8 @@ type Chosen struct {
 	Watermark Slot    `json:"watermark"`
 	Floor     Slot    `json:"floor"`
 	Entries   []Entry `json:"entries"`
+	// History is the sender's. A quorum has vouched for it.
+	History *History `json:"history,omitempty"`
 }
 
 // Voted answers CatchUp with one page of an acceptor's votes, for slots [First, Next). One vote
@@ -292,77 +304,6 @@ type SnapshotPart struct {
 	Digest Digest `json:"digest"`
 	Offset Number `json:"offset"`
 	Bytes  []byte `json:"bytes"`
-}
-
-// Reason says why something was refused.
-type Reason uint8
-
-const (
-	NoReason Reason = iota
-	// Preempted: a higher ballot was promised.
-	Preempted
-	// BelowFloor: the slot was chosen and truncated.
-	BelowFloor
-	// TooFar: the ballot number is more than 2^32 above the promise.
-	TooFar
-	// NotMember: this acceptor may not vote.
-	NotMember
-	// TwoValues: another value was accepted for this slot and ballot, which breaks an invariant.
-	TwoValues
-	// NotLeading: this proposer does not lead.
-	NotLeading
-	// NoQuorum: too few acceptors answer this proposer.
-	NoQuorum
-	// Overloaded: the leader's queue has no room for this sender.
-	Overloaded
-	// Stopping: the proposer is shutting down.
-	Stopping
-	// SteppedDown: the leader gave up its ballot with the command in flight.
-	SteppedDown
-	// NoLearner: no learner has reported to the client service yet.
-	NoLearner
-	// DiskFull: an acceptor's disk is nearly full, so only commands that free space are admitted.
-	DiskFull
-	// NoCluster: no quorum of acceptors has named the cluster yet.
-	NoCluster
-	// Cloned: the acceptor's disk was rolled back or copied.
-	Cloned
-	// UnknownConfiguration: the acceptor does not know the ballot's configuration yet.
-	UnknownConfiguration
-)
-
-var reasons = []string{"none", "preempted", "below-floor", "too-far", "not-member", "two-values",
-	"not-leading", "no-quorum", "overloaded", "stopping", "stepped-down", "no-learner", "disk-full", "no-cluster",
-	"cloned", "unknown-configuration"}
-
-func (r Reason) String() string { return enumName(reasons, int(r)) }
-
-func (r Reason) MarshalText() ([]byte, error) { return []byte(r.String()), nil }
-
-func (r *Reason) UnmarshalText(text []byte) error {
-	return parseEnum(reasons, text, (*uint8)(r), "reason")
-}
-
-// Progress is the state of an initialisation.
-type Progress uint8
-
-const (
-	// InitForming: still waiting for acceptors; ask again.
-	InitForming Progress = iota
-	// InitDone: this call created the cluster.
-	InitDone
-	// InitAlready: the cluster already exists; nothing changed.
-	InitAlready
-	// InitRefused: the cluster cannot be created; see Initialised.Why.
-	InitRefused
-)
-
-var progresses = []string{"forming", "done", "already", "refused"}
-
-func (p Progress) String() string { return enumName(progresses, int(p)) }
-
-func (p Progress) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
-
-func (p *Progress) UnmarshalText(text []byte) error {
-	return parseEnum(progresses, text, (*uint8)(p), "progress")
+	// History is the sender's, and includes that of the snapshot.
+	History *History `json:"history,omitempty"`
 }

@@ -50,6 +50,9 @@ type Value struct {
 	// Began, if not 0, marks the start of the configuration with that number: from this slot on, no
 	// older configuration chooses a value. Only a leader sets it.
 	Began Number `json:"began,omitempty"`
+	// Author identifies the leader that created the value (see History). A leader that proposes the value again keeps
+	// it. It is 0 before HistoryVersion.
+	Author Number `json:"author,omitempty"`
 }
 
 // Counting returns how many user commands a body bundles. A nil Counting counts each body as one.
@@ -105,7 +108,7 @@ const digestBuffer = 1 << 10
 // Digest hashes v in pieces, to avoid encoding a whole batch in memory.
 func (v Value) Digest() (d Digest) {
 	h := sha256.New()
-	b := codec.PutUint(codec.PutOptional(make([]byte, 0, digestBuffer), v.Began), v.Time)
+	b := v.appendHead(make([]byte, 0, digestBuffer))
 	b = codec.PutUint(b, len(v.Commands))
 	for i := range v.Commands {
 		c := &v.Commands[i]

@@ -23,8 +23,10 @@ const (
 	LimitVersion Number = 4
 	// ExpiryVersion lets a put grant the lease of its key (kv.Put.TTL).
 	ExpiryVersion Number = 4
+	// HistoryVersion adds Value.Author, and the History in messages, journals and snapshots.
+	HistoryVersion Number = 5
 	// Reads is the newest version that this program can read. It is also the number of this release.
-	Reads Number = 4
+	Reads Number = 5
 )
 
 // NewerError reports data that a newer release wrote. The data is not damaged.

@@ -56,10 +56,14 @@ func (p *Proposer) handleSurveyed(e *paxos.Envelope, m paxos.Surveyed) {
 	}
 	p.recordSurvey(e.From, m)
 	disk := paxos.StoreOf{Acceptor: e.From, Store: m.Store}
+	if m.Standing == paxos.Member {
+		p.noteHistory(disk, m.History)
+	}
 	if m.Standing != paxos.Member || !p.counts(disk, m.Life) {
 		return
 	}
 	p.maxNumber = max(p.maxNumber, m.Promise.Number)
+	p.restarted = p.restarted || m.Led.IsZero() && m.History != nil
 	p.surveys[disk] = surveyReply{m, p.tick}
 	p.recordConfig(disk, e.At)
 	if p.phase == Following {
@@ -160,6 +164,7 @@ func (p *Proposer) tickFollowing() {
 		p.backoff, p.recheck = -1, 0
 		if p.stableTicks++; p.stableTicks >= stableTimeouts*p.cfg.ElectionTicks {
 			p.failures = 0 // any duel is long over
+			p.restarted = false
 		}
 		return
 	}
@@ -203,7 +208,7 @@ func (p *Proposer) maybeCampaign() {
 // campaign starts phase 1 with a new ballot of configuration c, for all slots from the chosen
 // watermark on.
 func (p *Proposer) campaign(c *paxos.Configuration) {
-	p.maxNumber, p.voters = p.nextNumber(), c
+	p.maxNumber, p.voters, p.author = p.nextNumber(), c, 0
 	p.ballot = paxos.Ballot{Config: c.Number, Number: p.maxNumber, Proposer: p.cfg.Node, Start: p.cfg.Start}
 	p.chosen = max(p.chosen, p.adopt.At()+1) // all slots up to a configuration's At are chosen
 	p.phase, p.backoff, p.recheck = Preparing, -1, 0

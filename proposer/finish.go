@@ -32,7 +32,7 @@ func (p *Proposer) handleFinish(from paxos.NodeID, m paxos.Finish) {
 		return
 	}
 	for ; p.next < m.Next && p.next < p.chosen+paxos.Slot(p.cfg.Window); p.next++ {
-		p.reproposals = append(p.reproposals, paxos.Proposal{Slot: p.next, Value: paxos.Value{Time: p.now()}})
+		p.reproposals = append(p.reproposals, paxos.Proposal{Slot: p.next, Value: p.newValue(nil)})
 	}
 	if m.First < 1 || m.First >= min(m.Next, p.chosen) {
 		return
@@ -72,6 +72,21 @@ func (c *phase1) shorten(next paxos.Slot) {
 	if size >= maxFinishBytes {
 		c.limit = min(c.limit, next)
 	}
+}
+
+// awaitsValue reports whether a phase 1 for a Finish should wait for more than a quorum, because a slot that was chosen
+// before firstLed has no value yet. Only old copies of disks cause that, and a newer disk may still have the value.
+func (c *phase1) awaitsValue(firstLed paxos.Slot) bool {
+	first, complete := c.first, true
+	for _, r := range c.reports {
+		first, complete = max(first, r.floor), complete && r.complete
+	}
+	for slot := first; slot < min(c.limit, firstLed) && !complete; slot++ {
+		if _, ok := c.best[slot]; !ok {
+			return true
+		}
+	}
+	return false
 }
 
 // repropose ends the phase 1 that serves a learner's Finish, and queues the reported values to be proposed again. The

@@ -130,11 +130,15 @@ func TestFinishProposesNothingBelowTheFloor(t *testing.T) {
 	}
 }
 
-func TestASlotSaidToBeChosenThatNoQuorumHoldsIsTheEnd(t *testing.T) {
+func TestASlotSaidToBeChosenThatNoAcceptorHoldsIsTheEnd(t *testing.T) {
 	l := behind(t)
 	l.from("l1", paxos.Finish{First: 2, Next: 4})
 	l.promise("a2", paxos.Promise{First: 2, Next: 2})
 	l.promise("a3", paxos.Promise{First: 2, Next: 3, Entries: []paxos.Entry{entry(2, paxos.Ballot{}, "b")}})
+	if l.broken != nil {
+		t.Fatalf("the third disk may be newer, and have slot 3: %v", l.broken)
+	}
+	l.promise("a1", paxos.Promise{First: 2, Next: 2})
 	if l.broken == nil || len(l.proposals("a1")) > 0 {
 		t.Errorf("slot 3 was filled, or forgotten: %v", l.broken)
 	}

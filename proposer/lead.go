@@ -167,7 +167,7 @@ func (p *Proposer) nextProposal() (paxos.Proposal, []waiter, bool) {
 		return paxos.Proposal{}, nil, false
 	}
 	commands, waiters := p.queue.take(p.cfg.MaxBatch, p.cfg.MaxBatchBytes)
-	proposal := paxos.Proposal{Slot: p.next, Value: paxos.Value{Time: p.now(), Commands: commands}}
+	proposal := paxos.Proposal{Slot: p.next, Value: p.newValue(commands)}
 	p.next++
 	return proposal, waiters, true
 }
@@ -252,7 +252,8 @@ func (p *Proposer) recordReply(disk paxos.StoreOf, life paxos.Life, ballot paxos
 // handleNack handles an acceptor's refusal of our ballot. A leader or candidate that learns of a
 // higher ballot steps down at once.
 func (p *Proposer) handleNack(from paxos.NodeID, m paxos.Nack) {
-	if m.Ballot != p.ballot || p.phase == Following || !p.adopt.Configuration.ListsAcceptor(from) {
+	if m.Ballot != p.ballot || p.phase == Following || !p.adopt.Configuration.ListsAcceptor(from) ||
+		p.isDisputed(from) {
 		return
 	}
 	switch m.Reason {

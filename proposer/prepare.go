@@ -57,6 +57,7 @@ func (p *Proposer) sendPrepares() {
 // then be a late reply to an earlier Prepare, and lack values proposed since. repropose skips those slots.
 func (p *Proposer) handlePromise(from paxos.NodeID, m paxos.Promise) {
 	disk := paxos.StoreOf{Acceptor: from, Store: m.Store}
+	p.noteHistory(disk, m.History)
 	if !p.counts(disk, m.Life) || p.phase1 == nil || m.Ballot != p.ballot {
 		return
 	}
@@ -69,7 +70,7 @@ func (p *Proposer) handlePromise(from paxos.NodeID, m paxos.Promise) {
 	}
 	p.recordContact(from)
 	p.phase1.lastProgress = p.tick
-	r.floor, r.chosen, r.time = max(r.floor, m.Floor), max(r.chosen, m.Chosen), max(r.time, m.Time)
+	r.floor, r.chosen, r.time = max(r.floor, m.Floor), max(r.chosen, m.Chosen, m.History.End()), max(r.time, m.Time)
 	r.next = m.Next
 	limit := p.phase1.limit
 	for _, e := range m.Entries {
@@ -90,7 +91,7 @@ func (p *Proposer) handlePromise(from paxos.NodeID, m paxos.Promise) {
 	}
 	p.event(paxos.Event{Kind: paxos.EventPromise, Peer: from, Ballot: m.Ballot, Slot: p.phase1.first,
 		Count: len(p.phase1.best)})
-	if p.phase1.hasQuorum() {
+	if p.phase1.hasQuorum() && !p.phase1.awaitsValue(p.firstLed) {
 		p.endPhase1()
 	}
 }
@@ -143,17 +144,23 @@ func (p *Proposer) becomeLeader(c *phase1, time paxos.LogTime) {
 			continue
 		}
 		for ; p.next < slot; p.next++ {
-			p.reproposals = append(p.reproposals, paxos.Proposal{Slot: p.next, Value: paxos.Value{Time: p.now()}})
+			p.reproposals = append(p.reproposals, paxos.Proposal{Slot: p.next, Value: p.gapValue()})
 		}
 		p.reproposals = append(p.reproposals, paxos.Proposal{Slot: slot, Value: c.best[slot].Value})
 		p.next = slot + 1
 	}
+	first := p.newValue(nil)
 	if c.before != nil {
 		// The new configuration begins here: the old one has chosen nothing from p.next on, and never will.
-		p.reproposals = append(p.reproposals,
-			paxos.Proposal{Slot: p.next, Value: paxos.Value{Time: p.now(), Began: c.own.Number}})
+		first.Began = c.own.Number
+	}
+	// If our quorum has old disks, a no-op starts the second history now. Otherwise a learner that starts later would
+	// spread the lost slots to the other learners, and our first command would conflict with them all.
+	if c.before != nil || p.restarted {
+		p.reproposals = append(p.reproposals, paxos.Proposal{Slot: p.next, Value: first})
 		p.next++
 	}
+	p.restarted = false
 	p.endMove()
 	p.event(paxos.Event{Kind: paxos.EventElected, Ballot: p.ballot, Slot: p.firstLed, Count: len(p.reproposals)})
 	p.sendHeartbeat()

@@ -9,6 +9,7 @@ package proposer
 
 import (
 	"fmt"
+	"slices"
 
 	"paxos/paxos"
 )
@@ -64,6 +65,11 @@ type Proposer struct {
 	adopt      paxos.Adoption
 	lives      paxos.Lives
 	discovered []paxos.NodeID // acceptors found by gossip
+
+	histories paxos.Histories
+	disputed  []paxos.StoreOf // the disks whose histories are in dispute
+	author    paxos.Number    // of our new values; 0 before paxos.HistoryVersion
+	restarted bool            // since the last stable leader, an acceptor has started, perhaps on an old disk
 
 	phase     Phase
 	ballot    paxos.Ballot         // our latest ballot
@@ -122,7 +128,7 @@ func New(cfg Config) *Proposer {
 		cfg: cfg, stamp: cfg.Seeds.Stamp(), dice: paxos.Dice(cfg.Seed), chosen: 1, backoff: -1,
 		delays: paxos.NewDelays(cfg.ResendTicks), routes: paxos.NewRoutes(cfg.ProbeTicks, cfg.Version),
 		surveys: map[paxos.StoreOf]surveyReply{}, knownConfigs: map[paxos.StoreOf]knownConfig{},
-		contacts: map[paxos.NodeID]*contact{}, placed: map[paxos.NodeID][]paxos.Placed{},
+		contacts: map[paxos.NodeID]*contact{}, placed: map[paxos.NodeID][]paxos.Placed{}, histories: paxos.Histories{},
 	}
 }
 
@@ -242,9 +248,9 @@ func (p *Proposer) sendVoters(m paxos.Message) {
 
 // counts reports whether a message from disk may count toward a quorum. The configuration must list the disk, and the
 // disk must not be a clone (a copy in use beside the original). The message must not predate the acceptor's latest
-// known start.
+// known start, and the disk's history must not be in dispute.
 func (p *Proposer) counts(disk paxos.StoreOf, life paxos.Life) bool {
-	if !p.adopt.IsVoter(disk.Acceptor, disk.Store) {
+	if !p.adopt.IsVoter(disk.Acceptor, disk.Store) || slices.Contains(p.disputed, disk) {
 		return false
 	}
 	ok := p.lives.Hear(disk.Acceptor, disk.Store, life)

@@ -102,6 +102,9 @@ func (p *Proposer) acceptors() []Seen {
 		s.Node, s.Answering = id, p.answers(disk)
 		s.Full = p.phase == Leading && p.full[disk]
 		s.Cloned = p.lives.Why(id, disk.Store)
+		if s.Cloned == "" && p.isDisputed(id) && p.histories.Refute(p.adopt.Configuration, p.histories[disk]) {
+			s.Cloned = paxos.OtherHistory
+		}
 		c := p.contacts[id]
 		if c == nil {
 			continue

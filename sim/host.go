@@ -244,12 +244,21 @@ func (w *World) proposerConfig(id paxos.NodeID) proposer.Config {
 	return proposer.Config{Node: id, Counting: w.rules.Count, Seeds: w.config, TellTicks: tellTicks,
 		Start: paxos.StartID(w.draw()), Seed: w.draw(), TickMillis: tickMillis,
 		ElectionTicks: s.ElectionTicks, HeartbeatTicks: s.HeartbeatTicks, SurveyTicks: max(1, s.ElectionTicks/4), ResendTicks: 2,
-		ProbeTicks: s.probeTicks(), Version: routesVersion,
+		ProbeTicks: s.probeTicks(), Version: w.proposerVersion,
 		Window: s.Window, MaxBatch: s.Batch, MaxBatchBytes: 1 << 16, MaxWaiting: 64, MaxWaitingBytes: 1 << 16,
 		Frees: func(c paxos.Command) bool { return w.rules.Frees(c.Body) }}
 }
 
 func routesVersion() paxos.Number { return paxos.RoutesVersion }
+
+// proposerVersion tells proposers of paxos.HistoryVersion once the raise is chosen.
+func (w *World) proposerVersion() paxos.Number {
+	if w.scenario.version() < paxos.HistoryVersion {
+		return routesVersion()
+	}
+	w.members() // applies what is chosen
+	return max(routesVersion(), w.changes.truth.Version())
+}
 
 // probeTicks returns the interval of Locate messages, or 0 in a world without routes.
 func (s *Scenario) probeTicks() int {

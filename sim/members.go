@@ -34,6 +34,8 @@ type Members struct {
 	LearnerLoss bool `json:"learner_loss"`
 	// Recovered makes a cluster that is Restored as paxosctl recover does: its first configuration is in the state.
 	Recovered bool `json:"recovered,omitempty"`
+	// Histories raises the cluster to paxos.HistoryVersion.
+	Histories bool `json:"histories,omitempty"`
 }
 
 // check says what is wrong with the members of a scenario.
@@ -85,6 +87,7 @@ func (s *Scenario) drawMembers() {
 	if s.Restored && d.IntN(2) == 0 {
 		s.Members.Recovered, s.Members.Raise = true, 0
 	}
+	s.Members.Histories = d.IntN(2) == 0
 }
 
 // changes is what a world knows of its members. No node knows as much.

@@ -169,6 +169,12 @@ func (d *Disk) keepBatch(records []paxos.Record) error {
 	case d.journal == nil:
 		return fmt.Errorf("a record for %s, which has no journal", d.dir)
 	}
+	// A leader may learn of the version before this node does, and use it on a stream that is already open.
+	if d.whose.Version < paxos.HistoryVersion && slices.ContainsFunc(records, hasHistory) {
+		if err := d.Raise(paxos.HistoryVersion); err != nil && !wal.NoSpace(err) {
+			return err
+		}
+	}
 	var floor paxos.Slot
 	for _, rec := range records {
 		d.buf = paxos.AppendRecord(d.buf[:0], rec)
@@ -190,6 +196,13 @@ func (d *Disk) keepBatch(records []paxos.Record) error {
 		return d.drop(floor)
 	}
 	return nil
+}
+
+// hasHistory reports whether a record can be the first to need paxos.HistoryVersion.
+func hasHistory(rec paxos.Record) bool {
+	accepted, _ := rec.(paxos.AcceptedRecord)
+	return rec.RecordKind() == paxos.HistoryKind ||
+		slices.ContainsFunc(accepted.Proposals, func(p paxos.Proposal) bool { return p.Value.Author != 0 })
 }
 
 func (d *Disk) keepIdentity(id paxos.Identity) error {

@@ -11,6 +11,7 @@ type Machine interface {
 	learner.Machine
 	// These methods are those of rsm.State.
 	Members() paxos.Members
+	Eras() []paxos.Era
 	WantsMembers() bool
 	MayHeal() bool
 	Version() paxos.Number
@@ -26,7 +27,7 @@ type Machine interface {
 // the learner should propose to raise the cluster's version, or nil.
 func Connect(c learner.Config, m Machine, rules rsm.Rules, raise func() *rsm.Raise) learner.Config {
 	c.Counting, c.Nothing, c.Encode = rules.Count, rules.Nothing, rsm.Encode
-	c.Members, c.MayHeal, c.Sweeping, c.Full = m.Members, m.MayHeal, m.Sweeping, m.Full
+	c.Members, c.MayHeal, c.Sweeping, c.Full, c.Eras = m.Members, m.MayHeal, m.Sweeping, m.Full, m.Eras
 	c.Chores = func(now paxos.LogTime) [][]byte {
 		if r := raise(); r != nil && r.Version > m.Version() {
 			return append(m.Chores(now), rsm.Encode(*r))

@@ -77,6 +77,9 @@ func (m *Machine) Apply(entry paxos.Entry) ([]paxos.Outcome, error) {
 	}
 	// A value that was proposed again may have an older timestamp than the slot before it.
 	m.next, m.time, m.due = entry.Slot+1, max(m.time, entry.Value.Time), false
+	if m.version >= paxos.HistoryVersion {
+		m.eras = paxos.ExtendEras(m.eras, entry.Slot, entry.Value.Author)
+	}
 	work := len(commands)
 	for i := range m.traits {
 		work += m.traits[i].Parts

@@ -23,20 +23,37 @@ type Header struct {
 	Horizons              [classes]paxos.Slot
 	FreshBytes            uint64
 	Members               paxos.Members
+	Eras                  []paxos.Era
 	Sessions, Notes, Keys int
+}
+
+// AppendLists appends the members and, from paxos.HistoryVersion on, the eras.
+func (h *Header) AppendLists(b []byte) []byte {
+	if h.Version >= paxos.HistoryVersion {
+		b = paxos.AppendEras(b, h.Eras)
+	}
+	return h.Members.Append(b)
+}
+
+// ReadLists is the inverse of AppendLists. h.Version must be set.
+func (h *Header) ReadLists(r *codec.Reader) {
+	if h.Version >= paxos.HistoryVersion {
+		h.Eras = paxos.ReadEras(r)
+	}
+	h.Members = paxos.ReadMembers(r)
 }
 
 // Header returns the state's header, in constant time.
 func (s *State) Header() Header {
 	return Header{Version: s.version, Applied: s.next, Time: s.time, Horizons: s.horizons, FreshBytes: s.freshBytes,
-		Members: s.members, Sessions: s.sessions.Len(), Notes: s.notes,
+		Members: s.members, Eras: s.eras, Sessions: s.sessions.Len(), Notes: s.notes,
 		Keys: s.keyed[chosen].count + s.keyed[drawn].count}
 }
 
 // SetHeader is the inverse of Header. If h contradicts itself, SetHeader fails r, from which h was read.
 func (s *State) SetHeader(h *Header, r *codec.Reader) {
 	s.version, s.next, s.time, s.horizons = h.Version, h.Applied, h.Time, h.Horizons
-	s.freshBytes, s.members = h.FreshBytes, h.Members
+	s.freshBytes, s.members, s.eras = h.FreshBytes, h.Members, h.Eras
 	if c := h.Members.Configuration; c != nil && c.At >= h.Applied {
 		r.Fail("a configuration from the future")
 	}

@@ -9,6 +9,7 @@ type State struct {
 	time       paxos.LogTime
 	version    paxos.Number
 	members    paxos.Members
+	eras       []paxos.Era
 	freshBytes uint64 // applied since a snapshot was last due
 	table
 }
@@ -27,6 +28,9 @@ func (s *State) Version() paxos.Number { return s.version }
 
 // Members returns the cluster's members, as the log has them so far.
 func (s *State) Members() paxos.Members { return s.members }
+
+// Eras returns the eras of the applied slots (see paxos.History).
+func (s *State) Eras() []paxos.Era { return s.eras }
 
 // Freeze returns an immutable copy, in constant time. Only the owner of s may call it.
 func (s *State) Freeze() State {
@@ -68,7 +72,7 @@ func SkipTo[N ~uint64](n N, now uint64) N {
 }
 
 // Succeed turns a thawed state into the first state of a new cluster (docs/design/protocol.md, Initialisation). The
-// new cluster has its own members, and its slots begin at SkipTo.
+// new cluster has its own members and history, and its slots begin at SkipTo.
 func (s *State) Succeed(now uint64) {
-	s.next, s.freshBytes, s.members = SkipTo(s.next, now), 0, paxos.Members{}
+	s.next, s.freshBytes, s.members, s.eras = SkipTo(s.next, now), 0, paxos.Members{}, nil
 }

@@ -108,6 +108,15 @@ func (r *Reader) Optional(what string) uint64 {
 	return n
 }
 
+// Mark reads the bytes of PutMark if they come next, and reports whether they did.
+func (r *Reader) Mark() bool {
+	if len(r.b) < 2 || r.b[0] != 0x81 || r.b[1] != 0 {
+		return false
+	}
+	r.b = r.b[2:]
+	return true
+}
+
 // Uint32 reads a number below 1<<32.
 func (r *Reader) Uint32(what string) uint32 { return uint32(r.upTo(math.MaxUint32, what)) }
 
@@ -232,6 +241,10 @@ func PutOptional[T ~uint64](b []byte, n T) []byte {
 	}
 	return PutUint(append(b, 0x80, 0), n)
 }
+
+// PutMark announces a field that may be left out. No number begins with these bytes, not even an optional one. So the
+// field may stand before either, or at the end.
+func PutMark(b []byte) []byte { return append(b, 0x81, 0) }
 
 // PutID appends an id.
 func PutID[T ~uint64](b []byte, id T) []byte { return binary.BigEndian.AppendUint64(b, uint64(id)) }

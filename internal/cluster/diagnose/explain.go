@@ -108,6 +108,7 @@ type roleState struct {
 	Last    paxos.Sequence  `json:"last_sequence"`
 
 	Clones []paxos.Clone `json:"clones"`
+	Doubt  string        `json:"history_in_doubt"`
 }
 
 func (e Explanation) FirstCommand() string {

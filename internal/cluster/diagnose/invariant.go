@@ -1,7 +1,9 @@
 package diagnose
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"paxos/paxos"
@@ -20,5 +22,27 @@ func (e *Explanation) suggestInspection() {
 		if what := x.BrokenInvariant(); what != "" {
 			e.add("", fmt.Sprintf("do not restart or empty %s, which has seen a broken invariant: %s", x.ID, what))
 		}
+		if strings.HasPrefix(x.BrokenInvariant(), paxos.OtherHistory) {
+			e.add("", e.historyRemedy(x))
+		}
+		if x.role.Doubt != "" {
+			e.add("", fmt.Sprintf("start and connect all acceptors, and delete nothing: %s. Old copies of disks were "+
+				"put back, and a quorum must agree on one history (%s)", x.role.Doubt, historyPage))
+		}
 	}
+}
+
+const historyPage = "docs/operate/troubleshooting.md, Old copies of disks were put back"
+
+// historyRemedy gives the ways on for a learner whose history is not the quorum's.
+func (e *Explanation) historyRemedy(x Node) string {
+	text := fmt.Sprintf("broken.backup in the directory of %s may be the only copy of writes that the acceptors have "+
+		"lost; paxosctl backup show describes it. To go on with it, stop all nodes, keep their directories, start "+
+		"them with new ones, and run paxosctl restore with that file", x.ID)
+	if slices.ContainsFunc(e.Learners, Node.ready) {
+		text += fmt.Sprintf("; run paxosctl backup first, because that drops the others' later writes. To go on with "+
+			"the others' history instead, keep the directory of %s, and start it with a new one",
+			cmp.Or(string(x.ID.Machine()), string(x.ID)))
+	}
+	return fmt.Sprintf("%s (%s)", text, historyPage)
 }

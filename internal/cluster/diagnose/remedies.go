@@ -176,6 +176,11 @@ func (p Platform) groupByCommand(dead []Node) map[string][]Node {
 // cloneRemedy advises on a disk that was rolled back or copied. It can never vote again, because nobody knows what it
 // forgot.
 func (e *Explanation) cloneRemedy(x Node) string {
+	if x.Cloned == paxos.OtherHistory {
+		return fmt.Sprintf("%s does not count, because %s: old copies of disks were put back. Keep its directory, "+
+			"which may have the only copy of some writes, and start it with a new one (%s)%s",
+			x.ID, x.Cloned, historyPage, e.quorumWithout())
+	}
 	return fmt.Sprintf("%s's disk was rolled back or copied: %s. It may have forgotten what it promised or accepted, so its votes are refused. "+
 		"Start it with a new data directory. Keep the old directory until the other nodes have admitted the new "+
 		"one, and never start an acceptor on the old one again%s",

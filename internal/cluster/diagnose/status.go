@@ -232,6 +232,9 @@ type NodeState struct {
 	Applied  paxos.Slot `json:"applied_watermark"`
 	LogFloor paxos.Slot `json:"log_floor"`
 	Snapshot paxos.Slot `json:"snapshot"`
+
+	Clones []paxos.Clone `json:"clones"`
+	Doubt  string        `json:"history_in_doubt"`
 }
 
 func DecodeState[T any](state any, to *T) error {

@@ -117,6 +117,7 @@ func (l *scanner) scanEvents(ctx context.Context, n *scannedNode) error {
 		}
 		n.events += len(page.Events)
 		n.lost += uint64(page.Lost)
+		n.state.Doubt = "" // the state omits it once it is over
 		if err := diagnose.DecodeState(page.State, &n.state); err != nil {
 			return err
 		}
@@ -186,10 +187,7 @@ func (l *scanner) result() AuditResult {
 				learners++
 			}
 		}
-		if n.broken != "" {
-			r.Objections = append(r.Objections, audit.Objection{Checker: audit.BrokenInvariant, Node: n.ID,
-				Text: "has stopped: " + n.broken})
-		}
+		r.Objections = append(r.Objections, n.objections()...)
 		r.Nodes = append(r.Nodes, a)
 		r.Unseen = append(r.Unseen, n.unseen()...)
 	}
@@ -197,6 +195,25 @@ func (l *scanner) result() AuditResult {
 		r.Unseen = append(r.Unseen, fmt.Sprintf("learners were not compared: the logs of %d of them were read", learners))
 	}
 	return r
+}
+
+// objections returns what a learner has found itself.
+func (n *scannedNode) objections() (list []audit.Objection) {
+	object := func(text string) {
+		list = append(list, audit.Objection{Checker: audit.BrokenInvariant, Node: n.ID, Text: text})
+	}
+	if n.broken != "" {
+		object("has stopped: " + n.broken)
+	}
+	if n.state.Doubt != "" {
+		object("does not serve: " + n.state.Doubt)
+	}
+	for _, clone := range n.state.Clones {
+		if clone.Why == paxos.OtherHistory {
+			object(fmt.Sprintf("refuses %s: %s", clone.Node, clone.Why))
+		}
+	}
+	return list
 }
 
 func (n *scannedNode) unseen() (list []string) {

@@ -64,6 +64,8 @@ func (s *Server) getHealth(c *gin.Context) error {
 			h.Status, h.Why = "left", "it has left its cluster for a recovery: paxosctl recover continues the recovery"
 		} else if h.Cluster.IsZero() {
 			h.Status, h.Why = "waiting", noCluster
+		} else if l != nil && l.Doubt() != "" {
+			h.Status, h.Why = "waiting", l.Doubt()
 		} else if h.Why = s.Behind(); h.Why != "" {
 			h.Status = "waiting"
 		}
@@ -206,6 +208,8 @@ func (s *Server) whyNotReady() string {
 		return fmt.Sprintf("%s has just started and does not know yet whether its votes count", s.Settings.ID)
 	case s.parts.Acceptor != nil && s.parts.Acceptor.Joining():
 		return fmt.Sprintf("%s is joining, and the change of members is not complete yet", s.Settings.ID)
+	case s.Learner != nil && s.Learner.Doubt() != "":
+		return s.Learner.Doubt()
 	case s.Learner == nil && s.parts.Session == nil && !blank || s.ready.Load():
 		return ""
 	case blank || s.role.Header().Cluster.IsZero():

@@ -15,7 +15,7 @@ import (
 //
 //	| Mark | header (a record) | the table of package rsm | the user's snapshot, up to the end |
 //	header: | version | applied | time | 2 horizons | fresh bytes | commands | sessions | notes | keys |
-//	        | hash of the results (32 bytes) | members |
+//	        | hash of the results (32 bytes) | eras, from version 5 on | members |
 const Mark = "sm\x01"
 
 // State is a frozen state. It implements paxos.State.
@@ -41,7 +41,7 @@ func (s *State) WriteTo(w io.Writer) (int64, error) {
 		uint64(h.Horizons[1]), h.FreshBytes, s.commands, uint64(h.Sessions), uint64(h.Notes), uint64(h.Keys)} {
 		b = codec.PutUint(b, n)
 	}
-	out.Write(h.Members.Append(append(b, s.results[:]...)))
+	out.Write(h.AppendLists(append(b, s.results[:]...)))
 	s.WriteTable(out)
 	written, err := out.Flush()
 	if err != nil {
@@ -96,7 +96,7 @@ func (s *State) readHeader(r *codec.Reader, h *rsm.Header) {
 	h.FreshBytes, s.commands = r.Uint("bytes since the last snapshot"), r.Uint("commands")
 	h.Sessions, h.Notes, h.Keys = r.Int("sessions"), r.Int("notes"), r.Int("keys")
 	r.Fixed(s.results[:], "hash of the results")
-	h.Members = paxos.ReadMembers(r)
+	h.ReadLists(r)
 	s.SetHeader(h, r)
 }
 

@@ -1,0 +1,54 @@
+package acceptor_test
+
+import (
+	"testing"
+
+	"paxos/acceptor"
+	"paxos/paxos"
+)
+
+func historyBy(b paxos.Ballot, first, next paxos.Slot) *paxos.History {
+	return &paxos.History{Next: next, Eras: paxos.ExtendEras(nil, first, b.Author())}
+}
+
+func authored(b paxos.Ballot, slot paxos.Slot) paxos.Accept {
+	return paxos.Accept{Ballot: b, Chosen: slot,
+		Proposals: []paxos.Proposal{{Slot: slot, Value: paxos.Value{Author: b.Author()}}}}
+}
+
+func TestHistoryOutlivesRestartAndTruncation(t *testing.T) {
+	cfg, b := configOf("a1"), ballot(1, "p1")
+	cfg.Snapshots = 1
+	a, d := newMemberWith(cfg), disk{identity: identity("a1")}
+	wantRecords(t, step(a, "l1", paxos.Highest{History: historyBy(b, 2, 3)}))
+	wantRecords(t, step(a, "stranger", paxos.Highest{History: historyBy(b, 2, 3), Keep: true}))
+	d.write(step(a, "l1", paxos.Highest{History: historyBy(b, 2, 3), Keep: true}).Persist)
+	d.write(step(a, "p1", authored(b, 9)).Persist)
+	other := historyBy(b, 2, 6)
+	other.Eras = paxos.ExtendEras(other.Eras, 5, 77)
+	for _, d.journal = range [][]paxos.Record{d.journal, kept(a, "l1", 9, 9).Persist} {
+		again, err := d.start(cfg)
+		if err != nil {
+			t.Fatal(err)
+		}
+		out := step(again, "l2", paxos.Highest{History: other, Keep: true})
+		wantRecords(t, out)
+		if h := answer(t, out).(paxos.HighestIs).History; !h.Conflicts(other) {
+			t.Errorf("after %d records the history is %+v", len(d.journal), h)
+		}
+	}
+}
+
+func TestHistoryIsContradictedOnlyByAChosenValue(t *testing.T) {
+	a, b := acceptor.New(configOf("a1"), identity("a1")), ballot(2, "p1")
+	ask := paxos.Highest{History: historyBy(ballot(1, "p1"), 2, 100)}
+	step(a, "p1", authored(b, 81))
+	if answer(t, step(a, "l1", ask)).(paxos.HighestIs).Contradicts {
+		t.Error("a vote that may have lost contradicts the learner")
+	}
+	step(a, "p1", paxos.Heartbeat{Ballot: b, Chosen: 82})
+	ask.Keep = true
+	if out := step(a, "l1", ask); !answer(t, out).(paxos.HighestIs).Contradicts || len(out.Persist) > 0 {
+		t.Errorf("the chosen value does not contradict the learner: %+v", out)
+	}
+}
