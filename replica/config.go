@@ -35,11 +35,8 @@ type Config struct {
 	Flags []string
 }
 
-// storeFlags are the flags of a machine that would do nothing here, or would break the replica.
-var storeFlags = []string{"etcd-listen", "etcd-advertise", "consul-listen", "audit-log", "pprof", "tuning", "roles",
-	"history-revisions", "history-bytes", "state-limit-bytes", "max-key-bytes", "max-operations",
-	"dns-listen", "check-networks", "catalog-user", "catalog-password-file", "catalog-one-node",
-	"etcd-tls-cert", "etcd-tls-key", "etcd-tls-ca"}
+// programFlags are the flags of a machine that would do nothing here, or would break the replica.
+var programFlags = []string{"tuning", "roles"}
 
 // fieldNames translates an error about a flag into one about the field that stands for it.
 var fieldNames = strings.NewReplacer("--machines", "Config.Members", "--machine", "Config.Name",
@@ -55,8 +52,11 @@ func (c *Config) settings(n *network.Network) (m *config.Machine, warnings []str
 		"--data=" + c.Dir, "--address=" + c.Address, "--tls-cert=" + c.TLSCert, "--tls-key=" + c.TLSKey,
 		"--tls-ca=" + c.TLSAuthority, "--gossip-key-file=" + c.GossipKey}
 	for _, flag := range c.Flags {
-		if name, _, _ := strings.Cut(strings.TrimLeft(flag, "-"), "="); slices.Contains(storeFlags, name) {
-			return nil, nil, fmt.Errorf("Config.Flags: --%s is a setting of the key-value store", name)
+		name, _, _ := strings.Cut(flag, "=")
+		name, isFlag := strings.CutPrefix(name, "--")
+		if isFlag && (set.Lookup(name) == nil || slices.Contains(programFlags, name)) {
+			return nil, nil, fmt.Errorf("Config.Flags: unknown flag: --%s is misspelt, or a setting of the "+
+				"key-value store", name)
 		}
 	}
 	if err := set.Parse(append(flags, c.Flags...)); err != nil || set.NArg() > 0 {

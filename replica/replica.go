@@ -84,7 +84,7 @@ func open(env assembly.Environment, c *Config, machine StateMachine) (*Replica, 
 	}); err != nil {
 		return nil, err
 	}
-	r.host = assembly.NewMachine(s, assembly.Options{Environment: env, Application: r.newService, Log: log,
+	r.host = assembly.NewMachine(s, assembly.Options{Environment: env, Application: application{r}, Log: log,
 		Version: "library", Custom: true})
 	r.host.OnLearnerStop = func(err error) {
 		if errors.As(err, new(*learner.InvariantError)) {

@@ -4,42 +4,44 @@ import (
 	"context"
 	"sync/atomic"
 
-	"paxos/internal/base/metrics"
+	"github.com/sirupsen/logrus"
+
 	"paxos/internal/node"
 	"paxos/internal/node/assembly"
 	"paxos/internal/node/routes"
 	"paxos/internal/node/serve"
 	"paxos/internal/rsm"
 	"paxos/internal/rsm/custom"
+	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )
 
 // service is the replica's part of one life of one of its four nodes. It implements assembly.Service.
 type service struct {
-	*routes.Parts
+	*serve.Node
 	replica   *Replica
 	server    *routes.Server
 	machine   *custom.Machine            // of the learner
 	proposals *serve.Gatherer[*proposal] // of the client service
 }
 
-// newService is an assembly.Application.
-func (r *Replica) newService(p *routes.Parts) (assembly.Service, error) {
-	p.Rules = custom.Rules(p.Settings.MaxValueBytes)
-	return &service{Parts: p, replica: r}, nil
+// application implements assembly.Application.
+type application struct{ *Replica }
+
+func (a application) Rules() rsm.Rules { return custom.Rules(a.settings.MaxValueBytes) }
+
+func (a application) NewMachine(*node.LearnerDisk, *logrus.Entry) node.Machine {
+	s := a.settings
+	return custom.New(a.guard, rsm.Options{SnapshotBytes: s.SnapshotBytes, SnapshotSlots: s.SnapshotSlots})
 }
 
-func (s *service) NewMachine() node.Machine {
-	s.machine = custom.New(s.replica.guard,
-		rsm.Options{SnapshotBytes: s.Settings.SnapshotBytes, SnapshotSlots: s.Settings.SnapshotSlots})
-	return s.machine
-}
-
-func (s *service) AddMetrics(*metrics.Group) {
-	if s.machine != nil {
-		s.Metrics.Counter("paxos_slow_calls_total", "Calls of the state machine that took more than a second.",
-			func() float64 { return float64(s.replica.slow.Load()) })
+func (a application) Start(n assembly.Node) (assembly.Service, error) {
+	machine, learns := n.Machine.(*custom.Machine)
+	if learns {
+		n.Metrics.Counter("paxos_slow_calls_total", "Calls of the state machine that took more than a second.",
+			func() float64 { return float64(a.slow.Load()) })
 	}
+	return &service{Node: n.Node, replica: a.Replica, machine: machine}, nil
 }
 
 // Run lets the replica's methods use this node until it begins to stop.
@@ -55,7 +57,8 @@ func (s *service) Run(ctx context.Context, server *routes.Server) {
 	}
 }
 
-func (*service) Start() (routes.Frontend, error)        { return nil, nil }
+func (*service) Frontend() routes.Frontend              { return nil }
+func (*service) Identity() *tlsnet.Identity             { return nil }
 func (*service) HoldsRaise(paxos.Number) bool           { return false }
 func (*service) Shutdown(context.Context) (wait func()) { return func() {} }
 func (*service) Close()                                 {}

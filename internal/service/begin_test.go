@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"paxos/internal/disk/wal"
-	"paxos/internal/node/assembly"
 	"paxos/internal/service"
 	"paxos/paxos"
 	"paxos/test/support/ports"
@@ -30,7 +29,7 @@ func TestANodeWaitsForItsDirectory(t *testing.T) {
 			s := settingsOf(t, role, plain(ports.Free(t), append(flags, "--lock-wait", "1m")...)...)
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
-			go func() { ended <- service.Run(ctx, s, assembly.OS(), log) }()
+			go func() { ended <- service.Run(ctx, s, service.OS(log)) }()
 			testutil.Until(t, "it says for whom it waits", func() bool {
 				return strings.Contains(log.String(), "waiting at most 1m") &&
 					strings.Contains(log.String(), "its predecessor")
@@ -60,7 +59,7 @@ func TestANodeThatWaitsForItsDirectoryCanBeStopped(t *testing.T) {
 			s := settingsOf(t, paxos.AcceptorRole, plain(ports.Free(t), append(dataFlags(dir), "--lock-wait", wait)...)...)
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
-			go func() { ended <- service.Run(ctx, s, assembly.OS(), log) }()
+			go func() { ended <- service.Run(ctx, s, service.OS(log)) }()
 			if wait == "10m" {
 				testutil.Until(t, "it waits", func() bool {
 					return strings.Contains(log.String(), "waiting at most")

@@ -18,9 +18,9 @@ import (
 
 	"paxos/internal/frontend/dns"
 	"paxos/internal/http/httpbase"
-	"paxos/internal/node/config"
 	"paxos/internal/store"
 	"paxos/internal/store/catalog"
+	"paxos/internal/store/storeconfig"
 )
 
 // newCatalog returns the registry of a client service.
@@ -30,10 +30,10 @@ func (n *storeNode) newCatalog() (*catalog.Registry, error) {
 		return nil, fmt.Errorf("%w: --catalog-password-file: %w", ErrUsage, err)
 	}
 	return catalog.New(catalog.Options{Settings: n.Settings, Store: n.flat, User: user, IsOwn: n.isOwnPort,
-		Address: n.Gossip.Address, Network: n.Hub.Dialer.Network, Log: n.Log}), nil
+		Address: n.Gossip.Address, Network: n.Network, Log: n.Log}), nil
 }
 
-func catalogUser(s *config.Catalog, hasTLS bool) (store.Credentials, error) {
+func catalogUser(s *storeconfig.Catalog, hasTLS bool) (store.Credentials, error) {
 	if s.PasswordFile == "" && s.User != "" && !hasTLS {
 		return store.Credentials{}, errors.New("--catalog-user needs it, unless the nodes have TLS")
 	} else if s.PasswordFile == "" { // over TLS, learners believe a client service that names a user
@@ -43,7 +43,7 @@ func catalogUser(s *config.Catalog, hasTLS bool) (store.Credentials, error) {
 	if err != nil {
 		return store.Credentials{}, err
 	}
-	password, err := config.ReadPassword(bytes.NewReader(text))
+	password, err := storeconfig.ReadPassword(bytes.NewReader(text))
 	if err == nil && password == "" {
 		err = errors.New("its first line is empty")
 	}
@@ -51,7 +51,7 @@ func catalogUser(s *config.Catalog, hasTLS bool) (store.Credentials, error) {
 }
 
 func (n *storeNode) isOwnPort(to netip.AddrPort) bool {
-	return isPortOf(n.Hub.Dialer.Network.System, n.Gossip.Members(), n.edges.listeners, to)
+	return isPortOf(n.Network.System, n.Gossip.Members(), n.edges.listeners, to)
 }
 
 // isPortOf reports whether an address joins a host and a port of the cluster. Gossip does not tell the ports for Consul

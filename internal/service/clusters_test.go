@@ -20,9 +20,8 @@ import (
 
 	"paxos/internal/base/sleep"
 	"paxos/internal/ctl"
-	"paxos/internal/node/assembly"
-	"paxos/internal/node/config"
 	"paxos/internal/service"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 	"paxos/test/support/ports"
 	"paxos/test/support/testutil"
@@ -58,13 +57,13 @@ type host struct {
 
 func (s site) start(name, dir string, flags ...string) host {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
-	m := config.MachineFlags(set)
+	m := storeconfig.MachineFlags(set)
 	flags = append(flags, "--machine", name, "--data", dir, "--local", "--allow-unsafe-filesystem")
 	testutil.Must(s.t, set.Parse(flags), m.Check())
 	ctx, cancel := context.WithCancel(context.Background())
 	h := host{dir: dir, log: &output{}, ended: make(chan struct{})}
 	var err error
-	go func() { err = service.RunMachine(ctx, m, assembly.OS(), h.log); close(h.ended) }()
+	go func() { err = service.RunMachine(ctx, m, service.OS(h.log)); close(h.ended) }()
 	h.stop = sync.OnceValue(func() error { cancel(); <-h.ended; return err })
 	s.t.Cleanup(func() {
 		if _ = h.stop(); s.t.Failed() {

@@ -13,7 +13,7 @@ import (
 
 	"paxos/internal/base/tuning"
 	"paxos/internal/node/assembly"
-	"paxos/internal/node/config"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 )
 
@@ -33,15 +33,15 @@ const aboutMachine = "A machine runs a proposer, an acceptor, a learner and a cl
 // cluster.
 func Command(role paxos.RoleName) *cobra.Command {
 	cmd := newCommand(string(role), about[role])
-	settings := config.Flags(cmd.Flags(), role)
+	settings := storeconfig.Flags(cmd.Flags(), role)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		becomeServer()
-		env := assembly.OS()
+		env := OS(os.Stderr)
 		if err := readSettings(cmd, env.Network, settings.Read); err != nil {
 			return err
 		}
 		tuning.Start(settings.Tuning)
-		return Run(cmd.Context(), settings, env, os.Stderr)
+		return Run(cmd.Context(), settings, env)
 	}
 	return cmd
 }
@@ -50,15 +50,15 @@ func Command(role paxos.RoleName) *cobra.Command {
 func MachineCommand() *cobra.Command {
 	cmd := newCommand(machineWord, aboutMachine)
 	cmd.Example = "  node --machine m1 --machines m1=10.0.0.1,m2=10.0.0.2,m3=10.0.0.3 --data /var/lib/paxos"
-	settings := config.MachineFlags(cmd.Flags())
+	settings := storeconfig.MachineFlags(cmd.Flags())
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		becomeServer()
-		env := assembly.OS()
+		env := OS(os.Stderr)
 		if err := readSettings(cmd, env.Network, settings.Read); err != nil {
 			return err
 		}
 		tuning.Start(settings.Common.Tuning)
-		return RunMachine(cmd.Context(), settings, env, os.Stderr)
+		return RunMachine(cmd.Context(), settings, env)
 	}
 	return cmd
 }

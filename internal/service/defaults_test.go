@@ -11,8 +11,7 @@ import (
 
 	"paxos/internal/base/logging"
 	"paxos/internal/node/assembly"
-	"paxos/internal/node/config"
-	"paxos/internal/node/routes"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
@@ -20,14 +19,22 @@ import (
 // errBuilt ends a node that a test has built, before it serves.
 var errBuilt = errors.New("the node is built")
 
-type unstarted struct{ *storeNode }
+// unstarted is an application that ends its node as soon as that is built.
+type unstarted struct {
+	*process
+	built *storeNode
+}
 
-func (unstarted) Start() (routes.Frontend, error) { return nil, errBuilt }
+func (u unstarted) Start(n assembly.Node) (assembly.Service, error) {
+	u.built.Node = n
+	u.built.machine, _ = n.Machine.(*storeMachine)
+	return nil, errBuilt
+}
 
 // builtWithDefaults builds a node with the flags that it must have, and more.
 func builtWithDefaults(t *testing.T, role paxos.RoleName, more ...string) (n *storeNode) {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
-	settings := config.Flags(flags, role)
+	settings := storeconfig.Flags(flags, role)
 	args := []string{"--id", string(role) + "1", "--listen", "127.0.0.1:0", "--gossip-listen", "127.0.0.1:0",
 		"--advertise", "127.0.0.1:1", "--acceptors", "acceptor1", "--learners", "learner1"}
 	if flags.Lookup("data") != nil {
@@ -35,12 +42,10 @@ func builtWithDefaults(t *testing.T, role paxos.RoleName, more ...string) (n *st
 	}
 	log, err := logging.New(io.Discard, "info", "json", "node")
 	testutil.Must(t, err, flags.Parse(append(args, more...)), settings.Check())
-	begin := func(p *routes.Parts) (assembly.Service, error) {
-		service, err := new(process).begin(p)
-		n = service.(*storeNode)
-		return unstarted{n}, err
-	}
-	if err := assembly.Run(t.Context(), settings, assembly.Options{Environment: assembly.OS(), Application: begin, Log: log}); err != errBuilt {
+	n = new(storeNode)
+	o := assembly.Options{Environment: assembly.OS(), Log: log,
+		Application: unstarted{&process{nodes: []*storeconfig.Settings{settings}}, n}}
+	if err := assembly.Run(t.Context(), settings.Settings, o); err != errBuilt {
 		t.Fatal(err)
 	}
 	return n

@@ -31,6 +31,7 @@ type edges struct {
 	dnsTCP       net.Listener
 	dnsUDP       net.PacketConn // is open if dnsTCP is
 	etcdURL      string
+	identity     *tlsnet.Identity // of etcd's port, if it has its own
 	status       atomic.Pointer[edge.Status]
 	looking      sync.Mutex   // held while the next status is made
 	leader       paxos.NodeID // by the last judgement; guarded by looking
@@ -50,9 +51,9 @@ func (n *storeNode) listenForEdges() {
 		var l net.Listener
 		var err error
 		if api == "dns" {
-			l, n.edges.dnsUDP, err = n.Hub.Dialer.Network.ListenBoth(n.Life, address)
+			l, n.edges.dnsUDP, err = n.Network.ListenBoth(n.Life, address)
 		} else {
-			l, err = n.Hub.Dialer.Network.Listen(n.Life, address)
+			l, err = n.Network.Listen(n.Life, address)
 		}
 		if err != nil {
 			told.Error = err.Error()
@@ -86,12 +87,12 @@ func (n *storeNode) makeEdges() error {
 		Store:        n.flat,
 		Catalog:      n.Catalog,
 		Status:       n.edges.status.Load,
-		Identity:     n.Identity,
+		Identity:     n.Hub.Dialer.Identity,
 		Limits:       n.Learners.Limits,
 		RemoveMember: n.removeEtcdMember,
 		Refuse:       func(q *http.Request) error { return n.Guard.Refuse(q, false) },
 		Requests:     n.Measures.Requests,
-		Metrics:      n.MetricsHandler,
+		Metrics:      n.Metrics.Handler(),
 		Log:          n.Faults.Logger(),
 	}
 	serve := func(s edge.Server, l net.Listener) {
@@ -122,7 +123,7 @@ func (n *storeNode) newEtcd(parts edge.Parts) (_ *etcd.Server, err error) {
 		if err != nil {
 			return nil, err
 		}
-		n.EdgeIdentity = parts.Identity
+		n.edges.identity = parts.Identity
 		if time.Now().After(parts.Identity.Ends()) { // the other ports work, and a new file needs no restart
 			n.Log.Warnf("--etcd-tls-cert: %s has expired, so etcd's clients cannot connect", files.Certificate)
 		}

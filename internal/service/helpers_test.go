@@ -20,9 +20,8 @@ import (
 	"go.uber.org/goleak"
 
 	"paxos/client"
-	"paxos/internal/node/assembly"
-	"paxos/internal/node/config"
 	"paxos/internal/service"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 	"paxos/test/support/ports"
 	"paxos/test/support/testutil"
@@ -164,10 +163,10 @@ type inside struct {
 	ended   chan error
 }
 
-func settingsOf(t testing.TB, role paxos.RoleName, flags ...string) *config.Settings {
+func settingsOf(t testing.TB, role paxos.RoleName, flags ...string) *storeconfig.Settings {
 	t.Helper()
 	set := pflag.NewFlagSet(string(role), pflag.ContinueOnError)
-	s := config.Flags(set, role)
+	s := storeconfig.Flags(set, role)
 	testutil.Must(t, set.Parse(flags))
 	testutil.Must(t, s.Check())
 	return s
@@ -186,7 +185,7 @@ func runAt(t testing.TB, role paxos.RoleName, address string, flags ...string) *
 	ctx, stop := context.WithCancel(context.Background())
 	n := &inside{address: address, stop: stop, ended: make(chan error, 1)}
 	s := settingsOf(t, role, flags...)
-	go func() { n.ended <- service.Run(ctx, s, assembly.OS(), &n.log) }()
+	go func() { n.ended <- service.Run(ctx, s, service.OS(&n.log)) }()
 	t.Cleanup(func() {
 		if err := n.end(); err != nil && !errors.Is(err, errEnded) {
 			t.Errorf("%s: %v", s.ID, err)

@@ -14,7 +14,6 @@ import (
 
 	"paxos/client"
 	"paxos/internal/disk/wal"
-	"paxos/internal/node/assembly"
 	"paxos/internal/service"
 	"paxos/kv"
 	"paxos/paxos"
@@ -181,7 +180,7 @@ func TestALearnerRefusesADiskThatIsNotItsOwn(t *testing.T) {
 	testutil.Must(t, wal.WriteIdentity(wal.OS(), c.learnerDir, stored))
 	c.startLearner(t)
 	s := settingsOf(t, paxos.LearnerRole, plain(ports.Free(t), learnerFlags(c.learnerDir)...)...)
-	if err := service.Run(context.Background(), s, assembly.OS(), &output{}); err == nil || !strings.Contains(err.Error(), "is held by learner1") {
+	if err := service.Run(context.Background(), s, service.OS(&output{})); err == nil || !strings.Contains(err.Error(), "is held by learner1") {
 		t.Errorf("a second process: %v", err)
 	}
 }

@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/sirupsen/logrus"
+
 	"paxos/internal/base/failpoint"
 	"paxos/internal/base/tuning"
 	"paxos/internal/node"
@@ -16,25 +18,27 @@ import (
 // node.Machine.
 type storeMachine struct {
 	*kv.Machine
-	node    *storeNode
+	disk    *node.LearnerDisk
+	log     *logrus.Entry
 	history kv.History // how much of it to keep
 	limit   stateLimit
 }
 
-func (n *storeNode) NewMachine() node.Machine {
-	s := n.Settings
-	n.machine = &storeMachine{
+func (p *process) NewMachine(disk *node.LearnerDisk, log *logrus.Entry) node.Machine {
+	s := p.settingsOf(paxos.LearnerRole)
+	m := &storeMachine{
 		Machine: kv.New(kv.Options{SnapshotBytes: s.SnapshotBytes, SnapshotSlots: s.SnapshotSlots}),
-		node:    n,
+		disk:    disk,
+		log:     log,
 		history: kv.History{Revisions: s.HistoryRevisions, Bytes: s.HistoryBytes},
 	}
-	n.machine.limit.own = kv.Limit{Learner: s.ID, Bytes: int(s.StateBytes())}
-	n.machine.limit.earlier = kv.Limit{Learner: s.ID, Bytes: int(cmp.Or(s.StateLimit, tuning.Memory()/2))}
-	n.machine.limit.most.Store(s.StateBytes())
-	return n.machine
+	m.limit.own = kv.Limit{Learner: s.ID, Bytes: int(s.StateBytes())}
+	m.limit.earlier = kv.Limit{Learner: s.ID, Bytes: int(cmp.Or(s.StateLimit, tuning.Memory()/2))}
+	m.limit.most.Store(s.StateBytes())
+	return m
 }
 
-func (m *storeMachine) Full() bool { return m.limit.judge(m.Machine, m.node.Log) }
+func (m *storeMachine) Full() bool { return m.limit.judge(m.Machine, m.log) }
 
 // Chores returns the commands that maintain the state, state this learner's limit, and make room on a full disk.
 func (m *storeMachine) Chores(now paxos.LogTime) [][]byte {
@@ -42,7 +46,7 @@ func (m *storeMachine) Chores(now paxos.LogTime) [][]byte {
 	if limit := m.Announce(m.limit.own); limit != nil {
 		bodies = append(bodies, limit)
 	}
-	if forget := m.ForgetLast(); forget != nil && (m.node.LearnerDisk.Keeper.Stats().NoRoom || m.limit.isFull()) {
+	if forget := m.ForgetLast(); forget != nil && (m.disk.Keeper.Stats().NoRoom || m.limit.isFull()) {
 		bodies = append(bodies, forget)
 	}
 	hitForChores(bodies, "expire-before-propose", "compact-before-propose")

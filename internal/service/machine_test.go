@@ -15,9 +15,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"paxos/internal/node/assembly"
-	"paxos/internal/node/config"
 	"paxos/internal/service"
+	"paxos/internal/store/storeconfig"
 	"paxos/test/support/ports"
 	"paxos/test/support/testutil"
 )
@@ -27,12 +26,12 @@ import (
 func runAlone(t *testing.T, dir string, log *output) (address string, end func() error) {
 	address = fmt.Sprint("127.0.0.1:", 6001+ports.Offset(t))
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
-	m := config.MachineFlags(set)
+	m := storeconfig.MachineFlags(set)
 	testutil.Must(t, set.Parse([]string{"--machine", "m1", "--machines", "m1=" + address, "--data", dir, "--local",
 		"--allow-unsafe-filesystem"}), m.Check())
 	ctx, stop := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
-	go func() { ended <- service.RunMachine(ctx, m, assembly.OS(), log) }()
+	go func() { ended <- service.RunMachine(ctx, m, service.OS(log)) }()
 	end = sync.OnceValue(func() error { stop(); return <-ended })
 	t.Cleanup(func() { _ = end() })
 	return address, end

@@ -6,14 +6,14 @@ import (
 	"paxos/paxos"
 )
 
-// AddMetrics adds the metrics of the store.
-func (n *storeNode) AddMetrics(g *metrics.Group) {
+// addMetrics adds the metrics of the store.
+func (n *storeNode) addMetrics() {
 	set, s := n.Metrics, n.Settings
 	set.Counter("paxos_audit_lines_lost_total", "Lines of the audit log that could not be written.",
 		func() float64 { return float64(n.Shared.Audit.Lost()) })
 	switch s.Role {
 	case paxos.LearnerRole:
-		n.machineMetrics(g)
+		n.machineMetrics(n.LoopMetrics)
 		set.Gauge("paxos_watchers", watchers, n.watching)
 	case paxos.ClientRole:
 		n.served = set.OpenCounts("paxos_reads_served_total",

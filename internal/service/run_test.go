@@ -13,7 +13,6 @@ import (
 	"paxos/client"
 	"paxos/internal/cluster/local"
 	"paxos/internal/disk/wal"
-	"paxos/internal/node/assembly"
 	"paxos/internal/service"
 	"paxos/paxos"
 	"paxos/test/support/ports"
@@ -151,7 +150,7 @@ func TestADataDirectoryInMemoryIsRefusedUnlessAllowed(t *testing.T) {
 	testutil.Must(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	s := settingsOf(t, paxos.AcceptorRole, plain(ports.Free(t), "--data", dir)...)
-	err = service.Run(context.Background(), s, assembly.OS(), &output{})
+	err = service.Run(context.Background(), s, service.OS(&output{}))
 	if err == nil || !strings.Contains(err.Error(), "is on tmpfs, which loses") || !strings.Contains(err.Error(),
 		"--allow-unsafe-filesystem") {
 		t.Fatalf("a data directory on tmpfs: %v", err)

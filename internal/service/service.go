@@ -9,6 +9,7 @@ import (
 	"os"
 	"sync"
 
+	"github.com/coreos/go-systemd/v22/daemon"
 	"github.com/gin-gonic/gin"
 
 	"paxos/audit"
@@ -17,8 +18,8 @@ import (
 	"paxos/internal/cluster/local"
 	"paxos/internal/http/ginmode"
 	"paxos/internal/node/assembly"
-	"paxos/internal/node/config"
 	"paxos/internal/node/routes"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 )
 
@@ -29,32 +30,60 @@ func init() {
 	failpoint.Enable()
 }
 
+// Environment is what a process of the store gets from its host.
+type Environment struct {
+	assembly.Environment
+	Log io.Writer
+	// Systemd sends a state to systemd (sd_notify(3)). It is nil if systemd does not listen.
+	Systemd func(state string) error
+}
+
+// OS returns the operating system's environment, with this log.
+func OS(log io.Writer) Environment {
+	e := Environment{Environment: assembly.OS(), Log: log}
+	if os.Getenv("NOTIFY_SOCKET") != "" {
+		e.Systemd = func(state string) error {
+			_, err := daemon.SdNotify(false, state)
+			return err
+		}
+	}
+	return e
+}
+
 // Run runs a node until ctx ends (nil) or until it must not go on.
-func Run(ctx context.Context, s *config.Settings, env assembly.Environment, log io.Writer) error {
-	return runProcess(s, env, log, func(o assembly.Options) error { return assembly.Run(ctx, s, o) })
+func Run(ctx context.Context, s *storeconfig.Settings, env Environment) error {
+	p := &process{Environment: env, nodes: []*storeconfig.Settings{s}}
+	return p.run(s.ID, func(o assembly.Options) error { return assembly.Run(ctx, s.Settings, o) })
 }
 
 // RunMachine is Run for a machine.
-func RunMachine(ctx context.Context, s *config.Machine, env assembly.Environment, log io.Writer) error {
-	common := *s.Common
-	common.ID = paxos.NodeID(s.Name)
-	return runProcess(&common, env, log, func(o assembly.Options) error {
-		m := assembly.NewMachine(s, o)
+func RunMachine(ctx context.Context, s *storeconfig.Machine, env Environment) error {
+	p := &process{Environment: env, nodes: s.Nodes}
+	return p.run(paxos.NodeID(s.Name), func(o assembly.Options) error {
+		m := assembly.NewMachine(s.Machine, o)
 		var reporting sync.WaitGroup
 		defer reporting.Wait()
 		ctx, stop := context.WithCancel(ctx)
 		defer stop()
-		reporting.Go(func() { tellSystemd(ctx, routes.HostHealth{Host: m}, o.Log) })
+		reporting.Go(func() { env.tellSystemd(ctx, routes.HostHealth{Host: m}, o.Log) })
 		return m.Run(ctx)
 	})
 }
 
-func runProcess(s *config.Settings, env assembly.Environment, out io.Writer, run func(assembly.Options) error) error {
-	log, err := logging.New(out, s.LogLevel, s.LogFormat, s.ID)
+func (p *process) run(name paxos.NodeID, run func(assembly.Options) error) error {
+	s := p.nodes[0]
+	log, err := logging.New(p.Log, s.LogLevel, s.LogFormat, name)
 	if err != nil {
 		return err
 	}
-	err = run(assembly.Options{Environment: env, Application: new(process).begin, Log: log, Version: Version(),
+	if s.AuditLog != "" { // a wrong path is reported before a large state is loaded
+		out, err := openAuditLog(s)
+		if err != nil {
+			return err
+		}
+		_ = out.Close() // nothing was written
+	}
+	err = run(assembly.Options{Environment: p.Environment.Environment, Application: p, Log: log, Version: Version(),
 		TraceDir: os.Getenv(audit.TraceVariable)})
 	if err == nil {
 		log.Info(local.ToldToStop) // after all else

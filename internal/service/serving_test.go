@@ -17,9 +17,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"paxos/internal/node/assembly"
-	"paxos/internal/node/config"
 	"paxos/internal/service"
+	"paxos/internal/store/storeconfig"
 	"paxos/test/support/ports"
 	"paxos/test/support/testutil"
 )
@@ -68,10 +67,10 @@ func (c *trio) start(names ...string) (stop func()) {
 			args = append(args, "--etcd-listen", c.etcd, "--consul-listen", c.consul)
 		}
 		set := pflag.NewFlagSet("", pflag.ContinueOnError)
-		m := config.MachineFlags(set)
+		m := storeconfig.MachineFlags(set)
 		testutil.Must(c.t, set.Parse(args), m.Check())
 		running.Go(func() {
-			if err := service.RunMachine(ctx, m, assembly.OS(), &output{}); err != nil {
+			if err := service.RunMachine(ctx, m, service.OS(&output{})); err != nil {
 				c.t.Errorf("%s: %v", name, err)
 			}
 		})

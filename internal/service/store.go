@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -13,49 +14,79 @@ import (
 	"paxos/internal/frontend/rest"
 	"paxos/internal/node/assembly"
 	"paxos/internal/node/routes"
+	"paxos/internal/rsm"
 	"paxos/internal/security/auditlog"
+	"paxos/internal/security/tlsnet"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
 	"paxos/internal/store/learners"
 	"paxos/internal/store/logins"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 )
 
-// process holds what the store's nodes in one process share.
+// process holds what the store's nodes in one process share. It implements assembly.Application.
 type process struct {
+	Environment
+	nodes  []*storeconfig.Settings
 	reader atomic.Pointer[store.Reader] // of the learner, while it runs
 }
 
 // storeNode is the store's part of one life of a node. It implements assembly.Service.
 type storeNode struct {
+	assembly.Node
 	rest.Parts
-	process *process
-	machine *storeMachine       // of a learner
-	flat    *flat.Store         // of a client service
-	served  *metrics.OpenCounts // reads, by the learner that answered
-	edges   edges
+	Settings *storeconfig.Settings
+	process  *process
+	machine  *storeMachine       // of a learner
+	flat     *flat.Store         // of a client service
+	served   *metrics.OpenCounts // reads, by the learner that answered
+	edges    edges
 }
 
-// begin is an assembly.Application.
-func (p *process) begin(parts *routes.Parts) (assembly.Service, error) {
-	s := parts.Settings
-	parts.Rules = store.Rules(store.LimitsOf(s))
-	n := &storeNode{process: p, Parts: rest.Parts{Parts: parts, Shared: &store.Node{Node: parts.Node}}}
+func (p *process) settingsOf(role paxos.RoleName) *storeconfig.Settings {
+	return p.nodes[slices.IndexFunc(p.nodes, func(s *storeconfig.Settings) bool { return s.Role == role })]
+}
+
+func (p *process) Rules() rsm.Rules { return store.Rules(store.LimitsOf(p.nodes[0])) }
+
+func (p *process) Start(built assembly.Node) (assembly.Service, error) {
+	s := p.settingsOf(built.Settings.Role)
+	n := &storeNode{Node: built, Settings: s, process: p}
+	n.Shared = &store.Node{Node: built.Node, Settings: s}
+	n.machine, _ = built.Machine.(*storeMachine)
 	if s.AuditLog != "" {
-		out, err := auditlog.Open(s.AuditLog)
+		out, err := openAuditLog(s)
 		if err != nil {
-			return nil, fmt.Errorf("%w: --audit-log: %w", ErrUsage, err)
+			return nil, err
 		}
 		n.Shared.Audit = auditlog.New(out, s.ID, func(err error) {
 			n.Log.WithError(err).Error("the audit log is losing lines")
 		})
 	}
+	n.addMetrics()
+	if err := n.start(); err != nil {
+		n.Close()
+		return nil, err
+	}
 	return n, nil
 }
 
-// Start builds the parts that the front ends share: a learner's reader, or a client service's store and its client of
+func openAuditLog(s *storeconfig.Settings) (io.WriteCloser, error) {
+	out, err := auditlog.Open(s.AuditLog)
+	if err != nil {
+		return nil, fmt.Errorf("%w: --audit-log: %w", ErrUsage, err)
+	}
+	return out, nil
+}
+
+func (n *storeNode) Frontend() routes.Frontend { return rest.New(n.Endpoint, n.Role, n.Links, n.Parts) }
+
+func (n *storeNode) Identity() *tlsnet.Identity { return n.edges.identity }
+
+// start builds the parts that the front ends share: a learner's reader, or a client service's store and its client of
 // the learners.
-func (n *storeNode) Start() (_ routes.Frontend, err error) {
+func (n *storeNode) start() (err error) {
 	switch n.Settings.Role {
 	case paxos.LearnerRole:
 		n.Reader = store.NewReader(n.Shared, n.machine.Machine)
@@ -70,13 +101,13 @@ func (n *storeNode) Start() (_ routes.Frontend, err error) {
 		n.Store, n.Logins = store.New(n.Shared, n.Learners), logins.New(n.Shared, n.Learners)
 		n.flat = flat.New(flat.Options{Writes: n.Store, Source: n.Learners, Logins: n.Logins, Version: n.Hub.Version})
 		if n.Catalog, err = n.newCatalog(); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	n.Describe = n.describe
 	n.findFaults()
 	n.listenForEdges()
-	return rest.New(n.Parts), n.makeEdges()
+	return n.makeEdges()
 }
 
 func (n *storeNode) describe(h *client.Health) {
@@ -102,7 +133,7 @@ func (n *storeNode) Run(ctx context.Context, server *routes.Server) {
 		running.Go(func() { run(ctx, server) })
 	}
 	if n.Host == nil {
-		running.Go(func() { tellSystemd(ctx, server, n.Log) })
+		running.Go(func() { n.process.tellSystemd(ctx, server, n.Log) })
 	}
 	n.followFaults(ctx)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
 	"strings"
 	"time"
 
@@ -31,8 +30,8 @@ const (
 // tellSystemd reports a process's health until ctx ends (sd_notify(3)). Without systemd it returns at once.
 // "systemctl restart" waits for READY=1, so whoever restarts one machine after the other keeps a quorum. READY=1
 // cannot be taken back, so a later loss of the quorum shows only in STATUS.
-func tellSystemd(ctx context.Context, h health, log *logrus.Entry) {
-	if os.Getenv("NOTIFY_SOCKET") == "" {
+func (e Environment) tellSystemd(ctx context.Context, h health, log *logrus.Entry) {
+	if e.Systemd == nil {
 		return
 	}
 	watchdog, err := daemon.SdWatchdogEnabled(false)
@@ -44,7 +43,7 @@ func tellSystemd(ctx context.Context, h health, log *logrus.Entry) {
 		if ready {
 			pause = min(cmp.Or(watchdog/reportsPerWatchdog, reportWhileReady), reportWhileReady)
 		}
-		if _, err := daemon.SdNotify(false, state); err != nil && !warned {
+		if err := e.Systemd(state); err != nil && !warned {
 			log.WithError(err).Warn("cannot report to systemd")
 			warned = true
 		}

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"paxos/audit"
-	"paxos/internal/node/assembly"
 	"paxos/internal/service"
 	"paxos/paxos"
 	"paxos/test/support/ports"
@@ -44,7 +43,7 @@ func TestATraceThatCannotBeBegunEndsTheNode(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "file")
 	testutil.Must(t, os.WriteFile(path, nil, 0o600))
 	t.Setenv(audit.TraceVariable, filepath.Join(path, "x"))
-	err := service.Run(context.Background(), settingsOf(t, paxos.ProposerRole, plain(ports.Free(t), "--id", "proposer1")...), assembly.OS(), &output{})
+	err := service.Run(context.Background(), settingsOf(t, paxos.ProposerRole, plain(ports.Free(t), "--id", "proposer1")...), service.OS(&output{}))
 	if err == nil || !strings.Contains(err.Error(), audit.TraceVariable) {
 		t.Errorf("it ends with %v", err)
 	}

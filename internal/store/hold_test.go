@@ -12,6 +12,7 @@ import (
 	"paxos/internal/node"
 	"paxos/internal/node/config"
 	"paxos/internal/node/serve"
+	"paxos/internal/store/storeconfig"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -54,7 +55,8 @@ func newSlowBatcher(t *testing.T, unanswered int) *slowBatcher {
 	ctx, stop := context.WithCancel(t.Context())
 	go func() { _ = loop.Run(ctx) }()
 	settings := &config.Settings{ID: "client1", MaxValueBytes: 1 << 20, RequestTimeout: time.Second}
-	s.batcher, s.stop = newBatcher(&Node{Node: &serve.Node{Settings: settings, Loop: loop}}), stop
+	s.batcher, s.stop = newBatcher(&Node{Settings: &storeconfig.Settings{Settings: settings},
+		Node: &serve.Node{Settings: settings, Loop: loop}}), stop
 	first := make([]Submission, unanswered)
 	for i := range first {
 		first[i] = submissionOf(true, &told{})

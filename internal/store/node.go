@@ -3,10 +3,10 @@ package store
 import (
 	"sync/atomic"
 
-	"paxos/internal/node/config"
 	"paxos/internal/node/serve"
 	"paxos/internal/rsm"
 	"paxos/internal/security/auditlog"
+	"paxos/internal/store/storeconfig"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -14,7 +14,8 @@ import (
 // Node is what the store's parts in one node share.
 type Node struct {
 	*serve.Node
-	Audit *auditlog.Log // nil for none
+	Settings *storeconfig.Settings // extends those of serve.Node
+	Audit    *auditlog.Log         // nil for none
 	// UsersSeen is set while the store seems to need users. Callers without a login are then checked at a learner
 	// first, so that they cannot fill the log with commands that are refused.
 	UsersSeen atomic.Bool
@@ -29,7 +30,7 @@ func (n *Node) Limits() kv.Limits {
 }
 
 // LimitsOf returns the limits in s.
-func LimitsOf(s *config.Settings) kv.Limits {
+func LimitsOf(s *storeconfig.Settings) kv.Limits {
 	return kv.Limits{KeyBytes: s.MaxKeyBytes, ValueBytes: s.MaxValueBytes, Operations: s.MaxOperations}
 }
 

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"paxos/internal/node/config"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 )
 
@@ -58,7 +59,7 @@ func flags() map[string]*pflag.Flag {
 
 func flagsOf(role paxos.RoleName) *pflag.FlagSet {
 	set := pflag.NewFlagSet(string(role), pflag.ContinueOnError)
-	config.Flags(set, role)
+	storeconfig.Flags(set, role)
 	return set
 }
 
@@ -129,7 +130,7 @@ func checkSettings(r *rendered) []string {
 			continue
 		}
 		set := pflag.NewFlagSet(d.Name, pflag.ContinueOnError)
-		s := config.Flags(set, paxos.RoleName(role(d.Name)))
+		s := storeconfig.Flags(set, paxos.RoleName(role(d.Name)))
 		all := flags()
 		for _, key := range slices.Sorted(maps.Keys(told)) {
 			name := strings.ReplaceAll(strings.ToLower(strings.TrimPrefix(key, "PAXOS_")), "_", "-")

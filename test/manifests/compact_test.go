@@ -6,14 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"paxos/internal/store/storeconfig"
+
 	"github.com/spf13/pflag"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/labels"
-
-	"paxos/internal/node/config"
 )
 
 // compact is the overlay of machines. The checks of single nodes do not apply to it.
@@ -30,10 +30,10 @@ func machines(t *testing.T) (*rendered, *appsv1.StatefulSet) {
 }
 
 // machineIn returns the settings of the machine in a pod.
-func machineIn(t *testing.T, r *rendered, pod, ip string) *config.Machine {
+func machineIn(t *testing.T, r *rendered, pod, ip string) *storeconfig.Machine {
 	t.Helper()
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
-	m := config.MachineFlags(set)
+	m := storeconfig.MachineFlags(set)
 	env := map[string]string{}
 	for _, settings := range of[*corev1.ConfigMap](r) {
 		for name, value := range settings.Data {

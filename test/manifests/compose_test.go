@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 	"go.yaml.in/yaml/v3"
 
-	"paxos/internal/node/config"
+	"paxos/internal/store/storeconfig"
 	"paxos/test/support/testutil"
 )
 
@@ -29,7 +29,7 @@ func TestComposeHasThreeMachinesWithVolumesOnLoopback(t *testing.T) {
 	}
 	for name, s := range compose.Services {
 		set := pflag.NewFlagSet("", pflag.ContinueOnError)
-		m := config.MachineFlags(set)
+		m := storeconfig.MachineFlags(set)
 		if endpoints := s.Environment["PAXOS_ENDPOINTS"]; endpoints != "m1:6001,m2:6001,m3:6001" {
 			t.Errorf("paxosctl in %s has the endpoints %q", name, endpoints)
 		}

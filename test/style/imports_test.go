@@ -40,6 +40,7 @@ var tiers = [][]string{
 	{"internal/node/assembly"},
 	{"replica"},
 	// The store and its front ends.
+	{"internal/store/storeconfig"},
 	{"internal/store", "internal/ctl/keyfile", "internal/cluster/local"},
 	{"internal/page/scene"},
 	{"internal/store/logins", "internal/store/query"},
@@ -119,7 +120,7 @@ var owners = map[string][]string{
 		"internal/frontend/rest/services", "replica"},
 	"github.com/sirupsen/logrus": {"internal/base/logging", "internal/node/transport", "internal/node/routes",
 		"internal/node/assembly", "internal/http/httpbase", "internal/http/httpio", "internal/frontend/rest",
-		"internal/frontend/rest/reads", "internal/frontend/rest/writes", "internal/service"},
+		"internal/frontend/rest/reads", "internal/frontend/rest/writes", "internal/service", "replica"},
 	"github.com/prometheus/":     {"internal/base/metrics", "test/manifests"},
 	"github.com/spf13/cobra":     append([]string{"internal/service", "cmd/paxosctl", "packaging"}, commandLine...),
 	"github.com/tidwall/btree":   {"kv", "internal/rsm"},

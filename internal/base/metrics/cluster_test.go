@@ -14,9 +14,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"paxos/internal/node/assembly"
-	"paxos/internal/node/config"
 	"paxos/internal/service"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 	"paxos/test/support/ports"
 	"paxos/test/support/testutil"
@@ -46,12 +45,12 @@ func start(t testing.TB, role paxos.RoleName, gossip string, flags ...string) *n
 	n := &node{role: role, address: ports.Free(t)}
 	flags = append([]string{"--listen", n.address, "--gossip-listen", gossip, "--local", "--acceptors", "acceptor1", "--learners", "learner1"}, flags...)
 	set := pflag.NewFlagSet(string(role), pflag.ContinueOnError)
-	s := config.Flags(set, role)
+	s := storeconfig.Flags(set, role)
 	testutil.Must(t, set.Parse(flags))
 	testutil.Must(t, s.Check())
 	ctx, cancel := context.WithCancel(context.Background())
 	log, ended := &output{}, make(chan error, 1)
-	go func() { ended <- service.Run(ctx, s, assembly.OS(), log) }()
+	go func() { ended <- service.Run(ctx, s, service.OS(log)) }()
 	n.stop = sync.OnceFunc(func() {
 		cancel()
 		if err := <-ended; err != nil {

@@ -141,10 +141,11 @@ func (s *Set) Histogram(name, help string, bounds []float64) *Histogram {
 	return &Histogram{h}
 }
 
-// Handler returns the page of the set. What the set shows must be complete by then.
+// Handler returns the page of the set. Its groups must be complete by then.
 func (s *Set) Handler() *Page {
 	for _, g := range s.groups {
 		s.registry.MustRegister(g)
 	}
+	s.groups = nil
 	return &Page{s.registry}
 }

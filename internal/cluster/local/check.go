@@ -11,6 +11,7 @@ import (
 
 	"paxos/internal/node/config"
 	"paxos/internal/security/tlsnet"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 )
 
@@ -49,7 +50,7 @@ func (c *Cluster) checkProcess(n Node) error {
 	check := own.settings.Check
 	if n.ID.Machine() != "" {
 		own.set = newFlagSet()
-		m := config.MachineFlags(own.set)
+		m := storeconfig.MachineFlags(own.set)
 		own.settings, check = m.Common, m.Check
 	}
 	if err := parse(own.set, c.arguments(n)[1:]); err != nil {
@@ -80,12 +81,12 @@ func newFlagSet() *pflag.FlagSet {
 // flagged are a node's flags and what they say.
 type flagged struct {
 	set      *pflag.FlagSet
-	settings *config.Settings
+	settings *storeconfig.Settings
 }
 
 func flags(role paxos.RoleName) flagged {
 	set := newFlagSet()
-	return flagged{set, config.Flags(set, role)}
+	return flagged{set, storeconfig.Flags(set, role)}
 }
 
 // everyFlag has the flags of all roles.

@@ -15,6 +15,7 @@ import (
 	"paxos/client"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/node/config"
+	"paxos/internal/store/storeconfig"
 )
 
 type credentials struct {
@@ -88,7 +89,7 @@ func (env *Env) Password(ctx context.Context, flag, file, what string) (string, 
 		defer func() { _ = f.Close() }()
 		in = f
 	}
-	line, err := config.ReadPassword(in)
+	line, err := storeconfig.ReadPassword(in)
 	if err != nil {
 		return "", exit.Usagef("%s: %w", flag, err)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/ctl/exit"
-	"paxos/internal/node/config"
+	"paxos/internal/store/storeconfig"
 	"paxos/kv"
 )
 
@@ -97,7 +97,7 @@ func dropUnknownFlags(cmd *cobra.Command, hint string) string {
 
 // lacks reports whether cmd has no such flag. A node's flag is not lacking: the hint says how to start that node.
 func lacks(cmd *cobra.Command, flag string) bool {
-	return flag != "help" && cmd.Flags().Lookup(flag) == nil && !config.IsFlag(flag)
+	return flag != "help" && cmd.Flags().Lookup(flag) == nil && !storeconfig.IsFlag(flag)
 }
 
 // authHint returns a hint that fits the command better than the store's, or "".

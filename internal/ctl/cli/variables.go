@@ -7,6 +7,7 @@ import (
 
 	"paxos/internal/ctl/exit"
 	"paxos/internal/node/config"
+	"paxos/internal/store/storeconfig"
 )
 
 // FromEnvironment returns the entries of a variable that holds a list.
@@ -17,7 +18,7 @@ func fileOf(flag, text string) string { return config.InputOf(flag, text, text !
 
 // readVariables warns of unknown variables, and finds the directory of the local cluster.
 func (env *Env) readVariables(cmd *cobra.Command) error {
-	for _, v := range config.UnknownVariables() {
+	for _, v := range storeconfig.UnknownVariables() {
 		env.Tell("warning: %s", v)
 	}
 	if cmd.Flags().Lookup("data") == nil {
@@ -39,7 +40,7 @@ func (env *Env) readVariables(cmd *cobra.Command) error {
 
 // checkNoTLSWanted refuses to send anything in plain HTTP if a misspelt variable asks for TLS.
 func checkNoTLSWanted() error {
-	for _, v := range config.UnknownVariables() {
+	for _, v := range storeconfig.UnknownVariables() {
 		if v.AsksForTLS {
 			return exit.Errorf(exit.Usage, "set $PAXOS_TLS_CA, or write http:// before the endpoints",
 				"refusing to connect without TLS while %+q is set; no request was sent", v.Name)

@@ -15,17 +15,17 @@ import (
 	"paxos/client"
 	"paxos/internal/base/metrics"
 	"paxos/internal/http/httpbase"
-	"paxos/internal/node/config"
 	"paxos/internal/security/tlsnet"
 	"paxos/internal/store/catalog"
 	"paxos/internal/store/flat"
+	"paxos/internal/store/storeconfig"
 	"paxos/internal/store/storehttp"
 	"paxos/paxos"
 )
 
 // Parts are what a front end has of its client service.
 type Parts struct {
-	Settings *config.Settings
+	Settings *storeconfig.Settings
 	Store    *flat.Store
 	Catalog  *catalog.Registry
 	Status   func() *Status   // never waits; nobody may change what it gives

@@ -165,7 +165,7 @@ func testProposalsThatCannotBeReadAreRefused(t *testing.T) {
 		r, b := w.proposer.call(t, http.MethodPost, "/propose", []byte(c.body))
 		wantProblem(t, name, r, b, http.StatusBadRequest, c.words)
 	}
-	empty := paxos.AppendEnvelope(nil, w.proposer.server.parts.Proposer.Header().Envelope("proposer1", paxos.Propose{}))
+	empty := paxos.AppendEnvelope(nil, w.proposer.server.role.Proposer.Header().Envelope("proposer1", paxos.Propose{}))
 	r, b := w.proposer.call(t, http.MethodPost, "/propose", empty, "Content-Type", httpio.BinaryForm)
 	wantProblem(t, "an empty binary proposal", r, b, http.StatusBadRequest, "nothing is proposed")
 	r, b = w.acceptor.call(t, http.MethodPost, "/accept",

@@ -29,7 +29,6 @@ import (
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
 	"paxos/internal/node"
-	"paxos/internal/node/config"
 	"paxos/internal/node/routes"
 	"paxos/internal/node/serve"
 	"paxos/internal/node/transport"
@@ -40,6 +39,7 @@ import (
 	"paxos/internal/store/flat"
 	"paxos/internal/store/learners"
 	"paxos/internal/store/logins"
+	"paxos/internal/store/storeconfig"
 	"paxos/kv"
 	"paxos/learner"
 	"paxos/paxos"
@@ -129,7 +129,7 @@ func (plainMachine) Chores(paxos.LogTime) [][]byte { return nil }
 func (plainMachine) Full() bool                    { return false }
 
 // makeRole gives the role and what serves it.
-func (n *testNode) makeRole(t testing.TB, s *config.Settings, p *routes.Parts) paxos.Role {
+func (n *testNode) makeRole(t testing.TB, s *storeconfig.Settings, p *routes.Role) paxos.Role {
 	t.Helper()
 	c := s.Seeds()
 	switch s.Role {
@@ -170,7 +170,7 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	testutil.Must(t, err)
 	address := l.Addr().String()
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
-	s := config.Flags(set, roleOf(id))
+	s := storeconfig.Flags(set, roleOf(id))
 	flags = slices.Concat([]string{"--id", string(id), "--listen", address, "--gossip-listen", "127.0.0.1:0",
 		"--acceptors", "acceptor1", "--learners", "learner1", "--tick", "10ms"}, wayFlags(t), flags)
 	if s.HasDisk() {
@@ -183,17 +183,15 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 	measured := metrics.New(string(id), string(s.Role))
 	life, end := context.WithCancel(context.Background())
 	endpoint := &httpio.Endpoint{Log: quiet(), PartTimeout: httpio.PartTimeout,
-		Node:     &serve.Node{Settings: s, Started: time.Now(), Life: life, ClusterVersion: n.hub.Version},
+		Node:     &serve.Node{Settings: s.Settings, Started: time.Now(), Life: life, ClusterVersion: n.hub.Version},
 		Measures: httpio.Measures{Requests: measured.Requests("requests", "Requests.", "seconds", "Their time.")}}
-	p := Parts{Shared: &store.Node{Node: endpoint.Node}}
-	p.Parts = &routes.Parts{Endpoint: endpoint, Rules: store.Rules(store.LimitsOf(s)),
-		EndLife: end, Hub: n.hub, Version: "test", MetricsHandler: measured.Handler(),
-		Guard: httpbase.NewGuard(s), Faults: &httpbase.Faults{Log: quiet()},
+	p := Parts{Shared: &store.Node{Node: endpoint.Node, Settings: s}}
+	role := routes.Role{Rules: store.Rules(store.LimitsOf(s)),
 		RaiseVersion: func(context.Context) (client.ClusterVersion, error) {
 			return client.ClusterVersion{Version: 1, Next: 2, Missing: []paxos.NodeID{"acceptor1"}}, nil
 		}}
 	if s.TLS.On() {
-		n.secure(t, s, &p)
+		n.secure(t, s)
 	}
 	if s.AuditLog != "" {
 		out, err := auditlog.Open(s.AuditLog)
@@ -201,19 +199,20 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 		p.Shared.Audit = auditlog.New(out, id, func(err error) { t.Error(err) })
 		t.Cleanup(func() { testutil.Must(t, p.Shared.Audit.Close()) })
 	}
-	p.Gossip, err = gossip.Start(gossip.Options{Node: id, Role: s.Role, Bind: "127.0.0.1:0", REST: address,
+	links := routes.Links{Hub: n.hub}
+	links.Gossip, err = gossip.Start(gossip.Options{Node: id, Role: s.Role, Bind: "127.0.0.1:0", REST: address,
 		Label: "test", Fast: true})
 	testutil.Must(t, err)
-	opts := node.Options{Role: n.makeRole(t, s, p.Parts), Network: n.hub, Tick: s.Tick, Now: time.Now,
-		Admit: serve.Admit(s, p.Rules, func() *paxos.Configuration { return n.loop.Configuration() })}
+	opts := node.Options{Role: n.makeRole(t, s, &role), Network: n.hub, Tick: s.Tick, Now: time.Now,
+		Admit: serve.Admit(s.Settings, role.Rules, func() *paxos.Configuration { return n.loop.Configuration() })}
 	if n.disk != nil {
 		opts.Store = n.disk
 	}
 	n.loop = node.New(opts)
-	p.Loop = n.loop
+	endpoint.Loop, endpoint.Learner = n.loop, role.Learner
 	switch s.Role {
 	case paxos.LearnerRole:
-		p.Reader = store.NewReader(p.Shared, p.Machine.(plainMachine).Machine)
+		p.Reader = store.NewReader(p.Shared, role.Machine.(plainMachine).Machine)
 		p.Logins = logins.New(p.Shared, p.Reader)
 	case paxos.ClientRole:
 		p.Learners = learners.New(p.Shared, n.hub, n.hub.Dialer, nil)
@@ -222,8 +221,9 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 			Store: flat.New(flat.Options{Writes: p.Store, Source: p.Learners, Logins: p.Logins,
 				Version: n.hub.Version})})
 	}
-	n.server = New(p)
-	n.routed = routes.New(p.Parts, n.server)
+	n.server = New(endpoint, role, links, p)
+	n.routed = routes.New(endpoint, role, links, routes.Port{Frontend: n.server, EndLife: end, Version: "test",
+		Metrics: measured.Handler(), Guard: httpbase.NewGuard(s.Settings), Faults: &httpbase.Faults{Log: quiet()}})
 	n.routes = n.routed.Router.Routes
 	n.hub.Handle(n.routed.Take)
 	n.serve(t, l, p)
@@ -251,7 +251,7 @@ func (n *testNode) serve(t testing.TB, l net.Listener, p Parts) {
 		}
 		leaving, left := context.WithTimeout(context.Background(), 3*time.Second)
 		defer left()
-		_ = p.Gossip.Stop(leaving)
+		_ = n.server.links.Gossip.Stop(leaving)
 		if n.disk != nil {
 			testutil.Must(t, n.disk.Close())
 		}

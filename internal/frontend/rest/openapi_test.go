@@ -14,6 +14,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/base/metrics"
+	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
 	"paxos/internal/node/routes"
 	"paxos/internal/node/serve"
@@ -113,10 +114,10 @@ func (emptyHost) Metrics() *metrics.Page { return metrics.NewUnlabelled().Handle
 
 // routesOfMachines returns the routes that only machines have, and checks that they are described.
 func routesOfMachines(t *testing.T, operations map[string]operation) map[string][]string {
-	p := *start(t, newBook(), "proposer1").server.parts.Parts
-	p.Host, p.Endpoint = emptyHost{}, &httpio.Endpoint{Node: p.Node}
+	s := start(t, newBook(), "proposer1").server
+	port := routes.Port{Host: emptyHost{}, Guard: &httpbase.Guard{}, Faults: &httpbase.Faults{Log: quiet()}}
 	answered := map[string][]string{}
-	for _, route := range routes.New(&p, nil).Router.Routes {
+	for _, route := range routes.New(&httpio.Endpoint{Node: s.Node.Node}, s.role, s.links, port).Router.Routes {
 		if !strings.HasPrefix(route.Path, "/machine/") {
 			continue
 		}

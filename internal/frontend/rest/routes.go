@@ -19,7 +19,7 @@ import (
 // AddRoutes implements routes.Frontend.
 func (s *Server) AddRoutes(g routes.Groups) {
 	g.Open.GET("/openapi.yaml", getOpenAPI)
-	if s.Settings.Pprof {
+	if s.Node.Settings.Pprof {
 		g.Peer.Mount("/debug/pprof/", httpio.WithoutReadTimeout, gin.WrapF(pprof.Index))
 		g.Peer.Mount("/debug/pprof/cmdline", httpio.WithoutReadTimeout, gin.WrapF(pprof.Cmdline))
 		g.Peer.Mount("/debug/pprof/profile", httpio.WithoutReadTimeout, gin.WrapF(pprof.Profile))
@@ -29,7 +29,7 @@ func (s *Server) AddRoutes(g routes.Groups) {
 	}
 	switch s.Settings.Role {
 	case paxos.AcceptorRole:
-		g.Peer.GET("/labels", page.GetLabels(s.parts.Endpoint, s.parts.Acceptor), "from", "limit")
+		g.Peer.GET("/labels", page.GetLabels(s.Endpoint.Endpoint, s.role.Acceptor), "from", "limit")
 	case paxos.LearnerRole:
 		readRoutes(g, s.reads)
 		g.User.GET("/get-values", s.reads.GetValues, storeio.ValueParameters...)

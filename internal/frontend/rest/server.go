@@ -29,7 +29,6 @@ import (
 
 // Parts are the store's parts in one node. Those that its role lacks are nil.
 type Parts struct {
-	*routes.Parts
 	Shared   *store.Node
 	Reader   *store.Reader     // of a learner
 	Store    *store.Store      // of a client service
@@ -45,6 +44,8 @@ type Parts struct {
 // Server implements routes.Frontend.
 type Server struct {
 	*storeio.Endpoint
+	role    routes.Role
+	links   routes.Links
 	parts   Parts
 	streams *streams.Server
 	reads   *reads.Server // of a learner
@@ -57,9 +58,10 @@ type Server struct {
 }
 
 // New returns the store's front end for one node.
-func New(p Parts) *Server {
-	s := &Server{parts: p, Endpoint: &storeio.Endpoint{Endpoint: p.Endpoint, Node: p.Shared, Logins: p.Logins}}
-	switch p.Settings.Role {
+func New(e *httpio.Endpoint, role routes.Role, links routes.Links, p Parts) *Server {
+	s := &Server{role: role, links: links, parts: p,
+		Endpoint: &storeio.Endpoint{Endpoint: e, Node: p.Shared, Logins: p.Logins}}
+	switch s.Settings.Role {
 	case paxos.LearnerRole:
 		s.reads = reads.New(s.Endpoint, p.Reader)
 		s.streams = s.reads.Streams()
@@ -68,7 +70,7 @@ func New(p Parts) *Server {
 		s.writes = writes.New(s.Endpoint, p.Store)
 		s.streams = s.writes.Streams()
 		s.services = &services.Server{Endpoint: s.Endpoint, Catalog: p.Catalog}
-		s.page = page.New(s.Endpoint, page.Cluster{Gossip: p.Gossip, Hub: p.Hub, Faults: p.LocalFaults})
+		s.page = page.New(s.Endpoint, page.Cluster{Gossip: links.Gossip, Hub: links.Hub, Faults: p.LocalFaults})
 	}
 	return s
 }
@@ -100,7 +102,7 @@ func (s *Server) Guards(of routes.Class) (before, after []gin.HandlerFunc) {
 // each read carries its own token. Such a stream is for client services, which record the reads in their audit logs.
 func (s *Server) identifyUser(c *gin.Context) {
 	if s.reads != nil && reads.AsksStream(c) {
-		s.parts.PeersOnly(c)
+		routes.PeersOnly(s.Endpoint.Endpoint)(c)
 	} else {
 		s.Identify(c)
 	}
@@ -156,7 +158,7 @@ func (s *Server) getResponses(c *gin.Context) error {
 	}
 	answer := client.Responses{Responses: []client.Response{}}
 	if err := s.Look(c, func() {
-		for _, r := range s.parts.Session.Reports(limit) {
+		for _, r := range s.role.Session.Reports(limit) {
 			answer.Responses = append(answer.Responses,
 				client.Response{Learner: r.Learner, Session: r.Outcome.Session, Sequence: r.Outcome.Sequence,
 					Status: r.Outcome.Verdict.String(), Slot: r.Outcome.Slot, Position: r.Outcome.Position})

@@ -190,7 +190,7 @@ func leaderless(t testing.TB, m paxos.Message) bool {
 func (w *testCluster) envelope(t testing.TB, m paxos.Message) paxos.Envelope {
 	t.Helper()
 	var h paxos.Header
-	testutil.Must(t, w.acceptor.loop.Inspect(t.Context(), func() { h = w.acceptor.server.parts.Acceptor.Header() }))
+	testutil.Must(t, w.acceptor.loop.Inspect(t.Context(), func() { h = w.acceptor.server.role.Acceptor.Header() }))
 	return paxos.Envelope{To: "proposer1", Cluster: h.Cluster, Config: h.Config, Message: m}
 }
 

@@ -8,21 +8,21 @@ import (
 	"strings"
 	"testing"
 
-	"paxos/internal/node/config"
 	"paxos/internal/node/routes"
 	"paxos/internal/security/certs"
 	"paxos/internal/security/tlsnet"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 	"paxos/test/support/authority"
 	"paxos/test/support/testutil"
 )
 
 // secure gives a node its certificate, as internal/service does. The test asks with the same one.
-func (n *testNode) secure(t testing.TB, s *config.Settings, p *Parts) {
+func (n *testNode) secure(t testing.TB, s *storeconfig.Settings) {
 	t.Helper()
 	identity, err := tlsnet.Open(s.TLS.Files, s.Owner(), func(err error) { t.Error(err) })
 	testutil.Must(t, err)
-	p.Identity, n.hub.Dialer = identity, tlsnet.Dialer{Identity: identity, Require: s.TLS.Require}
+	n.hub.Dialer = tlsnet.Dialer{Identity: identity, Require: s.TLS.Require}
 	own, err := tls.LoadX509KeyPair(s.TLS.Certificate, s.TLS.Key)
 	testutil.Must(t, err)
 	n.url, n.web = "https://"+n.address,

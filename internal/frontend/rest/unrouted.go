@@ -54,7 +54,7 @@ func (s *Server) clientServiceHint(r *http.Request) string {
 
 // clientServices returns the addresses of some client services that gossip knows.
 func (s *Server) clientServices() (list []string) {
-	for _, m := range s.parts.Gossip.Members() {
+	for _, m := range s.links.Gossip.Members() {
 		if m.Role == paxos.ClientRole && m.State == gossip.Alive && m.REST != "" && len(list) < addressesInHint {
 			list = append(list, m.REST)
 		}

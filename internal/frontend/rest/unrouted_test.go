@@ -50,7 +50,7 @@ func testARequestForAClientServiceIsToldSo(t *testing.T) {
 		}
 	}
 	for _, n := range w.all() {
-		_, err := w.client.server.parts.Gossip.Join([]string{n.server.parts.Gossip.Address()})
+		_, err := w.client.server.links.Gossip.Join([]string{n.server.links.Gossip.Address()})
 		testutil.Must(t, err)
 	}
 	for _, c := range requests {

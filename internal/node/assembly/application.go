@@ -13,8 +13,13 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"paxos/internal/base/metrics"
+	"paxos/internal/base/network"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
 	"paxos/internal/node"
 	"paxos/internal/node/routes"
+	"paxos/internal/rsm"
+	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )
 
@@ -33,24 +38,42 @@ type Options struct {
 	Custom bool
 }
 
-// Application is called at the beginning of each life of each node. It must set p.Rules. The assembly sets the other
-// parts while it builds the node: all are there when it calls Service.Start.
-type Application func(p *routes.Parts) (Service, error)
-
-// Service is the application's part of one life of a node. Its methods are listed in the order of their calls.
-type Service interface {
+// Application is a state machine, and what its users need.
+type Application interface {
+	// Rules returns the rules for the state machine's commands and states.
+	Rules() rsm.Rules
 	// NewMachine returns a learner's state machine, before the first slot.
-	NewMachine() node.Machine
-	// AddMetrics may add metrics that are read in the loop to g, and others to Parts.Metrics.
-	AddMetrics(g *metrics.Group)
-	// Start is called before the loop runs. Its frontend may be nil.
-	Start() (routes.Frontend, error)
+	NewMachine(disk *node.LearnerDisk, log *logrus.Entry) node.Machine
+	// Start is called in each life of each node, when the node is complete and before its loop runs.
+	Start(Node) (Service, error)
+}
+
+// Node is one life of a node, as an application sees it.
+type Node struct {
+	*httpio.Endpoint
+	routes.Role
+	routes.Links
+	Host    routes.Host // nil if the process has one node
+	Network *network.Network
+	Guard   *httpbase.Guard
+	Faults  *httpbase.Faults
+	// Start may add metrics to both. Those of LoopMetrics are read in the loop.
+	Metrics     *metrics.Set
+	LoopMetrics *metrics.Group
+}
+
+// Service is the application's part of one life of a node.
+type Service interface {
+	// Frontend returns the routes of the application's users, or nil.
+	Frontend() routes.Frontend
+	// Identity returns the certificate of a port that does not share the node's, or nil.
+	Identity() *tlsnet.Identity
 	// Run runs beside the loop, until ctx ends.
 	Run(ctx context.Context, server *routes.Server)
 	// HoldsRaise reports whether the cluster must not be raised to this version unless an operator asks for it.
 	HoldsRaise(paxos.Number) bool
 	// Shutdown begins to end the users' requests, until ctx ends. The loop runs until wait has returned.
 	Shutdown(ctx context.Context) (wait func())
-	// Close is called last, even if the node has never started.
+	// Close is called last.
 	Close()
 }

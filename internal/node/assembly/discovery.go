@@ -45,11 +45,11 @@ func (r *running) watch(ctx context.Context) {
 		r.greetIfTwin(d)
 		if now := fmt.Sprint(d); now != last {
 			last = now
-			_ = r.parts.Loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: d})
+			_ = r.loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: d})
 		}
 		for same := true; same; {
 			var look <-chan time.Time
-			if r.tellLeader(ctx); r.parts.Proposer != nil {
+			if r.tellLeader(ctx); r.role.Proposer != nil {
 				look = time.After(tuning.UntilNext(leaderEvery))
 			}
 			select {
@@ -64,12 +64,12 @@ func (r *running) watch(ctx context.Context) {
 }
 
 func (r *running) tellLeader(ctx context.Context) {
-	p := r.parts.Proposer
+	p := r.role.Proposer
 	if p == nil {
 		return
 	}
 	var st proposer.Status
-	if r.parts.Loop.Inspect(ctx, func() { st = p.Status() }) != nil {
+	if r.loop.Inspect(ctx, func() { st = p.Status() }) != nil {
 		return
 	}
 	hint := gossip.Hint{}
@@ -88,7 +88,7 @@ func (r *running) greetIfTwin(d paxos.Directory) {
 	}
 	for _, id := range slices.Concat(d.Proposers, d.Learners, d.Clients, d.Acceptors) {
 		if id != r.settings.ID {
-			r.parts.Hub.Greet(id)
+			r.hub.Greet(id)
 		}
 	}
 }

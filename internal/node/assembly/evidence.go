@@ -17,5 +17,5 @@ func (r *running) keepEvidence(err error) error {
 	if c := r.configuration(); c != nil {
 		config = c.Stamp()
 	}
-	return r.learner.disk.KeepEvidence(broken, config, r.parts.Machine.Freeze())
+	return r.learner.disk.KeepEvidence(broken, config, r.role.Machine.Freeze())
 }

@@ -12,6 +12,7 @@ import (
 	"paxos/internal/base/tuning"
 	"paxos/internal/disk/wal"
 	"paxos/internal/node"
+	"paxos/internal/node/routes"
 	"paxos/learner"
 	"paxos/paxos"
 )
@@ -26,31 +27,31 @@ type learning struct {
 	versions versions
 }
 
-func (r *running) makeLearner(ctx context.Context) error {
+func (r *running) makeLearner(ctx context.Context) (none routes.Role, _ error) {
 	s := r.settings
 	dir, err := r.takeDirectory(ctx)
 	if err != nil {
-		return err
+		return none, err
 	}
 	if err := node.CheckEvidence(r.Disk, dir, s.ID); err != nil {
-		return err
+		return none, err
 	}
 	disk, found, err := node.OpenLearnerDisk(r.Disk, dir, node.LearnerOptions{
-		Node: s.ID, Seeds: s.Seeds(), FreshStore: paxos.StoreID(random.ID()), Decode: r.parts.Rules.ReadState,
+		Node: s.ID, Seeds: s.Seeds(), FreshStore: paxos.StoreID(random.ID()), Decode: r.Application.Rules().ReadState,
 		Room: func() (int64, error) { return r.roomIn(dir) },
 	})
 	if err != nil {
-		return err
+		return none, err
 	}
 	r.learner = &learning{disk: disk, config: s.Seeds(), others: make(chan error, 1)}
 	r.learner.versions.seen = map[paxos.NodeID]time.Time{}
 	for _, what := range found.Damaged {
 		r.Log.Warnf("a snapshot was refused and set aside: %s", what)
 	}
-	machine := r.service.NewMachine()
+	machine := r.Application.NewMachine(disk, r.Log)
 	if found.State != nil {
 		if err := machine.Restore(found.State); err != nil {
-			return fmt.Errorf("the snapshot of slot %d in %s: %w", found.Kept.Slot, dir, err)
+			return none, fmt.Errorf("the snapshot of slot %d in %s: %w", found.Kept.Slot, dir, err)
 		}
 		r.Log.Infof("resuming from the snapshot of slot %d", found.Kept.Slot)
 	}
@@ -60,13 +61,20 @@ func (r *running) makeLearner(ctx context.Context) error {
 		PullTicks: s.Ticks(pullAfter), FollowTicks: s.Ticks(pullAfter), FinishTicks: s.Ticks(finishAfter),
 		BeatTicks: s.Ticks(reportEvery), ReportTicks: s.Ticks(reportSnapshots), ChoreTicks: s.Ticks(choresEvery),
 		HealTicks: healTicks(s), TickMillis: uint64(s.Tick.Milliseconds()), PageBytes: pageBytes, LogBytes: logBytes,
-	}, machine, r.parts.Rules, r.learner.versions.proposed.Load)
-	l := learner.New(config, r.trace.Machine(machine))
-	r.role, r.parts.Learner, r.parts.Machine, r.parts.Starts, r.parts.Disk = l, l, machine, disk.Starts, r.showDisk
-	r.parts.LearnerDisk, r.parts.Misplaced = disk, r.misplaced
-	r.parts.ClusterVersion, r.parts.RaiseVersion = r.learner.clusterVersion, r.raiseNow
+	}, machine, r.Application.Rules(), r.learner.versions.proposed.Load)
 	r.keepSpare()
-	return nil
+	return routes.Role{
+		Learner:        learner.New(config, r.trace.Machine(machine)),
+		Rules:          r.Application.Rules(),
+		Starts:         disk.Starts,
+		Disk:           r.showDisk,
+		Leave:          r.leave,
+		Join:           r.joinRecovered,
+		Machine:        machine,
+		LearnerDisk:    disk,
+		ClusterVersion: r.learner.clusterVersion,
+		RaiseVersion:   r.raiseNow,
+	}, nil
 }
 
 // roomIn is how much a learner may write to the disk: the last of it is for others.
@@ -108,10 +116,10 @@ func (l *learning) own(admit func(paxos.Envelope) error) func(paxos.Envelope) er
 func (r *running) bindDisk(ctx context.Context) error {
 	var cluster paxos.ClusterID
 	adopted := func() bool {
-		cluster = r.role.Header().Cluster
+		cluster = r.role.Core().Header().Cluster
 		return !cluster.IsZero()
 	}
-	if r.parts.Loop.Await(ctx, adopted) != nil {
+	if r.loop.Await(ctx, adopted) != nil {
 		return nil // the node is stopping
 	}
 	return r.learner.disk.Adopt(cluster)
@@ -134,7 +142,7 @@ func (r *running) keepSnapshots(ctx context.Context) error {
 		if saved, ok := answer.(paxos.SnapshotSaved); ok && !saved.NoRoom {
 			tuning.NoteRelease() // of all that was changed since the state was frozen
 		}
-		err := r.parts.Loop.Submit(ctx, node.FromKeeper(r.settings.ID, answer))
+		err := r.loop.Submit(ctx, node.FromKeeper(r.settings.ID, answer))
 		if errors.Is(err, node.ErrStopped) {
 			return nil // nobody is there to hear it; the disk has it
 		}
@@ -151,7 +159,7 @@ const usualSaveRate = 256 << 20
 // saveLast takes a snapshot when the learner is stopped. The next start then has nothing to replay, and the newest
 // writes outlive a loss of the acceptors. The log has them too, so a failure loses nothing. The loop must have ended.
 func (r *running) saveLast() {
-	keeper, l := r.learner.disk.Keeper, r.parts.Learner
+	keeper, l := r.learner.disk.Keeper, r.role.Learner
 	stats := keeper.Stats()
 	// A regular snapshot pauses for half of its time.
 	takes := cmp.Or(stats.LastTook/2, time.Duration(stats.LastBytes/usualSaveRate)*time.Second)
@@ -176,7 +184,7 @@ func (r *running) saveLast() {
 // until the loop or ctx ends.
 func (r *running) tellTime(ctx context.Context, clock func() int64) {
 	_ = every(ctx, clockEvery, func() error {
-		return r.parts.Loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: paxos.Clock{At: clock()}})
+		return r.loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: paxos.Clock{At: clock()}})
 	})
 }
 

@@ -86,13 +86,13 @@ func (r *running) lineage() paxos.Lineage {
 // roleCluster returns the cluster that the role has adopted or has on its disk, or zero. It must be called in the
 // loop, or before the loop runs.
 func (r *running) roleCluster() paxos.ClusterID {
-	if a := r.parts.Acceptor; a != nil {
+	if a := r.role.Acceptor; a != nil {
 		// A disk that is forming, or that is mute, has no cluster that others could rely on.
 		if known := a.Known(); !known.Done() && a.Status().Standing != paxos.Waiting {
 			return paxos.ClusterID{}
 		}
 	}
-	if id := r.role.Header().Cluster; !id.IsZero() || r.learner == nil {
+	if id := r.role.Core().Header().Cluster; !id.IsZero() || r.learner == nil {
 		return id
 	}
 	return r.learner.disk.Cluster()
@@ -120,7 +120,7 @@ func (r *running) publishCluster(ctx context.Context) {
 			id = r.roleCluster()
 			return !id.IsZero() && (last == nil || id != *last)
 		}
-		if r.parts.Loop.Await(ctx, changed) != nil {
+		if r.loop.Await(ctx, changed) != nil {
 			return
 		}
 		r.cluster.Store(&id)
@@ -143,6 +143,9 @@ func (r *running) atHome(admit func(paxos.Envelope) error) func(paxos.Envelope) 
 // misplaced returns why a learner's directory seems to be another cluster's, or "". The learner then answers no read,
 // because the users at this address expect the data of the cluster around it.
 func (r *running) misplaced() string {
+	if r.learner == nil {
+		return ""
+	}
 	id := r.learner.disk.Cluster()
 	if id.IsZero() {
 		return ""
@@ -173,7 +176,7 @@ const oldClusterGrace = 3 * time.Second
 // refuseOldCluster ends a machine that has joined a cluster of single nodes below paxos.MachinesVersion. Nodes of an
 // older release cannot find the machine, so writes would stop if its proposer led.
 func (r *running) refuseOldCluster(ctx context.Context) error {
-	hub, since := r.parts.Hub, time.Time{}
+	hub, since := r.hub, time.Time{}
 	return every(ctx, versionEvery, func() error {
 		c := r.configuration()
 		if c == nil || hub.Version() >= paxos.MachinesVersion ||

@@ -184,15 +184,15 @@ func (m *Machine) enter(r *running, server *routes.Server) (leave func()) {
 	role, neighbour := r.settings.Role, transport.Neighbour{Offer: server.Offer}
 	if role == paxos.ProposerRole || role == paxos.LearnerRole {
 		neighbour.Remember = func(heard paxos.Remembered) error {
-			return r.parts.Loop.Submit(r.parts.Life, paxos.Envelope{To: r.settings.ID, Message: heard})
+			return r.loop.Submit(server.Life, paxos.Envelope{To: r.settings.ID, Message: heard})
 		}
 	}
-	m.hubs.Join(r.parts.Hub, neighbour)
+	m.hubs.Join(r.hub, neighbour)
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.serving[role] = servingNode{r, server}
 	return func() {
-		m.hubs.Leave(r.parts.Hub)
+		m.hubs.Leave(r.hub)
 		m.mu.Lock()
 		defer m.mu.Unlock()
 		delete(m.serving, role)

@@ -21,7 +21,7 @@ func (m *Machine) initialiseAlone(ctx context.Context) {
 		}
 		var own paxos.Header
 		blank := false
-		a, loop := acceptor.parts.Acceptor, acceptor.parts.Loop
+		a, loop := acceptor.role.Acceptor, acceptor.loop
 		if loop.Inspect(ctx, func() { own, blank = a.Header(), a.Status().Standing == paxos.Blank }) != nil {
 			continue
 		}

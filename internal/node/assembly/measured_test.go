@@ -137,7 +137,7 @@ func TestALearnerThatMissesSlotsLags(t *testing.T) {
 	l := learner.New(learner.Config{Node: s.ID, Seeds: s.Seeds(), PullTicks: 10, FinishTicks: 50, BeatTicks: 20,
 		PageBytes: 1 << 20}, kv.New())
 	r := newRunning(s, Options{})
-	r.measured, r.parts.Learner = m.measured, l
+	r.measured, r.role.Learner = m.measured, l
 	r.learnerMetrics(m.set.Group(nil))
 	handler := m.set.Handler()
 	from := func(id paxos.NodeID, message paxos.Message) {

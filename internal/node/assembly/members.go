@@ -29,21 +29,21 @@ func healTicks(s *config.Settings) int {
 }
 
 // configuration is the newest that the node knows, nil if it knows none.
-func (r *running) configuration() *paxos.Configuration { return r.parts.Loop.Configuration() }
+func (r *running) configuration() *paxos.Configuration { return r.loop.Configuration() }
 
 // followMembers logs each configuration, and does what the role cannot do itself when its part in the cluster changes.
 func (r *running) followMembers(ctx context.Context) error {
-	known := r.role.(interface{ Known() *paxos.Adoption }).Known()
+	known := r.role.Core().(interface{ Known() *paxos.Adoption }).Known()
 	var last *paxos.Configuration
 	for {
 		var now *paxos.Configuration
 		var replacedBy paxos.ClusterID
 		var blank, left bool
 		wasLeft := r.learner != nil && r.learner.disk.Left()
-		if r.parts.Loop.Await(ctx, func() bool {
+		if r.loop.Await(ctx, func() bool {
 			now, replacedBy = known.Configuration, known.ReplacedBy
-			blank = r.parts.Acceptor != nil && r.parts.Acceptor.MayBeginBlank()
-			left = r.parts.Learner != nil && r.parts.Learner.Left() && !wasLeft && !r.learner.disk.Cluster().IsZero()
+			blank = r.role.Acceptor != nil && r.role.Acceptor.MayBeginBlank()
+			left = r.role.Learner != nil && r.role.Learner.Left() && !wasLeft && !r.learner.disk.Cluster().IsZero()
 			return now != last || !replacedBy.IsZero() || blank || left
 		}) != nil {
 			return nil // the node is stopping
@@ -96,7 +96,7 @@ func (r *running) prepareRestart(again *restart) error {
 
 // leave makes the node leave its cluster for a recovery. That is durable when it returns nil.
 func (r *running) leave(ctx context.Context) error {
-	if _, err := r.parts.Loop.Do(ctx, paxos.Envelope{To: r.settings.ID, Message: paxos.Leave{}}); err != nil ||
+	if _, err := r.loop.Do(ctx, paxos.Envelope{To: r.settings.ID, Message: paxos.Leave{}}); err != nil ||
 		r.learner == nil {
 		return err
 	}

@@ -19,8 +19,8 @@ import (
 const lookLimit = time.Second
 
 // showMetrics completes what /metrics shows with what can be read at any time,
-// and with what the loop alone can tell, in one look for each scrape.
-func (r *running) showMetrics() {
+// and with what the loop alone can tell, in one look for each scrape. It returns the group of the latter.
+func (r *running) showMetrics() *metrics.Group {
 	set := r.measured.set
 	version, commit, _ := strings.Cut(r.Version, " ")
 	set.Info("paxos_build_info",
@@ -32,29 +32,29 @@ func (r *running) showMetrics() {
 	g := set.Group(func(read func()) error {
 		ctx, cancel := context.WithTimeout(context.Background(), lookLimit)
 		defer cancel()
-		return r.parts.Loop.Inspect(ctx, read)
+		return r.loop.Inspect(ctx, read)
 	})
 	g.Answered("paxos_loop_answered",
 		"1 if the loop answered this scrape within a second. At 0, the loop's metrics are left out.")
 	g.Gauge("paxos_cluster_known", "1 once this node knows which cluster it belongs to: the network is initialised.",
-		func() float64 { return metrics.Bool(!r.role.Header().Cluster.IsZero()) })
+		func() float64 { return metrics.Bool(!r.role.Core().Header().Cluster.IsZero()) })
 	switch {
-	case r.parts.Proposer != nil:
+	case r.role.Proposer != nil:
 		r.proposerMetrics(g)
-	case r.parts.Acceptor != nil:
+	case r.role.Acceptor != nil:
 		r.acceptorMetrics(g)
 		r.journalMetrics(set)
-	case r.parts.Learner != nil:
+	case r.role.Learner != nil:
 		r.learnerMetrics(g)
 		r.snapshotMetrics(set)
 	default:
 		r.clientMetrics(g)
 	}
-	r.service.AddMetrics(g)
+	return g
 }
 
 func (r *running) loopMetrics(set *metrics.Set) {
-	loop := r.parts.Loop
+	loop := r.loop
 	counts := loop.Counts()
 	set.Counter("paxos_loop_turns_total", "Turns of the loop.", func() float64 { return float64(counts.Turns.Load()) })
 	set.Gauge("paxos_loop_idle_seconds", "Time since the loop's last turn ended, normally milliseconds. Above a "+
@@ -84,7 +84,7 @@ func (r *running) loopMetrics(set *metrics.Set) {
 var memberStates = []gossip.State{gossip.Alive, gossip.Suspect, gossip.Dead, gossip.Left}
 
 func (r *running) networkMetrics(set *metrics.Set) {
-	hub := r.parts.Hub
+	hub := r.hub
 	set.Counter("paxos_messages_lost_total",
 		"Messages dropped because a queue was full or the receiver was unknown.",
 		func() float64 { return float64(hub.Lost.Load()) })
@@ -104,7 +104,7 @@ func (r *running) networkMetrics(set *metrics.Set) {
 			emit(string(state), float64(seen[state]))
 		}
 	})
-	if r.parts.Proposer == nil && r.parts.Session == nil {
+	if r.role.Proposer == nil && r.role.Session == nil {
 		set.Gauge("paxos_leader_known", leaderKnown, func() float64 { return metrics.Bool(r.leaderHint() != "") })
 	}
 }
@@ -113,7 +113,7 @@ func (r *running) networkMetrics(set *metrics.Set) {
 func (r *running) configurationMetrics(set *metrics.Set) {
 	gauge := func(name, help string, of func(*paxos.Configuration) float64) {
 		set.Gauge(name, help, func() float64 {
-			return of(cmp.Or(r.parts.Loop.Configuration(), r.settings.Seeds().Unformed()))
+			return of(cmp.Or(r.loop.Configuration(), r.settings.Seeds().Unformed()))
 		})
 	}
 	gauge("paxos_configuration_number",
@@ -126,7 +126,7 @@ func (r *running) configurationMetrics(set *metrics.Set) {
 func (r *running) securityMetrics(set *metrics.Set) {
 	set.Gauge("paxos_certificate_left_seconds",
 		"Time until this node's certificate, its authority, or the etcd port's certificate expires. +Inf without TLS.",
-		func() float64 { return min(secondsLeft(r.parts.Identity), secondsLeft(r.parts.EdgeIdentity)) })
+		func() float64 { return min(secondsLeft(r.hub.Dialer.Identity), secondsLeft(r.service.Identity())) })
 }
 
 func secondsLeft(identity *tlsnet.Identity) float64 {
@@ -147,7 +147,7 @@ func (r *running) leaderHint() paxos.NodeID {
 }
 
 func (r *running) journalMetrics(set *metrics.Set) {
-	counts, disk := r.parts.Loop.Counts(), r.disk
+	counts, disk := r.loop.Counts(), r.disk
 	set.Counter("paxos_records_kept_total", "Records made durable.", func() float64 { return float64(counts.Records.Load()) })
 	set.Counter("paxos_journal_written_bytes_total", "Bytes written to the journal, framing included.", func() float64 { return float64(disk.Stats().WrittenBytes) })
 	set.Gauge("paxos_disk_bytes", "Bytes of this node on its disk.", func() float64 { return float64(disk.Stats().DiskBytes) })
@@ -179,7 +179,7 @@ func (r *running) snapshotMetrics(set *metrics.Set) {
 	set.Counter("paxos_snapshot_parts_dropped_total",
 		"Requests for snapshot parts dropped because too many were waiting.",
 		func() float64 { return float64(stats().PartsDropped) })
-	counts := r.parts.Loop.Counts()
+	counts := r.loop.Counts()
 	set.Counter("paxos_catch_up_pulls_total",
 		"Requests to other learners and to acceptors for missing slots.", sent(counts, paxos.KindCatchUp))
 }

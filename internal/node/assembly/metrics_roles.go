@@ -20,7 +20,7 @@ func (r *running) seconds(ticks int) float64 {
 // the loop, however many scrapes there are.
 
 func (r *running) proposerMetrics(g *metrics.Group) {
-	p := r.parts.Proposer
+	p := r.role.Proposer
 	var st proposer.Status
 	g.First(func() { st = p.Status() })
 	g.Gauge("paxos_leader_known", leaderKnown, func() float64 { return metrics.Bool(st.Leader != "") })
@@ -57,7 +57,7 @@ const outside = "1 if this node waits to be added or has left, and the cluster n
 const cloned = "Acceptors whose messages this node refuses because their disks were rolled back or copied."
 
 func (r *running) acceptorMetrics(g *metrics.Group) {
-	a := r.parts.Acceptor
+	a := r.role.Acceptor
 	var st acceptor.Status
 	g.First(func() { st = a.Status() })
 	g.Gauge("paxos_voting", "1 if this acceptor votes; if not, /health says why.", func() float64 {
@@ -76,7 +76,7 @@ func (r *running) acceptorMetrics(g *metrics.Group) {
 }
 
 func (r *running) learnerMetrics(g *metrics.Group) {
-	l := r.parts.Learner
+	l := r.role.Learner
 	var st learner.Status
 	var missing float64
 	g.First(func() {
@@ -112,7 +112,7 @@ func (r *running) learnerMetrics(g *metrics.Group) {
 const reporting = 5 * reportEvery
 
 func (r *running) clientMetrics(g *metrics.Group) {
-	s := r.parts.Session
+	s := r.role.Session
 	var st session.Status
 	var fates session.Fates
 	var learners []session.LearnerHeard

@@ -13,16 +13,11 @@ import (
 
 	"paxos/audit"
 	"paxos/gossip"
-	"paxos/internal/base/metrics"
 	"paxos/internal/disk/wal"
-	"paxos/internal/http/httpbase"
-	"paxos/internal/http/httpio"
 	"paxos/internal/node"
 	"paxos/internal/node/config"
 	"paxos/internal/node/routes"
-	"paxos/internal/node/serve"
 	"paxos/internal/node/transport"
-	"paxos/internal/security/tlsnet"
 	"paxos/learner"
 	"paxos/paxos"
 )
@@ -43,8 +38,9 @@ type running struct {
 	disk     *node.Disk
 	learner  *learning
 	space    space
-	parts    *routes.Parts
-	role     paxos.Role
+	role     routes.Role
+	hub      *transport.Hub
+	loop     *node.Loop
 	measured *measured
 	gossip   *gossip.Gossip
 	earlier  *gossip.Gossip                  // of the node's previous life; nil in the first
@@ -56,9 +52,7 @@ type running struct {
 }
 
 func newRunning(s *config.Settings, o Options) *running {
-	endpoint := &httpio.Endpoint{Node: &serve.Node{Settings: s}, Log: o.Log, PartTimeout: httpio.PartTimeout}
-	return &running{Options: o, settings: s, restarts: make(chan *restart, 1),
-		parts: &routes.Parts{Endpoint: endpoint, Version: o.Version}}
+	return &running{Options: o, settings: s, restarts: make(chan *restart, 1)}
 }
 
 // Run runs a single node until ctx ends, and then returns nil, or until the node must not go on. When it returns, the
@@ -113,79 +107,6 @@ func (r *running) run(ctx context.Context) (err error) {
 	return r.serve(ctx)
 }
 
-// build makes the role and the loop around it.
-func (r *running) build(ctx context.Context) (err error) {
-	newSet := metrics.New
-	if r.machine != nil {
-		newSet, r.parts.Host = metrics.NewOfMachine, r.machine
-	}
-	r.measured = measure(r.settings, newSet)
-	r.measured.shared = r.machine != nil
-	r.parts.Metrics, r.parts.Measures = r.measured.set, r.measured.server
-	if err := r.beginTrace(); err != nil {
-		return err
-	}
-	if r.service, err = r.Application(r.parts); err != nil {
-		return err
-	}
-	if err := r.makeRole(ctx); err != nil {
-		return err
-	}
-	fixed, err := r.settings.Addresses()
-	if err != nil {
-		return err
-	}
-	r.book = newBook(r.settings, fixed, r.configuration)
-	hub := transport.NewHub(r.settings.ID, r.settings.Seeds().Stamp(), r.book, r.Log)
-	if err := r.secure(hub); err != nil {
-		return err
-	}
-	hub.Dialer.Network = r.Network
-	if hub.Dialer.Cluster = r.lineage; r.Custom {
-		hub.Protocol = "x-paxos-replica/1"
-	}
-	opts := node.Options{Role: r.role, Network: hub, Tick: r.settings.Tick,
-		Admit: r.atHome(serve.Admit(r.settings, r.parts.Rules, r.configuration)),
-		Now:   time.Now, Meter: r.measured}
-	if r.disk != nil {
-		opts.Store, opts.Admit = r.disk, r.withRoom(opts.Admit)
-	}
-	if r.learner != nil {
-		opts.Keeper, opts.Admit = r.learner.disk.Keeper, r.learner.own(opts.Admit)
-	}
-	if r.machine != nil {
-		opts.Admit = r.hearingLives(opts.Admit)
-	}
-	if opts.RestTicks = r.settings.Ticks(r.settings.Heartbeat); r.parts.Proposer != nil {
-		opts.NeedsTicks = r.parts.Proposer.MissesLeader
-	} else if r.parts.Learner != nil {
-		opts.NeedsTicks = r.parts.Learner.HasWaitingReads
-	}
-	if r.trace != nil {
-		opts.Tap = r.trace
-	}
-	r.parts.Loop = node.New(opts)
-	r.parts.Hub, r.parts.Node.ClusterVersion = hub, hub.Version
-	r.parts.Leave, r.parts.Join = r.leave, r.joinRecovered
-	r.measured.faults.Log = r.Log
-	r.parts.Guard, r.parts.Faults = httpbase.NewGuard(r.settings), &r.measured.faults
-	r.showMetrics()
-	r.parts.MetricsHandler = r.measured.set.Handler()
-	return nil
-}
-
-func (r *running) secure(hub *transport.Hub) (err error) {
-	s := r.settings
-	if !s.TLS.On() {
-		return nil
-	}
-	r.parts.Identity, err = tlsnet.Open(s.TLS.Files, s.Owner(), func(err error) {
-		r.Log.Warnf("keeping the current certificate, because the new files cannot be used: %v", err)
-	})
-	hub.Dialer = tlsnet.Dialer{Identity: r.parts.Identity, Require: s.TLS.Require}
-	return err
-}
-
 // join starts gossip, unless the machine has; from then on others may find this node.
 func (r *running) join(ctx context.Context) (err error) {
 	s := r.settings
@@ -197,7 +118,6 @@ func (r *running) join(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	r.parts.Gossip = r.gossip
 	r.book.use(r.gossip)
 	r.noteCluster()
 	// A directory or a fixed address may be another cluster's, and only the seeds can tell.
@@ -210,16 +130,14 @@ func (r *running) join(ctx context.Context) (err error) {
 // serve runs the parts until one of them ends, then stops the others in order:
 // first no leadership, then no new requests, then the loop, then the streams.
 func (r *running) serve(ctx context.Context) error {
-	r.parts.Started = time.Now()
-	r.parts.Life, r.parts.EndLife = context.WithCancel(context.Background())
-	defer r.parts.EndLife()
-	frontend, err := r.service.Start()
+	life, endLife := context.WithCancel(context.Background())
+	defer endLife()
+	server, err := r.newServer(life, endLife)
 	if err != nil {
 		return err
 	}
-	server := routes.New(r.parts, frontend)
-	r.parts.Hub.Handle(server.Take)
-	r.parts.Hub.OnRaise(func(version paxos.Number) error { return r.raiseDisk(ctx, version) })
+	r.hub.Handle(server.Take)
+	r.hub.OnRaise(func(version paxos.Number) error { return r.raiseDisk(ctx, version) })
 	r.hearOfTheGone()
 	if r.machine != nil {
 		defer r.machine.enter(r, server)()
@@ -227,7 +145,7 @@ func (r *running) serve(ctx context.Context) error {
 	loopCtx, stopLoop := context.WithCancel(context.Background())
 	defer stopLoop()
 	group, groupCtx := errgroup.WithContext(ctx)
-	group.Go(func() error { return r.ofLearnerAlone(r.keepEvidence(r.parts.Loop.Run(loopCtx))) })
+	group.Go(func() error { return r.ofLearnerAlone(r.keepEvidence(r.loop.Run(loopCtx))) })
 	group.Go(func() error { return server.Serve(r.listener) })
 	group.Go(func() error { r.watch(groupCtx); return nil })
 	group.Go(func() error { r.service.Run(groupCtx, server); return nil })
@@ -252,7 +170,7 @@ func (r *running) serve(ctx context.Context) error {
 		defer cancel()
 		wait := r.service.Shutdown(stopping)
 		server.Shutdown(stopping, func() { wait(); stopLoop() })
-		r.parts.Hub.Close()
+		r.hub.Close()
 		return nil
 	})
 	err = group.Wait()
@@ -272,7 +190,7 @@ func (r *running) serve(ctx context.Context) error {
 // handOver lets a leader finish what it began and ask another proposer to
 // stand (docs/design/protocol.md, Elections).
 func (r *running) handOver() {
-	p := r.parts.Proposer
+	p := r.role.Proposer
 	if p == nil {
 		return
 	}
@@ -286,14 +204,14 @@ func (r *running) handOver() {
 	defer cancel()
 	ticks := r.settings.Ticks(drainLimit)
 	stop := func() { p.Stop(successor, ticks) }
-	if r.parts.Loop.Inspect(ctx, stop) != nil {
+	if r.loop.Inspect(ctx, stop) != nil {
 		return
 	}
-	if err := r.parts.Loop.Await(ctx, p.Stopped); err != nil {
+	if err := r.loop.Await(ctx, p.Stopped); err != nil {
 		r.Log.Warnf("leadership was not handed over: %v", err)
 		return
 	}
-	r.parts.Hub.Drain(ctx, successor)
+	r.hub.Drain(ctx, successor)
 }
 
 // hearOfTheGone tells those who have a use for it that nobody listens any more
@@ -302,8 +220,9 @@ func (r *running) hearOfTheGone() {
 	if r.settings.Role != paxos.AcceptorRole && r.settings.Role != paxos.ClientRole {
 		return
 	}
-	r.parts.Hub.OnProposerDown(func(id paxos.NodeID) {
-		_ = r.parts.Loop.Submit(context.Background(), paxos.Envelope{To: r.settings.ID, Message: paxos.Gone{Node: id}}) // or the loop has ended
+	r.hub.OnProposerDown(func(id paxos.NodeID) {
+		gone := paxos.Envelope{To: r.settings.ID, Message: paxos.Gone{Node: id}}
+		_ = r.loop.Submit(context.Background(), gone) // or the loop has ended
 	})
 }
 

@@ -12,6 +12,7 @@ import (
 	"paxos/internal/base/tuning"
 	"paxos/internal/disk/wal"
 	"paxos/internal/node"
+	"paxos/internal/node/routes"
 	"paxos/internal/node/transport"
 	"paxos/internal/rsm"
 	"paxos/paxos"
@@ -53,27 +54,26 @@ func queueBytes() int {
 	return int(min(max(cmp.Or(tuning.Memory()/32, most), least), most))
 }
 
-func (r *running) makeRole(ctx context.Context) error {
+func (r *running) makeRole(ctx context.Context) (routes.Role, error) {
 	switch r.settings.Role {
 	case paxos.AcceptorRole:
 		return r.makeAcceptor(ctx)
 	case paxos.ProposerRole:
-		r.makeProposer()
+		return r.makeProposer(), nil
 	case paxos.LearnerRole:
-		return r.ofLearnerAlone(r.makeLearner(ctx))
+		role, err := r.makeLearner(ctx)
+		return role, r.ofLearnerAlone(err)
 	case paxos.ClientRole:
-		r.makeSession()
-	default:
-		return fmt.Errorf("there is no role %q", r.settings.Role)
+		return r.makeSession(), nil
 	}
-	return nil
+	return routes.Role{}, fmt.Errorf("there is no role %q", r.settings.Role)
 }
 
-func (r *running) makeAcceptor(ctx context.Context) error {
+func (r *running) makeAcceptor(ctx context.Context) (none routes.Role, _ error) {
 	s := r.settings
 	dir, err := r.takeDirectory(ctx)
 	if err != nil {
-		return err
+		return none, err
 	}
 	config := acceptor.Config{
 		Node: s.ID, Seeds: s.Seeds(), FreshStore: paxos.StoreID(random.ID()), Run: paxos.StartID(random.ID()),
@@ -97,7 +97,7 @@ func (r *running) makeAcceptor(ctx context.Context) error {
 	disk, found, err := node.OpenDiskInto(r.Disk, dir, s.ID, wal.Options{SegmentBytes: s.SegmentBytes, AllowUnsafeFS: s.AllowUnsafe,
 		Synced: r.measured.synced()}, begin)
 	if err != nil {
-		return err
+		return none, err
 	}
 	r.disk = disk
 	if recovery == nil {
@@ -107,21 +107,21 @@ func (r *running) makeAcceptor(ctx context.Context) error {
 		traced = nil
 	}
 	if err := r.trace.Found(found.Identity, traced, found.Mute); err != nil {
-		return err
+		return none, err
 	}
 	a := recovery.Acceptor(found.Mute, found.Damaged)
 	if why := a.Why(); why != "" {
 		r.Log.Warnf("this acceptor does not vote: %s", why)
 	}
-	r.role, r.parts.Acceptor, r.parts.Starts, r.parts.Disk = a, a, disk.Starts, r.showDisk
-	return nil
+	return routes.Role{Acceptor: a, Rules: r.Application.Rules(), Starts: disk.Starts, Disk: r.showDisk,
+		Leave: r.leave, Join: r.joinRecovered}, nil
 }
 
 // clusterVersion may be called once the hub exists, which is before the loop runs.
-func (r *running) clusterVersion() paxos.Number { return r.parts.Hub.Version() }
+func (r *running) clusterVersion() paxos.Number { return r.hub.Version() }
 
-func (r *running) makeProposer() {
-	s := r.settings
+func (r *running) makeProposer() routes.Role {
+	s, rules := r.settings, r.Application.Rules()
 	p := proposer.New(proposer.Config{
 		Node: s.ID, Seeds: s.Seeds(), Start: paxos.StartID(random.ID()), Seed: random.ID(),
 		TickMillis: uint64(s.Tick.Milliseconds()), ElectionTicks: s.Ticks(s.Election), HeartbeatTicks: s.Ticks(s.Heartbeat),
@@ -130,24 +130,24 @@ func (r *running) makeProposer() {
 		ProbeTicks: s.Ticks(s.Election / probesPerPeriod), Version: r.clusterVersion,
 		MaxBatch: batchCommands, MaxBatchBytes: max(batchBytes, s.MaxValueBytes),
 		MaxWaiting: waitingCommands, MaxWaitingBytes: 2 * queueBytes(),
-		Counting: r.parts.Rules.Count, Frees: func(c paxos.Command) bool { return r.parts.Rules.Frees(c.Body) },
+		Counting: rules.Count, Frees: func(c paxos.Command) bool { return rules.Frees(c.Body) },
 	})
-	r.role, r.parts.Proposer = p, p
+	return routes.Role{Proposer: p, Rules: rules}
 }
 
-func (r *running) makeSession() {
+func (r *running) makeSession() routes.Role {
 	s := r.settings
 	var own paxos.NodeID
 	if r.Custom {
 		own = s.ID.Neighbour(paxos.LearnerRole)
 	}
 	c := session.New(session.Config{Node: s.ID, OwnLearner: own, OwnLearnerStopped: r.machine.learnerStopped,
-		Counting: r.parts.Rules.Count, Seeds: s.Seeds(),
+		Counting: r.Application.Rules().Count, Seeds: s.Seeds(),
 		Session: paxos.SessionID(random.ID()), Seed: random.ID(),
 		ProbeTicks: s.Ticks(s.Election / probesPerPeriod), Version: r.clusterVersion,
 		SurveyTicks: s.Ticks(pullAfter), ResendTicks: s.Ticks(sendAgainAfter), RetryTicks: s.Ticks(retryAfter),
 		AbandonTicks: s.Ticks(abandonAfter), KeptOutcomes: keptOutcomes, KeptBytes: keptBytes, FreshTicks: s.Ticks(freshAfter), MaxPending: pendingCommands, MaxBytes: batchBytes,
 		Open: rsm.Encode(rsm.Open{}), Touch: rsm.Encode(rsm.Touch{}), TouchTicks: s.Ticks(touchAfter),
 		PendingBytes: queueBytes()})
-	r.role, r.parts.Session = c, c
+	return routes.Role{Session: c, Rules: r.Application.Rules()}
 }

@@ -106,7 +106,7 @@ func (r *running) withRoom(admit func(paxos.Envelope) error) func(paxos.Envelope
 			default:
 			}
 		}
-		return r.disk.Admit(r.parts.Loop.Counts().Turns.Load(), e)
+		return r.disk.Admit(r.loop.Counts().Turns.Load(), e)
 	}
 }
 
@@ -207,7 +207,7 @@ func (r *running) watchSpace(ctx context.Context) error {
 			}
 		}
 		told = now
-		return r.parts.Loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: now})
+		return r.loop.Submit(ctx, paxos.Envelope{To: r.settings.ID, Message: now})
 	})
 	if errors.Is(err, node.ErrStopped) || ctx.Err() != nil {
 		return nil

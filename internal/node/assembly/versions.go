@@ -52,21 +52,21 @@ func (r *running) keepVersion(ctx context.Context) error {
 
 // lookAtVersion reports whether the version is to be raised at once.
 func (r *running) lookAtVersion(ctx context.Context) (first bool, err error) {
-	if err := r.parts.Hub.Newer(); err != nil {
+	if err := r.hub.Newer(); err != nil {
 		return false, err
 	}
 	if c := r.configuration(); c != nil && c.At > 0 {
-		r.parts.Hub.Raise(paxos.MembersVersion)
+		r.hub.Raise(paxos.MembersVersion)
 	}
-	version := r.parts.Hub.Version()
+	version := r.hub.Version()
 	if r.learner != nil {
 		empty := false
-		if r.parts.Loop.Inspect(ctx, func() {
-			version, empty = r.parts.Machine.Version(), r.parts.Machine.Empty()
+		if r.loop.Inspect(ctx, func() {
+			version, empty = r.role.Machine.Version(), r.role.Machine.Empty()
 		}) != nil {
 			return false, nil // the node is stopping
 		}
-		r.parts.Hub.Raise(version)
+		r.hub.Raise(version)
 		r.raise(version, empty, time.Now())
 		first = (empty || r.needsMachinesVersion()) && version < paxos.Reads
 	}
@@ -77,7 +77,7 @@ func (r *running) lookAtVersion(ctx context.Context) (first bool, err error) {
 // No release of such a version runs machines, so there is no way back to wait for, and machines need the newer rules.
 func (r *running) needsMachinesVersion() bool {
 	c := r.configuration()
-	return r.machine != nil && r.parts.Hub.Version() < paxos.MachinesVersion && c != nil &&
+	return r.machine != nil && r.hub.Version() < paxos.MachinesVersion && c != nil &&
 		paxos.StoreIn(c.Disks, r.settings.ID.Neighbour(paxos.AcceptorRole)) != 0
 }
 
@@ -86,7 +86,7 @@ func (r *running) raiseDisk(ctx context.Context, version paxos.Number) (err erro
 	switch {
 	case r.disk != nil:
 		var raised error // the loop may still set it after this function has returned
-		if r.parts.Loop.Inspect(ctx, func() { raised = r.disk.Raise(version) }) != nil {
+		if r.loop.Inspect(ctx, func() { raised = r.disk.Raise(version) }) != nil {
 			return nil // the node is stopping
 		}
 		err = raised
@@ -171,7 +171,7 @@ func (r *running) raiseOneStep(ctx context.Context) (api.ClusterVersion, error) 
 	v.asked++
 	v.proposed.Store(&rsm.Raise{Version: now.Next})
 	v.mu.Unlock()
-	err := r.parts.Loop.Await(ctx, func() bool { return r.parts.Machine.Version() >= now.Next })
+	err := r.loop.Await(ctx, func() bool { return r.role.Machine.Version() >= now.Next })
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.asked--; v.asked == 0 {
@@ -201,14 +201,14 @@ func (r *running) missing(version paxos.Number, now time.Time) []paxos.NodeID {
 		}
 		nodes = append(nodes, id)
 	}
-	reads := r.parts.Hub.Reads()
+	reads := r.hub.Reads()
 	reads[r.settings.ID] = paxos.Reads
 	for _, id := range nodes {
 		if reads[id] < version {
 			missing = append(missing, id)
 		}
 		if id != r.settings.ID {
-			r.parts.Hub.Greet(id)
+			r.hub.Greet(id)
 		}
 	}
 	slices.Sort(missing)

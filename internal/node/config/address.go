@@ -12,11 +12,11 @@ import (
 
 // addresses completes the addresses that follow from others and checks all of them.
 func (s *Settings) addresses() error {
-	for _, address := range []*string{&s.Listen, &s.GossipListen, &s.EtcdListen, &s.ConsulListen, &s.DNSListen} {
-		*address = usualForm(*address, *address) // listening fails if that is the wrong reading
+	for _, address := range []*string{&s.Listen, &s.GossipListen} {
+		*address = UsualForm(*address, *address) // listening fails if that is the wrong reading
 	}
-	s.Advertise = usualForm(s.Advertise, s.Listen)
-	host, port, err := hostPort("--listen", s.Listen)
+	s.Advertise = UsualForm(s.Advertise, s.Listen)
+	host, port, err := HostPort("--listen", s.Listen)
 	if err != nil {
 		return err
 	}
@@ -34,12 +34,12 @@ func (s *Settings) addresses() error {
 		}
 		s.GossipListen = net.JoinHostPort(host, strconv.Itoa(port+gossipAbove))
 	}
-	s.GossipAdvertise = usualForm(s.GossipAdvertise, s.GossipListen)
+	s.GossipAdvertise = UsualForm(s.GossipAdvertise, s.GossipListen)
 	for _, a := range [][2]string{{"--advertise", s.Advertise}, {"--gossip-listen", s.GossipListen}, {"--gossip-advertise", s.GossipAdvertise}} {
 		if a[1] == "" {
 			continue
 		}
-		host, _, err := hostPort(a[0], a[1])
+		host, _, err := HostPort(a[0], a[1])
 		if err != nil {
 			return err
 		}
@@ -47,7 +47,7 @@ func (s *Settings) addresses() error {
 			return err
 		}
 	}
-	if _, port, _ := hostPort("--advertise", s.Advertise); port == 0 {
+	if _, port, _ := HostPort("--advertise", s.Advertise); port == 0 {
 		return fmt.Errorf("--advertise: %q has no port that others could use", s.Advertise)
 	}
 	if err := s.seeds(); err != nil {
@@ -82,11 +82,11 @@ func isOtherMachine(seed string) bool {
 func (s *Settings) seeds() error {
 	var seeds []string
 	for _, seed := range s.Join {
-		seed = usualForm(seed, "")
+		seed = UsualForm(seed, "")
 		seeds = append(seeds, seed)
 		host := strings.Trim(seed, "[]")
 		if _, _, err := net.SplitHostPort(seed); err == nil {
-			if host, _, err = hostPort("--join", seed); err != nil {
+			if host, _, err = HostPort("--join", seed); err != nil {
 				return err
 			}
 		}
@@ -112,10 +112,10 @@ func isIP(host string) bool {
 	return err == nil
 }
 
-// usualForm returns host:port with brackets around an IPv6 address, and around nothing else. A template such as
+// UsualForm returns host:port with brackets around an IPv6 address, and around nothing else. A template such as
 // $(POD_IP):6000 cannot know the family. fd00::1:6000 is also an address without a port, so it is split only if listen
 // has the same port.
-func usualForm(address, listen string) string {
+func UsualForm(address, listen string) string {
 	if host, port, err := net.SplitHostPort(address); err == nil {
 		return net.JoinHostPort(host, port)
 	}
@@ -126,7 +126,8 @@ func usualForm(address, listen string) string {
 	return address
 }
 
-func hostPort(flag, address string) (string, int, error) {
+// HostPort splits and checks the address that a flag gives.
+func HostPort(flag, address string) (string, int, error) {
 	host, text, err := net.SplitHostPort(address)
 	if err != nil && strings.Contains(address, ":") && isIP(address) {
 		return "", 0, fmt.Errorf("%s: %q is not host:port; an IPv6 address is written as in [fd00::1]:6001",

@@ -2,11 +2,11 @@
 // settings of a node. A flag wins over the environment, the environment over
 // the default; a wrong value is one sentence that says what is allowed.
 //
-// It starts nothing: internal/service does, with what it finds here.
+// It starts nothing, and has no setting of a state machine. internal/store/storeconfig adds those of the store, and
+// tests both packages through the flags of the programs.
 package config
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,7 +15,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"paxos/internal/base/tuning"
-	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )
 
@@ -35,14 +34,6 @@ type Settings struct {
 	TLS             TLS
 	Local           bool
 
-	// Of client services.
-	EtcdListen    string
-	EtcdAdvertise string
-	EtcdTLS       tlsnet.Files // zero if the port shares TLS with the node
-	ConsulListen  string
-	DNSListen     string
-	Catalog       Catalog
-
 	Acceptors []string
 	Learners  []string
 	Peers     []string
@@ -58,20 +49,15 @@ type Settings struct {
 	DiskLimit        int64
 
 	// Of learners.
-	SnapshotBytes    int
-	SnapshotSlots    uint64
-	HistoryRevisions uint64
-	HistoryBytes     int
-	StateLimit       int64
-	RaiseAfter       time.Duration
+	SnapshotBytes int
+	SnapshotSlots uint64
+	RaiseAfter    time.Duration
 
 	Tick           time.Duration
 	Election       time.Duration
 	Heartbeat      time.Duration
 	Window         int
 	MaxValueBytes  int
-	MaxKeyBytes    int
-	MaxOperations  int
 	RequestTimeout time.Duration
 	MaxConnections int
 
@@ -80,12 +66,12 @@ type Settings struct {
 
 	LogLevel  string
 	LogFormat string
-	AuditLog  string
-	Pprof     bool
 }
 
 // MaxValueLimit bounds MaxValueBytes: a value must fit into a message.
 const MaxValueLimit = 4 << 20
+
+const defaultDiskLimit = 4 << 30
 
 // Flags declares the flags of a node of this role on set, with their defaults.
 func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
@@ -101,10 +87,9 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	set.StringSliceVar(&s.Join, "join", nil,
 		"gossip addresses to join (host:port or DNS name), comma separated; resolved every 10 s")
 	set.StringVar(&s.Name, "cluster-name", "paxos", "gossip from a cluster with another name is ignored")
-	set.StringVar(&s.GossipKeyFile, "gossip-key-file", "",
+	FileVar(set, &s.GossipKeyFile, "gossip-key-file",
 		"file with a base64 AES key (16, 24 or 32 bytes) on each line: the first encrypts gossip, all decrypt; "+
 			"read again when it changes")
-	s.edgeFlags(set)
 	s.TLS.flags(set)
 	set.BoolVar(&s.Local, "local", false, "all nodes run on this machine: notice failures sooner")
 	set.StringSliceVar(&s.Acceptors, "acceptors", []string{"acceptor1", "acceptor2", "acceptor3"},
@@ -119,8 +104,6 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 	set.DurationVar(&s.Heartbeat, "heartbeat", 50*time.Millisecond, "interval between the leader's heartbeats")
 	set.IntVar(&s.Window, "window", 64, "slots that may be unchosen at once (1 to 1024); a slot carries many commands")
 	set.IntVar(&s.MaxValueBytes, "max-value-bytes", 1<<20, "largest value in bytes, up to 4 MiB; the same on all nodes")
-	set.IntVar(&s.MaxKeyBytes, "max-key-bytes", 4096, "largest key in bytes (64 to 65536); the same on all nodes")
-	set.IntVar(&s.MaxOperations, "max-operations", 1024, "operations in one transaction (1 to 16384); the same on all nodes")
 	set.DurationVar(&s.RequestTimeout, "request-timeout", 1500*time.Millisecond,
 		"timeout of a request that does not set ?timeout=")
 	set.IntVar(&s.MaxConnections, "max-connections", 20000, "limit of open HTTP connections; more wait to be accepted")
@@ -130,10 +113,6 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 		"automatic tuning to the load: all, none, or some of "+strings.Join(tuning.Names, ", "))
 	set.StringVar(&s.LogLevel, "log-level", "info", "debug, info, warn or error")
 	set.StringVar(&s.LogFormat, "log-format", "auto", "text, json, or auto: text on a terminal")
-	set.StringVar(&s.AuditLog, "audit-log", "",
-		"file to append the audit log to, as JSON lines; -: standard output")
-	set.BoolVar(&s.Pprof, "pprof", false,
-		"serve profiles at /debug/pprof/ to anybody who reaches the port; profiling costs CPU")
 	set.SortFlags = false
 	UseSplitList(set)
 	return s
@@ -141,7 +120,7 @@ func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
 
 // diskFlags declares what concerns the disk, for the roles that have one.
 func (s *Settings) diskFlags(set *pflag.FlagSet) {
-	if !s.mayBe(paxos.AcceptorRole) && !s.mayBe(paxos.LearnerRole) {
+	if !s.MayBe(paxos.AcceptorRole) && !s.MayBe(paxos.LearnerRole) {
 		return
 	}
 	set.StringVar(&s.Data, "data", "", fmt.Sprintf("data directory of this %s, on a real disk (required)", s.Role))
@@ -151,14 +130,16 @@ func (s *Settings) diskFlags(set *pflag.FlagSet) {
 		"accept a data directory on tmpfs or overlayfs, where data can be lost")
 	set.DurationVar(&s.HealAfter, "heal-after", time.Minute, "how long an acceptor's disk must be lost or damaged "+
 		"before a new one takes its place; 0: only by paxosctl member replace")
-	if s.mayBe(paxos.AcceptorRole) {
+	if s.MayBe(paxos.AcceptorRole) {
 		set.Int64Var(&s.SegmentBytes, "segment-bytes", 16<<20, "size of a journal segment in bytes, a multiple of 512")
 		set.IntVar(&s.TruncateLearners, "truncate-learners", 2, "how many learners' snapshots must cover a slot "+
 			"before it is truncated (all learners, if the cluster has fewer); 0: never truncate")
-		set.Int64Var(&s.DiskLimit, "disk-limit-bytes", 4<<30, "largest journal in bytes; only deletes are accepted "+
-			"once the journal reaches 90 % of this, or free space falls below 256 MiB (on a small disk, below 10 %)")
+		set.Int64Var(&s.DiskLimit, "disk-limit-bytes", defaultDiskLimit,
+			"largest journal in bytes; only deletes are accepted "+
+				"once the journal reaches 90 % of this, or free space falls below 256 MiB "+
+				"(on a small disk, below 10 %)")
 	}
-	if s.mayBe(paxos.LearnerRole) {
+	if s.MayBe(paxos.LearnerRole) {
 		s.learnerFlags(set)
 	}
 }
@@ -168,18 +149,12 @@ func (s *Settings) learnerFlags(set *pflag.FlagSet) {
 		"quarter of the state's size; the same on all learners")
 	set.Uint64Var(&s.SnapshotSlots, "snapshot-slots", 100000,
 		"most slots between two snapshots; the same on all learners")
-	set.Uint64Var(&s.HistoryRevisions, "history-revisions", 200000,
-		"past revisions that stay readable; older ones are compacted; 0: all")
 	set.DurationVar(&s.RaiseAfter, "raise-after", 10*time.Minute, "how long all nodes must have run a newer release "+
 		"before the cluster uses its formats, which rules out a downgrade; 0: only paxosctl version --raise")
-	set.IntVar(&s.HistoryBytes, "history-bytes", 256<<20,
-		"bytes of history that stay readable; older revisions are compacted; 0: all")
-	set.Int64Var(&s.StateLimit, "state-limit-bytes", 0,
-		"largest state in bytes; above it only deletes are accepted; 0: a third of the usable memory beyond 128 MiB")
 }
 
-// mayBe reports whether the settings are for this role. A machine's common settings have no role, and are for all.
-func (s *Settings) mayBe(role paxos.RoleName) bool { return s.Role == role || s.Role == "" }
+// MayBe reports whether the settings are for this role. A machine's common settings have no role, and are for all.
+func (s *Settings) MayBe(role paxos.RoleName) bool { return s.Role == role || s.Role == "" }
 
 // HasDisk reports whether a node of this role keeps something.
 func (s *Settings) HasDisk() bool {
@@ -191,7 +166,7 @@ func (s *Settings) Check() error {
 	if err := paxos.CheckNodeID(s.ID); err != nil {
 		return fmt.Errorf("--id: %w", err)
 	}
-	if err := cmp.Or(s.addresses(), s.checkEdges()); err != nil {
+	if err := s.addresses(); err != nil {
 		return err
 	}
 	c := s.Seeds()
@@ -213,10 +188,7 @@ func (s *Settings) Check() error {
 	if err := s.diskRanges(); err != nil {
 		return err
 	}
-	if err := s.checkTLS(); err != nil {
-		return err
-	}
-	return s.checkEdgeTLS()
+	return s.checkTLS()
 }
 
 // place checks that the id stands in no list of another role: ids alone tell voters and learners from other nodes. One
@@ -250,10 +222,6 @@ func (s *Settings) ranges() error {
 		return fmt.Errorf("--request-timeout: %v is not between 10ms and 1h", s.RequestTimeout)
 	case s.MaxConnections < 16:
 		return fmt.Errorf("--max-connections: %d is less than 16", s.MaxConnections)
-	case s.MaxKeyBytes < 64 || s.MaxKeyBytes > 1<<16:
-		return fmt.Errorf("--max-key-bytes: %d is not between 64 and %d", s.MaxKeyBytes, 1<<16)
-	case s.MaxOperations < 1 || s.MaxOperations > 1<<14:
-		return fmt.Errorf("--max-operations: %d is not between 1 and %d", s.MaxOperations, 1<<14)
 	case tuning.Check(s.Tuning) != nil:
 		return fmt.Errorf("--tuning: %w", tuning.Check(s.Tuning))
 	case !slices.Contains([]string{"debug", "info", "warn", "error"}, s.LogLevel):
@@ -291,10 +259,6 @@ func (s *Settings) diskRanges() error {
 		return fmt.Errorf("--raise-after: %v is not between 0 and %v", s.RaiseAfter, maxRaiseAfter)
 	case s.HealAfter != 0 && (s.HealAfter < time.Second || s.HealAfter > 24*time.Hour):
 		return fmt.Errorf("--heal-after: %v is neither 0 nor between 1s and 24h", s.HealAfter)
-	case learner && s.StateLimit < 0:
-		return fmt.Errorf("--state-limit-bytes: %d is negative; 0 derives it from the memory", s.StateLimit)
-	case learner && s.HistoryBytes < 0:
-		return fmt.Errorf("--history-bytes: %d is negative; 0 turns the size limit off", s.HistoryBytes)
 	}
 	return nil
 }
@@ -323,8 +287,8 @@ func (s *Settings) Addresses() (map[paxos.NodeID]string, error) {
 		if err := paxos.CheckNodeID(paxos.NodeID(id)); err != nil {
 			return nil, fmt.Errorf("--peers: %w", err)
 		}
-		address = usualForm(address, "")
-		host, _, err := hostPort("--peers", address)
+		address = UsualForm(address, "")
+		host, _, err := HostPort("--peers", address)
 		if err == nil {
 			err = withoutZone("--peers", host)
 		}

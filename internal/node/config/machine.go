@@ -13,7 +13,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"paxos/internal/base/tuning"
-	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )
 
@@ -103,10 +102,10 @@ func (p place) at(port int) string { return net.JoinHostPort(p.host, strconv.Ito
 
 // parsePlace reads HOST or HOST:PORT.
 func parsePlace(flag, name, address string) (p place, err error) {
-	address = usualForm(address, "")
+	address = UsualForm(address, "")
 	p = place{name, strings.Trim(address, "[]"), clientPort}
 	if _, _, withPort := net.SplitHostPort(address); withPort == nil {
-		if p.host, p.port, err = hostPort(flag, address); err != nil {
+		if p.host, p.port, err = HostPort(flag, address); err != nil {
 			return p, err
 		}
 	}
@@ -124,7 +123,7 @@ func parsePlace(flag, name, address string) (p place, err error) {
 func parsePlaces(entries []string) (all []place, err error) {
 	for _, entry := range entries {
 		name, address, ok := strings.Cut(entry, "=")
-		if name, address = trim(name), trim(address); !ok {
+		if name, address = Trim(name), Trim(address); !ok {
 			return nil, fmt.Errorf("--machines: %q is not NAME=HOST", entry)
 		}
 		if err := paxos.CheckMachine(name); err != nil {
@@ -205,6 +204,7 @@ func (m *Machine) Check() error {
 		}
 		m.Nodes, m.Ports[role] = append(m.Nodes, n), uint16(portOf(role, own.port))
 	}
+	m.FitJournal(tuning.StateRoom(tuning.Memory()))
 	return nil
 }
 
@@ -220,8 +220,6 @@ func (m *Machine) checkRoles() error {
 		return errors.New("--roles: at least one role is needed")
 	case c.TruncateLearners == 1:
 		return errors.New("--truncate-learners: 1 is not allowed on a machine, whose loss would take the only snapshot")
-	case c.EtcdListen+c.ConsulListen+c.DNSListen != "" && !slices.Contains(m.Roles, string(paxos.ClientRole)):
-		return errors.New("--etcd-listen, --consul-listen and --dns-listen need the role client in --roles")
 	case m.LearnerData != "" && c.Data != "" && slices.Contains([]string{filepath.Clean(c.Data),
 		filepath.Join(c.Data, string(paxos.AcceptorRole))}, filepath.Clean(m.LearnerData)):
 		return fmt.Errorf("--learner-data: %s is already used; the learner needs its own directory", m.LearnerData)
@@ -233,8 +231,8 @@ func (m *Machine) checkRoles() error {
 func (m *Machine) complete(own place, all []place) {
 	c := m.Common
 	m.Alone = len(all) == 1 && all[0].name == m.Name && len(c.Join)+len(c.Acceptors)+len(c.Learners) == 0
-	c.GossipListen = usualForm(c.GossipListen, c.GossipListen)
-	_, gossipPort, _ := hostPort("--gossip-listen", c.GossipListen) // the node's own check reports a wrong one
+	c.GossipListen = UsualForm(c.GossipListen, c.GossipListen)
+	_, gossipPort, _ := HostPort("--gossip-listen", c.GossipListen) // the node's own check reports a wrong one
 	var acceptors, learners []string
 	for _, p := range all {
 		acceptors = append(acceptors, string(paxos.NodeOf(p.name, paxos.AcceptorRole)))
@@ -251,15 +249,11 @@ func (m *Machine) complete(own place, all []place) {
 	}
 	m.Bind = cmp.Or(m.Bind, own.host)
 	c.GossipListen = cmp.Or(c.GossipListen, place{host: m.Bind}.at(own.port+gossipAbove))
-	if _, port, err := hostPort("--gossip-listen", c.GossipListen); err == nil {
+	if _, port, err := HostPort("--gossip-listen", c.GossipListen); err == nil {
 		c.GossipAdvertise = cmp.Or(c.GossipAdvertise, own.at(port))
 	}
 	if !m.flags.Changed("heartbeat") {
 		c.Heartbeat = max(c.Election/heartbeatsPerTimeout, c.Tick) // an idle machine wakes once for each
-	}
-	if !m.flags.Changed("disk-limit-bytes") {
-		// An acceptor keeps the log of up to three snapshots, and each is due after a fourth of the state.
-		c.DiskLimit = max(c.DiskLimit, c.StateBytes())
 	}
 }
 
@@ -275,13 +269,15 @@ func (m *Machine) node(role paxos.RoleName, own place) *Settings {
 	if role == paxos.LearnerRole {
 		n.Data = cmp.Or(m.LearnerData, n.Data)
 	}
-	if role != paxos.ClientRole {
-		n.EtcdListen, n.EtcdAdvertise, n.ConsulListen, n.DNSListen = "", "", "", ""
-		n.EtcdTLS = tlsnet.Files{}
-	}
 	return &n
 }
 
-// StateBytes returns the limit on a learner's state: --state-limit-bytes, or what the memory allows. It is 0 if neither
-// is known.
-func (s *Settings) StateBytes() int64 { return cmp.Or(s.StateLimit, tuning.StateRoom(tuning.Memory())) }
+// FitJournal sets the journal's limit for a state of up to this size, unless --disk-limit-bytes is given. An acceptor
+// keeps the log of up to three snapshots, and each is due after a fourth of the state.
+func (m *Machine) FitJournal(stateBytes int64) {
+	for _, n := range m.Nodes {
+		if !m.flags.Changed("disk-limit-bytes") {
+			n.DiskLimit = max(defaultDiskLimit, stateBytes)
+		}
+	}
+}

@@ -27,7 +27,7 @@ func InputOf(flag, text string, given bool) Input {
 // Value returns the text without what surrounds it. Only a variable can have a comment.
 func (in Input) Value() string {
 	if strings.HasPrefix(in.Source, "--") {
-		return trim(in.Text)
+		return Trim(in.Text)
 	}
 	return trimVariable(in.Text)
 }
@@ -71,7 +71,7 @@ func (in Input) Directory() (dir, warning string, err error) {
 	case strings.HasPrefix(meant, "$"):
 		return "", "", fmt.Errorf("%s: %q begins with a variable that nothing has expanded: write the path in full",
 			in.Source, meant)
-	case in.Value() != trim(in.Text):
+	case in.Value() != Trim(in.Text):
 		return "", "", fmt.Errorf("%s: %q may end with a comment: put the comment on its own line, or use the flag "+
 			"for a name with #", in.Source, in.Text)
 	}
@@ -88,7 +88,7 @@ func (in Input) Directory() (dir, warning string, err error) {
 func hasData(dir string) bool {
 	entries, _ := os.ReadDir(dir) // the node reports a directory that it cannot read
 	return slices.ContainsFunc(entries, func(e os.DirEntry) bool {
-		return e.Name() != "lost+found" && !strings.HasPrefix(e.Name(), ".") && trim(e.Name()) != ""
+		return e.Name() != "lost+found" && !strings.HasPrefix(e.Name(), ".") && Trim(e.Name()) != ""
 	})
 }
 

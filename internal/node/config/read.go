@@ -18,17 +18,27 @@ import (
 // How the text of a flag is read depends on what it names.
 var (
 	directoryFlags = []string{"data", "learner-data"}
-	fileFlags      = []string{"tls-cert", "tls-key", "tls-ca", "gossip-key-file", "audit-log",
-		"etcd-tls-cert", "etcd-tls-key", "etcd-tls-ca"}
-	keywordFlags = []string{"log-level", "log-format", "tls-require", "roles", "tuning"} // in any letter case
+	keywordFlags   = []string{"log-level", "log-format", "tls-require", "roles", "tuning"} // in any letter case
 )
 
 // switches are the words for a bool that YAML and systemd have, and Go lacks.
 var switches = map[string]string{"yes": "true", "on": "true", "no": "false", "off": "false"}
 
+// namesFile is the annotation of the flags of FileVar.
+const namesFile = "file"
+
+// FileVar declares a flag that names a file. Its text is read by Input.File.
+func FileVar(set *pflag.FlagSet, path *string, name, usage string) {
+	set.StringVar(path, name, "", usage)
+	set.Lookup(name).Annotations = map[string][]string{namesFile: {}}
+}
+
+// EnvPrefix begins the name of every variable.
+const EnvPrefix = "PAXOS_"
+
 // EnvName is the environment variable that stands in for a flag.
 func EnvName(flag string) string {
-	return prefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
+	return EnvPrefix + strings.ToUpper(strings.ReplaceAll(flag, "-", "_"))
 }
 
 // Read completes the parsed flags from the environment, and checks the result against this host. set must be the one
@@ -40,7 +50,7 @@ func (s *Settings) Read(set *pflag.FlagSet, n *network.Network) (warnings []stri
 	}
 	r.warnOfIgnored("a machine's setting, which a single "+string(s.Role)+" ignores",
 		"machine", "machines", "address", "bind", "roles", "learner-data")
-	if err := cmp.Or(r.checkNames(s), s.Check()); err != nil {
+	if err := s.Check(); err != nil {
 		return r.warnings, err
 	}
 	err = r.checkLoopback(s, "--listen and --advertise")
@@ -59,7 +69,7 @@ func (m *Machine) Read(set *pflag.FlagSet, n *network.Network) (warnings []strin
 	if !listGiven && len(m.Machines) == 1 {
 		err = checkListIsWhole(m.Machines[0])
 	}
-	if err = cmp.Or(err, r.checkNames(m.Common), m.Check()); err != nil {
+	if err = cmp.Or(err, m.Check()); err != nil {
 		return r.warnings, err
 	}
 	err = r.checkLoopback(m.Nodes[0], "--address")
@@ -110,7 +120,7 @@ func (r *reader) readFlag(set *pflag.FlagSet, f *pflag.Flag) error {
 		value = cmp.Or(switches[strings.ToLower(value)], value)
 	case f.Name == "address":
 		value = r.ownAddress(value)
-	case slices.Contains(fileFlags, f.Name):
+	case f.Annotations[namesFile] != nil:
 		value = in.File()
 	case slices.Contains(directoryFlags, f.Name):
 		dir, warning, err := in.Directory()
@@ -149,21 +159,6 @@ func (r *reader) warnOfIgnored(why string, flags ...string) {
 	}
 }
 
-// checkNames warns of unknown variables. It refuses one that was meant to turn encryption on, if encryption is off.
-func (r *reader) checkNames(s *Settings) error {
-	for _, v := range UnknownVariables() {
-		switch {
-		case v.AsksForTLS && !s.TLS.On():
-			return fmt.Errorf("%s; refusing to serve without TLS: set PAXOS_TLS_CERT, PAXOS_TLS_KEY and "+
-				"PAXOS_TLS_CA, or unset it", v)
-		case v.asksForGossipKey && s.GossipKeyFile == "":
-			return fmt.Errorf("%s; refusing to gossip without a key: rename it, or unset it", v)
-		}
-		r.warnf("%s", v)
-	}
-	return nil
-}
-
 // checkListIsWhole refuses a PAXOS_MACHINES of one entry if the other entries have become variables. An env file
 // with an entry on each line does that, and the first machine would then initialise itself alone.
 func checkListIsWhole(entry string) error {
@@ -171,7 +166,7 @@ func checkListIsWhole(entry string) error {
 	first, _, _ := strings.Cut(entry, "=")
 	for _, variable := range os.Environ() {
 		name, value, _ := strings.Cut(variable, "=")
-		name, value = trim(name), strings.TrimRight(trimVariable(value), `,;"' \`)
+		name, value = Trim(name), strings.TrimRight(trimVariable(value), `,;"' \`)
 		p, err := parsePlace("", name, value)
 		if err != nil || paxos.CheckMachine(name) != nil || name == first || name == strings.ToUpper(name) {
 			continue

@@ -25,20 +25,20 @@ var (
 // isBlank reports whether r is white space or invisible, as a byte order mark is.
 func isBlank(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Cf, r) }
 
-// trim removes blanks and pairs of quotes from both ends of text.
-func trim(text string) string {
+// Trim removes blanks and pairs of quotes from both ends of text.
+func Trim(text string) string {
 	text = strings.TrimFunc(text, isBlank)
 	for _, pair := range quotes {
 		rest, opens := strings.CutPrefix(text, pair[0])
 		if inner, closes := strings.CutSuffix(rest, pair[1]); opens && closes && !strings.Contains(inner, pair[1]) {
-			return trim(inner)
+			return Trim(inner)
 		}
 	}
 	return text
 }
 
-// trimVariable is trim for a variable's value. It also removes a comment at the end, which systemd and Docker pass on.
-func trimVariable(value string) string { return trim(endComment.ReplaceAllString(value, "")) }
+// trimVariable is Trim for a variable's value. It also removes a comment at the end, which systemd and Docker pass on.
+func trimVariable(value string) string { return Trim(endComment.ReplaceAllString(value, "")) }
 
 // Variable returns the value of an environment variable, without the blanks, quotes and comment that an env file may
 // leave around it.
@@ -48,7 +48,7 @@ func Variable(name string) string { return trimVariable(os.Getenv(name)) }
 // comments, and the brackets, quotes and dashes of JSON and YAML. A quote without its partner stays in its entry,
 // because it shows that the list was cut off.
 func SplitList(text string) (entries []string) {
-	text = trim(comment.ReplaceAllString(trim(continuation.ReplaceAllString(text, " ")), ""))
+	text = Trim(comment.ReplaceAllString(Trim(continuation.ReplaceAllString(text, " ")), ""))
 	if rest, opens := strings.CutPrefix(text, "["); opens && strings.HasSuffix(rest, "]") {
 		first, _, _ := strings.Cut(rest, "]")
 		if _, err := netip.ParseAddr(first); err != nil {
@@ -57,7 +57,7 @@ func SplitList(text string) (entries []string) {
 	}
 	separates := func(r rune) bool { return r == ',' || r == ';' || isBlank(r) }
 	for _, entry := range strings.FieldsFunc(equalsSign.ReplaceAllString(text, "="), separates) {
-		if entry = trim(entry); entry != "" && entry != "-" {
+		if entry = Trim(entry); entry != "" && entry != "-" {
 			entries = append(entries, entry)
 		}
 	}

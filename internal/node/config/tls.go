@@ -16,10 +16,10 @@ type TLS struct {
 }
 
 func (t *TLS) flags(set *pflag.FlagSet) {
-	set.StringVar(&t.Certificate, "tls-cert", "", "file with this node's certificate in PEM; with --tls-key and "+
+	FileVar(set, &t.Certificate, "tls-cert", "file with this node's certificate in PEM; with --tls-key and "+
 		"--tls-ca it turns TLS on, and all three are read again when they change")
-	set.StringVar(&t.Key, "tls-key", "", "file with the certificate's key in PEM")
-	set.StringVar(&t.Authorities, "tls-ca", "", "file with the trusted certificate authorities in PEM")
+	FileVar(set, &t.Key, "tls-key", "file with the certificate's key in PEM")
+	FileVar(set, &t.Authorities, "tls-ca", "file with the trusted certificate authorities in PEM")
 	set.StringVar((*string)(&t.Require), "tls-require", "", "who must use TLS: all (the default with --tls-cert), "+
 		"nodes (but not users), or none (while a cluster moves to TLS); certificates is all, and gives keys only to "+
 		"callers with a certificate")

@@ -38,11 +38,13 @@ func (s *Server) certifiedOnly(c *gin.Context) {
 	}
 }
 
-// PeersOnly is middleware that admits only nodes and operators, if nodes need certificates.
-func (s *Parts) PeersOnly(c *gin.Context) {
-	peer := httpio.Peer(c.Request.Context())
-	if s.Settings.TLS.ForNodes() && peer.Operator == "" && len(peer.Nodes) == 0 {
-		httpio.Fail(c, needsCertificate("this endpoint is only for nodes and operators"))
+// PeersOnly returns middleware that admits only nodes and operators, if nodes need certificates.
+func PeersOnly(e *httpio.Endpoint) gin.HandlerFunc {
+	return func(c *gin.Context) {
+		peer := httpio.Peer(c.Request.Context())
+		if e.Settings.TLS.ForNodes() && peer.Operator == "" && len(peer.Nodes) == 0 {
+			httpio.Fail(c, needsCertificate("this endpoint is only for nodes and operators"))
+		}
 	}
 }
 
@@ -60,10 +62,10 @@ func needsCertificate(detail string) error {
 
 // secure is the hook of the fast listener: it gives certs.Names for each connection with TLS.
 func (s *Server) secure(nc net.Conn, first []byte) (net.Conn, any, error) {
-	c, names, err := s.parts.Identity.Accept(nc, first, tlsnet.Terms{})
+	c, names, err := s.links.Hub.Dialer.Identity.Accept(nc, first, tlsnet.Terms{})
 	switch {
 	case err != nil:
-		s.parts.Faults.HandshakeFailed(err)
+		s.port.Faults.HandshakeFailed(err)
 		return nil, nil, err
 	case c == nil:
 		return nil, nil, nil

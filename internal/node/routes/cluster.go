@@ -26,14 +26,14 @@ func (s *Server) checkCluster(c *gin.Context) error {
 	if sender.IsZero() {
 		return nil
 	}
-	own := s.parts.Hub.Dialer.Lineage()
+	own := s.links.Hub.Dialer.Lineage()
 	switch {
 	case own.Cluster == sender.Cluster, !own.Excludes(sender) && !s.Router.servesData(c):
 		return nil
 	case own.IsZero():
 		return s.NoCluster()
 	}
-	s.parts.Hub.Dialer.SetCluster(c.Writer.Header())
+	s.links.Hub.Dialer.SetCluster(c.Writer.Header())
 	return &serve.Error{Code: serve.WrongCluster,
 		Detail: fmt.Sprintf("a stranger answers at %s: this %s belongs to cluster %s, not to cluster %s",
 			s.Settings.Advertise, s.Settings.ID, own.Cluster, sender.Cluster),
@@ -51,7 +51,7 @@ func (r *Router) servesData(c *gin.Context) bool {
 // strangerAtSeed returns a clause that names a process of another cluster at one of the seeds, or "".
 func (s *Server) strangerAtSeed() string {
 	for _, stranger := range s.strangers() {
-		if stranger.Seed && !s.parts.Gossip.Lineage().IsZero() {
+		if stranger.Seed && !s.links.Gossip.Lineage().IsZero() {
 			return fmt.Sprintf("; the seed %s belongs to another cluster: check --data, --machines and --join",
 				stranger.Gossip)
 		}
@@ -61,10 +61,10 @@ func (s *Server) strangerAtSeed() string {
 
 // strangers returns the processes of other clusters that gossip has met lately.
 func (s *Server) strangers() (list []api.Stranger) {
-	if s.parts.Gossip == nil {
+	if s.links.Gossip == nil {
 		return nil
 	}
-	for _, stranger := range s.parts.Gossip.Strangers() {
+	for _, stranger := range s.links.Gossip.Strangers() {
 		list = append(list, api.Stranger(stranger))
 	}
 	return list

@@ -40,7 +40,7 @@ type proposerHealth struct {
 func (s *Server) followCount(ctx context.Context) {
 	for {
 		var own acceptor.Status
-		if s.Loop.Inspect(ctx, func() { own = s.parts.Acceptor.Status() }) != nil {
+		if s.Loop.Inspect(ctx, func() { own = s.role.Acceptor.Status() }) != nil {
 			return
 		}
 		now := voteCount{confirmed: true}
@@ -64,7 +64,7 @@ func (s *Server) followCount(ctx context.Context) {
 
 // askCount asks the learners first: GET /members makes them survey the acceptors, so they have heard this process.
 func (s *Server) askCount(ctx context.Context, own *acceptor.Status) voteCount {
-	known := s.parts.Gossip.Of
+	known := s.links.Gossip.Of
 	soon, cancel := context.WithTimeout(ctx, countLimit)
 	defer cancel()
 	learners := getFromAll[api.Membership](soon, s, paxos.LearnerRole, known(paxos.LearnerRole), "/members")

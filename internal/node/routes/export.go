@@ -39,7 +39,7 @@ func (s *Server) getChosen(c *gin.Context) error {
 	var check func(*gin.Context) error
 	if err := s.Look(c, func() {
 		l := s.Learner
-		floor, check = l.Floor(), s.frontend.ExportCheck()
+		floor, check = l.Floor(), s.port.Frontend.ExportCheck()
 		entries := l.Chosen(max(paxos.Slot(from), floor), httpio.MessageBytes/2) // from 0 starts at the floor
 		got = l.Header().Envelope("", paxos.Chosen{First: paxos.Slot(from), Watermark: l.Applied(), Floor: floor,
 			Entries: entries[:min(len(entries), limit)]})
@@ -78,7 +78,7 @@ func (s *Server) getSnapshot(c *gin.Context) error {
 			return err
 		}
 	}
-	return s.writeState(c, s.frontend.ExportCheck)
+	return s.writeState(c, s.port.Frontend.ExportCheck)
 }
 
 // getLeftState answers GET /recover: the same of a learner that has left its cluster. Nobody can log in to that one.
@@ -101,15 +101,15 @@ func (s *Server) writeState(c *gin.Context, newCheck func() func(*gin.Context) e
 	var view paxos.State
 	var cluster paxos.ClusterID
 	if err := s.Look(c, func() {
-		view, cluster, check = s.parts.Machine.Freeze(), s.Learner.Header().Cluster, newCheck()
+		view, cluster, check = s.role.Machine.Freeze(), s.Learner.Header().Cluster, newCheck()
 	}); err != nil {
 		return err
 	}
 	if err := check(c); err != nil {
 		return err
 	}
-	if cluster.IsZero() && s.parts.LearnerDisk != nil {
-		cluster = s.parts.LearnerDisk.Cluster() // no quorum has confirmed it since the start
+	if cluster.IsZero() && s.role.LearnerDisk != nil {
+		cluster = s.role.LearnerDisk.Cluster() // no quorum has confirmed it since the start
 	}
 	c.Header("Content-Type", "application/octet-stream")
 	c.Header("Trailer", api.HeaderDigest)

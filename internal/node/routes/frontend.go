@@ -8,6 +8,7 @@ import (
 
 	"paxos/client/api"
 	"paxos/internal/http/http1"
+	"paxos/internal/http/httpio"
 )
 
 // Frontend adds to a node's HTTP what the users of its state machine need.
@@ -36,13 +37,13 @@ type Frontend interface {
 }
 
 // noFrontend is the Frontend of a state machine that has no routes and no users. Only certificates protect its state.
-type noFrontend struct{ *Parts }
+type noFrontend struct{ *httpio.Endpoint }
 
 func (noFrontend) Prepare(*gin.Context) {}
 
 func (f noFrontend) Guards(of Class) (before, after []gin.HandlerFunc) {
 	if of == Admin {
-		after = append(after, f.PeersOnly)
+		after = append(after, PeersOnly(f.Endpoint))
 	}
 	return nil, after
 }

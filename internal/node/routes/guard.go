@@ -38,5 +38,5 @@ func (s *Server) unwelcome(r *http.Request) error {
 			"use https:// and the cluster's authority; this request was sent unencrypted")
 	}
 	// No page can ask for a stream between nodes: browsers set Upgrade themselves.
-	return s.parts.Guard.Refuse(r, httpio.StreamAsked(r) != "")
+	return s.port.Guard.Refuse(r, httpio.StreamAsked(r) != "")
 }

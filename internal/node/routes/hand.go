@@ -31,7 +31,7 @@ const testimonyTimeout = 2 * time.Second
 func (s *Server) deliver(ctx context.Context, e paxos.Envelope) (none paxos.Envelope, err error) {
 	switch m := e.Message.(type) {
 	case paxos.Prepare:
-		err = s.admit(ctx, e, func() error { return s.parts.Acceptor.CheckPrepare(m.Ballot) })
+		err = s.admit(ctx, e, func() error { return s.role.Acceptor.CheckPrepare(m.Ballot) })
 	case paxos.Accept:
 		return s.deliverAccept(ctx, e, m)
 	case paxos.Learn:
@@ -73,7 +73,7 @@ func (s *Server) deliverAccept(ctx context.Context, e paxos.Envelope, m paxos.Ac
 	var nack paxos.Envelope
 	var voters *paxos.Configuration
 	if err := s.admit(ctx, e, func() error {
-		a := s.parts.Acceptor
+		a := s.role.Acceptor
 		if refusal, refuses := a.Refusal(m); refuses {
 			nack = a.Header().Envelope("", refusal)
 			return nil
@@ -161,7 +161,7 @@ func (s *Server) testimonyOf(ctx context.Context, id paxos.NodeID, q witnessQues
 		answer, _ := s.testify(ctx, q) // zero after an error
 		return answer
 	}
-	for _, address := range s.parts.Hub.Addresses(id) {
+	for _, address := range s.links.Hub.Addresses(id) {
 		var answer acceptor.Testimony
 		if s.askNode(ctx, certs.Node{Role: paxos.AcceptorRole, ID: id}, address+"/witness", q, &answer) == nil {
 			return answer
@@ -178,7 +178,7 @@ type witnessQuestion struct {
 
 // witnessRoute adds POST /witness, where another node asks for this acceptor's testimony.
 func (s *Server) witnessRoute(g Group, path string) {
-	s.witness = acceptor.NewWitness(s.parts.Acceptor)
+	s.witness = acceptor.NewWitness(s.role.Acceptor)
 	g.POST(path, func(c *gin.Context) error {
 		b, err := httpio.ReadBody(c, httpio.MessageBytes)
 		if err != nil {
@@ -203,7 +203,7 @@ func (s *Server) testify(ctx context.Context, q witnessQuestion) (acceptor.Testi
 	var answer acceptor.Testimony
 	var own paxos.ClusterID
 	if err := s.Inspect(ctx, func() {
-		if own = s.role.Header().Cluster; own == q.Cluster {
+		if own = s.role.Core().Header().Cluster; own == q.Cluster {
 			answer = s.witness.Testify(q.Question)
 		}
 	}); err != nil {
@@ -246,7 +246,7 @@ func (s *Server) checkContent(m paxos.Message) error {
 
 func (s *Server) checkCommands(commands []paxos.Command) error {
 	for _, c := range commands {
-		if c.Session != 0 && s.parts.Rules.Raises(c.Body) { // nodes of an older release would stop
+		if c.Session != 0 && s.role.Rules.Raises(c.Body) { // nodes of an older release would stop
 			return errors.New("only learners raise the cluster version; ask one at POST /version")
 		}
 		if err := checkName("client", c.Client); err != nil {

@@ -20,7 +20,7 @@ import (
 
 // state gives the role's inner state. It must be called in the loop.
 func (s *Server) state() any {
-	switch p := s.parts; {
+	switch p := s.role; {
 	case p.Acceptor != nil:
 		return p.Acceptor.Status()
 	case p.Proposer != nil:
@@ -35,20 +35,20 @@ func (s *Server) state() any {
 const noCluster = "no quorum of acceptors has said yet which cluster this is"
 
 func (s *Server) getHealth(c *gin.Context) error {
-	h := api.Health{Node: s.Settings.ID, Role: s.Settings.Role, Status: "ok", Version: s.parts.Version,
-		Start:   s.parts.Hub.Start(),
+	h := api.Health{Node: s.Settings.ID, Role: s.Settings.Role, Status: "ok", Version: s.port.Version,
+		Start:   s.links.Hub.Start(),
 		Started: s.Started.UTC().Format(time.RFC3339), Uptime: time.Since(s.Started).Seconds(),
 		Acceptors: s.Settings.Seeds().Acceptors, Learners: s.Settings.Seeds().Learners,
-		CutFrom: s.parts.Hub.CutFrom(), Stopped: s.stoppedNeighbours(), Strangers: s.strangers()}
+		CutFrom: s.links.Hub.CutFrom(), Stopped: s.stoppedNeighbours(), Strangers: s.strangers()}
 	err := s.Look(c, func() {
-		h.State, h.Cluster = s.state(), s.role.Header().Cluster
+		h.State, h.Cluster = s.state(), s.role.Core().Header().Cluster
 		if h.Configuration = s.Loop.Configuration(); h.Configuration != nil && h.Configuration.At > 0 {
 			h.Acceptors, h.Learners = h.Configuration.Acceptors(), h.Configuration.Learners
 		}
-		if s.parts.Starts != nil {
-			h.Starts = paxos.Number(s.parts.Starts())
+		if s.role.Starts != nil {
+			h.Starts = paxos.Number(s.role.Starts())
 		}
-		if a := s.parts.Acceptor; a != nil {
+		if a := s.role.Acceptor; a != nil {
 			h.Why = a.Why()
 			switch {
 			case a.Silenced():
@@ -74,16 +74,16 @@ func (s *Server) getHealth(c *gin.Context) error {
 		return err
 	}
 	s.addJudgement(c.Request.Context(), &h)
-	if s.parts.Disk != nil {
-		h.Disk = s.parts.Disk()
+	if s.role.Disk != nil {
+		h.Disk = s.role.Disk()
 	}
-	if s.parts.Identity != nil {
-		h.CertificateEnds, h.NeedsCertificate = s.parts.Identity.Ends(), s.Settings.TLS.NeedsCertificate()
+	if identity := s.links.Hub.Dialer.Identity; identity != nil {
+		h.CertificateEnds, h.NeedsCertificate = identity.Ends(), s.Settings.TLS.NeedsCertificate()
 	}
-	if s.parts.ClusterVersion != nil {
-		h.ClusterVersion = s.parts.ClusterVersion()
+	if s.role.ClusterVersion != nil {
+		h.ClusterVersion = s.role.ClusterVersion()
 	}
-	s.frontend.AddHealth(&h)
+	s.port.Frontend.AddHealth(&h)
 	return httpio.Reply(c, http.StatusOK, h)
 }
 
@@ -95,7 +95,7 @@ func (s *Server) addJudgement(ctx context.Context, h *api.Health) {
 		return
 	}
 	h.Serving, h.Leader = new(j.Obstacle == ""), j.Leader
-	if j.Obstacle != "" && h.Status == "ok" && (s.parts.Host != nil || s.parts.Session != nil) {
+	if j.Obstacle != "" && h.Status == "ok" && (s.port.Host != nil || s.role.Session != nil) {
 		h.Status, h.Why = "unavailable", j.Obstacle
 	}
 }
@@ -111,7 +111,7 @@ func (s *Server) postVersion(c *gin.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(c.Request.Context(), timeout)
 	defer cancel()
-	v, err := s.parts.RaiseVersion(ctx)
+	v, err := s.role.RaiseVersion(ctx)
 	switch {
 	case err != nil:
 		return &serve.Error{Code: serve.Unknown,
@@ -174,7 +174,7 @@ func (s *Server) CheckReady(ctx context.Context) error {
 		if l := s.Learner; l != nil && l.Outside() {
 			return
 		}
-		if a := s.parts.Acceptor; a != nil && a.Missed() {
+		if a := s.role.Acceptor; a != nil && a.Missed() {
 			mute = a.Why()
 		} else if a != nil {
 			mute = s.count.Load().refusal
@@ -202,17 +202,17 @@ func (s *Server) CheckReady(ctx context.Context) error {
 // loop.
 func (s *Server) whyNotReady() string {
 	// A blank disk may stand in for a lost one: it is not ready before it could have heard of its cluster.
-	blank := s.parts.Acceptor != nil && s.parts.Acceptor.Status().Standing == paxos.Blank
+	blank := s.role.Acceptor != nil && s.role.Acceptor.Status().Standing == paxos.Blank
 	switch {
 	case !s.count.Load().confirmed && time.Since(s.Started) <= clusterTimeout:
 		return fmt.Sprintf("%s has just started and does not know yet whether its votes count", s.Settings.ID)
-	case s.parts.Acceptor != nil && s.parts.Acceptor.Joining():
+	case s.role.Acceptor != nil && s.role.Acceptor.Joining():
 		return fmt.Sprintf("%s is joining, and the change of members is not complete yet", s.Settings.ID)
 	case s.Learner != nil && s.Learner.Doubt() != "":
 		return s.Learner.Doubt()
-	case s.Learner == nil && s.parts.Session == nil && !blank || s.ready.Load():
+	case s.Learner == nil && s.role.Session == nil && !blank || s.ready.Load():
 		return ""
-	case blank || s.role.Header().Cluster.IsZero():
+	case blank || s.role.Core().Header().Cluster.IsZero():
 		if time.Since(s.Started) > clusterTimeout {
 			return ""
 		}
@@ -220,7 +220,7 @@ func (s *Server) whyNotReady() string {
 	case s.Learner != nil:
 		return fmt.Sprintf("%s has just started and is catching up: it has applied the slots below %d", s.Settings.ID,
 			s.Learner.Applied())
-	case len(s.parts.Session.Learners()) == 0:
+	case len(s.role.Session.Learners()) == 0:
 		return fmt.Sprintf("%s has just started and no learner has reported to it yet", s.Settings.ID)
 	}
 	s.ready.Store(true)
@@ -230,7 +230,7 @@ func (s *Server) whyNotReady() string {
 // catchUp asks a learner's acceptors, as a linearizable read does, until everything that was chosen at one moment after
 // the start is applied.
 func (s *Server) catchUp(ctx context.Context) {
-	known := func() bool { return !s.role.Header().Cluster.IsZero() }
+	known := func() bool { return !s.role.Core().Header().Cluster.IsZero() }
 	if s.Learner == nil || s.Loop.Await(ctx, known) != nil {
 		return
 	}
@@ -250,9 +250,9 @@ func (s *Server) catchUp(ctx context.Context) {
 }
 
 func (s *Server) getGossip(c *gin.Context) error {
-	g := s.parts.Gossip
+	g := s.links.Gossip
 	return httpio.Reply(c, http.StatusOK, map[string]any{"node": s.Settings.ID, "members": g.Members(),
-		"leader": g.Leader(), "streams": s.parts.Hub.Streams(), "lineage": s.parts.Hub.Dialer.Lineage()})
+		"leader": g.Leader(), "streams": s.links.Hub.Streams(), "lineage": s.links.Hub.Dialer.Lineage()})
 }
 
 // joinedAtOnce is how many addresses one POST /gossip may have.
@@ -273,7 +273,7 @@ func (s *Server) postGossip(c *gin.Context) error {
 		return httpio.BadRequest(codec.Oversize("join lists %d addresses, at most %d are allowed", n, joinedAtOnce),
 			hint)
 	}
-	n, err := s.parts.Gossip.Join(ask.Join)
+	n, err := s.links.Gossip.Join(ask.Join)
 	if err != nil {
 		return httpbase.NewProblem(string(serve.NoAnswer), http.StatusBadGateway, err.Error(),
 			"an address is the host:port of gossip; a local node gossips on its REST port + 10000")

@@ -24,7 +24,7 @@ func (s *Server) postHold(c *gin.Context) error {
 		return httpio.BadRequest(fmt.Errorf("parameter for: %.40q is not a duration from 1s to %v", text, maxHold),
 			"for example 5m; DELETE /hold ends a hold")
 	}
-	p := s.parts.Proposer
+	p := s.role.Proposer
 	if err := s.Look(c, func() { p.Hold(s.Settings.Ticks(length), s.Settings.Ticks(retireLimit)) }); err != nil {
 		return err
 	}
@@ -36,7 +36,7 @@ func (s *Server) postHold(c *gin.Context) error {
 }
 
 func (s *Server) deleteHold(c *gin.Context) error {
-	if err := s.Look(c, s.parts.Proposer.Release); err != nil {
+	if err := s.Look(c, s.role.Proposer.Release); err != nil {
 		return err
 	}
 	return s.replyHeld(c, 0)

@@ -36,7 +36,7 @@ func (s *Server) putSnapshot(c *gin.Context) error {
 	if !own.Cluster.IsZero() && applied > 1 { // before all of the body has come
 		return notBlank(fmt.Sprintf("%s belongs to cluster %s", own.Node, own.Cluster))
 	}
-	h, state, digest, err := snapshot.Load(s.SlowBody(c), "the body", s.parts.Rules.ReadState)
+	h, state, digest, err := snapshot.Load(s.SlowBody(c), "the body", s.role.Rules.ReadState)
 	if err != nil {
 		return httpio.BadRequest(err, installHint)
 	}

@@ -35,11 +35,11 @@ type HostNode struct {
 func (s *Server) machineRoutes(g Groups) {
 	g.Open.GET("/machine/livez", s.getMachineLivez)
 	g.Open.GET("/machine/readyz", s.getMachineReadyz)
-	g.Open.Mount("/machine/metrics", gin.WrapH(s.parts.Host.Metrics()))
+	g.Open.Mount("/machine/metrics", gin.WrapH(s.port.Host.Metrics()))
 }
 
 func (s *Server) getMachineLivez(c *gin.Context) error {
-	if err := (HostHealth{s.parts.Host}).CheckLive(); err != nil {
+	if err := (HostHealth{s.port.Host}).CheckLive(); err != nil {
 		return err
 	}
 	return replyOK(c)
@@ -58,7 +58,7 @@ func (s *Server) getMachineReadyz(c *gin.Context) error {
 		return httpio.BadRequest(fmt.Errorf("%s: %.40q is unknown", headerAllow, allow),
 			"the only value is uninitialised")
 	}
-	ctx, host := c.Request.Context(), HostHealth{s.parts.Host}
+	ctx, host := c.Request.Context(), HostHealth{s.port.Host}
 	if err := host.CheckReady(ctx); err != nil {
 		return err
 	}
@@ -106,10 +106,10 @@ func (h HostHealth) CheckReady(ctx context.Context) error {
 
 // stoppedNeighbours returns why nodes of this machine have stopped, or nil.
 func (s *Server) stoppedNeighbours() (stopped map[paxos.NodeID]string) {
-	if s.parts.Host == nil {
+	if s.port.Host == nil {
 		return nil
 	}
-	for _, n := range s.parts.Host.Nodes() {
+	for _, n := range s.port.Host.Nodes() {
 		if n.Stopped != "" {
 			stopped = map[paxos.NodeID]string{n.ID: n.Stopped} // only a learner stops alone
 		}

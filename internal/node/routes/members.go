@@ -52,7 +52,7 @@ func (s *Server) getMembers(c *gin.Context) error {
 func (s *Server) replyMembers(c *gin.Context, question paxos.Number) error {
 	m := api.Membership{Holders: []paxos.NodeID{}, Running: []paxos.NodeID{}, Disks: []api.SeenDisk{}}
 	if err := s.Look(c, func() {
-		known, own := s.Learner.Known(), s.parts.Machine.Members()
+		known, own := s.Learner.Known(), s.role.Machine.Members()
 		if m.Cluster, m.Configuration = known.Cluster, known.Configuration; own.Configuration != nil &&
 			own.Configuration.At == known.At() {
 			m.Holders = append(m.Holders, own.Holders...)
@@ -131,7 +131,7 @@ func (s *Server) plan(ask *api.MemberChange, question paxos.Number) (change paxo
 	switch {
 	case errors.Is(err, learner.ErrUnsound) || errors.Is(err, learner.ErrNotInLog):
 		return change, false, err
-	case change.Equal(&s.parts.Machine.Members().Configuration.Set):
+	case change.Equal(&s.role.Machine.Members().Configuration.Set):
 		return change, true, nil
 	case ask.Base != 0 && ask.Base != change.Base:
 		return change, false, paxos.ErrOtherBase
@@ -141,15 +141,15 @@ func (s *Server) plan(ask *api.MemberChange, question paxos.Number) (change paxo
 
 // checkMachines refuses a change that is unsafe because of machines. It must be called in the loop.
 func (s *Server) checkMachines(ask *api.MemberChange) error {
-	own := s.parts.Settings.ID.Machine()
+	own := s.Settings.ID.Machine()
 	isOther := func(id paxos.NodeID) bool { return id.Machine() != own }
 	grows := slices.ContainsFunc(slices.Concat(ask.Acceptors, ask.Learners), isOther)
-	if grows && s.parts.Host != nil && s.parts.Host.IsAlone() {
+	if grows && s.port.Host != nil && s.port.Host.IsAlone() {
 		return httpbase.NewProblem("machine-alone", http.StatusConflict,
 			own+" initialises itself on an empty directory, so after a lost disk it would begin a second cluster",
 			unchanged+"from now on start "+own+" with --join and a new machine's gossip address, such as HOST:16001")
 	}
-	if id := s.firstMachine(ask); id != "" && s.parts.Machine.Version() < paxos.MachinesVersion {
+	if id := s.firstMachine(ask); id != "" && s.role.Machine.Version() < paxos.MachinesVersion {
 		return httpbase.NewProblem("wrong-release", http.StatusConflict,
 			fmt.Sprintf("%s runs on a machine, and machines need cluster version %d", id, paxos.MachinesVersion),
 			unchanged+"paxosctl version says what is missing")
@@ -159,7 +159,7 @@ func (s *Server) checkMachines(ask *api.MemberChange) error {
 
 // firstMachine returns a wanted member that runs on a machine, or "". Older releases cannot find such a node.
 func (s *Server) firstMachine(ask *api.MemberChange) paxos.NodeID {
-	for _, m := range s.parts.Gossip.Members() {
+	for _, m := range s.links.Gossip.Members() {
 		if m.Machine != "" && (slices.Contains(ask.Acceptors, m.ID) || slices.Contains(ask.Learners, m.ID)) {
 			return m.ID
 		}
@@ -173,7 +173,7 @@ func (s *Server) propose(ctx context.Context, change *paxos.Configure, timeout t
 	defer cancel()
 	outcome := make(chan error, 1)
 	err := s.Loop.Await(ctx, func() bool {
-		now := s.parts.Machine.Members().Configuration
+		now := s.role.Machine.Members().Configuration
 		switch {
 		case now.At == change.Base:
 			s.Learner.Change(*change) // which waits between two copies
@@ -218,7 +218,7 @@ func membersProblem(err error) error {
 // postRetire lets a proposer hand over, and stand no more.
 func (s *Server) postRetire(c *gin.Context) error {
 	var successor paxos.NodeID
-	for _, id := range s.parts.Gossip.Of(paxos.ProposerRole) {
+	for _, id := range s.links.Gossip.Of(paxos.ProposerRole) {
 		if id != s.Settings.ID {
 			successor = cmp.Or(successor, id)
 		}
@@ -227,7 +227,7 @@ func (s *Server) postRetire(c *gin.Context) error {
 		return httpbase.NewProblem("last-proposer", http.StatusConflict, "no other proposer is running",
 			unchanged+"start one first")
 	}
-	p := s.parts.Proposer
+	p := s.role.Proposer
 	if err := s.Look(c, func() { p.Stop(successor, s.Settings.Ticks(retireLimit)) }); err != nil {
 		return err
 	}
@@ -245,7 +245,7 @@ func (s *Server) postRecover(c *gin.Context) error {
 	}
 	switch {
 	case ask.Step == "leave":
-		if err := s.parts.Leave(c.Request.Context()); err != nil {
+		if err := s.role.Leave(c.Request.Context()); err != nil {
 			return s.Stuck(err)
 		}
 	case ask.Step != "join":
@@ -261,7 +261,7 @@ func (s *Server) postRecover(c *gin.Context) error {
 			return httpbase.NewProblem("not-left", http.StatusConflict,
 				fmt.Sprintf("%s has not left its cluster", s.Settings.ID), unchanged+hint)
 		}
-		s.parts.Join(ask.Cluster, ask.Store)
+		s.role.Join(ask.Cluster, ask.Store)
 	}
 	return httpio.Reply(c, http.StatusOK, map[string]any{"node": s.Settings.ID})
 }
@@ -271,5 +271,5 @@ func (s *Server) takesNoPart() bool {
 	if l := s.Learner; l != nil {
 		return l.Left()
 	}
-	return s.parts.Acceptor.Discardable()
+	return s.role.Acceptor.Discardable()
 }

@@ -139,7 +139,7 @@ func (s *Server) readJSON(c *gin.Context, m *postedMessage, b []byte) (err error
 
 func (s *Server) header(ctx context.Context) (paxos.Header, error) {
 	var h paxos.Header
-	if err := s.Inspect(ctx, func() { h = s.role.Header() }); err != nil {
+	if err := s.Inspect(ctx, func() { h = s.role.Core().Header() }); err != nil {
 		return paxos.Header{}, err // h may still be written to
 	}
 	return h, nil
@@ -216,7 +216,7 @@ func statusOf(m paxos.Message) int {
 
 // openStream opens a stream: the same messages, without a request for each.
 func (s *Server) openStream(c *gin.Context) error {
-	header, protocol := c.Request.Header, s.parts.Hub.Protocol
+	header, protocol := c.Request.Header, s.links.Hub.Protocol
 	peer := paxos.NodeID(header.Get(transport.HeaderFrom))
 	switch {
 	case header.Get("Upgrade") != protocol:
@@ -230,7 +230,7 @@ func (s *Server) openStream(c *gin.Context) error {
 	case header.Get(transport.HeaderTo) != string(s.Settings.ID):
 		return &serve.Error{Code: serve.WrongNode, Detail: fmt.Sprintf("this is %s, not %s", s.Settings.ID,
 			header.Get(transport.HeaderTo))}
-	case header.Get(transport.HeaderConfig) != s.stamp.String() && s.parts.Hub.SeedsMustAgree(header):
+	case header.Get(transport.HeaderConfig) != s.stamp.String() && s.links.Hub.SeedsMustAgree(header):
 		return &serve.Error{Code: serve.WrongConfiguration, Hint: "all nodes need the same --acceptors",
 			Detail: fmt.Sprintf("this node's acceptor configuration is %s, the sender's is %s", s.stamp,
 				header.Get(transport.HeaderConfig))}
@@ -239,12 +239,12 @@ func (s *Server) openStream(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	s.parts.Hub.SetVersions(c.Writer.Header())
-	if err := s.parts.Hub.CheckVersions(peer, header); err != nil {
+	s.links.Hub.SetVersions(c.Writer.Header())
+	if err := s.links.Hub.CheckVersions(peer, header); err != nil {
 		return httpbase.NewProblem("wrong-release", http.StatusConflict, err.Error(), "docs/operate/upgrade.md")
 	}
 	if role == "" || role == paxos.AcceptorRole {
-		if err := s.parts.Hub.HearLives(peer, header); err != nil {
+		if err := s.links.Hub.HearLives(peer, header); err != nil {
 			return httpio.BadRequest(err, "")
 		}
 	}
@@ -253,7 +253,7 @@ func (s *Server) openStream(c *gin.Context) error {
 	if err != nil {
 		return err
 	}
-	s.parts.Hub.Accept(transport.Connection{Conn: conn, Socket: httpbase.Innermost(conn), Buffered: buffered.Reader,
+	s.links.Hub.Accept(transport.Connection{Conn: conn, Socket: httpbase.Innermost(conn), Buffered: buffered.Reader,
 		Peer: peer, Role: role,
 		Start: header.Get(transport.HeaderStart)})
 	return nil

@@ -26,8 +26,8 @@ func (s *Server) askNode(ctx context.Context, n certs.Node, target string, quest
 	if err != nil {
 		return err
 	}
-	s.parts.Hub.Dialer.SetCluster(request.Header)
-	asker := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: s.parts.Hub.Dialer.To(n)}}
+	s.links.Hub.Dialer.SetCluster(request.Header)
+	asker := http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: s.links.Hub.Dialer.To(n)}}
 	response, err := asker.Do(request)
 	if err != nil {
 		return err
@@ -46,7 +46,7 @@ func getFromAll[T any](ctx context.Context, s *Server, role paxos.RoleName, ids 
 	var asking sync.WaitGroup
 	for i, id := range ids {
 		asking.Go(func() {
-			for _, address := range s.parts.Hub.Addresses(id) {
+			for _, address := range s.links.Hub.Addresses(id) {
 				if answer := new(T); s.askNode(ctx, certs.Node{Role: role, ID: id}, address+path, nil, answer) == nil {
 					answers[i] = answer
 					return

@@ -20,7 +20,7 @@ import (
 func (s *Server) getLeader(c *gin.Context) error {
 	var l api.Leader
 	if err := s.Look(c, func() {
-		st := s.parts.Proposer.Status()
+		st := s.role.Proposer.Status()
 		l = api.Leader{Node: s.Settings.ID, Leading: st.Leading, Leader: st.Leader, Ballot: st.Ballot,
 			Phase:  st.Phase.String(),
 			Chosen: st.Chosen, Answering: st.Answering, Needed: st.Needed}
@@ -36,7 +36,7 @@ func (s *Server) getLeader(c *gin.Context) error {
 
 func (s *Server) address(id paxos.NodeID) string {
 	if id != "" {
-		if list := s.parts.Hub.Addresses(id); len(list) > 0 {
+		if list := s.links.Hub.Addresses(id); len(list) > 0 {
 			return list[0]
 		}
 	}
@@ -49,7 +49,7 @@ func (s *Server) readProposal(c *gin.Context, m *postedMessage, b []byte) error 
 	var form struct{ Value json.RawMessage }
 	_ = json.Unmarshal(b, &form) // the strict decoder of either form names what is wrong
 	if m.value = form.Value != nil; m.value {
-		key, command, err := s.frontend.ReadValue(c, b)
+		key, command, err := s.port.Frontend.ReadValue(c, b)
 		if err != nil {
 			return err
 		}
@@ -66,7 +66,7 @@ func (s *Server) readProposal(c *gin.Context, m *postedMessage, b []byte) error 
 	}
 	// What has no admission watermark is admitted here and now.
 	var chosen paxos.Slot
-	if err := s.Inspect(c.Request.Context(), func() { chosen = s.parts.Proposer.Status().Chosen }); err != nil {
+	if err := s.Inspect(c.Request.Context(), func() { chosen = s.role.Proposer.Status().Chosen }); err != nil {
 		return err
 	}
 	commands := m.Message.(paxos.Propose).Commands

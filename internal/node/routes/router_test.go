@@ -20,7 +20,7 @@ import (
 // newBareServer returns a server that has only a router, with the middleware InParts and no routes.
 func newBareServer(t *testing.T) *Server {
 	node := &serve.Node{Settings: &config.Settings{Role: paxos.ClientRole}, Life: t.Context()}
-	s := &Server{Router: NewRouter(nil), frontend: noFrontend{},
+	s := &Server{Router: NewRouter(nil), port: Port{Frontend: noFrontend{}},
 		Endpoint: &httpio.Endpoint{Node: node, PartTimeout: time.Minute}}
 	s.Router.Engine.Use(s.InParts)
 	return s

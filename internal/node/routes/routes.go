@@ -17,18 +17,18 @@ type Groups struct {
 // routes returns a router with the middleware and the routes of this node's role.
 func (s *Server) routes() *Router {
 	r := NewRouter(s.Measures.Requests)
-	r.Engine.Use(s.InParts, s.frontend.Prepare, s.guard(r.unrouted), httpio.Timed(r.metricOf))
+	r.Engine.Use(s.InParts, s.port.Frontend.Prepare, s.guard(r.unrouted), httpio.Timed(r.metricOf))
 	r.Engine.NoRoute(httpio.Handle(s.noRoute))
 	r.Engine.NoMethod(httpio.Handle(s.noMethod))
 	group := func(of Class, certificates ...gin.HandlerFunc) Group {
-		before, after := s.frontend.Guards(of)
+		before, after := s.port.Frontend.Guards(of)
 		return r.Group(of, slices.Concat(before, certificates, after)...)
 	}
 	g := Groups{Open: group(Open), Login: group(Login, s.certifiedOnly), User: group(User, s.certifiedOnly),
-		Admin: group(Admin, s.certifiedOnly), Peer: group(Peers, s.parts.PeersOnly),
+		Admin: group(Admin, s.certifiedOnly), Peer: group(Peers, PeersOnly(s.Endpoint)),
 		Operator: group(Operators, s.operatorsOnly), RootOperator: group(RootOperators, s.operatorsOnly)}
 	s.nodeRoutes(g)
-	if s.parts.Host != nil {
+	if s.port.Host != nil {
 		s.machineRoutes(g)
 	}
 	switch s.Settings.Role {
@@ -41,7 +41,7 @@ func (s *Server) routes() *Router {
 	case paxos.ClientRole:
 		s.clientRoutes(g)
 	}
-	s.frontend.AddRoutes(g)
+	s.port.Frontend.AddRoutes(g)
 	return r
 }
 
@@ -50,7 +50,7 @@ func (s *Server) nodeRoutes(g Groups) {
 	g.Open.GET("/livez", s.getLivez)
 	g.Open.GET("/readyz", s.getReadyz)
 	g.Open.GET("/view-logs", s.viewLogs, "since", "limit", "kind", "format", "follow", "slot", "newest")
-	g.Open.Mount("/metrics", gin.WrapH(s.parts.MetricsHandler))
+	g.Open.Mount("/metrics", gin.WrapH(s.port.Metrics))
 	g.Open.GET("/gossip/nodes", s.getGossip)
 	g.Peer.POST("/gossip", s.postGossip)
 }

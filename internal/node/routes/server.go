@@ -12,54 +12,31 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"paxos/acceptor"
-	"paxos/client/api"
-	"paxos/client/session"
 	"paxos/gossip"
 	"paxos/internal/base/metrics"
 	"paxos/internal/base/tuning"
 	"paxos/internal/http/http1"
 	"paxos/internal/http/httpbase"
 	"paxos/internal/http/httpio"
-	"paxos/internal/node"
 	"paxos/internal/node/transport"
-	"paxos/internal/rsm"
-	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
-	"paxos/proposer"
 )
 
-// Parts are what a server serves. Exactly one role is set (a learner in serve.Node). Only the loop may touch the role
-// and Machine.
-type Parts struct {
-	*httpio.Endpoint
-	EndLife        func() // ends Life
-	Hub            *transport.Hub
-	Identity       *tlsnet.Identity // nil for no TLS
-	EdgeIdentity   *tlsnet.Identity // of a front end with a certificate of its own; nil for none
-	Gossip         *gossip.Gossip
-	Version        string
-	Metrics        *metrics.Set
-	MetricsHandler *metrics.Page // of Metrics, once it is complete
-	Guard          *httpbase.Guard
-	Faults         *httpbase.Faults
-	Host           Host // nil if the process has one node
-	Rules          rsm.Rules
+// Links are how a node finds and reaches the other nodes.
+type Links struct {
+	Hub    *transport.Hub
+	Gossip *gossip.Gossip
+}
 
-	Acceptor *acceptor.Acceptor
-	Proposer *proposer.Proposer
-	Session  *session.Session
-	Machine  node.Machine // of a learner
-
-	// These are nil at a node without a disk. Leave and Join are the steps of a recovery.
-	Starts func() uint64
-	Disk   func() *api.Disk
-	Leave  func(context.Context) error
-	Join   func(cluster paxos.ClusterID, store paxos.StoreID)
-
-	// These are a learner's: its disk, what it knows of the cluster's version, and how to raise that without waiting.
-	LearnerDisk    *node.LearnerDisk
-	ClusterVersion func() *api.ClusterVersion
-	RaiseVersion   func(context.Context) (api.ClusterVersion, error)
+// Port is what a node's HTTP port has besides the routes of its role.
+type Port struct {
+	Frontend Frontend // nil if the state machine has no routes
+	Host     Host     // nil if the process has one node
+	Guard    *httpbase.Guard
+	Faults   *httpbase.Faults
+	Metrics  *metrics.Page
+	Version  string // of the program
+	EndLife  func() // ends serve.Node.Life
 }
 
 // Server answers a node's HTTP.
@@ -69,9 +46,9 @@ type Server struct {
 	HTTP   *http.Server
 	Fast   *http1.Listener // accepts the connections, and hands them over to HTTP
 
-	parts      *Parts
-	frontend   Frontend
-	role       paxos.Role
+	role       Role
+	links      Links
+	port       Port
 	stamp      paxos.Stamp
 	ready      atomic.Bool               // a learner or client service could take its part once
 	count      atomic.Pointer[voteCount] // of an acceptor
@@ -89,24 +66,14 @@ const (
 	stuckAfter    = 10 * time.Second // a loop that did not turn for so long
 )
 
-// New returns a server. frontend may be nil. Call New before the loop runs.
-func New(p *Parts, frontend Frontend) *Server {
-	if frontend == nil {
-		frontend = noFrontend{p}
+// New returns a server. Call it before the loop runs.
+func New(e *httpio.Endpoint, role Role, links Links, port Port) *Server {
+	if port.Frontend == nil {
+		port.Frontend = noFrontend{e}
 	}
-	s := &Server{Endpoint: p.Endpoint, parts: p, frontend: frontend, stamp: p.Settings.Seeds().Stamp(),
+	s := &Server{Endpoint: e, role: role, links: links, port: port, stamp: e.Settings.Seeds().Stamp(),
 		installing: semaphore.NewWeighted(1)}
-	s.count.Store(&voteCount{confirmed: p.Acceptor == nil || p.Acceptor.Status().Standing != paxos.Member})
-	switch {
-	case p.Acceptor != nil:
-		s.role = p.Acceptor
-	case p.Proposer != nil:
-		s.role = p.Proposer
-	case p.Learner != nil:
-		s.role = p.Learner
-	default:
-		s.role = p.Session
-	}
+	s.count.Store(&voteCount{confirmed: role.Acceptor == nil || role.Acceptor.Status().Standing != paxos.Member})
 	httpio.Quietly(func() { s.Router = s.routes() })
 	s.Fast = s.newListener()
 	s.HTTP = &http.Server{
@@ -115,15 +82,15 @@ func New(p *Parts, frontend Frontend) *Server {
 		ReadTimeout:       bodyTimeout,
 		IdleTimeout:       idleTimeout,
 		MaxHeaderBytes:    httpbase.FewBytes,
-		ErrorLog:          p.Faults.Logger(),
+		ErrorLog:          port.Faults.Logger(),
 		ConnState:         s.Fast.ConnState,
 		ConnContext:       httpio.WithPeer,
 	}
-	if p.Settings.FastPath { // the fast path may have used fastTimeout of each limit
+	if s.Settings.FastPath { // the fast path may have used fastTimeout of each limit
 		s.HTTP.ReadHeaderTimeout -= fastTimeout
 		s.HTTP.ReadTimeout -= fastTimeout
 	}
-	s.HTTP.RegisterOnShutdown(p.EndLife)
+	s.HTTP.RegisterOnShutdown(port.EndLife)
 	return s
 }
 
@@ -132,7 +99,7 @@ func (s *Server) Serve(l net.Listener) error {
 	var running sync.WaitGroup
 	defer running.Wait()
 	running.Go(func() { s.catchUp(s.Life) })
-	if s.parts.Acceptor != nil {
+	if s.role.Acceptor != nil {
 		running.Go(func() { s.followCount(s.Life) })
 	}
 	running.Go(func() { s.Fast.Serve(httpbase.LimitConnections(l, s.Settings.MaxConnections)) })
@@ -151,8 +118,8 @@ func (s *Server) Shutdown(ctx context.Context, stopLoop func()) {
 		drained := make(chan error, 1)
 		go func() { drained <- s.Fast.Shutdown(ctx) }()
 		err := s.HTTP.Shutdown(ctx)
-		s.parts.EndLife()
-		return errors.Join(err, s.frontend.WaitForStreams(ctx), <-drained)
+		s.port.EndLife()
+		return errors.Join(err, s.port.Frontend.WaitForStreams(ctx), <-drained)
 	}
 	err := wait(ctx)
 	stopLoop()
@@ -162,7 +129,7 @@ func (s *Server) Shutdown(ctx context.Context, stopLoop func()) {
 		cancel()
 		s.Fast.Abort()
 		_ = s.HTTP.Close()
-		s.frontend.CutStreams()
+		s.port.Frontend.CutStreams()
 	}
 }
 
@@ -170,9 +137,9 @@ func (s *Server) Shutdown(ctx context.Context, stopLoop func()) {
 // the requests of the frontend.
 func (s *Server) newListener() *http1.Listener {
 	options := http1.Options{
-		AllowHost:      s.parts.Guard.AllowsHost,
-		OnPanic:        s.parts.Faults.Panicked,
-		OnAcceptError:  s.parts.Faults.AcceptFailed,
+		AllowHost:      s.port.Guard.AllowsHost,
+		OnPanic:        s.port.Faults.Panicked,
+		OnAcceptError:  s.port.Faults.AcceptFailed,
 		FirstTimeout:   headerTimeout,
 		IdleTimeout:    idleTimeout,
 		ReadTimeout:    fastTimeout,
@@ -180,11 +147,11 @@ func (s *Server) newListener() *http1.Listener {
 		MaxBodyBytes:   httpio.FastBytes,
 		KeepHandedOver: !tuning.Has(s.Settings.Tuning, tuning.Connections),
 	}
-	if s.parts.Identity != nil {
+	if s.links.Hub.Dialer.Identity != nil {
 		options.Secure = s.secure
 	}
 	if s.Settings.FastPath {
-		options.Route = s.frontend.FastRouter(s.Router)
+		options.Route = s.port.Frontend.FastRouter(s.Router)
 	}
 	return http1.New(options)
 }

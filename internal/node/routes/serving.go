@@ -34,8 +34,8 @@ var judges = []paxos.RoleName{paxos.ClientRole, paxos.AcceptorRole, paxos.Propos
 
 // Judge returns the judgement of this node's process. It must not be called in a loop.
 func (s *Server) Judge(ctx context.Context) Judgement {
-	if s.parts.Host != nil {
-		return HostHealth{s.parts.Host}.Judge(ctx)
+	if s.port.Host != nil {
+		return HostHealth{s.port.Host}.Judge(ctx)
 	}
 	return s.judgeRole(ctx)
 }
@@ -63,8 +63,8 @@ func (s *Server) judgeRole(ctx context.Context) Judgement {
 
 func (s *Server) judgeInLoop() Judgement {
 	var leader paxos.NodeID
-	switch p := s.parts; {
-	case s.role.Header().Cluster.IsZero():
+	switch p := s.role; {
+	case s.role.Core().Header().Cluster.IsZero():
 		return Judgement{Obstacle: noCluster + s.strangerAtSeed()}
 	case p.Session != nil:
 		contact := p.Session.Status().Contact
@@ -106,7 +106,7 @@ func (h HostHealth) awaitsInit(ctx context.Context) bool {
 		return false
 	}
 	s, found := nodes[i].Server, make(chan proposer.Status, 1)
-	if s.Inspect(ctx, func() { found <- s.parts.Proposer.Status() }) != nil {
+	if s.Inspect(ctx, func() { found <- s.role.Proposer.Status() }) != nil {
 		return false
 	}
 	status, blank := <-found, 0

@@ -161,7 +161,7 @@ func (s *Server) takeSlot(c *gin.Context, o object) (slot paxos.Slot, err error)
 }
 
 func (s *Server) readShortValue(c *gin.Context, slot paxos.Slot, text json.RawMessage) (paxos.Value, error) {
-	_, command, err := s.frontend.ReadValue(c, fmt.Appendf(nil, `{"value":%s}`, text))
+	_, command, err := s.port.Frontend.ReadValue(c, fmt.Appendf(nil, `{"value":%s}`, text))
 	return shortValue(slot, command), err
 }
 
@@ -229,7 +229,7 @@ func (s *Server) shortText(e paxos.Entry) *string {
 		return nil
 	}
 	command := e.Value.Commands[valueSequence-1].Body
-	text, isValue := s.frontend.ValueOf(command)
+	text, isValue := s.port.Frontend.ValueOf(command)
 	if isValue && shortValue(e.Slot, command).Digest() == e.Value.Digest() {
 		return &text
 	}

@@ -27,7 +27,7 @@ func (s *Server) getSlots(c *gin.Context) error {
 		if l := s.Learner; l != nil {
 			cellOf, row.Floor, row.Applied = s.learnerCell, l.Floor(), l.Applied()
 		} else {
-			status := s.parts.Acceptor.Status()
+			status := s.role.Acceptor.Status()
 			row.Floor, row.Highest = status.Floor, status.Highest
 		}
 		for i := range paxos.Slot(limit) {
@@ -42,7 +42,7 @@ func (s *Server) getSlots(c *gin.Context) error {
 }
 
 func (s *Server) acceptorCell(slot paxos.Slot) (api.Cell, bool) {
-	ballot := s.parts.Acceptor.Vote(slot)
+	ballot := s.role.Acceptor.Vote(slot)
 	return api.Cell{Slot: slot, Ballot: ballot.String()}, !ballot.IsZero()
 }
 

@@ -13,7 +13,7 @@ import (
 
 // noRoute answers a request whose path has no route, and lists the paths that have one.
 func (s *Server) noRoute(c *gin.Context) error {
-	hint, answered := s.frontend.AnswerUnrouted(c)
+	hint, answered := s.port.Frontend.AnswerUnrouted(c)
 	if answered {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (s *Server) noMethod(c *gin.Context) error {
 	if strings.HasPrefix(c.Request.URL.Path, "/debug/pprof/") {
 		c.Header("Allow", "GET, HEAD")
 	}
-	hint, _ := s.frontend.AnswerUnrouted(c)
+	hint, _ := s.port.Frontend.AnswerUnrouted(c)
 	return httpbase.NewProblem("wrong-method", http.StatusMethodNotAllowed,
 		fmt.Sprintf("%s does not accept %s", c.Request.URL.Path, c.Request.Method),
 		hint+"it takes "+c.Writer.Header().Get("Allow"))

@@ -125,7 +125,7 @@ func (s *Server) viewLogs(c *gin.Context) error {
 			list[i] = s.show(e)
 		}
 		answer := map[string]any{"node": s.Settings.ID, "role": s.Settings.Role, "state": state, "events": list,
-			"start": s.parts.Hub.Start(), "last": paxos.Number(last), "lost": paxos.Number(lost)}
+			"start": s.links.Hub.Start(), "last": paxos.Number(last), "lost": paxos.Number(lost)}
 		if v.newest {
 			answer["skipped"] = skipped
 		}

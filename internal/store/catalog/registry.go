@@ -13,16 +13,16 @@ import (
 	"time"
 
 	"paxos/internal/base/network"
-	"paxos/internal/node/config"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
 	"paxos/internal/store/flat"
+	"paxos/internal/store/storeconfig"
 	"paxos/kv"
 )
 
 // Options are the parts of a client service that a Registry uses.
 type Options struct {
-	Settings *config.Settings
+	Settings *storeconfig.Settings
 	Store    *flat.Store
 	Network  *network.Network // for probes
 	// User proves who the copy and the checker are, if the store has users. It is zero without --catalog-user.

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"paxos/internal/node"
-	"paxos/internal/node/config"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/storeconfig"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -21,7 +21,7 @@ import (
 func New(t testing.TB) (*store.Store, *store.Reader) {
 	t.Helper()
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
-	settings := config.Flags(flags, paxos.ClientRole)
+	settings := storeconfig.Flags(flags, paxos.ClientRole)
 	if err := flags.Parse([]string{"--id", "client1", "--tick", "10ms"}); err != nil {
 		t.Fatal(err)
 	}
@@ -32,7 +32,8 @@ func New(t testing.TB) (*store.Store, *store.Reader) {
 	}
 	loop := node.New(node.Options{Role: role, Network: nowhere{}, Tick: settings.Tick, Now: time.Now})
 	ctx, cancel := context.WithCancel(context.Background())
-	n := &store.Node{Node: &serve.Node{Settings: settings, Loop: loop, Started: time.Now(), Life: ctx}}
+	n := &store.Node{Settings: settings,
+		Node: &serve.Node{Settings: settings.Settings, Loop: loop, Started: time.Now(), Life: ctx}}
 	reader := store.NewReader(n, role.machine)
 	reader.LogTime = logTime
 	ended := make(chan error, 1)

@@ -117,17 +117,17 @@ func (c *conn) take(b []byte) (int, error) {
 func (c *conn) send() {
 	n := c.owner.net
 	for len(c.unsent) > 0 && !time.Now().Before(c.nextSend.at) {
-		if !n.drops(c.peer.at, c.at) {
+		if !n.drops(c.peer.at, c.at, 0) {
 			c.unacked = 0
 		}
-		if n.drops(c.at, c.peer.at) || c.unacked >= maxUnacked {
+		data := c.unsent[0].data
+		if n.drops(c.at, c.peer.at, len(data)) || c.unacked >= maxUnacked {
 			c.nextSend.set(n, time.Now().Add(min(firstRetry<<c.retries, lastRetry)), c.send)
 			if c.retries++; c.retries > maxRetries {
 				c.fail(syscall.ETIMEDOUT)
 			}
 			break
 		}
-		data := c.unsent[0].data
 		left, arrives := n.transmit(c.at.Addr(), c.peer.at.Addr(), len(data))
 		c.unsent, c.inflight = c.unsent[1:], append(c.inflight, segment{data, arrives})
 		c.unacked, c.retries = c.unacked+1, 0
@@ -150,7 +150,7 @@ func (c *conn) deliver() {
 			c.peer.eof = true
 		case !c.peer.closed:
 			c.peer.received.Write(s.data)
-		case !c.owner.net.drops(c.peer.at, c.at):
+		case !c.owner.net.drops(c.peer.at, c.at, 0):
 			c.failAfterPeerData()
 		}
 		c.pending -= len(s.data)

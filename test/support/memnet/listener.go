@@ -82,7 +82,7 @@ func (p *Process) connect(to netip.AddrPort) (*conn, error) {
 	p.net.mu.Lock()
 	defer p.net.mu.Unlock()
 	from, err := bind(p, netip.AddrPortFrom(p.ip, 0), p.net.listeners)
-	if err != nil || p.net.drops(from, to) || p.net.drops(to, from) {
+	if err != nil || p.net.drops(from, to, 0) || p.net.drops(to, from, 0) {
 		return nil, err
 	}
 	l := p.net.listeners[to]

@@ -21,7 +21,9 @@ const baseDelay = 200 * time.Microsecond
 
 // Link describes one direction between two hosts. The zero value has no faults.
 type Link struct {
-	Cut       bool
+	Cut bool
+	// DropsFrom, if not 0, drops packets with at least so many bytes of data. With 1 only handshakes and ACKs pass.
+	DropsFrom int
 	Delay     time.Duration
 	Bandwidth int // bits a second, shared by all connections; 0 means no limit
 }
@@ -30,6 +32,7 @@ type link struct {
 	Link
 	busyUntil time.Time // when the bytes that have entered the link will have left the sender
 	sent      int
+	blocked   []uint16 // ports of the receiver
 }
 
 // Net is a network. It is safe for concurrent use.
@@ -38,7 +41,6 @@ type Net struct {
 	listeners   map[netip.AddrPort]*listener
 	packetConns map[netip.AddrPort]*packetConn
 	links       map[[2]netip.Addr]*link
-	blocked     map[netip.AddrPort]bool
 	off         map[netip.Addr]bool // hosts without power
 	lastPort    uint16
 
@@ -52,7 +54,6 @@ func New() *Net {
 		listeners:   map[netip.AddrPort]*listener{},
 		packetConns: map[netip.AddrPort]*packetConn{},
 		links:       map[[2]netip.Addr]*link{},
-		blocked:     map[netip.AddrPort]bool{},
 		off:         map[netip.Addr]bool{},
 		names:       map[string][]netip.Addr{},
 	}
@@ -67,16 +68,20 @@ func (n *Net) locked(f func()) {
 // SetLink sets the faults of one direction.
 func (n *Net) SetLink(from, to netip.Addr, l Link) { n.locked(func() { n.link(from, to).Link = l }) }
 
-// Block drops all traffic between a port and other hosts, as a firewall does.
-func (n *Net) Block(port netip.AddrPort) { n.locked(func() { n.blocked[port] = true }) }
+// Block drops all that one host sends to a port, as a firewall does.
+func (n *Net) Block(from netip.Addr, to netip.AddrPort) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	l := n.link(from, to.Addr())
+	l.blocked = append(l.blocked, to.Port())
+}
 
 // Heal undoes every SetLink and Block.
 func (n *Net) Heal() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	clear(n.blocked)
 	for _, l := range n.links {
-		l.Link = Link{}
+		l.Link, l.blocked = Link{}, nil
 	}
 }
 
@@ -112,10 +117,15 @@ func (n *Net) link(from, to netip.Addr) *link {
 	return n.links[key]
 }
 
-// drops reports whether a packet is lost.
-func (n *Net) drops(from, to netip.AddrPort) bool {
+// drops reports whether a packet with so many bytes of data is lost.
+func (n *Net) drops(from, to netip.AddrPort, bytes int) bool {
 	a, b := from.Addr(), to.Addr()
-	return a != b && (n.link(a, b).Cut || n.off[a] || n.off[b] || n.blocked[from] || n.blocked[to])
+	if a == b {
+		return false
+	}
+	l := n.link(a, b)
+	return l.Cut || l.DropsFrom > 0 && bytes >= l.DropsFrom || n.off[a] || n.off[b] ||
+		slices.Contains(l.blocked, to.Port())
 }
 
 // transmit puts bytes on a link behind those that are already on it. It returns when they have left, and when they

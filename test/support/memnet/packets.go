@@ -60,7 +60,7 @@ func (c *packetConn) WriteTo(b []byte, address net.Addr) (int, error) {
 	if !c.owner.sockets[c] {
 		return 0, c.error("write", net.ErrClosed)
 	}
-	if !n.drops(c.at, to) {
+	if !n.drops(c.at, to, len(b)) {
 		p := packet{c.at, bytes.Clone(b)}
 		_, arrives := n.transmit(c.at.Addr(), to.Addr(), len(b))
 		new(alarm).set(n, arrives, func() {

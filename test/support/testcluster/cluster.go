@@ -182,6 +182,14 @@ func (c *Cluster) SetLink(from, to *Host, l memnet.Link) {
 // Cut drops all that one host sends to another.
 func (c *Cluster) Cut(from, to *Host) { c.SetLink(from, to, memnet.Link{Cut: true}) }
 
+// Block closes one port of a host to the other hosts.
+func (c *Cluster) Block(h *Host, port int) {
+	c.Logf("block port %d of %s", port, h)
+	for _, from := range c.Except(h) {
+		c.Net.Block(from.IP, netip.AddrPortFrom(h.IP, uint16(port)))
+	}
+}
+
 // Isolate cuts a group off from the cluster's other hosts, in both directions. The test still reaches all hosts.
 func (c *Cluster) Isolate(group ...*Host) {
 	c.Logf("isolate %v", group)

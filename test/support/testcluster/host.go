@@ -4,13 +4,14 @@ import (
 	"context"
 	"io"
 	"net/netip"
+	"strings"
 	"sync/atomic"
 	"testing/synctest"
 	"time"
 
 	"paxos/internal/base/network"
 	"paxos/internal/disk/wal/memfs"
-	"paxos/internal/node/assembly"
+	"paxos/internal/service"
 	"paxos/paxos"
 	"paxos/replica"
 	"paxos/test/support/memnet"
@@ -44,6 +45,7 @@ type life struct {
 	stop    func()
 	log     io.Writer
 	replica atomic.Pointer[replica.Replica]
+	status  atomic.Value // the last STATUS for systemd
 	ended   chan struct{}
 	err     error // may be read once ended is closed
 }
@@ -54,6 +56,18 @@ func (l *life) Write(line []byte) (int, error) {
 		return len(line), nil
 	}
 	return l.log.Write(line)
+}
+
+func (l *life) notify(state string) error {
+	_, status, _ := strings.Cut(state, "STATUS=")
+	l.status.Store(status)
+	return nil
+}
+
+// SystemdStatus returns the last status that the running process has reported to systemd.
+func (h *Host) SystemdStatus() string {
+	status, _ := h.life.status.Load().(string)
+	return status
 }
 
 func (h *Host) String() string { return h.Name }
@@ -97,8 +111,8 @@ func (h *Host) Start() {
 	l.alive, l.kill = context.WithCancel(context.Background())
 	ctx, stop := context.WithCancel(l.alive)
 	h.life, l.stop = l, stop
-	env := assembly.Environment{Network: network.New(l.process),
-		Disk: &volume{Disk: h.Disk, limits: &h.limits, alive: l.alive}}
+	env := service.Environment{Log: l, Systemd: l.notify}
+	env.Network, env.Disk = network.New(l.process), &volume{Disk: h.Disk, limits: &h.limits, alive: l.alive}
 	run := h.program(env, l)
 	c.lives.Go(func() {
 		defer close(l.ended)

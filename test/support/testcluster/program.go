@@ -10,10 +10,9 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"paxos/internal/node/assembly"
-	"paxos/internal/node/config"
 	"paxos/internal/security/certs"
 	"paxos/internal/service"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 	"paxos/replica"
 	"paxos/test/support/authority"
@@ -43,21 +42,21 @@ func (h *Host) HostName() string {
 func (h *Host) Address(port int) string { return net.JoinHostPort(h.HostName(), strconv.Itoa(port)) }
 
 // program returns the function that runs the host's process until ctx ends.
-func (h *Host) program(env assembly.Environment, l *life) func(ctx context.Context) error {
+func (h *Host) program(env service.Environment, l *life) func(ctx context.Context) error {
 	c, set := h.cluster, pflag.NewFlagSet("", pflag.ContinueOnError)
 	if h.Role != "" {
-		s := config.Flags(set, h.Role)
+		s := storeconfig.Flags(set, h.Role)
 		testutil.Must(c.t, set.Parse(h.arguments(set)), s.Check())
-		return func(ctx context.Context) error { return service.Run(ctx, s, env, l) }
+		return func(ctx context.Context) error { return service.Run(ctx, s, env) }
 	}
-	s := config.MachineFlags(set)
+	s := storeconfig.MachineFlags(set)
 	if c.options.StateMachine == nil {
 		testutil.Must(c.t, set.Parse(h.arguments(set)), s.Check())
-		return func(ctx context.Context) error { return service.RunMachine(ctx, s, env, l) }
+		return func(ctx context.Context) error { return service.RunMachine(ctx, s, env) }
 	}
 	settings, machine := replica.Config{Flags: h.arguments(set), Log: l}, c.options.StateMachine(h.Name)
 	return func(ctx context.Context) error {
-		r, err := replica.OpenIn(env, settings, machine)
+		r, err := replica.OpenIn(env.Environment, settings, machine)
 		if err == nil {
 			l.replica.Store(r)
 			<-ctx.Done()
@@ -72,7 +71,7 @@ func (h *Host) arguments(set *pflag.FlagSet) (args []string) {
 	seen := map[string]bool{}
 	for _, flag := range slices.Backward(slices.Concat(h.defaultFlags(), h.cluster.options.Flags, h.Flags)) {
 		name, _, _ := strings.Cut(strings.TrimPrefix(flag, "--"), "=")
-		if !seen[name] && (set.Lookup(name) != nil || !config.IsFlag(name)) {
+		if !seen[name] && (set.Lookup(name) != nil || !storeconfig.IsFlag(name)) {
 			args, seen[name] = append(args, flag), true
 		}
 	}

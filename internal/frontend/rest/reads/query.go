@@ -29,7 +29,7 @@ func (s *Server) PostQuery(c *gin.Context) error {
 	}
 	q, err := query.ReadQuery(body)
 	if err == nil { // what is read has no limit but the number of operations
-		limits := kv.Limits{KeyBytes: len(body), ValueBytes: kv.MaxValue, Operations: s.Settings.MaxOperations}
+		limits := kv.Limits{KeyBytes: len(body), ValueBytes: kv.MaxValue, Operations: s.Node.Settings.MaxOperations}
 		err = limits.Check(paxos.Command{Session: 1, Sequence: 1, Body: kv.Encode(q.Txn)})
 	}
 	if err != nil {

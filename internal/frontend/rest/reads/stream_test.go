@@ -41,7 +41,8 @@ func newLearner(t testing.TB) *learner {
 	life, l.stop = context.WithCancel(context.Background())
 	var reader *store.Reader
 	l.store, reader = storetest.New(t)
-	n := store.Node{Node: &serve.Node{Settings: l.store.Settings, Loop: l.store.Loop, Started: l.store.Started}}
+	n := store.Node{Settings: l.store.Settings,
+		Node: &serve.Node{Settings: l.store.Node.Node.Settings, Loop: l.store.Loop, Started: l.store.Started}}
 	n.Life = life // it ends before the loop does
 	base := &httpio.Endpoint{Node: n.Node, Log: log, PartTimeout: httpio.PartTimeout}
 	l.Server = New(&storeio.Endpoint{Endpoint: base, Node: &n}, reader)
@@ -113,7 +114,7 @@ func TestWhatAStreamCannotAnswerIsLeftToRequests(t *testing.T) {
 	testutil.Must(t, err)
 	c := l.open(t)
 	for name, frame := range map[string][]byte{
-		"no key": staleRead(7, ""), "too long a key": staleRead(7, strings.Repeat("k", l.Settings.MaxKeyBytes+1)),
+		"no key": staleRead(7, ""), "too long a key": staleRead(7, strings.Repeat("k", l.Node.Settings.MaxKeyBytes+1)),
 		"a large value": staleRead(7, "large"),
 		"what a session has seen": wire.AppendRead(nil,
 			wire.Read{ID: 7, Timeout: time.Second, Freshness: wire.AfterSession, Seen: 1 << 40}, "k"),

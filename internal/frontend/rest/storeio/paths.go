@@ -46,7 +46,7 @@ func (e *Endpoint) PathKey(c *gin.Context) (string, error) {
 func (e *Endpoint) CheckKey(key string) error { return e.keys().CheckKey(key) }
 
 func (e *Endpoint) keys() *client.TxnReader {
-	return &client.TxnReader{KeyBytes: e.Settings.MaxKeyBytes}
+	return &client.TxnReader{KeyBytes: e.Node.Settings.MaxKeyBytes}
 }
 
 // Span is one key, or all keys with a prefix, or those from key up to an end.

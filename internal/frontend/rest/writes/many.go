@@ -170,7 +170,7 @@ func (s *Server) readList(b []byte) ([]*pendingCommand, error) {
 		list = ask.Commands
 	}
 	if len(list) == 0 {
-		return nil, fmt.Errorf("commands is empty; 1 to %d are needed", s.Settings.MaxOperations)
+		return nil, fmt.Errorf("commands is empty; 1 to %d are needed", s.Node.Settings.MaxOperations)
 	}
 	commands := make([]*pendingCommand, len(list))
 	for i, o := range list {

@@ -154,7 +154,7 @@ func scanCommands(b []byte) (list []commandJSON, ok bool) {
 // would go over them three times (paxos.StrictJSON, maskItems).
 func (s *Server) scanPuts(b []byte) (ops []kv.Op, ok bool) {
 	in := scanner{b, true}
-	ops = make([]kv.Op, 0, min(bytes.Count(b, []byte(`"put"`)), s.Settings.MaxOperations))
+	ops = make([]kv.Op, 0, min(bytes.Count(b, []byte(`"put"`)), s.Node.Settings.MaxOperations))
 	in.list("then", func() {
 		var given bool
 		in.object(func(name []byte) {

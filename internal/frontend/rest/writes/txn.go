@@ -73,15 +73,15 @@ func (s *Server) readAnyTxn(b []byte) (kv.Txn, error) {
 
 // txnReader reads transactions of a body out of which items were taken.
 func (s *Server) txnReader(found items) *client.TxnReader {
-	return &client.TxnReader{KeyBytes: s.Settings.MaxKeyBytes, ValueBytes: s.Settings.MaxValueBytes, Item: found.of}
+	return &client.TxnReader{KeyBytes: s.Node.Settings.MaxKeyBytes, ValueBytes: s.Settings.MaxValueBytes, Item: found.of}
 }
 
 // checkShape refuses a body with more than --max-operations items in its lists, before it is decoded. The format of
 // the error takes that number.
 func (s *Server) checkShape(b []byte, format string) error {
-	err := jsonlines.CheckShape(b, s.Settings.MaxOperations)
+	err := jsonlines.CheckShape(b, s.Node.Settings.MaxOperations)
 	if _, tooMany := errors.AsType[kv.SizeError](err); tooMany {
-		return kv.Oversize(format, s.Settings.MaxOperations)
+		return kv.Oversize(format, s.Node.Settings.MaxOperations)
 	}
 	return err
 }

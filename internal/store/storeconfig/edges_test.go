@@ -1,4 +1,4 @@
-package config_test
+package storeconfig_test
 
 import (
 	"net"

@@ -1,4 +1,4 @@
-package config
+package storeconfig
 
 import (
 	"path/filepath"

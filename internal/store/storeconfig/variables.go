@@ -1,4 +1,4 @@
-package config
+package storeconfig
 
 import (
 	"cmp"
@@ -8,10 +8,13 @@ import (
 	"slices"
 	"strings"
 
+	"paxos/internal/node/config"
+	"paxos/paxos"
+
 	"github.com/spf13/pflag"
 )
 
-const prefix = "PAXOS_"
+const prefix = config.EnvPrefix
 
 // Names without the prefix, beside those of the nodes' flags.
 var (
@@ -54,21 +57,21 @@ func (v UnknownVariable) String() string {
 func UnknownVariables() (unknown []UnknownVariable) {
 	settings := slices.Clone(toolVariables)
 	for _, flag := range flagNames() {
-		settings = append(settings, strings.TrimPrefix(EnvName(flag), prefix))
+		settings = append(settings, strings.TrimPrefix(config.EnvName(flag), prefix))
 	}
 	for _, variable := range slices.Sorted(slices.Values(os.Environ())) {
-		name, value, _ := strings.Cut(variable, "=")
+		name, _, _ := strings.Cut(variable, "=")
 		match := ourName.FindStringSubmatch(name)
 		rest, exact := strings.CutPrefix(name, prefix)
 		if match == nil || testVariable.MatchString(name) || serviceVariable.MatchString(variable) ||
 			exact && (slices.Contains(settings, rest) || slices.Contains(otherVariables, rest)) {
 			continue
 		}
-		rest = strings.NewReplacer("-", "_", ".", "_").Replace(strings.ToUpper(trim(match[1])))
+		rest = strings.NewReplacer("-", "_", ".", "_").Replace(strings.ToUpper(config.Trim(match[1])))
 		nearest := slices.MaxFunc(settings, func(a, b string) int {
 			return cmp.Compare(similarity(rest, a), similarity(rest, b))
 		})
-		on := !slices.Contains([]string{"", "0", "false", "no", "off", "none"}, strings.ToLower(trimVariable(value)))
+		on := !slices.Contains([]string{"", "0", "false", "no", "off", "none"}, strings.ToLower(config.Variable(name)))
 		similar := similarity(rest, nearest) >= 0.5
 		unknown = append(unknown, UnknownVariable{
 			Name:             name,
@@ -83,11 +86,12 @@ func UnknownVariables() (unknown []UnknownVariable) {
 // IsFlag reports whether a node or a machine has a flag of this name.
 func IsFlag(name string) bool { return slices.Contains(flagNames(), name) }
 
-func flagNames() []string {
-	names := slices.Clone(nodeFlags)
-	set := pflag.NewFlagSet("", pflag.ContinueOnError)
-	MachineFlags(set)
-	set.VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
+func flagNames() (names []string) {
+	all, single := pflag.NewFlagSet("", pflag.ContinueOnError), pflag.NewFlagSet("", pflag.ContinueOnError)
+	MachineFlags(all)
+	Flags(single, paxos.ClientRole)
+	all.AddFlagSet(single)
+	all.VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 	return names
 }
 
@@ -105,4 +109,19 @@ func similarity(a, b string) float64 {
 		}
 	}
 	return 2 * float64(common) / float64(len(a)+len(b)-2)
+}
+
+// checkNames warns of unknown variables. It refuses one that was meant to turn encryption on, if encryption is off.
+func (s *Settings) checkNames() (warnings []string, err error) {
+	for _, v := range UnknownVariables() {
+		switch {
+		case v.AsksForTLS && !s.TLS.On():
+			return warnings, fmt.Errorf("%s; refusing to serve without TLS: set PAXOS_TLS_CERT, PAXOS_TLS_KEY and "+
+				"PAXOS_TLS_CA, or unset it", v)
+		case v.asksForGossipKey && s.GossipKeyFile == "":
+			return warnings, fmt.Errorf("%s; refusing to gossip without a key: rename it, or unset it", v)
+		}
+		warnings = append(warnings, v.String())
+	}
+	return warnings, nil
 }

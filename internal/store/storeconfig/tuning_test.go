@@ -1,4 +1,4 @@
-package config_test
+package storeconfig_test
 
 import (
 	"fmt"
@@ -14,13 +14,14 @@ import (
 	"github.com/spf13/pflag"
 
 	"paxos/internal/node/config"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 )
 
 // The page with the table of settings, and where the table stands in it.
 const (
 	tuningPage  = "../../../docs/reference/settings.md"
-	tuningBegin = "<!-- Written from the flags: go test ./internal/node/config -run TestTheTuningTable -rewrite -->\n\n"
+	tuningBegin = "<!-- Written from the flags: go test ./internal/store/storeconfig -run TestTheTuningTable -rewrite -->\n\n"
 	tuningEnd   = "\n<!-- End of the table of settings -->\n"
 	configMap   = "../../../k8s/base/config.yaml"
 )
@@ -62,7 +63,7 @@ func flags() []*flagOf {
 	var list []*flagOf
 	for _, role := range roles {
 		set := pflag.NewFlagSet(string(role), pflag.ContinueOnError)
-		config.Flags(set, role)
+		storeconfig.Flags(set, role)
 		at := 0
 		set.VisitAll(func(f *pflag.Flag) {
 			i := slices.IndexFunc(list, func(known *flagOf) bool { return known.name == f.Name })
@@ -182,7 +183,7 @@ func TestTheTuningTable(t *testing.T) {
 		return
 	}
 	if diff := cmp.Diff(want, have); diff != "" {
-		t.Errorf("%s (go test ./internal/node/config -run TestTheTuningTable -rewrite writes it anew): %s", tuningPage,
+		t.Errorf("%s (go test ./internal/store/storeconfig -run TestTheTuningTable -rewrite writes it anew): %s", tuningPage,
 			diff)
 	}
 }

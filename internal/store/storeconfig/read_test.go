@@ -1,4 +1,4 @@
-package config_test
+package storeconfig_test
 
 import (
 	"fmt"
@@ -13,6 +13,7 @@ import (
 
 	"paxos/internal/base/network"
 	"paxos/internal/node/config"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 	"paxos/test/support/memnet"
 )
@@ -27,7 +28,7 @@ func hostNetwork() *network.Network {
 }
 
 // readMachine reads m1's settings with these variables. said has the warnings and the error.
-func readMachine(t *testing.T, variables []string, args ...string) (m *config.Machine, said string, err error) {
+func readMachine(t *testing.T, variables []string, args ...string) (m *storeconfig.Machine, said string, err error) {
 	t.Helper()
 	defaults := []string{"PAXOS_MACHINE=m1", "PAXOS_MACHINES=m1=10.0.0.1", "PAXOS_DATA=/nowhere/paxos"}
 	for _, variable := range slices.Concat(defaults, variables) {
@@ -35,7 +36,7 @@ func readMachine(t *testing.T, variables []string, args ...string) (m *config.Ma
 		t.Setenv(name, value)
 	}
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
-	m = config.MachineFlags(set)
+	m = storeconfig.MachineFlags(set)
 	if err := set.Parse(args); err != nil {
 		return nil, err.Error(), err
 	}

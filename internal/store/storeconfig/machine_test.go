@@ -1,21 +1,21 @@
-package config_test
+package storeconfig_test
 
 import (
 	"fmt"
 	"strings"
 	"testing"
 
+	"paxos/internal/store/storeconfig"
+
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/pflag"
-
-	"paxos/internal/node/config"
 )
 
 const three = "--machines m1=10.0.0.1,m2=10.0.0.2,m3=[fd00::3]:7003 --data /d "
 
-func parseMachine(line string) (*config.Machine, error) {
+func parseMachine(line string) (*storeconfig.Machine, error) {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
-	m := config.MachineFlags(set)
+	m := storeconfig.MachineFlags(set)
 	if err := set.Parse(strings.Fields(line)); err != nil {
 		return nil, err
 	}

@@ -1,4 +1,4 @@
-package config
+package storeconfig
 
 import (
 	"errors"
@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"paxos/internal/node/config"
 	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )
@@ -18,17 +19,17 @@ const mostURLBytes = 160
 
 // edgeFlags declares where a client service answers programs written for other systems.
 func (s *Settings) edgeFlags(set *pflag.FlagSet) {
-	if !s.mayBe(paxos.ClientRole) {
+	if !s.MayBe(paxos.ClientRole) {
 		return
 	}
 	set.StringVar(&s.EtcdListen, "etcd-listen", "",
 		"host:port for etcd's v3 API, usually port 2379 (default: none)")
 	set.StringVar(&s.EtcdAdvertise, "etcd-advertise", "",
 		"URL that etcd clients see in the member list (default: the host of --advertise, the port of --etcd-listen)")
-	set.StringVar(&s.EtcdTLS.Certificate, "etcd-tls-cert", "",
+	config.FileVar(set, &s.EtcdTLS.Certificate, "etcd-tls-cert",
 		"file with a certificate for the etcd port alone, as etcd's --cert-file (default: the node's TLS)")
-	set.StringVar(&s.EtcdTLS.Key, "etcd-tls-key", "", "file with that certificate's key, as etcd's --key-file")
-	set.StringVar(&s.EtcdTLS.Authorities, "etcd-tls-ca", "", "file with authorities, as etcd's --trusted-ca-file: "+
+	config.FileVar(set, &s.EtcdTLS.Key, "etcd-tls-key", "file with that certificate's key, as etcd's --key-file")
+	config.FileVar(set, &s.EtcdTLS.Authorities, "etcd-tls-ca", "file with authorities, as etcd's --trusted-ca-file: "+
 		"callers of the etcd port need a certificate of these; needs --tls-require certificates")
 	set.StringVar(&s.ConsulListen, "consul-listen", "",
 		"host:port for Consul's API, usually port 8500 (default: none)")
@@ -38,9 +39,12 @@ func (s *Settings) edgeFlags(set *pflag.FlagSet) {
 }
 
 func (s *Settings) checkEdges() error {
+	for _, address := range []*string{&s.EtcdListen, &s.ConsulListen, &s.DNSListen} {
+		*address = config.UsualForm(*address, *address) // listening fails if that is the wrong reading
+	}
 	for _, a := range [][2]string{{"--etcd-listen", s.EtcdListen}, {"--consul-listen", s.ConsulListen},
 		{"--dns-listen", s.DNSListen}} {
-		if _, _, err := hostPort(a[0], a[1]); a[1] != "" && err != nil {
+		if _, _, err := config.HostPort(a[0], a[1]); a[1] != "" && err != nil {
 			return err
 		}
 	}
@@ -53,7 +57,7 @@ func (s *Settings) checkEdges() error {
 		return fmt.Errorf("--etcd-advertise: %q is not http://host:port or https://host:port of at most %d bytes",
 			s.EtcdAdvertise, mostURLBytes)
 	}
-	_, port, err := hostPort("--etcd-advertise", u.Host)
+	_, port, err := config.HostPort("--etcd-advertise", u.Host)
 	if err == nil && port == 0 {
 		return fmt.Errorf("--etcd-advertise: %q has no port that others could use", u.Host)
 	}

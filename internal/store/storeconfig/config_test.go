@@ -1,4 +1,4 @@
-package config_test
+package storeconfig_test
 
 import (
 	"flag"
@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"github.com/spf13/pflag"
 
-	"paxos/internal/node/config"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 )
 
@@ -21,10 +21,10 @@ var rewrite = flag.Bool("rewrite", false, "rewrite the golden files")
 var roles = []paxos.RoleName{paxos.ProposerRole, paxos.AcceptorRole, paxos.LearnerRole, paxos.ClientRole}
 
 // parse reads flags as a node does: flags, then the environment, then the check.
-func parse(role paxos.RoleName, args ...string) (*config.Settings, error) {
+func parse(role paxos.RoleName, args ...string) (*storeconfig.Settings, error) {
 	set := pflag.NewFlagSet(string(role), pflag.ContinueOnError)
 	set.Bool("version", false, "as cobra adds it")
-	s := config.Flags(set, role)
+	s := storeconfig.Flags(set, role)
 	if err := set.Parse(args); err != nil {
 		return nil, err
 	}
@@ -32,7 +32,7 @@ func parse(role paxos.RoleName, args ...string) (*config.Settings, error) {
 	return s, err
 }
 
-func mustParse(t *testing.T, role paxos.RoleName, args ...string) *config.Settings {
+func mustParse(t *testing.T, role paxos.RoleName, args ...string) *storeconfig.Settings {
 	t.Helper()
 	s, err := parse(role, args...)
 	if err != nil {
@@ -52,7 +52,7 @@ func needed(role paxos.RoleName) []string {
 func TestHelpShowsEveryFlagWithItsDefaultAndUnit(t *testing.T) {
 	for _, role := range roles {
 		set := pflag.NewFlagSet(string(role), pflag.ContinueOnError)
-		config.Flags(set, role)
+		storeconfig.Flags(set, role)
 		got := set.FlagUsages()
 		file := filepath.Join("testdata", "help-"+string(role)+".txt")
 		if *rewrite {
@@ -231,7 +231,7 @@ func TestEveryFlagIsChecked(t *testing.T) {
 	free := []string{"audit-log", "gossip-key-file", "join", "cluster-name", "allow-unsafe-filesystem"}
 	all := func(role paxos.RoleName) (names []string) {
 		set := pflag.NewFlagSet("", pflag.ContinueOnError)
-		config.Flags(set, role)
+		storeconfig.Flags(set, role)
 		set.VisitAll(func(f *pflag.Flag) { names = append(names, f.Name) })
 		return names
 	}

@@ -1,0 +1,107 @@
+package assembly
+
+import (
+	"context"
+	"time"
+
+	"paxos/internal/base/metrics"
+	"paxos/internal/http/httpbase"
+	"paxos/internal/http/httpio"
+	"paxos/internal/node"
+	"paxos/internal/node/routes"
+	"paxos/internal/node/serve"
+	"paxos/internal/node/transport"
+	"paxos/internal/security/tlsnet"
+)
+
+// build makes the role, its streams and its loop.
+func (r *running) build(ctx context.Context) (err error) {
+	newSet := metrics.New
+	if r.machine != nil {
+		newSet = metrics.NewOfMachine
+	}
+	r.measured = measure(r.settings, newSet)
+	r.measured.shared, r.measured.faults.Log = r.machine != nil, r.Log
+	if err := r.beginTrace(); err != nil {
+		return err
+	}
+	if r.role, err = r.makeRole(ctx); err != nil {
+		return err
+	}
+	fixed, err := r.settings.Addresses()
+	if err != nil {
+		return err
+	}
+	r.book = newBook(r.settings, fixed, r.configuration)
+	if r.hub, err = r.newHub(); err != nil {
+		return err
+	}
+	r.loop = r.newLoop()
+	return nil
+}
+
+func (r *running) newHub() (hub *transport.Hub, err error) {
+	s := r.settings
+	hub = transport.NewHub(s.ID, s.Seeds().Stamp(), r.book, r.Log)
+	hub.Dialer = tlsnet.Dialer{Network: r.Network, Cluster: r.lineage, Require: s.TLS.Require}
+	if r.Custom {
+		hub.Protocol = "x-paxos-replica/1"
+	}
+	if s.TLS.On() {
+		hub.Dialer.Identity, err = tlsnet.Open(s.TLS.Files, s.Owner(), func(err error) {
+			r.Log.Warnf("keeping the current certificate, because the new files cannot be used: %v", err)
+		})
+	}
+	return hub, err
+}
+
+func (r *running) newLoop() *node.Loop {
+	opts := node.Options{Role: r.role.Core(), Network: r.hub, Tick: r.settings.Tick,
+		Admit: r.atHome(serve.Admit(r.settings, r.role.Rules, r.configuration)),
+		Now:   time.Now, Meter: r.measured}
+	if r.disk != nil {
+		opts.Store, opts.Admit = r.disk, r.withRoom(opts.Admit)
+	}
+	if r.learner != nil {
+		opts.Keeper, opts.Admit = r.learner.disk.Keeper, r.learner.own(opts.Admit)
+	}
+	if r.machine != nil {
+		opts.Admit = r.hearingLives(opts.Admit)
+	}
+	if opts.RestTicks = r.settings.Ticks(r.settings.Heartbeat); r.role.Proposer != nil {
+		opts.NeedsTicks = r.role.Proposer.MissesLeader
+	} else if r.role.Learner != nil {
+		opts.NeedsTicks = r.role.Learner.HasWaitingReads
+	}
+	if r.trace != nil {
+		opts.Tap = r.trace
+	}
+	return node.New(opts)
+}
+
+// newServer starts the application, and returns the server of the node's HTTP port. Gossip must have started.
+func (r *running) newServer(life context.Context, endLife func()) (_ *routes.Server, err error) {
+	var host routes.Host
+	if r.machine != nil {
+		host = r.machine
+	}
+	served := &serve.Node{Settings: r.settings, Loop: r.loop, Started: time.Now(), Life: life,
+		ClusterVersion: r.hub.Version, Learner: r.role.Learner, Misplaced: r.misplaced}
+	n := Node{
+		Endpoint: &httpio.Endpoint{Node: served, Log: r.Log, Measures: r.measured.server,
+			PartTimeout: httpio.PartTimeout},
+		Role:        r.role,
+		Links:       routes.Links{Hub: r.hub, Gossip: r.gossip},
+		Host:        host,
+		Network:     r.Network,
+		Guard:       httpbase.NewGuard(r.settings),
+		Faults:      &r.measured.faults,
+		Metrics:     r.measured.set,
+		LoopMetrics: r.showMetrics(),
+	}
+	if r.service, err = r.Application.Start(n); err != nil {
+		return nil, err
+	}
+	return routes.New(n.Endpoint, n.Role, n.Links, routes.Port{Frontend: r.service.Frontend(), Host: host,
+		Guard: n.Guard, Faults: n.Faults, Metrics: n.Metrics.Handler(), Version: r.Version, EndLife: endLife}), nil
+}

@@ -1,0 +1,50 @@
+package routes
+
+import (
+	"context"
+
+	"paxos/acceptor"
+	"paxos/client/api"
+	"paxos/client/session"
+	"paxos/internal/node"
+	"paxos/internal/rsm"
+	"paxos/learner"
+	"paxos/paxos"
+	"paxos/proposer"
+)
+
+// Role is the role that a node plays. Exactly one of the first four fields is set. Only the loop may touch that field
+// and Machine.
+type Role struct {
+	Acceptor *acceptor.Acceptor
+	Proposer *proposer.Proposer
+	Learner  *learner.Learner
+	Session  *session.Session
+
+	Rules rsm.Rules
+
+	// These are nil at a node without a disk. Leave and Join are the steps of a recovery.
+	Starts func() uint64
+	Disk   func() *api.Disk
+	Leave  func(context.Context) error
+	Join   func(cluster paxos.ClusterID, store paxos.StoreID)
+
+	// These are a learner's. RaiseVersion raises the cluster's version without waiting for --raise-after.
+	Machine        node.Machine
+	LearnerDisk    *node.LearnerDisk
+	ClusterVersion func() *api.ClusterVersion
+	RaiseVersion   func(context.Context) (api.ClusterVersion, error)
+}
+
+// Core returns the one of the four that is set.
+func (r *Role) Core() paxos.Role {
+	switch {
+	case r.Acceptor != nil:
+		return r.Acceptor
+	case r.Proposer != nil:
+		return r.Proposer
+	case r.Learner != nil:
+		return r.Learner
+	}
+	return r.Session
+}

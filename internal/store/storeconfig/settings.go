@@ -1,0 +1,96 @@
+// Package storeconfig has the settings of the key-value store and its front ends, and adds them to the flags of a node.
+//
+// It is not where flags and variables are parsed: internal/node/config does that, and knows nothing of the store.
+package storeconfig
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/spf13/pflag"
+
+	"paxos/internal/base/network"
+	"paxos/internal/base/tuning"
+	"paxos/internal/node/config"
+	"paxos/internal/security/tlsnet"
+	"paxos/paxos"
+)
+
+// Settings of one node of the store. Each field is a flag; see Flags for units and defaults.
+type Settings struct {
+	*config.Settings
+
+	MaxKeyBytes   int
+	MaxOperations int
+	AuditLog      string
+	Pprof         bool
+
+	// Of learners.
+	HistoryRevisions uint64
+	HistoryBytes     int
+	StateLimit       int64
+
+	// Of client services.
+	EtcdListen    string
+	EtcdAdvertise string
+	EtcdTLS       tlsnet.Files // zero if the port shares TLS with the node
+	ConsulListen  string
+	DNSListen     string
+	Catalog       Catalog
+}
+
+// Flags declares the flags of a node of this role on set, with their defaults.
+func Flags(set *pflag.FlagSet, role paxos.RoleName) *Settings {
+	return addFlags(set, config.Flags(set, role))
+}
+
+func addFlags(set *pflag.FlagSet, node *config.Settings) *Settings {
+	s := &Settings{Settings: node}
+	set.IntVar(&s.MaxKeyBytes, "max-key-bytes", 4096, "largest key in bytes (64 to 65536); the same on all nodes")
+	set.IntVar(&s.MaxOperations, "max-operations", 1024,
+		"operations in one transaction (1 to 16384); the same on all nodes")
+	config.FileVar(set, &s.AuditLog, "audit-log",
+		"file to append the audit log to, as JSON lines; -: standard output")
+	set.BoolVar(&s.Pprof, "pprof", false,
+		"serve profiles at /debug/pprof/ to anybody who reaches the port; profiling costs CPU")
+	if s.MayBe(paxos.LearnerRole) {
+		set.Uint64Var(&s.HistoryRevisions, "history-revisions", 200000,
+			"past revisions that stay readable; older ones are compacted; 0: all")
+		set.IntVar(&s.HistoryBytes, "history-bytes", 256<<20,
+			"bytes of history that stay readable; older revisions are compacted; 0: all")
+		set.Int64Var(&s.StateLimit, "state-limit-bytes", 0,
+			"largest state in bytes; above it only deletes are accepted; "+
+				"0: a third of the usable memory beyond 128 MiB")
+	}
+	s.edgeFlags(set)
+	config.UseSplitList(set)
+	return s
+}
+
+// Check completes the settings that follow from others, and says what is wrong.
+func (s *Settings) Check() error { return cmp.Or(s.Settings.Check(), s.checkStore()) }
+
+// Read completes the parsed flags from the environment, and checks the result. The warnings are for the log.
+func (s *Settings) Read(set *pflag.FlagSet, n *network.Network) (warnings []string, err error) {
+	warnings, err = s.Settings.Read(set, n)
+	unknown, misspelt := s.checkNames()
+	return append(warnings, unknown...), cmp.Or(misspelt, err, s.checkStore())
+}
+
+func (s *Settings) checkStore() error {
+	switch {
+	case s.MaxKeyBytes < 64 || s.MaxKeyBytes > 1<<16:
+		return fmt.Errorf("--max-key-bytes: %d is not between 64 and %d", s.MaxKeyBytes, 1<<16)
+	case s.MaxOperations < 1 || s.MaxOperations > 1<<14:
+		return fmt.Errorf("--max-operations: %d is not between 1 and %d", s.MaxOperations, 1<<14)
+	case s.StateLimit < 0:
+		return fmt.Errorf("--state-limit-bytes: %d is negative; 0 derives it from the memory", s.StateLimit)
+	case s.HistoryBytes < 0:
+		return fmt.Errorf("--history-bytes: %d is negative; 0 turns the size limit off", s.HistoryBytes)
+	}
+	return cmp.Or(s.checkEdges(), s.checkEdgeTLS())
+}
+
+// StateBytes returns the limit on a learner's state: --state-limit-bytes, or what the memory allows. It is 0 if neither
+// is known.
+func (s *Settings) StateBytes() int64 { return cmp.Or(s.StateLimit, tuning.StateRoom(tuning.Memory())) }
