@@ -38,11 +38,11 @@ e2e: ## every drill on a kind cluster of its own, with Docker, kubectl, Helm, np
 	E2E=1 $(FULL) -count=1 -v -timeout 100m ./test/e2e
 
 long: ## the long forms of the tests with real processes
-	PAXOS_LONG=1 $(FULL) -v -count=1 -timeout 50m ./test/integration ./test/release ./test/partial
+	PAXOS_LONG=1 $(FULL) -v -count=1 -timeout 50m ./test/integration ./test/release ./test/cluster
 	PAXOS_LONG=1 $(FULL) -v -count=1 -timeout 30m -run 'ManyKeysComeBack|LastRelease' ./internal/ctl ./test/chaos
 
 secure: ## the tests with real processes and a chaos run, with TLS and users
-	PAXOS_SECURE=1 $(FULL) -count=1 -timeout 20m ./test/integration && go run ./cmd/chaos -secure
+	PAXOS_SECURE=1 $(FULL) -count=1 -timeout 20m ./test/integration ./test/cluster && go run ./cmd/chaos -secure
 
 scenes: ## write the golden conversations anew; read the diff
 	go test ./test/scenes -rewrite
