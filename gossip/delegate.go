@@ -49,6 +49,7 @@ func (d *delegate) NotifyLeave(n *memberlist.Node) {
 	d.table.markGone(n.Name, time.Now())
 	d.sightings.remove(n.Name)
 	signal(d.refresh)
+	signal(d.rejoin) // it may only be cut off
 }
 
 // record adds a process to the table and reports whether its metadata is readable. If not, the

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	retryAlone      = time.Second            // between joins while no other process is live
+	retryMissing    = time.Second            // between joins while a seed cannot be reached, or no other process is live
 	refreshInterval = time.Second            // between calls of refreshStates
 	publishInterval = 500 * time.Millisecond // least time between updates of our metadata
 	leaveTimeout    = time.Second            // for announcing the shutdown

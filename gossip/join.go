@@ -69,11 +69,11 @@ func (g *Gossip) AwaitSeeds() {
 }
 
 // rejoin joins the seeds periodically. A single join at the start would miss seeds that start
-// later, and would not heal a partition.
+// later, and would not heal a partition: memberlist stops talking to a process that it calls dead.
 func (g *Gossip) rejoin() {
 	warning := ""
 	for first := true; ; first = false {
-		undecided, err := g.joinSeeds()
+		undecided, unreachable, err := g.joinSeeds()
 		if first {
 			close(g.tried)
 		}
@@ -98,8 +98,8 @@ func (g *Gossip) rejoin() {
 			g.log.debugf("gossip: rejoin: %v", err)
 		}
 		wait := g.options.RejoinInterval
-		if alone || undecided != "" {
-			wait = min(wait, retryAlone)
+		if alone || unreachable || undecided != "" {
+			wait = min(wait, retryMissing)
 		}
 		if !g.sleep(wait, g.delegate.rejoin) {
 			return
@@ -108,8 +108,8 @@ func (g *Gossip) rejoin() {
 }
 
 // joinSeeds joins the seeds and the remembered addresses once. err lists all failures, even if other addresses
-// answered. undecided is as for join.
-func (g *Gossip) joinSeeds() (undecided string, err error) {
+// answered. undecided is as for join. unreachable reports whether some address accepted no connection.
+func (g *Gossip) joinSeeds() (undecided string, unreachable bool, err error) {
 	seeds, failed := g.resolve(slices.Concat(g.options.Seeds, load(&g.seeds.remembered)))
 	seeds = slices.DeleteFunc(seeds, func(address string) bool { return address == g.address })
 	g.seeds.addresses.Store(&seeds)
@@ -117,9 +117,11 @@ func (g *Gossip) joinSeeds() (undecided string, err error) {
 	for _, r := range results {
 		if r.err != nil {
 			failed = append(failed, r.err)
+			// memberlist passes on only the text of the error.
+			unreachable = unreachable || strings.Contains(r.err.Error(), "dial tcp")
 		}
 	}
-	return undecided, joinErrors(failed)
+	return undecided, unreachable, joinErrors(failed)
 }
 
 // joinResult is the result of a join with one address.

@@ -67,6 +67,16 @@ func (g *Gossip) Of(role paxos.RoleName) []paxos.NodeID {
 	return slices.Compact(ids)
 }
 
+// RoleOf returns the role of a node for which Addresses has a result, or "".
+func (g *Gossip) RoleOf(id paxos.NodeID) (role paxos.RoleName) {
+	g.table.each(func(p *process) {
+		if p.meta.ID == id && (p.state.live() || p.state == Dead && role == "") {
+			role = p.meta.Role
+		}
+	})
+	return role
+}
+
 // Leader returns the id and ballot of the live member that claims to lead, which may be this node. If several members
 // claim to lead, the highest ballot wins. If none does, Leader returns the zero Hint. Only a member's claim about
 // itself counts.

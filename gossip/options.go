@@ -53,7 +53,7 @@ type Options struct {
 	// allows unencrypted traffic. Adding or removing that line takes effect only when the node restarts.
 	// Without a KeyFile, nothing is encrypted.
 	KeyFile string
-	// RejoinInterval defaults to 10 s. While no other process is live, seeds are tried at least once a second.
+	// RejoinInterval defaults to 10 s. A seed that cannot be reached is tried again after a second.
 	RejoinInterval time.Duration
 	// Log is the operator's log; nil logs nothing. It is called from one goroutine and may be slow.
 	Log Log

@@ -42,7 +42,8 @@ func (b *book) Addresses(id paxos.NodeID) []string {
 	return list
 }
 
-// RoleOf asks the configuration, or the seeds until one is known, and then gossip.
+// RoleOf asks the configuration, or the seeds until one is known, and then gossip. A node that gossip calls
+// dead keeps its role, because it may only be cut off.
 func (b *book) RoleOf(id paxos.NodeID) paxos.RoleName {
 	c := cmp.Or(b.known(), b.seeds)
 	switch {
@@ -52,11 +53,7 @@ func (b *book) RoleOf(id paxos.NodeID) paxos.RoleName {
 		return paxos.LearnerRole
 	}
 	if g := b.gossip.Load(); g != nil {
-		for _, role := range paxos.Roles() {
-			if slices.Contains(g.Of(role), id) {
-				return role
-			}
-		}
+		return g.RoleOf(id)
 	}
 	return ""
 }
