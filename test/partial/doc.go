@@ -9,9 +9,6 @@
 // that keeps its quorum is never deposed at all. What was acknowledged is in the
 // learners' logs (test/support/history).
 //
-// TestEveryCut checks what users get instead: under each pattern of cuts, who is connected to a quorum serves puts and
-// linearizable gets, and each sign of health agrees with a put.
-//
 // Election times are those of the proposers' own protocol events (/view-logs);
 // all processes have the machine's clock. The package has no code but its tests.
 // Its neighbours: test/support/netns makes the networks, sim holds the same claims in a

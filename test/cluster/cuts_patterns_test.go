@@ -1,8 +1,9 @@
 //go:build full
 
-package partial
+package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -10,22 +11,21 @@ import (
 	"testing"
 
 	"paxos/paxos"
-	"paxos/test/support/netns"
 )
 
+// oneWay is one direction between two hosts.
+type oneWay struct{ From, To string }
+
+// hostOf returns the name of the host that runs a node.
+func hostOf(id paxos.NodeID) string { return cmp.Or(id.Machine(), string(id)) }
+
 // pattern is a set of cuts. In a pattern for three machines, the hosts are "leader", "a" and "b" until ledBy.
-type pattern []netns.Link
+type pattern []oneWay
 
 func (p pattern) String() string {
 	var list []string
 	for _, l := range p {
-		text := l.From + ">" + l.To
-		if l.Port != 0 {
-			text += fmt.Sprint(":", l.Port)
-		} else if l.KeepsAcks {
-			text += "(data)"
-		}
-		list = append(list, text)
+		list = append(list, l.From+">"+l.To)
 	}
 	return "[" + strings.Join(list, " ") + "]"
 }
@@ -50,14 +50,14 @@ var threeLinks = pattern{
 }
 
 // linkPatterns returns every set of the six links, except the empty one and those that only exchange a and b.
-func linkPatterns(keepsAcks bool) (patterns []pattern) {
+func linkPatterns() (patterns []pattern) {
 	for set := 1; set < 1<<6; set++ {
 		if mirror := set>>3 | set&7<<3; mirror < set {
 			continue
 		}
 		var p pattern
 		for i, l := range threeLinks {
-			if l.KeepsAcks = keepsAcks; set>>i&1 == 1 {
+			if set>>i&1 == 1 {
 				p = append(p, l)
 			}
 		}
@@ -66,52 +66,30 @@ func linkPatterns(keepsAcks bool) (patterns []pattern) {
 	return patterns
 }
 
-// blockPort closes one port of the leader or of a to the other two machines.
-func blockPort(host string, port int) (p pattern) {
-	for _, l := range threeLinks {
-		if l.Port = port; l.To == host {
-			p = append(p, l)
-		}
-	}
-	return p
-}
-
-func portPatterns() (patterns []pattern) {
-	for _, host := range []string{"leader", "a"} {
-		for _, role := range paxos.Roles() {
-			patterns = append(patterns, blockPort(host, rolePorts[role]))
-		}
-		patterns = append(patterns, blockPort(host, gossipPort))
-	}
-	return patterns
-}
-
 // randomPattern cuts each one-way link with the given probability, such that some proposer still has a quorum.
-func (s *site) randomPattern(dice *rand.Rand, probability float64) pattern {
+func (s *cutTrial) randomPattern(dice *rand.Rand, probability float64) pattern {
 	for {
 		var p pattern
-		for _, from := range s.hosts {
-			for _, to := range s.hosts {
+		for _, from := range s.names {
+			for _, to := range s.names {
 				if from != to && dice.Float64() < probability {
-					p = append(p, netns.Link{From: from, To: to})
+					p = append(p, oneWay{From: from, To: to})
 				}
 			}
 		}
-		hasQuorum := func(id paxos.NodeID) bool { return s.isQuorum(p.near(s.IDs(paxos.AcceptorRole), id)) }
-		if len(p) > 0 && slices.ContainsFunc(s.IDs(paxos.ProposerRole), hasQuorum) {
+		hasQuorum := func(id paxos.NodeID) bool { return s.isQuorum(p.near(s.api.IDs(paxos.AcceptorRole), id)) }
+		if len(p) > 0 && slices.ContainsFunc(s.api.IDs(paxos.ProposerRole), hasQuorum) {
 			return p
 		}
 	}
 }
 
-// near returns the nodes among ids that talk both ways with one of the given nodes. One blocked port breaks no link.
+// near returns the nodes among ids that talk both ways with one of the given nodes.
 func (p pattern) near(ids []paxos.NodeID, to ...paxos.NodeID) []paxos.NodeID {
 	return slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool {
 		return !slices.ContainsFunc(to, func(other paxos.NodeID) bool {
 			a, b := hostOf(id), hostOf(other)
-			return !slices.ContainsFunc(p, func(l netns.Link) bool {
-				return l.Port == 0 && (l.From == a && l.To == b || l.From == b && l.To == a)
-			})
+			return !slices.Contains(p, oneWay{a, b}) && !slices.Contains(p, oneWay{b, a})
 		})
 	})
 }
@@ -124,40 +102,40 @@ func (p pattern) connected(ids []paxos.NodeID, to ...paxos.NodeID) []paxos.NodeI
 	return to
 }
 
-func (s *site) isQuorum(machinesOrAcceptors []paxos.NodeID) bool {
-	return 2*len(machinesOrAcceptors) > len(s.IDs(paxos.AcceptorRole))
+func (s *cutTrial) isQuorum(machinesOrAcceptors []paxos.NodeID) bool {
+	return 2*len(machinesOrAcceptors) > len(s.api.IDs(paxos.AcceptorRole))
 }
 
 // mustServe returns the client services that must serve puts, and those that must serve linearizable gets
 // (docs/design/protocol.md, Broken links).
-func (s *site) mustServe(p pattern, leader paxos.NodeID) (puts, gets []paxos.NodeID) {
-	clients := s.IDs(paxos.ClientRole)
+func (s *cutTrial) mustServe(p pattern, leader paxos.NodeID) (puts, gets []paxos.NodeID) {
+	clients := s.api.IDs(paxos.ClientRole)
 	if clients[0].Machine() != "" {
 		puts = slices.DeleteFunc(slices.Clone(clients), func(id paxos.NodeID) bool {
 			return !s.isQuorum(p.connected(clients, id))
 		})
 		return puts, puts
 	}
-	acceptors, learners := s.IDs(paxos.AcceptorRole), s.IDs(paxos.LearnerRole)
+	acceptors, learners := s.api.IDs(paxos.AcceptorRole), s.api.IDs(paxos.LearnerRole)
 	hearing := func(ids, acceptors []paxos.NodeID) []paxos.NodeID {
 		return slices.DeleteFunc(slices.Clone(ids), func(id paxos.NodeID) bool {
 			return !s.isQuorum(p.near(acceptors, id))
 		})
 	}
 	informed := p.connected(learners, hearing(learners, p.near(acceptors, leader))...)
-	puts = p.near(p.near(clients, p.connected(s.IDs(paxos.ProposerRole), leader)...), informed...)
+	puts = p.near(p.near(clients, p.connected(s.api.IDs(paxos.ProposerRole), leader)...), informed...)
 	return puts, p.near(clients, hearing(informed, acceptors)...)
 }
 
 func TestLinkPatternsAreAllUpToSymmetry(t *testing.T) {
 	seen := map[string]bool{}
-	for _, p := range linkPatterns(false) {
+	for _, p := range linkPatterns() {
 		for _, hosts := range [][]string{{"m1", "m2", "m3"}, {"m1", "m3", "m2"}} {
 			links := strings.Fields(strings.Trim(p.ledBy("m1", hosts).String(), "[]"))
 			seen[fmt.Sprint(slices.Sorted(slices.Values(links)))] = true
 		}
 	}
-	if n := len(linkPatterns(false)); n != 35 || len(seen) != 63 {
+	if n := len(linkPatterns()); n != 35 || len(seen) != 63 {
 		t.Errorf("%d patterns stand for %d sets of links, want 35 for 63", n, len(seen))
 	}
 }

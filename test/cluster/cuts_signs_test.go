@@ -1,0 +1,80 @@
+//go:build full
+
+package cluster
+
+import (
+	"bufio"
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"paxos/paxos"
+	"paxos/test/support/testcluster"
+)
+
+// A healthSign reports whether it says that puts work, and its text. An error means that it could not be read.
+type healthSign func() (good bool, text string, err error)
+
+// signs returns the signs of health that speak for a host's client service, by name.
+func (s *cutTrial) signs(h *testcluster.Host) map[string]healthSign {
+	status := func(port int, path string) healthSign {
+		return func() (bool, string, error) {
+			r := h.Request(port, "GET "+path, "")
+			if r.Status == 0 {
+				return false, "", r.Err()
+			}
+			return r.Err() == nil, r.String(), nil
+		}
+	}
+	signs := map[string]healthSign{
+		"etcd's /health": status(testcluster.EtcdPort, "/health"),
+		"etcd's /readyz": status(testcluster.EtcdPort, "/readyz"),
+		"Consul's leader": func() (bool, string, error) {
+			r := h.Consul("GET /v1/status/leader", "")
+			return strings.TrimSpace(r.Body) != `""`, r.Body, r.Err()
+		},
+		"systemd":  func() (bool, string, error) { return h.SystemdStatus() == "ready", h.SystemdStatus(), nil },
+		"the page": func() (bool, string, error) { return s.readPageFeed(h) },
+	}
+	if h.Role == "" {
+		signs["/machine/readyz"] = status(testcluster.Port(paxos.ClientRole), "/machine/readyz")
+	}
+	for _, role := range paxos.Roles() {
+		if h.Has(role) {
+			signs[fmt.Sprintf("the %s's /health", role)] = func() (bool, string, error) {
+				health, err := h.Health(role)
+				return health.Status == "ok", health.Status + " " + health.Why, err
+			}
+		}
+	}
+	return signs
+}
+
+// writesVerdict is the part of an explanation that speaks of puts.
+type writesVerdict struct {
+	Writes struct {
+		Possible bool
+		Sentence string
+	}
+}
+
+// readPageFeed returns the first diagnosis that a newly opened page gets.
+func (s *cutTrial) readPageFeed(h *testcluster.Host) (bool, string, error) {
+	response, err := s.HTTP.Get(h.URL(testcluster.Port(paxos.ClientRole)) + "/ui/api/feed")
+	if err != nil {
+		return false, "", err
+	}
+	defer response.Body.Close()
+	for lines := bufio.NewReader(response.Body); ; {
+		line, err := lines.ReadBytes('\n')
+		if err != nil {
+			return false, "", err
+		}
+		var update struct{ Diagnosis *writesVerdict }
+		data, ok := bytes.CutPrefix(line, []byte("data: "))
+		if ok && json.Unmarshal(data, &update) == nil && update.Diagnosis != nil {
+			return update.Diagnosis.Writes.Possible, update.Diagnosis.Writes.Sentence, nil
+		}
+	}
+}

@@ -1,0 +1,205 @@
+//go:build full
+
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"paxos/internal/cluster/local"
+	"paxos/paxos"
+	"paxos/test/support/harness"
+	"paxos/test/support/history"
+	"paxos/test/support/memnet"
+	"paxos/test/support/testcluster"
+	"paxos/test/support/testutil"
+)
+
+// TestEveryCut breaks each set of one-way links between three machines, and repairs it. cutBound after each, every
+// machine that is connected to a majority serves, every sign of health agrees with a put, and every watch has all
+// events or has ended with an error.
+func TestEveryCut(t *testing.T) {
+	for kind, fault := range map[string]memnet.Link{"all": {Cut: true}, "data": {DropsFrom: 1}} {
+		for _, p := range linkPatterns() {
+			tryCut(t, fmt.Sprint(kind, p), 3, func(s *cutTrial) pattern {
+				return s.breakLinks(p.ledBy(s.Leader().Name, s.names), fault)
+			})
+		}
+	}
+	ports := []int{testcluster.GossipPort}
+	for _, role := range paxos.Roles() {
+		ports = append(ports, testcluster.Port(role))
+	}
+	for _, port := range ports {
+		// One blocked port breaks no link, because the other side dials too.
+		tryCut(t, fmt.Sprint("leader:", port), 3, func(s *cutTrial) pattern {
+			s.Block(s.Leader(), port)
+			return nil
+		})
+		tryCut(t, fmt.Sprint("a:", port), 3, func(s *cutTrial) pattern {
+			s.Block(s.Except(s.Leader())[0], port)
+			return nil
+		})
+	}
+}
+
+// TestRandomCuts checks the same of five machines and of ten nodes.
+func TestRandomCuts(t *testing.T) {
+	seed, patterns := testutil.Seed(t), uint64(2)
+	if os.Getenv("PAXOS_LONG") == "1" {
+		patterns = 24
+	}
+	for machines, probability := range map[int]float64{5: 0.3, 0: 0.12} {
+		// Random cuts may miss one broken link between the leader and a client service.
+		tryCut(t, fmt.Sprint(machines, " machines/detour"), machines, func(s *cutTrial) pattern {
+			others := s.Except(s.Leader())
+			return s.breakLinks(bothWays(s.Leader().Name, others[len(others)-1].Name), memnet.Link{Cut: true})
+		})
+		for i := range patterns {
+			tryCut(t, fmt.Sprint(machines, " machines/", i), machines, func(s *cutTrial) pattern {
+				return s.breakLinks(s.randomPattern(rand.New(rand.NewPCG(seed, i)), probability), memnet.Link{Cut: true})
+			})
+		}
+	}
+}
+
+// cutTrial is a cluster under one pattern of cuts.
+type cutTrial struct {
+	*testcluster.Cluster
+	t       *testing.T
+	api     harness.API
+	names   []string // of the hosts
+	history *history.History
+	watches []*keyWatch
+
+	mu      sync.Mutex
+	written []string // the watched keys whose puts were acknowledged
+}
+
+// tryCut runs a subtest in which cut breaks a new cluster, and returns the links that it has broken.
+func tryCut(t *testing.T, name string, machines int, cut func(*cutTrial) pattern) {
+	t.Run(name, func(t *testing.T) {
+		testcluster.Run(t, testcluster.Options{Machines: machines}, func(t *testing.T, c *testcluster.Cluster) {
+			s := &cutTrial{Cluster: c, t: t, history: history.New("value-")}
+			var nodes []local.Node
+			for _, h := range c.Hosts {
+				s.names = append(s.names, h.Name)
+				for _, role := range paxos.Roles() {
+					if h.Has(role) {
+						nodes = append(nodes, local.Node{ID: h.ID(role), Role: role, Address: h.Address(testcluster.Port(role))})
+					}
+				}
+			}
+			s.api = harness.NewAPI(t, c.HTTP, nodes)
+			s.openWatches()
+			s.check("cut", cut(s))
+			c.Heal()
+			s.check("repair", nil)
+			s.api.CheckLog(s.history, time.Second)
+		})
+	})
+}
+
+func (s *cutTrial) breakLinks(p pattern, fault memnet.Link) pattern {
+	for _, l := range p {
+		s.SetLink(s.Host(l.From), s.Host(l.To), fault)
+	}
+	return p
+}
+
+// check uses the cluster for cutBound, and then holds it to its promises.
+func (s *cutTrial) check(phase string, p pattern) {
+	var load, checking sync.WaitGroup
+	defer load.Wait()
+	const pause = 500 * time.Millisecond
+	var due []string
+	for i := range cutBound / pause {
+		s.mu.Lock()
+		due = slices.Clone(s.written) // their events have one pause to arrive
+		s.mu.Unlock()
+		for _, h := range s.With(paxos.ClientRole) {
+			load.Go(func() { s.putWatched(h, fmt.Sprintf("%s%s-%s-%d", watchedPrefix, phase, h, i)) })
+			// By these values CheckLog finds a command that was applied twice, or although it was refused.
+			load.Go(func() { s.api.SendNext(s.history, h.ID(paxos.ClientRole), "1s") })
+		}
+		s.Sleep(pause)
+	}
+	s.Logf("check the %s", phase)
+	var leader paxos.NodeID
+	if s.Hosts[0].Role != "" { // which machines must serve does not depend on the leader
+		leader = s.Leader().ID(paxos.ProposerRole)
+	}
+	puts, gets := s.mustServe(p, leader)
+	for _, w := range s.watches {
+		if missing := w.missing(due); len(missing) > 0 {
+			s.t.Errorf("after the %s, %s is open and lacks %q", phase, w.name, missing)
+		}
+	}
+	for _, h := range s.With(paxos.ClientRole) {
+		checking.Go(func() {
+			put, get := s.checkSigns(h, phase)
+			if id := h.ID(paxos.ClientRole); put != nil && slices.Contains(puts, id) || get != nil && slices.Contains(gets, id) {
+				s.t.Errorf("after the %s, %s does not serve: put: %v; get: %v", phase, h, put, get)
+			}
+		})
+	}
+	checking.Wait()
+}
+
+func (s *cutTrial) putWatched(h *testcluster.Host, key string) {
+	if h.Put(key, "x").Err() == nil {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.written = append(s.written, key)
+	}
+}
+
+// use puts a new key at a host, and reads it with a linearizable get.
+func (s *cutTrial) use(h *testcluster.Host, key string) (put, get error) {
+	put = h.Put(key+"?timeout=1s", key).Err()
+	switch got := h.Get(key + "?timeout=1s"); {
+	case got.Status != http.StatusOK && got.Status != http.StatusNotFound:
+		get = got.Err()
+	case put == nil && got.Body != key:
+		s.t.Errorf("%s answers %v after the put of %s", h, got, key)
+	}
+	return put, get
+}
+
+// checkSigns compares each sign of health at a host with a put that is made at the same time, and returns the errors
+// of that put and of a get.
+func (s *cutTrial) checkSigns(h *testcluster.Host, phase string) (put, get error) {
+	var using, reading sync.WaitGroup
+	using.Go(func() { put, get = s.use(h, phase+"-"+h.Name) })
+	for name, read := range s.signs(h) {
+		reading.Go(func() {
+			good, text, err := read()
+			using.Wait()
+			outcome := put
+			if strings.HasPrefix(name, "etcd's") { // as in etcd, these also make a linearizable read
+				outcome = cmp.Or(put, get)
+			}
+			if err != nil || good != (outcome == nil) {
+				s.t.Errorf("after the %s, %s at %s says %q (%v), but a request returns %v", phase, name, h, text, err, outcome)
+			}
+		})
+	}
+	reading.Wait()
+	return put, get
+}
+
+// Gossip forgets a dead process after five minutes. The lengths also meet the rejoins in different phases.
+func TestLongSplitsEndWithTheirRepair(t *testing.T) {
+	for _, lasts := range []time.Duration{41 * time.Second, 49 * time.Second, 6 * time.Minute} {
+		t.Run(fmt.Sprint("five machines/", lasts), func(t *testing.T) { checkRepairedSplit(t, 5, lasts) })
+		t.Run(fmt.Sprint("ten nodes/", lasts), func(t *testing.T) { checkRepairedSplit(t, 0, lasts) })
+	}
+}
