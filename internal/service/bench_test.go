@@ -13,7 +13,11 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/spf13/pflag"
+
 	"paxos/client"
+	"paxos/internal/service"
+	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
 	"paxos/test/support/ports"
 	"paxos/test/support/testutil"
@@ -23,6 +27,16 @@ import (
 // so that one profile shows all of them.
 type gathering struct {
 	proposers, acceptors, learners, clients []string // addresses
+}
+
+// runOnOS runs a node in this process until the benchmark ends.
+func runOnOS(b testing.TB, role paxos.RoleName, flags []string) {
+	set := pflag.NewFlagSet("", pflag.ContinueOnError)
+	s := storeconfig.Flags(set, role)
+	testutil.Must(b, set.Parse(flags), s.Check())
+	ended := make(chan error, 1)
+	go func() { ended <- service.Run(b.Context(), s, service.OS(io.Discard)) }()
+	b.Cleanup(func() { testutil.Must(b, <-ended) })
 }
 
 func gather(b *testing.B) gathering {
@@ -44,7 +58,9 @@ func gather(b *testing.B) gathering {
 			if disk {
 				flags = append(flags, "--data", filepath.Join(dir, id))
 			}
-			*to = append(*to, runAt(b, role, address, flags...).address)
+			runOnOS(b, role, flags)
+			alive(b, address)
+			*to = append(*to, address)
 		}
 	}
 	start(paxos.AcceptorRole, 3, true, &g.acceptors)

@@ -187,9 +187,9 @@ func TestClustersStayApartAfterAWrongPeerWhileTheSeedsAreSlow(t *testing.T) {
 	s := newSite(t)
 	s.cluster("of-a", 0)
 	s.cluster("of-b", 1)
-	runAt(t, paxos.ClientRole, s.client(2), "--listen", s.client(2), "--gossip-listen", s.gossip(2), "--local",
+	runOnOS(t, paxos.ClientRole, []string{"--listen", s.client(2), "--gossip-listen", s.gossip(2), "--local",
 		"--join", slowProxy(t, s.gossip(0)), "--acceptors", "m1-acceptor", "--learners", "m1-learner",
-		"--peers", "m1-learner="+s.learner(1))
+		"--peers", "m1-learner=" + s.learner(1)})
 	s.serves("of-a", 2)
 }
 
@@ -314,27 +314,4 @@ func TestGrownClusterOutlivesItsFirstMachine(t *testing.T) {
 	join(1, m2.dir)
 	join(2, m3.dir)
 	s.serves("of-a", 1, 2)
-}
-
-func TestMachineRefusesAClusterBelowVersion3(t *testing.T) {
-	t.Parallel()
-	s, seed := newSite(t), ports.Free(t)
-	acceptor := runInside(t, paxos.AcceptorRole, append(dataFlags(t.TempDir()), "--gossip-listen", seed)...)
-	initialise(t, acceptor.address)
-	runInside(t, paxos.ProposerRole, "--join", seed)
-	runInside(t, paxos.LearnerRole, "--data", t.TempDir(), "--allow-unsafe-filesystem", "--join", seed,
-		"--raise-after", "0")
-	m1 := s.start("m1", t.TempDir(), s.list(0), "--join", seed, "--acceptors", "acceptor1", "--learners", "learner1",
-		"--raise-after", "0")
-	testutil.Until(t, "the machine ends", func() bool {
-		select {
-		case <-m1.ended:
-			return true
-		default:
-			return false
-		}
-	})
-	if err := m1.stop(); err == nil || !strings.Contains(err.Error(), "a machine can join only from version 3 on") {
-		t.Errorf("the machine ended with %v", err)
-	}
 }

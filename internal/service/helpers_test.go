@@ -1,213 +1,96 @@
 package service_test
 
 import (
-	"bytes"
-	"context"
-	"encoding/json"
-	"errors"
+	"cmp"
 	"fmt"
-	"io"
-	"net/http"
-	"os"
-	"os/exec"
+	"slices"
 	"strings"
-	"sync"
-	"syscall"
 	"testing"
 	"time"
 
-	"github.com/spf13/pflag"
-	"go.uber.org/goleak"
-
 	"paxos/client"
-	"paxos/internal/service"
-	"paxos/internal/store/storeconfig"
 	"paxos/paxos"
-	"paxos/test/support/ports"
+	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"
 )
 
-const patience = 20 * time.Second
+var (
+	// fourNodes is a cluster that serves, and fourHosts the same before any node has started.
+	fourNodes = testcluster.Options{Nodes: testcluster.OneOfEach(),
+		Flags: []string{"--segment-bytes=65536", "--snapshot-slots=10"}}
+	fourHosts = testcluster.Options{Nodes: fourNodes.Nodes, Flags: fourNodes.Flags, Stopped: true}
+	// firstVersion never raises its version, so its members are those of its flags.
+	firstVersion = testcluster.Options{Nodes: fourNodes.Nodes, Flags: []string{"--raise-after=0"}}
+)
 
-// roleVariable makes a child process of this test a node of its role.
-const roleVariable = "PAXOS_TEST_ROLE"
-
-func TestMain(m *testing.M) {
-	if role := os.Getenv(roleVariable); role != "" {
-		service.Main(paxos.RoleName(role))
-	}
-	// A probe of memberlist ends by itself, some time after its node has left.
-	probe := goleak.IgnoreAnyFunction("github.com/hashicorp/memberlist.(*Memberlist).probeNode")
-	goleak.VerifyTestMain(m, probe, goleak.Cleanup(func(code int) {
-		http.DefaultClient.CloseIdleConnections()
-		os.Exit(code)
-	}))
-}
-
-// plain are flags of a node that finds nobody unless it is told.
-func plain(address string, more ...string) []string {
-	return append([]string{"--listen", address, "--gossip-listen", "127.0.0.1:0", "--local", "--acceptors", "acceptor1", "--learners", "learner1"}, more...)
-}
-
-// output collects what a process says.
-type output struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (o *output) Write(p []byte) (int, error) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.b.Write(p)
-}
-
-func (o *output) String() string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.b.String()
-}
-
-// process is a node in a process of its own.
-type process struct {
-	cmd     *exec.Cmd
-	address string
-	said    output
-}
-
-// launch starts a program as a node of the role; before is what to start it under.
-func launch(t testing.TB, role paxos.RoleName, address string, before []string, flags ...string) *process {
-	t.Helper()
-	args := append(append(before, os.Args[0]), plain(address, flags...)...)
-	p := &process{cmd: exec.Command(args[0], args[1:]...), address: address}
-	p.cmd.Env = append(os.Environ(), roleVariable+"="+string(role))
-	p.cmd.Stderr, p.cmd.Stdout = &p.said, &p.said
-	// A group of its own, so that the end of the test ends the whole of it.
-	p.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	testutil.Must(t, p.cmd.Start())
-	t.Cleanup(func() { _ = syscall.Kill(-p.cmd.Process.Pid, syscall.SIGKILL); _ = p.cmd.Wait() })
-	return p
-}
-
-func (p *process) exitCode(t testing.TB) int {
-	t.Helper()
-	ended := make(chan error, 1)
-	go func() { ended <- p.cmd.Wait() }()
-	select {
-	case <-ended:
-	case <-time.After(patience):
-		t.Fatalf("the process does not end; it said:\n%s", p.said.String())
-	}
-	return p.cmd.ProcessState.ExitCode()
-}
-
-func (p *process) stop(t testing.TB) {
-	t.Helper()
-	testutil.Must(t, p.cmd.Process.Signal(syscall.SIGTERM))
-	if code := p.exitCode(t); code != 0 {
-		t.Fatalf("after SIGTERM it exits with %d and says:\n%s", code, p.said.String())
-	}
-}
-
-func get(address, path string) (int, []byte, error) {
-	return answerOf(http.Get("http://" + address + path))
-}
-
-func post(address, path, body string) (int, []byte, error) {
-	return answerOf(http.Post("http://"+address+path, "application/json", strings.NewReader(body)))
-}
-
-func answerOf(r *http.Response, err error) (int, []byte, error) {
-	if err != nil {
-		return 0, nil, err
-	}
-	defer func() { _ = r.Body.Close() }()
-	b, err := io.ReadAll(r.Body)
-	return r.StatusCode, b, err
-}
-
-func alive(t testing.TB, address string) {
-	t.Helper()
-	testutil.Until(t, address+" answers", func() bool {
-		code, _, err := get(address, "/livez")
-		return err == nil && code == http.StatusOK
-	})
-}
-
-func healthOf(t testing.TB, address string) (h client.Health) {
-	t.Helper()
-	code, b, err := get(address, "/health")
-	testutil.Must(t, err)
-	if code != http.StatusOK {
-		t.Fatalf("/health says %d: %s", code, b)
-	}
-	testutil.Must(t, json.Unmarshal(b, &h))
+// start starts a host, with these flags in place of its earlier ones.
+func start(h *testcluster.Host, flags ...string) *testcluster.Host {
+	h.Flags = flags
+	h.Start()
 	return h
 }
 
-// initialise makes a cluster of the acceptor.
-func initialise(t testing.TB, address string) {
+// startVoter starts the only acceptor, and initialises the cluster without the other nodes.
+func startVoter(t *testing.T, c *testcluster.Cluster, flags ...string) *testcluster.Host {
 	t.Helper()
-	alive(t, address)
-	code, b, err := post(address, "/init?force", "")
-	testutil.Must(t, err)
-	if code != http.StatusOK {
-		t.Fatalf("/init says %d: %s", code, b)
-	}
+	a := start(c.Host("acceptor1"), flags...)
+	testutil.Must(t, a.Do(a.Role, "POST /init?force", "").Err())
+	return a
 }
 
-// inside is a node in a goroutine of this process.
-type inside struct {
-	address string
-	log     output
-	stop    context.CancelFunc
-	ended   chan error
+func health(t *testing.T, h *testcluster.Host) (health client.Health) {
+	t.Helper()
+	testutil.Must(t, h.Do(cmp.Or(h.Role, paxos.ClientRole), "GET /health", "").Decode(&health))
+	return health
 }
 
-func settingsOf(t testing.TB, role paxos.RoleName, flags ...string) *storeconfig.Settings {
+func leaderAt(t *testing.T, h *testcluster.Host) (l client.Leader) {
 	t.Helper()
-	set := pflag.NewFlagSet(string(role), pflag.ContinueOnError)
-	s := storeconfig.Flags(set, role)
-	testutil.Must(t, set.Parse(flags))
-	testutil.Must(t, s.Check())
-	return s
+	testutil.Must(t, h.Do(paxos.ProposerRole, "GET /leader", "").Decode(&l))
+	return l
 }
 
-func runInside(t testing.TB, role paxos.RoleName, flags ...string) *inside {
-	t.Helper()
-	address := ports.Free(t)
-	return runAt(t, role, address, plain(address, flags...)...)
-}
-
-// runAt runs a node with just these flags; one of them says that it listens at
-// the address.
-func runAt(t testing.TB, role paxos.RoleName, address string, flags ...string) *inside {
-	t.Helper()
-	ctx, stop := context.WithCancel(context.Background())
-	n := &inside{address: address, stop: stop, ended: make(chan error, 1)}
-	s := settingsOf(t, role, flags...)
-	go func() { n.ended <- service.Run(ctx, s, service.OS(&n.log)) }()
-	t.Cleanup(func() {
-		if err := n.end(); err != nil && !errors.Is(err, errEnded) {
-			t.Errorf("%s: %v", s.ID, err)
-		}
+// send appends a value once.
+func send(c *testcluster.Cluster, value string) {
+	body := fmt.Sprintf(`{"value":%q,"key":%q}`, value, value)
+	c.Within(testcluster.Bound, "the value "+value, func() error {
+		return c.With(paxos.ClientRole)[0].Do(paxos.ClientRole, "POST /send", body).Err()
 	})
-	alive(t, address)
-	return n
 }
 
-var errEnded = errors.New("it has ended before")
-
-// end stops the node and gives what Run returned.
-func (n *inside) end() error {
-	n.stop()
-	select {
-	case err, ok := <-n.ended:
-		if !ok {
-			return errEnded
+// sendUntil sends values until ok returns true.
+func sendUntil(t *testing.T, c *testcluster.Cluster, what string, ok func() bool) (sent int) {
+	t.Helper()
+	for ; !ok(); sent++ {
+		if sent == 2000 {
+			t.Fatalf("%s: not after %d values", what, sent)
 		}
-		close(n.ended)
-		return err
-	case <-time.After(patience):
-		return fmt.Errorf("the node does not end; its log:\n%s", n.log.String())
+		send(c, fmt.Sprintf("%s %d", what, sent))
+		c.Sleep(20 * time.Millisecond)
 	}
+	return sent
+}
+
+// flipBit damages the byte of a file that offset chooses.
+func flipBit(t *testing.T, h *testcluster.Host, name string, offset func(size int) int) {
+	t.Helper()
+	content, err := h.Disk.Content(name)
+	testutil.Must(t, err)
+	content[offset(len(content))] ^= 1
+	testutil.Must(t, h.Disk.Put(name, content))
+}
+
+func filesEnding(h *testcluster.Host, suffix string) []string {
+	return slices.DeleteFunc(h.Disk.Files(), func(name string) bool { return !strings.HasSuffix(name, suffix) })
+}
+
+// wantEnd checks that a host's process ends by itself, with a text in its error. It returns the error.
+func wantEnd(t *testing.T, h *testcluster.Host, text string) error {
+	t.Helper()
+	began := time.Now()
+	err := h.Wait()
+	if err == nil || !strings.Contains(err.Error(), text) || time.Since(began) > testcluster.Bound {
+		t.Errorf("%s ends after %v with %v, want %q", h, time.Since(began), err, text)
+	}
+	return err
 }

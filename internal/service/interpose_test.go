@@ -122,6 +122,7 @@ func watchedLoop(t *testing.T, r *recorder) (*node.Loop, paxos.Header) {
 }
 
 func TestNoAnswerIsSentBeforeItsSyncWithinOneProcess(t *testing.T) {
+	t.Parallel()
 	r := &recorder{}
 	l, h := watchedLoop(t, r)
 	const asked = 900

@@ -1,16 +1,12 @@
 package service_test
 
 import (
-	"context"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"paxos/audit"
-	"paxos/internal/service"
-	"paxos/paxos"
-	"paxos/test/support/ports"
+	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"
 )
 
@@ -19,14 +15,17 @@ import (
 func TestWhatRealNodesDoIsTracedAndMeetsNoObjection(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv(audit.TraceVariable, dir)
-	c := newTown(t)
-	sent := c.sendUntil(t, "truncated", func() bool { return metric(t, c.learner.address, "paxos_snapshot_previous_slot") > 0 })
-	testutil.Must(t, c.learner.end())
-	c.startLearner(t)
-	c.send(t, "and on")
-	for _, n := range []*inside{c.client, c.learner, c.proposer, c.acceptor} {
-		testutil.Must(t, n.end())
-	}
+	sent := 0
+	testcluster.Run(t, fourNodes, func(t *testing.T, c *testcluster.Cluster) {
+		l := c.Host("learner1")
+		sent = sendUntil(t, c, "truncated", func() bool { return l.Metric(l.Role, "paxos_snapshot_previous_slot") > 0 })
+		l.Stop()
+		l.Start()
+		send(c, "and on")
+		for _, name := range []string{"client1", "learner1", "proposer1", "acceptor1"} {
+			c.Host(name).Stop()
+		}
+	})
 	got, err := audit.ReadDir(dir)
 	testutil.Must(t, err)
 	for _, o := range got.Objections() {
@@ -43,8 +42,7 @@ func TestATraceThatCannotBeBegunEndsTheNode(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "file")
 	testutil.Must(t, os.WriteFile(path, nil, 0o600))
 	t.Setenv(audit.TraceVariable, filepath.Join(path, "x"))
-	err := service.Run(context.Background(), settingsOf(t, paxos.ProposerRole, plain(ports.Free(t), "--id", "proposer1")...), service.OS(&output{}))
-	if err == nil || !strings.Contains(err.Error(), audit.TraceVariable) {
-		t.Errorf("it ends with %v", err)
-	}
+	testcluster.Run(t, fourHosts, func(t *testing.T, c *testcluster.Cluster) {
+		_ = wantEnd(t, start(c.Host("proposer1")), audit.TraceVariable)
+	})
 }

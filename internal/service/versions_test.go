@@ -13,6 +13,7 @@ import (
 
 // A proposer has no disk that could tell it the cluster's version: it hears it from the acceptor that it asks.
 func TestANodeEndsBesideAClusterOfANewerVersion(t *testing.T) {
+	t.Parallel()
 	newer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set(transport.HeaderReads, "9")
 		w.Header().Set(transport.HeaderVersion, "9")

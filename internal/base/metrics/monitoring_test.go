@@ -131,7 +131,8 @@ func TestEveryMetricThatIsAskedForExists(t *testing.T) {
 
 // TestGoTellsOfMemory: the rules compare what Go and the process show.
 func TestGoTellsOfMemory(t *testing.T) {
-	_, text := start(t, paxos.ClientRole, "127.0.0.1:0").get("/metrics")
+	var text string
+	withFourNodes(t, func(_ *testing.T, w *fourNodes) { text = w.client.Do(paxos.ClientRole, "GET /metrics", "").Body })
 	for _, name := range []string{"process_resident_memory_bytes", "go_gc_gomemlimit_bytes"} {
 		asks := slices.ContainsFunc(alerts(t), func(a alert) bool { return strings.Contains(a.Expr, name) })
 		if !asks || !strings.Contains(text, "\n"+name+" ") {

@@ -5,50 +5,54 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus/testutil/promlint"
 
+	"paxos/paxos"
+	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"
 )
 
 // TestWhatMovesWhen lets one node of each role live a little and looks at what
 // each shows before, meanwhile and afterwards.
-func TestWhatMovesWhen(t *testing.T) {
-	w := newTown(t)
-	for _, n := range w.all() {
-		if list := n.scrape(t); number(t, list, "paxos_cluster_known") != 0 || number(t, list, "paxos_loop_answered") != 1 {
-			t.Errorf("before init, the %s knows a cluster or does not answer", n.role)
+func TestWhatMovesWhen(t *testing.T) { withFourNodes(t, testWhatMovesWhen) }
+
+func testWhatMovesWhen(t *testing.T, w *fourNodes) {
+	w.acceptor.SetDiskDelay(time.Millisecond)
+	for _, n := range w.Hosts {
+		list := scrape(t, n)
+		if number(t, list, "paxos_cluster_known") != 0 || number(t, list, "paxos_loop_answered") != 1 {
+			t.Errorf("before init, the %s knows a cluster or does not answer", n.Role)
 		}
 	}
-	before := w.acceptor.scrape(t)
+	before := scrape(t, w.acceptor)
 	if number(t, before, "paxos_voting") != 0 || number(t, before, "paxos_journal_sync_seconds_count") != 0 {
 		t.Error("a blank acceptor votes, or has synced")
 	}
-	if list := w.proposer.scrape(t); number(t, list, "paxos_leading") != 0 || number(t, list, "paxos_leader_known") != 0 {
+	list := scrape(t, w.proposer)
+	if number(t, list, "paxos_leading") != 0 || number(t, list, "paxos_leader_known") != 0 {
 		t.Error("a proposer leads nobody")
 	}
-	w.initialise(t)
+	w.Init()
+	testutil.Must(t, w.client.Put("first", "1").Err())
 	const writes = 20
-	first := w.acceptor.scrape(t)
-	firstLearner := w.learner.scrape(t)
+	first := scrape(t, w.acceptor)
+	firstLearner := scrape(t, w.learner)
 	for i := range writes {
-		if code, b := w.client.do(http.MethodPut, fmt.Sprintf("/kv/key%d", i), "x"); code != http.StatusOK {
-			t.Fatalf("write %d: %d %s", i, code, b)
-		}
+		testutil.Must(t, w.client.Put(fmt.Sprint("key", i), "x").Err())
 	}
 	for range 3 {
-		if code, b := w.client.get("/kv/key1"); code != http.StatusOK {
-			t.Fatalf("a read: %d %s", code, b)
-		}
+		testutil.Must(t, w.client.Get("key1").Err())
 	}
-	t.Run("proposer", func(t *testing.T) { leads(t, w.proposer.scrape(t), writes) })
-	testutil.Until(t, "gossip tells the acceptor who leads", func() bool {
-		return number(t, w.acceptor.scrape(t), "paxos_leader_known") == 1
+	leads(t, scrape(t, w.proposer), writes)
+	w.Until("gossip tells the acceptor who leads", func() bool {
+		return number(t, scrape(t, w.acceptor), "paxos_leader_known") == 1
 	})
-	t.Run("acceptor", func(t *testing.T) { votes(t, first, w.acceptor.scrape(t), writes) })
-	t.Run("learner", func(t *testing.T) { learns(t, w, firstLearner, writes) })
-	t.Run("client", func(t *testing.T) { sends(t, w, writes) })
-	t.Run("no quorum", func(t *testing.T) { stops(t, w) })
+	votes(t, first, scrape(t, w.acceptor), writes)
+	learns(t, w, firstLearner, writes)
+	sends(t, w, writes)
+	stops(t, w)
 }
 
 // wants compares numbers of one scrape.
@@ -80,10 +84,11 @@ func leads(t *testing.T, list map[string]*family, writes float64) {
 	if number(t, list, "paxos_phase2_seconds_count") != number(t, list, "paxos_slot_commands_count") {
 		t.Error("slots were chosen of which nobody knows how long it took")
 	}
-	if took := number(t, list, "paxos_phase2_seconds_sum") / number(t, list, "paxos_phase2_seconds_count"); took <= 0 || took > 1000 { // nanoseconds would be
+	took := number(t, list, "paxos_phase2_seconds_sum") / number(t, list, "paxos_phase2_seconds_count")
+	if took <= 0 || took > 0.01 {
 		t.Errorf("phase 2 takes %v s", took)
 	}
-	if took := number(t, list, "paxos_phase1_seconds_sum"); took <= 0 || took > 1000 {
+	if took := number(t, list, "paxos_phase1_seconds_sum"); took <= 0 || took > 0.1 {
 		t.Errorf("phase 1 took %v s", took)
 	}
 	if number(t, list, "paxos_messages_sent_total", `kind="accept"`) < writes || number(t, list, "paxos_messages_stepped_total", `kind="accepted"`) < writes {
@@ -110,8 +115,8 @@ func votes(t *testing.T, before, after map[string]*family, writes float64) {
 	}
 }
 
-func learns(t *testing.T, w *town, before map[string]*family, writes float64) {
-	list := w.learner.scrape(t)
+func learns(t *testing.T, w *fourNodes, before map[string]*family, writes float64) {
+	list := scrape(t, w.learner)
 	wants(t, list, map[string]float64{"paxos_lag_slots": 0, "paxos_lag_seconds": 0, "paxos_open_slots": 0, "paxos_behind_truncated_log": 0, "paxos_watchers": 0,
 		"paxos_quorum_reads_waiting": 0, "paxos_keys": writes + 1, "paxos_leases": 0, "paxos_compacted_revision": 0, "paxos_snapshot_slot": 0, "paxos_snapshot_every_slots": 100000},
 		map[string]float64{"paxos_sessions": 1, "paxos_quorum_read_questions_total": 1, "paxos_state_bytes": writes})
@@ -123,32 +128,32 @@ func learns(t *testing.T, w *town, before map[string]*family, writes float64) {
 	if n := number(t, list, "paxos_quorum_reads_total", `outcome="answered"`); n < 3 || number(t, list, "paxos_quorum_read_seconds_count") != n {
 		t.Errorf("%v reads were answered", n)
 	}
-	chosen := number(t, w.proposer.scrape(t), "paxos_chosen_watermark_slot")
-	if applied := number(t, w.learner.scrape(t), "paxos_applied_watermark_slot"); applied < chosen {
+	chosen := number(t, scrape(t, w.proposer), "paxos_chosen_watermark_slot")
+	if applied := number(t, scrape(t, w.learner), "paxos_applied_watermark_slot"); applied < chosen {
 		t.Errorf("%v is applied, %v chosen", applied, chosen)
 	}
-	request, err := http.Get("http://" + w.learner.address + "/watch?prefix")
+	request, err := w.HTTP.Get(w.learner.URL(testcluster.Port(paxos.LearnerRole)) + "/watch?prefix")
 	testutil.Must(t, err)
-	testutil.Until(t, "the watcher is counted", func() bool {
-		return number(t, w.learner.scrape(t), "paxos_watchers") == 1
+	w.Until("the watcher is counted", func() bool {
+		return number(t, scrape(t, w.learner), "paxos_watchers") == 1
 	})
 	testutil.Must(t, request.Body.Close())
-	testutil.Until(t, "the watcher is gone", func() bool {
-		return number(t, w.learner.scrape(t), "paxos_watchers") == 0
+	w.Until("the watcher is gone", func() bool {
+		return number(t, scrape(t, w.learner), "paxos_watchers") == 0
 	})
 	watch := func() bool {
-		return number(t, w.learner.scrape(t), "paxos_http_requests_total", `route="/watch"`, `class="2xx"`) == 1
+		return number(t, scrape(t, w.learner), "paxos_http_requests_total", `route="/watch"`, `class="2xx"`) == 1
 	}
-	testutil.Until(t, "the watch is counted", watch)
-	for head := range w.learner.scrape(t)["paxos_http_request_seconds"].samples {
+	w.Until("the watch is counted", watch)
+	for head := range scrape(t, w.learner)["paxos_http_request_seconds"].samples {
 		if strings.Contains(head, "/watch") {
 			t.Errorf("how long somebody watched counts as an answer's time: %s", head)
 		}
 	}
 }
 
-func sends(t *testing.T, w *town, writes float64) {
-	list := w.client.scrape(t)
+func sends(t *testing.T, w *fourNodes, writes float64) {
+	list := scrape(t, w.client)
 	wants(t, list, map[string]float64{"paxos_commands_pending": 0, "paxos_session_open": 1, "paxos_learners_reporting": 1, "paxos_leader_known": 1},
 		map[string]float64{"paxos_told_applied_slot": writes, "paxos_commands_proposed_total": writes})
 	for parts, want := range map[string]float64{`outcome="applied"`: writes, `outcome="no_effect"`: 0} {
@@ -159,17 +164,17 @@ func sends(t *testing.T, w *town, writes float64) {
 	if number(t, list, "paxos_learner_applied_slot", `learner="learner1"`) < writes || number(t, list, "paxos_reads_served_total", `learner="learner1"`) != 3 {
 		t.Error("it does not say what it knows of learner1")
 	}
-	if number(t, list, "paxos_learner_silence_seconds", `learner="learner1"`) > 10 {
+	if number(t, list, "paxos_learner_silence_seconds", `learner="learner1"`) > 1 {
 		t.Error("learner1 is said to be silent")
 	}
 	put := []string{`method="PUT"`, `route="/kv/*key"`}
 	if number(t, list, "paxos_http_requests_total", append(put, `class="2xx"`)...) < writes || number(t, list, "paxos_http_request_seconds_count", put...) < writes {
 		t.Error("requests are not counted by their route")
 	}
-	if code, _ := w.client.get("/nobody/made/this/up"); code != http.StatusNotFound {
+	if code := w.client.Do(paxos.ClientRole, "GET /nobody/made/this/up", "").Status; code != http.StatusNotFound {
 		t.Fatal(code)
 	}
-	list = w.client.scrape(t)
+	list = scrape(t, w.client)
 	if number(t, list, "paxos_http_requests_total", `route="none"`, `class="4xx"`) != 1 {
 		t.Error("what has no route is not counted as such")
 	}
@@ -181,59 +186,62 @@ func sends(t *testing.T, w *town, writes float64) {
 }
 
 // stops takes the acceptor away.
-func stops(t *testing.T, w *town) {
-	w.acceptor.stop()
-	testutil.Until(t, "the leader has stepped down", func() bool {
-		return number(t, w.proposer.scrape(t), "paxos_leading") == 0
+func stops(t *testing.T, w *fourNodes) {
+	w.acceptor.Stop()
+	w.Until("the leader has stepped down", func() bool {
+		return number(t, scrape(t, w.proposer), "paxos_leading") == 0
 	})
 	// A send that was in the air when the acceptor stopped is unknown, and the
 	// next ones are refused.
-	testutil.Until(t, "a send is refused", func() bool {
-		code, _ := w.client.do(http.MethodPost, "/send?timeout=200ms", `{"value":"x"}`)
+	w.Until("a send is refused", func() bool {
+		code := w.client.Do(paxos.ClientRole, "POST /send?timeout=200ms", `{"value":"x"}`).Status
 		return code == http.StatusServiceUnavailable
 	})
-	if code, _ := w.proposer.do(http.MethodPost, "/propose", `{"value":"x"}`); code != http.StatusServiceUnavailable {
+	code := w.proposer.Do(paxos.ProposerRole, "POST /propose", `{"value":"x"}`).Status
+	if code != http.StatusServiceUnavailable {
 		t.Errorf("/propose says %d", code)
 	}
-	if code, _ := w.learner.get("/kv/key1?timeout=100ms"); code != http.StatusServiceUnavailable {
+	code = w.learner.Do(paxos.LearnerRole, "GET /kv/key1?timeout=100ms", "").Status
+	if code != http.StatusServiceUnavailable {
 		t.Errorf("a read without a quorum: %d", code)
 	}
-	list := w.proposer.scrape(t)
+	list := scrape(t, w.proposer)
 	if number(t, list, "paxos_failures_tolerated") != -1 || number(t, list, "paxos_stepped_down_total", `reason="no-quorum"`) < 1 || number(t, list, "paxos_commands_refused_total", `reason="no-quorum"`) < 1 {
 		t.Errorf("it does not say why it leads no more: %v", list["paxos_stepped_down_total"].samples)
 	}
-	if number(t, w.client.scrape(t), "paxos_sends_total", `outcome="not_applied"`) < 1 {
+	if number(t, scrape(t, w.client), "paxos_sends_total", `outcome="not_applied"`) < 1 {
 		t.Error("what was refused is not counted")
 	}
-	if number(t, w.learner.scrape(t), "paxos_quorum_reads_total", `outcome="refused"`) != 1 {
+	if number(t, scrape(t, w.learner), "paxos_quorum_reads_total", `outcome="refused"`) != 1 {
 		t.Error("a read that was refused is not counted")
 	}
-	testutil.Until(t, "gossip sees that it left", func() bool {
-		return number(t, w.proposer.scrape(t), "paxos_gossip_members", `state="left"`) == 1
+	w.Until("gossip sees that it left", func() bool {
+		return number(t, scrape(t, w.proposer), "paxos_gossip_members", `state="left"`) == 1
 	})
 }
 
 // TestNamesAndHelp asks Prometheus's own linter.
-func TestNamesAndHelp(t *testing.T) {
-	w := newTown(t)
-	for _, n := range w.all() {
-		_, text := n.get("/metrics")
+func TestNamesAndHelp(t *testing.T) { withFourNodes(t, testNamesAndHelp) }
+
+func testNamesAndHelp(t *testing.T, w *fourNodes) {
+	for _, n := range w.Hosts {
+		text := n.Do(n.Role, "GET /metrics", "").Body
 		problems, err := promlint.New(strings.NewReader(text)).Lint()
 		testutil.Must(t, err)
 		for _, p := range problems {
 			if strings.HasPrefix(p.Metric, "paxos_") {
-				t.Errorf("%s of the %s: %s", p.Metric, n.role, p.Text)
+				t.Errorf("%s of the %s: %s", p.Metric, n.Role, p.Text)
 			}
 		}
-		for name, f := range n.scrape(t) {
-			id := fmt.Sprintf("%s1", n.role)
+		for name, f := range scrape(t, n) {
+			id := fmt.Sprintf("%s1", n.Role)
 			for head := range f.samples {
-				if !strings.Contains(head, `node="`+id+`"`) || !strings.Contains(head, `role="`+string(n.role)+`"`) {
+				if !strings.Contains(head, `node="`+id+`"`) || !strings.Contains(head, `role="`+string(n.Role)+`"`) {
 					t.Errorf("%s does not say whose it is: %s", name, head)
 				}
 			}
 			if f.help == "" || f.kind == "" || f.kind == "untyped" {
-				t.Errorf("%s of the %s has help %q and type %q", name, n.role, f.help, f.kind)
+				t.Errorf("%s of the %s has help %q and type %q", name, n.Role, f.help, f.kind)
 			}
 		}
 	}

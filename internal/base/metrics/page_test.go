@@ -3,7 +3,6 @@ package metrics_test
 import (
 	"flag"
 	"fmt"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -24,26 +23,26 @@ var rewrite = flag.Bool("rewrite", false, "write the table of docs/reference/met
 // shownBy gives every metric, and which roles show it.
 func shownBy(t *testing.T) (list map[string]*family, shown map[string][]paxos.RoleName) {
 	t.Helper()
-	w := newTown(t)
-	w.initialise(t) // what is by route or by learner is there once there was one
-	if code, b := w.client.get("/kv/first"); code != http.StatusOK {
-		t.Fatalf("a read: %d %s", code, b)
-	}
-	list, shown = map[string]*family{}, map[string][]paxos.RoleName{}
-	for _, n := range w.all() {
-		for name, f := range n.scrape(t) {
-			if other := list[name]; other != nil && (other.kind != f.kind || other.help != f.help) {
-				t.Errorf("%s is not the same at the %s as elsewhere", name, n.role)
-			}
-			shown[name] = append(shown[name], n.role)
-			if list[name] == nil {
-				list[name] = f
-			}
-			for l := range f.labels {
-				list[name].labels[l] = true
+	withFourNodes(t, func(t *testing.T, w *fourNodes) {
+		w.Init()
+		// A metric by route or by learner appears with its first sample.
+		testutil.Must(t, w.client.Put("first", "1").Err(), w.client.Get("first").Err())
+		list, shown = map[string]*family{}, map[string][]paxos.RoleName{}
+		for _, n := range w.Hosts {
+			for name, f := range scrape(t, n) {
+				if other := list[name]; other != nil && (other.kind != f.kind || other.help != f.help) {
+					t.Errorf("%s is not the same at the %s as elsewhere", name, n.Role)
+				}
+				shown[name] = append(shown[name], n.Role)
+				if list[name] == nil {
+					list[name] = f
+				}
+				for l := range f.labels {
+					list[name].labels[l] = true
+				}
 			}
 		}
-	}
+	})
 	return list, shown
 }
 

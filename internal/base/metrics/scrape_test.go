@@ -1,0 +1,121 @@
+package metrics_test
+
+import (
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+
+	"paxos/test/support/testcluster"
+	"paxos/test/support/testutil"
+)
+
+// fourNodes is a cluster with one node of each role.
+type fourNodes struct {
+	*testcluster.Cluster
+	acceptor, proposer, learner, client *testcluster.Host
+}
+
+// withFourNodes runs a test on nodes that are not initialised yet.
+func withFourNodes(t *testing.T, test func(*testing.T, *fourNodes)) {
+	o := testcluster.Options{Nodes: testcluster.OneOfEach(), Stopped: true,
+		Flags: []string{"--consul-listen=", "--dns-listen="}} // the catalog's own reads would be counted
+	testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) {
+		c.Start()
+		test(t, &fourNodes{c, c.Host("acceptor1"), c.Host("proposer1"), c.Host("learner1"), c.Host("client1")})
+	})
+}
+
+// family is one metric as a scrape shows it.
+type family struct {
+	name, kind, help string
+	samples          map[string]float64 // by what stands before the number
+	labels           map[string]bool
+}
+
+var sample = regexp.MustCompile(`^([a-zA-Z_:][a-zA-Z0-9_:]*)(?:\{(.*)\})? (\S+)$`)
+var label = regexp.MustCompile(`([a-zA-Z_][a-zA-Z0-9_]*)="(?:[^"\\]|\\.)*"`)
+
+// scrape returns a node's own metrics, by name.
+func scrape(t testing.TB, n *testcluster.Host) map[string]*family {
+	t.Helper()
+	page := n.Do(n.Role, "GET /metrics", "")
+	testutil.Must(t, page.Err())
+	return parse(t, page.Body)
+}
+
+func parse(t testing.TB, text string) map[string]*family {
+	t.Helper()
+	list := map[string]*family{}
+	of := func(name string) *family {
+		if list[name] == nil {
+			list[name] = &family{name: name, samples: map[string]float64{}, labels: map[string]bool{}}
+		}
+		return list[name]
+	}
+	for line := range strings.Lines(text) {
+		line = strings.TrimSuffix(line, "\n")
+		words := strings.SplitN(line, " ", 4)
+		switch {
+		case strings.HasPrefix(line, "# HELP paxos_"):
+			of(words[2]).help = words[3]
+		case strings.HasPrefix(line, "# TYPE paxos_"):
+			of(words[2]).kind = words[3]
+		case strings.HasPrefix(line, "paxos_"):
+			m := sample.FindStringSubmatch(line)
+			if m == nil {
+				t.Fatalf("%q is no sample", line)
+			}
+			value, err := strconv.ParseFloat(m[3], 64)
+			testutil.Must(t, err)
+			f := of(m[1])
+			for _, suffix := range suffixes {
+				if base := strings.TrimSuffix(m[1], suffix); base != m[1] && list[base] != nil && list[base].kind == "histogram" {
+					if len(f.samples) == 0 {
+						delete(list, m[1])
+					}
+					f = list[base]
+				}
+			}
+			for _, l := range label.FindAllStringSubmatch(m[2], -1) {
+				f.labels[l[1]] = true
+			}
+			f.samples[strings.TrimSuffix(line, " "+m[3])] = value
+		}
+	}
+	return list
+}
+
+// suffixes are what a histogram's samples are called.
+var suffixes = []string{"_bucket", "_sum", "_count"}
+
+// number adds up the samples whose head holds all of the parts.
+func number(t testing.TB, list map[string]*family, name string, parts ...string) (sum float64) {
+	t.Helper()
+	base := name
+	for _, suffix := range suffixes {
+		if cut := strings.TrimSuffix(name, suffix); list[cut] != nil && cut != name {
+			base = cut
+		}
+	}
+	f, found := list[base], false
+	if f == nil {
+		t.Fatalf("there is no %s", name)
+	}
+next:
+	for head, value := range f.samples {
+		if !strings.HasPrefix(head, name+"{") {
+			continue
+		}
+		for _, part := range parts {
+			if !strings.Contains(head, part) {
+				continue next
+			}
+		}
+		sum, found = sum+value, true
+	}
+	if !found {
+		t.Fatalf("%s has no sample with %q: %v", name, parts, f.samples)
+	}
+	return sum
+}
