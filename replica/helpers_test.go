@@ -7,12 +7,11 @@ import (
 	"io"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
 	"paxos/replica"
-	"paxos/replica/replicatest"
+	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"
 )
 
@@ -67,7 +66,29 @@ func (c *counts) Restore(r io.Reader) error {
 	}
 }
 
-type cluster = replicatest.Cluster[*counts]
+// cluster is a testcluster of replicas. Tests of the public replicatest.Cluster, and of real files, do not use it.
+type cluster[M replica.StateMachine] struct {
+	*testcluster.Cluster
+	machines map[string]M // of each host's latest start
+}
+
+func (c cluster[M]) replica(i int) *replica.Replica { return c.Hosts[i].Replica() }
+func (c cluster[M]) machine(i int) M                { return c.machines[c.Hosts[i].Name] }
+
+// replicas returns the options of n replicas.
+func replicas(n int, flags ...string) testcluster.Options {
+	return testcluster.Options{Machines: n, Flags: flags}
+}
+
+func run[M replica.StateMachine](t *testing.T, o testcluster.Options, create func() M,
+	test func(*testing.T, cluster[M])) {
+	machines := map[string]M{}
+	o.StateMachine = func(host string) replica.StateMachine {
+		machines[host] = create()
+		return machines[host]
+	}
+	testcluster.Run(t, o, func(t *testing.T, c *testcluster.Cluster) { test(t, cluster[M]{c, machines}) })
+}
 
 // withHook returns a constructor whose i-th machine, counted from 0, has the hook.
 func withHook(i int, hook func(string) []byte) func() *counts {
@@ -94,11 +115,16 @@ func propose(t *testing.T, r *replica.Replica, command string) string {
 	return string(result)
 }
 
-func wantCount(t *testing.T, c *cluster, i int, name string, want int) {
+// countAt reads a count, linearizably, from a replica whose state machine is m.
+func countAt(t *testing.T, r *replica.Replica, m *counts, name string) (count int) {
 	t.Helper()
-	got := -1
-	testutil.Must(t, c.Replicas[i].Read(within(t, patience), func() { got = c.Machines[i].byName[name] }))
-	if got != want {
+	testutil.Must(t, r.Read(within(t, patience), func() { count = m.byName[name] }))
+	return count
+}
+
+func wantCount(t *testing.T, c cluster[*counts], i int, name string, want int) {
+	t.Helper()
+	if got := countAt(t, c.replica(i), c.machine(i), name); got != want {
 		t.Errorf("replica %d counts %d of %q, want %d", i, got, name, want)
 	}
 }
@@ -107,26 +133,8 @@ func awaitFailure(t *testing.T, r *replica.Replica) error {
 	t.Helper()
 	select {
 	case <-r.Failed():
-	case <-time.After(patience):
+	case <-time.After(testcluster.Bound):
 		t.Fatal("the replica has not failed")
 	}
 	return r.Err()
-}
-
-// logBuffer is a log that a test reads while a replica writes it.
-type logBuffer struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (b *logBuffer) Write(p []byte) (int, error) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.text.Write(p)
-}
-
-func (b *logBuffer) has(text string) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return strings.Contains(b.text.String(), text)
 }

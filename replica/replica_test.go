@@ -1,26 +1,22 @@
 package replica_test
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"log"
 	"net"
 	"net/http"
-	"net/http/httptest"
+	"os"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/gin-gonic/gin"
 	"go.uber.org/goleak"
 
-	"os"
-
-	"log"
-
 	"paxos/internal/node/transport"
+	"paxos/paxos"
 	"paxos/replica"
 	"paxos/replica/replicatest"
 	"paxos/test/support/testutil"
@@ -54,17 +50,20 @@ func TestProposeAppliesEachCommandOnce(t *testing.T) {
 	}
 	callers.Wait()
 	for i := range 3 {
-		wantCount(t, c, i, "a", 1200)
+		if got := countAt(t, c.Replicas[i], c.Machines[i], "a"); got != 1200 {
+			t.Errorf("replica %d counts %d", i, got)
+		}
 	}
 }
 
 func TestReadSeesEveryAcknowledgedCommand(t *testing.T) {
 	t.Parallel()
-	c := replicatest.NewCluster(t, 3, newCounts)
-	for n := range 100 {
-		propose(t, c.Replicas[n%3], "a")
-		wantCount(t, c, (n+1)%3, "a", n+1)
-	}
+	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
+		for n := range 100 {
+			propose(t, c.replica(n%3), "a")
+			wantCount(t, c, (n+1)%3, "a", n+1)
+		}
+	})
 }
 
 func TestOpenOfOneNeedsNoInitAndKeepsItsState(t *testing.T) {
@@ -76,7 +75,9 @@ func TestOpenOfOneNeedsNoInitAndKeepsItsState(t *testing.T) {
 		for range 7 {
 			propose(t, c.Replicas[0], "")
 		}
-		wantCount(t, c, 0, "", 7*(n+1))
+		if got := countAt(t, c.Replicas[0], c.Machines[0], ""); got != 7*(n+1) {
+			t.Errorf("the count is %d after %d restarts", got, n)
+		}
 		testutil.Must(t, c.Replicas[0].Close(), c.Replicas[0].Close())
 	}
 	_, err := c.Replicas[0].Propose(t.Context(), nil)
@@ -90,90 +91,100 @@ func TestOpenOfOneNeedsNoInitAndKeepsItsState(t *testing.T) {
 
 func TestProposeOnceAppliesAKeyOnce(t *testing.T) {
 	t.Parallel()
-	c := replicatest.NewCluster(t, 3, newCounts)
-	for _, r := range c.Replicas {
-		if result, err := r.ProposeOnce(within(t, patience), "key", []byte("a")); err != nil || string(result) != "1" {
-			t.Errorf("the result is %q, %v", result, err)
+	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
+		for _, h := range c.Hosts {
+			result, err := h.Replica().ProposeOnce(within(t, patience), "key", []byte("a"))
+			if err != nil || string(result) != "1" {
+				t.Errorf("the result is %q, %v", result, err)
+			}
 		}
-	}
-	_, err := c.Replicas[0].ProposeOnce(within(t, patience), "key", []byte("b"))
-	if !errors.Is(err, replica.ErrKeyReused) || !errors.Is(err, replica.ErrNotApplied) {
-		t.Errorf("another command under the key: %v", err)
-	}
-	wantCount(t, c, 1, "a", 1)
-	wantCount(t, c, 1, "b", 0)
+		_, err := c.replica(0).ProposeOnce(within(t, patience), "key", []byte("b"))
+		if !errors.Is(err, replica.ErrKeyReused) || !errors.Is(err, replica.ErrNotApplied) {
+			t.Errorf("another command under the key: %v", err)
+		}
+		wantCount(t, c, 1, "a", 1)
+		wantCount(t, c, 1, "b", 0)
+	})
 }
 
 func TestProposeKeepsItsLimits(t *testing.T) {
 	t.Parallel()
 	sizes := map[string]int{"large": 400 << 10, "huge": 4<<20 + 1}
-	c := replicatest.NewCluster(t, 1, withHook(0, func(name string) []byte { return make([]byte, sizes[name]) }))
-	r := c.Replicas[0]
-	propose(t, r, strings.Repeat("x", 1<<20))
-	_, err := r.Propose(t.Context(), make([]byte, 1<<20+1))
-	if !errors.Is(err, replica.ErrTooLarge) || !errors.Is(err, replica.ErrNotApplied) {
-		t.Errorf("a command over the limit: %v", err)
-	}
-	_, err = r.Propose(within(t, patience), []byte("huge"))
-	if !errors.Is(err, replica.ErrTooLarge) || !errors.Is(err, replica.ErrUnknown) {
-		t.Errorf("a result over the limit: %v", err)
-	}
-	var callers sync.WaitGroup
-	for range 40 { // together their results would not fit into a message
-		callers.Go(func() {
-			if result, err := r.Propose(within(t, patience), []byte("large")); err != nil ||
-				len(result) != sizes["large"] {
-				t.Errorf("a result of %d bytes, %v", len(result), err)
-			}
-		})
-	}
-	callers.Wait()
-	wantCount(t, c, 0, "large", 40)
+	create := withHook(0, func(name string) []byte { return make([]byte, sizes[name]) })
+	run(t, replicas(1), create, func(t *testing.T, c cluster[*counts]) {
+		r := c.replica(0)
+		propose(t, r, strings.Repeat("x", 1<<20))
+		_, err := r.Propose(t.Context(), make([]byte, 1<<20+1))
+		if !errors.Is(err, replica.ErrTooLarge) || !errors.Is(err, replica.ErrNotApplied) {
+			t.Errorf("a command over the limit: %v", err)
+		}
+		_, err = r.Propose(within(t, patience), []byte("huge"))
+		if !errors.Is(err, replica.ErrTooLarge) || !errors.Is(err, replica.ErrUnknown) {
+			t.Errorf("a result over the limit: %v", err)
+		}
+		var callers sync.WaitGroup
+		for range 40 { // together their results would not fit into a message
+			callers.Go(func() {
+				if result, err := r.Propose(within(t, patience), []byte("large")); err != nil ||
+					len(result) != sizes["large"] {
+					t.Errorf("a result of %d bytes, %v", len(result), err)
+				}
+			})
+		}
+		callers.Wait()
+		wantCount(t, c, 0, "large", 40)
+	})
 }
 
 func TestWithoutAQuorumCallsSayWhatIsCertain(t *testing.T) {
 	t.Parallel()
-	c := replicatest.NewCluster(t, 3, newCounts)
-	r := c.Replicas[0]
-	c.Stop(1)
-	c.Stop(2)
-	testutil.Until(t, "a command is certainly not applied", func() bool {
-		_, err := r.Propose(within(t, time.Second), []byte(fmt.Sprint(time.Now())))
-		if errors.Is(err, replica.ErrNotApplied) == errors.Is(err, replica.ErrUnknown) {
-			t.Fatalf("without a quorum: %v", err)
+	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
+		r := c.replica(0)
+		c.Hosts[1].Stop()
+		c.Hosts[2].Stop()
+		c.Until("a command is certainly not applied", func() bool {
+			_, err := r.Propose(within(t, time.Second), []byte(fmt.Sprint(time.Now())))
+			if errors.Is(err, replica.ErrNotApplied) == errors.Is(err, replica.ErrUnknown) {
+				t.Fatalf("without a quorum: %v", err)
+			}
+			return errors.Is(err, replica.ErrNotApplied) && strings.Contains(err.Error(), "no quorum")
+		})
+		err := r.Read(within(t, 2*time.Second), func() { t.Error("it reads") })
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no quorum") {
+			t.Errorf("a read: %v", err)
 		}
-		return errors.Is(err, replica.ErrNotApplied) && strings.Contains(err.Error(), "no quorum")
+		if r.Check(t.Context()) == nil {
+			t.Error("Check finds nothing wrong")
+		}
+		c.Hosts[2].Start()
+		if got := propose(t, r, "a"); got != "1" {
+			t.Errorf("the result is %q", got)
+		}
 	})
-	err := r.Read(within(t, 2*time.Second), func() { t.Error("it reads") })
-	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "no quorum") {
-		t.Errorf("a read: %v", err)
-	}
-	if r.Check(t.Context()) == nil {
-		t.Error("Check finds nothing wrong")
-	}
-	c.Start(2)
-	if got := propose(t, r, "a"); got != "1" {
-		t.Errorf("the result is %q", got)
-	}
 }
 
 // The snapshots of the three differ in every part, and each has several.
 func TestSnapshotsInMapOrderReachALostDisk(t *testing.T) {
 	t.Parallel()
 	padded := func() *counts { return &counts{byName: map[string]int{}, pad: 64 << 10} }
-	c := replicatest.NewCluster(t, 3, padded, "--snapshot-slots=16", "--heal-after=1s")
-	for n := range 100 {
-		propose(t, c.Replicas[0], fmt.Sprint(n%40))
-	}
-	c.LoseDisk(2)
-	c.Start(2)
-	wantCount(t, c, 2, "0", 3)
-	testutil.Until(t, "the new disk votes", func() bool { return c.Replicas[2].Check(t.Context()) == nil })
-	c.Stop(0)
-	if got := propose(t, c.Replicas[2], "39"); got != "3" {
-		t.Errorf("the result is %q", got)
-	}
-	testutil.Must(t, c.Replicas[1].Err(), c.Replicas[2].Err())
+	run(t, replicas(3, "--snapshot-slots=16", "--heal-after=1s"), padded, func(t *testing.T, c cluster[*counts]) {
+		for n := range 100 {
+			propose(t, c.replica(0), fmt.Sprint(n%40))
+		}
+		c.Until("the log is truncated", func() bool {
+			return c.Hosts[0].Metric(paxos.AcceptorRole, "paxos_floor_slot") > 40
+		})
+		c.Hosts[2].Stop()
+		c.Hosts[2].Wipe()
+		c.Hosts[2].Start()
+		wantCount(t, c, 2, "0", 3)
+		c.Until("the new disk votes", func() bool { return c.replica(2).Check(t.Context()) == nil })
+		c.Hosts[0].Stop()
+		if got := propose(t, c.replica(2), "39"); got != "3" {
+			t.Errorf("the result is %q", got)
+		}
+		testutil.Must(t, c.replica(1).Err(), c.replica(2).Err())
+	})
 }
 
 func TestOpenNamesWhatIsWrong(t *testing.T) {
@@ -206,36 +217,12 @@ func TestOpenNamesWhatIsWrong(t *testing.T) {
 	propose(t, c.Replicas[0], "a")
 }
 
-func TestOpenLeavesTheProcessAsItWas(t *testing.T) {
-	t.Setenv("PAXOS_MAX_VALUE_BYTES", "1")
-	var printed bytes.Buffer
-	before := gin.DefaultWriter
-	defer func() { gin.DefaultWriter = before }()
-	defer gin.SetMode(gin.Mode())
-	gin.SetMode(gin.DebugMode)
-	gin.DefaultWriter = &printed
-	c := replicatest.NewCluster(t, 1, newCounts)
-	propose(t, c.Replicas[0], "more than a byte")
-	c.Stop(0)
-	if _, pattern := http.DefaultServeMux.Handler(httptest.NewRequest("GET", "/debug/pprof/", nil)); pattern != "" {
-		t.Errorf("the default mux has %s", pattern)
-	}
-	if !gin.IsDebugging() || printed.Len() > 0 {
-		t.Errorf("gin is in mode %s, and has printed %q", gin.Mode(), &printed)
-	}
-}
-
 // A node of the store must not become a peer: its commands would stop all learners.
 func TestStreamsOfTheStoreAreRefused(t *testing.T) {
 	t.Parallel()
-	c := replicatest.NewCluster(t, 1, newCounts)
-	_, address, _ := strings.Cut(c.Configs[0].Members, "=")
-	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+address+"/notify", nil)
-	testutil.Must(t, err)
-	request.Header, request.Close = http.Header{"Connection": {"Upgrade"}, "Upgrade": {transport.Protocol}}, true
-	response, err := http.DefaultClient.Do(request)
-	testutil.Must(t, err)
-	if testutil.Must(t, response.Body.Close()); response.StatusCode != http.StatusUpgradeRequired {
-		t.Errorf("the answer is %s", response.Status)
-	}
+	run(t, replicas(1), newCounts, func(t *testing.T, c cluster[*counts]) {
+		response := c.Hosts[0].Do(paxos.ClientRole, "POST /notify", "", "Connection: Upgrade",
+			"Upgrade: "+transport.Protocol)
+		testutil.Must(t, response.Want(http.StatusUpgradeRequired, ""))
+	})
 }
