@@ -23,8 +23,9 @@ var safeAdvice = []string{
 }
 
 func TestNoMessageSuggestsToDiscardTheOnlyCopy(t *testing.T) {
+	tools := regexp.MustCompile(`^(test|sim|model|bench)/`)
 	for _, s := range sources(t) {
-		if strings.HasSuffix(s.path, "_test.go") || regexp.MustCompile(`^(test|sim|model|bench)/`).MatchString(s.path) {
+		if strings.HasSuffix(s.path, "_test.go") || tools.MatchString(s.path) {
 			continue
 		}
 		ast.Inspect(s.file, func(n ast.Node) bool {

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
@@ -26,11 +27,21 @@ type source struct {
 // Any other module in the tree is none of the house.
 var nested = []string{"bench", "test/etcd", "test/foreign", "test/manifests"}
 
-// sources parses every Go file of the module, and of those in nested.
+// sources returns every Go file of the module, and of those in nested. All tests share the result.
 func sources(t *testing.T) []source {
 	t.Helper()
-	var list []source
-	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+	list, err := parseSources()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(list) < 50 {
+		t.Fatalf("only %d files found: the test looks in the wrong place", len(list))
+	}
+	return slices.Clone(list)
+}
+
+var parseSources = sync.OnceValues(func() (list []source, err error) {
+	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -58,14 +69,8 @@ func sources(t *testing.T) []source {
 		list = append(list, source{rel, pkg, strings.HasSuffix(name, "_test.go"), file, fset})
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if len(list) < 50 {
-		t.Fatalf("only %d files found: the test looks in the wrong place", len(list))
-	}
-	return list
-}
+	return list, err
+})
 
 func otherModule(dir string) bool {
 	found, _ := filepath.Glob(filepath.Join(dir, "go.mod"))
