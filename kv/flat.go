@@ -103,6 +103,23 @@ func isHidden(key string) bool {
 // Shows reports whether a span of a Flat transaction has a key.
 func (s Span) Shows(key string) bool { return s.has(key) && (!isHidden(key) || isHidden(s.Key)) }
 
+// Has reports whether a span has a key, hidden or not.
+func (s Span) Has(key string) bool { return s.has(key) }
+
+// FromHidden returns the part of a span from its first hidden key on, which Shows all of its keys. It reports false
+// if the span has no hidden key.
+func (s Span) FromHidden() (Span, bool) {
+	if isHidden(s.Key) {
+		return s, true
+	}
+	for i := range ownAreas {
+		if first := ownAreas[i].hidden.Key; s.has(first) {
+			return Span{first, s.End}, true
+		}
+	}
+	return Span{}, false
+}
+
 // spanPieces is room for the pieces of a span.
 type spanPieces [len(ownAreas) + 1]Span
 
@@ -171,12 +188,12 @@ func (u UserView) FlatEvents(from Revision, s Span, page EventPage) ([]Event, Re
 	return u.view.events(from, page, func(c *step) bool { return s.Shows(c.key()) })
 }
 
-// ReadableEvents is Events for all names and annotations that the user may read. If it has to skip revisions,
+// ReadableEvents is Events for all keys that the user may read. If it has to skip revisions,
 // because they are compacted or their events have more than most bytes, it gives no events, and whole is false.
 func (u UserView) ReadableEvents(from Revision, page EventPage, most int) (events []Event, next Revision, whole bool) {
 	events, next, fail := u.view.events(from, page, func(c *step) bool {
 		key := c.key()
-		if most < 0 || Reserved(key) || u.caller.roles != nil && !u.caller.holds(MayRead, Span{Key: key}) {
+		if most < 0 || u.caller.roles != nil && !u.caller.holds(MayRead, Span{Key: key}) {
 			return false
 		}
 		if most -= c.room(); c.old != nil {

@@ -50,12 +50,19 @@ func (v *View) Place(q Queue, name string, token Revision) (places []Place) {
 	return places
 }
 
-// EachToken visits the tokens of all places of a queue, not in their order.
-func (v *View) EachToken(q Queue, name string, visit func(token Revision)) {
-	v.each(Prefix(q.prefix(name)), func(c *change) bool {
-		visit(c.create)
+// KeyAhead returns the key of the place just ahead of a token, or "" if there is none.
+func (v *View) KeyAhead(q Queue, name string, token Revision) string {
+	var ahead *change
+	v.each(q.Span(name), func(c *change) bool {
+		if c.create < token && (ahead == nil || c.create > ahead.create) {
+			ahead = c
+		}
 		return true
 	})
+	if ahead == nil {
+		return ""
+	}
+	return placeOf(name, ahead, 0).Key
 }
 
 func placeOf(name string, c *change, ahead int) Place {

@@ -86,6 +86,16 @@ func (s *Store) Acquire(ctx context.Context, call Call, ask Acquire) (PlaceResul
 		return out, nil
 	case out.Ahead == 0:
 		return out, a.about(lost(ask.Name))
+	case IsCutOff(err):
+		// With a key or a lease, the caller can get the same place at another node, and a late release would take
+		// the lock from its holder.
+		if call.Key == "" && ask.Lease == 0 {
+			// If this fails, the place ends with its lease.
+			_ = s.abandon(call.Caller, kv.Release{Queue: ask.Queue, Name: ask.Name, Token: a.Place.Token})
+		}
+		return out, a.about(serve.NewError(serve.Unknown, s.CutOffError().Detail,
+			"the request may stay in the queue until its lease ends; send it to another node, with the same "+
+				"Idempotency-Key or lease to keep its place"))
 	}
 	return out, s.leave(ctx, call.Caller, ask.Acquire, out.Place)
 }

@@ -5,11 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
 	"paxos/paxos"
@@ -71,7 +73,7 @@ func (s *seen) Changes(events []kv.Event) error {
 	return nil
 }
 
-func (*seen) Progress(kv.Revision) error { return nil }
+func (*seen) Progress(kv.Revision, paxos.NodeID) error { return nil }
 
 func (*seen) Present(store.Present) error { return nil }
 
@@ -83,13 +85,13 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
+	feed := flat.NewAtLearner(r)
 	watch := func(span kv.Span, to store.WatchSink) {
-		w, err := r.OpenWatch(ctx, store.Read{}, store.Watch{Span: span})
+		w, err := feed.Subscribe(ctx, flat.Subscription{Watch: store.Watch{Span: span}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		running.Go(func() {
-			defer w.Close()
 			if err := w.Follow(ctx, to); err != nil {
 				t.Error(err)
 			}
@@ -108,7 +110,7 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 	}
 	held := make(chan store.Place, 1)
 	running.Go(func() {
-		place, err := r.Place(ctx, store.Read{Timeout: time.Minute}, kv.Locks, places[1].Place)
+		place, err := awaitLock(ctx, r, feed.Await, places[1].Place)
 		if err != nil {
 			t.Error(err)
 		}
@@ -116,7 +118,7 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 	})
 	mine := &seen{want: writes, done: make(chan struct{})}
 	watch(kv.Prefix("k"), mine)
-	testutil.Until(t, "all wait", func() bool { return r.Watches.Count() == waiting+2 })
+	testutil.Until(t, "the place waits", func() bool { return feed.Watching() == 2 })
 	looks := s.Loop.Counts().Looks.Load()
 	for range writes {
 		if _, err := s.Put(ctx, store.Call{}, "k", []byte("v")); err != nil {
@@ -124,7 +126,7 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 		}
 	}
 	<-mine.done
-	if n := s.Loop.Counts().Looks.Load() - looks; n != 0 {
+	if n := s.Loop.Counts().Looks.Load() - looks; n > 3*writes { // the feed looks twice for each poll
 		t.Errorf("%d looks into the loop for %d writes", n, writes)
 	}
 	if _, err := s.Release(ctx, store.Call{}, kv.Release{Name: "l", Token: places[0].Token}); err != nil {
@@ -135,8 +137,8 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 	}
 	cancel()
 	running.Wait()
-	if r.KeepsState() || r.Watches.Count() != 0 {
-		t.Errorf("a state is kept for nobody: %v, %d streams", r.KeepsState(), r.Watches.Count())
+	if feed.Watching() != 0 || r.Watches.Count() != 0 {
+		t.Errorf("%d watchers and %d waits are left", feed.Watching(), r.Watches.Count())
 	}
 }
 
@@ -151,7 +153,9 @@ func TestAWaitForAPlaceEndsWhenItsTimeIsOver(t *testing.T) {
 		t.Fatal(err)
 	}
 	begun := time.Now()
-	place, err := r.Place(t.Context(), store.Read{Timeout: 100 * time.Millisecond}, kv.Locks, second.Place)
+	places, _, err := r.Places(t.Context(), store.Read{Timeout: 100 * time.Millisecond},
+		store.PlaceQuery{Name: "l", Token: second.Token}, flat.NewAtLearner(r).Await)
+	place := second.In(places)
 	if took := time.Since(begun); err != nil || place.Held || place.Ahead != 1 || took < 100*time.Millisecond ||
 		took > 5*time.Second {
 		t.Errorf("after %v the place is %+v, %v", took, place, err)
@@ -161,7 +165,13 @@ func TestAWaitForAPlaceEndsWhenItsTimeIsOver(t *testing.T) {
 func TestOneLockGoesThroughManyWaitersInTheOrderOfTokens(t *testing.T) {
 	const users = 300
 	s, r := storetest.New(t)
-	lock := store.Acquire{Acquire: kv.Acquire{Name: "l", TTL: 3600000}}
+	lock := store.Acquire{Acquire: kv.Acquire{Name: "l", TTL: 3600000}, Stay: true, NoWait: true}
+	feed := flat.NewAtLearner(r)
+	var waits atomic.Int32
+	await := func(ctx context.Context, by store.Caller, from kv.Revision, spans ...kv.Span) (kv.Revision, error) {
+		waits.Add(1)
+		return feed.Await(ctx, by, from, spans...)
+	}
 	first, err := s.Acquire(t.Context(), store.Call{}, lock)
 	if err != nil {
 		t.Fatal(err)
@@ -171,6 +181,9 @@ func TestOneLockGoesThroughManyWaitersInTheOrderOfTokens(t *testing.T) {
 	for range users {
 		running.Go(func() {
 			got, err := s.Acquire(t.Context(), store.Call{Timeout: time.Minute}, lock)
+			if err == nil {
+				got.Place, err = awaitLock(t.Context(), r, await, got.Place)
+			}
 			if err != nil || !got.Held || got.Token <= last {
 				t.Errorf("%+v holds after %d, %v", got, last, err)
 				return
@@ -186,4 +199,38 @@ func TestOneLockGoesThroughManyWaitersInTheOrderOfTokens(t *testing.T) {
 		t.Error(err)
 	}
 	running.Wait()
+	if waits.Load() > users {
+		t.Errorf("%d waiters were woken %d times", users, waits.Load())
+	}
+}
+
+func TestPlaceWaitsOnWhenAPlaceAheadIsReleased(t *testing.T) {
+	s, r := storetest.New(t)
+	feed, lock := flat.NewAtLearner(r), store.Acquire{Acquire: kv.Acquire{Name: "l"}, Stay: true, NoWait: true}
+	var places [4]store.Place
+	for i := range places {
+		got, err := s.Acquire(t.Context(), store.Call{}, lock)
+		testutil.Must(t, err)
+		places[i] = got.Place
+	}
+	releases := []int{3, 1, 0} // one for each wait
+	await := func(ctx context.Context, by store.Caller, from kv.Revision, spans ...kv.Span) (kv.Revision, error) {
+		_, err := s.Release(ctx, store.Call{}, kv.Release{Name: "l", Token: places[releases[0]].Token})
+		releases = releases[1:]
+		at, awaitErr := feed.Await(ctx, by, from, spans...)
+		testutil.Must(t, err, awaitErr)
+		return at, nil
+	}
+	if got, err := awaitLock(t.Context(), r, await, places[3]); err != nil || got.Held || got.Ahead != 0 {
+		t.Errorf("the released place is %+v, %v", got, err)
+	}
+	if got, err := awaitLock(t.Context(), r, await, places[2]); err != nil || !got.Held {
+		t.Errorf("the third place is %+v, %v", got, err)
+	}
+}
+
+func awaitLock(ctx context.Context, r *store.Reader, await store.AwaitFunc, p store.Place) (store.Place, error) {
+	q := store.PlaceQuery{Queue: kv.Locks, Name: p.Name, Token: p.Token, Brief: true}
+	places, _, err := r.Places(ctx, store.Read{Timeout: time.Minute}, q, await)
+	return p.In(places), err
 }

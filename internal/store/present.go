@@ -29,14 +29,15 @@ type Present struct {
 const presentHint = "watch fewer keys, read faster, or keep more history (--history-revisions, --history-bytes)"
 
 const (
-	// presentAtOnce is how many keys are read at a time, eventBytes about how much.
+	// presentAtOnce is how many keys are read at a time, presentBytes about how much.
 	presentAtOnce = 256
+	presentBytes  = 1 << 20
 	// presentTries is how often in a row the present keys are begun and not told to their end.
 	presentTries = 3
 )
 
 // TellPresent tells the present keys of a span, and gives their revision. If that is compacted before all are
-// told, it begins anew. Read reads a page of them: if it gives fewer keys than there are, More is set.
+// told, it begins anew. Read reads a page of them, as a Pager does.
 func TellPresent(ctx context.Context, span kv.Span, read func(context.Context, kv.Range) (kv.RangeResult, error),
 	tell func(Present) error) (revision kv.Revision, err error) {
 	for try := 1; ; try++ {
@@ -78,24 +79,13 @@ func IsCompacted(err error) bool {
 	return errors.As(err, &e) && e.Code == kv.FailCompacted
 }
 
-// readPresent reads a page from the newest state. It keeps no state for the next page: a slow reader would hold
-// what is forgotten meanwhile.
-func (w *Watcher) readPresent(ctx context.Context, ask kv.Range) (kv.RangeResult, error) {
-	if err := ctx.Err(); err != nil {
-		return kv.RangeResult{}, err
-	}
-	now := w.view
-	w.view = nil
-	if now == nil {
-		now = w.group.view.Load()
-	}
-	var view kv.UserView
-	var err error
-	if now == nil || now.Revision() < max(ask.Revision, w.From-1) {
-		view, err = w.reader.Applied(ctx, w.caller)
-	} else {
-		view, err = viewAs(now, w.caller)
-	}
+// Pager reads the pages of one span in their order. The Range of the first page has no Revision. If a page has fewer
+// keys than there are, More is set.
+type Pager func(context.Context, Read, kv.Range) (kv.RangeResult, error)
+
+// Page is a Pager. It keeps no state for the next page, because a slow reader would hold compacted history.
+func (r *Reader) Page(ctx context.Context, read Read, ask kv.Range) (kv.RangeResult, error) {
+	view, _, err := r.State(ctx, read)
 	if err != nil {
 		return kv.RangeResult{}, err
 	}
@@ -105,7 +95,7 @@ func (w *Watcher) readPresent(ctx context.Context, ask kv.Range) (kv.RangeResult
 	}
 	size := 0
 	for i := range page.KVs {
-		if size += len(page.KVs[i].Key) + len(page.KVs[i].Value); size > eventBytes && i > 0 {
+		if size += len(page.KVs[i].Key) + len(page.KVs[i].Value); size > presentBytes && i > 0 {
 			page.KVs, page.More = append([]kv.KeyValue(nil), page.KVs[:i]...), true
 			break
 		}

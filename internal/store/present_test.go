@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"paxos/internal/store"
+	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
+	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
 
@@ -55,11 +57,10 @@ func TestAMirrorEqualsTheStoreAtEveryRevision(t *testing.T) {
 
 // watch tells changes until ctx ends or the sink fails.
 func watch(ctx context.Context, r *store.Reader, what store.Watch, to store.WatchSink) error {
-	w, err := r.OpenWatch(ctx, store.Read{}, what)
+	w, err := flat.NewAtLearner(r).Subscribe(ctx, flat.Subscription{Watch: what, Pager: r.Page})
 	if err != nil {
 		return err
 	}
-	defer w.Close()
 	return w.Follow(ctx, to)
 }
 
@@ -76,7 +77,7 @@ func (w *told) Present(p store.Present) error {
 
 func (w *told) Changes(events []kv.Event) error { return w.before("change " + events[0].KV.Key) }
 
-func (*told) Progress(kv.Revision) error { return nil }
+func (*told) Progress(kv.Revision, paxos.NodeID) error { return nil }
 
 // tellSoon watches with present keys until the sink has enough, for some seconds at most.
 func tellSoon(t *testing.T, r *store.Reader, w store.Watch, to store.WatchSink) error {

@@ -3,8 +3,6 @@ package store
 import (
 	"context"
 	"slices"
-	"strings"
-	"time"
 
 	"paxos/kv"
 )
@@ -24,76 +22,64 @@ func (q PlaceQuery) in(view kv.UserView) ([]kv.Place, *kv.Failure) {
 	return view.Queue(q.Queue, q.Name)
 }
 
-// settled reports whether the place is the first or gone.
-func (q PlaceQuery) settled(places []kv.Place) bool {
-	return slices.IndexFunc(places, func(p kv.Place) bool { return p.Token == q.Token }) <= 0
-}
+// AwaitFunc waits until a key of one of the spans changes at or after a revision. See flat.Store.Await.
+type AwaitFunc func(ctx context.Context, by Caller, from kv.Revision, spans ...kv.Span) (kv.Revision, error)
 
-// Places gives the places of a queue, the holder first. It waits until the place that the
-// query names is the first or gone, the time is over, or the node stops.
-func (r *Reader) Places(ctx context.Context, read Read, q PlaceQuery) ([]kv.Place, Source, error) {
-	end := time.Now().Add(r.Timeout(read.Timeout))
-	var group *watchGroup
-	if q.Token != 0 { // before the state is read, or a change in between is missed
+// Places returns the places of a queue, the holder first. It waits until the place that the query names is the first
+// or gone, the time is over, or the node stops. It fails if await does.
+func (r *Reader) Places(ctx context.Context, read Read, q PlaceQuery, await AwaitFunc) ([]kv.Place, Source, error) {
+	if q.Token != 0 {
 		if err := r.Watches.Open(); err != nil {
 			return nil, Source{}, err
 		}
 		defer r.Watches.Close()
-		group = r.groups.enter()
-		defer r.groups.leave()
 	}
-	view, source, err := r.State(ctx, read)
-	if err != nil {
-		return nil, source, err
-	}
-	places, fail := q.in(view)
-	view = kv.UserView{} // it would hold the whole history while this waits
-	if fail != nil {
-		return nil, source, FailureError(fail)
-	}
-	if q.Token == 0 || q.settled(places) {
-		return places, source, nil
-	}
-	ctx, cancel := r.WhileRunning(ctx)
+	waiting, cancel := context.WithTimeout(ctx, r.Timeout(read.Timeout))
 	defer cancel()
-	ctx, cancelWait := context.WithDeadline(ctx, end)
-	defer cancelWait()
-	key := places[0].Key
-	settled, leave := group.place(kv.Prefix(key[:strings.LastIndexByte(key, '/')+1]), q.Queue, q.Name, q.Token)
-	defer leave()
-	look := func() error {
-		later := group.later(source.Applied)
-		if later == nil {
-			return nil
+	defer context.AfterFunc(r.Life, cancel)()
+	read.Caller.Unaudited = true // the front end records the request
+	now, err := r.readQueue(ctx, read, q)
+	for err == nil && now.awaited != nil && waiting.Err() == nil {
+		_, err = await(waiting, read.Caller, now.source.Revision+1, now.awaited...)
+		switch {
+		case r.Life.Err() != nil:
+			return now.places, now.source, nil
+		case err == nil || waiting.Err() != nil:
+			asked := now.source.Consistency // a later state of this learner satisfies it too
+			now, err = r.readQueue(ctx, Read{Caller: read.Caller, Freshness: after(now.source.Applied - 1)}, q)
+			now.source.Consistency = asked
 		}
-		view, err := viewAs(later, read.Caller)
-		if err != nil {
-			return err
-		}
-		if places, fail = q.in(view); fail != nil {
-			return FailureError(fail)
-		}
-		source.Revision, source.Applied, source.Age = view.Revision(), view.Applied(), -1
-		return nil
 	}
-	if err := look(); err != nil || q.settled(places) {
-		return places, source, err
-	}
-	select {
-	case <-settled:
-	case <-ctx.Done():
-	}
-	err = look()
-	return places, source, err
+	return now.places, now.source, err
 }
 
-// Place implements Reads.
-func (r *Reader) Place(ctx context.Context, read Read, q kv.Queue, place Place) (Place, error) {
-	places, _, err := r.Places(ctx, read, PlaceQuery{Queue: q, Name: place.Name, Token: place.Token, Brief: true})
+// queueState is a queue in one state of the store.
+type queueState struct {
+	places []kv.Place
+	source Source
+	// awaited has the keys of the query's place and of the place just ahead, so that a release wakes one waiter. It
+	// is nil if the place is the first or gone.
+	awaited []kv.Span
+}
+
+func (r *Reader) readQueue(ctx context.Context, read Read, q PlaceQuery) (queueState, error) {
+	view, source, err := r.state(ctx, read)
+	now := queueState{source: source}
 	if err != nil {
-		return place, err
+		return now, err
 	}
-	return place.In(places), nil
+	user, err := viewAs(view, read.Caller)
+	if err != nil {
+		return now, err
+	}
+	var fail *kv.Failure
+	if now.places, fail = q.in(user); fail != nil {
+		return now, FailureError(fail)
+	}
+	if i := slices.IndexFunc(now.places, func(p kv.Place) bool { return p.Token == q.Token }); i > 0 {
+		now.awaited = []kv.Span{{Key: now.places[i].Key}, {Key: view.KeyAhead(q.Queue, q.Name, q.Token)}}
+	}
+	return now, nil
 }
 
 // In gives the place as it is in its queue now.

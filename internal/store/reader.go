@@ -24,8 +24,7 @@ type Reader struct {
 	// LogTime estimates the time of the log, in the loop.
 	LogTime func() paxos.LogTime
 
-	groups watchGroups
-	users  atomic.Pointer[kv.Users] // nil before the first turn
+	users atomic.Pointer[kv.Users] // nil before the first turn
 
 	linearizable *serve.Gatherer[*Lookup]
 	waiters      sync.Pool // of *lookupWaiter
@@ -41,7 +40,6 @@ func NewReader(n *Node, m *kv.Machine) *Reader {
 		if users := m.Users(); users != r.users.Load() {
 			r.users.Store(users)
 		}
-		r.groups.publish(m)
 	})
 	return r
 }
@@ -144,10 +142,7 @@ func (r *Reader) AwaitSlot(ctx context.Context, slot paxos.Slot, timeout time.Du
 }
 
 // StateError is the error of a failure to read from a state.
-func StateError(view kv.UserView, f *kv.Failure) *serve.Error { return historyError(view, f) }
-
-// historyError is that of a view, whoever looks at it.
-func historyError(view interface{ Compacted() kv.Revision }, f *kv.Failure) *serve.Error {
+func StateError(view kv.UserView, f *kv.Failure) *serve.Error {
 	e := FailureError(f)
 	if f.Code == kv.FailCompacted {
 		e.Extra = view.Compacted()

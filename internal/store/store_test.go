@@ -10,6 +10,7 @@ import (
 	"paxos/internal/base/codec"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
 	"paxos/paxos"
@@ -146,17 +147,16 @@ func (c *changes) Changes(events []kv.Event) error {
 	return nil
 }
 
-func (*changes) Progress(kv.Revision) error { return nil }
+func (*changes) Progress(kv.Revision, paxos.NodeID) error { return nil }
 
 func (*changes) Present(store.Present) error { return nil }
 
 func TestAWatchTellsEachChange(t *testing.T) {
 	s, r := storetest.New(t)
-	w, err := r.OpenWatch(t.Context(), store.Read{}, store.Watch{Span: kv.Prefix("w/")})
+	w, err := flat.NewAtLearner(r).Subscribe(t.Context(), flat.Subscription{Watch: store.Watch{Span: kv.Prefix("w/")}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer w.Close()
 	for _, key := range []string{"w/1", "other", "w/2"} {
 		if _, err := s.Put(t.Context(), store.Call{}, key, nil); err != nil {
 			t.Fatal(err)

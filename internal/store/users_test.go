@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"paxos/internal/store"
+	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
+	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
 
@@ -102,11 +104,11 @@ func TestLogins(t *testing.T) {
 // An open watch ends when the right is taken away, though nothing is written.
 func TestAWatchEndsWithTheRight(t *testing.T) {
 	s, r := enabled(t)
-	w, err := r.OpenWatch(t.Context(), store.Read{Caller: as(t, r, "reader")}, store.Watch{Span: kv.Prefix("a/")})
+	w, err := flat.NewAtLearner(r).Subscribe(t.Context(),
+		flat.Subscription{Read: store.Read{Caller: as(t, r, "reader")}, Watch: store.Watch{Span: kv.Prefix("a/")}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer w.Close()
 	ended := make(chan error, 1)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -122,6 +124,6 @@ func TestAWatchEndsWithTheRight(t *testing.T) {
 
 type sinkhole struct{}
 
-func (sinkhole) Present(store.Present) error { return nil }
-func (sinkhole) Changes([]kv.Event) error    { return nil }
-func (sinkhole) Progress(kv.Revision) error  { return nil }
+func (sinkhole) Present(store.Present) error              { return nil }
+func (sinkhole) Changes([]kv.Event) error                 { return nil }
+func (sinkhole) Progress(kv.Revision, paxos.NodeID) error { return nil }

@@ -2035,8 +2035,9 @@ components:
     events:
       description: >-
         Events change (id and data.revision are the revision, data is Changes), progress (everything up to the id was told)
-        and, last of all, resync (the history is gone; data is Resync).
-      content: {text/event-stream: {schema: {oneOf: [{$ref: '#/components/schemas/Changes'}, {$ref: '#/components/schemas/Progress'}, {$ref: '#/components/schemas/Resync'}]}}}
+        and, last of all, resync (the history is gone; data is Resync) or unavailable (the node may be cut off; data is a
+        Problem). With the header "Prefer: heartbeat", progress comes every 1.5 s.
+      content: {text/event-stream: {schema: {oneOf: [{$ref: '#/components/schemas/Changes'}, {$ref: '#/components/schemas/Progress'}, {$ref: '#/components/schemas/Resync'}, {$ref: '#/components/schemas/Problem'}]}}}
     snapshot:
       description: the state; the trailer Paxos-Digest is the SHA-256 of the body
       headers:

@@ -18,7 +18,7 @@ import (
 	"paxos/client"
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
-	"paxos/internal/store/learners"
+	"paxos/internal/store/flat"
 	"paxos/internal/store/storetest"
 	"paxos/kv"
 	"paxos/test/support/testutil"
@@ -94,11 +94,9 @@ func (w *seen) mirror(to store.WatchSink) error {
 	}
 }
 
-func mirrorEvent(to store.WatchSink, e learners.Event) error {
+func mirrorEvent(to store.WatchSink, e sentEvent) error {
 	_, data, _ := strings.Cut(string(e.Raw), "data: ")
 	switch e.Name {
-	case "": // a comment
-		return nil
 	case "present", "change":
 		var c client.Changes
 		if err := json.Unmarshal([]byte(data), &c); err != nil {
@@ -106,7 +104,7 @@ func mirrorEvent(to store.WatchSink, e learners.Event) error {
 		}
 		return changesTo(to, c)
 	case "progress":
-		return to.Progress(kv.Revision(e.ID))
+		return to.Progress(kv.Revision(e.ID), "")
 	}
 	return &serve.Error{Code: kv.FailCompacted, Detail: data}
 }
@@ -239,12 +237,12 @@ func testThePresentKeysOutliveALearner(t *testing.T) {
 		testutil.Must(t, life.Run(ctx, 10))
 	}}
 	// The mirror takes the present keys in the watch's own goroutine, so the learner stops between two pages.
-	_, err = w.client.server.parts.Learners.Follow(ctx, learners.Subscription{
-		Watch:      store.Watch{Span: kv.Prefix(storetest.Mirrored), Initial: true},
-		Parameters: url.Values{"prefix": {storetest.Mirrored}},
-		Present:    m.Present,
-		Write:      func(e learners.Event) error { return mirrorEvent(m, e) },
+	stream, err := w.client.server.relay.Feed.Subscribe(ctx, flat.Subscription{
+		Watch: store.Watch{Span: kv.Prefix(storetest.Mirrored), Initial: true},
+		Pager: w.client.server.relay.Learners.NewPager(),
 	})
+	testutil.Must(t, err)
+	err = stream.Follow(ctx, m)
 	if !errors.Is(err, storetest.ErrMirrored) || m.Begun != 1 || refused.Load() < 4 {
 		t.Errorf("the present keys came %d times, after %d refusals, and the watch ended with %v",
 			m.Begun, refused.Load(),
@@ -252,25 +250,18 @@ func testThePresentKeysOutliveALearner(t *testing.T) {
 	}
 }
 
-// TestLearnersOfTheLastReleaseServePresentKeys, though they refuse the parameter.
-func TestLearnersOfTheLastReleaseServePresentKeys(t *testing.T) {
-	bothWays(t, testLearnersOfTheLastReleaseServePresentKeys)
-}
-
-func testLearnersOfTheLastReleaseServePresentKeys(t *testing.T) {
-	w := newTestCluster(t)
-	now := w.put(t, "a", "x").Revision
-	w.book.set("learner1", inFront(t, w.learner, func(r *http.Request) (int, string) {
-		if r.URL.Query().Has("initial") {
-			return http.StatusBadRequest,
-				`{"type":"urn:paxos:bad-request","status":400,"detail":"unknown parameter \"initial\""}`
+func TestWatchAvoidsALearnerOfRelease1(t *testing.T) {
+	t.Parallel()
+	w, first := newTwoLearners(t)
+	w.book.set(first.id, inFront(t, first, func(r *http.Request) (int, string) {
+		if r.URL.Path == "/query" {
+			return http.StatusNotFound, `{"type":"urn:paxos:not-found","status":404}`
 		}
 		return 0, ""
 	}))
 	watch := w.client.watch(t, "prefix=&initial")
-	watch.want(fmt.Sprintf("begin %d:", now), fmt.Sprintf("keys %d:put a=x of %d;", now, now),
-		fmt.Sprintf("end %d:", now))
+	watch.want("begin 2:", "keys 2:put a=1 of 2;", "end 2:")
 	w.put(t, "a", "y")
-	watch.want(fmt.Sprintf("%d:put a=y;", now+1))
+	watch.want("3:put a=y;")
 	watch.stop()
 }

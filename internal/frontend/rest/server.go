@@ -66,7 +66,7 @@ func New(e *httpio.Endpoint, role routes.Role, links routes.Links, p Parts) *Ser
 		s.reads = reads.New(s.Endpoint, p.Reader)
 		s.streams = s.reads.Streams()
 	case paxos.ClientRole:
-		s.relay = &relay.Relay{Endpoint: s.Endpoint, Learners: p.Learners}
+		s.relay = &relay.Relay{Endpoint: s.Endpoint, Learners: p.Learners, Feed: p.Catalog.Store}
 		s.writes = writes.New(s.Endpoint, p.Store)
 		s.streams = s.writes.Streams()
 		s.services = &services.Server{Endpoint: s.Endpoint, Catalog: p.Catalog}

@@ -25,7 +25,10 @@ func testAClientServiceReadsAsALearnerDoes(t *testing.T) {
 	defer cancel()
 	lease, err := s.Lease(ctx, store.Call{}, kv.Grant{TTL: 60000})
 	testutil.Must(t, err)
-	for name, reads := range map[string]store.Reads{"at the learner": w.learner.server.parts.Reader,
+	type leaseReader interface {
+		Lease(context.Context, store.Read, kv.LeaseID) (store.Lease, error)
+	}
+	for name, reads := range map[string]leaseReader{"at the learner": w.learner.server.parts.Reader,
 		"from the client service": s.Reads} {
 		read := store.Read{Timeout: 10 * time.Second}
 		if l, err := reads.Lease(ctx, read, lease.ID); err != nil || l.TTL != 60000 || l.Remaining == 0 {

@@ -6,11 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 
 	"paxos/client"
-	"paxos/internal/store/learners"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
 )
@@ -43,7 +43,26 @@ func (n *testNode) watch(t testing.TB, query string, headers ...string) *seen {
 	return w
 }
 
-func (w *seen) next() (learners.Event, error) { return learners.ReadEvent(w.lines) }
+// sentEvent is a server-sent event.
+type sentEvent struct {
+	Name string
+	ID   uint64 // 0 if it has none
+	Raw  []byte
+}
+
+func (w *seen) next() (e sentEvent, err error) {
+	for line := ""; err == nil && line != "\n"; {
+		line, err = w.lines.ReadString('\n')
+		e.Raw = append(e.Raw, line...)
+		switch name, value, _ := strings.Cut(strings.TrimSpace(line), ": "); {
+		case name == "event":
+			e.Name = value
+		case name == "id" && err == nil:
+			e.ID, err = strconv.ParseUint(value, 10, 64)
+		}
+	}
+	return e, err
+}
 
 // want demands that these changes come next, "revision:put key=value …" each.
 func (w *seen) want(list ...string) {
@@ -64,7 +83,7 @@ func (w *seen) want(list ...string) {
 }
 
 // told is an event in short, "" for progress.
-func told(t testing.TB, e learners.Event) string {
+func told(t testing.TB, e sentEvent) string {
 	t.Helper()
 	_, data, _ := strings.Cut(string(e.Raw), "data: ")
 	switch e.Name {

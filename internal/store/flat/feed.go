@@ -11,6 +11,7 @@ import (
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/kv"
+	"paxos/paxos"
 )
 
 const (
@@ -35,15 +36,18 @@ type feeds struct {
 type feed struct {
 	store *Store
 	who   kv.Identity
+	life  context.Context // ends with the feed
 	stop  context.CancelFunc
 	sets  int // guarded by feeds.mu
 
 	mu       sync.Mutex // guards the rest, and the feed's watchers and sets
 	by       store.Caller
-	err      error       // why the feed has ended
-	revision kv.Revision // up to which it has all events
-	users    uint64      // the revision of the users with whose rights they were read
-	first    kv.Revision // from which on recent has all events
+	err      error        // why the feed has ended
+	revision kv.Revision  // up to which it has all events
+	users    uint64       // the revision of the users with whose rights they were read
+	first    kv.Revision  // from which on recent has all events
+	partial  kv.Revision  // up to which recent may lack reserved keys, because an older learner answered
+	learner  paxos.NodeID // that answered last
 	recent   []batch
 	bytes    int
 	keys     map[kv.Span]*watcherGroup // watchers of one key
@@ -71,10 +75,12 @@ func (s *Store) join(by store.Caller, after *query.Answer) *feed {
 	defer s.feeds.mu.Unlock()
 	f := s.feeds.byUser[by.Identity]
 	if f == nil {
-		ctx, stop := context.WithCancel(s.Writes.Life)
+		ctx, stop := context.WithCancel(s.node.Life)
 		f = &feed{
 			store:    s,
 			who:      by.Identity,
+			life:     ctx,
+			learner:  after.Source.Learner,
 			stop:     stop,
 			by:       by,
 			revision: after.Revision,
@@ -85,7 +91,7 @@ func (s *Store) join(by store.Caller, after *query.Answer) *feed {
 			waiting:  map[*WatchSet]bool{},
 		}
 		s.feeds.byUser[by.Identity] = f
-		go f.run(ctx)
+		go f.run()
 	}
 	f.sets++
 	return f
@@ -107,32 +113,47 @@ func (f *feed) retire() {
 	}
 }
 
-func (f *feed) run(ctx context.Context) {
+func (f *feed) run() {
+	for {
+		a, err := f.poll()
+		if err != nil {
+			f.fail(err)
+			return
+		}
+		f.take(&a)
+	}
+}
+
+// poll asks learners for the next events, for at most CutOffAfter. An answer either advances the feed, or is confirmed
+// by a quorum (see query.Feed). So a node that is cut off gets none, and never takes that for a quiet store.
+func (f *feed) poll() (query.Answer, error) {
+	ctx, cancel := context.WithTimeout(f.life, f.store.node.CutOffAfter())
+	defer cancel()
 	for {
 		f.mu.Lock()
 		by, q := f.by, &query.Query{Kind: query.Feed, Revision: f.revision + 1, Users: f.users, Prev: true}
 		f.mu.Unlock()
 		a, err := f.store.ask(ctx, by, Serializable, q)
 		switch {
-		case err == nil && ctx.Err() == nil:
-			f.take(&a)
-		case store.IsUnauthenticated(err):
-			f.fail(err)
-			return
-		case !f.store.pause(ctx):
-			f.fail(&serve.Error{Code: serve.Stopping, Detail: "the node is stopping"})
-			return
+		case f.life.Err() != nil:
+			return a, &serve.Error{Code: serve.Stopping, Detail: "the node is stopping"}
+		case err == nil || store.IsUnauthenticated(err):
+			return a, err
+		case ctx.Err() != nil:
+			return a, f.store.node.CutOffError()
 		}
+		f.store.pause(ctx)
 	}
 }
 
+// fail ends all watchers of the feed.
 func (f *feed) fail(err error) {
 	f.store.feeds.mu.Lock()
-	f.retire()
-	f.store.feeds.mu.Unlock()
+	defer f.store.feeds.mu.Unlock()
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.err = err
+	f.retire()
 	f.queueAll()
 }
 
@@ -153,7 +174,11 @@ func (f *feed) take(a *query.Answer) {
 		f.keep(batch{a.Events, a.Next - 1, query.EventsSize(a.Events) + eventRoom*len(a.Events)})
 		f.queueConcerned(keys)
 	}
-	f.revision = a.Next - 1
+	if !a.Succeeded && a.Next-1 > f.revision {
+		f.partial = a.Next - 1
+		f.queueIf(func(w *Watcher) bool { return w.hidden })
+	}
+	f.revision, f.learner = a.Next-1, a.Source.Learner
 	for set := range f.waiting {
 		set.wake()
 	}
@@ -193,11 +218,15 @@ func (f *feed) queueConcerned(keys []string) {
 	}
 }
 
-func (f *feed) queueAll() {
+func (f *feed) queueAll() { f.queueIf(func(*Watcher) bool { return true }) }
+
+func (f *feed) queueIf(concerned func(*Watcher) bool) {
 	for _, groups := range []map[kv.Span]*watcherGroup{f.keys, f.ranges} {
 		for _, g := range groups {
 			for _, w := range g.watchers {
-				w.queue(f.revision + 1)
+				if concerned(w) {
+					w.queue(f.revision + 1)
+				}
 			}
 		}
 	}

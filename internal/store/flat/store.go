@@ -1,6 +1,6 @@
 // Package flat is the store as programs written for etcd and Consul expect it: a call waits while leaders change, no
 // read goes back behind what this node has told anybody, renewals of leases share commands, and watchers share one
-// feed of events.
+// feed of events. REST's watches and waits for locks use that feed too.
 //
 // It knows neither API. The front ends in internal/frontend/edge turn names into keys (kv.FlatKey) and call it; it
 // writes through internal/store, and asks learners through a query.Source.
@@ -47,6 +47,7 @@ type Options struct {
 // *serve.Error.
 type Store struct {
 	Options
+	node   *store.Node
 	limits kv.Limits
 
 	// The newest that this node has told anybody of.
@@ -60,8 +61,15 @@ type Store struct {
 }
 
 // New makes a store.
-func New(o Options) *Store {
-	s := &Store{Options: o, limits: o.Writes.Limits()}
+func New(o Options) *Store { return newStore(o.Writes.Node, o) }
+
+// NewAtLearner returns a store for the watches and waits at a learner's own port. It cannot write or log in.
+func NewAtLearner(r *store.Reader) *Store {
+	return newStore(r.Node, Options{Source: query.Learner{Reader: r}, Version: func() paxos.Number { return paxos.Reads }})
+}
+
+func newStore(n *store.Node, o Options) *Store {
+	s := &Store{Options: o, node: n, limits: n.Limits()}
 	s.limits.AnyKeys = true
 	s.renewals.queues = map[kv.Identity][]*renewal{}
 	s.shared.next = map[readKey]*sharedRead{}
@@ -102,16 +110,18 @@ func patience(ctx context.Context) time.Duration {
 
 // retry calls try until it succeeds, fails for good, or the time is over. Try gets the time that is left.
 func (s *Store) retry(ctx context.Context, passing func(*serve.Error) bool, try func(left time.Duration) error) error {
-	return s.retryFor(ctx, patience(ctx), passing, try)
+	return s.retryFor(ctx, patience(ctx), passing, func(left time.Duration) error {
+		if err := s.TooOld(); err != nil {
+			return err
+		}
+		return try(left)
+	})
 }
 
 func (s *Store) retryFor(ctx context.Context, left time.Duration, passing func(*serve.Error) bool,
 	try func(left time.Duration) error) error {
 	for end := time.Now().Add(left); ; left = time.Until(end) {
-		err := s.TooOld()
-		if err == nil {
-			err = try(left)
-		}
+		err := try(left)
 		if err == nil {
 			return nil
 		}
@@ -129,7 +139,7 @@ func (s *Store) TooOld() error {
 		return nil
 	}
 	return &serve.Error{Code: kv.FailVersion, Detail: fmt.Sprintf("this API needs a cluster of version %d, "+
-		"but %s has not seen that version; see paxosctl status and paxosctl version", version, s.Writes.Settings.ID)}
+		"but %s has not seen that version; see paxosctl status and paxosctl version", version, s.node.Settings.ID)}
 }
 
 // pause reports whether the call and the node go on after it.
@@ -140,15 +150,15 @@ func (s *Store) pause(ctx context.Context) bool {
 	case <-timer.C:
 		return true
 	case <-ctx.Done():
-	case <-s.Writes.Life.Done():
+	case <-s.node.Life.Done():
 	}
 	return false
 }
 
 // orStopping tells a caller who could not be served that the node stops, if it does.
 func (s *Store) orStopping(err error) error {
-	if e, ok := errors.AsType[*serve.Error](err); ok && s.Writes.Life.Err() != nil && (mayPass(e) || isRefusal(e)) {
-		return &serve.Error{Code: serve.Stopping, Detail: fmt.Sprintf("%s is stopping", s.Writes.Settings.ID)}
+	if e, ok := errors.AsType[*serve.Error](err); ok && s.node.Life.Err() != nil && (mayPass(e) || isRefusal(e)) {
+		return &serve.Error{Code: serve.Stopping, Detail: fmt.Sprintf("%s is stopping", s.node.Settings.ID)}
 	}
 	return err
 }
@@ -162,6 +172,8 @@ func mayPass(e *serve.Error) bool {
 	}
 	return false
 }
+
+func mayPassOrIsBusy(e *serve.Error) bool { return mayPass(e) || e.Code == serve.Overloaded }
 
 // isRefusal reports whether a command certainly has no effect, and may have one in a moment.
 func isRefusal(e *serve.Error) bool {
@@ -184,7 +196,7 @@ func (s *Store) Ask(ctx context.Context, by store.Caller, fresh Freshness, q *qu
 	if err != nil && fresh == Serializable && CodeOf(err) == kv.FailFuture { // another node may have told of it
 		a, err = s.ask(ctx, by, Linearizable, q)
 	}
-	if s.Writes.Audit != nil && !by.Unaudited {
+	if s.node.Audit != nil && !by.Unaudited {
 		s.Writes.AuditRequest(entryOf(by, q, a.Revision), err)
 	}
 	return a, err
@@ -205,9 +217,11 @@ func entryOf(by store.Caller, q *query.Query, revision kv.Revision) auditlog.Ent
 // askAlone asks learners until one answers, ctx ends, or the patience is over.
 func (s *Store) askAlone(ctx context.Context, how asking, q *query.Query) (a query.Answer, _ error) {
 	// A silent learner must not take all the time, and a large answer may need more than the first attempt has.
-	timeout := s.Writes.Timeout(0)
-	passing := func(e *serve.Error) bool { return mayPass(e) || e.Code == serve.Overloaded }
-	err := s.retryFor(ctx, how.patience, passing, func(left time.Duration) (err error) {
+	timeout := s.node.Timeout(0)
+	err := s.retryFor(ctx, how.patience, mayPassOrIsBusy, func(left time.Duration) (err error) {
+		if err := s.TooOld(); err != nil && !q.IsForWatch() { // REST's watches work at every version
+			return err
+		}
 		read := store.Read{Caller: how.by, Timeout: min(timeout, left)}
 		if how.fresh == Serializable {
 			read.Freshness = store.Freshness{Consistency: store.Session, Seen: paxos.Slot(s.seenSlot.Load())}
@@ -221,7 +235,7 @@ func (s *Store) askAlone(ctx context.Context, how asking, q *query.Query) (a que
 	if err == nil {
 		s.see(a.Applied-1, a.Revision)
 	} else if store.IsUnauthenticated(err) {
-		s.Writes.UsersSeen.Store(true)
+		s.node.UsersSeen.Store(true)
 	}
 	return a, err
 }
@@ -356,7 +370,7 @@ func (s *Store) Login(ctx context.Context, origin store.Caller, proof store.Cred
 }
 
 func (s *Store) auditLogin(by store.Caller, proof store.Credentials, err error) {
-	if s.Writes.Audit != nil && !by.Unaudited && (err != nil || proof.HasPassword()) {
+	if s.node.Audit != nil && !by.Unaudited && (err != nil || proof.HasPassword()) {
 		s.Writes.AuditRequest(by.AuditEntry("login"), err)
 	}
 }

@@ -1,8 +1,10 @@
 package flat
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"paxos/internal/node/serve"
 	"paxos/internal/store"
@@ -28,7 +30,8 @@ type Watch struct {
 // Watcher is a watch that has begun. It has no goroutine and no buffer.
 type Watcher struct {
 	Watch
-	set *WatchSet
+	set    *WatchSet
+	hidden bool // its span has hidden keys, and it gets their events too
 
 	// The feed's mu guards the rest.
 	state     watcherState
@@ -46,6 +49,13 @@ const (
 	parked                     // its rights are newer than the feed's, and it waits for the feed
 	removed
 )
+
+func (w *Watcher) wants(key string) bool {
+	if w.hidden {
+		return w.Span.Has(key)
+	}
+	return w.Span.Shows(key)
+}
 
 // queue has a watcher served, of which the feed has no events left below a revision.
 func (w *Watcher) queue(from kv.Revision) {
@@ -67,6 +77,7 @@ func (w *Watcher) queue(from kv.Revision) {
 type WatchSet struct {
 	store    *Store
 	feed     *feed // nil before the first watcher
+	native   bool  // it serves a Stream, which sees hidden keys and is counted by a store.WatchLimit
 	ready    chan struct{}
 	watchers map[*Watcher]bool
 	batches  []batch     // room for Next
@@ -94,6 +105,8 @@ func (s *WatchSet) wake() {
 
 // Add begins a watch, and gives the store's revision. A watch without From gets all events above that revision.
 func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watcher, kv.Revision, error) {
+	ctx, cancel := s.whileFed(ctx)
+	defer cancel()
 	q := &query.Query{Kind: query.Status, Span: watch.Span}
 	a, err := s.store.Ask(ctx, by, Serializable, q)
 	if CodeOf(err) == kv.FailDenied { // the right may be newer than that state
@@ -109,12 +122,30 @@ func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watc
 	if err := s.store.countWatchers(1); err != nil {
 		return nil, 0, err
 	}
+	return s.add(by, watch, &a), a.Revision, nil
+}
+
+// whileFed returns a context that also ends with the set's feed, so that a query does not delay the feed's error.
+func (s *WatchSet) whileFed(ctx context.Context) (context.Context, context.CancelFunc) {
 	if s.feed == nil {
-		s.feed = s.store.join(by, &a)
+		return ctx, func() {}
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(s.feed.life, cancel)
+	return ctx, func() { stop(); cancel() }
+}
+
+// add begins a watch that an answer to query.Status has allowed.
+func (s *WatchSet) add(by store.Caller, watch Watch, a *query.Answer) *Watcher {
+	if s.feed == nil {
+		s.feed = s.store.join(by, a)
 	}
 	w := &Watcher{Watch: watch, set: s, next: watch.From, users: a.Users, compacted: a.Compacted}
 	if w.From == 0 {
 		w.next = a.Revision + 1
+	}
+	if s.native {
+		_, w.hidden = w.Span.FromHidden()
 	}
 	s.watchers[w] = true
 	s.feed.mu.Lock()
@@ -122,7 +153,7 @@ func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watc
 	s.feed.by = by // whose token is likely to end last
 	s.feed.add(w)
 	w.queue(0)
-	return w, a.Revision, nil
+	return w
 }
 
 func (s *Store) countWatchers(n int) error {
@@ -146,7 +177,9 @@ func (s *Store) Watching() int {
 // Remove ends a watcher of the set.
 func (s *WatchSet) Remove(w *Watcher) {
 	delete(s.watchers, w)
-	_ = s.store.countWatchers(-1) // only more can fail
+	if !s.native {
+		_ = s.store.countWatchers(-1) // only more can fail
+	}
 	s.feed.mu.Lock()
 	defer s.feed.mu.Unlock()
 	if w.state != idle {
@@ -188,7 +221,8 @@ func (s *WatchSet) Next(ctx context.Context) (Delivery, error) {
 	case w == nil || err != nil:
 		s.feed.mu.Unlock()
 		return Delivery{}, err
-	case w.users != s.feed.users || w.next < s.feed.first || w.next <= w.compacted:
+	case w.users != s.feed.users || w.next < s.feed.first || w.next <= w.compacted,
+		w.hidden && w.next <= s.feed.partial:
 		s.feed.mu.Unlock()
 		return s.readHistory(ctx, by, w)
 	}
@@ -204,7 +238,7 @@ func (s *WatchSet) Next(ctx context.Context) (Delivery, error) {
 	s.feed.mu.Unlock()
 	for _, b := range s.batches {
 		for i := range b.events {
-			if e := &b.events[i]; e.KV.Mod >= from && w.Span.Shows(e.KV.Key) {
+			if e := &b.events[i]; e.KV.Mod >= from && w.wants(e.KV.Key) {
 				d.Events = append(d.Events, *e)
 			}
 		}
@@ -230,18 +264,43 @@ func (s *WatchSet) pop() *Watcher {
 }
 
 func (s *WatchSet) readHistory(ctx context.Context, by store.Caller, w *Watcher) (Delivery, error) {
-	q := &query.Query{Kind: query.History, Span: w.Span, Revision: w.next, Prev: w.Prev}
-	a, err := s.store.ask(ctx, by, Serializable, q)
+	ctx, cancel := s.whileFed(ctx)
+	defer cancel()
+	q := query.Query{Kind: query.History, Span: w.Span, Revision: w.next, Prev: w.Prev, Keys: s.native}
+	a, err := s.store.history(ctx, by, q)
+	s.feed.mu.Lock()
+	defer s.feed.mu.Unlock()
 	if code := CodeOf(err); code == kv.FailCompacted || code == kv.FailDenied {
 		return Delivery{Watcher: w, Err: err}, nil
 	} else if err != nil {
-		return Delivery{}, err
+		return Delivery{}, cmp.Or(s.feed.err, err)
 	}
-	s.feed.mu.Lock()
-	defer s.feed.mu.Unlock()
 	w.next, w.users = a.Next, a.Users
 	s.queue = append(s.queue, w)
 	return Delivery{Watcher: w, Events: a.Events, Revision: a.Next - 1, FromHistory: true}, nil
+}
+
+// history asks a query.History. The caller may change the list of events. If the learner ignores q.Keys, history asks
+// for the hidden keys separately, and puts them last in each revision.
+func (s *Store) history(ctx context.Context, by store.Caller, q query.Query) (query.Answer, error) {
+	a, err := s.ask(ctx, by, Serializable, &q)
+	a.Events = slices.Clone(a.Events)
+	span := q.Span
+	rest, hasHidden := span.FromHidden()
+	if err != nil || !q.Keys || a.Succeeded || !hasHidden || rest == span {
+		return a, err
+	}
+	q.Span = rest
+	more, err := s.ask(ctx, by, Serializable, &q)
+	for _, e := range more.Events {
+		if !span.Shows(e.KV.Key) {
+			a.Events = append(a.Events, e)
+		}
+	}
+	a.Next = min(a.Next, more.Next)
+	a.Events = slices.DeleteFunc(a.Events, func(e kv.Event) bool { return e.KV.Mod >= a.Next })
+	slices.SortStableFunc(a.Events, func(x, y kv.Event) int { return cmp.Compare(x.KV.Mod, y.KV.Mod) })
+	return a, err
 }
 
 // Progress gives a revision up to which all watchers have all their events, if that is at least the given one.
@@ -266,7 +325,8 @@ func (s *WatchSet) ProgressOf(w *Watcher) (revision kv.Revision, ok bool) {
 }
 
 // Await waits until a key of one of the spans changes at or after a revision, and gives the revision of a
-// change. It gives 0 if the history does not reach back so far, and the error of ctx if that ends first.
+// change. It gives 0 if the history does not reach back so far, and the error of ctx if that ends first. It
+// fails with a CutOffError if this node can no longer tell whether keys change.
 func (s *Store) Await(ctx context.Context, by store.Caller, from kv.Revision, spans ...kv.Span) (kv.Revision, error) {
 	set := s.NewWatchSet()
 	defer set.Close()

@@ -11,6 +11,8 @@ import (
 	"net/textproto"
 	"strconv"
 	"time"
+
+	"paxos/internal/store/query"
 )
 
 // answerBytes bounds an answer: a page of values as JSON, with every byte escaped. An answer of up to heldBytes is read
@@ -18,7 +20,7 @@ import (
 const (
 	answerBytes   = 64 << 20
 	heldBytes     = 1 << 20
-	partTimeout   = 12 * time.Second // between two parts of an answer; a watch has one every store.ProgressEvery
+	partTimeout   = 12 * time.Second // between two parts of an answer
 	contentLength = "Content-Length"
 )
 
@@ -88,11 +90,7 @@ func (c *Client) begin(ctx context.Context, q *Question, url string) (*Answer, e
 	if request.Header.Get("Authorization") == "" {
 		request.Header.Set("Authorization", "Bearer "+q.Token)
 	}
-	transport := clusterTransport{c.dialer, c.requests}
-	if q.watch {
-		transport.next = c.watches
-	}
-	response, err := transport.RoundTrip(request)
+	response, err := clusterTransport{c.dialer, c.requests}.RoundTrip(request)
 	if err != nil {
 		return nil, err
 	}
@@ -100,12 +98,9 @@ func (c *Client) begin(ctx context.Context, q *Question, url string) (*Answer, e
 	switch {
 	case q.Method == http.MethodHead:
 		return a, nil
-	case q.watch && a.Status == http.StatusOK:
-		a.Rest = response.Body
-		return a, nil
-	case q.watch && a.Status == http.StatusNotFound:
+	case q.query != nil && a.Status == http.StatusNotFound && (q.query.Kind == query.Status || q.query.IsForWatch()):
 		a.Close()
-		return nil, errors.New("it has no /watch")
+		return nil, errors.New("it is of release 1, and has no /query")
 	}
 	most := q.mostBytes()
 	if n := response.ContentLength; n > heldBytes && n <= most &&

@@ -55,10 +55,12 @@ type Client struct {
 	book     Book
 	dialer   tlsnet.Dialer
 	requests *http.Transport
-	watches  watchTransport
 	querying *semaphore.Weighted
 	closed   context.Context // ends the probes
 	close    context.CancelFunc
+
+	// failingSince is when the first probe began that found a new failure. It is nil if a probe has succeeded since.
+	failingSince atomic.Pointer[time.Time]
 
 	mu     sync.Mutex // held while a ranking is made
 	ranked atomic.Pointer[ranking]
@@ -75,7 +77,6 @@ func New(n *store.Node, book Book, dialer tlsnet.Dialer, served *metrics.OpenCou
 		dialer:  dialer,
 		requests: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second,
 			DialContext: dial},
-		watches:  dial,
 		querying: semaphore.NewWeighted(queriesAtOnce),
 	}
 	c.closed, c.close = context.WithCancel(context.Background())
@@ -104,7 +105,6 @@ type Question struct {
 
 	waits   bool         // the learner may answer at the end of its time, so it gets all of it
 	login   bool         // it is not counted as a read
-	watch   bool         // an answer with status 200 has no end
 	query   *query.Query // the body of the request; nil for none
 	queryAs *store.Read  // how the learner in this process answers query
 }
@@ -134,7 +134,7 @@ func (c *Client) Ask(ctx context.Context, q Question) (*Answer, error) {
 		condition := conditionOf(got, err)
 		switch {
 		case condition == working:
-			if !q.watch && !q.waits && !q.login {
+			if !q.waits && !q.login && (q.query == nil || q.query.Kind != query.Feed) {
 				c.served.Of(string(l.id)).Add(1)
 			}
 			got.from = l

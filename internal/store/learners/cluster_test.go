@@ -43,7 +43,7 @@ func TestLearnerOfAnotherClusterNeverAnswers(t *testing.T) {
 	_, errs["a query"] = c.Query(ctx, read, &query.Query{})
 	_, errs["a login"] = c.Login(ctx, store.Credentials{Token: "t"}, time.Minute)
 	_, errs["a wait"] = c.AwaitPlace(ctx, read, nil, &url.URL{Path: store.QueuePath(kv.Locks, "l")})
-	_, errs["a watch"] = c.Follow(ctx, Subscription{Read: read, Parameters: url.Values{}})
+	_, errs["a page"] = c.NewPager()(ctx, read, kv.Range{})
 	for what, err := range errs {
 		if err == nil || !strings.Contains(err.Error(), "another cluster") {
 			t.Errorf("%s: got %v, want an error that names the other cluster", what, err)

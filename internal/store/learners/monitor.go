@@ -1,12 +1,14 @@
 package learners
 
 import (
+	"context"
 	"errors"
 	"net/http"
 	"slices"
 	"time"
 
 	"paxos/client/wire"
+	"paxos/internal/base/sleep"
 )
 
 // probeKey is the key that a probe reads. It need not exist, and the probe need not be allowed to read it: on a stream,
@@ -45,9 +47,15 @@ func (c *Client) monitor(l *learner) {
 				return
 			}
 		}
+		begun := time.Now()
 		condition := c.probe(l)
 		l.condition.Store(condition)
-		if condition != working {
+		if condition == working {
+			c.failingSince.Store(nil)
+		} else {
+			if !failed { // a learner that has long been down says nothing about the others
+				c.failingSince.CompareAndSwap(nil, &begun)
+			}
 			c.evacuate(l, !failed)
 		}
 		failed = condition != working
@@ -64,7 +72,10 @@ func (c *Client) probe(l *learner) int32 {
 	end := time.Now().Add(timeout)
 	if l.stream.Stream() == nil {
 		if opening := l.stream.Open(); opening != nil {
-			<-opening
+			select {
+			case <-opening:
+			case <-time.After(timeout):
+			}
 		}
 	}
 	q := Question{Method: http.MethodHead, Read: &wire.Read{}, Key: probeKey,
@@ -91,4 +102,27 @@ func (c *Client) evacuate(l *learner, isNew bool) {
 	if best := r.choose(nil); best != nil && best.condition.Load() < l.condition.Load() {
 		l.term.Swap(newTerm()).end()
 	}
+}
+
+// untilCutOff returns a context for a wait at learners. Its cause is a CutOffError once all probes have failed for
+// CutOffAfter. The learner's feed ends the wait then too, but its answer may not get here. Failures before the call
+// count, so that a series of short waits ends as well.
+func (c *Client) untilCutOff(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	go func() {
+		for left := max(c.timeToCutOff(), probeEvery); left > 0 && sleep.For(ctx, left); {
+			left = c.timeToCutOff()
+		}
+		cancel(c.CutOffError())
+	}()
+	return ctx, func() { cancel(nil) }
+}
+
+// timeToCutOff returns for how long waits may go on without another look at the probes.
+func (c *Client) timeToCutOff() time.Duration {
+	since := c.failingSince.Load()
+	if best := c.ranking().choose(nil); since == nil || best != nil && best.condition.Load() == working {
+		return probeEvery / 2
+	}
+	return c.CutOffAfter() - probeEvery - time.Since(*since) // the cut may have come a pause before that probe
 }

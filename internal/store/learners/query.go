@@ -39,7 +39,9 @@ func (c *Client) Query(ctx context.Context, read store.Read, q *query.Query) (qu
 		defer got.Recycle()
 		return query.ReadAnswer(bytes.Clone(got.Body))
 	}
-	return query.ReadAnswer(got.Body)
+	a, err := query.ReadAnswer(got.Body)
+	a.Source.Learner = got.from.id
+	return a, err
 }
 
 // ownReader returns the reader of l if l runs in this process, or else nil.

@@ -83,7 +83,7 @@ func (c *Client) Place(ctx context.Context, read store.Read, q kv.Queue, place s
 	}
 	query.Set("token", strconv.FormatUint(uint64(place.Token), 10))
 	// While the server stops, there must be time left to leave the queue.
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := c.untilCutOff(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.Life, cancel)()
 	ask := Question{Method: http.MethodGet, Header: http.Header{"Prefer": {storehttp.Minimal}},
@@ -97,6 +97,9 @@ func (c *Client) Place(ctx context.Context, read store.Read, q kv.Queue, place s
 		}
 		return place.Ahead == 0, err
 	})
+	if cause := context.Cause(ctx); place.Ahead > 0 && store.IsCutOff(cause) {
+		err = cause
+	}
 	return place, err
 }
 
@@ -160,10 +163,28 @@ func (c *Client) persist(ctx context.Context, timeout time.Duration,
 
 // AwaitPlace passes on a user's wait for a place in a queue, and returns the learner's answer.
 func (c *Client) AwaitPlace(ctx context.Context, read store.Read, header http.Header, to *url.URL) (*Answer, error) {
+	if err := c.Watches.Open(); err != nil {
+		return nil, err
+	}
+	defer c.Watches.Close()
+	ctx, cancel := c.untilCutOff(ctx)
 	// The answer must arrive before the user gives up, even if a thousand waits end together. A user who gives up
 	// closes the connection and starts over.
-	return c.Ask(ctx, Question{Method: http.MethodGet, Header: header, Token: read.Caller.Token, waits: true,
+	got, err := c.Ask(ctx, Question{Method: http.MethodGet, Header: header, Token: read.Caller.Token, waits: true,
 		Timeout: read.Timeout - min(read.Timeout/5, time.Second), Path: WithTimeout(to.EscapedPath(), to.Query())})
+	if cause := context.Cause(ctx); store.IsCutOff(cause) {
+		err = cause
+	}
+	if err != nil {
+		cancel()
+		return nil, err
+	}
+	closeAnswer := got.Close
+	got.Close = func() { // the rest of a long queue is still read under ctx
+		closeAnswer()
+		cancel()
+	}
+	return got, nil
 }
 
 // Limits returns a learner's limits, which need no user. They are zero at older releases.

@@ -32,12 +32,12 @@ func (l Learner) Query(ctx context.Context, read store.Read, q *Query) (Answer, 
 	if q.Kind == Feed {
 		read = l.await(ctx, read, q)
 	}
-	view, _, err := l.Reader.State(ctx, read)
+	view, source, err := l.Reader.State(ctx, read)
 	if err != nil {
 		return Answer{}, err
 	}
 	a := Answer{Revision: view.Revision(), Applied: view.Applied(), Compacted: view.Compacted(),
-		Users: view.UsersRevision(), UsersEnabled: view.Status().Enabled}
+		Users: view.UsersRevision(), UsersEnabled: view.Status().Enabled, Source: source}
 	if q.Kind == Lease {
 		err := l.lease(ctx, view, q, &a)
 		return a, err
@@ -97,12 +97,16 @@ func (a *Answer) fill(view kv.UserView, q *Query) (fail *kv.Failure) {
 		result := view.Read(q.Txn, MostBytes)
 		a.Succeeded, a.Responses, fail = result.Succeeded, result.Responses, result.Failure
 	case History:
+		if a.Succeeded = q.Keys; q.Keys {
+			a.Events, a.Next, fail = view.Events(q.Revision, q.Span, page.Limit, page.Bytes, q.Prev)
+			break
+		}
 		page.Bytes = historyBytes
 		a.Events, a.Next, fail = view.FlatEvents(q.Revision, q.Span, page)
 	case Feed:
 		var whole bool
 		a.Events, a.Next, whole = view.ReadableEvents(q.Revision, page, feedBytes)
-		a.Gap = !whole
+		a.Gap, a.Succeeded = !whole, true
 	case Leases:
 		for _, id := range view.Leases() {
 			a.Leases = append(a.Leases, store.Lease{LeaseInfo: kv.LeaseInfo{ID: id}})

@@ -1,5 +1,5 @@
-// Package query has the questions that the front ends of etcd and Consul ask a learner, their answers, and the binary
-// forms of both. One answer is from one state.
+// Package query has the questions that watches and the front ends of etcd and Consul ask a learner, their answers, and
+// the binary forms of both. One answer is from one state.
 //
 // It neither repeats a question nor chooses a learner: internal/store/flat asks, and internal/store/learners carries
 // the question to the learner, where Learner answers it.
@@ -18,11 +18,14 @@ type Kind byte
 
 // The kinds, with the fields of Query that they use, and those of Answer.
 const (
-	Status  Kind = iota // Span, which the caller must be allowed to read unless it is zero: Number is the state's bytes
-	Read                // Txn, which only reads: Succeeded and Responses
-	History             // Span, Revision, Prev: Events from that revision on, and Next
+	Status Kind = iota // Span, which the caller must be allowed to read unless it is zero: Number is the state's bytes
+	Read               // Txn, which only reads: Succeeded and Responses
+	// History gives the Events of Span from Revision on, with Prev, and Next. With Keys it includes hidden keys, and
+	// confirms that with Succeeded. Learners up to release 4 ignore Keys.
+	History
 	// Feed waits a moment for Revision, or for other users than those of Users. It gives the Events from that
-	// revision on that the caller may read, and Next; or Next and Gap.
+	// revision on that the caller may read, and Next; or Next and Gap. It sets Succeeded, except at learners up to
+	// release 4, which leave out reserved keys.
 	Feed
 	Lease  // Lease, Keys: Leases has it, or is empty
 	Leases // Leases, of which only the ids are told.
@@ -72,6 +75,9 @@ func (q *Query) OnlyKey() (key string, only bool) {
 	return r.Key, r == kv.Range{Span: kv.Span{Key: r.Key}}
 }
 
+// IsForWatch reports whether a query asks for events.
+func (q *Query) IsForWatch() bool { return q.Kind == Feed || q.Kind == History }
+
 // Answer is what a learner says. Of the state, AnswerOfKey tells only Revision and Applied.
 type Answer struct {
 	Revision     kv.Revision
@@ -89,6 +95,9 @@ type Answer struct {
 	Names       []string
 	Permissions []kv.Permission
 	Number      uint64
+
+	// Source is not in the binary form. Of a learner in another process, only Source.Learner is known.
+	Source store.Source
 }
 
 // Source answers queries: a Learner in the same process, or learners elsewhere.

@@ -12,6 +12,7 @@ import (
 
 	"paxos/internal/store"
 	"paxos/kv"
+	"paxos/paxos"
 )
 
 // Mirrored is the prefix of the keys that a Life has, and a Mirror.
@@ -197,7 +198,7 @@ func (m *Mirror) Changes(events []kv.Event) error {
 }
 
 // Progress implements store.WatchSink.
-func (m *Mirror) Progress(revision kv.Revision) error {
+func (m *Mirror) Progress(revision kv.Revision, _ paxos.NodeID) error {
 	if revision < m.told || m.of != 0 {
 		return fmt.Errorf("a progress to %d came after %d, while the keys of %d came", revision, m.told, m.of)
 	}

@@ -44,7 +44,24 @@ func New(t testing.TB) (*store.Store, *store.Reader) {
 			t.Error(err)
 		}
 	})
-	return store.New(n, reader), reader
+	return store.New(n, reads{reader}), reader
+}
+
+// reads implements store.Reads.
+type reads struct{ *store.Reader }
+
+func (r reads) Place(ctx context.Context, read store.Read, q kv.Queue, place store.Place) (store.Place, error) {
+	ask := store.PlaceQuery{Queue: q, Name: place.Name, Token: place.Token, Brief: true}
+	places, _, err := r.Places(ctx, read, ask, r.awaitRevision)
+	if err != nil {
+		return place, err
+	}
+	return place.In(places), nil
+}
+
+// awaitRevision is a store.AwaitFunc that returns at any change.
+func (r reads) awaitRevision(ctx context.Context, _ store.Caller, from kv.Revision, _ ...kv.Span) (kv.Revision, error) {
+	return from, r.Loop.Await(ctx, func() bool { return r.Machine.Revision() >= from })
 }
 
 // Log writes a node's log into that of a test.

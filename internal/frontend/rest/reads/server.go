@@ -8,6 +8,7 @@ import (
 	"paxos/internal/frontend/rest/streams"
 	"paxos/internal/http/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/flat"
 	"paxos/kv"
 )
 
@@ -15,18 +16,24 @@ import (
 type Server struct {
 	*storeio.Endpoint
 	reader  *store.Reader
+	feed    *flat.Store // for watches and waits
 	streams *streams.Server
 }
 
 // New makes a server.
 func New(e *storeio.Endpoint, r *store.Reader) *Server {
-	s := &Server{Endpoint: e, reader: r}
+	s := &Server{Endpoint: e, reader: r, feed: flat.NewAtLearner(r)}
 	s.streams = s.newStreams()
 	return s
 }
 
 // Streams are the streams of client services.
 func (s *Server) Streams() *streams.Server { return s.streams }
+
+// GetWatch answers GET /watch.
+func (s *Server) GetWatch(c *gin.Context) error {
+	return s.ServeWatch(c, s.feed, s.reader.Watches, s.reader.Page)
+}
 
 // answer begins the answer of a read: it says of which state it is, or fails.
 func answer(c *gin.Context, source store.Source, err error) (freshness client.Freshness, _ error) {

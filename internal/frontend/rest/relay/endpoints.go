@@ -12,12 +12,12 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
 	"paxos/client/wire"
 	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/http1"
 	"paxos/internal/http/httpio"
 	"paxos/internal/store"
+	"paxos/internal/store/flat"
 	"paxos/internal/store/learners"
 	"paxos/internal/store/storehttp"
 	"paxos/kv"
@@ -27,6 +27,7 @@ import (
 type Relay struct {
 	*storeio.Endpoint
 	Learners *learners.Client
+	Feed     *flat.Store // for watches
 }
 
 // GetKV passes on GET /kv.
@@ -127,39 +128,9 @@ func (r *Relay) waitForPlace(c *gin.Context) error {
 	return err
 }
 
-// GetWatch passes on GET /watch.
+// GetWatch answers GET /watch from this node's feed.
 func (r *Relay) GetWatch(c *gin.Context) error {
-	ask, err := r.ParseWatch(c)
-	if err != nil {
-		return err
-	}
-	read, err := r.ParseRead(c)
-	if err != nil {
-		return err
-	}
-	var events *storeio.EventStream // nil until the first event
-	out := func() *storeio.EventStream {
-		if events == nil {
-			events = storeio.BeginEvents(c)
-		}
-		return events
-	}
-	query := c.Request.URL.Query()
-	query.Del("initial") // learners of release 1 do not know it
-	s := learners.Subscription{Watch: ask, Read: read, Parameters: query, Token: c.GetHeader(client.HeaderToken),
-		Write:   func(e learners.Event) error { return out().Raw(e.Raw) },
-		Present: func(p store.Present) error { return out().Present(p) }}
-	s.Last, s.HasLast, _ = storeio.LastEventID(c) // ParseWatch has checked it
-	switch refusal, err := r.Learners.Follow(c.Request.Context(), s); {
-	case err == nil || events != nil:
-	case refusal == nil:
-		storeio.FailWatch(c, err)
-	case refusal.Status >= http.StatusInternalServerError && storeio.WantsEvents(c):
-		storeio.WriteUnavailable(c, refusal.Body)
-	default:
-		write(refusal, c)
-	}
-	return nil
+	return r.ServeWatch(c, r.Feed, r.Learners.Watches, r.Learners.NewPager())
 }
 
 // GetOutcomeOfKey answers GET /outcome/KEY.

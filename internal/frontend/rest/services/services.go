@@ -78,7 +78,9 @@ func (s *Server) Get(c *gin.Context) error {
 	ctx, span := c.Request.Context(), catalog.Span(c.Query("name"))
 	if after != 0 {
 		read.Timeout = s.Timeout(read.Timeout) / 2
-		s.await(ctx, read, kv.Revision(after), span)
+		if err := s.await(ctx, read, kv.Revision(after), span); store.IsCutOff(err) {
+			return err // the read that follows finds any other error
+		}
 	}
 	found, err := s.Catalog.Store.Source.Query(ctx, read, query.Range(&kv.Range{Span: span}))
 	if err != nil {
@@ -96,14 +98,15 @@ func (s *Server) Get(c *gin.Context) error {
 	return storeio.Reply(c, http.StatusOK, list)
 }
 
-// await returns when the span has changed after a revision, the read's time is over, or the node stops. It leaves
-// errors to the read that follows.
-func (s *Server) await(ctx context.Context, read store.Read, after kv.Revision, span kv.Span) {
+// await returns when the span has changed after a revision, the read's time is over, the node stops, or the wait
+// fails.
+func (s *Server) await(ctx context.Context, read store.Read, after kv.Revision, span kv.Span) error {
 	ctx, cancel := context.WithTimeout(ctx, read.Timeout)
 	defer cancel()
 	defer context.AfterFunc(s.Life, cancel)()
 	read.Caller.Unaudited = true // the middleware records the request
-	_, _ = s.Catalog.Store.Await(ctx, read.Caller, after+1, span)
+	_, err := s.Catalog.Store.Await(ctx, read.Caller, after+1, span)
+	return err
 }
 
 func shown(i *catalog.Instance) client.Instance {

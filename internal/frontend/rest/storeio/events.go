@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/gin-gonic/gin"
 
@@ -18,13 +17,13 @@ import (
 	"paxos/internal/store"
 	"paxos/internal/store/storehttp"
 	"paxos/kv"
+	"paxos/paxos"
 )
 
 // EventStream writes server-sent events.
 type EventStream struct {
-	Wrote time.Time // the last event, or the beginning
-	to    gin.ResponseWriter
-	out   *bufio.Writer // from the first byte of an event until send; else nil
+	to  gin.ResponseWriter
+	out *bufio.Writer // from the first byte of an event until send; else nil
 }
 
 // BeginEvents begins an answer of events.
@@ -43,22 +42,20 @@ const retryMillis = 2000
 // status but 200, and shows its page no body. If what is wrong may pass, it gets a stream
 // that says so, ends, and tells it to come back.
 func FailWatch(c *gin.Context, err error) {
-	p := storehttp.Problem(err)
-	if p.Status >= http.StatusInternalServerError && WantsEvents(c) {
-		if b, err := storehttp.CompactJSON(p); err == nil {
-			WriteUnavailable(c, b)
-			return
-		}
+	if storehttp.Problem(err).Status >= http.StatusInternalServerError && WantsEvents(c) {
+		_ = BeginEvents(c).unavailable(err) // it fails only if the reader is gone
+		return
 	}
 	httpio.Fail(c, err)
 }
 
-// WriteUnavailable writes such a stream; the problem is in JSON.
-func WriteUnavailable(c *gin.Context, problem []byte) {
-	BeginEvents(c)
-	problem = bytes.ReplaceAll(bytes.TrimSpace(problem), []byte("\n"), nil)
-	_, _ = fmt.Fprintf(c.Writer, "retry: %d\nevent: unavailable\ndata: %s\n\n", retryMillis, problem)
-	c.Writer.Flush()
+// unavailable writes the last event of a watch that this node cannot serve now.
+func (s *EventStream) unavailable(why error) error {
+	problem, err := storehttp.CompactJSON(storehttp.Problem(why))
+	if err != nil {
+		return err
+	}
+	return s.Raw(fmt.Appendf(nil, "retry: %d\nevent: unavailable\ndata: %s\n\n", retryMillis, bytes.TrimSpace(problem)))
 }
 
 // WantsEvents reports whether a reader takes events and no problems: a program that takes
@@ -73,7 +70,6 @@ func WantsEvents(c *gin.Context) bool {
 var eventBuffers = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 64<<10) }}
 
 func (s *EventStream) begin() {
-	s.Wrote = time.Now()
 	if s.out == nil {
 		s.out = eventBuffers.Get().(*bufio.Writer)
 		s.out.Reset(s.to)
@@ -120,6 +116,11 @@ func (s *EventStream) head(name string, id kv.Revision) {
 		_, _ = fmt.Fprintf(s.out, "id: %d\n", id)
 	}
 	_, _ = s.out.WriteString("data: ")
+}
+
+// Progress implements store.WatchSink.
+func (s *EventStream) Progress(to kv.Revision, learner paxos.NodeID) error {
+	return s.Event("progress", to, client.Progress{Revision: paxos.Number(to), Learner: learner})
 }
 
 // Changes implements store.WatchSink: an event for each revision.

@@ -1,16 +1,23 @@
 package storeio
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"math"
+	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gin-gonic/gin"
 
+	"paxos/client"
 	"paxos/internal/http/httpio"
+	"paxos/internal/node/serve"
 	"paxos/internal/store"
+	"paxos/internal/store/flat"
+	"paxos/internal/store/storehttp"
 	"paxos/kv"
 	"paxos/paxos"
 )
@@ -18,6 +25,59 @@ import (
 // WatchParameters are those of GET /watch.
 var WatchParameters = slices.Concat([]string{"prefix", "key", "end", "from", "initial", "prev", "filter"},
 	ReadParameters)
+
+// A reader that prefers a heartbeat gets progress more often, so that it soon notices a dead connection.
+const (
+	heartbeat      = "heartbeat"
+	heartbeatEvery = 1500 * time.Millisecond
+)
+
+// ServeWatch answers GET /watch, at a learner or a client service.
+func (e *Endpoint) ServeWatch(c *gin.Context, feed *flat.Store, limit *store.WatchLimit, pager store.Pager) (err error) {
+	sub := flat.Subscription{Pager: pager, Login: func(ctx context.Context) (store.Caller, error) {
+		login, err := e.Logins.Login(ctx, CredentialsOf(c.Request))
+		return origin(c.Request).As(login), err
+	}}
+	if sub.Watch, err = e.ParseWatch(c); err != nil {
+		return err
+	}
+	if sub.Read, err = e.ParseRead(c); err != nil {
+		return err
+	}
+	if httpio.Prefers(c, heartbeat) {
+		sub.ProgressEvery = heartbeatEvery
+		c.Header("Preference-Applied", heartbeat)
+	}
+	var stream *flat.Stream
+	if err = limit.Open(); err == nil {
+		defer limit.Close()
+		stream, err = feed.Subscribe(c.Request.Context(), sub)
+	}
+	if err != nil {
+		FailWatch(c, err)
+		return nil
+	}
+	if e.Settings.Role == paxos.LearnerRole {
+		WriteSource(httpio.Response{Context: c}, stream.Source())
+	}
+	if follow(c.Request.Context(), stream, BeginEvents(c)) != nil {
+		c.Abort() // the reader is gone, does not read, or has lost its right
+	}
+	return nil
+}
+
+// follow writes a stream's events, and then the reason for its end.
+func follow(ctx context.Context, stream *flat.Stream, out *EventStream) error {
+	err := stream.Follow(ctx, out)
+	switch why, ok := errors.AsType[*serve.Error](err); {
+	case store.IsCompacted(err):
+		return out.Event("resync", 0, client.Resync{Revision: paxos.Number(stream.From),
+			Compacted: paxos.Number(store.CompactedOf(why)), Hint: stream.ResyncHint()})
+	case ok && storehttp.Problem(err).Status >= http.StatusInternalServerError:
+		return out.unavailable(err)
+	}
+	return err
+}
 
 // ParseWatch reads a request to watch.
 func (e *Endpoint) ParseWatch(c *gin.Context) (w store.Watch, err error) {
@@ -51,7 +111,7 @@ func (e *Endpoint) ParseWatch(c *gin.Context) (w store.Watch, err error) {
 	case begun && (from == 0 || from > math.MaxInt64):
 		return w, httpio.BadRequest(fmt.Errorf("parameter from: %d is not a revision", from), "revisions begin at 1")
 	}
-	last, given, err := LastEventID(c)
+	last, given, err := lastEventID(c)
 	if err != nil {
 		return w, httpio.BadRequest(err, "browsers send this header automatically; omit it to start over")
 	}
@@ -77,8 +137,8 @@ func (e *Endpoint) watchSpan(c *gin.Context) (kv.Span, error) {
 	return e.Span(prefix+key, prefixed, end, ended)
 }
 
-// LastEventID is the revision up to which an earlier stream came.
-func LastEventID(c *gin.Context) (revision uint64, given bool, err error) {
+// lastEventID is the revision up to which an earlier stream came.
+func lastEventID(c *gin.Context) (revision uint64, given bool, err error) {
 	header := c.Request.Header.Values("Last-Event-Id")
 	if len(header) == 0 {
 		return 0, false, nil

@@ -1,0 +1,67 @@
+package rest
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+
+	"paxos/test/support/testutil"
+)
+
+// wantUnavailable demands that the watch ends with the event unavailable, before a periodic progress.
+func (w *seen) wantUnavailable() {
+	w.t.Helper()
+	var events string
+	for range 3 {
+		e, err := w.next()
+		testutil.Must(w.t, err)
+		if events += string(e.Raw); e.Name == "unavailable" {
+			break
+		}
+	}
+	if !strings.Contains(events, "may be cut off") {
+		w.t.Fatalf("the watch goes on without a quorum:\n%s", events)
+	}
+	if e, err := w.next(); err == nil {
+		w.t.Errorf("after unavailable: %s", e.Raw)
+	}
+}
+
+func TestWatchesAndWaitsEndWithoutAQuorum(t *testing.T) {
+	t.Parallel()
+	w := newTestCluster(t, "--request-timeout=1500ms")
+	w.acquired(t, "/lock/l?timeout=10s", `{"ttl":"1h"}`, http.StatusOK)
+	next := w.acquired(t, "/lock/l?timeout=1s&queue", `{"ttl":"1h"}`, http.StatusAccepted)
+	var waits sync.WaitGroup
+	defer waits.Wait()
+	wait := func(n *testNode, line, body string, status int) {
+		waits.Go(func() {
+			got := ask(t, n.address, requestText(line, body))
+			if text := fmt.Sprintf("%s", got.body); got.status != status || !strings.Contains(text, "may be cut off") {
+				t.Errorf("%s at %s: %d %s", line, n.id, got.status, text)
+			}
+		})
+	}
+	wait(w.client, "POST /lock/l?timeout=15s", `{"ttl":"1h"}`, http.StatusGatewayTimeout)
+	testutil.Until(t, "the request waits", func() bool { return w.learner.watches().Count() == 1 })
+	last := w.put(t, "k?timeout=10s", "1").Revision
+	var watches []*seen
+	for _, n := range w.both() {
+		watches = append(watches, n.watch(t, "prefix=&timeout=10s"))
+		wait(n, fmt.Sprintf("GET /lock/l?token=%d&timeout=15s&consistency=stale", next.Token), "",
+			http.StatusServiceUnavailable)
+	}
+	w.acceptor.stop()
+	for _, watch := range watches {
+		watch.wantUnavailable()
+	}
+	// The history can still be read, but a watch that has all of it is sent elsewhere.
+	for _, n := range w.both() {
+		n.watch(t, "key=k&from=1&timeout=10s").want(fmt.Sprintf("%d:put k=1;", last))
+		if status, b := n.get(t, fmt.Sprintf("/watch?key=k&from=%d&timeout=200ms", last+1)); status < 500 {
+			t.Errorf("resuming at %s: %d %s", n.id, status, b)
+		}
+	}
+}

@@ -1,0 +1,202 @@
+package flat
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"paxos/internal/node/serve"
+	"paxos/internal/store"
+	"paxos/internal/store/query"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+// Subscription is a request for a watch of the store's own API, which sees hidden keys too.
+type Subscription struct {
+	store.Watch
+	Read          store.Read
+	Pager         store.Pager   // reads the present keys
+	ProgressEvery time.Duration // 0 stands for store.ProgressEvery
+	// Login identifies the caller again after the token of its feed has expired. If Login is nil, the watch ends then.
+	Login func(context.Context) (store.Caller, error)
+}
+
+// Stream is a subscription that has begun. Its From advances with the events. It has no buffer of its own.
+type Stream struct {
+	Subscription
+	store        *Store
+	status       query.Answer // of the state that last allowed the watch
+	needsPresent bool         // the present keys come next
+}
+
+// Subscribe checks a subscription against the store, and decides where it begins. The stream need not be closed.
+func (s *Store) Subscribe(ctx context.Context, sub Subscription) (*Stream, error) {
+	w := &Stream{Subscription: sub, store: s}
+	w.ProgressEvery = cmp.Or(w.ProgressEvery, store.ProgressEvery)
+	read := sub.Read
+	if w.From != 0 {
+		read.Freshness = store.Freshness{Consistency: store.Stale} // the history needs no quorum
+	}
+	err := w.readStatus(ctx, read)
+	switch {
+	case w.From == 0:
+	case CodeOf(err) == kv.FailDenied, store.IsUnauthenticated(err),
+		err == nil && w.Told && w.From > w.status.Revision+1:
+		read.Freshness = store.Freshness{} // the right or the revision may be newer than that state
+		err = w.readStatus(ctx, read)
+	case err == nil && w.From > w.status.Revision:
+		err = w.readStatus(ctx, sub.Read) // a node that is cut off has nothing for this watch, and refuses it
+	}
+	if err == nil {
+		err = w.CheckFrom(w.status.Compacted, w.status.Revision)
+	}
+	if err != nil && !(w.Initial && store.IsCompacted(err)) {
+		return nil, err
+	}
+	w.needsPresent = w.Initial && (w.From == 0 || err != nil)
+	w.From = cmp.Or(w.From, w.status.Revision+1)
+	return w, nil
+}
+
+// Source returns the state in which the stream began.
+func (w *Stream) Source() store.Source { return w.status.Source }
+
+// readStatus asks whether the caller may read the span, until a learner answers or the read's time is over.
+func (w *Stream) readStatus(ctx context.Context, read store.Read) error {
+	var first error // that attempt had the most time to find the cause
+	s, q := w.store, &query.Query{Kind: query.Status, Span: w.Span}
+	err := s.retryFor(ctx, s.node.Timeout(read.Timeout), mayPassOrIsBusy, func(left time.Duration) (err error) {
+		read.Timeout = max(left, time.Millisecond)
+		w.status, err = s.Source.Query(ctx, read, q)
+		if e, ok := errors.AsType[*serve.Error](err); ok && mayPass(e) {
+			first = cmp.Or(first, err)
+			return first
+		}
+		return err
+	})
+	if err == nil {
+		s.see(w.status.Applied-1, w.status.Revision)
+	}
+	return err
+}
+
+// laterRead returns a read of a state that is not older than any that the stream has seen.
+func (w *Stream) laterRead(timeout time.Duration) store.Read {
+	return store.Read{Caller: w.Read.Caller, Timeout: timeout,
+		Freshness: store.Freshness{Consistency: store.Session, Seen: paxos.Slot(w.store.seenSlot.Load())}}
+}
+
+// Follow sends events to a sink. It returns nil when ctx ends or the node stops, and a CutOffError when the node is cut
+// off. If the history no longer reaches back to From, the error has the code kv.FailCompacted; with Initial, only if
+// the present keys are always compacted before their end.
+func (w *Stream) Follow(ctx context.Context, to store.WatchSink) error {
+	ctx, cancel := w.store.node.WhileRunning(ctx)
+	defer cancel()
+	for {
+		err := w.sendPresent(ctx, to)
+		if err == nil {
+			err = w.sendChanges(ctx, to)
+		}
+		switch {
+		case ctx.Err() != nil || w.store.node.Life.Err() != nil:
+			return nil
+		case store.IsCompacted(err) && w.Initial && !w.needsPresent:
+			w.needsPresent, err = true, nil
+		case store.IsUnauthenticated(err) && w.Login != nil && w.store.pause(ctx):
+			w.Read.Caller, err = w.Login(ctx)
+		}
+		if err == nil {
+			err = w.readStatus(ctx, w.laterRead(w.store.node.CutOffAfter()))
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (w *Stream) sendPresent(ctx context.Context, to store.WatchSink) error {
+	if !w.needsPresent {
+		return nil
+	}
+	revision, err := store.TellPresent(ctx, w.Span, w.readPage, to.Present)
+	if err == nil {
+		w.From, w.needsPresent = revision+1, false
+	}
+	return err
+}
+
+func (w *Stream) readPage(ctx context.Context, ask kv.Range) (page kv.RangeResult, _ error) {
+	err := w.store.retryFor(ctx, w.store.node.CutOffAfter(), mayPassOrIsBusy, func(left time.Duration) (err error) {
+		page, err = w.Pager(ctx, w.laterRead(max(left, time.Millisecond)), ask)
+		return err
+	})
+	return page, err
+}
+
+// sendChanges sends the feed's events until it fails. It sends progress at the start, while nothing changes, when the
+// feed has moved to another learner, and before a CutOffError.
+func (w *Stream) sendChanges(ctx context.Context, to store.WatchSink) error {
+	set := w.store.NewWatchSet()
+	defer set.Close()
+	set.native = true
+	watcher := set.add(w.Read.Caller, Watch{Span: w.Span, From: w.From, Prev: w.Prev}, &w.status)
+	timer := time.NewTimer(w.ProgressEvery)
+	defer timer.Stop()
+	var due time.Time      // of the next progress
+	var named paxos.NodeID // in the last progress
+	for ctx.Err() == nil {
+		if learner := w.advance(watcher); learner != named || !time.Now().Before(due) {
+			due, named = time.Now().Add(w.ProgressEvery), learner
+			if err := to.Progress(w.From-1, learner); err != nil {
+				return err
+			}
+		}
+		d, err := set.Next(ctx)
+		switch {
+		case store.IsCutOff(err):
+			return cmp.Or(to.Progress(w.From-1, named), err)
+		case err != nil || d.Err != nil:
+			return cmp.Or(err, d.Err)
+		case d.Watcher == nil:
+			timer.Reset(time.Until(due))
+			select {
+			case <-set.Ready():
+			case <-timer.C:
+			case <-ctx.Done():
+			}
+		}
+		if events := w.filter(d.Events); len(events) > 0 {
+			due = time.Now().Add(w.ProgressEvery)
+			if err := to.Changes(events); err != nil {
+				return err
+			}
+		}
+	}
+	return ctx.Err()
+}
+
+// advance moves From past the revisions whose events the watcher has delivered, and returns the feed's learner.
+func (w *Stream) advance(watcher *Watcher) paxos.NodeID {
+	f := watcher.set.feed
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if w.From = watcher.next; watcher.state == idle {
+		w.From = max(w.From, f.revision+1)
+	}
+	return f.learner
+}
+
+// filter removes, in place, the events and previous values that the subscription did not ask for.
+func (w *Stream) filter(events []kv.Event) []kv.Event {
+	if !w.Prev {
+		for i := range events {
+			events[i].Prev = nil
+		}
+	}
+	return slices.DeleteFunc(events, func(e kv.Event) bool {
+		return w.Only != "" && (e.Type == kv.DeleteEvent) != (w.Only == "delete")
+	})
+}

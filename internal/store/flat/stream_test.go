@@ -1,0 +1,124 @@
+package flat_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"paxos/internal/frontend/edge/edgetest"
+	"paxos/internal/node/serve"
+	"paxos/internal/store"
+	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// keySink passes on the first part of each event's key.
+type keySink chan string
+
+func (keySink) Present(store.Present) error              { return nil }
+func (keySink) Progress(kv.Revision, paxos.NodeID) error { return nil }
+
+func (k keySink) Changes(events []kv.Event) error {
+	for _, e := range events {
+		k <- strings.Split(e.KV.Key, "/")[0]
+	}
+	return nil
+}
+
+func (k keySink) want(t *testing.T, keys ...string) {
+	t.Helper()
+	for _, want := range keys {
+		select {
+		case got := <-k:
+			if got != want {
+				t.Fatalf("got %s, want %s", got, want)
+			}
+		case <-time.After(testutil.Patience):
+			t.Fatalf("no event for %s", want)
+		}
+	}
+}
+
+func follow(t *testing.T, s *flat.Store, sub flat.Subscription) keySink {
+	stream, err := s.Subscribe(t.Context(), sub)
+	testutil.Must(t, err)
+	sink := make(keySink, 100)
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() { sink <- fmt.Sprint("the end: ", stream.Follow(t.Context(), sink)) })
+	return sink
+}
+
+// release4 answers as a learner of that release.
+type release4 struct{ query.Source }
+
+func (r release4) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+	old := *q
+	old.Keys = false
+	a, err := r.Source.Query(ctx, read, &old)
+	if q.Kind == query.Feed {
+		a.Events = slices.DeleteFunc(a.Events, func(e kv.Event) bool { return kv.Reserved(e.KV.Key) })
+		a.Succeeded = false
+	}
+	return a, err
+}
+
+func TestStreamSeesReservedKeys(t *testing.T) {
+	for _, old := range []bool{false, true} {
+		options := edgetest.New(t).Store.Options
+		if old {
+			options.Source = release4{options.Source}
+		}
+		s := flat.New(options)
+		watch := func(span kv.Span, from kv.Revision) keySink {
+			return follow(t, s, flat.Subscription{Watch: store.Watch{Span: span, From: from}})
+		}
+		do(t, s, nobody, put("a", ""), kv.Acquire{Name: "l", TTL: 60000}, put("z", ""))
+		all, locks := watch(kv.Span{Key: "a", End: "zz"}, 1), watch(kv.Prefix("locks/"), 0)
+		all.want(t, "a", "locks", "z")
+		for range 3 {
+			do(t, s, nobody, put("b", ""), kv.Acquire{Name: "l", TTL: 60000})
+			all.want(t, "b", "locks")
+			locks.want(t, "locks")
+		}
+	}
+}
+
+// expiring refuses the token "old" once it has expired.
+type expiring struct {
+	query.Source
+	expired atomic.Bool
+}
+
+func (e *expiring) Query(ctx context.Context, read store.Read, q *query.Query) (query.Answer, error) {
+	a, err := e.Source.Query(ctx, read, q)
+	if e.expired.Load() && read.Caller.Token == "old" {
+		return query.Answer{}, &serve.Error{Code: kv.FailUnauthenticated}
+	}
+	return a, err
+}
+
+func TestStreamLogsInAgainWhenItsTokenExpires(t *testing.T) {
+	options := edgetest.New(t).Store.Options
+	source := &expiring{Source: options.Source}
+	options.Source = source
+	s := flat.New(options)
+	all := follow(t, s, flat.Subscription{
+		Watch: store.Watch{Span: kv.Prefix("")},
+		Read:  store.Read{Caller: store.Caller{Token: "old"}},
+		Login: func(context.Context) (store.Caller, error) { return store.Caller{Token: "new"}, nil },
+	})
+	do(t, s, nobody, put("a", ""))
+	all.want(t, "a")
+	source.expired.Store(true)
+	do(t, s, nobody, put("b", ""), put("c", ""))
+	all.want(t, "b", "c")
+}
