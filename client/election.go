@@ -75,11 +75,19 @@ func (e Election) Release(ctx context.Context, token uint64, opts ...WriteOption
 // may skip a leader that lasts only a moment. A Place whose Held is false means that there is no
 // leader. When ctx ends, Observe yields an error and stops.
 func (e Election) Observe(ctx context.Context) iter.Seq2[Place, error] {
+	return e.ObserveWithStatus(ctx, func(error) {})
+}
+
+// ObserveWithStatus is like [Election.Observe], and also reports whether the last leader may be out of date. It calls
+// status with the error when a service fails, and with nil when a service reports progress. status runs in the
+// goroutine that ranges over the result.
+func (e Election) ObserveWithStatus(ctx context.Context, status func(error)) iter.Seq2[Place, error] {
 	return func(yield func(Place, error) bool) {
 		var last *Place
 		for {
 			q, err := e.Queue(ctx)
 			for err != nil && ctx.Err() == nil && errors.Is(err, ErrUnavailable) && !e.c.tlsMismatch(err) {
+				status(err)
 				q, err = e.Queue(ctx)
 			}
 			if err != nil {
@@ -95,7 +103,7 @@ func (e Election) Observe(ctx context.Context) iter.Seq2[Place, error] {
 					return
 				}
 			}
-			if err := e.awaitChange(ctx, q); err != nil {
+			if err := e.awaitChange(ctx, q, status); err != nil {
 				yield(Place{}, err)
 				return
 			}
@@ -104,8 +112,9 @@ func (e Election) Observe(ctx context.Context) iter.Seq2[Place, error] {
 }
 
 // awaitChange waits until q's leader or its value may have changed. It ignores waiting candidates.
-func (e Election) awaitChange(ctx context.Context, q Queue) error {
-	for changes, err := range e.c.Watch(ctx, Prefix("elections/"+e.name+"/"), WatchFrom(q.Revision+1)) {
+func (e Election) awaitChange(ctx context.Context, q Queue, status func(error)) error {
+	opts := []WatchOption{WatchFrom(q.Revision + 1), OnTrouble(status), OnProgress(func(Progress) { status(nil) })}
+	for changes, err := range e.c.Watch(ctx, Prefix("elections/"+e.name+"/"), opts...) {
 		switch {
 		case errors.Is(err, ErrCompacted):
 			return nil // the change may be in the compacted history

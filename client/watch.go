@@ -27,6 +27,7 @@ type watching struct {
 	progress   func(Progress)
 	trouble    func(error)
 	refused    int           // consecutive services that refused the watch
+	silent     int           // consecutive streams that fell silent soon after they began
 	tlsFailed  int           // consecutive TLS failures
 	retryAfter time.Duration // from the last refusal
 	initial    *initialRead  // with WatchInitial
@@ -60,8 +61,8 @@ func (b *Behind) Error() string {
 }
 
 // Watch yields the changes of a span as they happen, one revision at a time, in order, with no gaps
-// or duplicates. If a service fails, Watch resumes at another one, and it keeps retrying while none
-// answers. Break out of the loop or cancel ctx to end it.
+// or duplicates. If a service fails or is cut off, Watch resumes at another one, and it keeps retrying
+// while none answers (see [OnTrouble]). Break out of the loop or cancel ctx to end it.
 //
 // Watch stops after it yields an error. The error wraps ctx's error, or says why the request was
 // refused, or is [ErrCompacted] if the next changes are no longer kept. With [WatchInitial], the
@@ -78,7 +79,7 @@ func (c *Client) Watch(ctx context.Context, span KeySpan, opts ...WatchOption) i
 		}
 		pause := firstPause
 		for {
-			before := w.position()
+			before, service := w.position(), c.last.Load()
 			more, err := c.watchOnce(ctx, &w, yield)
 			if !more {
 				return
@@ -104,7 +105,7 @@ func (c *Client) Watch(ctx context.Context, span KeySpan, opts ...WatchOption) i
 			if pause = min(2*pause, longestPause); w.position() != before {
 				pause = firstPause
 			}
-			c.last.Add(1)
+			c.last.CompareAndSwap(service, service+1) // watches that fail together move on by one service
 			rest := pause
 			if w.refused >= len(c.addresses) { // every service refused
 				rest = max(2*w.retryAfter, pause) // sleepJitter may halve it
@@ -139,8 +140,26 @@ func (w *watching) buildQuery() error {
 	return nil
 }
 
-// silenceLimit ends a silent stream. A service sends something on a watch every five seconds.
-const silenceLimit = 20 * time.Second
+// A watch leaves a silent stream. A service sends something every 5 s, or every 1.5 s if it grants a heartbeat.
+const (
+	silenceLimit   = 20 * time.Second
+	heartbeatLimit = 4 * time.Second
+)
+
+var errSilent = errors.New("the stream fell silent")
+
+// silenceGuard reads a stream, and sets off an alarm if a read waits too long. The time between reads does not count.
+type silenceGuard struct {
+	io.Reader
+	limit time.Duration
+	alarm *time.Timer
+}
+
+func (g *silenceGuard) Read(b []byte) (int, error) {
+	g.alarm.Reset(g.limit)
+	defer g.alarm.Stop()
+	return g.Reader.Read(b)
+}
 
 // watchOnce watches at one service. more is false if the caller left the loop.
 func (c *Client) watchOnce(ctx context.Context, w *watching, yield func(Changes, error) bool) (more bool, err error) {
@@ -149,17 +168,25 @@ func (c *Client) watchOnce(ctx context.Context, w *watching, yield func(Changes,
 			return more, err
 		}
 	}
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	quiet := time.AfterFunc(silenceLimit, cancel)
-	defer quiet.Stop()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	guard, start := &silenceGuard{limit: heartbeatLimit}, time.Now()
+	if w.silent >= len(c.addresses) { // the services may be slow, not gone
+		guard.limit = silenceLimit
+	}
+	guard.alarm = time.AfterFunc(guard.limit, func() { cancel(errSilent) })
+	defer func() {
+		guard.alarm.Stop()
+		if w.silent++; !errors.Is(context.Cause(ctx), errSilent) || time.Since(start) > 2*guard.limit {
+			w.silent = 0
+		}
+	}()
 	base := c.addresses[int(c.last.Load())%len(c.addresses)]
 	req := request{method: http.MethodGet, path: "/watch", query: w.query, store: true,
-		header: http.Header{"Accept": {"text/event-stream, application/problem+json"}}}
+		header: http.Header{"Accept": {"text/event-stream, application/problem+json"}, "Prefer": {"heartbeat"}}}
 	if w.next != 0 {
 		req.query.Set("from", number(w.next))
 	}
-	start := time.Now()
 	response, err := c.send(ctx, base, &req, 0)
 	if err != nil {
 		return true, &callError{ErrUnavailable, NoAnswer(base, time.Since(start), err)}
@@ -177,18 +204,18 @@ func (c *Client) watchOnce(ctx context.Context, w *watching, yield func(Changes,
 	}
 	w.refused = 0
 	c.answered.Store(true)
-	lines := bufio.NewReaderSize(response.Body, 1<<16)
+	if guard.Reader = response.Body; response.Header.Get("Preference-Applied") != "heartbeat" {
+		guard.limit = silenceLimit
+	}
+	lines := bufio.NewReaderSize(guard, 1<<16)
 	for {
-		event, err := readEvent(lines, func() { quiet.Reset(silenceLimit) })
+		event, err := readEvent(lines)
 		if err != nil {
 			return true, &callError{ErrUnavailable, fmt.Errorf("%s ended the stream: %w", base, err)}
 		}
-		// The caller's time in yield does not count as silence.
-		quiet.Stop()
 		if more, err := w.handle(event, yield); !more || err != nil {
 			return more, err
 		}
-		quiet.Reset(silenceLimit)
 	}
 }
 
@@ -228,6 +255,12 @@ func (w *watching) handle(e event, yield func(Changes, error) bool) (more bool, 
 		if w.progress != nil {
 			w.progress(p)
 		}
+	case "unavailable":
+		p := new(Problem)
+		if err := json.Unmarshal(e.data, p); err != nil {
+			return true, &callError{ErrUnavailable, fmt.Errorf("decode an unavailable event: %w", err)}
+		}
+		return true, &callError{ErrUnavailable, p}
 	case "resync":
 		var b Behind
 		if err := json.Unmarshal(e.data, &b.Resync); err != nil {
@@ -244,15 +277,14 @@ type event struct {
 	data     []byte
 }
 
-// readEvent reads the next event. It calls alive for every line.
-func readEvent(lines *bufio.Reader, alive func()) (event, error) {
+// readEvent reads the next event.
+func readEvent(lines *bufio.Reader) (event, error) {
 	var e event
 	for {
 		line, err := lines.ReadString('\n')
 		if err != nil {
 			return e, err
 		}
-		alive()
 		line = strings.TrimRight(line, "\r\n")
 		if line == "" && e.name != "" {
 			return e, nil

@@ -203,7 +203,7 @@ func printLeader(env *cli.Env, p client.Place, err error) error {
 }
 
 func printLeaders(ctx context.Context, env *cli.Env, e client.Election) error {
-	for p, err := range e.Observe(ctx) {
+	for p, err := range e.ObserveWithStatus(ctx, outageNotes(ctx, env)) {
 		switch {
 		case ctx.Err() != nil:
 			return nil // how observing ends

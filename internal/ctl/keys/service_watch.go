@@ -50,7 +50,7 @@ type serviceWatcher struct {
 
 // follow shows changes until ctx ends. It outlasts an outage, and says when one begins and ends.
 func (w *serviceWatcher) follow(ctx context.Context) error {
-	for failing := false; ; {
+	for note := outageNotes(ctx, w.Env); ; {
 		attempt, cancel := context.WithTimeout(ctx, serviceWait)
 		err := w.showChanges(attempt)
 		cancel()
@@ -59,12 +59,8 @@ func (w *serviceWatcher) follow(ctx context.Context) error {
 			return nil
 		case err != nil && !errors.Is(err, client.ErrUnavailable) && !errors.Is(err, client.ErrUnknown):
 			return err
-		case err != nil && !failing:
-			w.Note("the store does not answer, so what is shown may be old: %s", cli.Sentence(err))
-		case err == nil && failing:
-			w.Note("the store answers again")
 		}
-		failing = err != nil
+		note(err)
 	}
 }
 

@@ -98,12 +98,18 @@ with its exit code. With COMMAND, falling behind a compaction is always exit cod
 	return cmd
 }
 
-func (w *watcher) options() []client.WatchOption {
+func (w *watcher) options(ctx context.Context) []client.WatchOption {
+	note := outageNotes(ctx, w.Env)
 	opts := []client.WatchOption{client.WatchFrom(w.from), client.OnProgress(func(p client.Progress) {
 		if w.open() {
 			w.Note("watching, from revision %d on", p.Revision+1)
 		}
-	}), client.OnTrouble(w.trouble)}
+		note(nil)
+	}), client.OnTrouble(func(err error) {
+		if w.trouble(err) {
+			note(err)
+		}
+	})}
 	if w.first {
 		opts = append(opts, client.WatchInitial())
 	}
@@ -124,12 +130,29 @@ func (w *watcher) open() (first bool) {
 	return first
 }
 
-// trouble records why there is no stream. A timeout does not replace an earlier cause.
-func (w *watcher) trouble(err error) {
+// trouble records why there is no stream, and reports whether there was one before. A timeout does not replace an
+// earlier cause.
+func (w *watcher) trouble(err error) (wasOpen bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.why == nil || !errors.Is(err, context.DeadlineExceeded) && !errors.Is(err, context.Canceled) {
 		w.why = err
+	}
+	return w.placed
+}
+
+// outageNotes returns a function that takes the result of each attempt, and says when an outage begins and ends.
+func outageNotes(ctx context.Context, env *cli.Env) func(error) {
+	failing := false
+	return func(err error) {
+		switch {
+		case ctx.Err() != nil:
+		case err != nil && !failing:
+			env.Note("the store does not answer, so what is shown may be old: %s", cli.Sentence(err))
+		case err == nil && failing:
+			env.Note("the store answers again")
+		}
+		failing = err != nil
 	}
 }
 
@@ -163,7 +186,7 @@ func (w *watcher) errNoStream(p *cli.Cluster) error {
 func (w *watcher) follow(ctx context.Context, p *cli.Cluster, span client.KeySpan, program []string) error {
 	defer time.AfterFunc(noteAfter, func() { w.noteWaiting(p) }).Stop()
 	seen := 0
-	for changes, err := range p.Watch(ctx, span, w.options()...) {
+	for changes, err := range p.Watch(ctx, span, w.options(ctx)...) {
 		switch {
 		case ctx.Err() != nil:
 			return w.errNoStream(p) // Ctrl-C, or --timeout, is how watching ends
