@@ -44,8 +44,8 @@ type Source struct {
 	Age int64
 }
 
-// Reads are the reads that a client service needs: a Reader in the same process, or
-// learners elsewhere.
+// Reads are the reads that a client service needs: internal/store/learners implements them, and
+// storetest does for tests.
 type Reads interface {
 	// Place waits until a place is the first of its queue or gone, or the time is
 	// over, and gives it as it is then. An error says that nobody knows.

@@ -51,7 +51,8 @@ func (c *Client) request(ctx context.Context, q *Question, at attempt) (*Answer,
 		alarm.Stop()
 		cancel()
 	}
-	if q.query != nil { // a learner that works on a large answer sends 102 Processing
+	// A learner that works on a large answer sends 102 Processing. So does one that is stuck, which a feed must leave.
+	if q.query != nil && q.query.Kind != query.Feed {
 		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
 			Got1xxResponse: func(int, textproto.MIMEHeader) error {
 				alarm.Reset(2 * c.waitFor(at.share))

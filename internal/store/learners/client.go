@@ -10,6 +10,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"net/http"
 	"slices"
 	"strings"
@@ -68,20 +69,27 @@ type Client struct {
 
 // New returns a client. It connects when it is first used.
 func New(n *store.Node, book Book, dialer tlsnet.Dialer, served *metrics.OpenCounts) *Client {
-	dial := dialer.To(certs.Node{Role: paxos.LearnerRole})
 	c := &Client{
-		Node:    n,
-		Watches: &store.WatchLimit{Most: store.MostWatches},
-		served:  served,
-		book:    book,
-		dialer:  dialer,
-		requests: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second,
-			DialContext: dial},
+		Node:     n,
+		Watches:  &store.WatchLimit{Most: store.MostWatches},
+		served:   served,
+		book:     book,
+		dialer:   dialer,
+		requests: &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second},
 		querying: semaphore.NewWeighted(queriesAtOnce),
 	}
 	c.closed, c.close = context.WithCancel(context.Background())
+	c.requests.DialContext = c.dial
 	c.ranked.Store(&ranking{})
 	return c
+}
+
+// dial connects to a learner. Close ends it, because http.Transport goes on dialing after a request has ended.
+func (c *Client) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(c.closed, cancel)()
+	return c.dialer.To(certs.Node{Role: paxos.LearnerRole})(ctx, network, address)
 }
 
 // Close ends all probes, and all streams to learners.

@@ -72,10 +72,7 @@ func (c *Client) probe(l *learner) int32 {
 	end := time.Now().Add(timeout)
 	if l.stream.Stream() == nil {
 		if opening := l.stream.Open(); opening != nil {
-			select {
-			case <-opening:
-			case <-time.After(timeout):
-			}
+			<-opening
 		}
 	}
 	q := Question{Method: http.MethodHead, Read: &wire.Read{}, Key: probeKey,
