@@ -2,6 +2,7 @@ package client
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"encoding/json"
 	"errors"
@@ -33,6 +34,8 @@ import (
 type Client struct {
 	addresses     []string
 	http          *http.Client
+	dial          DialFunc
+	cluster       paxos.ClusterID    // set by WithCluster
 	tlsConfig     func() *tls.Config // returns the config for a new connection; nil without TLS
 	optionErr     error              // set by an invalid option
 	authorization string
@@ -53,6 +56,13 @@ type Option func(*Client)
 // unknown outcome.
 func WithHTTPClient(h *http.Client) Option { return func(c *Client) { c.http = h } }
 
+// DialFunc opens a connection, as [net.Dialer.DialContext] does.
+type DialFunc func(ctx context.Context, network, address string) (net.Conn, error)
+
+// WithDialer makes the Client connect with dial, which should limit its own time. Nil means the default. It has no
+// effect together with [WithHTTPClient].
+func WithDialer(dial DialFunc) Option { return func(c *Client) { c.dial = dial } }
+
 const (
 	dialLimit   = time.Second      // to connect to one address
 	leaderLimit = time.Second      // for a proposer to say whether it leads
@@ -70,7 +80,6 @@ func New(addresses []string, opts ...Option) (*Client, error) {
 	}
 	transport := &http.Transport{
 		Proxy: nil, DisableCompression: true, MaxIdleConnsPerHost: 64, IdleConnTimeout: 30 * time.Second,
-		DialContext: (&net.Dialer{Timeout: dialLimit}).DialContext,
 	}
 	// Services never redirect, and a write must not be sent elsewhere.
 	own := &http.Client{Transport: transport, CheckRedirect: func(*http.Request,
@@ -81,6 +90,10 @@ func New(addresses []string, opts ...Option) (*Client, error) {
 	for _, o := range opts {
 		o(c)
 	}
+	if c.dial == nil {
+		c.dial = (&net.Dialer{Timeout: dialLimit}).DialContext
+	}
+	transport.DialContext = c.dial
 	switch {
 	case c.optionErr != nil:
 		return nil, c.optionErr
@@ -101,6 +114,7 @@ func New(addresses []string, opts ...Option) (*Client, error) {
 		h.Transport = authTransport{cmp.Or(h.Transport, http.DefaultTransport), c.authorization}
 		c.http = &h
 	}
+	c.http = bind(c.http, paxos.Lineage{Cluster: c.cluster})
 	if c.http.Timeout == 0 {
 		for _, base := range c.addresses {
 			c.streams = append(c.streams, &calls.Address{Transport: cmp.Or(c.http.Transport, http.DefaultTransport),

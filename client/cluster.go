@@ -7,6 +7,10 @@ import (
 	"paxos/paxos"
 )
 
+// WithCluster makes every request name a cluster. A node of another cluster refuses it with [ErrConflict]. A restore or
+// a recovery changes a cluster's id. The zero id names none.
+func WithCluster(id paxos.ClusterID) Option { return func(c *Client) { c.cluster = id } }
+
 // BindNodes makes the calls that take a node's address, such as [Client.Snapshot], name a cluster. A node of another
 // cluster then refuses them with [ErrConflict]. Pass [Members.Lineage] before you use the members' addresses: a
 // stranger may have taken over that of a dead member. The zero Lineage removes the binding.
@@ -14,23 +18,36 @@ func (c *Client) BindNodes(cluster paxos.Lineage) { c.nodesCluster.Store(&cluste
 
 // nodesHTTP returns the HTTP client for the calls that take a node's address.
 func (c *Client) nodesHTTP() *http.Client {
-	cluster := c.nodesCluster.Load()
-	if cluster == nil || cluster.IsZero() {
-		return c.http
+	if cluster := c.nodesCluster.Load(); cluster != nil {
+		return bind(c.http, *cluster)
 	}
-	h := *c.http
+	return c.http
+}
+
+// bind returns a client like base whose requests name the cluster, unless that is zero.
+func bind(base *http.Client, cluster paxos.Lineage) *http.Client {
+	if cluster.IsZero() {
+		return base
+	}
+	h := *base
 	h.Transport = clusterTransport{cmp.Or(h.Transport, http.DefaultTransport), cluster.String()}
 	return &h
 }
 
-// clusterTransport sets HeaderCluster in each request.
+// clusterTransport sets HeaderCluster in each request that lacks it, so BindNodes overrides WithCluster.
 type clusterTransport struct {
 	next    http.RoundTripper
 	cluster string
 }
 
 func (t clusterTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	request = request.Clone(request.Context())
-	request.Header.Set(HeaderCluster, t.cluster)
+	if request.Header.Get(HeaderCluster) == "" {
+		request = request.Clone(request.Context())
+		request.Header.Set(HeaderCluster, t.cluster)
+	}
 	return t.next.RoundTrip(request)
+}
+
+func (t clusterTransport) CloseIdleConnections() {
+	(&http.Client{Transport: t.next}).CloseIdleConnections()
 }

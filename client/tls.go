@@ -109,7 +109,7 @@ func (c *Client) dialTLS(ctx context.Context, network, address string) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	plain, err := (&net.Dialer{Timeout: dialLimit}).DialContext(ctx, network, address)
+	plain, err := c.dial(ctx, network, address)
 	if err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 // acceptsOutcome reports whether the user may get the outcome that a learner reports. Without Config.OwnLearner, any
 // learner's will do. Otherwise one state machine may be broken, and faster than the others, so the user gets
 //   - the outcome of the own learner, or
-//   - that of a majority of the learners, if the own learner does not apply commands or is long overdue, or
+//   - that of most learners, if the own learner does not apply commands or is long overdue, or
 //   - that of all learners in reach, if the own learner does not apply commands.
 //
 // Until then the command stays pending and is resent. Learners report the first outcome again for each copy, so even

@@ -16,7 +16,7 @@ func TestOwnLearnerDecidesTheResult(t *testing.T) {
 		steps   string // LEARNER=RESULT, or a long wait; only the last step must settle the command
 	}{
 		"it is slower than a broken one":   {"l1", false, "l3=bad l1=good"},
-		"it is slower than a majority":     {"l1", false, "l3=bad l2=bad l1=good"},
+		"it is slower than two others":     {"l1", false, "l3=bad l2=bad l1=good"},
 		"it is overdue, and one answers":   {"l1", false, "l3=bad wait l3=bad l1=good"},
 		"it is overdue, and two differ":    {"l1", false, "wait l3=bad l2=good l1=good"},
 		"it is overdue, and two agree":     {"l1", false, "l2=good l3=good wait l2=good"},

@@ -322,7 +322,7 @@ func TestTheFlagsOfKubernetes(t *testing.T) {
 		{"paxosctl", "members --context there", "nowhere", ExitOK, "proposer1"},
 		{"paxosctl", "members --kube -n other", "", ExitNotFound, "deploy first: scripts/deploy-paxos-k8s.sh --context here"},
 		{"paxosctl", "local status --kube", "", ExitUsage, "unknown flag: --kube"},
-		{"paxosctl", "members", "here", ExitUnavailable, "connection refused"}, // the environment alone says where, not that
+		{"paxosctl", "members", "here", ExitUsage, "$PAXOS_CONTEXT cannot be combined with $PAXOS_ENDPOINTS"},
 		{"kubectl-paxos", "members", "", ExitOK, "proposer1"},
 		{"kubectl-paxos.exe", "members --context there", "", ExitOK, "proposer1"},
 		{"kubectl-paxos", "members --endpoints " + other, "", ExitOK, "proposer99"},
@@ -330,7 +330,9 @@ func TestTheFlagsOfKubernetes(t *testing.T) {
 		{"kubectl-paxos", "send --help", "", ExitOK, "kubectl paxos send VALUE|- [flags]"},
 		{"kubectl-paxos", "nonsense", "", ExitUsage, `"kubectl paxos"`},
 	} {
-		t.Setenv("PAXOS_CONTEXT", x.context)
+		if t.Setenv("PAXOS_CONTEXT", x.context); x.context == "" {
+			_ = os.Unsetenv("PAXOS_CONTEXT")
+		}
 		got := runAs(t, x.name, strings.Fields(x.line)...)
 		if got.code != x.code || !strings.Contains(got.out+got.err, x.says) {
 			t.Errorf("%s %s: want exit code %d and %q\n%v", x.name, x.line, x.code, x.says, got)

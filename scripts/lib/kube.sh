@@ -15,6 +15,24 @@ kube_context() {
   CONTEXT=${1:-${PAXOS_CONTEXT:-kind-$CLUSTER}}
 }
 
+# no_unused WORDS is called before a default cluster is taken. It complains, and
+# fails, if a variable was meant to name another: one that is empty, misspelt or not
+# enough. WORDS is a regular expression for what follows PAXOS_ in its name.
+no_unused() {
+  local name
+  for name in "${!PAXOS_@}" "${!paxos_@}"; do
+    [[ ${name^^} =~ ^PAXOS_($1) ]] || continue
+    if [[ -z ${!name} ]]; then complain target.empty "$name"; else complain target.unused "$name"; fi
+    return 1
+  done
+}
+
+# kube_named [CONTEXT] is no_unused for Kubernetes. CONTEXT is what the options name.
+kube_named() {
+  [[ ${PAXOS_NAMESPACE-} == "$NAMESPACE" ]] || no_unused NAMESPACE || return
+  [[ -n ${1-}${PAXOS_CONTEXT-} ]] || no_unused '(KUBE_?)?CONTE?X'
+}
+
 # kube ARGUMENT… is kubectl, in this cluster and this namespace.
 kube() {
   kubectl --context "$CONTEXT" --namespace "$NAMESPACE" "$@"

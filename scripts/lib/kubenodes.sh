@@ -54,6 +54,7 @@ kubenodes_guess() {
 
 # kubenodes_find finds them, and complains if they are not there.
 kubenodes_find() {
+  kube_named "$KUBE_CONTEXT" || return 2
   kube_context "$KUBE_CONTEXT"
   if command -v kubectl >/dev/null && ! kube_knows; then
     json_show "$CONTEXT"

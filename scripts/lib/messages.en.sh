@@ -7,6 +7,10 @@ TEXT[bash.old]='bash 4.4 or newer is needed; this is %s'
 TEXT[curl.missing]='curl is needed and was not found'
 TEXT[language.none]='the language "%s" is not supported; use en or pt'
 
+TEXT[target.empty]='%s is empty, so it is unclear which cluster is meant: give it a value, or unset it'
+TEXT[target.unused]='%s may name another cluster than the default, but does not select it: correct or unset it (see --help)'
+TEXT[target.both]='PAXOS_CONTEXT cannot be combined with PAXOS_DATA or with variables of addresses: unset one, or use --kube'
+TEXT[target.none]='there is no cluster in "%s": check PAXOS_DATA, or run paxosctl local up'
 TEXT[nodes.bad]='%s: "%s" is not an address; use name=host:port or name=http://…'
 TEXT[nodes.twice]='%s: the name %s is used twice'
 TEXT[nodes.none]='there is no node with the role "%s": set PAXOS_%s_ADDRESSES'
@@ -195,7 +199,7 @@ Options:
 Environment: PAXOS_PROPOSER_ADDRESSES, PAXOS_ACCEPTOR_ADDRESSES,
 PAXOS_LEARNER_ADDRESSES, PAXOS_CLIENT_ADDRESSES: "name=host:port name=http://…",
 separated by spaces or commas. When none is set: $PAXOS_ENDPOINTS, as for
-paxosctl; else Kubernetes, if $PAXOS_CONTEXT is set; else the local cluster in
+paxosctl; or Kubernetes, if only $PAXOS_CONTEXT is set; else the local cluster in
 $PAXOS_DATA or ./paxos-data; else Kubernetes, if kubectl has the context
 kind-paxos and its namespace paxos has nodes; else the usual ports of this machine.
 PAXOS_MAX_WAIT: seconds to wait for a silent node (default: 15).

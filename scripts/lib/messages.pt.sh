@@ -8,6 +8,10 @@ TEXT[bash.old]='é necessário o bash 4.4 ou mais novo; este é o %s'
 TEXT[curl.missing]='o curl é necessário e não foi encontrado'
 TEXT[language.none]='não há frases no idioma "%s"; existem: en, pt'
 
+TEXT[target.empty]='%s está vazia, e não se sabe qual é o cluster: dê-lhe um valor, ou remova-a'
+TEXT[target.unused]='%s pode indicar um cluster diferente do padrão, mas não o seleciona: corrija-a ou remova-a (veja --help)'
+TEXT[target.both]='PAXOS_CONTEXT não pode ser combinada com PAXOS_DATA nem com variáveis de endereços: remova uma, ou use --kube'
+TEXT[target.none]='não há cluster em "%s": confira PAXOS_DATA, ou execute paxosctl local up'
 TEXT[nodes.bad]='%s: "%s" não é um endereço; use nome=host:porta ou nome=http://…'
 TEXT[nodes.twice]='%s: o nome %s aparece duas vezes'
 TEXT[nodes.none]='não há nenhum nó com o papel "%s": defina PAXOS_%s_ADDRESSES'
@@ -196,7 +200,7 @@ Opções:
 Ambiente: PAXOS_PROPOSER_ADDRESSES, PAXOS_ACCEPTOR_ADDRESSES,
 PAXOS_LEARNER_ADDRESSES, PAXOS_CLIENT_ADDRESSES: "nome=host:porta nome=http://…",
 separados por espaços ou vírgulas. Se nenhuma está definida: $PAXOS_ENDPOINTS, como
-no paxosctl; senão o Kubernetes, se $PAXOS_CONTEXT está definida; senão o cluster
+no paxosctl; ou o Kubernetes, se só $PAXOS_CONTEXT está definida; senão o cluster
 local em $PAXOS_DATA ou ./paxos-data; senão o Kubernetes, se o kubectl tem o contexto
 kind-paxos e o namespace paxos dele tem nós; senão as portas de costume desta máquina.
 PAXOS_MAX_WAIT: segundos até desistir de um nó que nada diz (padrão: 15).

@@ -20,8 +20,9 @@
 # if kubectl knows the context of our cluster and its namespace has nodes
 # (kubenodes.sh); without that, the usual ports of this machine.
 #
-# --kube, --context and --via ask for Kubernetes whatever else is set;
-# PAXOS_CONTEXT does unless addresses are set.
+# --kube, --context and --via ask for Kubernetes whatever else is set. PAXOS_CONTEXT
+# does too, and is an error beside the other variables. As in paxosctl, whoever names
+# a cluster gets that one or an error: requests carry the id of a directory's cluster.
 
 # PAXOS_ACCEPTORS and PAXOS_LEARNERS are something else, and not used here:
 # the nodes' own settings of who votes and who learns.
@@ -44,28 +45,61 @@ nodes_find() {
     return
   fi
   local -A sources=() lists=()
-  if [[ -n ${PAXOS_PROPOSER_ADDRESSES+x}${PAXOS_ACCEPTOR_ADDRESSES+x}${PAXOS_LEARNER_ADDRESSES+x}${PAXOS_CLIENT_ADDRESSES+x} ]]; then
+  local addresses=${PAXOS_PROPOSER_ADDRESSES+x}${PAXOS_ACCEPTOR_ADDRESSES+x}${PAXOS_LEARNER_ADDRESSES+x}${PAXOS_CLIENT_ADDRESSES+x}
+  local named=$addresses${PAXOS_ENDPOINTS-}${PAXOS_DATA-}
+  if [[ -n ${PAXOS_CONTEXT-} ]]; then
+    [[ -z $named ]] || { complain target.both; return 2; }
+    kubenodes_find
+    return
+  fi
+  [[ -n $named ]] || no_unused '([A-Z]+_)?(ENDP|ADDRESSES)|DATA|CONTE?X|NAMESPACE|KUBE|(URL|ADDR|HOST|SERVER)S?$' || return 2
+  if [[ -n $addresses ]]; then
     _nodes_named ADDRESSES
     [[ -n ${PAXOS_CLIENT_ADDRESSES+x} ]] || _nodes_endpoints
   elif [[ -n ${PAXOS_ENDPOINTS-} ]]; then
     _nodes_named ENDPOINTS
     _nodes_endpoints
-  elif [[ -n ${PAXOS_CONTEXT-} ]]; then
-    kubenodes_find
-    return
   elif [[ -r $data/addresses ]]; then
     _nodes_kept "$data/addresses"
+  elif [[ -n ${PAXOS_DATA-} ]]; then # the directory of a node or a machine
+    _nodes_bind "$data" || return 2
+    _nodes_usual "$data"
   elif kubenodes_guess; then
     return 0
   else
     NODES=() ROLE=() BASE=()
-    # PAXOS_DATA alone may also be a node's own setting, of its directory: it
-    # does not have to name a cluster's.
     _nodes_usual "$data"
+  fi
+  if [[ -e $data/local.json && (-n ${PAXOS_DATA-} || -z $named) ]]; then
+    _nodes_bind "$data" || return 2
   fi
   for role in proposer acceptor learner client; do
     _nodes_read "$role" "${sources[$role]}" "${lists[$role]}" || return 2
   done
+}
+
+# _nodes_bind DIRECTORY makes every request name the cluster that most of the disks
+# there belong to, so that the nodes of another refuse it. It complains, and fails, if
+# there is no such cluster, unless a blank one runs there.
+_nodes_bind() {
+  local file pid id best=none pattern='"cluster": "(0*[1-9a-f][0-9a-f]*)"'
+  local -A count=([none]=0)
+  for file in "$1"{,/data/*}{,/acceptor,/learner}/identity; do
+    [[ -r $file && $(<"$file") =~ $pattern ]] || continue
+    id=${BASH_REMATCH[1]}
+    count[$id]=$((${count[$id]-0} + 1))
+    ((${count[$id]} <= ${count[$best]})) || best=$id
+  done
+  if [[ $best != none ]]; then
+    CURL+=(-H "Paxos-Cluster: $best")
+    return
+  fi
+  for file in "$1"/run/*.pid; do
+    if [[ -r $file ]] && read -r pid _ <"$file" && kill -0 "$pid" 2>/dev/null; then return; fi
+  done
+  json_show "$1"
+  complain target.none "$REPLY"
+  return 1
 }
 
 # These fill in, for each role, the list of its nodes, and the variable (or the

@@ -117,6 +117,7 @@ _options_context() {
 ENGINE=''
 settle() {
   local context=${OPT[--context]-}
+  kube_named "$context${OPT[--cluster]-}${OPT[--kind]-}${OPT[--minikube]-}" || exit "$EXIT_USAGE"
   CLUSTER=${OPT[--cluster]:-$CLUSTER} ENGINE=kind
   if [[ -n ${OPT[--minikube]-} ]]; then
     [[ -z $context ]] || usage kube.both --context --minikube

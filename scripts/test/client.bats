@@ -52,8 +52,8 @@ setup() {
   [[ $output == *'Nobody answered at 127.0.0.1:4, 127.0.0.1:5 (from paxos-data/addresses)'* ]] || { printf '%s\n' "$output"; return 1; }
   run -0 elsewhere PAXOS_DATA=other "$CLIENT" clients
   [[ $output == *127.0.0.1:6* && $output != *127.0.0.1:4* ]]
-  run elsewhere PAXOS_DATA=nowhere PAXOS_MAX_WAIT=1 "$CLIENT" clients
-  [[ $output == *127.0.0.1:6001* && $output != *127.0.0.1:4* ]]
+  run -2 elsewhere PAXOS_DATA=nowhere "$CLIENT" clients
+  [[ $output == *'no cluster in "nowhere"'* ]]
   rm -r paxos-data
   run -0 elsewhere "$CLIENT" clients
   [[ $output == *127.0.0.1:6001* ]]

@@ -120,6 +120,8 @@ setup() {
   run -0 "$CLEANUP" --yes --delete-cluster
   cluster_up two
   : >"$LOG"
+  PAXOS_CONTEXT='' run -2 "$CLEANUP" --yes
+  [[ $output == *'PAXOS_CONTEXT is empty'* ]]
   # A context may be one of long ago, left in the environment.
   PAXOS_CONTEXT=kind-two run -2 "$CLEANUP" --yes --delete-cluster
   said '--cluster two'

@@ -46,7 +46,8 @@ func New(o Options) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{opts: o, nodes: o.nodes()}
-	c.http = &http.Client{Timeout: 3 * time.Second, Transport: &http.Transport{DisableKeepAlives: true, Proxy: nil}}
+	c.http = &http.Client{Timeout: 3 * time.Second,
+		Transport: &http.Transport{DisableKeepAlives: true, DialContext: c.Dial}}
 	return c, nil
 }
 

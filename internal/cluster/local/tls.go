@@ -80,7 +80,7 @@ func (c *Cluster) NewHTTPClient() (*http.Client, error) {
 		return nil, err
 	}
 	return &http.Client{Timeout: c.http.Timeout,
-		Transport: &http.Transport{DisableKeepAlives: true, Proxy: nil, TLSClientConfig: config}}, nil
+		Transport: &http.Transport{DisableKeepAlives: true, DialContext: c.Dial, TLSClientConfig: config}}, nil
 }
 
 // URL is where a node answers: a URL with TLS, else host:port.

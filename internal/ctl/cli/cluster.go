@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -15,6 +16,7 @@ import (
 	"paxos/internal/cluster/kube"
 	"paxos/internal/cluster/local"
 	"paxos/internal/ctl/exit"
+	"paxos/internal/security/tlsnet"
 	"paxos/paxos"
 )
 
@@ -28,6 +30,11 @@ type Cluster struct {
 	tlsFiles       client.TLSFiles // if Secure
 	options        []client.Option // for clients of nodes that are not on Kubernetes
 	authorization  string          // the header's value, or ""
+
+	// These keep requests from other clusters.
+	dial  client.DialFunc // of a local cluster, or nil
+	id    paxos.ClusterID // unless it is zero, every request names it
+	blank bool            // the nodes must have no cluster yet
 }
 
 // FromCluster finds the cluster, and returns the result of ask. The context of ask ends at --timeout.
@@ -51,36 +58,16 @@ func (env *Env) WithCluster(cmd *cobra.Command, run func(context.Context, *Clust
 	return err
 }
 
-// FindCluster finds the cluster from the flags, the environment and the local directory.
+// FindCluster returns the cluster of the command: see target.
 func (env *Env) FindCluster(ctx context.Context) (*Cluster, error) {
+	given := env.target.endpoints
+	if err := cmp.Or(env.target.err, given.checkForm()); err != nil {
+		return nil, err
+	}
 	if env.Kube.Enabled {
 		return env.findOnKube(ctx)
 	}
-	given := endpoints{list: env.endpoints, source: "--endpoints"}
-	if len(given.list) == 0 && !env.DataGiven {
-		given = endpoints{list: FromEnvironment("PAXOS_ENDPOINTS"), source: "$PAXOS_ENDPOINTS"}
-	}
-	p, known := &Cluster{Endpoints: given.list}, false
-	if len(p.Endpoints) == 0 {
-		var err error
-		if p.Local, err = env.SavedCluster(); err != nil {
-			return nil, err
-		}
-		known = p.Local != nil
-		if p.Local == nil && env.DataGiven {
-			_, err := env.RequireCluster()
-			return nil, err
-		}
-		if p.Local == nil {
-			if p.Local, err = local.New(local.Options{Dir: env.Data}); err != nil {
-				return nil, err
-			}
-		}
-		for _, n := range p.Local.Of(paxos.ClientRole) {
-			p.Endpoints = append(p.Endpoints, n.Address)
-		}
-	}
-	err := given.checkForm()
+	p, known, err := env.locate()
 	if err != nil {
 		return nil, err
 	}
@@ -101,6 +88,10 @@ func (env *Env) FindCluster(ctx context.Context) (*Cluster, error) {
 		return nil, err
 	}
 	env.Cluster = p
+	if err := env.checkBlank(ctx, p); err != nil {
+		p.Close()
+		return nil, err
+	}
 	return p, nil
 }
 
@@ -202,7 +193,7 @@ func (env *Env) addresses(p *Cluster, role paxos.RoleName) []string {
 	if len(given) == 0 && p.Kube != nil {
 		return p.ofKube(role)
 	}
-	if len(given) == 0 && p.Local == nil {
+	if len(given) == 0 && p.Local == nil && len(env.endpoints) == 0 && !env.DataGiven { // flags override variables
 		given = FromEnvironment("PAXOS_" + strings.ToUpper(string(role)) + "_ENDPOINTS")
 	}
 	if len(given) == 0 && p.Local != nil {
@@ -249,7 +240,8 @@ func (p *Cluster) Transport() (http.RoundTripper, error) {
 		return p.Kube, nil
 	}
 	config, err := p.tlsFiles.Config()
-	return &http.Transport{TLSClientConfig: config, DisableCompression: true}, err
+	transport := &http.Transport{TLSClientConfig: config, DisableCompression: true, DialContext: p.dial}
+	return tlsnet.Dialer{Cluster: func() paxos.Lineage { return paxos.Lineage{Cluster: p.id} }}.Bind(transport), err
 }
 
 func (p *Cluster) Location() string {

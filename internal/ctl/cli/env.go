@@ -10,6 +10,7 @@ import (
 
 	"paxos/client"
 	"paxos/internal/ctl/exit"
+	"paxos/internal/store/storeconfig"
 )
 
 // Streams are a command's standard streams. Out gets only results.
@@ -29,6 +30,7 @@ type Env struct {
 
 	endpoints, proposers, acceptors []string
 	tls                             client.TLSFiles
+	target                          target
 }
 
 // NewEnv returns the Env of one command line. newRoot must build a fresh tree of all commands.
@@ -58,10 +60,10 @@ func (env *Env) Begin(cmd *cobra.Command) error {
 			return exit.Usagef("%s cannot be combined", strings.Join(set, " and "))
 		}
 	}
-	if err := env.resolveKube(cmd); err != nil {
-		return err
+	for _, v := range storeconfig.UnknownVariables() {
+		env.Tell("warning: %s", v)
 	}
-	if err := env.readVariables(cmd); err != nil {
+	if err := env.resolveTarget(cmd.Flags()); err != nil {
 		return err
 	}
 	if cmd.Flags().Lookup("password-file") == nil {
@@ -109,9 +111,8 @@ const completionTimeout = 500 * time.Millisecond
 
 // ConnectForCompletion finds the cluster for shell completion. It returns a nil Cluster on any error.
 func (env *Env) ConnectForCompletion(cmd *cobra.Command) (context.Context, *Cluster, func()) {
-	env.DataGiven = cmd.Flags().Changed("data")
 	ctx, cancel := context.WithTimeout(cmd.Context(), completionTimeout)
-	p, err := (*Cluster)(nil), env.resolveKube(cmd)
+	p, err := (*Cluster)(nil), env.resolveTarget(cmd.Flags())
 	if err == nil {
 		p, err = env.FindCluster(ctx)
 	}

@@ -11,6 +11,7 @@ import (
 	"paxos/internal/base/human"
 	"paxos/internal/cluster/diagnose"
 	"paxos/internal/ctl/exit"
+	"paxos/paxos"
 )
 
 const (
@@ -88,6 +89,15 @@ func withRecoverHint(err error) error {
 func (p *Cluster) AwaitReads(ctx context.Context) (client.Keys, error) {
 	ctx, cancel := context.WithTimeout(ctx, FormTimeout)
 	defer cancel()
+	if !p.id.IsZero() {
+		p.id = paxos.ClusterID{} // the new cluster has another
+		c, err := p.ClientFor(p.Endpoints)
+		if err != nil {
+			return client.Keys{}, err
+		}
+		p.Close()
+		p.Client = c
+	}
 	for {
 		soon, stop := context.WithTimeout(ctx, diagnose.AnswerTimeout)
 		latest, err := p.Count(soon, client.Prefix(""))

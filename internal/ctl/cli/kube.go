@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"paxos/client"
 	"paxos/internal/base/human"
@@ -40,11 +41,7 @@ func (env *Env) kubeFlags(cmd *cobra.Command) {
 	_ = cmd.RegisterFlagCompletionFunc("namespace", cobra.NoFileCompletions)
 }
 
-func (env *Env) resolveKube(cmd *cobra.Command) error {
-	flags := cmd.Flags()
-	if flags.Lookup("kube") == nil {
-		return nil
-	}
+func (env *Env) resolveKube(flags *pflag.FlagSet) error {
 	said := ""
 	if flags.Changed("kube") && env.Kube.Enabled {
 		said = "--kube"
@@ -62,9 +59,6 @@ func (env *Env) resolveKube(cmd *cobra.Command) error {
 			}
 			env.Kube.Enabled = false // of kubectl paxos it is only the default
 		}
-	}
-	if flags.Changed("namespace") && !env.Kube.Enabled {
-		return exit.Usagef("--namespace requires --kube")
 	}
 	env.Kube.context = cmp.Or(env.Kube.context, config.Variable("PAXOS_CONTEXT"))
 	return nil
@@ -105,9 +99,9 @@ func (env *Env) findOnKube(ctx context.Context) (*Cluster, error) {
 // ClientFor returns a client for addresses, with the cluster's transport and credentials.
 func (p *Cluster) ClientFor(addresses []string) (*client.Client, error) {
 	if p.Kube == nil {
-		options := p.options
+		options := append(slices.Clip(p.options), client.WithDialer(p.dial), client.WithCluster(p.id))
 		if p.authorization != "" {
-			options = append(slices.Clip(options), client.WithAuthorization(p.authorization))
+			options = append(options, client.WithAuthorization(p.authorization))
 		}
 		return client.New(addresses, options...)
 	}

@@ -26,10 +26,14 @@ type LocalDir struct {
 func (dir *LocalDir) RequireCluster() (*local.Cluster, error) {
 	c, err := dir.SavedCluster()
 	if err == nil && c == nil {
-		err = exit.Errorf(exit.NotFound, "paxosctl local up makes one; --data DIR says where",
-			"there is no local cluster in %s", human.Quote(dir.Data))
+		err = dir.noCluster()
 	}
 	return c, err
+}
+
+func (dir *LocalDir) noCluster() error {
+	return exit.Errorf(exit.NotFound, "paxosctl local up makes one; --data DIR says where",
+		"there is no local cluster in %s", human.Quote(dir.Data))
 }
 
 func CountInState(c *local.Cluster, status local.Status) int {

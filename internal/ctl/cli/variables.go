@@ -3,7 +3,7 @@ package cli
 import (
 	"os"
 
-	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"paxos/internal/ctl/exit"
 	"paxos/internal/node/config"
@@ -16,15 +16,9 @@ func FromEnvironment(name string) []string { return config.SplitList(os.Getenv(n
 // fileOf returns the file that a flag names, or else its variable.
 func fileOf(flag, text string) string { return config.InputOf(flag, text, text != "").File() }
 
-// readVariables warns of unknown variables, and finds the directory of the local cluster.
-func (env *Env) readVariables(cmd *cobra.Command) error {
-	for _, v := range storeconfig.UnknownVariables() {
-		env.Tell("warning: %s", v)
-	}
-	if cmd.Flags().Lookup("data") == nil {
-		return nil
-	}
-	env.DataGiven = cmd.Flags().Changed("data")
+// resolveData finds the directory of the local cluster.
+func (env *Env) resolveData(flags *pflag.FlagSet) error {
+	env.DataGiven = flags.Changed("data")
 	dir, warning, err := config.InputOf("data", env.Data, env.DataGiven).Directory()
 	if err != nil {
 		return exit.Usagef("%w", err)

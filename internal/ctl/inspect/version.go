@@ -43,7 +43,8 @@ data, and leaves it untouched. paxosctl status shows each node's release.`,
 		"raise the cluster's version now; this rules out a downgrade")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		shown := versionResult{Version: service.Version()}
-		named := raise || env.Kube.Enabled || env.DataGiven || cmd.Flags().Changed("endpoints")
+		onKube := env.Kube.Enabled && (env.Kube.Plugin || cmd.Flags().Changed("kube") || cmd.Flags().Changed("context"))
+		named := raise || onKube || env.DataGiven || cmd.Flags().Changed("endpoints")
 		v, err := clusterVersion(env, cmd, named, raise)
 		if err == nil {
 			shown.Cluster = &v
@@ -70,7 +71,7 @@ func clusterVersion(env *cli.Env, cmd *cobra.Command, named, raise bool) (v clie
 	ctx, cancel := env.CommandContext(cmd)
 	defer cancel()
 	if !named {
-		if c, err := env.SavedCluster(); err != nil || c == nil && len(cli.FromEnvironment("PAXOS_ENDPOINTS")) == 0 {
+		if c, err := env.SavedCluster(); err != nil || c == nil && !env.NamesCluster() {
 			return v, cmp.Or(err, errNoCluster)
 		}
 		ctx, cancel = context.WithTimeout(ctx, versionTimeout)

@@ -43,6 +43,7 @@ var (
 // taken for the setting that it resembles: older releases ignored it, so that could move a node away from its data.
 type UnknownVariable struct {
 	Name, Nearest string
+	Similar       bool // Name is probably a misspelling of Nearest
 	// AsksForTLS is true if the variable was probably meant to turn TLS on.
 	AsksForTLS       bool
 	asksForGossipKey bool
@@ -76,6 +77,7 @@ func UnknownVariables() (unknown []UnknownVariable) {
 		unknown = append(unknown, UnknownVariable{
 			Name:             name,
 			Nearest:          prefix + nearest,
+			Similar:          similar,
 			AsksForTLS:       on && (tlsWord.MatchString(rest) || similar && strings.HasPrefix(nearest, "TLS_")),
 			asksForGossipKey: on && similar && nearest == "GOSSIP_KEY_FILE" && strings.Contains(rest, "KEY"),
 		})

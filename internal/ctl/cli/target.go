@@ -1,0 +1,194 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"paxos/client"
+	"paxos/internal/base/human"
+	"paxos/internal/cluster/local"
+	"paxos/internal/ctl/exit"
+	"paxos/internal/node/config"
+	"paxos/internal/store/storeconfig"
+	"paxos/paxos"
+)
+
+// target is what the user has said about the cluster of a command. Whoever names a cluster gets that one or an error,
+// and never the default. Flags override variables. Among the flags, or among the variables, every name must hold.
+type target struct {
+	endpoints endpoints
+	data      bool  // Env.Data names the cluster
+	err       error // of the variables; it stops only a command that looks for its cluster
+}
+
+// NamesCluster reports whether a flag or a variable names a cluster, rightly or not.
+func (env *Env) NamesCluster() bool {
+	return env.Kube.Enabled || env.target.data || len(env.target.endpoints.list) > 0 || env.target.err != nil
+}
+
+// resolveTarget sets env.target, env.Data and env.Kube from the flags and the variables.
+func (env *Env) resolveTarget(flags *pflag.FlagSet) error {
+	if flags.Lookup("data") == nil {
+		return nil
+	}
+	for _, name := range []string{"endpoints", "data", "context", "namespace", "proposers", "acceptors"} {
+		if flags.Changed(name) && config.InputOf(name, flags.Lookup(name).Value.String(), true).Value() == "" {
+			return emptyName("--" + name)
+		}
+	}
+	if err := env.resolveData(flags); err != nil {
+		return err
+	}
+	if flags.Lookup("kube") == nil { // a command of "local"
+		if env.DataGiven || config.Variable("PAXOS_DATA") != "" {
+			return nil
+		}
+		return checkUnused("_DATA")
+	}
+	if err := env.resolveKube(flags); err != nil {
+		return err
+	}
+	env.target = target{endpoints: endpoints{list: env.endpoints, source: "--endpoints"}, data: env.DataGiven}
+	if !env.NamesCluster() {
+		env.target.err = env.targetFromVariables(flags)
+	}
+	if !env.Kube.Enabled && flags.Changed("namespace") {
+		return cmp.Or(env.target.err, exit.Usagef("--namespace requires --kube"))
+	}
+	if env.Kube.Enabled && env.Kube.context == "" {
+		env.target.err = checkUnused("CONTEXT")
+	}
+	if env.Kube.Enabled && !flags.Changed("namespace") {
+		env.target.err = cmp.Or(env.target.err, checkUnused("NAMESPACE"))
+	}
+	return nil
+}
+
+// targetFromVariables sets the target of a command whose flags name no cluster.
+func (env *Env) targetFromVariables(flags *pflag.FlagSet) error {
+	t := &env.target
+	t.endpoints = endpoints{list: FromEnvironment("PAXOS_ENDPOINTS"), source: "$PAXOS_ENDPOINTS"}
+	t.data = config.Variable("PAXOS_DATA") != ""
+	kubeAllowed := !flags.Changed("kube")
+	switch named, wantsKube := env.NamesCluster(), kubeAllowed && env.Kube.context != ""; {
+	case wantsKube && named:
+		return exit.Errorf(exit.Usage, "unset one, or choose with --kube, --endpoints or --data",
+			"$PAXOS_CONTEXT cannot be combined with $PAXOS_ENDPOINTS or $PAXOS_DATA; no request was sent")
+	case !named && (wantsKube || kubeAllowed && env.Kube.Plugin) && env.tls != client.TLSFiles{}:
+		return exit.Usagef("--tls-ca, --tls-cert and --tls-key are not for Kubernetes: add --endpoints, or omit them")
+	case wantsKube:
+		env.Kube.Enabled = true
+	case t.data && len(t.endpoints.list) > 0:
+		// In a node's container, $PAXOS_DATA is that node's setting, and its disk may be the one to repair.
+		_, t.data, _ = local.Saved(env.Data)
+	case named:
+	case len(env.proposers)+len(env.acceptors) > 0: // any node can list the others
+		t.endpoints = endpoints{list: slices.Concat(env.proposers, env.acceptors), source: "--proposers, --acceptors"}
+	case kubeAllowed:
+		return checkUnused(addressWords + "|CONTEXT|NAMESPACE|KUBE")
+	default:
+		return checkUnused(addressWords)
+	}
+	return nil
+}
+
+const addressWords = "ENDPOINT|_DATA|_(URL|ADDR|HOST|SERVER)S?$"
+
+// checkUnused is called before a default is taken. It returns an error for a variable that was meant to replace the
+// default, but is empty, misspelt or not enough. words is a regular expression for the names of such variables.
+func checkUnused(words string) error {
+	matches := regexp.MustCompile("(?i)" + words).MatchString
+	for _, name := range []string{"PAXOS_ENDPOINTS", "PAXOS_DATA", "PAXOS_CONTEXT"} {
+		if _, set := os.LookupEnv(name); set && matches(name) {
+			return emptyName("$" + name)
+		}
+	}
+	var unused []string
+	for _, v := range storeconfig.UnknownVariables() {
+		if matches(v.Name) || v.Similar && matches(v.Nearest) {
+			unused = append(unused, v.Name)
+		}
+	}
+	for _, role := range paxos.Roles() {
+		for _, suffix := range []string{"_ENDPOINTS", "_ADDRESSES"} {
+			if name := "PAXOS_" + strings.ToUpper(string(role)) + suffix; matches(name) && config.Variable(name) != "" {
+				unused = append(unused, name)
+			}
+		}
+	}
+	if len(unused) == 0 {
+		return nil
+	}
+	return exit.Errorf(exit.Usage, "correct or unset it, or name the cluster with flags: see paxosctl --help",
+		"%+q may name another cluster than the default, but does not select it; nothing was changed", unused[0])
+}
+
+func emptyName(source string) error {
+	return exit.Errorf(exit.Usage, "give it a value, or remove it to use the default",
+		"%s is empty, so it is unclear which cluster is meant; nothing was changed", source)
+}
+
+// locate returns the target, which is not on Kubernetes, without a client. saved reports whether p.Local exists.
+func (env *Env) locate() (p *Cluster, saved bool, err error) {
+	t := env.target
+	p = &Cluster{Endpoints: t.endpoints.list}
+	if len(p.Endpoints) > 0 && !t.data {
+		return p, false, nil
+	}
+	c, err := env.SavedCluster()
+	if err != nil {
+		return nil, false, err
+	}
+	saved = c != nil
+	// The directory does not say who listens at addresses from elsewhere, so the nodes there must check its id.
+	if t.data && (!saved || len(p.Endpoints)+len(env.proposers)+len(env.acceptors) > 0) {
+		disks := local.Disks(env.Data)
+		if !saved && len(disks) == 0 {
+			return nil, false, env.noCluster()
+		}
+		if p.id, err = local.ClusterOn(disks); err != nil {
+			return nil, false, err
+		}
+		p.blank = p.id.IsZero()
+	}
+	switch {
+	case len(p.Endpoints) > 0:
+		return p, false, nil
+	case saved:
+		p.dial = c.Dial
+	default:
+		if c, err = local.New(local.Options{Dir: env.Data}); err != nil {
+			return nil, false, err
+		}
+	}
+	for _, n := range c.Of(paxos.ClientRole) {
+		p.Endpoints = append(p.Endpoints, n.Address)
+	}
+	if saved || !t.data {
+		p.Local = c
+	}
+	if !saved && !t.data {
+		err = checkUnused("_ADDRESSES") // the scripts' variables
+	}
+	return p, saved, err
+}
+
+// checkBlank refuses nodes that have a cluster, if the target's directory has none whose id they could check.
+func (env *Env) checkBlank(ctx context.Context, p *Cluster) error {
+	if !p.blank {
+		return nil
+	}
+	found, err := env.Gossip(ctx, p)
+	if err != nil || found.Lineage.IsZero() {
+		return err
+	}
+	return exit.Errorf(exit.Conflict, "nothing was changed; to use that cluster, name it with --endpoints alone",
+		"%s belongs to cluster %s, but the disks in %s are blank", found.Node, found.Lineage.Cluster,
+		human.Quote(env.Data))
+}
