@@ -16,6 +16,7 @@ import (
 
 	"paxos/client/wire"
 	"paxos/internal/base/calls"
+	"paxos/internal/base/network"
 	"paxos/paxos"
 )
 
@@ -35,6 +36,7 @@ type Client struct {
 	addresses     []string
 	http          *http.Client
 	dial          DialFunc
+	network       *network.Network   // nil with WithDialer
 	cluster       paxos.ClusterID    // set by WithCluster
 	tlsConfig     func() *tls.Config // returns the config for a new connection; nil without TLS
 	optionErr     error              // set by an invalid option
@@ -91,7 +93,10 @@ func New(addresses []string, opts ...Option) (*Client, error) {
 		o(c)
 	}
 	if c.dial == nil {
-		c.dial = (&net.Dialer{Timeout: dialLimit}).DialContext
+		c.network = network.New(network.OS())
+		c.dial = func(ctx context.Context, _, address string) (net.Conn, error) {
+			return c.network.Dial(ctx, address, dialLimit)
+		}
 	}
 	transport.DialContext = c.dial
 	switch {
@@ -131,6 +136,9 @@ func (c *Client) Close() {
 		a.Close()
 	}
 	c.http.CloseIdleConnections()
+	if c.network != nil {
+		c.network.EndLookups()
+	}
 }
 
 func (c *Client) baseURL(address string) (string, error) {

@@ -46,6 +46,7 @@ func Main(line []string, s Streams) int {
 func Run(ctx context.Context, line []string, s Streams) int {
 	name := strings.TrimSuffix(filepath.Base(line[0]), ".exe")
 	env, args := cli.NewEnv(s, Commands), line[1:]
+	defer env.Network.EndLookups()
 	env.Kube.Plugin = name == Plugin
 	root := newRoot(env)
 	strict(root)

@@ -32,7 +32,7 @@ type Cluster struct {
 	authorization  string          // the header's value, or ""
 
 	// These keep requests from other clusters.
-	dial  client.DialFunc // of a local cluster, or nil
+	dial  client.DialFunc // that of a local cluster refuses strangers
 	id    paxos.ClusterID // unless it is zero, every request names it
 	blank bool            // the nodes must have no cluster yet
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"paxos/client"
+	"paxos/internal/base/network"
 	"paxos/internal/ctl/exit"
 	"paxos/internal/store/storeconfig"
 )
@@ -17,6 +18,7 @@ import (
 type Streams struct {
 	In       io.Reader
 	Out, Err io.Writer
+	Network  *network.Network // to the nodes at endpoints; nil means that of the operating system
 }
 
 // Env is what a command needs to reach a cluster: the values of the common flags, and a Printer.
@@ -35,6 +37,9 @@ type Env struct {
 
 // NewEnv returns the Env of one command line. newRoot must build a fresh tree of all commands.
 func NewEnv(s Streams, newRoot func() *cobra.Command) *Env {
+	if s.Network == nil {
+		s.Network = network.New(network.OS())
+	}
 	env := &Env{}
 	env.Streams, env.newRoot, env.rewrite = s, newRoot, env.Rewrite
 	return env

@@ -137,7 +137,7 @@ func emptyName(source string) error {
 // locate returns the target, which is not on Kubernetes, without a client. saved reports whether p.Local exists.
 func (env *Env) locate() (p *Cluster, saved bool, err error) {
 	t := env.target
-	p = &Cluster{Endpoints: t.endpoints.list}
+	p = &Cluster{Endpoints: t.endpoints.list, dial: env.dial}
 	if len(p.Endpoints) > 0 && !t.data {
 		return p, false, nil
 	}

@@ -1,0 +1,60 @@
+package testcluster
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"paxos/internal/base/network"
+	"paxos/internal/ctl"
+	"paxos/paxos"
+	"paxos/test/support/authority"
+)
+
+// Result is what a run of paxosctl did.
+type Result struct {
+	Code     int
+	Out, Err string
+}
+
+func (r Result) String() string {
+	return fmt.Sprintf("exit code %d\nstdout: %s\nstderr: %s", r.Code, r.Out, r.Err)
+}
+
+// Paxosctl runs a command that talks to a cluster, on the test's host. Its endpoints are all client services, unless
+// args have --endpoints. With TLS it has an operator's certificate.
+func (c *Cluster) Paxosctl(args ...string) Result {
+	return c.paxosctl(UserIP, c.With(paxos.ClientRole), args)
+}
+
+// Paxosctl is like Cluster.Paxosctl, but runs on this host, with only its client service as the endpoint.
+func (h *Host) Paxosctl(args ...string) Result { return h.cluster.paxosctl(h.IP, []*Host{h}, args) }
+
+func (c *Cluster) paxosctl(from netip.Addr, endpoints []*Host, args []string) Result {
+	var flags []string
+	if !slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "--endpoints") }) {
+		for _, h := range endpoints {
+			flags = append(flags, "--endpoints", h.Address(Port(paxos.ClientRole)))
+		}
+	}
+	if c.Authority != nil {
+		dir := c.t.TempDir()
+		c.Authority.Write(c.t, dir, c.Authority.Operator(c.t, "operator"))
+		for pair := range slices.Chunk(authority.Flags(dir), 2) {
+			if strings.HasPrefix(pair[0], "--tls-") {
+				flags = append(flags, pair...)
+			}
+		}
+	}
+	end := slices.Index(args, "--")
+	if end < 0 {
+		end = len(args)
+	}
+	process := c.Net.Start(from)
+	defer process.Kill()
+	var out, errs syncBuffer
+	code := ctl.Run(c.t.Context(), slices.Concat([]string{"paxosctl"}, args[:end], flags, args[end:]),
+		ctl.Streams{In: strings.NewReader(""), Out: &out, Err: &errs, Network: network.New(process)})
+	return Result{code, out.String(), errs.String()}
+}
