@@ -124,6 +124,7 @@ func TestCheckerWritesOnlyChangesAndHandsOver(t *testing.T) {
 	mod := s.find("a").Results[0].mod
 
 	options, settings := s.Options, *s.Settings
+	settings.Settings = new(*settings.Settings)
 	settings.ID, options.Settings = "client2", &settings
 	start(t, New(options))
 	stopFirst()
