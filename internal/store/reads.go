@@ -19,6 +19,9 @@ const (
 	Stale        Consistency = "stale"        // whatever the learner has applied
 )
 
+// LongestMaxAge is the highest MaxAge that a learner accepts.
+const LongestMaxAge = 24 * time.Hour
+
 // Freshness is how new the state must be that a read is answered from.
 type Freshness struct {
 	Consistency Consistency

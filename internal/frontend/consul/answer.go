@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"strconv"
 
 	"paxos/internal/store/catalog"
 
@@ -68,16 +67,11 @@ func writeJSON(w io.Writer, before string, v any) error {
 	return err
 }
 
-func (a *answer) write(w http.ResponseWriter, knownLeader bool) {
+func (a *answer) write(w http.ResponseWriter) {
 	h := w.Header()
 	h.Set("X-Content-Type-Options", "nosniff")
 	if a.contentType != "" {
 		h.Set("Content-Type", a.contentType)
-	}
-	if a.index != 0 { // in Consul's spelling, which Header.Set would change
-		h["X-Consul-Index"] = []string{strconv.FormatUint(uint64(a.index), 10)}
-		h["X-Consul-KnownLeader"] = []string{strconv.FormatBool(knownLeader)}
-		h["X-Consul-LastContact"] = []string{"0"}
 	}
 	w.WriteHeader(a.status)
 	if a.body != nil {

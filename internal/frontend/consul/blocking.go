@@ -58,7 +58,7 @@ type state struct {
 }
 
 func (s *Server) readState(ctx context.Context, r *request, fresh flat.Freshness, ranges []kv.Op) (state, error) {
-	result, err := s.Store.Txn(ctx, r.by, fresh, kv.Txn{Then: ranges})
+	result, err := s.readRanges(ctx, r, fresh, ranges)
 	if err != nil {
 		return state{}, err
 	}

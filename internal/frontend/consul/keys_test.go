@@ -49,7 +49,8 @@ func TestAnswersHaveConsulsForm(t *testing.T) {
 		response, body := n.call("GET", "/v1/kv/"+c.path, "")
 		h := response.Header
 		if response.StatusCode != c.status || body != c.body || h.Get("X-Consul-Index") != c.index ||
-			h.Get("X-Consul-KnownLeader") != "true" || h.Get("X-Consul-LastContact") != "0" ||
+			h.Get("X-Consul-KnownLeader") != "true" ||
+			(h.Get("X-Consul-LastContact") != "0") != strings.Contains(c.path, "stale") ||
 			h.Get("X-Content-Type-Options") != "nosniff" || strings.Contains(h.Get("Content-Type"), "html") {
 			t.Errorf("%s: got %d %v %s", c.path, response.StatusCode, h, body)
 		}

@@ -10,24 +10,25 @@ import (
 	"paxos/internal/frontend/edge"
 	"paxos/internal/security/auditlog"
 	"paxos/internal/store"
-	"paxos/internal/store/flat"
 )
 
 // request is an HTTP request.
 type request struct {
-	name  string // the rest of the path: a key, a prefix, a session or a node
-	query url.Values
-	body  []byte // is read when the caller is identified
-	begun time.Time
-	peer  *edge.Peer
-	proof store.Credentials
-	by    store.Caller // whom the proof names
+	name   string // the rest of the path: a key, a prefix, a session or a node
+	query  url.Values
+	body   []byte // is read when the caller is identified
+	begun  time.Time
+	header http.Header
+	age    time.Duration // of the state that was read last
+	peer   *edge.Peer
+	proof  store.Credentials
+	by     store.Caller // whom the proof names
 	// asked is the line of the audit log. Handlers fill in the verb and the keys, as the caller has named them.
 	asked auditlog.Entry
 }
 
 func readRequest(r *http.Request) (_ *request, err error) {
-	q := &request{peer: edge.PeerOf(r), begun: time.Now()}
+	q := &request{peer: edge.PeerOf(r), begun: time.Now(), header: r.Header}
 	// URL.Query would drop what it cannot read, and a write would lose its condition.
 	if q.query, err = url.ParseQuery(r.URL.RawQuery); err != nil {
 		return nil, badRequest("Invalid query: %v", err)
@@ -59,12 +60,4 @@ func (r *request) oneOf(names ...string) (found string, _ error) {
 		}
 	}
 	return found, nil
-}
-
-func (r *request) freshness() (flat.Freshness, error) {
-	mode, err := r.oneOf("consistent", "stale")
-	if mode == "stale" {
-		return flat.Serializable, nil
-	}
-	return flat.Linearizable, err
 }

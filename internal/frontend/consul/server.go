@@ -149,8 +149,10 @@ func (s *Server) serveHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil {
 		a = answerOf(err)
+	} else if a.index != 0 {
+		s.describeState(w.Header(), q, a.index)
 	}
-	a.write(w, s.Status().Leader != "")
+	a.write(w)
 	route.measure.Answered(a.status, time.Since(begun), q != nil && q.query.Has("index"))
 }
 

@@ -156,7 +156,7 @@ func (s *Server) putTxn(ctx context.Context, r *request) (answer, error) {
 func (s *Server) execute(ctx context.Context, r *request, fresh flat.Freshness,
 	operations []operation) (done outcome, _ error) {
 	err := flat.RetryConflicts(ctx, func() (err error) {
-		done, err = s.attempt(ctx, r.by, fresh, operations)
+		done, err = s.attempt(ctx, r, fresh, operations)
 		return err
 	})
 	if r.asked.Revision = paxos.Number(done.revision); len(done.failures) > 0 {
@@ -166,10 +166,10 @@ func (s *Server) execute(ctx context.Context, r *request, fresh flat.Freshness,
 }
 
 // attempt reads what the operations need, plays them on a draft, and writes its changes if what was read still holds.
-func (s *Server) attempt(ctx context.Context, by store.Caller, fresh flat.Freshness,
+func (s *Server) attempt(ctx context.Context, r *request, fresh flat.Freshness,
 	operations []operation) (outcome, error) {
-	d := newDraft(operations)
-	read, err := s.Store.Txn(ctx, by, fresh, kv.Txn{Then: slices.Concat(d.keyRanges(), d.treeRanges())})
+	d, by := newDraft(operations), r.by
+	read, err := s.readRanges(ctx, r, fresh, slices.Concat(d.keyRanges(), d.treeRanges()))
 	if err != nil {
 		return outcome{}, err
 	}

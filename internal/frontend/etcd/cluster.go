@@ -21,7 +21,7 @@ type clusterService struct {
 // MemberList implements pb.ClusterServer. Unless --etcd-advertise is given, this member's URL is the one under which
 // the caller has reached it.
 func (s *clusterService) MemberList(ctx context.Context, r *pb.MemberListRequest) (*pb.MemberListResponse, error) {
-	if _, err := s.ask(ctx, flat.Freshness(!r.Linearizable), &query.Query{}); err != nil {
+	if _, err := s.ask(ctx, freshnessIf(!r.Linearizable, flat.Serializable), &query.Query{}); err != nil {
 		return nil, err
 	}
 	out := &pb.MemberListResponse{Header: s.header(0)}

@@ -59,7 +59,7 @@ func (s *Server) probe(ctx context.Context, fresh flat.Freshness) error {
 
 func (s *Server) getHealth(w http.ResponseWriter, r *http.Request) {
 	query, reason, code := r.URL.Query(), "", http.StatusOK
-	if err := s.probe(r.Context(), query.Get("serializable") == "true"); err != nil {
+	if err := s.probe(r.Context(), freshnessIf(query.Get("serializable") == "true", flat.Serializable)); err != nil {
 		reason = err.Error()
 	} else if s.store.IsFull() && !slices.Contains(query["exclude"], "NOSPACE") {
 		reason = "ALARM NOSPACE"

@@ -60,12 +60,20 @@ func (s *Server) write(ctx context.Context, request proto.Message, fresh flat.Fr
 	return s.txn(ctx, fresh, t)
 }
 
+// freshnessIf returns fresh if a read is serializable, and else flat.Linearizable.
+func freshnessIf(serializable bool, fresh flat.Freshness) flat.Freshness {
+	if serializable {
+		return fresh
+	}
+	return flat.Linearizable
+}
+
 func (s *kvService) Range(ctx context.Context, r *pb.RangeRequest) (*pb.RangeResponse, error) {
 	ask, err := rangeOf(r)
 	if err != nil {
 		return nil, err
 	}
-	a, err := s.ask(ctx, flat.Freshness(r.Serializable), query.Range(ask))
+	a, err := s.ask(ctx, freshnessIf(r.Serializable, flat.PreferCaughtUp), query.Range(ask))
 	if err != nil {
 		return nil, err
 	}
@@ -101,7 +109,7 @@ func (s *kvService) Txn(ctx context.Context, r *pb.TxnRequest) (*pb.TxnResponse,
 	if err != nil {
 		return nil, err
 	}
-	result, err := s.write(ctx, r, flat.Freshness(isSerializable(r)), *t)
+	result, err := s.write(ctx, r, freshnessIf(isSerializable(r), flat.PreferCaughtUp), *t)
 	if err != nil {
 		return nil, err
 	}
@@ -141,7 +149,7 @@ func (s *kvService) RangeStream(r *pb.RangeRequest, stream pb.KV_RangeStreamServ
 			}
 			return stream.Send(&pb.RangeStreamResponse{RangeResponse: whole})
 		}
-		return s.eachPage(ctx, flat.Freshness(r.Serializable), *ask, func(p *page) error {
+		return s.eachPage(ctx, freshnessIf(r.Serializable, flat.PreferCaughtUp), *ask, func(p *page) error {
 			chunk := rangeResponse(nil, ask, &kv.Response{KVs: p.KVs})
 			if p.last {
 				chunk.Header, chunk.More, chunk.Count = s.header(p.revision), p.More, int64(p.Count)

@@ -158,7 +158,7 @@ func (s *electionService) Resign(ctx context.Context,
 func (s *electionService) leaderAt(ctx context.Context, name []byte,
 	revision kv.Revision) (*v3electionpb.LeaderResponse, error) {
 	first := &kv.Range{Span: queueSpan(name), Limit: 1, Revision: revision, Sort: kv.Sort{By: kv.SortByCreate}}
-	a, err := s.ask(ctx, flat.Freshness(revision != 0), query.Range(first))
+	a, err := s.ask(ctx, freshnessIf(revision != 0, flat.Serializable), query.Range(first))
 	if err != nil {
 		return nil, err
 	}

@@ -18,11 +18,15 @@ const (
 	// emptyPause lies between two reads of an empty catalog. A watch would bring every write of the store to this
 	// client service, although nobody uses the catalog.
 	emptyPause = time.Second
+	// mirrorAge is the age at which a read of the catalog looks for a better learner. An idle learner that is not cut
+	// off renews its age sooner.
+	mirrorAge = 3 * time.Second
 	// refusedPause lies between two logins of the catalog's user that are refused.
 	refusedPause = 5 * time.Second
 )
 
-// mirror is a copy of the whole catalog. It stays as it is while the store cannot be reached.
+// mirror is a copy of the whole catalog, from a learner that has caught up since its start. It stays as it is while the
+// store cannot be reached.
 type mirror struct {
 	changed chan struct{} // has a value after this client service has changed the catalog
 	mu      sync.RWMutex
@@ -112,7 +116,8 @@ func (r *Registry) asUser(ctx context.Context, audited bool, do func(store.Calle
 func (r *Registry) follow(ctx context.Context) error {
 	span := kv.Catalog.Span(kv.Prefix(Prefix))
 	return r.asUser(ctx, false, func(by store.Caller) error {
-		found, err := r.Store.Txn(ctx, by, flat.Serializable, kv.Txn{Then: []kv.Op{rangeOf(span)}})
+		fresh := flat.Freshness{MaxAge: mirrorAge, OutageAge: flat.KnownAge}
+		found, err := r.Store.Txn(ctx, by, fresh, kv.Txn{Then: []kv.Op{rangeOf(span)}})
 		if err != nil {
 			return err
 		}

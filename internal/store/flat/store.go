@@ -65,7 +65,8 @@ func New(o Options) *Store { return newStore(o.Writes.Node, o) }
 
 // NewAtLearner returns a store for the watches and waits at a learner's own port. It cannot write or log in.
 func NewAtLearner(r *store.Reader) *Store {
-	return newStore(r.Node, Options{Source: query.Learner{Reader: r}, Version: func() paxos.Number { return paxos.Reads }})
+	return newStore(r.Node, Options{Source: query.Learner{Reader: r},
+		Version: func() paxos.Number { return paxos.Reads }})
 }
 
 func newStore(n *store.Node, o Options) *Store {
@@ -180,20 +181,10 @@ func isRefusal(e *serve.Error) bool {
 	return e.Code == serve.NotApplied || e.Code == serve.NotInitialised
 }
 
-// Freshness says how new the state must be that a query is answered from.
-type Freshness bool
-
-// The freshnesses.
-const (
-	Linearizable Freshness = false
-	// Serializable needs no quorum. It sees all that this node has told anybody.
-	Serializable Freshness = true
-)
-
 // Ask asks a learner, and records that in the audit log.
 func (s *Store) Ask(ctx context.Context, by store.Caller, fresh Freshness, q *query.Query) (query.Answer, error) {
 	a, err := s.ask(ctx, by, fresh, q)
-	if err != nil && fresh == Serializable && CodeOf(err) == kv.FailFuture { // another node may have told of it
+	if err != nil && fresh != Linearizable && CodeOf(err) == kv.FailFuture { // another node may have told of it
 		a, err = s.ask(ctx, by, Linearizable, q)
 	}
 	if s.node.Audit != nil && !by.Unaudited {
@@ -223,11 +214,8 @@ func (s *Store) askAlone(ctx context.Context, how asking, q *query.Query) (a que
 			return err
 		}
 		read := store.Read{Caller: how.by, Timeout: min(timeout, left)}
-		if how.fresh == Serializable {
-			read.Freshness = store.Freshness{Consistency: store.Session, Seen: paxos.Slot(s.seenSlot.Load())}
-		}
 		begun := time.Now()
-		if a, err = s.Source.Query(ctx, read, q); err != nil && time.Since(begun) > timeout/2 {
+		if a, err = s.queryFresh(ctx, read, how.fresh, q); err != nil && time.Since(begun) > timeout/2 {
 			timeout *= 2
 		}
 		return err

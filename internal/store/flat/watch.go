@@ -108,7 +108,11 @@ func (s *WatchSet) Add(ctx context.Context, by store.Caller, watch Watch) (*Watc
 	ctx, cancel := s.whileFed(ctx)
 	defer cancel()
 	q := &query.Query{Kind: query.Status, Span: watch.Span}
-	a, err := s.store.Ask(ctx, by, Serializable, q)
+	fresh := Serializable
+	if watch.From == 0 {
+		fresh = PreferCaughtUp // or the log that a restarted learner replays would pass for new events
+	}
+	a, err := s.store.Ask(ctx, by, fresh, q)
 	if CodeOf(err) == kv.FailDenied { // the right may be newer than that state
 		a, err = s.store.Ask(ctx, by, Linearizable, q)
 	}

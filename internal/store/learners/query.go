@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"paxos/client"
 	"paxos/client/wire"
 	"paxos/internal/store"
 	"paxos/internal/store/query"
@@ -24,7 +25,7 @@ func (c *Client) Query(ctx context.Context, read store.Read, q *query.Query) (qu
 	ask := Question{Method: http.MethodPost, Token: read.Caller.Token, Timeout: c.Timeout(read.Timeout), query: q,
 		queryAs: &read}
 	ask.Path = func(share time.Duration) string { return WithTimeout("/query", parameters(read))(share) }
-	if key, only := q.OnlyKey(); only && len(key) <= c.Settings.MaxKeyBytes {
+	if key, only := q.OnlyKey(); only && len(key) <= c.Settings.MaxKeyBytes && read.Consistency != store.Bounded {
 		ask.Key, ask.Read = key, &wire.Read{Freshness: Freshness(read.Consistency), Binary: true, Seen: read.Seen}
 	}
 	got, err := c.Ask(ctx, ask)
@@ -37,11 +38,29 @@ func (c *Client) Query(ctx context.Context, read store.Read, q *query.Query) (qu
 		return query.Answer{}, got.decode(nil)
 	case got.read != nil:
 		defer got.Recycle()
-		return query.ReadAnswer(bytes.Clone(got.Body))
+		got.Body = bytes.Clone(got.Body)
 	}
 	a, err := query.ReadAnswer(got.Body)
-	a.Source.Learner = got.from.id
+	a.Source = store.Source{Consistency: cmp.Or(read.Consistency, store.Linearizable), Learner: got.from.id,
+		Revision: a.Revision, Applied: a.Applied, Age: got.age()}
+	if a.Source.Age < 0 && read.Consistency == store.Bounded { // older learners keep the bound, but tell no age
+		a.Source.Age = read.MaxAge.Milliseconds()
+	}
 	return a, err
+}
+
+// age returns the age in ms that the answer to a query tells, or -1. On a stream, the age is the only header.
+func (a *Answer) age() int64 {
+	text := a.Header.Get(client.HeaderAge)
+	if value, has := bytes.CutPrefix(a.Head, []byte(client.HeaderAge+":")); has {
+		text = string(bytes.TrimSpace(value))
+	}
+	if text != "" { // an error would cost each linearizable read an allocation
+		if age, err := strconv.ParseInt(text, 10, 64); err == nil {
+			return age
+		}
+	}
+	return -1
 }
 
 // ownReader returns the reader of l if l runs in this process, or else nil.

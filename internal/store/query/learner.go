@@ -50,7 +50,8 @@ func (l Learner) Query(ctx context.Context, read store.Read, q *Query) (Answer, 
 
 // AnswerOfKey is the answer to a query for which OnlyKey holds.
 func AnswerOfKey(k *store.KeyRead, source store.Source) Answer {
-	a := Answer{Revision: source.Revision, Applied: source.Applied, Succeeded: true, Responses: make([]kv.Response, 1)}
+	a := Answer{Revision: source.Revision, Applied: source.Applied, Succeeded: true, Responses: make([]kv.Response, 1),
+		Source: source}
 	if k.Found {
 		a.Responses[0] = kv.Response{KVs: []kv.KeyValue{k.KV}, Count: 1}
 	}

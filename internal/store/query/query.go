@@ -96,7 +96,7 @@ type Answer struct {
 	Permissions []kv.Permission
 	Number      uint64
 
-	// Source is not in the binary form. Of a learner in another process, only Source.Learner is known.
+	// Source is not in the binary form. A learner in another process tells the age in a header.
 	Source store.Source
 }
 

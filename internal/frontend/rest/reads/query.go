@@ -7,8 +7,9 @@ import (
 
 	"github.com/gin-gonic/gin"
 
-	"paxos/client"
+	"paxos/internal/frontend/rest/storeio"
 	"paxos/internal/http/httpio"
+	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/kv"
 	"paxos/paxos"
@@ -36,17 +37,18 @@ func (s *Server) PostQuery(c *gin.Context) error {
 		return httpio.BadRequest(err, "this endpoint is for client services; programs read with GET /kv")
 	}
 	var b []byte
+	var source store.Source
 	ctx, period := c.Request.Context(), max(s.Timeout(read.Timeout)*2/3, leastWorkingPeriod)
 	httpio.WhileWorking(c, period, func() { // a feed that only waits is answered before the first period ends
 		var a query.Answer
 		if a, err = (query.Learner{Reader: s.reader}).Query(ctx, read, q); err == nil {
-			b = a.Append(nil)
+			b, source = a.Append(nil), a.Source
 		}
 	})
 	if err != nil {
 		return err
 	}
-	c.Header(client.HeaderLearner, string(s.Settings.ID))
+	storeio.WriteSource(httpio.Response{Context: c}, source)
 	c.Header("Content-Length", strconv.Itoa(len(b)))
 	httpio.WriteBody(c, http.StatusOK, "application/octet-stream", b)
 	return nil

@@ -211,6 +211,9 @@ func (s *readStream) answer(out *streams.Output, g *readGroup) {
 		case r.binary && k.Denied == nil:
 			found := query.AnswerOfKey(k, g.Source)
 			a.Head, a.Body = a.Head[:0], found.Append(a.Body)
+			if g.Source.Consistency != store.Linearizable && g.Source.Age >= 0 {
+				httpio.FastResponse{Answer: a}.Number(client.HeaderAge, uint64(g.Source.Age))
+			}
 		default:
 			writeKey(httpio.FastResponse{Answer: a}, *k, nil, fresh, r.json)
 		}

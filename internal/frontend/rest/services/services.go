@@ -94,7 +94,7 @@ func (s *Server) Get(c *gin.Context) error {
 	if err := s.Catalog.Trouble(); err != nil {
 		list.Warning = err.Error()
 	}
-	c.Header("Cache-Control", "no-cache")
+	storeio.WriteSource(httpio.Response{Context: c}, found.Source)
 	return storeio.Reply(c, http.StatusOK, list)
 }
 

@@ -40,7 +40,7 @@ func (e *Endpoint) ParseRead(c *gin.Context) (r store.Read, err error) {
 			"for example ?consistency=bounded&max_age=500ms")
 	case aged:
 		d, err := time.ParseDuration(age)
-		if err != nil || d < time.Millisecond || d > 24*time.Hour {
+		if err != nil || d < time.Millisecond || d > store.LongestMaxAge {
 			return r, httpio.BadRequest(fmt.Errorf("parameter max_age: %q is not a duration from 1ms to 24h", age),
 				"for example 500ms or 2s")
 		}

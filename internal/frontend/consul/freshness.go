@@ -1,0 +1,74 @@
+package consul
+
+import (
+	"context"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"paxos/internal/store/flat"
+	"paxos/internal/store/query"
+	"paxos/kv"
+)
+
+// freshness returns how old the answer to a request may be.
+func (r *request) freshness() (flat.Freshness, error) {
+	mode, err := r.oneOf("consistent", "stale")
+	if err != nil {
+		return flat.Linearizable, err
+	}
+	bound, text := flat.KnownAge, r.query.Get("max_stale")
+	if text != "" {
+		if bound, err = time.ParseDuration(text); err != nil || bound < 0 {
+			return flat.Linearizable, badRequest("Invalid max_stale: %.40q is not a duration such as 10s", text)
+		}
+	}
+	if mode == "consistent" || mode == "" && text == "" {
+		return flat.Linearizable, nil
+	}
+	fresh, err := r.cacheControl()
+	return flat.Freshness{MaxAge: min(fresh.MaxAge, bound), OutageAge: min(fresh.OutageAge, bound)}, err
+}
+
+// cacheControl returns the bounds in the header Cache-Control. As in Consul, it counts only with the parameter cached.
+func (r *request) cacheControl() (flat.Freshness, error) {
+	if !r.query.Has("cached") {
+		return flat.CaughtUp, nil
+	}
+	maxAge, ifError := flat.KnownAge, time.Duration(0)
+	for directive := range strings.SplitSeq(strings.Join(r.header.Values("Cache-Control"), ","), ",") {
+		name, value, _ := strings.Cut(strings.ToLower(strings.TrimSpace(directive)), "=")
+		age, err := time.ParseDuration(strings.Trim(value, `"`) + "s")
+		switch {
+		case name == "must-revalidate" || name == "no-cache":
+			maxAge = 0
+		case name != "max-age" && name != "stale-if-error":
+		case err != nil || age < 0:
+			return flat.Linearizable, badRequest("Invalid Cache-Control: %.40q needs a number of seconds", directive)
+		case name == "max-age":
+			maxAge = min(maxAge, age)
+		default:
+			ifError = min(age, flat.KnownAge)
+		}
+	}
+	return flat.Freshness{MaxAge: maxAge, OutageAge: max(maxAge, ifError)}, nil
+}
+
+// readRanges reads ranges from one state, and notes its age in the request.
+func (s *Server) readRanges(ctx context.Context, r *request, fresh flat.Freshness,
+	ranges []kv.Op) (query.Answer, error) {
+	a, err := s.Store.Ask(ctx, r.by, fresh, &query.Query{Kind: query.Read, Txn: kv.Flat{Txn: kv.Txn{Then: ranges}}})
+	r.age = flat.AgeOf(&a)
+	return a, err
+}
+
+// describeState sets the headers that tell which state an answer is from. Header.Set would change Consul's spelling.
+func (s *Server) describeState(h http.Header, r *request, index kv.Revision) {
+	h["X-Consul-Index"] = []string{strconv.FormatUint(uint64(index), 10)}
+	h["X-Consul-KnownLeader"] = []string{strconv.FormatBool(s.Status().Leader != "")}
+	h["X-Consul-LastContact"] = []string{strconv.FormatInt(r.age.Milliseconds(), 10)}
+	if r.query.Has("cached") {
+		h.Set("Age", strconv.FormatInt(int64(r.age/time.Second), 10))
+	}
+}

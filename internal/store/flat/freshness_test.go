@@ -1,0 +1,61 @@
+package flat
+
+import (
+	"cmp"
+	"context"
+	"testing"
+	"time"
+
+	"paxos/internal/node/serve"
+	"paxos/internal/store"
+	"paxos/internal/store/query"
+	"paxos/kv"
+	"paxos/paxos"
+)
+
+type scriptedAnswer struct {
+	age     int64
+	applied paxos.Slot
+	code    serve.Code
+}
+
+// scriptedSource has an answer for some consistencies, and no quorum for the others.
+type scriptedSource map[store.Consistency]scriptedAnswer
+
+func (s scriptedSource) Query(_ context.Context, read store.Read, _ *query.Query) (query.Answer, error) {
+	consistency := cmp.Or(read.Consistency, store.Linearizable)
+	a, has := s[consistency]
+	if !has || a.code != "" {
+		return query.Answer{}, &serve.Error{Code: cmp.Or(a.code, serve.NoQuorum)}
+	}
+	return query.Answer{Applied: a.applied, Source: store.Source{Consistency: consistency, Age: a.age}}, nil
+}
+
+func TestFreshnessChoosesTheAnswer(t *testing.T) {
+	const seen, session, quorum, bounded = 5, store.Session, store.Linearizable, store.Bounded
+	restarted, denied := scriptedAnswer{age: -1}, scriptedAnswer{code: kv.FailDenied}
+	second := Freshness{time.Second, time.Second}
+	for i, c := range []struct {
+		fresh  Freshness
+		source scriptedSource
+		want   any // the consistency of the answer, or the code of the error
+	}{
+		{second, scriptedSource{session: {age: 999}, quorum: {}}, session},
+		{second, scriptedSource{session: {age: 1000}, quorum: {}}, quorum},
+		{CaughtUp, scriptedSource{session: {age: 2 * store.LongestMaxAge.Milliseconds()}}, session},
+		{CaughtUp, scriptedSource{session: restarted}, serve.NoQuorum},
+		{CaughtUp, scriptedSource{session: restarted, bounded: {applied: seen + 1}}, bounded},
+		{CaughtUp, scriptedSource{session: restarted, bounded: {applied: seen}}, serve.NotAppliedYet},
+		{CaughtUp, scriptedSource{session: denied, quorum: {}}, quorum},
+		{PreferCaughtUp, scriptedSource{session: denied}, denied.code},
+		{PreferCaughtUp, scriptedSource{session: restarted}, session},
+		{Serializable, scriptedSource{session: restarted, quorum: {}}, session},
+	} {
+		s := &Store{Options: Options{Source: c.source}}
+		s.see(seen, 1)
+		a, err := s.queryFresh(t.Context(), store.Read{}, c.fresh, &query.Query{})
+		if c.want != a.Source.Consistency && c.want != CodeOf(err) {
+			t.Errorf("case %d: got %q, %q; want %q", i, a.Source.Consistency, CodeOf(err), c.want)
+		}
+	}
+}
