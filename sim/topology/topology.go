@@ -4,7 +4,7 @@
 // timeouts, and then stay.
 //
 // It is data: it cuts nothing and judges nothing. Its neighbours cut along it:
-// sim in a network of dice, test/partial in one of namespaces. It knows the ids
+// sim in a network of dice, test/cluster with whole nodes. It knows the ids
 // of proposers and acceptors only; learners and clients reach everybody.
 //
 // Where the topologies come from, and how they are adapted. OmniPaxos (Ng,

@@ -35,5 +35,5 @@
 // Too little is a failure: of operations, of faults of a kind, of successes in a
 // phase, of leader changes. cmd/chaos is the long form. Its neighbours: sim has
 // the same faults and more, by dice and without processes; test/integration
-// measures single faults; test/partial plays given topologies.
+// measures single faults; test/cluster plays given topologies.
 package chaos

@@ -17,7 +17,7 @@ import (
 
 func TestByHandGuideWorksAfterHistoryAndChangedMembers(t *testing.T) {
 	inBothShapes(t, func(t *testing.T, c *cluster) {
-		c.awaitVersion(paxos.Reads)
+		c.AwaitVersion(paxos.Reads)
 		c.do("send before")
 		lines := []string{"local add acceptor4", "member replace acceptor1=acceptor4", "local remove acceptor1"}
 		if c.leader().Machine() != "" {
@@ -26,15 +26,18 @@ func TestByHandGuideWorksAfterHistoryAndChangedMembers(t *testing.T) {
 		for _, line := range lines {
 			c.do(line)
 		}
-		s := newStudent(c, 1)
-		s.restart(c.leader(), s.write)
+		s := c.NewStudent()
+		leader := c.leader()
+		c.must(c.Kill(leader))
+		s.Write()
+		testutil.Must(t, c.Start(leader), c.WaitAnswering(harness.Context(t), nil))
 		nodes := map[paxos.RoleName][]paxos.NodeID{}
 		for _, role := range paxos.Roles() {
 			nodes[role] = c.IDs(role)
 		}
 		at := func(id paxos.NodeID) string { return c.At(id, "") }
 		harness.ByHand{Root: "../..", Nodes: nodes, Address: at}.Play(t)
-		s.checkAll()
+		s.CheckAll(c.audit)
 		var got []string
 		all, _ := c.Values(nodes[paxos.LearnerRole][0])
 		for _, v := range all {
@@ -73,3 +76,16 @@ func TestByHandMistakesAreNamed(t *testing.T) {
 		}
 	}
 }
+
+// inBothShapes runs a test on ten nodes and on three machines.
+func inBothShapes(t *testing.T, test func(*testing.T, *cluster)) {
+	t.Parallel()
+	for name, o := range map[string]local.Options{"ten nodes": {}, "three machines": {Machines: 3}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, bootExactly(t, o))
+		})
+	}
+}
+
+func (c *cluster) audit() (int, string) { return c.ctl("audit --data " + c.Dir()) }

@@ -9,10 +9,14 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -21,6 +25,8 @@ import (
 	"paxos/client"
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
+	"paxos/test/support/harness"
+	"paxos/test/support/history"
 	"paxos/test/support/testutil"
 	"paxos/test/support/users"
 )
@@ -104,10 +110,10 @@ func TestNoSecretIsInTrafficOrLogs(t *testing.T) {
 
 // useSecrets writes and reads a value in many ways, some of which are refused. It gives the secrets by name.
 func (c *cluster) useSecrets() map[string]string {
-	ctx, value, wrong := soon(c.t), rand.Text(), rand.Text()
-	login, err := c.store().Login(ctx, time.Hour)
+	ctx, value, wrong := harness.Context(c.t), rand.Text(), rand.Text()
+	login, err := c.Store().Login(ctx, time.Hour)
 	c.must(err)
-	as := func(who client.Option) *client.Client { return c.client(nil, append(c.userOptions(), who)...) }
+	as := func(who client.Option) *client.Client { return c.StoreWith(nil, append(c.userOptions(), who)...) }
 	expect := func(want error) func(any, error) {
 		return func(_ any, err error) {
 			if c.t.Helper(); !errors.Is(err, want) {
@@ -116,7 +122,7 @@ func (c *cluster) useSecrets() map[string]string {
 		}
 	}
 	c.must(c.Kill("learner2")) // it gets the value by catch-up
-	withoutStream := c.client(nil, client.WithHTTPClient(c.HTTP))
+	withoutStream := c.StoreWith(nil, client.WithHTTPClient(c.HTTP))
 	for _, to := range []*client.Client{withoutStream, as(client.WithToken(login.Token))} {
 		expect(nil)(to.Put(ctx, "known/key", value))
 		expect(nil)(to.Swap(ctx, "known/key", value, value))
@@ -127,16 +133,16 @@ func (c *cluster) useSecrets() map[string]string {
 	}
 	expect(client.ErrDenied)(as(client.WithUser(users.Name, wrong)).Put(ctx, "known/key", value))
 	c.Within(5*time.Second, "the value is sent", func() bool {
-		f, _, _ := c.Send("client2", value, sendTimeout)
-		return f == acknowledged
+		f, _, _ := c.Send("client2", value, harness.SendTimeout)
+		return f == history.Acknowledged
 	})
 	c.must(c.Start("learner2"))
 	for _, id := range append(c.IDs(paxos.LearnerRole), c.IDs(paxos.ClientRole)...) {
-		if got, err := c.store(id).Get(ctx, "known/key"); err != nil || got.Text() != value {
+		if got, err := c.Store(id).Get(ctx, "known/key"); err != nil || got.Text() != value {
 			c.t.Fatalf("%s gives %+v, %v", id, got, err)
 		}
 	}
-	for changes, err := range c.store().Watch(ctx, client.Prefix("known/"), client.WatchFrom(uint64(1))) {
+	for changes, err := range c.Store().Watch(ctx, client.Prefix("known/"), client.WatchFrom(uint64(1))) {
 		if c.must(err); len(changes.Events) > 0 {
 			break
 		}
@@ -195,4 +201,55 @@ func (c *cluster) isAtAcceptor(f flow) bool {
 	return slices.ContainsFunc(c.IDs(paxos.AcceptorRole), func(id paxos.NodeID) bool {
 		return f.to == c.port(id) || f.from == c.port(id)
 	})
+}
+
+// insideVariable marks the test's second process, the one in the namespace.
+const insideVariable = "PAXOS_TEST_NETWORK"
+
+// alone runs a test again in a network namespace; it reports whether this
+// already is that run.
+func alone(t *testing.T) bool {
+	t.Helper()
+	if os.Getenv(insideVariable) != "" {
+		return true
+	}
+	if os.Getuid() != 0 {
+		t.Skip("!!! only root can make networks: this is NOT tested")
+	}
+	for _, tool := range []string{"ip", "setpriv"} {
+		if _, err := exec.LookPath(tool); err != nil {
+			t.Skipf("!!! there is no %s (iproute2, util-linux): this is NOT tested", tool)
+		}
+	}
+	cmd := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v", "-test.count=1", "-test.timeout=5m")
+	cmd.Env = append(os.Environ(), insideVariable+"=1")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET, Pdeathsig: syscall.SIGKILL}
+	out, err := cmd.CombinedOutput()
+	t.Logf("%s", out)
+	if err != nil {
+		t.Fatalf("in a network of its own: %v", err)
+	}
+	if strings.Contains(string(out), "no tests to run") {
+		t.Fatal("in a network of its own nothing ran")
+	}
+	return false
+}
+
+// system runs a command that must succeed.
+func system(t *testing.T, words string) {
+	t.Helper()
+	argv := strings.Fields(words)
+	if out, err := exec.Command(argv[0], argv[1:]...).CombinedOutput(); err != nil {
+		t.Fatalf("%s: %v: %s", words, err, out)
+	}
+}
+
+// port is where a node listens.
+func (c *cluster) port(id paxos.NodeID) int {
+	n, _ := c.Node(id)
+	_, text, err := net.SplitHostPort(n.Address)
+	c.must(err)
+	port, err := strconv.Atoi(text)
+	c.must(err)
+	return port
 }

@@ -4,17 +4,14 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"paxos/client"
 	"paxos/internal/cluster/local"
 	"paxos/internal/ctl"
 	"paxos/paxos"
 	"paxos/test/support/harness"
-	"paxos/test/support/history"
 	"paxos/test/support/ports"
 )
 
@@ -41,12 +38,8 @@ func through(script string) []string { return []string{"sh", "-c", script, "sh",
 // cluster is a running cluster and what a test needs to break and judge it.
 type cluster struct {
 	*harness.Cluster
-	t             *testing.T
-	authorization string // of the user, "" while the store needs none
+	t *testing.T
 }
-
-// long reports whether the long forms are asked for.
-func long() bool { return os.Getenv("PAXOS_LONG") != "" }
 
 // start brings up a fresh cluster of ten and waits for a leader.
 func start(t *testing.T, args ...string) *cluster {
@@ -54,14 +47,11 @@ func start(t *testing.T, args ...string) *cluster {
 	return bootAs(t, local.Options{Args: args})
 }
 
-// allSecure reports whether the tests that do not choose are to run with TLS and users.
-func allSecure() bool { return os.Getenv("PAXOS_SECURE") != "" }
-
 // bootAs starts a cluster with other options than usual, initialises it, and
 // waits for a leader.
 func bootAs(t *testing.T, o local.Options) *cluster {
 	t.Helper()
-	o.TLS = allSecure()
+	o.TLS = harness.Secure()
 	c := bootExactly(t, o)
 	if o.TLS {
 		c.enableUsers("")
@@ -102,48 +92,4 @@ func (c *cluster) leader() paxos.NodeID {
 	id, err := c.WaitLeader(ctx)
 	c.must(err)
 	return id
-}
-
-const (
-	acknowledged = history.Acknowledged
-	refused      = history.Refused
-	unknown      = history.Unknown
-)
-
-// sendTimeout is the timeout that sends ask the client service for.
-const sendTimeout = "1500ms"
-
-// alive fails if a process ended that nobody stopped.
-func (c *cluster) alive(except ...paxos.NodeID) {
-	c.t.Helper()
-	for _, id := range c.IDs("") {
-		var h client.Health
-		if !slices.Contains(except, id) && !c.Get(id, "/health", &h) {
-			c.t.Errorf("%s does not answer", id)
-		}
-	}
-}
-
-// senders starts n workers that send values through all client services in turn.
-func (c *cluster) senders(h *history.History, n int) *harness.Load {
-	load, clients := harness.NewLoad(c.t), c.IDs(paxos.ClientRole)
-	for i := range n {
-		load.Go(func(turn int) error {
-			c.SendNext(h, clients[(i+turn)%len(clients)], sendTimeout)
-			return nil
-		})
-	}
-	return load
-}
-
-// sendOne sends the next value of h, and reports whether it was acknowledged.
-func (c *cluster) sendOne(h *history.History, id paxos.NodeID) bool {
-	fate, _ := c.SendNext(h, id, sendTimeout)
-	return fate == acknowledged
-}
-
-// settleAndJudge checks the learners' logs against h. They have a bound of 10 s to agree.
-func (c *cluster) settleAndJudge(h *history.History) {
-	c.t.Helper()
-	c.CheckLog(h, 5*10*time.Second)
 }

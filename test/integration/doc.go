@@ -4,12 +4,9 @@
 // test fails at five times its bound, so that a slow day is no failure and a
 // hang is.
 //
-// Reads at learners are judged with the leader paused, killed, and cut off (in a
-// network namespace, which takes root and iproute2); watches with their learners
-// killed; disks, memory and delays are measured over many writes; and all nodes
-// are killed at each step that internal/base/failpoint has a name for.
-//
-// The tests named TestMachine... run all roles in each of three or five processes.
+// It has the tests that need real processes: a paused leader, the use of disks, memory and processors, packets on a
+// wire, paxosctl local, and a kill at each step that internal/base/failpoint has a name for. Other kills, cuts, lost
+// disks and changes of members are in test/cluster, in simulated time.
 //
 // Rights are taken away, and certificates and keys exchanged, under load. With
 // PAXOS_SECURE=1 the other tests have TLS too, and work as a user who is not root.

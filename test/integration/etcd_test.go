@@ -23,7 +23,7 @@ func (c *cluster) gateway(n int, path string, request map[string]any) *http.Resp
 	r, err := http.NewRequestWithContext(c.t.Context(), http.MethodPost,
 		"https://"+c.Of(paxos.ClientRole)[n].Etcd+"/v3/"+path, bytes.NewReader(body))
 	c.must(err)
-	r.Header.Set("Authorization", c.authorization)
+	r.Header.Set("Authorization", c.Authorization)
 	if request["needs_leader"] != nil { // a field that the gateway does not know, and so ignores
 		r.Header.Set("Grpc-Metadata-Hasleader", "true")
 	}

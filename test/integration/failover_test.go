@@ -14,13 +14,15 @@ func TestLeaderKilled(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
-	load := c.senders(h, 4)
+	load := c.StartSenders(h, 4)
 	kills := 10
 	var times []time.Duration
 	for range kills {
 		leader := c.leader()
-		n := h.Count(acknowledged)
-		c.Within(5*time.Second, "load under "+string(leader), func() bool { return h.Count(acknowledged) > n+20 })
+		n := h.Count(history.Acknowledged)
+		c.Within(5*time.Second, "load under "+string(leader), func() bool {
+			return h.Count(history.Acknowledged) > n+20
+		})
 		c.must(c.Kill(leader))
 		killed := time.Now()
 		// Answers of the old leader are on their way; a value sent after its
@@ -29,7 +31,7 @@ func TestLeaderKilled(t *testing.T) {
 			if time.Since(killed) > 10*time.Second {
 				t.Fatal("no send succeeds within 10 s, five times the bound")
 			}
-			acked = c.sendOne(h, "client2")
+			acked = c.SendOne(h, "client2")
 		}
 		times = append(times, time.Since(killed))
 		c.must(c.Start(leader))
@@ -38,7 +40,7 @@ func TestLeaderKilled(t *testing.T) {
 	slices.Sort(times)
 	median := times[len(times)/2]
 	t.Logf("first success after the leader's kill -9: median of %d kills %v (bound 2s), all: %v", kills, median.Round(time.Millisecond), rounded(times))
-	c.settleAndJudge(h)
+	c.CheckSends(h)
 }
 
 func rounded(times []time.Duration) []time.Duration {

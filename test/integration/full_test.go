@@ -20,7 +20,7 @@ func TestAFullDiskTakesWritesAgainAfterDeletesAndCompaction(t *testing.T) {
 	const limit, size = 16 << 20, 200 << 10
 	c := start(t, "--disk-limit-bytes", strconv.Itoa(limit), "--segment-bytes", strconv.Itoa(1<<20))
 	value := strings.Repeat("v", size)
-	put := func(key string) int { return c.call(http.MethodPut, "client1", "/kv/"+key, value) }
+	put := func(key string) int { return c.Call(http.MethodPut, "client1", "/kv/"+key, value) }
 	for round := range 2 {
 		full := false
 		for n := 0; n < 20*limit/size && !full; n++ {
@@ -37,7 +37,7 @@ func TestAFullDiskTakesWritesAgainAfterDeletesAndCompaction(t *testing.T) {
 		} else if round == 0 {
 			c.shownFull()
 		}
-		if code := c.call(http.MethodDelete, "client1", "/kv/a", ""); code != http.StatusOK {
+		if code := c.Call(http.MethodDelete, "client1", "/kv/a", ""); code != http.StatusOK {
 			t.Fatalf("a full disk refuses a delete: status %d", code)
 		}
 		c.Within(5*time.Second, "a write is taken again", func() bool { return put("b") == http.StatusOK })
@@ -54,7 +54,7 @@ func TestAFullDiskTakesWritesAgainAfterDeletesAndCompaction(t *testing.T) {
 	if floors < 2 {
 		t.Errorf("%d acceptors have truncated their logs: the disks never were short of room", floors)
 	}
-	c.alive()
+	c.CheckAlive()
 }
 
 // shownFull looks for the acceptor that calls its disk full, unless it has room
@@ -66,16 +66,4 @@ func (c *cluster) shownFull() {
 			c.t.Errorf("%s does not name its disk: %+v", id, h.Disk)
 		}
 	}
-}
-
-// call gives the status of a request, 0 if there was no answer.
-func (c *cluster) call(method string, id paxos.NodeID, path, body string) int {
-	request, err := http.NewRequest(method, c.At(id, path), strings.NewReader(body))
-	c.must(err)
-	response, err := c.HTTP.Do(request)
-	if err != nil {
-		return 0
-	}
-	_ = response.Body.Close()
-	return response.StatusCode
 }

@@ -19,30 +19,32 @@ import (
 	"paxos/internal/ctl/exit"
 	"paxos/internal/node/transport"
 	"paxos/paxos"
+	"paxos/test/support/harness"
 )
 
 // stream sends a message as a faulty proposer would: on a stream, where nobody checks the rules.
-func (s *student) stream(to paxos.NodeID, m paxos.Message) {
-	request, err := http.NewRequestWithContext(soon(s.t), http.MethodPost, s.At(to, "/accept"), nil)
-	s.must(err)
+func (c *cluster) stream(e paxos.Envelope) {
+	to := e.To
+	request, err := http.NewRequestWithContext(harness.Context(c.t), http.MethodPost, c.At(to, "/accept"), nil)
+	c.must(err)
 	for name, value := range map[string]string{"Connection": "Upgrade", "Upgrade": transport.Protocol,
 		transport.HeaderFrom: "me", transport.HeaderTo: string(to), transport.HeaderStart: "1",
-		transport.HeaderConfig: s.header.Config.String(), "Paxos-Reads": strconv.Itoa(int(paxos.Reads))} {
+		transport.HeaderConfig: e.Config.String(), "Paxos-Reads": strconv.Itoa(int(paxos.Reads))} {
 		request.Header.Set(name, value)
 	}
 	conn, err := net.Dial("tcp", request.Host)
-	s.must(err)
-	s.t.Cleanup(func() { _ = conn.Close() })
-	s.must(request.Write(conn))
+	c.must(err)
+	c.t.Cleanup(func() { _ = conn.Close() })
+	c.must(request.Write(conn))
 	status, err := bufio.NewReader(conn).ReadString('\n')
-	if s.must(err); !strings.Contains(status, " 101 ") {
-		s.t.Fatalf("%s opens no stream: %s", to, status)
+	if c.must(err); !strings.Contains(status, " 101 ") {
+		c.t.Fatalf("%s opens no stream: %s", to, status)
 	}
-	body := paxos.AppendEnvelope(nil, s.envelope(to, m))
+	body := paxos.AppendEnvelope(nil, e)
 	frame := binary.BigEndian.AppendUint32(nil, uint32(len(body)))
 	frame = binary.BigEndian.AppendUint32(frame, crc32.Checksum(body, crc32.MakeTable(crc32.Castagnoli)))
 	_, err = conn.Write(append(frame, body...))
-	s.must(err)
+	c.must(err)
 }
 
 // haveStopped reports whether all learners have stopped with these words, alone or within their machines.
@@ -58,22 +60,22 @@ func (c *cluster) haveStopped(learners []paxos.NodeID, words string) bool {
 
 func TestLearnerKeepsItsStateAfterABrokenInvariant(t *testing.T) {
 	inBothShapes(t, func(t *testing.T, c *cluster) {
-		s, learners := newStudent(c, 1), c.IDs(paxos.LearnerRole)
-		s.checkAll()
-		c.Await(outlive, "the learners see a second value in slot 1", func() bool {
-			if promise, _ := s.look(); promise.Proposer != "me" { // at first, and if a leader was faster
-				for _, id := range s.acceptors {
-					s.stream(id, proposal(above(promise), 1, paxos.Value{Time: 1}))
+		s, learners := c.NewStudent(), c.IDs(paxos.LearnerRole)
+		s.CheckAll(c.audit)
+		c.Await(harness.Patience, "the learners see a second value in slot 1", func() bool {
+			if promise, _ := s.Look(); promise.Proposer != "me" { // at first, and if a leader was faster
+				for _, id := range s.Acceptors {
+					c.stream(s.Envelope(id, harness.Proposal(harness.Above(promise), 1, paxos.Value{Time: 1})))
 				}
 			}
 			return c.haveStopped(learners, "two different values are chosen in slot 1")
 		})
 		c.must(c.Kill())
 		c.must(c.Start())
-		c.Await(outlive, "the learners refuse to start", func() bool {
+		c.Await(harness.Patience, "the learners refuse to start", func() bool {
 			return c.haveStopped(learners, "it does not start again")
 		})
-		c.Await(outlive, "explain and audit name the cause", func() bool {
+		c.Await(harness.Patience, "explain and audit name the cause", func() bool {
 			_, advice := c.ctl("explain --data " + c.Dir())
 			code, report := c.ctl("audit --data " + c.Dir())
 			return strings.Count(advice, "do not restart or empty") == len(learners) &&
@@ -92,10 +94,10 @@ func TestLearnerKeepsItsStateAfterABrokenInvariant(t *testing.T) {
 		next := newCluster(t, o)
 		c.must(c.Kill())
 		next.must(next.Start())
-		next.must(next.WaitAnswering(soon(t), nil))
+		next.must(next.WaitAnswering(harness.Context(t), nil))
 		next.do("restore " + filepath.Join(dir, "broken.backup"))
-		for _, key := range s.written {
-			next.awaitAnswer(next.IDs(paxos.ClientRole)[0], "/kv/"+key, http.StatusOK, key)
+		for _, key := range s.Written {
+			next.AwaitAnswer(next.IDs(paxos.ClientRole)[0], "/kv/"+key, http.StatusOK, key)
 		}
 	})
 }

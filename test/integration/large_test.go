@@ -29,7 +29,7 @@ const largeLimit = 10 * time.Minute
 // has 0.8 and 8 GiB, and needs 20 GiB of memory and 32 GiB of disk. It logs the times, and does not judge them.
 func TestMachineWithALargeState(t *testing.T) {
 	sizes, args := []int64{64 << 20}, []string{"--history-bytes", fmt.Sprint(32 << 20)}
-	if long() {
+	if harness.Long() {
 		sizes = []int64{8 << 30 / 10, 8 << 30}
 	} else { // other tests take the processors
 		args = append(args, "--election-timeout", "3s")
@@ -38,8 +38,8 @@ func TestMachineWithALargeState(t *testing.T) {
 		t.Run(fmt.Sprint(size>>20, " MiB"), func(t *testing.T) {
 			flags := append(args, "--state-limit-bytes", fmt.Sprint(4*size))
 			c := bootExactly(t, local.Options{Machines: 1, Args: flags})
-			c.awaitVersion(paxos.MachinesVersion)
-			(&largeMachine{cluster: c, size: size, to: c.store()}).try()
+			c.AwaitVersion(paxos.MachinesVersion)
+			(&largeMachine{cluster: c, size: size, to: c.Store()}).try()
 		})
 	}
 }
@@ -99,7 +99,7 @@ func (m *largeMachine) metric(role paxos.RoleName, name string) float64 {
 var largeValue = strings.Repeat("v", largeValueBytes)
 
 func (m *largeMachine) put(n int) error {
-	ctx, cancel := context.WithTimeout(context.Background(), outlive)
+	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 	defer cancel()
 	_, err := m.to.Put(ctx, fmt.Sprintf("large/%07d", n%m.keys()), largeValue)
 	return err
@@ -150,7 +150,7 @@ func (m *largeMachine) killAndStart() {
 	m.must(m.Kill())
 	m.must(m.Start())
 	m.Await(largeLimit, "a write", func() bool { return m.put(0) == nil })
-	all, err := m.to.Count(soon(m.t), client.Prefix("large/"))
+	all, err := m.to.Count(harness.Context(m.t), client.Prefix("large/"))
 	if m.must(err); int(all.Count) != m.keys() {
 		m.t.Errorf("%d of %d keys are there", all.Count, m.keys())
 	}

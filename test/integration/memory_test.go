@@ -112,7 +112,7 @@ func txnOf(n int, operation func(i int) string) write {
 func TestNoShapeOfDataGetsAMachineKilled(t *testing.T) {
 	t.Parallel()
 	for _, shape := range dataShapes {
-		if !shape.short && !long() {
+		if !shape.short && !harness.Long() {
 			continue
 		}
 		t.Run(shape.name, func(t *testing.T) {
@@ -122,7 +122,7 @@ func TestNoShapeOfDataGetsAMachineKilled(t *testing.T) {
 			if shape.short { // nothing but a delete makes room after these
 				c.refusesByName()
 			}
-			c.alive()
+			c.CheckAlive()
 			c.restartWith()
 			c.awaitPut("an answer after the restart", http.StatusOK, http.StatusInsufficientStorage)
 			c.snapshotAll()
@@ -136,7 +136,7 @@ func TestNoShapeOfDataGetsAMachineKilled(t *testing.T) {
 				c.fillWith(shape, "m1-client", "m2-client")
 			}
 			c.snapshotAll()
-			c.alive()
+			c.CheckAlive()
 		})
 	}
 }
@@ -154,7 +154,7 @@ func startInCgroups(t *testing.T) *confinedCluster {
 	t.Cleanup(c.http.CloseIdleConnections)
 	c.cluster = bootExactly(t, local.Options{Machines: 3, Program: through(enter + ` && exec "$@"`),
 		Args: []string{"--snapshot-slots", fmt.Sprint(snapshotSlots)}})
-	c.awaitVersion(paxos.Reads)
+	c.AwaitVersion(paxos.Reads)
 	return c
 }
 
@@ -319,4 +319,14 @@ func removeCgroups(t *testing.T, dir, events string) {
 		}))
 	}
 	testutil.Must(t, os.Remove(dir))
+}
+
+// restartWith kills all nodes, and starts them with further flags.
+func (c *cluster) restartWith(args ...string) {
+	c.t.Helper()
+	o := c.Options
+	o.Args = append(o.Args, args...)
+	c.SetOptions(o)
+	c.must(c.Kill())
+	c.must(c.Start())
 }

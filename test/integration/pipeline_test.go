@@ -12,6 +12,7 @@ import (
 
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
+	"paxos/test/support/harness"
 )
 
 // Records of TLS hold several requests, or a part of one, and the connection changes between internal/http/http1 and
@@ -19,7 +20,7 @@ import (
 func TestPipelinedRequestsOverTLS(t *testing.T) {
 	t.Parallel()
 	c := bootExactly(t, local.Options{TLS: true, Args: []string{"--request-timeout", "30s"}})
-	c.must(c.WaitUse(soon(t), nil))
+	c.must(c.WaitUse(harness.Context(t), nil))
 	service := c.Of(paxos.ClientRole)[0]
 	conn, err := dialTLS(service, c.operatorTLS())
 	c.must(err)

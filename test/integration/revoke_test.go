@@ -13,6 +13,7 @@ import (
 
 	"paxos/client"
 	"paxos/paxos"
+	"paxos/test/support/harness"
 	"paxos/test/support/users"
 )
 
@@ -52,7 +53,8 @@ type watchEnd struct {
 func (c *cluster) watchUntilEnd(id paxos.NodeID, prefix string) <-chan watchEnd {
 	end, open := make(chan watchEnd, 1), make(chan struct{})
 	opened := sync.OnceFunc(func() { close(open) })
-	watch := c.store(id).Watch(soon(c.t), client.Prefix(prefix), client.OnProgress(func(client.Progress) { opened() }))
+	watch := c.Store(id).Watch(harness.Context(c.t), client.Prefix(prefix),
+		client.OnProgress(func(client.Progress) { opened() }))
 	go func() {
 		defer opened()
 		for _, err := range watch {
@@ -71,7 +73,7 @@ func TestARightIsTakenFromAThousandWriters(t *testing.T) {
 	c := startSecure(t, "taken/", "kept/")
 	var ways []*client.Client // a stream and requests, at each client service
 	for _, id := range c.IDs(paxos.ClientRole) {
-		ways = append(ways, c.store(id), c.client([]paxos.NodeID{id}, client.WithHTTPClient(c.HTTP)))
+		ways = append(ways, c.Store(id), c.StoreWith([]paxos.NodeID{id}, client.WithHTTPClient(c.HTTP)))
 	}
 	watches := map[string]<-chan watchEnd{}
 	for _, id := range []paxos.NodeID{"client1", "learner2"} {
@@ -82,7 +84,7 @@ func TestARightIsTakenFromAThousandWriters(t *testing.T) {
 	var writers sync.WaitGroup
 	t.Cleanup(writers.Wait)
 	var begun atomic.Int64
-	ctx, root, results := soon(t), c.operator(), map[string]*writerResult{}
+	ctx, root, results := harness.Context(t), c.operator(), map[string]*writerResult{}
 	for i := range 1000 {
 		key, w := fmt.Sprint("taken/", i), &writerResult{}
 		results[key] = w
@@ -115,14 +117,14 @@ func TestARightIsTakenFromAThousandWriters(t *testing.T) {
 		c.must(err)
 	}
 	c.judgeWriters(results, revoked.Command)
-	c.equalStores()
+	c.AwaitEqualStates()
 }
 
 // judgeWriters checks that no write stands behind the revocation in the log, and that no denied one took effect.
 func (c *cluster) judgeWriters(results map[string]*writerResult, revoked client.Command) {
 	var keys, writes, unknown int
 	var highest paxos.Slot
-	for stored, err := range c.operator().GetPrefix(soon(c.t), "taken/") {
+	for stored, err := range c.operator().GetPrefix(harness.Context(c.t), "taken/") {
 		c.must(err)
 		w := results[stored.Key]
 		if w.last.Slot > revoked.Slot || w.last.Slot == revoked.Slot && w.last.Position > revoked.Position {

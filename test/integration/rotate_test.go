@@ -14,80 +14,15 @@ import (
 	"os"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"paxos/client"
 	"paxos/gossip"
 	"paxos/internal/cluster/local"
 	"paxos/internal/security/certs"
 	"paxos/paxos"
 	"paxos/test/support/harness"
 )
-
-// counters is a load of writers that each increment their own key with the Go client. Any error fails the test, and
-// so does an increment that is lost or applied twice.
-type counters struct {
-	*harness.Load
-	c *cluster
-
-	mu      sync.Mutex
-	writes  int
-	longest time.Duration
-}
-
-func (c *cluster) startLoad(prefix string) *counters {
-	l := &counters{Load: harness.NewLoad(c.t), c: c}
-	for i, to := range c.crowd(8) {
-		l.Go(func(n int) error {
-			if i == 0 {
-				defer to.Close() // so that there are handshakes all the time
-			}
-			return l.increment(to, fmt.Sprint(prefix, i), n+1)
-		})
-	}
-	l.progress()
-	return l
-}
-
-func (l *counters) increment(to *client.Client, key string, want int) error {
-	began := time.Now()
-	written, err := to.Increment(context.Background(), key, 1) // with the client's default of 10 s
-	if err != nil {
-		return fmt.Errorf("increment %s: %w", key, err)
-	}
-	if got := written.Key.Text(); got != fmt.Sprint(want) {
-		return fmt.Errorf("%s is %s after %d increments", key, got, want)
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.writes, l.longest = l.writes+1, max(l.longest, time.Since(began))
-	return nil
-}
-
-// progress waits for more writes than can be under way.
-func (l *counters) progress() {
-	count := func() int {
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		return l.writes
-	}
-	for before := count(); count() < before+20; time.Sleep(5 * time.Millisecond) {
-		if l.c.t.Failed() {
-			l.c.t.FailNow()
-		}
-	}
-}
-
-func (l *counters) end(what string) {
-	l.c.t.Helper()
-	l.progress()
-	l.Stop()
-	if !l.c.t.Failed() {
-		l.c.t.Logf("%s: %d writes, 0 failed, the longest took %v", what, l.writes, l.longest.Round(time.Millisecond))
-	}
-}
 
 // everywhere waits until something holds for each node.
 func (c *cluster) everywhere(what string, holds func(local.Node) bool) {
@@ -100,23 +35,23 @@ func (c *cluster) everywhere(what string, holds func(local.Node) bool) {
 }
 
 // restart stops and starts nodes one after the other, each when the one before is ready.
-func (c *cluster) restart(l *counters, ids ...paxos.NodeID) {
+func (c *cluster) restart(l *harness.Counters, ids ...paxos.NodeID) {
 	c.t.Helper()
 	for _, id := range ids {
 		c.stop(id)
 		c.must(c.Start(id))
-		ctx := soon(c.t)
+		ctx := harness.Context(c.t)
 		c.must(c.WaitJoined(ctx, nil, id))
 		for ; c.status(id, "/readyz") != http.StatusOK; time.Sleep(10 * time.Millisecond) {
 			c.must(ctx.Err())
 		}
-		l.progress()
+		l.Progress()
 	}
 }
 
 // status is that of the answer to a GET, 0 if there is none.
 func (c *cluster) status(id paxos.NodeID, path string) int {
-	return c.call(http.MethodGet, id, path, "")
+	return c.Call(http.MethodGet, id, path, "")
 }
 
 // dialTLS connects to a node. It shows its certificate even if the node does not ask for one of that authority.
@@ -125,7 +60,7 @@ func dialTLS(n local.Node, config *tls.Config) (*tls.Conn, error) {
 	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		return &config.Certificates[0], nil
 	}
-	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: outlive}, "tcp", n.Address, config)
+	conn, err := tls.DialWithDialer(&net.Dialer{Timeout: harness.Patience}, "tcp", n.Address, config)
 	if err != nil {
 		return nil, err
 	}
@@ -139,7 +74,7 @@ func dialTLS(n local.Node, config *tls.Config) (*tls.Conn, error) {
 // askOver sends a request over this very connection, and reads the answer.
 func askOver(conn net.Conn) error {
 	_, err := fmt.Fprintf(conn, "GET /health HTTP/1.1\r\nHost: %s\r\n\r\n", conn.RemoteAddr())
-	if err = errors.Join(err, conn.SetDeadline(time.Now().Add(outlive))); err != nil {
+	if err = errors.Join(err, conn.SetDeadline(time.Now().Add(harness.Patience))); err != nil {
 		return err
 	}
 	response, err := http.ReadResponse(bufio.NewReader(conn), nil)
@@ -171,7 +106,7 @@ var oneOfEach = []paxos.NodeID{"acceptor1", "proposer1", "learner1", "client1"}
 func TestCertificatesAndTheirAuthorityAreExchangedUnderLoad(t *testing.T) {
 	t.Parallel()
 	c := startSecure(t, "load/")
-	l := c.startLoad("load/renewal/")
+	l := c.StartCounters("load/renewal/")
 	old := c.operatorTLS()
 	var open []*tls.Conn
 	for _, n := range c.Nodes() {
@@ -191,9 +126,9 @@ func TestCertificatesAndTheirAuthorityAreExchangedUnderLoad(t *testing.T) {
 	}
 	// An election opens streams too, so on a busy machine this need not be 0.
 	t.Logf("%d open connections still answer; nodes opened %d streams meanwhile", len(open), c.streamsOpened()-streams)
-	l.end("certificates renewed")
+	l.End("certificates renewed")
 
-	l = c.startLoad("load/authority/")
+	l = c.StartCounters("load/authority/")
 	c.renew("--authority")
 	c.renew("certs/operator.local.crt") // a node that takes this one has read the new ca.crt
 	c.renew("")
@@ -208,7 +143,7 @@ func TestCertificatesAndTheirAuthorityAreExchangedUnderLoad(t *testing.T) {
 	})
 	c.connect()
 	c.restart(l, oneOfEach...)
-	l.end("authority exchanged")
+	l.End("authority exchanged")
 }
 
 func (c *cluster) streamsOpened() (sum int) {
@@ -246,7 +181,7 @@ func (c *cluster) joinable(keys string) int {
 	}
 	g, err := gossip.Start(o)
 	c.must(err)
-	defer func() { _ = g.Stop(soon(c.t)) }()
+	defer func() { _ = g.Stop(harness.Context(c.t)) }()
 	var addresses []string
 	for _, n := range c.Nodes() {
 		addresses = append(addresses, n.Gossip)
@@ -261,7 +196,7 @@ func TestTheGossipKeyIsExchangedUnderLoad(t *testing.T) {
 	text, err := os.ReadFile(c.Secrets().GossipKeyFile())
 	c.must(err)
 	old, next := string(text), gossip.NewKey()
-	l := c.startLoad("load/")
+	l := c.StartCounters("load/")
 	for step, keys := range []string{old + next, next + old, next} {
 		c.writeGossipKeys(keys)
 		c.everywhere("the keys are read", func(n local.Node) bool {
@@ -269,7 +204,7 @@ func TestTheGossipKeyIsExchangedUnderLoad(t *testing.T) {
 		})
 	}
 	c.restart(l, "client1") // it finds the others by gossip alone
-	l.end("gossip key exchanged")
+	l.End("gossip key exchanged")
 	if withOld, withNext := c.joinable(old), c.joinable(next); withOld != 0 || withNext == 0 {
 		t.Errorf("%d nodes can be joined with the old key, and %d with the new one", withOld, withNext)
 	}
@@ -292,16 +227,16 @@ func TestAPlainClusterGetsTLSAndAGossipKeyUnderLoad(t *testing.T) {
 	plain := bootExactly(t, local.Options{})
 	plain.must(plain.Secrets().Make(plain.Nodes()))
 	key := gossip.NewKey()
-	round := func(l *counters, require, keys string) *cluster {
+	round := func(l *harness.Counters, require, keys string) *cluster {
 		c := plain.requiring(require)
 		c.writeGossipKeys(keys)
 		c.restart(l, c.IDs("")...)
-		l.end("all restarted with --tls-require " + require)
+		l.End("all restarted with --tls-require " + require)
 		return c
 	}
-	round(plain.startLoad("none/"), "none", "plain\n"+key)
-	c := round(plain.startLoad("nodes/"), "nodes", key+"plain\n")
-	c = round(c.startLoad("all/"), "all", key)
+	round(plain.StartCounters("none/"), "none", "plain\n"+key)
+	c := round(plain.StartCounters("nodes/"), "nodes", key+"plain\n")
+	c = round(c.StartCounters("all/"), "all", key)
 	for _, id := range append(c.IDs(paxos.ClientRole), c.IDs(paxos.LearnerRole)...) {
 		if got := plain.status(id, "/kv/all/0"); got/100 != 4 {
 			t.Errorf("%s answers a read without TLS with status %d", id, got)
@@ -310,5 +245,12 @@ func TestAPlainClusterGetsTLSAndAGossipKeyUnderLoad(t *testing.T) {
 	if n := c.joinable(""); n != 0 {
 		t.Errorf("%d nodes can be joined without a gossip key", n)
 	}
-	c.equalStores()
+	c.AwaitEqualStates()
+}
+
+func (c *cluster) stop(id paxos.NodeID) {
+	c.t.Helper()
+	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+	defer cancel()
+	c.must(c.Stop(ctx, id))
 }

@@ -17,6 +17,7 @@ import (
 	"paxos/internal/cluster/local"
 	"paxos/internal/ctl/exit"
 	"paxos/paxos"
+	"paxos/test/support/harness"
 	"paxos/test/support/users"
 )
 
@@ -31,7 +32,7 @@ func startSecure(t *testing.T, prefixes ...string) *cluster {
 // ctl runs paxosctl in the cluster's directory, and gives its exit code and its output.
 func (c *cluster) ctl(line string) (int, string) {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), outlive)
+	ctx, cancel := context.WithTimeout(c.t.Context(), harness.Patience)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, program, strings.Fields(line)...)
 	cmd.Dir = c.Dir()
@@ -122,8 +123,8 @@ func (c *cluster) log(id paxos.NodeID) string {
 func TestAUserIsNotRefusedWhenUsersAreEnabledElsewhere(t *testing.T) {
 	t.Parallel()
 	c := bootExactly(t, local.Options{})
-	c.authorization = client.Basic(users.Name, users.Password)
-	ctx, root, enabled := soon(t), c.client([]paxos.NodeID{"client1"}), make(chan error, 1)
+	c.Authorization = client.Basic(users.Name, users.Password)
+	ctx, root, enabled := harness.Context(t), c.StoreWith([]paxos.NodeID{"client1"}), make(chan error, 1)
 	go func() { enabled <- users.Enable(ctx, root, "") }()
 	for after := 0; after < 3; after += len(enabled) {
 		// This leaves the body unread, so each request has a new connection, and meets the fast listener.
@@ -134,4 +135,32 @@ func TestAUserIsNotRefusedWhenUsersAreEnabledElsewhere(t *testing.T) {
 		}
 	}
 	c.must(<-enabled)
+}
+
+// do runs paxosctl once, demands exit code 0, and gives the output.
+func (c *cluster) do(line string) string {
+	c.t.Helper()
+	code, out := c.ctl(line + " --data " + c.Dir())
+	if strings.HasPrefix(line, "local ") {
+		c.reload()
+	}
+	if code != 0 {
+		c.t.Fatalf("paxosctl %s: exit code %d:\n%s", line, code, out)
+	}
+	return out
+}
+
+// reload learns of the nodes that paxosctl has added or removed.
+func (c *cluster) reload() {
+	c.t.Helper()
+	o, _, err := local.Saved(c.Dir())
+	c.must(err)
+	o.Program = c.Options.Program
+	c.SetOptions(o)
+}
+
+// clone returns a handle on the same processes, whose options change independently.
+func (c *cluster) clone() *cluster {
+	base := *c.Cluster
+	return &cluster{&base, c.t}
 }

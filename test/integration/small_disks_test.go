@@ -15,11 +15,12 @@ import (
 	"paxos/client"
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
+	"paxos/test/support/harness"
 )
 
 // onSmallDisks moves the directory of each acceptor and learner to a file system of its own. Mounting needs root.
 func (c *cluster) onSmallDisks(options string) {
-	c.WaitVersion(soon(c.t))
+	c.WaitVersion(harness.Context(c.t))
 	ids := append(c.IDs(paxos.AcceptorRole), c.IDs(paxos.LearnerRole)...)
 	c.must(c.Kill(ids...))
 	for _, id := range ids {
@@ -36,7 +37,7 @@ func (c *cluster) onSmallDisks(options string) {
 // fillDisks puts new keys until writes have been refused for so long that learners could have made room.
 func (c *cluster) fillDisks(value string) {
 	for n, refused := 0, time.Now(); time.Since(refused) < 3*time.Second; n++ {
-		if c.call(http.MethodPut, "client1", fmt.Sprint("/kv/large/", n), value) != http.StatusInsufficientStorage {
+		if c.Call(http.MethodPut, "client1", fmt.Sprint("/kv/large/", n), value) != http.StatusInsufficientStorage {
 			refused = time.Now()
 		} else {
 			<-time.After(100 * time.Millisecond)
@@ -49,15 +50,15 @@ func TestEmptyStoreOnSmallDisksTakesWritesAgain(t *testing.T) {
 	c := bootAs(t, local.Options{Args: []string{"--allow-unsafe-filesystem"}})
 	c.onSmallDisks("size=128m")
 	c.fillDisks(strings.Repeat("v", 900_000))
-	store := c.store("client1")
-	deleted, err := store.DeletePrefix(soon(t), "large/")
+	store := c.Store("client1")
+	deleted, err := store.DeletePrefix(harness.Context(t), "large/")
 	c.must(err)
-	_, err = store.Compact(soon(t), uint64(deleted.Revision))
+	_, err = store.Compact(harness.Context(t), uint64(deleted.Revision))
 	c.must(err)
 	c.Within(20*time.Second, "a write is taken again", func() bool {
-		return c.call(http.MethodPut, "client1", "/kv/a", "1") == http.StatusOK
+		return c.Call(http.MethodPut, "client1", "/kv/a", "1") == http.StatusOK
 	})
-	c.alive()
+	c.CheckAlive()
 }
 
 func TestDiskWithoutInodesSaysSo(t *testing.T) {
@@ -67,9 +68,9 @@ func TestDiskWithoutInodesSaysSo(t *testing.T) {
 	for n := 0; os.WriteFile(filepath.Join(c.DataDir("acceptor1"), fmt.Sprint("other", n)), nil, 0o600) == nil; n++ {
 	}
 	c.Within(10*time.Second, "acceptor1 names the cause", func() bool {
-		c.call(http.MethodPut, "client1", "/kv/a", strings.Repeat("v", 200_000))
+		c.Call(http.MethodPut, "client1", "/kv/a", strings.Repeat("v", 200_000))
 		var h client.Health
 		return c.Get("acceptor1", "/health", &h) && h.Disk != nil && strings.Contains(h.Disk.Why, "no inodes left")
 	})
-	c.alive()
+	c.CheckAlive()
 }

@@ -41,8 +41,8 @@ const crashWorkers = 8
 
 func newCrashing(c *cluster) *crashing {
 	l := &crashing{c: c, items: make([]int, crashWorkers), puts: make([]string, crashWorkers)}
-	ctx := soon(c.t)
-	to := c.store()
+	ctx := harness.Context(c.t)
+	to := c.Store()
 	// The state shall not fit into one part of a snapshot.
 	for n := range 48 {
 		_, err := to.Put(ctx, fmt.Sprintf("crash/ballast/%d", n), strings.Repeat("b", 64<<10))
@@ -59,9 +59,9 @@ func newCrashing(c *cluster) *crashing {
 func (l *crashing) start() *harness.Load {
 	load := harness.NewLoad(l.c.t)
 	for i := range crashWorkers {
-		to := l.c.store()
+		to := l.c.Store()
 		load.Go(func(n int) error {
-			ctx, cancel := context.WithTimeout(context.Background(), outlive)
+			ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 			defer cancel()
 			return l.write(ctx, to, i, n)
 		})
@@ -132,7 +132,7 @@ func (l *crashing) compact(ctx context.Context, to *client.Client) error {
 func (l *crashing) judge(id paxos.NodeID) {
 	t := l.c.t
 	t.Helper()
-	ctx, at := soon(t), l.c.store(id)
+	ctx, at := harness.Context(t), l.c.Store(id)
 	counter, err := at.Get(ctx, "crash/counter")
 	l.c.must(err)
 	if n, err := counter.Int(); err != nil || n != l.adds.Load() {
@@ -169,14 +169,14 @@ func (l *crashing) over() {
 	c := l.c
 	c.t.Helper()
 	for _, id := range c.IDs(paxos.LearnerRole) {
-		at := c.store(id)
+		at := c.Store(id)
 		c.Within(3*time.Second, fmt.Sprintf("%d leases are over at %s", len(l.short), id), func() bool {
 			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 			defer cancel()
 			leases, err := at.Leases(ctx)
 			return err == nil && slices.Equal(leases.Leases, []kv.LeaseID{l.long})
 		})
-		count, err := at.Count(soon(c.t), client.Prefix("crash/leased/"))
+		count, err := at.Count(harness.Context(c.t), client.Prefix("crash/leased/"))
 		if err != nil || count.Count != 0 {
 			c.t.Errorf("%s: %d keys outlived their leases %v", id, count.Count, err)
 		}
@@ -228,7 +228,7 @@ func TestAllNodesKilledAtEachStep(t *testing.T) {
 	l := newCrashing(c)
 	began := time.Now()
 	steps := failpoint.Names
-	if !long() {
+	if !harness.Long() {
 		// A step takes seconds; each run takes a third of them.
 		first := int(testutil.Seed(t) % 3)
 		steps = slices.DeleteFunc(slices.Clone(steps), func(step string) bool { return slices.Index(failpoint.Names, step)%3 != first })
@@ -267,6 +267,6 @@ func (l *crashing) killedAt(step string) {
 		l.judge(id)
 	}
 	l.over()
-	c.equalStores()
+	c.AwaitEqualStates()
 	c.t.Logf("%s: all killed and back, nothing lost, nothing twice: %v", step, time.Since(began).Round(time.Millisecond))
 }

@@ -19,6 +19,7 @@ import (
 	"paxos/client"
 	"paxos/internal/base/raced"
 	"paxos/paxos"
+	"paxos/test/support/harness"
 )
 
 // volume is a load of many writes to few keys, and what is measured meanwhile.
@@ -56,7 +57,7 @@ const valueBytes = 256
 func (v *volume) load(writers int) {
 	v.last, v.took = make([]string, v.keys), make([][]timed, writers)
 	var wg sync.WaitGroup
-	for i, to := range v.c.crowd(writers) {
+	for i, to := range v.c.Stores(writers) {
 		wg.Go(func() {
 			for n := 0; v.done.Add(1) <= int64(v.total); n++ {
 				key := (i + n*writers) % v.keys
@@ -227,7 +228,7 @@ func (v *volume) judge() {
 	v.c.t.Helper()
 	for _, id := range v.c.IDs(paxos.LearnerRole) {
 		n := 0
-		for kv, err := range v.c.store(id).GetPrefix(soon(v.c.t), "volume/") {
+		for kv, err := range v.c.Store(id).GetPrefix(harness.Context(v.c.t), "volume/") {
 			v.c.must(err)
 			if n >= v.keys || kv.Key != volumeKey(n) || kv.Text() != v.last[n] {
 				v.c.t.Fatalf("%s: key %d is %s=%.40q, acknowledged was %.40q", id, n, kv.Key, kv.Text(), v.last[min(n, v.keys-1)])
@@ -267,7 +268,7 @@ func TestDiskAndMemoryStayBounded(t *testing.T) {
 	}
 	args := []string{fmt.Sprintf("--snapshot-bytes=%d", scale), fmt.Sprintf("--segment-bytes=%d", scale/2),
 		fmt.Sprintf("--history-bytes=%d", scale), "--history-revisions=8000"}
-	if long() {
+	if harness.Long() {
 		total, args = 1_000_000, []string{fmt.Sprint("--snapshot-bytes=", 64<<20)} // so there are several snapshots
 		diskLimit, memoryLimit = 1<<30, 2<<30
 	}
@@ -287,7 +288,7 @@ func TestDiskAndMemoryStayBounded(t *testing.T) {
 	if len(v.windows) < 3 {
 		t.Errorf("only %d snapshots were seen", len(v.windows))
 	}
-	if long() && ratio > 3 {
+	if harness.Long() && ratio > 3 {
 		t.Errorf("writes wait for snapshots: p99 is %.2f times its usual", ratio)
 	}
 	for _, id := range c.IDs(paxos.AcceptorRole) {
@@ -299,7 +300,7 @@ func TestDiskAndMemoryStayBounded(t *testing.T) {
 	}
 	c.freshLearner("learner2")
 	v.judge()
-	c.equalStores()
+	c.AwaitEqualStates()
 }
 
 // dropped is how many segments an acceptor has removed from its journal.

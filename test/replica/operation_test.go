@@ -12,11 +12,17 @@ import (
 	"strings"
 	"testing"
 
+	"paxos/test/support/harness"
+	"paxos/test/support/netns"
 	"paxos/test/support/testutil"
 )
 
-// testOperation runs the commands of docs/guides/replica.md against counters with TLS.
-func testOperation(t *testing.T, c *cluster) {
+// TestCounter runs the commands of docs/guides/replica.md against counters with TLS.
+func TestCounter(t *testing.T) {
+	if err := netns.Possible(); err != nil {
+		t.Skip(err)
+	}
+	c := newCluster(t, buildCounter(t), harness.Program(t, t.TempDir()))
 	c.useTLS()
 	for _, name := range members {
 		c.start(name)
@@ -51,15 +57,23 @@ func testOperation(t *testing.T, c *cluster) {
 	c.ctl("counter.backup  6 ", "backup", "counter.backup")
 	c.start("m2")
 	c.start("m3")
+	c.startBlank()
+	c.ctl("", "restore", "counter.backup")
+	c.awaitCount("m2", "6")
+
+	c.startBlank("-init")
+	c.awaitCount("m2", "0")
+}
+
+// startBlank wipes all counters that run, and starts the first members. m1 gets the flags.
+func (c *cluster) startBlank(flags ...string) {
 	for name := range c.running {
 		c.loseDisk(name)
 	}
-	for _, name := range members {
-		c.start(name)
-	}
+	c.start("m1", flags...)
+	c.start("m2")
+	c.start("m3")
 	c.awaitStart()
-	c.ctl("", "restore", "counter.backup")
-	c.awaitCount("m2", "6")
 }
 
 // useTLS makes certificates. The tests' own client trusts their authority, and has none of its own.

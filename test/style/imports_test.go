@@ -69,7 +69,7 @@ var tiers = [][]string{
 	{"test/support/seaweed", "test/style", "test/support/history", "test/support/late", "test/support/markdown",
 		"test/release", "test/scenes", "test/support/netns", "test/crash", "test/mutants", "test/chaos/lossfs"},
 	{"test/support/harness", "test/support/testcluster"},
-	{"test/chaos", "test/partial", "test/cluster"},
+	{"test/chaos", "test/cluster"},
 	{"test/integration", "test/scripts", "test/docs", "test/e2e", "test/kubernetes",
 		"test/browser", "test/replica"},
 	// What proves, run by hand: a main each over one of the packages above.

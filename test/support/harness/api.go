@@ -21,16 +21,25 @@ import (
 
 // API sends a test's requests to nodes. Unlike the Go client, it never retries or tries another node.
 type API struct {
-	HTTP   *http.Client
-	t      testing.TB
-	nodes  []local.Node
-	secure bool
+	HTTP *http.Client
+	// Authorization is the user's header, or "" while the store needs no users.
+	Authorization string
+	// Simulated says that the test runs in simulated time. Bounds are then strict, and loads are paced.
+	Simulated bool
+
+	userOptions func() []client.Option
+	t           testing.TB
+	nodes       []local.Node
+	secure      bool
 }
 
 // NewAPI returns an API for nodes without TLS.
 func NewAPI(t testing.TB, c *http.Client, nodes []local.Node) API {
 	return API{HTTP: c, t: t, nodes: nodes}
 }
+
+// SetNodes replaces the nodes. secure says whether they have TLS.
+func (a *API) SetNodes(nodes []local.Node, secure bool) { a.nodes, a.secure = nodes, secure }
 
 // IDs returns the nodes of a role, or all nodes if role is empty.
 func (a *API) IDs(role paxos.RoleName) (ids []paxos.NodeID) {
@@ -143,11 +152,21 @@ func (a *API) Await(limit time.Duration, what string, ok func() bool) time.Durat
 	return time.Since(began).Round(time.Millisecond)
 }
 
-// Within waits until ok returns true, and logs the time beside the bound. It fails the test at five times the bound,
-// so that a hang fails and a slow machine does not.
+// Within waits until ok returns true, and logs the time beside the bound. It fails the test after the bound's limit.
 func (a *API) Within(bound time.Duration, what string, ok func() bool) {
 	a.t.Helper()
-	a.t.Logf("%s: %v (bound %v)", what, a.Await(5*bound, what, ok), bound)
+	took := a.Await(a.limit(bound), what, ok)
+	if a.t.Logf("%s: %v (bound %v)", what, took, bound); a.Simulated && took > bound {
+		a.t.Errorf("%s: too late", what)
+	}
+}
+
+// limit is five times the bound in real time, so that a hang fails and a slow machine does not.
+func (a *API) limit(bound time.Duration) time.Duration {
+	if a.Simulated {
+		return bound
+	}
+	return 5 * bound
 }
 
 // CheckLog waits until both learners have the same log with all acknowledged values, and checks the log against h.

@@ -1,7 +1,8 @@
 // Package harness builds the program, starts real processes, and puts them under load.
 //
 // A Cluster runs on 127.0.0.1 through internal/cluster/local. Tests that put each node into a network namespace start a
-// Process per node instead. Both kinds talk to their nodes through an API, and run their users as a Load.
+// Process per node instead. Both kinds talk to their nodes through an API, and run their users as a Load. So may a
+// cluster in simulated time.
 //
 // The package injects no faults: the tests do. Earlier releases are built by test/release.
 package harness
@@ -78,3 +79,9 @@ func tail(path string) string {
 	}
 	return string(text[max(0, len(text)-1500):])
 }
+
+// Long reports whether PAXOS_LONG asks for the long forms of tests.
+func Long() bool { return os.Getenv("PAXOS_LONG") != "" }
+
+// Secure reports whether PAXOS_SECURE asks for TLS and users in the tests that do not choose.
+func Secure() bool { return os.Getenv("PAXOS_SECURE") != "" }

@@ -1,14 +1,20 @@
 package harness
 
 import (
+	"context"
+	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
+
+	"paxos/internal/base/sleep"
 )
 
 // Load is a group of workers that run until Stop is called or the test ends.
 type Load struct {
 	t       testing.TB
+	paced   bool
 	stopped atomic.Bool
 	workers sync.WaitGroup
 }
@@ -20,6 +26,16 @@ func NewLoad(t testing.TB) *Load {
 	return l
 }
 
+// maxPause bounds the pause after a step in simulated time, where computing takes no time. A worker then takes about
+// 100 steps a second. Pauses are random, so that a fault meets the workers in different phases.
+const maxPause = 16 * time.Millisecond
+
+func (a *API) newLoad() *Load {
+	l := NewLoad(a.t)
+	l.paced = a.Simulated
+	return l
+}
+
 // Go starts a worker that calls step with 0, 1, 2 and so on, at least once. An error fails the test and ends it.
 func (l *Load) Go(step func(n int) error) {
 	l.workers.Go(func() {
@@ -27,6 +43,9 @@ func (l *Load) Go(step func(n int) error) {
 			if err := step(n); err != nil {
 				l.t.Error(err)
 				return
+			}
+			if l.paced {
+				sleep.For(context.Background(), rand.N(maxPause))
 			}
 		}
 	})

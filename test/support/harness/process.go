@@ -9,11 +9,9 @@ import (
 	"strings"
 	"sync"
 	"syscall"
-	"testing"
 	"time"
 
 	"paxos/internal/cluster/local"
-	"paxos/test/support/testutil"
 )
 
 // Process is a child process that can be restarted. It is killed when this process ends.
@@ -26,19 +24,6 @@ type Process struct {
 	expected bool          // it may exit
 	gone     chan struct{} // closed when it has exited
 	state    *os.ProcessState
-}
-
-// Spawn runs cmd until the test ends. The test fails if cmd exits before. If the test fails, the log is printed.
-func Spawn(t testing.TB, name string, cmd *exec.Cmd) {
-	t.Helper()
-	p := &Process{Log: filepath.Join(t.TempDir(), name+".log"), Command: func() *exec.Cmd { return cmd }}
-	testutil.Must(t, p.Start(func(err error) { t.Error(err) }))
-	t.Cleanup(func() {
-		testutil.Must(t, p.End(syscall.SIGKILL))
-		if t.Failed() {
-			t.Logf("%s:\n%s", name, tail(p.Log))
-		}
-	})
 }
 
 // Start starts the process unless it is running. If it exits unexpectedly, report is called.

@@ -1,6 +1,6 @@
 //go:build full
 
-package partial
+package cluster
 
 import (
 	"fmt"
@@ -14,20 +14,21 @@ import (
 	"paxos/sim/topology"
 )
 
-// figured is what a run adds to the file of sums that PAXOS_SUMS names: each
+// topologySums is what a run adds to the file of sums that PAXOS_SUMS names: each
 // topology's verdict, and what happened in all.
-type figured struct {
+type topologySums struct {
 	begun time.Time
 	mu    sync.Mutex
 	leg   figures.Leg
 }
 
-func newFigured() *figured {
+func newTopologySums() *topologySums {
 	figures.Commit() // what is tested is what is there now
-	return &figured{begun: time.Now(), leg: figures.Leg{Sums: map[string]int64{}, Notes: map[string]string{}}}
+	return &topologySums{begun: time.Now(),
+		leg: figures.Leg{Sums: map[string]int64{}, Notes: map[string]string{}}}
 }
 
-func (f *figured) add(name string, top topology.Topology, v verdict) {
+func (f *topologySums) add(name string, top topology.Topology, v electionVerdict) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.leg.Sums["topologies played"]++
@@ -38,11 +39,12 @@ func (f *figured) add(name string, top topology.Topology, v verdict) {
 	if v.settled.Node != "" {
 		leads = fmt.Sprintf("%s leads, elections: %d", v.settled.Node, v.elections)
 	}
-	f.leg.Notes[name] = fmt.Sprintf("%s; the first write %.2f election timeouts after the cut (bound %d)", leads, float64(v.wrote)/float64(electionTimeout), leadsWithin)
+	f.leg.Notes[name] = fmt.Sprintf("%s; the first write %.2f election timeouts after the cut (bound %d)",
+		leads, float64(v.wrote)/float64(topologyTimeout), leadsWithin)
 }
 
 // keep writes the leg, if a file is named and nothing failed.
-func (f *figured) keep(t *testing.T) {
+func (f *topologySums) keep(t *testing.T) {
 	path := os.Getenv("PAXOS_SUMS")
 	if path == "" || t.Failed() {
 		return
@@ -51,7 +53,7 @@ func (f *figured) keep(t *testing.T) {
 		path = filepath.Join("..", "..", path) // as typed at the top of the repository
 	}
 	leg := figures.NewLeg(f.begun)
-	leg.Command = "PAXOS_SUMS=docs/figures/partial.json go test -tags full -count=1 ./test/partial"
+	leg.Command = "PAXOS_SUMS=docs/figures/partial.json go test -tags full -run QuorumConnected ./test/cluster"
 	leg.Sums, leg.Notes = f.leg.Sums, f.leg.Notes
 	if _, err := figures.Replace(path, "partial", leg); err != nil {
 		t.Error(err)

@@ -1,6 +1,6 @@
 //go:build full
 
-package partial
+package cluster
 
 import (
 	"fmt"
@@ -22,40 +22,41 @@ const (
 // tale is what happened: the proposers' elections, and the acknowledged writes.
 type tale struct {
 	events []client.Event
-	writes []write
+	writes []timedWrite
 }
 
-type write struct{ begun, end time.Time }
+type timedWrite struct{ begun, end time.Time }
 
-// verdict is what the tale comes to, after the last cut.
-type verdict struct {
+// electionVerdict is what the tale comes to, after the last cut.
+type electionVerdict struct {
 	settled   client.Event  // the election that won, zero for a leader that stayed
 	led       time.Duration // from the cut to it
 	wrote     time.Duration // from the cut to the first answer to a write that was begun after it
-	elections int           // how many were won since the cut began
+	elections int           // how many were won since the cut
 	written   int           // writes begun and acknowledged afterwards, in the time that it had to stay
 	gap       time.Duration // the longest between two of those
 	wrong     []string
 }
 
-// judge holds a tale against the claim. The cuts were made from begun to cut;
+// judgeTale holds a tale against the claim. The last cut was made at cut;
 // connected are the proposers that may lead, and stays says that the leader is
 // one of them. The times of events are those of the processes' turns; those of
 // writes, the test's.
-func judge(t tale, begun, cut time.Time, connected []paxos.NodeID, leader paxos.NodeID, timeout time.Duration) verdict {
-	var v verdict
+func judgeTale(t tale, cut time.Time, connected []paxos.NodeID, leader paxos.NodeID,
+	timeout time.Duration) electionVerdict {
+	var v electionVerdict
 	fail := func(form string, args ...any) { v.wrong = append(v.wrong, fmt.Sprintf(form, args...)) }
 	events := slices.Clone(t.events)
-	slices.SortFunc(events, func(a, b client.Event) int { return at(a).Compare(at(b)) })
+	slices.SortFunc(events, func(a, b client.Event) int { return eventTime(a).Compare(eventTime(b)) })
 	settled := cut // the moment from which somebody leads for good
 	limit := cut.Add(leadsWithin * timeout)
 	for _, e := range events {
-		if e.Kind != "elected" || at(e).Before(begun) {
+		if e.Kind != "elected" || eventTime(e).Before(cut) {
 			continue
 		}
 		v.elections++
-		if !at(e).After(limit) {
-			v.settled, settled = e, at(e)
+		if !eventTime(e).After(limit) {
+			v.settled, settled = e, eventTime(e)
 		}
 	}
 	end := settled.Add(staysFor * timeout)
@@ -70,8 +71,10 @@ func judge(t tale, begun, cut time.Time, connected []paxos.NodeID, leader paxos.
 	}
 	v.led = settled.Sub(cut)
 	for _, e := range events {
-		if at(e).After(settled) && at(e).Before(end) && (e.Kind == "elected" || e.Node == v.settled.Node || stays && e.Node == leader) {
-			fail("%v after the election: %s %s under %s %s", at(e).Sub(settled).Round(time.Millisecond), e.Node, e.Kind, e.Ballot, e.Reason)
+		if eventTime(e).After(settled) && eventTime(e).Before(end) &&
+			(e.Kind == "elected" || e.Node == v.settled.Node || stays && e.Node == leader) {
+			fail("%v after the election: %s %s under %s %s",
+				eventTime(e).Sub(settled).Round(time.Millisecond), e.Node, e.Kind, e.Ballot, e.Reason)
 		}
 	}
 	v.judgeWrites(t.writes, settled, cut, end, timeout, fail)
@@ -79,10 +82,11 @@ func judge(t tale, begun, cut time.Time, connected []paxos.NodeID, leader paxos.
 }
 
 // judgeWrites looks at what was begun while the leader led.
-func (v *verdict) judgeWrites(writes []write, settled, cut, end time.Time, timeout time.Duration, fail func(string, ...any)) {
+func (v *electionVerdict) judgeWrites(writes []timedWrite, settled, cut, end time.Time, timeout time.Duration,
+	fail func(string, ...any)) {
 	last := settled
 	writes = slices.Clone(writes)
-	slices.SortFunc(writes, func(a, b write) int { return a.end.Compare(b.end) })
+	slices.SortFunc(writes, func(a, b timedWrite) int { return a.end.Compare(b.end) })
 	for _, w := range writes {
 		if !w.begun.After(settled) || w.end.After(end) {
 			continue
@@ -106,7 +110,7 @@ func (v *verdict) judgeWrites(writes []write, settled, cut, end time.Time, timeo
 	}
 }
 
-func at(e client.Event) time.Time {
+func eventTime(e client.Event) time.Time {
 	t, err := time.Parse(time.RFC3339Nano, e.Time)
 	if err != nil {
 		panic(err) // an event without a time cannot be judged
@@ -116,24 +120,17 @@ func at(e client.Event) time.Time {
 
 // The judge is judged with tales that are made up: a second is an election
 // timeout, and the cut is made at second 100.
-
-func second(s float64) time.Time {
-	return time.UnixMilli(int64(s * 1000)).UTC()
-}
-
-func told(s float64, node paxos.NodeID, kind string) client.Event {
-	return client.Event{Time: second(s).Format("2006-01-02T15:04:05.000000Z"), Node: node, Kind: kind}
-}
-
-// writing gives a write every tenth of a second.
-func writing(from, to float64) (list []write) {
-	for s := from; s < to; s += 0.1 {
-		list = append(list, write{second(s), second(s + 0.05)})
-	}
-	return list
-}
-
 func TestTheJudgeTellsAGoodTaleFromABadOne(t *testing.T) {
+	second := func(s float64) time.Time { return time.UnixMilli(int64(s * 1000)).UTC() }
+	told := func(s float64, node paxos.NodeID, kind string) client.Event {
+		return client.Event{Time: second(s).Format("2006-01-02T15:04:05.000000Z"), Node: node, Kind: kind}
+	}
+	writing := func(from, to float64) (list []timedWrite) {
+		for s := from; s < to; s += 0.1 {
+			list = append(list, timedWrite{second(s), second(s + 0.05)})
+		}
+		return list
+	}
 	p := []paxos.NodeID{"p2", "p3"}
 	gone := []client.Event{told(90, "p1", "elected"), told(101, "p1", "stepped-down")}
 	with := func(more ...client.Event) []client.Event { return append(slices.Clone(gone), more...) }
@@ -159,7 +156,7 @@ func TestTheJudgeTellsAGoodTaleFromABadOne(t *testing.T) {
 		{"writes end early", tale{with(told(102, "p2", "elected")), writing(90, 109)}, p, "although somebody leads"},
 		{"a long pause", tale{with(told(102, "p2", "elected")), append(writing(90, 105), writing(108, 120)...)}, p, "although somebody leads"},
 	} {
-		v := judge(c.tale, second(99.9), second(100), c.connected, "p1", time.Second)
+		v := judgeTale(c.tale, second(100), c.connected, "p1", time.Second)
 		if all := strings.Join(v.wrong, "; "); (all == "") != (c.wrong == "") || !strings.Contains(all, c.wrong) {
 			t.Errorf("%s: judged %q, want %q", c.name, all, c.wrong)
 		}

@@ -1,6 +1,6 @@
 //go:build full
 
-package integration
+package cluster
 
 import (
 	"bufio"
@@ -18,18 +18,19 @@ import (
 	"paxos/client"
 	"paxos/internal/base/raced"
 	"paxos/paxos"
+	"paxos/test/support/harness"
 )
 
-// ledger is what writers were told: the key and the value of every revision
+// writeLedger is what writers were told: the key and the value of every revision
 // from the one after first on.
-type ledger struct {
+type writeLedger struct {
 	first  uint64
 	lines  []string
 	filled atomic.Int64
 }
 
 // write notes an acknowledged write; each has a revision of its own.
-func (l *ledger) write(t *testing.T, revision paxos.Number, key, value string) {
+func (l *writeLedger) write(t *testing.T, revision paxos.Number, key, value string) {
 	n := int(uint64(revision) - l.first - 1)
 	if n < 0 || n >= len(l.lines) || l.lines[n] != "" {
 		t.Errorf("%s=%s was acknowledged at revision %d, which is another write's", key, value, revision)
@@ -40,13 +41,13 @@ func (l *ledger) write(t *testing.T, revision paxos.Number, key, value string) {
 }
 
 // fill writes so many keys through all client services, many at once.
-func (c *cluster) fill(l *ledger, writers int) *sync.WaitGroup {
+func (c *driver) fill(l *writeLedger, writers int) *sync.WaitGroup {
 	var wg sync.WaitGroup
 	var next atomic.Int64
-	for i, to := range c.crowd(writers) {
+	for i, to := range c.Stores(writers) {
 		wg.Go(func() {
 			for n := next.Add(1); n <= int64(len(l.lines)); n = next.Add(1) {
-				ctx, cancel := context.WithTimeout(context.Background(), outlive)
+				ctx, cancel := context.WithTimeout(context.Background(), harness.Patience)
 				key, value := fmt.Sprintf("watched/%d", (int64(i)+n)%500), strconv.FormatInt(n, 10)
 				w, err := to.Put(ctx, key, value)
 				cancel()
@@ -61,8 +62,8 @@ func (c *cluster) fill(l *ledger, writers int) *sync.WaitGroup {
 	return &wg
 }
 
-// witness checks what one watch tells against the order of the revisions.
-type witness struct {
+// watchWitness checks what one watch tells against the order of the revisions.
+type watchWitness struct {
 	name  string
 	first uint64
 	told  []string // by revision
@@ -71,13 +72,13 @@ type witness struct {
 	turns atomic.Int64                 // how often that has changed
 }
 
-func (w *witness) served(by paxos.NodeID) {
+func (w *watchWitness) served(by paxos.NodeID) {
 	if old := w.from.Swap(&by); old == nil || *old != by {
 		w.turns.Add(1)
 	}
 }
 
-func (w *witness) change(t *testing.T, c client.Changes) {
+func (w *watchWitness) change(t *testing.T, c client.Changes) {
 	expected := w.first + 1 + uint64(len(w.told))
 	if uint64(c.Revision) != expected || len(c.Events) != 1 || c.Events[0].Mod != c.Revision {
 		t.Errorf("%s: revision %d with %d events came where %d was due", w.name, c.Revision, len(c.Events), expected)
@@ -87,7 +88,7 @@ func (w *witness) change(t *testing.T, c client.Changes) {
 }
 
 // judge compares what was told with what was written.
-func (w *witness) judge(t *testing.T, l *ledger) {
+func (w *watchWitness) judge(t *testing.T, l *writeLedger) {
 	t.Helper()
 	if len(w.told) != len(l.lines) {
 		t.Errorf("%s: %d events were told of %d writes", w.name, len(w.told), len(l.lines))
@@ -103,7 +104,7 @@ func (w *witness) judge(t *testing.T, l *ledger) {
 
 // follow watches as any user of HTTP does; the stream must last until all is
 // told, whatever happens to learners.
-func (w *witness) follow(ctx context.Context, c *cluster, id paxos.NodeID, total int) {
+func (w *watchWitness) follow(ctx context.Context, c *driver, id paxos.NodeID, total int) {
 	url := c.At(id, fmt.Sprintf("/watch?prefix=watched/&from=%d", w.first+1))
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 	if err != nil {
@@ -147,7 +148,7 @@ func (w *witness) follow(ctx context.Context, c *cluster, id paxos.NodeID, total
 }
 
 // use watches with the Go client.
-func (w *witness) use(ctx context.Context, t *testing.T, to *client.Client, total int) {
+func (w *watchWitness) use(ctx context.Context, t *testing.T, to *client.Client, total int) {
 	on := client.OnProgress(func(p client.Progress) { w.served(p.Learner) })
 	for changes, err := range to.Watch(ctx, client.Prefix("watched/"), client.WatchFrom(w.first+1), on) {
 		if err != nil {
@@ -163,63 +164,62 @@ func (w *witness) use(ctx context.Context, t *testing.T, to *client.Client, tota
 // A watcher over many writes (100,000 in the long form) with the learner it uses
 // killed twice: every event once, in order.
 func TestAWatchOutlivesItsLearners(t *testing.T) {
-	t.Parallel()
 	total := 20_000
 	switch {
-	case long():
+	case harness.Long():
 		total = 100_000
 	case raced.On:
 		total = 10_000
 	}
-	c := start(t)
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
-	defer cancel()
-	state, err := c.store().Page(ctx, client.Prefix(""), "")
-	c.must(err)
-	l := &ledger{first: uint64(state.Revision), lines: make([]string, total)}
-	through := &witness{name: "/watch at client1", first: l.first}
-	library := &witness{name: "the Go client at both services", first: l.first}
-	direct := &witness{name: "the Go client at the learners themselves", first: l.first}
-	all := []*witness{through, library, direct}
-	var watching sync.WaitGroup
-	watching.Go(func() { through.follow(ctx, c, "client1", total) })
-	watching.Go(func() { library.use(ctx, t, c.store(), total) })
-	watching.Go(func() { direct.use(ctx, t, c.store(c.IDs(paxos.LearnerRole)...), total) })
-	began := time.Now()
-	writing := c.fill(l, 64)
-	for n := range 2 {
-		mark := int64(total * (n + 1) / 3)
-		c.Within(time.Minute, fmt.Sprintf("event %d has come", mark), func() bool {
-			return through.count.Load() >= mark && l.filled.Load() >= mark
+	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+		defer cancel()
+		state, err := c.Store().Page(ctx, client.Prefix(""), "")
+		c.must(err)
+		l := &writeLedger{first: uint64(state.Revision), lines: make([]string, total)}
+		through := &watchWitness{name: "/watch at client1", first: l.first}
+		library := &watchWitness{name: "the Go client at both services", first: l.first}
+		direct := &watchWitness{name: "the Go client at the learners themselves", first: l.first}
+		all := []*watchWitness{through, library, direct}
+		var watching sync.WaitGroup
+		watching.Go(func() { through.follow(ctx, c, "client1", total) })
+		watching.Go(func() { library.use(ctx, t, c.Store(), total) })
+		watching.Go(func() { direct.use(ctx, t, c.Store(c.IDs(paxos.LearnerRole)...), total) })
+		writing := c.fill(l, 64)
+		for n := range 2 {
+			mark := int64(total * (n + 1) / 3)
+			c.Within(time.Minute, fmt.Sprintf("event %d has come", mark), func() bool {
+				return through.count.Load() >= mark && l.filled.Load() >= mark
+			})
+			victim := *through.from.Load()
+			written, told := l.filled.Load(), through.count.Load()
+			c.kill(victim)
+			t.Logf("%s killed, after %d writes and %d events", victim, written, told)
+			c.Within(2*time.Second, "the watch and the writes go on without it", func() bool {
+				return through.count.Load() > told+int64(total/20) &&
+					l.filled.Load() > written+int64(total/20) && *through.from.Load() != victim
+			})
+			c.start(victim)
+			c.Within(10*time.Second, "it serves again", func() bool {
+				_, err := c.Read(victim, "/kv/watched/1")
+				return err == nil
+			})
+		}
+		writing.Wait()
+		c.Within(10*time.Second, "all is told", func() bool {
+			return min(through.count.Load(), library.count.Load(), direct.count.Load()) == int64(total) || t.Failed()
 		})
-		victim := *through.from.Load()
-		written, told := l.filled.Load(), through.count.Load()
-		c.must(c.Kill(victim))
-		t.Logf("%s killed, after %d writes and %d events", victim, written, told)
-		c.Within(2*time.Second, "the watch and the writes go on without it", func() bool {
-			return through.count.Load() > told+int64(total/20) && l.filled.Load() > written+int64(total/20) && *through.from.Load() != victim
-		})
-		c.must(c.Start(victim))
-		c.Within(10*time.Second, "it serves again", func() bool {
-			_, err := c.Read(victim, "/kv/watched/1")
-			return err == nil
-		})
-	}
-	writing.Wait()
-	took := time.Since(began)
-	t.Logf("%d writes in %v: %d a second", total, took.Round(time.Millisecond), int64(total)*int64(time.Second)/int64(took))
-	c.Within(10*time.Second, "all is told", func() bool {
-		return min(through.count.Load(), library.count.Load(), direct.count.Load()) == int64(total) || t.Failed()
+		if t.Failed() {
+			cancel()
+		}
+		watching.Wait()
+		for _, w := range all {
+			w.judge(t, l)
+		}
+		if through.turns.Load() < 3 {
+			t.Errorf("%s was served by %d learners in turn: it did not use the one that was killed",
+				through.name, through.turns.Load())
+		}
+		c.AwaitEqualStates()
 	})
-	if t.Failed() {
-		cancel()
-	}
-	watching.Wait()
-	for _, w := range all {
-		w.judge(t, l)
-	}
-	if through.turns.Load() < 3 {
-		t.Errorf("%s was served by %d learners in turn: it did not use the one that was killed", through.name, through.turns.Load())
-	}
-	c.equalStores()
 }

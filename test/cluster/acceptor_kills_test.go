@@ -1,0 +1,223 @@
+//go:build full
+
+package cluster
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/paxos"
+	"paxos/test/support/harness"
+	"paxos/test/support/history"
+)
+
+// What is sent through one client is in /read of both clients
+// and in /get-values of both learners.
+func TestAValueIsReadEverywhere(t *testing.T) {
+	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+		f, sent, p := c.Send("client1", "teste123", harness.SendTimeout)
+		if f != history.Acknowledged || sent.Slot == 0 {
+			t.Fatalf("send: %v %+v %+v", f, sent, p)
+		}
+		for _, node := range []paxos.NodeID{"learner1", "learner2", "client1", "client2"} {
+			path := "/get-values"
+			if node == "client1" || node == "client2" {
+				path = "/read"
+			}
+			c.Within(time.Second, "the value is read at "+string(node), func() bool {
+				var page client.Page
+				return c.Get(node, path, &page) && len(page.Values) == 1 &&
+					page.Values[0] == client.Value{Slot: sent.Slot, Position: sent.Position, Value: "teste123"}
+			})
+		}
+		var page client.Page
+		if !c.Get("client2", fmt.Sprintf("/read?slot=%d", sent.Slot), &page) || len(page.Values) != 1 ||
+			page.Consistency != "stale" {
+			t.Errorf("/read?slot: %+v", page)
+		}
+	})
+}
+
+// One acceptor killed, sends go on; two killed, a clear refusal
+// in time; restarted, everything is there.
+func TestAcceptorsKilled(t *testing.T) {
+	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+		h := history.New("value-")
+		sendN := func(n int) {
+			for range n {
+				if f, p := c.SendNext(h, "client1", harness.SendTimeout); f != history.Acknowledged {
+					t.Errorf("send: %v %+v", f, p)
+				}
+			}
+		}
+		sendN(20)
+		c.kill("acceptor1")
+		sendN(20) // none may fail
+		inFlight := c.inFlightWhile(h, func() { c.kill("acceptor2") })
+		c.Within(2*time.Second, "the leader has noticed", func() bool {
+			var l client.Leader
+			return c.Get("proposer1", "/leader", &l) && !l.Leading && l.Answering == 1 && l.Leader == ""
+		})
+		p := c.refusedInTime(h, "urn:paxos:not-applied")
+		if p == nil || p.Answering == nil || p.Needed == nil || *p.Answering != 1 || *p.Needed != 2 {
+			t.Errorf("the refusal does not say how many acceptors answer and how many are needed: %+v", p)
+		}
+		var page client.Page
+		if !c.Get("client2", "/read", &page) || len(page.Values) < 40 {
+			t.Errorf("stale reads do not answer: %+v", page)
+		}
+		c.CheckAlive("acceptor1", "acceptor2")
+		c.start("acceptor1", "acceptor2")
+		c.Within(5*time.Second, "sends succeed after the restart", func() bool { return c.SendOne(h, "client2") })
+		c.resolved(inFlight)
+		sendN(5)
+		c.CheckSends(h)
+	})
+}
+
+// inFlightWhile sends one value after the other until a send is not
+// acknowledged, which is the one that was in flight when do took the quorum
+// away. Nobody can know whether it will be chosen, and that must be the answer.
+func (c *driver) inFlightWhile(h *history.History, do func()) *client.Problem {
+	c.t.Helper()
+	done := make(chan *client.Problem)
+	began := make(chan struct{})
+	go func() {
+		defer close(done)
+		for i := 0; ; i++ {
+			if i == 3 {
+				close(began)
+			}
+			if f, p := c.SendNext(h, "client1", harness.SendTimeout); f != history.Acknowledged {
+				done <- p
+				return
+			}
+		}
+	}()
+	<-began
+	do()
+	lost := time.Now()
+	p := <-done
+	c.t.Logf("in flight when the quorum went: after %v (bound 2s): %+v", time.Since(lost).Round(time.Millisecond), p)
+	if p == nil || p.Status != http.StatusGatewayTimeout || time.Since(lost) > 2*time.Second {
+		c.t.Fatalf("not told that its outcome is unknown: %+v", p)
+	}
+	return p
+}
+
+// refusedInTime sends one value without a quorum; the answer must come within
+// two seconds and be a 503 or a 504.
+func (c *driver) refusedInTime(h *history.History, kind string) *client.Problem {
+	c.t.Helper()
+	began := time.Now()
+	f, p := c.SendNext(h, "client1", harness.SendTimeout)
+	took := time.Since(began)
+	if f == history.Acknowledged || p == nil {
+		c.t.Errorf("without a quorum: %v %+v", f, p)
+		return nil
+	}
+	c.t.Logf("without a quorum: status %d after %v (bound 2s): %s", p.Status, took.Round(time.Millisecond), p.Detail)
+	if took > 2*time.Second || kind != "" && p.Type != kind {
+		c.t.Errorf("after %v: %+v", took, p)
+	}
+	return p
+}
+
+// resolved asks what became of an unknown send, and burns it if nobody has
+// seen it: afterwards it is applied, once, or never will be.
+func (c *driver) resolved(p *client.Problem) {
+	c.t.Helper()
+	var o client.Outcome
+	if !c.Get("client1", p.Outcome, &o) {
+		c.t.Fatalf("GET %s gives nothing", p.Outcome)
+	}
+	first := o.Status
+	request, err := http.NewRequest(http.MethodDelete, c.At("client1", p.Outcome), nil)
+	c.must(err)
+	response, err := c.HTTP.Do(request)
+	c.must(err)
+	defer func() { _ = response.Body.Close() }()
+	b, err := io.ReadAll(response.Body)
+	c.must(err)
+	c.must(json.Unmarshal(b, &o))
+	c.t.Logf("the unknown send was %s; after DELETE: %s", first, o.Status)
+	if o.Status != "applied" && o.Status != "burnt" {
+		c.t.Errorf("after DELETE: %s", b)
+	}
+	if first == "applied" && o.Status != "applied" {
+		c.t.Errorf("it was applied, and DELETE says %s", o.Status)
+	}
+}
+
+// All acceptors stopped and started.
+func TestAllAcceptorsStoppedAndStarted(t *testing.T) {
+	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+		h := history.New("value-")
+		load := c.StartSenders(h, 4)
+		c.Within(5*time.Second, "200 values are in", func() bool { return h.Count(history.Acknowledged) >= 200 })
+		c.kill(c.IDs(paxos.AcceptorRole)...)
+		load.Stop()
+		c.CheckAlive(c.IDs(paxos.AcceptorRole)...)
+		c.start(c.IDs(paxos.AcceptorRole)...)
+		c.recovers(h)
+	})
+}
+
+// All ten killed at once under load.
+func TestAllTenKilledUnderLoad(t *testing.T) {
+	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+		h := history.New("value-")
+		load := c.StartSenders(h, 8)
+		c.Within(5*time.Second, "500 values are in", func() bool { return h.Count(history.Acknowledged) >= 500 })
+		c.kill()
+		load.Stop()
+		c.start()
+		c.recovers(h)
+	})
+}
+
+// recovers waits for the first success with no human help, and judges.
+func (c *driver) recovers(h *history.History) {
+	c.t.Helper()
+	c.Within(5*time.Second, "sends succeed after the restart", func() bool { return c.SendOne(h, "client1") })
+	c.CheckSends(h)
+}
+
+// A new disk does not vote in the place of a lost one before the log says so; a second init changes nothing.
+func TestALostDiskNeverVotes(t *testing.T) {
+	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+		var before client.Health
+		if !c.Get("acceptor2", "/health", &before) {
+			t.Fatal("acceptor2 has no /health")
+		}
+		for _, id := range c.IDs(paxos.AcceptorRole) {
+			c.initIsRefused(id, before.Cluster)
+		}
+		c.lose("acceptor1")
+		var h client.Health
+		c.Within(2*time.Second, "acceptor1 knows that its disk is lost", func() bool {
+			return c.Get("acceptor1", "/health", &h) && h.Status == "waiting" && h.Cluster == before.Cluster
+		})
+		t.Logf("acceptor1: %s", h.Why)
+		c.kill("acceptor3")
+		if f, _, p := c.Send("client1", "with a lost disk", harness.SendTimeout); f == history.Acknowledged {
+			t.Errorf("a lost disk voted: %+v", p)
+		}
+		c.initIsRefused("acceptor1", before.Cluster)
+	})
+}
+
+func (c *driver) initIsRefused(id paxos.NodeID, cluster paxos.ClusterID) {
+	c.t.Helper()
+	status, b, err := c.Post(id, "/init", struct{}{})
+	c.must(err)
+	var m struct{ Progress, Current string }
+	if err := json.Unmarshal(b, &m); err != nil || m.Progress != "already" || m.Current != cluster.String() {
+		c.t.Errorf("a second init at %s: %d %s", id, status, b)
+	}
+}

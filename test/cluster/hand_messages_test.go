@@ -1,0 +1,251 @@
+//go:build full
+
+package cluster
+
+import (
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/support/harness"
+	"paxos/test/support/testcluster"
+)
+
+// student sends messages by hand to a cluster whose nodes it also restarts.
+type student struct {
+	*harness.Student
+	*driver
+	dice *rand.Rand
+}
+
+// asStudent runs a test on ten nodes and on three machines.
+func asStudent(t *testing.T, seed uint64, test func(*testing.T, *student)) {
+	t.Parallel()
+	for name, o := range map[string]testcluster.Options{"ten nodes": {}, "three machines": {Machines: 3}} {
+		t.Run(name, func(t *testing.T) {
+			drive(t, o, func(t *testing.T, c *driver) {
+				s := &student{c.NewStudent(), c, rand.New(rand.NewPCG(seed, 0))}
+				test(t, s)
+				s.CheckAll(func() (int, string) { return c.ctl("audit") })
+			})
+		})
+	}
+}
+
+// valueThatSends returns a value that appends text to the log of values.
+func valueThatSends(session paxos.SessionID, admitted paxos.Slot, text string) paxos.Value {
+	return paxos.Value{Commands: []paxos.Command{
+		{Session: session, Sequence: 1, Admitted: admitted, Body: kv.Encode(kv.Open{})},
+		{Session: session, Sequence: 2, Admitted: admitted, Body: kv.Append(text)}}}
+}
+
+// round plays both phases by the rules at a quorum, and returns the value that it had chosen in slot. It proposes
+// wish if it may. A proposer may overtake it, so it tries until it succeeds.
+func (s *student) round(quorum []paxos.NodeID, slot paxos.Slot, wish paxos.Value) (chosen paxos.Value) {
+	var refusal []byte
+	err := harness.Until(s.t.Context(), harness.Patience, "a round by hand succeeds", func() bool {
+		promise, _ := s.Look()
+		b, best := harness.Above(promise), paxos.Entry{Value: wish}
+		for _, id := range quorum {
+			m, ok := harness.Ask[paxos.Promise](s.Student, id, paxos.Prepare{Ballot: b, First: slot})
+			if !ok {
+				return false
+			}
+			if len(m.Entries) > 0 && m.Entries[0].Slot == slot && best.Ballot.Less(m.Entries[0].Ballot) {
+				best = m.Entries[0]
+			}
+		}
+		chosen = best.Value
+		return !slices.ContainsFunc(quorum, func(id paxos.NodeID) bool {
+			var status int
+			status, refusal = s.Tell(id, harness.Proposal(b, slot, chosen), false)
+			return status != http.StatusOK
+		})
+	})
+	if err != nil {
+		s.t.Fatalf("%v; the last answer to an Accept: %s", err, refusal)
+	}
+	return chosen
+}
+
+// refuses sends a message until it is refused with this rule. A proposer may interfere, and cause another refusal.
+func (s *student) refuses(rule string, to paxos.NodeID, message func() paxos.Message) {
+	s.t.Helper()
+	s.Await(harness.Patience, "a refusal with the rule "+rule, func() bool {
+		status, body := s.Tell(to, message(), false)
+		if status/100 == 2 {
+			s.t.Fatalf("%s does not refuse what breaks the rule %s: %d %s", to, rule, status, body)
+		}
+		return status == http.StatusConflict && strings.Contains(string(body), rule)
+	})
+}
+
+func (s *student) restart(id paxos.NodeID, meanwhile func()) {
+	s.kill(id)
+	meanwhile()
+	s.start(id)
+	s.AwaitAnswer(id, "/health", http.StatusOK, "")
+}
+
+func TestHandMessagesThatBreakARuleAreRefused(t *testing.T) {
+	asStudent(t, 1, func(t *testing.T, s *student) {
+		late := s.Acceptors[2]
+		s.restart(late, s.Write)
+		chosen := s.LastSlot // late has missed it, unless a new leader has proposed it again
+		noOp := paxos.Value{}
+		for _, id := range s.Acceptors {
+			s.refuses("prepare-first", id, func() paxos.Message {
+				return harness.Proposal(paxos.Ballot{Number: 1000, Proposer: "me", Start: 1}, chosen, noOp)
+			})
+		}
+		s.refuses("value-rule", late, func() paxos.Message {
+			promise, _ := s.Look()
+			for _, id := range s.Acceptors {
+				s.Tell(id, paxos.Prepare{Ballot: harness.Above(promise), First: chosen}, false)
+			}
+			return harness.Proposal(harness.Above(promise), chosen, noOp)
+		})
+		s.Write()
+		s.refuses("own-ballot", late, func() paxos.Message {
+			promise, unused := s.Look()
+			return harness.Proposal(promise, unused, noOp)
+		})
+		s.refuses("true-vote", s.IDs(paxos.LearnerRole)[0], func() paxos.Message {
+			m, _ := harness.Ask[paxos.Surveyed](s.Student, late, paxos.Survey{})
+			return paxos.Learn{Store: m.Store, Life: m.Life,
+				Votes: []paxos.Vote{{Slot: chosen, Ballot: m.Promise, Digest: noOp.Digest(), Value: &noOp}}}
+		})
+
+		// A round by the rules works, and a second proposer has to adopt its value.
+		var slot paxos.Slot
+		var blue paxos.Value
+		s.Await(harness.Patience, "blue is chosen", func() bool {
+			_, slot = s.Look()
+			blue = valueThatSends(7, slot, "blue")
+			return s.round(s.Acceptors[:2], slot, blue).Digest() == blue.Digest()
+		})
+		if got := s.round(s.Acceptors[1:], slot, valueThatSends(8, slot, "red")); got.Digest() != blue.Digest() {
+			t.Errorf("the second proposer chose %+v", got)
+		}
+		s.AwaitAnswer(s.IDs(paxos.ClientRole)[0], "/read", http.StatusOK, `"value":"blue"`)
+	})
+}
+
+// The first slots of a log hold the learners' own commands, which a person must not invent, but has to adopt.
+func TestHandMessagesAdoptEverySlotOfALog(t *testing.T) {
+	asStudent(t, 1, func(t *testing.T, s *student) {
+		_, unused := s.Look()
+		ofLearner := func(c paxos.Command) bool { return c.Session == 0 }
+		var adopted []paxos.Command
+		for slot := paxos.Slot(1); slot < unused; slot++ {
+			adopted = append(adopted, s.round(s.Acceptors, slot, paxos.Value{}).Commands...)
+		}
+		if !slices.ContainsFunc(adopted, ofLearner) {
+			t.Errorf("no command of a learner was adopted: %+v", adopted)
+		}
+	})
+}
+
+// PAXOS_TEST_SEED replays a seed's choices, though not the timing of the nodes.
+func TestHandMessagesAtRandomLoseNoWrite(t *testing.T) {
+	steps, seed := 40, uint64(1)
+	if harness.Long() {
+		steps, seed = 1500, rand.Uint64()
+	}
+	if given, err := strconv.ParseUint(os.Getenv("PAXOS_TEST_SEED"), 10, 64); err == nil {
+		seed = given
+	}
+	asStudent(t, seed, func(t *testing.T, s *student) {
+		t.Logf("seed %d", seed)
+		for step := 0; step < steps && !t.Failed(); step++ {
+			switch step % 10 {
+			case 3:
+				s.restart(pick(s.dice, s.IDs("")...), s.playAtRandom)
+			case 6: // an acceptor misses a slot
+				s.restart(pick(s.dice, s.Acceptors...), s.Write)
+			case 8:
+				s.Write()
+				s.restart(s.leader(), s.playAtRandom)
+			case 0, 4:
+				s.Write()
+			}
+			s.playAtRandom()
+		}
+		_, unused := s.Look()
+		s.round(s.Acceptors[:2], unused, paxos.Value{})
+		t.Logf("%d writes; answers: %v", len(s.Written), s.Answers)
+	})
+}
+
+func pick[T any](dice *rand.Rand, from ...T) T { return from[dice.IntN(len(from))] }
+
+// playAtRandom prepares one ballot at some acceptors, and then sends Accepts and votes under it, all at once.
+func (s *student) playAtRandom() {
+	d := s.dice
+	promise, unused := s.Look()
+	next, huge := promise, harness.Above(promise)
+	next.Number, huge.Number = promise.Number+1, promise.Number+pick[paxos.Number](d, 1000, 1<<32, 1<<63)
+	higher := harness.Above(promise)
+	b := pick(d, higher, higher, higher, higher, promise, next, huge, harness.Above(paxos.Ballot{}))
+	slot := pick(d, unused, unused, unused+3, unused-1, unused-1, 1+paxos.Slot(d.Uint64N(uint64(max(unused, 1)))),
+		unused+1<<19)
+	values := []paxos.Value{{}, {}, valueThatSends(paxos.SessionID(1+d.Uint32N(1000)), unused, "red"),
+		s.oddValue(unused)}
+	for _, id := range s.Acceptors {
+		if d.IntN(5) > 0 {
+			m, _ := harness.Ask[paxos.Promise](s.Student, id, paxos.Prepare{Ballot: b, First: slot})
+			for _, e := range m.Entries[:min(1, len(m.Entries))] {
+				values = append(values, e.Value)
+			}
+		}
+	}
+	var sending sync.WaitGroup
+	defer sending.Wait()
+	for range 5 {
+		to, value, binary := pick(d, s.Acceptors...), pick(d, values...), d.IntN(2) == 0
+		accept := harness.Proposal(b, slot, value)
+		accept.Chosen = pick(d, 0, 0, 0, 1, slot+1, 1<<40)
+		var m paxos.Message = accept
+		if d.IntN(5) == 0 {
+			voter, _ := harness.Ask[paxos.Surveyed](s.Student, to, paxos.Survey{})
+			voter.Life.Run += paxos.StartID(d.IntN(2)) // as if the disk were a clone
+			to, m = pick(d, s.IDs(paxos.LearnerRole)...), paxos.Learn{Store: voter.Store, Life: voter.Life,
+				Votes: []paxos.Vote{{Slot: slot, Ballot: b, Digest: value.Digest(), Value: &value}}}
+		}
+		sending.Go(func() { s.Tell(to, m, binary) })
+	}
+}
+
+// oddValue returns a value that no node would propose.
+func (s *student) oddValue(admitted paxos.Slot) paxos.Value {
+	v := valueThatSends(9, admitted, "odd")
+	switch c := &v.Commands[1]; s.dice.IntN(6) {
+	case 0:
+		v.Time = 1 << 62
+	case 1:
+		v.Began = 1
+	case 2:
+		c.Body = []byte{0xff, 0xff}
+	case 3:
+		c.Client = paxos.Keeper
+	case 4:
+		c.Body = kv.Encode(kv.Raise{Version: paxos.Reads})
+	case 5: // the name of a client service's next command
+		var h struct {
+			State struct {
+				Session paxos.SessionID `json:"session"`
+				Last    paxos.Sequence  `json:"last_sequence"`
+			}
+		}
+		s.Get(pick(s.dice, s.IDs(paxos.ClientRole)...), "/health", &h)
+		c.Session, c.Sequence = h.State.Session, h.State.Last+1
+	}
+	return v
+}

@@ -1,0 +1,78 @@
+//go:build full
+
+package cluster
+
+import (
+	"testing"
+	"time"
+
+	"paxos/paxos"
+)
+
+func TestReadsWithTheLeaderKilled(t *testing.T) {
+	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+		c.CheckReadsThrough("leader killed", c.leader, func(id paxos.NodeID) { c.kill(id) },
+			func(id paxos.NodeID) { c.start(id) })
+	})
+}
+
+// With no proposer at all nothing new can be chosen, and what was accepted and
+// not chosen cannot be finished: then reads are refused, and never stale.
+func TestReadsWithoutAnyProposer(t *testing.T) {
+	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+		r := c.StartLadders(4, 2)
+		r.During(time.Second, "before")
+		c.cluster.Isolate(c.cluster.With(paxos.ProposerRole)...)
+		got := r.During(3*time.Second, "all proposers cut off")
+		c.cluster.Heal()
+		after := r.During(2*time.Second, "after")
+		r.Stop()
+		if got.Reads+got.Refusals < 16 || after.Reads < 100 || after.Writes < 10 {
+			t.Errorf("too little happened: %+v, then %+v", got, after)
+		}
+		c.AwaitEqualStates()
+	})
+}
+
+// With a quorum of acceptors gone, a learner cannot know what was acknowledged.
+func TestReadsWithoutAQuorum(t *testing.T) {
+	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+		r := c.StartLadders(4, 2)
+		r.During(time.Second, "before")
+		c.cluster.Isolate(c.hosts("acceptor1", "acceptor2")...)
+		// A question may be on its way back.
+		r.During(time.Second, "two acceptors cut off")
+		got := r.During(2*time.Second, "two acceptors cut off")
+		c.cluster.Heal()
+		after := r.During(2*time.Second, "after")
+		r.Stop()
+		if got.Reads != 0 || got.Refusals < 8 {
+			t.Errorf("without a quorum %d reads were answered and %d refused", got.Reads, got.Refusals)
+		}
+		if after.Reads < 100 || after.Writes < 10 {
+			t.Errorf("too little happened afterwards: %+v", after)
+		}
+		c.AwaitEqualStates()
+	})
+}
+
+// A leader that is cut off from the acceptors goes on to talk with clients and
+// learners, and believes for a while that it leads.
+func TestReadsWithTheLeaderCutOff(t *testing.T) {
+	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+		c.CheckReadsThrough("leader cut off", c.leader, func(id paxos.NodeID) {
+			for _, acceptor := range c.cluster.With(paxos.AcceptorRole) {
+				c.cluster.Cut(c.host(id), acceptor)
+				c.cluster.Cut(acceptor, c.host(id))
+			}
+			c.Within(2*time.Second, "the one that is cut off knows it", func() bool {
+				var l struct {
+					Leading   bool `json:"leading"`
+					Answering int  `json:"answering"`
+				}
+				return c.Get(id, "/leader", &l) && !l.Leading && l.Answering == 0
+			})
+			c.Within(2*time.Second, "another one leads", func() bool { return c.leader() != id })
+		}, func(paxos.NodeID) { c.cluster.Heal() })
+	})
+}

@@ -1,0 +1,127 @@
+//go:build full
+
+package cluster
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal"
+	"paxos/kv"
+	"paxos/paxos"
+	"paxos/test/support/harness"
+)
+
+// forgedState is a state in which some bytes are others.
+type forgedState struct {
+	*kv.View
+	old, new string
+}
+
+// WriteTo implements paxos.State.
+func (f forgedState) WriteTo(w io.Writer) (int64, error) {
+	var b bytes.Buffer
+	if _, err := f.View.WriteTo(&b); err != nil {
+		return 0, err
+	}
+	if bytes.Count(b.Bytes(), []byte(f.old)) == 0 || len(f.old) != len(f.new) {
+		return 0, fmt.Errorf("%q is not in the state", f.old)
+	}
+	n, err := w.Write(bytes.ReplaceAll(b.Bytes(), []byte(f.old), []byte(f.new)))
+	return int64(n), err
+}
+
+// flip alters the last snapshot of a learner that does not run, as a memory that
+// flipped a bit before it was written would have done: checksums are right, and
+// the state is wrong.
+func (c *driver) flip(id paxos.NodeID, old, new string) {
+	c.t.Helper()
+	disk, dir := c.host(id).Disk, c.host(id).Dir(paxos.LearnerRole)
+	stored, _, err := wal.ReadIdentity(disk, dir)
+	c.must(err)
+	var settings = paxos.Seeds{Acceptors: c.IDs(paxos.AcceptorRole), Learners: c.IDs(paxos.LearnerRole)}
+	opts := snapshot.Options{FS: disk, Dir: dir, Cluster: stored.Cluster,
+		Decode: func(r io.Reader) (paxos.State, error) { return kv.Read(r) }}
+	k, found, err := snapshot.Open(opts)
+	c.must(err)
+	c.must(k.Close())
+	view, ok := found.State.(*kv.View)
+	if !ok {
+		c.t.Fatalf("%s has no snapshot", id)
+	}
+	for _, name := range c.files(id, ".snapshot") {
+		c.must(disk.Remove(name))
+	}
+	k, _, err = snapshot.Open(opts)
+	c.must(err)
+	_, err = k.Do(paxos.SaveSnapshot{Cluster: opts.Cluster, Config: settings.Stamp(),
+		State: forgedState{view, old, new}})
+	c.must(err)
+	c.must(k.Close())
+}
+
+// A learner whose state is not that of the others stops and says so; the others
+// go on.
+func TestALearnerWithAnotherStateStops(t *testing.T) {
+	o := nodesWith("--snapshot-bytes=16384")
+	o.Nodes = map[paxos.RoleName]int{paxos.LearnerRole: 3}
+	drive(t, o, func(t *testing.T, c *driver) {
+		ctx, to := harness.Context(t), c.Store()
+		_, err := to.Put(ctx, "precious", "the right value of it")
+		c.must(err)
+		c.Within(5*time.Second, "all have the same last snapshot", func() bool {
+			_, err := to.Put(ctx, "filler", strings.Repeat("f", 1000))
+			c.must(err)
+			return c.sameSnapshots()
+		})
+		c.kill("learner2")
+		c.flip("learner2", "the right value of it", "the wrong value of it")
+		c.start("learner2")
+		c.Within(5*time.Second, "learner2 stops", func() bool { return !c.host("learner2").Running() })
+		hint := fmt.Sprint(c.host("learner2").Wait())
+		t.Logf("learner2: %s", hint)
+		if !strings.Contains(hint, "this one is wrong") {
+			t.Errorf("learner2 does not say why: %q", hint)
+		}
+		c.CheckAlive("learner2")
+		for _, id := range []paxos.NodeID{"learner1", "learner3"} {
+			got, err := c.Store(id).Get(ctx, "precious")
+			if err != nil || got.Text() != "the right value of it" {
+				t.Errorf("%s: %q %v", id, got.Text(), err)
+			}
+		}
+		// With a new directory it comes back.
+		c.lose("learner2")
+		c.Within(10*time.Second, "learner2 is back with the right state", func() bool {
+			got, err := c.Store("learner2").Get(ctx, "precious")
+			if errors.Is(err, client.ErrUnavailable) {
+				return false
+			}
+			return err == nil && got.Text() == "the right value of it"
+		})
+		c.AwaitEqualStates()
+	})
+}
+
+// sameSnapshots reports whether all learners have the same snapshots on disk.
+func (c *driver) sameSnapshots() bool {
+	var first []string
+	for n, id := range c.IDs(paxos.LearnerRole) {
+		found := c.files(id, ".snapshot")
+		if n == 0 {
+			first = found
+		}
+		if len(found) == 0 || !slices.Equal(first, found) {
+			return false
+		}
+	}
+	return true
+}

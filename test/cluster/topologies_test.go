@@ -1,0 +1,200 @@
+//go:build full
+
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/paxos"
+	"paxos/sim/topology"
+	"paxos/test/support/harness"
+	"paxos/test/support/history"
+	"paxos/test/support/memnet"
+)
+
+const (
+	// topologyTimeout is the election timeout of these clusters.
+	topologyTimeout = time.Second
+	// writesPerStep is how many writes are chosen before each step of a topology.
+	writesPerStep = 20
+)
+
+// topologyRun is a cluster, and the record of what it did.
+type topologyRun struct {
+	*driver
+	history *history.History
+	mu      sync.Mutex // guards record
+	record  tale
+}
+
+// Within four election timeouts of the last cut, a proposer that is connected to a quorum has won an election, and a
+// write that began after the election is acknowledged. For ten more, nobody else wins one, and writes go on. A leader
+// that keeps its quorum is never deposed.
+func TestAQuorumConnectedProposerLeadsAndGoesOnToLead(t *testing.T) {
+	sums := newTopologySums()
+	t.Cleanup(func() { sums.keep(t) })
+	run := func(name string, top topology.Topology, cut memnet.Link) {
+		o := nodesWith("--election-timeout=" + topologyTimeout.String())
+		o.Nodes = map[paxos.RoleName]int{
+			paxos.ProposerRole: top.Proposers, paxos.AcceptorRole: top.Acceptors, paxos.ClientRole: 1,
+		}
+		t.Run(name, func(t *testing.T) {
+			drive(t, o, func(t *testing.T, c *driver) {
+				r := &topologyRun{driver: c, history: history.New("value-")}
+				sums.add(name, top, r.play(t, top, cut))
+			})
+		})
+	}
+	for _, top := range topology.All() {
+		run(top.Name, top, memnet.Link{Cut: true})
+		// While TCP's acknowledgements pass, the acceptors keep hearing a leader that does not hear them.
+		if top.Name == "deaf-leader" || top.Name == "half-deaf-leader" {
+			run(top.Name+"-to-words", top, memnet.Link{DropsFrom: 1})
+		}
+	}
+}
+
+// play cuts a cluster's network along a topology and judges what comes of it.
+func (c *topologyRun) play(t *testing.T, top topology.Topology, fault memnet.Link) (v electionVerdict) {
+	ctx, stop := context.WithCancel(context.Background())
+	var busy sync.WaitGroup
+	for _, id := range c.IDs(paxos.ProposerRole) {
+		busy.Go(func() { c.watch(ctx, id) })
+	}
+	load := harness.NewLoad(t)
+	for range 4 {
+		tick := time.Tick(40 * time.Millisecond)
+		load.Go(func(int) error {
+			c.send()
+			<-tick
+			return nil
+		})
+	}
+	defer busy.Wait()
+	defer stop()
+	leader := c.settled()
+	top = top.LedBy(leader)
+	var cut time.Time
+	for n, step := range top.Steps {
+		c.moreWrites(writesPerStep)
+		if now := c.leader(); now != leader {
+			t.Fatalf("before step %d of %d %s leads, it was %s, which has a quorum: %v",
+				n+1, len(top.Steps), now, leader, c.told().events)
+		}
+		for _, l := range step {
+			c.cluster.SetLink(c.host(l.From), c.host(l.To), fault)
+		}
+		cut = time.Now()
+	}
+	connected := top.QuorumConnected()
+	c.cluster.Sleep(leadsWithin * topologyTimeout)
+	v = judgeTale(c.told(), cut, connected, leader, topologyTimeout)
+	c.cluster.Sleep(time.Until(cut.Add(v.led + staysFor*topologyTimeout)))
+	c.cluster.Heal()
+	healed := c.Await(20*time.Second, "after the healing all proposers hear all acceptors", c.allHear)
+	c.moreWrites(writesPerStep)
+	stop()
+	load.Stop()
+	busy.Wait()
+	v = judgeTale(c.told(), cut, connected, leader, topologyTimeout)
+	for _, w := range v.wrong {
+		t.Error(w)
+	}
+	t.Logf("led by %s; %s leads after %v, the first write after %v; %d elections",
+		leader, v.settled.Node, v.led, v.wrote, v.elections)
+	t.Logf("then %d writes, the longest gap %v; whole again after %v", v.written, v.gap, healed)
+	c.CheckLog(c.history, 20*time.Second)
+	return v
+}
+
+// told returns a copy of the tale so far.
+func (c *topologyRun) told() tale {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return tale{slices.Clone(c.record.events), slices.Clone(c.record.writes)}
+}
+
+func (c *topologyRun) moreWrites(n int) {
+	c.t.Helper()
+	had := c.history.Count(history.Acknowledged)
+	c.Await(10*topologyTimeout, "writes are acknowledged", func() bool {
+		return c.history.Count(history.Acknowledged) >= had+n
+	})
+}
+
+// allHear reports whether each proposer is answered by every acceptor.
+func (c *topologyRun) allHear() bool {
+	for _, id := range c.IDs(paxos.ProposerRole) {
+		var l client.Leader
+		if !c.Get(id, "/leader", &l) || l.Answering != len(c.IDs(paxos.AcceptorRole)) {
+			return false
+		}
+	}
+	return true
+}
+
+// settled waits until one proposer leads and all others follow it: at the start
+// several may campaign at once, and the last of them leads.
+func (c *topologyRun) settled() (id paxos.NodeID) {
+	c.t.Helper()
+	c.Await(20*topologyTimeout, "all proposers follow one", func() bool {
+		id = ""
+		for n, p := range c.IDs(paxos.ProposerRole) {
+			var l client.Leader
+			if !c.Get(p, "/leader", &l) || l.Leader == "" || l.Phase == "preparing" ||
+				n > 0 && l.Leader != id || l.Leading != (l.Leader == p) {
+				return false
+			}
+			id = l.Leader
+		}
+		return true
+	})
+	return id
+}
+
+// send sends one value and notes what came of it.
+func (c *topologyRun) send() {
+	begun := time.Now()
+	if fate, _ := c.SendNext(c.history, "client1", "1s"); fate == history.Acknowledged {
+		c.mu.Lock()
+		c.record.writes = append(c.record.writes, timedWrite{begun, time.Now()})
+		c.mu.Unlock()
+	}
+}
+
+// watch gathers a proposer's elections until ctx ends.
+func (c *topologyRun) watch(ctx context.Context, id paxos.NodeID) {
+	ticker := time.NewTicker(100 * time.Millisecond)
+	defer ticker.Stop()
+	since := paxos.Number(0)
+	for more := true; more; {
+		select {
+		case <-ctx.Done():
+			more = false // once more, for what came last
+		case <-ticker.C:
+		}
+		var page struct {
+			Events     []client.Event
+			Last, Lost paxos.Number
+		}
+		if !c.Get(id, fmt.Sprintf("/view-logs?kind=elected,stepped-down&limit=10000&since=%d", since), &page) {
+			if !more {
+				c.t.Errorf("%s does not tell of its elections", id)
+			}
+			continue
+		}
+		if page.Lost > 0 {
+			c.t.Errorf("%s: %d events were lost", id, page.Lost)
+		}
+		since = page.Last
+		c.mu.Lock()
+		c.record.events = append(c.record.events, page.Events...)
+		c.mu.Unlock()
+	}
+}

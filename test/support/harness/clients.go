@@ -1,0 +1,103 @@
+package harness
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+	"paxos/test/support/users"
+)
+
+// Patience is long enough for a write to outlive whatever a test breaks.
+const Patience = 90 * time.Second
+
+// Context returns a context that ends after Patience, or after the cleanups that the test registers later.
+func Context(t testing.TB) context.Context {
+	ctx, cancel := context.WithTimeout(context.Background(), Patience)
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// Connect sets the transport of single requests, and the function that returns the options of each Store.
+func (a *API) Connect(transport http.RoundTripper, userOptions func() []client.Option) {
+	a.HTTP = &http.Client{Timeout: 20 * time.Second, Transport: userTransport{transport, a}}
+	a.userOptions = userOptions
+}
+
+// userTransport asks for keys and values as the user, if there is one, and for all else as the operator.
+type userTransport struct {
+	next http.RoundTripper
+	api  *API
+}
+
+func (u userTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	first, _, _ := strings.Cut(r.URL.Path[1:], "/")
+	if u.api.Authorization != "" && slices.Contains([]string{"kv", "txn", "watch", "send", "get-values"}, first) {
+		r = r.Clone(r.Context())
+		r.Header.Set("Authorization", u.api.Authorization)
+	}
+	return u.next.RoundTrip(r)
+}
+
+// Store returns the user's Go client of these nodes, or else of all client services. Call Connect first.
+func (a *API) Store(ids ...paxos.NodeID) *client.Client {
+	a.t.Helper()
+	return a.StoreWith(ids, a.userOptions()...)
+}
+
+// StoreWith is Store with other options than the user's.
+func (a *API) StoreWith(ids []paxos.NodeID, options ...client.Option) *client.Client {
+	a.t.Helper()
+	if len(ids) == 0 {
+		ids = a.IDs(paxos.ClientRole)
+	}
+	var addresses []string
+	for _, id := range ids {
+		addresses = append(addresses, a.At(id, ""))
+	}
+	s, err := client.New(addresses, options...)
+	testutil.Must(a.t, err)
+	a.t.Cleanup(s.Close)
+	return s
+}
+
+// EnableUsers adds a user who may access the keys with these prefixes. Later requests are that user's.
+func (a *API) EnableUsers(operator *client.Client, prefixes ...string) {
+	a.t.Helper()
+	testutil.Must(a.t, users.Enable(Context(a.t), operator, prefixes...))
+	a.Authorization = client.Basic(users.Name, users.Password)
+	// A node may refuse the first request after the change, and the Go client sends it again.
+	for _, id := range append(a.IDs(paxos.LearnerRole), a.IDs(paxos.ClientRole)...) {
+		if who, err := a.Store(id).Auth(Context(a.t)); err != nil || who.User != users.Name {
+			a.t.Fatalf("%s takes the user for %+v: %v", id, who, err)
+		}
+	}
+}
+
+// Stores returns n Go clients, which are spread over the client services.
+func (a *API) Stores(n int) []*client.Client {
+	clients := a.IDs(paxos.ClientRole)
+	list := make([]*client.Client, n)
+	for i := range list {
+		list[i] = a.Store(clients[i%len(clients)], clients[(i+1)%len(clients)])
+	}
+	return list
+}
+
+// Call returns the status of a request, 0 if there was no answer.
+func (a *API) Call(method string, id paxos.NodeID, path, body string) int {
+	request, err := http.NewRequest(method, a.At(id, path), strings.NewReader(body))
+	testutil.Must(a.t, err)
+	response, err := a.HTTP.Do(request)
+	if err != nil {
+		return 0
+	}
+	_ = response.Body.Close()
+	return response.StatusCode
+}

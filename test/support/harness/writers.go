@@ -1,0 +1,173 @@
+package harness
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"paxos/client"
+	"paxos/internal/base/sleep"
+	"paxos/paxos"
+	"paxos/test/support/history"
+	"paxos/test/support/testutil"
+)
+
+// SendTimeout is the timeout that sends ask the client service for.
+const SendTimeout = "1500ms"
+
+// StartSenders starts n workers that send values through all client services in turn.
+func (a *API) StartSenders(h *history.History, n int) *Load {
+	load, clients := a.newLoad(), a.IDs(paxos.ClientRole)
+	for i := range n {
+		load.Go(func(turn int) error {
+			a.SendNext(h, clients[(i+turn)%len(clients)], SendTimeout)
+			return nil
+		})
+	}
+	return load
+}
+
+// SendOne sends the next value of h, and reports whether it was acknowledged.
+func (a *API) SendOne(h *history.History, id paxos.NodeID) bool {
+	fate, _ := a.SendNext(h, id, SendTimeout)
+	return fate == history.Acknowledged
+}
+
+// CheckSends checks the learners' logs against h. They have a bound of 10 s to agree.
+func (a *API) CheckSends(h *history.History) {
+	a.t.Helper()
+	a.CheckLog(h, a.limit(10*time.Second))
+}
+
+// Counters is a load of writers that each increment their own key with the Go client. Any error fails the test, and
+// so does an increment that is lost or applied twice.
+type Counters struct {
+	*Load
+	api *API
+
+	mu      sync.Mutex
+	writes  int
+	longest time.Duration
+}
+
+// StartCounters starts eight writers of keys with a prefix, and waits for their first writes.
+func (a *API) StartCounters(prefix string) *Counters {
+	l := &Counters{Load: a.newLoad(), api: a}
+	for i, to := range a.Stores(8) {
+		l.Go(func(n int) error {
+			if i == 0 {
+				defer to.Close() // so that there are handshakes all the time
+			}
+			return l.increment(to, fmt.Sprint(prefix, i), n+1)
+		})
+	}
+	l.Progress()
+	return l
+}
+
+func (l *Counters) increment(to *client.Client, key string, want int) error {
+	began := time.Now()
+	written, err := to.Increment(context.Background(), key, 1) // with the client's default of 10 s
+	if err != nil {
+		return fmt.Errorf("increment %s: %w", key, err)
+	}
+	if got := written.Key.Text(); got != fmt.Sprint(want) {
+		return fmt.Errorf("%s is %s after %d increments", key, got, want)
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.writes, l.longest = l.writes+1, max(l.longest, time.Since(began))
+	return nil
+}
+
+// Progress waits for more writes than can be under way.
+func (l *Counters) Progress() {
+	count := func() int {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		return l.writes
+	}
+	for before := count(); count() < before+20; sleep.For(context.Background(), 5*time.Millisecond) {
+		if l.api.t.Failed() {
+			l.api.t.FailNow()
+		}
+	}
+}
+
+// End waits for further writes, and stops the writers.
+func (l *Counters) End(what string) {
+	l.api.t.Helper()
+	l.Progress()
+	l.Stop()
+	if !l.api.t.Failed() {
+		l.api.t.Logf("%s: %d writes, 0 failed, the longest took %v", what, l.writes, l.longest.Round(time.Millisecond))
+	}
+}
+
+// CheckedLoad has writers that must not fail, and readers that must not see an old value. Both go through the
+// client services, so they outlive learners.
+type CheckedLoad struct {
+	*Counters
+	reads *Ladders
+}
+
+// StartCheckedLoad starts the writers and the readers.
+func (a *API) StartCheckedLoad() CheckedLoad {
+	own := *a // the load keeps these nodes when the members change
+	return CheckedLoad{own.StartCounters("counters/"), own.laddersAt(2, 1, a.IDs(paxos.ClientRole))}
+}
+
+// End waits for further writes, and stops the load.
+func (l CheckedLoad) End(what string) {
+	l.api.t.Helper()
+	l.Counters.End(what)
+	l.reads.Stop()
+	got := l.reads.now()
+	l.api.t.Logf("beside them %d writes, and %d reads of which none was stale; %d reads were refused", got.Writes,
+		got.Reads, got.Refusals)
+	if got.Reads == 0 {
+		l.api.t.Error("no read was answered")
+	}
+}
+
+// Written is the revision at which each key was acknowledged.
+type Written map[string]paxos.Number
+
+// PutNew writes n new keys, and adds them to written.
+func (a *API) PutNew(written Written, n int) {
+	a.t.Helper()
+	to := a.Store()
+	for range n {
+		key := fmt.Sprintf("truth/%04d", len(written))
+		w, err := to.Put(Context(a.t), key, key)
+		testutil.Must(a.t, err)
+		written[key] = paxos.Number(w.Revision)
+	}
+}
+
+// CountMissing returns how many written keys the store lacks. It must have all of them up to a revision.
+func (a *API) CountMissing(written Written, upTo paxos.Number) (missing int) {
+	a.t.Helper()
+	keys := a.Keys()
+	for key, revision := range written {
+		has := strings.Contains(keys, fmt.Sprintf(`{"Key":%q,"Value":%q}`, key, key))
+		if !has && revision <= upTo {
+			a.t.Errorf("%s of revision %d is missing; all up to %d should be there", key, revision, upTo)
+		}
+		if !has {
+			missing++
+		}
+	}
+	a.t.Logf("%d of %d acknowledged keys are missing", missing, len(written))
+	return missing
+}
+
+// CheckWritten fails the test if an acknowledged key is missing.
+func (a *API) CheckWritten(written Written) {
+	a.t.Helper()
+	if missing := a.CountMissing(written, 0); missing > 0 {
+		a.t.Errorf("%d keys are missing", missing)
+	}
+}
