@@ -10,7 +10,7 @@ import (
 )
 
 // Cut cuts links: all at each host in the same moment, and the hosts one shortly
-// after the other. Cut twice is cut, in the manner of the last time.
+// after the other. Cut twice is cut.
 func (w *World) Cut(links ...Link) error { return w.change(links, true) }
 
 // Heal ends the cuts of links, all if none is named; what is whole stays whole.
@@ -40,13 +40,13 @@ func (w *World) change(links []Link, cut bool) error {
 	defer w.mu.Unlock()
 	changed := map[string]bool{}
 	for _, l := range links {
-		if old, is := w.cut[l.way()]; is == cut && (old == l || !cut) {
+		if w.cut[l] == cut {
 			continue
 		}
 		if changed[l.To] = true; cut {
-			w.cut[l.way()] = l
+			w.cut[l] = true
 		} else {
-			delete(w.cut, l.way())
+			delete(w.cut, l)
 		}
 	}
 	// Side by side, so that the network breaks as nearly at once as it can.
@@ -66,16 +66,8 @@ func (w *World) setRules(host string) error {
 	var rules strings.Builder
 	rules.WriteString("*filter\n:INPUT ACCEPT\n:FORWARD ACCEPT\n:OUTPUT ACCEPT\n")
 	for _, from := range w.hosts {
-		l, is := w.cut[Link{From: from, To: host}]
-		source := "-A INPUT -s " + w.Address(from).String()
-		switch {
-		case is && l.Port != 0:
-			fmt.Fprintf(&rules, "%s -p tcp --dport %d -j DROP\n%[1]s -p udp --dport %[2]d -j DROP\n", source, l.Port)
-		case is && l.KeepsAcks:
-			// Whatever is written to a stream ends with a packet that has PSH.
-			rules.WriteString(source + " -p tcp --tcp-flags PSH PSH -j DROP\n" + source + " -p udp -j DROP\n")
-		case is:
-			rules.WriteString(source + " -j DROP\n")
+		if w.cut[Link{From: from, To: host}] {
+			fmt.Fprintf(&rules, "-A INPUT -s %s -j DROP\n", w.Address(from))
 		}
 	}
 	rules.WriteString("COMMIT\n")

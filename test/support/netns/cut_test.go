@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"paxos/test/support/netns"
 	"paxos/test/support/testutil"
 )
 
@@ -71,71 +70,10 @@ func TestACutStopsOneWayAndOneHostOnly(t *testing.T) {
 	testutil.Must(t, w.Heal())
 	check("all healed", "one", "two", true)
 	check("all healed", "two", "one", true)
-	testutil.Must(t, w.Cut(netns.Link{From: "one", To: "two", KeepsAcks: true}))
-	check("cut for what is said", "one", "two", false)
-	testutil.Must(t, w.Heal(link("one", "two")))
-	check("healed again", "one", "two", true)
 	testutil.Must(t, w.Cut(around("two", "one", "three")...))
 	check("isolated", "three", "two", false)
 	check("isolated", "two", "three", false)
 	check("isolated", "one", "three", true)
-}
-
-// A stream goes one way for ever only if its confirmations pass.
-func TestACutThatKeepsAcksSilencesOneSideOfAStream(t *testing.T) {
-	w := world(t, "one", "two")
-	_, heard := part(t, w, "two", "drain")
-	heard.Scan()
-	say, answers := part(t, w, "one", "pour "+w.Address("two").String()+":7001")
-	got := make(chan string, 1000)
-	go func() {
-		for heard.Scan() {
-			got <- heard.Text()
-		}
-	}()
-	answered := make(chan string, 1000)
-	go func() {
-		for answers.Scan() {
-			answered <- answers.Text()
-		}
-	}()
-	number := 0
-	// lines says some, one after the other has arrived, and reports how many did.
-	lines := func(most int, patience time.Duration) int {
-		for n := range most {
-			number++
-			_, err := fmt.Fprintln(say, number)
-			testutil.Must(t, err)
-			select {
-			case text := <-got:
-				if text != fmt.Sprint(number) {
-					t.Fatalf("two hears %q, not %d", text, number)
-				}
-			case <-time.After(patience):
-				return n
-			}
-		}
-		return most
-	}
-	if n := lines(100, 10*time.Second); n != 100 || <-answered != "heard" {
-		t.Fatalf("whole: %d lines arrive", n)
-	}
-	for range 99 {
-		<-answered
-	}
-	testutil.Must(t, w.Cut(netns.Link{From: "two", To: "one", KeepsAcks: true}))
-	if n := lines(2000, 10*time.Second); n != 2000 {
-		t.Errorf("with confirmations %d of 2000 lines arrive", n)
-	}
-	if len(answered) > 0 {
-		t.Errorf("%d answers arrive", len(answered))
-	}
-	testutil.Must(t, w.Cut(link("two", "one")))
-	n := lines(5000, 2*time.Second)
-	if n == 5000 {
-		t.Error("without confirmations a stream goes on")
-	}
-	t.Logf("without confirmations %d lines arrive", n)
 }
 
 func TestAnIsolatedHostIsReachedFromOutsideOnly(t *testing.T) {

@@ -5,16 +5,13 @@
 //
 // It loses packets and does nothing else to them: it neither delays nor
 // duplicates, and it knows nothing of Paxos. It needs root, iproute2 and
-// iptables, on Linux; elsewhere New says so. Its neighbours: test/partial cuts
-// along topologies with it, test/chaos at random; sim has a network of its own,
-// made of dice.
+// iptables, on Linux; elsewhere New says so. Its neighbours: test/chaos cuts
+// links with it at random; sim and memnet are networks in memory.
 //
 // A cut drops what arrives, so a connection that stands across it is not told.
 // Over TCP a cut of one way soon silences the other one too: what is sent
 // arrives, but is never confirmed, so that after some segments nothing new
-// follows, and no new connection is made. Datagrams do go one way for ever. A
-// link that KeepsAcks loses what is said and lets confirmations pass: what the
-// other side says over TCP then goes on arriving.
+// follows, and no new connection is made. Datagrams do go one way for ever.
 package netns
 
 import (
@@ -29,14 +26,7 @@ var ErrInUse = errors.New("a living process has a world of this prefix")
 // Link is one direction between two hosts.
 type Link struct {
 	From, To string
-	// KeepsAcks lets TCP's packets without data pass when the link is cut.
-	KeepsAcks bool
-	// Port, unless 0, limits the cut to packets for this port of To, by TCP and UDP. KeepsAcks is then ignored.
-	Port int
 }
-
-// way is the direction alone.
-func (l Link) way() Link { return Link{From: l.From, To: l.To} }
 
 const mostHosts = 250
 

@@ -28,8 +28,8 @@ type World struct {
 	lock   *os.File
 	bridge *os.File // the bridge's namespace
 
-	mu  sync.Mutex    // held while rules are changed
-	cut map[Link]Link // by way
+	mu  sync.Mutex // held while rules are changed
+	cut map[Link]bool
 }
 
 // All worlds have the same addresses: none knows of another one.
@@ -83,7 +83,7 @@ func New(prefix string, hosts ...string) (*World, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &World{prefix: prefix, hosts: slices.Clone(hosts), lock: lock, cut: map[Link]Link{}}
+	w := &World{prefix: prefix, hosts: slices.Clone(hosts), lock: lock, cut: map[Link]bool{}}
 	err = w.clear()
 	if err == nil {
 		err = w.build()

@@ -34,10 +34,6 @@ func TestMain(m *testing.M) {
 		err = hear()
 	case "say":
 		err = say()
-	case "drain":
-		err = drain()
-	case "pour":
-		err = pour(value)
 	case "serve":
 		err = http.ListenAndServe(":80", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RemoteAddr) }))
 	case "world":
@@ -78,41 +74,6 @@ func say() error {
 			return err
 		}
 		if _, err := conn.WriteTo([]byte(text), address); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// drain prints the lines that arrive over one connection, and answers each.
-func drain() error {
-	l, err := net.Listen("tcp", ":7001")
-	if err != nil {
-		return err
-	}
-	fmt.Println("ready")
-	conn, err := l.Accept()
-	if err != nil {
-		return err
-	}
-	for lines := bufio.NewScanner(conn); lines.Scan(); {
-		fmt.Println(lines.Text())
-		if _, err := io.WriteString(conn, "heard\n"); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// pour sends each line over one connection, and prints the answers.
-func pour(to string) error {
-	conn, err := net.Dial("tcp", to)
-	if err != nil {
-		return err
-	}
-	go func() { _, _ = io.Copy(os.Stdout, conn) }()
-	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		if _, err := io.WriteString(conn, lines.Text()+"\n"); err != nil {
 			return err
 		}
 	}
