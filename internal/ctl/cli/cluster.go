@@ -26,10 +26,11 @@ type Cluster struct {
 	Local          *local.Cluster // nil if it is another one
 	Kube           *kube.Cluster  // nil if it is not on Kubernetes
 	Endpoints      []string
-	Secure         bool            // the nodes speak TLS
-	tlsFiles       client.TLSFiles // if Secure
-	options        []client.Option // for clients of nodes that are not on Kubernetes
-	authorization  string          // the header's value, or ""
+	Secure         bool                  // the nodes speak TLS
+	tlsFiles       client.TLSFiles       // if Secure
+	options        []client.Option       // for clients of nodes that are not on Kubernetes
+	authorization  string                // the header's value, or ""
+	awaitMembers   func([]client.Member) // waits for their names; nil on Kubernetes
 
 	// These keep requests from other clusters.
 	dial  client.DialFunc // that of a local cluster refuses strangers
@@ -84,6 +85,7 @@ func (env *Env) FindCluster(ctx context.Context) (*Cluster, error) {
 	if p.Client, err = p.ClientFor(p.Endpoints); err != nil {
 		return nil, exit.Usagef("%s: %w", given.source, err)
 	}
+	env.awaitEndpoints(ctx, p)
 	if err := given.checkPrefixes(ctx, p.Client); err != nil {
 		return nil, err
 	}
@@ -168,6 +170,9 @@ func (env *Env) Nodes(ctx context.Context, p *Cluster) ([]diagnose.Target, error
 // Gossip asks the client services for the members. If none answers, it asks the other known nodes.
 func (env *Env) Gossip(ctx context.Context, p *Cluster) (client.Members, error) {
 	found, err := p.Members(ctx)
+	if p.awaitMembers != nil {
+		p.awaitMembers(found.Members)
+	}
 	if err == nil {
 		return found, nil
 	}

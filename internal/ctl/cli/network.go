@@ -3,11 +3,60 @@ package cli
 import (
 	"context"
 	"net"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
+
+	"paxos/client"
 )
 
-const dialTimeout = time.Second
+const (
+	dialTimeout   = time.Second
+	lookupTimeout = 12 * time.Second // a resolver waits 5 s for each silent server, and has at most three
+)
 
 func (env *Env) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	return env.Network.Dial(ctx, address, dialTimeout)
+}
+
+// awaitNames looks up the hosts of addresses concurrently, so that a slow resolver does not use up the short timeouts
+// of requests: the network remembers the answers. It takes at most half of the time that ctx has left. If anyWillDo,
+// it returns at the first answer. A failed lookup is left for the dial to report.
+func (env *Env) awaitNames(ctx context.Context, addresses []string, anyWillDo bool) {
+	limit := lookupTimeout
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(deadline)/2)
+	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	var lookups sync.WaitGroup
+	for _, address := range addresses {
+		if u, _, err := (endpoints{}).parse(address); err == nil {
+			lookups.Go(func() {
+				if _, err := env.Network.Resolve(ctx, u.Hostname()); err == nil && anyWillDo {
+					cancel()
+				}
+			})
+		}
+	}
+	lookups.Wait()
+}
+
+// awaitEndpoints waits for the name of an endpoint, and makes p wait for those of the members when they are first
+// known. That wait ends with ctx, and not with the short timeout of the request that lists them.
+func (env *Env) awaitEndpoints(ctx context.Context, p *Cluster) {
+	env.awaitNames(ctx, p.Endpoints, true)
+	var done atomic.Bool
+	p.awaitMembers = func(members []client.Member) {
+		addresses := slices.Concat(env.proposers, env.acceptors)
+		for _, m := range members {
+			if m.State != "left" {
+				addresses = append(addresses, m.REST)
+			}
+		}
+		if !done.Swap(true) {
+			env.awaitNames(ctx, addresses, false)
+		}
+	}
 }
