@@ -145,10 +145,14 @@ func (l *Learner) handleChosen(from paxos.NodeID, m paxos.Chosen) {
 	if m.History.End() > l.vouching.peer.End() {
 		l.vouching.peer = m.History
 	}
-	if m.Watermark > 0 {
+	limit := l.limitFor(m.History)
+	if m.Watermark = min(m.Watermark, limit); m.Watermark > 0 {
 		l.horizon = max(l.horizon, m.Watermark-1)
 	}
 	for _, e := range m.Entries {
+		if e.Slot >= limit {
+			break
+		}
 		digest := e.Value.Digest()
 		if e.Slot < l.next {
 			if applied, kept := l.log.digest(e.Slot); kept && applied != digest {

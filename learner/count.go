@@ -17,6 +17,7 @@ type proposalID struct {
 
 func (l *Learner) handleLearn(from paxos.NodeID, m paxos.Learn) {
 	if l.checkVoter(from, m.Store, m.Life) {
+		l.vouching.sawLeader = true
 		l.countAll(paxos.StoreOf{Acceptor: from, Store: m.Store}, m.Votes)
 	}
 }

@@ -2,6 +2,7 @@ package learner
 
 import (
 	"fmt"
+	"math"
 
 	"paxos/paxos"
 )
@@ -24,6 +25,8 @@ type vouching struct {
 	peer      *paxos.History // another learner's, which a quorum has vouched for
 	offered   paxos.Era      // the last era of the history that the acceptors were last asked to keep
 	waited    int            // ticks since the history was last vouched for
+	replyTick int            // of the latest reply from any disk
+	sawLeader bool           // a new vote has arrived since the start
 }
 
 // historyReply is the rest of a disk's latest HighestIs.
@@ -72,6 +75,16 @@ func (l *Learner) trusts(h *paxos.History) bool {
 	return !h.Conflicts(l.history()) && !l.vouching.histories.Dispute(l.known.Configuration, h)
 }
 
+// limitFor returns the first slot not to take from another learner with the history h. That learner may have kept
+// running while the acceptors' disks were put back. Its history then conflicts with nothing until a leader writes. So
+// until then, and while acceptors answer, a learner takes only slots that it has heard of from them.
+func (l *Learner) limitFor(h *paxos.History) paxos.Slot {
+	if v := &l.vouching; h == nil || v.sawLeader || l.tick-v.replyTick > 2*idleQuery {
+		return math.MaxUint64
+	}
+	return l.horizon + 1
+}
+
 // needsVouching reports whether a query must start for the sake of the history.
 func (l *Learner) needsVouching() bool {
 	v := &l.vouching
@@ -101,7 +114,7 @@ func (l *Learner) noteHistory(disk paxos.StoreOf, m paxos.HighestIs, counts bool
 		m.Question < v.replies[disk].question || !counts && !m.Contradicts && !m.History.Conflicts(l.history()) {
 		return
 	}
-	v.histories[disk] = m.History
+	v.histories[disk], v.replyTick = m.History, l.tick
 	v.replies[disk] = historyReply{question: m.Question, highest: m.Slot, contradicts: m.Contradicts}
 	if !c.CanVouch(func(disk paxos.StoreOf) bool { return !l.objects(disk) }) {
 		l.failHistory(fmt.Sprintf("%d of %d acceptors have other values in these slots", c.Count(l.objects),

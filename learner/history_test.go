@@ -109,7 +109,7 @@ func TestHistoryWithANewEraWaitsForAQuorumToKeepIt(t *testing.T) {
 
 func TestHistoryOfAnotherLearnerMustContinueTheOwn(t *testing.T) {
 	d := newResumed(t, ownHistory.Eras)
-	d.report(ownHistory, 100, "a1", "a2")
+	d.report(ownHistory, 900, "a1", "a2")
 	d.tick(2 * pullTicks)
 	d.from("l2", paxos.Chosen{First: 101, Entries: []paxos.Entry{{Slot: 101}}, History: branch(81, 900)})
 	d.mustApply()

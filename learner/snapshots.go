@@ -260,7 +260,7 @@ func (l *Learner) handlePart(from paxos.NodeID, m paxos.SnapshotPart) {
 	if f == nil || f.writing || from != f.from {
 		return
 	}
-	if m.Slot < l.next || !l.trusts(m.History) {
+	if m.Slot < l.next || !l.trusts(m.History) || m.Slot >= l.limitFor(m.History) {
 		// The sender has no useful snapshot. pull will start over if needed.
 		l.snapshots.fetch = nil
 		return
