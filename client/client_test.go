@@ -16,6 +16,7 @@ import (
 	"paxos/client"
 	"paxos/paxos"
 	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // service starts a fake client service and returns its address.
@@ -279,3 +280,5 @@ func TestOutcomesAreAskedByKeyAndByName(t *testing.T) {
 		t.Errorf("asked\n%s, want\n%s", got, want)
 	}
 }
+
+func init() { testutil.SetParallel(16) }

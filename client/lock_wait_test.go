@@ -87,6 +87,7 @@ func TestWhoStopsWaitingForALockKnowsThatHeHasNone(t *testing.T) {
 
 // A service without room sends Retry-After.
 func TestAWatchComesBackWhenItIsTold(t *testing.T) {
+	t.Parallel()
 	f := newFake()
 	var refused atomic.Int64
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)

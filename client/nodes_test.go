@@ -81,6 +81,7 @@ func proposer(t *testing.T, l client.Leader) string {
 }
 
 func TestOfTwoLeadersTheHigherBallotLeads(t *testing.T) {
+	t.Parallel()
 	old := proposer(t, client.Leader{Node: "proposer1", Leader: "proposer1", Leading: true, Ballot: paxos.Ballot{Number: 3, Proposer: "proposer1"}})
 	now := proposer(t, client.Leader{Node: "proposer2", Leader: "proposer2", Leading: true, Ballot: paxos.Ballot{Number: 4, Proposer: "proposer2"}})
 	other := proposer(t, client.Leader{Node: "proposer3", Answering: 1, Needed: 2})

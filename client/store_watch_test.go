@@ -97,6 +97,7 @@ func TestHowAWatchEnds(t *testing.T) {
 }
 
 func TestALockIsKeptAndItsLossIsNoticed(t *testing.T) {
+	t.Parallel()
 	f := newFake()
 	c := connect(t, service(t, f.ServeHTTP))
 	lock, err := c.Lock(t.Context(), "l", client.TTL(time.Second), client.Owner("me"))
@@ -124,6 +125,7 @@ func TestALockIsKeptAndItsLossIsNoticed(t *testing.T) {
 }
 
 func TestALockThatCannotBeRenewedIsLostBeforeItsLeaseEnds(t *testing.T) {
+	t.Parallel()
 	f := newFake()
 	c := connect(t, service(t, f.ServeHTTP))
 	begun := time.Now()

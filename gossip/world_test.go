@@ -21,6 +21,7 @@ import (
 
 // TestMain fails the package when a stopped node leaves a goroutine behind.
 func TestMain(m *testing.M) {
+	testutil.SetParallel(16)
 	code := m.Run()
 	left := ""
 	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {

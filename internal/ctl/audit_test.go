@@ -151,7 +151,7 @@ func TestAuditSaysWhatItSawAndWhatNot(t *testing.T) {
 
 // TestAuditSeesBetweenTwoLooksWhatFalls changes a node after the first look.
 func TestAuditSeesBetweenTwoLooksWhatFalls(t *testing.T) {
-	t.Chdir(t.TempDir())
+	t.Parallel()
 	for name, c := range map[string]struct {
 		change   func(*village)
 		checkers []string

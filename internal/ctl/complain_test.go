@@ -79,7 +79,7 @@ func TestHintsCanBeFollowed(t *testing.T) {
 }
 
 func TestAWatchThatIsNeverOpenedSaysSo(t *testing.T) {
-	t.Chdir(t.TempDir())
+	t.Parallel()
 	dead := ports.Closed(t)
 	hangs := made(t, func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() })
 	for at, want := range map[string]string{

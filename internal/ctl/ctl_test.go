@@ -20,6 +20,7 @@ import (
 	"paxos/internal/ctl/inspect"
 	"paxos/paxos"
 	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // The test's own program stands in for paxosctl where a process is needed:
@@ -28,6 +29,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv("BE_PAXOSCTL") == "1" {
 		os.Exit(Main(os.Args, Streams{In: os.Stdin, Out: os.Stdout, Err: os.Stderr}))
 	}
+	testutil.CollectRarely()
 	os.Exit(m.Run())
 }
 
@@ -321,6 +323,7 @@ func TestStatusShowsEveryNodeAlsoTheSilent(t *testing.T) {
 }
 
 func TestLogsMergeAllNodesAndShowEachEventOnce(t *testing.T) {
+	t.Parallel()
 	at := nodes(t)
 	got := run(t.Context(), nil, "logs", "--endpoints", at)
 	var order []string

@@ -20,6 +20,8 @@ import (
 	"testing"
 	"time"
 
+	"golang.org/x/crypto/bcrypt"
+
 	"paxos/client"
 	"paxos/client/wire"
 	"paxos/internal/node/transport"
@@ -41,15 +43,21 @@ const (
 type guardedCluster struct {
 	*testCluster
 	authority *authority.Authority
+	issued    map[string]*tls.Config // the TLS of each caller that has a certificate
 }
 
 func newGuardedCluster(t *testing.T, flags ...string) guardedCluster {
 	t.Helper()
 	w, a := newSecureCluster(t, append(flags, "--request-timeout=10s")...)
 	w.raise(t)
-	g := guardedCluster{w, a}
+	g := guardedCluster{w, a, map[string]*tls.Config{}}
+	// The users get a hash that is quick to check. TestTheLifeOfUsers sets passwords over REST.
+	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.MinCost)
+	testutil.Must(t, err)
+	call := store.Call{Caller: store.Caller{Unaudited: true}}
 	for _, name := range []string{"root", "reader", "writer"} {
-		g.must(t, "PUT /auth/users/"+name, `{"password":"`+password+`"}`)
+		_, err := g.client.server.parts.Store.Do(t.Context(), call, kv.AddUser{Name: name, Hash: string(hash)})
+		testutil.Must(t, err)
 		g.must(t, "PUT /auth/roles/"+name, "")
 		g.must(t, "PUT /auth/users/"+name+"/roles/"+name, "")
 	}
@@ -91,19 +99,25 @@ func readAccessTable(t *testing.T) (callers []string, rows map[string][]string) 
 // proofOf gives the TLS and the header Authorization with which a caller asks a node for a path.
 func (g guardedCluster) proofOf(t *testing.T, caller string, n *testNode, path string) (*tls.Config, string) {
 	a := g.authority
+	issueOnce := func(name *url.URL, c x509.Certificate) *tls.Config {
+		key := caller + name.String()
+		if c.URIs = []*url.URL{name}; g.issued[key] == nil {
+			g.issued[key] = a.Client(a.Issue(t, c))
+		}
+		return g.issued[key]
+	}
 	switch caller {
 	case "nobody":
 		return a.Client(), ""
 	case "wrong":
 		return a.Client(), client.Basic("guest", "wrong")
 	case "expired":
-		return a.Client(a.Issue(t, x509.Certificate{URIs: []*url.URL{certs.OperatorURI(authority.Cluster, "ann")},
-			NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(-time.Minute)})), ""
+		return issueOnce(certs.OperatorURI(authority.Cluster, "ann"),
+			x509.Certificate{NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(-time.Minute)}), ""
 	case "foreign":
-		node := certs.Node{Role: paxos.ProposerRole, ID: "proposer1"}
-		return a.Client(a.Issue(t, x509.Certificate{URIs: []*url.URL{node.URI("other")}})), ""
+		return issueOnce(certs.Node{Role: paxos.ProposerRole, ID: "proposer1"}.URI("other"), x509.Certificate{}), ""
 	case "operator":
-		return a.Client(a.Operator(t, "ann")), ""
+		return issueOnce(certs.OperatorURI(authority.Cluster, "ann"), x509.Certificate{}), ""
 	case "node":
 		role := paxos.AcceptorRole
 		for _, kind := range taken[roleOf(n.id)] {
@@ -111,7 +125,8 @@ func (g guardedCluster) proofOf(t *testing.T, caller string, n *testNode, path s
 				role = paxos.ClientRole
 			}
 		}
-		return a.Client(a.Node(t, certs.Node{Role: role, ID: paxos.NodeID(role) + "2"})), ""
+		node := certs.Node{Role: role, ID: paxos.NodeID(role) + "2"}
+		return issueOnce(node.URI(authority.Cluster), x509.Certificate{}), ""
 	}
 	return a.Client(), client.Basic(caller, password)
 }
@@ -166,7 +181,7 @@ func accessRequest(t *testing.T, n *testNode, route routeKey, outcome string) *h
 
 // cellOf makes a request, and gives its cell of the table and the answer.
 func cellOf(t *testing.T, c *tls.Config, r *http.Request) (cell, answer string) {
-	conn, err := tls.Dial("tcp", r.URL.Host, c)
+	conn, err := tls.Dial("tcp", r.URL.Host, cheapHandshake(c))
 	testutil.Must(t, err) // with TLS 1.3, a client hears only later that its certificate was refused
 	defer func() { _ = conn.Close() }()
 	testutil.Must(t, conn.SetDeadline(time.Now().Add(patience)))
@@ -322,7 +337,7 @@ func TestNoRouteGivesKeysWithoutACertificate(t *testing.T) { bothWaysAlone(t, te
 func testNoRouteGivesKeys(t *testing.T) {
 	w, a := newSecureCluster(t, "--tls-require=certificates", "--request-timeout=10s")
 	w.raise(t)
-	g := guardedCluster{w, a}
+	g := guardedCluster{w, a, map[string]*tls.Config{}}
 	g.must(t, "POST /send", `{"value":"`+hidden+`"}`)
 	g.must(t, "PUT /kv/k-"+hidden, hidden)
 	_, rows := readAccessTable(t)

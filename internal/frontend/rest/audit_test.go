@@ -66,9 +66,10 @@ func TestTheAuditLogSaysWhoDidWhat(t *testing.T) { bothWaysAlone(t, testTheAudit
 func testTheAuditLogSaysWhoDidWhat(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "audit")
 	g := newGuardedCluster(t, "--audit-log", file)
+	g.must(t, "PUT /auth/users/ann", `{"password":"`+password+`"}`) // neither it nor its hash may be logged
 	service := g.client.as(g.authority.Client())
 	want := []string{"test role-grant-permission writer write k* ok 1", "test auth-enable ok 1",
-		"root POST /auth/login ok 0"}
+		"root test user-add ann ok 1", "root POST /auth/login ok 0"}
 	root := bearer(t, service, client.Basic("root", password))
 	reader, writer := client.Basic("reader", password), client.Basic("writer", password)
 	for _, s := range []struct{ login, line, body, want string }{

@@ -246,13 +246,13 @@ func (e example) text(method, address string, headers []string) string {
 
 // answerOf sends bytes and reads the head of the answer; of a HEAD, it demands
 // that no more comes.
-func answerOf(t *testing.T, address, method, text string) (*http.Response, []byte) {
+func answerOf(t *testing.T, address, method, text string, body ...byte) (*http.Response, []byte) {
 	t.Helper()
 	conn, err := net.Dial("tcp", address)
 	testutil.Must(t, err)
 	defer func() { _ = conn.Close() }()
 	testutil.Must(t, conn.SetDeadline(time.Now().Add(patience)))
-	if _, err = io.WriteString(conn, text); err != nil {
+	if _, err = (&net.Buffers{[]byte(text), body}).WriteTo(conn); err != nil {
 		t.Errorf("%.100q: it is not read: %v", text, err)
 	}
 	in := bufio.NewReader(conn)
@@ -338,7 +338,7 @@ func testEveryRouteAnswersWhoSendsTooMuch(t *testing.T) {
 		what := fmt.Sprintf("%s %s at %s", method, path, n.id)
 		head := fmt.Sprintf("%s %s HTTP/1.1\r\nHost: x\r\nContent-Length: %d\r\n", method,
 			strings.Replace(e.path, "#", "-large", 1), len(large))
-		if r, b := answerOf(t, n.address, method, head+"\r\n"+string(large)); r.StatusCode != want {
+		if r, b := answerOf(t, n.address, method, head+"\r\n", large...); r.StatusCode != want {
 			t.Errorf("%s: %d, want %d: %s", what, r.StatusCode, want, b)
 		}
 		if want != http.StatusRequestEntityTooLarge {

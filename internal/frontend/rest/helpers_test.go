@@ -50,7 +50,8 @@ import (
 const patience = 20 * time.Second
 
 func TestMain(m *testing.M) {
-	setParallelDefault()
+	testutil.SetParallel(6)
+	testutil.CollectRarely()
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) { os.Exit(code) }))
 }
 

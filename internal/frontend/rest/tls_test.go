@@ -29,8 +29,17 @@ func (n *testNode) secure(t testing.TB, s *storeconfig.Settings) {
 		asker(&tls.Config{Certificates: []tls.Certificate{own}, InsecureSkipVerify: true})
 }
 
+// cheapHandshake returns c with the fastest key exchange. It is for tests that connect anew for each request.
+func cheapHandshake(c *tls.Config) *tls.Config {
+	if c = c.Clone(); c != nil {
+		c.CurvePreferences = []tls.CurveID{tls.CurveP256}
+	}
+	return c
+}
+
 func asker(c *tls.Config) *http.Client {
-	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: c}, Timeout: patience}
+	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true, TLSClientConfig: cheapHandshake(c)},
+		Timeout: patience}
 }
 
 // newSecureCluster is one whose nodes share a certificate, which is an operator's too.

@@ -1,12 +1,9 @@
 package rest
 
 import (
-	"flag"
 	"slices"
 	"strings"
 	"testing"
-
-	"paxos/internal/base/raced"
 )
 
 // The names of the subtests for the two values of --fast-path. To run one way only, use -run '/^gin$'.
@@ -14,17 +11,6 @@ const (
 	withFastPath = "fast-path"
 	ginAlone     = "gin"
 )
-
-// parallelTests replaces the default of -parallel, which is the number of processors: these tests mostly wait.
-const parallelTests = "4"
-
-// setParallelDefault runs before the command line is parsed. With the race detector the tests compute more than they
-// wait, so the default stays.
-func setParallelDefault() {
-	if !raced.On {
-		_ = flag.Set("test.parallel", parallelTests)
-	}
-}
 
 // bothWays runs a test with the fast path and without it, in parallel with each other and with other tests.
 func bothWays(t *testing.T, test func(*testing.T)) {

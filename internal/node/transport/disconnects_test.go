@@ -93,6 +93,7 @@ func TestAProposerThatAcceptsAndHangsUpIsNotGone(t *testing.T) {
 // A host that does not answer, or has no room for more that wait to be accepted,
 // refuses nothing: to connect takes until the time is up.
 func TestAProposerThatDoesNotAnswerIsNotGone(t *testing.T) {
+	t.Parallel()
 	if (&Hub{ctx: t.Context()}).refusesConnection(fullListener(t)) {
 		t.Error("who has no room for more connections is called down")
 	}
@@ -115,6 +116,7 @@ func TestAProposerWithOneOpenAddressIsNotGone(t *testing.T) {
 }
 
 func TestAProposerWithAnotherStreamIsNotGoneUntilThatEnds(t *testing.T) {
+	t.Parallel()
 	n, m := newNode(t), &downNodes{}
 	n.hub.OnProposerDown(m.note)
 	p := newPeer(t, "proposer9", "1", "127.0.0.1:0")

@@ -23,6 +23,7 @@ import (
 const patience = 20 * time.Second
 
 func TestMain(m *testing.M) {
+	testutil.SetParallel(16)
 	goleak.VerifyTestMain(m, goleak.Cleanup(func(code int) { os.Exit(code) }))
 }
 

@@ -96,6 +96,7 @@ func TestLittleIsWrittenAtOnceAndNobodyIsWoken(t *testing.T) {
 // TestWhatAConnectionTakesInPartsArrivesWholeAndInOrder: some is written at
 // once, and the rest by the stream's goroutine, while more comes.
 func TestWhatAConnectionTakesInPartsArrivesWholeAndInOrder(t *testing.T) {
+	t.Parallel()
 	near, far := pair(t)
 	testutil.Must(t, near.(*net.TCPConn).SetWriteBuffer(16<<10))
 	var lost atomic.Uint64
