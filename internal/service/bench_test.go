@@ -30,7 +30,7 @@ type gathering struct {
 }
 
 // runOnOS runs a node in this process until the benchmark ends.
-func runOnOS(b testing.TB, role paxos.RoleName, flags []string) {
+func runOnOS(b *testing.B, role paxos.RoleName, flags []string) {
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
 	s := storeconfig.Flags(set, role)
 	testutil.Must(b, set.Parse(flags), s.Check())
