@@ -1,0 +1,5 @@
+package sim
+
+import "paxos/test/support/testutil"
+
+func init() { testutil.CollectRarely() }
