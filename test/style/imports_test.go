@@ -117,7 +117,7 @@ var owners = map[string][]string{
 	"github.com/gin-gonic/": {"internal/node/routes", "internal/http/httpio", "internal/frontend/rest",
 		"internal/frontend/rest/reads", "internal/frontend/rest/relay", "internal/frontend/rest/storeio",
 		"internal/frontend/rest/streams", "internal/frontend/rest/writes", "internal/page", "internal/service",
-		"internal/frontend/rest/services", "replica"},
+		"internal/frontend/rest/services", "replica/replicatest"},
 	"github.com/sirupsen/logrus": {"internal/base/logging", "internal/node/transport", "internal/node/routes",
 		"internal/node/assembly", "internal/http/httpbase", "internal/http/httpio", "internal/frontend/rest",
 		"internal/frontend/rest/reads", "internal/frontend/rest/writes", "internal/service", "replica"},
