@@ -201,6 +201,10 @@ func stops(t *testing.T, w *fourNodes) {
 	if code != http.StatusServiceUnavailable {
 		t.Errorf("/propose says %d", code)
 	}
+	refused := func() float64 {
+		return number(t, scrape(t, w.learner), "paxos_quorum_reads_total", `outcome="refused"`)
+	}
+	before := refused() // the nodes' own probes count too
 	code = w.learner.Do(paxos.LearnerRole, "GET /kv/key1?timeout=100ms", "").Status
 	if code != http.StatusServiceUnavailable {
 		t.Errorf("a read without a quorum: %d", code)
@@ -212,8 +216,8 @@ func stops(t *testing.T, w *fourNodes) {
 	if number(t, scrape(t, w.client), "paxos_sends_total", `outcome="not_applied"`) < 1 {
 		t.Error("what was refused is not counted")
 	}
-	if number(t, scrape(t, w.learner), "paxos_quorum_reads_total", `outcome="refused"`) != 1 {
-		t.Error("a read that was refused is not counted")
+	if n := refused() - before; n != 1 {
+		t.Errorf("%v reads count as refused, want 1", n)
 	}
 	w.Until("gossip sees that it left", func() bool {
 		return number(t, scrape(t, w.proposer), "paxos_gossip_members", `state="left"`) == 1
