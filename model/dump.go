@@ -54,6 +54,10 @@ var projected = map[string]string{
 	"proposer.Proposer.proposers":       "the same",
 	"proposer.Proposer.finishForwarded": "the same",
 
+	"acceptor.Acceptor.progress":  "no value has an author here, so all histories are empty",
+	"proposer.Proposer.histories": "the same",
+	"learner.Learner.vouching":    "the same",
+
 	"learner.Learner.following": "no learner is followed here (FollowTicks is 0)",
 	"learner.Learner.cfg":       "told at the start",
 	"learner.Learner.tick":      "a clock",
