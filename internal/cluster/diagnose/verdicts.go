@@ -63,6 +63,8 @@ func (e *Explanation) reads() verdict {
 		return no("%s%s", e.formed.sentence, stale)
 	case e.formed.sentence != "":
 		return no("%s", e.formed.sentence)
+	case e.hidden && len(silent(e.Learners)) == len(e.Learners):
+		return verdict{false, "not known: no learner answers from here" + reasonsNotReady(e.Learners)}
 	case len(ready(e.Learners)) == 0:
 		return no("no learner is ready%s", reasonsNotReady(e.Learners))
 	case len(ready(e.Clients)) == 0:

@@ -263,9 +263,16 @@ func (p *Cluster) Location() string {
 
 // Examine asks all nodes for their health concurrently.
 func Examine(ctx context.Context, p *Cluster, list []diagnose.Target) diagnose.Status {
-	ctx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
+	soon, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
 	defer cancel()
-	return diagnose.Examine(list, func(t diagnose.Target) diagnose.NodeStatus { return ask(ctx, p, t) })
+	return diagnose.Examine(list, func(t diagnose.Target) diagnose.NodeStatus {
+		status := ask(soon, p, t)
+		isEndpoint := slices.ContainsFunc(p.Endpoints, func(e string) bool { return strings.HasSuffix(e, t.Address) })
+		if status.Health == nil && t.Role == paxos.ClientRole && p.Kube == nil && !isEndpoint {
+			return askAtEndpoints(ctx, p, status)
+		}
+		return status
+	})
 }
 
 // AnswerTimeout is longer on Kubernetes, where a port-forward may have to open first.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"paxos/client"
+	"paxos/internal/cluster/diagnose"
 )
 
 const (
@@ -59,4 +60,25 @@ func (env *Env) awaitEndpoints(ctx context.Context, p *Cluster) {
 			env.awaitNames(ctx, addresses, false)
 		}
 	}
+}
+
+// askAtEndpoints asks a silent client service at the endpoints, because the address that it advertises may mean
+// nothing on this host. It returns silent if the service is at none of them.
+func askAtEndpoints(ctx context.Context, p *Cluster, silent diagnose.NodeStatus) diagnose.NodeStatus {
+	ctx, cancel := context.WithTimeout(ctx, p.AnswerTimeout())
+	defer cancel()
+	status := silent
+	var first sync.Once
+	var asking sync.WaitGroup
+	for _, address := range p.Endpoints {
+		asking.Go(func() {
+			t := silent.Target
+			t.Address = address
+			if h, err := p.Health(ctx, address); err == nil && h.Node == t.ID && h.Role == t.Role {
+				first.Do(func() { status = diagnose.StatusOf(t, h, nil); cancel() })
+			}
+		})
+	}
+	asking.Wait()
+	return status
 }

@@ -73,7 +73,8 @@ func checkCanStop(env *cli.Env, e diagnose.Explanation, names []string) error {
 			return exit.Usagef("--can-stop: %q is unknown; the acceptors are %s", name, human.List(e.Quorum.Configured))
 		}
 		isLost := func(n diagnose.Node) bool { return n.ID == id && n.Why != "" && !n.SeenBy[e.Leader].Answering }
-		if !slices.ContainsFunc(e.Acceptors, isLost) {
+		leaderAnswers := func(n diagnose.Node) bool { return n.ID == e.Leader && n.Health != nil }
+		if !slices.ContainsFunc(e.Acceptors, isLost) || !slices.ContainsFunc(e.Proposers, leaderAnswers) {
 			voting[id] = true
 		}
 	}
