@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"golang.org/x/crypto/bcrypt"
-	"golang.org/x/sync/semaphore"
 
 	"paxos/internal/node/serve"
 	"paxos/internal/security/tokens"
@@ -59,7 +58,20 @@ const (
 const MostPasswordBytes = 72
 
 // hashing lets one password be hashed at a time: that takes a processor for about 60 ms.
-var hashing = semaphore.NewWeighted(1)
+// It belongs to the process, as the processors do.
+var hashing = make(chan struct{}, 1)
+
+// awaitHashing waits for a turn to hash. The caller ends its turn by receiving from hashing.
+func awaitHashing(ctx context.Context) error {
+	if ctx.Err() == nil {
+		select {
+		case hashing <- struct{}{}:
+			return nil
+		case <-ctx.Done():
+		}
+	}
+	return TooManyPasswords()
+}
 
 // HashPassword gives what is kept of a password.
 func HashPassword(ctx context.Context, password string) (string, error) {
@@ -68,10 +80,10 @@ func HashPassword(ctx context.Context, password string) (string, error) {
 			MostPasswordBytes,
 			len(password)), "")
 	}
-	if err := hashing.Acquire(ctx, 1); err != nil {
-		return "", TooManyPasswords()
+	if err := awaitHashing(ctx); err != nil {
+		return "", err
 	}
-	defer hashing.Release(1)
+	defer func() { <-hashing }()
 	hash, err := bcrypt.GenerateFromPassword([]byte(password), bcrypt.DefaultCost)
 	return string(hash), err
 }
@@ -101,10 +113,10 @@ func passwordFits(ctx context.Context, hash, password string) (bool, error) {
 	if verified.has(hash, password) {
 		return true, nil
 	}
-	if err := hashing.Acquire(ctx, 1); err != nil {
-		return false, TooManyPasswords()
+	if err := awaitHashing(ctx); err != nil {
+		return false, err
 	}
-	defer hashing.Release(1)
+	defer func() { <-hashing }()
 	if verified.has(hash, password) { // by a login that was ahead in the queue
 		return true, nil
 	}
