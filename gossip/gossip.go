@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	retryMissing    = time.Second            // between joins while a seed cannot be reached, or no other process is live
+	retryMissing    = time.Second            // between joins while a seed is unreachable, or no other process is live
 	refreshInterval = time.Second            // between calls of refreshStates
 	publishInterval = 500 * time.Millisecond // least time between updates of our metadata
 	leaveTimeout    = time.Second            // for announcing the shutdown

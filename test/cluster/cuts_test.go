@@ -65,7 +65,8 @@ func TestRandomCuts(t *testing.T) {
 		})
 		for i := range patterns {
 			tryCut(t, fmt.Sprint(machines, " machines/", i), machines, func(s *cutTrial) pattern {
-				return s.breakLinks(s.randomPattern(rand.New(rand.NewPCG(seed, i)), probability), memnet.Link{Cut: true})
+				dice := rand.New(rand.NewPCG(seed, i))
+				return s.breakLinks(s.randomPattern(dice, probability), memnet.Link{Cut: true})
 			})
 		}
 	}
@@ -94,7 +95,8 @@ func tryCut(t *testing.T, name string, machines int, cut func(*cutTrial) pattern
 				s.names = append(s.names, h.Name)
 				for _, role := range paxos.Roles() {
 					if h.Has(role) {
-						nodes = append(nodes, local.Node{ID: h.ID(role), Role: role, Address: h.Address(testcluster.Port(role))})
+						nodes = append(nodes, local.Node{ID: h.ID(role), Role: role,
+							Address: h.Address(testcluster.Port(role))})
 					}
 				}
 			}
@@ -146,7 +148,8 @@ func (s *cutTrial) check(phase string, p pattern) {
 	for _, h := range s.With(paxos.ClientRole) {
 		checking.Go(func() {
 			put, get := s.checkSigns(h, phase)
-			if id := h.ID(paxos.ClientRole); put != nil && slices.Contains(puts, id) || get != nil && slices.Contains(gets, id) {
+			id := h.ID(paxos.ClientRole)
+			if put != nil && slices.Contains(puts, id) || get != nil && slices.Contains(gets, id) {
 				s.t.Errorf("after the %s, %s does not serve: put: %v; get: %v", phase, h, put, get)
 			}
 		})
@@ -188,7 +191,8 @@ func (s *cutTrial) checkSigns(h *testcluster.Host, phase string) (put, get error
 				outcome = cmp.Or(put, get)
 			}
 			if err != nil || good != (outcome == nil) {
-				s.t.Errorf("after the %s, %s at %s says %q (%v), but a request returns %v", phase, name, h, text, err, outcome)
+				s.t.Errorf("after the %s, %s at %s says %q (%v), but a request returns %v",
+					phase, name, h, text, err, outcome)
 			}
 		})
 	}

@@ -24,7 +24,8 @@ func TestFrontEndsShareOneStore(t *testing.T) {
 		first, second := c.With(paxos.ClientRole)[0], c.With(paxos.ClientRole)[1]
 		_, err := pb.NewKVClient(first.Etcd()).Put(t.Context(), &pb.PutRequest{Key: []byte("k"), Value: []byte("v")})
 		testutil.Must(t, err, first.Consul("PUT /v1/agent/service/register", `{"Name":"web","Port":80}`).Err())
-		if rest, consul := second.Get("k"), second.Consul("GET /v1/kv/k?raw", ""); rest.Body != "v" || consul.Body != "v" {
+		rest, consul := second.Get("k"), second.Consul("GET /v1/kv/k?raw", "")
+		if rest.Body != "v" || consul.Body != "v" {
 			t.Errorf("REST answers %v, and Consul's API %v", rest, consul)
 		}
 		c.Sleep(time.Second)

@@ -137,7 +137,8 @@ func (r *running) updatePeers(stored *peersFile, here string) error {
 
 // recall returns what a node's directory says of its cluster and of the addresses of the members, and whether it has
 // moved.
-func (o Options) recall(ctx context.Context, s *config.Settings) (cluster paxos.Lineage, addresses []string, moved bool) {
+func (o Options) recall(ctx context.Context, s *config.Settings) (cluster paxos.Lineage, addresses []string,
+	moved bool) {
 	f, err := o.readPeers(s)
 	if err != nil {
 		o.Log.Warnf("ignoring %s: %v", filepath.Join(s.Data, peersName), err)

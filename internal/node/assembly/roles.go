@@ -94,8 +94,8 @@ func (r *running) makeAcceptor(ctx context.Context) (none routes.Role, _ error) 
 			}
 		}
 	}
-	disk, found, err := node.OpenDiskInto(r.Disk, dir, s.ID, wal.Options{SegmentBytes: s.SegmentBytes, AllowUnsafeFS: s.AllowUnsafe,
-		Synced: r.measured.synced()}, begin)
+	disk, found, err := node.OpenDiskInto(r.Disk, dir, s.ID, wal.Options{SegmentBytes: s.SegmentBytes,
+		AllowUnsafeFS: s.AllowUnsafe, Synced: r.measured.synced()}, begin)
 	if err != nil {
 		return none, err
 	}

@@ -21,7 +21,7 @@ import (
 // The page with the table of settings, and where the table stands in it.
 const (
 	tuningPage  = "../../../docs/reference/settings.md"
-	tuningBegin = "<!-- Written from the flags: go test ./internal/store/storeconfig -run TestTheTuningTable -rewrite -->\n\n"
+	tuningBegin = "<!-- Written from the flags: go test ./internal/store/storeconfig -rewrite -->\n\n"
 	tuningEnd   = "\n<!-- End of the table of settings -->\n"
 	configMap   = "../../../k8s/base/config.yaml"
 )
@@ -183,7 +183,7 @@ func TestTheTuningTable(t *testing.T) {
 		return
 	}
 	if diff := cmp.Diff(want, have); diff != "" {
-		t.Errorf("%s (go test ./internal/store/storeconfig -run TestTheTuningTable -rewrite writes it anew): %s", tuningPage,
+		t.Errorf("%s (go test ./internal/store/storeconfig -rewrite writes it anew): %s", tuningPage,
 			diff)
 	}
 }

@@ -48,7 +48,8 @@ func TestConnectionsShareTheBandwidth(t *testing.T) {
 			transfers = append(transfers, func() { _, _ = near.Write(make([]byte, 2e6)) }, func() {
 				began := time.Now()
 				_, err := io.CopyN(io.Discard, far, 2e6)
-				if took := time.Since(began).Round(100 * time.Millisecond); err != nil || took != 4300*time.Millisecond {
+				took := time.Since(began).Round(100 * time.Millisecond)
+				if err != nil || took != 4300*time.Millisecond {
 					t.Errorf("one of two transfers of 2 MB at 1 MB/s, 300 ms away, took %v: %v", took, err)
 				}
 			})

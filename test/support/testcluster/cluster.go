@@ -130,7 +130,8 @@ func (c *Cluster) Start() {
 // Init initialises the cluster, and waits until it serves with the newest version that its flags allow.
 func (c *Cluster) Init() {
 	c.t.Helper()
-	c.Await("init", func() error { return c.With(paxos.AcceptorRole)[0].Do(paxos.AcceptorRole, "POST /init", "").Err() })
+	first := c.With(paxos.AcceptorRole)[0]
+	c.Await("init", func() error { return first.Do(paxos.AcceptorRole, "POST /init", "").Err() })
 	c.AwaitReady()
 	if slices.Contains(c.options.Flags, "--raise-after=0") {
 		return

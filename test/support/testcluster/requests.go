@@ -124,7 +124,8 @@ func (h *Host) Health(role paxos.RoleName) (health client.Health, err error) {
 func (h *Host) Metric(role paxos.RoleName, name string) float64 {
 	for line := range strings.Lines(h.Do(role, "GET /metrics", "").Body) {
 		if strings.HasPrefix(line, name+" ") || strings.HasPrefix(line, name+"{") {
-			if value, err := strconv.ParseFloat(strings.TrimSpace(line[strings.LastIndex(line, " "):]), 64); err == nil {
+			fields := strings.Fields(line)
+			if value, err := strconv.ParseFloat(fields[len(fields)-1], 64); err == nil {
 				return value
 			}
 		}

@@ -33,7 +33,8 @@ const (
 )
 
 // ServeWatch answers GET /watch, at a learner or a client service.
-func (e *Endpoint) ServeWatch(c *gin.Context, feed *flat.Store, limit *store.WatchLimit, pager store.Pager) (err error) {
+func (e *Endpoint) ServeWatch(c *gin.Context, feed *flat.Store, limit *store.WatchLimit,
+	pager store.Pager) (err error) {
 	sub := flat.Subscription{Pager: pager, Login: func(ctx context.Context) (store.Caller, error) {
 		login, err := e.Logins.Login(ctx, CredentialsOf(c.Request))
 		return origin(c.Request).As(login), err

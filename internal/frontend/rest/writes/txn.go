@@ -73,7 +73,8 @@ func (s *Server) readAnyTxn(b []byte) (kv.Txn, error) {
 
 // txnReader reads transactions of a body out of which items were taken.
 func (s *Server) txnReader(found items) *client.TxnReader {
-	return &client.TxnReader{KeyBytes: s.Node.Settings.MaxKeyBytes, ValueBytes: s.Settings.MaxValueBytes, Item: found.of}
+	return &client.TxnReader{KeyBytes: s.Node.Settings.MaxKeyBytes, ValueBytes: s.Settings.MaxValueBytes,
+		Item: found.of}
 }
 
 // checkShape refuses a body with more than --max-operations items in its lists, before it is decoded. The format of

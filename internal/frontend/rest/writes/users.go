@@ -149,7 +149,8 @@ func (s *Server) GrantPermission(c *gin.Context) error {
 		return err
 	}
 	var ask client.Permission
-	if err := httpio.ReadJSON(c, httpbase.FewBytes+int64(12*s.Node.Settings.MaxKeyBytes), &ask, permissionHint); err != nil {
+	limit := httpbase.FewBytes + int64(12*s.Node.Settings.MaxKeyBytes)
+	if err := httpio.ReadJSON(c, limit, &ask, permissionHint); err != nil {
 		return err
 	}
 	permission, err := storeio.ReadPermission(ask)
