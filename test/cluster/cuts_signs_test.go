@@ -35,6 +35,7 @@ func (s *cutTrial) signs(h *testcluster.Host) map[string]healthSign {
 			return strings.TrimSpace(r.Body) != `""`, r.Body, r.Err()
 		},
 		"systemd":  func() (bool, string, error) { return h.SystemdStatus() == "ready", h.SystemdStatus(), nil },
+		"explain":  func() (bool, string, error) { return explainAt(h) },
 		"the page": func() (bool, string, error) { return s.readPageFeed(h) },
 	}
 	if h.Role == "" {
@@ -57,6 +58,16 @@ type writesVerdict struct {
 		Possible bool
 		Sentence string
 	}
+}
+
+// explainAt runs paxosctl explain on a host, behind the same cuts.
+func explainAt(h *testcluster.Host) (bool, string, error) {
+	var v writesVerdict
+	r := h.Paxosctl("explain", "--output", "json")
+	if json.NewDecoder(strings.NewReader(r.Out)).Decode(&v) != nil || v.Writes.Possible != (r.Code == 0) {
+		return false, "", fmt.Errorf("no verdict that fits the %v", r)
+	}
+	return v.Writes.Possible, v.Writes.Sentence, nil
 }
 
 // readPageFeed returns the first diagnosis that a newly opened page gets.
