@@ -27,12 +27,13 @@ func (a *Acceptor) noteProgress(ballot paxos.Ballot, chosen paxos.Slot) {
 }
 
 // contradicts reports whether h lacks a value that the latest leader has got chosen. This finds a second history even
-// if no learner has followed it.
+// if no learner has followed it. An era without an author proves nothing: a state below paxos.HistoryVersion records
+// no authors, but after a recovery its leader may still know the higher version, and write them.
 func (a *Acceptor) contradicts(h *paxos.History) bool {
 	slot := max(1, min(h.End(), a.progress.chosen)) - 1
 	era, known := h.At(slot)
 	v, voted := a.accepted[slot]
-	return known && voted && v.author == a.progress.author && v.author != era.Author
+	return known && voted && era.Author != 0 && v.author == a.progress.author && v.author != era.Author
 }
 
 // keepHistory stores a learner's history, if that continues the stored one with a new era.

@@ -52,3 +52,14 @@ func TestHistoryIsContradictedOnlyByAChosenValue(t *testing.T) {
 		t.Errorf("the chosen value does not contradict the learner: %+v", out)
 	}
 }
+
+// After a recovery from an older state, a leader may know a higher version than the state has.
+func TestHistoryThatBeginsAmongALeadersValuesIsKept(t *testing.T) {
+	a, b := acceptor.New(configOf("a1"), identity("a1")), ballot(1, "p1")
+	step(a, "p1", authored(b, 8)) // raises the state's version
+	step(a, "p1", authored(b, 9))
+	out := step(a, "l1", paxos.Highest{History: historyBy(b, 9, 10), Keep: true})
+	if answer(t, out).(paxos.HighestIs).Contradicts || len(out.Persist) != 1 {
+		t.Errorf("the acceptor objects to the only history: %+v", out)
+	}
+}
