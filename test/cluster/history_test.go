@@ -275,3 +275,29 @@ func TestOldCopiesOfAllAcceptorsStopALearnerThatKeptRunning(t *testing.T) {
 		}
 	})
 }
+
+func TestExplainNamesTwoHistoriesWithoutAQuorum(t *testing.T) {
+	runHistory(t, 3, false, func(r *historyRun) {
+		m1, m2, m3 := r.Host("m1"), r.Host("m2"), r.Host("m3")
+		r.putBackNightlyCopies((*testcluster.Host).Stop, r.Hosts...)
+		m1.Start()
+		m2.Start()
+		r.mustWrite(m1, 1)
+		m1.Kill()
+		m2.Kill()
+		m3.Start()
+		m2.Start()
+		r.Sleep(10 * time.Second)
+		if n := r.compare(); n > 0 {
+			r.t.Fatalf("%d learners serve", n)
+		}
+		got := m2.Paxosctl("explain").Out
+		for _, want := range []string{"writes: NO: no quorum agrees on one history", "reads:  NO: "} {
+			if !strings.Contains(got, want) {
+				r.t.Errorf("explain lacks %q:\n%s", want, got)
+			}
+		}
+		m1.Start()
+		r.awaitServing(2)
+	})
+}

@@ -70,3 +70,16 @@ func TestExplainNamesNodesThatAskForNoCertificate(t *testing.T) {
 		t.Errorf("it says %s", said)
 	}
 }
+
+// A learner whose snapshot is older than both histories has no doubt, but cannot catch up either.
+func TestExplainPromisesNoReadsBetweenTwoHistories(t *testing.T) {
+	st := statusWithout("a")
+	st.Leader, st.Nodes[0].Health.State = "", map[string]any{"acceptors_answering": 0}
+	st.Nodes = append(st.Nodes, NodeStatus{Target: Target{ID: "m", Role: paxos.LearnerRole},
+		Health: &client.Health{Role: paxos.LearnerRole, Status: "waiting",
+			State: map[string]any{"history_in_doubt": "b has another history than m"}}})
+	e := Explain(t.Context(), nil, st, Platform{})
+	if e.Reads.Possible || !strings.Contains(fmt.Sprint(e.Reads), "b has another history") {
+		t.Errorf("it says %+v", e.Reads)
+	}
+}

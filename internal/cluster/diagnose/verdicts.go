@@ -73,6 +73,8 @@ func (e *Explanation) reads() verdict {
 		return no("%d acceptors vote, and a read needs %d%s", e.Quorum.Voting, e.readQuorum(), stale)
 	case e.Quorum.Voting < e.readQuorum():
 		return no("%s%s", e.describeShortfall(e.Quorum.Voting), stale)
+	case e.historyDispute() != "":
+		return no("%s", e.historyDispute())
 	case e.Quorum.Guessed:
 		return verdict{false, fmt.Sprintf("not known: %d %s, and no proposer reports the total number of acceptors%s",
 			e.Quorum.Voting,
@@ -147,6 +149,8 @@ func (e *Explanation) whyNoLeader() string {
 		return "no proposer answers" + reasonsNotReady(e.Proposers)
 	case e.Quorum.Voting < e.Quorum.Needed:
 		return e.describeShortfall(e.Quorum.Voting)
+	case e.historyDispute() != "":
+		return e.historyDispute()
 	case held == answer:
 		return "no proposer leads: all that answer are held (POST /hold)"
 	case hears < e.Quorum.Needed && len(fresh) > 0:
