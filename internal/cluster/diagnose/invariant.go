@@ -19,11 +19,11 @@ func (n NodeStatus) BrokenInvariant() string {
 // state, so it names no command that starts or replaces them.
 func (e *Explanation) suggestInspection() {
 	for _, x := range e.Learners {
-		if what := x.BrokenInvariant(); what != "" {
-			e.add("", fmt.Sprintf("do not restart or empty %s, which has seen a broken invariant: %s", x.ID, what))
-		}
-		if strings.HasPrefix(x.BrokenInvariant(), paxos.OtherHistory) {
+		if what := x.BrokenInvariant(); strings.HasPrefix(what, paxos.OtherHistory) {
+			e.add("", fmt.Sprintf("keep the directory of %s, which has stopped: %s", x.ID, what))
 			e.add("", e.historyRemedy(x))
+		} else if what != "" {
+			e.add("", fmt.Sprintf("do not restart or empty %s, which has seen a broken invariant: %s", x.ID, what))
 		}
 		if x.role.Doubt != "" {
 			e.add("", fmt.Sprintf("start and connect all acceptors, and delete nothing: %s. Old copies of disks were "+
