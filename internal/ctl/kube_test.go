@@ -322,7 +322,7 @@ func TestTheFlagsOfKubernetes(t *testing.T) {
 		{"paxosctl", "members --context there", "nowhere", ExitOK, "proposer1"},
 		{"paxosctl", "members --kube -n other", "", ExitNotFound, "deploy first: scripts/deploy-paxos-k8s.sh --context here"},
 		{"paxosctl", "local status --kube", "", ExitUsage, "unknown flag: --kube"},
-		{"paxosctl", "members", "here", ExitUsage, "$PAXOS_CONTEXT cannot be combined with $PAXOS_ENDPOINTS"},
+		{"paxosctl", "members", "here", ExitUnavailable, "connection refused"}, // $PAXOS_ENDPOINTS wins
 		{"kubectl-paxos", "members", "", ExitOK, "proposer1"},
 		{"kubectl-paxos.exe", "members --context there", "", ExitOK, "proposer1"},
 		{"kubectl-paxos", "members --endpoints " + other, "", ExitOK, "proposer99"},

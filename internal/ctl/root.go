@@ -134,8 +134,8 @@ func newRoot(env *cli.Env) *cobra.Command {
 		Long: `Results go to standard output, everything else to standard error. With -o json, standard output has
 only JSON, and a failure is one line of JSON on standard error.
 
---kube, --context, --endpoints or --data name the cluster; otherwise $PAXOS_CONTEXT,
-$PAXOS_ENDPOINTS or $PAXOS_DATA do. You get that cluster or an error. The default is ./paxos-data, or
+--kube, --context, --endpoints or --data name the cluster; otherwise $PAXOS_ENDPOINTS,
+$PAXOS_CONTEXT or $PAXOS_DATA do. You get that cluster or an error. The default is ./paxos-data, or
 else 127.0.0.1:6001,127.0.0.1:6002. Installed as kubectl-paxos in $PATH, this program is the
 plugin kubectl paxos, and --kube is the default.`,
 		Example: "  paxosctl local up --detach\n  paxosctl send teste123\n  paxosctl read\n  paxosctl put color green\n  paxosctl get color\n  paxosctl status -o json",

@@ -9,7 +9,7 @@ TEXT[language.none]='the language "%s" is not supported; use en or pt'
 
 TEXT[target.empty]='%s is empty, so it is unclear which cluster is meant: give it a value, or unset it'
 TEXT[target.unused]='%s may name another cluster than the default, but does not select it: correct or unset it (see --help)'
-TEXT[target.both]='PAXOS_CONTEXT cannot be combined with PAXOS_DATA or with variables of addresses: unset one, or use --kube'
+TEXT[target.both]='PAXOS_CONTEXT cannot be combined with PAXOS_DATA: unset one, or use --kube'
 TEXT[target.none]='there is no cluster in "%s": check PAXOS_DATA, or run paxosctl local up'
 TEXT[nodes.bad]='%s: "%s" is not an address; use name=host:port or name=http://…'
 TEXT[nodes.twice]='%s: the name %s is used twice'

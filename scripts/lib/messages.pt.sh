@@ -10,7 +10,7 @@ TEXT[language.none]='não há frases no idioma "%s"; existem: en, pt'
 
 TEXT[target.empty]='%s está vazia, e não se sabe qual é o cluster: dê-lhe um valor, ou remova-a'
 TEXT[target.unused]='%s pode indicar um cluster diferente do padrão, mas não o seleciona: corrija-a ou remova-a (veja --help)'
-TEXT[target.both]='PAXOS_CONTEXT não pode ser combinada com PAXOS_DATA nem com variáveis de endereços: remova uma, ou use --kube'
+TEXT[target.both]='PAXOS_CONTEXT não pode ser combinada com PAXOS_DATA: remova uma, ou use --kube'
 TEXT[target.none]='não há cluster em "%s": confira PAXOS_DATA, ou execute paxosctl local up'
 TEXT[nodes.bad]='%s: "%s" não é um endereço; use nome=host:porta ou nome=http://…'
 TEXT[nodes.twice]='%s: o nome %s aparece duas vezes'

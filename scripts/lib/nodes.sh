@@ -21,8 +21,8 @@
 # (kubenodes.sh); without that, the usual ports of this machine.
 #
 # --kube, --context and --via ask for Kubernetes whatever else is set. PAXOS_CONTEXT
-# does too, and is an error beside the other variables. As in paxosctl, whoever names
-# a cluster gets that one or an error: requests carry the id of a directory's cluster.
+# does too, unless addresses are given; beside PAXOS_DATA it is an error. As in paxosctl,
+# whoever names a cluster gets that one or an error: requests carry the id of a directory's cluster.
 
 # PAXOS_ACCEPTORS and PAXOS_LEARNERS are something else, and not used here:
 # the nodes' own settings of who votes and who learns.
@@ -47,7 +47,7 @@ nodes_find() {
   local -A sources=() lists=()
   local addresses=${PAXOS_PROPOSER_ADDRESSES+x}${PAXOS_ACCEPTOR_ADDRESSES+x}${PAXOS_LEARNER_ADDRESSES+x}${PAXOS_CLIENT_ADDRESSES+x}
   local named=$addresses${PAXOS_ENDPOINTS-}${PAXOS_DATA-}
-  if [[ -n ${PAXOS_CONTEXT-} ]]; then
+  if [[ -n ${PAXOS_CONTEXT-} && -z $addresses${PAXOS_ENDPOINTS-} ]]; then
     [[ -z $named ]] || { complain target.both; return 2; }
     kubenodes_find
     return

@@ -76,10 +76,12 @@ func (env *Env) targetFromVariables(flags *pflag.FlagSet) error {
 	t.endpoints = endpoints{list: FromEnvironment("PAXOS_ENDPOINTS"), source: "$PAXOS_ENDPOINTS"}
 	t.data = config.Variable("PAXOS_DATA") != ""
 	kubeAllowed := !flags.Changed("kube")
-	switch named, wantsKube := env.NamesCluster(), kubeAllowed && env.Kube.context != ""; {
+	// Beside $PAXOS_ENDPOINTS, $PAXOS_CONTEXT only says where --kube would go.
+	wantsKube := kubeAllowed && env.Kube.context != "" && len(t.endpoints.list) == 0
+	switch named := env.NamesCluster(); {
 	case wantsKube && named:
 		return exit.Errorf(exit.Usage, "unset one, or choose with --kube, --endpoints or --data",
-			"$PAXOS_CONTEXT cannot be combined with $PAXOS_ENDPOINTS or $PAXOS_DATA; no request was sent")
+			"$PAXOS_CONTEXT cannot be combined with $PAXOS_DATA; no request was sent")
 	case !named && (wantsKube || kubeAllowed && env.Kube.Plugin) && env.tls != client.TLSFiles{}:
 		return exit.Usagef("--tls-ca, --tls-cert and --tls-key are not for Kubernetes: add --endpoints, or omit them")
 	case wantsKube:
