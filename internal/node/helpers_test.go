@@ -16,7 +16,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	testutil.CollectRarely()
+	goleak.VerifyTestMain(m)
+}
 
 var header = paxos.Header{Node: "a1", Cluster: paxos.ClusterID{1}, Config: paxos.Stamp{Acceptors: 7}}
 

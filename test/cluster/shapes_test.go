@@ -1,6 +1,8 @@
 package cluster
 
 import (
+	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -8,9 +10,12 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"paxos/paxos"
+	"paxos/test/support/memnet"
 	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"
 )
+
+func init() { testutil.CollectRarely() }
 
 // onBothShapes runs a test on ten nodes and on three machines.
 func onBothShapes(t *testing.T, o testcluster.Options, test func(*testing.T, *testcluster.Cluster)) {
@@ -51,6 +56,36 @@ func TestWritesSurviveTheEndOfAllProcesses(t *testing.T) {
 			if got := at.Get("k"); got.Body != name {
 				t.Errorf("after %s: %v", name, got)
 			}
+		}
+	})
+}
+
+func TestPutsFeelSlowAndFullDisksAndThinLinks(t *testing.T) {
+	testcluster.Run(t, testcluster.Options{Machines: 3}, func(t *testing.T, c *testcluster.Cluster) {
+		leader := c.Leader()
+		takes := func(least time.Duration, value string) {
+			t.Helper()
+			began := time.Now()
+			testutil.Must(t, leader.Put("k", value).Err())
+			if took := time.Since(began); took < least || took > least+least/2 {
+				t.Errorf("a put of %d bytes took %v, want about %v", len(value), took, least)
+			}
+			c.Sleep(time.Second)
+		}
+		for _, h := range c.Except(leader) {
+			c.SetLink(leader, h, memnet.Link{Bandwidth: 8e6})
+		}
+		takes(100*time.Millisecond, strings.Repeat("x", 100_000))
+		for _, h := range c.Hosts {
+			h.SetDiskDelay(30 * time.Millisecond)
+		}
+		takes(30*time.Millisecond, "x")
+		for _, h := range c.Hosts {
+			h.SetDiskSize(h.Disk.Used())
+		}
+		c.Sleep(time.Second)
+		if r := leader.Put("k", "x"); r.Status != http.StatusInsufficientStorage {
+			t.Errorf("with full disks a put gets %v", r)
 		}
 	})
 }

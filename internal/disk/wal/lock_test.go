@@ -24,6 +24,7 @@ func TestMain(m *testing.M) {
 		fmt.Print(err)
 		os.Exit(0)
 	}
+	testutil.CollectRarely()
 	os.Exit(m.Run())
 }
 
