@@ -83,12 +83,12 @@ nodes_find() {
 # there is no such cluster, unless a blank one runs there.
 _nodes_bind() {
   local file pid id best=none pattern='"cluster": "(0*[1-9a-f][0-9a-f]*)"'
-  local -A count=([none]=0)
+  local -A votes=([none]=0)
   for file in "$1"{,/data/*}{,/acceptor,/learner}/identity; do
     [[ -r $file && $(<"$file") =~ $pattern ]] || continue
     id=${BASH_REMATCH[1]}
-    count[$id]=$((${count[$id]-0} + 1))
-    ((${count[$id]} <= ${count[$best]})) || best=$id
+    votes[$id]=$((${votes[$id]-0} + 1))
+    ((${votes[$id]} <= ${votes[$best]})) || best=$id
   done
   if [[ $best != none ]]; then
     CURL+=(-H "Paxos-Cluster: $best")
