@@ -115,7 +115,7 @@ func (s *historySearch) injectFault() {
 	case 1:
 		s.Isolate(hosts[:1+s.dice.IntN(len(hosts)/2)]...)
 	case 2:
-		s.end(hosts[0], (*testcluster.Host).Stop)
+		s.end(hosts[0], s.stop)
 	case 3:
 		s.end(hosts[0], (*testcluster.Host).PowerOff)
 	case 4:
@@ -138,7 +138,7 @@ func (s *historySearch) putBack() {
 		late = acceptors[at : at+1]
 	}
 	for _, h := range s.someHosts([]float64{1, 1, 0.8}[s.dice.IntN(3)]) {
-		s.end(h, []func(*testcluster.Host){(*testcluster.Host).Kill, (*testcluster.Host).Stop}[s.dice.IntN(2)])
+		s.end(h, []func(*testcluster.Host){(*testcluster.Host).Kill, s.stop}[s.dice.IntN(2)])
 		n := s.dice.IntN(len(s.copies[h]))
 		whole := s.dice.IntN(2) == 0 || len(late) > 0
 		for _, role := range []paxos.RoleName{paxos.AcceptorRole, paxos.LearnerRole} {
@@ -173,13 +173,26 @@ func (s *historySearch) end(h *testcluster.Host, how func(*testcluster.Host)) {
 	s.collect(h)
 }
 
-// collect takes the error of a process that has ended by itself. Only old disks excuse that.
+// collect takes the error of a process that has ended by itself.
 func (s *historySearch) collect(h *testcluster.Host) {
 	if s.down[h] {
 		return
 	}
 	s.down[h] = true
-	if err := h.Wait(); !s.forgot || !strings.Contains(fmt.Sprint(err), paxos.BrokenInvariant) {
+	s.excuse(h, h.Wait())
+}
+
+// stop is Host.Stop for a learner that may find another history while it stops.
+func (s *historySearch) stop(h *testcluster.Host) {
+	h.Terminate()
+	if err := h.Wait(); err != nil {
+		s.excuse(h, err)
+	}
+}
+
+// excuse fails the test unless old disks have ended the process.
+func (s *historySearch) excuse(h *testcluster.Host, err error) {
+	if !s.forgot || !strings.Contains(fmt.Sprint(err), paxos.BrokenInvariant) {
 		s.t.Errorf("%s ended: %v", h, err)
 	}
 }

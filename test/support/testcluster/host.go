@@ -121,11 +121,16 @@ func (h *Host) Start() {
 	synctest.Wait()
 }
 
-// Stop ends the process as SIGTERM does, and waits for it.
-func (h *Host) Stop() {
-	h.cluster.t.Helper()
+// Terminate tells the process to stop, as SIGTERM does. Call Wait afterwards.
+func (h *Host) Terminate() {
 	h.cluster.Logf("stop %s", h)
 	h.life.stop()
+}
+
+// Stop terminates the process, and waits for it to end without an error.
+func (h *Host) Stop() {
+	h.cluster.t.Helper()
+	h.Terminate()
 	if err := h.Wait(); err != nil {
 		h.cluster.t.Errorf("%s ended: %v", h, err)
 	}
