@@ -116,7 +116,7 @@ func (t *transport) acceptStream() error {
 	conn, err := t.tcp.Accept()
 	if err == nil {
 		select {
-		case t.streams <- t.own(conn):
+		case t.streams <- network.CloseAtEnd(t.ctx, conn):
 		case <-t.ctx.Done():
 		}
 	}
@@ -132,21 +132,6 @@ func (t *transport) readPacket(buffer []byte) error {
 		}
 	}
 	return err
-}
-
-// ownedConn is a connection that Shutdown closes.
-type ownedConn struct {
-	net.Conn
-	release func() bool
-}
-
-func (t *transport) own(conn net.Conn) net.Conn {
-	return ownedConn{conn, context.AfterFunc(t.ctx, func() { _ = conn.Close() })}
-}
-
-func (c ownedConn) Close() error {
-	c.release()
-	return c.Conn.Close()
 }
 
 func (t *transport) PacketCh() <-chan *memberlist.Packet { return t.packets }
@@ -181,7 +166,7 @@ func (t *transport) DialTimeout(address string, timeout time.Duration) (net.Conn
 	if err != nil {
 		return nil, err
 	}
-	return t.own(conn), nil
+	return network.CloseAtEnd(t.ctx, conn), nil
 }
 
 // Shutdown closes the ports and all connections.

@@ -89,3 +89,15 @@ func TestPutsFeelSlowAndFullDisksAndThinLinks(t *testing.T) {
 		}
 	})
 }
+
+// Host.Stop fails if a socket is left open.
+func TestStopClosesConnectionsThatAwaitAnswers(t *testing.T) {
+	testcluster.Run(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
+		h := c.Host("client1")
+		testutil.Must(t, h.Put("k", "v").Err(), h.Get("k").Err(), h.Get("k").Err())
+		c.Isolate(h)
+		go h.Get("k?timeout=30s")
+		c.Sleep(10 * time.Millisecond)
+		h.Stop()
+	})
+}

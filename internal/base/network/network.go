@@ -121,3 +121,19 @@ func (n *Network) DialAny(ctx context.Context, to []netip.AddrPort) (net.Conn, e
 	}
 	return cmp.Or(first, other), nil
 }
+
+// CloseAtEnd returns a connection that is closed when ctx ends, if not before. It is for connections that a library
+// would keep beyond their owner's life.
+func CloseAtEnd(ctx context.Context, conn net.Conn) net.Conn {
+	return ownedConn{conn, context.AfterFunc(ctx, func() { _ = conn.Close() })}
+}
+
+type ownedConn struct {
+	net.Conn
+	release func() bool
+}
+
+func (c ownedConn) Close() error {
+	c.release()
+	return c.Conn.Close()
+}

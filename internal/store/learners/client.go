@@ -23,6 +23,7 @@ import (
 	"paxos/client"
 	"paxos/client/wire"
 	"paxos/internal/base/metrics"
+	"paxos/internal/base/network"
 	"paxos/internal/node/serve"
 	"paxos/internal/security/certs"
 	"paxos/internal/security/tlsnet"
@@ -84,12 +85,17 @@ func New(n *store.Node, book Book, dialer tlsnet.Dialer, served *metrics.OpenCou
 	return c
 }
 
-// dial connects to a learner. Close ends it, because http.Transport goes on dialing after a request has ended.
-func (c *Client) dial(ctx context.Context, network, address string) (net.Conn, error) {
+// dial connects to a learner. Close ends the dial and the connection: http.Transport goes on dialing after a request
+// has ended, and a stream waits for its answers.
+func (c *Client) dial(ctx context.Context, _, address string) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(c.closed, cancel)()
-	return c.dialer.To(certs.Node{Role: paxos.LearnerRole})(ctx, network, address)
+	conn, err := c.dialer.Dial(ctx, address, certs.Node{Role: paxos.LearnerRole})
+	if err != nil {
+		return nil, err
+	}
+	return network.CloseAtEnd(c.closed, conn), nil
 }
 
 // Close ends all probes, and all streams to learners.
