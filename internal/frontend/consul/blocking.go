@@ -81,8 +81,17 @@ func (s *Server) read(ctx context.Context, r *request, ranges ...kv.Op) (state, 
 	if err != nil {
 		return state{}, err
 	}
-	found, err := s.readState(ctx, r, o.fresh, ranges)
-	if err != nil || o.after == 0 || found.newest > o.after {
+	if o.after == 0 {
+		return s.readState(ctx, r, o.fresh, ranges)
+	}
+	var found state
+	look := func(ctx context.Context) (err error) {
+		found, err = s.readBlocking(ctx, r, o.fresh, ranges)
+		return err
+	}
+	set := s.Store.NewWatchSet()
+	defer set.Close()
+	if err := set.UnlessCutOff(ctx, look); err != nil || found.newest > o.after {
 		return found, err
 	}
 	// Only the history tells of deletions since the caller's index. An index that the store has not reached is of
@@ -98,12 +107,13 @@ func (s *Server) read(ctx context.Context, r *request, ranges ...kv.Op) (state, 
 	waiting, cancel := context.WithDeadline(ctx, o.until)
 	defer cancel()
 	defer context.AfterFunc(s.life, cancel)()
-	_, err = s.Store.Await(waiting, r.by, from, spans...)
+	found = state{}
+	_, err = set.Await(waiting, r.by, from, spans...)
 	if err != nil && waiting.Err() == nil {
 		return state{}, err
 	}
 	quiet := err != nil
-	if found, err = s.readAgain(ctx, r, o.fresh, ranges); quiet && found.newest <= o.after {
+	if err = set.UnlessCutOff(ctx, look); quiet && found.newest <= o.after {
 		found.index = min(found.index, o.after) // callers take another index for a change
 	}
 	return found, err
@@ -112,9 +122,9 @@ func (s *Server) read(ctx context.Context, r *request, ranges ...kv.Op) (state, 
 // stopPatience is how long a read is tried while the node stops.
 const stopPatience = time.Second
 
-// readAgain is readState after a wait. The first state is not kept meanwhile: it may be large, and a node that is cut
-// off must say so.
-func (s *Server) readAgain(ctx context.Context, r *request, fresh flat.Freshness, ranges []kv.Op) (state, error) {
+// readBlocking is readState for a blocking query. The first state is not kept during the wait: it may be large, and a
+// node that is cut off must say so.
+func (s *Server) readBlocking(ctx context.Context, r *request, fresh flat.Freshness, ranges []kv.Op) (state, error) {
 	if s.life.Err() != nil {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, stopPatience)

@@ -114,20 +114,31 @@ func (f *feed) retire() {
 }
 
 func (f *feed) run() {
-	for {
-		a, err := f.poll()
+	for limit := f.store.node.CutOffAfter(); ; {
+		a, err := f.poll(limit)
 		if err != nil {
 			f.fail(err)
 			return
 		}
 		f.take(&a)
+		limit = f.limitAfter(&a)
 	}
 }
 
-// poll asks learners for the next events, for at most CutOffAfter. An answer either advances the feed, or is confirmed
+// limitAfter returns how long the poll after an answer may take. A learner that hears but is not heard gets news for
+// some seconds after the cut, so the limit shrinks with the time since a quorum last confirmed its state.
+func (f *feed) limitAfter(a *query.Answer) time.Duration {
+	whole := f.store.node.CutOffAfter()
+	if age := AgeOf(a); age != unknownAge {
+		return min(whole, max(whole+whole/4-age, whole*2/5))
+	}
+	return whole
+}
+
+// poll asks learners for the next events, within a limit. An answer either advances the feed, or is confirmed
 // by a quorum (see query.Feed). So a node that is cut off gets none, and never takes that for a quiet store.
-func (f *feed) poll() (query.Answer, error) {
-	ctx, cancel := context.WithTimeout(f.life, f.store.node.CutOffAfter())
+func (f *feed) poll(limit time.Duration) (query.Answer, error) {
+	ctx, cancel := context.WithTimeout(f.life, limit)
 	defer cancel()
 	for {
 		f.mu.Lock()

@@ -327,36 +327,3 @@ func (s *WatchSet) ProgressOf(w *Watcher) (revision kv.Revision, ok bool) {
 	defer s.feed.mu.Unlock()
 	return s.feed.revision, w.state == idle
 }
-
-// Await waits until a key of one of the spans changes at or after a revision, and gives the revision of a
-// change. It gives 0 if the history does not reach back so far, and the error of ctx if that ends first. It
-// fails with a CutOffError if this node can no longer tell whether keys change.
-func (s *Store) Await(ctx context.Context, by store.Caller, from kv.Revision, spans ...kv.Span) (kv.Revision, error) {
-	set := s.NewWatchSet()
-	defer set.Close()
-	for _, span := range spans {
-		if _, _, err := set.Add(ctx, by, Watch{Span: span, From: from}); err != nil {
-			return 0, err
-		}
-	}
-	for {
-		d, err := set.Next(ctx)
-		switch {
-		case ctx.Err() != nil:
-			return 0, ctx.Err()
-		case err != nil:
-			return 0, err
-		case len(d.Events) > 0:
-			return d.Events[0].KV.Mod, nil
-		case CodeOf(d.Err) == kv.FailCompacted:
-			return 0, nil
-		case d.Err != nil:
-			return 0, d.Err
-		case d.Watcher == nil:
-			select {
-			case <-set.Ready():
-			case <-ctx.Done():
-			}
-		}
-	}
-}

@@ -1,0 +1,68 @@
+package flat
+
+import (
+	"context"
+
+	"paxos/internal/store"
+	"paxos/kv"
+)
+
+// Await waits until a key of one of the spans changes at or after a revision, and gives the revision of a
+// change. It gives 0 if the history does not reach back so far, and the error of ctx if that ends first. It
+// fails with a CutOffError if this node can no longer tell whether keys change.
+func (s *Store) Await(ctx context.Context, by store.Caller, from kv.Revision, spans ...kv.Span) (kv.Revision, error) {
+	set := s.NewWatchSet()
+	defer set.Close()
+	return set.Await(ctx, by, from, spans...)
+}
+
+// Await is Store.Await with a new set, which stays open afterwards.
+func (s *WatchSet) Await(ctx context.Context, by store.Caller, from kv.Revision,
+	spans ...kv.Span) (kv.Revision, error) {
+	for _, span := range spans {
+		if _, _, err := s.Add(ctx, by, Watch{Span: span, From: from}); err != nil {
+			return 0, err
+		}
+	}
+	for {
+		d, err := s.Next(ctx)
+		switch {
+		case ctx.Err() != nil:
+			return 0, ctx.Err()
+		case err != nil:
+			return 0, err
+		case len(d.Events) > 0:
+			return d.Events[0].KV.Mod, nil
+		case CodeOf(d.Err) == kv.FailCompacted:
+			return 0, nil
+		case d.Err != nil:
+			return 0, d.Err
+		case d.Watcher == nil:
+			select {
+			case <-s.Ready():
+			case <-ctx.Done():
+			}
+		}
+	}
+}
+
+// UnlessCutOff calls read, which belongs to a blocking query, and must not keep that open for longer than a watch. It
+// ends read with a CutOffError after CutOffAfter, or when the set's feed ends with that error.
+func (s *WatchSet) UnlessCutOff(ctx context.Context, read func(context.Context) error) error {
+	limited, cancel := context.WithTimeout(ctx, s.store.node.CutOffAfter())
+	defer cancel()
+	if f := s.feed; f != nil {
+		defer context.AfterFunc(f.life, func() {
+			f.mu.Lock()
+			defer f.mu.Unlock()
+			if store.IsCutOff(f.err) {
+				cancel()
+			}
+		})()
+	}
+	err := read(limited)
+	if err != nil && limited.Err() != nil && ctx.Err() == nil {
+		return s.store.node.CutOffError()
+	}
+	return err
+}
