@@ -164,8 +164,9 @@ var plan = []expectation{
 	{page: ladderPage, line: "go run ./cmd/mutants -list", contains: []string{"promise-not-durable\n", "gap-never-filled\n"}},
 	{page: ladderPage, line: "go run ./cmd/mutants -only finish-request-dropped -shrink",
 		contains: []string{"\"faults\": "}},
-	{page: ladderPage, line: "go test -tags full -run QuorumConnected ./test/cluster",
-		elsewhere: "it is part of the full tier"},
+	{page: ladderPage, line: "go test -tags full ./test/cluster", elsewhere: "it is part of the full tier"},
+	{page: ladderPage, line: "go test ./test/cluster -run TestHistorySearch -scenarios 1000 -timeout 2h",
+		elsewhere: "it takes minutes; the quick tier runs a few scenarios"},
 	{page: ladderPage, line: "go run ./cmd/chaos", elsewhere: "it takes minutes; test/chaos runs the same"},
 	{page: ladderPage, line: "make e2e", elsewhere: needsKubernetes},
 
