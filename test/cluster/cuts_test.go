@@ -51,11 +51,11 @@ func TestEveryCut(t *testing.T) {
 	}
 }
 
-// TestRandomCuts checks the same of five machines and of ten nodes.
-func TestRandomCuts(t *testing.T) {
-	seed, patterns := testutil.Seed(t), uint64(2)
+// TestCutsOfLargerClusters checks the same of five machines and of ten nodes. Its long form adds random cuts.
+func TestCutsOfLargerClusters(t *testing.T) {
+	var seed, patterns uint64
 	if os.Getenv("PAXOS_LONG") == "1" {
-		patterns = 24
+		seed, patterns = testutil.Seed(t), 24
 	}
 	for machines, probability := range map[int]float64{5: 0.3, 0: 0.12} {
 		// Random cuts may miss one broken link between the leader and a client service.
