@@ -114,7 +114,8 @@ func (m *Member) Start() error {
 	}
 	c := m.cluster
 	parts, settings, options := *c.node.Parts, *c.node.Settings, c.node.Store.Options
-	settings.ID, options.Source = m.id, c
+	own := *settings.Settings
+	own.ID, settings.Settings, options.Source = m.id, &own, c
 	measures := metrics.New(string(m.id), string(paxos.ClientRole))
 	parts.Settings, parts.Store = &settings, flat.New(options)
 	parts.Status, parts.Metrics = c.status, measures.Handler()
