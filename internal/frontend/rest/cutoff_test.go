@@ -39,8 +39,8 @@ func TestWatchesAndWaitsEndWithoutAQuorum(t *testing.T) {
 	wait := func(n *testNode, line, body string, status int) {
 		waits.Go(func() {
 			got := ask(t, n.address, requestText(line, body))
-			if text := fmt.Sprintf("%s", got.body); got.status != status || !strings.Contains(text, "may be cut off") {
-				t.Errorf("%s at %s: %d %s", line, n.id, got.status, text)
+			if got.status != status || !strings.Contains(got.body, "may be cut off") {
+				t.Errorf("%s at %s: %d %s", line, n.id, got.status, got.body)
 			}
 		})
 	}
