@@ -1,6 +1,7 @@
 package manifests
 
 import (
+	"errors"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -10,37 +11,30 @@ import (
 	"time"
 )
 
-// stopLimit is how long a node takes to stop at most, as package assembly says:
-// to hand over, to end requests, to say goodbye. The constants are read from the
-// source, for they are nobody else's.
+// stopLimit is how long a node takes to stop at most: to hand over, to end requests, to say goodbye. The constants are
+// not exported, so it reads them from the source.
 func stopLimit() (time.Duration, error) {
-	source := filepath.Join(repository, "internal/node/assembly/node.go")
-	file, err := parser.ParseFile(token.NewFileSet(), source, nil, parser.SkipObjectResolution)
+	drain, noDrain := durationConstant("internal/node/assembly/node.go", "drainLimit")
+	requests, noRequests := durationConstant("internal/node/assembly/node.go", "requestsLimit")
+	leave, noLeave := durationConstant("gossip/gossip.go", "leaveTimeout")
+	// handOver waits half a second longer than the drain.
+	return drain + 500*time.Millisecond + requests + leave, errors.Join(noDrain, noRequests, noLeave)
+}
+
+func durationConstant(source, name string) (time.Duration, error) {
+	file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(repository, source), nil,
+		parser.SkipObjectResolution)
 	if err != nil {
 		return 0, err
 	}
-	found := map[string]time.Duration{}
-	ast.Inspect(file, func(n ast.Node) bool {
-		if spec, ok := n.(*ast.ValueSpec); ok {
-			for i, name := range spec.Names {
-				if i < len(spec.Values) {
-					if d, ok := duration(spec.Values[i]); ok {
-						found[name.Name] = d
-					}
-				}
+	for n := range ast.Preorder(file) {
+		if spec, ok := n.(*ast.ValueSpec); ok && spec.Names[0].Name == name && len(spec.Values) > 0 {
+			if d, ok := duration(spec.Values[0]); ok {
+				return d, nil
 			}
 		}
-		return true
-	})
-	// handOver waits half a second longer than the drain.
-	sum := 500 * time.Millisecond
-	for _, name := range []string{"drainLimit", "requestsLimit", "leaveLimit"} {
-		if found[name] == 0 {
-			return 0, fmt.Errorf("package assembly has no constant %s any more", name)
-		}
-		sum += found[name]
 	}
-	return sum, nil
+	return 0, fmt.Errorf("%s has no constant %s any more", source, name)
 }
 
 // duration reads time.Second and 500 * time.Millisecond.
