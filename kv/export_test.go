@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"paxos/internal/base/codec"
+	"paxos/internal/base/trees"
 	"paxos/internal/rsm"
 	"paxos/paxos"
 )
@@ -46,7 +47,7 @@ func (m *Machine) Remember(results, sessions int) {
 func (v *View) Swept() int { return v.History() - v.changes.length() }
 
 // History is how many changes are held.
-func (v *View) History() int { return v.keys.Len() + v.old }
+func (v *View) History() int { return trees.Of(v.keys).Len() + v.old }
 
 // Plain reports whether a body takes the way of plain puts, and what it puts.
 func Plain(body []byte) (puts []Put, read, ok bool) {

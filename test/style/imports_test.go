@@ -12,7 +12,7 @@ import (
 // fails the test, so that its place is chosen and not found.
 var tiers = [][]string{
 	{"internal/base/codec", "internal/base/newfile", "internal/base/plaintext", "internal/base/random",
-		"internal/base/sleep", "internal/base/budget"},
+		"internal/base/sleep", "internal/base/budget", "internal/base/trees"},
 	{"paxos", "internal/base/network"},
 	{"internal/rsm", "internal/base/human"},
 	{"proposer", "acceptor", "learner", "kv", "client/session", "client/wire"},
@@ -94,7 +94,7 @@ var tiers = [][]string{
 
 // pure are the protocol's rooms: same input, same output.
 var pure = []string{"internal/base/codec", "paxos", "internal/rsm", "proposer", "acceptor", "learner", "kv",
-	"client/session"}
+	"client/session", "internal/base/trees"}
 
 // pureImports is all of the standard library that they may use. hash/maphash
 // hashes with a random seed, so that nobody can choose keys that share a hash: it
@@ -110,7 +110,8 @@ var pureShared = []string{"paxos/internal/base/codec", "paxos/paxos", "paxos/int
 // pureLibraries are what a pure room may import besides. States are kept in copy-on-write trees, so that freezing
 // them takes no time. kv has the others for its changes: a value is hashed, moves to a disk while views read it, and
 // shares one allocation with its key until then.
-var pureLibraries = map[string][]string{"github.com/tidwall/btree": {"kv", "internal/rsm"},
+var pureLibraries = map[string][]string{"github.com/tidwall/btree": {"kv", "internal/base/trees"},
+	"paxos/internal/base/trees":    {"kv", "internal/rsm"},
 	"github.com/cespare/xxhash/v2": {"kv"}, "sync/atomic": {"kv"}, "unsafe": {"kv"}}
 
 // owners are the libraries that only certain packages may know.
@@ -129,7 +130,7 @@ var owners = map[string][]string{
 		"internal/frontend/rest/reads", "internal/frontend/rest/writes", "internal/service", "replica"},
 	"github.com/prometheus/":     {"internal/base/metrics", "test/manifests"},
 	"github.com/spf13/cobra":     append([]string{"internal/service", "cmd/paxosctl", "packaging"}, commandLine...),
-	"github.com/tidwall/btree":   {"kv", "internal/rsm"},
+	"github.com/tidwall/btree":   {"kv", "internal/base/trees"},
 	"github.com/hanwen/go-fuse/": {"test/chaos/lossfs"},
 	"github.com/minio/":          {"internal/disk/backups", "test/support/seaweed"},
 	"go.etcd.io/": {"test/foreign", "internal/frontend/etcd", "test/etcd", "bench/peers/etcd",
