@@ -86,7 +86,7 @@ check_arguments() {
 rename_module() {
   local folders
   folders=$(find . -mindepth 2 -name '*.go' | cut -d / -f 2 | sort -u | paste -s -d '|')
-  find . -type f \( -name '*.go' -o -name '*.diff' -o -name '*.md' \) \
+  find . -type f \( -name '*.go' -o -name '*.mutant' -o -name '*.md' \) \
     -exec sed -E -i "s#\"paxos/(($folders)[/\"]|\")#\"$MODULE/\\1#g" {} +
   find . -name go.mod -exec sed -E -i "s#^(module |replace |require |\t)paxos\\b#\\1$MODULE#" {} +
   sed -i "s#-X paxos/#-X $MODULE/#g" Dockerfile

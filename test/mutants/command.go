@@ -18,7 +18,7 @@ import (
 
 const usage = `usage: mutants [flags]
 
-Plants one bug after another in copies of the program (test/mutants/*.diff),
+Plants one bug after another in copies of the program (test/mutants/*.mutant),
 builds the simulator with it, and lets the swarm judge it. First the program
 without a bug is judged: of what it passes, mutants get no seed more. Caught is
 what the swarm finds within -for, with a seed that replays it. The few that no swarm
@@ -28,6 +28,7 @@ can see, since they are in what the simulator builds for itself, name a Go test.
   go run ./cmd/mutants -only ballot-reused,gap-never-filled
   go run ./cmd/mutants -list                              what each is
   go run ./cmd/mutants -only gap-never-filled -shrink     the smallest scenario that shows one, as JSON
+  go run ./cmd/mutants -only gap-never-filled -plant DIR  write DIR/overlay.json, for go run -overlay and go test -overlay
 
 Exit code 0: every mutant was caught, and the program without a bug was not, or
 a scenario was printed; 1: one survived, or could not be judged, or it was interrupted; 2: wrong usage.
@@ -38,6 +39,7 @@ type options struct {
 	only    string
 	list    bool
 	shrunk  bool
+	plant   string
 	sums    string
 	program string
 	swarm   Swarm
@@ -51,6 +53,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	flags.StringVar(&o.only, "only", "", "the names of some mutants, with commas between them; default: all")
 	flags.BoolVar(&o.list, "list", false, "print what each mutant is, and end")
 	flags.BoolVar(&o.shrunk, "shrink", false, "look for a seed that shows the one mutant of -only, and print the smallest scenario that still does")
+	flags.StringVar(&o.plant, "plant", "", "write the overlay of the one mutant of -only into this directory, and end")
 	// On two cores that is some 7,000 seeds, and the rarest mutant needs over 4,000.
 	flags.DurationVar(&o.swarm.For, "for", 3*time.Minute,
 		"how long a program is judged, by this host's clock; at most 1h")
@@ -73,14 +76,15 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		}
 		return 0
 	}
-	if o.shrunk {
-		if err := o.shrink(ctx, chosen[0], stdout, stderr); err != nil {
-			fmt.Fprintln(stderr, "mutants:", err)
-			return 1
-		}
-		return 0
+	survived := 0
+	switch {
+	case o.plant != "":
+		err = writeOverlay(chosen[0], o.plant, stdout)
+	case o.shrunk:
+		err = o.shrink(ctx, chosen[0], stdout, stderr)
+	default:
+		survived, err = o.hunt(ctx, chosen, stdout, stderr)
 	}
-	survived, err := o.hunt(ctx, chosen, stdout, stderr)
 	if err != nil {
 		fmt.Fprintln(stderr, "mutants:", err)
 	}
@@ -106,7 +110,29 @@ func (o *options) check(rest int) ([]Mutant, error) {
 	if o.shrunk && (len(names) != 1 || o.sums != "" || o.list) {
 		return nil, errors.New("-shrink is for one mutant: give its name to -only, and leave out -sums and -list")
 	}
+	if o.plant != "" && (len(names) != 1 || o.sums != "" || o.list || o.shrunk) {
+		return nil, errors.New("-plant is for one mutant: give its name to -only, and leave out the other flags")
+	}
 	return Select(names)
+}
+
+// writeOverlay plants a mutant in dir, and prints the path of its overlay.
+func writeOverlay(m Mutant, dir string, stdout io.Writer) error {
+	root, err := Root(".")
+	if err != nil {
+		return err
+	}
+	if dir, err = filepath.Abs(dir); err != nil {
+		return err
+	}
+	if dir == root {
+		return errors.New("-plant would overwrite the repository's files: name another directory")
+	}
+	overlay, err := m.Plant(root, dir)
+	if err == nil {
+		fmt.Fprintln(stdout, overlay)
+	}
+	return err
 }
 
 // hunt judges the program without a bug, and then each mutant.
@@ -154,7 +180,8 @@ func (o *options) hunt(ctx context.Context, chosen []Mutant, stdout, stderr io.W
 	}
 	fmt.Fprintf(stdout, "\n%d of %d caught\n", len(chosen)-survived, len(chosen))
 	if survived < len(chosen) {
-		fmt.Fprintf(stdout, "to replay one: git apply test/mutants/MUTANT.diff && go run %s -seed SEED -v; git apply -R test/mutants/MUTANT.diff takes the bug back\n", o.program)
+		fmt.Fprintf(stdout, "to replay one: go run -overlay \"$(go run ./cmd/mutants -only MUTANT -plant DIR)\" %s "+
+			"-seed SEED -v\n", o.program)
 	}
 	return survived, o.keep(leg, begun, stdout)
 }
@@ -191,7 +218,7 @@ func (o *options) clean(ctx context.Context, root, dir string, at *progress) (Ve
 // one plants a mutant, builds it, and judges it; what it needed is removed.
 func (o *options) one(ctx context.Context, root, dir string, m Mutant) (Verdict, error) {
 	defer os.RemoveAll(dir)
-	overlay, err := m.Plant(ctx, root, dir)
+	overlay, err := m.Plant(root, dir)
 	if err != nil {
 		return Verdict{}, err
 	}

@@ -1,23 +1,20 @@
-// Package mutants holds planted bugs, of kinds that real systems shipped, and
-// shows that the simulator finds each of them.
+// Package mutants holds planted bugs, of kinds that real systems shipped, and shows that the simulator or a named test
+// finds each of them. It judges nothing itself: packages sim and audit do. cmd/mutants runs it.
 //
-// A bug is a small patch, NAME.diff, with a head that says what is wrong, who
-// shipped one like it, and what should notice. It is applied to copies of the
-// files it touches, and the program is built with these in their place (go
-// build -overlay): no planted bug ever stands in the product's code.
+// A mutant is a file NAME.mutant, with a head and one or more edits:
 //
-// A test demands that every patch applies to the product as it is. Who changes
-// such a line renews the patch: make the bug in the tree, take git diff with the
-// old head before it, and take the bug back.
+//	# Bug: what is wrong
+//	# Shipped: which system had such a bug
+//	# Notice: what should detect it
+//	@ acceptor/acceptor.go
+//	-the old lines
+//	+the new lines
 //
-// All of them are judged by the same swarm of worlds, seeds 1 to n, that the
-// program without a bug passes; but for those in what the simulator builds for
-// itself, whose heads name the test that judges them (# Test: PACKAGE NAME). One
-// that survives is a checker that is missing.
+// The old lines must occur exactly once in the file; indentation does not count. An edit has no line numbers and no
+// context, so it needs a change only when its own lines change. Edits go into copies of the files, which go build
+// -overlay uses in their place: a planted bug never stands in the product's code.
 //
-// It judges nothing itself: packages sim and audit do. cmd/mutants runs it.
-//
-// To add a mutant, write NAME.diff with the headers "# Bug:" (what is wrong), "# Shipped:" (which system had such a
-// bug) and "# Notice:" (what should detect it). If no simulation can see the bug, "# Test: ./PACKAGE TestName" names
-// the test that must fail.
+// Every mutant meets the same seeds, which the program without a bug passes. A mutant that survives shows that a
+// checker is missing. If no simulation can see the bug, the line "# Test: ./PACKAGE TestName" in the head names the
+// test that must fail.
 package mutants

@@ -22,7 +22,7 @@ func (o *options) planted(ctx context.Context, m Mutant) (program string, end fu
 		return "", nil, err
 	}
 	end = func() { os.RemoveAll(dir) }
-	overlay, err := m.Plant(ctx, root, dir)
+	overlay, err := m.Plant(root, dir)
 	program = filepath.Join(dir, "program")
 	if err == nil {
 		err = Build(ctx, root, overlay, o.program, program)

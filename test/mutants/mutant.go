@@ -2,7 +2,6 @@ package mutants
 
 import (
 	"embed"
-	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
@@ -17,17 +16,17 @@ type Mutant struct {
 	Notice  string   // what should notice it
 	Test    string   // package and name of the Go test that judges it, where no swarm can see it; "": the swarm
 	Files   []string // that it touches, from the top of the repository
-	patch   string
+	edits   []edit
 }
 
-//go:embed *.diff
-var diffs embed.FS
+//go:embed *.mutant
+var embedded embed.FS
 
-// All gives the mutants, by name.
-func All() ([]Mutant, error) { return list(diffs) }
+// All returns the mutants, sorted by name.
+func All() ([]Mutant, error) { return list(embedded) }
 
 func list(from fs.FS) ([]Mutant, error) {
-	files, err := fs.Glob(from, "*.diff")
+	files, err := fs.Glob(from, "*.mutant")
 	if err != nil {
 		return nil, err
 	}
@@ -37,7 +36,7 @@ func list(from fs.FS) ([]Mutant, error) {
 		if err != nil {
 			return nil, err
 		}
-		m, err := parse(strings.TrimSuffix(name, ".diff"), string(text))
+		m, err := parse(strings.TrimSuffix(name, ".mutant"), string(text))
 		if err != nil {
 			return nil, fmt.Errorf("test/mutants/%s: %w", name, err)
 		}
@@ -46,7 +45,7 @@ func list(from fs.FS) ([]Mutant, error) {
 	return all, nil
 }
 
-// Select gives the mutants with these names, all of them if there is no name.
+// Select returns the mutants with these names, or all of them if names is empty.
 func Select(names []string) ([]Mutant, error) {
 	all, err := All()
 	if err != nil || len(names) == 0 {
@@ -63,19 +62,18 @@ func Select(names []string) ([]Mutant, error) {
 	return list, nil
 }
 
-// parse reads a patch and its head: lines that begin with "# ", of which those
-// with a key begin a part and the others go on with it.
+// parse reads a mutant's file. In the head, a line with a key begins a part, and a line without one continues it.
 func parse(name, text string) (Mutant, error) {
 	m := Mutant{Name: name}
 	keys := []string{"Bug", "Shipped", "Notice"}
 	parts := map[string]*string{"Bug": &m.Bug, "Shipped": &m.Shipped, "Notice": &m.Notice, "Test": &m.Test}
 	var part *string
 	for line := range strings.Lines(text) {
-		line = strings.TrimSuffix(line, "\n")
-		comment, ok := strings.CutPrefix(line, "# ")
+		comment, ok := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "# ")
 		if !ok {
 			break
 		}
+		text = text[len(line):]
 		key, rest, keyed := strings.Cut(comment, ": ")
 		switch {
 		case keyed && parts[key] != nil:
@@ -92,14 +90,12 @@ func parse(name, text string) (Mutant, error) {
 			return m, fmt.Errorf("its head does not say %q", "# "+key+":")
 		}
 	}
-	for line := range strings.Lines(text) {
-		if path, ok := strings.CutPrefix(strings.TrimSpace(line), "+++ b/"); ok {
-			m.Files = append(m.Files, path)
+	var err error
+	m.edits, err = parseEdits(text)
+	for _, e := range m.edits {
+		if !slices.Contains(m.Files, e.file) {
+			m.Files = append(m.Files, e.file)
 		}
 	}
-	if len(m.Files) == 0 {
-		return m, errors.New("it changes nothing")
-	}
-	m.patch = text
-	return m, nil
+	return m, err
 }

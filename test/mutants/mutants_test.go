@@ -5,6 +5,7 @@ package mutants
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -14,6 +15,8 @@ import (
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"paxos/test/support/testutil"
 )
 
 func every(t *testing.T) []Mutant {
@@ -43,55 +46,45 @@ func TestThereAreMutantsOfEachKind(t *testing.T) {
 	}
 }
 
-// TestEveryMutantAppliesToTheProductAsItIs: who changes a line that a mutant
-// changes must say what the mutant is now.
-func TestEveryMutantAppliesToTheProductAsItIs(t *testing.T) {
-	for _, m := range every(t) {
-		t.Run(m.Name, func(t *testing.T) {
-			t.Parallel()
-			dir := t.TempDir()
-			root := repository(t)
-			overlay, err := m.Plant(context.Background(), root, dir)
-			if err != nil {
-				t.Fatal(err)
-			}
-			text, err := os.ReadFile(overlay)
-			if err != nil {
-				t.Fatal(err)
-			}
-			for _, path := range m.Files {
-				before, err := os.ReadFile(filepath.Join(root, path))
-				if err != nil {
-					t.Fatal(err)
-				}
-				after, err := os.ReadFile(filepath.Join(dir, path))
-				if err != nil {
-					t.Fatal(err)
-				}
-				if bytes.Equal(before, after) || !strings.Contains(string(text), filepath.Join(root, path)) {
-					t.Errorf("%s is not changed, or not in the overlay %s", path, text)
-				}
-				if strings.HasSuffix(path, "_test.go") {
-					t.Errorf("%s is a test: a bug is planted in the product", path)
-				}
-			}
-		})
+func TestPlantWritesOnlyCopies(t *testing.T) {
+	root, dir := fakeRepository(t), t.TempDir()
+	t.Chdir(root)
+	m := planted(t, "caught", "return true")
+	var out bytes.Buffer
+	testutil.Must(t, writeOverlay(m, dir, &out))
+	if err := writeOverlay(m, ".", &out); err == nil {
+		t.Error("the mutant was planted in the repository")
+	}
+	copied, original := filepath.Join(dir, "cmd/sim/main.go"), filepath.Join(root, "cmd/sim/main.go")
+	for path, want := range map[string]string{
+		strings.TrimSpace(out.String()): fmt.Sprintf("%q:%q", original, copied),
+		copied:                          "func wrong() bool { return true }",
+		original:                        small,
+	} {
+		if text, err := os.ReadFile(path); err != nil || !strings.Contains(string(text), want) {
+			t.Errorf("%s lacks %q (%v):\n%s", path, want, err, text)
+		}
 	}
 }
 
-func TestAPatchThatFitsNothingIsRefused(t *testing.T) {
-	root := repository(t)
-	m, err := parse("x", "# Bug: b\n# Shipped: s\n# Notice: n\n--- a/go.mod\n+++ b/go.mod\n@@ -1,2 +1,2 @@\n-module other\n+module another\n \n")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := m.Plant(context.Background(), root, t.TempDir()); err == nil || !strings.Contains(err.Error(), "x does not apply") {
-		t.Errorf("the error is %v", err)
+func TestEditNeedsItsOldLinesExactlyOnce(t *testing.T) {
+	const text = "a\n\tb\nc\n\t\tb\nd\n"
+	for lines, want := range map[string]string{
+		"-b\n-d\n+x\n": "a\n\tb\nc\nx\n",
+		"-a\n":         "\tb\nc\n\t\tb\nd\n",
+		"-b\n+x\n":     "f has these lines 2 times",
+		"-e\n+x\n":     "f has these lines 0 times",
+	} {
+		edits, err := parseEdits("@ f\n" + lines)
+		testutil.Must(t, err)
+		if got, err := edits[0].apply(text); got != want && (err == nil || !strings.HasPrefix(err.Error(), want)) {
+			t.Errorf("%q: got %q, %v; want %q", lines, got, err, want)
+		}
 	}
 }
 
 func TestAHeadSaysAllOfIt(t *testing.T) {
-	tail := "--- a/go.mod\n+++ b/go.mod\n"
+	head, tail := "# Bug: b\n# Shipped: s\n# Notice: n\n", "@ go.mod\n-module paxos\n"
 	m, err := parse("x", "# Bug: first\n#   and on\n# Shipped: somebody: twice\n# Notice: n\n"+tail)
 	if err != nil || m.Bug != "first and on" || m.Shipped != "somebody: twice" || m.Notice != "n" || !slices.Equal(m.Files, []string{"go.mod"}) {
 		t.Errorf("%+v, %v", m, err)
@@ -100,9 +93,12 @@ func TestAHeadSaysAllOfIt(t *testing.T) {
 		"# Bug: b\n# Notice: n\n" + tail: `does not say "# Shipped:"`,
 		"# words\n" + tail:               "begins with",
 		tail:                             "does not say",
-		"# Bug: b\n# Shipped: s\n# Notice: n\n@@\n": "changes nothing",
+		head:                             "changes nothing",
+		head + "--- a/go.mod\n":          `is not "@ FILE"`,
+		head + "@ go.mod\n+x\n":          `has no "-" line`,
 	} {
-		if _, err := list(fstest.MapFS{"bad.diff": {Data: []byte(text)}}); err == nil || !strings.HasPrefix(err.Error(), "test/mutants/bad.diff: ") {
+		_, err := list(fstest.MapFS{"bad.mutant": {Data: []byte(text)}})
+		if err == nil || !strings.HasPrefix(err.Error(), "test/mutants/bad.mutant: ") {
 			t.Errorf("%q: the error %v does not name the file", text, err)
 		}
 		if _, err := parse("x", text); err == nil || !strings.Contains(err.Error(), why) {
@@ -190,6 +186,7 @@ func TestTheCommandRefusesWhatItCannotDo(t *testing.T) {
 		"flag provided but not defined": {"-fro", "1s"},
 		"mutants: see -h":               {"-fro=1s"},
 		"-shrink is for one mutant":     {"-shrink"},
+		"-plant is for one mutant":      {"-plant", "dir"},
 	} {
 		var out, errs bytes.Buffer
 		if code := Run(context.Background(), args, &out, &errs); code != 2 || !strings.Contains(errs.String(), why) {
@@ -223,7 +220,8 @@ func TestAHuntTellsTheCaughtFromTheSurvivors(t *testing.T) {
 		t.Fatalf("%d survived, %v:\n%s%s", survived, err, out.String(), errs.String())
 	}
 	for _, want := range []string{"without a bug: 9 seeds, 90 events", "caught                         agreement                 4", "survivor                       SURVIVED", "it passed 9 seeds",
-		"broken                         could not be judged", "1 of 3 caught", "git apply test/mutants/MUTANT.diff && go run ./cmd/sim -seed SEED -v", "3 mutants judged", "1 mutants caught"} {
+		"broken                         could not be judged", "1 of 3 caught", `-plant DIR)" ./cmd/sim -seed SEED -v`,
+		"3 mutants judged", "1 mutants caught"} {
 		if !strings.Contains(out.String(), want) {
 			t.Errorf("it does not say %q:\n%s", want, out.String())
 		}
@@ -270,8 +268,8 @@ func fakeRepository(t *testing.T) (root string) {
 // planted is a mutant of the small program.
 func planted(t *testing.T, name, body string) Mutant {
 	t.Helper()
-	m, err := parse(name, "# Bug: b\n# Shipped: s\n# Notice: n\n--- a/cmd/sim/main.go\n+++ b/cmd/sim/main.go\n@@ -7,3 +7,3 @@\n \n"+
-		"-func wrong() bool { return false }\n+func wrong() bool { "+body+" }\n \n")
+	m, err := parse(name, "# Bug: b\n# Shipped: s\n# Notice: n\n@ cmd/sim/main.go\n"+
+		"-func wrong() bool { return false }\n+func wrong() bool { "+body+" }\n")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -8,34 +8,39 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 )
 
-// Plant applies the mutant to copies of the files of the repository at root. It
-// gives the overlay, for go build -overlay, that has them in place of the files.
-func (m Mutant) Plant(ctx context.Context, root, dir string) (overlay string, err error) {
+// source returns a file of the repository at root, with the mutant's edits.
+func (m Mutant) source(root, path string) (string, error) {
+	content, err := os.ReadFile(filepath.Join(root, path))
+	text := string(content)
+	for _, e := range m.edits {
+		if err == nil && e.file == path {
+			text, err = e.apply(text)
+		}
+	}
+	if err != nil {
+		return "", fmt.Errorf("%s does not apply: %w", m.Name, err)
+	}
+	return text, nil
+}
+
+// Plant writes the edited files into dir, and returns the file for go build -overlay that puts them in place.
+func (m Mutant) Plant(root, dir string) (overlay string, err error) {
 	replace := map[string]string{}
 	for _, path := range m.Files {
-		text, err := os.ReadFile(filepath.Join(root, path))
+		text, err := m.source(root, path)
 		if err != nil {
-			return "", fmt.Errorf("%s: %w", m.Name, err)
+			return "", err
 		}
 		copied := filepath.Join(dir, path)
 		if err := os.MkdirAll(filepath.Dir(copied), 0o755); err != nil {
 			return "", err
 		}
-		if err := os.WriteFile(copied, text, 0o644); err != nil {
+		if err := os.WriteFile(copied, []byte(text), 0o644); err != nil {
 			return "", err
 		}
 		replace[filepath.Join(root, path)] = copied
-	}
-	apply := exec.CommandContext(ctx, "git", "apply", "--whitespace=nowarn", "-")
-	apply.Dir = dir
-	apply.Stdin = strings.NewReader(m.patch)
-	// Inside of a repository, git would look for the files at its top.
-	apply.Env = append(os.Environ(), "GIT_DIR="+filepath.Join(dir, "none"), "GIT_WORK_TREE="+dir)
-	if out, err := apply.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%s does not apply: %w\n%s", m.Name, err, bytes.TrimSpace(out))
 	}
 	text, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {

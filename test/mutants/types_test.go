@@ -14,8 +14,8 @@ import (
 	"os"
 	"os/exec"
 	"path"
-	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"paxos/test/support/testutil"
@@ -23,13 +23,13 @@ import (
 
 // listedPackage is what go list says of a package.
 type listedPackage struct {
-	ImportPath, Dir, Export string
-	GoFiles                 []string
+	ImportPath, Export string
+	GoFiles            []string
 }
 
 // listPackages returns the packages that the mutants change, and their dependencies, by import path.
 func listPackages(t *testing.T, root string) map[string]listedPackage {
-	list := exec.Command("go", "list", "-export", "-deps", "-json=ImportPath,Dir,Export,GoFiles")
+	list := exec.Command("go", "list", "-export", "-deps", "-json=ImportPath,Export,GoFiles")
 	for _, m := range every(t) {
 		for _, file := range m.Files {
 			list.Args = append(list.Args, "./"+path.Dir(file))
@@ -47,33 +47,38 @@ func listPackages(t *testing.T, root string) map[string]listedPackage {
 	return packages
 }
 
-// A patch can still apply after a name in its new lines is gone. Checking types finds that without building a program
-// for each mutant.
+// A mutant may no longer apply, or use a name that is gone. Checking types finds both without building a program for
+// each mutant.
 func TestEveryMutantHasValidTypes(t *testing.T) {
 	root, fileSet := repository(t), token.NewFileSet()
 	packages := listPackages(t, root)
 	config := types.Config{Importer: importer.ForCompiler(fileSet, "gc", func(name string) (io.ReadCloser, error) {
 		return os.Open(packages[name].Export)
 	})}
+mutants:
 	for _, m := range every(t) {
-		planted := t.TempDir()
-		_, err := m.Plant(t.Context(), root, planted)
-		testutil.Must(t, err)
 		for _, changed := range m.Files {
+			if strings.HasSuffix(changed, "_test.go") {
+				t.Errorf("%s changes the test %s: plant a bug in the product", m.Name, changed)
+			}
 			dir := path.Dir(changed)
 			p := packages[path.Join("paxos", dir)]
+			if !slices.Contains(p.GoFiles, path.Base(changed)) {
+				t.Errorf("%s changes %s, which is not compiled", m.Name, changed)
+			}
 			var files []*ast.File
 			for _, name := range p.GoFiles {
-				source := filepath.Join(p.Dir, name)
-				if slices.Contains(m.Files, path.Join(dir, name)) {
-					source = filepath.Join(planted, dir, name)
+				source, err := m.source(root, path.Join(dir, name))
+				if err != nil {
+					t.Error(err)
+					continue mutants
 				}
-				file, err := parser.ParseFile(fileSet, source, nil, parser.SkipObjectResolution)
+				file, err := parser.ParseFile(fileSet, name, source, parser.SkipObjectResolution)
 				testutil.Must(t, err)
 				files = append(files, file)
 			}
-			if _, err := config.Check(p.ImportPath, fileSet, files, nil); err != nil || len(files) == 0 {
-				t.Errorf("%s, in the %d files of %s: %v", m.Name, len(files), dir, err)
+			if _, err := config.Check(p.ImportPath, fileSet, files, nil); err != nil {
+				t.Errorf("%s, in %s: %v", m.Name, dir, err)
 			}
 		}
 	}
