@@ -23,10 +23,14 @@ var All = []Release{
 	{Commit: "d162f92", Version: 2},
 	{Commit: "28d65735", Version: 3},
 	{Commit: "e74d8247", Version: 4},
+	{Commit: "974f58b1", Version: 5},
 }
 
 // Last returns the newest release.
 func Last() Release { return All[len(All)-1] }
+
+// Tested returns the releases that today's nodes must work with in a test: the last one, or all with PAXOS_LONG.
+func Tested() []Release { return testutil.Size([]Release{Last()}, All) }
 
 // Programs are paxosctl and two programs of users, which are compiled with the Go client of the same tree.
 type Programs struct{ Ctl, User, Users string }
@@ -66,12 +70,11 @@ func (r Release) Tree(t testing.TB) string {
 	return tree
 }
 
-// Build compiles the release's programs into dir. It uses the flags of the Dockerfile, so the build cache serves a tree
-// in any directory, and shares the libraries with the test of the image.
+// Build compiles the release's programs into dir. With -trimpath the build cache serves a tree in any directory, and
+// shares the libraries with .ci/run.
 func (r Release) Build(t testing.TB, dir string) Programs {
 	t.Helper()
-	return build(t, dir, testutil.Builder{Module: r.Tree(t), Env: []string{"CGO_ENABLED=0"},
-		Flags: []string{"-trimpath", "-tags", "nomsgpack"}})
+	return build(t, dir, testutil.Builder{Module: r.Tree(t), Flags: []string{"-trimpath"}})
 }
 
 // BuildToday compiles today's programs into dir. It uses the flags of go test, which has compiled the packages already.

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// Patience is how long a test waits for what must happen soon. It is long, so that
-// a busy machine does not look like a fault.
-const Patience = 20 * time.Second
+// Patience is the one deadline of tests in real time: for an event that must happen, and for a timeout that must not
+// fire. It is long, so that a slow host does not look like a fault. Tighter bounds belong in simulated time.
+const Patience = time.Minute
 
 const lookEvery = 2 * time.Millisecond
 

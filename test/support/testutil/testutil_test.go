@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -56,7 +57,7 @@ func TestUntilNamesWhatItWaitedFor(t *testing.T) {
 		if got := why(func(t testing.TB) {
 			testutil.Until(t, "never",
 				func() bool { return false })
-		}); got != "never: not after 20s" {
+		}); got != "never: not after 1m0s" {
 			t.Errorf("it ended with %q", got)
 		}
 	})
@@ -66,5 +67,22 @@ func TestASeedCanBeGivenAgain(t *testing.T) {
 	t.Setenv("PAXOS_SEED", "7")
 	if n := testutil.Seed(t); n != 7 {
 		t.Errorf("the seed is %d", n)
+	}
+}
+
+func TestSampleFollowsTheSeedAndIsWholeInTheLongForm(t *testing.T) {
+	cases := []int{0, 1, 2, 3, 4, 5, 6, 7, 8, 9}
+	t.Setenv("PAXOS_LONG", "")
+	t.Setenv("PAXOS_SEED", "1")
+	first, again := testutil.Sample(t, 4, cases), testutil.Sample(t, 4, cases)
+	t.Setenv("PAXOS_SEED", "2")
+	other := testutil.Sample(t, 4, cases)
+	distinct := slices.Compact(slices.Sorted(slices.Values(first)))
+	if len(distinct) != 4 || !slices.Equal(first, again) || slices.Equal(first, other) {
+		t.Errorf("one seed draws %v and %v, and another %v", first, again, other)
+	}
+	t.Setenv("PAXOS_LONG", "1")
+	if all := testutil.Sample(t, 4, cases); !slices.Equal(all, cases) || testutil.Size(1, 2) != 2 {
+		t.Errorf("the long form has the cases %v and the size %d", all, testutil.Size(1, 2))
 	}
 }
