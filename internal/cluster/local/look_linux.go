@@ -52,14 +52,14 @@ func look(pid int) (birth string, status Status, err error) {
 	return birth, Running, nil
 }
 
-// apart is how a node's process is started: in a session of its own, so that
-// no terminal's Ctrl-C or hang-up reaches it.
+// apart returns how a node's process is started, so that no terminal's Ctrl-C or hang-up reaches it. An attached node
+// stays in its parent's session: Linux shares the processors among sessions, so ten nodes in ten sessions would starve
+// their parent.
 func apart(attached bool) *syscall.SysProcAttr {
-	attr := &syscall.SysProcAttr{Setsid: true}
 	if attached {
-		attr.Pdeathsig = syscall.SIGKILL
+		return &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	}
-	return attr
+	return &syscall.SysProcAttr{Setsid: true}
 }
 
 // clusterAt gives the directory of the local cluster one of whose nodes listens on an

@@ -161,12 +161,12 @@ func (a *API) Within(bound time.Duration, what string, ok func() bool) {
 	}
 }
 
-// limit is five times the bound in real time, so that a hang fails and a slow machine does not.
+// limit returns the deadline for a bound. In real time it is so long that a hang fails and a slow host does not.
 func (a *API) limit(bound time.Duration) time.Duration {
 	if a.Simulated {
 		return bound
 	}
-	return 5 * bound
+	return max(5*bound, testutil.Patience)
 }
 
 // CheckLog waits until both learners have the same log with all acknowledged values, and checks the log against h.

@@ -24,6 +24,7 @@ func New(t testing.TB, o local.Options) *Cluster {
 	if o.Dir == "" {
 		o.Dir = t.TempDir()
 	}
+	o.Attached = true
 	o.AcceptorArgs = append(DiskFlags(o.Dir), o.AcceptorArgs...)
 	c := &Cluster{API: NewAPI(t, http.DefaultClient, nil)}
 	c.SetOptions(o)

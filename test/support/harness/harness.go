@@ -80,8 +80,5 @@ func tail(path string) string {
 	return string(text[max(0, len(text)-1500):])
 }
 
-// Long reports whether PAXOS_LONG asks for the long forms of tests.
-func Long() bool { return os.Getenv("PAXOS_LONG") != "" }
-
 // Secure reports whether PAXOS_SECURE asks for TLS and users in the tests that do not choose.
 func Secure() bool { return os.Getenv("PAXOS_SECURE") != "" }

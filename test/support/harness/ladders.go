@@ -11,6 +11,7 @@ import (
 	"paxos/client"
 	"paxos/internal/base/sleep"
 	"paxos/paxos"
+	"paxos/test/support/testutil"
 )
 
 // Ladders are keys whose values count upwards, each written by one writer,
@@ -120,7 +121,7 @@ func (r *Ladders) During(length time.Duration, what string) Tally {
 
 // faultLength is how long a fault lasts while reads are judged.
 func faultLength() time.Duration {
-	if Long() {
+	if testutil.Long() {
 		return 30 * time.Second
 	}
 	return 5 * time.Second

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"paxos/internal/cluster/local"
+	"paxos/test/support/testutil"
 )
 
 // Process is a child process that can be restarted. It is killed when this process ends.
@@ -126,7 +127,7 @@ func (p *Process) End(s syscall.Signal) error {
 
 // Wait waits for the process to exit, for as long as the kernel may take to kill it.
 func (p *Process) Wait() error {
-	const limit = 20 * time.Second
+	const limit = testutil.Patience
 	if !p.Exits(limit) {
 		return fmt.Errorf("%s is still running after %v", p.name(), limit)
 	}
