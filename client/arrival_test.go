@@ -5,10 +5,10 @@ import (
 	"errors"
 	"net/http"
 	"testing"
-	"time"
 
 	"paxos/client"
 	"paxos/test/support/late"
+	"paxos/test/support/testutil"
 )
 
 // Over HTTP/2 the deadline may pass after a request has arrived, but before the transport reports
@@ -19,7 +19,7 @@ func TestWhatArrivesWhileItIsWrittenIsUnknown(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
 	go func() { <-way.Arrived; cancel() }()
 	if _, err := c.Send(ctx, "v"); !errors.Is(err, client.ErrUnknown) {

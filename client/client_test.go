@@ -223,7 +223,8 @@ func theDeadlineIsToldAndKept(t *testing.T, service func(*testing.T, http.Handle
 	if _, err := quick.Send(ctx, "v"); err != nil {
 		t.Error(err)
 	}
-	if d, err := time.ParseDuration(told); err != nil || d < 4*time.Second || d > 4900*time.Millisecond {
+	end, _ := ctx.Deadline()
+	if d, err := time.ParseDuration(told); err != nil || d < time.Until(end)-time.Second || d > 4900*time.Millisecond {
 		t.Errorf("of 5 s, %q was told", told)
 	}
 	hanging := service(t, func(_ http.ResponseWriter, r *http.Request) {

@@ -176,7 +176,7 @@ func loseKey(t *testing.T, leaseToo bool, want error, words string) {
 	f.Unlock()
 	select {
 	case <-lock.Context().Done():
-	case <-time.After(10 * time.Second):
+	case <-time.After(testutil.Patience):
 		t.Fatal("nobody holds it, and its holder is not told")
 	}
 	if err := context.Cause(lock.Context()); !errors.Is(err, want) || !strings.Contains(err.Error(), words) {

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"paxos/client"
@@ -116,7 +118,7 @@ func TestALockIsKeptAndItsLossIsNoticed(t *testing.T) {
 		if cause := context.Cause(lock.Context()); !errors.Is(cause, client.ErrNotFound) {
 			t.Error(cause)
 		}
-	case <-time.After(10 * time.Second):
+	case <-time.After(testutil.Patience):
 		t.Fatal("the loss of the lease was not noticed")
 	}
 	if err := lock.Unlock(t.Context()); !errors.Is(err, client.ErrConflict) {
@@ -124,15 +126,35 @@ func TestALockIsKeptAndItsLossIsNoticed(t *testing.T) {
 	}
 }
 
+// handlerTransport answers requests without a socket, so it works in simulated time.
+type handlerTransport struct{ http.Handler }
+
+// RoundTrip implements http.RoundTripper.
+func (h handlerTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	w := httptest.NewRecorder()
+	if r = r.Clone(r.Context()); r.Body == nil {
+		r.Body = http.NoBody
+	}
+	if r.Header.Get("Upgrade") != "" {
+		refusal(w, 400, "bad-request") // like a release without streams
+	} else {
+		h.ServeHTTP(w, r)
+	}
+	return w.Result(), nil
+}
+
 func TestALockThatCannotBeRenewedIsLostBeforeItsLeaseEnds(t *testing.T) {
-	t.Parallel()
+	synctest.Test(t, testALockThatCannotBeRenewedIsLostBeforeItsLeaseEnds)
+}
+
+func testALockThatCannotBeRenewedIsLostBeforeItsLeaseEnds(t *testing.T) {
 	f := newFake()
-	c := connect(t, service(t, f.ServeHTTP))
+	c, err := client.New([]string{"a:1"}, client.WithHTTPClient(&http.Client{Transport: handlerTransport{f}}))
+	testutil.Must(t, err)
+	defer c.Close()
 	begun := time.Now()
 	lock, err := c.Lock(t.Context(), "l", client.TTL(time.Second))
-	if err != nil {
-		t.Fatal(err)
-	}
+	testutil.Must(t, err)
 	f.Lock()
 	f.before = func(w http.ResponseWriter, r *http.Request) bool { refusal(w, 503, "not-applied"); return true }
 	f.Unlock()

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"paxos/client"
+	"paxos/test/support/testutil"
 )
 
 func TestAnswersPrintForPeople(t *testing.T) {
@@ -89,7 +89,7 @@ func TestALimitIsThatOfAllPages(t *testing.T) {
 
 func TestAWatchTellsOfItsTrouble(t *testing.T) {
 	c := connect(t, service(t, func(w http.ResponseWriter, _ *http.Request) { refusal(w, http.StatusServiceUnavailable, "no-learner") }))
-	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
 	var heard error
 	for range c.Watch(ctx, client.Prefix(""), client.OnTrouble(func(err error) { heard = err; cancel() })) {

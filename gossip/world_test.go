@@ -81,7 +81,7 @@ func run(t *testing.T, o Options) *Gossip {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), testutil.Patience)
 		defer cancel()
 		_ = g.Stop(ctx) // an undelivered announcement does not matter here
 	})

@@ -26,7 +26,7 @@ func appending(sequence int, key, item string) paxos.Command {
 func TestAMachineAndItsRestoredTwinAnswerTheSameOfLists(t *testing.T) {
 	items := []string{"1", ` "a,b]" `, "{}", "[ ]", `{"a":[1,2]}`, deep(3), deep(kv.MaxItemDepth), deep(kv.MaxItemDepth + 1), deep(10_000), "1,2", "", "]"}
 	byHand := []string{"[]", " [ ] ", "[1 , [2,3]]", deep(9_999), deep(10_000), deep(10_001), "{}", "[,]", "", `["\"],["]`}
-	rapid.Check(t, func(t *rapid.T) {
+	checkBriefly(t, func(t *rapid.T) {
 		luck := paxos.Dice(rapid.Uint64().Draw(t, "luck"))
 		live, twin := newBook(t), newBook(t)
 		for i := range 30 {

@@ -17,7 +17,7 @@ import (
 // show it.
 func TestThePastOfADeletedRangeIsThatOfItsKeys(t *testing.T) {
 	const keys = 1300
-	rapid.Check(t, func(t *rapid.T) {
+	checkBriefly(t, func(t *rapid.T) {
 		r := &removal{t: t, whole: newBook(t).m, one: newBook(t).m}
 		number := func(low, high int, label string) int { return rapid.IntRange(low, high).Draw(t, label) }
 		r.put(0, keys, 1)

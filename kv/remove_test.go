@@ -11,6 +11,7 @@ import (
 
 	"paxos/kv"
 	"paxos/paxos"
+	"paxos/test/support/testutil"
 )
 
 // removal is a machine, and one that gets the same commands with each range written
@@ -89,7 +90,7 @@ func (r *removal) remove(span kv.Span) {
 // A range of many keys leaves the trees as whole branches, one of few key by key:
 // the state must be the same, and so must what was frozen before.
 func TestARangeIsDeletedAsItsKeysAre(t *testing.T) {
-	for seed := range uint64(4) {
+	for seed := range testutil.Size[uint64](1, 4) {
 		r := &removal{t: t, whole: newBook(t).m, one: newBook(t).m, dice: rand.New(rand.NewPCG(seed, 1))}
 		const keys = 12_000
 		r.put(0, keys, 1)

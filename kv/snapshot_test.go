@@ -63,7 +63,7 @@ func (d *dealer) anything(m *kv.Machine) paxos.Command {
 }
 
 func TestAStateThatWasReadGoesOnLikeTheOneThatWasWritten(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	checkBriefly(t, func(t *rapid.T) {
 		d := dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}
 		options := kv.Options{SnapshotBytes: 3000, SnapshotSlots: 20}
 		one, other := newBook(t, options), newBook(t, options)

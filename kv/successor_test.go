@@ -51,7 +51,7 @@ func all(t rapid.TB, v *kv.View) (seen struct {
 }
 
 func TestANewClusterBeginsWithAllThatIsInAState(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
+	checkBriefly(t, func(t *rapid.T) {
 		d := dealer{paxos.Dice(rapid.Uint64().Draw(t, "luck"))}
 		b := newBook(t)
 		time := paxos.LogTime(0)

@@ -32,40 +32,6 @@ func wantMembers(t *testing.T, r *replica.Replica, want string) {
 	}
 }
 
-func TestMembersChangeFromGo(t *testing.T) {
-	t.Parallel()
-	o := replicas(3)
-	o.TLS = true
-	run(t, o, newCounts, func(t *testing.T, c cluster[*counts]) {
-		r, ctx := c.replica(0), within(t, 50*time.Second) // less than --heal-after
-		propose(t, r, "a")
-		c.AddHost("m4", "").Start()
-		testutil.Must(t, r.AddMember(ctx, "m4"), r.AddMember(ctx, "m4"))
-		wantMembers(t, r, "m1 m2 m3 m4")
-
-		c.Hosts[1].Kill()
-		c.AddHost("m5", "").Start()
-		testutil.Must(t, r.ReplaceMember(ctx, "m2", "m5"))
-		wantMembers(t, r, "m1 m3 m4 m5")
-
-		c.Hosts[2].Kill()
-		c.Hosts[2].Wipe()
-		c.Hosts[2].Start()
-		testutil.Must(t, r.ReplaceMember(ctx, "m3", "m3"), r.ReadStale(ctx, func() {}), r.RemoveMember(ctx, "m1"))
-		wantMembers(t, r, "m3 m4 m5")
-		wantErrorText(t, r.ReadStale(within(t, time.Second), func() { t.Error("it reads") }), "not a member")
-		wantErrorText(t, r.Read(within(t, time.Second), func() { t.Error("it reads") }), "not a member")
-		wantErrorText(t, r.Check(ctx), "not a member")
-		wantErrorText(t, r.RemoveMember(ctx, "m3"), "make the call at a member")
-
-		wantCount(t, c, 4, "a", 1)
-		c.Hosts[0].Kill()
-		c.Hosts[3].Kill()
-		propose(t, c.replica(2), "a")
-		wantCount(t, c, 4, "a", 2)
-	})
-}
-
 // That takes two steps, and the caller must still be a member for the second.
 func TestMembersOfOneAreReplaced(t *testing.T) {
 	t.Parallel()

@@ -1,3 +1,5 @@
+//go:build full
+
 package replica_test
 
 import (
@@ -5,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"sync/atomic"
 	"testing"
@@ -214,7 +215,7 @@ func (c *mixedCluster) readAll() {
 func TestMixedCallsApplyOnceThroughChangesOfMembers(t *testing.T) {
 	t.Parallel()
 	seeds := uint64(2)
-	if os.Getenv("PAXOS_LONG") != "" {
+	if testutil.Long() {
 		seeds = 60
 	}
 	for seed := range seeds {

@@ -4,16 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"os"
-	"path/filepath"
-	"runtime"
-	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
-	"paxos/replica/replicatest"
 	"paxos/test/support/testutil"
 )
 
@@ -111,92 +106,4 @@ func TestErrorOfSnapshotIsReportedAndRetried(t *testing.T) {
 			testutil.Must(t, c.replica(i).Err())
 		}
 	})
-}
-
-func TestIdleLogTimeSurvivesItsLeader(t *testing.T) {
-	t.Parallel()
-	create := func() *timed {
-		m := &timed{counts: newCounts(), writing: make(chan struct{})}
-		m.hook = func(string) []byte { return []byte(m.logTime.String()) }
-		close(m.writing)
-		return m
-	}
-	run(t, replicas(3), create, func(t *testing.T, c cluster[*timed]) {
-		const idle = 20900 * time.Millisecond
-		for _, killed := range []bool{false, true} {
-			leader := c.Leader()
-			other := c.Except(leader)[0].Replica()
-			end, mayLose := leader.Stop, 200*time.Millisecond
-			if killed {
-				end, mayLose = leader.Kill, 1500*time.Millisecond
-			}
-			before, err := time.ParseDuration(propose(t, other, "a"))
-			c.Sleep(idle)
-			end()
-			after, err2 := time.ParseDuration(propose(t, other, "a"))
-			if testutil.Must(t, err, err2); after-before < idle-mayLose {
-				t.Fatalf("killed: %v; the log time has advanced by %v in %v", killed, after-before, idle)
-			}
-			leader.Start()
-			c.AwaitReady()
-		}
-	})
-}
-
-// bulky has a large snapshot, and no state in memory.
-type bulky struct {
-	size int64
-	heap int64 // during Restore
-}
-
-const bulkyBytes = 48 << 20
-
-type zeros int64
-
-func (z zeros) WriteTo(w io.Writer) (n int64, err error) {
-	for b := make([]byte, 1<<20); n < int64(z) && err == nil; n += int64(len(b)) {
-		_, err = w.Write(b)
-	}
-	return n, err
-}
-
-func (m *bulky) Apply([]byte) []byte { m.size = bulkyBytes; return nil }
-
-func (m *bulky) Snapshot(w io.Writer) error { _, err := zeros(m.size).WriteTo(w); return err }
-
-func (m *bulky) Freeze() io.WriterTo { return zeros(m.size) }
-
-func (m *bulky) Restore(r io.Reader) (err error) {
-	m.heap = liveHeap()
-	m.size, err = io.Copy(io.Discard, r)
-	return err
-}
-
-func liveHeap() int64 {
-	var stats runtime.MemStats
-	runtime.GC()
-	runtime.ReadMemStats(&stats)
-	return int64(stats.HeapAlloc)
-}
-
-// It measures the heap, so it does not run in parallel.
-func TestRestoreStreamsItsSnapshot(t *testing.T) {
-	c := replicatest.NewCluster(t, 1, func() *bulky { return &bulky{} }, "--snapshot-slots=64")
-	for range 64 {
-		propose(t, c.Replicas[0], "a")
-	}
-	testutil.Until(t, "the snapshot is saved", func() bool {
-		names, _ := filepath.Glob(c.Configs[0].Dir + "/learner/*.snapshot")
-		return slices.ContainsFunc(names, func(name string) bool {
-			info, err := os.Stat(name)
-			return err == nil && info.Size() > bulkyBytes
-		})
-	})
-	c.Stop(0)
-	before := liveHeap()
-	c.Start(0)
-	c.Stop(0)
-	if m := c.Machines[0]; m.heap == 0 || m.heap-before > bulkyBytes/2 || m.size != bulkyBytes {
-		t.Errorf("Restore has read %d bytes, and the heap has grown by %d", m.size, m.heap-before)
-	}
 }

@@ -90,7 +90,6 @@ rename_module() {
     -exec sed -E -i "s#\"paxos/(($folders)[/\"]|\")#\"$MODULE/\\1#g" {} +
   find . -name go.mod -exec sed -E -i "s#^(module |replace |require |\t)paxos\\b#\\1$MODULE#" {} +
   sed -i "s#-X paxos/#-X $MODULE/#g" Dockerfile
-  sed -E -i "s#([^/])paxos/#\\1$MODULE/#" .ci/run
   "$(go env GOROOT)/bin/gofmt" -w .
 }
 

@@ -4,10 +4,11 @@ import (
 	"testing"
 
 	"paxos/paxos"
+	"paxos/test/support/testutil"
 )
 
 func TestAnOldDiskPutBackIsDetectedByAllWhoKnewTheNewer(t *testing.T) {
-	for seed := uint64(1); seed <= 30; seed++ {
+	for seed := uint64(1); seed <= testutil.Size[uint64](6, 30); seed++ {
 		s := calmScenario(seed)
 		s.SnapshotSlots = 15
 		w := newWorld(&s, nil)

@@ -6,6 +6,8 @@ import (
 	"bytes"
 	"strings"
 	"testing"
+
+	"paxos/test/support/testutil"
 )
 
 // These tests of the simulator itself need many seeds.
@@ -19,7 +21,7 @@ func TestASeedGivesTheSameWorldByteForByte(t *testing.T) {
 		}
 		return b.Bytes()
 	}
-	for seed := uint64(1); seed <= 15; seed++ {
+	for seed := uint64(1); seed <= testutil.Size[uint64](4, 15); seed++ {
 		first, second := conversation(seed), conversation(seed)
 		if !bytes.Equal(first, second) {
 			a, b := strings.Split(string(first), "\n"), strings.Split(string(second), "\n")

@@ -9,6 +9,7 @@ import (
 
 	"paxos/paxos"
 	"paxos/sim/topology"
+	"paxos/test/support/testutil"
 )
 
 // The bounds of the claim, in election timeouts: how long after the cut a
@@ -21,7 +22,7 @@ const (
 )
 
 func TestAQuorumConnectedProposerLeadsWithinFourElectionTimeouts(t *testing.T) {
-	for _, top := range topology.All() {
+	for _, top := range testutil.Sample(t, 4, topology.All()) {
 		t.Run(top.Name, func(t *testing.T) {
 			longest := int64(0)
 			for seed := uint64(1); seed <= seeds; seed++ {

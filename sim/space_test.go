@@ -1,11 +1,15 @@
 package sim
 
-import "testing"
+import (
+	"testing"
+
+	"paxos/test/support/testutil"
+)
 
 // A journal that reaches its limit long before a snapshot is due must not end all
 // writes: learners take snapshots that are not due, and acceptors truncate.
 func TestAFullDiskHasRoomAgainBeforeASnapshotIsDue(t *testing.T) {
-	for seed := uint64(1); seed <= 5; seed++ {
+	for seed := uint64(1); seed <= testutil.Size[uint64](1, 5); seed++ {
 		s := calmScenario(seed)
 		s.SegmentBytes, s.DiskLimit, s.SnapshotSlots = 4096, 10*4096, 1<<40
 		s.Safety, s.Healing = 60*second, 0

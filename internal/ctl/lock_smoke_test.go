@@ -18,7 +18,7 @@ func TestACommandDiesWithItsLock(t *testing.T) {
 		t.Skip("only Linux ties a process to its parent")
 	}
 	var gone atomic.Bool
-	at, _ := locks(t, &gone)
+	at, _ := locks(t, gone.Load)
 	m := &machine{t, t.TempDir(), "0"}
 	cmd, _, _ := m.command("lock", "l", "--endpoints", at, "--", "sh", "-c", "echo $$; exec sleep 300")
 	cmd.Stdout = nil

@@ -6,7 +6,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
-	"time"
+
+	"paxos/test/support/testutil"
 )
 
 // full is a disk that is full.
@@ -15,7 +16,7 @@ type full struct{}
 func (full) Write([]byte) (int, error) { return 0, errors.New("no space today") }
 
 func TestFollowingEndsWhenNothingCanBeWritten(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
 	var errs bytes.Buffer
 	code := Run(ctx, []string{"paxosctl", "logs", "--follow", "--endpoints", nodes(t)}, Streams{Out: full{}, Err: &errs})

@@ -208,7 +208,7 @@ func lockGoesOn(t *testing.T, c *client.Client, lease kv.LeaseID, token, lost pa
 	if _, err := c.Put(ctx, "fenced", "1", client.Fenced("l", token)); err != nil {
 		t.Errorf("who holds the lock cannot write: %v", err)
 	}
-	watching, cancel := context.WithTimeout(ctx, 20*time.Second)
+	watching, cancel := context.WithTimeout(ctx, testutil.Patience)
 	defer cancel()
 	for _, err := range c.Watch(watching, client.Prefix(""), client.WatchFrom(lost)) {
 		if !errors.Is(err, client.ErrCompacted) {

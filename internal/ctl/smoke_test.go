@@ -25,6 +25,7 @@ import (
 	"paxos/internal/cluster/local"
 	localcmd "paxos/internal/ctl/local"
 	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // machine runs paxosctl as processes, in a directory and on ports of its own.
@@ -263,7 +264,7 @@ func (m *machine) foreground(until string) (*exec.Cmd, func() string) {
 // end waits until the process has ended, and checks that it has left nothing.
 func (m *machine) end(cmd *exec.Cmd, code int, said func() string) {
 	m.t.Helper()
-	ctx, cancel := context.WithTimeout(m.t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(m.t.Context(), testutil.Patience)
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { _ = cmd.Process.Kill() })
 	_ = cmd.Wait()

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -156,7 +158,7 @@ func TestTransactionsAreReadInBothForms(t *testing.T) {
 }
 
 // locks is a made-up service with one lock, whose lease can be ended.
-func locks(t *testing.T, gone *atomic.Bool) (at string, asked func() string) {
+func locks(t *testing.T, gone func() bool) (at string, asked func() string) {
 	var mu sync.Mutex
 	var list []string
 	at = made(t, func(w http.ResponseWriter, r *http.Request) {
@@ -164,12 +166,12 @@ func locks(t *testing.T, gone *atomic.Bool) (at string, asked func() string) {
 		list = append(list, r.Method+" "+r.URL.Path)
 		mu.Unlock()
 		switch {
-		case strings.HasPrefix(r.URL.Path, "/lease") && gone.Load():
+		case strings.HasPrefix(r.URL.Path, "/lease") && gone():
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(404)
 			_ = json.NewEncoder(w).Encode(client.Problem{Type: "urn:paxos:no-lease", Detail: "there is no such lease"})
 		case strings.HasPrefix(r.URL.Path, "/lease"):
-			_ = json.NewEncoder(w).Encode(client.Leased{Lease: client.Lease{ID: 0xab, TTL: 1000}})
+			_ = json.NewEncoder(w).Encode(client.Leased{Lease: client.Lease{ID: 0xab, TTL: 3000}})
 		default:
 			_ = json.NewEncoder(w).Encode(client.Placed{Place: client.Place{Name: "l o", Key: "locks/l o/x", Held: true, Token: 7, Lease: 0xab}})
 		}
@@ -182,8 +184,7 @@ func locks(t *testing.T, gone *atomic.Bool) (at string, asked func() string) {
 }
 
 func TestACommandRunsWhileALockIsHeld(t *testing.T) {
-	var gone atomic.Bool
-	at, asked := locks(t, &gone)
+	at, asked := locks(t, func() bool { return false })
 	got := run(t.Context(), nil, "lock", "--endpoints", at, "l o", "--", "sh", "-c", `echo "$PAXOS_LOCK|$PAXOS_TOKEN|$PAXOS_FENCE|$PAXOS_LEASE"; exit 9`)
 	if got.code != 9 || got.out != "l o|7|l%20o:7|00000000000000ab\n" || got.err != "" || !strings.HasSuffix(asked(), "POST /lock/l o, DELETE /lease/00000000000000ab") {
 		t.Errorf("%v; asked %s", got, asked())
@@ -200,8 +201,11 @@ func TestACommandRunsWhileALockIsHeld(t *testing.T) {
 	if got.code != 137 {
 		t.Error(got)
 	}
-	time.AfterFunc(100*time.Millisecond, func() { gone.Store(true) })
-	got = run(t.Context(), nil, "lock", "--ttl", "1s", "--endpoints", at, "l", "--", "sh", "-c", "trap 'echo told to end; exit 3' TERM; sleep 30 & wait")
+	// The lease ends only once the command is ready for its signal.
+	ready := filepath.Join(t.TempDir(), "ready")
+	at, _ = locks(t, func() bool { _, err := os.Stat(ready); return err == nil })
+	got = run(t.Context(), nil, "lock", "--ttl", "3s", "--endpoints", at, "l", "--", "sh", "-c",
+		`trap 'echo told to end; kill $!; exit 3' TERM; sleep 60 >/dev/null 2>&1 & : >"$0"; wait`, ready)
 	if got.code != ExitConflict || got.out != "told to end\n" || !strings.Contains(got.err, "was lost: there is no such lease") {
 		t.Errorf("a lock that is lost: %v", got)
 	}
@@ -209,7 +213,7 @@ func TestACommandRunsWhileALockIsHeld(t *testing.T) {
 
 func TestALockIsHeldUntilTheInterrupt(t *testing.T) {
 	var gone atomic.Bool
-	at, asked := locks(t, &gone)
+	at, asked := locks(t, gone.Load)
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
 	got := run(ctx, nil, "lock", "l", "--endpoints", at)

@@ -1,4 +1,4 @@
-//go:build full
+//go:build release
 
 package ctl
 
@@ -19,7 +19,7 @@ import (
 
 // volume gives the number of keys of a test: long with PAXOS_LONG, else a hundredth of it.
 func volume(long int) int {
-	if os.Getenv("PAXOS_LONG") != "" {
+	if testutil.Long() {
 		return long
 	}
 	return long / 100

@@ -2,5 +2,78 @@
 
 package node_test
 
+import (
+	"bytes"
+	"path"
+	"reflect"
+	"testing"
+
+	"paxos/internal/disk/wal"
+)
+
 // stride: every position is walked.
 const stride = 1
+
+func TestWalkAnyFlippedByte(t *testing.T) {
+	t.Parallel()
+	w := newWalked(t)
+	disk, mute, same := w.disk(t), 0, 0
+	for name, content := range w.files {
+		for at := 0; at < len(content); at += stride {
+			masks := []byte{0x01, 0x80, 0xff, content[at]}
+			if content[at] == 0 {
+				masks = masks[at%3:][:1] // most of the files; one will do
+			}
+			for _, mask := range masks {
+				flipped := bytes.Clone(content)
+				flipped[at] ^= mask
+				if w.sound(t, w.outcome(t, disk, name, flipped), "byte %d of %s xor %#x", at, path.Base(name), mask) {
+					mute++
+				} else {
+					same++
+				}
+			}
+		}
+	}
+	t.Logf("%d flips: %d times mute, %d times the same acceptor", mute+same, mute, same)
+}
+
+func TestWalkAnyCut(t *testing.T) {
+	t.Parallel()
+	w := newWalked(t)
+	disk := w.disk(t)
+	for name, content := range w.files {
+		for n := 0; n < len(content); n += stride {
+			if !w.sound(t, w.outcome(t, disk, name, content[:n:n]), "%s cut at byte %d", path.Base(name), n) {
+				t.Fatalf("%s cut at byte %d goes unnoticed", path.Base(name), n)
+			}
+		}
+		grown := append(bytes.Clone(content), 0)
+		w.sound(t, w.outcome(t, disk, name, grown), "%s grown by a byte", path.Base(name))
+	}
+}
+
+func TestWalkAnySectorsOfTheLastBatchUnwritten(t *testing.T) {
+	t.Parallel()
+	w := newWalked(t)
+	disk := w.disk(t)
+	for lost := 1; lost < 1<<(w.end-w.from); lost++ {
+		torn := bytes.Clone(w.files[w.name])
+		for i := range w.end - w.from {
+			if lost>>i&1 == 1 {
+				clear(sector(torn, w.from+i))
+			}
+		}
+		if got := w.outcome(t, disk, w.name, torn); !reflect.DeepEqual(got, w.before) {
+			t.Fatalf("sectors %03b unwritten: it says %+v", lost, got)
+		}
+		// And a flipped byte in what is left of the batch.
+		for at := w.from * wal.SectorBytes; at < w.end*wal.SectorBytes; at += stride {
+			flipped := bytes.Clone(torn)
+			flipped[at] ^= 0xff
+			if got := w.outcome(t, disk, w.name, flipped); !got.mute && !reflect.DeepEqual(got, w.before) {
+				t.Fatalf("sectors %03b unwritten and byte %d flipped: it says %+v", lost, at, got)
+			}
+		}
+	}
+}

@@ -5,13 +5,13 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"reflect"
 	"slices"
 	"testing"
 
 	"paxos/internal/base/codec"
 	"paxos/paxos"
+	"paxos/test/support/testutil"
 )
 
 // testApp has no state. A body that is not one of the layer's commands has an effect, which it reports.
@@ -211,7 +211,7 @@ func (r *trial) run(verdicts map[paxos.Verdict]int) {
 
 func TestMachineAppliesEachCommandOnce(t *testing.T) {
 	seeds, verdicts := uint64(30), map[paxos.Verdict]int{}
-	if os.Getenv("PAXOS_LONG") != "" {
+	if testutil.Long() {
 		seeds = 5000
 	}
 	wholeMask := HashMask

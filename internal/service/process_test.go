@@ -22,7 +22,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const patience = 20 * time.Second
+const patience = testutil.Patience
 
 // roleVariable makes a child process of this test a node of its role, or a "machine".
 const roleVariable = "PAXOS_TEST_ROLE"

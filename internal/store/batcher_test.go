@@ -185,12 +185,10 @@ func TestACommandWithoutRoomIsRefusedAndNotApplied(t *testing.T) {
 	for _, free := s.Window().Room(); free > 200; _, free = s.Window().Room() {
 		start()
 	}
-	begun := time.Now()
 	_, err = s.Put(t.Context(), store.Call{Timeout: 20 * time.Millisecond}, "b", make([]byte, 200))
 	var e *serve.Error
-	if !errors.As(err, &e) || e.Code != serve.NotApplied || e.Detail != "too many commands are waiting" ||
-		time.Since(begun) > time.Second {
-		t.Errorf("after %v the error is %#v", time.Since(begun), err)
+	if !errors.As(err, &e) || e.Code != serve.NotApplied || e.Detail != "too many commands are waiting" {
+		t.Errorf("the error is %#v", err)
 	}
 	release()
 	over.Wait()

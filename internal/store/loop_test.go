@@ -157,7 +157,7 @@ func TestAWaitForAPlaceEndsWhenItsTimeIsOver(t *testing.T) {
 		store.PlaceQuery{Name: "l", Token: second.Token}, flat.NewAtLearner(r).Await)
 	place := second.In(places)
 	if took := time.Since(begun); err != nil || place.Held || place.Ahead != 1 || took < 100*time.Millisecond ||
-		took > 5*time.Second {
+		took > testutil.Patience {
 		t.Errorf("after %v the place is %+v, %v", took, place, err)
 	}
 }

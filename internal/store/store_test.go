@@ -14,6 +14,7 @@ import (
 	"paxos/internal/store/storetest"
 	"paxos/kv"
 	"paxos/paxos"
+	"paxos/test/support/testutil"
 )
 
 // code is the code of an error, "" if it is nil.
@@ -163,7 +164,7 @@ func TestAWatchTellsEachChange(t *testing.T) {
 		}
 	}
 	got := &changes{want: 2}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
 	if err := w.Follow(ctx, got); !errors.Is(err, errEnough) || !slices.Equal(got.keys, []string{"w/1", "w/2"}) {
 		t.Errorf("the watch told %q, and ended with %v", got.keys, err)

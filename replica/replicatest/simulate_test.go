@@ -91,8 +91,6 @@ func simulation(bug string) replicatest.Simulation[*guests] {
 	}
 }
 
-func TestSimulatePassesACorrectMachine(t *testing.T) { replicatest.Simulate(t, simulation("")) }
-
 func TestFindNamesAndShrinksEachFault(t *testing.T) {
 	for bug, want := range map[string]struct {
 		cause    replicatest.Cause

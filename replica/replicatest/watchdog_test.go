@@ -3,13 +3,13 @@ package replicatest_test
 import (
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"paxos/replica/replicatest"
+	"paxos/test/support/testutil"
 )
 
 // lockedGuests cannot apply while a view is open, like a bbolt file that must grow. It also sees the log time.
@@ -60,7 +60,7 @@ func TestSimulatePassesATimedMachineThatWaitsForItsView(t *testing.T) {
 	t.Parallel()
 	s := lockedSimulation(func(string) {})
 	s.State, s.Seeds = func(g *lockedGuests) any { return g.guests }, 4
-	if os.Getenv("PAXOS_LONG") != "" {
+	if testutil.Long() {
 		s.Seeds = 200
 	}
 	replicatest.Simulate(t, s)

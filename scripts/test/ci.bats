@@ -1,44 +1,82 @@
 #!/usr/bin/env bats
-# .ci/run, with a go that only notes its arguments, and fails if they match $FAILS.
+# .ci/run, in a small repository with parts of its own.
 
 setup() {
   load helpers
-  export CALLS=$BATS_TEST_TMPDIR/calls XDG_CACHE_HOME=$BATS_TEST_TMPDIR/cache FAILS=nothing BUILD_ID=1
-  mkdir "$BATS_TEST_TMPDIR/bin"
-  cat >"$BATS_TEST_TMPDIR/bin/go" <<'GO'
+  export XDG_CACHE_HOME=$BATS_TEST_TMPDIR/cache CALLS=$BATS_TEST_TMPDIR/calls
+  mkdir -p "$BATS_TEST_TMPDIR"/{bin,repository/side}
+  cd "$BATS_TEST_TMPDIR/repository" || return
+  git init -q
+  cp -r "$SCRIPTS/../.ci" .
+  echo 1 >side/input
+  # The unit of work, and a go whose tests report the events in $EVENTS.
+  cat >../bin/gofmt <<'STUB'
 #!/bin/sh
-case $1 in
-  env) echo "$XDG_CACHE_HOME" ;;
-  list) echo "$BUILD_ID" ;;
-  *) ! echo "$*" | tee -a "$CALLS" | grep -E -e "$FAILS" ;;
-esac
-GO
-  chmod +x "$BATS_TEST_TMPDIR/bin/go"
+awk 'BEGIN { for (i = 0; i < 500000; i++) s += i }'
+STUB
+  cat >../bin/go <<'STUB'
+#!/bin/sh
+[ "$1" != test ] || printf '%s\n' "$EVENTS"
+STUB
+  chmod +x ../bin/*
   PATH=$BATS_TEST_TMPDIR/bin:$PATH
-  ci=$SCRIPTS/../.ci/run
+  cat >.ci/ci.sh <<'PARTS'
+seed() { echo 7; }
+work() { for _ in $(seq 20); do gofmt; done; }
+part good 0
+part_good() { echo good >>"$CALLS"; }
+part bad 0
+part_bad() { false; echo bad >>"$CALLS"; }
+part side 0 side
+part_side() { echo side >>"$CALLS"; [[ ! ${FAIL-} ]]; }
+part dear 2
+part_dear() { work; }
+part cold 10
+part_cold() { building work; building work; }
+part go-tests 0
+part_go_tests() { tests ./...; }
+PARTS
+  cp .ci/ci.sh .ci/release.sh
 }
 
 @test "an unknown name lists the parts, and runs none" {
   local name
-  for name in nonsense '' 'sim crash'; do
-    run "$ci" sim "$name"
-    [[ $status == 2 && $output == *"no part '$name'"*'parts: format vet'* && ! -e $CALLS ]] || return 1
+  for name in nonsense '' 'good bad'; do
+    run .ci/run good "$name"
+    [[ $status == 2 && $output == *"no part '$name'"*'parts: good bad'* && ! -e $CALLS ]] || return 1
   done
 }
 
-@test "all failed parts are reported, and a failure stops no other check" {
-  FAILS='cmd/sim|-least' run "$ci" sim model crash
-  [[ $status == 1 && $output == *'crash passed'* && $output == *'.ci/run sim model' ]]
-  [[ $(wc -l <"$CALLS") == 4 ]]
+@test "a part ends at its first failure, and the other parts still run" {
+  PAXOS_SEED='' run .ci/run release bad good
+  [[ $status == 1 && $output == *'PAXOS_SEED=7 .ci/run release bad' && $(<"$CALLS") == good ]]
 }
 
-@test "a search runs again after a failure, a change of its sources, or go clean -testcache" {
-  FAILS=sim run "$ci" sim
-  "$ci" sim
-  run "$ci" sim
-  [[ $status == 0 && $output == *'(cached)'* && $(wc -l <"$CALLS") == 2 ]]
-  BUILD_ID=2 "$ci" sim
-  echo 1 >"$XDG_CACHE_HOME/testexpire.txt"
-  "$ci" sim
-  [[ $(wc -l <"$CALLS") == 4 ]]
+@test "a part with inputs runs again after a failure, a change, or --again, and in the gate" {
+  FAIL=1 run .ci/run side
+  .ci/run side
+  run .ci/run side
+  [[ $status == 0 && $output == *'side is skipped'* && $(wc -l <"$CALLS") == 2 ]]
+  echo 2 >side/input
+  .ci/run side
+  .ci/run --again side
+  .ci/run release side
+  [[ $(wc -l <"$CALLS") == 5 ]]
+}
+
+@test "a part fails far over its budget, but building does not count" {
+  run .ci/run dear cold
+  [[ $status == 1 && $output == *'FAILED: over 1.5 times its budget'* && $output == *'.ci/run dear' ]]
+}
+
+@test "tests fail if one is skipped or none runs, and show only the output of those that did not pass" {
+  local passed='{"Action":"output","Package":"p","Test":"TestA","Output":"quiet\n"}
+{"Action":"pass","Package":"p","Test":"TestA"}'
+  EVENTS=$passed run .ci/run go-tests
+  [[ $status == 0 && $output == *'1 passed, 0 failed'* && $output != *quiet* ]]
+  EVENTS=$passed'{"Action":"output","Package":"p","Test":"TestB","Output":"no root\n"}
+{"Action":"skip","Package":"p","Test":"TestB"}' run .ci/run go-tests
+  [[ $status == 1 && $output == *'no root'*'SKIP: p TestB'* ]]
+  EVENTS='{"Action":"pass","Package":"p"}' run .ci/run go-tests
+  [[ $status == 1 ]]
 }

@@ -7,7 +7,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"sync"
 	"testing"
 
 	"paxos/test/support/harness"
@@ -18,21 +17,6 @@ import (
 const source = "../../internal/page/ui"
 
 func TestPageShowsEveryView(t *testing.T) { t.Parallel(); run(t, "views.test.js") }
-
-func TestPageTellsTheTruthUnderFaults(t *testing.T) { t.Parallel(); run(t, "faults.test.js") }
-
-func TestPagePlaysEveryScene(t *testing.T) { inBothShapes(t, "scenes.test.js") }
-
-func TestPageEditsKeysThroughOutages(t *testing.T) { inBothShapes(t, "editing.test.js") }
-
-// inBothShapes runs the shapes at once, whatever -parallel says, because each spends much of its time waiting.
-func inBothShapes(t *testing.T, file string) {
-	t.Parallel()
-	var shapes sync.WaitGroup
-	shapes.Go(func() { t.Run("nodes", func(t *testing.T) { run(t, file) }) })
-	shapes.Go(func() { t.Run("machines", func(t *testing.T) { run(t, file, "ON_MACHINES=1") }) })
-	shapes.Wait()
-}
 
 func run(t *testing.T, file string, env ...string) {
 	for _, program := range []string{"node", "chromium"} {

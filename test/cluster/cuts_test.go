@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -25,10 +24,10 @@ import (
 
 // TestEveryCut breaks each set of one-way links between three machines, and repairs it. cutBound after each, every
 // machine that is connected to a majority serves, every sign of health agrees with a put, and every watch has all
-// events or has ended with an error.
+// events or has ended with an error. The short form draws some of the cuts.
 func TestEveryCut(t *testing.T) {
 	for kind, fault := range map[string]memnet.Link{"all": {Cut: true}, "data": {DropsFrom: 1}} {
-		for _, p := range linkPatterns() {
+		for _, p := range testutil.Sample(t, map[string]int{"all": 10, "data": 3}[kind], linkPatterns()) {
 			tryCut(t, fmt.Sprint(kind, p), 3, func(s *cutTrial) pattern {
 				return s.breakLinks(p.ledBy(s.Leader().Name, s.names), fault)
 			})
@@ -38,7 +37,7 @@ func TestEveryCut(t *testing.T) {
 	for _, role := range paxos.Roles() {
 		ports = append(ports, testcluster.Port(role))
 	}
-	for _, port := range ports {
+	for _, port := range testutil.Sample(t, 1, ports) {
 		// One blocked port breaks no link, because the other side dials too.
 		tryCut(t, fmt.Sprint("leader:", port), 3, func(s *cutTrial) pattern {
 			s.Block(s.Leader(), port)
@@ -55,7 +54,7 @@ func TestEveryCut(t *testing.T) {
 func TestCutsOfLargerClusters(t *testing.T) {
 	// On ten nodes, the first cuts of this seed leave a node that hears but is not heard.
 	var seed, patterns uint64 = 249874359469316, 2
-	if os.Getenv("PAXOS_LONG") == "1" {
+	if testutil.Long() {
 		seed, patterns = testutil.Seed(t), 24
 	}
 	for machines, probability := range map[int]float64{5: 0.3, 0: 0.12} {
@@ -203,7 +202,8 @@ func (s *cutTrial) checkSigns(h *testcluster.Host, phase string) (put, get error
 
 // Gossip forgets a dead process after five minutes. The lengths also meet the rejoins in different phases.
 func TestLongSplitsEndWithTheirRepair(t *testing.T) {
-	for _, lasts := range []time.Duration{41 * time.Second, 49 * time.Second, 6 * time.Minute} {
+	splits := []time.Duration{41 * time.Second, 49 * time.Second, 6 * time.Minute}
+	for _, lasts := range testutil.Size(splits[1:2], splits) {
 		t.Run(fmt.Sprint("five machines/", lasts), func(t *testing.T) { checkRepairedSplit(t, 5, lasts) })
 		t.Run(fmt.Sprint("ten nodes/", lasts), func(t *testing.T) { checkRepairedSplit(t, 0, lasts) })
 	}

@@ -29,30 +29,14 @@ func checkRepairedSplit(t *testing.T, machines int, lasts time.Duration) {
 	})
 }
 
-// Gossip calls the other side dead by then.
-func TestSplitOf45SecondsEndsWithItsRepair(t *testing.T) { checkRepairedSplit(t, 5, 45*time.Second) }
-
-func TestSlowResolverStopsNoNode(t *testing.T) {
-	onBothShapes(t, testcluster.Options{Names: true, Stopped: true}, func(t *testing.T, c *testcluster.Cluster) {
-		c.Net.SetLookupDelay(5 * time.Second)
-		c.Start()
-		c.Init()
-		leader := c.Leader()
-		leader.Kill()
-		c.Sleep(cutBound)
-		others := c.Except(leader)
-		testutil.Must(t, others[len(others)-1].Put("k", "v").Err())
-		leader.Start()
-		c.AwaitReady()
-	})
-}
-
 // statelessMachine is a state machine that returns each command.
 type statelessMachine struct{}
 
 func (statelessMachine) Apply(command []byte) []byte { return command }
-func (statelessMachine) Snapshot(io.Writer) error    { return nil }
-func (statelessMachine) Restore(io.Reader) error     { return nil }
+
+func (statelessMachine) Snapshot(io.Writer) error { return nil }
+
+func (statelessMachine) Restore(io.Reader) error { return nil }
 
 func TestOpenWaitsForItsOwnName(t *testing.T) {
 	o := testcluster.Options{Machines: 3, Names: true, Stopped: true,

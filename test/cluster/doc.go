@@ -3,14 +3,14 @@
 // It starts no process and opens no socket. Tests that need signals, real disks or older releases are in
 // test/integration, test/chaos and test/release.
 //
-// These values of -run select its searches:
+// These values of -run select its searches. Without PAXOS_LONG, each draws a few of its cases by PAXOS_SEED:
 //   - EveryCut: three machines with each set of broken one-way links, and each blocked port. 5 s after the cut and
 //     after its repair, each connected machine serves, each sign of health agrees with a put, and each watch has all
 //     events or has ended with an error.
-//   - CutsOfLarger: the same for a few cuts of five machines and of ten nodes; make long draws more.
+//   - CutsOfLarger: the same for a few cuts of five machines and of ten nodes.
 //   - QuorumConnected: a proposer with a quorum leads in each of the topologies, which the simulator also plays.
 //   - HistorySearch: under seeded cuts, kills and old copies of any disks, connected nodes never serve different
 //     histories. Without old copies no learner stops.
 //   - OverloadSearch: under seeded thin links, slow and full disks and greedy callers there is no election, no renewed
-//     lease ends, and a returning machine is sent at most 1.5 times what it needs; make long draws more.
+//     lease ends, and a returning machine is sent at most 1.5 times what it needs.
 package cluster

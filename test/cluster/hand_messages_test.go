@@ -16,6 +16,7 @@ import (
 	"paxos/paxos"
 	"paxos/test/support/harness"
 	"paxos/test/support/testcluster"
+	"paxos/test/support/testutil"
 )
 
 // student sends messages by hand to a cluster whose nodes it also restarts.
@@ -156,7 +157,7 @@ func TestHandMessagesAdoptEverySlotOfALog(t *testing.T) {
 // PAXOS_TEST_SEED replays a seed's choices, though not the timing of the nodes.
 func TestHandMessagesAtRandomLoseNoWrite(t *testing.T) {
 	steps, seed := 40, uint64(1)
-	if harness.Long() {
+	if testutil.Long() {
 		steps, seed = 1500, rand.Uint64()
 	}
 	if given, err := strconv.ParseUint(os.Getenv("PAXOS_TEST_SEED"), 10, 64); err == nil {

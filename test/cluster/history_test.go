@@ -185,7 +185,7 @@ func (r *historyRun) startInOrder(order string, writes int) {
 }
 
 func TestOldCopiesServeOneHistoryInEveryOrderOfStarts(t *testing.T) {
-	for _, c := range []struct {
+	for _, c := range testutil.Sample(t, 4, []struct {
 		order           string
 		writes          int
 		crash, replicas bool
@@ -201,7 +201,7 @@ func TestOldCopiesServeOneHistoryInEveryOrderOfStarts(t *testing.T) {
 		{order: "231", writes: 1, crash: true},
 		{order: "321", writes: 1},
 		{order: "12345", writes: 1, stopped: "45"},
-	} {
+	}) {
 		t.Run(fmt.Sprintf("%+v", c), func(t *testing.T) {
 			t.Parallel()
 			runHistory(t, len(c.order), c.replicas, func(r *historyRun) {

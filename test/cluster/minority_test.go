@@ -113,6 +113,7 @@ func TestFullMinorityCountsAsFailed(t *testing.T) {
 			c.wantTruncation(full)
 			c.wantNoSpare(full, "is full")
 			c.wantCtl(exit.OK, "its disk is full", "status")
+			testutil.Must(c.t, full.Do(paxos.AcceptorRole, "GET /health", "").Want(http.StatusOK, "bytes free"))
 
 			other := c.otherWith(paxos.AcceptorRole, full)
 			user := c.otherWith(paxos.ClientRole, other)

@@ -12,7 +12,6 @@ import (
 
 	"paxos/paxos"
 	"paxos/test/support/greedy"
-	"paxos/test/support/harness"
 	"paxos/test/support/memnet"
 	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"
@@ -61,10 +60,7 @@ func drawOverload(dice *rand.Rand) overloadScenario {
 //
 //	PAXOS_SEED=7 go test -tags full ./test/cluster -run 'OverloadSearch/=7$'
 func TestOverloadSearch(t *testing.T) {
-	first, scenarios := testutil.Seed(t), uint64(2)
-	if harness.Long() {
-		scenarios = 100
-	}
+	first, scenarios := testutil.Seed(t), testutil.Size[uint64](1, 100)
 	for seed := first; seed < first+scenarios; seed++ {
 		t.Run(fmt.Sprint("PAXOS_SEED=", seed), func(t *testing.T) {
 			for i, part := range []func(*overloadRun){(*overloadRun).playCallers, (*overloadRun).playReturn} {

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"paxos/paxos"
-	"paxos/test/support/harness"
 	"paxos/test/support/history"
 	"paxos/test/support/testutil"
 )
@@ -20,7 +19,7 @@ func TestRandomKillsAndRestarts(t *testing.T) {
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
 		h := history.New("value-")
 		length := 8 * time.Second
-		if harness.Long() {
+		if testutil.Long() {
 			length = 30 * time.Second
 		}
 		load := c.StartSenders(h, 8)

@@ -131,7 +131,7 @@ func (c *visitCluster) start(hosts ...int) {
 func TestCounterUnderKillsCutsAndLostDisks(t *testing.T) {
 	t.Parallel()
 	c, dice, rounds := &visitCluster{}, rand.New(rand.NewPCG(testutil.Seed(t), 0)), 1
-	if harness.Long() {
+	if testutil.Long() {
 		rounds = 10
 	}
 	o := machinesWith("--snapshot-slots=200", "--heal-after=1s")

@@ -16,6 +16,7 @@ import (
 	"paxos/test/support/harness"
 	"paxos/test/support/history"
 	"paxos/test/support/memnet"
+	"paxos/test/support/testutil"
 )
 
 const (
@@ -51,7 +52,7 @@ func TestAQuorumConnectedProposerLeadsAndGoesOnToLead(t *testing.T) {
 			})
 		})
 	}
-	for _, top := range topology.All() {
+	for _, top := range testutil.Sample(t, 3, topology.All()) {
 		run(top.Name, top, memnet.Link{Cut: true})
 		// While TCP's acknowledgements pass, the acceptors keep hearing a leader that does not hear them.
 		if top.Name == "deaf-leader" || top.Name == "half-deaf-leader" {

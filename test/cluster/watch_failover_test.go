@@ -16,9 +16,9 @@ import (
 	"time"
 
 	"paxos/client"
-	"paxos/internal/base/raced"
 	"paxos/paxos"
 	"paxos/test/support/harness"
+	"paxos/test/support/testutil"
 )
 
 // writeLedger is what writers were told: the key and the value of every revision
@@ -164,13 +164,7 @@ func (w *watchWitness) use(ctx context.Context, t *testing.T, to *client.Client,
 // A watcher over many writes (100,000 in the long form) with the learner it uses
 // killed twice: every event once, in order.
 func TestAWatchOutlivesItsLearners(t *testing.T) {
-	total := 20_000
-	switch {
-	case harness.Long():
-		total = 100_000
-	case raced.On:
-		total = 10_000
-	}
+	total := testutil.Size(10_000, 100_000)
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
 		defer cancel()

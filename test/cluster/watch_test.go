@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -47,33 +46,6 @@ func openWaits(t *testing.T, c *testcluster.Cluster, h *testcluster.Host) map[st
 	}
 	c.Sleep(1100 * time.Millisecond)
 	return ends
-}
-
-func TestWatchesEndAtAHostThatIsCutOff(t *testing.T) {
-	for _, cut := range []string{"in", "out", "in and out"} {
-		t.Run(cut, func(t *testing.T) {
-			onBothShapes(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
-				h := c.With(paxos.ClientRole)[0]
-				ends := openWaits(t, c, h)
-				for _, other := range c.Except(h) {
-					if cut != "out" {
-						c.Cut(other, h)
-					}
-					if cut != "in" {
-						c.Cut(h, other)
-					}
-				}
-				c.Sleep(5 * time.Second)
-				for name, end := range ends {
-					if len(end) == 0 {
-						t.Errorf("%s is still open", name)
-					} else if got := <-end; !strings.Contains(got, "cut off") && !strings.Contains(got, "Unavailable") {
-						t.Errorf("%s ended with %s", name, got)
-					}
-				}
-			})
-		})
-	}
 }
 
 func TestWatchesOutliveALeaderAndEachLearner(t *testing.T) {

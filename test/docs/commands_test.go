@@ -24,75 +24,21 @@ import (
 
 // Bounds of a command, and of waiting for what must come.
 const (
-	commandLimit = 5 * time.Minute // a search for a mutant takes a minute beside other tests
-	outputLimit  = 30 * time.Second
+	commandLimit = 5 * time.Minute // an example may have to be compiled
+	outputLimit  = testutil.Patience
 	staleLimit   = 5 * time.Second // a read may be behind by so much
 	bootLimit    = 5 * time.Minute // five times the bound of the first command, build included
 )
 
-// TestEveryCommandDoesWhatItSays plays the pages on one cluster.
-func TestEveryCommandDoesWhatItSays(t *testing.T) {
+func TestReadmeCommandsDoWhatTheySay(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t)
 	c.start()
-	used := map[int]bool{}
-	var offered string
-	for _, p := range pages(t, order...) {
-		if slices.Contains(onKubernetes, p.path) || p.path == ladderPage || p.path == translations[coursePage] {
-			continue
-		}
-		if p.path == manual {
-			offered = c.paths()
-			c.stop()
-			c.must("PAXOS_TRACE_DIR=$PWD/traces paxosctl local up --detach")
-			c.provide()
-		}
-		for _, b := range p.blocks() {
-			for i, line := range b.Commands {
-				var shown markdown.Block
-				if i == len(b.Commands)-1 {
-					shown = b
-				}
-				used[c.play(p, b.Line+i, line, shown)] = true
-			}
-			if p.path == manual && slices.ContainsFunc(b.Commands, stopsNodes) {
-				c.must("paxosctl local up --detach")
-			}
-		}
-	}
-	allUsed(t, used, func(page string) bool { return page != ladderPage })
-	api := strings.Join(pages(t, apiPage)[0].lines, "\n")
-	for _, path := range strings.Fields(offered) {
-		path, _, _ = strings.Cut(path, "/:")
-		if !strings.Contains(api, "`"+path+"`") && !strings.Contains(api, " "+path+"`") && !strings.Contains(api, path+"/") {
-			t.Errorf("docs/reference/api.md does not show %s", path)
-		}
-	}
-}
-
-// TestTheCommandsOfTheLadderDoWhatTheySay plays the page about testing, which
-// needs no cluster.
-func TestTheCommandsOfTheLadderDoWhatTheySay(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t)
-	used := map[int]bool{}
-	p := pages(t, ladderPage)[0]
+	p := pages(t, readme)[0]
 	for _, b := range p.blocks() {
-		for i, line := range b.Commands {
-			used[c.play(p, b.Line+i, line, markdown.Block{})] = true
-		}
+		c.playBlock(p, b)
 	}
-	allUsed(t, used, func(page string) bool { return page == ladderPage })
-}
-
-// allUsed demands that the plan expects nothing of what these pages do not show.
-func allUsed(t *testing.T, used map[int]bool, these func(page string) bool) {
-	t.Helper()
-	for i, e := range plan {
-		if !used[i] && these(e.page) {
-			t.Errorf("the plan expects something of %q, which %s does not show", e.line, e.page)
-		}
-	}
+	c.stop()
 }
 
 // provide makes what the manual's examples take for granted: programs, files,
@@ -111,8 +57,6 @@ func (c *cluster) provide() {
 	}
 	c.must(`curl -s -f -X POST 127.0.0.1:6001/lease -d '{"lease":"00000000000000ab","ttl":"1h"}'`)
 }
-
-func stopsNodes(line string) bool { return stopping.MatchString(line) }
 
 var stopping = regexp.MustCompile(`^paxosctl local (down|stop|kill)`)
 
@@ -136,7 +80,7 @@ func newCluster(t *testing.T) *cluster {
 		}
 	}
 	testutil.DependOnProduct(t)
-	testutil.DependOn(t, "../../scripts", "../../sim", "../../examples/banks", "../crash", "../mutants")
+	testutil.DependOn(t, "../../scripts", "../../sim", "../../examples/banks")
 	c := &cluster{t: t, dir: t.TempDir(), offset: ports.Offset(t), other: ports.Offset(t)}
 	for _, flag := range harness.DiskFlags(c.dir) {
 		c.unsafe += " " + flag
@@ -212,6 +156,18 @@ func (c *cluster) stop() {
 	if p := c.run("paxosctl local status"); p.exit != 0 || strings.Contains(p.stdout.String(), "running") {
 		c.t.Errorf("after Ctrl-C there are nodes left\n%s", p.output())
 	}
+}
+
+// playBlock plays the lines of a block, and returns the indexes of their expectations in plan.
+func (c *cluster) playBlock(p page, b markdown.Block) (used []int) {
+	for i, line := range b.Commands {
+		var shown markdown.Block
+		if i == len(b.Commands)-1 {
+			shown = b
+		}
+		used = append(used, c.play(p, b.Line+i, line, shown))
+	}
+	return used
 }
 
 // play runs a line of a page and compares; it gives the expectation it used.

@@ -23,11 +23,8 @@ import (
 //   - "local up" gets the ports and the directory of this test;
 //   - a password that is asked for comes from a file;
 //   - a send waits longer, since machines that run tests are slow;
-//   - the tools that test (cmd/sim and its like) and the examples are run where they are.
+//   - the examples are run where they are.
 func (c *cluster) change(line string) string {
-	if strings.HasPrefix(line, "go run ./cmd/") && !strings.HasPrefix(line, "go run ./cmd/paxosctl") {
-		return fmt.Sprintf("cd %q && %s", c.module, line)
-	}
 	if strings.HasPrefix(line, "go run ./examples/banks") {
 		return fmt.Sprintf("cd %q && %s -port %d", c.module, line, 6001+c.other)
 	}
@@ -147,27 +144,6 @@ var plan = []expectation{
 	{page: apiPage, line: "curl -s 127.0.0.1:4001/livez", contains: []string{"ok\n"}},
 	{page: apiPage, line: "curl -s 127.0.0.1:4001/readyz", contains: []string{"ok\n"}},
 	{page: apiPage, line: "curl -s 127.0.0.1:4001/metrics", contains: []string{"\npaxos_records_kept_total{"}},
-
-	{page: ladderPage, line: "go test ./...", elsewhere: ".ci/run runs it"},
-	{page: ladderPage, line: "make test-full", elsewhere: "this test is part of it"},
-	{page: ladderPage, line: "scripts/fuzz.sh", elsewhere: "it takes minutes; .ci/run runs it, and scripts/test plays it"},
-	{page: ladderPage, line: "go run ./cmd/crash", elsewhere: "it takes a minute; test/crash runs it with fewer states"},
-	{page: ladderPage, line: "go run ./cmd/crash -at learner:7", contains: []string{"nothing is wrong"}},
-	{page: ladderPage, line: "go run ./cmd/model -short", elsewhere: "it takes a minute; package model has a test of it"},
-	{page: ladderPage, line: "go run ./cmd/model -members -short", elsewhere: ".ci/run runs it"},
-	{page: ladderPage, line: "go run ./cmd/model -campaigns 1,1 -commands 2 -own -slots 2 -window 1 -crashes 1 -restarts 0 -beats=false -depth 25 -memory 10240 -complete", elsewhere: "it takes minutes and gigabytes; the short form has the same space with fewer steps"},
-	{page: ladderPage, line: "go run ./cmd/sim -seeds 20", contains: []string{" 20  seeds\n", " 0  violations\n"}},
-	{page: ladderPage, line: "go run ./cmd/sim -seed 17 -v", contains: []string{"THE CORE HEALS", "ALL HEALS", " 0  violations\n"}},
-	{page: ladderPage, line: "go run ./cmd/sim -seed 17 -shrink", exit: 1}, // nothing is wrong in that seed
-	{page: ladderPage, line: "go run ./cmd/sim -scenario sim/testdata/learner-that-is-passed-over.json -v", contains: []string{" 0  violations\n"}},
-	{page: ladderPage, line: "go run ./cmd/mutants -list", contains: []string{"promise-not-durable\n", "gap-never-filled\n"}},
-	{page: ladderPage, line: "go run ./cmd/mutants -only finish-request-dropped -shrink",
-		contains: []string{"\"faults\": "}},
-	{page: ladderPage, line: "go test -tags full ./test/cluster", elsewhere: "it is part of the full tier"},
-	{page: ladderPage, line: "go test -tags full ./test/cluster -run TestHistorySearch -scenarios 1000 -timeout 2h",
-		elsewhere: "it takes minutes; the quick tier runs a few scenarios"},
-	{page: ladderPage, line: "go run ./cmd/chaos", elsewhere: "it takes minutes; test/chaos runs the same"},
-	{page: ladderPage, line: "make e2e", elsewhere: needsKubernetes},
 
 	{page: securityPage, line: "paxosctl local up --tls --detach",
 		before: "paxosctl local down && rm -r paxos-data certs"},

@@ -3,12 +3,13 @@
 // acknowledged. Every drill prints its time beside its bound; it fails at five
 // times the bound, so that a slow day is no failure and a hang is.
 //
-//	make e2e
+//	.ci/run release drills installs first-hour
 //
 // runs all drills in their order, on a kind cluster of their own, paxos-e2e, with a kubeconfig of their own. It takes
-// about an hour on two cores. Without E2E=1 nothing runs. One drill makes the cluster and deploys if it finds none:
+// about an hour on two cores. The tests have the build tag e2e. One drill makes the cluster, and deploys if it finds
+// none:
 //
-//	E2E=1 go test -tags full -v -timeout 100m -run TestOnKubernetes/leader ./test/e2e
+//	go test -tags e2e -v -timeout 100m -run TestOnKubernetes/leader ./test/e2e
 //
 // TestFirstHourOnKind and TestFirstHourOnMinikube run the scripts without flags, in a clone of the last commit with
 // core.autocrlf=true. The second uses a stand-in for minikube, over a kind cluster whose volumes behave as minikube's.

@@ -1,4 +1,4 @@
-//go:build full
+//go:build e2e
 
 package e2e
 
@@ -85,7 +85,7 @@ func TestOnKubernetes(t *testing.T) {
 			w.t = t
 			// To be ended in the middle would leave the cluster, and tell nothing.
 			if end, limited := t.Deadline(); limited && time.Until(end) < d.needs {
-				t.Skipf("%v are left, and it needs %v: make e2e allows 100m",
+				t.Skipf("%v are left, and it needs %v: give a longer -timeout",
 					time.Until(end).Round(time.Second), d.needs)
 			}
 			t.Cleanup(func() {

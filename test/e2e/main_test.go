@@ -1,10 +1,11 @@
-//go:build full
+//go:build e2e
 
 package e2e
 
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -32,13 +33,10 @@ const (
 // the test or by any program that it starts.
 var kubeconfig string
 
-// TestMain runs nothing without E2E=1, and says so: a test that skips itself
-// would look like one that something is missing for.
 func TestMain(m *testing.M) {
 	os.Exit(func() int {
-		if os.Getenv("E2E") != "1" {
-			fmt.Println("test/e2e was not run: set E2E=1 (it makes a kind cluster and takes some minutes)")
-			return 0
+		if flag.Parse(); flag.Lookup("test.list").Value.String() != "" {
+			return m.Run() // a list needs no Docker
 		}
 		if err := prepare(); err != nil {
 			fmt.Fprintln(os.Stderr, "test/e2e:", err)
@@ -59,7 +57,7 @@ func prepare() error {
 		return fmt.Errorf("the drill of the chart needs Helm: %w", err)
 	}
 	if out, err := exec.Command("docker", "info").CombinedOutput(); err != nil {
-		return fmt.Errorf("E2E=1 is set, and no Docker engine answers: %w\n%s", err, out)
+		return fmt.Errorf("no Docker engine answers: %w\n%s", err, out)
 	}
 	if image := os.Getenv("KIND_NODE_IMAGE"); image != "" {
 		if out, err := exec.Command("docker", "image", "inspect", "--format", "{{.Id}}", image).CombinedOutput(); err != nil {

@@ -26,6 +26,6 @@
 // etcd's, without a front end.
 //
 // The suites run on stores in memory. A failing test is run once more on its own, and the output reports the retry.
-// Other programs are built in paxos-foreign, under the cache directory. With -short, as in .ci/run, the only servers
-// needed are consul, etcd and prometheus. Debian's own Prometheus is built without consul_sd.
+// Other programs are built in paxos-foreign, under the cache directory. With -short, the only servers needed
+// are consul, etcd and prometheus. Debian's own Prometheus is built without consul_sd.
 package foreign

@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -6,13 +8,13 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"paxos/internal/cluster/local"
 	"paxos/internal/ctl"
 	"paxos/paxos"
 	"paxos/test/support/harness"
 	"paxos/test/support/ports"
+	"paxos/test/support/testutil"
 )
 
 // program is this test binary, which acts as paxosctl. So nothing is built while the tests run, the nodes have the race
@@ -63,7 +65,7 @@ func bootAs(t *testing.T, o local.Options) *cluster {
 func bootExactly(t *testing.T, o local.Options) *cluster {
 	t.Helper()
 	c := newCluster(t, o)
-	c.Boot(30 * time.Second)
+	c.Boot(testutil.Patience)
 	c.connect()
 	c.leader()
 	return c
@@ -87,7 +89,7 @@ func (c *cluster) must(err error) {
 
 func (c *cluster) leader() paxos.NodeID {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testutil.Patience)
 	defer cancel()
 	id, err := c.WaitLeader(ctx)
 	c.must(err)

@@ -1,7 +1,7 @@
 // Package integration starts real clusters (ten processes of the real
 // binaries' code, real disks, real sockets on 127.0.0.1), breaks them on
 // purpose, and judges what they acknowledged. Bounds in seconds are printed; a
-// test fails at five times its bound, so that a slow day is no failure and a
+// test fails only after a minute or five times its bound, so that a slow day is no failure and a
 // hang is.
 //
 // It has the tests that need real processes: a paused leader, the use of disks, memory and processors, packets on a
@@ -13,8 +13,8 @@
 // Rights are taken away, and certificates and keys exchanged, under load. With
 // PAXOS_SECURE=1 the other tests have TLS too, and work as a user who is not root.
 //
-// TestLeaderKilled is in the quick tier; the other tests need the build tag "full". Each test has a cluster of its own,
-// and all but those that measure run in parallel.
+// CI runs the tests with the build tag "full", and the gate adds those with the tag "release". Each test has a cluster
+// of its own, and all but those that measure run in parallel.
 //
 // Longer forms run with PAXOS_LONG=1; PAXOS_SEED, which every such run prints,
 // draws the same faults again. It has no code of its own; processes are

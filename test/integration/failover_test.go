@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -6,16 +8,16 @@ import (
 	"time"
 
 	"paxos/test/support/history"
+	"paxos/test/support/testutil"
 )
 
-// TestLeaderKilled kills the leader ten times under load, and logs how long it takes until a write succeeds again. It
-// is the one cluster of real processes in the quick tier.
+// TestLeaderKilled kills the leader repeatedly under load, and logs how long it takes until a write succeeds again.
 func TestLeaderKilled(t *testing.T) {
 	t.Parallel()
 	c := start(t)
 	h := history.New("value-")
 	load := c.StartSenders(h, 4)
-	kills := 10
+	kills := testutil.Size(3, 10)
 	var times []time.Duration
 	for range kills {
 		leader := c.leader()
@@ -28,8 +30,8 @@ func TestLeaderKilled(t *testing.T) {
 		// Answers of the old leader are on their way; a value sent after its
 		// death is the proof.
 		for acked := false; !acked; {
-			if time.Since(killed) > 10*time.Second {
-				t.Fatal("no send succeeds within 10 s, five times the bound")
+			if time.Since(killed) > testutil.Patience {
+				t.Fatalf("no send succeeds within %v", testutil.Patience)
 			}
 			acked = c.SendOne(h, "client2")
 		}

@@ -1,4 +1,4 @@
-//go:build full && linux
+//go:build release && linux
 
 package integration
 
@@ -53,7 +53,7 @@ var (
 // The long form has 1 and then 10 GiB, needs 40 GiB in TMPDIR, and also judges the disk and the time of the start.
 // Values are overwritten oldest first, so whole packs die. With -large-shuffled, all packs live until the end.
 func TestMachineWithALargeState(t *testing.T) {
-	if !harness.Long() { // other tests take the processors
+	if !testutil.Long() { // other tests take the processors
 		tryLargeState(t, 16<<20, "--values", "disk", "--snapshot-bytes", fmt.Sprint(32<<20), "--election-timeout", "3s")
 		return
 	}

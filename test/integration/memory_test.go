@@ -1,4 +1,4 @@
-//go:build full && linux
+//go:build release && linux
 
 package integration
 
@@ -18,6 +18,7 @@ import (
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
 	"paxos/test/support/harness"
+	"paxos/test/support/testutil"
 )
 
 const (
@@ -110,7 +111,7 @@ func txnOf(n int, operation func(i int) string) write {
 func TestNoShapeOfDataGetsAMachineKilled(t *testing.T) {
 	t.Parallel()
 	for _, shape := range dataShapes {
-		if !shape.short && !harness.Long() {
+		if !shape.short && !testutil.Long() {
 			continue
 		}
 		t.Run(shape.name, func(t *testing.T) {

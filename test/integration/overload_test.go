@@ -1,4 +1,4 @@
-//go:build full && linux
+//go:build release && linux
 
 package integration
 
@@ -26,7 +26,7 @@ const (
 
 // TestOverload needs root. Without PAXOS_LONG it runs only a few seconds of a crowd.
 func TestOverload(t *testing.T) {
-	if !harness.Long() {
+	if !testutil.Long() {
 		t.Parallel()
 		t.Run("crowds/256MiB", func(t *testing.T) { randomCrowds(t, machineMemory, 1, 4*time.Second) })
 		return

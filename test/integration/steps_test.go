@@ -171,7 +171,7 @@ func (l *crashing) over() {
 	for _, id := range c.IDs(paxos.LearnerRole) {
 		at := c.Store(id)
 		c.Within(3*time.Second, fmt.Sprintf("%d leases are over at %s", len(l.short), id), func() bool {
-			ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+			ctx, cancel := context.WithTimeout(context.Background(), testutil.Patience)
 			defer cancel()
 			leases, err := at.Leases(ctx)
 			return err == nil && slices.Equal(leases.Leases, []kv.LeaseID{l.long})
@@ -231,7 +231,7 @@ func TestAllNodesKilledAtEachStep(t *testing.T) {
 	steps := slices.DeleteFunc(slices.Clone(failpoint.Names), func(step string) bool {
 		return strings.HasPrefix(step, "pack-")
 	})
-	if !harness.Long() {
+	if !testutil.Long() {
 		// A step takes seconds; each run takes a third of them.
 		first := int(testutil.Seed(t) % 3)
 		steps = slices.DeleteFunc(slices.Clone(steps), func(step string) bool { return slices.Index(failpoint.Names, step)%3 != first })

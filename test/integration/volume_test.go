@@ -1,4 +1,4 @@
-//go:build full
+//go:build release
 
 package integration
 
@@ -20,6 +20,7 @@ import (
 	"paxos/internal/base/raced"
 	"paxos/paxos"
 	"paxos/test/support/harness"
+	"paxos/test/support/testutil"
 )
 
 // volume is a load of many writes to few keys, and what is measured meanwhile.
@@ -268,7 +269,7 @@ func TestDiskAndMemoryStayBounded(t *testing.T) {
 	}
 	args := []string{fmt.Sprintf("--snapshot-bytes=%d", scale), fmt.Sprintf("--segment-bytes=%d", scale/2),
 		fmt.Sprintf("--history-bytes=%d", scale), "--history-revisions=8000"}
-	if harness.Long() {
+	if testutil.Long() {
 		total, args = 1_000_000, []string{fmt.Sprint("--snapshot-bytes=", 64<<20)} // so there are several snapshots
 		diskLimit, memoryLimit = 1<<30, 2<<30
 	}
@@ -288,7 +289,7 @@ func TestDiskAndMemoryStayBounded(t *testing.T) {
 	if len(v.windows) < 3 {
 		t.Errorf("only %d snapshots were seen", len(v.windows))
 	}
-	if harness.Long() && ratio > 3 {
+	if testutil.Long() && ratio > 3 {
 		t.Errorf("writes wait for snapshots: p99 is %.2f times its usual", ratio)
 	}
 	for _, id := range c.IDs(paxos.AcceptorRole) {

@@ -28,7 +28,7 @@ can see, since they are in what the simulator builds for itself, name a Go test.
   go run ./cmd/mutants -only ballot-reused,gap-never-filled
   go run ./cmd/mutants -list                              what each is
   go run ./cmd/mutants -only gap-never-filled -shrink     the smallest scenario that shows one, as JSON
-  go run ./cmd/mutants -only gap-never-filled -plant DIR  write DIR/overlay.json, for go run -overlay and go test -overlay
+  go run ./cmd/mutants -only gap-never-filled -plant DIR  write DIR/overlay.json, for the go flag -overlay
 
 Exit code 0: every mutant was caught, and the program without a bug was not, or
 a scenario was printed; 1: one survived, or could not be judged, or it was interrupted; 2: wrong usage.

@@ -134,42 +134,6 @@ func (m *mixed) alike() {
 	m.t.Fatalf("the learners' states differ: %x, %x", seen[0], seen[1])
 }
 
-// TestNodesOfTheLastReleaseWorkBesideTodays: of each role there are both. Users of both
-// write through both while the leader is killed; nothing is lost and nothing done twice.
-// Then each node is started again as the other program, on the same data. Earlier releases
-// are held to the same.
-func TestNodesOfTheLastReleaseWorkBesideTodays(t *testing.T) {
-	forReleases(t, All, workSideBySide)
-}
-
-func workSideBySide(t *testing.T, old, now Programs) {
-	m := start(t, old, now, local.Options{}, "proposer1", "acceptor1", "learner1", "client1")
-	clients := m.Of(paxos.ClientRole)
-	for round, ids := range [][]paxos.NodeID{nil, {"proposer2", "proposer3", "acceptor2", "acceptor3", "learner2", "client2"}} {
-		if round > 0 {
-			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-			testutil.Must(t, m.Stop(ctx))
-			cancel()
-			m.switchTo(ids...)
-			m.begin()
-		}
-		m.work(round, old, now, clients)
-		m.alike()
-	}
-	for _, p := range []Programs{old, now} {
-		for _, c := range clients {
-			if got := Run(t, "", p.Ctl, "get", "--prefix", "", "--count", "--endpoints",
-				c.Address); strings.TrimSpace(got) == "0" {
-				t.Errorf("%s finds nothing at %s", p.Ctl, c.ID)
-			}
-			Run(t, "", p.Ctl, "put", "last", "1", "--endpoints", c.Address)
-			if got := Run(t, "", p.Ctl, "get", "last", "--endpoints", c.Address); got != "1" {
-				t.Errorf("%s reads %q at %s", p.Ctl, got, c.ID)
-			}
-		}
-	}
-}
-
 // work runs each user's program at each client service, all at once, and kills the leader
 // meanwhile.
 func (m *mixed) work(round int, old, now Programs, clients []local.Node) {

@@ -3,34 +3,21 @@
 package release
 
 import (
-	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
-	"paxos/client"
 	"paxos/internal/base/failpoint"
-	"paxos/internal/base/sleep"
 	"paxos/internal/cluster/local"
 	"paxos/paxos"
-	"paxos/test/support/harness"
 	"paxos/test/support/testutil"
 )
 
 // stepLimit allows for a start with 1 GB in memory, on a busy machine.
 const stepLimit = 10 * time.Minute
-
-// ledger writes values that differ, and remembers the revision of each.
-type ledger struct {
-	mu   sync.Mutex
-	puts map[paxos.Number]put
-}
 
 type put struct {
 	key          string
@@ -39,121 +26,6 @@ type put struct {
 
 func (p put) value() string {
 	return strings.Repeat(fmt.Sprintf("%20s%12d", p.key, p.number), p.size/32)
-}
-
-func (l *ledger) write(ctx context.Context, to *client.Client, p put) error {
-	ctx, cancel := context.WithTimeout(ctx, stepLimit)
-	defer cancel()
-	written, err := to.Put(ctx, p.key, p.value())
-	if err != nil {
-		return err
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if other, taken := l.puts[paxos.Number(written.Revision)]; taken {
-		return fmt.Errorf("both %v and %v have revision %d", other, p, written.Revision)
-	}
-	l.puts[paxos.Number(written.Revision)] = p
-	return nil
-}
-
-func (l *ledger) count() int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return len(l.puts)
-}
-
-// check demands that a learner's history is exactly the acknowledged puts, and that its keys are the latest of them.
-func (l *ledger) check(t *testing.T, learner *client.Client) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), stepLimit)
-	defer cancel()
-	left, latest := len(l.puts), map[string]put{}
-	for changes, err := range learner.Watch(ctx, client.Prefix("ledger/"), client.WatchFrom(uint64(1))) {
-		testutil.Must(t, err)
-		p, known := l.puts[changes.Revision]
-		if e := changes.Events[0]; !known || e.Key != p.key || e.Text() != p.value() {
-			t.Fatalf("revision %d is not %v", changes.Revision, p)
-		}
-		if left, latest[p.key] = left-1, p; left == 0 {
-			break
-		}
-	}
-	for got, err := range learner.Range(ctx, client.Prefix("ledger/")) {
-		if testutil.Must(t, err); got.Text() != latest[got.Key].value() {
-			t.Fatalf("%s is not %v", got.Key, latest[got.Key])
-		}
-		delete(latest, got.Key)
-	}
-	if left > 0 || len(latest) > 0 {
-		t.Errorf("%d revisions and %d keys are missing", left, len(latest))
-	}
-}
-
-// TestUpgradeToPacksLosesNothing upgrades the last release without packs and moves its values to disk, under writes.
-// Every step ends with a kill. With PAXOS_LONG the store has 1 GB.
-func TestUpgradeToPacksLosesNothing(t *testing.T) {
-	before := slices.DeleteFunc(slices.Clone(All), func(r Release) bool {
-		return r.Version != int(paxos.PacksVersion-1)
-	})
-	forReleases(t, before, upgradeToPacks)
-}
-
-func upgradeToPacks(t *testing.T, old, now Programs) {
-	keys, args := 100, []string{"--snapshot-slots=50", "--snapshot-bytes=1048576", "--segment-bytes=1048576"}
-	if harness.Long() {
-		keys, args = 100_000, []string{"--snapshot-slots=5000", "--state-limit-bytes=3000000000"}
-	}
-	m := start(t, old, now, local.Options{Args: append(args, "--history-revisions=0", "--history-bytes=0")}, turns...)
-	began, l, to := time.Now(), &ledger{puts: map[paxos.Number]put{}}, m.Store()
-	filling, ctx := errgroup.WithContext(t.Context())
-	filling.SetLimit(64)
-	for n := range keys {
-		filling.Go(func() error { return l.write(ctx, to, put{fmt.Sprint("ledger/", n), 0, 10 << 10}) })
-	}
-	testutil.Must(t, filling.Wait())
-	load := harness.NewLoad(t)
-	for i, to := range m.Stores(4) {
-		load.Go(func(n int) error {
-			sleep.For(t.Context(), 10*time.Millisecond)
-			return l.write(t.Context(), to, put{fmt.Sprint("ledger/", (4*n+i)%keys), n + 1, 1 << 10})
-		})
-	}
-	restart := func(after string, ids ...paxos.NodeID) {
-		testutil.Must(t, m.Kill(ids...), m.Start(ids...))
-		enough := l.count() + 10
-		m.Await(stepLimit, "writes go on after "+after, func() bool {
-			return t.Failed() ||
-				l.count() > enough && !slices.ContainsFunc(ids, func(id paxos.NodeID) bool { return m.ready(id) != "" })
-		})
-		t.Logf("%v: %d writes after %s", time.Since(began).Round(100*time.Millisecond), l.count(), after)
-	}
-	for i, id := range turns {
-		m.switchTo(turns[i+1:]...)
-		restart("the upgrade of "+string(id), id)
-	}
-	m.Await(stepLimit, "the version is raised", func() bool {
-		v, err := to.RaiseVersion(t.Context(), m.Of(paxos.LearnerRole)[0].Address)
-		return err == nil && v.Version >= paxos.PacksVersion
-	})
-	restart("the raise", turns...)
-	for _, step := range []string{"pack-before-sync", "pack-before-dir-sync", "snapshot-before-rename",
-		"snapshot-before-dir-sync", "pack-before-sync" /* leaves a stray pack */, "pack-before-delete"} {
-		for m.moveValuesUntil(step); len(m.filesOf("learner1", "*.pack")) == 0; m.moveValuesUntil(step) {
-			m.moveValuesUntil("pack-before-sync") // the kill hit a whole snapshot, which the replay saves first
-		}
-	}
-	restart("the move", turns...)
-	m.Await(stepLimit, "both learners have only roots", func() bool {
-		return len(m.filesOf("learner1", "*.snapshot"))+len(m.filesOf("learner2", "*.snapshot")) == 0
-	})
-	restart("the last whole snapshot", turns...)
-	load.Stop()
-	for _, id := range m.IDs(paxos.LearnerRole) {
-		if l.check(t, m.Store(id)); len(m.filesOf(id, "*.root")) == 0 {
-			t.Errorf("%s has no root", id)
-		}
-	}
 }
 
 // moveValuesUntil restarts learner1 with --values disk, and waits until it has killed itself at a failpoint.

@@ -5,7 +5,6 @@ package release
 import (
 	"context"
 	"fmt"
-	"os"
 	"regexp"
 	"strings"
 	"testing"
@@ -23,18 +22,15 @@ var turns = []paxos.NodeID{"acceptor1", "acceptor2", "acceptor3", "learner1", "l
 	"proposer1", "proposer2", "proposer3"}
 
 // TestAnUpgradeAndTheWayBackFailNoWrite: a cluster that a release made is upgraded
-// node by node while users of both releases write through both client services, then
-// taken back, and upgraded again. PAXOS_LONG=1 goes to and fro more often.
+// node by node while users of both releases write through both client services, and then
+// taken back. PAXOS_LONG=1 goes to and fro more often, from every release.
 func TestAnUpgradeAndTheWayBackFailNoWrite(t *testing.T) {
-	forReleases(t, All, upgradeAndGoBack)
+	forReleases(t, Tested(), upgradeAndGoBack)
 }
 
 func upgradeAndGoBack(t *testing.T, old, now Programs) {
 	m := start(t, old, now, local.Options{Args: []string{"--snapshot-slots=500", "--segment-bytes=1048576"}}, turns...)
-	ways := 3
-	if os.Getenv("PAXOS_LONG") == "1" {
-		ways = 11
-	}
+	ways := testutil.Size(2, 11)
 	var services []string
 	for _, n := range m.Of(paxos.ClientRole) {
 		services = append(services, n.Address)

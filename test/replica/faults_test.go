@@ -1,4 +1,4 @@
-//go:build full && linux
+//go:build release && linux
 
 package replica
 
@@ -43,7 +43,7 @@ func TestJobsUnderFaults(t *testing.T) {
 	}
 	q.awaitTruncation()
 	faults := []func(){q.cutPowerOfAll, q.loseDisk, q.pauseLeader, q.cutOffLeader, q.killOne, q.terminateLeader}
-	if harness.Long() {
+	if testutil.Long() {
 		more := slices.Repeat(append(faults, func() { q.cutPower(q.anyMember()) }), 5)
 		q.random.Shuffle(len(more), func(i, j int) { more[i], more[j] = more[j], more[i] })
 		faults = append(faults, more...)

@@ -1,4 +1,4 @@
-//go:build full && linux
+//go:build release && linux
 
 package replica
 
@@ -38,7 +38,7 @@ func TestJobsWithALargeState(t *testing.T) {
 	needNamespaces(t)
 	program := buildOutside(t, readExample(t, "jobs"))
 	size, flags := *largeMiB<<20, []string(nil)
-	if !harness.Long() {
+	if !testutil.Long() {
 		t.Parallel()
 		size, flags = 8<<20, []string{"--snapshot-slots=20", "--segment-bytes=1048576"}
 	}
@@ -46,7 +46,7 @@ func TestJobsWithALargeState(t *testing.T) {
 	q.checkFreeDisk(7 * size) // three databases, up to three snapshots in transit, and the journals
 	q.create()
 	var small time.Duration
-	if harness.Long() {
+	if testutil.Long() {
 		q.patience = 15 * time.Minute
 		q.step("fill a tenth", func() { q.fill(size / 10) })
 		q.step("restart", func() { small = q.medianRestart() })
@@ -54,7 +54,7 @@ func TestJobsWithALargeState(t *testing.T) {
 	q.step("fill", func() { q.fill(size) })
 	q.awaitTruncation()
 	q.step("restart", func() {
-		if large := q.medianRestart(); harness.Long() && large > 2*small {
+		if large := q.medianRestart(); testutil.Long() && large > 2*small {
 			t.Errorf("a restart takes %v, and with a tenth of the state %v", large, small)
 		}
 	})
@@ -164,7 +164,7 @@ func (q *largeQueue) rebuild() {
 	slices.Sort(writes)
 	q.t.Logf("%v transfers; %d writes meanwhile: median %v, longest %v",
 		q.metric("m3", "paxos_snapshots_taken_total"), len(writes), writes[len(writes)/2], slices.Max(writes))
-	if harness.Long() && slices.Max(writes) > 10*time.Second {
+	if testutil.Long() && slices.Max(writes) > 10*time.Second {
 		q.t.Error("the writes did not go on")
 	}
 	q.ask(http.MethodGet, "m3", fmt.Sprint("/jobs/", last.ID))

@@ -146,7 +146,7 @@ next:
 
 func (w *watch) await(words ...string) {
 	w.t.Helper()
-	deadline := time.After(20 * time.Second)
+	deadline := time.After(testutil.Patience)
 	for w.count(words...) == 0 {
 		select {
 		case <-w.news:

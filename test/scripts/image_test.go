@@ -1,4 +1,4 @@
-//go:build full
+//go:build release
 
 package scripts
 
@@ -14,8 +14,6 @@ import (
 	"strings"
 	"testing"
 )
-
-const repository = "../.."
 
 // TestTheImageBuildsFromItsContext runs the Dockerfile's build with exactly the
 // files that .dockerignore sends to a Docker engine.

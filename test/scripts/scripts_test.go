@@ -24,7 +24,10 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const folder = "../../scripts"
+const (
+	repository = "../.."
+	folder     = repository + "/scripts"
+)
 
 // TestMain is also the nodes' main: local.Options.Program is this program.
 func TestMain(m *testing.M) {
@@ -114,7 +117,7 @@ func startCluster(t *testing.T, dir string, offset int) *local.Cluster {
 // leads waits for a leader and gives it.
 func leads(t *testing.T, c *local.Cluster) paxos.NodeID {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testutil.Patience)
 	defer cancel()
 	leader, err := c.WaitReady(ctx, nil)
 	if err != nil {

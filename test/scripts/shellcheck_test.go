@@ -29,7 +29,8 @@ func TestShellcheck(t *testing.T) {
 		testutil.Must(t, err)
 		testutil.Must(t, os.WriteFile(filepath.Join(outlines, "lib", filepath.Base(library)), outline(text), 0o600))
 	}
-	others := shellFiles(t, "*.sh", "test/*.bats", "test/*.bash", "../.ci/run", "../test/e2e/testdata/minikube")
+	others := shellFiles(t, "*.sh", "test/*.bats", "test/*.bash", "../.ci/run", "../.ci/timed", "../.ci/*.sh",
+		"../test/e2e/testdata/minikube")
 	for _, files := range [][]string{libraries, others} {
 		cmd := exec.Command("shellcheck", append([]string{"-x"}, files...)...)
 		cmd.Dir = outlines

@@ -10,6 +10,7 @@ import (
 
 	"paxos/client"
 	"paxos/test/support/late"
+	"paxos/test/support/testutil"
 )
 
 // TestWhatArrivesWhileItIsWrittenIsUnknown: over HTTP/2 a request has arrived as
@@ -17,7 +18,7 @@ import (
 func TestWhatArrivesWhileItIsWrittenIsUnknown(t *testing.T) {
 	way := late.New(t)
 	base, _ := url.Parse(way.URL)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
 	go func() { <-way.Arrived; cancel() }()
 	_, err := clientOf(t, &Cluster{Namespace: "paxos", base: base, transport: way.Transport}, "client1:6000").Send(ctx, "v")
@@ -86,7 +87,7 @@ func TestWhoWaitsForALookWaitsNoLongerThanItCan(t *testing.T) {
 			if e := (*Error)(nil); !errors.As(err, &e) || e.Kind != Unreachable || !errors.Is(err, context.Canceled) {
 				t.Errorf("%s: %v", about, err)
 			}
-		case <-time.After(10 * time.Second):
+		case <-time.After(testutil.Patience):
 			t.Errorf("%s goes on waiting", about)
 		}
 	}

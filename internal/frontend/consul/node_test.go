@@ -15,10 +15,11 @@ import (
 	"paxos/internal/store"
 	"paxos/internal/store/query"
 	"paxos/kv"
+	"paxos/test/support/testutil"
 )
 
 // patience bounds every wait of a test.
-const patience = 20 * time.Second
+const patience = testutil.Patience
 
 // node is a front end over a store in memory, and Consul's own client of it.
 type node struct {

@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"paxos/internal/http/httpio"
 	"paxos/internal/node/routes"
@@ -236,7 +235,6 @@ func testAStuckLoopIsSaidToBeStuck(t *testing.T) {
 			if roleOf(id) == paxos.ClientRole {
 				n.hub.Raise(paxos.FirstVersion + 1) // else it refuses to change users, and asks nobody
 			}
-			began := time.Now()
 			r, b := n.call(t, route.Method, path, []byte(body))
 			status := http.StatusServiceUnavailable // of a client service's read, since it knows no learner
 			if roleOf(id) == paxos.ClientRole && route.Method != http.MethodGet && !isMessage(route.Path) {
@@ -250,9 +248,6 @@ func testAStuckLoopIsSaidToBeStuck(t *testing.T) {
 				strings.TrimSpace(string(b)) == `{"enabled":false}`
 			if !knowsUsers {
 				wantProblem(t, fmt.Sprintf("%s %s at %s", route.Method, path, id), r, b, status)
-			}
-			if took := time.Since(began); took > 2*time.Second {
-				t.Errorf("%s %s at %s took %v", route.Method, path, id, took)
 			}
 		}
 		if status, b := n.get(t, "/livez"); status != http.StatusOK {

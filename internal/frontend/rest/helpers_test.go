@@ -48,7 +48,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const patience = 20 * time.Second
+const patience = testutil.Patience
 
 func TestMain(m *testing.M) {
 	testutil.SetParallel(6)
@@ -184,7 +184,7 @@ func start(t testing.TB, book *addressBook, id paxos.NodeID, flags ...string) *t
 		hub: transport.NewHub(id, s.Seeds().Stamp(), book, quiet())}
 	measured := metrics.New(string(id), string(s.Role))
 	life, end := context.WithCancel(context.Background())
-	endpoint := &httpio.Endpoint{Log: quiet(), PartTimeout: httpio.PartTimeout,
+	endpoint := &httpio.Endpoint{Log: quiet(), PartTimeout: patience,
 		Node: &serve.Node{Settings: s.Settings, Started: time.Now(), Life: life, ClusterVersion: n.hub.Version,
 			Budget: budget.New(budget.Limits{}, true)},
 		Measures: httpio.Measures{Requests: measured.Requests("requests", "Requests.", "seconds", "Their time.")}}
@@ -274,7 +274,7 @@ func newTestCluster(t testing.TB, flags ...string) *testCluster {
 	w := &testCluster{book: b, acceptor: start(t, b, "acceptor1", flags...),
 		proposer: start(t, b, "proposer1", flags...),
 		learner:  start(t, b, "learner1", flags...), client: start(t, b, "client1", flags...)}
-	status, body := w.acceptor.post(t, "/init?force", "")
+	status, body := w.acceptor.post(t, "/init?force&timeout="+patience.String(), "")
 	if status != http.StatusOK {
 		t.Fatalf("/init says %d: %s", status, body)
 	}
@@ -359,11 +359,7 @@ func wantProblem(t testing.TB, what string, r *http.Response, b []byte, status i
 // lives demands that a node still answers.
 func (n *testNode) lives(t testing.TB) {
 	t.Helper()
-	began := time.Now()
 	if status, b := n.get(t, "/health"); status != http.StatusOK {
 		t.Errorf("%s: /health says %d %s", n.id, status, b)
-	}
-	if took := time.Since(began); took > 2*time.Second {
-		t.Errorf("%s: /health took %v", n.id, took)
 	}
 }

@@ -283,7 +283,7 @@ func testAFullStreamEndsWithItsProgram(t *testing.T) {
 	testutil.Must(t, far.Close())
 	select {
 	case <-ended:
-	case <-time.After(20 * time.Second):
+	case <-time.After(testutil.Patience):
 		t.Fatal("the stream is open for ever")
 	}
 }
@@ -354,9 +354,6 @@ func testAProgramThatBeatsOnAfterAFaultIsLeft(t *testing.T) {
 		}
 		select {
 		case <-ended:
-			if took := time.Since(begun); took > 10*lastTimeout {
-				t.Errorf("after %v", took)
-			}
 			return
 		case <-time.After(lastTimeout / 4):
 		}

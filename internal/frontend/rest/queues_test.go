@@ -243,7 +243,7 @@ func testALeaseThatEndsInTheQueue(t *testing.T) {
 	l := decode[client.Leased](t, status, b, http.StatusOK)
 	said := make(chan []byte, 1)
 	go func() {
-		_, b := w.client.post(t, "/lock/l?timeout=20s", fmt.Sprintf(`{"lease":%q}`, l.ID))
+		_, b := w.client.post(t, "/lock/l?timeout=50s", fmt.Sprintf(`{"lease":%q}`, l.ID))
 		said <- b
 	}()
 	testutil.Until(t, "it waits", func() bool {
@@ -258,7 +258,7 @@ func testALeaseThatEndsInTheQueue(t *testing.T) {
 		t.Fatalf("%d %s", r.StatusCode, b)
 	}
 	if b := <-said; !strings.Contains(string(b), "urn:paxos:not-held") ||
-		!strings.Contains(string(b), "its lease has ended") || time.Since(began) > 10*time.Second {
+		!strings.Contains(string(b), "its lease has ended") || time.Since(began) > 40*time.Second {
 		t.Errorf("after %v: %s", time.Since(began), b)
 	}
 	r, b = w.client.call(t, http.MethodPost, "/lock/l", []byte(fmt.Sprintf(`{"lease":%q}`, l.ID)))

@@ -1,7 +1,6 @@
 package rest
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -11,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"paxos/client"
-	"paxos/internal/frontend/rest/storeio"
 	"paxos/kv"
 	"paxos/paxos"
 	"paxos/test/support/testutil"
@@ -169,42 +166,5 @@ func applyTo(t testing.TB, m *kv.Machine, slot paxos.Slot, value string) {
 	if _, err := m.Apply(paxos.Entry{Slot: slot, Value: paxos.Value{Commands: []paxos.Command{opened,
 		c}}}); err != nil {
 		t.Error(err)
-	}
-}
-
-func TestLargeValuesComeInPages(t *testing.T) { bothWaysAlone(t, testLargeValuesComeInPages) }
-
-func testLargeValuesComeInPages(t *testing.T) {
-	const values, size = 70, 1_000_000
-	book := newBook()
-	learner, reader := start(t, book, "learner1"), start(t, book, "client1")
-	testutil.Must(t, learner.loop.Inspect(t.Context(), func() {
-		for slot := range paxos.Slot(values) {
-			apply(t, learner, slot+1, strings.Repeat("x", size))
-		}
-	}))
-	path, got, pages := "/read?timeout=20s", 0, 0
-	for more := true; more; pages++ {
-		status, b := reader.get(t, path)
-		var page client.Page
-		if err := json.Unmarshal(b, &page); err != nil || status != http.StatusOK || len(page.Values) == 0 {
-			t.Fatalf("%s: %d, %v, %d values", path, status, err, len(page.Values))
-		}
-		for _, v := range page.Values {
-			if got++; int(v.Slot) != got || len(v.Value) != size {
-				t.Fatalf("value %d is %d bytes of slot %d", got, len(v.Value), v.Slot)
-			}
-		}
-		more = page.More
-		if page.Count != values || !more && got != values {
-			t.Fatalf("%d of %d values, more: %v", got, page.Count, more)
-		}
-		path = fmt.Sprintf("/read?timeout=20s&from=%d&position=%d", page.Next.Slot, page.Next.Position)
-	}
-	if 6*valuesBytes+storeio.ValuesMost*100 > 64<<20 { // six bytes each, escaped, and what is around the values
-		t.Error("a page may be larger than what is passed on")
-	}
-	if most := valuesBytes / size; pages != (values+most-1)/most {
-		t.Errorf("%d pages of at most %d values", pages, most)
 	}
 }

@@ -101,7 +101,10 @@ func TestAReadWhoseStreamIsCutIsAskedAgain(t *testing.T) {
 		if got := <-answered; got.status != http.StatusOK || got.body != "1" {
 			t.Fatalf("%d %s", got.status, got.body)
 		}
-		testutil.Until(t, "the learner has left the stream", func() bool { return w.learner.programs() == 0 })
+		testutil.Until(t, "the learner has left the stream", func() bool {
+			between.cut() // a read that lasts a second starts a probe, which opens a new stream
+			return w.learner.programs() == 0
+		})
 	}
 }
 

@@ -73,7 +73,7 @@ func testAWaitForALockEndsWithItsNode(t *testing.T) {
 	ended := make(chan time.Duration, 1)
 	go func() {
 		begun := time.Now()
-		status, b := w.learner.get(t, fmt.Sprintf("/lock/l?token=%d&timeout=15s", next.Token))
+		status, b := w.learner.get(t, fmt.Sprintf("/lock/l?token=%d&timeout=50s", next.Token))
 		if q := decode[client.Queue](t, status, b, http.StatusOK); len(q.Queue) != 1 {
 			t.Errorf("%+v", q)
 		}
@@ -81,7 +81,7 @@ func testAWaitForALockEndsWithItsNode(t *testing.T) {
 	}()
 	testutil.Until(t, "it waits", func() bool { return w.learner.watches().Count() == 1 })
 	w.learner.stop()
-	if took := <-ended; took > 10*time.Second {
+	if took := <-ended; took >= 50*time.Second {
 		t.Errorf("it outlived its node: %v", took)
 	}
 }

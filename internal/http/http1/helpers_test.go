@@ -18,7 +18,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const patience = 10 * time.Second
+const patience = testutil.Patience
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 

@@ -104,7 +104,7 @@ func TestShutdownWaitsForNoHandshake(t *testing.T) {
 	})
 	s.user(t).send("hello")
 	<-begun
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
 	testutil.Must(t, s.listener.Shutdown(ctx))
 }

@@ -20,7 +20,7 @@ import (
 	"paxos/test/support/testutil"
 )
 
-const patience = 20 * time.Second
+const patience = testutil.Patience
 
 func TestMain(m *testing.M) {
 	testutil.SetParallel(16)

@@ -112,7 +112,7 @@ func TestFeedNumbersItsChangesAndResyncsAfterAGap(t *testing.T) {
 		if took := time.Since(begun); took < 5*time.Second {
 			t.Errorf("100 updates in %v are more than 20 a second", took)
 		}
-		<-time.After(time.Hour)
+		<-time.After(testutil.Size(5*time.Minute, time.Hour))
 		got := string(<-s.Frames())
 		if !strings.HasPrefix(got, "event: resync\ndata: {}\n\nevent: snapshot\n") ||
 			strings.Count(got, `"accepted"`) != keptEvents {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -136,10 +135,7 @@ func (l *testLearner) run(point int) (crashed bool) {
 }
 
 func TestDiskMachineSurvivesACrashAtEveryPoint(t *testing.T) {
-	seeds, counts := uint64(2), map[string]int{}
-	if os.Getenv("PAXOS_LONG") != "" {
-		seeds = 60
-	}
+	seeds, counts := testutil.Size[uint64](2, 60), map[string]int{}
 	for seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			h := drawHistory(t, seed)

@@ -265,7 +265,7 @@ func TestSilentHostsLeaveRoomForOtherProbes(t *testing.T) {
 func TestTermEndsWhenItsLeaseIsNotRenewed(t *testing.T) {
 	s := newSite(t)
 	s.timing.lease = 40 * time.Millisecond
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testutil.Patience)
 	defer cancel()
 	if err := s.newTerm(1).keepLease(ctx, flat.NewLeaseID(), time.Now()); err == nil {
 		t.Error("the term goes on")

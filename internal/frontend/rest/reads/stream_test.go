@@ -224,7 +224,7 @@ func TestNoMoreReadsAreInFlightThanTheWindowAllows(t *testing.T) {
 		}
 		_, _ = c.Write(all)
 	}()
-	for end := time.Now().Add(20 * time.Second); inFlight() < streamWindow; <-time.After(time.Millisecond) {
+	for end := time.Now().Add(testutil.Patience); inFlight() < streamWindow; <-time.After(time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("%d reads are in flight", inFlight())
 		}

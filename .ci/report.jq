@@ -1,0 +1,10 @@
+# Turns the events of go test -json into a report. It fails if a test failed or skipped itself, or if none passed.
+def name: "\(.Package) \(.Test)";
+def count(action): map(select(.Test and .Action == action)) | length;
+
+(map(select(.Action == "pass" or .Action == "skip" and .Test == null) | {key: name, value: true}) | from_entries) as $fine
+| (.[] | select(.Output and (($fine[name] | not) and (.Output | startswith("=== ") | not) or (.Output | startswith("ok  "))))
+  | .Output),
+  (.[] | select(.Test and (.Action == "fail" or .Action == "skip")) | "\(.Action | ascii_upcase): \(name)\n"),
+  "\(count("pass")) passed, \(count("fail")) failed, \(count("skip")) skipped\n",
+  if count("pass") == 0 or count("fail") + count("skip") > 0 then "" | halt_error(1) else empty end

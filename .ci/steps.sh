@@ -1,0 +1,93 @@
+# shellcheck shell=bash disable=SC2154,SC2034 # .ci/run and the parts share these variables
+# The steps of which the parts of CI and of the gate are made.
+
+# timed FILE COMMAND... runs a command, and appends its user and system CPU seconds to FILE.
+timed() {
+  local TIMEFORMAT='%U %S' LC_NUMERIC=C
+  { time "${@:2}" 2>&3 3>&-; } 3>&2 2>>"$1"
+}
+
+# sum prints the CPU seconds in a file of timed.
+sum() { awk '{ cpu += $1 + $2 } END { print cpu + 0 }' "$1"; }
+
+# building runs a command whose cost depends on the caches: it installs, compiles or lints. No budget counts it.
+building() { timed "$tmp/building" "$@"; }
+
+# step runs a command that is not go test. --list only prints it.
+step() { if [[ $list ]]; then echo "$*"; else "$@"; fi; }
+
+# need installs the missing programs from Debian. An argument is PROGRAM, or PROGRAM:PACKAGE if the names differ; a
+# PROGRAM that begins with a slash is any file of the package.
+need() {
+  local tool missing=()
+  for tool; do
+    [[ $tool == /* && -e ${tool%%:*} ]] || command -v "${tool%%:*}" >/dev/null || missing+=("${tool##*:}")
+  done
+  [[ ${#missing[@]} -gt 0 && ! $list ]] || return 0
+  echo "installing ${missing[*]}"
+  building apt-get update -qq
+  building apt-get install -y -qq --no-install-recommends "${missing[@]}" >/dev/null
+}
+
+# need_forge installs missing programs from conda-forge. An argument is PROGRAM:PACKAGE=VERSION.
+need_forge() {
+  local tool program
+  for tool; do
+    program=${tool%%:*}
+    PATH=$PATH:$cache/$program/bin
+    if [[ $list ]] || command -v "$program" >/dev/null; then continue; fi
+    command -v micromamba >/dev/null || { echo "install $program, or micromamba, which installs it" && return 1; }
+    echo "installing ${tool##*:}"
+    building micromamba create -y -q -p "$cache/$program" -c conda-forge "${tool##*:}" >/dev/null
+  done
+}
+
+need_browser() {
+  need npm chromium chromium-headless-shell
+  building step npm ci --prefix internal/page/ui --silent --ignore-scripts
+}
+
+need_hosts() {
+  need curl strace ip:iproute2 iptables-restore:iptables
+  need_forge weed:seaweedfs=4.18
+}
+
+# lint DIRECTORY TAGS [PACKAGE...] runs vet and staticcheck in a module.
+lint() {
+  local packages=("${@:3}")
+  building step go vet -C "$1" -tags "$2" "${packages[@]:-./...}"
+  building step env -C "$1" "$(building go tool -n staticcheck)" -tags "$2" "${packages[@]:-./...}"
+}
+
+# compile compiles packages and their tests, so that the budget counts only linking and running. It takes build flags.
+compile() { building step go list -export -test -f '{{""}}' "$@"; }
+
+# tests runs go test with these arguments, and fails if a test fails or skips itself, or if none runs. It prints a line
+# for each package, and the output of the tests that did not pass.
+tests() {
+  local status=0 run=.
+  need jq
+  if [[ $list ]]; then
+    [[ " $* " =~ \ -run\ ([^ /]+) ]] && run=${BASH_REMATCH[1]}
+    go test "$@" -race=false -list "$run"
+    return
+  fi
+  go test "$@" -json -count=1 -timeout 90m -exec "$CI_ROOT/.ci/timed" >"$tmp/events" || status=$?
+  jq -j -s -f "$CI_ROOT/.ci/report.jq" "$tmp/events" || status=1
+  return "$status"
+}
+
+# packages prints the packages of the main module that match a pattern, or with -v those that do not.
+packages() { go list -f '{{.Dir}}' ./... | sed "s#^$PWD/#./#" | grep -x -E "$@"; }
+
+# The tests of these packages start real processes under the tag full or release.
+real='\./(internal/(ctl|service|disk/backups)|test/(integration|release|replica|docs|chaos.*|support/netns))'
+# These packages have parts of their own.
+apart='\./test/(scripts|browser)'
+
+# prepare_race prepares a part for go test -race, which must also get -cpu 1: the detector crashes if two threads fire
+# the timers of one simulated clock (golang/go#78156). With the detector in its cipher, bcrypt would outlast a client.
+prepare_race() {
+  need gcc
+  GOFLAGS+=' -gcflags=golang.org/x/crypto/blowfish=-race=false'
+}

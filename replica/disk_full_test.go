@@ -1,0 +1,50 @@
+//go:build full
+
+package replica_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestDiskMachineIsRebuiltFromOneOffer(t *testing.T) {
+	t.Parallel()
+	runOnDisk(t, replicas(3, "--snapshot-slots=16", "--heal-after=1s"), func(t *testing.T, c diskCluster) {
+		proposeOnce(t, c.replica(0), "key", "a")
+		c.fill(t, 99)
+		for _, h := range c.Hosts[:2] {
+			h.Stop() // so that it has no log in memory
+			h.Start()
+		}
+		lost := c.Hosts[2]
+		lost.Stop()
+		lost.Wipe()
+		delete(c.disks, lost.Name)
+		lost.Start()
+		for range 50 {
+			propose(t, c.replica(0), "a")
+			c.Sleep(50 * time.Millisecond)
+		}
+		c.wantCount(t, 2, "a", 150)
+		lost.PowerOff()
+		c.disk(2).losePower()
+		lost.Start()
+		c.wantCount(t, 2, "a", 150)
+		if got := proposeOnce(t, c.replica(2), "key", "a"); got != "1" {
+			t.Errorf("the key returns %s", got)
+		}
+		c.Sleep(35 * time.Second) // an offer lasts 30 s
+		freezes := 0
+		for i, h := range c.Hosts {
+			c.disk(i).with(func() { freezes += c.disk(i).freezes })
+			if files := fmt.Sprint(h.Disk.Files()); strings.Contains(files, "offer") || c.replica(i).Err() != nil {
+				t.Errorf("%s has the files %s, and the error %v", h, files, c.replica(i).Err())
+			}
+		}
+		if freezes != 1 {
+			t.Errorf("the machines were frozen %d times", freezes)
+		}
+	})
+}

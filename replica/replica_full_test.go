@@ -1,0 +1,35 @@
+//go:build full
+
+package replica_test
+
+import (
+	"fmt"
+	"testing"
+
+	"paxos/paxos"
+	"paxos/test/support/testutil"
+)
+
+// The snapshots of the three differ in every part, and each has several.
+func TestSnapshotsInMapOrderReachALostDisk(t *testing.T) {
+	t.Parallel()
+	padded := func() *counts { return &counts{byName: map[string]int{}, pad: 64 << 10} }
+	run(t, replicas(3, "--snapshot-slots=16", "--heal-after=1s"), padded, func(t *testing.T, c cluster[*counts]) {
+		for n := range 100 {
+			propose(t, c.replica(0), fmt.Sprint(n%40))
+		}
+		c.Until("the log is truncated", func() bool {
+			return c.Hosts[0].Metric(paxos.AcceptorRole, "paxos_floor_slot") > 40
+		})
+		c.Hosts[2].Stop()
+		c.Hosts[2].Wipe()
+		c.Hosts[2].Start()
+		wantCount(t, c, 2, "0", 3)
+		c.Until("the new disk votes", func() bool { return c.replica(2).Check(t.Context()) == nil })
+		c.Hosts[0].Stop()
+		if got := propose(t, c.replica(2), "39"); got != "3" {
+			t.Errorf("the result is %q", got)
+		}
+		testutil.Must(t, c.replica(1).Err(), c.replica(2).Err())
+	})
+}

@@ -1,0 +1,129 @@
+//go:build full
+
+package cluster
+
+import (
+	"fmt"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"paxos/paxos"
+	"paxos/test/support/testcluster"
+	"paxos/test/support/testutil"
+)
+
+func TestCheckOfThisHostProbesTheHostThatRegistered(t *testing.T) {
+	t.Parallel()
+	for _, o := range []testcluster.Options{{Machines: 3}, withClients(1, "--catalog-one-node=true")} {
+		runCheckSite(t, o, func(s *checkSite) {
+			decoy := s.serveAt(netip.MustParseAddr("127.0.0.1"))
+			s.Net.SetName("myself.test", decoy.ip)
+			healthy, broken := s.addServer().ip, netip.MustParseAddr("192.0.2.200")
+			for i, host := range []string{"127.0.0.1", "localhost", "LocalHost.", "web.localhost", "127.0.1.1", "[::1]",
+				"[::ffff:127.0.0.1]", "0.0.0.0", "[::]", "", "ip6-localhost", "myself.test"} {
+				want := map[string]string{}
+				for ip, status := range map[netip.Addr]string{healthy: "passing", broken: "critical: connection ref"} {
+					web, db := fmt.Sprint("web-", i, "-", ip), fmt.Sprint("db-", i, "-", ip)
+					s.register(ip, web, `"HTTP":"http://`+host+`:8080/"`)
+					service := fmt.Sprintf(`{"Name":%q,"Address":"%v"}`, db, ip)
+					check := fmt.Sprintf(`{"Name":%q,"ServiceID":%[1]q,"Interval":"1m","TCP":"%s:8080"}`, db, host)
+					testutil.Must(s.t, s.put(ip, "service/register", service).Err())
+					testutil.Must(s.t, s.put(ip, "check/register", check).Err())
+					want[web], want[db] = status, status
+				}
+				for name, status := range want {
+					s.awaitStatus(2*testcluster.Bound, name, status)
+				}
+			}
+		})
+	}
+}
+
+func TestCheckRemovesOnlyWhatNoClientServiceReaches(t *testing.T) {
+	t.Parallel()
+	runCheckSite(t, testcluster.Options{Machines: 3}, func(s *checkSite) {
+		s.addRemovable("near")
+		far, dead := s.addRemovable("far"), s.addRemovable("dead")
+		checker, others := s.roles()
+		s.hide(far, checker, others[0])
+		s.hide(dead, s.Hosts...)
+		s.Sleep(80 * time.Second)
+		s.awaitStatus(testcluster.Bound, "dead", "gone")
+		s.wantStatusFor(time.Second, "far", "passing")
+		far.failures.Store(1000)
+		s.awaitStatus(testcluster.Bound, "far", "critical: HTTP status 503")
+		far.failures.Store(0)
+		s.awaitStatus(testcluster.Bound, "far", "passing")
+		others[1].Kill() // its word must not outlive it
+		s.awaitStatus(time.Minute, "far", "critical: timeout")
+	})
+}
+
+func TestCheckRemovalWaitsForAClientServiceThatIsDown(t *testing.T) {
+	t.Parallel()
+	runCheckSite(t, withClients(2), func(s *checkSite) {
+		server := s.addRemovable("silent")
+		checker, others := s.roles()
+		others[0].Kill()
+		s.hide(server, checker, others[0])
+		s.register(netip.MustParseAddr("192.0.2.200"), "refusing", `"TCP":":8080",`+removable)
+		s.Sleep(85 * time.Second)
+		s.wantStatusFor(time.Second, "silent", "critical")
+		s.wantStatusFor(time.Second, "refusing", "critical") // a firewall may refuse only the checker
+		others[0].Start()
+		s.awaitStatus(time.Minute, "silent", "gone")
+		s.awaitStatus(time.Minute, "refusing", "gone")
+	})
+}
+
+func TestCheckIsConfirmedWithUsers(t *testing.T) {
+	t.Parallel()
+	secret := filepath.Join(t.TempDir(), "secret")
+	testutil.Must(t, os.WriteFile(secret, []byte("a long password"), 0o600))
+	runCheckSite(t, withClients(2, "--catalog-user=dns", "--catalog-password-file="+secret), func(s *checkSite) {
+		run := func(args ...string) {
+			if got := s.Paxosctl(args...); got.Code != 0 {
+				s.t.Fatalf("%s: %v", args, got)
+			}
+		}
+		far, dead := s.addRemovable("far"), s.addRemovable("dead")
+		run("role", "add", "dns")
+		run("role", "grant", "dns", "readwrite", "_catalog/", "--prefix")
+		for _, name := range []string{"root", "dns"} {
+			run("user", "add", name, "--new-password-file", secret)
+			run("user", "grant-role", name, name)
+		}
+		run("auth", "enable")
+		checker, _ := s.roles()
+		s.hide(far, checker)
+		s.hide(dead, s.Hosts...)
+		s.Sleep(100 * time.Second)
+		run("auth", "disable", "--user=root", "--password-file", secret)
+		s.wantStatusFor(time.Millisecond, "dead", "gone")
+		s.awaitStatus(time.Minute, "far", "passing")
+	})
+}
+
+func TestCheckPassesSoonAfterAllHostsWereSilent(t *testing.T) {
+	t.Parallel()
+	runCheckSite(t, withClients(2), func(s *checkSite) {
+		first, second := s.addRemovable("first"), s.addRemovable("second")
+		s.hide(first, s.Hosts...)
+		s.hide(second, s.Hosts...)
+		s.Sleep(75 * time.Second)
+		s.Heal()
+		s.hide(second, s.Hosts...)
+		s.awaitStatus(3*time.Second, "first", "passing")
+		s.wantStatusFor(5*time.Second, "second", "critical")
+		s.Heal()
+		s.awaitStatus(3*time.Second, "second", "passing")
+		s.Until("the assistant has given up its lease", func() bool {
+			var list struct{ Leases []any }
+			err := s.Host("client1").Do(paxos.ClientRole, "GET /lease", "").Decode(&list)
+			return err == nil && len(list.Leases) == 1
+		})
+	})
+}

@@ -1,0 +1,46 @@
+//go:build full
+
+package cluster
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/paxos"
+	"paxos/test/support/testcluster"
+	"paxos/test/support/testutil"
+)
+
+func TestRoomComesBackToAFullDiskAfterADelete(t *testing.T) {
+	o := testcluster.Options{Nodes: testcluster.OneOfEach(),
+		Flags: []string{"--values=disk", "--stored-limit-bytes=1000000000"}}
+	runRoomy(t, o, func(c roomyCluster) {
+		c.fill(150)
+		c.await("paxos_disk_bytes", func(v float64) bool { return v > 28e6 })
+		c.learner.SetDiskSize(c.learner.Disk.Used() + 7<<19)
+		c.awaitPut("small", "v", http.StatusInsufficientStorage, "")
+		c.awaitCtl("explain", "too little room to save values")
+		c.deleteAll()
+		c.awaitPut("small", "v", http.StatusOK, "")
+	})
+}
+
+func TestRoomOfTwoLearnersIsEnough(t *testing.T) {
+	flags := []string{"--values=disk", "--stored-limit-bytes=1000000000", "--state-limit-bytes=3000000"}
+	runRoomy(t, testcluster.Options{Machines: 3, Flags: flags}, func(c roomyCluster) {
+		c.fill(10)
+		c.learner.SetDiskSize(1)
+		for i := range 40 {
+			h := c.With(paxos.ClientRole)[i%3]
+			testutil.Must(c.t, h.Put("k", strings.Repeat("v", 100_000)).Err())
+			testutil.Must(c.t, h.Do(paxos.ClientRole, "GET /kv/k", "").Err())
+			c.Sleep(time.Second / 8)
+		}
+		c.awaitCtl("explain", "applies no more writes")
+		testutil.Must(c.t, c.client.Do(paxos.ClientRole, "GET /kv/large/0?revision=3", "").Err())
+		c.learner.SetDiskSize(0)
+		c.Await("a read at the learner", func() error { return c.learner.Do(paxos.LearnerRole, "GET /kv/k", "").Err() })
+	})
+}

@@ -1,0 +1,39 @@
+//go:build full
+
+package cluster
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"paxos/paxos"
+	"paxos/test/support/testcluster"
+)
+
+func TestWatchesEndAtAHostThatIsCutOff(t *testing.T) {
+	for _, cut := range []string{"in", "out", "in and out"} {
+		t.Run(cut, func(t *testing.T) {
+			onBothShapes(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
+				h := c.With(paxos.ClientRole)[0]
+				ends := openWaits(t, c, h)
+				for _, other := range c.Except(h) {
+					if cut != "out" {
+						c.Cut(other, h)
+					}
+					if cut != "in" {
+						c.Cut(h, other)
+					}
+				}
+				c.Sleep(5 * time.Second)
+				for name, end := range ends {
+					if len(end) == 0 {
+						t.Errorf("%s is still open", name)
+					} else if got := <-end; !strings.Contains(got, "cut off") && !strings.Contains(got, "Unavailable") {
+						t.Errorf("%s ended with %s", name, got)
+					}
+				}
+			})
+		})
+	}
+}
