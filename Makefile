@@ -1,7 +1,7 @@
 # An index of verbs; each is one line that you could type yourself.
 .PHONY: help up down test ci gate transcripts bin
 
-COMPILING = @echo 'Compiling; the first build takes about six minutes of processor time.'
+COMPILING = @echo 'Compiling; the first build takes about five minutes of processor time.'
 
 help: ## this list
 	@grep -E '^[a-z0-9-]+:.*##' $(MAKEFILE_LIST) | sed 's/:.*## /\t/'

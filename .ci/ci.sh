@@ -4,17 +4,32 @@
 # CI plays what the author of the sources played.
 seed() { echo $((16#$(hash_of '*.go'))); }
 
-# full_tests FLAGS PACKAGE... runs the tests that the tag full adds to these packages.
-full_tests() {
-  local files
-  files=$(go list -tags full -f '{{range .TestGoFiles}}{{$.Dir}}/{{.}} {{end}}
-{{range .XTestGoFiles}}{{$.Dir}}/{{.}} {{end}}' "${@:2}" | xargs grep -l '^//go:build full')
-  set -- "$1" $(xargs -n 1 dirname <<<"$files" | sort -u)
-  compile -tags full "${@:2}"
-  tests -tags full $1 -run "^($(xargs grep -h -o -P '^func \K(Test|Fuzz)\w*' <<<"$files" | paste -s -d '|'))\$" "${@:2}"
+# test_files prints the test files that go list selects with these arguments.
+test_files() {
+  go list -f '{{range .TestGoFiles}}{{$.Dir}}/{{println .}}{{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{println .}}{{end}}' \
+    "$@" | sort -u
 }
 
-part format 10
+# full_tests FLAGS PACKAGE... runs the tests that the tag full adds to these packages.
+full_tests() {
+  local files names dirs
+  files=$(comm -13 <(test_files "${@:2}") <(test_files -tags $full "${@:2}"))
+  names=$(grep -h -o -P '^func \K(Test|Fuzz)\w*' $files | paste -s -d '|')
+  dirs=$(dirname $files | sort -u)
+  compile -tags $full $dirs
+  tests -tags $full $1 -run "^($names)\$" $dirs
+}
+
+last_release=$(grep -o -P '\{Commit: "\K\w+' test/release/releases.go | tail -n 1)
+
+# lint_new FOLDER MODULE TAGS [PACKAGE] lints a folder whose code has changed since the last release. The gate lints all.
+lint_new() {
+  if ! git diff --quiet -I '^\s*//' "$last_release" -- "$1/*.go" || [[ $(git ls-files -o --exclude-standard "$1") ]]; then
+    lint "${@:2}"
+  fi
+}
+
+part format 100
 part_format() {
   local files
   files=$(gofmt -l . | sed '/node_modules/d')
@@ -22,43 +37,48 @@ part_format() {
 }
 
 part lint 0
-part_lint() { lint . full,release; }
+part_lint() { lint . $release; }
 
-part quick 300
+part quick 2600
 part_quick() {
   compile ./...
   tests $(grep -m 1 -x 'go test \./\.\.\.' README.md | cut -d ' ' -f 3-) # the README's command
 }
 
-part full 500
-part_full() { full_tests '' $(packages -v -e "$real" -e "$apart"); }
+part full 4400
+part_full() {
+  building step go tool -n nm >/dev/null
+  full_tests '' $(packages -v -e "$real" -e "$apart")
+}
 
-part searches 300
+part searches 1500
 part_searches() {
   building step go build -o "$tmp/" ./cmd/sim ./cmd/crash
   step "$tmp/sim" -seeds 1200 # every mutant that the simulator finds, it finds within these
   step "$tmp/crash" -states 20000
 }
 
-# The packages with goroutines, and whole clusters that cover all front ends and replica.
-part race 500
+# The packages with most goroutines, and whole clusters that cover all front ends and replica.
+part race 1900
 part_race() {
-  local concurrent clusters='FrontEndsShare|RandomKills|ClientResumes|CounterUnderKills|SlowResolverStops'
+  local concurrent clusters='FrontEndsShare|RandomKills|ClientResumes|CounterUnderKills'
   concurrent=$(packages '\./(client|gossip|internal/(base/(budget|calls|network)|node(/transport)?|http/http1|'\
-'store(/flat|/learners|/logins|/catalog)?|disk/packs|security/(tlsnet|auditlog)|frontend/rest/(reads|writes)))')
+'store(/flat|/learners|/logins|/catalog)?|security/(tlsnet|auditlog)|frontend/rest/(reads|writes)))')
   prepare_race
   compile -race $concurrent
-  tests -race -cpu 1 $concurrent
-  compile -race -tags full ./test/cluster
-  tests -race -cpu 1 -tags full -run "$clusters" ./test/cluster
+  compile -race -tags $full ./test/cluster
+  tests -race -cpu 1 -tags $full -run "$clusters" ./test/cluster &
+  local in_clusters=$! status=0
+  tests -race -cpu 1 $concurrent || status=1
+  wait "$in_clusters" && return "$status"
 }
 
 # At most two clusters run at once, and nothing else.
-part processes 500
+part processes 2500
 part_processes() {
   need_hosts
   mkdir "$tmp/last"
-  git archive "$(grep -o -P '\{Commit: "\K\w+' test/release/releases.go | tail -n 1)" | tar -x -C "$tmp/last"
+  git archive "$last_release" | tar -x -C "$tmp/last"
   building step go build -C "$tmp/last" -o /dev/null ./cmd/paxosctl
   building step go build -o /dev/null ./cmd/paxosctl
   full_tests '-p 1 -parallel 2' $(packages "$real")
@@ -66,7 +86,7 @@ part_processes() {
 
 # The side parts. The gate repeats them after a change of any source.
 
-part page 300 internal/page test/browser
+part page 600 internal/page test/browser
 part_page() {
   need_browser
   step npm run --prefix internal/page/ui --silent check
@@ -74,42 +94,49 @@ part_page() {
   full_tests '' ./test/browser
 }
 
-part scripts 500 scripts k8s test/scripts
+part scripts 4000 scripts k8s test/scripts test/e2e/testdata .gitattributes .ci/{run,timed,report.jq}
 part_scripts() {
   need bats shellcheck curl
   full_tests '' ./test/scripts
 }
 
-part etcd 300 test/etcd kv internal/rsm go.mod
+part etcd 600 test/etcd kv internal/{rsm,base/trees,disk/packs,disk/snapshot} go.mod
 part_etcd() {
-  lint test/etcd ''
+  lint_new test/etcd test/etcd $full
+  compile -C test/etcd ./...
   tests -C test/etcd ./...
 }
 
-part manifests 300 test/manifests k8s packaging/chart internal/node/config internal/store/storeconfig go.mod
+part manifests 1500 test/manifests k8s packaging/chart internal/{node/config,store/storeconfig} \
+  docs/reference/settings.md Dockerfile go.mod
 part_manifests() {
   need_forge helm:kubernetes-helm=4.2.0
-  lint test/manifests ''
+  lint_new test/manifests test/manifests $full
+  compile -C test/manifests ./...
+  building step go build -o /dev/null ./cmd/paxosctl
   tests -C test/manifests ./...
 }
 
-part packaging 300 packaging go.mod
+part packaging 1500 packaging scripts/release.sh Dockerfile go.mod
 part_packaging() {
   need shellcheck
-  lint packaging full
+  lint_new packaging packaging $full
+  compile -C packaging .
   step shellcheck packaging/linux/*.sh
   tests -C packaging .
 }
 
-part bench 300 bench go.mod
+part bench 1000 bench docs/design/performance.md docs/figures/bench go.mod
 part_bench() {
-  lint bench ''
-  tests -C bench ./load ./peers/members ./report ./run ./system ./wire
+  local own='./load ./peers/members ./report ./run ./system ./wire' # the others need the peers' libraries
+  lint_new bench bench $full
+  compile -C bench $own
+  tests -C bench $own
 }
 
 # Only the gate runs these tests.
 part lint-gate 0 test/foreign test/e2e go.mod
 part_lint_gate() {
-  lint test/foreign ''
-  lint . e2e ./test/e2e
+  lint_new test/foreign test/foreign $full
+  lint_new test/e2e . $e2e ./test/e2e
 }

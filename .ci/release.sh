@@ -1,4 +1,4 @@
-# shellcheck shell=bash disable=SC2154,SC2046 # steps.sh sets the variables; lists of packages are split into words
+# shellcheck shell=bash disable=SC2154,SC2046,SC2086 # steps.sh sets the variables; lists of packages are split into words
 # The parts of the gate. Together they run every test in its long form. CONTRIBUTING.md says when to run which.
 
 seed() { od -A n -N 6 -t u8 /dev/urandom | tr -d ' '; }
@@ -6,7 +6,14 @@ seed() { od -A n -N 6 -t u8 /dev/urandom | tr -d ' '; }
 # gate NAME [INPUT...] declares a part that counts until a file other than the docs changes, or one of the inputs.
 gate() { if [[ $# -gt 1 ]]; then part "$1" 0 "${@:2}"; else part "$1" 0 . ':!*.md' ':!docs/'; fi; }
 
-long_tests() { PAXOS_LONG=1 tests -tags full,release "$@"; }
+# need_commit fails in a tree with changes: the part would test the last commit, and count for the tree.
+need_commit() {
+  [[ $list || ! $(git status --porcelain) ]] || { echo 'this part tests the last commit: commit first' && return 1; }
+}
+
+need_buckets() { need_forge weed:seaweedfs=4.18; }
+
+long_tests() { PAXOS_LONG=1 tests -tags $release "$@"; }
 
 gate tests
 part_tests() { long_tests $(packages -v -e "$real" -e "$apart" -e '\./test/cluster'); }
@@ -33,13 +40,13 @@ part_fuzz() { step scripts/fuzz.sh 30s; }
 # Left out are packages in which one goroutine does all the work, and tests whose point is a size.
 gate race
 part_race() {
-  local single='\./(paxos|acceptor|proposer|learner|kv|audit|model.*|sim|cmd/sim|test/(crash|mutants|style|docs))'
+  local single='\./(paxos|acceptor|proposer|learner|kv|audit|model.*|sim|cmd/sim|test/(crash|mutants|style))'
   local large='CrashDuringRecovery|Survives?Simulation|LargeValuesComeInPages|LetInCanBeToldToEverybody|OverTheLimit|'
   large+='TheLargestValueIsLearned|TenThousand|WhoGetsWhat|ALearnerLimitsWrongPasswords|NeverRead|MakeRoomForMore'
   prepare_race
-  need_hosts
-  tests -race -cpu 1 -tags full -skip "$large" $(packages -v -e "$single" -e "$apart" -e '\./test/.*')
-  tests -race -tags full,release -run 'LittleHappens|AMemoGives|ATableGives|EveryCrashStateIsRecovered|AViewStaysWhatItIs|'\
+  tests -race -cpu 1 -tags $full -skip "$large" $(packages -v -e "$single" -e "$apart" -e '\./test/cluster' \
+    -e "$real")
+  tests -race -tags $release -run 'LittleHappens|AMemoGives|ATableGives|EveryCrashStateIsRecovered|AViewStaysWhatItIs|'\
 'MachinesStartFromOneView|EachStateKnowsItsOwn|EveryTime' ./sim ./model ./test/crash ./kv
   tests -C bench -race -cpu 1 ./load
 }
@@ -47,18 +54,27 @@ part_race() {
 gate race-clusters
 part_race_clusters() {
   prepare_race
+  tests -race -cpu 1 -tags $full ./test/cluster
+}
+
+# These tests have parts of their own, because they take long and need the host to themselves.
+measuring='^TestOverload$|WithALargeState|NoShapeOfData|DiskAndMemoryStayBounded'
+
+gate race-processes
+part_race_processes() {
+  prepare_race
   need_hosts
-  tests -race -cpu 1 -tags full -p 1 ./test/cluster ./test/integration ./test/chaos/...
+  need_buckets
+  tests -race -cpu 1 -tags $release -p 1 -skip "$measuring|TenThousandIdle|EveryCommandDoesWhatItSays" \
+    $(packages "$real")
 }
 
 gate processes
 part_processes() {
   need_hosts
+  need_buckets
   long_tests -p 1 -skip "$measuring" $(packages "$real" | grep -v -E 'test/(release|chaos|docs|replica)$')
 }
-
-# These tests have parts of their own, because they take long and need the host to themselves.
-measuring='^TestOverload$|WithALargeState|NoShapeOfData|DiskAndMemoryStayBounded'
 
 gate overload
 part_overload() { need_hosts; long_tests -run '^TestOverload$' ./test/integration; }
@@ -81,7 +97,7 @@ part_chaos() { need_hosts; long_tests ./test/chaos; }
 gate secure
 part_secure() {
   need_hosts
-  PAXOS_SECURE=1 tests -tags full,release -p 1 ./test/integration ./test/cluster
+  PAXOS_SECURE=1 tests -tags $release -p 1 ./test/integration ./test/cluster
   step go run ./cmd/chaos -secure
 }
 
@@ -99,12 +115,12 @@ part_page() {
 }
 
 # The other modules, which CI skips while their own inputs are unchanged.
-gate modules
+gate modules .
 part_modules() {
   need_forge helm:kubernetes-helm=4.2.0
   local module
-  for module in test/etcd test/manifests test/foreign bench packaging; do lint "$module" full; done
-  lint . e2e ./test/e2e
+  for module in test/etcd test/manifests test/foreign bench packaging; do lint "$module" $full; done
+  lint . $e2e ./test/e2e
   tests -C test/etcd ./...
   tests -C test/manifests ./...
   tests -C bench ./...
@@ -122,9 +138,10 @@ part_foreign() {
 
 gate packaging .
 part_packaging() {
+  need_commit
   need lintian rpm
   need_forge helm:kubernetes-helm=4.2.0
-  tests -C packaging -tags full .
+  tests -C packaging -tags $full .
 }
 
 # A finding of gosec that stays has its reason beside it. Two rules are off:
@@ -142,9 +159,11 @@ part_govulncheck() { step go run golang.org/x/vuln/cmd/govulncheck@v1.11.0 ./cmd
 
 # The drills on kind need Docker and kubectl: see go doc ./test/e2e.
 drills() {
+  need_commit
+  need_buckets
   need_browser
   need_forge helm:kubernetes-helm=4.2.0
-  tests -tags e2e "$@" ./test/e2e
+  tests -tags $e2e "$@" ./test/e2e
 }
 installs='TestOnKubernetes/^(users|last_release|to_TLS|machines|chart|template|packages|from_etcd|handbook|overlays)$'
 
@@ -166,5 +185,5 @@ part_busy() {
   done
   # shellcheck disable=SC2064 # the ids are known now
   trap "kill ${loops[*]}" EXIT
-  step env -u PAXOS_SEED .ci/run
+  step env -u PAXOS_SEED .ci/run --again
 }

@@ -1,6 +1,9 @@
 # shellcheck shell=bash disable=SC2154,SC2034 # .ci/run and the parts share these variables
 # The steps of which the parts of CI and of the gate are made.
 
+# The build tags of the levels. -tags replaces the tags of GOFLAGS, so they repeat nomsgpack.
+full=nomsgpack,full release=nomsgpack,full,release e2e=nomsgpack,e2e
+
 # timed FILE COMMAND... runs a command, and appends its user and system CPU seconds to FILE.
 timed() {
   local TIMEFORMAT='%U %S' LC_NUMERIC=C
@@ -11,7 +14,7 @@ timed() {
 sum() { awk '{ cpu += $1 + $2 } END { print cpu + 0 }' "$1"; }
 
 # building runs a command whose cost depends on the caches: it installs, compiles or lints. No budget counts it.
-building() { timed "$tmp/building" "$@"; }
+building() { GOGC=400 GOMEMLIMIT=3GiB timed "$tmp/building" "$@"; }
 
 # step runs a command that is not go test. --list only prints it.
 step() { if [[ $list ]]; then echo "$*"; else "$@"; fi; }
@@ -47,10 +50,7 @@ need_browser() {
   building step npm ci --prefix internal/page/ui --silent --ignore-scripts
 }
 
-need_hosts() {
-  need curl strace ip:iproute2 iptables-restore:iptables
-  need_forge weed:seaweedfs=4.18
-}
+need_hosts() { need curl strace ip:iproute2 iptables-restore:iptables; }
 
 # lint DIRECTORY TAGS [PACKAGE...] runs vet and staticcheck in a module.
 lint() {
@@ -60,21 +60,35 @@ lint() {
 }
 
 # compile compiles packages and their tests, so that the budget counts only linking and running. It takes build flags.
-compile() { building step go list -export -test -f '{{""}}' "$@"; }
+compile() {
+  local module=.
+  [[ $1 != -C ]] || { module=$2 && shift 2; }
+  [[ $list ]] || building go list -C "$module" -export -test -f '{{""}}' "$@"
+}
 
 # tests runs go test with these arguments, and fails if a test fails or skips itself, or if none runs. It prints a line
 # for each package, and the output of the tests that did not pass.
 tests() {
-  local status=0 run=.
-  need jq
+  local status=0 events=$tmp/events.$BASHPID
   if [[ $list ]]; then
-    [[ " $* " =~ \ -run\ ([^ /]+) ]] && run=${BASH_REMATCH[1]}
-    go test "$@" -race=false -list "$run"
+    list_tests "$@"
     return
   fi
-  go test "$@" -json -count=1 -timeout 90m -exec "$CI_ROOT/.ci/timed" >"$tmp/events" || status=$?
-  jq -j -s -f "$CI_ROOT/.ci/report.jq" "$tmp/events" || status=1
+  need jq
+  go test "$@" -json -count=1 -timeout 2h -exec "$CI_ROOT/.ci/timed" >"$events" || status=$?
+  jq -j -s -f "$CI_ROOT/.ci/report.jq" "$events" || status=1
   return "$status"
+}
+
+# list_tests prints the arguments of go test, and the tests that they select. It fails if they select none.
+list_tests() {
+  local run=. skip='^$' names
+  [[ ! " $* " =~ \ -run\ ([^ /]+) ]] || run=${BASH_REMATCH[1]}
+  [[ ! " $* " =~ \ -skip\ ([^ /]+)\  ]] || skip=${BASH_REMATCH[1]}
+  echo "go test $*"
+  names=$(go test "$@" -race=false -list "$run") || { echo "$names" && return 1; }
+  grep -v -E "$skip" <<<"$names"
+  grep -q '^Test' <<<"$names"
 }
 
 # packages prints the packages of the main module that match a pattern, or with -v those that do not.

@@ -79,7 +79,7 @@ func Default() Options {
 	return Options{Campaigns: [2]int{2, 2}, Commands: 2, Slots: 2, Crashes: 1, Restarts: 1, Window: 2, Beats: true, Workers: 2}
 }
 
-// Short are the small spaces of CI. Each is visited to its end, or to its depth.
+// Short are the small spaces that the gate visits. Each is visited to its end, or to its depth.
 func Short() []Options {
 	return append([]Options{
 		{Campaigns: [2]int{1, 1}, Commands: 1, Slots: 1, Window: 1, Workers: 2},

@@ -24,7 +24,7 @@ Messages may be lost, doubled, late and reordered in any way: there is no flag
 for that, since what was said may always arrive once more, or never. Without
 -states, -for and -memory it ends when there are no more states.
 
-With -short it visits a few small spaces, each to its end: that is what CI runs.
+With -short it visits a few small spaces, each to its end: that is what the gate runs.
 
 With -change the acceptors change, still with the real rooms. A digit is an
 acceptor: 1,2,3 are two changes, in 1,2+3 the next set is one of two, and
@@ -77,7 +77,8 @@ func (t *tool) flags() *flag.FlagSet {
 	f.Uint64Var(&t.opts.States, "states", 0, "end after about so many distinct states; 0: no bound")
 	f.DurationVar(&t.opts.For, "for", 0, "end after this time, e.g. 50m; 0: no bound")
 	f.Uint64Var(&t.opts.Megabytes, "memory", 8192, "end when so many MiB are had from the system; 0: no bound")
-	f.BoolVar(&t.short, "short", false, "visit the small spaces of CI; of the other flags only -workers, -memory, -least and -sums count")
+	f.BoolVar(&t.short, "short", false,
+		"visit the small spaces; of the other flags only -workers, -memory, -least and -sums count")
 	f.BoolVar(&t.members, "members", false, "check the rules by which acceptors and learners change")
 	f.BoolVar(&t.complete, "complete", false, "exit 1 if the run ended before there were no more states within the bounds, -depth among them")
 	f.Uint64Var(&t.least, "least", 0, "exit 1 if there were fewer distinct states, all runs together")

@@ -101,6 +101,6 @@ func renamedTree(t *testing.T) string {
 
 func TestRenamedTreeFindsAllItsImports(t *testing.T) {
 	tree := renamedTree(t)
-	wantAll(t, shell(t, tree, "go list -deps -test -tags full ./...; go -C packaging list -deps .; cat Dockerfile"),
+	wantAll(t, shell(t, tree, "go list -deps -test -tags full,release ./...; go -C packaging list -deps .; cat Dockerfile"),
 		moduleName+"/client\n", moduleName+"/packaging\n", "-X "+moduleName+"/internal/service")
 }

@@ -48,3 +48,37 @@ func TestDiskMachineIsRebuiltFromOneOffer(t *testing.T) {
 		}
 	})
 }
+
+// After a kill, the survivor's machine is ahead of its learner, which cannot replay the log without a quorum.
+func TestDiskMachineOfASurvivorHasAllKeysInItsBackup(t *testing.T) {
+	t.Parallel()
+	runOnDisk(t, replicas(3), func(t *testing.T, c diskCluster) {
+		for n := range 5 {
+			proposeOnce(t, c.replica(0), fmt.Sprint(n), "a")
+		}
+		c.wantCount(t, 0, "a", 5)
+		for _, h := range c.Hosts {
+			h.Kill()
+		}
+		c.Hosts[0].Start()
+		c.Sleep(time.Second)
+		file := t.TempDir() + "/survivor.backup"
+		if got := c.Hosts[0].Paxosctl("backup", "--stale", file); got.Code != 0 {
+			t.Fatal(got)
+		}
+		c.Hosts[0].Stop()
+		clear(c.disks)
+		for _, h := range c.Hosts {
+			h.Wipe()
+			h.Start()
+		}
+		c.Sleep(2 * time.Second)
+		if got := c.Paxosctl("restore", file); got.Code != 0 {
+			t.Fatal(got)
+		}
+		if got := proposeOnce(t, c.replica(1), "2", "a"); got != "3" {
+			t.Errorf("the key returns %s", got)
+		}
+		c.wantCount(t, 2, "a", 5)
+	})
+}

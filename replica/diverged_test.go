@@ -1,16 +1,12 @@
 package replica_test
 
 import (
-	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"paxos/replica"
 	"paxos/test/support/testcluster"
 	"paxos/test/support/testutil"
 )
@@ -28,47 +24,4 @@ func restoreOnNewDisks(t *testing.T, c *testcluster.Cluster, backup []byte) {
 	if result := c.Paxosctl("restore", file); result.Code != 0 || strings.Contains(result.Out, "KEYS") {
 		t.Fatal(result)
 	}
-}
-
-func TestDivergenceOfAllNamesTheWayThatKeepsTheState(t *testing.T) {
-	t.Parallel()
-	made := 0
-	create := func() *counts {
-		made++
-		c, results := newCounts(), map[string][]byte{"random": fmt.Append(nil, made)}
-		c.hook = func(command string) []byte { return results[command] }
-		return c
-	}
-	way := regexp.MustCompile(`new directories .* paxosctl restore (\S+)`)
-	run(t, replicas(3, "--snapshot-slots=8"), create, func(t *testing.T, c cluster[*counts]) {
-		for range 30 {
-			propose(t, c.replica(0), "a")
-		}
-		_, _ = c.replica(0).Propose(within(t, time.Second), []byte("random")) // the replica may stop before it answers
-		for i := range c.Hosts {
-			c.Within(10*time.Second, "the divergence", func() error {
-				if err := c.replica(i).Err(); !errors.Is(err, replica.ErrDiverged) || !way.MatchString(err.Error()) {
-					return fmt.Errorf("replica %d: %v", i, err)
-				}
-				return nil
-			})
-		}
-		for _, h := range c.Hosts {
-			h.Stop()
-		}
-		c.Hosts[0].Start()
-		err := c.Hosts[0].Wait()
-		named := way.FindStringSubmatch(fmt.Sprint(err))
-		if named == nil {
-			t.Fatalf("the next Open: %v", err)
-		}
-		backup, err := c.Hosts[0].Disk.Content(named[1])
-		testutil.Must(t, err)
-		restoreOnNewDisks(t, c.Cluster, backup)
-		propose(t, c.replica(1), "a")
-		for i := range c.Hosts {
-			wantCount(t, c, i, "a", 31)
-			wantCount(t, c, i, "random", 1)
-		}
-	})
 }

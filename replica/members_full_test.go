@@ -42,3 +42,20 @@ func TestMembersChangeFromGo(t *testing.T) {
 		wantCount(t, c, 4, "a", 2)
 	})
 }
+
+func TestMembersRefuseUnsafeChanges(t *testing.T) {
+	t.Parallel()
+	run(t, replicas(3), newCounts, func(t *testing.T, c cluster[*counts]) {
+		r, ctx := c.replica(0), within(t, time.Minute)
+		wantErrorText(t, r.AddMember(ctx, ""), "change members")
+		wantErrorText(t, r.AddMember(ctx, "m9"), "m9 is not a member, and no node of that name runs")
+		wantErrorText(t, r.RemoveMember(ctx, "m2-acceptor"), "give its Config.Name")
+		wantErrorText(t, r.ReplaceMember(ctx, "m2", "m3"), "is a member already")
+		c.Hosts[2].SetDiskSize(1)
+		c.Sleep(2 * time.Second)
+		wantErrorText(t, r.RemoveMember(ctx, "m2"), "writes would stop")
+		c.Hosts[2].Kill()
+		wantErrorText(t, r.RemoveMember(ctx, "m2"), "too few nodes answer")
+		wantMembers(t, r, "m1 m2 m3")
+	})
+}

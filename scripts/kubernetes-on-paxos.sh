@@ -177,7 +177,7 @@ start_etcd() {
   echo "ours is at ${endpoints%%,*}; $(etcd --version | sed -n 1p) is at $etcd_url"
 }
 
-echo "compiling; the first build takes about six minutes of processor time" >&2
+echo "compiling; the first build takes about five minutes of processor time" >&2
 go build -C "$(dirname "$0")/.." -tags nomsgpack -o "$(cd "$dir" && pwd)/" ./cmd/paxosctl ./test/kubernetes
 start_cluster
 if [[ -n $integration ]]; then

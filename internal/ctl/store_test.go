@@ -1,6 +1,7 @@
 package ctl
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -12,7 +13,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"paxos/client"
 	"paxos/paxos"
@@ -211,12 +211,25 @@ func TestACommandRunsWhileALockIsHeld(t *testing.T) {
 	}
 }
 
+// interruptingWriter interrupts a command as soon as it prints.
+type interruptingWriter struct {
+	io.Writer
+	interrupt func()
+}
+
+func (w interruptingWriter) Write(b []byte) (int, error) {
+	defer w.interrupt()
+	return w.Writer.Write(b)
+}
+
 func TestALockIsHeldUntilTheInterrupt(t *testing.T) {
-	var gone atomic.Bool
-	at, asked := locks(t, gone.Load)
-	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-	defer cancel()
-	got := run(ctx, nil, "lock", "l", "--endpoints", at)
+	at, asked := locks(t, func() bool { return false })
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	var out, errs bytes.Buffer
+	code := Run(ctx, []string{"paxosctl", "lock", "l", "--endpoints", at},
+		Streams{Out: interruptingWriter{&out, interrupt}, Err: &errs})
+	got := result{code, out.String(), errs.String()}
 	if got.code != ExitOK || !strings.Contains(got.out, "l o   7      00000000000000ab") || !strings.HasSuffix(asked(), "DELETE /lease/00000000000000ab") {
 		t.Errorf("%v; asked %s", got, asked())
 	}

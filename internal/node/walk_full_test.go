@@ -1,4 +1,4 @@
-//go:build !race
+//go:build full
 
 package node_test
 
@@ -8,11 +8,13 @@ import (
 	"reflect"
 	"testing"
 
+	"paxos/internal/base/raced"
 	"paxos/internal/disk/wal"
 )
 
-// stride: every position is walked.
-const stride = 1
+// stride is the distance of the positions that a walk visits. A walk has one goroutine, and the race detector makes it
+// ten times as long.
+var stride = map[bool]int{false: 1, true: 7}[raced.On]
 
 func TestWalkAnyFlippedByte(t *testing.T) {
 	t.Parallel()

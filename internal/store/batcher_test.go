@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"paxos/internal/node/serve"
@@ -168,6 +169,10 @@ func TestMorePutsThanABundleMayHaveAreSeveralCommands(t *testing.T) {
 }
 
 func TestACommandWithoutRoomIsRefusedAndNotApplied(t *testing.T) {
+	synctest.Test(t, testACommandWithoutRoomIsRefusedAndNotApplied)
+}
+
+func testACommandWithoutRoomIsRefusedAndNotApplied(t *testing.T) {
 	s, r := storetest.New(t)
 	release := hold(t, s)
 	put, err := s.Check(store.Call{}, kv.Encode(kv.Txn{Then: []kv.Op{{Put: &kv.Put{Key: "a", Value: "1"}}}}))
@@ -185,10 +190,12 @@ func TestACommandWithoutRoomIsRefusedAndNotApplied(t *testing.T) {
 	for _, free := s.Window().Room(); free > 200; _, free = s.Window().Room() {
 		start()
 	}
+	begun := time.Now()
 	_, err = s.Put(t.Context(), store.Call{Timeout: 20 * time.Millisecond}, "b", make([]byte, 200))
 	var e *serve.Error
-	if !errors.As(err, &e) || e.Code != serve.NotApplied || e.Detail != "too many commands are waiting" {
-		t.Errorf("the error is %#v", err)
+	if !errors.As(err, &e) || e.Code != serve.NotApplied || e.Detail != "too many commands are waiting" ||
+		time.Since(begun) > time.Second {
+		t.Errorf("after %v the error is %#v", time.Since(begun), err)
 	}
 	release()
 	over.Wait()

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"paxos/internal/node/serve"
@@ -143,6 +144,10 @@ func TestWatchesAndWaitsCostTheLoopNothing(t *testing.T) {
 }
 
 func TestAWaitForAPlaceEndsWhenItsTimeIsOver(t *testing.T) {
+	synctest.Test(t, testAWaitForAPlaceEndsWhenItsTimeIsOver)
+}
+
+func testAWaitForAPlaceEndsWhenItsTimeIsOver(t *testing.T) {
 	s, r := storetest.New(t)
 	lock := store.Acquire{Acquire: kv.Acquire{Name: "l"}, Stay: true, NoWait: true}
 	if _, err := s.Acquire(t.Context(), store.Call{}, lock); err != nil {
@@ -157,7 +162,7 @@ func TestAWaitForAPlaceEndsWhenItsTimeIsOver(t *testing.T) {
 		store.PlaceQuery{Name: "l", Token: second.Token}, flat.NewAtLearner(r).Await)
 	place := second.In(places)
 	if took := time.Since(begun); err != nil || place.Held || place.Ahead != 1 || took < 100*time.Millisecond ||
-		took > testutil.Patience {
+		took > 5*time.Second {
 		t.Errorf("after %v the place is %+v, %v", took, place, err)
 	}
 }

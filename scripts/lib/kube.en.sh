@@ -43,8 +43,8 @@ TEXT[volumes.retained]='refused: minikube would give the new claim %s the direct
 Or, for an empty disk (the next run moves the old files aside):
   kubectl --context %s delete pv %s'
 TEXT[compile.kind]='kind is not installed, so Go compiles it on first use.'
-TEXT[compile.paxosctl]='Compiling paxosctl; the first build takes about six minutes of processor time …'
-TEXT[image.build]='Building the image (version %s). Compiling new code takes about six minutes of processor time …'
+TEXT[compile.paxosctl]='Compiling paxosctl; the first build takes about five minutes of processor time …'
+TEXT[image.build]='Building the image (version %s). Compiling new code takes about five minutes of processor time …'
 TEXT[image.minikube]='minikube reported no error, but does not have the image. Its disk may be full: minikube ssh -p %s -- df -h /var'
 TEXT[image.failed]='the image could not be built; the last lines of the build are above. If it could not reach the Go module proxy: PAXOS_BUILD_NETWORK=host may help.'
 TEXT[image.lost]='docker built the image and did not keep it: its builder runs outside the engine. "docker buildx use default" selects the built-in builder.'

@@ -43,8 +43,8 @@ TEXT[volumes.retained]='recusado: o minikube daria ao novo claim %s o diretório
 Ou, para um disco vazio (a próxima execução move os arquivos antigos para outro lugar):
   kubectl --context %s delete pv %s'
 TEXT[compile.kind]='O kind não está instalado, então o Go o compila no primeiro uso.'
-TEXT[compile.paxosctl]='Compilando o paxosctl; a primeira compilação leva cerca de seis minutos de processador …'
-TEXT[image.build]='Construindo a imagem (versão %s). Compilar código novo leva cerca de seis minutos de processador …'
+TEXT[compile.paxosctl]='Compilando o paxosctl; a primeira compilação leva cerca de cinco minutos de processador …'
+TEXT[image.build]='Construindo a imagem (versão %s). Compilar código novo leva cerca de cinco minutos de processador …'
 TEXT[image.minikube]='o minikube não relatou erro, mas não tem a imagem. O disco dele pode estar cheio: minikube ssh -p %s -- df -h /var'
 TEXT[image.failed]='a imagem não pôde ser construída; as últimas linhas da construção estão acima. Se ela não alcançou o proxy de módulos do Go, PAXOS_BUILD_NETWORK=host pode ajudar.'
 TEXT[image.lost]='o docker construiu a imagem e não a guardou: o construtor dele trabalha em outro lugar. "docker buildx use default" escolhe o do próprio Docker.'

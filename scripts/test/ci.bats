@@ -61,7 +61,9 @@ PARTS
   .ci/run side
   .ci/run --again side
   .ci/run release side
-  [[ $(wc -l <"$CALLS") == 5 ]]
+  FAIL=1 run .ci/run --again side
+  .ci/run side
+  [[ $(wc -l <"$CALLS") == 7 ]]
 }
 
 @test "a part fails far over its budget, but building does not count" {

@@ -53,9 +53,9 @@ func TestEveryCut(t *testing.T) {
 // TestCutsOfLargerClusters checks the same of five machines and of ten nodes. Its long form draws new cuts.
 func TestCutsOfLargerClusters(t *testing.T) {
 	// On ten nodes, the first cuts of this seed leave a node that hears but is not heard.
-	var seed, patterns uint64 = 249874359469316, 2
+	seed, patterns := uint64(249874359469316), map[int]uint64{0: 2}
 	if testutil.Long() {
-		seed, patterns = testutil.Seed(t), 24
+		seed, patterns = testutil.Seed(t), map[int]uint64{0: 24, 5: 24}
 	}
 	for machines, probability := range map[int]float64{5: 0.3, 0: 0.12} {
 		// Random cuts may miss one broken link between the leader and a client service.
@@ -63,7 +63,7 @@ func TestCutsOfLargerClusters(t *testing.T) {
 			others := s.Except(s.Leader())
 			return s.breakLinks(bothWays(s.Leader().Name, others[len(others)-1].Name), memnet.Link{Cut: true})
 		})
-		for i := range patterns {
+		for i := range patterns[machines] {
 			tryCut(t, fmt.Sprint(machines, " machines/", i), machines, func(s *cutTrial) pattern {
 				dice := rand.New(rand.NewPCG(seed, i))
 				return s.breakLinks(s.randomPattern(dice, probability), memnet.Link{Cut: true})

@@ -44,3 +44,43 @@ func TestRoomOfTwoLearnersIsEnough(t *testing.T) {
 		c.Await("a read at the learner", func() error { return c.learner.Do(paxos.LearnerRole, "GET /kv/k", "").Err() })
 	})
 }
+
+func TestRoomOfTheDiskFollowsThatOfMemory(t *testing.T) {
+	flags := []string{"--state-limit-bytes=1000000", "--stored-limit-bytes=3000000"}
+	runRoomy(t, testcluster.Options{Machines: 3, Flags: flags}, func(c roomyCluster) {
+		c.fill(6) // more than half of the memory
+		c.await("paxos_stored_limit_bytes", func(v float64) bool { return v > 0 })
+		c.fill(30)
+		c.awaitPut("small", "v", http.StatusInsufficientStorage, "--stored-limit-bytes allows 3000000")
+		c.awaitCtl("explain", "--stored-limit-bytes allows 3000000")
+		c.awaitCtl("status", "on disk")
+		c.await("paxos_disk_bytes", func(v float64) bool { return v > 2e6 })
+		c.deleteAll()
+		c.await("paxos_disk_bytes", func(v float64) bool { return v < 5e5 }) // although the cluster is idle
+		c.awaitPut("small", "v", http.StatusOK, "")
+	})
+}
+
+func TestRoomForTwinsIsCheckedBeforeALearnerLeaves(t *testing.T) {
+	o := testcluster.Options{Machines: 3, Flags: []string{"--values=disk", "--stored-limit-bytes=1500000"}}
+	runRoomy(t, o, func(c roomyCluster) {
+		c.fill(10)
+		c.await("paxos_stored_limit_bytes", func(v float64) bool { return v > 0 })
+		if r := c.Paxosctl("member", "remove", "m3"); r.Code == 0 || !strings.Contains(r.Err, "each value twice") {
+			c.t.Fatal(r)
+		}
+	})
+}
+
+func TestRoomIsCheckedBeforeValuesMove(t *testing.T) {
+	o := testcluster.Options{Nodes: testcluster.OneOfEach(),
+		Flags: []string{"--state-limit-bytes=8000000", "--stored-limit-bytes=1000000000"}}
+	runRoomy(t, o, func(c roomyCluster) {
+		c.learner.SetDiskSize(c.learner.Disk.Used() + 8<<20)
+		c.Sleep(2 * time.Second)
+		c.fill(45)
+		c.learner.AwaitLog("the disk has no room for them")
+		c.learner.SetDiskSize(0)
+		c.await("paxos_stored_limit_bytes", func(v float64) bool { return v > 0 })
+	})
+}

@@ -12,6 +12,7 @@ import (
 
 	"paxos/internal/base/figures"
 	"paxos/sim/topology"
+	"paxos/test/support/testutil"
 )
 
 // topologySums is what a run adds to the file of sums that PAXOS_SUMS names: each
@@ -49,11 +50,15 @@ func (f *topologySums) keep(t *testing.T) {
 	if path == "" || t.Failed() {
 		return
 	}
+	if !testutil.Long() {
+		t.Fatal("PAXOS_SUMS needs PAXOS_LONG=1: the short form plays only some topologies")
+	}
 	if !filepath.IsAbs(path) {
 		path = filepath.Join("..", "..", path) // as typed at the top of the repository
 	}
 	leg := figures.NewLeg(f.begun)
-	leg.Command = "PAXOS_SUMS=docs/figures/partial.json go test -tags full -run QuorumConnected ./test/cluster"
+	leg.Command = "PAXOS_LONG=1 PAXOS_SUMS=docs/figures/partial.json " +
+		"go test -tags full -run QuorumConnected ./test/cluster"
 	leg.Sums, leg.Notes = f.leg.Sums, f.leg.Notes
 	if _, err := figures.Replace(path, "partial", leg); err != nil {
 		t.Error(err)

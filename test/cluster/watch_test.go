@@ -48,23 +48,6 @@ func openWaits(t *testing.T, c *testcluster.Cluster, h *testcluster.Host) map[st
 	return ends
 }
 
-func TestWatchesOutliveALeaderAndEachLearner(t *testing.T) {
-	testcluster.Run(t, testcluster.Options{}, func(t *testing.T, c *testcluster.Cluster) {
-		ends := openWaits(t, c, c.With(paxos.ClientRole)[0])
-		for _, h := range append(c.With(paxos.LearnerRole), c.Leader()) {
-			h.PowerOff()
-			c.Sleep(5 * time.Second)
-			h.Start()
-			c.Sleep(3 * time.Second)
-		}
-		for name, end := range ends {
-			if len(end) > 0 {
-				t.Errorf("%s ended with %s", name, <-end)
-			}
-		}
-	})
-}
-
 func TestClientResumesWatchesAtAnotherMachine(t *testing.T) {
 	for name, fault := range map[string]func(*testcluster.Cluster){
 		"cut off": func(c *testcluster.Cluster) { c.Isolate(c.Hosts[0]) },

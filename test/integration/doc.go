@@ -1,8 +1,8 @@
 // Package integration starts real clusters (ten processes of the real
 // binaries' code, real disks, real sockets on 127.0.0.1), breaks them on
 // purpose, and judges what they acknowledged. Bounds in seconds are printed; a
-// test fails only after a minute or five times its bound, so that a slow day is no failure and a
-// hang is.
+// test fails only after a minute or five times its bound, so that a slow day is no
+// failure and a hang is.
 //
 // It has the tests that need real processes: a paused leader, the use of disks, memory and processors, packets on a
 // wire, paxosctl local, and a kill at each step that internal/base/failpoint has a name for. Other kills, cuts, lost

@@ -54,7 +54,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	flags.BoolVar(&o.list, "list", false, "print what each mutant is, and end")
 	flags.BoolVar(&o.shrunk, "shrink", false, "look for a seed that shows the one mutant of -only, and print the smallest scenario that still does")
 	flags.StringVar(&o.plant, "plant", "", "write the overlay of the one mutant of -only into this directory, and end")
-	// On two cores that is some 7,000 seeds, and the rarest mutant needs over 4,000.
+	// On two cores that is some 7,000 seeds, and the rarest mutant needs about 1,200.
 	flags.DurationVar(&o.swarm.For, "for", 3*time.Minute,
 		"how long a program is judged, by this host's clock; at most 1h")
 	flags.Uint64Var(&o.swarm.First, "seed", 1, "the first seed of the swarm")

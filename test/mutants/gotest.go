@@ -29,7 +29,7 @@ func judgeByTest(ctx context.Context, root, overlay, named string) (Verdict, err
 // build, is an error.
 func testFails(ctx context.Context, root, overlay, named string) (bool, error) {
 	where, name, _ := strings.Cut(named, " ")
-	args := []string{"test", "-tags", "full", "-v", "-run", "^" + name + "$"}
+	args := []string{"test", "-tags", "full,release", "-v", "-run", "^" + name + "$"}
 	if overlay != "" {
 		args = append(args, "-overlay", overlay)
 	}

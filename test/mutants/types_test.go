@@ -14,6 +14,7 @@ import (
 	"os"
 	"os/exec"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -45,6 +46,23 @@ func listPackages(t *testing.T, root string) map[string]listedPackage {
 		packages[p.ImportPath] = p
 	}
 	return packages
+}
+
+func TestEveryMutantNamesATestThatExists(t *testing.T) {
+	for _, m := range every(t) {
+		dir, name, named := strings.Cut(m.Test, " ")
+		if !named {
+			continue
+		}
+		files, err := filepath.Glob(filepath.Join(repository(t), dir, "*_test.go"))
+		testutil.Must(t, err)
+		if !slices.ContainsFunc(files, func(file string) bool {
+			text, err := os.ReadFile(file)
+			return err == nil && bytes.Contains(text, []byte("\nfunc "+name+"("))
+		}) {
+			t.Errorf("%s names %s, which does not exist", m.Name, m.Test)
+		}
+	}
 }
 
 // A mutant may no longer apply, or use a name that is gone. Checking types finds both without building a program for

@@ -21,7 +21,7 @@ const mostInstantiatedBytes = 32 << 10
 var genericUsers = map[string][]string{"github.com/tidwall/btree": {"paxos/kv", "paxos/internal/rsm"}}
 
 // genericMethod matches a line of go tool nm -size with the code of a generic type's method: its size and package.
-var genericMethod = regexp.MustCompile(`(?m)^\s*\w+\s+(\d+) T ([\w./-]+)\.\(\*\w+\[`)
+var genericMethod = regexp.MustCompile(`(?m)^\s*\w+\s+(\d+) T ([\w./-]+)\.(?:\(\*\w+\[|\w+\[.*\]\.[A-Z]\w*$)`)
 
 // The compiler instantiates every method of a generic type in each package that can reach the type through the fields
 // and signatures of its imports. See internal/base/trees.

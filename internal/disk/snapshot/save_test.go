@@ -266,45 +266,6 @@ func TestAFailedOperationIsFinal(t *testing.T) {
 	}
 }
 
-func TestACrashBetweenTwoChunksLeavesTheOldOne(t *testing.T) {
-	old, next := stateAt(10, 100), stateAt(20, 5*snapshot.ChunkBytes+9)
-	for n := 1; ; n += 2 {
-		disk := memfs.NewWith(dir)
-		k, _ := open(t, disk)
-		mustSave(t, k, old)
-		cut(disk, n)
-		_, err := save(k, next)
-		if err == nil {
-			break
-		}
-		disk.Crash(memfs.Keep)
-		_, found := open(t, disk)
-		if !same(found.State, old) && !same(found.State, next) || len(found.Damaged) > 0 {
-			t.Fatalf("crash before operation %d: found %+v", n, found.Kept)
-		}
-	}
-}
-
-func TestALargeOneIsSyncedInPieces(t *testing.T) {
-	disk := memfs.NewWith(dir)
-	k, _ := open(t, disk)
-	written, most := 0, 0
-	disk.Inject(func(op memfs.Op) *memfs.Fault {
-		switch op.Kind {
-		case memfs.WriteOp:
-			written += op.Size
-			most = max(most, written)
-		case memfs.SyncOp:
-			written = 0
-		}
-		return nil
-	})
-	mustSave(t, k, stateAt(10, 20*snapshot.ChunkBytes))
-	if most > 6<<20 || written != 0 {
-		t.Fatalf("%d bytes were written between two syncs, and %d after the last", most, written)
-	}
-}
-
 func TestEveryFlippedBitIsNoticed(t *testing.T) {
 	disk := memfs.NewWith(dir)
 	k, _ := open(t, disk)

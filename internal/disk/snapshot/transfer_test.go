@@ -112,31 +112,6 @@ func TestATransferGoesOnFromAnotherLearnerAfterARestart(t *testing.T) {
 	}
 }
 
-func TestEveryDamagedPartIsThrownAwayInTheEnd(t *testing.T) {
-	from := giver(t, transferSize, 20)
-	size := part(t, from, 0, 0).Size
-	for _, at := range []paxos.Number{0, 9, 20, 45, 63, 64, 72, snapshot.PartBytes + 5, size - 49, size - 48, size - 44, size - 40, size - 1} {
-		disk := memfs.NewWith(dir)
-		to, _ := open(t, disk)
-		var w paxos.PartWritten
-		var saved paxos.SnapshotSaved
-		for n := 0; n < 9 && w.State == nil && w.Damaged == ""; n++ {
-			p := part(t, from, 20, w.Next)
-			if at >= p.Offset && at < p.Offset+paxos.Number(len(p.Bytes)) {
-				p.Bytes[at-p.Offset] ^= 4
-			}
-			w, saved = mustWrite(t, to, p)
-		}
-		if w.Damaged == "" || w.State != nil || saved.Slot != 0 || len(disk.Files()) != 0 {
-			t.Fatalf("byte %d of %d: %q, files %q", at, size, w.Damaged, disk.Files())
-		}
-		// The next attempt is not harmed by this one.
-		if w, _ := fetch(t, from, to, 0, 0, 99); !same(w.State, stateAt(20, transferSize)) {
-			t.Fatalf("after damage at byte %d: %q", at, w.Damaged)
-		}
-	}
-}
-
 func TestADamagedPartIsAskedForAgainAfterARestart(t *testing.T) {
 	from, disk := giver(t, transferSize, 20), memfs.NewWith(dir)
 	to, _ := open(t, disk)

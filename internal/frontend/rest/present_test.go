@@ -5,13 +5,11 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -107,69 +105,6 @@ func mirrorEvent(to store.WatchSink, e sentEvent) error {
 		return to.Progress(kv.Revision(e.ID), "")
 	}
 	return &serve.Error{Code: kv.FailCompacted, Detail: data}
-}
-
-// TestMirrorsEqualTheStoreAtEveryRevision, whichever way they watch, while keys are written, deleted and compacted.
-func TestMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
-	bothWaysAlone(t, testMirrorsEqualTheStoreAtEveryRevision)
-}
-
-func testMirrorsEqualTheStoreAtEveryRevision(t *testing.T) {
-	w := newTestCluster(t)
-	seed := testutil.Seed(t)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
-	defer cancel()
-	s := w.client.server.writes.Store()
-	life, err := storetest.NewLife(ctx, s, seed)
-	testutil.Must(t, err)
-	c, err := client.New([]string{w.client.address})
-	testutil.Must(t, err)
-	defer c.Close()
-	ways := map[string]func(store.WatchSink) error{
-		"GET /watch at the learner": func(to store.WatchSink) error {
-			return w.learner.watch(t, "initial&prefix="+storetest.Mirrored).mirror(to)
-		},
-		"GET /watch at the client service": func(to store.WatchSink) error {
-			return w.client.watch(t, "initial&prefix="+storetest.Mirrored).mirror(to)
-		},
-		"the Go client": func(to store.WatchSink) error {
-			for changes, err := range c.Watch(ctx, client.Prefix(storetest.Mirrored), client.WatchInitial()) {
-				if errors.Is(err, client.ErrCompacted) {
-					return &serve.Error{Code: kv.FailCompacted, Detail: err.Error()}
-				}
-				if err == nil {
-					err = changesTo(to, changes)
-				}
-				if err != nil {
-					return err
-				}
-			}
-			return nil
-		},
-	}
-	var running sync.WaitGroup
-	for name, way := range ways {
-		for i := range uint64(3) {
-			m := &storetest.Mirror{Life: life}
-			if i > 0 {
-				m.Slow = rand.New(rand.NewPCG(seed, i))
-			}
-			running.Go(func() {
-				err := way(m)
-				for store.IsCompacted(err) {
-					err = way(m)
-				}
-				if !errors.Is(err, storetest.ErrMirrored) {
-					t.Errorf("%s: %v", name, err)
-				}
-				t.Logf("%s: the present keys came %d times", name, m.Begun)
-			})
-		}
-	}
-	if err := life.Run(ctx, 500); err != nil {
-		t.Error(err)
-	}
-	running.Wait()
 }
 
 // hook is a mirror that calls a function after the first present keys.

@@ -106,13 +106,17 @@ func TestAStuckPeerDelaysNobodyAndKeepsLittle(t *testing.T) {
 	h.mu.RLock()
 	waiting := h.links["learner1"].queue
 	h.mu.RUnlock()
-	most := 0
+	began, most := time.Now(), 0
 	for n := 1; n <= 300; n++ {
 		h.Send([]paxos.Envelope{large, heard("learner2", n)})
 		wantHeard(t, s, n)
 		waiting.mu.Lock()
 		most = max(most, waiting.bytes)
 		waiting.mu.Unlock()
+	}
+	// A hub that waited for the stuck peer would need writeTimeout for every few messages.
+	if took := time.Since(began); took > patience {
+		t.Errorf("300 messages to a good peer took %v beside a stuck one", took)
 	}
 	if most > QueueBytes || h.Lost.Load() < 100 {
 		t.Errorf("%d bytes waited for the stuck peer, %d messages were lost", most, h.Lost.Load())

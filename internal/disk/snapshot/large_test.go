@@ -1,0 +1,75 @@
+//go:build full
+
+package snapshot_test
+
+import (
+	"testing"
+
+	"paxos/internal/disk/snapshot"
+	"paxos/internal/disk/wal/memfs"
+	"paxos/paxos"
+)
+
+func TestACrashBetweenTwoChunksLeavesTheOldOne(t *testing.T) {
+	old, next := stateAt(10, 100), stateAt(20, 5*snapshot.ChunkBytes+9)
+	for n := 1; ; n += 2 {
+		disk := memfs.NewWith(dir)
+		k, _ := open(t, disk)
+		mustSave(t, k, old)
+		cut(disk, n)
+		_, err := save(k, next)
+		if err == nil {
+			break
+		}
+		disk.Crash(memfs.Keep)
+		_, found := open(t, disk)
+		if !same(found.State, old) && !same(found.State, next) || len(found.Damaged) > 0 {
+			t.Fatalf("crash before operation %d: found %+v", n, found.Kept)
+		}
+	}
+}
+
+func TestALargeOneIsSyncedInPieces(t *testing.T) {
+	disk := memfs.NewWith(dir)
+	k, _ := open(t, disk)
+	written, most := 0, 0
+	disk.Inject(func(op memfs.Op) *memfs.Fault {
+		switch op.Kind {
+		case memfs.WriteOp:
+			written += op.Size
+			most = max(most, written)
+		case memfs.SyncOp:
+			written = 0
+		}
+		return nil
+	})
+	mustSave(t, k, stateAt(10, 20*snapshot.ChunkBytes))
+	if most > 6<<20 || written != 0 {
+		t.Fatalf("%d bytes were written between two syncs, and %d after the last", most, written)
+	}
+}
+
+func TestEveryDamagedPartIsThrownAwayInTheEnd(t *testing.T) {
+	from := giver(t, transferSize, 20)
+	size := part(t, from, 0, 0).Size
+	for _, at := range []paxos.Number{0, 9, 20, 45, 63, 64, 72, snapshot.PartBytes + 5, size - 49, size - 48, size - 44, size - 40, size - 1} {
+		disk := memfs.NewWith(dir)
+		to, _ := open(t, disk)
+		var w paxos.PartWritten
+		var saved paxos.SnapshotSaved
+		for n := 0; n < 9 && w.State == nil && w.Damaged == ""; n++ {
+			p := part(t, from, 20, w.Next)
+			if at >= p.Offset && at < p.Offset+paxos.Number(len(p.Bytes)) {
+				p.Bytes[at-p.Offset] ^= 4
+			}
+			w, saved = mustWrite(t, to, p)
+		}
+		if w.Damaged == "" || w.State != nil || saved.Slot != 0 || len(disk.Files()) != 0 {
+			t.Fatalf("byte %d of %d: %q, files %q", at, size, w.Damaged, disk.Files())
+		}
+		// The next attempt is not harmed by this one.
+		if w, _ := fetch(t, from, to, 0, 0, 99); !same(w.State, stateAt(20, transferSize)) {
+			t.Fatalf("after damage at byte %d: %q", at, w.Damaged)
+		}
+	}
+}
