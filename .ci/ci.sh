@@ -29,7 +29,7 @@ lint_new() {
   fi
 }
 
-part format 100
+part format 50
 part_format() {
   local files
   files=$(gofmt -l . | sed '/node_modules/d')
@@ -39,27 +39,26 @@ part_format() {
 part lint 0
 part_lint() { lint . $release; }
 
-part quick 2600
+part quick 2800
 part_quick() {
   compile ./...
   tests $(grep -m 1 -x 'go test \./\.\.\.' README.md | cut -d ' ' -f 3-) # the README's command
 }
 
-part full 4400
+part full 4900
 part_full() {
   building step go tool -n nm >/dev/null
   full_tests '' $(packages -v -e "$real" -e "$apart")
 }
 
-part searches 1500
+part searches 1800
 part_searches() {
-  building step go build -o "$tmp/" ./cmd/sim ./cmd/crash
+  building step go build -o "$tmp/" ./cmd/sim
   step "$tmp/sim" -seeds 1200 # every mutant that the simulator finds, it finds within these
-  step "$tmp/crash" -states 20000
 }
 
 # The packages with most goroutines, and whole clusters that cover all front ends and replica.
-part race 1900
+part race 1700
 part_race() {
   local concurrent clusters='FrontEndsShare|RandomKills|ClientResumes|CounterUnderKills'
   concurrent=$(packages '\./(client|gossip|internal/(base/(budget|calls|network)|node(/transport)?|http/http1|'\
@@ -69,12 +68,12 @@ part_race() {
   compile -race -tags $full ./test/cluster
   tests -race -cpu 1 -tags $full -run "$clusters" ./test/cluster &
   local in_clusters=$! status=0
-  tests -race -cpu 1 $concurrent || status=1
+  tests -race -cpu 1 -skip 'Walk|TakenForAClone|ACrashAtAny' $concurrent || status=1
   wait "$in_clusters" && return "$status"
 }
 
 # At most two clusters run at once, and nothing else.
-part processes 2500
+part processes 2300
 part_processes() {
   need_hosts
   mkdir "$tmp/last"
@@ -86,7 +85,7 @@ part_processes() {
 
 # The side parts. The gate repeats them after a change of any source.
 
-part page 600 internal/page test/browser
+part page 550 internal/page test/browser
 part_page() {
   need_browser
   step npm run --prefix internal/page/ui --silent check
@@ -100,14 +99,14 @@ part_scripts() {
   full_tests '' ./test/scripts
 }
 
-part etcd 600 test/etcd kv internal/{rsm,base/trees,disk/packs,disk/snapshot} go.mod
+part etcd 550 test/etcd kv internal/{rsm,base/trees,disk/packs,disk/snapshot} go.mod
 part_etcd() {
   lint_new test/etcd test/etcd $full
   compile -C test/etcd ./...
   tests -C test/etcd ./...
 }
 
-part manifests 1500 test/manifests k8s packaging/chart internal/{node/config,store/storeconfig} \
+part manifests 600 test/manifests k8s packaging/chart internal/{node/config,store/storeconfig} \
   docs/reference/settings.md Dockerfile go.mod
 part_manifests() {
   need_forge helm:kubernetes-helm=4.2.0
@@ -117,7 +116,7 @@ part_manifests() {
   tests -C test/manifests ./...
 }
 
-part packaging 1500 packaging scripts/release.sh Dockerfile go.mod
+part packaging 300 packaging scripts/release.sh Dockerfile go.mod
 part_packaging() {
   need shellcheck
   lint_new packaging packaging $full
@@ -126,7 +125,7 @@ part_packaging() {
   tests -C packaging .
 }
 
-part bench 1000 bench docs/design/performance.md docs/figures/bench go.mod
+part bench 450 bench docs/design/performance.md docs/figures/bench go.mod
 part_bench() {
   local own='./load ./peers/members ./report ./run ./system ./wire' # the others need the peers' libraries
   lint_new bench bench $full

@@ -7,8 +7,8 @@
 //   - EveryCut: three machines with each set of broken one-way links, and each blocked port. 5 s after the cut and
 //     after its repair, each connected machine serves, each sign of health agrees with a put, and each watch has all
 //     events or has ended with an error.
-//   - CutsOfLarger: the same for a few cuts of five machines and of ten nodes.
-//   - QuorumConnected: a proposer with a quorum leads in each of the topologies, which the simulator also plays.
+//   - CutsOfLarger (tag release): the same for a few cuts of five machines and of ten nodes.
+//   - QuorumConnected (tag release): a proposer with a quorum leads in each topology that the simulator plays.
 //   - HistorySearch: under seeded cuts, kills and old copies of any disks, connected nodes never serve different
 //     histories. Without old copies no learner stops.
 //   - OverloadSearch: under seeded thin links, slow and full disks and greedy callers there is no election, no renewed

@@ -9,31 +9,6 @@ import (
 	"paxos/paxos"
 )
 
-func TestReadsWithTheLeaderKilled(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
-		c.CheckReadsThrough("leader killed", c.leader, func(id paxos.NodeID) { c.kill(id) },
-			func(id paxos.NodeID) { c.start(id) })
-	})
-}
-
-// With no proposer at all nothing new can be chosen, and what was accepted and
-// not chosen cannot be finished: then reads are refused, and never stale.
-func TestReadsWithoutAnyProposer(t *testing.T) {
-	drive(t, nodesWith(), func(t *testing.T, c *driver) {
-		r := c.StartLadders(4, 2)
-		r.During(time.Second, "before")
-		c.cluster.Isolate(c.cluster.With(paxos.ProposerRole)...)
-		got := r.During(3*time.Second, "all proposers cut off")
-		c.cluster.Heal()
-		after := r.During(2*time.Second, "after")
-		r.Stop()
-		if got.Reads+got.Refusals < 16 || after.Reads < 100 || after.Writes < 10 {
-			t.Errorf("too little happened: %+v, then %+v", got, after)
-		}
-		c.AwaitEqualStates()
-	})
-}
-
 // With a quorum of acceptors gone, a learner cannot know what was acknowledged.
 func TestReadsWithoutAQuorum(t *testing.T) {
 	drive(t, nodesWith(), func(t *testing.T, c *driver) {

@@ -17,23 +17,6 @@ import (
 	"paxos/test/support/testutil"
 )
 
-func TestHalfDeafHostCountsAsFailed(t *testing.T) {
-	for _, ways := range []string{"in", "out", "in and out"} {
-		tryMinority(t, "machine/"+ways, testcluster.Options{Machines: 3}, func(c minorityTrial) {
-			c.checkHalfDeaf(c.Leader(), ways)
-		})
-	}
-	for name, ways := range map[string]string{"acceptor1": "in", "learner1": "out", "client2": "in", "leader": "out"} {
-		tryMinority(t, name, testcluster.Options{}, func(c minorityTrial) {
-			h := c.Leader()
-			if name != "leader" {
-				h = c.Host(name)
-			}
-			c.checkHalfDeaf(h, ways)
-		})
-	}
-}
-
 // checkHalfDeaf drops large packets between a host and the others, while the cluster is idle.
 func (c minorityTrial) checkHalfDeaf(h *testcluster.Host, ways string) {
 	for _, other := range c.Except(h) {

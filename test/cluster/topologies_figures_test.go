@@ -1,4 +1,4 @@
-//go:build full
+//go:build release
 
 package cluster
 
@@ -58,7 +58,7 @@ func (f *topologySums) keep(t *testing.T) {
 	}
 	leg := figures.NewLeg(f.begun)
 	leg.Command = "PAXOS_LONG=1 PAXOS_SUMS=docs/figures/partial.json " +
-		"go test -tags full -run QuorumConnected ./test/cluster"
+		"go test -tags full,release -run QuorumConnected ./test/cluster"
 	leg.Sums, leg.Notes = f.leg.Sums, f.leg.Notes
 	if _, err := figures.Replace(path, "partial", leg); err != nil {
 		t.Error(err)

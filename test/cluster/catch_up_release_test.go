@@ -1,0 +1,68 @@
+//go:build release
+
+package cluster
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"paxos/client"
+	"paxos/test/support/harness"
+	"paxos/test/support/history"
+)
+
+// A learner killed, 10,000 values sent, started again.
+func TestALearnerCatchesUp(t *testing.T) {
+	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+		c.kill("learner2")
+		h := history.New("value-")
+		load := c.StartSenders(h, 32)
+		c.Within(30*time.Second, "10,000 values are in", func() bool { return h.Count(history.Acknowledged) >= 10_000 })
+		load.Stop()
+		c.start("learner2")
+		c.Within(10*time.Second, "the learner has them all", func() bool {
+			var page client.Page
+			return c.Get("learner2", "/get-values?limit=1", &page) && int(page.Count) >= h.Count(history.Acknowledged)
+		})
+		c.CheckSends(h)
+	})
+}
+
+// The largest values go all the way: sent, learned, and caught up with, by a
+// learner from the other and from the acceptors. One byte more is a clear 4xx.
+func TestTheLargestValues(t *testing.T) {
+	drive(t, nodesWith(), func(t *testing.T, c *driver) {
+		h := history.New("value-")
+		large := func(first string) string { return first + strings.Repeat("x", 1<<20-len(first)) }
+		c.kill("learner2")
+		var wg sync.WaitGroup
+		for i := range 8 {
+			wg.Go(func() {
+				v := large(fmt.Sprintf("value-%02d", i))
+				f, sent, p := c.Send("client1", v, "20s")
+				// Handshakes spread the values, so the service may lower its limit before the last one.
+				ctx := harness.Context(t)
+				for ; f == history.Refused && ctx.Err() == nil; time.Sleep(50 * time.Millisecond) {
+					f, sent, p = c.Send("client1", v, "20s")
+				}
+				if h.Note(v, f, sent); f != history.Acknowledged {
+					t.Errorf("value %d: %+v", i, p)
+				}
+			})
+		}
+		wg.Wait()
+		status, _, err := c.Post("client1", "/send", map[string]string{"value": large("") + "x"})
+		if status != http.StatusRequestEntityTooLarge {
+			t.Errorf("one byte more: status %d: %v", status, err)
+		}
+		c.start("learner2")
+		c.CheckSends(h)
+		c.kill("learner1", "learner2")
+		c.start("learner1", "learner2")
+		c.CheckSends(h)
+	})
+}
