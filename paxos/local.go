@@ -148,6 +148,8 @@ type PartWritten struct {
 
 // InstallState gives an empty learner the initial state of a new cluster. The learner must not
 // belong to another cluster.
+//
+// A restore or a recovery begins a new cluster in this way.
 type InstallState struct {
 	Cluster ClusterID
 	Config  Stamp // for the snapshot's header; zero means the seeds' stamp
