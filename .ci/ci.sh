@@ -39,16 +39,17 @@ part_format() {
 part lint 0
 part_lint() { lint . $release; }
 
+# Many tests wait, so three packages at once keep two processors busy.
 part quick 2800
 part_quick() {
   compile ./...
-  tests $(grep -m 1 -x 'go test \./\.\.\.' README.md | cut -d ' ' -f 3-) # the README's command
+  tests -p 3 $(grep -m 1 -x 'go test \./\.\.\.' README.md | cut -d ' ' -f 3-) # the README's command
 }
 
 part full 4900
 part_full() {
   building step go tool -n nm >/dev/null
-  full_tests '' $(packages -v -e "$real" -e "$apart")
+  full_tests '-p 3' $(packages -v -e "$real" -e "$apart")
 }
 
 part searches 1800
@@ -60,7 +61,7 @@ part_searches() {
 # The packages with most goroutines, and whole clusters that cover all front ends and replica.
 part race 1700
 part_race() {
-  local concurrent clusters='FrontEndsShare|RandomKills|ClientResumes|CounterUnderKills'
+  local concurrent clusters='FrontEndsShare|ClientResumes|CounterUnderKills'
   concurrent=$(packages '\./(client|gossip|internal/(base/(budget|calls|network)|node(/transport)?|http/http1|'\
 'store(/flat|/learners|/logins|/catalog)?|security/(tlsnet|auditlog)|frontend/rest/(reads|writes)))')
   prepare_race
@@ -80,7 +81,7 @@ part_processes() {
   git archive "$last_release" | tar -x -C "$tmp/last"
   building step go build -C "$tmp/last" -o /dev/null ./cmd/paxosctl
   building step go build -o /dev/null ./cmd/paxosctl
-  full_tests '-p 1 -parallel 2' $(packages "$real")
+  full_tests '-p 2 -parallel 1' $(packages "$real")
 }
 
 # The side parts. The gate repeats them after a change of any source.

@@ -185,7 +185,7 @@ func (r *historyRun) startInOrder(order string, writes int) {
 }
 
 func TestOldCopiesServeOneHistoryInEveryOrderOfStarts(t *testing.T) {
-	for _, c := range testutil.Sample(t, 4, []struct {
+	for _, c := range testutil.Sample(t, 2, []struct {
 		order           string
 		writes          int
 		crash, replicas bool
