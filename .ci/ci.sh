@@ -29,10 +29,10 @@ lint_new() {
   fi
 }
 
-part format 50
+part format 0
 part_format() {
   local files
-  files=$(gofmt -l . | sed '/node_modules/d')
+  files=$(building gofmt -l . | sed '/node_modules/d')
   [[ ! $files ]] || { echo "not formatted: $files" && return 1; }
 }
 
