@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log"
+	"net"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -24,6 +25,17 @@ const (
 	leaveTimeout    = time.Second            // for announcing the shutdown
 )
 
+// membership is what a Gossip uses of memberlist.Memberlist. With a field of that type, every importer of this package
+// would compile memberlist's btree again: see internal/base/trees.
+type membership interface {
+	Join(addresses []string) (int, error)
+	Leave(timeout time.Duration) error
+	NumMembers() int
+	Ping(node string, address net.Addr) (time.Duration, error)
+	Shutdown() error
+	UpdateNode(timeout time.Duration) error
+}
+
 // Gossip is this node's gossip endpoint. It is safe for concurrent use. Only Join and Stop wait for the network.
 type Gossip struct {
 	options     Options
@@ -33,7 +45,7 @@ type Gossip struct {
 	delegate    *delegate
 	log         *asyncLog
 	keys        *keyring // nil without encryption
-	list        *memberlist.Memberlist
+	list        membership
 	metaChanged chan struct{} // wakes publish; capacity 1
 
 	seeds  seedList
